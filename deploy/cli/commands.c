@@ -148,8 +148,8 @@ const struct cli_command cli_commands[] = {
     {"msg", "find", "", 0, 0, LISTING | CLI_HAS(CLI_SORT_BY) | CLI_HAS(CLI_RECIPIENT) | CLI_HAS(CLI_DOMAIN) | CLI_HAS(CLI_SENDER) |
      CLI_HAS(CLI_MESSAGE_ID) | CLI_HAS(CLI_TENANT) | CLI_HAS(CLI_CAMPAIGN) | CLI_HAS(CLI_SINCE), CLI_QUEUE, cli_cmd_msg_find,
      "search queued and delivered mail by address, Message-ID or campaign",
-     "Searches the event log, if it is enabled, and the in-memory history (admin.history), newest first. The log has no\n"
-     "index, so use --since to search a long one quickly. A message must match all the options given. A search for an alias\n"
+     "Searches the event log, if it is enabled, and the in-memory history (admin.history), newest first.\n"
+     "A message must match all the options given. A search for an alias\n"
      "also finds mail to its members. `msg trace` shows a message's full history.\n"
      "Exit code 3: nothing was found.\n"},
     {"msg", "get", "ID", 1, 1, CLI_HAS(CLI_WATCH), CLI_QUEUE, cli_cmd_msg_get,

@@ -408,7 +408,7 @@
              "reached them. .example.com means all subdomains."},
     {.path = "ingress.mailauth.exempt_networks", .type = CONF_CIDR, .flags = CONF_F_LIST,
      FIELDS(ingress.mailauth.exempt_networks, ingress.mailauth.n_exempt_networks), .def_help = "none",
-     .help = "Clients thatse mail is only marked, such as forwarders without ARC."},
+     .help = "Clients whose mail is only marked, such as forwarders without ARC."},
     {.path = "ingress.mailauth.exempt_domains", .type = CONF_DOMAIN, .flags = CONF_F_LIST,
      FIELDS(ingress.mailauth.exempt_domains, ingress.mailauth.n_exempt_domains), .max = 1000, .def_help = "none",
      .help = "Domains in From whose mail is only marked. .example.com means all subdomains."},

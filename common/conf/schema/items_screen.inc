@@ -30,7 +30,7 @@
     {.path = "ingress.screen.early_talkers", .type = CONF_ENUM, SCREEN_THEN(PR_SCREEN_EARLY), .def = "enforce",
      .help = "For clients that send before the greeting is complete (postscreen_greet_action)."},
     {.path = "ingress.screen.dnsbl", .type = CONF_ENUM, SCREEN_THEN(PR_SCREEN_DNSBL), .def = "enforce",
-     .help = "For clients thatse score in ingress.dnsbl is at least dnsbl_score (postscreen_dnsbl_action)."},
+     .help = "For clients whose score in ingress.dnsbl is at least dnsbl_score (postscreen_dnsbl_action)."},
     {.path = "ingress.screen.dnsbl_score", .type = CONF_UINT, FIELD(ingress.screen.dnsbl_score), .def = "1", .min = 1, .max = 1000000,
      .help = "See dnsbl (postscreen_dnsbl_threshold)."},
     {.path = "ingress.screen.dnswl_score", .type = CONF_UINT, FIELD(ingress.screen.dnswl_score), .def = "1", .max = 1000000,

@@ -76,7 +76,7 @@
     {.path = "tables[].oauth.scope", .type = CONF_STRING, TABLE(oauth.scope), .max = 1000, .def_help = "any",
      .help = "Tokens must have this scope. Clients are told about it."},
     {.path = "tables[].oauth.discovery", .type = CONF_STRING, TABLE(oauth.discovery), .max = 1000, .def_help = "none",
-     .help = "URL of the OpenID configuration, for clients thatse token was refused."},
+     .help = "URL of the OpenID configuration, for clients whose token was refused."},
     {.path = "tables[].timeout", .type = CONF_DURATION, TABLE(timeout_ms), .def = "5s", MS, .min = 10, .max = 5 * MINUTE,
      .help = "Longest time for an answer. After it the lookup has failed temporarily: clients get 451, and mail in the queue "
              "waits."},
