@@ -7,9 +7,10 @@ enum {
     SLOW_HOST_MS = 200,
     OWN_DELAY_MAX_MS = 1000, /* quick hosts keep our processor busy, which delays each message */
     IGNORED_MS = 5000,
-    IGNORED_TIMES = 4, /* the usual time until a connection is ready */
-    EXCUSES_MAX = 4,   /* for a job that has no connection to wait for */
-    CLEAN_RUN = 16,    /* after that, a deferral on a new connection is suspicious by itself */
+    IGNORED_ALONE_MS = 20000, /* only other lanes have working connections, and know the usual time */
+    IGNORED_TIMES = 4,        /* the usual time until a connection is ready */
+    EXCUSES_MAX = 4,          /* for a job that has no connection to wait for */
+    CLEAN_RUN = 16,           /* after that, a deferral on a new connection is suspicious by itself */
     PAUSE_FIRST_MS = 125,
     PAUSE_DOUBLINGS = 3,
     DEFERRAL_WEIGHT = 32, /* against a success at a slow host; a quick one loses more by a pause */
@@ -111,11 +112,16 @@ static struct company company_of(const struct dlv_conn *conn)
     return c;
 }
 
+static struct dlv_job *next_job(const struct dlv_conn *conn)
+{
+    return conn->way->n_ready == 0 ? NULL : pr_list_entry(conn->way->ready.next, struct dlv_job, link);
+}
+
 /* The way has no connection here. Without an answer from the host, this deliverer may be the cause (reach.h). */
 static bool is_excused(struct dlv_conn *conn, const struct company *c, pr_mono now)
 {
     struct dest_pushback *p = &conn->dest->pushback;
-    struct dlv_job *next = conn->way->n_ready == 0 ? NULL : pr_list_entry(conn->way->ready.next, struct dlv_job, link);
+    struct dlv_job *next = next_job(conn);
     bool again = c->other_ways && p->refused_way == conn->way->key;
     p->refused_way = conn->way->key;
     if (!conn->answered || again || (next != NULL && next->refusals.n++ >= EXCUSES_MAX))
@@ -317,20 +323,33 @@ static void look_past_silent(struct dlv_dest *d, pr_mono now)
 }
 
 /* Some hosts refuse a connection by leaving it without a greeting. */
+static bool is_ignored(const struct dlv_conn *conn, pr_mono now)
+{
+    const struct dest_pushback *p = &conn->dest->pushback;
+    uint64_t ms = pr_mono_since(now, conn->since);
+    if (conn->state != DLV_CONN_OPENING || conn->use.heard ||
+        ms < PR_MAX((uint64_t)IGNORED_MS, (uint64_t)p->setup_ms * IGNORED_TIMES))
+        return false;
+    if (has_worked(p, now) && company_of(conn).working)
+        return true;
+    /* This host may just be slow, so the next try for the same mail waits. */
+    const struct dlv_job *next = next_job(conn);
+    return p->others_work && ms >= IGNORED_ALONE_MS && conn->answered && !conn->probe && next != NULL &&
+           next->refusals.n == 0;
+}
+
 bool dlv_pushback_plan(struct dlv_dest *d, struct dlv_lane_action *ret, pr_mono now)
 {
     struct dest_pushback *p = &d->pushback;
-    uint64_t patience_ms = PR_MAX((uint64_t)IGNORED_MS, (uint64_t)p->setup_ms * IGNORED_TIMES);
     if (now.ms >= p->rests_until.ms)
         p->resting = 0;
     if (d->ways.next->next != &d->ways)
         look_past_silent(d, now);
-    if (d->opening == 0 || !has_worked(p, now))
+    if (d->opening == 0 || !(has_worked(p, now) || p->others_work))
         return false;
     for (struct pr_list *it = d->conns.next; it != &d->conns; it = it->next) {
         struct dlv_conn *conn = pr_list_entry(it, struct dlv_conn, link);
-        if (conn->state != DLV_CONN_OPENING || conn->use.heard || pr_mono_since(now, conn->since) < patience_ms ||
-            !company_of(conn).working)
+        if (!is_ignored(conn, now))
             continue;
         conn->since = now; /* it may go on with another host */
         *ret = (struct dlv_lane_action){.type = DLV_LANE_ABORT, .dest = d, .conn = conn};
@@ -342,5 +361,9 @@ bool dlv_pushback_plan(struct dlv_dest *d, struct dlv_lane_action *ret, pr_mono 
 pr_mono dlv_pushback_deadline(const struct dlv_dest *d, pr_mono now)
 {
     const struct dest_pushback *p = &d->pushback;
-    return now.ms < p->paused_until.ms ? p->paused_until : p->resting > 0 ? p->rests_until : PR_MONO_NEVER;
+    if (now.ms < p->paused_until.ms)
+        return p->paused_until;
+    if (p->resting > 0)
+        return p->rests_until;
+    return d->opening > 0 && p->others_work ? pr_mono_add(now, IGNORED_MS) : PR_MONO_NEVER;
 }

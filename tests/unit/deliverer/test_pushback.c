@@ -237,6 +237,40 @@ static void test_only_a_silent_host_is_given_up_early(void **state)
     }
 }
 
+static unsigned aborts_of_a_silent_connection(struct world *w)
+{
+    struct dlv_lane_action a;
+    struct dlv_conn conn;
+    unsigned aborts = 0;
+    assert_true(dlv_lane_next(w->lane, &a, w->now) && a.type == DLV_LANE_OPEN);
+    dlv_lane_open(w->lane, &conn, a.dest, w->now);
+    conn.answered = true;
+    for (int second = 0; second < 28 && aborts == 0; second++) {
+        renew(w);
+        pass(w, 1000);
+        aborts += w->aborts;
+    }
+    assert_true(aborts == 0 || dlv_lane_refused(w->lane, &conn, TEXT, w->now));
+    dlv_lane_closed(w->lane, &conn, w->now);
+    return aborts;
+}
+
+static void test_silence_beside_other_lanes_is_a_refusal_once(void **state)
+{
+    (void)state;
+    for (unsigned others = 0; others < 2; others++) {
+        struct world w;
+        world_open(&w, 2);
+        const struct dlv_grant g = {
+            .destination = DEST, .pool = POOL, .seq = ++w.next_seq, .slots = 2, .others_work = others};
+        assert_true(dlv_lane_gate_grant(w.lane, 0, w.epoch, w.t_seq, 30000, &g, 1, w.now));
+        (void)job_send(&w, 0, 5);
+        assert_int_equal(aborts_of_a_silent_connection(&w), others);
+        assert_int_equal(aborts_of_a_silent_connection(&w), 0);
+        world_end(&w);
+    }
+}
+
 static void test_openings_settle_where_they_slow_other_mail(void **state)
 {
     struct dlv_congestion c = {0};
@@ -262,6 +296,7 @@ int main(void)
         cmocka_unit_test(test_a_rate_without_words_is_told_from_greylisting),
         cmocka_unit_test(test_closed_connections_may_mean_a_rate),
         cmocka_unit_test(test_login_codes_overtake_but_not_for_ever),
+        cmocka_unit_test(test_silence_beside_other_lanes_is_a_refusal_once),
         cmocka_unit_test(test_only_a_silent_host_is_given_up_early),
         cmocka_unit_test(test_openings_settle_where_they_slow_other_mail),
         cmocka_unit_test(test_one_crowded_domain_closes_no_working_connection),
