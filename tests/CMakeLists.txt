@@ -192,6 +192,12 @@ add_test(NAME sim_cluster_bystander COMMAND sim_cluster --bystander)
 set_tests_properties(sim_cluster_crowd sim_cluster_strict sim_cluster_bystander PROPERTIES LABELS sim COST 100 TIMEOUT 600 ENVIRONMENT "${ubsan_env}")
 set_property(TEST ${long_sims} sim_cluster_crowd sim_cluster_bystander APPEND PROPERTY LABELS long)
 set_property(TEST sim_cluster_crowd sim_cluster_bystander APPEND PROPERTY LABELS slow)
+if(NOT POSTRIDER_SANITIZE) # many sources: a receiver that punishes, one that slows down, and a limit for all
+    foreach(seed 125 22 58)
+        add_test(NAME sim_receivers_large_${seed} COMMAND sim_receivers --from ${seed} --seeds 1 --least 100)
+        set_tests_properties(sim_receivers_large_${seed} PROPERTIES LABELS "sim;long;slow" TIMEOUT 300)
+    endforeach()
+endif()
 add_custom_target(long_tests DEPENDS ${long_sims})
 
 # The loaders of tests/bench.

@@ -27,7 +27,8 @@ void sched_control_step(struct control *c, const struct control_report *r, pr_mo
     }
     bool may_rise = sched_delay_step(&c->delay, &c->window, r, now) && r->pushback.throttled == 0;
     struct control_report within = *r;
-    if (c->rate.per_hour != 0 && c->window.limit.tries > CONTROL_CONFIRMED) /* a probe would deliver no more */
+    bool futile = c->rate.per_hour != 0 && c->window.limit.tries > CONTROL_CONFIRMED; /* it would deliver no more */
+    if (futile || r->others_probe)
         within.ceiling = PR_MIN(r->ceiling, c->window.limit.level);
     sched_window_step(&c->window, &within, may_rise, now);
 }

@@ -14,7 +14,8 @@ struct control_report {
     struct mail_pushback pushback;
     /* Connections, of all lanes: */
     uint32_t ceiling, lent, accepted;
-    bool hungry; /* mail waits that the window has no room for */
+    bool hungry;       /* mail waits that the window has no room for */
+    bool others_probe; /* another source tries whether a confirmed limit still holds */
 };
 
 /* A number that the receiver would not let us pass, and when to try that again. */
@@ -38,6 +39,7 @@ struct control_window {
     uint32_t size;
     uint32_t proven;    /* so many have worked together for a round */
     uint32_t candidate; /* is proven at the end of this round */
+    uint32_t turned_at; /* where a refusal last ended the way back from a loss */
     uint32_t round_ok;
     uint32_t ok;   /* since `changed` */
     bool raised;   /* since the last refusal */
@@ -46,7 +48,8 @@ struct control_window {
     bool by_delay; /* more connections have made the replies slower */
     bool punished; /* it has not recovered from a loss that followed a probe */
     bool punished_before;
-    enum delay_stage trial; /* control_delay.c has chosen the size; a refusal ends that */
+    bool fell;                  /* far, since `turned_at` */
+    enum delay_stage trial : 8; /* control_delay.c has chosen the size; a refusal ends that */
     pr_mono changed, round_since;
     struct control_mark limit;
     struct control_mark dip; /* below what was proven; it becomes the limit if it lasts */

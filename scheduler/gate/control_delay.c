@@ -194,8 +194,8 @@ static void watch(struct control_delay *d, struct control_window *w, const struc
         note_usual(d, w, r->pushback.busy);
     } else if (d->sample.excess >= enough(d) && r->hungry && w->size > 1) {
         d->search = (struct delay_search){.from = w->size, .slow_mean = mean_of(&d->sample), .began = now};
-        if (!w->by_delay && d->quick_at <= EARLY && d->weight < SAMPLE_MAX)
-            try_with(d, w, DELAY_LOWEST, PR_MIN(d->quick_at, w->size) / 2, now);
+        if (!w->by_delay && d->weight < SAMPLE_MAX)
+            try_with(d, w, DELAY_LOWEST, PR_MIN(PR_MIN(d->quick_at, w->size), (uint32_t)EARLY) / 2, now);
         else
             try_with(d, w, DELAY_BACK, PR_MIN(d->quick_at, w->size), now);
     } else if (d->sample.excess >= enough(d)) {

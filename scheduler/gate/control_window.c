@@ -15,6 +15,7 @@ enum {
     MESSAGES_PER_PROBE = 1500,
     LONG_KNOWN = 10, /* tries */
     MESSAGES_PER_CONNECTION = 100,
+    STRAYS_MAX = 2, /* refusals in a row that may be accidents */
     DIP_FIRST_MS = 2 * SECOND_MS,
     DIP_LASTS_MS = 10 * 60 * SECOND_MS,
     DIP_UNTRIED_MS = 60 * SECOND_MS,
@@ -75,12 +76,14 @@ static void note_loss(struct control_window *w, pr_mono now)
     /* A block of new connections shows only when the open ones have ended. */
     uint64_t within_ms = w->ok / w->size <= MESSAGES_PER_CONNECTION ? 4 * AFTER_PROBE_MS : AFTER_PROBE_MS;
     w->punished = w->punished || (w->limit.level != 0 && pr_mono_since(now, w->limit.at) < within_ms);
+    w->fell = true;
 }
 
 static void meet_dip(struct control_window *w, uint32_t level, pr_mono now)
 {
     struct control_mark *dip = &w->dip;
-    if (dip->tries > 2 || (level < dip->level && level <= w->proven / 2)) /* more than a stray refusal */
+    bool deep = level <= w->proven / 2 || level + STRAYS_MAX < w->proven;
+    if (dip->tries > STRAYS_MAX || (level < dip->level && deep))
         note_loss(w, now);
     if (dip->level == 0)
         *dip = (struct control_mark){.at = now};
@@ -99,11 +102,26 @@ static void meet_dip(struct control_window *w, uint32_t level, pr_mono now)
     *dip = (struct control_mark){0};
 }
 
+/* The limit has fallen, and the receiver punishes excess: each way back would end in the next block. A host that comes
+ * and goes also refuses the second connection, so that says little. */
+static bool turns_again(struct control_window *w, uint32_t level, pr_mono now)
+{
+    if (!w->raised || level <= w->dip.level || pr_mono_since(now, w->changed) >= AFTER_PROBE_MS ||
+        (level == 1 && w->proven > 3))
+        return false;
+    bool again = w->fell && level == w->turned_at;
+    w->turned_at = level;
+    w->fell = false;
+    return again;
+}
+
 void sched_window_refused(struct control_window *w, uint32_t level, pr_mono now)
 {
     level = PR_MAX(level, 1U);
     if (level >= w->size)
         return;
+    if (level < w->proven && turns_again(w, level, now))
+        w->proven = level;
     if (w->size > w->proven)
         meet_limit(w, PR_MAX(level, w->proven), now);
     if (level < w->proven)

@@ -37,9 +37,9 @@ struct pace {
 /* A receiver's limit for all sources together (gate_network.c). */
 struct site_network {
     struct control_window *window; /* NULL: there is no sign of one */
-    uint32_t witnesses;
-    uint32_t shared_limit, scout; /* that several sources have met, and the id of the path that met it first */
-    pr_mono witnessed_at, worked_at;
+    uint32_t witnesses, refused_at; /* connections at the last refusal */
+    uint32_t shared_limit, scout; /* that several sources have met, and the id of the path that probes it */
+    pr_mono witnessed_at, worked_at, turn_until;
 };
 
 /* Paths whose controllers have found a limit (gate_learned.c). */
@@ -264,6 +264,8 @@ bool sched_path_at_rate(const struct path *p, pr_mono now);
 uint32_t sched_site_allows(const struct site *s);
 uint32_t sched_network_limit(const struct site *s); /* 0: none */
 /* The path's limit may have changed; `before` is what it was. */
+/* If the probe of this path is due and no other runs, it takes the turn. */
+bool sched_network_others_probe(struct path *p, pr_mono now);
 void sched_network_compare(struct path *p, const struct control_mark *before, pr_mono now);
 void sched_network_count(struct path *p, pr_mono now);
 void sched_network_before_probe(struct path *p, pr_mono now);

@@ -97,6 +97,7 @@ enum field {
     SPAN_MS,
     NETWORK,
     PUNISHED,
+    DIP,
     FIELD_NR
 };
 
@@ -104,7 +105,7 @@ static void write_row(struct gate *g, const struct path *p)
 {
     const struct control *c = &p->control;
     const struct control_limits l = sched_control_limits(c);
-    const struct control_mark *m = c->window.dip.level != 0 && !c->window.punished ? &c->window.dip : &c->window.limit;
+    const struct control_mark *m = c->window.limit.level == 0 ? &c->window.dip : &c->window.limit;
     const uint64_t fields[FIELD_NR] = {[WRITTEN] = g->now.wall.ms,
                                        [EVIDENCE_AT] = p->learned->evidence_at.ms,
                                        [CONNECTIONS] = m->level,
@@ -116,7 +117,8 @@ static void write_row(struct gate *g, const struct path *p)
                                        [PER_HOUR] = c->rate.rises > 0 ? c->rate.settled : l.per_hour,
                                        [SPAN_MS] = c->rate.span_ms,
                                        [NETWORK] = sched_network_limit(p->site),
-                                       [PUNISHED] = c->window.punished_before};
+                                       [PUNISHED] = c->window.punished_before,
+                                       [DIP] = c->window.dip.level};
     struct pr_buf value = {0};
     pr_buf_len16(&value, pr_buf_slice(&p->learned->evidence));
     for (size_t i = 0; i < FIELD_NR; i++)
@@ -153,6 +155,8 @@ static void restore(struct control *c, const uint64_t *f, uint64_t age_ms, pr_mo
             .owed = age_ms < f[HOLD_MS] + f[OWED] * CONTROL_MS_PER_OWED ? (uint16_t)f[OWED] : 0,
             .until = pr_mono_add(now, PR_MAX(f[HOLD_MS] - PR_MIN(f[HOLD_MS], age_ms), (uint64_t)SETTLE_MS))};
         c->window.size = c->window.proven = PR_MAX(c->window.limit.level, 1U);
+        if (f[DIP] != 0)
+            c->window.size = (uint32_t)PR_MIN(f[DIP], (uint64_t)c->window.size);
         c->window.raised = false;
         c->window.punished_before = f[PUNISHED] != 0;
         c->window.by_delay = f[BY_DELAY] != 0;

@@ -25,9 +25,13 @@ void sched_network_set(struct site *s, uint32_t connections, pr_mono now)
         s->network.window = pr_new(struct control_window);
         sched_window_init(s->network.window, UINT32_MAX, now);
     }
-    sched_window_refused(s->network.window, connections, now);
-    if (s->network.window->limit.owed != 0)
-        s->network.window->limit.owed = MESSAGES_PER_PROBE;
+    struct control_window *w = s->network.window;
+    if (connections < w->limit.level - w->limit.level / 4) /* earlier refusals do not confirm this one */
+        sched_window_init(w, w->size, now);
+    sched_window_refused(w, connections, now);
+    s->network.refused_at = w->size;
+    if (w->limit.owed != 0)
+        w->limit.owed = MESSAGES_PER_PROBE;
 }
 
 /* A host may greet a connection and refuse it later. */
@@ -89,14 +93,31 @@ void sched_network_after_probe(struct path *p, bool passed, pr_mono now)
 /* A source that is blocked counts only once. */
 static bool completes_evidence(struct site_network *n, struct path *p, pr_mono now)
 {
-    if (p->witnessed || (p->working > 0 && p->control.window.dip.tries < 2))
+    if (p->site->n_paths < 2 || p->witnessed || (p->working > 0 && p->control.window.dip.tries < 2))
         return false;
     p->witnessed = true;
     if (pr_mono_since(now, n->witnessed_at) >= WITNESSES_WITHIN_MS)
         n->witnesses = 0;
     n->witnessed_at = now;
-    n->witnesses = (n->witnesses + 1) % PR_MIN(PR_MAX(p->site->n_paths, 2U), (uint32_t)WITNESSES);
+    n->witnesses = (n->witnesses + 1) % PR_MIN(p->site->n_paths, (uint32_t)WITNESSES);
     return n->witnesses == 0;
+}
+
+/* An outage looks like a very low limit. One by one, hundreds of sources would take hours to get back from it, so the
+ * steps grow with the distance from the last refusal. */
+static void grow(struct site *s, uint32_t ok, pr_mono now)
+{
+    enum { STEP_SHARE = 4 };
+    struct control_window *w = s->network.window;
+    uint32_t before = w->size, step = (before - s->network.refused_at) / STEP_SHARE, limit = sched_network_limit(s);
+    uint32_t changing_hands = limit == 0 || before < limit ? step / 2 : 0;
+    const struct control_report r = {
+        .ok = ok, .ceiling = UINT32_MAX, .accepted = s->working + changing_hands, .hungry = true};
+    sched_window_step(w, &r, true, now);
+    if (w->size > before)
+        w->size = PR_MAX(w->size, PR_MIN(before + step, limit == 0 ? UINT32_MAX : limit));
+    if (sched_network_limit(s) == 0 && w->size > PR_MIN(s->windows, (uint64_t)s->connections))
+        drop(&s->network);
 }
 
 void sched_network_report(struct path *p, uint32_t ok, bool refused, pr_mono now)
@@ -115,22 +136,45 @@ void sched_network_report(struct path *p, uint32_t ok, bool refused, pr_mono now
         if (works(s, now) && (probed || (!at_own_limit && completes_evidence(n, p, now))))
             sched_network_set(s, probed ? w->size - 1 : accepted_at(s), now);
     } else if (w != NULL) {
-        const struct control_report r = {.ok = ok, .ceiling = UINT32_MAX, .accepted = s->working, .hungry = true};
-        sched_window_step(w, &r, true, now);
-        if (sched_network_limit(s) == 0 && w->size > PR_MIN(s->windows, (uint64_t)s->connections))
-            drop(n);
+        grow(s, ok, now);
     }
 }
 
 /* ---- the same limit for each source ---- */
 
-static void probe_all_at(struct site *s, uint32_t level)
+/* A success may be an accident too. If it is not, these pass it on. */
+static void probe_more_at(struct site *s, uint32_t level)
 {
-    for (struct pr_list *it = s->paths.next; it != &s->paths; it = it->next) {
+    unsigned left = WITNESSES;
+    for (struct pr_list *it = s->paths.next; left > 0 && it != &s->paths; it = it->next) {
         struct control_window *w = &pr_list_entry(it, struct path, of_site)->control.window;
-        if (w->limit.level == level && !w->punished_before)
-            w->limit = (struct control_mark){.level = level, .tries = w->limit.tries};
+        if (w->limit.level != level || w->limit.until.ms == 0 || w->punished_before)
+            continue;
+        w->limit = (struct control_mark){.level = level, .tries = w->limit.tries};
+        left--;
     }
+}
+
+/* Sources take turns, because a receiver may block each one that probes. That shows only when connections end. */
+bool sched_network_others_probe(struct path *p, pr_mono now)
+{
+    enum { TURN_MS = 240 * 1000, UNUSED_MS = 3600 * 1000 };
+    struct site_network *n = &p->site->network;
+    const struct control_window *w = &p->control.window;
+    const struct control_mark *m = &w->limit;
+    if (m->tries <= CONTROL_CONFIRMED || m->until.ms == 0 || w->by_delay)
+        return false;
+    if (n->shared_limit == 0 || pr_mono_since(now, n->turn_until) >= UNUSED_MS)
+        n->shared_limit = m->level;
+    if (m->level != n->shared_limit)
+        return false;
+    if (w->punished || w->punished_before)
+        n->turn_until.ms = PR_MAX(n->turn_until.ms, w->punished ? now.ms + TURN_MS : m->until.ms);
+    if (now.ms >= n->turn_until.ms && w->size == m->level && sched_mark_due(m, now)) {
+        n->scout = p->id;
+        n->turn_until = pr_mono_add(now, TURN_MS);
+    }
+    return p->id != n->scout;
 }
 
 /* One source is enough to find out whether a new limit was an accident. */
@@ -138,15 +182,14 @@ void sched_network_compare(struct path *p, const struct control_mark *before, pr
 {
     struct site_network *n = &p->site->network;
     struct control_mark *m = &p->control.window.limit;
-    if (before->level != 0 && m->level == 0 && before->level == n->shared_limit) {
-        probe_all_at(p->site, n->shared_limit);
-        n->shared_limit = 0;
+    if (before->level != 0 && m->level == 0 && (before->level == n->shared_limit || before->until.ms == 0)) {
+        probe_more_at(p->site, before->level);
     } else if (m->level == 0 || m->at.ms == before->at.ms || m->tries > CONTROL_CONFIRMED) {
         return;
-    } else if (n->shared_limit == 0) {
+    } else if (n->shared_limit == 0 || p->id == n->scout) {
         n->shared_limit = m->level;
         n->scout = p->id;
-    } else if (m->level == n->shared_limit && p->id != n->scout) {
+    } else if (m->level == n->shared_limit) {
         m->tries = CONTROL_CONFIRMED;
         sched_mark_failed(m, 0, now);
     }

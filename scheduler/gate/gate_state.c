@@ -152,13 +152,15 @@ static struct control_report report_of(const struct path *p, const struct gate_w
 static void control(struct gate *g, struct path *p, const struct gate_want *w)
 {
     struct control *c = &p->control;
-    const struct control_report r = report_of(p, w);
+    struct control_report r = report_of(p, w);
+    r.others_probe = r.hungry && sched_network_others_probe(p, g->now.mono);
     const struct control_limits before = sched_control_limits(c);
     uint32_t per_hour = c->rate.per_hour;
     const struct control_mark limit = c->window.limit;
     sched_control_step(c, &r, g->now.mono);
     sched_network_compare(p, &limit, g->now.mono);
-    sched_network_report(p, r.ok, w->pushback.refused > 0 || (w->site_failures > 0 && (p->accepted == 0 || !sched_path_works(p, g->now.mono))), g->now.mono);
+    bool shut_out = p->accepted == 0 || (p->accepted == 1 && p->streak > 1) || !sched_path_works(p, g->now.mono);
+    sched_network_report(p, r.ok, w->pushback.refused > 0 || (w->site_failures > 0 && shut_out), g->now.mono);
     const struct control_limits after = sched_control_limits(c);
     if (c->rate.per_hour != per_hour || after.per_connection != before.per_connection)
         sched_path_relimit(g, p);

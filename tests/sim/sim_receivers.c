@@ -2,9 +2,11 @@
  * with kills of the gate and of deliverers. The share of the capacity counts from the first connection; refusals count
  * on the last day.
  *
- *   sim_receivers [--from SEED] [--seeds N] [--sources MOST] [--first SECONDS] [--trace SECONDS]
+ *   sim_receivers [--from SEED] [--seeds N] [--sources MOST] [--least SOURCES]
+ *                 [--first SECONDS] [--outage SECONDS] [--trace SECONDS]
  *
- * --first ends each world so soon, to show how quickly it is learned. */
+ * --first ends each world so soon, to show how quickly it is learned. With --outage the receiver takes no new
+ * connection for so long in each mailing; its capacity meanwhile is what the open ones deliver. */
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -14,7 +16,7 @@
 enum { DAYS = 3, DAY_MS = 24 * HOUR_MS, KILL_EVERY_S = 1200, LARGE_EVERY = 25 };
 
 struct options {
-    uint64_t from, seeds, sources, first, trace;
+    uint64_t from, seeds, sources, least, first, outage, trace;
 };
 
 struct outcome {
@@ -45,7 +47,7 @@ static struct outcome run_world(const struct options *o, uint64_t seed)
     struct host *h = pr_new(struct host);
     uint64_t sources = draw_sources(seed, &rng);
     uint32_t deliverers = seed % LARGE_EVERY == 0 ? DELIVERERS_MAX : fleets[pr_rng_below(&rng, PR_ARRAY_LEN(fleets))];
-    host_init(h, seed, (uint32_t)PR_MIN(sources, o->sources));
+    host_init(h, seed, (uint32_t)PR_MIN(PR_MAX(sources, o->least), PR_MIN(o->sources, (uint64_t)SOURCES_MAX)));
     struct sender *s = sender_new(h, deliverers, DAY_MS);
     uint64_t seconds = (h->kind == HOST_QUOTA ? 6 * HOUR_MS
                         : h->sources >= 100   ? HOUR_MS / 3
@@ -58,8 +60,10 @@ static struct outcome run_world(const struct options *o, uint64_t seed)
         h->refusals = 0;
         sender_start(s, day * DAY_MS);
         for (uint64_t t = 1; t <= (o->first > 0 ? o->first : seconds); t++) {
+            uint64_t delivered = h->delivered;
+            h->outage = t >= seconds / 6 && t < seconds / 6 + o->outage;
             sender_run(s, day * DAY_MS + t * 1000);
-            capacity += host_capacity(h) * 1000;
+            capacity += h->outage ? (double)(h->delivered - delivered) : host_capacity(h) * 1000;
             host_tick(h);
             if (o->trace > 0 && t % o->trace == 0) {
                 printf("%llu/%llu ", (unsigned long long)day, (unsigned long long)t);
@@ -100,12 +104,14 @@ int main(int argc, char **argv)
                        : strcmp(argv[i], "--seeds") == 0   ? &o.seeds
                        : strcmp(argv[i], "--sources") == 0 ? &o.sources
                        : strcmp(argv[i], "--first") == 0   ? &o.first
+                       : strcmp(argv[i], "--least") == 0   ? &o.least
+                       : strcmp(argv[i], "--outage") == 0  ? &o.outage
                        : strcmp(argv[i], "--trace") == 0   ? &o.trace
                                                            : NULL;
         if (to == NULL || seeds_number(argv[i + 1]) == 0) {
-            (void)fputs(
-                "usage: sim_receivers [--from SEED] [--seeds N] [--sources MOST] [--first SECONDS] [--trace SECONDS]\n",
-                stderr);
+            (void)fputs("usage: sim_receivers [--from SEED] [--seeds N] [--sources MOST] [--least SOURCES] [--first "
+                        "SECONDS] [--outage SECONDS] [--trace SECONDS]\n",
+                        stderr);
             return 2;
         }
         *to = seeds_number(argv[i + 1]);

@@ -61,6 +61,8 @@ double host_capacity(const struct host *h)
 
 bool host_connect(struct host *h, uint32_t source, uint64_t now_ms)
 {
+    if (h->outage)
+        return false;
     bool excess = h->kind != HOST_SLOWING && (h->of[source].open >= h->per_source || h->open >= h->network);
     if (excess && h->kind == HOST_PUNISHING)
         h->of[source].punished_until_ms = now_ms + h->punish_ms;

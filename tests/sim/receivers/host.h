@@ -26,6 +26,7 @@ enum host_manner { AT_GREETING, BY_SILENCE, CLOSES_AT_MAIL, DEFERS_IN_WORDS, DEF
 struct host {
     struct pr_rng rng;
     enum host_kind kind;
+    bool outage; /* it takes no new connection; those that are open go on */
     enum host_manner manner;
     uint32_t sources, per_source, network, per_connection, per_hour, burst;
     uint32_t later[2]; /* values of per_source, drawn first so that they do not depend on the sender */

@@ -182,6 +182,31 @@ static void test_the_next_gate_knows_it(void **state)
     assert_int_equal(f->most, 3);
 }
 
+static void test_a_dip_does_not_replace_the_stored_limit(void **state)
+{
+    struct fixture *f = *state;
+    (void)send_to(f, "a", 6, 2);
+    new_gate(f);
+    assert_int_equal(send_to(f, "a", 7, 1).window, 6);
+    assert_int_equal(send_to(f, "a", 7, 120).window, 7);
+    assert_int_equal(f->refusals, 0);
+}
+
+static void test_a_lower_limit_with_punishment_is_learned(void **state)
+{
+    struct fixture *f = *state;
+    unsigned blocks = 0;
+    for (unsigned second = 0; second < 3600; second++) {
+        bool excess = f->slots > 4;
+        (void)send_to(f, "a", 4, 1);
+        if (excess)
+            (void)send_to(f, "a", 1, 60);
+        blocks += excess;
+    }
+    assert_in_range(blocks, 1, 4);
+    assert_int_equal(f->slots, 4);
+}
+
 static void test_the_operator_ends_the_wait(void **state)
 {
     struct fixture *f = *state;
@@ -225,6 +250,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_tarpit_is_found_and_remembered, begin, end),
         cmocka_unit_test_setup_teardown(test_one_source_confirms_the_limit_of_all, begin, end),
         cmocka_unit_test_setup_teardown(test_the_next_gate_knows_it, begin, end),
+        cmocka_unit_test_setup_teardown(test_a_dip_does_not_replace_the_stored_limit, begin, end),
+        cmocka_unit_test_setup_teardown(test_a_lower_limit_with_punishment_is_learned, begin, end),
         cmocka_unit_test_setup_teardown(test_old_and_damaged_rows_are_deleted, begin, end),
         cmocka_unit_test_setup_teardown(test_memory_is_bounded_and_ages, begin, end),
         cmocka_unit_test_setup_teardown(test_the_operator_ends_the_wait, begin, end),
