@@ -9,7 +9,7 @@
 #include "common/http/exposition.h"
 #include "common/net/problems.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/path_metrics.h"
+#include "scheduler/api/destinations/path_metrics.h"
 #include "scheduler/events/webhooks/webhooks.h"
 #include "scheduler/reputation/reputation.h"
 

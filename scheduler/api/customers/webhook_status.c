@@ -6,7 +6,7 @@
 #include "common/base/json.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/customers/reply.h"
-#include "scheduler/api/log_parts.h"
+#include "scheduler/api/log/log_parts.h"
 #include "scheduler/events/webhooks/webhooks.h"
 
 struct standing {

@@ -14,7 +14,7 @@
 #include "common/daemon/daemon_metrics.h"
 #include "tests/support/kv_mem.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/largest.h"
+#include "scheduler/api/destinations/largest.h"
 #include "scheduler/shard/admin/shard_admin.h"
 #include "tests/unit/scheduler/sched_shell.h"
 

@@ -8,7 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
 #include "tests/support/kv_mem.h"
-#include "scheduler/api/why.h"
+#include "scheduler/api/destinations/why.h"
 
 static const uint64_t hour = 3600 * 1000;
 

@@ -7,7 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
-#include "scheduler/api/why.h"
+#include "scheduler/api/destinations/why.h"
 
 static const char text[] = "hostname: mx.example.com\n"
                            "queue:\n"

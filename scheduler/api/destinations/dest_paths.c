@@ -1,4 +1,4 @@
-#include "scheduler/api/dest_paths.h"
+#include "scheduler/api/destinations/dest_paths.h"
 
 #include <stdlib.h>
 #include <string.h>

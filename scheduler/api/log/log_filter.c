@@ -1,4 +1,4 @@
-#include "scheduler/api/log_filter.h"
+#include "scheduler/api/log/log_filter.h"
 
 #include "common/base/alloc.h"
 #include "common/base/scan.h"

@@ -1,7 +1,7 @@
 /* The first rule that applies gives the explanation. The order is: operators' actions, conditions that stop all mail,
  * suspensions after failures, limits, and then normal operation. Mail of a suspended tenant or source gets an
  * additional sentence, because other mail there waits for other reasons. */
-#include "scheduler/api/why.h"
+#include "scheduler/api/destinations/why.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-#include "scheduler/api/largest.h"
+#include "scheduler/api/destinations/largest.h"
 
 #include <stdlib.h>
 

@@ -5,7 +5,7 @@
 #include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/log_parts.h"
+#include "scheduler/api/log/log_parts.h"
 #include "scheduler/events/shard_position.h"
 
 /* ---- where they stand in each shard ---- */

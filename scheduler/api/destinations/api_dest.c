@@ -10,12 +10,12 @@
 #include "common/mail/smtp/classify.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/dest_paths.h"
+#include "scheduler/api/destinations/dest_paths.h"
 #include "scheduler/api/limit_rows.h"
-#include "scheduler/api/largest.h"
+#include "scheduler/api/destinations/largest.h"
 #include "scheduler/shard/customers_node.h"
 #include "scheduler/state/suspension.h"
-#include "scheduler/api/why.h"
+#include "scheduler/api/destinations/why.h"
 
 struct destination {
     const struct silence *asked; /* as in struct why */

@@ -9,7 +9,7 @@
 #include "common/base/map.h"
 #include "common/mail/routing_key.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/largest.h"
+#include "scheduler/api/destinations/largest.h"
 
 enum {
     FLOW_COST = 128, /* to look for the first row of a flow costs as much as to read so many */

@@ -1,4 +1,4 @@
-#include "scheduler/api/log_parts.h"
+#include "scheduler/api/log/log_parts.h"
 
 #include "common/base/json.h"
 #include "scheduler/api/api.h"

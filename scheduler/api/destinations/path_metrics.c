@@ -1,9 +1,9 @@
-#include "scheduler/api/path_metrics.h"
+#include "scheduler/api/destinations/path_metrics.h"
 
 #include <inttypes.h>
 
 #include "common/base/alloc.h"
-#include "scheduler/api/dest_paths.h"
+#include "scheduler/api/destinations/dest_paths.h"
 
 enum { BOUND, WINDOW, RATE, CONNECTIONS, NETWORK, PER_CONNECTION, PER_HOUR, GAUGES };
 static const char *const gauges[GAUGES][2] = {

@@ -3,8 +3,8 @@
 #include "common/base/json.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/log_filter.h"
-#include "scheduler/api/log_parts.h"
+#include "scheduler/api/log/log_filter.h"
+#include "scheduler/api/log/log_parts.h"
 #include "scheduler/events/event_json.h"
 #include "scheduler/events/position.h"
 
