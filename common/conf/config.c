@@ -2,10 +2,10 @@
 #include "common/conf/config.h"
 
 #include "common/base/alloc.h"
+#include "common/conf/delivery/site.h"
 #include "common/conf/impl.h"
 #include "common/conf/running.h"
 #include "common/conf/shared.h"
-#include "common/conf/site.h"
 
 struct pr_config *pr_conf_new(void)
 {

@@ -1,11 +1,11 @@
 /* lookup.c - routes, limits and trusted networks. They are looked up for every message, so this uses hash tables and no
  * allocation. */
 #include "common/base/alloc.h"
+#include "common/conf/delivery/local.h"
+#include "common/conf/delivery/policy.h"
+#include "common/conf/delivery/transport.h"
 #include "common/conf/impl.h"
-#include "common/conf/local.h"
 #include "common/conf/parse/value.h"
-#include "common/conf/policy.h"
-#include "common/conf/transport.h"
 #include "common/mail/address.h"
 #include "common/mail/rewrite/alias_list.h"
 #include "common/mail/routing_key.h"

@@ -1,5 +1,5 @@
 /* note_book.h - notes: short values by key that all ingress nodes or deliverers share, such as who has passed a test.
- * The schedulers keep them (the leader of the shard a key hashes to, scheduler/storage/queue/fsm_notes.c); each ends by itself.
+ * The schedulers keep them (the leader of the shard a key hashes to, scheduler/storage/queue/apply/fsm_notes.c); each ends by itself.
  * This is the part of one lane: questions under way, answers of the last seconds, and what was learned lately. Pure.
  *
  *   ask   -> a recent answer is known: returned at once

@@ -5,7 +5,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/text.h"
-#include "common/conf/virtual.h"
+#include "common/conf/receiving/virtual.h"
 #include "common/sys/file.h"
 
 static_assert((int)TABLE_FILE_MAX == (int)PR_VIRTUAL_FILE_MAX, "a table that can be used has its domains read");

@@ -1,6 +1,6 @@
 #include "common/table/transport_search.h"
 
-#include "common/conf/transport.h"
+#include "common/conf/delivery/transport.h"
 #include "common/mail/address.h"
 
 static void add_key(struct pr_buf *keys, struct pr_slice front, struct pr_slice back)

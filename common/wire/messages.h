@@ -230,7 +230,7 @@ struct wire_part_ack {
 };
 
 /* A destination is what limits and connections belong to: the routing domain, the next hop as written in `routes`, or a
- * site or provider (common/conf/site.h). */
+ * site or provider (common/conf/delivery/site.h). */
 struct wire_demand_item {
     struct pr_slice destination;
     struct pr_slice pool;

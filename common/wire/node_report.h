@@ -24,7 +24,7 @@ struct wire_shard_report {
     uint64_t revision; /* of the record that it has applied */
     uint64_t messages, bytes;
     bool old_lanes;            /* an ingress or deliverer is connected that knows only the homes */
-    bool may_seal, may_retire; /* scheduler/shard/shard_life.c */
+    bool may_seal, may_retire; /* scheduler/shard/cluster/shard_life.c */
     bool changing;             /* a change of its members is not committed yet */
     struct wire_replica_report replicas[WIRE_REPLICAS_MAX]; /* of shard 0: the voters */
     size_t n;

@@ -7,7 +7,7 @@
 
 #include "common/base/log.h"
 #include "common/base/map.h"
-#include "common/conf/local.h"
+#include "common/conf/delivery/local.h"
 #include "deliverer/agent/order.h"
 
 struct account {

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "common/base/array.h"
-#include "common/conf/virtual.h"
+#include "common/conf/receiving/virtual.h"
 #include "common/mail/address.h"
 #include "common/mail/rewrite/alias_list.h"
 #include "common/sys/file.h"

@@ -1,7 +1,7 @@
 #include "deliverer/nexthop/site_provider.h"
 
 #include "common/base/alloc.h"
-#include "common/conf/site.h"
+#include "common/conf/delivery/site.h"
 
 static struct pr_slice host_of(const struct dlv_site_provider *p)
 {

@@ -5,7 +5,7 @@
 #ifndef PR_DELIVERER_SHELL_TLS_TABLE_H
 #define PR_DELIVERER_SHELL_TLS_TABLE_H
 
-#include "common/conf/policy.h"
+#include "common/conf/delivery/policy.h"
 #include "common/table/table.h"
 
 /* Zero it, and set the first fields; all are borrowed. */

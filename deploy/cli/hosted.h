@@ -2,7 +2,7 @@
 #ifndef PR_DEPLOY_CLI_HOSTED_H
 #define PR_DEPLOY_CLI_HOSTED_H
 
-#include "common/conf/domain_class.h"
+#include "common/conf/receiving/domain_class.h"
 
 /* domain: normalised. Foreign also if a table does not answer; that is printed. */
 enum pr_domain_class cli_listed_domain(struct pr_config *c, struct pr_slice domain);

@@ -7,7 +7,7 @@
 #define PR_INGRESS_SHELL_LOOKUPS_H
 
 #include "common/filter/access/access.h"
-#include "common/conf/virtual.h"
+#include "common/conf/receiving/virtual.h"
 #include "common/mail/rewrite/rewrite.h"
 #include "common/table/table.h"
 

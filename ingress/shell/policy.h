@@ -12,7 +12,7 @@
 #include "common/base/log.h"
 #include "common/filter/content/checks.h"
 #include "common/conf/config.h"
-#include "common/conf/virtual.h"
+#include "common/conf/receiving/virtual.h"
 #include "common/net/tls.h"
 #include "ingress/cluster/rate_rules.h"
 #include "ingress/core/session.h"

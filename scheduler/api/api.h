@@ -220,7 +220,7 @@ void sched_site_names_read(struct site_names *names, struct node *n);
 struct pr_slice sched_site_names_of(const struct site_names *names, struct pr_slice destination);
 void sched_site_names_fini(struct site_names *names);
 
-/* warmups.c: the budgets of new sources (common/conf/warmup.h), read from the store of the shards that this node leads. Clients ask all nodes.
+/* warmups.c: the budgets of new sources (common/conf/delivery/warmup.h), read from the store of the shards that this node leads. Clients ask all nodes.
  * A JSON array; [] if the source is not new. */
 void sched_api_write_warmups(struct node *n, const struct pr_config *c, const struct pr_conf_source *s, struct pr_buf *out);
 /* Number of budgets that will not grow tomorrow. */

@@ -3,7 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/map.h"
-#include "common/conf/site.h"
+#include "common/conf/delivery/site.h"
 #include "common/daemon/daemon_metrics.h"
 #include "common/sys/clock.h"
 #include "scheduler/gate/gate.h"

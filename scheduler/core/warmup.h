@@ -1,5 +1,5 @@
 /* warmup.h - the stored record of a warm-up budget: the messages that may leave from a new source on one day, for a provider, a destination
- * or the rest (common/conf/warmup.h), and how far its calendar is. The budget is lent like any quota (quota.h).
+ * or the rest (common/conf/delivery/warmup.h), and how far its calendar is. The budget is lent like any quota (quota.h).
  *
  * Owns: the text `why`. Thread: any. Errors: PR_EPARSE, PR_EVERSION from decode. */
 #ifndef PR_SCHEDULER_CORE_WARMUP_H

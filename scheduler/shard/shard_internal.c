@@ -1,8 +1,8 @@
 #include "scheduler/shard/shard_internal.h"
 
 #include "common/wire/version.h"
+#include "scheduler/shard/cluster/shard_life.h"
 #include "scheduler/shard/shard_customers.h"
-#include "scheduler/shard/shard_life.h"
 
 void sched_shard_fatal(struct shard *s, const char *text)
 {

@@ -1,4 +1,4 @@
-/* What ingress nodes and deliverers have learned (scheduler/storage/queue/fsm_notes.c). Notes are gathered for a moment, because none of them is urgent, and one
+/* What ingress nodes and deliverers have learned (scheduler/storage/queue/apply/fsm_notes.c). Notes are gathered for a moment, because none of them is urgent, and one
  * command with them is on its way at a time. Until it is applied, questions are answered from here. What is lost with a
  * leader is told again by the ingress nodes (common/notes/note_book.h). Deliverers hear only what is stored, and tell a note
  * again until they do (deliverer/shell/link/notes.h). */

@@ -4,11 +4,11 @@
 #include "scheduler/shard/limits/shard_schedules.h"
 #include "scheduler/shard/limits/shard_stops.h"
 #include "scheduler/shard/limits/shard_warmup.h"
+#include "scheduler/shard/mail/shard_jobs.h"
+#include "scheduler/shard/mail/shard_repeat.h"
 #include "scheduler/shard/reports/shard_reports.h"
 #include "scheduler/shard/shard_demand.h"
-#include "scheduler/shard/shard_jobs.h"
 #include "scheduler/shard/shard_quarantine.h"
-#include "scheduler/shard/shard_repeat.h"
 #include "scheduler/shard/shard_stats.h"
 
 /* clang-format off */

@@ -9,10 +9,10 @@
 
 #include "common/base/alloc.h"
 #include "common/sys/in_hand.h"
+#include "scheduler/shard/mail/shard_repeat.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_parts.h"
-#include "scheduler/shard/shard_repeat.h"
 
 enum work_kind { WORK_COMMAND = 1, WORK_MESSAGE, WORK_TOKEN };
 enum stage_of_message { STAGE_JOB, STAGE_RESULT }; /* success at one stage proves nothing about the other */

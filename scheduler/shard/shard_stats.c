@@ -1,10 +1,10 @@
 #include "scheduler/shard/shard_stats.h"
 
 #include "common/daemon/daemon_metrics.h"
+#include "scheduler/shard/cluster/shard_life.h"
+#include "scheduler/shard/cluster/shard_planner.h"
 #include "scheduler/shard/shard_clock.h"
-#include "scheduler/shard/shard_life.h"
 #include "scheduler/shard/shard_parts.h"
-#include "scheduler/shard/shard_planner.h"
 #include "scheduler/state/stop_book.h"
 #include "scheduler/storage/queue/dictionary_rows.h"
 

@@ -1,7 +1,7 @@
 #include "scheduler/shard/shard_timing.h"
 
 #include "common/base/alloc.h"
-#include "common/conf/schedules.h"
+#include "common/conf/delivery/schedules.h"
 #include "common/wire/envelope_timing.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_damage.h"

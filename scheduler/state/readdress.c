@@ -3,7 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/base/arena.h"
 #include "common/base/map.h"
-#include "common/conf/virtual.h"
+#include "common/conf/receiving/virtual.h"
 #include "common/mail/address.h"
 #include "common/table/ask.h"
 

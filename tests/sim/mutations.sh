@@ -89,7 +89,7 @@ change "writes of the log are not synced" scheduler/storage/raftlog/disk_segment
     'open_named(d, name, 0, &ret->fd);
     if (err == 0)
         return finish' unit_raftlog_test_disk
-change "250 before the commit" scheduler/shard/shard_enqueue.c \
+change "250 before the commit" scheduler/shard/mail/shard_enqueue.c \
     '    if (sched_shard_propose(s, &c, &enqueue_ops, &w) != 0) {' \
     '    sched_shard_acknowledge(s, &(struct shard_asker){asker->peer, asker->token, 0}, WIRE_ACK_OK, c.enqueue.msg_id);
     if (sched_shard_propose(s, &c, &enqueue_ops, &w) != 0) {'
@@ -116,16 +116,16 @@ change "further shards use older deliverers" scheduler/bus/bus_shards.c 'shard >
 change "keys stay with the homes" common/wire/key_owners.c 'owner = shard;' '' sim_keys
 change "the former owner of a key is not asked" common/wire/key_owners.c 'moving ? owner_in' 'moving && hash == 0 ? owner_in' sim_keys
 change "a move of keys ends before all shards know of it" scheduler/member/key_moves.c 'revision < k->since' 'revision == 0' sim_keys
-change "a shard disowns a key that it still takes" scheduler/shard/shard_elsewhere.c 'return may_take ||' 'return (may_take && s == NULL) ||' sim_keys
-change "a key is taken from an outdated ingress" scheduler/shard/shard_elsewhere.c 'it->owners_since == owners_of(s)->since' 'true' sim_keys
-change "tokens are not looked up" scheduler/storage/queue/fsm_enqueue.c 'token ? pr_dedup_find(&f->dedup, &e->token) : NULL' 'NULL'
-change "jobs leave before their ISSUE is committed" scheduler/shard/shard_jobs.c \
+change "a shard disowns a key that it still takes" scheduler/shard/mail/shard_elsewhere.c 'return may_take ||' 'return (may_take && s == NULL) ||' sim_keys
+change "a key is taken from an outdated ingress" scheduler/shard/mail/shard_elsewhere.c 'it->owners_since == owners_of(s)->since' 'true' sim_keys
+change "tokens are not looked up" scheduler/storage/queue/apply/fsm_enqueue.c 'token ? pr_dedup_find(&f->dedup, &e->token) : NULL' 'NULL'
+change "jobs leave before their ISSUE is committed" scheduler/shard/mail/shard_jobs.c \
     '        pr_unreachable();' \
     '        pr_unreachable();
     sched_shard_send_job(s, issue);'
-change "a result that was partly delivered counts as none" scheduler/shard/shard_results.c \
+change "a result that was partly delivered counts as none" scheduler/shard/mail/shard_results.c \
     'w.n_open == w.n_aborted' 'w.n_pending == w.n_aborted'
-change "a lease that could not be released is forgotten" scheduler/shard/shard_repeat.c '.failed = failed}' '.failed = false ? failed : NULL}'
+change "a lease that could not be released is forgotten" scheduler/shard/mail/shard_repeat.c '.failed = failed}' '.failed = false ? failed : NULL}'
 change "members of the gate overwrite each other" scheduler/shard/limits/shard_members.c \
     '        add_member(out, sched_shard_holder(' \
     '        if (out->len == 0 && n == 0)
@@ -146,7 +146,7 @@ change "a small flow is counted like a full page" scheduler/core/internal.h 'SCH
 change "a busy log removes files that it soon needs" scheduler/storage/raftlog/disk_keeper.c '? DISK_SPARES_BUSY :' '? DISK_SPARES :' unit_raftlog_test_disk
 change "a log that rests keeps all its files" scheduler/storage/raftlog/disk_keeper.c 'if (d->n_spares > DISK_SPARES)' 'if (d->n_spares > DISK_SPARES_BUSY)' unit_raftlog_test_disk
 change "the stage keeps all flows" scheduler/storage/store/stage.c 'cf == KV_META || cf == KV_LEASE' 'cf == KV_META || cf == KV_FLOW || cf == KV_LEASE' unit_store_test_stage
-change "a destination with mail is forgotten" scheduler/storage/queue/fsm_flow.c '*ret = w->rows > 0;' '*ret = false;' unit_queue_test_fsm_admin
+change "a destination with mail is forgotten" scheduler/storage/queue/apply/fsm_flow.c '*ret = w->rows > 0;' '*ret = false;' unit_queue_test_fsm_admin
 change "a connection for one message stays while places are scarce" deliverer/core/dest.c 'l->scarce_until = pr_mono_add(now, l->o.idle_ms);' '' unit_deliverer_test_ways
 change "a destination with more mail loses its connection" deliverer/core/dest.c 'dlv_credit_backlog(job->dest) <= 1' 'dlv_credit_backlog(job->dest) <= 9' unit_deliverer_test_ways
 change "a destination that had mail lately loses its connection" deliverer/core/dest.c 'job->dest->received == 1 && ' '' unit_deliverer_test_ways
@@ -158,7 +158,7 @@ change "a job is sent without its content" deliverer/core/job.c 'dlv_way_lacking
 change "a content that does not come is not asked for again" deliverer/core/dest.c 'job->ask_again = pr_mono_add(now, FETCH_AGAIN_MS);' 'job->ask_again.ms = UINT64_MAX;' unit_deliverer_test_ways
 change "a connection loses its place while the content comes" deliverer/core/dest.c 'conn->since) < FETCH_AGAIN_MS;' 'conn->since) == UINT64_MAX;' unit_deliverer_test_ways
 change "the log grows while its flush is behind" scheduler/storage/raft/raft_flush.c 'h->applied_bytes >= h->settings.unflushed_bytes &&' 'false &&' unit_raft_test_raft_group
-change "other mail pushes a request's token out" scheduler/storage/queue/fsm_enqueue.c 'first == NULL && e->request_row ?' 'false ?' unit_queue_test_requests
+change "other mail pushes a request's token out" scheduler/storage/queue/apply/fsm_enqueue.c 'first == NULL && e->request_row ?' 'false ?' unit_queue_test_requests
 change "white space stays before the end of a line" common/mailauth/dkim/canon.c "equals(octets_at(p + 2), '\\n')" "equals(octets_at(p + 2), 0)" unit_dkim_test_canon
 change "the loans of a silent shard never end" scheduler/core/quota_keeper.c 'b->silent ? QUOTA_LOAN_MS :' 'b->silent ? 9 * QUOTA_LOAN_MS :' sim_quotas
 change "a new keeper waits for a dead shard for ever" scheduler/core/quota_keeper.c 'return pr_mono_add(k->since, QUOTA_LOAN_MS);' 'return pr_mono_add(k->since, UINT32_MAX);' sim_quotas
@@ -182,7 +182,7 @@ change "mail waits for the majority of shard 0" scheduler/state/freshness.c 'ret
 change "a moved entry takes a newer one along" scheduler/storage/queue/suppress_row.c '!(overrules(gone, &e) && overrules(&e, gone))' '!overrules(&e, gone)' unit_queue_test_suppress
 change "one node restores everything" scheduler/member/restored.c 'load[i] < load[at] ? i : at' 'load[i] < load[at] ? 0 : at' unit_scheduler_test_restored
 change "a wrong clock is not outvoted" scheduler/core/queue_clock.c '{agree(own, median) ? own : median,' '{own,' unit_scheduler_test_queue_clock
-change "an unreadable body is taken for deleted" scheduler/shard/shard_unread.c 'if (records == PR_ENOTFOUND)' 'if (records == PR_ENOTFOUND || records == 0)' sim_cluster --bystander --trouble disk-file
+change "an unreadable body is taken for deleted" scheduler/shard/mail/shard_unread.c 'if (records == PR_ENOTFOUND)' 'if (records == PR_ENOTFOUND || records == 0)' sim_cluster --bystander --trouble disk-file
 change "each failure of a bad sender is the site's" deliverer/core/charges.c '{0, BLAME_ALL, BLAME_ALL, DLV_CHARGES_INDEPENDENT,' '{0, 0, 0, 1,' sim_cluster --bystander --trouble sender
 change "each failure of a bad domain is the site's" deliverer/core/charges.c '{0, BLAME_ALL, BLAME_ALL, DLV_CHARGES_INDEPENDENT,' '{0, 0, 0, 1,' sim_cluster --bystander --trouble domain
 change "one customer's block stops the site" deliverer/core/charges.c 'claim->wide && claim->domains > 1' 'false' sim_cluster --bystander --trouble customer-block
@@ -190,7 +190,7 @@ change "a block by all customers does not stop the source" deliverer/core/charge
 change "the cause of a back-off renews it" common/mail/smtp/blame.c 'q->threshold + known' 'q->threshold + (known && false)' unit_mail_test_blame
 change "homes close while an old lane is connected" scheduler/member/shard_count.c '(sched_plan_has_old_lanes(p))' '(false)' unit_scheduler_test_shard_count
 change "a shard closes before another has opened" scheduler/member/shard_count.c 'r->revision >= p->c.places[shard].life_since' 'r->revision > 0' unit_scheduler_test_shard_count
-change "a shard is sealed while bounces need its log" scheduler/shard/shard_life.c '&& !may_have_origins(s)' '&& (may_have_origins(s) || true)' unit_scheduler_test_shard_life
+change "a shard is sealed while bounces need its log" scheduler/shard/cluster/shard_life.c '&& !may_have_origins(s)' '&& (may_have_origins(s) || true)' unit_scheduler_test_shard_life
 
 # bystander TROUBLE NAME FILE FROM TO: unrelated mail must suffer from that trouble, or the operator not be told of it
 bystander() { change "$2" "$3" "$4" "$5" sim_cluster --bystander --trouble "$1" --seeds 3; }
@@ -201,7 +201,7 @@ bystander port-rejects "a deliverer that has failed never probes" deliverer/core
 bystander resolver-silent "mail waits for one deliverer's resolver" scheduler/core/site_book.c '->asked, SITE_LATE_MS)' '->asked, SITE_AGAIN_MS)'
 bystander deliverer-link "no node passes frames on" scheduler/bus/relay.c 'address == NULL || pr_map' 'address != NULL || pr_map'
 bystander ingress-link "an ingress takes no detour" common/link/link.c 'while (detour_step(l, now))' 'while (role->renews && detour_step(l, now))'
-bystander scheduler-link "a silent member is not named" scheduler/shard/shard_cluster.c '    name_silent_members(s);' '    (void)name_silent_members;'
+bystander scheduler-link "a silent member is not named" scheduler/shard/cluster/shard_cluster.c '    name_silent_members(s);' '    (void)name_silent_members;'
 change "a lone deliverer blames destinations for its own failure" deliverer/core/reach.c '    return DLV_FAULT_OWN;' '    return DLV_FAULT_SITE;' unit_deliverer_test_reach
 change "urgent sources wait in line" scheduler/gate/gate_site.c '{urgent, for_urgent}' '{urgent_with_turn, for_urgent}' unit_scheduler_test_gate_site
 change "an idle connection keeps its place" deliverer/core/gate.c 'd->idle_ms = g->idle_ms;' '' unit_deliverer_test_lane_gate
@@ -232,11 +232,11 @@ place "nodes take any partners" placement.c '(UINT32_MAX - shared)' 'shared'
 place "leaders are not evened out" placement_leaders.c 'while (even_out(l))' 'while (false && even_out(l))'
 place "all replicas are rebuilt at once" placement.c 'if (copies && v->incoming[to] >= PLAN_INCOMING_MAX)' 'if (false)'
 change "a member without a pod does not stop evictions" scheduler/member/eviction.c '>= pods)' '>= UINT32_MAX)' unit_scheduler_test_eviction
-dictionary() { change "$1" scheduler/storage/queue/fsm_dictionary.c "$2" "$3"; }
+dictionary() { change "$1" scheduler/storage/queue/apply/fsm_dictionary.c "$2" "$3"; }
 dictionary "a chunk is stored without its dictionary" '*status = FSM_NO_DICTIONARY;' '*status = FSM_OK;'
 dictionary "a dictionary in use is removed" 'u->chunks > 0 || u->keep_ms' 'u->keep_ms'
 dictionary "a message that has gone still counts" 'u.chunks--;' ''
 dictionary "an unused dictionary stays" 'u->reap_minute >= key_minute(pr_fsm_time(f))' 'u->reap_minute >= 2'
-change "an old deliverer gets packed mail" scheduler/shard/shard_jobs.c 'unpacks = lane->level >= WIRE_LEVEL_PACKING' 'unpacks = lane->level > 0'
+change "an old deliverer gets packed mail" scheduler/shard/mail/shard_jobs.c 'unpacks = lane->level >= WIRE_LEVEL_PACKING' 'unpacks = lane->level > 0'
 change "tenants share dictionaries" ingress/core/scope.c 'pr_buf_len32(out, tenant);' ''
 exit $bad

@@ -15,7 +15,7 @@
 #include "common/wire/version.h"
 #include "ingress/cluster/handover.h"
 #include "scheduler/member/key_moves.h"
-#include "scheduler/shard/shard_elsewhere.h"
+#include "scheduler/shard/mail/shard_elsewhere.h"
 
 enum { HOMES = 3, SHARDS = 7, INGRESSES = 3, OLD = 0, LEVEL_OF_0_2 = 9, KEYS = 150, UPLOADS = 8 };
 enum { PATIENCE_S = 30, LAG_MAX_S = 1200, FAULTS_S = 3600, CALM_S = 3 * 700, SAMPLES = 700 };

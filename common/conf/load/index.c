@@ -1,8 +1,8 @@
 /* index.c - builds the maps of lookup.c, and completes entries from those that they inherit from. */
+#include "common/conf/delivery/local.h"
+#include "common/conf/delivery/route_options.h"
+#include "common/conf/delivery/schedules.h"
 #include "common/conf/impl.h"
-#include "common/conf/local.h"
-#include "common/conf/route_options.h"
-#include "common/conf/schedules.h"
 #include "common/mail/address.h"
 #include "common/mail/site.h"
 

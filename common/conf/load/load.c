@@ -13,7 +13,7 @@
 
 #include "common/base/text.h"
 #include "common/conf/impl.h"
-#include "common/conf/local.h"
+#include "common/conf/delivery/local.h"
 #include "common/conf/load.h"
 #include "common/conf/load/parts.h"
 #include "common/conf/schema/schema.h"

@@ -2,8 +2,8 @@
  * checked, shown, compared and reloaded like all others. What the configuration says itself goes first, value by value. */
 #include "common/base/embedded.h"
 #include "common/base/text.h"
+#include "common/conf/delivery/site.h"
 #include "common/conf/impl.h"
-#include "common/conf/site.h"
 #include "common/mail/address.h"
 
 extern const struct pr_embedded pr_conf_providers_yaml;

@@ -11,7 +11,7 @@
 #include "common/base/assert.h"
 #include "common/base/suggest.h"
 #include "common/conf/impl.h"
-#include "common/conf/transport.h"
+#include "common/conf/delivery/transport.h"
 #include "common/conf/parse/yaml_tree.h"
 #include "common/mail/address.h"
 

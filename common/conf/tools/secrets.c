@@ -8,7 +8,7 @@
 #include "common/base/array.h"
 #include "common/conf/impl.h"
 #include "common/conf/load.h"
-#include "common/conf/route_options.h"
+#include "common/conf/delivery/route_options.h"
 #include "common/conf/schema/schema.h"
 #include "common/conf/parse/value.h"
 

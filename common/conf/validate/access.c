@@ -1,7 +1,7 @@
 /* access.c - checks restriction lists. A rule that would open a relay is reported with its line and a correction. */
 #include "common/base/alloc.h"
 #include "common/conf/conditions.h"
-#include "common/conf/overrides.h"
+#include "common/conf/receiving/overrides.h"
 #include "common/conf/validate/check.h"
 
 struct listed_rule {

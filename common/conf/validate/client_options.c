@@ -1,6 +1,6 @@
 /* client_options.c - checks the TLS files and logins of `delivery`, and the options that routes have in their place. */
 #include "common/base/alloc.h"
-#include "common/conf/transport.h"
+#include "common/conf/delivery/transport.h"
 #include "common/conf/validate/check.h"
 
 static void check_pair(const struct conf_check *k, const char *of_certificate, const char *of_key, const void *element)

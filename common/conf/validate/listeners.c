@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/domain_class.h"
+#include "common/conf/receiving/domain_class.h"
 #include "common/conf/validate/check.h"
 #include "common/conf/parse/value.h"
 #include "common/mail/address.h"

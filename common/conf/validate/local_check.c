@@ -2,7 +2,7 @@
 #include <pwd.h>
 #include <sys/un.h>
 
-#include "common/conf/local.h"
+#include "common/conf/delivery/local.h"
 #include "common/conf/validate/check.h"
 
 static void check_tables(const struct conf_check *k, const char *path, const struct pr_conf_names *list)

@@ -2,7 +2,7 @@
  * from a more general entry. */
 #include "common/base/alloc.h"
 #include "common/conf/validate/check.h"
-#include "common/conf/transport.h"
+#include "common/conf/delivery/transport.h"
 
 /* ---- limits ---- */
 

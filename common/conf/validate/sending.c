@@ -3,9 +3,9 @@
 
 #include "common/auth/login.h"
 #include "common/conf/parse/value.h"
-#include "common/conf/transport.h"
+#include "common/conf/delivery/transport.h"
 #include "common/conf/validate/check.h"
-#include "common/conf/policy.h"
+#include "common/conf/delivery/policy.h"
 #include "common/mail/address.h"
 #include "common/mail/site.h"
 

@@ -4,7 +4,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/validate/check.h"
 #include "common/conf/shared.h"
-#include "common/conf/virtual.h"
+#include "common/conf/receiving/virtual.h"
 
 static const struct {
     bool entries, file, query, tables;

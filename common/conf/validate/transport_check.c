@@ -2,7 +2,7 @@
 #include "common/base/alloc.h"
 #include "common/base/suggest.h"
 #include "common/conf/validate/check.h"
-#include "common/conf/transport.h"
+#include "common/conf/delivery/transport.h"
 #include "common/conf/parse/value.h"
 #include "common/mail/address.h"
 

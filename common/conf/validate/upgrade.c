@@ -8,9 +8,9 @@
 #include "common/base/alloc.h"
 #include "common/base/text.h"
 #include "common/conf/parse/value.h"
+#include "common/conf/receiving/virtual.h"
 #include "common/conf/schema/schema.h"
 #include "common/conf/validate/check.h"
-#include "common/conf/virtual.h"
 #include "common/sys/file.h"
 
 enum { NAMES_MAX = 8 };

@@ -1,5 +1,5 @@
 /* warmup.c - checks the warm-up calendars of sources. */
-#include "common/conf/warmup.h"
+#include "common/conf/delivery/warmup.h"
 #include "common/conf/validate/check.h"
 #include "common/mail/address.h"
 #include "common/mail/site.h"

@@ -1,7 +1,7 @@
 #include "common/delivery/replies/provider.h"
 
 #include "common/base/alloc.h"
-#include "common/conf/site.h"
+#include "common/conf/delivery/site.h"
 #include "common/mail/site.h"
 #include "common/sys/ip_text.h"
 

@@ -7,8 +7,8 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/map.h"
+#include "common/conf/delivery/site.h"
 #include "common/conf/parse/lost.h"
-#include "common/conf/site.h"
 #include "common/mail/address.h"
 #include "common/mail/reply.h"
 

@@ -9,7 +9,7 @@
 
 #include <uv.h>
 
-#include "common/conf/virtual.h"
+#include "common/conf/receiving/virtual.h"
 #include "common/mail/address.h"
 #include "common/mailauth/mailauth.h"
 #include "common/table/table.h"

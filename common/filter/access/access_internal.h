@@ -6,7 +6,7 @@
 
 #include "common/base/arena.h"
 #include "common/conf/conditions.h"
-#include "common/conf/domain_class.h"
+#include "common/conf/receiving/domain_class.h"
 #include "common/filter/access/access.h"
 #include "common/filter/access/keys.h"
 #include "common/net/dns/answers.h"

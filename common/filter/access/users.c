@@ -1,7 +1,7 @@
 /* Conditions about our own addresses: whether one exists, and which logins own it. */
 #include "common/base/alloc.h"
 #include "common/conf/feedback.h"
-#include "common/conf/overrides.h"
+#include "common/conf/receiving/overrides.h"
 #include "common/filter/access/access_internal.h"
 
 static enum answer negated(enum answer a) { return a == ANSWER_YES ? ANSWER_NO : a == ANSWER_NO ? ANSWER_YES : a; }

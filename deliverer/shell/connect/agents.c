@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/policy.h"
+#include "common/conf/delivery/policy.h"
 #include "common/sys/spawn.h"
 #include "deliverer/agent/agent.h"
 #include "deliverer/nexthop/tls_table.h"

@@ -12,7 +12,7 @@
 #include <sys/un.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/policy.h"
+#include "common/conf/delivery/policy.h"
 #include "common/mail/routing_key.h"
 #include "common/mail/site.h"
 #include "common/table/table.h"

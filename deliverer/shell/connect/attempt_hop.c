@@ -1,6 +1,6 @@
 /* The beginning of an attempt, and of each of its next hops: login, TLS policy, addresses. */
 #include "common/base/alloc.h"
-#include "common/conf/route_options.h"
+#include "common/conf/delivery/route_options.h"
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
 #include "deliverer/shell/connect/attempt_internal.h"

@@ -5,7 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/link/customers.h"
-#include "common/conf/marks.h"
+#include "common/conf/receiving/marks.h"
 #include "common/base/plant.h"
 #include "common/mail/client/deadline.h"
 #include "deliverer/core/pushback.h"

@@ -1,10 +1,10 @@
 /* TLS and logins for next hops: one TLS context for each set of parameters, however many policies use it.
  *
- * common/conf/policy.h chooses the policy for a next hop and domain. */
+ * common/conf/delivery/policy.h chooses the policy for a next hop and domain. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/conf/policy.h"
-#include "common/conf/route_options.h"
+#include "common/conf/delivery/policy.h"
+#include "common/conf/delivery/route_options.h"
 #include "common/table/table.h"
 #include "deliverer/shell/connect/conn.h"
 #include "deliverer/shell/connect/ways.h"

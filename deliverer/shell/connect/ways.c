@@ -4,8 +4,8 @@
  * hop, fallbacks, TLS policies, logins. It depends on their values only, so a reload that does not change them keeps
  * the connections, and any other ends them. */
 #include "common/base/alloc.h"
-#include "common/conf/policy.h"
-#include "common/conf/route_options.h"
+#include "common/conf/delivery/policy.h"
+#include "common/conf/delivery/route_options.h"
 #include "common/mail/routing_key.h"
 #include "common/mail/site.h"
 #include "deliverer/nexthop/tls_table.h"

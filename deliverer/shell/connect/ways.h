@@ -4,7 +4,7 @@
 #define PR_DELIVERER_SHELL_WAYS_H
 
 #include "common/base/slice.h"
-#include "common/conf/policy.h"
+#include "common/conf/delivery/policy.h"
 #include "common/mail/envelope.h"
 
 struct dlv_worker;

@@ -2,7 +2,7 @@
 #include "deliverer/shell/message/unpacking.h"
 
 #include "common/base/alloc.h"
-#include "common/conf/policy.h"
+#include "common/conf/delivery/policy.h"
 #include "deliverer/shell/link/jobs.h"
 #include "deliverer/shell/link/notes.h"
 #include "deliverer/shell/worker_state.h"

@@ -1,6 +1,6 @@
 #include "deliverer/shell/message/forwarded.h"
 
-#include "common/conf/forwarding.h"
+#include "common/conf/receiving/forwarding.h"
 #include "common/mailauth/srs.h"
 
 void dlv_job_forward(const struct dlv_worker *w, struct job *job)

@@ -3,7 +3,7 @@
 #include "common/base/array.h"
 #include "common/base/map.h"
 #include "common/base/text.h"
-#include "common/conf/route_options.h"
+#include "common/conf/delivery/route_options.h"
 #include "deliverer/nexthop/events.h"
 
 struct dlv_rules {

@@ -2,7 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
-#include "common/conf/route_options.h"
+#include "common/conf/delivery/route_options.h"
 
 static void read_files(struct status_filters *f, const struct pr_conf_names *files, struct pr_buf *faults)
 {

@@ -2,7 +2,7 @@
  * itself, so the daemons take it. */
 #include "common/base/alloc.h"
 #include "common/base/map.h"
-#include "common/conf/domain_class.h"
+#include "common/conf/receiving/domain_class.h"
 #include "common/conf/tools/changed.h"
 #include "deploy/cli/check/check_files.h"
 

@@ -1,6 +1,6 @@
 /* config check for the tables of `routing`, and for the ways that URLs take. */
-#include "common/conf/policy.h"
-#include "common/conf/transport.h"
+#include "common/conf/delivery/policy.h"
+#include "common/conf/delivery/transport.h"
 #include "common/table/table.h"
 #include "deploy/cli/check/check_files.h"
 

@@ -1,5 +1,5 @@
 /* config check for mail that goes straight to mail exchangers in a way that harms the sender's reputation. */
-#include "common/conf/site.h"
+#include "common/conf/delivery/site.h"
 #include "deploy/cli/check/check_files.h"
 
 void cli_check_sending(const struct pr_config *c, struct pr_conf_errors *e)

@@ -1,5 +1,5 @@
 /* config check for delivery.tls_table, MTA-STS and TLS reports. */
-#include "common/conf/policy.h"
+#include "common/conf/delivery/policy.h"
 #include "common/mail/address.h"
 #include "common/net/client/libcurl.h"
 #include "common/table/table.h"

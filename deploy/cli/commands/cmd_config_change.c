@@ -7,7 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/files.h"
-#include "common/conf/site.h"
+#include "common/conf/delivery/site.h"
 #include "deploy/cli/api.h"
 #include "deploy/cli/check/check_files.h"
 #include "deploy/cli/commands.h"

@@ -1,5 +1,5 @@
 /* cmd_heard.c - backoff list, clear: silences that other hosts have asked for. */
-#include "common/conf/site.h"
+#include "common/conf/delivery/site.h"
 #include "deploy/cli/api.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/duration.h"

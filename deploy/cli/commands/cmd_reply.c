@@ -1,5 +1,5 @@
 /* cmd_reply.c - reply list, explain, shipped: the rules for refusals by other hosts, with the code that the deliverers use. */
-#include "common/conf/site.h"
+#include "common/conf/delivery/site.h"
 #include "common/conf/parse/value.h"
 #include "common/delivery/replies/failure.h"
 #include "common/delivery/replies/replies.h"

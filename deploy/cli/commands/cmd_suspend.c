@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/transport.h"
+#include "common/conf/delivery/transport.h"
 #include "common/mail/address.h"
 #include "deploy/cli/api.h"
 #include "deploy/cli/commands.h"

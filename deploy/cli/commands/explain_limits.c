@@ -1,7 +1,7 @@
 /* explain_limits.c - the limits of a destination, and the more general ones that they replace. */
 #include "common/base/alloc.h"
+#include "common/conf/delivery/site.h"
 #include "common/conf/load.h"
-#include "common/conf/site.h"
 #include "common/mail/site.h"
 #include "deploy/cli/commands/explain.h"
 #include "deploy/cli/duration.h"

@@ -1,5 +1,5 @@
 /* callouts.c - an ask looks for the note of its address, and looks again from time to time once a callout is on its way: the
- * shard that gets the result writes the note (scheduler/shard/shard_callouts.c).
+ * shard that gets the result writes the note (scheduler/shard/mail/shard_callouts.c).
  *
  *   note                                 then
  *   young enough, or newer than the ask  its answer counts

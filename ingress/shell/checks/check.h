@@ -6,7 +6,7 @@
 
 #include <netinet/in.h>
 
-#include "common/conf/domain_class.h"
+#include "common/conf/receiving/domain_class.h"
 #include "common/sys/in_hand.h"
 #include "ingress/core/verdicts.h"
 

@@ -1,7 +1,7 @@
 /* dead_end.c - refuses a recipient whose route is an error, so that no report has to go to a sender who may be forged. */
 #include <stdio.h>
 
-#include "common/conf/transport.h"
+#include "common/conf/delivery/transport.h"
 #include "common/table/transport_search.h"
 #include "ingress/shell/worker_internal.h"
 

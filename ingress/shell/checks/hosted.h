@@ -1,4 +1,4 @@
-/* hosted.h - domains that are listed in tables (common/conf/domain_class.h), and the way that mail for ingress.hosted takes.
+/* hosted.h - domains that are listed in tables (common/conf/receiving/domain_class.h), and the way that mail for ingress.hosted takes.
  *
  * Owns: what was found out about the domains of one message. Borrows: the tables until the search has ended. Thread: the worker's. */
 #ifndef PR_INGRESS_SHELL_HOSTED_H

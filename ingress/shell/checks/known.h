@@ -5,7 +5,7 @@
 #define PR_INGRESS_SHELL_KNOWN_H
 
 #include "common/base/buf.h"
-#include "common/conf/domain_class.h"
+#include "common/conf/receiving/domain_class.h"
 #include "common/filter/access/keys.h"
 #include "common/mail/address.h"
 #include "common/table/table.h"

@@ -1,5 +1,5 @@
 /* sender_login.c - may the login use the sender that it gives (ingress.auth.sender_login)? */
-#include "common/conf/overrides.h"
+#include "common/conf/receiving/overrides.h"
 #include "ingress/core/sender.h"
 #include "ingress/shell/checks/restrict.h"
 #include "ingress/shell/worker_internal.h"

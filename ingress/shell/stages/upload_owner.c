@@ -4,7 +4,7 @@
  *
  * Whose message it is, is known only at its end. So the header of a large one is kept while the content passes. */
 #include "common/base/alloc.h"
-#include "common/conf/pool_rules.h"
+#include "common/conf/delivery/pool_rules.h"
 #include "common/link/customers.h"
 #include "common/mail/address.h"
 #include "common/mail/mime/signers.h"

@@ -12,7 +12,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/conf/marks.h"
+#include "common/conf/receiving/marks.h"
 #include "common/link/customers.h"
 #include "common/sys/clock.h"
 #include "common/net/stream.h"

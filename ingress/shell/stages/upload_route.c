@@ -1,7 +1,7 @@
 /* The last stage before the queue, so it also sees recipients that rules and milters have added. ingress/core/envelope/route.c decides. */
 #include "common/base/alloc.h"
+#include "common/conf/delivery/transport.h"
 #include "common/conf/reports.h"
-#include "common/conf/transport.h"
 #include "ingress/core/envelope/route.h"
 #include "ingress/shell/stages/asker.h"
 

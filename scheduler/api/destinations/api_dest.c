@@ -5,7 +5,7 @@
 #include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/base/map.h"
-#include "common/conf/site.h"
+#include "common/conf/delivery/site.h"
 #include "common/mail/address.h"
 #include "common/mail/smtp/classify.h"
 #include "common/sys/clock.h"

@@ -1,5 +1,5 @@
 #include "common/base/alloc.h"
-#include "common/conf/site.h"
+#include "common/conf/delivery/site.h"
 #include "scheduler/api/api.h"
 
 char *sched_api_site_of(struct node *n, const char *domain)

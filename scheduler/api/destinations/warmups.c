@@ -1,5 +1,5 @@
 #include "common/base/json.h"
-#include "common/conf/warmup.h"
+#include "common/conf/delivery/warmup.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 #include "scheduler/core/warmup.h"

@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/mail/routing_key.h"
 #include "common/wire/version.h"
+#include "scheduler/shard/cluster/shard_cluster.h"
 #include "scheduler/shard/limits/shard_blocked.h"
 #include "scheduler/shard/limits/shard_silence.h"
 #include "scheduler/shard/limits/shard_sites.h"
@@ -16,7 +17,6 @@
 #include "scheduler/shard/reports/shard_tls_reports.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
-#include "scheduler/shard/shard_cluster.h"
 #include "scheduler/shard/shard_notes.h"
 #include "scheduler/shard/shard_timing.h"
 

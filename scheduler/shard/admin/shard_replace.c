@@ -4,7 +4,7 @@
  * changes that state first, the operator only has to repeat the request. */
 #include "scheduler/shard/admin/shard_admin.h"
 
-#include "common/conf/transport.h"
+#include "common/conf/delivery/transport.h"
 #include "common/mail/address.h"
 #include "common/mail/gather.h"
 #include "scheduler/shard/limits/shard_tenants.h"

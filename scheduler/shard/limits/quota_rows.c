@@ -1,6 +1,6 @@
 #include "scheduler/shard/limits/quota_rows.h"
 
-#include "common/conf/warmup.h"
+#include "common/conf/delivery/warmup.h"
 #include "scheduler/shard/limits/shard_quota.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"

@@ -1,7 +1,7 @@
 #include "scheduler/shard/limits/shard_schedules.h"
 
-#include "common/conf/schedules.h"
-#include "common/conf/site.h"
+#include "common/conf/delivery/schedules.h"
+#include "common/conf/delivery/site.h"
 #include "scheduler/shard/limits/shard_sites.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_damage.h"

@@ -1,4 +1,4 @@
-/* Which destination the mail of a domain belongs to. That may depend on its mail exchangers (common/conf/site.h), which
+/* Which destination the mail of a domain belongs to. That may depend on its mail exchangers (common/conf/delivery/site.h), which
  * deliverers look up (core/site_book.h). Until there is an answer, the domain's demand is told to nobody, so no lane sends
  * mail for it.
  *
@@ -8,7 +8,7 @@
 #include "scheduler/shard/limits/shard_sites.h"
 
 #include "common/base/alloc.h"
-#include "common/conf/site.h"
+#include "common/conf/delivery/site.h"
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
 #include "scheduler/shard/shard_clock.h"

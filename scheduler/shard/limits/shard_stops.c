@@ -2,7 +2,7 @@
  * without a leader would keep everybody's mail suspended. */
 #include "scheduler/shard/limits/shard_stops.h"
 
-#include "common/conf/site.h"
+#include "common/conf/delivery/site.h"
 #include "scheduler/shard/limits/shard_sites.h"
 #include "scheduler/shard/limits/shard_zero.h"
 #include "scheduler/shard/shard_clock.h"

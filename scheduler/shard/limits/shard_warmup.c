@@ -1,4 +1,4 @@
-/* Mail from new sources (common/conf/warmup.h). Each message from there needs a ticket of a warm-up budget, which is lent like any quota
+/* Mail from new sources (common/conf/delivery/warmup.h). Each message from there needs a ticket of a warm-up budget, which is lent like any quota
  * (shard_quota.c). This file supplies the calendars and the complaints of hosts, and moves flows.
  *
  * When a budget is used up, the flows that depend on it use another source of their pool. If there is none, they move to a source that no
@@ -11,7 +11,7 @@
 #include <inttypes.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/warmup.h"
+#include "common/conf/delivery/warmup.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/limits/shard_quota.h"
 #include "scheduler/shard/limits/shard_silence.h"

@@ -9,6 +9,7 @@
 #include "common/conf/suppression.h"
 #include "common/net/problems.h"
 #include "common/wire/version.h"
+#include "scheduler/shard/mail/shard_results.h"
 #include "scheduler/shard/reports/shard_confirm.h"
 #include "scheduler/shard/reports/shard_history.h"
 #include "scheduler/shard/reports/shard_list.h"
@@ -16,7 +17,6 @@
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_parts.h"
-#include "scheduler/shard/shard_results.h"
 #include "scheduler/storage/queue/suppress_read.h"
 
 enum { AGAIN_MIN_MS = 200, AGAIN_MAX_MS = 5000, PROBLEM_MS = 3000 };

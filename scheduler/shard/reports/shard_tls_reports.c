@@ -6,7 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/conf/policy.h"
+#include "common/conf/delivery/policy.h"
 #include "common/delivery/tls_policy/sts.h"
 #include "common/mail/address.h"
 #include "common/wire/version.h"

@@ -13,11 +13,11 @@
 
 #include "common/base/array.h"
 #include "common/base/assert.h"
-#include "scheduler/storage/queue/fsm_customers.h"
-#include "scheduler/storage/queue/fsm_stats.h"
-#include "scheduler/storage/queue/fsm_dictionary.h"
-#include "scheduler/storage/queue/fsm_internal.h"
-#include "scheduler/storage/queue/fsm_requests.h"
+#include "scheduler/storage/queue/apply/fsm_customers.h"
+#include "scheduler/storage/queue/apply/fsm_stats.h"
+#include "scheduler/storage/queue/apply/fsm_dictionary.h"
+#include "scheduler/storage/queue/apply/fsm_internal.h"
+#include "scheduler/storage/queue/apply/fsm_requests.h"
 
 const char *const pr_fsm_status_names[FSM_STATUS_NR] = {
     [FSM_OK] = "ok",     [FSM_DUPLICATE] = "duplicate", [FSM_GONE] = "gone",         [FSM_STALE] = "stale",

@@ -11,7 +11,7 @@
  *   body   body u64, chunk u32                    -> bytes
  *   dedup  log index u64                          -> time, (token, msg or request)* of one entry
  *   dedup  0xff 'c' id                            -> use of a dictionary; rcpt has copies (scheduler/storage/queue/dictionary_rows.h)
- *   dedup  0xff 'k' ...                           -> tokens of requests; scheduler/storage/queue/fsm_requests.h has their keys
+ *   dedup  0xff 'k' ...                           -> tokens of requests; scheduler/storage/queue/apply/fsm_requests.h has their keys
  *   dedup  0xff 'n' key                           -> a note: what an ingress has learned
  *   dedup  0xff 'o' ...                           -> customers; scheduler/storage/queue/customer_rows.h has their keys
  *   dedup  0xff 'u' until_ms u64, key             -> nothing: notes in the order in which they end

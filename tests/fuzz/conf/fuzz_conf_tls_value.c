@@ -1,6 +1,6 @@
 /* Values of delivery.tls_table: what is accepted has a mode, and names only where they are checked. */
 #include "common/base/assert.h"
-#include "common/conf/policy.h"
+#include "common/conf/delivery/policy.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

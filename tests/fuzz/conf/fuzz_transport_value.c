@@ -2,8 +2,8 @@
 #include <stdint.h>
 
 #include "common/base/assert.h"
+#include "common/conf/delivery/transport.h"
 #include "common/conf/load.h"
-#include "common/conf/transport.h"
 #include "common/mail/routing_key.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -1,6 +1,6 @@
 /* All that postrider-local parses as root: an order, a line of a .forward file, a text with macros. */
 #include "common/base/assert.h"
-#include "common/conf/local.h"
+#include "common/conf/delivery/local.h"
 #include "common/mail/rewrite/alias_list.h"
 #include "deliverer/agent/order.h"
 

@@ -1,7 +1,7 @@
 /* check.c - checks of the nodes, at any time and at the end. (sink.c checks each delivered copy, raft_host.c each log entry.) */
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/shard/shard_batch.h"
-#include "scheduler/shard/shard_repeat.h"
+#include "scheduler/shard/mail/shard_repeat.h"
 #include "tests/support/support.h"
 #include "world.h"
 

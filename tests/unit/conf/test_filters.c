@@ -10,7 +10,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
-#include "common/conf/marks.h"
+#include "common/conf/receiving/marks.h"
 
 static struct pr_config *load(const char *yaml)
 {

@@ -6,8 +6,8 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
+#include "common/conf/delivery/site.h"
 #include "common/conf/load.h"
-#include "common/conf/site.h"
 #include "common/mail/site.h"
 
 static struct pr_config *load(const char *text)

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/transport.h"
+#include "common/conf/delivery/transport.h"
 #include "load_fixture.h"
 
 #define TABLES "routing: {recipient_tables: [t]}\ntables: [{name: t, entries: [\"a.example mx\"]}]\n"

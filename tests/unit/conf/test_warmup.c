@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/warmup.h"
+#include "common/conf/delivery/warmup.h"
 #include "tests/unit/conf/load_fixture.h"
 
 #define HEAD "hostname: mail.example.com\npools:\n  - {name: default, sources: [old, new]}\n" \

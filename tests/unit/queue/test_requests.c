@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "scheduler/storage/queue/fsm_internal.h"
+#include "scheduler/storage/queue/apply/fsm_internal.h"
 #include "tests/unit/queue/fsm_fixture.h"
 
 static enum fsm_status put_request(struct world *w, int token, uint64_t request, bool row, uint64_t *ret_id)

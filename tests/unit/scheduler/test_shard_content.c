@@ -6,9 +6,9 @@
 #include <cmocka.h>
 
 #include "common/wire/version.h"
+#include "scheduler/shard/mail/shard_content.h"
+#include "scheduler/shard/mail/shard_jobs.h"
 #include "scheduler/shard/shard_batch.h"
-#include "scheduler/shard/shard_content.h"
-#include "scheduler/shard/shard_jobs.h"
 #include "scheduler/shard/shard_parts.h"
 #include "tests/unit/queue/mailing_fixture.h"
 

@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "scheduler/shard/shard_life.h"
+#include "scheduler/shard/cluster/shard_life.h"
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "tests/unit/queue/fsm_fixture.h"

@@ -1,0 +1,40 @@
+/* marks.c - the marks that listeners and logins give their mail, and the header fields that name them. */
+#include "common/conf/receiving/marks.h"
+
+#include "common/mail/mime/mime.h"
+#include "common/mail/mime/signers.h"
+
+struct mail_marks pr_conf_marks_given(const struct pr_conf_marks *m)
+{
+    return (struct mail_marks){{[MAIL_MARK_TENANT] = pr_slice_str(m->tenant),
+                                [MAIL_MARK_CLASS] = pr_slice_str(m->class_),
+                                [MAIL_MARK_CAMPAIGN] = pr_slice_str(m->campaign),
+                                [MAIL_MARK_POOL] = pr_slice_str(m->pool)}};
+}
+
+unsigned pr_conf_marks_may(const struct pr_conf_marks *m)
+{
+    unsigned may = 0;
+    for (size_t i = 0; i < m->n_may_set; i++)
+        for (unsigned k = 0; k < MAIL_MARK_NR; k++)
+            may |= strcmp(m->may_set[i], pr_mail_mark_names[k]) == 0 ? 1u << k : 0;
+    return may;
+}
+
+void pr_conf_marks_header(const struct pr_config *c, const struct mail_envelope *e, bool any_tenant, struct pr_buf *out)
+{
+    const struct pr_slice said[MAIL_FIELD_NR] = {
+        [MAIL_MARK_TENANT] = pr_slice_eq_str(e->tenant, "default") && !any_tenant ? pr_slice("", 0) : e->tenant,
+        [MAIL_MARK_CLASS] = pr_slice_str(e->class_ == MAIL_CLASS_NORMAL ? "" : pr_mail_class_names[e->class_]),
+        [MAIL_MARK_CAMPAIGN] = e->campaign,
+        [MAIL_MARK_POOL] = pr_slice_eq_str(e->pool, "default") ? pr_slice("", 0) : e->pool,
+        [MAIL_FIELD_METADATA] = e->data.metadata,
+        [MAIL_FIELD_TAGS] = e->data.tags,
+        [MAIL_FIELD_PLACEHOLDER] = e->placeholder,
+    };
+    for (unsigned i = 0; i < MAIL_FIELD_NR && e->submitted; i++)
+        if (said[i].len > 0 && c->ingress.mark_fields[i].n > 0)
+            pr_mail_field_text(c->ingress.mark_fields[i].names[0], said[i], out);
+    if (c->dkim.n_keys > 0 || pr_mail_signers_stored(e->signers).len > 0)
+        pr_mail_signers_write(e->signers, out);
+}

@@ -1,0 +1,104 @@
+/* ELSEWHERE lets the ingress store the message in another shard, so it must be final. An earlier hand-over may still be
+ * on its way through the log, or this node may have been replaced as leader. So the token is looked up only when a
+ * command that was proposed after the refusal has been applied. */
+#include "scheduler/shard/mail/shard_elsewhere.h"
+
+#include "common/wire/key_owners.h"
+#include "common/wire/version.h"
+#include "scheduler/member/key_moves.h"
+#include "scheduler/shard/cluster/shard_life.h"
+#include "scheduler/shard/shard_batch.h"
+
+_Static_assert((int)KEYS_MOVE_MS > (int)FSM_DEDUP_MS, "a former owner is asked for as long as it remembers tokens");
+
+static const struct wire_key_owners homes = {0};
+
+static const struct wire_key_owners *owners_of(const struct shard *s)
+{
+    const struct cluster_map *known = s->map != NULL ? s->map : s->o.founding;
+    return known != NULL ? &known->c.key_owners : &homes;
+}
+
+static struct wire_key_route route_of(const struct shard *s, const struct wire_token *token)
+{
+    return pr_wire_key_route(owners_of(s), s->o.n_homes, token);
+}
+
+static bool is_below(const struct shard *s, const struct peer *from, uint32_t level)
+{
+    const struct lane_facts *lane = pr_map_get(&s->lanes, from->lane_id);
+    return lane != NULL && lane->level < level;
+}
+
+/* An ingress of 0.1.0 does not say so, but sends such a message to the home of its token. */
+static bool may_have_key(const struct shard *s, const struct peer *from, const struct wire_enqueue_item *it)
+{
+    return it->request != 0 || (it->api && is_below(s, from, WIRE_LEVEL_REQUEST) &&
+                                pr_wire_key_route(&homes, s->o.n_homes, &it->token).owner == s->o.id);
+}
+
+/* Older ingresses know only the homes, which may all be closed. These never retire, so that does no harm. */
+static bool is_open_to(const struct shard *s, const struct peer *from)
+{
+    return sched_shard_is_open(s) || is_below(s, from, WIRE_LEVEL_PLACEMENT);
+}
+
+/* A closed shard takes what no other can: its keys, the rest of a large message, callouts and events. */
+bool sched_shard_takes(const struct shard *s, const struct peer *from, const struct wire_enqueue_item *it)
+{
+    if (it->only_asks)
+        return false;
+    if (!may_have_key(s, from, it))
+        return is_open_to(s, from) || it->body_id != 0 || it->kind == MAIL_KIND_CALLOUT || it->heard.len > 0;
+    /* The ingress may be ahead. The key cannot have moved on meanwhile, because that waits for this shard. */
+    if (it->owners_since > owners_of(s)->since)
+        return true;
+    struct wire_key_route r = route_of(s, &it->token);
+    return r.owner == s->o.id && (r.former == r.owner || it->owners_since == owners_of(s)->since);
+}
+
+/* A part does not say whether its message has a key. The keys of imported mail belong to the homes. */
+bool sched_shard_takes_part(const struct shard *s, const struct peer *from, const struct wire_part *part)
+{
+    return is_open_to(s, from) || part->body_id != 0 || s->o.id < s->o.n_homes ||
+           route_of(s, &part->token).owner == s->o.id;
+}
+
+enum wire_ack_status sched_shard_why_not(const struct shard *s, const struct peer *from,
+                                         const struct wire_enqueue_item *it)
+{
+    /* Its copy of the record may be behind that of the ingress: then it would still take the key. */
+    bool may_take = it->only_asks && route_of(s, &it->token).owner == s->o.id;
+    return may_take || is_below(s, from, WIRE_LEVEL_PLACEMENT) ? WIRE_ACK_BUSY : WIRE_ACK_ELSEWHERE;
+}
+
+struct look_up {
+    struct shard_asker asker;
+    uint64_t request;
+    enum wire_ack_status if_unknown;
+};
+
+static void look_up(struct shard *s, void *data, int error)
+{
+    const struct look_up *l = data;
+    struct cmd_token token;
+    uint64_t msg_id = 0;
+    uint64_t request = 0;
+    enum wire_ack_status status = sched_shard_ack_of_error(error);
+    memcpy(token.bytes, l->asker.token.bytes, sizeof token.bytes);
+    int rc = error != 0 ? PR_EUNAVAIL : pr_fsm_token(s->fsm, &token, &msg_id, &request);
+    if (rc == PR_ENOTFOUND)
+        status = l->if_unknown;
+    else if (rc == 0)
+        status = request != 0 && l->request != 0 && request != l->request ? WIRE_ACK_TAKEN : WIRE_ACK_OK;
+    sched_shard_acknowledge(s, &l->asker, status, msg_id);
+}
+
+void sched_shard_turn_away(struct shard *s, const struct shard_asker *asker, const struct wire_enqueue_item *it)
+{
+    static const struct waiter_ops ops = {.size = sizeof(struct look_up), .ended = look_up};
+    const struct cmd nothing = {.type = CMD_GATE_DEL, .gate = {PR_SLICE_LIT("nothing"), PR_SLICE_LIT("")}};
+    struct look_up l = {*asker, it->request, sched_shard_why_not(s, &asker->peer, it)};
+    if (sched_shard_propose(s, &nothing, &ops, &l) != 0)
+        look_up(s, &l, PR_ETOOBIG);
+}

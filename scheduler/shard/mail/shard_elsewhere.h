@@ -1,0 +1,16 @@
+/* shard_elsewhere.h - mail that belongs in another shard: this one is closed, or does not own the message's idempotency
+ * key (common/wire/key_owners.h). For the leader. */
+#ifndef PR_SCHEDULER_SHARD_SHARD_ELSEWHERE_H
+#define PR_SCHEDULER_SHARD_SHARD_ELSEWHERE_H
+
+#include "scheduler/shard/mail/shard_enqueue.h"
+
+bool sched_shard_takes(const struct shard *s, const struct peer *from, const struct wire_enqueue_item *it);
+bool sched_shard_takes_part(const struct shard *s, const struct peer *from, const struct wire_part *part);
+/* The answer for an item that it does not take, unless its token was stored earlier. */
+enum wire_ack_status sched_shard_why_not(const struct shard *s, const struct peer *from,
+                                         const struct wire_enqueue_item *it);
+/* Looks the token up, and answers. */
+void sched_shard_turn_away(struct shard *s, const struct shard_asker *asker, const struct wire_enqueue_item *it);
+
+#endif

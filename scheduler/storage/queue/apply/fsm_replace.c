@@ -1,0 +1,106 @@
+/* fsm_replace.c - REPLACE: replaces a message's pending recipients by others in one command, so that it never has both, or none.
+ *
+ * Two passes over the groups: 1. check that the message is as the leader saw it and that no attempt is running; 2. end
+ * the pending recipients without a report, then add the new groups after the old ones. Group numbers are never reused,
+ * because the keys of their rows may be written only once. Failures that still have to be reported stay as they are. */
+#include "scheduler/storage/queue/apply/fsm_internal.h"
+
+static int check_groups(struct fsm *f, const struct cmd_replace *r, const struct fsm_msg *m, enum fsm_status *ret)
+{
+    uint32_t pending = 0;
+    *ret = FSM_OK;
+    for (uint32_t i = 0; i < m->rec.n_groups && *ret == FSM_OK; i++) {
+        struct fsm_group g;
+        struct rec_lease lease;
+        int err = pr_fsm_load_group(f, m->id, (uint16_t)i, &g);
+        if (err == PR_ENOTFOUND)
+            continue; /* ended */
+        if (err == 0)
+            err = pr_fsm_load_lease(f, m->id, (uint16_t)i, &lease);
+        if (err == 0)
+            *ret = FSM_LEASED;
+        else if (err != PR_ENOTFOUND)
+            return err;
+        pending += g.rec.n_pending;
+    }
+    if (*ret == FSM_OK && (r->seen_groups != m->rec.n_groups || r->seen_pending != pending || pending == 0))
+        *ret = FSM_CONFLICT;
+    return 0;
+}
+
+static int check(struct fsm *f, const struct cmd_replace *r, struct fsm_msg *m, enum fsm_status *ret)
+{
+    const struct cmd_enqueue *by = r->by;
+    int err = pr_fsm_load_msg(f, by->msg_id, m);
+    if (err == PR_ENOTFOUND) {
+        *ret = FSM_GONE;
+        return 0;
+    }
+    if (err != 0)
+        return err;
+    *ret = FSM_INVALID;
+    if (by->n_groups == 0 || by->body.len > 0 || by->body_id != 0 || m->rec.n_groups + by->n_groups > UINT16_MAX)
+        return 0;
+    for (uint32_t i = 0; i < by->n_groups; i++)
+        if (by->groups[i].attempt_id != 0)
+            return 0;
+    return check_groups(f, r, m, ret);
+}
+
+/* The group's record is removed with its last recipient, unless a report is owed. */
+static void end_pending(struct fsm *f, struct fsm_msg *m, struct fsm_group *g)
+{
+    if (!g->rec.parked) {
+        pr_fsm_emit(f, FSM_ROW_GONE, FSM_OK)->row = pr_fsm_row_of(m, g);
+        pr_fsm_drop_sched(f, g);
+    }
+    pr_fsm_event_of_pending(f, m, g, MAIL_EVENT_DELETED, "redirected or requeued by an operator");
+    pr_fsm_need_statuses(f, g);
+    for (uint32_t i = 0; i < g->rec.n_rcpts; i++)
+        if (g->rec.rcpts[i].status == MAIL_RCPT_PENDING) {
+            g->rec.rcpts[i].status = MAIL_RCPT_FAILED;
+            g->rec.rcpts[i].reported = true;
+        }
+    pr_fsm_store_group(f, m, g);
+}
+
+static int replace(struct fsm *f, const struct cmd_enqueue *by, struct fsm_msg *m)
+{
+    for (uint32_t i = 0; i < m->rec.n_groups; i++) {
+        struct fsm_group g;
+        int err = pr_fsm_load_group(f, m->id, (uint16_t)i, &g);
+        if (err == 0 && g.had_pending)
+            end_pending(f, m, &g);
+        else if (err != 0 && err != PR_ENOTFOUND)
+            return err;
+    }
+    pr_fsm_set_held(f, m, false);
+    m->rec.delay_warned = false;
+    m->rec.class_ = by->class_;
+    m->rec.tenant = by->tenant;
+    m->rec.pool = by->pool;
+    m->rec.envelope = by->envelope;
+    m->rec.expiry_ms = by->expiry_ms;
+    pr_fsm_move_check(f, m, by->check_ms);
+    pr_fsm_add_groups(f, by, m, m->rec.n_groups);
+    m->rec.n_groups = (uint16_t)(m->rec.n_groups + by->n_groups);
+    m->rec.groups_left = (uint16_t)(m->rec.groups_left + by->n_groups);
+    pr_fsm_store_msg(f, m);
+    return 0;
+}
+
+int pr_fsm_apply_replace(struct fsm *f, const struct cmd_replace *r)
+{
+    struct fsm_msg m;
+    enum fsm_status status;
+    int err = check(f, r, &m, &status);
+    if (err == 0 && status == FSM_OK)
+        err = replace(f, r->by, &m);
+    if (err != 0)
+        return err;
+    struct fsm_effect *x = pr_fsm_emit(f, FSM_ADMIN_DONE, status);
+    x->admin.type = CMD_REPLACE;
+    x->admin.id = r->by->msg_id;
+    x->admin.count = status == FSM_OK ? r->by->n_groups : 0;
+    return 0;
+}

@@ -1,0 +1,21 @@
+/* fsm_requests.h - tokens of requests with an Idempotency-Key. The window in memory holds FSM_DEDUP_MAX tokens of all
+ * mail; these also have a row, so that they last FSM_DEDUP_MS at any rate:
+ *
+ *   0xff 'k' period u64, token -> time, message, request
+ *
+ * A period is FSM_DEDUP_MS long. The rows of one are removed together, when the next has ended.
+ *
+ * The keys of imported mail have only such a row, under 0xff 'm', with a period of 90 days. */
+#ifndef PR_QUEUE_FSM_REQUESTS_H
+#define PR_QUEUE_FSM_REQUESTS_H
+
+#include "scheduler/storage/queue/apply/fsm_internal.h"
+
+void pr_fsm_request_store(struct fsm *f, const struct cmd_enqueue *e);
+/* For a token that the window does not have. PR_ENOTFOUND. */
+PR_MUST_USE int pr_fsm_request_find(struct fsm *f, const struct cmd_token *token, struct dedup_entry *ret);
+PR_MUST_USE int pr_fsm_import_find(struct fsm *f, const struct cmd_token *token, struct dedup_entry *ret);
+/* Call this when the time of the window has advanced from before_ms. */
+PR_MUST_USE int pr_fsm_requests_expire(struct fsm *f, uint64_t before_ms);
+
+#endif
