@@ -1,5 +1,5 @@
 /* commands.c - every command of postrider, in the order of its help. */
-#include "deploy/cli/commands.h"
+#include "deploy/cli/base/commands.h"
 
 #include <string.h>
 

@@ -4,7 +4,7 @@
 
 #include "common/base/json.h"
 #include "common/wire/version.h"
-#include "deploy/cli/commands.h"
+#include "deploy/cli/base/commands.h"
 
 enum { NAME_WIDTH = 26 };
 

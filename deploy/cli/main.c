@@ -1,5 +1,5 @@
 /* main.c - the postrider command. */
-#include "deploy/cli/cli.h"
+#include "deploy/cli/base/cli.h"
 
 int main(int argc, char **argv)
 {

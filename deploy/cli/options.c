@@ -3,8 +3,8 @@
 
 #include "common/base/alloc.h"
 #include "common/base/suggest.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/duration.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/duration.h"
 
 const struct cli_option_info cli_options[CLI_OPTION_NR] = {
     [CLI_HELP] = {"help", 'h', NULL, "print help for the command"},

@@ -8,7 +8,7 @@
 
 #include "common/base/alloc.h"
 
-/* Every user may create files here and open them by name, but not list them; see deploy/cli/sendmail/maildrop.h. */
+/* Every user may create files here and open them by name, but not list them; see deploy/cli/base/maildrop.h. */
 bool ing_local_make_spool(const char *dir)
 {
     enum { SPOOL_MODE = 03733 };

@@ -12,9 +12,9 @@
 #include "common/base/alloc.h"
 #include "common/conf/files.h"
 #include "common/conf/upgrade.h"
+#include "deploy/cli/base/daemons.h"
+#include "deploy/cli/base/file.h"
 #include "deploy/cli/check/check_files.h"
-#include "deploy/cli/daemons.h"
-#include "deploy/cli/file.h"
 
 enum { TEXT_MAX = 4 << 20 };
 

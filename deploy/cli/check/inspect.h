@@ -4,8 +4,8 @@
 #define PR_DEPLOY_CLI_INSPECT_H
 
 #include "common/conf/load.h"
-#include "deploy/cli/cli.h"
-#include "deploy/cli/daemons.h"
+#include "deploy/cli/base/cli.h"
+#include "deploy/cli/base/daemons.h"
 
 /* The user who runs the daemons. uid 0: we are not root, or nobody knows; then as we are. */
 int cli_daemons_user(const struct cli *c, const struct pr_config *config, struct cli_node_user *ret);

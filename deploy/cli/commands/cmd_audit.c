@@ -1,9 +1,9 @@
 /* cmd_audit.c - audit balance: what has become of the recipients; audit: that, and who changed what. */
 #include "common/base/alloc.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/duration.h"
-#include "deploy/cli/merged_list.h"
-#include "deploy/cli/table.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/merged_list.h"
 
 /* ---- the balance ---- */
 

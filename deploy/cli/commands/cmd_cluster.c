@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "deploy/cli/cluster_view.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/daemons.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/daemons.h"
+#include "deploy/cli/client/cluster_view.h"
 
 enum { POLL_MS = 200, WAIT_MS = 120000, MOVE_WAIT_MS = 24 * 3600 * 1000 };
 

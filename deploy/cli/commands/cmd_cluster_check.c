@@ -7,8 +7,8 @@
 
 #include "common/conf/load.h"
 #include "common/wire/version.h"
-#include "deploy/cli/cluster_view.h"
-#include "deploy/cli/commands.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/client/cluster_view.h"
 
 static bool lists(const struct pr_config *c, const char *name)
 {

@@ -2,10 +2,10 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "deploy/cli/cluster_view.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/duration.h"
-#include "deploy/cli/table.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/cluster_view.h"
 
 enum { SHARDS_SHOWN = 24 }; /* of more than these, only those that are not at rest */
 

@@ -5,9 +5,9 @@
 
 #include "common/base/json.h"
 #include "common/conf/parse/lost.h"
-#include "deploy/cli/api.h"
-#include "deploy/cli/commands.h"
+#include "deploy/cli/base/commands.h"
 #include "deploy/cli/check/inspect.h"
+#include "deploy/cli/client/api.h"
 
 /* The file may also be given as an argument: `config check f.yaml`. */
 static const char *file_of(const struct cli *c, struct pr_buf *scratch)

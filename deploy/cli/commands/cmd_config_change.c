@@ -8,12 +8,12 @@
 #include "common/base/alloc.h"
 #include "common/conf/files.h"
 #include "common/conf/delivery/site.h"
-#include "deploy/cli/api.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/file.h"
+#include "deploy/cli/base/table.h"
 #include "deploy/cli/check/check_files.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/file.h"
 #include "deploy/cli/check/inspect.h"
-#include "deploy/cli/table.h"
+#include "deploy/cli/client/api.h"
 
 enum { FILE_MAX = 4 << 20 };
 

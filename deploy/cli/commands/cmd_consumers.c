@@ -3,12 +3,12 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/duration.h"
-#include "deploy/cli/fanout.h"
-#include "deploy/cli/log_search.h"
-#include "deploy/cli/merged_list.h"
-#include "deploy/cli/table.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/log_search.h"
+#include "deploy/cli/client/merged_list.h"
 
 static void add_node(json_t *to, const json_t *from)
 {

@@ -2,15 +2,15 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
-#include "deploy/cli/api.h"
-#include "deploy/cli/busiest.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/duration.h"
-#include "deploy/cli/fanout.h"
-#include "deploy/cli/override.h"
-#include "deploy/cli/pace.h"
-#include "deploy/cli/table.h"
-#include "deploy/cli/merged_list.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/api.h"
+#include "deploy/cli/client/busiest.h"
+#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/merged_list.h"
+#include "deploy/cli/client/pace.h"
+#include "deploy/cli/commands/override.h"
 
 static void state_text(const json_t *d, struct pr_buf *out)
 {

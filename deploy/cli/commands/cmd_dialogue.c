@@ -1,10 +1,10 @@
 /* cmd_dialogue.c - trace ingress, trace egress: shows SMTP sessions of this machine's daemons live. */
 #include <stdio.h>
 
-#include "deploy/cli/api.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/duration.h"
-#include "deploy/cli/table.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/api.h"
 
 enum { LOOK_EVERY_MS = 300 };
 

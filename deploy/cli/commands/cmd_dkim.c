@@ -13,9 +13,9 @@
 #include "common/mailauth/dkim/key.h"
 #include "common/mail/address.h"
 #include "common/delivery/sender/facts.h"
-#include "deploy/cli/commands.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/daemons.h"
 #include "deploy/cli/commands/dkim_records.h"
-#include "deploy/cli/daemons.h"
 
 enum { BITS_DEFAULT = 2048 };
 

@@ -9,13 +9,13 @@
 #include "common/base/scan.h"
 #include "common/base/text.h"
 #include "common/mailauth/dkim/verify.h"
-#include "deploy/cli/api.h"
-#include "deploy/cli/commands.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/dns.h"
+#include "deploy/cli/base/file.h"
+#include "deploy/cli/base/message_file.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/api.h"
 #include "deploy/cli/commands/dkim_records.h"
-#include "deploy/cli/dns.h"
-#include "deploy/cli/file.h"
-#include "deploy/cli/message_file.h"
-#include "deploy/cli/table.h"
 
 enum { RECORDS_MAX = 4 * 1024 * 1024, DNS_MS = 10000 };
 

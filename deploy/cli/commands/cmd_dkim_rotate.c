@@ -14,13 +14,13 @@
 #include "common/conf/files.h"
 #include "common/delivery/sender/facts.h"
 #include "common/delivery/sender/sender.h"
-#include "deploy/cli/api.h"
-#include "deploy/cli/child.h"
-#include "deploy/cli/commands.h"
+#include "deploy/cli/base/child.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/base/file.h"
+#include "deploy/cli/client/api.h"
 #include "deploy/cli/commands/dkim_records.h"
 #include "deploy/cli/commands/dkim_rotation.h"
-#include "deploy/cli/duration.h"
-#include "deploy/cli/file.h"
 
 enum { CONFIG_MAX = 4 << 20, WAIT_MS = 60 * 60 * 1000, POLL_FIRST_MS = 200, POLL_MAX_MS = 30000 };
 

@@ -1,10 +1,10 @@
 /* cmd_event_log.c - events list: the event log from a position on. One node is enough, and when it goes another continues. */
 #include "common/base/alloc.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/duration.h"
-#include "deploy/cli/fanout.h"
-#include "deploy/cli/log_search.h"
-#include "deploy/cli/table.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/log_search.h"
 
 enum { PAGE = 2000, PAGE_BACKWARDS = 1000, LOOK_EVERY_MS = 300 };
 

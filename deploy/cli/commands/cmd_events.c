@@ -2,10 +2,10 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
-#include "deploy/cli/api.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/duration.h"
-#include "deploy/cli/event_text.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/client/api.h"
+#include "deploy/cli/client/event_text.h"
 
 enum { LOOK_EVERY_MS = 500 };
 

@@ -4,11 +4,11 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/duration.h"
-#include "deploy/cli/log_search.h"
-#include "deploy/cli/merged_list.h"
-#include "deploy/cli/table.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/log_search.h"
+#include "deploy/cli/client/merged_list.h"
 
 enum { AT_MOST = 1000, LOGGED_MAX = 100000, SHOWN_RCPTS = 20, CLOCKS_APART_MS = 1000 };
 

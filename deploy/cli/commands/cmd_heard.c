@@ -1,10 +1,10 @@
 /* cmd_heard.c - backoff list, clear: silences that other hosts have asked for. */
 #include "common/conf/delivery/site.h"
-#include "deploy/cli/api.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/duration.h"
-#include "deploy/cli/merged_list.h"
-#include "deploy/cli/table.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/api.h"
+#include "deploy/cli/client/merged_list.h"
 
 static void print_heard(const struct cli *c, const json_t *answer, struct pr_buf *out)
 {

@@ -10,9 +10,9 @@
 #include "common/conf/load.h"
 #include "common/join/exchange.h"
 #include "common/wire/cluster.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/file.h"
 #include "deploy/cli/check/inspect.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/file.h"
 
 enum { WAIT_MS = 30000, PORT_WAIT_MS = 3000, AGAIN_MS = 300, TOKEN_MAX = 1024 };
 

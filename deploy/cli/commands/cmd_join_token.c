@@ -2,10 +2,10 @@
  * gets only its hash. */
 #include "common/base/hex.h"
 #include "common/join/token.h"
-#include "deploy/cli/api.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/duration.h"
-#include "deploy/cli/table.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/api.h"
 
 enum { TOKEN_ROOM = 1024 };
 

@@ -8,9 +8,9 @@
 #include "common/base/json.h"
 #include "common/net/bus/keys.h"
 #include "common/conf/parse/lost.h"
-#include "deploy/cli/commands.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/table.h"
 #include "deploy/cli/check/inspect.h"
-#include "deploy/cli/table.h"
 
 static const char default_dir[] = "/etc/postrider/keys";
 

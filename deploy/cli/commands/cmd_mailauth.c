@@ -3,11 +3,11 @@
 
 #include "common/mailauth/mailauth.h"
 #include "common/sys/ip_text.h"
-#include "deploy/cli/api.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/dns.h"
-#include "deploy/cli/message_file.h"
-#include "deploy/cli/table.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/dns.h"
+#include "deploy/cli/base/message_file.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/api.h"
 
 enum { TIMEOUT_MS = 20000 }; /* RFC 7208 4.6.4 */
 

@@ -3,12 +3,12 @@
 #include <string.h>
 
 #include "common/mail/address.h"
-#include "deploy/cli/api.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/duration.h"
-#include "deploy/cli/fanout.h"
-#include "deploy/cli/message_filter.h"
-#include "deploy/cli/table.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/api.h"
+#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/message_filter.h"
 
 /* Opens the API too. */
 static int message_path(const struct cli *c, const char *tail, struct api *a, struct pr_buf *out)

@@ -5,12 +5,12 @@
 #include "common/conf/parse/value.h"
 #include "common/mail/callout.h"
 #include "common/net/stream.h"
-#include "deploy/cli/api.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/duration.h"
-#include "deploy/cli/fanout.h"
-#include "deploy/cli/merged_list.h"
-#include "deploy/cli/table.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/api.h"
+#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/merged_list.h"
 
 enum { TOP = 100 };
 static const uint32_t ASKED_MAX = 10000; /* from each node */

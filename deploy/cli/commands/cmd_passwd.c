@@ -20,9 +20,9 @@
 #include "common/base/text.h"
 #include "common/mail/address.h"
 #include "common/sys/file.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/file.h"
-#include "deploy/cli/table.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/file.h"
+#include "deploy/cli/base/table.h"
 
 /* ---- the file ---- */
 

@@ -3,15 +3,15 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "deploy/cli/api.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/duration.h"
-#include "deploy/cli/fanout.h"
-#include "deploy/cli/listing.h"
-#include "deploy/cli/message_filter.h"
-#include "deploy/cli/table.h"
-#include "deploy/cli/merged_list.h"
-#include "deploy/cli/override.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/api.h"
+#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/listing.h"
+#include "deploy/cli/client/merged_list.h"
+#include "deploy/cli/client/message_filter.h"
+#include "deploy/cli/commands/override.h"
 
 enum { PAGE = 500, SHAPE_TOP = 20 };
 

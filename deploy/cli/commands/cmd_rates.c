@@ -3,12 +3,12 @@
 
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
-#include "deploy/cli/api.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/duration.h"
-#include "deploy/cli/fanout.h"
-#include "deploy/cli/table.h"
-#include "deploy/cli/merged_list.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/api.h"
+#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/merged_list.h"
 
 enum { TOP = 20 };
 static const uint32_t ASKED_MAX = 1000; /* from each node */

@@ -7,12 +7,12 @@
 #include "common/delivery/replies/pattern.h"
 #include "common/delivery/replies/replies.h"
 #include "common/delivery/replies/treatment.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/duration.h"
-#include "deploy/cli/fanout.h"
-#include "deploy/cli/log_search.h"
-#include "deploy/cli/merged_list.h"
-#include "deploy/cli/table.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/log_search.h"
+#include "deploy/cli/client/merged_list.h"
 
 enum { PAGE = 2000, GROUPS_MAX = 10000, PROGRESS_MS = 3000, DAY_S = 86400 };
 

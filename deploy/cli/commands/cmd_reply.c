@@ -7,9 +7,9 @@
 #include "common/base/json.h"
 #include "common/mail/address.h"
 #include "common/mail/smtp/classify.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/duration.h"
-#include "deploy/cli/table.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/base/table.h"
 
 static void on_fault(void *data, const struct pr_conf_reply *rule, const char *file, const char *text)
 {

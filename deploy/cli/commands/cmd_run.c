@@ -4,8 +4,8 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/daemons.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/daemons.h"
 
 static int supervise(const struct pr_config *config, const char *file, const struct cli_node_user *user)
 {

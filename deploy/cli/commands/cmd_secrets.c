@@ -5,11 +5,11 @@
 
 #include "common/base/alloc.h"
 #include "common/customers/master/master_file.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/fanout.h"
-#include "deploy/cli/file.h"
-#include "deploy/cli/merged_list.h"
-#include "deploy/cli/table.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/file.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/merged_list.h"
 
 #define KEYS_PATH "/api/v1/master-keys"
 

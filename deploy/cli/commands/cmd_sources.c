@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/table.h"
-#include "deploy/cli/merged_list.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/merged_list.h"
 
 /* Every node has the same list of sources, but its own counts. */
 static void merge_sources(json_t *into, const json_t *answer)

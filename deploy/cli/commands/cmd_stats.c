@@ -1,10 +1,10 @@
 /* postrider stats, stats refusals */
 #include "common/base/alloc.h"
 #include "common/base/arena.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/duration.h"
-#include "deploy/cli/fanout.h"
-#include "deploy/cli/table.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/fanout.h"
 
 enum { SPARK_WIDTH = 32, SPARK_ROWS_MAX = 200, GROUPS_MAX = 3, ROWS_MAX = 20000, REFUSALS_MAX = 200 };
 

@@ -2,13 +2,13 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "deploy/cli/api.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/duration.h"
-#include "deploy/cli/fanout.h"
-#include "deploy/cli/problems.h"
-#include "deploy/cli/table.h"
-#include "deploy/cli/merged_list.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/api.h"
+#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/merged_list.h"
+#include "deploy/cli/client/problems.h"
 
 static const char *why_not_ready(const json_t *o)
 {

@@ -6,13 +6,13 @@
 #include "common/base/alloc.h"
 #include "common/conf/delivery/transport.h"
 #include "common/mail/address.h"
-#include "deploy/cli/api.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/commands/explain.h"
-#include "deploy/cli/duration.h"
-#include "deploy/cli/fanout.h"
-#include "deploy/cli/override.h"
-#include "deploy/cli/table.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/api.h"
+#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/commands/explain/explain.h"
+#include "deploy/cli/commands/override.h"
 
 /* The noun of the command, and its name in the API. */
 static const struct scope {

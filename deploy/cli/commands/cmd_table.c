@@ -5,10 +5,10 @@
 #include "common/base/text.h"
 #include "common/mail/address.h"
 #include "common/table/ask.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/file.h"
+#include "deploy/cli/base/table.h"
 #include "deploy/cli/check/check_files.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/file.h"
-#include "deploy/cli/table.h"
 
 static const char *const type_names[PR_TABLE_TYPE_NR] = {
     [PR_TABLE_PASSWD] = "passwd",

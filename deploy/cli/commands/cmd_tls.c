@@ -1,9 +1,9 @@
 /* postrider tls DOMAIN: prints what deliverer/shell/connect/tls_trial.c finds. */
 #include "common/mail/address.h"
 #include "deliverer/shell/connect/tls_trial.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/fanout.h"
-#include "deploy/cli/table.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/fanout.h"
 
 enum { API_MS = 5000, HOST_MS = 20000 };
 

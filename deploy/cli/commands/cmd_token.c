@@ -10,10 +10,10 @@
 #include "common/auth/tokens.h"
 #include "common/base/alloc.h"
 #include "common/base/text.h"
-#include "deploy/cli/api.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/file.h"
-#include "deploy/cli/table.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/file.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/api.h"
 
 static int tokens_path(const struct cli *c, char **ret)
 {

@@ -1,14 +1,14 @@
 /* cmd_top.c - top: shows rates, the queue and the busiest destinations, updated regularly. */
 #include <stdio.h>
 
-#include "deploy/cli/api.h"
-#include "deploy/cli/busiest.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/duration.h"
-#include "deploy/cli/fanout.h"
-#include "deploy/cli/screen.h"
-#include "deploy/cli/table.h"
-#include "deploy/cli/merged_list.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/base/screen.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/api.h"
+#include "deploy/cli/client/busiest.h"
+#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/merged_list.h"
 
 enum { EVERY_MS = 2000, ROWS_DEFAULT = 20, HEAD_LINES = 6 };
 

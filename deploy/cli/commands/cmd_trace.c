@@ -5,13 +5,13 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "deploy/cli/api.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/duration.h"
-#include "deploy/cli/event_text.h"
-#include "deploy/cli/fanout.h"
-#include "deploy/cli/log_search.h"
-#include "deploy/cli/merged_list.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/client/api.h"
+#include "deploy/cli/client/event_text.h"
+#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/log_search.h"
+#include "deploy/cli/client/merged_list.h"
 
 enum { SAME_MS = 1000 /* memory and log take their times apart */, SHOWN_RCPTS = 20 };
 

@@ -4,8 +4,8 @@
 #include "common/mailauth/dkim/key.h"
 #include "common/mailauth/dkim/tags.h"
 #include "common/delivery/sender/sender.h"
-#include "deploy/cli/api.h"
-#include "deploy/cli/dns.h"
+#include "deploy/cli/base/dns.h"
+#include "deploy/cli/client/api.h"
 
 enum { STRING_MAX = 255, DNS_MS = 10000 };
 

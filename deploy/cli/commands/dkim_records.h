@@ -5,7 +5,7 @@
 #include <jansson.h>
 
 #include "common/mailauth/dkim/key.h"
-#include "deploy/cli/cli.h"
+#include "deploy/cli/base/cli.h"
 
 struct dkim_records {
     const struct cli *c;

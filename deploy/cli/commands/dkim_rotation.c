@@ -7,9 +7,9 @@
 #include "common/base/alloc.h"
 #include "common/delivery/sender/sender.h"
 #include "common/delivery/sender/zone_update.h"
+#include "deploy/cli/base/dns.h"
+#include "deploy/cli/base/file.h"
 #include "deploy/cli/commands/dkim_records.h"
-#include "deploy/cli/dns.h"
-#include "deploy/cli/file.h"
 
 enum { PROGRESS_MAX = 64 * 1024, LOOK_UP_MS = 5000 };
 

@@ -7,7 +7,7 @@
 
 #include "common/base/arena.h"
 #include "common/mailauth/dkim/key.h"
-#include "deploy/cli/cli.h"
+#include "deploy/cli/base/cli.h"
 
 struct rotation_key {
     const char *selector, *file;

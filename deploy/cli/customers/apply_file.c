@@ -7,8 +7,8 @@
 #include "common/base/scan.h"
 #include "common/base/text.h"
 #include "common/sys/file.h"
+#include "deploy/cli/base/file.h"
 #include "deploy/cli/customers/values.h"
-#include "deploy/cli/file.h"
 
 /* A key takes seconds on a busy machine, and a request must end within the command's time. */
 enum { ENTRIES_AT_ONCE = 5 };

@@ -1,7 +1,7 @@
 #include "deploy/cli/customers/calls.h"
 
 #include "common/base/alloc.h"
-#include "deploy/cli/fanout.h"
+#include "deploy/cli/client/fanout.h"
 
 enum { PAGE_MAX = 1000 };
 

@@ -7,7 +7,7 @@
 #define PR_DEPLOY_CLI_CUSTOMERS_CALLS_H
 
 #include "common/customers/objects.h"
-#include "deploy/cli/api.h"
+#include "deploy/cli/client/api.h"
 
 /* Zero it, and initialize `api`. */
 struct customer_api {

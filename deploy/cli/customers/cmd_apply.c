@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "common/base/scan.h"
-#include "deploy/cli/commands.h"
+#include "deploy/cli/base/commands.h"
 #include "deploy/cli/customers/apply_file.h"
 #include "deploy/cli/customers/print.h"
 

@@ -5,11 +5,11 @@
 #include "common/base/text.h"
 #include "common/conf/parse/yaml_tree.h"
 #include "common/customers/credential.h"
-#include "deploy/cli/commands.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/file.h"
+#include "deploy/cli/client/fanout.h"
 #include "deploy/cli/customers/print.h"
 #include "deploy/cli/customers/values.h"
-#include "deploy/cli/fanout.h"
-#include "deploy/cli/file.h"
 
 struct act {
     const struct cli *c;

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
-#include "deploy/cli/table.h"
+#include "deploy/cli/base/table.h"
 
 enum { COLUMNS = 4, TXT_STRING_MAX = 255 };
 

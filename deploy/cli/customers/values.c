@@ -3,7 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
 #include "common/base/text.h"
-#include "deploy/cli/cli.h"
+#include "deploy/cli/base/cli.h"
 
 json_t *cli_customer_value(struct pr_slice field, struct pr_slice text)
 {

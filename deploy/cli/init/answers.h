@@ -3,7 +3,7 @@
 #define PR_DEPLOY_CLI_INIT_ANSWERS_H
 
 #include "common/base/arena.h"
-#include "deploy/cli/cli.h"
+#include "deploy/cli/base/cli.h"
 
 /* All are checked, and in canonical form. */
 struct init_answers {

@@ -9,7 +9,7 @@
 #include "common/base/json.h"
 #include "common/conf/load.h"
 #include "common/delivery/sender/sender.h"
-#include "deploy/cli/commands.h"
+#include "deploy/cli/base/commands.h"
 #include "deploy/cli/init/answers.h"
 #include "deploy/cli/init/safe_start.h"
 

@@ -4,7 +4,7 @@
 #define PR_DEPLOY_CLI_INIT_SAFE_START_H
 
 #include "common/mailauth/dkim/key.h"
-#include "deploy/cli/daemons.h"
+#include "deploy/cli/base/daemons.h"
 
 #define SAFE_START_RETURN_PATH "bounces"
 

@@ -7,9 +7,9 @@
 
 #include "common/base/alloc.h"
 #include "common/base/json.h"
-#include "deploy/cli/api.h"
+#include "deploy/cli/base/yaml.h"
 #include "deploy/cli/check/inspect.h"
-#include "deploy/cli/yaml.h"
+#include "deploy/cli/client/api.h"
 
 static const struct {
     const char *key, *title;

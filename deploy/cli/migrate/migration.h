@@ -8,7 +8,7 @@
 #include <jansson.h>
 
 #include "common/base/arena.h"
-#include "deploy/cli/cli.h"
+#include "deploy/cli/base/cli.h"
 
 enum migration_result { MIGRATION_CARRIED, MIGRATION_NOT_NEEDED, MIGRATION_NOT_POSSIBLE, MIGRATION_RESULT_NR };
 

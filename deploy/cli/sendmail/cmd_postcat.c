@@ -3,10 +3,10 @@
 #include <unistd.h>
 
 #include "common/mail/mime/mime.h"
-#include "deploy/cli/file.h"
-#include "deploy/cli/migrate/queue/queue_file.h"
-#include "deploy/cli/migrate/queue/stored.h"
+#include "deploy/cli/base/file.h"
+#include "deploy/cli/sendmail/queue_file.h"
 #include "deploy/cli/sendmail/sendmail.h"
+#include "deploy/cli/sendmail/stored.h"
 
 enum { ENVELOPE = 1, HEADER = 2, BODY = 4, TIMEOUT_MS = 60000 };
 static const char program[] = "postcat";

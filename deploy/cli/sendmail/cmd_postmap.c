@@ -9,8 +9,8 @@
 #include "common/base/text.h"
 #include "common/conf/load.h"
 #include "common/table/ask.h"
-#include "deploy/cli/api.h"
-#include "deploy/cli/file.h"
+#include "deploy/cli/base/file.h"
+#include "deploy/cli/client/api.h"
 #include "deploy/cli/sendmail/sendmail.h"
 #include "deploy/cli/sendmail/table_index.h"
 

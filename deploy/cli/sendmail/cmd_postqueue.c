@@ -5,12 +5,12 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "deploy/cli/fanout.h"
-#include "deploy/cli/listing.h"
-#include "deploy/cli/sendmail/maildrop.h"
+#include "deploy/cli/base/maildrop.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/listing.h"
 #include "deploy/cli/sendmail/sendmail.h"
 #include "deploy/cli/sendmail/showq.h"
-#include "deploy/cli/table.h"
 
 enum { PAGE = 500, TIMEOUT_MS = 60000, DROPS_MAX = 10000 };
 static const char program[] = "postqueue";

@@ -5,8 +5,8 @@
 
 #include "common/base/alloc.h"
 #include "common/wire/messages.h"
-#include "deploy/cli/fanout.h"
-#include "deploy/cli/sendmail/maildrop.h"
+#include "deploy/cli/base/maildrop.h"
+#include "deploy/cli/client/fanout.h"
 #include "deploy/cli/sendmail/sendmail.h"
 
 enum { TIMEOUT_MS = 120000, BATCH = 1000, DROPS_MAX = 100000 };

@@ -3,10 +3,10 @@
 #include <unistd.h>
 
 #include "common/base/array.h"
-#include "deploy/cli/fanout.h"
-#include "deploy/cli/listing.h"
-#include "deploy/cli/migrate/queue/stored.h"
+#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/listing.h"
 #include "deploy/cli/sendmail/sendmail.h"
+#include "deploy/cli/sendmail/stored.h"
 
 enum { BUCKETS_MAX = 40, WIDTH = 80, NAME_WIDTH = 18, OPTION_MAX = 100000, TIMEOUT_MS = 60000 };
 

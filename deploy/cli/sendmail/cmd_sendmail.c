@@ -11,7 +11,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/parse/lost.h"
-#include "deploy/cli/commands.h"
+#include "deploy/cli/base/commands.h"
 #include "deploy/cli/sendmail/sendmail.h"
 
 static const char family_config[] = "/etc/postrider-sendmail.yaml";

@@ -5,7 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/address.h"
-#include "deploy/cli/duration.h"
+#include "deploy/cli/base/duration.h"
 #include "deploy/cli/sendmail/sendmail.h"
 
 enum value { NO_VALUE, VALUE, VALUE_JOINED /* only in the same word, and optional */ };

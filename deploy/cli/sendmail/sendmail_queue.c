@@ -15,11 +15,11 @@
 #include "common/mail/smtp/command.h"
 #include "common/mail/address.h"
 #include "common/mail/dsn/dsn.h"
-#include "deploy/cli/cli.h"
-#include "deploy/cli/sendmail/maildrop.h"
+#include "deploy/cli/base/cli.h"
+#include "deploy/cli/base/maildrop.h"
+#include "deploy/cli/base/smtp_client.h"
 #include "deploy/cli/sendmail/sendmail.h"
 #include "deploy/cli/sendmail/showq.h"
-#include "deploy/cli/smtp_client.h"
 
 enum { NAMES_MAX = 10000 };
 

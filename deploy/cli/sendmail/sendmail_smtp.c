@@ -9,7 +9,7 @@
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
 #include "common/sys/file.h"
-#include "deploy/cli/cli.h"
+#include "deploy/cli/base/cli.h"
 #include "deploy/cli/sendmail/sendmail.h"
 #include "ingress/core/session.h"
 

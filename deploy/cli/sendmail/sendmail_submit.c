@@ -12,10 +12,10 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/address.h"
-#include "deploy/cli/cli.h"
-#include "deploy/cli/sendmail/maildrop.h"
+#include "deploy/cli/base/cli.h"
+#include "deploy/cli/base/maildrop.h"
+#include "deploy/cli/base/smtp_client.h"
 #include "deploy/cli/sendmail/sendmail.h"
-#include "deploy/cli/smtp_client.h"
 
 
 struct commands {

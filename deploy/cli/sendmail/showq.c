@@ -9,9 +9,9 @@
 
 #include "common/net/client/socket.h"
 #include "common/sys/file.h"
-#include "deploy/cli/fanout.h"
-#include "deploy/cli/listing.h"
-#include "deploy/cli/sendmail/maildrop.h"
+#include "deploy/cli/base/maildrop.h"
+#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/listing.h"
 #include "deploy/cli/sendmail/sendmail.h"
 
 enum { CHILDREN_MAX = 8, REQUEST_S = 5, ANSWER_S = 300, API_MS = 10000, DROPS_MAX = 100000 };

@@ -6,7 +6,7 @@
 #ifndef PR_DEPLOY_CLI_SENDMAIL_SHOWQ_H
 #define PR_DEPLOY_CLI_SENDMAIL_SHOWQ_H
 
-#include "deploy/cli/api.h"
+#include "deploy/cli/client/api.h"
 
 struct showq {
     int fd; /* -1: not listening */

@@ -10,7 +10,7 @@
 #include "common/mail/mime/header.h"
 #include "common/net/client/socket.h"
 #include "common/sys/clock.h"
-#include "deploy/cli/cli.h"
+#include "deploy/cli/base/cli.h"
 #include "deploy/cli/trial/load_client.h"
 #include "deploy/cli/trial/tally.h"
 

@@ -3,7 +3,7 @@
 #ifndef PR_DEPLOY_CLI_TRIAL_BENCH_FOLLOW_H
 #define PR_DEPLOY_CLI_TRIAL_BENCH_FOLLOW_H
 
-#include "deploy/cli/api.h"
+#include "deploy/cli/client/api.h"
 #include "deploy/cli/trial/tally.h"
 
 struct bench_follow {

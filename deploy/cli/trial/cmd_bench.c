@@ -13,12 +13,12 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/address.h"
-#include "deploy/cli/net.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/base/net.h"
 #include "deploy/cli/trial/bench.h"
 #include "deploy/cli/trial/bench_follow.h"
-#include "deploy/cli/commands.h"
 #include "deploy/cli/trial/control.h"
-#include "deploy/cli/duration.h"
 
 enum { MESSAGES = 10000, CONNECTIONS = 20, SIZE = 4096, SIZE_MAX_BYTES = 25 << 20, CONTROL_MS = 5000 };
 

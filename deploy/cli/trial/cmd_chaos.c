@@ -6,10 +6,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "deploy/cli/cluster_view.h"
-#include "deploy/cli/commands.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/smtp_client.h"
+#include "deploy/cli/client/cluster_view.h"
 #include "deploy/cli/trial/control.h"
-#include "deploy/cli/smtp_client.h"
 #include "deploy/cli/trial/trial.h"
 
 enum { CONTROL_MS = 5000, DEFAULT_TIMEOUT_MS = 60000, POLL_MS = 10 };

@@ -1,8 +1,8 @@
 /* cmd_send.c - send test: sends a message to the ingress and follows it to its end. */
 #include "common/mail/address.h"
-#include "deploy/cli/api.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/net.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/net.h"
+#include "deploy/cli/client/api.h"
 #include "deploy/cli/trial/trial.h"
 
 enum { DEFAULT_TIMEOUT_MS = 30000 };

@@ -10,12 +10,12 @@
 #include "common/base/json.h"
 #include "common/base/log.h"
 #include "common/http/http.h"
-#include "deploy/cli/api.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/duration.h"
-#include "deploy/cli/net.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/base/net.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/api.h"
 #include "deploy/cli/trial/sink.h"
-#include "deploy/cli/table.h"
 
 static void answer_list(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "deploy/cli/cli.h"
+#include "deploy/cli/base/cli.h"
 
 static bool address_of(const char *path, struct sockaddr_un *ret)
 {

@@ -1,7 +1,7 @@
 #include "deploy/cli/trial/dev_ports.h"
 
 #include "common/base/slice.h"
-#include "deploy/cli/net.h"
+#include "deploy/cli/base/net.h"
 
 /* The daemons run as an ordinary user, who may not have lower ports. */
 enum { LOWEST = 1024, PORTS_MAX = 2 + DEV_NODES_MAX };

@@ -3,7 +3,7 @@
 #ifndef PR_DEPLOY_CLI_TRIAL_DEV_PORTS_H
 #define PR_DEPLOY_CLI_TRIAL_DEV_PORTS_H
 
-#include "deploy/cli/cli.h"
+#include "deploy/cli/base/cli.h"
 #include "deploy/cli/trial/dev_config.h"
 
 struct dev_ports {

@@ -13,7 +13,7 @@
 
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
-#include "deploy/cli/cli.h"
+#include "deploy/cli/base/cli.h"
 #include "ingress/core/session.h"
 
 enum { READ_BYTES = 65536, MESSAGE_MAX = 32 << 20 };

@@ -6,9 +6,9 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/mime/header.h"
-#include "deploy/cli/api.h"
-#include "deploy/cli/smtp_client.h"
-#include "deploy/cli/table.h"
+#include "deploy/cli/base/smtp_client.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/api.h"
 
 void cli_trial_step(struct trial *t, uint64_t at_ms, const char *step, const char *fmt, ...)
 {

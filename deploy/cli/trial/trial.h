@@ -6,7 +6,7 @@
 
 #include <jansson.h>
 
-#include "deploy/cli/cli.h"
+#include "deploy/cli/base/cli.h"
 
 struct trial {
     const struct pr_hostport *smtp;

@@ -1,7 +1,7 @@
 /* Any bytes as a list of addresses: records come in order, and a good one has an address whose one spelling is stable. */
 #include "common/base/assert.h"
 #include "common/mail/suppression.h"
-#include "deploy/cli/address_list.h"
+#include "deploy/cli/commands/suppress/address_list.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

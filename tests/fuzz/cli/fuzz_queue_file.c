@@ -2,7 +2,7 @@
  * the input, and reads the same after it has been written again. */
 #include "common/base/assert.h"
 #include "common/mail/timing.h"
-#include "deploy/cli/migrate/queue/queue_file.h"
+#include "deploy/cli/sendmail/queue_file.h"
 
 static void write_and_read(const struct queue_file *f, struct pr_arena *arena)
 {

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "deploy/cli/net.h"
+#include "deploy/cli/base/net.h"
 #include "deploy/cli/trial/sink.h"
 
 struct server {

@@ -5,7 +5,7 @@
 #include <setjmp.h>
 #include <cmocka.h>
 
-#include "deploy/cli/address_list.h"
+#include "deploy/cli/commands/suppress/address_list.h"
 
 /* Each record as its fields with bars between them, or the number of a bad line. */
 static void check(struct pr_slice text, const char *expected)

@@ -16,8 +16,8 @@
 #include "common/base/alloc.h"
 #include "common/http/listen.h"
 #include "common/net/listener.h"
-#include "deploy/cli/cli.h"
-#include "deploy/cli/net.h"
+#include "deploy/cli/base/cli.h"
+#include "deploy/cli/base/net.h"
 
 enum { WAIT_MS = 20000 };
 

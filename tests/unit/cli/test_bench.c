@@ -11,11 +11,11 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "deploy/cli/base/cli.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/base/net.h"
 #include "deploy/cli/trial/bench.h"
-#include "deploy/cli/cli.h"
-#include "deploy/cli/duration.h"
 #include "deploy/cli/trial/load_client.h"
-#include "deploy/cli/net.h"
 #include "tests/unit/cli/sink_fixture.h"
 
 /* ---- percentiles ---- */

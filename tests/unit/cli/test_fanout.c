@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "deploy/cli/fanout.h"
+#include "deploy/cli/client/fanout.h"
 
 /* must come after the headers that it needs */
 #include <cmocka.h>

@@ -8,9 +8,9 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "deploy/cli/cli.h"
-#include "deploy/cli/duration.h"
-#include "deploy/cli/table.h"
+#include "deploy/cli/base/cli.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/base/table.h"
 
 enum { ARGS_MAX = 12 };
 

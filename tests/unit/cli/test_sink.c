@@ -10,10 +10,10 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "deploy/cli/cli.h"
-#include "deploy/cli/net.h"
+#include "deploy/cli/base/cli.h"
+#include "deploy/cli/base/net.h"
 #include "tests/unit/cli/sink_fixture.h"
-#include "deploy/cli/smtp_client.h"
+#include "deploy/cli/base/smtp_client.h"
 
 static void on_line(void *data, bool ours, struct pr_slice text)
 {

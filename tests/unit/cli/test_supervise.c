@@ -13,9 +13,9 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "deploy/cli/cli.h"
+#include "deploy/cli/base/cli.h"
+#include "deploy/cli/base/supervise.h"
 #include "deploy/cli/trial/control.h"
-#include "deploy/cli/supervise.h"
 
 enum { PATIENCE_MS = 20000 };
 

@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "deploy/cli/yaml.h"
+#include "deploy/cli/base/yaml.h"
 
 static void test_forms(void **state)
 {

@@ -2,7 +2,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/parse/value.h"
 #include "common/mail/site.h"
-#include "deploy/cli/api.h"
+#include "deploy/cli/client/api.h"
 #include "deploy/cli/migrate/bulk/sending.h"
 
 bool cli_scope_is_all(const struct scope *scope)

@@ -4,7 +4,7 @@
 #include <sys/stat.h>
 
 #include "common/base/alloc.h"
-#include "deploy/cli/commands.h"
+#include "deploy/cli/base/commands.h"
 #include "deploy/cli/migrate/bulk/sending.h"
 
 enum { RETRY_STEPS = 8, WEIGHT_MAX = 1000 };

@@ -1,7 +1,7 @@
 /* kumomta_shaping.c - shaping.toml: providers, limits and automation. */
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
-#include "deploy/cli/api.h"
+#include "deploy/cli/client/api.h"
 #include "deploy/cli/migrate/bulk/sending.h"
 
 static const struct limit_name kumomta_limits[] = {

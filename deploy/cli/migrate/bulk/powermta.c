@@ -5,7 +5,7 @@
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
 #include "common/sys/file.h"
-#include "deploy/cli/commands.h"
+#include "deploy/cli/base/commands.h"
 #include "deploy/cli/migrate/bulk/sending.h"
 
 static const struct advice powermta_advice[] = {

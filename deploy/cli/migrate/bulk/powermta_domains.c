@@ -1,7 +1,7 @@
 /* powermta_domains.c - <domain> blocks: macros, shared queues, next hops, limits and back-off. */
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
-#include "deploy/cli/api.h"
+#include "deploy/cli/client/api.h"
 #include "deploy/cli/migrate/bulk/powermta_nested.h"
 
 enum { EXPANSIONS_MAX = 5000 };

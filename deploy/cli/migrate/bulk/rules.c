@@ -3,7 +3,7 @@
 #include "common/conf/load.h"
 #include "common/delivery/replies/provider.h"
 #include "common/mail/site.h"
-#include "deploy/cli/api.h"
+#include "deploy/cli/client/api.h"
 #include "deploy/cli/migrate/bulk/sending.h"
 
 enum { MATCH_MAX = 900, GUESSES_MAX = 3 };

@@ -5,7 +5,7 @@
 #include "common/conf/parse/value.h"
 #include "common/delivery/replies/replies.h"
 #include "common/mailauth/dkim/key.h"
-#include "deploy/cli/api.h"
+#include "deploy/cli/client/api.h"
 
 void cli_sending_init(struct sending *s, const struct cli *c, const char *product, const char *source)
 {

@@ -4,7 +4,7 @@
 
 #include "common/base/array.h"
 #include "common/sys/file.h"
-#include "deploy/cli/cli.h"
+#include "deploy/cli/base/cli.h"
 
 enum { SERVICE_FIELDS = 8, SERVICES_MAX = 5000 };
 

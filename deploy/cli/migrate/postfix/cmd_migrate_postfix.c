@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <sys/utsname.h>
 
-#include "deploy/cli/commands.h"
+#include "deploy/cli/base/commands.h"
 #include "deploy/cli/migrate/postfix/convert.h"
 
 #define MARK "NOT CONVERTED: see migration-report.txt"

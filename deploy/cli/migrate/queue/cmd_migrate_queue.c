@@ -9,11 +9,11 @@
 #include "common/base/alloc.h"
 #include "common/base/map.h"
 #include "common/sys/thread.h"
-#include "deploy/cli/commands.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/net.h"
+#include "deploy/cli/base/smtp_client.h"
 #include "deploy/cli/migrate/queue/summary.h"
 #include "deploy/cli/migrate/queue/transfer.h"
-#include "deploy/cli/net.h"
-#include "deploy/cli/smtp_client.h"
 
 enum { CONNECTIONS = 16, CONNECTIONS_MAX = 100, PATIENCE_MS = 60000, GIVE_UP_AFTER = 3, LOG_KINDS = 2 };
 static const char importing[] = "postrider/importing";

@@ -12,13 +12,13 @@
 
 #include "common/base/alloc.h"
 #include "common/sys/file.h"
-#include "deploy/cli/commands.h"
-#include "deploy/cli/fanout.h"
-#include "deploy/cli/listing.h"
-#include "deploy/cli/message_filter.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/listing.h"
+#include "deploy/cli/client/message_filter.h"
 #include "deploy/cli/migrate/queue/spool.h"
-#include "deploy/cli/migrate/queue/stored.h"
 #include "deploy/cli/migrate/queue/summary.h"
+#include "deploy/cli/sendmail/stored.h"
 
 enum { BATCH = 200, CREATE = O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW };
 static const char exporting[] = "postrider/exporting";

@@ -9,8 +9,8 @@
 
 #include "common/base/array.h"
 #include "common/sys/file.h"
-#include "deploy/cli/cli.h"
-#include "deploy/cli/migrate/queue/queue_file.h"
+#include "deploy/cli/base/cli.h"
+#include "deploy/cli/sendmail/queue_file.h"
 
 enum { READ = O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, HASHED_PATH_MAX = 64, PROGRESS_MS = 2000 };
 

@@ -1,7 +1,7 @@
 #include "deploy/cli/migrate/queue/summary.h"
 
 #include "common/base/json.h"
-#include "deploy/cli/table.h"
+#include "deploy/cli/base/table.h"
 
 void cli_summary_leave(json_t *left, const char *name, const char *reason)
 {

@@ -2,7 +2,7 @@
 #ifndef PR_DEPLOY_CLI_MIGRATE_QUEUE_SUMMARY_H
 #define PR_DEPLOY_CLI_MIGRATE_QUEUE_SUMMARY_H
 
-#include "deploy/cli/api.h"
+#include "deploy/cli/client/api.h"
 
 struct summary_row {
     const char *name, *label;

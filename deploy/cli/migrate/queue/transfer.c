@@ -7,9 +7,9 @@
 #include "common/conf/parse/value.h"
 #include "common/mail/mime/header.h"
 #include "common/mail/smtp/command.h"
-#include "deploy/cli/cli.h"
+#include "deploy/cli/base/cli.h"
+#include "deploy/cli/base/smtp_client.h"
 #include "deploy/cli/sendmail/sendmail.h"
-#include "deploy/cli/smtp_client.h"
 
 enum { PAUSE_MS = 250, RCPT_TRIES = 3, ENVID_MAX = 100 };
 

@@ -8,8 +8,8 @@
 #define PR_DEPLOY_CLI_MIGRATE_QUEUE_TRANSFER_H
 
 #include "common/conf/config.h"
-#include "deploy/cli/migrate/queue/queue_file.h"
 #include "deploy/cli/migrate/queue/spool.h"
+#include "deploy/cli/sendmail/queue_file.h"
 
 struct transfer_job {
     const struct pr_config *config;

@@ -5,8 +5,8 @@
 #include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/base/rng.h"
-#include "deploy/cli/api.h"
-#include "deploy/cli/smtp_client.h"
+#include "deploy/cli/base/smtp_client.h"
+#include "deploy/cli/client/api.h"
 #include "deploy/cli/trial/sample/story.h"
 
 enum { BATCH_BYTES = 768 * 1024, ANSWER_MS = 60000, HOURLY_DAYS = 7, FINEST_S = 300, CAMPAIGN_HOURS = 7 };

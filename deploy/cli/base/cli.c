@@ -1,0 +1,135 @@
+#include "deploy/cli/base/cli.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "common/conf/parse/lost.h"
+#include "common/sys/clock.h"
+#include "deploy/cli/base/screen.h"
+#include "deploy/cli/base/yaml.h"
+#include "deploy/cli/sendmail/sendmail.h"
+
+static const char system_config[] = "/etc/postrider/postrider.yaml";
+
+/* Runs sendmail, mailq ... when called by the name of a link, or as `postrider sendmail`. They parse their own options. */
+static int run_family(int argc, char **argv)
+{
+    const struct sendmail_name *by_link = argc > 0 ? cli_sendmail_find_name(argv[0]) : NULL;
+    if (by_link != NULL)
+        return by_link->run(argc, argv);
+    const struct sendmail_name *by_word = argc > 1 ? cli_sendmail_find_name(argv[1]) : NULL;
+    if (by_word == NULL || (argc > 2 && strcmp(argv[2], "--help") == 0))
+        return -1;
+    return by_word->run(argc - 1, argv + 1);
+}
+
+int cli_main(int argc, char **argv)
+{
+    (void)signal(SIGPIPE, SIG_IGN);
+    int family = run_family(argc, argv);
+    if (family >= 0)
+        return family;
+    struct cli c = {0};
+    int code = cli_parse(&c, argc, argv);
+    if (code >= 0)
+        return code;
+    return cli_has(&c, CLI_WATCH) ? cli_watch(&c) : cli_run(&c);
+}
+
+int cli_run(struct cli *c)
+{
+    return c->variant == CLI_YAML ? cli_run_yaml(c) : c->command->run(c);
+}
+
+int cli_fail(int code, const char *fmt, ...)
+{
+    struct pr_buf b = {0};
+    va_list ap;
+    va_start(ap, fmt);
+    pr_buf_vprintf(&b, fmt, ap);
+    va_end(ap);
+    (void)fprintf(stderr, "postrider: %s\n", pr_buf_cstr(&b));
+    pr_buf_fini(&b);
+    return code;
+}
+
+int cli_print(struct pr_buf *b)
+{
+    bool ok = fwrite(b->ptr == NULL ? "" : b->ptr, 1, b->len, stdout) == b->len && fflush(stdout) == 0;
+    pr_buf_wipe(b);
+    return ok ? CLI_OK : CLI_FAILED;
+}
+
+bool cli_interactive(void)
+{
+    return isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
+}
+
+bool cli_confirm(const char *question)
+{
+    char line[16] = "";
+    (void)fprintf(stderr, "%s [y/N] ", question);
+    return fgets(line, sizeof line, stdin) != NULL && (line[0] == 'y' || line[0] == 'Y');
+}
+
+void cli_dev_link(struct pr_buf *out)
+{
+    const char *tmp = getenv("TMPDIR");
+    pr_buf_printf(out, "%s/postrider-dev-%u", tmp == NULL || tmp[0] != '/' ? "/tmp" : tmp, (unsigned)geteuid());
+}
+
+/* Everybody can write to the folder, so only a link owned by this user counts. */
+static bool dev_config(struct pr_buf *out)
+{
+    struct stat st;
+    cli_dev_link(out);
+    if (lstat(pr_buf_cstr(out), &st) != 0 || !S_ISLNK(st.st_mode) || st.st_uid != geteuid())
+        return false;
+    pr_buf_str(out, "/postrider.yaml");
+    return access(pr_buf_cstr(out), R_OK) == 0;
+}
+
+const char *cli_config_path(const struct cli *c, bool dev, struct pr_buf *scratch)
+{
+    if (cli_has(c, CLI_CONFIG))
+        return c->values[CLI_CONFIG];
+    const char *env = getenv("POSTRIDER_CONFIG");
+    if (env != NULL && env[0] != '\0')
+        return env;
+    if (dev && dev_config(scratch))
+        return pr_buf_cstr(scratch);
+    /* If we lack the right to see the file, assume that it exists: the error from reading it tells why it cannot be
+     * used. */
+    return access(system_config, F_OK) == 0 || errno != ENOENT ? system_config : NULL;
+}
+
+int cli_load_config(const struct cli *c, bool dev, struct pr_config **ret)
+{
+    struct pr_buf path = {0}, text = {0};
+    struct pr_conf_errors *errors = NULL;
+    int rc = pr_config_load_by(PR_CONF_BY_COMMAND | PR_CONF_AT_START, cli_config_path(c, dev, &path), ret, &errors);
+    if (rc != PR_OK) {
+        pr_conf_errors_render(errors, &text);
+        (void)fputs(pr_buf_cstr(&text), stderr);
+    }
+    pr_conf_errors_free(errors);
+    pr_buf_fini(&path);
+    pr_buf_fini(&text);
+    return rc == PR_OK ? CLI_OK : CLI_FAILED;
+}
+
+uint64_t cli_now_ms(void) { return pr_clock_now().mono.ms; }
+
+uint64_t cli_wall_ms(void) { return pr_clock_now().wall.ms; }
+
+void cli_sleep_ms(uint64_t ms)
+{
+    (void)poll(NULL, 0, (int)ms);
+}

@@ -1,0 +1,174 @@
+#include "deploy/cli/base/table.h"
+
+#include "common/base/array.h"
+#include "common/base/assert.h"
+#include "common/base/json.h"
+#include "deploy/cli/base/cli.h"
+#include "deploy/cli/base/screen.h"
+
+void cli_table_init(struct cli_table *t, const char *const *headers, bool with_headers)
+{
+    *t = (struct cli_table){.headers = headers, .with_headers = with_headers, .fits = cli_screen_columns()};
+    while (headers[t->n_columns] != NULL)
+        t->n_columns++;
+    pr_assert(t->n_columns <= CLI_COLUMNS_MAX);
+}
+
+void cli_table_fini(struct cli_table *t)
+{
+    for (size_t i = 0; i < t->n_cells; i++)
+        pr_free(t->cells[i]);
+    pr_free(t->cells);
+    *t = (struct cli_table){0};
+}
+
+void cli_clean(struct pr_slice s, struct pr_buf *out)
+{
+    for (size_t i = 0; i < s.len; i++) {
+        unsigned char c = (unsigned char)s.ptr[i];
+        /* C1 control characters are C2 80 to C2 9F in UTF-8; terminals may act on them. */
+        bool c1 = c == 0xc2 && i + 1 < s.len && (unsigned char)s.ptr[i + 1] < 0xa0;
+        pr_buf_char(out, pr_is_ctl(s.ptr[i]) || c1 ? '?' : s.ptr[i]);
+        i += c1;
+    }
+}
+
+static void add(struct cli_table *t, char *cell)
+{
+    PR_ARRAY_GROW(t->cells, t->n_cells, t->cap, 256);
+    t->cells[t->n_cells++] = cell;
+}
+
+void cli_table_row(struct cli_table *t)
+{
+    while (t->n_cells % t->n_columns != 0)
+        add(t, pr_strdup(""));
+}
+
+void cli_table_cell(struct cli_table *t, const char *fmt, ...)
+{
+    struct pr_buf raw = {0}, clean = {0};
+    va_list ap;
+    va_start(ap, fmt);
+    pr_buf_vprintf(&raw, fmt, ap);
+    va_end(ap);
+    cli_clean(pr_buf_slice(&raw), &clean);
+    add(t, pr_buf_steal(&clean, NULL));
+    pr_buf_fini(&raw);
+}
+
+/* Number of characters, which is the width unless there are double-width ones. */
+static size_t width_of(const char *s)
+{
+    size_t n = 0;
+    for (; *s != '\0'; s++)
+        n += ((unsigned char)*s & 0xc0) != 0x80;
+    return n;
+}
+
+/* Number of octets in the next line of a cell: up to a blank if there is one, and never cut inside a character.
+ * *ret_width: its number of characters. */
+static size_t line_of(const char *s, size_t width, size_t *ret_width)
+{
+    size_t at = 0, seen = 0, blank = 0, blank_width = 0;
+    while (s[at] != '\0' && seen < width) {
+        at++;
+        while (((unsigned char)s[at] & 0xc0) == 0x80)
+            at++;
+        seen++;
+        if (s[at] == ' ') {
+            blank = at;
+            blank_width = seen;
+        }
+    }
+    bool cut = s[at] != '\0' && blank > 0;
+    *ret_width = cut ? blank_width : seen;
+    return cut ? blank : at;
+}
+
+/* Prints one line of each cell; true: there is more to print. */
+static bool print_line(const struct cli_table *t, const char **cells, const size_t *widths, struct pr_buf *out)
+{
+    bool more = false;
+    for (size_t i = 0; i < t->n_columns; i++) {
+        size_t width, n = line_of(cells[i], widths[i], &width), pad = widths[i] - width;
+        bool right = t->headers[i][0] == '>', last = i + 1 == t->n_columns;
+        for (size_t j = 0; right && j < pad; j++)
+            pr_buf_char(out, ' ');
+        pr_buf_append(out, cells[i], n);
+        for (size_t j = 0; !right && !last && j < pad; j++)
+            pr_buf_char(out, ' ');
+        if (!last)
+            pr_buf_str(out, "  ");
+        cells[i] += n;
+        while (cells[i][0] == ' ')
+            cells[i]++;
+        more = more || cells[i][0] != '\0';
+    }
+    while (out->len > 0 && out->ptr[out->len - 1] == ' ') /* padding before empty cells */
+        out->len--;
+    pr_buf_char(out, '\n');
+    return more;
+}
+
+static void print_row(const struct cli_table *t, const char *const *cells, const size_t *widths, struct pr_buf *out)
+{
+    const char *rest[CLI_COLUMNS_MAX] = {NULL};
+    for (size_t i = 0; i < t->n_columns; i++)
+        rest[i] = cells[i];
+    while (print_line(t, rest, widths, out))
+        ;
+}
+
+/* Makes the widest text columns narrower first; numbers, names and ids keep their width. */
+static void fit(const struct cli_table *t, size_t *widths)
+{
+    enum { LEAST = 16 /* a queue id */, PADDED_MAX = 1000 };
+    size_t total = 2 * (t->n_columns - 1);
+    for (size_t i = 0; i < t->n_columns; i++) {
+        if (i + 1 < t->n_columns) /* or one huge cell would be paid for in every row */
+            widths[i] = PR_MIN(widths[i], (size_t)PADDED_MAX);
+        total += widths[i];
+    }
+    for (; t->fits > 0 && total > t->fits; total--) {
+        size_t most = 0;
+        for (size_t i = 1; i < t->n_columns; i++)
+            most = widths[i] >= widths[most] ? i : most;
+        if (widths[most] <= LEAST)
+            return;
+        widths[most]--;
+    }
+}
+
+void cli_table_print(const struct cli_table *t, struct pr_buf *out)
+{
+    size_t widths[CLI_COLUMNS_MAX] = {0};
+    const char *head[CLI_COLUMNS_MAX];
+    for (size_t i = 0; i < t->n_columns; i++) {
+        head[i] = t->headers[i] + (t->headers[i][0] == '>');
+        widths[i] = t->with_headers ? width_of(head[i]) : 0;
+    }
+    for (size_t i = 0; i < t->n_cells; i++)
+        widths[i % t->n_columns] = PR_MAX(widths[i % t->n_columns], width_of(t->cells[i]));
+    fit(t, widths);
+    if (t->with_headers)
+        print_row(t, head, widths, out);
+    for (size_t i = 0; i + t->n_columns <= t->n_cells; i += t->n_columns)
+        print_row(t, (const char *const *)t->cells + i, widths, out);
+}
+
+void cli_json_next_row(const struct cli *c, struct pr_buf *out)
+{
+    if (c->output == CLI_JSON)
+        pr_json(out, out->len == 0 ? J_OPEN_ARRAY(NULL) : J_BREAK);
+    else if (c->output == CLI_JSONL && out->len > 0)
+        pr_json(out, J_END_LINE);
+}
+
+void cli_json_end_rows(const struct cli *c, struct pr_buf *out)
+{
+    if (c->output == CLI_JSON)
+        pr_json(out, J_IF(out->len == 0, J_OPEN_ARRAY(NULL)), J_CLOSE_ARRAY, J_END_LINE);
+    else
+        cli_json_next_row(c, out);
+}

@@ -1,0 +1,27 @@
+/* listing.h - lists the messages in the queue, page by page, from all nodes. Thread: main. */
+#ifndef PR_DEPLOY_CLI_CLIENT_LISTING_H
+#define PR_DEPLOY_CLI_CLIENT_LISTING_H
+
+#include "deploy/cli/client/api.h"
+
+/* The position of a listing: the present node, and the cursor within it. Initialise with zeros. */
+struct listing {
+    size_t node;
+    struct pr_buf cursor; /* the caller frees it */
+    uint64_t shown, total;
+    bool more;
+};
+
+/* Fetches one page from the present node; l then points to the next page, if there is one. A node that does not answer
+ * is skipped and counted. query: "&key=value" of filters. */
+int cli_listing_fetch(struct api *a, const char *query, uint64_t want, struct listing *l, json_t **ret);
+
+/* Calls `each` for every message, as long as it returns CLI_OK. Returns an exit code. */
+int cli_listing_each(struct api *a, const char *query, int (*each)(void *data, const json_t *message), void *data);
+
+/* The last line of mailq. */
+void cli_listing_totals(uint64_t messages, uint64_t bytes, struct pr_buf *out);
+/* Prints the queue like mailq, or (json) like postqueue -j; limit 0: all. Returns an exit code. */
+int cli_listing_mailq(struct api *a, const char *query, uint64_t limit, bool json);
+
+#endif

@@ -1,0 +1,421 @@
+/* doctor_checks.c - each function checks one thing and adds advice. The checks change nothing, and wait at most a few
+ * seconds for an answer. */
+#include <arpa/inet.h>
+#include <dirent.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <sys/timex.h>
+#include <time.h>
+
+#include "common/base/alloc.h"
+#include "common/conf/parse/lost.h"
+#include "common/net/bus/keys.h"
+#include "common/net/tls.h"
+#include "common/sys/file.h"
+#include "deploy/cli/base/dns.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/base/file.h"
+#include "deploy/cli/base/net.h"
+#include "deploy/cli/check/check_files.h"
+#include "deploy/cli/client/problems.h"
+#include "deploy/cli/commands/doctor/doctor.h"
+
+enum { WAIT_MS = 3000, FILES_WANTED = 16384, STATUS_MAX = 65536, PEM_MAX = 1 << 20, RENEW_DAYS = 14 };
+
+static void check_problems(struct doctor *d, const json_t *nodes)
+{
+    json_t *list = cli_problems_of(nodes), *p;
+    size_t i;
+    json_array_foreach(list, i, p)
+        cli_doctor_find(d, cli_api_str(p, "kind"), DOCTOR_BAD, cli_api_str(p, "runbook"), "%s %s: %s", cli_api_str(p, "role"),
+                        cli_api_str(p, "node"), cli_api_str(p, "text"));
+    json_decref(list);
+}
+
+static void check_copies(struct doctor *d, const json_t *nodes)
+{
+    uint64_t lacking = 0;
+    size_t i;
+    json_t *node;
+    json_array_foreach(nodes, i, node)
+        lacking += cli_api_num(node, "short_of_copies");
+    if (lacking > 0)
+        cli_doctor_find(d, "copies", DOCTOR_WARNING, "postrider cluster status shows which replicas are silent, behind or being added",
+                        "%llu %s too few current copies", (unsigned long long)lacking, lacking == 1 ? "shard has" : "shards have");
+}
+
+static void check_schedulers(struct doctor *d)
+{
+    json_t *o = NULL, *node;
+    size_t i;
+    int code = cli_api_all(&d->api, "GET", "/api/v1/status", NULL, cli_api_merge_status, &o);
+    if (code != CLI_OK) {
+        cli_doctor_find(d, "scheduler", DOCTOR_BAD,
+                        "start it (systemctl start postrider), and look at its log when it does not stay",
+                        "no scheduler answers");
+        return;
+    }
+    json_t *nodes = json_object_get(o, "nodes") != NULL ? json_incref(json_object_get(o, "nodes")) : json_pack("[O]", o);
+    json_array_foreach(nodes, i, node) {
+        if (!cli_api_bool(node, "ready"))
+            cli_doctor_find(d, "scheduler", DOCTOR_BAD,
+                            "postrider cluster status shows which shard has no leader, and why", "%s is not ready",
+                            cli_api_str(node, "node"));
+        else if (strcmp(cli_api_str(node, "version"), POSTRIDER_VERSION) != 0)
+            cli_doctor_find(d, "scheduler", DOCTOR_WARNING, "fine while you upgrade; finish it soon",
+                            "%s runs version %s, this is %s", cli_api_str(node, "node"), cli_api_str(node, "version"),
+                            POSTRIDER_VERSION);
+        else
+            cli_doctor_find(d, "scheduler", DOCTOR_GOOD, NULL, "%s is ready", cli_api_str(node, "node"));
+        if (cli_api_num(node, "quarantined") > 0)
+            cli_doctor_find(
+                d, "quarantine", DOCTOR_BAD,
+                "postrider queue list --state held shows them; msg get has the reason; then msg release or msg delete",
+                "%llu messages on %s are held because a process ended each time it handled them",
+                (unsigned long long)cli_api_num(node, "quarantined"), cli_api_str(node, "node"));
+    }
+    check_problems(d, nodes);
+    check_copies(d, nodes);
+    if (d->api.missing > 0)
+        cli_doctor_find(d, "scheduler", DOCTOR_BAD,
+                        "see whether these machines run, and whether their admin addresses are reachable",
+                        "%u %s not answer", d->api.missing, d->api.missing == 1 ? "node does" : "nodes do");
+    json_decref(nodes);
+    json_decref(o);
+}
+
+/* False if nobody answers at the ingress' own address. An ingress that runs has all of its ports, because it ends if it
+ * cannot open one. */
+static bool ingress_runs(const struct doctor *d)
+{
+    const char *why;
+    return cli_probe(&d->api.config->admin.ingress, WAIT_MS, &why) != PR_EUNAVAIL;
+}
+
+static void check_listener(struct doctor *d, const struct pr_conf_listener *l)
+{
+    const char *why = "";
+    if (pr_config_lacks(d->api.config, l)) {
+        cli_doctor_find(d, "listener", DOCTOR_BAD, "postrider config check says which", "%s is closed: a value cannot be read", l->name);
+        return;
+    }
+    int rc = cli_probe(&l->address, WAIT_MS, &why);
+    if (rc == PR_OK && !ingress_runs(d))
+        cli_doctor_find(d, "listener", DOCTOR_BAD, "ss -ltnp shows which program it is: stop that, then start the ingress",
+                        "another program has the port of %s, and the ingress does not run", l->name);
+    else if (rc == PR_OK)
+        cli_doctor_find(d, "listener", DOCTOR_GOOD, NULL, "%s takes connections", l->name);
+    else
+        cli_doctor_find(
+            d, "listener", DOCTOR_BAD,
+            "is the ingress running, and is the port its own? ss -ltnp shows who has it; ports below 1024 need "
+            "CAP_NET_BIND_SERVICE",
+            "%s does not take connections: %s", l->name, why[0] == '\0' ? pr_strerror(rc) : why);
+}
+
+static void check_disk(struct doctor *d)
+{
+    const struct pr_config *c = d->api.config;
+    struct statvfs v;
+    if (statvfs(c->data_dir, &v) != 0) {
+        cli_doctor_find(d, "disk", errno == EACCES ? DOCTOR_WARNING : DOCTOR_BAD,
+                        errno == EACCES ? "run this as the daemons' user, or as root" : "create it, or set data_dir",
+                        "%s: %s", c->data_dir, strerrordesc_np(errno));
+        return;
+    }
+    uint64_t left = (uint64_t)v.f_bavail * v.f_frsize;
+    bool few_inodes = v.f_files > 0 && v.f_favail < v.f_files / 100;
+    if (left < c->queue.free_space_low)
+        cli_doctor_find(d, "disk", DOCTOR_BAD, "make room: below this mark mail is refused with 452",
+                        "%s free in %s, less than %s", cli_size(left).text, c->data_dir, cli_size(c->queue.free_space_low).text);
+    else if (left < 2 * c->queue.free_space_low || few_inodes)
+        cli_doctor_find(d, "disk", DOCTOR_WARNING, "make room before mail is refused", "%s free in %s%s",
+                        cli_size(left).text, c->data_dir, few_inodes ? ", and almost no inodes" : "");
+    else
+        cli_doctor_find(d, "disk", DOCTOR_GOOD, NULL, "%s free in %s", cli_size(left).text, c->data_dir);
+}
+
+static void check_clock(struct doctor *d)
+{
+    struct timex t = {.modes = 0};
+    int state = adjtimex(&t);
+    if (state < 0)
+        cli_doctor_find(d, "clock", DOCTOR_WARNING, NULL, "the system does not say: %s", strerrordesc_np(errno));
+    else if (state == TIME_ERROR || (t.status & STA_UNSYNC) != 0)
+        cli_doctor_find(d, "clock", DOCTOR_WARNING,
+                        "run chrony or systemd-timesyncd: dates in mail, signatures and logs depend on it",
+                        "nothing keeps it synchronised");
+    else
+        cli_doctor_find(d, "clock", DOCTOR_GOOD, NULL, "synchronised, off by at most %ld ms", t.maxerror / 1000);
+}
+
+/* Is the address in the list? Compares addresses and not texts, because IPv6 addresses can be written in many ways. */
+static bool has_address(struct pr_slice list, const char *address)
+{
+    int family = strchr(address, ':') == NULL ? AF_INET : AF_INET6;
+    unsigned char wanted[16] = {0}, b[16] = {0};
+    bool found = false;
+    if (inet_pton(family, address, wanted) != 1)
+        return false;
+    while (list.len > 0 && !found) {
+        struct pr_slice word = pr_slice_cut(list, ' ', &list);
+        char *text = pr_strndup(word.ptr, word.len);
+        found = inet_pton(family, text, b) == 1 && memcmp(b, wanted, sizeof b) == 0;
+        pr_free(text);
+    }
+    return found;
+}
+
+/* Checks the name of an address that mail leaves from. Receivers expect that it has one, and that the name resolves
+ * back to the address (RFC 1912 2.1). */
+static void check_address(struct doctor *d, const char *address, const char *ehlo)
+{
+    const char *servers = pr_buf_cstr(&d->servers), *why;
+    struct pr_buf name = {0}, back = {0};
+    int rc = cli_dns_name_of(servers, address, WAIT_MS, &name, &why);
+    if (rc == PR_ENOTFOUND)
+        cli_doctor_find(d, "reverse dns", DOCTOR_BAD,
+                        "ask whoever gave you the address for a PTR record: many servers refuse mail without one",
+                        "%s has no name", address);
+    else if (rc != 0)
+        cli_doctor_find(d, "reverse dns", DOCTOR_WARNING, "see delivery.dns.servers, or /etc/resolv.conf", "%s: %s",
+                        address, why);
+    else if (cli_dns_addresses_of(servers, pr_buf_cstr(&name), address, WAIT_MS, &back, &why) != 0 ||
+             !has_address(pr_buf_slice(&back), address))
+        cli_doctor_find(d, "reverse dns", DOCTOR_BAD, "give that name an address record with this address",
+                        "%s is called %s, which has %s", address, pr_buf_cstr(&name),
+                        back.len == 0 ? "no address" : pr_buf_cstr(&back));
+    else if (!pr_slice_ieq_str(pr_buf_slice(&name), ehlo))
+        cli_doctor_find(d, "reverse dns", DOCTOR_WARNING,
+                        "say the same name in both places (hostname, delivery.ehlo or sources[].ehlo)",
+                        "%s is called %s, but we say %s", address, pr_buf_cstr(&name), ehlo);
+    else
+        cli_doctor_find(d, "reverse dns", DOCTOR_GOOD, NULL, "%s is %s", address, ehlo);
+    pr_buf_fini(&name);
+    pr_buf_fini(&back);
+}
+
+/* Without configured sources the system chooses the address; the one of our host name is the most likely. */
+static void check_names(struct doctor *d)
+{
+    const struct pr_config *c = d->api.config;
+    const char *servers = pr_buf_cstr(&d->servers), *why, *ehlo = c->delivery.ehlo == NULL ? c->hostname : c->delivery.ehlo;
+    struct pr_buf address = {0};
+    int rc = cli_dns_addresses_of(servers, ehlo, "", WAIT_MS, &address, &why);
+    if (rc == 0)
+        cli_doctor_find(d, "dns", DOCTOR_GOOD, NULL, "%s is %s", ehlo, pr_buf_cstr(&address));
+    else if (rc == PR_ENOTFOUND)
+        cli_doctor_find(d, "dns", DOCTOR_BAD,
+                        "set hostname (or delivery.ehlo) to a name that the DNS knows: some servers refuse others",
+                        "%s has no address", ehlo);
+    else
+        cli_doctor_find(d, "dns", DOCTOR_BAD,
+                        "no mail can be sent without it: see delivery.dns.servers, or /etc/resolv.conf",
+                        "no answer for %s: %s", ehlo, why);
+    for (size_t i = 0; i < c->n_sources; i++) {
+        const struct pr_conf_source *s = &c->sources[i];
+        if (s->ipv4 != NULL)
+            check_address(d, s->ipv4, s->ehlo == NULL ? ehlo : s->ehlo);
+        if (s->ipv6 != NULL)
+            check_address(d, s->ipv6, s->ehlo == NULL ? ehlo : s->ehlo);
+    }
+    if (rc == 0 && c->n_sources == 0) {
+        struct pr_slice rest, first = pr_slice_cut(pr_buf_slice(&address), ' ', &rest);
+        char *one = pr_strndup(first.ptr, first.len);
+        check_address(d, one, ehlo);
+        pr_free(one);
+    }
+    pr_buf_fini(&address);
+}
+
+/* Reads the first number of "Max open files  1024  524288  files". */
+static uint64_t open_files_max(const char *pid)
+{
+    struct pr_buf path = {0}, text = {0};
+    uint64_t n = 0;
+    pr_buf_printf(&path, "/proc/%s/limits", pid);
+    if (cli_read_file(pr_buf_cstr(&path), STATUS_MAX, &text, NULL) == 0) {
+        const char *line = strstr(pr_buf_cstr(&text), "Max open files");
+        struct pr_slice rest = pr_slice_str(line == NULL ? "" : line + strlen("Max open files"));
+        if (pr_parse_u64(pr_slice_cut(pr_slice_trim(rest), ' ', &rest), UINT64_MAX, &n) != 0)
+            n = 0; /* unlimited */
+    }
+    pr_buf_fini(&path);
+    pr_buf_fini(&text);
+    return n;
+}
+
+static void check_descriptors(struct doctor *d)
+{
+    DIR *proc = opendir("/proc");
+    uint64_t least = UINT64_MAX;
+    for (struct dirent *e; proc != NULL && (e = readdir(proc)) != NULL;) {
+        struct pr_buf path = {0}, name = {0};
+        pr_buf_printf(&path, "/proc/%s/comm", e->d_name);
+        /* The kernel cuts process names to 15 letters there. */
+        if (pr_is_digit(e->d_name[0]) && cli_read_file(pr_buf_cstr(&path), STATUS_MAX, &name, NULL) == 0 &&
+            strncmp(pr_buf_cstr(&name), "postrider-", strlen("postrider-")) == 0) {
+            uint64_t n = open_files_max(e->d_name);
+            least = n == 0 ? least : PR_MIN(least, n);
+        }
+        pr_buf_fini(&path);
+        pr_buf_fini(&name);
+    }
+    if (proc != NULL)
+        (void)closedir(proc);
+    if (least == UINT64_MAX)
+        return;
+    if (least < FILES_WANTED)
+        cli_doctor_find(d, "open files", DOCTOR_WARNING,
+                        "LimitNOFILE=524288 in the unit, or ulimit -Hn: each connection takes one",
+                        "a daemon may open %llu", (unsigned long long)least);
+    else
+        cli_doctor_find(d, "open files", DOCTOR_GOOD, NULL, "each daemon may open %llu", (unsigned long long)least);
+}
+
+static void check_keys(struct doctor *d)
+{
+    struct pr_buf why = {0};
+    const char *dir = d->api.config->cluster.keys;
+    if (dir == NULL)
+        return;
+    if (pr_keys_check(dir, &why) == 0)
+        cli_doctor_find(d, "keys", DOCTOR_GOOD, NULL, "%s: no problems found", dir);
+    for (struct pr_slice rest = pr_buf_slice(&why); rest.len > 0;) {
+        struct pr_slice line = pr_slice_cut(rest, '\n', &rest);
+        if (line.len > 0)
+            cli_doctor_find(d, "keys", DOCTOR_BAD, "postrider help keys", "%.*s", PR_SLICE_ARG(line));
+    }
+    pr_buf_fini(&why);
+}
+
+static void check_life(struct doctor *d, const char *file, int64_t not_after_s)
+{
+    static const char advice[] = "renew it: the daemons notice the new file";
+    int64_t left = not_after_s - (int64_t)time(NULL);
+    long long days = left / 86400;
+    if (left <= 0)
+        cli_doctor_find(d, "certificate", DOCTOR_BAD, advice, "%s is no longer valid", file);
+    else if (days < RENEW_DAYS)
+        cli_doctor_find(d, "certificate", DOCTOR_WARNING, advice, "%s is valid for %lld more days", file, days);
+    else
+        cli_doctor_find(d, "certificate", DOCTOR_GOOD, NULL, "%s is valid for %lld more days", file, days);
+}
+
+static void check_certificate(struct doctor *d, const struct pr_conf_certificate *c)
+{
+    struct pr_buf certificate = {0}, key = {0};
+    struct pr_tls_ctx *tls = NULL;
+    char *error = NULL;
+    bool read = pr_file_read(c->certificate, PEM_MAX, &certificate) == 0 && pr_file_read(c->key, PEM_MAX, &key) == 0;
+    if (!read)
+        cli_doctor_find(d, "certificate", DOCTOR_WARNING, "run this as root, or as the daemons' user",
+                        "%s or its key cannot be read", c->certificate);
+    else if (pr_tls_server_new(pr_buf_cstr(&certificate), pr_buf_cstr(&key), &tls, &error) != 0)
+        cli_doctor_find(d, "certificate", DOCTOR_BAD, "a PEM file, and the key of its first certificate", "%s: %s",
+                        c->certificate, error);
+    else
+        check_life(d, c->certificate, pr_tls_not_after(tls, 0));
+    pr_tls_unref(tls);
+    pr_free(error);
+    pr_buf_fini(&certificate);
+    pr_buf_fini(&key);
+}
+
+static void check_pair(struct doctor *d, char *certificate, char *key)
+{
+    if (certificate != NULL && key != NULL)
+        check_certificate(d, &(struct pr_conf_certificate){.certificate = certificate, .key = key});
+}
+
+static void check_certificates(struct doctor *d, const struct pr_config *c)
+{
+    for (size_t i = 0; i < c->ingress.n_certificates; i++)
+        check_certificate(d, &c->ingress.certificates[i]);
+    for (size_t i = 0; i < c->ingress.n_listeners; i++)
+        check_pair(d, c->ingress.listeners[i].tls_certificate, c->ingress.listeners[i].tls_key);
+    check_pair(d, c->ingress.http.certificate, c->ingress.http.key);
+    check_pair(d, c->feedback.unsubscribe.certificate, c->feedback.unsubscribe.key);
+    for (size_t i = 0; i < c->delivery.n_tls_policies; i++)
+        check_pair(d, c->delivery.tls_policies[i].certificate, c->delivery.tls_policies[i].key);
+}
+
+/* Faults of ours that messages had in the last day: receivers may refuse them, or show them as spam. */
+static void check_senders(struct doctor *d)
+{
+    enum { SHOWN = 20 };
+    const struct pr_hostport here = {.unix_path = d->api.config->admin.ingress_socket};
+    json_t *o = NULL, *f;
+    size_t i;
+    bool quiet = d->api.quiet;
+    d->api.quiet = true; /* check_schedulers and check_listener have said it if they do not run */
+    int code = cli_api_call(&d->api, "GET", "/api/v1/sender-faults", NULL, &o);
+    if (code != CLI_OK) /* or it is of an older version */
+        code = cli_api_call_node(&d->api, &here, "GET", "/api/v1/sender-faults", NULL, &o);
+    d->api.quiet = quiet;
+    const json_t *list = json_object_get(o, "faults");
+    json_array_foreach(list, i, f)
+    {
+        struct pr_buf advice = {0};
+        const char *fault = cli_api_str(f, "fault");
+        bool header = strcmp(fault, "header") == 0 || strcmp(fault, "unsubscribe") == 0;
+        if (i == SHOWN) {
+            cli_doctor_find(d, "sender", DOCTOR_WARNING, "grep sender_fault in the log", "%zu more faults", json_array_size(list) - i);
+            break;
+        }
+        if (header)
+            pr_buf_str(&advice, "correct the program that writes these messages");
+        else
+            pr_buf_printf(&advice, "postrider doctor --domain %s says what to publish", cli_api_str(f, "domain"));
+        cli_doctor_find(d, "sender", DOCTOR_WARNING, pr_buf_cstr(&advice), "%s: %s (%llu messages)", cli_api_str(f, "domain"),
+                        cli_api_str(f, "text"), (unsigned long long)cli_api_num(f, "messages"));
+        pr_buf_fini(&advice);
+    }
+    if (code == CLI_OK && json_array_size(list) == 0)
+        cli_doctor_find(d, "sender", DOCTOR_GOOD, NULL, "no faults in the mail of the last day");
+    json_decref(o);
+}
+
+struct table_findings {
+    struct doctor *d;
+    const char *table;
+    unsigned n;
+};
+
+static void on_table(void *data, enum pr_conf_severity severity, const char *text)
+{
+    struct table_findings *f = data;
+    f->n++;
+    cli_doctor_find(f->d, "tables", severity == PR_CONF_ERROR ? DOCTOR_BAD : DOCTOR_WARNING,
+                    "look-ups there fail, and clients get 451: see docs/receive/databases.md", "table %s: %s", f->table, text);
+}
+
+/* Asks the servers of a table. `config check` reads those in files. */
+static void check_table(struct doctor *d, const struct pr_conf_table *t)
+{
+    struct table_findings f = {d, t->name, 0};
+    if (t->shared == NULL)
+        return;
+    cli_check_table(d->api.config, t, on_table, &f);
+    if (f.n == 0)
+        cli_doctor_find(d, "tables", DOCTOR_GOOD, NULL, "table %s: its servers answer", t->name);
+}
+
+void cli_doctor_check(struct doctor *d)
+{
+    const struct pr_config *c = d->api.config;
+    check_schedulers(d);
+    for (size_t i = 0; i < c->ingress.n_listeners; i++)
+        check_listener(d, &c->ingress.listeners[i]);
+    check_senders(d);
+    check_disk(d);
+    check_clock(d);
+    check_names(d);
+    check_descriptors(d);
+    check_keys(d);
+    for (size_t i = 0; i < c->n_tables; i++)
+        check_table(d, &c->tables[i]);
+    check_certificates(d, c);
+}

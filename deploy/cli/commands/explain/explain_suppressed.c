@@ -1,0 +1,47 @@
+/* explain_suppressed.c - asks the queue whether the suppression list stops a mail. */
+#include "common/conf/suppression.h"
+#include "deploy/cli/client/api.h"
+#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/commands/explain/explain.h"
+
+enum { API_MS = 5000 };
+
+static enum mail_cause first_that_stops(const json_t *entries, const struct mail_suppress_query *q, const struct mail_suppress_rules *rules)
+{
+    size_t i;
+    json_t *o;
+    json_array_foreach(entries, i, o) {
+        struct mail_suppression e = {.tenant = pr_slice_str(cli_api_str(o, "tenant")),
+                                     .list = pr_slice_str(cli_api_str(o, "list")),
+                                     .cause = pr_mail_cause_named(pr_slice_str(cli_api_str(o, "cause"))),
+                                     .until_ms = cli_api_num(o, "until_ms")};
+        if (e.cause != MAIL_CAUSE_NR && (e.tenant.len == 0 || pr_slice_eq(e.tenant, q->tenant)) && pr_mail_suppression_stops(&e, q, rules, cli_wall_ms()))
+            return e.cause;
+    }
+    return MAIL_CAUSE_NR;
+}
+
+bool cli_explain_suppressed(struct pr_config *config, const struct mail_suppress_query *q, enum mail_cause *ret)
+{
+    struct api a = {.config = config, .timeout_ms = API_MS, .may_lack = true, .quiet = true};
+    struct mail_suppress_rules rules = pr_conf_suppression_rules(config);
+    struct pr_buf address = {0}, path = {0}, cursor = {0};
+    bool answered;
+    pr_buf_add(&address, q->address);
+    do {
+        json_t *page = NULL;
+        pr_buf_clear(&path);
+        pr_buf_str(&path, "/api/v1/suppressions?limit=1000");
+        cli_http_parameter("address", pr_buf_cstr(&address), &path);
+        cli_http_parameter("cursor", cursor.len > 0 ? pr_buf_cstr(&cursor) : NULL, &path);
+        answered = cli_api_one(&a, "GET", pr_buf_cstr(&path), NULL, &page) == CLI_OK;
+        *ret = first_that_stops(json_object_get(page, "suppressions"), q, &rules);
+        pr_buf_clear(&cursor);
+        pr_buf_str(&cursor, cli_api_str(page, "next"));
+        json_decref(page);
+    } while (*ret == MAIL_CAUSE_NR && cursor.len > 0);
+    pr_buf_fini(&address);
+    pr_buf_fini(&path);
+    pr_buf_fini(&cursor);
+    return answered;
+}

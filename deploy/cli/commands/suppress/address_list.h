@@ -1,0 +1,40 @@
+/* address_list.h - reads a list of addresses as people save it and mail services export it: one on each line, all on one line, CSV with or
+ * without a header row, or JSON. A bad record costs no other, and where two addresses could be meant, neither is taken.
+ *
+ * Borrows: the text, which has been through pr_text_open. Thread: any. Pure. */
+#ifndef PR_DEPLOY_CLI_COMMANDS_SUPPRESS_ADDRESS_LIST_H
+#define PR_DEPLOY_CLI_COMMANDS_SUPPRESS_ADDRESS_LIST_H
+
+#include "deploy/cli/commands/suppress/column_names.h"
+#include "deploy/cli/commands/suppress/csv.h"
+
+enum cli_column { CLI_COLUMN_ADDRESS, CLI_COLUMN_TENANT, CLI_COLUMN_LIST, CLI_COLUMN_CAUSE, CLI_COLUMN_REASON, CLI_COLUMN_NR };
+extern const char *const cli_column_names[CLI_COLUMN_NR];
+
+struct cli_address_list {
+    size_t line;                       /* the number of the line on which the last record begins */
+    struct pr_slice of[CLI_COLUMN_NR]; /* its fields, until the next call; empty: none */
+    enum mail_cause implied;           /* what a service's own word for it suggests; MAIL_CAUSE_NR: nothing */
+    const char *fault;                 /* why it cannot be used; NULL: it can */
+    /* private */
+    struct pr_slice rest, header;
+    size_t lines; /* before rest */
+    enum { CLI_LIST_CSV, CLI_LIST_ONE_LINE, CLI_LIST_JSON } form;
+    bool named; /* a header row has named the column of the address */
+    bool begun, after_open_quote;
+    size_t titles;     /* lines above the header row */
+    char separator[2]; /* empty: each line shows its own */
+    enum cli_holds holds[CLI_CSV_FIELDS_MAX];
+    size_t n_columns;
+    struct cli_csv record;
+    struct json_t *entries;
+    size_t entry;
+    struct pr_buf reason, message;
+};
+
+void cli_address_list_init(struct cli_address_list *l, struct pr_slice text);
+void cli_address_list_fini(struct cli_address_list *l);
+/* False at the end. Passes over the header, empty lines and comments. */
+bool cli_address_list_next(struct cli_address_list *l);
+
+#endif

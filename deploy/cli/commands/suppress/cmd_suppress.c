@@ -1,0 +1,271 @@
+/* postrider suppress: lists and changes the suppression list. Any one node answers for the whole cluster. */
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/base/json.h"
+#include "common/base/text.h"
+#include "common/mail/suppression.h"
+#include "deploy/cli/base/commands.h"
+#include "deploy/cli/base/duration.h"
+#include "deploy/cli/base/file.h"
+#include "deploy/cli/base/table.h"
+#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/commands/suppress/address_list.h"
+
+#define PATH "/api/v1/suppressions"
+
+enum { PAGE = 5000, BATCH = 5000, BATCH_BYTES = 400 * 1024, BAD_LINES_SHOWN = 20, FILE_MAX = 1 << 30 };
+
+/* ---- list, show ---- */
+
+static void time_cell(struct cli_table *t, uint64_t ms)
+{
+    cli_table_cell(t, "%s", ms == 0 ? "ever" : cli_time(ms).text);
+}
+
+static const char *or_all(const char *name) { return name[0] == '\0' ? "(all)" : name; }
+
+static void show_entry(const struct cli *c, const json_t *e, uint64_t n, struct cli_table *t, struct pr_buf *out)
+{
+    if (c->output == CLI_NAME) {
+        pr_buf_printf(out, "%s\n", cli_api_str(e, "address"));
+    } else if (c->output != CLI_TABLE) {
+        pr_buf_str(out, c->output == CLI_JSONL ? "" : n == 0 ? "[\n" : ",\n");
+        cli_api_dump(e, true, out);
+        out->len -= c->output == CLI_JSON;
+    } else {
+        cli_table_row(t);
+        cli_table_cell(t, "%s", cli_api_str(e, "address"));
+        cli_table_cell(t, "%s", or_all(cli_api_str(e, "tenant")));
+        cli_table_cell(t, "%s", or_all(cli_api_str(e, "list")));
+        cli_table_cell(t, "%s", cli_api_str(e, "cause"));
+        time_cell(t, cli_api_num(e, "since_ms"));
+        time_cell(t, cli_api_num(e, "until_ms"));
+        cli_table_cell(t, "%s", cli_api_str(e, "reason"));
+    }
+}
+
+struct listed {
+    uint64_t n, total;
+    bool more, enabled;
+};
+
+/* Prints each page as it comes, because there may be millions. limit 0: all. */
+static int list_pages(const struct cli *c, struct api *a, const char *by, uint64_t limit, struct cli_table *t, struct listed *ret)
+{
+    struct pr_buf path = {0}, cursor = {0}, out = {0};
+    int code = CLI_OK;
+    do {
+        json_t *page = NULL, *e;
+        size_t i;
+        pr_buf_clear(&path);
+        pr_buf_printf(&path, PATH "?limit=%u", (unsigned)(limit == 0 ? PAGE : PR_MIN(limit - ret->n + 1, (uint64_t)PAGE)));
+        cli_http_parameter(by, c->n_args > 0 ? c->args[0] : NULL, &path);
+        cli_http_parameter("tenant", c->values[CLI_TENANT], &path);
+        cli_http_parameter("list", c->values[CLI_LIST], &path);
+        cli_http_parameter("cause", c->values[CLI_CAUSE], &path);
+        cli_http_parameter("cursor", cursor.len > 0 ? pr_buf_cstr(&cursor) : NULL, &path);
+        code = cli_api_one(a, "GET", pr_buf_cstr(&path), NULL, &page);
+        json_array_foreach(json_object_get(page, "suppressions"), i, e) {
+            ret->more = limit != 0 && ret->n == limit;
+            if (!ret->more)
+                show_entry(c, e, ret->n++, t, &out);
+        }
+        ret->total = cli_api_num(page, "total");
+        ret->enabled = cli_api_bool(page, "enabled");
+        pr_buf_clear(&cursor);
+        pr_buf_str(&cursor, cli_api_str(page, "next"));
+        json_decref(page);
+        if (code == CLI_OK)
+            code = cli_print(&out);
+    } while (code == CLI_OK && cursor.len > 0 && !ret->more);
+    pr_buf_fini(&path);
+    pr_buf_fini(&cursor);
+    pr_buf_fini(&out);
+    return code;
+}
+
+static int list(const struct cli *c, const char *by, uint64_t limit, struct listed *ret)
+{
+    static const char *const columns[] = {"ADDRESS", "TENANT", "LIST", "CAUSE", "SINCE", "UNTIL", "REASON", NULL};
+    struct api a = {0};
+    struct cli_table t;
+    struct pr_buf out = {0};
+    cli_table_init(&t, columns, !cli_has(c, CLI_NO_HEADERS));
+    int code = cli_api_init(&a, c);
+    if (code == CLI_OK)
+        code = list_pages(c, &a, by, limit, &t, ret);
+    if (code == CLI_OK && c->output == CLI_JSON)
+        pr_buf_str(&out, ret->n == 0 ? "[]\n" : "\n]\n");
+    if (code == CLI_OK && c->output == CLI_TABLE && (ret->n > 0 || strcmp(by, "address") != 0))
+        cli_table_print(&t, &out);
+    if (code == CLI_OK)
+        code = cli_print(&out);
+    if (code == CLI_OK && !ret->enabled)
+        cli_note("suppression.enabled is false, so the list stops no mail");
+    pr_buf_fini(&out);
+    cli_table_fini(&t);
+    cli_api_fini(&a);
+    return code;
+}
+
+int cli_cmd_suppress_list(struct cli *c)
+{
+    struct listed l = {0};
+    int code = list(c, "contains", c->output == CLI_TABLE || cli_has(c, CLI_LIMIT) ? c->limit : 0, &l);
+    if (code == CLI_OK && l.more && c->output == CLI_TABLE)
+        cli_note("there are more, of %llu entries in all; --limit 0 shows them", (unsigned long long)l.total);
+    return code;
+}
+
+int cli_cmd_suppress_show(struct cli *c)
+{
+    struct listed l = {0};
+    int code = list(c, "address", 0, &l);
+    return code == CLI_OK && l.n == 0 ? cli_fail(CLI_NOTHING, "%s is not on the suppression list", c->args[0]) : code;
+}
+
+/* ---- add, rm, import ---- */
+
+struct changing {
+    struct api api;
+    json_t *body, *addresses;
+    size_t bytes;
+    uint64_t changed, left, bad;
+    bool lags;
+};
+
+static int set_text(const struct cli *c, enum cli_option o, json_t *body)
+{
+    if (!cli_has(c, o) || json_object_set_new(body, cli_options[o].name, json_string(c->values[o])) == 0)
+        return CLI_OK;
+    return cli_fail(CLI_USAGE, "--%s is not valid UTF-8", cli_options[o].name);
+}
+
+static int begin(const struct cli *c, const char *action, struct changing *x)
+{
+    const char *span = c->values[CLI_FOR];
+    uint64_t ms = 0;
+    *x = (struct changing){.body = json_pack("{s:s,s:[]}", "action", action, "addresses")};
+    x->addresses = json_object_get(x->body, "addresses");
+    cli_api_add_wishes(c, x->body);
+    if (span != NULL && strcmp(span, "ever") != 0 && (!cli_parse_duration(span, &ms) || ms < 1000))
+        return cli_fail(CLI_USAGE, "--for is a time like 30m or 90d, or ever, not \"%s\"", span);
+    if (span != NULL)
+        (void)json_object_set_new(x->body, "for_s", json_integer((json_int_t)(ms / 1000)));
+    if (set_text(c, CLI_TENANT, x->body) != CLI_OK || set_text(c, CLI_LIST, x->body) != CLI_OK || set_text(c, CLI_CAUSE, x->body) != CLI_OK)
+        return CLI_USAGE;
+    return cli_api_init(&x->api, c);
+}
+
+static int send_batch(struct changing *x)
+{
+    json_t *answer = NULL, *refused;
+    size_t i;
+    if (json_array_size(x->addresses) == 0)
+        return CLI_OK;
+    int code = cli_api_one(&x->api, "POST", PATH, x->body, &answer);
+    x->changed += cli_api_num(answer, "changed");
+    x->left += cli_api_num(answer, "left");
+    x->lags = code == CLI_OK && !cli_api_bool(answer, "everywhere");
+    json_array_foreach(json_object_get(answer, "refused"), i, refused) {
+        x->bad++;
+        cli_note("%s: %s", cli_api_str(json_array_get(x->addresses, cli_api_num(refused, "index")), "address"), cli_api_str(refused, "error"));
+    }
+    json_decref(answer);
+    (void)json_array_clear(x->addresses);
+    x->bytes = 0;
+    return code;
+}
+
+/* A reason that is not UTF-8 is left out. */
+static int add_record(struct changing *x, const struct pr_slice of[CLI_COLUMN_NR])
+{
+    json_t *one = json_object();
+    for (unsigned k = 0; k < CLI_COLUMN_NR; k++) {
+        bool plain = true;
+        for (size_t i = 0; i < of[k].len; i++)
+            plain = plain && !pr_is_ctl(of[k].ptr[i]);
+        if (of[k].len > 0 && plain)
+            (void)json_object_set_new(one, cli_column_names[k], json_stringn(of[k].ptr, of[k].len));
+        x->bytes += of[k].len == 0 ? 0 : of[k].len + 12;
+    }
+    (void)json_array_append_new(x->addresses, one);
+    return json_array_size(x->addresses) < BATCH && x->bytes < BATCH_BYTES ? CLI_OK : send_batch(x);
+}
+
+static int tell(const struct cli *c, const struct changing *x, const char *done)
+{
+    struct pr_buf out = {0};
+    if (c->output == CLI_JSON || c->output == CLI_JSONL)
+        pr_json(&out, J_OBJECT(NULL, J_UINT("changed", x->changed), J_UINT("refused", x->bad), J_BOOL("dry_run", cli_has(c, CLI_DRY_RUN))),
+                J_END_LINE);
+    else
+        pr_buf_printf(&out, "%llu %s %s%s\n", (unsigned long long)x->changed, x->changed == 1 ? "entry" : "entries",
+                      cli_has(c, CLI_DRY_RUN) ? "would be " : "", done);
+    int code = cli_print(&out);
+    if (x->left > 0)
+        cli_note("an entry for all tenants or all lists still stops this mail: see `postrider suppress show ADDRESS`");
+    if (x->lags)
+        cli_note("the change is stored, but a shard has not applied it yet: see `postrider cluster status`");
+    return code != CLI_OK ? code : x->changed == 0 ? (x->bad > 0 ? CLI_FAILED : CLI_NOTHING) : x->bad > 0 ? CLI_PARTIAL : CLI_OK;
+}
+
+static int end(const struct cli *c, struct changing *x, int code, const char *done)
+{
+    if (code == CLI_OK)
+        code = send_batch(x);
+    if (code == CLI_OK)
+        code = tell(c, x, done);
+    else if (x->changed > 0 && !cli_has(c, CLI_DRY_RUN))
+        cli_note("%llu entries were %s before that; it is safe to run the command again", (unsigned long long)x->changed, done);
+    json_decref(x->body);
+    cli_api_fini(&x->api);
+    return code;
+}
+
+static int change(struct cli *c, const char *action, const char *done)
+{
+    struct changing x;
+    for (unsigned i = 0; i < c->n_args; i++)
+        if (!pr_mail_suppression_address_valid(pr_slice_str(c->args[i])))
+            return cli_fail(CLI_USAGE, "\"%s\" is no address like ann@example.com", c->args[i]);
+    int code = begin(c, action, &x);
+    for (unsigned i = 0; code == CLI_OK && i < c->n_args; i++)
+        code = add_record(&x, (struct pr_slice[CLI_COLUMN_NR]){[CLI_COLUMN_ADDRESS] = pr_slice_str(c->args[i])});
+    return end(c, &x, code, done);
+}
+
+int cli_cmd_suppress_add(struct cli *c) { return change(c, "add", "added"); }
+
+int cli_cmd_suppress_rm(struct cli *c) { return change(c, "remove", "removed"); }
+
+int cli_cmd_suppress_import(struct cli *c)
+{
+    struct pr_buf text = {0};
+    struct cli_address_list l;
+    struct changing x;
+    struct pr_text_fault fault;
+    int error = cli_read_file(c->args[0], FILE_MAX, &text, NULL);
+    if (error != 0 || pr_text_open_buf(&text, &fault) != 0) {
+        pr_buf_fini(&text);
+        return cli_fail(CLI_FAILED, "cannot read %s: %s", c->args[0], error != 0 ? strerror(error) : fault.text);
+    }
+    int code = begin(c, "add", &x);
+    cli_address_list_init(&l, pr_buf_slice(&text));
+    while (code == CLI_OK && cli_address_list_next(&l)) {
+        if (l.of[CLI_COLUMN_CAUSE].len == 0 && l.implied != MAIL_CAUSE_NR && !cli_has(c, CLI_CAUSE))
+            l.of[CLI_COLUMN_CAUSE] = pr_slice_str(pr_mail_cause_names[l.implied]);
+        if (l.fault == NULL)
+            code = add_record(&x, l.of);
+        else if (x.bad++ < BAD_LINES_SHOWN)
+            cli_note("%s:%zu: %s", c->args[0], l.line, l.fault);
+    }
+    if (code == CLI_OK && x.bad + x.changed + json_array_size(x.addresses) == 0)
+        cli_note("%s has no addresses", c->args[0]);
+    if (x.bad > BAD_LINES_SHOWN)
+        cli_note("%llu lines in all were passed over", (unsigned long long)x.bad);
+    cli_address_list_fini(&l);
+    pr_buf_fini(&text);
+    return end(c, &x, code, "added");
+}
