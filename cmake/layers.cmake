@@ -1,6 +1,8 @@
 # pr_layer(NAME FOLDER DEPENDENCIES...): the static library pr_NAME of all sources in and below FOLDER, except a program's main.c and
 # sub-folders that are layers themselves. Dependencies named dep_* or pr_* are taken as they are, others are layers.
 file(STRINGS ${CMAKE_SOURCE_DIR}/CMakeLists.txt layer_folders REGEX "^pr_layer\\(")
+file(STRINGS ${CMAKE_SOURCE_DIR}/deploy/CMakeLists.txt deploy_folders REGEX "^pr_layer\\(")
+list(APPEND layer_folders ${deploy_folders})
 list(TRANSFORM layer_folders REPLACE "^pr_layer\\([^ ]+ ([^ )]+).*" "\\1")
 
 function(pr_layer name folder)

@@ -1,8 +1,19 @@
-# The postrider command, with one file per noun. It also links the ingress core, because the trial sink uses its SMTP session, the
-# deliverer, to show where mail would go, and net, to find out who owns a socket.
-pr_layer(cli deploy/cli base customers master sys mail mime dkim auth rewrite dsn conf policy mailauth dns client net table access checks http bus join smtp daemon wire
-         replies sender deliverer_nexthop deliverer_shell ingress_core dep_cdb dep_lmdb dep_jansson dep_pcre2 dep_openssl dep_uv)
-target_compile_definitions(pr_cli PRIVATE POSTRIDER_VERSION="${PROJECT_VERSION}")
+# The postrider command; cli/README.md describes its layers.
+pr_layer(cli_base deploy/cli/base client conf daemon dns join mail sys table dep_jansson)
+pr_layer(cli_client deploy/cli/client cli_base client conf dep_jansson)
+pr_layer(cli_check deploy/cli/check cli_base access auth bus checks client conf mail net replies rewrite sys table)
+pr_layer(cli_init deploy/cli/init cli_base conf dkim mail sender sys)
+pr_layer(cli_sendmail deploy/cli/sendmail cli_base cli_client client conf dsn ingress_core mail mime smtp sys table wire dep_cdb dep_lmdb)
+pr_layer(cli_migrate deploy/cli/migrate cli_base cli_client cli_check cli_sendmail conf dkim mail mime replies rewrite smtp sys dep_jansson
+         dep_openssl dep_pcre2 dep_uv)
+pr_layer(cli_trial deploy/cli/trial cli_base cli_client cli_init client conf dkim http ingress_core mail mime sys dep_jansson)
+pr_layer(cli_customers deploy/cli/customers cli_base cli_client conf customers sys dep_jansson)
+pr_layer(cli_commands deploy/cli/commands cli_base cli_client cli_check cli_sendmail access auth bus conf deliverer_nexthop deliverer_shell
+         dkim ingress_core join mail mailauth master net replies sender smtp sys table wire dep_jansson dep_openssl dep_uv)
+pr_layer(cli deploy/cli cli_base cli_init cli_sendmail cli_migrate cli_trial cli_customers cli_commands wire)
+foreach(layer cli cli_commands cli_trial)
+    target_compile_definitions(pr_${layer} PRIVATE POSTRIDER_VERSION="${PROJECT_VERSION}")
+endforeach()
 pr_names_commit(${CMAKE_SOURCE_DIR}/deploy/cli/help.c)
 pr_program(postrider deploy/cli/main.c cli)
 

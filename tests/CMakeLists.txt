@@ -103,7 +103,8 @@ target_link_options(unit_net_test_resolver PRIVATE -Wl,--wrap=pr_resolver_ares_s
 set(replay_options "")
 if(POSTRIDER_SANITIZE AND NOT POSTRIDER_FUZZ)
     set(replay_options -O0)
-    foreach(layer cli ingress_shell deliverer_shell deliverer_local scheduler_api scheduler_events scheduler_node)
+    foreach(layer cli cli_base cli_client cli_check cli_init cli_sendmail cli_migrate cli_trial cli_customers cli_commands
+            ingress_shell deliverer_shell deliverer_local scheduler_api scheduler_events scheduler_node)
         target_compile_options(pr_${layer} PRIVATE -O0)
     endforeach()
 endif()

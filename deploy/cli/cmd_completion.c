@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "deploy/cli/base/commands.h"
+#include "deploy/cli/names.h"
 
 /* Names of arguments and values in help, with the shell command that lists their possible values. */
 static const struct {
@@ -35,7 +36,7 @@ static const char *source_of(const char *name)
 
 static bool has_option(const struct cli_command *c, unsigned o)
 {
-    return (c->options & CLI_HAS(o)) != 0 || o <= CLI_TIMEOUT_OPT;
+    return cli_takes(c, o) || o <= CLI_TIMEOUT_OPT;
 }
 
 static bool first_of_noun(size_t i)
@@ -81,22 +82,22 @@ static void bash(struct pr_buf *out)
             pr_buf_printf(out, ") COMPREPLY=($(compgen -W \"$(%s)\" -- \"$word\")); return ;;\n", source);
     }
     pr_buf_str(out, "  esac\n  case ${words[0]} in\n");
-    for (size_t i = 0; i < cli_n_names; i++) {
+    for (size_t i = 0; i < cli_n_names(); i++) {
         const char *noun = cli_name_at(i).noun;
         if (!first_of_noun(i))
             continue;
         pr_buf_printf(out, "    %s) verbs='", noun);
-        for (size_t k = i; k < cli_n_names; k++)
+        for (size_t k = i; k < cli_n_names(); k++)
             if (strcmp(cli_name_at(k).noun, noun) == 0 && cli_name_at(k).verb != NULL)
                 pr_buf_printf(out, "%s ", cli_name_at(k).verb);
         pr_buf_str(out, "' ;;\n");
     }
     pr_buf_str(out, "  esac\n  w=${words[0]}\n"
                     "  [[ -n ${words[1]} && \" $verbs \" == *\" ${words[1]} \"* ]] && w+=\" ${words[1]}\"\n  case $w in\n");
-    for (size_t i = 0; i < cli_n_names; i++)
+    for (size_t i = 0; i < cli_n_names(); i++)
         bash_command(cli_name_at(i), out);
     pr_buf_str(out, "  esac\n  if (( ${#words[@]} == 0 )); then\n    COMPREPLY=($(compgen -W '");
-    for (size_t i = 0; i < cli_n_names; i++)
+    for (size_t i = 0; i < cli_n_names(); i++)
         if (first_of_noun(i) && cli_name_at(i).command->group != CLI_UNLISTED)
             pr_buf_printf(out, "%s ", cli_name_at(i).noun);
     pr_buf_str(out, "' -- \"$word\"))\n"
@@ -153,7 +154,7 @@ static void make_fish(struct pr_buf *out)
     pr_buf_str(out, "# postrider completion fish\n");
     for (unsigned o = 0; o <= CLI_TIMEOUT_OPT; o++)
         fish_option(&cli_options[o], "", out);
-    for (size_t i = 0; i < cli_n_names; i++) {
+    for (size_t i = 0; i < cli_n_names(); i++) {
         struct cli_name n = cli_name_at(i);
         const struct cli_command *c = n.command;
         struct pr_buf when = {0};

@@ -3,6 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "deploy/cli/base/commands.h"
+#include "deploy/cli/names.h"
 
 /* Escapes backslashes, hyphens and dots at the start of a line, which have a meaning in troff. */
 static void text(struct pr_slice s, struct pr_buf *out)
@@ -80,7 +81,7 @@ static void command(const struct cli_command *c, struct pr_buf *out)
         words(c->args, out);
     }
     for (unsigned i = CLI_TIMEOUT_OPT + 1; i < CLI_OPTION_NR; i++)
-        if ((c->options & CLI_HAS(i)) != 0) {
+        if (cli_takes(c, i)) {
             pr_buf_str(out, " [\\-\\-");
             words(cli_options[i].name, out);
             pr_buf_printf(out, "%s%s]", cli_options[i].metavar == NULL ? "" : " ",

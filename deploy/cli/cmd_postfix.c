@@ -4,19 +4,11 @@
 #include "common/base/alloc.h"
 #include "deploy/cli/base/cli.h"
 #include "deploy/cli/base/net.h"
+#include "deploy/cli/names.h"
 #include "deploy/cli/sendmail/sendmail.h"
 
 enum { PROBE_MS = 5000 };
 static const char program[] = "postfix";
-
-const char *cli_sendmail_config_option(const char *value)
-{
-    struct pr_buf path = {0};
-    pr_buf_printf(&path, "%s/main.cf", value);
-    bool of_postfix = access(pr_buf_cstr(&path), F_OK) == 0 || strcmp(value, "/etc/postfix") == 0;
-    pr_buf_fini(&path);
-    return of_postfix ? NULL : value;
-}
 
 /* Postfix writes only to standard error. */
 static int run_config(const char *verb, const char *file)

@@ -5,6 +5,7 @@
 #include "common/base/json.h"
 #include "common/wire/version.h"
 #include "deploy/cli/base/commands.h"
+#include "deploy/cli/names.h"
 
 enum { NAME_WIDTH = 26 };
 
@@ -48,7 +49,7 @@ static void option_line(const struct cli_option_info *o, struct pr_buf *out)
 
 void cli_help_aliases(const struct cli_command *cmd, struct pr_buf *out)
 {
-    for (size_t i = cli_n_commands; i < cli_n_names; i++) {
+    for (size_t i = cli_n_commands; i < cli_n_names(); i++) {
         struct cli_name n = cli_name_at(i);
         if (n.command == cmd)
             pr_buf_printf(out, "Alias: `%s%s%s`.\n", CLI_NAME_ARG(&n));
@@ -71,7 +72,7 @@ static void command_help(const struct cli_command *cmd, struct pr_buf *out)
     cli_help_aliases(cmd, out);
     pr_buf_str(out, "\noptions:\n");
     for (unsigned i = 0; i < CLI_OPTION_NR; i++)
-        if (cmd->options & CLI_HAS(i))
+        if (cli_takes(cmd, i))
             option_line(&cli_options[i], out);
     for (unsigned i = CLI_HELP; i <= CLI_TIMEOUT_OPT; i++)
         option_line(&cli_options[i], out);
@@ -80,7 +81,7 @@ static void command_help(const struct cli_command *cmd, struct pr_buf *out)
 static bool noun_help(const char *noun, struct pr_buf *out)
 {
     bool any = false;
-    for (size_t i = 0; i < cli_n_names; i++) {
+    for (size_t i = 0; i < cli_n_names(); i++) {
         if (strcmp(cli_name_at(i).noun, noun) != 0)
             continue;
         if (!any)
@@ -103,7 +104,7 @@ static void overview(struct pr_buf *out)
                 summary_line(i, out);
     }
     pr_buf_str(out, "\nAliases:\n");
-    for (size_t i = cli_n_commands; i < cli_n_names; i++)
+    for (size_t i = cli_n_commands; i < cli_n_names(); i++)
         summary_line(i, out);
     pr_buf_str(out, "\nOptions of all commands:\n");
     for (unsigned i = CLI_HELP; i <= CLI_TIMEOUT_OPT; i++)
@@ -139,11 +140,11 @@ static void reference_entry(const struct cli_command *cmd, struct pr_buf *out)
     cli_help_aliases(cmd, out);
     const char *before = "\n[Options](#options): ";
     for (unsigned i = 0; i < CLI_OPTION_NR; i++)
-        if (cmd->options & CLI_HAS(i)) {
+        if (cli_takes(cmd, i)) {
             pr_buf_printf(out, "%s`--%s`", before, cli_options[i].name);
             before = ", ";
         }
-    pr_buf_str(out, cmd->options != 0 ? "\n" : "");
+    pr_buf_str(out, cmd->options != NULL ? "\n" : "");
 }
 
 int cli_cmd_help_reference(struct cli *c)

@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,36 +11,15 @@
 
 #include "common/conf/parse/lost.h"
 #include "common/sys/clock.h"
-#include "deploy/cli/base/screen.h"
 #include "deploy/cli/base/yaml.h"
-#include "deploy/cli/sendmail/sendmail.h"
 
 static const char system_config[] = "/etc/postrider/postrider.yaml";
 
-/* Runs sendmail, mailq ... when called by the name of a link, or as `postrider sendmail`. They parse their own options. */
-static int run_family(int argc, char **argv)
-{
-    const struct sendmail_name *by_link = argc > 0 ? cli_sendmail_find_name(argv[0]) : NULL;
-    if (by_link != NULL)
-        return by_link->run(argc, argv);
-    const struct sendmail_name *by_word = argc > 1 ? cli_sendmail_find_name(argv[1]) : NULL;
-    if (by_word == NULL || (argc > 2 && strcmp(argv[2], "--help") == 0))
-        return -1;
-    return by_word->run(argc - 1, argv + 1);
-}
-
-int cli_main(int argc, char **argv)
-{
-    (void)signal(SIGPIPE, SIG_IGN);
-    int family = run_family(argc, argv);
-    if (family >= 0)
-        return family;
-    struct cli c = {0};
-    int code = cli_parse(&c, argc, argv);
-    if (code >= 0)
-        return code;
-    return cli_has(&c, CLI_WATCH) ? cli_watch(&c) : cli_run(&c);
-}
+const struct cli_option_info cli_options[CLI_OPTION_NR] = {
+#define OPTION(id, ...) {__VA_ARGS__},
+#include "deploy/cli/base/options.inc"
+#undef OPTION
+};
 
 int cli_run(struct cli *c)
 {

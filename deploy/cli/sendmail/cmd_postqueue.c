@@ -176,22 +176,6 @@ static void add_drops(struct report *r, const struct pr_config *config)
     cli_maildrop_list_free(names, n);
 }
 
-int cli_listing_each(struct api *a, const char *query, int (*each)(void *data, const json_t *message), void *data)
-{
-    struct listing l = {0};
-    int code;
-    do {
-        json_t *page = NULL;
-        code = cli_listing_fetch(a, query, PAGE, &l, &page);
-        const json_t *messages = json_object_get(page, "messages");
-        for (size_t i = 0; i < json_array_size(messages) && code == CLI_OK; i++)
-            code = each(data, json_array_get(messages, i));
-        json_decref(page);
-    } while (code == CLI_OK && l.more);
-    pr_buf_fini(&l.cursor);
-    return code;
-}
-
 void cli_listing_totals(uint64_t messages, uint64_t bytes, struct pr_buf *out)
 {
     if (messages == 0)

@@ -1,4 +1,4 @@
-/* cmd_sendmail.c - the sendmail command, and the names under which programs call these commands. */
+/* cmd_sendmail.c - the sendmail command. */
 #include <errno.h>
 #include <pwd.h>
 #include <signal.h>
@@ -15,23 +15,6 @@
 #include "deploy/cli/sendmail/sendmail.h"
 
 static const char family_config[] = "/etc/postrider-sendmail.yaml";
-
-static const struct sendmail_name names[] = {
-    {"postconf", cli_postconf_main},
-    {"postmap", cli_postmap_main},     {"postalias", cli_postalias_main}, {"postcat", cli_postcat_main},
-    {"qshape", cli_qshape_main},       {"postfix", cli_postfix_main},
-    {"sendmail", cli_sendmail_main},   {"mailq", cli_mailq_main},         {"newaliases", cli_newaliases_main},
-    {"postqueue", cli_postqueue_main}, {"postsuper", cli_postsuper_main},
-};
-
-const struct sendmail_name *cli_sendmail_find_name(const char *program)
-{
-    const char *slash = strrchr(program, '/');
-    for (size_t i = 0; i < PR_ARRAY_LEN(names); i++)
-        if (strcmp(slash == NULL ? program : slash + 1, names[i].name) == 0)
-            return &names[i];
-    return NULL;
-}
 
 int cli_sendmail_fail(const char *program, int code, const char *fmt, ...)
 {
@@ -237,13 +220,6 @@ static int queue(const struct pr_config *config, const struct sendmail_args *a)
     return code != 0 || a->every_ms != 0 ? code : cli_postqueue_flush(a->config, NULL, NULL);
 }
 
-static int help(void)
-{
-    struct pr_buf b = {0};
-    (void)cli_help("sendmail", NULL, &b);
-    return cli_print(&b) == CLI_OK ? 0 : EX_IOERR;
-}
-
 int cli_sendmail_main(int argc, char **argv)
 {
     struct sendmail_args a;
@@ -252,7 +228,7 @@ int cli_sendmail_main(int argc, char **argv)
     if (code != 0)
         return code;
     if (a.mode == SENDMAIL_HELP)
-        return help();
+        return SENDMAIL_WANTS_HELP;
     if (a.mode == SENDMAIL_ALIASES)
         return cli_newaliases_main(argc, argv);
     if (a.mode == SENDMAIL_LIST) {
@@ -274,4 +250,13 @@ int cli_cmd_family(struct cli *c)
 {
     return cli_fail(CLI_USAGE, "write postrider %s first, then its own options (postrider help %s)", c->command->noun,
                     c->command->noun);
+}
+
+const char *cli_sendmail_config_option(const char *value)
+{
+    struct pr_buf path = {0};
+    pr_buf_printf(&path, "%s/main.cf", value);
+    bool of_postfix = access(pr_buf_cstr(&path), F_OK) == 0 || strcmp(value, "/etc/postfix") == 0;
+    pr_buf_fini(&path);
+    return of_postfix ? NULL : value;
 }

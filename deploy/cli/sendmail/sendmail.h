@@ -112,17 +112,10 @@ bool cli_sendmail_bounce(const struct pr_config *config, const struct maildrop_f
 
 /* ---- commands with their own names ---- */
 
-/* A command that is called by its own name and parses its own arguments. */
-struct sendmail_name {
-    const char *name;
-    int (*run)(int argc, char **argv);
-};
-/* NULL: no such command. */
-const struct sendmail_name *cli_sendmail_find_name(const char *program);
-
 /* migrate/postfix/postconf.c */
 int cli_postconf_main(int argc, char **argv);
-/* cmd_sendmail.c */
+/* cmd_sendmail.c; it leaves printing the help to its caller. */
+enum { SENDMAIL_WANTS_HELP = -1 };
 int cli_sendmail_main(int argc, char **argv);
 /* cmd_postmap.c */
 int cli_newaliases_main(int argc, char **argv);

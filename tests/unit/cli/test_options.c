@@ -11,6 +11,7 @@
 #include "deploy/cli/base/cli.h"
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/table.h"
+#include "deploy/cli/names.h"
 
 enum { ARGS_MAX = 12 };
 
@@ -132,7 +133,7 @@ static void test_help_is_complete(void **state)
         for (unsigned o = 0; o < CLI_OPTION_NR; o++) {
             struct pr_buf name = {0};
             pr_buf_printf(&name, "--%s", cli_options[o].name);
-            if ((cmd->options & CLI_HAS(o)) && pr_slice_find_slice(pr_buf_slice(&b), pr_buf_slice(&name)) == SIZE_MAX)
+            if (cli_takes(cmd, o) && pr_slice_find_slice(pr_buf_slice(&b), pr_buf_slice(&name)) == SIZE_MAX)
                 fail_msg("help of %s does not name %s", cmd->noun, pr_buf_cstr(&name));
             pr_buf_fini(&name);
         }
@@ -143,7 +144,7 @@ static void test_help_is_complete(void **state)
             assert_string_not_equal(cli_options[i].name, cli_options[j].name);
             bool same_letter = cli_options[i].letter != 0 && cli_options[i].letter == cli_options[j].letter;
             for (size_t k = 0; same_letter && k < cli_n_commands; k++)
-                assert_false((cli_commands[k].options & CLI_HAS(i)) && (cli_commands[k].options & CLI_HAS(j)));
+                assert_false(cli_takes(&cli_commands[k], i) && cli_takes(&cli_commands[k], j));
         }
     struct pr_buf b = {0};
     assert_true(cli_help(NULL, NULL, &b));
@@ -177,7 +178,7 @@ static void test_aliases(void **state)
     /* No name hides another, and the overview shows each that is listed. */
     struct pr_buf help = {0}, line = {0};
     assert_true(cli_help(NULL, NULL, &help));
-    for (size_t i = 0; i < cli_n_names; i++) {
+    for (size_t i = 0; i < cli_n_names(); i++) {
         struct cli_name n = cli_name_at(i);
         assert_non_null(n.command);
         assert_ptr_equal(cli_find_command(n.noun, n.verb), n.command);
