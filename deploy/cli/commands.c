@@ -565,7 +565,8 @@ const struct cli_command cli_commands[] = {
      "delete, hold, release or requeue messages, like Postfix's postsuper",
      "-d deletes, -h holds, -H releases, -r requeues. ID is a queue id, - for a list on standard input, or ALL for all\n"
      "messages. ALL may be followed by queue names: deferred, active, incoming, hold. -c FILE names the configuration.\n"},
-    {"help", NULL, "[NOUN [VERB]]", 0, 2, NULL, CLI_ABOUT, cli_cmd_help, "print help", NULL},
+    {"help", NULL, "[NOUN [VERB]]", 0, 2, TAKES(CLI_ALL), CLI_ABOUT, cli_cmd_help, "print help",
+     "Without arguments it lists the most common commands. `postrider help --all` and `postrider --help` list all of them.\n"},
     {"completion", NULL, "bash|zsh|fish", 1, 1, NULL, CLI_ABOUT, cli_cmd_completion, "print a shell completion script",
      "Run `source <(postrider completion bash)`, or save the output where your shell looks for it. The package installs it\n"
      "there.\n"},

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/wire/version.h"
 #include "deploy/cli/base/commands.h"
@@ -105,11 +106,26 @@ static void overview(struct pr_buf *out)
     }
     pr_buf_str(out, "\nAliases:\n");
     for (size_t i = cli_n_commands; i < cli_n_names(); i++)
-        summary_line(i, out);
+        if (cli_name_at(i).command->group != CLI_UNLISTED)
+            summary_line(i, out);
     pr_buf_str(out, "\nOptions of all commands:\n");
     for (unsigned i = CLI_HELP; i <= CLI_TIMEOUT_OPT; i++)
         option_line(&cli_options[i], out);
     pr_buf_printf(out, "\nExit codes: %s\n", exit_codes);
+}
+
+void cli_help_common(struct pr_buf *out)
+{
+    static const char *const common[][2] = {
+        {"dev", NULL},     {"init", NULL},     {"run", NULL},       {"config", "check"}, {"config", "apply"},
+        {"send", "test"},  {"status", NULL},   {"top", NULL},       {"doctor", NULL},    {"stats", NULL},
+        {"queue", "list"}, {"queue", "flush"}, {"msg", "find"},     {"msg", "trace"},    {"msg", "delete"},
+        {"dest", "list"},  {"dest", "show"},   {"suppress", "add"}, {"tenant", "add"},   {"cluster", "status"},
+    };
+    pr_buf_str(out, "usage: postrider COMMAND [options]\n\nCommon commands:\n");
+    for (size_t i = 0; i < PR_ARRAY_LEN(common); i++)
+        summary_line((size_t)(cli_find_command(common[i][0], common[i][1]) - cli_commands), out);
+    pr_buf_str(out, "\nRun `postrider help --all` to list all commands, and `postrider help COMMAND` for details.\n");
 }
 
 bool cli_help(const char *noun, const char *verb, struct pr_buf *out)
@@ -176,13 +192,11 @@ int cli_cmd_help(struct cli *c)
 {
     struct pr_buf b = {0};
     const char *noun = c->n_args > 0 ? c->args[0] : NULL, *verb = c->n_args > 1 ? c->args[1] : NULL;
-    int code = CLI_OK;
-    if (cli_help(noun, verb, &b))
-        code = cli_print(&b);
-    else
-        code = cli_fail(CLI_USAGE, "no command \"%s%s%s\"", noun, verb == NULL ? "" : " ", verb == NULL ? "" : verb);
-    pr_buf_fini(&b);
-    return code;
+    if (noun == NULL && !cli_has(c, CLI_ALL))
+        cli_help_common(&b);
+    else if (!cli_help(noun, verb, &b))
+        return cli_fail(CLI_USAGE, "no command \"%s%s%s\"", noun, verb == NULL ? "" : " ", verb == NULL ? "" : verb);
+    return cli_print(&b);
 }
 
 int cli_cmd_version(struct cli *c)

@@ -5,15 +5,49 @@
 
 #include "common/base/alloc.h"
 
-/* A name that has been released stays here when its command is renamed. */
+/* Released names of renamed commands, and list, show, add and delete for nouns whose own verbs differ. */
 static const struct {
     const char *noun, *verb, *of_noun, *of_verb;
 } aliases[] = {
-    {"cache", "list", "cache", NULL},        {"dest", "get", "dest", "show"},
-    {"msg", "show", "msg", "get"},           {"notes", NULL, "cache", NULL},
-    {"notes", "forget", "cache", "forget"},  {"overrides", "list", "overrides", NULL},
-    {"reply", "forget", "backoff", "clear"}, {"reply", "heard", "backoff", "list"},
+    {"audit", "list", "audit", NULL},
+    {"backoff", "delete", "backoff", "clear"},
+    {"backoff", "show", "backoff", "list"},
+    {"cache", "delete", "cache", "forget"},
+    {"cache", "list", "cache", NULL},
+    {"cache", "show", "cache", NULL},
+    {"cluster", "show", "cluster", "status"},
+    {"consumers", "list", "consumers", NULL},
+    {"dest", "get", "dest", "show"},
+    {"dkim", "add", "dkim", "new"},
+    {"dkim", "list", "dkim", "dns"},
+    {"dkim", "show", "dkim", "dns"},
+    {"join-token", "add", "join-token", "create"},
+    {"join-token", "delete", "join-token", "revoke"},
+    {"keys", "add", "keys", "allow"},
+    {"keys", "delete", "keys", "deny"},
+    {"member", "delete", "member", "remove"},
+    {"member", "list", "cluster", "status"},
+    {"msg", "list", "queue", "list"},
+    {"msg", "show", "msg", "get"},
+    {"notes", NULL, "cache", NULL},
+    {"notes", "forget", "cache", "forget"},
+    {"overrides", "list", "overrides", NULL},
+    {"passwd", "add", "passwd", "set"},
+    {"queue", "delete", "msg", "delete"},
+    {"queue", "show", "msg", "get"},
+    {"rates", "delete", "rates", "reset"},
+    {"rates", "list", "rates", NULL},
+    {"reply", "forget", "backoff", "clear"},
+    {"reply", "heard", "backoff", "list"},
+    {"secrets", "delete", "secrets", "remove"},
+    {"secrets", "list", "secrets", "status"},
+    {"shard", "list", "cluster", "status"},
+    {"sink", "show", "sink", "cat"},
     {"sources", "list", "sources", NULL},
+    {"stats", "show", "stats", NULL},
+    {"suppress", "delete", "suppress", "rm"},
+    {"suspensions", "list", "suspensions", NULL},
+    {"token", "add", "token", "new"},
 };
 
 size_t cli_n_names(void) { return cli_n_commands + PR_ARRAY_LEN(aliases); }

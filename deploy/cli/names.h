@@ -27,6 +27,8 @@ int cli_parse(struct cli *c, int argc, char **argv);
 
 /* Appends the help for a noun, a command (verb not NULL), or everything (noun NULL). False: no such command. */
 bool cli_help(const char *noun, const char *verb, struct pr_buf *out);
+/* Appends the commands that most people need. */
+void cli_help_common(struct pr_buf *out);
 /* Appends a line for each alias of the command. */
 void cli_help_aliases(const struct cli_command *cmd, struct pr_buf *out);
 

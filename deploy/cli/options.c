@@ -78,7 +78,7 @@ static int no_command(const char *noun, const char *verb)
     const char *blank = verb == NULL ? "" : " ", *word = verb == NULL ? "" : verb;
     if (s.best != NULL)
         return cli_fail(CLI_USAGE, "no command \"%s%s%s\": did you mean %s?", noun, blank, word, s.best);
-    return cli_fail(CLI_USAGE, "no command \"%s%s%s\" (see postrider help)", noun, blank, word);
+    return cli_fail(CLI_USAGE, "no command \"%s%s%s\" (see postrider help --all)", noun, blank, word);
 }
 
 static bool is_noun(const char *word)
@@ -92,10 +92,10 @@ static bool is_noun(const char *word)
 static int show_help(const char *noun, const char *verb, bool asked)
 {
     struct pr_buf b = {0};
-    if (!cli_help(noun, verb, &b)) {
-        pr_buf_fini(&b);
+    if (noun == NULL && !asked)
+        cli_help_common(&b);
+    else if (!cli_help(noun, verb, &b))
         return no_command(noun, verb);
-    }
     int code = CLI_USAGE;
     if (asked)
         code = cli_print(&b);

@@ -306,6 +306,9 @@ def test_help_and_version(box):
     c = Cli(box)
     for words in (["help"], ["--help"], ["queue", "--help"], ["queue", "list", "--help"], ["help", "msg", "delete"]):
         assert "usage:" in c.ok(*words, config=False)
+    common = c.ok("help", config=False)
+    assert len(re.findall(r"^  [a-z]", common, re.M)) == 20 and "postrider help --all" in common
+    assert c.ok("help", "--all", config=False) == c.ok("--help", config=False)
     assert c.ok("version", config=False).startswith("postrider ")
     assert c.ok("--version", config=False) == c.ok("version", config=False)
     for role in ("ingress", "scheduler", "deliverer"):

@@ -190,6 +190,27 @@ static void test_aliases(void **state)
     pr_buf_fini(&help);
 }
 
+/* A noun with a verb of its own for one of the four usual ones also takes the usual one, and can list what it deletes. */
+static void test_usual_verbs(void **state)
+{
+    (void)state;
+    static const char *const usual[][2] = {
+        {"get", "show"},      {"cat", "show"},    {"new", "add"},      {"create", "add"},    {"allow", "add"},    {"rm", "delete"},
+        {"remove", "delete"}, {"deny", "delete"}, {"clear", "delete"}, {"revoke", "delete"}, {"reset", "delete"}, {"forget", "delete"},
+        {"delete", "list"},   {"add", "list"},    {"move", "list"},
+    };
+    for (size_t i = 0; i < cli_n_commands; i++) {
+        const struct cli_command *cmd = &cli_commands[i];
+        if (cmd->verb == NULL && cmd->group != CLI_POSTFIX && strstr(cmd->summary, "list ") == cmd->summary)
+            assert_ptr_equal(cli_find_command(cmd->noun, "list"), cmd);
+        for (size_t k = 0; k < PR_ARRAY_LEN(usual); k++) {
+            const struct cli_command *own = cli_find_command(cmd->noun, usual[k][0]);
+            if (own != NULL && strcmp(own->noun, cmd->noun) == 0 && cli_find_command(cmd->noun, usual[k][1]) == NULL)
+                fail_msg("%s takes %s, but not %s", cmd->noun, usual[k][0], usual[k][1]);
+        }
+    }
+}
+
 static void test_durations(void **state)
 {
     (void)state;
@@ -291,7 +312,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_good),       cmocka_unit_test(test_usage_errors), cmocka_unit_test(test_common_values),
-        cmocka_unit_test(test_help_is_complete), cmocka_unit_test(test_aliases),
+        cmocka_unit_test(test_help_is_complete), cmocka_unit_test(test_aliases), cmocka_unit_test(test_usual_verbs),
         cmocka_unit_test(test_durations), cmocka_unit_test(test_sizes),
         cmocka_unit_test(test_table),       cmocka_unit_test(test_table_fits),
     };
