@@ -362,16 +362,3 @@ void sched_shard_set_admission(struct shard *s, unsigned level)
 {
     atomic_store_explicit(&s->admission, level, memory_order_relaxed);
 }
-
-struct stage *sched_shard_stage(struct shard *s) { return s->stage; }
-
-struct event_index *sched_shard_event_index(struct shard *s) { return s->event_index; }
-
-bool sched_shard_leads(const struct shard *s) { return s->leading; }
-
-void sched_shard_view(struct shard *s, struct sched_shard_view *ret)
-{
-    pthread_mutex_lock(&s->lock);
-    *ret = s->view;
-    pthread_mutex_unlock(&s->lock);
-}

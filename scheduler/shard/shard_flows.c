@@ -158,6 +158,28 @@ void sched_shard_flows_configure(struct shard *s)
         (void)sched_shard_flow_arrange(s, f);
 }
 
+struct sources {
+    const struct pr_config *config;
+    uint64_t now_ms;
+    uint8_t *usable;
+};
+
+static bool on_source(void *data, const struct suspension *x)
+{
+    const struct sources *u = data;
+    const struct pr_conf_source *s = pr_config_source_named(u->config, x->name);
+    if (x->scope == SUSPENSION_SOURCE && x->until_ms > u->now_ms && s != NULL)
+        u->usable[s - u->config->sources] = 0;
+    return true;
+}
+
+static void clear_suspended(struct shard *s, uint8_t *usable)
+{
+    struct sources u = {s->config, sched_shard_now(s).wall.ms, usable};
+    if (sched_suspension_each(s->stage, SUSPENSION_OF_MAIL, on_source, &u) != 0)
+        sched_shard_fatal(s, SUSPENSIONS_DAMAGED);
+}
+
 /* Checks which sources can be used now; returns true if that has changed. */
 static bool find_sources(struct shard *s)
 {
@@ -168,7 +190,7 @@ static bool find_sources(struct shard *s)
         has[i] =
             s->o.sources == NULL || sched_source_book_has(s->o.sources, pr_slice_str(s->config->sources[i].name), now);
     if (n > 0)
-        sched_shard_suspend_sources(s, has);
+        clear_suspended(s, has);
     bool changed = n != s->flows->n_sources || (n > 0 && memcmp(has, s->flows->has_source, n) != 0);
     pr_free(s->flows->has_source);
     s->flows->has_source = has;

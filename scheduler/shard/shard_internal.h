@@ -47,6 +47,7 @@ struct shard {
     struct wire_shard_report report; /* likewise */
 
     /* The state of the parts. Only the file of that name knows what is in it. */
+    struct shard_acks *acks;
     struct shard_batch *batch;
     struct shard_blocked *blocked;
     struct shard_clock *clock;
@@ -58,7 +59,6 @@ struct shard {
     struct shard_customers *customers;
     struct shard_damage *damage;
     struct shard_demand *demand;
-    struct shard_enqueue *enqueue;
     struct shard_events *events;
     struct shard_flows *flows;
     struct shard_held *held;
@@ -82,6 +82,7 @@ struct shard {
     struct shard_sweep *sweep;
     struct shard_tenants *tenants;
     struct shard_tls_reports *tls_reports;
+    struct shard_unpack *unpack;
     struct shard_unread *unread;
     struct shard_walls *walls;
     struct shard_warmup *warmup;

@@ -54,7 +54,8 @@ const struct shard_part *const sched_shard_parts[] = {
     &sched_shard_silences_part,
     &sched_shard_blocked_part,
     &sched_shard_content_part,
-    &sched_shard_enqueue_part,
+    &sched_shard_unpack_part,
+    &sched_shard_acks_part,
     &sched_shard_results_part,
     NULL,
 };

@@ -30,7 +30,7 @@ struct shard_part {
     .state_at = offsetof(struct shard, member), .state_size = sizeof *((struct shard *)0)->member
 
 extern const struct shard_part sched_shard_batch_part, sched_shard_blocked_part, sched_shard_clock_part,
-    sched_shard_cluster_part, sched_shard_damage_part, sched_shard_enqueue_part, sched_shard_events_part,
+    sched_shard_cluster_part, sched_shard_damage_part, sched_shard_acks_part, sched_shard_events_part,
     sched_shard_flows_part, sched_shard_held_part, sched_shard_jobs_part, sched_shard_leases_part,
     sched_shard_life_part, sched_shard_members_part, sched_shard_notes_part, sched_shard_planner_part,
     sched_shard_quarantine_part, sched_shard_quotas_part, sched_shard_raft_part, sched_shard_repeat_part,
@@ -41,7 +41,7 @@ extern const struct shard_part sched_shard_batch_part, sched_shard_blocked_part,
 extern const struct shard_part sched_shard_confirm_part, sched_shard_list_part;
 extern const struct shard_part sched_shard_copies_part, sched_shard_publish_part, sched_shard_stops_part;
 
-extern const struct shard_part sched_shard_admit_part, sched_shard_content_part;
+extern const struct shard_part sched_shard_admit_part, sched_shard_content_part, sched_shard_unpack_part;
 extern const struct shard_part sched_shard_customers_part, sched_shard_tenants_part;
 
 extern const struct shard_part *const sched_shard_parts[]; /* ends with NULL */

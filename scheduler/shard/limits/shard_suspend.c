@@ -25,15 +25,10 @@ struct gather {
     size_t n;
 };
 
-static void damaged(struct shard *s)
-{
-    sched_shard_fatal(s, "the record of what is suspended is damaged, or of a newer version");
-}
-
 static void read_all(struct shard *s, enum suspension_of of, suspension_fn fn, void *data)
 {
     if (sched_suspension_each(s->stage, of, fn, data) != 0)
-        damaged(s);
+        sched_shard_fatal(s, SUSPENSIONS_DAMAGED);
 }
 
 /* Gate and core use other clocks than the queue, so the remaining time is converted. */
@@ -51,7 +46,7 @@ static void add_limits(struct shard *s, struct bus_post *post)
     post->limits = pr_new(struct suspensions);
     *post->limits = (struct suspensions){.of = SUSPENSION_OF_LIMITS, .now_ms = now.mono.ms};
     if (sched_suspensions_read(post->limits, s->stage, now.wall.ms) != 0)
-        damaged(s);
+        sched_shard_fatal(s, SUSPENSIONS_DAMAGED);
 }
 
 /* The core stops them, all others are the gate's. */
@@ -94,27 +89,6 @@ static void stop_tenants(struct shard *s)
 {
     struct gather g = {.shard = s, .now_ms = sched_shard_now(s).wall.ms};
     read_all(s, SUSPENSION_OF_MAIL, tell_core, &g);
-}
-
-struct sources {
-    const struct pr_config *config;
-    uint64_t now_ms;
-    uint8_t *usable;
-};
-
-static bool on_source(void *data, const struct suspension *x)
-{
-    const struct sources *u = data;
-    const struct pr_conf_source *s = pr_config_source_named(u->config, x->name);
-    if (x->scope == SUSPENSION_SOURCE && x->until_ms > u->now_ms && s != NULL)
-        u->usable[s - u->config->sources] = 0;
-    return true;
-}
-
-void sched_shard_suspend_sources(struct shard *s, uint8_t *usable)
-{
-    struct sources u = {s->config, sched_shard_now(s).wall.ms, usable};
-    read_all(s, SUSPENSION_OF_MAIL, on_source, &u);
 }
 
 /* ---- changes ---- */

@@ -4,10 +4,10 @@
 
 #include "scheduler/shard/shard_internal.h"
 
+#define SUSPENSIONS_DAMAGED "the record of what is suspended is damaged, or of a newer version"
+
 /* Passes them to the gate of a new leader. */
 void sched_shard_suspend_lead(struct shard *s, struct bus_post *lead);
-/* Clears the entries of suspended sources, by index in the configuration. */
-void sched_shard_suspend_sources(struct shard *s, uint8_t *usable);
 /* ADMIN_SUSPEND, ADMIN_RESUME: proposes the row, or answers the request. */
 void sched_shard_suspend_edit(struct shard *s, struct admin_request *r);
 /* The same without checks. */

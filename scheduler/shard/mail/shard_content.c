@@ -4,28 +4,17 @@
 
 #include "common/base/alloc.h"
 #include "common/wire/version.h"
+#include "scheduler/shard/mail/shard_unpack.h"
 #include "scheduler/shard/mail/shard_unread.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_parts.h"
-#include "scheduler/storage/queue/content_read.h"
 #include "scheduler/storage/queue/dictionary_rows.h"
 
-enum { IDLE_SECONDS = 10 };
-
 struct shard_content {
-    struct content_reader reader;
-    struct pr_buf original;
-    unsigned idle_seconds;
     struct pr_map proposed; /* dictionaries on their way through the log, by the hash of their id */
 };
-
-static struct content_reader *reader_of(struct shard *s)
-{
-    s->content->idle_seconds = 0;
-    return &s->content->reader;
-}
 
 /* ---- mail that arrives ---- */
 
@@ -69,36 +58,21 @@ enum wire_ack_status sched_shard_take_packing(struct shard *s, const struct wire
     uint64_t key = pr_hash(p->with, 0);
     if ((p->dictionary.len == 0 && !sched_shard_is_damaged(s)) || pr_map_get(&s->content->proposed, key) != NULL)
         return WIRE_ACK_OK;
-    unsigned good = pr_content_good_copies(reader_of(s), s->stage, p->with);
+    unsigned good = pr_content_good_copies(sched_shard_reader(s), s->stage, p->with);
     if (p->dictionary.len == 0) /* no more mail is to depend on a damaged one */
         return good == DICTIONARY_COPIES ? WIRE_ACK_OK : WIRE_ACK_NO_DICTIONARY;
     if (good == DICTIONARY_COPIES && will_stay(s, p->with))
         return WIRE_ACK_OK;
     uint64_t body_id = sched_shard_next_id(s, sched_shard_now(s).wall);
     const struct cmd c = {.type = CMD_DICTIONARY, .dictionary = {p->with, p->dictionary, body_id}};
-    if (pr_content_learn(reader_of(s), p->with, p->dictionary) != 0 ||
+    if (pr_content_learn(sched_shard_reader(s), p->with, p->dictionary) != 0 ||
         sched_shard_propose(s, &c, &ops, &(struct proposal){key, good == 0}) != 0)
         return WIRE_ACK_BUSY; /* the message is not at fault */
     (void)pr_map_put(&s->content->proposed, key, s);
     return WIRE_ACK_OK;
 }
 
-struct pr_slice sched_shard_original(struct shard *s, struct pr_slice packed_with, struct pr_slice chunk)
-{
-    struct pr_buf *out = &s->content->original;
-    if (packed_with.len == 0)
-        return chunk;
-    pr_buf_clear(out);
-    int rc = pr_content_unpack(reader_of(s), s->stage, packed_with, chunk, out);
-    return rc == 0 ? pr_buf_slice(out) : PR_SLICE_LIT("");
-}
-
 /* ---- mail that is stored ---- */
-
-int sched_shard_read_chunk(struct shard *s, const struct qread_msg *msg, uint32_t chunk, struct pr_buf *out)
-{
-    return pr_content_read(reader_of(s), s->stage, msg, chunk, out);
-}
 
 /* Takes the payload. */
 static void send_chunk(struct shard *s, const struct peer *to, struct wire_msg *reply, struct pr_buf *payload)
@@ -128,7 +102,7 @@ static int read_wanted(struct shard *s, const struct wire_body_get *m, struct wi
 {
     struct qread_msg msg;
     if (m->dictionary.len > 0)
-        return pr_content_dictionary(reader_of(s), s->stage, m->dictionary, payload);
+        return pr_content_dictionary(sched_shard_reader(s), s->stage, m->dictionary, payload);
     PR_TRY(find_packing(s, m, &msg));
     struct pr_slice with = pr_dictionary_of(msg.packed_with, m->seq);
     if (with.len > 0 && !m->as_stored)
@@ -161,22 +135,6 @@ void sched_shard_on_body_get(struct shard *s, const struct peer *from, const str
 
 static void init(struct shard *s) { pr_map_init(&s->content->proposed, 0); }
 
-static void free_memory(struct shard *s)
-{
-    pr_content_reader_fini(&s->content->reader);
-    pr_buf_fini(&s->content->original);
-}
+static void fini(struct shard *s) { pr_map_fini(&s->content->proposed); }
 
-static void watch(struct shard *s)
-{
-    if (++s->content->idle_seconds == IDLE_SECONDS)
-        free_memory(s);
-}
-
-static void fini(struct shard *s)
-{
-    free_memory(s);
-    pr_map_fini(&s->content->proposed);
-}
-
-const struct shard_part sched_shard_content_part = {SHARD_STATE(content), .init = init, .fini = fini, .watch = watch};
+const struct shard_part sched_shard_content_part = {SHARD_STATE(content), .init = init, .fini = fini};

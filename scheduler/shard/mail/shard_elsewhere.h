@@ -3,7 +3,7 @@
 #ifndef PR_SCHEDULER_SHARD_SHARD_ELSEWHERE_H
 #define PR_SCHEDULER_SHARD_SHARD_ELSEWHERE_H
 
-#include "scheduler/shard/mail/shard_enqueue.h"
+#include "scheduler/shard/mail/shard_acks.h"
 
 bool sched_shard_takes(const struct shard *s, const struct peer *from, const struct wire_enqueue_item *it);
 bool sched_shard_takes_part(const struct shard *s, const struct peer *from, const struct wire_part *part);

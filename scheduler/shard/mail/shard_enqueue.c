@@ -7,35 +7,23 @@
 #include "common/base/assert.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/limits/shard_tenants.h"
+#include "scheduler/shard/mail/shard_acks.h"
 #include "scheduler/shard/mail/shard_content.h"
 #include "scheduler/shard/mail/shard_elsewhere.h"
 #include "scheduler/shard/mail/shard_old_lanes.h"
 #include "scheduler/shard/mail/shard_repeat.h"
+#include "scheduler/shard/mail/shard_unpack.h"
 #include "scheduler/shard/reports/shard_events.h"
 #include "scheduler/shard/reports/shard_expanded.h"
 #include "scheduler/shard/reports/shard_history.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_flows.h"
-#include "scheduler/shard/shard_parts.h"
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/shard/shard_timing.h"
 
 enum { ISSUE_REFS_MAX = 16 };
 static const uint64_t UPLOAD_LIFETIME_MS = 60 * 60 * 1000;
-
-/* For one lane, sent together at the end of the turn. */
-struct ack_list {
-    struct peer peer;
-    SHARD_ARRAY(struct wire_enqueue_ack_item) acks;
-    uint64_t bytes;
-};
-
-struct shard_enqueue {
-    SHARD_ARRAY(struct ack_list) lists;
-    uint64_t bytes; /* acknowledged so far, for windows */
-    uint64_t told_revision; /* of the record */
-};
 
 static const enum wire_ack_status ack_of[FSM_STATUS_NR] = {
     [FSM_OK] = WIRE_ACK_OK,       [FSM_DUPLICATE] = WIRE_ACK_OK,    [FSM_GONE] = WIRE_ACK_BUSY,
@@ -43,69 +31,6 @@ static const enum wire_ack_status ack_of[FSM_STATUS_NR] = {
     [FSM_CONFLICT] = WIRE_ACK_BUSY, [FSM_INVALID] = WIRE_ACK_INVALID,
     [FSM_TAKEN] = WIRE_ACK_TAKEN, [FSM_NO_DICTIONARY] = WIRE_ACK_NO_DICTIONARY,
 };
-
-enum wire_ack_status sched_shard_ack_of_error(int error)
-{
-    return error == PR_ENOSPC       ? WIRE_ACK_FULL
-           : error == PR_ENOTLEADER ? WIRE_ACK_NOT_LEADER
-           : error == PR_EUNKNOWN   ? WIRE_ACK_UNKNOWN
-                                    : WIRE_ACK_BUSY;
-}
-
-static bool peer_eq(const struct peer *a, const struct peer *b)
-{
-    return a->bulk == b->bulk && a->routing_len == b->routing_len && memcmp(a->routing, b->routing, a->routing_len) == 0;
-}
-
-static struct ack_list *acks_of(struct shard_enqueue *e, const struct peer *to)
-{
-    for (size_t i = 0; i < e->lists.n; i++)
-        if (peer_eq(&e->lists.items[i].peer, to))
-            return &e->lists.items[i];
-    struct ack_list *a = SHARD_APPEND(e->lists);
-    *a = (struct ack_list){.peer = *to};
-    return a;
-}
-
-void sched_shard_acknowledge(struct shard *s, const struct shard_asker *to, enum wire_ack_status status, uint64_t msg_id)
-{
-    struct ack_list *a = acks_of(s->enqueue, &to->peer);
-    *SHARD_APPEND(a->acks) = (struct wire_enqueue_ack_item){to->token, status, msg_id};
-    a->bytes += to->size_bytes;
-}
-
-static void flush_acks(struct shard *s)
-{
-    struct shard_enqueue *e = s->enqueue;
-    for (size_t i = 0; i < e->lists.n; i++) {
-        struct ack_list *a = &e->lists.items[i];
-        e->bytes += a->bytes;
-        for (size_t at = 0; at < a->acks.n; at += WIRE_BATCH_MAX) {
-            struct wire_msg m = {.type = WIRE_ENQUEUE_ACK,
-                                 .enqueue_ack = {s->o.id, e->bytes, a->acks.items + at,
-                                                 PR_MIN(a->acks.n - at, (size_t)WIRE_BATCH_MAX)}};
-            sched_bus_post_add(sched_shard_out(s), &a->peer, &m);
-        }
-        pr_free(a->acks.items);
-    }
-    e->lists.n = 0;
-}
-
-/* An ingress that is turned away waits for the news. */
-static void tell_changes(struct shard *s)
-{
-    if (s->map == NULL || s->map->c.revision == s->enqueue->told_revision)
-        return;
-    s->enqueue->told_revision = s->map->c.revision;
-    sched_shard_tell_bus_state(s);
-}
-
-static void fini(struct shard *s)
-{
-    for (size_t i = 0; i < s->enqueue->lists.n; i++)
-        pr_free(s->enqueue->lists.items[i].acks.items);
-    pr_free(s->enqueue->lists.items);
-}
 
 /* ---- messages ---- */
 
@@ -378,5 +303,3 @@ void sched_shard_on_part(struct shard *s, const struct peer *from, const struct 
     else
         sched_shard_batch_twin(s, large);
 }
-
-const struct shard_part sched_shard_enqueue_part = {SHARD_STATE(enqueue), .fini = fini, .flush = flush_acks, .turn = tell_changes};

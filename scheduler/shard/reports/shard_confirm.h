@@ -3,7 +3,7 @@
 #ifndef PR_SCHEDULER_SHARD_SHARD_CONFIRM_H
 #define PR_SCHEDULER_SHARD_SHARD_CONFIRM_H
 
-#include "scheduler/shard/mail/shard_enqueue.h"
+#include "scheduler/shard/mail/shard_acks.h"
 
 /* The highest index of shard 0 that a leader of this shard has confirmed. */
 uint64_t sched_shard_confirmed(const struct shard *s);

@@ -11,7 +11,7 @@
 #include "common/mail/address.h"
 #include "common/mail/returns.h"
 #include "common/mail/routing_key.h"
-#include "scheduler/shard/mail/shard_content.h"
+#include "scheduler/shard/mail/shard_unpack.h"
 #include "scheduler/shard/reports/shard_history.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"

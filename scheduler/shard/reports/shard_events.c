@@ -6,7 +6,7 @@
 #include "common/mail/mime/signers.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/cluster/shard_life.h"
-#include "scheduler/shard/mail/shard_enqueue.h"
+#include "scheduler/shard/mail/shard_acks.h"
 #include "scheduler/shard/reports/shard_confirm.h"
 #include "scheduler/shard/reports/shard_suppress.h"
 #include "scheduler/shard/shard_batch.h"

@@ -2,7 +2,7 @@
 #ifndef PR_SCHEDULER_SHARD_SHARD_EVENTS_H
 #define PR_SCHEDULER_SHARD_SHARD_EVENTS_H
 
-#include "scheduler/shard/mail/shard_enqueue.h"
+#include "scheduler/shard/mail/shard_acks.h"
 
 /* Proposes what an ingress has heard, and answers it. */
 void sched_shard_take_heard(struct shard *s, const struct shard_asker *asker, struct pr_slice items);

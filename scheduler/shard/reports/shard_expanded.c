@@ -4,7 +4,7 @@
 #include "scheduler/shard/reports/shard_expanded.h"
 
 #include "common/base/alloc.h"
-#include "scheduler/shard/mail/shard_content.h"
+#include "scheduler/shard/mail/shard_unpack.h"
 #include "scheduler/shard/reports/shard_dsn.h"
 
 /* A recipient with an original recipient, for whom a report of success was requested. */

@@ -2,7 +2,7 @@
 #include "scheduler/shard/reports/shard_history.h"
 
 #include "common/mail/mime/header.h"
-#include "scheduler/shard/mail/shard_content.h"
+#include "scheduler/shard/mail/shard_unpack.h"
 #include "scheduler/shard/shard_flows.h"
 
 enum { SHARD_HISTORY_GROUPS = 1000, SHARD_HISTORY_REPLIES = 16 };
