@@ -7,7 +7,7 @@
 #   --pauses      stalls the daemons' event loops at random, to find tests that race
 #   --no-install  the packages are there already
 # To run only some parts:
-#   --lint        layers, banned calls, symbols of the cores, linters on new files
+#   --lint        layers, banned calls, symbols of the cores, call cycles, folder sizes, linters on new files
 #   --unit        unit tests, scenarios, simulations, fuzz corpora
 #   --e2e         real processes on loopback
 #   --threads     the threaded paths under ThreadSanitizer (part of --all)
@@ -142,6 +142,7 @@ lint() {
     check lint/layers "$python" tests/lint/layers.py
     check lint/banned "$python" tests/lint/banned.py
     check lint/core_symbols tests/lint/core_symbols.sh build/release
+    check lint/structure "$python" tests/lint/structure.py build/release
     [ -n "$linters" ] || return
     check lint/selftest tests/lint/selftest.sh
     for name in list clang-format clang-tidy ruff mypy shellcheck; do

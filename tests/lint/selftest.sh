@@ -111,5 +111,25 @@ clean_archives
 archive net 'int pr_stopping; int send_all(void) { return 1; }'
 expect fail "symbols, a name without its component" 'libpr_net: send_all does not begin with pr_' symbols
 
+# chain LAST: of eight files with one name, each calls the next, and the eighth calls number LAST.
+chain() {
+    rm -f "$tmp/b/libpr_scheduler_shard.a"
+    for i in {1..8}; do
+        local next=$((i < 8 ? i + 1 : $1))
+        archive link "void f$next(void); void f$i(void) { f$next(); }"
+        ar q "$tmp/b/libpr_scheduler_shard.a" "$tmp/link.o" 2>/dev/null
+    done
+}
+structure() { "$python" "$lint/structure.py" "$tmp/b" --root "$tmp/t"; }
+tree
+touch "$tmp"/t/common/base/{1..55}.c
+chain 2
+expect pass "structure, at both bounds" ' 0 findings' structure
+touch "$tmp/t/common/base/56.c"
+expect fail "structure, a full folder" 'common/base: 57 source files' structure
+tree
+chain 1
+expect fail "structure, a long cycle" 'scheduler_shard: 8 files call each other' structure
+
 echo "selftest: $cases cases, $bad wrong"
 [ "$bad" = 0 ]
