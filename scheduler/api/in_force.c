@@ -20,15 +20,12 @@ int sched_api_wait_while_led(struct node *n, uint32_t shard, struct write *w, ui
     return rc;
 }
 
-static struct write *ask(struct node *n, uint32_t shard, const struct in_force *q, pr_mono until)
+static struct write *ask(struct node *n, uint32_t shard, const struct wire_in_force *q, pr_mono until)
 {
-    struct pr_buf value = {0};
-    const struct cmd c = sched_in_force_command(q, &value);
-    const struct write_wish wish = {
-        .shard = shard, .command = &c, .timeout_ms = pr_mono_since(until, pr_clock_now().mono)};
-    struct write *w = sched_write_start(n->writes, &wish);
-    pr_buf_fini(&value);
-    return w;
+    const struct write_wish wish = {.shard = shard,
+                                    .row = &(struct pr_row){ROW_IN_FORCE, .in_force = *q},
+                                    .timeout_ms = pr_mono_since(until, pr_clock_now().mono)};
+    return sched_write_start(n->writes, &wish);
 }
 
 /* Frees the write. Returns its index, or 0. A shard without a leader sends no mail, so it is not waited for. */
@@ -43,8 +40,8 @@ static uint64_t answer(struct node *n, uint32_t shard, struct write *w)
 bool sched_api_await_in_force(struct node *n, uint32_t home, enum published_kind kind)
 {
     const pr_mono until = pr_mono_add(pr_clock_now().mono, CONFIRM_MS);
-    const struct in_force publish = {.kind = kind, .home = home};
-    struct in_force q = publish;
+    const struct wire_in_force publish = {.kind = kind, .home = home};
+    struct wire_in_force q = publish;
     q.home_index = answer(n, home, ask(n, home, &publish, until));
     q.zero_index = home == 0 ? q.home_index : answer(n, 0, ask(n, 0, &publish, until));
 

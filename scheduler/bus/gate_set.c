@@ -181,13 +181,14 @@ static bool on_record(void *data, const struct gate_record *items, size_t n, boo
     return false;
 }
 
-static void on_learned(void *data, struct pr_slice rows)
+static void on_learned(void *data, struct learned_rows *rows)
 {
     const struct gate_server *g = data;
     struct sched_shard_post *item = pr_new(struct sched_shard_post);
     item->kind = SHARD_POST_LEARNED;
     item->term = sched_gate_epoch(g->gate);
-    pr_buf_add(&item->learned, rows);
+    item->learned = *rows;
+    *rows = (struct learned_rows){0};
     if (g->set->to_shard(g->set->data, g->shard, item) != 0)
         sched_shard_post_free(item);
 }
@@ -405,7 +406,7 @@ void sched_gate_set_lead(struct gate_set *s, const struct bus_post *lead, struct
     s->gates[lead->shard] = server_new(s, lead, now);
     server_suspend(s->gates[lead->shard], lead, now);
     server_silence(s->gates[lead->shard], lead, now);
-    sched_gate_recall(s->gates[lead->shard]->gate, now, pr_buf_slice(&lead->learned));
+    sched_gate_recall(s->gates[lead->shard]->gate, now, &lead->learned);
 }
 
 void sched_gate_set_end(struct gate_set *s, uint32_t shard)

@@ -47,11 +47,8 @@ static int commit(struct writes *writes, uint32_t shard, const struct pr_buf *it
 
 static int confirm(struct replicas *r, struct writes *writes, uint32_t shard)
 {
-    struct pr_buf value = {0};
-    const struct cmd c = sched_confirm_command(sched_list_facts(r).applied, &value);
-    int rc = sched_write(writes, shard, &c, COMMIT_MS, NULL);
-    pr_buf_fini(&value);
-    return rc;
+    const struct pr_row row = {ROW_CONFIRMED, .number = sched_list_facts(r).applied};
+    return sched_write_row(writes, shard, &row, COMMIT_MS);
 }
 
 int sched_list_mover_step(struct list_mover *m, struct replicas *r, struct writes *writes, uint32_t shard,

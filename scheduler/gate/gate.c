@@ -201,7 +201,7 @@ void sched_gate_free(struct gate *g)
     pr_map_fini(&g->members);
     sched_stops_fini(g);
     sched_held_fini(g);
-    pr_buf_fini(&g->learned.rows);
+    sched_learned_rows_fini(&g->learned.rows);
     sched_openings_free(g->openings);
     pr_free(g->by_id);
     pr_free(g->free_ids);
@@ -592,7 +592,7 @@ void sched_gate_keep(struct gate *g, struct pr_now now, const struct gate_record
     step_end(g);
 }
 
-void sched_gate_recall(struct gate *g, struct pr_now now, struct pr_slice rows)
+void sched_gate_recall(struct gate *g, struct pr_now now, const struct learned_rows *rows)
 {
     step_begin(g, now);
     sched_learned_read(g, rows);

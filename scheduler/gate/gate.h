@@ -31,9 +31,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/base/arena.h"
 #include "common/base/clock.h"
 #include "common/base/err.h"
 #include "common/base/slice.h"
+#include "common/mail/smtp/learned.h"
 #include "common/mail/smtp/openings.h"
 #include "common/mail/smtp/pushback.h"
 #include "common/mail/smtp/reach.h"
@@ -94,6 +96,19 @@ struct gate_record {
     uint8_t steps[GATE_RECORD_STEPS];
 };
 
+/* Learned limits on their way to or from the store. Zeroed: none. */
+struct learned_rows {
+    struct learned_row {
+        struct pr_slice key;
+        bool gone;
+        struct mail_learned limits;
+    } *items;
+    size_t n, cap;
+    struct pr_arena texts;
+};
+void sched_learned_rows_add(struct learned_rows *rows, struct learned_row row); /* copies its texts */
+void sched_learned_rows_fini(struct learned_rows *rows);
+
 struct gate_actions {
     void (*limit)(void *data, struct pr_slice destination, struct pr_slice pool, struct gate_limit *ret);
     /* Sends a grant. It is either the answer to request t_seq, or unasked; then t_seq is that of the lane's last request, and the
@@ -107,9 +122,8 @@ struct gate_actions {
     /* Stores these records, each in place of the one with the same holder and part, and answers with sched_gate_recorded. covered:
      * after them the records cover all that lanes have. False: it was not possible. Used after sched_gate_keep. */
     bool (*record)(void *data, const struct gate_record *items, size_t n, bool covered);
-    /* Stores learned limits for sched_gate_recall; may be NULL. rows: keys and values by turns, each as pr_buf_len16 writes it. An empty
-     * value deletes its row. */
-    void (*learned)(void *data, struct pr_slice rows);
+    /* Stores learned limits for sched_gate_recall; may be NULL. It may take the rows, and leave them zeroed. */
+    void (*learned)(void *data, struct learned_rows *rows);
 };
 
 struct gate;
@@ -123,8 +137,8 @@ struct gate *sched_gate_new(const struct gate_config *config, const struct gate_
  * records. covered: they cover everything that earlier gates lent. Then a missing lane holds back only what its records allow. */
 void sched_gate_keep(struct gate *g, struct pr_now now, const struct gate_record *found, size_t n, bool covered);
 void sched_gate_recorded(struct gate *g, struct pr_now now, bool ok);
-/* The rows of gate_actions.learned that earlier gates have left, in the same form. */
-void sched_gate_recall(struct gate *g, struct pr_now now, struct pr_slice rows);
+/* The rows of gate_actions.learned that earlier gates have left. */
+void sched_gate_recall(struct gate *g, struct pr_now now, const struct learned_rows *rows);
 void sched_gate_free(struct gate *g);
 uint64_t sched_gate_epoch(const struct gate *g);
 

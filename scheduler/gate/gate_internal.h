@@ -54,7 +54,7 @@ struct path_learned {
 struct learned_paths {
     struct pr_list by_use, changed;
     size_t n;
-    struct pr_buf rows; /* to be stored */
+    struct learned_rows rows; /* to be stored */
     pr_mono next;
 };
 
@@ -279,7 +279,7 @@ void sched_learned_init(struct learned_paths *all);
 /* Call it after each step of the path's controller. evidence: empty if there is no new one. */
 void sched_learned_note(struct gate *g, struct path *p, struct pr_slice evidence);
 void sched_learned_drop(struct gate *g, struct path *p);
-void sched_learned_read(struct gate *g, struct pr_slice rows);
+void sched_learned_read(struct gate *g, const struct learned_rows *rows);
 void sched_learned_flush(struct gate *g);
 uint64_t sched_learned_next(const struct gate *g);
 

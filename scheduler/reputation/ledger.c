@@ -3,9 +3,7 @@
 #include "common/conf/parse/value.h"
 #include "common/mail/heard.h"
 #include "common/sys/clock.h"
-#include "scheduler/storage/queue/queue_read.h"
 
-#define PREFIX PR_SLICE_LIT("guard/")
 #define AUTHOR PR_SLICE_LIT("reputation guard")
 
 enum {
@@ -25,11 +23,11 @@ static struct ledger_entry *entry_named(struct ledger *l, struct pr_slice name)
     return e;
 }
 
-static bool on_row(void *data, struct pr_slice key, struct pr_slice value)
+static bool on_row(void *data, const struct pr_row *row)
 {
-    struct ledger_entry *e = entry_named(data, pr_slice_from(key, PREFIX.len));
-    if (pr_get_le64(&value, &e->told_ms) != 0 || pr_get_le64(&value, &e->resumed_s) != 0)
-        e->told_ms = 0;
+    struct ledger_entry *e = entry_named(data, row->name);
+    e->told_ms = row->guard.told_ms;
+    e->resumed_s = row->guard.resumed_s;
     return true;
 }
 
@@ -53,24 +51,14 @@ static bool on_suspension(void *data, const struct suspension *x)
     return true;
 }
 
-/* Frees key and value. */
-static int commit_row(const struct ledger *l, enum cmd_type type, struct pr_buf *key, struct pr_buf *value)
+static int commit_row(const struct ledger *l, struct pr_row row)
 {
-    const struct cmd c = {.type = type, .gate = {pr_buf_slice(key), pr_buf_slice(value)}};
-    int rc = sched_shard_leads(l->zero) ? sched_write(l->writes, 0, &c, COMMIT_MS, NULL) : PR_ENOTLEADER;
-    pr_buf_fini(key);
-    pr_buf_fini(value);
-    return rc;
+    return sched_shard_leads(l->zero) ? sched_write_row(l->writes, 0, &row, COMMIT_MS) : PR_ENOTLEADER;
 }
 
-static int store(const struct ledger *l, enum cmd_type type, const struct ledger_entry *e)
+static int store(const struct ledger *l, const struct ledger_entry *e)
 {
-    struct pr_buf key = {0}, value = {0};
-    pr_buf_add(&key, PREFIX);
-    pr_buf_add(&key, e->name);
-    pr_buf_le64(&value, e->told_ms);
-    pr_buf_le64(&value, e->resumed_s);
-    return commit_row(l, type, &key, &value);
+    return commit_row(l, (struct pr_row){ROW_GUARD, e->name, .guard = {e->told_ms, e->resumed_s}});
 }
 
 /* A next leader that repeats it makes the same token, so the event is logged once. */
@@ -99,16 +87,16 @@ static int catch_up(const struct ledger *l, struct ledger_entry *e)
     if (e->since_ms != 0 && e->since_ms != e->told_ms) {
         e->told_ms = e->since_ms;
         PR_TRY(tell(l, e, e->in_force == GUARD_SLOW ? MAIL_EVENT_GUARD_SLOWED : MAIL_EVENT_GUARD_SUSPENDED));
-        return store(l, CMD_GATE_PUT, e);
+        return store(l, e);
     }
     if (e->in_force != GUARD_NONE)
         return 0;
     if (e->told_ms == 0)
-        return e->resumed_s + KEEP_S < now_s ? store(l, CMD_GATE_DEL, e) : 0;
+        return e->resumed_s + KEEP_S < now_s ? commit_row(l, (struct pr_row){ROW_GUARD, e->name, .gone = true}) : 0;
     PR_TRY(tell(l, e, MAIL_EVENT_GUARD_LIFTED));
     e->told_ms = 0;
     e->resumed_s = now_s;
-    return store(l, CMD_GATE_PUT, e);
+    return store(l, e);
 }
 
 int sched_ledger_update(struct ledger *l)
@@ -116,7 +104,7 @@ int sched_ledger_update(struct ledger *l)
     size_t it = 0;
     sched_ledger_fini(l);
     *l = (struct ledger){.zero = l->zero, .writes = l->writes, .log = l->log};
-    PR_TRY(pr_qread_gates(sched_shard_stage(l->zero), PREFIX, on_row, l));
+    PR_TRY(pr_rows_each(sched_shard_stage(l->zero), ROW_GUARD, "", on_row, l));
     PR_TRY(sched_suspension_each(sched_shard_stage(l->zero), SUSPENSION_OF_MAIL, on_suspension, l));
     for (struct ledger_entry *e; (e = pr_map_next(&l->entries, &it, NULL)) != NULL;)
         PR_TRY(catch_up(l, e));
@@ -130,26 +118,19 @@ static enum suspension_scope scope_of(struct pr_slice name)
 
 static int read_again(struct ledger *l, struct ledger_entry *e)
 {
-    struct pr_buf key = {0}, value = {0};
-    struct suspension x;
+    struct suspension x = {.of = SUSPENSION_OF_MAIL, .scope = scope_of(e->name), .name = e->name};
     l->made[e->in_force] -= e->since_ms != 0;
     *e = (struct ledger_entry){.name = e->name, .told_ms = e->told_ms, .resumed_s = e->resumed_s};
-    sched_suspension_key(SUSPENSION_OF_MAIL, scope_of(e->name), e->name, &key);
-    int rc = pr_qread_gate(sched_shard_stage(l->zero), pr_buf_slice(&key), &value);
-    if (rc == 0)
-        rc = sched_suspension_decode(pr_buf_slice(&key), pr_buf_slice(&value), &x);
+    int rc = sched_suspension_read(sched_shard_stage(l->zero), &x, &l->arena);
     if (rc == 0)
         (void)on_suspension(l, &x);
-    pr_buf_fini(&key);
-    pr_buf_fini(&value);
     return rc == PR_ENOTFOUND ? 0 : rc;
 }
 
-static int suspend(const struct ledger *l, const struct pr_conf_guard *g, struct pr_slice name,
-                   const struct guard_verdict *v)
+static int suspend(struct ledger *l, const struct pr_conf_guard *g, struct pr_slice name, const struct guard_verdict *v)
 {
     struct suspension_leeway leeway = {.transactional = g->exempt_transactional};
-    struct pr_buf reason = {0}, limits = {0}, key = {0}, value = {0};
+    struct pr_buf reason = {0}, limits = {0};
     sched_guard_explain(v, &reason);
     if (v->action == GUARD_SLOW) {
         leeway.rate = g->rate;
@@ -160,11 +141,10 @@ static int suspend(const struct ledger *l, const struct pr_conf_guard *g, struct
     sched_suspension_leeway_text(&leeway, &limits);
     const struct suspension x = {SUSPENSION_OF_MAIL,    scope_of(name),       name, 0, UINT64_MAX, AUTHOR,
                                  pr_buf_slice(&reason), pr_buf_slice(&limits)};
-    sched_suspension_key(x.of, x.scope, name, &key);
-    sched_suspension_encode(&x, &value);
+    int rc = commit_row(l, sched_suspension_row(&x, false, &l->arena));
     pr_buf_fini(&reason);
     pr_buf_fini(&limits);
-    return commit_row(l, CMD_GATE_PUT, &key, &value);
+    return rc;
 }
 
 int sched_ledger_enforce(struct ledger *l, const struct pr_conf_guard *g, struct pr_slice name,

@@ -110,6 +110,12 @@ int sched_shard_propose(struct shard *s, const struct cmd *c, const struct waite
     return 0;
 }
 
+int sched_shard_put(struct shard *s, const struct pr_row *row, const struct waiter_ops *ops, const void *data)
+{
+    const struct cmd c = pr_row_command(row, &s->turn);
+    return sched_shard_propose(s, &c, ops, data);
+}
+
 void sched_shard_batch_join(struct shard *s, bool on) { s->batch->same_entry = on; }
 
 size_t sched_shard_batch_bytes(const struct shard *s) { return s->batch->gathered_bytes; }

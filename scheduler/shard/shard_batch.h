@@ -3,6 +3,7 @@
 #define PR_SCHEDULER_SHARD_SHARD_BATCH_H
 
 #include "scheduler/shard/shard_internal.h"
+#include "scheduler/storage/queue/rows.h"
 
 /* What to do about a command. `data` belongs to the file that has proposed it. Any function may be NULL. */
 struct waiter_ops {
@@ -24,6 +25,9 @@ enum { WAITER_DATA_MAX = 160 };
  * none of the operations is called. */
 PR_MUST_USE int sched_shard_propose(struct shard *s, const struct cmd *c, const struct waiter_ops *ops,
                                     const void *data);
+/* The same for a row. */
+PR_MUST_USE int sched_shard_put(struct shard *s, const struct pr_row *row, const struct waiter_ops *ops,
+                                const void *data);
 /* While this is on, commands go into the same entry as the one before. */
 void sched_shard_batch_join(struct shard *s, bool on);
 /* The command that was proposed last ends with these octets. Takes a reference of its own; NULL is a no-op. */

@@ -11,8 +11,6 @@
 
 enum { SPARED_MS = 15 * 60 * 1000, PROBLEM_MS = 5000, UNCONFIRMED_SHOWN_MS = 60 * 60 * 1000 };
 
-#define OUTAGES_ROW "outages" /* each as two times, oldest first */
-
 struct shard_clock {
     struct queue_clock queue;
     uint64_t heard_ms;    /* time of the latest entry, as read a second ago */
@@ -43,25 +41,13 @@ static bool vote(struct shard *s)
     return v.confirmed;
 }
 
-static bool on_gate_row(void *data, struct pr_slice key, struct pr_slice value)
-{
-    static const char *const timeless[] = {"cluster", "members", "held", "learned/", "waiting/", "position/", "keeper/", "copied", "suppression/", OUTAGES_ROW};
-    bool *timed = data;
-    (void)value;
-    *timed = true;
-    for (size_t i = 0; i < PR_ARRAY_LEN(timeless); i++)
-        *timed = *timed && !pr_slice_starts(key, pr_slice_str(timeless[i]));
-    return !*timed;
-}
-
 /* Events, suppressions, suspensions, back-offs, quotas and the like. */
 static bool has_timed_rows(struct shard *s)
 {
     const struct event_head *events = pr_fsm_events(s->fsm);
     struct suppress_counts listed;
-    bool timed = false;
     return events->first != events->next || pr_suppress_read_counts(s->stage, &listed) != 0 || listed.rows > 0 ||
-           pr_qread_gates(s->stage, PR_SLICE_LIT(""), on_gate_row, &timed) != 0 || timed;
+           pr_rows_any_timed(s->stage);
 }
 
 /* Starts c, or lets it go on, from what the state machine knows. */
@@ -79,12 +65,10 @@ static void start_clock(struct shard *s, struct queue_clock *c)
 static bool find_outages(struct shard *s, pr_wall now)
 {
     struct queue_outages o = {0};
-    struct pr_buf row = {0};
-    pr_wall from, to;
-    (void)!pr_qread_gate(s->stage, PR_SLICE_LIT(OUTAGES_ROW), &row); /* such rows are in memory */
-    for (struct pr_slice in = pr_buf_slice(&row); pr_get_le64(&in, &from.ms) == 0 && pr_get_le64(&in, &to.ms) == 0;)
-        (void)sched_queue_outages_add(&o, from, to);
-    pr_buf_fini(&row);
+    struct pr_row row = {.kind = ROW_OUTAGES};
+    (void)!pr_row_read(s->stage, &row, &s->turn);
+    for (size_t i = 0; i < row.outages.from_ms.n && i < row.outages.to_ms.n; i++)
+        (void)sched_queue_outages_add(&o, (pr_wall){row.outages.from_ms.of[i]}, (pr_wall){row.outages.to_ms.of[i]});
     bool ends = sched_queue_outages_add(&o, (pr_wall){pr_fsm_time(s->fsm)}, now);
     for (size_t i = 0; i < QUEUE_OUTAGES; i++) {
         atomic_store(&s->clock->outages[i][0], o.of[i].from_ms);
@@ -105,14 +89,12 @@ static struct queue_outages outages(const struct shard *s)
 static void store_outages(struct shard *s)
 {
     struct queue_outages o = outages(s);
-    struct pr_buf row = {0};
+    uint64_t from_ms[QUEUE_OUTAGES], to_ms[QUEUE_OUTAGES];
     for (size_t i = 0; i < QUEUE_OUTAGES; i++) {
-        pr_buf_le64(&row, o.of[i].from_ms);
-        pr_buf_le64(&row, o.of[i].to_ms);
+        from_ms[i] = o.of[i].from_ms;
+        to_ms[i] = o.of[i].to_ms;
     }
-    const struct cmd c = {.type = CMD_GATE_PUT, .gate = {PR_SLICE_LIT(OUTAGES_ROW), pr_buf_slice(&row)}};
-    (void)!sched_shard_propose(s, &c, NULL, NULL);
-    pr_buf_fini(&row);
+    (void)!sched_shard_put(s, &(struct pr_row){ROW_OUTAGES, .outages = {{QUEUE_OUTAGES, from_ms}, {QUEUE_OUTAGES, to_ms}}}, NULL, NULL);
 }
 
 /* Until the clock runs, other threads get the time that it would start with. */

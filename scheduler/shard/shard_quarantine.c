@@ -16,22 +16,21 @@
 
 enum work_kind { WORK_COMMAND = 1, WORK_MESSAGE, WORK_TOKEN };
 enum stage_of_message { STAGE_JOB, STAGE_RESULT }; /* success at one stage proves nothing about the other */
-enum { THE_SLOT = 0, KEY_LEN = 32, LOOK_ROWS = 256 };
-static const char PREFIX[] = "quarantine/";
+enum { THE_SLOT = 0, LOOK_ROWS = 256 };
 static const struct in_hand_work NOTHING;
 
 /* ---- the record ---- */
 
-static struct pr_slice key_of(uint64_t msg_id, char out[KEY_LEN])
-{
-    int n = snprintf(out, KEY_LEN, "%s%016" PRIx64, PREFIX, msg_id);
-    return pr_slice(out, (size_t)n);
-}
+static struct pr_slice name_of(uint64_t msg_id, struct pr_arena *arena) { return pr_row_name(arena, "%016" PRIx64, msg_id); }
 
 int sched_quarantine_reason(struct stage *stage, uint64_t msg_id, struct pr_buf *out)
 {
-    char key[KEY_LEN];
-    return pr_qread_gate(stage, key_of(msg_id, key), out);
+    struct pr_arena arena = {0};
+    struct pr_row row = {ROW_QUARANTINE, .name = name_of(msg_id, &arena)};
+    int rc = pr_row_read(stage, &row, &arena);
+    pr_buf_add(out, row.bytes);
+    pr_arena_fini(&arena);
+    return rc;
 }
 
 struct ids {
@@ -39,12 +38,11 @@ struct ids {
     size_t n, total;
 };
 
-static bool on_row(void *data, struct pr_slice key, struct pr_slice value)
+static bool on_row(void *data, const struct pr_row *row)
 {
     struct ids *x = data;
     uint64_t id;
-    (void)value;
-    if (pr_parse_hex64(pr_slice_from(key, sizeof PREFIX - 1), &id) == 0 && x->n < LOOK_ROWS)
+    if (pr_parse_hex64(row->name, &id) == 0 && x->n < LOOK_ROWS)
         x->ids[x->n++] = id;
     x->total++;
     return true;
@@ -53,7 +51,7 @@ static bool on_row(void *data, struct pr_slice key, struct pr_slice value)
 size_t sched_quarantine_count(struct stage *stage)
 {
     struct ids x = {.n = 0};
-    return pr_qread_gates(stage, pr_slice_str(PREFIX), on_row, &x) == 0 ? x.total : 0;
+    return pr_rows_each(stage, ROW_QUARANTINE, "", on_row, &x) == 0 ? x.total : 0;
 }
 
 struct each {
@@ -61,31 +59,31 @@ struct each {
     void *data;
 };
 
-static bool on_each(void *data, struct pr_slice key, struct pr_slice value)
+static bool on_each(void *data, const struct pr_row *row)
 {
     const struct each *e = data;
     uint64_t id;
-    if (pr_parse_hex64(pr_slice_from(key, sizeof PREFIX - 1), &id) == 0)
-        e->fn(e->data, id, value);
+    if (pr_parse_hex64(row->name, &id) == 0)
+        e->fn(e->data, id, row->bytes);
     return true;
 }
 
 void sched_quarantine_each(struct stage *stage, quarantine_fn fn, void *data)
 {
-    (void)!pr_qread_gates(stage, pr_slice_str(PREFIX), on_each, &(struct each){fn, data}); /* they are in memory */
+    (void)!pr_rows_each(stage, ROW_QUARANTINE, "", on_each, &(struct each){fn, data}); /* they are in memory */
 }
 
 void sched_shard_quarantine(struct shard *s, uint64_t msg_id, uint32_t losses, const char *reason)
 {
-    char id[WIRE_QUEUE_ID_LEN + 1], key[KEY_LEN];
+    char id[WIRE_QUEUE_ID_LEN + 1];
     struct cmd_attempt_ref ref = {.msg_id = msg_id};
-    struct cmd row = {.type = CMD_GATE_PUT, .gate = {key_of(msg_id, key), pr_slice_str(reason)}};
+    const struct pr_row row = {ROW_QUARANTINE, name_of(msg_id, &s->turn), .bytes = pr_slice_str(reason)};
     pr_wire_queue_id_format(s->o.id, msg_id, id);
     pr_error(s->o.log, "message_quarantined", PR_S("id", id), PR_U("losses", losses), PR_S("reason", reason),
              PR_S("hint", "look at it with msg get, and release or delete it"));
     s->o.has_quarantine = true;
     sched_shard_again_propose(s, CMD_HOLD, &ref);
-    (void)!sched_shard_propose(s, &row, NULL, NULL);
+    (void)!sched_shard_put(s, &row, NULL, NULL);
 }
 
 void sched_shard_quarantine_lost(void *data, const struct sched_row *row, uint32_t losses)
@@ -97,15 +95,13 @@ void sched_shard_quarantine_lost(void *data, const struct sched_row *row, uint32
 static void sweep(struct shard *s)
 {
     struct ids x = {.n = 0};
-    if (pr_qread_gates(s->stage, pr_slice_str(PREFIX), on_row, &x) != 0)
+    if (pr_rows_each(s->stage, ROW_QUARANTINE, "", on_row, &x) != 0)
         return;
     for (size_t i = 0; i < x.n; i++) {
-        char key[KEY_LEN];
         struct qread_msg msg;
-        struct cmd c = {.type = CMD_GATE_DEL, .gate = {.key = key_of(x.ids[i], key)}};
         int rc = sched_shard_read_message(s, x.ids[i], &msg);
         if (rc == PR_ENOTFOUND || (rc == 0 && !msg.held))
-            (void)!sched_shard_propose(s, &c, NULL, NULL);
+            (void)!sched_shard_put(s, &(struct pr_row){ROW_QUARANTINE, name_of(x.ids[i], &s->turn), .gone = true}, NULL, NULL);
     }
 }
 

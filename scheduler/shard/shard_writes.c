@@ -7,6 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "scheduler/shard/limits/shard_suspend.h"
+#include "scheduler/shard/reports/shard_confirm.h"
 #include "scheduler/shard/reports/shard_events.h"
 #include "scheduler/shard/shard_customers.h"
 #include "scheduler/shard/shard_parts.h"
@@ -72,6 +73,31 @@ static struct sender *sender_of(struct shard *s, const struct wire_peer_write *m
     return x;
 }
 
+/* True: the hook has taken the request, and finishes it. Otherwise the row is committed as it is. */
+static bool (*const hooks[ROW_UNKNOWN + 1])(struct shard *s, struct admin_request *r, const struct pr_row *row) = {
+#define ROW(kind, key, codec, placement, time, hook) hook,
+#include "scheduler/storage/queue/rows.inc"
+};
+
+/* False: the command is not about a row. */
+static bool write_row(struct shard *s, struct admin_request *r)
+{
+    struct pr_row row;
+    if (!pr_row_of_command(r->command, &r->edit_arena, &row))
+        return false;
+    if (!pr_row_belongs(row.kind, s->o.id, s->o.n_homes))
+        sched_shard_admin_finish(r, PR_EPARSE);
+    else if (row.malformed || hooks[row.kind] == NULL || !hooks[row.kind](s, r, &row))
+        sched_shard_commit(s, r);
+    return true;
+}
+
+void sched_shard_write(struct shard *s, struct admin_request *r)
+{
+    if (!write_row(s, r))
+        sched_shard_commit(s, r);
+}
+
 static struct admin_request *propose(struct shard *s, struct pr_slice entry)
 {
     struct admin_request *r = sched_admin_request_new(ADMIN_WRITE);
@@ -81,17 +107,11 @@ static struct admin_request *propose(struct shard *s, struct pr_slice entry)
     r->command = c;
     bool valid = pr_cmd_reader_init(&reader, pr_arena_dup(&r->edit_arena, entry)) == 0 &&
                  pr_cmd_reader_next(&reader, &r->edit_arena, c, &found) == 0 && found;
-    struct admin_request *suspension = valid ? sched_shard_suspend_write(s, c) : NULL;
-    if (suspension != NULL) {
-        sched_admin_request_unref(r);
-        return suspension;
-    }
-    if (valid && (c->type == CMD_HEARD || c->type == CMD_EVENTS || c->type == CMD_GATE_PUT || c->type == CMD_GATE_DEL ||
-                  (c->type == CMD_STATS && s->o.id == 0)))
-        sched_shard_write(s, r);
+    if (valid && (c->type == CMD_HEARD || c->type == CMD_EVENTS || (c->type == CMD_STATS && s->o.id == 0)))
+        sched_shard_commit(s, r);
     else if (valid && c->type == CMD_CUSTOMERS && s->o.id == 0)
         sched_shard_customers_write(s, r);
-    else
+    else if (!valid || !write_row(s, r))
         sched_shard_admin_finish(r, PR_EPARSE);
     return r;
 }

@@ -7,5 +7,7 @@
 
 /* A write, or its answer. from: the member, 0 for this node. */
 void sched_shard_writes_heard(struct shard *s, uint64_t from, struct wire_peer_msg *m);
+/* ADMIN_WRITE */
+void sched_shard_write(struct shard *s, struct admin_request *r);
 
 #endif

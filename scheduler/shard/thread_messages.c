@@ -13,7 +13,7 @@ void sched_shard_post_free(struct sched_shard_post *p)
     if (p->frame != NULL)
         pr_peer_frame_free(p->frame);
     pr_free(p->held);
-    pr_buf_fini(&p->learned);
+    sched_learned_rows_fini(&p->learned);
     pr_buf_fini(&p->quota);
     pr_free(p);
 }
@@ -54,7 +54,7 @@ void sched_bus_post_free(struct bus_post *p)
     pr_free(p->silences);
     pr_free(p->members);
     pr_free(p->held);
-    pr_buf_fini(&p->learned);
+    sched_learned_rows_fini(&p->learned);
     pr_free(p);
 }
 

@@ -72,7 +72,7 @@ struct sched_shard_post {
     struct gate_record *held; /* owned */
     size_t n_held;
     bool covered;
-    struct pr_buf learned; /* LEARNED, with term; see gate_actions.learned */
+    struct learned_rows learned; /* LEARNED, with term; see gate_actions.learned */
     const struct shard_options *options; /* CONNECT: those about the cluster; borrowed until the shard stops */
     struct pr_buf quota;            /* QUOTA */
 };
@@ -129,7 +129,7 @@ struct bus_post {
     struct silences *silences; /* LEAD: all for the new gate; SILENCE: the changes. In monotonic time, 0: it is over; owned; or NULL */
     struct gate_record *held; /* KEEP: the stored ones; owned */
     size_t n_held;
-    struct pr_buf learned; /* LEAD: for sched_gate_recall */
+    struct learned_rows learned; /* LEAD: for sched_gate_recall */
     bool covered, ok; /* KEEP: see sched_gate_keep; RECORDED */
     struct suspensions *limits; /* all overrides of limits in force, in monotonic time; NULL: unchanged; owned */
 };

@@ -137,7 +137,10 @@ struct write *sched_write_start(struct writes *all, const struct write_wish *wis
                         .wake = wish->wake == NULL ? NO_SHARD : wish->wake->o.id,
                         .until = pr_mono_add(pr_clock_now().mono, wish->timeout_ms)};
     pr_list_init(&w->link);
-    w->status = wish->shard < WIRE_SHARDS_MAX ? encode(wish->command, &w->entry) : PR_EPARSE;
+    struct pr_arena arena = {0};
+    const struct cmd c = wish->row != NULL ? pr_row_command(wish->row, &arena) : *wish->command;
+    w->status = wish->shard < WIRE_SHARDS_MAX ? encode(&c, &w->entry) : PR_EPARSE;
+    pr_arena_fini(&arena);
     if (w->status != 0)
         return w;
     (void)pthread_mutex_lock(&all->lock);
@@ -208,13 +211,22 @@ void sched_write_free(struct write *w)
     pr_free(w);
 }
 
-int sched_write(struct writes *all, uint32_t shard, const struct cmd *c, uint64_t timeout_ms, uint64_t *ret_index)
+static int write_and_wait(struct writes *all, const struct write_wish *wish, uint64_t *ret_index)
 {
-    struct write *w =
-        sched_write_start(all, &(struct write_wish){.shard = shard, .command = c, .timeout_ms = timeout_ms});
+    struct write *w = sched_write_start(all, wish);
     int rc = sched_write_wait(w, ret_index);
     sched_write_free(w);
-    return rc == PR_ETIMEOUT && timeout_ms == 0 ? 0 : rc;
+    return rc == PR_ETIMEOUT && wish->timeout_ms == 0 ? 0 : rc;
+}
+
+int sched_write(struct writes *all, uint32_t shard, const struct cmd *c, uint64_t timeout_ms, uint64_t *ret_index)
+{
+    return write_and_wait(all, &(struct write_wish){shard, .command = c, .timeout_ms = timeout_ms}, ret_index);
+}
+
+int sched_write_row(struct writes *all, uint32_t shard, const struct pr_row *row, uint64_t timeout_ms)
+{
+    return write_and_wait(all, &(struct write_wish){shard, .row = row, .timeout_ms = timeout_ms}, NULL);
 }
 
 static void take_answer(struct write *w, const struct wire_peer_written *answer)

@@ -1,4 +1,4 @@
-/* writes.h - commits a HEARD, EVENTS, CUSTOMERS, STATS, GATE_PUT or GATE_DEL in any shard, whichever node leads it.
+/* writes.h - commits a row, or a HEARD, EVENTS, CUSTOMERS or STATS, in any shard, whichever node leads it.
  *
  * The command goes to the leader that the directory names, or through one of the shard's replicas, and is repeated
  * until it is answered. A leader commits it once, and never after a later write of this node that began when it had
@@ -12,6 +12,7 @@
 
 #include "common/wire/peer.h"
 #include "scheduler/shard/shard.h"
+#include "scheduler/storage/queue/rows.h"
 
 struct write;
 
@@ -33,11 +34,13 @@ void sched_writes_free(struct writes *all);
  * index of the shard's log at or after the command, so a replica that has applied it has the command. */
 PR_MUST_USE int sched_write(struct writes *all, uint32_t shard, const struct cmd *c, uint64_t timeout_ms,
                             uint64_t *ret_index);
+PR_MUST_USE int sched_write_row(struct writes *all, uint32_t shard, const struct pr_row *row, uint64_t timeout_ms);
 
 /* The same in steps, for several writes at a time and for threads that must not wait. */
 struct write_wish {
     uint32_t shard;
     const struct cmd *command;
+    const struct pr_row *row; /* instead of a command */
     uint64_t timeout_ms;
     const struct shard *wake; /* gets a turn when the answer has come; may be NULL */
 };

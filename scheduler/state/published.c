@@ -1,20 +1,14 @@
 #include "scheduler/state/published.h"
 
 #include "scheduler/state/silence_book.h"
-#include "scheduler/storage/queue/queue_read.h"
 
 enum { TEXTS_UNTIL_BYTES = 192 * 1024 /* later entries of a part have no reason or reply, so that it fits a row */ };
 
-static void prefix_of(uint32_t home, enum published_kind kind, struct pr_buf *out)
-{
-    static const char *const names[PUBLISHED_KIND_NR] = {"stops", "silences", "shown"};
-    pr_buf_printf(out, "home/%u/%s/", home, names[kind]);
-}
+static const char *const names[PUBLISHED_KIND_NR] = {"stops", "silences", "shown"};
 
-void sched_published_key(uint32_t home, enum published_kind kind, unsigned part, struct pr_buf *out)
+struct pr_slice sched_published_name(uint32_t home, enum published_kind kind, unsigned part, struct pr_arena *arena)
 {
-    prefix_of(home, kind, out);
-    pr_buf_u64(out, part);
+    return pr_row_name(arena, "%u/%s/%u", home, names[kind], part);
 }
 
 struct making {
@@ -110,10 +104,10 @@ static void take_silence(const struct taking *t, struct pr_slice value)
     sched_silences_put(t->silences, &x);
 }
 
-static bool take_part(void *data, struct pr_slice row, struct pr_slice entries)
+static bool take_part(void *data, const struct pr_row *row)
 {
     struct taking *t = data;
-    (void)row;
+    struct pr_slice entries = row->bytes;
     while (t->rc == 0 && entries.len > 0) {
         struct pr_slice key;
         struct pr_slice value;
@@ -130,8 +124,8 @@ static bool take_part(void *data, struct pr_slice row, struct pr_slice entries)
 static int take_parts(struct stage *zero, uint32_t home, enum published_kind kind, struct taking *t)
 {
     struct pr_buf prefix = {0};
-    prefix_of(home, kind, &prefix);
-    int rc = pr_qread_gates(zero, pr_buf_slice(&prefix), take_part, t);
+    pr_buf_printf(&prefix, "%u/%s/", home, names[kind]);
+    int rc = pr_rows_each(zero, ROW_PUBLISHED, pr_buf_cstr(&prefix), take_part, t);
     pr_buf_fini(&prefix);
     return rc != 0 ? rc : t->rc;
 }

@@ -18,7 +18,7 @@ enum published_kind {
 };
 enum { PUBLISHED_PARTS = 8 };
 
-void sched_published_key(uint32_t home, enum published_kind kind, unsigned part, struct pr_buf *out);
+struct pr_slice sched_published_name(uint32_t home, enum published_kind kind, unsigned part, struct pr_arena *arena);
 /* Appends the value of each part; an empty one has no row. now_ms: the home's time. add_ms: shard 0's minus that. */
 PR_MUST_USE int sched_published_make(struct stage *home, enum published_kind kind, uint64_t now_ms, int64_t add_ms,
                                      struct pr_buf out[PUBLISHED_PARTS]);

@@ -1,10 +1,9 @@
 #include "scheduler/state/silence.h"
 
 #include "common/base/alloc.h"
-#include "scheduler/storage/queue/queue_read.h"
+#include "scheduler/storage/queue/rows.h"
 
 enum { VERSION = 1, VERSION_HEED = 2 /* only for what is no plain silence, so that older versions read those */, TEXT_MAX = 1024 };
-#define PREFIX "silence/"
 
 void sched_silence_slow_down(const struct mail_heed *asked, struct pr_rate *rate)
 {
@@ -26,7 +25,8 @@ void sched_silence_say(const struct silence *x, struct pr_buf *out)
 
 void sched_silence_key(const struct silence *x, struct pr_buf *out)
 {
-    pr_buf_printf(out, PREFIX "%s%s/", x->heed.how == MAIL_HEED_SLOW ? "slow-" : "", pr_mail_silences[x->about]);
+    pr_buf_add(out, pr_row_prefix(ROW_SILENCE));
+    pr_buf_printf(out, "%s%s/", x->heed.how == MAIL_HEED_SLOW ? "slow-" : "", pr_mail_silences[x->about]);
     for (size_t i = 0; i < x->name.len; i++)
         pr_buf_char(out, pr_lower(x->name.ptr[i]));
     pr_buf_char(out, '/');
@@ -151,17 +151,16 @@ struct each {
     void *data;
 };
 
-static bool on_row(void *data, struct pr_slice key, struct pr_slice value)
+static bool on_row(void *data, const struct pr_row *row)
 {
     const struct each *e = data;
     struct silence x;
-    (void)key;
-    return sched_silence_decode(value, &x) != 0 || e->fn(e->data, &x);
+    return sched_silence_decode(row->bytes, &x) != 0 || e->fn(e->data, &x);
 }
 
 int sched_silence_each(struct stage *stage, silence_fn fn, void *data)
 {
-    return pr_qread_gates(stage, PR_SLICE_LIT(PREFIX), on_row, &(struct each){fn, data});
+    return pr_rows_each(stage, ROW_SILENCE, "", on_row, &(struct each){fn, data});
 }
 
 struct reading {

@@ -1,7 +1,6 @@
 #include "scheduler/state/suspension.h"
 
 #include "common/base/array.h"
-#include "scheduler/storage/queue/queue_read.h"
 #include "common/conf/load.h"
 #include "common/conf/parse/value.h"
 #include "common/mail/envelope.h"
@@ -9,7 +8,7 @@
 enum { VERSION = 1, VERSION_WITH_LEEWAY = 2 };
 
 /* Keys such as suspend/example.com, suspend-tenant/acme, limits/example.com */
-static const char *const prefixes[SUSPENSION_OF_NR] = {[SUSPENSION_OF_MAIL] = "suspend", [SUSPENSION_OF_LIMITS] = "limits"};
+static const enum pr_row_kind kinds[SUSPENSION_OF_NR] = {[SUSPENSION_OF_MAIL] = ROW_SUSPENSION, [SUSPENSION_OF_LIMITS] = ROW_OVERRIDE};
 
 const char *const sched_suspension_scopes[SUSPENSION_SCOPE_NR] = {
     [SUSPENSION_DESTINATION] = "destination",
@@ -39,7 +38,7 @@ bool sched_suspension_is_everywhere(enum suspension_scope scope, struct pr_slice
 
 void sched_suspension_key(enum suspension_of of, enum suspension_scope scope, struct pr_slice name, struct pr_buf *out)
 {
-    pr_buf_str(out, prefixes[of]);
+    pr_buf_add(out, pr_row_prefix(kinds[of]));
     if (scope != SUSPENSION_DESTINATION)
         pr_buf_printf(out, "-%s", sched_suspension_scopes[scope]);
     pr_buf_char(out, '/');
@@ -49,10 +48,10 @@ void sched_suspension_key(enum suspension_of of, enum suspension_scope scope, st
 int sched_suspension_decode_key(struct pr_slice key, struct suspension *x)
 {
     struct pr_slice scope = pr_slice_cut(key, '/', &x->name);
-    x->of = pr_slice_starts(key, pr_slice_str(prefixes[SUSPENSION_OF_MAIL])) ? SUSPENSION_OF_MAIL : SUSPENSION_OF_LIMITS;
-    if (!pr_slice_starts(key, pr_slice_str(prefixes[x->of])) || x->name.ptr == NULL)
+    x->of = pr_slice_starts(key, pr_row_prefix(kinds[SUSPENSION_OF_MAIL])) ? SUSPENSION_OF_MAIL : SUSPENSION_OF_LIMITS;
+    if (!pr_slice_starts(key, pr_row_prefix(kinds[x->of])) || x->name.ptr == NULL)
         return PR_EPARSE;
-    scope = pr_slice_from(scope, strlen(prefixes[x->of]));
+    scope = pr_slice_from(scope, pr_row_prefix(kinds[x->of]).len);
     x->scope = SUSPENSION_DESTINATION;
     if (scope.len == 0)
         return 0;
@@ -100,24 +99,43 @@ int sched_suspension_decode(struct pr_slice key, struct pr_slice value, struct s
     return 0;
 }
 
+struct pr_row sched_suspension_row(const struct suspension *x, bool gone, struct pr_arena *arena)
+{
+    struct pr_buf key = {0}, value = {0};
+    sched_suspension_key(x->of, x->scope, x->name, &key);
+    if (!gone)
+        sched_suspension_encode(x, &value);
+    struct pr_row row = pr_row_at(pr_arena_dup(arena, pr_buf_slice(&key)), pr_arena_dup(arena, pr_buf_slice(&value)));
+    pr_buf_fini(&key);
+    pr_buf_fini(&value);
+    return row;
+}
+
+int sched_suspension_read(struct stage *stage, struct suspension *x, struct pr_arena *arena)
+{
+    struct pr_row row = sched_suspension_row(x, true, arena);
+    PR_TRY(pr_row_read(stage, &row, arena));
+    return sched_suspension_decode(row.key, row.bytes, x);
+}
+
 struct each {
     suspension_fn fn;
     void *data;
     int rc;
 };
 
-static bool on_row(void *data, struct pr_slice key, struct pr_slice value)
+static bool on_row(void *data, const struct pr_row *row)
 {
     struct each *e = data;
     struct suspension x;
-    e->rc = sched_suspension_decode(key, value, &x);
+    e->rc = sched_suspension_decode(row->key, row->bytes, &x);
     return e->rc == 0 && e->fn(e->data, &x);
 }
 
 int sched_suspension_each(struct stage *stage, enum suspension_of of, suspension_fn fn, void *data)
 {
     struct each e = {fn, data, 0};
-    int rc = pr_qread_gates(stage, pr_slice_str(prefixes[of]), on_row, &e);
+    int rc = pr_rows_each(stage, kinds[of], "", on_row, &e);
     return rc != 0 ? rc : e.rc;
 }
 

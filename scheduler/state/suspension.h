@@ -14,6 +14,7 @@
 #include "common/base/err.h"
 #include "common/base/map.h"
 #include "common/conf/config.h"
+#include "scheduler/storage/queue/rows.h"
 #include "scheduler/storage/store/stage.h"
 
 enum { SUSPENSION_TEXT_MAX = 500, SUSPENSION_NAME_MAX = 255, SUSPENSIONS_MAX = 1000 };
@@ -53,6 +54,10 @@ bool sched_suspension_is_all(enum suspension_scope scope, struct pr_slice name);
 /* True if every shard has the row. */
 bool sched_suspension_is_everywhere(enum suspension_scope scope, struct pr_slice name);
 
+/* The row that stores it, or deletes it; in the arena. */
+struct pr_row sched_suspension_row(const struct suspension *x, bool gone, struct pr_arena *arena);
+/* Fills in the rest for `of`, `scope` and `name`. PR_ENOTFOUND. */
+PR_MUST_USE int sched_suspension_read(struct stage *stage, struct suspension *x, struct pr_arena *arena);
 void sched_suspension_key(enum suspension_of of, enum suspension_scope scope, struct pr_slice name, struct pr_buf *out);
 void sched_suspension_encode(const struct suspension *x, struct pr_buf *out);
 PR_MUST_USE int sched_suspension_decode(struct pr_slice key, struct pr_slice value, struct suspension *ret);

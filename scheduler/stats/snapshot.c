@@ -5,7 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/map.h"
-#include "scheduler/storage/queue/queue_read.h"
+#include "scheduler/storage/queue/rows.h"
 
 enum { OPEN_TRIES = 20 };
 
@@ -54,13 +54,11 @@ static bool keep_waiting_cell(void *data, struct stats_cell cell)
     return keep_journal_cell(s, (struct stats_cell){pr_buf_slice(&s->key), cell.figures});
 }
 
-static bool keep_waiting(void *data, struct pr_slice key, struct pr_slice row)
+static bool keep_waiting(void *data, const struct pr_row *row)
 {
     struct stats_snapshot *s = data;
-    uint64_t counted_s;
-    (void)key;
-    if (pr_get_le64(&row, &counted_s) == 0 && counted_s + STATS_WAITING_VALID_S > s->of->now_s)
-        (void)!sched_stats_pages_read(row, PR_SLICE_LIT(""), keep_waiting_cell, s);
+    if (row->waiting.counted_s + STATS_WAITING_VALID_S > s->of->now_s)
+        (void)!sched_stats_pages_read(row->waiting.page, PR_SLICE_LIT(""), keep_waiting_cell, s);
     return true;
 }
 
@@ -115,7 +113,7 @@ int sched_stats_snapshot_open(struct stage *zero, const struct stats_selection *
         rc = sched_stats_read_journal(zero, &offset, s->head.journal_end, keep_journal_cell, s);
     }
     if (rc == 0)
-        rc = pr_qread_gates(zero, PR_SLICE_LIT(STATS_WAITING_ROWS), keep_waiting, s);
+        rc = pr_rows_each(zero, ROW_WAITING, "", keep_waiting, s);
     sched_stats_cells_sort(&s->journal);
     s->covers.sample_data = s->head.sample_data;
     s->covers.missed_events = s->head.missed_events;

@@ -119,22 +119,17 @@ static void count(struct statistics *x, pr_mono now)
 /* Returns the octets written. */
 static size_t store_waiting(struct statistics *x, uint32_t shard, struct pr_slice page)
 {
-    struct pr_buf key = {0}, row = {0};
-    uint64_t now_s = pr_clock_now().wall.ms / 1000, counted_s = now_s;
-    pr_buf_printf(&key, STATS_WAITING_ROWS "%u", shard);
-    (void)!pr_qread_gate(sched_shard_stage(x->node.shards->of[0]), pr_buf_slice(&key), &row);
-    struct pr_slice stored = pr_buf_slice(&row);
-    (void)!pr_get_le64(&stored, &counted_s);
-    bool is_news = !pr_slice_eq(stored, page) || now_s - counted_s > STATS_WAITING_VALID_S / 4;
-    pr_buf_clear(&row);
-    pr_buf_le64(&row, now_s);
-    pr_buf_add(&row, page);
-    const struct cmd c = {.type = page.len == 0 ? CMD_GATE_DEL : CMD_GATE_PUT,
-                          .gate = {pr_buf_slice(&key), pr_buf_slice(&row)}};
+    struct pr_arena arena = {0};
+    uint64_t now_s = pr_clock_now().wall.ms / 1000;
+    const struct pr_row row = {ROW_WAITING, pr_row_name(&arena, "%u", shard), .gone = page.len == 0,
+                               .waiting = {now_s, page}};
+    struct pr_row old = row;
+    bool found = pr_row_read(sched_shard_stage(x->node.shards->of[0]), &old, &arena) != PR_ENOTFOUND;
+    bool is_news =
+        !pr_slice_eq(old.waiting.page, page) || (found && now_s - old.waiting.counted_s > STATS_WAITING_VALID_S / 4);
     if (is_news)
-        (void)!sched_write(x->node.writes, 0, &c, COMMIT_MS, NULL);
-    pr_buf_fini(&key);
-    pr_buf_fini(&row);
+        (void)!sched_write_row(x->node.writes, 0, &row, COMMIT_MS);
+    pr_arena_fini(&arena);
     return is_news ? page.len : 0;
 }
 

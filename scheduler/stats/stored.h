@@ -8,9 +8,7 @@
 #include "scheduler/stats/core/cells.h"
 #include "scheduler/storage/queue/stats_rows.h"
 
-/* Followed by a shard's number, in the gate's family: a wall time in seconds (le64), and a page of waiting.h. */
-#define STATS_WAITING_ROWS "waiting/"
-enum { STATS_WAITING_VALID_S = 600 }; /* a shard that has retired cannot remove its row */
+enum { STATS_WAITING_VALID_S = 600 }; /* a shard that has retired cannot remove its ROW_WAITING */
 
 enum { STATS_PAGE_BYTES = 8192 };
 

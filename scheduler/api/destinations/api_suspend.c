@@ -371,21 +371,18 @@ struct done {
 /* Without a leader of shard 0 the other shards still take it, each for itself. */
 static int edit_original(struct node *n, const struct wish *w, const char *by, struct done *ret)
 {
-    struct pr_buf key = {0}, value = {0};
+    struct pr_arena arena = {0};
     if (n->join != NULL && sched_api_leader_of(n, 0) == 0)
         return 0;
     const struct suspension x = {w->of, w->scope, pr_slice_str(w->name), 0, w->for_ms, pr_slice_str(by), pr_slice_str(w->reason), pr_slice_str(w->limits)};
-    sched_suspension_key(x.of, x.scope, x.name, &key);
-    sched_suspension_encode(&x, &value);
-    const struct cmd c = {.type = w->resume ? CMD_GATE_DEL : CMD_GATE_PUT, .gate = {pr_buf_slice(&key), pr_buf_slice(&value)}};
-    struct write *write = sched_write_start(n->writes, &(struct write_wish){.command = &c, .timeout_ms = API_TIMEOUT_MS / 2});
+    const struct pr_row row = sched_suspension_row(&x, w->resume, &arena);
+    struct write *write = sched_write_start(n->writes, &(struct write_wish){.row = &row, .timeout_ms = API_TIMEOUT_MS / 2});
     int rc = sched_api_wait_while_led(n, 0, write, ELECTION_MS, &ret->index);
     bool here = sched_api_holds(n, 0);
     ret->shards += rc == 0 && here;
     ret->changed += rc == 0 && (here || w->resume) && sched_write_changed(write); /* a row is removed by the first node that is asked */
     sched_write_free(write);
-    pr_buf_fini(&key);
-    pr_buf_fini(&value);
+    pr_arena_fini(&arena);
     return n->join != NULL && (rc == PR_ENOTLEADER || (rc == PR_ETIMEOUT && !here)) ? 0 : rc;
 }
 

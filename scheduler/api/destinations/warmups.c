@@ -15,20 +15,19 @@ struct budget {
 static bool look_up(struct node *n, const struct pr_config *c, const struct pr_conf_source *s, struct pr_slice name, struct budget *ret)
 {
     struct pr_warmup w;
-    struct pr_buf key = {0}, value = {0};
-    pr_buf_printf(&key, "warmup/%s/%.*s", s->name, PR_SLICE_ARG(name));
-    uint32_t shard = pr_wire_gate_shard(pr_slice_from(pr_buf_slice(&key), strlen("warmup/")), n->replicas.homes);
+    struct pr_arena arena = {0};
+    struct pr_row row = {ROW_WARMUP, .name = pr_row_name(&arena, "%s/%.*s", s->name, PR_SLICE_ARG(name))};
+    uint32_t shard = pr_wire_gate_shard(row.name, n->replicas.homes);
     bool found = pr_config_warmup_named(c, pr_slice_str(s->name), name, &w) && sched_api_holds(n, shard);
     *ret = (struct budget){.name = name};
-    if (found && pr_qread_gate(sched_shard_stage(n->replicas.of[shard]), pr_buf_slice(&key), &value) == 0)
-        found = sched_warmup_decode(pr_buf_slice(&value), &ret->record) == 0;
+    if (found && pr_row_read(sched_shard_stage(n->replicas.of[shard]), &row, &arena) == 0)
+        found = sched_warmup_decode(row.bytes, &ret->record) == 0;
     if (found) {
         (void)sched_warmup_turn(&ret->record, w.first_day, pr_clock_now().wall);
         ret->allowed = sched_warmup_budget(&ret->record, w.days, w.n_days);
         ret->plan = w;
     }
-    pr_buf_fini(&key);
-    pr_buf_fini(&value);
+    pr_arena_fini(&arena);
     return found;
 }
 

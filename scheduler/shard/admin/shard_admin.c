@@ -11,7 +11,6 @@
 #include "scheduler/shard/limits/shard_silence.h"
 #include "scheduler/shard/limits/shard_sites.h"
 #include "scheduler/shard/limits/shard_suspend.h"
-#include "scheduler/shard/reports/shard_events.h"
 #include "scheduler/shard/reports/shard_history.h"
 #include "scheduler/shard/reports/shard_reports.h"
 #include "scheduler/shard/reports/shard_tls_reports.h"
@@ -19,6 +18,7 @@
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_notes.h"
 #include "scheduler/shard/shard_timing.h"
+#include "scheduler/shard/shard_writes.h"
 
 enum { OPEN_MAX = 512, BOUNCES_OPEN_MAX = 32 };
 

@@ -23,7 +23,6 @@ enum {
     SILENT_MS = 10000, /* longer than a restart takes */
     PROBLEM_MS = 3000,
 };
-static const char record_key[] = "cluster";
 
 struct shard_cluster {
     bool map_open;              /* a newer record has been proposed */
@@ -40,12 +39,10 @@ static bool lone(const struct shard *s) { return s->o.to_peer == NULL; }
 /* Reads the newest record that this replica has applied. */
 static void read_record(struct shard *s)
 {
-    struct pr_buf value = {0};
+    struct pr_row row = {.kind = ROW_CLUSTER};
     struct cluster_map *m = NULL;
-    if (pr_qread_gate(s->stage, pr_slice_str(record_key), &value) == 0 &&
-        sched_cluster_map_decode(pr_buf_slice(&value), &m) != 0)
+    if (pr_row_read(s->stage, &row, &s->turn) == 0 && sched_cluster_map_decode(row.bytes, &m) != 0)
         sched_shard_fatal(s, "the record of the cluster's members is damaged; restore this node, or replace it");
-    pr_buf_fini(&value);
     if (m == NULL || (s->map != NULL && m->c.revision <= s->map->c.revision)) {
         sched_cluster_map_unref(m);
         return;
@@ -76,10 +73,9 @@ static void propose_record(struct shard *s, const struct wire_cluster *c, struct
     static const struct waiter_ops ops = {.size = sizeof(struct admin_request *), .ended = record_ended};
     struct pr_buf value = {0};
     pr_wire_cluster_encode(c, &value);
-    struct cmd cmd = {.type = CMD_GATE_PUT, .gate = {pr_slice_str(record_key), pr_buf_slice(&value)}};
     r = sched_admin_request_ref(r);
     s->cluster->map_open = true;
-    if (sched_shard_propose(s, &cmd, &ops, &r) != 0)
+    if (sched_shard_put(s, &(struct pr_row){ROW_CLUSTER, .bytes = pr_buf_slice(&value)}, &ops, &r) != 0)
         record_ended(s, &r, PR_EUNAVAIL);
     pr_buf_fini(&value);
 }

@@ -87,16 +87,12 @@ static bool hand_over_balances(struct shard *s)
         sched_write_free(l->write);
         l->write = NULL;
     }
-    struct pr_buf key = {0}, value = {0};
+    struct pr_row row;
     const struct balance_page page = {s->o.id, l->pages, sched_shard_now(s).wall.ms};
-    int rc = pr_balance_page_make(s->stage, &page, &key, &value);
-    const struct cmd c = {.type = CMD_GATE_PUT, .gate = {pr_buf_slice(&key), pr_buf_slice(&value)}};
-    const struct write_wish wish = {
-        .shard = pr_wire_heir(s->o.id, s->o.n_homes), .command = &c, .timeout_ms = WRITE_MS};
+    int rc = pr_balance_page_make(s->stage, &page, &s->turn, &row);
+    const struct write_wish wish = {.shard = pr_wire_heir(s->o.id, s->o.n_homes), .row = &row, .timeout_ms = WRITE_MS};
     if (rc == 0)
         l->write = sched_write_start(s->o.writes, &wish);
-    pr_buf_fini(&key);
-    pr_buf_fini(&value);
     return rc == PR_ENOTFOUND;
 }
 

@@ -14,9 +14,6 @@
 #include "scheduler/shard/shard_parts.h"
 
 enum { CHANGES_MAX = 100 /* in one entry of the log */, SAME_ACT_MS = 5000 };
-static const char index_key[] = "copied";
-static const char hash_prefix[] = "copied/";
-static const char complete_key[] = "copied-all"; /* in a shard beyond the homes, once it has had all of them */
 
 struct shard_copies {
     uint64_t index;    /* stored or proposed; 0: none */
@@ -25,39 +22,12 @@ struct shard_copies {
     bool holding;      /* the shard is new, and sends nothing before it has its copies */
 };
 
-static uint64_t number_in(struct pr_slice value)
-{
-    uint64_t n;
-    return pr_get_le64(&value, &n) == 0 ? n : 0;
-}
-
-static uint64_t stored_index(struct shard *s)
-{
-    struct pr_buf value = {0};
-    uint64_t n = pr_qread_gate(s->stage, pr_slice_str(index_key), &value) == 0 ? number_in(pr_buf_slice(&value)) : 0;
-    pr_buf_fini(&value);
-    return n;
-}
-
-static void put_number(struct shard *s, struct pr_slice key, uint64_t n, const struct waiter_ops *ops)
-{
-    struct pr_buf value = {0};
-    pr_buf_le64(&value, n);
-    const struct cmd c = {.type = CMD_GATE_PUT, .gate = {key, pr_buf_slice(&value)}};
-    if (sched_shard_propose(s, &c, ops, NULL) == 0 && ops != NULL)
-        s->copies->open++;
-    pr_buf_fini(&value);
-}
-
 static void note_hash(struct shard *s, const struct admin_request *r, uint64_t hash)
 {
     struct pr_buf key = {0};
-    pr_buf_str(&key, hash_prefix);
     sched_suspension_key(r->suspension.of, r->suspension.scope, pr_slice_str(r->destination), &key);
-    if (r->action == ADMIN_SUSPEND)
-        put_number(s, pr_buf_slice(&key), hash, NULL);
-    else
-        (void)!sched_shard_propose(s, &(struct cmd){.type = CMD_GATE_DEL, .gate.key = pr_buf_slice(&key)}, NULL, NULL);
+    const struct pr_row row = {ROW_COPY_HASH, pr_buf_slice(&key), .gone = r->action != ADMIN_SUSPEND, .number = hash};
+    (void)!sched_shard_put(s, &row, NULL, NULL);
     pr_buf_fini(&key);
 }
 
@@ -73,7 +43,8 @@ static void note_index(struct shard *s, uint64_t index)
     static const struct waiter_ops ops = {.ended = entry_ended};
     s->copies->index = PR_MAX(s->copies->index, index);
     s->copies->compared = 0;
-    put_number(s, pr_slice_str(index_key), s->copies->index, &ops);
+    if (sched_shard_put(s, &(struct pr_row){ROW_COPY_INDEX, .number = s->copies->index}, &ops, NULL) == 0)
+        s->copies->open++;
 }
 
 void sched_shard_copies_note(struct shard *s, const struct admin_request *r)
@@ -100,13 +71,13 @@ struct comparison {
     size_t n;
 };
 
-static bool on_copied(void *data, struct pr_slice key, struct pr_slice value)
+static bool on_copied(void *data, const struct pr_row *row)
 {
     struct comparison *c = data;
     uint64_t *hash = pr_arena_alloc(&c->s->turn, sizeof *hash);
-    *hash = number_in(value);
+    *hash = row->number;
     c->keys = sched_shard_grow(c->keys, c->n_keys, &c->cap_keys, sizeof *c->keys);
-    c->keys[c->n_keys] = pr_arena_dup(&c->s->turn, pr_slice_from(key, sizeof hash_prefix - 1));
+    c->keys[c->n_keys] = pr_arena_dup(&c->s->turn, row->name);
     (void)pr_map_put_str(&c->copied, c->keys[c->n_keys++], hash);
     return true;
 }
@@ -114,16 +85,12 @@ static bool on_copied(void *data, struct pr_slice key, struct pr_slice value)
 static bool is_near(uint64_t a_ms, uint64_t b_ms) { return (a_ms > b_ms ? a_ms - b_ms : b_ms - a_ms) < SAME_ACT_MS; }
 
 /* Before WIRE_LEVEL_PLACEMENT a command wrote to one shard after the other. A copy would change the recorded times. */
-static bool has_same_row(struct shard *s, struct pr_slice key, const struct suspension *x)
+static bool has_same_row(struct shard *s, const struct suspension *x)
 {
-    struct pr_buf value = {0};
-    struct suspension own;
-    bool same = pr_qread_gate(s->stage, key, &value) == 0 &&
-                sched_suspension_decode(key, pr_buf_slice(&value), &own) == 0 && is_near(own.since_ms, x->since_ms) &&
-                is_near(own.until_ms, x->until_ms) && pr_slice_eq(own.reason, x->reason) &&
-                pr_slice_eq(own.limits, x->limits);
-    pr_buf_fini(&value);
-    return same;
+    struct suspension own = *x;
+    return sched_suspension_read(s->stage, &own, &s->turn) == 0 && is_near(own.since_ms, x->since_ms) &&
+           is_near(own.until_ms, x->until_ms) && pr_slice_eq(own.reason, x->reason) &&
+           pr_slice_eq(own.limits, x->limits);
 }
 
 static bool on_original(void *data, const struct suspension *x)
@@ -134,7 +101,7 @@ static bool on_original(void *data, const struct suspension *x)
         return true;
     sched_suspension_key(x->of, x->scope, x->name, &text);
     const uint64_t *copied = pr_map_del_str(&c->copied, pr_buf_slice(&text));
-    bool has_row = copied == NULL && has_same_row(c->s, pr_buf_slice(&text), x);
+    bool has_row = copied == NULL && has_same_row(c->s, x);
     sched_suspension_encode(x, &text);
     uint64_t hash = pr_hash(pr_buf_slice(&text), 0);
     pr_buf_fini(&text);
@@ -148,7 +115,7 @@ static bool on_original(void *data, const struct suspension *x)
 
 static int compare(struct comparison *c, const struct shard_zero *z)
 {
-    PR_TRY(pr_qread_gates(c->s->stage, pr_slice_str(hash_prefix), on_copied, c));
+    PR_TRY(pr_rows_each(c->s->stage, ROW_COPY_HASH, "", on_copied, c));
     for (unsigned of = 0; of < SUSPENSION_OF_NR; of++)
         PR_TRY(sched_suspension_each(z->stage, (enum suspension_of)of, on_original, c));
     for (size_t i = 0; i < c->n_keys && c->n < CHANGES_MAX; i++) {
@@ -222,19 +189,17 @@ static void second(struct shard *s)
     if (!s->copies->holding || s->copies->compared == 0)
         return;
     s->copies->holding = false;
-    put_number(s, pr_slice_str(complete_key), s->copies->compared, NULL);
+    (void)!sched_shard_put(s, &(struct pr_row){ROW_COPY_DONE, .number = s->copies->compared}, NULL, NULL);
     sched_resume_tenant(s->sched, sched_shard_now(s), PR_SLICE_LIT(SCHED_ALL_TENANTS));
 }
 
 /* Tenants and campaigns are stopped by the shard itself; the rest by gates, and those are in the homes. */
 static void take_over(struct shard *s)
 {
-    struct pr_buf value = {0};
-    s->copies->index = stored_index(s);
+    s->copies->index = pr_row_number(s->stage, ROW_COPY_INDEX);
     s->copies->compared = 0;
-    s->copies->holding = s->o.id >= s->o.n_homes && s->o.replicas != NULL &&
-                         pr_qread_gate(s->stage, pr_slice_str(complete_key), &value) != 0;
-    pr_buf_fini(&value);
+    s->copies->holding =
+        s->o.id >= s->o.n_homes && s->o.replicas != NULL && pr_row_number(s->stage, ROW_COPY_DONE) == 0;
     if (s->copies->holding)
         sched_suspend_tenant(s->sched, sched_shard_now(s), PR_SLICE_LIT(SCHED_ALL_TENANTS), PR_MONO_NEVER);
 }

@@ -10,8 +10,7 @@
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_parts.h"
 
-static const char mark_key[] = "held", row_prefix[] = "held/";
-enum { ROW_KEY_MAX = 32, KEY_DIGITS = 18 };
+enum { KEY_DIGITS = 18 };
 
 struct shard_held {
     bool told;   /* the gate keeps records */
@@ -19,18 +18,12 @@ struct shard_held {
     bool failed;
 };
 
-static struct pr_slice row_key(const struct gate_record *r, char *buf)
-{
-    int n = snprintf(buf, ROW_KEY_MAX, "%s%016llx%02x", row_prefix, (unsigned long long)r->holder, r->part);
-    return pr_slice(buf, (size_t)n);
-}
-
-static bool on_row(void *data, struct pr_slice key, struct pr_slice value)
+static bool on_row(void *data, const struct pr_row *row)
 {
     struct bus_post *p = data;
     struct gate_record r = {0};
     uint64_t part;
-    struct pr_slice digits = pr_slice_from(key, sizeof row_prefix - 1);
+    struct pr_slice digits = row->name, value = row->bytes;
     if (digits.len != KEY_DIGITS || value.len > GATE_RECORD_STEPS || pr_parse_hex64(pr_slice_head(digits, 16), &r.holder) != 0 ||
         pr_parse_hex64(pr_slice_from(digits, 16), &part) != 0 || part >= GATE_RECORD_PARTS)
         return true;
@@ -44,25 +37,14 @@ static bool on_row(void *data, struct pr_slice key, struct pr_slice value)
 
 static int put_mark(struct shard *s, const struct waiter_ops *ops)
 {
-    struct pr_buf value = {0};
-    pr_buf_le64(&value, s->term);
-    struct cmd c = {.type = CMD_GATE_PUT, .gate = {pr_slice_str(mark_key), pr_buf_slice(&value)}};
-    int rc = sched_shard_propose(s, &c, ops, NULL);
-    pr_buf_fini(&value);
-    return rc;
+    return sched_shard_put(s, &(struct pr_row){ROW_HELD_TERM, .number = s->term}, ops, NULL);
 }
 
 /* The last leader recorded all that it lent. */
 static bool is_marked(struct shard *s)
 {
-    struct pr_buf value = {0};
     struct cmd_epoch last;
-    uint64_t term = 0;
-    if (pr_qread_gate(s->stage, pr_slice_str(mark_key), &value) == 0) {
-        struct pr_slice rest = pr_buf_slice(&value);
-        (void)!pr_get_le64(&rest, &term);
-    }
-    pr_buf_fini(&value);
+    uint64_t term = pr_row_number(s->stage, ROW_HELD_TERM);
     return term != 0 && pr_fsm_epoch(s->fsm, &last) == 0 && last.term == term;
 }
 
@@ -70,7 +52,7 @@ static void tell_gate(struct shard *s, bool covered)
 {
     struct bus_post *p = sched_shard_gate_post(s, BUS_POST_KEEP);
     p->covered = covered;
-    if (pr_qread_gates(s->stage, pr_slice_str(row_prefix), on_row, p) != 0)
+    if (pr_rows_each(s->stage, ROW_HELD, "", on_row, p) != 0)
         p->covered = false;
     s->held->told = true;
     s->o.to_bus(s->o.data, p);
@@ -109,12 +91,11 @@ static const struct waiter_ops record_ops = {.patient = true, .ended = record_en
 
 static int put_row(struct shard *s, const struct gate_record *r)
 {
-    char key[ROW_KEY_MAX];
+    struct pr_slice name = pr_row_name(&s->turn, "%016llx%02x", (unsigned long long)r->holder, r->part);
     size_t len = GATE_RECORD_STEPS;
     while (len > 0 && r->steps[len - 1] == 0)
         len--;
-    struct cmd c = {.type = len == 0 ? CMD_GATE_DEL : CMD_GATE_PUT, .gate = {row_key(r, key), pr_slice((const char *)r->steps, len)}};
-    return sched_shard_propose(s, &c, &record_ops, NULL);
+    return sched_shard_put(s, &(struct pr_row){ROW_HELD, name, .gone = len == 0, .bytes = pr_slice(r->steps, len)}, &record_ops, NULL);
 }
 
 void sched_shard_held_put(struct shard *s, const struct sched_shard_post *p)

@@ -1,32 +1,23 @@
 #include "scheduler/shard/limits/shard_learned.h"
 
 #include "scheduler/shard/shard_batch.h"
-#include "scheduler/shard/shard_parts.h"
-
-static const char prefix[] = "learned/";
 
 void sched_shard_learned_put(struct shard *s, const struct sched_shard_post *p)
 {
-    struct pr_slice rows = pr_buf_slice(&p->learned), name, value;
-    struct pr_buf key = {0};
-    while (s->leading && p->term == s->term && pr_get_len16(&rows, &name) == 0 && pr_get_len16(&rows, &value) == 0) {
-        pr_buf_clear(&key);
-        pr_buf_str(&key, prefix);
-        pr_buf_add(&key, name);
-        struct cmd c = {.type = value.len == 0 ? CMD_GATE_DEL : CMD_GATE_PUT, .gate = {pr_buf_slice(&key), value}};
-        (void)!sched_shard_propose(s, &c, NULL, NULL);
+    for (size_t i = 0; s->leading && p->term == s->term && i < p->learned.n; i++) {
+        const struct learned_row *r = &p->learned.items[i];
+        (void)!sched_shard_put(s, &(struct pr_row){ROW_LEARNED, r->key, r->gone, .learned = r->limits}, NULL, NULL);
     }
-    pr_buf_fini(&key);
 }
 
-static bool on_row(void *rows, struct pr_slice key, struct pr_slice value)
+/* The gate deletes a malformed one. */
+static bool on_row(void *rows, const struct pr_row *row)
 {
-    pr_buf_len16(rows, pr_slice_from(key, sizeof prefix - 1));
-    pr_buf_len16(rows, value);
+    sched_learned_rows_add(rows, (struct learned_row){row->name, row->malformed, row->learned});
     return true;
 }
 
-void sched_shard_learned_read(struct shard *s, struct pr_buf *rows)
+void sched_shard_learned_read(struct shard *s, struct learned_rows *rows)
 {
-    (void)!pr_qread_gates(s->stage, pr_slice_str(prefix), on_row, rows);
+    (void)!pr_rows_each(s->stage, ROW_LEARNED, "", on_row, rows);
 }

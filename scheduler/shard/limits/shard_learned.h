@@ -8,6 +8,6 @@
 struct shard;
 /* SHARD_POST_LEARNED */
 void sched_shard_learned_put(struct shard *s, const struct sched_shard_post *p);
-void sched_shard_learned_read(struct shard *s, struct pr_buf *rows);
+void sched_shard_learned_read(struct shard *s, struct learned_rows *rows);
 
 #endif

@@ -12,7 +12,6 @@
 #include "scheduler/shard/shard_parts.h"
 
 enum { MEMBERS_MAX = 4096 };
-static const char members_key[] = "members";
 
 struct shard_members {
     struct pr_map gone;          /* holder -> when it was lost (monotonic ms) */
@@ -20,16 +19,13 @@ struct shard_members {
     SHARD_ARRAY(uint32_t) again; /* lanes whose record was not accepted; nothing else would propose it again */
 };
 
-static size_t read_members(struct stage *stage, uint64_t *out, size_t max)
+static size_t read_members(struct shard *s, uint64_t *out, size_t max)
 {
-    struct pr_buf value = {0};
+    struct pr_row row = {.kind = ROW_MEMBERS};
     size_t n = 0;
-    if (pr_qread_gate(stage, PR_SLICE_LIT("members"), &value) == 0) {
-        struct pr_slice rest = pr_buf_slice(&value);
-        while (n < max && pr_get_le64(&rest, &out[n]) == 0)
-            n++;
-    }
-    pr_buf_fini(&value);
+    (void)!pr_row_read(s->stage, &row, &s->turn);
+    while (n < max && pr_get_le64(&row.bytes, &out[n]) == 0)
+        n++;
     return n;
 }
 
@@ -45,7 +41,7 @@ static void start_gate(struct shard *s)
 {
     struct bus_post *p = sched_shard_gate_post(s, BUS_POST_LEAD);
     p->members = pr_calloc(MEMBERS_MAX, sizeof *p->members);
-    p->n_members = read_members(s->stage, p->members, MEMBERS_MAX);
+    p->n_members = read_members(s, p->members, MEMBERS_MAX);
     s->members->again.n = 0;
     sched_shard_suspend_lead(s, p);
     sched_shard_silences_lead(s, p);
@@ -111,7 +107,7 @@ static void lane_up(struct shard *s, const struct lane_facts *lane)
         return;
     uint64_t *known = pr_calloc(MEMBERS_MAX, sizeof *known);
     uint64_t holder = sched_shard_holder(pr_slice(lane->node, lane->node_len), lane->lane);
-    size_t n = read_members(s->stage, known, MEMBERS_MAX);
+    size_t n = read_members(s, known, MEMBERS_MAX);
     struct pr_buf value = {0};
     bool found = false;
     (void)pr_map_del(&s->members->gone, holder);
@@ -123,8 +119,7 @@ static void lane_up(struct shard *s, const struct lane_facts *lane)
     } else {
         static const struct waiter_ops ops = {.size = sizeof lane->lane_id, .ended = record_ended};
         next_members(s, known, n, &value);
-        struct cmd c = {.type = CMD_GATE_PUT, .gate = {pr_slice_str(members_key), pr_buf_slice(&value)}};
-        if (sched_shard_propose(s, &c, &ops, &lane->lane_id) == 0)
+        if (sched_shard_put(s, &(struct pr_row){ROW_MEMBERS, .bytes = pr_buf_slice(&value)}, &ops, &lane->lane_id) == 0)
             s->members->open++;
         else
             pr_error(s->o.log, "member_not_recorded", PR_SL("node", pr_slice(lane->node, lane->node_len)));

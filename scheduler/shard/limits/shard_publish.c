@@ -33,15 +33,13 @@ struct shard_publish {
     struct publication of[PUBLISHED_KIND_NR];
 };
 
-static bool is_published(const struct part *p, const struct shard_zero *z, struct pr_slice key, struct pr_slice value)
+static bool is_published(struct shard *s, const struct part *p, const struct shard_zero *z, const struct pr_row *row)
 {
-    struct pr_buf stored = {0};
+    struct pr_row stored = *row;
     if (z->applied < p->index)
-        return p->written == pr_hash(value, 0);
-    int rc = pr_qread_gate(z->stage, key, &stored);
-    bool same = (rc == 0 || rc == PR_ENOTFOUND) && pr_slice_eq(pr_buf_slice(&stored), value);
-    pr_buf_fini(&stored);
-    return same;
+        return p->written == pr_hash(row->bytes, 0);
+    int rc = pr_row_read(z->stage, &stored, &s->turn);
+    return (rc == 0 || rc == PR_ENOTFOUND) && pr_slice_eq(stored.bytes, row->bytes);
 }
 
 static void start_round(struct shard *s, enum published_kind kind, const struct shard_zero *z)
@@ -52,18 +50,15 @@ static void start_round(struct shard *s, enum published_kind kind, const struct 
     uint64_t bytes = 0;
     int rc = sched_published_make(s->stage, kind, now.wall.ms, z->ahead_ms / CLOCK_STEP_MS * CLOCK_STEP_MS, values);
     for (unsigned i = 0; i < PUBLISHED_PARTS; i++) {
-        struct pr_buf key = {0};
-        sched_published_key(s->o.id, kind, i, &key);
-        const struct cmd c = {.type = values[i].len == 0 ? CMD_GATE_DEL : CMD_GATE_PUT,
-                              .gate = {pr_buf_slice(&key), pr_buf_slice(&values[i])}};
-        if (rc == 0 && !is_published(&x->parts[i], z, c.gate.key, c.gate.value)) {
-            x->parts[i].writing = pr_hash(c.gate.value, 0);
+        const struct pr_row row = {ROW_PUBLISHED, sched_published_name(s->o.id, kind, i, &s->turn),
+                                   .gone = values[i].len == 0, .bytes = pr_buf_slice(&values[i])};
+        if (rc == 0 && !is_published(s, &x->parts[i], z, &row)) {
+            x->parts[i].writing = pr_hash(row.bytes, 0);
             x->parts[i].write =
-                sched_write_start(s->o.writes, &(struct write_wish){.command = &c, .timeout_ms = WRITE_MS, .wake = s});
+                sched_write_start(s->o.writes, &(struct write_wish){.row = &row, .timeout_ms = WRITE_MS, .wake = s});
             x->open++;
             bytes += values[i].len;
         }
-        pr_buf_fini(&key);
         pr_buf_fini(&values[i]);
     }
     if (x->open > 0)

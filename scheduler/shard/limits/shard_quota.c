@@ -20,7 +20,6 @@
 #include "scheduler/shard/shard_parts.h"
 
 enum { HERE = 0 /* no member has this id */, STUCK_MS = 60000, PROBLEM_MS = 5000 };
-static const char fence_prefix[] = "keeper/";
 
 _Static_assert((int)QUOTA_BORROWERS_MAX == (int)WIRE_SHARDS_MAX, "every shard can borrow");
 
@@ -160,8 +159,6 @@ static void ask_came(struct shard *s, struct way from, const struct quota_ask *a
 
 /* ---- the borrower ---- */
 
-static void fence_key(uint32_t keeper, struct pr_buf *out) { pr_buf_printf(out, "%s%u", fence_prefix, keeper); }
-
 struct fence_wait {
     uint32_t keeper;
     uint64_t epoch;
@@ -184,15 +181,10 @@ static void fence_ended(struct shard *s, void *data, int error)
 /* Later leaders of this shard must not listen to an earlier keeper. */
 static void store_fence(struct shard *s, uint32_t keeper, uint64_t epoch)
 {
-    struct pr_buf key = {0}, value = {0};
     static const struct waiter_ops ops = {.size = sizeof(struct fence_wait), .ended = fence_ended};
-    fence_key(keeper, &key);
-    pr_buf_le64(&value, epoch);
-    struct cmd c = {.type = CMD_GATE_PUT, .gate = {pr_buf_slice(&key), pr_buf_slice(&value)}};
-    if (sched_shard_propose(s, &c, &ops, &(struct fence_wait){keeper, epoch}) == 0)
+    const struct pr_row row = {ROW_KEEPER, pr_row_name(&s->turn, "%u", keeper), .number = epoch};
+    if (sched_shard_put(s, &row, &ops, &(struct fence_wait){keeper, epoch}) == 0)
         s->quotas->fences_open[keeper] = epoch;
-    pr_buf_fini(&key);
-    pr_buf_fini(&value);
 }
 
 static void grant_came(struct shard *s, struct way from, const struct quota_grant *g)
@@ -283,15 +275,11 @@ static void take_over(struct shard *s)
 static void read_fences(struct shard *s)
 {
     for (uint32_t k = 0; k < s->o.n_homes; k++) {
-        struct pr_buf key = {0}, value = {0};
-        fence_key(k, &key);
-        if (pr_qread_gate(s->stage, pr_buf_slice(&key), &value) == 0) {
-            struct pr_slice in = pr_buf_slice(&value);
-            if (pr_get_le64(&in, &s->quotas->fences[k]) == 0)
-                sched_quota_keeper_known(s->sched, sched_shard_now(s), k, s->quotas->fences[k]);
-        }
-        pr_buf_fini(&key);
-        pr_buf_fini(&value);
+        struct pr_row row = {ROW_KEEPER, .name = pr_row_name(&s->turn, "%u", k)};
+        if (pr_row_read(s->stage, &row, &s->turn) != 0)
+            continue;
+        s->quotas->fences[k] = row.number;
+        sched_quota_keeper_known(s->sched, sched_shard_now(s), k, row.number);
     }
 }
 

@@ -145,7 +145,7 @@ static void removed(struct shard *s, struct silence *x, bool committed)
 }
 
 struct row_wait {
-    enum cmd_type type;
+    bool gone;
     char *key;                   /* owned */
     struct admin_request *admin; /* a reference, or NULL */
 };
@@ -157,9 +157,9 @@ static void row_ended(struct shard *s, void *data, int error)
     struct silence *x = pr_map_get_str(&s->silences->all.map, pr_slice_str(w->key));
     struct admin_request *r = w->admin;
     /* Another command for the same row may have been proposed since. */
-    if (x != NULL && w->type == CMD_GATE_DEL && x->gone)
+    if (x != NULL && w->gone && x->gone)
         removed(s, x, committed);
-    else if (x != NULL && w->type == CMD_GATE_PUT && !x->gone && !x->stored)
+    else if (x != NULL && !w->gone && !x->gone && !x->stored)
         added(s, x, committed);
     pr_free(w->key);
     if (r == NULL)
@@ -170,16 +170,16 @@ static void row_ended(struct shard *s, void *data, int error)
     sched_admin_request_unref(r);
 }
 
-static int propose(struct shard *s, enum cmd_type type, const struct silence *x, struct admin_request *r)
+static int propose(struct shard *s, bool gone, const struct silence *x, struct admin_request *r)
 {
     struct pr_buf key = {0}, value = {0};
     sched_silence_key(x, &key);
-    if (type == CMD_GATE_PUT)
+    if (!gone)
         sched_silence_encode(x, &value);
-    struct cmd c = {.type = type, .gate = {pr_buf_slice(&key), pr_buf_slice(&value)}};
+    const struct pr_row row = pr_row_at(pr_buf_slice(&key), pr_buf_slice(&value));
     static const struct waiter_ops ops = {.size = sizeof(struct row_wait), .ended = row_ended};
-    const struct row_wait w = {type, pr_strndup(key.ptr, key.len), sched_admin_request_ref(r)};
-    int rc = sched_shard_propose(s, &c, &ops, &w);
+    const struct row_wait w = {gone, pr_strndup(key.ptr, key.len), sched_admin_request_ref(r)};
+    int rc = sched_shard_put(s, &row, &ops, &w);
     if (rc != 0) {
         pr_free(w.key);
         sched_admin_request_unref(w.admin);
@@ -191,7 +191,7 @@ static int propose(struct shard *s, enum cmd_type type, const struct silence *x,
 
 static void forget(struct shard *s, struct silence *x, struct admin_request *r)
 {
-    if (!x->gone && propose(s, CMD_GATE_DEL, x, r) == 0) {
+    if (!x->gone && propose(s, true, x, r) == 0) {
         x->gone = true;
         if (r != NULL)
             r->open++;
@@ -221,7 +221,7 @@ static void make_room(struct shard *s)
 
 static void store(struct shard *s, const struct silence *x)
 {
-    if (propose(s, CMD_GATE_PUT, x, NULL) == 0)
+    if (propose(s, false, x, NULL) == 0)
         sched_silences_put(&s->silences->all, x);
 }
 

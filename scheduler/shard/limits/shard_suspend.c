@@ -21,7 +21,6 @@ struct gather {
     struct shard *shard;
     struct bus_post *post; /* the suspensions in force; or NULL */
     uint64_t now_ms;       /* queue time */
-    struct pr_buf over;    /* keys of expired rows, each followed by a NUL */
     size_t n;
 };
 
@@ -93,13 +92,13 @@ static void stop_tenants(struct shard *s)
 
 /* ---- changes ---- */
 
-static bool find_over(void *data, const struct suspension *x)
+static bool delete_if_over(void *data, const struct suspension *x)
 {
     struct gather *g = data;
-    g->n++;
+    g->n += x->until_ms > g->now_ms;
     if (x->until_ms <= g->now_ms) {
-        sched_suspension_key(x->of, x->scope, x->name, &g->over);
-        pr_buf_char(&g->over, '\0');
+        const struct pr_row row = sched_suspension_row(x, true, &g->shard->turn);
+        (void)!sched_shard_put(g->shard, &row, NULL, NULL);
     }
     return true;
 }
@@ -107,15 +106,9 @@ static bool find_over(void *data, const struct suspension *x)
 /* Removes expired rows, which have no effect any more; called when a new one is added. Returns the number of rows left. */
 static size_t sweep(struct shard *s, enum suspension_of of)
 {
-    struct gather g = {.now_ms = sched_shard_now(s).wall.ms};
-    size_t gone = 0;
-    read_all(s, of, find_over, &g);
-    for (struct pr_slice rest = pr_buf_slice(&g.over); rest.len > 0; gone++) {
-        struct cmd c = {.type = CMD_GATE_DEL, .gate = {.key = pr_slice_cut(rest, '\0', &rest)}};
-        (void)!sched_shard_propose(s, &c, NULL, NULL);
-    }
-    pr_buf_fini(&g.over);
-    return g.n - gone;
+    struct gather g = {.shard = s, .now_ms = sched_shard_now(s).wall.ms};
+    read_all(s, of, delete_if_over, &g);
+    return g.n;
 }
 
 static void put_in_force(struct shard *s, const struct admin_request *r)
@@ -149,21 +142,15 @@ static void row_applied(struct shard *s, void *data, const struct fsm_effect *f)
 
 int sched_shard_suspend_propose(struct shard *s, struct admin_request *r)
 {
-    struct pr_buf key = {0}, value = {0};
     static const struct waiter_ops ops = {.size = sizeof(struct admin_request *), .applied = row_applied, .ended = sched_shard_admin_ended};
     uint64_t now_ms = sched_shard_now(s).wall.ms;
     struct suspension x = {r->suspension.of, r->suspension.scope, pr_slice_str(r->destination), now_ms - PR_MIN(r->suspension.age_ms, now_ms),
                            r->suspension.for_ms == UINT64_MAX ? UINT64_MAX : now_ms + r->suspension.for_ms, pr_slice_str(r->by), pr_slice_str(r->reason),
                            pr_slice_str(r->suspension.limits)};
-    sched_suspension_key(x.of, x.scope, x.name, &key);
-    sched_suspension_encode(&x, &value);
-    struct cmd c = {.type = r->action == ADMIN_SUSPEND ? CMD_GATE_PUT : CMD_GATE_DEL,
-                    .gate = {pr_buf_slice(&key), pr_buf_slice(&value)}};
-    int rc = sched_shard_propose(s, &c, &ops, &r);
+    const struct pr_row row = sched_suspension_row(&x, r->action != ADMIN_SUSPEND, &s->turn);
+    int rc = sched_shard_put(s, &row, &ops, &r);
     if (rc == 0)
         (void)sched_admin_request_ref(r);
-    pr_buf_fini(&key);
-    pr_buf_fini(&value);
     return rc;
 }
 
@@ -185,9 +172,8 @@ void sched_shard_suspend_edit(struct shard *s, struct admin_request *r)
 
 static char *text_of(struct pr_slice text) { return text.len == 0 ? pr_strdup("") : pr_strndup(text.ptr, text.len); }
 
-struct admin_request *sched_shard_suspend_request(enum admin_action action, const struct suspension *x, uint64_t now_ms)
+static struct admin_request *fill(struct admin_request *r, const struct suspension *x, uint64_t now_ms)
 {
-    struct admin_request *r = sched_admin_request_new(action);
     r->suspension = (struct admin_suspension){.of = x->of,
                                               .scope = x->scope,
                                               .for_ms = x->until_ms == UINT64_MAX ? UINT64_MAX : x->until_ms - PR_MIN(now_ms, x->until_ms),
@@ -199,15 +185,19 @@ struct admin_request *sched_shard_suspend_request(enum admin_action action, cons
     return r;
 }
 
-struct admin_request *sched_shard_suspend_write(struct shard *s, const struct cmd *c)
+struct admin_request *sched_shard_suspend_request(enum admin_action action, const struct suspension *x, uint64_t now_ms)
+{
+    return fill(sched_admin_request_new(action), x, now_ms);
+}
+
+bool sched_shard_suspend_write(struct shard *s, struct admin_request *r, const struct pr_row *row)
 {
     struct suspension x = {.until_ms = 0};
-    bool begins = c->type == CMD_GATE_PUT && sched_suspension_decode(c->gate.key, c->gate.value, &x) == 0;
-    if (!begins && (c->type != CMD_GATE_DEL || sched_suspension_decode_key(c->gate.key, &x) != 0))
-        return NULL;
-    struct admin_request *r = sched_shard_suspend_request(begins ? ADMIN_SUSPEND : ADMIN_RESUME, &x, x.since_ms);
-    sched_shard_suspend_edit(s, r);
-    return r;
+    if ((row->gone ? sched_suspension_decode_key(row->key, &x) : sched_suspension_decode(row->key, row->bytes, &x)) != 0)
+        return false;
+    r->action = row->gone ? ADMIN_RESUME : ADMIN_SUSPEND;
+    sched_shard_suspend_edit(s, fill(r, &x, x.since_ms));
+    return true;
 }
 
 const struct shard_part sched_shard_suspend_part = {.take_over = stop_tenants};

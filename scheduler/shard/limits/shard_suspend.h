@@ -15,7 +15,7 @@ PR_MUST_USE int sched_shard_suspend_propose(struct shard *s, struct admin_reques
 /* A new request that makes or removes such a row. now_ms: the present on the clock of x. */
 struct admin_request *sched_shard_suspend_request(enum admin_action action, const struct suspension *x,
                                                   uint64_t now_ms);
-/* For writes.h: if the command is about a suspension, which then begins now, returns the request that it has become. */
-struct admin_request *sched_shard_suspend_write(struct shard *s, const struct cmd *c);
+/* The hook of these rows: the write becomes such a request, for a suspension that begins now. */
+bool sched_shard_suspend_write(struct shard *s, struct admin_request *r, const struct pr_row *row);
 
 #endif

@@ -12,7 +12,6 @@
 #include "scheduler/shard/shard_parts.h"
 
 enum { CACHED_MAX = 4096, NEWS_MAX = 8192, LOOK_MS = 100, MISSED_MS = 1000, STUCK_MS = 15000, PROBLEM_MS = 5000 };
-#define IN_USE_KEY PR_SLICE_LIT("stored-tenants")
 
 /* All zero if the tenant is not stored. */
 struct stored_tenant {
@@ -123,9 +122,8 @@ static void follow(struct shard *s, uint64_t revision)
 
 static void note_use(struct shard *s, bool in_use)
 {
-    const struct cmd put = {.type = CMD_GATE_PUT, .gate = {IN_USE_KEY, PR_SLICE_LIT("1")}};
-    const struct cmd del = {.type = CMD_GATE_DEL, .gate.key = IN_USE_KEY};
-    if (in_use != s->tenants->in_use && sched_shard_propose(s, in_use ? &put : &del, NULL, NULL) == 0)
+    const struct pr_row row = {ROW_TENANTS, .gone = !in_use, .bytes = PR_SLICE_LIT("1")};
+    if (in_use != s->tenants->in_use && sched_shard_put(s, &row, NULL, NULL) == 0)
         s->tenants->in_use = in_use;
 }
 
@@ -161,10 +159,7 @@ static void hold(struct shard *s, bool holding)
 
 static bool read_use(struct shard *s)
 {
-    struct pr_buf value = {0};
-    int rc = pr_qread_gate(s->stage, IN_USE_KEY, &value);
-    pr_buf_fini(&value);
-    return rc == 0;
+    return pr_row_read(s->stage, &(struct pr_row){.kind = ROW_TENANTS}, &s->turn) == 0;
 }
 
 /* Followers too, so that they are not chosen to lead. */

@@ -97,8 +97,7 @@ static void look_up(struct shard *s, void *data, int error)
 void sched_shard_turn_away(struct shard *s, const struct shard_asker *asker, const struct wire_enqueue_item *it)
 {
     static const struct waiter_ops ops = {.size = sizeof(struct look_up), .ended = look_up};
-    const struct cmd nothing = {.type = CMD_GATE_DEL, .gate = {PR_SLICE_LIT("nothing"), PR_SLICE_LIT("")}};
     struct look_up l = {*asker, it->request, sched_shard_why_not(s, &asker->peer, it)};
-    if (sched_shard_propose(s, &nothing, &ops, &l) != 0)
+    if (sched_shard_put(s, &(struct pr_row){ROW_NOTHING, .gone = true}, &ops, &l) != 0)
         look_up(s, &l, PR_ETOOBIG);
 }

@@ -15,34 +15,6 @@ struct confirmations {
     struct asked_shard shards[WIRE_SHARDS_MAX];
 };
 
-struct cmd sched_confirm_command(uint64_t index, struct pr_buf *value)
-{
-    pr_buf_clear(value);
-    pr_buf_le64(value, index);
-    return (struct cmd){.type = CMD_GATE_PUT, .gate = {PR_SLICE_LIT(CONFIRMED_ROW), pr_buf_slice(value)}};
-}
-
-struct cmd sched_in_force_command(const struct in_force *q, struct pr_buf *value)
-{
-    const uint64_t fields[] = {q->kind, q->home, q->home_index, q->zero_index};
-    for (size_t i = 0; i < PR_ARRAY_LEN(fields); i++)
-        pr_buf_le64(value, fields[i]);
-    return (struct cmd){.type = CMD_GATE_PUT, .gate = {PR_SLICE_LIT(IN_FORCE_ROW), pr_buf_slice(value)}};
-}
-
-bool sched_in_force_read(const struct cmd *c, struct in_force *ret)
-{
-    if (c->type != CMD_GATE_PUT || !pr_slice_eq_str(c->gate.key, IN_FORCE_ROW))
-        return false;
-    struct pr_slice rest = c->gate.value;
-    uint64_t fields[4];
-    for (size_t i = 0; i < PR_ARRAY_LEN(fields); i++)
-        if (pr_get_le64(&rest, &fields[i]) != 0)
-            return false;
-    *ret = (struct in_force){(enum published_kind)fields[0], (uint32_t)fields[1], fields[2], fields[3]};
-    return fields[0] < PUBLISHED_KIND_NR;
-}
-
 struct confirmations *sched_confirmations_new(struct writes *writes, const struct shard *wake)
 {
     struct confirmations *c = pr_new(struct confirmations);
@@ -74,14 +46,12 @@ static void take_answer(struct asked_shard *a)
 static void ask(struct confirmations *c, uint32_t shard, uint64_t index)
 {
     struct asked_shard *a = &c->shards[shard];
-    struct pr_buf value = {0};
-    const struct cmd command = sched_confirm_command(index, &value);
-    const struct write_wish wish = {.shard = shard, .command = &command, .timeout_ms = CONFIRM_MS, .wake = c->wake};
+    const struct pr_row row = {ROW_CONFIRMED, .number = index};
+    const struct write_wish wish = {.shard = shard, .row = &row, .timeout_ms = CONFIRM_MS, .wake = c->wake};
     a->write = sched_write_start(c->writes, &wish);
     a->asked = index;
     if (a->silent_since.ms == 0)
         a->silent_since = pr_clock_now().mono;
-    pr_buf_fini(&value);
 }
 
 static bool is_unled(const struct asked_shard *a, uint32_t shard, struct directory *d)

@@ -1,6 +1,8 @@
 /* confirmations.h - asks the leaders of all shards to confirm that they honour the suppression list up to an index of
- * the log of shard 0. The question is a write of the row CONFIRMED_ROW, which a leader commits only when that is true
+ * the log of shard 0. The question is a write of ROW_CONFIRMED, which a leader commits only when that is true
  * (shard_confirm.c). One write to each shard is under way at a time, so changes share them under load.
+ * ROW_IN_FORCE is the same question about suspensions, overrides and silences (scheduler/api/in_force.h); a leader of
+ * an older version commits it at once.
  *
  * Owns: its writes. Thread: one at a time. Errors: none. */
 #ifndef PR_SCHEDULER_SHARD_CONFIRMATIONS_H
@@ -10,23 +12,7 @@
 #include "scheduler/shard/writes.h"
 #include "scheduler/state/published.h"
 
-#define CONFIRMED_ROW "suppression/confirmed"
 enum { CONFIRM_MS = 5000 };
-
-/* The command for that row; it borrows `value`, which is cleared first. */
-struct cmd sched_confirm_command(uint64_t index, struct pr_buf *value);
-
-/* The same question about suspensions, overrides and silences (scheduler/api/in_force.h). It is the value of
- * IN_FORCE_ROW, which nothing reads; a leader of an older version commits it at once. */
-#define IN_FORCE_ROW "copied-in-force" /* all versions know by the prefix that it has no time (shard_clock.c) */
-struct in_force {
-    enum published_kind kind;
-    uint32_t home;       /* where the rows have changed */
-    uint64_t home_index; /* 0: the leader need only have published its own rows of that kind */
-    uint64_t zero_index;
-};
-struct cmd sched_in_force_command(const struct in_force *q, struct pr_buf *value);
-bool sched_in_force_read(const struct cmd *c, struct in_force *ret);
 
 struct confirmations;
 /* wake: as in write_wish. */

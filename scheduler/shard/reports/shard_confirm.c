@@ -19,6 +19,7 @@ enum { LOOK_MS = 5, ASK_MS = 100, UNSUBSCRIBE_MS = 8000 };
 
 struct question {
     struct admin_request *request; /* a reference */
+    struct pr_row row;
     pr_mono asked;
 };
 
@@ -37,39 +38,25 @@ struct shard_confirm {
 
 /* ---- answering ---- */
 
-static uint64_t index_in(struct pr_slice value)
-{
-    uint64_t index = 0;
-    return pr_get_le64(&value, &index) == 0 ? index : 0;
-}
-
-static void take_over(struct shard *s)
-{
-    struct pr_buf value = {0};
-    if (pr_qread_gate(s->stage, PR_SLICE_LIT(CONFIRMED_ROW), &value) == 0)
-        s->confirm->confirmed = index_in(pr_buf_slice(&value));
-    pr_buf_fini(&value);
-}
+static void take_over(struct shard *s) { s->confirm->confirmed = pr_row_number(s->stage, ROW_CONFIRMED); }
 
 uint64_t sched_shard_confirmed(const struct shard *s) { return s->confirm->confirmed; }
 
-bool sched_shard_confirm_takes(struct shard *s, struct admin_request *r)
+bool sched_shard_confirm_write(struct shard *s, struct admin_request *r, const struct pr_row *row)
 {
-    const struct cmd *c = r->command;
-    struct in_force limits;
-    if (sched_in_force_read(c, &limits))
-        sched_shard_publish(s, limits.kind);
-    else if (c->type != CMD_GATE_PUT || !pr_slice_eq_str(c->gate.key, CONFIRMED_ROW))
+    if (row->gone || (row->kind == ROW_IN_FORCE && row->in_force.kind >= PUBLISHED_KIND_NR))
         return false;
-    *SHARD_APPEND(s->confirm->questions) = (struct question){sched_admin_request_ref(r), pr_clock_now().mono};
+    if (row->kind == ROW_IN_FORCE)
+        sched_shard_publish(s, (enum published_kind)row->in_force.kind);
+    *SHARD_APPEND(s->confirm->questions) = (struct question){sched_admin_request_ref(r), *row, pr_clock_now().mono};
     return true;
 }
 
-static void confirm(struct shard *s, struct question *q, const struct cmd *c)
+static void confirm(struct shard *s, struct question *q)
 {
     static const struct waiter_ops ops = {.size = sizeof(struct admin_request *), .ended = sched_shard_admin_ended};
     bool alone = s->o.to_peer == NULL;
-    int rc = alone ? 0 : sched_shard_propose(s, c, &ops, (void *)&q->request);
+    int rc = alone ? 0 : sched_shard_put(s, &q->row, &ops, (void *)&q->request);
     if (alone || rc != 0)
         sched_shard_admin_ended(s, (void *)&q->request, rc);
 }
@@ -77,20 +64,17 @@ static void confirm(struct shard *s, struct question *q, const struct cmd *c)
 /* The row never decreases, unless a restore has left it beyond the log of shard 0. */
 static void confirm_list(struct shard *s, struct question *q, uint64_t honoured)
 {
-    struct pr_buf value = {0};
-    uint64_t index = index_in(q->request->command->gate.value);
-    s->confirm->confirmed = PR_MAX(PR_MIN(s->confirm->confirmed, honoured), index);
-    const struct cmd c = sched_confirm_command(s->confirm->confirmed, &value);
-    confirm(s, q, &c);
-    pr_buf_fini(&value);
+    s->confirm->confirmed = PR_MAX(PR_MIN(s->confirm->confirmed, honoured), q->row.number);
+    q->row.number = s->confirm->confirmed;
+    confirm(s, q);
 }
 
 /* Does now what would otherwise happen within the next seconds. False: it is not done yet. */
-static bool put_in_force(struct shard *s, const struct in_force *q)
+static bool put_in_force(struct shard *s, const struct wire_in_force *q)
 {
     if (q->home_index == 0)
-        return !sched_shard_is_publishing(s, q->kind);
-    if (!sched_shard_copies_reach(s, q->zero_index) || !s->o.read_books(s->o.data, q->home, q->home_index))
+        return !sched_shard_is_publishing(s, (enum published_kind)q->kind);
+    if (!sched_shard_copies_reach(s, q->zero_index) || !s->o.read_books(s->o.data, (uint32_t)q->home, q->home_index))
         return false;
     sched_shard_stops_follow(s);
     sched_shard_blocked_follow(s);
@@ -104,15 +88,13 @@ static void answer_questions(struct shard *s)
     size_t left = 0;
     for (size_t i = 0; i < x->questions.n; i++) {
         struct question *q = &x->questions.items[i];
-        const struct cmd *c = q->request->command;
-        struct in_force limits;
-        bool of_list = !sched_in_force_read(c, &limits);
+        bool of_list = q->row.kind == ROW_CONFIRMED;
         uint64_t waited_ms = pr_mono_since(pr_clock_now().mono, q->asked);
         bool recalled = !sched_shard_suppress_awaits_jobs(s) || waited_ms >= TAKE_BACK_WAIT_MS;
-        if (of_list && recalled && index_in(c->gate.value) <= honoured)
+        if (of_list && recalled && q->row.number <= honoured)
             confirm_list(s, q, honoured);
-        else if (!of_list && put_in_force(s, &limits))
-            confirm(s, q, c);
+        else if (!of_list && put_in_force(s, &q->row.in_force))
+            confirm(s, q);
         else if (waited_ms >= CONFIRM_MS)
             sched_shard_admin_ended(s, (void *)&q->request, PR_ETIMEOUT);
         else

@@ -4,11 +4,12 @@
 #define PR_SCHEDULER_SHARD_SHARD_CONFIRM_H
 
 #include "scheduler/shard/mail/shard_acks.h"
+#include "scheduler/storage/queue/rows.h"
 
 /* The highest index of shard 0 that a leader of this shard has confirmed. */
 uint64_t sched_shard_confirmed(const struct shard *s);
-/* True if the write is such a question. It is then finished later. */
-bool sched_shard_confirm_takes(struct shard *s, struct admin_request *r);
+/* The hook of the rows that are such questions. */
+bool sched_shard_confirm_write(struct shard *s, struct admin_request *r, const struct pr_row *row);
 /* An unsubscribe has been applied. True: it is acknowledged later. */
 bool sched_shard_confirm_awaits(struct shard *s, const struct shard_asker *asker);
 

@@ -164,11 +164,9 @@ void sched_shard_take_heard(struct shard *s, const struct shard_asker *asker, st
 
 /* ---- commands of other threads ---- */
 
-void sched_shard_write(struct shard *s, struct admin_request *r)
+void sched_shard_commit(struct shard *s, struct admin_request *r)
 {
     const struct cmd *c = r->command;
-    if (sched_shard_confirm_takes(s, r))
-        return;
     static const struct waiter_ops ops = {.size = sizeof(struct admin_request *), .ended = sched_shard_admin_ended};
     struct heard_wait w = {.admin = sched_admin_request_ref(r)};
     uint32_t level = c->type == CMD_STATS ? WIRE_LEVEL_STATISTICS : WIRE_LEVEL_EVENTS;

@@ -6,7 +6,7 @@
 
 /* Proposes what an ingress has heard, and answers it. */
 void sched_shard_take_heard(struct shard *s, const struct shard_asker *asker, struct pr_slice items);
-/* ADMIN_WRITE */
-void sched_shard_write(struct shard *s, struct admin_request *r);
+/* Proposes r->command, and finishes the request with it. */
+void sched_shard_commit(struct shard *s, struct admin_request *r);
 
 #endif

@@ -1,14 +1,11 @@
 #include "scheduler/storage/queue/balance_pages.h"
 
 #include "scheduler/storage/queue/event_rows.h"
-#include "scheduler/storage/queue/queue_read.h"
 
 struct making {
     size_t seen, first;
-    struct pr_buf *value, balance;
+    struct pr_buf value, balance;
 };
-
-static void put_prefix(uint32_t shard, struct pr_buf *out) { pr_buf_printf(out, "balance/%u/", shard); }
 
 static void put_tenant(void *data, struct pr_slice tenant, const struct event_balance *b)
 {
@@ -17,18 +14,19 @@ static void put_tenant(void *data, struct pr_slice tenant, const struct event_ba
     if (at < m->first || at >= m->first + BALANCE_PAGE_TENANTS)
         return;
     pr_event_balance_encode(b, &m->balance);
-    pr_buf_len16(m->value, tenant);
-    pr_buf_len16(m->value, pr_buf_slice(&m->balance));
+    pr_buf_len16(&m->value, tenant);
+    pr_buf_len16(&m->value, pr_buf_slice(&m->balance));
 }
 
-int pr_balance_page_make(struct stage *own, const struct balance_page *page, struct pr_buf *key, struct pr_buf *value)
+int pr_balance_page_make(struct stage *own, const struct balance_page *page, struct pr_arena *arena, struct pr_row *ret)
 {
-    struct making m = {.first = (size_t)page->number * BALANCE_PAGE_TENANTS, .value = value};
+    struct making m = {.first = (size_t)page->number * BALANCE_PAGE_TENANTS};
     struct event_head head;
-    put_prefix(page->shard, key);
-    pr_buf_u64(key, page->number);
-    pr_buf_le64(value, page->time_ms);
+    pr_buf_le64(&m.value, page->time_ms);
     int rc = pr_events_balances(own, &head, put_tenant, &m);
+    *ret = (struct pr_row){ROW_BALANCE, pr_row_name(arena, "%u/%u", page->shard, page->number),
+                           .bytes = pr_arena_dup(arena, pr_buf_slice(&m.value))};
+    pr_buf_fini(&m.value);
     pr_buf_fini(&m.balance);
     return rc == 0 && m.seen <= m.first ? PR_ENOTFOUND : rc;
 }
@@ -56,11 +54,10 @@ static int read_page(const struct reading *r, struct pr_slice in)
     return 0;
 }
 
-static bool on_page(void *data, struct pr_slice key, struct pr_slice value)
+static bool on_page(void *data, const struct pr_row *row)
 {
     struct reading *r = data;
-    (void)key;
-    r->error = read_page(r, value);
+    r->error = read_page(r, row->bytes);
     return r->error == 0;
 }
 
@@ -70,8 +67,8 @@ int pr_balance_pages_read(struct stage *heir, uint32_t shard, event_balance_fn o
     struct pr_buf prefix = {0};
     PR_TRY(pr_events_head(heir, &head));
     struct reading r = {head.since_ms, on_tenant, data, 0};
-    put_prefix(shard, &prefix);
-    int rc = pr_qread_gates(heir, pr_buf_slice(&prefix), on_page, &r);
+    pr_buf_printf(&prefix, "%u/", shard);
+    int rc = pr_rows_each(heir, ROW_BALANCE, pr_buf_cstr(&prefix), on_page, &r);
     pr_buf_fini(&prefix);
     return rc != 0 ? rc : r.error;
 }

@@ -10,6 +10,7 @@
 #define PR_SCHEDULER_STORAGE_QUEUE_BALANCE_PAGES_H
 
 #include "scheduler/storage/queue/event_read.h"
+#include "scheduler/storage/queue/rows.h"
 
 enum { BALANCE_PAGE_TENANTS = 200 };
 
@@ -17,9 +18,9 @@ struct balance_page {
     uint32_t shard, number;
     uint64_t time_ms;
 };
-/* Appends the row, made from the shard's own store. PR_ENOTFOUND: the earlier pages have all tenants. */
-PR_MUST_USE int pr_balance_page_make(struct stage *own, const struct balance_page *page, struct pr_buf *key,
-                                     struct pr_buf *value);
+/* Makes the row from the shard's own store. PR_ENOTFOUND: the earlier pages have all tenants. */
+PR_MUST_USE int pr_balance_page_make(struct stage *own, const struct balance_page *page, struct pr_arena *arena,
+                                     struct pr_row *ret);
 /* Leaves out pages from before the log was last turned on, because all balances begin again then. */
 PR_MUST_USE int pr_balance_pages_read(struct stage *heir, uint32_t shard, event_balance_fn on_tenant, void *data);
 

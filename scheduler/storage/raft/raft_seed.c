@@ -8,6 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "scheduler/storage/queue/rows.h"
 #include "scheduler/storage/raftlog/disk.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/storage/queue/fsm.h"
@@ -21,14 +22,17 @@
 static int forget_cluster(struct fsm *f, const struct raft_seed *s, struct raft_seed_result *ret)
 {
     /* Removes the record of the cluster's members, and that of the deliverers that might hold connections. */
-    static const char *const keys[] = {"cluster", "members"};
+    static const enum pr_row_kind kinds[] = {ROW_CLUSTER, ROW_MEMBERS};
+    struct pr_arena arena = {0};
     struct cmd_batch batch = {0};
     ret->term = pr_fsm_applied_term(f) + RAFT_SEED_TERMS;
     ret->index = pr_fsm_applied(f) + 1;
     int err = 0;
-    for (size_t i = 0; i < PR_ARRAY_LEN(keys) && err == 0; i++)
-        err = pr_cmd_batch_add(&batch,
-                               &(struct cmd){.type = CMD_GATE_DEL, .gate = {pr_slice_str(keys[i]), pr_slice(NULL, 0)}});
+    for (size_t i = 0; i < PR_ARRAY_LEN(kinds) && err == 0; i++) {
+        const struct cmd c = pr_row_command(&(struct pr_row){kinds[i], .gone = true}, &arena);
+        err = pr_cmd_batch_add(&batch, &c);
+    }
+    pr_arena_fini(&arena);
     if (err == 0)
         err = s->amend(s->data, pr_fsm_stage(f), &batch);
     /* The entry time continues from the backup's. The first leader stores the difference to its wall clock (queue_clock.h). */
@@ -63,7 +67,7 @@ int pr_raft_seed_adopt(const struct raft_seed *s, uint64_t *ret_next_event, stru
     }
     if (err == 0 && (err = pr_events_head(pr_fsm_stage(f), &head)) != 0)
         pr_buf_printf(reterr, "the event log cannot be read: %s", pr_strerror(err));
-    if (err == 0 && ret_record != NULL && pr_qread_gate(pr_fsm_stage(f), PR_SLICE_LIT("cluster"), ret_record) != 0)
+    if (err == 0 && ret_record != NULL && pr_qread_gate(pr_fsm_stage(f), pr_row_prefix(ROW_CLUSTER), ret_record) != 0)
         pr_buf_clear(ret_record); /* such rows are in memory, so there is none */
     *ret_next_event = head.next;
     pr_fsm_free(f);

@@ -47,7 +47,7 @@ struct sender {
     uint32_t n_lanes, open[SOURCES_MAX];
     struct lane lanes[DELIVERERS_MAX];
     char names[SOURCES_MAX][12];
-    struct pr_buf rows[SOURCES_MAX];
+    struct learned_rows rows[SOURCES_MAX];
     struct dlv_want told[SOURCES_MAX];
     struct gate_want wants[SOURCES_MAX];
 };
@@ -92,17 +92,15 @@ static void on_grant(void *data, uint64_t holder, uint64_t t_seq, const struct g
     wake(s, &s->lanes[holder - 1]);
 }
 
-static void on_learned(void *data, struct pr_slice rows)
+static void on_learned(void *data, struct learned_rows *rows)
 {
     struct sender *s = data;
-    struct pr_slice key, value, rest;
-    while (pr_get_len16(&rows, &key) == 0 && pr_get_len16(&rows, &value) == 0) {
-        struct pr_buf *row = &s->rows[source_of(pr_slice_cut(key, '\0', &rest))];
-        pr_buf_clear(row);
-        if (value.len == 0)
-            continue;
-        pr_buf_len16(row, key);
-        pr_buf_len16(row, value);
+    struct pr_slice rest;
+    for (size_t i = 0; i < rows->n; i++) {
+        struct learned_rows *row = &s->rows[source_of(pr_slice_cut(rows->items[i].key, '\0', &rest))];
+        sched_learned_rows_fini(row);
+        if (!rows->items[i].gone)
+            sched_learned_rows_add(row, rows->items[i]);
     }
 }
 
@@ -142,7 +140,7 @@ void sender_kill_gate(struct sender *s)
     }
     s->gate = sched_gate_new(&config, &actions, s, s->now, s->epoch, members, s->n_lanes, true);
     for (uint32_t i = 0; i < s->host->sources; i++)
-        sched_gate_recall(s->gate, s->now, pr_buf_slice(&s->rows[i]));
+        sched_gate_recall(s->gate, s->now, &s->rows[i]);
 }
 
 /* ---- connections ---- */
@@ -339,7 +337,7 @@ struct sender *sender_new(struct host *h, uint32_t deliverers, uint64_t now_ms)
 void sender_free(struct sender *s)
 {
     for (uint32_t i = 0; i < SOURCES_MAX; i++)
-        pr_buf_fini(&s->rows[i]);
+        sched_learned_rows_fini(&s->rows[i]);
     sched_gate_free(s->gate);
     pr_free(s);
 }

@@ -20,13 +20,14 @@ static void hand_over(struct world *from, uint32_t shard, struct world *heir)
 {
     int rc = 0;
     for (uint32_t number = 0; rc == 0; number++) {
-        struct pr_buf key = {0}, value = {0};
+        struct pr_arena arena = {0};
+        struct pr_row row;
         const struct balance_page page = {shard, number, heir->now};
-        rc = pr_balance_page_make(pr_fsm_stage(from->fsm), &page, &key, &value);
+        rc = pr_balance_page_make(pr_fsm_stage(from->fsm), &page, &arena, &row);
+        const struct cmd c = pr_row_command(&row, &arena);
         if (rc == 0)
-            world_do(heir, &(struct cmd){.type = CMD_GATE_PUT, .gate = {pr_buf_slice(&key), pr_buf_slice(&value)}});
-        pr_buf_fini(&key);
-        pr_buf_fini(&value);
+            world_do(heir, &c);
+        pr_arena_fini(&arena);
     }
     assert_int_equal(rc, PR_ENOTFOUND);
 }

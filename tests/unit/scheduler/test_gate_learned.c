@@ -18,7 +18,7 @@ struct fixture {
     uint32_t ceiling, slots, most, refusals, deleted, message_ms;
     uint32_t tarpit_from; /* connections; 0: none */
     const char *pool;
-    struct pr_buf row; /* the last one */
+    struct learned_rows row; /* the last one */
 };
 
 static void on_limit(void *data, struct pr_slice destination, struct pr_slice pool, struct gate_limit *ret)
@@ -40,15 +40,13 @@ static void on_grant(void *data, uint64_t holder, uint64_t t_seq, const struct g
     }
 }
 
-static void on_learned(void *data, struct pr_slice rows)
+static void on_learned(void *data, struct learned_rows *rows)
 {
     struct fixture *f = data;
-    struct pr_slice key, value;
-    while (pr_get_len16(&rows, &key) == 0 && pr_get_len16(&rows, &value) == 0) {
-        f->deleted += value.len == 0;
-        pr_buf_clear(&f->row);
-        pr_buf_len16(&f->row, key);
-        pr_buf_len16(&f->row, value);
+    for (size_t i = 0; i < rows->n; i++) {
+        f->deleted += rows->items[i].gone;
+        sched_learned_rows_fini(&f->row);
+        sched_learned_rows_add(&f->row, rows->items[i]);
     }
 }
 
@@ -61,7 +59,7 @@ static void new_gate(struct fixture *f)
     sched_gate_free(f->gate);
     f->slots = f->most = f->refusals = 0;
     f->gate = sched_gate_new(&c, &actions, f, f->now, ++f->epoch, NULL, 0, true);
-    sched_gate_recall(f->gate, f->now, pr_buf_slice(&f->row));
+    sched_gate_recall(f->gate, f->now, &f->row);
 }
 
 static void pass(struct fixture *f, uint64_t ms)
@@ -110,7 +108,7 @@ static int end(void **state)
 {
     struct fixture *f = *state;
     sched_gate_free(f->gate);
-    pr_buf_fini(&f->row);
+    sched_learned_rows_fini(&f->row);
     pr_free(f);
     return 0;
 }

@@ -71,7 +71,10 @@ static void publish(struct stores *s, enum published_kind kind)
     assert_int_equal(sched_published_make(s->home, kind, NOW_MS, AHEAD_MS, values), 0);
     for (unsigned i = 0; i < PUBLISHED_PARTS; i++) {
         struct pr_buf key = {0};
-        sched_published_key(HOME, kind, i, &key);
+        struct pr_arena arena = {0};
+        pr_buf_str(&key, "home/");
+        pr_buf_add(&key, sched_published_name(HOME, kind, i, &arena));
+        pr_arena_fini(&arena);
         put(s->zero, &key, &values[i]);
     }
 }

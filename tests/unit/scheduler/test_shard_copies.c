@@ -170,6 +170,10 @@ static void test_writes(void **state)
     (void)put(n, 1, "y", "");
     assert_true(has_row(n, 1, "x", "new"));
 
+    const struct pr_row of_zero = {ROW_GUARD, .name = PR_SLICE_LIT("t")};
+    assert_int_equal(sched_write_row(n->writes, 0, &of_zero, WAIT_MS), 0);
+    assert_int_equal(sched_write_row(n->writes, 1, &of_zero, WAIT_MS), PR_EPARSE);
+
     assert_int_equal(sched_write(n->writes, 1, &(struct cmd){.type = CMD_FLOW_DROP, .flow_id = 1}, WAIT_MS, NULL),
                      PR_EPARSE);
     assert_int_equal(

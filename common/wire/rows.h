@@ -1,0 +1,43 @@
+/* rows.h - the messages of proto/rows.proto as structs. A struct has one member for each field, in the order of their
+ * numbers: uint64_t for uint64, struct pr_slice for bytes, struct wire_numbers for repeated uint64.
+ *
+ * Thread: any. Errors: PR_EPARSE. */
+#ifndef PR_COMMON_WIRE_ROWS_H
+#define PR_COMMON_WIRE_ROWS_H
+
+#include "common/base/arena.h"
+#include "common/base/buf.h"
+#include "common/mail/smtp/learned.h"
+
+struct wire_numbers {
+    size_t n;
+    const uint64_t *of;
+};
+
+struct wire_in_force {
+    uint64_t kind;       /* enum published_kind */
+    uint64_t home;       /* where the rows have changed */
+    uint64_t home_index; /* 0: the leader need only have published its own rows of that kind */
+    uint64_t zero_index;
+};
+
+struct wire_outages {
+    struct wire_numbers from_ms, to_ms; /* oldest first */
+};
+
+struct wire_waiting {
+    uint64_t counted_s;
+    struct pr_slice page; /* scheduler/stats/waiting.h */
+};
+
+struct ProtobufCMessageDescriptor;
+extern const struct wire_row_codec {
+    const struct ProtobufCMessageDescriptor *message;
+    size_t size; /* of the struct */
+} pr_wire_row_learned, pr_wire_row_in_force, pr_wire_row_outages, pr_wire_row_waiting;
+
+struct pr_slice pr_wire_row_encode(const struct wire_row_codec *c, const void *value, struct pr_arena *arena);
+PR_MUST_USE int pr_wire_row_decode(const struct wire_row_codec *c, struct pr_slice in, struct pr_arena *arena,
+                                   void *ret);
+
+#endif

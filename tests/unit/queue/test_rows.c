@@ -1,0 +1,136 @@
+/* The stored form of replicated rows, which other versions read. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "scheduler/storage/queue/rows.h"
+#include "tests/unit/queue/fsm_fixture.h"
+
+#define S PR_SLICE_LIT
+#define LE(octet) octet "\0\0\0\0\0\0\0"
+
+static void test_keys(void **state)
+{
+    static const char *const keys[ROW_UNKNOWN + 1] = {"cluster",
+                                                      "members",
+                                                      "outages",
+                                                      "nothing",
+                                                      "quarantine/1",
+                                                      "suspend-tenant/t",
+                                                      "limits/d",
+                                                      "silence/d",
+                                                      "home/1/stops/0",
+                                                      "copied",
+                                                      "copied/suspend/d",
+                                                      "copied-all",
+                                                      "copied-in-force",
+                                                      "suppression/confirmed",
+                                                      "held",
+                                                      "held/1",
+                                                      "learned/d",
+                                                      "keeper/1",
+                                                      "budget/t",
+                                                      "warmup/s/b",
+                                                      "lent/1",
+                                                      "stored-tenants",
+                                                      "balance/1/0",
+                                                      "position/c",
+                                                      "webhooks/position",
+                                                      "waiting/1",
+                                                      "guard/t",
+                                                      "held-later"};
+    (void)state;
+    for (unsigned kind = 0; kind <= ROW_UNKNOWN; kind++)
+        assert_int_equal(pr_row_at(pr_slice_str(keys[kind]), S("")).kind, kind);
+}
+
+static void stored_as(struct world *w, struct pr_row row, struct pr_slice value)
+{
+    struct pr_arena arena = {0};
+    struct pr_row read = {row.kind, .name = row.name};
+    struct cmd c = pr_row_command(&row, &arena);
+    assert_true(pr_slice_eq(c.gate.value, value));
+    world_do(w, &c);
+    assert_int_equal(pr_row_read(pr_fsm_stage(w->fsm), &read, &arena), 0);
+    assert_true(pr_slice_eq(pr_row_command(&read, &arena).gate.value, value));
+    row.gone = true;
+    c = pr_row_command(&row, &arena);
+    world_do(w, &c);
+    assert_int_equal(pr_row_read(pr_fsm_stage(w->fsm), &read, &arena), PR_ENOTFOUND);
+    assert_int_equal(read.bytes.len, 0);
+    pr_arena_fini(&arena);
+}
+
+static void test_values(void **state)
+{
+    struct world *w = *state;
+    const uint64_t times[] = {1, 2, 3, 4};
+    const struct mail_learned learned = {.written_ms = 1,
+                                         .evidence_ms = 2,
+                                         .connections = 3,
+                                         .tries = 4,
+                                         .hold_ms = 5,
+                                         .owed = 6,
+                                         .by_delay = 7,
+                                         .per_connection = 8,
+                                         .per_hour = 9,
+                                         .span_ms = 10,
+                                         .network = 11,
+                                         .punished = 12,
+                                         .dip = 13,
+                                         .evidence = S("x")};
+    stored_as(w, (struct pr_row){ROW_TENANTS, .bytes = S("1")}, S("1"));
+    stored_as(w, (struct pr_row){ROW_KEEPER, S("1"), .number = 7}, S(LE("\7")));
+    stored_as(w, (struct pr_row){ROW_BUDGET, S("t"), .budget = {.budget_ms = 1, .period = 2, .spent = 3}},
+              S(LE("\1") LE("\2") LE("\3")));
+    stored_as(w, (struct pr_row){ROW_GUARD, S("t"), .guard = {.told_ms = 1, .resumed_s = 2}}, S(LE("\1") LE("\2")));
+    stored_as(w, (struct pr_row){.kind = ROW_IN_FORCE}, S(""));
+    stored_as(w, (struct pr_row){ROW_IN_FORCE, .in_force = {.kind = 1, .home = 2, .home_index = 3, .zero_index = 4}},
+              S("\10\1\20\2\30\3\40\4"));
+    stored_as(w, (struct pr_row){ROW_OUTAGES, .outages = {.from_ms = {2, times}, .to_ms = {2, times + 2}}},
+              S("\12\2\1\2\22\2\3\4"));
+    stored_as(w, (struct pr_row){ROW_WAITING, S("1"), .waiting = {.counted_s = 1, .page = S("x")}}, S("\10\1\22\1x"));
+    stored_as(w, (struct pr_row){ROW_LEARNED, S("p\0d"), .learned = learned},
+              S("\10\1\20\2\30\3\40\4\50\5\60\6\70\7\100\10\110\11\120\12\130\13\140\14\150\15\162\1x"));
+}
+
+static void put_raw(struct world *w, const char *key, struct pr_slice value)
+{
+    world_do(w, &(struct cmd){.type = CMD_GATE_PUT, .gate = {pr_slice_str(key), value}});
+}
+
+static bool list(void *out, const struct pr_row *row)
+{
+    pr_buf_printf(out, "%.*s=%u%s ", PR_SLICE_ARG(row->name), (unsigned)row->learned.connections,
+                  row->malformed ? "?" : "");
+    return true;
+}
+
+static void test_rows_of_other_versions(void **state)
+{
+    struct world *w = *state;
+    struct stage *stage = pr_fsm_stage(w->fsm);
+    struct pr_buf found = {0};
+    put_raw(w, "learned/earlier", S("\0\0" LE("\1") LE("\2") LE("\3")));
+    put_raw(w, "learned/later", S("\30\3\370\1\1"));
+    put_raw(w, "held", S("\1"));
+    assert_int_equal(pr_rows_each(stage, ROW_LEARNED, "", list, &found), 0);
+    assert_string_equal(pr_buf_cstr(&found), "earlier=0? later=3 ");
+    assert_int_equal(pr_row_number(stage, ROW_HELD_TERM), 0);
+    assert_false(pr_rows_any_timed(stage));
+    put_raw(w, "invented", S(""));
+    assert_true(pr_rows_any_timed(stage));
+    pr_buf_fini(&found);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_keys),
+        cmocka_unit_test_setup_teardown(test_values, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_rows_of_other_versions, setup, teardown),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
