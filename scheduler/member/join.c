@@ -7,45 +7,10 @@
 #include "common/sys/clock.h"
 #include "common/wire/version.h"
 #include "scheduler/member/access.h"
-#include "scheduler/member/join_others.h"
+#include "scheduler/member/join_internal.h"
 
 /* A member asks every second for a while after its connections have changed, and then seldom. */
-enum { ASK_MS = 200, ASK_SOON_MS = 1000, ASK_OFTEN_MS = 3000, ASK_PLACED_MS = 5000, FRESH_MS = JOIN_FRESH_MS, PENDING_MS = 15000, TELL_MS = 10000, GONE_MS = 12000 };
-
-struct pending {
-    struct pr_arena arena;
-    struct wire_member m; /* in arena */
-    pr_mono since, asked; /* since: start of an uninterrupted series of requests; asked: time of the last one */
-};
-
-struct join {
-    struct join_options o;
-    struct pr_config *config;
-    char *dir;
-    uint64_t list_hash;
-    struct others others;
-    struct pr_worker *worker;
-    uv_timer_t timer;
-    bool stopping, failed;
-    atomic_bool seeds_are_new, is_gone;
-    pr_mono next_ask, ask_often_until;
-    pr_mono told; /* when the reason for waiting was last logged */
-    pr_mono gone; /* when this node first heard that it was removed from the cluster */
-    uint64_t revision; /* of the newest record seen; older ones are ignored, because a node that lags behind knows less */
-
-    pthread_mutex_t lock; /* guards config, list_hash, identity, map, pending, levels */
-    struct cluster_map *map;
-    struct pending pending[JOIN_PENDING_MAX];
-    struct {
-        uint64_t id;
-        uint32_t level;
-    } levels[WIRE_MEMBERS_MAX]; /* of members that have sent a join request to this node */
-};
-
-static const struct pr_conf_node *self_node(const struct join *j)
-{
-    return j->o.self != NULL ? j->o.self : &j->config->cluster.nodes[j->config->cluster.self];
-}
+enum { ASK_MS = 200, ASK_SOON_MS = 1000, ASK_OFTEN_MS = 3000, ASK_PLACED_MS = 5000, TELL_MS = 10000, GONE_MS = 12000 };
 
 static bool placed(struct join *j)
 {
@@ -53,11 +18,6 @@ static bool placed(struct join *j)
     bool yes = j->o.identity->id != 0;
     pthread_mutex_unlock(&j->lock);
     return yes;
-}
-
-static struct pr_slice text(const char *s)
-{
-    return s == NULL ? pr_slice(NULL, 0) : pr_slice_str(s);
 }
 
 static struct pr_slice admin_text(struct pr_arena *arena, const struct pr_hostport *at)
@@ -116,7 +76,7 @@ struct wire_member sched_join_member(const struct pr_conf_node *n, uint64_t id, 
 }
 
 /* What this node says of itself. On the thread of join, or with the lock held. */
-static struct wire_member self_member(struct join *j, uint64_t id, struct pr_arena *arena)
+struct wire_member sched_join_self_member(struct join *j, uint64_t id, struct pr_arena *arena)
 {
     char key[PR_KEY_TEXT + 1];
     struct wire_member m = sched_join_member(self_node(j), id, j->o.identity->incarnation, arena);
@@ -132,7 +92,7 @@ static void found(struct join *j)
 {
     struct pr_buf record = {0};
     struct pr_arena arena = {0};
-    const struct wire_member me = self_member(j, 1, &arena);
+    const struct wire_member me = sched_join_self_member(j, 1, &arena);
     const struct wire_cluster founding = sched_founders_record(&j->others, j->config, &me, &arena);
     pr_wire_cluster_encode(&founding, &record);
     pr_arena_fini(&arena);
@@ -273,7 +233,7 @@ static void ask(struct join *j)
     const struct other *best = best_informed(j, &ours);
     struct pr_buf header = {0};
     struct pr_arena arena = {0};
-    struct wire_member me = self_member(j, 0, &arena);
+    struct wire_member me = sched_join_self_member(j, 0, &arena);
     struct wire_msg m = {.type = WIRE_JOIN,
                          .join = {.name = me.name,
                                   .incarnation = me.incarnation,
@@ -411,213 +371,3 @@ void sched_join_stop(struct join *j)
     pr_worker_join(j->worker);
     join_free(j);
 }
-
-/* ---- answering ---- */
-
-static void copy_member(struct pr_arena *arena, const struct wire_member *in, struct wire_member *out)
-{
-    *out = *in;
-    out->name = pr_arena_dup(arena, in->name);
-    out->address = pr_arena_dup(arena, in->address);
-    out->bulk_address = pr_arena_dup(arena, in->bulk_address);
-    out->peer_address = pr_arena_dup(arena, in->peer_address);
-    out->admin = pr_arena_dup(arena, in->admin);
-    out->key = pr_arena_dup(arena, in->key);
-    out->zone = pr_arena_dup(arena, in->zone);
-}
-
-static struct wire_member member_of(const struct wire_join *a)
-{
-    return (struct wire_member){.name = a->name,
-                                .incarnation = a->incarnation,
-                                .address = a->address,
-                                .bulk_address = a->bulk_address,
-                                .peer_address = a->peer_address,
-                                .admin = a->admin,
-                                .key = a->key,
-                                .zone = a->zone};
-}
-
-/* Lock held. Uses the entry with this name, or a free one, or the one that has been silent longest. */
-static void remember(struct join *j, const struct wire_join *a)
-{
-    struct pending *p = &j->pending[0];
-    for (size_t i = 0; i < JOIN_PENDING_MAX; i++) {
-        struct pending *q = &j->pending[i];
-        if (q->asked.ms != 0 && pr_slice_eq(q->m.name, a->name)) {
-            p = q;
-            break;
-        }
-        if (q->asked.ms < p->asked.ms)
-            p = q;
-    }
-    const struct wire_member m = member_of(a);
-    pr_mono now = pr_clock_now().mono;
-    bool again = pr_slice_eq(p->m.name, m.name) && p->m.incarnation == m.incarnation && pr_mono_since(now, p->asked) <= FRESH_MS;
-    p->since = again ? p->since : now;
-    p->asked = now;
-    pr_arena_fini(&p->arena);
-    pr_arena_init(&p->arena);
-    copy_member(&p->arena, &m, &p->m);
-}
-
-/* Lock held. Entries of former members are reused. */
-static void note_level(struct join *j, uint64_t id, uint32_t level)
-{
-    size_t at = 0;
-    for (size_t i = 0; i < WIRE_MEMBERS_MAX; i++) {
-        if (j->levels[i].id == id) {
-            at = i;
-            break;
-        }
-        if (sched_cluster_by_id(&j->map->c, j->levels[i].id) == NULL)
-            at = i;
-    }
-    j->levels[at].id = id;
-    j->levels[at].level = level;
-}
-
-uint32_t sched_join_level(struct join *j, uint64_t id)
-{
-    uint32_t level = 0;
-    pthread_mutex_lock(&j->lock);
-    for (size_t i = 0; i < WIRE_MEMBERS_MAX; i++)
-        if (j->levels[i].id == id)
-            level = j->levels[i].level;
-    if (id == j->o.identity->id)
-        level = WIRE_FEATURE_LEVEL;
-    pthread_mutex_unlock(&j->lock);
-    return level;
-}
-
-/* Lock held. A member whose entry is out of date is kept among the pending nodes, until it says the same as the record. */
-static void note_details(struct join *j, const struct wire_member *m, const struct wire_join *a)
-{
-    const struct wire_member said = member_of(a);
-    if (a->feature_level >= WIRE_LEVEL_PLACEMENT && sched_access_is_outdated(m, &said)) {
-        remember(j, a);
-        return;
-    }
-    for (size_t i = 0; i < JOIN_PENDING_MAX; i++)
-        if (j->pending[i].m.incarnation == a->incarnation)
-            j->pending[i].asked = (pr_mono){0};
-}
-
-/* Lock held. */
-static void join_decide(struct join *j, const struct wire_join *a, struct wire_join_ok *ret)
-{
-    const struct wire_cluster *c = &j->map->c;
-    const struct wire_member *m = sched_cluster_by_name(c, a->name);
-    if (m != NULL && m->incarnation == a->incarnation) {
-        /* After the first change of the record, the voters may differ from those at the founding. So a founder that
-         * comes later does not bootstrap, but gets everything from the leader. */
-        ret->verdict = m->founder && c->revision == 1 ? WIRE_JOIN_MEMBER : WIRE_JOIN_ADDED;
-        ret->your_id = m->id;
-        note_level(j, m->id, a->feature_level);
-        note_details(j, m, a);
-    } else if (a->id != 0 && a->cluster_id == c->cluster_id && a->id < c->next_id &&
-               sched_cluster_by_id(c, a->id) == NULL) {
-        ret->verdict = WIRE_JOIN_GONE;
-    } else {
-        ret->verdict = WIRE_JOIN_UNKNOWN;
-        /* A node that belongs to another cluster does not ask to join (this cluster may be a restored backup of that
-         * one). A node that is too old for the features in use cannot be added. */
-        if (a->id == 0 && pr_wire_level_admits(c->feature_level, a->feature_level))
-            remember(j, a);
-    }
-}
-
-void sched_join_answer(struct join *j, const struct wire_join *a, struct pr_arena *arena, struct wire_join_ok *ret)
-{
-    struct pr_buf record = {0};
-    pthread_mutex_lock(&j->lock);
-    *ret = (struct wire_join_ok){.incarnation = j->o.identity->incarnation, .list_hash = j->list_hash, .feature_level = WIRE_FEATURE_LEVEL};
-    ret->name = pr_arena_dup(arena, text(self_node(j)->name));
-    if (j->map == NULL) {
-        ret->verdict = WIRE_JOIN_FORMING;
-        ret->zone = pr_arena_dup(arena, self_member(j, 0, arena).zone);
-    } else {
-        join_decide(j, a, ret);
-        ret->revision = j->map->c.revision;
-        if (ret->revision > a->revision || ret->verdict == WIRE_JOIN_GONE || (a->id == 0 && ret->your_id != 0))
-            pr_wire_cluster_encode(&j->map->c, &record);
-    }
-    pthread_mutex_unlock(&j->lock);
-    ret->record = pr_arena_dup(arena, pr_buf_slice(&record));
-    pr_buf_fini(&record);
-}
-
-void sched_join_map(struct join *j, struct cluster_map *map)
-{
-    pthread_mutex_lock(&j->lock);
-    struct cluster_map *old = j->map;
-    if (old == NULL || map->c.revision > old->c.revision)
-        j->map = map;
-    else
-        old = map;
-    pthread_mutex_unlock(&j->lock);
-    sched_cluster_map_unref(old);
-}
-
-void sched_join_self(struct join *j, uint64_t *ret_id, uint64_t *ret_incarnation)
-{
-    pthread_mutex_lock(&j->lock);
-    *ret_id = j->o.identity->id;
-    *ret_incarnation = j->o.identity->incarnation;
-    pthread_mutex_unlock(&j->lock);
-}
-
-struct cluster_map *sched_join_known(struct join *j)
-{
-    pthread_mutex_lock(&j->lock);
-    struct cluster_map *m = j->map == NULL ? NULL : sched_cluster_map_ref(j->map);
-    pthread_mutex_unlock(&j->lock);
-    return m;
-}
-
-static bool still_asks(const struct pending *p, uint64_t for_ms, pr_mono now)
-{
-    if (p->asked.ms == 0 || pr_mono_since(now, p->asked) > (for_ms == 0 ? (uint64_t)PENDING_MS : (uint64_t)FRESH_MS))
-        return false;
-    return pr_mono_since(now, p->since) >= for_ms;
-}
-
-size_t sched_join_pending(struct join *j, uint64_t for_ms, struct pr_arena *arena, struct wire_member *out, size_t max)
-{
-    pr_mono now = pr_clock_now().mono;
-    size_t n = 0;
-    pthread_mutex_lock(&j->lock);
-    for (size_t i = 0; i < JOIN_PENDING_MAX && n < max; i++) {
-        const struct pending *p = &j->pending[i];
-        if (!still_asks(p, for_ms, now))
-            continue;
-        const struct wire_member *m = j->map == NULL ? NULL : sched_cluster_by_name(&j->map->c, p->m.name);
-        if (m == NULL || m->incarnation != p->m.incarnation)
-            copy_member(arena, &p->m, &out[n++]);
-    }
-    pthread_mutex_unlock(&j->lock);
-    return n;
-}
-
-bool sched_join_outdated(struct join *j, struct pr_arena *arena, struct wire_member *ret)
-{
-    pr_mono now = pr_clock_now().mono;
-    bool found_one = false;
-    pthread_mutex_lock(&j->lock);
-    const struct wire_member me = self_member(j, 0, arena);
-    for (size_t i = 0; i <= JOIN_PENDING_MAX && j->map != NULL && !found_one; i++) {
-        if (i < JOIN_PENDING_MAX && !still_asks(&j->pending[i], 0, now))
-            continue;
-        const struct wire_member *said = i < JOIN_PENDING_MAX ? &j->pending[i].m : &me;
-        const struct wire_member *m = sched_cluster_by_name(&j->map->c, said->name);
-        found_one = m != NULL && m->incarnation == said->incarnation && sched_access_is_outdated(m, said);
-        if (found_one)
-            copy_member(arena, said, ret);
-    }
-    pthread_mutex_unlock(&j->lock);
-    return found_one;
-}
-
-void sched_join_seeds_are_new(struct join *j, bool yes) { j->seeds_are_new = yes; }
-
-bool sched_join_is_gone(const struct join *j) { return j->is_gone; }

@@ -1,0 +1,43 @@
+/* daemon_internal.h - what daemon.c shares with daemon_config.c. */
+#ifndef PR_COMMON_DAEMON_DAEMON_INTERNAL_H
+#define PR_COMMON_DAEMON_DAEMON_INTERNAL_H
+
+#include "common/daemon/daemon.h"
+#include "common/daemon/reload.h"
+#include "common/daemon/resources.h"
+#include "common/daemon/seat.h"
+#include "common/net/filewatch.h"
+
+struct options {
+    const char *config;
+    bool check, allow_root;
+};
+
+struct pr_daemon {
+    const struct pr_daemon_ops *ops;
+    void *data;
+    struct pr_seat *seat; /* NULL: alone in the process */
+    struct options options;
+    struct pr_config *config;
+    struct pr_config *first; /* the configuration at the start: settings that need a restart still have its values */
+    struct pr_log *log;
+    uv_loop_t loop;
+    uv_signal_t sighup, sigurg, sigterm, sigint;
+    uv_timer_t close_wait;
+    uv_timer_t rest;            /* runs until a changed file has stopped changing; then it is read */
+    struct pr_filewatch *watch; /* NULL: reload_on_change is off */
+    uint64_t watched;           /* hash of the watched files' names */
+    bool running, stopping, stopped, gave_up;
+    int exit_code;
+    uint64_t reload_failures; /* atomic */
+    struct pr_reload reload;
+    struct pr_resources resources;
+};
+
+int pr_daemon_load_first(struct pr_daemon *d);
+enum pr_log_level pr_daemon_level_of(const struct pr_config *c);
+enum pr_log_format pr_daemon_format_of(const struct pr_config *c);
+void pr_daemon_tell_lost(const struct pr_daemon *d, const struct pr_config *c);
+void pr_daemon_reload_now(struct pr_daemon *d);
+
+#endif
