@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""structure.py BUILD_DIR [--root DIR]: fails if too many files of the shard call each other in a cycle, or a folder has too many source files.
+"""structure.py BUILD_DIR [--root DIR]: fails if too many files of the shard call each other in a cycle, or a folder has too many files.
 
 A file calls another if its object needs a symbol that the other defines. layers.py rules out cycles between layers."""
 import argparse
