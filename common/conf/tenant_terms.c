@@ -1,17 +1,49 @@
 #include "common/conf/tenant_terms.h"
 
+#include "common/conf/delivery/pool_rules.h"
 #include "common/conf/impl.h"
 #include "common/conf/load.h"
-#include "common/mail/envelope.h"
+#include "common/customers/objects.h"
 
 enum { RESERVE_PERCENT = 10 }; /* the default of tenants[].quota_reserve */
 
-static bool has_own_entry(const struct pr_config *c, struct pr_slice tenant)
+const struct pr_conf_tenant *pr_config_tenant_entry(const struct pr_config *c, struct pr_slice tenant)
 {
-    return pr_map_get_str(&conf_impl(c)->tenants, tenant) != NULL;
+    return pr_map_get_str(&conf_impl(c)->tenants, tenant);
 }
 
-void pr_config_tenant_terms(const struct pr_config *c, struct pr_slice tenant, const struct pr_tenant_terms *stored,
+static const struct pr_conf_lifetime *own_lifetime(const struct pr_config *c, struct pr_slice tenant, unsigned class_)
+{
+    const struct pr_map *map = &conf_impl(c)->lifetimes;
+    if (map->count == 0)
+        return NULL;
+    const struct pr_conf_lifetime *l = pr_conf_lifetime_named(map, tenant, class_, NULL);
+    return l != NULL ? l : pr_conf_lifetime_named(map, tenant, MAIL_CLASS_NR, NULL);
+}
+
+bool pr_config_tenant_overrides(const struct pr_config *c, struct pr_slice tenant, struct cust_tenant *ret,
+                                struct pr_buf *where)
+{
+    const struct pr_conf_tenant *t = pr_config_tenant_entry(c, tenant);
+    const struct pr_conf_pool *pool = pr_map_get_str(&conf_impl(c)->pool_tenants, tenant);
+    bool found = t != NULL && pr_config_where(c, "tenants[].name", t, where);
+    *ret = (struct cust_tenant){0};
+    if (t != NULL)
+        *ret = (struct cust_tenant){.connections = t->connections,
+                                    .rate = {t->rate.count, t->rate.per_ms},
+                                    .quota = {t->quota.count, t->quota.per_ms},
+                                    .has_reserve = true,
+                                    .reserve_percent = t->quota_reserve_percent};
+    for (unsigned i = 0; i < MAIL_CLASS_NR; i++) {
+        const struct pr_conf_lifetime *l = own_lifetime(c, tenant, i);
+        ret->lifetime_ms[i] = l == NULL ? 0 : l->lifetime_ms;
+        ret->pool[i] = pr_slice_str(pool == NULL ? NULL : pool->name);
+        found = found || (l != NULL && pr_config_where(c, "queue.lifetimes[].tenant", l, where));
+    }
+    return found || (pool != NULL && pr_config_where(c, "pools[].tenants", pool, where));
+}
+
+void pr_config_tenant_terms(const struct pr_config *c, struct pr_slice tenant, const struct cust_tenant *stored,
                             struct pr_tenant_terms *ret)
 {
     *ret =
@@ -20,18 +52,21 @@ void pr_config_tenant_terms(const struct pr_config *c, struct pr_slice tenant, c
         ret->limits = *ret->entry;
     ret->limits.name = NULL;
     ret->reserve_if_used = !ret->limits.has_reserve && pr_map_get_str(&conf_impl(c)->transactional, tenant) == NULL;
-    if (stored == NULL || has_own_entry(c, tenant))
+    if (stored == NULL || pr_config_tenant_entry(c, tenant) != NULL)
         return;
-    memcpy(ret->stored, stored->stored, sizeof ret->stored);
-    if (stored->stored[TERM_CONNECTIONS])
-        ret->limits.connections = stored->limits.connections;
-    if (stored->stored[TERM_RATE])
-        ret->limits.rate = stored->limits.rate;
-    if (stored->stored[TERM_QUOTA])
-        ret->limits.quota = stored->limits.quota;
-    if (stored->stored[TERM_RESERVE])
-        ret->limits.quota_reserve_percent = stored->limits.quota_reserve_percent;
-    ret->reserve_if_used &= !stored->stored[TERM_RESERVE];
+    ret->stored[TERM_CONNECTIONS] = stored->connections != 0;
+    ret->stored[TERM_RATE] = stored->rate.count != 0;
+    ret->stored[TERM_QUOTA] = stored->quota.count != 0;
+    ret->stored[TERM_RESERVE] = stored->has_reserve;
+    if (ret->stored[TERM_CONNECTIONS])
+        ret->limits.connections = stored->connections;
+    if (ret->stored[TERM_RATE])
+        ret->limits.rate = (struct pr_rate){stored->rate.count, stored->rate.per_ms};
+    if (ret->stored[TERM_QUOTA])
+        ret->limits.quota = (struct pr_rate){stored->quota.count, stored->quota.per_ms};
+    if (stored->has_reserve)
+        ret->limits.quota_reserve_percent = stored->reserve_percent;
+    ret->reserve_if_used &= !stored->has_reserve;
 }
 
 void pr_tenant_terms_where(const struct pr_config *c, const struct pr_tenant_terms *t, enum tenant_term term,
@@ -70,17 +105,19 @@ void pr_tenant_terms_share(const struct pr_config *c, const struct pr_tenant_ter
     }
 }
 
-static bool has_own_lifetime(const struct pr_config *c, struct pr_slice tenant, unsigned class_)
-{
-    const struct pr_map *map = &conf_impl(c)->lifetimes;
-    return map->count > 0 && (pr_conf_lifetime_named(map, tenant, class_, NULL) != NULL ||
-                              pr_conf_lifetime_named(map, tenant, MAIL_CLASS_NR, NULL) != NULL);
-}
-
 uint64_t pr_config_tenant_lifetime(const struct pr_config *c, struct pr_slice tenant, unsigned class_,
                                    uint64_t stored_ms)
 {
-    if (stored_ms == 0 || has_own_entry(c, tenant) || has_own_lifetime(c, tenant, class_))
+    if (stored_ms == 0 || pr_config_tenant_entry(c, tenant) != NULL || own_lifetime(c, tenant, class_) != NULL)
         return pr_config_lifetime(c, tenant, class_);
     return stored_ms;
+}
+
+struct pr_slice pr_config_tenant_pool(const struct pr_config *c, struct pr_slice tenant, struct pr_slice sender,
+                                      struct pr_slice named, struct pr_slice stored)
+{
+    if (stored.len == 0 || pr_config_tenant_entry(c, tenant) != NULL ||
+        pr_config_chooses_pool(c, named, sender, tenant))
+        return named;
+    return stored;
 }

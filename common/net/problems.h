@@ -31,6 +31,7 @@ enum pr_problem_kind {
     PR_PROBLEM_PROVIDER_DEFERRING,
     PR_PROBLEM_COMPLAINT_RATE,
     PR_PROBLEM_GUARD_FAILING,
+    PR_PROBLEM_POOL_MISSING,
     PR_PROBLEM_KIND_NR
 };
 extern const char *const pr_problem_kinds[PR_PROBLEM_KIND_NR + 1]; /* ends with NULL */

@@ -477,6 +477,16 @@ groups:
           summary: "{{ $labels.instance }} cannot verify sending domains or publish their keys"
           description: "Verified domains go on sending, and new ones wait. `postrider status` gives the reason."
           runbook_url: docs/runbooks.md#sending-domains-are-not-verified
+      - alert: PostriderPoolMissing
+        expr: >-
+          sum by (namespace, instance) (postrider_problems{kind="pool_missing"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A stored tenant uses a pool that {{ $labels.instance }} does not have"
+          description: "Its mail is sent from the default pool. `postrider config diff` names the tenants."
+          runbook_url: docs/runbooks.md#a-pool-is-missing
       - alert: PostriderMasterKeyMissing
         expr: >-
           sum by (namespace, instance) (postrider_problems{kind="master_key_missing"}) > 0

@@ -600,6 +600,18 @@ tests:
           - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderDomainsStalled", alertstate="firing"}'
             value: 1
 
+  - name: PostriderPoolMissing
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",instance="a",kind="pool_missing"}'
+        values: 0x2 1x8
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderPoolMissing", alertstate="firing"}
+        eval_time: 9m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderPoolMissing", alertstate="firing"}'
+            value: 1
+
   - name: PostriderMasterKeyMissing
     interval: 1m
     input_series:

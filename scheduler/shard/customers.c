@@ -139,28 +139,15 @@ int sched_customers_since(struct customers *c, uint64_t revision, size_t limit, 
     return leave(&r, pr_customer_since(r.stage, revision, limit, arena, ret, ret_n));
 }
 
-struct pr_tenant_terms sched_customers_terms_of(const struct cust_tenant *t)
-{
-    return (struct pr_tenant_terms){.limits = {.connections = t->connections,
-                                               .rate = {t->rate.count, t->rate.per_ms},
-                                               .quota = {t->quota.count, t->quota.per_ms},
-                                               .quota_reserve_percent = t->reserve_percent},
-                                    .stored = {[TERM_CONNECTIONS] = t->connections != 0,
-                                               [TERM_RATE] = t->rate.count != 0,
-                                               [TERM_QUOTA] = t->quota.count != 0,
-                                               [TERM_RESERVE] = t->has_reserve}};
-}
-
-void sched_customers_terms(struct customers *c, const struct pr_config *config, struct pr_slice tenant,
-                           struct pr_tenant_terms *ret)
+int sched_customers_limits(struct customers *c, struct pr_slice tenant, struct cust_tenant *ret)
 {
     struct pr_arena arena = {0};
-    struct pr_tenant_terms stored = {0};
     struct cust_object o;
-    if (sched_customers_get(c, CUST_TENANT, tenant, &arena, &o) == 0)
-        stored = sched_customers_terms_of(&o.as_tenant);
-    pr_config_tenant_terms(config, tenant, &stored, ret);
+    int rc = sched_customers_get(c, CUST_TENANT, tenant, &arena, &o);
+    *ret = rc == 0 ? o.as_tenant : (struct cust_tenant){0};
+    memset(ret->pool, 0, sizeof ret->pool);
     pr_arena_fini(&arena);
+    return rc;
 }
 
 /* ---- commits ---- */

@@ -32,10 +32,7 @@ struct customers_facts {
 void sched_customers_publish(struct customers *c, const struct customers_facts *facts);
 struct customers_facts sched_customers_facts(struct customers *c);
 
-/* For `stored` of pr_config_tenant_terms. */
-struct pr_tenant_terms sched_customers_terms_of(const struct cust_tenant *t);
-/* What holds for a tenant. If it cannot be read, what the configuration says. */
-void sched_customers_terms(struct customers *c, const struct pr_config *config, struct pr_slice tenant,
-                           struct pr_tenant_terms *ret);
+/* A stored tenant without its pools; all zero after an error. Errors as sched_customers_get. */
+PR_MUST_USE int sched_customers_limits(struct customers *c, struct pr_slice tenant, struct cust_tenant *ret);
 
 #endif

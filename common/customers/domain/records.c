@@ -1,6 +1,7 @@
 #include "common/customers/domain/records.h"
 
 #include "common/base/alloc.h"
+#include "common/conf/tenant_terms.h"
 #include "common/customers/domain/keys.h"
 #include "common/customers/domain/text.h"
 #include "common/delivery/sender/facts.h"
@@ -25,7 +26,7 @@ static void find_sources(const struct pr_config *c, const struct cust_object *do
             .domain = domain->name, .tenant = domain->tenant, .sources_max = 4 * DOMAIN_ADDRESSES_MAX};
         struct sender_facts facts;
         if (tenant != NULL)
-            mail.pool = tenant->pool[i];
+            mail.pool = pr_config_tenant_pool(c, domain->tenant, domain->name, mail.pool, tenant->pool[i]);
         pr_sender_sources(c, &mail, arena, &facts);
         for (size_t j = 0; j < facts.n_sources; j++)
             add_source(all, &w->n_sources, &facts.sources[j]);

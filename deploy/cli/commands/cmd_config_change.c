@@ -14,6 +14,7 @@
 #include "deploy/cli/check/check_files.h"
 #include "deploy/cli/check/inspect.h"
 #include "deploy/cli/client/api.h"
+#include "deploy/cli/customers/conflicts.h"
 
 enum { FILE_MAX = 4 << 20 };
 
@@ -190,8 +191,10 @@ int cli_cmd_config_diff(struct cli *c)
         code = cli_api_call(&a, "GET", "/api/v1/config", NULL, &running);
     if (code == CLI_OK)
         code = parse(PR_CONF_RUNNING, &(struct pr_conf_draft){PR_CONF_RUNNING, pr_slice_str(cli_api_str(running, "yaml"))}, false, &now);
-    if (code == CLI_OK)
+    if (code == CLI_OK) {
+        cli_warn_of_tenant_conflicts(&a, next);
         code = without_secrets(&next, file);
+    }
     if (code == CLI_OK) {
         struct pr_conf_diff *d = pr_config_diff(now, next);
         changes = changes_json(d);
@@ -487,6 +490,10 @@ int cli_cmd_config_apply(struct cli *c)
                              : cli_inspect(c, &(struct cli_inspection){.file = file, .in_use = true, .tell = tell_errors});
     if (code == CLI_OK)
         code = apply_all(c, &a);
+    struct pr_config *next = NULL;
+    if (code == CLI_OK && pr_config_load(file, &next, NULL) == 0)
+        cli_warn_of_tenant_conflicts(&a, next);
+    pr_config_unref(next);
     cli_api_fini(&a);
     pr_buf_fini(&scratch);
     return code;

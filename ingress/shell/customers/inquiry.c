@@ -1,17 +1,12 @@
 #include "ingress/shell/customers/inquiry.h"
 
+#include "common/conf/tenant_terms.h"
 #include "common/link/customers.h"
 #include "ingress/shell/worker_internal.h"
 
-static bool is_in_file(const struct pr_config *c, struct pr_slice tenant)
-{
-    const struct pr_conf_tenant *t = pr_config_tenant(c, tenant);
-    return t != NULL && pr_slice_eq_str(tenant, t->name);
-}
-
 bool ing_inquiry_is_needed(const struct worker *w, const struct pr_config *c, struct pr_slice tenant)
 {
-    if (is_in_file(c, tenant))
+    if (pr_config_tenant_entry(c, tenant) != NULL)
         return !pr_customers_has_none(w->customers, CUST_DOMAIN);
     return !pr_slice_eq_str(tenant, "default") && !pr_customers_has_none(w->customers, CUST_TENANT);
 }
@@ -41,7 +36,7 @@ void ing_inquiry_begin(struct inquiry *q, struct worker *w, const struct pr_conf
 {
     ing_inquiry_fini(q);
     *q = (struct inquiry){.worker = w, .ask = {.answered = on_answer, .owner = q}};
-    of.in_file = is_in_file(c, of.tenant);
+    of.in_file = pr_config_tenant_entry(c, of.tenant) != NULL;
     ing_ownership_begin(&q->core, &of);
 }
 

@@ -4,15 +4,18 @@
  *
  * Whose message it is, is known only at its end. So the header of a large one is kept while the content passes. */
 #include "common/base/alloc.h"
-#include "common/conf/delivery/pool_rules.h"
+#include "common/conf/tenant_terms.h"
 #include "common/link/customers.h"
 #include "common/mail/address.h"
 #include "common/mail/mime/signers.h"
 #include "common/mailauth/dkim/field.h"
+#include "common/net/problems.h"
 #include "ingress/shell/customers/holder.h"
 #include "ingress/shell/customers/inquiry.h"
 #include "ingress/shell/stages/stage.h"
 #include "ingress/shell/worker_internal.h"
+
+enum { PROBLEM_MS = 10 * 60 * 1000 };
 
 struct upload_owner {
     struct stage stage;
@@ -88,8 +91,14 @@ static void set_pool(struct upload_owner *o)
 {
     const struct pr_config *c = o->lookups->config;
     struct mail_envelope *e = &o->envelope;
-    if (pr_config_has_pool(c, o->inquiry.core.pool) && !pr_config_chooses_pool(c, e->pool, e->sender, e->tenant))
-        e->pool = o->inquiry.core.pool;
+    struct pr_slice pool = pr_config_tenant_pool(c, e->tenant, e->sender, e->pool, o->inquiry.core.pool);
+    if (pr_config_has_pool(c, pool))
+        e->pool = pool;
+    else if (!pr_slice_eq(pool, e->pool) && !pr_slice_eq_str(pool, "default"))
+        pr_problem(o->lookups->worker->shared->log, PR_PROBLEM_POOL_MISSING, pool, PROBLEM_MS,
+                   "The stored tenant %.*s uses the pool %.*s, which is not in the configuration. Its mail is sent "
+                   "from the default pool.",
+                   PR_SLICE_ARG(e->tenant), PR_SLICE_ARG(pool));
 }
 
 static void conclude(void *data)

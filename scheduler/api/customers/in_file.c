@@ -4,19 +4,12 @@
 #include "common/base/alloc.h"
 #include "common/conf/consumers.h"
 #include "common/conf/load.h"
-
-/* What queue.lifetimes and pools say about a tenant. */
-struct elsewhere {
-    struct cust_tenant values;
-    const char *path;
-    const void *element; /* the first entry that names it */
-};
+#include "common/conf/tenant_terms.h"
 
 void sched_in_file_fini(struct in_file *f)
 {
     pr_tokens_unref(f->tokens);
     pr_map_fini(&f->domains);
-    pr_map_fini(&f->tenants);
     pr_arena_fini(&f->arena);
 }
 
@@ -37,58 +30,17 @@ static const char *place(struct in_file *f, const char *path, const void *elemen
 
 /* ---- tenants ---- */
 
-static struct elsewhere *note_tenant(struct in_file *f, const char *name, const char *path, const void *element)
+static const char *overrides(struct in_file *f, struct pr_slice tenant, struct cust_tenant *ret)
 {
-    struct elsewhere *e = pr_map_get_str(&f->tenants, pr_slice_str(name));
-    if (e == NULL) {
-        e = pr_arena_zalloc(&f->arena, sizeof *e);
-        *e = (struct elsewhere){.path = path, .element = element};
-        (void)pr_map_put_str(&f->tenants, pr_slice_str(name), e);
-    }
-    return e;
-}
-
-static void index_tenants(struct in_file *f)
-{
-    const struct pr_config *c = f->config;
-    for (size_t i = 0; i < c->queue.n_lifetimes; i++) {
-        const struct pr_conf_lifetime *l = &c->queue.lifetimes[i];
-        struct elsewhere *e = l->tenant == NULL ? NULL : note_tenant(f, l->tenant, "queue.lifetimes[].tenant", l);
-        for (unsigned k = 0; e != NULL && k < MAIL_CLASS_NR; k++)
-            if (l->class_ == k || (l->class_ == MAIL_CLASS_NR && e->values.lifetime_ms[k] == 0))
-                e->values.lifetime_ms[k] = l->lifetime_ms;
-    }
-    for (size_t i = 0; i < c->n_pools; i++) {
-        const struct pr_conf_pool *p = &c->pools[i];
-        for (size_t t = 0; t < p->n_tenants; t++) {
-            struct elsewhere *e = note_tenant(f, p->tenants[t], "pools[].tenants", p);
-            for (unsigned k = 0; k < MAIL_CLASS_NR; k++)
-                e->values.pool[k] = pr_slice_str(p->name);
-        }
-    }
-}
-
-static const struct elsewhere *elsewhere(struct in_file *f, struct pr_slice tenant)
-{
-    if (!f->has_tenants)
-        index_tenants(f);
-    f->has_tenants = true;
-    return pr_map_get_str(&f->tenants, tenant);
+    struct pr_buf where = {0};
+    return pr_config_tenant_overrides(f->config, tenant, ret, &where) ? keep(f, &where) : NULL;
 }
 
 static const char *of_tenant(struct in_file *f, const struct pr_conf_tenant *t, struct cust_object *ret)
 {
-    const struct elsewhere *e = elsewhere(f, pr_slice_str(t->name));
-    struct cust_tenant *to = &ret->as_tenant;
     ret->name = ret->tenant = pr_slice_str(t->name);
-    if (e != NULL)
-        *to = e->values;
-    to->connections = t->connections;
-    to->rate = (struct cust_rate){t->rate.count, t->rate.per_ms};
-    to->quota = (struct cust_rate){t->quota.count, t->quota.per_ms};
-    to->has_reserve = true;
-    to->reserve_percent = t->quota_reserve_percent;
-    return place(f, "tenants[].name", t);
+    const char *where = overrides(f, ret->name, &ret->as_tenant);
+    return where != NULL ? where : "the configuration";
 }
 
 /* ---- domains ---- */
@@ -227,8 +179,8 @@ const char *sched_in_file_find(struct in_file *f, enum cust_kind kind, struct pr
     const struct pr_config *c = f->config;
     *ret = (struct cust_object){.kind = kind};
     if (kind == CUST_TENANT) {
-        const struct pr_conf_tenant *t = pr_config_tenant(c, name);
-        return t != NULL && pr_slice_eq_str(name, t->name) ? of_tenant(f, t, ret) : NULL;
+        const struct pr_conf_tenant *t = pr_config_tenant_entry(c, name);
+        return t != NULL ? of_tenant(f, t, ret) : NULL;
     }
     if (kind == CUST_CREDENTIAL)
         return find_credential(f, name, ret);
@@ -245,7 +197,6 @@ const char *sched_in_file_find(struct in_file *f, enum cust_kind kind, struct pr
 const char *sched_in_file_shadow(struct in_file *f, const struct cust_object *o)
 {
     struct cust_object unused;
-    const char *where = sched_in_file_find(f, o->kind, o->name, &unused);
-    const struct elsewhere *e = where == NULL && o->kind == CUST_TENANT ? elsewhere(f, o->name) : NULL;
-    return e == NULL ? where : place(f, e->path, e->element);
+    return o->kind == CUST_TENANT ? overrides(f, o->name, &unused.as_tenant)
+                                  : sched_in_file_find(f, o->kind, o->name, &unused);
 }

@@ -16,8 +16,8 @@ struct in_file {
     const struct pr_config *config;
     struct pr_arena arena;
     struct pr_tokens *tokens;
-    struct pr_map domains, tenants;
-    bool has_tokens, has_domains, has_tenants;
+    struct pr_map domains;
+    bool has_tokens, has_domains;
 };
 void sched_in_file_fini(struct in_file *f);
 

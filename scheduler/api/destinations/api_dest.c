@@ -419,11 +419,9 @@ static void write_why(const struct view *v, const struct destination *d, const s
         w.apart_until_ms = d->apart->left_ms == 0 ? 0 : v->now_ms + d->apart->left_ms;
         w.apart_error = d->apart->last_error;
     }
-    struct pr_tenant_terms terms;
-    if (d->limited > 0 && d->limited_tenant != NULL) {
-        sched_customers_terms(v->n->customers, v->config, pr_slice_str(d->limited_tenant), &terms);
-        w.stored = &terms;
-    }
+    struct cust_tenant stored;
+    if (d->limited > 0 && d->limited_tenant != NULL && sched_customers_limits(v->n->customers, pr_slice_str(d->limited_tenant), &stored) == 0)
+        w.stored = &stored;
     sched_why_write(&w, &text);
     pr_json(b, J_SLICE("why", pr_buf_slice(&text)));
     if (w.path != NULL)

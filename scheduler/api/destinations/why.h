@@ -32,7 +32,7 @@ struct why {
     const char *limited_tenant;                /* ... most of it of this one ... */
     bool limited_everywhere;                   /* ... for its quota for all destinations */
     bool limited_unanswered;                   /* ... or for an answer of the shard that keeps it */
-    const struct pr_tenant_terms *stored;      /* what the cluster has stored for that tenant; or NULL */
+    const struct cust_tenant *stored;          /* what the cluster has stored for that tenant; or NULL */
     const struct silence *asked;               /* of what the host has asked for and the state does not show, what ends last; or NULL */
     struct pr_slice last_error;
     bool no_deliverer;

@@ -15,9 +15,8 @@ enum { CACHED_MAX = 4096, NEWS_MAX = 8192, LOOK_MS = 100, MISSED_MS = 1000, STUC
 
 /* All zero if the tenant is not stored. */
 struct stored_tenant {
-    bool exists;
-    struct pr_tenant_terms terms;
-    uint64_t lifetime_ms[MAIL_CLASS_NR];
+    bool exists, warned;
+    struct cust_tenant limits;
 };
 
 struct shard_tenants {
@@ -40,20 +39,6 @@ static void forget_all(struct shard_tenants *t)
 
 /* ---- look-ups ---- */
 
-static int read_tenant(struct shard *s, struct pr_slice name, struct stored_tenant *ret)
-{
-    struct pr_arena arena = {0};
-    struct cust_object o;
-    int rc = sched_customers_get(s->o.customers, CUST_TENANT, name, &arena, &o);
-    if (rc == 0) {
-        ret->exists = true;
-        ret->terms = sched_customers_terms_of(&o.as_tenant);
-        memcpy(ret->lifetime_ms, o.as_tenant.lifetime_ms, sizeof ret->lifetime_ms);
-    }
-    pr_arena_fini(&arena);
-    return rc == PR_ENOTFOUND ? 0 : rc;
-}
-
 static struct stored_tenant look_up(struct shard *s, struct pr_slice name)
 {
     struct shard_tenants *t = s->tenants;
@@ -65,7 +50,9 @@ static struct stored_tenant look_up(struct shard *s, struct pr_slice name)
     const struct stored_tenant *cached = is_current ? pr_map_get_str(&t->cache, name) : NULL;
     if (cached != NULL)
         return *cached;
-    if (read_tenant(s, name, &found) != 0) {
+    int rc = sched_customers_limits(s->o.customers, name, &found.limits);
+    found.exists = rc == 0;
+    if (rc != 0 && rc != PR_ENOTFOUND) {
         t->failed = true;
     } else if (is_current) {
         if (pr_map_count(&t->cache) == CACHED_MAX)
@@ -78,18 +65,23 @@ static struct stored_tenant look_up(struct shard *s, struct pr_slice name)
 void sched_shard_tenant_terms(struct shard *s, struct pr_slice tenant, struct pr_tenant_terms *ret)
 {
     const struct stored_tenant stored = look_up(s, tenant);
-    pr_config_tenant_terms(s->config, tenant, &stored.terms, ret);
+    pr_config_tenant_terms(s->config, tenant, &stored.limits, ret);
+    bool replaced = stored.exists && pr_config_tenant_entry(s->config, tenant) != NULL;
+    struct stored_tenant *cached = replaced && !stored.warned ? pr_map_get_str(&s->tenants->cache, tenant) : NULL;
+    if (cached == NULL)
+        return;
+    cached->warned = true;
+    pr_warn(s->o.log, "stored_tenant_replaced", PR_SL("tenant", tenant), PR_S("hint", "see postrider config diff"));
 }
 
 uint64_t sched_shard_tenant_lifetime(struct shard *s, struct pr_slice tenant, enum mail_class class_)
 {
-    return pr_config_tenant_lifetime(s->config, tenant, class_, look_up(s, tenant).lifetime_ms[class_]);
+    return pr_config_tenant_lifetime(s->config, tenant, class_, look_up(s, tenant).limits.lifetime_ms[class_]);
 }
 
 bool sched_shard_tenant_is_stored(struct shard *s, struct pr_slice tenant)
 {
-    const struct pr_conf_tenant *in_file = pr_config_tenant(s->config, tenant);
-    return (in_file == NULL || !pr_slice_eq_str(tenant, in_file->name)) && look_up(s, tenant).exists;
+    return pr_config_tenant_entry(s->config, tenant) == NULL && look_up(s, tenant).exists;
 }
 
 /* ---- changes ---- */

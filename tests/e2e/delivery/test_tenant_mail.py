@@ -276,6 +276,30 @@ def test_a_pool_for_each_class(site):
             assert site.sink.one(f"pool{i}@dest.example").session.peer[0] == source
 
 
+def test_the_file_conflicts_with_a_stored_tenant(site):
+    def warnings(**changes):
+        return Cli(site).run("config", "diff", write(f"{site.dir}/next.yaml", json.dumps({**site.config, **changes}))).stderr
+
+    slow, fast = pools = site.config["pools"]
+    assert "stored tenant" not in warnings()
+    assert "next.yaml:1 replaces the stored tenant shop" in warnings(tenants=[{"name": "shop", "connections": 2}])
+    assert "overrides the bulk pool of the stored tenant shop" in warnings(pools=[slow, {**fast, "tenants": ["shop"]}])
+    try:
+        reload(site, {"pools": [slow, {**fast, "tenants": ["shop"]}]})
+        assert site.config_path in site.customers.get("tenants", "shop")["shadowed_by"]
+        reload(site, {"tenants": [{"name": "shop", "connections": 2}]})
+        with session(site, "shop") as c:
+            assert send(c, "replaced@dest.example") == 250
+        site.log("scheduler").wait("stored_tenant_replaced", tenant="shop")
+        site.write_config({"tenants": [], "pools": [{**slow, "name": "renamed"}, fast]})
+        assert "pool slow of the stored tenant shop is not in the configuration" in Cli(site).run("config", "apply").stderr
+        with session(site, "shop") as c:
+            assert send(c, "renamed@dest.example", extra="X-Class: bulk\r\n") == 250
+        site.log("ingress").wait("problem", kind="pool_missing", subject="slow")
+    finally:
+        reload(site, {"tenants": [], "pools": pools})
+
+
 def test_revocation_reaches_open_sessions(site):
     secret = site.customers.add_credential("shop", "short")["secret"]
     knows(site, secret, "shop.example")

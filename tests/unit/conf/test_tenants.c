@@ -9,6 +9,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
 #include "common/conf/tenant_terms.h"
+#include "common/customers/objects.h"
 #include "common/mail/envelope.h"
 #include "load_fixture.h"
 
@@ -101,8 +102,7 @@ static void test_lifetimes(void **state)
 
 static void test_the_file_wins_against_a_stored_tenant(void **state)
 {
-    const struct pr_tenant_terms stored = {.limits = {.connections = 20, .quota = {500, 3600000}},
-                                           .stored = {[TERM_CONNECTIONS] = true, [TERM_QUOTA] = true}};
+    const struct cust_tenant stored = {.connections = 20, .quota = {500, 3600000}};
     struct pr_config *c = load("tenants: [{name: \"*\", connections: 9, rate: 1/s}, {name: shop, connections: 3}]\n"
                                "queue: {lifetime: 4m, lifetimes: [{tenant: news, class: bulk, lifetime: 2m}, {class: normal, lifetime: 3m}]}\n");
     struct pr_tenant_terms t;
@@ -119,6 +119,9 @@ static void test_the_file_wins_against_a_stored_tenant(void **state)
     assert_int_equal(pr_config_tenant_lifetime(c, PR_SLICE_LIT("news"), MAIL_CLASS_NORMAL, 7), 7);
     assert_int_equal(pr_config_tenant_lifetime(c, PR_SLICE_LIT("news"), MAIL_CLASS_NORMAL, 0), 180000);
     assert_int_equal(pr_config_tenant_lifetime(c, PR_SLICE_LIT("shop"), MAIL_CLASS_BULK, 7), 240000);
+    const struct pr_slice none = PR_SLICE_LIT(""), pool = PR_SLICE_LIT("slow");
+    assert_true(pr_slice_eq(pr_config_tenant_pool(c, PR_SLICE_LIT("news"), none, none, pool), pool));
+    assert_true(pr_slice_eq(pr_config_tenant_pool(c, PR_SLICE_LIT("shop"), none, none, pool), none));
     pr_buf_fini(&where);
     pr_config_unref(c);
 }

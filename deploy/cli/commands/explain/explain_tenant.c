@@ -5,6 +5,7 @@
 #include "common/conf/load.h"
 #include "common/conf/parse/value.h"
 #include "common/conf/tenant_terms.h"
+#include "common/customers/objects.h"
 #include "deploy/cli/client/fanout.h"
 #include "deploy/cli/commands/explain/explain.h"
 
@@ -47,27 +48,28 @@ static void say(const struct share *s, bool holds, bool of_tenant, enum tenant_t
     pr_buf_fini(&by);
 }
 
-static bool get_rate(const json_t *o, const char *key, struct pr_rate *ret)
+static struct cust_rate get_rate(const json_t *o, const char *key)
 {
     struct conf_fault fault;
+    struct pr_rate r;
     const char *text = cli_api_str(o, key);
-    return text[0] != '\0' && pr_conf_parse_rate(pr_slice_str(text), ret, &fault) == 0 && ret->count != 0;
+    bool given = text[0] != '\0' && pr_conf_parse_rate(pr_slice_str(text), &r, &fault) == 0;
+    return given ? (struct cust_rate){r.count, r.per_ms} : (struct cust_rate){0};
 }
 
 /* Without a scheduler only the file is explained. */
-static struct pr_tenant_terms ask_stored(struct pr_config *config, struct pr_slice tenant)
+static struct cust_tenant ask_stored(struct pr_config *config, struct pr_slice tenant)
 {
     struct api a = {.config = config, .timeout_ms = API_MS, .may_lack = true, .quiet = true};
-    struct pr_tenant_terms t = {0};
+    struct cust_tenant t = {0};
     struct pr_buf path = {0};
     json_t *o = NULL;
     pr_buf_str(&path, "/api/v1/tenants/");
     pr_percent_encode(tenant, &path);
     if (tenant.len > 0 && !pr_slice_eq_str(tenant, "default") && cli_api_one(&a, "GET", pr_buf_cstr(&path), NULL, &o) == CLI_OK) {
-        t.limits.connections = (unsigned)cli_api_num(o, "connections");
-        t.stored[TERM_CONNECTIONS] = t.limits.connections != 0;
-        t.stored[TERM_RATE] = get_rate(o, "rate", &t.limits.rate);
-        t.stored[TERM_QUOTA] = get_rate(o, "quota", &t.limits.quota);
+        t.connections = (unsigned)cli_api_num(o, "connections");
+        t.rate = get_rate(o, "rate");
+        t.quota = get_rate(o, "quota");
     }
     json_decref(o);
     pr_buf_fini(&path);
@@ -77,7 +79,7 @@ static struct pr_tenant_terms ask_stored(struct pr_config *config, struct pr_sli
 void cli_explain_tenant(struct pr_config *config, struct pr_slice tenant, struct pr_slice destination, cli_explain_fact_fn fact, void *data)
 {
     struct share s = {.config = config, .tenant = tenant, .limit = pr_config_limit(config, destination), .say = fact, .data = data};
-    const struct pr_tenant_terms stored = ask_stored(config, tenant);
+    const struct cust_tenant stored = ask_stored(config, tenant);
     const struct pr_conf_tenant *t = &s.terms.limits;
     struct pr_tenant_share holds;
     pr_config_tenant_terms(config, tenant, &stored, &s.terms);

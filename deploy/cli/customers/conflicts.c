@@ -1,0 +1,53 @@
+#include "deploy/cli/customers/conflicts.h"
+
+#include "common/conf/tenant_terms.h"
+#include "common/customers/objects.h"
+
+static void check_tenant(const struct pr_config *c, const json_t *stored)
+{
+    const char *name = cli_api_str(stored, "name");
+    struct cust_tenant file;
+    struct pr_buf where = {0};
+    bool replaced = pr_config_tenant_entry(c, pr_slice_str(name)) != NULL;
+    (void)pr_config_tenant_overrides(c, pr_slice_str(name), &file, &where);
+    if (replaced)
+        cli_note("warning: %s replaces the stored tenant %s: its stored limits, lifetimes and pools are ignored, and "
+                 "its mail without a credential may use any domain. Remove the entry, and use `postrider tenant set`",
+                 pr_buf_cstr(&where), name);
+    for (unsigned i = 0; !replaced && i < MAIL_CLASS_NR; i++) {
+        const char *class_ = pr_mail_class_names[i], *pool = cli_api_str(json_object_get(stored, "pools"), class_);
+        if (file.lifetime_ms[i] != 0 && cli_api_str(json_object_get(stored, "lifetimes"), class_)[0] != '\0')
+            cli_note("warning: queue.lifetimes overrides the %s lifetime of the stored tenant %s", class_, name);
+        if (pool[0] != '\0' && file.pool[i].len > 0)
+            cli_note("warning: pools[].tenants overrides the %s pool of the stored tenant %s", class_, name);
+        else if (pool[0] != '\0' && strcmp(pool, "default") != 0 && !pr_config_has_pool(c, pr_slice_str(pool)))
+            cli_note("warning: the pool %s of the stored tenant %s is not in the configuration: its %s mail is sent "
+                     "from the default pool",
+                     pool, name, class_);
+    }
+    pr_buf_fini(&where);
+}
+
+void cli_warn_of_tenant_conflicts(struct api *a, const struct pr_config *next)
+{
+    json_t *page = NULL, *tenant;
+    size_t i;
+    bool quiet = a->quiet;
+    a->quiet = true;
+    do {
+        struct pr_buf path = {0};
+        pr_buf_str(&path, "/api/v1/tenants?limit=1000");
+        cli_http_parameter("cursor", json_string_value(json_object_get(page, "next")), &path);
+        json_decref(page);
+        page = NULL;
+        /* A scheduler before 0.3.0 answers 404. */
+        if (cli_api_call(a, "GET", pr_buf_cstr(&path), NULL, &page) != CLI_OK && a->status != 404)
+            cli_note("the stored tenants could not be checked against this configuration");
+        pr_buf_fini(&path);
+        json_array_foreach (json_object_get(page, "tenants"), i, tenant)
+            if (!cli_api_bool(tenant, "read_only"))
+                check_tenant(next, tenant);
+    } while (json_is_string(json_object_get(page, "next")));
+    json_decref(page);
+    a->quiet = quiet;
+}
