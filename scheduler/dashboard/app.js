@@ -8,7 +8,7 @@ import { events, messages, showMessage } from './messages.js';
 import { drawSilence, overview } from './overview.js';
 import { tenants } from './tenants.js';
 
-/* Loaded when it is first shown, because of its chart library. */
+/* Loaded when it is first shown. */
 const deliverability = async params => (await import('./deliverability/page.js')).deliverability(params);
 const pages = { overview: [overview, 2500], deliverability: [deliverability, 30000], messages: [messages, 0], tenants: [tenants, 5000], events: [events, 1000], cluster: [cluster, 4000], inbox: [inbox, 2000] };
 const LEARN_MS = 15000;

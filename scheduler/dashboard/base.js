@@ -6,7 +6,7 @@ const SVG = 'http://www.w3.org/2000/svg';
 export const state = { nodes: [null], span: '', flow: null, shape: new Map(), self: '', clustered: false, tenantOnly: false, learnt: 0, heard: 0, ages: 0, judged: 0, missing: [], missingShards: [], events: [], places: new Map() };
 
 export function h(name, props, ...children) {
-  const svg = /^(svg|rect|line|text|g|path)$/.test(name);
+  const svg = /^(svg|rect)$/.test(name);
   const e = svg ? document.createElementNS(SVG, name) : document.createElement(name);
   for (const [k, v] of Object.entries(props || {})) {
     if (k.startsWith('on')) e.addEventListener(k.slice(2), v);

@@ -1,6 +1,7 @@
 /* The first page: figures, what goes in and out, destinations. */
 import { tick } from './app.js';
 import { $, all, amount, bytes, call, clock, h, mini, moment, number, plural, rate, replaceTable, some, span, state, table } from './base.js';
+import { colour } from './deliverability/charts.js';
 import { drawStops, showDestination } from './destination.js';
 
 /* to: where the figure comes from. */
@@ -65,39 +66,30 @@ function bars(flows) {
   return { out, seconds: step * per };
 }
 
-/* Room for the figures at the left; a comma is narrow. */
-const labelRoom = (...values) => Math.max(34, 12 + 7 * Math.max(...values.map(v => number(v).length)));
-let left = 34;
+let chart, picked;
+
+function newChart() {
+  const minutes = i => (60 - i) * state.flow.seconds / 60;
+  const age = i => i === 59 ? 'now' : i % (state.flow.seconds < 60 ? 12 : 15) ? null : `${minutes(i)}${i ? '' : ' min ago'}`;
+  const fill = kind => c => colour(kind) + (picked === undefined || picked === c.dataIndex ? '' : '80');
+  return new Chart($('chart'), {
+    type: 'bar',
+    data: { labels: [...state.flow.out.keys()], datasets: ['in', 'ok', 'late', 'bad'].map(kind => ({ backgroundColor: fill(kind), categoryPercentage: 1 })) },
+    options: { events: [], scales: {
+      x: { stacked: true, grid: { display: false, drawBorder: false }, ticks: { autoSkip: false, maxRotation: 0, color: () => colour('soft'), callback: age } },
+      y: { stacked: true, suggestedMin: -2, suggestedMax: 2, grid: { color: c => colour(c.tick?.value ? 'line' : 'calm'), drawBorder: false },
+        ticks: { maxTicksLimit: 7, precision: 0, color: () => colour('soft'), callback: n => number(Math.abs(n)) } },
+    } },
+  });
+}
 
 export function drawChart(pick) {
   if (!state.flow) return;
-  const { out, seconds } = state.flow, svg = $('chart');
-  const w = svg.clientWidth, height = svg.clientHeight, top = 6, bottom = 18;
-  if (w === 0) return; /* another page is shown */
-  const up = Math.max(...out.map(b => b[0])), down = Math.max(...out.map(b => b[1] + b[2] + b[3]));
-  left = labelRoom(up, down);
-  const scale = (height - top - bottom) / Math.max(up + down, 4), zero = top + Math.max(up, up + down === 0 ? 2 : 0) * scale;
-  const wide = (w - left) / out.length, parts = [];
-  svg.setAttribute('viewBox', `0 0 ${w} ${height}`);
-  const mark = (value, y) => parts.push(h('line', { class: 'grid', x1: left, x2: w, y1: y, y2: y }), h('text', { x: left - 6, y: y + 4, 'text-anchor': 'end' }, number(value)));
-  if (up > 0) mark(up, top);
-  if (down > 0) mark(down, zero + down * scale);
-  out.forEach((b, i) => {
-    const x = left + i * wide + 1, width = Math.max(1, wide - 2);
-    if (i === pick) parts.push(h('rect', { class: 'pick', x: x - 1, width: wide, y: 0, height: height - bottom + 4 }));
-    if (b[0] > 0) parts.push(h('rect', { class: 'in', x, width, y: zero - b[0] * scale, height: b[0] * scale }));
-    let y = zero + 1;
-    ['ok', 'late', 'bad'].forEach((kind, k) => {
-      if (b[k + 1] > 0) parts.push(h('rect', { class: kind, x, width, y, height: b[k + 1] * scale }));
-      y += b[k + 1] * scale;
-    });
-  });
-  parts.push(h('line', { class: 'axis', x1: left, x2: w, y1: zero + .5, y2: zero + .5 }));
-  const ticks = seconds < 60 ? 5 : 4;
-  for (let i = 0; i <= ticks; i++)
-    parts.push(h('text', { x: left + (w - left) * i / ticks, y: height - 3, 'text-anchor': i === 0 ? 'start' : i === ticks ? 'end' : 'middle' },
-      i === ticks ? 'now' : `${seconds * (ticks - i) / ticks}${i > 0 ? '' : w < 420 ? ' min' : ' min ago'}`));
-  svg.replaceChildren(...parts);
+  const { out, seconds } = state.flow;
+  picked = pick;
+  chart ??= newChart();
+  chart.data.datasets.forEach((set, k) => { set.data = out.map(b => k ? -b[k] : b[k]); });
+  chart.update();
   const b = out[pick === undefined ? out.length - 1 : pick], when = pick === undefined || pick === out.length - 1 ? `Last ${seconds < 60 ? `${seconds} s` : 'minute'}` : `${span((out.length - 1 - pick) * seconds * 1000)} ago`;
   $('flow-read').textContent = `${when}: ${number(b[0])} accepted, ${number(b[1])} delivered, ${number(b[2])} put off, ${number(b[3])} failed, ${number(b[4])} in the queue`;
 }
@@ -216,15 +208,11 @@ function choose(span) {
 
 for (const b of document.querySelectorAll('[data-span]')) b.addEventListener('click', () => { choose(b.dataset.span); tick(); });
 
-let picked;
-const pickAt = i => { picked = i; drawChart(i); };
-$('chart').addEventListener('pointermove', e => {
-  const box = $('chart').getBoundingClientRect();
-  pickAt(Math.max(0, Math.min(59, Math.floor((e.clientX - box.left - left) / (box.width - left) * 60))));
-});
-$('chart').addEventListener('pointerleave', () => pickAt(undefined));
+const pickAt = i => drawChart(Math.max(0, Math.min(59, i)));
+$('chart').addEventListener('pointermove', e => chart && pickAt(chart.scales.x.getValueForPixel(e.offsetX)));
+$('chart').addEventListener('pointerleave', () => drawChart());
 $('chart').addEventListener('keydown', e => {
   const step = { ArrowLeft: -1, ArrowRight: 1 }[e.key];
-  if (step) { pickAt(Math.max(0, Math.min(59, (picked ?? 59) + step))); e.preventDefault(); }
+  if (step) { pickAt((picked ?? 59) + step); e.preventDefault(); }
 });
-addEventListener('resize', () => drawChart(picked));
+matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => drawChart(picked));

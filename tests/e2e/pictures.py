@@ -94,7 +94,7 @@ def main():
             browser.wait(ready)
             if path == "#/":
                 browser.js("document.querySelector('[data-span=fine]').click()")
-                browser.wait("document.querySelectorAll('#chart rect').length > 60 * MINUTES / 6".replace("MINUTES", str(MINUTES)))
+                browser.wait("Chart.getChart('chart').data.datasets.flatMap(d => d.data).filter(Boolean).length > 60 * MINUTES / 6".replace("MINUTES", str(MINUTES)))
             if name == "dashboard-message":
                 browser.js(f"[...document.querySelectorAll('main button')].find(b => b.innerText.includes('{late}')).click()")
                 browser.wait("document.querySelector('#drawer[open] li')")

@@ -8,7 +8,11 @@ const TICK_STEPS = [300, 900, 1800, HOUR, 3 * HOUR, 6 * HOUR, 12 * HOUR, ...[1, 
 const specs = new WeakMap();
 let drawn = [];
 
-const colour = name => getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim();
+Object.assign(Chart.defaults, { animation: false, maintainAspectRatio: false });
+Object.assign(Chart.defaults.font, { family: getComputedStyle(document.body).fontFamily, size: 11 });
+Chart.defaults.plugins.legend.display = false;
+
+export const colour = name => getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim();
 export const compact = new Intl.NumberFormat('en', { notation: 'compact' }).format;
 
 function timeAxis({ times, step }) {
@@ -63,13 +67,13 @@ function draw(canvas) {
     data: { datasets: spec.series.map(s => dataset(spec, s)) },
     plugins: [annotations(spec)],
     options: {
-      animation: false, maintainAspectRatio: false, interaction: { mode: 'index', intersect: false },
+      interaction: { mode: 'index', intersect: false },
       scales: {
         x: timeAxis(spec),
         y: { stacked: true, min: 0, suggestedMax: spec.least, grid: { color: colour('line'), drawBorder: false }, afterFit(axis) { axis.width = AXIS_WIDTH; },
           ticks: { maxTicksLimit: 5, callback: value => (spec.tick || format)(value) }, ...spec.axis },
       },
-      plugins: { legend: { display: false }, tooltip: { filter: item => item.raw.y !== null, callbacks: {
+      plugins: { tooltip: { filter: item => item.raw.y !== null, callbacks: {
         title: ([item]) => item ? `${when(times[item.dataIndex], step)} UTC` : '',
         label: item => ` ${item.dataset.label}: ${format(item.raw.y)}`,
         footer: ([item]) => item ? backoffs(item.dataIndex) : '',
@@ -82,7 +86,6 @@ function draw(canvas) {
 export function drawCharts() {
   for (const c of drawn) c.destroy();
   Chart.defaults.color = colour('soft');
-  Object.assign(Chart.defaults.font, { family: getComputedStyle(document.body).fontFamily, size: 11 });
   drawn = [...document.querySelectorAll('.plot canvas')].map(draw);
 }
 matchMedia('(prefers-color-scheme: dark)').addEventListener('change', drawCharts);
