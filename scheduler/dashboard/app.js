@@ -43,8 +43,8 @@ function tellSilence(silent) {
   document.body.classList.toggle('stale', silent);
   if (!silent) { state.heard = Date.now(); return ''; }
   drawSilence(state.heard);
-  const others = state.clustered && state.nodes.length > 1 ? `, or open this page at another one: ${some(state.nodes.filter(n => n !== state.self))}` : '';
-  return `${state.self || 'The scheduler'} does not answer${state.heard ? `; what you see is from ${clock(state.heard)}` : ''}. Look whether it runs${others}. This page asks again by itself.`;
+  const others = state.clustered && state.nodes.length > 1 ? `, or open the dashboard on another node: ${some(state.nodes.filter(n => n !== state.self))}` : '';
+  return `${state.self || 'The scheduler'} is not responding${state.heard ? `; the data shown is from ${clock(state.heard)}` : ''}. Check that it is running${others}. The dashboard retries automatically.`;
 }
 
 /* One turn at a time: a slow answer delays the next question, and what belongs to a page that was left is dropped. */
@@ -61,14 +61,14 @@ export async function tick() {
     }
   } catch (e) {
     silent = e instanceof Silent;
-    trouble = e instanceof Refused ? e.message : 'This page has a fault: load it again.';
+    trouble = e instanceof Refused ? e.message : 'The dashboard ran into an error. Reload the page.';
     if (!(e instanceof Refused || silent)) console.error(e);
   }
   if (mine !== turn) return;
   if (!document.hidden) trouble = tellSilence(silent) || trouble;
   const absent = [state.missing.length && `from ${some(state.missing)}`,
     state.missingShards.length && `for shard${state.missingShards.length > 1 ? 's' : ''} ${some(state.missingShards)}`].filter(Boolean);
-  if (!trouble && absent.length) trouble = `No answer ${absent.join(', nor ')}: figures and lists may be incomplete.`;
+  if (!trouble && absent.length) trouble = `No answer ${absent.join(' or ')}: figures and lists may be incomplete.`;
   $('trouble').hidden = !trouble;
   $('trouble').textContent = trouble;
   const [, every] = pages[route().page];

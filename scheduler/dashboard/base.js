@@ -51,7 +51,7 @@ export class Refused extends Error {
 
 /* The scheduler that serves this page says nothing. */
 export class Silent extends Error {
-  constructor() { super(`${state.self || 'The scheduler'} does not answer. Try again later.`); }
+  constructor() { super(`${state.self || 'The scheduler'} is not responding. Try again later.`); }
 }
 
 const ASK_MS = 20000, ACT_MS = 120000;
@@ -108,8 +108,8 @@ function askToken() {
     $('drawer').close();
     start();
   } }, h('label', { class: 'wide' }, 'Token', h('input', { name: 'token', type: 'password', required: true, autocomplete: 'off' })),
-  h('button', { class: 'main' }, 'Go on'));
-  open('Who are you?', h('p', {}, 'This address takes callers with a token of admin.tokens in the configuration, or with a tenant\'s credential. It is kept until this tab is closed.'), form);
+  h('button', { class: 'main' }, 'Sign in'));
+  open('Sign in', h('p', {}, 'Enter a token from admin.tokens in the configuration, or a tenant\'s credential. It is kept until you close this tab.'), form);
 }
 
 export function table(kind, heads, rows) {

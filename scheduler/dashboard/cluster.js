@@ -23,20 +23,20 @@ function nodeRows(status, cluster) {
   const heard = new Map(status.map(s => [s.value.node, s]));
   const members = new Map((cluster ? cluster.members : []).map(m => [m.name, m])), names = [...new Set([...members.keys(), ...heard.keys()])];
   return [...names.map(n => heard.has(n) ? nodeRow(heard.get(n), members.get(n))
-    : otherRow(members.get(n), 'bad', 'no answer', "Look whether it runs, and at its log. Mail goes on while a majority of each shard's replicas runs.")),
-  ...(cluster ? cluster.pending : []).map(m => otherRow(m, 'late', 'asks to join', h('span', {}, 'Let it in: ', h('code', {}, `postrider member add ${m.name}`))))];
+    : otherRow(members.get(n), 'bad', 'no answer', "Check that it is running, and read its log. Mail keeps flowing while a majority of each shard's replicas is up.")),
+  ...(cluster ? cluster.pending : []).map(m => otherRow(m, 'late', 'asks to join', h('span', {}, 'To admit it: ', h('code', {}, `postrider member add ${m.name}`))))];
 }
 
 const panel = (title, read, ...content) => h('div', { class: 'panel' }, h('div', { class: 'head' }, h('h2', {}, title), read ? h('p', { class: 'read' }, read) : null), ...content);
 
 /* May one be stopped? */
 function advice(cluster) {
-  if (!cluster || cluster.members.length < 2) return 'One scheduler keeps the queue. Three would stand the loss of one: see docs/start/cluster.md.';
+  if (!cluster || cluster.members.length < 2) return 'One scheduler holds the queue. Three tolerate one failure: see docs/start/cluster.md.';
   const replicas = cluster.shards.flatMap(s => s.replicas);
   const late = [...new Set(replicas.filter(r => r.state === 'behind' || r.state === 'silent').map(r => r.name))];
-  if (late.length) return `${some(late)} behind or silent: stop no other one.`;
-  if (!cluster.ready) return 'A shard has no leader: wait before you stop one.';
-  return cluster.shards.every(s => s.current >= Math.max(s.wanted, 3)) ? 'All are up to date: any one may be stopped.' : 'Before you stop one: postrider wait quorum-plus-one';
+  if (late.length) return `${some(late)} lagging or unreachable: do not stop another node.`;
+  if (!cluster.ready) return 'A shard has no leader: wait before you stop a node.';
+  return cluster.shards.every(s => s.current >= Math.max(s.wanted, 3)) ? 'All nodes are up to date: you can stop any one of them.' : 'Before you stop a node: postrider wait quorum-plus-one';
 }
 
 const isShort = s => s.current !== null && s.current < s.wanted;
@@ -56,26 +56,26 @@ function shardPanel(cluster) {
   const kinds = [[s => !s.leader, 'without a leader'], [isShort, 'with too few copies'], [s => s.moving, 'moving']];
   const amiss = kinds.map(([is, words]) => [cluster.shards.filter(is).length, words]).filter(([n]) => n > 0).map(([n, words]) => `${n} ${words}`);
   const shown = cluster.shards.filter(s => cluster.shards.length <= SHARDS_SHOWN || kinds.some(([is]) => is(s)));
-  return panel('Shards', `${plural(cluster.shards.length, 'shard')}: ${amiss.join(', ') || 'each has a leader, and none moves'}.`,
+  return panel('Shards', `${plural(cluster.shards.length, 'shard')}: ${amiss.join(', ') || 'each has a leader, and none is moving'}.`,
     shown.length ? table('cards', [['Shard'], ['Leader'], ['Messages', 'n'], ['Copies', 'n'], ['Replicas']], shown.map(shardRow)) : null,
-    shown.length < cluster.shards.length ? h('p', { class: 'why' }, 'For all of them: ', h('code', {}, 'postrider cluster status -o wide')) : null);
+    shown.length < cluster.shards.length ? h('p', { class: 'why' }, 'To list all shards: ', h('code', {}, 'postrider cluster status -o wide')) : null);
 }
 
 function peerTable(status) {
   const peers = new Map(status.flatMap(s => s.value.peers).map(p => [`${p.role} ${p.boot} ${p.lane}`, p]));
   if (!peers.size) return h('p', { class: 'empty' }, 'None is connected.');
-  return table('cards', [['Part'], ['Node'], ['Thread', 'n'], ['Heard', 'n']], [...peers.values()].map(p => h('tr', {},
-    h('td', { 'data-head': 'Part' }, p.role), h('td', { 'data-head': 'Node' }, p.node),
-    h('td', { class: 'n', 'data-head': 'Thread' }, p.lane), h('td', { class: 'n', 'data-head': 'Heard' }, `${span(p.last_seen_ms)} ago`))));
+  return table('cards', [['Role'], ['Node'], ['Thread', 'n'], ['Last seen', 'n']], [...peers.values()].map(p => h('tr', {},
+    h('td', { 'data-head': 'Role' }, p.role), h('td', { 'data-head': 'Node' }, p.node),
+    h('td', { class: 'n', 'data-head': 'Thread' }, p.lane), h('td', { class: 'n', 'data-head': 'Last seen' }, `${span(p.last_seen_ms)} ago`))));
 }
 
 /* Each node counts what its shards have waiting. */
 function sourceRow(s, answers) {
   const sum = key => answers.reduce((n, a) => n + a.value.find(x => x.source === s.source)[key], 0);
-  const kind = { ok: 'ok', suspended: 'in' }[s.state] || 'bad', word = { ok: 'usable', 'no deliverer': 'nobody has it' }[s.state] || s.state;
-  const addresses = [s.ipv4, s.ipv6, s.proxy && `by ${s.proxy}`].filter(Boolean).join(', ');
+  const kind = { ok: 'ok', suspended: 'in' }[s.state] || 'bad', word = { ok: 'usable' }[s.state] || s.state;
+  const addresses = [s.ipv4, s.ipv6, s.proxy && `via ${s.proxy}`].filter(Boolean).join(', ');
   const budgets = answers.flatMap(a => a.value.find(x => x.source === s.source).warmup).filter(w => w.budget !== null);
-  const budget = w => `Day ${w.day} for ${w.for}: ${number(w.used)} of ${number(w.budget)} messages${w.paused ? `, tomorrow the same, because of: ${w.paused}` : ''}`;
+  const budget = w => `Day ${w.day} for ${w.for}: ${number(w.used)} of ${number(w.budget)} messages${w.paused ? `; no increase tomorrow: ${w.paused}` : ''}`;
   return h('tr', {}, h('td', { class: 'full' }, h('b', {}, s.source), h('p', { class: 'why' }, [addresses, s.ehlo].filter(Boolean).join(', as ')), budgets.map(w => h('p', { class: 'why' }, budget(w)))),
     h('td', { 'data-head': 'Pools' }, s.pools.map(p => p.name).join(', ') || 'none'), h('td', { class: 'n', 'data-head': 'Deliverers' }, s.deliverers.length),
     h('td', { class: 'n', 'data-head': 'Connections' }, number(sum('connections'))), h('td', { class: 'n', 'data-head': 'Waiting' }, number(sum('waiting'))),
@@ -84,7 +84,7 @@ function sourceRow(s, answers) {
 
 function sourcePanel(answers) {
   const list = answers[0].value;
-  return list.length ? panel('Sources', 'Addresses that mail leaves from',
+  return list.length ? panel('Sources', 'Outbound IP addresses',
     table('cards', [['Source'], ['Pools'], ['Deliverers', 'n'], ['Connections', 'n'], ['Waiting', 'n'], ['State']], list.map(s => sourceRow(s, answers)))) : null;
 }
 
@@ -95,7 +95,7 @@ async function reload(reason) {
   const answers = await all('/api/v1/config', { reason });
   return answers.map(({ node, value: v }) => h('div', {}, h('h3', {}, node || v.file),
     v.ok ? v.changes && v.changes.length ? h('ul', {}, v.changes.map(changed)) : h('p', {}, 'Nothing has changed.')
-      : h('p', { class: 'fact' }, `${v.file} has errors; what was in use stays in use.`),
+      : h('p', { class: 'fact' }, `${v.file} has errors; the previous configuration stays in effect.`),
     v.messages.length ? h('ul', {}, v.messages.map(m => h('li', {}, `${m.severity === 'error' ? 'Error' : 'Warning'}${m.line ? `, line ${m.line}` : ''}: ${m.message}`))) : null));
 }
 
@@ -104,22 +104,22 @@ function askReload() {
   const form = h('form', { class: 'act', onsubmit: e => {
     e.preventDefault();
     attempt(form, said, async () => { found.replaceChildren(...await reload(new FormData(form).get('reason'))); return 'Done.'; });
-  } }, h('label', { class: 'wide' }, 'Reason', h('input', { name: 'reason', maxlength: 200, placeholder: 'for the audit log' })), h('button', { class: 'main' }, 'Read it again'), said);
-  open('Configuration', h('p', {}, 'Every scheduler reads its file again. Errors change nothing. Ingress and deliverers: ', h('code', {}, 'postrider config apply'), ' on their machines.'), form, found);
+  } }, h('label', { class: 'wide' }, 'Reason', h('input', { name: 'reason', maxlength: 200, placeholder: 'for the audit log' })), h('button', { class: 'main' }, 'Reload'), said);
+  open('Configuration', h('p', {}, 'Every scheduler reloads its configuration file, unless the file has errors. For ingress nodes and deliverers, run ', h('code', {}, 'postrider config apply'), ' on their machines.'), form, found);
 }
 
 /* Operators may see it. */
 function configPanel(answers) {
   if (!answers) return null;
   const waits = answers.flatMap(a => a.value.restart.map(c => ({ ...c, node: a.node })));
-  return panel('Configuration', waits.length ? 'Changed since the start, and waits for a restart:' : 'Everything in the files that were read last is in effect.',
+  return panel('Configuration', waits.length ? 'These changes need a restart:' : 'The loaded configuration is in effect.',
     waits.length ? h('ul', { class: 'plain' }, waits.map(c => h('li', {}, c.node ? `${c.node}: ` : '', h('code', {}, c.path), ` ${c.old ?? 'none'} → ${c.new ?? 'none'}`))) : null,
-    h('p', {}, h('button', { type: 'button', 'data-dest': 'reload', onclick: askReload }, 'Read the files again…')));
+    h('p', {}, h('button', { type: 'button', 'data-dest': 'reload', onclick: askReload }, 'Reload configuration…')));
 }
 
 function auditTable(acts) {
-  if (!acts.length) return h('p', { class: 'empty' }, 'Nobody has changed anything since the start.');
-  return table('cards', [['When'], ['Who'], ['What'], ['Why']], acts.map(a => h('tr', {},
+  if (!acts.length) return h('p', { class: 'empty' }, 'No changes since startup.');
+  return table('cards', [['When'], ['Who'], ['Action'], ['Reason']], acts.map(a => h('tr', {},
     h('td', { class: 'short', 'data-head': 'When' }, moment(a.at_ms)), h('td', { 'data-head': 'Who' }, a.who),
     h('td', { class: 'full' }, `${a.act} ${a.target}`, a.status >= 400 ? h('span', { class: 'tag bad' }, `refused, ${a.status}`) : ''), h('td', { class: 'full' }, a.reason))));
 }

@@ -16,12 +16,12 @@ const limitText = s => Object.entries(s.limits).map(([k, v]) => `${k.replaceAll(
 async function changeStop(body, path = '/api/v1/suspensions') {
   const answers = (await all(path, body)).map(a => a.value);
   const done = answers.reduce((n, a) => n + a.shards, 0), of = answers[0].of;
-  if (done < of) throw new Error(`${done} of ${plural(of, 'shard')} took it, the others have no leader at present: try again.`);
+  if (done < of) throw new Error(`${done} of ${plural(of, 'shard')} applied the change; the others have no leader. Try again.`);
   tick();
   return 'Done.';
 }
 
-const forHowLong = what => h('label', {}, what, h('select', { name: 'for' }, [['900', '15 minutes'], ['3600', '1 hour'], ['14400', '4 hours'], ['86400', '1 day'], ['0', 'until ended']].map(([v, t]) => h('option', { value: v, selected: v === '3600' }, t))));
+const forHowLong = what => h('label', {}, what, h('select', { name: 'for' }, [['900', '15 minutes'], ['3600', '1 hour'], ['14400', '4 hours'], ['86400', '1 day'], ['0', 'indefinitely']].map(([v, t]) => h('option', { value: v, selected: v === '3600' }, t))));
 const reasonField = (required, hint) => h('label', { class: 'wide' }, 'Reason', h('input', { name: 'reason', required, maxlength: 200, placeholder: hint }));
 
 /* Suspends what `named` says of the form's fields, or ends `stop`. */
@@ -37,7 +37,7 @@ function stopForm(stop, named, after, ...fields) {
       return text;
     });
   } },
-  stop ? null : [...fields, forHowLong('Send nothing for')], reasonField(!stop, stop ? '' : 'for the audit log and your colleagues'),
+  stop ? null : [...fields, forHowLong('Suspend for')], reasonField(!stop, stop ? '' : 'for the audit log and your colleagues'),
   h('button', { class: stop ? 'main' : 'danger' }, stop ? 'Resume now' : 'Suspend'));
   return { form, said };
 }
@@ -49,9 +49,9 @@ function suspendForm(d) {
     setTimeout(() => showDestination(d.destination), 400);
     return 'Done.';
   };
-  if (!d.suspension) form.append(h('button', { type: 'button', onclick: () => attempt(form, said, flush) }, 'Try waiting mail now'));
+  if (!d.suspension) form.append(h('button', { type: 'button', onclick: () => attempt(form, said, flush) }, 'Retry waiting mail now'));
   form.append(said);
-  return d.suspension && d.suspension.destination !== d.destination ? [h('p', { class: 'why' }, `To resume ends it for more than this destination: ${stopText(d.suspension)}.`), form] : form;
+  return d.suspension && d.suspension.destination !== d.destination ? [h('p', { class: 'why' }, `Resuming affects more than this destination: ${stopText(d.suspension)}.`), form] : form;
 }
 
 /* Sets other limits for `name`, or ends those of `s`. */
@@ -69,7 +69,7 @@ function limitForm(s, name, after) {
     });
   } },
   s ? null : [h('label', {}, 'Connections', h('input', { name: 'connections', inputmode: 'numeric', placeholder: 'as configured', autocomplete: 'off' })),
-    h('label', {}, 'Messages in a time', h('input', { name: 'rate', placeholder: 'like 10/min', autocomplete: 'off', spellcheck: 'false' })), forHowLong('For')],
+    h('label', {}, 'Message rate', h('input', { name: 'rate', placeholder: 'e.g. 10/min', autocomplete: 'off', spellcheck: 'false' })), forHowLong('Override for')],
   reasonField(!s, s ? '' : 'for the audit log and your colleagues'), h('button', { class: 'main' }, s ? 'End now' : 'Set limits'), said);
   return form;
 }
@@ -79,15 +79,15 @@ const limitFacts = s => facts([['Limits', limitText(s)], ['Ends', s.until_ms ? s
 /* Those that hold here, each with its end; another one can only take the place of the destination's own. */
 function limitsOf(d) {
   const after = () => showDestination(d.destination);
-  const set = (d.overrides || []).map(s => [h('h3', {}, s.scope === 'destination' ? 'Limits set by hand' : `Limits set by hand for ${stopText(s)}`), limitFacts(s), limitForm(s, null, after)]);
-  return [...set.flat(), h('details', { class: 'limits' }, h('summary', {}, 'Other limits for a while'), limitForm(null, d.destination, after))];
+  const set = (d.overrides || []).map(s => [h('h3', {}, s.scope === 'destination' ? 'Limit override' : `Limit override for ${stopText(s)}`), limitFacts(s), limitForm(s, null, after)]);
+  return [...set.flat(), h('details', { class: 'limits' }, h('summary', {}, 'Override limits temporarily'), limitForm(null, d.destination, after))];
 }
 
-const silentAbout = s => ({ source: s.name ? `mail from our source ${s.name}` : 'mail from our address', site: 'mail', sender: `mail of ${s.name}`,
-  dkim: `mail signed by ${s.name}`, tenant: `mail of the tenant ${s.name}`, recipient: `mail for ${s.name}`,
-  domain: `mail for ${s.name.replace('/', ' from our source ')}`, campaign: `mail of the campaign ${s.name}`, forwarded: `forwarded mail of ${s.name}` })[s.about];
-const askedFor = s => s.about === 'alert' ? 'An alert for you' : s.rate ? `At most ${s.rate} of ${silentAbout(s)}`
-  : `No ${silentAbout(s)}${s.then === 'other_source' ? '; it leaves from other sources' : ''}`;
+const silentAbout = s => ({ source: s.name ? `mail from our source ${s.name}` : 'mail from our address', site: 'mail', sender: `mail from ${s.name}`,
+  dkim: `mail signed by ${s.name}`, tenant: `mail from the tenant ${s.name}`, recipient: `mail for ${s.name}`,
+  domain: `mail for ${s.name.replace('/', ' from our source ')}`, campaign: `mail from the campaign ${s.name}`, forwarded: `forwarded mail from ${s.name}` })[s.about];
+const askedFor = s => s.about === 'alert' ? 'Alert' : s.rate ? `At most ${s.rate} of ${silentAbout(s)}`
+  : `No ${silentAbout(s)}${s.then === 'other_source' ? '; it is sent from other sources' : ''}`;
 
 /* What its refusals ask for, and who may end that. */
 function silencesOf(d) {
@@ -98,10 +98,10 @@ function silencesOf(d) {
     setTimeout(() => showDestination(d.destination), 400);
     return text;
   });
-  form.append(table('cards', [['What, and why'], ['Ends'], ['']], d.silences.map(s => h('tr', {},
+  form.append(table('cards', [['Scope and reason'], ['Ends'], ['']], d.silences.map(s => h('tr', {},
     h('td', { class: 'full' }, askedFor(s), h('p', { class: 'why' }, `${s.reply} (rule ${s.rule})`)), h('td', { 'data-head': 'Ends' }, `in ${span(s.until_ms - Date.now())}`),
-    h('td', { class: 'short' }, h('button', { type: 'button', onclick: () => forget(s) }, 'Forget'))))), said);
-  return [h('h3', {}, 'What it has asked for'), form];
+    h('td', { class: 'short' }, h('button', { type: 'button', onclick: () => forget(s) }, 'Clear'))))), said);
+  return [h('h3', {}, 'Active back-offs'), form];
 }
 
 function showStop(s) {
@@ -114,10 +114,10 @@ function showStop(s) {
 export function askStop() {
   const scopes = [['tenant', 'Tenant'], ['source', 'Source'], ['provider', 'Provider'], ['destination', 'Destination']];
   const { form, said } = stopForm(null, f => ({ [f.get('scope')]: f.get('name').trim() }), () => $('drawer').close(),
-    h('label', {}, 'What', h('select', { name: 'scope' }, scopes.map(([v, t]) => h('option', { value: v }, t)))),
+    h('label', {}, 'Scope', h('select', { name: 'scope' }, scopes.map(([v, t]) => h('option', { value: v }, t)))),
     h('label', { class: 'wide' }, 'Name', h('input', { name: 'name', required: true, maxlength: 255, autocomplete: 'off', spellcheck: 'false' })));
   form.append(said);
-  open('Suspend', h('p', {}, 'Mail is accepted and kept, and nothing of it is sent until the time is over. A source leaves its mail to the others of its pool.'), form);
+  open('Suspend', h('p', {}, 'Mail is accepted and queued, but not sent until the suspension ends. If you suspend a source, the other sources in its pool send its mail.'), form);
 }
 
 /* Every node knows them all. */
@@ -126,7 +126,7 @@ export function drawStops(list, box, panel) {
   const rows = [...map.values()].map(s => h('tr', {},
     h('td', { class: 'full' }, h('button', { class: 'link', type: 'button', 'data-dest': `${s.scope} ${stopName(s)}${ofTenant(s)}`, onclick: () => showStop(s) }, stopText(s)), s.rate && ` (slowed to ${s.rate})`, h('p', { class: 'why' }, s.limits ? `${limitText(s)}: ${s.reason}` : s.reason)),
     h('td', { 'data-head': 'Ends' }, stopEnds(s)), h('td', { 'data-head': 'By' }, s.by)));
-  replaceTable(box, rows.length ? table('cards', [['What, and why'], ['Ends'], ['By']], rows) : '');
+  replaceTable(box, rows.length ? table('cards', [['Scope and reason'], ['Ends'], ['By']], rows) : '');
   panel.hidden = rows.length === 0;
 }
 
@@ -156,15 +156,15 @@ export async function showDestination(name) {
   const replies = mergeReplies(d.replies || []);
   const kind = { delivered: 'ok', temp: 'late', perm: 'bad' };
   open(name, h('p', { class: 'fact' }, d.why),
-    facts([['Waiting', `${number(d.ready)} due now, ${number(d.scheduled)} later${d.suspended ? `, ${number(d.suspended)} suspended` : ''}`], ['On the way', number(d.inflight + d.held)],
-      ['Connections', d.limit || d.allowed ? `${d.connections} of ${d.limit || d.allowed}` : 'none yet'], ['Next try', d.next_due_ms && d.next_due_ms > Date.now() ? `in ${span(d.next_due_ms - Date.now())}` : ''],
+    facts([['Waiting', `${number(d.ready)} due now, ${number(d.scheduled)} later${d.suspended ? `, ${number(d.suspended)} suspended` : ''}`], ['In delivery', number(d.inflight + d.held)],
+      ['Connections', d.limit || d.allowed ? `${d.connections} of ${d.limit || d.allowed}` : 'none yet'], ['Next attempt', d.next_due_ms && d.next_due_ms > Date.now() ? `in ${span(d.next_due_ms - Date.now())}` : ''],
       ...paceFacts(d), ['State', stateTag(d)], d.suspended_until_ms && ['Ends', `${moment(d.suspended_until_ms)}, in ${span(d.suspended_until_ms - Date.now())}`]]),
     suspendForm(d),
     silencesOf(d),
     limitsOf(d),
     sourcesOf(d),
-    h('h3', {}, 'What it answered last'),
-    replies.length ? table('', [['Reply'], ['Times', 'n'], ['Last']], replies.map(r => h('tr', {}, h('td', {}, h('span', { class: `tag ${kind[r.outcome] || ''}` }, { temp: 'put off', perm: 'refused' }[r.outcome] || r.outcome), ' ', reply(r)), h('td', { class: 'n' }, number(r.count)), h('td', { class: 'short' }, ago(r.at_ms)))))
+    h('h3', {}, 'Recent replies'),
+    replies.length ? table('', [['Reply'], ['Count', 'n'], ['Last seen']], replies.map(r => h('tr', {}, h('td', {}, h('span', { class: `tag ${kind[r.outcome] || ''}` }, { temp: 'deferred', perm: 'refused' }[r.outcome] || r.outcome), ' ', reply(r)), h('td', { class: 'n' }, number(r.count)), h('td', { class: 'short' }, ago(r.at_ms)))))
       : h('p', { class: 'empty' }, 'No attempt since the scheduler started.'),
-    h('p', {}, h('a', { href: `#/messages?destination=${encodeURIComponent(name)}`, onclick: () => $('drawer').close() }, 'Messages that wait for it')));
+    h('p', {}, h('a', { href: `#/messages?destination=${encodeURIComponent(name)}`, onclick: () => $('drawer').close() }, 'Show queued messages')));
 }

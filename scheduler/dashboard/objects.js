@@ -7,14 +7,14 @@ export const CLASSES = ['transactional', 'normal', 'bulk'];
 const TONES = { verified: 'ok', good: 'ok', ok: 'ok', pending: 'late', behind: 'late', paused: 'late', broken: 'bad', failing: 'bad', wrong: 'bad', missing: 'late', no_event_log: 'bad' };
 const PURPOSES = { dkim: 'DKIM key', return_path: 'Return path', spf: 'SPF', dmarc: 'DMARC' };
 const DOMAIN_STATES = { pending: 'The tenant can send as this domain once the required records are published.',
-  verified: 'The tenant can send as this domain.', broken: 'A required record has gone or changed: publish it again.' };
+  verified: 'The tenant can send as this domain.', broken: 'A required record is missing or has changed: publish it again.' };
 
 export const purposeOf = r => PURPOSES[r.purpose] || r.purpose;
 export const tag = word => h('span', { class: `tag ${TONES[word] || ''}` }, word.replaceAll('_', ' '));
 export const pathOf = (kinds, name) => `/api/v1/${kinds}/${name.split('/').map(encodeURIComponent).join('/')}`;
 export const nameOf = o => o.id ?? o.name;
 export const origin = o => o.read_only ? `Read-only: it is defined in ${o.defined_in || 'the configuration'}.`
-  : o.shadowed_by ? `The configuration wins over it: ${o.shadowed_by}.` : o.applied_by ? `The next "postrider apply" of the set ${o.applied_by} undoes changes that are made here.` : '';
+  : o.shadowed_by ? `Overridden by the configuration: ${o.shadowed_by}.` : o.applied_by ? `The next "postrider apply" of the set ${o.applied_by} undoes changes that are made here.` : '';
 export const originNote = o => origin(o) && h('p', { class: 'why origin' }, origin(o));
 
 export async function change(method, path, body) {
@@ -69,33 +69,33 @@ function drawDomain(d, news) {
 export const showDomain = drawer('domains', drawDomain);
 
 export const addDomain = tenant => show('New sending domain', form(async value => drawDomain(await change('POST', '/api/v1/domains', { tenant, name: value('name') })),
-  field('Domain', 'name', null, { wide: true, required: true, placeholder: 'like shop.example' }), buttons(['Add', 'main'])));
+  field('Domain', 'name', null, { wide: true, required: true, placeholder: 'e.g. shop.example' }), buttons(['Add', 'main'])));
 
 /* ---- credentials ---- */
 
-const credentialFields = c => [choice('Class of its mail', 'class', c.class || '', [['', 'as the sender says'], ...CLASSES.map(k => [k, k])]),
+const credentialFields = c => [choice('Mail class', 'class', c.class || '', [['', 'set by the sender'], ...CLASSES.map(k => [k, k])]),
   check('May send mail', 'may_send', c.may_send), check('May use the admin API for its tenant', 'may_manage', c.may_manage)];
 const credentialBody = value => ({ class: value('class'), may_send: value('may_send'), may_manage: value('may_manage') });
 export const rights = c => [c.may_send && `sends${c.class ? ` ${c.class} mail` : ''}`, c.may_manage && 'manages'].filter(Boolean).join(', ') || 'none';
 
 export const showCredential = drawer('credentials', c => {
   const patch = body => change('PATCH', pathOf('credentials', c.id), { ...body, revision: c.revision }), title = `Credential ${c.label || c.id}`;
-  show(title, originNote(c), facts([['ID', c.id], ['Tenant', c.tenant], ['Rights', rights(c)], ['Made', c.created_ms && moment(c.created_ms)]]),
+  show(title, originNote(c), facts([['ID', c.id], ['Tenant', c.tenant], ['Permissions', rights(c)], ['Created', c.created_ms && moment(c.created_ms)]]),
     ...c.read_only ? [] : [
       form(async value => { await patch(credentialBody(value)); $('drawer').close(); }, credentialFields(c), buttons(['Save', 'main'])),
-      careful('Replace the secret', 'The present secret stops working at once.', async () => showSecret(title, credentialSecret(await patch({ new_secret: true })))),
+      careful('Replace the secret', 'The current secret stops working at once.', async () => showSecret(title, credentialSecret(await patch({ new_secret: true })))),
       deletion('credentials', c, 'Delete the credential', 'Its secret stops working at once.')]);
 });
 
 export const addCredential = tenant => show('New credential', form(async value => {
   const c = await change('POST', '/api/v1/credentials', { tenant, label: value('label'), ...credentialBody(value) });
   showSecret(`Credential ${c.label}`, credentialSecret(c));
-}, field('Label', 'label', null, { required: true, placeholder: 'like newsletter' }), credentialFields({ may_send: true, may_manage: true }), buttons(['Add', 'main'])));
+}, field('Label', 'label', null, { required: true, placeholder: 'e.g. newsletter' }), credentialFields({ may_send: true, may_manage: true }), buttons(['Add', 'main'])));
 
 /* ---- webhooks ---- */
 
-const webhookFields = w => [field('URL', 'url', w.url, { wide: true, required: true, inputmode: 'url', placeholder: 'like https://app.example.com/events' }),
-  field('Kinds of events', 'kinds', w.kinds.join(', '), { wide: true, placeholder: 'all; or like bounced, complained' })];
+const webhookFields = w => [field('URL', 'url', w.url, { wide: true, required: true, inputmode: 'url', placeholder: 'e.g. https://app.example.com/events' }),
+  field('Event types', 'kinds', w.kinds.join(', '), { wide: true, placeholder: 'all, or e.g. bounced, complained' })];
 const webhookBody = value => ({ url: value('url'), kinds: (value('kinds') || '').split(/[\s,]+/).filter(Boolean) });
 
 /* null: it is a consumer of the configuration. */
@@ -113,7 +113,7 @@ export const showWebhook = drawer('webhooks', async w => {
     }, webhookFields(w), check('Paused: events wait', 'paused', w.paused),
     w.has_previous_secret ? check('Also sign with the previous secret', 'previous_secret', true) : [], buttons(['Save', 'main'])),
     careful('Replace the secret', 'Requests are then signed with both secrets, until you turn the previous one off here.', async () => showSecret(title, webhookSecret(await patch({ new_secret: true })))),
-    deletion('webhooks', w, 'Delete the webhook', 'Events that it has not got are not sent.')]);
+    deletion('webhooks', w, 'Delete the webhook', 'Pending events will not be sent.')]);
 });
 
 export const addWebhook = tenant => show('New webhook', form(async value => {

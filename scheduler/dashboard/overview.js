@@ -16,8 +16,8 @@ function drawProblems(status) {
   const list = [...new Map(status.flatMap(s => s.value.problems || []).map(p => [JSON.stringify([p.role, p.node, p.kind, p.subject]), p])).values()];
   const rows = list.map(p => h('tr', {},
     h('td', { class: 'full' }, `${p.role} ${p.node}`, h('p', { class: 'why' }, p.text), h('code', {}, p.runbook)),
-    h('td', { class: 'n', 'data-head': 'For' }, span(p.age_ms))));
-  replaceTable($('problem-list'), rows.length ? table('cards', [['Where, and what is wrong'], ['For', 'n']], rows) : '');
+    h('td', { class: 'n', 'data-head': 'Duration' }, span(p.age_ms))));
+  replaceTable($('problem-list'), rows.length ? table('cards', [['Node and problem'], ['Duration', 'n']], rows) : '');
   $('problems').hidden = rows.length === 0;
   return [...new Set(list.map(p => p.kind.replaceAll('_', ' ')))].join(', ');
 }
@@ -37,12 +37,12 @@ function drawStrip(status, flows) {
   const safe = Math.max(...status.map(s => s.value.commit_us)) / 1000, due = Math.max(...status.map(s => s.value.queue.due_ms));
   const going = queue('ready') + queue('inflight'), held = queue('held');
   $('strip').replaceChildren(
-    tile('Health', [trouble ? 'Look here' : 'Good'], trouble || `${plural(state.nodes.length, 'scheduler')}, all parts up`, '#/cluster', trouble ? 'red' : 'good'),
-    tile('Accepted', [rate(sum('accepted')), '/s'], safe > 0 ? `99% safe within ${amount(safe).join(' ')}` : ''),
-    tile('Delivered', [rate(sum('delivered')), '/s'], `${part('failed')}% failed for good`),
-    tile('Put off', [part('deferred'), '%'], 'of what was tried', '#/events'),
+    tile('Health', [trouble ? 'Degraded' : 'Good'], trouble || `${plural(state.nodes.length, 'scheduler')}, all components up`, '#/cluster', trouble ? 'red' : 'good'),
+    tile('Accepted', [rate(sum('accepted')), '/s'], safe > 0 ? `p99 commit latency ${amount(safe).join(' ')}` : ''),
+    tile('Delivered', [rate(sum('delivered')), '/s'], `${part('failed')}% bounced`),
+    tile('Deferred', [part('deferred'), '%'], 'of delivery attempts', '#/events'),
     tile('In the queue', [number(queue('messages'))], `${bytes(queue('bytes'))}${held > 0 ? `, ${number(held)} held` : ''}`, '#/messages'),
-    tile('Due now', [number(going)], due >= 1000 ? `the first for ${amount(due).join(' ')}` : 'none is late'));
+    tile('Due now', [number(going)], due >= 1000 ? `longest wait ${amount(due).join(' ')}` : 'no backlog'));
 }
 
 /* "Good" would be a lie: nobody has said so since. */
@@ -91,7 +91,7 @@ export function drawChart(pick) {
   chart.data.datasets.forEach((set, k) => { set.data = out.map(b => k ? -b[k] : b[k]); });
   chart.update();
   const b = out[pick === undefined ? out.length - 1 : pick], when = pick === undefined || pick === out.length - 1 ? `Last ${seconds < 60 ? `${seconds} s` : 'minute'}` : `${span((out.length - 1 - pick) * seconds * 1000)} ago`;
-  $('flow-read').textContent = `${when}: ${number(b[0])} accepted, ${number(b[1])} delivered, ${number(b[2])} put off, ${number(b[3])} failed, ${number(b[4])} in the queue`;
+  $('flow-read').textContent = `${when}: ${number(b[0])} accepted, ${number(b[1])} delivered, ${number(b[2])} deferred, ${number(b[3])} bounced, ${number(b[4])} in the queue`;
 }
 
 /* Least to most patient: within 5 min, 20 min, 3 h, longer. */
@@ -109,12 +109,12 @@ function outcomes(text) {
   if (!text) return h('span', { class: 'why' }, 'none yet');
   const good = [...text].filter(c => c === 'd').length;
   const pad = 50 - text.length;
-  return h('div', {}, h('span', {}, `${good} of ${text.length} delivered`), mini([['rest', pad > 0 ? pad : 0], ...[...text].map(c => [c, 1])], 50, `last outcomes: ${good} of ${text.length} delivered`));
+  return h('div', {}, h('span', {}, `${good} of ${text.length} delivered`), mini([['rest', pad > 0 ? pad : 0], ...[...text].map(c => [c, 1])], 50, `recent results: ${good} of ${text.length} delivered`));
 }
 
 export const stateTag = d => {
   const kind = { normal: 'ok', suspended: 'bad' }[d.state] || 'late';
-  const word = d.suspension ? 'suspended' : { normal: 'open', suspended: 'backing off', throttled: 'throttled', probe: 'trying', slow: 'recovering' }[d.state] || d.state;
+  const word = d.suspension ? 'suspended' : { normal: 'open', suspended: 'backing off', throttled: 'throttled', probe: 'probing', slow: 'recovering' }[d.state] || d.state;
   return h('span', { class: `tag ${d.suspension ? 'in' : kind}` }, word);
 };
 
@@ -148,7 +148,7 @@ function destinationRow(d) {
     h('td', { class: 'n', 'data-head': 'Waiting' }, number(waiting(d))),
     h('td', { 'data-head': 'Age' }, waiting(d) ? ageBar(d.destination) : h('span', { class: 'why' }, '–')),
     h('td', { 'data-head': 'Connections' }, h('span', {}, share), most ? mini([[d.connections >= most ? 'full' : 'used', Math.min(d.connections, most)], ['rest', Math.max(0, most - d.connections)]], most, `${share} connections`) : null),
-    h('td', { 'data-head': 'Last outcomes' }, outcomes(d.outcomes)),
+    h('td', { 'data-head': 'Recent results' }, outcomes(d.outcomes)),
     h('td', { 'data-head': 'State' }, stateTag(d)));
 }
 
@@ -157,10 +157,10 @@ function drawDestinations(list) {
   const total = list.length;
   $('dest-note').textContent = total > shown ? `the ${shown} busiest of ${number(total)}` : '';
   if (total === 0) {
-    replaceTable($('destinations'), h('div', { class: 'empty' }, h('p', {}, 'Nothing waits and nothing is on its way. Send something through:'), h('code', {}, 'postrider send test --to you@example.com')));
+    replaceTable($('destinations'), h('div', { class: 'empty' }, h('p', {}, 'The queue is empty. Send a test message:'), h('code', {}, 'postrider send test --to you@example.com')));
     return;
   }
-  replaceTable($('destinations'), table('dest cards', [['Destination, and why mail waits', 'c-name'], ['Waiting', 'n c-wait'], ['Age', 'c-age'], ['Connections', 'c-conn'], ['Last outcomes', 'c-last'], ['State', 'c-state']], list.slice(0, shown).map(destinationRow)));
+  replaceTable($('destinations'), table('dest cards', [['Destination and reason for delay', 'c-name'], ['Waiting', 'n c-wait'], ['Age', 'c-age'], ['Connections', 'c-conn'], ['Recent results', 'c-last'], ['State', 'c-state']], list.slice(0, shown).map(destinationRow)));
 }
 
 async function refreshShape() {
@@ -181,8 +181,8 @@ async function refreshFaults() {
   const { faults } = await call('/api/v1/sender-faults');
   const rows = faults.slice(0, 20).map(f => h('tr', {},
     h('td', { class: 'full' }, f.domain, h('p', { class: 'why' }, f.text), f.publish ? h('code', {}, f.publish) : null),
-    h('td', { class: 'n', 'data-head': 'Messages' }, number(f.messages)), h('td', { 'data-head': 'The last' }, moment(f.last))));
-  replaceTable($('faults'), rows.length ? table('cards', [['Sender, and what is wrong'], ['Messages', 'n'], ['The last']], rows) : '');
+    h('td', { class: 'n', 'data-head': 'Messages' }, number(f.messages)), h('td', { 'data-head': 'Last seen' }, moment(f.last))));
+  replaceTable($('faults'), rows.length ? table('cards', [['Sender and problem'], ['Messages', 'n'], ['Last seen']], rows) : '');
   $('faulty').hidden = rows.length === 0;
 }
 

@@ -21,7 +21,7 @@ function sourceRow(s) {
   h('td', { class: 'n short', 'data-head': 'Messages/h' }, number(s.per_hour)), h('td', { class: 'n', 'data-head': 'Bottleneck' }, boundOf(s) || '–'));
 }
 
-export const sourceTable = sources => table('cards', [['Source, and learned limits'], ['Connections', 'n'], ['Messages/h', 'n'], ['Bottleneck', 'n']], sources.map(sourceRow));
+export const sourceTable = sources => table('cards', [['Source and learned limits'], ['Connections', 'n'], ['Messages/h', 'n'], ['Bottleneck', 'n']], sources.map(sourceRow));
 
 export function sourcesOf({ sources = [] }) {
   const rest = sources.slice(FIRST_SOURCES);

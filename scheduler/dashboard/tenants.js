@@ -24,10 +24,10 @@ function pager(params, key, next) {
 /* ---- limits ---- */
 
 const limitFields = t => [
-  field('Connections', 'connections', t.connections, { inputmode: 'numeric', placeholder: 'like 20' }),
-  field('Rate', 'rate', t.rate, { placeholder: 'like 100/min' }), field('Quota', 'quota', t.quota, { placeholder: 'like 50000/d' }),
-  field('Reserve of the quota', 'quota_reserve', t.quota_reserve, { placeholder: 'like 10%' }),
-  group('Lifetime of mail', ...CLASSES.map(c => field(c, `lifetimes.${c}`, t.lifetimes?.[c], { placeholder: UNSET }))),
+  field('Connections', 'connections', t.connections, { inputmode: 'numeric', placeholder: 'e.g. 20' }),
+  field('Rate', 'rate', t.rate, { placeholder: 'e.g. 100/min' }), field('Quota', 'quota', t.quota, { placeholder: 'e.g. 50000/d' }),
+  field('Quota reserve', 'quota_reserve', t.quota_reserve, { placeholder: 'e.g. 10%' }),
+  group('Message lifetime', ...CLASSES.map(c => field(c, `lifetimes.${c}`, t.lifetimes?.[c], { placeholder: UNSET }))),
   group('Pool', ...CLASSES.map(c => field(c, `pools.${c}`, t.pools?.[c], { placeholder: UNSET })))];
 
 function limitBody(value) {
@@ -42,7 +42,7 @@ const editTenant = drawer('tenants', t => show(`Tenant ${t.name}`, originNote(t)
     $('drawer').close();
   }, limitFields(t), buttons(['Save', 'main'])),
   careful('Delete the tenant', 'Its domains with their keys, its credentials and its webhooks are deleted too. Its mail, events and suppressions stay, and a new tenant of the same name would see them.', async value => {
-    if (value('confirm') !== t.name) throw Object.assign(new Error('this is not its name'), { field: 'confirm' });
+    if (value('confirm') !== t.name) throw Object.assign(new Error('the name does not match'), { field: 'confirm' });
     await call(`${pathOf('tenants', t.name)}?cascade=true`, null, null, 'DELETE');
     location.hash = '#/tenants';
   }, field('Type its name to confirm', 'confirm', null, { wide: true }))));
@@ -61,8 +61,8 @@ const newTenant = () => show('New tenant', form(async value => {
   const domain = value('domains[0]'), url = value('webhooks[0]');
   showNew(await change('POST', '/api/v1/tenants', { name: value('name'), ...limitBody(value), credentials: [{}], domains: domain ? [domain] : [], webhooks: url ? [{ url }] : [] }));
 }, field('Name', 'name', null, { wide: true, required: true }),
-field('Sending domain (optional)', 'domains[0]', null, { wide: true, placeholder: 'like shop.example' }),
-field('URL of a webhook (optional)', 'webhooks[0]', null, { wide: true, inputmode: 'url', placeholder: 'like https://app.example.com/events' }),
+field('Sending domain (optional)', 'domains[0]', null, { wide: true, placeholder: 'e.g. shop.example' }),
+field('URL of a webhook (optional)', 'webhooks[0]', null, { wide: true, inputmode: 'url', placeholder: 'e.g. https://app.example.com/events' }),
 h('details', { class: 'whole' }, h('summary', {}, 'Limits'), h('div', { class: 'more' }, limitFields({}))), buttons(['Create', 'main'])));
 
 /* ---- the list ---- */
@@ -77,7 +77,7 @@ async function tenantList(params) {
   return [
     h('div', { class: 'panel' },
       rows.length ? table('cards three', [['Tenant'], ['Rate'], ['Quota'], ['Connections']], rows)
-        : h('p', { class: 'empty' }, cursor ? 'There are no more tenants.' : prefix ? `No tenant's name begins with ${prefix}.` : 'There is no tenant yet.'),
+        : h('p', { class: 'empty' }, cursor ? 'There are no more tenants.' : prefix ? `No tenant's name begins with ${prefix}.` : 'There are no tenants yet.'),
       pager(params, 'cursor', page.next)),
     domains.length > 0 && h('div', { class: 'panel' }, table('cards', [[found.next ? 'Sending domain (the first ten)' : 'Sending domain'], ['Tenant'], ['State']], domains))];
 }
@@ -91,8 +91,8 @@ const limitPanel = t => h('div', { class: 'panel' },
   originNote(t),
   facts([['Connections', t.connections || UNSET], ['Rate', t.rate || UNSET], ['Quota', t.quota || UNSET], ['Reserve', t.quota_reserve],
     ['Lifetimes', byClass(t.lifetimes)], ['Pools', byClass(t.pools)]]),
-  h('p', { class: 'pager' }, h('a', { href: `#/messages?${query({ tenant: t.name })}`, 'data-dest': 'messages' }, 'Its messages'),
-    h('a', { href: `#/deliverability?${query({ tenant: t.name })}`, 'data-dest': 'deliverability' }, 'Its deliverability')));
+  h('p', { class: 'pager' }, h('a', { href: `#/messages?${query({ tenant: t.name })}`, 'data-dest': 'messages' }, 'Messages'),
+    h('a', { href: `#/deliverability?${query({ tenant: t.name })}`, 'data-dest': 'deliverability' }, 'Deliverability')));
 
 function domainRow(d) {
   const found = finding => [...new Set(d.records.filter(r => r.finding === finding).map(purposeOf))].join(', ');
@@ -109,7 +109,7 @@ async function webhookRow(w) {
 const PARTS = [
   { kinds: 'domains', title: 'Sending domains', heads: ['Domain', 'State', 'DNS records'], row: domainRow, open: showDomain, add: addDomain, word: 'domain',
     none: 'None. A stored tenant sends only as its own verified domains.' },
-  { kinds: 'credentials', title: 'Credentials', heads: ['Label', 'Rights', 'ID'], row: c => [cell('Rights', rights(c)), cell('ID', h('code', {}, c.id))],
+  { kinds: 'credentials', title: 'Credentials', heads: ['Label', 'Permissions', 'ID'], row: c => [cell('Rights', rights(c)), cell('ID', h('code', {}, c.id))],
     open: showCredential, add: addCredential, word: 'credential', none: 'None. A credential is an HTTP token and an SMTP password.' },
   { kinds: 'webhooks', title: 'Webhooks', heads: ['Label', 'State', 'URL'], row: webhookRow, open: showWebhook, add: addWebhook, word: 'webhook',
     none: 'None. A webhook gets the events of this tenant.' }];

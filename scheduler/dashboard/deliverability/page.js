@@ -39,7 +39,7 @@ function askWhere(view) {
 function heading(view, answer) {
   const chips = Object.entries(view.scope).map(([d, name]) => h('li', { class: 'chip' }, `${DIMENSIONS[d]} `, h('b', {}, nameOf(d, name)),
     view.link({ [d]: null }, '×', { 'data-dest': `without ${d}`, 'aria-label': `Remove the filter ${d}` })));
-  return [answer?.sample_data && h('p', { class: 'sample' }, h('b', {}, 'Sample data.'), ' These figures are invented. Only a few of them have messages behind them.'),
+  return [answer?.sample_data && h('p', { class: 'sample' }, h('b', {}, 'Sample data.'), ' These figures are simulated. Only a few of them have messages behind them.'),
     h('div', { class: 'head title' }, h('h1', { tabindex: -1, 'data-dest': 'title' }, titleOf(view)),
       answer && h('p', { class: 'read' }, `${when(answer.from)} to ${view.range ? 'now' : when(answer.to)}, UTC`),
       view.switcher('Period', 'range', Object.entries(RANGES).map(([name, [text]]) => [name, text]), view.range,

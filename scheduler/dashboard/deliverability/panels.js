@@ -101,10 +101,10 @@ export const backoffsOf = async view => (await view.ask('stats/backoffs', { clas
 export function backoffList(view, backoffs) {
   const latest = [...backoffs].sort((a, b) => b.from - a.from).slice(0, 4);
   return latest.length > 0 && panel('backoffs', 'Back-offs', backoffs.length > latest.length && h('p', { class: 'read' }, `the latest ${latest.length} of ${number(backoffs.length)}`),
-    table('cards', [['For which mail, and why'], ['Began', 'n']], latest.map(b => {
+    table('cards', [['Scope and reason'], ['Started', 'n']], latest.map(b => {
       const scope = Object.keys(DIMENSIONS).filter(d => b[d]).map(d => [d, b[d]]);
       const refused = { ...Object.fromEntries(scope), events: 'deferred,bounced', during: `${b.from - 60}-${b.to}` };
       return h('tr', {}, h('td', { class: 'full' }, scope.map(([d, name]) => `${d} ${nameOf(d, name)}`).join(', '), note(b.reason)),
-        cell('Began', [view.link(refused, when(b.from)), note(b.to > now() - COUNTED_WITHIN_S ? h('span', { class: 'tag late' }, 'in force') : `for ${span((b.to - b.from) * 1000)}`)]));
+        cell('Started', [view.link(refused, when(b.from)), note(b.to > now() - COUNTED_WITHIN_S ? h('span', { class: 'tag late' }, 'in force') : `for ${span((b.to - b.from) * 1000)}`)]));
     })));
 }

@@ -47,7 +47,7 @@ function planChart(view, budget, sent) {
 function budgetRow(view, b, sent) {
   const series = seriesOf(b, sent), today = series ? series.delivered.at(-1) + series.bounced.at(-1) : 0, midnight = sent.times.at(-1);
   const behind = Math.floor((now() - b.start) / DAY) + 1 - b.day, provider = providerOf(b);
-  const [kind, word] = !b.day ? ['', 'not begun'] : b.paused ? ['bad', 'paused'] : behind > 0 ? ['late', `${plural(behind, 'day')} behind`] : ['ok', 'on plan'];
+  const [kind, word] = !b.day ? ['', 'not started'] : b.paused ? ['bad', 'paused'] : behind > 0 ? ['late', `${plural(behind, 'day')} behind`] : ['ok', 'on plan'];
   return h('tr', {}, h('td', { class: 'full' }, view.link({ provider }, nameOf('provider', provider), { class: 'name' }), b.paused && note(b.paused)),
     cell('Day', `${b.day} of ${b.plan.length}`),
     cell('Sent today', [view.link({ provider, events: 'delivered,bounced', during: `${midnight}-${midnight + DAY}` }, number(today)), ` of ${number(b.budget)}`]),

@@ -57,7 +57,7 @@ export async function heatMap(view) {
     h('div', { class: 'sideways' }, h('table', { class: 'heat', onkeydown: moveByArrows },
       h('thead', {}, h('tr', {}, h('th', { scope: 'col' }, 'Worst first'), columns.map(c => head(c, 'col')))),
       h('tbody', {}, rows.map(row => h('tr', {}, head(row, 'row'), columns.map(c => heatCell(view, rate, row, c))))))),
-    h('ul', { class: 'key' }, h('li', { class: 'normal' }, 'normal'), from('raised'), from('high'), h('li', { class: 'few' }, 'too few to judge'),
+    h('ul', { class: 'key' }, h('li', { class: 'normal' }, 'normal'), from('raised'), from('high'), h('li', { class: 'few' }, 'too little data'),
       h('li', { class: 'hint' }, 'Click a rate for its charts, or a count for its messages.')));
 }
 

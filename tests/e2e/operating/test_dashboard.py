@@ -142,7 +142,7 @@ def test_what_a_host_has_asked_for(overview, shared):
     shot(overview, "silence")
     overview.wait("document.querySelector('#strip').innerText.includes('source blocked')")
     open_.append(True)
-    overview.js("[...document.querySelectorAll('#drawer button')].find(b => b.innerText === 'Forget').focus()")
+    overview.js("[...document.querySelectorAll('#drawer button')].find(b => b.innerText === 'Clear').focus()")
     overview.key("Enter", "\r")
     overview.wait("!document.querySelector('#drawer').innerText.includes('rule microsoft-blocked')")
     shared.submit("v@strict.example")
@@ -189,7 +189,7 @@ def test_find_a_message(overview, busy):
     overview.key("Enter", "\r")
     overview.wait("document.querySelector('#drawer[open] .line li')")
     text = overview.text("#drawer")
-    assert "u0@campus.example" in text and "Received" in text and "Put off" in text
+    assert "u0@campus.example" in text and "Received" in text and "Deferred" in text
     shot(overview, "message")
     overview.key("Escape")
     overview.js("location.hash = '#/messages?domain=partner.example'")
@@ -328,7 +328,7 @@ def test_a_dead_scheduler_is_not_good(overview, shared):
     overview.wait("document.querySelector('#strip').innerText.includes('Good')")
     shared.processes["scheduler"].kill()
     overview.wait("document.querySelector('#strip').innerText.includes('No answer')")
-    assert "Good" not in overview.text("#strip") and "asks again by itself" in overview.text("#trouble")
+    assert "Good" not in overview.text("#strip") and "retries automatically" in overview.text("#trouble")
     shot(overview, "silent")
     shared.processes["scheduler"].start()
     shared.wait_ready()
