@@ -37,6 +37,7 @@ if grep -qsx VERSION_CODENAME=bookworm /etc/os-release; then
     bookworm=1
     TEST_ALL+=" dante-server" # Debian 13 has none; its tests are skipped there
 fi
+command -v npm >/dev/null || TEST_ALL+=" npm" # Debian's would conflict with a Node.js from elsewhere
 
 packages=ca-certificates build="" servers=""
 for set in "${@:-build}"; do

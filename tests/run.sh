@@ -145,7 +145,7 @@ lint() {
     check lint/structure "$python" tests/lint/structure.py build/release
     [ -n "$linters" ] || return
     check lint/selftest tests/lint/selftest.sh
-    for name in list clang-format clang-tidy ruff mypy shellcheck; do
+    for name in list clang-format clang-tidy ruff mypy shellcheck eslint prettier; do
         check "lint/$name" linter "$name"
     done
 }
@@ -176,6 +176,7 @@ threads() {
         if [ -n "$linters$want_threads" ]; then packages=test-all; else packages="test"; fi
         deploy/install-deps.sh $packages || { echo "0 passed, 1 failed, 0 skipped"; exit 1; }
         [ -z "$linters" ] || tests/lint/ruff.sh build/tools
+        [ -z "$linters" ] || tests/lint/javascript.sh build/tools
         if [ -n "$want_e2e" ] && [ -n "$all" ]; then
             tests/chart/tools.sh build/tools || echo "the tests that render the Helm chart are skipped"
             tests/exim.sh build/tools || echo "the tests with Exim are skipped"

@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 """new_code.py [--fix] [--build DIR] [--only LINTER] [FILE...]: runs the usual linters on files that old_files.txt does not name.
 
-C: clang-format and clang-tidy. Python: ruff, and mypy outside tests/. Shell: shellcheck. `list` checks old_files.txt itself.
+C: clang-format and clang-tidy. Python: ruff, and mypy outside tests/. Shell: shellcheck. JavaScript: ESLint and Prettier.
+`list` checks old_files.txt itself.
 Exit 0: no findings; 1: findings; 3: none, but a linter is not installed."""
 import argparse
 import json
@@ -13,7 +14,13 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 LIST = "tests/lint/old_files.txt"
-LINTERS = ["list", "clang-format", "clang-tidy", "ruff", "mypy", "shellcheck"]
+# These existed in 0.2.0 too. The list was made without JavaScript, and it may not grow.
+OLD_SCRIPTS = ["tests/chart/types.mjs",
+               *(f"scheduler/dashboard/{name}.js" for name in ("app", "base", "cluster", "destination", "messages", "overview"))]
+SUFFIXES = {"clang-format": (".c", ".h"), "clang-tidy": (".c", ".h"), "ruff": (".py",), "mypy": (".py",), "shellcheck": (".sh",),
+            "eslint": (".js", ".mjs"), "prettier": (".js", ".mjs")}
+LINTERS = ["list", *SUFFIXES]
+HERE = os.path.dirname(os.path.abspath(__file__))
 MYPY = ["--disallow-untyped-defs", "--ignore-missing-imports", "--follow-imports=silent", "--cache-dir=/dev/null"]
 
 
@@ -23,13 +30,13 @@ def git(*args: str) -> str:
 
 def old_files() -> list[str]:
     with open(LIST, encoding="utf-8") as f:
-        return [line.strip() for line in f if not line.startswith("#")]
+        return [line.strip() for line in f if not line.startswith("#")] + OLD_SCRIPTS
 
 
 def new_files() -> list[str]:
     found = set()
     for folder, folders, names in os.walk("."):
-        folders[:] = [d for d in folders if d not in (".git", "build", "corpus", "out")]
+        folders[:] = [d for d in folders if d not in (".git", "build", "corpus", "node_modules", "out")]
         found |= {os.path.normpath(os.path.join(folder, name)) for name in names}
     return sorted(found - set(old_files()))
 
@@ -69,8 +76,7 @@ def lint(linter: str, files: list[str], args: argparse.Namespace) -> bool | None
     """None: it is not installed."""
     if linter == "list":
         return list_is_sound()
-    suffixes = {"clang-format": (".c", ".h"), "clang-tidy": (".c", ".h"), "ruff": ".py", "mypy": ".py", "shellcheck": ".sh"}[linter]
-    names = [f for f in files if f.endswith(suffixes) and not (linter == "mypy" and f.startswith("tests/"))]
+    names = [f for f in files if f.endswith(SUFFIXES[linter]) and not (linter == "mypy" and f.startswith("tests/"))]
     program = shutil.which(linter, path=f"build/tools:{os.environ['PATH']}")
     if program is None:
         return None
@@ -79,14 +85,16 @@ def lint(linter: str, files: list[str], args: argparse.Namespace) -> bool | None
     if linter == "clang-tidy":
         return tidy(program, args.build, names)
     options = {"clang-format": ["-i"] if args.fix else ["--dry-run", "--Werror"],
-               "ruff": ["check", "--no-cache", "--config", os.path.join(os.path.dirname(__file__), "ruff.toml")],
+               "ruff": ["check", "--no-cache", "--config", f"{HERE}/ruff.toml"],
+               "eslint": ["--config", f"{HERE}/eslint.config.mjs", "--max-warnings=0"],
+               "prettier": ["--config", f"{HERE}/prettier.json", "--write" if args.fix else "--check"],
                "mypy": MYPY, "shellcheck": []}
     return passes(program, *options[linter], *names)
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--fix", action="store_true", help="format the C files")
+    parser.add_argument("--fix", action="store_true", help="format the C and JavaScript files")
     parser.add_argument("--build", default="build/dev", help="a build with its generated headers, for clang-tidy (default: %(default)s)")
     parser.add_argument("--only", choices=LINTERS, help="one linter")
     parser.add_argument("--root", default=os.path.join(os.path.dirname(__file__), "..", ".."), help="the top of the tree")
