@@ -6,15 +6,24 @@ import { buttons, check, choice, copyable, field, form } from './forms.js';
 export const CLASSES = ['transactional', 'normal', 'bulk'];
 const TONES = { verified: 'ok', good: 'ok', ok: 'ok', pending: 'late', behind: 'late', paused: 'late', broken: 'bad', failing: 'bad', wrong: 'bad', missing: 'late', no_event_log: 'bad' };
 const PURPOSES = { dkim: 'DKIM key', return_path: 'Return path', spf: 'SPF', dmarc: 'DMARC' };
-const DOMAIN_STATES = { pending: 'The tenant can send as this domain once the required records are published.',
-  verified: 'The tenant can send as this domain.', broken: 'A required record is missing or has changed: publish it again.' };
+const DOMAIN_STATES = {
+  pending: 'The tenant can send as this domain once the required records are published.',
+  verified: 'The tenant can send as this domain.',
+  broken: 'A required record is missing or has changed: publish it again.',
+};
 
 export const purposeOf = r => PURPOSES[r.purpose] || r.purpose;
 export const tag = word => h('span', { class: `tag ${TONES[word] || ''}` }, word.replaceAll('_', ' '));
 export const pathOf = (kinds, name) => `/api/v1/${kinds}/${name.split('/').map(encodeURIComponent).join('/')}`;
 export const nameOf = o => o.id ?? o.name;
-export const origin = o => o.read_only ? `Read-only: it is defined in ${o.defined_in || 'the configuration'}.`
-  : o.shadowed_by ? `Overridden by the configuration: ${o.shadowed_by}.` : o.applied_by ? `The next "postrider apply" of the set ${o.applied_by} undoes changes that are made here.` : '';
+export const origin = o =>
+  o.read_only
+    ? `Read-only: it is defined in ${o.defined_in || 'the configuration'}.`
+    : o.shadowed_by
+      ? `Overridden by the configuration: ${o.shadowed_by}.`
+      : o.applied_by
+        ? `The next "postrider apply" of the set ${o.applied_by} undoes changes that are made here.`
+        : '';
 export const originNote = o => origin(o) && h('p', { class: 'why origin' }, origin(o));
 
 export async function change(method, path, body) {
@@ -30,93 +39,200 @@ export function show(title, ...content) {
 }
 
 /* Asks for the object again, so that an edit begins from its present revision. */
-export const drawer = (kinds, draw) => name => call(pathOf(kinds, name)).then(draw).catch(e => show(name, h('p', {}, e.message)));
+export const drawer = (kinds, draw) => name =>
+  call(pathOf(kinds, name))
+    .then(draw)
+    .catch(e => show(name, h('p', {}, e.message)));
 
 /* For what cannot be undone. */
-export const careful = (title, warning, work, ...fields) => h('details', { class: 'limits' }, h('summary', {}, title),
-  form(work, h('p', { class: 'whole' }, warning), fields, buttons([title, 'danger'])));
+export const careful = (title, warning, work, ...fields) =>
+  h('details', { class: 'limits' }, h('summary', {}, title), form(work, h('p', { class: 'whole' }, warning), fields, buttons([title, 'danger'])));
 
-const deletion = (kinds, o, title, warning) => careful(title, warning, async () => {
-  await change('DELETE', pathOf(kinds, nameOf(o)));
-  $('drawer').close();
-});
+const deletion = (kinds, o, title, warning) =>
+  careful(title, warning, async () => {
+    await change('DELETE', pathOf(kinds, nameOf(o)));
+    $('drawer').close();
+  });
 
 export const ONCE = 'Copy it now: it is shown only once.';
-export const credentialSecret = c => facts([['Secret', copyable(c.secret, 'the credential\'s secret')], ['Use', `As an HTTP token, or as the SMTP password of the login ${c.id}`]]);
-export const webhookSecret = w => facts([['URL', w.url], ['Secret', copyable(w.secret, 'the webhook\'s secret')], ['Use', 'The receiver checks signatures with it']]);
+export const credentialSecret = c =>
+  facts([
+    ['Secret', copyable(c.secret, "the credential's secret")],
+    ['Use', `As an HTTP token, or as the SMTP password of the login ${c.id}`],
+  ]);
+export const webhookSecret = w =>
+  facts([
+    ['URL', w.url],
+    ['Secret', copyable(w.secret, "the webhook's secret")],
+    ['Use', 'The receiver checks signatures with it'],
+  ]);
 const showSecret = (title, secret) => show(title, h('p', { class: 'fact' }, ONCE), secret);
 
 /* ---- sending domains ---- */
 
-export const records = d => h('ul', { class: 'records' }, d.records.map(r => h('li', {},
-  h('p', {}, h('b', {}, purposeOf(r)), ` ${r.type}, ${r.required ? 'required' : 'recommended'} `, tag(r.finding)),
-  r.problem && h('p', { class: 'why' }, r.problem),
-  facts([['Name', copyable(r.name, `the name of the ${r.purpose} record`)], ['Value', copyable(r.value, `the value of the ${r.purpose} record`)]]))));
+export const records = d =>
+  h(
+    'ul',
+    { class: 'records' },
+    d.records.map(r =>
+      h(
+        'li',
+        {},
+        h('p', {}, h('b', {}, purposeOf(r)), ` ${r.type}, ${r.required ? 'required' : 'recommended'} `, tag(r.finding)),
+        r.problem && h('p', { class: 'why' }, r.problem),
+        facts([
+          ['Name', copyable(r.name, `the name of the ${r.purpose} record`)],
+          ['Value', copyable(r.value, `the value of the ${r.purpose} record`)],
+        ]),
+      ),
+    ),
+  );
 
 function drawDomain(d, news) {
-  const act = form(async (value, action) => {
-    const after = await change('POST', `${pathOf('domains', d.name)}/${action}`, {});
-    drawDomain(after, action === 'verify' ? `Checked at ${moment(Date.now())}.` : 'The next key signs once its record is published.');
-  }, buttons(['Verify now', 'main', 'verify'], ['Rotate the key', '', 'rotate']));
+  const act = form(
+    async (value, action) => {
+      const after = await change('POST', `${pathOf('domains', d.name)}/${action}`, {});
+      drawDomain(after, action === 'verify' ? `Checked at ${moment(Date.now())}.` : 'The next key signs once its record is published.');
+    },
+    buttons(['Verify now', 'main', 'verify'], ['Rotate the key', '', 'rotate']),
+  );
   act.querySelector('.said').textContent = news || '';
-  show(d.name, d.state && h('p', { class: 'fact' }, DOMAIN_STATES[d.state]), originNote(d),
-    facts([['State', d.state && tag(d.state)], ['Unicode', d.unicode_name], ['Tenant', d.tenant], ['Return path', d.return_path],
-      ...d.keys.map(k => [`Key ${k.selector}`, k.since_ms ? `${k.state} since ${moment(k.since_ms)}` : k.state])]),
-    ...d.read_only ? [] : [act, h('h3', {}, 'DNS records'), records(d),
-      deletion('domains', d, 'Delete the domain', 'Its keys are lost, and the tenant can no longer send as this domain.')]);
+  show(
+    d.name,
+    d.state && h('p', { class: 'fact' }, DOMAIN_STATES[d.state]),
+    originNote(d),
+    facts([
+      ['State', d.state && tag(d.state)],
+      ['Unicode', d.unicode_name],
+      ['Tenant', d.tenant],
+      ['Return path', d.return_path],
+      ...d.keys.map(k => [`Key ${k.selector}`, k.since_ms ? `${k.state} since ${moment(k.since_ms)}` : k.state]),
+    ]),
+    ...(d.read_only ? [] : [act, h('h3', {}, 'DNS records'), records(d), deletion('domains', d, 'Delete the domain', 'Its keys are lost, and the tenant can no longer send as this domain.')]),
+  );
   if (news) act.querySelector('button').focus();
 }
 export const showDomain = drawer('domains', drawDomain);
 
-export const addDomain = tenant => show('New sending domain', form(async value => drawDomain(await change('POST', '/api/v1/domains', { tenant, name: value('name') })),
-  field('Domain', 'name', null, { wide: true, required: true, placeholder: 'e.g. shop.example' }), buttons(['Add', 'main'])));
+export const addDomain = tenant =>
+  show(
+    'New sending domain',
+    form(
+      async value => drawDomain(await change('POST', '/api/v1/domains', { tenant, name: value('name') })),
+      field('Domain', 'name', null, { wide: true, required: true, placeholder: 'e.g. shop.example' }),
+      buttons(['Add', 'main']),
+    ),
+  );
 
 /* ---- credentials ---- */
 
-const credentialFields = c => [choice('Mail class', 'class', c.class || '', [['', 'set by the sender'], ...CLASSES.map(k => [k, k])]),
-  check('May send mail', 'may_send', c.may_send), check('May use the admin API for its tenant', 'may_manage', c.may_manage)];
+const credentialFields = c => [
+  choice('Mail class', 'class', c.class || '', [['', 'set by the sender'], ...CLASSES.map(k => [k, k])]),
+  check('May send mail', 'may_send', c.may_send),
+  check('May use the admin API for its tenant', 'may_manage', c.may_manage),
+];
 const credentialBody = value => ({ class: value('class'), may_send: value('may_send'), may_manage: value('may_manage') });
 export const rights = c => [c.may_send && `sends${c.class ? ` ${c.class} mail` : ''}`, c.may_manage && 'manages'].filter(Boolean).join(', ') || 'none';
 
 export const showCredential = drawer('credentials', c => {
-  const patch = body => change('PATCH', pathOf('credentials', c.id), { ...body, revision: c.revision }), title = `Credential ${c.label || c.id}`;
-  show(title, originNote(c), facts([['ID', c.id], ['Tenant', c.tenant], ['Permissions', rights(c)], ['Created', c.created_ms && moment(c.created_ms)]]),
-    ...c.read_only ? [] : [
-      form(async value => { await patch(credentialBody(value)); $('drawer').close(); }, credentialFields(c), buttons(['Save', 'main'])),
-      careful('Replace the secret', 'The current secret stops working at once.', async () => showSecret(title, credentialSecret(await patch({ new_secret: true })))),
-      deletion('credentials', c, 'Delete the credential', 'Its secret stops working at once.')]);
+  const patch = body => change('PATCH', pathOf('credentials', c.id), { ...body, revision: c.revision }),
+    title = `Credential ${c.label || c.id}`;
+  show(
+    title,
+    originNote(c),
+    facts([
+      ['ID', c.id],
+      ['Tenant', c.tenant],
+      ['Permissions', rights(c)],
+      ['Created', c.created_ms && moment(c.created_ms)],
+    ]),
+    ...(c.read_only
+      ? []
+      : [
+          form(
+            async value => {
+              await patch(credentialBody(value));
+              $('drawer').close();
+            },
+            credentialFields(c),
+            buttons(['Save', 'main']),
+          ),
+          careful('Replace the secret', 'The current secret stops working at once.', async () => showSecret(title, credentialSecret(await patch({ new_secret: true })))),
+          deletion('credentials', c, 'Delete the credential', 'Its secret stops working at once.'),
+        ]),
+  );
 });
 
-export const addCredential = tenant => show('New credential', form(async value => {
-  const c = await change('POST', '/api/v1/credentials', { tenant, label: value('label'), ...credentialBody(value) });
-  showSecret(`Credential ${c.label}`, credentialSecret(c));
-}, field('Label', 'label', null, { required: true, placeholder: 'e.g. newsletter' }), credentialFields({ may_send: true, may_manage: true }), buttons(['Add', 'main'])));
+export const addCredential = tenant =>
+  show(
+    'New credential',
+    form(
+      async value => {
+        const c = await change('POST', '/api/v1/credentials', { tenant, label: value('label'), ...credentialBody(value) });
+        showSecret(`Credential ${c.label}`, credentialSecret(c));
+      },
+      field('Label', 'label', null, { required: true, placeholder: 'e.g. newsletter' }),
+      credentialFields({ may_send: true, may_manage: true }),
+      buttons(['Add', 'main']),
+    ),
+  );
 
 /* ---- webhooks ---- */
 
-const webhookFields = w => [field('URL', 'url', w.url, { wide: true, required: true, inputmode: 'url', placeholder: 'e.g. https://app.example.com/events' }),
-  field('Event types', 'kinds', w.kinds.join(', '), { wide: true, placeholder: 'all, or e.g. bounced, complained' })];
+const webhookFields = w => [
+  field('URL', 'url', w.url, { wide: true, required: true, inputmode: 'url', placeholder: 'e.g. https://app.example.com/events' }),
+  field('Event types', 'kinds', w.kinds.join(', '), { wide: true, placeholder: 'all, or e.g. bounced, complained' }),
+];
 const webhookBody = value => ({ url: value('url'), kinds: (value('kinds') || '').split(/[\s,]+/).filter(Boolean) });
 
 /* null: it is a consumer of the configuration. */
-export const statusOf = async w => w.read_only ? null : call(`${pathOf('webhooks', w.name)}/status`).catch(() => ({ state: 'unknown' }));
+export const statusOf = async w => (w.read_only ? null : call(`${pathOf('webhooks', w.name)}/status`).catch(() => ({ state: 'unknown' })));
 
 export const showWebhook = drawer('webhooks', async w => {
-  const s = await statusOf(w), title = `Webhook ${w.name}`;
+  const s = await statusOf(w),
+    title = `Webhook ${w.name}`;
   const patch = body => change('PATCH', pathOf('webhooks', w.name), { ...body, revision: w.revision });
-  show(title, originNote(w), ...w.read_only ? [facts([['URL', w.url]])] : [
-    facts([['State', tag(s.state)], s.lag_ms && ['Behind by', span(s.lag_ms)], ['Last success', s.success_ms ? ago(s.success_ms) : 'none known'],
-      s.failure_ms && ['Last failure', `${ago(s.failure_ms)}: ${s.error}`], s.dropped_ms && ['Dropped events', `${number(s.dropped)}, last ${ago(s.dropped_ms)}`]]),
-    form(async value => {
-      await patch({ ...webhookBody(value), paused: value('paused'), ...w.has_previous_secret && !value('previous_secret') && { previous_secret: null } });
-      $('drawer').close();
-    }, webhookFields(w), check('Paused: events wait', 'paused', w.paused),
-    w.has_previous_secret ? check('Also sign with the previous secret', 'previous_secret', true) : [], buttons(['Save', 'main'])),
-    careful('Replace the secret', 'Requests are then signed with both secrets, until you turn the previous one off here.', async () => showSecret(title, webhookSecret(await patch({ new_secret: true })))),
-    deletion('webhooks', w, 'Delete the webhook', 'Pending events will not be sent.')]);
+  show(
+    title,
+    originNote(w),
+    ...(w.read_only
+      ? [facts([['URL', w.url]])]
+      : [
+          facts([
+            ['State', tag(s.state)],
+            s.lag_ms && ['Behind by', span(s.lag_ms)],
+            ['Last success', s.success_ms ? ago(s.success_ms) : 'none known'],
+            s.failure_ms && ['Last failure', `${ago(s.failure_ms)}: ${s.error}`],
+            s.dropped_ms && ['Dropped events', `${number(s.dropped)}, last ${ago(s.dropped_ms)}`],
+          ]),
+          form(
+            async value => {
+              await patch({ ...webhookBody(value), paused: value('paused'), ...(w.has_previous_secret && !value('previous_secret') && { previous_secret: null }) });
+              $('drawer').close();
+            },
+            webhookFields(w),
+            check('Paused: events wait', 'paused', w.paused),
+            w.has_previous_secret ? check('Also sign with the previous secret', 'previous_secret', true) : [],
+            buttons(['Save', 'main']),
+          ),
+          careful('Replace the secret', 'Requests are then signed with both secrets, until you turn the previous one off here.', async () =>
+            showSecret(title, webhookSecret(await patch({ new_secret: true }))),
+          ),
+          deletion('webhooks', w, 'Delete the webhook', 'Pending events will not be sent.'),
+        ]),
+  );
 });
 
-export const addWebhook = tenant => show('New webhook', form(async value => {
-  const w = await change('POST', '/api/v1/webhooks', { tenant, label: value('label'), ...webhookBody(value) });
-  showSecret(`Webhook ${w.name}`, webhookSecret(w));
-}, field('Label', 'label', null, { placeholder: 'default' }), webhookFields({ kinds: [] }), buttons(['Add', 'main'])));
+export const addWebhook = tenant =>
+  show(
+    'New webhook',
+    form(
+      async value => {
+        const w = await change('POST', '/api/v1/webhooks', { tenant, label: value('label'), ...webhookBody(value) });
+        showSecret(`Webhook ${w.name}`, webhookSecret(w));
+      },
+      field('Label', 'label', null, { placeholder: 'default' }),
+      webhookFields({ kinds: [] }),
+      buttons(['Add', 'main']),
+    ),
+  );

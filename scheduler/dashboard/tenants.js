@@ -1,8 +1,29 @@
 /* Tenants: the list, one tenant with all that it has, a new one. */
 import { $, call, facts, h, replaceTable, span, table } from './base.js';
 import { buttons, field, form, group } from './forms.js';
-import { addCredential, addDomain, addWebhook, careful, change, CLASSES, credentialSecret, drawer, nameOf, originNote, pathOf, purposeOf, records, rights,
-  show, showCredential, showDomain, showWebhook, statusOf, tag, webhookSecret } from './objects.js';
+import {
+  addCredential,
+  addDomain,
+  addWebhook,
+  careful,
+  change,
+  CLASSES,
+  credentialSecret,
+  drawer,
+  nameOf,
+  originNote,
+  pathOf,
+  purposeOf,
+  records,
+  rights,
+  show,
+  showCredential,
+  showDomain,
+  showWebhook,
+  statusOf,
+  tag,
+  webhookSecret,
+} from './objects.js';
 
 const PAGE = 50;
 const UNSET = 'default'; /* not "no limit": the entry "*" of the configuration may set one */
@@ -25,101 +46,230 @@ function pager(params, key, next) {
 
 const limitFields = t => [
   field('Connections', 'connections', t.connections, { inputmode: 'numeric', placeholder: 'e.g. 20' }),
-  field('Rate', 'rate', t.rate, { placeholder: 'e.g. 100/min' }), field('Quota', 'quota', t.quota, { placeholder: 'e.g. 50000/d' }),
+  field('Rate', 'rate', t.rate, { placeholder: 'e.g. 100/min' }),
+  field('Quota', 'quota', t.quota, { placeholder: 'e.g. 50000/d' }),
   field('Quota reserve', 'quota_reserve', t.quota_reserve, { placeholder: 'e.g. 10%' }),
   group('Message lifetime', ...CLASSES.map(c => field(c, `lifetimes.${c}`, t.lifetimes?.[c], { placeholder: UNSET }))),
-  group('Pool', ...CLASSES.map(c => field(c, `pools.${c}`, t.pools?.[c], { placeholder: UNSET })))];
+  group('Pool', ...CLASSES.map(c => field(c, `pools.${c}`, t.pools?.[c], { placeholder: UNSET }))),
+];
 
 function limitBody(value) {
-  const byClass = name => Object.fromEntries(CLASSES.map(c => [c, value(`${name}.${c}`)])), connections = value('connections');
-  return { connections: /^\d+$/.test(connections) ? Number(connections) : connections, rate: value('rate'), quota: value('quota'),
-    quota_reserve: value('quota_reserve'), lifetimes: byClass('lifetimes'), pools: byClass('pools') };
+  const byClass = name => Object.fromEntries(CLASSES.map(c => [c, value(`${name}.${c}`)])),
+    connections = value('connections');
+  return {
+    connections: /^\d+$/.test(connections) ? Number(connections) : connections,
+    rate: value('rate'),
+    quota: value('quota'),
+    quota_reserve: value('quota_reserve'),
+    lifetimes: byClass('lifetimes'),
+    pools: byClass('pools'),
+  };
 }
 
-const editTenant = drawer('tenants', t => show(`Tenant ${t.name}`, originNote(t),
-  form(async value => {
-    await change('PATCH', pathOf('tenants', t.name), { ...limitBody(value), revision: t.revision });
-    $('drawer').close();
-  }, limitFields(t), buttons(['Save', 'main'])),
-  careful('Delete the tenant', 'Its domains with their keys, its credentials and its webhooks are deleted too. Its mail, events and suppressions stay, and a new tenant of the same name would see them.', async value => {
-    if (value('confirm') !== t.name) throw Object.assign(new Error('the name does not match'), { field: 'confirm' });
-    await call(`${pathOf('tenants', t.name)}?cascade=true`, null, null, 'DELETE');
-    location.hash = '#/tenants';
-  }, field('Type its name to confirm', 'confirm', null, { wide: true }))));
+const editTenant = drawer('tenants', t =>
+  show(
+    `Tenant ${t.name}`,
+    originNote(t),
+    form(
+      async value => {
+        await change('PATCH', pathOf('tenants', t.name), { ...limitBody(value), revision: t.revision });
+        $('drawer').close();
+      },
+      limitFields(t),
+      buttons(['Save', 'main']),
+    ),
+    careful(
+      'Delete the tenant',
+      'Its domains with their keys, its credentials and its webhooks are deleted too. Its mail, events and suppressions stay, and a new tenant of the same name would see them.',
+      async value => {
+        if (value('confirm') !== t.name) throw Object.assign(new Error('the name does not match'), { field: 'confirm' });
+        await call(`${pathOf('tenants', t.name)}?cascade=true`, null, null, 'DELETE');
+        location.hash = '#/tenants';
+      },
+      field('Type its name to confirm', 'confirm', null, { wide: true }),
+    ),
+  ),
+);
 
 /* ---- a new tenant ---- */
 
 function showNew(t) {
-  show(`Tenant ${t.name}`, h('p', { class: 'fact' }, 'Copy the secrets now: they are shown only once.'),
+  show(
+    `Tenant ${t.name}`,
+    h('p', { class: 'fact' }, 'Copy the secrets now: they are shown only once.'),
     t.credentials.flatMap(c => [h('h3', {}, 'Credential'), credentialSecret(c)]),
     t.webhooks.flatMap(w => [h('h3', {}, 'Webhook'), webhookSecret(w)]),
     t.domains.flatMap(d => [h('h3', {}, `DNS records to publish for ${d.name}`), records(d)]),
-    h('p', { class: 'pager' }, h('a', { href: place({ name: t.name }) }, 'Go to the tenant')));
+    h('p', { class: 'pager' }, h('a', { href: place({ name: t.name }) }, 'Go to the tenant')),
+  );
 }
 
-const newTenant = () => show('New tenant', form(async value => {
-  const domain = value('domains[0]'), url = value('webhooks[0]');
-  showNew(await change('POST', '/api/v1/tenants', { name: value('name'), ...limitBody(value), credentials: [{}], domains: domain ? [domain] : [], webhooks: url ? [{ url }] : [] }));
-}, field('Name', 'name', null, { wide: true, required: true }),
-field('Sending domain (optional)', 'domains[0]', null, { wide: true, placeholder: 'e.g. shop.example' }),
-field('URL of a webhook (optional)', 'webhooks[0]', null, { wide: true, inputmode: 'url', placeholder: 'e.g. https://app.example.com/events' }),
-h('details', { class: 'whole' }, h('summary', {}, 'Limits'), h('div', { class: 'more' }, limitFields({}))), buttons(['Create', 'main'])));
+const newTenant = () =>
+  show(
+    'New tenant',
+    form(
+      async value => {
+        const domain = value('domains[0]'),
+          url = value('webhooks[0]');
+        showNew(await change('POST', '/api/v1/tenants', { name: value('name'), ...limitBody(value), credentials: [{}], domains: domain ? [domain] : [], webhooks: url ? [{ url }] : [] }));
+      },
+      field('Name', 'name', null, { wide: true, required: true }),
+      field('Sending domain (optional)', 'domains[0]', null, { wide: true, placeholder: 'e.g. shop.example' }),
+      field('URL of a webhook (optional)', 'webhooks[0]', null, { wide: true, inputmode: 'url', placeholder: 'e.g. https://app.example.com/events' }),
+      h('details', { class: 'whole' }, h('summary', {}, 'Limits'), h('div', { class: 'more' }, limitFields({}))),
+      buttons(['Create', 'main']),
+    ),
+  );
 
 /* ---- the list ---- */
 
 async function tenantList(params) {
-  const prefix = params.get('q'), cursor = params.get('cursor');
+  const prefix = params.get('q'),
+    cursor = params.get('cursor');
   const [page, found] = await Promise.all([list('tenants', { prefix, cursor }), prefix && !cursor && list('domains', { prefix: prefix.toLowerCase(), limit: 10 })]);
-  const rows = page.tenants.map(t => h('tr', {}, h('td', { class: 'full' }, tenantLink(t.name, `tenant ${t.name}`), fromFile(t)),
-    cell('Rate', t.rate || '–'), cell('Quota', t.quota || '–'), cell('Connections', t.connections || '–')));
-  const domains = (found?.domains || []).map(d => h('tr', {}, h('td', { class: 'full' }, action(d.name, `domain ${d.name}`, () => showDomain(d.name), LINK), fromFile(d)),
-    cell('Tenant', d.tenant ? tenantLink(d.tenant, `owner ${d.name}`) : '–'), cell('State', d.state ? tag(d.state) : '–')));
+  const rows = page.tenants.map(t =>
+    h('tr', {}, h('td', { class: 'full' }, tenantLink(t.name, `tenant ${t.name}`), fromFile(t)), cell('Rate', t.rate || '–'), cell('Quota', t.quota || '–'), cell('Connections', t.connections || '–')),
+  );
+  const domains = (found?.domains || []).map(d =>
+    h(
+      'tr',
+      {},
+      h(
+        'td',
+        { class: 'full' },
+        action(d.name, `domain ${d.name}`, () => showDomain(d.name), LINK),
+        fromFile(d),
+      ),
+      cell('Tenant', d.tenant ? tenantLink(d.tenant, `owner ${d.name}`) : '–'),
+      cell('State', d.state ? tag(d.state) : '–'),
+    ),
+  );
   return [
-    h('div', { class: 'panel' },
-      rows.length ? table('cards three', [['Tenant'], ['Rate'], ['Quota'], ['Connections']], rows)
+    h(
+      'div',
+      { class: 'panel' },
+      rows.length
+        ? table('cards three', [['Tenant'], ['Rate'], ['Quota'], ['Connections']], rows)
         : h('p', { class: 'empty' }, cursor ? 'There are no more tenants.' : prefix ? `No tenant's name begins with ${prefix}.` : 'There are no tenants yet.'),
-      pager(params, 'cursor', page.next)),
-    domains.length > 0 && h('div', { class: 'panel' }, table('cards', [[found.next ? 'Sending domain (the first ten)' : 'Sending domain'], ['Tenant'], ['State']], domains))];
+      pager(params, 'cursor', page.next),
+    ),
+    domains.length > 0 && h('div', { class: 'panel' }, table('cards', [[found.next ? 'Sending domain (the first ten)' : 'Sending domain'], ['Tenant'], ['State']], domains)),
+  ];
 }
 
 /* ---- one tenant ---- */
 
-const byClass = values => CLASSES.filter(c => values[c]).map(c => `${c} ${values[c]}`).join(', ') || UNSET;
+const byClass = values =>
+  CLASSES.filter(c => values[c])
+    .map(c => `${c} ${values[c]}`)
+    .join(', ') || UNSET;
 
-const limitPanel = t => h('div', { class: 'panel' },
-  h('div', { class: 'head' }, h('h2', {}, `Tenant ${t.name}`), t.read_only ? tag('read-only') : action('Edit…', 'edit', () => editTenant(t.name))),
-  originNote(t),
-  facts([['Connections', t.connections || UNSET], ['Rate', t.rate || UNSET], ['Quota', t.quota || UNSET], ['Reserve', t.quota_reserve],
-    ['Lifetimes', byClass(t.lifetimes)], ['Pools', byClass(t.pools)]]),
-  h('p', { class: 'pager' }, h('a', { href: `#/messages?${query({ tenant: t.name })}`, 'data-dest': 'messages' }, 'Messages'),
-    h('a', { href: `#/deliverability?${query({ tenant: t.name })}`, 'data-dest': 'deliverability' }, 'Deliverability')));
+const limitPanel = t =>
+  h(
+    'div',
+    { class: 'panel' },
+    h('div', { class: 'head' }, h('h2', {}, `Tenant ${t.name}`), t.read_only ? tag('read-only') : action('Edit…', 'edit', () => editTenant(t.name))),
+    originNote(t),
+    facts([
+      ['Connections', t.connections || UNSET],
+      ['Rate', t.rate || UNSET],
+      ['Quota', t.quota || UNSET],
+      ['Reserve', t.quota_reserve],
+      ['Lifetimes', byClass(t.lifetimes)],
+      ['Pools', byClass(t.pools)],
+    ]),
+    h(
+      'p',
+      { class: 'pager' },
+      h('a', { href: `#/messages?${query({ tenant: t.name })}`, 'data-dest': 'messages' }, 'Messages'),
+      h('a', { href: `#/deliverability?${query({ tenant: t.name })}`, 'data-dest': 'deliverability' }, 'Deliverability'),
+    ),
+  );
 
 function domainRow(d) {
   const found = finding => [...new Set(d.records.filter(r => r.finding === finding).map(purposeOf))].join(', ');
-  const faults = ['wrong', 'missing'].filter(found).map(finding => `${finding}: ${found(finding)}`).join('; ');
+  const faults = ['wrong', 'missing']
+    .filter(found)
+    .map(finding => `${finding}: ${found(finding)}`)
+    .join('; ');
   const otherwise = d.read_only ? '–' : d.records.every(r => r.finding === 'good') ? 'all good' : 'not all checked yet';
   return [cell('State', d.state ? tag(d.state) : '–'), h('td', { class: 'full', 'data-head': 'DNS records' }, faults || otherwise)];
 }
 
 async function webhookRow(w) {
-  const s = await statusOf(w), why = s && [s.lag_ms && `${span(s.lag_ms)} behind`, s.state === 'failing' && s.error].filter(Boolean).join(': ');
+  const s = await statusOf(w),
+    why = s && [s.lag_ms && `${span(s.lag_ms)} behind`, s.state === 'failing' && s.error].filter(Boolean).join(': ');
   return [h('td', { 'data-head': 'State' }, s ? tag(s.state) : '–', why && h('p', { class: 'why' }, why)), h('td', { class: 'full', 'data-head': 'URL' }, w.url)];
 }
 
 const PARTS = [
-  { kinds: 'domains', title: 'Sending domains', heads: ['Domain', 'State', 'DNS records'], row: domainRow, open: showDomain, add: addDomain, word: 'domain',
-    none: 'None. A stored tenant sends only as its own verified domains.' },
-  { kinds: 'credentials', title: 'Credentials', heads: ['Label', 'Permissions', 'ID'], row: c => [cell('Rights', rights(c)), cell('ID', h('code', {}, c.id))],
-    open: showCredential, add: addCredential, word: 'credential', none: 'None. A credential is an HTTP token and an SMTP password.' },
-  { kinds: 'webhooks', title: 'Webhooks', heads: ['Label', 'State', 'URL'], row: webhookRow, open: showWebhook, add: addWebhook, word: 'webhook',
-    none: 'None. A webhook gets the events of this tenant.' }];
+  {
+    kinds: 'domains',
+    title: 'Sending domains',
+    heads: ['Domain', 'State', 'DNS records'],
+    row: domainRow,
+    open: showDomain,
+    add: addDomain,
+    word: 'domain',
+    none: 'None. A stored tenant sends only as its own verified domains.',
+  },
+  {
+    kinds: 'credentials',
+    title: 'Credentials',
+    heads: ['Label', 'Permissions', 'ID'],
+    row: c => [cell('Rights', rights(c)), cell('ID', h('code', {}, c.id))],
+    open: showCredential,
+    add: addCredential,
+    word: 'credential',
+    none: 'None. A credential is an HTTP token and an SMTP password.',
+  },
+  {
+    kinds: 'webhooks',
+    title: 'Webhooks',
+    heads: ['Label', 'State', 'URL'],
+    row: webhookRow,
+    open: showWebhook,
+    add: addWebhook,
+    word: 'webhook',
+    none: 'None. A webhook gets the events of this tenant.',
+  },
+];
 
 async function partPanel({ kinds, title, heads, row, open, add, word, none }, tenant, params) {
   const page = await list(kinds, { tenant, cursor: params.get(kinds) });
-  const rows = await Promise.all(page[kinds].map(async o => h('tr', {},
-    h('td', { class: 'full' }, action(o.label || nameOf(o), `${word} ${nameOf(o)}`, () => open(nameOf(o)), LINK), fromFile(o)), await row(o))));
-  return h('div', { class: 'panel', id: `tenant-${kinds}` }, h('div', { class: 'head' }, h('h2', {}, title), action('Add…', `add ${word}`, () => add(tenant), { 'aria-label': `Add a ${word}` })),
-    rows.length ? table('cards parts', heads.map(head => [head]), rows) : h('p', { class: 'empty' }, none), pager(params, kinds, page.next));
+  const rows = await Promise.all(
+    page[kinds].map(async o =>
+      h(
+        'tr',
+        {},
+        h(
+          'td',
+          { class: 'full' },
+          action(o.label || nameOf(o), `${word} ${nameOf(o)}`, () => open(nameOf(o)), LINK),
+          fromFile(o),
+        ),
+        await row(o),
+      ),
+    ),
+  );
+  return h(
+    'div',
+    { class: 'panel', id: `tenant-${kinds}` },
+    h(
+      'div',
+      { class: 'head' },
+      h('h2', {}, title),
+      action('Add…', `add ${word}`, () => add(tenant), { 'aria-label': `Add a ${word}` }),
+    ),
+    rows.length
+      ? table(
+          'cards parts',
+          heads.map(head => [head]),
+          rows,
+        )
+      : h('p', { class: 'empty' }, none),
+    pager(params, kinds, page.next),
+  );
 }
 
 async function oneTenant(name, params) {
@@ -127,13 +277,15 @@ async function oneTenant(name, params) {
   /* Not by its path: a name in the configuration may have a slash. A stored tenant is listed after one of the configuration. */
   const t = (await list('tenants', { tenant: name })).tenants.at(-1);
   if (!t) return [back, h('div', { class: 'panel' }, h('p', { class: 'empty' }, `There is no tenant ${name}.`))];
-  return [back, limitPanel(t), ...await Promise.all(PARTS.map(part => partPanel(part, name, params)))];
+  return [back, limitPanel(t), ...(await Promise.all(PARTS.map(part => partPanel(part, name, params))))];
 }
 
 let drawn = null;
 
 export async function tenants(params) {
-  const hash = location.hash, name = params.get('name'), box = $('tenant-view');
+  const hash = location.hash,
+    name = params.get('name'),
+    box = $('tenant-view');
   const view = h('div', {}, await (name ? oneTenant(name, params) : tenantList(params)));
   if (hash !== location.hash) return;
   $('tenant-tools').hidden = !!name;

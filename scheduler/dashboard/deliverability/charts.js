@@ -16,17 +16,25 @@ export const colour = name => getComputedStyle(document.documentElement).getProp
 export const compact = new Intl.NumberFormat('en', { notation: 'compact' }).format;
 
 function timeAxis({ times, step }) {
-  const min = times[0], max = times.at(-1) + step;
+  const min = times[0],
+    max = times.at(-1) + step;
   let every;
   return {
-    type: 'linear', min, max, offset: false, stacked: true, grid: { display: false, offset: false, borderColor: colour('calm') },
+    type: 'linear',
+    min,
+    max,
+    offset: false,
+    stacked: true,
+    grid: { display: false, offset: false, borderColor: colour('calm') },
     afterBuildTicks(axis) {
       every = TICK_STEPS.find(s => s >= step && (max - min) / s <= axis.chart.width / 80) ?? max - min;
       axis.ticks = [];
       for (let value = Math.ceil(min / every) * every; value < max; value += every) axis.ticks.push({ value: step < DAY ? value : value + DAY / 2 });
     },
-    afterFit(axis) { axis.paddingRight = 18; },
-    ticks: { maxRotation: 0, callback: s => every > 30 * DAY ? month(s) : every >= DAY || s % DAY === 0 ? date(s) : time(s) },
+    afterFit(axis) {
+      axis.paddingRight = 18;
+    },
+    ticks: { maxRotation: 0, callback: s => (every > 30 * DAY ? month(s) : every >= DAY || s % DAY === 0 ? date(s) : time(s)) },
   };
 }
 
@@ -35,7 +43,10 @@ const annotations = ({ bands = [], limits = [], format }) => ({
     ctx.save();
     for (const band of bands) {
       const [left, right] = [band.from, band.to].map(s => Math.max(area.left, Math.min(area.right, x.getPixelForValue(s))));
-      for (const [fill, height] of [['backoff-wash', area.height], ['backoff', 4]]) {
+      for (const [fill, height] of [
+        ['backoff-wash', area.height],
+        ['backoff', 4],
+      ]) {
         ctx.fillStyle = colour(fill);
         ctx.fillRect(left, area.top, Math.max(2, right - left), height);
       }
@@ -54,15 +65,20 @@ const annotations = ({ bands = [], limits = [], format }) => ({
 function dataset({ times, step }, s) {
   const alone = ({ dataIndex: i }) => (s.values[i - 1] ?? null) === null && (s.values[i + 1] ?? null) === null;
   return {
-    label: s.label, data: s.values.map((y, i) => ({ x: times[i] + step / 2, y })), borderColor: colour(s.colour), backgroundColor: colour(s.colour),
-    ...s.bar ? { type: 'bar', stack: 'bars', order: 1, categoryPercentage: 1, barPercentage: .85, maxBarThickness: 80 }
-      : { type: 'line', stack: s.label, borderWidth: 2, borderJoinStyle: 'round', pointRadius: c => alone(c) ? 2.5 : 0, borderDash: { dashed: [6, 3], dotted: [2, 2] }[s.dash] ?? [] },
+    label: s.label,
+    data: s.values.map((y, i) => ({ x: times[i] + step / 2, y })),
+    borderColor: colour(s.colour),
+    backgroundColor: colour(s.colour),
+    ...(s.bar
+      ? { type: 'bar', stack: 'bars', order: 1, categoryPercentage: 1, barPercentage: 0.85, maxBarThickness: 80 }
+      : { type: 'line', stack: s.label, borderWidth: 2, borderJoinStyle: 'round', pointRadius: c => (alone(c) ? 2.5 : 0), borderDash: { dashed: [6, 3], dotted: [2, 2] }[s.dash] ?? [] }),
   };
 }
 
 function draw(canvas) {
-  const spec = specs.get(canvas), { times, step, format } = spec;
-  const backoffs = i => (spec.bands || []).some(b => b.from < times[i] + step && b.to > times[i]) ? 'Back-off in force' : '';
+  const spec = specs.get(canvas),
+    { times, step, format } = spec;
+  const backoffs = i => ((spec.bands || []).some(b => b.from < times[i] + step && b.to > times[i]) ? 'Back-off in force' : '');
   return new Chart(canvas, {
     data: { datasets: spec.series.map(s => dataset(spec, s)) },
     plugins: [annotations(spec)],
@@ -70,14 +86,28 @@ function draw(canvas) {
       interaction: { mode: 'index', intersect: false },
       scales: {
         x: timeAxis(spec),
-        y: { stacked: true, min: 0, suggestedMax: spec.least, grid: { color: colour('line'), drawBorder: false }, afterFit(axis) { axis.width = AXIS_WIDTH; },
-          ticks: { maxTicksLimit: 5, callback: value => (spec.tick || format)(value) }, ...spec.axis },
+        y: {
+          stacked: true,
+          min: 0,
+          suggestedMax: spec.least,
+          grid: { color: colour('line'), drawBorder: false },
+          afterFit(axis) {
+            axis.width = AXIS_WIDTH;
+          },
+          ticks: { maxTicksLimit: 5, callback: value => (spec.tick || format)(value) },
+          ...spec.axis,
+        },
       },
-      plugins: { tooltip: { filter: item => item.raw.y !== null, callbacks: {
-        title: ([item]) => item ? `${when(times[item.dataIndex], step)} UTC` : '',
-        label: item => ` ${item.dataset.label}: ${format(item.raw.y)}`,
-        footer: ([item]) => item ? backoffs(item.dataIndex) : '',
-      } } },
+      plugins: {
+        tooltip: {
+          filter: item => item.raw.y !== null,
+          callbacks: {
+            title: ([item]) => (item ? `${when(times[item.dataIndex], step)} UTC` : ''),
+            label: item => ` ${item.dataset.label}: ${format(item.raw.y)}`,
+            footer: ([item]) => (item ? backoffs(item.dataIndex) : ''),
+          },
+        },
+      },
     },
   });
 }
@@ -92,7 +122,8 @@ matchMedia('(prefers-color-scheme: dark)').addEventListener('change', drawCharts
 
 /* spec: {title, times, step, series: [{label, values, colour, events, bar, dash}], format, tick, least, axis, bands, limits, scope} */
 export function chart(view, spec) {
-  const { times, step, series } = spec, said = h('p', { class: 'hidden', role: 'status' });
+  const { times, step, series } = spec,
+    said = h('p', { class: 'hidden', role: 'status' });
   let picked = times.length;
   const follow = chosen => {
     const events = [...new Set(chosen.map(s => s.events).filter(Boolean))].join();
@@ -100,7 +131,9 @@ export function chart(view, spec) {
   };
   const onclick = e => {
     const at = (mode, intersect) => Chart.getChart(canvas).getElementsAtEventForMode(e, mode, { intersect })[0];
-    const column = at('index', false), hit = at('nearest', true), before = picked;
+    const column = at('index', false),
+      hit = at('nearest', true),
+      before = picked;
     if (!column) return;
     picked = column.index;
     /* A finger cannot hover, so its first tap only shows the figures. */
@@ -108,20 +141,42 @@ export function chart(view, spec) {
   };
   const onkeydown = e => {
     if (e.key === 'Enter' && picked < times.length) follow(series);
-    const next = { ArrowLeft: picked - 1, ArrowRight: picked + 1, Home: 0, End: times.length }[e.key], c = Chart.getChart(canvas);
+    const next = { ArrowLeft: picked - 1, ArrowRight: picked + 1, Home: 0, End: times.length }[e.key],
+      c = Chart.getChart(canvas);
     if (next === undefined || e.altKey) return;
     e.preventDefault();
     picked = Math.max(0, Math.min(times.length - 1, next));
-    const known = series.filter(s => s.values[picked] !== null), active = known.map(s => ({ datasetIndex: series.indexOf(s), index: picked }));
+    const known = series.filter(s => s.values[picked] !== null),
+      active = known.map(s => ({ datasetIndex: series.indexOf(s), index: picked }));
     c.setActiveElements(active);
     c.tooltip.setActiveElements(active, { x: 0, y: 0 });
     c.update();
     said.textContent = `${when(times[picked], step)}: ${known.map(s => `${s.label} ${spec.format(s.values[picked])}`).join(', ') || 'no mail'}`;
   };
-  const canvas = h('canvas', { tabindex: 0, role: 'application', 'data-dest': spec.title, onclick, onkeydown,
-    'aria-label': `${spec.title}. The arrow keys read the chart, and Enter shows the messages.` });
+  const canvas = h('canvas', {
+    tabindex: 0,
+    role: 'application',
+    'data-dest': spec.title,
+    onclick,
+    onkeydown,
+    'aria-label': `${spec.title}. The arrow keys read the chart, and Enter shows the messages.`,
+  });
   specs.set(canvas, spec);
-  return h('figure', {}, h('figcaption', {}, h('h3', {}, spec.title), h('ul', { class: 'key' },
-    series.map(s => h('li', { class: `${s.colour} ${s.bar ? '' : `curve ${s.dash || ''}`}` }, s.label)), spec.bands?.length > 0 && h('li', { class: 'backoff' }, 'back-off'))),
-  h('div', { class: 'plot' }, canvas), said);
+  return h(
+    'figure',
+    {},
+    h(
+      'figcaption',
+      {},
+      h('h3', {}, spec.title),
+      h(
+        'ul',
+        { class: 'key' },
+        series.map(s => h('li', { class: `${s.colour} ${s.bar ? '' : `curve ${s.dash || ''}`}` }, s.label)),
+        spec.bands?.length > 0 && h('li', { class: 'backoff' }, 'back-off'),
+      ),
+    ),
+    h('div', { class: 'plot' }, canvas),
+    said,
+  );
 }

@@ -5,15 +5,19 @@ import { cell, note, panel } from './panels.js';
 import { periods } from './rates.js';
 import { DAY, nameOf, now, query, RANGES, when } from './view.js';
 
-const PACE_S = 1800, DAYS_AHEAD = 2, KEPT_S = RANGES['13m'][1];
+const PACE_S = 1800,
+  DAYS_AHEAD = 2,
+  KEPT_S = RANGES['13m'][1];
 const since = since_s => ({ since_s, from: null, to: null });
 const finished = f => f.delivered + f.bounced + f.expired + f.deleted + f.suppressed;
 
 function forecast(waiting, recent) {
   if (!waiting) return ['No recipient is waiting.'];
-  const began = periods(recent).find(p => finished(p) || p.accepted), done = finished(recent.total);
+  const began = periods(recent).find(p => finished(p) || p.accepted),
+    done = finished(recent.total);
   if (!done) return [`The end cannot be estimated: no recipient has left the queue in the last ${span(PACE_S * 1000)}.`];
-  const perSecond = done / Math.max(10, Math.min(now(), recent.to) - began.time), left = waiting / perSecond;
+  const perSecond = done / Math.max(10, Math.min(now(), recent.to) - began.time),
+    left = waiting / perSecond;
   return ['Expected end: ', h('b', {}, `${when(now() + left)} UTC`), `, in ${span(left * 1000)} at ${rate(60 * perSecond)} recipients a minute.`];
 }
 
@@ -22,46 +26,101 @@ export async function campaignProgress(view) {
   if (!view.scope.campaign || view.has('provider')) return null;
   const [{ total: f }, recent] = await Promise.all([view.ask('stats', since(KEPT_S)), view.ask('stats', { ...since(PACE_S), step: 'minute' })]);
   if (!f.accepted) return null;
-  const whole = Math.max(f.accepted, finished(f)), waiting = whole - finished(f), done = `${Math.floor(100 * finished(f) / whole)}% of ${plural(whole, 'recipient')} done.`;
-  const failed = f.bounced + f.expired, unsent = f.deleted + f.suppressed, queued = `${number(waiting)} waiting`;
+  const whole = Math.max(f.accepted, finished(f)),
+    waiting = whole - finished(f),
+    done = `${Math.floor((100 * finished(f)) / whole)}% of ${plural(whole, 'recipient')} done.`;
+  const failed = f.bounced + f.expired,
+    unsent = f.deleted + f.suppressed,
+    queued = `${number(waiting)} waiting`;
   const part = (kind, events, text) => h('li', { class: kind }, view.link({ events, range: '13m', from: null, to: null }, text));
-  return panel('progress', 'Progress', null, h('p', {}, h('b', {}, done), ' ', forecast(waiting, recent)),
-    mini([['d', f.delivered], ['p', failed], ['a', unsent], ['rest', waiting]], whole, done),
-    h('ul', { class: 'key' }, part('ok', 'delivered', `${number(f.delivered)} delivered`), part('bad', 'bounced,expired', `${number(failed)} failed`),
+  return panel(
+    'progress',
+    'Progress',
+    null,
+    h('p', {}, h('b', {}, done), ' ', forecast(waiting, recent)),
+    mini(
+      [
+        ['d', f.delivered],
+        ['p', failed],
+        ['a', unsent],
+        ['rest', waiting],
+      ],
+      whole,
+      done,
+    ),
+    h(
+      'ul',
+      { class: 'key' },
+      part('ok', 'delivered', `${number(f.delivered)} delivered`),
+      part('bad', 'bounced,expired', `${number(failed)} failed`),
       part(null, 'deleted', `${number(unsent)} suppressed or deleted`),
-      h('li', { class: 'rest' }, state.tenantOnly ? queued : h('a', { href: `#/messages?${query(view.scope)}` }, queued))));
+      h('li', { class: 'rest' }, state.tenantOnly ? queued : h('a', { href: `#/messages?${query(view.scope)}` }, queued)),
+    ),
+  );
 }
 
 /* The budget "other" is for the mail that has no provider. */
-const providerOf = budget => budget.for === 'other' ? '' : budget.for;
+const providerOf = budget => (budget.for === 'other' ? '' : budget.for);
 const seriesOf = (budget, sent) => sent.rows.find(r => r.key.provider === providerOf(budget))?.series;
 
 function planChart(view, budget, sent) {
-  const today = Math.floor((now() - budget.start) / DAY), provider = providerOf(budget), series = seriesOf(budget, sent);
+  const today = Math.floor((now() - budget.start) / DAY),
+    provider = providerOf(budget),
+    series = seriesOf(budget, sent);
   const times = Array.from({ length: Math.max(0, today) + 1 + DAYS_AHEAD }, (_, i) => budget.start + i * DAY);
   const bar = (events, colour) => ({ label: events, events, colour, bar: true, values: times.map(t => series?.[events][sent.times.indexOf(t)] ?? null) });
-  return chart(view, { title: `Per day, ${nameOf('provider', provider)}`, times, step: DAY, format: number, tick: compact, scope: { provider },
-    series: [bar('delivered', 'ok'), bar('bounced', 'bad'), { label: 'plan', colour: 'in', dash: 'dashed', values: times.map((_, i) => budget.plan[i] ?? null) }] });
+  return chart(view, {
+    title: `Per day, ${nameOf('provider', provider)}`,
+    times,
+    step: DAY,
+    format: number,
+    tick: compact,
+    scope: { provider },
+    series: [bar('delivered', 'ok'), bar('bounced', 'bad'), { label: 'plan', colour: 'in', dash: 'dashed', values: times.map((_, i) => budget.plan[i] ?? null) }],
+  });
 }
 
 function budgetRow(view, b, sent) {
-  const series = seriesOf(b, sent), today = series ? series.delivered.at(-1) + series.bounced.at(-1) : 0, midnight = sent.times.at(-1);
-  const behind = Math.floor((now() - b.start) / DAY) + 1 - b.day, provider = providerOf(b);
+  const series = seriesOf(b, sent),
+    today = series ? series.delivered.at(-1) + series.bounced.at(-1) : 0,
+    midnight = sent.times.at(-1);
+  const behind = Math.floor((now() - b.start) / DAY) + 1 - b.day,
+    provider = providerOf(b);
   const [kind, word] = !b.day ? ['', 'not started'] : b.paused ? ['bad', 'paused'] : behind > 0 ? ['late', `${plural(behind, 'day')} behind`] : ['ok', 'on plan'];
-  return h('tr', {}, h('td', { class: 'full' }, view.link({ provider }, nameOf('provider', provider), { class: 'name' }), b.paused && note(b.paused)),
+  return h(
+    'tr',
+    {},
+    h('td', { class: 'full' }, view.link({ provider }, nameOf('provider', provider), { class: 'name' }), b.paused && note(b.paused)),
     cell('Day', `${b.day} of ${b.plan.length}`),
     cell('Sent today', [view.link({ provider, events: 'delivered,bounced', during: `${midnight}-${midnight + DAY}` }, number(today)), ` of ${number(b.budget)}`]),
-    cell('State', h('span', { class: `tag ${kind}` }, word)));
+    cell('State', h('span', { class: `tag ${kind}` }, word)),
+  );
 }
 
 export async function warmUp(view) {
   if (!view.scope.source || view.has('tenant') || view.has('class')) return null;
-  const budgets = (await all('/api/v1/sources')).flatMap(a => a.value).filter(s => s.source === view.scope.source).flatMap(s => s.warmup)
+  const budgets = (await all('/api/v1/sources'))
+    .flatMap(a => a.value)
+    .filter(s => s.source === view.scope.source)
+    .flatMap(s => s.warmup)
     .filter(b => b.plan && b.budget !== null && (!view.has('provider') || providerOf(b) === view.scope.provider));
   if (!budgets.length) return null;
   const sent = await view.ask('stats', { ...since(Math.min(KEPT_S, Math.max(DAY, now() - budgets[0].start))), group: 'provider', step: 'day' });
   const busiest = sent.rows.map(r => budgets.find(b => providerOf(b) === r.key.provider)).filter(Boolean);
   const shown = busiest.length ? [...new Set([...busiest, ...budgets.filter(b => b.used || b.paused)])] : budgets;
-  return panel('warm-up', 'Warm-up against plan', null, h('div', { class: 'plots' }, planChart(view, shown[0], sent),
-    table('cards three', [['Provider'], ['Day', 'n'], ['Sent today', 'n'], ['State', 'n']], shown.map(b => budgetRow(view, b, sent)))));
+  return panel(
+    'warm-up',
+    'Warm-up against plan',
+    null,
+    h(
+      'div',
+      { class: 'plots' },
+      planChart(view, shown[0], sent),
+      table(
+        'cards three',
+        [['Provider'], ['Day', 'n'], ['Sent today', 'n'], ['State', 'n']],
+        shown.map(b => budgetRow(view, b, sent)),
+      ),
+    ),
+  );
 }
