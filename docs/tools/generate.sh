@@ -17,7 +17,13 @@ text=$(sed '/^    "config": /,$d' $chart
     sed -n '/^    "scheduler": /,$p' $chart)
 echo "$text" >"${out:-../deploy/helm/postrider}/values.schema.json"
 text=$(sed '/^<!-- made by generate.sh -->$/q' reference/postfix-parameters.md)
-{ echo "$text"; echo; "$postrider" config explain; } >"${out:-reference}/postfix-parameters.md.new"
+# Parameters with the same setting and note share a row.
+join_rows() {
+    awk 'NR <= 2 {print; next}
+        {rest = substr($0, length($2) + 3); if (rest in names) names[rest] = names[rest] ", " $2; else {names[rest] = $2; order[++n] = rest}}
+        END {for (i = 1; i <= n; i++) print "| " names[order[i]] order[i]}'
+}
+{ echo "$text"; echo; "$postrider" config explain | join_rows; } >"${out:-reference}/postfix-parameters.md.new"
 mv "${out:-reference}/postfix-parameters.md.new" "${out:-reference}/postfix-parameters.md"
 "$postrider" help reference >"${out:-reference}/commands.md"
 /usr/bin/python3 tools/log_events.py >"${out:-reference}/log-events.md"

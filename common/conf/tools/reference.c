@@ -67,16 +67,12 @@ static void default_cell(const struct conf_item *item, struct pr_buf *out)
     }
 }
 
-static void group(const struct conf_item *parent, struct pr_buf *out)
+static void rows(const struct conf_item *parent, struct pr_buf *out)
 {
-    bool head = false;
     for (size_t i = 0; i < pr_conf_schema.n; i++) {
         const struct conf_item *item = &pr_conf_schema.items[i];
         if (!pr_conf_item_is_child(item, parent) || item->type == CONF_SECTION || item->type == CONF_ENTRIES)
             continue;
-        if (!head)
-            pr_buf_str(out, "\n| key | type | default | meaning |\n|---|---|---|---|\n");
-        head = true;
         pr_buf_printf(out, "| `%s` | ", pr_conf_item_key(item));
         type_cell(item, out);
         pr_buf_str(out, " | ");
@@ -85,6 +81,29 @@ static void group(const struct conf_item *parent, struct pr_buf *out)
         cell(out, item->help);
         pr_buf_str(out, item->reload == PR_CONF_RESTART ? " *Restart.* |\n" : " |\n");
     }
+}
+
+/* Rows that repeat the whole table of `earlier` are left out. Returns whether there were such. */
+static bool table(const struct conf_item *parent, const struct conf_item *earlier, struct pr_buf *out)
+{
+    struct pr_buf own = {0}, known = {0};
+    rows(parent, &own);
+    if (earlier != NULL)
+        rows(earlier, &known);
+    bool repeats = earlier != NULL && known.len > 0 && pr_slice_find_slice(pr_buf_slice(&own), pr_buf_slice(&known)) == 0;
+    size_t skip = repeats ? known.len : 0;
+    if (repeats)
+        pr_buf_printf(out, "It has the keys of `%s`%s\n", earlier->path, own.len > skip ? ", and also:" : ".");
+    if (own.len > skip)
+        pr_buf_printf(out, "\n| key | type | default | meaning |\n|---|---|---|---|\n%s", pr_buf_cstr(&own) + skip);
+    pr_buf_fini(&own);
+    pr_buf_fini(&known);
+    return repeats;
+}
+
+static void group(const struct conf_item *parent, struct pr_buf *out)
+{
+    const struct conf_item *earlier = NULL;
     for (size_t i = 0; i < pr_conf_schema.n; i++) {
         const struct conf_item *item = &pr_conf_schema.items[i];
         if (!pr_conf_item_is_child(item, parent) || (item->type != CONF_SECTION && item->type != CONF_ENTRIES))
@@ -92,6 +111,8 @@ static void group(const struct conf_item *parent, struct pr_buf *out)
         pr_buf_printf(out, "\n## %s\n\n", item->path);
         cell(out, item->help);
         pr_buf_char(out, '\n');
+        if (!table(item, earlier, out))
+            earlier = item;
         group(item, out);
     }
 }
@@ -119,5 +140,6 @@ void pr_conf_reference(struct pr_buf *out)
                     "level. The ingress also needs our domains, restrictions and rates; the deliverer needs routes, TLS policies and "
                     "signatures; the scheduler needs routes and limits. A reload with a wrong value changes nothing, and a reload never "
                     "gives up a value that is in use.\n");
+    table(NULL, NULL, out);
     group(NULL, out);
 }
