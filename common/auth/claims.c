@@ -23,21 +23,21 @@ static const char *check_time(const json_t *claims, bool required, int64_t now_s
 {
     const json_t *end = json_object_get(claims, "exp"), *start = json_object_get(claims, "nbf");
     if (end == NULL && required)
-        return "the token has no end";
+        return "the token has no expiry";
     if (end != NULL && (!json_is_number(end) || json_number_value(end) + SKEW_S <= (double)now_s))
         return "the token has expired";
-    return start == NULL || (json_is_number(start) && json_number_value(start) - SKEW_S <= (double)now_s) ? NULL : "the token is not good yet";
+    return start == NULL || (json_is_number(start) && json_number_value(start) - SKEW_S <= (double)now_s) ? NULL : "the token is not valid yet";
 }
 
 static const char *check(const json_t *claims, const struct pr_claims_rules *r, int64_t now_s)
 {
     const char *issuer = json_string_value(json_object_get(claims, "iss"));
     if (r->introspected && !json_is_true(json_object_get(claims, "active")))
-        return "the token is not good";
+        return "the token is not valid";
     if (r->issuer != NULL && (issuer == NULL || strcmp(issuer, r->issuer) != 0))
         return "the token is from another issuer";
     if (r->audience != NULL && !lists(json_object_get(claims, "aud"), r->audience))
-        return "the token is for others";
+        return "the token is for another audience";
     if (r->scope != NULL && !lists(json_object_get(claims, "scope"), r->scope) && !lists(json_object_get(claims, "scp"), r->scope))
         return "the token lacks the scope";
     return check_time(claims, !r->introspected, now_s);

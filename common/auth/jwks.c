@@ -211,7 +211,7 @@ static const char *check(const struct pr_jwks *k, const json_t *header, struct p
     const char *name = json_string_value(json_object_get(header, "alg")), *id = json_string_value(json_object_get(header, "kid"));
     const struct algorithm *a = NULL;
     struct pr_buf der = {0};
-    const char *why = "no key fits the token";
+    const char *why = "no key matches the token";
     for (size_t i = 0; i < PR_ARRAY_LEN(algorithms) && name != NULL; i++)
         if (strcmp(name, algorithms[i].name) == 0)
             a = &algorithms[i];

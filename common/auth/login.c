@@ -121,7 +121,7 @@ int pr_login_load(const char *path, struct pr_slice name, struct pr_login **ret,
         line.len--;
     int rc = pr_login_parse(line, name, ret);
     pr_wipe(text, sizeof text);
-    return rc == 0 ? 0 : login_fail(rc, name.len == 0 ? "the first line is not name:password" : "the first line is no password", reterr_text);
+    return rc == 0 ? 0 : login_fail(rc, name.len == 0 ? "the first line is not name:password" : "the first line is not a password", reterr_text);
 }
 
 /* ---- dialogues ---- */

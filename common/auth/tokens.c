@@ -123,11 +123,11 @@ static const char *add_line(struct pr_tokens *t, struct pr_map *names, struct pr
     if (!word_valid(token.name) || !word_valid(token.tenant))
         return "a name and a tenant are words of letters, digits, dots, hyphens and underscores";
     if (!pr_hex_read(hash, PR_TOKEN_HASH_LEN, token.hash))
-        return "the third word is no SHA-256 in hexadecimal";
+        return "the third word is not a SHA-256 in hexadecimal";
     if (wrong != NULL)
         return wrong;
     if (pr_map_get_str(names, token.name) != NULL)
-        return "the name is there already, and that line counts";
+        return "duplicate name; the earlier line is used";
     (void)pr_map_put_str(names, token.name, t);
     PR_ARRAY_GROW(t->list, t->n, t->cap, 16);
     t->list[t->n++] = token;

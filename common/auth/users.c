@@ -112,7 +112,7 @@ static void add_line(struct pr_users *u, size_t n, struct pr_slice line)
     else if (rest.ptr == NULL || !pr_login_valid(login))
         wrong = "not login:hash";
     else if (pr_map_get_str(&u->by_login, login) != NULL)
-        wrong = "this login has an entry already, and that counts";
+        wrong = "duplicate login; the earlier entry is used";
     else
         wrong = take_scheme(&hash);
     if (wrong == NULL) {

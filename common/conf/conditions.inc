@@ -8,9 +8,9 @@ CONDITION(TRUSTED_NETWORK, trusted_network, CONNECT, PERMIT, 554, "5.7.1", "Acce
 CONDITION(AUTHENTICATED, authenticated, MAIL, PERMIT, 554, "5.7.1", "Access denied", .postfix = "permit_sasl_authenticated")
 CONDITION(UNAUTH_DESTINATION, unauth_destination, RCPT, REJECT, 550, "5.7.1", "Relaying denied", .only_there = true,
           .forged = "everybody is meant")
-CONDITION(NO_REVERSE_CLIENT, no_reverse_client, CONNECT, REJECT, 550, "5.7.25", "Your address has no name in the DNS",
+CONDITION(NO_REVERSE_CLIENT, no_reverse_client, CONNECT, REJECT, 550, "5.7.25", "Your address has no reverse DNS",
           .forged = "anybody can have such an address", .postfix = "reject_unknown_reverse_client_hostname", .postfix_code = 450)
-CONDITION(UNKNOWN_CLIENT, unknown_client, CONNECT, REJECT, 550, "5.7.25", "Your address has no name in the DNS that leads back to it",
+CONDITION(UNKNOWN_CLIENT, unknown_client, CONNECT, REJECT, 550, "5.7.25", "Your address has no forward-confirmed reverse DNS",
           .forged = "anybody can have such an address",
           .postfix = "reject_unknown_client_hostname|reject_unknown_forward_client_hostname|reject_unknown_client", .postfix_code = 450)
 CONDITION(NON_FQDN_HELO, non_fqdn_helo, HELO, REJECT, 504, "5.5.2", "EHLO needs a fully qualified host name",
@@ -28,7 +28,7 @@ CONDITION(NON_FQDN_RECIPIENT, non_fqdn_recipient, RCPT, REJECT, 504, "5.5.2", "T
           .only_there = true, .forged = "everybody is meant", .postfix = "reject_non_fqdn_recipient")
 CONDITION(UNKNOWN_RECIPIENT_DOMAIN, unknown_recipient_domain, RCPT, REJECT, 550, "5.1.2", "The recipient's domain takes no mail",
           .only_there = true, .forged = "everybody is meant", .postfix = "reject_unknown_recipient_domain", .postfix_code = 450)
-CONDITION(MULTI_RECIPIENT_BOUNCE, multi_recipient_bounce, DATA, REJECT, 550, "5.5.3", "A report goes to one recipient",
+CONDITION(MULTI_RECIPIENT_BOUNCE, multi_recipient_bounce, DATA, REJECT, 550, "5.5.3", "A bounce must have only one recipient",
           .forged = "everybody is meant", .postfix = "reject_multi_recipient_bounce", .postfix_note = "In the list data.")
 CONDITION(CLIENT_TABLE, client_table, CONNECT, AUTO, 554, "5.7.1", "Client refused: access denied", .table = true,
           .postfix = "check_client_access", .lookup = true)
@@ -39,27 +39,27 @@ CONDITION(SENDER_TABLE, sender_table, MAIL, AUTO, 554, "5.7.1", "Sender refused:
 CONDITION(RECIPIENT_TABLE, recipient_table, RCPT, AUTO, 554, "5.7.1", "Recipient refused: access denied", .only_there = true, .table = true,
           .postfix = "check_recipient_access", .lookup = true)
 CONDITION(DNSBL, dnsbl, CONNECT, REJECT, 554, "5.7.1", "Your address is listed by", .score = true,
-          .forged = "strangers are meant", .postfix = "reject_rbl_client|reject_rbl", .zone = true)
+          .forged = "it matches untrusted clients", .postfix = "reject_rbl_client|reject_rbl", .zone = true)
 CONDITION(DNSWL, dnswl, CONNECT, PERMIT, 554, "5.7.1", "Access denied", .score = true,
-          .forged = "a client with a good reputation is still a stranger", .postfix = "permit_dnswl_client", .zone = true)
+          .forged = "a client with a good reputation is still untrusted", .postfix = "permit_dnswl_client", .zone = true)
 /* The status codes of the next four: RFC 7372. */
 CONDITION(SPF, spf, MAIL, REJECT, 550, "5.7.23", "The sender's domain does not allow your address (SPF)",
-          .results = "none|neutral|pass|fail|softfail|temperror|permerror", .forged = "anybody can pass SPF for a domain of his own")
+          .results = "none|neutral|pass|fail|softfail|temperror|permerror", .forged = "anybody can pass SPF for their own domain")
 CONDITION(DKIM, dkim, END, REJECT, 550, "5.7.20", "No signature of the message is valid (DKIM)",
           .results = "none|pass|fail|policy|temperror|permerror", .forged = "anybody can sign")
 CONDITION(ARC, arc, END, REJECT, 550, "5.7.29", "The seals of the message are not valid (ARC)",
           .results = "none|pass|fail|temperror", .forged = "anybody can seal")
 CONDITION(DMARC, dmarc, END, REJECT, 550, "5.7.26", "The domain in From has not authenticated the message (DMARC)",
-          .results = "none|pass|fail|temperror|permerror", .forged = "anybody can pass DMARC for a domain of his own")
+          .results = "none|pass|fail|temperror|permerror", .forged = "anybody can pass DMARC for their own domain")
 CONDITION(POLICY_SERVICE, policy_service, CONNECT, AUTO, 554, "5.7.1", "Access denied", .postfix = "check_policy_service",
           .postfix_note = "With the server in ingress.policy_services.")
 CONDITION(CLASS, class, CONNECT, REJECT, 554, "5.7.1", "Access denied", .table = false)
 CONDITION(UNVERIFIED_SENDER, unverified_sender, MAIL, AUTO, 550, "5.1.7", "Undeliverable address",
-          .forged = "strangers have addresses, too", .postfix = "reject_unverified_sender", .postfix_code = 450)
+          .forged = "untrusted clients have addresses too", .postfix = "reject_unverified_sender", .postfix_code = 450)
 CONDITION(UNVERIFIED_RECIPIENT, unverified_recipient, RCPT, AUTO, 550, "5.1.1", "Undeliverable address", .only_there = true,
           .forged = "everybody is meant", .postfix = "reject_unverified_recipient", .postfix_code = 450,
           .postfix_note = "Recipients of our own domains are asked about without a rule: see ingress.callouts.")
-CONDITION(GREYLIST, greylist, RCPT, AUTO, 450, "4.2.0", "Greylisted, try again later", .only_there = true, .forged = "strangers are meant",
+CONDITION(GREYLIST, greylist, RCPT, AUTO, 450, "4.2.0", "Greylisted, try again later", .only_there = true, .forged = "it matches untrusted clients",
           .postfix = "postgrey", .postfix_note = "With the settings in ingress.greylist.")
 CONDITION(LIST, list, CONNECT, REJECT, 554, "5.7.1", "Access denied", .table = false)
 CONDITION(AUTH_DESTINATION, auth_destination, RCPT, PERMIT, 554, "5.7.1", "Access denied", .only_there = true,

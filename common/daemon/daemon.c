@@ -41,7 +41,7 @@ static void usage(FILE *f, const char *program)
                   "      --allow-root   run although started as root\n"
                   "      --version      print the version\n"
                   "  -h, --help         print this text\n"
-                  "SIGHUP reads the configuration again; SIGTERM stops in order, a second one at once.\n"
+                  "SIGHUP reads the configuration again; SIGTERM stops gracefully, a second one at once.\n"
                   "SIGURG writes what waits for a batch, such as log lines.\n",
                   program);
 }

@@ -125,7 +125,7 @@ static const char *key_reason(const char *pem)
 {
     int reason = ERR_GET_REASON(ERR_peek_last_error());
     if (strstr(pem, "ENCRYPTED") != NULL)
-        return "it has a passphrase, for which nobody is asked; openssl pkey -in KEY -out NEW takes it off";
+        return "it has a passphrase: remove it with openssl pkey -in KEY -out NEW";
     if (reason == X509_R_KEY_VALUES_MISMATCH || reason == X509_R_KEY_TYPE_MISMATCH || reason == SSL_R_NO_CERTIFICATE_ASSIGNED)
         return "key values mismatch: it belongs to another certificate";
     return ERR_reason_error_string(ERR_peek_last_error());

@@ -116,9 +116,9 @@ static const char *check_value(struct pr_slice value, uint32_t groups, bool othe
         value = pr_slice_from(value, at + 1);
         int group = take_reference(&value);
         if (group < 0)
-            return "a dollar that is no reference: write $$";
+            return "a dollar sign that is not a reference: write $$";
         if (group > 0 && other)
-            return "what does not match has no groups";
+            return "a negated pattern has no groups";
         if (group > (int)groups)
             return "the value refers to a group that the pattern does not have";
     }
@@ -169,7 +169,7 @@ static const char *compile_pcre(const struct written *w, bool octets, pcre2_code
     uint32_t options = PCRE2_CASELESS | PCRE2_DOTALL;
     for (size_t i = 0; i < w->flags.len; i++)
         if (!take_flag(w->flags.ptr[i], &options))
-            return "an unknown flag behind the pattern: i, m, s, x, A, E or U";
+            return "an unknown flag after the pattern: i, m, s, x, A, E or U";
     return compile(w->pattern, options | (octets ? 0 : PCRE2_UTF | PCRE2_MATCH_INVALID_UTF), ret, text);
 }
 
@@ -179,7 +179,7 @@ static const char *compile_posix(const struct written *w, pcre2_code **ret, char
     struct pr_buf pattern = {0};
     for (size_t i = 0; i < w->flags.len; i++)
         if (strchr("imx", w->flags.ptr[i]) == NULL || !take_flag(w->flags.ptr[i], &options))
-            return "an unknown flag behind the pattern: i, m or x";
+            return "an unknown flag after the pattern: i, m or x";
     const struct posix_syntax syntax = {.basic = (options & PCRE2_EXTENDED) != 0, .lines = (options & PCRE2_MULTILINE) != 0};
     const char *why = pr_posix_to_pcre(w->pattern, syntax, &pattern);
     if (why == NULL)
@@ -289,7 +289,7 @@ static void read_patterns(struct pr_patterns *s)
         if (s->patterns[i].end > 0 && s->patterns[i].value.len > 0)
             pr_table_wrong(
                 &s->content, s->patterns[i].line,
-                "text behind the pattern of an `if` is left out: lines up to `endif` begin without white space");
+                "text after the pattern of an `if` is left out: lines up to `endif` begin without white space");
     for (size_t rule; (rule = pr_table_blocks_end(&blocks, &s->content)) != SIZE_MAX;)
         end_block(s, rule);
 }

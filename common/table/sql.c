@@ -59,7 +59,7 @@ static const char *quoted(struct sql_query *q, enum sql_dialect dialect, struct 
     else if (is_name)
         why = "the key cannot be part of a column's or table's name";
     else if (pr_is_alnum(before) || before == '_' || before == '&')
-        why = "a text with the key must stand in plain quotes, without a letter before them";
+        why = "a text with the key must be in plain quotes, without a letter before them";
     else
         why = placeholder(q, dialect, pr_buf_slice(&content));
     pr_buf_fini(&content);

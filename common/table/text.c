@@ -187,7 +187,7 @@ static bool split_line(const struct table_content *c, struct table_line *l)
     bool quoted;
     size_t n = first_word(s, &quoted);
     if (quoted) {
-        pr_table_wrong(c, l->line, "a quote without its end");
+        pr_table_wrong(c, l->line, "a quote is not closed");
         return false;
     }
     l->key = pr_slice_head(s, n);

@@ -68,7 +68,7 @@ static const struct pr_metric_def defs[DM_METRIC_NR] = {
                              PR_LABEL_PROVIDER, LABEL("state", connection_states)),
     [DM_CAPACITY] =
         GAUGE("postrider_delivery_connections_capacity",
-              "Connections this process may have open, told for each pool that it has a source of.", PR_LABEL_POOL),
+              "Connections this process may have open, for each pool in which it has a source.", PR_LABEL_POOL),
     [DM_CONNECTS] = COUNTER("postrider_delivery_connects_total", "Attempts to open a connection by result.",
                             PR_LABEL_PROVIDER, LABEL("result", connects)),
     [DM_MAILS_PER_CONNECTION] = HISTOGRAM("postrider_delivery_messages_per_connection",

@@ -195,5 +195,5 @@ int cli_cmd_completion(struct cli *c)
             shells[i].make(&out);
             return cli_print(&out);
         }
-    return cli_fail(CLI_USAGE, "the shell is bash, zsh or fish, not \"%s\"", c->args[0]);
+    return cli_fail(CLI_USAGE, "the shell must be bash, zsh or fish, not \"%s\"", c->args[0]);
 }

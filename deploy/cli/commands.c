@@ -71,8 +71,8 @@ const struct cli_command cli_commands[] = {
      "Use an editor for list entries (routes, limits, listeners ...), multi-line values, and lists that contain comments.\n"},
     {"config", "apply", "[FILE]", 0, 1, TAKES(CLI_DRY_RUN, CLI_REASON, CLI_NO_HEADERS, CLI_USER),
      CLI_SETUP, cli_cmd_config_apply, "reload the daemons on this machine (postfix reload)",
-     "Refuses a file that fails `config check`. Shows what has changed and what needs a restart. With FILE, its text first\n"
-     "replaces the file that the daemons read (--config); if they read a directory, it is put there under its own name.\n"
+     "Refuses a file that fails `config check`. Shows what has changed and what needs a restart. With FILE, it installs\n"
+     "FILE as the daemons' configuration (--config), or into their configuration directory, and then reloads.\n"
      "A daemon that finds an error keeps its old configuration.\n"
      "--dry-run is the same as `config diff`.\n"
      "Exit code 0: done, 1: errors, or a daemon refused, 5: no daemon is running here.\n"},

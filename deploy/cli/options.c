@@ -149,7 +149,7 @@ static int read_output(struct cli *c)
     while (o != NULL && i < PR_ARRAY_LEN(forms) && strcmp(o, forms[i].name) != 0)
         i++;
     if (i == PR_ARRAY_LEN(forms))
-        return cli_fail(CLI_USAGE, "--output is table, wide, json, jsonl, yaml%s, not \"%s\"",
+        return cli_fail(CLI_USAGE, "--output must be table, wide, json, jsonl, yaml%s, not \"%s\"",
                         c->command->run == cli_cmd_queue_list ? ", name or mailq" : " or name", o);
     if (forms[i].variant == CLI_MAILQ && c->command->run != cli_cmd_queue_list)
         return cli_fail(CLI_USAGE, "-o mailq is for queue list");
@@ -170,10 +170,10 @@ static int read_common(struct cli *c)
     if (code >= 0)
         return code;
     if (cli_has(c, CLI_TIMEOUT_OPT) && !cli_parse_duration(c->values[CLI_TIMEOUT_OPT], &c->timeout_ms))
-        return cli_fail(CLI_USAGE, "--timeout is a time like 500ms, 30s, 5m, not \"%s\"", c->values[CLI_TIMEOUT_OPT]);
+        return cli_fail(CLI_USAGE, "--timeout must be a time like 500ms, 30s, 5m, not \"%s\"", c->values[CLI_TIMEOUT_OPT]);
     c->limit = 50;
     if (cli_has(c, CLI_LIMIT) && pr_parse_u64(pr_slice_str(c->values[CLI_LIMIT]), UINT64_MAX, &c->limit) != PR_OK)
-        return cli_fail(CLI_USAGE, "--limit is a number, not \"%s\"", c->values[CLI_LIMIT]);
+        return cli_fail(CLI_USAGE, "--limit must be a number, not \"%s\"", c->values[CLI_LIMIT]);
     return -1;
 }
 

@@ -57,11 +57,11 @@ const struct ing_refusal ing_refusals[ING_REFUSAL_NR] = {
 
     [ING_R_LINE_TOO_LONG] = {ING_WHY_LINE_LENGTH, {500, "5.5.2", "Line too long"}},
     [ING_R_FLOOD] = {ING_WHY_LINE_LENGTH, {421, "4.7.0", "Too much data without a line end, closing"}},
-    [ING_R_BAD_BYTES] = {ING_WHY_SYNTAX, {500, "5.5.2", "Bare CR, bare LF, NUL or other byte that no command holds"}},
+    [ING_R_BAD_BYTES] = {ING_WHY_SYNTAX, {500, "5.5.2", "Bare CR, bare LF, NUL or other invalid byte in command"}},
     [ING_R_UNKNOWN_VERB] = {ING_WHY_UNSUPPORTED, {500, "5.5.2", "Command not recognized"}},
     [ING_R_FOREIGN] = {ING_WHY_PROTOCOL, {521, "5.5.2", "This is an SMTP server, closing"}},
-    [ING_R_EARLY_GREETING] = {ING_WHY_EARLY_TALKER, {554, "5.5.0", "You spoke before the greeting, closing"}},
-    [ING_R_EARLY_EHLO] = {ING_WHY_EARLY_TALKER, {554, "5.5.0", "You spoke before the reply to EHLO or HELO, closing"}},
+    [ING_R_EARLY_GREETING] = {ING_WHY_EARLY_TALKER, {554, "5.5.0", "Command sent before the greeting, closing"}},
+    [ING_R_EARLY_EHLO] = {ING_WHY_EARLY_TALKER, {554, "5.5.0", "Command sent before the reply to EHLO or HELO, closing"}},
     [ING_R_EARLY_DATA] = {ING_WHY_EARLY_TALKER, {554, "5.5.0", "You sent content before the reply to DATA, closing"}},
 
     [ING_R_NEED_HELO] = {ING_WHY_SEQUENCE, {503, "5.5.1", "Send EHLO or HELO first"}},
@@ -71,7 +71,7 @@ const struct ing_refusal ing_refusals[ING_REFUSAL_NR] = {
     [ING_R_NO_VALID_RCPT] = {ING_WHY_RECIPIENTS, {554, "5.5.1", "No valid recipients"}},
     [ING_R_NESTED_MAIL] = {ING_WHY_SEQUENCE, {503, "5.5.1", "Nested MAIL"}},
     [ING_R_IN_BDAT] = {ING_WHY_SEQUENCE, {503, "5.5.1", "Only BDAT continues a chunked message; RSET drops it"}},
-    [ING_R_TLS_ACTIVE] = {ING_WHY_SEQUENCE, {503, "5.5.1", "TLS is active already"}},
+    [ING_R_TLS_ACTIVE] = {ING_WHY_SEQUENCE, {503, "5.5.1", "TLS is already active"}},
     [ING_R_BINARY_NEEDS_BDAT] = {ING_WHY_SEQUENCE, {503, "5.5.1", "BODY=BINARYMIME needs BDAT"}},
     [ING_R_AUTHENTICATED] = {ING_WHY_SEQUENCE, {503, "5.5.1", "Authenticated already"}},
     [ING_R_AUTH_IN_MAIL] = {ING_WHY_SEQUENCE, {503, "5.5.1", "AUTH is not permitted during a mail transaction"}},

@@ -22,7 +22,7 @@ static bool add_name(struct inject_request *r, const char *where, struct pr_slic
         a.kind == MAIL_ADDRESS_LOCAL || !pr_mail_text_valid(a.text))
         return ing_inject_fail(r, 422, "%s: \"%.*s\" is not an address", where, (int)PR_MIN(address.len, (size_t)200), address.ptr);
     if (!pr_mail_text_valid(name))
-        return ing_inject_fail(r, 422, "%s: a name is one line without control characters", where);
+        return ing_inject_fail(r, 422, "%s: a name must be one line without control characters", where);
     *ret = (struct mail_name){pr_arena_dup(&r->arena, name), pr_arena_dup(&r->arena, a.text)};
     r->utf8 |= a.utf8;
     return true;
@@ -51,11 +51,11 @@ bool ing_inject_read_list(struct inject_request *r, const char *where, struct pr
 {
     struct pr_buf address = {NULL, 0, 0}, name = {NULL, 0, 0};
     int rc = 0;
-    bool ok = pr_mail_text_valid(text) || ing_inject_fail(r, 422, "%s is one line without control characters", where);
+    bool ok = pr_mail_text_valid(text) || ing_inject_fail(r, 422, "%s must be one line without control characters", where);
     while (ok && (rc = pr_mail_addrlist_next(&text, &address, &name)) == 0)
         ok = push_name(r, where, pr_buf_slice(&name), pr_buf_slice(&address), to);
     if (ok && rc != PR_ENOTFOUND)
-        ok = ing_inject_fail(r, 422, "%s: a quote or bracket has no end", where);
+        ok = ing_inject_fail(r, 422, "%s: a quote or bracket is not closed", where);
     pr_buf_fini(&address);
     pr_buf_fini(&name);
     return ok;
@@ -72,7 +72,7 @@ bool ing_inject_read_sender(struct inject_request *r, const char *where, struct 
         return false;
     if (from.n == 1)
         r->sender = from.list[0].address;
-    return from.n == 1 || ing_inject_fail(r, 422, "%s is one address", where);
+    return from.n == 1 || ing_inject_fail(r, 422, "%s must be one address", where);
 }
 
 /* An entry of `recipients` may also have "substitutions" and data of its own, which are read elsewhere. */
@@ -98,7 +98,7 @@ bool ing_inject_read_names(struct inject_request *r, const char *where, const js
     if (json_is_object(v))
         return read_object(r, where, v, to);
     if (!json_is_array(v))
-        return ing_inject_fail(r, 422, "%s is an address or a list of addresses", where);
+        return ing_inject_fail(r, 422, "%s must be an address or a list of addresses", where);
     json_array_foreach(v, i, one) {
         if (json_is_array(one))
             return ing_inject_fail(r, 422, "%s: a list in a list", where);

@@ -8,7 +8,7 @@
 static bool fail_tags(struct inject_request *r)
 {
     r->wrong_member = PR_SLICE_LIT("tags");
-    return ing_inject_fail(r, 422, "tags is a list of at most %d words of 1 to %d octets, without commas",
+    return ing_inject_fail(r, 422, "tags must be a list of at most %d words of 1 to %d octets, without commas",
                            MAIL_TAGS_MAX, MAIL_TAG_MAX);
 }
 
@@ -54,8 +54,8 @@ static bool read_placeholder(struct inject_request *r, struct pr_slice text)
     if (text.len > 0 && !r->limits.links)
         return ing_inject_fail(r, 422, "the header names a placeholder, but feedback.unsubscribe.url is not set");
     return text.len == 0 || pr_mail_placeholder_valid(text) ||
-           ing_inject_fail(r, 422, "the placeholder is one word of %d to %d ASCII characters", MAIL_PLACEHOLDER_MIN,
-                           MAIL_PLACEHOLDER_MAX);
+           ing_inject_fail(r, 422, "the placeholder must be one word of %d to %d ASCII characters",
+                           MAIL_PLACEHOLDER_MIN, MAIL_PLACEHOLDER_MAX);
 }
 
 bool ing_inject_read_data_fields(struct inject_request *r, const struct mail_data_fields *f)
@@ -65,8 +65,7 @@ bool ing_inject_read_data_fields(struct inject_request *r, const struct mail_dat
         return ing_inject_fail(r, 422, "a header field with metadata or tags has more than %d octets",
                                MAIL_DATA_FIELD_MAX);
     if (ing_inject_varies(r, f->metadata) || ing_inject_varies(r, f->tags))
-        return ing_inject_fail(r, 422,
-                               "headers: metadata and tags take no substitutions; a recipient has members for them");
+        return ing_inject_fail(r, 422, "headers: metadata and tags take no substitutions; set them for each recipient");
     if (r->data.metadata.len == 0 && f->metadata.len > 0) {
         const char *fault = ing_metadata_read(f->metadata, &text);
         r->data.metadata = keep(r, &text);

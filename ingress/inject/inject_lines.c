@@ -43,7 +43,7 @@ static json_t *parse(const struct inject_lines *l, struct pr_slice text)
     else if (ing_inject_count_values(text) > LINE_VALUES_MAX)
         (void)ing_inject_fail(l->request, 413, "the line has more than %d values", LINE_VALUES_MAX);
     else if ((value = json_loadb(text.ptr, text.len, JSON_REJECT_DUPLICATES | JSON_DECODE_ANY, &error)) == NULL)
-        (void)ing_inject_fail(l->request, 400, "column %d: %s; each line is one JSON value in UTF-8", error.column,
+        (void)ing_inject_fail(l->request, 400, "column %d: %s; each line must be one JSON value in UTF-8", error.column,
                               error.text);
     return value;
 }

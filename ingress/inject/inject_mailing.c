@@ -10,7 +10,8 @@ static bool get_flag(struct inject_request *r, const char *key, bool *ret)
 {
     const json_t *v = json_object_get(r->root, key);
     *ret = json_is_boolean(v) ? json_is_true(v) : r->streamed;
-    return v == NULL || json_is_null(v) || json_is_boolean(v) || ing_inject_fail(r, 422, "%s is true or false", key);
+    return v == NULL || json_is_null(v) || json_is_boolean(v) ||
+           ing_inject_fail(r, 422, "%s must be true or false", key);
 }
 
 bool ing_inject_read_options(struct inject_request *r)

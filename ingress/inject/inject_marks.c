@@ -13,7 +13,7 @@ bool ing_inject_read_mark(struct inject_request *r, enum mail_mark mark, struct 
     if (value.len > pr_mail_mark_max[mark])
         return ing_inject_fail(r, 422, "%s has at most %zu octets", name, pr_mail_mark_max[mark]);
     if (!pr_mail_text_valid(value))
-        return ing_inject_fail(r, 422, "%s is one line without control characters", name);
+        return ing_inject_fail(r, 422, "%s must be one line without control characters", name);
     r->said.of[mark] = value;
     return true;
 }
@@ -22,7 +22,7 @@ bool ing_inject_read_list_name(struct inject_request *r, struct pr_slice value)
 {
     r->list = value;
     return pr_feedback_list_valid(value) ||
-           ing_inject_fail(r, 422, "list is one word of at most %d octets, like news.example.com", FEEDBACK_LIST_MAX);
+           ing_inject_fail(r, 422, "list must be one word of at most %d octets, like news.example.com", FEEDBACK_LIST_MAX);
 }
 
 bool ing_inject_read_marks(struct inject_request *r)

@@ -86,7 +86,7 @@ static bool read_rcpts(struct inject_request *r, const char *name, const char *v
     if (ing_inject_read_list(r, name, pr_slice_str(value), &e->rcpts))
         return true;
     if (strchr(value, ' ') != NULL)
-        pr_buf_str(&r->error, " (in a query + is a blank: write %2B for it)");
+        pr_buf_str(&r->error, " (in a query + is a space: write %2B for it)");
     return false;
 }
 
@@ -107,7 +107,7 @@ static bool read_param(struct inject_request *r, const struct inject_param *p, s
             return read_rcpts(r, names[i], p->value, e);
         const char **at = i - 3 < PR_ARRAY_LEN(places) ? places[i - 3] : &e->timing[i - 3 - PR_ARRAY_LEN(places)];
         if (*at != NULL)
-            return ing_inject_fail(r, 422, "%s stands in the query twice", p->name);
+            return ing_inject_fail(r, 422, "%s appears twice in the query", p->name);
         *at = p->value;
         return true;
     }

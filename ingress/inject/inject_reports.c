@@ -24,11 +24,11 @@ bool ing_inject_read_reports(struct inject_request *r, struct pr_slice notify, s
 {
     unsigned wish = 0;
     if (notify.len > 0 && !read_notify(notify, &wish))
-        return ing_inject_fail(r, 422, "notify is \"never\", or some of success, failure and delay, with commas");
+        return ing_inject_fail(r, 422, "notify must be \"never\", or some of success, failure and delay, with commas");
     if (ret.len > 0 && !pr_slice_ieq_str(ret, "full") && !pr_slice_ieq_str(ret, "hdrs"))
-        return ing_inject_fail(r, 422, "ret is full or hdrs");
+        return ing_inject_fail(r, 422, "ret must be full or hdrs");
     if (envid.len > ENVID_MAX || !pr_is_ascii(envid) || !pr_mail_text_valid(envid))
-        return ing_inject_fail(r, 422, "envid is at most %d printable ASCII characters", ENVID_MAX);
+        return ing_inject_fail(r, 422, "envid must be at most %d printable ASCII characters", ENVID_MAX);
     r->ret = ret.len == 0 ? MAIL_RET_DEFAULT : pr_slice_ieq_str(ret, "full") ? MAIL_RET_FULL : MAIL_RET_HDRS;
     r->envid = envid;
     r->notify = wish;

@@ -48,7 +48,7 @@ bool ing_inject_known(struct inject_request *r, const char *where, const json_t 
         if (i == n)
             r->wrong_member = pr_slice_str(key);
         if (i == n)
-            return ing_inject_fail(r, 422, "%s%sthere is no member \"%.80s\"%s%s%s", where, where[0] != '\0' ? ": " : "", key,
+            return ing_inject_fail(r, 422, "%s%sunknown field \"%.80s\"%s%s%s", where, where[0] != '\0' ? ": " : "", key,
                                near.best != NULL ? ": did you mean \"" : "", near.best != NULL ? near.best : "",
                                near.best != NULL ? "\"?" : "");
     }
@@ -75,7 +75,7 @@ bool ing_inject_get_line(struct inject_request *r, const json_t *o, const char *
     if (ret->len > LINE_TEXT_MAX)
         return ing_inject_fail(r, 422, "%s is too long: %zu octets, and %d are allowed", key, ret->len, LINE_TEXT_MAX);
     if (!pr_mail_text_valid(*ret))
-        return ing_inject_fail(r, 422, "%s is one line without control characters", key);
+        return ing_inject_fail(r, 422, "%s must be one line without control characters", key);
     return true;
 }
 
@@ -116,7 +116,7 @@ static bool refuse_header(struct inject_request *r, const char *name)
                                              {"Return-Path", "envelope_from"}};
     for (size_t i = 0; i < PR_ARRAY_LEN(members); i++)
         if (pr_slice_ieq_str(pr_slice_str(name), members[i][0]))
-            return ing_inject_fail(r, 422, "headers: %s has a member of its own: \"%s\"", name, members[i][1]);
+            return ing_inject_fail(r, 422, "headers: %s has its own JSON field: \"%s\"", name, members[i][1]);
     return ing_inject_fail(r, 422, "headers: \"%.80s\" is not a field that can be added", name);
 }
 
@@ -131,7 +131,7 @@ static bool read_header(struct inject_request *r, const char *name, const json_t
     if (text.len > LINE_TEXT_MAX)
         return ing_inject_fail(r, 422, "headers: the value of %s is too long: %zu octets, and %d are allowed", name, text.len, LINE_TEXT_MAX);
     if (!pr_mail_text_valid(text))
-        return ing_inject_fail(r, 422, "headers: the value of %s is one line without control characters", name);
+        return ing_inject_fail(r, 422, "headers: the value of %s must be one line without control characters", name);
     if (ing_inject_varies(r, text)) { /* the rest is checked for each message */
         *ret = (struct mail_extra){pr_slice_str(name), text, pr_mail_field_structured(pr_slice_str(name))};
         return true;
@@ -141,8 +141,8 @@ static bool read_header(struct inject_request *r, const char *name, const json_t
     if (ok)
         *ret = (struct mail_extra){pr_slice_str(name), structured ? pr_arena_dup(&r->arena, pr_buf_slice(&plain)) : text, structured};
     pr_buf_fini(&plain);
-    return ok || ing_inject_fail(r, 422, "headers: %s holds no free text: it is ASCII (in a URL, %%C3%%BC is a letter u with two dots), and "
-                                     "no word of it is longer than a line of 998 octets", name);
+    return ok || ing_inject_fail(r, 422, "headers: %s is a structured field: it must be ASCII (in a URL, %%C3%%BC is a u with an umlaut), and "
+                                     "no word may be longer than a line of 998 octets", name);
 }
 
 /* Programs written for 0.2.0 may look for this field in their mail. They send no metadata. */
@@ -167,7 +167,7 @@ static bool read_extras(struct inject_request *r, const json_t *o)
     const char *key;
     json_t *value;
     if (v != NULL && !json_is_object(v))
-        return ing_inject_fail(r, 422, "headers is an object: names and values");
+        return ing_inject_fail(r, 422, "headers must be an object of names and values");
     if (json_object_size(v) > EXTRAS_MAX)
         return ing_inject_fail(r, 422, "headers: more than %d", EXTRAS_MAX);
     struct mail_extra *list = pr_arena_zalloc(&r->arena, (json_object_size(v) + 1) * sizeof *list);
@@ -245,7 +245,7 @@ static bool read_attachments(struct inject_request *r, const json_t *o)
     size_t i, n = json_array_size(v);
     json_t *one;
     if (v != NULL && (!json_is_array(v) || n > ATTACHMENTS_MAX))
-        return ing_inject_fail(r, 422, "attachments is a list of at most %d", ATTACHMENTS_MAX);
+        return ing_inject_fail(r, 422, "attachments must be a list of at most %d", ATTACHMENTS_MAX);
     struct mail_attachment *list = pr_arena_zalloc(&r->arena, (n + 1) * sizeof *list);
     json_array_foreach(v, i, one)
         if (!read_attachment(r, one, &list[i]))
@@ -260,7 +260,7 @@ static bool read_values(struct inject_request *r, const json_t *o, const json_t 
 {
     const json_t *v = ing_inject_member(o, "substitutions");
     if (v != NULL && !json_is_object(v))
-        return ing_inject_fail(r, 422, "substitutions is an object: names and texts");
+        return ing_inject_fail(r, 422, "substitutions must be an object of names and values");
     r->templates |= v != NULL;
     *ret = v;
     for (void *it = json_object_iter((json_t *)(uintptr_t)v); it != NULL; it = json_object_iter_next((json_t *)(uintptr_t)v, it)) {
@@ -270,7 +270,7 @@ static bool read_values(struct inject_request *r, const json_t *o, const json_t 
             continue;
         if (!value_text(r, value, &text)) {
             r->wrong_value = pr_slice_str(json_object_iter_key(it));
-            return ing_inject_fail(r, 422, "substitutions: \"%.80s\" is neither a text nor a number", r->wrong_value.ptr);
+            return ing_inject_fail(r, 422, "substitutions: \"%.80s\" is neither a string nor a number", r->wrong_value.ptr);
         }
         (void)json_object_iter_set_new((json_t *)(uintptr_t)v, it, json_stringn(text.ptr, text.len));
     }
@@ -303,7 +303,7 @@ bool ing_inject_read_recipient(struct inject_request *r, const json_t *entry, si
     struct inject_names to = {NULL, 0, 0};
     bool utf8 = r->utf8, ok = read_entry(r, entry, m, &to);
     if (ok && to.n != 1)
-        ok = r->lenient ? ing_inject_fail(r, 422, "to is one address") : ing_inject_fail(r, 422, "recipients: entry %zu is not one address", i);
+        ok = r->lenient ? ing_inject_fail(r, 422, "to must be one address") : ing_inject_fail(r, 422, "recipients: entry %zu is not one address", i);
     if (to.n == 1) {
         m->to = (struct mail_names){to.list, 1};
         ing_inject_make_rcpts(r, &to, 1, m);
@@ -324,7 +324,7 @@ static bool read_recipients(struct inject_request *r, const json_t *list)
     size_t i, n = json_array_size(list);
     json_t *one;
     if (n == 0 || n > r->limits.recipients_max)
-        return ing_inject_fail(r, 422, "recipients is a list of 1 to %zu%s", r->limits.recipients_max, n > 0 ? INJECT_STREAM_HINT : "");
+        return ing_inject_fail(r, 422, "recipients must be a list of 1 to %zu%s", r->limits.recipients_max, n > 0 ? INJECT_STREAM_HINT : "");
     r->messages = pr_arena_zalloc(&r->arena, n * sizeof *r->messages);
     json_array_foreach(list, i, one)
         if (!ing_inject_read_recipient(r, one, i))
@@ -342,7 +342,7 @@ static bool read_envelope(struct inject_request *r, const json_t *o)
         !get_names(r, o, "cc", &lists[1]) || !get_names(r, o, "bcc", &lists[2]) || !ing_inject_get_line(r, o, "envelope_from", &sender))
         return false;
     if (from.n != 1)
-        return ing_inject_fail(r, 422, "from is one address");
+        return ing_inject_fail(r, 422, "from must be one address");
     r->compose.from = from.list[0];
     r->compose.reply_to = (struct mail_names){reply.list, reply.n};
     r->sender = r->from = from.list[0].address;
@@ -420,7 +420,7 @@ static bool get_timing(struct inject_request *r, const json_t *o)
     for (size_t i = 0; i < INJECT_TIMING_NR; i++) {
         const json_t *v = ing_inject_member(o, names[i]);
         if (v != NULL && !value_text(r, v, &values[i]))
-            return ing_inject_fail(r, 422, "%s is neither a text nor a number", names[i]);
+            return ing_inject_fail(r, 422, "%s is neither a string nor a number", names[i]);
     }
     return ing_inject_read_timing(r, values);
 }

@@ -61,11 +61,10 @@ static bool values_fit(struct filler *f, const char *where, struct pr_slice text
         struct pr_slice value = ing_inject_value(f->values, p.name);
         f->r->wrong_value = p.name;
         if (!pr_mail_text_valid(value))
-            return ing_inject_fail(
-                f->r, 422, "%s: a substitution brings a line end, or another control character, into it", where);
-        if (structured && p.end - p.begin < whole && has_delimiter(value))
-            return ing_inject_fail(f->r, 422, "%s: a substitution for a part of it has none of < > \" and the comma",
+            return ing_inject_fail(f->r, 422, "%s: a substitution contains a line break or another control character",
                                    where);
+        if (structured && p.end - p.begin < whole && has_delimiter(value))
+            return ing_inject_fail(f->r, 422, "%s: a partial substitution must not contain < > \" or a comma", where);
     }
     return true;
 }
@@ -113,8 +112,8 @@ static bool fill_extra(struct filler *f, struct mail_extra *e)
     if (!pr_mail_field_plain_value(name, e->value, &f->text))
         return ing_inject_fail(
             f->r, 422,
-            "%s holds no free text: its substitutions are ASCII (in a URL, %%C3%%BC is a letter u with two dots), "
-            "and no word of it is longer than a line of 998 octets",
+            "%s is a structured field: its substitutions must be ASCII (in a URL, %%C3%%BC is a u with an umlaut), "
+            "and no word may be longer than a line of 998 octets",
             name);
     e->value = pr_arena_dup(f->arena, pr_buf_slice(&f->text));
     return true;

@@ -7,9 +7,9 @@
 
 enum { DIGITS_FEWEST = 15, DIGITS_EXACT = 17, DELETE = 0x7f };
 
-static const char no_object[] = "is a JSON object, with each name once";
-static const char too_large[] = "has at most 4096 octets as compact JSON";
-static const char too_deep[] = "is nested at most 8 deep";
+static const char no_object[] = "must be a JSON object without duplicate names";
+static const char too_large[] = "must be at most 4096 octets as compact JSON";
+static const char too_deep[] = "must be nested at most 8 deep";
 _Static_assert(MAIL_METADATA_MAX == 4096 && MAIL_METADATA_DEPTH == 8, "the texts above");
 
 /* The fewest digits that give the same number: 19.99, not 19.989999999999998. */

@@ -223,7 +223,7 @@ static void say_lines(struct pr_log *log, const struct im_table *metrics, enum i
     pr_metric_set(ing_im_metrics(metrics), IM_WRONG_LINES, file, 0, 0, n);
 }
 
-static const char unknown[] = "nobody can prove who they are until the ingress can read the file; it is used as soon as it can be";
+static const char unknown[] = "nobody can authenticate until the ingress can read the file; it is used as soon as it can be";
 static const char stays[] = "what was read before stays in use until the ingress can read the file again";
 
 /* If the file cannot be read, mail without a login still flows, and the last good users stay valid. Without any, logins

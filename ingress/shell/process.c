@@ -267,7 +267,7 @@ static void start_inject(struct node *n)
 {
     n->inject_failed = ing_inject_start(&n->shared, n->policy, n->workers, n->n_workers, &n->inject) != 0;
     if (n->inject_failed)
-        pr_error(n->shared.log, "http_off", PR_S("hint", "mend what the line before names, then reload: postrider config apply"));
+        pr_error(n->shared.log, "http_off", PR_S("hint", "fix the error on the previous line, then reload: postrider config apply"));
 }
 
 /* Likewise. */
@@ -275,7 +275,7 @@ static void start_unsubscribe(struct node *n)
 {
     n->unsubscribe_failed = ing_unsubscribe_start(&n->shared, n->policy->config, n->workers, n->n_workers, &n->unsubscribe) != 0;
     if (n->unsubscribe_failed)
-        pr_error(n->shared.log, "unsubscribe_off", PR_S("hint", "mend what the line before names, then reload: postrider config apply"));
+        pr_error(n->shared.log, "unsubscribe_off", PR_S("hint", "fix the error on the previous line, then reload: postrider config apply"));
 }
 
 /* False: the old configuration stays in use. */

@@ -408,7 +408,7 @@ static int edit_replace(struct editing *x, struct pr_arena *arena)
     if (is_alive(x->group, x->m->id))
         return cluster_map_refuse(x, PR_ECONFLICT, "the member with this name is still running");
     if (!goes_on(x->group, x->m->id))
-        return cluster_map_refuse(x, PR_EUNAVAIL, "the reachable voters are no majority");
+        return cluster_map_refuse(x, PR_EUNAVAIL, "the reachable voters are not a majority");
     /* A replaced member is refused for ever, even if its disk is found again. If a group needed that disk, it could never work again. */
     if (x->e->unled)
         return cluster_map_refuse(x, PR_EUNAVAIL, "a shard has no leader: it needs the disk of this member, or of another missing one");

@@ -237,7 +237,7 @@ int sched_node_group_grow(struct node *n, const struct pr_conf_node *self, struc
 int sched_node_group_start(struct node *n)
 {
     if (clustered(n) && n->config->cluster.self == SIZE_MAX)
-        return node_group_refuse(n, "this machine is none of cluster.nodes", n->config->cluster.joined != 0 ? "it has joined without the role scheduler" : "this machine is not in cluster.nodes");
+        return node_group_refuse(n, "this machine is not in cluster.nodes", n->config->cluster.joined != 0 ? "it has joined without the role scheduler" : "this machine is not in cluster.nodes");
     struct bulk_limits limits;
     pr_bulk_limits_default(&limits);
     n->budget = pr_bulk_budget_new(&limits);

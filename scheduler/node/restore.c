@@ -351,9 +351,9 @@ int sched_restore_run(int argc, char **argv)
         pr_conf_errors_render(errors, &text);
         (void)fputs(pr_buf_cstr(&text), stderr);
     } else if (config->cluster.on && config->cluster.self == SIZE_MAX) {
-        rc = restore_fail(EXIT_FAILED, "cluster.nodes", "this machine is none of them: name it in cluster.node");
+        rc = restore_fail(EXIT_FAILED, "cluster.nodes", "this machine is not among them: name it in cluster.node");
     } else if (argc == 4 && config->cluster.self >= config->cluster.n_listed) {
-        rc = restore_fail(EXIT_FAILED, "cluster.nodes", "with --together it must list all nodes that restore, and this is none of them");
+        rc = restore_fail(EXIT_FAILED, "cluster.nodes", "with --together it must list all nodes that restore, and this one is not among them");
     } else {
         rc = restore(config, argv[2], argc == 4 ? argv[3] : NULL);
     }

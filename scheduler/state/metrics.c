@@ -120,7 +120,7 @@ static const struct pr_metric_def defs[SM_METRIC_NR] = {
         GAUGE("postrider_scheduler_suspensions", "Suspensions by operators that are in force.", LABEL("scope", scopes)),
     [SM_OVERRIDES] = GAUGE("postrider_scheduler_overrides", "Limits that operators have set for a time.",
                            LABEL("scope", limit_scopes)),
-    [SM_SILENCES] = GAUGE("postrider_silences", "Silences that other hosts have asked for, until a minute after their end, by what they are about; alerts of rules.",
+    [SM_SILENCES] = GAUGE("postrider_silences", "Back-offs by scope, until a minute after they end, and alerts raised by rules.",
                           LABEL("about", silences)),
     [SM_WARMUP_PAUSED] = GAUGE("postrider_warmup_paused", "Budgets of new sources that do not grow tomorrow, because a host complained today.", NONE),
     [SM_CUSTOMER_OBJECTS] = GAUGE("postrider_customer_objects", "Objects that were made by the API. Every node reports all of them.",
@@ -167,10 +167,10 @@ static const struct pr_metric_def defs[SM_METRIC_NR] = {
     [SM_RAFT_COMMIT] =
         GAUGE("postrider_raft_commit_index", "Last committed log index, as known here.", LABEL("shard", shard_names)),
     [SM_RAFT_VOTERS] = GAUGE("postrider_raft_voters",
-                             "Members that vote, by whether the shard's leader hears them; told by the leader.",
+                             "Members that vote, by whether the shard's leader hears them; reported by the leader.",
                              LABEL("shard", shard_names), LABEL("state", voter_states)),
     [SM_RAFT_PEER_LAG] =
-        NAMED("postrider_raft_peer_lag_entries", "Entries of the log that a member lacks; told by the leader.",
+        NAMED("postrider_raft_peer_lag_entries", "Entries of the log that a member lacks; reported by the leader.",
               SM_PEERS_MAX, NAME("shard"), NAME("peer")),
     [SM_RAFT_LOG_BYTES] = GAUGE("postrider_raft_log_bytes", "Log held in memory.", LABEL("shard", shard_names)),
     [SM_PEER_FRAMES] = COUNTER("postrider_peer_frames_total", "Frames between scheduler nodes.",

@@ -279,13 +279,13 @@ static int read_hop(const struct pr_config *c, struct pr_slice text, struct pr_s
     int rc = pr_conf_parse_route(text, &arena, &r, &f);
     bool word = pr_slice_find(kind, '.') == SIZE_MAX && pr_slice_find(kind, '[') == SIZE_MAX && pr_slice_eq(text, value);
     if (rc == PR_OK && !pr_route_kind(&r)->in_tables) {
-        pr_buf_printf(out, "\"%.*s\" may not stand in a table: write it into routes as transport:NAME, and the NAME here", PR_SLICE_ARG(value));
+        pr_buf_printf(out, "\"%.*s\" is not allowed in a table: write it into routes as transport:NAME, and the NAME here", PR_SLICE_ARG(value));
         rc = PR_EPARSE;
     } else if (word && rest.len == 0 && (rc != PR_OK || r.kind == PR_ROUTE_HOST)) {
         pr_buf_printf(out, "no entry of routes has the domain " PR_TRANSPORT_PREFIX "%.*s", PR_SLICE_ARG(kind));
         rc = PR_EPARSE;
     } else if (rc != PR_OK || (!pr_route_kind(&r)->agent && strlen(r.text) > MAIL_TRANSPORT_MAX)) {
-        pr_buf_printf(out, "\"%.*s\" is no next hop", PR_SLICE_ARG(value));
+        pr_buf_printf(out, "\"%.*s\" is not a next hop", PR_SLICE_ARG(value));
         rc = PR_EPARSE;
     } else {
         spell(c, &r, out);

@@ -170,7 +170,7 @@ void pr_conf_provider_file_add(struct pr_config *c, struct conf_node *root, cons
     }
     if (error.len > 0)
         conf_fault_at(report, setting->mark, "`postrider reply shipped` prints such a file",
-                      "%s is not used, and the providers that come with Postrider are: %s", path, pr_buf_cstr(&error));
+                      "%s is ignored, and the built-in providers are used: %s", path, pr_buf_cstr(&error));
     pr_buf_clear(&error);
     if (file == NULL) {
         path = CONF_SHIPPED;

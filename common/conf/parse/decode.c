@@ -383,7 +383,7 @@ static void decode_item(struct conf_decoder *d, const struct conf_item *item, co
         return;
     if (item->type == CONF_SECTION && n->kind != CONF_NODE_MAP) {
         bool glued = n->kind == CONF_NODE_SCALAR && pr_slice_find(n->text, ':') != SIZE_MAX;
-        conf_error(d->report, n->key_mark, glued ? "write a colon and a blank after a key" : NULL, "%s is %s, not %s", item->path,
+        conf_error(d->report, n->key_mark, glued ? "write a colon and a space after a key" : NULL, "%s is %s, not %s", item->path,
                    kind_name(CONF_NODE_MAP), kind_name(n->kind));
     } else if (item->type == CONF_SECTION) {
         decode_map(d, item, n, base, element);

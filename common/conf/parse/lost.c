@@ -22,7 +22,7 @@
  * them would be refused for good. */
 static const struct conf_lost_rule rules[] = {
     {"hostname", 0, CONF_LOST_DEFAULT, "the machine's name is used"},
-    {"reply_file", 0, CONF_LOST_FILE, "the rules that come with Postrider are used"},
+    {"reply_file", 0, CONF_LOST_FILE, "the built-in rules are used"},
     {"replies[].", 0, CONF_LOST_PART, "this rule for replies is left out"},
     {"admin.tokens[].", 0, CONF_LOST_PART, "nobody has access with this token"},
     {"admin.loopback", S, CONF_LOST_DEFAULT, DEFAULT},

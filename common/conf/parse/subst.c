@@ -84,7 +84,7 @@ static bool subst_env(struct subst *s, struct conf_node *n, struct pr_slice body
     size_t at = pr_slice_find_slice(body, PR_SLICE_LIT(":-"));
     struct pr_slice name = at == SIZE_MAX ? body : pr_slice_head(body, at);
     if (!env_name_valid(name)) {
-        conf_error(s->report, n->mark, "${env:NAME} or ${env:NAME:-default}", "\"%.*s\" is no name of a variable",
+        conf_error(s->report, n->mark, "${env:NAME} or ${env:NAME:-default}", "\"%.*s\" is not a valid variable name",
                    PR_SLICE_ARG(name));
         return false;
     }

@@ -296,7 +296,7 @@ static int parse_named_route(struct pr_slice s, struct pr_arena *arena, char **r
     for (size_t i = 0; i < name.len; i++)
         good = good && (pr_is_alnum(name.ptr[i]) || strchr("-_", name.ptr[i]) != NULL);
     *ret = pr_arena_cstr(arena, s);
-    return good ? PR_OK : pr_conf_fail(f, "letters, digits, - and _", "\"%.*s\" is no name of a %s", PR_SLICE_ARG(name),
+    return good ? PR_OK : pr_conf_fail(f, "letters, digits, - and _", "\"%.*s\" is not a valid %s name", PR_SLICE_ARG(name),
                                        pr_conf_is_filter(s) ? "filter" : "transport");
 }
 
@@ -423,7 +423,7 @@ static int check_visible(const struct conf_item *item, struct conf_input *in, st
         in->text = pr_text_trim(in->text);
     if (text || pr_is_ascii(in->text) || pr_text_check(in->text, in->text, &fault) == 0)
         return PR_OK;
-    return pr_conf_fail(f, "write the value anew", "character %u of the value: %s", fault.column, fault.text);
+    return pr_conf_fail(f, "retype the value", "character %u of the value: %s", fault.column, fault.text);
 }
 
 int pr_conf_value_parse(const struct conf_item *item, const struct conf_input *given, struct pr_arena *arena,

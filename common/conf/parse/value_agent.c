@@ -60,7 +60,7 @@ static int parse_mailbox(struct pr_slice via, struct pr_arena *arena, struct pr_
     struct pr_slice path = after_prefix(via, r);
     const char *why = pr_conf_placeholder_fault(path, "adu");
     if (!pr_slice_starts(path, PR_SLICE_LIT("/")) || has_blank(path))
-        return pr_conf_fail(f, pr_route_kind(r)->hint, "\"%.*s\" is no absolute path without blanks", PR_SLICE_ARG(path));
+        return pr_conf_fail(f, pr_route_kind(r)->hint, "\"%.*s\" is not an absolute path without spaces", PR_SLICE_ARG(path));
     return why == NULL ? keep_whole(via, arena, r, f) : pr_conf_fail(f, pr_route_kind(r)->hint, "%s", why);
 }
 
@@ -98,7 +98,7 @@ static int parse_url(struct pr_slice url, struct pr_arena *arena, struct pr_conf
     if (pr_slice_find(host, '@') != SIZE_MAX)
         return pr_conf_fail(f, "use routes[].token", "the URL has a login, which logs and lists would show");
     if (host.len == 0 || has_blank(url))
-        return pr_conf_fail(f, "like https://app.example.com/mail", "\"%.*s\" is no URL", PR_SLICE_ARG(url));
+        return pr_conf_fail(f, "like https://app.example.com/mail", "\"%.*s\" is not a URL", PR_SLICE_ARG(url));
     int rc = keep_whole(url, arena, r, f);
     r->target = r->text;
     return rc;

@@ -106,7 +106,7 @@ int pr_conf_parse_cidr(struct pr_slice s, struct pr_cidr *ret, struct conf_fault
                             PR_SLICE_ARG(s));
     uint32_t prefix = v4 ? 32 : 128;
     if (bits.ptr != NULL && pr_parse_u32(bits, prefix, &prefix) != PR_OK)
-        return pr_conf_fail(f, v4 ? "0 to 32 behind the slash" : "0 to 128 behind the slash",
+        return pr_conf_fail(f, v4 ? "0 to 32 after the slash" : "0 to 128 after the slash",
                             "\"%.*s\" has a bad prefix length", PR_SLICE_ARG(s));
     if (bits.len > 1 && bits.ptr[0] == '0')
         return pr_conf_fail(f, NULL, "\"%.*s\" has a prefix length with a leading zero", PR_SLICE_ARG(s));
@@ -120,7 +120,7 @@ int pr_conf_parse_cidr(struct pr_slice s, struct pr_cidr *ret, struct conf_fault
         pr_buf_str(&hint, ", the single address ");
         address_text(&given, &hint);
         pr_buf_str(&hint, v4 ? "/32" : "/128");
-        int rc = pr_conf_fail(f, pr_buf_cstr(&hint), "\"%.*s\" has bits set behind its prefix", PR_SLICE_ARG(s));
+        int rc = pr_conf_fail(f, pr_buf_cstr(&hint), "\"%.*s\" has bits set beyond its prefix", PR_SLICE_ARG(s));
         pr_buf_fini(&hint);
         return rc;
     }
@@ -247,7 +247,7 @@ static int parse_route_host(struct pr_slice s, bool lmtp, struct pr_arena *arena
     struct in6_addr a;
     if (pr_conf_parse_address(s, &a) ||
         (split_hostport(s, &host, &port, &brackets) && !brackets && pr_conf_parse_address(host, &a)))
-        return pr_conf_fail(f, "an address stands in brackets: [192.0.2.1]:25, [2001:db8::1]:25",
+        return pr_conf_fail(f, "put an address in brackets: [192.0.2.1]:25, [2001:db8::1]:25",
                             "\"%.*s\" is an address without brackets", PR_SLICE_ARG(s));
     if (!split_hostport(s, &host, &port, &brackets) || (!pr_conf_host_valid(host) && !pr_conf_parse_address(host, &a)))
         return pr_conf_fail(f, pr_conf_types[CONF_ROUTE].example, "\"%.*s\" is not a next hop", PR_SLICE_ARG(s));

@@ -95,7 +95,7 @@ static bool take_key(struct builder *b, const yaml_event_t *ev)
         return false;
     }
     if (!pr_is_ascii(text) && pr_text_check(text, text, &f) != 0) {
-        conf_error(b->report, ((struct conf_mark){.line = mark.line, .col = mark.col + f.column - 1}), "write the line anew", "%s", f.text);
+        conf_error(b->report, ((struct conf_mark){.line = mark.line, .col = mark.col + f.column - 1}), "retype the line", "%s", f.text);
         return false;
     }
     b->have_key = true;
@@ -191,7 +191,7 @@ static bool report_invisible(struct pr_conf_report *report, unsigned first, unsi
     struct pr_text_fault f;
     for (unsigned n = 1; n <= last && pr_text_line(&rest, &line); n++)
         if (n >= first && !pr_is_ascii(line) && pr_text_check(line, line, &f) != 0) {
-            conf_error(report, ((struct conf_mark){.line = n, .col = f.column}), "write the line anew", "%s", f.text);
+            conf_error(report, ((struct conf_mark){.line = n, .col = f.column}), "retype the line", "%s", f.text);
             return true;
         }
     return false;
@@ -238,7 +238,7 @@ static void report_syntax(const yaml_parser_t *p, struct pr_conf_report *report)
     if (habit.len > 0)
         hint = pr_buf_cstr(&habit);
     else if (strstr(problem, "cannot start any token") != NULL)
-        hint = "indent with blanks, not tabs; text with special characters needs quotes";
+        hint = "indent with spaces, not tabs; text with special characters needs quotes";
     else if (strstr(problem, "mapping values are not allowed") != NULL)
         hint = "text with \": \" in it needs quotes; check the indentation";
     else if (strstr(problem, "did not find expected key") != NULL)
@@ -246,7 +246,7 @@ static void report_syntax(const yaml_parser_t *p, struct pr_conf_report *report)
     else if (strstr(problem, "did not find expected ','") != NULL)
         hint = "inside [ ] and { }, text with : , [ ] { } needs quotes";
     else if (strstr(problem, "could not find expected ':'") != NULL)
-        hint = "a key is followed by a colon and a blank";
+        hint = "a key is followed by a colon and a space";
     else if (strstr(problem, "expected node content") != NULL)
         hint = "inside [ ] and { }, text with : , [ ] { } needs quotes, as an IPv6 address does";
     else if (strstr(problem, "alias") != NULL || strstr(problem, "alphabetic") != NULL)

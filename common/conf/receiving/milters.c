@@ -19,8 +19,8 @@ int pr_conf_parse_milter(struct pr_slice s, struct pr_arena *arena, struct pr_ho
     struct pr_buf b = {0};
     if (path.len < s.len || pr_slice_starts(s, PR_SLICE_LIT("/"))) {
         if (path.len == 0 || path.ptr[0] != '/')
-            return pr_conf_fail(f, "a path from / on; Postfix adds its queue directory, such as /var/spool/postfix",
-                                "\"%.*s\" is no absolute path", PR_SLICE_ARG(path));
+            return pr_conf_fail(f, "an absolute path; Postfix adds its queue directory, such as /var/spool/postfix",
+                                "\"%.*s\" is not an absolute path", PR_SLICE_ARG(path));
         if (path.len > SUN_PATH_MAX)
             return pr_conf_fail(f, "at most 107 octets", "the path of the socket is too long");
         *ret = (struct pr_hostport){.unix_path = pr_arena_cstr(arena, path)};
@@ -38,7 +38,7 @@ int pr_conf_parse_milter(struct pr_slice s, struct pr_arena *arena, struct pr_ho
     pr_buf_fini(&b);
     if (rc != 0) {
         pr_conf_fault_fini(f);
-        return pr_conf_fail(f, hint, "\"%.*s\" is no address to connect to", PR_SLICE_ARG(all));
+        return pr_conf_fail(f, hint, "\"%.*s\" is not an address to connect to", PR_SLICE_ARG(all));
     }
     return rc;
 }

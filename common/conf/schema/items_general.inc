@@ -61,7 +61,7 @@
     {.path = "cluster.seeds", .type = CONF_ENDPOINT, .flags = CONF_F_LIST, FIELDS(cluster.seeds, cluster.n_seeds), .max = 128,
      .reload = PR_CONF_RESTART,
      .help = "Addresses of schedulers at which a daemon with a join secret joins by itself when it starts. One name may stand for "
-             "many schedulers, as that of a Kubernetes Service does."},
+             "many schedulers, like the name of a Kubernetes Service."},
     {.path = "cluster.founders", .type = CONF_FQDN, .flags = CONF_F_LIST, FIELDS(cluster.founders, cluster.n_founders), .max = 128,
      .def_help = "the names in nodes",
      .help = "The schedulers that create the cluster. The first one does so when all the others have said that they are new too, "

@@ -107,10 +107,10 @@
      .help = "What happens to a message with bare CR, LF or NUL: normalize repairs it, reject refuses it (550 5.6.0; Postfix: "
              "smtpd_forbid_bare_newline). In both cases only CR LF . CR LF ends a message."},
     {.path = "ingress.listeners[].strict_envelopes", .type = CONF_BOOL, LISTENER(strict_envelopes), .def = "false",
-     .help = "Refuse common variants of MAIL FROM:<a@b.example>: a blank after the colon or inside the <>, no <> at all, "
+     .help = "Refuse common variants of MAIL FROM:<a@b.example>: a space after the colon or inside the <>, no <> at all, "
              "or a name without a domain."},
     {.path = "ingress.listeners[].require_brackets", .type = CONF_BOOL, LISTENER(require_brackets), .def = "false",
-     .help = "Refuse addresses without <> in MAIL and RCPT, but allow blanks (Postfix: strict_rfc821_envelopes)."},
+     .help = "Refuse addresses without <> in MAIL and RCPT, but allow spaces (Postfix: strict_rfc821_envelopes)."},
     {.path = "ingress.listeners[].helo_required", .type = CONF_BOOL, LISTENER(helo_required), .def = "true",
      .help = "MAIL without EHLO or HELO gets 503 (Postfix: smtpd_helo_required). With false, a client can avoid the rules about "
              "its EHLO name by giving none."},

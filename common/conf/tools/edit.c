@@ -128,7 +128,7 @@ static bool replace(struct edit *e, const yaml_node_t *key, const yaml_node_t *v
     }
     struct pr_slice old = pr_slice(e->text.ptr + from, to - from);
     if (value->type == YAML_SCALAR_NODE && pr_slice_find(old, '\n') != SIZE_MAX)
-        return edit_refuse(e, "stands over several lines");
+        return edit_refuse(e, "spans several lines");
     if (value->type == YAML_SEQUENCE_NODE && pr_slice_find(old, '#') != SIZE_MAX)
         return edit_refuse(e, "is a list with comments in it");
     /* An empty value has no position, so insert after the colon. */

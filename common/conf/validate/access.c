@@ -158,7 +158,8 @@ static void check_class(const struct conf_check *k, const struct listed_rule *l)
     bool uses = l->rule->if_ == PR_IF_CLASS || l->rule->if_ == PR_IF_LIST;
     const char *class_ = l->rule->class_;
     if (l->rule->name != NULL && !pr_conf_is_name(l->rule->name))
-        error_at(k, rule_place(k, l, "name"), "letters, digits, - _ .", "\"%s\" is no name for a class", l->rule->name);
+        error_at(k, rule_place(k, l, "name"), "letters, digits, - _ .", "\"%s\" is not a valid name for a class",
+                 l->rule->name);
     if (uses && class_ == NULL)
         error_at(k, rule_place(k, l, NULL), "class: NAME, and rules with that name in ingress.restrictions.classes",
                  "%s needs a class", pr_access_if_names[l->rule->if_]);
@@ -204,7 +205,7 @@ static void check_effect(const struct conf_check *k, const struct listed_rule *l
         warn_at(k, rule_place(k, l, "score"), "put the zone into ingress.dnsbl",
                 "a rule with its own zone has no score");
     else if (!asks_lists(r) && rule_origin(k, l, "score") != NULL)
-        warn_at(k, rule_place(k, l, "score"), "if: dnsbl", "score counts with DNS lists only, not with %s",
+        warn_at(k, rule_place(k, l, "score"), "if: dnsbl", "score applies only to DNS lists, not to %s",
                 pr_access_if_names[r->if_]);
     if ((r->then == PR_THEN_PERMIT || r->then == PR_THEN_RELAY || r->then == PR_THEN_WARN) &&
         (r->code != 0 || r->text != NULL))
@@ -232,7 +233,7 @@ static bool ends_list(const struct conf_check *k, const struct listed_rule *l)
 static void check_reply(const struct conf_check *k, struct conf_mark at, const char *pattern)
 {
     if (!pr_conf_reply_pattern_valid(pr_slice_str(pattern)))
-        error_at(k, at, "127.0.0.2, 127.0.0.[2..11], 127.0.[0..255].[1;3]", "\"%s\" is no pattern of replies", pattern);
+        error_at(k, at, "127.0.0.2, 127.0.0.[2..11], 127.0.[0..255].[1;3]", "\"%s\" is not a reply pattern", pattern);
 }
 
 static void check_dns_settings(const struct conf_check *k, const struct listed_rule *l)

@@ -63,7 +63,8 @@ static void check_webhook(const struct conf_check *k, const struct pr_conf_consu
     if (to->webhook.ca_file != NULL && pr_slice_istarts(pr_slice_str(to->webhook.url), PR_SLICE_LIT("http:")))
         warn_at(k, setting_place(k, to, KEY "webhook.ca_file"), "https://", "this has no effect: the URL has no TLS");
     if (!pr_conf_parse_url(to->webhook.url, &u))
-        error_at(k, setting_place(k, to, KEY "webhook.url"), "like https://app.example.com/events", "this is no URL");
+        error_at(k, setting_place(k, to, KEY "webhook.url"), "like https://app.example.com/events",
+                 "this is not a URL");
     else if (pr_slice_ieq_str(u.scheme, "http") && !pr_conf_host_is_loopback(u.host))
         warn_at(k, setting_place(k, to, KEY "webhook.url"), "https://",
                 "addresses of recipients%s cross the network in clear",
@@ -109,7 +110,7 @@ static void check_kafka(const struct conf_check *k, const struct pr_conf_consume
     for (const char *p = to->kafka.topic; p != NULL && *p != '\0'; p++)
         if (!pr_is_alnum(*p) && strchr("-_.", *p) == NULL) {
             error_at(k, setting_place(k, to, KEY "kafka.topic"), "letters, digits and - _ .",
-                     "\"%s\" is no name for a topic", to->kafka.topic);
+                     "\"%s\" is not a valid name for a topic", to->kafka.topic);
             break;
         }
     for (size_t i = 0; i < to->kafka.n_properties; i++) {
@@ -165,7 +166,7 @@ void pr_conf_consumers_check(const struct conf_check *k)
             continue; /* reported already */
         if (!pr_conf_is_name(to->name) || !pr_is_alnum(to->name[0]))
             error_at(k, setting_place(k, to, KEY "name"), "letters, digits, and - _ . between them",
-                     "\"%s\" is no name for a consumer", to->name);
+                     "\"%s\" is not a valid name for a consumer", to->name);
         check_other_types(k, to);
         check_kinds(k, to);
         if (to->type == PR_CONSUMER_FILE && pr_config_changes(k->c, KEY "timeout", to))

@@ -53,7 +53,7 @@ static void check_bcc(const struct conf_check *k)
     struct mail_address a;
     struct pr_slice rest, text = pr_slice_str(k->c->rewrite.always_bcc);
     if (text.len > 0 && (pr_mail_address_parse(text, MAIL_ADDRESS_BARE | MAIL_ADDRESS_ALLOW_UTF8, &a, &rest) != 0 || rest.len > 0 || a.domain.len == 0))
-        conf_error(k->report, place(k, "rewrite.always_bcc", NULL), "user@domain", "\"%s\" is no address", k->c->rewrite.always_bcc);
+        conf_error(k->report, place(k, "rewrite.always_bcc", NULL), "user@domain", "\"%s\" is not an address", k->c->rewrite.always_bcc);
 }
 
 void pr_conf_content_check(const struct conf_check *k)

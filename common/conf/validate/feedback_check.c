@@ -73,11 +73,11 @@ static void check_addresses(const struct conf_check *k)
     pr_config_feedback_forward_to(k->c, &to);
     if (pr_config_feedback_address(k->c, pr_buf_slice(&to), (pr_wall){0}, &name) == PR_FEEDBACK_COMPLAINTS)
         conf_error(k->report, place(k, f->forward_to != NULL ? "feedback.forward_to" : "feedback.complaint_addresses", NULL),
-                   "set feedback.forward_to to a mailbox that somebody reads", "%s is a complaint address, so it cannot get what is not understood",
+                   "set feedback.forward_to to a mailbox that somebody reads", "%s is a complaint address, so it cannot receive unrecognized mail",
                    pr_buf_cstr(&to));
     else if (f->forward_to == NULL && k->c->ingress.n_own_domains == 0)
         conf_warning(k->report, place(k, "feedback.keys", NULL), "set feedback.forward_to to a mailbox that somebody reads",
-                     "mail that is not understood goes to %s, which is in none of ingress.own_domains", pr_buf_cstr(&to));
+                     "unrecognized mail goes to %s, which is in none of ingress.own_domains", pr_buf_cstr(&to));
     pr_buf_fini(&to);
 }
 

@@ -143,7 +143,7 @@ static void check_field_names(const struct conf_check *k, const char *item, char
         for (const char *c = names[i]; *c != '\0'; c++)
             if (*c <= ' ' || *c > '~' || *c == ':' || *c == ';') {
                 error_at(k, member_place(k, item, NULL, i), "a name alone, like List-Unsubscribe",
-                         "\"%s\" is no field name", names[i]);
+                         "\"%s\" is not a field name", names[i]);
                 break;
             }
 }
@@ -191,7 +191,7 @@ void pr_conf_dkim_check(const struct conf_check *k)
             error_at(k, place(k, "dkim.keys[].signing_domain", key), "like xn--bcher-kva.example",
                      "write the domain in its xn-- form");
         if (!pr_conf_selector_valid(pr_slice_str(key->selector)))
-            error_at(k, place(k, "dkim.keys[].selector", key), "like 2026-11 or mail", "\"%s\" is no selector",
+            error_at(k, place(k, "dkim.keys[].selector", key), "like 2026-11 or mail", "\"%s\" is not a selector",
                      key->selector);
         if (key->signing_domain != NULL && key->signing_domain[0] == '.')
             error_at(k, place(k, "dkim.keys[].signing_domain", key), "like example.com", "d= is one domain");

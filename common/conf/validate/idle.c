@@ -104,7 +104,7 @@ static void check_spelling(const struct conf_check *k, struct pr_map *seen, stru
     }
     struct pr_buf where = {0};
     pr_conf_mark_text(k->report, place(k, path, first), place(k, path, element), &where);
-    conf_warning(k->report, place(k, path, element), "keep one of them", "the entry of %s means the same, and counts instead", pr_buf_cstr(&where));
+    conf_warning(k->report, place(k, path, element), "keep one of them", "the entry of %s means the same and takes precedence", pr_buf_cstr(&where));
     pr_buf_fini(&where);
 }
 

@@ -31,17 +31,17 @@ static void check_rule(const struct conf_check *k, const struct pr_conf_reply *r
 {
     const struct conf_origin *name = origin(k, "replies[].name", r), *match = origin(k, "replies[].match", r);
     if (!pr_conf_reply_lasts(r) && origin(k, "replies[].for", r) != NULL)
-        conf_warning(k->report, origin(k, "replies[].for", r)->mark, "then: wait", "for counts with wait, slow, other_source and alert only");
+        conf_warning(k->report, origin(k, "replies[].for", r)->mark, "then: wait", "`for` applies to wait, slow, other_source and alert only");
     if (r->then != PR_REPLY_SLOW && origin(k, "replies[].rate", r) != NULL)
-        conf_warning(k->report, origin(k, "replies[].rate", r)->mark, "then: slow", "rate counts with `then: slow` only");
+        conf_warning(k->report, origin(k, "replies[].rate", r)->mark, "then: slow", "rate applies to `then: slow` only");
     if ((!pr_conf_reply_lasts(r) || r->then == PR_REPLY_ALERT) && origin(k, "replies[].threshold", r) != NULL)
-        conf_warning(k->report, origin(k, "replies[].threshold", r)->mark, "then: wait", "threshold counts with wait, slow and other_source only");
+        conf_warning(k->report, origin(k, "replies[].threshold", r)->mark, "then: wait", "threshold applies to wait, slow and other_source only");
     if (r->about != PR_ABOUT_SOURCE && r->about != PR_ABOUT_SITE && origin(k, "replies[].domains", r) != NULL)
-        conf_warning(k->report, origin(k, "replies[].domains", r)->mark, "about: source", "domains counts for what is about source or site only");
+        conf_warning(k->report, origin(k, "replies[].domains", r)->mark, "about: source", "domains applies to rules about source or site only");
     if (name != NULL && !pr_conf_is_name(r->name))
         conf_warning(k->report, name->mark, "like partner-night", "the name of a rule has letters, digits, hyphens, dots and underscores");
     if (match != NULL && strstr(r->match, "(?<domain>") != NULL && r->about != PR_ABOUT_SENDER && r->about != PR_ABOUT_DKIM)
-        conf_warning(k->report, match->mark, "about: sender", "the group domain counts for what is about sender or dkim only");
+        conf_warning(k->report, match->mark, "about: sender", "the group domain applies to rules about sender or dkim only");
     if (r->sample != NULL && (r->sample[0] == '2' || r->sample[0] == '3'))
         no_effect(k, "replies[].sample", r, "a reply that begins with 4 or 5", "rules are for refusals only", "");
     if (r->then == PR_REPLY_OTHER_SOURCE && !has_other_source(k->c))
@@ -70,7 +70,7 @@ static void check_order(const struct conf_check *k)
             const struct conf_origin *o = origin(k, "replies[].sample", b);
             if (said[j] || o == NULL || !covers_host(a, b) || pcre2_match(code, (PCRE2_SPTR)b->sample, PCRE2_ZERO_TERMINATED, 0, 0, m, NULL) < 0)
                 continue;
-            conf_warning(k->report, o->mark, "put the more special rule first", "the rule %s comes first, and decides about this reply", a->name);
+            conf_warning(k->report, o->mark, "put the more specific rule first", "the rule %s comes first, and decides about this reply", a->name);
             said[j] = true;
         }
         pcre2_match_data_free(m);
@@ -112,7 +112,7 @@ static void say_taken(const struct conf_check *k, const char *path, const struct
 {
     const struct conf_origin *o = origin(k, path, p);
     if (o != NULL && o->member_marks != NULL)
-        conf_warning(k->report, o->member_marks[member], "put the more special provider first", "this has no effect: the provider %s comes first, and has it",
+        conf_warning(k->report, o->member_marks[member], "put the more specific provider first", "this has no effect: the provider %s comes first, and has it",
                      first->name);
 }
 

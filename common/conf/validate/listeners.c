@@ -187,7 +187,7 @@ static void check_trusted(const struct conf_check *k, const char *item, const vo
         else if (prefix < (v4 ? 8U : 16U) && !pr_conf_is_private(c))
             warn_at(k, at, trusted_hint, "open relay: %s is a large part of the Internet", pr_buf_cstr(&text));
         else if (prefix < (v4 ? 24U : 48U) && !pr_conf_is_private(c))
-            warn_at(k, at, trusted_hint, "%s holds addresses of strangers, who may then send to any domain",
+            warn_at(k, at, trusted_hint, "%s contains other people's addresses, which may then send to any domain",
                     pr_buf_cstr(&text));
         else if (shared_address(c) != NULL)
             warn_at(k, at, "trust logins instead, or see to it that clients keep their own addresses (ingress.exposure of the chart)",
@@ -207,7 +207,7 @@ static void check_proxies(const struct conf_check *k, const struct pr_conf_liste
         pr_conf_cidr_text(c, &text);
         if (c->prefix < (IN6_IS_ADDR_V4MAPPED(&c->net) ? 120U : 48U) && !pr_conf_is_private(c))
             warn_at(k, member_place(k, path, l, i), "list the load balancers, like 10.0.0.5",
-                    "open relay: strangers in %s may say that they are a trusted client", pr_buf_cstr(&text));
+                    "open relay: anyone in %s can claim to be a trusted client", pr_buf_cstr(&text));
         pr_buf_fini(&text);
     }
 }

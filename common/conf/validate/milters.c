@@ -14,7 +14,7 @@ static void check_address(const struct conf_check *k, const char *path, const st
     if (pr_conf_parse_milter(pr_slice_str(m->address), &conf_impl(k->c)->arena, &ignored, &f) != 0)
         error_at(k, at, pr_buf_cstr(&f.hint), "%s", pr_buf_cstr(&f.message));
     else if (m->at.unix_path != NULL && stat(m->at.unix_path, &st) == 0 && !S_ISSOCK(st.st_mode))
-        error_at(k, at, "the socket that its own configuration names", "%s is no socket", m->at.unix_path);
+        error_at(k, at, "the socket that its own configuration names", "%s is not a socket", m->at.unix_path);
     else if (m->at.unix_path != NULL && stat(m->at.unix_path, &st) != 0)
         warn_at(k, at, "start the program, or correct the path", "there is no socket %s now", m->at.unix_path);
     pr_conf_fault_fini(&f);

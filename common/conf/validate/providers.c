@@ -31,7 +31,7 @@ void pr_conf_providers_check(const struct conf_check *k)
         if (p->name == NULL)
             continue; /* reported already */
         if (!pr_conf_is_name(p->name) || strcmp(p->name, "other") == 0)
-            error_at(k, at, "like google", "\"%s\" is no name of a provider", p->name);
+            error_at(k, at, "like google", "\"%s\" is not a valid provider name", p->name);
         if (p->n_domains + p->n_networks == 0 && k->report->errors->n_errors == 0 && pr_config_lost(c) == NULL)
             pr_conf_report(k->report, p->domains == NULL && p->networks == NULL ? PR_CONF_ERROR : PR_CONF_WARNING, at,
                            "add domains or networks", "nothing belongs to the provider %s", p->name);

@@ -118,7 +118,8 @@ static void take_file(const struct conf_check *k, struct pr_conf_template *t, st
         texts[kind].language = pr_slice_str(t->language);
     }
     if (why.len > 0)
-        conf_fault_at(k->report, at, "reports do without this file", "%s:%u: %s", t->file, line, pr_buf_cstr(&why));
+        conf_fault_at(k->report, at, "DSNs are written without this file", "%s:%u: %s", t->file, line,
+                      pr_buf_cstr(&why));
     else if (lines == 0)
         warn_at(k, at, "failure_template = <<EOF", "%s has no template", t->file);
     else
@@ -130,7 +131,7 @@ static void load_template(const struct conf_check *k, struct pr_conf_template *t
 {
     struct pr_buf file = {0};
     if (t->language != NULL && !pr_mail_language_valid(pr_slice_str(t->language)))
-        error_at(k, place(k, "reports.templates[].language", t), "like de or pt-BR", "\"%s\" is no language tag",
+        error_at(k, place(k, "reports.templates[].language", t), "like de or pt-BR", "\"%s\" is not a language tag",
                  t->language);
     if (!conf_is_path(t->file) || pr_config_lacks(k->c, t))
         return;

@@ -10,7 +10,7 @@ static void check_table(const struct conf_check *k, const char *name)
     for (size_t i = 0; i < c->n_tables; i++)
         if (c->tables[i].name != NULL && strcmp(c->tables[i].name, name) == 0 && c->tables[i].type != PR_TABLE_CIDR &&
             c->tables[i].type != PR_TABLE_TCP)
-            conf_error(k->report, at, "type: cidr, or tcp", "%s is no table of networks", name);
+            conf_error(k->report, at, "type: cidr, or tcp", "%s is not a table of networks", name);
 }
 
 void pr_conf_screen_check(const struct conf_check *k)

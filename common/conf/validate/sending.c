@@ -196,7 +196,7 @@ static void check_limits_count(const struct conf_check *k, const struct hops *h)
         const struct pr_conf_route *r = pr_conf_most_specific(&h->routes, pr_slice_str(l->destination));
         if (r != NULL && r->text != NULL && r->kind != PR_ROUTE_MX)
             warn_at(k, place(k, "limits[].destination", l), "name the next hop as destination",
-                    "mail for %s goes by %s, whose limits count: this entry has no effect", l->destination, r->text);
+                    "mail for %s goes by %s, whose limits apply: this entry has no effect", l->destination, r->text);
     }
     pr_map_fini(&seen);
 }

@@ -119,7 +119,7 @@ static void check_table(const struct conf_check *k, const struct pr_conf_table *
 {
     struct conf_mark at = place(k, "tables", t);
     if (!pr_is_alnum(t->name[0]) || !pr_conf_is_name(t->name))
-        conf_error(k->report, place(k, "tables[].name", t), "letters, digits, and - _ . between them", "\"%s\" is no name for a table", t->name);
+        conf_error(k->report, place(k, "tables[].name", t), "letters, digits, and - _ . between them", "\"%s\" is not a valid name for a table", t->name);
     if (t->file != NULL && !takes[t->type].file)
         conf_error(k->report, place(k, "tables[].file", t), "type: text, for a file of lines",
                    "entries of this type are written in the configuration");

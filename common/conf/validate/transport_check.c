@@ -37,7 +37,7 @@ static void check_conditions(const struct conf_check *k, const struct pr_conf_ro
     bool any = r->senders.n + r->logins.n + r->tenants.n + r->listeners.n > 0;
     struct conf_mark at = place(k, "routes[].domain", r);
     if (any && !pr_conf_is_transport(pr_slice_str(r->domain)))
-        conf_error(k->report, at, "domain: \"transport:NAME\"", "senders, logins, tenants and listeners choose a transport, and %s is none", r->domain);
+        conf_error(k->report, at, "domain: \"transport:NAME\"", "senders, logins, tenants and listeners choose a transport, and %s is not one", r->domain);
     else if (!any && r->recipient_domains.n > 0)
         conf_error(k->report, at, "add senders, logins, tenants or listeners, or give each domain a route", "recipient_domains only narrows other conditions");
     else if (!any && pr_conf_is_transport(pr_slice_str(r->domain)) && k->c->routing.recipient_tables.n + k->c->routing.sender_tables.n == 0)
@@ -45,11 +45,11 @@ static void check_conditions(const struct conf_check *k, const struct pr_conf_ro
     for (size_t i = 0; i < r->senders.n; i++)
         if (r->senders.names[i] != NULL && !is_sender(pr_slice_str(r->senders.names[i])))
             conf_error(k->report, member_or_place(k, "routes[].senders", r, i), "an address, a domain, .domain for all below it, or \"<>\"",
-                       "\"%s\" is no sender", r->senders.names[i]);
+                       "\"%s\" is not a sender", r->senders.names[i]);
     for (size_t i = 0; i < r->recipient_domains.n; i++) {
         const char *name = r->recipient_domains.names[i];
         if (name != NULL && (strpbrk(name, "@<") != NULL || !is_sender(pr_slice_str(name))))
-            conf_error(k->report, member_or_place(k, "routes[].recipient_domains", r, i), "a domain, or .domain for all below it", "\"%s\" is no domain", name);
+            conf_error(k->report, member_or_place(k, "routes[].recipient_domains", r, i), "a domain, or .domain for all below it", "\"%s\" is not a domain", name);
     }
     for (size_t i = 0; i < r->listeners.n; i++)
         if (r->listeners.names[i] != NULL && !is_listener(k->c, r->listeners.names[i]))
@@ -126,7 +126,7 @@ static void check_fallbacks(const struct conf_check *k, const char *path, const 
 {
     for (size_t i = 0; i < n; i++)
         if (pr_route_kind(&list[i])->agent)
-            conf_error(k->report, member_or_place(k, path, element, i), NULL, "a fallback is a mail server, and \"%s\" is none", list[i].text);
+            conf_error(k->report, member_or_place(k, path, element, i), NULL, "a fallback must be a mail server, and \"%s\" is not", list[i].text);
         else
             check_word(k->report, member_or_place(k, path, element, i), &list[i]);
 }

@@ -61,7 +61,7 @@ static void check_own(const struct conf_check *k, const struct pr_conf_source *s
     const char *text = s->warmup.own[i];
     if (!pr_conf_parse_calendar(pr_slice_str(text), &arena, &own))
         error_at(k, member_or_place(k, "sources[].warmup.own", s, i),
-                 "like bigmail=careful, or partner.example=20 40 80", "\"%s\" is no destination with its calendar",
+                 "like bigmail=careful, or partner.example=20 40 80", "\"%s\" is not a destination with its calendar",
                  text);
     else if (!is_destination(k->c, own.name))
         error_at(k, member_or_place(k, "sources[].warmup.own", s, i), "name a provider, a domain, or other",

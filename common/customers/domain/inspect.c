@@ -151,7 +151,7 @@ static struct domain_seen inspect_dmarc(struct inspection *x)
     if (found.status == DMARC_FOUND)
         return found.record.faulty ? fault(x, CUST_WRONG, name, "the DMARC record has no valid policy") : good;
     if (found.status == DMARC_SEVERAL)
-        return fault(x, CUST_WRONG, name, "several DMARC records, so none counts");
+        return fault(x, CUST_WRONG, name, "several DMARC records, so all are ignored");
     return found.status == DMARC_ABSENT ? fault(x, CUST_MISSING, name, "no DMARC record") : unanswered(x);
 }
 

@@ -14,7 +14,7 @@ int pr_domain_key_read(struct pr_slice pem, struct pr_arena *arena, struct cust_
     struct pr_buf record = {0};
     PR_TRY(pr_dkim_key_parse(pem, &key, reterr_text));
     int rc = pr_dkim_key_record(key, &record);
-    *reterr_text = "no public key can be made of it";
+    *reterr_text = "cannot derive a public key from it";
     if (rc == 0)
         *ret = (struct cust_key){.record = pr_domain_text(arena, "%s", pr_buf_cstr(&record)),
                                  .private_key = {.bytes = pr_arena_dup(arena, pem)}};

@@ -108,11 +108,11 @@ static const char *fault_of(const struct pr_replies *r, const struct rule *rule)
 {
     const struct pr_conf_reply *c = rule->conf;
     if (c->then == PR_REPLY_WAIT && c->about == PR_ABOUT_MESSAGE)
-        return "`then: wait` is not for what is about one message: use retry or hold";
+        return "`then: wait` is not for rules about one message: use retry or hold";
     if (c->then == PR_REPLY_SLOW && (c->about < PR_ABOUT_SENDER || c->rate.count == 0))
-        return "`then: slow` is for what is about sender, dkim, tenant, source, site, domain or campaign, and needs a rate, such as `rate: 10/min`";
+        return "`then: slow` is for rules about sender, dkim, tenant, source, site, domain or campaign, and needs a rate, such as `rate: 10/min`";
     if (c->then == PR_REPLY_OTHER_SOURCE && c->about != PR_ABOUT_SOURCE)
-        return "`then: other_source` is for what is about source";
+        return "`then: other_source` is for rules about source";
     return shows_itself(r, rule) ? NULL : "`match` does not match its own `sample`: correct one of them";
 }
 
@@ -166,7 +166,7 @@ static struct pr_config *read_file(const char *path, pr_replies_fault_fn fn, voi
     struct pr_conf_errors *e = NULL;
     if (pr_config_load(path, &c, &e) != 0) {
         struct pr_buf text = {0};
-        pr_buf_printf(&text, "reply_file is not used, and the rules that come with Postrider are: %s",
+        pr_buf_printf(&text, "reply_file is ignored, and the built-in rules are used: %s",
                       e != NULL && e->n > 0 ? e->items[0].message : "it cannot be read");
         fn(data, NULL, path, pr_buf_cstr(&text));
         pr_buf_fini(&text);

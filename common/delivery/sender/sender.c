@@ -197,8 +197,8 @@ static void report_name(struct sender_run *r, const struct sender_source *s, str
     } else if (good.len == 0 || listed) {
         struct pr_slice name = listed ? pr_slice_str(s->ehlo) : names->texts[0];
         pr_buf_printf(&line, "%.*s. IN %s %s", PR_SLICE_ARG(name), IN6_IS_ADDR_V4MAPPED(&s->addr) ? "A" : "AAAA", s->address);
-        pr_sender_find(r, SENDER_NAME, SENDER_BAD, "publish the way back", pr_buf_cstr(&line),
-                       "%s is called %.*s, which does not lead back to it", s->address, PR_SLICE_ARG(name));
+        pr_sender_find(r, SENDER_NAME, SENDER_BAD, "publish the matching address record", pr_buf_cstr(&line),
+                       "%s is called %.*s, which does not resolve back to it", s->address, PR_SLICE_ARG(name));
     } else {
         pr_buf_printf(&line, "%.*s. IN PTR %s.", PR_SLICE_ARG(reverse), s->ehlo);
         pr_sender_find(r, SENDER_NAME, SENDER_BAD,

@@ -79,7 +79,7 @@ static bool report_invalid(struct sender_run *r, const struct spf_check *s, cons
     else if (whole->result == SPF_NONE)
         pr_sender_find(r, SENDER_SPF, SENDER_BAD, "publish one; add what else sends for you", s->line.ptr, "no SPF record");
     else if (s->n > 1)
-        pr_sender_find(r, SENDER_SPF, SENDER_BAD, "publish one instead of them", s->line.ptr, "several SPF records, so none counts");
+        pr_sender_find(r, SENDER_SPF, SENDER_BAD, "publish one instead of them", s->line.ptr, "several SPF records, so all are ignored");
     else if (whole->result == SPF_PERMERROR && s->loop)
         pr_sender_find(r, SENDER_SPF, SENDER_BAD, "publish the record without that term", s->line.ptr, "it includes itself by %s", whole->wrong);
     else if (whole->result == SPF_PERMERROR)
@@ -249,7 +249,7 @@ static void report_policy(struct sender_run *r, const struct dmarc_found *f)
         pr_sender_silent(r, SENDER_DMARC, domain);
     else if (!found)
         pr_sender_find(r, SENDER_DMARC, SENDER_BAD, "publish it", pr_buf_cstr(&line), "%s",
-                       f->status == DMARC_SEVERAL ? "several DMARC records, so none counts" : "no DMARC record");
+                       f->status == DMARC_SEVERAL ? "several DMARC records, so all are ignored" : "no DMARC record");
     else if (f->record.faulty)
         pr_sender_find(r, SENDER_DMARC, SENDER_BAD, "publish one, and add the other tags of the present record", pr_buf_cstr(&line),
                        "the record at _dmarc.%.*s has no valid policy (p=, sp=, np=)", PR_SLICE_ARG(f->at));

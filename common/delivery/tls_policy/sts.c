@@ -109,7 +109,7 @@ const char *pr_sts_parse(struct pr_slice file, struct pr_sts_policy *ret)
         return "its mode is not enforce, testing or none";
     ret->mode = sts_mode_named(pr_slice_trim(mode));
     if (!read_age(pr_slice_trim(age), ret))
-        return "its max_age is no number";
+        return "its max_age is not a number";
     return ret->hosts.len == 0 && ret->mode != PR_STS_NONE ? "it names no valid mx" : NULL;
 }
 

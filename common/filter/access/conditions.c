@@ -224,7 +224,7 @@ enum answer pr_condition_greylist(struct pr_access_run *r, const struct pr_conf_
     if (f->trusted || f->login.len > 0 || f->relays || f->address == NULL || f->recipient == NULL)
         return ANSWER_NO;
     if (r->ops->greylist == NULL) {
-        pr_buf_str(&r->detail, "a stranger's first message waits");
+        pr_buf_str(&r->detail, "an untrusted client's first message is deferred");
         return ANSWER_NO;
     }
     if (r->step == 0) {

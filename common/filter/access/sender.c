@@ -15,7 +15,7 @@ static enum answer one_of(struct pr_access_run *r, const struct pr_conf_rule *ru
 /* In `postrider explain`, and for clients whose mail is not checked. */
 static enum answer no_message(struct pr_access_run *r)
 {
-    pr_buf_str(&r->detail, "only for the mail of strangers: see postrider mailauth");
+    pr_buf_str(&r->detail, "only for mail from untrusted clients: see postrider mailauth");
     return ANSWER_NO;
 }
 

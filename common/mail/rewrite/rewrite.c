@@ -320,7 +320,7 @@ static bool complete(struct mail_rewrite *w, struct pr_slice word, struct pr_sli
     if (good)
         *ret = normalized(w, a.text);
     else
-        end_bad(w, word, rc == PR_EVERSION ? "needs SMTPUTF8, which the client did not ask for" : "is no address");
+        end_bad(w, word, rc == PR_EVERSION ? "needs SMTPUTF8, which the client did not ask for" : "is not an address");
     pr_buf_fini(&b);
     return good;
 }

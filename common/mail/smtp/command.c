@@ -135,7 +135,7 @@ static bool set_by(struct parse *p, struct pr_slice value, bool has_value)
 static bool set_priority(struct parse *p, struct pr_slice value, bool has_value)
 {
     return (has_value && pr_mail_priority_parse(value, &p->from->timing)) ||
-           command_refuse(p, 501, "5.5.2", "MT-PRIORITY is a number from -9 to 9");
+           command_refuse(p, 501, "5.5.2", "MT-PRIORITY must be a number from -9 to 9");
 }
 
 static bool set_import(struct parse *p, struct pr_slice value, bool has_value)

@@ -89,7 +89,7 @@ static size_t add_network(struct cidr_source *s, unsigned line, struct pr_slice 
         return SIZE_MAX;
     }
     if (clear_host_bits(&n.cidr))
-        pr_table_warning(&s->content, line, "%.*s has bits behind the prefix: it counts as the network that holds it",
+        pr_table_warning(&s->content, line, "%.*s has bits set beyond the prefix: it counts as the network that holds it",
                          PR_SLICE_ARG(network));
     PR_ARRAY_GROW(s->networks, s->n, s->cap, 64);
     s->networks[s->n] = n;

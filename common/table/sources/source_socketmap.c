@@ -27,7 +27,7 @@ static int talk(struct remote_link *l, struct pr_slice request, struct pr_buf *i
             rc = pr_netstring_parse(pr_buf_slice(in), PR_TABLE_VALUE_MAX, ret_reply);
     }
     if (rc != 0)
-        pr_buf_str(why, rc == PR_EPARSE ? "the reply is no netstring, or too long" : text);
+        pr_buf_str(why, rc == PR_EPARSE ? "the reply is not a netstring, or too long" : text);
     return rc;
 }
 

@@ -248,7 +248,7 @@ static void say_policy(struct trial *t)
     else if (a->state == DLV_STS_ABSENT)
         fact(t, "mta_sts", "%s", a->dns_failed ? "none is known, and the name servers give no answer" : "the domain has no policy");
     else
-        fact(t, "mta_sts", "the policy cannot be had: %s", a->why);
+        fact(t, "mta_sts", "the policy cannot be fetched: %s", a->why);
     for (struct pr_slice to = pr_slice_from(pr_buf_slice(&p->report_to), p->report_to.len > 0); to.len > 0;) {
         struct pr_slice uri = pr_slice_cut(to, '|', &to);
         fact(t, "reports", "%.*s%s", PR_SLICE_ARG(uri), t->o->config->delivery.tls_reports.from == NULL ? " asks for them, but they are off" : "");
@@ -374,7 +374,7 @@ static enum mail_outcome try_hops(struct trial *t)
         if (pr_route_kind(t->hop)->agent && pr_route_kind(t->hop)->tls != PR_HOP_TLS_NONE)
             return try_url(t);
         if (t->hop->kind != PR_ROUTE_MX && t->hop->next_hop.host == NULL) {
-            fact(t, "result", "used: it is no mail server on the network, so TLS does not apply");
+            fact(t, "result", "used: it is not a mail server on the network, so TLS does not apply");
             return MAIL_OUTCOME_DELIVERED;
         }
         if (!settle(t))

@@ -142,7 +142,7 @@ int cli_node_prepare(const struct pr_config *config, const char *file, const str
     size_t bad = first_unusable(u, paths, modes, PR_ARRAY_LEN(paths));
     if (bad < PR_ARRAY_LEN(paths))
         return cli_fail(CLI_FAILED, "user %s has no access to %s%s", u->name == NULL ? "" : u->name, paths[bad],
-                        bad < 2 ? ": choose another place, or give it with chown" : "");
+                        bad < 2 ? ": choose another place, or change its owner with chown" : "");
     return CLI_OK;
 }
 

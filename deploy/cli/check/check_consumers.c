@@ -33,7 +33,7 @@ static void check_folder(const struct pr_config *c, const char *folder, struct p
     if (stat(path, &st) != 0)
         pr_buf_printf(why, "%s: %s", path, strerror(errno));
     else if (!S_ISDIR(st.st_mode))
-        pr_buf_printf(why, "%s is no folder", path);
+        pr_buf_printf(why, "%s is not a folder", path);
     else if (!may_write(c, path, &st))
         pr_buf_printf(why, "it may not write into %s", path);
     pr_free(path);

@@ -230,7 +230,7 @@ static void check_relay_domains(const struct check *k)
         pr_map_put_str(&own, pr_slice_str(c->ingress.own_domains[i]), c->ingress.own_domains[i]);
     for (size_t i = 0; i < c->ingress.n_relay_domains; i++)
         if (pr_map_get_str(&own, pr_slice_str(c->ingress.relay_domains[i])) != NULL)
-            say(k, "ingress.relay_domains", NULL, PR_CONF_WARNING, "%s is one of own_domains, which counts", c->ingress.relay_domains[i]);
+            say(k, "ingress.relay_domains", NULL, PR_CONF_WARNING, "%s is one of own_domains, which takes precedence", c->ingress.relay_domains[i]);
     pr_map_fini(&own);
 }
 

@@ -110,7 +110,7 @@ static void check_listeners(const struct check *k)
         if (l->proxy_filter != NULL && !returns)
             warn(k, "ingress.listeners[].proxy_filter", l, "no listener takes mail back from the filter: add one of kind private with filtered: true");
         else if (l->proxy_filter != NULL && l->filtered)
-            warn(k, "ingress.listeners[].proxy_filter", l, "this is where mail returns from a filter: name the filter at the listener for strangers");
+            warn(k, "ingress.listeners[].proxy_filter", l, "this is where mail returns from a filter: name the filter at the public listener");
     }
 }
 

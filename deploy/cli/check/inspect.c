@@ -59,7 +59,7 @@ int cli_as_daemons(const struct cli *c, const struct pr_config *config, int (*fn
         _exit(code);
     }
     if (pid < 0 || waitpid(pid, &status, 0) != pid || !WIFEXITED(status))
-        code = cli_fail(CLI_FAILED, "cannot look as user %s", user.name);
+        code = cli_fail(CLI_FAILED, "cannot check as user %s", user.name);
     else
         code = WEXITSTATUS(status);
     cli_node_user_fini(&user);

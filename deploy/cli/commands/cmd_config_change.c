@@ -250,7 +250,7 @@ static int cmd_config_change_verdict(const struct cli *c, const char *path, cons
     struct pr_buf out = {0};
     int code = parse(path, now, true, &after);
     if (code != CLI_OK)
-        return cli_fail(CLI_FAILED, "%s stays as it is", now->file);
+        return cli_fail(CLI_FAILED, "%s was not changed", now->file);
     if (pr_config_load_draft(path, old, &before, NULL) == PR_OK) {
         struct pr_conf_diff *d = pr_config_diff(before, after);
         json_t *changes = changes_json(d);
@@ -342,7 +342,7 @@ int cli_cmd_config_set(struct cli *c)
     if (code == CLI_OK && !one)
         code = cli_fail(CLI_USAGE, "%s is given in %s and in another file: change them with an editor", c->args[0], e.file);
     if (code == CLI_OK && e.path == NULL && c->n_args > 2 && !is_named_yaml(file))
-        code = cli_fail(CLI_USAGE, "there is no file %s. The members of a list have commas between them: postrider config set %s '%s,%s'", file,
+        code = cli_fail(CLI_USAGE, "there is no file %s. Separate list items with commas: postrider config set %s '%s,%s'", file,
                         c->args[0], c->args[1], file);
     if (code == CLI_OK && pr_config_edit(pr_buf_slice(&e.old), c->args[0], pr_slice_str(c->args[1]), &e.now, &why) != 0)
         code = cli_fail(CLI_USAGE, "%s", pr_buf_cstr(&why));
@@ -392,7 +392,7 @@ static int apply_to(const struct api *a, const char *role, const struct pr_hostp
                                      : cli_api_parse(&r, &answer);
     pr_buf_fini(&r.body);
     if (code != CLI_OK) {
-        cli_note("the %s has not been told: send it SIGHUP", role);
+        cli_note("the %s has not been notified: send it SIGHUP", role);
         return code;
     }
     json_array_foreach(json_object_get(answer, "changes"), i, x) {
@@ -404,7 +404,7 @@ static int apply_to(const struct api *a, const char *role, const struct pr_hostp
     if (cli_api_bool(answer, "ok"))
         return CLI_OK;
     say_messages(answer);
-    return cli_fail(CLI_FAILED, "the %s goes on with what it had: its log says why", role);
+    return cli_fail(CLI_FAILED, "the %s keeps its previous configuration: its log says why", role);
 }
 
 /* Reloads all daemons on this machine, even if one refuses. */

@@ -34,7 +34,7 @@ static int follow(const struct cli *c, struct api *a, const struct pr_hostport *
         pr_percent_encode(pr_slice_str(c->n_args > 0 ? c->args[0] : ""), &path);
         code = cli_api_call_node(a, to, "GET", pr_buf_cstr(&path), NULL, &o);
         if (cli_api_bool(o, "lost"))
-            (void)fprintf(stderr, "some lines came too fast\n");
+            (void)fprintf(stderr, "some lines were dropped because they came too fast\n");
         json_array_foreach(json_object_get(o, "lines"), i, l) {
             if (c->limit != 0 && shown == c->limit)
                 break;

@@ -28,7 +28,7 @@ int cli_dkim_bits(const struct cli *c, enum dkim_algorithm algorithm, unsigned *
         return cli_fail(CLI_USAGE, "an Ed25519 key has no --bits");
     if (cli_has(c, CLI_BITS) &&
         (pr_parse_u32(pr_slice_str(c->values[CLI_BITS]), DKIM_RSA_BITS_MAX, &bits) != 0 || bits < DKIM_RSA_BITS_MIN))
-        return cli_fail(CLI_USAGE, "--bits is a number from %d to %d (RFC 8301)", DKIM_RSA_BITS_MIN, DKIM_RSA_BITS_MAX);
+        return cli_fail(CLI_USAGE, "--bits must be a number from %d to %d (RFC 8301)", DKIM_RSA_BITS_MIN, DKIM_RSA_BITS_MAX);
     *ret_bits = bits;
     return CLI_OK;
 }
@@ -37,7 +37,7 @@ static int key_spec(const struct cli *c, enum dkim_algorithm *ret, unsigned *ret
 {
     const char *type = cli_has(c, CLI_TYPE) ? c->values[CLI_TYPE] : "rsa";
     if (strcmp(type, "rsa") != 0 && strcmp(type, "ed25519") != 0)
-        return cli_fail(CLI_USAGE, "--type is rsa or ed25519, not \"%s\"", type);
+        return cli_fail(CLI_USAGE, "--type must be rsa or ed25519, not \"%s\"", type);
     *ret = type[0] == 'r' ? DKIM_RSA_SHA256 : DKIM_ED25519_SHA256;
     return cli_dkim_bits(c, *ret, ret_bits);
 }
@@ -58,9 +58,9 @@ int cli_dkim_take_place(struct cli *c, bool needed, struct pr_buf *keep)
     if (needed && (domain == NULL || selector == NULL))
         return cli_fail(CLI_USAGE, "--domain and --selector say where the record is: SELECTOR._domainkey.DOMAIN");
     if (domain != NULL && !pr_mail_domain_valid(pr_slice_str(domain), false))
-        return cli_fail(CLI_USAGE, "\"%s\" is no domain", domain);
+        return cli_fail(CLI_USAGE, "\"%s\" is not a domain", domain);
     if (selector != NULL && !pr_conf_selector_valid(pr_slice_str(selector)))
-        return cli_fail(CLI_USAGE, "\"%s\" is no selector: letters, digits, hyphens, like 2026-11", selector);
+        return cli_fail(CLI_USAGE, "\"%s\" is not a selector: letters, digits, hyphens, like 2026-11", selector);
     return CLI_OK;
 }
 

@@ -85,7 +85,7 @@ static int read_key(struct rotation *r, const char *selector, const char *file, 
 {
     struct dkim_key *key = NULL;
     struct pr_buf record = {0};
-    const char *why = "no public key can be made of it";
+    const char *why = "cannot derive a public key from it";
     bool ok = pr_dkim_key_load(file, &key, &why) == 0 && pr_dkim_key_record(key, &record) == 0;
     *ret = (struct candidate){.key = {cli_rotation_text(r, "%s", selector), cli_rotation_text(r, "%s", file), pr_arena_cstr(&r->arena, pr_buf_slice(&record))}};
     if (ok) {
@@ -416,7 +416,7 @@ int cli_cmd_dkim_rotate(struct cli *c)
     if (code == CLI_OK && r.domain == NULL)
         code = cli_fail(CLI_USAGE, "--domain says whose key is replaced");
     if (code == CLI_OK && cli_has(c, CLI_OLDER_THAN) && !cli_parse_duration(c->values[CLI_OLDER_THAN], &age_ms))
-        code = cli_fail(CLI_USAGE, "--older-than is a time like 180d");
+        code = cli_fail(CLI_USAGE, "--older-than must be a time like 180d");
     if (code == CLI_OK)
         code = cli_load_config(c, false, &r.config);
     if (code == CLI_OK)

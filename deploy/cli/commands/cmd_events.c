@@ -46,7 +46,7 @@ static int cmd_events_look(struct tail *t, size_t node)
     t->silent[node] = code != CLI_OK;
     if (code == CLI_OK) {
         if (cli_api_bool(o, "lost") && t->after[node] != NULL)
-            (void)fprintf(stderr, "some events came too fast, or went with the process\n");
+            (void)fprintf(stderr, "some events are missing: they came too fast, or the process restarted\n");
         json_array_foreach(json_object_get(o, "events"), i, e) {
             if (t->c->limit != 0 && t->shown >= t->c->limit)
                 break;

@@ -50,7 +50,7 @@ static int read_token(struct joiner *j)
     if (j->joined.roles == 0)
         return cli_fail(CLI_USAGE, "--token needs a whole token, as `postrider join-token create` prints it");
     if (cli_has(j->c, CLI_ROLE) && (j->joined.roles = pr_join_roles_parse(pr_slice_str(j->c->values[CLI_ROLE]))) == 0)
-        return cli_fail(CLI_USAGE, "--role is scheduler, ingress or deliverer, or several with commas");
+        return cli_fail(CLI_USAGE, "--role must be scheduler, ingress or deliverer, or several with commas");
     return CLI_OK;
 }
 
@@ -75,7 +75,7 @@ static int read_wishes(struct joiner *j)
     const char *own = cli_has(j->c, CLI_ADDRESS) ? j->c->values[CLI_ADDRESS] : j->config->cluster.address;
     const char *zone = j->c->values[CLI_ZONE];
     if (seed == NULL || !pr_joined_port(&j->arena, seed, PR_PORT_JOIN, &j->seed))
-        return cli_fail(CLI_USAGE, "ADDRESS is that of a scheduler: HOST or HOST:PORT");
+        return cli_fail(CLI_USAGE, "ADDRESS must be a scheduler's address: HOST or HOST:PORT");
     j->request.node = j->joined.name = own_name(j);
     if (!pr_key_node_valid(pr_slice_str(j->joined.name)))
         return cli_fail(CLI_USAGE, "--node NAME: 1 to %d letters, digits, hyphens, dots", PR_KEY_NODE_MAX);

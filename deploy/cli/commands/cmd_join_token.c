@@ -51,9 +51,9 @@ int cli_cmd_join_token_create(struct cli *c)
     unsigned mask = pr_join_roles_parse(pr_slice_str(roles));
     uint64_t for_ms = 3600000, uses = 1;
     if (mask == 0)
-        return cli_fail(CLI_USAGE, "--role is scheduler, ingress or deliverer, or several with commas");
+        return cli_fail(CLI_USAGE, "--role must be scheduler, ingress or deliverer, or several with commas");
     if (cli_has(c, CLI_FOR) && !cli_parse_duration(c->values[CLI_FOR], &for_ms))
-        return cli_fail(CLI_USAGE, "--for is a time like 30m, at most 7d");
+        return cli_fail(CLI_USAGE, "--for must be a time like 30m, at most 7d");
     if (cli_has(c, CLI_USES) && pr_parse_u64(pr_slice_str(c->values[CLI_USES]), UINT32_MAX, &uses) != 0)
         return cli_fail(CLI_USAGE, "--uses is a number");
     struct pr_buf token = {0};

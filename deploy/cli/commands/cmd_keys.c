@@ -49,7 +49,7 @@ static bool take_role(const char *text, enum pr_role *ret)
 {
     if (text != NULL && pr_role_parse(pr_slice_str(text), ret))
         return true;
-    (void)cli_fail(CLI_USAGE, "the role is scheduler, ingress, deliverer or admin");
+    (void)cli_fail(CLI_USAGE, "the role must be scheduler, ingress, deliverer or admin");
     return false;
 }
 
@@ -168,7 +168,7 @@ int cli_cmd_keys_allow(struct cli *c)
     int code = CLI_USAGE;
     pr_buf_printf(&line, "%s %s %s", c->args[0], c->args[1], c->args[2]);
     if (!pr_key_valid(pr_slice_str(c->args[0])))
-        (void)cli_fail(CLI_USAGE, "a public key has 40 characters; quote it, the shell takes some of them");
+        (void)cli_fail(CLI_USAGE, "a public key has 40 characters; quote it, because some are special to the shell");
     else if (!take_role(c->args[1], &role))
         code = CLI_USAGE;
     else if (pr_allowed_parse(pr_buf_slice(&line), &a) != 0)
@@ -218,7 +218,7 @@ static int check_as(const char *user, void *data)
                 code = cli_fail(CLI_FAILED, "%.*s%s%s", PR_SLICE_ARG(line), user == NULL ? "" : ", for user ", user == NULL ? "" : user);
         }
     } else {
-        cli_note("%s: nothing to complain about%s%s", dir, user == NULL ? "" : " for user ", user == NULL ? "" : user);
+        cli_note("%s: no problems found%s%s", dir, user == NULL ? "" : " for user ", user == NULL ? "" : user);
     }
     pr_buf_fini(&why);
     return code;

@@ -98,7 +98,7 @@ static int get_password(bool twice, struct pr_buf *out)
         code = cli_fail(CLI_USAGE, "a password has 1 to %d octets, none of them NUL", PR_PASSWORD_MAX);
     else if (twice && isatty(STDIN_FILENO) &&
              (!ask("Again: ", &again) || !pr_slice_eq(pr_buf_slice(out), pr_buf_slice(&again))))
-        code = cli_fail(CLI_USAGE, "the two differ; nothing is changed");
+        code = cli_fail(CLI_USAGE, "the passwords differ; nothing was changed");
     pr_buf_wipe(&again);
     return code;
 }
@@ -219,7 +219,7 @@ static int make_line(const struct cli *c, struct pr_slice login, struct pr_slice
     char *hash = NULL;
     bool scram = !cli_has(c, CLI_NO_SCRAM);
     if (pr_password_hash(password, &hash) != PR_OK || (scram && pr_scram_make(password, &keys) != PR_OK))
-        return cli_fail(CLI_FAILED, "no random numbers to be had");
+        return cli_fail(CLI_FAILED, "cannot get random numbers");
     pr_user_format(login, hash, scram ? &keys : NULL, line);
     pr_wipe(&keys, sizeof keys);
     pr_free(hash);

@@ -260,7 +260,7 @@ int cli_cmd_table_expand(struct cli *c)
     unsigned flags = MAIL_ADDRESS_BARE | MAIL_ADDRESS_ALLOW_UTF8;
     if (!pr_slice_ieq_str(text, "postmaster") &&
         (pr_mail_address_parse(text, flags, &address, &rest) != 0 || rest.len > 0))
-        return cli_fail(CLI_USAGE, "%.*s is no address", PR_SLICE_ARG(text));
+        return cli_fail(CLI_USAGE, "%.*s is not an address", PR_SLICE_ARG(text));
     int code = cli_load_config(c, true, &config);
     if (code != CLI_OK)
         return code;

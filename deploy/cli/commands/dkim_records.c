@@ -142,7 +142,7 @@ int cli_dkim_records_add(struct dkim_records *r, const char *domain, const char 
     pr_buf_printf(&name, "%s._domainkey.%s", selector, domain);
     (void)pr_buf_cstr(&name);
     if (pr_dkim_key_record(key, &text) != 0)
-        code = cli_fail(CLI_FAILED, "%s: no public key can be made of it", file);
+        code = cli_fail(CLI_FAILED, "%s: cannot derive a public key from it", file);
     else
         add(r, name.ptr, pr_buf_slice(&text),
             r->list == NULL ? NULL : record_json(name.ptr, domain, selector, file, key, pr_buf_slice(&text)));

@@ -122,7 +122,7 @@ static void read_root(struct apply_file *f, const struct conf_node *root)
     for (const struct conf_node *n = root->first; n != NULL; n = n->next)
         if (n != tenants && !pr_slice_eq_str(n->key, "set"))
             conf_error(&f->report, n->key_mark, "domains, credentials and webhooks belong below their tenant",
-                       "unknown key \"%.*s\"; known are set and tenants", PR_SLICE_ARG(n->key));
+                       "unknown key \"%.*s\"; expected set and tenants", PR_SLICE_ARG(n->key));
     read_set(f, root);
     /* A file that was cut short must not empty the set. */
     if (tenants == NULL || tenants->kind != CONF_NODE_LIST)

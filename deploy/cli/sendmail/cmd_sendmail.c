@@ -61,7 +61,7 @@ int cli_sendmail_config(const char *file, struct pr_config **ret)
     if (rc != PR_OK) {
         pr_conf_errors_render(errors, &text);
         (void)fputs(pr_buf_cstr(&text), stderr);
-        (void)cli_sendmail_fail("sendmail", EX_CONFIG, "cannot use %s; what sendmail needs of it can stand in %s",
+        (void)cli_sendmail_fail("sendmail", EX_CONFIG, "cannot use %s; the settings that sendmail needs can be put in %s",
                                 path == NULL ? "the defaults" : path, family_config);
     }
     pr_conf_errors_free(errors);

@@ -111,7 +111,7 @@ static int set_notify(struct sendmail_args *a, const char *v)
 static int set_ret(struct sendmail_args *a, const char *v)
 {
     if (!pr_slice_ieq_str(pr_slice_str(v), "full") && !pr_slice_ieq_str(pr_slice_str(v), "hdrs"))
-        return cli_sendmail_fail("sendmail", EX_USAGE, "-R is full or hdrs, not \"%s\"", v);
+        return cli_sendmail_fail("sendmail", EX_USAGE, "-R must be full or hdrs, not \"%s\"", v);
     a->ret = v;
     return 0;
 }

@@ -107,7 +107,7 @@ static int list_recipients(struct draft *d, struct pr_slice list, const char *wh
         if (rc == PR_OK)
             say_bad(d, where, pr_buf_slice(&address));
         else
-            pr_buf_printf(d->error, "%s: a quote, comment or bracket has no end", where);
+            pr_buf_printf(d->error, "%s: a quote, comment or bracket is not closed", where);
         code = EX_DATAERR;
     }
     pr_buf_fini(&address);
@@ -126,7 +126,7 @@ static int find_recipients(struct draft *d)
             if (pr_slice_ieq_str(d->fields[i].name, names[d->resent][k]))
                 code = list_recipients(d, value_of(&d->fields[i]), names[d->resent][k]);
     if (code == 0 && d->m->n_rcpts == 0) {
-        pr_buf_str(d->error, d->args->from_header ? "no recipient in To, Cc or Bcc" : "who is it for? Give recipients, or -t");
+        pr_buf_str(d->error, d->args->from_header ? "no recipient in To, Cc or Bcc" : "no recipients: give them as arguments, or use -t");
         code = EX_USAGE;
     }
     return code;

@@ -42,7 +42,7 @@ static int number(const struct cli *c, enum cli_option o, uint64_t usual, uint64
     *ret = usual;
     if (!cli_has(c, o) || (pr_parse_u64(pr_slice_str(c->values[o]), max, ret) == PR_OK && *ret > 0))
         return CLI_OK;
-    return cli_fail(CLI_USAGE, "--%s is a number from 1 to %llu, not \"%s\"", cli_options[o].name,
+    return cli_fail(CLI_USAGE, "--%s must be a number from 1 to %llu, not \"%s\"", cli_options[o].name,
                     (unsigned long long)max, c->values[o]);
 }
 
@@ -55,12 +55,12 @@ static int read_options(struct job *j)
         code = number(c, CLI_CONNECTIONS, CONNECTIONS, BENCH_CONNECTIONS_MAX, &connections);
     if (code == CLI_OK && cli_has(c, CLI_SIZE) &&
         (!cli_parse_size(c->values[CLI_SIZE], &size) || size > SIZE_MAX_BYTES))
-        code = cli_fail(CLI_USAGE, "--size is a size up to 25MiB, like 4KiB, not \"%s\"", c->values[CLI_SIZE]);
+        code = cli_fail(CLI_USAGE, "--size must be a size up to 25MiB, like 4KiB, not \"%s\"", c->values[CLI_SIZE]);
     struct mail_address to;
     struct pr_slice rest;
     if (code == CLI_OK && cli_has(c, CLI_TO) &&
         pr_mail_address_parse(pr_slice_str(c->values[CLI_TO]), MAIL_ADDRESS_BARE, &to, &rest) != PR_OK)
-        code = cli_fail(CLI_USAGE, "--to is an address, not \"%s\"", c->values[CLI_TO]);
+        code = cli_fail(CLI_USAGE, "--to must be an address, not \"%s\"", c->values[CLI_TO]);
     if (code == CLI_OK)
         pr_buf_add(&j->domain, cli_has(c, CLI_TO) ? to.domain : PR_SLICE_LIT(TALLY_DOMAIN));
     j->plan.connections = (unsigned)PR_MIN(connections, j->plan.messages);

@@ -323,7 +323,7 @@ static int wait_ready(struct dev *d, uint64_t deadline_ms)
 static void print_table(const struct dev *d, uint64_t ready_ms)
 {
     (void)printf("Postrider " POSTRIDER_VERSION "  dev, ready after %llu ms, data in %s (%s)\n", (unsigned long long)ready_ms,
-                 d->dir.ptr, d->keep ? "kept" : "deleted on exit; --keep to stay");
+                 d->dir.ptr, d->keep ? "kept" : "deleted on exit; --keep keeps it");
     for (size_t i = 0; i < d->config->cluster.n_nodes; i++) {
         const struct pr_conf_node *n = &d->config->cluster.nodes[i];
         (void)printf("  %-12s", d->nodes > 1 ? n->name : "scheduler");
@@ -452,7 +452,7 @@ int cli_cmd_dev(struct cli *c)
         .log_fd = -1, .control_fd = -1, .keep = cli_has(c, CLI_KEEP), .nodes = 1, .behave = c->values[CLI_BEHAVE]};
     uint32_t nodes = 1;
     if (cli_has(c, CLI_NODES) && (pr_parse_u32(pr_slice_str(c->values[CLI_NODES]), DEV_NODES_MAX, &nodes) != PR_OK || nodes == 0))
-        return cli_fail(CLI_USAGE, "--nodes is a number from 1 to %d", DEV_NODES_MAX);
+        return cli_fail(CLI_USAGE, "--nodes must be a number from 1 to %d", DEV_NODES_MAX);
     if (cli_sink_manner(d.behave) == MANNER_NR)
         return CLI_USAGE;
     d.nodes = nodes;

@@ -273,7 +273,7 @@ static void show_manner(const json_t *o, bool counts, struct pr_buf *out)
     if (counts && (refusals > 0 || p != NULL))
         pr_buf_printf(out, "refusals: %llu\n", refusals);
     if (counts && p != NULL)
-        pr_buf_printf(out, "attempts within the silence after a refusal: %llu\n", early);
+        pr_buf_printf(out, "attempts within the back-off after a refusal: %llu\n", early);
 }
 
 int cli_cmd_sink_behave(struct cli *c)

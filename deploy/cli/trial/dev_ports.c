@@ -38,7 +38,7 @@ static int read_port(const struct cli *c, unsigned option, uint32_t usual, unsig
     *ret = usual;
     if (cli_has(c, option) &&
         (pr_parse_u32(pr_slice_str(c->values[option]), UINT16_MAX - more, ret) != PR_OK || *ret < LOWEST))
-        return cli_fail(CLI_USAGE, "--%s is a number from %d to %u", cli_options[option].name, LOWEST,
+        return cli_fail(CLI_USAGE, "--%s must be a number from %d to %u", cli_options[option].name, LOWEST,
                         UINT16_MAX - more);
     return CLI_OK;
 }

@@ -22,7 +22,7 @@ const struct provider cli_provider_outlook = {
 };
 const struct provider cli_provider_yahoo = {
     .quotas = {
-        [PROVIDER_OF_ADDRESS] = {50, REFUSE(421, "4.7.0", "[TSS04] Mail from your address is put off, due to its volume or complaints of users", true)},
+        [PROVIDER_OF_ADDRESS] = {50, REFUSE(421, "4.7.0", "[TSS04] Mail from your address is deferred, due to its volume or complaints of users", true)},
         [PROVIDER_OF_SITE] = {150, REFUSE(451, "4.3.2", "Resources temporarily unavailable. Try again later [#4.16.1].", false)},
     },
     .connections = 5,
@@ -35,7 +35,7 @@ const struct provider cli_provider_apple = {
     .crowd = REFUSE(421, "4.7.1", "Too many connections from your address", true),
 };
 const struct provider cli_provider_blocked = {
-    .quotas = {[PROVIDER_OF_ADDRESS] = {10, REFUSE(554, "5.7.1", "Service unavailable; client host blocked using the list of this trial", false)}},
+    .quotas = {[PROVIDER_OF_ADDRESS] = {10, REFUSE(554, "5.7.1", "Service unavailable; client host blocked using the list of this sandbox", false)}},
     .connections = 5,
     .crowd = REFUSE(421, "4.7.0", "Too many connections from your address", true),
 };

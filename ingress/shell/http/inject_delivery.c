@@ -291,7 +291,7 @@ static bool read_body(struct delivery *d, struct pr_slice type, struct pr_slice 
     if (!pr_slice_ieq_str(type, "application/json")) {
         r->status = 415;
         struct pr_slice said = type.len == 0 ? PR_SLICE_LIT("missing") : pr_slice_head(type, 100);
-        pr_buf_printf(&r->error, "Content-Type is %.*s: send application/json or message/rfc822, and say so there" INJECT_STREAM_HINT,
+        pr_buf_printf(&r->error, "Content-Type is %.*s: send application/json or message/rfc822 instead" INJECT_STREAM_HINT,
                       PR_SLICE_ARG(said));
         return false;
     }
@@ -326,7 +326,7 @@ static bool may_send(const struct delivery *d, struct pr_http_response *out)
         pr_http_error(out, 403, "sender_refused", "this token may send as %.*s only: the From field has to name one such address",
                       PR_SLICE_ARG(d->token->senders));
     else
-        pr_http_error(out, 403, "sender_refused", "this token may not send as <%.*s>, which %s names; it may as %.*s", PR_SLICE_ARG(wrong),
+        pr_http_error(out, 403, "sender_refused", "this token may not send as <%.*s>, which %s names; it may send as %.*s", PR_SLICE_ARG(wrong),
                       from ? "the envelope" : "the From field", PR_SLICE_ARG(d->token->senders));
     return false;
 }

@@ -374,7 +374,7 @@ static bool ask(struct check_context *x)
         [PR_SCREEN_NEWLINES] = {550, "5.5.1", "You ended a command without CR LF"},
         [PR_SCREEN_PIPELINING] = {550, "5.5.1", "You did not wait for a reply"},
     };
-    static const struct mail_reply come_again = {450, "4.3.2", "We have not met: please try again, and your mail is accepted"};
+    static const struct mail_reply come_again = {450, "4.3.2", "New client: please try again, and your mail will be accepted"};
     struct screen *s = x->client->screen;
     if (s == NULL || ing_session_login(x->session).len > 0)
         return true;

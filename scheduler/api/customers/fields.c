@@ -141,7 +141,7 @@ static bool read_classes(const struct given *g, class_reader read, struct cust_t
         return good;
     }
     if (!json_is_object(g->value))
-        return BAD(g, "it must be an object with the members transactional, normal or bulk");
+        return BAD(g, "it must be an object with the fields transactional, normal or bulk");
     json_object_foreach (g->value, key, value) {
         const struct given of_class = {g->r, field, json_is_null(value) ? NULL : value};
         size_t i = pr_name_index(pr_slice_str(key), pr_mail_class_names, MAIL_CLASS_NR);

@@ -210,7 +210,7 @@ int pr_raft_install_adopt(struct raft_host *h, uint64_t snapshot_index)
     if (err == 0)
         err = pr_fsm_durable(h->fsm, &h->durable);
     if (err == 0 && pr_fsm_applied(h->fsm) != in->index) {
-        pr_buf_printf(&text, "the checkpoint in %s stands at log index %" PRIu64 ", not %" PRIu64, in->path,
+        pr_buf_printf(&text, "the checkpoint in %s is at log index %" PRIu64 ", not %" PRIu64, in->path,
                       pr_fsm_applied(h->fsm), in->index);
         err = PR_ECORRUPT;
     }

@@ -125,7 +125,7 @@ static int on_restore(struct raft_fsm *machine, struct raft_buffer *buf)
     if (pr_fsm_applied(h->fsm) < index && !pr_raft_repair_is_lost(h)) {
         pr_raft_host_fatal(
             h,
-            "the queue database stands at log index %llu, but the log in %s begins after %llu: the database is "
+            "the queue database is at log index %llu, but the log in %s begins after %llu: the database is "
             "older than the log; restore both from the same backup",
             (unsigned long long)pr_fsm_applied(h->fsm), h->dir, (unsigned long long)index);
         return RAFT_CORRUPT;
@@ -209,7 +209,7 @@ static int catch_up(struct raft_host *h, uint64_t to, raft_index start_index, co
     if (from < start_index || to >= start_index + n) {
         pr_raft_host_fatal(
             h,
-            "the queue database stands at log index %llu, but the log in %s holds %llu to %llu: the database is "
+            "the queue database is at log index %llu, but the log in %s holds %llu to %llu: the database is "
             "older than the log; restore both from the same backup",
             (unsigned long long)from - 1, h->dir, start_index, start_index + n - 1);
         return RAFT_CORRUPT;

@@ -70,4 +70,4 @@ def test_mailbox_servers_get_it_as_it_is(box):
 def test_what_is_broken_waits(box):
     id_ = box.submit("x@dest.example", mail("generic-bad"), "bad@host1.internal.example")
     wait_until(lambda: [m for m in box.messages() if m["id"] == id_ and m["state"] == "scheduled"], 30, "it waits")
-    assert "is no address" in str(box.api.get(f"/api/v1/messages/{id_}"))
+    assert "is not an address" in str(box.api.get(f"/api/v1/messages/{id_}"))

@@ -216,7 +216,7 @@ def test_http(timed, host):
                   query=f"?from={s.back}&to=raw.{s.rcpt}&release_in=1&deliver_within=600&priority=-1")
     t = s.one("raw." + s.rcpt)
     assert t.started >= began + 1 and "BY" not in t.sender_params and t.sender_params["MT-PRIORITY"] == "-1"
-    for more, words in (({"release_at": "soon"}, "release_at is a time"), ({"release_in": 1.5}, "whole number"), ({"release_in": 10**6}, "further ahead"),
+    for more, words in (({"release_at": "soon"}, "release_at must be a time"), ({"release_in": 1.5}, "whole number"), ({"release_in": 10**6}, "further ahead"),
                         ({"if_late": "notify"}, "needs deliver_by"), ({"deliver_by": stamp(at - 9000)}, "in the future"), ({"priority": 10}, "-9 to 9"),
                         ({"release_in": 60, "deliver_within": 30}, "later than the release"), ({"release_in": 5, "release_at": stamp(at)}, "not both"),
                         ({"deliver_within": 60, "if_late": "drop"}, "return or notify"), ({"priority": True}, "neither")):

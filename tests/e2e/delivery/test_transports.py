@@ -132,7 +132,7 @@ def test_what_a_table_cannot_say(site):
         c.expect("RCPT TO:<x@typo.example>", 451)
         c.expect("RCPT TO:<x@evil.example>", 451)
         c.expect("RCPT TO:<x@far.example>", 250)
-    wait_until(lambda: "transport:dovecott" in site.log("ingress").text() and "may not stand in a table" in site.log("ingress").text())
+    wait_until(lambda: "transport:dovecott" in site.log("ingress").text() and "is not allowed in a table" in site.log("ingress").text())
     r = Cli(site).run("explain", "--to", "x@typo.example")
     assert r.returncode == 5 and "transport:dovecott" in r.stdout
 

@@ -469,7 +469,7 @@ def test_config_check(tmp_path):
                        "{name: e, type: kafka, kafka: {brokers: [a.example], topic: t, properties: [sasl.password=hunter22]}}",
                        "{name: f, type: kafka, kafka: {brokers: [a.example], topic: t, properties: [acks=0, linger.ms]}}")
     assert code == 1 and "hunter22" not in text, text
-    for words in ("no name for a consumer", "b has no webhook.url", "b has no webhook.secret", "c has no kafka.brokers", "no name for a topic", "no URL",
+    for words in ("not a valid name for a consumer", "b has no webhook.url", "b has no webhook.secret", "c has no kafka.brokers", "not a valid name for a topic", "not a URL",
                   "not base64", "use kafka.password", "always all", "property 2 of consumer f"):
         assert words in text, text
     code, text = check(f"{{name: a, type: file, file: {{directory: {tmp_path}/no/parent}}, kafka: {{topic: t}}}}",
@@ -477,7 +477,7 @@ def test_config_check(tmp_path):
                        f"{{name: c, type: webhook, webhook: {{url: 'http://127.0.0.1.example/', secret: {SECRET}, token: hunter22}}}}",
                        "{name: d, type: kafka, kafka: {brokers: [a.example], topic: t, password: hunter22}}")
     assert code == 0 and "hunter22" not in text, text
-    for words in ("/no: No such file", "a is of type file", "is no folder", "the token cross the network in clear", "no effect without SASL"):
+    for words in ("/no: No such file", "a is of type file", "is not a folder", "the token cross the network in clear", "no effect without SASL"):
         assert words in text, text
     code, text = check("{name: a, type: kafka, kafka: {brokers: [a.example], topic: t, properties: [linger=5]}}")
     assert code == 1 and 'No such configuration property: "linger"' in text, text

@@ -184,7 +184,7 @@ def test_what_has_no_effect(folder):
              "big is a provider, whose domains share no limits: this entry has no effect"),
             ('limits: [{destination: bgi, connections: 4}, {destination: "mx:*", connections: 9}]\nproviders: [{name: big, domains: [big.example]}]\n',
              "no provider has the name bgi: this entry is for a domain of that name"),
-            ("replies: [{name: x, match: closed, about: site, then: bounce, for: 1h, sample: 550 closed}]\n", "for counts with wait, slow, other_source and alert only"),
+            ("replies: [{name: x, match: closed, about: site, then: bounce, for: 1h, sample: 550 closed}]\n", "`for` applies to wait, slow, other_source and alert only"),
             (f'admin: {{tokens: [{{name: a, role: viewer, token: "{token}"}}, {{name: b, role: admin, token: "{token}"}}]}}\n',
              "it is the token of a too: whoever has it counts as b")):
         assert [(s, m) for s, _, m in check(folder, text)] == [("warning", said)], text

@@ -11,7 +11,7 @@ from harness.config_files import NOBODY, check, errors, folder, write  # noqa: F
 def test_files_of_tokens_and_passwords(folder):
     tokens = write(folder, "tokens", "a bad line\n")
     found = check(folder, f'ingress: {{http: {{address: "127.0.0.1:8025", tokens: {tokens}}}}}\n')
-    assert [(line, "no SHA-256" in m) for severity, line, m in found if severity == "error"] == [(1, True)]
+    assert [(line, "not a SHA-256" in m) for severity, line, m in found if severity == "error"] == [(1, True)]
     for text, mode, said in (("us:secret\n", 0o600, None), ("us:secret\n", 0o644, "others may read"), ("", 0o600, "not name:password"),
                              ("secret\n", 0o600, "not name:password")):
         path = write(folder, "password", text, mode)

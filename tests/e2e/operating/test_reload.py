@@ -93,7 +93,7 @@ def test_listeners_come_and_go(box):
     with socket.create_server(("127.0.0.1", 0)) as taken:
         box.write_config(second(taken.getsockname()[1]))
         r = Cli(box).run("config", "apply")
-        assert r.returncode == 1 and "the ingress goes on with what it had" in r.stderr and box.log("ingress").wait("listen_failed")
+        assert r.returncode == 1 and "the ingress keeps its previous configuration" in r.stderr and box.log("ingress").wait("listen_failed")
         box.submit("still@dest.example")
         assert answers(ports[0]) and box.processes["ingress"].running()
     reload(box, second(ports[1]))

@@ -101,7 +101,7 @@ def test_manners(trial):
     o = trial.json("bench", "--messages", "100", "--timeout", "4s", code=124)
     assert o["delivered"] <= 10 and o["waiting"] >= 90 and o["returned"] == 0, o  # a block returns nothing
     assert trial.json("sink", "behave")["refusals"] > 0
-    assert "within the silence after a refusal: 0\n" in trial.run("sink", "behave").stdout
+    assert "within the back-off after a refusal: 0\n" in trial.run("sink", "behave").stdout
 
 
 def test_forms(trial):

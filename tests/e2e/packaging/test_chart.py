@@ -210,7 +210,7 @@ def test_keys_need_no_postrider(tmp_path):
     assert first.returncode == 0 and first.stdout == second.stdout, first.stderr
     for folder in ("own", *Release.SCHEDULERS[:5]):
         r = subprocess.run([program("postrider"), "keys", "check", "--dir", str(keys / folder)], capture_output=True, text=True, timeout=60)
-        assert r.returncode == 0 and "nothing to complain about" in r.stderr + r.stdout, r.stderr
+        assert r.returncode == 0 and "no problems found" in r.stderr + r.stdout, r.stderr
     bad = subprocess.run([f"{ROOT}/deploy/helm/make-keys.sh", "-n", "mail"], capture_output=True, text=True, timeout=60)
     assert bad.returncode == 2 and "no name of a Helm release" in bad.stderr
 

@@ -101,7 +101,7 @@ def test_one_of_several_is_unknown(box):
 
 
 def test_what_is_broken_waits(box):
-    for address, why in (("loop1@shop.example", "back to it"), ("bad@shop.example", "is no address")):
+    for address, why in (("loop1@shop.example", "back to it"), ("bad@shop.example", "is not an address")):
         r = rcpt(box, address)
         assert r == 451 and r.enhanced == "4.3.5"
         wait_until(lambda: [e for e in box.log("ingress").events("rewrite_failed") if why in e["error"]], 10, f"{why}, in the log")
@@ -212,7 +212,7 @@ def test_the_command(box):
     assert cli.run("table", "query", "virtual", "none", "neither").returncode == cli.run("table", "query", "virtual", "-").returncode == 3
     assert cli.ok("table", "list", "-o", "name").split() == ["virtual", "customers", "lists", "people", "senders"]
     r = cli.run("table", "check")
-    assert r.returncode == 1 and 'entries:5: virtual_aliases of bad@shop.example: "x@@y" is no address' in r.stderr
+    assert r.returncode == 1 and 'entries:5: virtual_aliases of bad@shop.example: "x@@y" is not an address' in r.stderr
     assert r.stdout.split("\n")[:4] == ["customers: good", "lists: good", "people: good", "senders: good"]
     assert cli.run("config", "check").returncode == 1
     assert cli.run("config", "apply").returncode == 1  # the mistake stands in the configuration itself

@@ -318,7 +318,7 @@ def test_socketmap(tmp_path):
     assert t.get("map", "Info@shop.example") == "anna@dest.example"
     assert t.get("map", "nobody") is None
     assert "TEMP come back later" in t.fails("map", "slow")
-    assert "no netstring" in t.fails("map", "odd") or "no answer in time" in t.fails("map", "odd")
+    assert "not a netstring" in t.fails("map", "odd") or "no answer in time" in t.fails("map", "odd")
     server.shutdown()
     server.server_close()
 

@@ -322,7 +322,7 @@ def test_config_check_names_mistakes(server):
     rules = {
         "rhsbl_helo needs a zone": {"if": "rhsbl_helo"},
         "invalid_helo has no zone": {"if": "invalid_helo", "zone": "bl.example"},
-        "is no pattern of replies": {"if": "dnsbl", "zone": "bl.example", "replies": ["127.x"]},
+        "is not a reply pattern": {"if": "dnsbl", "zone": "bl.example", "replies": ["127.x"]},
         "login_table has no lookup": {"if": "login_table", "table": "logins", "lookup": "mx"},
         "it needs ingress.auth.sender_owners": {"if": "owner_mismatch"},
         "it needs ingress.trusted_certificates": {"if": "trusted_certificate"},

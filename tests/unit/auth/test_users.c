@@ -118,7 +118,7 @@ static void wrong_lines(void **state)
     } rows[] = {
         {"alice\n", "line 1: not login"},
         {"# x\nalice:secret\n", "line 2: not a hash"},
-        {"zoe:" YESCRYPT "\nzoe:" YESCRYPT "\n", "line 2: this login"},
+        {"zoe:" YESCRYPT "\nzoe:" YESCRYPT "\n", "line 2: duplicate login"},
         {":" YESCRYPT "\n", "line 1: not login"},
         {"a b:" YESCRYPT "\n", "line 1: not login"},
         {"a\x01:" YESCRYPT "\n", "line 1: U+0001"},

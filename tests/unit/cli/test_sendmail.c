@@ -162,7 +162,7 @@ static void test_what_is_wrong(void **state)
     } rows[] = {
         {"a@b\xc2\xa0.c", "to: \"a@b\xc2\xa0.c\", character 4: U+00A0 (no-break space)"},
         {"a@", "to: \"a@\" is not an address"},
-        {"<a@b", "to: a quote, comment or bracket has no end"},
+        {"<a@b", "to: a quote, comment or bracket is not closed"},
     };
     const struct sendmail_args a = {.from_header = true};
     const struct sendmail_origin o = {.hostname = PR_SLICE_LIT("h.example"), .domain = PR_SLICE_LIT("h.example"), .user = PR_SLICE_LIT("joe"),

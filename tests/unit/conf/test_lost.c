@@ -293,7 +293,7 @@ static void test_mistakes(void **state)
         {"dkim: {keys: [{domain: a.example, selector: s}]}", 0, "has no key_file, so mail that this key signs waits"},
         {"dkim: {keys: [{domain: a.example, selector: s, key_file: }]}", 0, "key_file has no value, so nothing can be signed with this key"},
         {"dkim: {keys: [{domain: a.example, key_file: /nonexistent/k}]}", 0, "has no selector, so mail that this key signs waits"},
-        {"dkim: {keys: [{domain: a.example, selector: a b, key_file: /nonexistent/k}]}", 0, "\"a b\" is no selector, so mail that this key signs waits"},
+        {"dkim: {keys: [{domain: a.example, selector: a b, key_file: /nonexistent/k}]}", 0, "\"a b\" is not a selector, so mail that this key signs waits"},
         {"dkim: {keys: [{selector: s, key_file: /nonexistent/k}]}", I | D, "has no domain"},
         {"replies: [{name: a, match: \"(\", about: site, then: retry, sample: a}]", 0, "so this rule for replies is left out"},
         {"delivery: {tls_policies: [{destination: a.example, mode: requird}]}", D, "so this program does without it"},

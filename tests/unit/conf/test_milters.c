@@ -24,12 +24,12 @@ static const struct row {
     {"unix:/nonexistent/a.sock", NULL, "/nonexistent/a.sock", 0, NULL},
     {"local:/nonexistent/a.sock", NULL, "/nonexistent/a.sock", 0, NULL},
     {"/nonexistent/a.sock", NULL, "/nonexistent/a.sock", 0, NULL},
-    {"unix:opendkim/opendkim.sock", NULL, NULL, 0, "\"opendkim/opendkim.sock\" is no absolute path"},
-    {"unix:/etc/passwd", NULL, "/etc/passwd", 0, "/etc/passwd is no socket"},
-    {"inet:localhost", NULL, NULL, 0, "\"inet:localhost\" is no address to connect to"},
-    {"inet:localhost:0", NULL, NULL, 0, "is no address to connect to"},
-    {"inet:localhost:99999", NULL, NULL, 0, "is no address to connect to"},
-    {"8891", NULL, NULL, 0, "is no address to connect to"},
+    {"unix:opendkim/opendkim.sock", NULL, NULL, 0, "\"opendkim/opendkim.sock\" is not an absolute path"},
+    {"unix:/etc/passwd", NULL, "/etc/passwd", 0, "/etc/passwd is not a socket"},
+    {"inet:localhost", NULL, NULL, 0, "\"inet:localhost\" is not an address to connect to"},
+    {"inet:localhost:0", NULL, NULL, 0, "is not an address to connect to"},
+    {"inet:localhost:99999", NULL, NULL, 0, "is not an address to connect to"},
+    {"8891", NULL, NULL, 0, "is not an address to connect to"},
 };
 
 static struct pr_config *load(const char *milter, struct pr_buf *said)

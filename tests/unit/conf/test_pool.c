@@ -252,7 +252,7 @@ static void test_errors(void **state)
         {"pools: [{name: p, sources: [a]}]\n", "there is no source"},
         {"sources: [{name: a, ipv4: 192.0.2.1}]\npools: [{name: p, sources: [\"a:0\"]}]\n", "not a source with a valid weight"},
         {"routes: [{domain: x.example, via: mx, pool: p}]\n", "there is no pool"},
-        {"providers: [{name: other, domains: [x.example]}]\n", "no name of a provider"},
+        {"providers: [{name: other, domains: [x.example]}]\n", "not a valid provider name"},
         {"providers: [{name: p}]\n", "domains"},
         {"delivery: {when_blocked: [mx]}\n", "not a valid relay"},
         {"routes: [{domain: x.example, via: mx, when_blocked: [\"[a.example]:25\", \"lmtp:[b.example]:24\"]}]\n", "not a valid relay"},

@@ -23,7 +23,7 @@ static void test_limits_that_count(void **state)
                       rows[i].destination);
         assert_int_equal(pr_config_parse(pr_buf_slice(&yaml), "t.yaml", &c, &e), 0);
         pr_conf_errors_render(e, &text);
-        bool said = pr_slice_find_slice(pr_buf_slice(&text), PR_SLICE_LIT("goes by [h.example]:25, whose limits count")) != SIZE_MAX;
+        bool said = pr_slice_find_slice(pr_buf_slice(&text), PR_SLICE_LIT("goes by [h.example]:25, whose limits apply")) != SIZE_MAX;
         if (said == rows[i].counts)
             fail_msg("%s: %s", rows[i].destination, pr_buf_cstr(&text));
         pr_conf_errors_free(e);

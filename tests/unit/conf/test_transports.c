@@ -102,10 +102,10 @@ static void test_what_the_check_says(void **state)
     } rows[] = {
         {"{domain: a.example, via: mx, senders: [b.example]}", "error: senders, logins, tenants and listeners choose a transport"},
         {"{domain: \"transport:t\", via: mx}", "warning: no new mail takes transport:t"},
-        {"{domain: \"transport:a b\", via: mx}", "is no name of a transport"},
-        {"{domain: \"transport:t\", via: mx, senders: [\"*@b.example\"]}", "is no sender"},
+        {"{domain: \"transport:a b\", via: mx}", "is not a valid transport name"},
+        {"{domain: \"transport:t\", via: mx, senders: [\"*@b.example\"]}", "is not a sender"},
         {"{domain: \"transport:t\", via: mx, listeners: [nobody]}", "there is no listener"},
-        {"{domain: a.example, via: \"maildir:mail\"}", "is no absolute path"},
+        {"{domain: a.example, via: \"maildir:mail\"}", "is not an absolute path"},
         {"{domain: a.example, via: \"maildir:/mail/%x\"}", "stands for nothing"},
         {"{domain: a.example, via: \"maildir:/no/such/%u\"}", "warning: /no/such/ cannot be written"},
         {"{domain: a.example, via: \"program:/bin/cat -u\"}", "not the absolute path of a program alone"},
@@ -114,7 +114,7 @@ static void test_what_the_check_says(void **state)
         {"{domain: a.example, via: \"https://me:secret@app.example/\"}", "the URL has a login"},
         {"{domain: a.example, via: \"http://app.example/\", token: abc}", "the token is sent in clear"},
         {"{domain: a.example, via: mx, timeout: 5s}", "timeout has no effect unless via is a program or a URL"},
-        {"{domain: a.example, via: mx, fallback: [discard]}", "a fallback is a mail server"},
+        {"{domain: a.example, via: mx, fallback: [discard]}", "a fallback must be a mail server"},
         {"{domain: \"filter:f\", via: discard}", "a content filter speaks SMTP or LMTP"},
     };
     (void)state;

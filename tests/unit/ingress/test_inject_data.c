@@ -49,10 +49,10 @@ static void test_members(void **state)
          "'recipients':[{'to':'c@d.test','metadata':{'b':3},'tags':['y','z']}]",
          "{\"a\":1,\"b\":3}|x,y,z||0"},
         {"'recipients':[{'address':'c@d.test','metadata':{'b':3}}]", "{\"b\":3}|||0"},
-        {TO "'metadata':'text'", "422 metadata is a JSON object"},
+        {TO "'metadata':'text'", "422 metadata must be a JSON object"},
         {TO "'metadata':{'a':[[[[[[[1]]]]]]]}", "{\"a\":[[[[[[[1]]]]]]]}"},
-        {TO "'metadata':{'a':[[[[[[[[1]]]]]]]]}", "422 metadata is nested at most 8 deep"},
-        {"'recipients':[{'to':'c@d.test','tags':[1]}]", "422 tags is a list"},
+        {TO "'metadata':{'a':[[[[[[[[1]]]]]]]]}", "422 metadata must be nested at most 8 deep"},
+        {"'recipients':[{'to':'c@d.test','tags':[1]}]", "422 tags must be a list"},
         {TO "'text':'{{ unsubscribe_url }}'", "||{{unsubscribe_url}}|0"},
         {TO "'text':'{{unsubscribe_url}}','substitutions':{'a':1}", "||{{unsubscribe_url}}|0"},
         {TO "'text':'{{unsubscribe_url}}','substitutions':{'unsubscribe_url':'own'}", "|||0"},
@@ -83,8 +83,9 @@ static void test_size(void **state)
 {
     (void)state;
     expect_with_size(MAIL_METADATA_MAX, "'to':'c@d.test'", "{\"a\":\"000");
-    expect_with_size(MAIL_METADATA_MAX + 1, "'to':'c@d.test'", "422 metadata has at most 4096");
-    expect_with_size(MAIL_METADATA_MAX, "'recipients':[{'to':'c@d.test','metadata':{'b':1}}]", "422 metadata has at");
+    expect_with_size(MAIL_METADATA_MAX + 1, "'to':'c@d.test'", "422 metadata must be at most 4096");
+    expect_with_size(MAIL_METADATA_MAX, "'recipients':[{'to':'c@d.test','metadata':{'b':1}}]",
+                     "422 metadata must be at");
 }
 
 int main(void)

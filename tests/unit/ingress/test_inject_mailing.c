@@ -131,13 +131,14 @@ static void test_header_fields(void **state)
     renders(ON "\"headers\":{\"X-A\":\"{{n}}\"}", "\xc3\xbc", "\r\nX-A: =?utf-8?B?w7w=?=\r\n");
     renders(ON "\"tags\":[\"{{n}}\"]", "1", "Tags: {{n}}\r\n");
     renders(ON "\"subject\":\"\"", "x <e@vil.test>, y", "From: \"x <e@vil.test>, y\" <a@b.test>\r\n");
-    renders(ON "\"subject\":\"\"", "x\\r\\nBcc: e@vil.test", "from: a substitution brings a line end");
+    renders(ON "\"subject\":\"\"", "x\\r\\nBcc: e@vil.test", "from: a substitution contains a line break");
     renders(ON "\"reply_to\":\"r+{{n}}@b.test\"", "7", "\r\nReply-To: r+7@b.test\r\n");
     renders(ON "\"reply_to\":\"r+{{n}}@b.test\"", "x@vil.test, y", "is not an address");
     renders(ON "\"headers\":{\"List-Unsubscribe\":\"<https://b.test/{{n}}>\"}", "7",
             "\r\nList-Unsubscribe: <https://b.test/7>\r\n");
-    renders(ON "\"headers\":{\"List-Unsubscribe\":\"<https://b.test/{{n}}>\"}", ">, <https://vil.test", "has none of");
-    renders(ON "\"headers\":{\"List-Unsubscribe\":\"<https://b.test/{{n}}>\"}", "\xc3\xbc", "holds no free text");
+    renders(ON "\"headers\":{\"List-Unsubscribe\":\"<https://b.test/{{n}}>\"}", ">, <https://vil.test",
+            "must not contain");
+    renders(ON "\"headers\":{\"List-Unsubscribe\":\"<https://b.test/{{n}}>\"}", "\xc3\xbc", "is a structured field");
     renders(ON "\"headers\":{\"References\":\"{{n}}\"}", "<1@b.test> <2@b.test>",
             "\r\nReferences: <1@b.test> <2@b.test>\r\n");
     renders(ON "\"headers\":{\"List-Id\":\"\xc3\xbc {{n}} <l.b.test>\"}", "a",

@@ -133,9 +133,9 @@ static void test_query(void **state)
         {{{"from", ""}, {"bcc", "e@f.test"}}, "e@f.test"},
         {{{"from", ""}, {"to", "a@b.test"}, {"bbc", "c@d.test"}}, "there is no query parameter \"bbc\": did you mean \"bcc\"?"},
         {{{"from", ""}, {"to", "a@b.test"}, {"html", "x"}}, "there is no query parameter \"html\""},
-        {{{"from", ""}, {"to", "a@b.test"}, {"from", "s@b.test"}}, "from stands in the query twice"},
-        {{{"from", "a@b.test, c@d.test"}, {"to", "a@b.test"}}, "from is one address"},
-        {{{"from", ""}, {"to", "ann shop@b.test"}}, "to: \"ann shop@b.test\" is not an address (in a query + is a blank: write %2B for it)"},
+        {{{"from", ""}, {"to", "a@b.test"}, {"from", "s@b.test"}}, "from appears twice in the query"},
+        {{{"from", "a@b.test, c@d.test"}, {"to", "a@b.test"}}, "from must be one address"},
+        {{{"from", ""}, {"to", "ann shop@b.test"}}, "to: \"ann shop@b.test\" is not an address (in a query + is a space: write %2B for it)"},
         {{{"to", "a@b.test"}}, "the envelope is missing: ?from=a@example.com&to=b@example.com,c@example.com"},
     };
     for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++) {
@@ -162,10 +162,10 @@ static const struct {
     {"'to':'a@b\xc2\xa0.test'", "character 4: U+00A0 (no-break space)"},
     {"'to':'a@b.test','subject':'\xef\xbb\xbfHi'", "Subject: Hi\r\n"},
     /* What does not exist is an error at any depth. */
-    {"'to':{'email':'a@b.test'}", "to: there is no member \"email\""},
-    {"'to':'a@b.test','attachments':[{'content':'','name':'x'}]", "attachments: there is no member \"name\": did you mean \"filename\"?"},
-    {"'recipients':[{'to':'a@b.test','values':{'name':'Ann'}}]", "recipients: there is no member \"values\""},
-    {"'recipients':[{'to':{'address':'a@b.test','substitutions':{}}}]", "recipients: to: there is no member \"substitutions\""},
+    {"'to':{'email':'a@b.test'}", "to: unknown field \"email\""},
+    {"'to':'a@b.test','attachments':[{'content':'','name':'x'}]", "attachments: unknown field \"name\": did you mean \"filename\"?"},
+    {"'recipients':[{'to':'a@b.test','values':{'name':'Ann'}}]", "recipients: unknown field \"values\""},
+    {"'recipients':[{'to':{'address':'a@b.test','substitutions':{}}}]", "recipients: to: unknown field \"substitutions\""},
     {"'recipients':[{'address':'a@b.test','name':'Ann','substitutions':{'n':1}}]", "To: Ann <a@b.test>\r\n"},
     /* null is what programs write for nothing. */
     {"'to':'a@b.test','cc':null,'bcc':null,'reply_to':null,'recipients':null,'envelope_from':null,'subject':null,'html':null,"
@@ -175,15 +175,15 @@ static const struct {
     /* Values. */
     {"'to':'a@b.test','subject':'{{n}} {{price}} {{big}} {{z}}','substitutions':{'n':3,'price':19.99,'big':1e30,'z':-0.1}",
      "Subject: 3 19.99 1e+30 -0.1\r\n"},
-    {"'to':'a@b.test','subject':'{{n}}','substitutions':{'n':true}", "\"n\" is neither a text nor a number"},
+    {"'to':'a@b.test','subject':'{{n}}','substitutions':{'n':true}", "\"n\" is neither a string nor a number"},
     {"'to':'a@b.test','subject':'{{n}}','substitutions':{'n':null}", "there is no substitution for {{n}}"},
     {"'recipients':[{'to':'a@b.test','substitutions':{'n':'1'}},'c@d.test'],'subject':'{{n}}'", "there is no substitution for {{n}}"},
     {"'recipients':[{'to':'a@b.test','substitutions':{'n':null}}],'subject':'{{n}}','substitutions':{'n':'us'}", "Subject: us\r\n"},
     {"'recipients':['a@b.test'],'subject':'{{n}}'", "Subject: {{n}}\r\n"}, /* no template */
-    {"'to':'a@b.test','subject':'Hi {{n}}','substitutions':{'n':'v\\r\\nBcc: x@x.test'}", "subject: a substitution brings a line end"},
+    {"'to':'a@b.test','subject':'Hi {{n}}','substitutions':{'n':'v\\r\\nBcc: x@x.test'}", "subject: a substitution contains a line break"},
     /* Fields. */
     {"'to':'a@b.test','headers':{'X-Postrider-Tags':'x'}", "not a field that can be added"},
-    {"'to':'a@b.test','headers':{'List-Unsubscribe':'<https://x.test/\u00fc>'}", "List-Unsubscribe holds no free text"},
+    {"'to':'a@b.test','headers':{'List-Unsubscribe':'<https://x.test/\u00fc>'}", "List-Unsubscribe is a structured field"},
     {"'to':'a@b.test','headers':{'List-Id':'Caf\u00e9 <cafe.b.test>'}", "List-Id: =?utf-8?B?Q2Fmw6k=?= <cafe.b.test>\r\n"},
     {"'to':'a@b.test','headers':{'Disposition-Notification-To':'J\u00f6rg <j@b.test>'}",
      "Disposition-Notification-To: =?utf-8?B?SsO2cmc=?= <j@b.test>\r\n"},

@@ -203,7 +203,7 @@ static void test_faults(void **state)
         {"shop.test MX .", "takes no mail", SENDER_BAD},
         {"-shop.test SOA", "no SOA record", SENDER_BAD},
         {"-10.2.0.192.in-addr.arpa PTR", "has no name", SENDER_BAD},
-        {"11.2.0.192.in-addr.arpa PTR a.shop.test", "does not lead back", SENDER_BAD},
+        {"11.2.0.192.in-addr.arpa PTR a.shop.test", "does not resolve back", SENDER_BAD},
         {"+shop.test FAILED", "no answer for shop.test", SENDER_WARNING},
     };
     (void)state;

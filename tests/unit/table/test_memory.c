@@ -126,7 +126,7 @@ static void test_wrong_lines(void **state)
 {
     (void)state;
     notes(PR_TABLE_INLINE, " a b", "white space at the start");
-    notes(PR_TABLE_INLINE, "\"a b", "without its end");
+    notes(PR_TABLE_INLINE, "\"a b", "a quote is not closed");
     notes(PR_TABLE_INLINE, "\"\" b", "no key");
     notes(PR_TABLE_INLINE, "a", "a key without a value");
     notes(PR_TABLE_INLINE, "a \x01", "control character");

@@ -228,7 +228,7 @@ static int verify_file(const char *path, const struct backup_file *f, char *piec
     if (n < 0)
         return cli_fail(CLI_FAILED, "cannot read %s: %s", path, strerrordesc_np(failed));
     if (size != f->size || strcmp(hash, f->hash) != 0)
-        return cli_fail(CLI_FAILED, "%s is damaged: %s", path, size != f->size ? "it has another length" : "its hash is another");
+        return cli_fail(CLI_FAILED, "%s is damaged: %s", path, size != f->size ? "its size differs" : "its hash differs");
     return CLI_OK;
 }
 

@@ -53,7 +53,7 @@ static void check_schedulers(struct doctor *d)
     int code = cli_api_all(&d->api, "GET", "/api/v1/status", NULL, cli_api_merge_status, &o);
     if (code != CLI_OK) {
         cli_doctor_find(d, "scheduler", DOCTOR_BAD,
-                        "start it (systemctl start postrider), and look at its log when it does not stay",
+                        "start it (systemctl start postrider), and look at its log if it exits",
                         "no scheduler answers");
         return;
     }

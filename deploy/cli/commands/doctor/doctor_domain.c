@@ -92,9 +92,9 @@ int cli_doctor_domain(struct cli *c)
     pr_mail_domain_normalize(pr_slice_str(c->values[CLI_DOMAIN]), &domain);
     int code = CLI_OK;
     if (c->n_args > 0)
-        code = cli_fail(CLI_USAGE, "with --domain there is no report: leave %s away", c->args[0]);
+        code = cli_fail(CLI_USAGE, "--domain writes no support bundle: omit %s", c->args[0]);
     else if (!pr_mail_domain_valid(pr_buf_slice(&domain), false) || pr_slice_find(pr_buf_slice(&domain), '.') == SIZE_MAX)
-        code = cli_fail(CLI_USAGE, "\"%s\" is no domain", c->values[CLI_DOMAIN]);
+        code = cli_fail(CLI_USAGE, "\"%s\" is not a domain", c->values[CLI_DOMAIN]);
     if (code == CLI_OK)
         code = cli_load_config(c, false, &d.api.config);
     if (code == CLI_OK)

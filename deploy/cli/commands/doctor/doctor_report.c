@@ -199,9 +199,9 @@ static void pack(struct report *r)
     if (fd >= 0 && code != 0)
         (void)unlink(pr_buf_cstr(&path));
     if (code == 0)
-        cli_note("%s is ready, and %s to be sent: no secrets and no content of mail, but addresses", r->dir, pr_buf_cstr(&path));
+        cli_note("%s is ready, and %s to be sent: it contains addresses, but no secrets or message content", r->dir, pr_buf_cstr(&path));
     else
-        cli_note("%s is ready: no secrets and no content of mail, but addresses. %s was not made: %s", r->dir, pr_buf_cstr(&path), why);
+        cli_note("%s is ready: it contains addresses, but no secrets or message content. %s was not made: %s", r->dir, pr_buf_cstr(&path), why);
     free(whole);
     pr_buf_fini(&path);
 }

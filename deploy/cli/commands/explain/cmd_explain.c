@@ -58,9 +58,9 @@ static int read_arguments(struct explain *x)
     if (!pr_ip_parse(pr_slice_str(client), &x->client))
         return cli_fail(CLI_USAGE, "--client takes an IP address, not %s", client);
     if (!parse_mailbox(from == NULL ? "" : from, MAIL_ADDRESS_ALLOW_NULL, &x->from))
-        return cli_fail(CLI_USAGE, "--from: %s is no address", from);
+        return cli_fail(CLI_USAGE, "--from: %s is not an address", from);
     if (!parse_mailbox(to, 0, &x->to))
-        return cli_fail(CLI_USAGE, "--to: %s is no address", to);
+        return cli_fail(CLI_USAGE, "--to: %s is not an address", to);
     x->listener = cli_explain_listener(x->config, c->values[CLI_LISTENER], cli_has(c, CLI_LOGIN));
     if (x->listener == NULL && cli_has(c, CLI_LISTENER))
         return cli_fail(CLI_USAGE, "there is no listener %s", c->values[CLI_LISTENER]);
@@ -397,8 +397,8 @@ int cli_cmd_explain(struct cli *c)
         code =
             cli_has(c, CLI_TO)
                 ? cli_explain_way(c, x.config)
-                : cli_fail(CLI_USAGE, "--to says who gets the mail; with --client (192.0.2.7) the question is whether "
-                                      "the ingress takes it");
+                : cli_fail(CLI_USAGE, "--to is required; add --client (192.0.2.7) to see whether the ingress accepts the "
+                                      "mail");
         pr_config_unref(x.config);
         return code;
     }

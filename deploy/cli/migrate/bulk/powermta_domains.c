@@ -158,7 +158,7 @@ static const char *next_hop(struct sending *s, struct directive *d, const char *
         hop = TEXT(s, "%s:25", hop);
     if (pr_all_alnum(pr_slice_str(hop), "-.:[]")) /* so it can name no program or file */
         return cli_sending_value(s, d, "routes[].via", hop);
-    NOT_POSSIBLE(s, d, "\"%s\" is no host: add an entry to `routes`", theirs);
+    NOT_POSSIBLE(s, d, "\"%s\" is not a host: add an entry to `routes`", theirs);
     return NULL;
 }
 
