@@ -26,7 +26,7 @@ enum pr_peer_channel {
     PR_PEER_CHANNEL_NR,
 };
 
-enum { PR_PEERS_MAX = 128, PR_PEER_NAME_MAX = 63, PR_PEER_FRAME_MAX = 40 * 1024 * 1024 };
+enum { PR_PEERS_MAX = 128, PR_PEER_FRAME_MAX = 40 * 1024 * 1024 };
 
 /* A received frame that was checked. Owns its bytes. */
 struct pr_peer_frame {
