@@ -68,7 +68,7 @@ for archive in "$build"/libpr_*.a "$build"/deploy/libpr_cli*.a; do
     libpr_ingress_*) prefix=ing_ ;;
     libpr_scheduler_*) prefix=sched_ ;;
     libpr_deliverer_*) prefix=dlv_ ;;
-    libpr_cli*) prefix=cli_ ;;
+    libpr_cli | libpr_cli_*) prefix=cli_ ;;
     *) prefix=pr_ ;;
     esac
     for symbol in $(nm -g --defined-only "$archive" 2>/dev/null | awk -v p="^$prefix" 'NF == 3 && $3 !~ p {print $3}'); do
