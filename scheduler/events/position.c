@@ -4,10 +4,6 @@
 #include "common/sys/clock.h"
 #include "scheduler/storage/queue/event_read.h"
 
-#define ROWS POSITION_ROWS
-
-static void key_of(const char *name, struct pr_buf *out) { pr_buf_printf(out, ROWS "%s", name); }
-
 uint32_t sched_position_home(const char *name, uint32_t n_shards) { return pr_wire_gate_shard(pr_slice_str(name), n_shards); }
 
 int sched_position_edge(struct replicas *shards, bool oldest, struct event_position *ret)
@@ -73,57 +69,59 @@ int sched_position_decode(struct pr_slice in, struct event_position *ret)
 
 int sched_position_read(struct shard *home, const char *name, struct event_position *ret)
 {
-    struct pr_buf key = {0}, value = {0};
-    key_of(name, &key);
-    int rc = pr_qread_gate(sched_shard_stage(home), pr_buf_slice(&key), &value);
-    if (sched_position_decode(pr_buf_slice(&value), ret) != 0 && rc == 0)
+    struct pr_arena arena = {0};
+    struct pr_row row = {ROW_POSITION, .name = pr_slice_str(name)};
+    int rc = pr_row_read(sched_shard_stage(home), &row, &arena);
+    if (sched_position_decode(row.bytes, ret) != 0 && rc == 0)
         rc = PR_ECORRUPT;
-    pr_buf_fini(&key);
-    pr_buf_fini(&value);
+    pr_arena_fini(&arena);
     return rc;
 }
 
 int sched_position_commit(struct shard *home, const char *name, const struct event_position *p, uint64_t timeout_ms)
 {
-    struct pr_buf key = {0}, value = {0};
-    key_of(name, &key);
+    struct pr_arena arena = {0};
+    struct pr_buf value = {0};
     if (p != NULL)
         sched_position_encode(p, &value);
-    const struct cmd c = {.type = p == NULL ? CMD_GATE_DEL : CMD_GATE_PUT, .gate = {pr_buf_slice(&key), pr_buf_slice(&value)}};
+    const struct cmd c = pr_row_command(&(struct pr_row){ROW_POSITION, pr_slice_str(name), .gone = p == NULL, .bytes = pr_buf_slice(&value)}, &arena);
     int rc = sched_events_write(home, &c, timeout_ms);
-    pr_buf_fini(&key);
+    pr_arena_fini(&arena);
     pr_buf_fini(&value);
     return rc;
 }
 
 /* "NAME/missed" is a count in the form of a position. */
-static bool is_position(struct pr_slice key)
+static bool is_position(struct pr_slice name) { return name.len > 0 && memchr(name.ptr + 1, '/', name.len - 1) == NULL; }
+
+struct limiting {
+    const struct event_position *end;
+    struct cmd_batch *batch;
+    int rc;
+};
+
+static bool limit_row(void *data, const struct pr_row *row)
 {
-    size_t name = sizeof ROWS - 1;
-    return key.len > name && memchr(key.ptr + name + 1, '/', key.len - name - 1) == NULL;
+    struct limiting *l = data;
+    struct pr_arena arena = {0};
+    struct pr_buf value = {0};
+    struct pr_slice in = row->bytes;
+    uint64_t next;
+    for (uint32_t i = 0; i < l->end->n && pr_get_le64(&in, &next) == 0; i++)
+        pr_buf_le64(&value, PR_MIN(next, l->end->next[i]));
+    const struct cmd c = pr_row_command(&(struct pr_row){ROW_POSITION, row->name, .bytes = pr_buf_slice(&value)}, &arena);
+    if (is_position(row->name) && !pr_slice_eq(pr_buf_slice(&value), row->bytes))
+        l->rc = pr_cmd_batch_add(l->batch, &c);
+    pr_buf_fini(&value);
+    pr_arena_fini(&arena);
+    return l->rc == 0;
 }
 
 int sched_positions_limit(struct stage *s, const struct event_position *end, struct cmd_batch *batch)
 {
-    struct pr_buf value = {0};
-    int rc = 0;
-    pr_stage_lock(s);
-    struct stage_iter *it = pr_stage_iter_new(s, KV_GATE, PR_SLICE_LIT(ROWS), PR_SLICE_LIT(""));
-    for (; rc == 0 && pr_stage_iter_valid(it) && pr_slice_starts(pr_stage_iter_key(it), PR_SLICE_LIT(ROWS)); pr_stage_iter_next(it)) {
-        struct pr_slice key = pr_stage_iter_key(it), in = pr_stage_iter_value(it);
-        uint64_t next;
-        pr_buf_clear(&value);
-        for (uint32_t i = 0; i < end->n && pr_get_le64(&in, &next) == 0; i++)
-            pr_buf_le64(&value, PR_MIN(next, end->next[i]));
-        if (is_position(key) && !pr_slice_eq(pr_buf_slice(&value), pr_stage_iter_value(it)))
-            rc = pr_cmd_batch_add(batch, &(struct cmd){.type = CMD_GATE_PUT, .gate = {key, pr_buf_slice(&value)}});
-    }
-    if (rc == 0)
-        rc = pr_stage_iter_error(it);
-    pr_stage_iter_free(it);
-    pr_stage_unlock(s);
-    pr_buf_fini(&value);
-    return rc;
+    struct limiting l = {end, batch, 0};
+    PR_TRY(pr_rows_each(s, ROW_POSITION, "", limit_row, &l));
+    return l.rc;
 }
 
 void sched_position_format(const struct event_position *p, struct pr_buf *out)

@@ -5,10 +5,9 @@
 #ifndef PR_SCHEDULER_EVENTS_POSITION_H
 #define PR_SCHEDULER_EVENTS_POSITION_H
 
-#include "scheduler/storage/queue/command.h"
+#include "scheduler/storage/queue/rows.h"
 #include "scheduler/events/say.h"
 
-#define POSITION_ROWS "position/"
 #define POSITION_OF_SUPPRESSION "/suppression"
 
 struct event_position {

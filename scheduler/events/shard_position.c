@@ -3,28 +3,21 @@
 #include "common/base/arena.h"
 #include "scheduler/storage/queue/event_read.h"
 
-static void add_key(const char *name, const char *row, struct pr_buf *out)
+static int read_row(struct stage *s, const char *name, const char *part, struct pr_buf *ret)
 {
-    pr_buf_printf(out, POSITION_ROWS "%s/%s", name, row);
-}
-
-static int read_row(struct stage *s, const char *name, const char *row, struct pr_buf *ret)
-{
-    struct pr_buf key = {0};
-    add_key(name, row, &key);
-    int rc = pr_qread_gate(s, pr_buf_slice(&key), ret);
-    pr_buf_fini(&key);
+    struct pr_arena arena = {0};
+    struct pr_row row = {ROW_POSITION, .name = pr_row_name(&arena, "%s/%s", name, part)};
+    int rc = pr_row_read(s, &row, &arena);
+    pr_buf_add(ret, row.bytes);
+    pr_arena_fini(&arena);
     return rc;
 }
 
 /* Frees the value. */
-static struct cmd put_row(const char *name, const char *row, struct pr_buf *value, struct pr_arena *arena)
+static struct cmd put_row(const char *name, const char *part, struct pr_buf *value, struct pr_arena *arena)
 {
-    struct pr_buf key = {0};
-    add_key(name, row, &key);
-    struct cmd c = {.type = CMD_GATE_PUT,
-                    .gate = {pr_arena_dup(arena, pr_buf_slice(&key)), pr_arena_dup(arena, pr_buf_slice(value))}};
-    pr_buf_fini(&key);
+    const struct pr_row row = {ROW_POSITION, pr_row_name(arena, "%s/%s", name, part), .bytes = pr_buf_slice(value)};
+    struct cmd c = pr_row_command(&row, arena);
     pr_buf_fini(value);
     return c;
 }

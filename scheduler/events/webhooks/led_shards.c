@@ -65,11 +65,14 @@ static void end_writes(struct led_shard *s)
 static void start_writes(struct led_shard *s, struct shard *shard)
 {
     struct pr_slice rest = pr_buf_slice(&s->rows), key, value;
+    struct pr_arena arena = {0};
     while (pr_get_len16(&rest, &key) == 0 && pr_get_len16(&rest, &value) == 0) {
-        const struct cmd c = {.type = value.len > 0 ? CMD_GATE_PUT : CMD_GATE_DEL, .gate = {key, value}};
+        const struct pr_row row = pr_row_at(key, value);
+        const struct cmd c = pr_row_command(&row, &arena);
         PR_ARRAY_GROW(s->writes, s->n_writes, s->cap_writes, 4);
         s->writes[s->n_writes++] = sched_events_write_start(shard, &c);
     }
+    pr_arena_fini(&arena);
 }
 
 /* PR_ETIMEOUT: some are under way. */
@@ -106,13 +109,14 @@ static void store(struct led_shards *l, uint32_t shard, pr_mono now)
 uint64_t sched_webhooks_needed(const struct event_node *n, uint32_t shard)
 {
     struct cust_totals totals;
-    struct pr_buf value = {0};
+    struct pr_arena arena = {0};
+    struct pr_row row = pr_row_at(PR_SLICE_LIT(FANOUT_POSITION_ROW), PR_SLICE_LIT(""));
     bool known = sched_customers_totals(n->customers, &totals) == 0;
     if (known && totals.count[CUST_WEBHOOK] == 0)
         return UINT64_MAX;
-    int rc = pr_qread_gate(sched_shard_stage(n->shards->of[shard]), PR_SLICE_LIT(FANOUT_POSITION_ROW), &value);
-    uint64_t needed = rc == PR_ENOTFOUND && !known ? UINT64_MAX : sched_fanout_needed(pr_buf_slice(&value));
-    pr_buf_fini(&value);
+    int rc = pr_row_read(sched_shard_stage(n->shards->of[shard]), &row, &arena);
+    uint64_t needed = rc == PR_ENOTFOUND && !known ? UINT64_MAX : sched_fanout_needed(row.bytes);
+    pr_arena_fini(&arena);
     return needed;
 }
 
@@ -128,10 +132,10 @@ static uint64_t term_of(const struct led_shards *l, uint32_t shard)
     return view.term;
 }
 
-static bool on_row(void *data, struct pr_slice key, struct pr_slice value)
+static bool on_row(void *data, const struct pr_row *row)
 {
-    pr_buf_len16(data, key);
-    pr_buf_len16(data, value);
+    pr_buf_len16(data, row->key);
+    pr_buf_len16(data, row->bytes);
     return true;
 }
 
@@ -140,7 +144,7 @@ static void take_over(struct led_shards *l, uint32_t shard)
     struct pr_buf rows = {0};
     uint64_t term = term_of(l, shard);
     if (term != 0 &&
-        pr_qread_gates(sched_shard_stage(l->node->shards->of[shard]), PR_SLICE_LIT(FANOUT_ROWS), on_row, &rows) == 0) {
+        pr_rows_each(sched_shard_stage(l->node->shards->of[shard]), ROW_WEBHOOKS, "", on_row, &rows) == 0) {
         l->of[shard].term = term;
         sched_fanout_lead(l->core, shard, pr_buf_slice(&rows));
     }
