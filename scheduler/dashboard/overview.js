@@ -37,12 +37,12 @@ function drawStrip(status, flows) {
   const safe = Math.max(...status.map(s => s.value.commit_us)) / 1000, due = Math.max(...status.map(s => s.value.queue.due_ms));
   const going = queue('ready') + queue('inflight'), held = queue('held');
   $('strip').replaceChildren(
-    tile('Health', [trouble ? 'Degraded' : 'Good'], trouble || `${plural(state.nodes.length, 'scheduler')}, all components up`, '#/cluster', trouble ? 'red' : 'good'),
-    tile('Accepted', [rate(sum('accepted')), '/s'], safe > 0 ? `p99 commit latency ${amount(safe).join(' ')}` : ''),
+    tile('Health', [trouble ? 'Degraded' : 'Good'], trouble || `${plural(state.nodes.length, 'scheduler')}, all roles up`, '#/cluster', trouble ? 'red' : 'good'),
+    tile('Accepted', [rate(sum('accepted')), '/s'], safe > 0 ? `commit p99 ${amount(safe).join(' ')}` : ''),
     tile('Delivered', [rate(sum('delivered')), '/s'], `${part('failed')}% bounced`),
     tile('Deferred', [part('deferred'), '%'], 'of delivery attempts', '#/events'),
     tile('In the queue', [number(queue('messages'))], `${bytes(queue('bytes'))}${held > 0 ? `, ${number(held)} held` : ''}`, '#/messages'),
-    tile('Due now', [number(going)], due >= 1000 ? `longest wait ${amount(due).join(' ')}` : 'no backlog'));
+    tile('Due now', [number(going)], due >= 1000 ? `longest wait ${amount(due).join(' ')}` : 'none overdue'));
 }
 
 /* "Good" would be a lie: nobody has said so since. */
