@@ -4,8 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/base/list.h"
-#include "common/base/map.h"
+#include "common/base/lru.h"
 
 enum {
     CELLS = 1 << 17,
@@ -15,19 +14,14 @@ enum {
 #define EPSILON 1e-6
 
 struct bucket {
-    struct pr_list link; /* ordered by last use, the latest last */
-    uint64_t hash;
     struct pr_bucket_limit limit;
     double level; /* at `at` */
     pr_mono at;
     uint64_t taken, refused;
-    size_t len;
-    char name[];
 };
 
 struct pr_buckets {
-    struct pr_map map; /* hash of the name -> struct bucket; two names with the same 64-bit hash share a bucket */
-    struct pr_list used;
+    struct pr_lru by_name;
     size_t max;
     uint64_t seed;
     uint64_t *drained_ms; /* CELLS times; NULL until the first is needed */
@@ -39,32 +33,22 @@ struct pr_buckets *pr_buckets_new(size_t max, uint64_t seed)
     pr_assert(max > 0);
     b->max = max;
     b->seed = seed;
-    pr_map_init(&b->map, seed);
-    pr_list_init(&b->used);
+    pr_lru_init(&b->by_name, seed, NULL);
     return b;
-}
-
-static void drop(struct pr_buckets *b, struct bucket *u)
-{
-    pr_list_remove(&u->link);
-    (void)pr_map_del(&b->map, u->hash);
-    pr_free(u);
 }
 
 void pr_buckets_free(struct pr_buckets *b)
 {
     if (b == NULL)
         return;
-    for (struct pr_list *n; (n = pr_list_first(&b->used)) != NULL;)
-        drop(b, pr_list_entry(n, struct bucket, link));
-    pr_map_fini(&b->map);
+    pr_lru_clear(&b->by_name);
     pr_free(b->drained_ms);
     pr_free(b);
 }
 
 size_t pr_buckets_count(const struct pr_buckets *b)
 {
-    return pr_map_count(&b->map);
+    return pr_lru_count(&b->by_name);
 }
 
 /* ---- levels ---- */
@@ -100,9 +84,9 @@ static void remember(struct pr_buckets *b, const struct bucket *u, pr_mono now)
         return;
     if (b->drained_ms == NULL)
         b->drained_ms = pr_calloc(CELLS, sizeof *b->drained_ms);
-    uint64_t until = now.ms + round_up(level / rate_of(&u->limit));
+    uint64_t hash = pr_hash(pr_lru_key(u), b->seed), until = now.ms + round_up(level / rate_of(&u->limit));
     for (unsigned i = 0; i < 2; i++)
-        *cell(b, u->hash, i) = PR_MAX(*cell(b, u->hash, i), until);
+        *cell(b, hash, i) = PR_MAX(*cell(b, hash, i), until);
 }
 
 static double recall(const struct pr_buckets *b, uint64_t hash, const struct pr_bucket_limit *limit, pr_mono now)
@@ -116,41 +100,31 @@ static double recall(const struct pr_buckets *b, uint64_t hash, const struct pr_
 
 /* ---- buckets ---- */
 
-static struct bucket *buckets_find(const struct pr_buckets *b, struct pr_slice name)
-{
-    return pr_map_get(&b->map, pr_hash(name, b->seed));
-}
-
 /* Makes room for one more bucket. Removes up to two, so that their number falls again after a rush. */
 static void make_room(struct pr_buckets *b, pr_mono now)
 {
-    for (unsigned i = 0; i < 2 && !pr_list_empty(&b->used); i++) {
-        struct bucket *oldest = pr_list_entry(pr_list_first(&b->used), struct bucket, link);
+    for (unsigned i = 0; i < 2 && pr_lru_count(&b->by_name) > 0; i++) {
+        struct bucket *oldest = pr_lru_oldest(&b->by_name);
         bool idle = pr_mono_since(now, oldest->at) > KEEP_MS && level_at(oldest, now) <= 0;
-        if (!idle && pr_map_count(&b->map) < b->max)
+        if (!idle && pr_lru_count(&b->by_name) < b->max)
             return;
         remember(b, oldest, now);
-        drop(b, oldest);
+        pr_lru_remove(&b->by_name, oldest);
     }
 }
 
 static struct bucket *make(struct pr_buckets *b, struct pr_slice name, const struct pr_bucket_limit *limit, pr_mono now)
 {
     make_room(b, now);
-    struct bucket *u = pr_malloc(sizeof *u + name.len);
-    *u = (struct bucket){.hash = pr_hash(name, b->seed), .at = now, .len = name.len};
-    u->level = recall(b, u->hash, limit, now);
-    if (name.len > 0)
-        memcpy(u->name, name.ptr, name.len);
-    pr_list_init(&u->link);
-    (void)pr_map_put(&b->map, u->hash, u);
+    struct bucket *u = pr_lru_add(&b->by_name, name, sizeof *u);
+    u->level = recall(b, pr_hash(name, b->seed), limit, now);
     return u;
 }
 
 /* Returns the bucket, made if need be: drained up to now, with the present limit, and marked as used last. */
 static struct bucket *touch(struct pr_buckets *b, struct pr_slice name, const struct pr_bucket_limit *limit, pr_mono now)
 {
-    struct bucket *u = buckets_find(b, name);
+    struct bucket *u = pr_lru_get(&b->by_name, name);
     pr_assert(limit->count > 0 && limit->per_ms > 0 && limit->burst > 0);
     if (u == NULL)
         u = make(b, name, limit, now);
@@ -158,8 +132,6 @@ static struct bucket *touch(struct pr_buckets *b, struct pr_slice name, const st
         u->level = level_at(u, now);
     u->at = now;
     u->limit = *limit;
-    pr_list_remove(&u->link);
-    pr_list_push_back(&b->used, &u->link);
     return u;
 }
 
@@ -187,7 +159,7 @@ uint64_t pr_buckets_take(struct pr_buckets *b, pr_mono now, struct pr_slice name
 
 void pr_buckets_give(struct pr_buckets *b, pr_mono now, struct pr_slice name, uint64_t n)
 {
-    struct bucket *u = buckets_find(b, name);
+    struct bucket *u = pr_lru_peek(&b->by_name, name);
     if (u == NULL)
         return;
     u->level = level_at(u, now);
@@ -205,14 +177,14 @@ void pr_buckets_raise(struct pr_buckets *b, pr_mono now, struct pr_slice name, c
 
 void pr_buckets_refused(struct pr_buckets *b, struct pr_slice name, uint64_t n)
 {
-    struct bucket *u = buckets_find(b, name);
+    struct bucket *u = pr_lru_peek(&b->by_name, name);
     if (u != NULL)
         u->refused += n;
 }
 
 bool pr_buckets_reset(struct pr_buckets *b, pr_mono now, struct pr_slice name)
 {
-    struct bucket *u = buckets_find(b, name);
+    struct bucket *u = pr_lru_peek(&b->by_name, name);
     if (u == NULL)
         return false;
     u->level = 0;
@@ -222,7 +194,7 @@ bool pr_buckets_reset(struct pr_buckets *b, pr_mono now, struct pr_slice name)
 
 uint64_t pr_buckets_level(const struct pr_buckets *b, pr_mono now, struct pr_slice name)
 {
-    const struct bucket *u = buckets_find(b, name);
+    const struct bucket *u = pr_lru_peek(&b->by_name, name);
     return u == NULL ? 0 : round_up(level_at(u, now));
 }
 
@@ -245,9 +217,8 @@ size_t pr_buckets_top(const struct pr_buckets *b, pr_mono now, struct pr_slice p
                       struct pr_bucket_view *out, size_t max)
 {
     size_t n = 0;
-    for (const struct pr_list *it = b->used.prev; it != &b->used && look > 0; it = it->prev, look--) {
-        const struct bucket *u = pr_list_entry(it, const struct bucket, link);
-        struct pr_slice name = pr_slice(u->name, u->len);
+    for (const struct bucket *u = NULL; look > 0 && (u = pr_lru_older(&b->by_name, u)) != NULL; look--) {
+        struct pr_slice name = pr_lru_key(u);
         double level = level_at(u, now);
         if ((level <= 0 && u->refused == 0) || !pr_slice_starts(name, prefix))
             continue;

@@ -1,13 +1,12 @@
 #include "common/link/customer_book.h"
 
 #include "common/base/alloc.h"
-#include "common/base/map.h"
+#include "common/base/lru.h"
 #include "common/customers/copy.h"
 
 enum { MAP_SLOT_BYTES = 96 };
 
 struct cust_entry {
-    struct pr_list used;     /* all entries, the one used last at the end */
     struct pr_list question; /* in `fresh`, `again` or `sent` */
     struct pr_list asks;
     pr_mono sent_at;
@@ -16,26 +15,37 @@ struct cust_entry {
     pr_mono known_at;           /* when the question left */
     uint64_t as_of, era;        /* of the replica that answered */
     struct cust_object *object; /* NULL: there is none */
-    size_t object_bytes, key_len;
-    char key[]; /* kind and name */
+    size_t object_bytes;
 };
 
 struct customer_book {
     struct customer_book_options o;
     struct customer_nodes nodes;
-    struct pr_map entries;
-    struct pr_list used;
+    struct pr_lru entries;             /* by kind and name; weighed in bytes */
     struct pr_list fresh, again, sent; /* questions: for the best node, for another one, under way */
     struct pr_list waiting, answered;  /* asks, oldest first */
     struct customer_counts counts;
 };
 
+static void free_object(struct cust_entry *e)
+{
+    if (e->object != NULL)
+        pr_wipe(e->object, e->object_bytes);
+    pr_free(e->object);
+}
+
+static void entry_release(void *entry)
+{
+    struct cust_entry *e = entry;
+    free_object(e);
+    pr_list_remove(&e->question);
+}
+
 struct customer_book *pr_customer_book_new(const struct customer_book_options *o)
 {
     struct customer_book *b = pr_new(struct customer_book);
     b->o = *o;
-    pr_map_init(&b->entries, o->seed);
-    pr_list_init(&b->used);
+    pr_lru_init(&b->entries, o->seed, entry_release);
     pr_list_init(&b->fresh);
     pr_list_init(&b->again);
     pr_list_init(&b->sent);
@@ -48,13 +58,18 @@ void pr_customer_book_limit(struct customer_book *b, size_t bytes_max) { b->o.by
 
 struct customer_nodes *pr_customer_book_nodes(struct customer_book *b) { return &b->nodes; }
 
-struct customer_counts pr_customer_book_counts(const struct customer_book *b) { return b->counts; }
+struct customer_counts pr_customer_book_counts(const struct customer_book *b)
+{
+    struct customer_counts counts = b->counts;
+    counts.bytes = b->entries.weight;
+    return counts;
+}
 
 bool pr_customer_book_is_waiting(const struct customer_book *b) { return !pr_list_empty(&b->waiting); }
 
 /* ---- entries ---- */
 
-static size_t entry_bytes(size_t key_len) { return sizeof(struct cust_entry) + 2 * key_len + MAP_SLOT_BYTES; }
+static size_t entry_bytes(const struct cust_entry *e) { return pr_lru_bytes(e) + MAP_SLOT_BYTES + e->object_bytes; }
 
 static struct pr_slice key_in(char *key, unsigned kind, struct pr_slice name)
 {
@@ -67,19 +82,13 @@ static struct cust_entry *entry_get(struct customer_book *b, enum cust_kind kind
 {
     char room[CUST_NAME_MAX + 1];
     struct pr_slice key = key_in(room, kind, name);
-    struct cust_entry *e = pr_map_get_str(&b->entries, key);
+    struct cust_entry *e = pr_lru_get(&b->entries, key);
     if (e == NULL) {
-        e = pr_calloc(1, sizeof *e + key.len);
-        e->key_len = key.len;
-        memcpy(e->key, key.ptr, key.len);
-        pr_list_init(&e->used);
+        e = pr_lru_add(&b->entries, key, sizeof *e);
         pr_list_init(&e->question);
         pr_list_init(&e->asks);
-        (void)pr_map_put_str(&b->entries, key, e);
-        b->counts.bytes += entry_bytes(key.len);
+        pr_lru_set_weight(&b->entries, e, entry_bytes(e));
     }
-    pr_list_remove(&e->used);
-    pr_list_push_back(&b->used, &e->used);
     return e;
 }
 
@@ -93,35 +102,18 @@ static bool lacks_key(const struct cust_object *o)
 
 static void entry_set(struct customer_book *b, struct cust_entry *e, const struct cust_object *o)
 {
-    if (e->object != NULL)
-        pr_wipe(e->object, e->object_bytes);
-    pr_free(e->object);
-    b->counts.bytes -= e->object_bytes;
+    free_object(e);
     e->object_bytes = o == NULL ? 0 : pr_cust_size(o);
     e->object = o == NULL ? NULL : pr_cust_copy_to(o, pr_malloc(e->object_bytes));
     e->lacks_key = o != NULL && b->o.signs && lacks_key(o);
-    b->counts.bytes += e->object_bytes;
-}
-
-static void entry_free(struct customer_book *b, struct cust_entry *e)
-{
-    entry_set(b, e, NULL);
-    b->counts.bytes -= entry_bytes(e->key_len);
-    (void)pr_map_del_str(&b->entries, pr_slice(e->key, e->key_len));
-    pr_list_remove(&e->used);
-    pr_list_remove(&e->question);
-    pr_free(e);
+    pr_lru_set_weight(&b->entries, e, entry_bytes(e));
 }
 
 void pr_customer_book_free(struct customer_book *b)
 {
-    struct pr_list *it;
-    struct pr_list *tmp;
     if (b == NULL)
         return;
-    pr_list_foreach (it, tmp, &b->used)
-        entry_free(b, pr_list_entry(it, struct cust_entry, used));
-    pr_map_fini(&b->entries);
+    pr_lru_clear(&b->entries);
     pr_free(b);
 }
 
@@ -229,7 +221,7 @@ void pr_customer_book_answers(struct customer_book *b, const struct wire_custome
 {
     for (size_t i = 0; i < m->n && pr_customer_nodes_believe(&b->nodes, &m->state); i++) {
         char room[CUST_NAME_MAX + 1];
-        struct cust_entry *e = pr_map_get_str(&b->entries, key_in(room, m->items[i].kind, m->items[i].name));
+        struct cust_entry *e = pr_lru_peek(&b->entries, key_in(room, m->items[i].kind, m->items[i].name));
         if (e == NULL || !learn(b, e, &m->items[i], m->state.revision))
             continue;
         e->known_at.ms = PR_MAX(e->known_at.ms, m->asked_ms);
@@ -246,7 +238,7 @@ void pr_customer_book_tick(struct customer_book *b, pr_mono now)
     struct pr_list *tmp;
     pr_list_foreach (it, tmp, &b->waiting) {
         struct cust_ask *ask = pr_list_entry(it, struct cust_ask, link);
-        if (pr_customer_nodes_have_none(&b->nodes, (unsigned char)ask->entry->key[0], now))
+        if (pr_customer_nodes_have_none(&b->nodes, (unsigned char)pr_lru_key(ask->entry).ptr[0], now))
             settle(b, ask, CUST_NONE);
         else if (now.ms >= ask->until.ms)
             settle(b, ask, CUST_UNKNOWN);
@@ -275,8 +267,9 @@ static void send_questions(struct customer_book *b, struct pr_list *questions, u
         struct cust_entry *e = pr_list_entry(it, struct cust_entry, question);
         e->sent_at = now;
         pr_list_push_back(&b->sent, it);
-        items[m.n++] = (struct wire_customer){.kind = (unsigned char)e->key[0],
-                                              .name = pr_slice(e->key + 1, e->key_len - 1),
+        struct pr_slice key = pr_lru_key(e);
+        items[m.n++] = (struct wire_customer){.kind = (unsigned char)key.ptr[0],
+                                              .name = pr_slice(key.ptr + 1, key.len - 1),
                                               .revision = has_revision(b, e) && e->object ? e->object->revision : 0};
         if (m.n < WIRE_CUSTOMERS_MAX && !pr_list_empty(questions))
             continue;
@@ -285,22 +278,11 @@ static void send_questions(struct customer_book *b, struct pr_list *questions, u
     }
 }
 
-static void make_room(struct customer_book *b)
-{
-    struct pr_list *it;
-    struct pr_list *tmp;
-    pr_list_foreach (it, tmp, &b->used) {
-        struct cust_entry *e = pr_list_entry(it, struct cust_entry, used);
-        if (b->counts.bytes <= b->o.bytes_max)
-            return;
-        if (pr_list_empty(&e->asks))
-            entry_free(b, e);
-    }
-}
+static bool is_awaited(const void *entry) { return !pr_list_empty(&((const struct cust_entry *)entry)->asks); }
 
 void pr_customer_book_flush(struct customer_book *b, pr_mono now)
 {
-    make_room(b);
+    pr_lru_trim(&b->entries, b->o.bytes_max, is_awaited);
     if (!pr_list_empty(&b->fresh))
         send_questions(b, &b->fresh, pr_customer_nodes_best(&b->nodes, now), now);
     if (!pr_list_empty(&b->again))

@@ -5,12 +5,12 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/buf.h"
-#include "common/base/map.h"
+#include "common/base/lru.h"
 
 enum { EVICT_LOOK = 8 };
 
 struct pr_note_entry {
-    struct pr_list used;    /* all entries, the one used last at the end; or those that are kept */
+    struct pr_list of_kept; /* such an entry is pinned */
     struct pr_list news;    /* of its shard */
     struct pr_list learned; /* learned in the last PR_NOTE_RESEND_MS */
     struct pr_list asks;
@@ -33,13 +33,23 @@ struct pr_note_book {
     void *data;
     struct pr_note_rules rules;
     pr_mono next_again;
-    struct pr_map entries;
-    struct pr_list used, kept, learned; /* entries */
+    struct pr_lru entries;
+    struct pr_list kept, learned; /* entries */
     struct pr_list waiting, answered; /* asks, oldest first */
     struct shard shards[PR_NOTE_SHARDS_MAX];
     uint64_t with_news; /* one bit per shard */
     struct pr_note_counts counts;
 };
+
+static void entry_release(void *entry)
+{
+    struct pr_note_entry *e = entry;
+    pr_list_remove(&e->of_kept);
+    pr_list_remove(&e->news);
+    pr_list_remove(&e->learned);
+    pr_free((char *)(uintptr_t)e->value.ptr);
+    pr_buf_fini(&e->home);
+}
 
 struct pr_note_book *pr_note_book_new(const struct pr_note_ops *ops, void *data, const struct pr_note_rules *rules, uint64_t seed)
 {
@@ -47,8 +57,7 @@ struct pr_note_book *pr_note_book_new(const struct pr_note_ops *ops, void *data,
     b->ops = ops;
     b->data = data;
     b->rules = *rules;
-    pr_map_init(&b->entries, seed);
-    pr_list_init(&b->used);
+    pr_lru_init(&b->entries, seed, entry_release);
     pr_list_init(&b->kept);
     pr_list_init(&b->learned);
     pr_list_init(&b->waiting);
@@ -58,25 +67,12 @@ struct pr_note_book *pr_note_book_new(const struct pr_note_ops *ops, void *data,
     return b;
 }
 
-static void entry_free(struct pr_note_book *b, struct pr_note_entry *e)
-{
-    (void)pr_map_del_str(&b->entries, e->key);
-    pr_list_remove(&e->used);
-    pr_list_remove(&e->news);
-    pr_list_remove(&e->learned);
-    pr_free((char *)(uintptr_t)e->value.ptr);
-    pr_buf_fini(&e->home);
-    pr_free(e);
-}
-
 void pr_note_book_free(struct pr_note_book *b)
 {
     if (b == NULL)
         return;
     pr_assert(pr_list_empty(&b->waiting) && pr_list_empty(&b->answered));
-    for (struct pr_list *n; (n = pr_list_first(&b->used)) != NULL || (n = pr_list_first(&b->kept)) != NULL;)
-        entry_free(b, pr_list_entry(n, struct pr_note_entry, used));
-    pr_map_fini(&b->entries);
+    pr_lru_clear(&b->entries);
     pr_free(b);
 }
 
@@ -87,15 +83,11 @@ struct pr_note_counts pr_note_book_counts(const struct pr_note_book *b) { return
 /* Prefers an entry that only repeats what the leader knows to one that may have to be sent again. */
 static void make_room(struct pr_note_book *b)
 {
-    struct pr_list *it, *tmp;
     struct pr_note_entry *oldest = NULL;
     unsigned looked = 0;
-    if (pr_map_count(&b->entries) - b->counts.kept < b->rules.entries_max)
+    if (pr_lru_count(&b->entries) - b->counts.kept < b->rules.entries_max)
         return;
-    pr_list_foreach(it, tmp, &b->used) {
-        struct pr_note_entry *e = pr_list_entry(it, struct pr_note_entry, used);
-        if (looked++ == EVICT_LOOK)
-            break;
+    for (struct pr_note_entry *e = NULL; looked++ < EVICT_LOOK && (e = pr_lru_newer(&b->entries, e)) != NULL;) {
         if (!pr_list_empty(&e->asks) || pr_list_linked(&e->news))
             continue;
         if (oldest == NULL || !pr_list_linked(&e->learned))
@@ -103,8 +95,7 @@ static void make_room(struct pr_note_book *b)
         if (!pr_list_linked(&e->learned))
             break;
     }
-    if (oldest != NULL)
-        entry_free(b, oldest);
+    pr_lru_remove(&b->entries, oldest);
 }
 
 static void entry_place(struct pr_note_book *b, struct pr_note_entry *e)
@@ -116,22 +107,18 @@ static void entry_place(struct pr_note_book *b, struct pr_note_entry *e)
 static struct pr_note_entry *entry_get(struct pr_note_book *b, struct pr_slice key)
 {
     key = pr_slice_head(key, PR_NOTE_KEY_MAX);
-    struct pr_note_entry *e = pr_map_get_str(&b->entries, key);
+    struct pr_note_entry *e = pr_lru_get(&b->entries, key);
     if (e == NULL) {
         make_room(b);
-        e = pr_calloc(1, sizeof *e + key.len);
-        memcpy(e + 1, key.ptr, key.len);
-        e->key = pr_slice(e + 1, key.len);
+        e = pr_lru_add(&b->entries, key, sizeof *e);
+        e->key = pr_lru_key(e);
         e->shard = UINT32_MAX;
-        pr_list_init(&e->used);
+        pr_list_init(&e->of_kept);
         pr_list_init(&e->news);
         pr_list_init(&e->learned);
         pr_list_init(&e->asks);
-        (void)pr_map_put_str(&b->entries, key, e);
     }
     entry_place(b, e);
-    pr_list_remove(&e->used);
-    pr_list_push_back(e->kept ? &b->kept : &b->used, &e->used);
     return e;
 }
 
@@ -226,7 +213,7 @@ void pr_note_learn(struct pr_note_book *b, struct pr_slice key, struct pr_slice 
 
 bool pr_note_keep(struct pr_note_book *b, struct pr_slice home, const struct pr_note_item *note, pr_mono now)
 {
-    const struct pr_note_entry *before = pr_map_get_str(&b->entries, pr_slice_head(note->key, PR_NOTE_KEY_MAX));
+    const struct pr_note_entry *before = pr_lru_peek(&b->entries, pr_slice_head(note->key, PR_NOTE_KEY_MAX));
     if (b->counts.kept >= PR_NOTE_KEPT_MAX && (before == NULL || !before->kept))
         return false;
     struct pr_note_entry *e = entry_get(b, note->key);
@@ -236,8 +223,8 @@ bool pr_note_keep(struct pr_note_book *b, struct pr_slice home, const struct pr_
         return true; /* the new value goes with the next repetition */
     e->kept = true;
     b->counts.kept++;
-    pr_list_remove(&e->used);
-    pr_list_push_back(&b->kept, &e->used);
+    pr_lru_pin(e);
+    pr_list_push_back(&b->kept, &e->of_kept);
     pr_buf_clear(&e->home);
     pr_buf_add(&e->home, home);
     e->shard = UINT32_MAX;
@@ -250,10 +237,10 @@ static void unkeep(struct pr_note_book *b, struct pr_note_entry *e)
 {
     e->kept = false;
     b->counts.kept--;
-    pr_list_remove(&e->used);
-    pr_list_push_back(&b->used, &e->used);
+    pr_list_remove(&e->of_kept);
+    pr_lru_touch(&b->entries, e);
     if (pr_list_empty(&e->asks))
-        entry_free(b, e);
+        pr_lru_remove(&b->entries, e);
 }
 
 static bool is_stored(const struct pr_note_entry *e, const struct pr_note_item *stored, pr_mono now)
@@ -288,7 +275,7 @@ static void settle_all(struct pr_note_book *b, struct pr_note_entry *e, enum pr_
 void pr_note_answers(struct pr_note_book *b, uint32_t shard, bool closed, const struct pr_note_item *notes, size_t n, pr_mono now)
 {
     for (size_t i = 0; i < n; i++) {
-        struct pr_note_entry *e = pr_map_get_str(&b->entries, notes[i].key);
+        struct pr_note_entry *e = pr_lru_peek(&b->entries, notes[i].key);
         if (e == NULL || e->shard != shard)
             continue;
         bool stored = e->kept && is_stored(e, &notes[i], now);
@@ -365,7 +352,7 @@ static void repeat(struct pr_note_book *b, pr_mono now)
     struct pr_list *it, *tmp;
     b->next_again = pr_mono_add(now, b->rules.again_ms);
     pr_list_foreach(it, tmp, &b->kept) {
-        struct pr_note_entry *e = pr_list_entry(it, struct pr_note_entry, used);
+        struct pr_note_entry *e = pr_list_entry(it, struct pr_note_entry, of_kept);
         entry_place(b, e);
         if (pr_mono_since(now, e->known_at) < e->left_ms)
             entry_news(b, e);

@@ -137,7 +137,7 @@ static void maybe_closed(struct pr_tables *t)
         struct table *x = &t->tables[i];
         if (x->source != NULL)
             source_close(x->ops, x->source);
-        pr_table_cache_fini(&x->cache);
+        pr_table_cache_clear(&x->cache);
         pr_table_notes_fini(&x->notes);
         pr_table_notes_fini(&x->opened_notes);
     }

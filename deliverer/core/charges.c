@@ -1,45 +1,37 @@
 #include "deliverer/core/charges.h"
 
 #include "common/base/alloc.h"
-#include "common/base/list.h"
-#include "common/base/map.h"
+#include "common/base/lru.h"
 
 enum { BURST_MS = 60000 };
 #define SINGLE (BLAME_BIT(BLAME_RECIPIENT) | BLAME_BIT(BLAME_MESSAGE))
 
 struct place {
-    struct pr_list link;
-    uint64_t key;
     struct blame failures, refusals;
     pr_mono backed_off;
 };
 
 struct dlv_charges {
-    struct pr_map places;
-    struct pr_list by_age;
+    struct pr_lru places;
 };
+
+static void release(void *entry)
+{
+    struct place *p = entry;
+    pr_blame_fini(&p->failures);
+    pr_blame_fini(&p->refusals);
+}
 
 struct dlv_charges *dlv_charges_new(void)
 {
     struct dlv_charges *c = pr_new(struct dlv_charges);
-    pr_list_init(&c->by_age);
+    pr_lru_init(&c->places, 0, release);
     return c;
-}
-
-static void forget_oldest(struct dlv_charges *c)
-{
-    struct place *p = pr_list_entry(pr_list_pop_front(&c->by_age), struct place, link);
-    (void)pr_map_del(&c->places, p->key);
-    pr_blame_fini(&p->failures);
-    pr_blame_fini(&p->refusals);
-    pr_free(p);
 }
 
 void dlv_charges_free(struct dlv_charges *c)
 {
-    while (!pr_list_empty(&c->by_age))
-        forget_oldest(c);
-    pr_map_fini(&c->places);
+    pr_lru_clear(&c->places);
     pr_free(c);
 }
 
@@ -48,28 +40,24 @@ uint64_t dlv_charges_place(struct pr_slice destination, struct pr_slice source)
     return pr_hash(destination, pr_hash(source, 1));
 }
 
-bool dlv_charges_knows(const struct dlv_charges *c, uint64_t place) { return pr_map_get(&c->places, place) != NULL; }
+bool dlv_charges_knows(const struct dlv_charges *c, uint64_t place)
+{
+    return pr_lru_peek(&c->places, pr_slice(&place, sizeof place)) != NULL;
+}
 
 static struct place *open_place(struct dlv_charges *c, uint64_t key)
 {
-    struct place *p = pr_map_get(&c->places, key);
-    if (p == NULL) {
-        if (pr_map_count(&c->places) == DLV_CHARGES_PLACES_MAX)
-            forget_oldest(c);
-        p = pr_new(struct place);
-        p->key = key;
-        pr_list_init(&p->link);
-        (void)pr_map_put(&c->places, key, p);
-    }
-    pr_list_remove(&p->link);
-    pr_list_push_back(&c->by_age, &p->link);
+    struct place *p = pr_lru_get(&c->places, pr_slice(&key, sizeof key));
+    if (p == NULL)
+        p = pr_lru_add(&c->places, pr_slice(&key, sizeof key), sizeof *p);
+    pr_lru_trim(&c->places, DLV_CHARGES_PLACES_MAX, NULL);
     return p;
 }
 
 void dlv_charges_answered(struct dlv_charges *c, uint64_t place, const struct blame_mail *m, bool delivered,
                           pr_mono started, pr_mono now)
 {
-    struct place *p = pr_map_get(&c->places, place);
+    struct place *p = pr_lru_peek(&c->places, pr_slice(&place, sizeof place));
     if (p == NULL)
         return;
     pr_blame_success(&p->failures, m, now);
@@ -110,7 +98,7 @@ enum blame_trait dlv_charges_refused(struct dlv_charges *c, uint64_t place, cons
 struct blame_pause dlv_charges_pause(struct dlv_charges *c, uint64_t place, const struct blame_mail *m, bool goes,
                                      pr_mono now)
 {
-    struct place *p = pr_map_get(&c->places, place);
+    struct place *p = pr_lru_peek(&c->places, pr_slice(&place, sizeof place));
     struct blame_pause pause = {p == NULL ? 0 : pr_blame_give_way(&p->refusals, m, now), BLAME_PLACE};
     return p == NULL || pause.ms > 0 ? pause : pr_blame_pause(&p->failures, m, goes, now);
 }

@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
-#include "common/base/map.h"
+#include "common/base/lru.h"
 #include "common/sys/clock.h"
 #include "deliverer/nexthop/events.h"
 
@@ -20,7 +20,7 @@ enum {
 
 /* Times are monotonic; that of a policy from the cluster may lie before the clock's beginning. */
 struct domain {
-    struct pr_list link, asks;
+    struct pr_list asks;
     struct dlv_sts *s;
     struct pr_sts_policy policy;
     int64_t fetched_ms, until_ms; /* until_ms 0: there never was a policy */
@@ -37,9 +37,8 @@ struct domain {
 struct dlv_sts {
     struct dlv_sts_options o;
     struct pr_config *config;
-    struct pr_map domains;
-    struct pr_list used; /* the latest is last */
-    size_t bytes, cursor;
+    struct pr_lru domains; /* weighed in bytes */
+    size_t cursor;
 };
 
 static int64_t now_ms(void) { return (int64_t)pr_clock_now().mono.ms; }
@@ -89,13 +88,12 @@ static void end_check(struct domain *d)
 
 static void adopt(struct domain *d, struct pr_sts_policy *p, int64_t fetched_ms)
 {
-    d->s->bytes -= size_of(d);
     pr_sts_policy_fini(&d->policy);
     d->policy = *p;
     *p = (struct pr_sts_policy){.mode = PR_STS_NONE};
     d->fetched_ms = fetched_ms;
     d->until_ms = fetched_ms + lifetime_ms(&d->policy);
-    d->s->bytes += size_of(d);
+    pr_lru_set_weight(&d->s->domains, d, size_of(d));
 }
 
 static void share(const struct domain *d)
@@ -223,35 +221,26 @@ static void begin_check(struct domain *d)
     pr_buf_fini(&name);
 }
 
-static void domain_free(struct domain *d)
+static void domain_release(void *entry)
 {
-    d->s->bytes -= size_of(d);
-    (void)pr_map_del_str(&d->s->domains, pr_slice_str(d->name));
-    pr_list_remove(&d->link);
+    struct domain *d = entry;
     pr_sts_policy_fini(&d->policy);
     pr_free(d->why);
-    pr_free(d);
 }
+
+static bool is_checking(const void *entry) { return ((const struct domain *)entry)->checking; }
 
 static struct domain *domain_get(struct dlv_sts *s, struct pr_slice name)
 {
-    struct domain *d = pr_map_get_str(&s->domains, name);
-    struct pr_list *it, *tmp;
+    struct domain *d = pr_lru_get(&s->domains, name);
     if (d != NULL)
         return d;
-    pr_list_foreach(it, tmp, &s->used) {
-        if (s->bytes <= BYTES_MAX)
-            break;
-        if (!pr_list_entry(it, struct domain, link)->checking)
-            domain_free(pr_list_entry(it, struct domain, link));
-    }
-    d = pr_calloc(1, sizeof *d + name.len + 1);
+    pr_lru_trim(&s->domains, BYTES_MAX, is_checking);
+    d = pr_lru_add(&s->domains, name, sizeof *d + name.len + 1);
     d->s = s;
     memcpy(d->name, name.ptr, name.len);
-    pr_list_init(&d->link);
     pr_list_init(&d->asks);
-    (void)pr_map_put_str(&s->domains, name, d);
-    s->bytes += size_of(d);
+    pr_lru_set_weight(&s->domains, d, size_of(d));
     return d;
 }
 
@@ -259,8 +248,6 @@ void dlv_sts_ask(struct dlv_sts *s, struct pr_slice domain, struct dlv_sts_ask *
 {
     struct domain *d = domain_get(s, domain);
     d->used_ms = now_ms();
-    pr_list_remove(&d->link);
-    pr_list_push_back(&s->used, &d->link);
     if (d->refreshing && holds(d)) {
         fill(d, ask);
         ask->done(ask->data);
@@ -282,7 +269,7 @@ void dlv_sts_ask_fini(struct dlv_sts_ask *ask)
 void dlv_sts_tick(struct dlv_sts *s)
 {
     for (unsigned i = 0; i < LOOKS_PER_TICK; i++) {
-        struct domain *d = pr_map_next(&s->domains, &s->cursor, NULL);
+        struct domain *d = pr_map_next(&s->domains.by_key, &s->cursor, NULL);
         if (d == NULL) {
             s->cursor = 0;
             return;
@@ -297,8 +284,7 @@ struct dlv_sts *dlv_sts_new(const struct dlv_sts_options *o, struct pr_config *c
     struct dlv_sts *s = pr_new(struct dlv_sts);
     s->o = *o;
     s->config = pr_config_ref(config);
-    pr_map_init(&s->domains, pr_random_seed());
-    pr_list_init(&s->used);
+    pr_lru_init(&s->domains, pr_random_seed(), domain_release);
     return s;
 }
 
@@ -313,9 +299,7 @@ void dlv_sts_free(struct dlv_sts *s)
 {
     if (s == NULL)
         return;
-    for (struct pr_list *node; (node = pr_list_first(&s->used)) != NULL;)
-        domain_free(pr_list_entry(node, struct domain, link));
-    pr_map_fini(&s->domains);
+    pr_lru_clear(&s->domains);
     pr_config_unref(s->config);
     pr_free(s);
 }

@@ -8,7 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/base/map.h"
+#include "common/base/lru.h"
 #include "ingress/cluster/rate_key.h"
 
 enum {
@@ -30,8 +30,8 @@ struct ing_rate_book {
     size_t keys_max;
     uint64_t seed;
     bool refuse;
-    struct pr_map keys;
-    struct pr_list used, asked, leased; /* keys */
+    struct pr_lru keys;
+    struct pr_list asked, leased;       /* keys */
     struct pr_list waiting, decided;    /* asks */
     struct shard shards[ING_HOMES_MAX];
     uint64_t with_news; /* one bit per shard */
@@ -43,8 +43,7 @@ struct ing_rate_book *ing_rate_book_new(const struct ing_rate_ops *ops, void *da
 {
     struct ing_rate_book *b = pr_new(struct ing_rate_book);
     *b = (struct ing_rate_book){.ops = ops, .data = data, .keys_max = keys_max, .seed = seed};
-    pr_map_init(&b->keys, seed);
-    pr_list_init(&b->used);
+    pr_lru_init(&b->keys, seed, ing_rate_key_release);
     pr_list_init(&b->asked);
     pr_list_init(&b->leased);
     pr_list_init(&b->waiting);
@@ -54,20 +53,12 @@ struct ing_rate_book *ing_rate_book_new(const struct ing_rate_ops *ops, void *da
     return b;
 }
 
-static void key_drop(struct ing_rate_book *b, struct ing_rate_key *k)
-{
-    (void)pr_map_del_str(&b->keys, rate_key_name(k));
-    ing_rate_key_free(k);
-}
-
 void ing_rate_book_free(struct ing_rate_book *b)
 {
     if (b == NULL)
         return;
     pr_assert(pr_list_empty(&b->waiting) && pr_list_empty(&b->decided));
-    for (struct pr_list *n; (n = pr_list_first(&b->used)) != NULL;)
-        key_drop(b, pr_list_entry(n, struct ing_rate_key, used));
-    pr_map_fini(&b->keys);
+    pr_lru_clear(&b->keys);
     pr_buckets_free(b->own);
     pr_free(b);
 }
@@ -86,29 +77,25 @@ struct ing_rate_counts ing_rate_book_counts(const struct ing_rate_book *b)
 
 static void make_room(struct ing_rate_book *b)
 {
-    struct pr_list *it, *tmp;
     unsigned looked = 0;
-    pr_list_foreach(it, tmp, &b->used) {
-        struct ing_rate_key *k = pr_list_entry(it, struct ing_rate_key, used);
-        if (pr_map_count(&b->keys) < b->keys_max || looked++ == EVICT_LOOK)
+    for (struct ing_rate_key *k = pr_lru_oldest(&b->keys), *next; k != NULL; k = next) {
+        next = pr_lru_newer(&b->keys, k);
+        if (pr_lru_count(&b->keys) < b->keys_max || looked++ == EVICT_LOOK)
             return;
         if (k->refs == 0)
-            key_drop(b, k);
+            pr_lru_remove(&b->keys, k);
     }
 }
 
 static struct ing_rate_key *key_get(struct ing_rate_book *b, struct pr_slice name, pr_mono now)
 {
-    struct ing_rate_key *k = pr_map_get_str(&b->keys, name);
+    struct ing_rate_key *k = pr_lru_get(&b->keys, name);
     if (k == NULL) {
         make_room(b);
-        k = ing_rate_key_new(name, b->ops->shard(b->data, name), now);
-        (void)pr_map_put_str(&b->keys, name, k);
+        k = ing_rate_key_new(&b->keys, name, b->ops->shard(b->data, name), now);
     } else if (k->shard == UINT32_MAX) {
         k->shard = b->ops->shard(b->data, name);
     }
-    pr_list_remove(&k->used);
-    pr_list_push_back(&b->used, &k->used);
     return k;
 }
 
@@ -210,12 +197,12 @@ static void need_alone(struct ing_rate_book *b, struct ing_rate_need *need, bool
     }
     if (b->own == NULL)
         b->own = pr_buckets_new(OWN_KEYS, b->seed);
-    if (pr_buckets_take(b->own, now, rate_key_name(k), &k->limit, need->amount, need->amount, 0, &wait) == 0) {
+    if (pr_buckets_take(b->own, now, pr_lru_key(k), &k->limit, need->amount, need->amount, 0, &wait) == 0) {
         need_refuse(b, need);
         return;
     }
     if (need->look)
-        pr_buckets_give(b->own, now, rate_key_name(k), need->amount);
+        pr_buckets_give(b->own, now, pr_lru_key(k), need->amount);
     need_done(b, need);
 }
 
@@ -359,7 +346,7 @@ void ing_rate_answered(struct ing_rate_book *b, uint32_t shard, uint64_t term, p
         return;
     b->shards[shard].silent = false;
     for (size_t i = 0; i < n; i++) {
-        struct ing_rate_key *k = pr_map_get_str(&b->keys, answers[i].name);
+        struct ing_rate_key *k = pr_lru_peek(&b->keys, answers[i].name);
         if (k != NULL && k->shard == shard)
             take_answer(b, k, term, asked, &answers[i], now);
     }
@@ -405,7 +392,6 @@ void ing_rate_flush(struct ing_rate_book *b, pr_mono now)
 static void greet_tallies(struct ing_rate_book *b, pr_mono now)
 {
     bool fresh[ING_HOMES_MAX] = {false}, any = false;
-    struct pr_list *it, *tmp;
     uint64_t term;
     for (uint32_t s = 0; s < ING_HOMES_MAX; s++) {
         if (b->ops->tally(b->data, s, &term) != ING_RATE_TALLY_OK || term == b->shards[s].term)
@@ -415,8 +401,7 @@ static void greet_tallies(struct ing_rate_book *b, pr_mono now)
     }
     if (!any)
         return;
-    pr_list_foreach(it, tmp, &b->used) {
-        struct ing_rate_key *k = pr_list_entry(it, struct ing_rate_key, used);
+    for (struct ing_rate_key *k = NULL; (k = pr_lru_newer(&b->keys, k)) != NULL;) {
         if (k->shard >= ING_HOMES_MAX || !fresh[k->shard])
             continue;
         if (k->asked_term != b->shards[k->shard].term)

@@ -5,14 +5,11 @@
 
 enum { SECOND_MS = 1000, BUSY_TAKES = 4 /* takes in a second that justify a grant in advance */ };
 
-struct ing_rate_key *ing_rate_key_new(struct pr_slice name, uint32_t shard, pr_mono now)
+struct ing_rate_key *ing_rate_key_new(struct pr_lru *keys, struct pr_slice name, uint32_t shard, pr_mono now)
 {
-    struct ing_rate_key *k = pr_calloc(1, sizeof *k + name.len);
+    struct ing_rate_key *k = pr_lru_add(keys, name, sizeof *k);
     k->shard = shard;
     k->second = now;
-    k->len = name.len;
-    memcpy(k->name, name.ptr, name.len);
-    pr_list_init(&k->used);
     pr_list_init(&k->news);
     pr_list_init(&k->asked);
     pr_list_init(&k->leased);
@@ -20,14 +17,13 @@ struct ing_rate_key *ing_rate_key_new(struct pr_slice name, uint32_t shard, pr_m
     return k;
 }
 
-void ing_rate_key_free(struct ing_rate_key *k)
+void ing_rate_key_release(void *key)
 {
+    struct ing_rate_key *k = key;
     pr_assert(k->refs == 0 && pr_list_empty(&k->waiters));
-    pr_list_remove(&k->used);
     pr_list_remove(&k->news);
     pr_list_remove(&k->asked);
     pr_list_remove(&k->leased);
-    pr_free(k);
 }
 
 /* ---- what was granted ---- */
@@ -134,7 +130,7 @@ uint64_t ing_rate_key_level(const struct ing_rate_key *k, pr_mono now)
 
 bool ing_rate_key_say(struct ing_rate_key *k, uint64_t term, pr_mono now, struct ing_rate_item *ret)
 {
-    struct ing_rate_item it = {.name = rate_key_name(k), .limit = k->limit, .refused = k->refused};
+    struct ing_rate_item it = {.name = pr_lru_key(k), .limit = k->limit, .refused = k->refused};
     /* Return only what this leader granted, or what it was told of: it never counted other grants. */
     it.back = k->level_term == term ? k->back : 0;
     it.level = k->level_term == term ? 0 : ing_rate_key_level(k, now);

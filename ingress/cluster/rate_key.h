@@ -5,10 +5,10 @@
 #ifndef PR_INGRESS_CORE_RATE_KEY_H
 #define PR_INGRESS_CORE_RATE_KEY_H
 
+#include "common/base/lru.h"
 #include "ingress/cluster/rate_book.h"
 
 struct ing_rate_key {
-    struct pr_list used;    /* the key used last is at the end */
     struct pr_list news;    /* linked: its shard's tally must be told something */
     struct pr_list asked;   /* linked: an answer is due; the longest waiting first */
     struct pr_list leased;  /* linked: tokens; by the time of the last grant */
@@ -36,15 +36,11 @@ struct ing_rate_key {
     pr_mono second;
     uint64_t use, last_use;
     unsigned takes, last_takes;
-    size_t len;
-    char name[];
 };
 
-static inline struct pr_slice rate_key_name(const struct ing_rate_key *k) { return pr_slice(k->name, k->len); }
-
-struct ing_rate_key *ing_rate_key_new(struct pr_slice name, uint32_t shard, pr_mono now);
+struct ing_rate_key *ing_rate_key_new(struct pr_lru *keys, struct pr_slice name, uint32_t shard, pr_mono now);
 /* No undecided ask may need it. */
-void ing_rate_key_free(struct ing_rate_key *k);
+void ing_rate_key_release(void *key);
 /* Marks expired tokens to be returned. */
 void ing_rate_key_expire(struct ing_rate_key *k, pr_mono now);
 /* There are none of that kind. */

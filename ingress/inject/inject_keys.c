@@ -3,53 +3,39 @@
 #include "common/base/alloc.h"
 
 struct entry {
-    struct pr_list link;
-    uint64_t key, request, since_ms;
+    uint64_t request, since_ms;
     unsigned under_way;
     bool stored;
 };
 
 void ing_inject_keys_init(struct inject_keys *k, uint64_t seed)
 {
-    pr_map_init(&k->entries, seed);
-    pr_list_init(&k->by_age);
-}
-
-static void forget(struct inject_keys *k, struct entry *e)
-{
-    (void)pr_map_del(&k->entries, e->key);
-    pr_list_remove(&e->link);
-    pr_free(e);
+    pr_lru_init(&k->entries, seed, NULL);
 }
 
 void ing_inject_keys_fini(struct inject_keys *k)
 {
-    while (!pr_list_empty(&k->by_age))
-        forget(k, pr_list_entry(k->by_age.next, struct entry, link));
-    pr_map_fini(&k->entries);
+    pr_lru_clear(&k->entries);
 }
 
 static void make_room(struct inject_keys *k, uint64_t now_ms)
 {
-    struct pr_list *it, *tmp;
-    pr_list_foreach(it, tmp, &k->by_age) {
-        struct entry *e = pr_list_entry(it, struct entry, link);
-        if (e->since_ms + INJECT_KEY_MS > now_ms && pr_map_count(&k->entries) < INJECT_KEYS_MAX)
+    for (struct entry *e = pr_lru_oldest(&k->entries), *next; e != NULL; e = next) {
+        next = pr_lru_newer(&k->entries, e);
+        if (e->since_ms + INJECT_KEY_MS > now_ms && pr_lru_count(&k->entries) < INJECT_KEYS_MAX)
             return;
         if (e->under_way == 0)
-            forget(k, e);
+            pr_lru_remove(&k->entries, e);
     }
 }
 
 bool ing_inject_keys_begin(struct inject_keys *k, uint64_t key, uint64_t request, uint64_t now_ms)
 {
     make_room(k, now_ms);
-    struct entry *e = pr_map_get(&k->entries, key);
+    struct entry *e = pr_lru_peek(&k->entries, pr_slice(&key, sizeof key));
     if (e == NULL) {
-        e = pr_new(struct entry);
-        *e = (struct entry){.key = key, .request = request, .since_ms = now_ms};
-        pr_list_push_back(&k->by_age, &e->link);
-        (void)pr_map_put(&k->entries, key, e);
+        e = pr_lru_add(&k->entries, pr_slice(&key, sizeof key), sizeof *e);
+        *e = (struct entry){.request = request, .since_ms = now_ms};
     }
     if (e->request != request)
         return false;
@@ -59,8 +45,8 @@ bool ing_inject_keys_begin(struct inject_keys *k, uint64_t key, uint64_t request
 
 void ing_inject_keys_end(struct inject_keys *k, uint64_t key, bool stored)
 {
-    struct entry *e = pr_map_get(&k->entries, key);
+    struct entry *e = pr_lru_peek(&k->entries, pr_slice(&key, sizeof key));
     e->stored |= stored;
     if (--e->under_way == 0 && !e->stored)
-        forget(k, e);
+        pr_lru_remove(&k->entries, e);
 }

@@ -8,14 +8,12 @@
 
 #include <stdbool.h>
 
-#include "common/base/list.h"
-#include "common/base/map.h"
+#include "common/base/lru.h"
 
 enum { INJECT_KEYS_MAX = 100000, INJECT_KEY_MS = 10 * 60 * 1000 /* as long as the queue remembers tokens */ };
 
 struct inject_keys {
-    struct pr_map entries;
-    struct pr_list by_age; /* oldest first */
+    struct pr_lru entries; /* never touched, so in the order of their age */
 };
 void ing_inject_keys_init(struct inject_keys *k, uint64_t seed);
 void ing_inject_keys_fini(struct inject_keys *k);

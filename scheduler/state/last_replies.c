@@ -1,61 +1,24 @@
 #include "scheduler/state/last_replies.h"
 
 #include "common/base/alloc.h"
-#include "common/base/list.h"
-#include "common/base/map.h"
+#include "common/base/lru.h"
 #include "common/mail/smtp/classify.h"
 
-struct entry {
-    struct pr_list link; /* the latest is first */
-    char *destination;
-    struct replies r;
-};
-
 struct replies_table {
-    struct pr_map by_name;
-    struct pr_list used;
+    struct pr_lru by_name;
 };
 
 struct replies_table *sched_replies_new(void)
 {
     struct replies_table *t = pr_new(struct replies_table);
-    pr_map_init(&t->by_name, 0);
-    pr_list_init(&t->used);
+    pr_lru_init(&t->by_name, 0, NULL);
     return t;
-}
-
-static void entry_free(struct entry *e)
-{
-    pr_list_remove(&e->link);
-    pr_free(e->destination);
-    pr_free(e);
 }
 
 void sched_replies_free(struct replies_table *t)
 {
-    while (!pr_list_empty(&t->used))
-        entry_free(pr_list_entry(t->used.next, struct entry, link));
-    pr_map_fini(&t->by_name);
+    pr_lru_clear(&t->by_name);
     pr_free(t);
-}
-
-static struct entry *entry_get(struct replies_table *t, struct pr_slice destination)
-{
-    struct entry *e = pr_map_get_str(&t->by_name, destination);
-    if (e == NULL) {
-        if (pr_map_count(&t->by_name) >= REPLIES_DESTINATIONS_MAX) {
-            struct entry *oldest = pr_list_entry(t->used.prev, struct entry, link);
-            (void)pr_map_del_str(&t->by_name, pr_slice_str(oldest->destination));
-            entry_free(oldest);
-        }
-        e = pr_new(struct entry);
-        pr_list_init(&e->link);
-        e->destination = pr_strndup(destination.ptr, destination.len);
-        (void)pr_map_put_str(&t->by_name, destination, e);
-    }
-    pr_list_remove(&e->link);
-    pr_list_push_front(&t->used, &e->link);
-    return e;
 }
 
 /* All successes count as one reply, because their texts contain ids. Failures are equal if their texts are. */
@@ -90,7 +53,10 @@ static void note(struct replies *r, uint8_t outcome, uint16_t code, struct pr_sl
 void sched_replies_add(struct replies_table *t, struct pr_slice destination, uint8_t outcome, uint16_t code,
                        struct pr_slice text, uint64_t at_ms)
 {
-    struct replies *r = &entry_get(t, destination)->r;
+    struct replies *r = pr_lru_get(&t->by_name, destination);
+    if (r == NULL)
+        r = pr_lru_add(&t->by_name, destination, sizeof *r);
+    pr_lru_trim(&t->by_name, REPLIES_DESTINATIONS_MAX, NULL);
     if (r->n_strip == REPLIES_STRIP) {
         memmove(r->strip, r->strip + 1, REPLIES_STRIP - 1);
         r->n_strip--;
@@ -101,8 +67,8 @@ void sched_replies_add(struct replies_table *t, struct pr_slice destination, uin
 
 bool sched_replies_find(const struct replies_table *t, struct pr_slice destination, struct replies *ret)
 {
-    const struct entry *e = pr_map_get_str(&t->by_name, destination);
+    const struct replies *e = pr_lru_peek(&t->by_name, destination);
     if (e != NULL)
-        *ret = e->r;
+        *ret = *e;
     return e != NULL;
 }

@@ -4,13 +4,6 @@
 
 #include "common/base/alloc.h"
 
-struct entry {
-    struct pr_list lru;
-    struct dns_record *record;
-    size_t key_len;
-    char key[DNS_KEY_MAX];
-};
-
 static struct pr_dns_mx *copy_mx(const struct pr_dns_mx *mx, size_t n)
 {
     size_t bytes = 0;
@@ -77,60 +70,36 @@ void pr_dns_record_unref(struct dns_record *r)
     pr_free(r);
 }
 
-static void remove_entry(struct dns_cache *c, struct entry *e)
-{
-    (void)pr_map_del_str(&c->entries, pr_slice(e->key, e->key_len));
-    pr_list_remove(&e->lru);
-    pr_dns_record_unref(e->record);
-    pr_free(e);
-}
+static void release(void *entry) { pr_dns_record_unref(*(struct dns_record **)entry); }
 
 void pr_dns_cache_init(struct dns_cache *c, size_t max, uint64_t seed)
 {
-    pr_map_init(&c->entries, seed);
-    pr_list_init(&c->lru);
+    pr_lru_init(&c->records, seed, release);
     c->max = max;
 }
 
 void pr_dns_cache_fini(struct dns_cache *c)
 {
-    for (struct pr_list *n; (n = pr_list_first(&c->lru)) != NULL;)
-        remove_entry(c, pr_list_entry(n, struct entry, lru));
-    pr_map_fini(&c->entries);
+    pr_lru_clear(&c->records);
 }
 
 struct dns_record *pr_dns_cache_get(struct dns_cache *c, struct pr_slice key, uint64_t now_ms)
 {
-    struct entry *e = pr_map_get_str(&c->entries, key);
-    if (e == NULL)
-        return NULL;
-    if (e->record->expires_ms <= now_ms) {
-        remove_entry(c, e);
-        return NULL;
-    }
-    pr_list_remove(&e->lru);
-    pr_list_push_front(&c->lru, &e->lru);
-    return e->record;
+    struct dns_record **e = pr_lru_get(&c->records, key);
+    if (e != NULL && (*e)->expires_ms > now_ms)
+        return *e;
+    pr_lru_remove(&c->records, e);
+    return NULL;
 }
 
 void pr_dns_cache_del(struct dns_cache *c, struct pr_slice key)
 {
-    struct entry *e = pr_map_get_str(&c->entries, key);
-    if (e != NULL)
-        remove_entry(c, e);
+    pr_lru_remove(&c->records, pr_lru_peek(&c->records, key));
 }
 
 void pr_dns_cache_put(struct dns_cache *c, struct pr_slice key, struct dns_record *r)
 {
-    struct entry *e = pr_map_get_str(&c->entries, key);
-    if (e != NULL)
-        remove_entry(c, e);
-    while (pr_map_count(&c->entries) >= c->max)
-        remove_entry(c, pr_list_entry(c->lru.prev, struct entry, lru));
-    e = pr_new(struct entry);
-    e->record = pr_dns_record_ref(r);
-    e->key_len = key.len;
-    memcpy(e->key, key.ptr, key.len);
-    pr_list_push_front(&c->lru, &e->lru);
-    (void)pr_map_put_str(&c->entries, key, e);
+    struct dns_record **e = pr_lru_add(&c->records, key, sizeof *e);
+    *e = pr_dns_record_ref(r);
+    pr_lru_trim(&c->records, c->max, NULL);
 }

@@ -5,8 +5,7 @@
 #ifndef PR_NET_DNS_CACHE_H
 #define PR_NET_DNS_CACHE_H
 
-#include "common/base/list.h"
-#include "common/base/map.h"
+#include "common/base/lru.h"
 #include "common/net/dns/dns_packet.h"
 
 /* Reference-counted, because the cache and waiting queries share them. */
@@ -31,8 +30,7 @@ void pr_dns_record_unref(struct dns_record *r);
 enum { DNS_KEY_MAX = 1 + PR_DNS_NAME_MAX };
 
 struct dns_cache {
-    struct pr_map entries;
-    struct pr_list lru; /* most recent first */
+    struct pr_lru records;
     size_t max;
 };
 

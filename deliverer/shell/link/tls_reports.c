@@ -2,6 +2,7 @@
 #include "deliverer/shell/message/unpacking.h"
 
 #include "common/base/alloc.h"
+#include "common/base/lru.h"
 #include "common/conf/delivery/policy.h"
 #include "deliverer/shell/link/jobs.h"
 #include "deliverer/shell/link/notes.h"
@@ -17,11 +18,8 @@ enum {
 
 /* A counter that was forgotten begins again as another writer, so nothing is lost by that. */
 struct counter {
-    struct pr_list link;
     uint64_t writer, to_hash;
     uint32_t count;
-    size_t key_len;
-    char key[]; /* tlsrpt/DAY/DOMAIN/ROW */
 };
 
 /* Sessions were counted while the name servers did not say where reports go. */
@@ -36,8 +34,8 @@ struct search {
 };
 
 struct dlv_tls_counts {
-    struct pr_map counters, searches;
-    struct pr_list used;     /* counters, the latest last */
+    struct pr_lru counters; /* by tlsrpt/DAY/DOMAIN/ROW */
+    struct pr_map searches;
     struct pr_list searched; /* by due time */
 };
 
@@ -49,22 +47,13 @@ static void search_free(struct dlv_tls_counts *c, struct search *s)
     pr_free(s);
 }
 
-static void counter_free(struct dlv_tls_counts *c, struct counter *x)
-{
-    (void)pr_map_del_str(&c->counters, pr_slice(x->key, x->key_len));
-    pr_list_remove(&x->link);
-    pr_free(x);
-}
-
 void dlv_tls_counts_free(struct dlv_tls_counts *c)
 {
     if (c == NULL)
         return;
-    for (struct pr_list *it; (it = pr_list_first(&c->used)) != NULL;)
-        counter_free(c, pr_list_entry(it, struct counter, link));
+    pr_lru_clear(&c->counters);
     for (struct pr_list *it; (it = pr_list_first(&c->searched)) != NULL;)
         search_free(c, pr_list_entry(it, struct search, link));
-    pr_map_fini(&c->counters);
     pr_map_fini(&c->searches);
     pr_free(c);
 }
@@ -73,26 +62,17 @@ static struct counter *counter_get(struct dlv_worker *w, struct pr_slice key)
 {
     if (w->tls_counts == NULL) {
         w->tls_counts = pr_new(struct dlv_tls_counts);
-        pr_map_init(&w->tls_counts->counters, pr_random_seed());
+        pr_lru_init(&w->tls_counts->counters, pr_random_seed(), NULL);
         pr_map_init(&w->tls_counts->searches, pr_random_seed());
-        pr_list_init(&w->tls_counts->used);
         pr_list_init(&w->tls_counts->searched);
     }
     struct dlv_tls_counts *c = w->tls_counts;
-    struct counter *x = pr_map_get_str(&c->counters, key);
+    struct counter *x = pr_lru_get(&c->counters, key);
     if (x == NULL) {
-        if (pr_map_count(&c->counters) >= COUNTERS_MAX)
-            counter_free(c, pr_list_entry(c->used.next, struct counter, link));
-        x = pr_calloc(1, sizeof *x + key.len);
-        x->key_len = key.len;
-        memcpy(x->key, key.ptr, key.len);
-        x->key_len = key.len;
+        x = pr_lru_add(&c->counters, key, sizeof *x);
         x->writer = pr_rng_next(&w->rng);
-        pr_list_init(&x->link);
-        (void)pr_map_put_str(&c->counters, key, x);
+        pr_lru_trim(&c->counters, COUNTERS_MAX, NULL);
     }
-    pr_list_remove(&x->link);
-    pr_list_push_back(&c->used, &x->link);
     return x;
 }
 

@@ -1,15 +1,12 @@
 #include "deliverer/shell/message/dictionaries.h"
 
-#include <string.h>
-
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/base/map.h"
+#include "common/base/lru.h"
 #include "common/pack/pack.h"
 
 struct entry {
-    struct pack_id id;
-    struct pr_list link; /* in `present` if it has its content, otherwise in `absent` */
+    struct pr_list link; /* in `absent` */
     struct pr_list watchers;
     char *content;
     size_t len;
@@ -18,23 +15,21 @@ struct entry {
 };
 
 struct dlv_dictionaries {
-    struct pr_map by_id;
-    struct pr_list present; /* the least recently used first */
-    struct pr_list absent;
-    size_t bytes, n_asked;
+    struct pr_lru by_id;
+    struct pr_list absent; /* entries without content; they are pinned and weigh nothing */
+    size_t n_asked;
     dlv_dictionary_changed *changed;
     void *data;
 };
 
-static struct entry *entry_of(struct pr_list *link) { return pr_list_entry(link, struct entry, link); }
+static void release(void *entry) { pr_free(((struct entry *)entry)->content); }
 
 static size_t cost_of(size_t len) { return len + 2 * sizeof(struct entry); }
 
 struct dlv_dictionaries *dlv_dictionaries_new(uint64_t seed, dlv_dictionary_changed *changed, void *data)
 {
     struct dlv_dictionaries *d = pr_new(struct dlv_dictionaries);
-    pr_map_init(&d->by_id, seed);
-    pr_list_init(&d->present);
+    pr_lru_init(&d->by_id, seed, release);
     pr_list_init(&d->absent);
     d->changed = changed;
     d->data = data;
@@ -43,40 +38,33 @@ struct dlv_dictionaries *dlv_dictionaries_new(uint64_t seed, dlv_dictionary_chan
 
 void dlv_dictionaries_free(struct dlv_dictionaries *d)
 {
-    size_t at = 0;
-    for (struct entry *e; (e = pr_map_next(&d->by_id, &at, NULL)) != NULL;) {
-        pr_free(e->content);
-        pr_free(e);
-    }
-    pr_map_fini(&d->by_id);
+    pr_lru_clear(&d->by_id);
     pr_free(d);
+}
+
+static void set_absent(struct dlv_dictionaries *d, struct entry *e)
+{
+    pr_lru_pin(e);
+    pr_lru_set_weight(&d->by_id, e, 0);
+    pr_list_push_back(&d->absent, &e->link);
 }
 
 static struct entry *find_or_add(struct dlv_dictionaries *d, struct pr_slice id)
 {
-    struct entry *e = pr_map_get_str(&d->by_id, id);
+    struct entry *e = pr_lru_peek(&d->by_id, id);
     if (e != NULL)
         return e;
     pr_assert(id.len == PACK_ID_LEN);
-    e = pr_new(struct entry);
-    memcpy(e->id.bytes, id.ptr, PACK_ID_LEN);
-    pr_list_init(&e->link);
+    e = pr_lru_add(&d->by_id, id, sizeof *e);
     pr_list_init(&e->watchers);
-    pr_list_push_back(&d->absent, &e->link);
-    (void)pr_map_put_str(&d->by_id, id, e);
+    set_absent(d, e);
     return e;
-}
-
-static void move_to(struct pr_list *list, struct entry *e)
-{
-    pr_list_remove(&e->link);
-    pr_list_push_back(list, &e->link);
 }
 
 static void use(struct dlv_dictionaries *d, struct entry *e, pr_mono now)
 {
     e->when = now;
-    move_to(&d->present, e);
+    pr_lru_touch(&d->by_id, e);
 }
 
 static void tell_watchers(const struct dlv_dictionaries *d, struct entry *e)
@@ -93,17 +81,16 @@ static void end_request(struct dlv_dictionaries *d, struct entry *e)
 
 static void evict(struct dlv_dictionaries *d, struct entry *e)
 {
-    d->bytes -= cost_of(e->len);
     pr_free(e->content);
     e->content = NULL;
     e->len = 0;
-    move_to(&d->absent, e);
+    set_absent(d, e);
     tell_watchers(d, e);
 }
 
 struct pr_slice dlv_dictionaries_find(struct dlv_dictionaries *d, struct pr_slice id, pr_mono now)
 {
-    struct entry *e = pr_map_get_str(&d->by_id, id);
+    struct entry *e = pr_lru_peek(&d->by_id, id);
     if (e == NULL || e->content == NULL)
         return pr_slice(NULL, 0);
     use(d, e, now);
@@ -130,18 +117,19 @@ void dlv_dictionaries_put(struct dlv_dictionaries *d, struct pr_slice id, struct
     end_request(d, e);
     if (e->content != NULL || content.len == 0 || cost_of(content.len) > limit_bytes)
         return;
-    while (d->bytes + cost_of(content.len) > limit_bytes)
-        evict(d, entry_of(d->present.next));
+    while (d->by_id.weight + cost_of(content.len) > limit_bytes)
+        evict(d, pr_lru_oldest(&d->by_id));
     e->content = pr_memdup(content.ptr, content.len);
     e->len = content.len;
-    d->bytes += cost_of(e->len);
+    pr_list_remove(&e->link);
+    pr_lru_set_weight(&d->by_id, e, cost_of(e->len));
     use(d, e, now);
     tell_watchers(d, e);
 }
 
 void dlv_dictionaries_drop(struct dlv_dictionaries *d, struct pr_slice id)
 {
-    struct entry *e = pr_map_get_str(&d->by_id, id);
+    struct entry *e = pr_lru_peek(&d->by_id, id);
     if (e != NULL && e->content != NULL)
         evict(d, e);
 }
@@ -153,9 +141,7 @@ void dlv_dictionaries_watch(struct dlv_dictionaries *d, struct pr_slice id, stru
 
 static void evict_unused(struct dlv_dictionaries *d, pr_mono now)
 {
-    struct pr_list *first;
-    while ((first = pr_list_first(&d->present)) != NULL) {
-        struct entry *e = entry_of(first);
+    for (struct entry *e; (e = pr_lru_oldest(&d->by_id)) != NULL;) {
         if (pr_mono_since(now, e->when) < DLV_DICTIONARY_UNUSED_MS)
             return;
         if (pr_list_empty(&e->watchers))
@@ -170,13 +156,12 @@ void dlv_dictionaries_tick(struct dlv_dictionaries *d, pr_mono now)
     struct pr_list *it, *tmp;
     evict_unused(d, now);
     pr_list_foreach (it, tmp, &d->absent) {
-        struct entry *e = entry_of(it);
+        struct entry *e = pr_list_entry(it, struct entry, link);
         if (pr_mono_since(now, e->when) >= DLV_DICTIONARY_ANSWER_MS)
             end_request(d, e);
         if (e->asked || !pr_list_empty(&e->watchers))
             continue;
         pr_list_remove(&e->link);
-        (void)pr_map_del_str(&d->by_id, pr_slice(e->id.bytes, PACK_ID_LEN));
-        pr_free(e);
+        pr_lru_remove(&d->by_id, e);
     }
 }

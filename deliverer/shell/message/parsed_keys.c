@@ -6,7 +6,6 @@ struct entry {
     struct dlv_domain domain;
     unsigned refs;
     uint64_t revision;
-    struct pr_list by_use;
     char texts[];
 };
 
@@ -18,12 +17,7 @@ static void entry_unref(struct entry *e)
     pr_free(e);
 }
 
-static void forget(struct dlv_parsed_keys *k, struct entry *e)
-{
-    (void)pr_map_del_str(&k->by_name, e->domain.name);
-    pr_list_remove(&e->by_use);
-    entry_unref(e);
-}
+static void release(void *slot) { entry_unref(*(struct entry **)slot); }
 
 static struct pr_slice copy_text(struct pr_slice text, char **at)
 {
@@ -69,19 +63,14 @@ static struct entry *entry_new(const struct cust_object *o, const struct entry *
 const struct dlv_domain *dlv_parsed_keys_get(struct dlv_parsed_keys *k, const struct cust_object *domain,
                                              size_t keys_max)
 {
-    struct entry *e = pr_map_get_str(&k->by_name, domain->name);
-    if (e != NULL && e->revision == domain->revision && e->domain.key != NULL) {
-        pr_list_remove(&e->by_use);
-    } else {
-        struct entry *before = e;
-        e = entry_new(domain, before);
-        if (before != NULL)
-            forget(k, before);
-        while (pr_map_count(&k->by_name) >= keys_max)
-            forget(k, pr_list_entry(pr_list_first(&k->by_use), struct entry, by_use));
-        (void)pr_map_put_str(&k->by_name, e->domain.name, e);
+    struct entry **slot = pr_lru_get(&k->by_name, domain->name);
+    struct entry *e = slot == NULL ? NULL : *slot;
+    if (e == NULL || e->revision != domain->revision || e->domain.key == NULL) {
+        e = entry_new(domain, e);
+        slot = pr_lru_add(&k->by_name, domain->name, sizeof(struct entry *));
+        *slot = e;
+        pr_lru_trim(&k->by_name, keys_max, NULL);
     }
-    pr_list_push_back(&k->by_use, &e->by_use);
     e->refs++;
     return &e->domain;
 }
@@ -92,15 +81,6 @@ void dlv_domain_unref(const struct dlv_domain *domain)
         entry_unref(pr_container_of(domain, struct entry, domain));
 }
 
-void dlv_parsed_keys_init(struct dlv_parsed_keys *k, uint64_t seed)
-{
-    pr_map_init(&k->by_name, seed);
-    pr_list_init(&k->by_use);
-}
+void dlv_parsed_keys_init(struct dlv_parsed_keys *k, uint64_t seed) { pr_lru_init(&k->by_name, seed, release); }
 
-void dlv_parsed_keys_fini(struct dlv_parsed_keys *k)
-{
-    for (struct pr_list *first; (first = pr_list_first(&k->by_use)) != NULL;)
-        forget(k, pr_list_entry(first, struct entry, by_use));
-    pr_map_fini(&k->by_name);
-}
+void dlv_parsed_keys_fini(struct dlv_parsed_keys *k) { pr_lru_clear(&k->by_name); }

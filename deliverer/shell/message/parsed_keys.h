@@ -4,8 +4,7 @@
 #ifndef PR_DELIVERER_SHELL_PARSED_KEYS_H
 #define PR_DELIVERER_SHELL_PARSED_KEYS_H
 
-#include "common/base/list.h"
-#include "common/base/map.h"
+#include "common/base/lru.h"
 #include "common/customers/objects.h"
 #include "common/mailauth/dkim/key.h"
 
@@ -17,8 +16,7 @@ struct dlv_domain {
 };
 
 struct dlv_parsed_keys {
-    struct pr_map by_name;
-    struct pr_list by_use; /* the one used last at the end */
+    struct pr_lru by_name;
 };
 
 void dlv_parsed_keys_init(struct dlv_parsed_keys *k, uint64_t seed);

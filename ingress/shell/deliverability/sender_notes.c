@@ -91,13 +91,11 @@ static void add_note(const struct sender_entry *e, enum pr_fault fault, struct p
 
 void ing_senders_list(struct senders *s, struct pr_buf *out)
 {
-    struct pr_list *it, *tmp;
     uint64_t since = pr_clock_now().wall.ms - LISTED_MS;
     size_t n = 0;
     pr_json(out, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("faults"));
     pthread_mutex_lock(&s->lock);
-    pr_list_foreach(it, tmp, &s->lru) {
-        const struct sender_entry *e = pr_list_entry(it, struct sender_entry, lru);
+    for (const struct sender_entry *e = NULL; (e = pr_lru_older(&s->entries, e)) != NULL;) {
         for (unsigned f = 0; f < PR_FAULT_NR && n < LISTED_MAX && out->len < LISTED_BYTES; f++) {
             if (e->notes[f].messages == 0 || e->notes[f].last.ms < since)
                 continue;

@@ -21,13 +21,11 @@ enum {
 
 /* --- domains --- */
 
-static void entry_free(struct sender_entry *e)
+static void entry_release(void *entry)
 {
+    struct sender_entry *e = entry;
     for (size_t i = 0; i < PR_FAULT_NR; i++)
         ing_sender_note_clear(&e->notes[i]);
-    pr_list_remove(&e->lru);
-    pr_free(e->key);
-    pr_free(e);
 }
 
 static struct pr_slice make_key(const struct sender_party *p, struct pr_buf *out)
@@ -40,45 +38,29 @@ static struct pr_slice make_key(const struct sender_party *p, struct pr_buf *out
     return pr_buf_slice(out);
 }
 
+static bool is_asking(const void *entry) { return ((const struct sender_entry *)entry)->asking; }
+
 /* False: all are being asked about. */
 static bool make_room(struct senders *s)
 {
-    struct pr_list *it, *tmp;
-    if (pr_map_count(&s->entries) < DOMAINS_MAX)
-        return true;
-    for (it = s->lru.prev, tmp = it->prev; it != &s->lru; it = tmp, tmp = it->prev) {
-        struct sender_entry *e = pr_list_entry(it, struct sender_entry, lru);
-        if (e->asking)
-            continue;
-        struct pr_buf key = {0};
-        (void)pr_map_del_str(&s->entries, make_key(&e->party, &key));
-        pr_buf_fini(&key);
-        entry_free(e);
-        return true;
-    }
-    return false;
+    pr_lru_trim(&s->entries, DOMAINS_MAX - 1, is_asking);
+    return pr_lru_count(&s->entries) < DOMAINS_MAX;
 }
 
 struct sender_entry *ing_sender_entry(struct senders *s, const struct sender_party *p, bool create)
 {
     struct pr_buf key = {0};
     struct pr_slice k = make_key(p, &key);
-    struct sender_entry *e = pr_map_get_str(&s->entries, k);
+    struct sender_entry *e = pr_lru_get(&s->entries, k);
     if (e == NULL && create && make_room(s)) {
-        e = pr_new(struct sender_entry);
+        e = pr_lru_add(&s->entries, k, sizeof *e);
         e->owner = s;
-        e->key = pr_memdup(k.ptr, k.len);
-        e->party = (struct sender_party){.domain = pr_slice(e->key, p->domain.len),
-                                         .tenant = pr_slice(e->key + p->domain.len + 1, p->tenant.len),
-                                         .pool = pr_slice(e->key + k.len - p->pool.len, p->pool.len)};
-        pr_list_init(&e->lru);
+        k = pr_lru_key(e);
+        e->party = (struct sender_party){.domain = pr_slice(k.ptr, p->domain.len),
+                                         .tenant = pr_slice(k.ptr + p->domain.len + 1, p->tenant.len),
+                                         .pool = pr_slice(k.ptr + k.len - p->pool.len, p->pool.len)};
         pr_list_init(&e->queue);
         pr_list_init(&e->waits);
-        pr_map_put_str(&s->entries, k, e);
-    }
-    if (e != NULL) {
-        pr_list_remove(&e->lru);
-        pr_list_push_front(&s->lru, &e->lru);
     }
     pr_buf_fini(&key);
     return e;
@@ -206,11 +188,10 @@ static void close_resolver(struct senders *s)
 /* With the lock held: no verdict counts any more. */
 static void forget(struct senders *s)
 {
-    struct pr_list *it, *tmp;
     for (struct pr_list *n; (n = pr_list_pop_front(&s->active)) != NULL;)
         pr_list_push_back(&s->queue, n);
-    pr_list_foreach(it, tmp, &s->lru)
-        pr_list_entry(it, struct sender_entry, lru)->known = false;
+    for (struct sender_entry *e = NULL; (e = pr_lru_newer(&s->entries, e)) != NULL;)
+        e->known = false;
 }
 
 static void use_next(struct senders *s, struct pr_config *next)
@@ -321,10 +302,9 @@ int ing_senders_new(struct pr_log *log, struct pr_config *config, struct senders
     s->log = log;
     pr_list_init(&s->active);
     pr_list_init(&s->left);
-    pr_list_init(&s->lru);
     pr_list_init(&s->queue);
     pr_list_init(&s->waits);
-    pr_map_init(&s->entries, pr_random_seed());
+    pr_lru_init(&s->entries, pr_random_seed(), entry_release);
     pthread_mutex_init(&s->lock, NULL);
     pr_cond_init(&s->judged);
     int rc = pr_worker_start(&ops, s, "senders", &s->thread);
@@ -357,11 +337,9 @@ void ing_senders_free(struct senders *s)
 {
     if (s == NULL)
         return;
-    for (struct pr_list *n; (n = pr_list_first(&s->lru)) != NULL;)
-        entry_free(pr_list_entry(n, struct sender_entry, lru));
+    pr_lru_clear(&s->entries);
     for (struct pr_list *n; (n = pr_list_pop_front(&s->left)) != NULL;)
         pr_free(pr_list_entry(n, struct sender_wait, by_domain));
-    pr_map_fini(&s->entries);
     pr_config_unref(s->config);
     pr_config_unref(s->next);
     pthread_mutex_destroy(&s->lock);

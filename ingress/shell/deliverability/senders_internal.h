@@ -5,7 +5,7 @@
 #include <pthread.h>
 
 #include "common/base/clock.h"
-#include "common/base/map.h"
+#include "common/base/lru.h"
 #include "common/daemon/daemon.h"
 #include "common/delivery/sender/facts.h"
 #include "common/net/dns/resolver.h"
@@ -22,9 +22,7 @@ struct sender_note {
 
 struct sender_entry {
     struct senders *owner;
-    struct pr_list lru;
     struct pr_list queue; /* while it is asked about: in `queue`, then in `active` */
-    char *key;
     struct sender_party party; /* in the key */
     bool asking, known;
     bool sure; /* the DNS had all answers */
@@ -51,8 +49,7 @@ struct senders {
     struct pr_config *next; /* a new configuration that the thread has not seen yet */
     bool stopped;
     bool asks; /* our mail goes to the mail exchangers of the world, with the domains that it has now */
-    struct pr_map entries;
-    struct pr_list lru; /* the latest first */
+    struct pr_lru entries;
     struct pr_list queue, waits;
 };
 

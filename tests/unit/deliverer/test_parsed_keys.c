@@ -61,7 +61,7 @@ static void test_the_oldest_goes_and_a_job_keeps_it(void **state)
     const struct dlv_domain *b = get(w, "b.example");
     assert_true(is_kept(w, a));
     dlv_domain_unref(get(w, "c.example"));
-    assert_int_equal(pr_map_count(&w->cache.by_name), KEYS_MAX);
+    assert_int_equal(pr_lru_count(&w->cache.by_name), KEYS_MAX);
     assert_true(is_kept(w, a));
     assert_false(is_kept(w, b));
     assert_int_equal(pr_dkim_key_sign(b->key, digest, &signature), 0);

@@ -45,7 +45,7 @@ static void test_many(void **state)
     for (uint64_t i = 1; i < INJECT_KEYS_MAX + 10; i++) {
         assert_true(ing_inject_keys_begin(&k, i, i, 0));
         ing_inject_keys_end(&k, i, true);
-        assert_true(pr_map_count(&k.entries) <= INJECT_KEYS_MAX);
+        assert_true(pr_lru_count(&k.entries) <= INJECT_KEYS_MAX);
     }
     assert_false(ing_inject_keys_begin(&k, 0, 2, 0));
     assert_true(ing_inject_keys_begin(&k, 1, 2, 0));

@@ -38,8 +38,7 @@ static void test_ages(void **state)
     assert_true(has(&c, "a", 2000, "two"));
     pr_table_cache_clear(&c);
     assert_false(has(&c, "a", 2000, "two"));
-    assert_int_equal(c.bytes, 0);
-    pr_table_cache_fini(&c);
+    assert_int_equal(c.entries.weight, 0);
 }
 
 static void test_bounds(void **state)
@@ -54,7 +53,7 @@ static void test_bounds(void **state)
     assert_true(has(&c, "a", 0, "1") && has(&c, "c", 0, "3") && !has(&c, "b", 0, "2"));
     put(&c, "d", NULL, 0); /* nothing is kept of what is not there */
     assert_false(has(&c, "d", 0, NULL));
-    pr_table_cache_fini(&c);
+    pr_table_cache_clear(&c);
     pr_table_cache_init(&c, 1000000, 1000, 0, 7);
     struct pr_buf big = {0};
     memset(pr_buf_reserve(&big, 1 << 20), 'x', 1 << 20);
@@ -62,10 +61,10 @@ static void test_bounds(void **state)
     for (unsigned i = 0; i < 100; i++) {
         char key[] = {'k', (char)('0' + i / 10), (char)('0' + i % 10), '\0'};
         pr_table_cache_put(&c, pr_slice_str(key), true, pr_buf_slice(&big), 0);
-        assert_true(c.bytes <= TABLE_CACHE_BYTES_MAX);
+        assert_true(c.entries.weight <= TABLE_CACHE_BYTES_MAX);
     }
     pr_buf_fini(&big);
-    pr_table_cache_fini(&c);
+    pr_table_cache_clear(&c);
 }
 
 int main(void)
