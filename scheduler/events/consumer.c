@@ -1,17 +1,11 @@
 #include "scheduler/events/consumer.h"
 
 #include <stdio.h>
-#include <time.h>
-#include <unistd.h>
-#include <stdlib.h>
 
 #include "common/base/alloc.h"
 #include "common/conf/consumers.h"
 #include "common/conf/parse/lost.h"
 #include "common/sys/clock.h"
-#include "common/net/tls_thread.h"
-#include "common/delivery/replies/replies.h"
-#include "common/sys/thread.h"
 #include "scheduler/events/batch.h"
 #include "scheduler/events/led_logs.h"
 
@@ -33,22 +27,19 @@ struct consumer {
     const struct pr_conf_consumer *conf;
     struct pr_buf target;
     struct consumer *before;
-    pthread_t thread;
-    bool has_thread;
-    _Atomic bool dismissed, retired, interrupt;
-    _Atomic bool ended; /* it commits nothing more; `done` comes when the outlet is closed too */
+    struct follower follower;
+    struct run *run;
+    _Atomic bool retired, interrupt;
+    _Atomic bool ended; /* it commits nothing more, but its outlet may still be open */
 
-    pthread_mutex_t node_lock;
-    bool abandoned, moved;
+    /* Inside the node's lock. */
+    bool moved;
     struct event_node node;
-    unsigned ticket;
     struct shard *home; /* NULL without a replica here */
 
     pthread_mutex_t lock; /* never held for long */
-    pthread_cond_t wake;
-    struct pr_replies *rules;
     struct consumer_counts counts;
-    bool failing, done;
+    bool failing;
     uint64_t error_ms;
     char error[CONSUMER_TEXT_MAX];
 };
@@ -59,7 +50,7 @@ struct run {
     const struct outlet_ops *ops;
     void *outlet;
     struct event_batch batch;
-    bool running;
+    bool running, due;
     struct event_position at;               /* everything before it is safe */
     struct event_position committed, tried; /* a commit that timed out may have worked */
     uint64_t missed;                        /* before `at`, and not in the row yet */
@@ -73,23 +64,10 @@ struct run {
 
 /* ---- the thread, inside the node's lock ---- */
 
-static bool enter(struct consumer *k)
+static void find_home(struct consumer *k)
 {
-    pthread_mutex_lock(&k->node_lock);
-    if (k->abandoned) {
-        pthread_mutex_unlock(&k->node_lock);
-        return false;
-    }
-    k->ticket = sched_replicas_enter(k->node.shards);
     uint32_t home = sched_position_home(k->conf->name, k->node.shards->homes);
     k->home = sched_replicas_has(k->node.shards, home) ? k->node.shards->of[home] : NULL;
-    return true;
-}
-
-static void leave(struct consumer *k)
-{
-    sched_replicas_leave(k->node.shards, k->ticket);
-    pthread_mutex_unlock(&k->node_lock);
 }
 
 static void note_error(struct run *r, const char *why, bool stops)
@@ -184,7 +162,7 @@ static bool take_move(struct consumer *k)
     bool moved = k->moved;
     k->moved = false;
     pthread_mutex_lock(&k->lock);
-    atomic_store(&k->interrupt, atomic_load(&k->dismissed));
+    atomic_store(&k->interrupt, atomic_load(&k->follower.stopping));
     pthread_mutex_unlock(&k->lock);
     return moved;
 }
@@ -280,6 +258,7 @@ static void settle_by_shard(struct run *r, const struct consumer_order *order, b
 static void settle(struct run *r, bool last)
 {
     struct consumer_order order;
+    find_home(r->k);
     bool by_shard = sched_consumer_by_shard(&r->k->node, r->k->conf->name, &order);
     if (!r->by_shard)
         settle_at_home(r, last || by_shard); /* the shards go on from its last commit */
@@ -317,11 +296,7 @@ static void pass_batch(struct run *r)
 static void fill(struct run *r)
 {
     struct consumer *k = r->k;
-    pthread_mutex_lock(&k->lock);
-    struct pr_replies *rules = pr_replies_ref(k->rules);
-    pthread_mutex_unlock(&k->lock);
-    int rc = sched_batch_fill(&r->batch, k->node.shards, rules, &r->at, r->most);
-    pr_replies_free(rules);
+    int rc = sched_batch_fill(&r->batch, k->node.shards, k->follower.rules, &r->at, r->most);
     if (rc != 0)
         fail_with(r, "the log cannot be read", rc);
     else if (r->batch.out.n == 0)
@@ -344,51 +319,46 @@ static void note_outcome(struct run *r, int rc, struct outlet_failure *f)
     }
 }
 
+static uint64_t read_batch(void *data)
+{
+    struct run *r = data;
+    settle(r, false);
+    r->due = r->running && pr_clock_now().mono.ms >= r->next_batch.ms;
+    if (r->due && r->batch.out.n == 0)
+        fill(r);
+    return LOOK_MS;
+}
+
 /* ---- the thread, outside ---- */
 
-static void turn(struct run *r)
+static uint64_t send_batch(void *data, uint64_t pause_ms)
 {
+    struct run *r = data;
     struct consumer *k = r->k;
     struct outlet_failure f = {.wait_ms = 0};
-    if (!enter(k))
-        return;
-    settle(r, false);
-    bool due = r->running && pr_clock_now().mono.ms >= r->next_batch.ms;
-    if (due && r->batch.out.n == 0)
-        fill(r);
-    leave(k);
-    if (due && r->batch.out.n > 0) {
+    if (r->due && r->batch.out.n > 0) {
         int rc = r->ops->send(r->outlet, &r->batch.out, &f);
-        if (enter(k)) {
+        if (sched_follower_enter(&k->follower)) {
             note_outcome(r, rc, &f);
-            leave(k);
+            sched_follower_leave(&k->follower);
         }
     }
     if (!r->running || (r->batch.out.n == 0 && pr_mono_since(pr_clock_now().mono, r->last_batch) > IDLE_MS))
         sched_batch_fini(&r->batch);
     pr_buf_clear(&f.why);
     int rc = r->outlet == NULL ? 0 : r->ops->tend(r->outlet, r->running, &f.why);
-    if (rc != 0 && rc != PR_ECLOSED && enter(k)) {
+    if (rc != 0 && rc != PR_ECLOSED && sched_follower_enter(&k->follower)) {
         note_error(r, pr_buf_cstr(&f.why), false);
-        leave(k);
+        sched_follower_leave(&k->follower);
     }
     pr_buf_fini(&f.why);
-}
-
-/* Ends early when the thread is interrupted. */
-static void pause_for(struct consumer *k, uint64_t ms)
-{
-    struct timespec until = pr_cond_deadline(ms);
-    pthread_mutex_lock(&k->lock);
-    while (ms > 0 && !atomic_load(&k->interrupt) && pthread_cond_timedwait(&k->wake, &k->lock, &until) == 0)
-        ;
-    pthread_mutex_unlock(&k->lock);
+    return r->running ? PR_MIN(pr_mono_since(r->next_batch, pr_clock_now().mono), pause_ms) : pause_ms;
 }
 
 static void follow_predecessor(struct consumer *k)
 {
     for (unsigned ms = 0; k->before != NULL && !atomic_load(&k->before->ended) && !atomic_load(&k->interrupt) && ms < BEFORE_MS; ms += OUTLET_LOOK_MS)
-        pause_for(k, OUTLET_LOOK_MS);
+        sched_follower_pause(&k->follower, OUTLET_LOOK_MS);
     sched_consumer_unref(k->before);
     k->before = NULL;
 }
@@ -396,80 +366,68 @@ static void follow_predecessor(struct consumer *k)
 static void retire(struct run *r)
 {
     struct pr_buf why = {0};
-    if (r->outlet != NULL && r->ops->retire != NULL && r->ops->retire(r->outlet, &why) != 0 && enter(r->k)) {
+    if (r->outlet != NULL && r->ops->retire != NULL && r->ops->retire(r->outlet, &why) != 0 && sched_follower_enter(&r->k->follower)) {
         note_error(r, pr_buf_cstr(&why), false);
-        leave(r->k);
+        sched_follower_leave(&r->k->follower);
     }
     pr_buf_fini(&why);
 }
 
-static void *consume(void *data)
+static void begin(void *data)
 {
     static const struct outlet_ops *const outlets[PR_CONSUMER_TYPE_NR] = {&sched_outlet_file, &sched_outlet_webhook, &sched_outlet_kafka};
-    struct consumer *k = data;
-    struct run r = {.k = k, .ops = outlets[k->conf->type], .led = {.shards = k->node.shards, .name = k->conf->name, .timeout_ms = COMMIT_TIMEOUT_MS}};
-    (void)pthread_setname_np(pthread_self(), "consumer");
-    pr_thread_lower_priority();
+    struct run *r = data;
+    struct consumer *k = r->k;
+    r->ops = outlets[k->conf->type];
+    r->led = (struct led_logs){.shards = k->node.shards, .name = k->conf->name, .timeout_ms = COMMIT_TIMEOUT_MS};
     follow_predecessor(k);
     if (!pr_config_lacks(k->config, k->conf))
-        r.outlet = r.ops->open(&(struct outlet_setup){k->config, k->conf, &k->interrupt});
-    sched_batch_init(&r.batch, k->conf, r.ops->keyed);
-    r.most = r.batch.events_max;
-    while (!atomic_load(&k->dismissed)) {
-        turn(&r);
-        pause_for(k, r.running ? PR_MIN(pr_mono_since(r.next_batch, pr_clock_now().mono), (uint64_t)LOOK_MS) : LOOK_MS);
-    }
-    if (enter(k)) {
-        settle(&r, true);
-        leave(k);
+        r->outlet = r->ops->open(&(struct outlet_setup){k->config, k->conf, &k->interrupt});
+    sched_batch_init(&r->batch, k->conf, r->ops->keyed);
+    r->most = r->batch.events_max;
+}
+
+static void end(void *data)
+{
+    struct run *r = data;
+    struct consumer *k = r->k;
+    if (sched_follower_enter(&k->follower)) {
+        settle(r, true);
+        sched_follower_leave(&k->follower);
     }
     if (atomic_load(&k->retired))
-        retire(&r);
+        retire(r);
     atomic_store(&k->ended, true);
-    if (r.outlet != NULL)
-        r.ops->close(r.outlet);
-    sched_batch_fini(&r.batch);
-    pr_tls_thread_end();
-    pthread_mutex_lock(&k->lock);
-    k->done = true;
-    (void)pthread_cond_broadcast(&k->wake);
-    pthread_mutex_unlock(&k->lock);
-    sched_consumer_unref(k);
-    return NULL;
+    if (r->outlet != NULL)
+        r->ops->close(r->outlet);
+    sched_batch_fini(&r->batch);
 }
 
 /* ---- other threads ---- */
 
-static void start_thread(struct consumer *k)
-{
-    int rc = pr_thread_start(&k->thread, NULL, consume, sched_consumer_ref(k));
-    k->has_thread = rc == 0;
-    if (rc == 0)
-        return;
-    atomic_fetch_sub(&k->refs, 1);
-    note_error(&(struct run){.k = k}, "the system gave it no thread: reload the configuration", true);
-}
-
 struct consumer *sched_consumer_start(const struct consumer_options *o)
 {
+    static const struct follower_ops ops = {
+        .thread_name = "consumer", .low_priority = true, .needs_rules = true, .begin = begin, .read = read_batch, .send = send_batch, .end = end};
     struct consumer *k = pr_new(struct consumer);
     atomic_init(&k->refs, 1);
     k->config = pr_config_ref(o->config);
     k->conf = o->conf;
     k->node = o->node;
-    k->rules = pr_replies_ref(o->rules);
+    k->run = pr_new(struct run);
+    k->run->k = k;
     pr_conf_consumer_target(o->config, o->conf, &k->target);
     (void)pr_buf_cstr(&k->target);
-    (void)pthread_mutex_init(&k->node_lock, NULL);
     (void)pthread_mutex_init(&k->lock, NULL);
-    pr_cond_init(&k->wake);
+    sched_follower_init(&k->follower, &ops, k->run, k->node.shards);
     if (o->before != NULL) {
         k->before = sched_consumer_ref(o->before);
         pthread_mutex_lock(&o->before->lock);
         k->counts = o->before->counts;
         pthread_mutex_unlock(&o->before->lock);
     }
-    start_thread(k);
+    if (!sched_follower_tend(&k->follower, k->config, true))
+        note_error(k->run, "the system gave it no thread: reload the configuration", true);
     return k;
 }
 
@@ -483,13 +441,12 @@ void sched_consumer_unref(struct consumer *k)
 {
     if (k == NULL || atomic_fetch_sub(&k->refs, 1) > 1)
         return;
+    sched_follower_fini(&k->follower);
     sched_consumer_unref(k->before);
-    pr_replies_free(k->rules);
+    pr_free(k->run);
     pr_config_unref(k->config);
     pr_buf_fini(&k->target);
-    (void)pthread_mutex_destroy(&k->node_lock);
     (void)pthread_mutex_destroy(&k->lock);
-    (void)pthread_cond_destroy(&k->wake);
     pr_free(k);
 }
 
@@ -510,13 +467,14 @@ static void interrupt(struct consumer *k)
 {
     pthread_mutex_lock(&k->lock);
     atomic_store(&k->interrupt, true);
-    (void)pthread_cond_broadcast(&k->wake);
     pthread_mutex_unlock(&k->lock);
+    sched_follower_wake(&k->follower);
 }
 
 static int commit_move(struct consumer *k, const struct event_position *to)
 {
     struct consumer_order order;
+    find_home(k);
     if (!sched_consumer_by_shard(&k->node, k->conf->name, &order))
         return k->home == NULL ? PR_ENOTLEADER : sched_position_commit(k->home, k->conf->name, to, MOVE_TIMEOUT_MS);
     /* This node's replica may not have the last move yet, but the clock is ahead of it. */
@@ -526,30 +484,25 @@ static int commit_move(struct consumer *k, const struct event_position *to)
 
 int sched_consumer_move(struct consumer *k, const struct event_position *to)
 {
-    if (!enter(k))
+    if (!sched_follower_enter(&k->follower))
         return PR_ECLOSED;
     int rc = commit_move(k, to);
     k->moved = true;
     interrupt(k);
-    leave(k);
+    sched_follower_leave(&k->follower);
     return rc;
 }
 
-bool sched_consumer_keep(struct consumer *k, const struct pr_config *config, const struct pr_conf_consumer *conf, struct pr_replies *rules)
+bool sched_consumer_keep(struct consumer *k, struct pr_config *config, const struct pr_conf_consumer *conf)
 {
     struct pr_buf was = {0}, is = {0};
     pr_conf_consumer_settings(k->conf, &was);
     pr_conf_consumer_settings(conf, &is);
-    bool keep = k->has_thread && pr_slice_eq(pr_buf_slice(&was), pr_buf_slice(&is)) && pr_config_lacks(k->config, k->conf) == pr_config_lacks(config, conf) &&
+    bool keep = k->follower.running && pr_slice_eq(pr_buf_slice(&was), pr_buf_slice(&is)) && pr_config_lacks(k->config, k->conf) == pr_config_lacks(config, conf) &&
                 k->config->queue.free_space_low == config->queue.free_space_low;
     pr_buf_wipe(&was);
     pr_buf_wipe(&is);
-    pthread_mutex_lock(&k->lock);
-    struct pr_replies *old = k->rules;
-    k->rules = pr_replies_ref(rules);
-    pthread_mutex_unlock(&k->lock);
-    pr_replies_free(old);
-    return keep;
+    return keep && sched_follower_tend(&k->follower, config, true);
 }
 
 bool sched_consumer_same_target(const struct consumer *a, const struct consumer *b)
@@ -560,35 +513,8 @@ bool sched_consumer_same_target(const struct consumer *a, const struct consumer 
 void sched_consumer_dismiss(struct consumer *k, bool retired)
 {
     atomic_store(&k->retired, retired);
-    atomic_store(&k->dismissed, true);
+    sched_follower_dismiss(&k->follower);
     interrupt(k);
 }
 
-bool sched_consumer_join(struct consumer *k, pr_mono until)
-{
-    struct timespec t = pr_cond_deadline(pr_mono_since(until, pr_clock_now().mono));
-    if (!k->has_thread)
-        return true;
-    pthread_mutex_lock(&k->lock);
-    while (!k->done && pthread_cond_timedwait(&k->wake, &k->lock, &t) == 0)
-        ;
-    bool done = k->done;
-    pthread_mutex_unlock(&k->lock);
-    return done && pthread_join(k->thread, NULL) == 0;
-}
-
-/* The exit handlers of OpenSSL and other libraries would free what an abandoned thread still uses. */
-static void skip_exit_handlers(int status, void *data)
-{
-    (void)data;
-    _exit(status);
-}
-
-void sched_consumer_abandon(struct consumer *k)
-{
-    (void)on_exit(skip_exit_handlers, NULL);
-    pthread_mutex_lock(&k->node_lock);
-    k->abandoned = true;
-    pthread_mutex_unlock(&k->node_lock);
-    (void)pthread_detach(k->thread);
-}
+struct follower *sched_consumer_follower(struct consumer *k) { return &k->follower; }

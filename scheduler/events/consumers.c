@@ -2,7 +2,6 @@
 
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
-#include "common/delivery/replies/replies.h"
 #include "scheduler/events/consumer.h"
 #include "scheduler/events/shard_position.h"
 
@@ -55,7 +54,7 @@ static void reap(struct consumers *c, pr_mono until)
 {
     size_t left = 0;
     for (size_t i = 0; i < c->dismissed.n; i++)
-        if (sched_consumer_join(c->dismissed.items[i], until))
+        if (sched_follower_join(sched_consumer_follower(c->dismissed.items[i]), until))
             sched_consumer_unref(c->dismissed.items[i]);
         else
             c->dismissed.items[left++] = c->dismissed.items[i];
@@ -76,17 +75,15 @@ void sched_consumers_configure(struct consumers *c, struct pr_config *config)
     if (c == NULL)
         return;
     struct consumer_list fresh = {.n = 0};
-    struct pr_replies *rules = config->events.n_consumers == 0 ? NULL : pr_replies_new(config, NULL, NULL);
     for (size_t i = 0; i < config->events.n_consumers; i++) {
         const struct pr_conf_consumer *conf = &config->events.consumers[i];
         if (conf->name == NULL || list_find(&fresh, conf->name) != NULL)
             continue; /* the load has reported it */
         struct consumer *k = list_find(&c->active, conf->name);
-        if (k == NULL || !sched_consumer_keep(k, config, conf, rules))
-            k = sched_consumer_start(&(struct consumer_options){c->node, config, conf, rules, k});
+        if (k == NULL || !sched_consumer_keep(k, config, conf))
+            k = sched_consumer_start(&(struct consumer_options){c->node, config, conf, k});
         list_add(&fresh, k);
     }
-    pr_replies_free(rules);
     replace(c, fresh, false);
     reap(c, (pr_mono){0});
 }
@@ -100,8 +97,7 @@ void sched_consumers_stop(struct consumers *c)
     for (size_t i = 0; i < c->dismissed.n; i++) {
         pr_warn(c->node.log, "consumer_abandoned", PR_S("consumer", sched_consumer_name(c->dismissed.items[i])),
                 PR_S("hint", "it hangs; its last batch is repeated after the start"));
-        sched_consumer_abandon(c->dismissed.items[i]);
-        sched_consumer_unref(c->dismissed.items[i]);
+        sched_follower_abandon(sched_consumer_follower(c->dismissed.items[i]));
     }
     pr_free(c->dismissed.items);
     (void)pthread_mutex_destroy(&c->lock);

@@ -2,17 +2,14 @@
 
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
-#include "common/sys/thread.h"
+#include "scheduler/events/follower.h"
 #include "scheduler/storage/event_index/event_index.h"
 
 enum { PAUSE_MS = 250, RETRY_MS = 60000 };
 
 struct indexer {
     struct event_node node;
-    pthread_t thread;
-    pthread_mutex_t lock;
-    pthread_cond_t wake;
-    atomic_bool stopping;
+    struct follower follower;
     pr_mono retry[WIRE_SHARDS_MAX];
 };
 
@@ -20,7 +17,7 @@ static bool extend(struct indexer *x, uint32_t shard)
 {
     pr_mono now = pr_clock_now().mono;
     bool more = false;
-    if (x->stopping || now.ms < x->retry[shard].ms)
+    if (x->follower.stopping || now.ms < x->retry[shard].ms)
         return false;
     int err = pr_event_index_extend(sched_shard_event_index(x->node.shards->of[shard]), &more);
     if (err != 0) {
@@ -31,22 +28,13 @@ static bool extend(struct indexer *x, uint32_t shard)
     return more;
 }
 
-static void *run(void *data)
+static uint64_t extend_all(void *data)
 {
     struct indexer *x = data;
-    while (!x->stopping) {
-        bool more = false;
-        unsigned ticket = sched_replicas_enter(x->node.shards);
-        REPLICAS_EACH (i, x->node.shards)
-            more = extend(x, i) || more;
-        sched_replicas_leave(x->node.shards, ticket);
-        struct timespec until = pr_cond_deadline(PAUSE_MS);
-        pthread_mutex_lock(&x->lock);
-        if (!more && !x->stopping)
-            (void)pthread_cond_timedwait(&x->wake, &x->lock, &until);
-        pthread_mutex_unlock(&x->lock);
-    }
-    return NULL;
+    bool more = false;
+    REPLICAS_EACH (i, x->node.shards)
+        more = extend(x, i) || more;
+    return more ? 0 : PAUSE_MS;
 }
 
 static bool has_work(struct replicas *shards)
@@ -58,37 +46,22 @@ static bool has_work(struct replicas *shards)
     return false;
 }
 
-static void indexer_free(struct indexer *x)
-{
-    pthread_cond_destroy(&x->wake);
-    pthread_mutex_destroy(&x->lock);
-    pr_free(x);
-}
-
 void sched_indexer_tend(struct indexer **x, struct event_node node)
 {
-    if (*x != NULL || node.shards->homes == 0 || !has_work(node.shards))
-        return;
-    struct indexer *fresh = pr_new(struct indexer);
-    fresh->node = node;
-    pthread_mutex_init(&fresh->lock, NULL);
-    pr_cond_init(&fresh->wake);
-    if (pr_thread_start(&fresh->thread, NULL, run, fresh) != 0) {
-        indexer_free(fresh);
-        return;
+    static const struct follower_ops ops = {.thread_name = "event-index", .read = extend_all};
+    if (*x == NULL && node.shards->homes > 0 && has_work(node.shards)) {
+        *x = pr_new(struct indexer);
+        (*x)->node = node;
+        sched_follower_init(&(*x)->follower, &ops, *x, node.shards);
     }
-    (void)pthread_setname_np(fresh->thread, "event-index");
-    *x = fresh;
+    if (*x != NULL)
+        (void)sched_follower_tend(&(*x)->follower, NULL, true);
 }
 
 void sched_indexer_stop(struct indexer *x)
 {
     if (x == NULL)
         return;
-    pthread_mutex_lock(&x->lock);
-    x->stopping = true;
-    pthread_cond_signal(&x->wake);
-    pthread_mutex_unlock(&x->lock);
-    pthread_join(x->thread, NULL);
-    indexer_free(x);
+    sched_follower_fini(&x->follower);
+    pr_free(x);
 }

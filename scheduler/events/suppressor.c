@@ -5,16 +5,14 @@
  * its own log, and the mover takes to shard 0 what was read before. */
 #include "scheduler/events/suppressor.h"
 
-#include <time.h>
-
 #include "common/base/alloc.h"
 #include "common/conf/suppression.h"
 #include "common/sys/clock.h"
-#include "common/sys/thread.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/storage/queue/suppress_read.h"
 #include "common/delivery/replies/replies.h"
 #include "scheduler/events/event_json.h"
+#include "scheduler/events/follower.h"
 #include "scheduler/events/list_mover.h"
 #include "scheduler/events/position.h"
 #include "scheduler/shard/reports/shard_list.h"
@@ -46,17 +44,9 @@ struct suppressor {
     struct writes *writes;
     struct pr_log *log;
     struct pr_metrics *metrics;
-    pthread_t thread;
-    bool running;
-
-    pthread_mutex_t lock;
-    pthread_cond_t wake;
-    struct pr_config *next_config; /* NULL: no news */
-    bool stopping;
+    struct follower follower;
 
     /* Of the thread. */
-    struct pr_config *config;
-    struct pr_replies *rules;
     struct pr_buf items;
     bool shared; /* there is one list, in shard 0 */
     struct fed_list lists[WIRE_SHARDS_MAX];
@@ -67,7 +57,7 @@ struct suppressor {
 static bool is_dead_address(const struct suppressor *x, const struct event *e)
 {
     return (e->kind == MAIL_EVENT_BOUNCED_LATER || pr_mail_suppression_applies(e->envelope)) &&
-           pr_failure_is_dead_address(sched_event_failure(x->rules, e));
+           pr_failure_is_dead_address(sched_event_failure(x->follower.rules, e));
 }
 
 static bool learn(const struct pr_conf_suppress_cause *how, enum mail_cause cause, struct mail_heard *h)
@@ -82,7 +72,7 @@ static bool learn(const struct pr_conf_suppress_cause *how, enum mail_cause caus
 static bool on_event(void *data, const struct event *e)
 {
     struct suppressor *x = data;
-    const struct pr_conf_suppression *c = &x->config->suppression;
+    const struct pr_conf_suppression *c = &x->follower.config->suppression;
     bool bounce = e->kind == MAIL_EVENT_BOUNCED || e->kind == MAIL_EVENT_BOUNCED_LATER;
     struct pr_slice refusal = e->diagnostic.len > 0 ? e->diagnostic : e->enhanced;
     struct mail_heard h = {.kind = e->kind,
@@ -183,11 +173,13 @@ static void tell_metrics(struct suppressor *x)
         pr_metric_set(x->metrics, SM_SUPPRESSIONS, i, 0, 0, (int64_t)counts.entries[i]);
 }
 
-/* True: there is more to do at once. After an error the next round tries again; the shard reports its own troubles. */
-static bool feed_all(struct suppressor *x)
+/* After an error the next round tries again; the shard reports its own troubles. */
+static uint64_t feed_all(void *data)
 {
+    struct suppressor *x = data;
     bool more = false;
-    unsigned ticket = sched_replicas_enter(x->shards);
+    if (!pr_conf_suppression_on(x->follower.config))
+        return FOLLOWER_IDLE_MS;
     const struct list_facts facts = sched_list_facts(x->shards);
     x->shared = facts.shared;
     for (uint32_t i = 0; i < x->shards->end; i++) {
@@ -197,64 +189,25 @@ static bool feed_all(struct suppressor *x)
             (void)!sched_list_mover_step(&x->lists[i].mover, x->shards, x->writes, i, x->log);
     }
     tell_metrics(x);
-    sched_replicas_leave(x->shards, ticket);
-    return more;
-}
-
-/* False: the thread ends. */
-static bool rest(struct suppressor *x, bool more)
-{
-    struct timespec until = pr_cond_deadline(more ? 0 : PAUSE_MS);
-    pthread_mutex_lock(&x->lock);
-    if (!x->stopping && x->next_config == NULL && pr_conf_suppression_on(x->config))
-        (void)pthread_cond_timedwait(&x->wake, &x->lock, &until);
-    while (!x->stopping && x->next_config == NULL && !pr_conf_suppression_on(x->config))
-        pthread_cond_wait(&x->wake, &x->lock);
-    struct pr_config *config = x->next_config;
-    bool stopping = x->stopping;
-    x->next_config = NULL;
-    pthread_mutex_unlock(&x->lock);
-    if (config != NULL) {
-        pr_replies_free(x->rules);
-        pr_config_unref(x->config);
-        x->config = config;
-        x->rules = pr_replies_new(config, NULL, NULL);
-    }
-    return !stopping;
-}
-
-static void *run(void *data)
-{
-    struct suppressor *x = data;
-    for (bool more = false; rest(x, more);)
-        more = pr_conf_suppression_on(x->config) && feed_all(x);
-    return NULL;
+    return more ? 0 : PAUSE_MS;
 }
 
 void sched_suppressor_configure(struct suppressor *x, struct pr_config *config)
 {
-    if (x == NULL || (!x->running && !pr_conf_suppression_on(config)))
-        return;
-    pthread_mutex_lock(&x->lock);
-    pr_config_unref(x->next_config);
-    x->next_config = pr_config_ref(config);
-    pthread_cond_signal(&x->wake);
-    pthread_mutex_unlock(&x->lock);
-    x->running = x->running || pthread_create(&x->thread, NULL, run, x) == 0;
-    if (!x->running)
+    if (x != NULL && !sched_follower_tend(&x->follower, config, pr_conf_suppression_on(config)))
         pr_error(x->log, "suppression_failed", PR_S("error", "no thread can be started"), PR_S("hint", "raise the limit on tasks, and reload"));
 }
 
 struct suppressor *sched_suppressor_start(struct replicas *shards, struct writes *writes, struct pr_config *config, struct pr_log *log,
                                           struct pr_metrics *metrics)
 {
+    static const struct follower_ops ops = {.thread_name = "suppressor", .needs_rules = true, .read = feed_all};
     struct suppressor *x = pr_new(struct suppressor);
     x->shards = shards;
     x->writes = writes;
     x->log = log;
     x->metrics = metrics;
-    pthread_mutex_init(&x->lock, NULL);
-    pr_cond_init(&x->wake);
+    sched_follower_init(&x->follower, &ops, x, shards);
     sched_suppressor_configure(x, config);
     return x;
 }
@@ -263,19 +216,9 @@ void sched_suppressor_stop(struct suppressor *x)
 {
     if (x == NULL)
         return;
-    pthread_mutex_lock(&x->lock);
-    x->stopping = true;
-    pthread_cond_signal(&x->wake);
-    pthread_mutex_unlock(&x->lock);
-    if (x->running)
-        pthread_join(x->thread, NULL);
-    pr_replies_free(x->rules);
-    pr_config_unref(x->config);
-    pr_config_unref(x->next_config);
+    sched_follower_fini(&x->follower);
     pr_buf_fini(&x->items);
     for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++)
         sched_list_mover_fini(&x->lists[i].mover);
-    pthread_cond_destroy(&x->wake);
-    pthread_mutex_destroy(&x->lock);
     pr_free(x);
 }

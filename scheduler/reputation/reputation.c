@@ -2,7 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
-#include "common/sys/thread.h"
+#include "scheduler/events/follower.h"
 #include "scheduler/reputation/blocks.h"
 #include "scheduler/reputation/gauges.h"
 
@@ -15,18 +15,14 @@ enum {
 struct reputation {
     struct reputation_node node;
     struct findings blocked;
-    pthread_t thread;
-    bool running;
+    struct follower follower; /* has no configuration while there is nothing to do */
 
     /* The thread's. */
     struct findings deferring, complaints, failing;
     unsigned failures;
 
     pthread_mutex_t lock;
-    pthread_cond_t wake;
-    struct pr_config *config; /* NULL: there is nothing to do */
     struct gauges gauges;
-    bool stopping;
 };
 
 static void publish(struct reputation *r, struct gauges gauges)
@@ -73,40 +69,27 @@ static int check(struct reputation *r, const struct pr_conf_reputation *c)
     return guarded != 0 ? guarded : rc;
 }
 
-/* Returns the pause until the next. */
-static uint64_t do_round(struct reputation *r, const struct pr_config *c)
+static void withdraw(void *data)
 {
+    publish(data, (struct gauges){0});
+    note_result(data, 0);
+}
+
+static uint64_t do_round(void *data)
+{
+    struct reputation *r = data;
+    const struct pr_config *c = r->follower.config;
     pr_mono start = pr_clock_now().mono;
-    unsigned ticket = sched_replicas_enter(r->node.shards);
     bool active = c != NULL && sched_replicas_leads(r->node.shards, 0);
-    if (!active)
-        publish(r, (struct gauges){0});
-    note_result(r, active ? check(r, &c->reputation) : 0);
-    sched_replicas_leave(r->node.shards, ticket);
+    if (active)
+        note_result(r, check(r, &c->reputation));
+    else
+        withdraw(r);
     uint64_t took_ms = pr_mono_since(pr_clock_now().mono, start),
              rest_ms = PR_MIN(REST_FACTOR * took_ms, (uint64_t)REST_MAX_MS);
     if (active)
         pr_debug(r->node.log, "reputation_checked", PR_U("duration_ms", took_ms));
-    return c == NULL ? REST_MAX_MS : PR_MAX(c->reputation.interval_ms, rest_ms);
-}
-
-static void *run(void *data)
-{
-    struct reputation *r = data;
-    pr_thread_lower_priority();
-    pthread_mutex_lock(&r->lock);
-    while (!r->stopping) {
-        struct pr_config *c = r->config == NULL ? NULL : pr_config_ref(r->config);
-        pthread_mutex_unlock(&r->lock);
-        struct timespec until = pr_cond_deadline(do_round(r, c));
-        pthread_mutex_lock(&r->lock);
-        while (!r->stopping && r->config == c && pthread_cond_timedwait(&r->wake, &r->lock, &until) == 0)
-            continue;
-        pr_config_unref(c);
-    }
-    pthread_mutex_unlock(&r->lock);
-    (void)do_round(r, NULL);
-    return NULL;
+    return c == NULL ? FOLLOWER_IDLE_MS : PR_MAX(c->reputation.interval_ms, rest_ms);
 }
 
 void sched_reputation_second(struct reputation *r, struct pr_config *config, const struct silences *backoffs)
@@ -118,17 +101,7 @@ void sched_reputation_second(struct reputation *r, struct pr_config *config, con
     if (leads)
         sched_blocks_report(config, backoffs, &r->blocked);
     sched_findings_settle(&r->blocked);
-    pthread_mutex_lock(&r->lock);
-    if (r->config != wanted) {
-        pr_config_unref(r->config);
-        r->config = wanted == NULL ? NULL : pr_config_ref(wanted);
-        pthread_cond_signal(&r->wake);
-    }
-    pthread_mutex_unlock(&r->lock);
-    if (wanted == NULL || r->running)
-        return;
-    r->running = pr_thread_start(&r->thread, NULL, run, r) == 0;
-    if (!r->running)
+    if (!sched_follower_tend(&r->follower, wanted, wanted != NULL))
         pr_problem(r->node.log, PR_PROBLEM_GUARD_FAILING, PR_SLICE_LIT("thread"), REST_MAX_MS,
                    "No thread can be started to check bounce and complaint rates. Raise the limit on tasks.");
 }
@@ -144,6 +117,8 @@ void sched_reputation_metrics(struct reputation *r, bool tenants, enum pr_metric
 
 struct reputation *sched_reputation_new(struct reputation_node node)
 {
+    static const struct follower_ops ops = {
+        .thread_name = "reputation", .low_priority = true, .read = do_round, .end = withdraw};
     struct reputation *r = pr_new(struct reputation);
     r->node = node;
     r->blocked = (struct findings){.log = node.log, .kind = PR_PROBLEM_SOURCE_BLOCKED};
@@ -151,7 +126,7 @@ struct reputation *sched_reputation_new(struct reputation_node node)
     r->complaints = (struct findings){.log = node.log, .kind = PR_PROBLEM_COMPLAINT_RATE};
     r->failing = (struct findings){.log = node.log, .kind = PR_PROBLEM_GUARD_FAILING};
     pthread_mutex_init(&r->lock, NULL);
-    pr_cond_init(&r->wake);
+    sched_follower_init(&r->follower, &ops, r, node.shards);
     return r;
 }
 
@@ -159,15 +134,8 @@ void sched_reputation_free(struct reputation *r)
 {
     if (r == NULL)
         return;
-    pthread_mutex_lock(&r->lock);
-    r->stopping = true;
-    pthread_cond_signal(&r->wake);
-    pthread_mutex_unlock(&r->lock);
-    if (r->running)
-        pthread_join(r->thread, NULL);
+    sched_follower_fini(&r->follower);
     sched_findings_settle(&r->blocked);
-    pr_config_unref(r->config);
-    pthread_cond_destroy(&r->wake);
     pthread_mutex_destroy(&r->lock);
     pr_free(r);
 }

@@ -119,7 +119,6 @@ void sched_stats_counter_fini(struct stats_counter *c)
     for (uint64_t *failures; (failures = pr_map_next(&c->outages, &it, NULL)) != NULL;)
         pr_free(failures);
     pr_map_fini(&c->outages);
-    pr_replies_free(c->rules);
     pr_buf_fini(&c->cells);
 }
 

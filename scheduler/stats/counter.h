@@ -7,7 +7,7 @@
 #include "scheduler/state/silence.h"
 
 struct stats_counter {
-    struct pr_replies *rules;
+    const struct pr_replies *rules;
     struct pr_buf cells;   /* the command borrows them until the next call */
     struct pr_map outages; /* by provider: the failures to connect since its last other result */
 };

@@ -4,7 +4,7 @@
 #include "common/base/alloc.h"
 #include "common/net/problems.h"
 #include "common/sys/clock.h"
-#include "common/sys/thread.h"
+#include "scheduler/events/follower.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/writes.h"
 #include "scheduler/state/published.h"
@@ -29,14 +29,9 @@ enum {
 
 struct statistics {
     struct event_node node;
-    pthread_t thread;
-    pthread_mutex_t lock;
-    pthread_cond_t wake;
-    struct pr_config *latest;
-    bool stopping;
+    struct follower follower;
 
     /* Of the thread. */
-    struct pr_config *config;
     struct stats_counter counter;
     pr_mono counted, journal_merged, backoffs_counted, waiting_due;
     bool has_backlog;
@@ -167,7 +162,7 @@ static bool merge(struct statistics *x, struct shard *zero)
     struct pr_now now = pr_clock_now();
     uint64_t stored_ms = sched_shard_stored_now_ms(zero);
     const struct stats_merger m = {.zero = sched_shard_stage(zero),
-                                   .size_bytes = x->config->statistics.size_bytes,
+                                   .size_bytes = x->follower.config->statistics.size_bytes,
                                    .now_s = now.wall.ms / 1000,
                                    .safe_now_s = PR_MIN(now.wall.ms, stored_ms) / 1000,
                                    .random = pr_random_seed(),
@@ -180,96 +175,43 @@ static bool merge(struct statistics *x, struct shard *zero)
     return rc == 0;
 }
 
-/* True: there is more to do at once. */
-static bool work(struct statistics *x)
+static uint64_t work(void *data)
 {
+    struct statistics *x = data;
     struct replicas *shards = x->node.shards;
     pr_mono now = pr_clock_now().mono;
-    if (!x->config->statistics.enabled || !sched_replicas_has(shards, 0) || sched_shard_is_lost(shards->of[0]))
-        return false;
+    if (!x->follower.config->statistics.enabled || !sched_replicas_has(shards, 0) || sched_shard_is_lost(shards->of[0]))
+        return PAUSE_MS;
+    x->counter.rules = x->follower.rules;
     if (x->has_backlog ||
         pr_mono_since(now, x->counted) >= PR_MAX(PAUSE_MS / 2, (uint64_t)shards->end * PAUSE_PER_SHARD_MS))
         count(x, now);
     if (now.ms >= x->waiting_due.ms)
         count_waiting(x);
-    return (sched_replicas_leads(shards, 0) && merge(x, shards->of[0])) || x->has_backlog;
-}
-
-/* False: the thread ends. */
-static bool rest(struct statistics *x, bool busy)
-{
-    struct timespec until = pr_cond_deadline(busy ? BUSY_PAUSE_MS : PAUSE_MS);
-    pthread_mutex_lock(&x->lock);
-    while (!x->stopping && pthread_cond_timedwait(&x->wake, &x->lock, &until) == 0) {
-    }
-    struct pr_config *config = pr_config_ref(x->latest);
-    bool stopping = x->stopping;
-    pthread_mutex_unlock(&x->lock);
-    if (config != x->config) {
-        pr_replies_free(x->counter.rules);
-        x->counter.rules = pr_replies_new(config, NULL, NULL);
-    }
-    pr_config_unref(x->config);
-    x->config = config;
-    return !stopping;
-}
-
-static void *run(void *data)
-{
-    struct statistics *x = data;
-    for (bool busy = true; rest(x, busy);) {
-        unsigned ticket = sched_replicas_enter(x->node.shards);
-        busy = work(x);
-        sched_replicas_leave(x->node.shards, ticket);
-    }
-    return NULL;
-}
-
-static void release(struct statistics *x)
-{
-    sched_stats_counter_fini(&x->counter);
-    pr_config_unref(x->config);
-    pr_config_unref(x->latest);
-    pthread_cond_destroy(&x->wake);
-    pthread_mutex_destroy(&x->lock);
-    pr_free(x);
-}
-
-static struct statistics *start(struct event_node node, struct pr_config *config)
-{
-    struct statistics *x = pr_new(struct statistics);
-    x->node = node;
-    x->latest = pr_config_ref(config);
-    pthread_mutex_init(&x->lock, NULL);
-    pr_cond_init(&x->wake);
-    if (pr_thread_start(&x->thread, NULL, run, x) == 0)
-        return x;
-    pr_problem(node.log, PR_PROBLEM_STATISTICS_BEHIND, PR_SLICE_LIT("statistics"), PROBLEM_MS,
-               "Nothing is counted, because no thread can be started. Raise the limit on tasks.");
-    release(x);
-    return NULL;
+    bool merged = sched_replicas_leads(shards, 0) && merge(x, shards->of[0]);
+    return merged || x->has_backlog ? BUSY_PAUSE_MS : PAUSE_MS;
 }
 
 void sched_statistics_tend(struct statistics **x, struct event_node node, struct pr_config *config)
 {
-    if (*x == NULL && config->statistics.enabled && node.shards->homes > 0)
-        *x = start(node, config);
-    if (*x == NULL || (*x)->latest == config)
+    static const struct follower_ops ops = {.thread_name = "statistics", .needs_rules = true, .read = work};
+    if (node.shards->homes == 0)
         return;
-    pthread_mutex_lock(&(*x)->lock);
-    pr_config_unref((*x)->latest);
-    (*x)->latest = pr_config_ref(config);
-    pthread_mutex_unlock(&(*x)->lock);
+    if (*x == NULL) {
+        *x = pr_new(struct statistics);
+        (*x)->node = node;
+        sched_follower_init(&(*x)->follower, &ops, *x, node.shards);
+    }
+    if (!sched_follower_tend(&(*x)->follower, config, config->statistics.enabled))
+        pr_problem(node.log, PR_PROBLEM_STATISTICS_BEHIND, PR_SLICE_LIT("statistics"), PROBLEM_MS,
+                   "Nothing is counted, because no thread can be started. Raise the limit on tasks.");
 }
 
 void sched_statistics_stop(struct statistics *x)
 {
     if (x == NULL)
         return;
-    pthread_mutex_lock(&x->lock);
-    x->stopping = true;
-    pthread_cond_signal(&x->wake);
-    pthread_mutex_unlock(&x->lock);
-    pthread_join(x->thread, NULL);
-    release(x);
+    sched_follower_fini(&x->follower);
+    sched_stats_counter_fini(&x->counter);
+    pr_free(x);
 }

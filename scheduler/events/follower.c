@@ -1,0 +1,159 @@
+#include "scheduler/events/follower.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "common/delivery/replies/replies.h"
+#include "common/sys/clock.h"
+#include "common/sys/thread.h"
+
+static void announce(struct follower *f, bool *flag)
+{
+    pthread_mutex_lock(&f->lock);
+    *flag = true;
+    pthread_cond_broadcast(&f->changed);
+    pthread_mutex_unlock(&f->lock);
+}
+
+/* Clears the flag. False: it was not set in time. */
+static bool await(struct follower *f, bool *flag, uint64_t ms)
+{
+    struct timespec until = pr_cond_deadline(ms);
+    pthread_mutex_lock(&f->lock);
+    while (ms > 0 && !*flag && pthread_cond_timedwait(&f->changed, &f->lock, &until) == 0)
+        continue;
+    bool was_set = *flag;
+    *flag = false;
+    pthread_mutex_unlock(&f->lock);
+    return was_set;
+}
+
+static struct pr_config *ref_or_null(struct pr_config *c) { return c == NULL ? NULL : pr_config_ref(c); }
+
+static void take_config(struct follower *f)
+{
+    struct pr_config *old = f->config;
+    pthread_mutex_lock(&f->lock);
+    f->config = ref_or_null(f->latest);
+    pthread_mutex_unlock(&f->lock);
+    if (f->config != old && f->ops->needs_rules) {
+        pr_replies_free(f->rules);
+        f->rules = pr_replies_new(f->config, NULL, NULL);
+    }
+    pr_config_unref(old);
+}
+
+static void turn(struct follower *f)
+{
+    take_config(f);
+    if (!sched_follower_enter(f))
+        return;
+    uint64_t pause_ms = f->ops->read(f->data);
+    sched_follower_leave(f);
+    sched_follower_pause(f, f->ops->send == NULL ? pause_ms : f->ops->send(f->data, pause_ms));
+}
+
+static void *run(void *data)
+{
+    struct follower *f = data;
+    (void)pthread_setname_np(pthread_self(), f->ops->thread_name);
+    if (f->ops->low_priority)
+        pr_thread_lower_priority();
+    if (f->ops->begin != NULL)
+        f->ops->begin(f->data);
+    while (!f->stopping)
+        turn(f);
+    if (f->ops->end != NULL)
+        f->ops->end(f->data);
+    announce(f, &f->done);
+    return NULL;
+}
+
+void sched_follower_init(struct follower *f, const struct follower_ops *ops, void *data, struct replicas *shards)
+{
+    *f = (struct follower){.ops = ops, .data = data, .shards = shards};
+    pthread_mutex_init(&f->node_lock, NULL);
+    pthread_mutex_init(&f->lock, NULL);
+    pr_cond_init(&f->changed);
+}
+
+void sched_follower_fini(struct follower *f)
+{
+    sched_follower_dismiss(f);
+    if (f->running)
+        pthread_join(f->thread, NULL);
+    pr_replies_free(f->rules);
+    pr_config_unref(f->config);
+    pr_config_unref(f->latest);
+    pthread_cond_destroy(&f->changed);
+    pthread_mutex_destroy(&f->lock);
+    pthread_mutex_destroy(&f->node_lock);
+}
+
+bool sched_follower_tend(struct follower *f, struct pr_config *config, bool wanted)
+{
+    struct pr_config *old = f->latest;
+    if (config != old) {
+        pthread_mutex_lock(&f->lock);
+        f->latest = ref_or_null(config);
+        pthread_mutex_unlock(&f->lock);
+        pr_config_unref(old);
+        if (f->running)
+            sched_follower_wake(f);
+    }
+    if (wanted && !f->running)
+        f->running = pr_thread_start(&f->thread, NULL, run, f) == 0;
+    return f->running || !wanted;
+}
+
+bool sched_follower_enter(struct follower *f)
+{
+    pthread_mutex_lock(&f->node_lock);
+    if (f->shards == NULL) {
+        pthread_mutex_unlock(&f->node_lock);
+        return false;
+    }
+    f->ticket = sched_replicas_enter(f->shards);
+    return true;
+}
+
+void sched_follower_leave(struct follower *f)
+{
+    sched_replicas_leave(f->shards, f->ticket);
+    pthread_mutex_unlock(&f->node_lock);
+}
+
+void sched_follower_wake(struct follower *f) { announce(f, &f->woken); }
+
+void sched_follower_pause(struct follower *f, uint64_t ms) { (void)await(f, &f->woken, ms); }
+
+void sched_follower_dismiss(struct follower *f)
+{
+    f->stopping = true;
+    sched_follower_wake(f);
+}
+
+bool sched_follower_join(struct follower *f, pr_mono until)
+{
+    if (f->running && await(f, &f->done, pr_mono_since(until, pr_clock_now().mono))) {
+        pthread_join(f->thread, NULL);
+        f->running = false;
+    }
+    return !f->running;
+}
+
+/* The exit handlers of OpenSSL and other libraries would free what an abandoned thread still uses. */
+static void skip_exit_handlers(int status, void *data)
+{
+    (void)data;
+    _exit(status);
+}
+
+void sched_follower_abandon(struct follower *f)
+{
+    (void)on_exit(skip_exit_handlers, NULL);
+    pthread_mutex_lock(&f->node_lock);
+    f->shards = NULL;
+    pthread_mutex_unlock(&f->node_lock);
+    (void)pthread_detach(f->thread);
+}
