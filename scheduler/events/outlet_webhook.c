@@ -1,56 +1,28 @@
 /* outlet_webhook.c - posts each batch, and waits for the answer. */
 #include "common/base/alloc.h"
-#include "scheduler/events/webhook_request.h"
+#include "scheduler/events/webhooks/poster.h"
 
 struct webhook {
     struct outlet_setup s;
-    struct pr_libcurl lib;
-    CURLM *multi; /* keeps the connection; NULL until the first batch */
-    CURL *curl;
-    struct pr_buf text; /* what is signed: ID.TIME.BODY */
-    size_t answered;
+    struct poster *poster; /* keeps the connection; NULL until the first batch */
+    struct post *post;
+    int rc;
 };
 
 static void disconnect(struct webhook *w)
 {
-    if (w->curl != NULL)
-        w->lib.curl_easy_cleanup(w->curl);
-    if (w->multi != NULL)
-        (void)w->lib.curl_multi_cleanup(w->multi);
-    w->curl = NULL;
-    w->multi = NULL;
-    pr_buf_fini(&w->text);
+    sched_poster_free(w->poster);
+    w->poster = NULL;
 }
 
-static int prepare(struct webhook *w, struct pr_buf *why)
+static void on_end(void *data, void *of_post, int rc, const struct outlet_failure *failure)
 {
-    const struct pr_conf_consumer *k = w->s.conf;
-    PR_TRY(pr_libcurl_load(&w->lib, why));
-    const struct pr_curl_options options = {
-        .url = k->webhook.url, .ca_file = k->webhook.ca_file, .timeout_ms = k->timeout_ms, .on_answer = sched_webhook_on_answer, .data = &w->answered};
-    w->curl = pr_curl_new(&w->lib, &options);
-    w->multi = w->lib.curl_multi_init();
-    if (w->curl == NULL || w->multi == NULL) {
-        disconnect(w);
-        pr_buf_str(why, "libcurl could not be set up");
-        return PR_ENOMEM;
-    }
-    return 0;
-}
-
-static CURLcode perform(struct webhook *w)
-{
-    CURLcode rc = CURLE_ABORTED_BY_CALLBACK;
-    int open = 1, left;
-    w->answered = 0;
-    if (w->lib.curl_multi_add_handle(w->multi, w->curl) != CURLM_OK)
-        return CURLE_FAILED_INIT;
-    while (w->lib.curl_multi_perform(w->multi, &open) == CURLM_OK && open > 0 && !atomic_load(w->s.interrupt))
-        (void)w->lib.curl_multi_poll(w->multi, NULL, 0, OUTLET_LOOK_MS, NULL);
-    for (const CURLMsg *m; (m = w->lib.curl_multi_info_read(w->multi, &left)) != NULL;)
-        rc = m->msg == CURLMSG_DONE ? m->data.result : rc;
-    (void)w->lib.curl_multi_remove_handle(w->multi, w->curl);
-    return rc;
+    struct webhook *w = data;
+    struct outlet_failure *reterr = of_post;
+    w->post = NULL;
+    w->rc = rc;
+    pr_buf_add(&reterr->why, pr_buf_slice(&failure->why));
+    reterr->wait_ms = failure->wait_ms;
 }
 
 static int send_batch(void *outlet, const struct outlet_batch *b, struct outlet_failure *reterr)
@@ -58,16 +30,18 @@ static int send_batch(void *outlet, const struct outlet_batch *b, struct outlet_
     struct webhook *w = outlet;
     const struct pr_conf_consumer *k = w->s.conf;
     const struct webhook_request request = {pr_slice_str(k->name), k->webhook.secret, k->webhook.previous_secret, k->webhook.token, b};
-    if (w->multi == NULL)
-        PR_TRY(prepare(w, &reterr->why));
-    struct curl_slist *fields = sched_webhook_compose(&w->lib, w->curl, &request, &w->text);
-    if (fields == NULL) {
-        pr_buf_str(&reterr->why, "the request could not be signed");
-        return PR_EINVAL;
+    const struct post_wish wish = {.consumer = k, .connections = 1, .url = pr_slice_str(k->webhook.url), .request = request, .data = reterr};
+    if (w->poster == NULL && (w->poster = sched_poster_new(on_end, w)) == NULL) {
+        pr_buf_str(&reterr->why, "too many open files");
+        return PR_EIO;
     }
-    int rc = sched_webhook_judge(&w->lib, w->curl, perform(w), reterr);
-    w->lib.curl_slist_free_all(fields);
-    return rc != 0 && atomic_load(w->s.interrupt) ? PR_ECLOSED : rc;
+    w->rc = PR_EIO;
+    w->post = sched_poster_send(w->poster, &wish, &reterr->why);
+    while (w->post != NULL && !atomic_load(w->s.interrupt))
+        sched_poster_run(w->poster, OUTLET_LOOK_MS);
+    if (w->post != NULL)
+        sched_poster_cancel(w->post);
+    return w->rc != 0 && atomic_load(w->s.interrupt) ? PR_ECLOSED : w->rc;
 }
 
 static int tend(void *outlet, bool running, struct pr_buf *reterr_why)

@@ -16,13 +16,13 @@ enum {
 static const char no_address[] = "the server has no address that webhooks may reach";
 
 struct poster {
-    uv_loop_t *loop;
+    uv_loop_t loop;
     poster_fn on_end;
     void *data;
     struct pr_resolver *resolver;
     struct pr_libcurl lib;
     CURLM *multi;
-    uv_timer_t timer;
+    uv_timer_t timer, end_of_run;
 };
 
 struct post {
@@ -89,7 +89,8 @@ static int refuse_to_resolve(void *state, void *reserved, void *data)
 void sched_poster_cancel(struct post *post)
 {
     const struct poster *p = post->p;
-    pr_resolver_cancel(p->resolver, post->query);
+    if (post->query != 0)
+        pr_resolver_cancel(p->resolver, post->query);
     if (post->added)
         (void)p->lib.curl_multi_remove_handle(p->multi, post->curl);
     p->lib.curl_easy_cleanup(post->curl);
@@ -101,13 +102,17 @@ void sched_poster_cancel(struct post *post)
     pr_free(post);
 }
 
+static void on_end_of_run(uv_timer_t *timer) { uv_stop(timer->loop); }
+
 static void end(struct post *post, int rc, struct outlet_failure *failure)
 {
-    const struct poster *p = post->p;
+    struct poster *p = post->p;
     void *data = post->data;
     sched_poster_cancel(post);
     p->on_end(p->data, data, rc, failure);
     pr_buf_fini(&failure->why);
+    if (uv_timer_get_due_in(&p->end_of_run) > 1) /* answers that come together are handled together */
+        (void)uv_timer_start(&p->end_of_run, on_end_of_run, 1, 0);
 }
 
 static void end_with(struct post *post, const char *why)
@@ -159,7 +164,7 @@ static int watch_socket(CURL *curl, curl_socket_t fd, int what, void *data, void
     }
     if (w == NULL) {
         w = pr_new(struct watch);
-        if (uv_poll_init_socket(p->loop, &w->poll, fd) != 0) {
+        if (uv_poll_init_socket(&p->loop, &w->poll, fd) != 0) {
             pr_free(w);
             return 0; /* its request times out; an error would end them all */
         }
@@ -186,7 +191,7 @@ static int set_timer(CURLM *multi, long ms, void *data)
 
 /* ---- the start of a post ---- */
 
-static bool prepare(struct poster *p, const struct pr_config *c, struct pr_buf *why)
+static bool prepare_resolver(struct poster *p, const struct pr_config *c, struct pr_buf *why)
 {
     const struct pr_resolver_options dns = {.servers = (const char *const *)c->delivery.dns_servers,
                                             .n_servers = c->delivery.n_dns_servers,
@@ -194,11 +199,16 @@ static bool prepare(struct poster *p, const struct pr_config *c, struct pr_buf *
                                             .ttl_max_ms = c->delivery.dns_ttl_max_ms,
                                             .negative_ttl_max_ms = NEGATIVE_TTL_MS};
     char *text = NULL;
-    if (p->resolver == NULL && pr_resolver_new(p->loop, &dns, &p->resolver, &text) != 0) {
+    if (p->resolver == NULL && pr_resolver_new(&p->loop, &dns, &p->resolver, &text) != 0) {
         pr_free(text);
         pr_buf_str(why, "the scheduler's resolver could not be set up");
         return false;
     }
+    return true;
+}
+
+static bool prepare_curl(struct poster *p, struct pr_buf *why)
+{
     if (pr_libcurl_load(&p->lib, why) != 0)
         return false;
     p->multi = p->lib.curl_multi_init();
@@ -213,33 +223,44 @@ static bool prepare(struct poster *p, const struct pr_config *c, struct pr_buf *
     return true;
 }
 
-static bool make_handle(struct post *post, const struct post_wish *wish)
+static bool confine(struct post *post)
 {
     const struct pr_libcurl *lib = &post->p->lib;
-    const struct pr_conf_webhooks *c = &post->config->customers.webhooks;
-    char *url = pr_strndup(wish->url.ptr, wish->url.len);
-    const struct pr_curl_options options = {.url = url,
-                                            .ca_file = c->ca_file,
-                                            .timeout_ms = c->timeout_ms,
-                                            .bundle_only = true,
-                                            .no_proxy = true, /* it would connect where we cannot see */
-                                            .on_answer = sched_webhook_on_answer,
-                                            .data = &post->answered};
-    CURL *e = post->curl = pr_curl_new(lib, &options);
-    pr_free(url);
-    if (e == NULL || lib->curl_easy_setopt(e, CURLOPT_OPENSOCKETFUNCTION, open_socket) != CURLE_OK)
+    CURL *e = post->curl;
+    if (lib->curl_easy_setopt(e, CURLOPT_OPENSOCKETFUNCTION, open_socket) != CURLE_OK)
         return false;
     (void)lib->curl_easy_setopt(e, CURLOPT_OPENSOCKETDATA, post);
     (void)lib->curl_easy_setopt(e, CURLOPT_PREREQFUNCTION, before_request);
     (void)lib->curl_easy_setopt(e, CURLOPT_PREREQDATA, post);
-    (void)lib->curl_easy_setopt(e, CURLOPT_PRIVATE, post);
     (void)lib->curl_easy_setopt(e, CURLOPT_HEADERFUNCTION, sched_webhook_on_answer);
     (void)lib->curl_easy_setopt(e, CURLOPT_HEADERDATA, &post->answered);
     /* With HTTP/2, tenants on one server would share a connection, and its stalls. */
     (void)lib->curl_easy_setopt(e, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     (void)lib->curl_easy_setopt(e, CURLOPT_DNS_CACHE_TIMEOUT, (long)CURL_NAMES_S);
     (void)lib->curl_easy_setopt(e, CURLOPT_UPLOAD_BUFFERSIZE, (long)UPLOAD_BYTES);
-    post->fields = sched_webhook_compose(lib, e, &wish->request, &post->text);
+    return true;
+}
+
+static bool make_handle(struct post *post, const struct post_wish *wish)
+{
+    const struct pr_libcurl *lib = &post->p->lib;
+    const struct pr_conf_consumer *k = wish->consumer;
+    bool trusted = k != NULL;
+    char *url = pr_strndup(wish->url.ptr, wish->url.len);
+    const struct pr_curl_options options = {
+        .url = url,
+        .ca_file = trusted ? k->webhook.ca_file : wish->config->customers.webhooks.ca_file,
+        .timeout_ms = trusted ? k->timeout_ms : wish->config->customers.webhooks.timeout_ms,
+        .bundle_only = !trusted,
+        .no_proxy = !trusted, /* it would connect where we cannot see */
+        .on_answer = sched_webhook_on_answer,
+        .data = &post->answered};
+    post->curl = pr_curl_new(lib, &options);
+    pr_free(url);
+    if (post->curl == NULL || (!trusted && !confine(post)))
+        return false;
+    (void)lib->curl_easy_setopt(post->curl, CURLOPT_PRIVATE, post);
+    post->fields = sched_webhook_compose(lib, post->curl, &wish->request, &post->text);
     return post->fields != NULL;
 }
 
@@ -279,43 +300,66 @@ static void on_addresses(void *data, uint64_t query_id, const struct pr_dns_answ
 
 struct post *sched_poster_send(struct poster *p, const struct post_wish *wish, struct pr_buf *reterr_why)
 {
-    struct webhook_server server;
-    const char *problem = sched_webhook_url_problem(&wish->config->customers.webhooks, wish->url, &server);
+    struct webhook_server server = {0};
+    bool trusted = wish->consumer != NULL;
+    const char *problem =
+        trusted ? NULL : sched_webhook_url_problem(&wish->config->customers.webhooks, wish->url, &server);
     if (problem != NULL) {
         pr_buf_printf(reterr_why, "the URL cannot be used: %s", problem);
         return NULL;
     }
-    if (p->multi == NULL && !prepare(p, wish->config, reterr_why))
+    bool needs_lookup = !trusted && !server.is_address;
+    uv_update_time(&p->loop);
+    if ((needs_lookup && !prepare_resolver(p, wish->config, reterr_why)) ||
+        (p->multi == NULL && !prepare_curl(p, reterr_why)))
         return NULL;
     (void)p->lib.curl_multi_setopt(p->multi, CURLMOPT_MAXCONNECTS, (long)wish->connections);
     struct post *post = pr_new(struct post);
-    *post = (struct post){.p = p, .config = pr_config_ref(wish->config), .data = wish->data};
-    if (!make_handle(post, wish) || (server.is_address && !add(post))) {
+    *post = (struct post){.p = p, .config = trusted ? NULL : pr_config_ref(wish->config), .data = wish->data};
+    if (!make_handle(post, wish) || (!needs_lookup && !add(post))) {
         sched_poster_cancel(post);
         pr_buf_str(reterr_why, "the request could not be set up");
         return NULL;
     }
-    if (!server.is_address) { /* the plus makes libcurl forget the entry after a while */
+    if (needs_lookup) { /* the plus makes libcurl forget the entry after a while */
         pr_buf_printf(&post->addresses, "+%.*s:%u", PR_SLICE_ARG(server.host), server.port);
         post->query = pr_resolver_addr(p->resolver, server.host, AF_UNSPEC, on_addresses, post);
     }
     return post;
 }
 
-struct poster *sched_poster_new(uv_loop_t *loop, poster_fn on_end, void *data)
+void sched_poster_run(struct poster *p, uint64_t timeout_ms)
+{
+    uv_update_time(&p->loop);
+    (void)uv_timer_start(&p->end_of_run, on_end_of_run, timeout_ms, 0);
+    (void)uv_run(&p->loop, UV_RUN_DEFAULT);
+}
+
+struct poster *sched_poster_new(poster_fn on_end, void *data)
 {
     struct poster *p = pr_new(struct poster);
-    *p = (struct poster){.loop = loop, .on_end = on_end, .data = data};
-    (void)uv_timer_init(loop, &p->timer);
+    *p = (struct poster){.on_end = on_end, .data = data};
+    if (uv_loop_init(&p->loop) != 0) {
+        pr_free(p);
+        return NULL;
+    }
+    (void)uv_timer_init(&p->loop, &p->timer);
+    (void)uv_timer_init(&p->loop, &p->end_of_run);
     p->timer.data = p;
     return p;
 }
 
 void sched_poster_free(struct poster *p)
 {
+    if (p == NULL)
+        return;
     if (p->multi != NULL)
         (void)p->lib.curl_multi_cleanup(p->multi);
     if (p->resolver != NULL)
         pr_resolver_close(p->resolver, NULL, NULL);
-    uv_close((uv_handle_t *)&p->timer, free_data);
+    uv_close((uv_handle_t *)&p->timer, NULL);
+    uv_close((uv_handle_t *)&p->end_of_run, NULL);
+    (void)uv_run(&p->loop, UV_RUN_DEFAULT);
+    (void)uv_loop_close(&p->loop);
+    pr_free(p);
 }

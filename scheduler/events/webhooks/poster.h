@@ -1,12 +1,12 @@
-/* poster.h - makes many requests at a time to tenants' webhooks, and connects only where guard.h allows.
+/* poster.h - makes requests to webhooks, many at a time.
  *
- * Names go to our resolver: libcurl's takes a thread for each, and waits for it when a request is cancelled.
+ * For a tenant's webhook it connects only where guard.h allows, and names go to our resolver: libcurl's takes a thread
+ * for each, and waits for it when a request is cancelled. The operator's consumers are trusted, and use the system's
+ * resolver and the proxy. The two kinds must not share a poster, because they would share its connections.
  *
- * Owns: resolver, connections, posts. Thread: that of the loop. Callbacks never come from inside a call. */
+ * Owns: an event loop, resolver, connections, posts. Thread: one at a time. */
 #ifndef PR_SCHEDULER_EVENTS_WEBHOOKS_POSTER_H
 #define PR_SCHEDULER_EVENTS_WEBHOOKS_POSTER_H
-
-#include <uv.h>
 
 #include "scheduler/events/webhook_request.h"
 
@@ -16,13 +16,15 @@ struct post;
 /* rc and failure as in outlet_ops.send. The post is gone. */
 typedef void (*poster_fn)(void *data, void *of_post, int rc, const struct outlet_failure *failure);
 
-struct poster *sched_poster_new(uv_loop_t *loop, poster_fn on_end, void *data);
-/* When no post is left. The loop must run on until its handles are closed. */
+/* NULL: out of file descriptors. */
+struct poster *sched_poster_new(poster_fn on_end, void *data);
+/* When no post is left. NULL is a no-op. */
 void sched_poster_free(struct poster *p);
 
 struct post_wish {
-    struct pr_config *config;
-    unsigned connections; /* that may stay open */
+    const struct pr_conf_consumer *consumer; /* NULL: it is a tenant's webhook */
+    struct pr_config *config;                /* only for a tenant's */
+    unsigned connections;                    /* that may stay open */
     struct pr_slice url;
     struct webhook_request request;
     void *data;
@@ -30,5 +32,7 @@ struct post_wish {
 /* Copies what it needs. NULL: it has failed already. */
 struct post *sched_poster_send(struct poster *p, const struct post_wish *wish, struct pr_buf *reterr_why);
 void sched_poster_cancel(struct post *post);
+/* Works on the posts for that time, or until one has ended. Only this calls on_end. */
+void sched_poster_run(struct poster *p, uint64_t timeout_ms);
 
 #endif

@@ -1,14 +1,10 @@
-/* webhooks.c - the thread and its loop, which join the core, the shards and the poster. */
+/* webhooks.c - the follower that joins the core, the shards and the poster. */
 #include "scheduler/events/webhooks/webhooks.h"
 
-#include <unistd.h>
-
 #include "common/base/bits.h"
-#include "common/delivery/replies/replies.h"
 #include "common/net/descriptors.h"
-#include "common/net/tls_thread.h"
 #include "common/sys/clock.h"
-#include "common/sys/thread.h"
+#include "scheduler/events/follower.h"
 #include "scheduler/events/webhooks/led_shards.h"
 #include "scheduler/events/webhooks/poster.h"
 #include "scheduler/events/webhooks/webhook_metrics.h"
@@ -25,18 +21,10 @@ enum {
 
 struct webhooks {
     struct event_node node;
-    struct pr_config *given; /* the main loop's: what the thread was told last */
-    struct pr_config *_Atomic next_config;
-    _Atomic bool running;
+    struct follower follower;
     bool said_no_thread;
-    pthread_t thread;
-    uv_loop_t loop;
-    uv_async_t stop;
 
     pthread_mutex_t lock; /* the thread holds it while it uses the rest */
-    uv_timer_t timer;
-    struct pr_config *config;
-    struct pr_replies *rules;
     unsigned connections;
     struct fanout *core;
     struct poster *poster;
@@ -45,8 +33,6 @@ struct webhooks {
     pr_mono next_look, next_log;
     struct fanout_counts logged;
 };
-
-static void on_turn(uv_timer_t *timer);
 
 /* ---- requests ---- */
 
@@ -70,7 +56,7 @@ static struct post *send_request(struct webhooks *w, struct fanout_request *r, s
                !unseal(w, &o, &o.as_webhook.previous_secret, &arena, &previous)) {
         pr_buf_str(why, "the scheduler cannot decrypt the webhook's secret");
     } else {
-        const struct post_wish wish = {.config = w->config,
+        const struct post_wish wish = {.config = w->follower.config,
                                        .connections = w->connections,
                                        .url = o.as_webhook.url,
                                        .request = {r->webhook, secret.ptr, previous.ptr, NULL, &r->batch},
@@ -98,12 +84,6 @@ static bool start_requests(struct webhooks *w)
     return true;
 }
 
-static void turn_soon(struct webhooks *w)
-{
-    if (uv_timer_get_due_in(&w->timer) > 1)
-        (void)uv_timer_start(&w->timer, on_turn, 1, 0);
-}
-
 static void on_request_end(void *data, void *request, int rc, const struct outlet_failure *failure)
 {
     struct webhooks *w = data;
@@ -111,7 +91,6 @@ static void on_request_end(void *data, void *request, int rc, const struct outle
     sched_fanout_time(w->core, pr_clock_now());
     sched_fanout_ended(w->core, request, rc, failure);
     pthread_mutex_unlock(&w->lock);
-    turn_soon(w);
 }
 
 /* ---- a turn ---- */
@@ -134,15 +113,10 @@ static void cancel(void *data, struct fanout_request *r)
 
 static void configure(struct webhooks *w)
 {
-    struct pr_config *config = atomic_exchange(&w->next_config, NULL);
-    if (config == NULL)
-        return;
-    const struct pr_conf_webhooks *c = &config->customers.webhooks;
+    const struct pr_conf_webhooks *c = &w->follower.config->customers.webhooks;
     uint64_t files = pr_descriptors_limit() / 8; /* a request may try two addresses at once */
-    pr_replies_free(w->rules);
-    pr_config_unref(w->config);
-    w->led.config = w->config = config;
-    w->led.rules = w->rules = pr_replies_new(config, NULL, NULL);
+    w->led.config = w->follower.config;
+    w->led.rules = w->follower.rules;
     w->connections = (unsigned)PR_MAX(PR_MIN(files, (uint64_t)c->connections), (uint64_t)CONNECTIONS_MIN);
     sched_fanout_limit(w->core, (struct fanout_limits){w->connections, MEMORY_BYTES, c->retry_max_ms});
 }
@@ -166,7 +140,6 @@ static void log_losses(struct webhooks *w, pr_mono now)
 static bool work_on_shards(struct webhooks *w, bool look)
 {
     bool more = false;
-    unsigned ticket = sched_replicas_enter(w->node.shards);
     sched_led_shards_check(&w->led);
     if (look)
         sched_webhook_news_follow(&w->news, w->node.customers, w->core);
@@ -174,13 +147,12 @@ static bool work_on_shards(struct webhooks *w, bool look)
         more = sched_led_shards_work(&w->led, look);
     else
         sched_led_shards_resign(&w->led);
-    sched_replicas_leave(w->node.shards, ticket);
     return more;
 }
 
-static void on_turn(uv_timer_t *timer)
+static uint64_t read_events(void *data)
 {
-    struct webhooks *w = timer->data;
+    struct webhooks *w = data;
     struct pr_now now = pr_clock_now();
     bool look = now.mono.ms >= w->next_look.ms;
     pthread_mutex_lock(&w->lock);
@@ -193,61 +165,30 @@ static void on_turn(uv_timer_t *timer)
     more = start_requests(w) || more;
     log_losses(w, now.mono);
     pthread_mutex_unlock(&w->lock);
-    uv_update_time(&w->loop);
-    (void)uv_timer_start(timer, on_turn, 1 + (more ? 0 : pr_mono_since(w->next_look, pr_clock_now().mono)), 0);
+    return more ? 0 : pr_mono_since(w->next_look, pr_clock_now().mono);
 }
 
-/* ---- the thread ---- */
-
-static void on_stop(uv_async_t *stop)
+static uint64_t run_requests(void *data, uint64_t pause_ms)
 {
-    struct webhooks *w = stop->data;
-    sched_led_shards_resign(&w->led);
-    sched_fanout_free(w->core);
-    sched_poster_free(w->poster);
-    uv_close((uv_handle_t *)&w->timer, NULL);
-    uv_close((uv_handle_t *)&w->stop, NULL);
-}
-
-static void *run(void *data)
-{
-    struct webhooks *w = data;
-    (void)pthread_setname_np(pthread_self(), "webhooks");
-    pr_thread_lower_priority();
-    (void)uv_run(&w->loop, UV_RUN_DEFAULT);
-    pr_tls_thread_end();
-    return NULL;
-}
-
-static bool start(struct webhooks *w)
-{
-    static const struct fanout_ops ops = {read_log, number_at, cancel};
-    if (uv_loop_init(&w->loop) != 0)
-        return false;
-    if (uv_async_init(&w->loop, &w->stop, on_stop) != 0) {
-        (void)uv_loop_close(&w->loop);
-        return false;
-    }
-    (void)uv_timer_init(&w->loop, &w->timer);
-    w->stop.data = w->timer.data = w;
-    w->led.core = w->core = sched_fanout_new(&ops, w, pr_random_seed(), pr_clock_now());
-    w->poster = sched_poster_new(&w->loop, on_request_end, w);
-    (void)uv_timer_start(&w->timer, on_turn, 0, 0);
-    if (pr_thread_start(&w->thread, NULL, run, w) == 0)
-        return true;
-    on_stop(&w->stop);
-    (void)uv_run(&w->loop, UV_RUN_DEFAULT);
-    (void)uv_loop_close(&w->loop);
-    return false;
+    sched_poster_run(((struct webhooks *)data)->poster, 1 + pause_ms);
+    return 0;
 }
 
 /* ---- other threads ---- */
 
 struct webhooks *sched_webhooks_new(struct event_node node)
 {
+    static const struct fanout_ops core_ops = {read_log, number_at, cancel};
+    static const struct follower_ops ops = {.thread_name = "webhooks",
+                                            .low_priority = true,
+                                            .needs_rules = true,
+                                            .read = read_events,
+                                            .send = run_requests};
     struct webhooks *w = pr_new(struct webhooks);
     w->node = node;
     w->led.node = &w->node;
+    w->led.core = w->core = sched_fanout_new(&core_ops, w, pr_random_seed(), pr_clock_now());
+    sched_follower_init(&w->follower, &ops, w, node.shards);
     pthread_mutex_init(&w->lock, NULL);
     return w;
 }
@@ -255,34 +196,26 @@ struct webhooks *sched_webhooks_new(struct event_node node)
 void sched_webhooks_tend(struct webhooks *w, struct pr_config *config)
 {
     struct cust_totals totals;
-    if (w == NULL ||
-        (!w->running && (sched_customers_totals(w->node.customers, &totals) != 0 || totals.count[CUST_WEBHOOK] == 0)))
+    if (w == NULL || (!w->follower.running &&
+                      (sched_customers_totals(w->node.customers, &totals) != 0 || totals.count[CUST_WEBHOOK] == 0)))
         return;
-    if (config != w->given) {
-        pr_config_unref(w->given);
-        w->given = pr_config_ref(config);
-        pr_config_unref(atomic_exchange(&w->next_config, pr_config_ref(config)));
-    }
-    w->running = w->running || start(w);
-    if (!w->running && !w->said_no_thread)
+    if (w->poster == NULL)
+        w->poster = sched_poster_new(on_request_end, w);
+    bool running = w->poster != NULL && sched_follower_tend(&w->follower, config, true);
+    if (!running && !w->said_no_thread)
         pr_error(w->node.log, "webhooks_wait", PR_S("error", "no thread can be started"),
                  PR_S("hint", "raise the limits on tasks and open files"));
-    w->said_no_thread = !w->running;
+    w->said_no_thread = !running;
 }
 
 void sched_webhooks_stop(struct webhooks *w)
 {
     if (w == NULL)
         return;
-    if (w->running) {
-        (void)uv_async_send(&w->stop);
-        pthread_join(w->thread, NULL);
-        (void)uv_loop_close(&w->loop);
-    }
-    pr_replies_free(w->rules);
-    pr_config_unref(w->config);
-    pr_config_unref(w->next_config);
-    pr_config_unref(w->given);
+    sched_follower_fini(&w->follower);
+    sched_led_shards_resign(&w->led);
+    sched_fanout_free(w->core);
+    sched_poster_free(w->poster);
     pthread_mutex_destroy(&w->lock);
     pr_free(w);
 }
@@ -293,7 +226,7 @@ void sched_webhooks_status(struct webhooks *w, const struct cust_object *webhook
     const struct pr_bits asked = *shards;
     *shards = (struct pr_bits){0};
     *ret = (struct fanout_status){0};
-    if (w == NULL || !w->running)
+    if (w == NULL || !w->follower.running)
         return;
     pthread_mutex_lock(&w->lock);
     for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++)
@@ -305,7 +238,7 @@ void sched_webhooks_status(struct webhooks *w, const struct cust_object *webhook
 
 void sched_webhooks_metrics(struct webhooks *w, enum pr_metrics_format format, struct pr_buf *out)
 {
-    if (w == NULL || !w->running)
+    if (w == NULL || !w->follower.running)
         return;
     pthread_mutex_lock(&w->lock);
     const struct fanout_counts counts = *sched_fanout_counts(w->core);
