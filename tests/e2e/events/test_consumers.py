@@ -449,6 +449,21 @@ def test_a_gap_is_logged_counted_and_shown(feed):
 
 # ---- settings
 
+def test_webhook_uses_the_proxy_and_keeps_its_connection(box, monkeypatch):
+    connections = set()
+    feed, hook, proxy = Feed(box), Webhook(), Webhook(lambda post: connections.add(threading.current_thread()) or 200)
+    monkeypatch.setenv("POSTRIDER_HTTP_PROXY", proxy.url.removesuffix("/events"))
+    for name in ("no_proxy", "NO_PROXY"):
+        monkeypatch.delenv(name, raising=False)
+    box.start(config=CONFIG)
+    feed.configure({**feed.webhook(hook), "batch": {"events": 1, "wait": "20ms"}})
+    feed.send(2)
+    wait_until(lambda: len(proxy.events()) == 4)
+    hook.close()
+    proxy.close()
+    assert {p.path for p in proxy.posts} == {hook.url} and len(connections) == 1 and not hook.posts
+
+
 def test_a_secret_that_is_missing_stops_only_its_consumer(box):
     hook = {"name": "hook", "type": "webhook", "webhook": {"url": "http://127.0.0.1:1/", "secret": f"file:{box.dir}/missing"}}
     box.start(config={"events": {"consumers": [hook, {"name": "all", "type": "file"}]}})
