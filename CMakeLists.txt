@@ -28,6 +28,7 @@ add_subdirectory(proto)
 # layers above its own line, so there is no cycle.
 pr_layer(base common/base)
 pr_layer(sys common/sys base)
+pr_layer(json common/json base dep_jansson)
 pr_layer(mail common/mail base dep_idn2)
 pr_layer(mime common/mail/mime base mail)
 pr_layer(feedback common/delivery/feedback base mail mime dep_openssl)
@@ -94,7 +95,8 @@ pr_layer(scheduler_reputation scheduler/reputation base sys mail conf net queue 
          scheduler_events scheduler_reputation_core)
 pr_layer(scheduler_domains scheduler/domains base customers domain sys mail conf dns net sender scheduler_state scheduler_shard dep_uv)
 pr_layer(scheduler_bus scheduler/bus base sys conf net bus daemon wire scheduler_gate scheduler_state scheduler_shard)
-pr_layer(scheduler_api scheduler/api base event_index scheduler_reputation scheduler_domains domain master customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_gate scheduler_core scheduler_state scheduler_member
+pr_layer(scheduler_merge scheduler/api/merge base json dep_jansson)
+pr_layer(scheduler_api scheduler/api base json scheduler_merge event_index scheduler_reputation scheduler_domains domain master customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_gate scheduler_core scheduler_state scheduler_member
          pack scheduler_shard scheduler_events scheduler_stats_core scheduler_stats scheduler_bus auth dep_jansson)
 pr_layer(scheduler_node scheduler/node base scheduler_reputation master queue http scheduler_domains customers sys bus join conf client net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
          scheduler_stats scheduler_bus scheduler_api dep_curl dep_jansson)
@@ -106,10 +108,10 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64)$")
 endif()
 set(page ${CMAKE_SOURCE_DIR}/scheduler/dashboard)
 file(GLOB scripts CONFIGURE_DEPENDS ${page}/*.js)
-pr_embed(pr_scheduler_api sched_page ${page}/index.html ${page}/app.css ${page}/icon.svg ${page}/openapi.json ${scripts})
+pr_embed(pr_scheduler_api sched_page ${page}/index.html ${page}/app.css ${page}/icon.svg ${scripts})
 file(GLOB parts CONFIGURE_DEPENDS ${page}/deliverability/*.js ${page}/deliverability/*.css)
-pr_embed(pr_scheduler_api sched_deliverability ${parts})
-pr_embed(pr_scheduler_api sched_library ${POSTRIDER_CHART_JS})
+pr_embed(pr_scheduler_api sched_deliverability ${parts} ${POSTRIDER_CHART_JS})
+pr_embed(pr_scheduler_api sched_api ${CMAKE_SOURCE_DIR}/scheduler/api/operations/schemas.json)
 
 foreach(source ingress/shell/metrics.c scheduler/state/metrics.c deliverer/shell/metrics.c)
     pr_names_commit(${CMAKE_SOURCE_DIR}/${source})

@@ -1,17 +1,18 @@
-# pr_embed(TARGET PREFIX FILES...): compiles files into a target, each as `const struct pr_embedded PREFIX_name_ext`. Run with
-# -DOUT=... it writes the C file itself.
+# pr_embed(TARGET PREFIX FILES...): compiles files into a target, each as `const struct pr_embedded PREFIX_name_ext`, and all in
+# PREFIX_files, which NULL ends. Run with -DOUT=... it writes the C file itself.
 if(CMAKE_SCRIPT_MODE_FILE)
     set(text "/* Made by cmake/embed.cmake. */\n#include \"common/base/embedded.h\"\n")
     separate_arguments(FILES)
     foreach(file ${FILES})
-        get_filename_component(name ${file} NAME)
-        string(REGEX REPLACE "[^a-z]" "_" name "${PREFIX}_${name}")
+        get_filename_component(base ${file} NAME)
+        string(REGEX REPLACE "[^a-z]" "_" name "${PREFIX}_${base}")
         file(READ ${file} hex HEX)
         string(REGEX REPLACE "([0-9a-f][0-9a-f])" "0x\\1," hex "${hex}")
         string(APPEND text "static const unsigned char ${name}_bytes[] = {${hex}};\n"
-               "const struct pr_embedded ${name} = {${name}_bytes, sizeof ${name}_bytes};\n")
+               "const struct pr_embedded ${name} = {${name}_bytes, sizeof ${name}_bytes, \"${base}\"};\n")
+        string(APPEND all "&${name}, ")
     endforeach()
-    file(WRITE ${OUT} "${text}")
+    file(WRITE ${OUT} "${text}const struct pr_embedded *const ${PREFIX}_files[] = {${all}NULL};\n")
     return()
 endif()
 

@@ -7,6 +7,7 @@
 struct pr_embedded {
     const unsigned char *bytes;
     size_t len;
+    const char *name; /* without folders */
 };
 
 #endif

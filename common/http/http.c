@@ -29,6 +29,7 @@ struct pr_http_request {
     struct MHD_Connection *connection;
     struct pr_slice method;
     struct pr_buf target, raw_path, path, tail, body, scope;
+    const char *query_key, *query_value; /* see pr_http_override_query */
     struct pr_http_reader reader;
     size_t seen; /* octets of the body received so far */
     size_t held; /* octets reserved by take_memory */
@@ -83,10 +84,19 @@ struct pr_slice pr_http_scope(const struct pr_http_request *r)
 
 void *pr_http_reader_data(const struct pr_http_request *r) { return r->reader.data; }
 
+void pr_http_override_query(const struct pr_http_request *r, const char *key, const char *value)
+{
+    struct pr_http_request *ours = (struct pr_http_request *)(uintptr_t)r;
+    ours->query_key = key;
+    ours->query_value = value;
+}
+
 const char *pr_http_query(const struct pr_http_request *r, const char *key)
 {
     const char *value = NULL;
     size_t size;
+    if (r->query_key != NULL && strcmp(key, r->query_key) == 0)
+        return r->query_value;
     if (MHD_lookup_connection_value_n(r->connection, MHD_GET_ARGUMENT_KIND, key, strlen(key), &value, &size) != MHD_YES)
         return NULL;
     return value == NULL ? "" : value; /* `?key` without a value */

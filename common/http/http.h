@@ -28,6 +28,8 @@ struct pr_slice pr_http_tail(const struct pr_http_request *r);  /* what `*` of t
 struct pr_slice pr_http_target(const struct pr_http_request *r); /* path and query as written */
 struct pr_slice pr_http_body(const struct pr_http_request *r);
 const char *pr_http_query(const struct pr_http_request *r, const char *key); /* decoded; "" for a key without value */
+/* From now on pr_http_query returns this value for this one key; NULL ends that. Both are borrowed. */
+void pr_http_override_query(const struct pr_http_request *r, const char *key, const char *value);
 /* Calls `each` for all parameters of the query in order, decoded; a name may occur more than once. */
 typedef void (*pr_http_param_fn)(void *data, const char *name, const char *value);
 void pr_http_params(const struct pr_http_request *r, pr_http_param_fn each, void *data);

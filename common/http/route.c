@@ -70,7 +70,7 @@ void pr_http_route_methods(const struct pr_http_route *routes, size_t n, struct 
 {
     struct pr_slice tail;
     for (size_t i = 0; i < n; i++) {
-        if (!route_path_matches(&routes[i], raw, &tail))
+        if (!route_path_matches(&routes[i], raw, &tail) || strstr(pr_buf_cstr(out), routes[i].method) != NULL)
             continue;
         if (out->len > 0)
             pr_buf_str(out, ", ");

@@ -1,4 +1,4 @@
-/* Collects the state of this node's queue for metrics, status and flow. The routes are in api_routes.c. */
+/* Collects the state of this node's queue for metrics, status and flow. The routes are in operations/table.inc. */
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/api/api.h"
 

@@ -9,17 +9,8 @@
 
 enum { API_TIMEOUT_MS = 30000, API_LANES_MAX = 4096 /* as many as the bus takes */ };
 
-/* Rights, in rising order; each route has one (api_routes.c). */
+/* Rights, in rising order; each route has one (operations/table.inc). */
 enum api_role { API_OPEN, API_VIEWER, API_OPERATOR, API_ADMIN };
-/* May a tenant's credential use the route? Then the handler must keep to sched_api_tenant. */
-enum api_tenants { API_NO_TENANT, API_OWN_TENANT };
-struct api_right {
-    enum api_role role;
-    enum api_tenants tenants;
-    bool content;      /* the route shows the content of messages */
-    const char *words; /* that the query may have, with blanks between them, besides `node`; NULL: any */
-};
-extern const struct api_right sched_api_rights[]; /* in the order of the routes */
 
 /* api_guard.c */
 /* With the cluster's token: "ROLE CONTENT" of the caller that another node has checked, as two digits. */
@@ -54,12 +45,10 @@ bool sched_api_guard(void *data, const struct pr_http_request *req, const struct
 /* Does the route wait for a shard, a disk or another node? Routes open to everybody do not, so probes are answered even
  * while other requests wait. */
 bool sched_api_waits(const struct pr_http_route *route);
-/* api_routes.c: does the route show or change the queue? */
-bool sched_api_is_of_queue(const struct pr_http_route *route);
 /* The last step of the guard. False after an error reply. */
 bool sched_api_begin(struct node *n, const struct pr_http_route *route, struct pr_http_response *out);
 /* Adds a header with the shards that the answer covers. Clients that ask all nodes can see from it whether a shard is
- * missing. */
+ * missing. A partial answer also gets missing_shards. */
 void sched_api_finish(void *data, const struct pr_http_route *route, struct pr_http_response *out);
 /* Writes an operator's action to the audit log, whether it was done or refused. */
 void sched_api_audit(struct node *n, const struct pr_http_request *req, const char *act, struct pr_slice target,
@@ -110,6 +99,8 @@ void sched_api_flow(void *data, const struct pr_http_request *req, struct pr_htt
 void sched_api_actions(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_flush(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_config(void *data, const struct pr_http_request *req, struct pr_http_response *out);
+void sched_api_config_schema(void *data, const struct pr_http_request *req, struct pr_http_response *out);
+void sched_api_audit_list(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_config_reload(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_tls_reports(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_tls_reports_send(void *data, const struct pr_http_request *req, struct pr_http_response *out);
@@ -198,6 +189,8 @@ struct api_cursor {
     uint64_t msg_id;
     bool end;
 };
+/* PR_EPARSE, also for NULL and "". */
+PR_MUST_USE int sched_api_cursor_parse(const char *text, struct api_cursor *ret);
 typedef bool (*api_row_fn)(void *data, const struct api_row *row);
 PR_MUST_USE int sched_api_scan(struct node *n, struct api_cursor *cursor, const struct api_filter *f, uint32_t scan_max,
                                api_row_fn fn, void *data);

@@ -3,6 +3,7 @@
 #include <jansson.h>
 
 #include "common/base/json.h"
+#include "common/conf/load.h"
 #include "common/conf/running.h"
 #include "scheduler/api/api.h"
 
@@ -38,4 +39,11 @@ void sched_api_config_reload(void *data, const struct pr_http_request *req, stru
     sched_api_audit(n, req, "reload", PR_SLICE_LIT("configuration"), pr_slice_str(sched_api_text(body, "reason")),
                     out->status);
     json_decref(body);
+}
+
+void sched_api_config_schema(void *data, const struct pr_http_request *req, struct pr_http_response *out)
+{
+    (void)data;
+    (void)req;
+    pr_conf_json_schema(&out->body);
 }

@@ -10,15 +10,14 @@
  *
  * ?node=NAME forwards the request to another node of the cluster after the same checks, because a page may contact one
  * address only; node=* asks all. */
-#include <stdio.h>
-
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/base/scan.h"
 #include "common/conf/parse/lost.h"
 #include "common/customers/credential.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/gather.h"
+#include "scheduler/api/operations/survey.h"
 #include "scheduler/api/tenant_access.h"
 
 enum { REFUSALS_EVERY_MS = 1000 };
@@ -213,7 +212,7 @@ static bool refuse_browser(const struct pr_http_request *req, const struct sched
     return true;
 }
 
-static bool refuse_caller(const struct sched_api_caller *c, const struct api_right *right, struct pr_http_response *out)
+static bool refuse_caller(const struct sched_api_caller *c, const struct api_operation *right, struct pr_http_response *out)
 {
     static const char *const names[] = {"", "viewer", "operator", "admin"};
     static const struct pr_http_header_line challenge[] = {{"WWW-Authenticate", "Bearer"}, {NULL, NULL}};
@@ -237,7 +236,7 @@ static bool refuse_caller(const struct sched_api_caller *c, const struct api_rig
 }
 
 /* A token that the configuration lacks may be a tenant's credential; then the caller becomes that tenant. True after an error reply. */
-static bool refuse_credential(struct node *n, const struct pr_http_request *req, const struct api_right *right, struct sched_api_caller *c,
+static bool refuse_credential(struct node *n, const struct pr_http_request *req, const struct api_operation *right, struct sched_api_caller *c,
                               struct pr_http_response *out)
 {
     struct pr_buf tenant = {0};
@@ -255,7 +254,7 @@ static bool refuse_credential(struct node *n, const struct pr_http_request *req,
         pr_http_error(out, 503, "behind", "this node cannot check credentials now: try again, or ask another node");
     else if (verdict == TENANT_SENDS_ONLY)
         pr_http_error(out, 403, "sends_only", "this credential may only send mail: it lacks may_manage");
-    else if (right->tenants != API_OWN_TENANT)
+    else if (!right->tenants)
         pr_http_error(out, 403, "operators_only", "a tenant's credential does not open this: it is for operators");
     else
         return sched_tenant_refuse_other(req, pr_slice_str(pr_http_query(req, "tenant")), out);
@@ -283,7 +282,7 @@ void sched_api_caller_fini(struct sched_api_caller *c) { pr_buf_fini(&c->who); }
 static bool refuse_early(struct node *n, const struct pr_http_route *route, struct pr_http_response *out)
 {
     bool waits_for_place = n->join != NULL && !n->placed && !n->placed_before;
-    if (n->replicas.end > 0 || waits_for_place || !sched_api_is_of_queue(route))
+    if (n->replicas.end > 0 || waits_for_place || sched_operation_of(route)->early)
         return false;
     pr_http_error(out, 503, "starting", "the scheduler is still reading its log: /startupz says how far it is");
     return true;
@@ -297,36 +296,6 @@ static struct pr_bits shards_held(struct node *n)
         if (sched_api_holds(n, i))
             pr_bits_add(&held, i);
     return held;
-}
-
-struct query_check {
-    const char *known;
-    char unknown[64]; /* the first word that is not known; empty: none */
-};
-
-static void check_word(void *data, const char *name, const char *value)
-{
-    struct query_check *q = data;
-    struct pr_slice rest = pr_slice_str(q->known);
-    bool known = strcmp(name, "node") == 0;
-    (void)value;
-    while (rest.len > 0 && !known)
-        known = pr_slice_eq_str(pr_slice_cut(rest, ' ', &rest), name);
-    if (!known && q->unknown[0] == '\0')
-        (void)snprintf(q->unknown, sizeof q->unknown, "%s", name[0] == '\0' ? " " : name);
-}
-
-/* A misspelt filter would list everything. */
-static bool refuse_query(const struct pr_http_request *req, const struct api_right *right, struct pr_http_response *out)
-{
-    struct query_check q = {.known = right->words};
-    if (right->words != NULL)
-        pr_http_params(req, check_word, &q);
-    if (q.unknown[0] == '\0')
-        return false;
-    pr_http_error(out, 400, "unknown_parameter", "\"%s\" is not known here; known are: %s%snode", q.unknown, q.known,
-                  q.known[0] == '\0' ? "" : " ");
-    return true;
 }
 
 static bool refuse_misdirected(const struct node *n, const struct pr_http_request *req, struct pr_http_response *out)
@@ -344,11 +313,19 @@ bool sched_api_begin(struct node *n, const struct pr_http_route *route, struct p
     return !refuse_early(n, route, out);
 }
 
+static bool is_for_handler(struct node *n, const struct pr_http_request *req, const struct pr_http_route *route, struct pr_http_response *out)
+{
+    if (!sched_operation_is_v2(route) || sched_operation_of(route)->scope < API_OWNER)
+        return sched_api_begin(n, route, out);
+    sched_survey_answer(n, req, route, out);
+    return false;
+}
+
 bool sched_api_guard(void *data, const struct pr_http_request *req, const struct pr_http_route *route,
                      struct pr_http_response *out)
 {
     struct node *n = data;
-    const struct api_right *right = &sched_api_rights[route - sched_node_routes];
+    const struct api_operation *right = sched_operation_of(route);
     struct sched_api_caller c;
     if (right->role == API_OPEN)
         return true;
@@ -362,13 +339,15 @@ bool sched_api_guard(void *data, const struct pr_http_request *req, const struct
         return false;
     /* A forwarded request may still have the word in another spelling, and "*" would then multiply without end. */
     if (node == NULL || strcmp(node, n->node_id) == 0 || pr_http_header(req, PR_HTTP_FOR_NODE) != NULL)
-        return !refuse_query(req, right, out) && sched_api_begin(n, route, out);
+        return !sched_operation_refuse_query(req, route, out) && is_for_handler(n, req, route, out);
     if (strcmp(node, "*") != 0)
-        sched_forward_to_node(n, node, req, out);
+        sched_forward_answer(n, &(struct forward_wish){.node = pr_slice_str(node), .same_version = true}, req, out);
+    else if (sched_operation_is_v2(route))
+        pr_http_error(out, 400, "bad_query", "version 2 answers for the whole cluster: omit node=*");
     else if (right->content || route->handler == sched_api_event_stream)
         pr_http_error(out, 400, "bad_query", "this cannot be asked of all nodes at once: name one");
-    else if (!refuse_query(req, right, out))
-        sched_gather_all(n, req, route, out);
+    else if (!sched_operation_refuse_query(req, route, out))
+        sched_survey_unmerged(n, req, route, out);
     return false;
 }
 
@@ -376,16 +355,24 @@ bool sched_api_guard(void *data, const struct pr_http_request *req, const struct
 void sched_api_finish(void *data, const struct pr_http_route *route, struct pr_http_response *out)
 {
     struct node *n = data;
-    if (!sched_api_is_of_queue(route) || sched_api_rights[route - sched_node_routes].role == API_OPEN || out->mark != NULL)
+    const struct api_operation *op = sched_operation_of(route);
+    if ((op->early && op->scope != API_SHARDS) || op->role == API_OPEN || out->mark != NULL)
         return;
     struct pr_bits held = shards_held(n);
     pr_bits_keep(&held, &out->kept);
     sched_gather_say_covered(&held, n->replicas.end, out);
+    struct pr_bits missing = sched_gather_uncovered(&held, n->replicas.end);
+    if (op->scope != API_SHARDS || op->complete || out->status != 200 || pr_bits_empty(&missing) ||
+        !pr_slice_starts(pr_buf_slice(&out->body), PR_SLICE_LIT("{")))
+        return;
+    out->body.len = pr_slice_rfind(pr_buf_slice(&out->body), '}');
+    sched_gather_write_shards("missing_shards", &missing, &out->body);
+    pr_json(&out->body, J_CLOSE_OBJECT, J_END_LINE);
 }
 
 bool sched_api_waits(const struct pr_http_route *route)
 {
-    return sched_api_rights[route - sched_node_routes].role != API_OPEN;
+    return sched_operation_of(route)->role != API_OPEN;
 }
 
 void sched_api_audit(struct node *n, const struct pr_http_request *req, const char *act, struct pr_slice target,
@@ -395,4 +382,11 @@ void sched_api_audit(struct node *n, const struct pr_http_request *req, const ch
     sched_api_caller(n, req, &c);
     sched_audit_add(n->audit, pr_buf_slice(&c.who), act, target, reason, status);
     sched_api_caller_fini(&c);
+}
+
+void sched_api_audit_list(void *data, const struct pr_http_request *req, struct pr_http_response *out)
+{
+    struct node *n = data;
+    (void)req;
+    sched_audit_write(n->audit, &out->body);
 }

@@ -124,8 +124,7 @@ static int number(const char *text, uint64_t def, uint64_t max, uint64_t *ret)
 static int read_query(const struct pr_http_request *req, struct api_filter *f, struct api_cursor *at, uint64_t *ret_limit)
 {
     const char *state = pr_http_query(req, "state"), *cursor = pr_http_query(req, "cursor");
-    uint64_t older_s = 0, shard = 0;
-    struct pr_slice rest;
+    uint64_t older_s = 0;
     *f = (struct api_filter){
         .domain = pr_slice_str(pr_http_query(req, "domain")),
         .destination = pr_slice_str(pr_http_query(req, "destination")),
@@ -140,13 +139,14 @@ static int read_query(const struct pr_http_request *req, struct api_filter *f, s
         (state != NULL && sched_api_state_parse(state, &f->state) != 0))
         return PR_EPARSE;
     f->older_than_ms = older_s * 1000;
-    if (cursor == NULL || cursor[0] == '\0')
-        return 0;
-    struct pr_slice first = pr_slice_cut(pr_slice_str(cursor), '.', &rest);
-    if (pr_parse_u64(first, WIRE_SHARDS_MAX - 1, &shard) != 0 || pr_parse_hex64(rest, &at->msg_id) != 0)
-        return PR_EPARSE;
-    at->shard = (uint32_t)shard;
-    return 0;
+    return cursor == NULL || cursor[0] == '\0' ? 0 : sched_api_cursor_parse(cursor, at);
+}
+
+int sched_api_cursor_parse(const char *text, struct api_cursor *ret)
+{
+    struct pr_slice id, shard = pr_slice_cut(pr_slice_str(text), '.', &id);
+    *ret = (struct api_cursor){0};
+    return pr_parse_u32(shard, WIRE_SHARDS_MAX - 1, &ret->shard) != 0 || pr_parse_hex64(id, &ret->msg_id) != 0 ? PR_EPARSE : 0;
 }
 
 static uint64_t total_messages(struct node *n)

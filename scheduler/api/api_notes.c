@@ -10,6 +10,7 @@ enum { LIMIT = 100, LIMIT_MAX = 10000 };
 
 struct listing {
     struct pr_buf *out;
+    struct pr_slice after;
     uint32_t left;
     uint64_t now_ms;
 };
@@ -17,6 +18,8 @@ struct listing {
 static bool on_note(void *data, struct pr_slice key, struct pr_slice value, const struct pr_qread_note *n)
 {
     struct listing *l = data;
+    if (pr_slice_eq(key, l->after))
+        return true;
     pr_json(l->out, J_OBJECT(NULL, J_SLICE("key", key), J_SLICE("value", value), J_UINT("age_ms", l->now_ms - PR_MIN(n->written_ms, l->now_ms)),
                              J_UINT("left_ms", n->until_ms - l->now_ms)));
     return --l->left > 0;
@@ -30,14 +33,14 @@ void sched_api_notes(void *data, const struct pr_http_request *req, struct pr_ht
     int rc = 0;
     if (!sched_api_number(req, "limit", LIMIT_MAX, &limit, "invalid", out))
         return;
-    struct listing l = {.out = &out->body};
+    struct listing l = {.out = &out->body, .after = pr_slice_str(pr_http_query(req, "cursor"))};
     pr_json(&out->body, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("notes"));
     for (uint32_t s = 0; rc == 0 && s < n->replicas.end; s++) {
         if (!sched_api_holds(n, s))
             continue;
         l.left = limit; /* of each shard: the caller merges them */
         l.now_ms = sched_shard_stored_now_ms(n->replicas.of[s]);
-        rc = pr_qread_notes(sched_shard_stage(n->replicas.of[s]), pr_slice_str(prefix), PR_SLICE_LIT(""), l.now_ms, on_note, &l);
+        rc = pr_qread_notes(sched_shard_stage(n->replicas.of[s]), pr_slice_str(prefix), l.after, l.now_ms, on_note, &l);
     }
     pr_json(&out->body, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
     if (rc != 0)

@@ -437,9 +437,7 @@ static void pass_on(struct node *n, const struct pr_http_request *req, struct pr
     if (to == NULL || pr_http_header(req, "X-Postrider-By") != NULL) {
         sched_api_error_reply(out, PR_ENOTLEADER);
     } else {
-        char *name = pr_strndup(to->name.ptr, to->name.len);
-        sched_forward_to_node(n, name, req, out);
-        pr_free(name);
+        sched_forward_answer(n, &(struct forward_wish){.node = to->name}, req, out);
     }
     sched_cluster_map_unref(map);
 }

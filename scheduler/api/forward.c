@@ -1,9 +1,11 @@
 #include "common/base/alloc.h"
+#include "common/base/hex.h"
 #include "common/conf/member_admin.h"
 #include "common/http/workers.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/gather.h"
+#include "scheduler/api/operations/operation.h"
 
 #define PASSED_ON "X-Postrider-Passed-On"
 
@@ -22,15 +24,21 @@ static const char *static_type(struct pr_slice type)
     return "application/octet-stream";
 }
 
-/* Writes the target without its parameter `node`. */
-static void strip(struct pr_slice target, struct pr_buf *out)
+/* Writes the target without its parameter `node`, and as the wish says. */
+static void strip(struct pr_slice target, const struct forward_wish *w, struct pr_buf *out)
 {
-    struct pr_slice query, path = pr_slice_cut(target, '?', &query);
-    char before = '?';
-    pr_buf_add(out, path);
+    struct pr_slice query, value, path = pr_slice_cut(target, '?', &query);
+    bool as_v1 = !w->same_version && pr_slice_starts(path, PR_SLICE_LIT(API_V2));
+    char before = w->parameter == NULL ? '?' : '&';
+    pr_buf_str(out, as_v1 ? API_V1 : "");
+    pr_buf_add(out, pr_slice_from(path, as_v1 ? strlen(API_V2) : 0));
+    if (w->parameter != NULL) {
+        pr_buf_printf(out, "?%s=", w->parameter);
+        pr_percent_encode(pr_slice_str(w->value), out);
+    }
     while (query.len > 0) {
-        struct pr_slice one = pr_slice_cut(query, '&', &query);
-        if (one.len == 0 || pr_slice_starts(one, PR_SLICE_LIT("node=")))
+        struct pr_slice one = pr_slice_cut(query, '&', &query), name = pr_slice_cut(one, '=', &value);
+        if (one.len == 0 || pr_slice_eq_str(name, "node") || (w->parameter != NULL && pr_slice_eq_str(name, w->parameter)))
             continue;
         pr_buf_char(out, before);
         pr_buf_add(out, one);
@@ -53,7 +61,7 @@ static void call(struct forward *f, const struct pr_hostport *to, const struct p
 {
     struct pr_buf target = {0};
     bool same = w->method.len == 0;
-    strip(same ? pr_http_target(req) : w->target, &target);
+    strip(same ? pr_http_target(req) : w->target, w, &target);
     struct pr_http_call *c = &f->pending.call;
     *c = (struct pr_http_call){.to = {copy_of(f, to->unix_path), copy_of(f, to->host), to->port, true},
                                .method = same ? pr_http_method(req) : pr_arena_dup(&f->arena, w->method),
@@ -61,7 +69,7 @@ static void call(struct forward *f, const struct pr_hostport *to, const struct p
                                .headers = pr_arena_dup(&f->arena, pr_buf_slice(headers)),
                                .body = same ? pr_http_body(req) : pr_arena_dup(&f->arena, w->body),
                                .connect_ms = CONNECT_MS,
-                               .body_max = ANSWER_MAX,
+                               .body_max = PR_MAX(c->body_max, (size_t)ANSWER_MAX),
                                .tls = c->tls};
     uint64_t wait_ms;
     if (pr_parse_u64(pr_slice_str(pr_http_header(req, PR_HTTP_WAIT_MS)), UINT64_MAX, &wait_ms) != 0)
@@ -163,10 +171,10 @@ static void answer_with(struct forward *f, const struct pr_http_request *req, st
     sched_forward_fini(f);
 }
 
-void sched_forward_to_node(struct node *n, const char *name, const struct pr_http_request *req, struct pr_http_response *out)
+void sched_forward_answer(struct node *n, const struct forward_wish *w, const struct pr_http_request *req, struct pr_http_response *out)
 {
-    struct forward f = {0};
-    sched_forward_start(&f, n, req, &(struct forward_wish){.node = pr_slice_str(name)});
+    struct forward f = {.pending.call.body_max = HTTP_BODY_MAX}; /* it may be a whole message */
+    sched_forward_start(&f, n, req, w);
     answer_with(&f, req, out);
 }
 
@@ -174,13 +182,10 @@ void sched_forward_to_leader(struct node *n, uint32_t shard, const struct pr_htt
 {
     struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
     const struct wire_member *m = map == NULL ? NULL : sched_cluster_by_id(&map->c, sched_api_leader_of(n, shard));
-    if (m == NULL || pr_slice_eq_str(m->name, n->node_id) || pr_http_header(req, PASSED_ON) != NULL) {
+    if (m == NULL || pr_slice_eq_str(m->name, n->node_id) || pr_http_header(req, PASSED_ON) != NULL)
         sched_api_say_leader(n, shard, out);
-    } else {
-        struct forward f = {0};
-        sched_forward_start(&f, n, req, &(struct forward_wish){.node = m->name, .last = true});
-        answer_with(&f, req, out);
-    }
+    else
+        sched_forward_answer(n, &(struct forward_wish){.node = m->name, .last = true}, req, out);
     sched_cluster_map_unref(map);
 }
 

@@ -33,7 +33,14 @@ void sched_gather_write_shards(const char *key, const struct pr_bits *shards, st
     pr_json(b, J_CLOSE_ARRAY);
 }
 
-/* ---- shards ---- */
+struct pr_bits sched_gather_uncovered(const struct pr_bits *covered, uint32_t end)
+{
+    struct pr_bits missing = {0};
+    for (uint32_t i = 0; i < end; i++)
+        if (!pr_bits_has(covered, i))
+            pr_bits_add(&missing, i);
+    return missing;
+}
 
 struct gathering {
     struct node *node;
@@ -132,83 +139,4 @@ void sched_gather_fini(struct gathered *g)
     }
     pr_free(g->parts);
     *g = (struct gathered){0};
-}
-
-/* ---- all members ---- */
-
-static void answer_here(struct node *n, const struct pr_http_request *req, const struct pr_http_route *route,
-                        struct forward *f)
-{
-    struct pr_http_response r = {.status = 200};
-    struct http_answer *answer = &f->pending.answer;
-    if (sched_api_begin(n, route, &r)) {
-        route->handler(n, req, &r);
-        sched_api_finish(n, route, &r);
-    }
-    f->node = n->node_id;
-    f->reached = true;
-    *answer = (struct http_answer){.status = r.status, .body = r.body};
-    (void)snprintf(answer->type, sizeof answer->type, "%s",
-                   r.content_type == NULL ? "application/json" : r.content_type);
-    if (r.mark != NULL)
-        pr_http_answer_shards(pr_slice_str(r.mark_value), answer);
-}
-
-/* "Not found" and "not here" are answers too. */
-static bool is_answer(const struct http_answer *a)
-{
-    return a->status / 100 == 2 || a->status == 404 || a->status == 421;
-}
-
-static void write_answers(struct node *n, const struct forward *parts, size_t count, bool of_queue, struct pr_buf *b)
-{
-    struct pr_bits covered = sched_api_retired(n), missing = {0};
-    uint32_t end = of_queue ? n->replicas.end : 0;
-    pr_json(b, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("answers"));
-    for (size_t i = 0; i < count; i++) {
-        const struct http_answer *a = &parts[i].pending.answer;
-        struct pr_slice body = pr_buf_slice(&a->body);
-        bool is_json = body.len > 0 && pr_slice_starts(pr_slice_str(a->type), PR_SLICE_LIT("application/json"));
-        if (is_json && body.ptr[body.len - 1] == '\n')
-            body.len--;
-        pr_json(b, J_OBJECT(NULL, J_STR("node", parts[i].node), J_UINT("status", a->status),
-                            is_json ? J_RAW("body", body) : J_SLICE("body", body)));
-        if (is_answer(a))
-            pr_bits_add_all(&covered, &a->shards);
-        end = of_queue ? PR_MAX(end, a->n_shards) : 0;
-    }
-    pr_json(b, J_CLOSE_ARRAY, J_OPEN_ARRAY("missing_nodes"));
-    for (size_t i = 0; i < count; i++)
-        pr_json(b, J_IF(!parts[i].reached || !is_answer(&parts[i].pending.answer), J_STR(NULL, parts[i].node)));
-    pr_json(b, J_CLOSE_ARRAY);
-    for (uint32_t s = 0; s < end; s++)
-        if (!pr_bits_has(&covered, s))
-            pr_bits_add(&missing, s);
-    sched_gather_write_shards("missing_shards", &missing, b);
-    pr_json(b, J_CLOSE_OBJECT, J_END_LINE);
-}
-
-void sched_gather_all(struct node *n, const struct pr_http_request *req, const struct pr_http_route *route,
-                      struct pr_http_response *out)
-{
-    struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
-    size_t count = map == NULL ? 0 : map->c.n, self = count;
-    struct forward *parts = pr_calloc(count + 1, sizeof *parts);
-    for (size_t i = 0; i < count; i++) {
-        if (pr_slice_eq_str(map->c.members[i].name, n->node_id))
-            self = i;
-        else
-            sched_forward_start(&parts[i], n, req,
-                                &(struct forward_wish){.node = map->c.members[i].name, .last = true});
-    }
-    count += self == count;
-    answer_here(n, req, route, &parts[self]);
-    for (size_t i = 0; i < count; i++)
-        if (i != self)
-            sched_forward_wait(&parts[i], req);
-    write_answers(n, parts, count, sched_api_is_of_queue(route), &out->body);
-    for (size_t i = 0; i < count; i++)
-        sched_forward_fini(&parts[i]);
-    pr_free(parts);
-    sched_cluster_map_unref(map);
 }

@@ -10,9 +10,10 @@
 
 /* ---- forward.c: one node ---- */
 
-/* Sends the same request without its `node`; that node's answer is ours. */
-void sched_forward_to_node(struct node *n, const char *name, const struct pr_http_request *req,
-                           struct pr_http_response *out);
+struct forward_wish;
+/* That node's answer is ours. */
+void sched_forward_answer(struct node *n, const struct forward_wish *w, const struct pr_http_request *req,
+                          struct pr_http_response *out);
 /* The same for the node that leads the shard. Answers as sched_api_say_leader if there is none, or if the request was
  * passed on already. */
 void sched_forward_to_leader(struct node *n, uint32_t shard, const struct pr_http_request *req,
@@ -28,6 +29,8 @@ struct forward_wish {
     struct pr_slice node;
     struct pr_slice method, target, body; /* method empty: those of the request, without its `node` */
     bool last;                            /* the node must not pass it on */
+    bool same_version;                    /* otherwise it is asked in version 1, which all releases know */
+    const char *parameter, *value;        /* replaces one of the query; or NULL */
 };
 /* f is all zero. Between these two calls the worker counts as away. */
 void sched_forward_start(struct forward *f, struct node *n, const struct pr_http_request *req,
@@ -59,9 +62,6 @@ void sched_gather_say_covered(const struct pr_bits *shards, uint32_t end, struct
 
 /* Appends a JSON array of the numbers. */
 void sched_gather_write_shards(const char *key, const struct pr_bits *shards, struct pr_buf *b);
-
-/* ?node=*: the answers of all members in one. */
-void sched_gather_all(struct node *n, const struct pr_http_request *req, const struct pr_http_route *route,
-                      struct pr_http_response *out);
+struct pr_bits sched_gather_uncovered(const struct pr_bits *covered, uint32_t end);
 
 #endif

@@ -422,8 +422,8 @@ static void write_why(const struct view *v, const struct destination *d, const s
     struct cust_tenant stored;
     if (d->limited > 0 && d->limited_tenant != NULL && sched_customers_limits(v->n->customers, pr_slice_str(d->limited_tenant), &stored) == 0)
         w.stored = &stored;
-    sched_why_write(&w, &text);
-    pr_json(b, J_SLICE("why", pr_buf_slice(&text)));
+    bool idle = !sched_why_write(&w, &text);
+    pr_json(b, J_SLICE("why", pr_buf_slice(&text)), J_BOOL("idle", idle));
     if (w.path != NULL)
         pr_json(b, J_STR("bound", sched_bound_names[w.path->bound]), J_UINT("per_hour", d->per_hour));
     pr_buf_fini(&text);
@@ -489,14 +489,18 @@ static int by_rows(const void *a, const void *b)
     return x->rows != y->rows ? (x->rows < y->rows) - (x->rows > y->rows) : strcmp(x->name, y->name);
 }
 
-static struct destination **sorted(const struct view *v)
+static int by_name(const void *a, const void *b) { return strcmp((*(struct destination *const *)a)->name, (*(struct destination *const *)b)->name); }
+
+/* With a cursor: those after it, by name. */
+static struct destination **sorted(const struct view *v, const char *cursor)
 {
     struct destination **list = pr_calloc(pr_map_count(&v->map) + 1, sizeof(struct destination *));
     size_t it = 0, n = 0;
     for (struct destination *d; (d = pr_map_next(&v->map, &it, NULL)) != NULL;)
-        list[n++] = d;
+        if (cursor == NULL || strcmp(d->name, cursor) > 0)
+            list[n++] = d;
     if (n > 1)
-        qsort(list, n, sizeof(struct destination *), by_rows);
+        qsort(list, n, sizeof(struct destination *), cursor == NULL ? by_rows : by_name);
     return list;
 }
 
@@ -516,20 +520,20 @@ void sched_api_destinations(void *data, const struct pr_http_request *req, struc
 {
     struct view v;
     struct largest chosen = {.hashes = NULL};
-    const char *text = pr_http_query(req, "top"), *names = pr_http_query(req, "names");
+    const char *text = pr_http_query(req, "top"), *names = pr_http_query(req, "names"), *cursor = pr_http_query(req, "cursor");
     uint64_t top = UINT64_MAX;
     int rc = 0;
     if (text != NULL && pr_parse_u64(pr_slice_str(text), UINT32_MAX, &top) != 0) {
         pr_http_error(out, 400, "bad_query", "top is a number");
         return;
     }
-    bool some = names != NULL || sched_largest_pays(data, top);
+    bool some = names != NULL || (cursor == NULL && sched_largest_pays(data, top));
     if (names != NULL)
         choose_named(data, names, &chosen);
     else if (some)
         rc = sched_largest_choose(data, (size_t)top, &chosen);
     int opened = view_open(&v, data, NULL, NULL, some ? &chosen : NULL);
-    struct destination **list = sorted(&v);
+    struct destination **list = sorted(&v, cursor);
     rc = rc != 0 ? rc : opened;
     pr_json(&out->body, J_OPEN_ARRAY(NULL));
     for (size_t i = 0, n = 0; rc == 0 && list[i] != NULL && n < top; i++) {

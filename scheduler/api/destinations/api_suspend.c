@@ -1,6 +1,6 @@
 /* GET and POST /api/v1/suspensions, and /api/v1/overrides for those of limits. A suspension is an object with its
- * `scope`, and its name in the member of that name: {"scope": "tenant", "tenant": "acme", ...}. Each node answers only
- * for the shards that it leads, so clients must ask all nodes, or one with node=*. What concerns all shards is written
+ * `scope`, and its name in the member of that name: {"scope": "tenant", "tenant": "acme", ...}. Each node counts only
+ * the shards that it leads, because released clients ask all nodes and add up. What concerns all shards is written
  * to shard 0 first, from where the others copy it by themselves (shard_copies.c); the answer is what says that they have it. */
 #include <inttypes.h>
 #include <jansson.h>
@@ -17,6 +17,7 @@
 #include "scheduler/api/api.h"
 #include "scheduler/api/in_force.h"
 #include "scheduler/api/limit_rows.h"
+#include "scheduler/api/operations/survey.h"
 #include "scheduler/state/readdress.h"
 
 enum { TENANT_MAX = 100, ELECTION_MS = 3000 };
@@ -499,6 +500,29 @@ static void audit(struct node *n, const struct pr_http_request *req, const struc
     pr_buf_fini(&target);
 }
 
+/* A client of version 1 may ask only this node, so the one that keeps the destination is told too. If the client asks that one
+ * as well, a suspension is counted there, but its end can only be counted here. */
+static void tell_keeper(struct node *n, const struct pr_http_request *req, const struct wish *w, struct pr_http_response *out)
+{
+    struct pr_http_response theirs = {0};
+    sched_forward_to_leader(n, pr_wire_gate_shard(pr_slice_str(w->name), n->replicas.homes), req, &theirs);
+    json_t *ours = pr_tree_parse(pr_buf_slice(&out->body)), *answer = pr_tree_parse(pr_buf_slice(&theirs.body));
+    sched_merge_take(ours, answer, w->resume ? "everywhere changed" : "everywhere");
+    pr_buf_clear(&out->body);
+    pr_tree_write(theirs.status == 200 ? ours : answer, &out->body);
+    out->status = theirs.status;
+    if (theirs.status == 200 && pr_tree_number(answer, "shards") == 0)
+        sched_api_error_reply(out, PR_ENOTLEADER);
+    json_decref(ours);
+    json_decref(answer);
+    pr_buf_fini(&theirs.body);
+}
+
+static bool may_be_only_one_asked(const struct pr_http_request *req)
+{
+    return pr_slice_starts(pr_http_path(req), PR_SLICE_LIT(API_V1)) && pr_http_query(req, "node") == NULL && pr_http_header(req, PR_HTTP_FOR_NODE) == NULL;
+}
+
 /* Read `before` first, because afterwards it would have the new values. */
 static void answer(struct node *n, const struct pr_http_request *req, const struct wish *w, struct pr_http_response *out)
 {
@@ -524,6 +548,8 @@ static void answer(struct node *n, const struct pr_http_request *req, const stru
     /* Do not log when nothing changed: this node leads none of the shards, or there was nothing to end. */
     if (!w->dry_run && (rc != 0 || done.changed > 0 || (done.index != 0 && !w->resume)))
         audit(n, req, w, out->status);
+    if (rc == 0 && done.shards < done.of && !sched_suspension_is_everywhere(w->scope, pr_slice_str(w->name)) && may_be_only_one_asked(req))
+        tell_keeper(n, req, w, out);
 }
 
 static void change(struct node *n, enum suspension_of of, const struct pr_http_request *req, struct pr_http_response *out)

@@ -395,7 +395,7 @@ static bool is_learning(const struct why *w) { return is_bound(w, GATE_BOUND_LEA
 static bool is_moving(const struct why *w) { return w->ready + w->inflight + (w->scheduled == 0 ? w->more : 0) > 0; }
 static bool always(const struct why *w) { return w != NULL; }
 
-void sched_why_write(const struct why *w, struct pr_buf *out)
+bool sched_why_write(const struct why *w, struct pr_buf *out)
 {
     static const struct {
         bool (*applies)(const struct why *w);
@@ -424,8 +424,9 @@ void sched_why_write(const struct why *w, struct pr_buf *out)
     if (w->asked != NULL && !is_stopped(w))
         say_asked(w, out);
     if (w->stop == NULL || is_stopped(w) || is_apart(w))
-        return;
+        return rules[i].say != say_empty || w->held > 0 || !others;
     pr_buf_printf(out, " %" PRIu64 " more wait:", w->stopped);
     put_suspension(w, w->stop, " the", out);
     end_sentence(out);
+    return true;
 }

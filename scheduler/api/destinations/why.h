@@ -43,6 +43,7 @@ struct why {
     const char *source; /* the source that the state belongs to, if there is only one; or NULL */
     const struct pr_conf_source *lost; /* a source that no deliverer can use, although all ready mail needs it; or NULL */
 };
-void sched_why_write(const struct why *w, struct pr_buf *out);
+/* False: it says that nothing waits. */
+bool sched_why_write(const struct why *w, struct pr_buf *out);
 
 #endif

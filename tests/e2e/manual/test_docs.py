@@ -20,7 +20,7 @@ def read(path):
 def test_generated_pages_are_fresh(tmp_path):
     subprocess.run([f"{DOCS}/tools/generate.sh", str(tmp_path)], env={**os.environ, "POSTRIDER": program("postrider")}, check=True, timeout=60)
     for name, folder in (("configuration.md", DOCS), ("postfix-parameters.md", f"{DOCS}/reference"), ("log-events.md", f"{DOCS}/reference"),
-                         ("limits.md", f"{DOCS}/reference"), ("commands.md", f"{DOCS}/reference"),
+                         ("limits.md", f"{DOCS}/reference"), ("commands.md", f"{DOCS}/reference"), ("api.md", f"{DOCS}/reference"),
                          ("postrider.schema.json", f"{ROOT}/deploy/examples"),
                          ("restart-settings.txt", f"{ROOT}/deploy/helm/postrider/files")):
         assert read(f"{folder}/{name}") == read(tmp_path / name), "run docs/tools/generate.sh"

@@ -1,4 +1,4 @@
-/* The API's own description lists every path with the permission that it needs, and no other path. */
+/* The table of operations is consistent. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,62 +12,43 @@
 #include "common/conf/load.h"
 #include "common/net/client/call.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/page.h"
+#include "scheduler/api/operations/operation.h"
 
-/* "/a/ * /b" is "/a/{id}/b" there. */
-static bool same_path(const char *route, const char *path)
+static void check_references(const json_t *components, json_t *value)
 {
-    for (; *route != '\0' && *path != '\0'; route++, path++) {
-        if (strcmp(route, "**") == 0)
-            return *path == '{' && path[strlen(path) - 1] == '}';
-        if (*route == '*' && *path == '{')
-            while (*path != '}')
-                path++;
-        else if (*route != *path)
-            return false;
-    }
-    return *route == *path;
-}
-
-static json_t *find(json_t *paths, const struct pr_http_route *r)
-{
-    const char *path;
-    json_t *item;
-    char method[8] = "";
-    for (size_t i = 0; r->method[i] != '\0'; i++)
-        method[i] = pr_lower(r->method[i]);
-    json_object_foreach(paths, path, item)
-        if (same_path(r->path, path))
-            return json_object_get(item, method);
-    return NULL;
+    const char *key;
+    json_t *part;
+    size_t i;
+    struct pr_slice ref = pr_slice_str(pr_tree_text(value, "$ref"));
+    struct pr_slice name, kind = pr_slice_cut(pr_slice_from(ref, PR_MIN(ref.len, strlen("#/components/"))), '/', &name);
+    if (kind.len > 0 && json_object_getn(json_object_getn(components, kind.ptr, kind.len), name.ptr, name.len) == NULL)
+        fail_msg("%s is not in schemas.json", pr_tree_text(value, "$ref"));
+    json_object_foreach(value, key, part) check_references(components, part);
+    json_array_foreach(value, i, part) check_references(components, part);
 }
 
 static void test_document(void **state)
 {
-    static const char *const roles[] = {NULL, "viewer", "operator", "admin"};
     (void)state;
-    json_error_t error;
-    json_t *doc = json_loadb((const char *)sched_page_openapi_json.bytes, sched_page_openapi_json.len,
-                             JSON_REJECT_DUPLICATES, &error);
-    json_t *paths = json_object_get(doc, "paths"), *item;
-    const char *path;
-    size_t operations = 0;
-    assert_non_null(doc);
-    for (size_t i = 0; i < sched_node_n_routes; i++) {
-        json_t *op = find(paths, &sched_node_routes[i]);
-        if (op == NULL)
-            fail_msg("%s %s is not in the document", sched_node_routes[i].method, sched_node_routes[i].path);
-        const char *role = json_string_value(json_object_get(op, "x-role")), *want = roles[sched_api_rights[i].role];
-        if ((role == NULL) != (want == NULL) || (role != NULL && strcmp(role, want) != 0))
-            fail_msg("%s %s has another role in the document", sched_node_routes[i].method, sched_node_routes[i].path);
-        assert_int_equal(json_is_true(json_object_get(op, "x-content")), sched_api_rights[i].content);
-        if (json_is_true(json_object_get(op, "x-tenant")) != (sched_api_rights[i].tenants == API_OWN_TENANT))
-            fail_msg("%s %s has another x-tenant in the document", sched_node_routes[i].method, sched_node_routes[i].path);
+    for (int v2 = 0; v2 < 2; v2++) {
+        struct pr_buf text = {0};
+        sched_openapi_write(v2, &text);
+        json_t *doc = pr_tree_parse(pr_buf_slice(&text)), *components = json_object_get(doc, "components"), *ids = json_object();
+        assert_non_null(doc);
+        check_references(components, doc);
+        for (size_t i = 0; i < sched_node_n_routes; i++) {
+            const struct api_operation *op = sched_operation_of(&sched_node_routes[i]);
+            assert_int_equal(op->merge != NULL, op->scope >= API_NODES);
+            assert_true(op->takes == NULL || json_object_get(json_object_get(components, "schemas"), op->takes) != NULL);
+            if (sched_operation_is_v2(&sched_node_routes[i]) != v2)
+                continue;
+            assert_null(json_object_get(ids, op->id));
+            pr_tree_put(ids, op->id, json_true());
+        }
+        json_decref(ids);
+        json_decref(doc);
+        pr_buf_fini(&text);
     }
-    json_object_foreach(paths, path, item)
-        operations += json_object_size(item);
-    assert_int_equal(operations, sched_node_n_routes);
-    json_decref(doc);
 }
 
 /* While the log is being replayed, no request may be told that the queue is empty. */
@@ -75,7 +56,8 @@ static void test_not_yet(void **state)
 {
     static const struct {
         const char *method, *path;
-    } asked[] = {{"GET", "/api/v1/messages"}, {"GET", "/api/v1/shape"}, {"GET", "/api/v1/destinations"}, {"POST", "/api/v1/actions"}};
+    } asked[] = {{"GET", "/api/v1/messages"}, {"GET", "/api/v1/shape"}, {"GET", "/api/v1/destinations"}, {"POST", "/api/v1/actions"},
+                 {"GET", "/api/v2/messages"}, {"POST", "/api/v2/actions"}};
     struct node *n = pr_new(struct node);
     char path[64], *error = NULL;
     (void)state;

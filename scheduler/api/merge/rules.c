@@ -1,0 +1,114 @@
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "scheduler/api/merge/merge.h"
+
+#define SUSPENDED "scope destination source tenant provider campaign"
+
+const struct merge sched_merge_counts = {.sum = "messages reset reports forgotten shards changed"};
+const struct merge sched_merge_nodes = {.rows = "nodes", .by_node = true};
+const struct merge sched_merge_messages = {.sum = "total", .rows = "messages", .key = "id", .order = "id"};
+const struct merge sched_merge_history = {.sum = "total", .most = "since_ms", .rows = "messages", .order = "-at_ms id"};
+const struct merge sched_merge_events = {.any = "lost", .rows = "events", .order = "at_ms"};
+const struct merge sched_merge_suspensions = {.rows = "suspensions", .key = SUSPENDED};
+const struct merge sched_merge_overrides = {.rows = "overrides", .key = SUSPENDED};
+const struct merge sched_merge_silences = {.rows = "silences", .order = "destination about name"};
+const struct merge sched_merge_tls_reports = {.rows = "reports", .order = "day domain"};
+const struct merge sched_merge_notes = {.rows = "notes", .order = "key"};
+const struct merge sched_merge_audit = {.rows = "audit", .order = "-at_ms"};
+
+static void cut_sample(json_t *whole) { pr_tree_cut(json_object_get(whole, "sample"), 5); }
+
+const struct merge sched_merge_actions = {.sum = "matched changed busy others", .rows = "sample", .finish = cut_sample};
+
+/* Only nodes with mail for a domain know whose limits it shares; the others guess. */
+static void prefer_known_limits(json_t *into, const json_t *part)
+{
+    bool knows = json_object_get(part, "shared_with") != NULL && !pr_tree_flag(part, "guessed");
+    if (knows)
+        sched_merge_take(into, part, "limits shared_with");
+    pr_tree_put(into, "guessed", json_boolean(!knows && pr_tree_flag(into, "guessed")));
+}
+
+/* In a dry run every node counts all shards. */
+static void finish_change(json_t *whole)
+{
+    json_int_t of = pr_tree_number(whole, "of");
+    pr_tree_put(whole, "shards", json_integer(PR_MIN(pr_tree_number(whole, "shards"), of)));
+    pr_tree_put(whole, "changed", json_integer(PR_MIN(pr_tree_number(whole, "changed"), of)));
+    if (!pr_tree_flag(whole, "guessed"))
+        (void)json_object_del(whole, "guessed");
+}
+
+const struct merge sched_merge_change = {
+    .sum = "shards changed", .most = "of", .any = "everywhere", .more = prefer_known_limits, .finish = finish_change};
+
+/* The samples of all nodes end now, but begin when each was started. */
+static void add_flow(json_t *into, const json_t *part)
+{
+    static const struct merge rates = {.sum = "accepted delivered deferred failed"};
+    json_t *ours = json_object_get(into, "samples"), *theirs = json_object_get(part, "samples"), *count;
+    size_t k;
+    sched_merge_into(&rates, json_object_get(into, "rates"), json_object_get(part, "rates"));
+    for (size_t ago = 1; ago <= json_array_size(theirs); ago++) {
+        json_t *sample = json_array_get(theirs, json_array_size(theirs) - ago);
+        if (ago > json_array_size(ours))
+            (void)json_array_insert(ours, 0, sample);
+        else
+            json_array_foreach (json_array_get(ours, json_array_size(ours) - ago), k, count)
+                (void)json_integer_set(count,
+                                       json_integer_value(count) + json_integer_value(json_array_get(sample, k)));
+    }
+}
+
+const struct merge sched_merge_flow = {.most = "now_ms", .more = add_flow};
+
+static void prefer_leader(json_t *into, const json_t *part)
+{
+    if (pr_tree_flag(part, "leads"))
+        sched_merge_take(into, part, "node leads since_ms");
+}
+
+const struct merge sched_merge_trace = {.any = "begins", .more = prefer_leader, .rows = "events", .order = "at_ms"};
+
+static double share_used(const json_t *rate)
+{
+    return (double)pr_tree_number(rate, "used") / (double)PR_MAX(pr_tree_number(rate, "burst"), 1LL);
+}
+
+static int by_share(const json_t *a, const json_t *b, const char *then)
+{
+    return share_used(a) == share_used(b) ? pr_tree_by_members(a, b, then) : share_used(a) < share_used(b) ? 1 : -1;
+}
+
+static void sort_rates(json_t *whole) { pr_tree_sort(json_object_get(whole, "rates"), by_share, "limit by who"); }
+
+const struct merge sched_merge_rates = {.rows = "rates", .finish = sort_rates};
+
+static bool is_failing(const json_t *consumer) { return strcmp(pr_tree_text(consumer, "state"), "failing") == 0; }
+
+/* The nodes where a consumer runs know most about it. Of several, `node` is one where it fails, if there is any. */
+static void add_runner(json_t *into, const json_t *part)
+{
+    if (json_object_get(part, "node") == NULL)
+        return;
+    if (json_object_get(into, "node") == NULL) {
+        (void)json_object_clear(into);
+        return;
+    }
+    if (json_object_get(into, "nodes") == NULL)
+        pr_tree_put(into, "nodes", json_pack("[s]", pr_tree_text(into, "node")));
+    (void)json_array_append(json_object_get(into, "nodes"), json_object_get(part, "node"));
+    if (is_failing(part) != is_failing(into) ? is_failing(part) : pr_tree_by_members(part, into, "error_ms") > 0)
+        sched_merge_take(into, part, "state node error_ms error");
+}
+
+/* Its shard has no leader, or one whose configuration lacks it. */
+static void finish_consumer(json_t *consumer)
+{
+    if (json_object_get(consumer, "node") == NULL)
+        pr_tree_put(consumer, "state", json_string("nowhere"));
+}
+
+static const struct merge consumer = {.sum = "sent failures", .more = add_runner, .finish = finish_consumer};
+const struct merge sched_merge_consumers = {.rows = "consumers", .key = "name", .row = &consumer};

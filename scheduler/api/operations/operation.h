@@ -1,0 +1,69 @@
+/* operation.h - a row of table.inc. Routes, access control, checks of the query, the answer for the cluster and the
+ * OpenAPI document all follow from it.
+ *
+ * Thread: any; the table is constant. */
+#ifndef PR_SCHEDULER_API_OPERATION_H
+#define PR_SCHEDULER_API_OPERATION_H
+
+#include "scheduler/api/api.h"
+#include "scheduler/api/merge/merge.h"
+
+#define API_V1 "/api/v1/" /* a node answers for the shards that it leads */
+#define API_V2 "/api/v2/" /* any node answers for the cluster */
+
+/* Who runs the handler for a request to version 2. */
+enum api_scope {
+    API_NODE,   /* the node that is asked, and the answer is about that node */
+    API_ANY,    /* the node that is asked, which knows the whole answer or fetches it */
+    API_OWNER,  /* that node too; if it answers 421, the leader that it names */
+    API_NODES,  /* every node; the parts are merged */
+    API_SHARDS, /* likewise, and each part is about the shards that its node leads */
+};
+
+enum api_type { API_TEXT, API_NUMBER, API_BOOLEAN, API_PATH, API_HEADER, API_INTERNAL /* between nodes */ };
+
+struct api_param {
+    const char *name, *help;
+    enum api_type type;
+    const char *words;           /* the texts that it may be, with blanks between them; NULL: any */
+    uint32_t least, most, usual; /* of a number */
+    bool required;
+    bool limits_rows;      /* of the merged list */
+    const char *component; /* its name in OpenAPI's components, if a release has given it one */
+};
+
+struct survey;
+struct api_operation {
+    const char *id, *summary;
+    enum api_role role;
+    enum api_scope scope;
+    bool tenants;                   /* a tenant's credential may use it; the handler must keep to sched_api_tenant */
+    bool content;                   /* it shows the content of messages */
+    bool early;                     /* it can be answered before the queue is open */
+    bool lax;                       /* version 1 ignores unknown parameters */
+    bool complete;                  /* the answer of version 1 is not limited to the node's shards */
+    const struct api_param *params; /* ended by one without a name; may be NULL */
+    const struct merge *merge;
+    void (*walk)(struct survey *s); /* whom to ask for what (survey.h); NULL: all nodes, once */
+    /* Names in schemas.json, or media types. "200=Plan|Tenant 201=Tenant 204=" has several answers. NULL: any object.
+     */
+    const char *takes, *gives;
+    const char *merged; /* what version 2 gives, if that differs */
+};
+
+const struct api_operation *sched_operation_of(const struct pr_http_route *route);
+static inline bool sched_operation_is_v2(const struct pr_http_route *route)
+{
+    return pr_slice_starts(pr_slice_str(route->path), PR_SLICE_LIT(API_V2));
+}
+#define API_PARAMS_EACH(p, op) for (const struct api_param *p = (op)->params; (p) != NULL && (p)->name != NULL; (p)++)
+
+/* query.c. True after an error reply. */
+bool sched_operation_refuse_query(const struct pr_http_request *req, const struct pr_http_route *route,
+                                  struct pr_http_response *out);
+
+/* openapi.c: appends the description of one version. */
+void sched_openapi_write(bool v2, struct pr_buf *out);
+void sched_api_openapi(void *data, const struct pr_http_request *req, struct pr_http_response *out);
+
+#endif

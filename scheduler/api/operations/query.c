@@ -1,0 +1,59 @@
+/* A misspelt filter would list everything. Version 1 leaves the values to the handlers, whose error codes are released.
+ */
+#include "common/base/scan.h"
+#include "scheduler/api/operations/operation.h"
+
+struct check {
+    const struct api_operation *op;
+    bool v2;
+    struct pr_http_response *out;
+};
+
+static bool is_word_of(const char *words, const char *value)
+{
+    for (struct pr_slice rest = pr_slice_str(words); rest.len > 0;)
+        if (pr_slice_eq_str(pr_slice_cut(rest, ' ', &rest), value))
+            return true;
+    return false;
+}
+
+static void check_value(const struct api_param *p, const char *value, struct pr_http_response *out)
+{
+    const char *words = p->type == API_BOOLEAN ? "true false" : p->words;
+    uint64_t n, most = p->most == 0 ? INT64_MAX : p->most;
+    if (words != NULL && !is_word_of(words, value))
+        pr_http_error(out, 400, "bad_query", "%s must be one of: %s", p->name, words);
+    if (p->type == API_NUMBER && (pr_parse_u64(pr_slice_str(value), most, &n) != 0 || n < p->least))
+        pr_http_error(out, 400, "bad_query", "%s must be a number from %u to %llu", p->name, p->least,
+                      (unsigned long long)most);
+}
+
+static void check_param(void *data, const char *name, const char *value)
+{
+    const struct check *c = data;
+    const struct api_param *found = NULL;
+    struct pr_buf known = {0};
+    if (c->out->status == 400 || strcmp(name, "node") == 0)
+        return;
+    API_PARAMS_EACH (p, c->op) {
+        if (p->type == API_PATH || p->type == API_HEADER || (p->type == API_INTERNAL && c->v2))
+            continue;
+        pr_buf_printf(&known, "%s ", p->name);
+        found = strcmp(p->name, name) == 0 ? p : found;
+    }
+    if (found == NULL)
+        pr_http_error(c->out, 400, "unknown_parameter", "\"%.63s\" is not known here; known are: %snode", name,
+                      pr_buf_cstr(&known));
+    else if (c->v2)
+        check_value(found, value, c->out);
+    pr_buf_fini(&known);
+}
+
+bool sched_operation_refuse_query(const struct pr_http_request *req, const struct pr_http_route *route,
+                                  struct pr_http_response *out)
+{
+    struct check c = {sched_operation_of(route), sched_operation_is_v2(route), out};
+    if (c.v2 || !c.op->lax)
+        pr_http_params(req, check_param, &c);
+    return out->status == 400;
+}
