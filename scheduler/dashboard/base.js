@@ -3,7 +3,7 @@ import { start } from './app.js';
 
 export const $ = id => document.getElementById(id);
 const SVG = 'http://www.w3.org/2000/svg';
-export const state = { nodes: [null], span: '', flow: null, shape: new Map(), self: '', clustered: false, tenantOnly: false, learnt: 0, heard: 0, ages: 0, judged: 0, missing: [], missingShards: [], events: [], places: new Map() };
+export const state = { nodes: [null], span: '', flow: null, shape: new Map(), self: '', clustered: false, tenantOnly: false, learnt: 0, heard: 0, ages: 0, judged: 0, missing: [], missingShards: [], events: [], position: '' };
 
 export function h(name, props, ...children) {
   const svg = /^(svg|rect)$/.test(name);
@@ -64,37 +64,25 @@ async function ask(url, options) {
   } catch { throw new Silent(); }
 }
 
-export async function call(path, node, body, method = body ? 'POST' : 'GET') {
+/* What the scheduler could not reach is told on top of the page. */
+function noteMissing(answer) {
+  state.missing = answer.missing_nodes ?? state.missing;
+  if (answer.missing_shards?.length) state.missingShards = answer.missing_shards;
+  return answer;
+}
+
+export async function call(path, body, method = body ? 'POST' : 'GET') {
   const headers = { Accept: 'application/json' };
   const token = sessionStorage.getItem('token');
   if (token) headers.Authorization = `Bearer ${token}`;
   if (body) headers['Content-Type'] = 'application/json';
-  const url = node ? `${path}${path.includes('?') ? '&' : '?'}node=${encodeURIComponent(node)}` : path;
-  const [answer, text] = await ask(url, { method, headers, body: body && JSON.stringify(body) });
+  const [answer, text] = await ask(path, { method, headers, body: body && JSON.stringify(body) });
   if (answer.status === 204) return null;
-  if (answer.ok) return answer.headers.get('Content-Type').startsWith('application/json') ? JSON.parse(text) : text;
+  if (answer.ok) return answer.headers.get('Content-Type').startsWith('application/json') ? noteMissing(JSON.parse(text)) : text;
   let error = {};
-  try { error = JSON.parse(text).error || {}; } catch { /* not ours: a proxy's page */ }
+  try { error = noteMissing(JSON.parse(text)).error || {}; } catch { /* not ours: a proxy's page */ }
   if (answer.status === 401) askToken();
   throw new Refused(answer.status, error.code || '', error.message || `HTTP ${answer.status}`, error.field);
-}
-
-/* The answers of all nodes; who does not answer, or lets nobody ask, is told on top of the page. "Not found" is an answer. */
-export async function all(path, body) {
-  if (!state.clustered) {
-    const value = await call(path, null, body);
-    state.missing = [];
-    return [{ node: state.self, value }];
-  }
-  const whole = await call(path, '*', body);
-  const good = whole.answers.filter(a => a.status < 300).map(a => ({ node: a.node, value: a.body }));
-  if (good.length === 0) {
-    const { status, body: { error = {} } } = whole.answers.find(a => a.node === state.self);
-    throw new Refused(status, error.code || '', error.message || `HTTP ${status}`);
-  }
-  state.missing = whole.missing_nodes;
-  if (whole.missing_shards.length) state.missingShards = whole.missing_shards;
-  return good;
 }
 
 /* "a, b, c and 97 more" */

@@ -1,13 +1,13 @@
 /* Who takes part, where mail leaves from, the configuration; the inbox of the trial sink. */
-import { $, all, attempt, bytes, call, h, moment, number, open, plural, replaceTable, some, span, state, table } from './base.js';
+import { $, attempt, bytes, call, h, moment, number, open, plural, replaceTable, some, span, state, table } from './base.js';
 
 /* Of more shards than these, the table has only those that are not at rest. */
 const SHARDS_SHOWN = 24;
 
 const nodeName = (name, member) => [h('b', {}, name), member?.leaving ? ' (leaving)' : member?.drained ? ' (drained)' : '', member?.zone ? h('p', { class: 'why' }, `zone ${member.zone}`) : null];
 
-function nodeRow(s, member) {
-  const v = s.value, led = v.shards.filter(x => x.leader);
+function nodeRow(v, member) {
+  const led = v.shards.filter(x => x.leader);
   return h('tr', {}, h('td', { class: 'full' }, nodeName(v.node, member)), h('td', { 'data-head': 'State' }, h('span', { class: `tag ${v.ready ? 'ok' : 'bad'}` }, v.ready ? 'ready' : 'not ready')),
     h('td', { 'data-head': 'Leads' }, led.length ? h('span', { class: 'shards' }, led.map(x => h('span', { class: 'tag in', title: `${number(x.messages)} messages` }, `shard ${x.shard}`))) : 'nothing'),
     h('td', { class: 'n', 'data-head': 'Replicas' }, v.shards.length),
@@ -20,7 +20,7 @@ const otherRow = (member, kind, word, why) => h('tr', {}, h('td', { class: 'full
   h('td', { class: 'n', 'data-head': 'Free disk' }, '–'), h('td', { 'data-head': 'Version' }, '–'));
 
 function nodeRows(status, cluster) {
-  const heard = new Map(status.map(s => [s.value.node, s]));
+  const heard = new Map(status.nodes.map(s => [s.node, s]));
   const members = new Map((cluster ? cluster.members : []).map(m => [m.name, m])), names = [...new Set([...members.keys(), ...heard.keys()])];
   return [...names.map(n => heard.has(n) ? nodeRow(heard.get(n), members.get(n))
     : otherRow(members.get(n), 'bad', 'no answer', "Check that it is running, and read its log. Mail keeps flowing while a majority of each shard's replicas is up.")),
@@ -61,39 +61,35 @@ function shardPanel(cluster) {
     shown.length < cluster.shards.length ? h('p', { class: 'why' }, 'To list all shards: ', h('code', {}, 'postrider cluster status -o wide')) : null);
 }
 
-function peerTable(status) {
-  const peers = new Map(status.flatMap(s => s.value.peers).map(p => [`${p.role} ${p.boot} ${p.lane}`, p]));
-  if (!peers.size) return h('p', { class: 'empty' }, 'None is connected.');
-  return table('cards', [['Role'], ['Node'], ['Thread', 'n'], ['Last seen', 'n']], [...peers.values()].map(p => h('tr', {},
+function peerTable({ peers }) {
+  if (!peers.length) return h('p', { class: 'empty' }, 'None is connected.');
+  return table('cards', [['Role'], ['Node'], ['Thread', 'n'], ['Last seen', 'n']], peers.map(p => h('tr', {},
     h('td', { 'data-head': 'Role' }, p.role), h('td', { 'data-head': 'Node' }, p.node),
     h('td', { class: 'n', 'data-head': 'Thread' }, p.lane), h('td', { class: 'n', 'data-head': 'Last seen' }, `${span(p.last_seen_ms)} ago`))));
 }
 
-/* Each node counts what its shards have waiting. */
-function sourceRow(s, answers) {
-  const sum = key => answers.reduce((n, a) => n + a.value.find(x => x.source === s.source)[key], 0);
+function sourceRow(s) {
   const kind = { ok: 'ok', suspended: 'in' }[s.state] || 'bad', word = { ok: 'usable' }[s.state] || s.state;
   const addresses = [s.ipv4, s.ipv6, s.proxy && `via ${s.proxy}`].filter(Boolean).join(', ');
-  const budgets = answers.flatMap(a => a.value.find(x => x.source === s.source).warmup).filter(w => w.budget !== null);
+  const budgets = s.warmup.filter(w => w.budget !== null);
   const budget = w => `Day ${w.day} for ${w.for}: ${number(w.used)} of ${number(w.budget)} messages${w.paused ? `; no increase tomorrow: ${w.paused}` : ''}`;
   return h('tr', {}, h('td', { class: 'full' }, h('b', {}, s.source), h('p', { class: 'why' }, [addresses, s.ehlo].filter(Boolean).join(', as ')), budgets.map(w => h('p', { class: 'why' }, budget(w)))),
     h('td', { 'data-head': 'Pools' }, s.pools.map(p => p.name).join(', ') || 'none'), h('td', { class: 'n', 'data-head': 'Deliverers' }, s.deliverers.length),
-    h('td', { class: 'n', 'data-head': 'Connections' }, number(sum('connections'))), h('td', { class: 'n', 'data-head': 'Waiting' }, number(sum('waiting'))),
+    h('td', { class: 'n', 'data-head': 'Connections' }, number(s.connections)), h('td', { class: 'n', 'data-head': 'Waiting' }, number(s.waiting)),
     h('td', { 'data-head': 'State' }, h('span', { class: `tag ${kind}` }, word)));
 }
 
-function sourcePanel(answers) {
-  const list = answers[0].value;
+function sourcePanel({ sources: list }) {
   return list.length ? panel('Sources', 'Outbound IP addresses',
-    table('cards', [['Source'], ['Pools'], ['Deliverers', 'n'], ['Connections', 'n'], ['Waiting', 'n'], ['State']], list.map(s => sourceRow(s, answers)))) : null;
+    table('cards', [['Source'], ['Pools'], ['Deliverers', 'n'], ['Connections', 'n'], ['Waiting', 'n'], ['State']], list.map(sourceRow))) : null;
 }
 
 const changed = c => h('li', {}, h('code', {}, c.path), `: ${c.old ?? 'none'} → ${c.new ?? 'none'}${c.effect === 'restart' ? ', after a restart' : ''}`);
 
 /* The file is read where each scheduler runs; a page cannot write it. */
 async function reload(reason) {
-  const answers = await all('/api/v1/config', { reason });
-  return answers.map(({ node, value: v }) => h('div', {}, h('h3', {}, node || v.file),
+  const { nodes } = await call('/api/v2/config', { reason });
+  return nodes.map(v => h('div', {}, h('h3', {}, v.node),
     v.ok ? v.changes && v.changes.length ? h('ul', {}, v.changes.map(changed)) : h('p', {}, 'Nothing has changed.')
       : h('p', { class: 'fact' }, `${v.file} has errors; the previous configuration stays in effect.`),
     v.messages.length ? h('ul', {}, v.messages.map(m => h('li', {}, `${m.severity === 'error' ? 'Error' : 'Warning'}${m.line ? `, line ${m.line}` : ''}: ${m.message}`))) : null));
@@ -109,9 +105,9 @@ function askReload() {
 }
 
 /* Operators may see it. */
-function configPanel(answers) {
-  if (!answers) return null;
-  const waits = answers.flatMap(a => a.value.restart.map(c => ({ ...c, node: a.node })));
+function configPanel(config) {
+  if (!config) return null;
+  const waits = config.nodes.flatMap(a => a.restart.map(c => ({ ...c, node: a.node })));
   return panel('Configuration', waits.length ? 'These changes need a restart:' : 'The loaded configuration is in effect.',
     waits.length ? h('ul', { class: 'plain' }, waits.map(c => h('li', {}, c.node ? `${c.node}: ` : '', h('code', {}, c.path), ` ${c.old ?? 'none'} → ${c.new ?? 'none'}`))) : null,
     h('p', {}, h('button', { type: 'button', 'data-dest': 'reload', onclick: askReload }, 'Reload configuration…')));
@@ -125,19 +121,19 @@ function auditTable(acts) {
 }
 
 export async function cluster() {
-  const [status, audit, sources, config, known] = await Promise.all([all('/api/v1/status'), all('/api/v1/audit'), all('/api/v1/sources'), all('/api/v1/config').catch(() => null), state.clustered ? call('/api/v1/cluster') : null]);
+  const [status, audit, sources, config, known] = await Promise.all([call('/api/v2/status'), call('/api/v2/audit'), call('/api/v2/sources'), call('/api/v2/config').catch(() => null), state.clustered ? call('/api/v2/cluster') : null]);
   replaceTable($('nodes'), h('div', {},
     panel('Schedulers', advice(known), table('cards', [['Node'], ['State'], ['Leads'], ['Replicas', 'n'], ['Free disk', 'n'], ['Version']], nodeRows(status, known))),
     shardPanel(known),
     panel('Ingress and deliverers', '', peerTable(status)), sourcePanel(sources), configPanel(config)));
-  $('audit').replaceChildren(auditTable(audit.flatMap(a => a.value.audit).sort((a, b) => b.at_ms - a.at_ms).slice(0, 50)));
+  $('audit').replaceChildren(auditTable(audit.audit.slice(0, 50)));
 }
 
 export async function inbox() {
-  const o = await call('/api/v1/inbox?limit=100');
+  const o = await call('/api/v2/inbox?limit=100');
   const list = o.messages;
   $('mails').replaceChildren(list.length === 0 ? h('div', { class: 'empty' }, h('p', {}, 'No mail yet. In another terminal:'), h('code', {}, 'postrider send test --to you@example.com'))
     : table('cards', [['Subject'], ['From, to'], ['Size', 'n'], ['Received', 'n']], list.map(m => h('tr', {},
-      h('td', { class: 'full' }, h('button', { class: 'link', type: 'button', onclick: async () => open(m.subject || '(no subject)', h('pre', { tabindex: 0 }, await call(`/api/v1/inbox/${m.n}`))) }, m.subject || '(no subject)')),
+      h('td', { class: 'full' }, h('button', { class: 'link', type: 'button', onclick: async () => open(m.subject || '(no subject)', h('pre', { tabindex: 0 }, await call(`/api/v2/inbox/${m.n}`))) }, m.subject || '(no subject)')),
       h('td', { class: 'full' }, `${m.sender || '<>'} → ${m.recipients.join(', ')}`), h('td', { class: 'n', 'data-head': 'Size' }, bytes(m.size)), h('td', { class: 'n short', 'data-head': 'Received' }, moment(m.received_ms))))));
 }

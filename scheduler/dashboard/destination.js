@@ -1,7 +1,7 @@
 /* One destination in the drawer; suspensions and limits set by hand. */
 import { tick } from './app.js';
-import { $, ago, all, attempt, facts, h, moment, number, open, plural, replaceTable, span, table } from './base.js';
-import { mergeDestination, stateTag } from './overview.js';
+import { $, ago, call, attempt, facts, h, moment, number, open, plural, replaceTable, span, table } from './base.js';
+import { stateTag } from './overview.js';
 import { paceFacts, sourcesOf } from './pace.js';
 
 const stopName = s => s[s.scope];
@@ -12,10 +12,8 @@ const stopEnds = s => s.until_ms ? `in ${span(s.until_ms - Date.now())}` : 'when
 /* An override is a suspension of limits, with others in their place. */
 const limitText = s => Object.entries(s.limits).map(([k, v]) => `${k.replaceAll('_', ' ')} ${v}`).join(', ');
 
-/* Each node does it for the shards that it leads. */
-async function changeStop(body, path = '/api/v1/suspensions') {
-  const answers = (await all(path, body)).map(a => a.value);
-  const done = answers.reduce((n, a) => n + a.shards, 0), of = answers[0].of;
+async function changeStop(body, path = '/api/v2/suspensions') {
+  const { shards: done, of } = await call(path, body);
   if (done < of) throw new Error(`${done} of ${plural(of, 'shard')} applied the change; the others have no leader. Try again.`);
   tick();
   return 'Done.';
@@ -45,7 +43,7 @@ function stopForm(stop, named, after, ...fields) {
 function suspendForm(d) {
   const { form, said } = stopForm(d.suspension, () => ({ destination: d.destination }), () => showDestination(d.destination));
   const flush = async () => {
-    await all('/api/v1/flush', { destination: d.destination, reason: new FormData(form).get('reason') });
+    await call('/api/v2/flush', { destination: d.destination, reason: new FormData(form).get('reason') });
     setTimeout(() => showDestination(d.destination), 400);
     return 'Done.';
   };
@@ -63,7 +61,7 @@ function limitForm(s, name, after) {
     const limits = Object.fromEntries(['connections', 'rate'].map(k => [k, (f.get(k) || '').trim()]).filter(([, v]) => v));
     const body = s ? { action: 'unset', [s.scope]: stopName(s) } : { action: 'set', destination: name, limits, for_s: Number(f.get('for')) || null };
     attempt(form, said, async () => {
-      const text = await changeStop({ ...body, reason: f.get('reason') }, '/api/v1/overrides');
+      const text = await changeStop({ ...body, reason: f.get('reason') }, '/api/v2/overrides');
       setTimeout(after, 400);
       return text;
     });
@@ -94,7 +92,7 @@ function silencesOf(d) {
   if (!d.silences?.length) return [];
   const said = h('p', { class: 'said', role: 'status' }), form = h('form', { class: 'act' });
   const forget = s => attempt(form, said, async () => {
-    const text = await changeStop({ action: 'forget', destination: s.destination, about: s.about, name: s.name }, '/api/v1/silences');
+    const text = await changeStop({ action: 'forget', destination: s.destination, about: s.about, name: s.name }, '/api/v2/silences');
     setTimeout(() => showDestination(d.destination), 400);
     return text;
   });
@@ -120,40 +118,24 @@ export function askStop() {
   open('Suspend', h('p', {}, 'Mail is accepted and queued, but not sent until the suspension ends. If you suspend a source, the other sources in its pool send its mail.'), form);
 }
 
-/* Every node knows them all. */
 export function drawStops(list, box, panel) {
-  const map = new Map(list.map(s => [`${s.scope} ${stopName(s)}${ofTenant(s)}`, s]));
-  const rows = [...map.values()].map(s => h('tr', {},
+  const rows = list.map(s => h('tr', {},
     h('td', { class: 'full' }, h('button', { class: 'link', type: 'button', 'data-dest': `${s.scope} ${stopName(s)}${ofTenant(s)}`, onclick: () => showStop(s) }, stopText(s)), s.rate && ` (slowed to ${s.rate})`, h('p', { class: 'why' }, s.limits ? `${limitText(s)}: ${s.reason}` : s.reason)),
     h('td', { 'data-head': 'Ends' }, stopEnds(s)), h('td', { 'data-head': 'By' }, s.by)));
   replaceTable(box, rows.length ? table('cards', [['Scope and reason'], ['Ends'], ['By']], rows) : '');
   panel.hidden = rows.length === 0;
 }
 
-/* Each scheduler has heard some of them. */
-function mergeReplies(replies) {
-  const map = new Map();
-  for (const r of replies) {
-    const key = `${r.outcome} ${r.code} ${r.text}`, have = map.get(key);
-    map.set(key, have ? { ...r, count: have.count + r.count, at_ms: Math.max(have.at_ms, r.at_ms) } : r);
-  }
-  return [...map.values()].sort((a, b) => b.at_ms - a.at_ms).slice(0, 10);
-}
-
 const reply = r => r.text || `${r.code} delivered`;
 
-export async function destinationNamed(name, source) {
-  const [first, ...others] = await all(`/api/v1/destinations/${encodeURIComponent(name)}${source ? `?sources=${encodeURIComponent(source)}` : ''}`);
-  for (const a of others) mergeDestination(first.value, a.value);
-  return first.value;
-}
+export const destinationNamed = (name, source) => call(`/api/v2/destinations/${encodeURIComponent(name)}${source ? `?sources=${encodeURIComponent(source)}` : ''}`);
 
 export async function showDestination(name) {
   let d;
   try {
     d = await destinationNamed(name);
   } catch (e) { open(name, h('p', {}, e.message)); return; }
-  const replies = mergeReplies(d.replies || []);
+  const replies = (d.replies || []).slice(0, 10);
   const kind = { delivered: 'ok', temp: 'late', perm: 'bad' };
   open(name, h('p', { class: 'fact' }, d.why),
     facts([['Waiting', `${number(d.ready)} due now, ${number(d.scheduled)} later${d.suspended ? `, ${number(d.suspended)} suspended` : ''}`], ['In delivery', number(d.inflight + d.held)],

@@ -1,5 +1,5 @@
 /* Messages: found, shown with all that has happened to them, acted on; events as they come. */
-import { $, ago, all, attempt, bytes, call, clock, facts, h, moment, open, plural, replaceTable, span, state, table } from './base.js';
+import { $, ago, attempt, bytes, call, clock, facts, h, moment, open, plural, replaceTable, span, state, table } from './base.js';
 
 const whom = e => e.recipient_count > 1 ? `${e.recipients[0] || 'a recipient'} and ${e.recipient_count - 1} more` : e.recipients && e.recipients[0] || plural(e.recipient_count || 0, 'recipient');
 const remote = e => e.remote ? ` (${e.remote})` : '';
@@ -32,9 +32,8 @@ function tell(e) {
 /* Reads the event log backwards until `enough` says so, for a few requests at most. The last page says where to go on. */
 async function readLog(query, cursor, events, enough) {
   for (let n = 1; ; n++) {
-    const page = await call(`/api/v1/log/search?${query}&limit=1000&cursor=${cursor}`);
+    const page = await call(`/api/v2/log/search?${query}&limit=1000&cursor=${cursor}`);
     events.push(...page.events);
-    if (page.missing_shards?.length) state.missingShards = page.missing_shards;
     cursor = page.next;
     if (!cursor || n === 5 || enough()) return page;
   }
@@ -62,9 +61,9 @@ function messageForm(id, m) {
     e.preventDefault();
     const action = e.submitter ? e.submitter.value : 'retry';
     attempt(form, said, async () => {
-      const answers = await all('/api/v1/actions', { action, ids: [id], reason: new FormData(form).get('reason') });
+      const { changed } = await call('/api/v2/actions', { action, ids: [id], reason: new FormData(form).get('reason') });
       setTimeout(() => showMessage(id), 400);
-      return answers.some(a => a.value.changed > 0) ? 'Done.' : 'Nothing was changed: the message is now in another state.';
+      return changed > 0 ? 'Done.' : 'Nothing was changed: the message is now in another state.';
     });
   } }, h('label', { class: 'wide' }, 'Reason', h('input', { name: 'reason', required: true, maxlength: 200 })),
   m.state === 'held' ? button('release', 'Release', 'main') : [button('retry', 'Retry now', 'main'), button('hold', 'Hold')], button('delete', 'Delete', 'danger'), said);
@@ -80,13 +79,13 @@ function coverage(log, further) {
 }
 
 export async function showMessage(id, logged = [], cursor = '') {
-  let traces, m = null;
-  try { traces = await all(`/api/v1/messages/${encodeURIComponent(id)}/trace`); } catch (e) { open(id, h('p', {}, e.message)); return; }
+  let trace, m = null;
+  try { trace = await call(`/api/v2/messages/${encodeURIComponent(id)}/trace`); } catch (e) { open(id, h('p', {}, e.message)); return; }
   const log = await readLog(`id=${encodeURIComponent(id)}`, cursor, logged, () => false).catch(() => ({}));
-  const remembered = traces.flatMap(t => t.value.events);
-  const events = [...forgotten(logged, remembered), ...remembered].sort((a, b) => a.at_ms - b.at_ms), home = traces.find(t => t.value.leads);
-  if (home && !events.some(e => e.event === 'gone'))
-    m = await call(`/api/v1/messages/${encodeURIComponent(id)}`, home.node === state.self ? null : home.node).catch(() => null);
+  const remembered = trace.events;
+  const events = [...forgotten(logged, remembered), ...remembered].sort((a, b) => a.at_ms - b.at_ms);
+  if (trace.leads && !events.some(e => e.event === 'gone'))
+    m = await call(`/api/v2/messages/${encodeURIComponent(id)}`).catch(() => null);
   const whole = events.some(e => e.event === 'received'), first = events[0];
   const words = { ready: 'due now', scheduled: `waiting for the next attempt${m && m.due_ms ? `, in ${span(m.due_ms - Date.now())}` : ''}`, inflight: 'in delivery', held: 'held by an operator' };
   open(id, h('p', { class: 'fact' }, m ? `In the queue: ${words[m.state]}.` : events.length ? 'No longer in the queue.' : log.next ? 'Not in the queue.' : 'There is no record of this message.'),
@@ -98,7 +97,7 @@ export async function showMessage(id, logged = [], cursor = '') {
       return h('li', { class: kind || null }, h('b', {}, word), h('time', {}, `${moment(e.at_ms)}  +${((e.at_ms - first.at_ms) / 1000).toFixed(e.at_ms - first.at_ms < 10000 ? 3 : 0)} s`), h('p', {}, text));
     })) : null,
     log.next || log.behind || log.on && !whole ? coverage(log, () => showMessage(id, logged, log.next)) : null,
-    whole || log.on ? null : h('p', { class: 'why' }, `Earlier events are not available: the schedulers' history begins at ${moment(Math.min(...traces.map(t => t.value.since_ms)))} (admin.history).`));
+    whole || log.on ? null : h('p', { class: 'why' }, `Earlier events are not available: the schedulers' history begins at ${moment(trace.since_ms)} (admin.history).`));
 }
 
 /* Of the latest events of a message's recipients, the last one here is its state; one that is not here means that it still waits. */
@@ -123,9 +122,9 @@ async function gone(params, before = { events: [], log: { next: '' }, most: 0 })
   const query = new URLSearchParams([...params].filter(([k, v]) => v && FOUND_BY.includes(k)));
   if (!query.size || params.get('state') || params.get('destination')) return { list: [], log: {} };
   const events = [...before.events], most = before.most + 50;
-  const [answers, log] = await Promise.all([all(`/api/v1/history?${query}`).catch(() => []),
+  const [history, log] = await Promise.all([call(`/api/v2/history?${query}`).catch(() => ({ messages: [] })),
     readLog(query, before.log.next, events, () => fold(events).length >= most).catch(e => ({ failed: e.message }))]);
-  const rows = new Map([...answers.flatMap(a => a.value.messages), ...fold(events)].map(m => [m.id, m]));
+  const rows = new Map([...history.messages, ...fold(events)].map(m => [m.id, m]));
   /* The listing of the queue cannot look for a Message-ID, so waiting mail is shown here then. */
   const list = [...rows.values()].filter(m => m.state && (m.state !== 'queued' || params.get('message_id'))).sort((a, b) => b.at_ms - a.at_ms);
   return { list: log.on ? list : list.slice(0, 50), log, events, most };
@@ -143,15 +142,15 @@ function goneTable(list) {
 async function search(params, before) {
   const query = new URLSearchParams([...params].filter(([, v]) => v !== '')), box = $('found');
   query.set('limit', 100);
-  const [answers, found] = await Promise.all([params.get('message_id') ? [] : all(`/api/v1/messages?${query}`), gone(params, before)]);
+  const [page, found] = await Promise.all([params.get('message_id') ? { messages: [] } : call(`/api/v2/messages?${query}`), gone(params, before)]);
   if (params.toString() !== shown) return;
   const left = found.list, log = found.log;
   const searched = log.failed ? h('p', { class: 'why' }, `The event log could not be searched: ${log.failed}`)
     : log.on ? coverage(log, () => search(params, found).catch(e => box.append(h('p', { class: 'why' }, e.message)))) : null;
-  const list = answers.flatMap(a => a.value.messages).sort((a, b) => a.arrival_ms - b.arrival_ms);
-  const more = answers.some(a => a.value.next);
+  const list = page.messages.sort((a, b) => a.arrival_ms - b.arrival_ms);
   if (list.length === 0) {
-    const why = ![...params].some(([, v]) => v) ? 'The queue is empty.'
+    const why = page.next ? 'No match in the first part of the queue. To search all of it: postrider queue list'
+      : ![...params].some(([, v]) => v) ? 'The queue is empty.'
       : left.length || searched && (log.next || log.failed || log.behind) ? (params.get('message_id') ? '' : 'No message in the queue matches.')
         : log.on ? 'No message matches, in the queue or in the event log.' : 'No message matches, in the queue or among those that left it recently. admin.history sets how much history is kept.';
     replaceTable(box, h('div', {}, why ? h('p', { class: 'empty' }, why) : null, left.length ? goneTable(left) : null, searched));
@@ -162,7 +161,7 @@ async function search(params, before) {
     h('td', { class: 'full' }, `${m.sender || '<>'} → ${m.recipients[0] ? m.recipients[0].address : ''}${m.recipients.length > 1 ? ` and ${m.recipients.length - 1} more` : ''}`, h('p', { class: 'why' }, m.recipients[0] ? m.recipients[0].diagnostic : '')),
     h('td', { 'data-head': 'State' }, h('span', { class: `tag ${{ held: 'in', scheduled: 'late', inflight: 'ok' }[m.state] || ''}` }, m.state)),
     h('td', { class: 'n', 'data-head': 'Attempts' }, m.attempts), h('td', { class: 'n short', 'data-head': 'Age' }, span(Date.now() - m.arrival_ms))))),
-  more ? h('p', { class: 'why' }, 'Only the oldest messages are shown. Narrow the search to see others.') : '', left.length ? goneTable(left) : null, searched));
+  page.next ? h('p', { class: 'why' }, 'There are more messages. Narrow the search to see others.') : '', left.length ? goneTable(left) : null, searched));
 }
 
 let shown = null;
@@ -180,19 +179,9 @@ export function messages(params) {
 }
 
 export async function events() {
-  const silent = [];
-  let last;
-  await Promise.all(state.nodes.map(async node => {
-    const after = state.places.get(node);
-    try {
-      const answer = await call(`/api/v1/events${after ? `?after=${after}` : ''}`, node === state.self ? null : node);
-      state.places.set(node, answer.next);
-      state.events.push(...answer.events);
-    } catch (e) { last = e; silent.push(node); }
-  }));
-  if (silent.length === state.nodes.length) throw last;
-  state.missing = silent;
-  state.events = state.events.sort((a, b) => a.at_ms - b.at_ms).slice(-200);
+  const page = await call(`/api/v2/events?after=${state.position}`);
+  state.position = page.next;
+  state.events = [...state.events, ...page.events].slice(-200);
   $('event-note').textContent = state.events.length ? 'newest first' : 'Waiting for events.';
   $('feed').replaceChildren(...state.events.slice().reverse().map(e => {
     const [kind, word, text] = tell(e);

@@ -14,7 +14,7 @@ const DOMAIN_STATES = {
 
 export const purposeOf = r => PURPOSES[r.purpose] || r.purpose;
 export const tag = word => h('span', { class: `tag ${TONES[word] || ''}` }, word.replaceAll('_', ' '));
-export const pathOf = (kinds, name) => `/api/v1/${kinds}/${name.split('/').map(encodeURIComponent).join('/')}`;
+export const pathOf = (kinds, name) => `/api/v2/${kinds}/${name.split('/').map(encodeURIComponent).join('/')}`;
 export const nameOf = o => o.id ?? o.name;
 export const origin = o =>
   o.read_only
@@ -27,7 +27,7 @@ export const origin = o =>
 export const originNote = o => origin(o) && h('p', { class: 'why origin' }, origin(o));
 
 export async function change(method, path, body) {
-  const answer = await call(path, null, body, method);
+  const answer = await call(path, body, method);
   tick();
   return answer;
 }
@@ -118,7 +118,7 @@ export const addDomain = tenant =>
   show(
     'New sending domain',
     form(
-      async value => drawDomain(await change('POST', '/api/v1/domains', { tenant, name: value('name') })),
+      async value => drawDomain(await change('POST', '/api/v2/domains', { tenant, name: value('name') })),
       field('Domain', 'name', null, { wide: true, required: true, placeholder: 'e.g. shop.example' }),
       buttons(['Add', 'main']),
     ),
@@ -168,7 +168,7 @@ export const addCredential = tenant =>
     'New credential',
     form(
       async value => {
-        const c = await change('POST', '/api/v1/credentials', { tenant, label: value('label'), ...credentialBody(value) });
+        const c = await change('POST', '/api/v2/credentials', { tenant, label: value('label'), ...credentialBody(value) });
         showSecret(`Credential ${c.label}`, credentialSecret(c));
       },
       field('Label', 'label', null, { required: true, placeholder: 'e.g. newsletter' }),
@@ -228,7 +228,7 @@ export const addWebhook = tenant =>
     'New webhook',
     form(
       async value => {
-        const w = await change('POST', '/api/v1/webhooks', { tenant, label: value('label'), ...webhookBody(value) });
+        const w = await change('POST', '/api/v2/webhooks', { tenant, label: value('label'), ...webhookBody(value) });
         showSecret(`Webhook ${w.name}`, webhookSecret(w));
       },
       field('Label', 'label', null, { placeholder: 'default' }),

@@ -1,6 +1,6 @@
 /* The first page: figures, what goes in and out, destinations. */
 import { tick } from './app.js';
-import { $, all, amount, bytes, call, clock, h, mini, moment, number, plural, rate, replaceTable, some, span, state, table } from './base.js';
+import { $, amount, bytes, call, clock, h, mini, moment, number, plural, rate, replaceTable, span, state, table } from './base.js';
 import { colour } from './deliverability/charts.js';
 import { drawStops, showDestination } from './destination.js';
 
@@ -11,37 +11,24 @@ function tile(name, [value, unit], note, to, kind) {
     h('dd', { class: 'note', hidden: !note }, h('small', {}, note || '')));
 }
 
-/* Returns the note for the health tile. An ingress or deliverer reports its problems to every scheduler. */
-function drawProblems(status) {
-  const list = [...new Map(status.flatMap(s => s.value.problems || []).map(p => [JSON.stringify([p.role, p.node, p.kind, p.subject]), p])).values()];
+function drawProblems(list) {
   const rows = list.map(p => h('tr', {},
     h('td', { class: 'full' }, `${p.role} ${p.node}`, h('p', { class: 'why' }, p.text), h('code', {}, p.runbook)),
     h('td', { class: 'n', 'data-head': 'Duration' }, span(p.age_ms))));
   replaceTable($('problem-list'), rows.length ? table('cards', [['Node and problem'], ['Duration', 'n']], rows) : '');
   $('problems').hidden = rows.length === 0;
-  return [...new Set(list.map(p => p.kind.replaceAll('_', ' ')))].join(', ');
 }
 
-function drawStrip(status, flows) {
-  const sum = key => flows.reduce((n, f) => n + f.value.rates[key], 0);
-  const queue = key => status.reduce((n, s) => n + s.value.queue[key], 0);
-  const tried = sum('delivered') + sum('deferred') + sum('failed');
-  const peers = new Set(status.flatMap(s => s.value.peers.map(p => p.role)));
-  const led = new Set(status.flatMap(s => s.value.shards.filter(x => x.leader).map(x => x.shard)));
-  const shards = Math.max(...status.map(s => s.value.cluster_shards ?? s.value.shards.length)), aside = status.reduce((n, s) => n + (s.value.quarantined || 0), 0);
-  const problems = drawProblems(status), short = status.reduce((n, s) => n + (s.value.short_of_copies || 0), 0);
-  const trouble = status.find(s => s.value.admission >= 4) ? 'disk nearly full' : led.size < shards ? `${plural(shards - led.size, 'shard')} without a leader`
-    : !peers.has('deliverer') ? 'no deliverer' : !peers.has('ingress') ? 'no ingress' : state.missing.length ? `${some(state.missing)} silent`
-    : problems ? problems : short > 0 ? `${plural(short, 'shard')} with too few copies` : aside > 0 ? `${plural(aside, 'message')} in quarantine` : '';
-  const part = key => tried > 0 ? rate(100 * sum(key) / tried) : '0';
-  const safe = Math.max(...status.map(s => s.value.commit_us)) / 1000, due = Math.max(...status.map(s => s.value.queue.due_ms));
-  const going = queue('ready') + queue('inflight'), held = queue('held');
+function drawStrip({ health: { reason: trouble }, queue, commit_us }, rates) {
+  const tried = rates.delivered + rates.deferred + rates.failed;
+  const part = key => tried > 0 ? rate(100 * rates[key] / tried) : '0';
+  const safe = commit_us / 1000, due = queue.due_ms, going = queue.ready + queue.inflight, held = queue.held;
   $('strip').replaceChildren(
     tile('Health', [trouble ? 'Degraded' : 'Good'], trouble || `${plural(state.nodes.length, 'scheduler')}, all roles up`, '#/cluster', trouble ? 'red' : 'good'),
-    tile('Accepted', [rate(sum('accepted')), '/s'], safe > 0 ? `commit p99 ${amount(safe).join(' ')}` : ''),
-    tile('Delivered', [rate(sum('delivered')), '/s'], `${part('failed')}% bounced`),
+    tile('Accepted', [rate(rates.accepted), '/s'], safe > 0 ? `commit p99 ${amount(safe).join(' ')}` : ''),
+    tile('Delivered', [rate(rates.delivered), '/s'], `${part('failed')}% bounced`),
     tile('Deferred', [part('deferred'), '%'], 'of delivery attempts', '#/events'),
-    tile('In the queue', [number(queue('messages'))], `${bytes(queue('bytes'))}${held > 0 ? `, ${number(held)} held` : ''}`, '#/messages'),
+    tile('In the queue', [number(queue.messages)], `${bytes(queue.bytes)}${held > 0 ? `, ${number(held)} held` : ''}`, '#/messages'),
     tile('Due now', [number(going)], due >= 1000 ? `longest wait ${amount(due).join(' ')}` : 'none overdue'));
 }
 
@@ -52,17 +39,15 @@ export function drawSilence(heard) {
 }
 
 /* Bars: above the line what came in, below it what became of it. One scale. */
-function bars(flows) {
-  const step = flows[0].value.step_s, fine = step === 1, per = fine ? 5 : 6, n = 60;
+function bars(flow) {
+  const step = flow.step_s, fine = step === 1, per = fine ? 5 : 6, n = 60;
   const out = Array.from({ length: n }, () => [0, 0, 0, 0, 0]);
-  for (const f of flows) {
-    f.value.samples.slice().reverse().forEach((row, i) => {
-      const slot = out[n - 1 - Math.floor(i / per)];
-      if (!slot) return;
-      for (let k = 0; k < 4; k++) slot[k] += row[k];
-      if (i % per === 0) slot[4] += row[4];
-    });
-  }
+  flow.samples.slice().reverse().forEach((row, i) => {
+    const slot = out[n - 1 - Math.floor(i / per)];
+    if (!slot) return;
+    for (let k = 0; k < 4; k++) slot[k] += row[k];
+    if (i % per === 0) slot[4] = row[4];
+  });
   return { out, seconds: step * per };
 }
 
@@ -120,26 +105,6 @@ export const stateTag = d => {
 
 const waiting = d => d.ready + d.scheduled + d.suspended;
 
-function mergeDestinations(answers) {
-  const map = new Map();
-  for (const d of answers.flatMap(a => a.value)) {
-    const have = map.get(d.destination);
-    if (!have) { map.set(d.destination, { ...d }); continue; }
-    mergeDestination(have, d);
-  }
-  return [...map.values()].sort((a, b) => waiting(b) + b.inflight + b.held - waiting(a) - a.inflight - a.held || a.destination.localeCompare(b.destination));
-}
-
-export function mergeDestination(into, d) {
-  const idle = w => w.startsWith('Nothing waits');
-  for (const k of ['ready', 'scheduled', 'inflight', 'held', 'suspended']) into[k] += d[k];
-  if (idle(into.why) ? !idle(d.why) || d.why.length > into.why.length : !idle(d.why) && d.limit > 0) into.why = d.why;
-  into.outcomes = (into.outcomes + d.outcomes).slice(-50);
-  if (into.replies && d.replies) into.replies.push(...d.replies);
-  if (d.limit > 0) for (const k of ['connections', 'limit', 'state', 'suspension', 'overrides', 'suspended_until_ms', 'bound', 'per_hour']) into[k] = d[k];
-  into.sources ??= d.sources;
-}
-
 function destinationRow(d) {
   const most = d.limit || d.allowed;
   const share = most ? `${d.connections} of ${most}` : '–';
@@ -153,32 +118,26 @@ function destinationRow(d) {
 }
 
 const shown = 100;
-function drawDestinations(list) {
-  const total = list.length;
-  $('dest-note').textContent = total > shown ? `the ${shown} busiest of ${number(total)}` : '';
-  if (total === 0) {
+function drawDestinations({ destinations: list, more }) {
+  $('dest-note').textContent = more ? `the ${shown} busiest` : '';
+  if (list.length === 0) {
     replaceTable($('destinations'), h('div', { class: 'empty' }, h('p', {}, 'The queue is empty. Send a test message:'), h('code', {}, 'postrider send test --to you@example.com')));
     return;
   }
-  replaceTable($('destinations'), table('dest cards', [['Destination and reason for delay', 'c-name'], ['Waiting', 'n c-wait'], ['Age', 'c-age'], ['Connections', 'c-conn'], ['Recent results', 'c-last'], ['State', 'c-state']], list.slice(0, shown).map(destinationRow)));
+  replaceTable($('destinations'), table('dest cards', [['Destination and reason for delay', 'c-name'], ['Waiting', 'n c-wait'], ['Age', 'c-age'], ['Connections', 'c-conn'], ['Recent results', 'c-last'], ['State', 'c-state']], list.map(destinationRow)));
 }
 
 async function refreshShape() {
   if (Date.now() - state.ages < 20000) return;
   state.ages = Date.now();
-  const answers = await all('/api/v1/shape?top=200&by=destination');
-  state.shape = new Map();
-  for (const d of answers.flatMap(a => a.value.destinations)) {
-    const have = state.shape.get(d.destination) || d.ages.map(() => 0);
-    state.shape.set(d.destination, have.map((n, i) => n + d.ages[i].count));
-  }
+  const { destinations } = await call('/api/v2/shape?top=200&by=destination');
+  state.shape = new Map(destinations.map(d => [d.destination, d.ages.map(age => age.count)]));
 }
 
-/* Any scheduler knows them all. */
 async function refreshFaults() {
   if (Date.now() - state.judged < 20000) return;
   state.judged = Date.now();
-  const { faults } = await call('/api/v1/sender-faults');
+  const { faults } = await call('/api/v2/sender-faults');
   const rows = faults.slice(0, 20).map(f => h('tr', {},
     h('td', { class: 'full' }, f.domain, h('p', { class: 'why' }, f.text), f.publish ? h('code', {}, f.publish) : null),
     h('td', { class: 'n', 'data-head': 'Messages' }, number(f.messages)), h('td', { 'data-head': 'Last seen' }, moment(f.last))));
@@ -188,17 +147,18 @@ async function refreshFaults() {
 
 export async function overview() {
   const span = state.span || 'coarse';
-  const [status, flows, destinations, stops, limits] = await Promise.all([all('/api/v1/status'), all(`/api/v1/flow${span === 'fine' ? '?fine' : ''}`), all('/api/v1/destinations?top=200'), all('/api/v1/suspensions'), all('/api/v1/overrides')]);
-  state.flow = bars(flows);
+  const [status, flow, destinations, stops, limits] = await Promise.all([call('/api/v2/status'), call(`/api/v2/flow${span === 'fine' ? '?fine' : ''}`), call(`/api/v2/destinations?top=${shown}`), call('/api/v2/suspensions'), call('/api/v2/overrides')]);
+  state.flow = bars(flow);
   /* Right after the start an hour is an empty picture. */
-  if (!state.span && Math.max(...flows.map(f => f.value.samples.length)) < 30) { choose('fine'); return overview(); }
+  if (!state.span && flow.samples.length < 30) { choose('fine'); return overview(); }
   await refreshShape();
   await refreshFaults();
-  drawStrip(status, flows);
+  drawProblems(status.problems);
+  drawStrip(status, flow.rates);
   drawChart(picked);
-  drawStops(stops.flatMap(a => a.value.suspensions), $('stops'), $('stopped'));
-  drawStops(limits.flatMap(a => a.value.overrides), $('overrides'), $('overridden'));
-  drawDestinations(mergeDestinations(destinations));
+  drawStops(stops.suspensions, $('stops'), $('stopped'));
+  drawStops(limits.overrides, $('overrides'), $('overridden'));
+  drawDestinations(destinations);
 }
 
 function choose(span) {

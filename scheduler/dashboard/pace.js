@@ -22,11 +22,7 @@ const boundOf = o => BOUNDS[o.bound] ?? o.bound;
 export const FIRST_SOURCES = 8;
 
 export function paceFacts(d) {
-  const due = d.ready + d.inflight;
-  return [
-    due > 0 && d.per_hour > 0 && ['Throughput', `${plural(d.per_hour, 'message')}/h; at this rate the due mail is done in ${span(Math.ceil((due * 3600) / d.per_hour) * 1000)}`],
-    ['Bottleneck', boundOf(d)],
-  ];
+  return [d.done_in_ms && ['Throughput', `${plural(d.per_hour, 'message')}/h; at this rate the due mail is done in ${span(d.done_in_ms)}`], ['Bottleneck', boundOf(d)]];
 }
 
 function sourceRow(s) {

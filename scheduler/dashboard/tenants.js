@@ -29,7 +29,7 @@ const PAGE = 50;
 const UNSET = 'default'; /* not "no limit": the entry "*" of the configuration may set one */
 const query = values => new URLSearchParams(Object.entries(values).filter(([, v]) => v));
 const place = values => `#/tenants?${query(values)}`;
-const list = (kinds, values) => call(`/api/v1/${kinds}?${query({ limit: PAGE, ...values })}`);
+const list = (kinds, values) => call(`/api/v2/${kinds}?${query({ limit: PAGE, ...values })}`);
 const cell = (head, text) => h('td', { 'data-head': head }, text);
 const action = (text, key, onclick, props) => h('button', { type: 'button', class: 'end', 'data-dest': key, onclick, ...props }, text);
 const LINK = { class: 'link' };
@@ -83,7 +83,7 @@ const editTenant = drawer('tenants', t =>
       'Its domains with their keys, its credentials and its webhooks are deleted too. Its mail, events and suppressions stay, and a new tenant of the same name would see them.',
       async value => {
         if (value('confirm') !== t.name) throw Object.assign(new Error('the name does not match'), { field: 'confirm' });
-        await call(`${pathOf('tenants', t.name)}?cascade=true`, null, null, 'DELETE');
+        await call(`${pathOf('tenants', t.name)}?cascade=true`, null, 'DELETE');
         location.hash = '#/tenants';
       },
       field('Type its name to confirm', 'confirm', null, { wide: true }),
@@ -111,7 +111,7 @@ const newTenant = () =>
       async value => {
         const domain = value('domains[0]'),
           url = value('webhooks[0]');
-        showNew(await change('POST', '/api/v1/tenants', { name: value('name'), ...limitBody(value), credentials: [{}], domains: domain ? [domain] : [], webhooks: url ? [{ url }] : [] }));
+        showNew(await change('POST', '/api/v2/tenants', { name: value('name'), ...limitBody(value), credentials: [{}], domains: domain ? [domain] : [], webhooks: url ? [{ url }] : [] }));
       },
       field('Name', 'name', null, { wide: true, required: true }),
       field('Sending domain (optional)', 'domains[0]', null, { wide: true, placeholder: 'e.g. shop.example' }),

@@ -55,7 +55,7 @@ export async function messagesBehind(view, covered) {
     try {
       const wanted = rows.children.length + PAGE;
       for (let n = 0; n === 0 || (n < REQUESTS && page.next && rows.children.length < wanted); n++) {
-        page = await call(`/api/v1/log/search?${query({ ...filter, cursor: page.next })}`);
+        page = await call(`/api/v2/log/search?${query({ ...filter, cursor: page.next })}`);
         rows.append(...page.events.map(row));
         if (page.missing_shards?.length) state.missingShards = page.missing_shards;
       }

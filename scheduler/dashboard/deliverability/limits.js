@@ -1,5 +1,5 @@
 /* A provider's limits as they are now, whatever period the page shows. */
-import { all, facts, h, state } from '../base.js';
+import { call, facts, h, state } from '../base.js';
 import { destinationNamed, showDestination } from '../destination.js';
 import { FIRST_SOURCES, paceFacts, sourceTable } from '../pace.js';
 import { note, panel } from './panels.js';
@@ -9,11 +9,10 @@ const DESTINATIONS = 3;
 /* With sites a provider is one destination; otherwise each of its domains is one. */
 export async function learnedLimits({ scope: { provider, source } }) {
   if (!provider || state.tenantOnly) return null;
-  const lists = await Promise.all([`names=${encodeURIComponent(provider)}`, 'top=100'].map(query => all(`/api/v1/destinations?${query}`)));
+  const lists = await Promise.all([`names=${encodeURIComponent(provider)}`, 'top=100'].map(query => call(`/api/v2/destinations?${query}`)));
   const names = new Set(
     lists
-      .flat()
-      .flatMap(a => a.value)
+      .flatMap(a => a.destinations)
       .filter(d => d.provider === provider)
       .map(d => d.destination),
   );

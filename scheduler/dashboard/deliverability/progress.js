@@ -1,5 +1,5 @@
 /* How far things have come: a campaign, and the warm-up of a source. Neither depends on the period that the page shows. */
-import { all, h, mini, number, plural, rate, span, state, table } from '../base.js';
+import { call, h, mini, number, plural, rate, span, state, table } from '../base.js';
 import { chart, compact } from './charts.js';
 import { cell, note, panel } from './panels.js';
 import { periods } from './rates.js';
@@ -99,8 +99,7 @@ function budgetRow(view, b, sent) {
 
 export async function warmUp(view) {
   if (!view.scope.source || view.has('tenant') || view.has('class')) return null;
-  const budgets = (await all('/api/v1/sources'))
-    .flatMap(a => a.value)
+  const budgets = (await call('/api/v2/sources')).sources
     .filter(s => s.source === view.scope.source)
     .flatMap(s => s.warmup)
     .filter(b => b.plan && b.budget !== null && (!view.has('provider') || providerOf(b) === view.scope.provider));

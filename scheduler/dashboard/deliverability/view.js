@@ -71,7 +71,7 @@ export class View {
   }
 
   path(route, more) {
-    return `/api/v1/${route}?${query({ ...this.scope, ...this.period, ...more })}`;
+    return `/api/v2/${route}?${query({ ...this.scope, ...this.period, ...more })}`;
   }
 
   async ask(route, more) {

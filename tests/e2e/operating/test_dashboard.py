@@ -284,13 +284,12 @@ WITH_A_DEAD_NEIGHBOUR = """
     window.whole = window.fetch;
     window.fetch = async (url, options) => {
         const reply = answer => new Response(JSON.stringify(answer), {headers: {'Content-Type': 'application/json'}});
-        const gone = {error: {code: 'no_answer', message: 'gone-2 does not answer'}};
-        if (url.includes('node=*')) {
+        if (url.startsWith('/api/v2/') && !url.includes('/cluster')) {
             const answer = await (await whole(url, options)).json();
-            return reply({...answer, answers: [...answer.answers, {node: 'gone-2', status: 503, body: gone}], missing_nodes: ['gone-2']});
+            return reply({...answer, missing_nodes: ['gone-2'], health: {state: 'degraded', reason: 'no answer from gone-2'}});
         }
         const path = url.split('?')[0];
-        if (path !== '/api/v1/status' && path !== '/api/v1/cluster') return whole(url, options);
+        if (path !== '/api/v1/status' && path !== '/api/v2/cluster') return whole(url, options);
         const status = await (await whole('/api/v1/status', options)).json();
         const replicas = [{name: status.node, state: 'current'}, {name: 'gone-2', state: 'silent'}];
         const shards = [...Array(30).keys()].map(shard => ({shard, leader: status.node, messages: 0, life: 'open', moving: false,
@@ -304,7 +303,7 @@ WITH_A_DEAD_NEIGHBOUR = """
 
 def test_a_dead_node_stays_in_the_table(overview):
     overview.js(WITH_A_DEAD_NEIGHBOUR)
-    overview.wait("document.querySelector('#strip').innerText.includes('gone-2 silent')")
+    overview.wait("document.querySelector('#strip').innerText.includes('no answer from gone-2')")
     assert "Good" not in overview.text("#strip") and "gone-2" in overview.text("#trouble")
     overview.js("location.hash = '#/cluster'")
     overview.wait("document.querySelectorAll('#nodes table')[0].querySelectorAll('tbody tr').length === 3")
