@@ -1,12 +1,12 @@
 #!/bin/bash
-# build.sh VERSION DIR: builds the daemons of a release from this repository's history, into DIR/bin, unless they are there.
+# build.sh VERSION DIR: builds the daemons and the command of a release from this repository's history, into DIR/bin, unless they are there.
 #
 # VERSION is a folder beside this file, `previous` for the newest of them, or a git revision. Exit code 3: this clone lacks the commit.
 set -euo pipefail
 version=${1:?which release}
 dir=${2:?which directory}
 here=$(cd "$(dirname "$0")" && pwd)
-programs=(postrider-scheduler postrider-ingress postrider-deliverer)
+programs=(postrider postrider-scheduler postrider-ingress postrider-deliverer)
 
 if [ "$version" = previous ]; then
     version=$(basename "$(printf '%s\n' "$here"/[0-9]*/ | sort -V | tail -n 1)")

@@ -146,8 +146,7 @@ static int judge(const struct api *a, const struct http_answer *r)
 {
     if (r->status / 100 == 2)
         return CLI_OK;
-    bool quiet = a->quiet || (a->elsewhere && r->status == CLI_API_NOT_HERE);
-    return quiet ? cli_api_exit_code(r->status) : cli_api_report_error(r);
+    return a->quiet ? cli_api_exit_code(r->status) : cli_api_report_error(r);
 }
 
 int cli_api_parse(const struct http_answer *r, json_t **ret)
@@ -161,20 +160,12 @@ int cli_api_parse(const struct http_answer *r, json_t **ret)
     return cli_fail(CLI_FAILED, "the scheduler's answer is not JSON: %s", error.text);
 }
 
-void cli_api_note_shards(struct api *a, const struct http_answer *r)
-{
-    pr_bits_add_all(&a->shards, &r->shards);
-    a->n_shards = PR_MAX(a->n_shards, r->n_shards);
-}
-
 int cli_api_take(struct api *a, int code, struct http_answer *r, json_t **ret)
 {
     if (code == CLI_OK)
         code = judge(a, r);
     if (code == CLI_OK)
         code = cli_api_parse(r, ret);
-    cli_api_note_shards(a, r);
-    a->status = r->status;
     pr_buf_fini(&r->body);
     return code;
 }
@@ -190,24 +181,7 @@ int cli_api_call(struct api *a, const char *method, const char *path, json_t *bo
     return cli_api_call_node(a, &a->config->admin.scheduler, method, path, body, ret);
 }
 
-int cli_api_fetch(const struct api *a, const char *path, struct pr_buf *ret_body)
-{
-    struct http_answer r = {0};
-    int code = cli_api_try(a, &(struct cli_node){.at = &a->config->admin.scheduler}, "GET", path, (struct pr_slice){NULL, 0}, &r);
-    if (code == CLI_OK)
-        code = judge(a, &r);
-    if (code == CLI_OK)
-        *ret_body = r.body;
-    else
-        pr_buf_fini(&r.body);
-    return code;
-}
-
-const char *cli_api_str(const json_t *o, const char *key)
-{
-    const char *s = json_string_value(json_object_get(o, key));
-    return s == NULL ? "" : s;
-}
+const char *cli_api_str(const json_t *o, const char *key) { return pr_tree_text(o, key); }
 
 uint64_t cli_api_num(const json_t *o, const char *key)
 {

@@ -7,22 +7,21 @@
 #include <jansson.h>
 
 #include "common/base/hex.h"
+#include "common/json/tree.h"
 #include "common/net/client/call.h"
 #include "deploy/cli/base/cli.h"
 #include "deploy/cli/client/nodes.h"
 
+#define CLI_API_V2 "/api/v2/"
 enum { CLI_API_NOT_HERE = 421 }; /* the node has nothing to do with the request: another may */
 
 struct api {
     struct pr_config *config;
     uint64_t timeout_ms;
-    struct pr_bits shards; /* covered by the answers so far */
-    unsigned n_shards;     /* 0: unknown */
-    unsigned missing; /* nodes that did not answer: see fanout.h */
-    bool may_lack;    /* "not found" is a valid answer, so cli_api_any prints nothing about it */
-    bool quiet;       /* print nothing about failed calls */
-    bool elsewhere;   /* set during a call: "not here" (421) is a valid answer, so nothing is printed about it */
-    unsigned status;  /* of the last answer of cli_api_call_node; 0: there was none */
+    unsigned missing;     /* nodes and shards that answers have lacked: see request.h */
+    struct pr_bits named; /* those of the shards that have been printed */
+    bool may_lack;        /* "not found" is a valid answer, so cli_api_one prints nothing about it */
+    bool quiet;           /* print nothing about failed calls */
     size_t one;       /* the node that cli_api_one asks first */
     struct cli_nodes nodes; /* see cli_api_nodes */
 };
@@ -34,15 +33,11 @@ void cli_api_fini(struct api *a);
 void cli_api_add_wishes(const struct cli *c, json_t *body);
 /* One call; an error status becomes an exit code, its message is printed. body NULL: none (borrowed). ret: new reference. */
 int cli_api_call(struct api *a, const char *method, const char *path, json_t *body, json_t **ret);
-/* The same, but returns the body as received. */
-int cli_api_fetch(const struct api *a, const char *path, struct pr_buf *ret_body);
 /* The same for one of several nodes. */
 int cli_api_call_node(struct api *a, const struct pr_hostport *to, const char *method, const char *path, json_t *body,
                       json_t **ret);
-/* The end of such a call: takes the answer, which is there if code is CLI_OK, and notes its status and its shards. */
+/* The end of such a call: takes the answer, which is there if code is CLI_OK. */
 int cli_api_take(struct api *a, int code, struct http_answer *r, json_t **ret);
-/* Notes the shards that this answer covers. */
-void cli_api_note_shards(struct api *a, const struct http_answer *r);
 int cli_api_parse(const struct http_answer *r, json_t **ret);
 /* Prints the message of an answer with an error status; returns the exit code. */
 int cli_api_report_error(const struct http_answer *r);

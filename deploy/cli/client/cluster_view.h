@@ -4,7 +4,7 @@
 #ifndef PR_DEPLOY_CLI_CLIENT_CLUSTER_VIEW_H
 #define PR_DEPLOY_CLI_CLIENT_CLUSTER_VIEW_H
 
-#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/request.h"
 
 struct cluster_view {
     json_t *answers;       /* array: GET /api/v1/cluster of each node that answered */

@@ -1,35 +1,21 @@
 #include "deploy/cli/client/listing.h"
 
-#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/request.h"
 
 enum { PAGE = 500 };
 
 int cli_listing_fetch(struct api *a, const char *query, uint64_t want, struct listing *l, json_t **ret)
 {
-    const struct cli_nodes *nodes = cli_api_nodes(a);
-    const struct cli_node *n = &nodes->items[l->node];
     struct pr_buf path = {0};
-    bool first = l->cursor.len == 0;
-    pr_buf_printf(&path, "/api/v1/messages?limit=%llu%s", (unsigned long long)want, query);
-    if (!first) {
-        pr_buf_str(&path, "&cursor=");
-        pr_percent_encode(pr_buf_slice(&l->cursor), &path);
-    }
-    int code = cli_api_ask(a, n, "GET", pr_buf_cstr(&path), NULL, ret);
-    pr_buf_fini(&path);
+    pr_buf_printf(&path, "/api/v2/messages?limit=%llu%s", (unsigned long long)want, query);
+    cli_http_parameter("cursor", l->more ? pr_buf_cstr(&l->cursor) : NULL, &path);
+    int code = cli_api_one(a, "GET", pr_buf_cstr(&path), NULL, ret);
+    l->total = l->more ? l->total : cli_api_num(*ret, "total");
     pr_buf_clear(&l->cursor);
-    if (code == CLI_OK)
-        pr_buf_str(&l->cursor, cli_api_str(*ret, "next"));
-    else if (nodes->n > 1)
-        (void)cli_fail(code, "node %s is missing in this answer", n->name);
-    if (code != CLI_OK)
-        a->missing++;
-    l->total += first ? cli_api_num(*ret, "total") : 0;
-    l->node += l->cursor.len == 0;
-    l->more = l->node < nodes->n;
-    if (!l->more && (nodes->n > 1 || !nodes->sure))
-        cli_api_want_shards(a);
-    return a->missing < nodes->n ? CLI_OK : code;
+    pr_buf_str(&l->cursor, cli_api_str(*ret, "next"));
+    l->more = l->cursor.len > 0;
+    pr_buf_fini(&path);
+    return code;
 }
 
 int cli_listing_each(struct api *a, const char *query, int (*each)(void *data, const json_t *message), void *data)

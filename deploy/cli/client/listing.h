@@ -1,19 +1,17 @@
-/* listing.h - lists the messages in the queue, page by page, from all nodes. Thread: main. */
+/* listing.h - lists the messages in the queue, page by page. Thread: main. */
 #ifndef PR_DEPLOY_CLI_CLIENT_LISTING_H
 #define PR_DEPLOY_CLI_CLIENT_LISTING_H
 
 #include "deploy/cli/client/api.h"
 
-/* The position of a listing: the present node, and the cursor within it. Initialise with zeros. */
+/* The position of a listing. Initialise with zeros. */
 struct listing {
-    size_t node;
     struct pr_buf cursor; /* the caller frees it */
     uint64_t shown, total;
     bool more;
 };
 
-/* Fetches one page from the present node; l then points to the next page, if there is one. A node that does not answer
- * is skipped and counted. query: "&key=value" of filters. */
+/* Fetches one page; l then points to the next, if there is one. query: "&key=value" of filters. */
 int cli_listing_fetch(struct api *a, const char *query, uint64_t want, struct listing *l, json_t **ret);
 
 /* Calls `each` for every message, as long as it returns CLI_OK. Returns an exit code. */

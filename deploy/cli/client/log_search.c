@@ -5,7 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "deploy/cli/base/duration.h"
-#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/request.h"
 
 enum { PAGES_PER_NOTE = 25 };
 

@@ -4,25 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-
-void cli_sort(json_t *list, int (*compare)(const void *a, const void *b, void *data), void *data)
-{
-    size_t n = json_array_size(list);
-    json_t **items = pr_calloc(n + 1, sizeof(json_t *));
-    for (size_t i = 0; i < n; i++)
-        items[i] = json_incref(json_array_get(list, i));
-    qsort_r(items, n, sizeof(json_t *), compare, data);
-    (void)json_array_clear(list);
-    for (size_t i = 0; i < n; i++)
-        (void)json_array_append_new(list, items[i]);
-    pr_free(items);
-}
-
-void cli_cut_rows(json_t *rows, size_t most)
-{
-    while (json_array_size(rows) > most)
-        (void)json_array_remove(rows, json_array_size(rows) - 1);
-}
+#include "deploy/cli/client/pace.h"
 
 uint32_t cli_top(const struct cli *c, uint32_t usual)
 {
@@ -35,13 +17,13 @@ uint32_t cli_top(const struct cli *c, uint32_t usual)
 }
 
 /* Puts the largest numbers first, and sorts texts alphabetically. */
-static int by_member(const void *a, const void *b, void *data)
+static int by_member(const json_t *a, const json_t *b, const char *key)
 {
-    const json_t *x = json_object_get(*(json_t *const *)a, data), *y = json_object_get(*(json_t *const *)b, data);
+    const json_t *x = json_object_get(a, key), *y = json_object_get(b, key);
     double m = json_number_value(x), n = json_number_value(y);
-    if (strcmp(data, "ready") == 0 && json_is_integer(x)) { /* as the table shows it */
-        m = (double)cli_api_destination_ready(*(json_t *const *)a);
-        n = (double)cli_api_destination_ready(*(json_t *const *)b);
+    if (strcmp(key, "ready") == 0 && json_is_integer(x)) { /* as the table shows it */
+        m = (double)cli_api_destination_ready(a);
+        n = (double)cli_api_destination_ready(b);
     }
     if (json_is_number(x) || json_is_number(y))
         return (m < n) - (m > n);
@@ -57,7 +39,7 @@ int cli_sort_rows(const struct cli *c, json_t *rows)
     if (key == NULL || row == NULL)
         return CLI_OK;
     if (json_is_number(json_object_get(row, key)) || json_is_string(json_object_get(row, key))) {
-        cli_sort(rows, by_member, (void *)(uintptr_t)key);
+        pr_tree_sort(rows, by_member, key);
         return CLI_OK;
     }
     json_object_foreach(row, known, value)
@@ -68,25 +50,14 @@ int cli_sort_rows(const struct cli *c, json_t *rows)
     return code;
 }
 
-/* Prints the name of one thing, or of its parts if several nodes have answered. */
-static void show_names(const struct cli_view *v, const json_t *answer, struct pr_buf *out)
-{
-    const json_t *nodes = json_object_get(answer, "nodes");
-    size_t i;
-    json_t *node;
-    if (nodes == NULL)
-        pr_buf_printf(out, "%s\n", cli_api_str(answer, v->name));
-    json_array_foreach(nodes, i, node) pr_buf_printf(out, "%s\n", cli_api_str(node, v->name));
-}
-
 static void show(const struct cli *c, const struct cli_view *v, const json_t *answer, const json_t *rows, struct pr_buf *out)
 {
     size_t i;
     json_t *row;
     if (c->output == CLI_TABLE) {
         v->print(c, answer, out);
-    } else if (c->output == CLI_NAME && rows == NULL && v->name != NULL) {
-        show_names(v, answer, out);
+    } else if (c->output == CLI_NAME && rows == NULL) {
+        json_array_foreach(json_object_get(answer, "nodes"), i, row) pr_buf_printf(out, "%s\n", cli_api_str(row, v->name));
     } else if (c->output == CLI_JSON || rows == NULL) {
         cli_api_dump(v->rows_only ? rows : answer, c->output == CLI_JSONL, out);
     } else {
@@ -106,7 +77,7 @@ int cli_view(struct cli *c, const struct cli_view *v)
     json_t *answer = NULL;
     int code = cli_api_init(&a, c);
     if (code == CLI_OK)
-        code = v->fetch != NULL ? v->fetch(&a, c, &answer) : cli_api_all(&a, "GET", v->path, NULL, v->merge, &answer);
+        code = v->fetch != NULL ? v->fetch(&a, c, &answer) : cli_api_one(&a, "GET", v->path, NULL, &answer);
     if (code == CLI_OK) {
         json_t *rows = v->rows == NULL ? answer : json_object_get(answer, v->rows);
         if (v->prepare != NULL)
@@ -115,7 +86,7 @@ int cli_view(struct cli *c, const struct cli_view *v)
         if (code == CLI_OK) {
             /* Tables print all rows and the total instead. */
             if (c->output != CLI_TABLE && cli_has(c, CLI_LIMIT) && c->limit > 0)
-                cli_cut_rows(rows, (size_t)c->limit);
+                pr_tree_cut(rows, (size_t)c->limit);
             show(c, v, answer, rows, &out);
             code = cli_print(&out);
         }
@@ -126,11 +97,4 @@ int cli_view(struct cli *c, const struct cli_view *v)
     json_decref(answer);
     cli_api_fini(&a);
     return code;
-}
-
-int cli_latest_first(const void *a, const void *b, void *data)
-{
-    uint64_t x = cli_api_num(*(json_t *const *)a, "at_ms"), y = cli_api_num(*(json_t *const *)b, "at_ms");
-    (void)data;
-    return (x < y) - (x > y);
 }

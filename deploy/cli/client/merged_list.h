@@ -1,14 +1,13 @@
-/* merged_list.h - merges the answers of all nodes and prints them in the form of --output. Used by the commands that list
+/* merged_list.h - fetches the cluster's answer and prints it in the form of --output. Used by the commands that list
  * something. Thread: main. */
 #ifndef PR_DEPLOY_CLI_CLIENT_MERGED_LIST_H
 #define PR_DEPLOY_CLI_CLIENT_MERGED_LIST_H
 
-#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/request.h"
 
 struct cli_view {
     const char *path;
-    api_merge_fn merge;
-    int (*fetch)(struct api *a, const struct cli *c, json_t **ret); /* instead of path and merge; or NULL */
+    int (*fetch)(struct api *a, const struct cli *c, json_t **ret); /* instead of path; or NULL */
     const char *rows;      /* the member with the list to show; NULL: the answer itself is the list; "": there is none */
     const char *name;      /* member of a row that -o name prints */
     bool rows_only;        /* -o json prints only the list */
@@ -20,14 +19,8 @@ struct cli_view {
 /* Runs the whole command, with --sort-by; returns its exit code. */
 int cli_view(struct cli *c, const struct cli_view *v);
 
-/* Sorts an array; compare is given two json_t **. */
-void cli_sort(json_t *list, int (*compare)(const void *a, const void *b, void *data), void *data);
-/* For cli_sort: by the member at_ms. */
-int cli_latest_first(const void *a, const void *b, void *data);
 /* As --sort-by wants it; returns an exit code. */
 int cli_sort_rows(const struct cli *c, json_t *rows);
-/* Drops what is beyond `most`. */
-void cli_cut_rows(json_t *rows, size_t most);
 /* The value of --top, or usual; 0 after printing that it is not a number from 1 to 100000. */
 uint32_t cli_top(const struct cli *c, uint32_t usual);
 

@@ -33,8 +33,12 @@ static void start(struct cli_question *q, const struct api *a, const struct cli_
         q->pending.turns = turns_through();
         pr_buf_str(&q->target, strchr(path, '?') == NULL ? "?node=" : "&node=");
         pr_percent_encode(pr_slice_str(node->name), &q->target);
-        pr_buf_printf(&q->headers, PR_HTTP_WAIT_MS ": %llu\r\n", (unsigned long long)timeout_ms);
     }
+    bool v2 = pr_slice_starts(pr_slice_str(path), PR_SLICE_LIT(CLI_API_V2));
+    if (node->through || v2)
+        pr_buf_printf(&q->headers, PR_HTTP_WAIT_MS ": %llu\r\n", (unsigned long long)timeout_ms);
+    if (v2 && a->config->cluster.n_nodes > 1) /* the node's own work, and then that of the others */
+        timeout_ms *= 2;
     cli_http_authorize(node->at, a->config, &q->headers);
     q->pending.call =
         (struct pr_http_call){.to = PR_SOCKET_OURS(node->at),
@@ -43,7 +47,7 @@ static void start(struct cli_question *q, const struct api *a, const struct cli_
                               .headers = pr_buf_slice(&q->headers),
                               .body = body,
                               .tls = pr_admin_tls_of(a->config),
-                              .deadline_ms = cli_now_ms() + timeout_ms + (node->through ? PASS_ON_MS : 0)};
+                              .deadline_ms = cli_now_ms() + timeout_ms + (node->through || v2 ? PASS_ON_MS : 0)};
     pr_http_call_start(&q->pending);
 }
 

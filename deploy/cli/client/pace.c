@@ -6,7 +6,7 @@
 #include "common/base/alloc.h"
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/table.h"
-#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/request.h"
 
 static const char *bound_text(const json_t *o)
 {
@@ -54,21 +54,15 @@ static void put_learned(const json_t *source, struct pr_buf *out)
         pr_buf_printf(out, " (%s ago: %s)", cli_duration(age).text, cli_api_str(evidence, "text"));
 }
 
-uint64_t cli_pace_done_in_ms(const json_t *d)
-{
-    uint64_t per_hour = cli_api_num(d, "per_hour"), due = cli_api_num(d, "ready") + cli_api_num(d, "inflight");
-    return per_hour == 0 ? 0 : (due * 3600 + per_hour - 1) / per_hour * 1000;
-}
-
 void cli_pace_facts(const json_t *d, size_t sources, void (*say)(void *data, const char *what, const char *value),
                     void *data)
 {
     struct pr_buf text = {0};
     size_t i, n = 0;
     json_t *s;
-    if (cli_pace_done_in_ms(d) > 0) {
+    if (cli_api_num(d, "done_in_ms") > 0) {
         pr_buf_printf(&text, "%" PRIu64 " messages/h; at this rate the due mail is done in %s",
-                      cli_api_num(d, "per_hour"), cli_duration(cli_pace_done_in_ms(d)).text);
+                      cli_api_num(d, "per_hour"), cli_duration(cli_api_num(d, "done_in_ms")).text);
         say(data, "throughput", pr_buf_cstr(&text));
     }
     if (bound_text(d)[0] != '\0')
@@ -111,4 +105,20 @@ void cli_pace_table(const json_t *d, size_t sources, struct pr_buf *out)
     cli_table_end(&t, out);
     if (shown < n)
         pr_buf_printf(out, "%zu of %zu sources shown (--limit 0: all)\n", shown, n);
+}
+
+uint64_t cli_api_destination_ready(const json_t *d) { return cli_api_num(d, "ready") + cli_api_num(d, "suspended"); }
+
+uint64_t cli_api_destination_inflight(const json_t *d) { return cli_api_num(d, "inflight") + cli_api_num(d, "held"); }
+
+uint64_t cli_api_destination_limit(const json_t *d)
+{
+    return cli_api_num(d, cli_api_num(d, "limit") > 0 ? "limit" : "allowed");
+}
+
+const char *cli_api_destination_state(const json_t *d)
+{
+    bool by_itself =
+        strcmp(cli_api_str(d, "state"), "suspended") == 0 && !json_is_object(json_object_get(d, "suspension"));
+    return by_itself ? "backing off" : cli_api_str(d, "state");
 }

@@ -90,18 +90,11 @@ static void print_audit(const struct cli *c, const json_t *o, struct pr_buf *out
     cli_table_end(&t, out);
 }
 
-/* Sorts the merged rows; each node has sorted its own. */
-static void order_audit(const struct cli *c, json_t *rows)
-{
-    (void)c;
-    cli_sort(rows, cli_latest_first, NULL);
-}
-
 /* There is no balance while the event log is off. */
 static int fetch_audit(struct api *a, const struct cli *c, json_t **ret)
 {
     json_t *balance = NULL;
-    int code = cli_api_all(a, "GET", "/api/v1/audit", NULL, cli_api_merge_sum, ret);
+    int code = cli_api_one(a, "GET", "/api/v2/audit", NULL, ret);
     struct api quiet = *a;
     quiet.quiet = true;
     if (code == CLI_OK && fetch_balance(&quiet, c, &balance) == CLI_OK)
@@ -114,6 +107,6 @@ static int judge_audit(const struct cli *c, const json_t *o) { return judge_bala
 int cli_cmd_audit(struct cli *c)
 {
     const struct cli_view v = {
-        .fetch = fetch_audit, .rows = "audit", .name = "target", .prepare = order_audit, .print = print_audit, .verdict = judge_audit};
+        .fetch = fetch_audit, .rows = "audit", .name = "target", .print = print_audit, .verdict = judge_audit};
     return cli_view(c, &v);
 }

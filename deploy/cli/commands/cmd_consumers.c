@@ -6,47 +6,9 @@
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/table.h"
-#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/request.h"
 #include "deploy/cli/client/log_search.h"
 #include "deploy/cli/client/merged_list.h"
-
-static void add_node(json_t *to, const json_t *from)
-{
-    if (json_object_get(to, "nodes") == NULL)
-        (void)json_object_set_new(to, "nodes", json_pack("[s]", cli_api_str(to, "node")));
-    (void)json_array_append(json_object_get(to, "nodes"), json_object_get(from, "node"));
-}
-
-/* It runs on several nodes. `node` is one where it fails, if there is any. */
-static void combine(json_t *ours, const json_t *theirs)
-{
-    static const char *const counts[] = {"sent", "failures"}, *const trouble[] = {"state", "node", "error_ms", "error"};
-    bool fails = strcmp(cli_api_str(theirs, "state"), "failing") == 0, failed = strcmp(cli_api_str(ours, "state"), "failing") == 0;
-    bool worse = fails != failed ? fails : cli_api_num(theirs, "error_ms") > cli_api_num(ours, "error_ms");
-    add_node(ours, theirs);
-    for (size_t i = 0; i < PR_ARRAY_LEN(counts); i++)
-        (void)json_object_set_new(ours, counts[i], json_integer((json_int_t)(cli_api_num(ours, counts[i]) + cli_api_num(theirs, counts[i]))));
-    for (size_t i = 0; worse && i < PR_ARRAY_LEN(trouble); i++)
-        (void)json_object_set(ours, trouble[i], json_object_get(theirs, trouble[i]));
-}
-
-/* The nodes where a consumer runs know most about it. */
-static void merge(json_t *into, const json_t *answer)
-{
-    json_t *list = json_object_get(into, "consumers"), *theirs;
-    size_t i;
-    json_array_foreach(json_object_get(answer, "consumers"), i, theirs) {
-        size_t k = 0;
-        while (k < json_array_size(list) && strcmp(cli_api_str(json_array_get(list, k), "name"), cli_api_str(theirs, "name")) != 0)
-            k++;
-        if (k == json_array_size(list))
-            (void)json_array_append(list, theirs);
-        else if (json_object_get(theirs, "node") != NULL && json_object_get(json_array_get(list, k), "node") != NULL)
-            combine(json_array_get(list, k), theirs);
-        else if (json_object_get(theirs, "node") != NULL)
-            (void)json_array_set(list, k, theirs);
-    }
-}
 
 static void prepare(const struct cli *c, json_t *list)
 {
@@ -58,8 +20,6 @@ static void prepare(const struct cli *c, json_t *list)
         pr_buf_printf(&text, "the figures of %s leave it out", cli_api_str(o, "name"));
         cli_note_missing_shards(json_object_get(o, "missing_shards"), pr_buf_cstr(&text));
         pr_buf_fini(&text);
-        if (json_object_get(o, "node") == NULL) /* no leader, or one whose configuration does not have it */
-            (void)json_object_set_new(o, "state", json_string("nowhere"));
     }
 }
 
@@ -106,7 +66,7 @@ static void print_consumers(const struct cli *c, const json_t *answer, struct pr
 int cli_cmd_consumers(struct cli *c)
 {
     const struct cli_view v = {
-        .path = "/api/v1/consumers", .merge = merge, .rows = "consumers", .name = "name", .rows_only = true, .prepare = prepare, .print = print_consumers};
+        .path = "/api/v2/consumers", .rows = "consumers", .name = "name", .rows_only = true, .prepare = prepare, .print = print_consumers};
     return cli_view(c, &v);
 }
 

@@ -6,8 +6,7 @@
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/table.h"
 #include "deploy/cli/client/api.h"
-#include "deploy/cli/client/busiest.h"
-#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/request.h"
 #include "deploy/cli/client/merged_list.h"
 #include "deploy/cli/client/pace.h"
 #include "deploy/cli/commands/override.h"
@@ -61,23 +60,29 @@ static void print_list(const struct cli *c, const json_t *answer, struct pr_buf 
         (void)fprintf(stderr, "%zu of %zu destinations shown (--limit)\n", shown, total);
 }
 
+static int by_mail(const json_t *a, const json_t *b, const char *then)
+{
+    uint64_t m = cli_api_destination_ready(a) + cli_api_num(a, "scheduled") + cli_api_destination_inflight(a),
+             n = cli_api_destination_ready(b) + cli_api_num(b, "scheduled") + cli_api_destination_inflight(b);
+    return m != n ? (m < n) - (m > n) : pr_tree_by_members(a, b, then);
+}
+
 /* total 0: unknown, because there are too many to look at all. */
 static int fetch_list(struct api *a, const struct cli *c, json_t **ret)
 {
-    enum { SORTED_MAX = 10000 };
-    json_t *list = NULL;
-    bool all, limited = c->limit > 0 && (c->output == CLI_TABLE || cli_has(c, CLI_LIMIT));
-    int code = cli_busiest(a, !limited ? 0 : cli_has(c, CLI_SORT_BY) ? (size_t)SORTED_MAX : (size_t)c->limit, &list, &all);
-    if (code == CLI_OK && !all)
-        code = cli_sort_rows(c, list);
-    if (code == CLI_OK && !all) {
-        cli_cut_rows(list, (size_t)c->limit);
-        cli_busiest_complete(a, list);
+    enum { FEW = 1000, PAGE = 10000 };
+    bool limited = c->limit > 0 && c->limit <= PAGE && (c->output == CLI_TABLE || cli_has(c, CLI_LIMIT));
+    bool few = limited && c->limit <= FEW && !cli_has(c, CLI_SORT_BY);
+    PR_TRY(cli_api_one(a, "GET", few ? "/api/v2/destinations?top=1000" : "/api/v2/destinations?top=10000", NULL, ret));
+    if (cli_api_bool(*ret, "more") && limited)
+        return CLI_OK;
+    if (cli_api_bool(*ret, "more")) {
+        json_decref(*ret);
+        PR_TRY(cli_api_pages(a, "/api/v2/destinations?top=10000&cursor=", "destinations", SIZE_MAX, ret));
+        pr_tree_sort(json_object_get(*ret, "destinations"), by_mail, "destination");
     }
-    if (code == CLI_OK)
-        *ret = json_pack("{s:O, s:I}", "destinations", list, "total", all ? (json_int_t)json_array_size(list) : 0);
-    json_decref(list);
-    return code;
+    pr_tree_put(*ret, "total", json_integer((json_int_t)json_array_size(json_object_get(*ret, "destinations"))));
+    return CLI_OK;
 }
 
 int cli_cmd_dest_list(struct cli *c)
@@ -186,14 +191,12 @@ int cli_cmd_dest_show(struct cli *c)
     struct api a = {0};
     json_t *o = NULL;
     struct pr_buf path = {0}, out = {0};
-    pr_buf_str(&path, "/api/v1/destinations/");
+    pr_buf_str(&path, "/api/v2/destinations/");
     pr_percent_encode(pr_slice_str(c->args[0]), &path);
     int code = c->args[0][0] == '\0' ? cli_fail(CLI_USAGE, "the name of the destination is empty") : cli_api_init(&a, c);
     if (code == CLI_OK)
-        code = cli_api_any(&a, pr_buf_cstr(&path), cli_api_merge_destination, &o);
+        code = cli_api_one(&a, "GET", pr_buf_cstr(&path), NULL, &o);
     if (code == CLI_OK) {
-        if (cli_pace_done_in_ms(o) > 0)
-            (void)json_object_set_new(o, "done_in_ms", json_integer((json_int_t)cli_pace_done_in_ms(o)));
         if (c->output == CLI_TABLE)
             print_destination(o, (size_t)c->limit, &out);
         else if (c->output == CLI_NAME)

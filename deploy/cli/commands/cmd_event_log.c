@@ -3,7 +3,7 @@
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/table.h"
-#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/request.h"
 #include "deploy/cli/client/log_search.h"
 
 enum { PAGE = 2000, PAGE_BACKWARDS = 1000, LOOK_EVERY_MS = 300 };

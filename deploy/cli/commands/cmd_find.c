@@ -12,20 +12,6 @@
 
 enum { AT_MOST = 1000, LOGGED_MAX = 100000, SHOWN_RCPTS = 20, CLOCKS_APART_MS = 1000 };
 
-static void merge(json_t *into, const json_t *answer)
-{
-    uint64_t since = PR_MAX(cli_api_num(into, "since_ms"), cli_api_num(answer, "since_ms"));
-    (void)json_array_extend(json_object_get(into, "messages"), json_object_get(answer, "messages"));
-    (void)json_object_set_new(into, "since_ms", json_integer((json_int_t)since));
-    (void)json_object_set_new(into, "total",
-                              json_integer((json_int_t)(cli_api_num(into, "total") + cli_api_num(answer, "total"))));
-}
-
-static void merge_events(json_t *into, const json_t *answer)
-{
-    (void)json_array_extend(json_object_get(into, "events"), json_object_get(answer, "events"));
-}
-
 /* Sets the state of a message whose shard has had another leader since. Only the nodes that led the shard know how it ended. */
 static void complete(struct api *a, json_t *m)
 {
@@ -33,8 +19,8 @@ static void complete(struct api *a, json_t *m)
     json_t *o = NULL, *e;
     size_t i;
     const char *how = "queued";
-    pr_buf_printf(&path, "/api/v1/messages/%s/trace", cli_api_str(m, "id"));
-    if (cli_api_all(a, "GET", pr_buf_cstr(&path), NULL, merge_events, &o) == CLI_OK) {
+    pr_buf_printf(&path, "/api/v2/messages/%s/trace", cli_api_str(m, "id"));
+    if (cli_api_one(a, "GET", pr_buf_cstr(&path), NULL, &o) == CLI_OK) {
         json_array_foreach(json_object_get(o, "events"), i, e) how =
             strcmp(cli_api_str(e, "event"), "gone") == 0 ? cli_api_str(e, "how") : how;
         (void)json_object_set_new(m, "state", json_string(how));
@@ -49,7 +35,7 @@ static void prepare(const struct cli *c, json_t *rows)
     bool ready = false;
     size_t i;
     json_t *m;
-    cli_sort(rows, cli_latest_first, NULL);
+    pr_tree_sort(rows, pr_tree_by_members, "-at_ms");
     while (c->limit > 0 && json_array_size(rows) > c->limit)
         (void)json_array_remove(rows, json_array_size(rows) - 1);
     json_array_foreach(rows, i, m) {
@@ -147,7 +133,7 @@ static void add_recipient(json_t *row, const json_t *e)
     const char *kind = cli_api_str(e, "event");
     json_t *recipients = json_object_get(row, "recipients");
     (void)json_array_insert_new(recipients, 0, json_string(cli_api_str(e, "recipient")));
-    cli_cut_rows(recipients, SHOWN_RCPTS);
+    pr_tree_cut(recipients, SHOWN_RCPTS);
     (void)json_object_set_new(row, "recipient_count", json_integer((json_int_t)cli_api_num(row, "recipient_count") + 1));
     if (rank_of(kind) <= rank_of(cli_api_str(row, "state")))
         return;
@@ -236,10 +222,10 @@ static int cmd_find_fetch(struct api *a, const struct cli *c, json_t **ret)
     if (code == CLI_OK && cli_has(c, CLI_SINCE) && (!cli_parse_duration(c->values[CLI_SINCE], &ago_ms) || ago_ms < 1000))
         code = cli_fail(CLI_USAGE, "--since is a time of at least a second, like 2h, not \"%s\"", c->values[CLI_SINCE]);
     /* `all`: more than the limit of the API, which only --limit may lower then. */
-    pr_buf_printf(&path, "/api/v1/history?limit=%llu%s%s", c->limit == 0 ? AT_MOST : (unsigned long long)PR_MIN(c->limit, (uint64_t)AT_MOST),
+    pr_buf_printf(&path, "/api/v2/history?limit=%llu%s%s", c->limit == 0 ? AT_MOST : (unsigned long long)PR_MIN(c->limit, (uint64_t)AT_MOST),
                   c->limit == 0 || c->limit > AT_MOST ? "&all=1" : "", pr_buf_cstr(&query));
     if (code == CLI_OK)
-        code = cli_api_all(a, "GET", pr_buf_cstr(&path), NULL, merge, ret);
+        code = cli_api_one(a, "GET", pr_buf_cstr(&path), NULL, ret);
     if (code == CLI_OK) {
         if (ago_ms > 0)
             pr_buf_printf(&query, "&since_s=%llu", (unsigned long long)PR_MIN(ago_ms / 1000, (uint64_t)UINT32_MAX));

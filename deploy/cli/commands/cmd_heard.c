@@ -37,11 +37,11 @@ static void destination_of(struct cli *c, const char *name, struct pr_buf *out)
     struct api a = {0};
     struct pr_buf path = {0};
     json_t *o = NULL;
-    pr_buf_str(&path, "/api/v1/destinations/");
+    pr_buf_str(&path, "/api/v2/destinations/");
     pr_percent_encode(pr_slice_str(name), &path);
     bool known = name[0] != '\0' && cli_api_init(&a, c) == CLI_OK;
     a.quiet = a.may_lack = true;
-    known = known && pr_config_has_sites(a.config) && cli_api_any(&a, pr_buf_cstr(&path), cli_api_merge_destination, &o) == CLI_OK;
+    known = known && pr_config_has_sites(a.config) && cli_api_one(&a, "GET", pr_buf_cstr(&path), NULL, &o) == CLI_OK;
     pr_buf_str(out, known ? cli_api_str(o, "destination") : name);
     json_decref(o);
     cli_api_fini(&a);
@@ -51,7 +51,7 @@ static void destination_of(struct cli *c, const char *name, struct pr_buf *out)
 int cli_cmd_reply_heard(struct cli *c)
 {
     struct pr_buf path = {0};
-    pr_buf_str(&path, "/api/v1/silences");
+    pr_buf_str(&path, "/api/v2/silences");
     if (c->n_args > 0) {
         pr_buf_str(&path, "?destination=");
         struct pr_buf name = {0};
@@ -60,7 +60,6 @@ int cli_cmd_reply_heard(struct cli *c)
         pr_buf_fini(&name);
     }
     const struct cli_view v = {.path = pr_buf_cstr(&path),
-                               .merge = cli_api_merge_sum,
                                .rows = "silences",
                                .name = "destination",
                                .rows_only = true,
@@ -103,7 +102,7 @@ int cli_cmd_reply_forget(struct cli *c)
         code = cli_api_init(&a, c);
     }
     if (code == CLI_OK)
-        code = cli_api_all(&a, "POST", "/api/v1/silences", body, cli_api_merge_sum, &o);
+        code = cli_api_one(&a, "POST", "/api/v2/silences", body, &o);
     if (code == CLI_OK) {
         int said = report(c, o);
         a.missing = 0; /* the one node that counts has answered */

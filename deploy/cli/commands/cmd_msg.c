@@ -7,7 +7,7 @@
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/table.h"
 #include "deploy/cli/client/api.h"
-#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/request.h"
 #include "deploy/cli/client/message_filter.h"
 
 /* Opens the API too. */
@@ -15,7 +15,7 @@ static int message_path(const struct cli *c, const char *tail, struct api *a, st
 {
     if (c->args[0][0] == '\0')
         return cli_fail(CLI_USAGE, "the id is empty");
-    pr_buf_str(out, "/api/v1/messages/");
+    pr_buf_str(out, "/api/v2/messages/");
     pr_percent_encode(pr_slice_str(c->args[0]), out);
     pr_buf_str(out, tail);
     return cli_api_init(a, c);
@@ -138,7 +138,7 @@ int cli_cmd_msg_get(struct cli *c)
     json_t *m = NULL;
     int code = message_path(c, "", &a, &path);
     if (code == CLI_OK)
-        code = cli_api_first(&a, pr_buf_cstr(&path), &m);
+        code = cli_api_one(&a, "GET", pr_buf_cstr(&path), NULL, &m);
     if (code == CLI_NOTHING)
         cli_note("it is not in the queue; what became of it: postrider msg trace %s", c->args[0]);
     if (code == CLI_OK) {
@@ -162,7 +162,7 @@ int cli_cmd_msg_cat(struct cli *c)
     struct pr_buf path = {0}, body = {0};
     int code = message_path(c, "/content", &a, &path);
     if (code == CLI_OK)
-        code = cli_api_first_fetch(&a, pr_buf_cstr(&path), &body);
+        code = cli_api_fetch(&a, pr_buf_cstr(&path), &body);
     if (code == CLI_OK)
         code = cli_print(&body);
     cli_api_fini(&a);
@@ -218,7 +218,7 @@ static int cmd_msg_act(struct api *a, json_t *body, bool dry_run, json_t **ret)
 {
     (void)json_object_set_new(body, "dry_run", json_boolean(dry_run));
     a->missing = 0;
-    return cli_api_all(a, "POST", "/api/v1/actions", body, cli_api_merge_sum, ret);
+    return cli_api_one(a, "POST", "/api/v2/actions", body, ret);
 }
 
 /* An action concerns whole messages, even if the filter matches only one of their recipients. */

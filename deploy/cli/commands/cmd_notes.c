@@ -9,23 +9,11 @@
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/table.h"
 #include "deploy/cli/client/api.h"
-#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/request.h"
 #include "deploy/cli/client/merged_list.h"
 
 enum { TOP = 100 };
-static const uint32_t ASKED_MAX = 10000; /* from each node */
-
-static int by_key(const void *a, const void *b, void *data)
-{
-    (void)data;
-    return strcmp(cli_api_str(*(json_t *const *)a, "key"), cli_api_str(*(json_t *const *)b, "key"));
-}
-
-static void prepare(const struct cli *c, json_t *list)
-{
-    cli_sort(list, by_key, NULL);
-    cli_cut_rows(list, cli_top(c, TOP));
-}
+static const uint32_t ASKED_MAX = 10000; /* in one request */
 
 static void print_notes(const struct cli *c, const json_t *answer, struct pr_buf *out)
 {
@@ -44,25 +32,20 @@ static void print_notes(const struct cli *c, const json_t *answer, struct pr_buf
     cli_table_end(&t, out);
 }
 
-int cli_cmd_notes(struct cli *c)
+static int fetch_notes(struct api *a, const struct cli *c, json_t **ret)
 {
     struct pr_buf path = {0};
-    uint32_t top = cli_top(c, TOP);
-    if (top == 0)
-        return CLI_USAGE;
-    pr_buf_printf(&path, "/api/v1/notes?limit=%u&prefix=", PR_MIN(top, ASKED_MAX));
-    if (c->n_args > 0)
-        pr_percent_encode(pr_slice_str(c->args[0]), &path);
-    const struct cli_view v = {.path = pr_buf_cstr(&path),
-                               .merge = cli_api_merge_sum,
-                               .rows = "notes",
-                               .name = "key",
-                               .rows_only = true,
-                               .prepare = prepare,
-                               .print = print_notes};
-    int code = cli_view(c, &v);
+    pr_buf_printf(&path, "/api/v2/notes?limit=%u", PR_MIN(cli_top(c, TOP), ASKED_MAX));
+    cli_http_parameter("prefix", c->n_args > 0 ? c->args[0] : NULL, &path);
+    int code = cli_api_pages(a, pr_buf_cstr(&path), "notes", cli_top(c, TOP), ret);
     pr_buf_fini(&path);
     return code;
+}
+
+int cli_cmd_notes(struct cli *c)
+{
+    const struct cli_view v = {.fetch = fetch_notes, .rows = "notes", .name = "key", .rows_only = true, .print = print_notes};
+    return cli_top(c, TOP) == 0 ? CLI_USAGE : cli_view(c, &v);
 }
 
 /* The spelling that an ingress has for an address in the key. */
@@ -91,7 +74,7 @@ int cli_cmd_notes_forget(struct cli *c)
     int code = body == NULL ? cli_fail(CLI_USAGE, "the key is not valid UTF-8") : cli_api_init(&a, c);
     cli_api_add_wishes(c, body);
     if (code == CLI_OK)
-        code = cli_api_all(&a, "POST", "/api/v1/notes", body, cli_api_merge_sum, &o);
+        code = cli_api_one(&a, "POST", "/api/v2/notes", body, &o);
     if (code == CLI_OK && cli_api_num(o, "forgotten") == 0)
         code = cli_fail(a.missing > 0 ? CLI_PARTIAL : CLI_NOTHING, "the cache has no entry %s", c->args[0]);
     if (code == CLI_OK && cli_has(c, CLI_DRY_RUN))

@@ -7,7 +7,7 @@
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/table.h"
 #include "deploy/cli/client/api.h"
-#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/request.h"
 #include "deploy/cli/client/listing.h"
 #include "deploy/cli/client/merged_list.h"
 #include "deploy/cli/client/message_filter.h"
@@ -78,19 +78,6 @@ static void emit_page(const struct cli *c, const json_t *messages, struct cli_ta
     }
 }
 
-/* The limit was reached before all nodes were asked: asks the rest only for their number of messages. */
-static void count_rest(struct api *a, struct listing *l)
-{
-    for (size_t node = l->node + (l->cursor.len > 0); node < a->nodes.n; node++) {
-        struct listing one = {.node = node};
-        json_t *page = NULL;
-        (void)cli_listing_fetch(a, "", 1, &one, &page);
-        l->total += one.total;
-        json_decref(page);
-        pr_buf_fini(&one.cursor);
-    }
-}
-
 static void say_how_many(const struct listing *l, const char *query)
 {
     if (l->shown == 0)
@@ -126,8 +113,6 @@ static int list_messages(const struct cli *c, struct api *a, const char *query)
         if (code == CLI_OK && c->output != CLI_TABLE)
             code = cli_print(&out);
     } while (code == CLI_OK && l.more && (c->limit == 0 || l.shown < c->limit));
-    if (code == CLI_OK && l.more && query[0] == '\0')
-        count_rest(a, &l);
     if (code == CLI_OK && c->output == CLI_JSON) {
         json_t *o = json_pack("{s:O, s:I}", "messages", all, "total", (json_int_t)l.total);
         cli_api_dump(o, false, &out);
@@ -245,9 +230,8 @@ int cli_cmd_queue_shape(struct cli *c)
     uint32_t top = cli_top(c, SHAPE_TOP);
     if (top == 0)
         return CLI_USAGE;
-    pr_buf_printf(&path, "/api/v1/shape?top=%u", top);
+    pr_buf_printf(&path, "/api/v2/shape?top=%u", top);
     const struct cli_view v = {.path = pr_buf_cstr(&path),
-                               .merge = cli_api_merge_shape,
                                .rows = "destinations",
                                .name = "destination",
                                .print = print_shape,
@@ -268,7 +252,7 @@ static int flush_marked(const struct cli *c, struct api *a, json_t *body, json_t
         (void)json_object_set_new(filter, "domain", json_string(c->args[0]));
     (void)json_object_set_new(body, "action", json_string("retry"));
     (void)json_object_set_new(body, "filter", filter);
-    code = cli_api_all(a, "POST", "/api/v1/actions", body, cli_api_merge_sum, &o);
+    code = cli_api_one(a, "POST", "/api/v2/actions", body, &o);
     *ret = json_pack("{s:I}", "messages", (json_int_t)cli_api_num(o, cli_has(c, CLI_DRY_RUN) ? "matched" : "changed"));
     json_decref(o);
     return code;
@@ -279,7 +263,7 @@ static int flush(const struct cli *c, struct api *a, json_t *body, json_t **ret)
     if (cli_has(c, CLI_CAMPAIGN) || cli_has(c, CLI_TENANT))
         return flush_marked(c, a, body, ret);
     (void)json_object_set_new(body, "destination", c->n_args > 0 ? json_string(c->args[0]) : json_null());
-    return cli_api_all(a, "POST", "/api/v1/flush", body, cli_api_merge_sum, ret);
+    return cli_api_one(a, "POST", "/api/v2/flush", body, ret);
 }
 
 int cli_cmd_queue_flush(struct cli *c)

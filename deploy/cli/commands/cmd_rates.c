@@ -7,30 +7,11 @@
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/table.h"
 #include "deploy/cli/client/api.h"
-#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/request.h"
 #include "deploy/cli/client/merged_list.h"
 
 enum { TOP = 20 };
-static const uint32_t ASKED_MAX = 1000; /* from each node */
-
-static double share(const json_t *o)
-{
-    return (double)cli_api_num(o, "used") / (double)PR_MAX(cli_api_num(o, "burst"), UINT64_C(1));
-}
-
-static int by_share(const void *a, const void *b, void *data)
-{
-    double x = share(*(json_t *const *)a), y = share(*(json_t *const *)b);
-    (void)data;
-    return (x < y) - (x > y);
-}
-
-/* Sorts the merged list; each node has sorted its own. */
-static void prepare(const struct cli *c, json_t *list)
-{
-    cli_sort(list, by_share, NULL);
-    cli_cut_rows(list, cli_top(c, TOP));
-}
+static const uint32_t ASKED_MAX = 1000;
 
 static void amount(const json_t *o, const char *key, struct pr_buf *out)
 {
@@ -78,17 +59,15 @@ int cli_cmd_rates(struct cli *c)
         return cli_fail(CLI_USAGE, "the limit is messages, recipients, connections or bytes, not \"%s\"", c->args[0]);
     if (c->n_args > 1 && pr_name_index(pr_slice_str(c->args[1]), sides, PR_ARRAY_LEN(sides)) == PR_ARRAY_LEN(sides))
         return cli_fail(CLI_USAGE, "limits are by client, sender, sender_domain, login or tenant, not by \"%s\"", c->args[1]);
-    pr_buf_printf(&path, "/api/v1/rates?top=%u", PR_MIN(top, ASKED_MAX));
+    pr_buf_printf(&path, "/api/v2/rates?top=%u", PR_MIN(top, ASKED_MAX));
     if (c->n_args > 0)
         pr_buf_printf(&path, "&limit=%s", c->args[0]);
     if (c->n_args > 1)
         pr_buf_printf(&path, "&by=%s", c->args[1]);
     const struct cli_view v = {.path = pr_buf_cstr(&path),
-                               .merge = cli_api_merge_sum,
                                .rows = "rates",
                                .name = "who",
                                .rows_only = true,
-                               .prepare = prepare,
                                .print = print_rates};
     int code = cli_view(c, &v);
     pr_buf_fini(&path);
@@ -105,7 +84,7 @@ int cli_cmd_rates_reset(struct cli *c)
     int code = body == NULL ? cli_fail(CLI_USAGE, "the name is not valid UTF-8") : cli_api_init(&a, c);
     cli_api_add_wishes(c, body);
     if (code == CLI_OK)
-        code = cli_api_all(&a, "POST", "/api/v1/rates", body, cli_api_merge_sum, &o);
+        code = cli_api_one(&a, "POST", "/api/v2/rates", body, &o);
     if (code == CLI_OK && cli_api_num(o, "reset") == 0)
         code = cli_fail(a.missing > 0 ? CLI_PARTIAL : CLI_NOTHING, "there is no counter %s", pr_buf_cstr(&name));
     if (code == CLI_OK && cli_has(c, CLI_DRY_RUN))

@@ -10,9 +10,9 @@
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/table.h"
-#include "deploy/cli/client/fanout.h"
 #include "deploy/cli/client/log_search.h"
 #include "deploy/cli/client/merged_list.h"
+#include "deploy/cli/client/request.h"
 
 enum { PAGE = 2000, GROUPS_MAX = 10000, PROGRESS_MS = 3000, DAY_S = 86400 };
 
@@ -138,18 +138,11 @@ static int replay_fetch(struct api *a, const struct cli *c, json_t **ret)
     return code;
 }
 
-static int most_frequent_first(const void *a, const void *b, void *data)
-{
-    uint64_t x = cli_api_num(*(json_t *const *)a, "count"), y = cli_api_num(*(json_t *const *)b, "count");
-    (void)data;
-    return (x < y) - (x > y);
-}
-
 static void replay_prepare(const struct cli *c, json_t *groups)
 {
-    cli_sort(groups, most_frequent_first, NULL);
+    pr_tree_sort(groups, pr_tree_by_members, "-count");
     if (c->limit > 0)
-        cli_cut_rows(groups, c->limit);
+        pr_tree_cut(groups, c->limit);
 }
 
 static void print_treatment(const json_t *group, const char *which, struct pr_buf *out)

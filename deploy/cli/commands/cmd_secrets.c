@@ -8,8 +8,8 @@
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/file.h"
 #include "deploy/cli/base/table.h"
-#include "deploy/cli/client/fanout.h"
 #include "deploy/cli/client/merged_list.h"
+#include "deploy/cli/client/request.h"
 
 #define KEYS_PATH "/api/v1/master-keys"
 

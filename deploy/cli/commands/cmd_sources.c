@@ -7,29 +7,6 @@
 #include "deploy/cli/base/table.h"
 #include "deploy/cli/client/merged_list.h"
 
-/* Every node has the same list of sources, but its own counts. */
-static void merge_sources(json_t *into, const json_t *answer)
-{
-    static const char *const counts[] = {"connections", "waiting"};
-    size_t i;
-    json_t *s;
-    json_array_foreach(answer, i, s) {
-        json_t *mine = cli_api_find(into, "source", cli_api_str(s, "source"));
-        if (mine == NULL) {
-            (void)json_array_append(into, s);
-            continue;
-        }
-        for (size_t k = 0; k < PR_ARRAY_LEN(counts); k++)
-            (void)json_object_set_new(
-                mine, counts[k], json_integer((json_int_t)(cli_api_num(mine, counts[k]) + cli_api_num(s, counts[k]))));
-        (void)json_array_extend(json_object_get(mine, "warmup"), json_object_get(s, "warmup")); /* each budget is kept by one node */
-        if (json_array_size(json_object_get(mine, "deliverers")) == 0) {
-            (void)json_object_set(mine, "deliverers", json_object_get(s, "deliverers"));
-            (void)json_object_set(mine, "state", json_object_get(s, "state"));
-        }
-    }
-}
-
 static void addresses(const json_t *s, struct pr_buf *out)
 {
     const char *v4 = cli_api_str(s, "ipv4"), *v6 = cli_api_str(s, "ipv6"), *proxy = cli_api_str(s, "proxy");
@@ -108,8 +85,9 @@ static void print_budgets(const json_t *list, struct pr_buf *out)
     cli_table_fini(&t);
 }
 
-static void print_sources(const struct cli *c, const json_t *list, struct pr_buf *out)
+static void print_sources(const struct cli *c, const json_t *answer, struct pr_buf *out)
 {
+    const json_t *list = json_object_get(answer, "sources");
     static const char *const headers[] = {"SOURCE", "ADDRESSES", "EHLO", "POOLS", ">CONNS", ">WAITING", "DELIVERERS", NULL};
     struct cli_table t;
     size_t i;
@@ -126,8 +104,9 @@ static void print_sources(const struct cli *c, const json_t *list, struct pr_buf
         print_budgets(list, out);
 }
 
-static int cmd_sources_verdict(const struct cli *c, const json_t *list)
+static int cmd_sources_verdict(const struct cli *c, const json_t *answer)
 {
+    const json_t *list = json_object_get(answer, "sources");
     size_t i;
     json_t *s;
     (void)c;
@@ -139,8 +118,9 @@ static int cmd_sources_verdict(const struct cli *c, const json_t *list)
 
 int cli_cmd_sources(struct cli *c)
 {
-    const struct cli_view v = {.path = "/api/v1/sources",
-                               .merge = merge_sources,
+    const struct cli_view v = {.path = "/api/v2/sources",
+                               .rows = "sources",
+                               .rows_only = true,
                                .name = "source",
                                .print = print_sources,
                                .verdict = cmd_sources_verdict};

@@ -4,7 +4,7 @@
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/table.h"
-#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/request.h"
 
 enum { SPARK_WIDTH = 32, SPARK_ROWS_MAX = 200, GROUPS_MAX = 3, ROWS_MAX = 20000, REFUSALS_MAX = 200 };
 
@@ -103,7 +103,7 @@ static int show(const struct cli *c, struct pr_buf *path, const char *list, tabl
     int code = cli_api_init(&a, c);
     if (code != CLI_OK)
         return code;
-    code = c->variant == CLI_CSV ? cli_api_first_fetch(&a, pr_buf_cstr(path), &out)
+    code = c->variant == CLI_CSV ? cli_api_fetch(&a, pr_buf_cstr(path), &out)
                                  : cli_api_one(&a, "GET", pr_buf_cstr(path), NULL, &answer);
     if (code == CLI_OK && answer != NULL)
         print_answer(c, answer, json_object_get(answer, list), print_table, &out);

@@ -6,9 +6,8 @@
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/table.h"
 #include "deploy/cli/client/api.h"
-#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/request.h"
 #include "deploy/cli/client/merged_list.h"
-#include "deploy/cli/client/problems.h"
 
 static const char *why_not_ready(const json_t *o)
 {
@@ -27,28 +26,15 @@ static void node_row(const json_t *o, struct cli_table *t)
     cli_table_cell(t, "version %s%s", cli_api_str(o, "version"), cli_api_bool(o, "ready") ? "" : why_not_ready(o));
 }
 
-/* A process has several lanes, each connected to all nodes of a cluster, and is shown once. */
-static bool seen_before(const json_t *nodes, size_t node, const json_t *peer)
+/* A process has several lanes, and is shown once. */
+static void peer_rows(const json_t *peers, struct cli_table *t)
 {
-    size_t i;
+    size_t i, k;
     json_t *p;
-    for (size_t k = 0; k <= node; k++)
-        json_array_foreach(json_object_get(json_array_get(nodes, k), "peers"), i, p) {
-            if (p == peer)
-                return false;
-            if (strcmp(cli_api_str(p, "role"), cli_api_str(peer, "role")) == 0 &&
-                strcmp(cli_api_str(p, "boot"), cli_api_str(peer, "boot")) == 0)
-                return true;
-        }
-    return false;
-}
-
-static void peer_rows(const json_t *nodes, size_t node, struct cli_table *t)
-{
-    size_t i;
-    json_t *p;
-    json_array_foreach(json_object_get(json_array_get(nodes, node), "peers"), i, p) {
-        if (seen_before(nodes, node, p))
+    json_array_foreach(peers, i, p) {
+        for (k = 0; pr_tree_by_members(json_array_get(peers, k), p, "boot role") != 0;)
+            k++;
+        if (k < i)
             continue;
         cli_table_row(t);
         cli_table_cell(t, "%s", cli_api_str(p, "role"));
@@ -118,20 +104,40 @@ static void queue_line(const json_t *o, size_t n, size_t led, struct pr_buf *out
         pr_buf_printf(out, "compressed: to %s\n", cli_size(cli_api_num(q, "stored_bytes")).text);
 }
 
+static void print_health(const json_t *o, struct pr_buf *out)
+{
+    const json_t *health = json_object_get(o, "health"), *p;
+    struct pr_buf line = {0};
+    size_t i;
+    if (health != NULL) {
+        pr_buf_printf(out, "health: %s%s", cli_api_str(health, "state"), cli_api_str(health, "reason")[0] == '\0' ? "" : ": ");
+        cli_clean(pr_slice_str(cli_api_str(health, "reason")), out);
+        pr_buf_char(out, '\n');
+    }
+    json_array_foreach(json_object_get(o, "problems"), i, p) {
+        pr_buf_clear(&line);
+        pr_buf_printf(&line, "PROBLEM: %s %s, for %s: %s (%s)", cli_api_str(p, "role"), cli_api_str(p, "node"),
+                      cli_duration(cli_api_num(p, "age_ms")).text, cli_api_str(p, "text"), cli_api_str(p, "runbook"));
+        pr_buf_str(out, i == 0 ? "\n" : "");
+        cli_clean(pr_buf_slice(&line), out);
+        pr_buf_char(out, '\n');
+    }
+    pr_buf_fini(&line);
+}
+
 static void print_status(const struct cli *c, const json_t *o, struct pr_buf *out)
 {
     static const char *const roles[] = {"ROLE", "NODE", "STATE", "DETAIL", NULL};
     static const char *const shards[] = {">SHARD", "LEADER", ">TERM", ">APPLIED", ">MESSAGES", ">SIZE", NULL};
     struct cli_table t;
     bool headers = !cli_has(c, CLI_NO_HEADERS);
-    json_t *nodes = json_object_get(o, "nodes") != NULL ? json_incref(json_object_get(o, "nodes")) : json_pack("[O]", o);
+    const json_t *nodes = json_object_get(o, "nodes");
     size_t i;
     json_t *node;
     cli_table_init(&t, roles, headers);
     json_array_foreach(nodes, i, node)
         node_row(node, &t);
-    for (i = 0; i < json_array_size(nodes); i++)
-        peer_rows(nodes, i, &t);
+    peer_rows(json_object_get(o, "peers"), &t);
     cli_table_row(&t);
     cli_table_end(&t, out);
     pr_buf_char(out, '\n');
@@ -141,8 +147,7 @@ static void print_status(const struct cli *c, const json_t *o, struct pr_buf *ou
     shard_rows(&reports, json_array_size(nodes) == 1, &t);
     cli_table_end(&t, out);
     queue_line(o, reports.n, reports.led, out);
-    cli_problems_print(nodes, out);
-    json_decref(nodes);
+    print_health(o, out);
 }
 
 static int cmd_status_verdict(const struct cli *c, const json_t *o)
@@ -151,10 +156,19 @@ static int cmd_status_verdict(const struct cli *c, const json_t *o)
     return cli_api_bool(o, "ready") ? CLI_OK : cli_fail(CLI_UNAVAILABLE, "not ready");
 }
 
+/* Scripts find the members of a single node at the top. */
+static int fetch_status(struct api *a, const struct cli *c, json_t **ret)
+{
+    (void)c;
+    PR_TRY(cli_api_one(a, "GET", "/api/v2/status", NULL, ret));
+    if (json_array_size(json_object_get(*ret, "nodes")) == 1)
+        (void)json_object_update_missing(*ret, json_array_get(json_object_get(*ret, "nodes"), 0));
+    return CLI_OK;
+}
+
 int cli_cmd_status(struct cli *c)
 {
-    const struct cli_view v = {.path = "/api/v1/status",
-                               .merge = cli_api_merge_status,
+    const struct cli_view v = {.fetch = fetch_status,
                                .rows = "",
                                .name = "node",
                                .print = print_status,

@@ -10,7 +10,7 @@
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/table.h"
 #include "deploy/cli/client/api.h"
-#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/request.h"
 #include "deploy/cli/commands/explain/explain.h"
 #include "deploy/cli/commands/override.h"
 
@@ -53,29 +53,15 @@ static void take_before(json_t *into, const json_t *answer)
             (void)json_object_del(into, members[i]);
 }
 
-/* Each node has changed the shards that it leads; all nodes know the total number. */
-static void merge_change(json_t *into, const json_t *answer)
-{
-    static const char *const counts[] = {"shards", "changed"};
-    for (size_t i = 0; i < PR_ARRAY_LEN(counts); i++)
-        (void)json_object_set_new(
-            into, counts[i], json_integer((json_int_t)(cli_api_num(into, counts[i]) + cli_api_num(answer, counts[i]))));
-    if (json_object_get(answer, "everywhere") != NULL && !cli_api_bool(into, "everywhere"))
-        (void)json_object_set(into, "everywhere", json_object_get(answer, "everywhere"));
-    /* Only nodes with mail for a domain know whose limits it shares. */
-    if (json_object_get(answer, "shared_with") != NULL && json_object_get(answer, "guessed") == NULL)
-        take_before(into, answer);
-}
-
 /* The API action of each command, and its messages. */
 static const struct act {
     const char *path, *action;
     bool begins, limits;
     const char *nothing; /* message if there was nothing to change */
-} suspend = {"/api/v1/suspensions", "suspend", .begins = true, .nothing = "stays as it was"},
-  resume = {"/api/v1/suspensions", "resume", .nothing = "is not suspended"},
-  set = {"/api/v1/overrides", "set", .begins = true, .limits = true, .nothing = "stays as it was"},
-  unset = {"/api/v1/overrides", "unset", .limits = true, .nothing = "has the limits of the configuration"};
+} suspend = {"/api/v2/suspensions", "suspend", .begins = true, .nothing = "stays as it was"},
+  resume = {"/api/v2/suspensions", "resume", .nothing = "is not suspended"},
+  set = {"/api/v2/overrides", "set", .begins = true, .limits = true, .nothing = "stays as it was"},
+  unset = {"/api/v2/overrides", "unset", .limits = true, .nothing = "has the limits of the configuration"};
 
 static const struct limit_option {
     enum cli_option option;
@@ -181,27 +167,12 @@ static json_t *list_of(const json_t *answer)
     return list != NULL ? list : json_object_get(answer, "overrides");
 }
 
-/* All nodes have the same list, though some may lag behind. */
-static void merge_list(json_t *into, const json_t *answer)
-{
-    json_t *list = list_of(into), *s, *mine;
-    size_t i, k;
-    json_array_foreach(list_of(answer), i, s) {
-        bool known = false;
-        json_array_foreach(list, k, mine) known =
-            known || (strcmp(cli_api_str(mine, "scope"), cli_api_str(s, "scope")) == 0 &&
-                      strcmp(name_of(mine), name_of(s)) == 0 && strcmp(cli_api_str(mine, "tenant"), cli_api_str(s, "tenant")) == 0);
-        if (!known)
-            (void)json_array_append(list, s);
-    }
-}
-
 void cli_say_suspensions(struct api *a, bool all)
 {
     json_t *o = NULL, *s;
     size_t i, n = 0;
     a->quiet = true;
-    if (cli_api_all(a, "GET", suspend.path, NULL, merge_list, &o) == CLI_OK)
+    if (cli_api_one(a, "GET", suspend.path, NULL, &o) == CLI_OK)
         json_array_foreach(list_of(o), i, s) n += all || strcmp(name_of(s), "*") != 0;
     if (n > 0)
         cli_note("%zu %ssuspension%s: see postrider suspensions", n, all ? "" : "other ", n == 1 ? " goes on" : "s go on");
@@ -232,7 +203,7 @@ static void correct_guess(const struct cli *c, struct api *a, json_t *body, json
         quiet.quiet = true;
         (void)json_object_set_new(body, "destination", json_string(pr_buf_cstr(&site)));
         (void)json_object_set_new(body, "dry_run", json_true());
-        if (site.len > 0 && cli_api_all(&quiet, "POST", set.path, body, merge_change, &o) == CLI_OK)
+        if (site.len > 0 && cli_api_one(&quiet, "POST", set.path, body, &o) == CLI_OK)
             (void)json_object_set(o, "shared_with", json_object_get(body, "destination"));
         take_before(answer, o); /* nothing, rather than what may be wrong */
     }
@@ -267,7 +238,7 @@ static int change(struct cli *c, const struct act *act)
     if (code == CLI_OK)
         code = cli_api_init(&a, c);
     if (code == CLI_OK)
-        code = cli_api_all(&a, "POST", act->path, body, merge_change, &o);
+        code = cli_api_one(&a, "POST", act->path, body, &o);
     if (code == CLI_OK && json_object_get(o, "guessed") != NULL)
         correct_guess(c, &a, body, o);
     if (code == CLI_OK)
@@ -348,7 +319,7 @@ static int list(struct cli *c, const char *path, const char *none)
     size_t i;
     int code = cli_api_init(&a, c);
     if (code == CLI_OK)
-        code = cli_api_all(&a, "GET", path, NULL, merge_list, &o);
+        code = cli_api_one(&a, "GET", path, NULL, &o);
     if (code == CLI_OK) {
         const json_t *all = list_of(o);
         if (c->output == CLI_JSON)
@@ -372,8 +343,8 @@ static int list(struct cli *c, const char *path, const char *none)
     return code;
 }
 
-int cli_cmd_suspensions(struct cli *c) { return list(c, "/api/v1/suspensions", "nothing is suspended"); }
+int cli_cmd_suspensions(struct cli *c) { return list(c, "/api/v2/suspensions", "nothing is suspended"); }
 int cli_cmd_overrides(struct cli *c)
 {
-    return list(c, "/api/v1/overrides", "all limits are those of the configuration");
+    return list(c, "/api/v2/overrides", "all limits are those of the configuration");
 }

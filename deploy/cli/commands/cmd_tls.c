@@ -3,7 +3,7 @@
 #include "deliverer/shell/connect/tls_trial.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/table.h"
-#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/request.h"
 
 enum { API_MS = 5000, HOST_MS = 20000 };
 
@@ -36,9 +36,9 @@ static void ask_cluster(void *data, struct pr_slice key, dlv_note_fn fn, void *f
     struct wire_note note = {.key = key};
     json_t *o = NULL, *one;
     size_t i;
-    pr_buf_str(&path, "/api/v1/notes?limit=1&prefix=");
+    pr_buf_str(&path, "/api/v2/notes?limit=1&prefix=");
     pr_percent_encode(key, &path);
-    if (cli_api_any(&a, pr_buf_cstr(&path), cli_api_merge_sum, &o) != CLI_OK)
+    if (cli_api_one(&a, "GET", pr_buf_cstr(&path), NULL, &o) != CLI_OK)
         cli_note("no scheduler answers, so an MTA-STS policy that the cluster keeps is not considered");
     json_array_foreach(json_object_get(o, "notes"), i, one)
         if (pr_slice_eq_str(key, cli_api_str(one, "key")))

@@ -10,18 +10,9 @@
 enum { TOP = 100 };
 static const uint32_t ASKED_MAX = 10000; /* from each shard */
 
-static int by_day(const void *a, const void *b, void *data)
-{
-    const json_t *x = *(json_t *const *)a, *y = *(json_t *const *)b;
-    int order = strcmp(cli_api_str(x, "day"), cli_api_str(y, "day"));
-    (void)data;
-    return order != 0 ? order : strcmp(cli_api_str(x, "domain"), cli_api_str(y, "domain"));
-}
-
 static void prepare(const struct cli *c, json_t *list)
 {
-    cli_sort(list, by_day, NULL);
-    cli_cut_rows(list, cli_top(c, TOP));
+    pr_tree_cut(list, cli_top(c, TOP));
 }
 
 static void print_reports(const struct cli *c, const json_t *answer, struct pr_buf *out)
@@ -56,13 +47,12 @@ int cli_cmd_tls_reports(struct cli *c)
     uint32_t top = cli_top(c, TOP);
     if (top == 0)
         return CLI_USAGE;
-    pr_buf_printf(&path, "/api/v1/tls-reports?limit=%u", PR_MIN(top, ASKED_MAX));
+    pr_buf_printf(&path, "/api/v2/tls-reports?limit=%u", PR_MIN(top, ASKED_MAX));
     if (c->n_args > 0) {
         pr_buf_str(&path, "&domain=");
         pr_percent_encode(pr_slice_str(c->args[0]), &path);
     }
     const struct cli_view v = {.path = pr_buf_cstr(&path),
-                               .merge = cli_api_merge_sum,
                                .rows = "reports",
                                .name = "domain",
                                .rows_only = true,
@@ -91,9 +81,7 @@ int cli_cmd_tls_reports_send(struct cli *c)
     int code = body == NULL ? cli_fail(CLI_USAGE, "the name is not valid UTF-8") : cli_api_init(&a, c);
     cli_api_add_wishes(c, body);
     if (code == CLI_OK)
-        code = cli_api_all(&a, "POST", "/api/v1/tls-reports", body, cli_api_merge_sum, &o);
-    if (code == CLI_OK)
-        cli_api_want_shards(&a);
+        code = cli_api_one(&a, "POST", "/api/v2/tls-reports", body, &o);
     if (code == CLI_OK && cli_api_num(o, "reports") == 0)
         code = cli_fail(a.missing > 0 ? CLI_PARTIAL : CLI_NOTHING, "there are no sessions to report");
     if (code == CLI_OK)

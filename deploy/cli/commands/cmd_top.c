@@ -1,49 +1,37 @@
 /* cmd_top.c - top: shows rates, the queue and the busiest destinations, updated regularly. */
 #include <stdio.h>
 
+#include "common/base/alloc.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/screen.h"
 #include "deploy/cli/base/table.h"
 #include "deploy/cli/client/api.h"
-#include "deploy/cli/client/busiest.h"
-#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/pace.h"
 #include "deploy/cli/client/merged_list.h"
 
-enum { EVERY_MS = 2000, ROWS_DEFAULT = 20, HEAD_LINES = 6 };
-
-static void merge_flow(json_t *into, const json_t *answer)
-{
-    json_t *rates = json_object_get(into, "rates"), *value;
-    const char *key;
-    json_object_foreach(json_object_get(answer, "rates"), key, value)
-        (void)json_object_set_new(rates, key, json_real(json_number_value(json_object_get(rates, key)) + json_number_value(value)));
-}
+enum { EVERY_MS = 2000, ROWS_DEFAULT = 20, ROWS_MAX = 10000, HEAD_LINES = 6 };
 
 /* live: errors would disappear with the next update, so the head shows the number of missing nodes instead. */
-static int gather(struct api *a, size_t rows, bool live, json_t **ret)
+static int gather(struct api *a, size_t rows, bool live, json_t **ret, unsigned *ret_silent)
 {
     json_t *status = NULL, *flow = NULL, *destinations = NULL;
-    bool all;
-    cli_api_forget_nodes(a);
+    char busiest[64];
+    (void)snprintf(busiest, sizeof busiest, "/api/v2/destinations?top=%zu", PR_MIN(rows, (size_t)ROWS_MAX));
     a->missing = 0;
     a->quiet = live;
-    int code = cli_api_all(a, "GET", "/api/v1/status", NULL, cli_api_merge_status, &status);
+    int code = cli_api_one(a, "GET", "/api/v2/status", NULL, &status);
     unsigned missing = a->missing;
+    *ret_silent = (unsigned)json_array_size(json_object_get(status, "missing_nodes"));
     a->quiet = true; /* the errors would be the same again */
     if (code == CLI_OK)
-        code = cli_api_all(a, "GET", "/api/v1/flow", NULL, merge_flow, &flow);
+        code = cli_api_one(a, "GET", "/api/v2/flow", NULL, &flow);
     if (code == CLI_OK)
-        code = cli_busiest(a, rows, &destinations, &all);
-    if (code == CLI_OK) {
-        cli_cut_rows(destinations, rows);
-        if (!all)
-            cli_busiest_complete(a, destinations);
-    }
+        code = cli_api_one(a, "GET", busiest, NULL, &destinations);
     if (code == CLI_OK)
         *ret = json_pack("{s:b, s:O, s:O, s:O}", "ready", cli_api_bool(status, "ready"), "queue",
                          json_object_get(status, "queue"), "rates", json_object_get(flow, "rates"), "destinations",
-                         destinations);
+                         json_object_get(destinations, "destinations"));
     json_decref(status);
     json_decref(flow);
     json_decref(destinations);
@@ -78,7 +66,7 @@ static void print_screen(const json_t *o, unsigned missing, struct pr_buf *out)
     json_array_foreach(json_object_get(o, "destinations"), i, d) {
         cli_table_row(&t);
         cli_table_cell(&t, "%s", cli_api_str(d, "destination"));
-        cli_table_cell(&t, "%llu", (unsigned long long)(cli_busiest_weight(d) - cli_api_destination_inflight(d)));
+        cli_table_cell(&t, "%llu", (unsigned long long)(cli_api_destination_ready(d) + cli_api_num(d, "scheduled")));
         cli_table_cell(&t, "%llu", (unsigned long long)cli_api_destination_inflight(d));
         cli_table_cell(&t, "%llu/%llu", (unsigned long long)cli_api_num(d, "connections"),
                        (unsigned long long)cli_api_destination_limit(d));
@@ -122,9 +110,10 @@ int cli_cmd_top(struct cli *c)
     int code = cli_api_init(&a, c);
     for (bool again = true; code == CLI_OK && again;) {
         json_t *o = NULL;
-        code = gather(&a, rows, live, &o);
+        unsigned silent;
+        code = gather(&a, rows, live, &o, &silent);
         if (code == CLI_OK)
-            code = show(c, o, a.missing, live, columns);
+            code = show(c, o, silent, live, columns);
         else if (live)
             (void)cli_fail(code, "no scheduler answers: see postrider status");
         json_decref(o);

@@ -1,5 +1,5 @@
 /* cmd_trace.c - msg trace: shows what happened to a message, even after it has left the queue. Every node that has led
- * its shard remembers a part of its history, so all are asked and the parts are sorted by time. The event log adds what
+ * its shard remembers a part of its history. The event log adds what
  * none of them remembers. */
 #include <stdio.h>
 #include <string.h>
@@ -9,28 +9,11 @@
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/client/api.h"
 #include "deploy/cli/client/event_text.h"
-#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/request.h"
 #include "deploy/cli/client/log_search.h"
 #include "deploy/cli/client/merged_list.h"
 
 enum { SAME_MS = 1000 /* memory and log take their times apart */, SHOWN_RCPTS = 20 };
-
-static void merge(json_t *into, const json_t *answer)
-{
-    json_t *list = json_object_get(into, "events");
-    (void)json_array_extend(list, json_object_get(answer, "events"));
-    if (cli_api_bool(answer, "begins"))
-        (void)json_object_set_new(into, "begins", json_true());
-    /* Sorts by time; each part is sorted already. */
-    for (size_t n = 1; n < json_array_size(list); n++)
-        for (size_t k = n;
-             k > 0 && cli_api_num(json_array_get(list, k), "at_ms") < cli_api_num(json_array_get(list, k - 1), "at_ms");
-             k--) {
-            json_t *up = json_incref(json_array_get(list, k));
-            (void)json_array_remove(list, k);
-            (void)json_array_insert_new(list, k - 1, up);
-        }
-}
 
 static void print_events(const json_t *list, struct pr_buf *out)
 {
@@ -60,7 +43,7 @@ static void say_what_is_missing(const struct api *a, const json_t *o, const stru
         (void)fprintf(stderr, "the event log has what has happened since %s UTC\n", since.text);
     else
         (void)fprintf(stderr, "the scheduler%s what has happened since %s UTC (admin.history)\n",
-                      a->nodes.n > 1 ? "s know" : " knows", since.text);
+                      a->config->cluster.n_nodes > 1 ? "s know" : " knows", since.text);
     if (json_array_size(list) == 0)
         (void)fprintf(stderr, "`postrider msg find` looks for recipients, senders and Message-IDs\n");
 }
@@ -68,10 +51,10 @@ static void say_what_is_missing(const struct api *a, const json_t *o, const stru
 static int fetch(struct api *a, const char *id, json_t **ret)
 {
     struct pr_buf path = {0};
-    pr_buf_str(&path, "/api/v1/messages/");
+    pr_buf_str(&path, "/api/v2/messages/");
     pr_percent_encode(pr_slice_str(id), &path);
     pr_buf_str(&path, "/trace");
-    int code = cli_api_all(a, "GET", pr_buf_cstr(&path), NULL, merge, ret);
+    int code = cli_api_one(a, "GET", pr_buf_cstr(&path), NULL, ret);
     pr_buf_fini(&path);
     return code;
 }
@@ -128,7 +111,7 @@ static bool on_logged(void *data, json_t *e)
     json_decref(r);
     json_t *recipients = json_object_get(last, "recipients");
     (void)json_array_insert_new(recipients, 0, json_string(cli_api_str(e, "recipient")));
-    cli_cut_rows(recipients, SHOWN_RCPTS);
+    pr_tree_cut(recipients, SHOWN_RCPTS);
     (void)json_object_set_new(last, "recipient_count", json_integer((json_int_t)cli_api_num(last, "recipient_count") + 1));
     return true;
 }
@@ -163,7 +146,7 @@ static bool on_first(void *data, json_t *e)
 /* asked: as the user wrote it; o: what the nodes remember, and afterwards the whole history. */
 static struct cli_search add_logged(const struct api *a, const char *asked, json_t *o)
 {
-    json_t *remembered = json_object_get(o, "events"), *logged = json_array(), *added = json_pack("{s:[]}", "events");
+    json_t *remembered = json_object_get(o, "events"), *logged = json_array(), *added = json_array();
     struct pr_buf query = {0}, id = {0};
     struct cli_search s = {.on = false};
     pr_buf_str(&id, cli_api_str(json_array_get(remembered, 0), "id"));
@@ -183,11 +166,12 @@ static struct cli_search add_logged(const struct api *a, const char *asked, json
     for (size_t i = json_array_size(logged); i-- > 0;) {
         json_t *e = json_array_get(logged, i);
         if (!is_remembered(remembered, e))
-            (void)json_array_append(json_object_get(added, "events"), e);
+            (void)json_array_append(added, e);
         if (strcmp(cli_api_str(e, "event"), "received") == 0)
-            (void)json_object_set_new(added, "begins", json_true());
+            (void)json_object_set_new(o, "begins", json_true());
     }
-    merge(o, added);
+    (void)json_array_extend(remembered, added);
+    pr_tree_sort(remembered, pr_tree_by_members, "at_ms");
     json_decref(added);
     json_decref(logged);
     pr_buf_fini(&query);

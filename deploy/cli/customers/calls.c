@@ -1,7 +1,7 @@
 #include "deploy/cli/customers/calls.h"
 
 #include "common/base/alloc.h"
-#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/request.h"
 
 enum { PAGE_MAX = 1000 };
 

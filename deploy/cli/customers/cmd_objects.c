@@ -7,7 +7,7 @@
 #include "common/customers/credential.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/file.h"
-#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/request.h"
 #include "deploy/cli/customers/print.h"
 #include "deploy/cli/customers/values.h"
 

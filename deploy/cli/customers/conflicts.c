@@ -40,8 +40,8 @@ void cli_warn_of_tenant_conflicts(struct api *a, const struct pr_config *next)
         cli_http_parameter("cursor", json_string_value(json_object_get(page, "next")), &path);
         json_decref(page);
         page = NULL;
-        /* A scheduler before 0.3.0 answers 404. */
-        if (cli_api_call(a, "GET", pr_buf_cstr(&path), NULL, &page) != CLI_OK && a->status != 404)
+        int code = cli_api_call(a, "GET", pr_buf_cstr(&path), NULL, &page);
+        if (code != CLI_OK && code != CLI_NOTHING) /* a scheduler before 0.3.0 answers 404 */
             cli_note("the stored tenants could not be checked against this configuration");
         pr_buf_fini(&path);
         json_array_foreach (json_object_get(page, "tenants"), i, tenant)

@@ -7,7 +7,7 @@
 #include "common/base/alloc.h"
 #include "deploy/cli/base/maildrop.h"
 #include "deploy/cli/base/table.h"
-#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/request.h"
 #include "deploy/cli/client/listing.h"
 #include "deploy/cli/sendmail/sendmail.h"
 #include "deploy/cli/sendmail/showq.h"
@@ -235,7 +235,7 @@ int cli_postqueue_flush(const char *config, const char *site, const char *id)
         body = json_pack("{s:s, s:[s], s:b}", "action", "retry", "ids", id, "dry_run", 0);
     else
         body = json_pack("{s:o}", "destination", site == NULL ? json_null() : json_stringn(goes.ptr, goes.len));
-    code = cli_api_all(&a, "POST", id != NULL ? "/api/v1/actions" : "/api/v1/flush", body, cli_api_merge_sum, &answer);
+    code = cli_api_one(&a, "POST", id != NULL ? "/api/v2/actions" : "/api/v2/flush", body, &answer);
     if (code == CLI_OK && id != NULL && cli_api_num(answer, "matched") == 0)
         code = cli_sendmail_fail(program, EX_DATAERR, "there is no message %s", id);
     else

@@ -3,8 +3,8 @@
 #include <unistd.h>
 
 #include "common/base/array.h"
-#include "deploy/cli/client/fanout.h"
 #include "deploy/cli/client/listing.h"
+#include "deploy/cli/client/request.h"
 #include "deploy/cli/sendmail/sendmail.h"
 #include "deploy/cli/sendmail/stored.h"
 

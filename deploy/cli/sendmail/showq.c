@@ -10,8 +10,8 @@
 #include "common/net/client/socket.h"
 #include "common/sys/file.h"
 #include "deploy/cli/base/maildrop.h"
-#include "deploy/cli/client/fanout.h"
 #include "deploy/cli/client/listing.h"
+#include "deploy/cli/client/request.h"
 #include "deploy/cli/sendmail/sendmail.h"
 
 enum { CHILDREN_MAX = 8, REQUEST_S = 5, ANSWER_S = 300, API_MS = 10000, DROPS_MAX = 100000 };
@@ -74,7 +74,7 @@ static int print_totals(struct api *a)
     struct pr_buf out = {0};
     char **drops = NULL;
     size_t n_drops = 0;
-    int code = cli_api_all(a, "GET", "/api/v1/status", NULL, cli_api_merge_status, &status);
+    int code = cli_api_one(a, "GET", "/api/v2/status", NULL, &status);
     if (code != CLI_OK)
         return code;
     if (cli_maildrop_list(a->config->sendmail.spool, DROPS_MAX, &drops, &n_drops) == PR_OK)

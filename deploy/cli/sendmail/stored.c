@@ -2,12 +2,12 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/mime/lex.h"
-#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/request.h"
 #include "deploy/cli/sendmail/queue_file.h"
 
 static const char *path_of(const char *id, const char *tail, struct pr_buf *out)
 {
-    pr_buf_str(out, "/api/v1/messages/");
+    pr_buf_str(out, "/api/v2/messages/");
     pr_percent_encode(pr_slice_str(id), out);
     pr_buf_str(out, tail);
     return pr_buf_cstr(out);
@@ -16,7 +16,7 @@ static const char *path_of(const char *id, const char *tail, struct pr_buf *out)
 int cli_stored_describe(struct api *a, const char *id, json_t **ret)
 {
     struct pr_buf path = {0};
-    int code = cli_api_first(a, path_of(id, "", &path), ret);
+    int code = cli_api_one(a, "GET", path_of(id, "", &path), NULL, ret);
     pr_buf_fini(&path);
     return code;
 }
@@ -78,7 +78,7 @@ int cli_stored_format(struct api *a, const json_t *message, struct pr_buf *out)
         f.texts[i] = text_of(message, keys[i]);
     for (size_t i = 0; i < json_array_size(rcpts); i++)
         cli_queue_file_add(&f, recipient_of(json_array_get(rcpts, i), &arena));
-    int code = cli_api_first_fetch(a, path_of(cli_api_str(message, "id"), "/content", &path), &f.content);
+    int code = cli_api_fetch(a, path_of(cli_api_str(message, "id"), "/content", &path), &f.content);
     if (code == CLI_OK && f.content.len != cli_api_num(message, "size"))
         code = cli_fail(CLI_FAILED, "the content of %s is incomplete", cli_api_str(message, "id"));
     if (code == CLI_OK)

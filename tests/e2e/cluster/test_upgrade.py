@@ -1,6 +1,7 @@
 """From an earlier version to this one while mail flows, process by process, with real programs of both. tests/released/build.sh builds
 the earlier one; without it there is nothing to test."""
 import functools
+import json
 import os
 import re
 import subprocess
@@ -21,7 +22,7 @@ from harness.faults import Trial
 from harness.ports import free_port
 from harness.sink import Slow
 from harness.smtp import mail
-from harness.wait import wait_until
+from harness.wait import holds, wait_until
 
 OLD = os.environ.get("POSTRIDER_OLD_BIN")
 PACKING = 13  # the feature level
@@ -122,6 +123,35 @@ def test_rolling_upgrade(cluster):
         change(c, name, old)
         t.flows(f"with {name} of {'the old' if old else 'this'} version, and compressed mail", 80)
     t.judge()
+
+
+def test_commands_of_both_versions(cluster):
+    """The old command asks every node and adds up. The new one needs one upgraded scheduler, and until then says what it lacks."""
+    if is_0_1_0():
+        pytest.skip("the earlier version takes no changes on loopback")
+    c, old, new = cluster, f"{OLD}/postrider", program("postrider")
+
+    def run(command, *words, code=0):
+        r = subprocess.run([command, "-c", c.config_path, *words, "-o", "json"], capture_output=True, text=True, timeout=90)
+        assert r.returncode == code, r
+        return json.loads(r.stdout)
+
+    start(c, old=c.nodes)
+    c.wait_spread()
+    run(old, "dest", "suspend", "dest.example")
+    ids = sorted(c.submit(f"u{i}@dest.example") for i in range(12))
+    assert run(new, "status", code=7)["ready"] and run(new, "dest", "list", code=7)[0]["state"] == "suspended"
+    for upgraded in (["queue-2"], ["queue-1", "queue-3"]):
+        restart(c, upgraded, [])
+        c.wait_spread()
+        for command in (old, new):
+            @holds
+            def sees_each_once():
+                assert sorted(m["id"] for m in run(command, "queue", "list")["messages"]) == ids
+                assert run(command, "status")["queue"]["messages"] == run(command, "queue", "shape")["all"]["total"] == 12
+                assert run(command, "dest", "show", "dest.example")["ready"] == 12 and run(command, "msg", "get", ids[-1])["id"] == ids[-1]
+            assert [run(command, "msg", verb, "--all", "--yes")["changed"] for verb in ("hold", "release")] == [12, 12]
+            assert [run(command, "dest", verb, "other.example")["changed"] for verb in ("suspend", "resume")] == [1, 1]
 
 
 @pytest.mark.advances_clock

@@ -6,7 +6,7 @@
 
 #include <jansson.h>
 
-#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/request.h"
 
 enum doctor_verdict { DOCTOR_GOOD, DOCTOR_WARNING, DOCTOR_BAD, DOCTOR_VERDICT_NR };
 

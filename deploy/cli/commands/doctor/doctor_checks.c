@@ -19,28 +19,22 @@
 #include "deploy/cli/base/file.h"
 #include "deploy/cli/base/net.h"
 #include "deploy/cli/check/check_files.h"
-#include "deploy/cli/client/problems.h"
 #include "deploy/cli/commands/doctor/doctor.h"
 
 enum { WAIT_MS = 3000, FILES_WANTED = 16384, STATUS_MAX = 65536, PEM_MAX = 1 << 20, RENEW_DAYS = 14 };
 
-static void check_problems(struct doctor *d, const json_t *nodes)
+static void check_problems(struct doctor *d, const json_t *status)
 {
-    json_t *list = cli_problems_of(nodes), *p;
+    json_t *list = json_object_get(status, "problems"), *p;
     size_t i;
     json_array_foreach(list, i, p)
         cli_doctor_find(d, cli_api_str(p, "kind"), DOCTOR_BAD, cli_api_str(p, "runbook"), "%s %s: %s", cli_api_str(p, "role"),
                         cli_api_str(p, "node"), cli_api_str(p, "text"));
-    json_decref(list);
 }
 
-static void check_copies(struct doctor *d, const json_t *nodes)
+static void check_copies(struct doctor *d, const json_t *status)
 {
-    uint64_t lacking = 0;
-    size_t i;
-    json_t *node;
-    json_array_foreach(nodes, i, node)
-        lacking += cli_api_num(node, "short_of_copies");
+    uint64_t lacking = cli_api_num(status, "short_of_copies");
     if (lacking > 0)
         cli_doctor_find(d, "copies", DOCTOR_WARNING, "postrider cluster status shows which replicas are silent, behind or being added",
                         "%llu %s too few current copies", (unsigned long long)lacking, lacking == 1 ? "shard has" : "shards have");
@@ -50,14 +44,15 @@ static void check_schedulers(struct doctor *d)
 {
     json_t *o = NULL, *node;
     size_t i;
-    int code = cli_api_all(&d->api, "GET", "/api/v1/status", NULL, cli_api_merge_status, &o);
+    int code = cli_api_one(&d->api, "GET", "/api/v2/status", NULL, &o);
     if (code != CLI_OK) {
         cli_doctor_find(d, "scheduler", DOCTOR_BAD,
                         "start it (systemctl start postrider), and look at its log if it exits",
                         "no scheduler answers");
         return;
     }
-    json_t *nodes = json_object_get(o, "nodes") != NULL ? json_incref(json_object_get(o, "nodes")) : json_pack("[O]", o);
+    const json_t *nodes = json_object_get(o, "nodes");
+    size_t silent = json_array_size(json_object_get(o, "missing_nodes"));
     json_array_foreach(nodes, i, node) {
         if (!cli_api_bool(node, "ready"))
             cli_doctor_find(d, "scheduler", DOCTOR_BAD,
@@ -76,13 +71,12 @@ static void check_schedulers(struct doctor *d)
                 "%llu messages on %s are held because a process ended each time it handled them",
                 (unsigned long long)cli_api_num(node, "quarantined"), cli_api_str(node, "node"));
     }
-    check_problems(d, nodes);
-    check_copies(d, nodes);
-    if (d->api.missing > 0)
+    check_problems(d, o);
+    check_copies(d, o);
+    if (silent > 0)
         cli_doctor_find(d, "scheduler", DOCTOR_BAD,
                         "see whether these machines run, and whether their admin addresses are reachable",
-                        "%u %s not answer", d->api.missing, d->api.missing == 1 ? "node does" : "nodes do");
-    json_decref(nodes);
+                        "%zu %s not answer", silent, silent == 1 ? "node does" : "nodes do");
     json_decref(o);
 }
 
@@ -351,9 +345,9 @@ static void check_senders(struct doctor *d)
     size_t i;
     bool quiet = d->api.quiet;
     d->api.quiet = true; /* check_schedulers and check_listener have said it if they do not run */
-    int code = cli_api_call(&d->api, "GET", "/api/v1/sender-faults", NULL, &o);
+    int code = cli_api_call(&d->api, "GET", "/api/v2/sender-faults", NULL, &o);
     if (code != CLI_OK) /* or it is of an older version */
-        code = cli_api_call_node(&d->api, &here, "GET", "/api/v1/sender-faults", NULL, &o);
+        code = cli_api_call_node(&d->api, &here, "GET", "/api/v2/sender-faults", NULL, &o);
     d->api.quiet = quiet;
     const json_t *list = json_object_get(o, "faults");
     json_array_foreach(list, i, f)

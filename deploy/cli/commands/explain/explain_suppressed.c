@@ -1,7 +1,7 @@
 /* explain_suppressed.c - asks the queue whether the suppression list stops a mail. */
 #include "common/conf/suppression.h"
 #include "deploy/cli/client/api.h"
-#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/request.h"
 #include "deploy/cli/commands/explain/explain.h"
 
 enum { API_MS = 5000 };

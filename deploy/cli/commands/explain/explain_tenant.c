@@ -6,7 +6,7 @@
 #include "common/conf/parse/value.h"
 #include "common/conf/tenant_terms.h"
 #include "common/customers/objects.h"
-#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/request.h"
 #include "deploy/cli/commands/explain/explain.h"
 
 enum { API_MS = 2000 };

@@ -24,7 +24,7 @@
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/hosted.h"
 #include "deploy/cli/base/table.h"
-#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/request.h"
 #include "deploy/cli/client/pace.h"
 #include "deploy/cli/commands/explain/explain.h"
 
@@ -320,7 +320,7 @@ static bool say_now(struct way *w, struct pr_slice destination, const struct pr_
     struct api a = {.config = w->config, .timeout_ms = API_MS, .may_lack = true};
     struct pr_buf path = {0};
     json_t *o = NULL;
-    pr_buf_str(&path, "/api/v1/destinations/");
+    pr_buf_str(&path, "/api/v2/destinations/");
     pr_percent_encode(destination, &path);
     size_t unfiltered = path.len;
     for (size_t i = 0; pool != NULL && i < pool->n_members; i++) {
@@ -329,7 +329,7 @@ static bool say_now(struct way *w, struct pr_slice destination, const struct pr_
     }
     if (path.len > URL_MAX) /* the server would refuse it */
         path.len = unfiltered;
-    int code = cli_api_any(&a, pr_buf_cstr(&path), cli_api_merge_destination, &o);
+    int code = cli_api_one(&a, "GET", pr_buf_cstr(&path), NULL, &o);
     say_overrides(w, o);
     cli_explain_refused(w->config, o, pool, domain, w->marks.of[MAIL_MARK_CLASS], on_refused, w);
     cli_pace_facts(o, LEARNED_SOURCES, on_pace, w);
@@ -357,7 +357,7 @@ static void say_tenant(struct way *w)
     struct api a = {.config = w->config, .timeout_ms = API_MS, .may_lack = true, .quiet = true};
     json_t *o = NULL, *s;
     size_t i;
-    if (cli_api_any(&a, "/api/v1/suspensions", cli_api_merge_sum, &o) == CLI_OK)
+    if (cli_api_one(&a, "GET", "/api/v2/suspensions", NULL, &o) == CLI_OK)
         json_array_foreach(json_object_get(o, "suspensions"), i, s) {
             struct pr_buf until = {0};
             if (strcmp(cli_api_str(s, "scope"), "tenant") != 0 || !pr_slice_eq_str(tenant, cli_api_str(s, "tenant")))
@@ -369,7 +369,6 @@ static void say_tenant(struct way *w)
                  until.len > 0 ? pr_buf_cstr(&until) : "it is resumed", until.len > 0 ? " UTC" : "",
                  cli_api_str(s, "reason")[0] != '\0' ? ": " : "", cli_api_str(s, "reason"));
             pr_buf_fini(&until);
-            break; /* each node has told of it */
         }
     json_decref(o);
 }

@@ -9,7 +9,7 @@
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/file.h"
 #include "deploy/cli/base/table.h"
-#include "deploy/cli/client/fanout.h"
+#include "deploy/cli/client/request.h"
 #include "deploy/cli/commands/suppress/address_list.h"
 
 #define PATH "/api/v1/suppressions"

@@ -13,9 +13,9 @@
 #include "common/base/alloc.h"
 #include "common/sys/file.h"
 #include "deploy/cli/base/commands.h"
-#include "deploy/cli/client/fanout.h"
 #include "deploy/cli/client/listing.h"
 #include "deploy/cli/client/message_filter.h"
+#include "deploy/cli/client/request.h"
 #include "deploy/cli/migrate/queue/spool.h"
 #include "deploy/cli/migrate/queue/summary.h"
 #include "deploy/cli/sendmail/stored.h"
@@ -85,7 +85,7 @@ static int act(struct exporter *x, const char *action, json_t *ids)
         return CLI_OK;
     json_t *body =
         json_pack("{s:s, s:O, s:b, s:s}", "action", action, "ids", ids, "dry_run", 0, "reason", "queue export");
-    int code = cli_api_all(&x->api, "POST", "/api/v1/actions", body, cli_api_merge_sum, &answer);
+    int code = cli_api_one(&x->api, "POST", "/api/v2/actions", body, &answer);
     json_decref(answer);
     json_decref(body);
     return code;
