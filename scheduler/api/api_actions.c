@@ -440,11 +440,11 @@ json_t *sched_api_read_json(const struct pr_http_request *req, const char *known
     if (body == NULL)
         pr_http_error(out, 400, "bad_json", "line %d, column %d: %s", error.line, error.column, error.text);
     else if (!json_is_object(body))
-        pr_http_error(out, 400, "bad_json", "the body is a JSON object");
+        pr_http_error(out, 400, "bad_json", "the body must be a JSON object");
     else if (unknown != NULL)
         pr_http_error(out, 400, "unknown_member", "\"%s\" is not known here; known are: %s", unknown, known);
     else if (dry_run != NULL && !json_is_boolean(dry_run))
-        pr_http_error(out, 400, "bad_dry_run", "dry_run is true or false");
+        pr_http_error(out, 400, "bad_dry_run", "dry_run must be true or false");
     else if (reason != NULL && !json_is_string(reason))
         pr_http_error(out, 400, "bad_reason", "reason is a text");
     else
@@ -481,7 +481,7 @@ void sched_api_actions(void *data, const struct pr_http_request *req, struct pr_
         return;
     enum admin_action action = (enum admin_action)pr_name_index(text_of(body, "action"), actions, PR_ARRAY_LEN(actions));
     if (action == PR_ARRAY_LEN(actions))
-        pr_http_error(out, 400, "bad_action", "action is retry, hold, release, delete, bounce, redirect or requeue");
+        pr_http_error(out, 400, "bad_action", "action must be retry, hold, release, delete, bounce, redirect or requeue");
     else if (!recipients_ok(json_object_get(body, "to"), action))
         pr_http_error(out, 400, "bad_recipients", "redirect, and only that, needs \"to\": 1 to %d addresses", REDIRECT_MAX);
     else if (!refuse_tenant(req, body, action, out) && (action != ADMIN_REQUEUE || can_rewrite(data, out)))

@@ -129,7 +129,7 @@ void sched_api_backup(void *data, const struct pr_http_request *req, struct pr_h
     if (shards == 0)
         pr_http_error(out, 503, "no_queue", "this node has no place in a cluster yet");
     else if (!json_is_integer(shard) || json_integer_value(shard) < 0 || json_integer_value(shard) >= shards)
-        pr_http_error(out, 400, "bad_shard", "shard is a number below %u", shards);
+        pr_http_error(out, 400, "bad_shard", "shard must be a number below %u", shards);
     else if (ended == NULL && !sched_replicas_has(&n->replicas, (uint32_t)json_integer_value(shard)))
         pr_http_error(out, 404, "no_replica", "this node has no replica of that shard: GET /api/v1/cluster names those that have");
     else if (ended != NULL && !id_ok(json_string_value(ended)))

@@ -222,7 +222,7 @@ static int read_edit(struct node *n, json_t *body, struct admin_request *r, stru
     json_t *shard = json_object_get(body, "shard");
     size_t i = pr_name_index(pr_slice_str(op), sched_cluster_edit_names, CLUSTER_EDIT_NR);
     if (i == CLUSTER_EDIT_NR) {
-        pr_http_error(out, 400, "bad_op", "op is add, promote, demote, remove, replace, drain, undrain, prefer or rebalance");
+        pr_http_error(out, 400, "bad_op", "op must be add, promote, demote, remove, replace, drain, undrain, prefer or rebalance");
         return PR_EPARSE;
     }
     r->cluster.edit.op = (enum cluster_edit_op)i;

@@ -202,11 +202,11 @@ static bool refuse_browser(const struct pr_http_request *req, const struct sched
     if (c->peer == PR_HTTP_PEER_UNIX)
         return false;
     if (is_cross_site(req))
-        pr_http_error(out, 403, "cross_site", "a page of another site has made this request");
+        pr_http_error(out, 403, "cross_site", "cross-site requests are not allowed");
     else if (c->ambient && !names_this_machine(pr_http_header(req, "Host")))
         pr_http_error(out, 403, "bad_host", "without a token this address answers to localhost, 127.0.0.1 and [::1] only");
     else if (pr_http_method_has_body(pr_http_method(req)) && !is_json(req))
-        pr_http_error(out, 415, "not_json", "the body's Content-Type is application/json");
+        pr_http_error(out, 415, "not_json", "Content-Type must be application/json");
     else
         return false;
     return true;
@@ -219,7 +219,7 @@ static bool refuse_caller(const struct sched_api_caller *c, const struct api_ope
     if (c->role >= right->role && (!right->content || c->content))
         return false;
     if (c->wrong_token || (c->role == API_OPEN && c->tokens))
-        pr_http_error(out, 401, "token", c->wrong_token ? "nobody has this token" : "a token is needed: Authorization: Bearer TOKEN");
+        pr_http_error(out, 401, "token", c->wrong_token ? "the token is not valid" : "a token is needed: Authorization: Bearer TOKEN");
     else if (c->role == API_OPEN)
         pr_http_error(out, 403, "no_tokens", "access requires a token here, and admin.tokens is empty");
     else if (c->role < right->role && c->ambient)
@@ -255,7 +255,7 @@ static bool refuse_credential(struct node *n, const struct pr_http_request *req,
     else if (verdict == TENANT_SENDS_ONLY)
         pr_http_error(out, 403, "sends_only", "this credential may only send mail: it lacks may_manage");
     else if (!right->tenants)
-        pr_http_error(out, 403, "operators_only", "a tenant's credential does not open this: it is for operators");
+        pr_http_error(out, 403, "operators_only", "a tenant's credential cannot be used here: this is for operators");
     else
         return sched_tenant_refuse_other(req, pr_slice_str(pr_http_query(req, "tenant")), out);
     return true;

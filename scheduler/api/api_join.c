@@ -224,7 +224,7 @@ void sched_api_join_edit(void *data, const struct pr_http_request *req, struct p
     while (i < sizeof ops / sizeof *ops && strcmp(sched_api_text(body, "op"), ops[i].op) != 0)
         i++;
     if (i == sizeof ops / sizeof *ops)
-        pr_http_error(out, 400, "bad_op", "op is create_token, revoke_token or revoke_key");
+        pr_http_error(out, 400, "bad_op", "op must be create_token, revoke_token or revoke_key");
     else if (!ops[i].read(&w) || commit(&w, req))
         sched_api_audit(w.node, req, ops[i].act, pr_buf_slice(&w.target), pr_slice_str(sched_api_text(body, "reason")),
                         out->status);

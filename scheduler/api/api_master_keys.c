@@ -134,7 +134,7 @@ void sched_api_master_keys_edit(void *data, const struct pr_http_request *req, s
     uint64_t id = 0;
     bool removes = strcmp(sched_api_text(body, "action"), "remove") == 0;
     if (!removes && strcmp(sched_api_text(body, "action"), "rotate") != 0)
-        pr_http_error(out, 400, "bad_action", "action is rotate or remove");
+        pr_http_error(out, 400, "bad_action", "action must be rotate or remove");
     else if (removes ? pr_parse_hex64(pr_slice_str(sched_api_text(body, "id")), &id) != 0 || id == 0
                      : json_object_get(body, "id") != NULL)
         pr_http_error(out, 400, "bad_id", "remove, and only that, needs id: the 16 hexadecimal digits of a key");

@@ -46,9 +46,9 @@ static const struct by {
     enum admin_by by;
     const char *help;
 } bys[] = {
-    {"destination", ADMIN_BY_PATH, "Messages that wait for a destination; those with most."},
-    {"source", ADMIN_BY_SOURCE, "Messages that wait to leave from a source; those with most."},
-    {"tenant", ADMIN_BY_TENANT, "Messages of a tenant that wait; those with most."},
+    {"destination", ADMIN_BY_PATH, "Messages that wait for a destination; only the largest are listed."},
+    {"source", ADMIN_BY_SOURCE, "Messages that wait to leave from a source; only the largest are listed."},
+    {"tenant", ADMIN_BY_TENANT, "Messages of a tenant that wait; only the largest are listed."},
 };
 
 struct sums {
@@ -172,7 +172,7 @@ void sched_api_metrics_detailed(void *data, const struct pr_http_request *req, s
     int rc = 0;
     pr_http_params(req, ask, &a);
     if (!a.any || a.wrong || (text != NULL && (pr_parse_u64(pr_slice_str(text), TOP_MAX, &top) != 0 || top == 0))) {
-        pr_http_error(out, 400, "bad_query", "by is destination, source, tenant or path; top is a number from 1 to %d", TOP_MAX);
+        pr_http_error(out, 400, "bad_query", "by is destination, source, tenant or path; top must be a number from 1 to %d", TOP_MAX);
         return;
     }
     for (size_t i = 0; i < PR_ARRAY_LEN(bys) && rc == 0; i++)

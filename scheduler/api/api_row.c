@@ -262,7 +262,7 @@ bool sched_api_number(const struct pr_http_request *req, const char *name, uint3
     const char *text = pr_http_query(req, name);
     bool good = text == NULL || (pr_parse_u32(pr_slice_str(text), max, value) == 0 && *value > 0);
     if (!good)
-        pr_http_error(out, 400, code, "%s is a number from 1 to %u", name, max);
+        pr_http_error(out, 400, code, "%s must be a number from 1 to %u", name, max);
     return good;
 }
 

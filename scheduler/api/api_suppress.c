@@ -164,11 +164,11 @@ void sched_api_suppressions(void *data, const struct pr_http_request *req, struc
     const struct list_facts facts = await_list(data, 0);
     int rc = 0;
     if (limit != NULL && (pr_parse_u32(pr_slice_str(limit), LIMIT_MAX, &l.limit) != 0 || l.limit == 0))
-        pr_http_error(out, 400, "bad_limit", "limit is a number from 1 to %d", LIMIT_MAX);
+        pr_http_error(out, 400, "bad_limit", "limit must be a number from 1 to %d", LIMIT_MAX);
     else if (cause != NULL && l.cause == MAIL_CAUSE_NR)
         pr_http_error(out, 400, "bad_cause", "the cause is bounce, complaint, unsubscribe or manual");
     else if (address != NULL && !pr_mail_suppression_address_valid(pr_slice_str(address)))
-        pr_http_error(out, 400, "bad_address", "that is no address like ann@example.com");
+        pr_http_error(out, 400, "bad_address", "that is not an address like ann@example.com");
     else if (!read_cursor(data, req, &cursor))
         pr_http_error(out, 400, "bad_cursor", "cursor is the \"next\" of an earlier answer");
     else if (!ask_leader_instead(data, &facts, req, out))
@@ -234,13 +234,13 @@ static const char *read_wish(struct change *c, const json_t *one)
     *e = (struct mail_suppression){.cause = cause == NULL ? MAIL_CAUSE_MANUAL : pr_mail_cause_named(pr_slice_str(json_string_value(cause))),
                                    .reason = pr_slice_head(pr_slice_str(json_string_value(member(c, one, "reason"))), MAIL_SUPPRESS_REASON_MAX)};
     if (has_other_members(one))
-        return "known members are: address tenant list cause for_s reason";
+        return "known fields are: address tenant list cause for_s reason";
     if (!read_name(json_is_object(one) ? json_object_get(one, "address") : one, &e->address) || !pr_mail_suppression_address_valid(e->address))
-        return "that is no address like ann@example.com";
+        return "that is not an address like ann@example.com";
     if (!read_name(member(c, one, "tenant"), &e->tenant) || pr_slice_eq_str(e->tenant, "*"))
         return "the tenant is a name; leave it out to mean all tenants";
     if (c->caller.len > 0 && e->tenant.len > 0 && !pr_slice_eq(e->tenant, c->caller))
-        return "the tenant is not that of the credential";
+        return "the tenant does not match the credential";
     e->tenant = c->caller.len > 0 ? c->caller : e->tenant;
     if (!read_name(member(c, one, "list"), &e->list))
         return "the list is a name of 1 to 255 octets; leave it out to mean all lists";
@@ -248,7 +248,7 @@ static const char *read_wish(struct change *c, const json_t *one)
     if (e->cause == MAIL_CAUSE_NR)
         return "the cause is bounce, complaint, unsubscribe or manual";
     if (seconds != NULL && (!json_is_integer(seconds) || json_integer_value(seconds) < 0 || json_integer_value(seconds) > FOR_MAX_S))
-        return "for_s is a number of seconds up to ten years, or 0 for ever";
+        return "for_s must be a number of seconds up to ten years, or 0 for ever";
     e->until_ms = seconds == NULL ? usual_ms(&c->config->suppression, e->cause) : (uint64_t)json_integer_value(seconds) * 1000;
     return NULL;
 }
@@ -459,9 +459,9 @@ void sched_api_suppress(void *data, const struct pr_http_request *req, struct pr
     size_t count = json_array_size(json_object_get(body, "addresses"));
     uint32_t shard = c.facts.shared && c.facts.state != FRESHNESS_UNLED ? 0 : led_shard(n);
     if (!c.removes && strcmp(sched_api_text(body, "action"), "add") != 0)
-        pr_http_error(out, 400, "bad_action", "action is add or remove");
+        pr_http_error(out, 400, "bad_action", "action must be add or remove");
     else if (count == 0 || count > ADDRESSES_MAX)
-        pr_http_error(out, 400, "bad_addresses", "addresses is a list of 1 to %d addresses", ADDRESSES_MAX);
+        pr_http_error(out, 400, "bad_addresses", "addresses must be a list of 1 to %d addresses", ADDRESSES_MAX);
     else if (c.removes && (json_object_get(body, "cause") != NULL || json_object_get(body, "for_s") != NULL))
         pr_http_error(out, 400, "invalid", "cause and for_s are for add only: remove takes the entries of all causes");
     else if (!pr_conf_suppression_on(config))

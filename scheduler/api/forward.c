@@ -122,7 +122,7 @@ void sched_forward_start(struct forward *f, struct node *n, const struct pr_http
     f->node = pr_arena_cstr(&f->arena, w->node);
     pr_http_away(req, true);
     if (m == NULL && !is_listed(config, w->node)) {
-        refuse(f, 404, "no_such_node", "is no node of this cluster");
+        refuse(f, 404, "no_such_node", "is not a node of this cluster");
     } else if (!pr_hostport_is_set(&to)) {
         refuse(f, 503, "no_admin", "has no admin address in cluster.nodes");
     } else {
@@ -192,13 +192,13 @@ void sched_forward_to_leader(struct node *n, uint32_t shard, const struct pr_htt
 void sched_api_inbox(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct pr_config *config = sched_node_config(data);
-    struct forward f = {.node = "the trial sink"};
+    struct forward f = {.node = "the sandbox sink"};
     if (pr_hostport_is_set(&config->admin.inbox)) {
         pr_http_away(req, true);
         call(&f, &config->admin.inbox, req, &(struct forward_wish){0}, &(struct pr_buf){0});
         answer_with(&f, req, out);
     } else {
-        pr_http_error(out, 404, "no_inbox", "there is no trial sink: only `postrider dev` has one");
+        pr_http_error(out, 404, "no_inbox", "there is no sandbox sink: only `postrider dev` has one");
     }
     pr_config_unref(config);
 }

@@ -82,7 +82,7 @@ int cli_api_transport_error(const struct pr_hostport *to, int rc, const char *te
     else if (rc == PR_ETIMEOUT)
         (void)cli_fail(code, "no answer from %s in time", pr_buf_cstr(&where));
     else
-        (void)cli_fail(code, "no proper answer from %s: %s", pr_buf_cstr(&where), pr_strerror(rc));
+        (void)cli_fail(code, "invalid response from %s: %s", pr_buf_cstr(&where), pr_strerror(rc));
     pr_buf_fini(&where);
     return code;
 }

@@ -20,7 +20,7 @@ int cli_log_age(const struct cli *c, enum cli_option option, uint64_t *age_s)
     if (!cli_has(c, option))
         return CLI_OK;
     if (!cli_parse_duration(c->values[option], &ms))
-        return cli_fail(CLI_USAGE, "--%s is a time like 30m or 2h", cli_options[option].name);
+        return cli_fail(CLI_USAGE, "--%s must be a time like 30m or 2h", cli_options[option].name);
     *age_s = ms >= cli_wall_ms() - 1000 ? cli_wall_ms() / 1000 : (ms + 999) / 1000;
     return CLI_OK;
 }

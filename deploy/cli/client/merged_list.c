@@ -12,7 +12,7 @@ uint32_t cli_top(const struct cli *c, uint32_t usual)
     uint32_t top = usual;
     if (!cli_has(c, CLI_TOP) || (pr_parse_u32(pr_slice_str(c->values[CLI_TOP]), MAX, &top) == 0 && top > 0))
         return top;
-    (void)cli_fail(CLI_USAGE, "--top is a number from 1 to %d, not \"%s\"", MAX, c->values[CLI_TOP]);
+    (void)cli_fail(CLI_USAGE, "--top must be a number from 1 to %d, not \"%s\"", MAX, c->values[CLI_TOP]);
     return 0;
 }
 
@@ -45,7 +45,7 @@ int cli_sort_rows(const struct cli *c, json_t *rows)
     json_object_foreach(row, known, value)
         if (json_is_number(value) || json_is_string(value))
             pr_buf_printf(&names, "%s%s", names.len == 0 ? "" : ", ", known);
-    code = cli_fail(CLI_USAGE, "--sort-by is one of %s, not \"%s\"", pr_buf_cstr(&names), key);
+    code = cli_fail(CLI_USAGE, "--sort-by must be one of %s, not \"%s\"", pr_buf_cstr(&names), key);
     pr_buf_fini(&names);
     return code;
 }

@@ -30,10 +30,10 @@ int cli_select_filter(const struct cli *c, json_t **ret)
     for (size_t i = 0; !known && i < PR_ARRAY_LEN(states); i++)
         known = strcmp(c->values[CLI_STATE], states[i]) == 0;
     if (!known)
-        code = cli_fail(CLI_USAGE, "--state is ready, scheduled, inflight or held, not \"%s\"", c->values[CLI_STATE]);
+        code = cli_fail(CLI_USAGE, "--state must be ready, scheduled, inflight or held, not \"%s\"", c->values[CLI_STATE]);
     uint64_t age_ms = 0;
     if (cli_has(c, CLI_OLDER_THAN) && !cli_parse_duration(c->values[CLI_OLDER_THAN], &age_ms))
-        code = cli_fail(CLI_USAGE, "--older-than is a time like 30m, 2h, 1d, not \"%s\"", c->values[CLI_OLDER_THAN]);
+        code = cli_fail(CLI_USAGE, "--older-than must be a time like 30m, 2h, 1d, not \"%s\"", c->values[CLI_OLDER_THAN]);
     if (age_ms > 0)
         (void)json_object_set_new(o, "older_than_s", json_integer((json_int_t)((age_ms + 999) / 1000)));
     if (code == CLI_OK)

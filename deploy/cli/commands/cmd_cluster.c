@@ -475,7 +475,7 @@ int cli_cmd_leader_transfer(struct cli *c)
     static const struct change prefer = {"prefer", false, goal_leads, "leads the shard"};
     uint32_t shard;
     if (pr_parse_u32(pr_slice_str(c->args[0]), 1023, &shard) != PR_OK)
-        return cli_fail(CLI_USAGE, "the shard is a number, not \"%s\"", c->args[0]);
+        return cli_fail(CLI_USAGE, "the shard must be a number, not \"%s\"", c->args[0]);
     return change(c, &prefer, c->args[1], json_integer((json_int_t)shard));
 }
 

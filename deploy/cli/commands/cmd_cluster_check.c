@@ -78,7 +78,7 @@ int cli_cmd_cluster_check(struct cli *c)
         if (code == CLI_OK)
             code = cmd_cluster_check_verdict(a.config, &v);
         else
-            code = cli_fail(code, "no scheduler of the configuration says who is a member, so no node may be left out of it now");
+            code = cli_fail(code, "no configured scheduler reports the cluster's members, so no node may be left out of it now");
         cli_cluster_view_fini(&v);
     }
     if (code == CLI_OK) {

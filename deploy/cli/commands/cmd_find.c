@@ -79,7 +79,7 @@ static int cmd_find_verdict(const struct cli *c, const json_t *answer)
     const json_t *log = json_object_get(answer, "log");
     struct cli_short since = cli_time(cli_api_num(log != NULL ? log : answer, "since_ms"));
     if (shown == 0 && log == NULL)
-        (void)fprintf(stderr, "none is remembered; what came in since %s UTC is (admin.history)\n", since.text);
+        (void)fprintf(stderr, "no match in the history, which starts at %s UTC (admin.history)\n", since.text);
     else if (shown == 0 && cli_api_bool(log, "whole"))
         (void)fprintf(stderr, "none is in the event log since %s UTC\n", since.text);
     else if (cli_api_bool(log, "more"))
@@ -220,7 +220,7 @@ static int cmd_find_fetch(struct api *a, const struct cli *c, json_t **ret)
     uint64_t ago_ms = 0, now_ms = cli_wall_ms();
     int code = query_of(c, &query);
     if (code == CLI_OK && cli_has(c, CLI_SINCE) && (!cli_parse_duration(c->values[CLI_SINCE], &ago_ms) || ago_ms < 1000))
-        code = cli_fail(CLI_USAGE, "--since is a time of at least a second, like 2h, not \"%s\"", c->values[CLI_SINCE]);
+        code = cli_fail(CLI_USAGE, "--since must be a time of at least a second, like 2h, not \"%s\"", c->values[CLI_SINCE]);
     /* `all`: more than the limit of the API, which only --limit may lower then. */
     pr_buf_printf(&path, "/api/v2/history?limit=%llu%s%s", c->limit == 0 ? AT_MOST : (unsigned long long)PR_MIN(c->limit, (uint64_t)AT_MOST),
                   c->limit == 0 || c->limit > AT_MOST ? "&all=1" : "", pr_buf_cstr(&query));

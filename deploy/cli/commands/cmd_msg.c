@@ -202,7 +202,7 @@ static int selector(const struct cli *c, json_t *body)
     int ways = (c->n_args > 0) + (json_object_size(filter) > 0) + cli_has(c, CLI_ALL);
     if (ways != 1)
         code = cli_fail(CLI_USAGE, "%s", ways == 0 ? "which messages? Ids, a filter like --domain, or --all"
-                                                   : "ids, a filter and --all exclude each other");
+                                                   : "ids, a filter and --all are mutually exclusive");
     if (code == CLI_OK && c->n_args > 0) {
         code = add_ids(c, body);
     } else if (code == CLI_OK && cli_has(c, CLI_ALL)) {
@@ -226,7 +226,7 @@ static void say_others(const json_t *o)
 {
     uint64_t n = cli_api_num(o, "others");
     if (n > 0)
-        cli_note("%llu other recipient%s of these messages still wait%s, and %s concerned as well", (unsigned long long)n,
+        cli_note("%llu other recipient%s of these messages still wait%s, and %s affected as well", (unsigned long long)n,
                  n == 1 ? "" : "s", n == 1 ? "s" : "", n == 1 ? "is" : "are");
 }
 
@@ -294,7 +294,7 @@ static int report(const struct cli *c, const json_t *o, size_t asked, const char
     if (cli_has(c, CLI_DRY_RUN))
         say_others(o);
     if (busy > 0)
-        cli_note("%llu are being delivered and stay as they are: try again when that has ended. "
+        cli_note("skipped %llu in delivery: try again when the attempt has finished. "
                  "`postrider msg hold` keeps them from the next attempt",
                  (unsigned long long)busy);
     if (cli_api_str(o, "problem")[0] != '\0')
@@ -316,7 +316,7 @@ static int new_recipients(const struct cli *c, json_t *body)
         struct mail_address a;
         struct pr_slice one = pr_slice_trim(pr_slice_cut(rest, ',', &rest));
         if (pr_mail_address_parse(one, MAIL_ADDRESS_BARE | MAIL_ADDRESS_ALLOW_UTF8, &a, &behind) != 0 || behind.len > 0)
-            code = cli_fail(CLI_USAGE, "--to: \"%.*s\" is no address", PR_SLICE_ARG(one));
+            code = cli_fail(CLI_USAGE, "--to: \"%.*s\" is not an address", PR_SLICE_ARG(one));
         (void)json_array_append_new(to, json_stringn(one.ptr, one.len));
     }
     (void)json_object_set_new(body, "to", to);
@@ -356,6 +356,6 @@ int cli_cmd_msg_requeue(struct cli *c) { return change(c, "requeue", "requeued")
 int cli_cmd_msg_redirect(struct cli *c)
 {
     if (!cli_has(c, CLI_TO))
-        return cli_fail(CLI_USAGE, "--to says who gets them instead: one address, or several with commas between them");
+        return cli_fail(CLI_USAGE, "--to is required: one address, or several separated by commas");
     return change(c, "redirect", "redirected");
 }

@@ -36,7 +36,7 @@ static int read_age(const struct cli *c, enum cli_option option, uint64_t *ret_s
 {
     uint64_t ms = 0;
     if (cli_has(c, option) && (!cli_parse_duration(c->values[option], &ms) || ms < 1000 || ms >= cli_wall_ms()))
-        return cli_fail(CLI_USAGE, "--%s is an age like 30m, 24h or 7d, not \"%s\"", cli_options[option].name,
+        return cli_fail(CLI_USAGE, "--%s must be an age like 30m, 24h or 7d, not \"%s\"", cli_options[option].name,
                         c->values[option]);
     *ret_s = ms / 1000;
     return CLI_OK;

@@ -38,7 +38,7 @@ static int suspend_time(const struct cli *c, json_t *body)
         return CLI_OK;
     }
     if (text != NULL && (!cli_parse_duration(text, &ms) || ms < 1000))
-        return cli_fail(CLI_USAGE, "--for is a time like 30m or 2d, or ever, not \"%s\"", text);
+        return cli_fail(CLI_USAGE, "--for must be a time like 30m or 2d, or ever, not \"%s\"", text);
     (void)json_object_set_new(body, "for_s", json_integer((json_int_t)(ms / 1000)));
     return CLI_OK;
 }
@@ -58,9 +58,9 @@ static const struct act {
     const char *path, *action;
     bool begins, limits;
     const char *nothing; /* message if there was nothing to change */
-} suspend = {"/api/v2/suspensions", "suspend", .begins = true, .nothing = "stays as it was"},
+} suspend = {"/api/v2/suspensions", "suspend", .begins = true, .nothing = "is unchanged"},
   resume = {"/api/v2/suspensions", "resume", .nothing = "is not suspended"},
-  set = {"/api/v2/overrides", "set", .begins = true, .limits = true, .nothing = "stays as it was"},
+  set = {"/api/v2/overrides", "set", .begins = true, .limits = true, .nothing = "is unchanged"},
   unset = {"/api/v2/overrides", "unset", .limits = true, .nothing = "has the limits of the configuration"};
 
 static const struct limit_option {
@@ -135,13 +135,13 @@ static int report(const struct cli *c, struct api *a, const json_t *o, const str
     struct pr_buf out = {0};
     uint64_t shards = cli_api_num(o, "shards"), of = cli_api_num(o, "of");
     if (shards == 0)
-        return cli_fail(CLI_UNAVAILABLE, "no shard that is concerned has a leader at present: try again");
+        return cli_fail(CLI_UNAVAILABLE, "no affected shard has a leader at present: try again");
     a->missing = 0; /* a node that did not answer leads no shard, or its shards are counted below */
     if (cli_api_num(o, "changed") == 0 && shards >= of)
         return cli_fail(CLI_NOTHING, "%s %s", c->args[0], act->nothing);
     if (shards < of) {
         a->missing = 1;
-        cli_note("only %llu of %llu shards have heard it, the others have no leader at present: say it again",
+        cli_note("only %llu of %llu shards have applied it, the others have no leader at present: run the command again",
                  (unsigned long long)shards, (unsigned long long)of);
     } else if (json_is_false(json_object_get(o, "everywhere"))) {
         cli_note("the change is stored, but a shard has not applied it yet: see `postrider cluster status`");

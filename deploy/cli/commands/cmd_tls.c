@@ -89,7 +89,7 @@ int cli_cmd_tls(struct cli *c)
     struct pr_buf domain = {0};
     pr_mail_domain_normalize(pr_slice_from(given, pr_slice_rfind(given, '@') + 1), &domain); /* an address will do */
     int code = pr_mail_domain_valid(pr_buf_slice(&domain), false) ? cli_load_config(c, true, &config)
-                                                                  : cli_fail(CLI_USAGE, "that is no domain: write it like example.com");
+                                                                  : cli_fail(CLI_USAGE, "that is not a domain: write it like example.com");
     if (code == CLI_OK)
         code = try_domain(c, config, pr_buf_cstr(&domain));
     pr_config_unref(config);

@@ -126,7 +126,7 @@ static int add(struct act *a)
     if (label.ptr != NULL)
         (void)json_object_set_new(a->body, "label", json_stringn(label.ptr, label.len));
     if (a->kind == CUST_DOMAIN && !cli_has(a->c, CLI_TENANT))
-        return cli_fail(CLI_USAGE, "whose domain is it? Give --tenant");
+        return cli_fail(CLI_USAGE, "--tenant is required");
     if (!set_by_option(a, CLI_TENANT, "tenant", json_string(values[CLI_TENANT])) ||
         !set_by_option(a, CLI_SELECTOR, "selector", json_string(values[CLI_SELECTOR])) ||
         !set_by_option(a, CLI_DOMAIN, "domains", cli_customer_words(pr_slice_str(values[CLI_DOMAIN]))) ||
@@ -143,7 +143,7 @@ static int set(struct act *a)
 {
     int code = add_settings(a);
     if (code == CLI_OK && json_object_size(a->body) == 0)
-        code = cli_fail(CLI_USAGE, "what is to change? Give FIELD=VALUE; --help lists the fields");
+        code = cli_fail(CLI_USAGE, "nothing to change: give FIELD=VALUE; --help lists the fields");
     return code == CLI_OK ? send_body(a, "PATCH") : code;
 }
 

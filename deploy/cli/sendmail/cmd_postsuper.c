@@ -93,7 +93,7 @@ static void one(struct job *j, const struct action *a, const char *id)
     if (j->changed > before)
         (void)fprintf(stderr, "%s: %s: %s\n", program, id, a->done);
     else if (j->code == 0)
-        (void)fprintf(stderr, "%s: %s: nothing to do: it is not in the queue, or is so already\n", program, id);
+        (void)fprintf(stderr, "%s: %s: nothing to do: it is not in the queue, or is already in that state\n", program, id);
 }
 
 /* Reads ids from standard input, one a line. */

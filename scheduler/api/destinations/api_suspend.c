@@ -135,7 +135,7 @@ static bool is_idle_name(const struct pr_config *c, struct pr_slice name, struct
              : pr_config_has_sites(c) || pr_config_provider_named(c, name) == NULL || pr_config_provider(c, name) != NULL)
         return false;
     if (site)
-        pr_http_error(out, 400, "bad_destination", "%.*s is no destination, because limits has no entry for mx:*: name the domains", PR_SLICE_ARG(name));
+        pr_http_error(out, 400, "bad_destination", "%.*s is not a destination, because limits has no entry for mx:*: name the domains", PR_SLICE_ARG(name));
     else
         pr_http_error(out, 400, "bad_destination",
                       "%.*s is a provider: its domains are the destinations. `postrider provider` suspends all of them, or sets limits for each",
@@ -318,7 +318,7 @@ static int read_time(json_t *seconds, struct wish *w, struct pr_http_response *o
 {
     if (seconds != NULL && !json_is_null(seconds) &&
         (!json_is_integer(seconds) || json_integer_value(seconds) <= 0 || json_integer_value(seconds) > FOR_MAX_S)) {
-        pr_http_error(out, 400, "bad_time", "for_s is a number of seconds up to %lld (ten years), or null for no end", FOR_MAX_S);
+        pr_http_error(out, 400, "bad_time", "for_s must be a number of seconds up to %lld (ten years), or null for no end", FOR_MAX_S);
         return PR_EPARSE;
     }
     w->for_ms = json_is_integer(seconds) ? (uint64_t)json_integer_value(seconds) * 1000 : UINT64_MAX;
@@ -334,7 +334,7 @@ static int read_wish(struct node *n, enum suspension_of of, json_t *body, struct
                        .dry_run = json_is_true(json_object_get(body, "dry_run")),
                        .reason = sched_api_text(body, "reason")};
     if (!w->resume && strcmp(action, kind->begin) != 0) {
-        pr_http_error(out, 400, "bad_action", "action is %s or %s", kind->begin, kind->end);
+        pr_http_error(out, 400, "bad_action", "action must be %s or %s", kind->begin, kind->end);
         return PR_EPARSE;
     }
     int rc = read_time(json_object_get(body, "for_s"), w, out);

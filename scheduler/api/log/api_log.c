@@ -166,7 +166,7 @@ static bool read_position(const struct pr_http_request *req, struct wish *w, str
     uint32_t end = w->node->replicas.end;
     uint64_t ago_s = 0;
     if (since != NULL && (text != NULL || pr_parse_u64(pr_slice_str(since), UINT32_MAX, &ago_s) != 0)) {
-        pr_http_error(out, 400, "invalid", "since_s is a number of seconds, in the place of position");
+        pr_http_error(out, 400, "invalid", "since_s must be a number of seconds, in the place of position");
         return false;
     }
     w->now = pr_slice_eq_str(position, "now");

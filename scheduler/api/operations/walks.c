@@ -241,5 +241,5 @@ void sched_walk_change(struct survey *s)
     json_decref(s->whole);
     s->whole = NULL;
     if (s->refusal.status != 409 && s->refusal.status != 504)
-        pr_http_error(&s->refusal, 503, "no_leader", "no shard that is concerned has a leader at present: try again");
+        pr_http_error(&s->refusal, 503, "no_leader", "no affected shard has a leader at present: try again");
 }

@@ -57,7 +57,7 @@ static const char *read_step(const char *text, struct stats_query *q)
 {
     size_t i = text == NULL ? STEP_ALL : pr_name_index(pr_slice_str(text), step_names, PR_ARRAY_LEN(step_names));
     if (i > STEP_ALL)
-        return "step is minute, hour, day, auto or all";
+        return "step must be minute, hour, day, auto or all";
     q->series = i != STEP_ALL;
     q->step = i >= STEP_AUTO ? sched_stats_auto_step(&q->of) : (enum stats_tier)i;
     if (q->step < sched_stats_finest_tier(q->of.from_s, q->of.now_s))
@@ -81,7 +81,7 @@ static bool read_request(const struct pr_http_request *req, struct asked *a, str
     if (wrong == NULL)
         wrong = read_step(pr_http_query(req, "step"), &a->q);
     if (wrong == NULL && format != NULL && !a->csv && strcmp(format, "json") != 0)
-        wrong = "format is json or csv";
+        wrong = "format must be json or csv";
     if (wrong != NULL)
         pr_http_error(out, 400, "bad_query", "%s", wrong);
     return wrong == NULL;

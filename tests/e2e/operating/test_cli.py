@@ -224,7 +224,7 @@ def test_busy_mail_is_left_alone(shared, cli, queue):
     for words in (["bounce"], ["delete"], ["hold"], ["redirect", "--to", "other@dest.example"], ["delete"]):
         r = cli.run("msg", *words, id_)
         assert r.returncode == (0 if words == ["hold"] else 7), (words, r)
-        assert words == ["hold"] or "try again when that has ended" in r.stderr, (words, r)
+        assert words == ["hold"] or "try again when the attempt has finished" in r.stderr, (words, r)
     assert cli.json("msg", "get", id_)["id"] == id_
     go_on.set()
     wait_until(lambda: cli.json("msg", "get", id_)["recipients"][0]["code"] == 450, 30, "deferred")

@@ -259,7 +259,7 @@ static void test_tenants(void **state)
 static void test_by_name(void **state)
 {
     char *text = get(*state, "/metrics/detailed?by=destination&top=2", 200);
-    assert_string_equal(text, "# HELP postrider_destination_messages Messages that wait for a destination; those with most.\n"
+    assert_string_equal(text, "# HELP postrider_destination_messages Messages that wait for a destination; only the largest are listed.\n"
                               "# TYPE postrider_destination_messages gauge\n"
                               "postrider_destination_messages{destination=\"d500002.example\",state=\"ready\"} 0\n"
                               "postrider_destination_messages{destination=\"d500002.example\",state=\"scheduled\"} 4\n"

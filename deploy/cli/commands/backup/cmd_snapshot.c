@@ -75,7 +75,7 @@ static int survey(struct save *s)
     s->end = (uint32_t)cli_cluster_view_shards(&s->view);
     s->b.placed = cli_cluster_view_placed(&s->view);
     if (s->wanted != NULL && cli_api_find(s->view.answers, "node", s->wanted) == NULL)
-        return cli_fail(CLI_UNAVAILABLE, "%s does not answer, or is no node of this cluster", s->wanted);
+        return cli_fail(CLI_UNAVAILABLE, "%s does not answer, or is not a node of this cluster", s->wanted);
     if (code != CLI_OK || s->end == 0)
         return cli_fail(CLI_UNAVAILABLE, "no node that has a queue answers: see postrider cluster status");
     for (uint32_t i = 0; i < s->end; i++) {
@@ -89,7 +89,7 @@ static int survey(struct save *s)
         }
     }
     return code == CLI_OK ? code
-                          : cli_fail(code, "nothing was saved: see postrider cluster status. If nodes are lost for good, save what is left "
+                          : cli_fail(code, "nothing was saved: see postrider cluster status. If nodes are permanently lost, save what is left "
                                            "with --node and --allow-damage");
 }
 
@@ -170,7 +170,7 @@ static int fetch(struct save *s, const char *id, struct backup_file *f, struct p
         struct pr_buf bytes = {0};
         code = piece(s, id, f, at, &bytes);
         if (code == CLI_OK && (bytes.len == 0 || bytes.len > f->size - at))
-            code = cli_fail(CLI_FAILED, "%s has another length than was said", f->name);
+            code = cli_fail(CLI_FAILED, "%s does not have the announced size", f->name);
         if (code == CLI_OK) {
             (void)EVP_DigestUpdate(h, bytes.ptr, bytes.len);
             ok = pr_file_write(fd, pr_buf_slice(&bytes)) == 0;
@@ -307,7 +307,7 @@ static int prepare(const char *dir)
         return cli_fail(CLI_FAILED, "cannot make %s: %s", dir, strerrordesc_np(errno));
     if (is_empty(dir))
         return CLI_OK;
-    return errno == 0 ? cli_fail(CLI_REFUSED, "%s is not empty: a backup wants a directory of its own", dir)
+    return errno == 0 ? cli_fail(CLI_REFUSED, "%s is not empty: a backup needs its own directory", dir)
                       : cli_fail(CLI_FAILED, "cannot use %s: %s", dir, strerrordesc_np(errno));
 }
 
@@ -340,7 +340,7 @@ static int run_scheduler(const char *verb, const char *first, const char *second
     }
     bool ended = pid > 0 && waitpid(pid, &status, 0) == pid && WIFEXITED(status);
     pr_buf_fini(&path);
-    return ended ? WEXITSTATUS(status) : cli_fail(CLI_FAILED, "postrider-scheduler %s was broken off", verb);
+    return ended ? WEXITSTATUS(status) : cli_fail(CLI_FAILED, "postrider-scheduler %s was interrupted", verb);
 }
 
 /* The hashes of the manifest prove only that the files are those of the node, which may have been damaged there. */
@@ -379,7 +379,7 @@ int cli_cmd_snapshot_save(struct cli *c)
     uint32_t rotate = 0;
     struct pr_buf dir = {0};
     if (cli_has(c, CLI_ROTATE) && (pr_parse_u32(pr_slice_str(c->values[CLI_ROTATE]), KEEP_MAX, &rotate) != 0 || rotate == 0))
-        return cli_fail(CLI_USAGE, "--rotate is a number from 1 to %d, not \"%s\"", KEEP_MAX, c->values[CLI_ROTATE]);
+        return cli_fail(CLI_USAGE, "--rotate must be a number from 1 to %d, not \"%s\"", KEEP_MAX, c->values[CLI_ROTATE]);
     int code = cli_api_init(&s.api, c);
     if (code == CLI_OK)
         code = survey(&s);
@@ -470,8 +470,8 @@ static int restore(struct cli *c, const struct pr_config *config, const char *ba
     if (code == CLI_OK)
         cli_note("restored: mail that was delivered after the backup will be delivered again.%s",
                  cli_has(c, CLI_TOGETHER)       ? " Run the same command on the other nodes, and start them all"
-                 : config->cluster.n_listed > 1 ? " Start this node; then the others with empty data directories, and take them "
-                                                  "in with postrider member add"
+                 : config->cluster.n_listed > 1 ? " Start this node; then the others with empty data directories, and add them "
+                                                  "with postrider member add"
                                                 : "");
     cli_node_user_fini(&user);
     pr_buf_fini(&path);
@@ -496,10 +496,10 @@ int cli_cmd_restore(struct cli *c)
     struct backup b = {0};
     struct pr_buf dir = {0};
     if (!cli_has(c, CLI_NEW_CLUSTER))
-        return cli_fail(CLI_USAGE, "a backup can only begin a new cluster: say so with --new-cluster. A node that lost its disk "
+        return cli_fail(CLI_USAGE, "a backup can only begin a new cluster: confirm with --new-cluster. A node that lost its disk "
                                    "is given a copy by the others: postrider member replace");
     if (cli_has(c, CLI_TOGETHER) && cli_has(c, CLI_IF_EMPTY))
-        return cli_fail(CLI_USAGE, "--together must not run again on a node that has lost its disk, so it does not go with --if-empty");
+        return cli_fail(CLI_USAGE, "--together must not run again on a node that has lost its disk, so it cannot be combined with --if-empty");
     int code = cli_load_config(c, false, &config);
     if (code == CLI_OK && cli_has(c, CLI_IF_EMPTY) && has_queue(config)) {
         pr_config_unref(config);

@@ -164,7 +164,7 @@ static int resolve(struct way *w, const struct pr_conf_route *hop, struct pr_sli
     if (hop->kind != PR_ROUTE_MX) {
         pr_buf_str(&name, hop->next_hop.host);
     } else if (pr_mail_domain_ascii(domain, &name) != 0) {
-        fact(w, "failure", NULL, "%.*s is no valid domain name", PR_SLICE_ARG(domain));
+        fact(w, "failure", NULL, "%.*s is not a valid domain name", PR_SLICE_ARG(domain));
         pr_buf_fini(&name);
         return CLI_REFUSED;
     }
@@ -665,7 +665,7 @@ int cli_explain_way(const struct cli *c, struct pr_config *config)
     bool good = domain_of(pr_slice_str(c->values[CLI_TO]), &domain);
     pr_buf_fini(&domain);
     if (!good)
-        return cli_fail(CLI_USAGE, "--to: %s is no address", c->values[CLI_TO]);
+        return cli_fail(CLI_USAGE, "--to: %s is not an address", c->values[CLI_TO]);
     struct way *w = pr_new(struct way);
     w->cli = c;
     w->config = config;

@@ -150,7 +150,7 @@ static int begin(const struct cli *c, const char *action, struct changing *x)
     x->addresses = json_object_get(x->body, "addresses");
     cli_api_add_wishes(c, x->body);
     if (span != NULL && strcmp(span, "ever") != 0 && (!cli_parse_duration(span, &ms) || ms < 1000))
-        return cli_fail(CLI_USAGE, "--for is a time like 30m or 90d, or ever, not \"%s\"", span);
+        return cli_fail(CLI_USAGE, "--for must be a time like 30m or 90d, or ever, not \"%s\"", span);
     if (span != NULL)
         (void)json_object_set_new(x->body, "for_s", json_integer((json_int_t)(ms / 1000)));
     if (set_text(c, CLI_TENANT, x->body) != CLI_OK || set_text(c, CLI_LIST, x->body) != CLI_OK || set_text(c, CLI_CAUSE, x->body) != CLI_OK)
@@ -229,7 +229,7 @@ static int change(struct cli *c, const char *action, const char *done)
     struct changing x;
     for (unsigned i = 0; i < c->n_args; i++)
         if (!pr_mail_suppression_address_valid(pr_slice_str(c->args[i])))
-            return cli_fail(CLI_USAGE, "\"%s\" is no address like ann@example.com", c->args[i]);
+            return cli_fail(CLI_USAGE, "\"%s\" is not an address like ann@example.com", c->args[i]);
     int code = begin(c, action, &x);
     for (unsigned i = 0; code == CLI_OK && i < c->n_args; i++)
         code = add_record(&x, (struct pr_slice[CLI_COLUMN_NR]){[CLI_COLUMN_ADDRESS] = pr_slice_str(c->args[i])});
@@ -264,7 +264,7 @@ int cli_cmd_suppress_import(struct cli *c)
     if (code == CLI_OK && x.bad + x.changed + json_array_size(x.addresses) == 0)
         cli_note("%s has no addresses", c->args[0]);
     if (x.bad > BAD_LINES_SHOWN)
-        cli_note("%llu lines in all were passed over", (unsigned long long)x.bad);
+        cli_note("%llu lines were skipped in total", (unsigned long long)x.bad);
     cli_address_list_fini(&l);
     pr_buf_fini(&text);
     return end(c, &x, code, "added");
