@@ -20,7 +20,7 @@ enum { WORD_MAX = 64, SECRET_BYTES = 32 };
 struct pr_tokens {
     atomic_uint refs;
     struct pr_arena arena;
-    struct pr_token *list;
+    struct principal *list;
     size_t n, cap;
     struct pr_buf notes;
     unsigned n_notes;
@@ -63,7 +63,7 @@ static struct pr_slice all_words(struct pr_slice s)
 }
 
 /* Reads a setting such as class=bulk into t. NULL: done; otherwise what is wrong. *ret_is: it is a setting, not a sender. */
-static const char *pr_token_set(struct pr_token *t, struct pr_slice word, bool *ret_is)
+static const char *pr_token_set(struct principal *t, struct pr_slice word, bool *ret_is)
 {
     struct pr_slice value, key = pr_slice_cut(word, '=', &value);
     *ret_is = value.ptr != NULL && pr_slice_find(word, '@') == SIZE_MAX;
@@ -87,13 +87,10 @@ static const char *pr_token_set(struct pr_token *t, struct pr_slice word, bool *
 }
 
 /* Reads the settings between hash and senders. */
-static const char *take_settings(struct pr_token *t, struct pr_slice *rest)
+static const char *take_settings(struct principal *t, struct pr_slice *rest)
 {
     const char *wrong = NULL;
     bool is = true;
-    t->marks = (struct mail_marks){{[MAIL_MARK_TENANT] = t->tenant}};
-    t->rules = false;
-    t->may = 0;
     while (is && wrong == NULL) {
         struct pr_slice after = *rest, word = take_word(&after);
         wrong = pr_token_set(t, word, &is);
@@ -101,26 +98,34 @@ static const char *take_settings(struct pr_token *t, struct pr_slice *rest)
             *rest = after;
     }
     for (struct pr_slice word, senders = *rest; wrong == NULL && (word = take_word(&senders)).len > 0;) {
-        struct pr_token late = {.rules = false};
+        struct principal late = {.rules = false};
         (void)pr_token_set(&late, word, &is);
         wrong = is ? "settings come before the senders" : NULL;
     }
     return wrong;
 }
 
+static void split_senders(struct principal *token, struct pr_arena *arena)
+{
+    char **patterns = pr_arena_alloc(arena, (token->senders.len / 2 + 1) * sizeof *patterns);
+    for (struct pr_slice word, rest = token->senders; (word = take_word(&rest)).len > 0;)
+        patterns[token->n_patterns++] = pr_arena_cstr(arena, word);
+    token->patterns = patterns;
+}
+
 /* Returns NULL, or the error in the line. */
 static const char *add_line(struct pr_tokens *t, struct pr_map *names, struct pr_slice line, struct pr_text_fault *fault)
 {
-    struct pr_token token;
+    struct principal token = {.source = PRINCIPAL_TOKEN};
     struct pr_slice rest = line;
     token.name = take_word(&rest);
-    token.tenant = take_word(&rest);
+    token.marks.of[MAIL_MARK_TENANT] = take_word(&rest);
     struct pr_slice hash = take_word(&rest);
     const char *wrong = take_settings(&token, &rest);
     token.senders = all_words(rest);
     if (pr_text_check(line, line, fault) != 0)
         return fault->text;
-    if (!word_valid(token.name) || !word_valid(token.tenant))
+    if (!word_valid(token.name) || !word_valid(token.marks.of[MAIL_MARK_TENANT]))
         return "a name and a tenant are words of letters, digits, dots, hyphens and underscores";
     if (!pr_hex_read(hash, PR_TOKEN_HASH_LEN, token.hash))
         return "the third word is not a SHA-256 in hexadecimal";
@@ -129,6 +134,7 @@ static const char *add_line(struct pr_tokens *t, struct pr_map *names, struct pr
     if (pr_map_get_str(names, token.name) != NULL)
         return "duplicate name; the earlier line is used";
     (void)pr_map_put_str(names, token.name, t);
+    split_senders(&token, &t->arena);
     PR_ARRAY_GROW(t->list, t->n, t->cap, 16);
     t->list[t->n++] = token;
     return NULL;
@@ -194,12 +200,12 @@ void pr_tokens_unref(struct pr_tokens *t)
 
 size_t pr_tokens_count(const struct pr_tokens *t) { return t->n; }
 
-const struct pr_token *pr_tokens_at(const struct pr_tokens *t, size_t i) { return &t->list[i]; }
+const struct principal *pr_tokens_at(const struct pr_tokens *t, size_t i) { return &t->list[i]; }
 
-const struct pr_token *pr_tokens_find(const struct pr_tokens *t, struct pr_slice secret)
+const struct principal *pr_tokens_find(const struct pr_tokens *t, struct pr_slice secret)
 {
     unsigned char hash[PR_TOKEN_HASH_LEN];
-    const struct pr_token *found = NULL;
+    const struct principal *found = NULL;
     if (!digest(secret, hash))
         return NULL;
     for (size_t i = 0; i < t->n; i++)
@@ -218,19 +224,18 @@ static bool covers(struct pr_slice allowed, struct pr_slice sender)
            (at == SIZE_MAX || at == 0 || pr_slice_ieq(pr_slice_head(allowed, at), pr_slice_head(sender, of)));
 }
 
-bool pr_token_may_send(const struct pr_token *t, struct pr_slice sender)
+bool pr_token_may_send(const struct principal *t, struct pr_slice sender)
 {
-    struct pr_slice rest = t->senders;
-    bool any = rest.len == 0;
-    for (struct pr_slice word; !any && (word = take_word(&rest)).len > 0;)
-        any = pr_slice_eq_str(word, "*") || covers(word, sender);
+    bool any = t->n_patterns == 0;
+    for (size_t i = 0; !any && i < t->n_patterns; i++)
+        any = strcmp(t->patterns[i], "*") == 0 || covers(pr_slice_str(t->patterns[i]), sender);
     return any;
 }
 
-bool pr_token_derive(const struct pr_token *t, struct pr_slice key, uint64_t i, unsigned char ret[PR_TOKEN_HASH_LEN])
+bool pr_token_derive(const struct principal *t, struct pr_slice key, uint64_t i, unsigned char ret[PR_TOKEN_HASH_LEN])
 {
     struct pr_buf b = {NULL, 0, 0};
-    pr_buf_printf(&b, "%.*s %.*s %llu ", PR_SLICE_ARG(t->tenant), PR_SLICE_ARG(t->name), (unsigned long long)i);
+    pr_buf_printf(&b, "%.*s %.*s %llu ", PR_SLICE_ARG(t->marks.of[MAIL_MARK_TENANT]), PR_SLICE_ARG(t->name), (unsigned long long)i);
     pr_buf_add(&b, key);
     bool ok = digest(pr_buf_slice(&b), ret);
     pr_buf_fini(&b);

@@ -15,18 +15,9 @@
 
 #include "common/base/buf.h"
 #include "common/base/err.h"
-#include "common/mail/mime/marks.h"
+#include "common/mail/mime/principal.h"
 
-enum { PR_TOKEN_HASH_LEN = 32, PR_TOKENS_FILE_MAX = 16 << 20 };
-
-struct pr_token {
-    struct pr_slice name, tenant;
-    struct mail_marks marks; /* with the tenant */
-    bool rules;              /* there is a may_set */
-    unsigned may;            /* bits (1 << enum mail_mark) */
-    unsigned char hash[PR_TOKEN_HASH_LEN];
-    struct pr_slice senders; /* separated words, perhaps none */
-};
+enum { PR_TOKEN_HASH_LEN = PRINCIPAL_HASH_LEN, PR_TOKENS_FILE_MAX = 16 << 20 };
 
 struct pr_tokens;
 /* PR_EPARSE, PR_EIO: the text cannot be read; *reterr_text says why (the caller frees it with pr_free). */
@@ -39,14 +30,14 @@ struct pr_tokens *pr_tokens_ref(struct pr_tokens *t);
 void pr_tokens_unref(struct pr_tokens *t);
 size_t pr_tokens_count(const struct pr_tokens *t);
 /* In the order of the file. */
-const struct pr_token *pr_tokens_at(const struct pr_tokens *t, size_t i);
+const struct principal *pr_tokens_at(const struct pr_tokens *t, size_t i);
 /* Always compares with every entry, so that the time reveals nothing. NULL: unknown token. */
-const struct pr_token *pr_tokens_find(const struct pr_tokens *t, struct pr_slice secret);
-bool pr_token_may_send(const struct pr_token *t, struct pr_slice sender);
+const struct principal *pr_tokens_find(const struct pr_tokens *t, struct pr_slice secret);
+bool pr_token_may_send(const struct principal *t, struct pr_slice sender);
 
 /* Derives an id for the i-th message that the token's holder sends under this key. The same key gives the same id, and
  * no other token or key does. */
-bool pr_token_derive(const struct pr_token *t, struct pr_slice key, uint64_t i, unsigned char ret[PR_TOKEN_HASH_LEN]);
+bool pr_token_derive(const struct principal *t, struct pr_slice key, uint64_t i, unsigned char ret[PR_TOKEN_HASH_LEN]);
 
 /* Makes a new secret, and the line for the file with its line end. PR_EINVAL: name or tenant is not one word; PR_EIO:
  * no entropy. The caller may add settings and senders before the line end. */

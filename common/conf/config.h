@@ -490,9 +490,6 @@ bool pr_conf_listener_certificate(const struct pr_config *c, const struct pr_con
 bool pr_config_has_canonical(const struct pr_config *c);
 /* For pr_mail_rewrite_new; borrows from c. */
 void pr_config_rewrite_rules(const struct pr_config *c, struct mail_rewrite_rules *ret);
-struct mail_marks pr_conf_marks_given(const struct pr_conf_marks *m);
-/* Bits (1 << enum mail_mark) of may_set. */
-unsigned pr_conf_marks_may(const struct pr_conf_marks *m);
 /* The network in an entry by client; false: "*". */
 bool pr_conf_rate_network(const struct pr_conf_ingress_rate *r, struct pr_cidr *ret);
 /* listener: a name, "sendmail" or "http". */

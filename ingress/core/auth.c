@@ -28,7 +28,7 @@ void ing_auth_forget(struct ing_session *s)
     ing_set_text(&s->login, nothing);
     ing_set_text(&s->tenant, nothing);
     ing_set_text(&s->mechanism, nothing);
-    s->party = (struct ing_party){.rules = false};
+    s->party = (struct principal){.rules = false};
 }
 
 void ing_auth_drop(struct ing_session *s)
@@ -130,7 +130,7 @@ void ing_auth_answer(struct ing_session *s, const struct ing_event *ev)
     if (ev->auth == ING_AUTH_OK) {
         pr_assert(ev->login.len > 0);
         ing_set_text(&s->login, ev->login);
-        ing_session_belongs(s, ev->tenant, ev->party);
+        ing_session_belongs(s, ev->party);
     }
     note_end(s, ev->auth, false);
     if (ev->auth == ING_AUTH_FAILED) {

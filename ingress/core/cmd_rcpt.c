@@ -80,7 +80,7 @@ size_t ing_session_rcpts_ahead(const struct ing_session *s, struct pr_slice *ret
 
 void ing_session_foresee(const struct ing_session *s, struct mail_suppress_query *ret)
 {
-    const struct ing_party *login = s->login.len > 0 ? &s->party : NULL;
+    const struct principal *login = s->login.len > 0 ? &s->party : NULL;
     struct ing_marked m;
     ing_marks_decide(NULL, s->o->party, login, &s->o->pools, &m);
     *ret = (struct mail_suppress_query){.tenant = m.marks.of[MAIL_MARK_TENANT],

@@ -9,7 +9,7 @@ static bool is_none(struct pr_slice tenant)
     return tenant.len == 0 || pr_slice_eq_str(tenant, "default");
 }
 
-unsigned ing_marks_may(const struct ing_party *listener, const struct ing_party *login)
+unsigned ing_marks_may(const struct principal *listener, const struct principal *login)
 {
     bool ruled = listener != NULL && listener->rules;
     if (login == NULL)
@@ -31,7 +31,7 @@ const char *ing_mark_fault(enum mail_mark mark, struct pr_slice value, const str
     return NULL;
 }
 
-void ing_marks_decide(const struct mail_marks *said, const struct ing_party *listener, const struct ing_party *login,
+void ing_marks_decide(const struct mail_marks *said, const struct principal *listener, const struct principal *login,
                       const struct ing_pools *pools, struct ing_marked *ret)
 {
     static const struct mail_marks defaults = {{[MAIL_MARK_TENANT] = PR_SLICE_LIT("default"),

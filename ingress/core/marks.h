@@ -8,14 +8,7 @@
 #define PR_INGRESS_CORE_MARKS_H
 
 #include "common/mail/envelope.h"
-#include "common/mail/mime/marks.h"
-
-/* A listener, login or token: the marks of its mail, and those that its clients may name themselves. */
-struct ing_party {
-    struct mail_marks marks;
-    bool rules;   /* `may` is set; otherwise the defaults of ing_marks_may apply */
-    unsigned may; /* bits (1 << enum mail_mark) */
-};
+#include "common/mail/mime/principal.h"
 
 struct ing_pools {
     bool (*has)(const void *data, struct pr_slice name);
@@ -24,7 +17,7 @@ struct ing_pools {
 
 /* The marks that a client who may relay can name. login: NULL if it comes without, from a trusted network. By default such clients name all
  * marks, and logins name class, campaign, and the tenant if they have none. Only its own rule lets a login leave its tenant. */
-unsigned ing_marks_may(const struct ing_party *listener, const struct ing_party *login);
+unsigned ing_marks_may(const struct principal *listener, const struct principal *login);
 
 struct ing_marked {
     struct mail_marks marks; /* the tenant is "default", and so is the pool, if nobody names one */
@@ -33,7 +26,7 @@ struct ing_marked {
     const char *why[MAIL_MARK_NR];
 };
 /* said: by the client; NULL: nothing. listener and login may be NULL. */
-void ing_marks_decide(const struct mail_marks *said, const struct ing_party *listener, const struct ing_party *login,
+void ing_marks_decide(const struct mail_marks *said, const struct principal *listener, const struct principal *login,
                       const struct ing_pools *pools, struct ing_marked *ret);
 /* Why nobody can use this value; NULL: it is good. */
 const char *ing_mark_fault(enum mail_mark mark, struct pr_slice value, const struct ing_pools *pools);

@@ -424,11 +424,17 @@ void ing_session_use(struct ing_session *s, const struct ing_options *options, p
         s->until = until;
 }
 
-void ing_session_belongs(struct ing_session *s, struct pr_slice tenant, const struct ing_party *party)
+void ing_session_belongs(struct ing_session *s, const struct principal *party)
 {
-    ing_set_text(&s->tenant, tenant);
-    s->party = party == NULL ? (struct ing_party){.rules = false} : *party;
+    s->party = party == NULL ? (struct principal){.rules = false} : *party;
+    ing_set_text(&s->tenant, s->party.marks.of[MAIL_MARK_TENANT]);
     s->party.marks.of[MAIL_MARK_TENANT] = s->tenant;
+    s->party.name = s->login;
+}
+
+const struct principal *ing_session_credential(const struct ing_session *s)
+{
+    return s->party.source == PRINCIPAL_CREDENTIAL ? &s->party : NULL;
 }
 
 pr_mono ing_session_deadline(const struct ing_session *s)

@@ -108,7 +108,7 @@ struct ing_options {
     /* Writes metadata as envelopes have it, or returns what is wrong. NULL: metadata is dropped. */
     const char *(*read_metadata)(struct pr_slice text, struct pr_buf *out);
     bool links;                                 /* unsubscribe links can be made */
-    const struct ing_party *party;              /* the listener; NULL: it says nothing of its mail */
+    const struct principal *party;              /* the listener; NULL: it says nothing of its mail */
     struct ing_pools pools;
     bool filtered;                 /* mail comes back from a filter, which may say by XFORWARD who submitted it */
     bool imports_submitted;        /* with MAIL_EXT_IMPORT: all mail counts as submitted */
@@ -250,9 +250,8 @@ struct ing_event {
     const struct mail_reply *reply; /* COMMITTED: a refusal (4yz, 5yz) instead of the standard one, or NULL */
     enum ing_auth_status auth;
     struct pr_slice challenge;     /* AUTH and CHALLENGE: not yet encoded */
-    struct pr_slice login, tenant; /* AUTH and OK: the login, copied; tenant may be empty */
-    const struct ing_party *party; /* AUTH and OK: what else is known of its mail, copied without its texts, which must outlive the session;
-                                    * NULL: nothing */
+    struct pr_slice login;         /* AUTH and OK: copied */
+    const struct principal *party; /* AUTH and OK: copied with its tenant; its other texts must outlive the session. May be NULL */
     const struct ing_verdict *verdict; /* VERDICT, COMMITTED and REFUSED: borrowed until return */
 };
 
@@ -365,7 +364,9 @@ void ing_session_step(struct ing_session *s, const struct ing_event *ev);
  * deadline again. Not from inside a step. */
 void ing_session_use(struct ing_session *s, const struct ing_options *options, pr_mono now);
 /* What is known of the login's mail; as in struct ing_event. */
-void ing_session_belongs(struct ing_session *s, struct pr_slice tenant, const struct ing_party *party);
+void ing_session_belongs(struct ing_session *s, const struct principal *party);
+/* The credential by which the client is logged in, or NULL. Borrowed until the next step. */
+const struct principal *ing_session_credential(const struct ing_session *s);
 /* When to step with ING_EV_DEADLINE; PR_MONO_NEVER if not at all. */
 pr_mono ing_session_deadline(const struct ing_session *s);
 /* True if it waits for a command that begins something new: the options may be any others then. */

@@ -124,7 +124,7 @@ struct ing_session {
 
     struct pr_slice address, name, server, helo, tls; /* owned */
     struct pr_slice login, tenant;            /* owned; login is empty if not authenticated */
-    struct ing_party party;                   /* of the login; its tenant is that above */
+    struct principal party;                   /* of the login; its tenant is that above */
     struct pr_slice mechanism;                /* owned; of the current or last exchange */
     unsigned may_forward;                     /* MAIL_XFORWARD, MAIL_XCLIENT: attributes that the peer may name */
     struct mail_forwarded forwarded;          /* of the next message */

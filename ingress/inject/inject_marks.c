@@ -59,20 +59,19 @@ void ing_inject_take_marks(struct inject_request *r)
     r->data_fields = t->data;
 }
 
-bool ing_inject_decide_marks(struct inject_request *r, const struct pr_token *token, const struct pr_config *c, struct ing_marked *ret)
+bool ing_inject_decide_marks(struct inject_request *r, const struct principal *token, const struct pr_config *c, struct ing_marked *ret)
 {
-    struct ing_party party = ing_marks_token(token);
     struct ing_pools pools = ing_marks_pools(c);
     struct mail_marks said = r->in_header;
     for (unsigned i = 0; i < MAIL_MARK_NR; i++)
         if (r->said.of[i].len > 0)
             said.of[i] = r->said.of[i];
-    bool may_name = (ing_marks_may(NULL, &party) & 1u << MAIL_MARK_CLASS) != 0;
+    bool may_name = (ing_marks_may(NULL, token) & 1u << MAIL_MARK_CLASS) != 0;
     if (r->timing.priority > 0 && !may_name)
         return ing_inject_fail(r, 422, "priority: only a token that may name the class may raise it (may_set)");
     if (said.of[MAIL_MARK_CLASS].len == 0 && may_name)
         said.of[MAIL_MARK_CLASS] = pr_mail_priority_class(r->timing.priority);
-    ing_marks_decide(&said, NULL, &party, &pools, ret);
+    ing_marks_decide(&said, NULL, token, &pools, ret);
     for (unsigned i = 0; i < MAIL_MARK_NR; i++)
         if (ret->why[i] != NULL && r->said.of[i].len > 0)
             return ing_inject_fail(r, 422, "%s \"%.*s\": %s", pr_mail_mark_names[i], PR_SLICE_ARG(r->said.of[i]), ret->why[i]);

@@ -107,7 +107,7 @@ void ing_inject_request_fini(struct inject_request *r);
 uint64_t ing_inject_request_hash(const struct inject_request *r);
 
 /* The marks of all its messages. False: the request names one that it cannot use; status and error say why. */
-bool ing_inject_decide_marks(struct inject_request *r, const struct pr_token *token, const struct pr_config *c, struct ing_marked *ret);
+bool ing_inject_decide_marks(struct inject_request *r, const struct principal *token, const struct pr_config *c, struct ing_marked *ret);
 
 /* Appends what tells message i from the others of a stream, wherever it stands: its address, values and own data. The queue compares
  * hashes of it, so it has to stay as it is. */

@@ -18,16 +18,6 @@ struct ing_pools ing_marks_pools(const struct pr_config *c)
     return (struct ing_pools){has_pool, c};
 }
 
-struct ing_party ing_marks_party(const struct pr_conf_marks *conf)
-{
-    return (struct ing_party){.marks = pr_conf_marks_given(conf), .rules = conf->may_set != NULL, .may = pr_conf_marks_may(conf)};
-}
-
-struct ing_party ing_marks_token(const struct pr_token *token)
-{
-    return (struct ing_party){.marks = token->marks, .rules = token->rules, .may = token->may};
-}
-
 void ing_marks_warn(struct pr_log *log, struct pr_slice id, const char *client, struct pr_slice login, enum mail_mark mark,
                     struct pr_slice value, const char *why)
 {

@@ -1,6 +1,6 @@
-/* marks.h - what the configuration and the file of tokens say about marks, for ingress/core/marks.h.
+/* marks.h - what the configuration says about marks, for ingress/core/marks.h.
  *
- * Owns: nothing; results borrow from the configuration and the tokens. Thread: any. */
+ * Owns: nothing; results borrow from the configuration. Thread: any. */
 #ifndef PR_INGRESS_SHELL_MARKS_H
 #define PR_INGRESS_SHELL_MARKS_H
 
@@ -11,8 +11,6 @@
 
 void ing_marks_fields(const struct pr_config *c, struct mail_mark_fields *ret);
 struct ing_pools ing_marks_pools(const struct pr_config *c);
-struct ing_party ing_marks_party(const struct pr_conf_marks *conf);
-struct ing_party ing_marks_token(const struct pr_token *token);
 
 /* Logs a mark that the client named in vain. */
 void ing_marks_warn(struct pr_log *log, struct pr_slice id, const char *client, struct pr_slice login, enum mail_mark mark,

@@ -7,6 +7,7 @@
 #include "common/conf/receiving/domain_class.h"
 #include "common/conf/receiving/overrides.h"
 #include "common/base/text.h"
+#include "common/conf/receiving/principal.h"
 #include "common/mail/import.h"
 #include "common/sys/clock.h"
 #include "ingress/inject/metadata.h"
@@ -136,7 +137,7 @@ static void set_options(struct policy *p, struct policy_listener *l)
     o->filtered = l->conf->filtered;
     l->proxy_filter = l->conf->proxy_filter == NULL ? NULL : pr_config_filter(c, pr_slice_str(l->conf->proxy_filter));
     o->relay = p->relay;
-    l->party = ing_marks_party(&l->conf->marks);
+    l->party = pr_conf_listener_principal(l->conf);
     o->party = &l->party;
     o->mark_fields = &p->mark_fields;
     o->read_metadata = ing_metadata_read;

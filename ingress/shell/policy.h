@@ -31,7 +31,7 @@ struct policy_listener {
     struct ing_options trusted_options; /* for trusted networks */
     struct ing_options stressed_options; /* replaces `options` while the listener is nearly full */
     struct ing_options screened_options; /* for strangers whose dialogue ends with a refusal in any case: see screen.h */
-    struct ing_party party;
+    struct principal party;
     unsigned check_stages[ING_CHECK_NR];
     struct pr_tls_ctx *tls;     /* NULL: no TLS, or its certificate cannot be used. In the second case clients that need
                                  * TLS get a temporary refusal */

@@ -117,7 +117,7 @@ static bool has_pool(const void *data, struct pr_slice name)
 static void set_marks(struct run *r, const char *who, const char *text)
 {
     struct pr_slice rest, word = pr_slice_cut(pr_arena_dup(&r->texts, pr_slice_str(text)), ' ', &rest);
-    struct ing_party *p = strcmp(who, "login") == 0 ? &r->login : &r->party;
+    struct principal *p = strcmp(who, "login") == 0 ? &r->login : &r->party;
     for (unsigned i = 0; i < MAIL_FIELD_NR && strcmp(who, "fields") == 0; i++)
         if (pr_slice_eq_str(word, pr_mail_mark_names[i]))
             pr_mail_mark_fields_add(&r->mark_fields, (enum mail_mark)i, rest);
@@ -319,7 +319,7 @@ static void judge(struct run *r, const char *text)
     if (ev.auth == ING_AUTH_STATUS_NR || !r->judging)
         host_fail(r, r->judging ? "no such verdict" : "nothing to judge", text);
     if (ev.auth == ING_AUTH_OK) {
-        ev.login = pr_slice_cut(rest, ' ', &ev.tenant);
+        ev.login = pr_slice_cut(rest, ' ', &r->login.marks.of[MAIL_MARK_TENANT]);
         ev.party = &r->login;
     }
     ev.challenge = rest;

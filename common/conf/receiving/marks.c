@@ -1,24 +1,32 @@
 /* marks.c - the marks that listeners and logins give their mail, and the header fields that name them. */
 #include "common/conf/receiving/marks.h"
+#include "common/conf/receiving/principal.h"
 
 #include "common/mail/mime/mime.h"
 #include "common/mail/mime/signers.h"
 
-struct mail_marks pr_conf_marks_given(const struct pr_conf_marks *m)
+static struct principal with_marks(const struct pr_conf_marks *m)
 {
-    return (struct mail_marks){{[MAIL_MARK_TENANT] = pr_slice_str(m->tenant),
-                                [MAIL_MARK_CLASS] = pr_slice_str(m->class_),
-                                [MAIL_MARK_CAMPAIGN] = pr_slice_str(m->campaign),
-                                [MAIL_MARK_POOL] = pr_slice_str(m->pool)}};
-}
-
-unsigned pr_conf_marks_may(const struct pr_conf_marks *m)
-{
-    unsigned may = 0;
+    struct principal p = {.marks = {{[MAIL_MARK_TENANT] = pr_slice_str(m->tenant), [MAIL_MARK_CLASS] = pr_slice_str(m->class_),
+                                     [MAIL_MARK_CAMPAIGN] = pr_slice_str(m->campaign), [MAIL_MARK_POOL] = pr_slice_str(m->pool)}},
+                          .rules = m->may_set != NULL};
     for (size_t i = 0; i < m->n_may_set; i++)
         for (unsigned k = 0; k < MAIL_MARK_NR; k++)
-            may |= strcmp(m->may_set[i], pr_mail_mark_names[k]) == 0 ? 1u << k : 0;
-    return may;
+            p.may |= strcmp(m->may_set[i], pr_mail_mark_names[k]) == 0 ? 1u << k : 0;
+    return p;
+}
+
+struct principal pr_conf_listener_principal(const struct pr_conf_listener *l) { return with_marks(&l->marks); }
+
+struct principal pr_config_user(const struct pr_config *c, struct pr_slice login)
+{
+    const struct pr_conf_login none = {0}, *found = login.len == 0 ? NULL : pr_config_login(c, login), *l = found == NULL ? &none : found;
+    struct principal p = with_marks(&l->marks);
+    p.source = PRINCIPAL_USER;
+    p.name = login;
+    p.patterns = l->senders;
+    p.n_patterns = l->n_senders;
+    return p;
 }
 
 void pr_conf_marks_header(const struct pr_config *c, const struct mail_envelope *e, bool any_tenant, struct pr_buf *out)

@@ -1,6 +1,7 @@
 /* upgrade.c - one row for each change that docs/operate/upgrading.md marks as a note, with the test for whom it
  * affects. */
 #include "common/conf/upgrade.h"
+#include "common/conf/receiving/principal.h"
 
 #include <stdlib.h>
 
@@ -153,9 +154,10 @@ static void limited_tokens(struct search *s)
     char *error = NULL;
     if (s->c->ingress.http.tokens != NULL && pr_tokens_load(s->c->ingress.http.tokens, &tokens, &error) == 0) {
         for (size_t i = 0; i < pr_tokens_count(tokens); i++) {
-            const struct pr_token *t = pr_tokens_at(tokens, i);
+            const struct principal *t = pr_tokens_at(tokens, i);
             char *name = pr_strndup(t->name.ptr, t->name.len);
-            if (t->senders.len > 0 ? lacks_a_key(s->c, t->senders) : others_own_domains(s->c, t->tenant))
+            if (t->senders.len > 0 ? lacks_a_key(s->c, t->senders)
+                                   : others_own_domains(s->c, t->marks.of[MAIL_MARK_TENANT]))
                 found(s, "ingress.http.tokens", NULL, name);
             pr_free(name);
         }
@@ -182,7 +184,7 @@ static void limited_signers(struct search *s)
     if (limits && (c->ingress.auth.n_logins == 0 || c->ingress.auth.sender_owners.n > 0))
         found(s, "ingress.auth.sender_login", NULL, NULL);
     EACH_LISTENER (l, c)
-        if (l->marks.may_set != NULL && (pr_conf_marks_may(&l->marks) & 1U << MAIL_MARK_TENANT) == 0 &&
+        if (l->marks.may_set != NULL && (pr_conf_listener_principal(l).may & 1U << MAIL_MARK_TENANT) == 0 &&
             others_own_domains(c, pr_slice_str(l->marks.tenant)))
             found(s, "ingress.listeners[].tenant", l, l->name);
     limited_tokens(s);

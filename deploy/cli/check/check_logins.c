@@ -75,7 +75,7 @@ static struct pr_users *check_users(const struct pr_config *c, struct pr_conf_er
     return users;
 }
 
-static void check_token_pool(const struct pr_config *c, const struct pr_token *t, struct pr_conf_errors *e)
+static void check_token_pool(const struct pr_config *c, const struct principal *t, struct pr_conf_errors *e)
 {
     struct pr_slice pool = t->marks.of[MAIL_MARK_POOL];
     struct pr_buf text = {0};
@@ -188,7 +188,7 @@ static void check_tenants(const struct pr_config *c, const struct pr_tokens *tok
     for (size_t i = 0; i < c->ingress.auth.n_logins; i++)
         add_tenant(&t, c->ingress.auth.logins[i].marks.tenant);
     for (size_t i = 0; tokens != NULL && i < pr_tokens_count(tokens); i++)
-        add_tenant(&t, pr_arena_cstr(&arena, pr_tokens_at(tokens, i)->tenant));
+        add_tenant(&t, pr_arena_cstr(&arena, pr_tokens_at(tokens, i)->marks.of[MAIL_MARK_TENANT]));
     for (size_t i = 0; i < c->n_tenants; i++)
         check_tenant(&t, "tenants[].name", &c->tenants[i], c->tenants[i].name);
     for (size_t i = 0; i < c->queue.n_lifetimes; i++)

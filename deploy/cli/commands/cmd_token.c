@@ -152,7 +152,7 @@ int cli_cmd_token_new(struct cli *c)
 }
 
 /* As they are in the file. */
-static void add_settings(const struct pr_token *one, struct pr_buf *out)
+static void add_settings(const struct principal *one, struct pr_buf *out)
 {
     for (unsigned i = 0; i < MAIL_MARK_NR; i++)
         if (i != MAIL_MARK_TENANT && one->marks.of[i].len > 0)
@@ -164,16 +164,17 @@ static void add_settings(const struct pr_token *one, struct pr_buf *out)
         pr_buf_printf(out, "%smay_set=none", out->len > 0 ? " " : "");
 }
 
-static void print_token(const struct cli *c, const struct pr_token *one, struct cli_table *t, struct pr_buf *out)
+static void print_token(const struct cli *c, const struct principal *one, struct cli_table *t, struct pr_buf *out)
 {
     struct pr_slice senders = one->senders.len > 0 ? one->senders : PR_SLICE_LIT("*");
+    struct pr_slice tenant = one->marks.of[MAIL_MARK_TENANT];
     struct pr_buf settings = {0};
     add_settings(one, &settings);
     json_t *o;
     switch (c->output) {
     case CLI_JSON:
     case CLI_JSONL:
-        o = json_pack("{s:s%, s:s%, s:s%, s:s}", "name", one->name.ptr, one->name.len, "tenant", one->tenant.ptr, one->tenant.len,
+        o = json_pack("{s:s%, s:s%, s:s%, s:s}", "name", one->name.ptr, one->name.len, "tenant", tenant.ptr, tenant.len,
                       "senders", senders.ptr, senders.len, "settings", pr_buf_cstr(&settings));
         cli_api_dump(o, true, out);
         json_decref(o);
@@ -184,7 +185,7 @@ static void print_token(const struct cli *c, const struct pr_token *one, struct 
     case CLI_TABLE:
         cli_table_row(t);
         cli_table_cell(t, "%.*s", PR_SLICE_ARG(one->name));
-        cli_table_cell(t, "%.*s", PR_SLICE_ARG(one->tenant));
+        cli_table_cell(t, "%.*s", PR_SLICE_ARG(tenant));
         cli_table_cell(t, "%.*s", PR_SLICE_ARG(senders));
         cli_table_cell(t, "%s", pr_buf_cstr(&settings));
         break;

@@ -16,7 +16,7 @@ struct auth_answer {
     enum ing_auth_status status;
     struct pr_slice challenge; /* CHALLENGE */
     struct pr_slice login;     /* the login (OK), or the one claimed (otherwise; may be empty) */
-    const struct holder *holder; /* OK: the login is this credential's ID; NULL: that of a user */
+    const struct principal *holder; /* OK: the login is this credential's ID; NULL: that of a user */
     uint64_t said;             /* hash of what the client sent; 0: it cannot be compared with other attempts */
 };
 

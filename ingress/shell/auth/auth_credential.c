@@ -29,7 +29,7 @@ static void on_answer(struct cust_ask *ask)
     }
     pr_buf_clear(&r->login);
     pr_buf_str(&r->login, c->holder.id);
-    r->holder = &c->holder;
+    r->holder = &c->holder.principal;
     ing_auth_ready(r, ING_AUTH_OK);
 }
 

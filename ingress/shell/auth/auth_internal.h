@@ -26,7 +26,7 @@ struct auth_request {
     bool repeatable; /* the client's data can be compared with other attempts */
     uint64_t said;
     struct auth_credential *credential; /* NULL: it cannot be one */
-    const struct holder *holder;        /* it is one, and good */
+    const struct principal *holder;        /* it is one, and good */
     /* file */
     struct pr_sasl *sasl;
     uv_work_t work;

@@ -25,7 +25,6 @@ struct client {
     bool certificate_verified;
     bool name_given;       /* by XCLIENT */
     char auth_type[24];    /* mechanism of its last login */
-    struct holder *holder; /* of the last credential that it has shown; see ing_check_holder */
     struct screen *screen; /* NULL: no test of it is left */
     bool talks_early;      /* it did not wait for the greeting, and may go on */
 };
@@ -57,8 +56,8 @@ struct check_context {
     void (*resume)(struct check_context *x);
 };
 
-/* The credential by which the client is logged in; NULL: none. */
-const struct holder *ing_check_holder(const struct check_context *x);
+/* Who has logged in; without a login its name is empty. Borrowed until the next step. */
+struct principal ing_check_principal(const struct check_context *x);
 
 /* All but stages and ask may be left out. */
 struct check {

@@ -11,12 +11,6 @@ struct own_domains {
     struct mail_reply reply;
 };
 
-const struct holder *ing_check_holder(const struct check_context *x)
-{
-    const struct holder *h = x->client->holder;
-    return h != NULL && pr_slice_eq_str(ing_session_login(x->session), h->id) ? h : NULL;
-}
-
 static unsigned stages(const struct pr_config *config, const struct pr_conf_listener *listener)
 {
     unsigned at_mail = pr_conf_listener_auth(listener) != PR_LISTENER_AUTH_OFF ? 1U << ING_AT_MAIL : 0;
@@ -42,7 +36,7 @@ static void on_verdict(void *data)
 /* Each of these two: is there something to ask? */
 static bool begin_sender(struct check_context *x, struct inquiry *q)
 {
-    const struct holder *h = ing_check_holder(x);
+    const struct principal *h = ing_session_credential(x->session);
     if (h == NULL)
         return false;
     ing_inquiry_begin(q, x->worker, x->policy->config, ing_holder_case(h));
@@ -53,7 +47,7 @@ static bool begin_sender(struct check_context *x, struct inquiry *q)
 static bool begin_author(struct check_context *x, struct inquiry *q)
 {
     const struct ing_author *a = x->question->author;
-    x->found.stored_domain = ing_check_holder(x) != NULL;
+    x->found.stored_domain = ing_session_credential(x->session) != NULL;
     if (x->found.stored_domain || a == NULL || !a->leaves)
         return false;
     const struct ing_ownership_case of = {.tenant = a->marked->marks.of[MAIL_MARK_TENANT]};

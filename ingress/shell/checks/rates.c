@@ -153,14 +153,14 @@ static void need(struct rates *r, const struct policy *p, struct ing_rate_ask *a
 
 static struct ing_rate_subject subject_of(const struct check_context *x, const struct ing_question *q)
 {
-    struct pr_slice login = ing_session_login(x->session);
-    const struct pr_conf_login *l = login.len == 0 ? NULL : pr_config_login(x->policy->config, login);
+    const struct principal p = ing_check_principal(x);
+    struct pr_slice tenant = p.marks.of[MAIL_MARK_TENANT];
     return (struct ing_rate_subject){
         .client = x->client->has_addr ? x->client->addr.s6_addr : NULL,
         .trusted = x->client->trusted,
         .sender = q->stage == ING_AT_MAIL ? q->from->path.text : q->sender,
-        .login = login,
-        .tenant = pr_slice_str(l != NULL && l->marks.tenant != NULL ? l->marks.tenant : x->listener->conf->marks.tenant),
+        .login = p.name,
+        .tenant = tenant.len > 0 ? tenant : pr_slice_str(x->listener->conf->marks.tenant),
     };
 }
 

@@ -116,7 +116,7 @@ static bool start(struct restrictions *r)
         .n_rcpts = q->n_rcpts,
         .only_recipient = q->only_rcpt,
         .mailauth = x->found.mailauth,
-        .credential = ing_check_holder(x) != NULL,
+        .credential = ing_session_credential(x->session) != NULL,
         .foreign = q->to != NULL && ing_relay_is_foreign(x->policy->relay, &q->to->path, x->found.listed != PR_DOMAIN_FOREIGN),
         .bare_sender = r->stage >= PR_ACCESS_MAIL && r->bare_sender,
         .bare_recipient = q->to != NULL && q->bare,
@@ -126,8 +126,7 @@ static bool start(struct restrictions *r)
         .name = x->client->name_given ? ing_session_client_name(x->session) : pr_slice("", 0),
         .virtuals = x->policy->virtuals,
     };
-    facts.login_mismatch = login.len > 0 && facts.sender != NULL && !facts.credential &&
-                           !ing_login_may_send(x->policy->config, login, facts.sender);
+    facts.login_mismatch = login.len > 0 && facts.sender != NULL && !ing_login_may_send(x, facts.sender);
     stop(x);
     r->run = pr_access_run_new(x->lookups->access, &facts, &ops, r);
     return pr_access_run_start(r->run);

@@ -51,6 +51,6 @@ bool ing_orders_commit(struct check_context *x, const struct mail_envelope *enve
 void ing_orders_free(struct restrictions *r);
 
 /* For the check sender_login and the restriction login_mismatch. */
-bool ing_login_may_send(const struct pr_config *config, struct pr_slice login, const struct mail_address *sender);
+bool ing_login_may_send(const struct check_context *x, const struct mail_address *sender);
 
 #endif

@@ -1,5 +1,6 @@
 /* sender_login.c - may the login use the sender that it gives (ingress.auth.sender_login)? */
 #include "common/conf/receiving/overrides.h"
+#include "common/conf/receiving/principal.h"
 #include "ingress/core/sender.h"
 #include "ingress/shell/checks/restrict.h"
 #include "ingress/shell/worker_internal.h"
@@ -8,11 +9,17 @@ _Static_assert((int)PR_SENDER_LOGIN_WARN == (int)ING_SENDER_LOGIN_WARN &&
                    (int)PR_SENDER_LOGIN_REJECT == (int)ING_SENDER_LOGIN_REJECT,
                "the same values");
 
-bool ing_login_may_send(const struct pr_config *config, struct pr_slice login, const struct mail_address *sender)
+struct principal ing_check_principal(const struct check_context *x)
 {
-    const struct pr_conf_login *l = pr_config_login(config, login);
-    return ing_sender_allowed(sender, login, l == NULL ? NULL : l->senders, l == NULL ? 0 : l->n_senders,
-                              config->rewrite.recipient_delimiter);
+    const struct principal *credential = ing_session_credential(x->session);
+    return credential != NULL ? *credential : pr_config_user(x->policy->config, ing_session_login(x->session));
+}
+
+bool ing_login_may_send(const struct check_context *x, const struct mail_address *sender)
+{
+    const struct principal p = ing_check_principal(x);
+    return p.source == PRINCIPAL_CREDENTIAL || /* own_domains.c checks its senders */
+           ing_sender_allowed(sender, p.name, p.patterns, p.n_patterns, x->policy->config->rewrite.recipient_delimiter);
 }
 
 static unsigned stages(const struct pr_config *config, const struct pr_conf_listener *listener)
@@ -59,8 +66,7 @@ static bool ask(struct check_context *x)
     const struct pr_access_facts f = {
         .listener = x->listener->conf, .login = ing_session_login(x->session), .sender = &x->question->from->path};
     struct pr_access_run **run = x->state;
-    x->found.sender_is_own =
-        f.login.len > 0 && (ing_check_holder(x) != NULL || ing_login_may_send(c, f.login, f.sender));
+    x->found.sender_is_own = f.login.len > 0 && ing_login_may_send(x, f.sender);
     if (f.login.len > 0 && !x->found.sender_is_own && pr_conf_listener_owners(c, f.listener).n > 0) {
         *run = pr_access_run_new(x->lookups->access, &f, &ops, x);
         pr_access_run_owner(*run);

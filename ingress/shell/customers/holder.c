@@ -9,24 +9,22 @@ void ing_holder_judge(const struct cust_ask *ask, struct pr_slice secret, struct
         return;
     const struct cust_credential *c = &ask->object->as_credential;
     ret->access = c->may_send ? HOLDER_SENDS : HOLDER_BARRED;
-    ret->class_ = c->has_class ? pr_mail_class_names[c->class_] : NULL;
-    memcpy(ret->hash, c->hash, sizeof ret->hash);
     (void)snprintf(ret->id, sizeof ret->id, "%.*s", PR_SLICE_ARG(ask->object->name));
     (void)snprintf(ret->tenant, sizeof ret->tenant, "%.*s", PR_SLICE_ARG(ask->object->tenant));
-}
-
-struct ing_ownership_case ing_holder_case(const struct holder *h)
-{
-    return (struct ing_ownership_case){.tenant = pr_slice_str(h->tenant),
-                                       .credential = pr_slice_str(h->id),
-                                       .hash = pr_slice(h->hash, sizeof h->hash)};
-}
-
-/* A rule of its own, so that no listener's may_set lets it leave its tenant or its tenant's pools. */
-struct ing_party ing_holder_party(const struct holder *h)
-{
-    return (struct ing_party){
-        .marks = {{[MAIL_MARK_TENANT] = pr_slice_str(h->tenant), [MAIL_MARK_CLASS] = pr_slice_str(h->class_)}},
+    /* A rule of its own, so that no listener's may_set lets it leave its tenant or its tenant's pools. */
+    ret->principal = (struct principal){
+        .source = PRINCIPAL_CREDENTIAL,
+        .name = pr_slice_str(ret->id),
+        .marks = {{[MAIL_MARK_TENANT] = pr_slice_str(ret->tenant),
+                   [MAIL_MARK_CLASS] = pr_slice_str(c->has_class ? pr_mail_class_names[c->class_] : NULL)}},
         .rules = true,
         .may = 1U << MAIL_MARK_CLASS | 1U << MAIL_MARK_CAMPAIGN};
+    memcpy(ret->principal.hash, c->hash, sizeof c->hash);
+}
+
+struct ing_ownership_case ing_holder_case(const struct principal *credential)
+{
+    return (struct ing_ownership_case){.tenant = credential->marks.of[MAIL_MARK_TENANT],
+                                       .credential = credential->name,
+                                       .hash = pr_slice(credential->hash, sizeof credential->hash)};
 }

@@ -11,17 +11,16 @@
 
 enum holder_access { HOLDER_STRANGER, HOLDER_UNKNOWN /* no scheduler has answered */, HOLDER_BARRED, HOLDER_SENDS };
 
+/* Do not copy it: the principal borrows the texts beside it. */
 struct holder {
     enum holder_access access;
+    struct principal principal;
     char id[CUST_ID_LEN + 1], tenant[CUST_NAME_MAX + 1];
-    unsigned char hash[CUST_HASH_LEN];
-    const char *class_; /* static; NULL: none */
 };
 
 /* ask: the answered question for the secret's ID. */
 void ing_holder_judge(const struct cust_ask *ask, struct pr_slice secret, struct holder *ret);
-/* Both borrow from the holder. */
-struct ing_ownership_case ing_holder_case(const struct holder *h);
-struct ing_party ing_holder_party(const struct holder *h);
+/* Borrows from the credential. */
+struct ing_ownership_case ing_holder_case(const struct principal *credential);
 
 #endif

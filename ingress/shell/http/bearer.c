@@ -24,12 +24,6 @@ struct bearer *ing_bearer_new(const struct inject *in, const struct pr_http_requ
     b->secret = secret;
     ing_errand_holder(b->worker, secret, &b->holder);
     b->checked = pr_clock_now().mono;
-    const struct ing_party party = ing_holder_party(&b->holder);
-    b->token = (struct pr_token){.name = pr_slice_str(b->holder.id),
-                                 .tenant = party.marks.of[MAIL_MARK_TENANT],
-                                 .marks = party.marks,
-                                 .rules = party.rules,
-                                 .may = party.may};
     return b;
 }
 
@@ -41,5 +35,7 @@ bool ing_bearer_holds(struct bearer *b)
         return true;
     ing_errand_holder(b->worker, b->secret, &now);
     b->checked = pr_clock_now().mono;
-    return now.access == HOLDER_UNKNOWN || (now.access == HOLDER_SENDS && now.class_ == b->holder.class_);
+    return now.access == HOLDER_UNKNOWN ||
+           (now.access == HOLDER_SENDS &&
+            pr_slice_eq(now.principal.marks.of[MAIL_MARK_CLASS], b->holder.principal.marks.of[MAIL_MARK_CLASS]));
 }

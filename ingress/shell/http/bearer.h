@@ -1,10 +1,9 @@
-/* bearer.h - a credential in the Authorization field of a request, as a token like those of the file.
+/* bearer.h - a credential in the Authorization field of a request.
  *
  * Owns: itself; free it with pr_free. Borrows: the request. Thread: the request's, which waits for the look-ups. */
 #ifndef PR_INGRESS_SHELL_BEARER_H
 #define PR_INGRESS_SHELL_BEARER_H
 
-#include "common/auth/tokens.h"
 #include "ingress/shell/customers/holder.h"
 
 struct inject;
@@ -12,7 +11,6 @@ struct pr_http_request;
 
 struct bearer {
     struct holder holder;
-    struct pr_token token; /* if the holder sends */
     struct worker *worker;
     struct pr_slice secret;
     pr_mono checked;

@@ -43,7 +43,7 @@ static struct policy *take_policy(struct inject *in)
     return p;
 }
 
-static const struct pr_token *find_token(const struct policy *p, const struct pr_http_request *req)
+static const struct principal *find_token(const struct policy *p, const struct pr_http_request *req)
 {
     struct pr_slice secret = ing_bearer_secret(req);
     return p->tokens == NULL || secret.len == 0 ? NULL : pr_tokens_find(p->tokens, secret);
@@ -108,11 +108,9 @@ static bool begin_request(struct inject *in, const struct pr_http_request *req, 
     *d = (struct delivery){.in = in, .policy = take_policy(in)};
     d->latest = ing_policy_ref(d->policy);
     pr_http_client(req, d->client);
-    const struct pr_token *token = find_token(d->policy, req);
-    if (token == NULL && access == HOLDER_SENDS) {
-        token = &b->token;
-        d->holder = &b->holder;
-    }
+    const struct principal *token = find_token(d->policy, req);
+    if (token == NULL && access == HOLDER_SENDS)
+        token = &b->holder.principal;
     if (token == NULL && access == HOLDER_BARRED) {
         pr_http_error(out, 403, "forbidden", "this credential may not send (may_send)");
         pr_info(in->shared->log, "inject_refused", PR_S("client", d->client), PR_S("reason", "token"));
@@ -154,7 +152,7 @@ struct reading {
     struct pr_buf counted; /* the name under which the streams of its token are counted; empty: it is not */
 };
 
-static bool same_rights(const struct pr_token *a, const struct pr_token *b)
+static bool same_rights(const struct principal *a, const struct principal *b)
 {
     bool same = pr_slice_eq(a->name, b->name) && pr_slice_eq(a->senders, b->senders) && a->rules == b->rules && a->may == b->may;
     for (unsigned i = 0; i < MAIL_MARK_NR; i++)
@@ -164,9 +162,9 @@ static bool same_rights(const struct pr_token *a, const struct pr_token *b)
 
 static bool keeps_rights(const struct reading *x)
 {
-    if (x->d.holder != NULL)
+    if (x->d.token->source == PRINCIPAL_CREDENTIAL)
         return ing_bearer_holds(x->bearer);
-    const struct pr_token *now = find_token(x->d.latest, x->req);
+    const struct principal *now = find_token(x->d.latest, x->req);
     return now != NULL && same_rights(now, x->d.token);
 }
 

@@ -152,7 +152,7 @@ static bool send_one(struct delivery *d, size_t i, struct worker *w)
     struct injection *one = &d->list[i];
     char id[ID_LEN + 1];
     *one = (struct injection){.has_token = d->key.len > 0,
-                              .holder = d->holder,
+                              .holder = d->token->source == PRINCIPAL_CREDENTIAL ? d->token : NULL,
                               .request = d->fingerprint,
                               .timeout_ms = d->policy->config->ingress.commit_timeout_ms,
                               .done = on_done,
@@ -213,7 +213,7 @@ const char *ing_inject_take_rates(struct delivery *d, size_t n, size_t n_rcpts)
     struct rates_bulk b = {.policy = d->latest,
                            .sender = r->sender,
                            .login = d->token->name,
-                           .tenant = d->token->tenant,
+                           .tenant = d->token->marks.of[MAIL_MARK_TENANT],
                            .messages = n,
                            .recipients = n_rcpts,
                            .bytes = d->octets * n,
@@ -279,7 +279,7 @@ struct inject_limits ing_inject_limits(const struct delivery *d)
     const struct pr_config *c = d->policy->config;
     return (struct inject_limits){c->ingress.message_size_max, c->ingress.recipients_max, c->ingress.hops_max,
                                   &d->policy->mark_fields, {c->queue.timing.release_max_ms, c->queue.timing.deliver_by_min_ms},
-                                  pr_clock_now().wall, pr_config_makes_links(c), c->ingress.http.tags_in_header && d->holder == NULL};
+                                  pr_clock_now().wall, pr_config_makes_links(c), c->ingress.http.tags_in_header && d->token->source == PRINCIPAL_TOKEN};
 }
 
 static bool read_body(struct delivery *d, struct pr_slice type, struct pr_slice body, const struct params *p)
@@ -477,7 +477,7 @@ bool ing_inject_open(struct delivery *d, struct pr_http_response *out)
     }
     if (!may_send(d, out) || !begin_key(d, out))
         return false;
-    ing_signers_of_token(d->token->senders, d->marked.marks.of[MAIL_MARK_TENANT], &d->signers);
+    ing_signers_of(d->policy->config, d->token, d->marked.marks.of[MAIL_MARK_TENANT], pr_slice("", 0), &d->signers);
     pthread_mutex_init(&d->lock, NULL);
     pthread_cond_init(&d->changed, NULL);
     d->worker = choose_worker(d);

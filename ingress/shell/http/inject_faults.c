@@ -20,7 +20,7 @@ static bool is_stored(struct delivery *d, struct pr_slice domain)
 {
     struct pr_slice tenant = d->marked.marks.of[MAIL_MARK_TENANT];
     if (!d->stored.known)
-        d->stored.is = d->holder != NULL || (!pr_slice_eq_str(tenant, "default") && ing_errand_is_stored(d->worker, tenant, domain));
+        d->stored.is = d->token->source == PRINCIPAL_CREDENTIAL || (!pr_slice_eq_str(tenant, "default") && ing_errand_is_stored(d->worker, tenant, domain));
     d->stored.known = true;
     return d->stored.is;
 }

@@ -47,8 +47,7 @@ struct delivery {
     struct inject *in;
     struct policy *policy;
     struct policy *latest; /* for rates: a stream outlasts reloads */
-    const struct pr_token *token;
-    const struct holder *holder; /* the token stands for this credential; NULL: it is one of the file */
+    const struct principal *token; /* or a credential */
     struct {
         bool known, is;
     } stored; /* for inject_faults.c */

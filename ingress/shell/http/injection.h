@@ -37,7 +37,7 @@ struct injection {
     bool has_token;     /* see upload_bind */
     struct wire_token token;
     uint64_t request;
-    const struct holder *holder; /* as in struct stage_origin */
+    const struct principal *holder; /* as in struct stage_origin */
     uint64_t timeout_ms;
     void (*done)(struct injection *in); /* called last; the worker does not use the injection afterwards */
     void *data;

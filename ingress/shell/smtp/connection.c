@@ -194,7 +194,7 @@ static enum ing_spool_status do_open(void *data, uint64_t size_bytes, struct pr_
     const struct stage_origin origin = {.policy = c->policy, .lookups = c->lookups, .listener = c->listener->conf->name,
                                         .proxy_filter = c->listener->proxy_filter, .client = pr_slice_str(c->client.addr_text),
                                         .content_filter = c->listener->content_filter, .checks = c->listener->checks.rules,
-                                        .holder = ing_check_holder(&c->checks.context),
+                                        .holder = ing_session_credential(c->session),
                                         .submitted = ing_session_submits(c->session), .utf8 = ing_session_utf8(c->session),
                                         .filtered = c->listener->conf->filtered && !is_new, .imported = import != NULL, .own_report = own_report,
                                         .unchecked = own_report && !c->listener->conf->check_bounces};
@@ -232,10 +232,8 @@ static void do_commit(void *data, const struct mail_envelope *envelope, struct p
     struct pr_slice login = ing_session_login(c->session);
     if (e.submitted && (!c->listener->conf->filtered || e.imported.at.ms != 0)) {
         pr_buf_clear(&c->signers);
-        if (login.len == 0)
-            ing_signers_of_listener(c->listener->options.party, e.tenant, &c->signers);
-        else
-            ing_signers_of_login(c->policy->config, login, e.tenant, c->checks.context.found.sender_is_own ? e.sender : pr_slice("", 0), &c->signers);
+        const struct principal p = login.len == 0 ? c->listener->party : ing_check_principal(&c->checks.context);
+        ing_signers_of(c->policy->config, &p, e.tenant, c->checks.context.found.sender_is_own ? e.sender : pr_slice("", 0), &c->signers);
         e.signers = pr_buf_slice(&c->signers);
     }
     tell_scope(c, last->len);
@@ -459,7 +457,6 @@ static void on_close(struct pr_stream *s, int reason)
     pr_buf_fini(&c->client.tls_text);
     pr_buf_fini(&c->client.tls_issuer);
     pr_buf_fini(&c->client.fingerprints);
-    pr_free(c->client.holder);
     pr_buf_fini(&c->proxy);
     pr_buf_fini(&c->signers);
     ing_checks_fini(&c->checks);

@@ -2,10 +2,9 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
+#include "common/conf/receiving/principal.h"
 #include "common/sys/clock.h"
-#include "ingress/shell/customers/holder.h"
 #include "ingress/shell/smtp/connection_internal.h"
-#include "ingress/inject/marks.h"
 
 /* ---- TLS ---- */
 
@@ -82,19 +81,13 @@ void ing_connection_auth_answer(void *owner, const struct auth_answer *a)
 {
     struct connection *c = owner;
     struct ing_event ev = {.kind = ING_EV_AUTH, .auth = a->status, .challenge = a->challenge};
-    struct ing_party party;
+    struct principal party;
     if (a->status != ING_AUTH_CHALLENGE)
         c->auth = NULL; /* this answer ends the request */
     if (a->status == ING_AUTH_OK) {
-        const struct pr_conf_login *l = pr_config_login(c->policy->config, a->login);
+        party = a->holder != NULL ? *a->holder : pr_config_user(c->policy->config, a->login);
         ev.login = a->login;
-        pr_free(c->client.holder);
-        c->client.holder = a->holder == NULL ? NULL : pr_memdup(a->holder, sizeof *a->holder);
-        if (l != NULL || a->holder != NULL) {
-            party = a->holder != NULL ? ing_holder_party(a->holder) : ing_marks_party(&l->marks);
-            ev.tenant = party.marks.of[MAIL_MARK_TENANT];
-            ev.party = &party;
-        }
+        ev.party = &party;
     } else if (a->login.len > 0) {
         struct pr_slice cut = pr_slice_head(a->login, sizeof c->auth_login - 1);
         memcpy(c->auth_login, cut.ptr, cut.len);

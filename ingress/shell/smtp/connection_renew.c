@@ -4,7 +4,6 @@
 #include "common/conf/parse/lost.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/smtp/connection_internal.h"
-#include "ingress/inject/marks.h"
 
 static bool is_same_text(const char *a, const char *b)
 {
@@ -60,23 +59,10 @@ static bool may_stay(const struct connection *c, const struct policy *now, const
         return false;
     if (pr_conf_listener_tls(now->config, l->conf) == PR_LISTENER_TLS_IMPLICIT && !ing_session_tls(c->session))
         return false;
-    bool of_file = ing_check_holder(&c->checks.context) == NULL;
+    bool of_file = ing_session_credential(c->session) == NULL;
     if (login.len > 0 && (l->options.auth == ING_AUTH_OFF || (of_file && !is_still_user(c->policy, now, login))))
         return false;
     return is_past_rules(c->policy->config, now->config);
-}
-
-/* Its texts belong to the configuration. */
-static void renew_login(struct connection *c, const struct pr_config *now)
-{
-    const struct pr_conf_login *l = pr_config_login(now, ing_session_login(c->session));
-    struct ing_party party;
-    if (l == NULL) {
-        ing_session_belongs(c->session, pr_slice("", 0), NULL);
-        return;
-    }
-    party = ing_marks_party(&l->marks);
-    ing_session_belongs(c->session, party.marks.of[MAIL_MARK_TENANT], &party);
 }
 
 void ing_connection_use(struct connection *c, const struct policy_listener *listener)
@@ -100,8 +86,9 @@ bool ing_connection_renew(struct connection *c)
     ing_connection_use(c, l);
     ing_checks_renew(&c->checks);
     ing_session_use(c->session, ing_stress_options(c), pr_clock_now().mono);
-    if (ing_session_login(c->session).len > 0 && ing_check_holder(&c->checks.context) == NULL)
-        renew_login(c, c->policy->config);
+    const struct principal p = ing_check_principal(&c->checks.context);
+    if (p.name.len > 0 && p.source == PRINCIPAL_USER) /* its texts belong to the configuration */
+        ing_session_belongs(c->session, &p);
     ing_lookups_unref(lookups);
     ing_policy_unref(policy);
     return true;

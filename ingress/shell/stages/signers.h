@@ -9,11 +9,7 @@
 #include "ingress/core/marks.h"
 
 /* own_sender: the envelope sender after rewriting, if the login may use the one that it gave; otherwise empty. */
-void ing_signers_of_login(const struct pr_config *c, struct pr_slice login, struct pr_slice tenant,
-                          struct pr_slice own_sender, struct pr_buf *out);
-/* senders: the words in the token's line. */
-void ing_signers_of_token(struct pr_slice senders, struct pr_slice tenant, struct pr_buf *out);
-/* For a trusted client without a login. */
-void ing_signers_of_listener(const struct ing_party *listener, struct pr_slice tenant, struct pr_buf *out);
+void ing_signers_of(const struct pr_config *c, const struct principal *p, struct pr_slice tenant,
+                    struct pr_slice own_sender, struct pr_buf *out);
 
 #endif

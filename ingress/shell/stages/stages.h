@@ -4,7 +4,7 @@
 
 #include "common/conf/config.h"
 
-struct holder;
+struct principal;
 struct upload;
 
 struct stage_origin {
@@ -15,7 +15,7 @@ struct stage_origin {
     const char *content_filter;     /* likewise */
     struct pr_checks_rules *checks; /* NULL: none */
     struct pr_slice client;         /* its address, for the log */
-    const struct holder *holder;    /* of the client's credential; NULL: it has shown none */
+    const struct principal *holder; /* of the client's credential; NULL: it has shown none */
     bool submitted;                 /* the client may relay */
     bool utf8;                      /* addresses may hold UTF-8 */
     bool filtered;                  /* the message returns from a content filter */

@@ -10,7 +10,6 @@
 #include "common/mail/mime/signers.h"
 #include "common/mailauth/dkim/field.h"
 #include "common/net/problems.h"
-#include "ingress/shell/customers/holder.h"
 #include "ingress/shell/customers/inquiry.h"
 #include "ingress/shell/stages/stage.h"
 #include "ingress/shell/worker_internal.h"
@@ -20,7 +19,8 @@ enum { PROBLEM_MS = 10 * 60 * 1000 };
 struct upload_owner {
     struct stage stage;
     struct lookups *lookups;
-    struct holder holder; /* zero: the mail comes without a credential */
+    struct pr_buf credential; /* its ID; empty: the mail comes without one */
+    unsigned char hash[PRINCIPAL_HASH_LEN];
     bool own_report;
     struct pr_buf header, last, signers;
     bool has_header; /* all of it, or more than can be signed */
@@ -39,8 +39,10 @@ static bool on_open(struct upload *u, const struct stage_origin *origin)
     struct upload_owner *o = pr_new(struct upload_owner);
     o->lookups = ing_lookups_ref(origin->lookups);
     o->own_report = origin->own_report;
-    if (origin->holder != NULL)
-        o->holder = *origin->holder;
+    if (origin->holder != NULL) {
+        pr_buf_add(&o->credential, origin->holder->name);
+        memcpy(o->hash, origin->holder->hash, sizeof o->hash);
+    }
     ing_stage_join(&o->stage, u, &ing_stage_owner);
     return true;
 }
@@ -140,7 +142,8 @@ static void on_finish(struct stage *s, const struct mail_envelope *envelope, str
 {
     struct upload_owner *o = of(s);
     struct worker *w = o->lookups->worker;
-    struct ing_ownership_case mail = ing_holder_case(&o->holder);
+    struct ing_ownership_case mail = {.credential = pr_buf_slice(&o->credential),
+                                      .hash = pr_slice(o->hash, sizeof o->hash)};
     mail.tenant = envelope->tenant;
     mail.class_ = envelope->class_;
     mail.returned = pr_mail_signers_stored(envelope->signers).len > 0;
@@ -164,6 +167,7 @@ static void on_free(struct stage *s)
 {
     struct upload_owner *o = of(s);
     ing_inquiry_fini(&o->inquiry);
+    pr_buf_fini(&o->credential);
     pr_buf_fini(&o->header);
     pr_buf_fini(&o->last);
     pr_buf_fini(&o->signers);

@@ -4,6 +4,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/consumers.h"
 #include "common/conf/load.h"
+#include "common/conf/receiving/principal.h"
 #include "common/conf/tenant_terms.h"
 
 void sched_in_file_fini(struct in_file *f)
@@ -74,28 +75,27 @@ static size_t count_tokens(struct in_file *f)
     return f->tokens == NULL ? 0 : pr_tokens_count(f->tokens);
 }
 
-static void as_credential(struct in_file *f, const char *prefix, struct pr_slice name, const struct mail_marks *marks,
-                          struct cust_object *ret)
+static void as_credential(struct in_file *f, const struct principal *p, struct cust_object *ret)
 {
-    enum mail_class class_ = pr_mail_class_named(marks->of[MAIL_MARK_CLASS]);
+    enum mail_class class_ = pr_mail_class_named(p->marks.of[MAIL_MARK_CLASS]);
     struct pr_buf id = {0};
-    pr_buf_printf(&id, "%s:%.*s", prefix, PR_SLICE_ARG(name));
+    pr_buf_printf(&id, "%s:%.*s", p->source == PRINCIPAL_USER ? "login" : "token", PR_SLICE_ARG(p->name));
     ret->name = pr_slice_str(keep(f, &id));
-    ret->tenant = marks->of[MAIL_MARK_TENANT];
+    ret->tenant = p->marks.of[MAIL_MARK_TENANT];
     ret->as_credential = (struct cust_credential){
-        .label = name, .may_send = true, .has_class = class_ != MAIL_CLASS_NR, .class_ = class_};
+        .label = p->name, .may_send = true, .has_class = class_ != MAIL_CLASS_NR, .class_ = class_};
 }
 
 static const char *of_login(struct in_file *f, const struct pr_conf_login *login, struct cust_object *ret)
 {
-    const struct mail_marks marks = pr_conf_marks_given(&login->marks);
-    as_credential(f, "login", pr_slice_str(login->login), &marks, ret);
+    const struct principal user = pr_config_user(f->config, pr_slice_str(login->login));
+    as_credential(f, &user, ret);
     return place(f, "ingress.auth.logins[].login", login);
 }
 
-static const char *of_token(struct in_file *f, const struct pr_token *token, struct cust_object *ret)
+static const char *of_token(struct in_file *f, const struct principal *token, struct cust_object *ret)
 {
-    as_credential(f, "token", token->name, &token->marks, ret);
+    as_credential(f, token, ret);
     return f->config->ingress.http.tokens;
 }
 
@@ -153,8 +153,8 @@ static const char *credential_at(struct in_file *f, size_t i, struct pr_slice te
         const struct pr_conf_login *login = &ingress->auth.logins[i];
         return fits(tenant, pr_slice_str(login->marks.tenant)) ? of_login(f, login, ret) : NULL;
     }
-    const struct pr_token *token = pr_tokens_at(f->tokens, i - ingress->auth.n_logins);
-    return fits(tenant, token->tenant) ? of_token(f, token, ret) : NULL;
+    const struct principal *token = pr_tokens_at(f->tokens, i - ingress->auth.n_logins);
+    return fits(tenant, token->marks.of[MAIL_MARK_TENANT]) ? of_token(f, token, ret) : NULL;
 }
 
 const char *sched_in_file_at(struct in_file *f, enum cust_kind kind, size_t i, struct pr_slice tenant,

@@ -42,7 +42,7 @@ def start(box):
     box.proxy_port = free_port()
     for domain in (SERVICE, "src.example"):
         box.keys.new("e1", domain, "ed25519")
-    box.token = new_token(box, "app", "file", "@service.example @src.example")
+    box.token = new_token(box, "app", "file", "@src.example,@service.example")
     for login in ("clerk", "guest"):
         users.add(box, f"{box.dir}/users", login, "a password")
     rules = write(f"{box.dir}/header_checks", f"/^Subject: scan/ FILTER smtp:[127.0.0.1]:{box.scanner.port}\n")
@@ -298,6 +298,16 @@ def test_the_file_conflicts_with_a_stored_tenant(site):
         site.log("ingress").wait("problem", kind="pool_missing", subject="slow")
     finally:
         reload(site, {"tenants": [], "pools": pools})
+
+
+def test_a_credential_counts_for_the_rates_of_its_tenant(site):
+    reload(site, {"ingress": {"rates": [{"limit": "messages", "by": "tenant", "rate": "1000/d"}]}})
+    try:
+        with session(site, "shop") as c:
+            assert send(c, "counted@dest.example") == 250
+        wait_until(lambda: "shop" in Cli(site).run("rates").stdout, 20, "the tenant's counter")
+    finally:
+        reload(site, {"ingress": {"rates": []}})
 
 
 def test_revocation_reaches_open_sessions(site):

@@ -21,7 +21,7 @@ struct run {
     struct pr_buf burst, said, body, expected;
     struct pr_buf envelope, protocol, passed_over;
     struct mail_mark_fields mark_fields;
-    struct ing_party party, login;
+    struct principal party, login;
     struct pr_arena texts;
     const char *pool;
     size_t said_at;

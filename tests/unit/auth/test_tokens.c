@@ -29,7 +29,7 @@ static void test_forms(void **state)
     (void)state;
     for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++) {
         struct pr_tokens *t = parse(rows[i]);
-        const struct pr_token *shop = pr_tokens_find(t, PR_SLICE_LIT("test"));
+        const struct principal *shop = pr_tokens_find(t, PR_SLICE_LIT("test"));
         assert_non_null(shop);
         assert_true(pr_slice_eq_str(shop->name, "shop") && shop->senders.len == 0);
         assert_string_equal(pr_tokens_notes(t), "");
@@ -79,7 +79,7 @@ static void test_settings(void **state)
         bool good = i < PR_ARRAY_LEN(rows);
         pr_buf_printf(&b, "shop acme " HASH " %s\n", good ? rows[i].words : wrong[i - PR_ARRAY_LEN(rows)]);
         struct pr_tokens *t = parse(pr_buf_cstr(&b));
-        const struct pr_token *shop = pr_tokens_find(t, PR_SLICE_LIT("test"));
+        const struct principal *shop = pr_tokens_find(t, PR_SLICE_LIT("test"));
         assert_int_equal(shop != NULL, good);
         assert_int_equal(pr_tokens_notes(t)[0] == '\0', good);
         if (good)
@@ -111,7 +111,7 @@ static void test_senders(void **state)
         struct pr_buf b = {0};
         pr_buf_printf(&b, "shop default " HASH " %s\n", rows[i].senders);
         struct pr_tokens *t = parse(pr_buf_cstr(&b));
-        const struct pr_token *shop = pr_tokens_find(t, PR_SLICE_LIT("test"));
+        const struct principal *shop = pr_tokens_find(t, PR_SLICE_LIT("test"));
         assert_non_null(shop);
         assert_true(pr_slice_eq_str(shop->senders, rows[i].shown));
         assert_true(pr_token_may_send(shop, pr_slice_str(rows[i].may)));

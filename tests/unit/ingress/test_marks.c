@@ -10,9 +10,9 @@
 
 enum { T = 1 << MAIL_MARK_TENANT, C = 1 << MAIL_MARK_CLASS, N = 1 << MAIL_MARK_CAMPAIGN, P = 1 << MAIL_MARK_POOL };
 
-static struct ing_party party(const char *tenant, int may)
+static struct principal party(const char *tenant, int may)
 {
-    struct ing_party p = {.rules = may >= 0, .may = may >= 0 ? (unsigned)may : 0};
+    struct principal p = {.rules = may >= 0, .may = may >= 0 ? (unsigned)may : 0};
     p.marks.of[MAIL_MARK_TENANT] = pr_slice_str(tenant);
     return p;
 }
@@ -37,7 +37,7 @@ static void test_may(void **state)
     };
     (void)state;
     for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++) {
-        struct ing_party listener = party(NULL, rows[i].listener), login = party(rows[i].tenant, rows[i].login);
+        struct principal listener = party(NULL, rows[i].listener), login = party(rows[i].tenant, rows[i].login);
         assert_int_equal(ing_marks_may(&listener, rows[i].login == -2 ? NULL : &login), rows[i].may);
         if (rows[i].listener == -1)
             assert_int_equal(ing_marks_may(NULL, rows[i].login == -2 ? NULL : &login), rows[i].may);

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "common/conf/load.h"
+#include "common/conf/receiving/principal.h"
 #include "deploy/cli/commands/explain/explain.h"
 
 const struct pr_conf_listener *cli_explain_listener(const struct pr_config *c, const char *name, bool login)
@@ -14,11 +15,6 @@ const struct pr_conf_listener *cli_explain_listener(const struct pr_config *c, c
     return NULL;
 }
 
-static struct ing_party party_of(const struct pr_conf_marks *m)
-{
-    return (struct ing_party){.marks = pr_conf_marks_given(m), .rules = m->may_set != NULL, .may = pr_conf_marks_may(m)};
-}
-
 static bool has_pool(const void *config, struct pr_slice name)
 {
     return pr_config_has_pool(config, name);
@@ -27,7 +23,7 @@ static bool has_pool(const void *config, struct pr_slice name)
 struct parties {
     const struct pr_conf_listener *listener;
     const struct pr_conf_login *login;
-    struct ing_party of_listener, of_login;
+    struct principal of_listener, of_login;
 };
 
 static struct parties find_parties(const struct cli *c, const struct pr_config *config)
@@ -36,9 +32,8 @@ static struct parties find_parties(const struct cli *c, const struct pr_config *
     struct parties p = {.listener = cli_explain_listener(config, c->values[CLI_LISTENER], name != NULL),
                         .login = name == NULL ? NULL : pr_config_login(config, pr_slice_str(name))};
     if (p.listener != NULL)
-        p.of_listener = party_of(&p.listener->marks);
-    if (p.login != NULL)
-        p.of_login = party_of(&p.login->marks);
+        p.of_listener = pr_conf_listener_principal(p.listener);
+    p.of_login = pr_config_user(config, pr_slice_str(name));
     return p;
 }
 
