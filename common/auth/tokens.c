@@ -53,6 +53,12 @@ static struct pr_slice take_word(struct pr_slice *s)
     return remark ? *s : word;
 }
 
+struct pr_slice pr_token_line_name(struct pr_slice line)
+{
+    line = pr_text_trim(line);
+    return take_word(&line);
+}
+
 /* The text without what surrounds its words, and without a remark. */
 static struct pr_slice all_words(struct pr_slice s)
 {

@@ -33,6 +33,8 @@ size_t pr_tokens_count(const struct pr_tokens *t);
 const struct principal *pr_tokens_at(const struct pr_tokens *t, size_t i);
 /* Always compares with every entry, so that the time reveals nothing. NULL: unknown token. */
 const struct principal *pr_tokens_find(const struct pr_tokens *t, struct pr_slice secret);
+/* The token that a line of the file belongs to; empty for a comment. */
+struct pr_slice pr_token_line_name(struct pr_slice line);
 bool pr_token_may_send(const struct principal *t, struct pr_slice sender);
 
 /* Derives an id for the i-th message that the token's holder sends under this key. The same key gives the same id, and

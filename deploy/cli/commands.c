@@ -350,7 +350,9 @@ const struct cli_command cli_commands[] = {
      "Prints the token, which is not stored, and appends a line with its name, tenant and hash to the file. SETTING is\n"
      "class=bulk, campaign=NAME, pool=NAME, or may_set=pool for what a request may choose. SENDER is an address that the\n"
      "token may send from, or @example.com. You can also add both to the line later.\n"
-     "To revoke a token, delete its line. A running ingress picks up either change. --file defaults to ingress.http.tokens.\n"},
+     "A running ingress picks up the change. --file defaults to ingress.http.tokens.\n"},
+    {"token", "delete", "NAME", 1, 1, TAKES(CLI_FILE), CLI_CLIENTS, cli_cmd_token_delete, "revoke an API token for sending over HTTP",
+     "Removes its line from the file. A running ingress picks up the change. --file defaults to ingress.http.tokens.\n"},
     {"token", "list", "", 0, 0, TAKES(CLI_FILE, CLI_NO_HEADERS), CLI_CLIENTS, cli_cmd_token_list,
      "list API tokens for sending over HTTP", NULL},
     {"rates", NULL, "[LIMIT [BY]]", 0, 2, TAKES(SORTED, CLI_TOP), CLI_CLIENTS, cli_cmd_rates,

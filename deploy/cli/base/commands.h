@@ -125,6 +125,7 @@ int cli_cmd_customer_rotate(struct cli *c);
 int cli_cmd_customer_delete(struct cli *c);
 int cli_cmd_apply(struct cli *c);
 int cli_cmd_token_new(struct cli *c);
+int cli_cmd_token_delete(struct cli *c);
 int cli_cmd_token_list(struct cli *c);
 int cli_cmd_family(struct cli *c);
 int cli_cmd_explain(struct cli *c);

@@ -1,15 +1,9 @@
 /* cmd_passwd.c - passwd set, delete, verify, list: the file of users of the ingress.
  *
  * A password comes from the terminal, without echo and twice, or is the first line of standard input; never from the
- * command line, which every process of the machine can read. The new file is checked first and then replaces the old
- * one in one step, so readers see either the old or the new one. A lock on the folder makes other writers wait. */
-#include <errno.h>
-#include <fcntl.h>
+ * command line, which every process of the machine can read. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
-#include <sys/stat.h>
 #include <termios.h>
 #include <unistd.h>
 
@@ -17,36 +11,9 @@
 #include "common/auth/users.h"
 #include "common/base/alloc.h"
 #include "common/base/json.h"
-#include "common/base/text.h"
-#include "common/mail/address.h"
-#include "common/sys/file.h"
 #include "deploy/cli/base/commands.h"
-#include "deploy/cli/base/file.h"
 #include "deploy/cli/base/table.h"
-
-/* ---- the file ---- */
-
-/* The file given by --file or the configuration; the caller frees the name. Links are resolved, so that their target is
- * replaced. */
-static int users_path(const struct cli *c, char **ret)
-{
-    struct pr_config *config = NULL;
-    const char *path = c->values[CLI_FILE];
-    int code = CLI_OK;
-    if (path == NULL) {
-        code = cli_load_config(c, false, &config);
-        path = code == CLI_OK ? config->ingress.auth.users : NULL;
-        if (code == CLI_OK && path == NULL)
-            code = cli_fail(CLI_USAGE, "which file? The configuration names none: set ingress.auth.users, or use --file FILE");
-    }
-    if (code == CLI_OK) {
-        char *real = realpath(path, NULL);
-        *ret = pr_strdup(real == NULL ? path : real);
-        pr_free(real);
-    }
-    pr_config_unref(config);
-    return code;
-}
+#include "deploy/cli/commands/secret_file.h"
 
 /* ---- passwords ---- */
 
@@ -103,107 +70,6 @@ static int get_password(bool twice, struct pr_buf *out)
     return code;
 }
 
-/* ---- changing ---- */
-
-/* Another spelling of the domain is the same user, whose old password must not stay. */
-static bool is_same_user(struct pr_slice a, struct pr_slice b)
-{
-    size_t at = pr_slice_rfind(a, '@');
-    if (at == SIZE_MAX || at != pr_slice_rfind(b, '@'))
-        return pr_slice_eq(a, b);
-    return pr_slice_eq(pr_slice_head(a, at), pr_slice_head(b, at)) && pr_mail_domain_eq(pr_slice_from(a, at + 1), pr_slice_from(b, at + 1));
-}
-
-/* Replaces the line of login by `line`, appends it if there was none, or removes it if `line` is empty. True if there
- * was one. */
-static bool replace_line(struct pr_slice text, struct pr_slice login, struct pr_slice line, struct pr_buf *out)
-{
-    bool found = false;
-    while (text.len > 0) {
-        struct pr_slice old;
-        (void)pr_text_line(&text, &old);
-        if (!is_same_user(pr_user_line_login(old), login)) {
-            pr_buf_add(out, old);
-            pr_buf_char(out, '\n');
-        } else if (!found) {
-            found = true;
-            pr_buf_add(out, line);
-        }
-    }
-    if (!found)
-        pr_buf_add(out, line);
-    return found;
-}
-
-/* Prints one line for each line that is ignored; the others are used. */
-static void say_notes(const char *path, const struct pr_users *users)
-{
-    struct pr_slice rest = pr_slice_str(pr_users_notes(users)), line;
-    while (pr_text_line(&rest, &line))
-        cli_note("%s: %.*s", path, PR_SLICE_ARG(line));
-}
-
-static int loads(const char *path, struct pr_slice text)
-{
-    struct pr_users *users = NULL;
-    char *error = NULL;
-    int code = CLI_OK;
-    if (pr_users_parse(text, &users, &error) != PR_OK)
-        code = cli_fail(CLI_FAILED, "%s: %s; nothing is changed", path, error);
-    else
-        say_notes(path, users);
-    pr_free(error);
-    pr_users_unref(users);
-    return code;
-}
-
-/* Call this with the folder locked. line empty: delete. */
-static int change_locked(const char *path, struct pr_slice login, struct pr_slice line, bool *ret_found)
-{
-    struct pr_buf old = {NULL, 0, 0}, now = {NULL, 0, 0};
-    struct stat st;
-    struct pr_text_fault fault;
-    int code = CLI_OK, err = cli_read_file(path, PR_USERS_FILE_MAX, &old, &st);
-    bool is_new = err == ENOENT;
-    if (err != 0 && !(is_new && line.len > 0))
-        code = cli_fail(CLI_FAILED, "cannot read %s: %s", path, strerrordesc_np(err));
-    if (code == CLI_OK && pr_text_open_buf(&old, &fault) != 0)
-        code = cli_fail(CLI_FAILED, "%s: %s; nothing is changed", path, fault.text);
-    if (code == CLI_OK) {
-        *ret_found = replace_line(pr_buf_slice(&old), login, line, &now);
-        code = loads(path, pr_buf_slice(&now));
-    }
-    if (code == CLI_OK && (*ret_found || line.len > 0)) {
-        err = cli_replace_file(path, pr_buf_slice(&now), is_new ? NULL : &st);
-        if (err != 0)
-            code = cli_fail(CLI_FAILED, "cannot write %s: %s", path, strerrordesc_np(err));
-    }
-    pr_buf_wipe(&old);
-    pr_buf_wipe(&now);
-    return code;
-}
-
-static int change(const struct cli *c, struct pr_slice login, struct pr_slice line, bool *ret_found)
-{
-    char *path = NULL;
-    int code = users_path(c, &path);
-    if (code != CLI_OK)
-        return code;
-    char *folder = pr_file_dir_of(path);
-    int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0 || flock(fd, LOCK_EX) != 0)
-        code = cli_fail(CLI_FAILED, "cannot lock %s: %s", folder, strerrordesc_np(errno));
-    if (code == CLI_OK)
-        code = change_locked(path, login, line, ret_found);
-    if (code == CLI_OK)
-        (void)fsync(fd);
-    if (fd >= 0)
-        (void)close(fd);
-    pr_free(folder);
-    pr_free(path);
-    return code;
-}
-
 /* ---- commands ---- */
 
 static int check_login(struct pr_slice login)
@@ -237,7 +103,7 @@ int cli_cmd_passwd_set(struct cli *c)
     if (code == CLI_OK)
         code = make_line(c, login, pr_buf_slice(&password), &line);
     if (code == CLI_OK)
-        code = change(c, login, pr_buf_slice(&line), &found);
+        code = cli_secret_file_change(c, PRINCIPAL_USER, login, pr_buf_slice(&line), &found);
     if (code == CLI_OK)
         (void)fprintf(stderr, "%s %s\n", c->args[0], found ? "has a new password" : "is added");
     pr_buf_wipe(&password);
@@ -248,7 +114,7 @@ int cli_cmd_passwd_set(struct cli *c)
 int cli_cmd_passwd_delete(struct cli *c)
 {
     bool found = false;
-    int code = change(c, pr_slice_str(c->args[0]), pr_slice("", 0), &found);
+    int code = cli_secret_file_change(c, PRINCIPAL_USER, pr_slice_str(c->args[0]), pr_slice("", 0), &found);
     if (code == CLI_OK && !found)
         return cli_fail(CLI_NOTHING, "there is no login %s", c->args[0]);
     return code;
@@ -257,11 +123,11 @@ int cli_cmd_passwd_delete(struct cli *c)
 static int load(const struct cli *c, struct pr_users **ret)
 {
     char *path = NULL, *error = NULL;
-    int code = users_path(c, &path);
+    int code = cli_secret_file_path(c, PRINCIPAL_USER, &path);
     if (code == CLI_OK && pr_users_load(path, ret, &error) != PR_OK)
         code = cli_fail(CLI_FAILED, "%s: %s", path, error);
     if (code == CLI_OK)
-        say_notes(path, *ret);
+        cli_secret_file_notes(path, pr_users_notes(*ret));
     pr_free(error);
     pr_free(path);
     return code;

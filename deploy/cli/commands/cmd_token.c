@@ -1,4 +1,4 @@
-/* cmd_token.c - token new, list: the file of tokens for applications that send over HTTP. A line is added with a single
+/* cmd_token.c - token new, delete, list: the file of tokens for applications that send over HTTP. A line is added with a single
  * write, so the rest of the file cannot be damaged. */
 #include <errno.h>
 #include <fcntl.h>
@@ -14,23 +14,7 @@
 #include "deploy/cli/base/file.h"
 #include "deploy/cli/base/table.h"
 #include "deploy/cli/client/api.h"
-
-static int tokens_path(const struct cli *c, char **ret)
-{
-    struct pr_config *config = NULL;
-    const char *path = c->values[CLI_FILE];
-    int code = CLI_OK;
-    if (path == NULL) {
-        code = cli_load_config(c, true, &config);
-        path = code == CLI_OK ? config->ingress.http.tokens : NULL;
-        if (code == CLI_OK && path == NULL)
-            code = cli_fail(CLI_USAGE, "which file? The configuration names none: set ingress.http.tokens, or use --file FILE");
-    }
-    if (code == CLI_OK)
-        *ret = pr_strdup(path);
-    pr_config_unref(config);
-    return code;
-}
+#include "deploy/cli/commands/secret_file.h"
 
 static int load(const char *path, struct pr_tokens **ret)
 {
@@ -40,9 +24,8 @@ static int load(const char *path, struct pr_tokens **ret)
         (void)!pr_tokens_parse(pr_slice("", 0), ret, &text);
     else if (pr_tokens_load(path, ret, &text) != PR_OK)
         code = cli_fail(CLI_FAILED, "%s: %s", path, text);
-    struct pr_slice rest = pr_slice_str(code == CLI_OK ? pr_tokens_notes(*ret) : ""), line;
-    while (pr_text_line(&rest, &line)) /* wrong lines; the other ones are used */
-        cli_note("%s: %.*s", path, PR_SLICE_ARG(line));
+    if (code == CLI_OK)
+        cli_secret_file_notes(path, pr_tokens_notes(*ret));
     pr_free(text);
     return code;
 }
@@ -129,11 +112,12 @@ int cli_cmd_token_new(struct cli *c)
     struct pr_buf secret = {NULL, 0, 0}, line = {NULL, 0, 0};
     struct pr_tokens *tokens = NULL;
     char *path = NULL;
-    int code = tokens_path(c, &path);
+    int code = cli_secret_file_path(c, PRINCIPAL_TOKEN, &path);
+    int lock = code == CLI_OK ? cli_secret_file_lock(path) : -1; /* against token delete; appending works without it */
     if (code == CLI_OK)
         code = load(path, &tokens);
     if (code == CLI_OK && known(tokens, c->args[0]))
-        code = cli_fail(CLI_REFUSED, "%s is in %s already: choose another name, or delete its line first", c->args[0], path);
+        code = cli_fail(CLI_REFUSED, "%s already exists in %s: choose another name, or delete it first", c->args[0], path);
     if (code == CLI_OK)
         code = make_line(c, &secret, &line);
     if (code == CLI_OK)
@@ -144,11 +128,20 @@ int cli_cmd_token_new(struct cli *c)
         pr_buf_char(&secret, '\n');
         code = cli_print(&secret);
     }
+    if (lock >= 0)
+        (void)close(lock);
     pr_buf_wipe(&secret);
     pr_buf_fini(&line);
     pr_tokens_unref(tokens);
     pr_free(path);
     return code;
+}
+
+int cli_cmd_token_delete(struct cli *c)
+{
+    bool found = false;
+    int code = cli_secret_file_change(c, PRINCIPAL_TOKEN, pr_slice_str(c->args[0]), pr_slice("", 0), &found);
+    return code == CLI_OK && !found ? cli_fail(CLI_NOTHING, "there is no token of this name: see postrider token list") : code;
 }
 
 /* As they are in the file. */
@@ -200,7 +193,7 @@ int cli_cmd_token_list(struct cli *c)
     struct pr_buf out = {NULL, 0, 0};
     struct cli_table t;
     char *path = NULL;
-    int code = tokens_path(c, &path);
+    int code = cli_secret_file_path(c, PRINCIPAL_TOKEN, &path);
     if (code == CLI_OK)
         code = load(path, &tokens);
     if (code == CLI_OK && access(path, F_OK) != 0)

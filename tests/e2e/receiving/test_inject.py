@@ -454,6 +454,11 @@ def test_tokens_are_noticed(api):
     late = Api(PORT, new_token(api.box, "late"))
     wait_until(lambda: late.post(simple("late@dest.example"))[0] == 200, 30, "the new token")
     assert "late" in Cli(api.box).ok("token", "list")
+    with open(f"{api.box.dir}/tokens", "a", encoding="ascii") as f:
+        f.write(f"# a comment\n late,default,{'0' * 64}\n")  # this line would count once the first is gone
+    assert [Cli(api.box).run("token", "delete", name).returncode for name in ("", "lat", "late", "late")] == [3, 3, 0, 3]
+    wait_until(lambda: late.post({})[0] == 401, 30, "the revocation")
+    api.ok(simple("kept@dest.example"))
 
 
 def test_curl(api):
