@@ -51,11 +51,18 @@ static bool is_delegated(const struct cust_object *domain, const struct cust_key
     return pr_domain_is_delegated(&domain->as_domain, key->selector);
 }
 
+uint64_t pr_domain_key_due(const struct domain_rules *rules, const struct cust_key *key)
+{
+    if (key->state == CUST_KEY_RETIRED)
+        return key->since.ms + rules->keep_ms;
+    return key->published.ms == 0 ? UINT64_MAX : key->published.ms + rules->settle_ms;
+}
+
 /* Once a record has left our zone, its selector rests until resolvers have forgotten it. */
 static uint64_t retired_until(const struct domain_rules *rules, const struct cust_object *domain,
                               const struct cust_key *key)
 {
-    return key->since.ms + (is_delegated(domain, key) && !key->in_zone ? rules->ttl_ms : rules->keep_ms);
+    return is_delegated(domain, key) && !key->in_zone ? key->since.ms + rules->ttl_ms : pr_domain_key_due(rules, key);
 }
 
 /* UINT64_MAX: it gets none for now. */
@@ -71,12 +78,12 @@ static uint64_t next_key_due(const struct domain_rules *rules, const struct cust
 
 /* ---- a check ---- */
 
-static void note_record(struct domain_step *step, struct cust_key *key, enum cust_finding finding)
+bool pr_domain_key_seen(struct cust_key *key, enum cust_finding finding, pr_wall now)
 {
     if (finding == CUST_UNCHECKED || (finding == CUST_GOOD) == (key->published.ms != 0))
-        return;
-    key->published = finding == CUST_GOOD ? step->now : (pr_wall){0};
-    step->changed = true;
+        return false;
+    key->published = finding == CUST_GOOD ? now : (pr_wall){0};
+    return true;
 }
 
 static void switch_keys(struct domain_step *step, struct cust_key *next)
@@ -99,7 +106,7 @@ static void switch_keys(struct domain_step *step, struct cust_key *next)
 static void judge_next_key(const struct domain_rules *rules, struct domain_step *step, struct cust_key *key,
                            enum cust_finding finding)
 {
-    if (finding == CUST_GOOD && step->now.ms >= key->published.ms + rules->settle_ms) {
+    if (finding == CUST_GOOD && step->now.ms >= pr_domain_key_due(rules, key)) {
         switch_keys(step, key);
     } else if (finding != CUST_GOOD && finding != CUST_UNCHECKED && is_delegated(step->domain, key) &&
                key->since.ms == key->created.ms && step->now.ms > key->created.ms + rules->settle_ms + rules->ttl_ms) {
@@ -157,7 +164,7 @@ void pr_domain_judge(const struct domain_rules *rules, const struct domain_sight
 {
     struct cust_domain *d = &step->domain->as_domain;
     for (size_t i = 0; i < d->n_keys; i++) {
-        note_record(step, &d->keys[i], sight->keys[i].finding);
+        step->changed |= pr_domain_key_seen(&d->keys[i], sight->keys[i].finding, step->now);
         if (d->keys[i].state == CUST_KEY_NEXT)
             judge_next_key(rules, step, &d->keys[i], sight->keys[i].finding);
     }
@@ -241,7 +248,7 @@ struct domain_plan pr_domain_plan(const struct domain_rules *rules, const struct
         if (key->state == CUST_KEY_RETIRED)
             await(rules, retired_until(rules, domain, key), now, &plan);
         else if (key->state == CUST_KEY_NEXT && key->published.ms != 0)
-            await(rules, key->published.ms + rules->settle_ms, now, &plan);
+            await(rules, pr_domain_key_due(rules, key), now, &plan);
         else if (key->state == CUST_KEY_NEXT)
             await(rules, PR_MIN(key->since.ms, now.ms), now, &plan);
     }

@@ -16,6 +16,12 @@ struct domain_rules {
 };
 struct domain_rules pr_domain_rules(const struct pr_config *c);
 
+/* The rules for one key, which `dkim rotate` follows for the keys of the configuration too. */
+/* Notes whether the DNS has its record. True: the key has changed. */
+bool pr_domain_key_seen(struct cust_key *key, enum cust_finding finding, pr_wall now);
+/* When a next key may sign, or the record of a retired one may go. UINT64_MAX: it is not published. */
+uint64_t pr_domain_key_due(const struct domain_rules *rules, const struct cust_key *key);
+
 /* One change of a domain. */
 struct domain_step {
     struct cust_object *domain;

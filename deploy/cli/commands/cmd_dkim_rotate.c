@@ -24,6 +24,12 @@
 
 enum { CONFIG_MAX = 4 << 20, WAIT_MS = 60 * 60 * 1000, POLL_FIRST_MS = 200, POLL_MAX_MS = 30000 };
 
+static uint64_t due(const struct rotation *r, const struct cust_key *key)
+{
+    const struct pr_conf_rotation *how = &r->config->dkim.rotation;
+    return pr_domain_key_due(&(struct domain_rules){.settle_ms = how->settle_ms, .keep_ms = how->keep_ms}, key);
+}
+
 /* Ends a run that had no error. */
 static int conclude(struct rotation *r, const char *state, int code)
 {
@@ -34,8 +40,8 @@ static int conclude(struct rotation *r, const char *state, int code)
         json_t *o = json_pack("{s:s, s:s, s:s, s:s, s:s*, s:s*, s:s*, s:s*}", "state", state, "domain", r->domain, "type",
                               pr_dkim_key_types[r->algorithm], "old_selector", r->old.selector, "selector", r->new_.selector, "file",
                               r->new_.file, "name", r->new_.selector == NULL ? NULL : cli_rotation_name(r, &r->new_), "record", r->new_.record);
-        if (r->switched_ms != 0)
-            (void)json_object_set_new(o, "retire_ms", json_integer((json_int_t)(r->switched_ms + r->config->dkim.rotation.keep_ms)));
+        if (r->retired.since.ms != 0)
+            (void)json_object_set_new(o, "retire_ms", json_integer((json_int_t)due(r, &r->retired)));
         cli_api_dump(o, r->c->output == CLI_JSONL, &out);
         json_decref(o);
     }
@@ -126,7 +132,7 @@ static int choose(struct rotation *r)
     if (several)
         return cli_fail(CLI_USAGE, "%s has several keys: say which one, by --type rsa, --type ed25519 or its selector", r->domain);
     *r = (struct rotation){.c = r->c, .config = r->config, .arena = r->arena, .domain = r->domain, .path = best.path,
-                           .algorithm = best.algorithm, .bits = best.bits, .old = best.key};
+                           .algorithm = best.algorithm, .bits = best.bits, .old = best.key, .retired.state = CUST_KEY_RETIRED};
     return CLI_OK;
 }
 
@@ -175,13 +181,13 @@ static int publish(struct rotation *r)
 {
     bool by_program = r->config->dkim.rotation.n_program > 0;
     struct pr_buf out = {0};
-    if (r->c->output == CLI_TABLE && r->seen_ms == 0) {
+    if (r->c->output == CLI_TABLE && r->next.published.ms == 0) {
         cli_note("the new key is %s; %s", r->new_.file, by_program ? "this is its record:" : "publish its record:");
         pr_sender_txt_line(cli_rotation_name(r, &r->new_), pr_slice_str(r->new_.record), &out);
         pr_buf_char(&out, '\n');
     }
     int code = cli_print(&out);
-    if (code != CLI_OK || !by_program || (r->published && r->seen_ms != 0))
+    if (code != CLI_OK || !by_program || (r->published && r->next.published.ms != 0))
         return code;
     code = cli_rotation_run_program(r, &r->new_, true);
     r->published = code == CLI_OK;
@@ -198,20 +204,17 @@ static void say_when(const char *what, uint64_t wall_ms)
 /* The time to settle begins anew whenever a server lacks the record. */
 static int await_record(struct rotation *r)
 {
-    uint64_t settle = r->config->dkim.rotation.settle_ms, until = cli_now_ms() + (r->c->timeout_ms != 0 ? r->c->timeout_ms : (uint64_t)WAIT_MS);
+    uint64_t until = cli_now_ms() + (r->c->timeout_ms != 0 ? r->c->timeout_ms : (uint64_t)WAIT_MS);
     const char *why = "", *told = NULL;
     for (uint64_t pause = POLL_FIRST_MS;; pause = PR_MIN(pause * 2, (uint64_t)POLL_MAX_MS)) {
-        bool there = cli_rotation_look_up(r, &r->new_, &why) == ROTATION_EVERYWHERE;
+        bool there = cli_rotation_look_up(r, &r->new_, &why) == CUST_GOOD;
         uint64_t now = cli_wall_ms(), mono = cli_now_ms();
-        if (there != (r->seen_ms != 0)) {
-            r->seen_ms = there ? now : 0;
-            if (cli_rotation_save(r) != CLI_OK)
-                return CLI_FAILED;
-        }
-        if (there && now >= r->seen_ms + settle)
+        if (pr_domain_key_seen(&r->next, there ? CUST_GOOD : CUST_MISSING, (pr_wall){now}) && cli_rotation_save(r) != CLI_OK)
+            return CLI_FAILED;
+        if (now >= due(r, &r->next))
             return CLI_OK;
         if (why != told && there)
-            say_when("the DNS has the record; the new key may sign from", r->seen_ms + settle);
+            say_when("the DNS has the record; the new key may sign from", due(r, &r->next));
         else if (why != told)
             cli_note("waiting for %s: %s", cli_rotation_name(r, &r->new_), why);
         told = why;
@@ -219,7 +222,7 @@ static int await_record(struct rotation *r)
             cli_note("the old key still signs: run this command again");
             return conclude(r, there ? "settling" : "unpublished", cli_has(r->c, CLI_NO_WAIT) ? CLI_PARTIAL : CLI_TIMEOUT);
         }
-        cli_sleep_ms(PR_MIN(PR_MIN(pause, until - mono), there ? r->seen_ms + settle - now : UINT64_MAX));
+        cli_sleep_ms(PR_MIN(PR_MIN(pause, until - mono), due(r, &r->next) - now));
     }
 }
 
@@ -335,7 +338,7 @@ static int switch_keys(struct rotation *r)
                  r->new_.selector, r->new_.file);
         return conclude(r, "distributing", CLI_PARTIAL);
     }
-    r->switched_ms = cli_wall_ms();
+    r->retired.since.ms = cli_wall_ms();
     cli_note("%s signs for %s now", r->new_.selector, r->domain);
     return cli_rotation_save(r);
 }
@@ -346,15 +349,15 @@ static int retire(struct rotation *r)
 {
     const struct pr_conf_rotation *how = &r->config->dkim.rotation;
     const char *why = "", *name = cli_rotation_name(r, &r->old);
-    if (cli_wall_ms() < r->switched_ms + how->keep_ms) {
-        say_when("the old record stays for mail that is on its way: run this command again after", r->switched_ms + how->keep_ms);
+    if (cli_wall_ms() < due(r, &r->retired)) {
+        say_when("the old record stays for mail that is on its way: run this command again after", due(r, &r->retired));
         return conclude(r, "signing", CLI_OK);
     }
     if (is_configured(r, r->old.selector))
         return cli_fail(CLI_REFUSED, "dkim.keys still signs with %s, so its record stays. To keep it so, remove %s", r->old.selector, r->path);
     if (how->n_program > 0 && cli_rotation_run_program(r, &r->old, false) != CLI_OK)
         return CLI_FAILED;
-    if (how->n_program == 0 && cli_rotation_look_up(r, &r->old, &why) != ROTATION_NOWHERE) {
+    if (how->n_program == 0 && cli_rotation_look_up(r, &r->old, &why) != CUST_MISSING) {
         cli_note("remove the record %s from the DNS, then run this command again", name);
         return conclude(r, "retiring", CLI_PARTIAL);
     }
@@ -383,7 +386,7 @@ static int go_on(struct rotation *r, uint64_t age_ms)
     if (code == CLI_OK && ((selector != NULL && strcmp(selector, r->new_.selector) != 0) || (named != NULL && strcmp(named, r->old.selector) != 0)))
         return cli_fail(CLI_REFUSED, "the change from %s to %s is not finished: run this command without a selector", r->old.selector,
                         r->new_.selector);
-    if (code == CLI_OK && r->switched_ms == 0) {
+    if (code == CLI_OK && r->retired.since.ms == 0) {
         code = make_key(r);
         code = code == CLI_OK ? publish(r) : code;
         code = code == CLI_OK ? await_record(r) : code;

@@ -2,7 +2,6 @@
 
 #include "common/base/alloc.h"
 #include "common/mailauth/dkim/key.h"
-#include "common/mailauth/dkim/tags.h"
 #include "common/delivery/sender/sender.h"
 #include "deploy/cli/base/dns.h"
 #include "deploy/cli/client/api.h"
@@ -62,46 +61,28 @@ static json_t *record_json(const char *name, const char *domain, const char *sel
 
 /* --- published? --- */
 
-/* Takes the type and the key from a record; the owner may choose everything else in it. */
-static bool read_record(struct pr_slice text, struct pr_slice *ret_type, struct pr_buf *key)
+enum cust_finding cli_dkim_look_up(const char *servers, const char *name, const char *record, uint64_t timeout_ms, const char **ret_why)
 {
-    struct dkim_tags t;
-    if (pr_dkim_tags_parse(text, &t) != 0)
-        return false;
-    const struct dkim_tag *k = pr_dkim_tags_find(&t, "k"), *p = pr_dkim_tags_find(&t, "p");
-    *ret_type = k == NULL ? PR_SLICE_LIT("rsa") : k->value;
-    return p != NULL && pr_dkim_base64_decode(p->value, key) == 0;
-}
-
-bool cli_dkim_same_key(struct pr_slice a, struct pr_slice b)
-{
-    struct pr_buf x = {0}, y = {0};
-    struct pr_slice type_a, type_b;
-    bool same = read_record(a, &type_a, &x) && read_record(b, &type_b, &y) && pr_slice_eq(type_a, type_b) &&
-                pr_slice_eq(pr_buf_slice(&x), pr_buf_slice(&y));
-    pr_buf_fini(&x);
-    pr_buf_fini(&y);
-    return same;
+    struct pr_buf found = {0};
+    int rc = cli_dns_txt(servers, name, timeout_ms, &found, ret_why);
+    const struct pr_slice text = pr_buf_slice(&found);
+    const struct sender_key key = {.record = record, .rsa = strstr(record, "k=rsa;") != NULL};
+    const char *wrong = rc != 0 ? *ret_why : pr_sender_key_fault(&key, &(struct policy_answer){.status = POLICY_ANSWERED, .n = 1, .texts = &text});
+    pr_buf_fini(&found);
+    *ret_why = wrong == NULL ? "published" : wrong;
+    if (rc == 0)
+        return wrong == NULL ? CUST_GOOD : CUST_MISSING;
+    return rc == PR_ENOTFOUND ? CUST_MISSING : rc == PR_ECONFLICT ? CUST_WRONG : CUST_UNCHECKED;
 }
 
 /* Compares the record with the DNS and returns the result as text. */
-static const char *look_up(struct dkim_records *r, const char *name, struct pr_slice text)
+static const char *look_up(struct dkim_records *r, const char *name, const char *record)
 {
-    struct pr_buf found = {0};
-    const char *why = "published";
+    const char *why = "";
     uint64_t timeout_ms = r->c->timeout_ms != 0 ? r->c->timeout_ms : (uint64_t)DNS_MS;
-    int rc = cli_dns_txt(pr_buf_cstr(&r->servers), name, timeout_ms, &found, &why);
-    if (rc != 0 && rc != PR_ENOTFOUND && rc != PR_ECONFLICT)
-        r->silent++;
-    else if (rc != 0)
-        r->wrong++;
-    else if (cli_dkim_same_key(text, pr_buf_slice(&found)))
-        why = "published";
-    else {
-        r->wrong++;
-        why = "another key is published";
-    }
-    pr_buf_fini(&found);
+    enum cust_finding finding = cli_dkim_look_up(pr_buf_cstr(&r->servers), name, record, timeout_ms, &why);
+    r->silent += finding == CUST_UNCHECKED;
+    r->wrong += finding == CUST_MISSING || finding == CUST_WRONG;
     return why;
 }
 
@@ -113,7 +94,7 @@ static void add_line(struct dkim_records *r, const char *name, struct pr_slice t
     pr_buf_char(&r->out, '\n');
 }
 
-static void add(struct dkim_records *r, const char *name, struct pr_slice text, json_t *object)
+static void add(struct dkim_records *r, const char *name, const char *text, json_t *object)
 {
     const char *state = r->look_up ? look_up(r, name, text) : NULL;
     r->n++;
@@ -126,7 +107,7 @@ static void add(struct dkim_records *r, const char *name, struct pr_slice text, 
     else if (state != NULL)
         pr_buf_printf(&r->out, "%s: %s\n", name, state);
     else
-        add_line(r, name, text);
+        add_line(r, name, pr_slice_str(text));
 }
 
 int cli_dkim_records_add(struct dkim_records *r, const char *domain, const char *selector, const char *file)
@@ -144,8 +125,8 @@ int cli_dkim_records_add(struct dkim_records *r, const char *domain, const char 
     if (pr_dkim_key_record(key, &text) != 0)
         code = cli_fail(CLI_FAILED, "%s: cannot derive a public key from it", file);
     else
-        add(r, name.ptr, pr_buf_slice(&text),
-            r->list == NULL ? NULL : record_json(name.ptr, domain, selector, file, key, pr_buf_slice(&text)));
+        add(r, name.ptr, pr_buf_cstr(&text),
+            r->list == NULL ? NULL : record_json(name.ptr, domain, selector, file, key, pr_slice_str(pr_buf_cstr(&text))));
     pr_dkim_key_free(key);
     pr_buf_fini(&name);
     pr_buf_fini(&text);

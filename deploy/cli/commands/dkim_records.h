@@ -4,6 +4,7 @@
 
 #include <jansson.h>
 
+#include "common/customers/objects.h"
 #include "common/mailauth/dkim/key.h"
 #include "deploy/cli/base/cli.h"
 
@@ -29,8 +30,8 @@ int cli_dkim_records_print(struct dkim_records *r, bool one);
  * machine's. */
 int cli_dkim_servers(const struct cli *c, struct pr_buf *out);
 
-/* Do two texts of records have the same key? */
-bool cli_dkim_same_key(struct pr_slice a, struct pr_slice b);
+/* MISSING: the name has no record that verifies this key; WRONG: it has several. *ret_why: the finding in words (static). */
+enum cust_finding cli_dkim_look_up(const char *servers, const char *name, const char *record, uint64_t timeout_ms, const char **ret_why);
 
 /* cmd_dkim.c: the options that name a key. Both return CLI_OK, or an exit code after printing why. The first one normalises --domain
  * into `keep`, and checks it and --selector. */

@@ -7,23 +7,10 @@
 #include "common/base/alloc.h"
 #include "common/delivery/sender/sender.h"
 #include "common/delivery/sender/zone_update.h"
-#include "deploy/cli/base/dns.h"
 #include "deploy/cli/base/file.h"
 #include "deploy/cli/commands/dkim_records.h"
 
 enum { PROGRESS_MAX = 64 * 1024, LOOK_UP_MS = 5000 };
-
-const char *cli_rotation_text(struct rotation *r, const char *fmt, ...)
-{
-    struct pr_buf b = {0};
-    va_list ap;
-    va_start(ap, fmt);
-    pr_buf_vprintf(&b, fmt, ap);
-    va_end(ap);
-    const char *text = pr_arena_cstr(&r->arena, pr_buf_slice(&b));
-    pr_buf_fini(&b);
-    return text;
-}
 
 const char *cli_rotation_name(struct rotation *r, const struct rotation_key *k)
 {
@@ -59,8 +46,8 @@ int cli_rotation_load(struct rotation *r)
         keep_key(r, &b, &r->new_);
         r->bits = (unsigned)bits;
         r->published = published != 0;
-        r->seen_ms = (uint64_t)seen;
-        r->switched_ms = (uint64_t)switched;
+        r->next.published.ms = (uint64_t)seen;
+        r->retired.since.ms = (uint64_t)switched;
     }
     json_decref(o);
     pr_buf_fini(&text);
@@ -72,7 +59,7 @@ int cli_rotation_save(const struct rotation *r)
     const struct rotation_key *a = &r->old, *b = &r->new_;
     json_t *o = json_pack(PROGRESS_FORM, "old", "selector", a->selector, "key_file", a->file, "record", a->record, "new", "selector",
                           b->selector, "key_file", b->file, "record", b->record, "bits", (int)r->bits, "published", (int)r->published,
-                          "seen_ms", (json_int_t)r->seen_ms, "switched_ms", (json_int_t)r->switched_ms);
+                          "seen_ms", (json_int_t)r->next.published.ms, "switched_ms", (json_int_t)r->retired.since.ms);
     char *text = o == NULL ? NULL : json_dumps(o, JSON_INDENT(2));
     int err = text == NULL ? EILSEQ : cli_replace_file(r->path, pr_slice_str(text), NULL);
     free(text);
@@ -82,30 +69,18 @@ int cli_rotation_save(const struct rotation *r)
 
 /* ---- asking the DNS ---- */
 
-static enum rotation_seen ask_server(const char *server, const char *name, const char *record, const char **ret_why)
-{
-    struct pr_buf found = {0};
-    const char *why = "another key is published";
-    int rc = cli_dns_txt(server, name, LOOK_UP_MS, &found, &why);
-    bool same = rc == 0 && cli_dkim_same_key(pr_slice_str(record), pr_buf_slice(&found));
-    pr_buf_fini(&found);
-    if (!same)
-        *ret_why = rc == 0 ? "another key is published" : why;
-    return same ? ROTATION_EVERYWHERE : rc == 0 || rc == PR_ENOTFOUND ? ROTATION_NOWHERE : ROTATION_UNSURE;
-}
-
-enum rotation_seen cli_rotation_look_up(struct rotation *r, const struct rotation_key *k, const char **ret_why)
+enum cust_finding cli_rotation_look_up(struct rotation *r, const struct rotation_key *k, const char **ret_why)
 {
     struct pr_buf servers = {0};
     const char *name = cli_rotation_name(r, k);
-    enum rotation_seen all = ROTATION_UNSURE;
+    enum cust_finding all = CUST_UNCHECKED;
     *ret_why = "";
-    if (cli_dkim_servers(r->c, &servers) == CLI_OK && servers.len == 0)
-        all = ask_server("", name, k->record, ret_why);
-    for (struct pr_slice rest = pr_buf_slice(&servers); rest.len > 0;) {
-        bool first = rest.len == servers.len;
-        enum rotation_seen one = ask_server(pr_arena_cstr(&r->arena, pr_slice_cut(rest, ',', &rest)), name, k->record, ret_why);
-        all = first || one == all ? one : ROTATION_UNSURE;
+    bool known = cli_dkim_servers(r->c, &servers) == CLI_OK, first = true;
+    for (struct pr_slice rest = pr_buf_slice(&servers); known && (first || rest.len > 0); first = false) {
+        const char *why = "", *server = pr_arena_cstr(&r->arena, pr_slice_cut(rest, ',', &rest));
+        enum cust_finding one = cli_dkim_look_up(server, name, k->record, LOOK_UP_MS, &why);
+        all = first || one == all ? one : CUST_UNCHECKED;
+        *ret_why = one == CUST_GOOD ? *ret_why : why;
     }
     pr_buf_fini(&servers);
     return all;

@@ -5,7 +5,8 @@
 #ifndef PR_DEPLOY_CLI_COMMANDS_DKIM_ROTATION_H
 #define PR_DEPLOY_CLI_COMMANDS_DKIM_ROTATION_H
 
-#include "common/base/arena.h"
+#include "common/customers/domain/life.h"
+#include "common/customers/domain/text.h"
 #include "common/mailauth/dkim/key.h"
 #include "deploy/cli/base/cli.h"
 
@@ -23,21 +24,20 @@ struct rotation {
     enum dkim_algorithm algorithm;
     unsigned bits;
     struct rotation_key old, new_;
-    bool published;       /* the program has added the new record */
-    uint64_t seen_ms;     /* since when the DNS has it; 0: it has not */
-    uint64_t switched_ms; /* since when the new key signs; 0: it does not */
+    bool published;          /* the program has added the new record */
+    struct cust_key next;    /* the times of the new key, for life.h */
+    struct cust_key retired; /* those of the old one; `since` is 0 while it signs */
 };
 
-const char *cli_rotation_text(struct rotation *r, const char *fmt, ...) PR_PRINTF(2, 3);
+#define cli_rotation_text(r, ...) (pr_domain_text(&(r)->arena, __VA_ARGS__).ptr)
 /* SELECTOR._domainkey.DOMAIN */
 const char *cli_rotation_name(struct rotation *r, const struct rotation_key *k);
 /* Reads r->path. CLI_NOTHING, silently: there is no such file. */
 int cli_rotation_load(struct rotation *r);
 int cli_rotation_save(const struct rotation *r);
 
-enum rotation_seen { ROTATION_EVERYWHERE, ROTATION_NOWHERE, ROTATION_UNSURE };
-/* Asks each name server for the key's record. *ret_why: what one that lacks it says (static). */
-enum rotation_seen cli_rotation_look_up(struct rotation *r, const struct rotation_key *k, const char **ret_why);
+/* Asks each name server for the key's record; UNCHECKED if they disagree. *ret_why: what one that lacks it says (static). */
+enum cust_finding cli_rotation_look_up(struct rotation *r, const struct rotation_key *k, const char **ret_why);
 /* Runs dkim.rotation.program to add or remove the key's record. */
 int cli_rotation_run_program(struct rotation *r, const struct rotation_key *k, bool add);
 

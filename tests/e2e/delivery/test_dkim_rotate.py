@@ -70,9 +70,10 @@ def test_by_hand_with_interruptions(box):
     assert (code, new["state"], new["selector"]) == (124, "unpublished", "2027") and new["record"] == "".join(re.findall('"(.*?)"', printed))
     assert os.stat(new["file"]).st_mode == os.stat(old["file"]).st_mode and cli.run(*ROTATE, "--selector", "other").returncode == 4
 
-    publish(box, {**new, "record": old["record"]})  # a mistake
-    assert rotate(box, "--no-wait")[1]["state"] == "unpublished"
-    box.dns.remove(new["name"])
+    for mistake in (old["record"], new["record"] + "; h=sha1"):
+        publish(box, {**new, "record": mistake})
+        assert rotate(box, "--no-wait")[1]["state"] == "unpublished"
+        box.dns.remove(new["name"])
     publish(box, new)
     assert rotate(box, "--no-wait") == (7, {**new, "state": "settling"}) and signer(box) == "old"
 
