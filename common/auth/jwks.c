@@ -135,7 +135,7 @@ int pr_jwks_parse(struct pr_slice json, struct pr_jwks **ret, const char **reter
     struct pr_jwks *k = pr_new(struct pr_jwks);
     for (size_t i = 0; i < json_array_size(list); i++)
         add_key(k, json_array_get(list, i));
-    *reterr_text = root == NULL ? "not JSON" : list == NULL ? "no JWKS: there is no list of keys" : "no key for signatures of a known kind";
+    *reterr_text = root == NULL ? "not JSON" : list == NULL ? "no JWKS: there is no list of keys" : "no signing key of a supported type";
     json_decref(root);
     if (k->n > 0) {
         *ret = k;
@@ -216,7 +216,7 @@ static const char *check(const struct pr_jwks *k, const json_t *header, struct p
         if (strcmp(name, algorithms[i].name) == 0)
             a = &algorithms[i];
     if (a == NULL || json_object_get(header, "crit") != NULL) /* RFC 7515 4.1.11 */
-        return "the token is signed in a way that is not accepted";
+        return "the token's signature algorithm is not accepted";
     if (a->half > 0 && !to_der(signature, a->half, &der))
         why = "the signature is malformed";
     else if (a->half > 0)

@@ -74,7 +74,7 @@ static const char *take_scheme(struct pr_slice *hash)
             *hash = pr_slice_from(*hash, strlen(known[i]));
             return NULL;
         }
-    return "of the kinds in braces only those of crypt(3) are known, like {SHA512-CRYPT} and {BLF-CRYPT}: set the password again";
+    return "only crypt(3) schemes are supported, like {SHA512-CRYPT} and {BLF-CRYPT}: set the password again";
 }
 
 /* In lower case, the domain in A-labels. */
@@ -118,7 +118,7 @@ static void add_line(struct pr_users *u, size_t n, struct pr_slice line)
     if (wrong == NULL) {
         user.hash = pr_arena_cstr(&u->arena, hash);
         if (!pr_mail_text_valid(hash) || !pr_password_hash_valid(user.hash))
-            wrong = "not a hash of a kind that is known and strong enough";
+            wrong = "not a hash of a supported, sufficiently strong type";
     }
     if (wrong != NULL) {
         note(u, n, wrong);

@@ -12,5 +12,5 @@ void ing_cmd_vrfy(struct ing_session *s, struct pr_slice args)
         return;
     }
     if (ing_harmless(s))
-        ing_reply(s, 252, "2.5.0", "Cannot verify the user, but will take mail for it and try to deliver");
+        ing_reply(s, 252, "2.5.0", "Cannot verify the user, but will accept the message and attempt delivery");
 }

@@ -106,9 +106,9 @@ static void refuse_claim(struct ing_ownership *o)
         pr_buf_printf(&text, "The sending domain %.*s (in %s) is not verified yet: publish its DNS records",
                       PR_SLICE_ARG(o->pending), field_names[c->field]);
     else
-        pr_buf_printf(
-            &text, "%.*s (in %s) is not a verified domain of the tenant %.*s: add and verify it, or use one that is",
-            PR_SLICE_ARG(c->domain), field_names[c->field], PR_SLICE_ARG(pr_slice_head(o->of.tenant, TENANT_SHOWN)));
+        pr_buf_printf(&text, "%.*s (in %s) is not a verified domain of the tenant %.*s: add and verify it first",
+                      PR_SLICE_ARG(c->domain), field_names[c->field],
+                      PR_SLICE_ARG(pr_slice_head(o->of.tenant, TENANT_SHOWN)));
     refuse(o, &text);
 }
 

@@ -69,9 +69,9 @@ static int take_key(const struct domain_wish *wish, struct pr_arena *arena, stru
 {
     const char *why = "too large for a key";
     if (wish->selector.len == 0)
-        return refuse(fault, "selector", "a key that you bring needs the selector under which it is published");
+        return refuse(fault, "selector", "an imported key needs the selector under which it is published");
     if (wish->private_key.len == 0)
-        return refuse(fault, "private_key", "a selector is only taken together with its key");
+        return refuse(fault, "private_key", "a selector requires its private key");
     if (!pr_conf_selector_valid(wish->selector) ||
         wish->selector.len + strlen("._domainkey.") + wish->name.len > DNS_NAME_LEN)
         return refuse(fault, "selector", "it must consist of letters, digits and hyphens, like 2026-11");
@@ -109,7 +109,7 @@ int pr_domain_new(const struct pr_config *c, const struct domain_wish *wish, str
     const struct pr_conf_sending_domains *how = &c->customers.domains;
     struct cust_key key;
     *ret = (struct cust_object){.kind = CUST_DOMAIN, .as_domain = {.state = CUST_DOMAIN_PENDING}};
-    *reterr = (struct domain_fault){"private_key", "no key could be made"};
+    *reterr = (struct domain_fault){"private_key", "key generation failed"};
     PR_TRY(take_names(c, wish, arena, ret, reterr));
     if (wish->private_key.len > 0 || wish->selector.len > 0)
         PR_TRY(take_key(wish, arena, &key, reterr));

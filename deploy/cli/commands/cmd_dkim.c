@@ -56,7 +56,7 @@ int cli_dkim_take_place(struct cli *c, bool needed, struct pr_buf *keep)
     take_domain(c, keep);
     const char *domain = c->values[CLI_DOMAIN], *selector = c->values[CLI_SELECTOR];
     if (needed && (domain == NULL || selector == NULL))
-        return cli_fail(CLI_USAGE, "--domain and --selector say where the record is: SELECTOR._domainkey.DOMAIN");
+        return cli_fail(CLI_USAGE, "--domain and --selector are required: the record is SELECTOR._domainkey.DOMAIN");
     if (domain != NULL && !pr_mail_domain_valid(pr_slice_str(domain), false))
         return cli_fail(CLI_USAGE, "\"%s\" is not a domain", domain);
     if (selector != NULL && !pr_conf_selector_valid(pr_slice_str(selector)))
@@ -72,7 +72,7 @@ static int make_file(const struct cli *c, const char *path, enum dkim_algorithm 
     if (code != CLI_OK)
         return code;
     if (pr_dkim_key_generate(algorithm, bits, &pem) != 0)
-        code = cli_fail(CLI_FAILED, "no key could be made");
+        code = cli_fail(CLI_FAILED, "key generation failed");
     else
         code = cli_node_create_file(path, pr_buf_slice(&pem), 0600, &user);
     if (code == CLI_OK && c->output == CLI_TABLE && user.name != NULL)

@@ -350,7 +350,7 @@ static int retire(struct rotation *r)
     const struct pr_conf_rotation *how = &r->config->dkim.rotation;
     const char *why = "", *name = cli_rotation_name(r, &r->old);
     if (cli_wall_ms() < due(r, &r->retired)) {
-        say_when("the old record stays for mail that is on its way: run this command again after", due(r, &r->retired));
+        say_when("the old record stays for mail in transit: run this command again after", due(r, &r->retired));
         return conclude(r, "signing", CLI_OK);
     }
     if (is_configured(r, r->old.selector))
@@ -417,7 +417,7 @@ int cli_cmd_dkim_rotate(struct cli *c)
     int code = cli_dkim_take_place(c, false, &domain);
     r.domain = c->values[CLI_DOMAIN];
     if (code == CLI_OK && r.domain == NULL)
-        code = cli_fail(CLI_USAGE, "--domain says whose key is replaced");
+        code = cli_fail(CLI_USAGE, "--domain is required");
     if (code == CLI_OK && cli_has(c, CLI_OLDER_THAN) && !cli_parse_duration(c->values[CLI_OLDER_THAN], &age_ms))
         code = cli_fail(CLI_USAGE, "--older-than must be a time like 180d");
     if (code == CLI_OK)

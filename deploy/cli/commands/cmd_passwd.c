@@ -153,11 +153,11 @@ int cli_cmd_passwd_verify(struct cli *c)
         code = u == NULL ? cli_fail(CLI_NOTHING, "there is no login %s", c->args[0]) : get_password(false, &password);
     }
     if (code == CLI_OK && !pr_password_verify(u->hash, pr_buf_slice(&password)))
-        code = cli_fail(CLI_AUTH, "not the password of %s", c->args[0]);
+        code = cli_fail(CLI_AUTH, "wrong password for %s", c->args[0]);
     if (code == CLI_OK && u->has_scram && !scram_fits(u, pr_buf_slice(&password)))
-        code = cli_fail(CLI_AUTH, "the SCRAM keys of %s are of another password: set it again", c->args[0]);
+        code = cli_fail(CLI_AUTH, "the SCRAM keys of %s belong to a different password: set it again", c->args[0]);
     if (code == CLI_OK)
-        (void)fprintf(stderr, "the password of %s\n", c->args[0]);
+        (void)fprintf(stderr, "correct password for %s\n", c->args[0]);
     pr_buf_wipe(&password);
     pr_users_unref(users);
     return code;

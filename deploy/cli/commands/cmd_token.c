@@ -101,7 +101,7 @@ static int make_line(const struct cli *c, struct pr_buf *secret, struct pr_buf *
     if (pr_tokens_parse(pr_buf_slice(line), &parsed, &error) != PR_OK)
         code = cli_fail(CLI_USAGE, "%s", error);
     else if (pr_tokens_count(parsed) != 1 || pr_tokens_notes(parsed)[0] != '\0')
-        code = cli_fail(CLI_USAGE, "%s", pr_tokens_notes(parsed)[0] == '\0' ? "a word has a line end" : pr_tokens_notes(parsed) + strlen("line 1: "));
+        code = cli_fail(CLI_USAGE, "%s", pr_tokens_notes(parsed)[0] == '\0' ? "an argument contains a line break" : pr_tokens_notes(parsed) + strlen("line 1: "));
     pr_free(error);
     pr_tokens_unref(parsed);
     return code;

@@ -117,7 +117,7 @@ int cli_dkim_records_add(struct dkim_records *r, const char *domain, const char 
     const char *why = "";
     int code = CLI_OK;
     if (file == NULL)
-        return cli_fail(CLI_FAILED, "the key %s of %s has no key_file, or another mistake: see postrider config check", selector, domain);
+        return cli_fail(CLI_FAILED, "the key %s of %s has no key_file, or is invalid: see postrider config check", selector, domain);
     if (pr_dkim_key_load(file, &key, &why) != 0)
         return cli_fail(CLI_FAILED, "%s: %s", file, why);
     pr_buf_printf(&name, "%s._domainkey.%s", selector, domain);

@@ -94,7 +94,7 @@ int cli_rotation_run_program(struct rotation *r, const struct rotation_key *k, b
     struct pr_buf why = {0};
     int code = pr_sender_zone_update(&r->config->dkim.rotation, &update, &why) == 0
                    ? CLI_OK
-                   : cli_fail(CLI_FAILED, "%s: remove the cause, and run this command again", pr_buf_cstr(&why));
+                   : cli_fail(CLI_FAILED, "%s: fix this, and run this command again", pr_buf_cstr(&why));
     pr_buf_fini(&why);
     return code;
 }

@@ -38,7 +38,8 @@ static bool read_query(const struct pr_http_request *req, struct listing *l, str
         l->in_file = UINT64_MAX;
     } else if (cursor.len > 0 &&
                (cursor.ptr[0] != 'f' || pr_parse_u64(pr_slice_from(cursor, 1), UINT32_MAX, &l->in_file) != 0)) {
-        return sched_customer_refuse(f, CUSTOMER_BAD("", "cursor"), "it must be the next of an earlier answer");
+        return sched_customer_refuse(f, CUSTOMER_BAD("", "cursor"),
+                                     "it must be the `next` value of an earlier response");
     }
     return read_word(req, "tenant", &l->query.tenant, f) && read_word(req, "prefix", &l->prefix, f) &&
            read_word(req, "applied_by", &l->applied_by, f);

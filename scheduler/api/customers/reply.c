@@ -134,8 +134,9 @@ bool sched_customer_fail(int rc, struct customer_fault *f)
          "again"},
         {PR_ENOMEM, 503, "keys_busy",
          "too many requests wait for new keys, and nothing was changed: try again, or ask another scheduler"},
-        {PR_ECONFLICT, 409, "busy", "others keep changing the same objects, and nothing was changed: try again"},
-        {PR_ETOOBIG, 413, "too_large", "this is too much for one change: send it in several requests"},
+        {PR_ECONFLICT, 409, "busy",
+         "concurrent requests keep changing the same objects, and nothing was changed: try again"},
+        {PR_ETOOBIG, 413, "too_large", "this change is too large: send it in several requests"},
     };
     for (size_t i = 0; i < PR_ARRAY_LEN(table); i++)
         if (table[i].rc == rc)

@@ -52,7 +52,7 @@ static bool refuse_existing(struct customer_request *q, const struct request_ite
     enum cust_kind kind = item->named.kind;
     const char *title = sched_customer_title(&item->before, &q->arena);
     return CONFLICT(q, item, "exists", name_field(item),
-                    "%s %s exists already. If an earlier try got no answer, repeat it as PUT /api/v1/%s/%s%s",
+                    "%s %s already exists. If an earlier attempt got no response, repeat it as PUT /api/v1/%s/%s%s",
                     pr_cust_kind_names[kind], title, sched_customer_plurals[kind], title,
                     kind == CUST_DOMAIN ? "" : ", with \"new_secret\": true for each secret that you lack");
 }
@@ -67,7 +67,7 @@ static bool may_change(struct customer_request *q, const struct request_item *it
                         "%s %.*s belongs to tenant %.*s: delete it there first", kind, PR_SLICE_ARG(o->name),
                         PR_SLICE_ARG(o->tenant));
     if (item->named.label.len > 0 && !pr_slice_eq(item->named.label, sched_customer_label(o)))
-        return CONFLICT(q, item, "fixed", "label", "it cannot be changed: make another %s", kind);
+        return CONFLICT(q, item, "fixed", "label", "it cannot be changed: create another %s", kind);
     if (q->method == REQUEST_POST)
         return refuse_existing(q, item);
     if (q->method == REQUEST_PUT && q->sets_applied_by && !q->take_over && o->applied_by.len > 0 &&

@@ -84,7 +84,7 @@ static bool check_members(struct customer_request *q, const struct request_item 
         const char *key = json_object_iter_key(it);
         if (!has_word(pr_buf_slice(&known), key) && !is_shown(q, item, key))
             good = sched_customer_refuse(&q->fault, (struct customer_blame){400, "unknown_member", item->at, key},
-                                         "this is not known here; known are: %s", pr_buf_cstr(&known));
+                                         "unknown field; valid fields are: %s", pr_buf_cstr(&known));
     }
     pr_buf_fini(&known);
     return good;

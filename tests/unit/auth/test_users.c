@@ -124,7 +124,7 @@ static void wrong_lines(void **state)
         {"a\x01:" YESCRYPT "\n", "line 1: U+0001"},
         {"al\xc2\xa0ice:" YESCRYPT "\n", "line 1: U+00A0"},
         {"old:$1$abcdefgh$Ln2ZIRGeNDHbb5lPUBLXn1\n", "line 1: not a hash"},
-        {"alice:{SSHA512}c2FsdA==\n", "line 1: of the kinds in braces"},
+        {"alice:{SSHA512}c2FsdA==\n", "line 1: only crypt(3) schemes"},
         {"scram:" YESCRYPT ":SCRAM-SHA-256$x\n", "line 1: the SCRAM keys are malformed"},
     };
     for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++) {
