@@ -279,7 +279,8 @@ struct inject_limits ing_inject_limits(const struct delivery *d)
     const struct pr_config *c = d->policy->config;
     return (struct inject_limits){c->ingress.message_size_max, c->ingress.recipients_max, c->ingress.hops_max,
                                   &d->policy->mark_fields, {c->queue.timing.release_max_ms, c->queue.timing.deliver_by_min_ms},
-                                  pr_clock_now().wall, pr_config_makes_links(c), c->ingress.http.tags_in_header && d->token->source == PRINCIPAL_TOKEN};
+                                  pr_clock_now().wall, pr_config_makes_links(c),
+                                  c->ingress.http.tags_in_header && d->token != NULL && d->token->source == PRINCIPAL_TOKEN};
 }
 
 static bool read_body(struct delivery *d, struct pr_slice type, struct pr_slice body, const struct params *p)
