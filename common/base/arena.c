@@ -75,3 +75,46 @@ char *pr_arena_cstr(struct pr_arena *a, struct pr_slice s)
     p[s.len] = '\0';
     return p;
 }
+
+char *pr_arena_lower(struct pr_arena *a, struct pr_slice s)
+{
+    char *p = pr_arena_cstr(a, s);
+    for (size_t i = 0; i < s.len; i++)
+        p[i] = pr_lower(p[i]);
+    return p;
+}
+
+struct pr_slice pr_arena_take(struct pr_arena *a, struct pr_buf *b)
+{
+    struct pr_slice copy = pr_arena_dup(a, pr_buf_slice(b));
+    pr_buf_fini(b);
+    return copy;
+}
+
+char *pr_arena_take_cstr(struct pr_arena *a, struct pr_buf *b)
+{
+    char *copy = pr_arena_cstr(a, pr_buf_slice(b));
+    pr_buf_fini(b);
+    return copy;
+}
+
+char *pr_arena_printf(struct pr_arena *a, const char *fmt, ...)
+{
+    struct pr_buf b = {0};
+    va_list ap;
+    va_start(ap, fmt);
+    pr_buf_vprintf(&b, fmt, ap);
+    va_end(ap);
+    return pr_arena_take_cstr(a, &b);
+}
+
+struct pr_slice pr_arena_format(struct pr_arena *a, const char *fmt, ...)
+{
+    struct pr_buf b = {0};
+    va_list ap;
+    va_start(ap, fmt);
+    pr_buf_vprintf(&b, fmt, ap);
+    va_end(ap);
+    size_t len = b.len;
+    return pr_slice(pr_arena_take_cstr(a, &b), len);
+}

@@ -124,6 +124,16 @@ char *pr_buf_steal(struct pr_buf *b, size_t *ret_len)
     return p;
 }
 
+char *pr_strdup_printf(const char *fmt, ...)
+{
+    struct pr_buf b = {0};
+    va_list ap;
+    va_start(ap, fmt);
+    pr_buf_vprintf(&b, fmt, ap);
+    va_end(ap);
+    return pr_buf_steal(&b, NULL);
+}
+
 static inline void buf_put(struct pr_buf *b, uint64_t v, size_t n, bool big_endian)
 {
     unsigned char *p = (unsigned char *)pr_buf_reserve(b, n);

@@ -42,6 +42,8 @@ void pr_buf_consume(struct pr_buf *b, size_t n);
 const char *pr_buf_cstr(struct pr_buf *b);
 /* Gives the bytes (NUL-terminated) to the caller, who frees them with pr_free; the buffer is empty afterwards. */
 char *pr_buf_steal(struct pr_buf *b, size_t *ret_len);
+/* The caller frees the text with pr_free. */
+char *pr_strdup_printf(const char *fmt, ...) PR_PRINTF(1, 2);
 
 /* Big-endian integers, for keys whose byte order is their order. */
 void pr_buf_be16(struct pr_buf *b, uint16_t v);

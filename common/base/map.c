@@ -37,6 +37,14 @@ void pr_map_fini(struct pr_map *m)
     pr_map_init(m, m->seed);
 }
 
+void pr_map_fini_all(struct pr_map *m)
+{
+    size_t it = 0;
+    for (void *value; (value = pr_map_next(m, &it, NULL)) != NULL;)
+        pr_free(value);
+    pr_map_fini(m);
+}
+
 static size_t home(const struct pr_map *m, uint64_t key, bool is_str)
 {
     return (is_str ? key : pr_hash_u64(key)) & (m->cap - 1);

@@ -23,6 +23,8 @@ struct pr_map {
 void pr_map_init(struct pr_map *m, uint64_t seed);
 /* Frees table and key copies; values are the caller's. */
 void pr_map_fini(struct pr_map *m);
+/* Also frees the values, with pr_free. */
+void pr_map_fini_all(struct pr_map *m);
 static inline size_t pr_map_count(const struct pr_map *m) { return m->count; }
 
 /* value must not be NULL. Returns the value that was there before, or NULL. */

@@ -26,6 +26,14 @@ bool pr_no_controls(struct pr_slice s)
     return true;
 }
 
+bool pr_is_number(struct pr_slice s)
+{
+    for (size_t i = 0; i < s.len; i++)
+        if (!pr_is_digit(s.ptr[i]))
+            return false;
+    return s.len > 0;
+}
+
 size_t pr_name_index(struct pr_slice s, const char *const *names, size_t n)
 {
     size_t i = 0;
@@ -47,6 +55,22 @@ bool pr_name_listed(struct pr_slice s, char *const *names, size_t n)
     return pr_name_index(s, (const char *const *)names, n) < n;
 }
 
+bool pr_has_word(struct pr_slice words, struct pr_slice word)
+{
+    while (words.len > 0)
+        if (pr_slice_eq(pr_slice_cut(words, ' ', &words), word))
+            return true;
+    return false;
+}
+
+bool pr_has_iword(struct pr_slice words, struct pr_slice word)
+{
+    while (words.len > 0)
+        if (pr_slice_ieq(pr_slice_cut(words, ' ', &words), word))
+            return true;
+    return false;
+}
+
 struct pr_slice pr_take_word(struct pr_slice *rest, const char *blanks)
 {
     size_t n = 0;
@@ -64,6 +88,20 @@ struct pr_slice pr_utf8_head(struct pr_slice s, size_t max)
     while (max > 0 && max < s.len && ((unsigned char)s.ptr[max] & 0xc0) == 0x80)
         max--;
     return pr_slice_head(s, max);
+}
+
+struct pr_slice pr_domain_of(struct pr_slice address)
+{
+    size_t at = pr_slice_rfind(address, '@');
+    return at == SIZE_MAX ? PR_SLICE_LIT("") : pr_slice_from(address, at + 1);
+}
+
+size_t pr_domain_labels(struct pr_slice domain)
+{
+    size_t n = 1;
+    for (size_t i = 0; i < domain.len; i++)
+        n += domain.ptr[i] == '.';
+    return n;
 }
 
 bool pr_domain_within(struct pr_slice name, struct pr_slice domain)

@@ -91,6 +91,15 @@ struct pr_slice pr_slice_trim(struct pr_slice s)
     return s;
 }
 
+struct pr_slice pr_slice_strip(struct pr_slice s)
+{
+    while (s.len > 0 && pr_is_space(s.ptr[0]))
+        s = pr_slice_from(s, 1);
+    while (s.len > 0 && pr_is_space(s.ptr[s.len - 1]))
+        s.len--;
+    return s;
+}
+
 struct pr_slice pr_slice_cut(struct pr_slice s, char sep, struct pr_slice *rest)
 {
     size_t at = pr_slice_find(s, sep);

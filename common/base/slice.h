@@ -50,6 +50,8 @@ static inline struct pr_slice pr_slice_head(struct pr_slice s, size_t n)
 static inline bool pr_is_digit(char c) { return c >= '0' && c <= '9'; }
 static inline bool pr_is_alpha(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); }
 static inline bool pr_is_alnum(char c) { return pr_is_alpha(c) || pr_is_digit(c); }
+static inline bool pr_is_blank(char c) { return c == ' ' || c == '\t'; }
+static inline bool pr_is_space(char c) { return pr_is_blank(c) || c == '\r' || c == '\n'; }
 static inline bool pr_is_ctl(char c) { return (unsigned char)c < 0x20 || c == 0x7f; }
 static inline char pr_lower(char c) { return c >= 'A' && c <= 'Z' ? (char)(c + 32) : c; }
 static inline char pr_upper(char c) { return c >= 'a' && c <= 'z' ? (char)(c - 32) : c; }
@@ -68,6 +70,8 @@ size_t pr_slice_rfind(struct pr_slice s, char c);
 size_t pr_slice_find_slice(struct pr_slice s, struct pr_slice needle);
 /* Without spaces and tabs at both ends. */
 struct pr_slice pr_slice_trim(struct pr_slice s);
+/* Also without CR and LF. */
+struct pr_slice pr_slice_strip(struct pr_slice s);
 /* Cuts s at the first sep: returns the part before, *rest the part after (empty with ptr NULL if there was no sep). */
 struct pr_slice pr_slice_cut(struct pr_slice s, char sep, struct pr_slice *rest);
 
