@@ -140,7 +140,7 @@ change "each request repeats all small changes" deliverer/core/gate.c 'soon ? &d
 change "requests put the period off" deliverer/core/gate.c '    g->sent = now;' '    g->sent = now, g->period = pr_mono_add(now, GATE_PERIOD_MS);' unit_deliverer_test_lane_gate
 change "an urgent change waits behind a small one" deliverer/core/gate.c 'soon || !pr_list_linked(&d->news)' '!pr_list_linked(&d->news)' unit_deliverer_test_lane_gate
 change "slots grow only ten times a second" deliverer/core/gate.c 'shrunk || proven ||' 'shrunk || (proven && none) ||' unit_deliverer_test_lane_gate
-change "successes are told at once at the limit too" deliverer/core/gate.c '        d->growing = false;' '' unit_deliverer_test_lane_gate
+change "successes are told at once at the limit too" deliverer/core/gate.c '        d->growing = d->growing && d->ok <= d->slots / 2;' '' unit_deliverer_test_lane_gate
 change "a quick host gets any number of jobs ahead" deliverer/core/credit.c 'slots * QUICK_JOBS' 'UINT64_MAX' unit_deliverer_test_lane_credit
 change "a small flow is counted like a full page" scheduler/core/internal.h 'SCHED_SEEK_ROWS = 32' 'SCHED_SEEK_ROWS = 512' unit_scheduler_test_sched_flow
 change "a busy log removes files that it soon needs" scheduler/storage/raftlog/disk_keeper.c '? DISK_SPARES_BUSY :' '? DISK_SPARES :' unit_raftlog_test_disk
@@ -153,7 +153,7 @@ change "a destination that had mail lately loses its connection" deliverer/core/
 change "a family with removed ranges gets the insert hint" scheduler/storage/store/kv_rocks_open.c 'kv_cf_ranged(cf) ? o : ' '' unit_store_test_kv_conformance
 change "all handshakes run in one turn" common/net/stream_handshakes.c 'STEPS_PER_TURN = 32' 'STEPS_PER_TURN = 32000' unit_net_test_stream_handshakes
 change "handshakes that have begun wait behind new ones" common/net/stream_handshakes.c 't->begun ? &l->begun : &l->new_ones' '&l->new_ones' unit_net_test_stream_handshakes
-change "a lane that is behind opens more connections" deliverer/core/dest.c ' && !l->behind &&' ' &&' unit_deliverer_test_ways
+change "a lane that is behind opens more connections" deliverer/core/dest.c ' || l->behind)' ')' unit_deliverer_test_ways
 change "a job is sent without its content" deliverer/core/job.c 'dlv_way_lacking(conn->way) != NULL || ' '' unit_deliverer_test_ways
 change "a content that does not come is not asked for again" deliverer/core/dest.c 'job->ask_again = pr_mono_add(now, FETCH_AGAIN_MS);' 'job->ask_again.ms = UINT64_MAX;' unit_deliverer_test_ways
 change "a connection loses its place while the content comes" deliverer/core/dest.c 'conn->since) < FETCH_AGAIN_MS;' 'conn->since) == UINT64_MAX;' unit_deliverer_test_ways
