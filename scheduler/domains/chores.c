@@ -7,7 +7,7 @@
 #include "common/delivery/sender/zone_update.h"
 #include "common/net/problems.h"
 #include "common/sys/clock.h"
-#include "common/sys/thread.h"
+#include "scheduler/events/follower.h"
 #include "scheduler/shard/customers.h"
 
 struct chore {
@@ -17,13 +17,9 @@ struct chore {
 
 struct domain_chores {
     const struct domain_node *node;
-    pthread_t thread;
-    bool running;
-    atomic_bool stopping;
+    struct follower follower;
 
     pthread_mutex_t lock;
-    pthread_cond_t wake;
-    struct pr_config *config;
     struct pr_list waiting[DOMAIN_NO_CHORE];
     struct pr_map by_name; /* those that wait */
 };
@@ -36,7 +32,7 @@ static int change_zone(struct domain_chores *all, const struct pr_config *c, con
                                        .name = pr_domain_key_target(&domain->as_domain, key->selector, &arena).ptr,
                                        .record = pr_arena_cstr(&arena, key->record),
                                        .quiet = true,
-                                       .stop = &all->stopping};
+                                       .stop = &all->follower.stopping};
     int rc = PR_EIO;
     if (c->dkim.rotation.n_program == 0)
         pr_buf_str(reterr, "dkim.rotation.program is not set");
@@ -52,7 +48,7 @@ static void report(struct domain_chores *all, const struct pr_config *c, const c
     struct pr_slice subject = PR_SLICE_LIT("dkim.rotation.program");
     if (rc == 0)
         pr_problem_end(all->node->log, PR_PROBLEM_DOMAIN_UPKEEP, subject);
-    else if (why->len > 0 && !atomic_load(&all->stopping))
+    else if (why->len > 0 && !atomic_load(&all->follower.stopping))
         pr_problem(all->node->log, PR_PROBLEM_DOMAIN_UPKEEP, subject, 2 * c->customers.domains.check_every_ms,
                    "The key records of %s cannot be changed: %s. New domains stay pending, and others keep their keys.",
                    name, pr_buf_cstr(why));
@@ -96,26 +92,20 @@ static char *take(struct domain_chores *all)
     return NULL;
 }
 
-static void *run(void *data)
+static uint64_t turn(void *data, uint64_t pause_ms)
 {
     struct domain_chores *all = data;
     pthread_mutex_lock(&all->lock);
-    while (!atomic_load(&all->stopping)) {
-        char *name = take(all);
-        if (name == NULL) {
-            pthread_cond_wait(&all->wake, &all->lock);
-            continue;
-        }
-        struct pr_config *c = pr_config_ref(all->config);
-        pthread_mutex_unlock(&all->lock);
-        perform(all, c, name);
-        pr_config_unref(c);
-        pr_free(name);
-        pthread_mutex_lock(&all->lock);
-    }
+    char *name = take(all);
     pthread_mutex_unlock(&all->lock);
-    return NULL;
+    if (name == NULL)
+        return pause_ms;
+    perform(all, all->follower.config, name);
+    pr_free(name);
+    return 0;
 }
+
+static const struct follower_ops chores_ops = {.thread_name = "domain-chores", .send = turn};
 
 void sched_domain_chores_consider(struct domain_chores *all, struct pr_config *c, const struct cust_object *domain)
 {
@@ -124,18 +114,16 @@ void sched_domain_chores_consider(struct domain_chores *all, struct pr_config *c
     enum domain_chore kind = pr_domain_chore(&rules, domain, pr_clock_now().wall, &key);
     if (kind == DOMAIN_NO_CHORE)
         return;
+    (void)sched_follower_tend(&all->follower, c, true);
     pthread_mutex_lock(&all->lock);
-    pr_config_unref(all->config);
-    all->config = pr_config_ref(c);
     if (pr_map_get_str(&all->by_name, domain->name) == NULL) {
         struct chore *chore = pr_new(struct chore);
         chore->name = pr_strndup(domain->name.ptr, domain->name.len);
         pr_list_push_back(&all->waiting[kind], &chore->link);
         (void)pr_map_put_str(&all->by_name, domain->name, chore);
     }
-    pthread_cond_signal(&all->wake);
     pthread_mutex_unlock(&all->lock);
-    all->running = all->running || pr_thread_start(&all->thread, NULL, run, all) == 0;
+    sched_follower_wake(&all->follower);
 }
 
 struct domain_chores *sched_domain_chores_new(const struct domain_node *n)
@@ -143,7 +131,7 @@ struct domain_chores *sched_domain_chores_new(const struct domain_node *n)
     struct domain_chores *all = pr_new(struct domain_chores);
     all->node = n;
     pthread_mutex_init(&all->lock, NULL);
-    pr_cond_init(&all->wake);
+    sched_follower_init(&all->follower, &chores_ops, all, NULL);
     pr_map_init(&all->by_name, pr_random_seed());
     for (size_t i = 0; i < DOMAIN_NO_CHORE; i++)
         pr_list_init(&all->waiting[i]);
@@ -152,17 +140,10 @@ struct domain_chores *sched_domain_chores_new(const struct domain_node *n)
 
 void sched_domain_chores_free(struct domain_chores *all)
 {
-    pthread_mutex_lock(&all->lock);
-    atomic_store(&all->stopping, true);
-    pthread_cond_signal(&all->wake);
-    pthread_mutex_unlock(&all->lock);
-    if (all->running)
-        pthread_join(all->thread, NULL);
+    sched_follower_fini(&all->follower);
     for (char *name; (name = take(all)) != NULL;)
         pr_free(name);
     pr_map_fini(&all->by_name);
-    pr_config_unref(all->config);
-    pthread_cond_destroy(&all->wake);
     pthread_mutex_destroy(&all->lock);
     pr_free(all);
 }

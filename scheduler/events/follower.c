@@ -45,11 +45,14 @@ static void take_config(struct follower *f)
 
 static void turn(struct follower *f)
 {
+    uint64_t pause_ms = FOLLOWER_IDLE_MS;
     take_config(f);
-    if (!sched_follower_enter(f))
-        return;
-    uint64_t pause_ms = f->ops->read(f->data);
-    sched_follower_leave(f);
+    if (f->ops->read != NULL) {
+        if (!sched_follower_enter(f))
+            return;
+        pause_ms = f->ops->read(f->data);
+        sched_follower_leave(f);
+    }
     sched_follower_pause(f, f->ops->send == NULL ? pause_ms : f->ops->send(f->data, pause_ms));
 }
 

@@ -1,8 +1,8 @@
 /* follower.h - the periodic thread on which a reader follows the event logs. Each reader has its own, so that a slow
- * one holds up no other.
+ * one holds up no other. Other periodic work that may block runs on one too, with `send` alone.
  *
- * Owns: the thread, its configuration and reply rules. Borrows the replicas until fini or abandon. Thread: the daemon's
- * main loop, unless noted. */
+ * Owns: the thread, its configuration and reply rules. Borrows the replicas until fini or abandon. Thread: the one that
+ * called init, unless noted. */
 #ifndef PR_SCHEDULER_EVENTS_FOLLOWER_H
 #define PR_SCHEDULER_EVENTS_FOLLOWER_H
 
@@ -14,7 +14,7 @@ enum { FOLLOWER_IDLE_MS = 60000 }; /* the pause of a reader that is turned off; 
 
 struct pr_replies;
 
-/* The functions run on the thread. Only `read` is required, and only it may use the replicas without entering. */
+/* The functions run on the thread. Any may be NULL. Only `read` may use the replicas without entering. */
 struct follower_ops {
     const char *thread_name;
     bool low_priority;
@@ -62,8 +62,8 @@ void sched_follower_wake(struct follower *f);
 /* On the thread. */
 void sched_follower_pause(struct follower *f, uint64_t ms);
 
-/* For a reader that may hang outside `read`. Dismiss tells the thread to end, and join says whether it has ended by
- * that time. Otherwise an exiting process may abandon it, and must not free it. */
+/* For a reader that may hang outside `read`. Dismiss (any thread) tells the thread to end, and join says whether it
+ * has ended by that time. Otherwise an exiting process may abandon it, and must not free it. */
 void sched_follower_dismiss(struct follower *f);
 bool sched_follower_join(struct follower *f, pr_mono until);
 void sched_follower_abandon(struct follower *f);

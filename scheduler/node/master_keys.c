@@ -4,17 +4,15 @@
 #include "common/sys/clock.h"
 #include "common/sys/thread.h"
 #include "common/wire/version.h"
+#include "scheduler/events/follower.h"
 #include "scheduler/node/reseal.h"
 #include "scheduler/state/keyring.h"
 
 enum { RESEAL_LOOK_MS = 1000 };
 
 struct master_keys {
-    pthread_t exchanger, resealer;
-    bool reseals; /* that thread runs */
-    pthread_mutex_t lock;
-    pthread_cond_t stop;
-    _Atomic bool stopping;
+    pthread_t exchanger;
+    struct follower resealer;
     struct reseal reseal;
 };
 
@@ -43,19 +41,14 @@ static void *run(void *data)
     return NULL;
 }
 
-static void *run_reseal(void *data)
+static uint64_t reseal_turn(void *data, uint64_t pause_ms)
 {
-    struct master_keys *m = data;
-    while (!m->stopping) {
-        sched_reseal_look(&m->reseal);
-        struct timespec until = pr_cond_deadline(RESEAL_LOOK_MS);
-        pthread_mutex_lock(&m->lock);
-        while (!m->stopping && pthread_cond_timedwait(&m->stop, &m->lock, &until) == 0)
-            continue;
-        pthread_mutex_unlock(&m->lock);
-    }
-    return NULL;
+    (void)pause_ms;
+    sched_reseal_look(data);
+    return RESEAL_LOOK_MS;
 }
+
+static const struct follower_ops reseal_ops = {.thread_name = "resealer", .send = reseal_turn};
 
 int sched_master_keys_start(struct node *n)
 {
@@ -64,13 +57,11 @@ int sched_master_keys_start(struct node *n)
         pr_free(m);
         return PR_EUNAVAIL;
     }
-    pthread_mutex_init(&m->lock, NULL);
-    pr_cond_init(&m->stop);
+    sched_follower_init(&m->resealer, &reseal_ops, &m->reseal, NULL);
     m->reseal.node = n;
-    m->reseal.stopping = &m->stopping;
-    m->reseals = pr_thread_start(&m->resealer, NULL, run_reseal, m) == 0;
+    m->reseal.stopping = &m->resealer.stopping;
     n->master_keys = m;
-    return m->reseals ? 0 : PR_EUNAVAIL;
+    return sched_follower_tend(&m->resealer, NULL, true) ? 0 : PR_EUNAVAIL;
 }
 
 void sched_master_keys_stop(struct node *n)
@@ -78,16 +69,10 @@ void sched_master_keys_stop(struct node *n)
     struct master_keys *m = n->master_keys;
     if (m == NULL)
         return;
-    pthread_mutex_lock(&m->lock);
-    m->stopping = true;
-    pthread_cond_signal(&m->stop);
-    pthread_mutex_unlock(&m->lock);
+    sched_follower_dismiss(&m->resealer);
     sched_keyring_close(n->keyring);
     pthread_join(m->exchanger, NULL);
-    if (m->reseals)
-        pthread_join(m->resealer, NULL);
-    pthread_cond_destroy(&m->stop);
-    pthread_mutex_destroy(&m->lock);
+    sched_follower_fini(&m->resealer);
     n->master_keys = NULL;
     pr_free(m);
 }

@@ -3,12 +3,12 @@
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/standing.h"
+#include "scheduler/events/follower.h"
 #include "scheduler/member/eviction.h"
 #include "scheduler/node/removal.h"
 #include "scheduler/node/stateful_set.h"
 
 enum {
-    STEP_MS = 50,
     LOOK_MS = 1000,
     ASK_MS = 5000,       /* between two questions to Kubernetes */
     PATIENCE_MS = 10000, /* for its first answer after SIGTERM */
@@ -19,10 +19,10 @@ struct pod {
     struct node *n;
     struct pr_libcurl curl;
     uint32_t ordinal;
-    pthread_t thread;
+    struct follower follower;
     uv_async_t may_stop;
     void (*stop)(struct node *n);
-    atomic_bool terminating, ending;
+    atomic_bool terminating;
 
     /* Of the thread. */
     int answer; /* of the last question to Kubernetes */
@@ -150,20 +150,18 @@ static bool look(struct pod *p, bool terminating)
     return done;
 }
 
-static void *run(void *data)
+static uint64_t turn(void *data, uint64_t pause_ms)
 {
     struct pod *p = data;
-    while (!p->ending) {
-        bool terminating = p->terminating;
-        if (look(p, terminating)) {
-            (void)uv_async_send(&p->may_stop);
-            break;
-        }
-        for (unsigned ms = 0; ms < LOOK_MS && !p->ending && p->terminating == terminating; ms += STEP_MS)
-            uv_sleep(STEP_MS);
+    (void)pause_ms;
+    if (look(p, p->terminating)) {
+        sched_follower_dismiss(&p->follower);
+        (void)uv_async_send(&p->may_stop);
     }
-    return NULL;
+    return LOOK_MS;
 }
+
+static const struct follower_ops pod_ops = {.thread_name = "pod", .send = turn};
 
 static void on_may_stop(uv_async_t *a)
 {
@@ -199,8 +197,9 @@ int sched_pod_start(struct node *n)
     (void)uv_async_init(pr_daemon_loop(n->daemon), &p->may_stop, on_may_stop);
     p->may_stop.data = p;
     n->unready = "starting";
-    if (pthread_create(&p->thread, NULL, run, p) != 0) {
-        uv_close((uv_handle_t *)&p->may_stop, on_closed);
+    sched_follower_init(&p->follower, &pod_ops, p, NULL);
+    if (!sched_follower_tend(&p->follower, NULL, true)) {
+        sched_pod_free(p);
         return refuse(n, "there is no thread for it");
     }
     n->pod = p;
@@ -211,6 +210,7 @@ void sched_pod_terminate(struct pod *p, void (*stop)(struct node *n))
 {
     p->stop = stop;
     p->terminating = true;
+    sched_follower_wake(&p->follower);
 }
 
 bool sched_pod_is_terminating(const struct pod *p) { return p != NULL && p->terminating; }
@@ -219,7 +219,6 @@ void sched_pod_free(struct pod *p)
 {
     if (p == NULL)
         return;
-    p->ending = true;
-    (void)pthread_join(p->thread, NULL);
+    sched_follower_fini(&p->follower);
     uv_close((uv_handle_t *)&p->may_stop, on_closed);
 }
