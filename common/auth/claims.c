@@ -3,20 +3,17 @@
 #include <jansson.h>
 
 #include "common/auth/users.h"
+#include "common/base/scan.h"
 
 enum { SKEW_S = 60 };
 
 /* Is the word one of a list, which may be an array or a text with blanks between the words? */
 static bool lists(const json_t *list, const char *word)
 {
-    struct pr_slice rest = pr_slice_str(json_string_value(list));
     for (size_t i = 0; i < json_array_size(list); i++)
         if (lists(json_array_get(list, i), word))
             return true;
-    while (rest.len > 0)
-        if (pr_slice_eq_str(pr_slice_cut(rest, ' ', &rest), word))
-            return true;
-    return false;
+    return pr_has_word(pr_slice_str(json_string_value(list)), pr_slice_str(word));
 }
 
 static const char *check_time(const json_t *claims, bool required, int64_t now_s)

@@ -77,16 +77,11 @@ size_t pr_slice_find_slice(struct pr_slice s, struct pr_slice needle)
     return SIZE_MAX;
 }
 
-static bool is_blank(char c)
-{
-    return c == ' ' || c == '\t';
-}
-
 struct pr_slice pr_slice_trim(struct pr_slice s)
 {
-    while (s.len > 0 && is_blank(s.ptr[0]))
+    while (s.len > 0 && pr_is_blank(s.ptr[0]))
         s = pr_slice_from(s, 1);
-    while (s.len > 0 && is_blank(s.ptr[s.len - 1]))
+    while (s.len > 0 && pr_is_blank(s.ptr[s.len - 1]))
         s.len--;
     return s;
 }

@@ -26,11 +26,11 @@ char *pr_conf_address_beside(struct pr_arena *arena, const char *address, unsign
     struct pr_slice all = pr_slice_str(address), host;
     uint32_t port;
     if (!pr_conf_split_tcp(all, &host, &port))
-        return pr_conf_arena_printf(arena, "%s%s", address, suffix);
+        return pr_arena_printf(arena, "%s%s", address, suffix);
     if (port + step > 65535)
         return NULL;
     size_t colon = pr_slice_rfind(all, ':');
-    return pr_conf_arena_printf(arena, "%.*s:%u", (int)colon, address, port + step);
+    return pr_arena_printf(arena, "%.*s:%u", (int)colon, address, port + step);
 }
 
 /* Compares names that may have a domain or not. */
@@ -67,7 +67,7 @@ void pr_conf_cluster_joined(struct pr_config *c, struct pr_conf_report *report)
 {
     struct pr_arena *arena = &conf_impl(c)->arena;
     struct pr_joined j = {.roles = 0};
-    c->cluster.dir = pr_conf_arena_printf(arena, "%s/cluster", c->data_dir);
+    c->cluster.dir = pr_arena_printf(arena, "%s/cluster", c->data_dir);
     int err = (report->readers & PR_CONF_UNJOINED) != 0 ? ENOENT : pr_joined_load(c->cluster.dir, arena, &j);
     if (err != 0 && err != ENOENT)
         conf_error(report, CONF_NO_MARK, "restore it, or join again", "cannot read %s/joined: %s", c->cluster.dir,

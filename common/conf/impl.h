@@ -70,7 +70,6 @@ void pr_conf_tables_derive(struct pr_config *c, struct pr_conf_report *report);
 void pr_conf_milters_derive(struct pr_config *c);
 struct conf_fault;
 int pr_conf_parse_milter(struct pr_slice s, struct pr_arena *arena, struct pr_hostport *ret, struct conf_fault *f);
-char *pr_conf_arena_printf(struct pr_arena *arena, const char *fmt, ...) PR_PRINTF(2, 3);
 /* tenants.c */
 void pr_conf_tenants_index(struct pr_config *c);
 const struct pr_conf_lifetime *pr_conf_lifetime_named(const struct pr_map *map, struct pr_slice tenant, unsigned class_,

@@ -53,7 +53,7 @@ static int read_in(const char *dir, const char *name, struct pr_arena *arena, ch
 {
     struct pr_buf text = {0};
     struct stat st;
-    const char *path = pr_conf_arena_printf(arena, "%s/%s", dir, name);
+    const char *path = pr_arena_printf(arena, "%s/%s", dir, name);
     /* Ordinary users cannot look into the directory, and run commands all the same. */
     int err = stat(path, &st) != 0 ? ENOENT : pr_file_read(path, PR_ROSTER_TEXT_MAX, &text);
     *ret = err == 0 ? pr_arena_cstr(arena, pr_buf_slice(&text)) : NULL;
@@ -109,7 +109,7 @@ char *pr_joined_address(struct pr_arena *arena, struct pr_slice text)
     bool v6 = pr_slice_find(host, ':') != SIZE_MAX;
     if (host.len == 0 || host.len > HOST_MAX || !(v6 ? pr_conf_parse_address(host, &ip) : pr_all_alnum(host, "-.")))
         return NULL;
-    return pr_conf_arena_printf(arena, v6 ? "tcp://[%.*s]:%u" : "tcp://%.*s:%u", PR_SLICE_ARG(host), port);
+    return pr_arena_printf(arena, v6 ? "tcp://[%.*s]:%u" : "tcp://%.*s:%u", PR_SLICE_ARG(host), port);
 }
 
 bool pr_joined_port(struct pr_arena *arena, const char *address, unsigned step, struct pr_hostport *ret)

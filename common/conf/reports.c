@@ -1,5 +1,6 @@
 #include "common/conf/reports.h"
 
+#include "common/conf/impl.h"
 #include "common/mail/address.h"
 #include "common/mail/dsn/dsn_template.h"
 
@@ -41,10 +42,7 @@ bool pr_conf_template_is_for(const struct pr_conf_template *t, enum mail_dsn_kin
     const struct mail_dsn_text *x = t->texts == NULL ? NULL : &t->texts[kind];
     if (x == NULL || x->text.len + x->from.len + x->subject.len + x->postmaster_subject.len == 0)
         return false;
-    for (size_t i = 0; i < t->n_senders; i++)
-        if (pr_mail_domain_match(domain, pr_slice_str(t->senders[i])))
-            return true;
-    return t->n_senders == 0;
+    return t->n_senders == 0 || pr_conf_domain_listed(domain, t->senders, t->n_senders);
 }
 
 static struct pr_slice primary(struct pr_slice tag) { return pr_slice_head(tag, pr_slice_find(tag, '-')); }

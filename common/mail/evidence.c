@@ -11,12 +11,6 @@
 /* Refusals are stored and read up to 1 KiB, and the note must be within that. */
 enum { NOTED_MAX = 1000, ADDRESS_SHOWN = 320, ADVICE_OCTETS = 40, LABEL_OCTETS = 8 };
 
-static struct pr_slice domain_of(struct pr_slice address)
-{
-    size_t at = pr_slice_rfind(address, '@');
-    return pr_slice_from(address, at == SIZE_MAX ? address.len : at + 1);
-}
-
 static struct pr_slice local_of(struct pr_slice address)
 {
     return pr_slice_head(address, pr_slice_rfind(address, '@'));
@@ -48,7 +42,7 @@ static struct pr_slice user_of(struct pr_slice address)
 bool pr_mail_same_mailbox(struct pr_slice a, struct pr_slice b)
 {
     return pr_slice_ieq(user_of(a), user_of(b)) &&
-           (is_alias_of(domain_of(a), domain_of(b)) || is_alias_of(domain_of(b), domain_of(a)));
+           (is_alias_of(pr_domain_of(a), pr_domain_of(b)) || is_alias_of(pr_domain_of(b), pr_domain_of(a)));
 }
 
 static struct pr_slice noted(struct pr_slice refusal, const char *start, struct pr_slice rest, const char *end,
@@ -57,9 +51,7 @@ static struct pr_slice noted(struct pr_slice refusal, const char *start, struct 
     struct pr_buf text = {0};
     pr_buf_add(&text, pr_utf8_head(refusal, NOTED_MAX - strlen(start) - rest.len - strlen(end) - 1));
     pr_buf_printf(&text, "%s%s%.*s%s", text.len > 0 ? " " : "", start, PR_SLICE_ARG(rest), end);
-    struct pr_slice kept = pr_arena_dup(arena, pr_buf_slice(&text));
-    pr_buf_fini(&text);
-    return kept;
+    return pr_arena_take(arena, &text);
 }
 
 struct pr_slice pr_mail_note_content(struct pr_slice refusal, size_t n_rcpts, struct pr_arena *arena)

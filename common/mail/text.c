@@ -55,16 +55,14 @@ void pr_mail_text_clean(struct pr_slice s, bool utf8, struct pr_buf *out)
     }
 }
 
-static bool is_space(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
-
 /* Takes the next word from *s; empty at the end. */
 static struct pr_slice take_word(struct pr_slice *s)
 {
     size_t start = 0;
-    while (start < s->len && is_space(s->ptr[start]))
+    while (start < s->len && pr_is_space(s->ptr[start]))
         start++;
     size_t end = start;
-    while (end < s->len && !is_space(s->ptr[end]))
+    while (end < s->len && !pr_is_space(s->ptr[end]))
         end++;
     struct pr_slice word = start == end ? pr_slice("", 0) : pr_slice(s->ptr + start, end - start);
     *s = pr_slice(end == 0 ? s->ptr : s->ptr + end, s->len - end);

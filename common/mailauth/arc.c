@@ -13,9 +13,9 @@ static const char *const names[] = {"ARC-Authentication-Results", "ARC-Message-S
 static unsigned instance_of(struct pr_slice value, struct pr_slice *ret_rest)
 {
     uint32_t i;
-    struct pr_slice number, tag = pr_dkim_fws_trim(pr_slice_cut(value, ';', ret_rest));
-    tag = pr_dkim_fws_trim(pr_slice_cut(tag, '=', &number));
-    if (!pr_slice_eq_str(tag, "i") || pr_parse_u32(pr_dkim_fws_trim(number), ARC_SETS_MAX, &i) != 0)
+    struct pr_slice number, tag = pr_slice_strip(pr_slice_cut(value, ';', ret_rest));
+    tag = pr_slice_strip(pr_slice_cut(tag, '=', &number));
+    if (!pr_slice_eq_str(tag, "i") || pr_parse_u32(pr_slice_strip(number), ARC_SETS_MAX, &i) != 0)
         return 0;
     return i;
 }

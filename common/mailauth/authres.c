@@ -6,8 +6,6 @@
 
 enum token { TOKEN_END, TOKEN_WORD, TOKEN_SIGN /* one of ; = / */, TOKEN_WRONG };
 
-static bool is_blank(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
-
 /* RFC 5322 3.2.2: comments nest. False: it does not end. */
 static bool skip_comment(struct pr_slice *s)
 {
@@ -42,10 +40,10 @@ static bool take_quoted(struct pr_slice *s, struct pr_buf *out)
 static enum token next(struct pr_slice *s, struct pr_buf *out)
 {
     pr_buf_clear(out);
-    while (s->len > 0 && (is_blank(s->ptr[0]) || s->ptr[0] == '(')) {
+    while (s->len > 0 && (pr_is_space(s->ptr[0]) || s->ptr[0] == '(')) {
         if (s->ptr[0] == '(' && !skip_comment(s))
             return TOKEN_WRONG;
-        else if (s->len > 0 && is_blank(s->ptr[0]))
+        else if (s->len > 0 && pr_is_space(s->ptr[0]))
             *s = pr_slice_from(*s, 1);
     }
     if (s->len == 0)
@@ -53,7 +51,7 @@ static enum token next(struct pr_slice *s, struct pr_buf *out)
     if (s->ptr[0] == '"')
         return take_quoted(s, out) ? TOKEN_WORD : TOKEN_WRONG;
     size_t n = 0;
-    while (n < s->len && !is_blank(s->ptr[n]) && memchr(";=/(\"", s->ptr[n], 5) == NULL)
+    while (n < s->len && !pr_is_space(s->ptr[n]) && memchr(";=/(\"", s->ptr[n], 5) == NULL)
         n++;
     pr_buf_append(out, s->ptr, PR_MAX(n, (size_t)1));
     *s = pr_slice_from(*s, PR_MAX(n, (size_t)1));

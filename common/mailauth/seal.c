@@ -38,7 +38,7 @@ int pr_arc_seal(const struct arc_sealing *s, struct pr_buf *out)
         rc = pr_dkim_sign_arc((unsigned)chain.n + 1, s->plan, s->body_canon, s->body_hash, s->header, s->signer, s->now_s, &own);
     if (rc == 0) {
         pr_buf_printf(&own, "ARC-Authentication-Results: i=%zu; ", chain.n + 1);
-        pr_buf_add(&own, pr_dkim_fws_trim(s->results));
+        pr_buf_add(&own, pr_slice_strip(s->results));
         pr_buf_str(&own, "\r\n");
         rc = add_seal(s, &chain, pr_buf_slice(&own), out);
     }

@@ -251,10 +251,7 @@ int pr_table_content_load(struct table_content *c, const struct pr_conf_table *c
     *c = (struct table_content){.notes = notes};
     pr_arena_init(&c->arena);
     if (conf->file == NULL) {
-        struct pr_buf name = {0};
-        pr_buf_printf(&name, "tables[%s].entries", conf->name);
-        c->name = pr_arena_cstr(&c->arena, pr_buf_slice(&name));
-        pr_buf_fini(&name);
+        c->name = pr_arena_printf(&c->arena, "tables[%s].entries", conf->name);
         for (size_t i = 0; i < conf->n_entries; i++) {
             pr_buf_str(&c->text, conf->entries[i]);
             pr_buf_char(&c->text, '\n');

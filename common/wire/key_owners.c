@@ -53,9 +53,7 @@ struct pr_slice pr_wire_key_owners_encode(const struct wire_key_owners *k, struc
         pr_buf_le64(&out, k->now.words[i]);
         pr_buf_le64(&out, k->before.words[i]);
     }
-    struct pr_slice encoded = pr_arena_dup(arena, pr_buf_slice(&out));
-    pr_buf_fini(&out);
-    return encoded;
+    return pr_arena_take(arena, &out);
 }
 
 int pr_wire_key_owners_decode(struct pr_slice in, struct wire_key_owners *ret)

@@ -26,9 +26,7 @@ static char *number(struct pr_arena *arena, uint64_t n)
 {
     struct pr_buf b = {0};
     pr_buf_u64(&b, n);
-    char *s = pr_arena_cstr(arena, pr_buf_slice(&b));
-    pr_buf_fini(&b);
-    return s;
+    return pr_arena_take_cstr(arena, &b);
 }
 
 char **dlv_agent_arguments(const struct pr_config *c, const struct pr_conf_route *hop, struct pr_arena *arena)

@@ -1,6 +1,7 @@
 #include "deliverer/agent/order.h"
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 
 enum { VERSION = 1, TEXT_MAX = 1024 };
 
@@ -24,13 +25,7 @@ void dlv_order_encode(struct agent_order o, struct pr_buf *out)
         pr_buf_len16(out, pr_slice_head(*text, TEXT_MAX));
 }
 
-static bool is_text(struct pr_slice s)
-{
-    for (size_t i = 0; i < s.len; i++)
-        if (pr_is_ctl(s.ptr[i]))
-            return false;
-    return s.len <= TEXT_MAX;
-}
+static bool is_text(struct pr_slice s) { return pr_no_controls(s) && s.len <= TEXT_MAX; }
 
 int dlv_order_decode(struct pr_slice in, struct agent_order *ret)
 {

@@ -40,9 +40,7 @@ static char *filled(const struct agent_delivery *d, struct pr_arena *arena, cons
     struct pr_buf b = {0};
     dlv_agent_fill(d, pr_slice_str(pattern), &b);
     pr_buf_add(&b, rest);
-    char *s = pr_arena_cstr(arena, pr_buf_slice(&b));
-    pr_buf_fini(&b);
-    return s;
+    return pr_arena_take_cstr(arena, &b);
 }
 
 /* In the child. If the program cannot be started, says why on its output and ends with a temporary failure. */

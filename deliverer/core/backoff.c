@@ -1,13 +1,8 @@
 #include "deliverer/core/backoff.h"
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/mail/address.h"
-
-static struct pr_slice domain_of(struct pr_slice address)
-{
-    size_t at = pr_slice_rfind(address, '@');
-    return at == SIZE_MAX ? PR_SLICE_LIT("") : pr_slice_from(address, at + 1);
-}
 
 void dlv_names_add_signer(struct dlv_names *n, struct pr_slice domain, struct pr_arena *arena)
 {
@@ -16,8 +11,7 @@ void dlv_names_add_signer(struct dlv_names *n, struct pr_slice domain, struct pr
     if (domain.len == 0 || n->n_signers == DLV_SIGNERS_MAX)
         return;
     pr_mail_domain_normalize(domain, &name);
-    n->signers[n->n_signers++] = pr_arena_dup(arena, pr_buf_slice(&name));
-    pr_buf_fini(&name);
+    n->signers[n->n_signers++] = pr_arena_take(arena, &name);
     if (n->aligned.len == 0 && pr_slice_ieq(pr_slice_from(n->author, more), domain) &&
         (more == 0 || n->author.ptr[more - 1] == '.'))
         n->aligned = n->signers[n->n_signers - 1];
@@ -34,7 +28,7 @@ static bool has_signed(const struct dlv_names *s, struct pr_slice domain)
 static struct pr_slice sender_of(const struct dlv_mail *m, struct pr_buf *scratch)
 {
     pr_buf_clear(scratch);
-    pr_mail_domain_normalize(domain_of(m->envelope->sender), scratch);
+    pr_mail_domain_normalize(pr_domain_of(m->envelope->sender), scratch);
     return pr_buf_slice(scratch);
 }
 

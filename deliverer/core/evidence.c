@@ -60,8 +60,7 @@ static void narrow_to_domain(struct dlv_mail *m, struct pr_slice source)
     struct pr_buf name = {0};
     pr_mail_silence_of_domain(m->group->domain, m->about == MAIL_SILENCE_SOURCE ? source : PR_SLICE_LIT(""), &name);
     m->about = MAIL_SILENCE_DOMAIN;
-    m->named = pr_arena_dup(m->arena, pr_buf_slice(&name));
-    pr_buf_fini(&name);
+    m->named = pr_arena_take(m->arena, &name);
 }
 
 /* True: a back-off follows, for the mail that m names now. */

@@ -44,12 +44,12 @@ static void execute(struct local_job *j, const void *data, struct pr_buf *out)
 
 static void set(struct local_job *j, struct program *p, const char *name, const char *value)
 {
-    p->environment[p->n_variables++] = dlv_local_text(j, "%s=%s", name, value);
+    p->environment[p->n_variables++] = pr_arena_printf(&j->arena, "%s=%s", name, value);
 }
 
 static void run(struct local_job *j, const struct account *as, struct program *p, const char *name)
 {
-    uint64_t step = dlv_local_step(j, dlv_local_text(j, "command of %u", as->uid), pr_slice_str(name));
+    uint64_t step = dlv_local_step(j, pr_arena_printf(&j->arena, "command of %u", as->uid), pr_slice_str(name));
     set(j, p, "PATH", "/usr/bin:/bin");
     set(j, p, "LANG", "C");
     if (step != 0 && dlv_local_may_deliver(j, as))
@@ -70,7 +70,8 @@ void dlv_local_command(struct local_job *j, const struct account *as, const char
         [PR_MACRO_CLIENT_HELO] = "CLIENT_HELO",
         [PR_MACRO_CLIENT_PROTOCOL] = "CLIENT_PROTOCOL",
     };
-    char *argv[] = {dlv_local_text(j, "/bin/sh"), dlv_local_text(j, "-c"), dlv_local_text(j, "%s", command), NULL};
+    char *argv[] = {pr_arena_printf(&j->arena, "/bin/sh"), pr_arena_printf(&j->arena, "-c"),
+                    pr_arena_printf(&j->arena, "%s", command), NULL};
     struct program p = {.argv = argv, .form = "FROD", .directory = as->home};
     const char *user = dlv_local_tame(j, j->macros.of[PR_MACRO_USER], "");
     for (size_t i = 0; i < PR_MACRO_NR; i++)
@@ -109,8 +110,8 @@ static struct pr_macros pipe_macros(struct local_job *j, const struct pr_conf_pi
     for (size_t i = 0; i < PR_ARRAY_LEN(addresses); i++)
         m.of[addresses[i]] = folded(j, m.of[addresses[i]], pipe->flags);
     if (strchr(pipe->flags, 'h') != NULL) {
-        m.of[PR_MACRO_DOMAIN] = pr_slice_str(dlv_local_lower(j, m.of[PR_MACRO_DOMAIN]));
-        m.of[PR_MACRO_NEXTHOP] = pr_slice_str(dlv_local_lower(j, m.of[PR_MACRO_NEXTHOP]));
+        m.of[PR_MACRO_DOMAIN] = pr_slice_str(pr_arena_lower(&j->arena, m.of[PR_MACRO_DOMAIN]));
+        m.of[PR_MACRO_NEXTHOP] = pr_slice_str(pr_arena_lower(&j->arena, m.of[PR_MACRO_NEXTHOP]));
     }
     return m;
 }
@@ -123,8 +124,7 @@ static char **pipe_arguments(struct local_job *j, const struct pr_conf_pipe *pip
     for (size_t i = 0; i < pipe->argv.n; i++) {
         struct pr_buf word = {0};
         (void)pr_macros_expand(&m, pr_slice_str(pipe->argv.names[i]), &word);
-        argv[i] = pr_arena_cstr(&j->arena, pr_buf_slice(&word));
-        pr_buf_fini(&word);
+        argv[i] = pr_arena_take_cstr(&j->arena, &word);
         if (argv[i][0] == '-' && pipe->argv.names[i][0] != '-')
             return NULL;
     }
@@ -141,7 +141,7 @@ void dlv_local_pipe(struct local_job *j, struct pr_slice hop)
     if (pipe == NULL || job_only_asks(j) || (strchr(pipe->flags, 'D') != NULL && !dlv_local_is_new(j)))
         return;
     struct program p = {.argv = pipe_arguments(j, pipe, nexthop),
-                        .form = dlv_local_text(j, "%s%s", pipe->flags, pipe->crlf ? "\r" : ""),
+                        .form = pr_arena_printf(&j->arena, "%s%s", pipe->flags, pipe->crlf ? "\r" : ""),
                         .directory = pipe->directory != NULL ? pipe->directory : "/",
                         .null_sender = pipe->null_sender,
                         .needs_directory = true};

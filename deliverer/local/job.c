@@ -40,26 +40,6 @@ void dlv_local_say(struct local_job *j, const char *status, const char *fmt, ...
     pr_buf_fini(&reply);
 }
 
-char *dlv_local_text(struct local_job *j, const char *fmt, ...)
-{
-    struct pr_buf b = {0};
-    va_list ap;
-    va_start(ap, fmt);
-    pr_buf_vprintf(&b, fmt, ap);
-    va_end(ap);
-    char *text = pr_arena_cstr(&j->arena, pr_buf_slice(&b));
-    pr_buf_fini(&b);
-    return text;
-}
-
-char *dlv_local_lower(struct local_job *j, struct pr_slice text)
-{
-    char *copy = pr_arena_cstr(&j->arena, text);
-    for (char *p = copy; *p != '\0'; p++)
-        *p = pr_lower(*p);
-    return copy;
-}
-
 char *dlv_local_tame(struct local_job *j, struct pr_slice text, const char *also)
 {
     char *copy = pr_arena_cstr(&j->arena, text);
@@ -86,7 +66,8 @@ void dlv_local_transport(struct local_job *j, const char *hop)
     else if (pr_route_kind(&r)->as_user)
         dlv_local_pipe(j, pr_slice_str(r.text));
     else if (pr_route_kind(&r)->refuses)
-        dlv_local_note(j, pr_slice_str(dlv_local_text(j, "%d %s\r\n", r.target[0] == '5' ? 550 : 451, r.target)));
+        dlv_local_note(j,
+                       pr_slice_str(pr_arena_printf(&j->arena, "%d %s\r\n", r.target[0] == '5' ? 550 : 451, r.target)));
     else if (pr_route_kind(&r)->agent)
         dlv_local_say(j, "2.0.0", "Discarded");
     else if (!job_only_asks(j))
@@ -124,13 +105,13 @@ static void set_macros(struct local_job *j)
     of[PR_MACRO_ORIGINAL] = unquoted(j, d->original);
     of[PR_MACRO_SENDER] = unquoted(j, d->sender);
     of[PR_MACRO_QUEUE_ID] = d->queue_id;
-    of[PR_MACRO_SIZE] = pr_slice_str(dlv_local_text(j, "%llu", (unsigned long long)d->size));
+    of[PR_MACRO_SIZE] = pr_slice_str(pr_arena_printf(&j->arena, "%llu", (unsigned long long)d->size));
     of[PR_MACRO_CLIENT_ADDRESS] = d->client_address;
     of[PR_MACRO_CLIENT_HOSTNAME] = d->client_name;
     of[PR_MACRO_CLIENT_HELO] = d->helo;
     of[PR_MACRO_CLIENT_PROTOCOL] = d->protocol;
-    j->local = dlv_local_lower(j, local);
-    j->user = dlv_local_lower(j, of[PR_MACRO_USER]);
+    j->local = pr_arena_lower(&j->arena, local);
+    j->user = pr_arena_lower(&j->arena, of[PR_MACRO_USER]);
 }
 
 static bool receive(int fd, struct pr_buf *bytes, struct agent_order *ret)
@@ -165,8 +146,9 @@ static bool receive(int fd, struct pr_buf *bytes, struct agent_order *ret)
 static void carry_out(struct local_job *j)
 {
     bool unix_user = pr_slice_eq_str(j->order.hop, "local:");
-    const char *domain = dlv_local_lower(j, j->macros.of[PR_MACRO_DOMAIN]);
-    if (!job_only_asks(j) && !dlv_local_take_turn(j, unix_user ? j->user : dlv_local_text(j, "%s@%s", j->user, domain)))
+    const char *domain = pr_arena_lower(&j->arena, j->macros.of[PR_MACRO_DOMAIN]);
+    if (!job_only_asks(j) &&
+        !dlv_local_take_turn(j, unix_user ? j->user : pr_arena_printf(&j->arena, "%s@%s", j->user, domain)))
         return;
     j->deadline_ms = pr_clock_now().mono.ms + j->conf->timeout_ms;
     if (unix_user)

@@ -51,9 +51,6 @@ void dlv_local_serve(const struct local_host *host, int connection);
 /* Notes a result. A temporary failure outranks a permanent one, and that a success. */
 void dlv_local_note(struct local_job *j, struct pr_slice reply);
 void dlv_local_say(struct local_job *j, const char *status, const char *fmt, ...) PR_PRINTF(3, 4);
-/* These texts live as long as the job. */
-char *dlv_local_text(struct local_job *j, const char *fmt, ...) PR_PRINTF(2, 3);
-char *dlv_local_lower(struct local_job *j, struct pr_slice text);
 /* With _ for every character that could mean something to a shell, and for those in `also`. */
 char *dlv_local_tame(struct local_job *j, struct pr_slice text, const char *also);
 /* False, with a reply: the message has been here before. */

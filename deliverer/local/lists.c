@@ -78,7 +78,7 @@ bool dlv_local_forward_to(struct local_job *j, struct pr_slice address)
     struct pr_slice rest, domain = origin != NULL ? pr_slice_str(origin) : j->macros.of[PR_MACRO_DOMAIN];
     struct mail_address a;
     if (pr_slice_find(address, '@') == SIZE_MAX)
-        address = pr_slice_str(dlv_local_text(j, "%.*s@%.*s", PR_SLICE_ARG(address), PR_SLICE_ARG(domain)));
+        address = pr_slice_str(pr_arena_printf(&j->arena, "%.*s@%.*s", PR_SLICE_ARG(address), PR_SLICE_ARG(domain)));
     if (pr_mail_address_parse(address, MAIL_ADDRESS_BARE | MAIL_ADDRESS_ALLOW_UTF8, &a, &rest) != 0)
         return false;
     PR_ARRAY_GROW(j->forwards, j->n_forwards, j->cap_forwards, 8);

@@ -89,7 +89,8 @@ static int append(const struct mbox *m, const struct agent_delivery *d)
 
 static void to_mbox(struct local_job *j, const char *path, bool in_spool, struct pr_buf *out)
 {
-    struct mbox m = {.path = path, .dotlock = dlv_local_text(j, "%s.lock", path), .in_spool = in_spool, .fd = -1};
+    struct mbox m = {
+        .path = path, .dotlock = pr_arena_printf(&j->arena, "%s.lock", path), .in_spool = in_spool, .fd = -1};
     uint64_t soon = pr_clock_now().mono.ms + LOCK_WAIT_MS, until = PR_MIN(soon, j->deadline_ms);
     int error;
     while ((error = open_locked(&m, &j->conf->locks)) == EAGAIN && pr_clock_now().mono.ms < until) {
@@ -110,7 +111,7 @@ static void to_mbox(struct local_job *j, const char *path, bool in_spool, struct
 static void store(struct local_job *j, const void *data, struct pr_buf *out)
 {
     const struct local_mailbox *box = data;
-    const char *path = dlv_local_text(j, "%s/%s", box->base, box->name);
+    const char *path = pr_arena_printf(&j->arena, "%s/%s", box->base, box->name);
     struct stat st;
     if (box->limit_bytes > 0)
         (void)setrlimit(RLIMIT_FSIZE, &(struct rlimit){box->limit_bytes, box->limit_bytes});
@@ -127,7 +128,7 @@ static void store(struct local_job *j, const void *data, struct pr_buf *out)
 void dlv_local_store(struct local_job *j, struct account as, struct local_mailbox box)
 {
     struct stat spool, st;
-    const char *path = dlv_local_text(j, "%s/%s", box.base, box.name);
+    const char *path = pr_arena_printf(&j->arena, "%s/%s", box.base, box.name);
     uint64_t step = dlv_local_step(j, "mailbox", pr_slice_str(path));
     /* Not for a Maildir that exists: its user could have put links into it. */
     if (box.in_spool && stat(box.base, &spool) == 0 && (spool.st_mode & S_IWGRP) != 0 &&

@@ -11,8 +11,8 @@ enum { FILE_MAX = 1 << 20 };
 static const char *file_name(struct local_job *j)
 {
     const struct agent_delivery *d = &j->order.d;
-    return dlv_local_text(j, "%.40s.%016llx", dlv_local_tame(j, d->queue_id, "./"),
-                          (unsigned long long)pr_hash(d->recipient, pr_hash(d->original, 0)));
+    return pr_arena_printf(&j->arena, "%.40s.%016llx", dlv_local_tame(j, d->queue_id, "./"),
+                           (unsigned long long)pr_hash(d->recipient, pr_hash(d->original, 0)));
 }
 
 void dlv_local_progress_read(struct local_job *j)

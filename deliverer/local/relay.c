@@ -126,7 +126,7 @@ static void send_all(struct local_job *j, struct relay r, const struct pr_slice 
 {
     const struct agent_delivery *d = &j->order.d;
     const char *orcpt =
-        dlv_local_text(j, "%s;%.*s", pr_is_ascii(d->original) ? "rfc822" : "utf-8", PR_SLICE_ARG(d->original));
+        pr_arena_printf(&j->arena, "%s;%.*s", pr_is_ascii(d->original) ? "rfc822" : "utf-8", PR_SLICE_ARG(d->original));
     /* The deliverer reports the success. */
     unsigned notify = d->notify == MAIL_NOTIFY_SUCCESS ? MAIL_NOTIFY_NEVER : d->notify & ~(unsigned)MAIL_NOTIFY_SUCCESS;
     struct mail_rcpt rcpts[DLV_RCPTS_MAX];

@@ -40,7 +40,8 @@ bool dlv_local_need_account(struct local_job *j, const char *name, uid_t uid, st
     const struct group *g = NULL;
     if (dlv_local_account(name == NULL ? NULL : pr_arena_cstr(&j->arena, user), uid, &j->arena, ret) != 0 ||
         (group.len > 0 && (g = getgrnam(group.ptr)) == NULL)) {
-        dlv_local_say(j, "4.3.5", "The system has no user %s", name != NULL ? name : dlv_local_text(j, "%u", uid));
+        dlv_local_say(j, "4.3.5", "The system has no user %s",
+                      name != NULL ? name : pr_arena_printf(&j->arena, "%u", uid));
         return false;
     }
     ret->gid = g != NULL ? g->gr_gid : ret->gid;

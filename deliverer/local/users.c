@@ -23,8 +23,9 @@ static void to_mailbox(struct local_job *j, const struct account *user)
         dlv_local_store(j, *user, (struct local_mailbox){user->home, c->home_mailbox, c->mailbox_bytes, false});
     else
         dlv_local_store(j, *user,
-                        (struct local_mailbox){c->spool_directory, dlv_local_text(j, "%s%s", user->name, slash),
-                                               c->mailbox_bytes, true});
+                        (struct local_mailbox){c->spool_directory,
+                                               pr_arena_printf(&j->arena, "%s%s", user->name, slash), c->mailbox_bytes,
+                                               true});
 }
 
 static void to_unknown(struct local_job *j)
@@ -49,7 +50,7 @@ static int find_user(struct local_job *j, struct account *ret)
     }
     of[PR_MACRO_LOCAL] = pr_slice_str(j->local);
     of[PR_MACRO_USER] = pr_slice_str(j->user);
-    of[PR_MACRO_EXTENSION] = pr_slice_str(dlv_local_lower(j, of[PR_MACRO_EXTENSION]));
+    of[PR_MACRO_EXTENSION] = pr_slice_str(pr_arena_lower(&j->arena, of[PR_MACRO_EXTENSION]));
     if (pr_slice_find(of[PR_MACRO_EXTENSION], '/') != SIZE_MAX) /* commands make file names of it */
         of[PR_MACRO_EXTENSION] = PR_SLICE_LIT("");
     return error == ENOENT ? dlv_local_account(j->user, 0, &j->arena, ret) : error;

@@ -3,9 +3,10 @@
 
 static enum local_found find(struct local_job *j, struct pr_conf_names tables, struct local_entry *ret)
 {
-    const char *domain = dlv_local_lower(j, j->macros.of[PR_MACRO_DOMAIN]);
-    const char *keys[] = {dlv_local_text(j, "%s@%s", j->local, domain), dlv_local_text(j, "%s@%s", j->user, domain),
-                          dlv_local_text(j, "@%s", domain), NULL};
+    const char *domain = pr_arena_lower(&j->arena, j->macros.of[PR_MACRO_DOMAIN]);
+    const char *keys[] = {pr_arena_printf(&j->arena, "%s@%s", j->local, domain),
+                          pr_arena_printf(&j->arena, "%s@%s", j->user, domain),
+                          pr_arena_printf(&j->arena, "@%s", domain), NULL};
     return dlv_local_lookup(j, tables, keys + (strcmp(j->local, j->user) == 0), ret);
 }
 
@@ -36,7 +37,7 @@ void dlv_local_virtual(struct local_job *j)
         dlv_local_say(j, "5.1.1", "Unknown user");
     if (found != LOCAL_FOUND || job_only_asks(j))
         return;
-    if (box.value[0] == '\0' || strstr(dlv_local_text(j, "/%s/", box.value), "/../") != NULL)
+    if (box.value[0] == '\0' || strstr(pr_arena_printf(&j->arena, "/%s/", box.value), "/../") != NULL)
         dlv_local_say(j, "4.3.5", "Table %s has no path below local.virtual.base for this mailbox", box.table->name);
     else if (find_id(j, c->virtual_.uids, c->virtual_.minimum_uid, &as.uid) && find_id(j, c->virtual_.gids, 1, &as.gid))
         dlv_local_store(j, as, (struct local_mailbox){c->virtual_.base, box.value, c->virtual_.mailbox_bytes, false});

@@ -35,17 +35,13 @@ static void ask_other_spelling(struct dlv_tls_table *t)
     bool written = pr_slice_iends(t->key, port);
     pr_buf_add(&key, written ? pr_slice_head(t->key, t->key.len - port.len) : t->key);
     pr_buf_str(&key, written ? "" : ":25");
-    struct pr_slice kept = pr_arena_dup(&t->arena, pr_buf_slice(&key));
-    pr_buf_fini(&key);
+    struct pr_slice kept = pr_arena_take(&t->arena, &key);
     ask_key(t, kept);
 }
 
 static void fail(struct dlv_tls_table *t, struct pr_slice reason)
 {
-    struct pr_buf text = {0};
-    pr_buf_printf(&text, "the table of TLS policies, at %.*s: %.*s", PR_SLICE_ARG(t->key), PR_SLICE_ARG(reason));
-    t->failure = pr_arena_cstr(&t->arena, pr_buf_slice(&text));
-    pr_buf_fini(&text);
+    t->failure = pr_arena_printf(&t->arena, "the table of TLS policies, at %.*s: %.*s", PR_SLICE_ARG(t->key), PR_SLICE_ARG(reason));
     end(t);
 }
 

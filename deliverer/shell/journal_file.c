@@ -18,13 +18,6 @@
 
 enum { FILE_MAX = 64 * 1024 * 1024 };
 
-static char *join(const char *dir, const char *name)
-{
-    struct pr_buf b = {0};
-    pr_buf_printf(&b, "%s/%s", dir, name);
-    return pr_buf_steal(&b, NULL);
-}
-
 static int make_dir(const char *path)
 {
     return mkdir(path, 0700) == 0 || errno == EEXIST ? 0 : PR_EIO;
@@ -38,7 +31,7 @@ static int failed(struct pr_log *log, const char *path, const char *what)
 
 static int take_lock(struct dlv_journal_dir *d, struct pr_log *log)
 {
-    char *path = join(d->path, "lock");
+    char *path = pr_strdup_printf("%s/lock", d->path);
     int rc = 0;
     d->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (d->lock_fd < 0) {
@@ -71,7 +64,7 @@ static int make_id(const char *path, char *ret_id)
 
 static int read_id(struct dlv_journal_dir *d, struct pr_log *log)
 {
-    char *path = join(d->path, "id");
+    char *path = pr_strdup_printf("%s/id", d->path);
     uint64_t id;
     int fd = open(path, O_RDONLY | O_CLOEXEC), rc = 0;
     ssize_t n = fd < 0 ? -1 : read(fd, d->id, DLV_JOURNAL_ID);
@@ -105,7 +98,7 @@ static void read_record(struct dlv_journal_dir *d, const uint8_t *at, size_t *da
 
 static void read_file(struct dlv_journal_dir *d, const char *name, struct pr_log *log)
 {
-    char *path = join(d->path, name);
+    char *path = pr_strdup_printf("%s/%s", d->path, name);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     struct stat st;
     size_t damaged = 0;
@@ -140,7 +133,7 @@ static int read_all(struct dlv_journal_dir *d, struct pr_log *log)
 
 int dlv_journal_dir_open(const char *data_dir, struct pr_log *log, struct dlv_journal_dir *ret)
 {
-    *ret = (struct dlv_journal_dir){.lock_fd = -1, .path = join(data_dir, "deliverer")};
+    *ret = (struct dlv_journal_dir){.lock_fd = -1, .path = pr_strdup_printf("%s/deliverer", data_dir)};
     int rc = make_dir(data_dir) == 0 && make_dir(ret->path) == 0 ? 0 : failed(log, ret->path, "cannot be made");
     if (rc == 0)
         rc = take_lock(ret, log);

@@ -113,9 +113,7 @@ static struct key key_of_rule(const struct ing_rate_rule *rule)
 
 static char *label_of(const struct ing_rate_rule *rule)
 {
-    struct pr_buf b = {NULL, 0, 0};
-    pr_buf_printf(&b, "%s %s %.*s", ing_rate_of_names[rule->of], ing_rate_by_names[rule->by], PR_SLICE_ARG(rule->match));
-    return pr_buf_steal(&b, NULL);
+    return pr_strdup_printf("%s %s %.*s", ing_rate_of_names[rule->of], ing_rate_by_names[rule->by], PR_SLICE_ARG(rule->match));
 }
 
 static char *standard_text(const struct ing_rate_rule *rule)
@@ -124,10 +122,8 @@ static char *standard_text(const struct ing_rate_rule *rule)
         [ING_RATE_CLIENT] = "your network", [ING_RATE_SENDER] = "this sender", [ING_RATE_SENDER_DOMAIN] = "this sender domain",
         [ING_RATE_LOGIN] = "this login",    [ING_RATE_TENANT] = "this account",
     };
-    struct pr_buf b = {NULL, 0, 0};
-    pr_buf_printf(&b, "Too %s %s from %s, try again later", rule->of == ING_RATE_BYTES ? "much" : "many",
-                  rule->of == ING_RATE_BYTES ? "data" : ing_rate_of_names[rule->of], whose[rule->by]);
-    return pr_buf_steal(&b, NULL);
+    return pr_strdup_printf("Too %s %s from %s, try again later", rule->of == ING_RATE_BYTES ? "much" : "many",
+                            rule->of == ING_RATE_BYTES ? "data" : ing_rate_of_names[rule->of], whose[rule->by]);
 }
 
 void ing_rate_rules_add(struct ing_rate_rules *r, const struct ing_rate_rule *rule)

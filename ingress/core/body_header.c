@@ -1,6 +1,7 @@
 #include "ingress/core/body_header.h"
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/mail/mime/addrlist.h"
 #include "common/mail/mime/header_rewrite.h"
 #include "common/mail/mime/mime.h"
@@ -86,8 +87,7 @@ static size_t take_signers(struct ing_tx *tx)
     size_t before = b->len;
     b->len = tx->trace_bytes + pr_mail_signers_take(b->ptr + tx->trace_bytes, b->len - tx->trace_bytes, &signers);
     tx->total_bytes -= before - b->len;
-    tx->signers = pr_arena_dup(&tx->arena, pr_buf_slice(&signers));
-    pr_buf_fini(&signers);
+    tx->signers = pr_arena_take(&tx->arena, &signers);
     return before - b->len;
 }
 
@@ -112,12 +112,6 @@ static void complete(struct ing_session *s, size_t header_len)
     pr_buf_fini(&out);
 }
 
-static struct pr_slice domain_part(struct pr_slice mailbox)
-{
-    size_t at = pr_slice_rfind(mailbox, '@');
-    return at == SIZE_MAX ? pr_slice("", 0) : pr_slice_from(mailbox, at + 1);
-}
-
 /* The domain of the first address in From, in the arena. If the host has put the envelope sender into another domain,
  * the same will happen to From. Without From, one is made of the sender. */
 static struct pr_slice author_domain(struct ing_tx *tx, struct pr_slice header)
@@ -125,12 +119,12 @@ static struct pr_slice author_domain(struct ing_tx *tx, struct pr_slice header)
     struct pr_buf address = {NULL, 0, 0}, name = {NULL, 0, 0};
     struct pr_slice from = pr_mail_header_value(header, "From"), domain;
     int rc = pr_mail_addrlist_next(&from, &address, &name);
-    while (rc == 0 && domain_part(pr_buf_slice(&address)).len == 0 && pr_slice_find(from, '@') != SIZE_MAX)
+    while (rc == 0 && pr_domain_of(pr_buf_slice(&address)).len == 0 && pr_slice_find(from, '@') != SIZE_MAX)
         rc = pr_mail_addrlist_next(&from, &address, &name); /* Doe, John <john@example.com> */
     domain =
-        rc == 0 ? domain_part(pr_buf_slice(&address)) : domain_part(rc == PR_ENOTFOUND ? tx->from : pr_slice("", 0));
-    if (pr_slice_ieq(domain, domain_part(tx->from)))
-        domain = domain_part(tx->sender);
+        rc == 0 ? pr_domain_of(pr_buf_slice(&address)) : pr_domain_of(rc == PR_ENOTFOUND ? tx->from : pr_slice("", 0));
+    if (pr_slice_ieq(domain, pr_domain_of(tx->from)))
+        domain = pr_domain_of(tx->sender);
     pr_buf_clear(&name);
     pr_mail_domain_normalize(domain, &name);
     domain = pr_arena_dup(&tx->arena, pr_buf_slice(&name));

@@ -2,16 +2,8 @@
  * (unless auth_in_clear allows it), within a transaction, and after a successful AUTH. AUTH that is switched off gets
  * the same reply in every state, so this verb has one handler for all states. The exchange itself is in auth.c. */
 #include "common/base/base64.h"
+#include "common/base/scan.h"
 #include "ingress/core/session_internal.h"
-
-/* Is the name one of the list? Names hold letters, digits, "-" and "_" (RFC 4422 3.1). */
-static bool is_offered(struct pr_slice mechanisms, struct pr_slice name)
-{
-    while (name.len > 0 && mechanisms.len > 0)
-        if (pr_slice_ieq(pr_slice_cut(mechanisms, ' ', &mechanisms), name))
-            return true;
-    return false;
-}
 
 static enum ing_refusal_id why_not(const struct ing_session *s, struct pr_slice name)
 {
@@ -30,7 +22,7 @@ static enum ing_refusal_id why_not(const struct ing_session *s, struct pr_slice 
         return ING_R_AUTH_UNAVAILABLE;
     if (name.len == 0)
         return ING_R_NEED_ARGUMENT;
-    return is_offered(mechanisms, name) ? ING_R_NONE : ING_R_NO_MECHANISM;
+    return name.len > 0 && pr_has_iword(mechanisms, name) ? ING_R_NONE : ING_R_NO_MECHANISM;
 }
 
 static void start(struct ing_session *s, struct pr_slice name, bool has_initial, struct pr_slice initial)

@@ -4,13 +4,6 @@
 #include "common/mail/sender_data.h"
 #include "ingress/core/session_internal.h"
 
-static struct pr_slice keep_value(struct ing_tx *tx, struct pr_buf *text)
-{
-    struct pr_slice kept = pr_arena_dup(&tx->arena, pr_buf_slice(text));
-    pr_buf_fini(text);
-    return kept;
-}
-
 enum ing_refusal_id ing_tx_check_data(struct ing_session *s)
 {
     struct pr_buf text = {0};
@@ -20,11 +13,11 @@ enum ing_refusal_id ing_tx_check_data(struct ing_session *s)
     if (f->too_long)
         return ING_R_HEADER_FIELD;
     bool ok = f->metadata.len == 0 || s->o->read_metadata == NULL || s->o->read_metadata(f->metadata, &text) == NULL;
-    f->metadata = keep_value(s->tx, &text);
+    f->metadata = pr_arena_take(&s->tx->arena, &text);
     if (!ok)
         return ING_R_METADATA;
     ok = pr_mail_tags_add(f->tags, &text);
-    f->tags = keep_value(s->tx, &text);
+    f->tags = pr_arena_take(&s->tx->arena, &text);
     if (!ok)
         return ING_R_TAGS;
     if (f->placeholder.len > 0 && !(s->o->links && pr_mail_placeholder_valid(f->placeholder)))

@@ -1,5 +1,6 @@
 #include "ingress/core/ownership.h"
 
+#include "common/base/scan.h"
 #include "common/mail/address.h"
 
 enum { TENANT_SHOWN = 64 };
@@ -25,14 +26,6 @@ void ing_ownership_malformed(struct ing_ownership *o, const char *why)
 {
     if (o->malformed == NULL)
         o->malformed = why;
-}
-
-static size_t count_labels(struct pr_slice domain)
-{
-    size_t n = 1;
-    for (size_t i = 0; i < domain.len; i++)
-        n += domain.ptr[i] == '.';
-    return n;
 }
 
 /* The first domain of From comes first, wherever a Sender field stands. */
@@ -64,7 +57,7 @@ static void claim(void *data, enum ing_party_field field, struct pr_slice writte
     struct pr_slice domain = pr_buf_slice(&normal);
     if (domain.len == 0 || !pr_mail_domain_valid(domain, false))
         ing_ownership_malformed(o, "An address in From, Sender or the envelope sender has no valid domain");
-    else if (count_labels(domain) > ING_CLAIM_LABELS_MAX)
+    else if (pr_domain_labels(domain) > ING_CLAIM_LABELS_MAX)
         ing_ownership_malformed(o, "A domain in From, Sender or the envelope sender has more than 16 labels");
     else
         add_claim(o, field, domain);
@@ -171,7 +164,7 @@ static void take_domain(struct ing_ownership *o, const struct cust_object *domai
     }
     if (is_own && o->pending.len == 0)
         o->pending = o->above;
-    if (is_proved || count_labels(o->above) <= 2)
+    if (is_proved || pr_domain_labels(o->above) <= 2)
         refuse_claim(o);
     else
         o->above = pr_slice_from(o->above, pr_slice_find(o->above, '.') + 1);

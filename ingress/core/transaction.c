@@ -103,9 +103,7 @@ static struct pr_slice original(struct ing_tx *tx, const struct mail_to *to, boo
         pr_buf_str(&text, to->path.utf8 ? "utf-8;" : "rfc822;");
         pr_buf_add(&text, to->path.text);
     }
-    struct pr_slice copy = pr_arena_dup(&tx->arena, pr_buf_slice(&text));
-    pr_buf_fini(&text);
-    return copy;
+    return pr_arena_take(&tx->arena, &text);
 }
 
 bool ing_tx_add_rcpts(struct ing_session *s, const struct mail_to *to, const struct pr_slice *mailboxes,

@@ -233,8 +233,7 @@ static bool read_attachment(struct inject_request *r, const json_t *o, struct ma
         pr_buf_fini(&octets);
         return ing_inject_fail(r, 422, "attachments: content is not base64");
     }
-    a->content = pr_arena_dup(&r->arena, pr_buf_slice(&octets));
-    pr_buf_fini(&octets);
+    a->content = pr_arena_take(&r->arena, &octets);
     return pr_mail_attachment_fits(a) ||
            ing_inject_fail(r, 422, "attachments: the message has a NUL or a line above 998 octets: attach it as application/octet-stream");
 }

@@ -12,13 +12,9 @@ enum {
 static struct pr_slice as_command(const struct ing_milter_edit *edit, const char *verb, struct pr_slice address,
                                   struct pr_slice args)
 {
-    struct pr_buf b = {NULL, 0, 0};
     bool bare = edit->origin != NULL && address.len > 0 && pr_slice_find(address, '@') == SIZE_MAX;
-    pr_buf_printf(&b, "%s:<%.*s%s%s>%s%.*s", verb, PR_SLICE_ARG(address), bare ? "@" : "", bare ? edit->origin : "",
-                  args.len > 0 ? " " : "", PR_SLICE_ARG(args));
-    struct pr_slice text = pr_arena_dup(edit->arena, pr_buf_slice(&b));
-    pr_buf_fini(&b);
-    return text;
+    return pr_arena_format(edit->arena, "%s:<%.*s%s%s>%s%.*s", verb, PR_SLICE_ARG(address), bare ? "@" : "",
+                           bare ? edit->origin : "", args.len > 0 ? " " : "", PR_SLICE_ARG(args));
 }
 
 static void change_sender(const struct ing_milter_edit *edit, const struct ing_milter_message *m)

@@ -3,12 +3,7 @@
 #include <stdbool.h>
 
 #include "common/base/alloc.h"
-
-static struct pr_slice domain_of(struct pr_slice address)
-{
-    size_t at = pr_slice_rfind(address, '@');
-    return at == SIZE_MAX ? pr_slice("", 0) : pr_slice_from(address, at + 1);
-}
+#include "common/base/scan.h"
 
 static void add_number(struct pr_buf *out, uint64_t n)
 {
@@ -92,10 +87,10 @@ static void add_value(const struct ing_milter_facts *f, const struct macro *m, s
         add_number(out, f->client_port);
         break;
     case SENDER_HOST:
-        pr_buf_add(out, domain_of(f->sender));
+        pr_buf_add(out, pr_domain_of(f->sender));
         break;
     case RCPT_HOST:
-        pr_buf_add(out, domain_of(f->rcpt));
+        pr_buf_add(out, pr_domain_of(f->rcpt));
         break;
     case RCPTS:
         add_number(out, f->n_rcpts);

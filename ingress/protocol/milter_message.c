@@ -105,9 +105,7 @@ static struct pr_slice make_field(struct ing_milter_message *m, struct pr_slice 
             pr_buf_char(&b, c);
     }
     pr_buf_str(&b, "\r\n");
-    struct pr_slice text = pr_arena_dup(&m->arena, pr_buf_slice(&b));
-    pr_buf_fini(&b);
-    return text;
+    return pr_arena_take(&m->arena, &b);
 }
 
 static struct pr_slice name_of(const struct ing_milter_field *f)
@@ -125,17 +123,15 @@ static size_t find(const struct ing_milter_message *m, struct pr_slice name, uin
     return i;
 }
 
-static bool is_space(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
-
 struct pr_slice ing_milter_message_value(const struct ing_milter_message *m, struct pr_slice name)
 {
     size_t i = find(m, name, 1);
     if (i == m->now.n)
         return pr_slice("", 0);
     struct pr_slice value = pr_slice_from(m->now.fields[i].text, m->now.fields[i].name_len + 1);
-    while (value.len > 0 && is_space(value.ptr[0]))
+    while (value.len > 0 && pr_is_space(value.ptr[0]))
         value = pr_slice_from(value, 1);
-    while (value.len > 0 && is_space(value.ptr[value.len - 1]))
+    while (value.len > 0 && pr_is_space(value.ptr[value.len - 1]))
         value.len--;
     return value;
 }

@@ -127,8 +127,6 @@ PR_MUST_USE int sched_api_destination_named(const struct pr_config *c, const cha
 /* Reads a parameter of the query, if it is there: from 1 to max. False after an error reply with this code. */
 bool sched_api_number(const struct pr_http_request *req, const char *name, uint32_t max, uint32_t *value, const char *code,
                       struct pr_http_response *out);
-/* The text of a member; "" if it is missing. */
-const char *sched_api_text(const struct json_t *object, const char *key);
 /* True if this node answers for the shard: it has a replica that leads, or there is no cluster. So clients that ask all
  * nodes get each message once. */
 bool sched_api_holds(const struct node *n, uint32_t shard);

@@ -4,6 +4,7 @@
 #include "common/base/array.h"
 #include "common/base/json.h"
 #include "common/base/scan.h"
+#include "common/json/tree.h"
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
 #include "scheduler/api/api.h"
@@ -318,7 +319,7 @@ static void audit_action(struct node *n, const struct pr_http_request *req, json
     struct pr_buf act = {0}, target = {0};
     size_t i;
     json_t *address;
-    pr_buf_printf(&act, "message %s", sched_api_text(body, "action"));
+    pr_buf_printf(&act, "message %s", pr_tree_text(body, "action"));
     json_array_foreach(json_object_get(body, "to"), i, address)
         pr_buf_printf(&act, "%s%s", i == 0 ? " to " : ",", json_string_value(address));
     pr_buf_printf(&target, "%zu of %zu", changed, x->total);
@@ -340,7 +341,7 @@ static void run_action(struct node *n, const struct pr_http_request *req, json_t
     if (rc == 0 && !json_is_true(json_object_get(body, "dry_run"))) {
         struct sched_api_caller caller;
         sched_api_caller(n, req, &caller);
-        const struct act a = {action, pr_buf_cstr(&caller.who), sched_api_text(body, "reason"),
+        const struct act a = {action, pr_buf_cstr(&caller.who), pr_tree_text(body, "reason"),
                               json_object_get(body, "to")};
         rc = api_actions_act(n, &a, &x, &o);
         sched_api_caller_fini(&caller);
@@ -377,23 +378,13 @@ static bool recipients_ok(json_t *to, enum admin_action action)
     return json_array_size(to) > 0;
 }
 
-const char *sched_api_text(const json_t *object, const char *key)
-{
-    const char *s = json_string_value(json_object_get(object, key));
-    return s == NULL ? "" : s;
-}
-
 /* Returns the first member that is not in `known`, a list of words; NULL: none. */
 static const char *unknown_member(json_t *body, const char *known)
 {
     const char *key;
     json_t *value;
     json_object_foreach(body, key, value) {
-        struct pr_slice rest = pr_slice_str(known);
-        bool found = false;
-        while (rest.len > 0 && !found)
-            found = pr_slice_eq_str(pr_slice_cut(rest, ' ', &rest), key);
-        if (!found)
+        if (!pr_has_word(pr_slice_str(known), pr_slice_str(key)))
             return key;
     }
     return NULL;
@@ -549,8 +540,8 @@ void sched_api_flush(void *data, const struct pr_http_request *req, struct pr_ht
     if (body == NULL)
         return;
     struct pr_config *c = sched_node_config(data);
-    bool all = named == NULL || strcmp(sched_api_text(body, "destination"), "*") == 0;
-    if (all || sched_api_destination_named(c, sched_api_text(body, "destination"), false, &name, out) == 0) {
+    bool all = named == NULL || strcmp(pr_tree_text(body, "destination"), "*") == 0;
+    if (all || sched_api_destination_named(c, pr_tree_text(body, "destination"), false, &name, out) == 0) {
         (void)sched_readdress_hosted_name(c, &name);
         run_flush(data, req, body, all ? NULL : pr_buf_cstr(&name), out);
     }

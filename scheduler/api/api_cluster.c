@@ -5,6 +5,7 @@
 #include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/base/scan.h"
+#include "common/json/tree.h"
 #include "common/wire/version.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/standing.h"
@@ -280,7 +281,7 @@ void sched_api_cluster_edit(void *data, const struct pr_http_request *req, struc
             pr_buf_printf(&target, " for shard %u", r->cluster.edit.shard);
         if (!r->dry_run)
             sched_api_audit(n, req, pr_buf_cstr(&act), pr_buf_slice(&target),
-                            pr_slice_str(sched_api_text(body, "reason")), out->status);
+                            pr_slice_str(pr_tree_text(body, "reason")), out->status);
         pr_buf_fini(&act);
         pr_buf_fini(&target);
     }

@@ -5,6 +5,7 @@
 #include "common/base/json.h"
 #include "common/conf/load.h"
 #include "common/conf/running.h"
+#include "common/json/tree.h"
 #include "scheduler/api/api.h"
 
 enum { RELOAD_MS = 20000 };
@@ -36,7 +37,7 @@ void sched_api_config_reload(void *data, const struct pr_http_request *req, stru
     int rc = pr_daemon_reload(n->daemon, RELOAD_MS, &out->body);
     if (rc != 0)
         sched_api_error_reply(out, rc);
-    sched_api_audit(n, req, "reload", PR_SLICE_LIT("configuration"), pr_slice_str(sched_api_text(body, "reason")),
+    sched_api_audit(n, req, "reload", PR_SLICE_LIT("configuration"), pr_slice_str(pr_tree_text(body, "reason")),
                     out->status);
     json_decref(body);
 }

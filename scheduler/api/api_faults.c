@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
+#include "common/json/tree.h"
 #include "scheduler/api/api.h"
 
 enum { LISTED_MAX = 1000 };
@@ -11,8 +12,6 @@ struct faults {
     json_t *items[LISTED_MAX];
     size_t n;
 };
-
-static json_int_t number(const json_t *o, const char *key) { return json_integer_value(json_object_get(o, key)); }
 
 static bool same(const json_t *a, const json_t *b)
 {
@@ -35,8 +34,8 @@ static void merge(struct faults *f, json_t *item)
         f->items[f->n++] = json_incref(item);
         return;
     }
-    json_int_t messages = number(f->items[i], "messages") + number(item, "messages");
-    if (number(item, "last") > number(f->items[i], "last")) {
+    json_int_t messages = pr_tree_number(f->items[i], "messages") + pr_tree_number(item, "messages");
+    if (pr_tree_number(item, "last") > pr_tree_number(f->items[i], "last")) {
         json_decref(f->items[i]);
         f->items[i] = json_incref(item);
     }
@@ -55,7 +54,7 @@ static void take(void *data, struct pr_slice list)
 
 static int latest_first(const void *a, const void *b)
 {
-    json_int_t x = number(*(json_t *const *)a, "last"), y = number(*(json_t *const *)b, "last");
+    json_int_t x = pr_tree_number(*(json_t *const *)a, "last"), y = pr_tree_number(*(json_t *const *)b, "last");
     return (x < y) - (x > y);
 }
 
@@ -69,10 +68,7 @@ void sched_api_faults(void *data, const struct pr_http_request *req, struct pr_h
     json_t *list = json_array(), *o = json_pack("{s:o}", "faults", list);
     for (size_t i = 0; i < f->n; i++)
         (void)json_array_append_new(list, f->items[i]);
-    char *text = json_dumps(o, JSON_COMPACT);
-    pr_buf_str(&out->body, text);
-    pr_buf_char(&out->body, '\n');
-    pr_free(text);
+    pr_tree_write(o, &out->body);
     json_decref(o);
     pr_free(f);
 }

@@ -7,6 +7,7 @@
 #include "common/base/json.h"
 #include "common/conf/joined.h"
 #include "common/join/token.h"
+#include "common/json/tree.h"
 #include "common/net/bus/bus_roster.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
@@ -111,7 +112,7 @@ static bool open_to_others(struct wish *w)
     struct pr_arena arena = {0};
     struct pr_buf why = {0};
     struct pr_config *config = sched_node_config(w->node);
-    const char *given = sched_api_text(w->body, "address");
+    const char *given = pr_tree_text(w->body, "address");
     const char *address = pr_joined_address(&arena, pr_slice_str(given[0] != '\0' ? given : config->cluster.address));
     bool usable = address != NULL && strstr(address, "//0.0.0.0:") == NULL && strstr(address, "[::]") == NULL;
     int rc = usable ? w->node->grow(w->node, address, &why) : PR_EINVAL;
@@ -132,8 +133,8 @@ static bool read_create(struct wish *w)
     char key[PR_KEY_TEXT + 1];
     uint64_t for_s = FOR_S, uses = 1;
     w->edit.op = ACCESS_ADD_TOKEN;
-    t->roles = pr_join_roles_parse(pr_slice_str(sched_api_text(w->body, "roles")));
-    if (t->roles == 0 || !pr_hex_read(pr_slice_str(sched_api_text(w->body, "hash")), sizeof t->hash, t->hash) ||
+    t->roles = pr_join_roles_parse(pr_slice_str(pr_tree_text(w->body, "roles")));
+    if (t->roles == 0 || !pr_hex_read(pr_slice_str(pr_tree_text(w->body, "hash")), sizeof t->hash, t->hash) ||
         !read_number(w->body, "for_s", FOR_MAX_S, &for_s) || !read_number(w->body, "uses", USES_MAX, &uses)) {
         pr_http_error(w->out, 400, "bad_token",
                       "a token has roles and a hash, lasts from 1s to 7d, and has from 1 to %d uses", USES_MAX);
@@ -156,7 +157,7 @@ static bool read_revoke_token(struct wish *w)
     struct cluster_map *map = w->node->join == NULL ? NULL : sched_join_known(w->node->join);
     const struct wire_join_token *t = NULL;
     uint64_t id;
-    if (map != NULL && pr_parse_hex64(pr_slice_str(sched_api_text(w->body, "name")), &id) == 0) {
+    if (map != NULL && pr_parse_hex64(pr_slice_str(pr_tree_text(w->body, "name")), &id) == 0) {
         t = sched_api_join_token(&map->c, id);
         pr_buf_printf(&w->target, "%016" PRIx64, id); /* not the text, which may be the token by mistake */
     }
@@ -172,7 +173,7 @@ static bool read_revoke_token(struct wish *w)
 static bool read_revoke_key(struct wish *w)
 {
     w->edit.op = ACCESS_REVOKE;
-    w->edit.name = pr_slice_str(sched_api_text(w->body, "name"));
+    w->edit.name = pr_slice_str(pr_tree_text(w->body, "name"));
     pr_buf_add(&w->target, w->edit.name);
     if (w->node->join == NULL)
         pr_http_error(w->out, 404, "no_cluster", "this is a single machine: no key has joined");
@@ -221,12 +222,12 @@ void sched_api_join_edit(void *data, const struct pr_http_request *req, struct p
         return;
     struct wish w = {.node = data, .body = body, .out = out, .edit.now_ms = pr_clock_now().wall.ms};
     size_t i = 0;
-    while (i < sizeof ops / sizeof *ops && strcmp(sched_api_text(body, "op"), ops[i].op) != 0)
+    while (i < sizeof ops / sizeof *ops && strcmp(pr_tree_text(body, "op"), ops[i].op) != 0)
         i++;
     if (i == sizeof ops / sizeof *ops)
         pr_http_error(out, 400, "bad_op", "op must be create_token, revoke_token or revoke_key");
     else if (!ops[i].read(&w) || commit(&w, req))
-        sched_api_audit(w.node, req, ops[i].act, pr_buf_slice(&w.target), pr_slice_str(sched_api_text(body, "reason")),
+        sched_api_audit(w.node, req, ops[i].act, pr_buf_slice(&w.target), pr_slice_str(pr_tree_text(body, "reason")),
                         out->status);
     pr_buf_fini(&w.target);
     json_decref(body);

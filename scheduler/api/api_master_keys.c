@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/json.h"
+#include "common/json/tree.h"
 #include "common/wire/version.h"
 #include "scheduler/api/api.h"
 #include "scheduler/shard/customers.h"
@@ -122,7 +123,7 @@ static void edit_keys(struct node *n, const struct pr_http_request *req, const j
         pr_http_error(out, rc == PR_EIO ? 500 : 409, rc == PR_EIO ? "internal" : "conflict", "%s", pr_buf_cstr(&why));
     (void)snprintf(text, sizeof text, "%016" PRIx64, id);
     sched_api_audit(n, req, removes ? "remove master key" : "rotate master key", pr_slice_str(id == 0 ? "" : text),
-                    pr_slice_str(sched_api_text(body, "reason")), out->status);
+                    pr_slice_str(pr_tree_text(body, "reason")), out->status);
     pr_buf_fini(&why);
 }
 
@@ -132,10 +133,10 @@ void sched_api_master_keys_edit(void *data, const struct pr_http_request *req, s
     if (body == NULL)
         return;
     uint64_t id = 0;
-    bool removes = strcmp(sched_api_text(body, "action"), "remove") == 0;
-    if (!removes && strcmp(sched_api_text(body, "action"), "rotate") != 0)
+    bool removes = strcmp(pr_tree_text(body, "action"), "remove") == 0;
+    if (!removes && strcmp(pr_tree_text(body, "action"), "rotate") != 0)
         pr_http_error(out, 400, "bad_action", "action must be rotate or remove");
-    else if (removes ? pr_parse_hex64(pr_slice_str(sched_api_text(body, "id")), &id) != 0 || id == 0
+    else if (removes ? pr_parse_hex64(pr_slice_str(pr_tree_text(body, "id")), &id) != 0 || id == 0
                      : json_object_get(body, "id") != NULL)
         pr_http_error(out, 400, "bad_id", "remove, and only that, needs id: the 16 hexadecimal digits of a key");
     else

@@ -3,6 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/json.h"
+#include "common/json/tree.h"
 #include "scheduler/storage/queue/queue_read.h"
 #include "scheduler/api/api.h"
 
@@ -68,7 +69,7 @@ void sched_api_note_forget(void *data, const struct pr_http_request *req, struct
     size_t changed;
     if (body == NULL)
         return;
-    const char *key = sched_api_text(body, "forget");
+    const char *key = pr_tree_text(body, "forget");
     bool dry_run = json_is_true(json_object_get(body, "dry_run"));
     if (key[0] == '\0') {
         pr_http_error(out, 400, "invalid", "like {\"forget\": \"screen/192.0.2.1\"}");
@@ -81,6 +82,6 @@ void sched_api_note_forget(void *data, const struct pr_http_request *req, struct
     else
         sched_api_error_reply(out, rc);
     if (rc == 0 && changed > 0 && !dry_run) /* all nodes are asked, but only one has it */
-        sched_api_audit(data, req, "forget note", pr_slice_str(key), pr_slice_str(sched_api_text(body, "reason")), out->status);
+        sched_api_audit(data, req, "forget note", pr_slice_str(key), pr_slice_str(pr_tree_text(body, "reason")), out->status);
     json_decref(body);
 }

@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/json.h"
+#include "common/json/tree.h"
 #include "scheduler/api/api.h"
 
 enum { TOP = 20, TOP_MAX = 1000 };
@@ -79,7 +80,7 @@ void sched_api_rates_reset(void *data, const struct pr_http_request *req, struct
         bool found = dry_run ? is_counted(n, name) : sched_bus_server_rate_reset(n->bus, pr_slice_str(name));
         pr_json(&out->body, J_OBJECT(NULL, J_UINT("reset", found)), J_END_LINE);
         if (found && !dry_run) /* all nodes are asked, but only one has the count */
-            sched_api_audit(n, req, "reset rate", pr_slice_str(name), pr_slice_str(sched_api_text(body, "reason")),
+            sched_api_audit(n, req, "reset rate", pr_slice_str(name), pr_slice_str(pr_tree_text(body, "reason")),
                             out->status);
     }
     json_decref(body);

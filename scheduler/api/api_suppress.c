@@ -11,6 +11,7 @@
 #include "common/base/json.h"
 #include "common/base/scan.h"
 #include "common/conf/suppression.h"
+#include "common/json/tree.h"
 #include "common/mail/address.h"
 #include "common/sys/clock.h"
 #include "scheduler/storage/queue/event_read.h"
@@ -385,14 +386,14 @@ static void audit(struct node *n, const struct pr_http_request *req, const struc
 {
     const json_t *first = json_array_get(addresses, 0);
     struct pr_buf target = {0};
-    pr_buf_str(&target, json_is_string(first) ? json_string_value(first) : sched_api_text(first, "address"));
+    pr_buf_str(&target, json_is_string(first) ? json_string_value(first) : pr_tree_text(first, "address"));
     if (json_array_size(addresses) > 1)
         pr_buf_printf(&target, " and %zu more", json_array_size(addresses) - 1);
-    if (sched_api_text(c->body, "tenant")[0] != '\0')
-        pr_buf_printf(&target, " of tenant %s", sched_api_text(c->body, "tenant"));
-    if (sched_api_text(c->body, "list")[0] != '\0')
-        pr_buf_printf(&target, " on list %s", sched_api_text(c->body, "list"));
-    sched_api_audit(n, req, c->removes ? "unsuppress" : "suppress", pr_buf_slice(&target), pr_slice_str(sched_api_text(c->body, "reason")),
+    if (pr_tree_text(c->body, "tenant")[0] != '\0')
+        pr_buf_printf(&target, " of tenant %s", pr_tree_text(c->body, "tenant"));
+    if (pr_tree_text(c->body, "list")[0] != '\0')
+        pr_buf_printf(&target, " on list %s", pr_tree_text(c->body, "list"));
+    sched_api_audit(n, req, c->removes ? "unsuppress" : "suppress", pr_buf_slice(&target), pr_slice_str(pr_tree_text(c->body, "reason")),
                     status);
     pr_buf_fini(&target);
 }
@@ -454,11 +455,11 @@ void sched_api_suppress(void *data, const struct pr_http_request *req, struct pr
                        .caller = sched_api_tenant(req),
                        .body = body,
                        .seen = json_object(),
-                       .removes = strcmp(sched_api_text(body, "action"), "remove") == 0,
+                       .removes = strcmp(pr_tree_text(body, "action"), "remove") == 0,
                        .dry_run = json_is_true(json_object_get(body, "dry_run"))};
     size_t count = json_array_size(json_object_get(body, "addresses"));
     uint32_t shard = c.facts.shared && c.facts.state != FRESHNESS_UNLED ? 0 : led_shard(n);
-    if (!c.removes && strcmp(sched_api_text(body, "action"), "add") != 0)
+    if (!c.removes && strcmp(pr_tree_text(body, "action"), "add") != 0)
         pr_http_error(out, 400, "bad_action", "action must be add or remove");
     else if (count == 0 || count > ADDRESSES_MAX)
         pr_http_error(out, 400, "bad_addresses", "addresses must be a list of 1 to %d addresses", ADDRESSES_MAX);

@@ -3,6 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/json.h"
+#include "common/json/tree.h"
 #include "common/mail/address.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
@@ -98,7 +99,7 @@ void sched_api_tls_reports_send(void *data, const struct pr_http_request *req, s
     size_t reports = 0;
     bool dry_run = json_is_true(json_object_get(body, "dry_run"));
     int rc = 0;
-    pr_mail_domain_normalize(pr_slice_str(sched_api_text(body, "domain")), &domain);
+    pr_mail_domain_normalize(pr_slice_str(pr_tree_text(body, "domain")), &domain);
     if (json_object_get(body, "domain") != NULL && !pr_mail_domain_valid(pr_buf_slice(&domain), false))
         pr_http_error(out, 400, "invalid", "like {\"domain\": \"example.com\"}, or {} for all");
     else if (c->delivery.tls_reports.from == NULL)
@@ -108,7 +109,7 @@ void sched_api_tls_reports_send(void *data, const struct pr_http_request *req, s
     else
         pr_json(&out->body, J_OBJECT(NULL, J_UINT("reports", reports)), J_END_LINE);
     if ((reports > 0 || rc == PR_ETIMEOUT) && !dry_run)
-        sched_api_audit(data, req, "send tls reports", pr_buf_slice(&domain), pr_slice_str(sched_api_text(body, "reason")), out->status);
+        sched_api_audit(data, req, "send tls reports", pr_buf_slice(&domain), pr_slice_str(pr_tree_text(body, "reason")), out->status);
     pr_buf_fini(&domain);
     pr_config_unref(c);
     json_decref(body);

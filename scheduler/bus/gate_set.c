@@ -209,12 +209,9 @@ static struct gate_server *server_new(const struct gate_set *s, const struct bus
 
 static void server_free(struct gate_server *g)
 {
-    size_t it = 0;
     if (g == NULL)
         return;
-    for (struct lane_facts *l; (l = pr_map_next(&g->lanes, &it, NULL)) != NULL;)
-        pr_free(l);
-    pr_map_fini(&g->lanes);
+    pr_map_fini_all(&g->lanes);
     sched_gate_free(g->gate);
     sched_suspensions_fini(&g->limits);
     sched_silences_fini(&g->silences);

@@ -438,10 +438,7 @@ void sched_quotas_fini(struct sched *s)
         drop_wallets(s, &pr_list_entry(n, const struct lane, link)->held);
     }
     drop_wallets(s, &s->refused);
-    it = 0;
-    for (struct purse *p; (p = pr_map_next(&s->quotas->purses, &it, NULL)) != NULL;)
-        pr_free(p);
-    pr_map_fini(&s->quotas->purses);
+    pr_map_fini_all(&s->quotas->purses);
     pr_map_fini(&s->quotas->by_serial);
     for (uint32_t i = 0; i < s->cfg.n_shards; i++)
         pr_free(s->quotas->sessions[i].gone);

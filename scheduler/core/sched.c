@@ -85,15 +85,6 @@ struct sched *sched_new(const struct sched_config *config, const struct sched_ac
     return s;
 }
 
-static void free_values(struct pr_map *m)
-{
-    size_t it = 0;
-    void *v;
-    while ((v = pr_map_next(m, &it, NULL)) != NULL)
-        pr_free(v);
-    pr_map_fini(m);
-}
-
 static void state_fini(struct sched *s)
 {
     size_t it = 0;
@@ -108,14 +99,14 @@ static void state_fini(struct sched *s)
     for (size_t i = 0; i < SCHED_GROUPS_MAX; i++)
         sched_dues_fini(&s->group_dues[i]);
     pr_map_fini(&s->flows);
-    free_values(&s->queues);
-    free_values(&s->credits);
+    pr_map_fini_all(&s->queues);
+    pr_map_fini_all(&s->credits);
     it = 0;
     for (struct lane *l; (l = pr_map_next(&s->lanes_by_holder, &it, NULL)) != NULL;)
         pr_map_fini(&l->past);
-    free_values(&s->lanes_by_holder);
+    pr_map_fini_all(&s->lanes_by_holder);
     pr_map_fini(&s->lanes_by_id);
-    free_values(&s->tenants);
+    pr_map_fini_all(&s->tenants);
     sched_tenant_stops_fini(s);
     pr_map_fini(&s->dest_names);
     for (size_t i = 0; i < s->n_dests; i++) {

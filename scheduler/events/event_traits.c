@@ -1,5 +1,6 @@
 #include "scheduler/events/event_traits.h"
 
+#include "common/base/scan.h"
 #include "common/mail/address.h"
 #include "common/mail/mime/signers.h"
 
@@ -9,14 +10,14 @@ struct pr_slice sched_event_provider(const struct pr_replies *rules, const struc
         return PR_SLICE_LIT("");
     /* Anybody can name a host in a report. */
     struct pr_slice remote = e->kind >= MAIL_EVENT_BOUNCED_LATER ? e->delivered_to : e->remote;
-    return pr_provider_of(rules, pr_event_domain_of(e->recipient), remote);
+    return pr_provider_of(rules, pr_domain_of(e->recipient), remote);
 }
 
 struct pr_slice sched_event_sending_domain(const struct event *e, struct pr_buf *room)
 {
     struct pr_slice stored = pr_mail_signers_stored(e->envelope->signers);
     pr_buf_clear(room);
-    pr_mail_domain_normalize(stored.len > 0 ? stored : pr_event_domain_of(e->envelope->sender), room);
+    pr_mail_domain_normalize(stored.len > 0 ? stored : pr_domain_of(e->envelope->sender), room);
     return pr_buf_slice(room);
 }
 

@@ -6,7 +6,7 @@
 static int read_row(struct stage *s, const char *name, const char *part, struct pr_buf *ret)
 {
     struct pr_arena arena = {0};
-    struct pr_row row = {ROW_POSITION, .name = pr_row_name(&arena, "%s/%s", name, part)};
+    struct pr_row row = {ROW_POSITION, .name = pr_arena_format(&arena, "%s/%s", name, part)};
     int rc = pr_row_read(s, &row, &arena);
     pr_buf_add(ret, row.bytes);
     pr_arena_fini(&arena);
@@ -16,7 +16,7 @@ static int read_row(struct stage *s, const char *name, const char *part, struct 
 /* Frees the value. */
 static struct cmd put_row(const char *name, const char *part, struct pr_buf *value, struct pr_arena *arena)
 {
-    const struct pr_row row = {ROW_POSITION, pr_row_name(arena, "%s/%s", name, part), .bytes = pr_buf_slice(value)};
+    const struct pr_row row = {ROW_POSITION, pr_arena_format(arena, "%s/%s", name, part), .bytes = pr_buf_slice(value)};
     struct cmd c = pr_row_command(&row, arena);
     pr_buf_fini(value);
     return c;

@@ -25,9 +25,7 @@ void sched_identity_fini(struct identity *id)
 
 char *sched_path_in(const char *dir, const char *name)
 {
-    struct pr_buf b = {0};
-    pr_buf_printf(&b, "%s/%s", dir, name);
-    return pr_buf_steal(&b, NULL);
+    return pr_strdup_printf("%s/%s", dir, name);
 }
 
 static int identity_fail(struct pr_buf *reterr, int rc, const char *path, const char *what)

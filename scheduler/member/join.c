@@ -24,9 +24,7 @@ static struct pr_slice admin_text(struct pr_arena *arena, const struct pr_hostpo
 {
     struct pr_buf b = {0};
     pr_conf_admin_print(at, &b);
-    struct pr_slice s = pr_arena_dup(arena, pr_buf_slice(&b));
-    pr_buf_fini(&b);
-    return s;
+    return pr_arena_take(arena, &b);
 }
 
 /* ---- founding and being placed ---- */

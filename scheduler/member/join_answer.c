@@ -138,8 +138,7 @@ void sched_join_answer(struct join *j, const struct wire_join *a, struct pr_aren
             pr_wire_cluster_encode(&j->map->c, &record);
     }
     pthread_mutex_unlock(&j->lock);
-    ret->record = pr_arena_dup(arena, pr_buf_slice(&record));
-    pr_buf_fini(&record);
+    ret->record = pr_arena_take(arena, &record);
 }
 
 void sched_join_map(struct join *j, struct cluster_map *map)

@@ -72,8 +72,7 @@ static const char *allowed_by_hand(struct join_visit *v)
                 pr_buf_printf(&text, "%s %s %s\n", l.items[i].key, pr_role_names[l.items[i].role], l.items[i].node);
         pr_allow_list_fini(&l);
     }
-    const char *copy = pr_arena_cstr(&v->arena, pr_buf_slice(&text));
-    pr_buf_fini(&text);
+    const char *copy = pr_arena_take_cstr(&v->arena, &text);
     pr_buf_fini(&ignored);
     pr_config_unref(c);
     return copy;

@@ -5,12 +5,7 @@
 #include "common/base/alloc.h"
 #include "common/sys/in_hand.h"
 
-char *sched_replica_path(const char *dir, uint32_t shard)
-{
-    struct pr_buf b = {0};
-    pr_buf_printf(&b, "%s/shard-%02u", dir, shard);
-    return pr_buf_steal(&b, NULL);
-}
+char *sched_replica_path(const char *dir, uint32_t shard) { return pr_strdup_printf("%s/shard-%02u", dir, shard); }
 
 bool sched_replica_is_on_disk(const char *dir, uint32_t shard)
 {

@@ -292,16 +292,13 @@ static int open_store(struct shard *s, struct pr_buf *reterr)
 
 static void shard_free(struct shard *s)
 {
-    size_t it = 0;
     sched_free(s->sched);
     sched_history_free(s->history);
     pr_event_index_free(s->event_index);
     pr_fsm_free(s->fsm);
     kv_close(s->kv);
     pr_in_hand_close(s->o.in_hand);
-    for (struct lane_facts *l; (l = pr_map_next(&s->lanes, &it, NULL)) != NULL;)
-        pr_free(l);
-    pr_map_fini(&s->lanes);
+    pr_map_fini_all(&s->lanes);
     sched_shard_parts_fini(s);
     sched_bus_post_free(s->out);
     pr_arena_fini(&s->turn);

@@ -164,7 +164,7 @@ static struct pr_slice with_times(struct shard *s, struct pr_slice items)
             h.time_ms = sched_shard_now(s).wall.ms;
         pr_mail_heard_encode(&h, &out);
     }
-    return sched_shard_keep(s, &out);
+    return pr_arena_take(&s->turn, &out);
 }
 
 void sched_shard_customers_write(struct shard *s, struct admin_request *r)

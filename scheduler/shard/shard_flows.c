@@ -224,10 +224,10 @@ struct pr_slice sched_shard_draw_sources(struct shard *s, const struct wire_enqu
         struct pr_buf domain = {0};
         if (at != SIZE_MAX)
             pr_mail_domain_normalize(pr_slice_from(e.sender, at + 1), &domain);
-        ask.sender_domain = sched_shard_keep(s, &domain);
+        ask.sender_domain = pr_arena_take(&s->turn, &domain);
     }
     pr_config_draw(s->config, &ask, &drawn);
-    return sched_shard_keep(s, &drawn);
+    return pr_arena_take(&s->turn, &drawn);
 }
 
 struct pr_slice sched_shard_flow_tenant(struct shard *s, struct pr_slice tenant, struct pr_slice campaign)
@@ -236,7 +236,7 @@ struct pr_slice sched_shard_flow_tenant(struct shard *s, struct pr_slice tenant,
     if (campaign.len == 0 || !sched_shard_may_use(s, WIRE_LEVEL_CAMPAIGN))
         return tenant;
     pr_mail_flow_campaign(tenant, campaign, &both);
-    return sched_shard_keep(s, &both);
+    return pr_arena_take(&s->turn, &both);
 }
 
 static void init(struct shard *s) { pr_map_init(&s->flow_ids, pr_rng_next(&s->rng)); }

@@ -9,13 +9,6 @@ void sched_shard_fatal(struct shard *s, const char *text)
     s->o.on_fatal(s->o.data, text);
 }
 
-struct pr_slice sched_shard_keep(struct shard *s, struct pr_buf *b)
-{
-    struct pr_slice copy = pr_arena_dup(&s->turn, pr_buf_slice(b));
-    pr_buf_fini(b);
-    return copy;
-}
-
 struct bus_post *sched_shard_out(struct shard *s)
 {
     if (s->out == NULL)

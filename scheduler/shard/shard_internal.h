@@ -92,8 +92,6 @@ struct shard {
 void sched_shard_fatal(struct shard *s, const char *text);
 /* True if all members of the cluster support the features of this level (wire/version.h). */
 bool sched_shard_may_use(const struct shard *s, uint32_t level);
-/* Moves the content of the buffer into s->turn. */
-struct pr_slice sched_shard_keep(struct shard *s, struct pr_buf *b);
 struct bus_post *sched_shard_out(struct shard *s);
 /* A post for the gate of this shard and term. */
 struct bus_post *sched_shard_gate_post(const struct shard *s, enum bus_post_kind kind);

@@ -21,7 +21,7 @@ static const struct in_hand_work NOTHING;
 
 /* ---- the record ---- */
 
-static struct pr_slice name_of(uint64_t msg_id, struct pr_arena *arena) { return pr_row_name(arena, "%016" PRIx64, msg_id); }
+static struct pr_slice name_of(uint64_t msg_id, struct pr_arena *arena) { return pr_arena_format(arena, "%016" PRIx64, msg_id); }
 
 int sched_quarantine_reason(struct stage *stage, uint64_t msg_id, struct pr_buf *out)
 {

@@ -8,7 +8,7 @@ static const char *const names[PUBLISHED_KIND_NR] = {"stops", "silences", "shown
 
 struct pr_slice sched_published_name(uint32_t home, enum published_kind kind, unsigned part, struct pr_arena *arena)
 {
-    return pr_row_name(arena, "%u/%s/%u", home, names[kind], part);
+    return pr_arena_format(arena, "%u/%s/%u", home, names[kind], part);
 }
 
 struct making {

@@ -115,10 +115,7 @@ bool sched_stats_is_unreachable(const struct stats_counter *c, struct pr_slice p
 
 void sched_stats_counter_fini(struct stats_counter *c)
 {
-    size_t it = 0;
-    for (uint64_t *failures; (failures = pr_map_next(&c->outages, &it, NULL)) != NULL;)
-        pr_free(failures);
-    pr_map_fini(&c->outages);
+    pr_map_fini_all(&c->outages);
     pr_buf_fini(&c->cells);
 }
 

@@ -116,7 +116,7 @@ static size_t store_waiting(struct statistics *x, uint32_t shard, struct pr_slic
 {
     struct pr_arena arena = {0};
     uint64_t now_s = pr_clock_now().wall.ms / 1000;
-    const struct pr_row row = {ROW_WAITING, pr_row_name(&arena, "%u", shard), .gone = page.len == 0,
+    const struct pr_row row = {ROW_WAITING, pr_arena_format(&arena, "%u", shard), .gone = page.len == 0,
                                .waiting = {now_s, page}};
     struct pr_row old = row;
     bool found = pr_row_read(sched_shard_stage(x->node.shards->of[0]), &old, &arena) != PR_ENOTFOUND;

@@ -194,8 +194,7 @@ static const char *read_ciphers(const struct pr_config *c, struct pr_slice grade
     pr_buf_printf(&list, "%s%s", general != NULL ? general : "DEFAULT", high ? ":!MEDIUM:!LOW" : "");
     for (struct pr_slice word; (word = pr_take_word(&excluded, ":")).len > 0;)
         pr_buf_printf(&list, ":!%.*s", PR_SLICE_ARG(word));
-    t->ciphers = pr_arena_cstr(arena, pr_buf_slice(&list));
-    pr_buf_fini(&list);
+    t->ciphers = pr_arena_take_cstr(arena, &list);
     return NULL;
 }
 

@@ -28,7 +28,7 @@ bool pr_conf_pool_member(struct pr_slice text, struct pr_slice *ret_name, unsign
 static void add_nobody(struct pr_config *c, struct pr_conf_pool *p)
 {
     struct pr_conf_source *s = pr_arena_zalloc(&conf_impl(c)->arena, sizeof *s);
-    s->name = pr_conf_arena_printf(&conf_impl(c)->arena, "%s:none", p->name);
+    s->name = pr_arena_printf(&conf_impl(c)->arena, "%s:none", p->name);
     s->pool = p->name;
     s->nobody = true;
     p->members[0] = (struct pr_pool_member){s, 1};
@@ -83,8 +83,8 @@ static void name_proxy(struct pr_config *c, struct pr_conf_proxy *p)
     if (p->address.host == NULL)
         return;
     pr_conf_hostport_text(&p->address, &at);
-    p->text = pr_conf_arena_printf(&conf_impl(c)->arena, "%s %s", p->protocol == PR_PROXY_V2 ? "proxy_v2" : "socks5",
-                                   pr_buf_cstr(&at));
+    p->text = pr_arena_printf(&conf_impl(c)->arena, "%s %s", p->protocol == PR_PROXY_V2 ? "proxy_v2" : "socks5",
+                              pr_buf_cstr(&at));
     pr_buf_fini(&at);
 }
 

@@ -132,7 +132,7 @@ static void complete(struct pr_conf_route *r, struct pr_arena *arena)
 {
     r->implicit_tls = r->implicit_tls || (r->own.tls.implicit && r->kind != PR_ROUTE_MX);
     if (r->has_limits)
-        r->destination = pr_conf_arena_printf(arena, "%s %s", r->text, r->domain);
+        r->destination = pr_arena_printf(arena, "%s %s", r->text, r->domain);
 }
 
 void pr_conf_route_options_index(struct pr_config *c)

@@ -94,7 +94,7 @@ static void add_own(struct pr_config *c, struct pr_conf_warmup *w, const char *t
     if (!pr_conf_parse_calendar(pr_slice_str(text), &conf_impl(c)->arena, own))
         return;
     pr_conf_calendar_name(c, own->name, &name);
-    own->name = pr_slice_str(pr_conf_arena_printf(&conf_impl(c)->arena, "%s", pr_buf_cstr(&name)));
+    own->name = pr_slice_str(pr_arena_printf(&conf_impl(c)->arena, "%s", pr_buf_cstr(&name)));
     w->n_own_calendars++;
     pr_buf_fini(&name);
 }
@@ -102,7 +102,7 @@ static void add_own(struct pr_config *c, struct pr_conf_warmup *w, const char *t
 static void add_later(struct pr_config *c, struct pr_conf_source *s)
 {
     struct pr_conf_source *later = pr_arena_zalloc(&conf_impl(c)->arena, sizeof *later);
-    later->name = pr_conf_arena_printf(&conf_impl(c)->arena, "%s:later", s->name);
+    later->name = pr_arena_printf(&conf_impl(c)->arena, "%s:later", s->name);
     later->pool = s->pool;
     later->nobody = true;
     later->spent = s;

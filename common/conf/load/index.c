@@ -69,11 +69,11 @@ static void index_delivery(struct pr_config *c)
  * operator to correct. */
 static struct pr_conf_route lost_route(struct pr_arena *arena, const char *what)
 {
-    char *host = pr_conf_arena_printf(arena, "no-route-for-this-%s.invalid", what);
-    return (struct pr_conf_route){.domain = pr_conf_arena_printf(arena, "%s:", what),
+    char *host = pr_arena_printf(arena, "no-route-for-this-%s.invalid", what);
+    return (struct pr_conf_route){.domain = pr_arena_printf(arena, "%s:", what),
                                   .kind = PR_ROUTE_HOST,
                                   .next_hop = {.host = host, .port = 25},
-                                  .text = pr_conf_arena_printf(arena, "[%s]", host)};
+                                  .text = pr_arena_printf(arena, "[%s]", host)};
 }
 
 void pr_conf_index(struct pr_config *c)

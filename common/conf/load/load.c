@@ -22,7 +22,7 @@
 /* Returns the unix socket of the role: its address, or a path beside it. */
 static char *derive_hostport(struct pr_config *c, struct pr_hostport *hp, const char *role)
 {
-    char *socket = pr_conf_arena_printf(&conf_impl(c)->arena, "%s/%s.http", c->runtime_dir, role);
+    char *socket = pr_arena_printf(&conf_impl(c)->arena, "%s/%s.http", c->runtime_dir, role);
     if (hp->host == NULL && hp->unix_path == NULL)
         hp->unix_path = socket;
     return hp->unix_path != NULL ? hp->unix_path : socket;
@@ -56,12 +56,12 @@ static void derive_local(struct pr_config *c)
     if (c->sendmail.spool == NULL)
         c->sendmail.spool = strcmp(c->data_dir, system_data) == 0
                                 ? pr_arena_cstr(arena, pr_slice_str(system_spool))
-                                : pr_conf_arena_printf(arena, "%s/maildrop", c->data_dir);
+                                : pr_arena_printf(arena, "%s/maildrop", c->data_dir);
     if (!c->sendmail.enabled)
         return;
     struct pr_conf_listener *l = new_listener(c, PR_SLICE_LIT("sendmail"));
     l->kind = PR_LISTENER_PRIVATE;
-    l->address.unix_path = pr_conf_arena_printf(arena, "%s/submit", c->sendmail.spool);
+    l->address.unix_path = pr_arena_printf(arena, "%s/submit", c->sendmail.spool);
     l->tls_mode = PR_LISTENER_TLS_NONE;
     l->marks = c->sendmail.marks;
     c->ingress.local = l;
@@ -75,7 +75,7 @@ static void derive_forward(struct pr_config *c)
             continue;
         struct pr_conf_listener *l = c->ingress.forward = new_listener(c, PR_SLICE_LIT("local:forward"));
         l->kind = PR_LISTENER_PRIVATE;
-        l->address.unix_path = pr_conf_arena_printf(&conf_impl(c)->arena, "%s/forward", c->sendmail.spool);
+        l->address.unix_path = pr_arena_printf(&conf_impl(c)->arena, "%s/forward", c->sendmail.spool);
         l->tls_mode = PR_LISTENER_TLS_NONE;
         l->filtered = true;
     }
@@ -88,16 +88,15 @@ static void derive(struct pr_config *c)
     if (c->hostname == NULL) {
         struct pr_buf name = {0};
         pr_conf_machine_name(&name);
-        c->hostname = pr_arena_cstr(arena, pr_buf_slice(&name));
-        pr_buf_fini(&name);
+        c->hostname = pr_arena_take_cstr(arena, &name);
     }
     if (c->runtime_dir == NULL)
-        c->runtime_dir = pr_conf_arena_printf(arena, "%s/run", c->data_dir);
+        c->runtime_dir = pr_arena_printf(arena, "%s/run", c->data_dir);
     pr_conf_cluster_nodes(c);
     if (c->bus.address == NULL)
-        c->bus.address = pr_conf_arena_printf(arena, "ipc://%s/bus", c->runtime_dir);
+        c->bus.address = pr_arena_printf(arena, "ipc://%s/bus", c->runtime_dir);
     if (c->bus.bulk_address == NULL)
-        c->bus.bulk_address = pr_conf_arena_printf(arena, "ipc://%s/bus-bulk", c->runtime_dir);
+        c->bus.bulk_address = pr_arena_printf(arena, "ipc://%s/bus-bulk", c->runtime_dir);
     (void)derive_hostport(c, &c->admin.scheduler, "scheduler");
     c->admin.ingress_socket = derive_hostport(c, &c->admin.ingress, "ingress");
     c->admin.deliverer_socket = derive_hostport(c, &c->admin.deliverer, "deliverer");

@@ -34,8 +34,8 @@ static void contest(struct conf_node *first, const struct conf_node *second, con
 {
     if (first->contested != NULL)
         return;
-    first->contested = pr_conf_arena_printf(arena, "%s is already given in %s:%u", item->path,
-                                            pr_conf_mark_file(report, first->key_mark), first->key_mark.line);
+    first->contested = pr_arena_printf(arena, "%s is already given in %s:%u", item->path,
+                                       pr_conf_mark_file(report, first->key_mark), first->key_mark.line);
     first->mark = first->key_mark = second->key_mark;
     first->from = first->lost = NULL;
 }

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/conf/impl.h"
 #include "common/sys/file.h"
 
@@ -153,10 +154,7 @@ static void add_file(struct reading *r, struct conf_mark at, const char *name)
 /* Not what editors and package managers leave behind, nor the ..data of Kubernetes. */
 static bool name_counts(struct pr_slice name)
 {
-    for (size_t i = 0; i < name.len; i++)
-        if (pr_is_ctl(name.ptr[i]))
-            return false;
-    return strchr(".#~", name.ptr[0]) == NULL &&
+    return pr_no_controls(name) && strchr(".#~", name.ptr[0]) == NULL &&
            (pr_slice_iends(name, PR_SLICE_LIT(".yaml")) || pr_slice_iends(name, PR_SLICE_LIT(".yml")));
 }
 
@@ -179,13 +177,13 @@ static void add_directory(struct reading *r, struct conf_mark at, const char *di
 {
     struct dirent **entries = NULL;
     const char *slash = dir[strlen(dir) - 1] == '/' ? "" : "/";
-    pr_conf_report_file(r->p->report, NULL, pr_slice_str(pr_conf_arena_printf(r->p->nodes, "%s%s.", dir, slash)));
+    pr_conf_report_file(r->p->report, NULL, pr_slice_str(pr_arena_printf(r->p->nodes, "%s%s.", dir, slash)));
     int n = scandir(dir, &entries, counts, by_name);
     if (n < 0)
         give_up(r, at, dir, errno);
     const char *draft = new_draft(r->p, dir);
     for (int i = 0; i < n; i++) {
-        const char *name = pr_conf_arena_printf(r->p->nodes, "%s%s%s", dir, slash, entries[i]->d_name);
+        const char *name = pr_arena_printf(r->p->nodes, "%s%s%s", dir, slash, entries[i]->d_name);
         if (draft != NULL && strcmp(draft, name) < 0) {
             read_part(r, at, draft);
             draft = NULL;

@@ -149,7 +149,7 @@ static bool lose(struct conf_decoder *d, const struct conf_item *item, const voi
     };
     pr_conf_lost_add(d->report->config, &l, item);
     if (rule->as == CONF_LOST_FILE)
-        *(char **)field = pr_conf_arena_printf(d->arena, CONF_LOST_PATH "%s", written);
+        *(char **)field = pr_arena_printf(d->arena, CONF_LOST_PATH "%s", written);
     return rule->as == CONF_LOST_FILE;
 }
 

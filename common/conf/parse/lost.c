@@ -222,13 +222,13 @@ void pr_conf_lost_parts(struct pr_config *c)
         struct pr_conf_dkim_key *k = &c->dkim.keys[i];
         if (pr_config_lacks(c, k)) {
             k->selector = k->selector != NULL ? k->selector : pr_arena_cstr(&conf_impl(c)->arena, PR_SLICE_LIT("none"));
-            k->key_file = pr_conf_arena_printf(&conf_impl(c)->arena, CONF_LOST_PATH "key");
+            k->key_file = pr_arena_printf(&conf_impl(c)->arena, CONF_LOST_PATH "key");
         }
     }
     for (size_t i = 0; i < c->n_tables; i++)
         if (pr_config_lacks(c, &c->tables[i])) {
             c->tables[i].type = PR_TABLE_TEXT;
-            c->tables[i].file = pr_conf_arena_printf(&conf_impl(c)->arena, CONF_LOST_PATH "table");
+            c->tables[i].file = pr_arena_printf(&conf_impl(c)->arena, CONF_LOST_PATH "table");
         }
 }
 

@@ -18,9 +18,7 @@ const char *pr_conf_path_in(const char *dir, struct pr_slice path, struct pr_are
     if (dir != NULL && path.len > 0 && path.ptr[0] != '/')
         pr_buf_printf(&name, "%s/", dir);
     pr_buf_add(&name, path);
-    const char *ret = pr_arena_cstr(arena, pr_buf_slice(&name));
-    pr_buf_fini(&name);
-    return ret;
+    return pr_arena_take_cstr(arena, &name);
 }
 
 /* Also drops empty lines at the end. Blanks behind the value itself may belong to it. */

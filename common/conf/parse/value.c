@@ -58,7 +58,7 @@ static uint64_t load_uint(const void *field, size_t size)
 }
 
 /* Writes the limit in the form of the item. */
-static void limit_text(const struct conf_item *item, uint64_t v, struct pr_buf *out)
+void pr_conf_bound_text(const struct conf_item *item, uint64_t v, struct pr_buf *out)
 {
     if (item->type == CONF_DURATION) {
         pr_conf_duration_text(v * item->scale, out);
@@ -76,10 +76,10 @@ static int check_range(const struct conf_item *item, uint64_t v, struct pr_slice
         return PR_OK;
     struct pr_buf hint = {0};
     pr_buf_str(&hint, "from ");
-    limit_text(item, item->min, &hint);
+    pr_conf_bound_text(item, item->min, &hint);
     if (item->max != 0) {
         pr_buf_str(&hint, " to ");
-        limit_text(item, item->max, &hint);
+        pr_conf_bound_text(item, item->max, &hint);
     } else {
         pr_buf_str(&hint, " on");
     }
@@ -232,8 +232,7 @@ static int parse_server(struct pr_slice s, struct pr_arena *arena, char **ret, s
                             "\"%.*s\" is not a DNS server", PR_SLICE_ARG(s));
     struct pr_buf b = {0};
     pr_conf_hostport_text(&hp, &b);
-    *ret = pr_arena_cstr(arena, pr_buf_slice(&b));
-    pr_buf_fini(&b);
+    *ret = pr_arena_take_cstr(arena, &b);
     return PR_OK;
 }
 
@@ -283,8 +282,7 @@ static int parse_domain(struct pr_slice s, bool pattern, struct pr_arena *arena,
     if (name.len != s.len)
         pr_buf_char(&b, '.');
     pr_mail_domain_normalize(name, &b);
-    *ret = pr_arena_cstr(arena, pr_buf_slice(&b));
-    pr_buf_fini(&b);
+    *ret = pr_arena_take_cstr(arena, &b);
     return PR_OK;
 }
 
@@ -304,16 +302,13 @@ static int parse_named_route(struct pr_slice s, struct pr_arena *arena, char **r
 static int parse_exchangers(const struct conf_item *item, struct pr_slice s, struct pr_arena *arena, char **ret, struct conf_fault *f)
 {
     struct pr_slice hash, name = item->type == CONF_DEST ? pr_slice_cut(s, '~', &hash) : s;
-    struct pr_buf b = {0};
     char *host;
     int rc = parse_domain(name, item->type == CONF_DEST, arena, &host, f);
     if (rc == PR_OK && item->type == CONF_DEST && name.len > 0 && name.ptr[0] == '.')
         rc = pr_conf_fail(f, "name it in providers: domains: [\"mx:.example.com\"]", "\"mx:%.*s\" is many sites", PR_SLICE_ARG(s));
     if (rc != PR_OK)
         return rc;
-    pr_buf_printf(&b, "mx:%s%.*s", host, PR_SLICE_ARG(pr_slice_from(s, name.len)));
-    *ret = pr_arena_cstr(arena, pr_buf_slice(&b));
-    pr_buf_fini(&b);
+    *ret = pr_arena_printf(arena, "mx:%s%.*s", host, PR_SLICE_ARG(pr_slice_from(s, name.len)));
     return PR_OK;
 }
 
@@ -322,7 +317,7 @@ static int parse_exception(struct pr_slice s, struct pr_arena *arena, char **ret
     char *domain;
     int rc = parse_domain(pr_slice_from(s, 1), false, arena, &domain, f);
     if (rc == PR_OK)
-        *ret = pr_conf_arena_printf(arena, "!%s", domain);
+        *ret = pr_arena_printf(arena, "!%s", domain);
     return rc;
 }
 

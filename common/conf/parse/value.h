@@ -70,6 +70,8 @@ bool pr_conf_host_is_loopback(struct pr_slice host);
 
 void pr_conf_duration_text(uint64_t us, struct pr_buf *out);
 void pr_conf_size_text(uint64_t bytes, struct pr_buf *out);
+/* The item's min or max, in its unit. */
+void pr_conf_bound_text(const struct conf_item *item, uint64_t v, struct pr_buf *out);
 void pr_conf_rate_text(const struct pr_rate *r, struct pr_buf *out);
 void pr_conf_quota_text(const struct pr_quota *q, struct pr_buf *out);
 void pr_conf_cidr_text(const struct pr_cidr *c, struct pr_buf *out);

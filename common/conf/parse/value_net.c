@@ -128,14 +128,6 @@ int pr_conf_parse_cidr(struct pr_slice s, struct pr_cidr *ret, struct conf_fault
     return PR_OK;
 }
 
-static char *lower_dup(struct pr_arena *arena, struct pr_slice s)
-{
-    char *text = pr_arena_cstr(arena, s);
-    for (char *p = text; *p != '\0'; p++)
-        *p = pr_lower(*p);
-    return text;
-}
-
 static const char hostport_hint[] = "like 127.0.0.1:2525, [::1]:2525, host.example:25, unix:/run/file";
 
 static int bad_hostport(struct pr_slice s, struct conf_fault *f)
@@ -223,7 +215,7 @@ int pr_conf_parse_hostport(struct pr_slice s, struct pr_arena *arena, struct pr_
     if (!split_hostport(s, &host, &port, &brackets) || port == 0 ||
         (!pr_conf_parse_address(host, &a) && !pr_conf_host_valid(host)))
         return bad_hostport(s, f);
-    *ret = (struct pr_hostport){lower_dup(arena, host), port, NULL};
+    *ret = (struct pr_hostport){pr_arena_lower(arena, host), port, NULL};
     return PR_OK;
 }
 
@@ -255,7 +247,7 @@ static int parse_route_host(struct pr_slice s, bool lmtp, struct pr_arena *arena
         return pr_conf_fail(f, "like lmtp:[127.0.0.1]:24", "LMTP needs a port");
     if (port == 0)
         port = r->implicit_tls ? 465 : 25;
-    r->next_hop = (struct pr_hostport){lower_dup(arena, host), port, NULL};
+    r->next_hop = (struct pr_hostport){pr_arena_lower(arena, host), port, NULL};
     r->implicit_tls = r->implicit_tls || (port == 465 && !lmtp); /* RFC 8314 7.3 */
     r->mx_of_host = !brackets && !lmtp;
     return PR_OK;
@@ -264,7 +256,7 @@ static int parse_route_host(struct pr_slice s, bool lmtp, struct pr_arena *arena
 int pr_conf_parse_relay(struct pr_slice s, struct pr_arena *arena, struct pr_conf_route *r, struct conf_fault *f)
 {
     s = pr_conf_host_ascii(s, arena);
-    r->text = lower_dup(arena, s); /* lower case, because this text names the destination in limits and listings */
+    r->text = pr_arena_lower(arena, s); /* lower case, because this text names the destination in limits and listings */
     r->implicit_tls = pr_slice_starts(s, PR_SLICE_LIT("smtps:"));
     return parse_route_host(pr_slice_from(s, r->implicit_tls ? 6 : 0), false, arena, r, f);
 }
@@ -276,7 +268,7 @@ int pr_conf_parse_lmtp(struct pr_slice s, struct pr_arena *arena, struct pr_conf
         return parse_unix(pr_slice_from(s, 10), arena, &r->next_hop, f);
     }
     s = pr_conf_host_ascii(s, arena);
-    r->text = lower_dup(arena, s);
+    r->text = pr_arena_lower(arena, s);
     return parse_route_host(pr_slice_from(s, 5), true, arena, r, f);
 }
 

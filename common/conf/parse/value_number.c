@@ -1,5 +1,6 @@
 /* value_number.c - durations, sizes and rates: numbers with a unit. */
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/conf/parse/value.h"
 
 struct unit {
@@ -55,20 +56,12 @@ static struct pr_slice take_word(struct pr_slice *s)
     return word;
 }
 
-static bool all_digits(struct pr_slice s)
-{
-    size_t n = 0;
-    while (n < s.len && pr_is_digit(s.ptr[n]))
-        n++;
-    return n == s.len && n > 0;
-}
-
 static int bad_duration(struct pr_slice s, struct conf_fault *f)
 {
     struct pr_buf hint = {0}, meant = {0};
     if (pr_conf_duration_meant(s, &meant))
         pr_buf_printf(&hint, "write %s", pr_buf_cstr(&meant));
-    else if (all_digits(s))
+    else if (pr_is_number(s))
         pr_buf_printf(&hint, "say which unit: %.*ss for seconds, %.*sm for minutes, %.*sms for milliseconds",
                       PR_SLICE_ARG(s), PR_SLICE_ARG(s), PR_SLICE_ARG(s));
     else if (pr_slice_find(s, ':') != SIZE_MAX)
@@ -150,7 +143,7 @@ int pr_conf_parse_size(struct pr_slice s, uint64_t *ret_bytes, struct conf_fault
         if (u != NULL)
             return PR_OK;
     }
-    if (!all_digits(s))
+    if (!pr_is_number(s))
         return bad_value(s, pr_conf_size_meant, "like 25MiB, 10MB, 64KiB, 512B", "size", f);
     struct pr_buf hint = {0};
     pr_buf_printf(&hint, "say which unit: %.*sB for bytes, or ", PR_SLICE_ARG(s));
@@ -234,7 +227,7 @@ static const struct unit quota_units[] = {
 static bool take_amount(struct pr_slice s, uint64_t *ret, bool *ret_bytes)
 {
     struct conf_fault ignored = {0};
-    *ret_bytes = !all_digits(s);
+    *ret_bytes = !pr_is_number(s);
     int rc = *ret_bytes ? pr_conf_parse_size(s, ret, &ignored) : pr_parse_u64(s, quota_count_max, ret);
     pr_conf_fault_fini(&ignored);
     return rc == PR_OK && *ret > 0 && *ret <= quota_count_max;

@@ -1,18 +1,11 @@
 #include "common/conf/receiving/domain_class.h"
 
 #include "common/base/scan.h"
+#include "common/conf/impl.h"
 #include "common/mail/address.h"
 
 /* Of the longest parent domain that is looked up: a client must not cause a query for each of 127 labels. */
 enum { PARENT_LABELS_MAX = 8 };
-
-static bool in_domains(struct pr_slice domain, char *const *patterns, size_t n)
-{
-    for (size_t i = 0; i < n; i++)
-        if (pr_mail_domain_match(domain, pr_slice_str(patterns[i])))
-            return true;
-    return false;
-}
 
 enum pr_domain_class pr_conf_domain_class(const struct pr_config *c, const struct pr_virtual *virtuals,
                                           struct pr_slice domain)
@@ -20,10 +13,10 @@ enum pr_domain_class pr_conf_domain_class(const struct pr_config *c, const struc
     if (pr_conf_owns(c, domain))
         return PR_DOMAIN_OWN;
     if (virtuals != NULL ? pr_virtual_has(virtuals, domain)
-                         : in_domains(domain, c->rewrite.virtual_domains, c->rewrite.n_virtual_domains))
+                         : pr_conf_domain_listed(domain, c->rewrite.virtual_domains, c->rewrite.n_virtual_domains))
         return PR_DOMAIN_ALIAS;
-    return in_domains(domain, c->ingress.relay_domains, c->ingress.n_relay_domains) ? PR_DOMAIN_RELAY
-                                                                                    : PR_DOMAIN_FOREIGN;
+    return pr_conf_domain_listed(domain, c->ingress.relay_domains, c->ingress.n_relay_domains) ? PR_DOMAIN_RELAY
+                                                                                               : PR_DOMAIN_FOREIGN;
 }
 
 static bool parent_query(const struct pr_config *c, struct pr_slice domain, size_t i, struct pr_domain_query *ret)

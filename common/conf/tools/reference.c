@@ -3,16 +3,6 @@
 #include "common/conf/schema/schema.h"
 #include "common/conf/parse/value.h"
 
-static void range_text(const struct conf_item *item, uint64_t v, struct pr_buf *out)
-{
-    if (item->type == CONF_DURATION)
-        pr_conf_duration_text(v * item->scale, out);
-    else if (item->type == CONF_SIZE || item->type == CONF_BYTE_RATE)
-        pr_conf_size_text(v, out);
-    else
-        pr_buf_u64(out, v);
-}
-
 static bool has_range(const struct conf_item *item)
 {
     return item->max != 0 && (item->type == CONF_UINT || item->type == CONF_DURATION || item->type == CONF_SIZE ||
@@ -44,9 +34,9 @@ static void type_cell(const struct conf_item *item, struct pr_buf *out)
     }
     if (has_range(item)) {
         pr_buf_str(out, ", ");
-        range_text(item, item->min, out);
+        pr_conf_bound_text(item, item->min, out);
         pr_buf_str(out, " to ");
-        range_text(item, item->max, out);
+        pr_conf_bound_text(item, item->max, out);
     }
     if (item->flags & CONF_F_AUTO)
         pr_buf_str(out, ", or `auto`");

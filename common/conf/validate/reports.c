@@ -65,8 +65,7 @@ static bool keep_utf8(const struct pr_config *c, struct pr_slice charset, struct
 {
     struct pr_buf b = {0};
     bool ok = to_utf8(charset, text, &b);
-    *ret = pr_arena_dup(&conf_impl(c)->arena, pr_buf_slice(&b));
-    pr_buf_fini(&b);
+    *ret = pr_arena_take(&conf_impl(c)->arena, &b);
     return ok;
 }
 

@@ -43,12 +43,9 @@ struct domain_agenda *pr_domain_agenda_new(const struct domain_rules *rules, pr_
 
 void pr_domain_agenda_free(struct domain_agenda *a)
 {
-    size_t it = 0;
     if (a == NULL)
         return;
-    for (struct entry *e; (e = pr_map_next(&a->entries, &it, NULL)) != NULL;)
-        pr_free(e);
-    pr_map_fini(&a->entries);
+    pr_map_fini_all(&a->entries);
     pr_free(a);
 }
 

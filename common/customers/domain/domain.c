@@ -6,7 +6,6 @@
 #include "common/base/scan.h"
 #include "common/conf/parse/value.h"
 #include "common/customers/domain/keys.h"
-#include "common/customers/domain/text.h"
 #include "common/mail/address.h"
 
 /* The names of its records must fit into the DNS too. */
@@ -17,30 +16,10 @@ const char *const pr_domain_key_state_names[3] = {"next", "signing", "retired"};
 const char *const pr_domain_finding_names[4] = {"unchecked", "good", "missing", "wrong"};
 const char *const pr_domain_record_names[CUST_RECORD_NR] = {"dkim", "return_path", "spf", "dmarc"};
 
-struct pr_slice pr_domain_text(struct pr_arena *arena, const char *format, ...)
-{
-    struct pr_buf text = {0};
-    va_list args;
-    va_start(args, format);
-    pr_buf_vprintf(&text, format, args);
-    va_end(args);
-    struct pr_slice kept = pr_slice(pr_arena_cstr(arena, pr_buf_slice(&text)), text.len);
-    pr_buf_fini(&text);
-    return kept;
-}
-
 static int refuse(struct domain_fault *fault, const char *field, const char *text)
 {
     *fault = (struct domain_fault){field, text};
     return PR_EPARSE;
-}
-
-static struct pr_slice lower_case(struct pr_slice text, struct pr_arena *arena)
-{
-    char *copy = pr_arena_cstr(arena, text);
-    for (size_t i = 0; i < text.len; i++)
-        copy[i] = pr_lower(copy[i]);
-    return pr_slice(copy, text.len);
 }
 
 static int take_names(const struct pr_config *c, const struct domain_wish *wish, struct pr_arena *arena,
@@ -48,7 +27,7 @@ static int take_names(const struct pr_config *c, const struct domain_wish *wish,
 {
     struct pr_slice given =
         wish->return_path.len > 0 ? wish->return_path : pr_slice_str(c->customers.domains.return_path);
-    struct pr_slice rest, label = pr_slice_cut(lower_case(given, arena), '.', &rest);
+    struct pr_slice rest, label = pr_slice_cut(pr_slice(pr_arena_lower(arena, given), given.len), '.', &rest);
     size_t dot = pr_slice_rfind(wish->name, '.');
     if (dot == SIZE_MAX || dot + 1 == wish->name.len || pr_is_digit(wish->name.ptr[dot + 1]) ||
         !pr_mail_domain_valid(wish->name, false))
@@ -60,7 +39,7 @@ static int take_names(const struct pr_config *c, const struct domain_wish *wish,
         return refuse(fault, "return_path", "it must be one label in front of the domain, like bounces");
     o->name = pr_arena_dup(arena, wish->name);
     o->tenant = pr_arena_dup(arena, wish->tenant);
-    o->as_domain.return_path = pr_domain_text(arena, "%.*s.%.*s", PR_SLICE_ARG(label), PR_SLICE_ARG(wish->name));
+    o->as_domain.return_path = pr_arena_format(arena, "%.*s.%.*s", PR_SLICE_ARG(label), PR_SLICE_ARG(wish->name));
     return 0;
 }
 
@@ -77,7 +56,7 @@ static int take_key(const struct domain_wish *wish, struct pr_arena *arena, stru
         return refuse(fault, "selector", "it must consist of letters, digits and hyphens, like 2026-11");
     if (wish->private_key.len > PEM_LEN || pr_domain_key_read(wish->private_key, arena, key, &why) != 0)
         return refuse(fault, "private_key", why);
-    key->selector = lower_case(wish->selector, arena);
+    key->selector = pr_slice(pr_arena_lower(arena, wish->selector), wish->selector.len);
     return 0;
 }
 
@@ -86,11 +65,11 @@ static int delegate(const char *zone, struct cust_object *o, struct pr_arena *ar
 {
     unsigned char digest[EVP_MAX_MD_SIZE];
     char label[2 * DELEGATION_OCTETS + 1];
-    struct pr_slice both = pr_domain_text(arena, "%.*s %.*s", PR_SLICE_ARG(o->name), PR_SLICE_ARG(o->tenant));
+    struct pr_slice both = pr_arena_format(arena, "%.*s %.*s", PR_SLICE_ARG(o->name), PR_SLICE_ARG(o->tenant));
     if (EVP_Digest(both.ptr, both.len, digest, NULL, EVP_sha256(), NULL) != 1)
         return PR_EIO;
     pr_hex_write(digest, DELEGATION_OCTETS, label);
-    o->as_domain.delegation = pr_domain_text(arena, "%.*s.%s", 2 * DELEGATION_OCTETS, label, zone);
+    o->as_domain.delegation = pr_arena_format(arena, "%.*s.%s", 2 * DELEGATION_OCTETS, label, zone);
     return 0;
 }
 

@@ -1,7 +1,6 @@
 #include "common/customers/domain/inspect.h"
 
 #include "common/customers/domain/keys.h"
-#include "common/customers/domain/text.h"
 #include "common/mailauth/policy/dmarc.h"
 #include "common/mailauth/policy/spf.h"
 
@@ -33,7 +32,7 @@ static struct domain_seen unanswered(struct inspection *x)
 /* `what` may quote the record. */
 static struct domain_seen fault(struct inspection *x, enum cust_finding finding, struct pr_slice name, const char *what)
 {
-    struct pr_slice text = pr_domain_text(x->arena, "%.*s: %s", PR_SLICE_ARG(name), what);
+    struct pr_slice text = pr_arena_format(x->arena, "%.*s: %s", PR_SLICE_ARG(name), what);
     char *plain = pr_arena_cstr(x->arena, text);
     for (size_t i = 0; i < text.len; i++)
         if (plain[i] < ' ' || plain[i] > '~')
@@ -121,7 +120,7 @@ static struct domain_seen inspect_spf(struct inspection *x, struct pr_slice name
     enum spf_result result = has_terms(record, terms) ? SPF_PASS : try_sources(x, name);
     if (result == SPF_PASS || result == SPF_TEMPERROR)
         return result == SPF_PASS ? good : unanswered(x);
-    return fault(x, CUST_WRONG, name, pr_domain_text(x->arena, "the SPF record lacks %.*s", PR_SLICE_ARG(terms)).ptr);
+    return fault(x, CUST_WRONG, name, pr_arena_printf(x->arena, "the SPF record lacks %.*s", PR_SLICE_ARG(terms)));
 }
 
 /* ---- the others ---- */
@@ -139,7 +138,7 @@ static struct domain_seen inspect_return_path(struct inspection *x)
     for (size_t i = 0; i < mx->n; i++)
         if (pr_slice_ieq_str(mx->texts[i], ours))
             return spf;
-    return fault(x, CUST_WRONG, name, pr_domain_text(x->arena, "no MX record names %s", ours).ptr);
+    return fault(x, CUST_WRONG, name, pr_arena_printf(x->arena, "no MX record names %s", ours));
 }
 
 static struct domain_seen inspect_dmarc(struct inspection *x)
@@ -147,7 +146,7 @@ static struct domain_seen inspect_dmarc(struct inspection *x)
     struct pr_slice name = x->q->domain->name;
     struct dmarc_found found;
     pr_dmarc_walk(name, ask, x, &found);
-    name = pr_domain_text(x->arena, "_dmarc.%.*s", PR_SLICE_ARG(found.status == DMARC_FOUND ? found.at : name));
+    name = pr_arena_format(x->arena, "_dmarc.%.*s", PR_SLICE_ARG(found.status == DMARC_FOUND ? found.at : name));
     if (found.status == DMARC_FOUND)
         return found.record.faulty ? fault(x, CUST_WRONG, name, "the DMARC record has no valid policy") : good;
     if (found.status == DMARC_SEVERAL)

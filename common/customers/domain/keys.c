@@ -3,7 +3,6 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/customers/domain/domain.h"
-#include "common/customers/domain/text.h"
 #include "common/mailauth/dkim/key.h"
 
 const char *const pr_domain_delegated_selectors[2] = {"pr1", "pr2"};
@@ -16,7 +15,7 @@ int pr_domain_key_read(struct pr_slice pem, struct pr_arena *arena, struct cust_
     int rc = pr_dkim_key_record(key, &record);
     *reterr_text = "cannot derive a public key from it";
     if (rc == 0)
-        *ret = (struct cust_key){.record = pr_domain_text(arena, "%s", pr_buf_cstr(&record)),
+        *ret = (struct cust_key){.record = pr_arena_format(arena, "%s", pr_buf_cstr(&record)),
                                  .private_key = {.bytes = pr_arena_dup(arena, pem)}};
     pr_dkim_key_free(key);
     pr_buf_fini(&record);
@@ -63,8 +62,8 @@ static struct pr_slice new_selector(const struct cust_domain *d, const struct cu
 {
     struct pr_civil day = pr_civil_utc(now);
     for (uint64_t seed = 0;; seed++) {
-        struct pr_slice selector = pr_domain_text(arena, "pr%04d%02d-%04x", day.year, day.month,
-                                                  (unsigned)(pr_hash(key->record, seed) & 0xffff));
+        struct pr_slice selector = pr_arena_format(arena, "pr%04d%02d-%04x", day.year, day.month,
+                                                   (unsigned)(pr_hash(key->record, seed) & 0xffff));
         if (!is_in_use(d, selector))
             return selector;
     }
@@ -88,10 +87,10 @@ void pr_domain_key_add(struct cust_domain *d, struct cust_key key, pr_wall now, 
 
 struct pr_slice pr_domain_key_name(const struct cust_object *domain, struct pr_slice selector, struct pr_arena *arena)
 {
-    return pr_domain_text(arena, "%.*s._domainkey.%.*s", PR_SLICE_ARG(selector), PR_SLICE_ARG(domain->name));
+    return pr_arena_format(arena, "%.*s._domainkey.%.*s", PR_SLICE_ARG(selector), PR_SLICE_ARG(domain->name));
 }
 
 struct pr_slice pr_domain_key_target(const struct cust_domain *d, struct pr_slice selector, struct pr_arena *arena)
 {
-    return pr_domain_text(arena, "%.*s.%.*s", PR_SLICE_ARG(selector), PR_SLICE_ARG(d->delegation));
+    return pr_arena_format(arena, "%.*s.%.*s", PR_SLICE_ARG(selector), PR_SLICE_ARG(d->delegation));
 }

@@ -2,7 +2,6 @@
 
 #include "common/base/alloc.h"
 #include "common/customers/domain/keys.h"
-#include "common/customers/domain/text.h"
 #include "common/mail/heard.h"
 
 enum {
@@ -38,10 +37,10 @@ static void tell(struct domain_step *step, struct mail_heard event)
 static void tell_of_key(struct domain_step *step, enum mail_event kind, const struct cust_key *key)
 {
     struct domain_record r = pr_domain_key_record(step->domain, key, step->arena);
-    tell(step, (struct mail_heard){
-                   .kind = kind,
-                   .enhanced = pr_slice_str(pr_domain_record_names[CUST_RECORD_DKIM]),
-                   .diagnostic = pr_domain_text(step->arena, "%s %s %.*s", r.name.ptr, r.type, PR_SLICE_ARG(r.value))});
+    tell(step, (struct mail_heard){.kind = kind,
+                                   .enhanced = pr_slice_str(pr_domain_record_names[CUST_RECORD_DKIM]),
+                                   .diagnostic = pr_arena_format(step->arena, "%s %s %.*s", r.name.ptr, r.type,
+                                                                 PR_SLICE_ARG(r.value))});
 }
 
 /* ---- when things are due ---- */

@@ -3,7 +3,6 @@
 #include "common/base/alloc.h"
 #include "common/conf/tenant_terms.h"
 #include "common/customers/domain/keys.h"
-#include "common/customers/domain/text.h"
 #include "common/delivery/sender/facts.h"
 
 enum { RECORDS_MAX = CUST_KEYS_MAX + 6 };
@@ -50,8 +49,7 @@ void pr_domain_wanted(const struct pr_config *c, const struct cust_object *domai
         for (size_t i = 0; i < ret->n_sources; i++)
             pr_buf_printf(&terms, "%sip%d:%s", i == 0 ? "" : " ", IN6_IS_ADDR_V4MAPPED(&ret->sources[i].addr) ? 4 : 6,
                           ret->sources[i].address);
-    ret->spf_terms = pr_arena_dup(arena, pr_buf_slice(&terms));
-    pr_buf_fini(&terms);
+    ret->spf_terms = pr_arena_take(arena, &terms);
 }
 
 struct domain_record pr_domain_key_record(const struct cust_object *domain, const struct cust_key *key,
@@ -64,7 +62,7 @@ struct domain_record pr_domain_key_record(const struct cust_object *domain, cons
         .type = delegated ? "CNAME" : "TXT",
         .name = pr_domain_key_name(domain, key->selector, arena),
         .value =
-            delegated ? pr_domain_text(arena, "%s.", pr_domain_key_target(d, key->selector, arena).ptr) : key->record,
+            delegated ? pr_arena_format(arena, "%s.", pr_domain_key_target(d, key->selector, arena).ptr) : key->record,
         .required = key->state == CUST_KEY_SIGNING};
     if (key->state == CUST_KEY_SIGNING) {
         r.finding = d->checks[CUST_RECORD_DKIM].finding;
@@ -109,13 +107,13 @@ size_t pr_domain_records(const struct pr_config *c, const struct cust_object *do
     struct domain_record *out = pr_arena_alloc(arena, RECORDS_MAX * sizeof *out);
     struct domain_wanted w;
     pr_domain_wanted(c, domain, tenant, arena, &w);
-    struct pr_slice spf = pr_domain_text(arena, "v=spf1 %.*s ~all", PR_SLICE_ARG(w.spf_terms));
+    struct pr_slice spf = pr_arena_format(arena, "v=spf1 %.*s ~all", PR_SLICE_ARG(w.spf_terms));
     size_t n = list_keys(domain, arena, out);
-    out[n++] = record(d, CUST_RECORD_RETURN_PATH, "MX", d->return_path, pr_domain_text(arena, "10 %s.", w.mx));
+    out[n++] = record(d, CUST_RECORD_RETURN_PATH, "MX", d->return_path, pr_arena_format(arena, "10 %s.", w.mx));
     out[n++] = record(d, CUST_RECORD_RETURN_PATH, "TXT", d->return_path, spf);
     out[n++] = record(d, CUST_RECORD_SPF, "TXT", domain->name, spf);
-    out[n++] = record(d, CUST_RECORD_DMARC, "TXT", pr_domain_text(arena, "_dmarc.%.*s", PR_SLICE_ARG(domain->name)),
-                      pr_domain_text(arena, "%s", w.dmarc));
+    out[n++] = record(d, CUST_RECORD_DMARC, "TXT", pr_arena_format(arena, "_dmarc.%.*s", PR_SLICE_ARG(domain->name)),
+                      pr_arena_format(arena, "%s", w.dmarc));
     *ret = out;
     return n;
 }

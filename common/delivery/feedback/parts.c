@@ -53,13 +53,6 @@ static void decode_base64(struct pr_slice s, struct pr_buf *out)
     out->len += len;
 }
 
-static struct pr_slice keep(struct pr_buf *b, struct pr_arena *arena)
-{
-    struct pr_slice s = b->len == 0 ? PR_SLICE_LIT("") : pr_arena_dup(arena, pr_buf_slice(b));
-    pr_buf_fini(b);
-    return s;
-}
-
 static struct pr_slice decoded(struct pr_slice body, enum mail_entity_encoding encoding, struct pr_arena *arena)
 {
     struct pr_buf out = {0};
@@ -69,7 +62,7 @@ static struct pr_slice decoded(struct pr_slice body, enum mail_entity_encoding e
         decode_base64(body, &out);
     else
         return body;
-    return pr_report_lines(keep(&out, arena), LINES_MAX);
+    return pr_report_lines(pr_arena_take(arena, &out), LINES_MAX);
 }
 
 /* Without the Japanese of ISO-2022-JP, whose octets look like ASCII and would pass for addresses and codes. */
@@ -144,7 +137,7 @@ static struct pr_slice header_in(struct pr_slice s, struct pr_arena *arena)
         pr_buf_add(&out, line);
         pr_buf_str(&out, "\r\n");
     }
-    return keep(&out, arena);
+    return pr_arena_take(arena, &out);
 }
 
 static void walk_entity(struct walk *w, struct pr_slice s, unsigned depth);
@@ -243,7 +236,7 @@ static struct pr_slice subject_of(struct pr_slice header, struct pr_arena *arena
         s = pr_slice_from(rest, 1);
     }
     pr_buf_add(&out, s);
-    return pr_report_clean(keep(&out, arena), arena);
+    return pr_report_clean(pr_arena_take(arena, &out), arena);
 }
 
 /* Does the copy of the original begin with this line? */
@@ -271,10 +264,10 @@ void pr_report_parts(struct pr_slice mail, struct pr_arena *arena, struct report
     struct walk w = {.parts = ret, .arena = arena};
     *ret = (struct report_parts){.header = none, .status = none, .feedback = none, .original = none, .enclosed = none};
     walk_entity(&w, mail.len == 0 ? none : pr_report_lines(pr_slice_head(mail, PR_REPORT_READ_MAX), LINES_MAX), 0);
-    ret->status = pr_report_lines(keep(&w.status, arena), LINES_MAX);
+    ret->status = pr_report_lines(pr_arena_take(arena, &w.status), LINES_MAX);
     ret->subject = subject_of(ret->header, arena);
     bool has_plain = pr_slice_find(pr_buf_slice(&w.plain), '@') != SIZE_MAX || w.plain.len > w.html.len / 8;
-    struct pr_slice line, text = pr_report_lines(keep(has_plain ? &w.plain : &w.html, arena), LINES_MAX), rest = text;
+    struct pr_slice line, text = pr_report_lines(pr_arena_take(arena, has_plain ? &w.plain : &w.html), LINES_MAX), rest = text;
     pr_buf_fini(&w.plain);
     pr_buf_fini(&w.html);
     ret->notice = text;

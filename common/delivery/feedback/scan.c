@@ -5,8 +5,6 @@
 
 enum { NAME_MAX_OCTETS = 76, ADDRESS_MAX = 320 };
 
-static bool is_space(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
-
 bool pr_report_line(struct pr_slice *s, struct pr_slice *ret_line)
 {
     if (s->len == 0)
@@ -56,10 +54,10 @@ static bool begins(struct pr_slice s, const char *phrase)
     enum { GAP_MAX = 40 };
     size_t at = 0;
     for (; *phrase != '\0'; phrase++) {
-        if (at == s.len || (*phrase == ' ' ? !is_space(s.ptr[at]) : pr_lower(s.ptr[at]) != *phrase))
+        if (at == s.len || (*phrase == ' ' ? !pr_is_space(s.ptr[at]) : pr_lower(s.ptr[at]) != *phrase))
             return false;
         at++;
-        for (size_t gap = 0; *phrase == ' ' && gap < GAP_MAX && at < s.len && is_space(s.ptr[at]); gap++)
+        for (size_t gap = 0; *phrase == ' ' && gap < GAP_MAX && at < s.len && pr_is_space(s.ptr[at]); gap++)
             at++;
     }
     return true;
@@ -74,7 +72,7 @@ bool pr_report_starts(struct pr_slice s, const char *const *phrases)
 }
 
 /* The same for both cases of a letter, and for all white space. */
-static unsigned pair_of(const char *p) { return ((unsigned)p[0] & 31) << 5 | (is_space(p[1]) ? 0 : (unsigned)p[1] & 31); }
+static unsigned pair_of(const char *p) { return ((unsigned)p[0] & 31) << 5 | (pr_is_space(p[1]) ? 0 : (unsigned)p[1] & 31); }
 
 size_t pr_report_find(struct pr_slice s, const char *const *phrases)
 {
@@ -130,13 +128,13 @@ size_t pr_report_code(struct pr_slice s, uint16_t *ret_code)
         const char *p = s.ptr + i;
         if ((p[0] != '4' && p[0] != '5') || p[1] < '0' || p[1] > '7' || !pr_is_digit(p[2]))
             continue;
-        if (i > 0 && !is_space(p[-1]) && strchr("[(;:'\"#", p[-1]) == NULL)
+        if (i > 0 && !pr_is_space(p[-1]) && strchr("[(;:'\"#", p[-1]) == NULL)
             continue;
         struct pr_slice rest = pr_slice_from(s, i + 3);
-        if (rest.len > 0 && !is_space(rest.ptr[0]) && strchr("-,:", rest.ptr[0]) == NULL)
+        if (rest.len > 0 && !pr_is_space(rest.ptr[0]) && strchr("-,:", rest.ptr[0]) == NULL)
             continue;
         bool in_number = (i > 1 && p[-1] == ':' && pr_is_digit(p[-2])) ||
-                         (rest.len > 2 && !is_space(rest.ptr[0]) && pr_is_digit(rest.ptr[1]) && rest.ptr[2] != '.');
+                         (rest.len > 2 && !pr_is_space(rest.ptr[0]) && pr_is_digit(rest.ptr[1]) && rest.ptr[2] != '.');
         if (in_number || (rest.len > 1 && pr_report_starts(pr_slice_from(rest, 1), units)))
             continue;
         *ret_code = (uint16_t)((p[0] - '0') * 100 + (p[1] - '0') * 10 + p[2] - '0');

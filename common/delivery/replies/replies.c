@@ -49,8 +49,6 @@ bool pr_reply_parse(struct pr_slice reply, uint16_t *ret_code, struct pr_slice *
     return true;
 }
 
-static bool is_space(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
-
 /* Writes a reply as one line, as rules see it: the status that begins each line is written once, white space is one space. */
 static void pr_reply_line(uint16_t code, struct pr_slice text, struct pr_buf *out)
 {
@@ -63,9 +61,9 @@ static void pr_reply_line(uint16_t code, struct pr_slice text, struct pr_buf *ou
             line = pr_slice_from(line, status.len);
         first = false;
         for (size_t i = 0; i < line.len; i++) {
-            if (is_space(line.ptr[i]))
+            if (pr_is_space(line.ptr[i]))
                 continue;
-            if (i == 0 || is_space(line.ptr[i - 1]))
+            if (i == 0 || pr_is_space(line.ptr[i - 1]))
                 pr_buf_char(out, ' ');
             pr_buf_char(out, line.ptr[i]);
         }

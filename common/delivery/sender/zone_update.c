@@ -31,11 +31,7 @@ static void write_commands(const struct pr_conf_rotation *how, const struct zone
 
 static char *variable(struct pr_arena *arena, const char *name, const char *value)
 {
-    struct pr_buf text = {0};
-    pr_buf_printf(&text, "POSTRIDER_DKIM_%s=%s", name, value);
-    char *kept = pr_arena_cstr(arena, pr_buf_slice(&text));
-    pr_buf_fini(&text);
-    return kept;
+    return pr_arena_printf(arena, "POSTRIDER_DKIM_%s=%s", name, value);
 }
 
 /* Ours, and what the commands say, for programs that are not nsupdate. */

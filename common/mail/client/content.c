@@ -66,9 +66,7 @@ static struct pr_slice prefix_of(const struct dlv_prepend *wanted, const struct 
     if (wanted->delivered_to)
         pr_buf_printf(&fields, "Delivered-To: %.*s\r\n", PR_SLICE_ARG(to->address));
     pr_buf_add(&fields, m->prefix);
-    struct pr_slice all = pr_arena_dup(m->arena, pr_buf_slice(&fields));
-    pr_buf_fini(&fields);
-    return all;
+    return pr_arena_take(m->arena, &fields);
 }
 
 void dlv_content_append(const struct dlv_client *c, struct txn *t, struct pr_slice bytes, bool last, struct pr_buf *out)

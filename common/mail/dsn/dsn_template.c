@@ -4,17 +4,6 @@
 #include "common/base/scan.h"
 #include "common/mail/mime/header.h"
 
-static bool is_space(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
-
-static struct pr_slice strip(struct pr_slice s)
-{
-    while (s.len > 0 && is_space(s.ptr[0]))
-        s = pr_slice_from(s, 1);
-    while (s.len > 0 && is_space(s.ptr[s.len - 1]))
-        s.len--;
-    return s;
-}
-
 /* ---- the file ---- */
 
 static struct pr_slice *field_of(struct mail_template *t, struct pr_slice name)
@@ -31,7 +20,7 @@ static const char *take_fields(struct mail_template *t, unsigned *ret_line)
 {
     for (*ret_line = t->line + 1; t->text.len > 0; ++*ret_line) {
         struct pr_slice rest, value, line = pr_slice_cut(t->text, '\n', &rest), name = pr_slice_cut(line, ':', &value);
-        bool empty = strip(line).len == 0;
+        bool empty = pr_slice_strip(line).len == 0;
         if (!empty && (value.ptr == NULL || !pr_mail_language_valid(name)))
             break;
         t->text = rest;
@@ -41,7 +30,7 @@ static const char *take_fields(struct mail_template *t, unsigned *ret_line)
             return "the fields of a template are Charset, From, Subject and Postmaster-Subject; an empty line ends them";
         if (value.len > MAIL_DSN_FIELD_MAX)
             return "this field has more than 200 octets";
-        *field_of(t, name) = strip(value);
+        *field_of(t, name) = pr_slice_strip(value);
     }
     return NULL;
 }
@@ -53,7 +42,7 @@ static bool take_text(struct pr_slice *file, struct pr_slice end, unsigned *line
     while (file->len > 0) {
         struct pr_slice one = pr_slice_cut(*file, '\n', file);
         ++*line;
-        if (pr_slice_starts(one, end) && strip(one).len == end.len) {
+        if (pr_slice_starts(one, end) && pr_slice_strip(one).len == end.len) {
             *ret = pr_slice(start, (size_t)(one.ptr - start));
             return true;
         }
@@ -72,7 +61,7 @@ const char *pr_mail_templates_parse(struct pr_slice file, struct mail_template r
     if (pr_slice_starts(file, PR_SLICE_LIT("\xef\xbb\xbf")))
         file = pr_slice_from(file, 3);
     for (unsigned line = 1; file.len > 0; line++) {
-        struct pr_slice value, one = strip(pr_slice_cut(file, '\n', &file)), name = strip(pr_slice_cut(one, '=', &value));
+        struct pr_slice value, one = pr_slice_strip(pr_slice_cut(file, '\n', &file)), name = pr_slice_strip(pr_slice_cut(one, '=', &value));
         struct mail_template t = {.line = line};
         size_t kind = 0;
         if (one.len == 0 || one.ptr[0] == '#')
@@ -80,10 +69,10 @@ const char *pr_mail_templates_parse(struct pr_slice file, struct mail_template r
         *reterr_line = line;
         while (kind < PR_ARRAY_LEN(names) && !pr_slice_eq_str(name, names[kind]))
             kind++;
-        value = strip(value);
+        value = pr_slice_strip(value);
         if (kind == PR_ARRAY_LEN(names) || !pr_slice_starts(value, PR_SLICE_LIT("<<")) || value.len == 2)
             return "a template begins like failure_template = <<EOF (or delay_, success_, relayed_, expanded_template)";
-        if (!take_text(&file, strip(pr_slice_from(value, 2)), &line, &t.text))
+        if (!take_text(&file, pr_slice_strip(pr_slice_from(value, 2)), &line, &t.text))
             return "this template has no end: a line with the word that follows <<";
         const char *wrong = take_fields(&t, reterr_line);
         if (wrong != NULL)
@@ -161,7 +150,7 @@ bool pr_mail_language_valid(struct pr_slice tag)
 static unsigned weight_of(struct pr_slice parameter)
 {
     unsigned weight = 0, worth = 100;
-    parameter = strip(parameter);
+    parameter = pr_slice_strip(parameter);
     if (!pr_slice_istarts(parameter, PR_SLICE_LIT("q=0")))
         return 1000;
     for (size_t i = strlen("q=0."); i < parameter.len && pr_is_digit(parameter.ptr[i]); i++, worth /= 10)
@@ -177,7 +166,7 @@ static size_t add_languages(struct pr_slice list, struct pr_slice ret[MAIL_LANGU
     while (list.len > 0 && n < MAIL_LANGUAGES_MAX) {
         struct pr_slice parameter, comment, tag = pr_slice_cut(pr_slice_cut(list, ',', &list), ';', &parameter);
         unsigned weight = weight_of(parameter);
-        tag = strip(pr_slice_cut(tag, '(', &comment));
+        tag = pr_slice_strip(pr_slice_cut(tag, '(', &comment));
         if (weight == 0 || !pr_mail_language_valid(tag))
             continue;
         size_t at = n++;

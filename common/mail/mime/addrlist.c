@@ -10,8 +10,6 @@ struct element {
     size_t depth; /* nesting of comments */
 };
 
-static bool is_space(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
-
 /* Drops white space within an address, and keeps it as a separator between words. */
 static void add_octet(struct element *e, char c)
 {
@@ -114,7 +112,7 @@ static void drop_route(struct pr_buf *address)
 /* Does another element begin here although the comma is missing? */
 static bool is_next(const struct element *e, char c)
 {
-    return e->had_angle && !e->angle && !is_space(c) && c != '(' && c != ',' && c != ';';
+    return e->had_angle && !e->angle && !pr_is_space(c) && c != '(' && c != ',' && c != ';';
 }
 
 /* Reads up to the end of one element; false: malformed. */
@@ -135,7 +133,7 @@ static bool read_element(struct element *e, struct pr_slice s, size_t *ret_end)
             ok = take_comment(e, s, i, &end);
         else if (c == '[')
             ok = take_literal(e, s, i, &end);
-        else if (is_space(c))
+        else if (pr_is_space(c))
             e->gap = true;
         else if (c == '<' && !e->angle)
             open_angle(e);

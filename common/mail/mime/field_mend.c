@@ -90,12 +90,10 @@ static void put_encoded(struct writer *w, struct pr_slice text)
     pr_buf_fini(&word);
 }
 
-static bool is_blank(char c) { return c == ' ' || c == '\t'; }
-
 static size_t blanks_at(struct pr_slice s, size_t at)
 {
     size_t end = at;
-    while (end < s.len && is_blank(s.ptr[end]))
+    while (end < s.len && pr_is_blank(s.ptr[end]))
         end++;
     return end - at;
 }
@@ -103,7 +101,7 @@ static size_t blanks_at(struct pr_slice s, size_t at)
 static struct pr_slice word_at(struct pr_slice s, size_t at)
 {
     size_t end = at;
-    while (end < s.len && !is_blank(s.ptr[end]))
+    while (end < s.len && !pr_is_blank(s.ptr[end]))
         end++;
     return pr_slice(s.ptr + at, end - at);
 }
@@ -276,13 +274,13 @@ static size_t fold_at(struct pr_slice line, bool addresses)
     size_t comma = 0, blank = 0;
     bool text = false; /* a line with only blanks would look like the end of the header */
     for (size_t i = 1; i + 1 < line.len && i <= MAIL_LINE_MAX; i++) {
-        text = text || !is_blank(line.ptr[i - 1]);
-        bool after_comma = text && line.ptr[i - 1] == ',' && (addresses || is_blank(line.ptr[i]));
+        text = text || !pr_is_blank(line.ptr[i - 1]);
+        bool after_comma = text && line.ptr[i - 1] == ',' && (addresses || pr_is_blank(line.ptr[i]));
         if (comma > 0 && i > FOLD_SOFT)
             return comma;
         if (after_comma)
             comma = i;
-        if (text && is_blank(line.ptr[i]) && !is_blank(line.ptr[i + 1]))
+        if (text && pr_is_blank(line.ptr[i]) && !pr_is_blank(line.ptr[i + 1]))
             blank = i;
     }
     return comma > 0 ? comma : blank;
@@ -298,7 +296,7 @@ static void fold(struct pr_slice field, struct pr_buf *out)
         size_t at;
         while (line.len > MAIL_LINE_MAX + 2 && (at = fold_at(line, addresses)) > 0) {
             pr_buf_add(out, pr_slice_head(line, at));
-            pr_buf_str(out, is_blank(line.ptr[at]) ? "\r\n" : "\r\n ");
+            pr_buf_str(out, pr_is_blank(line.ptr[at]) ? "\r\n" : "\r\n ");
             line = pr_slice_from(line, at);
         }
         pr_buf_add(out, line);

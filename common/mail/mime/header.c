@@ -304,17 +304,6 @@ void pr_mail_date_format(pr_wall t, struct pr_buf *out)
     pr_buf_str(out, " +0000");
 }
 
-static bool is_blank(char c) { return c == ' ' || c == '\t'; }
-
-static struct pr_slice trim(struct pr_slice s)
-{
-    while (s.len > 0 && (is_blank(s.ptr[0]) || s.ptr[0] == '\r' || s.ptr[0] == '\n'))
-        s = pr_slice_from(s, 1);
-    while (s.len > 0 && (is_blank(s.ptr[s.len - 1]) || s.ptr[s.len - 1] == '\r' || s.ptr[s.len - 1] == '\n'))
-        s.len--;
-    return s;
-}
-
 struct pr_slice pr_mail_header_value(struct pr_slice content, const char *name)
 {
     struct pr_slice rest = content;
@@ -322,10 +311,10 @@ struct pr_slice pr_mail_header_value(struct pr_slice content, const char *name)
         const char *start = rest.ptr;
         do
             (void)pr_slice_cut(rest, '\n', &rest);
-        while (rest.len > 0 && is_blank(rest.ptr[0]));
+        while (rest.len > 0 && pr_is_blank(rest.ptr[0]));
         struct pr_slice value, field = pr_slice(start, rest.len > 0 ? (size_t)(rest.ptr - start) : content.len - (size_t)(start - content.ptr));
         if (pr_slice_ieq_str(pr_slice_trim(pr_slice_cut(field, ':', &value)), name))
-            return trim(value);
+            return pr_slice_strip(value);
     }
     return PR_SLICE_LIT("");
 }

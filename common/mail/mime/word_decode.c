@@ -5,8 +5,6 @@
 #include "common/base/hex.h"
 #include "common/mail/text.h"
 
-static bool is_space(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
-
 static void decode_q(struct pr_slice s, struct pr_buf *out)
 {
     for (size_t i = 0; i < s.len; i++) {
@@ -61,7 +59,7 @@ void pr_mail_words_decode(struct pr_slice value, struct pr_buf *out)
     bool after_word = false;
     for (size_t i = 0; i < value.len;) {
         size_t blanks = 0;
-        while (i + blanks < value.len && is_space(value.ptr[i + blanks]))
+        while (i + blanks < value.len && pr_is_space(value.ptr[i + blanks]))
             blanks++;
         size_t before = text.len, n = take_word(pr_slice_from(value, i + blanks), &text);
         if (n > 0 && blanks > 0 && !after_word) { /* blanks between two encoded words are not part of the text */
@@ -74,7 +72,7 @@ void pr_mail_words_decode(struct pr_slice value, struct pr_buf *out)
             if (value.ptr[i + k] != '\r' && value.ptr[i + k] != '\n')
                 pr_buf_char(&text, ' ');
         i += blanks + n;
-        while (n == 0 && i < value.len && !is_space(value.ptr[i]))
+        while (n == 0 && i < value.len && !pr_is_space(value.ptr[i]))
             pr_buf_char(&text, value.ptr[i++]);
     }
     pr_mail_text_clean(pr_slice_trim(pr_buf_slice(&text)), true, out);

@@ -7,8 +7,6 @@
 
 const char *const pr_dkim_canon_names[DKIM_CANON_NR] = {"simple", "relaxed"};
 
-static bool is_wsp(char c) { return c == ' ' || c == '\t'; }
-
 /* RFC 6376 3.4.2: folds are undone, white space becomes one space, none stands at either end of the value. */
 static void relax_value(struct pr_slice v, struct pr_buf *out)
 {
@@ -17,7 +15,7 @@ static void relax_value(struct pr_slice v, struct pr_buf *out)
         char c = v.ptr[i];
         if (c == '\r' && i + 1 < v.len && v.ptr[i + 1] == '\n') {
             i++;
-        } else if (is_wsp(c)) {
+        } else if (pr_is_blank(c)) {
             wsp = true;
         } else {
             if (wsp && any)
@@ -94,7 +92,7 @@ static void canon_take(struct dkim_body_canon *c, char octet)
     }
     if (octet == '\r') {
         c->cr = true;
-    } else if (c->canon == DKIM_RELAXED && is_wsp(octet)) {
+    } else if (c->canon == DKIM_RELAXED && pr_is_blank(octet)) {
         c->wsp = true;
     } else {
         if (c->crlfs > 0 || c->wsp || !c->any)
@@ -148,13 +146,13 @@ static void relax(struct dkim_body_canon *c, struct pr_slice text)
 {
     const char *p = text.ptr;
     for (size_t at = relax_blocks(c, text); at < text.len; at++)
-        if (!is_wsp(p[at]))
+        if (!pr_is_blank(p[at]))
             canon_put(c, p[at]);
-        else if (!is_wsp(p[at + 1]) && (p[at + 1] != '\r' || p[at + 2] != '\n'))
+        else if (!pr_is_blank(p[at + 1]) && (p[at + 1] != '\r' || p[at + 2] != '\n'))
             canon_put(c, ' ');
 }
 
-static bool is_blank(char c) { return is_wsp(c) || c == '\r' || c == '\n'; }
+static bool is_blank(char c) { return pr_is_blank(c) || c == '\r' || c == '\n'; }
 
 /* Only the blanks at both ends of a piece depend on other pieces, and go through canon_take. */
 void pr_dkim_body_canon_feed(struct dkim_body_canon *c, struct pr_slice in)

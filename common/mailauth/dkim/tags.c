@@ -3,17 +3,6 @@
 #include "common/base/base64.h"
 #include "common/base/scan.h"
 
-bool pr_dkim_is_fws(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
-
-struct pr_slice pr_dkim_fws_trim(struct pr_slice s)
-{
-    while (s.len > 0 && pr_dkim_is_fws(s.ptr[0]))
-        s = pr_slice_from(s, 1);
-    while (s.len > 0 && pr_dkim_is_fws(s.ptr[s.len - 1]))
-        s.len--;
-    return s;
-}
-
 static bool name_valid(struct pr_slice s)
 {
     return s.len > 0 && pr_is_alpha(s.ptr[0]) && pr_all_alnum(s, "_");
@@ -23,7 +12,7 @@ static bool name_valid(struct pr_slice s)
 static bool value_valid(struct pr_slice s)
 {
     for (size_t i = 0; i < s.len; i++)
-        if (pr_is_ctl(s.ptr[i]) && !pr_dkim_is_fws(s.ptr[i]))
+        if (pr_is_ctl(s.ptr[i]) && !pr_is_space(s.ptr[i]))
             return false;
     return true;
 }
@@ -32,11 +21,11 @@ int pr_dkim_tags_parse(struct pr_slice in, struct dkim_tags *ret)
 {
     ret->n = 0;
     while (in.ptr != NULL) {
-        struct pr_slice value, spec = pr_dkim_fws_trim(pr_slice_cut(in, ';', &in));
+        struct pr_slice value, spec = pr_slice_strip(pr_slice_cut(in, ';', &in));
         if (spec.len == 0 && in.ptr == NULL && ret->n > 0)
             break; /* the list ends with a semicolon */
-        struct dkim_tag tag = {.name = pr_dkim_fws_trim(pr_slice_cut(spec, '=', &value))};
-        tag.value = pr_dkim_fws_trim(value);
+        struct dkim_tag tag = {.name = pr_slice_strip(pr_slice_cut(spec, '=', &value))};
+        tag.value = pr_slice_strip(value);
         if (value.ptr == NULL || !name_valid(tag.name) || !value_valid(tag.value))
             return PR_EPARSE;
         for (size_t i = 0; i < ret->n; i++)
@@ -57,7 +46,7 @@ const struct dkim_tag *pr_dkim_tags_find(const struct dkim_tags *t, const char *
     return NULL;
 }
 
-struct pr_slice pr_dkim_colon_next(struct pr_slice *rest) { return pr_dkim_fws_trim(pr_slice_cut(*rest, ':', rest)); }
+struct pr_slice pr_dkim_colon_next(struct pr_slice *rest) { return pr_slice_strip(pr_slice_cut(*rest, ':', rest)); }
 
 bool pr_dkim_colon_has(struct pr_slice list, const char *word)
 {
@@ -72,7 +61,7 @@ int pr_dkim_base64_decode(struct pr_slice in, struct pr_buf *out)
     char group[4] = {0};
     size_t n = 0;
     for (size_t i = 0; i < in.len; i++) {
-        if (pr_dkim_is_fws(in.ptr[i]))
+        if (pr_is_space(in.ptr[i]))
             continue;
         if (n > 0 && n % 4 == 0 && group[3] == '=') /* nothing follows the padding */
             return PR_EPARSE;

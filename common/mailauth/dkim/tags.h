@@ -22,9 +22,6 @@ PR_MUST_USE int pr_dkim_tags_parse(struct pr_slice in, struct dkim_tags *ret);
 /* NULL if there is none. Names are case-sensitive. */
 const struct dkim_tag *pr_dkim_tags_find(const struct dkim_tags *t, const char *name);
 
-bool pr_dkim_is_fws(char c);
-/* Removes folding white space at both ends. */
-struct pr_slice pr_dkim_fws_trim(struct pr_slice s);
 /* Returns the part before the next colon, trimmed, and moves *rest on (ptr NULL at the end). */
 struct pr_slice pr_dkim_colon_next(struct pr_slice *rest);
 /* True when word is a member of the colon-separated list. */

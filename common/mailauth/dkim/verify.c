@@ -22,9 +22,9 @@ static void digest_own(EVP_MD_CTX *md, const struct dkim_signature *s)
     const struct dkim_field *f = s->field;
     size_t from = (size_t)(s->signature.ptr - f->raw.ptr), to = from + s->signature.len;
     /* White space around the value is removed with it. */
-    while (from > 0 && pr_dkim_is_fws(f->raw.ptr[from - 1]))
+    while (from > 0 && pr_is_space(f->raw.ptr[from - 1]))
         from--;
-    while (to < f->raw.len && pr_dkim_is_fws(f->raw.ptr[to]))
+    while (to < f->raw.len && pr_is_space(f->raw.ptr[to]))
         to++;
     pr_buf_append(&bare, f->raw.ptr, from);
     pr_buf_append(&bare, f->raw.ptr + to, f->raw.len - to);

@@ -1,6 +1,7 @@
 #include "common/mailauth/policy/dmarc.h"
 
 #include "common/base/buf.h"
+#include "common/base/scan.h"
 
 enum { LABELS_MAX = 7, STEPS_MAX = LABELS_MAX + 1 }; /* RFC 9989 4.10: at most 8 questions */
 
@@ -90,14 +91,6 @@ struct step {
     struct dmarc_record record;
 };
 
-static size_t count_labels(struct pr_slice domain)
-{
-    size_t n = domain.len > 0;
-    for (size_t i = 0; i < domain.len; i++)
-        n += domain.ptr[i] == '.';
-    return n;
-}
-
 /* Several records at one name count as none (RFC 9989 4.10). */
 static enum dmarc_status look_up(struct step *s, policy_ask_fn ask, void *data)
 {
@@ -124,7 +117,7 @@ static struct pr_slice parent(struct pr_slice domain)
 {
     do
         (void)pr_slice_cut(domain, '.', &domain);
-    while (count_labels(domain) > LABELS_MAX);
+    while (pr_domain_labels(domain) > LABELS_MAX);
     return domain;
 }
 

@@ -2,19 +2,12 @@
 #include <arpa/inet.h>
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/mailauth/policy/spf_term.h"
-
-static bool has_term(struct pr_slice record, struct pr_slice term)
-{
-    while (record.len > 0)
-        if (pr_slice_ieq(pr_slice_cut(record, ' ', &record), term))
-            return true;
-    return false;
-}
 
 static void add_term(struct pr_slice term, size_t start, struct pr_buf *out)
 {
-    if (has_term(pr_slice_from(pr_buf_slice(out), start), term))
+    if (pr_has_iword(pr_slice_from(pr_buf_slice(out), start), term))
         return;
     pr_buf_char(out, ' ');
     pr_buf_add(out, term);

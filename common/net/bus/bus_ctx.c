@@ -85,10 +85,7 @@ void pr_bus_hub_way(struct pr_bus_hub *h, const char *address, struct pr_buf *ou
 
 static void clear_peers(struct pr_bus_ctx *c)
 {
-    size_t it = 0;
-    for (void *v; (v = pr_map_next(&c->peers, &it, NULL)) != NULL;)
-        pr_free(v);
-    pr_map_fini(&c->peers);
+    pr_map_fini_all(&c->peers);
     pr_map_init(&c->peers, 0);
 }
 

@@ -47,10 +47,7 @@ bool pr_bus_has_name(const char *address) { return name_in(address).len > 0; }
 
 void pr_bus_names_free(struct pr_bus_ctx *c)
 {
-    size_t it = 0;
-    for (void *x; (x = pr_map_next(&c->names, &it, NULL)) != NULL;)
-        pr_free(x);
-    pr_map_fini(&c->names);
+    pr_map_fini_all(&c->names);
 }
 
 static struct name *name_of(struct pr_bus *b)

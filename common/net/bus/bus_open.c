@@ -70,9 +70,7 @@ static int set_common(void *socket, const struct bus_options *o, bool router)
 
 static void explain(const char *what, const char *address, const char *why, char **reterr_text)
 {
-    struct pr_buf b = {0};
-    pr_buf_printf(&b, "cannot %s %s: %s", what, address, why);
-    *reterr_text = pr_buf_steal(&b, NULL);
+    *reterr_text = pr_strdup_printf("cannot %s %s: %s", what, address, why);
 }
 
 /* ZeroMQ binds to addresses and interfaces, not to names. */

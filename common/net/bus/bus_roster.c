@@ -6,10 +6,7 @@
 
 static void clear_keys(struct pr_map *keys)
 {
-    size_t it = 0;
-    for (void *v; (v = pr_map_next(keys, &it, NULL)) != NULL;)
-        pr_free(v);
-    pr_map_fini(keys);
+    pr_map_fini_all(keys);
     pr_map_init(keys, 0);
 }
 

@@ -58,10 +58,4 @@ bool pr_flood_admits(struct pr_flood *f, struct pr_slice routing_id, uint32_t fr
     return true;
 }
 
-void pr_flood_fini(struct pr_flood *f)
-{
-    size_t it = 0;
-    for (void *b; (b = pr_map_next(&f->processes, &it, NULL)) != NULL;)
-        pr_free(b);
-    pr_map_fini(&f->processes);
-}
+void pr_flood_fini(struct pr_flood *f) { pr_map_fini_all(&f->processes); }

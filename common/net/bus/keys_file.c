@@ -29,13 +29,6 @@ static int fail_errno(struct pr_buf *reterr, const char *path)
     return keys_file_fail(rc, reterr, path, strerrordesc_np(e));
 }
 
-static char *join(const char *dir, const char *name, const char *suffix)
-{
-    struct pr_buf b = {0};
-    pr_buf_printf(&b, "%s/%s%s", dir, name, suffix);
-    return pr_buf_steal(&b, NULL);
-}
-
 static int read_all(int fd, const char *path, struct pr_buf *out, struct pr_buf *reterr)
 {
     struct pr_text_fault fault;
@@ -112,7 +105,7 @@ int pr_key_pair_write(const char *dir, const struct pr_key_pair *k, struct pr_bu
     int rc = make_dir(dir, reterr);
     if (rc != 0)
         return rc;
-    char *path = join(dir, pr_role_names[k->role], ".key");
+    char *path = pr_strdup_printf("%s/%s.key", dir, pr_role_names[k->role]);
     struct pr_buf text = {0};
     (void)pr_buf_reserve(&text, ROOM); /* large enough never to move, so that wiping it leaves no copy */
     pr_buf_printf(&text,
@@ -129,7 +122,7 @@ int pr_key_pair_write(const char *dir, const struct pr_key_pair *k, struct pr_bu
 
 int pr_key_pair_read(const char *dir, enum pr_role role, struct pr_key_pair *ret, struct pr_buf *reterr)
 {
-    char *path = join(dir, pr_role_names[role], ".key");
+    char *path = pr_strdup_printf("%s/%s.key", dir, pr_role_names[role]);
     struct pr_buf text = {0};
     (void)pr_buf_reserve(&text, 2 * 4096);
     int rc = read_file(path, 0037, "others may read or change it: chmod 600", &text, reterr);
@@ -146,7 +139,7 @@ int pr_key_pair_read(const char *dir, enum pr_role role, struct pr_key_pair *ret
 
 int pr_allow_list_read(const char *dir, struct pr_allow_list *ret, struct pr_buf *reterr)
 {
-    char *path = join(dir, "allowed", "");
+    char *path = pr_strdup_printf("%s/allowed", dir);
     struct pr_buf text = {0}, why = {0};
     int rc = read_file(path, 0022, "others may change it: chmod 644", &text, &why);
     if (rc == PR_ENOTFOUND)
@@ -170,7 +163,7 @@ int pr_allow_list_read(const char *dir, struct pr_allow_list *ret, struct pr_buf
 /* Replaces the list by renaming, so readers see either the old or the new one. */
 static int replace(const char *dir, struct pr_slice text, struct pr_buf *reterr)
 {
-    char *path = join(dir, "allowed", ""), *fresh = join(dir, "allowed", ".new");
+    char *path = pr_strdup_printf("%s/allowed", dir), *fresh = pr_strdup_printf("%s/allowed.new", dir);
     (void)unlink(fresh); /* left by a run that was interrupted */
     int rc = write_new(dir, fresh, 0644, text, reterr);
     if (rc == 0 && rename(fresh, path) != 0)
@@ -185,7 +178,7 @@ static int replace(const char *dir, struct pr_slice text, struct pr_buf *reterr)
 /* Loads the list as text, with its comments, and checks it. */
 static int load_text(const char *dir, struct pr_buf *out, struct pr_allow_list *ret, struct pr_buf *reterr)
 {
-    char *path = join(dir, "allowed", "");
+    char *path = pr_strdup_printf("%s/allowed", dir);
     struct pr_buf why = {0};
     int rc = pr_allow_list_read(dir, ret, reterr);
     if (rc == 0) {

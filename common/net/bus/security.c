@@ -16,20 +16,12 @@ struct pr_security *pr_security_new(struct pr_key_pair *own)
     return s;
 }
 
-static void free_values(struct pr_map *m)
-{
-    size_t it = 0;
-    for (void *v; (v = pr_map_next(m, &it, NULL)) != NULL;)
-        pr_free(v);
-    pr_map_fini(m);
-}
-
 void pr_security_free(struct pr_security *s)
 {
     if (s == NULL)
         return;
-    free_values(&s->endpoints);
-    free_values(&s->allowed);
+    pr_map_fini_all(&s->endpoints);
+    pr_map_fini_all(&s->allowed);
     pr_key_pair_clear(&s->own);
     pr_free(s);
 }

@@ -96,11 +96,8 @@ static bool is_silenced(struct dlv_worker *w, struct job *job, bool header_only,
 
 static bool not_tried(struct job *job, struct pr_buf *why, struct dlv_verdict *ret)
 {
-    struct pr_buf text = {0};
-    pr_buf_printf(&text, MAIL_NOT_TRIED "%s", pr_buf_cstr(why));
     *ret = dlv_verdict_own(MAIL_OUTCOME_TEMP, MAIL_SCOPE_MESSAGE, MAIL_STAGE_CONNECT, "4.7.0", "");
-    ret->text = pr_arena_dup(&job->arena, pr_buf_slice(&text));
-    pr_buf_fini(&text);
+    ret->text = pr_arena_format(&job->arena, MAIL_NOT_TRIED "%s", pr_buf_cstr(why));
     pr_buf_fini(why);
     return true;
 }

@@ -31,9 +31,7 @@ static struct pr_slice ascii_address(struct job *job, struct pr_slice address)
     if (pr_is_ascii(address))
         return address;
     add_ascii(NULL, address, &out);
-    address = pr_arena_dup(&job->arena, pr_buf_slice(&out));
-    pr_buf_fini(&out);
-    return address;
+    return pr_arena_take(&job->arena, &out);
 }
 
 static void fit_envelope(struct job *job)

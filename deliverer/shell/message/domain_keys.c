@@ -32,11 +32,8 @@ static void put_off(struct dlv_worker *w, struct job *job, uint64_t again_ms, co
 {
     struct dlv_verdict v = dlv_verdict_own(MAIL_OUTCOME_TEMP, MAIL_SCOPE_MESSAGE, MAIL_STAGE_CONNECT,
                                            again_ms > 0 ? "4.7.5" : "4.7.1", "");
-    struct pr_buf text = {0};
-    pr_buf_printf(&text, "%sDKIM: the sending domain %.*s %s", again_ms > 0 ? MAIL_NOT_TRIED : "",
-                  PR_SLICE_ARG(pr_mail_signers_stored(job->envelope.signers)), why);
-    v.text = pr_arena_dup(&job->arena, pr_buf_slice(&text));
-    pr_buf_fini(&text);
+    v.text = pr_arena_format(&job->arena, "%sDKIM: the sending domain %.*s %s", again_ms > 0 ? MAIL_NOT_TRIED : "",
+                             PR_SLICE_ARG(pr_mail_signers_stored(job->envelope.signers)), why);
     job->again_ms = again_ms;
     pr_metric_inc1(w->node->metrics, DM_DKIM_MESSAGES, DM_DKIM_KEY);
     if (job->core.phase == DLV_PHASE_READY)

@@ -32,8 +32,7 @@ void dlv_job_own_fields(const struct dlv_worker *w, struct job *job)
     pr_buf_fini(&link);
     if (f->n_complaint_addresses > 0)
         (void)!pr_verp_field(&rules, &name, sent_at(e), &fields);
-    job->own_fields = pr_arena_dup(&job->arena, pr_buf_slice(&fields));
-    pr_buf_fini(&fields);
+    job->own_fields = pr_arena_take(&job->arena, &fields);
 }
 
 struct pr_slice dlv_job_path_domain(const struct dlv_worker *w, const struct job *job)

@@ -108,8 +108,7 @@ static void add_arc_set(struct dlv_worker *w, struct job *job, struct pr_slice h
     struct pr_buf fields = {0};
     struct dlv_signing_outcome o = {.failed = false};
     const char *why = dlv_arc_seal(w->set->signing, &job->envelope, head, whole, now, w->node->metrics, &fields);
-    job->mail.prefix = pr_arena_dup(&job->arena, pr_buf_slice(&fields));
-    pr_buf_fini(&fields);
+    job->mail.prefix = pr_arena_take(&job->arena, &fields);
     if (why == NULL)
         return;
     (void)snprintf(o.text, sizeof o.text, "%s", why);
@@ -138,9 +137,7 @@ static struct pr_slice added_fields(const struct dlv_worker *w, struct job *job)
         return job->own_fields;
     dlv_feedback_id_write(w->set->config->dkim.feedback_id, &job->envelope, &fields);
     pr_buf_add(&fields, job->own_fields);
-    struct pr_slice copy = pr_arena_dup(&job->arena, pr_buf_slice(&fields));
-    pr_buf_fini(&fields);
-    return copy;
+    return pr_arena_take(&job->arena, &fields);
 }
 
 static bool seal_once(struct dlv_worker *w, struct job *job, struct pr_slice head, bool whole, struct dlv_verdict *ret_verdict)

@@ -6,7 +6,6 @@
 #define PR_DEPLOY_CLI_COMMANDS_DKIM_ROTATION_H
 
 #include "common/customers/domain/life.h"
-#include "common/customers/domain/text.h"
 #include "common/mailauth/dkim/key.h"
 #include "deploy/cli/base/cli.h"
 
@@ -29,7 +28,7 @@ struct rotation {
     struct cust_key retired; /* those of the old one; `since` is 0 while it signs */
 };
 
-#define cli_rotation_text(r, ...) (pr_domain_text(&(r)->arena, __VA_ARGS__).ptr)
+#define cli_rotation_text(r, ...) pr_arena_printf(&(r)->arena, __VA_ARGS__)
 /* SELECTOR._domainkey.DOMAIN */
 const char *cli_rotation_name(struct rotation *r, const struct rotation_key *k);
 /* Reads r->path. CLI_NOTHING, silently: there is no such file. */

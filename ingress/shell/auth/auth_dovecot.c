@@ -7,6 +7,7 @@
 #include <netinet/in.h>
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/mail/text.h"
 #include "common/net/host_lookup.h"
 #include "common/sys/clock.h"
@@ -439,14 +440,6 @@ void ing_dovecot_tick(struct dovecot *d)
         go_down(d, "no answer");
 }
 
-static bool has_word(struct pr_slice words, struct pr_slice word)
-{
-    while (words.len > 0)
-        if (pr_slice_ieq(pr_slice_cut(words, ' ', &words), word))
-            return true;
-    return false;
-}
-
 void ing_dovecot_set_policy(struct dovecot *d, const struct policy *policy)
 {
     struct pr_slice rest = pr_slice_str(policy->mechanisms);
@@ -454,7 +447,7 @@ void ing_dovecot_set_policy(struct dovecot *d, const struct policy *policy)
     while (rest.len > 0) {
         struct pr_slice word = pr_slice_cut(rest, ' ', &rest);
         /* Until the server has sent its list, assume that it offers all of them. */
-        if (d->mechanisms.len > 0 && !has_word(pr_buf_slice(&d->mechanisms), word))
+        if (d->mechanisms.len > 0 && !pr_has_iword(pr_buf_slice(&d->mechanisms), word))
             continue;
         pr_buf_str(&d->offered, d->offered.len > 0 ? " " : "");
         pr_buf_add(&d->offered, word);

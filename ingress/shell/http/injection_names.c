@@ -26,8 +26,7 @@ static struct mail_rcpt original(struct injection *in, const struct mail_rcpt *a
     pr_buf_str(&text, pr_is_ascii(as->address) ? "rfc822;" : "utf-8;");
     pr_buf_add(&text, as->address);
     r.given = as->address;
-    r.orcpt = pr_arena_dup(&in->arena, pr_buf_slice(&text));
-    pr_buf_fini(&text);
+    r.orcpt = pr_arena_take(&in->arena, &text);
     return r;
 }
 

@@ -448,21 +448,13 @@ void ing_milters_forget(struct milters *ms)
     pr_buf_clear(&ms->hold);
 }
 
-/* Keeps a command as milters want it. */
-static struct pr_slice keep(struct milters *ms, struct pr_buf *command)
-{
-    struct pr_slice kept = pr_arena_dup(&ms->mail, pr_buf_slice(command));
-    pr_buf_fini(command);
-    return kept;
-}
-
 void ing_milters_mail(struct milters *ms, const struct mail_from *from)
 {
     struct pr_buf b = {NULL, 0, 0};
     rewind_all(ms, ING_TALK_HELO);
     ing_milters_forget(ms);
     ing_milter_put_mail(from, &b);
-    ms->source.mail = keep(ms, &b);
+    ms->source.mail = pr_arena_take(&ms->mail, &b);
     if (ms->facts.login.len > 0) /* only they are believed (RFC 4954 5) */
         ms->facts.submitter = pr_arena_dup(&ms->mail, from->auth_xtext);
 }
@@ -481,7 +473,7 @@ bool ing_milters_rcpt(struct milters *ms, const struct mail_to *to)
         ms->source.rcpts = ms->rcpts;
     }
     ing_milter_put_rcpt(to, &b);
-    ms->rcpts[ms->source.n_rcpts++] = keep(ms, &b);
+    ms->rcpts[ms->source.n_rcpts++] = pr_arena_take(&ms->mail, &b);
     return true;
 }
 

@@ -88,12 +88,7 @@ static void separate(const struct upload *u, struct mail_envelope *e, struct pr_
 /* Names of lists are like domains: their case does not count (RFC 2919 6). */
 static struct pr_slice lowered(struct pr_slice s, struct pr_arena *arena)
 {
-    if (s.len == 0)
-        return s;
-    char *text = pr_arena_alloc(arena, s.len);
-    for (size_t i = 0; i < s.len; i++)
-        text[i] = pr_lower(s.ptr[i]);
-    return pr_slice(text, s.len);
+    return s.len == 0 ? s : pr_slice(pr_arena_lower(arena, s), s.len);
 }
 
 static void describe_events(struct upload *u, struct pr_slice last, struct mail_envelope *e, struct pr_arena *arena)

@@ -3,6 +3,7 @@
 #include <jansson.h>
 
 #include "common/http/workers.h"
+#include "common/json/tree.h"
 #include "scheduler/api/customers/reply.h"
 #include "scheduler/domains/check.h"
 
@@ -67,7 +68,7 @@ static void act(struct node *n, const struct pr_http_request *req, bool rotates,
         sched_api_customer_reply(n, req, &after, out);
     pr_http_away(req, false);
     if (rotates)
-        sched_api_audit(n, req, "domain_rotate", c.name, pr_slice_str(sched_api_text(body, "reason")), out->status);
+        sched_api_audit(n, req, "domain_rotate", c.name, pr_slice_str(pr_tree_text(body, "reason")), out->status);
     sched_customer_call_fini(&c);
     json_decref(body);
 }

@@ -14,19 +14,12 @@ void sched_in_file_fini(struct in_file *f)
     pr_arena_fini(&f->arena);
 }
 
-static const char *keep(struct in_file *f, struct pr_buf *text)
-{
-    const char *kept = pr_arena_cstr(&f->arena, pr_buf_slice(text));
-    pr_buf_fini(text);
-    return kept;
-}
-
 static const char *place(struct in_file *f, const char *path, const void *element)
 {
     struct pr_buf text = {0};
     if (!pr_config_where(f->config, path, element, &text))
         pr_buf_str(&text, "the configuration");
-    return keep(f, &text);
+    return pr_arena_take_cstr(&f->arena, &text);
 }
 
 /* ---- tenants ---- */
@@ -34,7 +27,7 @@ static const char *place(struct in_file *f, const char *path, const void *elemen
 static const char *overrides(struct in_file *f, struct pr_slice tenant, struct cust_tenant *ret)
 {
     struct pr_buf where = {0};
-    return pr_config_tenant_overrides(f->config, tenant, ret, &where) ? keep(f, &where) : NULL;
+    return pr_config_tenant_overrides(f->config, tenant, ret, &where) ? pr_arena_take_cstr(&f->arena, &where) : NULL;
 }
 
 static const char *of_tenant(struct in_file *f, const struct pr_conf_tenant *t, struct cust_object *ret)
@@ -80,7 +73,7 @@ static void as_credential(struct in_file *f, const struct principal *p, struct c
     enum mail_class class_ = pr_mail_class_named(p->marks.of[MAIL_MARK_CLASS]);
     struct pr_buf id = {0};
     pr_buf_printf(&id, "%s:%.*s", p->source == PRINCIPAL_USER ? "login" : "token", PR_SLICE_ARG(p->name));
-    ret->name = pr_slice_str(keep(f, &id));
+    ret->name = pr_slice_str(pr_arena_take_cstr(&f->arena, &id));
     ret->tenant = p->marks.of[MAIL_MARK_TENANT];
     ret->as_credential = (struct cust_credential){
         .label = p->name, .may_send = true, .has_class = class_ != MAIL_CLASS_NR, .class_ = class_};
@@ -122,7 +115,7 @@ static const char *of_consumer(struct in_file *f, const struct pr_conf_consumer 
     pr_conf_consumer_target(f->config, k, &url);
     ret->name = pr_slice_str(k->name);
     ret->tenant = pr_slice_str(k->n_tenants == 1 ? k->tenants[0] : NULL);
-    w->url = pr_slice_str(keep(f, &url));
+    w->url = pr_slice_str(pr_arena_take_cstr(&f->arena, &url));
     w->kinds = pr_arena_alloc(&f->arena, (k->n_kinds + 1) * sizeof *w->kinds);
     for (; w->n_kinds < k->n_kinds; w->n_kinds++)
         w->kinds[w->n_kinds] = pr_slice_str(k->kinds[w->n_kinds]);

@@ -34,11 +34,7 @@ const char *sched_customer_domain_name(struct pr_slice text, struct pr_arena *ar
 
 static const char *joined(struct pr_slice tenant, struct pr_slice label, struct pr_arena *arena)
 {
-    struct pr_buf text = {0};
-    pr_buf_printf(&text, "%.*s/%.*s", PR_SLICE_ARG(tenant), PR_SLICE_ARG(label));
-    const char *kept = pr_arena_cstr(arena, pr_buf_slice(&text));
-    pr_buf_fini(&text);
-    return kept;
+    return pr_arena_printf(arena, "%.*s/%.*s", PR_SLICE_ARG(tenant), PR_SLICE_ARG(label));
 }
 
 void sched_customer_name_by_label(struct customer_name *n, struct pr_arena *arena)

@@ -147,8 +147,7 @@ static void decide(struct customer_request *q, struct request_item *item)
                                   J_OR_NULL(item->before.applied_by.len > 0, J_SLICE("old", item->before.applied_by)),
                                   J_OR_NULL(o->applied_by.len > 0, J_SLICE("new", o->applied_by))));
     item->action = fields.len > 0 ? REQUEST_CHANGE : REQUEST_KEEP;
-    item->fields = pr_arena_dup(&q->arena, pr_buf_slice(&fields));
-    pr_buf_fini(&fields);
+    item->fields = pr_arena_take(&q->arena, &fields);
 }
 
 static bool plan_item(struct customer_request *q, struct request_item *item)

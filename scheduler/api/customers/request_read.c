@@ -61,18 +61,11 @@ static void known_members(const struct customer_request *q, const struct request
     out->len--;
 }
 
-static bool has_word(struct pr_slice words, const char *word)
-{
-    while (words.len > 0)
-        if (pr_slice_eq_str(pr_slice_cut(words, ' ', &words), word))
-            return true;
-    return false;
-}
-
 static bool is_shown(const struct customer_request *q, const struct request_item *item, const char *key)
 {
     return q->method == REQUEST_PUT && item == q->items &&
-           (has_word(PR_SLICE_LIT(SHOWN), key) || (q->kind == CUST_WEBHOOK && strcmp(key, "name") == 0));
+           (pr_has_word(PR_SLICE_LIT(SHOWN), pr_slice_str(key)) ||
+            (q->kind == CUST_WEBHOOK && strcmp(key, "name") == 0));
 }
 
 static bool check_members(struct customer_request *q, const struct request_item *item, json_t *object)
@@ -82,7 +75,7 @@ static bool check_members(struct customer_request *q, const struct request_item 
     known_members(q, item, &known);
     for (void *it = json_object_iter(object); good && it != NULL; it = json_object_iter_next(object, it)) {
         const char *key = json_object_iter_key(it);
-        if (!has_word(pr_buf_slice(&known), key) && !is_shown(q, item, key))
+        if (!pr_has_word(pr_buf_slice(&known), pr_slice_str(key)) && !is_shown(q, item, key))
             good = sched_customer_refuse(&q->fault, (struct customer_blame){400, "unknown_member", item->at, key},
                                          "unknown field; valid fields are: %s", pr_buf_cstr(&known));
     }

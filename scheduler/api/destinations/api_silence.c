@@ -6,6 +6,7 @@
 #include "common/base/json.h"
 #include "common/base/scan.h"
 #include "common/conf/parse/value.h"
+#include "common/json/tree.h"
 #include "common/mail/address.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
@@ -125,8 +126,8 @@ void sched_api_lift_silences(struct node *n, const char *destination)
 /* The key of the one that the request names, or nothing if it means all of the destination. */
 static int read_one(json_t *body, const char *destination, struct pr_buf *key, struct pr_http_response *out)
 {
-    const char *about = sched_api_text(body, "about");
-    struct silence x = {.name = pr_slice_str(sched_api_text(body, "name")), .destination = pr_slice_str(destination)};
+    const char *about = pr_tree_text(body, "about");
+    struct silence x = {.name = pr_slice_str(pr_tree_text(body, "name")), .destination = pr_slice_str(destination)};
     if (about[0] == '\0' && x.name.len == 0)
         return 0;
     size_t i = pr_name_index(pr_slice_str(about), pr_mail_silences, MAIL_SILENCE_NR);
@@ -157,9 +158,9 @@ void sched_api_silence_forget(void *data, const struct pr_http_request *req, str
     struct pr_config *c = sched_node_config(n);
     bool dry_run = json_is_true(json_object_get(body, "dry_run"));
     int rc = PR_EPARSE;
-    if (strcmp(sched_api_text(body, "action"), "forget") != 0)
+    if (strcmp(pr_tree_text(body, "action"), "forget") != 0)
         pr_http_error(out, 400, "bad_action", "action is forget");
-    else if (sched_api_destination_named(c, sched_api_text(body, "destination"), true, &name, out) == 0)
+    else if (sched_api_destination_named(c, pr_tree_text(body, "destination"), true, &name, out) == 0)
         rc = read_one(body, pr_buf_cstr(&name), &key, out);
     if (rc == 0) {
         rc = forget(n, pr_wire_gate_shard(pr_buf_slice(&name), n->replicas.homes), pr_buf_cstr(&name), key.len == 0 ? NULL : pr_buf_cstr(&key), dry_run,
@@ -172,7 +173,7 @@ void sched_api_silence_forget(void *data, const struct pr_http_request *req, str
         else
             sched_api_error_reply(out, rc);
         if (!dry_run && (rc != 0 || done.changed > 0))
-            sched_api_audit(n, req, "forget silence", pr_buf_slice(&name), pr_slice_str(sched_api_text(body, "reason")), out->status);
+            sched_api_audit(n, req, "forget silence", pr_buf_slice(&name), pr_slice_str(pr_tree_text(body, "reason")), out->status);
     }
     pr_config_unref(c);
     pr_buf_fini(&name);

@@ -10,6 +10,7 @@
 #include "common/base/scan.h"
 #include "common/conf/load.h"
 #include "common/conf/delivery/site.h"
+#include "common/json/tree.h"
 #include "common/mail/address.h"
 #include "common/mail/site.h"
 #include "common/sys/clock.h"
@@ -223,7 +224,7 @@ static bool is_name(struct pr_slice text, size_t max) { return text.len > 0 && t
 /* Whoever sends the mail names its campaign, and may do so later, so any name is accepted. */
 static int check_campaign(json_t *body, struct wish *w, struct pr_http_response *out)
 {
-    struct pr_slice name = pr_slice_str(sched_api_text(body, "campaign")), tenant = pr_slice_str(sched_api_text(body, "tenant"));
+    struct pr_slice name = pr_slice_str(pr_tree_text(body, "campaign")), tenant = pr_slice_str(pr_tree_text(body, "tenant"));
     struct pr_buf both = {0};
     if (!is_name(name, MAIL_CAMPAIGN_MAX) || (json_object_get(body, "tenant") != NULL && !is_name(tenant, TENANT_MAX))) {
         pr_http_error(out, 400, "bad_name", "the name of a campaign has 1 to %d octets, that of a tenant 1 to %d, without control characters",
@@ -328,11 +329,11 @@ static int read_time(json_t *seconds, struct wish *w, struct pr_http_response *o
 static int read_wish(struct node *n, enum suspension_of of, json_t *body, struct wish *w, struct pr_http_response *out)
 {
     const struct kind *kind = &kinds[of];
-    const char *action = sched_api_text(body, "action");
+    const char *action = pr_tree_text(body, "action");
     *w = (struct wish){.of = of,
                        .resume = strcmp(action, kind->end) == 0,
                        .dry_run = json_is_true(json_object_get(body, "dry_run")),
-                       .reason = sched_api_text(body, "reason")};
+                       .reason = pr_tree_text(body, "reason")};
     if (!w->resume && strcmp(action, kind->begin) != 0) {
         pr_http_error(out, 400, "bad_action", "action must be %s or %s", kind->begin, kind->end);
         return PR_EPARSE;
@@ -347,7 +348,7 @@ static int read_wish(struct node *n, enum suspension_of of, json_t *body, struct
     if (w->scope == SUSPENSION_CAMPAIGN)
         return check_campaign(body, w, out);
     struct pr_config *c = sched_node_config(n);
-    rc = check_name(n, c, sched_api_text(body, sched_suspension_scopes[w->scope]), w, out);
+    rc = check_name(n, c, pr_tree_text(body, sched_suspension_scopes[w->scope]), w, out);
     pr_config_unref(c);
     return rc;
 }

@@ -16,7 +16,7 @@ static bool look_up(struct node *n, const struct pr_config *c, const struct pr_c
 {
     struct pr_warmup w;
     struct pr_arena arena = {0};
-    struct pr_row row = {ROW_WARMUP, .name = pr_row_name(&arena, "%s/%.*s", s->name, PR_SLICE_ARG(name))};
+    struct pr_row row = {ROW_WARMUP, .name = pr_arena_format(&arena, "%s/%.*s", s->name, PR_SLICE_ARG(name))};
     uint32_t shard = pr_wire_gate_shard(row.name, n->replicas.homes);
     bool found = pr_config_warmup_named(c, pr_slice_str(s->name), name, &w) && sched_api_holds(n, shard);
     *ret = (struct budget){.name = name};

@@ -6,6 +6,7 @@
 
 #include "common/base/array.h"
 #include "common/base/json.h"
+#include "common/json/tree.h"
 #include "scheduler/storage/queue/balance_pages.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/tenant_access.h"
@@ -49,8 +50,7 @@ static int read_shard(struct books *b, uint32_t id, uint32_t n_homes, struct sta
     struct pr_buf text = {0};
     pr_json(&text, J_OBJECT(NULL, J_UINT("shard", id), J_UINT("first", head.first), J_UINT("next", head.next),
                             J_UINT("bytes", head.written - head.dropped), J_UINT("oldest_ms", oldest.time_ms)));
-    b->shards[id] = pr_arena_dup(&b->arena, pr_buf_slice(&text));
-    pr_buf_fini(&text);
+    b->shards[id] = pr_arena_take(&b->arena, &text);
     return 0;
 }
 
@@ -69,7 +69,7 @@ static void read_answer(struct books *b, const struct http_answer *answer)
         const struct event_balance balance = {.accepted = count_of(item, "accepted"), .delivered = count_of(item, "delivered"),
                                               .bounced = count_of(item, "bounced"),   .expired = count_of(item, "expired"),
                                               .deleted = count_of(item, "deleted"),   .waiting = count_of(item, "waiting")};
-        on_tenant(b, pr_slice_str(sched_api_text(item, "tenant")), &balance);
+        on_tenant(b, pr_slice_str(pr_tree_text(item, "tenant")), &balance);
         b->items[b->n - 1].difference = count_of(item, "difference");
     }
     json_array_foreach(json_object_get(o, "shards"), i, item) {

@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/json.h"
+#include "common/json/tree.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/log/log_parts.h"
 #include "scheduler/events/shard_position.h"
@@ -132,7 +133,7 @@ void sched_api_consumers(void *data, const struct pr_http_request *req, struct p
 /* PR_EPARSE; PR_ERANGE: beyond the end of the log, where it would skip events that are yet to come. */
 static int wanted_position(struct node *n, const struct pr_http_request *req, const json_t *body, struct event_position *ret, struct pr_bits *ret_missing)
 {
-    const char *to = sched_api_text(body, "to");
+    const char *to = pr_tree_text(body, "to");
     const json_t *ago = json_object_get(body, "ago_ms");
     bool now = strcmp(to, "now") == 0;
     if (ago != NULL && (!json_is_integer(ago) || json_integer_value(ago) < 0 || to[0] != '\0'))
@@ -195,7 +196,7 @@ static void move(struct node *n, const struct pr_http_request *req, const json_t
         sched_position_format(&from, &target);
         pr_buf_str(&target, " to ");
         sched_position_format(&to, &target);
-        sched_api_audit(n, req, "move consumer", pr_buf_slice(&target), pr_slice_str(sched_api_text(body, "reason")), out->status);
+        sched_api_audit(n, req, "move consumer", pr_buf_slice(&target), pr_slice_str(pr_tree_text(body, "reason")), out->status);
         pr_buf_fini(&target);
     }
 }
@@ -206,7 +207,7 @@ void sched_api_consumer_move(void *data, const struct pr_http_request *req, stru
     json_t *body = sched_api_read_json(req, "name to ago_ms dry_run reason", out);
     if (body == NULL)
         return;
-    const char *name = sched_api_text(body, "name");
+    const char *name = pr_tree_text(body, "name");
     if (name[0] == '\0')
         pr_http_error(out, 400, "invalid", "like {\"name\": \"billing\", \"to\": \"oldest\"}");
     else if (n->consumers == NULL)

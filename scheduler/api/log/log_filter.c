@@ -164,7 +164,7 @@ static bool stored_matches(const struct log_filter *f, const struct event *e)
            (f->classes == 0 || (e->msg_id != 0 && (f->classes >> v->class_ & 1) != 0)) &&
            (f->recipient.len == 0 || sched_api_same_address(e->recipient, f->recipient) ||
             sched_api_same_address(original, f->recipient)) &&
-           (f->domain.len == 0 || pr_mail_domain_eq(pr_event_domain_of(e->recipient), f->domain)) &&
+           (f->domain.len == 0 || pr_mail_domain_eq(pr_domain_of(e->recipient), f->domain)) &&
            (f->sender.len == 0 || sched_api_same_address(v->sender, f->sender)) &&
            (f->message_id.len == 0 || pr_slice_ieq(v->message_id, f->message_id));
 }

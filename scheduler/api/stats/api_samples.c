@@ -4,6 +4,7 @@
 #include "common/base/json.h"
 #include "common/base/scan.h"
 #include "common/delivery/replies/pattern.h"
+#include "common/json/tree.h"
 #include "scheduler/api/stats/request.h"
 #include "scheduler/stats/core/tally.h"
 
@@ -19,15 +20,15 @@ static struct stats_names names_in(const json_t *object)
 {
     struct stats_names names = {0};
     for (unsigned d = 0; d < STATS_PUBLIC_DIMENSIONS; d++)
-        names.of[d] = pr_slice_str(sched_api_text(object, sched_stats_dimension_names[d]));
+        names.of[d] = pr_slice_str(pr_tree_text(object, sched_stats_dimension_names[d]));
     return names;
 }
 
 static bool add_sample(struct stats_tally *t, const json_t *sample, uint64_t now_s)
 {
     struct pr_buf pattern = {0};
-    size_t failure = pr_name_index(pr_slice_str(sched_api_text(sample, "failure")), pr_failure_names, PR_FAILURE_NR);
-    pr_reply_pattern(pr_slice_str(sched_api_text(sample, "reply")), &pattern);
+    size_t failure = pr_name_index(pr_slice_str(pr_tree_text(sample, "failure")), pr_failure_names, PR_FAILURE_NR);
+    pr_reply_pattern(pr_slice_str(pr_tree_text(sample, "reply")), &pattern);
     struct stats_outcome o = {.time_s = number_in(sample, "time"),
                               .names = names_in(sample),
                               .delay_ms = number_in(sample, "delay_ms"),
@@ -50,7 +51,7 @@ static const char *read_body(const json_t *body, uint64_t now_s, struct stats_ta
     for (size_t i = 0; i < json_array_size(backoffs); i++) {
         const json_t *backoff = json_array_get(backoffs, i);
         struct stats_names names = names_in(backoff);
-        names.of[STATS_TEXT] = pr_slice_str(sched_api_text(backoff, "reason"));
+        names.of[STATS_TEXT] = pr_slice_str(pr_tree_text(backoff, "reason"));
         sched_stats_tally_backoff(t, &names, number_in(backoff, "from"), number_in(backoff, "to"), now_s);
         if (t->cells.bytes > TALLY_BYTES_MAX)
             return "send fewer back-offs at a time";

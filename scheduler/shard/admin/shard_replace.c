@@ -69,9 +69,7 @@ static struct pr_slice original(struct pr_arena *arena, const struct mail_rcpt *
         return r->orcpt;
     pr_buf_str(&text, pr_is_ascii(r->address) ? "rfc822;" : "utf-8;");
     pr_buf_add(&text, r->address);
-    struct pr_slice copy = pr_arena_dup(arena, pr_buf_slice(&text));
-    pr_buf_fini(&text);
-    return copy;
+    return pr_arena_take(arena, &text);
 }
 
 /* For a recipient in a new domain. False: the tables have not answered. */
@@ -161,7 +159,7 @@ static void encode_groups(struct shard *s, const struct mail_envelope *e, struct
         struct pr_buf b = {0};
         pr_wire_group_encode(&e->groups[i], &b);
         groups[i] = (struct wire_enqueue_group){
-            .domain = e->groups[i].domain, .encoded = sched_shard_keep(s, &b), .n_rcpts = (uint32_t)e->groups[i].n_rcpts};
+            .domain = e->groups[i].domain, .encoded = pr_arena_take(&s->turn, &b), .n_rcpts = (uint32_t)e->groups[i].n_rcpts};
         commands[i] = (struct cmd_group){.domain = groups[i].domain,
                                          .encoded = groups[i].encoded,
                                          .n_rcpts = groups[i].n_rcpts};
@@ -181,7 +179,7 @@ static int propose(struct shard *s, const struct qread_msg *msg, const struct ma
     struct wire_enqueue_item it = {.tenant = e->tenant,
                                    .pool = e->pool,
                                    .class_ = e->class_,
-                                   .envelope = sched_shard_keep(s, &envelope),
+                                   .envelope = pr_arena_take(&s->turn, &envelope),
                                    .groups = groups,
                                    .n_groups = e->n_groups};
     struct sched_times times = sched_shard_times(s, msg->envelope, msg->received_ms);

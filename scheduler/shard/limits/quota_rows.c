@@ -21,15 +21,16 @@ static void budget_ended(struct shard *s, void *data, int error)
 
 bool sched_shard_quota_store(void *data, uint64_t id, const struct quota_spent *spent)
 {
+    struct shard *s = data;
     static const struct waiter_ops ops = {.size = sizeof(struct budget_wait), .ended = budget_ended};
     struct pr_row row = {ROW_BUDGET, spent->name, .gone = spent->spent == 0,
                          .budget = {spent->budget_ms, spent->period, spent->spent}};
     if (spent->warmup != NULL) {
         struct pr_buf value = {0};
         sched_warmup_encode(spent->warmup, &value);
-        row = (struct pr_row){ROW_WARMUP, spent->name, .bytes = sched_shard_keep(data, &value)};
+        row = (struct pr_row){ROW_WARMUP, spent->name, .bytes = pr_arena_take(&s->turn, &value)};
     }
-    return sched_shard_put(data, &row, &ops, &(struct budget_wait){id, spent->period, spent->spent}) == 0;
+    return sched_shard_put(s, &row, &ops, &(struct budget_wait){id, spent->period, spent->spent}) == 0;
 }
 
 static void bounds_ended(struct shard *s, void *shard, int error)
@@ -43,7 +44,7 @@ bool sched_shard_quota_store_bounds(void *data, uint32_t shard, struct pr_slice 
 {
     struct shard *s = data;
     static const struct waiter_ops ops = {.size = sizeof shard, .ended = bounds_ended};
-    const struct pr_row row = {ROW_LENT, pr_row_name(&s->turn, "%u", shard), .bytes = bounds};
+    const struct pr_row row = {ROW_LENT, pr_arena_format(&s->turn, "%u", shard), .bytes = bounds};
     return sched_shard_put(s, &row, &ops, &shard) == 0;
 }
 

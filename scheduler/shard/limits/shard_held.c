@@ -91,7 +91,7 @@ static const struct waiter_ops record_ops = {.patient = true, .ended = record_en
 
 static int put_row(struct shard *s, const struct gate_record *r)
 {
-    struct pr_slice name = pr_row_name(&s->turn, "%016llx%02x", (unsigned long long)r->holder, r->part);
+    struct pr_slice name = pr_arena_format(&s->turn, "%016llx%02x", (unsigned long long)r->holder, r->part);
     size_t len = GATE_RECORD_STEPS;
     while (len > 0 && r->steps[len - 1] == 0)
         len--;

@@ -182,7 +182,7 @@ static void fence_ended(struct shard *s, void *data, int error)
 static void store_fence(struct shard *s, uint32_t keeper, uint64_t epoch)
 {
     static const struct waiter_ops ops = {.size = sizeof(struct fence_wait), .ended = fence_ended};
-    const struct pr_row row = {ROW_KEEPER, pr_row_name(&s->turn, "%u", keeper), .number = epoch};
+    const struct pr_row row = {ROW_KEEPER, pr_arena_format(&s->turn, "%u", keeper), .number = epoch};
     if (sched_shard_put(s, &row, &ops, &(struct fence_wait){keeper, epoch}) == 0)
         s->quotas->fences_open[keeper] = epoch;
 }
@@ -275,7 +275,7 @@ static void take_over(struct shard *s)
 static void read_fences(struct shard *s)
 {
     for (uint32_t k = 0; k < s->o.n_homes; k++) {
-        struct pr_row row = {ROW_KEEPER, .name = pr_row_name(&s->turn, "%u", k)};
+        struct pr_row row = {ROW_KEEPER, .name = pr_arena_format(&s->turn, "%u", k)};
         if (pr_row_read(s->stage, &row, &s->turn) != 0)
             continue;
         s->quotas->fences[k] = row.number;

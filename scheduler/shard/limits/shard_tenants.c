@@ -30,10 +30,7 @@ struct shard_tenants {
 
 static void forget_all(struct shard_tenants *t)
 {
-    size_t it = 0;
-    for (void *cached; (cached = pr_map_next(&t->cache, &it, NULL)) != NULL;)
-        pr_free(cached);
-    pr_map_fini(&t->cache);
+    pr_map_fini_all(&t->cache);
     pr_map_init(&t->cache, pr_random_seed());
 }
 

@@ -56,7 +56,7 @@ static struct pr_slice source_of(struct shard *s, const struct qread_msg *msg, c
         pr_buf_char(&b, ',');
         pr_buf_add(&b, routes);
     }
-    return sched_shard_keep(s, &b);
+    return pr_arena_take(&s->turn, &b);
 }
 
 /* key: what the recipient's address has led to. Without a transport in it, the report's own one applies as for other mail. */
@@ -75,7 +75,7 @@ static struct mail_rcpt report_rcpt(struct shard *s, const struct mail_envelope 
         pr_buf_add(&way, pr_mail_key_domain(key));
     if (pr_mail_mailbox_ascii(to, &address) != 0)
         pr_buf_add(&address, to);
-    return (struct mail_rcpt){.way = sched_shard_keep(s, &way), .address = sched_shard_keep(s, &address), .notify = MAIL_NOTIFY_NEVER};
+    return (struct mail_rcpt){.way = pr_arena_take(&s->turn, &way), .address = pr_arena_take(&s->turn, &address), .notify = MAIL_NOTIFY_NEVER};
 }
 
 /* Gives the report its recipients: those whom the ingress has found for the address, or else the address itself. */
@@ -146,7 +146,7 @@ static struct cmd_enqueue *dsn_command(struct shard *s, const struct qread_msg *
                               .check_ms = now.wall.ms + s->config->queue.bounce_lifetime_ms,
                               .class_ = original->class_,
                               .tenant = original->tenant,
-                              .envelope = sched_shard_keep(s, &envelope),
+                              .envelope = pr_arena_take(&s->turn, &envelope),
                               .size_bytes = content.len,
                               .body = content,
                               .groups = encode_groups(s, &e, now.wall.ms),
@@ -176,7 +176,7 @@ static const struct cmd_enqueue *write_report(struct shard *s, const struct qrea
     d.queue_id = pr_slice_str(id);
     d.message_id = pr_slice_str(message_id);
     pr_mail_dsn_format(&d, &out);
-    struct pr_slice text = sched_shard_keep(s, &out);
+    struct pr_slice text = pr_arena_take(&s->turn, &out);
     const struct cmd_enqueue *c = dsn_command(s, msg, &d, text);
     sched_shard_note_received(s, c);
     return c;

@@ -89,7 +89,7 @@ size_t sched_shard_expand(struct shard *s, const struct wire_enqueue_item *it, s
         if (groups[g].n_rcpts == 0)
             continue;
         pr_wire_group_encode(&groups[g], &b);
-        commands[g].encoded = sched_shard_keep(s, &b);
+        commands[g].encoded = pr_arena_take(&s->turn, &b);
     }
     return n;
 }

@@ -92,7 +92,7 @@ static void final_words(struct gather *g, struct mail_rcpt *r)
         r->code = 0;
         r->remote = PR_SLICE_LIT("");
         r->enhanced = PR_SLICE_LIT("5.3.0");
-        r->diagnostic = sched_shard_keep(g->s, &text);
+        r->diagnostic = pr_arena_take(&g->s->turn, &text);
     }
 }
 

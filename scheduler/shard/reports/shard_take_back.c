@@ -40,10 +40,7 @@ struct take_back *sched_take_back_new(struct shard *s)
 
 static void forget(struct pr_map *jobs)
 {
-    size_t it = 0;
-    for (struct held_job *j; (j = pr_map_next(jobs, &it, NULL)) != NULL;)
-        pr_free(j);
-    pr_map_fini(jobs);
+    pr_map_fini_all(jobs);
 }
 
 void sched_take_back_free(struct take_back *t)

@@ -1,6 +1,7 @@
 #include "scheduler/storage/event_index/keys.h"
 
 #include "common/base/endian.h"
+#include "common/base/scan.h"
 #include "common/mail/address.h"
 
 /* Eight octets at a time, because each event has several texts. It ignores the bit that tells the cases apart, and
@@ -51,7 +52,7 @@ struct index_keys pr_index_keys_of(const struct event *e, struct pr_buf *scratch
     (void)pr_slice_cut(e->orcpt, ';', &original);
     pr_index_keys_add(&k, INDEX_RECIPIENT, e->recipient, scratch);
     pr_index_keys_add(&k, INDEX_RECIPIENT, original, scratch);
-    pr_index_keys_add(&k, INDEX_DOMAIN, pr_event_domain_of(e->recipient), scratch);
+    pr_index_keys_add(&k, INDEX_DOMAIN, pr_domain_of(e->recipient), scratch);
     pr_index_keys_add(&k, INDEX_SENDER, e->envelope->sender, scratch);
     pr_index_keys_add(&k, INDEX_MESSAGE_ID, e->envelope->message_id, scratch);
     pr_index_keys_add(&k, INDEX_TENANT, e->envelope->tenant, scratch);

@@ -24,7 +24,7 @@ int pr_balance_page_make(struct stage *own, const struct balance_page *page, str
     struct event_head head;
     pr_buf_le64(&m.value, page->time_ms);
     int rc = pr_events_balances(own, &head, put_tenant, &m);
-    *ret = (struct pr_row){ROW_BALANCE, pr_row_name(arena, "%u/%u", page->shard, page->number),
+    *ret = (struct pr_row){ROW_BALANCE, pr_arena_format(arena, "%u/%u", page->shard, page->number),
                            .bytes = pr_arena_dup(arena, pr_buf_slice(&m.value))};
     pr_buf_fini(&m.value);
     pr_buf_fini(&m.balance);

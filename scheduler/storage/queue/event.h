@@ -39,12 +39,6 @@ static inline bool pr_event_is_complaint(const struct event *e)
     return e->kind == MAIL_EVENT_COMPLAINED && !pr_slice_ieq_str(e->reason, "not-spam") && !pr_slice_ieq_str(e->reason, "auth-failure");
 }
 
-static inline struct pr_slice pr_event_domain_of(struct pr_slice address)
-{
-    size_t at = pr_slice_rfind(address, '@');
-    return at == SIZE_MAX ? PR_SLICE_LIT("") : pr_slice_from(address, at + 1);
-}
-
 struct event_head {
     bool on;
     uint64_t first, next;       /* the log has the numbers [first, next) */

@@ -26,29 +26,12 @@ struct pr_slice pr_row_prefix(enum pr_row_kind kind)
     return pr_slice(types[kind].key, strcspn(types[kind].key, "*"));
 }
 
-static struct pr_slice keep(struct pr_arena *arena, struct pr_buf *b)
-{
-    struct pr_slice copy = pr_arena_dup(arena, pr_buf_slice(b));
-    pr_buf_fini(b);
-    return copy;
-}
-
-struct pr_slice pr_row_name(struct pr_arena *arena, const char *format, ...)
-{
-    struct pr_buf name = {0};
-    va_list args;
-    va_start(args, format);
-    pr_buf_vprintf(&name, format, args);
-    va_end(args);
-    return keep(arena, &name);
-}
-
 static struct pr_slice key_of(enum pr_row_kind kind, struct pr_slice name, struct pr_arena *arena)
 {
     struct pr_buf key = {0};
     pr_buf_add(&key, pr_row_prefix(kind));
     pr_buf_add(&key, name);
-    return keep(arena, &key);
+    return pr_arena_take(arena, &key);
 }
 
 struct pr_row pr_row_at(struct pr_slice key, struct pr_slice bytes)
@@ -76,7 +59,7 @@ static struct pr_slice encode(const struct pr_row *row, struct pr_arena *arena)
         return pr_wire_row_encode(t->proto, value, arena);
     for (size_t i = 0; i < t->le64_bytes / sizeof(uint64_t); i++)
         pr_buf_le64(&out, ((const uint64_t *)value)[i]);
-    return t->le64_bytes > 0 ? keep(arena, &out) : pr_arena_dup(arena, row->bytes);
+    return t->le64_bytes > 0 ? pr_arena_take(arena, &out) : pr_arena_dup(arena, row->bytes);
 }
 
 static void decode(struct pr_row *row, struct pr_slice in, struct pr_arena *arena)
@@ -115,7 +98,7 @@ int pr_row_read(struct stage *s, struct pr_row *row, struct pr_arena *arena)
     struct pr_buf value = {0};
     row->key = key_of(row->kind, row->name, arena);
     int rc = pr_qread_gate(s, row->key, &value);
-    decode(row, keep(arena, &value), arena);
+    decode(row, pr_arena_take(arena, &value), arena);
     return rc == 0 && row->malformed ? PR_ECORRUPT : rc;
 }
 

@@ -40,7 +40,6 @@ struct pr_row {
 };
 
 struct pr_slice pr_row_prefix(enum pr_row_kind kind);
-__attribute__((format(printf, 2, 3))) struct pr_slice pr_row_name(struct pr_arena *arena, const char *format, ...);
 /* A row of BYTES by its whole key; gone if there are none. */
 struct pr_row pr_row_at(struct pr_slice key, struct pr_slice bytes);
 bool pr_row_belongs(enum pr_row_kind kind, uint32_t shard, uint32_t n_homes);

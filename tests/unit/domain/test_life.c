@@ -10,7 +10,6 @@
 #include "common/conf/load.h"
 #include "common/customers/domain/keys.h"
 #include "common/customers/domain/life.h"
-#include "common/customers/domain/text.h"
 #include "common/mail/heard.h"
 #include "tests/unit/policy/zone.h"
 
@@ -85,13 +84,11 @@ static void publish(struct world *w)
     for (size_t i = 0; i < n; i++) {
         struct pr_slice value = r[i].type[0] == 'M' ? pr_slice(r[i].value.ptr + 3, r[i].value.len - 4) : r[i].value;
         if (r[i].purpose != CUST_RECORD_DKIM)
-            add(w,
-                pr_domain_text(&w->arena, "%.*s %s %.*s", PR_SLICE_ARG(r[i].name), r[i].type, PR_SLICE_ARG(value)).ptr);
+            add(w, pr_arena_printf(&w->arena, "%.*s %s %.*s", PR_SLICE_ARG(r[i].name), r[i].type, PR_SLICE_ARG(value)));
     }
     for (const struct cust_key *k = w->d->keys; k < w->d->keys + w->d->n_keys; k++)
-        add(w, pr_domain_text(&w->arena, "%s TXT %s", pr_domain_key_name(&w->domain, k->selector, &w->arena).ptr,
-                              k->record.ptr)
-                   .ptr);
+        add(w, pr_arena_printf(&w->arena, "%s TXT %s", pr_domain_key_name(&w->domain, k->selector, &w->arena).ptr,
+                               k->record.ptr));
     add(w, "mx.service.test A 192.0.2.1");
 }
 
@@ -178,8 +175,8 @@ static void test_verified_broken_repaired(void **state)
     add(w, "shop.test FAILED");
     add(w, "_dmarc.shop.test FAILED");
     add(w, "bounces.shop.test FAILED");
-    add(w, pr_domain_text(&w->arena, "%s FAILED", pr_domain_key_name(&w->domain, w->d->keys[0].selector, &w->arena).ptr)
-               .ptr);
+    add(w,
+        pr_arena_printf(&w->arena, "%s FAILED", pr_domain_key_name(&w->domain, w->d->keys[0].selector, &w->arena).ptr));
     assert_string_equal(check(w, DAY_MS), "");
     assert_false(w->changed);
     end(w);

@@ -73,10 +73,7 @@ void pr_fsm_flows_forget_dropped(struct fsm *f)
 void pr_fsm_flows_fini(struct fsm *f)
 {
     pr_fsm_flows_forget_dropped(f);
-    size_t it = 0;
-    for (struct flow *w; (w = pr_map_next(&f->flows, &it, NULL)) != NULL;)
-        pr_free(w);
-    pr_map_fini(&f->flows);
+    pr_map_fini_all(&f->flows);
     pr_map_fini(&f->flow_names);
 }
 
