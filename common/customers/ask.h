@@ -17,15 +17,12 @@ struct cust_ask {
     void (*answered)(struct cust_ask *ask); /* set these two before the call */
     void *owner;
     enum cust_answer state;
-    /* FOUND: borrowed until the caller returns to the loop, also over further questions. Else use pr_cust_copy. */
+    /* FOUND: borrowed until the caller returns to the loop, also over further questions. Else see copy.h. */
     const struct cust_object *object;
     /* private */
     struct pr_list link, of_entry;
     struct cust_entry *entry;
     pr_mono until;
 };
-
-/* With all its texts. */
-struct cust_object *pr_cust_copy(const struct cust_object *o, struct pr_arena *arena);
 
 #endif

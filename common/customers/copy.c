@@ -1,7 +1,5 @@
 #include "common/customers/copy.h"
 
-#include "common/customers/ask.h"
-
 /* Without memory it only counts. */
 struct copying {
     char *memory;
@@ -73,9 +71,4 @@ struct cust_object *pr_cust_copy_to(const struct cust_object *o, void *memory)
     *copy = *o;
     (void)take_all(copy, memory);
     return copy;
-}
-
-struct cust_object *pr_cust_copy(const struct cust_object *o, struct pr_arena *arena)
-{
-    return pr_cust_copy_to(o, pr_arena_alloc(arena, pr_cust_size(o)));
 }

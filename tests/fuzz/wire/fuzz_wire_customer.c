@@ -3,7 +3,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-#include "common/customers/ask.h"
+#include "common/customers/copy.h"
 #include "common/wire/customer.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -14,7 +14,7 @@ static void check(const struct cust_object *o, struct pr_arena *arena)
     struct pr_buf first = {0};
     struct pr_buf second = {0};
     struct cust_object again;
-    pr_wire_customer_encode(pr_cust_copy(o, arena), &first);
+    pr_wire_customer_encode(pr_cust_copy_to(o, pr_arena_alloc(arena, pr_cust_size(o))), &first);
     if (first.len <= CUST_OBJECT_MAX) {
         if (pr_wire_customer_decode(pr_buf_slice(&first), arena, &again) != 0)
             abort();
