@@ -1,9 +1,10 @@
 // node types.mjs TOOLS < rendered.yaml: does every object have only fields that its kind knows, of the right type? Custom resources
 // included. Each object becomes a typed constant, and the TypeScript compiler is the judge. TOOLS: what tools.sh has made.
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join, resolve } from "node:path";
+import { text } from "node:stream/consumers";
 
 const tools = resolve(process.argv[2]);
 const { parseAllDocuments } = createRequire(join(tools, "installed.json"))("yaml");
@@ -13,7 +14,7 @@ const packages = {
   "cert-manager.io": "@kubernetes-models/cert-manager/",
 };
 
-const objects = parseAllDocuments(readFileSync(0, "utf8")).map((d) => d.toJS()).filter(Boolean);
+const objects = parseAllDocuments(await text(process.stdin)).map((d) => d.toJS()).filter(Boolean);
 const lines = objects.map((o, i) => {
   const home = packages[o.apiVersion.split("/")[0]] ?? "kubernetes-models/";
   return `import type { I${o.kind} as T${i} } from "${home}${o.apiVersion}/${o.kind}";\n` +
