@@ -2,6 +2,7 @@
 
 #include "common/conf/tenant_terms.h"
 #include "common/customers/objects.h"
+#include "deploy/cli/client/request.h"
 
 static void check_tenant(const struct pr_config *c, const json_t *stored)
 {
@@ -30,24 +31,16 @@ static void check_tenant(const struct pr_config *c, const json_t *stored)
 
 void cli_warn_of_tenant_conflicts(struct api *a, const struct pr_config *next)
 {
-    json_t *page = NULL, *tenant;
+    json_t *all = NULL, *tenant;
     size_t i;
     bool quiet = a->quiet;
     a->quiet = true;
-    do {
-        struct pr_buf path = {0};
-        pr_buf_str(&path, "/api/v1/tenants?limit=1000");
-        cli_http_parameter("cursor", json_string_value(json_object_get(page, "next")), &path);
-        json_decref(page);
-        page = NULL;
-        int code = cli_api_call(a, "GET", pr_buf_cstr(&path), NULL, &page);
-        if (code != CLI_OK && code != CLI_NOTHING) /* a scheduler before 0.3.0 answers 404 */
-            cli_note("the stored tenants could not be checked against this configuration");
-        pr_buf_fini(&path);
-        json_array_foreach (json_object_get(page, "tenants"), i, tenant)
-            if (!cli_api_bool(tenant, "read_only"))
-                check_tenant(next, tenant);
-    } while (json_is_string(json_object_get(page, "next")));
-    json_decref(page);
+    int code = cli_api_pages(a, "/api/v1/tenants?limit=1000", "tenants", SIZE_MAX, &all);
+    json_array_foreach (json_object_get(all, "tenants"), i, tenant)
+        if (!cli_api_bool(tenant, "read_only"))
+            check_tenant(next, tenant);
+    if (code != CLI_OK && code != CLI_NOTHING) /* a scheduler before 0.3.0 answers 404 */
+        cli_note("the stored tenants could not be checked against this configuration");
+    json_decref(all);
     a->quiet = quiet;
 }

@@ -3,9 +3,10 @@
 #include <poll.h>
 
 #include "common/base/json.h"
+#include "deploy/cli/client/request.h"
 #include "deploy/cli/trial/bench.h"
 
-enum { LOOK_MS = 100, EMPTY_LOOKS = 3 };
+enum { LOOK_MS = 100, ANSWER_MS = 5000, EMPTY_LOOKS = 3 };
 
 int cli_bench_follow_begin(const struct bench_follow *f, uint64_t messages)
 {
@@ -35,22 +36,17 @@ bool cli_bench_follow_look(struct bench_follow *f)
     return f->known;
 }
 
-/* True if the node is ready and has no mail for the domain. */
-static bool node_is_empty(const struct bench_follow *f, const struct cli_node *node, const char *domain)
+/* True if all nodes and shards answer, and none has mail for the domain. */
+static bool has_no_mail(const struct bench_follow *f, const char *domain)
 {
+    struct api a = {.config = f->api->config, .timeout_ms = ANSWER_MS, .quiet = true};
     struct pr_buf path = {0};
-    unsigned status;
-    json_t *o = cli_api_glance(f->api, node, "/api/v1/status", &status);
-    bool empty = status == 200 && cli_api_bool(o, "ready");
+    json_t *o = NULL;
+    pr_buf_str(&path, "/api/v2/messages?limit=1");
+    cli_http_parameter("domain", domain, &path);
+    bool empty = cli_api_pages(&a, pr_buf_cstr(&path), "messages", 1, &o) == CLI_OK && a.missing == 0 &&
+                 json_array_size(json_object_get(o, "messages")) == 0;
     json_decref(o);
-    pr_buf_str(&path, "/api/v1/messages?limit=1&domain=");
-    pr_percent_encode(pr_slice_str(domain), &path);
-    if (empty) {
-        o = cli_api_glance(f->api, node, pr_buf_cstr(&path), &status);
-        const json_t *messages = json_object_get(o, "messages");
-        empty = status == 200 && json_is_array(messages) && json_array_size(messages) == 0;
-        json_decref(o);
-    }
     pr_buf_fini(&path);
     return empty;
 }
@@ -58,11 +54,7 @@ static bool node_is_empty(const struct bench_follow *f, const struct cli_node *n
 /* Also checks the senders' domain, which gets the reports. */
 static bool queue_is_empty(const struct bench_follow *f)
 {
-    const struct cli_nodes *nodes = cli_api_nodes(f->api);
-    bool empty = true;
-    for (size_t i = 0; empty && i < nodes->n; i++)
-        empty = node_is_empty(f, &nodes->items[i], f->domain) && node_is_empty(f, &nodes->items[i], TALLY_DOMAIN);
-    return empty;
+    return has_no_mail(f, f->domain) && has_no_mail(f, TALLY_DOMAIN);
 }
 
 void cli_bench_follow_end(struct bench_follow *f)

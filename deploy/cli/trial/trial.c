@@ -4,7 +4,7 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/mail/mime/header.h"
 #include "deploy/cli/base/smtp_client.h"
 #include "deploy/cli/base/table.h"
@@ -136,10 +136,7 @@ static const char *const ends[ENDS_NR] = {"delivered", "bounced", "expired"};
 /* Index into ends; ENDS_NR: unknown. */
 static size_t how_it_ended(const json_t *error)
 {
-    size_t i = 0;
-    while (i < ENDS_NR && strcmp(cli_api_str(error, "code"), ends[i]) != 0)
-        i++;
-    return i;
+    return pr_name_index(pr_slice_str(cli_api_str(error, "code")), ends, ENDS_NR);
 }
 
 /* Adds the step for the end of the message, which the scheduler remembers for the latest ones. */

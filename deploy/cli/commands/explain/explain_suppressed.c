@@ -25,23 +25,15 @@ bool cli_explain_suppressed(struct pr_config *config, const struct mail_suppress
 {
     struct api a = {.config = config, .timeout_ms = API_MS, .may_lack = true, .quiet = true};
     struct mail_suppress_rules rules = pr_conf_suppression_rules(config);
-    struct pr_buf address = {0}, path = {0}, cursor = {0};
-    bool answered;
+    struct pr_buf address = {0}, path = {0};
+    json_t *all = NULL;
     pr_buf_add(&address, q->address);
-    do {
-        json_t *page = NULL;
-        pr_buf_clear(&path);
-        pr_buf_str(&path, "/api/v1/suppressions?limit=1000");
-        cli_http_parameter("address", pr_buf_cstr(&address), &path);
-        cli_http_parameter("cursor", cursor.len > 0 ? pr_buf_cstr(&cursor) : NULL, &path);
-        answered = cli_api_one(&a, "GET", pr_buf_cstr(&path), NULL, &page) == CLI_OK;
-        *ret = first_that_stops(json_object_get(page, "suppressions"), q, &rules);
-        pr_buf_clear(&cursor);
-        pr_buf_str(&cursor, cli_api_str(page, "next"));
-        json_decref(page);
-    } while (*ret == MAIL_CAUSE_NR && cursor.len > 0);
+    pr_buf_str(&path, "/api/v1/suppressions?limit=1000");
+    cli_http_parameter("address", pr_buf_cstr(&address), &path);
+    bool answered = cli_api_pages(&a, pr_buf_cstr(&path), "suppressions", SIZE_MAX, &all) == CLI_OK;
+    *ret = first_that_stops(json_object_get(all, "suppressions"), q, &rules);
+    json_decref(all);
     pr_buf_fini(&address);
     pr_buf_fini(&path);
-    pr_buf_fini(&cursor);
     return answered;
 }
