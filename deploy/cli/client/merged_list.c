@@ -30,7 +30,7 @@ static int by_member(const json_t *a, const json_t *b, const char *key)
     return strcmp(json_is_string(x) ? json_string_value(x) : "", json_is_string(y) ? json_string_value(y) : "");
 }
 
-int cli_sort_rows(const struct cli *c, json_t *rows)
+static int sort_rows(const struct cli *c, json_t *rows)
 {
     const char *key = c->values[CLI_SORT_BY], *known;
     json_t *value, *row = json_array_get(rows, 0);
@@ -50,50 +50,62 @@ int cli_sort_rows(const struct cli *c, json_t *rows)
     return code;
 }
 
-static void show(const struct cli *c, const struct cli_view *v, const json_t *answer, const json_t *rows, struct pr_buf *out)
+static int show(const struct cli *c, const struct cli_view *v, const json_t *answer)
 {
-    size_t i;
-    json_t *row;
-    if (c->output == CLI_TABLE) {
-        v->print(c, answer, out);
-    } else if (c->output == CLI_NAME && rows == NULL) {
-        json_array_foreach(json_object_get(answer, "nodes"), i, row) pr_buf_printf(out, "%s\n", cli_api_str(row, v->name));
-    } else if (c->output == CLI_JSON || rows == NULL) {
-        cli_api_dump(v->rows_only ? rows : answer, c->output == CLI_JSONL, out);
-    } else {
-        json_array_foreach(rows, i, row) {
-            if (c->output == CLI_JSONL)
-                cli_api_dump(row, true, out);
-            else
-                pr_buf_printf(out, "%s\n", cli_api_str(row, v->name));
-        }
-    }
+    if (v->rows == NULL)
+        return cli_show(c, answer, cli_api_str(answer, v->name), v->print);
+    struct pr_buf out = {0};
+    json_t *rows = json_object_get(answer, v->rows);
+    if (v->prepare != NULL)
+        v->prepare(c, rows);
+    PR_TRY(sort_rows(c, rows));
+    /* Tables print all rows and the total instead. */
+    if (c->output != CLI_TABLE && cli_has(c, CLI_LIMIT) && c->limit > 0)
+        pr_tree_cut(rows, (size_t)c->limit);
+    if (c->output == CLI_NAME && rows == NULL)
+        cli_dump_rows(c, json_object_get(answer, "nodes"), v->name, &out);
+    else if (c->output == CLI_JSON || (c->output == CLI_JSONL && rows == NULL))
+        cli_api_dump(v->rows_only ? rows : answer, c->output == CLI_JSONL, &out);
+    else if (c->output != CLI_TABLE)
+        cli_dump_rows(c, rows, v->name, &out);
+    else if (v->none != NULL && json_array_size(rows) == 0)
+        cli_note("%s", v->none);
+    else if (v->print != NULL)
+        v->print(c, answer, &out);
+    else
+        cli_columns_print(c, v->columns, rows, &out);
+    return cli_print(&out);
 }
 
 int cli_view(struct cli *c, const struct cli_view *v)
 {
     struct api a = {0};
-    struct pr_buf out = {0};
     json_t *answer = NULL;
     int code = cli_api_init(&a, c);
     if (code == CLI_OK)
         code = v->fetch != NULL ? v->fetch(&a, c, &answer) : cli_api_one(&a, "GET", v->path, NULL, &answer);
     if (code == CLI_OK) {
-        json_t *rows = v->rows == NULL ? answer : json_object_get(answer, v->rows);
-        if (v->prepare != NULL)
-            v->prepare(c, rows);
-        code = cli_sort_rows(c, rows);
-        if (code == CLI_OK) {
-            /* Tables print all rows and the total instead. */
-            if (c->output != CLI_TABLE && cli_has(c, CLI_LIMIT) && c->limit > 0)
-                pr_tree_cut(rows, (size_t)c->limit);
-            show(c, v, answer, rows, &out);
-            code = cli_print(&out);
-        }
+        code = show(c, v, answer);
         if (code == CLI_OK && v->verdict != NULL)
             code = v->verdict(c, answer);
         code = cli_api_end(&a, code);
     }
+    json_decref(answer);
+    cli_api_fini(&a);
+    return code;
+}
+
+int cli_post(const struct cli *c, const char *path, json_t *body, int (*report)(const struct cli *c, struct api *a, const json_t *answer))
+{
+    struct api a = {0};
+    json_t *answer = NULL;
+    int code = body == NULL ? cli_fail(CLI_USAGE, "the name is not valid UTF-8") : cli_api_init(&a, c);
+    cli_api_add_wishes(c, body);
+    if (code == CLI_OK)
+        code = cli_api_one(&a, "POST", path, body, &answer);
+    if (code == CLI_OK)
+        code = cli_api_end(&a, report(c, &a, answer));
+    json_decref(body);
     json_decref(answer);
     cli_api_fini(&a);
     return code;

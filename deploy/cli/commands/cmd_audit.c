@@ -65,29 +65,25 @@ int cli_cmd_audit_balance(struct cli *c)
 
 /* ---- changes ---- */
 
+static const struct cli_column columns[] = {
+    {"TIME (UTC)", "at_ms", cli_as_time},
+    {"WHO", "who", cli_as_text},
+    {"ACT", "act", cli_as_text},
+    {"TARGET", "target", cli_as_text},
+    {"ANSWER", "status", cli_as_number},
+    {"REASON", "reason", cli_as_text},
+    {0},
+};
+
 static void print_audit(const struct cli *c, const json_t *o, struct pr_buf *out)
 {
-    static const char *const headers[] = {"TIME (UTC)", "WHO", "ACT", "TARGET", "ANSWER", "REASON", NULL};
-    struct cli_table t;
-    json_t *e;
-    size_t i;
     if (json_object_get(o, "balance") != NULL && !cli_has(c, CLI_NO_HEADERS)) {
         print_balance(c, json_object_get(o, "balance"), out);
         pr_buf_char(out, '\n');
     }
-    cli_table_init(&t, headers, !cli_has(c, CLI_NO_HEADERS));
-    json_array_foreach(json_object_get(o, "audit"), i, e) {
-        if (c->limit != 0 && i >= c->limit)
-            break;
-        cli_table_row(&t);
-        cli_table_cell(&t, "%s", cli_time(cli_api_num(e, "at_ms")).text);
-        cli_table_cell(&t, "%s", cli_api_str(e, "who"));
-        cli_table_cell(&t, "%s", cli_api_str(e, "act"));
-        cli_table_cell(&t, "%s", cli_api_str(e, "target"));
-        cli_table_cell(&t, "%llu", (unsigned long long)cli_api_num(e, "status"));
-        cli_table_cell(&t, "%s", cli_api_str(e, "reason"));
-    }
-    cli_table_end(&t, out);
+    if (c->limit != 0)
+        pr_tree_cut(json_object_get(o, "audit"), (size_t)c->limit);
+    cli_columns_print(c, columns, json_object_get(o, "audit"), out);
 }
 
 /* There is no balance while the event log is off. */

@@ -6,6 +6,7 @@
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/table.h"
 #include "deploy/cli/client/cluster_view.h"
+#include "deploy/cli/client/output.h"
 
 enum { SHARDS_SHOWN = 24 }; /* of more than these, only those that are not at rest */
 
@@ -211,19 +212,11 @@ static void print_shards(const struct cli *c, const struct cluster_view *v, bool
 
 static void print_view(const struct cli *c, const struct cluster_view *v, struct pr_buf *out)
 {
-    size_t i;
-    json_t *o;
     if (c->output == CLI_TABLE) {
         print_members(v, !cli_has(c, CLI_NO_HEADERS), out);
         print_shards(c, v, !cli_has(c, CLI_NO_HEADERS), out);
-    } else if (c->output == CLI_JSON) {
-        cli_api_dump(v->answers, false, out);
-    } else if (c->output == CLI_JSONL) {
-        json_array_foreach (v->answers, i, o)
-            cli_api_dump(o, true, out);
     } else {
-        json_array_foreach (json_object_get(v->newest, "members"), i, o)
-            pr_buf_printf(out, "%s\n", cli_api_str(o, "name"));
+        cli_dump_rows(c, c->output == CLI_NAME ? json_object_get(v->newest, "members") : v->answers, "name", out);
     }
 }
 

@@ -10,10 +10,10 @@
 #include "common/conf/delivery/site.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/file.h"
-#include "deploy/cli/base/table.h"
 #include "deploy/cli/check/check_files.h"
 #include "deploy/cli/check/inspect.h"
 #include "deploy/cli/client/api.h"
+#include "deploy/cli/client/output.h"
 #include "deploy/cli/customers/conflicts.h"
 
 enum { FILE_MAX = 4 << 20 };
@@ -75,40 +75,33 @@ static json_t *changes_json(const struct pr_conf_diff *d)
 }
 
 /* A list may have thousands of members; JSON has them all. */
-static void value_cell(struct cli_table *t, const json_t *change, const char *key)
+static void value_cell(const json_t *value, struct pr_buf *out)
 {
     enum { SHOWN_MAX = 200 };
-    struct pr_slice text = pr_slice_str(json_is_null(json_object_get(change, key)) ? "-" : cli_api_str(change, key));
+    struct pr_slice text = pr_slice_str(json_is_null(value) ? "-" : json_string_value(value));
     size_t cut = text.len <= SHOWN_MAX ? SIZE_MAX : pr_slice_rfind(pr_slice_head(text, SHOWN_MAX), ' ');
-    cli_table_cell(t, "%.*s%s", PR_SLICE_ARG(pr_slice_head(text, cut)), cut == SIZE_MAX ? "" : " ...");
+    pr_buf_printf(out, "%.*s%s", PR_SLICE_ARG(pr_slice_head(text, cut)), cut == SIZE_MAX ? "" : " ...");
 }
+
+static void effect_cell(const json_t *change, struct pr_buf *out)
+{
+    pr_buf_str(out, strcmp(cli_api_str(change, "effect"), "restart") == 0 ? "after a restart" : "with a reload");
+}
+
+static const struct cli_column columns[] = {
+    {"SETTING", "path", cli_as_text},
+    {"OLD", "old", value_cell},
+    {"NEW", "new", value_cell},
+    {"TAKES EFFECT", NULL, effect_cell},
+    {0},
+};
 
 static void print_changes(const struct cli *c, const json_t *list, struct pr_buf *out)
 {
-    static const char *const headers[] = {"SETTING", "OLD", "NEW", "TAKES EFFECT", NULL};
-    struct cli_table t;
-    size_t i;
-    json_t *x;
-    if (c->output == CLI_JSON) {
-        cli_api_dump(list, false, out);
-        return;
-    }
-    cli_table_init(&t, headers, !cli_has(c, CLI_NO_HEADERS));
-    json_array_foreach(list, i, x) {
-        if (c->output == CLI_JSONL)
-            cli_api_dump(x, true, out);
-        else if (c->output == CLI_NAME)
-            pr_buf_printf(out, "%s\n", cli_api_str(x, "path"));
-        cli_table_row(&t);
-        cli_table_cell(&t, "%s", cli_api_str(x, "path"));
-        value_cell(&t, x, "old");
-        value_cell(&t, x, "new");
-        cli_table_cell(&t, "%s",
-                       strcmp(cli_api_str(x, "effect"), "restart") == 0 ? "after a restart" : "with a reload");
-    }
-    if (c->output == CLI_TABLE && json_array_size(list) > 0)
-        cli_table_print(&t, out);
-    cli_table_fini(&t);
+    if (c->output != CLI_TABLE)
+        cli_dump_rows(c, list, "path", out);
+    else if (json_array_size(list) > 0)
+        cli_columns_print(c, columns, list, out);
 }
 
 /* ---- diff ---- */

@@ -5,7 +5,6 @@
 #include "common/base/alloc.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/duration.h"
-#include "deploy/cli/base/table.h"
 #include "deploy/cli/client/request.h"
 #include "deploy/cli/client/log_search.h"
 #include "deploy/cli/client/merged_list.h"
@@ -23,55 +22,45 @@ static void prepare(const struct cli *c, json_t *list)
     }
 }
 
-static void add_row(const struct cli *c, const json_t *o, struct cli_table *t)
+static void node_cell(const json_t *o, struct pr_buf *out)
 {
-    struct pr_buf text = {0};
-    cli_table_row(t);
-    cli_table_cell(t, "%s", cli_api_str(o, "name"));
-    cli_table_cell(t, "%s", cli_api_str(o, "type"));
-    cli_table_cell(t, "%s", cli_api_str(o, "state"));
+    cli_as_text_or_dash(json_object_get(o, "node"), out);
     if (json_object_get(o, "nodes") != NULL)
-        cli_table_cell(t, "%s,+%zu", cli_api_str(o, "node"), json_array_size(json_object_get(o, "nodes")) - 1);
-    else
-        cli_table_cell(t, "%s", json_object_get(o, "node") == NULL ? "-" : cli_api_str(o, "node"));
-    cli_table_cell(t, "%" PRIu64, cli_api_num(o, "behind"));
-    cli_format_duration(cli_api_num(o, "lag_ms") / 1000 * 1000, &text);
-    cli_table_cell(t, "%s", pr_buf_cstr(&text));
-    cli_table_cell(t, "%" PRIu64, cli_api_num(o, "missed"));
-    cli_table_cell(t, "%s", cli_api_str(o, "position")[0] == '\0' ? "-" : cli_api_str(o, "position"));
-    if (c->variant == CLI_WIDE)
-        cli_table_cell(t, "%s", cli_api_str(o, "target"));
-    pr_buf_clear(&text);
-    if (json_object_get(o, "error") != NULL) {
-        cli_format_time(cli_api_num(o, "error_ms"), &text);
-        pr_buf_printf(&text, " %s", cli_api_str(o, "error"));
-    }
-    cli_table_cell(t, "%s", text.len == 0 ? "-" : pr_buf_cstr(&text));
-    pr_buf_fini(&text);
+        pr_buf_printf(out, ",+%zu", json_array_size(json_object_get(o, "nodes")) - 1);
 }
 
-static void print_consumers(const struct cli *c, const json_t *answer, struct pr_buf *out)
+static void error_cell(const json_t *o, struct pr_buf *out)
 {
-    static const char *const plain[] = {"NAME", "TYPE", "STATE", "NODE", ">BEHIND", ">LAG", ">MISSED", "POSITION", "LAST ERROR", NULL};
-    static const char *const wide[] = {"NAME", "TYPE", "STATE", "NODE", ">BEHIND", ">LAG", ">MISSED", "POSITION", "TARGET", "LAST ERROR", NULL};
-    struct cli_table t;
-    size_t i;
-    json_t *o;
-    cli_table_init(&t, c->variant == CLI_WIDE ? wide : plain, !cli_has(c, CLI_NO_HEADERS));
-    json_array_foreach(json_object_get(answer, "consumers"), i, o)
-        add_row(c, o, &t);
-    cli_table_end(&t, out);
+    if (json_object_get(o, "error") == NULL)
+        pr_buf_char(out, '-');
+    else
+        pr_buf_printf(out, "%s %s", cli_time(cli_api_num(o, "error_ms")).text, cli_api_str(o, "error"));
 }
+
+static const struct cli_column columns[] = {
+    {"NAME", "name", cli_as_text},
+    {"TYPE", "type", cli_as_text},
+    {"STATE", "state", cli_as_text},
+    {"NODE", NULL, node_cell},
+    {">BEHIND", "behind", cli_as_number},
+    {">LAG", "lag_ms", cli_as_seconds},
+    {">MISSED", "missed", cli_as_number},
+    {"POSITION", "position", cli_as_text_or_dash},
+    {"+TARGET", "target", cli_as_text},
+    {"LAST ERROR", NULL, error_cell},
+    {0},
+};
 
 int cli_cmd_consumers(struct cli *c)
 {
     const struct cli_view v = {
-        .path = "/api/v2/consumers", .rows = "consumers", .name = "name", .rows_only = true, .prepare = prepare, .print = print_consumers};
+        .path = "/api/v2/consumers", .rows = "consumers", .name = "name", .rows_only = true, .prepare = prepare, .columns = columns};
     return cli_view(c, &v);
 }
 
-static int print_move(const struct cli *c, const json_t *o)
+static int print_move(const struct cli *c, struct api *a, const json_t *o)
 {
+    (void)a;
     struct pr_buf out = {0};
     bool dry_run = cli_has(c, CLI_DRY_RUN);
     if (c->output == CLI_JSON || c->output == CLI_JSONL)
@@ -85,21 +74,9 @@ static int print_move(const struct cli *c, const json_t *o)
 
 int cli_cmd_consumers_move(struct cli *c)
 {
-    struct api a = {0};
     const char *place = c->args[1];
     uint64_t ago_ms;
     bool ago = place[strspn(place, "0123456789.")] != '\0' && cli_parse_duration(place, &ago_ms);
-    json_t *o = NULL, *body = ago ? json_pack("{s:s,s:I}", "name", c->args[0], "ago_ms", (json_int_t)ago_ms) : json_pack("{s:s,s:s}", "name", c->args[0], "to", place);
-    if (body == NULL)
-        return cli_fail(CLI_USAGE, "the name is not valid UTF-8");
-    int code = cli_api_init(&a, c);
-    cli_api_add_wishes(c, body);
-    if (code == CLI_OK)
-        code = cli_api_one(&a, "POST", "/api/v1/consumers", body, &o);
-    if (code == CLI_OK)
-        code = print_move(c, o);
-    json_decref(body);
-    json_decref(o);
-    cli_api_fini(&a);
-    return code;
+    json_t *body = ago ? json_pack("{s:s,s:I}", "name", c->args[0], "ago_ms", (json_int_t)ago_ms) : json_pack("{s:s,s:s}", "name", c->args[0], "to", place);
+    return cli_post(c, "/api/v1/consumers", body, print_move);
 }

@@ -94,15 +94,6 @@ int cli_cmd_dest_list(struct cli *c)
 
 /* ---- show ---- */
 
-static void line(const char *label, struct pr_slice text, struct pr_buf *out)
-{
-    if (text.len == 0)
-        return;
-    pr_buf_printf(out, "%-12s", label);
-    cli_clean(text, out);
-    pr_buf_char(out, '\n');
-}
-
 static void print_replies(const json_t *d, struct pr_buf *out)
 {
     static const char *const headers[] = {"LAST", ">TIMES", "OUTCOME", "REPLY", NULL};
@@ -139,7 +130,7 @@ static void print_overrides(const json_t *d, struct pr_buf *out)
         pr_buf_printf(&text, "; set by %s%s%s, ends ", cli_api_str(o, "by"),
                       cli_api_str(o, "reason")[0] == '\0' ? "" : ": ", cli_api_str(o, "reason"));
         cli_override_end(o, &text);
-        line("override", pr_buf_slice(&text), out);
+        cli_field("override", pr_buf_cstr(&text), out);
         pr_buf_fini(&text);
     }
 }
@@ -150,27 +141,26 @@ static void print_silences(const json_t *d, struct pr_buf *out)
     json_t *s;
     json_array_foreach(json_object_get(d, "silences"), i, s) {
         struct pr_buf text = {0};
-        uint64_t now = cli_wall_ms(), until = cli_api_num(s, "until_ms");
         pr_buf_printf(&text, "%s%s%s, ", cli_api_str(s, "about"), cli_api_str(s, "name")[0] == '\0' ? "" : " ", cli_api_str(s, "name"));
         if (json_object_get(s, "rate") != NULL)
             pr_buf_printf(&text, "at most %s, ", cli_api_str(s, "rate"));
-        pr_buf_str(&text, "ends in ");
-        cli_format_duration(until > now ? until - now : 0, &text);
+        pr_buf_str(&text, "ends ");
+        cli_as_until(json_object_get(s, "until_ms"), &text);
         pr_buf_printf(&text, "; rule %s: %s", cli_api_str(s, "rule"), cli_api_str(s, "reply"));
-        line("silence", pr_buf_slice(&text), out);
+        cli_field("silence", pr_buf_cstr(&text), out);
         pr_buf_fini(&text);
     }
 }
 
-static void on_fact(void *out, const char *what, const char *value) { line(what, pr_slice_str(value), out); }
+static void on_fact(void *out, const char *what, const char *value) { cli_field(what, value, out); }
 
-static void print_destination(const json_t *d, size_t sources, struct pr_buf *out)
+static void print_destination(const struct cli *c, const json_t *d, struct pr_buf *out)
 {
     struct pr_buf text = {0};
-    line("destination", pr_slice_str(cli_api_str(d, "destination")), out);
-    line("why", pr_slice_str(cli_api_str(d, "why")), out);
+    cli_field("destination", cli_api_str(d, "destination"), out);
+    cli_field("why", cli_api_str(d, "why"), out);
     state_text(d, &text);
-    line("state", pr_buf_slice(&text), out);
+    cli_field("state", pr_buf_cstr(&text), out);
     pr_buf_printf(out, "%-12s%llu ready, %llu scheduled, %llu in flight", "waiting", (unsigned long long)cli_api_num(d, "ready"),
                   (unsigned long long)cli_api_num(d, "scheduled"), (unsigned long long)cli_api_destination_inflight(d));
     if (cli_api_num(d, "suspended") > 0)
@@ -181,32 +171,18 @@ static void print_destination(const json_t *d, size_t sources, struct pr_buf *ou
     cli_pace_facts(d, 0, on_fact, out);
     print_silences(d, out);
     print_overrides(d, out);
-    cli_pace_table(d, sources, out);
+    cli_pace_table(d, (size_t)c->limit, out);
     print_replies(d, out);
     pr_buf_fini(&text);
 }
 
 int cli_cmd_dest_show(struct cli *c)
 {
-    struct api a = {0};
-    json_t *o = NULL;
-    struct pr_buf path = {0}, out = {0};
+    struct pr_buf path = {0};
     pr_buf_str(&path, "/api/v2/destinations/");
     pr_percent_encode(pr_slice_str(c->args[0]), &path);
-    int code = c->args[0][0] == '\0' ? cli_fail(CLI_USAGE, "the name of the destination is empty") : cli_api_init(&a, c);
-    if (code == CLI_OK)
-        code = cli_api_one(&a, "GET", pr_buf_cstr(&path), NULL, &o);
-    if (code == CLI_OK) {
-        if (c->output == CLI_TABLE)
-            print_destination(o, (size_t)c->limit, &out);
-        else if (c->output == CLI_NAME)
-            pr_buf_printf(&out, "%s\n", cli_api_str(o, "destination"));
-        else
-            cli_api_dump(o, c->output == CLI_JSONL, &out);
-        code = cli_api_end(&a, cli_print(&out));
-    }
-    json_decref(o);
-    cli_api_fini(&a);
+    const struct cli_view v = {.path = pr_buf_cstr(&path), .name = "destination", .print = print_destination};
+    int code = c->args[0][0] == '\0' ? cli_fail(CLI_USAGE, "the name of the destination is empty") : cli_view(c, &v);
     pr_buf_fini(&path);
     return code;
 }

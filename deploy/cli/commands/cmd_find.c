@@ -3,10 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/duration.h"
-#include "deploy/cli/base/table.h"
 #include "deploy/cli/client/log_search.h"
 #include "deploy/cli/client/merged_list.h"
 
@@ -49,28 +48,27 @@ static void prepare(const struct cli *c, json_t *rows)
     cli_api_fini(&a);
 }
 
+static void recipient_cell(const json_t *m, struct pr_buf *out)
+{
+    cli_as_text(json_array_get(json_object_get(m, "recipients"), 0), out);
+    if (cli_api_num(m, "recipient_count") > 1)
+        pr_buf_printf(out, " (+%llu)", (unsigned long long)cli_api_num(m, "recipient_count") - 1);
+}
+
+static const struct cli_column columns[] = {
+    {"ID", "id", cli_as_text},
+    {"CAME IN (UTC)", "at_ms", cli_as_time},
+    {"SENDER", "sender", cli_as_sender},
+    {"RECIPIENT", NULL, recipient_cell},
+    {"STATE", "state", cli_as_text},
+    {"REPLY", "reply", cli_as_text},
+    {0},
+};
+
 static void print(const struct cli *c, const json_t *answer, struct pr_buf *out)
 {
-    static const char *const headers[] = {"ID", "CAME IN (UTC)", "SENDER", "RECIPIENT", "STATE", "REPLY", NULL};
-    struct cli_table t;
-    size_t i;
-    json_t *m;
-    const json_t *rows = json_object_get(answer, "messages");
-    if (json_array_size(rows) == 0)
-        return;
-    cli_table_init(&t, headers, !cli_has(c, CLI_NO_HEADERS));
-    json_array_foreach(rows, i, m) {
-        const json_t *first = json_array_get(json_object_get(m, "recipients"), 0);
-        uint64_t n = cli_api_num(m, "recipient_count");
-        cli_table_row(&t);
-        cli_table_cell(&t, "%s", cli_api_str(m, "id"));
-        cli_table_cell(&t, "%s", cli_time(cli_api_num(m, "at_ms")).text);
-        cli_table_cell(&t, "<%s>", cli_api_str(m, "sender"));
-        cli_table_cell(&t, n > 1 ? "%s (+%llu)" : "%s", json_is_string(first) ? json_string_value(first) : "", (unsigned long long)n - 1);
-        cli_table_cell(&t, "%s", cli_api_str(m, "state"));
-        cli_table_cell(&t, "%s", cli_api_str(m, "reply"));
-    }
-    cli_table_end(&t, out);
+    if (json_array_size(json_object_get(answer, "messages")) > 0)
+        cli_columns_print(c, columns, json_object_get(answer, "messages"), out);
 }
 
 static int cmd_find_verdict(const struct cli *c, const json_t *answer)
@@ -107,10 +105,7 @@ struct logged {
 static size_t rank_of(const char *state)
 {
     static const char *const states[] = {"", "delivered", "deleted", "expired", "bounced", "bounced_later", "complained"};
-    size_t rank = 0;
-    while (rank < PR_ARRAY_LEN(states) && strcmp(states[rank], state) != 0)
-        rank++;
-    return rank; /* the highest for all events of a recipient that still waits */
+    return pr_name_index(pr_slice_str(state), states, PR_ARRAY_LEN(states)); /* the highest for all events of a recipient that still waits */
 }
 
 static json_t *reply_of(const json_t *e)

@@ -1,35 +1,24 @@
 /* cmd_heard.c - backoff list, clear: silences that other hosts have asked for. */
 #include "common/conf/delivery/site.h"
 #include "deploy/cli/base/commands.h"
-#include "deploy/cli/base/duration.h"
-#include "deploy/cli/base/table.h"
 #include "deploy/cli/client/api.h"
 #include "deploy/cli/client/merged_list.h"
 
-static void print_heard(const struct cli *c, const json_t *answer, struct pr_buf *out)
+static void then_cell(const json_t *s, struct pr_buf *out)
 {
-    static const char *const headers[] = {"DESTINATION", "ABOUT", "NAME", "THEN", "ENDS", "RULE", "REPLY", NULL};
-    struct cli_table t;
-    size_t i;
-    json_t *s;
-    if (json_array_size(json_object_get(answer, "silences")) == 0) {
-        cli_note("no active back-offs");
-        return;
-    }
-    cli_table_init(&t, headers, !cli_has(c, CLI_NO_HEADERS));
-    json_array_foreach(json_object_get(answer, "silences"), i, s) {
-        uint64_t now = cli_wall_ms(), until = cli_api_num(s, "until_ms");
-        cli_table_row(&t);
-        cli_table_cell(&t, "%s", cli_api_str(s, "destination"));
-        cli_table_cell(&t, "%s", cli_api_str(s, "about"));
-        cli_table_cell(&t, "%s", cli_api_str(s, "name"));
-        cli_table_cell(&t, "%s", cli_api_str(s, json_object_get(s, "rate") != NULL ? "rate" : "then"));
-        cli_table_cell(&t, "in %s", cli_duration(until > now ? until - now : 0).text);
-        cli_table_cell(&t, "%s", cli_api_str(s, "rule"));
-        cli_table_cell(&t, "%s", cli_api_str(s, "reply"));
-    }
-    cli_table_end(&t, out);
+    pr_buf_str(out, cli_api_str(s, json_object_get(s, "rate") != NULL ? "rate" : "then"));
 }
+
+static const struct cli_column columns[] = {
+    {"DESTINATION", "destination", cli_as_text},
+    {"ABOUT", "about", cli_as_text},
+    {"NAME", "name", cli_as_text},
+    {"THEN", NULL, then_cell},
+    {"ENDS", "until_ms", cli_as_until},
+    {"RULE", "rule", cli_as_text},
+    {"REPLY", "reply", cli_as_text},
+    {0},
+};
 
 /* A domain stands for the site or provider that its mail waits for. Whatever fails here is reported by the call that follows. */
 static void destination_of(struct cli *c, const char *name, struct pr_buf *out)
@@ -63,27 +52,28 @@ int cli_cmd_reply_heard(struct cli *c)
                                .rows = "silences",
                                .name = "destination",
                                .rows_only = true,
-                               .print = print_heard};
+                               .columns = columns,
+                               .none = "no active back-offs"};
     int code = cli_view(c, &v);
     pr_buf_fini(&path);
     return code;
 }
 
-static int report(const struct cli *c, const json_t *o)
+static void say_cleared(const struct cli *c, const json_t *o, struct pr_buf *out)
 {
-    struct pr_buf out = {0};
+    (void)o;
+    pr_buf_printf(out, "%s: back-off cleared; delivery resumes\n", c->args[0]);
+}
+
+static int report(const struct cli *c, struct api *a, const json_t *o)
+{
+    a->missing = 0; /* the one node that counts has answered */
     uint64_t changed = cli_api_num(o, "changed");
     if (cli_api_num(o, "shards") == 0)
         return cli_fail(CLI_UNAVAILABLE, "the shard that stores the back-off has no leader: try again");
     if (changed == 0)
         return cli_fail(CLI_NOTHING, "%s has no such back-off: see `postrider backoff list`", c->args[0]);
-    if (c->output == CLI_NAME)
-        pr_buf_printf(&out, "%s\n", c->args[0]);
-    else if (c->output != CLI_TABLE)
-        cli_api_dump(o, c->output == CLI_JSONL, &out);
-    else
-        pr_buf_printf(&out, "%s: back-off cleared; delivery resumes\n", c->args[0]);
-    int code = cli_print(&out);
+    int code = cli_show(c, o, c->args[0], say_cleared);
     if (cli_has(c, CLI_DRY_RUN))
         cli_note("nothing has been changed (--dry-run)");
     return code;
@@ -91,26 +81,10 @@ static int report(const struct cli *c, const json_t *o)
 
 int cli_cmd_reply_forget(struct cli *c)
 {
-    struct api a = {0};
     struct pr_buf name = {0};
     destination_of(c, c->args[0], &name);
-    json_t *o = NULL, *body = json_pack("{s:s, s:s, s:s, s:s}", "action", "forget", "destination", pr_buf_cstr(&name), "about",
-                                        c->n_args > 1 ? c->args[1] : "", "name", c->n_args > 2 ? c->args[2] : "");
-    int code = body == NULL ? cli_fail(CLI_USAGE, "the name is not valid UTF-8") : CLI_OK;
-    if (code == CLI_OK) {
-        cli_api_add_wishes(c, body);
-        code = cli_api_init(&a, c);
-    }
-    if (code == CLI_OK)
-        code = cli_api_one(&a, "POST", "/api/v2/silences", body, &o);
-    if (code == CLI_OK) {
-        int said = report(c, o);
-        a.missing = 0; /* the one node that counts has answered */
-        code = cli_api_end(&a, said);
-    }
-    json_decref(o);
-    json_decref(body);
+    json_t *body = json_pack("{s:s, s:s, s:s, s:s}", "action", "forget", "destination", pr_buf_cstr(&name), "about",
+                             c->n_args > 1 ? c->args[1] : "", "name", c->n_args > 2 ? c->args[2] : "");
     pr_buf_fini(&name);
-    cli_api_fini(&a);
-    return code;
+    return cli_post(c, "/api/v2/silences", body, report);
 }

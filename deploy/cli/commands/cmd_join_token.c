@@ -4,20 +4,19 @@
 #include "common/join/token.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/duration.h"
-#include "deploy/cli/base/table.h"
 #include "deploy/cli/client/api.h"
+#include "deploy/cli/client/merged_list.h"
 
 enum { TOKEN_ROOM = 1024 };
 
 /* Takes the body. */
-static int call(const struct cli *c, const char *method, json_t *body, json_t **ret)
+static int call(const struct cli *c, json_t *body, json_t **ret)
 {
     struct api a = {0};
     int code = cli_api_init(&a, c);
-    if (body != NULL)
-        cli_api_add_wishes(c, body);
+    cli_api_add_wishes(c, body);
     if (code == CLI_OK)
-        code = cli_api_call(&a, method, "/api/v1/join", body, ret);
+        code = cli_api_call(&a, "POST", "/api/v1/join", body, ret);
     json_decref(body);
     cli_api_fini(&a);
     return code;
@@ -66,7 +65,7 @@ int cli_cmd_join_token_create(struct cli *c)
     json_t *body =
         json_pack("{s:s, s:s, s:s, s:I, s:I, s:s*}", "op", "create_token", "hash", digits, "roles", roles, "for_s",
                   (json_int_t)(for_ms / 1000), "uses", (json_int_t)uses, "address", c->values[CLI_ADDRESS]);
-    int code = body == NULL ? cli_fail(CLI_USAGE, "--address is HOST or HOST:PORT") : call(c, "POST", body, &made);
+    int code = body == NULL ? cli_fail(CLI_USAGE, "--address is HOST or HOST:PORT") : call(c, body, &made);
     if (code == CLI_OK)
         code = say_token(c, made, pr_buf_cstr(&token));
     json_decref(made);
@@ -74,71 +73,46 @@ int cli_cmd_join_token_create(struct cli *c)
     return code;
 }
 
-struct listing_of {
-    const char *list, *name;
-    const char *const *headers;
-    void (*cells)(const json_t *row, struct cli_table *t);
+static int fetch(struct api *a, const struct cli *c, json_t **ret)
+{
+    (void)c;
+    return cli_api_call(a, "GET", "/api/v1/join", NULL, ret);
+}
+
+static const struct cli_column token_columns[] = {
+    {"ID", "id", cli_as_text},
+    {"ROLES", "roles", cli_as_text},
+    {">USES", "uses", cli_as_number},
+    {"EXPIRES", "expires_ms", cli_as_time},
+    {0},
 };
-
-static int list(const struct cli *c, const struct listing_of *of)
-{
-    json_t *answer = NULL, *row;
-    struct pr_buf out = {0};
-    struct cli_table t;
-    size_t i;
-    int code = call(c, "GET", NULL, &answer);
-    if (code != CLI_OK)
-        return code;
-    cli_table_init(&t, of->headers, !cli_has(c, CLI_NO_HEADERS));
-    json_array_foreach (json_object_get(answer, of->list), i, row) {
-        cli_table_row(&t);
-        of->cells(row, &t);
-        if (c->output == CLI_NAME)
-            pr_buf_printf(&out, "%s\n", cli_api_str(row, of->name));
-        else if (c->output == CLI_JSONL)
-            cli_api_dump(row, true, &out);
-    }
-    if (c->output == CLI_TABLE)
-        cli_table_print(&t, &out);
-    else if (c->output == CLI_JSON)
-        cli_api_dump(json_object_get(answer, of->list), false, &out);
-    cli_table_fini(&t);
-    json_decref(answer);
-    return cli_print(&out);
-}
-
-static void token_cells(const json_t *row, struct cli_table *t)
-{
-    cli_table_cell(t, "%s", cli_api_str(row, "id"));
-    cli_table_cell(t, "%s", cli_api_str(row, "roles"));
-    cli_table_cell(t, "%llu", (unsigned long long)cli_api_num(row, "uses"));
-    cli_table_cell(t, "%s", cli_time(cli_api_num(row, "expires_ms")).text);
-}
 
 int cli_cmd_join_token_list(struct cli *c)
 {
-    static const char *const headers[] = {"ID", "ROLES", ">USES", "EXPIRES", NULL};
-    return list(c, &(struct listing_of){"tokens", "id", headers, token_cells});
+    const struct cli_view v = {
+        .fetch = fetch, .rows = "tokens", .name = "id", .rows_only = true, .columns = token_columns};
+    return cli_view(c, &v);
 }
 
-static void key_cells(const json_t *row, struct cli_table *t)
-{
-    cli_table_cell(t, "%s", cli_api_str(row, "key"));
-    cli_table_cell(t, "%s", cli_api_str(row, "role"));
-    cli_table_cell(t, "%s", cli_api_str(row, "node"));
-    cli_table_cell(t, "%s", cli_time(cli_api_num(row, "at_ms")).text);
-}
+static const struct cli_column key_columns[] = {
+    {"KEY", "key", cli_as_text},
+    {"ROLE", "role", cli_as_text},
+    {"NODE", "node", cli_as_text},
+    {"JOINED", "at_ms", cli_as_time},
+    {0},
+};
 
 int cli_cmd_keys_joined(struct cli *c)
 {
-    static const char *const headers[] = {"KEY", "ROLE", "NODE", "JOINED", NULL};
-    return list(c, &(struct listing_of){"keys", "key", headers, key_cells});
+    const struct cli_view v = {
+        .fetch = fetch, .rows = "keys", .name = "key", .rows_only = true, .columns = key_columns};
+    return cli_view(c, &v);
 }
 
 static int revoke_by(const struct cli *c, const char *op, const char *done)
 {
     json_t *body = json_pack("{s:s, s:s}", "op", op, "name", c->args[0]), *answer = NULL;
-    int code = body == NULL ? cli_fail(CLI_USAGE, "the name is not valid UTF-8") : call(c, "POST", body, &answer);
+    int code = body == NULL ? cli_fail(CLI_USAGE, "the name is not valid UTF-8") : call(c, body, &answer);
     if (code == CLI_OK)
         cli_note("%s", done);
     json_decref(answer);

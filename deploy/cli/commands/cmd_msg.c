@@ -5,10 +5,10 @@
 #include "common/mail/address.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/duration.h"
-#include "deploy/cli/base/table.h"
 #include "deploy/cli/client/api.h"
 #include "deploy/cli/client/request.h"
 #include "deploy/cli/client/message_filter.h"
+#include "deploy/cli/client/output.h"
 
 /* Opens the API too. */
 static int message_path(const struct cli *c, const char *tail, struct api *a, struct pr_buf *out)
@@ -33,37 +33,21 @@ static void time_line(const char *label, uint64_t wall_ms, struct pr_buf *out)
     pr_buf_str(out, now > wall_ms ? " ago\n" : "\n");
 }
 
-static void text_line(const char *label, const char *text, struct pr_buf *out)
+static void code_cell(const json_t *code, struct pr_buf *out)
 {
-    if (text[0] == '\0')
-        return;
-    pr_buf_printf(out, "%-12s", label);
-    cli_clean(pr_slice_str(text), out);
-    pr_buf_char(out, '\n');
+    if (json_integer_value(code) > 0)
+        cli_as_number(code, out);
 }
 
-static void recipient_lines(const json_t *m, struct pr_buf *out)
-{
-    static const char *const headers[] = {"RECIPIENT", "STATUS", ">CODE", "ENHANCED", "REMOTE", "LAST REPLY", NULL};
-    struct cli_table t;
-    size_t i;
-    json_t *r;
-    cli_table_init(&t, headers, true);
-    json_array_foreach(json_object_get(m, "recipients"), i, r) {
-        cli_table_row(&t);
-        cli_table_cell(&t, "%s", cli_api_str(r, "address"));
-        cli_table_cell(&t, "%s", cli_api_str(r, "status"));
-        if (cli_api_num(r, "code") != 0)
-            cli_table_cell(&t, "%llu", (unsigned long long)cli_api_num(r, "code"));
-        else
-            cli_table_cell(&t, "%s", "");
-        cli_table_cell(&t, "%s", cli_api_str(r, "enhanced"));
-        cli_table_cell(&t, "%s", cli_api_str(r, "remote"));
-        cli_table_cell(&t, "%s", cli_api_str(r, "diagnostic"));
-    }
-    pr_buf_char(out, '\n');
-    cli_table_end(&t, out);
-}
+static const struct cli_column columns[] = {
+    {"RECIPIENT", "address", cli_as_text},
+    {"STATUS", "status", cli_as_text},
+    {">CODE", "code", code_cell},
+    {"ENHANCED", "enhanced", cli_as_text},
+    {"REMOTE", "remote", cli_as_text},
+    {"LAST REPLY", "diagnostic", cli_as_text},
+    {0},
+};
 
 /* Why it waits, or takes another way than usual. */
 static void refusal_lines(const json_t *m, struct pr_buf *out)
@@ -87,7 +71,7 @@ static void refusal_lines(const json_t *m, struct pr_buf *out)
         else
             pr_buf_printf(&text, ", so it leaves from %s", cli_api_str(r, "leaves_from"));
         pr_buf_printf(&text, ": %s", cli_api_str(r, "reply"));
-        text_line("refused", pr_buf_cstr(&text), out);
+        cli_field("refused", pr_buf_cstr(&text), out);
         pr_buf_fini(&text);
     }
 }
@@ -95,61 +79,55 @@ static void refusal_lines(const json_t *m, struct pr_buf *out)
 static void json_line(const char *name, const json_t *value, struct pr_buf *out)
 {
     char *text = json_dumps(value, 0);
-    text_line(name, text == NULL ? "" : text, out);
+    cli_field(name, text == NULL ? "" : text, out);
     free(text);
 }
 
-static void print_message(const json_t *m, struct pr_buf *out)
+static void print_message(const struct cli *c, const json_t *m, struct pr_buf *out)
 {
     struct pr_buf sender = {0};
     pr_buf_printf(&sender, "<%s>", cli_api_str(m, "sender"));
-    text_line("id", cli_api_str(m, "id"), out);
-    text_line("state", cli_api_str(m, "state"), out);
-    text_line("quarantine", cli_api_str(m, "quarantine"), out);
-    text_line("on hold", cli_api_str(m, "hold"), out);
-    text_line("sender", pr_buf_cstr(&sender), out);
-    text_line("size", cli_size(cli_api_num(m, "size")).text, out);
-    text_line("class", cli_api_str(m, "class"), out);
-    text_line("tenant", cli_api_str(m, "tenant"), out);
-    text_line("campaign", cli_api_str(m, "campaign"), out);
+    cli_field("id", cli_api_str(m, "id"), out);
+    cli_field("state", cli_api_str(m, "state"), out);
+    cli_field("quarantine", cli_api_str(m, "quarantine"), out);
+    cli_field("on hold", cli_api_str(m, "hold"), out);
+    cli_field("sender", pr_buf_cstr(&sender), out);
+    cli_field("size", cli_size(cli_api_num(m, "size")).text, out);
+    cli_field("class", cli_api_str(m, "class"), out);
+    cli_field("tenant", cli_api_str(m, "tenant"), out);
+    cli_field("campaign", cli_api_str(m, "campaign"), out);
     json_line("metadata", json_object_get(m, "metadata"), out);
     json_line("tags", json_object_get(m, "tags"), out);
-    text_line("pool", cli_api_str(m, "pool"), out);
-    text_line("client", cli_api_str(m, "client_address"), out);
-    text_line("protocol", cli_api_str(m, "protocol"), out);
+    cli_field("pool", cli_api_str(m, "pool"), out);
+    cli_field("client", cli_api_str(m, "client_address"), out);
+    cli_field("protocol", cli_api_str(m, "protocol"), out);
     time_line("arrived", cli_api_num(m, "arrival_ms"), out);
     time_line("release", cli_api_num(m, "release_ms"), out);
     time_line("deliver by", cli_api_num(m, "deliver_by_ms"), out);
-    text_line("if late", cli_api_str(m, "if_late"), out);
+    cli_field("if late", cli_api_str(m, "if_late"), out);
     if (json_object_get(m, "priority") != NULL)
         pr_buf_printf(out, "%-12s%d\n", "priority", (int)json_integer_value(json_object_get(m, "priority")));
     time_line("next try", strcmp(cli_api_str(m, "state"), "scheduled") == 0 ? cli_api_num(m, "due_ms") : 0, out);
     time_line("expires", cli_api_num(m, "expiry_ms"), out);
     pr_buf_printf(out, "%-12s%llu\n", "attempts", (unsigned long long)cli_api_num(m, "attempts"));
     refusal_lines(m, out);
-    recipient_lines(m, out);
+    pr_buf_char(out, '\n');
+    cli_columns_print(c, columns, json_object_get(m, "recipients"), out);
     pr_buf_fini(&sender);
 }
 
 int cli_cmd_msg_get(struct cli *c)
 {
     struct api a = {0};
-    struct pr_buf path = {0}, out = {0};
+    struct pr_buf path = {0};
     json_t *m = NULL;
     int code = message_path(c, "", &a, &path);
     if (code == CLI_OK)
         code = cli_api_one(&a, "GET", pr_buf_cstr(&path), NULL, &m);
     if (code == CLI_NOTHING)
         cli_note("it is not in the queue; what became of it: postrider msg trace %s", c->args[0]);
-    if (code == CLI_OK) {
-        if (c->output == CLI_TABLE)
-            print_message(m, &out);
-        else if (c->output == CLI_NAME)
-            pr_buf_printf(&out, "%s\n", cli_api_str(m, "id"));
-        else
-            cli_api_dump(m, c->output == CLI_JSONL, &out);
-        code = cli_print(&out);
-    }
+    if (code == CLI_OK)
+        code = cli_show(c, m, cli_api_str(m, "id"), print_message);
     json_decref(m);
     cli_api_fini(&a);
     pr_buf_fini(&path);

@@ -6,8 +6,6 @@
 #include "common/mail/callout.h"
 #include "common/net/stream.h"
 #include "deploy/cli/base/commands.h"
-#include "deploy/cli/base/duration.h"
-#include "deploy/cli/base/table.h"
 #include "deploy/cli/client/api.h"
 #include "deploy/cli/client/request.h"
 #include "deploy/cli/client/merged_list.h"
@@ -15,22 +13,13 @@
 enum { TOP = 100 };
 static const uint32_t ASKED_MAX = 10000; /* in one request */
 
-static void print_notes(const struct cli *c, const json_t *answer, struct pr_buf *out)
-{
-    static const char *const columns[] = {"KEY", "VALUE", ">AGE", ">LEFT", NULL};
-    struct cli_table t;
-    size_t i;
-    json_t *o;
-    cli_table_init(&t, columns, !cli_has(c, CLI_NO_HEADERS));
-    json_array_foreach(json_object_get(answer, "notes"), i, o) {
-        cli_table_row(&t);
-        cli_table_cell(&t, "%s", cli_api_str(o, "key"));
-        cli_table_cell(&t, "%s", cli_api_str(o, "value"));
-        cli_table_cell(&t, "%s", cli_duration(cli_api_num(o, "age_ms") / 1000 * 1000).text);
-        cli_table_cell(&t, "%s", cli_duration(cli_api_num(o, "left_ms") / 1000 * 1000).text);
-    }
-    cli_table_end(&t, out);
-}
+static const struct cli_column columns[] = {
+    {"KEY", "key", cli_as_text},
+    {"VALUE", "value", cli_as_text},
+    {">AGE", "age_ms", cli_as_seconds},
+    {">LEFT", "left_ms", cli_as_seconds},
+    {0},
+};
 
 static int fetch_notes(struct api *a, const struct cli *c, json_t **ret)
 {
@@ -44,7 +33,7 @@ static int fetch_notes(struct api *a, const struct cli *c, json_t **ret)
 
 int cli_cmd_notes(struct cli *c)
 {
-    const struct cli_view v = {.fetch = fetch_notes, .rows = "notes", .name = "key", .rows_only = true, .print = print_notes};
+    const struct cli_view v = {.fetch = fetch_notes, .rows = "notes", .name = "key", .rows_only = true, .columns = columns};
     return cli_top(c, TOP) == 0 ? CLI_USAGE : cli_view(c, &v);
 }
 
@@ -64,25 +53,21 @@ static void add_key(const char *text, struct pr_buf *out)
     }
 }
 
+static int report(const struct cli *c, struct api *a, const json_t *o)
+{
+    (void)a;
+    if (cli_api_num(o, "forgotten") == 0)
+        return cli_fail(CLI_NOTHING, "the cache has no entry %s", c->args[0]);
+    if (cli_has(c, CLI_DRY_RUN))
+        cli_note("the entry would be removed; nothing was changed");
+    return CLI_OK;
+}
+
 int cli_cmd_notes_forget(struct cli *c)
 {
-    struct api a = {0};
     struct pr_buf key = {0};
     add_key(c->args[0], &key);
-    json_t *o = NULL, *body = json_pack("{s:s}", "forget", pr_buf_cstr(&key));
+    json_t *body = json_pack("{s:s}", "forget", pr_buf_cstr(&key));
     pr_buf_fini(&key);
-    int code = body == NULL ? cli_fail(CLI_USAGE, "the key is not valid UTF-8") : cli_api_init(&a, c);
-    cli_api_add_wishes(c, body);
-    if (code == CLI_OK)
-        code = cli_api_one(&a, "POST", "/api/v2/notes", body, &o);
-    if (code == CLI_OK && cli_api_num(o, "forgotten") == 0)
-        code = cli_fail(a.missing > 0 ? CLI_PARTIAL : CLI_NOTHING, "the cache has no entry %s", c->args[0]);
-    if (code == CLI_OK && cli_has(c, CLI_DRY_RUN))
-        cli_note("the entry would be removed; nothing was changed");
-    if (code == CLI_OK)
-        code = cli_api_end(&a, code);
-    json_decref(body);
-    json_decref(o);
-    cli_api_fini(&a);
-    return code;
+    return body == NULL ? cli_fail(CLI_USAGE, "the key is not valid UTF-8") : cli_post(c, "/api/v2/notes", body, report);
 }

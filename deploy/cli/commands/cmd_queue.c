@@ -4,7 +4,6 @@
 
 #include "common/base/alloc.h"
 #include "deploy/cli/base/commands.h"
-#include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/table.h"
 #include "deploy/cli/client/api.h"
 #include "deploy/cli/client/request.h"
@@ -15,68 +14,46 @@
 
 enum { PAGE = 500, SHAPE_TOP = 20 };
 
-static void age_cell(struct cli_table *t, uint64_t since_wall_ms)
-{
-    uint64_t now = cli_wall_ms();
-    cli_table_cell(t, "%s", cli_duration(now > since_wall_ms ? now - since_wall_ms : 0).text);
-}
-
 /* "in 4m10s", "now", "" */
-static void due_cell(struct cli_table *t, const json_t *m)
+static void due_cell(const json_t *m, struct pr_buf *out)
 {
-    uint64_t at = cli_api_num(m, "due_ms"), now = cli_wall_ms();
-    if (strcmp(cli_api_str(m, "state"), "scheduled") == 0 && at > now)
-        cli_table_cell(t, "in %s", cli_duration(at - now).text);
-    else
-        cli_table_cell(t, "%s", "");
+    if (strcmp(cli_api_str(m, "state"), "scheduled") == 0 && cli_api_num(m, "due_ms") > cli_wall_ms())
+        cli_as_until(json_object_get(m, "due_ms"), out);
 }
 
-static void expiry_cell(struct cli_table *t, const json_t *m)
+static void hop_cell(const json_t *to, struct pr_buf *out)
 {
-    uint64_t at = cli_api_num(m, "expiry_ms"), now = cli_wall_ms();
-    cli_table_cell(t, "in %s", cli_duration(at > now ? at - now : 0).text);
+    pr_buf_str(out, cli_api_str(json_array_get(to, 0), "remote"));
 }
 
-static void message_row(const json_t *m, bool wide, struct cli_table *t)
+static void reply_cell(const json_t *to, struct pr_buf *out)
 {
-    const json_t *recipients = json_object_get(m, "recipients"), *r = json_array_get(recipients, 0);
-    size_t n = json_array_size(recipients);
-    cli_table_row(t);
-    cli_table_cell(t, "%s", cli_api_str(m, "id"));
-    cli_table_cell(t, "%s", cli_api_str(m, "state"));
-    age_cell(t, cli_api_num(m, "arrival_ms"));
-    cli_table_cell(t, "%s", cli_size(cli_api_num(m, "size")).text);
-    cli_table_cell(t, "%llu", (unsigned long long)cli_api_num(m, "attempts"));
-    due_cell(t, m);
-    if (wide) {
-        expiry_cell(t, m);
-        cli_table_cell(t, "%s", cli_api_str(m, "tenant"));
-        cli_table_cell(t, "%s", cli_api_str(m, "client_address"));
-        cli_table_cell(t, "%s", cli_api_str(r, "remote"));
-    }
-    cli_table_cell(t, "<%s>", cli_api_str(m, "sender"));
-    if (n > 1)
-        cli_table_cell(t, "%s (+%zu)", cli_api_str(r, "address"), n - 1);
-    else
-        cli_table_cell(t, "%s", cli_api_str(r, "address"));
-    cli_table_cell(t, "%s", cli_api_str(r, "diagnostic"));
+    pr_buf_str(out, cli_api_str(json_array_get(to, 0), "diagnostic"));
 }
 
-static void emit_page(const struct cli *c, const json_t *messages, struct cli_table *t, json_t *all, struct pr_buf *out)
+static void recipient_cell(const json_t *to, struct pr_buf *out)
 {
-    size_t i;
-    json_t *m;
-    json_array_foreach(messages, i, m) {
-        if (c->output == CLI_TABLE)
-            message_row(m, c->variant == CLI_WIDE, t);
-        else if (c->output == CLI_JSON)
-            (void)json_array_append(all, m);
-        else if (c->output == CLI_JSONL)
-            cli_api_dump(m, true, out);
-        else
-            pr_buf_printf(out, "%s\n", cli_api_str(m, "id"));
-    }
+    pr_buf_str(out, cli_api_str(json_array_get(to, 0), "address"));
+    if (json_array_size(to) > 1)
+        pr_buf_printf(out, " (+%zu)", json_array_size(to) - 1);
 }
+
+static const struct cli_column columns[] = {
+    {"ID", "id", cli_as_text},
+    {"STATE", "state", cli_as_text},
+    {">AGE", "arrival_ms", cli_as_age},
+    {">SIZE", "size", cli_as_size},
+    {">TRIES", "attempts", cli_as_number},
+    {"NEXT", NULL, due_cell},
+    {"+EXPIRES", "expiry_ms", cli_as_until},
+    {"+TENANT", "tenant", cli_as_text},
+    {"+CLIENT", "client_address", cli_as_text},
+    {"+NEXT HOP", "recipients", hop_cell},
+    {"SENDER", "sender", cli_as_sender},
+    {"RECIPIENT", "recipients", recipient_cell},
+    {"LAST REPLY", "recipients", reply_cell},
+    {0},
+};
 
 static void say_how_many(const struct listing *l, const char *query)
 {
@@ -92,22 +69,24 @@ static void say_how_many(const struct listing *l, const char *query)
 /* Fetches pages up to the limit. JSON lines are printed page by page, because a queue may hold millions of messages. */
 static int list_messages(const struct cli *c, struct api *a, const char *query)
 {
-    static const char *const headers[] = {"ID",   "STATE",  ">AGE",      ">SIZE",      ">TRIES",
-                                          "NEXT", "SENDER", "RECIPIENT", "LAST REPLY", NULL};
-    static const char *const wide[] = {"ID",      "STATE",  ">AGE",   ">SIZE",    ">TRIES", "NEXT",
-                                       "EXPIRES", "TENANT", "CLIENT", "NEXT HOP", "SENDER", "RECIPIENT", "LAST REPLY", NULL};
-    struct cli_table t;
+    struct cli_columns t;
     struct listing l = {0};
     struct pr_buf out = {0};
     json_t *all = json_array();
     int code = CLI_OK;
-    cli_table_init(&t, c->variant == CLI_WIDE ? wide : headers, !cli_has(c, CLI_NO_HEADERS));
+    cli_columns_init(&t, c, columns);
     do {
         json_t *page = NULL;
         uint64_t want = c->limit == 0 ? PAGE : PR_MIN(c->limit - l.shown, (uint64_t)PAGE);
         code = cli_listing_fetch(a, query, want, &l, &page);
-        const json_t *messages = json_object_get(page, "messages");
-        emit_page(c, messages, &t, all, &out);
+        json_t *messages = json_object_get(page, "messages");
+        if (c->output == CLI_TABLE)
+            for (size_t i = 0; i < json_array_size(messages); i++)
+                cli_columns_add(&t, json_array_get(messages, i));
+        else if (c->output == CLI_JSON)
+            (void)json_array_extend(all, messages);
+        else
+            cli_dump_rows(c, messages, "id", &out);
         l.shown += json_array_size(messages);
         json_decref(page);
         if (code == CLI_OK && c->output != CLI_TABLE)
@@ -118,13 +97,13 @@ static int list_messages(const struct cli *c, struct api *a, const char *query)
         cli_api_dump(o, false, &out);
         json_decref(o);
     } else if (code == CLI_OK && c->output == CLI_TABLE && l.shown > 0) {
-        cli_table_print(&t, &out);
+        cli_table_print(&t.table, &out);
     }
     if (code == CLI_OK)
         code = cli_print(&out);
     if (code == CLI_OK)
         say_how_many(&l, query);
-    cli_table_fini(&t);
+    cli_table_fini(&t.table);
     json_decref(all);
     pr_buf_fini(&l.cursor);
     pr_buf_fini(&out);
@@ -241,59 +220,46 @@ int cli_cmd_queue_shape(struct cli *c)
     return code;
 }
 
-/* The mail of a campaign or tenant: its messages are chosen one by one. */
-static int flush_marked(const struct cli *c, struct api *a, json_t *body, json_t **ret)
+static void say_due(const struct cli *c, const json_t *o, struct pr_buf *out)
 {
-    json_t *filter = NULL, *o = NULL;
-    int code = cli_select_filter(c, &filter);
-    if (code != CLI_OK)
-        return code;
-    if (c->n_args > 0)
-        (void)json_object_set_new(filter, "domain", json_string(c->args[0]));
-    (void)json_object_set_new(body, "action", json_string("retry"));
-    (void)json_object_set_new(body, "filter", filter);
-    code = cli_api_one(a, "POST", "/api/v2/actions", body, &o);
-    *ret = json_pack("{s:I}", "messages", (json_int_t)cli_api_num(o, cli_has(c, CLI_DRY_RUN) ? "matched" : "changed"));
-    json_decref(o);
+    bool dry_run = cli_has(c, CLI_DRY_RUN);
+    uint64_t n = cli_api_num(o, "messages");
+    pr_buf_printf(out, "%llu message%s%s due now%s\n", (unsigned long long)n, n == 1 ? "" : "s",
+                  dry_run ? " would be" : n == 1 ? " is" : " are", dry_run ? "; nothing was changed" : "");
+}
+
+static int report_flush(const struct cli *c, struct api *a, const json_t *o)
+{
+    const char *asked = c->n_args > 0 ? c->args[0] : cli_has(c, CLI_CAMPAIGN) ? c->values[CLI_CAMPAIGN] : c->values[CLI_TENANT];
+    uint64_t n = cli_api_num(o, "messages");
+    int code = cli_show(c, o, NULL, say_due);
+    if (code == CLI_OK && n == 0 && asked != NULL)
+        code = c->n_args > 0 ? cli_fail(CLI_NOTHING, "nothing waits for %s", asked)
+                             : cli_fail(CLI_NOTHING, "nothing of %s waits", asked);
+    code = cli_api_end(a, code);
+    if (n > 0 && !cli_has(c, CLI_DRY_RUN))
+        cli_say_suspensions(a, true); /* a flush does not end them */
     return code;
 }
 
-static int flush(const struct cli *c, struct api *a, json_t *body, json_t **ret)
+static int report_retry(const struct cli *c, struct api *a, const json_t *o)
 {
-    if (cli_has(c, CLI_CAMPAIGN) || cli_has(c, CLI_TENANT))
-        return flush_marked(c, a, body, ret);
-    (void)json_object_set_new(body, "destination", c->n_args > 0 ? json_string(c->args[0]) : json_null());
-    return cli_api_one(a, "POST", "/api/v2/flush", body, ret);
+    json_t *due = json_pack("{s:I}", "messages", (json_int_t)cli_api_num(o, cli_has(c, CLI_DRY_RUN) ? "matched" : "changed"));
+    int code = report_flush(c, a, due);
+    json_decref(due);
+    return code;
 }
 
 int cli_cmd_queue_flush(struct cli *c)
 {
-    struct api a = {0};
-    json_t *o = NULL, *body = json_object();
-    bool dry_run = cli_has(c, CLI_DRY_RUN);
-    const char *asked = c->n_args > 0 ? c->args[0] : cli_has(c, CLI_CAMPAIGN) ? c->values[CLI_CAMPAIGN] : c->values[CLI_TENANT];
-    cli_api_add_wishes(c, body);
-    int code = cli_api_init(&a, c);
-    if (code == CLI_OK)
-        code = flush(c, &a, body, &o);
-    if (code == CLI_OK) {
-        struct pr_buf out = {0};
-        uint64_t n = cli_api_num(o, "messages");
-        if (c->output == CLI_TABLE)
-            pr_buf_printf(&out, "%llu message%s%s due now%s\n", (unsigned long long)n, n == 1 ? "" : "s",
-                          dry_run ? " would be" : n == 1 ? " is" : " are", dry_run ? "; nothing was changed" : "");
-        else
-            cli_api_dump(o, c->output == CLI_JSONL, &out);
-        code = cli_print(&out);
-        if (code == CLI_OK && n == 0 && asked != NULL)
-            code = c->n_args > 0 ? cli_fail(CLI_NOTHING, "nothing waits for %s", asked)
-                                 : cli_fail(CLI_NOTHING, "nothing of %s waits", asked);
-        code = cli_api_end(&a, code);
-        if (n > 0 && !dry_run)
-            cli_say_suspensions(&a, true); /* a flush does not end them */
+    json_t *filter = NULL;
+    if (!cli_has(c, CLI_CAMPAIGN) && !cli_has(c, CLI_TENANT)) {
+        json_t *destination = c->n_args > 0 ? json_string(c->args[0]) : json_null();
+        return cli_post(c, "/api/v2/flush", json_pack("{s:o*}", "destination", destination), report_flush);
     }
-    json_decref(o);
-    json_decref(body);
-    cli_api_fini(&a);
-    return code;
+    /* The mail of a campaign or tenant: its messages are chosen one by one. */
+    PR_TRY(cli_select_filter(c, &filter));
+    if (c->n_args > 0)
+        (void)json_object_set_new(filter, "domain", json_string(c->args[0]));
+    return cli_post(c, "/api/v2/actions", json_pack("{s:s, s:o}", "action", "retry", "filter", filter), report_retry);
 }

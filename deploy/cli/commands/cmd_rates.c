@@ -5,7 +5,6 @@
 #include "common/base/scan.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/duration.h"
-#include "deploy/cli/base/table.h"
 #include "deploy/cli/client/api.h"
 #include "deploy/cli/client/request.h"
 #include "deploy/cli/client/merged_list.h"
@@ -15,37 +14,31 @@ static const uint32_t ASKED_MAX = 1000;
 
 static void amount(const json_t *o, const char *key, struct pr_buf *out)
 {
-    pr_buf_clear(out);
     if (strcmp(cli_api_str(o, "limit"), "bytes") == 0)
         cli_format_size(cli_api_num(o, key), out);
     else
         pr_buf_u64(out, cli_api_num(o, key));
 }
 
-static void print_rates(const struct cli *c, const json_t *answer, struct pr_buf *out)
+static void used_cell(const json_t *o, struct pr_buf *out) { amount(o, "used", out); }
+static void burst_cell(const json_t *o, struct pr_buf *out) { amount(o, "burst", out); }
+
+static void rate_cell(const json_t *o, struct pr_buf *out)
 {
-    static const char *const columns[] = {"LIMIT", "BY", "WHO", ">USED", ">OF", "RATE", ">REFUSED", NULL};
-    struct cli_table t;
-    struct pr_buf text = {0};
-    size_t i;
-    json_t *o;
-    cli_table_init(&t, columns, !cli_has(c, CLI_NO_HEADERS));
-    json_array_foreach(json_object_get(answer, "rates"), i, o) {
-        cli_table_row(&t);
-        cli_table_cell(&t, "%s", cli_api_str(o, "limit"));
-        cli_table_cell(&t, "%s", cli_api_str(o, "by"));
-        cli_table_cell(&t, "%s", cli_api_str(o, "who"));
-        amount(o, "used", &text);
-        cli_table_cell(&t, "%s", pr_buf_cstr(&text));
-        amount(o, "burst", &text);
-        cli_table_cell(&t, "%s", pr_buf_cstr(&text));
-        amount(o, "count", &text);
-        cli_table_cell(&t, "%s/%s", pr_buf_cstr(&text), cli_duration(cli_api_num(o, "per_ms")).text);
-        cli_table_cell(&t, "%llu", (unsigned long long)cli_api_num(o, "refused"));
-    }
-    cli_table_end(&t, out);
-    pr_buf_fini(&text);
+    amount(o, "count", out);
+    pr_buf_printf(out, "/%s", cli_duration(cli_api_num(o, "per_ms")).text);
 }
+
+static const struct cli_column columns[] = {
+    {"LIMIT", "limit", cli_as_text},
+    {"BY", "by", cli_as_text},
+    {"WHO", "who", cli_as_text},
+    {">USED", NULL, used_cell},
+    {">OF", NULL, burst_cell},
+    {"RATE", NULL, rate_cell},
+    {">REFUSED", "refused", cli_as_number},
+    {0},
+};
 
 int cli_cmd_rates(struct cli *c)
 {
@@ -68,32 +61,24 @@ int cli_cmd_rates(struct cli *c)
                                .rows = "rates",
                                .name = "who",
                                .rows_only = true,
-                               .print = print_rates};
+                               .columns = columns};
     int code = cli_view(c, &v);
     pr_buf_fini(&path);
     return code;
 }
 
+static int report(const struct cli *c, struct api *a, const json_t *o)
+{
+    (void)a;
+    if (cli_api_num(o, "reset") == 0)
+        return cli_fail(CLI_NOTHING, "there is no counter %s %s %s", c->args[0], c->args[1], c->args[2]);
+    if (cli_has(c, CLI_DRY_RUN))
+        cli_note("the counter would be reset; nothing was changed");
+    return CLI_OK;
+}
+
 int cli_cmd_rates_reset(struct cli *c)
 {
-    struct api a = {0};
-    struct pr_buf name = {0};
-    json_t *o = NULL;
-    pr_buf_printf(&name, "%s %s %s", c->args[0], c->args[1], c->args[2]);
-    json_t *body = json_pack("{s:s}", "reset", pr_buf_cstr(&name));
-    int code = body == NULL ? cli_fail(CLI_USAGE, "the name is not valid UTF-8") : cli_api_init(&a, c);
-    cli_api_add_wishes(c, body);
-    if (code == CLI_OK)
-        code = cli_api_one(&a, "POST", "/api/v2/rates", body, &o);
-    if (code == CLI_OK && cli_api_num(o, "reset") == 0)
-        code = cli_fail(a.missing > 0 ? CLI_PARTIAL : CLI_NOTHING, "there is no counter %s", pr_buf_cstr(&name));
-    if (code == CLI_OK && cli_has(c, CLI_DRY_RUN))
-        cli_note("the counter would be reset; nothing was changed");
-    if (code == CLI_OK)
-        code = cli_api_end(&a, code);
-    json_decref(body);
-    json_decref(o);
-    cli_api_fini(&a);
-    pr_buf_fini(&name);
-    return code;
+    json_t *name = json_sprintf("%s %s %s", c->args[0], c->args[1], c->args[2]);
+    return cli_post(c, "/api/v2/rates", json_pack("{s:o}", "reset", name), report);
 }

@@ -7,48 +7,27 @@
 #include "common/customers/master/master_file.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/file.h"
-#include "deploy/cli/base/table.h"
 #include "deploy/cli/client/merged_list.h"
 #include "deploy/cli/client/request.h"
 
 #define KEYS_PATH "/api/v1/master-keys"
+#define COUNT_PATH KEYS_PATH "?count"
 
 enum { LOOK_MS = 500, STANDSTILL_MS = 90000 };
 
 /* ---- status ---- */
 
-static int fetch_keys(struct api *a, const struct cli *c, json_t **ret)
+static void from_cell(const json_t *supplied, struct pr_buf *out)
 {
-    (void)c;
-    return cli_api_one(a, "GET", KEYS_PATH "?count", NULL, ret);
+    pr_buf_str(out, json_is_true(supplied) ? "master_key_file" : "cluster");
 }
 
-static void print_keys(const struct cli *c, const json_t *o, struct pr_buf *out)
-{
-    static const char *const headers[] = {"MASTER KEY", "STATE", ">SECRETS", "FROM", "NOT ON", NULL};
-    struct cli_table t;
-    json_t *key;
-    size_t i;
-    if (json_array_size(json_object_get(o, "keys")) == 0) {
-        cli_note("there is no master key yet: it is made with the first sending domain or webhook");
-        return;
-    }
-    cli_table_init(&t, headers, !cli_has(c, CLI_NO_HEADERS));
-    json_array_foreach (json_object_get(o, "keys"), i, key) {
-        const json_t *lacking = json_object_get(key, "not_on");
-        struct pr_buf nodes = {0};
-        for (size_t k = 0; k < json_array_size(lacking); k++)
-            pr_buf_printf(&nodes, "%s%s", k == 0 ? "" : ",", json_string_value(json_array_get(lacking, k)));
-        cli_table_row(&t);
-        cli_table_cell(&t, "%s", cli_api_str(key, "id"));
-        cli_table_cell(&t, "%s", cli_api_str(key, "state"));
-        cli_table_cell(&t, "%llu", (unsigned long long)cli_api_num(key, "secrets"));
-        cli_table_cell(&t, "%s", cli_api_bool(key, "supplied") ? "master_key_file" : "cluster");
-        cli_table_cell(&t, "%s", nodes.len == 0 ? "-" : pr_buf_cstr(&nodes));
-        pr_buf_fini(&nodes);
-    }
-    cli_table_end(&t, out);
-}
+static void nodes_cell(const json_t *nodes, struct pr_buf *out) { cli_join(nodes, ",", "-", out); }
+
+static const struct cli_column columns[] = {
+    {"MASTER KEY", "id", cli_as_text}, {"STATE", "state", cli_as_text},  {">SECRETS", "secrets", cli_as_number},
+    {"FROM", "supplied", from_cell},   {"NOT ON", "not_on", nodes_cell}, {0},
+};
 
 static int judge_keys(const struct cli *c, const json_t *o)
 {
@@ -63,23 +42,17 @@ static int judge_keys(const struct cli *c, const json_t *o)
 
 int cli_cmd_secrets_status(struct cli *c)
 {
-    const struct cli_view v = {
-        .fetch = fetch_keys, .rows = "keys", .name = "id", .print = print_keys, .verdict = judge_keys};
+    const struct cli_view v = {.path = COUNT_PATH,
+                               .rows = "keys",
+                               .name = "id",
+                               .columns = columns,
+                               .none =
+                                   "there is no master key yet: it is made with the first sending domain or webhook",
+                               .verdict = judge_keys};
     return cli_view(c, &v);
 }
 
 /* ---- rotate and remove ---- */
-
-static int ask_for_change(struct api *a, const struct cli *c, const char *action, json_t **ret)
-{
-    json_t *body = json_pack("{s:s}", "action", action);
-    if (c->n_args > 0)
-        (void)json_object_set_new(body, "id", json_string(c->args[0]));
-    cli_api_add_wishes(c, body);
-    int code = cli_api_one(a, "POST", KEYS_PATH, body, ret);
-    json_decref(body);
-    return code;
-}
 
 /* The secrets that still have an old key; UINT64_MAX while the new one is not in use. */
 static uint64_t secrets_left(const json_t *answer, const char *id)
@@ -101,7 +74,8 @@ static int await_rotation(struct api *a, const struct cli *c, const char *id)
     while (least > 0 && cli_now_ms() < until_ms) {
         json_t *answer = NULL;
         uint64_t began_ms = cli_now_ms();
-        uint64_t left = fetch_keys(a, c, &answer) == CLI_OK ? secrets_left(answer, id) : UINT64_MAX;
+        uint64_t left =
+            cli_api_one(a, "GET", COUNT_PATH, NULL, &answer) == CLI_OK ? secrets_left(answer, id) : UINT64_MAX;
         json_decref(answer);
         if (left < least)
             until_ms = cli_now_ms() + patience_ms;
@@ -118,40 +92,35 @@ static int await_rotation(struct api *a, const struct cli *c, const char *id)
                           (unsigned long long)least);
 }
 
-int cli_cmd_secrets_rotate(struct cli *c)
+static int report_rotation(const struct cli *c, struct api *a, const json_t *o)
 {
-    struct api a;
-    json_t *made = NULL;
     struct pr_buf out = {0};
     bool waits = !cli_has(c, CLI_NO_WAIT);
-    int code = cli_api_init(&a, c);
-    if (code == CLI_OK)
-        code = ask_for_change(&a, c, "rotate", &made);
-    if (code == CLI_OK && waits)
-        code = await_rotation(&a, c, cli_api_str(made, "id"));
-    if (code == CLI_OK) {
-        pr_buf_printf(&out, "the stored secrets %s encrypted with the new master key %s\n", waits ? "are" : "will be",
-                      cli_api_str(made, "id"));
-        code = cli_print(&out);
-        cli_note("backups from now on need this key: keep a copy apart from them (postrider secrets export)");
-    }
-    json_decref(made);
-    cli_api_fini(&a);
+    if (waits)
+        PR_TRY(await_rotation(a, c, cli_api_str(o, "id")));
+    pr_buf_printf(&out, "the stored secrets %s encrypted with the new master key %s\n", waits ? "are" : "will be",
+                  cli_api_str(o, "id"));
+    int code = cli_print(&out);
+    cli_note("backups from now on need this key: keep a copy apart from them (postrider secrets export)");
     return code;
+}
+
+int cli_cmd_secrets_rotate(struct cli *c)
+{
+    return cli_post(c, KEYS_PATH, json_pack("{s:s}", "action", "rotate"), report_rotation);
+}
+
+static int report_removal(const struct cli *c, struct api *a, const json_t *o)
+{
+    (void)a, (void)o;
+    cli_note("the schedulers forget the master key %s: older backups now need your copy of it", c->args[0]);
+    return CLI_OK;
 }
 
 int cli_cmd_secrets_remove(struct cli *c)
 {
-    struct api a;
-    json_t *answer = NULL;
-    int code = cli_api_init(&a, c);
-    if (code == CLI_OK)
-        code = ask_for_change(&a, c, "remove", &answer);
-    if (code == CLI_OK)
-        cli_note("the schedulers forget the master key %s: older backups now need your copy of it", c->args[0]);
-    json_decref(answer);
-    cli_api_fini(&a);
-    return code;
+    json_t *body = json_pack("{s:s, s:o*}", "action", "remove", "id", json_string(c->args[0]));
+    return cli_post(c, KEYS_PATH, body, report_removal);
 }
 
 /* ---- export and import ---- */

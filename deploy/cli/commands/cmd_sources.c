@@ -21,31 +21,31 @@ static const char *why_not(const json_t *s)
                                                                                     : state;
 }
 
-static void source_row(const json_t *s, struct cli_table *t)
+static void pools_cell(const json_t *pools, struct pr_buf *out)
 {
-    struct pr_buf address = {0}, pools = {0}, deliverers = {0};
     size_t i;
     json_t *x;
-    addresses(s, &address);
-    json_array_foreach(json_object_get(s, "pools"), i, x)
-        pr_buf_printf(&pools, cli_api_num(x, "weight") == 1 ? "%s%s" : "%s%s:%llu", i > 0 ? " " : "",
+    json_array_foreach(pools, i, x)
+        pr_buf_printf(out, cli_api_num(x, "weight") == 1 ? "%s%s" : "%s%s:%llu", i > 0 ? " " : "",
                       cli_api_str(x, "name"), (unsigned long long)cli_api_num(x, "weight"));
-    json_array_foreach(json_object_get(s, "deliverers"), i, x)
-        pr_buf_printf(&deliverers, "%s%s", i > 0 ? " " : "", json_string_value(x));
-    cli_table_row(t);
-    cli_table_cell(t, "%s", cli_api_str(s, "source"));
-    cli_table_cell(t, "%s", pr_buf_cstr(&address));
-    cli_table_cell(t, "%s", cli_api_str(s, "ehlo"));
-    cli_table_cell(t, "%s", pr_buf_cstr(&pools));
-    cli_table_cell(t, "%llu", (unsigned long long)cli_api_num(s, "connections"));
-    cli_table_cell(t, "%llu", (unsigned long long)cli_api_num(s, "waiting"));
-    cli_table_cell(t, "%s",
-                   deliverers.len == 0 || strcmp(cli_api_str(s, "state"), "suspended") == 0 ? why_not(s)
-                                                                                            : pr_buf_cstr(&deliverers));
-    pr_buf_fini(&address);
-    pr_buf_fini(&pools);
-    pr_buf_fini(&deliverers);
 }
+
+static void deliverers_cell(const json_t *s, struct pr_buf *out)
+{
+    bool suspended = strcmp(cli_api_str(s, "state"), "suspended") == 0;
+    cli_join(suspended ? NULL : json_object_get(s, "deliverers"), " ", why_not(s), out);
+}
+
+static const struct cli_column columns[] = {
+    {"SOURCE", "source", cli_as_text},
+    {"ADDRESSES", NULL, addresses},
+    {"EHLO", "ehlo", cli_as_text},
+    {"POOLS", "pools", pools_cell},
+    {">CONNS", "connections", cli_as_number},
+    {">WAITING", "waiting", cli_as_number},
+    {"DELIVERERS", NULL, deliverers_cell},
+    {0},
+};
 
 static void budget_row(const json_t *s, const json_t *w, struct cli_table *t)
 {
@@ -88,18 +88,11 @@ static void print_budgets(const json_t *list, struct pr_buf *out)
 static void print_sources(const struct cli *c, const json_t *answer, struct pr_buf *out)
 {
     const json_t *list = json_object_get(answer, "sources");
-    static const char *const headers[] = {"SOURCE", "ADDRESSES", "EHLO", "POOLS", ">CONNS", ">WAITING", "DELIVERERS", NULL};
-    struct cli_table t;
-    size_t i;
-    json_t *s;
     if (json_array_size(list) == 0) {
         (void)fprintf(stderr, "no sources: the system chooses where mail leaves from\n");
         return;
     }
-    cli_table_init(&t, headers, !cli_has(c, CLI_NO_HEADERS));
-    json_array_foreach(list, i, s)
-        source_row(s, &t);
-    cli_table_end(&t, out);
+    cli_columns_print(c, columns, list, out);
     if (!cli_has(c, CLI_NO_HEADERS))
         print_budgets(list, out);
 }

@@ -4,6 +4,7 @@
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/table.h"
+#include "deploy/cli/client/output.h"
 #include "deploy/cli/client/request.h"
 
 enum { SPARK_WIDTH = 32, SPARK_ROWS_MAX = 200, GROUPS_MAX = 3, ROWS_MAX = 20000, REFUSALS_MAX = 200 };
@@ -70,15 +71,13 @@ static void say_limits(const json_t *answer)
                  (unsigned long long)cli_api_num(answer, "missed_events"));
 }
 
-typedef void (*table_fn)(const struct cli *c, const json_t *answer, struct pr_buf *out);
-
-static void print_answer(const struct cli *c, const json_t *answer, const json_t *rows, table_fn print_table,
+static void print_answer(const struct cli *c, const json_t *answer, const json_t *rows, cli_print_fn *print_table,
                          struct pr_buf *out)
 {
     if (c->output == CLI_JSON)
         cli_api_dump(answer, false, out);
-    for (size_t i = 0; c->output == CLI_JSONL && i < json_array_size(rows); i++)
-        cli_api_dump(json_array_get(rows, i), true, out);
+    else
+        cli_dump_rows(c, rows, NULL, out);
     if (c->output != CLI_JSON)
         say_limits(answer);
     if (c->output != CLI_TABLE)
@@ -93,7 +92,7 @@ static void print_answer(const struct cli *c, const json_t *answer, const json_t
         cli_note("`postrider stats` lists the providers by name; Gmail is called google");
 }
 
-static int show(const struct cli *c, struct pr_buf *path, const char *list, table_fn print_table)
+static int show(const struct cli *c, struct pr_buf *path, const char *list, cli_print_fn *print_table)
 {
     struct api a;
     struct pr_buf out = {0};

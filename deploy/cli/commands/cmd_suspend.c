@@ -10,6 +10,7 @@
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/table.h"
 #include "deploy/cli/client/api.h"
+#include "deploy/cli/client/merged_list.h"
 #include "deploy/cli/client/request.h"
 #include "deploy/cli/commands/explain/explain.h"
 #include "deploy/cli/commands/override.h"
@@ -160,20 +161,13 @@ static int report(const struct cli *c, struct api *a, const json_t *o, const str
 
 static const char *name_of(const json_t *s) { return cli_api_str(s, cli_api_str(s, "scope")); }
 
-/* The answer is an object with one list. */
-static json_t *list_of(const json_t *answer)
-{
-    json_t *list = json_object_get(answer, "suspensions");
-    return list != NULL ? list : json_object_get(answer, "overrides");
-}
-
 void cli_say_suspensions(struct api *a, bool all)
 {
     json_t *o = NULL, *s;
     size_t i, n = 0;
     a->quiet = true;
     if (cli_api_one(a, "GET", suspend.path, NULL, &o) == CLI_OK)
-        json_array_foreach(list_of(o), i, s) n += all || strcmp(name_of(s), "*") != 0;
+        json_array_foreach(json_object_get(o, "suspensions"), i, s) n += all || strcmp(name_of(s), "*") != 0;
     if (n > 0)
         cli_note("%zu %ssuspension%s: see postrider suspensions", n, all ? "" : "other ", n == 1 ? " goes on" : "s go on");
     a->missing = 0;
@@ -273,78 +267,54 @@ void cli_override_limits(const json_t *override, struct pr_buf *out)
 
 void cli_override_end(const json_t *s, struct pr_buf *out)
 {
-    uint64_t now = cli_wall_ms(), until = cli_api_num(s, "until_ms");
-    if (json_is_null(json_object_get(s, "until_ms"))) {
+    if (json_is_null(json_object_get(s, "until_ms")))
         pr_buf_str(out, json_object_get(s, "limits") != NULL ? "when unset" : "when resumed");
-        return;
-    }
-    pr_buf_str(out, "in ");
-    cli_format_duration(until > now ? until - now : 0, out);
+    else
+        cli_as_until(json_object_get(s, "until_ms"), out);
 }
 
-static void print_list(const struct cli *c, const json_t *list, struct pr_buf *out)
+static void name_cell(const json_t *s, struct pr_buf *out)
 {
-    bool limits = json_object_get(json_array_get(list, 0), "limits") != NULL;
-    static const char *const plain[] = {"SCOPE", "NAME", "ENDS", "BY", "REASON", NULL};
-    static const char *const wide[] = {"SCOPE", "NAME", "LIMITS", "ENDS", "BY", "REASON", NULL};
-    const char *const *headers = limits ? wide : plain;
-    struct cli_table t;
-    size_t i;
-    json_t *s;
-    cli_table_init(&t, headers, !cli_has(c, CLI_NO_HEADERS));
-    json_array_foreach(list, i, s) {
-        struct pr_buf ends = {0}, instead = {0};
-        cli_override_end(s, &ends);
-        cli_table_row(&t);
-        cli_table_cell(&t, "%s", cli_api_str(s, "scope"));
-        bool campaign = strcmp(cli_api_str(s, "scope"), "campaign") == 0 && json_object_get(s, "tenant") != NULL;
-        cli_table_cell(&t, "%s%s%s", name_of(s), campaign ? " of " : "", campaign ? cli_api_str(s, "tenant") : "");
-        cli_override_limits(s, &instead);
-        if (limits)
-            cli_table_cell(&t, "%s", pr_buf_cstr(&instead));
-        cli_table_cell(&t, "%s", pr_buf_cstr(&ends));
-        cli_table_cell(&t, "%s", cli_api_str(s, "by"));
-        cli_table_cell(&t, "%s", cli_api_str(s, "reason"));
-        pr_buf_fini(&ends);
-        pr_buf_fini(&instead);
-    }
-    cli_table_end(&t, out);
+    pr_buf_str(out, name_of(s));
+    if (strcmp(cli_api_str(s, "scope"), "campaign") == 0 && json_object_get(s, "tenant") != NULL)
+        pr_buf_printf(out, " of %s", cli_api_str(s, "tenant"));
 }
 
-static int list(struct cli *c, const char *path, const char *none)
+static const struct cli_column suspension_columns[] = {
+    {"SCOPE", "scope", cli_as_text},
+    {"NAME", NULL, name_cell},
+    {"ENDS", NULL, cli_override_end},
+    {"BY", "by", cli_as_text},
+    {"REASON", "reason", cli_as_text},
+    {0},
+};
+
+static const struct cli_column override_columns[] = {
+    {"SCOPE", "scope", cli_as_text},
+    {"NAME", NULL, name_cell},
+    {"LIMITS", NULL, cli_override_limits},
+    {"ENDS", NULL, cli_override_end},
+    {"BY", "by", cli_as_text},
+    {"REASON", "reason", cli_as_text},
+    {0},
+};
+
+/* The member with a row's name depends on its scope. */
+static void add_names(const struct cli *c, json_t *rows)
 {
-    struct api a = {0};
-    json_t *o = NULL, *s;
-    struct pr_buf out = {0};
-    size_t i;
-    int code = cli_api_init(&a, c);
-    if (code == CLI_OK)
-        code = cli_api_one(&a, "GET", path, NULL, &o);
-    if (code == CLI_OK) {
-        const json_t *all = list_of(o);
-        if (c->output == CLI_JSON)
-            cli_api_dump(all, false, &out);
-        else if (c->output == CLI_TABLE && json_array_size(all) == 0)
-            cli_note("%s", none);
-        else if (c->output == CLI_TABLE)
-            print_list(c, all, &out);
-        else
-            json_array_foreach(all, i, s) {
-                if (c->output == CLI_JSONL)
-                    cli_api_dump(s, true, &out);
-                else
-                    pr_buf_printf(&out, "%s\n", name_of(s));
-            }
-        code = cli_print(&out);
-    }
-    code = cli_api_end(&a, code);
-    json_decref(o);
-    cli_api_fini(&a);
-    return code;
+    for (size_t i = 0; c->output == CLI_NAME && i < json_array_size(rows); i++)
+        pr_tree_put(json_array_get(rows, i), "name", json_string(name_of(json_array_get(rows, i))));
 }
 
-int cli_cmd_suspensions(struct cli *c) { return list(c, "/api/v2/suspensions", "nothing is suspended"); }
+static int list(struct cli *c, const char *path, const char *rows, const struct cli_column *columns, const char *none)
+{
+    const struct cli_view v = {
+        .path = path, .rows = rows, .name = "name", .rows_only = true, .prepare = add_names, .columns = columns, .none = none};
+    return cli_view(c, &v);
+}
+
+int cli_cmd_suspensions(struct cli *c) { return list(c, suspend.path, "suspensions", suspension_columns, "nothing is suspended"); }
 int cli_cmd_overrides(struct cli *c)
 {
-    return list(c, "/api/v2/overrides", "all limits are those of the configuration");
+    return list(c, set.path, "overrides", override_columns, "all limits are those of the configuration");
 }

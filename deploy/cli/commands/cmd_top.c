@@ -79,10 +79,8 @@ static void print_screen(const json_t *o, unsigned missing, struct pr_buf *out)
 static int show(const struct cli *c, const json_t *o, unsigned missing, bool live, size_t columns)
 {
     struct pr_buf text = {0}, out = {0};
-    size_t i;
-    json_t *d;
     if (c->output == CLI_NAME)
-        json_array_foreach(json_object_get(o, "destinations"), i, d) pr_buf_printf(&text, "%s\n", cli_api_str(d, "destination"));
+        cli_dump_rows(c, json_object_get(o, "destinations"), "destination", &text);
     else if (c->output != CLI_TABLE)
         cli_api_dump(o, c->output == CLI_JSONL, &text);
     else

@@ -13,8 +13,8 @@
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/net.h"
-#include "deploy/cli/base/table.h"
 #include "deploy/cli/client/api.h"
+#include "deploy/cli/client/output.h"
 #include "deploy/cli/trial/sink.h"
 
 static void answer_list(void *data, const struct pr_http_request *req, struct pr_http_response *out)
@@ -198,51 +198,41 @@ static int sink_request(const struct cli *c, const char *method, const char *pat
     return code;
 }
 
-static void list_rows(const json_t *messages, struct cli_table *t)
+static void recipient_cell(const json_t *to, struct pr_buf *out)
 {
-    size_t i;
-    json_t *m;
-    json_array_foreach(messages, i, m) {
-        const json_t *to = json_object_get(m, "recipients");
-        const char *first = json_string_value(json_array_get(to, 0));
-        cli_table_row(t);
-        cli_table_cell(t, "%llu", (unsigned long long)cli_api_num(m, "n"));
-        cli_table_cell(t, "%s", cli_time(cli_api_num(m, "received_ms")).text);
-        cli_table_cell(t, "%s", cli_size(cli_api_num(m, "size")).text);
-        cli_table_cell(t, "<%s>", cli_api_str(m, "sender"));
-        cli_table_cell(t, "%s%s", first == NULL ? "" : first, json_array_size(to) > 1 ? " ..." : "");
-        cli_table_cell(t, "%s", cli_api_str(m, "subject"));
-    }
+    cli_as_text(json_array_get(to, 0), out);
+    pr_buf_str(out, json_array_size(to) > 1 ? " ..." : "");
 }
 
-/* What `sink cat` takes. */
-static void list_names(const json_t *messages, struct pr_buf *out)
+static const struct cli_column columns[] = {
+    {"N", "n", cli_as_number},
+    {"RECEIVED (UTC)", "received_ms", cli_as_time},
+    {">SIZE", "size", cli_as_size},
+    {"SENDER", "sender", cli_as_sender},
+    {"RECIPIENT", "recipients", recipient_cell},
+    {"SUBJECT", "subject", cli_as_text},
+    {0},
+};
+
+static void print_inbox(const struct cli *c, const json_t *o, struct pr_buf *out)
 {
-    size_t i;
-    json_t *m;
-    json_array_foreach(messages, i, m) pr_buf_printf(out, "%llu\n", (unsigned long long)cli_api_num(m, "n"));
+    const json_t *messages = json_object_get(o, "messages");
+    if (c->output == CLI_TABLE)
+        cli_columns_print(c, columns, messages, out);
+    else /* what `sink cat` takes */
+        for (size_t i = 0; i < json_array_size(messages); i++)
+            pr_buf_printf(out, "%llu\n", (unsigned long long)cli_api_num(json_array_get(messages, i), "n"));
 }
 
 int cli_cmd_sink_list(struct cli *c)
 {
-    static const char *const headers[] = {"N", "RECEIVED (UTC)", ">SIZE", "SENDER", "RECIPIENT", "SUBJECT", NULL};
-    struct pr_buf path = {0}, out = {0};
+    struct pr_buf path = {0};
     struct http_answer r = {0};
     pr_buf_printf(&path, "/api/v1/inbox?limit=%llu", (unsigned long long)c->limit);
     int code = sink_request(c, "GET", pr_buf_cstr(&path), (struct pr_slice){NULL, 0}, &r);
     if (code == CLI_OK) {
         json_t *o = json_loadb(r.body.ptr, r.body.len, 0, NULL);
-        struct cli_table t = {0};
-        cli_table_init(&t, headers, !cli_has(c, CLI_NO_HEADERS));
-        list_rows(json_object_get(o, "messages"), &t);
-        if (c->output == CLI_TABLE)
-            cli_table_print(&t, &out);
-        else if (c->output == CLI_NAME)
-            list_names(json_object_get(o, "messages"), &out);
-        else
-            cli_api_dump(o, c->output == CLI_JSONL, &out);
-        code = cli_print(&out);
-        cli_table_fini(&t);
+        code = cli_show(c, o, NULL, print_inbox);
         json_decref(o);
         pr_buf_fini(&r.body);
     }
@@ -265,8 +255,9 @@ int cli_cmd_sink_cat(struct cli *c)
     return code;
 }
 
-static void show_manner(const json_t *o, bool counts, struct pr_buf *out)
+static void show_manner(const struct cli *c, const json_t *o, struct pr_buf *out)
 {
+    bool counts = c->n_args == 0;
     unsigned long long refusals = cli_api_num(o, "refusals"), early = cli_api_num(o, "early");
     const struct provider *p = cli_manner_infos[cli_manner_find(cli_api_str(o, "manner"))].provider;
     pr_buf_printf(out, "%s: the sink %s\n", cli_api_str(o, "manner"), cli_api_str(o, "help"));
@@ -278,7 +269,7 @@ static void show_manner(const json_t *o, bool counts, struct pr_buf *out)
 
 int cli_cmd_sink_behave(struct cli *c)
 {
-    struct pr_buf body = {0}, out = {0};
+    struct pr_buf body = {0};
     struct http_answer r = {0};
     bool change = c->n_args > 0;
     if (change && cli_sink_manner(c->args[0]) == MANNER_NR)
@@ -288,13 +279,7 @@ int cli_cmd_sink_behave(struct cli *c)
     int code = sink_request(c, change ? "POST" : "GET", "/api/v1/manner", pr_buf_slice(&body), &r);
     if (code == CLI_OK) {
         json_t *o = json_loadb(r.body.ptr, r.body.len, 0, NULL);
-        if (c->output == CLI_TABLE)
-            show_manner(o, !change, &out);
-        else if (c->output == CLI_NAME)
-            pr_buf_printf(&out, "%s\n", cli_api_str(o, "manner"));
-        else
-            cli_api_dump(o, c->output == CLI_JSONL, &out);
-        code = cli_print(&out);
+        code = cli_show(c, o, cli_api_str(o, "manner"), show_manner);
         json_decref(o);
         pr_buf_fini(&r.body);
     }

@@ -2,6 +2,7 @@
 #include "common/conf/load.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/table.h"
+#include "deploy/cli/client/output.h"
 #include "deploy/cli/commands/dkim_records.h"
 #include "deploy/cli/commands/doctor/doctor.h"
 
@@ -26,17 +27,11 @@ void cli_doctor_print(const struct cli *c, const json_t *list, struct pr_buf *ou
 {
     size_t i;
     json_t *f;
-    if (c->output == CLI_JSON) {
-        cli_api_dump(list, false, out);
+    if (c->output != CLI_TABLE) {
+        cli_dump_rows(c, list, "check", out);
         return;
     }
     json_array_foreach(list, i, f) {
-        if (c->output == CLI_NAME)
-            pr_buf_printf(out, "%s\n", cli_api_str(f, "check"));
-        else if (c->output != CLI_TABLE)
-            cli_api_dump(f, true, out);
-        if (c->output != CLI_TABLE)
-            continue;
         pr_buf_printf(out, "%-8s %-12s ", cli_api_str(f, "verdict"), cli_api_str(f, "check"));
         cli_clean(pr_slice_str(cli_api_str(f, "text")), out);
         pr_buf_char(out, '\n');

@@ -4,6 +4,7 @@
 #include "common/delivery/sender/facts.h"
 #include "deploy/cli/base/dns.h"
 #include "deploy/cli/base/table.h"
+#include "deploy/cli/client/output.h"
 #include "deploy/cli/commands/dkim_records.h"
 #include "deploy/cli/commands/doctor/doctor.h"
 
@@ -26,26 +27,26 @@ static void add_lines(const json_t *findings, struct pr_buf *out)
     }
 }
 
+static void result_cell(const json_t *f, struct pr_buf *out)
+{
+    pr_buf_printf(out, "%s: %s", cli_api_str(f, "verdict"), cli_api_str(f, "text"));
+}
+
+static const struct cli_column columns[] = {
+    {"CHECK", "check", cli_as_text},
+    {"RESULT", NULL, result_cell},
+    {"WHAT TO DO", "advice", cli_as_text},
+    {0},
+};
+
 static int print(const struct doctor *d)
 {
-    static const char *const headers[] = {"CHECK", "RESULT", "WHAT TO DO", NULL};
     const struct cli *c = d->cli;
-    struct cli_table t;
     struct pr_buf out = {0};
-    size_t i;
-    json_t *f;
     if (c->output != CLI_TABLE) {
         cli_doctor_print(c, d->findings, &out);
     } else {
-        cli_table_init(&t, headers, !cli_has(c, CLI_NO_HEADERS));
-        json_array_foreach(d->findings, i, f)
-        {
-            cli_table_row(&t);
-            cli_table_cell(&t, "%s", cli_api_str(f, "check"));
-            cli_table_cell(&t, "%s: %s", cli_api_str(f, "verdict"), cli_api_str(f, "text"));
-            cli_table_cell(&t, "%s", cli_api_str(f, "advice"));
-        }
-        cli_table_end(&t, &out);
+        cli_columns_print(c, columns, d->findings, &out);
         add_lines(d->findings, &out);
     }
     return cli_print(&out);

@@ -24,6 +24,7 @@
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/hosted.h"
 #include "deploy/cli/base/table.h"
+#include "deploy/cli/client/output.h"
 #include "deploy/cli/client/request.h"
 #include "deploy/cli/client/pace.h"
 #include "deploy/cli/commands/explain/explain.h"
@@ -644,17 +645,11 @@ static int print(struct way *w)
     json_t *one;
     if (w->cli->output == CLI_TABLE)
         cli_table_print(&w->table, &out);
-    else if (w->cli->output == CLI_JSON)
-        cli_api_dump(w->list, false, &out);
+    else if (w->cli->output != CLI_NAME)
+        cli_dump_rows(w->cli, w->list, NULL, &out);
     else
-        json_array_foreach(w->list, i, one) {
-            if (w->cli->output == CLI_JSONL)
-                cli_api_dump(one, true, &out);
-            else
-                pr_buf_printf(
-                    &out, "%s\n",
-                    cli_api_str(json_array_get(json_object_get(one, "facts"), 0), "value")); /* the destination */
-        }
+        json_array_foreach(w->list, i, one) /* the first fact is the destination */
+            pr_buf_printf(&out, "%s\n", cli_api_str(json_array_get(json_object_get(one, "facts"), 0), "value"));
     return cli_print(&out);
 }
 
