@@ -88,18 +88,23 @@ const char *cli_config_path(const struct cli *c, bool dev, struct pr_buf *scratc
     return access(system_config, F_OK) == 0 || errno != ENOENT ? system_config : NULL;
 }
 
+void cli_print_errors(const struct pr_conf_errors *errors)
+{
+    struct pr_buf out = {0};
+    pr_conf_errors_render(errors, &out);
+    (void)fputs(pr_buf_cstr(&out), stderr);
+    pr_buf_fini(&out);
+}
+
 int cli_load_config(const struct cli *c, bool dev, struct pr_config **ret)
 {
-    struct pr_buf path = {0}, text = {0};
+    struct pr_buf path = {0};
     struct pr_conf_errors *errors = NULL;
     int rc = pr_config_load_by(PR_CONF_BY_COMMAND | PR_CONF_AT_START, cli_config_path(c, dev, &path), ret, &errors);
-    if (rc != PR_OK) {
-        pr_conf_errors_render(errors, &text);
-        (void)fputs(pr_buf_cstr(&text), stderr);
-    }
+    if (rc != PR_OK)
+        cli_print_errors(errors);
     pr_conf_errors_free(errors);
     pr_buf_fini(&path);
-    pr_buf_fini(&text);
     return rc == PR_OK ? CLI_OK : CLI_FAILED;
 }
 

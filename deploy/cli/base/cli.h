@@ -106,6 +106,8 @@ bool cli_confirm(const char *question);
 /* The configuration file: --config, $POSTRIDER_CONFIG, the running `postrider dev` of this user (if dev is allowed),
  * /etc/postrider/postrider.yaml; NULL: use the defaults. Borrowed from c or `scratch`. */
 const char *cli_config_path(const struct cli *c, bool dev, struct pr_buf *scratch);
+/* On standard error. */
+void cli_print_errors(const struct pr_conf_errors *errors);
 /* Loads the configuration; errors and (verbose) warnings go to standard error. CLI_OK or CLI_FAILED. */
 int cli_load_config(const struct cli *c, bool dev, struct pr_config **ret);
 

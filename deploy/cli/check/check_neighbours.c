@@ -140,14 +140,6 @@ static void check_callouts(const struct check *k)
 
 /* ---- rules and their tables ---- */
 
-static const struct pr_conf_table *table_named(const struct pr_config *c, const char *name)
-{
-    for (size_t i = 0; name != NULL && i < c->n_tables; i++)
-        if (strcmp(c->tables[i].name, name) == 0)
-            return &c->tables[i];
-    return NULL;
-}
-
 /* Do the rules of the class `from` lead to the class `to`? seen: a flag for each rule of a class. */
 static bool leads_to(const struct pr_conf_rules *classes, const char *from, const char *to, bool *seen)
 {
@@ -165,7 +157,7 @@ static bool leads_to(const struct pr_conf_rules *classes, const char *from, cons
 static void check_rule(const struct check *k, const char *list, const struct pr_conf_rule *r)
 {
     const struct pr_conf_rules *classes = &k->c->ingress.restrictions[PR_ACCESS_CLASSES];
-    const struct pr_conf_table *t = table_named(k->c, r->table);
+    const struct pr_conf_table *t = pr_config_table(k->c, pr_slice_str(r->table));
     struct pr_buf path = {0};
     pr_buf_printf(&path, "ingress.restrictions.%s[].if", list);
     bool addresses = r->if_ == PR_IF_CLIENT_TABLE || r->if_ == PR_IF_REVERSE_CLIENT_TABLE || r->if_ == PR_IF_HELO_TABLE || r->lookup != PR_LOOKUP_NAME;
@@ -196,7 +188,7 @@ static void check_rules(const struct check *k)
 static void check_keyed(const struct check *k, char *const *names, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
-        const struct pr_conf_table *t = table_named(k->c, names[i]);
+        const struct pr_conf_table *t = pr_config_table(k->c, pr_slice_str(names[i]));
         if (t != NULL && t->type == PR_TABLE_CIDR)
             warn(k, "tables[].type", t, "%s is asked for names, but a table of networks finds none", t->name);
         else if (t != NULL && (t->type == PR_TABLE_SASLAUTHD || t->type == PR_TABLE_LDAP_LOGIN || t->type == PR_TABLE_OAUTH))

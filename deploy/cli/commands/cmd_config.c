@@ -113,8 +113,7 @@ int cli_cmd_config_show(struct cli *c)
         }
         code = cli_print(&out);
     } else {
-        pr_conf_errors_render(e, &out);
-        (void)fputs(pr_buf_cstr(&out), stderr);
+        cli_print_errors(e);
     }
     pr_conf_errors_free(e);
     pr_config_unref(config);

@@ -18,14 +18,6 @@
 
 enum { FILE_MAX = 4 << 20 };
 
-static void print_errors(const struct pr_conf_errors *errors)
-{
-    struct pr_buf out = {0};
-    pr_conf_errors_render(errors, &out);
-    (void)fputs(pr_buf_cstr(&out), stderr);
-    pr_buf_fini(&out);
-}
-
 /* entries: check those of tables too. Where secrets are marks, their entries cannot be right. */
 static int parse(const char *path, const struct pr_conf_draft *draft, bool entries, struct pr_config **ret)
 {
@@ -34,7 +26,7 @@ static int parse(const char *path, const struct pr_conf_draft *draft, bool entri
     if (rc == PR_OK && entries)
         cli_check_files(*ret, CLI_CHECK_INLINE, errors);
     if (rc != PR_OK || errors->n_errors > 0)
-        print_errors(errors);
+        cli_print_errors(errors);
     if (rc == PR_OK && errors->n_errors > 0) {
         pr_config_unref(*ret);
         *ret = NULL;
@@ -177,7 +169,7 @@ int cli_cmd_config_diff(struct cli *c)
         code = CLI_USAGE;
     pr_conf_errors_raise(errors); /* `config apply` will refuse these, too */
     if (errors->n_errors > 0)
-        print_errors(errors);
+        cli_print_errors(errors);
     if (code == CLI_OK)
         code = cli_api_init(&a, c);
     if (code == CLI_OK)
@@ -436,13 +428,10 @@ static int apply_all(struct cli *c, const struct api *a)
 
 static int tell_errors(const struct pr_conf_errors *e, const char *user, void *data)
 {
-    struct pr_buf out = {0};
     (void)data;
     if (e->n_errors == 0)
         return CLI_OK;
-    pr_conf_errors_render(e, &out);
-    (void)fputs(pr_buf_cstr(&out), stderr);
-    pr_buf_fini(&out);
+    cli_print_errors(e);
     return cli_fail(CLI_FAILED, "nothing has been applied%s%s", user == NULL ? "" : "; this is what the daemons would find as user ",
                     user == NULL ? "" : user);
 }

@@ -21,14 +21,6 @@ static const char *const type_names[PR_TABLE_TYPE_NR] = {
     [PR_TABLE_SASLAUTHD] = "saslauthd", [PR_TABLE_LDAP_LOGIN] = "ldap_login", [PR_TABLE_OAUTH] = "oauth",
 };
 
-static const struct pr_conf_table *table_of(const struct pr_config *c, const char *name)
-{
-    for (size_t i = 0; i < c->n_tables; i++)
-        if (strcmp(c->tables[i].name, name) == 0)
-            return &c->tables[i];
-    return NULL;
-}
-
 /* ---- query ---- */
 
 enum { KEYS_FILE_MAX = 64 << 20 };
@@ -92,7 +84,7 @@ int cli_cmd_table_query(struct cli *c)
     int code = cli_load_config(c, true, &config);
     if (code != CLI_OK)
         return code;
-    if (table_of(config, c->args[0]) == NULL)
+    if (pr_config_table(config, pr_slice_str(c->args[0])) == NULL)
         code = cli_fail(CLI_USAGE, "there is no table %s (see postrider table list)", c->args[0]);
     q.reader = code == CLI_OK ? pr_table_reader_new(config) : NULL;
     if (code == CLI_OK && lines)
@@ -184,7 +176,7 @@ int cli_cmd_table_check(struct cli *c)
     for (size_t i = 0; c->n_args == 0 && i < config->n_tables; i++)
         code = check_one(config, &config->tables[i], &out, code);
     for (unsigned i = 0; i < c->n_args && code != CLI_USAGE; i++) {
-        const struct pr_conf_table *t = table_of(config, c->args[i]);
+        const struct pr_conf_table *t = pr_config_table(config, pr_slice_str(c->args[i]));
         code = t == NULL ? cli_fail(CLI_USAGE, "there is no table %s (see postrider table list)", c->args[i])
                          : check_one(config, t, &out, code);
     }

@@ -7,6 +7,7 @@
 #include "common/base/scan.h"
 #include "common/base/text.h"
 #include "common/sys/file.h"
+#include "deploy/cli/base/cli.h"
 #include "deploy/cli/base/file.h"
 #include "deploy/cli/customers/values.h"
 
@@ -158,14 +159,11 @@ bool cli_apply_file_open(struct apply_file *f, const char *path)
 void cli_apply_file_close(struct apply_file *f)
 {
     struct pr_conf_errors *errors = pr_conf_report_finish(&f->report);
-    struct pr_buf out = {0};
     for (size_t i = 0; i < errors->n; i++) { /* a line may hold a secret, and this ends up in the logs of CI */
         pr_free(errors->items[i].source_line);
         errors->items[i].source_line = NULL;
     }
-    pr_conf_errors_render(errors, &out);
-    (void)fputs(pr_buf_cstr(&out), stderr);
-    pr_buf_fini(&out);
+    cli_print_errors(errors);
     pr_conf_errors_free(errors);
     for (size_t i = 0; i < f->n; i++) {
         json_decref(f->requests[i].body);

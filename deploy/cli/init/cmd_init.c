@@ -99,12 +99,9 @@ static int check(const struct init *i, struct pr_slice text)
 {
     struct pr_config *config = NULL;
     struct pr_conf_errors *e = NULL;
-    struct pr_buf said = {0};
     bool good = pr_config_parse(text, i->file, &config, &e) == 0 && (e == NULL || e->n_warnings == 0);
     if (!good)
-        pr_conf_errors_render(e, &said);
-    (void)fputs(pr_buf_cstr(&said), stderr);
-    pr_buf_fini(&said);
+        cli_print_errors(e);
     pr_conf_errors_free(e);
     pr_config_unref(config);
     return good ? CLI_OK : cli_fail(CLI_USAGE, "%s was not written", i->file);

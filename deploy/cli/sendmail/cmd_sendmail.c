@@ -43,7 +43,7 @@ static const char *left_settings(void)
 int cli_sendmail_config(const char *file, struct pr_config **ret)
 {
     struct cli c = {.values = {[CLI_CONFIG] = file}};
-    struct pr_buf scratch = {0}, text = {0};
+    struct pr_buf scratch = {0};
     struct pr_conf_errors *errors = NULL;
     /* A configuration with secrets may be unreadable for users; this separate file has the settings that sendmail
      * needs. */
@@ -59,14 +59,12 @@ int cli_sendmail_config(const char *file, struct pr_config **ret)
         rc = pr_config_load_by(PR_CONF_BY_COMMAND | PR_CONF_AT_START, path, ret, &errors);
     }
     if (rc != PR_OK) {
-        pr_conf_errors_render(errors, &text);
-        (void)fputs(pr_buf_cstr(&text), stderr);
+        cli_print_errors(errors);
         (void)cli_sendmail_fail("sendmail", EX_CONFIG, "cannot use %s; the settings that sendmail needs can be put in %s",
                                 path == NULL ? "the defaults" : path, family_config);
     }
     pr_conf_errors_free(errors);
     pr_buf_fini(&scratch);
-    pr_buf_fini(&text);
     return rc == PR_OK ? 0 : EX_CONFIG;
 }
 

@@ -275,12 +275,8 @@ static bool dev_idle(void *data, uint64_t ms)
 
 static bool scheduler_ready(const struct pr_hostport *admin)
 {
-    struct http_answer r = {0};
-    const char *why;
-    if (cli_http_request(admin, NULL, "GET", "/api/v1/status", (struct pr_slice){NULL, 0}, 2000, &r, &why) !=
-        PR_OK)
-        return false;
-    json_t *o = r.status == 200 ? json_loadb(r.body.ptr == NULL ? "" : r.body.ptr, r.body.len, 0, NULL) : NULL;
+    unsigned status;
+    json_t *o = cli_api_peek(admin, NULL, "GET", "/api/v1/status", (struct pr_slice){NULL, 0}, &status);
     bool ingress = false, deliverer = false, ready = cli_api_bool(o, "ready");
     size_t i;
     json_t *peer;
@@ -289,7 +285,6 @@ static bool scheduler_ready(const struct pr_hostport *admin)
         deliverer = deliverer || strcmp(cli_api_str(peer, "role"), "deliverer") == 0;
     }
     json_decref(o);
-    pr_buf_fini(&r.body);
     return ready && ingress && deliverer;
 }
 
