@@ -74,7 +74,7 @@ static void call(struct forward *f, const struct pr_hostport *to, const struct p
     uint64_t wait_ms;
     if (pr_parse_u64(pr_slice_str(pr_http_header(req, PR_HTTP_WAIT_MS)), UINT64_MAX, &wait_ms) != 0)
         wait_ms = pr_http_method_changes(c->method) ? ACT_MS : ASK_MS;
-    c->deadline_ms = pr_clock_now().mono.ms + PR_MIN(wait_ms, (uint64_t)WAIT_MAX_MS);
+    c->deadline_ms = pr_clock_now().mono.ms + PR_MIN(wait_ms, w->wait_ms != 0 ? w->wait_ms : (uint64_t)WAIT_MAX_MS);
     pr_buf_fini(&target);
     pr_buf_fini(headers);
     pr_http_call_start(&f->pending);

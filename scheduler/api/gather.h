@@ -30,6 +30,7 @@ struct forward_wish {
     struct pr_slice method, target, body; /* method empty: those of the request, without its `node` */
     bool last;                            /* the node must not pass it on */
     bool same_version;                    /* otherwise it is asked in version 1, which all releases know */
+    uint64_t wait_ms;                     /* 0: as the request says, or the usual time */
     const char *parameter, *value;        /* replaces one of the query; or NULL */
 };
 /* f is all zero. Between these two calls the worker counts as away. */

@@ -5,6 +5,9 @@
 #include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/base/scan.h"
+#include "common/sys/clock.h"
+
+enum { SILENT_WAIT_MS = 500 };
 
 static void add_node(struct survey *s, struct pr_slice name, uint64_t id)
 {
@@ -93,16 +96,32 @@ static bool is_due(const struct survey_node *node, const struct survey_node *onl
     return only != NULL ? node == only : !node->asked && !node->failed;
 }
 
+/* A lost machine must not slow every request until it is removed. */
+static uint64_t wait_for(const struct survey *s, const struct survey_node *node)
+{
+    struct pr_bits retired = sched_api_retired(s->node);
+    bool replaced =
+        sched_operation_is_v2(s->route) && node->id != 0 && s->node->replicas.end > 0 &&
+        sched_directory_node(s->node->directory, node->id, pr_clock_now().mono).silent_ms > DIRECTORY_FRESH_MS;
+    for (uint32_t i = 0; replaced && i < s->node->replicas.end; i++) {
+        uint64_t leader = sched_api_leader_of(s->node, i);
+        replaced = pr_bits_has(&retired, i) || (leader != 0 && leader != node->id);
+    }
+    return replaced ? SILENT_WAIT_MS : 0;
+}
+
 static void ask(struct survey *s, const struct survey_node *only,
                 void (*take)(struct survey *s, struct survey_node *node, void *data), void *data)
 {
     struct survey_node *node, *end = s->nodes + s->n;
     for (node = s->nodes; node < end; node++)
         if (is_due(node, only) && !node->self)
-            sched_forward_start(
-                &node->call, s->node, s->req,
-                &(struct forward_wish){
-                    .node = pr_slice_str(node->name), .last = true, .parameter = s->parameter, .value = node->value});
+            sched_forward_start(&node->call, s->node, s->req,
+                                &(struct forward_wish){.node = pr_slice_str(node->name),
+                                                       .last = true,
+                                                       .wait_ms = wait_for(s, node),
+                                                       .parameter = s->parameter,
+                                                       .value = node->value});
     for (node = s->nodes; node < end; node++)
         if (is_due(node, only) && node->self)
             answer_here(s, node);
