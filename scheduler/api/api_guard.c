@@ -348,6 +348,8 @@ bool sched_api_guard(void *data, const struct pr_http_request *req, const struct
         pr_http_error(out, 400, "bad_query", "this cannot be asked of all nodes at once: name one");
     else if (!sched_operation_refuse_query(req, route, out))
         sched_survey_unmerged(n, req, route, out);
+    if (right->early && right->scope == API_SHARDS)
+        out->mark = NULL; /* see sched_api_finish */
     return false;
 }
 
@@ -361,6 +363,8 @@ void sched_api_finish(void *data, const struct pr_http_route *route, struct pr_h
     struct pr_bits held = shards_held(n);
     pr_bits_keep(&held, &out->kept);
     sched_gather_say_covered(&held, n->replicas.end, out);
+    if (op->early) /* 0.3.0 sends none here, and its command expects Postrider-Shards from all nodes or from none */
+        out->mark = "Postrider-Leads";
     struct pr_bits missing = sched_gather_uncovered(&held, n->replicas.end);
     if (op->scope != API_SHARDS || op->complete || out->status != 200 || pr_bits_empty(&missing) ||
         !pr_slice_starts(pr_buf_slice(&out->body), PR_SLICE_LIT("{")))

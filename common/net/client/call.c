@@ -38,7 +38,7 @@ static int parse_head(struct http_parser *p, struct pr_slice head)
         if (line.len > 0 && line.ptr[line.len - 1] == '\r')
             line.len--;
         struct pr_slice value, name = pr_slice_cut(line, ':', &value);
-        if (pr_slice_ieq_str(name, "postrider-shards"))
+        if (pr_slice_ieq_str(name, "postrider-shards") || pr_slice_ieq_str(name, "postrider-leads"))
             pr_http_answer_shards(value, &p->answer);
         if (pr_slice_ieq_str(name, "content-type"))
             (void)snprintf(p->answer.type, sizeof p->answer.type, "%.*s", PR_SLICE_ARG(pr_slice_trim(value)));
