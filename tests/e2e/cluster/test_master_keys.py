@@ -60,7 +60,7 @@ def arrives_signed(b, to):
 
 def files_with(root, *texts):
     found = set()
-    for path in pathlib.Path(root).rglob("*"):
+    for path in (pathlib.Path(folder, name) for folder, _, names in os.walk(root) for name in names):
         try:
             content = path.read_bytes() if path.is_file() else b""
         except FileNotFoundError:
