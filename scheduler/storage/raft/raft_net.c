@@ -289,6 +289,29 @@ static void check_silence(const struct raft_host *h, struct raft_request_vote *a
         ask->disrupt_leader = true;
 }
 
+static bool change_own_role(struct raft_host *h, int from, int to)
+{
+    for (unsigned i = 0; i < h->raft.configuration.n; i++) {
+        struct raft_server *s = &h->raft.configuration.servers[i];
+        if (s->id == h->settings.node_id && s->role == from) {
+            s->role = to;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A learner that is asked has missed its promotion, and no leader may be elected to tell it unless it votes (Raft paper,
+ * long version, 4.1). libraft 0.22.1 lets only voters vote. Candidates count votes by their own list of members. */
+static void give_vote_request(struct raft_host *h, struct raft_message *m)
+{
+    bool learner = change_own_role(h, RAFT_STANDBY, RAFT_VOTER);
+    check_silence(h, &m->request_vote);
+    pr_raft_net_give(h, m);
+    if (learner)
+        (void)change_own_role(h, RAFT_VOTER, RAFT_STANDBY);
+}
+
 void pr_raft_host_receive(struct raft_host *h, uint64_t from_node, struct pr_slice frame)
 {
     struct raft_message m;
@@ -327,8 +350,7 @@ void pr_raft_host_receive(struct raft_host *h, uint64_t from_node, struct pr_sli
             pr_raft_net_give(h, &m);
         break;
     case RAFT_REQUEST_VOTE:
-        check_silence(h, &m.request_vote);
-        pr_raft_net_give(h, &m);
+        give_vote_request(h, &m);
         break;
     case RAFT_REQUEST_VOTE_RESULT:
     case RAFT_TIMEOUT_NOW:

@@ -211,12 +211,37 @@ static void test_crash_before_adoption(void **state)
     group_fini(&g);
 }
 
+/* The first node then needs the vote of a member that takes itself for a learner. */
+static void test_learner_misses_its_promotion(void **state)
+{
+    struct group g;
+    (void)state;
+    group_init(&g, 1, 11);
+    group_start(&g);
+    assert_true(group_run_until(&g, has_leader, NULL));
+    join_node(&g, 1, 2);
+    assert_int_equal(group_change(&g, RAFT_CHANGE_ADD, 2, NULL), 0);
+    group_load(&g, 20);
+    group_check(&g);
+    node_stop(&g.nodes[1]);
+    assert_int_equal(group_change(&g, RAFT_CHANGE_PROMOTE, 2, NULL), PR_EUNKNOWN);
+    group_run_ms(&g, 100);
+    assert_null(group_leader(&g));
+    assert_int_equal(node_start(&g.nodes[1]), 0);
+    assert_true(group_run_until(&g, has_leader, NULL));
+    group_load(&g, 20);
+    group_check(&g);
+    assert_int_equal(group_change(&g, RAFT_CHANGE_PROMOTE, 2, NULL), PR_EEXIST);
+    group_fini(&g);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_lagging_member_gets_a_checkpoint),
         cmocka_unit_test(test_stopped_while_fetching),
         cmocka_unit_test(test_membership),
+        cmocka_unit_test(test_learner_misses_its_promotion),
         cmocka_unit_test(test_crash_before_adoption),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
