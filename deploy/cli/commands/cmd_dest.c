@@ -55,7 +55,7 @@ static void print_list(const struct cli *c, const json_t *answer, struct pr_buf 
     cli_table_end(&t, out);
     if (total == 0 && shown > 0)
         (void)fprintf(stderr, "%zu destinations shown, %s (--limit 0: all)\n", shown,
-                      cli_has(c, CLI_SORT_BY) ? "of the 10000 with most mail" : "those with most mail; there are more");
+                      cli_has(c, CLI_SORT_BY) ? "of up to 10000 with most mail" : "those with most mail; there are more");
     else if (total > shown)
         (void)fprintf(stderr, "%zu of %zu destinations shown (--limit)\n", shown, total);
 }
@@ -72,9 +72,9 @@ static int fetch_list(struct api *a, const struct cli *c, json_t **ret)
 {
     enum { FEW = 1000, PAGE = 10000 };
     bool limited = c->limit > 0 && c->limit <= PAGE && (c->output == CLI_TABLE || cli_has(c, CLI_LIMIT));
-    bool few = limited && c->limit <= FEW && !cli_has(c, CLI_SORT_BY);
+    bool few = !limited || (c->limit <= FEW && !cli_has(c, CLI_SORT_BY));
     PR_TRY(cli_api_one(a, "GET", few ? "/api/v2/destinations?top=1000" : "/api/v2/destinations?top=10000", NULL, ret));
-    if (cli_api_bool(*ret, "more") && limited)
+    if (cli_api_bool(*ret, "more") && limited && json_array_size(json_object_get(*ret, "destinations")) >= c->limit)
         return CLI_OK;
     if (cli_api_bool(*ret, "more")) {
         json_decref(*ret);

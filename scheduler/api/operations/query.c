@@ -9,19 +9,11 @@ struct check {
     struct pr_http_response *out;
 };
 
-static bool is_word_of(const char *words, const char *value)
-{
-    for (struct pr_slice rest = pr_slice_str(words); rest.len > 0;)
-        if (pr_slice_eq_str(pr_slice_cut(rest, ' ', &rest), value))
-            return true;
-    return false;
-}
-
 static void check_value(const struct api_param *p, const char *value, struct pr_http_response *out)
 {
     const char *words = p->type == API_BOOLEAN ? "true false" : p->words;
     uint64_t n, most = p->most == 0 ? INT64_MAX : p->most;
-    if (words != NULL && !is_word_of(words, value))
+    if (words != NULL && !pr_has_word(pr_slice_str(words), pr_slice_str(value)))
         pr_http_error(out, 400, "bad_query", "%s must be one of: %s", p->name, words);
     if (p->type == API_NUMBER && (pr_parse_u64(pr_slice_str(value), most, &n) != 0 || n < p->least))
         pr_http_error(out, 400, "bad_query", "%s must be a number from %u to %llu", p->name, p->least,

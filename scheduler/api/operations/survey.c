@@ -155,7 +155,10 @@ static void merge_part(struct survey *s, struct survey_node *node, void *data)
         pr_tree_put(s->errors, node->name, json_string(part == NULL ? "its answer is not JSON" : message_of(part)));
     if (a->status / 100 == 2 && part != NULL) {
         node->next = pr_arena_cstr(&s->arena, pr_slice_str(pr_tree_text(part, "next")));
-        node->rows = json_array_size(json_is_array(part) ? part : json_object_get(part, s->op->merge->rows));
+        const json_t *rows = json_is_array(part) ? part : json_object_get(part, s->op->merge->rows);
+        node->rows = json_array_size(rows);
+        node->last_key = pr_arena_cstr(
+            &s->arena, pr_slice_str(pr_tree_text(json_array_get(rows, node->rows - 1), s->op->merge->key)));
         sched_merge_add(s->op->merge, &s->whole, node->name, json_incref(part));
     } else if (part != NULL && a->status != 421 &&
                (!is_final(s->refusal.status) || (node->self && is_final(a->status)))) {

@@ -22,6 +22,7 @@ struct survey_node {
     const char *value;     /* of survey.parameter for this node; borrowed */
     const char *next;      /* of its last answer */
     size_t rows;           /* likewise */
+    const char *last_key;  /* of the last of them, if rows are joined by one member */
     struct pr_bits shards; /* that it covers */
     struct forward call;
 };

@@ -89,19 +89,22 @@ void sched_walk_messages(struct survey *s)
 
 /* ---- lists in the order of a name ---- */
 
-static void end_page(struct survey *s, const char *member)
+/* complete_to: some node has left out the rows after this name; or NULL. */
+static void end_page(struct survey *s, const char *member, const char *complete_to)
 {
     json_t *rows = json_object_get(s->whole, s->op->merge->rows);
     pr_tree_sort(rows, pr_tree_by_members, member);
     pr_tree_cut(rows, s->limit);
-    pr_tree_put(s->whole, "next",
-                json_array_size(rows) < s->limit ? json_null() : json_string(last_text(rows, member)));
+    while (complete_to != NULL && strcmp(last_text(rows, member), complete_to) > 0)
+        pr_tree_cut(rows, json_array_size(rows) - 1);
+    bool is_last = complete_to == NULL && json_array_size(rows) < s->limit;
+    pr_tree_put(s->whole, "next", is_last ? json_null() : json_string(last_text(rows, member)));
 }
 
 void sched_walk_notes(struct survey *s)
 {
     sched_survey_ask(s, NULL);
-    end_page(s, "key");
+    end_page(s, "key", NULL);
 }
 
 /* ---- the largest ---- */
@@ -112,13 +115,7 @@ static size_t top_of_nodes(const struct survey *s)
     return PR_MIN(s->limit + (s->n > 1 ? SPARE_ROWS : 1), (size_t)TOP_MAX);
 }
 
-void sched_walk_largest(struct survey *s)
-{
-    struct pr_buf top = {0};
-    pr_buf_u64(&top, top_of_nodes(s));
-    ask_with(s, "top", pr_buf_cstr(&top));
-    pr_buf_fini(&top);
-}
+void sched_walk_largest(struct survey *s) { ask_with(s, "top", pr_arena_printf(&s->arena, "%zu", top_of_nodes(s))); }
 
 /* Asks all nodes for the chosen destinations by name, so that their figures are whole. */
 static void count_again(struct survey *s)
@@ -140,17 +137,21 @@ static void count_again(struct survey *s)
     pr_buf_fini(&names);
 }
 
+/* Their rows are large, so the nodes share the limit, and memory does not grow with the cluster. */
 void sched_walk_destinations(struct survey *s)
 {
-    bool cut = false;
-    sched_walk_largest(s);
-    for (size_t i = 0; i < s->n; i++)
-        cut = cut || s->nodes[i].rows >= top_of_nodes(s);
+    bool pages = pr_http_query(s->req, "cursor") != NULL;
+    size_t each = PR_MIN(top_of_nodes(s), (pages ? s->limit : TOP_MAX) / s->n + 1);
+    const char *cut_at = NULL;
+    ask_with(s, "top", pr_arena_printf(&s->arena, "%zu", each));
+    for (const struct survey_node *node = s->nodes; node < s->nodes + s->n; node++)
+        if (node->rows >= each && (cut_at == NULL || strcmp(node->last_key, cut_at) < 0))
+            cut_at = node->last_key;
     json_t *rows = sched_survey_rows(s);
-    pr_tree_put(s->whole, "more", json_boolean(cut || json_array_size(rows) > s->limit));
-    if (pr_http_query(s->req, "cursor") != NULL) {
-        end_page(s, "destination");
-    } else if (cut && s->n > 1) {
+    pr_tree_put(s->whole, "more", json_boolean(cut_at != NULL || json_array_size(rows) > s->limit));
+    if (pages) {
+        end_page(s, "destination", cut_at);
+    } else if (cut_at != NULL && s->n > 1) {
         pr_tree_cut(rows, s->limit);
         count_again(s);
     }

@@ -21,7 +21,7 @@ def test_largest(request):
         assert [(d["destination"], d["ready"]) for d in rows[:2]] == [("large0.example", 3), ("large1.example", 2)] and rows[2]["ready"] == 1
         assert len(b.api.get("/api/v1/destinations", top=20)) == 20
         r = cli.run("dest", "list", "--sort-by", "ready", "--limit", "1")
-        assert "large0.example" in r.stdout and "of the 10000 with most mail" in r.stderr, r.stderr
+        assert "large0.example" in r.stdout and "of up to 10000 with most mail" in r.stderr, r.stderr
         assert "1 ready" in cli.ok("dest", "show", f"D{DOMAINS - 1}.example.")
     finally:
         b.close()
