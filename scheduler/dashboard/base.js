@@ -64,10 +64,10 @@ async function ask(url, options) {
   } catch { throw new Silent(); }
 }
 
-/* What the scheduler could not reach is told on top of the page. */
-function noteMissing(answer) {
+/* What the scheduler could not reach is told on top of the page. Version 1 answers for one node only. */
+function noteMissing(path, answer) {
   state.missing = answer.missing_nodes ?? state.missing;
-  if (answer.missing_shards?.length) state.missingShards = answer.missing_shards;
+  if (path.startsWith('/api/v2/') && answer.missing_shards?.length) state.missingShards = answer.missing_shards;
   return answer;
 }
 
@@ -78,9 +78,9 @@ export async function call(path, body, method = body ? 'POST' : 'GET') {
   if (body) headers['Content-Type'] = 'application/json';
   const [answer, text] = await ask(path, { method, headers, body: body && JSON.stringify(body) });
   if (answer.status === 204) return null;
-  if (answer.ok) return answer.headers.get('Content-Type').startsWith('application/json') ? noteMissing(JSON.parse(text)) : text;
+  if (answer.ok) return answer.headers.get('Content-Type').startsWith('application/json') ? noteMissing(path, JSON.parse(text)) : text;
   let error = {};
-  try { error = noteMissing(JSON.parse(text)).error || {}; } catch { /* not ours: a proxy's page */ }
+  try { error = noteMissing(path, JSON.parse(text)).error || {}; } catch { /* not ours: a proxy's page */ }
   if (answer.status === 401) askToken();
   throw new Refused(answer.status, error.code || '', error.message || `HTTP ${answer.status}`, error.field);
 }

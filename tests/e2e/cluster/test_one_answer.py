@@ -10,6 +10,7 @@ import jsonschema
 import pytest
 
 from harness.box import Box
+from harness.browser import Browser, chromium
 from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.ports import free_port
@@ -220,6 +221,24 @@ def test_pages(sites):
         assert [i for page in found for i in page] == sorted(site.ids) and all(len(page) == size for page in found[:-1])
         found = [(d["destination"], d["ready"]) for page in pages(site.admins, "destinations", top=size) for d in page["destinations"]]
         assert sorted(found) == [(f"d{d}.example", 5 + d) for d in TURNS]
+
+
+@pytest.mark.skipif(chromium() is None, reason="no chromium: deploy/install-deps.sh test-all")
+def test_the_dashboard_misses_nothing(sites):
+    page = Browser()
+    try:
+        admin = sites[1].admins[0]
+        page.call("Page.addScriptToEvaluateOnNewDocument", source=f"sessionStorage.setItem('token', '{admin.token}')")
+        page.go(f"http://{admin.address}/")
+        page.wait("document.querySelectorAll('#destinations tbody tr').length === 5")
+        after_learning = """Promise.all([import('/base.js'), import('/app.js')]).then(async ([{state}, {tick}]) => {
+            state.learnt = 0;
+            await tick();
+            return [...state.missing, ...state.missingShards];
+        })"""
+        assert page.js(after_learning) == []
+    finally:
+        page.close()
 
 
 def test_bad_queries(sites):
