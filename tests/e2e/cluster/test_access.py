@@ -23,7 +23,7 @@ from harness.wait import holds, wait_until
 
 NAME = "admin.test.example"
 TOKEN = "the-token-of-an-operator"
-ANYBODY = re.compile(r"/((deliverability/)?[\w.]+\.(js|css|svg))?|/(metrics|livez|readyz|startupz|schema\.json|api/v1/openapi\.json)")
+ANYBODY = re.compile(r"/((deliverability/)?[\w.]+\.(js|css|svg))?|/(metrics|livez|readyz|startupz|schema\.json|api/v[12]/openapi\.json)")
 
 
 def trusting(*certificates):
@@ -166,12 +166,13 @@ def belongings(c, t):
     )
 
 
-def test_every_route_with_the_credential_of_another_tenant(c):
+@pytest.mark.parametrize("api", ["/api/v1/", "/api/v2/"])
+def test_every_route_with_the_credential_of_another_tenant(c, api):
     """A route is for anybody, or refused, or has requests above. Of the three nodes at least one leads no shard, and passes on."""
     acme, other = c.acme, c.other
     known, before = requests_about(acme), belongings(c, acme)
-    for method, path, operation in routes_of(c.api.get("/api/v1/openapi.json")):
-        name = f"{method} {re.sub(r'{[^}]*}', '{}', path.removeprefix('/api/v1/'))}"
+    for method, path, operation in routes_of(c.api.get(api + "openapi.json")):
+        name = f"{method} {re.sub(r'{[^}]*}', '{}', path.removeprefix(api))}"
         assert (name in known) == operation.get("x-tenant", False), f"{name} is not classified"
         if ANYBODY.fullmatch(path):
             assert not acme.shows_in(other.call(method, path)[1]), name
@@ -181,13 +182,15 @@ def test_every_route_with_the_credential_of_another_tenant(c):
                 assert (status, json.loads(said)["error"]["code"]) == (403, "operators_only"), name
         for request in known.get(name, []):
             target, body = (request, None) if method == "GET" else request
+            if api == "/api/v2/":
+                target = re.sub(r"node=\*&?|&?shards=3", "", target)
             for node in c.nodes:
-                status, said = other.call(method, "/api/v1/" + target, body, node)
+                status, said = other.call(method, api + target, body, node)
                 assert status in (200, 400, 403, 404) and not acme.shows_in(said), (name, target, status, said)
                 if method == "GET":
-                    wait_until(lambda t=target, n=node: acme.shows_in(acme.call("GET", "/api/v1/" + t, None, n)[1]), 10, target)
+                    wait_until(lambda t=target, n=node: acme.shows_in(acme.call("GET", api + t, None, n)[1]), 10, target)
     assert belongings(c, acme) == before
-    assert other.call("GET", f"/api/v1/messages/{acme.delivered}") == other.call("GET", f"/api/v1/messages/{acme.waiting}")
+    assert other.call("GET", f"{api}messages/{acme.delivered}") == other.call("GET", f"{api}messages/{acme.waiting}")
 
 
 def test_not_even_an_operator_gets_a_secret(c):
