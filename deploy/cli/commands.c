@@ -18,9 +18,7 @@
 #define OF_STATS LISTING, CLI_TENANT, CLI_PROVIDER, CLI_CAMPAIGN, CLI_SOURCE, CLI_SINCE, CLI_UNTIL
 #define ANY_ARGS 100000
 
-#define SELECTOR \
-    "Select messages by id, by any combination of --state, --domain, --sender, --recipient, --tenant, --campaign and\n" \
-    "--older-than, or with --all. --dry-run changes nothing and prints the number of matches and some of their ids.\n"
+#define SELECTOR "Select messages by id, by filters or with --all, as in `msg retry`.\n"
 
 const char *const cli_group_titles[CLI_UNLISTED] = {
     [CLI_SETUP] = "Running and configuring",
@@ -44,13 +42,13 @@ const struct cli_command cli_commands[] = {
      TAKES(CLI_HOSTNAME, CLI_DOMAIN, CLI_TRUST, CLI_LISTEN, CLI_SELECTOR, CLI_DATA_DIR,
      CLI_USER, CLI_YES), CLI_SETUP, cli_cmd_init, "write a configuration that is safe for a first campaign, and print its DNS records",
      "On a terminal it asks for the host name, the sending domain, the trusted networks and the SMTP address, unless options\n"
-     "give them; --yes takes the defaults. It writes FILE (default /etc/postrider/postrider.yaml), and beside it a DKIM key and\n"
-     "a secret for return paths. Limits for providers, signing, return paths, suppression and events are on.\n"
+     "give them; --yes takes the defaults. It writes FILE (default /etc/postrider/postrider.yaml), and beside it a DKIM key\n"
+     "and a secret for return paths. It enables provider limits, signing, return paths, suppression and events.\n"
      "Exit code 2: an answer is missing or wrong, 4: FILE exists. No file is ever overwritten.\n"},
     {"run", NULL, "", 0, 0, TAKES(CLI_USER), CLI_SETUP, cli_cmd_run, "run the scheduler, ingress and deliverer on this machine",
      "Starts the three daemons with the same configuration, restarts any that exits, and stops them in order on SIGTERM or\n"
      "SIGINT. SIGHUP reloads the configuration. Logs go to standard error.\n"
-     "When started as root, it runs the daemons as user postrider (or nobody), or as the user given by --user.\n"},
+     "When started as root, it runs the daemons as --user, by default postrider (or nobody).\n"},
     {"config", "check", "[FILE]", 0, 1, TAKES(CLI_STRICT, CLI_OFFLINE, CLI_USER), CLI_SETUP, cli_cmd_config_check,
      "check the configuration and report errors and warnings by line",
      "An error would stop a daemon, or make it reject or delay mail. Files named in settings are checked too. As root, it\n"
@@ -145,8 +143,8 @@ const struct cli_command cli_commands[] = {
      CLI_MESSAGE_ID, CLI_TENANT, CLI_CAMPAIGN, CLI_SINCE), CLI_QUEUE, cli_cmd_msg_find,
      "search queued and delivered mail by address, Message-ID or campaign",
      "Searches the event log, if it is enabled, and the in-memory history (admin.history), newest first.\n"
-     "A message must match all the options given. A search for an alias\n"
-     "also finds mail to its members. `msg trace` shows a message's full history.\n"
+     "All options must match. A search for an alias also finds mail to its members.\n"
+     "`msg trace` shows a message's full history.\n"
      "Exit code 3: nothing was found.\n"},
     {"msg", "get", "ID", 1, 1, TAKES(CLI_WATCH), CLI_QUEUE, cli_cmd_msg_get,
      "show a message's envelope, recipients and delivery attempts", NULL},
@@ -155,7 +153,9 @@ const struct cli_command cli_commands[] = {
      "The history comes from memory (admin.history) and from the event log, on every node that has led the message's shard.\n"
      "ID is a queue id, a Message-ID, or the text after `id` in the Received field that Postrider added. To search by\n"
      "recipient or sender, use `msg find`.\n"},
-    {"msg", "retry", "[ID...]", 0, ANY_ARGS, TAKES(CHANGE), CLI_QUEUE, cli_cmd_msg_retry, "retry messages now (postqueue -i)", SELECTOR},
+    {"msg", "retry", "[ID...]", 0, ANY_ARGS, TAKES(CHANGE), CLI_QUEUE, cli_cmd_msg_retry, "retry messages now (postqueue -i)",
+     "Select messages by id, by any combination of --state, --domain, --sender, --recipient, --tenant, --campaign and\n"
+     "--older-than, or with --all. --dry-run changes nothing and prints the number of matches and some of their ids.\n"},
     {"msg", "hold", "[ID...]", 0, ANY_ARGS, TAKES(CHANGE), CLI_QUEUE, cli_cmd_msg_hold, "put messages on hold (postsuper -h)", SELECTOR},
     {"msg", "release", "[ID...]", 0, ANY_ARGS, TAKES(CHANGE), CLI_QUEUE, cli_cmd_msg_release, "release messages from hold (postsuper -H)",
      SELECTOR},
@@ -189,7 +189,7 @@ const struct cli_command cli_commands[] = {
     {"dest", "set", "DESTINATION", 1, 1, TAKES(SET_LIMITS), CLI_SHAPING, cli_cmd_set_limits,
      "override a destination's limits temporarily (pmta set queue --mode=backoff)",
      "The new limits may be lower or higher than the configured ones. They apply to the whole cluster and survive leader\n"
-     "changes. Limits that you do not give stay as configured. Each `set` replaces the previous one. Connections above a\n"
+     "changes. Other limits stay as configured. Each `set` replaces the previous one. Connections above a\n"
      "lowered limit close after their current message.\n"},
     {"dest", "unset", "DESTINATION", 1, 1, TAKES(WISHES), CLI_SHAPING, cli_cmd_unset_limits, "restore a destination's configured limits", NULL},
     {"provider", "suspend", "PROVIDER", 1, 1, TAKES(SUSPEND), CLI_SHAPING, cli_cmd_suspend, "pause delivery to all domains of a provider",
@@ -265,7 +265,7 @@ const struct cli_command cli_commands[] = {
      CLI_POSITION, CLI_SINCE, CLI_FOLLOW), CLI_EVENTS, cli_cmd_events_list,
      "print the event log, oldest first",
      "Needs events.enabled. Starts with the oldest retained event, or with --follow from now. Times are UTC. -o jsonl prints\n"
-     "events as consumers receive them; -o json adds the position at which the next call should continue.\n"
+     "events as consumers receive them; -o json adds the position to resume from.\n"
      "--domain is the recipient's domain. --newest-first leaves out events that belong to no message.\n"},
     {"events", "tail", "", 0, 0, TAKES(CLI_LIMIT), CLI_EVENTS, cli_cmd_events_tail, "show live events of all messages",
      "Use -o jsonl for programs. Stops after --limit events, after --timeout, or on Ctrl-C.\n"},
@@ -275,7 +275,7 @@ const struct cli_command cli_commands[] = {
      "mail, or the figure given to --sort-by, like deferred or complained. P95 is the time to delivery. Groups beyond --limit\n"
      "are summed as (other). -o wide shows all figures; -o csv is for spreadsheets.\n"},
     {"stats", "refusals", "", 0, 0, TAKES(OF_STATS), CLI_MONITOR, cli_cmd_stats_refusals, "list the most frequent replies that deferred or bounced mail",
-     "Replies are grouped after addresses, hosts, ids and numbers have been taken out. Covers the last 24 hours, or --since.\n"},
+     "Grouping ignores addresses, hosts, ids and numbers. Covers the last 24 hours, or --since.\n"},
     {"consumers", NULL, "", 0, 0, TAKES(SORTED), CLI_EVENTS, cli_cmd_consumers, "list event consumers (files, webhooks, Kafka) and their lag",
      "BEHIND counts all events after the consumer's position, including those that it filters out. LAG is the age of the\n"
      "oldest of them. MISSED counts events that the log dropped before the consumer read them. -o wide adds where the events\n"
@@ -375,11 +375,11 @@ const struct cli_command cli_commands[] = {
     {"cluster", "check", "[OLD]", 0, 1, NULL, CLI_CLUSTER, cli_cmd_cluster_check, "check that the configuration lists every cluster member",
      "Compares cluster.nodes with the members of the running cluster. OLD is the file about to be replaced: with it, the\n"
      "schedulers are queried only if the new configuration drops one of its nodes, and need not be running otherwise.\n"
-     "A configuration of a cluster without cluster.nodes always passes, because it learns the members from the cluster.\n"
+     "A cluster configuration without cluster.nodes always passes, because it learns the members from the cluster.\n"
      "Exit code 4: a member is missing from the list (the output gives the command that removes it from the cluster), 5: no\n"
      "scheduler responds.\n"},
     {"join-token", "create", "", 0, 0, TAKES(CLI_ROLE, CLI_FOR, CLI_USES, CLI_ADDRESS, CLI_REASON),
-     CLI_CLUSTER, cli_cmd_join_token_create, "make a token with which another machine joins",
+     CLI_CLUSTER, cli_cmd_join_token_create, "create a join token for another machine",
      "Prints the command to run on the new machine. By default the token is for all three roles, one machine and one hour;\n"
      "it lasts seven days at most. On a single machine the first token needs --address: the machine then opens its ports and\n"
      "becomes a cluster, without a restart.\n"},
@@ -389,7 +389,7 @@ const struct cli_command cli_commands[] = {
      TAKES(CLI_TOKEN, CLI_ROLE, CLI_NODE, CLI_ADDRESS, CLI_ZONE, CLI_USER), CLI_CLUSTER,
      cli_cmd_join, "join this machine to the cluster of the scheduler at ADDRESS",
      "Makes this machine's keys and stores them in <data_dir>/cluster, with what the daemons need to find the cluster. Then\n"
-     "start Postrider: it runs the roles that have joined, and a scheduler becomes a member by itself. With the name of a\n"
+     "start Postrider: it runs the roles that have joined, and a scheduler becomes a member automatically. With the name of a\n"
      "member that is down, it replaces that member. The defaults are the token's roles, the machine's name, and the IP address\n"
      "from which it reaches ADDRESS.\n"
      "Exit code 4: this machine has a queue, 5: the cluster does not respond, 6: the token or the name is refused.\n"},
@@ -401,7 +401,7 @@ const struct cli_command cli_commands[] = {
      NULL},
     {"member", "demote", "NODE", 1, 1, TAKES(MEMBERS), CLI_CLUSTER, cli_cmd_member_demote, "make a voter a learner", NULL},
     {"member", "remove", "NODE", 1, 1, TAKES(MEMBERS), CLI_CLUSTER, cli_cmd_member_remove, "remove a node from the cluster",
-     "Waits until its replicas have moved to other nodes, and shows how many are left; the move goes on if you stop waiting.\n"
+     "Waits until its replicas have moved to other nodes, and shows how many are left; the move continues if you stop waiting.\n"
      "Refused (exit code 4) if the other nodes have no room for them, or the reachable ones would not be a majority.\n"},
     {"member", "replace", "NODE", 1, 1, TAKES(MEMBERS), CLI_CLUSTER, cli_cmd_member_replace,
      "replace a node that lost its disk, keeping its name",
@@ -412,7 +412,7 @@ const struct cli_command cli_commands[] = {
     {"shard", "move", "SHARD NODE", 2, 2, TAKES(MEMBERS), CLI_CLUSTER, cli_cmd_leader_transfer, "move the leadership of a shard to a node",
      "The node must have a replica of the shard, so no data is copied.\n"},
     {"shard", "rebalance", "", 0, 0, TAKES(MEMBERS), CLI_CLUSTER, cli_cmd_shard_rebalance, "spread shard leadership evenly over the nodes",
-     "Waits until a new node has the replicas that it is to lead. For a large queue, raise\n--timeout or use --no-wait.\n"},
+     "Waits until a new node has the replicas that it will lead. For a large queue, raise --timeout or use --no-wait.\n"},
     {"drain", NULL, "NODE", 1, 1, TAKES(MEMBERS), CLI_CLUSTER, cli_cmd_drain, "move all leadership off a node before you stop it", NULL},
     {"undrain", NULL, "NODE", 1, 1, TAKES(MEMBERS), CLI_CLUSTER, cli_cmd_undrain, "let a drained node lead its shards again", NULL},
     {"wait", NULL, "ready|quorum-plus-one|drained NODE|leaders", 1, 2, NULL, CLI_CLUSTER, cli_cmd_wait,
@@ -458,9 +458,9 @@ const struct cli_command cli_commands[] = {
      "only member. Start the others with empty directories and add them with `member add`; nodes of the old cluster cannot\n"
      "join.\n"
      "If the old cluster had spread its shards, no node needs room for all: run the command with --together on every node,\n"
-     "with the same backup, cluster.nodes and NAME. Never use a NAME again, not even for one node that has lost its disk.\n"
+     "with the same backup, cluster.nodes and NAME. Never reuse a NAME, even for one node that lost its disk.\n"
      "If DIR holds several backups (`snapshot save --rotate`), the newest is used. When run as root, the files are owned by\n"
-     "user postrider (or nobody), or by the user given by --user.\n"},
+     "--user, by default postrider (or nobody).\n"},
     {"secrets", "status", "", 0, 0, TAKES(CLI_NO_HEADERS), CLI_BACKUP, cli_cmd_secrets_status,
      "list the master keys, and how many stored secrets each encrypts",
      "Master keys encrypt the DKIM keys and webhook secrets that the cluster stores. Exit code 1: one of them is missing.\n"},
@@ -527,7 +527,7 @@ const struct cli_command cli_commands[] = {
      "Exit code 4: Postfix is running, or there is no import listener, 5: Postrider took no mail for --timeout (default 1m),\n"
      "7: some files were left behind; each is listed with its reason.\n"},
     {"sendmail", NULL, "[RECIPIENT...]", 0, ANY_ARGS, NULL, CLI_POSTFIX, cli_cmd_family, "send a message from standard input, like sendmail",
-     "Run it through a link of this name, or as `postrider sendmail`. Its options are:\n"
+     "Run it through a symlink named sendmail, or as `postrider sendmail`. Its options are:\n"
      "  -t              take recipients from To, Cc and Bcc; Bcc is removed\n"
      "  -f ADDRESS      envelope sender (default: the calling user); -F NAME for the From field\n"
      "  -i, -oi         a line with a single dot does not end the message\n"

@@ -60,15 +60,9 @@ void cli_help_aliases(const struct cli_command *cmd, struct pr_buf *out)
 static const char exit_codes[] = "0 ok, 1 failed, 2 usage, 3 nothing matched, 4 refused, 5 unavailable (try again),\n"
                                  "6 authentication, 7 partly done, 124 timeout";
 
-static void usage(const struct cli_command *cmd, struct pr_buf *out)
-{
-    pr_buf_printf(out, "postrider %s%s%s [options]%s%s\n", CLI_NAME_ARG(cmd), cmd->args[0] == '\0' ? "" : " ", cmd->args);
-}
-
 static void command_help(const struct cli_command *cmd, struct pr_buf *out)
 {
-    pr_buf_str(out, "usage: ");
-    usage(cmd, out);
+    pr_buf_printf(out, "usage: postrider %s%s%s [options]%s%s\n", CLI_NAME_ARG(cmd), cmd->args[0] == '\0' ? "" : " ", cmd->args);
     pr_buf_printf(out, "\n%s\n%s", cmd->summary, cmd->details == NULL ? "" : cmd->details);
     cli_help_aliases(cmd, out);
     pr_buf_str(out, "\noptions:\n");
@@ -143,9 +137,10 @@ bool cli_help(const char *noun, const char *verb, struct pr_buf *out)
 /* Indented lines of the details become a code block. */
 static void reference_entry(const struct cli_command *cmd, struct pr_buf *out)
 {
-    pr_buf_printf(out, "\n### %s%s%s\n\n```\n", CLI_NAME_ARG(cmd));
-    usage(cmd, out);
-    pr_buf_printf(out, "```\n\n%c%s.\n", cmd->summary[0] - 'a' + 'A', cmd->summary + 1);
+    pr_buf_printf(out, "\n### %s%s%s\n\n", CLI_NAME_ARG(cmd));
+    if (cmd->args[0] != '\0')
+        pr_buf_printf(out, "```\npostrider %s%s%s %s\n```\n\n", CLI_NAME_ARG(cmd), cmd->args);
+    pr_buf_printf(out, "%c%s.\n", cmd->summary[0] - 'a' + 'A', cmd->summary + 1);
     bool in_block = false;
     for (struct pr_slice rest = pr_slice_str(cmd->details == NULL ? "" : cmd->details); rest.len > 0;) {
         struct pr_slice line = pr_slice_cut(rest, '\n', &rest);
@@ -170,7 +165,7 @@ int cli_cmd_help_reference(struct cli *c)
     pr_buf_printf(&b,
                   "# Command reference\n\n<!-- Generated from deploy/cli/commands.c by docs/tools/generate.sh. -->\n\n"
                   "Data goes to standard output, messages to standard error. [Options](#options) may appear anywhere on the line;\n"
-                  "every command takes `--help`, `--config`, `--output` and `--timeout`.\n\n"
+                  "every command takes `--help`, `--config`, `--output` and `--timeout`. Commands without a synopsis take no arguments.\n\n"
                   "Exit codes, unless a command says otherwise: %s.\n",
                   exit_codes);
     for (enum cli_group g = 0; g < CLI_UNLISTED; g++) {

@@ -58,7 +58,7 @@ bool sched_bus_shards_note(struct bus_server *b, const struct bus_post *state)
     t->of[s->shard] = *s;
     if (t->only_old_deliverers && s->leader && s->shard >= b->n_homes && s->queued > 0)
         pr_problem(b->o.log, PR_PROBLEM_MAIL_STUCK, PR_SLICE_LIT("older deliverers"), PROBLEM_MS,
-                   "Mail waits in shard %u, which no connected deliverer knows: they are all of an earlier version. "
+                   "Mail waits in shard %u, which no connected deliverer knows: they all run an earlier version. "
                    "Upgrade at least one.",
                    s->shard);
     (s->leader ? pr_bits_add : pr_bits_remove)(&t->led, s->shard);

@@ -188,11 +188,10 @@ static void report_missing(struct keyring *k, pr_mono now)
             pr_problem_end(k->log, PR_PROBLEM_MASTER_KEY, pr_slice_str(id));
             m->id = 0;
         } else if (now.ms >= m->first.ms + MISSING_AFTER_MS) {
-            pr_problem(
-                k->log, PR_PROBLEM_MASTER_KEY, pr_slice_str(id), 0,
-                "Stored secrets are encrypted with the master key %s, which this node lacks; a backup does not "
-                "contain it. Mail and webhooks that need them wait. Bring it back with `postrider secrets import`.",
-                id);
+            pr_problem(k->log, PR_PROBLEM_MASTER_KEY, pr_slice_str(id), 0,
+                       "Stored secrets are encrypted with the master key %s, which this node lacks; a backup does not "
+                       "contain it. Mail and webhooks that need them wait. Restore it with `postrider secrets import`.",
+                       id);
         }
     }
 }

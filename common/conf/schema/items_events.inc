@@ -3,7 +3,7 @@
     {.path = "events.enabled", .type = CONF_BOOL, FIELD(events.enabled), .def = "false",
      .help = "Keep the log. Consumers, statistics, suppression and feedback need it and turn it on."},
     {.path = "events.keep", .type = CONF_DURATION, FIELD(events.keep_ms), .def = "7d", MS, .min = SECOND, .max = 3660 * DAY,
-     .help = "Older events are dropped, once all consumers have had them."},
+     .help = "Older events are dropped, once all consumers have read them."},
     {.path = "events.size", .type = CONF_SIZE, FIELD(events.size_bytes), .def = "16GiB", .min = MIB(1), .max = GIB(102400),
      .help = "Above this size, for all shards of a scheduler together and before compression, the oldest events are dropped, even if a consumer has "
-             "not had them. A message to one recipient takes about 600 bytes."},
+             "not read them. A message to one recipient takes about 600 bytes."},

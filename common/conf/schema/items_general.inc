@@ -1,43 +1,41 @@
 /* items_general.inc - the machine, logs, the bus, the cluster, the admin API. */
     {.path = "include", .type = CONF_STRING, .flags = CONF_F_LIST, FIELDS(include, n_include), .max = 1024, .def = "",
-     .help = "More configuration files, or directories whose *.yaml and *.yml files are read in the order of their names. Groups of "
-             "settings are merged and lists are joined; a single value, or an entry with a name, may be in one file only."},
+     .help = "More configuration files, or directories whose *.yaml and *.yml files are read in name order. Sections are merged and "
+             "lists are joined; a single value or named entry may appear in only one file."},
     {.path = "written_for", .type = CONF_ENUM, FIELD(written_for), .def = "0.1.0", .choices = PR_RELEASES,
      .help = "The release that this configuration was written or last reviewed for. `postrider config check` and the scheduler's log name "
              "the settings that later releases treat differently. It has no effect on mail."},
     {.path = "hostname", .type = CONF_FQDN, FIELD(hostname), .def_help = "the machine's name", .reload = PR_CONF_RESTART,
-     .help = "Name of this server in the banner, EHLO, Received fields and bounces. It must resolve to this server's address, "
-             "and that address back to the name, or other servers may refuse its mail."},
+     .help = "Name of this server in the banner, EHLO, Received fields and bounces. It needs forward-confirmed reverse DNS, or other "
+             "servers may refuse its mail."},
     {.path = "data_dir", .type = CONF_PATH, FIELD(data_dir), .def = "/var/lib/postrider", .reload = PR_CONF_RESTART,
      .help = "The queue: Raft log and database. Only one scheduler may use it. Never put it on a network file system."},
     {.path = "runtime_dir", .type = CONF_PATH, FIELD(runtime_dir), .def_help = "<data_dir>/run",
      .reload = PR_CONF_RESTART, .help = "Sockets of the bus and the admin API."},
     {.path = "one_process", .type = CONF_BOOL, FIELD(one_process), .def = "false", .reload = PR_CONF_RESTART,
-     .help = "`postrider run` runs all three roles in one process. Mail then passes between them without a copy, which saves up to a "
-             "third of the CPU time. If one role fails, all three restart. With cluster.keys their traffic is still encrypted, so little "
+     .help = "`postrider run` runs all three roles in one process. Mail is then not copied between them, which saves up to a third of "
+             "the CPU time. If one role fails, all three restart. With cluster.keys their traffic is still encrypted, so little "
              "is saved."},
     {.path = "memory", .type = CONF_SIZE, .flags = CONF_F_RARE, FIELD(memory_bytes), .def = "0", .max = GIB(65536),
      .reload = PR_CONF_RESTART,
      .help = "Memory budget of a daemon, or under `postrider run` of all three together. Buffers, caches and the log in memory "
-             "are sized to fit, unless their own settings are given. At least 64MiB; 0: the limit of the cgroup, or else the "
-             "machine's memory."},
+             "are sized to fit, unless set explicitly. At least 64MiB; 0: the cgroup limit, or else the machine's memory."},
     {.path = "soft_bounce", .type = CONF_BOOL, FIELD(soft_bounce), .def = "false",
      .help = "A safety net for trying out a configuration: SMTP clients get 4yz instead of 5yz, and deliveries that fail permanently "
              "are retried until the message expires (Postfix: soft_bounce)."},
     {.path = "reload_on_change", .type = CONF_BOOL, FIELD(reload_on_change), .def = "false",
-     .help = "Each daemon reloads when this file changes, an included one, or a key or secret that it names, as after SIGHUP. That happens when "
-             "the files have not changed for a second, or within a minute where the system reports no file events. A file with "
-             "errors, or an empty one, changes nothing. Meant for Kubernetes, where nobody sends signals. When you edit the "
-             "file by hand, `postrider config check` and SIGHUP let you check it first."},
+     .help = "Reload, as on SIGHUP, a second after the last change to this file, an included file, or a key or secret that it names "
+             "(within a minute on systems without file events). An empty or invalid file changes nothing. Meant for Kubernetes; for "
+             "manual edits, prefer `postrider config check` and SIGHUP."},
 
     SECTION("log", "Log lines, on standard error: one fact per line, `event key=value`."),
     {.path = "log.level", .type = CONF_CHOICE, FIELD(log.level), .def = "info", .choices = "error|warn|info|debug",
-     .help = "error: an operator must act; warn: the service is impaired; info: the life of each message; debug: each "
-             "client that connects or leaves too. `postrider trace` shows SMTP dialogues."},
+     .help = "error: an operator must act; warn: the service is impaired; info: the life of each message; debug: also each connect and "
+             "disconnect. `postrider trace` shows SMTP dialogues."},
     {.path = "log.format", .type = CONF_CHOICE, FIELD(log.format), .def = "text", .choices = "text|json|postfix",
      .reload = PR_CONF_RESTART,
      .help = "text is for people and json for log collectors; both have the same fields. postfix writes lines like Postfix's "
-             "mail log, for programs that read it (fail2ban, logwatch, pflogsumm)."},
+             "mail log, for tools like fail2ban, logwatch and pflogsumm."},
 
     SECTION("bus", "The connection between the daemons and the scheduler."),
     {.path = "bus.address", .type = CONF_ENDPOINT, FIELD(bus.address), .def_help = "ipc://<runtime_dir>/bus",
@@ -46,8 +44,7 @@
      .def_help = "ipc://<runtime_dir>/bus-bulk", .reload = PR_CONF_RESTART,
      .help = "A separate address for message bodies, so that they never delay control messages."},
     {.path = "bus.threads", .type = CONF_UINT, FIELD(bus.threads), .def = "0", .max = 32, .reload = PR_CONF_RESTART,
-     .help = "Number of threads in each daemon that encrypt and move what it exchanges with the others. 0: one for every two "
-             "processors, at most 8."},
+     .help = "Threads per daemon that encrypt and carry bus traffic. 0: one for every two processors, at most 8."},
 
     SECTION("cluster", "Several schedulers that replicate the queue. Without this section there is one, at bus.address. "
                        "Use the same section on every machine, except for node."),
@@ -56,16 +53,16 @@
     {.path = "cluster.address", .type = CONF_ENDPOINT, .flags = CONF_F_UNSET, FIELD(cluster.address), .def_help = "as given to `postrider join`",
      .reload = PR_CONF_RESTART,
      .help = "The address of this machine's scheduler, if nodes does not list it: tcp://HOST:PORT. It also uses the next four ports, "
-             "for message bodies, replication, the admin API and joining. The other daemons learn a changed address by themselves. "
-             "An empty variable, as in ${env:NAME:-}, leaves it unset."},
+             "for message bodies, replication, the admin API and joining. The other daemons learn a changed address automatically. An "
+             "empty variable, as in ${env:NAME:-}, leaves it unset."},
     {.path = "cluster.seeds", .type = CONF_ENDPOINT, .flags = CONF_F_LIST, FIELDS(cluster.seeds, cluster.n_seeds), .max = 128,
      .reload = PR_CONF_RESTART,
-     .help = "Addresses of schedulers at which a daemon with a join secret joins by itself when it starts. One name may stand for "
-             "many schedulers, like the name of a Kubernetes Service."},
+     .help = "Schedulers through which a daemon with a join secret joins at startup. One name, such as a Kubernetes Service, may "
+             "resolve to many."},
     {.path = "cluster.founders", .type = CONF_FQDN, .flags = CONF_F_LIST, FIELDS(cluster.founders, cluster.n_founders), .max = 128,
      .def_help = "the names in nodes",
-     .help = "The schedulers that create the cluster. The first one does so when all the others have said that they are new too, "
-             "and no seed knows of a cluster. It has no effect afterwards."},
+     .help = "The schedulers that create the cluster. The first one does so once all the others report being new and no seed knows of a "
+             "cluster. It has no effect afterwards."},
     {.path = "cluster.join_secrets", .type = CONF_ENTRIES, FIELDS(cluster.secrets, cluster.n_secrets), .max = 32,
      .help = "Long-lived secrets with which daemons join at the seeds. A daemon uses the first one of its role that it can read "
              "when it starts; schedulers accept all of them. Let an ingress or deliverer read only its own."},
@@ -77,17 +74,16 @@
      .help = "At least 32 random characters, such as the output of `openssl rand -hex 24`."},
     {.path = "cluster.nodes", .type = CONF_ENTRIES, FIELDS(cluster.listed, cluster.n_listed), .max = 128,
      .def_help = "one node at bus.address",
-     .help = "Schedulers that are known in advance; the others are learned from them. The nodes of the list create a new cluster "
-             "together, and node i gets id i + 1. An entry overrides what the cluster says of that node. A reload keeps the "
+     .help = "Schedulers known in advance; the others are learned from them. The listed nodes create a new cluster together, and node i "
+             "gets id i + 1. An entry overrides what the cluster says of that node. A reload keeps the "
              "connections to nodes that stay in the list."},
     {.path = "cluster.nodes[].name", .type = CONF_FQDN, .flags = CONF_F_KEY, NODE(name), .max = 63,
      .help = "Permanent name of the node; its disk belongs to this name."},
     {.path = "cluster.nodes[].address", .type = CONF_ENDPOINT, .flags = CONF_F_REQUIRED, NODE(address),
-     .help = "Control messages: ingresses and deliverers connect to this address, and the node listens on it. If it is a name "
-             "instead of an IP address, the node listens on all addresses of its machine. The node itself uses a changed "
-             "address from its next start on."},
+     .help = "Where the node listens for control messages from ingresses and deliverers. Given a host name, it listens on all "
+             "addresses. The node itself uses a changed address after a restart."},
     {.path = "cluster.nodes[].bulk_address", .type = CONF_ENDPOINT, NODE(bulk_address), .def_help = "address, port + 1",
-     .help = "Address for message bodies, and for copies of the queue to a node that is new or lags behind."},
+     .help = "Address for message bodies, and for copies of the queue to a new or lagging node."},
     {.path = "cluster.nodes[].peer_address", .type = CONF_ENDPOINT, NODE(peer_address), .def_help = "address, port + 2",
      .help = "Address for replication; only schedulers may connect."},
     {.path = "cluster.nodes[].admin", .type = CONF_HOSTPORT, NODE(admin),
@@ -96,35 +92,35 @@
              "admin.scheduler."},
     {.path = "cluster.nodes[].key", .type = CONF_PUBLIC_KEY, NODE(key),
      .help = "Public key of the node, as `postrider keys show` prints it. Required when an address is neither ipc:// nor "
-             "loopback. The node itself uses a changed key from its next start on."},
+             "loopback. The node itself uses a changed key after a restart."},
     {.path = "cluster.nodes[].zone", .type = CONF_STRING, NODE(zone), .max = 63,
      .help = "The zone of the node, unless its own cluster.zone names one."},
     {.path = "cluster.zone", .type = CONF_STRING, .flags = CONF_F_UNSET, FIELD(cluster.zone), .max = 63,
      .help = "The availability zone, room or rack of this machine. With three zones or more, none has a majority of a shard's replicas. "
              "An empty variable leaves it unset."},
     {.path = "cluster.heal_after", .type = CONF_DURATION, FIELD(cluster.heal_after_ms), .def = "15m", MS, .max = 30 * DAY,
-     .help = "The replicas of a scheduler that has been silent for this long are rebuilt on the others, unless more than a third "
-             "of the schedulers are silent. 0: never."},
+     .help = "The replicas of a scheduler unreachable for this long are rebuilt on the others, unless more than a third of the "
+             "schedulers are unreachable. 0: never."},
     {.path = "cluster.retire_after", .type = CONF_DURATION, FIELD(cluster.retire_after_ms), .def = "1d", MS, .min = SECOND, .max = 365 * DAY,
-     .help = "A shard that the cluster no longer needs is deleted when it has had no mail for this long, and its events are gone. "
-             "Below 10m, a request that is repeated with its Idempotency-Key may be queued twice."},
+     .help = "A surplus shard is deleted once it has been empty this long and its events are gone. Below 10m, a request repeated with "
+             "its Idempotency-Key may be queued twice."},
     {.path = "cluster.replace_after", .type = CONF_DURATION, FIELD(cluster.replace_after_ms), .def = "0", MS, .max = DAY,
-     .help = "After this time a node that has lost its disk takes its old place automatically. The node must have asked for "
-             "its place, and the member of that name must have been silent, for this long, and the other members must be a "
-             "majority in every shard. 0: the node waits for `postrider member replace`, so that a disk that is merely "
-             "unmounted is not abandoned. Use 1m where a disk cannot be missing by mistake, as with Kubernetes volumes."},
+     .help = "A node that lost its disk replaces its old member automatically after asking for this long, if that member has been "
+             "unreachable as long. The other members must form a majority in every shard. 0: the node waits for `postrider "
+             "member replace`, so that a merely unmounted disk is not abandoned. Use 1m where a disk cannot be missing by mistake, as "
+             "with Kubernetes volumes."},
     {.path = "cluster.stateful_set", .type = CONF_STRING, FIELD(cluster.stateful_set), .max = 1000, .reload = PR_CONF_RESTART,
-     .help = "On Kubernetes: the https URL of the scale of the schedulers' StatefulSet. A scheduler that is told to stop because the "
-             "StatefulSet has shrunk then leaves the cluster first, and /readyz keeps evictions from taking a shard's majority. The "
+     .help = "On Kubernetes: the https URL of the scale subresource of the schedulers' StatefulSet. A scheduler stopped by a scale-down "
+             "then leaves the cluster first, and /readyz keeps evictions from taking a shard's majority. The "
              "Helm chart sets it. It needs libcurl."},
     {.path = "cluster.service_account", .type = CONF_PATH, FIELD(cluster.service_account), .reload = PR_CONF_RESTART,
      .def = "/var/run/secrets/kubernetes.io/serviceaccount", .help = "Directory with the files token and ca.crt for stateful_set."},
     {.path = "cluster.keys", .type = CONF_PATH, FIELD(cluster.keys), .reload = PR_CONF_RESTART,
      .help = "Directory with this machine's secret keys (one per role) and the list of public keys that may connect; see "
-             "`postrider keys`. A reload reads the list again. Without this setting the bus is not secured."},
+             "`postrider keys`. A reload rereads the list. Without this setting the bus is not secured."},
 
-    SECTION("admin", "Admin API, dashboard and metrics of each daemon (HTTP). Whoever can open the unix socket may do "
-                     "everything. Over TCP a token gives the rights; without configured tokens only this machine has access, "
+    SECTION("admin", "Admin API, dashboard and metrics of each daemon (HTTP). The unix socket gives full access. TCP clients need a "
+                     "token; if none is configured, only this machine has access, "
                      "with the role in admin.loopback."),
     {.path = "admin.scheduler", .type = CONF_HOSTPORT, FIELD(admin.scheduler),
      .def_help = "unix:<runtime_dir>/scheduler.http", .reload = PR_CONF_RESTART,
@@ -151,21 +147,21 @@
     {.path = "admin.tokens[].content", .type = CONF_BOOL, TOKEN(content), .def = "false",
      .help = "Allows reading message content too."},
     {.path = "admin.loopback", .type = CONF_ENUM, FIELD(admin.loopback), .def = "viewer", .choices = "viewer|operator|admin|nobody",
-     .help = "Role of clients on this machine that connect over TCP while there are no tokens. If a proxy runs on this "
-             "machine, requests of everybody it admits may seem to come from here: then use `nobody`, or tokens."},
+     .help = "Role of local TCP clients while there are no tokens. Requests through a local proxy may look local: then use `nobody`, or "
+             "tokens."},
     {.path = "admin.history", .type = CONF_SIZE, FIELD(admin.history_bytes), .def = "32MiB", .min = MIB(1), .max = GIB(16),
      .reload = PR_CONF_RESTART,
-     .help = "Memory of a scheduler for the history of messages (`postrider msg trace`, also after delivery). New events "
-             "replace the oldest ones. A delivered message needs about half a KiB. The default is lower if `memory` is small."},
+     .help = "Memory per scheduler for message history (`postrider msg trace`, also after delivery). New events replace the oldest "
+             "ones. A delivered message needs about half a KiB. The default is lower if `memory` is small."},
     SECTION("admin.tls", "TLS for the scheduler's admin API and dashboard. With any of these settings all of their TCP addresses speak "
                          "HTTPS, and so do the postrider command and the schedulers to each other. Set them on all machines."),
     {.path = "admin.tls.certificate", .type = CONF_PATH, FIELD(admin.tls.certificate), .reload = PR_CONF_RESTART,
-     .help = "PEM file with the certificate, followed by the intermediate certificates. It is read again when it changes. A "
-             "scheduler that shows this very certificate is trusted without further checks."},
+     .help = "PEM file with the certificate chain, leaf first. A changed file is reloaded. A scheduler that presents this same "
+             "certificate is trusted without further checks."},
     {.path = "admin.tls.key", .type = CONF_PATH, FIELD(admin.tls.key), .reload = PR_CONF_RESTART,
      .help = "PEM file: the private key. Only schedulers read it."},
     {.path = "admin.tls.ca_file", .type = CONF_PATH, FIELD(admin.tls.ca_file), .def_help = "the system's authorities",
-     .reload = PR_CONF_RESTART, .help = "PEM file with the authorities that sign the certificates of the schedulers."},
+     .reload = PR_CONF_RESTART, .help = "PEM file with the CAs that sign the schedulers' certificates."},
     {.path = "admin.tls.server_name", .type = CONF_STRING, FIELD(admin.tls.server_name), .max = 253,
      .def_help = "the host of the scheduler's address", .reload = PR_CONF_RESTART,
-     .help = "The name that the certificate of every scheduler must have."},
+     .help = "Name required in every scheduler's certificate."},

@@ -3,16 +3,16 @@
     {.path = "queue.shards", .type = CONF_UINT, FIELD(queue.shards), .def = "4", .min = 1, .max = 64,
      .reload = PR_CONF_RESTART,
      .help = "Number of independent parts that a new queue begins with, each with its own log and database. It cannot be changed "
-             "after the first start; a cluster that grows adds shards by itself."},
+             "after the first start; a growing cluster adds shards automatically."},
     {.path = "queue.copies", .type = CONF_UINT, FIELD(queue.copies), .def = "0", .max = 5,
-     .help = "On how many schedulers each message is stored: 3 tolerate the loss of one, 5 the loss of two. Set the same number on all of them. "
-             "0 keeps the number that is in force: at first 3, but 5 in a cluster that was founded with five nodes or had five voters in 0.2.0."},
+     .help = "Number of schedulers that store each message: 3 tolerate the loss of one, 5 the loss of two. Set the same number on all of "
+             "them. 0 keeps the current number: initially 3, but 5 in a cluster that was founded with five nodes or had five voters in 0.2.0."},
     {.path = "queue.compression", .type = CONF_BOOL, FIELD(queue.compression), .def = "true",
-     .help = "Store similar messages of one sender, such as a mailing, as their differences from one of them. Ingress nodes read this "
-             "setting. Mail that is stored compressed stays so when it is turned off."},
+     .help = "Store similar messages from one sender, such as a mailing, as their differences from one of them. Ingress nodes read this "
+             "setting. Turning it off leaves stored mail compressed."},
     {.path = "queue.lifetime", .type = CONF_DURATION, FIELD(queue.lifetime_ms), .def = "5d", MS, .min = SECOND,
      .max = 100 * DAY,
-     .help = "A message that is not delivered within this time is returned to its sender (Postfix: maximal_queue_lifetime)."},
+     .help = "A message bounces if it is undelivered after this time (Postfix: maximal_queue_lifetime)."},
     {.path = "queue.lifetimes", .type = CONF_ENTRIES, FIELDS(queue.lifetimes, queue.n_lifetimes), .max = 100000,
      .help = "Other lifetimes for classes and tenants. An entry with both takes precedence, then one with the tenant, then one with "
              "the class. A message's own deadline can only shorten its lifetime."},
@@ -23,47 +23,46 @@
     {.path = "queue.lifetimes[].tenant", .type = CONF_STRING, IN(pr_conf_lifetime, tenant), .max = 64, .def_help = "any",
      .help = "Tenant of the messages."},
     {.path = "queue.bounce_lifetime", .type = CONF_DURATION, FIELD(queue.bounce_lifetime_ms), .def = "5d", MS,
-     .min = SECOND, .max = 100 * DAY, .help = "The same for mail with the null sender, which is dropped instead of returned."},
+     .min = SECOND, .max = 100 * DAY, .help = "The same for mail with the null sender, which is dropped instead."},
     {.path = "queue.delay_warning", .type = CONF_DURATION, FIELD(queue.delay_warning_ms), .def = "4h", MS,
      .max = 100 * DAY, .help = "The sender gets one warning when a message has waited this long; 0: never."},
     {.path = "queue.retry", .type = CONF_DURATION, .flags = CONF_F_LIST, FIELDS(queue.retry_ms, queue.n_retry),
      .def = "5m, 10m, 20m, 40m, 1h, 1h, 2h, 4h", MS, .min = 100, .max = 30 * DAY,
      .help = "Intervals between delivery attempts; the last one repeats."},
     {.path = "queue.retry_jitter", .type = CONF_PERCENT, FIELD(queue.retry_jitter_percent), .def = "25%", .max = 90,
-     .help = "Each interval is lengthened at random by up to this share, so that messages that failed together are not all tried "
-             "again at the same time."},
+     .help = "Each interval is lengthened at random by up to this share, to spread out retries."},
     {.path = "queue.hold_time", .type = CONF_DURATION, FIELD(queue.hold_time_ms), .def = "15m", MS, .min = SECOND,
      .max = DAY,
-     .help = "When a deliverer stops responding, its messages are given to another one after this time. It must be longer than "
-             "the longest transaction, or mail is sent twice."},
+     .help = "When a deliverer stops responding, its messages are given to another one after this time. It must exceed the longest "
+             "transaction, or mail is sent twice."},
     SECTION("queue.free_space", "Free space on the volume of data_dir."),
     {.path = "queue.free_space.low", .type = CONF_SIZE, FIELD(queue.free_space_low), .def = "1GiB", .min = MIB(1),
      .max = GIB(10240), .help = "Below this limit new mail is refused (452 4.3.1), while delivery continues."},
     {.path = "queue.free_space.floor", .type = CONF_SIZE, FIELD(queue.free_space_floor), .def = "256MiB", .min = MIB(1),
-     .max = GIB(10240), .help = "Below this limit the scheduler stops in an orderly way, before a write fails."},
+     .max = GIB(10240), .help = "Below this limit the scheduler stops cleanly before a write fails."},
     {.path = "queue.memtable", .type = CONF_SIZE, FIELD(queue.memtable_bytes), .def = "128MiB", .min = MIB(8),
-     .max = GIB(64), .reload = PR_CONF_RESTART, .help = "Write buffers of the databases, for all shards together. The default is lower if `memory` is small."},
+     .max = GIB(64), .reload = PR_CONF_RESTART, .help = "Database write buffers, across all shards. The default is lower if `memory` is small."},
     {.path = "queue.cache", .type = CONF_SIZE, FIELD(queue.cache_bytes), .def = "64MiB", .min = MIB(8), .max = GIB(1024),
-     .reload = PR_CONF_RESTART, .help = "Read cache of the databases, for all shards together. The default is lower if `memory` is small."},
+     .reload = PR_CONF_RESTART, .help = "Database read cache, across all shards. The default is lower if `memory` is small."},
     {.path = "queue.snapshot", .type = CONF_SIZE, FIELD(queue.snapshot_bytes), .def = "32MiB", .min = MIB(1),
      .max = GIB(1), .reload = PR_CONF_RESTART,
-     .help = "A shard's log is cut each time this many bytes have been applied, or compressed mail that waits has grown by a quarter of it; up to twice "
-             "this size of the log is held in memory. After a crash the log is replayed from the "
-             "last cut. The default is lower if `memory` is small."},
+     .help = "A shard's log is truncated each time this many bytes have been applied, or queued compressed mail has grown by a quarter "
+             "of it; up to twice this much log is held in memory. After a crash the log is replayed from the last truncation. The "
+             "default is lower if `memory` is small."},
     {.path = "queue.trailing", .type = CONF_SIZE, FIELD(queue.trailing_bytes), .def = "8MiB", .min = MIB(1),
      .max = GIB(1), .reload = PR_CONF_RESTART,
-     .help = "Size of the log that a shard keeps from before a cut, for members that lag behind. This part is also held in "
-             "memory. The default is lower if `memory` is small."},
+     .help = "Amount of log that a shard retains after truncation, also in memory, for lagging members. The default is lower if "
+             "`memory` is small."},
     {.path = "queue.scrub_rate", .type = CONF_SIZE, FIELD(queue.scrub_bytes_per_s), .def = "4MiB", .max = GIB(1),
      .reload = PR_CONF_RESTART,
-     .help = "Bytes per second that the background scrub reads to find damaged queue files, for all shards together. 0 turns it off."},
+     .help = "Bytes per second that the background scrub reads to find damaged queue files, across all shards. 0 turns it off."},
     {.path = "queue.scrub_interval", .type = CONF_DURATION, FIELD(queue.scrub_interval_ms), .def = "6h", MS, .min = SECOND,
      .max = 365 * DAY, .reload = PR_CONF_RESTART,
-     .help = "Shortest time from the start of one scrub of a shard to the next. The first begins at most ten seconds after the scheduler starts."},
+     .help = "Minimum time between the starts of a shard's scrubs. The first begins at most ten seconds after the scheduler starts."},
     {.path = "queue.commit_in_flight", .type = CONF_UINT, FIELD(queue.commit_in_flight), .def = "4", .min = 1, .max = 32,
-     .help = "Largest number of simultaneous writes of a shard, not counting full ones (256 KiB)."},
+     .help = "Limit on concurrent writes per shard, not counting full ones (256 KiB)."},
 
-    SECTION("timing", "Senders may say when a message is to leave, by when it must arrive, and how urgent it is. HTTP requests always may."),
+    SECTION("timing", "Senders may set a message's release time, deadline and priority. HTTP requests always may."),
     {.path = "timing.future_release", .type = CONF_BOOL, FIELD(queue.timing.future_release), .def = "false",
      .help = "Offer FUTURERELEASE (RFC 4865) to SMTP clients that may relay."},
     {.path = "timing.deliver_by", .type = CONF_BOOL, FIELD(queue.timing.deliver_by), .def = "false",
@@ -72,29 +71,29 @@
      .help = "Offer MT-PRIORITY (RFC 6710) to SMTP clients. Above 0 means the class transactional, below 0 bulk, for clients that may "
              "name the class."},
     {.path = "timing.release_max", .type = CONF_DURATION, FIELD(queue.timing.release_max_ms), .def = "30d", MS, .min = SECOND,
-     .max = 400 * DAY, .help = "The longest time that a message may wait for its release. Its lifetime begins afterwards."},
+     .max = 400 * DAY, .help = "Maximum delay before release. The message's lifetime begins afterwards."},
     {.path = "timing.deliver_by_min", .type = CONF_DURATION, FIELD(queue.timing.deliver_by_min_ms), .def = "0", MS, .max = 100 * DAY,
      .help = "Shortest deadline accepted for mail that bounces when it is late."},
 
     SECTION("reports", "Bounces and other delivery status notifications (DSNs): templates and postmaster notifications."),
     {.path = "reports.notify", .type = CONF_CHOICE, .flags = CONF_F_LIST, FIELDS(queue.reports.notify, queue.reports.n_notify),
      .choices = "bounce|2bounce|delay", .def_help = "none",
-     .help = "bounce, delay: the postmaster gets a copy of each such DSN, with the header of the message only. 2bounce: mail with "
-             "the null sender that cannot be delivered goes to the postmaster instead of being dropped (Postfix: notify_classes)."},
+     .help = "bounce, delay: the postmaster gets a copy of each such DSN, with only the original header. 2bounce: undeliverable mail "
+             "with the null sender goes to the postmaster instead of being dropped (Postfix: notify_classes)."},
     {.path = "reports.postmaster", .type = CONF_STRING, FIELD(queue.reports.postmaster), .max = 254,
      .def_help = "postmaster at the first own domain, or at hostname",
      .help = "Who gets these notices. Aliases and routing tables apply to this address."},
     {.path = "reports.bounce_recipient", .type = CONF_STRING, FIELD(queue.reports.bounce_recipient), .max = 254,
-     .def_help = "reports.postmaster", .help = "Recipient of notifications of the class bounce (Postfix: bounce_notice_recipient)."},
+     .def_help = "reports.postmaster", .help = "Recipient of bounce notices (Postfix: bounce_notice_recipient)."},
     {.path = "reports.double_bounce_recipient", .type = CONF_STRING, FIELD(queue.reports.double_bounce_recipient), .max = 254,
-     .def_help = "reports.postmaster", .help = "Recipient of notifications of the class 2bounce (Postfix: 2bounce_notice_recipient)."},
+     .def_help = "reports.postmaster", .help = "Recipient of 2bounce notices (Postfix: 2bounce_notice_recipient)."},
     {.path = "reports.delay_recipient", .type = CONF_STRING, FIELD(queue.reports.delay_recipient), .max = 254,
-     .def_help = "reports.postmaster", .help = "Recipient of notifications of the class delay (Postfix: delay_notice_recipient)."},
+     .def_help = "reports.postmaster", .help = "Recipient of delay notices (Postfix: delay_notice_recipient)."},
     {.path = "reports.templates", .type = CONF_ENTRIES, FIELDS(queue.reports.templates, queue.reports.n_templates), .max = 1000,
      .help = "Custom templates for DSNs. The language that the message asks for decides; otherwise the first entry for the sender's "
              "domain, then the first with neither language nor senders."},
     {.path = "reports.templates[].file", .type = CONF_PATH, .flags = CONF_F_REQUIRED, IN(pr_conf_template, file),
-     .help = "Texts in the format of Postfix's bounce_template_file. A reload reads it again."},
+     .help = "Texts in the format of Postfix's bounce_template_file. A reload rereads it."},
     {.path = "reports.templates[].language", .type = CONF_STRING, IN(pr_conf_template, language), .max = 35, .def_help = "none",
      .help = "Language of the texts, like de or pt-BR. It is compared with Accept-Language and Content-Language of the message."},
     {.path = "reports.templates[].senders", .type = CONF_DOMAIN, .flags = CONF_F_LIST, LIST_IN(pr_conf_template, senders, n_senders),

@@ -1,7 +1,7 @@
 /* items_routes.inc - which way mail leaves, and how much of it: sources, pools, routes, limits. */
     {.path = "sources", .type = CONF_ENTRIES, FIELDS(sources, n_sources), .max = 10000,
      .help = "Source IP addresses for outgoing mail (Postfix: smtp_bind_address, smtp_helo_name). Without any, the system chooses. "
-             "Limits of destinations apply to all sources together, and where they say so also to each single source."},
+             "Destination limits apply to all sources together, except the per-source ones."},
     {.path = "sources[].name", .type = CONF_STRING, .flags = CONF_F_KEY, SOURCE(name), .max = 40,
      .help = "Letters, digits, hyphens, dots and underscores."},
     {.path = "sources[].ipv4", .type = CONF_STRING, SOURCE(ipv4), .max = 15,
@@ -9,11 +9,10 @@
     {.path = "sources[].ipv6", .type = CONF_STRING, SOURCE(ipv6), .max = 45,
      .help = "An address of the deliverer's machine, or of the proxy's."},
     {.path = "sources[].ehlo", .type = CONF_FQDN, SOURCE(ehlo), .def_help = "delivery.ehlo",
-     .help = "Name of this server in EHLO when mail leaves from this source. It must resolve to the source's addresses, and "
-             "these back to the name."},
+     .help = "EHLO name of this source. It must match the source's forward and reverse DNS."},
     {.path = "sources[].gateway", .type = CONF_BOOL, SOURCE(gateway), .def = "false",
-     .help = "The deliverer's machine does not have the addresses; the network gives them to its connections (an egress "
-             "gateway, NAT). List the machines with such a gateway in deliverers."},
+     .help = "The addresses belong to an egress gateway or NAT, not to the deliverer's machine. List the machines with such a gateway "
+             "in deliverers."},
     {.path = "sources[].deliverers", .type = CONF_FQDN, .flags = CONF_F_LIST, LIST_IN(pr_conf_source, deliverers, n_deliverers),
      .def_help = "any that has the address",
      .help = "Host names (hostname) of the deliverers that may use the source. Needed for addresses that move between machines."},
@@ -30,7 +29,7 @@
     SECTION("sources[].warmup", "IP warm-up: the number of messages that a new source may send each day. The "
                                 "rest uses other sources of its pool, or waits for the next day."),
     {.path = "sources[].warmup.start", .type = CONF_STRING, SOURCE(warmup.start), .max = 10, .def_help = "no warm-up",
-     .help = "First day, like 2027-01-04. Days begin at 0:00 UTC. Before the first one no mail leaves from the source."},
+     .help = "First day, like 2027-01-04. Days begin at 0:00 UTC. The source sends nothing before then."},
     {.path = "sources[].warmup.calendar", .type = CONF_ENUM, SOURCE(warmup.calendar), .def = "standard", .choices = "standard|careful",
      .help = "standard: 50 messages on the first day, then 50 % more each day, for 20 days. careful: 25 % more each day, for 32 days. It "
              "applies to each of `providers`, and to all other destinations together. After a day on which a host blocked or "
@@ -38,10 +37,10 @@
     {.path = "sources[].warmup.days", .type = CONF_UINT, .flags = CONF_F_LIST, LIST_IN(pr_conf_source, warmup.days, warmup.n_days), .min = 1,
      .max = 1000000000, .def_help = "those of calendar", .help = "A calendar of your own: messages on the first day, the second day, and so on. After the last one there is no limit."},
     {.path = "sources[].warmup.own", .type = CONF_STRING, .flags = CONF_F_LIST, LIST_IN(pr_conf_source, warmup.own, warmup.n_own), .max = 4000,
-     .def_help = "none", .help = "Other calendars for single providers or domains: bigmail=careful, or partner.example=20 40 80. other means all destinations without one."},
+     .def_help = "none", .help = "Other calendars for individual providers or domains: bigmail=careful, or partner.example=20 40 80. other means all destinations without one."},
     {.path = "pools", .type = CONF_ENTRIES, FIELDS(pools, n_pools), .max = 10000,
-     .help = "Sources that share mail. A message uses the first of these pools that exists: the route's pool; the one set "
-             "by the header, login, token or listener; the pool of the sender's domain; the tenant's pool; the pool named default. "
+     .help = "Groups of sources. A message uses the first of these pools that exists: the route's pool; the one set by the header, "
+             "login, token or listener; the pool of the sender's domain; the tenant's pool; the pool named default. "
              "Without any of them it has no pool."},
     {.path = "pools[].name", .type = CONF_STRING, .flags = CONF_F_KEY, POOL(name), .max = 40,
      .help = "Letters, digits, hyphens, dots and underscores."},
@@ -63,8 +62,8 @@
      .help = "Domains as in addresses; .example.com for all subdomains. \"mx:.example.com\": all domains whose mail exchangers are "
              "all below example.com."},
     {.path = "providers[].networks", .type = CONF_CIDR, .flags = CONF_F_LIST, LIST_IN(pr_conf_provider, networks, n_networks),
-     .help = "Addresses of its mail exchangers, for those that have names of their own. A domain belongs to the provider if each "
-             "of its exchangers has a name that is in domains, or only addresses in these networks."},
+     .help = "Addresses of its mail exchangers, for those with custom names. A domain belongs to the provider if each of its exchangers "
+             "has a name in domains, or only addresses in these networks."},
 
 #define NAMES(f) LIST_IN(pr_conf_route, f.names, f.n)
     {.path = "routes", .type = CONF_ENTRIES, FIELDS(routes, n_routes), .max = 20000,
@@ -72,12 +71,12 @@
              "most specific entry applies: the domain, then .domain above it, then \"*\"."},
     {.path = "routes[].domain", .type = CONF_PATTERN, .flags = CONF_F_KEY, IN(pr_conf_route, domain),
      .help = "example.com, .example.com for all subdomains, or \"*\" for all others. filter:NAME: the content filter of that name "
-             "(ingress.content_filter). transport:NAME: a route that is chosen by the sender or by a table."},
+             "(ingress.content_filter). transport:NAME: a route chosen by the sender or by a table."},
     {.path = "routes[].via", .type = CONF_ROUTE, .flags = CONF_F_REQUIRED, .offset = 0,
      .size = sizeof(struct pr_conf_route), .help = PR_HOP_HELPS},
     {.path = "routes[].senders", .type = CONF_STRING, .flags = CONF_F_LIST, NAMES(senders), .max = 320, .def_help = "any",
-     .help = "Mail of these envelope senders takes this transport instead of the default route: addresses, domains, .example.com for all "
-             "subdomains, \"<>\". All of senders, logins, tenants and listeners that are set must match; the first matching entry "
+     .help = "Mail from these envelope senders takes this transport instead of the default route: addresses, domains, .example.com for "
+             "all subdomains, \"<>\". All of senders, logins, tenants and listeners that are set must match; the first matching entry "
              "applies."},
     {.path = "routes[].logins", .type = CONF_STRING, .flags = CONF_F_LIST, NAMES(logins), .max = 320, .def_help = "any",
      .help = "The same for logins, and names of tokens."},
@@ -98,7 +97,7 @@
     {.path = "routes[].token", .type = CONF_SECRET, IN(pr_conf_route, token), .def_help = "none",
      .help = "Sent with each request, as Authorization: Bearer."},
     {.path = "routes[].create", .type = CONF_BOOL, .flags = CONF_F_RARE, IN(pr_conf_route, create), .def = "true",
-     .help = "Create a Maildir that does not exist. false: its recipient is unknown."},
+     .help = "Create a missing Maildir. false: its recipient is unknown."},
     {.path = "routes[].ehlo", .type = CONF_FQDN, IN(pr_conf_route, own.ehlo), .def_help = "the name of the source, or delivery.ehlo",
      .help = "Name of this server in EHLO or LHLO (Postfix: -o smtp_helo_name)."},
     {.path = "routes[].ip_version", .type = CONF_ENUM, .flags = CONF_F_RARE, IN(pr_conf_route, own.ip_version), .def = "auto", .choices = "auto|ipv4|ipv6|both",
@@ -109,30 +108,30 @@
      .help = "Table with logins for this route."},
     {.path = "routes[].status_filter", .type = CONF_PATH, .flags = CONF_F_LIST | CONF_F_PATTERNS, NAMES(own.status_filter), .max = 1024,
      .def_help = "delivery.status_filter; none for LMTP", .help = "Files of patterns that change the status of this route's failures."},
-    SECTION("routes[].prepend", "Header fields that an SMTP or LMTP server gets in front of the message (Postfix: flags= in master.cf)."),
+    SECTION("routes[].prepend", "Header fields prepended for an SMTP or LMTP server (Postfix: flags= in master.cf)."),
     {.path = "routes[].prepend.return_path", .type = CONF_BOOL, .flags = CONF_F_RARE, IN(pr_conf_route, own.prepend.return_path), .def = "false",
      .help = "Return-Path, with the envelope sender."},
     {.path = "routes[].prepend.original_to", .type = CONF_BOOL, .flags = CONF_F_RARE, IN(pr_conf_route, own.prepend.original_to), .def = "false",
      .help = "X-Original-To, with the recipient before aliases. Each recipient then gets its own transaction."},
     {.path = "routes[].prepend.delivered_to", .type = CONF_BOOL, .flags = CONF_F_RARE, IN(pr_conf_route, own.prepend.delivered_to), .def = "false",
      .help = "Delivered-To, with the recipient, who then gets a separate transaction."},
-    SECTION("routes[].tls", "TLS for this route, in place of the general settings. Policies for a domain or next hop come first."),
+    SECTION("routes[].tls", "TLS for this route, instead of the general settings. Policies for a domain or next hop come first."),
     {.path = "routes[].tls.mode", .type = CONF_ENUM, .flags = CONF_F_RARE, IN(pr_conf_route, own.tls.mode), .def = "auto",
      .choices = "auto|none|opportunistic|dane|required|verified|dane-only",
      .help = "auto: delivery.tls (Postfix: -o smtp_tls_security_level)."},
     {.path = "routes[].tls.implicit", .type = CONF_BOOL, .flags = CONF_F_RARE, IN(pr_conf_route, own.tls.implicit), .def = "false",
      .help = "TLS from the first byte, also with relays that a table names for this transport (Postfix: -o smtp_tls_wrappermode)."},
     {.path = "routes[].tls.min_version", .type = CONF_ENUM, .flags = CONF_F_RARE, IN(pr_conf_route, own.tls.min_version), .def = "auto", .choices = "auto|TLSv1.2|TLSv1.3",
-     .help = "Lowest accepted version of TLS."},
+     .help = "Minimum TLS version."},
     {.path = "routes[].tls.ciphers", .type = CONF_STRING, IN(pr_conf_route, own.tls.ciphers), .max = 4000, .def_help = "delivery.tls_ciphers or tls_mandatory_ciphers",
-     .help = "Ciphers for TLS 1.2, as an OpenSSL cipher list."},
+     .help = "OpenSSL cipher list for TLS 1.2."},
     {.path = "routes[].tls.ca_file", .type = CONF_PATH, IN(pr_conf_route, own.tls.ca_file), .def_help = "delivery.tls_ca_file",
      .help = "PEM file with the trusted certificate authorities."},
     {.path = "routes[].tls.certificate", .type = CONF_PATH, IN(pr_conf_route, own.tls.certificate), .def_help = "delivery.tls_certificate",
      .help = "PEM file with our client certificate."},
     {.path = "routes[].tls.key", .type = CONF_PATH, IN(pr_conf_route, own.tls.key),
      .help = "PEM file: its private key."},
-    SECTION("routes[].checks", "Header and body checks for mail that leaves by this route, in place of delivery.checks."),
+    SECTION("routes[].checks", "Header and body checks for this route (Postfix: -o smtp_header_checks and the like)."),
 #define ROUTE_CHECKS(key, which)                                                                         \
     {.path = "routes[].checks." key, .type = CONF_PATH, .flags = CONF_F_LIST | CONF_F_PATTERNS,          \
      LIST_IN(pr_conf_route, own.checks.of[which].files, own.checks.of[which].n), .max = 1024,            \
@@ -141,7 +140,7 @@
     ROUTE_CHECKS("mime_header", PR_CHECKS_MIME),
     ROUTE_CHECKS("nested_header", PR_CHECKS_NESTED),
     ROUTE_CHECKS("body", PR_CHECKS_BODY),
-    {.path = "routes[].pool", .type = CONF_STRING, IN(pr_conf_route, pool), .max = 40, .def_help = "that of the sender",
+    {.path = "routes[].pool", .type = CONF_STRING, IN(pr_conf_route, pool), .max = 40, .def_help = "the sender's",
      .help = "Pool of sources for mail to this domain."},
     {.path = "routes[].fallback", .type = CONF_ROUTE, .flags = CONF_F_LIST, LIST_IN(pr_conf_route, fallback, n_fallback),
      .def_help = "delivery.fallback_relays",
@@ -149,10 +148,10 @@
              "limits of via."},
     {.path = "routes[].when_blocked", .type = CONF_ROUTE, .flags = CONF_F_LIST, LIST_IN(pr_conf_route, when_blocked, n_when_blocked),
      .def_help = "delivery.when_blocked",
-     .help = "Relays, in order, as a last resort for mail whose host refuses all sources of its pool."},
+     .help = "Last-resort relays, in order, for mail whose host refuses all sources of its pool."},
 
     SECTION("routing", "Tables that choose next hops when mail is accepted. A value is the NAME of a transport in routes, a mail server as in "
-                       "routes[].via, or what Postfix's transport(5) has there."),
+                       "routes[].via, or a Postfix transport(5) result."),
     {.path = "routing.recipient_tables", .type = CONF_STRING, .flags = CONF_F_LIST,
      FIELDS(routing.recipient_tables.names, routing.recipient_tables.n), .max = 64, .def_help = "none",
      .help = "By recipient, before all routes (Postfix: transport_maps). Keys: the address, its domain, .domain above it, \"*\"."},
@@ -166,38 +165,36 @@
     {.path = "connections", .type = CONF_ENUM, FIELD(auto_connections), .def = "fixed", .choices = "fixed|auto", .flags = CONF_F_RARE,
      .help = "The default of limits[].connections and delivery.connections. fixed: 20 and 500. auto: both are auto."},
     {.path = "limits", .type = CONF_ENTRIES, FIELDS(limits, n_limits), .max = 20000,
-     .help = "Limits for a destination, over the whole cluster. The most specific entry applies; values it does not set come "
-             "from \"*\"."},
+     .help = "Cluster-wide limits for a destination. The most specific entry applies; unset values come from \"*\"."},
     {.path = "limits[].destination", .type = CONF_DEST, .flags = CONF_F_KEY | CONF_F_MX, LIMIT(destination),
      .help = "Domain, .domain for all subdomains, \"*\" for all others, or a next hop as written in routes. \"mx:*\": domains with "
-             "the same mail exchangers share these limits. With such an entry the name of a provider stands for all that belongs to it. "
-             "transport:NAME: each domain or next hop of that transport, apart from other mail to it."},
+             "the same mail exchangers share these limits. With such an entry a provider's name covers all its domains. transport:NAME: "
+             "each domain or next hop of that transport, separately from other mail to it."},
     {.path = "limits[].connections", .type = CONF_UINT, LIMIT(connections), .def = "20", .min = 1, .max = 10000, .flags = CONF_F_AUTO,
-     .help = "Largest number of simultaneous connections. auto: 50 for each source at a provider and 20 for each source at other mail "
+     .help = "Maximum number of simultaneous connections. auto: 50 for each source at a provider and 20 for each source at other mail "
              "exchangers, or connections_per_source if that is set; 20 in all at a next hop."},
     {.path = "limits[].messages_per_connection", .type = CONF_UINT, LIMIT(messages_per_connection), .def = "100",
      .min = 1, .max = 1000000, .help = "After this many messages a new connection is made."},
     {.path = "limits[].recipients_per_message", .type = CONF_UINT, LIMIT(recipients_per_message), .def = "100", .min = 1,
      .max = 100, .help = "A message with more recipients is sent in several transactions."},
-    {.path = "limits[].rate", .type = CONF_RATE, LIMIT(rate), .def = "unlimited", .help = "Number of messages in a period."},
+    {.path = "limits[].rate", .type = CONF_RATE, LIMIT(rate), .def = "unlimited", .help = "Message rate."},
     {.path = "limits[].connections_per_source", .type = CONF_UINT, LIMIT(connections_per_source), .def = "0", .max = 10000,
-     .help = "Largest number of simultaneous connections from one source; 0: only connections limits them."},
+     .help = "Connection limit per source; 0: no separate limit."},
     {.path = "limits[].rate_per_source", .type = CONF_RATE, LIMIT(rate_per_source), .def = "unlimited",
-     .help = "Number of messages in a period from one source."},
+     .help = "Message rate per source."},
     {.path = "limits[].connections_per_tenant", .type = CONF_UINT, LIMIT(connections_per_tenant), .def = "0", .max = 10000,
-     .help = "Largest number of messages of one tenant that are being sent at a time, so it never uses more connections; 0: only "
-             "connections limits them."},
+     .help = "Limit on concurrent deliveries, and thus connections, per tenant; 0: no separate limit."},
     {.path = "limits[].rate_per_tenant", .type = CONF_RATE, LIMIT(rate_per_tenant), .def = "unlimited",
-     .help = "Number of messages in a period from one tenant."},
+     .help = "Message rate per tenant."},
     {.path = "limits[].total_rate", .type = CONF_RATE, LIMIT(total_rate), .def = "unlimited", .flags = CONF_F_RARE,
-     .help = "Number of messages in a period to all destinations of this entry together, such as those of a transport."},
+     .help = "Message rate to all destinations of this entry together, such as those of a transport."},
     {.path = "limits[].connection_rate", .type = CONF_RATE, LIMIT(connection_rate), .def = "unlimited", .flags = CONF_F_RARE,
-     .help = "Number of new connections in a period, from all sources. They are spaced evenly."},
+     .help = "Rate of new connections from all sources. They are spaced evenly."},
     {.path = "limits[].retry", .type = CONF_DURATION, .flags = CONF_F_LIST, LIST_IN(pr_conf_limit, retry_ms, n_retry), MS, .min = 100,
      .max = 30 * DAY, .def_help = "queue.retry", .help = "Intervals between delivery attempts; the last one repeats."},
     {.path = "limits[].lifetime", .type = CONF_DURATION, LIMIT(lifetime_ms), MS, .def = "0", .max = 100 * DAY,
-     .help = "Recipients here bounce after this time, unless the lifetime of their message ends earlier. 0: no such time."},
-    SECTION("limits[].timeouts", "Timeouts for this destination's servers, in place of delivery.timeouts."),
+     .help = "Recipients here bounce after this time, unless their message expires earlier. 0: no separate limit."},
+    SECTION("limits[].timeouts", "Timeouts for this destination's servers."),
     {.path = "limits[].timeouts.connect", .type = CONF_DURATION, LIMIT(timeouts.connect_ms), MS, .min = 100, .max = HOUR,
      .def_help = "delivery.timeouts.connect", .help = "For a connection."},
     {.path = "limits[].timeouts.greeting", .type = CONF_DURATION, LIMIT(timeouts.greeting_ms), MS, .min = 100, .max = HOUR,
@@ -216,16 +213,16 @@
      .def_help = "delivery.timeouts.quit", .help = "For the reply to QUIT."},
 
     {.path = "tenants", .type = CONF_ENTRIES, FIELDS(tenants, n_tenants), .max = 100000,
-     .help = "Limits for the mail of tenants, over the whole cluster. Those in limits apply as well: the lower one decides."},
+     .help = "Cluster-wide limits for tenants. Those in limits apply as well: the lower one decides."},
     {.path = "tenants[].name", .type = CONF_STRING, .flags = CONF_F_KEY, TENANT(name), .max = 64,
-     .help = "Name of the tenant; \"*\": each one that has no entry, by itself. Mail without a tenant belongs to default."},
+     .help = "Name of the tenant; \"*\": each unlisted tenant separately. Mail without a tenant belongs to default."},
     {.path = "tenants[].connections", .type = CONF_UINT, TENANT(connections), .def = "0", .max = 10000,
-     .help = "Largest number of its messages that are being sent to a destination at a time; 0: any number."},
+     .help = "Limit on its concurrent deliveries per destination; 0: unlimited."},
     {.path = "tenants[].rate", .type = CONF_RATE, TENANT(rate), .def = "unlimited",
-     .help = "Number of its messages to a destination in a period."},
+     .help = "Its message rate per destination."},
     {.path = "tenants[].quota", .type = CONF_RATE, TENANT(quota), .def = "unlimited",
      .help = "Number of its messages to all destinations per hour or day (UTC), like 500/h or 10000/d. Further mail waits for the next "
              "period."},
     {.path = "tenants[].quota_reserve", .type = CONF_PERCENT, TENANT(quota_reserve_percent), .def = "10%", .max = 90,
-     .help = "Share of the quota that only transactional mail may use, so that a newsletter cannot keep login codes waiting until the next hour or day. "
-             "Unless you set it, it applies only to a tenant that is known to send transactional mail."},
+     .help = "Share of the quota that only transactional mail may use, so that a newsletter cannot delay login codes. Unless you set "
+             "it, it applies only to a tenant known to send transactional mail."},

@@ -1,6 +1,6 @@
 /* items_screen.inc - greylisting, and the tests of strangers before they may speak SMTP; part of items_ingress.inc. */
-    SECTION("ingress.greylist", "For rules with `if: greylist`: the first message from an untrusted client is deferred (450 4.2.0) and "
-                                "accepted when the client tries again. The greylist is shared by the whole cluster."),
+    SECTION("ingress.greylist", "For rules with `if: greylist`: the first message from an untrusted client is deferred (450 4.2.0) "
+                                "until the client retries. The whole cluster shares the greylist."),
     {.path = "ingress.greylist.delay", .type = CONF_DURATION, FIELD(ingress.greylist.delay_ms), .def = "5m", MS, .min = 1000, .max = DAY,
      .help = "Time after which the same client, sender and recipient are accepted (postgrey: --delay)."},
     {.path = "ingress.greylist.retry_window", .type = CONF_DURATION, FIELD(ingress.greylist.retry_window_ms), .def = "2d", MS, .min = 1000,
@@ -10,8 +10,7 @@
     {.path = "ingress.greylist.auto_pass", .type = CONF_UINT, FIELD(ingress.greylist.auto_pass), .def = "5", .max = 10000,
      .help = "A client that has passed this many times is no longer delayed (postgrey: --auto-whitelist-clients). 0: never."},
     {.path = "ingress.greylist.prefix_v4", .type = CONF_UINT, FIELD(ingress.greylist.prefix_v4), .def = "24", .min = 8, .max = 32,
-     .help = "Addresses with the same first bits, as many as given here, count as one client, because large senders try again from another "
-             "address."},
+     .help = "Addresses that share a prefix of this length count as one client, because large senders retry from another address."},
     {.path = "ingress.greylist.prefix_v6", .type = CONF_UINT, FIELD(ingress.greylist.prefix_v6), .def = "64", .min = 16, .max = 128,
      .help = "The same for IPv6."},
 
@@ -41,14 +40,14 @@
     {.path = "ingress.screen.bare_newlines", .type = CONF_ENUM, SCREEN_THEN(PR_SCREEN_NEWLINES), .def = "off",
      .help = "For clients that end a command with LF alone (postscreen_bare_newline_action)."},
     {.path = "ingress.screen.pipelining", .type = CONF_ENUM, SCREEN_THEN(PR_SCREEN_PIPELINING), .def = "off",
-     .help = "For clients that send several commands at once before they may (postscreen_pipelining_action)."},
-    SECTION("ingress.screen.remember", "How long a client that has passed need not be tested again."),
+     .help = "For clients that pipeline commands without permission (postscreen_pipelining_action)."},
+    SECTION("ingress.screen.remember", "How long a passed test is remembered."),
     {.path = "ingress.screen.remember.greet", .type = CONF_DURATION, FIELD(ingress.screen.remember_greet_ms), .def = "1d", MS, .min = 1000,
-     .max = 365 * DAY, .help = "How long a client that has waited for the greeting need not do so again (postscreen_greet_ttl)."},
+     .max = 365 * DAY, .help = "For the greeting wait (postscreen_greet_ttl)."},
     {.path = "ingress.screen.remember.dnsbl", .type = CONF_DURATION, FIELD(ingress.screen.remember_dnsbl_ms), .def = "1h", MS, .min = 1000,
-     .max = 365 * DAY, .help = "How long the DNS lists are not asked again about a client that was not listed (postscreen_dnsbl_max_ttl)."},
+     .max = 365 * DAY, .help = "For the DNS lists (postscreen_dnsbl_max_ttl)."},
     {.path = "ingress.screen.remember.dialogue", .type = CONF_DURATION, FIELD(ingress.screen.remember_dialogue_ms), .def = "30d", MS, .min = 1000,
-     .max = 365 * DAY, .help = "The same for commands, bare_newlines and pipelining (postscreen_non_smtp_command_ttl and the like)."},
+     .max = 365 * DAY, .help = "For commands, bare_newlines and pipelining (postscreen_non_smtp_command_ttl and the like)."},
     {.path = "ingress.screen.connections_per_client", .type = CONF_UINT, FIELD(ingress.screen.connections_per_client), .def = "10", .min = 1,
-     .max = 1000000, .help = "Connections of one client that may be tested at the same time; further ones get 421 (postscreen_client_connection_count_limit)."},
+     .max = 1000000, .help = "Limit on one client's connections under test; further ones get 421 (postscreen_client_connection_count_limit)."},
 #undef SCREEN_THEN

@@ -3,7 +3,7 @@
     {.path = "statistics.enabled", .type = CONF_BOOL, FIELD(statistics.enabled), .def = "false",
      .help = "Count the events of the log. This turns the event log on."},
     {.path = "statistics.size", .type = CONF_SIZE, FIELD(statistics.size_bytes), .def = "4GiB", .min = MIB(16), .max = GIB(64),
-     .help = "The most that 13 months take on each scheduler. If a period needs more than its share, its smallest tenants, campaigns, "
+     .help = "Size limit per scheduler for 13 months of data. If a period needs more than its share, its smallest tenants, campaigns, "
              "domains and sources are summed as (other)."},
     {.path = "statistics.sample_data", .type = CONF_BOOL, FIELD(statistics.sample_data), .def = "false",
      .help = "For the sandbox only: the API accepts made-up figures. They cannot be removed again."},

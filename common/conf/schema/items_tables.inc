@@ -1,15 +1,15 @@
 /* items_tables.inc - lookup tables and what they make of addresses. */
     {.path = "tables", .type = CONF_ENTRIES, FIELDS(tables, n_tables), .max = 1000,
-     .help = "Lookup tables, which return a value for a key (Postfix: DATABASE_README). Other settings refer to them by name. "
-             "A changed file is read again; if it is broken, the last good version stays in use. `postrider table query` looks "
+     .help = "Key-value lookup tables (Postfix: DATABASE_README). Other settings refer to them by name. Changed files are reloaded; if "
+             "one is invalid, the last good version stays in use. `postrider table query` looks "
              "up a key."},
     {.path = "tables[].name", .type = CONF_STRING, .flags = CONF_F_KEY, TABLE(name), .max = 64,
      .help = "Name for use in other settings: letters and digits, with - _ . between them."},
     {.path = "tables[].type", .type = CONF_ENUM, TABLE(type), .def = "inline",
      .choices = "inline|text|cidr|pcre|sqlite|cdb|lmdb|passwd|mysql|pgsql|ldap|redis|http|socketmap|tcp|regexp|static|random|first|union|pipe|saslauthd|ldap_login|oauth",
      .help = "inline: the entries below. text: a file of lines `key value`, without postmap. cidr: lines `network value`. "
-             "pcre: lines `/pattern/ value`, where $1 in the value stands for the text of the first group. In cidr and pcre "
-             "tables the first matching line counts. sqlite: a query. cdb, lmdb: files made by postmap. "
+             "pcre: lines `/pattern/ value`, where $1 in the value is the first group. In cidr and pcre tables the first matching line "
+             "counts. sqlite: a query. cdb, lmdb: files made by postmap. "
              "passwd: the users of the system. mysql, pgsql, "
              "ldap, redis, http, socketmap, tcp: queries to servers. regexp: like pcre, with POSIX patterns. static: its one entry is "
              "the value for every key; random: any of its entries. first, union, pipe: combine other tables. "
@@ -22,8 +22,8 @@
              "instead of the settings here."},
     {.path = "tables[].query", .type = CONF_STRING, TABLE(query), .max = KIB(16),
      .help = "For sqlite: a SELECT of one column. :key is the key, :user and :domain are its parts before and after the @. "
-             "For mysql and pgsql as in Postfix: '%s' is the key, '%u' and '%d' are its parts, '%1' to '%9' labels of the domain from the "
-             "last one on. Several rows become one value, separated by commas. For ldap and ldap_login: a filter, (mail=%s). For redis: a "
+             "For mysql and pgsql as in Postfix: '%s' is the key, '%u' and '%d' are its parts, '%1' to '%9' the domain's labels from the "
+             "right. Several rows become one value, separated by commas. For ldap and ldap_login: a filter, (mail=%s). For redis: a "
              "command, GET alias:%s. For socketmap: the name of the map. For saslauthd: the service, smtp."},
     {.path = "tables[].tables", .type = CONF_STRING, .flags = CONF_F_LIST, LIST_IN(pr_conf_table, tables, n_tables), .max = 64, .def_help = "none",
      .help = "Tables listed before this one. Type first returns the first value found, union joins all values with commas (Postfix: "
@@ -34,26 +34,24 @@
     {.path = "tables[].servers", .type = CONF_STRING, .flags = CONF_F_LIST, LIST_IN(pr_conf_table, servers, n_servers), .max = 1000,
      .def_help = "none",
      .help = "Servers with the same data: host, host:port or unix:/path; for ldap also ldaps://host; for http a URL such as "
-             "https://host/aliases/%s; for oauth the URL of token introspection. The first one in the list that works is "
-             "used."},
+             "https://host/aliases/%s; for oauth the URL of token introspection. The first working one is used."},
     {.path = "tables[].user", .type = CONF_STRING, TABLE(user), .max = 1000, .help = "Login for the servers."},
     {.path = "tables[].password", .type = CONF_SECRET, TABLE(password), .help = "Password for this login."},
     {.path = "tables[].database", .type = CONF_STRING, TABLE(database), .max = 1000, .help = "Name of the database on the servers."},
     {.path = "tables[].tls", .type = CONF_ENUM, TABLE(tls), .def = "auto", .choices = "auto|required|verified",
-     .help = "auto: as the client library does it, which never checks certificates. required: only encrypted. verified: the server "
-             "must also have a certificate for its name."},
-    {.path = "tables[].tls_ca", .type = CONF_PATH, TABLE(tls_ca), .def_help = "those of the system",
+     .help = "auto: the client library's default, which never checks certificates. required: only encrypted. verified: the server must "
+             "also have a certificate for its name."},
+    {.path = "tables[].tls_ca", .type = CONF_PATH, TABLE(tls_ca), .def_help = "the system's",
      .help = "PEM file: certificate authorities for the servers."},
     {.path = "tables[].result_format", .type = CONF_STRING, TABLE(result_format), .max = 1000, .def_help = "%s",
-     .help = "What becomes of each value: %s is the value, %u and %d are its parts before and after the @, %S, %U and %D those of the "
-             "key (Postfix: result_format)."},
+     .help = "Template for each value: %s is the value, %u and %d are its parts before and after the @, %S, %U and %D those of the key "
+             "(Postfix: result_format)."},
     {.path = "tables[].domains", .type = CONF_STRING, .flags = CONF_F_LIST, LIST_IN(pr_conf_table, domains, n_domains), .max = 255,
      .def_help = "all keys", .help = "Look up only addresses in these domains (Postfix: domain)."},
     {.path = "tables[].expansion_limit", .type = CONF_UINT, TABLE(expansion_limit), .def = "0", .max = 1000000,
-     .help = "With more values than this the lookup has failed; 0: no limit."},
+     .help = "A lookup with more values fails; 0: no limit."},
     {.path = "tables[].connections", .type = CONF_UINT, TABLE(connections), .def = "4", .min = 1, .max = 100,
-     .help = "Largest number of connections from one process to the servers of this table. They are opened when needed and closed after "
-             "an idle minute."},
+     .help = "Connection limit per process. Connections open on demand and close after an idle minute."},
     SECTION("tables[].ldap", "Where types ldap and ldap_login search, and what they read."),
     {.path = "tables[].ldap.base", .type = CONF_STRING, TABLE(ldap.base), .max = 1000,
      .help = "Entry below which the search begins: dc=example,dc=com. It may contain %d and the like, as the query (Postfix: search_base)."},
@@ -78,24 +76,23 @@
     {.path = "tables[].oauth.discovery", .type = CONF_STRING, TABLE(oauth.discovery), .max = 1000, .def_help = "none",
      .help = "URL of the OpenID configuration, for clients whose token was refused."},
     {.path = "tables[].timeout", .type = CONF_DURATION, TABLE(timeout_ms), .def = "5s", MS, .min = 10, .max = 5 * MINUTE,
-     .help = "Longest time for an answer. After it the lookup has failed temporarily: clients get 451, and mail in the queue "
-             "waits."},
-    SECTION("tables[].cache", "Answers are kept for a while, except those from memory (inline, text, cidr). A changed file empties the cache."),
+     .help = "A slower lookup fails temporarily: clients get 451, and queued mail waits."},
+    SECTION("tables[].cache", "Answers are cached, except those from memory (inline, text, cidr). A changed file empties the cache."),
     {.path = "tables[].cache.ttl", .type = CONF_DURATION, TABLE(cache_ttl_ms), .def = "1m", MS, .max = DAY,
      .help = "How long a value is kept; 0: not at all."},
     {.path = "tables[].cache.negative_ttl", .type = CONF_DURATION, TABLE(cache_negative_ttl_ms), .def = "10s", MS, .max = DAY,
-     .help = "How long the absence of a key is remembered; 0: not at all."},
+     .help = "How long a miss is cached; 0: not at all."},
     {.path = "tables[].cache.entries", .type = CONF_UINT, TABLE(cache_entries), .def = "10000", .max = 10000000,
-     .help = "Largest number per worker thread; the entry unused for longest is dropped first."},
+     .help = "Maximum per worker thread; the least recently used is evicted."},
 
-    SECTION("rewrite", "Changes of addresses, in this order. Each setting names tables. Aliases change only the envelope, "
-                       "canonical forms also the header. `postrider table expand ADDRESS` shows each step."),
+    SECTION("rewrite", "Address rewriting, in this order. Each setting names tables. Aliases change only the envelope, canonical forms "
+                       "also the header. `postrider table expand ADDRESS` shows each step."),
     {.path = "rewrite.sender_canonical", .type = CONF_STRING, .flags = CONF_F_LIST,
      FIELDS(rewrite.maps[MAIL_MAP_SENDER_CANONICAL].tables, rewrite.maps[MAIL_MAP_SENDER_CANONICAL].n), .max = 64, .def_help = "none",
-     .help = "Replace senders by one other address (Postfix: sender_canonical_maps)."},
+     .help = "Replace senders with another address (Postfix: sender_canonical_maps)."},
     {.path = "rewrite.recipient_canonical", .type = CONF_STRING, .flags = CONF_F_LIST,
      FIELDS(rewrite.maps[MAIL_MAP_RECIPIENT_CANONICAL].tables, rewrite.maps[MAIL_MAP_RECIPIENT_CANONICAL].n), .max = 64, .def_help = "none",
-     .help = "Replace recipients by one other address (Postfix: recipient_canonical_maps)."},
+     .help = "Replace recipients with another address (Postfix: recipient_canonical_maps)."},
     {.path = "rewrite.canonical", .type = CONF_STRING, .flags = CONF_F_LIST,
      FIELDS(rewrite.maps[MAIL_MAP_CANONICAL].tables, rewrite.maps[MAIL_MAP_CANONICAL].n), .max = 64, .def_help = "none",
      .help = "Replace senders and recipients, after the two tables above (Postfix: canonical_maps)."},
@@ -119,21 +116,20 @@
      .help = "Where masquerade_domains applies, as in canonical_classes (Postfix: masquerade_classes)."},
     {.path = "rewrite.virtual_aliases", .type = CONF_STRING, .flags = CONF_F_LIST,
      FIELDS(rewrite.maps[MAIL_MAP_VIRTUAL_ALIASES].tables, rewrite.maps[MAIL_MAP_VIRTUAL_ALIASES].n), .max = 64, .def_help = "none",
-     .help = "Replace recipients of any domain by one or several others, which are looked up again (Postfix: "
-             "virtual_alias_maps)."},
+     .help = "Replace recipients of any domain with one or more addresses, which are looked up again (Postfix: virtual_alias_maps)."},
     {.path = "rewrite.aliases", .type = CONF_STRING, .flags = CONF_F_LIST,
      FIELDS(rewrite.maps[MAIL_MAP_ALIASES].tables, rewrite.maps[MAIL_MAP_ALIASES].n), .max = 64, .def_help = "none",
      .help = "Aliases for users of own_domains, with only the user name as key (Postfix: alias_maps). Files like /etc/aliases "
              "can be used, but commands, files and :include: in them need a route with via: local."},
     {.path = "rewrite.virtual_domains", .type = CONF_DOMAIN, .flags = CONF_F_LIST,
      FIELDS(rewrite.virtual_domains, rewrite.n_virtual_domains), .def = "",
-     .help = "Domains without mailboxes. Their mail is accepted from everybody, and a recipient without a virtual alias is "
-             "refused with 550 5.1.1 (Postfix: virtual_alias_domains). If this is not set, they are the domains that have "
+     .help = "Domains without mailboxes. Their mail is accepted from anyone, and a recipient without a virtual alias is refused with "
+             "550 5.1.1 (Postfix: virtual_alias_domains). By default, the domains with "
              "their own line in virtual_aliases, `shop.example anything`."},
     {.path = "rewrite.generic", .type = CONF_STRING, .flags = CONF_F_LIST,
      FIELDS(rewrite.maps[MAIL_MAP_GENERIC].tables, rewrite.maps[MAIL_MAP_GENERIC].n), .max = 64, .def_help = "none",
-     .help = "Replace addresses in mail that leaves by SMTP, in envelope and header, by one other: hides names that are valid "
-             "only inside your network (Postfix: smtp_generic_maps). Tables of type inline, text, static, pcre or regexp."},
+     .help = "Replace addresses in outgoing SMTP mail, in envelope and header, to hide internal names (Postfix: smtp_generic_maps). "
+             "Tables of type inline, text, static, pcre or regexp."},
     {.path = "rewrite.always_bcc", .type = CONF_STRING, FIELD(rewrite.always_bcc), .max = 320, .def_help = "none",
      .help = "Address that gets a copy of all incoming mail (Postfix: always_bcc). No bounce is sent if a copy cannot be delivered."},
     {.path = "rewrite.sender_bcc", .type = CONF_STRING, .flags = CONF_F_LIST,
@@ -151,6 +147,6 @@
              "hostname if that is one of ingress.own_domains, otherwise the first of them. Aliases keep the domain that they "
              "are in."},
     {.path = "rewrite.expansion_max", .type = CONF_UINT, FIELD(rewrite.expansion_max), .def = "1000", .min = 1, .max = 10000,
-     .help = "Largest number of addresses from one recipient; with more the client gets 451 4.3.5."},
+     .help = "Maximum number of addresses from one recipient; with more the client gets 451 4.3.5."},
     {.path = "rewrite.depth_max", .type = CONF_UINT, FIELD(rewrite.depth_max), .def = "20", .min = 1, .max = 100,
-     .help = "Largest depth of aliases of aliases; more mean a loop, 451 4.3.5."},
+     .help = "Maximum alias nesting; more means a loop, 451 4.3.5."},

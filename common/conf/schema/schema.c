@@ -30,9 +30,9 @@
     {.path = at ".class", .type = CONF_CHOICE, IN(owner, marks.class_), .choices = "transactional|normal|bulk",            \
      .def_help = "normal", .help = "When mail has to wait, transactional mail goes first and bulk mail last."},            \
     {.path = at ".campaign", .type = CONF_STRING, IN(owner, marks.campaign), .max = 100, .def_help = "none",               \
-     .help = "The mailing that its mail belongs to, unless the client names another."},                                    \
+     .help = "Campaign of its mail, unless the client names another."},                                    \
     {.path = at ".pool", .type = CONF_STRING, IN(owner, marks.pool), .max = 64, .def_help = "chosen by the rules of pools", \
-     .help = "One of pools, for all its mail. The pool of a route comes first."},                                          \
+     .help = "Pool for all its mail, unless the route has one."},                                          \
     {.path = at ".may_set", .type = CONF_CHOICE, .flags = CONF_F_LIST, LIST_IN(owner, marks.may_set, marks.n_may_set),      \
      .choices = "tenant|class|campaign|pool", .def_help = may_default, .help = may_help}
 #define MARK_FIELDS(key, mark, names_default, text)                                                                        \
@@ -80,14 +80,14 @@ static const char condition_choices[] =
 #define RESTRICTIONS(stage, id, intro)                                                                                \
     {.path = "ingress.restrictions." stage, .type = CONF_ENTRIES,                                                     \
      FIELDS(ingress.restrictions[id].rules, ingress.restrictions[id].n), .max = 1000,                                 \
-     .help = intro " The rules are tried in order; the first one that accepts or refuses ends the list."},            \
+     .help = intro},                                                                                                  \
     {.path = "ingress.restrictions." stage "[].if", .type = CONF_ENUM, .flags = CONF_F_REQUIRED, RULE(if_),           \
      .choices = condition_choices + 1,                                                                                \
-     .help = "Condition of the rule. `postrider config explain NAME` gives the rule for a restriction of Postfix."},  \
+     .help = "Condition of the rule. `postrider config explain NAME` gives the rule for a Postfix restriction."},  \
     {.path = "ingress.restrictions." stage "[].then", .type = CONF_ENUM, RULE(then), .def = "auto",                   \
      .choices = "auto|permit|relay|reject|defer|warn",                                                                \
-     .help = "permit: skip the rest of this list; this never allows an unknown client to relay. relay: the same, and the " \
-             "client may relay, whoever it is. reject: refuse with 5yz. defer: refuse with 4yz. warn: only log it. auto: permit " \
+     .help = "permit: skip the rest of this list; this never allows an untrusted client to relay. relay: the same, and the client may " \
+             "relay, whoever it is. reject: refuse with 5yz. defer: refuse with 4yz. warn: only log it. auto: permit " \
              "for conditions that describe welcome mail, like trusted_network; for tables and policy servers what they say; otherwise reject."}, \
     {.path = "ingress.restrictions." stage "[].table", .type = CONF_STRING, RULE(table), .max = 64,                   \
      .help = "For the conditions that end in _table: a name in `tables`."},                                           \
@@ -111,9 +111,9 @@ static const char condition_choices[] =
      LIST_IN(pr_conf_rule, results, n_results), .max = 16, .def = "fail",                                             \
      .help = "For spf, dkim, arc and dmarc: the results for which the rule applies, like fail, softfail, temperror or none."}, \
     {.path = "ingress.restrictions." stage "[].code", .type = CONF_UINT, RULE(code), .min = 400, .max = 599,          \
-     .def_help = "by the condition", .help = "Reply code of a refusal; 421 and 521 close the connection."},           \
+     .def_help = "set by the condition", .help = "Reply code of a refusal; 421 and 521 close the connection."},           \
     {.path = "ingress.restrictions." stage "[].text", .type = CONF_STRING, RULE(text), .max = 400,                    \
-     .def_help = "by the condition", .help = "Text of a refusal. It may begin with an enhanced status code such as 5.7.1."}, \
+     .def_help = "set by the condition", .help = "Text of a refusal. It may begin with an enhanced status code such as 5.7.1."}, \
     {.path = "ingress.restrictions." stage "[].listeners", .type = CONF_STRING, .flags = CONF_F_LIST,                 \
      LIST_IN(pr_conf_rule, listeners, n_listeners), .max = 32, .def_help = "those of kind smtp and private",          \
      .help = "Names of the listeners that the rule applies to."}

@@ -10,7 +10,7 @@
 const struct conf_type_info pr_conf_types[CONF_TYPE_NR] = {
     [CONF_SECTION] = {"group", NULL, NULL},
     [CONF_ENTRIES] = {"list of groups", "one \"- key: value\" per entry", NULL},
-    [CONF_BOOL] = {"true or false", "true or false", NULL},
+    [CONF_BOOL] = {"boolean", "true or false", NULL},
     [CONF_UINT] = {"number", "a whole number", NULL},
     [CONF_PERCENT] = {"percentage", "like 25%", "^[0-9]{1,3}([.][0-9]{1,2})?%$"},
     [CONF_DURATION] = {"duration", "like 90s, 5m, 1h30m, 2d, 250ms",

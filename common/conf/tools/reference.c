@@ -91,6 +91,28 @@ static bool table(const struct conf_item *parent, const struct conf_item *earlie
     return repeats;
 }
 
+/* If each key of a section defaults to the same key of another, names the keys and returns true. */
+static bool overrides(const struct conf_item *parent, struct pr_buf *out)
+{
+    size_t start = out->len;
+    struct pr_slice other = {0};
+    for (size_t i = 0; i < pr_conf_schema.n; i++) {
+        const struct conf_item *item = &pr_conf_schema.items[i];
+        if (!pr_conf_item_is_child(item, parent))
+            continue;
+        const char *dot = item->def_help == NULL ? NULL : strrchr(item->def_help, '.');
+        if (dot == NULL || strcmp(dot + 1, pr_conf_item_key(item)) != 0 || item->reload == PR_CONF_RESTART) {
+            out->len = start;
+            return false;
+        }
+        pr_buf_printf(out, "%s`%s`", other.len == 0 ? "The keys " : ", ", dot + 1);
+        other = pr_slice_head(pr_slice_str(item->def_help), (size_t)(dot - item->def_help));
+    }
+    if (other.len > 0)
+        pr_buf_printf(out, " each override the same key of `%.*s`.\n", PR_SLICE_ARG(other));
+    return other.len > 0;
+}
+
 static void group(const struct conf_item *parent, struct pr_buf *out)
 {
     const struct conf_item *earlier = NULL;
@@ -101,7 +123,7 @@ static void group(const struct conf_item *parent, struct pr_buf *out)
         pr_buf_printf(out, "\n## %s\n\n", item->path);
         cell(out, item->help);
         pr_buf_char(out, '\n');
-        if (!table(item, earlier, out))
+        if (!overrides(item, out) && !table(item, earlier, out))
             earlier = item;
         group(item, out);
     }
@@ -122,14 +144,13 @@ void pr_conf_reference(struct pr_buf *out)
     }
     pr_buf_str(out, "\nEvery value may contain `${env:NAME}`, `${env:NAME:-default}` and `${file:PATH}`; `$${` is a literal "
                     "`${`.\n\n"
-                    "A wrong value, and one whose file or variable cannot be read, is an error of `postrider config check`, and `config "
-                    "apply` refuses the file. Daemons still start if they can safely do without it, and log `value_invalid` or "
-                    "`value_unreadable` with the effect: the machine's name is used instead of `hostname`, nobody has access with that "
-                    "token, that listener is closed, that source is not used.\n\n"
-                    "No daemon starts without a valid `data_dir`, `bus` and `cluster` (with its keys), or with a misspelt key at the top "
-                    "level. The ingress also needs our domains, restrictions and rates; the deliverer needs routes, TLS policies and "
-                    "signatures; the scheduler needs routes and limits. A reload with a wrong value changes nothing, and a reload never "
-                    "gives up a value that is in use.\n");
+                    "`postrider config check` and `config apply` reject an invalid value, or one whose file or variable is unreadable. "
+                    "Daemons still start if they can safely do without it, and log `value_invalid` or `value_unreadable` with the "
+                    "effect: the machine's name is used instead of `hostname`, nobody has access with that token, that listener is "
+                    "closed, that source is not used.\n\nNo daemon starts without a valid `data_dir`, `bus` and `cluster` (with its "
+                    "keys), or with a misspelt key at the top level. The ingress also needs our domains, restrictions and rates; the "
+                    "deliverer needs routes, TLS policies and signatures; the scheduler needs routes and limits. A reload with an "
+                    "invalid value changes nothing, and no reload discards a value in use.\n");
     table(NULL, NULL, out);
     group(NULL, out);
 }

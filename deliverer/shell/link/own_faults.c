@@ -116,8 +116,8 @@ void dlv_own_faults_tell(struct dlv_worker *w, pr_mono now)
             "This deliverer cannot reach %.*s, though others can (%.*s). They send that mail until a probe passes.",
             PR_SLICE_ARG(t.destination), PR_SLICE_ARG(t.error));
     else
-        pr_problem(
-            w->node->log, PR_PROBLEM_DELIVERER_FAILING, subject, PROBLEM_MS,
-            "This deliverer reaches no destination (%.*s: %.*s). Other deliverers, if there are any, send the mail.",
-            PR_SLICE_ARG(t.destination), PR_SLICE_ARG(t.error));
+        pr_problem(w->node->log, PR_PROBLEM_DELIVERER_FAILING, subject, PROBLEM_MS,
+                   "This deliverer cannot reach any destination (%.*s: %.*s). Other deliverers, if there are any, send "
+                   "the mail.",
+                   PR_SLICE_ARG(t.destination), PR_SLICE_ARG(t.error));
 }

@@ -53,9 +53,8 @@ void dlv_resolver_watch_second(struct dlv_resolver_watch *w, struct pr_resolver 
     const struct pr_slice subject = PR_SLICE_LIT("resolver");
     bool silent = dlv_resolver_watch_is_silent(w, pr_clock_now().mono);
     if (w->dead || silent)
-        pr_problem(
-            log, PR_PROBLEM_DELIVERER_FAILING, subject, PROBLEM_MS,
-            "The name servers of this deliverer answer no query. Other deliverers, if there are any, send the mail.");
+        pr_problem(log, PR_PROBLEM_DELIVERER_FAILING, subject, PROBLEM_MS,
+                   "This deliverer's name servers do not respond. Other deliverers, if there are any, send the mail.");
     else if (w->named)
         pr_problem_end(log, PR_PROBLEM_DELIVERER_FAILING, subject);
     w->named = w->dead || silent;

@@ -53,8 +53,9 @@ static bool take_answer(struct dlv_worker *w, struct job *job, const struct cust
     const struct cust_object *o = ask->object;
     if (ask->state == CUST_UNKNOWN) {
         pr_problem(w->node->log, PR_PROBLEM_MAIL_STUCK, PR_SLICE_LIT("sending domains"), PROBLEM_MS,
-                   "Mail of sending domains waits for its DKIM keys: no scheduler with a current replica of shard 0 "
-                   "answers. Other mail is not affected.");
+                   "Mail from sending domains waits for its DKIM keys: no scheduler with a current replica of shard 0 "
+                   "answers. Other "
+                   "mail is not affected.");
         put_off_unanswered(w, job);
         return false;
     }
@@ -70,7 +71,7 @@ static bool take_answer(struct dlv_worker *w, struct job *job, const struct cust
     job->domain = dlv_parsed_keys_get(&w->domain_keys->parsed, o, w->set->shares.keys);
     if (job->domain->key == NULL && !dlv_signing_has_keys_for(w->set->signing, o->name)) {
         pr_problem(w->node->log, PR_PROBLEM_MASTER_KEY, PR_SLICE_LIT("signing"), PROBLEM_MS,
-                   "Mail of the sending domain %.*s waits: the schedulers cannot decrypt its DKIM key.",
+                   "Mail from the sending domain %.*s waits: the schedulers cannot decrypt its DKIM key.",
                    PR_SLICE_ARG(o->name));
         put_off(w, job, UNUSABLE_AGAIN_MS, "has no key that can be used: is its master key missing?");
         return false;

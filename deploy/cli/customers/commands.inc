@@ -5,14 +5,14 @@
     "where CLASS is transactional, normal or bulk. An empty value resets a field.\n"
 #define CREDENTIAL_FIELDS "The fields are may_send=false, may_manage=false and class=bulk. An empty value resets a field.\n"
 #define WEBHOOK_FIELDS \
-    "The fields are url=URL, kinds=bounced,complained and paused=true. An empty value resets a field. --file has a secret of\n" \
-    "your own; - is standard input.\n"
+    "The fields are url=URL, kinds=bounced,complained and paused=true. An empty value resets a field. --file supplies your\n" \
+    "own secret; - is standard input.\n"
     {"tenant", "list", "[PREFIX]", 0, 1, TAKES(LISTING), CLI_CUSTOMERS, cli_cmd_customer_list, "list tenants",
-     "Those of the configuration come first, and are read-only.\n"},
+     "Configured tenants come first and are read-only.\n"},
     {"tenant", "show", "TENANT", 1, 1, NULL, CLI_CUSTOMERS, cli_cmd_customer_show, "show a tenant's limits, lifetimes and pools", NULL},
     {"tenant", "add", "NAME [FIELD=VALUE...]", 1, ANY_ARGS, TAKES(WISHES, CLI_DOMAIN, CLI_CREDENTIAL, CLI_WEBHOOK),
      CLI_CUSTOMERS, cli_cmd_customer_add, "create a tenant, with its domains, a credential and a webhook",
-     "Creates all of it, or nothing. Prints the DNS records to publish, and the secrets, which cannot be read again.\n"
+     "Creates everything or nothing. Prints the DNS records to publish, and the secrets, which cannot be read again.\n"
      "--domain takes several names, separated by commas.\n" TENANT_FIELDS},
     {"tenant", "set", "TENANT FIELD=VALUE...", 2, ANY_ARGS, TAKES(WISHES), CLI_CUSTOMERS, cli_cmd_customer_set,
      "change a tenant's limits, lifetimes or pools", TENANT_FIELDS},
@@ -22,14 +22,14 @@
      "Exit code 4: it still has domains, credentials or webhooks, and --cascade is not given.\n"},
     {"domain", "list", "[PREFIX]", 0, 1, TAKES(OF_TENANT), CLI_CUSTOMERS, cli_cmd_customer_list, "list sending domains and their states", NULL},
     {"domain", "show", "SENDING-DOMAIN", 1, 1, TAKES(CLI_WATCH), CLI_CUSTOMERS, cli_cmd_customer_show,
-     "show a sending domain's keys and DNS records", "The records are lines of a zone file, each below what the last check found.\n"},
+     "show a sending domain's keys and DNS records", "Each record is printed in zone file format, below its last check result.\n"},
     {"domain", "add", "NAME [return_path=LABEL]", 1, 2, TAKES(WISHES, CLI_TENANT, CLI_SELECTOR, CLI_FILE), CLI_CUSTOMERS,
      cli_cmd_customer_add, "give a tenant a sending domain, and print its DNS records",
-     "Generates a DKIM key, unless --file has a private key (PEM) that is published under --selector.\n"},
+     "Generates a DKIM key, unless --file supplies a private key (PEM) published under --selector.\n"},
     {"domain", "verify", "SENDING-DOMAIN", 1, 1, NULL, CLI_CUSTOMERS, cli_cmd_customer_verify, "check a sending domain's DNS records now",
      "Exit code 0: the domain is verified, 1: it is not.\n"},
     {"domain", "rotate", "SENDING-DOMAIN", 1, 1, TAKES(CLI_REASON), CLI_CUSTOMERS, cli_cmd_customer_rotate,
-     "generate a sending domain's next DKIM key now", "The present key signs until the record of the new one is published.\n"},
+     "generate a sending domain's next DKIM key now", "The current key signs until the new record is published.\n"},
     {"domain", "delete", "SENDING-DOMAIN", 1, 1, TAKES(WISHES, CLI_YES), CLI_CUSTOMERS, cli_cmd_customer_delete,
      "delete a sending domain and its keys", NULL},
     {"credential", "list", "", 0, 0, TAKES(OF_TENANT), CLI_CUSTOMERS, cli_cmd_customer_list, "list tenants' credentials", NULL},
@@ -56,7 +56,7 @@
     {"webhook", "delete", "WEBHOOK", 1, 1, TAKES(WISHES), CLI_CUSTOMERS, cli_cmd_customer_delete, "delete a webhook", NULL},
     {"apply", NULL, "", 0, 0, TAKES(WISHES, CLI_FILE, CLI_YES, CLI_PRUNE, CLI_TAKE_OVER), CLI_CUSTOMERS,
      cli_cmd_apply, "make tenants and their objects match a file (-f FILE)",
-     "The file is YAML or JSON with `set`, a name of its own, and `tenants`, each with its fields, domains, credentials and\n"
-     "webhooks; - is standard input. The whole file is checked before anything changes. What an earlier run of this set has\n"
-     "created and the file no longer names is deleted, after a confirmation or with --yes. --dry-run shows the difference.\n"
+     "The file is YAML or JSON with `set` (a unique name) and `tenants`, each with its fields, domains, credentials and\n"
+     "webhooks; - is standard input. The whole file is checked before anything changes. Objects that this set created and the\n"
+     "file no longer names are deleted, after confirmation or with --yes. --dry-run shows the difference.\n"
      "Exit code 2: errors in the file, 4: it conflicts with the cluster, 7: it stopped midway, so run it again.\n"},

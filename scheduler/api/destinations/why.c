@@ -84,7 +84,7 @@ static void say_stop(const struct why *w, struct pr_buf *out) { put_suspension(w
 static void say_empty(const struct why *w, struct pr_buf *out)
 {
     if (w->held > 0) {
-        pr_buf_str(out, "The deliverer that has this mail is silent; another one gets it after ");
+        pr_buf_str(out, "The deliverer that has this mail is not responding; another takes over after ");
         put_item(w, "queue.hold_time", out);
         return;
     }
@@ -100,10 +100,10 @@ static void say_no_deliverer(const struct why *w, struct pr_buf *out)
 static void say_spent(const struct why *w, struct pr_buf *out)
 {
     const uint64_t day_ms = 24ULL * 3600 * 1000;
-    pr_buf_printf(out, "No more mail may leave from the new source %s today (sources[].warmup.start, ", w->lost->spent->name);
+    pr_buf_printf(out, "The source %s has reached today's warm-up limit (sources[].warmup.start, ", w->lost->spent->name);
     if (!pr_config_where(w->config, "sources[].warmup.start", w->lost->spent, out))
         pr_buf_str(out, "the default");
-    put_time("; `postrider sources`), so it waits until ", (w->now_ms / day_ms + 1) * day_ms, w->now_ms, out);
+    put_time("; `postrider sources`), so its mail waits until ", (w->now_ms / day_ms + 1) * day_ms, w->now_ms, out);
 }
 
 static void say_lost(const struct why *w, struct pr_buf *out)
@@ -125,9 +125,9 @@ static void say_lost(const struct why *w, struct pr_buf *out)
 static void say_dead(const struct why *w, struct pr_buf *out)
 {
     if (w->source == NULL)
-        pr_buf_str(out, "The destination accepted no mail for a while, so its mail waits");
+        pr_buf_str(out, "The destination is not accepting mail, so delivery is paused");
     else
-        pr_buf_printf(out, "The destination accepted no mail from the source %s for a while, so mail from there waits", w->source);
+        pr_buf_printf(out, "The destination is not accepting mail from the source %s, so delivery from that source is paused", w->source);
     if (w->state_until_ms != 0)
         put_time(" until ", w->state_until_ms, w->now_ms, out);
     put_error(w, out);
@@ -135,7 +135,7 @@ static void say_dead(const struct why *w, struct pr_buf *out)
 
 static void say_probe(const struct why *w, struct pr_buf *out)
 {
-    pr_buf_str(out, "One message tests whether the destination accepts mail again");
+    pr_buf_str(out, "A single delivery is testing whether the destination accepts mail again");
     put_error(w, out);
 }
 
@@ -152,9 +152,9 @@ static void say_slowed(const struct why *w, struct pr_buf *out)
 static void say_full(const struct why *w, struct pr_buf *out)
 {
     if (w->limit == 1)
-        pr_buf_str(out, "The one connection that is allowed (");
+        pr_buf_str(out, "The only allowed connection (");
     else
-        pr_buf_printf(out, "All %u connections that are allowed (", w->limit);
+        pr_buf_printf(out, "All %u allowed connections (", w->limit);
     put_limit(w, "connections", out);
     pr_buf_str(out, w->limit == 1 ? ") is in use" : ") are in use");
 }
@@ -257,9 +257,9 @@ static void say_moving(const struct why *w, struct pr_buf *out)
 
 static void say_waiting(const struct why *w, struct pr_buf *out)
 {
-    pr_buf_str(out, "The waiting mail was deferred and will be tried again");
+    pr_buf_str(out, "Deferred mail will be retried");
     if (w->next_due_ms != 0 && w->next_due_ms != UINT64_MAX)
-        put_time(", the first message at ", w->next_due_ms, w->now_ms, out);
+        put_time(", starting at ", w->next_due_ms, w->now_ms, out);
     pr_buf_str(out, " (");
     if (pr_config_limit(w->config, w->destination)->n_retry > 0)
         put_limit(w, "retry", out);
@@ -313,7 +313,7 @@ static void say_limited(const struct why *w, struct pr_buf *out)
         return;
     }
     if (here.connections == 0 && here.rate.count == 0)
-        pr_buf_str(out, "only as fast as the host has asked for");
+        pr_buf_str(out, "only as fast as the host allows");
     if (here.connections != 0) {
         pr_buf_printf(out, "%u message%s at a time here (", here.connections, here.connections == 1 ? "" : "s");
         put_tenant_limit(w, &terms, &here, TERM_CONNECTIONS, out);
@@ -340,7 +340,7 @@ static void say_apart(const struct why *w, struct pr_buf *out)
         pr_buf_printf(out, out->len == 0 ? "%" PRIu64 " wait: the" : " %" PRIu64 " more wait: the", w->apart_ready);
     else
         pr_buf_str(out, " The");
-    pr_buf_printf(out, " destination accepted no mail from the source %s for a while, so mail from there waits", w->apart);
+    pr_buf_printf(out, " destination is not accepting mail from the source %s, so delivery from that source is paused", w->apart);
     if (w->apart_until_ms != 0)
         put_time(" until ", w->apart_until_ms, w->now_ms, out);
     if (w->apart_error.len > 0)
@@ -356,10 +356,10 @@ static void say_asked(const struct why *w, struct pr_buf *out)
         end_sentence(out);
         return;
     }
-    pr_buf_str(out, x->heed.how == MAIL_HEED_SLOW ? " The host wants " : " The host wants no ");
+    pr_buf_str(out, x->heed.how == MAIL_HEED_SLOW ? " A back-off throttles " : " A back-off pauses ");
     sched_silence_say(x, out);
     if (x->heed.how == MAIL_HEED_SLOW) {
-        pr_buf_str(out, " at no more than ");
+        pr_buf_str(out, " to ");
         pr_conf_rate_text(&(struct pr_rate){x->heed.rate_count, x->heed.rate_per_ms}, out);
     }
     put_time(" until ", x->until_ms, w->now_ms, out);

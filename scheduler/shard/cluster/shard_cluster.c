@@ -281,8 +281,8 @@ static void name_silent_members(struct shard *s)
         if (s->map->c.n_places > 0 && sched_directory_node(s->o.directory, listed->id, pr_clock_now().mono).silent_ms < SILENT_MS)
             continue; /* its new replica has not started yet */
         pr_problem(s->o.log, PR_PROBLEM_LINK_DOWN, listed->name, PROBLEM_MS,
-                   "This scheduler hears nothing from the scheduler %.*s: that node is down, or the link to it. "
-                   "Mail moves, but with one copy fewer.",
+                   "This scheduler cannot reach the scheduler %.*s: that node or the link to it is down. Mail flows, but with one copy "
+                   "fewer.",
                    PR_SLICE_ARG(listed->name));
     }
 }

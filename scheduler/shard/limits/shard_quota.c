@@ -312,7 +312,7 @@ static void report_silent_keepers(struct shard *s)
             continue;
         (void)snprintf(subject, sizeof subject, "limits kept by shard %u", k);
         pr_problem(s->o.log, PR_PROBLEM_MAIL_STUCK, pr_slice_str(subject), PROBLEM_MS,
-                   "Shard %u has not answered for a minute. It keeps limits of tenants, and their mail waits until it has a leader that can be reached.", k);
+                   "Shard %u has not answered for a minute. It tracks tenants' limits, so their mail waits until it has a reachable leader.", k);
     }
 }
 

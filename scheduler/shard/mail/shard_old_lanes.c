@@ -17,8 +17,9 @@ bool sched_shard_ingress_is_too_old(struct shard *s, const struct peer *from, co
         pr_wire_envelope_decode(it->envelope, &s->turn, &e) != 0 || !e.submitted)
         return false;
     pr_problem(s->o.log, PR_PROBLEM_MAIL_STUCK, PR_SLICE_LIT("older ingresses"), PROBLEM_MS,
-               "Mail of stored tenants is deferred: the ingress %.*s is of an earlier version, and cannot check their "
-               "sending domains. Upgrade it.",
+               "Mail from stored tenants is deferred: the ingress %.*s runs an earlier version and cannot check their "
+               "sending domains. "
+               "Upgrade it.",
                (int)lane->node_len, lane->node);
     return true;
 }
@@ -29,9 +30,9 @@ bool sched_shard_deliverer_is_too_old(struct shard *s, const struct lane_facts *
     if (!is_old(lane) || pr_wire_envelope_decode(envelope, &s->turn, &e) != 0 ||
         pr_mail_signers_stored(e.signers).len == 0)
         return false;
-    pr_problem(s->o.log, PR_PROBLEM_MAIL_STUCK, PR_SLICE_LIT("older deliverers"), PROBLEM_MS,
-               "Mail of sending domains waits: the deliverer %.*s is of an earlier version, and cannot sign it. "
-               "Upgrade it.",
-               (int)lane->node_len, lane->node);
+    pr_problem(
+        s->o.log, PR_PROBLEM_MAIL_STUCK, PR_SLICE_LIT("older deliverers"), PROBLEM_MS,
+        "Mail from sending domains waits: the deliverer %.*s runs an earlier version and cannot sign it. Upgrade it.",
+        (int)lane->node_len, lane->node);
     return true;
 }

@@ -287,7 +287,7 @@ static void tell_operator(struct shard *s)
                    "This node's replica of shard 0, which has the suppression list, is damaged or behind. Mail that the list might stop waits.");
     else if (x != NULL && x->borrows && x->node.state == FRESHNESS_UNLED)
         pr_problem(s->o.log, PR_PROBLEM_LIST_OUTDATED, subject, PROBLEM_MS,
-                   "This node hears no leader of shard 0, which has the suppression list. Mail is checked against the last known list.");
+                   "This node cannot reach a leader of shard 0, which has the suppression list. Mail is checked against the last known list.");
 }
 
 static pr_mono deadline(const struct shard *s)

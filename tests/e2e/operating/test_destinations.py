@@ -55,4 +55,4 @@ def test_another_program_has_the_port(box):
     assert box.processes["ingress"].stop() == 0
     with closing(socket.create_server(("127.0.0.1", box.listen_port))):
         found = Cli(box).run("doctor").stdout
-    assert "another program has the port of main" in found, found
+    assert "another program is using the port of main" in found, found

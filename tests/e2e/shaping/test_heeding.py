@@ -81,7 +81,7 @@ def test_a_rate_holds_back_what_it_is_about(shared, mx, domain, about):
     assert len([r for r in h.got() if r.startswith("such")]) <= 1, h.got()
     if about == "tenant":
         wait_until(lambda: "only as fast as the host" in h.why(), 20, "its quota keeps it")
-    assert "at no more than 1/h" in h.why() and "1/h" in h.cli.ok("reply", "heard", domain) and "at most 1/h" in h.cli.ok("dest", "show", domain)
+    assert " to 1/h until " in h.why() and "1/h" in h.cli.ok("reply", "heard", domain) and "at most 1/h" in h.cli.ok("dest", "show", domain)
     h.cli.ok("reply", "forget", domain, about, *[name.upper()] * (name != ""))
     wait_until(lambda: len([r for r in h.got() if r.startswith("such")]) == 8, 30, h.got)
 
@@ -142,7 +142,7 @@ def test_a_domain_that_signs_for_others(shared, mx, domain, reply):
     h.send("own", content=content(signer="shop.example"))
     h.sink.one(f"own@{domain}")
     wait_until(lambda: "this domain's signature" in str(shared.api.get(f"/api/v1/messages/{id_}")), 20, "put off")
-    assert h.got() == ["own"] and "wants no mail signed by esp.example" in h.why()
+    assert h.got() == ["own"] and "pauses mail signed by esp.example" in h.why()
 
 
 def test_an_alert_leaves_a_recipient_to_the_code(shared, mx, domain):

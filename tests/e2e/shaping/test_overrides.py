@@ -101,7 +101,7 @@ def test_lower_and_back(shared, cli):
     assert s.max_open == 2
     d = shared.api.get("/api/v1/destinations/slow.example")
     assert d["limit"] == 2 and d["overrides"][0]["limits"] == {"connections": 2} and d["overrides"][0]["reason"] == "they complain", d
-    assert "All 2 connections that are allowed (set by" in d["why"] and "they complain" in d["why"], d
+    assert "All 2 allowed connections (set by" in d["why"] and "they complain" in d["why"], d
     listed = cli.ok("overrides")
     assert "slow.example" in listed and "connections 2" in listed and "in 1h" in listed and "they complain" in listed
     assert in_force(shared) == 1

@@ -70,9 +70,9 @@ def test_mail_without_another_source_waits(warming):
     submit(b, 8, "other.example", "s@alone.example", "w")
     wait_until(lambda: len(sent(b, ALONE)) == 5, 60, "five messages")
     cli = Cli(b)
-    said = wait_until(lambda: [d["why"] for d in cli.json("dest", "list") if d["destination"] == "other.example" and "new source alone" in d["why"]], 30, "why it waits")
-    assert "No more mail may leave from the new source alone today (sources[].warmup.start" in said[0]
-    assert "new source alone" in cli.run("explain", "--to", "w7@other.example", "--from", "s@alone.example").stdout
+    said = wait_until(lambda: [d["why"] for d in cli.json("dest", "list") if d["destination"] == "other.example" and "source alone has reached" in d["why"]], 30, "why it waits")
+    assert "The source alone has reached today's warm-up limit (sources[].warmup.start" in said[0]
+    assert "source alone has reached" in cli.run("explain", "--to", "w7@other.example", "--from", "s@alone.example").stdout
     assert "alone" in cli.run("sources").stdout.split("NEW SOURCE")[1]
     # Whoever keeps the budget may die.
     b.restart("scheduler", kill=True)

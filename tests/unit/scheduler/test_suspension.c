@@ -132,10 +132,10 @@ static void test_limits(void **state)
     expect(&l, c, "gone.example", 7, 30, NULL);
     expect(&l, c, "big.example", 2, 0, "big.example");
     expect(&l, c, "mail.example", 3, 0, "big");
-    expect_why(&l, c, "big.example", "All 2 connections that are allowed (set by me until 01:00 UTC: slow down) are in use.");
-    expect_why(&l, c, "mail.example", "All 2 connections that are allowed (set by me for the provider big until 02:00 UTC: "
-                                      "slow down) are in use.");
-    expect_why(&l, c, "other.example", "All 2 connections that are allowed (limits[].connections, t.yaml:2) are in use.");
+    expect_why(&l, c, "big.example", "All 2 allowed connections (set by me until 01:00 UTC: slow down) are in use.");
+    expect_why(&l, c, "mail.example", "All 2 allowed connections (set by me for the provider big until 02:00 UTC: slow down) are in "
+                                      "use.");
+    expect_why(&l, c, "other.example", "All 2 allowed connections (limits[].connections, t.yaml:2) are in use.");
     assert_int_equal(sched_suspensions_next(&l), 5000 + hour);
     l.now_ms = 5000 + hour;
     expect(&l, c, "big.example", 3, 0, "big");

@@ -68,14 +68,14 @@ static void check_schedulers(struct doctor *d)
             cli_doctor_find(
                 d, "quarantine", DOCTOR_BAD,
                 "postrider queue list --state held shows them; msg get has the reason; then msg release or msg delete",
-                "%llu messages on %s are held because a process ended each time it handled them",
+                "%llu messages on %s are held because a process crashed each time it handled them",
                 (unsigned long long)cli_api_num(node, "quarantined"), cli_api_str(node, "node"));
     }
     check_problems(d, o);
     check_copies(d, o);
     if (silent > 0)
         cli_doctor_find(d, "scheduler", DOCTOR_BAD,
-                        "see whether these machines run, and whether their admin addresses are reachable",
+                        "check that these machines are up and their admin addresses are reachable",
                         "%zu %s not answer", silent, silent == 1 ? "node does" : "nodes do");
     json_decref(o);
 }
@@ -92,21 +92,20 @@ static void check_listener(struct doctor *d, const struct pr_conf_listener *l)
 {
     const char *why = "";
     if (pr_config_lacks(d->api.config, l)) {
-        cli_doctor_find(d, "listener", DOCTOR_BAD, "postrider config check says which", "%s is closed: a value cannot be read", l->name);
+        cli_doctor_find(d, "listener", DOCTOR_BAD, "postrider config check names the setting", "%s is closed: a value cannot be read", l->name);
         return;
     }
     int rc = cli_probe(&l->address, WAIT_MS, &why);
     if (rc == PR_OK && !ingress_runs(d))
         cli_doctor_find(d, "listener", DOCTOR_BAD, "ss -ltnp shows which program it is: stop that, then start the ingress",
-                        "another program has the port of %s, and the ingress does not run", l->name);
+                        "another program is using the port of %s, and the ingress is not running", l->name);
     else if (rc == PR_OK)
         cli_doctor_find(d, "listener", DOCTOR_GOOD, NULL, "%s takes connections", l->name);
     else
         cli_doctor_find(
             d, "listener", DOCTOR_BAD,
-            "is the ingress running, and is the port its own? ss -ltnp shows who has it; ports below 1024 need "
-            "CAP_NET_BIND_SERVICE",
-            "%s does not take connections: %s", l->name, why[0] == '\0' ? pr_strerror(rc) : why);
+            "check that the ingress is running and owns the port (ss -ltnp); ports below 1024 need CAP_NET_BIND_SERVICE",
+            "%s does not accept connections: %s", l->name, why[0] == '\0' ? pr_strerror(rc) : why);
 }
 
 static void check_disk(struct doctor *d)
@@ -122,10 +121,10 @@ static void check_disk(struct doctor *d)
     uint64_t left = (uint64_t)v.f_bavail * v.f_frsize;
     bool few_inodes = v.f_files > 0 && v.f_favail < v.f_files / 100;
     if (left < c->queue.free_space_low)
-        cli_doctor_find(d, "disk", DOCTOR_BAD, "make room: below this mark mail is refused with 452",
+        cli_doctor_find(d, "disk", DOCTOR_BAD, "free up disk space: below this limit mail is refused with 452",
                         "%s free in %s, less than %s", cli_size(left).text, c->data_dir, cli_size(c->queue.free_space_low).text);
     else if (left < 2 * c->queue.free_space_low || few_inodes)
-        cli_doctor_find(d, "disk", DOCTOR_WARNING, "make room before mail is refused", "%s free in %s%s",
+        cli_doctor_find(d, "disk", DOCTOR_WARNING, "free up disk space before mail is refused", "%s free in %s%s",
                         cli_size(left).text, c->data_dir, few_inodes ? ", and almost no inodes" : "");
     else
         cli_doctor_find(d, "disk", DOCTOR_GOOD, NULL, "%s free in %s", cli_size(left).text, c->data_dir);
@@ -136,7 +135,7 @@ static void check_clock(struct doctor *d)
     struct timex t = {.modes = 0};
     int state = adjtimex(&t);
     if (state < 0)
-        cli_doctor_find(d, "clock", DOCTOR_WARNING, NULL, "the system does not say: %s", strerrordesc_np(errno));
+        cli_doctor_find(d, "clock", DOCTOR_WARNING, NULL, "status unavailable: %s", strerrordesc_np(errno));
     else if (state == TIME_ERROR || (t.status & STA_UNSYNC) != 0)
         cli_doctor_find(d, "clock", DOCTOR_WARNING,
                         "run chrony or systemd-timesyncd: dates in mail, signatures and logs depend on it",
@@ -171,20 +170,20 @@ static void check_address(struct doctor *d, const char *address, const char *ehl
     int rc = cli_dns_name_of(servers, address, WAIT_MS, &name, &why);
     if (rc == PR_ENOTFOUND)
         cli_doctor_find(d, "reverse dns", DOCTOR_BAD,
-                        "ask whoever gave you the address for a PTR record: many servers refuse mail without one",
+                        "ask your hosting provider or ISP for a PTR record: many servers refuse mail without one",
                         "%s has no name", address);
     else if (rc != 0)
         cli_doctor_find(d, "reverse dns", DOCTOR_WARNING, "see delivery.dns.servers, or /etc/resolv.conf", "%s: %s",
                         address, why);
     else if (cli_dns_addresses_of(servers, pr_buf_cstr(&name), address, WAIT_MS, &back, &why) != 0 ||
              !has_address(pr_buf_slice(&back), address))
-        cli_doctor_find(d, "reverse dns", DOCTOR_BAD, "give that name an address record with this address",
-                        "%s is called %s, which has %s", address, pr_buf_cstr(&name),
+        cli_doctor_find(d, "reverse dns", DOCTOR_BAD, "add an A or AAAA record that points that name to this address",
+                        "%s has the PTR name %s, which resolves to %s", address, pr_buf_cstr(&name),
                         back.len == 0 ? "no address" : pr_buf_cstr(&back));
     else if (!pr_slice_ieq_str(pr_buf_slice(&name), ehlo))
         cli_doctor_find(d, "reverse dns", DOCTOR_WARNING,
-                        "say the same name in both places (hostname, delivery.ehlo or sources[].ehlo)",
-                        "%s is called %s, but we say %s", address, pr_buf_cstr(&name), ehlo);
+                        "use the same name in both places (hostname, delivery.ehlo or sources[].ehlo)",
+                        "%s has the PTR name %s, but the EHLO name is %s", address, pr_buf_cstr(&name), ehlo);
     else
         cli_doctor_find(d, "reverse dns", DOCTOR_GOOD, NULL, "%s is %s", address, ehlo);
     pr_buf_fini(&name);
@@ -202,7 +201,7 @@ static void check_names(struct doctor *d)
         cli_doctor_find(d, "dns", DOCTOR_GOOD, NULL, "%s is %s", ehlo, pr_buf_cstr(&address));
     else if (rc == PR_ENOTFOUND)
         cli_doctor_find(d, "dns", DOCTOR_BAD,
-                        "set hostname (or delivery.ehlo) to a name that the DNS knows: some servers refuse others",
+                        "set hostname (or delivery.ehlo) to a name that resolves: some servers refuse others",
                         "%s has no address", ehlo);
     else
         cli_doctor_find(d, "dns", DOCTOR_BAD,
@@ -264,9 +263,9 @@ static void check_descriptors(struct doctor *d)
     if (least < FILES_WANTED)
         cli_doctor_find(d, "open files", DOCTOR_WARNING,
                         "LimitNOFILE=524288 in the unit, or ulimit -Hn: each connection takes one",
-                        "a daemon may open %llu", (unsigned long long)least);
+                        "a daemon may open %llu files", (unsigned long long)least);
     else
-        cli_doctor_find(d, "open files", DOCTOR_GOOD, NULL, "each daemon may open %llu", (unsigned long long)least);
+        cli_doctor_find(d, "open files", DOCTOR_GOOD, NULL, "each daemon may open %llu files", (unsigned long long)least);
 }
 
 static void check_keys(struct doctor *d)
@@ -287,7 +286,7 @@ static void check_keys(struct doctor *d)
 
 static void check_life(struct doctor *d, const char *file, int64_t not_after_s)
 {
-    static const char advice[] = "renew it: the daemons notice the new file";
+    static const char advice[] = "renew it: the daemons load the new file automatically";
     int64_t left = not_after_s - (int64_t)time(NULL);
     long long days = left / 86400;
     if (left <= 0)
@@ -308,7 +307,7 @@ static void check_certificate(struct doctor *d, const struct pr_conf_certificate
         cli_doctor_find(d, "certificate", DOCTOR_WARNING, "run this as root, or as the daemons' user",
                         "%s or its key cannot be read", c->certificate);
     else if (pr_tls_server_new(pr_buf_cstr(&certificate), pr_buf_cstr(&key), &tls, &error) != 0)
-        cli_doctor_find(d, "certificate", DOCTOR_BAD, "a PEM file, and the key of its first certificate", "%s: %s",
+        cli_doctor_find(d, "certificate", DOCTOR_BAD, "use a PEM file whose first certificate matches the key", "%s: %s",
                         c->certificate, error);
     else
         check_life(d, c->certificate, pr_tls_not_after(tls, 0));
@@ -368,7 +367,7 @@ static void check_senders(struct doctor *d)
         pr_buf_fini(&advice);
     }
     if (code == CLI_OK && json_array_size(list) == 0)
-        cli_doctor_find(d, "sender", DOCTOR_GOOD, NULL, "no faults in the mail of the last day");
+        cli_doctor_find(d, "sender", DOCTOR_GOOD, NULL, "no faults in the last day's mail");
     json_decref(o);
 }
 
@@ -383,7 +382,7 @@ static void on_table(void *data, enum pr_conf_severity severity, const char *tex
     struct table_findings *f = data;
     f->n++;
     cli_doctor_find(f->d, "tables", severity == PR_CONF_ERROR ? DOCTOR_BAD : DOCTOR_WARNING,
-                    "look-ups there fail, and clients get 451: see docs/receive/databases.md", "table %s: %s", f->table, text);
+                    "its lookups fail, and clients get 451: see docs/receive/databases.md", "table %s: %s", f->table, text);
 }
 
 /* Asks the servers of a table. `config check` reads those in files. */
