@@ -1,6 +1,7 @@
 """Forwarded mail: SRS senders as Mail::SRS sees them, and ARC seals as python3-dkim and our own verifier see them."""
 import re
 import subprocess
+import time
 
 import dkim
 import pytest
@@ -53,7 +54,7 @@ def forward(b, to, sender="joe@src.example", content=None):
 
 def perl(call, *arguments, secret=SECRET, days_ago=0):
     """The result of a method of Mail::SRS."""
-    script = (f"BEGIN {{ *CORE::GLOBAL::time = sub () {{ CORE::time() - {days_ago} * 86400 }} }} use Mail::SRS;"
+    script = (f"BEGIN {{ *CORE::GLOBAL::time = sub () {{ {int(time.time())} - {days_ago} * 86400 }} }} use Mail::SRS;"
               f"print Mail::SRS->new(Secret => shift, HashLength => 8)->{call}(@ARGV)")
     r = subprocess.run(["perl", "-e", script, secret, *arguments], capture_output=True, text=True, timeout=60)
     if "Can't locate Mail/SRS.pm" in r.stderr:
