@@ -6,7 +6,7 @@ install(TARGETS postrider postrider-ingress postrider-scheduler postrider-delive
         DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT programs)
 # Pages, and the files that they link to, stand to each other as in the repository: so their links lead somewhere.
 file(GLOB_RECURSE pages RELATIVE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/*.md)
-list(FILTER pages INCLUDE REGEX "^([A-Z]+|(docs|common|ingress|scheduler|deliverer|tests)/.*)\\.md$")
+list(FILTER pages INCLUDE REGEX "^([A-Z]+|(docs|common|ingress|scheduler|deliverer|deploy/cli|tests)/.*)\\.md$")
 list(FILTER pages EXCLUDE REGEX "/\\.") # caches that a run of the tests has left
 list(REMOVE_ITEM pages tests/bench/README.md) # is about files beside it
 foreach(page ${pages})
