@@ -433,7 +433,7 @@ json_t *sched_api_read_json(const struct pr_http_request *req, const char *known
     else if (!json_is_object(body))
         pr_http_error(out, 400, "bad_json", "the body must be a JSON object");
     else if (unknown != NULL)
-        pr_http_error(out, 400, "unknown_member", "\"%s\" is not known here; known are: %s", unknown, known);
+        pr_http_error(out, 400, "unknown_member", "unknown field \"%s\"; valid fields are: %s", unknown, known);
     else if (dry_run != NULL && !json_is_boolean(dry_run))
         pr_http_error(out, 400, "bad_dry_run", "dry_run must be true or false");
     else if (reason != NULL && !json_is_string(reason))
@@ -461,7 +461,7 @@ static bool refuse_tenant(const struct pr_http_request *req, json_t *body, enum 
 {
     if (sched_api_tenant(req).len == 0 || action == ADMIN_RETRY || action == ADMIN_DELETE || action == ADMIN_BOUNCE)
         return sched_tenant_refuse_other(req, text_of(json_object_get(body, "filter"), "tenant"), out);
-    pr_http_error(out, 403, "operators_only", "action: with a tenant's credential it is retry, delete or bounce");
+    pr_http_error(out, 403, "operators_only", "action: with a tenant's credential it must be retry, delete or bounce");
     return true;
 }
 

@@ -171,7 +171,7 @@ void sched_api_backup_read(void *data, const struct pr_http_request *req, struct
     pr_buf_add(&id, pr_http_tail(req));
     if (!id_ok(pr_buf_cstr(&id)) || !name_ok(file) || pr_parse_u64(pr_slice_str(pr_http_query(req, "shard")), WIRE_SHARDS_MAX - 1, &shard) != 0 ||
         pr_parse_u64(pr_slice_str(pr_http_query(req, "offset")), INT64_MAX, &offset) != 0) {
-        pr_http_error(out, 400, "bad_query", "wanted: /api/v1/backup/ID?shard=N&file=NAME&offset=N");
+        pr_http_error(out, 400, "bad_query", "expected /api/v1/backup/ID?shard=N&file=NAME&offset=N");
     } else {
         dir_of(n, (uint32_t)shard, pr_buf_cstr(&id), &path);
         read_piece(pr_buf_cstr(&path), file, offset, out);

@@ -136,8 +136,8 @@ static bool read_create(struct wish *w)
     t->roles = pr_join_roles_parse(pr_slice_str(pr_tree_text(w->body, "roles")));
     if (t->roles == 0 || !pr_hex_read(pr_slice_str(pr_tree_text(w->body, "hash")), sizeof t->hash, t->hash) ||
         !read_number(w->body, "for_s", FOR_MAX_S, &for_s) || !read_number(w->body, "uses", USES_MAX, &uses)) {
-        pr_http_error(w->out, 400, "bad_token",
-                      "a token has roles and a hash, lasts from 1s to 7d, and has from 1 to %d uses", USES_MAX);
+        pr_http_error(w->out, 400, "bad_token", "a token needs roles, a hash, a lifetime of 1s to 7d, and 1 to %d uses",
+                      USES_MAX);
         return false;
     }
     t->uses = (uint32_t)uses;

@@ -138,7 +138,7 @@ void sched_api_master_keys_edit(void *data, const struct pr_http_request *req, s
         pr_http_error(out, 400, "bad_action", "action must be rotate or remove");
     else if (removes ? pr_parse_hex64(pr_slice_str(pr_tree_text(body, "id")), &id) != 0 || id == 0
                      : json_object_get(body, "id") != NULL)
-        pr_http_error(out, 400, "bad_id", "remove, and only that, needs id: the 16 hexadecimal digits of a key");
+        pr_http_error(out, 400, "bad_id", "id (16 hexadecimal digits) is required for remove, and only for it");
     else
         edit_keys(data, req, body, id, out);
     json_decref(body);

@@ -169,7 +169,7 @@ void sched_api_messages(void *data, const struct pr_http_request *req, struct pr
     uint64_t limit = 0;
     if (read_query(req, &f, &at, &limit) != 0 || (at.shard > 0 && at.shard >= n->replicas.end)) {
         pr_http_error(out, 400, "bad_query", "limit (1 to %d), cursor, state (ready, scheduled, inflight, held), domain, "
-                      "destination, sender, recipient, tenant, campaign and older_than_s are known", LIMIT_MAX);
+                      "destination, sender, recipient, tenant, campaign and older_than_s are supported", LIMIT_MAX);
         return;
     }
     struct pr_config *config = sched_node_config(n);

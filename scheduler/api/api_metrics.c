@@ -172,7 +172,7 @@ void sched_api_metrics_detailed(void *data, const struct pr_http_request *req, s
     int rc = 0;
     pr_http_params(req, ask, &a);
     if (!a.any || a.wrong || (text != NULL && (pr_parse_u64(pr_slice_str(text), TOP_MAX, &top) != 0 || top == 0))) {
-        pr_http_error(out, 400, "bad_query", "by is destination, source, tenant or path; top must be a number from 1 to %d", TOP_MAX);
+        pr_http_error(out, 400, "bad_query", "by must be destination, source, tenant or path; top must be a number from 1 to %d", TOP_MAX);
         return;
     }
     for (size_t i = 0; i < PR_ARRAY_LEN(bys) && rc == 0; i++)

@@ -167,7 +167,7 @@ void sched_api_suppressions(void *data, const struct pr_http_request *req, struc
     if (limit != NULL && (pr_parse_u32(pr_slice_str(limit), LIMIT_MAX, &l.limit) != 0 || l.limit == 0))
         pr_http_error(out, 400, "bad_limit", "limit must be a number from 1 to %d", LIMIT_MAX);
     else if (cause != NULL && l.cause == MAIL_CAUSE_NR)
-        pr_http_error(out, 400, "bad_cause", "the cause is bounce, complaint, unsubscribe or manual");
+        pr_http_error(out, 400, "bad_cause", "cause must be bounce, complaint, unsubscribe or manual");
     else if (address != NULL && !pr_mail_suppression_address_valid(pr_slice_str(address)))
         pr_http_error(out, 400, "bad_address", "that is not an address like ann@example.com");
     else if (!read_cursor(data, req, &cursor))
@@ -247,7 +247,7 @@ static const char *read_wish(struct change *c, const json_t *one)
         return "the list is a name of 1 to 255 octets; leave it out to mean all lists";
     e->list = list_name(e->list);
     if (e->cause == MAIL_CAUSE_NR)
-        return "the cause is bounce, complaint, unsubscribe or manual";
+        return "cause must be bounce, complaint, unsubscribe or manual";
     if (seconds != NULL && (!json_is_integer(seconds) || json_integer_value(seconds) < 0 || json_integer_value(seconds) > FOR_MAX_S))
         return "for_s must be a number of seconds up to ten years, or 0 for ever";
     e->until_ms = seconds == NULL ? usual_ms(&c->config->suppression, e->cause) : (uint64_t)json_integer_value(seconds) * 1000;

@@ -368,7 +368,7 @@ void sched_api_history(void *data, const struct pr_http_request *req, struct pr_
     if ((limit != NULL && pr_parse_u64(pr_slice_str(limit), FOUND_MAX, &want) != 0) || want == 0 ||
         q.recipient.len + q.domain.len + q.sender.len + q.message_id.len + q.tenant.len + q.campaign.len == 0) {
         pr_http_error(out, 400, "bad_query",
-                      "recipient, domain, sender, message_id, tenant or campaign says what is looked for; limit is 1 to %d", FOUND_MAX);
+                      "recipient, domain, sender, message_id, tenant or campaign is required; limit must be 1 to %d", FOUND_MAX);
         return;
     }
     /* Schedulers that do not know `all` give as many as `limit` says. */

@@ -217,7 +217,7 @@ void sched_api_shape(void *data, const struct pr_http_request *req, struct pr_ht
     uint64_t top = 20;
     if ((top_text != NULL && pr_parse_u64(pr_slice_str(top_text), 10000, &top) != 0) ||
         (by != NULL && strcmp(by, "domain") != 0 && strcmp(by, "destination") != 0)) {
-        pr_http_error(out, 400, "bad_query", "top is a number, by is domain or destination");
+        pr_http_error(out, 400, "bad_query", "top must be a number, and by must be domain or destination");
         return;
     }
     struct pr_config *config = sched_node_config(x.node);

@@ -132,7 +132,7 @@ static int read_one(json_t *body, const char *destination, struct pr_buf *key, s
         return 0;
     size_t i = pr_name_index(pr_slice_str(about), pr_mail_silences, MAIL_SILENCE_NR);
     if (i == MAIL_SILENCE_NR) {
-        pr_http_error(out, 400, "bad_about", "about is source, site, sender, dkim, tenant, recipient, domain, campaign, forwarded or alert");
+        pr_http_error(out, 400, "bad_about", "about must be source, site, sender, dkim, tenant, recipient, domain, campaign, forwarded or alert");
         return PR_EPARSE;
     }
     x.about = (enum mail_silence)i;
@@ -159,7 +159,7 @@ void sched_api_silence_forget(void *data, const struct pr_http_request *req, str
     bool dry_run = json_is_true(json_object_get(body, "dry_run"));
     int rc = PR_EPARSE;
     if (strcmp(pr_tree_text(body, "action"), "forget") != 0)
-        pr_http_error(out, 400, "bad_action", "action is forget");
+        pr_http_error(out, 400, "bad_action", "action must be forget");
     else if (sched_api_destination_named(c, pr_tree_text(body, "destination"), true, &name, out) == 0)
         rc = read_one(body, pr_buf_cstr(&name), &key, out);
     if (rc == 0) {

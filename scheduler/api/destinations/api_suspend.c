@@ -124,7 +124,7 @@ static void refuse_name(const char *text, struct pr_http_response *out)
     if (at != NULL && is_domain(pr_slice_str(at + 1)))
         pr_http_error(out, 400, "bad_destination", "%s is an address: its destination is %s", text, at + 1);
     else
-        pr_http_error(out, 400, "bad_destination", "destination is a domain, a next hop as in routes, or \"*\"");
+        pr_http_error(out, 400, "bad_destination", "destination must be a domain, a next hop as in routes, or \"*\"");
 }
 
 /* The names of providers and sites look like destinations, but are some only with settings about mail exchangers. What is

@@ -183,7 +183,7 @@ static void move(struct node *n, const struct pr_http_request *req, const json_t
     if (rc == 0)
         write_move(&from, &to, &missing, &out->body);
     else if (rc == PR_EPARSE)
-        pr_http_error(out, 400, "invalid", "the place is oldest, now, a time ago, or a position with one number for each of the %u shards", shards->end);
+        pr_http_error(out, 400, "invalid", "the target must be oldest, now, a time ago, or a position with one number for each of the %u shards", shards->end);
     else if (rc == PR_ERANGE)
         pr_http_error(out, 400, "invalid", "this position is beyond the end of the log");
     else if (rc == PR_ENOTLEADER && n->join != NULL)

@@ -166,7 +166,7 @@ static bool read_position(const struct pr_http_request *req, struct wish *w, str
     uint32_t end = w->node->replicas.end;
     uint64_t ago_s = 0;
     if (since != NULL && (text != NULL || pr_parse_u64(pr_slice_str(since), UINT32_MAX, &ago_s) != 0)) {
-        pr_http_error(out, 400, "invalid", "since_s must be a number of seconds, in the place of position");
+        pr_http_error(out, 400, "invalid", "since_s must be a number of seconds, and excludes position");
         return false;
     }
     w->now = pr_slice_eq_str(position, "now");
@@ -175,7 +175,7 @@ static bool read_position(const struct pr_http_request *req, struct wish *w, str
     } else if (pr_slice_eq_str(position, "oldest")) {
         w->at = sched_position_all(end, POSITION_OLDEST);
     } else if (sched_log_parse_position(w->node, position, &w->at) != 0) {
-        pr_http_error(out, 400, "invalid", "position is oldest, now, or that of an earlier answer: a number for each of the %u shards, with dots "
+        pr_http_error(out, 400, "invalid", "position must be oldest, now, or that of an earlier answer: a number for each of the %u shards, with dots "
                                            "between them", end);
         return false;
     }

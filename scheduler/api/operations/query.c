@@ -34,7 +34,7 @@ static void check_param(void *data, const char *name, const char *value)
         found = strcmp(p->name, name) == 0 ? p : found;
     }
     if (found == NULL)
-        pr_http_error(c->out, 400, "unknown_parameter", "\"%.63s\" is not known here; known are: %snode", name,
+        pr_http_error(c->out, 400, "unknown_parameter", "unknown parameter \"%.63s\"; valid ones are: %snode", name,
                       pr_buf_cstr(&known));
     else if (c->v2)
         check_value(found, value, c->out);

@@ -108,7 +108,7 @@ def test_before_the_cluster_begins(cluster):
                   ["msg", "find", "--domain", "x.example"], ["msg", "trace", "<a@b.example>"], ["msg", "get", "0006HA0AXHP40009"],
                   ["msg", "cat", "0006HA0AXHP40009"], ["queue", "flush"], ["dest", "suspend", "x.example"], ["queue", "shape"]):
         r = cli.run(*words)
-        assert r.returncode in (UNAVAILABLE, PARTIAL) and "are known" not in r.stderr and "queue id" not in r.stderr, (words, r.returncode, r.stderr)
+        assert r.returncode in (UNAVAILABLE, PARTIAL) and "are supported" not in r.stderr and "queue id" not in r.stderr, (words, r.returncode, r.stderr)
     assert cluster.running() == ["queue-1", "queue-2"]
 
 

@@ -315,7 +315,7 @@ def test_what_is_not_known_is_refused(shared):
             status, answer, _ = shared.api.request("POST", path, json.dumps(body), {"Content-Type": "application/json"})
             assert status == 400 and said in json.loads(answer)["error"]["message"], (path, body, answer)
         status, answer, _ = shared.api.request("POST", path, '{"dryrun": true}', {"Content-Type": "application/json"})
-        assert set(json.loads(answer)["error"]["message"].split("known are: ")[1].split()) == set(known), (path, answer)
+        assert set(json.loads(answer)["error"]["message"].split("valid fields are: ")[1].split()) == set(known), (path, answer)
         checked += 1
     assert checked >= 7
     for body in ({"destination": ""}, {"destination": 1}, {"destinaton": "a.example"}):
@@ -476,7 +476,7 @@ def test_a_misspelt_filter(shared):
         status, body, _ = shared.api.request("GET", f"{path}?domian=x.example")
         error = json.loads(body)["error"]
         assert (status, error["code"]) == (400, "unknown_parameter") and '"domian"' in error["message"], (path, body)
-        known = error["message"].split("known are: ")[1].split()
+        known = error["message"].split("valid ones are: ")[1].split()
         assert words[path] | {"node"} <= set(known), (path, words[path], known)
 
 
