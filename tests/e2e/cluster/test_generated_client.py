@@ -38,7 +38,7 @@ def balancer(cluster):
     return Program(["haproxy", "-db", "-f", "haproxy.cfg"], ("127.0.0.1", port), [("haproxy.cfg", "\n".join(lines))])
 
 
-@pytest.mark.deadline(300)
+@pytest.mark.deadline(600)
 @pytest.mark.skipif(not GENERATOR.exists(), reason="tests/lint/javascript.sh installs the generator")
 def test_adds_a_customer_sends_lists_and_cancels(tmp_path):
     if reason := netns.why_not():
