@@ -100,7 +100,7 @@ def test_what_cannot_be_a_destination(shared, cli):
         for words in (["dest", "suspend", name], ["dest", "resume", name], ["dest", "set", name, "--connections", "2"], ["dest", "unset", name],
                       ["queue", "flush", name]):
             r = cli.run(*words)
-            assert r.returncode == 2 and "destination is" in r.stderr, (words, r)
+            assert r.returncode == 2 and ("its destination is" if "@" in name else "destination must be") in r.stderr, (words, r)
     assert "its destination is partner.example" in cli.run("dest", "suspend", bad[0]).stderr
     assert shared.api.get("/api/v1/suspensions")["suspensions"] == [] and shared.api.get("/api/v1/overrides")["overrides"] == []
     # A next hop that no route has stops nothing either.
