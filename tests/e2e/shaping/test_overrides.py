@@ -99,6 +99,7 @@ def test_lower_and_back(shared, cli):
     door.until_at_most(s, 2)
     door.more(s, 20)
     assert s.max_open == 2
+    wait_until(lambda: shared.api.get("/api/v1/destinations/slow.example")["connections"] == 2, 20, "the deliverer reports both")
     d = shared.api.get("/api/v1/destinations/slow.example")
     assert d["limit"] == 2 and d["overrides"][0]["limits"] == {"connections": 2} and d["overrides"][0]["reason"] == "they complain", d
     assert "All 2 allowed connections (set by" in d["why"] and "they complain" in d["why"], d
