@@ -11,7 +11,6 @@
 #include "common/base/map.h"
 #include "common/base/scan.h"
 #include "common/base/text.h"
-#include "common/mail/address.h"
 #include "common/mail/envelope.h"
 #include "common/sys/file.h"
 
@@ -218,24 +217,6 @@ const struct principal *pr_tokens_find(const struct pr_tokens *t, struct pr_slic
         if (pr_slice_eq_secret(pr_slice(t->list[i].hash, PR_TOKEN_HASH_LEN), pr_slice(hash, PR_TOKEN_HASH_LEN)))
             found = &t->list[i];
     return found;
-}
-
-/* @example.com covers all addresses of the domain, and so does example.com. */
-static bool covers(struct pr_slice allowed, struct pr_slice sender)
-{
-    size_t at = pr_slice_rfind(allowed, '@'), of = pr_slice_rfind(sender, '@');
-    if (of == SIZE_MAX)
-        return pr_slice_ieq(allowed, sender);
-    return pr_mail_domain_eq(at == SIZE_MAX ? allowed : pr_slice_from(allowed, at + 1), pr_slice_from(sender, of + 1)) &&
-           (at == SIZE_MAX || at == 0 || pr_slice_ieq(pr_slice_head(allowed, at), pr_slice_head(sender, of)));
-}
-
-bool pr_token_may_send(const struct principal *t, struct pr_slice sender)
-{
-    bool any = t->n_patterns == 0;
-    for (size_t i = 0; !any && i < t->n_patterns; i++)
-        any = strcmp(t->patterns[i], "*") == 0 || covers(pr_slice_str(t->patterns[i]), sender);
-    return any;
 }
 
 bool pr_token_derive(const struct principal *t, struct pr_slice key, uint64_t i, unsigned char ret[PR_TOKEN_HASH_LEN])

@@ -35,7 +35,6 @@ const struct principal *pr_tokens_at(const struct pr_tokens *t, size_t i);
 const struct principal *pr_tokens_find(const struct pr_tokens *t, struct pr_slice secret);
 /* The token that a line of the file belongs to; empty for a comment. */
 struct pr_slice pr_token_line_name(struct pr_slice line);
-bool pr_token_may_send(const struct principal *t, struct pr_slice sender);
 
 /* Derives an id for the i-th message that the token's holder sends under this key. The same key gives the same id, and
  * no other token or key does. */

@@ -13,7 +13,7 @@
 void ing_verdict_refuse(struct ing_verdict *v, enum ing_refusal_id id, const char *rule);
 
 enum ing_sender_login { ING_SENDER_LOGIN_OFF, ING_SENDER_LOGIN_WARN, ING_SENDER_LOGIN_REJECT };
-/* allowed: as ing_sender_allowed says. True: the sender is accepted, but deserves a warning. */
+/* allowed: as pr_principal_may_send says. True: the sender is accepted, but deserves a warning. */
 bool ing_verdict_sender_login(struct ing_verdict *v, enum ing_sender_login rule, struct pr_slice login, bool allowed);
 
 /* For a transaction that has crashed the process. False: the process has run long enough to give it another try. */

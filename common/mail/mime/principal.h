@@ -24,4 +24,9 @@ struct principal {
     unsigned char hash[PRINCIPAL_HASH_LEN]; /* of a token's or credential's secret */
 };
 
+/* Case is ignored. A user may also use the null sender, for receipts, and its name if that is an address. A token's
+ * pattern may be a bare domain. A token without patterns may use any sender, and so may a credential, which its
+ * tenant's domains confine. delimiters: the characters that begin an address extension; may be NULL. */
+bool pr_principal_may_send(const struct principal *p, struct pr_slice sender, const char *delimiters);
+
 #endif

@@ -1,7 +1,6 @@
 /* sender_login.c - may the login use the sender that it gives (ingress.auth.sender_login)? */
 #include "common/conf/receiving/overrides.h"
 #include "common/conf/receiving/principal.h"
-#include "ingress/core/sender.h"
 #include "ingress/shell/checks/restrict.h"
 #include "ingress/shell/worker_internal.h"
 
@@ -18,8 +17,7 @@ struct principal ing_check_principal(const struct check_context *x)
 bool ing_login_may_send(const struct check_context *x, const struct mail_address *sender)
 {
     const struct principal p = ing_check_principal(x);
-    return p.source == PRINCIPAL_CREDENTIAL || /* own_domains.c checks its senders */
-           ing_sender_allowed(sender, p.name, p.patterns, p.n_patterns, x->policy->config->rewrite.recipient_delimiter);
+    return pr_principal_may_send(&p, sender->text, x->policy->config->rewrite.recipient_delimiter);
 }
 
 static unsigned stages(const struct pr_config *config, const struct pr_conf_listener *listener)

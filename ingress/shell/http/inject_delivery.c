@@ -319,9 +319,9 @@ static bool read_request(struct delivery *d, const struct pr_http_request *req)
 static bool may_send(const struct delivery *d, struct pr_http_response *out)
 {
     const struct inject_request *r = &d->request;
-    bool from = pr_token_may_send(d->token, r->from);
+    bool from = pr_principal_may_send(d->token, r->from, NULL);
     struct pr_slice wrong = from ? r->sender : r->from;
-    if (from && (r->sender.len == 0 || pr_token_may_send(d->token, r->sender)))
+    if (from && (r->sender.len == 0 || pr_principal_may_send(d->token, r->sender, NULL)))
         return true;
     if (wrong.len == 0)
         pr_http_error(out, 403, "sender_refused", "this token may send as %.*s only: the From field has to name one such address",

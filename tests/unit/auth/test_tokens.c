@@ -114,8 +114,8 @@ static void test_senders(void **state)
         const struct principal *shop = pr_tokens_find(t, PR_SLICE_LIT("test"));
         assert_non_null(shop);
         assert_true(pr_slice_eq_str(shop->senders, rows[i].shown));
-        assert_true(pr_token_may_send(shop, pr_slice_str(rows[i].may)));
-        assert_true(rows[i].may_not == NULL || !pr_token_may_send(shop, pr_slice_str(rows[i].may_not)));
+        assert_true(pr_principal_may_send(shop, pr_slice_str(rows[i].may), NULL));
+        assert_true(rows[i].may_not == NULL || !pr_principal_may_send(shop, pr_slice_str(rows[i].may_not), NULL));
         pr_tokens_unref(t);
         pr_buf_fini(&b);
     }

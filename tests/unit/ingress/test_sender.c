@@ -6,7 +6,8 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "ingress/core/sender.h"
+#include "common/mail/address.h"
+#include "common/mail/mime/principal.h"
 
 static bool allowed(const char *sender, const char *login, const char *pattern)
 {
@@ -15,7 +16,9 @@ static bool allowed(const char *sender, const char *login, const char *pattern)
     char *patterns[] = {(char *)(uintptr_t)pattern};
     assert_int_equal(
         pr_mail_address_parse(pr_slice_str(sender), MAIL_ADDRESS_ALLOW_NULL | MAIL_ADDRESS_ALLOW_UTF8, &a, &rest), 0);
-    return ing_sender_allowed(&a, pr_slice_str(login), patterns, pattern == NULL ? 0 : 1, "+");
+    const struct principal user = {
+        .source = PRINCIPAL_USER, .name = pr_slice_str(login), .patterns = patterns, .n_patterns = pattern == NULL ? 0 : 1};
+    return pr_principal_may_send(&user, a.text, "+");
 }
 
 static void table(void **state)
@@ -28,6 +31,7 @@ static void table(void **state)
         {"<>", "bob", NULL, true},
         {"<a@b.test>", "bob", NULL, false},
         {"<bob@b.test>", "bob", NULL, false},
+        {"<\"a@c.test\"@b.test>", "bob", "@c.test", false},
         {"<a@b.test>", "a@b.test", NULL, true},
         {"<A@B.Test>", "a@b.test", NULL, true},
         {"<a@b.test.>", "a@b.test", NULL, true},

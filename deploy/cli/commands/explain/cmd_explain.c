@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/json.h"
+#include "common/conf/receiving/principal.h"
 #include "common/conf/suppression.h"
 #include "common/net/stream.h"
 #include "common/sys/ip_text.h"
@@ -16,7 +17,6 @@
 #include "deploy/cli/base/table.h"
 #include "deploy/cli/commands/explain/explain.h"
 #include "ingress/core/relay.h"
-#include "ingress/core/sender.h"
 
 struct explain {
     struct cli *cli;
@@ -187,11 +187,9 @@ static void run_sender_login(struct explain *x)
 static void run_mail(struct explain *x)
 {
     struct pr_slice login = x->facts.login;
-    const struct pr_conf_login *l = login.len == 0 ? NULL : pr_config_login(x->config, login);
+    const struct principal user = pr_config_user(x->config, login);
     x->facts.sender = &x->from;
-    x->facts.login_mismatch =
-        login.len > 0 && !ing_sender_allowed(&x->from, login, l == NULL ? NULL : l->senders, l == NULL ? 0 : l->n_senders,
-                                             x->config->rewrite.recipient_delimiter);
+    x->facts.login_mismatch = login.len > 0 && !pr_principal_may_send(&user, x->from.text, x->config->rewrite.recipient_delimiter);
     x->facts.stage = PR_ACCESS_MAIL;
     if (pr_conf_listener_auth(x->listener) == PR_LISTENER_AUTH_REQUIRED)
         always(x, "auth_required", login.len == 0, 530, "5.7.0", "Authentication required");
