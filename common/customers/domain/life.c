@@ -50,18 +50,23 @@ static bool is_delegated(const struct cust_object *domain, const struct cust_key
     return pr_domain_is_delegated(&domain->as_domain, key->selector);
 }
 
-uint64_t pr_domain_key_due(const struct domain_rules *rules, const struct cust_key *key)
+uint64_t pr_domain_key_due(const struct domain_rules *rules, const struct cust_key *key, bool delegated)
 {
+    /* Once a record has left our zone, its selector rests until resolvers have forgotten it. */
     if (key->state == CUST_KEY_RETIRED)
-        return key->since.ms + rules->keep_ms;
+        return key->since.ms + (delegated && !key->in_zone ? rules->ttl_ms : rules->keep_ms);
     return key->published.ms == 0 ? UINT64_MAX : key->published.ms + rules->settle_ms;
 }
 
-/* Once a record has left our zone, its selector rests until resolvers have forgotten it. */
-static uint64_t retired_until(const struct domain_rules *rules, const struct cust_object *domain,
-                              const struct cust_key *key)
+enum key_step pr_domain_key_step(const struct domain_rules *rules, const struct cust_key *key, bool delegated,
+                                 enum cust_finding finding, pr_wall now)
 {
-    return is_delegated(domain, key) && !key->in_zone ? key->since.ms + rules->ttl_ms : pr_domain_key_due(rules, key);
+    bool due = now.ms >= pr_domain_key_due(rules, key, delegated);
+    if (due && key->state == CUST_KEY_RETIRED)
+        return key->in_zone ? KEY_STEP_WITHDRAW : KEY_STEP_FORGET;
+    if (due && key->state == CUST_KEY_NEXT && finding == CUST_GOOD)
+        return KEY_STEP_SIGN;
+    return key->state != CUST_KEY_RETIRED && delegated && !key->in_zone ? KEY_STEP_PUBLISH : KEY_STEP_WAIT;
 }
 
 /* UINT64_MAX: it gets none for now. */
@@ -105,7 +110,7 @@ static void switch_keys(struct domain_step *step, struct cust_key *next)
 static void judge_next_key(const struct domain_rules *rules, struct domain_step *step, struct cust_key *key,
                            enum cust_finding finding)
 {
-    if (finding == CUST_GOOD && step->now.ms >= pr_domain_key_due(rules, key)) {
+    if (pr_domain_key_step(rules, key, is_delegated(step->domain, key), finding, step->now) == KEY_STEP_SIGN) {
         switch_keys(step, key);
     } else if (finding != CUST_GOOD && finding != CUST_UNCHECKED && is_delegated(step->domain, key) &&
                key->since.ms == key->created.ms && step->now.ms > key->created.ms + rules->settle_ms + rules->ttl_ms) {
@@ -120,9 +125,10 @@ static void drop_retired_keys(const struct domain_rules *rules, struct domain_st
     size_t kept = 0;
     for (size_t i = 0; i < d->n_keys; i++) {
         const struct cust_key key = d->keys[i];
-        if (key.state != CUST_KEY_RETIRED || key.in_zone || step->now.ms < retired_until(rules, step->domain, &key))
+        bool delegated = is_delegated(step->domain, &key);
+        if (pr_domain_key_step(rules, &key, delegated, CUST_UNCHECKED, step->now) != KEY_STEP_FORGET)
             d->keys[kept++] = key;
-        else if (!is_delegated(step->domain, &key))
+        else if (!delegated)
             tell_of_key(step, MAIL_EVENT_DOMAIN_KEY_REMOVED, &key);
     }
     step->changed = step->changed || kept != d->n_keys;
@@ -195,10 +201,9 @@ enum domain_chore pr_domain_chore(const struct domain_rules *rules, const struct
     const struct cust_domain *d = &domain->as_domain;
     for (size_t i = d->n_keys; i-- > 0;) {
         const struct cust_key *key = *ret_key = &d->keys[i];
-        if (key->state != CUST_KEY_RETIRED && is_delegated(domain, key) && !key->in_zone)
-            return DOMAIN_PUBLISH;
-        if (key->state == CUST_KEY_RETIRED && key->in_zone && now.ms >= retired_until(rules, domain, key))
-            return DOMAIN_WITHDRAW;
+        enum key_step next = pr_domain_key_step(rules, key, is_delegated(domain, key), CUST_UNCHECKED, now);
+        if (next == KEY_STEP_PUBLISH || next == KEY_STEP_WITHDRAW)
+            return next == KEY_STEP_PUBLISH ? DOMAIN_PUBLISH : DOMAIN_WITHDRAW;
     }
     *ret_key = NULL;
     return now.ms >= next_key_due(rules, domain) ? DOMAIN_MAKE_KEY : DOMAIN_NO_CHORE;
@@ -244,10 +249,8 @@ struct domain_plan pr_domain_plan(const struct domain_rules *rules, const struct
             await(rules, PR_MIN(PR_MAX(d->checks[i].since.ms, active_ms), now.ms), now, &plan);
     for (size_t i = 0; i < d->n_keys; i++) {
         const struct cust_key *key = &d->keys[i];
-        if (key->state == CUST_KEY_RETIRED)
-            await(rules, retired_until(rules, domain, key), now, &plan);
-        else if (key->state == CUST_KEY_NEXT && key->published.ms != 0)
-            await(rules, pr_domain_key_due(rules, key), now, &plan);
+        if (key->state == CUST_KEY_RETIRED || (key->state == CUST_KEY_NEXT && key->published.ms != 0))
+            await(rules, pr_domain_key_due(rules, key, is_delegated(domain, key)), now, &plan);
         else if (key->state == CUST_KEY_NEXT)
             await(rules, PR_MIN(key->since.ms, now.ms), now, &plan);
     }

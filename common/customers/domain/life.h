@@ -19,8 +19,13 @@ struct domain_rules pr_domain_rules(const struct pr_config *c);
 /* The rules for one key, which `dkim rotate` follows for the keys of the configuration too. */
 /* Notes whether the DNS has its record. True: the key has changed. */
 bool pr_domain_key_seen(struct cust_key *key, enum cust_finding finding, pr_wall now);
-/* When a next key may sign, or the record of a retired one may go. UINT64_MAX: it is not published. */
-uint64_t pr_domain_key_due(const struct domain_rules *rules, const struct cust_key *key);
+/* When a next key may sign, or a retired one takes its next step. UINT64_MAX: it is not published.
+ * delegated: we publish its record, by dkim.rotation.program. */
+uint64_t pr_domain_key_due(const struct domain_rules *rules, const struct cust_key *key, bool delegated);
+enum key_step { KEY_STEP_WAIT, KEY_STEP_PUBLISH, KEY_STEP_SIGN, KEY_STEP_WITHDRAW, KEY_STEP_FORGET };
+/* What to do with it now. finding: what the DNS has just said of its record. */
+enum key_step pr_domain_key_step(const struct domain_rules *rules, const struct cust_key *key, bool delegated,
+                                 enum cust_finding finding, pr_wall now);
 
 /* One change of a domain. */
 struct domain_step {

@@ -24,10 +24,24 @@
 
 enum { CONFIG_MAX = 4 << 20, WAIT_MS = 60 * 60 * 1000, POLL_FIRST_MS = 200, POLL_MAX_MS = 30000 };
 
+static struct domain_rules rules_of(const struct rotation *r)
+{
+    return (struct domain_rules){.settle_ms = r->config->dkim.rotation.settle_ms, .keep_ms = r->config->dkim.rotation.keep_ms};
+}
+
 static uint64_t due(const struct rotation *r, const struct cust_key *key)
 {
-    const struct pr_conf_rotation *how = &r->config->dkim.rotation;
-    return pr_domain_key_due(&(struct domain_rules){.settle_ms = how->settle_ms, .keep_ms = how->keep_ms}, key);
+    const struct domain_rules rules = rules_of(r);
+    return pr_domain_key_due(&rules, key, false);
+}
+
+/* A new record counts as in the zone only once the DNS has shown it, so each run adds it again until then. */
+static enum key_step step_of(const struct rotation *r, struct cust_key key, enum cust_finding finding, uint64_t now_ms)
+{
+    const struct domain_rules rules = rules_of(r);
+    bool by_program = r->config->dkim.rotation.n_program > 0;
+    key.in_zone = by_program && (key.state == CUST_KEY_RETIRED || (r->published && key.published.ms != 0));
+    return pr_domain_key_step(&rules, &key, by_program, finding, (pr_wall){now_ms});
 }
 
 /* Ends a run that had no error. */
@@ -132,7 +146,8 @@ static int choose(struct rotation *r)
     if (several)
         return cli_fail(CLI_USAGE, "%s has several keys: say which one, by --type rsa, --type ed25519 or its selector", r->domain);
     *r = (struct rotation){.c = r->c, .config = r->config, .arena = r->arena, .domain = r->domain, .path = best.path,
-                           .algorithm = best.algorithm, .bits = best.bits, .old = best.key, .retired.state = CUST_KEY_RETIRED};
+                           .algorithm = best.algorithm, .bits = best.bits, .old = best.key,
+                           .next.state = CUST_KEY_NEXT, .retired.state = CUST_KEY_RETIRED};
     return CLI_OK;
 }
 
@@ -187,7 +202,7 @@ static int publish(struct rotation *r)
         pr_buf_char(&out, '\n');
     }
     int code = cli_print(&out);
-    if (code != CLI_OK || !by_program || (r->published && r->next.published.ms != 0))
+    if (code != CLI_OK || step_of(r, r->next, CUST_UNCHECKED, cli_wall_ms()) != KEY_STEP_PUBLISH)
         return code;
     code = cli_rotation_run_program(r, &r->new_, true);
     r->published = code == CLI_OK;
@@ -211,7 +226,7 @@ static int await_record(struct rotation *r)
         uint64_t now = cli_wall_ms(), mono = cli_now_ms();
         if (pr_domain_key_seen(&r->next, there ? CUST_GOOD : CUST_MISSING, (pr_wall){now}) && cli_rotation_save(r) != CLI_OK)
             return CLI_FAILED;
-        if (now >= due(r, &r->next))
+        if (step_of(r, r->next, there ? CUST_GOOD : CUST_MISSING, now) == KEY_STEP_SIGN)
             return CLI_OK;
         if (why != told && there)
             say_when("the DNS has the record; the new key may sign from", due(r, &r->next));
@@ -347,17 +362,17 @@ static int switch_keys(struct rotation *r)
 
 static int retire(struct rotation *r)
 {
-    const struct pr_conf_rotation *how = &r->config->dkim.rotation;
+    enum key_step step = step_of(r, r->retired, CUST_UNCHECKED, cli_wall_ms());
     const char *why = "", *name = cli_rotation_name(r, &r->old);
-    if (cli_wall_ms() < due(r, &r->retired)) {
+    if (step == KEY_STEP_WAIT) {
         say_when("the old record stays for mail in transit: run this command again after", due(r, &r->retired));
         return conclude(r, "signing", CLI_OK);
     }
     if (is_configured(r, r->old.selector))
         return cli_fail(CLI_REFUSED, "dkim.keys still signs with %s, so its record stays. To keep it so, remove %s", r->old.selector, r->path);
-    if (how->n_program > 0 && cli_rotation_run_program(r, &r->old, false) != CLI_OK)
+    if (step == KEY_STEP_WITHDRAW && cli_rotation_run_program(r, &r->old, false) != CLI_OK)
         return CLI_FAILED;
-    if (how->n_program == 0 && cli_rotation_look_up(r, &r->old, &why) != CUST_MISSING) {
+    if (step == KEY_STEP_FORGET && cli_rotation_look_up(r, &r->old, &why) != CUST_MISSING) {
         cli_note("remove the record %s from the DNS, then run this command again", name);
         return conclude(r, "retiring", CLI_PARTIAL);
     }
