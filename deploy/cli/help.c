@@ -138,8 +138,6 @@ bool cli_help(const char *noun, const char *verb, struct pr_buf *out)
 static void reference_entry(const struct cli_command *cmd, struct pr_buf *out)
 {
     pr_buf_printf(out, "\n### %s%s%s\n\n", CLI_NAME_ARG(cmd));
-    if (cmd->args[0] != '\0')
-        pr_buf_printf(out, "```\npostrider %s%s%s %s\n```\n\n", CLI_NAME_ARG(cmd), cmd->args);
     pr_buf_printf(out, "%c%s.\n", cmd->summary[0] - 'a' + 'A', cmd->summary + 1);
     bool in_block = false;
     for (struct pr_slice rest = pr_slice_str(cmd->details == NULL ? "" : cmd->details); rest.len > 0;) {
@@ -149,13 +147,16 @@ static void reference_entry(const struct cli_command *cmd, struct pr_buf *out)
         in_block = indented;
     }
     cli_help_aliases(cmd, out);
-    const char *before = "\n[Options](#options): ";
+    bool has_args = cmd->args[0] != '\0';
+    if (has_args)
+        pr_buf_printf(out, "\nTakes `%s`", cmd->args);
+    const char *before = has_args ? ", " : "\nTakes ";
     for (unsigned i = 0; i < CLI_OPTION_NR; i++)
         if (cli_takes(cmd, i)) {
             pr_buf_printf(out, "%s`--%s`", before, cli_options[i].name);
             before = ", ";
         }
-    pr_buf_str(out, cmd->options != NULL ? "\n" : "");
+    pr_buf_str(out, has_args || cmd->options != NULL ? ".\n" : "");
 }
 
 int cli_cmd_help_reference(struct cli *c)
@@ -165,7 +166,7 @@ int cli_cmd_help_reference(struct cli *c)
     pr_buf_printf(&b,
                   "# Command reference\n\n<!-- Generated from deploy/cli/commands.c by docs/tools/generate.sh. -->\n\n"
                   "Data goes to standard output, messages to standard error. [Options](#options) may appear anywhere on the line;\n"
-                  "every command takes `--help`, `--config`, `--output` and `--timeout`. Commands without a synopsis take no arguments.\n\n"
+                  "every command takes `--help`, `--config`, `--output` and `--timeout`. Each entry ends with its arguments and other options, if any.\n\n"
                   "Exit codes, unless a command says otherwise: %s.\n",
                   exit_codes);
     for (enum cli_group g = 0; g < CLI_UNLISTED; g++) {

@@ -17,11 +17,22 @@ text=$(sed '/^    "config": /,$d' $chart
     sed -n '/^    "scheduler": /,$p' $chart)
 echo "$text" >"${out:-../deploy/helm/postrider}/values.schema.json"
 text=$(sed '/^<!-- made by generate.sh -->$/q' reference/postfix-parameters.md)
-# Parameters with the same setting and note share a row.
+# Parameters with the same setting and note share a row. Those without a setting are grouped by the reason.
 join_rows() {
     awk 'NR <= 2 {print; next}
         {rest = substr($0, length($2) + 3); if (rest in names) names[rest] = names[rest] ", " $2; else {names[rest] = $2; order[++n] = rest}}
-        END {for (i = 1; i <= n; i++) print "| " names[order[i]] order[i]}'
+        END {
+            for (i = 1; i <= n; i++) {
+                note = order[i]; why = "Others without a setting"
+                if (!sub(/^ \| – \| /, "", note)) {print "| " names[note] note; continue}
+                if (match(note, /^(Not needed|Not supported|Always on|Cannot be changed): /)) {
+                    why = substr(note, 1, RLENGTH - 2); note = substr(note, RLENGTH + 1)
+                }
+                rows[why] = rows[why] "\n| " names[order[i]] " | " note
+            }
+            n = split("Always on,Cannot be changed,Not needed,Not supported,Others without a setting", titles, ",")
+            for (i = 1; i <= n; i++) print "\n## " titles[i] "\n\n| Postfix | note |\n|---|---|" rows[titles[i]]
+        }'
 }
 { echo "$text"; echo; "$postrider" config explain | join_rows; } >"${out:-reference}/postfix-parameters.md.new"
 mv "${out:-reference}/postfix-parameters.md.new" "${out:-reference}/postfix-parameters.md"

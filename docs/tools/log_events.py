@@ -76,11 +76,14 @@ def page(found: dict[tuple[str, str], dict[str, list[str]]]) -> str:
     for top, title in PROGRAMS.items():
         rows = sorted((event, e) for (t, event), e in found.items() if t == top)
         if rows:
-            out += [f"## {title}", "", "| event | level | fields |", "|---|---|---|"]
-            for event, e in rows:
-                levels = ", ".join(sorted(e["levels"], key=LEVELS.index))
-                out.append(f"| `{event}` | {levels} | {', '.join(f'`{f}`' for f in e['fields']) or '–'} |")
-            out.append("")
+            out += [f"## {title}", ""]
+        by_level: dict[tuple[int, ...], dict[str, list[str]]] = {}
+        for event, e in rows:
+            by_fields = by_level.setdefault(tuple(sorted(map(LEVELS.index, e["levels"]))), {})
+            by_fields.setdefault(", ".join(f"`{f}`" for f in e["fields"]) or "–", []).append(f"`{event}`")
+        for levels, by_fields in sorted(by_level.items()):
+            out += [f"| level {' or '.join(LEVELS[i] for i in levels)} | fields |", "|---|---|"]
+            out += [*(f"| {', '.join(names)} | {fields} |" for fields, names in by_fields.items()), ""]
     return "\n".join(out)
 
 

@@ -1,5 +1,6 @@
 /* reference.c - writes the reference page of the configuration from the schema table. */
 #include "common/conf/load.h"
+#include "common/conf/schema/postfix_names.h"
 #include "common/conf/schema/schema.h"
 #include "common/conf/parse/value.h"
 
@@ -20,6 +21,21 @@ static void cell(struct pr_buf *out, const char *text)
         else
             pr_buf_char(out, *text);
     }
+}
+
+/* Leaves out a closing "(Postfix: NAME)" that the page of Postfix's parameters has too. */
+static void help_cell(const struct conf_item *item, struct pr_buf *out)
+{
+    static const char mark[] = " (Postfix: ";
+    const char *from = strstr(item->help, mark), *to = from == NULL ? NULL : strstr(from, ").");
+    struct pr_slice name = to == NULL ? pr_slice("", 0) : pr_slice_from(pr_slice(from, (size_t)(to - from)), sizeof mark - 1);
+    const struct conf_postfix_name *p = to == NULL ? NULL : pr_conf_postfix_name_find(name);
+    bool listed = p != NULL && p->ours != NULL && pr_slice_eq_str(name, p->name) && strcmp(p->ours, item->path) == 0;
+    struct pr_buf rest = {0};
+    if (listed)
+        pr_buf_printf(&rest, "%.*s%s", (int)(from - item->help), item->help, to + 1);
+    cell(out, listed ? pr_buf_cstr(&rest) : item->help);
+    pr_buf_fini(&rest);
 }
 
 static void type_cell(const struct conf_item *item, struct pr_buf *out)
@@ -48,9 +64,7 @@ static void default_cell(const struct conf_item *item, struct pr_buf *out)
         cell(out, item->def_help);
     } else if (conf_item_is_required(item)) {
         pr_buf_str(out, "required");
-    } else if (item->def == NULL || item->def[0] == '\0') {
-        pr_buf_str(out, "none");
-    } else {
+    } else if (item->def != NULL && item->def[0] != '\0') {
         pr_buf_char(out, '`');
         cell(out, item->def);
         pr_buf_char(out, '`');
@@ -68,7 +82,7 @@ static void rows(const struct conf_item *parent, struct pr_buf *out)
         pr_buf_str(out, " | ");
         default_cell(item, out);
         pr_buf_str(out, " | ");
-        cell(out, item->help);
+        help_cell(item, out);
         pr_buf_str(out, item->reload == PR_CONF_RESTART ? " *Restart.* |\n" : " |\n");
     }
 }
@@ -121,7 +135,7 @@ static void group(const struct conf_item *parent, struct pr_buf *out)
         if (!pr_conf_item_is_child(item, parent) || (item->type != CONF_SECTION && item->type != CONF_ENTRIES))
             continue;
         pr_buf_printf(out, "\n## %s\n\n", item->path);
-        cell(out, item->help);
+        help_cell(item, out);
         pr_buf_char(out, '\n');
         if (!overrides(item, out) && !table(item, earlier, out))
             earlier = item;
@@ -133,7 +147,8 @@ void pr_conf_reference(struct pr_buf *out)
 {
     pr_buf_str(out, "# Configuration reference\n\n"
                     "One YAML file, read by all daemons. Made by `postrider config reference`; do not edit.\n"
-                    "Changes take effect on reload (SIGHUP), those marked *Restart* at the next start.\n\n"
+                    "Changes take effect on reload (SIGHUP), those marked *Restart* at the next start. An empty default means none.\n"
+                    "[Postfix parameters](reference/postfix-parameters.md) gives the corresponding names in main.cf.\n\n"
                     "| value | write |\n|---|---|\n");
     for (unsigned t = 0; t < CONF_TYPE_NR; t++) {
         if (pr_conf_types[t].example == NULL || t == CONF_CHOICE || t == CONF_ENTRIES)

@@ -21,7 +21,7 @@ from harness.smtp import mail
 from harness.inject import Api
 
 pytestmark = pytest.mark.deadline(400)
-WITH_EXAMPLES = [page for page in PAGES if page != "commands.md"]  # its blocks are the synopses that the command prints
+WITH_EXAMPLES = [page for page in PAGES if page != "commands.md"]  # its blocks are lists that the help prints
 ANSWERS = (0, 3, 4, 5, 7)  # "nothing matches", "refused", "unavailable" and "partly done" are answers about this machine
 UNTIL_CTRL_C = re.compile(r"postrider trace |curl -N ")
 SHELL = ("", "console", "sh")
