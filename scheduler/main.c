@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "common/sys/heap.h"
-#include "scheduler/api/operations/operation.h"
+#include "scheduler/api/routes/routes.h"
 #include "scheduler/node/restore.h"
 
 static int print_openapi(void)

@@ -6,11 +6,9 @@
 #include "common/http/http.h"
 #include "common/mail/silence.h"
 #include "scheduler/api/context.h"
+#include "scheduler/api/operations/operation.h"
 
 enum { API_TIMEOUT_MS = 30000, API_LANES_MAX = 4096 /* as many as the bus takes */ };
-
-/* Rights, in rising order; each route has one (operations/table.inc). */
-enum api_role { API_OPEN, API_VIEWER, API_OPERATOR, API_ADMIN };
 
 /* api_guard.c */
 /* With the cluster's token: "ROLE CONTENT" of the caller that another node has checked, as two digits. */
@@ -182,13 +180,6 @@ PR_MUST_USE int sched_api_state_parse(const char *text, enum api_state *ret);
 
 /* Calls fn for matching rows in order, shard by shard, from *cursor ("" to start). Stops when fn returns false, after
  * `scan_max` messages, or at the end. *cursor is then the place to continue, "" at the end. */
-struct api_cursor {
-    uint32_t shard;
-    uint64_t msg_id;
-    bool end;
-};
-/* PR_EPARSE, also for NULL and "". */
-PR_MUST_USE int sched_api_cursor_parse(const char *text, struct api_cursor *ret);
 typedef bool (*api_row_fn)(void *data, const struct api_row *row);
 PR_MUST_USE int sched_api_scan(struct node *n, struct api_cursor *cursor, const struct api_filter *f, uint32_t scan_max,
                                api_row_fn fn, void *data);

@@ -17,7 +17,7 @@
 #include "common/customers/credential.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/operations/survey.h"
+#include "scheduler/api/routes/routes.h"
 #include "scheduler/api/tenant_access.h"
 
 enum { REFUSALS_EVERY_MS = 1000 };

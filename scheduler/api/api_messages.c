@@ -142,13 +142,6 @@ static int read_query(const struct pr_http_request *req, struct api_filter *f, s
     return cursor == NULL || cursor[0] == '\0' ? 0 : sched_api_cursor_parse(cursor, at);
 }
 
-int sched_api_cursor_parse(const char *text, struct api_cursor *ret)
-{
-    struct pr_slice id, shard = pr_slice_cut(pr_slice_str(text), '.', &id);
-    *ret = (struct api_cursor){0};
-    return pr_parse_u32(shard, WIRE_SHARDS_MAX - 1, &ret->shard) != 0 || pr_parse_hex64(id, &ret->msg_id) != 0 ? PR_EPARSE : 0;
-}
-
 static uint64_t total_messages(struct node *n)
 {
     uint64_t total = 0;

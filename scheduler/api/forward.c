@@ -1,5 +1,4 @@
 #include "common/base/alloc.h"
-#include "common/base/hex.h"
 #include "common/conf/member_admin.h"
 #include "common/http/workers.h"
 #include "common/sys/clock.h"
@@ -24,28 +23,6 @@ static const char *static_type(struct pr_slice type)
     return "application/octet-stream";
 }
 
-/* Writes the target without its parameter `node`, and as the wish says. */
-static void strip(struct pr_slice target, const struct forward_wish *w, struct pr_buf *out)
-{
-    struct pr_slice query, value, path = pr_slice_cut(target, '?', &query);
-    bool as_v1 = !w->same_version && pr_slice_starts(path, PR_SLICE_LIT(API_V2));
-    char before = w->parameter == NULL ? '?' : '&';
-    pr_buf_str(out, as_v1 ? API_V1 : "");
-    pr_buf_add(out, pr_slice_from(path, as_v1 ? strlen(API_V2) : 0));
-    if (w->parameter != NULL) {
-        pr_buf_printf(out, "?%s=", w->parameter);
-        pr_percent_encode(pr_slice_str(w->value), out);
-    }
-    while (query.len > 0) {
-        struct pr_slice one = pr_slice_cut(query, '&', &query), name = pr_slice_cut(one, '=', &value);
-        if (one.len == 0 || pr_slice_eq_str(name, "node") || (w->parameter != NULL && pr_slice_eq_str(name, w->parameter)))
-            continue;
-        pr_buf_char(out, before);
-        pr_buf_add(out, one);
-        before = '&';
-    }
-}
-
 static void refuse(struct forward *f, unsigned status, const char *code, const char *text)
 {
     struct pr_http_response r = {0};
@@ -61,7 +38,7 @@ static void call(struct forward *f, const struct pr_hostport *to, const struct p
 {
     struct pr_buf target = {0};
     bool same = w->method.len == 0;
-    strip(same ? pr_http_target(req) : w->target, w, &target);
+    sched_operation_target(same ? pr_http_target(req) : w->target, !w->same_version, w->parameter, w->value, &target);
     struct pr_http_call *c = &f->pending.call;
     *c = (struct pr_http_call){.to = {copy_of(f, to->unix_path), copy_of(f, to->host), to->port, true},
                                .method = same ? pr_http_method(req) : pr_arena_dup(&f->arena, w->method),

@@ -29,7 +29,7 @@ async function learn() {
     showPage();
   }
   if (!status) { state.learnt = Infinity; return; }
-  const known = status.cluster ? await call('/api/v2/cluster?members').catch(() => null) : null;
+  const known = status.cluster ? await call('/api/v1/cluster?members').catch(() => null) : null;
   state.clustered = status.cluster;
   state.self = status.node;
   state.nodes = known && known.members.length ? known.members.map(m => m.name) : [status.node];

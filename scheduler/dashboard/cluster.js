@@ -121,7 +121,7 @@ function auditTable(acts) {
 }
 
 export async function cluster() {
-  const [status, audit, sources, config, known] = await Promise.all([call('/api/v2/status'), call('/api/v2/audit'), call('/api/v2/sources'), call('/api/v2/config').catch(() => null), state.clustered ? call('/api/v2/cluster') : null]);
+  const [status, audit, sources, config, known] = await Promise.all([call('/api/v2/status'), call('/api/v2/audit'), call('/api/v2/sources'), call('/api/v2/config').catch(() => null), state.clustered ? call('/api/v1/cluster') : null]);
   replaceTable($('nodes'), h('div', {},
     panel('Schedulers', advice(known), table('cards', [['Node'], ['State'], ['Leads'], ['Replicas', 'n'], ['Free disk', 'n'], ['Version']], nodeRows(status, known))),
     shardPanel(known),

@@ -56,16 +56,16 @@ static int check(struct reputation *r, const struct pr_conf_reputation *c)
     struct survey s;
     size_t series = pr_metrics_series(r->node.metrics);
     int guarded = sched_guard_round(&r->node, &c->guard, &totals);
-    int rc = sched_survey_read(sched_shard_stage(r->node.shards->of[0]), pr_clock_now().wall.ms / 1000, &s);
+    int rc = sched_health_survey_read(sched_shard_stage(r->node.shards->of[0]), pr_clock_now().wall.ms / 1000, &s);
     if (rc == 0) {
-        sched_survey_deferrals(&s, &c->health, &r->deferring);
-        sched_survey_complaints(&s, &c->health, &r->complaints);
+        sched_health_survey_deferrals(&s, &c->health, &r->deferring);
+        sched_health_survey_complaints(&s, &c->health, &r->complaints);
         publish(r, sched_gauges_of(&s, &c->health, &totals,
                                    series < PR_METRICS_SERIES_MAX ? PR_METRICS_SERIES_MAX - series : 0));
     } else if (r->failures >= FAILURES_TOLERATED) {
         publish(r, (struct gauges){0});
     }
-    sched_survey_fini(&s);
+    sched_health_survey_fini(&s);
     return guarded != 0 ? guarded : rc;
 }
 

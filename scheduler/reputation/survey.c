@@ -6,7 +6,7 @@
 
 enum { NOW_S = 15 * 60, HOUR_S = 3600, DAY_S = 24 * HOUR_S, ROWS_MAX = 200 };
 
-int sched_survey_read(struct stage *zero, uint64_t now_s, struct survey *ret)
+int sched_health_survey_read(struct stage *zero, uint64_t now_s, struct survey *ret)
 {
     const uint64_t hour_s = sched_stats_period_start(STATS_HOUR, now_s);
     const unsigned provider = 1U << STATS_PROVIDER, tenant = 1U << STATS_TENANT;
@@ -27,7 +27,7 @@ int sched_survey_read(struct stage *zero, uint64_t now_s, struct survey *ret)
     return 0;
 }
 
-void sched_survey_fini(struct survey *s)
+void sched_health_survey_fini(struct survey *s)
 {
     for (size_t i = 0; i < SURVEY_PARTS; i++)
         sched_stats_result_fini(&s->of[i]);
@@ -50,7 +50,7 @@ static bool is_one_provider(const struct stats_row *row)
     return !row->other && row->names.of[STATS_PROVIDER].len > 0;
 }
 
-void sched_survey_deferrals(const struct survey *s, const struct pr_conf_health *c, struct findings *out)
+void sched_health_survey_deferrals(const struct survey *s, const struct pr_conf_health *c, struct findings *out)
 {
     const struct stats_result *r = &s->of[PROVIDERS_NOW];
     for (size_t i = 0; i < r->n_rows; i++) {
@@ -105,7 +105,7 @@ static void find_complaints(const struct stats_result *r, enum stats_dimension d
     }
 }
 
-void sched_survey_complaints(const struct survey *s, const struct pr_conf_health *c, struct findings *out)
+void sched_health_survey_complaints(const struct survey *s, const struct pr_conf_health *c, struct findings *out)
 {
     find_complaints(&s->of[PROVIDERS_DAY], STATS_PROVIDER, c, out);
     find_complaints(&s->of[TENANTS_DAY], STATS_TENANT, c, out);

@@ -18,9 +18,9 @@ struct survey {
 };
 
 /* Free it after an error too. */
-PR_MUST_USE int sched_survey_read(struct stage *zero, uint64_t now_s, struct survey *ret);
-void sched_survey_fini(struct survey *s);
-void sched_survey_deferrals(const struct survey *s, const struct pr_conf_health *c, struct findings *out);
-void sched_survey_complaints(const struct survey *s, const struct pr_conf_health *c, struct findings *out);
+PR_MUST_USE int sched_health_survey_read(struct stage *zero, uint64_t now_s, struct survey *ret);
+void sched_health_survey_fini(struct survey *s);
+void sched_health_survey_deferrals(const struct survey *s, const struct pr_conf_health *c, struct findings *out);
+void sched_health_survey_complaints(const struct survey *s, const struct pr_conf_health *c, struct findings *out);
 
 #endif

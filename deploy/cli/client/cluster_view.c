@@ -1,28 +1,27 @@
 #include "deploy/cli/client/cluster_view.h"
 
 #include "common/base/alloc.h"
+#include "scheduler/api/merge/merge.h"
 
-static void index_shards(struct cluster_view *v)
+static int index_shards(struct cluster_view *v)
 {
-    size_t i, k;
-    json_t *o, *s;
-    /* A node that is starting has a record, but lists no shards yet. */
-    const json_t *lists = NULL;
-    json_array_foreach(v->answers, i, o) {
-        if (json_array_size(json_object_get(o, "shards")) > 0 && (lists == NULL || cli_api_num(o, "revision") > cli_api_num(lists, "revision")))
-            lists = o;
-        json_array_foreach(json_object_get(o, "shards"), k, s) {
-            const json_t **led = &v->led[cli_api_num(s, "shard") % PR_BITS_MAX];
-            /* A former leader that was cut off may still report that it leads, with an older term. */
-            if (cli_api_bool(s, "leads") && (*led == NULL || cli_api_num(s, "term") > cli_api_num(*led, "term")))
-                *led = s;
-        }
-    }
-    json_array_foreach(json_object_get(lists, "shards"), k, s) {
+    size_t k;
+    json_t *s;
+    json_array_foreach(json_object_get(v->newest, "shards"), k, s) {
         size_t shard = cli_api_num(s, "shard") % PR_BITS_MAX;
         v->listed[shard] = s;
+        v->led[shard] = cli_api_bool(s, "leads") ? s : NULL;
         v->end = PR_MAX(v->end, shard + 1);
     }
+    return v->newest == NULL ? CLI_UNAVAILABLE : CLI_OK;
+}
+
+int cli_cluster_view_summary(struct api *a, bool hash, struct cluster_view *ret)
+{
+    *ret = (struct cluster_view){0};
+    (void)cli_api_one(a, "GET", hash ? "/api/v2/cluster?hash=1" : "/api/v2/cluster", NULL, &ret->newest);
+    ret->answers = json_incref(json_object_get(ret->newest, "nodes"));
+    return index_shards(ret);
 }
 
 int cli_cluster_view_get(struct api *a, bool hash, bool quiet, struct cluster_view *ret)
@@ -42,18 +41,18 @@ int cli_cluster_view_get(struct api *a, bool hash, bool quiet, struct cluster_vi
             a->missing++;
         else
             (void)json_array_append_new(ret->answers, o);
-        if (o != NULL && (ret->newest == NULL || cli_api_num(o, "revision") > cli_api_num(ret->newest, "revision")))
-            ret->newest = o;
+        if (o != NULL)
+            sched_merge_add(&sched_merge_cluster, &ret->newest, NULL, json_deep_copy(o));
     }
     a->quiet = was_quiet;
     pr_free(q);
-    index_shards(ret);
-    return ret->newest == NULL ? CLI_UNAVAILABLE : CLI_OK;
+    return index_shards(ret);
 }
 
 void cli_cluster_view_fini(struct cluster_view *v)
 {
     json_decref(v->answers);
+    json_decref(v->newest);
     *v = (struct cluster_view){0};
 }
 

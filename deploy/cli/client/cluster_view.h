@@ -8,13 +8,15 @@
 
 struct cluster_view {
     json_t *answers;       /* array: GET /api/v1/cluster of each node that answered */
-    const json_t *newest;  /* the answer with the latest record of members; borrowed */
+    json_t *newest;        /* all of them merged, with the latest record of members */
     const json_t *listed[PR_BITS_MAX], *led[PR_BITS_MAX]; /* by the number of the shard; borrowed */
     size_t end;
 };
 
 /* CLI_OK when at least one node has answered. quiet: print nothing about those that do not (a->missing counts them). */
 int cli_cluster_view_get(struct api *a, bool hash, bool quiet, struct cluster_view *ret);
+/* The same by one request. The answers then say only whether each node is ready. */
+int cli_cluster_view_summary(struct api *a, bool hash, struct cluster_view *ret);
 void cli_cluster_view_fini(struct cluster_view *v);
 
 /* Each shard lives on some of the members only. */

@@ -3,8 +3,9 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "deploy/cli/client/direct.h"
 
-enum { LEADER_PAUSE_MS = 500, SHARD_LINES = 6 };
+enum { LEADER_PAUSE_MS = 500, PROBE_MS = 2000, SHARD_LINES = 6 };
 
 /* How much an outcome says about the request. */
 enum weight { UNTOUCHED, TOO_OLD, UNAVAILABLE, REFUSED, BEHIND, ANSWERED };
@@ -108,25 +109,37 @@ static void ask_in_turn(struct api *a, const struct request *r, struct outcome *
         ask(a, a->one = 0, r, best);
 }
 
-/* Between the upgrade of the package and the first restart, all schedulers are older than the command. */
-static void ask_in_v1(struct api *a, const struct request *r, struct outcome *ret)
+static void ask_directly(struct api *a, const struct request *r, struct outcome *ret)
 {
     struct pr_buf path = {0};
-    const char *name = r->path + strlen(CLI_API_V2);
-    pr_buf_printf(&path, "/api/v1/%s", name);
-    outcome_fini(ret);
-    if (r->body != NULL)
-        ask(a, a->one, &(struct request){r->method, pr_buf_cstr(&path), r->body}, ret);
+    *ret = (struct outcome){0};
+    pr_buf_printf(&path, "/api/v1/%s", r->path + strlen(CLI_API_V2));
+    if (cli_direct_ask(a, r->method, r->path, r->body, &ret->q.pending.answer))
+        ret->json = pr_tree_parse(pr_buf_slice(&ret->q.pending.answer.body));
     else
-        ask_in_turn(a, &(struct request){r->method, pr_buf_cstr(&path), NULL}, ret);
-    if (json_is_array(ret->json))
-        ret->json = json_pack("{s%:o}", name, strcspn(name, "?"), ret->json);
-    else if (strcmp(name, "status") == 0)
-        pr_tree_put(ret->json, "nodes", json_pack("[o]", json_copy(ret->json)));
-    if (choices(a) > 1 && a->missing++ == 0 && !a->quiet)
-        cli_note("the schedulers are older than this command, so this covers only one node's shards: upgrade and "
-                 "restart one of them");
+        ask_in_turn(a, &(struct request){r->method, pr_buf_cstr(&path), r->body}, ret);
     pr_buf_fini(&path);
+}
+
+/* A change cannot be repeated, so a read finds out beforehand whether the scheduler reaches the others. */
+static void ask_cluster(struct api *a, const struct request *r, struct outcome *o)
+{
+    if (r->body != NULL && !a->probed && a->config->cluster.n_listed > 1) {
+        uint64_t timeout_ms = a->timeout_ms;
+        a->timeout_ms = PR_MIN(timeout_ms, (uint64_t)PROBE_MS);
+        ask_cluster(a, &(struct request){"GET", CLI_API_V2 "cluster?members", NULL}, o);
+        outcome_fini(o);
+        a->timeout_ms = timeout_ms;
+        a->probed = true;
+    }
+    if (!a->direct) {
+        ask_in_turn(a, r, o);
+        a->direct = o->weight == TOO_OLD || (r->body == NULL && cli_direct_reaches_more(a, o->json));
+        if (!a->direct)
+            return;
+        outcome_fini(o);
+    }
+    ask_directly(a, r, o);
 }
 
 /* Each is named once, however many pages lack it. */
@@ -170,10 +183,8 @@ static void note_missing(struct api *a, json_t *answer)
 static int send_request(struct api *a, const struct request *r, struct outcome *o)
 {
     const struct http_answer *answer = &o->q.pending.answer;
-    ask_in_turn(a, r, o);
-    if (o->weight == TOO_OLD && is_v2(r)) {
-        ask_in_v1(a, r, o);
-    } else if (!is_v2(r) && o->weight < REFUSED && !a->quiet && choices(a) > 1) { /* perhaps an election */
+    (is_v2(r) ? ask_cluster : ask_in_turn)(a, r, o);
+    if (!is_v2(r) && o->weight < REFUSED && !a->quiet && choices(a) > 1) { /* perhaps an election */
         cli_sleep_ms(LEADER_PAUSE_MS);
         outcome_fini(o);
         ask(a, a->one, r, o);

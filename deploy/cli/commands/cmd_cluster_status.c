@@ -226,7 +226,9 @@ int cli_cmd_cluster_status(struct cli *c)
     struct cluster_view v = {0};
     struct pr_buf out = {0};
     int code = cli_api_init(&a, c);
-    if (code == CLI_OK)
+    if (code == CLI_OK && (c->output == CLI_TABLE || c->output == CLI_NAME))
+        code = cli_cluster_view_summary(&a, cli_has(c, CLI_HASH), &v);
+    else if (code == CLI_OK) /* the released JSON is the list of all nodes' own views */
         code = cli_cluster_view_get(&a, cli_has(c, CLI_HASH), false, &v);
     if (code == CLI_OK) {
         print_view(c, &v, &out);

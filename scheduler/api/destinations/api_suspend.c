@@ -18,7 +18,7 @@
 #include "scheduler/api/api.h"
 #include "scheduler/api/in_force.h"
 #include "scheduler/api/limit_rows.h"
-#include "scheduler/api/operations/survey.h"
+#include "scheduler/api/routes/routes.h"
 #include "scheduler/state/readdress.h"
 
 enum { TENANT_MAX = 100, ELECTION_MS = 3000 };

@@ -79,6 +79,8 @@ void sched_merge_into(const struct merge *m, json_t *into, const json_t *part)
 void sched_merge_add(const struct merge *m, json_t **whole, const char *node, json_t *part)
 {
     (void)json_object_del(part, "missing_shards");
+    if (m->prepare != NULL)
+        m->prepare(part);
     if (m->by_node) {
         pr_tree_put(part, "node", json_string(node));
         part = json_pack("[o]", part);

@@ -9,6 +9,7 @@
 /* Members are named with blanks between them. Those that nothing names keep the value of the first part that has them.
  */
 struct merge {
+    void (*prepare)(json_t *part);
     const char *sum, *most;                         /* numbers to add up; to take the largest of */
     const char *any, *all;                          /* truth values */
     void (*more)(json_t *into, const json_t *part); /* called first */
@@ -38,6 +39,8 @@ extern const struct merge sched_merge_counts, sched_merge_actions, sched_merge_c
     sched_merge_notes, sched_merge_audit, sched_merge_consumers;
 /* destinations.c */
 extern const struct merge sched_merge_destination, sched_merge_destinations, sched_merge_shape, sched_merge_sources;
+/* cluster.c */
+extern const struct merge sched_merge_cluster;
 /* health.c */
 extern const struct merge sched_merge_status;
 

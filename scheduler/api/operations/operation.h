@@ -5,11 +5,14 @@
 #ifndef PR_SCHEDULER_API_OPERATION_H
 #define PR_SCHEDULER_API_OPERATION_H
 
-#include "scheduler/api/api.h"
+#include "common/base/err.h"
 #include "scheduler/api/merge/merge.h"
 
 #define API_V1 "/api/v1/" /* a node answers for the shards that it leads */
 #define API_V2 "/api/v2/" /* any node answers for the cluster */
+
+/* In rising order. */
+enum api_role { API_OPEN, API_VIEWER, API_OPERATOR, API_ADMIN };
 
 /* Who runs the handler for a request to version 2. */
 enum api_scope {
@@ -34,7 +37,7 @@ struct api_param {
 
 struct survey;
 struct api_operation {
-    const char *id, *summary;
+    const char *id, *method, *path, *summary;
     enum api_role role;
     enum api_scope scope;
     bool tenants;                   /* a tenant's credential may use it; the handler must keep to sched_api_tenant */
@@ -51,19 +54,23 @@ struct api_operation {
     const char *merged; /* what version 2 gives, if that differs */
 };
 
-const struct api_operation *sched_operation_of(const struct pr_http_route *route);
-static inline bool sched_operation_is_v2(const struct pr_http_route *route)
-{
-    return pr_slice_starts(pr_slice_str(route->path), PR_SLICE_LIT(API_V2));
-}
 #define API_PARAMS_EACH(p, op) for (const struct api_param *p = (op)->params; (p) != NULL && (p)->name != NULL; (p)++)
 
-/* query.c. True after an error reply. */
-bool sched_operation_refuse_query(const struct pr_http_request *req, const struct pr_http_route *route,
-                                  struct pr_http_response *out);
+/* In the order of the table; an OP has a row for each version. */
+extern const struct api_operation sched_operations[];
+/* NULL: there is none. */
+const struct api_operation *sched_operation_find(struct pr_slice method, struct pr_slice target);
+/* Appends the target without its parameter `node`. parameter: gets this value; may be NULL. */
+void sched_operation_target(struct pr_slice target, bool as_v1, const char *parameter, const char *value,
+                            struct pr_buf *out);
 
-/* openapi.c: appends the description of one version. */
-void sched_openapi_write(bool v2, struct pr_buf *out);
-void sched_api_openapi(void *data, const struct pr_http_request *req, struct pr_http_response *out);
+/* A place in the list of messages. */
+struct api_cursor {
+    uint32_t shard;
+    uint64_t msg_id;
+    bool end;
+};
+/* PR_EPARSE, also for NULL and "". */
+PR_MUST_USE int sched_api_cursor_parse(const char *text, struct api_cursor *ret);
 
 #endif

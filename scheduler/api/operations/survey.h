@@ -1,36 +1,31 @@
 /* survey.h - answers a request to version 2 for the whole cluster. The nodes are asked in version 1, which those of
  * earlier releases know too.
  *
- * Thread: an HTTP worker, after the caller has been checked. Errors: none; what is missing is named in the answer. */
+ * A scheduler runs it, or the command if the schedulers cannot. Thread: any. Errors: none; what is missing is named in
+ * the answer. */
 #ifndef PR_SCHEDULER_API_SURVEY_H
 #define PR_SCHEDULER_API_SURVEY_H
 
-#include "scheduler/api/gather.h"
+#include "common/base/arena.h"
+#include "common/http/http.h"
+#include "common/net/client/call.h"
 #include "scheduler/api/operations/operation.h"
-
-/* For the scopes API_OWNER, API_NODES and API_SHARDS. */
-void sched_survey_answer(struct node *n, const struct pr_http_request *req, const struct pr_http_route *route,
-                         struct pr_http_response *out);
-/* ?node=* of version 1: the answers of all members, side by side. */
-void sched_survey_unmerged(struct node *n, const struct pr_http_request *req, const struct pr_http_route *route,
-                           struct pr_http_response *out);
 
 struct survey_node {
     const char *name;
     uint64_t id; /* of the member; 0 without a cluster */
-    bool self, asked, failed;
+    bool self, due, asked, failed;
     const char *value;     /* of survey.parameter for this node; borrowed */
     const char *next;      /* of its last answer */
     size_t rows;           /* likewise */
     const char *last_key;  /* of the last of them, if rows are joined by one member */
     struct pr_bits shards; /* that it covers */
-    struct forward call;
 };
 
 struct survey {
-    struct node *node;
-    const struct pr_http_request *req;
-    const struct pr_http_route *route;
+    void (*ask)(struct survey *s); /* the nodes that are due; passes each answer to sched_survey_take */
+    uint64_t leaders[PR_BITS_MAX]; /* the id of each shard's leader, if it is known */
+    struct pr_slice target;
     const struct api_operation *op;
     struct pr_arena arena;
     struct survey_node *nodes;
@@ -44,6 +39,19 @@ struct survey {
     struct pr_http_response refusal; /* the most telling one */
 };
 
+/* With room for so many nodes. The caller then sets `ask`, and what it knows of the shards. */
+void sched_survey_init(struct survey *s, const struct api_operation *op, struct pr_slice target, size_t nodes);
+void sched_survey_fini(struct survey *s);
+void sched_survey_add(struct survey *s, struct pr_slice name, uint64_t id, bool self);
+void sched_survey_run(struct survey *s, struct pr_http_response *out);
+/* reached false: the answer is an error reply that says why. */
+void sched_survey_take(struct survey *s, struct survey_node *node, const struct http_answer *a, bool reached);
+/* The same without merging. */
+void sched_survey_note(struct survey *s, struct survey_node *node, const struct http_answer *a, bool reached);
+void sched_survey_refuse_unplaced(struct pr_http_response *out);
+
+/* NULL: the query lacks it. */
+const char *sched_survey_query(struct survey *s, const char *name);
 /* For a walk: asks one node, or with NULL all that have neither been asked nor failed, and merges their parts. */
 void sched_survey_ask(struct survey *s, struct survey_node *only);
 /* The merged rows so far, in order. */

@@ -197,8 +197,8 @@ OP("deleteWebhook", "DELETE", "webhooks/**", sched_api_customers_delete, OPERATO
    .tenants = true, .gives = "200=Plan 204=", PARAMS(WEBHOOK, DELETION))
 
 /* ---- the cluster ---- */
-OP("getCluster", "GET", "cluster", sched_api_cluster, VIEWER, NODE, "Members, shards and replicas as this node sees them; 404 without a cluster",
-   .early = true, .lax = true, .gives = "Cluster",
+OP("getCluster", "GET", "cluster", sched_api_cluster, VIEWER, NODES, "Members, shards and replicas; 404 without a cluster",
+   .early = true, .lax = true, .merge = &sched_merge_cluster, .gives = "Cluster",
    PARAMS(TEXT("hash", "Any value: add the hash of each replica's rows"), TEXT("members", "Any value: omit the shards")))
 OP("changeCluster", "POST", "cluster", sched_api_cluster_edit, ADMIN, OWNER, "Change members or leaders",
    .early = true, .lax = true, .takes = "ClusterChange", .gives = "ClusterChanged")

@@ -1,6 +1,8 @@
 /* Operations that do not simply put one question to all nodes: pages, rankings and positions. */
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
+#include "common/wire/cluster.h"
+#include "common/wire/messages.h"
 #include "scheduler/api/operations/survey.h"
 
 enum { TOP_MAX = 10000, SPARE_ROWS = 100, NAMES_BYTES = 4000, HISTORY_ALL = 100000 };
@@ -43,7 +45,7 @@ static struct survey_node *node_covering(struct survey *s, uint32_t shard)
 
 static void ask_for_shard(struct survey *s, uint32_t shard)
 {
-    uint64_t leader = sched_api_leader_of(s->node, shard);
+    uint64_t leader = s->leaders[shard];
     for (size_t i = 0; i < s->n; i++)
         if (!pr_bits_has(&s->covered, shard) && s->nodes[i].id == leader && !s->nodes[i].asked)
             sched_survey_ask(s, &s->nodes[i]);
@@ -69,7 +71,7 @@ static struct api_cursor fill_page(struct survey *s)
 void sched_walk_messages(struct survey *s)
 {
     struct api_cursor at;
-    bool continues = sched_api_cursor_parse(pr_http_query(s->req, "cursor"), &at) == 0;
+    bool continues = sched_api_cursor_parse(sched_survey_query(s, "cursor"), &at) == 0;
     s->begin = continues ? at.shard : 0;
     if (!continues || pr_bits_has(&s->covered, at.shard) || at.shard >= s->end)
         sched_survey_ask(s, NULL);
@@ -140,7 +142,7 @@ static void count_again(struct survey *s)
 /* Their rows are large, so the nodes share the limit, and memory does not grow with the cluster. */
 void sched_walk_destinations(struct survey *s)
 {
-    bool pages = pr_http_query(s->req, "cursor") != NULL;
+    bool pages = sched_survey_query(s, "cursor") != NULL;
     size_t each = PR_MIN(top_of_nodes(s), (pages ? s->limit : TOP_MAX) / s->n + 1);
     const char *cut_at = NULL;
     ask_with(s, "top", pr_arena_printf(&s->arena, "%zu", each));
@@ -157,10 +159,14 @@ void sched_walk_destinations(struct survey *s)
     }
 }
 
+/* Long answers are taken one at a time, so that memory does not grow with the cluster. */
 void sched_walk_history(struct survey *s)
 {
-    if (pr_http_query(s->req, "all") != NULL)
+    for (size_t i = 0; sched_survey_query(s, "all") != NULL && i < s->n; i++) {
         s->limit = HISTORY_ALL;
+        sched_survey_ask(s, &s->nodes[i]);
+        pr_tree_cut(sched_survey_rows(s), s->limit);
+    }
     sched_survey_ask(s, NULL);
 }
 
@@ -223,7 +229,7 @@ void sched_walk_events(struct survey *s)
     struct pr_buf next = {0};
     s->parameter = "after";
     for (size_t i = 0; i < s->n; i++)
-        s->nodes[i].value = position_of(s, s->nodes[i].id, pr_http_query(s->req, "after"));
+        s->nodes[i].value = position_of(s, s->nodes[i].id, sched_survey_query(s, "after"));
     sched_survey_ask(s, NULL);
     for (size_t i = 0; i < s->n; i++)
         pack_position(s->nodes[i].id, pr_slice_str(s->nodes[i].next != NULL ? s->nodes[i].next : s->nodes[i].value),

@@ -240,6 +240,8 @@ class Hundred(Forgetful):
     """A seed that answers for a hundred members. Shard 100 is retired, and a replica of shard 201 moves."""
 
     def do_GET(self):
+        if self.path.startswith("/api/v2/"):  # as 0.3.0, so the command merges the views itself
+            return self.reply(404, {"error": {"code": "not_found", "message": "no such path"}})
         node = self.path.partition("node=")[2] or "queue-1"
         members = [{"id": i, "name": f"queue-{i}", "replicas": 7} for i in range(1, 101)]
         shards = []

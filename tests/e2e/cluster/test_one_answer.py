@@ -8,8 +8,9 @@ import time
 
 import jsonschema
 import pytest
+import yaml
 
-from harness.box import Box
+from harness.box import Box, save_yaml
 from harness.browser import Browser, chromium
 from harness.cli import Cli
 from harness.cluster import Cluster
@@ -48,6 +49,7 @@ READS = {
 }
 # What stands for the answer, if all of it cannot be compared.
 VIEWS = {
+    "getCluster": lambda a: ([(s["leader"], s["leads"]) for s in a["shards"]], [n["node"] for n in a["nodes"]]),
     "listRates": lambda a: sorted(r["who"] for r in a["rates"]),
     "getFlow": lambda a: a["samples"][-1][-1],
     "getMessageContent": lambda a: a.partition("\r\n\r\n")[2],
@@ -58,7 +60,7 @@ VIEWS = {
     "listScrapeTargets": lambda a: isinstance(a, list),
     "getOpenApi": lambda a: json.dumps(a),
 }
-CLUSTER_ONLY = {"changeCluster": {"op": "rebalance", "dry_run": True}, "changeJoinTokens": {"op": "revoke_token", "name": "none"}}
+CLUSTER_ONLY = {"getCluster": None, "changeCluster": {"op": "rebalance", "dry_run": True}, "changeJoinTokens": {"op": "revoke_token", "name": "none"}}
 
 
 def creations(i):
@@ -118,6 +120,7 @@ class Site:
         self.box, self.admins, self.ids = box, admins, []
         document = admins[0].get("/api/v2/openapi.json")
         self.components = closed(document["components"])
+        self.components["schemas"]["Cluster"] = document["components"]["schemas"]["Cluster"]  # it describes only the most useful fields
         self.table = {o["operationId"]: (m.upper(), p, o) for p, item in document["paths"].items() for m, o in item.items()}
 
     def call(self, turn, name, body=None):
@@ -180,7 +183,7 @@ def sites():
 
 
 def reads(site):
-    return [name for name, (method, _, o) in site.table.items() if method == "GET" and o["x-scope"] != "node"]
+    return [name for name, (method, _, o) in site.table.items() if method == "GET" and o["x-scope"] != "node" and name not in CLUSTER_ONLY]
 
 
 def test_no_operation_is_left_out(sites):
@@ -239,6 +242,37 @@ def test_the_dashboard_misses_nothing(sites):
         assert page.js(after_learning) == []
     finally:
         page.close()
+
+
+def test_all_history(sites):
+    for site in sites:
+        found = site.admins[1].get("/api/v2/history", domain="d4.example", all=1, limit=1)["messages"]
+        assert sorted(m["id"] for m in found) == sorted(site.ids[-9:])
+
+
+def test_schedulers_that_do_not_reach_each_other():
+    """Only the command's file has the right admin addresses, as behind a firewall."""
+    c = Cluster("unreachable_admin", {"queue": {"shards": 3}})
+    try:
+        c.write_config()
+        for name in c.nodes:
+            with open(c.config_of(name)) as f:
+                own = yaml.safe_load(f)
+            for node in own["cluster"]["nodes"]:
+                if node["name"] != name:
+                    node["admin"] = f"unix:{c.dir}/closed"
+            save_yaml(c.config_of(name), own)
+        c.write_config = lambda: None
+        cli = Cli(c.start())
+        cli.ok("dest", "suspend", "dest.example")
+        ids = sorted(c.submit(f"u{i}@dest.example") for i in range(12))
+        assert len(c.admin().get("/api/v2/status")["missing_nodes"]) == 2
+        assert [m["id"] for m in cli.json("queue", "list")["messages"]] == ids
+        assert all(i in cli.ok("msg", "show", i) for i in (ids[0], ids[-1]))
+        assert "NO " not in cli.ok("cluster", "status")
+        assert cli.json("msg", "delete", "--all", "--yes")["changed"] == 12
+    finally:
+        c.close()
 
 
 def test_bad_queries(sites):

@@ -126,7 +126,7 @@ def test_rolling_upgrade(cluster):
 
 
 def test_commands_of_both_versions(cluster):
-    """The old command asks every node and adds up. The new one needs one upgraded scheduler, and until then says what it lacks."""
+    """The old command asks every node and adds up. The new one does so only until a scheduler is upgraded."""
     if is_0_1_0():
         pytest.skip("the earlier version takes no changes on loopback")
     c, old, new = cluster, f"{OLD}/postrider", program("postrider")
@@ -140,8 +140,8 @@ def test_commands_of_both_versions(cluster):
     c.wait_spread()
     run(old, "dest", "suspend", "dest.example")
     ids = sorted(c.submit(f"u{i}@dest.example") for i in range(12))
-    assert run(new, "status", code=7)["ready"] and run(new, "dest", "list", code=7)[0]["state"] == "suspended"
-    for upgraded in (["queue-2"], ["queue-1", "queue-3"]):
+    assert run(new, "status")["ready"] and run(new, "dest", "list")[0]["state"] == "suspended"
+    for upgraded in ([], ["queue-2"], ["queue-1", "queue-3"]):
         restart(c, upgraded, [])
         c.wait_spread()
         for command in (old, new):

@@ -12,7 +12,7 @@
 #include "common/conf/load.h"
 #include "common/net/client/call.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/operations/operation.h"
+#include "scheduler/api/routes/routes.h"
 
 static void check_references(const json_t *components, json_t *value)
 {

@@ -1,8 +1,8 @@
 /* The OpenAPI documents, made from table.inc and schemas.json. */
 #include "common/base/alloc.h"
 #include "common/net/client/call.h"
-#include "scheduler/api/operations/operation.h"
 #include "scheduler/api/page.h"
+#include "scheduler/api/routes/routes.h"
 
 extern const struct pr_embedded sched_api_schemas_json;
 

@@ -1,7 +1,7 @@
 /* A misspelt filter would list everything. Version 1 leaves the values to the handlers, whose error codes are released.
  */
 #include "common/base/scan.h"
-#include "scheduler/api/operations/operation.h"
+#include "scheduler/api/routes/routes.h"
 
 struct check {
     const struct api_operation *op;

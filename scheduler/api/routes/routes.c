@@ -1,9 +1,9 @@
+#include "scheduler/api/routes/routes.h"
 #include "scheduler/api/api_join.h"
 #include "scheduler/api/api_master_keys.h"
 #include "scheduler/api/customers/domain_actions.h"
 #include "scheduler/api/customers/reply.h"
 #include "scheduler/api/customers/webhook_status.h"
-#include "scheduler/api/operations/survey.h"
 #include "scheduler/api/page.h"
 #include "scheduler/api/stats/request.h"
 
@@ -14,18 +14,9 @@ const struct pr_http_route sched_node_routes[] = {
 #include "scheduler/api/operations/table.inc"
 };
 const size_t sched_node_n_routes = PR_ARRAY_LEN(sched_node_routes);
-#undef OP
-#undef PLAIN
-
-#define ROW(name, least_role, its_scope, ...) {.id = name, .role = API_##least_role, .scope = API_##its_scope, .summary = __VA_ARGS__},
-#define OP(id, method, path, handler, ...) ROW(id, __VA_ARGS__) ROW(id, __VA_ARGS__)
-#define PLAIN(id, path, handler, ...) ROW(id, __VA_ARGS__)
-static const struct api_operation operations[] = {
-#include "scheduler/api/operations/table.inc"
-};
 /* clang-format on */
 
 const struct api_operation *sched_operation_of(const struct pr_http_route *route)
 {
-    return &operations[route - sched_node_routes];
+    return &sched_operations[route - sched_node_routes];
 }
