@@ -22,12 +22,13 @@ struct poster {
     struct pr_resolver *resolver;
     struct pr_libcurl lib;
     CURLM *multi;
+    CURL *idle; /* of a consumer's last post: it holds the TLS session */
     uv_timer_t timer, end_of_run;
 };
 
 struct post {
     struct poster *p;
-    struct pr_config *config;
+    struct pr_config *config; /* NULL: it is a consumer's */
     void *data;
     struct pr_buf text, addresses; /* as CURLOPT_RESOLVE wants them */
     uint64_t query;
@@ -88,12 +89,15 @@ static int refuse_to_resolve(void *state, void *reserved, void *data)
 
 void sched_poster_cancel(struct post *post)
 {
-    const struct poster *p = post->p;
+    struct poster *p = post->p;
     if (post->query != 0)
         pr_resolver_cancel(p->resolver, post->query);
     if (post->added)
         (void)p->lib.curl_multi_remove_handle(p->multi, post->curl);
-    p->lib.curl_easy_cleanup(post->curl);
+    if (post->config == NULL && p->idle == NULL)
+        p->idle = post->curl;
+    else
+        p->lib.curl_easy_cleanup(post->curl);
     p->lib.curl_slist_free_all(post->fields);
     p->lib.curl_slist_free_all(post->resolve);
     pr_buf_fini(&post->text);
@@ -253,13 +257,14 @@ static bool make_handle(struct post *post, const struct post_wish *wish)
         .timeout_ms = trusted ? k->timeout_ms : wish->config->customers.webhooks.timeout_ms,
         .bundle_only = !trusted,
         .no_proxy = !trusted, /* it would connect where we cannot see */
-        .on_answer = sched_webhook_on_answer,
-        .data = &post->answered};
-    post->curl = pr_curl_new(lib, &options);
+        .on_answer = sched_webhook_on_answer};
+    post->curl = post->p->idle != NULL ? post->p->idle : pr_curl_new(lib, &options);
+    post->p->idle = NULL;
     pr_free(url);
     if (post->curl == NULL || (!trusted && !confine(post)))
         return false;
     (void)lib->curl_easy_setopt(post->curl, CURLOPT_PRIVATE, post);
+    (void)lib->curl_easy_setopt(post->curl, CURLOPT_WRITEDATA, &post->answered);
     post->fields = sched_webhook_compose(lib, post->curl, &wish->request, &post->text);
     return post->fields != NULL;
 }
@@ -353,6 +358,8 @@ void sched_poster_free(struct poster *p)
 {
     if (p == NULL)
         return;
+    if (p->idle != NULL)
+        p->lib.curl_easy_cleanup(p->idle);
     if (p->multi != NULL)
         (void)p->lib.curl_multi_cleanup(p->multi);
     if (p->resolver != NULL)

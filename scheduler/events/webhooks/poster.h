@@ -2,7 +2,7 @@
  *
  * For a tenant's webhook it connects only where guard.h allows, and names go to our resolver: libcurl's takes a thread
  * for each, and waits for it when a request is cancelled. The operator's consumers are trusted, and use the system's
- * resolver and the proxy. The two kinds must not share a poster, because they would share its connections.
+ * resolver and the proxy. Each needs its own poster, which keeps its URL, CA file, connection and TLS session.
  *
  * Owns: an event loop, resolver, connections, posts. Thread: one at a time. */
 #ifndef PR_SCHEDULER_EVENTS_WEBHOOKS_POSTER_H

@@ -259,6 +259,23 @@ def test_webhook_is_signed_and_bounded(feed):
     assert "https://localhost:" in shown and not [s for s in (SECRET[6:], "last year", "let-me-in", "in-the-query") if s in shown]
 
 
+def test_webhook_resumes_only_its_own_tls_session(feed):
+    cert, key = tls.make(feed.box.dir, "localhost")
+    hook = Webhook(lambda post: (200, {"Connection": "close"}), tls.server_context(cert, key))
+    first = {**feed.webhook(hook, ca_file=cert), "batch": {"events": 1, "wait": "20ms"}}
+    second = {**first, "name": feed.name + "-second"}
+    feed.configure(first, second)
+    feed.send()
+    for name in (first["name"], second["name"]):
+        feed.caught_up(name)
+        assert [p.resumed for p in hook.posts if json.loads(p.body)["consumer"] == name] == [False, True]
+    del first["webhook"]["ca_file"]
+    feed.configure(first)
+    feed.send()
+    feed.failing("certificate")
+    assert len(hook.posts) == 4
+
+
 def test_webhook_is_retried(feed):
     answers = [None, 500, (307, {"Location": "/moved"}), (429, {"Retry-After": 1})]
     hook = Webhook(lambda post: answers.pop(0) if answers else 204)

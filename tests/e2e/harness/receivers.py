@@ -32,6 +32,7 @@ class Post:
     body: bytes
     time: float
     status: int = 0
+    resumed: bool = False  # its TLS session
 
     @property
     def events(self):
@@ -57,6 +58,7 @@ class Webhook:
                 post = Post(self.path, self.headers, self.rfile.read(size), time.monotonic())
                 if len(post.body) < size:  # the sender was killed
                     return
+                post.resumed = bool(tls) and self.connection.session_reused
                 hook.posts.append(post)
                 answer = hook.rule(post)
                 if answer is None:
