@@ -160,3 +160,45 @@ void sched_follower_abandon(struct follower *f)
     pthread_mutex_unlock(&f->node_lock);
     (void)pthread_detach(f->thread);
 }
+
+struct reading {
+    struct log_step *step;
+    struct shard_log log;
+    uint64_t left_out; /* the number of the event that did not fit; 0: none */
+};
+
+static bool on_event(void *data, const struct event *e)
+{
+    struct reading *r = data;
+    enum log_verdict verdict = r->step->take(r->step->data, &r->log, e);
+    r->left_out = verdict == LOG_NO_ROOM ? e->number : 0;
+    r->step->full = verdict != LOG_NEXT;
+    return !r->step->full;
+}
+
+int sched_follow_log(struct log_step *s, struct replicas *shards, uint32_t shard, uint64_t *next)
+{
+    struct event_query q = {.from = *next, .until = s->until, .max_bytes = s->max_bytes};
+    q.kinds = s->kinds == NULL ? 0 : s->kinds(s->data, shard);
+    if (!sched_replicas_has(shards, shard) || (s->kinds != NULL && q.kinds == 0))
+        return 0;
+    struct reading r = {.step = s, .log = sched_shard_log(shards, shard)};
+    int rc = pr_events_read(r.log.stage, &q, on_event, &r);
+    uint64_t end = r.left_out != 0 ? r.left_out : q.from;
+    s->missed += q.missed;
+    s->moved = s->moved || end > *next;
+    s->more = s->more || (q.more && end > *next);
+    *next = end;
+    return rc;
+}
+
+int sched_follow_logs(struct log_step *s, struct replicas *shards, struct event_position *at, uint32_t *turn)
+{
+    for (uint32_t i = 1, last = *turn; i <= at->n && !s->full; i++) {
+        uint32_t shard = (last + i) % at->n;
+        if (!s->moved)
+            *turn = shard;
+        PR_TRY(sched_follow_log(s, shards, shard, &at->next[shard]));
+    }
+    return 0;
+}

@@ -1,5 +1,5 @@
-/* follower.h - the periodic thread on which a reader follows the event logs. Each reader has its own, so that a slow
- * one holds up no other. Other periodic work that may block runs on one too, with `send` alone.
+/* follower.h - follows the event logs, in bounded steps on a periodic thread. Each reader has its own thread, so that a
+ * slow one holds up no other. Other periodic work that may block runs on one too, with `send` alone.
  *
  * Owns: the thread, its configuration and reply rules. Borrows the replicas until fini or abandon. Thread: the one that
  * called init, unless noted. */
@@ -8,7 +8,8 @@
 
 #include <pthread.h>
 
-#include "scheduler/shard/replicas.h"
+#include "scheduler/events/position.h"
+#include "scheduler/storage/queue/event_read.h"
 
 enum { FOLLOWER_IDLE_MS = 60000 }; /* the pause of a reader that is turned off; a new configuration ends any pause */
 
@@ -67,5 +68,26 @@ void sched_follower_pause(struct follower *f, uint64_t ms);
 void sched_follower_dismiss(struct follower *f);
 bool sched_follower_join(struct follower *f, pr_mono until);
 void sched_follower_abandon(struct follower *f);
+
+/* LOG_FULL ends the step after the event, LOG_NO_ROOM before it. */
+enum log_verdict { LOG_NEXT, LOG_FULL, LOG_NO_ROOM };
+
+struct log_step {
+    enum log_verdict (*take)(void *data, const struct shard_log *log, const struct event *e);
+    void *data;
+    unsigned (*kinds)(void *data, uint32_t shard); /* as in event_query, but 0 skips that log. NULL: all */
+    size_t max_bytes;                              /* of each log */
+    uint64_t until;                                /* 0: the end of the log */
+    /* Results. */
+    uint64_t missed; /* events that were dropped before they were read */
+    bool moved, full, more;
+};
+
+/* Inside `read`. Moves *next past what was taken, unwanted or missed, even on an error (PR_EIO, PR_ECORRUPT). Skips a
+ * shard that has no replica here. */
+PR_MUST_USE int sched_follow_log(struct log_step *s, struct replicas *shards, uint32_t shard, uint64_t *next);
+/* The same for each log, until the reader is full. *turn rotates the first log, so that a busy one starves no other. */
+PR_MUST_USE int sched_follow_logs(struct log_step *s, struct replicas *shards, struct event_position *at,
+                                  uint32_t *turn);
 
 #endif

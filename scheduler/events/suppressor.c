@@ -8,7 +8,6 @@
 #include "common/base/alloc.h"
 #include "common/conf/suppression.h"
 #include "common/sys/clock.h"
-#include "scheduler/storage/queue/event_read.h"
 #include "scheduler/storage/queue/suppress_read.h"
 #include "common/delivery/replies/replies.h"
 #include "scheduler/events/event_json.h"
@@ -49,6 +48,7 @@ struct suppressor {
     /* Of the thread. */
     struct pr_buf items;
     bool shared; /* there is one list, in shard 0 */
+    uint32_t shard, list; /* whose position is being moved, and whose list gets the items */
     struct fed_list lists[WIRE_SHARDS_MAX];
 };
 
@@ -69,7 +69,13 @@ static bool learn(const struct pr_conf_suppress_cause *how, enum mail_cause caus
     return h->tenant.len > 0 && how->stops != PR_STOPS_NOTHING;
 }
 
-static bool on_event(void *data, const struct event *e)
+static unsigned kinds_in(void *data, uint32_t shard)
+{
+    const struct suppressor *x = data;
+    return x->shared && shard != x->shard ? 0 : shard == x->list ? LEARNED : KINDS;
+}
+
+static enum log_verdict on_event(void *data, const struct shard_log *log, const struct event *e)
 {
     struct suppressor *x = data;
     const struct pr_conf_suppression *c = &x->follower.config->suppression;
@@ -85,13 +91,14 @@ static bool on_event(void *data, const struct event *e)
                            .cause = e->cause,
                            .reason = pr_slice_head(bounce ? refusal : e->reason, MAIL_SUPPRESS_REASON_MAX)};
     bool wanted = true;
+    (void)log;
     if (bounce)
         wanted = c->enabled && is_dead_address(x, e) && learn(&c->bounce, MAIL_CAUSE_BOUNCE, &h);
     else if (e->kind == MAIL_EVENT_COMPLAINED)
         wanted = c->enabled && pr_event_is_complaint(e) && learn(&c->complaint, MAIL_CAUSE_COMPLAINT, &h);
     if (wanted && h.recipient.len > 0)
         pr_mail_heard_encode(&h, &x->items);
-    return x->items.len < ITEMS_BYTES;
+    return x->items.len < ITEMS_BYTES ? LOG_NEXT : LOG_FULL;
 }
 
 /* ---- one list ---- */
@@ -121,36 +128,26 @@ static int feed(struct suppressor *x, uint32_t shard, bool *ret_more)
 {
     struct shard *s = x->shards->of[shard];
     struct fed_list *l = &x->lists[shard];
-    uint64_t missed = 0;
-    bool more = false;
+    struct log_step step = {.take = on_event, .data = x, .kinds = kinds_in, .max_bytes = READ_BYTES};
     if (!l->known)
         PR_TRY(find_position(x, s, l));
     struct event_position at = l->at;
     pr_buf_clear(&x->items);
-    l->first++;
-    uint32_t list = x->shared ? 0 : shard;
+    x->shard = shard;
+    x->list = x->shared ? 0 : shard;
     at.n = PR_MAX(x->shards->end, shard + 1);
-    for (uint32_t k = 0; k < at.n && x->items.len < ITEMS_BYTES; k++) {
-        uint32_t i = (l->first + k) % at.n;
-        if (x->shared ? i != shard : !sched_replicas_has(x->shards, i))
-            continue;
-        struct event_query q = {.from = at.next[i], .max_bytes = READ_BYTES, .kinds = i == list ? LEARNED : KINDS};
-        PR_TRY(pr_events_read(sched_shard_stage(x->shards->of[i]), &q, on_event, x));
-        l->unstored = l->unstored || q.from != at.next[i];
-        at.next[i] = q.from;
-        missed += q.missed;
-        more = more || q.more;
-    }
+    PR_TRY(sched_follow_logs(&step, x->shards, &at, &l->first));
+    l->unstored = l->unstored || step.moved;
     l->urgent = l->urgent || (x->items.len > 0 && !x->shared); /* the API waits for the position */
-    if (shard == list)
+    if (shard == x->list)
         ask_for_sweep(x, s);
     if (x->items.len > 0)
-        PR_TRY(sched_write(x->writes, list, &(struct cmd){.type = CMD_HEARD, .heard = {.items = pr_buf_slice(&x->items)}}, COMMIT_MS, NULL));
+        PR_TRY(sched_write(x->writes, x->list, &(struct cmd){.type = CMD_HEARD, .heard = {.items = pr_buf_slice(&x->items)}}, COMMIT_MS, NULL));
     l->at = at;
-    *ret_more = *ret_more || more || x->items.len >= ITEMS_BYTES;
-    if (missed > 0) {
-        pr_metric_add(x->metrics, SM_SUPPRESSION_MISSED, 0, 0, 0, (int64_t)missed);
-        pr_warn(x->log, "suppression_gap", PR_U("shard", shard), PR_U("events", missed),
+    *ret_more = *ret_more || step.more || step.full;
+    if (step.missed > 0) {
+        pr_metric_add(x->metrics, SM_SUPPRESSION_MISSED, 0, 0, 0, (int64_t)step.missed);
+        pr_warn(x->log, "suppression_gap", PR_U("shard", shard), PR_U("events", step.missed),
                 PR_S("hint", "the event log dropped events before the suppression list had read them: raise events.size, and import the list again"));
     }
     pr_mono now = pr_clock_now().mono;

@@ -6,10 +6,10 @@
 #include "common/mail/suppression.h"
 #include "scheduler/events/event_json.h"
 #include "scheduler/events/event_traits.h"
+#include "scheduler/events/follower.h"
 #include "scheduler/stats/core/catalog.h"
 #include "scheduler/stats/core/tally.h"
 #include "scheduler/stats/reported.h"
-#include "scheduler/storage/queue/event_read.h"
 
 enum {
     READ_BYTES = 4 << 20,
@@ -21,7 +21,6 @@ enum {
 
 struct counting {
     struct stats_counter *c;
-    struct shard_log log;
     struct event_index *index;
     unsigned reports;
     struct stats_tally tally;
@@ -70,16 +69,17 @@ static bool has_room(struct stats_cells *cells)
 }
 
 /* mail_ms on the wall clock, if the statistics reach back so far; otherwise the time of the event. */
-static uint64_t counted_at_s(const struct counting *k, const struct event *e, uint64_t mail_ms)
+static uint64_t counted_at_s(const struct shard_log *log, const struct event *e, uint64_t mail_ms)
 {
     bool is_kept = mail_ms <= e->time_ms && mail_ms / 1000 >= sched_stats_horizon_s(STATS_DAY, e->time_ms / 1000);
-    return ((is_kept ? mail_ms : e->time_ms) + (uint64_t)k->log.ahead_ms) / 1000;
+    return ((is_kept ? mail_ms : e->time_ms) + (uint64_t)log->ahead_ms) / 1000;
 }
 
 /* The provider of a hosted domain is not known at acceptance. Only the final event is sure to come once. */
-static void move_accepted(struct counting *k, const struct event *e, const struct stats_names *names)
+static void move_accepted(struct counting *k, const struct shard_log *log, const struct event *e,
+                          const struct stats_names *names)
 {
-    struct stats_fact accepted = {counted_at_s(k, e, e->msg_id >> CMD_ID_TIME_SHIFT), STATS_OF_MAIL, *names};
+    struct stats_fact accepted = {counted_at_s(log, e, e->msg_id >> CMD_ID_TIME_SHIFT), STATS_OF_MAIL, *names};
     accepted.names.of[STATS_SOURCE] = PR_SLICE_LIT("");
     accepted.names.of[STATS_PROVIDER] =
         sched_event_provider(k->c->rules, &(struct event){.recipient = e->recipient, .way = e->way});
@@ -119,18 +119,18 @@ void sched_stats_counter_fini(struct stats_counter *c)
     pr_buf_fini(&c->cells);
 }
 
-static bool on_event(void *data, const struct event *e)
+static enum log_verdict on_event(void *data, const struct shard_log *log, const struct event *e)
 {
     struct counting *k = data;
     enum stats_figure figure = figure_of(e);
     if (figure == STATS_COUNTS || !sched_event_counts(e))
-        return true;
+        return LOG_NEXT;
     struct reported mail = {.time_ms = e->time_ms};
     if (e->kind >= MAIL_EVENT_BOUNCED_LATER) {
-        mail = sched_stats_reported(k->log.stage, k->index, e);
+        mail = sched_stats_reported(log->stage, k->index, e);
         k->reports++;
     }
-    struct stats_outcome o = {.time_s = counted_at_s(k, e, mail.time_ms),
+    struct stats_outcome o = {.time_s = counted_at_s(log, e, mail.time_ms),
                               .names = sched_stats_names_of(k->c, e, &k->domain),
                               .delay_ms = delay_ms(e),
                               .failure = sched_event_failure(k->c->rules, e)};
@@ -142,10 +142,10 @@ static bool on_event(void *data, const struct event *e)
     o.counts[figure] = !mail.before;
     sched_stats_tally_outcome(&k->tally, &o);
     if (pr_mail_event_is_final(e->kind))
-        move_accepted(k, e, &o.names);
+        move_accepted(k, log, e, &o.names);
     if ((STATS_ATTEMPTS >> figure & 1) != 0 && o.names.of[STATS_PROVIDER].len > 0)
         note_attempt(k->c, e, o.names.of[STATS_PROVIDER]);
-    return k->reports < REPORTS_MAX && has_room(&k->tally.cells);
+    return k->reports < REPORTS_MAX && has_room(&k->tally.cells) ? LOG_NEXT : LOG_FULL;
 }
 
 static struct pr_slice finish(struct counting *k, struct pr_buf *out)
@@ -161,13 +161,13 @@ static struct pr_slice finish(struct counting *k, struct pr_buf *out)
 int sched_stats_count_events(struct stats_counter *c, struct replicas *shards, uint32_t shard, uint64_t from,
                              struct cmd_stats *ret, bool *ret_more)
 {
-    struct counting k = {
-        .c = c, .log = sched_shard_log(shards, shard), .index = sched_shard_event_index(shards->of[shard])};
-    struct event_query q = {.from = from, .max_bytes = READ_BYTES};
-    int rc = pr_events_read(k.log.stage, &q, on_event, &k);
-    *ret = (struct cmd_stats){
-        CMD_STATS_EVENTS, (uint8_t)shard, from, q.from, from == POSITION_OLDEST ? 0 : q.missed, finish(&k, &c->cells)};
-    *ret_more = q.more;
+    struct counting k = {.c = c, .index = sched_shard_event_index(shards->of[shard])};
+    struct log_step step = {.take = on_event, .data = &k, .max_bytes = READ_BYTES};
+    uint64_t to = from;
+    int rc = sched_follow_log(&step, shards, shard, &to);
+    *ret = (struct cmd_stats){CMD_STATS_EVENTS,     (uint8_t)shard, from, to, from == POSITION_OLDEST ? 0 : step.missed,
+                              finish(&k, &c->cells)};
+    *ret_more = step.more;
     return rc;
 }
 

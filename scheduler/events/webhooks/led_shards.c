@@ -3,9 +3,9 @@
 #include "common/base/array.h"
 #include "common/sys/clock.h"
 #include "scheduler/events/event_json.h"
+#include "scheduler/events/follower.h"
 #include "scheduler/events/retention.h"
 #include "scheduler/shard/customers.h"
-#include "scheduler/storage/queue/event_read.h"
 
 enum { HORIZON_MS = 1000, WRITE_AGAIN_MS = 1000, STEP_BYTES = 128 << 10 };
 
@@ -14,7 +14,6 @@ enum { HORIZON_MS = 1000, WRITE_AGAIN_MS = 1000, STEP_BYTES = 128 << 10 };
 struct reading {
     const struct led_shards *l;
     struct fanout_scan *scan;
-    int64_t ahead_ms;
     const struct event *event;
 };
 
@@ -24,27 +23,25 @@ static void write_event(const void *data, struct pr_buf *out)
     sched_event_json(r->l->rules, r->scan->shard, r->event, out);
 }
 
-static bool on_event(void *data, const struct event *e)
+static enum log_verdict on_event(void *data, const struct shard_log *log, const struct event *e)
 {
     struct reading *r = data;
     const struct fanout_event offered = {.number = e->number,
-                                         .time = {e->time_ms + (uint64_t)r->ahead_ms},
+                                         .time = {e->time_ms + (uint64_t)log->ahead_ms},
                                          .kind = e->kind,
                                          .tenant = e->envelope->tenant,
                                          .write = write_event,
                                          .data = r};
     r->event = e;
-    return sched_fanout_offer(r->scan, &offered);
+    return sched_fanout_offer(r->scan, &offered) ? LOG_NEXT : LOG_FULL;
 }
 
 void sched_led_shards_read(const struct led_shards *l, struct fanout_scan *scan)
 {
-    struct shard_log log = sched_shard_log(l->node->shards, scan->shard);
-    struct reading r = {.l = l, .scan = scan, .ahead_ms = log.ahead_ms};
-    struct event_query q = {.from = scan->from, .until = scan->until, .max_bytes = STEP_BYTES};
-    scan->more = pr_events_read(log.stage, &q, on_event, &r) == 0 && q.more;
-    scan->from = q.from;
-    scan->missed = q.missed;
+    struct reading r = {.l = l, .scan = scan};
+    struct log_step step = {.take = on_event, .data = &r, .max_bytes = STEP_BYTES, .until = scan->until};
+    scan->more = sched_follow_log(&step, l->node->shards, scan->shard, &scan->from) == 0 && step.more;
+    scan->missed = step.missed;
 }
 
 uint64_t sched_led_shards_number_at(const struct led_shards *l, uint32_t shard, pr_wall time)
