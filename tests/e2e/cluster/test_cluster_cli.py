@@ -154,6 +154,7 @@ class Forgetful(BaseHTTPRequestHandler):
         text = json.dumps(body).encode()
         self.send_response(status)
         self.send_header("Content-Length", str(len(text)))
+        self.send_header("Content-Type", "application/json")
         self.end_headers()
         self.wfile.write(text)
 

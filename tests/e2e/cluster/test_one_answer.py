@@ -60,7 +60,11 @@ VIEWS = {
     "listScrapeTargets": lambda a: isinstance(a, list),
     "getOpenApi": lambda a: json.dumps(a),
 }
-CLUSTER_ONLY = {"getCluster": None, "changeCluster": {"op": "rebalance", "dry_run": True}, "changeJoinTokens": {"op": "revoke_token", "name": "none"}}
+CLUSTER_ONLY = {
+    "getCluster": None,
+    "changeCluster": {"op": "rebalance", "dry_run": True},
+    "changeJoinTokens": {"op": "revoke_token", "name": "none"},
+}
 
 
 def creations(i):
