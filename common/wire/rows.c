@@ -5,11 +5,8 @@
 #include "rows.pb-c.h"
 
 #define CODEC(name, type)                                                                                              \
-    const struct wire_row_codec pr_wire_row_##name = {&postrider__row_##name##__descriptor, sizeof(type)}
-CODEC(learned, struct mail_learned);
-CODEC(in_force, struct wire_in_force);
-CODEC(outages, struct wire_outages);
-CODEC(waiting, struct wire_waiting);
+    const struct wire_row_codec pr_wire_row_##name = {&postrider__row_##name##__descriptor, sizeof(struct type)};
+WIRE_ROWS(CODEC)
 
 #define AT(type, base, offset) (*(type *)((uintptr_t)(base) + (offset)))
 

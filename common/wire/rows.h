@@ -30,11 +30,21 @@ struct wire_waiting {
     struct pr_slice page; /* scheduler/stats/waiting.h */
 };
 
+/* The message RowInForce has the name in_force. */
+#define WIRE_ROWS(X)                                                                                                   \
+    X(learned, mail_learned)                                                                                           \
+    X(in_force, wire_in_force)                                                                                         \
+    X(outages, wire_outages)                                                                                           \
+    X(waiting, wire_waiting)
+
 struct ProtobufCMessageDescriptor;
-extern const struct wire_row_codec {
+struct wire_row_codec {
     const struct ProtobufCMessageDescriptor *message;
     size_t size; /* of the struct */
-} pr_wire_row_learned, pr_wire_row_in_force, pr_wire_row_outages, pr_wire_row_waiting;
+};
+#define DECLARE(name, type) extern const struct wire_row_codec pr_wire_row_##name;
+WIRE_ROWS(DECLARE)
+#undef DECLARE
 
 struct pr_slice pr_wire_row_encode(const struct wire_row_codec *c, const void *value, struct pr_arena *arena);
 PR_MUST_USE int pr_wire_row_decode(const struct wire_row_codec *c, struct pr_slice in, struct pr_arena *arena,

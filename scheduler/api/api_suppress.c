@@ -110,7 +110,7 @@ static bool on_entry(void *data, const struct mail_suppression *e)
 static bool read_cursor(struct node *n, const struct pr_http_request *req, struct pr_buf *out)
 {
     return pr_hex_decode(pr_slice_str(pr_http_query(req, "cursor")), out) && sched_tenant_open_cursor(n, sched_api_tenant(req), out) &&
-           (out->len == 0 || pr_slice_starts(pr_buf_slice(out), PR_SLICE_LIT(SUPPRESS_ROWS)));
+           (out->len == 0 || pr_slice_starts(pr_buf_slice(out), pr_row_prefix(ROW_SUPPRESSION)));
 }
 
 /* A whole domain may have any spelling. */

@@ -6,6 +6,7 @@
 #include "scheduler/shard/shard_writes.h"
 
 #include "common/base/alloc.h"
+#include "scheduler/shard/limits/shard_copies.h"
 #include "scheduler/shard/limits/shard_suspend.h"
 #include "scheduler/shard/reports/shard_confirm.h"
 #include "scheduler/shard/reports/shard_events.h"
@@ -75,17 +76,22 @@ static struct sender *sender_of(struct shard *s, const struct wire_peer_write *m
 
 /* True: the hook has taken the request, and finishes it. Otherwise the row is committed as it is. */
 static bool (*const hooks[ROW_UNKNOWN + 1])(struct shard *s, struct admin_request *r, const struct pr_row *row) = {
-#define ROW(kind, key, codec, placement, time, hook) hook,
+#define ROW(kind, family, key, codec, placement, time, hook) hook,
 #include "scheduler/storage/queue/rows.inc"
 };
 
+static bool belongs(const struct shard *s, enum pr_row_kind kind)
+{
+    return pr_row_belongs(kind, s->o.id, s->o.n_homes);
+}
+
 /* False: the command is not about a row. */
-static bool write_row(struct shard *s, struct admin_request *r)
+static bool write_row(struct shard *s, struct admin_request *r, bool is_copy)
 {
     struct pr_row row;
     if (!pr_row_of_command(r->command, &r->edit_arena, &row))
         return false;
-    if (!pr_row_belongs(row.kind, s->o.id, s->o.n_homes))
+    if (!is_copy && !belongs(s, row.kind))
         sched_shard_admin_finish(r, PR_EPARSE);
     else if (row.malformed || hooks[row.kind] == NULL || !hooks[row.kind](s, r, &row))
         sched_shard_commit(s, r);
@@ -94,8 +100,19 @@ static bool write_row(struct shard *s, struct admin_request *r)
 
 void sched_shard_write(struct shard *s, struct admin_request *r)
 {
-    if (!write_row(s, r))
+    if (!write_row(s, r, false))
         sched_shard_commit(s, r);
+}
+
+static void write_copy(struct shard *s, const struct cmd_gate *change, bool gone)
+{
+    struct admin_request *r = sched_admin_request_new(ADMIN_WRITE);
+    struct cmd *c = pr_arena_zalloc(&r->edit_arena, sizeof *c);
+    c->type = gone ? CMD_GATE_DEL : CMD_GATE_PUT;
+    c->gate = (struct cmd_gate){pr_arena_dup(&r->edit_arena, change->key), pr_arena_dup(&r->edit_arena, change->value)};
+    r->command = c;
+    (void)write_row(s, r, true);
+    sched_admin_request_unref(r);
 }
 
 static struct admin_request *propose(struct shard *s, struct pr_slice entry)
@@ -107,11 +124,11 @@ static struct admin_request *propose(struct shard *s, struct pr_slice entry)
     r->command = c;
     bool valid = pr_cmd_reader_init(&reader, pr_arena_dup(&r->edit_arena, entry)) == 0 &&
                  pr_cmd_reader_next(&reader, &r->edit_arena, c, &found) == 0 && found;
-    if (valid && (c->type == CMD_HEARD || c->type == CMD_EVENTS || (c->type == CMD_STATS && s->o.id == 0)))
+    if (valid && (c->type == CMD_HEARD || c->type == CMD_EVENTS || (c->type == CMD_STATS && belongs(s, ROW_STATS))))
         sched_shard_commit(s, r);
-    else if (valid && c->type == CMD_CUSTOMERS && s->o.id == 0)
+    else if (valid && c->type == CMD_CUSTOMERS && belongs(s, ROW_CUSTOMER))
         sched_shard_customers_write(s, r);
-    else if (!valid || !write_row(s, r))
+    else if (!valid || !write_row(s, r, false))
         sched_shard_admin_finish(r, PR_EPARSE);
     return r;
 }
@@ -211,6 +228,8 @@ static void turn(struct shard *s)
         answer_finished(s, x);
 }
 
+static void take_over(struct shard *s) { sched_shard_copies_set_writer(s, write_copy); }
+
 static void begin(struct shard *s) { pr_map_init(&s->writes->senders, 0); }
 
 static void end(struct shard *s)
@@ -227,5 +246,5 @@ static void end(struct shard *s)
 }
 
 const struct shard_part sched_shard_writes_part = {
-    SHARD_STATE(writes), .init = begin, .fini = end, .step_down = end, .turn = turn,
+    SHARD_STATE(writes), .init = begin, .fini = end, .take_over = take_over, .step_down = end, .turn = turn,
 };

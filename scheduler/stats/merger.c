@@ -45,7 +45,8 @@ static int commit_catalog(struct step *s, uint64_t revision)
 {
     pr_buf_clear(&s->value);
     sched_stats_catalog_encode(&s->catalog, &s->value);
-    pr_stats_edit_put(STATS_EDIT_PUT, STATS_CATALOG_ROW, pr_buf_slice(&s->value), &s->edits);
+    pr_stats_catalog_key(&s->key);
+    edit(s, STATS_EDIT_PUT);
     return commit(s, revision);
 }
 

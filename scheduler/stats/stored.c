@@ -5,17 +5,18 @@ enum { LOCKED_BYTES = 112 * 1024 }; /* the shard waits while so much is read */
 int sched_stats_read_catalog(struct stage *zero, struct stats_head *ret_head, struct stats_catalog *ret)
 {
     struct pr_slice row;
-    struct pr_buf copy = {0};
+    struct pr_buf key = {0}, copy = {0};
     *ret = (struct stats_catalog){0};
     pr_stage_lock(zero);
     int rc = pr_stats_head_read(zero, ret_head);
     if (rc == 0)
-        rc = pr_stage_peek(zero, STATS_FAMILY, STATS_CATALOG_ROW, &row);
+        rc = pr_stage_peek(zero, STATS_FAMILY, pr_stats_catalog_key(&key), &row);
     if (rc == 0)
         pr_buf_add(&copy, row);
     pr_stage_unlock(zero);
     if (rc == 0 || rc == PR_ENOTFOUND)
         rc = sched_stats_catalog_decode(pr_buf_slice(&copy), ret);
+    pr_buf_fini(&key);
     pr_buf_fini(&copy);
     return rc;
 }

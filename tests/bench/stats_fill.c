@@ -117,7 +117,9 @@ int main(int argc, char **argv)
     for (int tier = STATS_TIERS - 1; tier >= 0; tier--)
         fill_tier(&f, (enum stats_tier)tier);
     sched_stats_catalog_encode(&f.catalog, &text);
-    put(&f, STATS_CATALOG_ROW, &text);
+    struct pr_buf key = {0};
+    put(&f, pr_stats_catalog_key(&key), &text);
+    pr_buf_fini(&key);
     kv_close(f.kv);
     sched_stats_catalog_fini(&f.catalog);
     pr_buf_fini(&text);

@@ -1,5 +1,6 @@
 /* With a copy in its own log, a new leader needs no other shard, however far its node's replica of shard 0 lags behind.
  *
+ * COPIED rows (rows.inc) are compared by their bytes. Suspensions and overrides are converted to the shard's time, so
  * "copied/KEY" has a hash of the row in shard 0 as it was copied, and only changes of that row are followed. So a row
  * that shard 0 never had stays: one from before WIRE_LEVEL_PLACEMENT, or one that was written while shard 0 had no
  * leader. "copied" has an index of shard 0's log; a replica that has not applied it would undo newer changes. */
@@ -20,7 +21,10 @@ struct shard_copies {
     uint64_t compared; /* nothing differed at this index */
     unsigned open;     /* entries */
     bool holding;      /* the shard is new, and sends nothing before it has its copies */
+    shard_copy_fn write;
 };
+
+void sched_shard_copies_set_writer(struct shard *s, shard_copy_fn write) { s->copies->write = write; }
 
 static void note_hash(struct shard *s, const struct admin_request *r, uint64_t hash)
 {
@@ -69,6 +73,7 @@ struct comparison {
     uint64_t hashes[CHANGES_MAX];
     bool has_row[CHANGES_MAX]; /* only its hash is missing */
     size_t n;
+    struct pr_row_changes rows;
 };
 
 static bool on_copied(void *data, const struct pr_row *row)
@@ -115,6 +120,9 @@ static bool on_original(void *data, const struct suspension *x)
 
 static int compare(struct comparison *c, const struct shard_zero *z)
 {
+    for (enum pr_row_kind kind = 0; kind < ROW_UNKNOWN; kind++)
+        if (pr_row_is_copied(kind))
+            PR_TRY(pr_rows_compare(z->stage, c->s->stage, kind, &c->s->turn, &c->rows));
     PR_TRY(pr_rows_each(c->s->stage, ROW_COPY_HASH, "", on_copied, c));
     for (unsigned of = 0; of < SUSPENSION_OF_NR; of++)
         PR_TRY(sched_suspension_each(z->stage, (enum suspension_of)of, on_original, c));
@@ -149,6 +157,12 @@ static void propose_changes(struct shard *s, const struct comparison *c, uint64_
     }
     note_index(s, index);
     sched_shard_batch_join(s, false);
+    if (c->rows.n == 0)
+        return;
+    /* After the index, so that no later leader undoes them. The next comparison waits for the last entry. */
+    for (size_t i = 0; i < c->rows.n; i++)
+        s->copies->write(s, &c->rows.of[i], c->rows.gone[i]);
+    note_index(s, index);
 }
 
 static bool has_copies(const struct shard *s)
@@ -165,7 +179,7 @@ static void follow(struct shard *s)
     pr_map_init(&c.copied, 0);
     bool valid = z.applied != s->copies->compared && is_new_enough(s, &z) && compare(&c, &z) == 0;
     valid = sched_shard_zero_leave(s, &z) && valid;
-    if (valid && c.n > 0)
+    if (valid && c.n + c.rows.n > 0)
         propose_changes(s, &c, z.applied);
     else if (valid)
         s->copies->compared = z.applied;

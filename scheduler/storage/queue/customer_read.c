@@ -7,7 +7,7 @@
 static int copy_row(struct stage *s, struct customer_key key, struct pr_arena *arena, struct pr_slice *ret)
 {
     pr_stage_lock(s);
-    int err = pr_stage_peek(s, KV_DEDUP, customer_key_slice(&key), ret);
+    int err = pr_stage_peek(s, key.family, customer_key_slice(&key), ret);
     if (err == 0)
         *ret = pr_arena_dup(arena, *ret);
     pr_stage_unlock(s);
@@ -67,8 +67,8 @@ static int list_rows(struct listing *l)
         size_t wanted = PR_MIN(q->limit - l->page.n, (size_t)QREAD_STEP - 1) + 1;
         size_t n;
         from.bytes[from.len++] = '\0';
-        PR_TRY(pr_qread_rows(l->stage, KV_DEDUP, customer_key_slice(&from), customer_key_slice(&to), wanted, l->arena,
-                             rows, &n));
+        PR_TRY(pr_qread_rows(l->stage, from.family, customer_key_slice(&from), customer_key_slice(&to), wanted,
+                             l->arena, rows, &n));
         for (size_t i = 0; i < n; i++) {
             l->page.more = l->page.n == q->limit;
             if (l->page.more)

@@ -18,11 +18,16 @@ static void add_number(struct customer_key *k, uint64_t number, size_t octets)
     add(k, pr_slice(bytes, octets));
 }
 
-static struct customer_key key_of(char table) { return (struct customer_key){3, {'\xff', 'o', table}}; }
+static struct customer_key key_of(enum pr_row_kind kind)
+{
+    struct customer_key k = {.family = pr_row_family(kind)};
+    add(&k, pr_row_prefix(kind));
+    return k;
+}
 
 struct customer_key pr_customer_key(unsigned kind, struct pr_slice name)
 {
-    struct customer_key k = key_of('o');
+    struct customer_key k = key_of(ROW_CUSTOMER);
     add_number(&k, kind, 1);
     add(&k, name);
     return k;
@@ -30,7 +35,7 @@ struct customer_key pr_customer_key(unsigned kind, struct pr_slice name)
 
 struct customer_key pr_customer_key_owned(struct pr_slice tenant, unsigned kind, struct pr_slice name)
 {
-    struct customer_key k = key_of('t');
+    struct customer_key k = key_of(ROW_CUSTOMER_OWNED);
     add(&k, tenant);
     add_number(&k, 0, 1);
     add_number(&k, kind, 1);
@@ -40,21 +45,21 @@ struct customer_key pr_customer_key_owned(struct pr_slice tenant, unsigned kind,
 
 struct customer_key pr_customer_key_news(uint64_t revision)
 {
-    struct customer_key k = key_of('n');
+    struct customer_key k = key_of(ROW_CUSTOMER_NEWS);
     add_number(&k, revision % CUST_NEWS_KEPT, 4);
     return k;
 }
 
 struct customer_key pr_customer_key_outcome(const struct cmd_token *token)
 {
-    struct customer_key k = key_of('c');
+    struct customer_key k = key_of(ROW_CUSTOMER_OUTCOME);
     add(&k, pr_slice(token->bytes, sizeof token->bytes));
     return k;
 }
 
 struct customer_key pr_customer_key_commit(uint64_t number)
 {
-    struct customer_key k = key_of('r');
+    struct customer_key k = key_of(ROW_CUSTOMER_COMMIT);
     add_number(&k, number % CUSTOMER_OUTCOMES_KEPT, 4);
     return k;
 }

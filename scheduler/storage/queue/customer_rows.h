@@ -1,18 +1,18 @@
 /* customer_rows.h - tenants, domains, credentials and webhooks as rows of shard 0.
  *
- *   meta   "customers"                      -> revision, number of commits, objects of each kind
- *   dedup  0xff 'o' 'o' kind name           -> the object (common/wire/customer.h)
- *   dedup  0xff 'o' 't' tenant 0 kind name  -> nothing: the objects of a tenant, itself first
- *   dedup  0xff 'o' 'n' revision % CUST_NEWS_KEPT -> what that change was
- *   dedup  0xff 'o' 'c' token               -> the outcome of a commit
- *   dedup  0xff 'o' 'r' commit % CUSTOMER_OUTCOMES_KEPT -> its token, to remove the outcome later
+ *   meta   "customers"                       -> revision, number of commits, objects of each kind
+ *   ROW_CUSTOMER         kind name           -> the object (common/wire/customer.h)
+ *   ROW_CUSTOMER_OWNED   tenant 0 kind name  -> nothing: the objects of a tenant, itself first
+ *   ROW_CUSTOMER_NEWS    revision % CUST_NEWS_KEPT -> what that change was
+ *   ROW_CUSTOMER_OUTCOME token               -> the outcome of a commit
+ *   ROW_CUSTOMER_COMMIT  commit % CUSTOMER_OUTCOMES_KEPT -> its token, to remove the outcome later
  *
  * Thread: any. Errors: PR_ECORRUPT. */
 #ifndef PR_QUEUE_CUSTOMER_ROWS_H
 #define PR_QUEUE_CUSTOMER_ROWS_H
 
 #include "common/wire/customer.h"
-#include "scheduler/storage/queue/command.h"
+#include "scheduler/storage/queue/rows.h"
 
 #define CUSTOMER_TOTALS "customers"
 
@@ -20,6 +20,7 @@
 enum { CUSTOMER_OUTCOMES_KEPT = 1 << 17 };
 
 struct customer_key {
+    enum kv_cf family;
     size_t len;
     char bytes[8 + 2 * CUST_NAME_MAX];
 };

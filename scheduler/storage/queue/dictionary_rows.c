@@ -1,8 +1,20 @@
 #include "scheduler/storage/queue/dictionary_rows.h"
 
+#include "common/base/assert.h"
+
 enum { USE_VERSION = 1 };
 
 _Static_assert((int)KEY_DICTIONARY_ID_LEN == (int)PACK_ID_LEN, "keys have the whole id");
+
+struct key pr_key_dictionary_use(struct pr_slice id)
+{
+    struct pr_slice prefix = pr_row_prefix(ROW_DICTIONARY_USE);
+    struct key k = {.len = (uint8_t)(prefix.len + id.len)};
+    pr_assert(id.len == PACK_ID_LEN && prefix.len <= KEY_MAX - PACK_ID_LEN);
+    memcpy(k.bytes, prefix.ptr, prefix.len);
+    memcpy(k.bytes + prefix.len, id.ptr, id.len);
+    return k;
+}
 
 void pr_dictionary_use_encode(const struct dictionary_use *u, struct pr_buf *out)
 {

@@ -13,11 +13,16 @@
 #define PR_QUEUE_DICTIONARY_ROWS_H
 
 #include "common/pack/pack.h"
+#include "scheduler/storage/queue/rows.h"
 #include "scheduler/storage/store/keyspace.h"
 #include "scheduler/storage/store/stage.h"
 
 enum { DICTIONARY_COPIES = 2 };
-static inline enum kv_cf dictionary_use_family(unsigned copy) { return copy == 0 ? KV_DEDUP : KV_RCPT; }
+static inline enum kv_cf dictionary_use_family(unsigned copy)
+{
+    return copy == 0 ? pr_row_family(ROW_DICTIONARY_USE) : KV_RCPT;
+}
+struct key pr_key_dictionary_use(struct pr_slice id);
 
 struct dictionary_use {
     uint64_t chunks;      /* that are packed with it, of messages and uploads */

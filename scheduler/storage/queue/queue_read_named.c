@@ -1,6 +1,7 @@
 /* Reads of rows whose keys are names: the gate's and notes. Keys can be longer than struct key. */
 #include "scheduler/storage/queue/queue_read_internal.h"
 #include "scheduler/storage/queue/records.h"
+#include "scheduler/storage/queue/rows.h"
 
 int pr_qread_gate(struct stage *s, struct pr_slice key, struct pr_buf *out)
 {
@@ -18,9 +19,9 @@ int pr_qread_note(struct stage *s, struct pr_slice key, uint64_t now_ms, struct 
     struct pr_buf name = {0};
     struct pr_slice row, text;
     struct pr_qread_note n;
-    pr_key_note(key, &name);
+    pr_row_key(ROW_NOTE, key, &name);
     pr_stage_lock(s);
-    int err = pr_stage_peek(s, KV_DEDUP, pr_buf_slice(&name), &row);
+    int err = pr_stage_peek(s, pr_row_family(ROW_NOTE), pr_buf_slice(&name), &row);
     if (err == 0)
         err = pr_rec_note_decode(row, &n, &text);
     if (err == 0 && n.until_ms <= now_ms)
@@ -88,11 +89,9 @@ struct notes_ctx {
 static bool on_note(void *data, struct pr_slice key, struct pr_slice row, int *ret_err)
 {
     const struct notes_ctx *c = data;
-    struct pr_slice name, value;
+    struct pr_slice name = pr_row_name(ROW_NOTE, key), value;
     struct pr_qread_note n;
-    *ret_err = pr_key_note_parse(key, &name);
-    if (*ret_err == 0)
-        *ret_err = pr_rec_note_decode(row, &n, &value);
+    *ret_err = pr_rec_note_decode(row, &n, &value);
     return *ret_err == 0 && (n.until_ms <= c->now_ms || c->fn(c->data, name, value, &n));
 }
 
@@ -100,9 +99,9 @@ int pr_qread_notes(struct stage *s, struct pr_slice prefix, struct pr_slice from
 {
     struct notes_ctx c = {on_row, data, now_ms};
     struct pr_buf first = {0}, start = {0};
-    pr_key_note(prefix, &first);
-    pr_key_note(pr_slice_cmp(from, prefix) > 0 ? from : prefix, &start);
-    int err = scan_named(s, KV_DEDUP, &start, pr_buf_slice(&first), on_note, &c);
+    pr_row_key(ROW_NOTE, prefix, &first);
+    pr_row_key(ROW_NOTE, pr_slice_cmp(from, prefix) > 0 ? from : prefix, &start);
+    int err = scan_named(s, pr_row_family(ROW_NOTE), &start, pr_buf_slice(&first), on_note, &c);
     pr_buf_fini(&first);
     return err;
 }

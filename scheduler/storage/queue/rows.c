@@ -2,35 +2,61 @@
 
 #include <stdarg.h>
 
+#include "common/base/assert.h"
 #include "scheduler/storage/queue/queue_read.h"
 
 static const struct row_type {
     const char *key;
     const struct wire_row_codec *proto;
     size_t le64_bytes;
-    enum { ANY, HOMES, ZERO } placement;
+    enum { ANY, HOMES, ZERO, COPIED } placement;
     enum { TIMED, TIMELESS } time;
+    enum kv_cf family;
 } types[] = {
 #define PROTO(member) &pr_wire_row_##member, 0
 #define LE64(member) NULL, sizeof((struct pr_row *)0)->member
 #define BYTES NULL, 0
-#define ROW(kind, key, codec, placement, time, hook) {key, codec, placement, time},
+#define ROW(kind, family, key, codec, placement, time, hook) {key, codec, placement, time, KV_##family},
 #include "scheduler/storage/queue/rows.inc"
-    [ROW_UNKNOWN] = {"*", BYTES, ANY, TIMED},
+    [ROW_UNKNOWN] = {"*", BYTES, ANY, TIMED, KV_GATE},
 };
 
 enum { VALUE_AT = offsetof(struct pr_row, bytes) };
+
+enum kv_cf pr_row_family(enum pr_row_kind kind) { return types[kind].family; }
 
 struct pr_slice pr_row_prefix(enum pr_row_kind kind)
 {
     return pr_slice(types[kind].key, strcspn(types[kind].key, "*"));
 }
 
+struct pr_slice pr_row_key(enum pr_row_kind kind, struct pr_slice name, struct pr_buf *out)
+{
+    pr_buf_clear(out);
+    pr_buf_add(out, pr_row_prefix(kind));
+    pr_buf_add(out, name);
+    return pr_buf_slice(out);
+}
+
+struct pr_slice pr_row_keys_end(enum pr_row_kind kind, struct pr_buf *out)
+{
+    struct pr_slice prefix = pr_row_prefix(kind);
+    pr_buf_clear(out);
+    pr_buf_add(out, pr_slice_head(prefix, prefix.len - 1));
+    pr_buf_char(out, (char)(prefix.ptr[prefix.len - 1] + 1));
+    return pr_buf_slice(out);
+}
+
+struct pr_slice pr_row_name(enum pr_row_kind kind, struct pr_slice key)
+{
+    return pr_slice_from(key, pr_row_prefix(kind).len);
+}
+
 static struct pr_slice key_of(enum pr_row_kind kind, struct pr_slice name, struct pr_arena *arena)
 {
     struct pr_buf key = {0};
-    pr_buf_add(&key, pr_row_prefix(kind));
-    pr_buf_add(&key, name);
+    pr_assert(types[kind].family == KV_GATE);
+    pr_row_key(kind, name, &key);
     return pr_arena_take(arena, &key);
 }
 
@@ -38,7 +64,8 @@ struct pr_row pr_row_at(struct pr_slice key, struct pr_slice bytes)
 {
     for (enum pr_row_kind kind = 0;; kind++) {
         struct pr_slice prefix = pr_row_prefix(kind);
-        if (pr_slice_starts(key, prefix) && (key.len == prefix.len || prefix.ptr[prefix.len] == '*'))
+        if (types[kind].family == KV_GATE && pr_slice_starts(key, prefix) &&
+            (key.len == prefix.len || prefix.ptr[prefix.len] == '*'))
             return (struct pr_row){kind, pr_slice_from(key, prefix.len), bytes.len == 0, .key = key, .bytes = bytes};
     }
 }
@@ -47,6 +74,8 @@ bool pr_row_belongs(enum pr_row_kind kind, uint32_t shard, uint32_t n_homes)
 {
     return types[kind].placement == ANY || shard < (types[kind].placement == HOMES ? n_homes : 1);
 }
+
+bool pr_row_is_copied(enum pr_row_kind kind) { return types[kind].placement == COPIED; }
 
 /* ---- values ---- */
 
@@ -121,7 +150,7 @@ static bool on_row(void *data, struct pr_slice key, struct pr_slice value)
 {
     const struct each *e = data;
     struct pr_arena arena = {0};
-    struct pr_row row = {e->kind, pr_slice_from(key, pr_row_prefix(e->kind).len), .key = key};
+    struct pr_row row = {e->kind, pr_row_name(e->kind, key), .key = key};
     decode(&row, value, &arena);
     bool more = e->fn(e->data, &row);
     pr_arena_fini(&arena);
@@ -147,4 +176,43 @@ bool pr_rows_any_timed(struct stage *s)
 {
     bool timed = false;
     return pr_qread_gates(s, PR_SLICE_LIT(""), until_timed, &timed) != 0 || timed;
+}
+
+/* ---- copies ---- */
+
+struct comparison {
+    enum pr_row_kind kind;
+    struct stage *other;
+    bool in_copy;
+    struct pr_arena *arena;
+    struct pr_row_changes *out;
+    int rc;
+};
+
+/* Values are not decoded, so a copy keeps the fields of later versions. */
+static bool compare_row(void *data, struct pr_slice key, struct pr_slice value)
+{
+    struct comparison *c = data;
+    struct pr_buf other = {0};
+    if (c->out->n == ROW_CHANGES_MAX || c->out->bytes >= ROW_CHANGES_BYTES || pr_row_at(key, value).kind != c->kind)
+        return false;
+    int rc = pr_qread_gate(c->other, key, &other);
+    if (rc == PR_ENOTFOUND || (rc == 0 && !c->in_copy && !pr_slice_eq(value, pr_buf_slice(&other)))) {
+        value = c->in_copy ? PR_SLICE_LIT("") : pr_arena_dup(c->arena, value);
+        c->out->bytes += key.len + value.len;
+        c->out->gone[c->out->n] = c->in_copy;
+        c->out->of[c->out->n++] = (struct cmd_gate){pr_arena_dup(c->arena, key), value};
+    }
+    pr_buf_fini(&other);
+    c->rc = rc == PR_ENOTFOUND ? 0 : rc;
+    return c->rc == 0;
+}
+
+int pr_rows_compare(struct stage *original, struct stage *copy, enum pr_row_kind kind, struct pr_arena *arena,
+                    struct pr_row_changes *out)
+{
+    struct comparison written = {kind, copy, false, arena, out, 0}, deleted = {kind, original, true, arena, out, 0};
+    PR_TRY(pr_qread_gates(original, pr_row_prefix(kind), compare_row, &written));
+    PR_TRY(pr_qread_gates(copy, pr_row_prefix(kind), compare_row, &deleted));
+    return written.rc != 0 ? written.rc : deleted.rc;
 }

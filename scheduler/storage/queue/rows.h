@@ -1,5 +1,5 @@
-/* rows.h - small replicated state: typed rows of a shard, which every replica keeps in memory. rows.inc lists the
- * kinds. A leader writes its own with sched_shard_put (shard_batch.h); all others use scheduler/shard/writes.h.
+/* rows.h - replicated state besides mail: typed rows of a shard. rows.inc lists the kinds.
+ * A leader writes its own with sched_shard_put (shard_batch.h); all others use scheduler/shard/writes.h.
  *
  * Owns: nothing; results borrow from the arguments and the arena. Thread: any. Errors: those of the store. */
 #ifndef PR_SCHEDULER_STORAGE_QUEUE_ROWS_H
@@ -7,6 +7,7 @@
 
 #include "common/wire/rows.h"
 #include "scheduler/storage/queue/command.h"
+#include "scheduler/storage/store/kv.h"
 
 struct stage;
 
@@ -32,18 +33,26 @@ struct pr_row {
         struct {
             uint64_t told_ms, resumed_s;
         } guard;
-        struct mail_learned learned;
-        struct wire_in_force in_force;
-        struct wire_outages outages;
-        struct wire_waiting waiting;
+#define MEMBER(name, type) struct type name;
+        WIRE_ROWS(MEMBER)
+#undef MEMBER
     };
 };
 
+enum kv_cf pr_row_family(enum pr_row_kind kind);
 struct pr_slice pr_row_prefix(enum pr_row_kind kind);
+/* These replace the content of `out`, and return it. The second is the upper bound of the kind's keys. */
+struct pr_slice pr_row_key(enum pr_row_kind kind, struct pr_slice name, struct pr_buf *out);
+struct pr_slice pr_row_keys_end(enum pr_row_kind kind, struct pr_buf *out);
+/* The key must be of that kind. */
+struct pr_slice pr_row_name(enum pr_row_kind kind, struct pr_slice key);
+bool pr_row_belongs(enum pr_row_kind kind, uint32_t shard, uint32_t n_homes);
+bool pr_row_is_copied(enum pr_row_kind kind);
+
+/* ---- only for the family GATE ---- */
+
 /* A row of BYTES by its whole key; gone if there are none. */
 struct pr_row pr_row_at(struct pr_slice key, struct pr_slice bytes);
-bool pr_row_belongs(enum pr_row_kind kind, uint32_t shard, uint32_t n_homes);
-
 /* The command has copies in the arena. */
 struct cmd pr_row_command(const struct pr_row *row, struct pr_arena *arena);
 /* False: it is another command. */
@@ -59,5 +68,15 @@ typedef bool (*pr_row_fn)(void *data, const struct pr_row *row);
 PR_MUST_USE int pr_rows_each(struct stage *s, enum pr_row_kind kind, const char *under, pr_row_fn fn, void *data);
 /* Also true after an error. */
 bool pr_rows_any_timed(struct stage *s);
+
+enum { ROW_CHANGES_MAX = 100, ROW_CHANGES_BYTES = 65536 };
+struct pr_row_changes {
+    struct cmd_gate of[ROW_CHANGES_MAX];
+    bool gone[ROW_CHANGES_MAX];
+    size_t n, bytes;
+};
+/* Appends the changes that make the kind's rows in `copy` equal to those in `original`, until a limit is reached. */
+PR_MUST_USE int pr_rows_compare(struct stage *original, struct stage *copy, enum pr_row_kind kind,
+                                struct pr_arena *arena, struct pr_row_changes *out);
 
 #endif

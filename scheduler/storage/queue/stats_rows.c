@@ -28,17 +28,17 @@ void pr_stats_head_write(struct stage *s, const struct stats_head *head)
     pr_buf_fini(&row);
 }
 
+struct pr_slice pr_stats_catalog_key(struct pr_buf *out) { return pr_row_key(ROW_STATS, PR_SLICE_LIT("c"), out); }
+
 void pr_stats_journal_key(uint64_t offset, struct pr_buf *out)
 {
-    pr_buf_clear(out);
-    pr_buf_str(out, STATS_ROWS "j");
+    pr_row_key(ROW_STATS, PR_SLICE_LIT("j"), out);
     pr_buf_be64(out, offset);
 }
 
 void pr_stats_page_key(uint64_t serial, struct pr_slice last_key, struct pr_buf *out)
 {
-    pr_buf_clear(out);
-    pr_buf_str(out, STATS_ROWS "p");
+    pr_row_key(ROW_STATS, PR_SLICE_LIT("p"), out);
     pr_buf_be64(out, ~serial);
     pr_buf_add(out, last_key);
 }
@@ -55,9 +55,9 @@ bool pr_stats_edit_next(struct pr_slice *in, enum stats_edit *ret_what, struct p
 {
     uint8_t what;
     if (pr_get_u8(in, &what) != 0 || what > STATS_EDIT_REMOVE || pr_get_len16(in, ret_key) != 0 ||
-        pr_get_len32(in, ret_value) != 0 || !pr_slice_starts(*ret_key, PR_SLICE_LIT(STATS_ROWS)))
+        pr_get_len32(in, ret_value) != 0 || !pr_slice_starts(*ret_key, pr_row_prefix(ROW_STATS)))
         return false;
     *ret_what = (enum stats_edit)what;
     return what == STATS_EDIT_PUT ||
-           (pr_slice_starts(*ret_value, PR_SLICE_LIT(STATS_ROWS)) && pr_slice_cmp(*ret_key, *ret_value) < 0);
+           (pr_slice_starts(*ret_value, pr_row_prefix(ROW_STATS)) && pr_slice_cmp(*ret_key, *ret_value) < 0);
 }

@@ -2,21 +2,20 @@
  *
  *   meta   "statistics"                       -> the head
  *   gate   "position//statistics"             -> the next event of each shard, as for the other readers of the logs
- *   dedup  0xff 'z' 'c'                       -> the catalog
- *   dedup  0xff 'z' 'j' offset u64            -> a row of the journal
- *   dedup  0xff 'z' 'p' ~serial u64, last key -> a page of a segment
+ *   ROW_STATS       'c'                       -> the catalog
+ *   ROW_STATS       'j' offset u64            -> a row of the journal
+ *   ROW_STATS       'p' ~serial u64, last key -> a page of a segment
  *
  * The oldest pages sort last, so the files that RocksDB flushes do not overlap them.
  * Thread: any. Errors: those of the store. */
 #ifndef PR_QUEUE_STATS_ROWS_H
 #define PR_QUEUE_STATS_ROWS_H
 
+#include "scheduler/storage/queue/rows.h"
 #include "scheduler/storage/store/stage.h"
 
 #define POSITION_OF_STATISTICS "/statistics"
-#define STATS_FAMILY KV_DEDUP
-#define STATS_ROWS "\xffz"
-#define STATS_CATALOG_ROW PR_SLICE_LIT(STATS_ROWS "c")
+#define STATS_FAMILY pr_row_family(ROW_STATS)
 #define STATS_AFTER_CELLS PR_SLICE_LIT("\xff")
 
 struct stats_head {
@@ -30,6 +29,7 @@ PR_MUST_USE int pr_stats_head_read(struct stage *s, struct stats_head *ret);
 void pr_stats_head_write(struct stage *s, const struct stats_head *head);
 
 /* These clear `out` first. */
+struct pr_slice pr_stats_catalog_key(struct pr_buf *out);
 void pr_stats_journal_key(uint64_t offset, struct pr_buf *out);
 void pr_stats_page_key(uint64_t serial, struct pr_slice last_key, struct pr_buf *out);
 

@@ -20,7 +20,7 @@ static int copy_row(struct stage *s, struct pr_slice key, struct pr_buf *out)
     struct pr_slice row;
     pr_buf_clear(out);
     pr_stage_lock(s);
-    int err = pr_stage_peek(s, KV_DEDUP, key, &row);
+    int err = pr_stage_peek(s, pr_row_family(ROW_SUPPRESSION), key, &row);
     if (err == 0)
         pr_buf_add(out, row);
     pr_stage_unlock(s);
@@ -81,7 +81,7 @@ int pr_suppress_latest(struct stage *s, struct pr_slice address, struct pr_slice
     *ret_ms = 0;
     pr_suppress_key(address, tenant, &key);
     pr_stage_lock(s);
-    int err = pr_stage_peek(s, KV_DEDUP, pr_buf_slice(&key), &row);
+    int err = pr_stage_peek(s, pr_row_family(ROW_SUPPRESSION), pr_buf_slice(&key), &row);
     while (err == 0 && row.len > 0) {
         struct mail_suppression e = {.at_ms = 0};
         err = pr_suppress_row_next(&row, &e);
@@ -114,7 +114,7 @@ int pr_suppress_scan(struct stage *s, struct pr_slice address, struct pr_buf *cu
     if (address.len > 0)
         pr_suppress_key(address, PR_SLICE_LIT(""), &upper);
     else
-        pr_buf_str(&upper, SUPPRESS_ROWS);
+        pr_buf_add(&upper, pr_row_prefix(ROW_SUPPRESSION));
     if (!pr_slice_starts(pr_buf_slice(cursor), pr_buf_slice(&upper))) {
         pr_buf_clear(cursor);
         pr_buf_add(cursor, pr_buf_slice(&upper));
@@ -124,7 +124,7 @@ int pr_suppress_scan(struct stage *s, struct pr_slice address, struct pr_buf *cu
         struct qread_row rows[QREAD_STEP];
         struct pr_arena arena = {0};
         size_t n = 0, i = 0;
-        err = pr_qread_rows(s, KV_DEDUP, pr_buf_slice(cursor), pr_buf_slice(&upper), QREAD_STEP, &arena, rows, &n);
+        err = pr_qread_rows(s, pr_row_family(ROW_SUPPRESSION), pr_buf_slice(cursor), pr_buf_slice(&upper), QREAD_STEP, &arena, rows, &n);
         while (err == 0 && go_on && i < n)
             err = tell_row(rows[i++], now_ms, fn, data, &go_on);
         end = i == n && n < QREAD_STEP;

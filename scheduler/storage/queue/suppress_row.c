@@ -26,7 +26,7 @@ void pr_suppress_key(struct pr_slice address, struct pr_slice tenant, struct pr_
 {
     struct pr_slice rest;
     pr_buf_clear(out);
-    pr_buf_str(out, SUPPRESS_ROWS);
+    pr_buf_add(out, pr_row_prefix(ROW_SUPPRESSION));
     pr_mail_suppression_address(pr_slice_cut(pr_slice_head(address, MAIL_SUPPRESS_NAME_MAX), '\0', &rest), out);
     pr_buf_char(out, '\0');
     pr_buf_add(out, pr_slice_head(tenant, MAIL_SUPPRESS_NAME_MAX));
@@ -34,9 +34,9 @@ void pr_suppress_key(struct pr_slice address, struct pr_slice tenant, struct pr_
 
 int pr_suppress_key_parse(struct pr_slice key, struct mail_suppression *ret)
 {
-    if (!pr_slice_starts(key, PR_SLICE_LIT(SUPPRESS_ROWS)) || pr_slice_find(key, '\0') == SIZE_MAX)
+    if (!pr_slice_starts(key, pr_row_prefix(ROW_SUPPRESSION)) || pr_slice_find(key, '\0') == SIZE_MAX)
         return PR_ECORRUPT;
-    ret->address = pr_slice_cut(pr_slice_from(key, sizeof SUPPRESS_ROWS - 1), '\0', &ret->tenant);
+    ret->address = pr_slice_cut(pr_row_name(ROW_SUPPRESSION, key), '\0', &ret->tenant);
     return 0;
 }
 

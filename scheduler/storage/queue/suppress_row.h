@@ -1,8 +1,8 @@
 /* suppress_row.h - the rows of the suppression list in the family dedup.
  *
- *   0xff 's' 'a' address 0 tenant                -> all entries and removal marks of this address and tenant
- *   0xff 's' 'u' until_ms u64, address 0 tenant  -> nothing: the time at which the first of them ends
- *   meta "suppress"                              -> struct suppress_counts
+ *   ROW_SUPPRESSION     address 0 tenant                -> all entries and removal marks of this address and tenant
+ *   ROW_SUPPRESSION_END until_ms u64, address 0 tenant  -> nothing: the time at which the first of them ends
+ *   meta "suppress"                                     -> struct suppress_counts
  *
  * A row has one entry for each list and cause, so a bounce that ends does not take a complaint with it. Changes may come in any order and
  * more than once, and the row is the same: the latest time wins.
@@ -12,12 +12,11 @@
 #define PR_QUEUE_SUPPRESS_ROW_H
 
 #include "common/mail/suppression.h"
+#include "scheduler/storage/queue/rows.h"
 
 /* All replicas must agree on these. A further entry of a full row counts for all lists: too little mail is the smaller harm. */
 enum { SUPPRESS_ROW_ENTRIES = 200, SUPPRESS_MARK_DAYS = 30 };
 
-#define SUPPRESS_ROWS "\xff" "sa"
-#define SUPPRESS_ENDS "\xff" "su"
 #define SUPPRESS_COUNTS "suppress"
 
 struct suppress_counts {

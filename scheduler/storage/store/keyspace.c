@@ -98,7 +98,6 @@ struct key pr_key_expq_dictionary(uint32_t minute, struct pr_slice id)
 }
 
 struct key pr_key_dictionary(struct pr_slice id) { return with_dictionary(named("\xff" "d"), id); }
-struct key pr_key_dictionary_use(struct pr_slice id) { return with_dictionary(named("\xff" "c"), id); }
 
 struct key pr_key_expq_from(uint32_t minute) { return of_number(minute, 4); }
 
@@ -112,21 +111,6 @@ struct key pr_key_body(uint64_t body_id, uint32_t chunk)
 struct key pr_key_dedup(uint64_t index) { return of_number(index, 8); }
 
 struct key pr_key_notes_from(void) { return of_number(0xff, 1); }
-
-void pr_key_note(struct pr_slice name, struct pr_buf *out)
-{
-    pr_buf_clear(out);
-    pr_buf_add(out, PR_SLICE_LIT("\xffn"));
-    pr_buf_add(out, name);
-}
-
-void pr_key_note_until(uint64_t until_ms, struct pr_slice name, struct pr_buf *out)
-{
-    pr_buf_clear(out);
-    pr_buf_add(out, PR_SLICE_LIT("\xffu"));
-    pr_buf_be64(out, until_ms);
-    pr_buf_add(out, name);
-}
 
 int pr_key_sched_parse(struct pr_slice key, struct pr_key_sched *ret)
 {
@@ -179,27 +163,6 @@ int pr_key_flow_parse(struct pr_slice key, uint32_t *ret_flow)
     if (pr_get_be32(&key, &flow) != 0 || key.len != 0)
         return PR_ECORRUPT;
     *ret_flow = flow;
-    return 0;
-}
-
-int pr_key_note_parse(struct pr_slice key, struct pr_slice *ret_name)
-{
-    if (!pr_slice_starts(key, PR_SLICE_LIT("\xffn")))
-        return PR_ECORRUPT;
-    *ret_name = pr_slice_from(key, 2);
-    return 0;
-}
-
-int pr_key_note_until_parse(struct pr_slice key, uint64_t *ret_until_ms, struct pr_slice *ret_name)
-{
-    uint64_t until_ms;
-    if (!pr_slice_starts(key, PR_SLICE_LIT("\xffu")))
-        return PR_ECORRUPT;
-    key = pr_slice_from(key, 2);
-    if (pr_get_be64(&key, &until_ms) != 0)
-        return PR_ECORRUPT;
-    *ret_until_ms = until_ms;
-    *ret_name = key;
     return 0;
 }
 

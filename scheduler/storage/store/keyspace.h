@@ -1,4 +1,4 @@
-/* keyspace.h - keys of the column families. Big-endian, so that byte order is the order of the tuple. Keys are built and parsed only here.
+/* keyspace.h - keys of the column families. Big-endian, so that byte order is the order of the tuple.
  *
  *   meta   name                                   -> applied index and term, counters, open uploads, head of the event log, balances
  *   flow   flow u32                               -> tenant, class, pool, domain
@@ -10,14 +10,8 @@
  *   expq   minute u32, kind u8, id of a dictionary -> nothing
  *   body   body u64, chunk u32                    -> bytes
  *   dedup  log index u64                          -> time, (token, msg or request)* of one entry
- *   dedup  0xff 'c' id                            -> use of a dictionary; rcpt has copies (scheduler/storage/queue/dictionary_rows.h)
- *   dedup  0xff 'k' ...                           -> tokens of requests; scheduler/storage/queue/apply/fsm_requests.h has their keys
- *   dedup  0xff 'n' key                           -> a note: what an ingress has learned
- *   dedup  0xff 'o' ...                           -> customers; scheduler/storage/queue/customer_rows.h has their keys
- *   dedup  0xff 'u' until_ms u64, key             -> nothing: notes in the order in which they end
- *   dedup  0xff 's' ...                           -> the suppression list; scheduler/storage/queue/suppress_row.h has its keys
- *   dedup  0xff 'z' ...                           -> statistics; scheduler/storage/queue/stats_rows.h has their keys
- *   gate   name                                   -> the gate's own bytes
+ *   dedup  0xff ...                               -> the rows of scheduler/storage/queue/rows.inc
+ *   gate   name                                   -> likewise
  *   event  last number u64                        -> events (scheduler/storage/queue/event_rows.h)
  *
  * sched keys end in a sequence number of the group (not the attempt number). So each time a row
@@ -83,7 +77,6 @@ struct key pr_key_sched_from(uint32_t flow, uint64_t due_ms);
 struct key pr_key_expq(uint32_t minute, enum expq_kind kind, uint64_t id);
 struct key pr_key_expq_dictionary(uint32_t minute, struct pr_slice id);
 struct key pr_key_dictionary(struct pr_slice id);
-struct key pr_key_dictionary_use(struct pr_slice id);
 struct key pr_key_expq_from(uint32_t minute);
 struct key pr_key_body(uint64_t body_id, uint32_t chunk);
 struct key pr_key_dedup(uint64_t index);
@@ -91,10 +84,7 @@ struct key pr_key_event(uint64_t number);
 
 /* Lower bound for the notes' rows, and upper bound for the others of the family. */
 struct key pr_key_notes_from(void);
-#define KEY_NOTES_UNTIL_END PR_SLICE_LIT("\xffv")
-/* These can be longer than struct key; they clear `out` first. An empty name gives the lower bound. */
-void pr_key_note(struct pr_slice name, struct pr_buf *out);
-void pr_key_note_until(uint64_t until_ms, struct pr_slice name, struct pr_buf *out);
+/* This can be longer than struct key; it clears `out` first. An empty name gives the lower bound. */
 void pr_key_balance(struct pr_slice tenant, struct pr_buf *out);
 struct pr_slice pr_key_balance_tenant(struct pr_slice key);
 
@@ -104,9 +94,6 @@ PR_MUST_USE int pr_key_expq_parse(struct pr_slice key, struct pr_key_expq *ret);
 PR_MUST_USE int pr_key_msg_parse(struct pr_slice key, uint64_t *ret_msg_id);
 PR_MUST_USE int pr_key_group_parse(struct pr_slice key, uint64_t *ret_msg_id, uint16_t *ret_group);
 PR_MUST_USE int pr_key_flow_parse(struct pr_slice key, uint32_t *ret_flow);
-/* *ret_name is part of the key. */
-PR_MUST_USE int pr_key_note_parse(struct pr_slice key, struct pr_slice *ret_name);
-PR_MUST_USE int pr_key_note_until_parse(struct pr_slice key, uint64_t *ret_until_ms, struct pr_slice *ret_name);
 PR_MUST_USE int pr_key_dedup_parse(struct pr_slice key, uint64_t *ret_index);
 PR_MUST_USE int pr_key_event_parse(struct pr_slice key, uint64_t *ret_number);
 

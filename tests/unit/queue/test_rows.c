@@ -40,10 +40,44 @@ static void test_keys(void **state)
                                                       "webhooks/position",
                                                       "waiting/1",
                                                       "guard/t",
+                                                      "\377c",
+                                                      "\377k",
+                                                      "\377m",
+                                                      "\377n",
+                                                      "\377u",
+                                                      "\377oo",
+                                                      "\377ot",
+                                                      "\377on",
+                                                      "\377oc",
+                                                      "\377or",
+                                                      "\377sa",
+                                                      "\377su",
+                                                      "\377z",
                                                       "held-later"};
     (void)state;
-    for (unsigned kind = 0; kind <= ROW_UNKNOWN; kind++)
-        assert_int_equal(pr_row_at(pr_slice_str(keys[kind]), S("")).kind, kind);
+    for (unsigned kind = 0; kind <= ROW_UNKNOWN; kind++) {
+        bool gate = pr_row_family(kind) == KV_GATE;
+        assert_int_equal(pr_row_at(pr_slice_str(keys[kind]), S("")).kind, gate ? kind : ROW_UNKNOWN);
+        assert_true(gate || pr_slice_eq_str(pr_row_prefix(kind), keys[kind]));
+    }
+}
+
+static void test_no_two_kinds_collide(void **state)
+{
+    static const char *const patterns[] = {
+#define ROW(kind, family, key, ...) key,
+#include "scheduler/storage/queue/rows.inc"
+    };
+    (void)state;
+    for (unsigned a = 0; a < ROW_UNKNOWN; a++) {
+        struct pr_slice prefix = pr_row_prefix(a);
+        bool named = patterns[a][prefix.len] == '*';
+        /* The other keys of dedup are indexes of the log. */
+        assert_true(pr_row_family(a) == KV_GATE || (pr_slice_starts(prefix, S("\377")) && !pr_row_is_copied(a)));
+        for (unsigned b = 0; b < ROW_UNKNOWN; b++)
+            if (a != b && pr_row_family(a) == pr_row_family(b))
+                assert_false(named ? pr_slice_starts(pr_row_prefix(b), prefix) : pr_slice_eq(pr_row_prefix(b), prefix));
+    }
 }
 
 static void stored_as(struct world *w, struct pr_row row, struct pr_slice value)
@@ -125,10 +159,47 @@ static void test_rows_of_other_versions(void **state)
     pr_buf_fini(&found);
 }
 
+static size_t copy_once(struct world *from, struct world *to, enum pr_row_kind kind)
+{
+    struct pr_arena arena = {0};
+    struct pr_row_changes c = {.n = 0};
+    assert_int_equal(pr_rows_compare(pr_fsm_stage(from->fsm), pr_fsm_stage(to->fsm), kind, &arena, &c), 0);
+    for (size_t i = 0; i < c.n; i++)
+        world_do(to, &(struct cmd){.type = c.gone[i] ? CMD_GATE_DEL : CMD_GATE_PUT, .gate = c.of[i]});
+    pr_arena_fini(&arena);
+    return c.n;
+}
+
+static void test_copies_converge(void **state)
+{
+    struct world *zero = *state, *other = world_new(false);
+    struct pr_buf found = {0};
+    put_raw(zero, "learned/changed", S("\30\3\370\1\1"));
+    put_raw(zero, "learned/empty", S(""));
+    put_raw(other, "learned/changed", S("\30\2"));
+    put_raw(other, "learned/deleted", S(""));
+    assert_int_equal(copy_once(zero, other, ROW_LEARNED), 3);
+    assert_int_equal(copy_once(zero, other, ROW_LEARNED), 0);
+    assert_int_equal(pr_rows_each(pr_fsm_stage(other->fsm), ROW_LEARNED, "", list, &found), 0);
+    assert_string_equal(pr_buf_cstr(&found), "changed=3 empty=0 ");
+    for (unsigned i = 0; i <= ROW_CHANGES_MAX; i++) {
+        pr_buf_clear(&found);
+        pr_buf_printf(&found, "held/%u", i);
+        put_raw(zero, pr_buf_cstr(&found), S("x"));
+    }
+    assert_int_equal(copy_once(zero, other, ROW_HELD_TERM), 0);
+    assert_int_equal(copy_once(zero, other, ROW_HELD), ROW_CHANGES_MAX);
+    assert_int_equal(copy_once(zero, other, ROW_HELD), 1);
+    pr_buf_fini(&found);
+    world_free(other);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_keys),
+        cmocka_unit_test(test_no_two_kinds_collide),
+        cmocka_unit_test_setup_teardown(test_copies_converge, setup, teardown),
         cmocka_unit_test_setup_teardown(test_values, setup, teardown),
         cmocka_unit_test_setup_teardown(test_rows_of_other_versions, setup, teardown),
     };

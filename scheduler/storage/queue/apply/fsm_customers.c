@@ -15,17 +15,17 @@ struct commit {
 
 static void put_record(struct fsm *f, struct customer_key key)
 {
-    pr_stage_put(f->stage, KV_DEDUP, customer_key_slice(&key), pr_buf_slice(&f->record));
+    pr_stage_put(f->stage, key.family, customer_key_slice(&key), pr_buf_slice(&f->record));
 }
 
 static void remove_row(struct fsm *f, struct customer_key key)
 {
-    pr_stage_remove(f->stage, KV_DEDUP, customer_key_slice(&key));
+    pr_stage_remove(f->stage, key.family, customer_key_slice(&key));
 }
 
 static int peek(struct fsm *f, struct customer_key key, struct pr_slice *ret)
 {
-    return pr_stage_peek(f->stage, KV_DEDUP, customer_key_slice(&key), ret);
+    return pr_stage_peek(f->stage, key.family, customer_key_slice(&key), ret);
 }
 
 /* Revision 0: there is none. Only the tenant's name stays valid. */
@@ -66,7 +66,7 @@ static int keeps_objects(struct commit *c, struct pr_slice tenant, bool *ret)
     const struct customer_key from = pr_customer_key_owned(tenant, CUST_TENANT + 1, PR_SLICE_LIT(""));
     const struct customer_key to = pr_customer_key_owned(tenant, CUST_KIND_NR, PR_SLICE_LIT(""));
     struct stage_iter *it =
-        pr_stage_iter_new(c->f->stage, KV_DEDUP, customer_key_slice(&from), customer_key_slice(&to));
+        pr_stage_iter_new(c->f->stage, from.family, customer_key_slice(&from), customer_key_slice(&to));
     for (*ret = false; !*ret && pr_stage_iter_valid(it); pr_stage_iter_next(it)) {
         struct pr_slice key = pr_stage_iter_key(it);
         struct pr_slice name = pr_slice_head(pr_slice_from(key, from.len), CUST_NAME_MAX);

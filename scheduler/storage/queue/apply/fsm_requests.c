@@ -1,11 +1,13 @@
 #include "scheduler/storage/queue/apply/fsm_requests.h"
 
+#include "scheduler/storage/queue/rows.h"
+
 struct rows {
-    const char *prefix;
+    enum pr_row_kind kind;
     uint64_t period_ms;
 };
-static const struct rows requests = {"\xffk", FSM_DEDUP_MS};
-static const struct rows imports = {"\xffm", 90ULL * 24 * 60 * 60 * 1000};
+static const struct rows requests = {ROW_REQUEST, FSM_DEDUP_MS};
+static const struct rows imports = {ROW_IMPORT, 90ULL * 24 * 60 * 60 * 1000};
 
 static uint64_t period_now(const struct fsm *f, const struct rows *r) { return f->counters.dedup_ms / r->period_ms; }
 
@@ -13,7 +15,7 @@ static uint64_t period_now(const struct fsm *f, const struct rows *r) { return f
 static struct pr_slice key_of(struct fsm *f, const struct rows *r, uint64_t period, const struct cmd_token *token)
 {
     pr_buf_clear(&f->name);
-    pr_buf_add(&f->name, pr_slice_str(r->prefix));
+    pr_buf_add(&f->name, pr_row_prefix(r->kind));
     pr_buf_be64(&f->name, period);
     if (token != NULL)
         pr_buf_append(&f->name, token->bytes, sizeof token->bytes);
@@ -27,15 +29,15 @@ void pr_fsm_request_store(struct fsm *f, const struct cmd_enqueue *e)
     pr_buf_le64(&f->record, f->counters.dedup_ms);
     pr_buf_le64(&f->record, e->msg_id);
     pr_buf_le64(&f->record, e->request);
-    pr_stage_put(f->stage, KV_DEDUP, key_of(f, r, period_now(f, r), &e->token), pr_buf_slice(&f->record));
+    pr_stage_put(f->stage, pr_row_family(r->kind), key_of(f, r, period_now(f, r), &e->token), pr_buf_slice(&f->record));
 }
 
 static int find(struct fsm *f, const struct rows *r, const struct cmd_token *token, struct dedup_entry *ret)
 {
     struct pr_slice row;
-    int err = pr_stage_peek(f->stage, KV_DEDUP, key_of(f, r, period_now(f, r), token), &row);
+    int err = pr_stage_peek(f->stage, pr_row_family(r->kind), key_of(f, r, period_now(f, r), token), &row);
     if (err == PR_ENOTFOUND && period_now(f, r) > 0)
-        err = pr_stage_peek(f->stage, KV_DEDUP, key_of(f, r, period_now(f, r) - 1, token), &row);
+        err = pr_stage_peek(f->stage, pr_row_family(r->kind), key_of(f, r, period_now(f, r) - 1, token), &row);
     if (err != 0)
         return err;
     *ret = (struct dedup_entry){.token = *token};
@@ -76,12 +78,12 @@ static int expire(struct fsm *f, const struct rows *r, uint64_t before_ms)
     if (period_now(f, r) == before_ms / r->period_ms)
         return 0;
     struct pr_slice end = key_of(f, r, period_now(f, r) - 1, NULL);
-    struct stage_iter *it = pr_stage_iter_new(f->stage, KV_DEDUP, pr_slice_str(r->prefix), end);
+    struct stage_iter *it = pr_stage_iter_new(f->stage, pr_row_family(r->kind), pr_row_prefix(r->kind), end);
     bool any = pr_stage_iter_valid(it);
     int err = pr_stage_iter_error(it);
     pr_stage_iter_free(it);
     if (any)
-        pr_stage_remove_range(f->stage, KV_DEDUP, pr_slice_str(r->prefix), end);
+        pr_stage_remove_range(f->stage, pr_row_family(r->kind), pr_row_prefix(r->kind), end);
     return err;
 }
 

@@ -17,9 +17,9 @@ struct list {
 static struct pr_slice end_key(struct list *l, uint64_t end_ms, struct pr_slice key)
 {
     pr_buf_clear(&l->end);
-    pr_buf_str(&l->end, SUPPRESS_ENDS);
+    pr_buf_add(&l->end, pr_row_prefix(ROW_SUPPRESSION_END));
     pr_buf_be64(&l->end, end_ms);
-    pr_buf_add(&l->end, pr_slice_from(key, sizeof SUPPRESS_ROWS - 1));
+    pr_buf_add(&l->end, pr_row_name(ROW_SUPPRESSION, key));
     return pr_buf_slice(&l->end);
 }
 
@@ -37,7 +37,7 @@ static int change_row(struct list *l, const struct mail_suppression *change)
     struct fsm *f = l->f;
     struct pr_slice key = pr_buf_slice(&l->key), old = PR_SLICE_LIT("");
     struct suppress_row_facts was, is;
-    int err = pr_stage_peek(f->stage, KV_DEDUP, key, &old);
+    int err = pr_stage_peek(f->stage, pr_row_family(ROW_SUPPRESSION), key, &old);
     bool existed = err == 0;
     if (err != 0 && err != PR_ENOTFOUND)
         return err;
@@ -49,15 +49,15 @@ static int change_row(struct list *l, const struct mail_suppression *change)
     if (existed)
         count_row(l, key, &was, -1);
     if (f->record.len == 0) {
-        pr_stage_remove(f->stage, KV_DEDUP, key);
+        pr_stage_remove(f->stage, pr_row_family(ROW_SUPPRESSION), key);
     } else {
-        pr_stage_put(f->stage, KV_DEDUP, key, pr_buf_slice(&f->record));
+        pr_stage_put(f->stage, pr_row_family(ROW_SUPPRESSION), key, pr_buf_slice(&f->record));
         count_row(l, key, &is, 1);
     }
     if (was.first_end_ms != 0 && was.first_end_ms != is.first_end_ms)
-        pr_stage_remove(f->stage, KV_DEDUP, end_key(l, was.first_end_ms, key));
+        pr_stage_remove(f->stage, pr_row_family(ROW_SUPPRESSION_END), end_key(l, was.first_end_ms, key));
     if (is.first_end_ms != 0 && was.first_end_ms != is.first_end_ms) {
-        pr_stage_insert(f->stage, KV_DEDUP, end_key(l, is.first_end_ms, key), PR_SLICE_LIT(""));
+        pr_stage_insert(f->stage, pr_row_family(ROW_SUPPRESSION_END), end_key(l, is.first_end_ms, key), PR_SLICE_LIT(""));
         if (l->counts.first_end_ms == 0 || is.first_end_ms < l->counts.first_end_ms)
             l->counts.first_end_ms = is.first_end_ms;
     }
@@ -69,11 +69,12 @@ static int find_ended(struct list *l, size_t max, struct pr_slice *ret, size_t *
 {
     struct fsm *f = l->f;
     struct stage_iter *it =
-        pr_stage_iter_new(f->stage, KV_DEDUP, end_key(l, l->counts.first_end_ms, PR_SLICE_LIT(SUPPRESS_ROWS)), PR_SLICE_LIT(SUPPRESS_ENDS "\xff"));
+        pr_stage_iter_new(f->stage, pr_row_family(ROW_SUPPRESSION_END), end_key(l, l->counts.first_end_ms, pr_row_prefix(ROW_SUPPRESSION)),
+                          pr_row_key(ROW_SUPPRESSION_END, PR_SLICE_LIT("\xff"), &f->record));
     int err = 0;
     l->counts.first_end_ms = 0;
     for (*ret_n = 0; pr_stage_iter_valid(it); pr_stage_iter_next(it)) {
-        struct pr_slice name = pr_slice_from(pr_stage_iter_key(it), sizeof SUPPRESS_ENDS - 1);
+        struct pr_slice name = pr_row_name(ROW_SUPPRESSION_END, pr_stage_iter_key(it));
         uint64_t end_ms = 0;
         err = pr_get_be64(&name, &end_ms) == 0 ? 0 : PR_ECORRUPT;
         if (err != 0 || *ret_n == max || end_ms > f->now.ms) {
@@ -97,7 +98,7 @@ static int sweep(struct list *l, size_t max)
     int err = find_ended(l, max, names, &n);
     for (size_t i = 0; err == 0 && i < n; i++) {
         pr_buf_clear(&l->key);
-        pr_buf_str(&l->key, SUPPRESS_ROWS);
+        pr_buf_add(&l->key, pr_row_prefix(ROW_SUPPRESSION));
         pr_buf_add(&l->key, names[i]);
         err = change_row(l, NULL);
     }
