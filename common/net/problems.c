@@ -28,6 +28,7 @@ const char *const pr_problem_kinds[PR_PROBLEM_KIND_NR + 1] = {
     [PR_PROBLEM_GUARD_FAILING] = "guard_failing",
     [PR_PROBLEM_MASTER_KEY] = "master_key_missing",
     [PR_PROBLEM_POOL_MISSING] = "pool_missing",
+    [PR_PROBLEM_TENANT_OVER_SHARE] = "tenant_over_share",
 };
 
 static const char *const runbooks[PR_PROBLEM_KIND_NR] = {
@@ -49,6 +50,7 @@ static const char *const runbooks[PR_PROBLEM_KIND_NR] = {
     [PR_PROBLEM_GUARD_FAILING] = "docs/runbooks.md#the-reputation-guard-cannot-act",
     [PR_PROBLEM_MASTER_KEY] = "docs/runbooks.md#a-master-key-is-missing",
     [PR_PROBLEM_POOL_MISSING] = "docs/runbooks.md#a-pool-is-missing",
+    [PR_PROBLEM_TENANT_OVER_SHARE] = "docs/runbooks.md#a-tenant-exceeds-its-share",
 };
 
 const char *pr_problem_runbook(const char *kind)
@@ -156,6 +158,15 @@ void pr_problem(struct pr_log *log, enum pr_problem_kind kind, struct pr_slice s
                     PR_S("text", e->text));
     }
     pthread_mutex_unlock(&list->lock);
+}
+
+void pr_problem_over_share(struct pr_log *log, struct pr_slice tenant, const char *resource)
+{
+    enum { LASTS_MS = 60000 };
+    char subject[PR_PROBLEM_SUBJECT_MAX + 1];
+    (void)snprintf(subject, sizeof subject, "%.*s: %s", PR_SLICE_ARG(tenant), resource);
+    pr_problem(log, PR_PROBLEM_TENANT_OVER_SHARE, pr_slice_str(subject), LASTS_MS,
+               "The tenant %.*s has used its share of %s, and gets no more for now.", PR_SLICE_ARG(tenant), resource);
 }
 
 void pr_problem_end(struct pr_log *log, enum pr_problem_kind kind, struct pr_slice subject)

@@ -18,7 +18,7 @@
 enum {
     WIRE_VERSION = 1,        /* the version that we send */
     WIRE_VERSION_OLDEST = 1, /* the oldest version that we accept */
-    WIRE_FEATURE_LEVEL = 15,
+    WIRE_FEATURE_LEVEL = 16,
 };
 
 /* Features that need a level. */
@@ -39,6 +39,7 @@ enum {
     WIRE_LEVEL_PACKING = 13,   /* queue: packed chunks and their dictionaries; signatures kept for the next attempt */
     WIRE_LEVEL_CUSTOMERS = 14, /* queue: tenants, domains, credentials and webhooks as rows; the sender's data in envelopes */
     WIRE_LEVEL_STATISTICS = 15, /* queue: statistics, providers in events and their index; mail taken over from another MTA */
+    WIRE_LEVEL_SERVICE = 16,    /* queue: shares, plans and the life cycle of tenants; erasure */
 };
 
 bool pr_wire_version_supported(uint32_t version);

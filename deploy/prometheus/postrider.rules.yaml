@@ -487,6 +487,16 @@ groups:
           summary: "A stored tenant uses a pool that {{ $labels.instance }} does not have"
           description: "Its mail is sent from the default pool. `postrider config diff` names the tenants."
           runbook_url: docs/runbooks.md#a-pool-is-missing
+      - alert: PostriderTenantOverShare
+        expr: >-
+          sum by (namespace, instance) (postrider_problems{kind="tenant_over_share"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A resource of {{ $labels.instance }} is short, and its largest user is being refused"
+          description: "`postrider status` names the tenant and the resource."
+          runbook_url: docs/runbooks.md#a-tenant-exceeds-its-share
       - alert: PostriderMasterKeyMissing
         expr: >-
           sum by (namespace, instance) (postrider_problems{kind="master_key_missing"}) > 0

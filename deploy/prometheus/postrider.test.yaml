@@ -612,6 +612,18 @@ tests:
           - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderPoolMissing", alertstate="firing"}'
             value: 1
 
+  - name: PostriderTenantOverShare
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",instance="a",kind="tenant_over_share"}'
+        values: 0x2 1x8
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderTenantOverShare", alertstate="firing"}
+        eval_time: 9m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderTenantOverShare", alertstate="firing"}'
+            value: 1
+
   - name: PostriderMasterKeyMissing
     interval: 1m
     input_series:
