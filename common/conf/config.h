@@ -292,6 +292,7 @@ struct pr_config {
     } events;
     struct {
         bool enabled, sample_data;
+        char *time_zone;
         uint64_t size_bytes;
     } statistics;
     struct pr_conf_reputation reputation;

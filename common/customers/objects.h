@@ -23,6 +23,9 @@ struct cust_tenant {
     struct cust_rate rate, quota;
     bool has_reserve;
     uint32_t reserve_percent;
+    struct cust_rate intake_rate; /* these two count recipients */
+    uint64_t monthly_quota;
+    uint64_t queue_messages, queue_bytes;
     uint64_t lifetime_ms[MAIL_CLASS_NR];
     struct pr_slice pool[MAIL_CLASS_NR];
 };

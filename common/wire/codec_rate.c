@@ -11,6 +11,7 @@ static void req_encode(struct wire_encoder *e, const struct wire_msg *m, Postrid
     p->shard = r->shard;
     p->term = r->term;
     p->asked_ms = r->asked_ms;
+    p->monthly = r->monthly;
     p->n_items = r->n;
     p->items = PB_ARRAY(e->arena, Postrider__RateItem, postrider__rate_item__init, r->n);
     for (size_t i = 0; i < r->n; i++) {
@@ -62,7 +63,7 @@ static int req_decode(struct wire_decoder *d, const Postrider__Frame *frame, str
             .level = it->level,
         };
     }
-    m->rate_req = (struct wire_rate_req){p->shard, p->term, p->asked_ms, items, p->n_items};
+    m->rate_req = (struct wire_rate_req){p->shard, p->term, p->asked_ms, items, p->n_items, p->monthly != 0};
     return 0;
 }
 

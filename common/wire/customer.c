@@ -63,6 +63,11 @@ static Postrider__CustTenant *put_tenant(struct pr_arena *arena, const struct cu
     p->rate_per_ms = t->rate.per_ms;
     p->quota_count = t->quota.count;
     p->quota_per_ms = t->quota.per_ms;
+    p->intake_count = t->intake_rate.count;
+    p->intake_per_ms = t->intake_rate.per_ms;
+    p->monthly_quota = t->monthly_quota;
+    p->queue_messages = t->queue_messages;
+    p->queue_bytes = t->queue_bytes;
     p->has_reserve = t->has_reserve;
     p->reserve_percent = t->reserve_percent;
     p->n_lifetime_ms = p->n_pool = MAIL_CLASS_NR;
@@ -163,13 +168,18 @@ static int get_tenant(const Postrider__CustTenant *p, struct cust_tenant *t)
     *t = (struct cust_tenant){.connections = p->connections,
                               .rate = {p->rate_count, p->rate_per_ms},
                               .quota = {p->quota_count, p->quota_per_ms},
+                              .intake_rate = {p->intake_count, p->intake_per_ms},
+                              .monthly_quota = p->monthly_quota,
+                              .queue_messages = p->queue_messages,
+                              .queue_bytes = p->queue_bytes,
                               .has_reserve = p->has_reserve != 0,
                               .reserve_percent = p->reserve_percent};
     for (size_t i = 0; i < MAIL_CLASS_NR; i++) {
         t->lifetime_ms[i] = p->lifetime_ms[i];
         t->pool[i] = pb_slice(p->pool[i]);
     }
-    return is_rate(t->rate) && is_rate(t->quota) && t->reserve_percent <= 100 ? 0 : PR_EPARSE;
+    return is_rate(t->rate) && is_rate(t->quota) && is_rate(t->intake_rate) && t->reserve_percent <= 100 ? 0
+                                                                                                         : PR_EPARSE;
 }
 
 static int get_domain(const Postrider__CustDomain *p, struct cust_domain *d)

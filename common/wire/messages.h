@@ -475,6 +475,7 @@ struct wire_rate_req {
     uint64_t asked_ms; /* returned in the grant */
     struct wire_rate_item *items;
     size_t n;
+    bool monthly; /* the items are monthly quotas: the burst is the quota, and the name ends with a blank and the tenant */
 };
 struct wire_rate_share {
     struct pr_slice name;

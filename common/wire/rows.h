@@ -21,6 +21,18 @@ struct wire_in_force {
     uint64_t zero_index;
 };
 
+/* A tenant's recipients in one month. */
+struct wire_usage {
+    uint64_t accepted, bytes, delivered, bounced;
+};
+
+/* How far the monthly totals cover a shard's log. */
+struct wire_usage_mark {
+    uint64_t next;
+    uint64_t counted_ms; /* wall time of the last event */
+    uint64_t log_since_ms;
+};
+
 struct wire_outages {
     struct wire_numbers from_ms, to_ms; /* oldest first */
 };
@@ -34,6 +46,8 @@ struct wire_waiting {
 #define WIRE_ROWS(X)                                                                                                   \
     X(learned, mail_learned)                                                                                           \
     X(in_force, wire_in_force)                                                                                         \
+    X(usage, wire_usage)                                                                                               \
+    X(usage_mark, wire_usage_mark)                                                                                     \
     X(outages, wire_outages)                                                                                           \
     X(waiting, wire_waiting)
 

@@ -66,6 +66,7 @@ struct shard {
     struct shard_life *life;
     struct shard_list *list;
     struct shard_members *members;
+    struct shard_monthly *monthly;
     struct shard_notes *notes;
     struct shard_planner *planner;
     struct shard_publish *publish;

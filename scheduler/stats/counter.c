@@ -165,8 +165,12 @@ int sched_stats_count_events(struct stats_counter *c, struct replicas *shards, u
     struct log_step step = {.take = on_event, .data = &k, .max_bytes = READ_BYTES};
     uint64_t to = from;
     int rc = sched_follow_log(&step, shards, shard, &to);
-    *ret = (struct cmd_stats){CMD_STATS_EVENTS,     (uint8_t)shard, from, to, from == POSITION_OLDEST ? 0 : step.missed,
-                              finish(&k, &c->cells)};
+    *ret = (struct cmd_stats){CMD_STATS_EVENTS,
+                              (uint8_t)shard,
+                              from,
+                              to,
+                              from == POSITION_OLDEST ? 0 : step.missed,
+                              .bytes = finish(&k, &c->cells)};
     *ret_more = step.more;
     return rc;
 }

@@ -2,7 +2,8 @@
 #define OF_TENANT LISTING, CLI_TENANT
 #define TENANT_FIELDS \
     "The fields are connections=5, rate=100/min, quota=50000/d, quota_reserve=10%, lifetimes.CLASS=2h and pools.CLASS=NAME,\n" \
-    "where CLASS is transactional, normal or bulk. An empty value resets a field.\n"
+    "where CLASS is transactional, normal or bulk. Submission is limited by intake_rate=1000/h, monthly_quota=100000,\n" \
+    "queue_messages=50000 and queue_size=1GiB. An empty value resets a field.\n"
 #define CREDENTIAL_FIELDS "The fields are may_send=false, may_manage=false and class=bulk. An empty value resets a field.\n"
 #define WEBHOOK_FIELDS \
     "The fields are url=URL, kinds=bounced,complained and paused=true. An empty value resets a field. --file supplies your\n" \

@@ -9,10 +9,11 @@ json_t *cli_customer_value(struct pr_slice field, struct pr_slice text)
 {
     static const char *const flags[] = {"may_send", "may_manage", "paused"};
     static const char *const truths[] = {"false", "true", "no", "yes", "off", "on"};
+    static const char *const counts[] = {"connections", "monthly_quota", "queue_messages"};
     uint32_t n;
     struct pr_slice fraction;
     struct pr_slice whole = pr_slice_cut(text, '.', &fraction); /* some programs write 5.0 for 5 */
-    if (pr_slice_eq_str(field, "connections") && (fraction.ptr == NULL || pr_slice_eq_str(fraction, "0")) &&
+    if (PR_IS_ONE_OF(field, counts) && (fraction.ptr == NULL || pr_slice_eq_str(fraction, "0")) &&
         pr_parse_u32(whole, UINT32_MAX, &n) == 0)
         return json_integer(n);
     for (size_t i = 0; PR_IS_ONE_OF(field, flags) && i < PR_ARRAY_LEN(truths); i++)

@@ -36,10 +36,9 @@ bool sched_field_flag(const struct field_reader *r, const json_t *value, const c
     return true;
 }
 
-/* Parses a text as the configuration does at this path. Without a value *ret stays as it is. */
-static bool read_setting(const struct given *g, const char *path, const char *like, void *ret)
+/* Parses a text as the configuration does. Without a value *ret stays as it is. */
+static bool read_item(const struct given *g, const struct conf_item *item, const char *like, void *ret)
 {
-    const struct conf_item *item = pr_conf_schema_find(&pr_conf_schema, path);
     const struct conf_input in = {.text = pr_slice(json_string_value(g->value), json_string_length(g->value))};
     struct conf_fault why = {0};
     pr_assert(item != NULL);
@@ -53,15 +52,28 @@ static bool read_setting(const struct given *g, const char *path, const char *li
     return good;
 }
 
+static bool read_setting(const struct given *g, const char *path, const char *like, void *ret)
+{
+    return read_item(g, pr_conf_schema_find(&pr_conf_schema, path), like, ret);
+}
+
 /* ---- tenants ---- */
+
+static bool read_count(const struct given *g, uint64_t most, uint64_t *ret)
+{
+    double n = json_number_value(g->value); /* some programs write 5.0 for 5 */
+    if ((g->value != NULL && !json_is_number(g->value)) || n < 0 || n > (double)most || n > (double)(uint64_t)n)
+        return BAD(g, "it must be a whole number from 0 to %llu", (unsigned long long)most);
+    *ret = (uint64_t)n;
+    return true;
+}
 
 static bool read_connections(const struct given *g, struct cust_object *o)
 {
-    double n = json_number_value(g->value); /* some programs write 5.0 for 5 */
-    if ((g->value != NULL && !json_is_number(g->value)) || n < 0 || n > CONNECTIONS_MAX || n > (double)(uint32_t)n)
-        return BAD(g, "it must be a whole number from 0 to %d", CONNECTIONS_MAX);
+    uint64_t n = 0;
+    bool good = read_count(g, CONNECTIONS_MAX, &n);
     o->as_tenant.connections = (uint32_t)n;
-    return true;
+    return good;
 }
 
 static void write_connections(const struct cust_object *o, const char *key, struct pr_buf *out)
@@ -124,6 +136,54 @@ static void write_reserve(const struct cust_object *o, const char *key, struct p
         pr_json_printf(out, key, "%u%%", o->as_tenant.reserve_percent);
     else
         pr_json(out, J_NULL(key));
+}
+
+static bool read_intake_rate(const struct given *g, struct cust_object *o)
+{
+    return read_any_rate(g, "tenants[].rate", "100/min", &o->as_tenant.intake_rate);
+}
+
+static void write_intake_rate(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    write_any_rate(o->as_tenant.intake_rate, key, out);
+}
+
+static bool read_monthly_quota(const struct given *g, struct cust_object *o)
+{
+    if (!read_count(g, UINT32_MAX, &o->as_tenant.monthly_quota))
+        return false;
+    return o->as_tenant.monthly_quota == 0 || g->r->config->statistics.enabled ||
+           BAD(g, "it needs statistics.enabled: true in the configuration");
+}
+
+static void write_monthly_quota(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    pr_json(out, J_OR_NULL(o->as_tenant.monthly_quota != 0, J_UINT(key, o->as_tenant.monthly_quota)));
+}
+
+static bool read_queue_messages(const struct given *g, struct cust_object *o)
+{
+    return read_count(g, UINT32_MAX, &o->as_tenant.queue_messages);
+}
+
+static void write_queue_messages(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    pr_json(out, J_OR_NULL(o->as_tenant.queue_messages != 0, J_UINT(key, o->as_tenant.queue_messages)));
+}
+
+static bool read_queue_size(const struct given *g, struct cust_object *o)
+{
+    static const struct conf_item item = {.path = "queue_size", .type = CONF_SIZE, .max = UINT64_C(1) << 50};
+    o->as_tenant.queue_bytes = 0;
+    return read_item(g, &item, "1GiB", &o->as_tenant.queue_bytes);
+}
+
+static void write_queue_size(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    struct pr_buf text = {0};
+    pr_conf_size_text(o->as_tenant.queue_bytes, &text);
+    pr_json(out, J_OR_NULL(o->as_tenant.queue_bytes != 0, J_SLICE(key, pr_buf_slice(&text))));
+    pr_buf_fini(&text);
 }
 
 typedef bool (*class_reader)(const struct given *g, enum mail_class class_, struct cust_tenant *t);
@@ -342,6 +402,10 @@ static const struct field {
     {CUST_TENANT, "rate", read_rate, write_rate},
     {CUST_TENANT, "quota", read_quota, write_quota},
     {CUST_TENANT, "quota_reserve", read_reserve, write_reserve},
+    {CUST_TENANT, "intake_rate", read_intake_rate, write_intake_rate},
+    {CUST_TENANT, "monthly_quota", read_monthly_quota, write_monthly_quota},
+    {CUST_TENANT, "queue_messages", read_queue_messages, write_queue_messages},
+    {CUST_TENANT, "queue_size", read_queue_size, write_queue_size},
     {CUST_TENANT, "lifetimes", read_lifetimes, write_lifetimes},
     {CUST_TENANT, "pools", read_pools, write_pools},
     {CUST_CREDENTIAL, "may_send", read_may_send, write_may_send},

@@ -241,6 +241,8 @@ static void put_stats(struct pr_buf *b, const struct cmd_stats *c)
     pr_buf_le64(b, c->to);
     pr_buf_le64(b, c->missed);
     pr_buf_len32(b, c->bytes);
+    if (c->op == CMD_STATS_USAGE)
+        pr_buf_len32(b, c->usage);
 }
 
 static int put_customers(struct pr_buf *b, const struct cmd_customers *c)

@@ -255,6 +255,7 @@ enum cmd_stats_op {
     CMD_STATS_ADD,     /* adds a row that does no harm if it comes twice */
     CMD_STATS_SAMPLES, /* adds a row, and marks the statistics as made up */
     CMD_STATS_EDIT,    /* changes rows and sets the revision to `to`, if that is still `from` */
+    CMD_STATS_USAGE,   /* CMD_STATS_EVENTS with `usage`; from WIRE_LEVEL_SERVICE on */
     CMD_STATS_OP_NR,
 };
 struct cmd_stats {
@@ -263,6 +264,7 @@ struct cmd_stats {
     uint64_t from, to;
     uint64_t missed; /* events that the log had dropped */
     struct pr_slice bytes;
+    struct pr_slice usage; /* edits of the monthly totals */
 };
 
 /* A new leader announces its term, and the difference between its wall clock and the time of its entries. */

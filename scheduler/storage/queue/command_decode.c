@@ -319,7 +319,8 @@ static int get_stats(struct pr_slice *in, struct cmd_stats *c)
     PR_TRY(pr_get_le64(in, &c->to));
     PR_TRY(pr_get_le64(in, &c->missed));
     c->op = (enum cmd_stats_op)op;
-    return op < CMD_STATS_OP_NR ? pr_get_len32(in, &c->bytes) : PR_EPARSE;
+    PR_TRY(op < CMD_STATS_OP_NR ? pr_get_len32(in, &c->bytes) : PR_EPARSE);
+    return op == CMD_STATS_USAGE ? pr_get_len32(in, &c->usage) : 0;
 }
 
 static int get_customers(struct pr_slice *in, struct cmd_customers *c)

@@ -104,7 +104,7 @@ static void all_types(struct cmd_batch *b)
         {.type = CMD_DICTIONARY, .dictionary = {PR_SLICE_LIT("0123456789abcdef"), PR_SLICE_LIT("packed"), 20}},
         {.type = CMD_DICTIONARY_REAP, .dictionary.id = PR_SLICE_LIT("fedcba9876543210")},
         {.type = CMD_CUSTOMERS, .customers = {.token = {{21}}, .wall_ms = 22, .heard = pr_buf_slice(&heard)}},
-        {.type = CMD_STATS, .stats = {CMD_STATS_EDIT, 23, 24, 25, 26, PR_SLICE_LIT("cells")}},
+        {.type = CMD_STATS, .stats = {CMD_STATS_EDIT, 23, 24, 25, 26, .bytes = PR_SLICE_LIT("cells")}},
     };
     assert_int_equal(PR_ARRAY_LEN(commands), count_types());
     for (size_t i = 0; i < PR_ARRAY_LEN(commands); i++) {

@@ -70,7 +70,7 @@ static void happen(struct trial *t, size_t n, uint64_t tenants, uint64_t late_s)
     sched_stats_cells_sort(&tally.cells);
     (void)sched_stats_cells_page(&tally.cells, 0, SIZE_MAX, &row);
     const struct cmd c = {.type = CMD_STATS,
-                          .stats = {CMD_STATS_EVENTS, 3, t->position, t->position + n, 0, pr_buf_slice(&row)}};
+                          .stats = {CMD_STATS_EVENTS, 3, t->position, t->position + n, .bytes = pr_buf_slice(&row)}};
     world_do(t->w, &c);
     world_do(t->w, &c);
     t->position += n;

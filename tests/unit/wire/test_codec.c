@@ -244,7 +244,7 @@ static void test_rates(void **state)
     (void)state;
     struct wire w = {0};
     struct wire_rate_item item = {PR_SLICE_LIT("messages client 192.0.2.1"), 50, 3600000, 10, 1, 3, 8, true, 2, 4, 9};
-    struct wire_msg out, in = {.type = WIRE_RATE_REQ, .rate_req = {3, 1ULL << 40, 1ULL << 50, &item, 1}};
+    struct wire_msg out, in = {.type = WIRE_RATE_REQ, .rate_req = {3, 1ULL << 40, 1ULL << 50, &item, 1, true}};
     assert_int_equal(round_trip(&w, &in, &out), 0);
     assert_int_equal(out.rate_req.shard, 3);
     assert_int_equal(out.rate_req.term, 1ULL << 40);
