@@ -27,6 +27,7 @@ struct pr_conf_webhooks {
 
 struct pr_conf_customers {
     char *master_key_file; /* NULL: the schedulers make and keep the master keys */
+    bool self_service;
     struct pr_conf_sending_domains domains;
     struct pr_conf_webhooks webhooks;
 };

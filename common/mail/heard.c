@@ -25,6 +25,7 @@ const char *const pr_mail_event_names[MAIL_EVENT_NR] = {
     [MAIL_EVENT_DOMAIN_KEY_PENDING] = "domain_key_pending",
     [MAIL_EVENT_DOMAIN_KEY_ROTATED] = "domain_key_rotated",
     [MAIL_EVENT_DOMAIN_KEY_REMOVED] = "domain_key_removed",
+    [MAIL_EVENT_DOMAIN_MOVED] = "domain_moved",
     [MAIL_EVENT_GUARD_SLOWED] = "guard_slowed",
     [MAIL_EVENT_GUARD_SUSPENDED] = "guard_suspended",
     [MAIL_EVENT_GUARD_LIFTED] = "guard_lifted",

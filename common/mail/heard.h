@@ -37,6 +37,7 @@ enum mail_event {
     MAIL_EVENT_GUARD_SLOWED,
     MAIL_EVENT_GUARD_SUSPENDED,
     MAIL_EVENT_GUARD_LIFTED,
+    MAIL_EVENT_DOMAIN_MOVED, /* to another tenant; from WIRE_LEVEL_SERVICE on */
     MAIL_EVENT_NR,
 };
 extern const char *const pr_mail_event_names[MAIL_EVENT_NR];

@@ -109,7 +109,7 @@ void sched_event_json(const struct pr_replies *rules, uint32_t shard, const stru
     enum pr_failure failure = sched_event_failure(rules, e);
     pr_json(out, J_OPEN_OBJECT(NULL), J_UINT("shard", shard), NUMBER_IF("number", e->number), J_STR("event", pr_mail_event_names[e->kind]));
     put_time(out, "time", e->time_ms);
-    if (e->kind >= MAIL_EVENT_GUARD_SLOWED) {
+    if (e->kind >= MAIL_EVENT_GUARD_SLOWED && e->kind != MAIL_EVENT_DOMAIN_MOVED) {
         pr_json(out, J_SLICE("tenant", e->envelope->tenant), J_SLICE_IF("campaign", e->envelope->campaign), J_SLICE_IF("reason", e->reason),
                 J_CLOSE_OBJECT);
         return;

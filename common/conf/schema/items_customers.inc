@@ -4,6 +4,8 @@
      .def_help = "the schedulers make the keys, and keep them in <data_dir>/master-keys",
      .help = "Your own master keys, which encrypt the private keys and webhook secrets that the cluster stores: one per line, as from "
              "`openssl rand -hex 32`. The first one encrypts. Only schedulers read the file, and they notice changes."},
+    {.path = "customers.self_service", .type = CONF_BOOL, FIELD(customers.self_service), .def = "false",
+     .help = "A credential with may_manage can manage its tenant's sending domains and credentials, by API and in the dashboard."},
     SECTION("customers.domains", "The DNS records of sending domains, how they are checked, and when their keys are replaced."),
     {.path = "customers.domains.key_bits", .type = CONF_UINT, FIELD(customers.domains.key_bits), .def = "2048", .min = 2048, .max = 4096,
      .help = "Length of new RSA keys."},

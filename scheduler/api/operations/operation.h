@@ -41,6 +41,7 @@ struct api_operation {
     enum api_role role;
     enum api_scope scope;
     bool tenants;                   /* a tenant's credential may use it; the handler must keep to sched_api_tenant */
+    bool self_service;              /* likewise, if customers.self_service is on */
     bool content;                   /* it shows the content of messages */
     bool early;                     /* it can be answered before the queue is open */
     bool lax;                       /* version 1 ignores unknown parameters */
