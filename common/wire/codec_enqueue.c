@@ -32,6 +32,7 @@ static void put_item(struct wire_encoder *e, const struct wire_enqueue_item *it,
     p->hold = it->hold;
     p->heard = pb_from(it->heard);
     p->only_asks = it->only_asks;
+    p->exempt = it->exempt;
     p->owners_since = it->owners_since;
     p->packed_with = pb_from(it->packing.with);
     p->dictionary = pb_from(it->packing.dictionary);
@@ -99,6 +100,7 @@ static int get_item(struct wire_decoder *d, const Postrider__EnqueueItem *p, str
     it->hold = p->hold;
     it->heard = pb_slice(p->heard);
     it->only_asks = p->only_asks;
+    it->exempt = p->exempt;
     it->owners_since = p->owners_since;
     WIRE_CHECK(it->heard.len == 0 || pr_mail_heard_valid(it->heard), PR_EPARSE);
     return 0;
@@ -152,6 +154,7 @@ static void part_encode(struct wire_encoder *e, const struct wire_msg *m, Postri
     p->token = pr_wire_put_token(&m->part.token);
     p->body_id = m->part.body_id;
     p->seq = m->part.seq;
+    p->tenant = pb_from(m->part.tenant);
     p->packed_with = pb_from(m->part.packing.with);
     p->dictionary = pb_from(m->part.packing.dictionary);
     (void)pr_wire_put_payload(e, m->part.bytes);
@@ -161,8 +164,8 @@ static int part_decode(struct wire_decoder *d, const Postrider__Frame *frame, st
 {
     const Postrider__Part *p = frame->part;
     WIRE_CHECK(d->payload.len >= 1 && d->payload.len <= WIRE_CHUNK_MAX, PR_EPARSE);
-    WIRE_CHECK(p->body_id != 0 || p->seq == 0, PR_EPARSE);
-    m->part = (struct wire_part){.shard = p->shard, .body_id = p->body_id, .seq = p->seq, .bytes = d->payload};
+    WIRE_CHECK((p->body_id != 0 || p->seq == 0) && p->tenant.len <= NAME_MAX_LEN, PR_EPARSE);
+    m->part = (struct wire_part){.shard = p->shard, .body_id = p->body_id, .seq = p->seq, .bytes = d->payload, .tenant = pb_slice(p->tenant)};
     size_t size;
     WIRE_TRY(pr_wire_get_packing(p->packed_with, p->dictionary, &m->part.packing));
     WIRE_TRY(pr_wire_real_size(d->payload, m->part.packing.with, &size));

@@ -179,6 +179,7 @@ struct wire_enqueue_item {
     bool hold;                     /* it begins on hold; only for nodes whose HELLO_OK has holds. The envelope says why */
     struct pr_slice heard;         /* items of common/mail/heard.h, in place of a message: there are no groups then */
     bool only_asks;                /* in place of a message: is one stored under this token? No groups either */
+    bool exempt;                   /* from its tenant's share and limits: it returns from a filter, or is imported */
     uint64_t owners_since;         /* by the key owners of this revision the shard may take it; 0: not stated */
 };
 struct wire_enqueue {
@@ -199,6 +200,10 @@ enum wire_ack_status {
     WIRE_ACK_ELSEWHERE,  /* not stored here, by no earlier hand-over either: the shard is closed, or the key is another's. Only
                           * for lanes of WIRE_LEVEL_PLACEMENT */
     WIRE_ACK_NO_DICTIONARY, /* not stored this time: send it again with its dictionary */
+    /* Not stored, because of its tenant; the shard stays open to others. Only for lanes of WIRE_LEVEL_SERVICE. */
+    WIRE_ACK_OVER_SHARE,
+    WIRE_ACK_QUEUE_LIMIT,
+    WIRE_ACK_SLOW_DOWN, /* send it again in a moment */
     WIRE_ACK_NR,
 };
 struct wire_enqueue_ack_item {
@@ -220,6 +225,7 @@ struct wire_part {
     uint32_t seq;            /* 0.. */
     struct pr_slice bytes;   /* payload, <= WIRE_CHUNK_MAX */
     struct wire_packing packing;
+    struct pr_slice tenant; /* whose share it uses; may be empty */
 };
 struct wire_part_ack {
     uint32_t shard;

@@ -86,7 +86,10 @@ static void park(struct ing_book *b, struct ing_item *it)
 static void queue_item(struct ing_book *b, struct ing_item *it)
 {
     it->state = ING_ITEM_QUEUED;
-    pr_list_push_back(&b->lanes[it->shard].queue, &it->link);
+    if (it->overtakes)
+        pr_list_push_front(&b->lanes[it->shard].queue, &it->link);
+    else
+        pr_list_push_back(&b->lanes[it->shard].queue, &it->link);
     b->lanes[it->shard].queue_bytes += it->bytes;
     b->lanes[it->shard].n++;
 }
@@ -178,7 +181,7 @@ struct ing_item *ing_book_head(const struct ing_book *b, uint32_t shard)
     struct ing_item *it = pr_list_entry(l->queue.next, struct ing_item, link);
     /* one message is always sent, however large */
     bool fits = l->sent_bytes == 0 || l->sent_bytes + it->bytes <= b->shards.views[shard].window_left;
-    return fits ? it : NULL;
+    return fits || it->overtakes ? it : NULL;
 }
 
 bool ing_book_vouches(const struct ing_book *b, const struct ing_item *it)
@@ -297,6 +300,13 @@ enum ing_fate ing_book_answer(struct ing_book *b, struct ing_item *it, uint32_t 
         return on_elsewhere(b, it, now);
     case ING_ANSWER_FULL:
         return end(b, it, it->maybe_stored ? ING_FATE_UNKNOWN : ING_FATE_FULL);
+    case ING_ANSWER_SLOW_DOWN:
+    case ING_ANSWER_OVER_SHARE:
+        if (answer == ING_ANSWER_SLOW_DOWN && ++it->slowed < ING_SLOW_DOWNS)
+            return wait_for_news(b, it);
+        return end(b, it, it->maybe_stored ? ING_FATE_UNKNOWN : ING_FATE_OVER_SHARE);
+    case ING_ANSWER_QUEUE_LIMIT:
+        return end(b, it, it->maybe_stored ? ING_FATE_UNKNOWN : ING_FATE_QUEUE_LIMIT);
     case ING_ANSWER_INVALID:
         return end(b, it, it->maybe_stored ? ING_FATE_UNKNOWN : ING_FATE_INVALID);
     case ING_ANSWER_TAKEN: /* so no earlier hand-over of this one was stored either */

@@ -27,6 +27,7 @@
 enum {
     ING_RESEND_MS = 10000, /* resend after this time without an answer on a working link */
     ING_TRIES = 3,         /* shards that may answer BUSY before the client is refused */
+    ING_SLOW_DOWNS = 20,   /* the same for SLOW_DOWN; each costs a tick */
 };
 
 enum ing_item_state { ING_ITEM_AWAY, ING_ITEM_HOMELESS, ING_ITEM_QUEUED, ING_ITEM_SENT };
@@ -36,6 +37,7 @@ struct ing_item {
     bool rooted;    /* set by the caller: the message's body is at that shard */
     bool no_mail;   /* set by the caller: it is only an event, so BUSY says nothing about mail */
     bool keyed;     /* set by the caller: it has an idempotency key */
+    bool overtakes; /* set by the caller: it goes first, and does not wait for the window */
     uint64_t bytes; /* set by the caller before ing_book_add; counts against the window */
     /* Written by the book only. */
     enum ing_item_state state;
@@ -44,6 +46,7 @@ struct ing_item {
     uint32_t asked;    /* the former owner that has said no, or ING_NO_SHARD */
     uint32_t root;     /* where its body is, if rooted */
     unsigned busy;     /* number of shards that answered BUSY */
+    unsigned slowed;   /* number of answers SLOW_DOWN */
     uint32_t node;     /* node it was last sent to */
     pr_mono sent;
     struct pr_list link;
@@ -106,6 +109,9 @@ enum ing_answer {
     ING_ANSWER_TAKEN, /* the queue has another request's message under this token */
     ING_ANSWER_ELSEWHERE, /* no hand-over was stored there: the shard is closed, or the key is another's */
     ING_ANSWER_NO_DICTIONARY, /* not stored by this hand-over; the caller sends more with the next one */
+    ING_ANSWER_OVER_SHARE, /* these three are about its tenant, and say nothing about the shard */
+    ING_ANSWER_QUEUE_LIMIT,
+    ING_ANSWER_SLOW_DOWN,
 };
 /* What happens to the item; after all but WAIT it is AWAY. */
 enum ing_fate {
@@ -116,6 +122,8 @@ enum ing_fate {
     ING_FATE_INVALID,
     ING_FATE_TAKEN,
     ING_FATE_UNKNOWN, /* nobody can tell whether it was stored */
+    ING_FATE_OVER_SHARE,
+    ING_FATE_QUEUE_LIMIT,
 };
 enum ing_fate ing_book_answer(struct ing_book *b, struct ing_item *it, uint32_t node, uint32_t shard,
                                  enum ing_answer answer, pr_mono now);

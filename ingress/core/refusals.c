@@ -132,6 +132,8 @@ const struct ing_refusal ing_refusals[ING_REFUSAL_NR] = {
 
     [ING_R_MEMORY] = {ING_WHY_MEMORY, {452, "4.3.1", "Insufficient system storage, try again later"}},
     [ING_R_DISK_FULL] = {ING_WHY_DISK, {452, "4.3.1", "Queue is out of space, try again later"}},
+    [ING_R_OVER_SHARE] = {ING_WHY_RATE, {452, "4.3.1", "You have used your share of this service, try again later"}},
+    [ING_R_QUEUE_LIMIT] = {ING_WHY_RATE, {452, "4.3.1", "You have reached your limit of queued mail, try again later"}},
     [ING_R_UNAVAILABLE] = {ING_WHY_UNAVAILABLE, {451, "4.3.0", "Queue is not available, try again later"}},
     [ING_R_UNKNOWN_OUTCOME] = {ING_WHY_UNAVAILABLE, {451, "4.4.2", "Queue did not confirm the message, try again later"}},
     [ING_R_INVALID] = {ING_WHY_UNAVAILABLE, {554, "5.3.0", "Queue refused the message"}},
@@ -165,6 +167,10 @@ enum ing_refusal_id ing_refusal_of_spool(enum ing_spool_status status)
         return ING_R_MEMORY;
     case ING_SPOOL_DISK_FULL:
         return ING_R_DISK_FULL;
+    case ING_SPOOL_OVER_SHARE:
+        return ING_R_OVER_SHARE;
+    case ING_SPOOL_QUEUE_LIMIT:
+        return ING_R_QUEUE_LIMIT;
     case ING_SPOOL_UNAVAILABLE:
         return ING_R_UNAVAILABLE;
     case ING_SPOOL_UNKNOWN:

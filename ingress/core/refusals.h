@@ -86,6 +86,8 @@ enum ing_refusal_id {
     /* the spool */
     ING_R_MEMORY,
     ING_R_DISK_FULL,
+    ING_R_OVER_SHARE,
+    ING_R_QUEUE_LIMIT,
     ING_R_UNAVAILABLE,
     ING_R_UNKNOWN_OUTCOME,
     ING_R_INVALID,

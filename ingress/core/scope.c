@@ -15,13 +15,18 @@ void ing_scope_write(struct pr_slice tenant, enum ing_sender_kind kind, struct p
         pr_buf_add(out, name);
 }
 
+struct pr_slice ing_session_tenant(struct ing_session *s)
+{
+    ing_tx_decide_marks(s);
+    return s->tx->marked.marks.of[MAIL_MARK_TENANT];
+}
+
 void ing_session_scope(struct ing_session *s, struct pr_buf *out)
 {
     const struct ing_tx *tx = s->tx;
     if (!tx->amended)
         return;
-    ing_tx_decide_marks(s);
-    struct pr_slice tenant = tx->marked.marks.of[MAIL_MARK_TENANT];
+    struct pr_slice tenant = ing_session_tenant(s);
     size_t at = pr_slice_rfind(tx->sender, '@');
     struct pr_slice domain = pr_slice_from(tx->sender, at == SIZE_MAX ? tx->sender.len : at + 1);
     if (s->o->filtered || s->forwarded.said != 0) {

@@ -20,5 +20,7 @@ void ing_scope_write(struct pr_slice tenant, enum ing_sender_kind kind, struct p
 struct ing_session;
 /* The same for the message under way. Appends nothing before its header is complete, since that may name the tenant. */
 void ing_session_scope(struct ing_session *s, struct pr_buf *out);
+/* The tenant of that message, as far as its header has arrived. */
+struct pr_slice ing_session_tenant(struct ing_session *s);
 
 #endif

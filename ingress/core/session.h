@@ -174,6 +174,8 @@ enum ing_spool_status {
     ING_SPOOL_LOOKUP,      /* a table does not answer, or its answer is invalid: 451 4.3.0 */
     ING_SPOOL_REFUSED,     /* the host does not want it; COMMITTED has the verdict */
     ING_SPOOL_TAKEN,       /* another request has used its token; not for SMTP, where tokens are random */
+    ING_SPOOL_OVER_SHARE,  /* its tenant has used its fair share: 452 4.3.1 */
+    ING_SPOOL_QUEUE_LIMIT, /* its tenant has queued all that its plan allows: 452 4.3.1 */
     ING_SPOOL_STATUS_NR,
 };
 

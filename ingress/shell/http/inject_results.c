@@ -15,6 +15,8 @@ const struct inject_outcome ing_inject_outcomes[ING_SPOOL_STATUS_NR] = {
     [ING_SPOOL_LOOKUP] = {503, "lookup", "addresses of the header cannot be looked up"},
     [ING_SPOOL_REFUSED] = {422, "refused", "a mail filter refuses this message"},
     [ING_SPOOL_TAKEN] = {422, "key_used", "another request has used this Idempotency-Key, so this was not sent"},
+    [ING_SPOOL_OVER_SHARE] = {429, "over_share", "this tenant has used its share of the service"},
+    [ING_SPOOL_QUEUE_LIMIT] = {429, "queue_limit", "this tenant has reached its limit of queued mail"},
 };
 
 static const struct inject_outcome troubles[] = {
@@ -34,7 +36,7 @@ static const struct inject_outcome *outcome_of(const struct injection *one)
     return one->trouble != INJECTION_OK ? &troubles[one->trouble] : &ing_inject_outcomes[one->status];
 }
 
-static bool is_temporary(unsigned status) { return status == 503 || status == 409; }
+static bool is_temporary(unsigned status) { return status == 503 || status == 429 || status == 409; }
 
 bool ing_inject_may_retry(const struct injection *one) { return is_temporary(outcome_of(one)->status); }
 
@@ -132,7 +134,7 @@ static void add_error(struct inject_results *all, bool streamed, struct pr_buf *
         pr_buf_str(&all->text, "; do not repeat the lines that have an id");
     else if (partial)
         pr_buf_str(&all->text, "; with an Idempotency-Key the request can be sent again as it is");
-    pr_json(head, J_OBJECT("error", J_STR("code", partial ? "partial" : all->code),
+    pr_json(head, J_OBJECT("error", J_STR("code", partial && all->status != 429 ? "partial" : all->code),
                            J_SLICE("message", pr_buf_slice(&all->text))));
 }
 

@@ -12,6 +12,7 @@
 #include "ingress/core/scope.h"
 #include "ingress/shell/customers/inquiry.h"
 #include "ingress/shell/milter/milters.h"
+#include "ingress/shell/spool/shares.h"
 #include "ingress/shell/stages/stages.h"
 #include "ingress/shell/worker_internal.h"
 
@@ -44,6 +45,7 @@ static void feed(struct injection *in)
 {
     struct pr_buf piece = {NULL, 0, 0};
     while (in->body.len - in->at > PIECE) {
+        ing_upload_charge(in->upload, in->envelope.tenant);
         pr_buf_append(&piece, in->body.ptr + in->at, ing_upload_cut(in->upload, pr_slice(in->body.ptr + in->at, PIECE)));
         in->at += piece.len;
         if (!ing_upload_append(in->upload, &piece))
@@ -120,6 +122,8 @@ static void on_posted(struct worker *w, void *data)
     pr_list_push_back(&w->injections, &in->link);
     w->n_injections++;
     enum ing_spool_status status = intake(w);
+    if (status == ING_SPOOL_OK && !in->has_token) /* only the queue can recognise a repeat */
+        status = ing_spool_refuses(w->spool, in->envelope.tenant);
     if (status == ING_SPOOL_OK && w->policy->checks.unknown)
         status = ING_SPOOL_UNAVAILABLE;
     if (status == ING_SPOOL_OK && in->envelope.hold.len > 0 && !ing_spool_can_hold(w->spool))

@@ -16,6 +16,7 @@
 #include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/inject/marks.h"
 #include "ingress/shell/smtp/screen.h"
+#include "ingress/shell/spool/shares.h"
 #include "ingress/shell/stages/signers.h"
 #include "ingress/shell/stages/stages.h"
 
@@ -130,7 +131,11 @@ static bool do_reserve(void *data, size_t bytes)
 static enum ing_spool_status do_check(void *data, uint64_t size_bytes)
 {
     struct connection *c = data;
+    const struct principal *holder = ing_session_credential(c->session);
+    enum ing_spool_status refused = holder == NULL ? ING_SPOOL_OK : ing_spool_refuses(c->worker->spool, holder->marks.of[MAIL_MARK_TENANT]);
     (void)size_bytes;
+    if (refused != ING_SPOOL_OK)
+        return refused;
     switch (ing_spool_intake(c->worker->spool)) {
     case ING_INTAKE_OPEN:
         return budget_full(budget_of(c)) ? ING_SPOOL_MEMORY : ING_SPOOL_OK;
@@ -198,6 +203,8 @@ static enum ing_spool_status do_open(void *data, uint64_t size_bytes, struct pr_
                                         .submitted = ing_session_submits(c->session), .utf8 = ing_session_utf8(c->session),
                                         .filtered = c->listener->conf->filtered && !is_new, .imported = import != NULL, .own_report = own_report,
                                         .unchecked = own_report && !c->listener->conf->check_bounces};
+    if (origin.filtered || own_report || (origin.imported && !is_new))
+        ing_upload_exempt(c->upload);
     if (!ing_stages_open(c->upload, &origin) || !ing_checks_open(&c->checks, origin.unchecked)) {
         do_abort(c);
         return ING_SPOOL_MEMORY;
@@ -217,6 +224,7 @@ static bool do_append(void *data, struct pr_buf *chunk)
 {
     struct connection *c = data;
     tell_scope(c, chunk->len);
+    ing_upload_charge(c->upload, ing_session_tenant(c->session));
     size_t cut = ing_upload_cut(c->upload, pr_buf_slice(chunk)), left = chunk->len - cut;
     struct pr_buf rest = {left > 0 ? pr_memdup(chunk->ptr + cut, left) : NULL, left, left};
     chunk->len = cut;

@@ -18,6 +18,7 @@ void ing_batch_add(struct upload *u)
     u->state = UPLOAD_BOOKED;
     u->item.rooted = u->parts.body_id != 0 || u->bound;
     u->item.no_mail = u->meta.tells;
+    ing_shares_book(u);
     ing_book_add(&sp->book, &u->item, pr_clock_now().mono);
     sp->dirty = true;
 }
@@ -45,6 +46,7 @@ static void fill_item(struct upload *u, struct pr_arena *arena, struct wire_enqu
         .class_ = u->meta.class_,
         .api = u->meta.api,
         .hold = u->meta.hold,
+        .exempt = u->share.exempt,
         .envelope = pr_slice(meta, u->meta.envelope_len),
         .groups = pr_arena_alloc(arena, u->meta.n_groups * sizeof *it->groups),
         .n_groups = u->meta.n_groups,
@@ -132,6 +134,8 @@ static const enum ing_answer answers[WIRE_ACK_NR] = {
     [WIRE_ACK_UNKNOWN] = ING_ANSWER_UNKNOWN, [WIRE_ACK_INVALID] = ING_ANSWER_INVALID,
     [WIRE_ACK_TAKEN] = ING_ANSWER_TAKEN,     [WIRE_ACK_ELSEWHERE] = ING_ANSWER_ELSEWHERE,
     [WIRE_ACK_NO_DICTIONARY] = ING_ANSWER_NO_DICTIONARY,
+    [WIRE_ACK_OVER_SHARE] = ING_ANSWER_OVER_SHARE, [WIRE_ACK_QUEUE_LIMIT] = ING_ANSWER_QUEUE_LIMIT,
+    [WIRE_ACK_SLOW_DOWN] = ING_ANSWER_SLOW_DOWN,
 };
 
 static void finish(struct upload *u, enum ing_fate verdict, uint64_t msg_id)
@@ -140,7 +144,9 @@ static void finish(struct upload *u, enum ing_fate verdict, uint64_t msg_id)
         [ING_FATE_STORED] = ING_SPOOL_OK,           [ING_FATE_UNAVAILABLE] = ING_SPOOL_UNAVAILABLE,
         [ING_FATE_FULL] = ING_SPOOL_DISK_FULL,      [ING_FATE_INVALID] = ING_SPOOL_INVALID,
         [ING_FATE_UNKNOWN] = ING_SPOOL_UNKNOWN,     [ING_FATE_TAKEN] = ING_SPOOL_TAKEN,
+        [ING_FATE_OVER_SHARE] = ING_SPOOL_OVER_SHARE, [ING_FATE_QUEUE_LIMIT] = ING_SPOOL_QUEUE_LIMIT,
     };
+    ing_shares_hear(u, statuses[verdict]);
     if (verdict != ING_FATE_WAIT)
         ing_upload_finish(u, statuses[verdict], msg_id);
 }

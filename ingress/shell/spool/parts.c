@@ -51,6 +51,7 @@ static bool send_part(struct upload *u, struct pr_link *leader, struct part *p, 
                                   .token = u->token,
                                   .body_id = u->parts.body_id,
                                   .seq = p->seq,
+                                  .tenant = pr_buf_slice(&u->share.tenant),
                                   .bytes = p->content->bytes,
                                   .packing = ing_packing_send(packing, &p->packed, u->item.shard, now)}};
     return pr_link_send_shared(leader, true, &m, p->content);
@@ -144,6 +145,10 @@ static void part_refused(struct upload *u, struct part *p, enum wire_ack_status 
     p->sent = false;
     if (status == WIRE_ACK_FULL) {
         ing_upload_lose(u, ING_SPOOL_DISK_FULL);
+    } else if (status == WIRE_ACK_OVER_SHARE || status == WIRE_ACK_QUEUE_LIMIT) {
+        enum ing_spool_status why = status == WIRE_ACK_OVER_SHARE ? ING_SPOOL_OVER_SHARE : ING_SPOOL_QUEUE_LIMIT;
+        ing_shares_hear(u, why);
+        ing_upload_lose(u, why);
     } else if (status == WIRE_ACK_INVALID && first && !u->parts.trouble) {
         ing_upload_lose(u, ING_SPOOL_INVALID);
     } else if (status == WIRE_ACK_NO_DICTIONARY) {

@@ -212,6 +212,7 @@ static void on_links_closed(void *data)
     void *on_closed_data = sp->on_closed_data;
     pr_links_fini(&sp->links);
     ing_packing_fini(&sp->packing);
+    ing_shares_fini(&sp->shares);
     pr_map_fini(&sp->uploads);
     pr_free(sp->node_id);
     pr_free(sp);
@@ -235,6 +236,7 @@ int ing_spool_new(uv_loop_t *loop, const struct spool_options *o, struct spool *
     ing_book_init(&sp->book, pr_random_seed());
     sp->book.key_route = ing_spool_key_route;
     sp->packing.metrics = o->metrics;
+    ing_shares_init(&sp->shares);
     pr_list_init(&sp->with_parts);
     pr_list_init(&sp->later);
     sp->links = (struct pr_links){.role = &ing_spool_role, .ctx = o->ctx, .loop = loop, .log = o->log, .metrics = o->metrics,

@@ -13,6 +13,7 @@
 #include "common/mail/heard.h"
 #include "common/wire/messages.h"
 #include "ingress/shell/spool/packing.h"
+#include "ingress/shell/spool/shares.h"
 #include "ingress/shell/stages/stage.h"
 
 enum {
@@ -114,6 +115,7 @@ struct upload {
     struct upload_parts parts;
     struct upload_packing packing;
     struct upload_meta meta;
+    struct upload_share share;
     struct pr_buf body;       /* a small inline content */
     struct pr_shared *large;  /* or a large one */
     uint64_t committed_us; /* when the owner committed it */
@@ -130,6 +132,7 @@ struct spool {
     enum ing_intake intake;
     struct ing_book book;
     struct packing packing;
+    struct spool_shares shares;
     uint32_t n_homes;          /* the divisor for names; 0: not known yet */
     struct wire_layout layout; /* the newest that a node has told */
     uint64_t resent; /* already added to the metrics */

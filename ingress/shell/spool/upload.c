@@ -107,6 +107,7 @@ void ing_upload_abort(struct upload *u)
 {
     struct spool *sp = u->spool;
     ing_book_remove(&sp->book, &u->item);
+    ing_shares_release(u);
     ing_pipeline_fini(u);
     ing_parts_free(u);
     (void)pr_map_del(&sp->uploads, key_of(&u->token));
