@@ -33,6 +33,17 @@ struct wire_usage_mark {
     uint64_t log_since_ms;
 };
 
+/* What a tenant has in the queue. */
+struct wire_queued {
+    uint64_t messages, bytes;
+    uint64_t space_bytes; /* an estimate of what it takes on a disk */
+};
+
+struct wire_queued_page {
+    struct wire_numbers tenants; /* hashes of their names */
+    struct wire_numbers messages, bytes;
+};
+
 struct wire_outages {
     struct wire_numbers from_ms, to_ms; /* oldest first */
 };
@@ -48,6 +59,8 @@ struct wire_waiting {
     X(in_force, wire_in_force)                                                                                         \
     X(usage, wire_usage)                                                                                               \
     X(usage_mark, wire_usage_mark)                                                                                     \
+    X(queued, wire_queued)                                                                                             \
+    X(queued_page, wire_queued_page)                                                                                   \
     X(outages, wire_outages)                                                                                           \
     X(waiting, wire_waiting)
 

@@ -5,6 +5,7 @@
 #include "common/mail/site.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
+#include "scheduler/storage/queue/tenant_mail.h"
 
 enum { PAGE = 256 };
 
@@ -196,7 +197,9 @@ static int scan_page(struct node *n, struct api_cursor *at, const struct api_fil
 {
     bool more = false;
     uint64_t next = at->msg_id, now = pr_clock_now().wall.ms;
-    int rc = pr_qread_messages(sched_shard_stage(n->replicas.of[at->shard]), &next, PAGE, on_msg, page, &more);
+    struct stage *stage = sched_shard_stage(n->replicas.of[at->shard]);
+    int rc = f->tenant.len > 0 ? pr_qread_tenant_messages(stage, f->tenant, &next, PAGE, on_msg, page, &more)
+                               : pr_qread_messages(stage, &next, PAGE, on_msg, page, &more);
     for (size_t i = 0; i < page->n && rc == 0 && *ret_go_on; i++) {
         struct api_row row;
         at->msg_id = page->msgs[i].msg_id;
@@ -205,6 +208,10 @@ static int scan_page(struct node *n, struct api_cursor *at, const struct api_fil
             continue; /* the message has left the queue meanwhile */
         if (sched_api_filter_matches(f, &row, now))
             *ret_go_on = fn(data, &row);
+    }
+    if (rc == 0 && *ret_go_on && more) { /* the page may have passed over other tenants' messages */
+        at->msg_id = next;
+        *looked += (uint32_t)(PAGE - page->n);
     }
     if (rc == 0 && *ret_go_on && !more) {
         next_shard(n, at);

@@ -48,6 +48,7 @@ struct shard {
 
     /* The state of the parts. Only the file of that name knows what is in it. */
     struct shard_acks *acks;
+    struct shard_admission *intake;
     struct shard_batch *batch;
     struct shard_blocked *blocked;
     struct shard_clock *clock;
@@ -70,6 +71,7 @@ struct shard {
     struct shard_notes *notes;
     struct shard_planner *planner;
     struct shard_publish *publish;
+    struct shard_queued *queued;
     struct shard_quotas *quotas;
     struct shard_raft *host;
     struct shard_repeat *repeat;

@@ -24,6 +24,7 @@ const char *const pr_cmd_type_names[CMD_TYPE_NR] = {
     [CMD_GATE_DEL] = "gate_del",
     [CMD_EPOCH] = "epoch",
     [CMD_BODY_REAP] = "body_reap",
+    [CMD_INDEX] = "index",
     [CMD_FLOW_DROP] = "flow_drop",
     [CMD_REPLACE] = "replace",
     [CMD_NOTES] = "notes",
@@ -285,6 +286,9 @@ static int put_payload(struct pr_buf *b, const struct cmd *c)
     case CMD_EPOCH:
         pr_buf_le64(b, c->epoch.term);
         pr_buf_le64(b, c->epoch.ahead_ms);
+        return 0;
+    case CMD_INDEX:
+        pr_buf_le16(b, c->n_messages);
         return 0;
     case CMD_BODY_REAP:
         pr_buf_le64(b, c->body_id);

@@ -74,6 +74,7 @@ enum cmd_type {
     CMD_DICTIONARY_REAP,
     CMD_CUSTOMERS, /* from WIRE_LEVEL_CUSTOMERS on */
     CMD_STATS,     /* from WIRE_LEVEL_STATISTICS on */
+    CMD_INDEX,     /* from WIRE_LEVEL_SERVICE on: adds so many more messages to the index by tenant */
     CMD_TYPE_NR,
 };
 extern const char *const pr_cmd_type_names[CMD_TYPE_NR];
@@ -286,6 +287,7 @@ struct cmd {
         struct cmd_gate gate;   /* GATE_PUT, GATE_DEL */
         struct cmd_epoch epoch;
         uint64_t body_id; /* BODY_REAP */
+        uint16_t n_messages; /* INDEX */
         uint32_t flow_id; /* FLOW_DROP */
         struct cmd_replace replace;
         struct cmd_notes notes;

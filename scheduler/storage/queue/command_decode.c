@@ -361,6 +361,8 @@ static int get_payload(struct pr_slice *in, struct pr_arena *arena, struct cmd *
     case CMD_EPOCH:
         PR_TRY(pr_get_le64(in, &c->epoch.term));
         return pr_get_le64(in, &c->epoch.ahead_ms);
+    case CMD_INDEX:
+        return pr_get_le16(in, &c->n_messages);
     case CMD_BODY_REAP:
         return pr_get_le64(in, &c->body_id);
     case CMD_FLOW_DROP:

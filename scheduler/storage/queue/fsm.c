@@ -18,6 +18,7 @@
 #include "scheduler/storage/queue/apply/fsm_dictionary.h"
 #include "scheduler/storage/queue/apply/fsm_internal.h"
 #include "scheduler/storage/queue/apply/fsm_requests.h"
+#include "scheduler/storage/queue/apply/fsm_tenants.h"
 
 const char *const pr_fsm_status_names[FSM_STATUS_NR] = {
     [FSM_OK] = "ok",     [FSM_DUPLICATE] = "duplicate", [FSM_GONE] = "gone",         [FSM_STALE] = "stale",
@@ -136,6 +137,8 @@ static int load_all(struct fsm *f)
     if (err == 0)
         err = pr_held_load(f);
     if (err == 0)
+        err = pr_fsm_tenants_load(f);
+    if (err == 0)
         err = pr_notes_load(f);
     if (err == 0)
         err = pr_fsm_events_load(f);
@@ -150,6 +153,7 @@ int pr_fsm_open(struct kv *kv, struct fsm **ret_fsm, struct pr_buf *reterr)
 {
     struct fsm *f = pr_new(struct fsm);
     f->kv = kv;
+    f->tenants = pr_fsm_tenants_new();
     f->spill_bytes = SPILL_BYTES;
     f->spill_rows = FSM_SPILL_ROWS;
     pr_map_init(&f->flows, 0);
@@ -173,6 +177,7 @@ void pr_fsm_free(struct fsm *f)
     pr_fsm_flows_fini(f);
     pr_dedup_fini(&f->dedup);
     pr_ages_fini(&f->ages);
+    pr_fsm_tenants_free(f->tenants);
     pr_fsm_events_fini(f);
     pr_stage_free(f->stage);
     pr_arena_fini(&f->arena);
@@ -238,6 +243,8 @@ static int apply_command(struct fsm *f, const struct cmd *c)
     case CMD_EPOCH:
         pr_fsm_apply_epoch(f, &c->epoch);
         return 0;
+    case CMD_INDEX:
+        return pr_fsm_apply_index(f, c->n_messages);
     case CMD_BODY_REAP:
         return pr_fsm_apply_body_reap(f, c->body_id);
     case CMD_FLOW_DROP:
@@ -393,6 +400,7 @@ static void stamp(struct fsm *f)
     pr_held_encode(&f->counters.shown, &f->record);
     pr_stage_put(f->stage, KV_META, key_slice(&k), pr_buf_slice(&f->record));
     pr_notes_stamp(f);
+    pr_fsm_tenants_stamp(f);
 }
 
 int pr_fsm_spill(struct fsm *f)

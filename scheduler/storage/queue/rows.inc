@@ -31,12 +31,16 @@ ROW(BUDGET,     GATE, "budget/*",              LE64(budget),    HOMES, TIMED,   
 ROW(WARMUP,     GATE, "warmup/*",              BYTES,           HOMES, TIMED,    NULL) /* by source and budget */
 ROW(LENT,       GATE, "lent/*",                BYTES,           HOMES, TIMED,    NULL) /* by the shard that borrows */
 ROW(TENANTS,    GATE, "stored-tenants",        BYTES,           ANY,   TIMED,    NULL) /* shard_tenants.c */
+ROW(INDEXED,    GATE, "indexed",               LE64(number),    ANY,   TIMELESS, NULL) /* tenant_mail.h */
+ROW(QUEUED,     GATE, "queued/*",              PROTO(queued_page), ZERO, TIMELESS, NULL) /* by shard: queued.h */
 ROW(BALANCE,    GATE, "balance/*",             BYTES,           HOMES, TIMED,    NULL) /* balance_pages.h */
 ROW(POSITION,   GATE, "position/*",            BYTES,           ANY,   TIMELESS, NULL) /* position.h, shard_position.h */
 ROW(WEBHOOKS,   GATE, "webhooks/*",            BYTES,           ANY,   TIMED,    NULL) /* fanout_rows.c */
 ROW(WAITING,    GATE, "waiting/*",             PROTO(waiting),  ZERO,  TIMELESS, NULL) /* by shard */
 ROW(GUARD,      GATE, "guard/*",               LE64(guard),     ZERO,  TIMED,    NULL) /* by tenant or campaign */
 
+ROW(TENANT_MESSAGE,   DEDUP, "\377am*", BYTES, ANY,  TIMED, NULL) /* tenant_mail.h */
+ROW(TENANT_TOTALS,    DEDUP, "\377at*", PROTO(queued), ANY, TIMED, NULL)
 ROW(DICTIONARY_USE,   DEDUP, "\377c*",  BYTES, ANY,  TIMED, NULL) /* dictionary_rows.h */
 ROW(REQUEST,          DEDUP, "\377k*",  BYTES, ANY,  TIMED, NULL) /* apply/fsm_requests.h */
 ROW(IMPORT,           DEDUP, "\377m*",  BYTES, ANY,  TIMED, NULL)

@@ -531,3 +531,5 @@ size_t pr_stage_rows(const struct stage *s)
         n += is_resident(cf) ? 0 : s->tables[cf].count;
     return n - s->left_rows;
 }
+
+size_t pr_stage_body_bytes(const struct stage *s) { return s->tables[KV_BODY].bytes; }

@@ -94,6 +94,8 @@ void pr_stage_give_back(struct stage *s, const struct pr_slice *bodies);
 /* What the next spill would write or drop, without the resident families. */
 size_t pr_stage_bytes(const struct stage *s);
 size_t pr_stage_rows(const struct stage *s);
+/* Content that the store has yet to get, including what is left to the log. */
+size_t pr_stage_body_bytes(const struct stage *s);
 
 /* Discards all staged and resident rows and loads the resident ones again. Call it when the store has got another content. */
 PR_MUST_USE int pr_stage_reload(struct stage *s);

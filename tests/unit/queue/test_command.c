@@ -105,6 +105,7 @@ static void all_types(struct cmd_batch *b)
         {.type = CMD_DICTIONARY_REAP, .dictionary.id = PR_SLICE_LIT("fedcba9876543210")},
         {.type = CMD_CUSTOMERS, .customers = {.token = {{21}}, .wall_ms = 22, .heard = pr_buf_slice(&heard)}},
         {.type = CMD_STATS, .stats = {CMD_STATS_EDIT, 23, 24, 25, 26, .bytes = PR_SLICE_LIT("cells")}},
+        {.type = CMD_INDEX, .n_messages = 27},
     };
     assert_int_equal(PR_ARRAY_LEN(commands), count_types());
     for (size_t i = 0; i < PR_ARRAY_LEN(commands); i++) {
@@ -169,6 +170,9 @@ static void assert_command(const struct cmd *c)
         break;
     case CMD_EPOCH:
         assert_true(c->epoch.term == 7 && c->epoch.ahead_ms == 8);
+        break;
+    case CMD_INDEX:
+        assert_true(c->n_messages == 27);
         break;
     case CMD_BODY_REAP:
         assert_true(c->body_id == 12);

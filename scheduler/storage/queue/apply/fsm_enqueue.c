@@ -8,6 +8,7 @@
 #include "common/pack/pack.h"
 #include "scheduler/storage/queue/apply/fsm_dictionary.h"
 #include "scheduler/storage/queue/apply/fsm_requests.h"
+#include "scheduler/storage/queue/apply/fsm_tenants.h"
 
 static bool has_token(const struct cmd_token *t)
 {
@@ -206,6 +207,7 @@ int pr_fsm_do_enqueue(struct fsm *f, const struct cmd_enqueue *e, bool nested, e
     struct fsm_msg m = new_message(e, &upload);
     pr_fsm_add_groups(f, e, &m, 0);
     store_message(f, e, &m);
+    pr_fsm_tenant_add(f, &m);
     if (e->body_id != 0)
         close_upload(f, e->body_id, &upload);
     if (token)

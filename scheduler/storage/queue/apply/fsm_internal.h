@@ -83,6 +83,7 @@ struct fsm {
     uint64_t applied, applied_term;
     struct rec_counters counters;
     struct ages ages;
+    struct fsm_tenants *tenants;
     struct note_count notes;
     struct event_log log;
     struct suppress_news listed;

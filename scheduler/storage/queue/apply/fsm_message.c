@@ -10,6 +10,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "scheduler/storage/queue/apply/fsm_dictionary.h"
+#include "scheduler/storage/queue/apply/fsm_tenants.h"
 
 int pr_fsm_load_msg(struct fsm *f, uint64_t id, struct fsm_msg *ret)
 {
@@ -158,6 +159,7 @@ static void await_report(struct fsm *f, struct fsm_msg *m)
 
 void pr_fsm_end_msg(struct fsm *f, const struct fsm_msg *m)
 {
+    pr_fsm_tenant_remove(f, m);
     if (m->rec.packed_with.len > 0) {
         pr_fsm_dictionaries_release(f, m->rec.packed_with);
         f->counters.shown.packing.real_bytes -= m->rec.size_bytes;

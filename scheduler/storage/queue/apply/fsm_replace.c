@@ -4,6 +4,7 @@
  * the pending recipients without a report, then add the new groups after the old ones. Group numbers are never reused,
  * because the keys of their rows may be written only once. Failures that still have to be reported stay as they are. */
 #include "scheduler/storage/queue/apply/fsm_internal.h"
+#include "scheduler/storage/queue/apply/fsm_tenants.h"
 
 static int check_groups(struct fsm *f, const struct cmd_replace *r, const struct fsm_msg *m, enum fsm_status *ret)
 {
@@ -75,6 +76,7 @@ static int replace(struct fsm *f, const struct cmd_enqueue *by, struct fsm_msg *
             return err;
     }
     pr_fsm_set_held(f, m, false);
+    pr_fsm_tenant_remove(f, m);
     m->rec.delay_warned = false;
     m->rec.class_ = by->class_;
     m->rec.tenant = by->tenant;
@@ -85,6 +87,7 @@ static int replace(struct fsm *f, const struct cmd_enqueue *by, struct fsm_msg *
     pr_fsm_add_groups(f, by, m, m->rec.n_groups);
     m->rec.n_groups = (uint16_t)(m->rec.n_groups + by->n_groups);
     m->rec.groups_left = (uint16_t)(m->rec.groups_left + by->n_groups);
+    pr_fsm_tenant_add(f, m);
     pr_fsm_store_msg(f, m);
     return 0;
 }
