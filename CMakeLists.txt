@@ -48,7 +48,7 @@ pr_layer(table common/table base sys mail auth rewrite conf client net dep_uv de
          dep_hiredis)
 pr_layer(access common/filter/access base sys mail mime conf mailauth dns table dep_uv)
 pr_layer(checks common/filter/content base mail mime conf table)
-pr_layer(http common/http base sys dep_microhttpd dep_gnutls)
+pr_layer(http common/http base sys net dep_microhttpd dep_gnutls)
 pr_layer(bus common/net/bus base sys conf dep_uv dep_zmq)
 pr_layer(smtp common/mail/smtp base mail)
 pr_layer(join common/join base sys conf client bus dep_openssl dep_jansson dep_zmq)

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/base/list.h"
+#include "common/base/fair.h"
 #include "common/sys/clock.h"
 #include "common/sys/thread.h"
 
@@ -20,7 +20,8 @@ struct http_client {
     struct in6_addr address;
     enum http_client_state state;
     pr_mono heard, progress;
-    bool closing;
+    char *tenant; /* or NULL */
+    bool closing, over_share;
 };
 
 struct http_clients {
@@ -30,15 +31,19 @@ struct http_clients {
     int wake_fd;
     pthread_mutex_t lock; /* for the rest, and for the clients; static functions expect it to be held */
     pthread_cond_t entered;
-    struct pr_list open; /* oldest progress first */
-    unsigned n_open, n_closing;
-    bool room_wanted; /* a new client waits, and no connection is idle long enough */
+    struct pr_list open;        /* oldest progress first */
+    struct pr_fair tenants;     /* without those that are closing */
+    unsigned n_open, n_closing; /* without those of tenants */
+    bool room_wanted;           /* a new client waits, and no connection is idle long enough */
     bool entering, stopping;
 };
 
 static void close_client(struct http_client *c)
 {
-    c->all->n_closing += !c->closing;
+    if (c->tenant == NULL)
+        c->all->n_closing += !c->closing;
+    else if (!c->closing)
+        pr_fair_return(&c->all->tenants, pr_slice_str(c->tenant), 1);
     c->closing = true;
     (void)shutdown(c->fd, SHUT_RDWR);
 }
@@ -55,8 +60,8 @@ static struct http_client *idlest(struct http_clients *all, const struct in6_add
 {
     for (struct pr_list *l = all->open.next; l != &all->open; l = l->next) {
         struct http_client *c = pr_list_entry(l, struct http_client, link);
-        if (c->state == HTTP_CLIENT_IDLE && (address == NULL || IN6_ARE_ADDR_EQUAL(&c->address, address)) &&
-            is_awaited(c))
+        if (c->state == HTTP_CLIENT_IDLE && c->tenant == NULL &&
+            (address == NULL || IN6_ARE_ADDR_EQUAL(&c->address, address)) && is_awaited(c))
             return c;
     }
     return NULL;
@@ -67,13 +72,38 @@ static void limit_address(struct http_clients *all, struct http_client *newest)
     unsigned n = 0;
     for (struct pr_list *l = all->open.next; l != &all->open; l = l->next) {
         const struct http_client *c = pr_list_entry(l, struct http_client, link);
-        n += !c->closing && IN6_ARE_ADDR_EQUAL(&c->address, &newest->address);
+        n += !c->closing && c->tenant == NULL && IN6_ARE_ADDR_EQUAL(&c->address, &newest->address);
     }
     if (n <= all->o.limit_of_address)
         return;
     struct http_client *idle = idlest(all, &newest->address);
     pr_http_errors_full(all->o.errors, all->o.limit_of_address);
     close_client(idle != NULL ? idle : newest);
+}
+
+static void count_client(struct http_client *c, struct pr_slice tenant)
+{
+    if (tenant.len > 0) {
+        c->tenant = pr_strndup(tenant.ptr, tenant.len);
+        pr_fair_take(&c->all->tenants, tenant, 1);
+    } else if (++c->all->n_open >= c->all->o.limit) {
+        (void)eventfd_write(c->all->wake_fd, 1);
+    }
+}
+
+static void uncount_client(struct http_client *c)
+{
+    struct http_clients *all = c->all;
+    if (c->tenant != NULL) {
+        pr_fair_return(&all->tenants, pr_slice_str(c->tenant), !c->closing);
+        pr_free(c->tenant);
+        c->tenant = NULL;
+        return;
+    }
+    all->n_closing -= c->closing;
+    all->room_wanted = false;
+    if (all->n_open-- >= all->o.limit)
+        (void)eventfd_write(all->wake_fd, 1);
 }
 
 struct http_client *pr_http_client_new(struct http_clients *all, int fd, const struct in6_addr *address)
@@ -84,8 +114,7 @@ struct http_client *pr_http_client_new(struct http_clients *all, int fd, const s
     pr_list_init(&c->link);
     pthread_mutex_lock(&all->lock);
     pr_list_push_back(&all->open, &c->link);
-    if (++all->n_open >= all->o.limit)
-        (void)eventfd_write(all->wake_fd, 1);
+    count_client(c, PR_SLICE_LIT(""));
     if (all->o.limit_of_address > 0)
         limit_address(all, c);
     all->entering = false;
@@ -99,10 +128,7 @@ void pr_http_client_free(struct http_client *c)
     struct http_clients *all = c->all;
     pthread_mutex_lock(&all->lock);
     pr_list_remove(&c->link);
-    all->n_closing -= c->closing;
-    all->room_wanted = false;
-    if (all->n_open-- >= all->o.limit)
-        (void)eventfd_write(all->wake_fd, 1);
+    uncount_client(c);
     pthread_mutex_unlock(&all->lock);
     pr_free(c);
 }
@@ -112,6 +138,36 @@ void pr_http_client_refuse(struct http_client *c)
     pthread_mutex_lock(&c->all->lock);
     close_client(c);
     pthread_mutex_unlock(&c->all->lock);
+}
+
+static bool finds_room(struct http_clients *all, struct pr_slice tenant)
+{
+    bool within_share = pr_fair_admits(&all->tenants, tenant, 1, all->o.limit_of_tenants);
+    if (within_share && pr_fair_total(&all->tenants) < all->o.limit_of_tenants)
+        return true;
+    uint64_t own = pr_fair_used(&all->tenants, tenant);
+    for (struct pr_list *l = all->open.next; l != &all->open; l = l->next) {
+        struct http_client *c = pr_list_entry(l, struct http_client, link);
+        if (c->state == HTTP_CLIENT_IDLE && c->tenant != NULL &&
+            pr_fair_used(&all->tenants, pr_slice_str(c->tenant)) >= own && is_awaited(c)) {
+            close_client(c);
+            return true;
+        }
+    }
+    return false;
+}
+
+bool pr_http_client_assign(struct http_client *c, struct pr_slice tenant)
+{
+    pthread_mutex_lock(&c->all->lock);
+    if (!c->closing && (c->tenant != NULL || tenant.len > 0)) {
+        uncount_client(c);
+        c->over_share = tenant.len > 0 && !finds_room(c->all, tenant);
+        count_client(c, c->over_share ? PR_SLICE_LIT("") : tenant);
+    }
+    bool admitted = !c->over_share;
+    pthread_mutex_unlock(&c->all->lock);
+    return admitted;
 }
 
 bool pr_http_client_set(struct http_client *c, enum http_client_state state, bool progress)
@@ -132,8 +188,9 @@ bool pr_http_client_set(struct http_client *c, enum http_client_state state, boo
 bool pr_http_client_gives_way(struct http_client *c)
 {
     pthread_mutex_lock(&c->all->lock);
-    bool wanted = c->all->room_wanted;
-    c->all->room_wanted = false;
+    bool wanted = c->tenant == NULL && (c->all->room_wanted || c->over_share);
+    if (wanted)
+        c->all->room_wanted = false;
     pthread_mutex_unlock(&c->all->lock);
     return wanted;
 }
@@ -189,8 +246,9 @@ static void *tend_clients(void *data)
     pr_mono swept = {0};
     pthread_mutex_lock(&all->lock);
     while (!all->stopping) {
-        bool queued = wait_for_news(all, all->o.accept != NULL || all->n_open >= all->o.limit, SWEEP_MS);
-        if (queued && all->n_open >= all->o.limit) {
+        bool queued = wait_for_news(all, all->o.accept != NULL || all->n_open >= all->o.limit,
+                                    all->n_open > all->o.limit ? 0 : SWEEP_MS);
+        if (all->n_open + queued > all->o.limit) {
             make_room(all);
             (void)wait_for_news(all, false, FULL_LOOK_MS);
         } else if (queued && all->o.accept != NULL && !let_in(all)) {
@@ -214,6 +272,7 @@ struct http_clients *pr_http_clients_new(const struct http_clients_options *o)
     pthread_mutex_init(&all->lock, NULL);
     pr_cond_init(&all->entered);
     pr_list_init(&all->open);
+    pr_fair_init(&all->tenants, 0);
     return all;
 }
 
@@ -238,6 +297,7 @@ void pr_http_clients_free(struct http_clients *all)
 {
     if (all->wake_fd >= 0)
         (void)close(all->wake_fd);
+    pr_fair_fini(&all->tenants);
     pthread_cond_destroy(&all->entered);
     pthread_mutex_destroy(&all->lock);
     pr_free(all);

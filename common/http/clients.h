@@ -4,6 +4,9 @@
  * idle longest is closed, if that is a second or more. Idle means that we wait for the client: for its handshake, its
  * next request, or the rest of one. A client that is silent for HTTP_SILENT_S is closed in any case.
  *
+ * A connection whose last request was a tenant's counts for that tenant's share instead. If the library accepts, it
+ * cannot tell them apart, so a new client then gets in at once, and room is made afterwards.
+ *
  * Borrows: all sockets; it only shuts them down, and the library closes them. Thread: any. */
 #ifndef PR_HTTP_CLIENTS_H
 #define PR_HTTP_CLIENTS_H
@@ -24,6 +27,7 @@ struct http_clients_options {
     int listen_fd;
     unsigned limit;
     unsigned limit_of_address; /* 0: none. Beyond it, the address loses its own idlest connection. */
+    unsigned limit_of_tenants;
     /* Accepts one connection; true: pr_http_client_new will follow. NULL: the library accepts, up to the limit. */
     bool (*accept)(void *data);
     void *data;
@@ -42,6 +46,9 @@ struct http_client *pr_http_client_new(struct http_clients *all, int fd, const s
 /* Call it before the socket is closed. */
 void pr_http_client_free(struct http_client *c);
 void pr_http_client_refuse(struct http_client *c);
+/* Says whose request it carries; empty: no tenant's. Beyond its share, it replaces the idlest connection of a tenant
+ * that has as many or more. False: there is none, so refuse the request. */
+bool pr_http_client_assign(struct http_client *c, struct pr_slice tenant);
 /* The client was heard. progress: its idle time begins anew. False: it has been closed, so do nothing for it. */
 bool pr_http_client_set(struct http_client *c, enum http_client_state state, bool progress);
 /* True: end the connection after this response, so that busy clients cannot keep a new one out. */

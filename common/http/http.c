@@ -18,14 +18,21 @@
 #include "common/http/server.h"
 #include "common/http/streams.h"
 #include "common/http/workers.h"
+#include "common/net/problems.h"
+#include "common/sys/thread.h"
 
 enum { PROGRESS_BYTES = 4096 }; /* a body that only trickles counts as idle */
+/* Estimates of the processor time that other threads spend on a request, and on each pr_http_away. */
+enum { REQUEST_US = 300, TRIP_US = 500 };
 
 struct pr_http_request {
     struct http_job job;
-    const struct pr_http *http;
+    struct pr_http *http;
+    struct http_workers *workers; /* or NULL */
+    struct pr_http_caller caller;
     const struct pr_http_route *route;
     struct pr_http_response out; /* set by a worker until it is sent */
+    struct pr_http_response refusal; /* sent instead, if it has a status */
     struct MHD_Connection *connection;
     struct pr_slice method;
     struct pr_buf target, raw_path, path, tail, body, scope;
@@ -33,7 +40,9 @@ struct pr_http_request {
     struct pr_http_reader reader;
     size_t seen; /* octets of the body received so far */
     size_t held; /* octets reserved by take_memory */
-    unsigned away; /* see pr_http_away */
+    size_t shared; /* octets of tenant_memory */
+    unsigned away, trips; /* see pr_http_away */
+    bool paced; /* it runs on tenant_workers */
     bool started, stranger, too_large, no_memory, answered;
 };
 
@@ -60,8 +69,18 @@ struct pr_slice pr_http_target(const struct pr_http_request *r)
 void pr_http_away(const struct pr_http_request *r, bool away)
 {
     struct pr_http_request *ours = (struct pr_http_request *)(uintptr_t)r;
-    if ((away ? ours->away++ : --ours->away) == 0 && r->http->workers != NULL)
-        pr_http_workers_away(r->http->workers, away);
+    ours->trips += away;
+    if ((away ? ours->away++ : --ours->away) == 0 && r->workers != NULL)
+        pr_http_workers_away(r->workers, away);
+}
+
+void pr_http_relay_refusal(const struct pr_http_request *r, struct pr_slice body, unsigned retry_after_s)
+{
+    struct pr_http_response *ours = &((struct pr_http_request *)(uintptr_t)r)->refusal;
+    ours->status = 429;
+    ours->retry_after_s = retry_after_s;
+    pr_buf_clear(&ours->body);
+    pr_buf_add(&ours->body, body);
 }
 
 struct pr_slice pr_http_body(const struct pr_http_request *r)
@@ -269,13 +288,18 @@ static enum MHD_Result refuse_memory(struct MHD_Connection *connection)
     return respond(connection, &out, NULL);
 }
 
-static void answer(struct http_job *job)
+static void refuse_over_share(struct pr_http_request *r, const char *resource)
 {
-    struct pr_http_request *r = pr_container_of(job, struct pr_http_request, job);
+    pr_http_over_share(&r->refusal, resource);
+    pr_problem_over_share(r->http->o.log, r->job.tenant, resource);
+}
+
+static void run_handler(struct pr_http_request *r)
+{
     const struct pr_http *h = r->http;
     r->out = (struct pr_http_response){.status = 200};
     unsigned ticket = h->o.begin == NULL ? 0 : h->o.begin(h->data);
-    if (job->late) {
+    if (r->job.late) {
         pr_http_error(&r->out, 503, "stopping", "this process is stopping");
     } else if (h->o.guard == NULL || h->o.guard(h->data, r, r->route, &r->out)) {
         r->route->handler(h->data, r, &r->out);
@@ -284,26 +308,82 @@ static void answer(struct http_job *job)
     }
     if (h->o.end != NULL)
         h->o.end(h->data, ticket);
+}
+
+static void answer(struct http_job *job)
+{
+    struct pr_http_request *r = pr_container_of(job, struct pr_http_request, job);
+    run_handler(r);
     r->answered = true;
+}
+
+/* With 0 bytes it only asks whether the tenant has too much already. */
+static bool take_share(struct pr_http_request *r, size_t bytes)
+{
+    struct pr_share *memory = &r->http->tenant_memory;
+    bool admitted = pr_share_take(memory, r->job.tenant, bytes);
+    if (admitted)
+        r->shared += bytes;
+    else
+        pr_http_over_share(&r->refusal, memory->rule.resource);
+    return admitted;
+}
+
+/* The size of an answer is known only afterwards, so those that the tenant has not read yet count against the next. */
+static void answer_tenant(struct http_job *job)
+{
+    struct pr_http_request *r = pr_container_of(job, struct pr_http_request, job);
+    uint64_t began_us = pr_thread_time_us();
+    if (job->refused && r->refusal.status == 0 && !r->answered)
+        refuse_over_share(r, "API processor time");
+    if (!job->refused && r->route != NULL && (r->body.len > 0 || take_share(r, 0))) {
+        run_handler(r);
+        pr_share_charge(&r->http->tenant_memory, job->tenant, r->out.body.len);
+        r->shared += r->out.body.len;
+    }
+    uint64_t elsewhere_us = job->refused ? 0 : REQUEST_US + (uint64_t)r->trips * TRIP_US;
+    pr_http_workers_spend(r->workers, job->tenant, pr_thread_time_us() - began_us + elsewhere_us);
+    r->answered = true;
+}
+
+/* True: a worker has the request, and the library will call again. */
+static bool dispatch(const struct pr_http *h, struct pr_http_request *r)
+{
+    struct pr_slice tail;
+    r->route = pr_http_route_find(h->routes, h->n_routes, pr_buf_slice(&r->raw_path), r->method, &tail);
+    if (r->route != NULL) {
+        pr_http_unescape(pr_buf_slice(&r->raw_path), &r->path);
+        pr_http_unescape(tail, &r->tail);
+    } else if (!r->paced) {
+        return false;
+    }
+    r->job.run = r->paced ? answer_tenant : answer;
+    r->job.refused = r->refusal.status != 0;
+    bool waits = r->paced || (r->workers != NULL && (h->o.waits == NULL || h->o.waits(r->route)));
+    if (waits && pr_http_workers_take(r->workers, &r->job))
+        return true;
+    r->job.late = waits;
+    r->job.run(&r->job);
+    return false;
+}
+
+/* Returns as dispatch does. */
+static bool delay_refusal(struct pr_http_request *r)
+{
+    if (!r->paced || r->job.refused || (r->refusal.status == 0 && r->out.status != 429))
+        return false;
+    r->job.refused = true;
+    return pr_http_workers_take(r->workers, &r->job);
 }
 
 static enum MHD_Result serve(const struct pr_http *h, struct pr_http_request *r)
 {
-    struct pr_slice tail;
-    if (!r->answered) {
-        r->route = pr_http_route_find(h->routes, h->n_routes, pr_buf_slice(&r->raw_path), r->method, &tail);
-        if (r->route == NULL)
-            return refuse_unrouted(h, r);
-        pr_http_unescape(pr_buf_slice(&r->raw_path), &r->path);
-        pr_http_unescape(tail, &r->tail);
-        r->http = h;
-        r->job = (struct http_job){.connection = r->connection, .run = answer};
-        bool waits = h->workers != NULL && (h->o.waits == NULL || h->o.waits(r->route));
-        if (waits && pr_http_workers_take(h->workers, &r->job))
-            return MHD_YES;
-        r->job.late = waits;
-        answer(&r->job);
-    }
+    if ((!r->answered && dispatch(h, r)) || delay_refusal(r))
+        return MHD_YES;
+    if (r->refusal.status != 0)
+        return respond(r->connection, &r->refusal, NULL);
+    if (r->route == NULL)
+        return refuse_unrouted(h, r);
     struct pr_http_response out = r->out;
     r->out = (struct pr_http_response){.status = 0};
     return out.stream.next != NULL ? respond_stream(h, r, &out) : respond(r->connection, &out, NULL);
@@ -321,9 +401,9 @@ size_t pr_http_on_unescape(void *cls, struct MHD_Connection *connection, char *t
 
 void *pr_http_on_uri(void *cls, const char *uri, struct MHD_Connection *connection)
 {
-    (void)cls;
     struct pr_http_request *r = pr_new(struct pr_http_request);
     struct pr_slice rest;
+    r->http = cls;
     r->connection = connection;
     (void)pr_http_client_set(pr_http_client_of(connection), HTTP_CLIENT_IDLE, true);
     pr_buf_str(&r->target, uri);
@@ -351,7 +431,7 @@ static bool take_piece(const struct pr_http *h, struct pr_http_request *r, const
     }
     r->seen += n;
     r->too_large = r->too_large || r->seen > h->o.body_max;
-    if (r->stranger)
+    if (r->stranger || r->refusal.status != 0 || (r->paced && !take_share(r, n)))
         return r->seen / 2 <= h->o.body_max;
     if (!r->too_large && !r->no_memory && h->o.take_memory != NULL) {
         r->no_memory = !h->o.take_memory(h->data, n);
@@ -362,10 +442,29 @@ static bool take_piece(const struct pr_http *h, struct pr_http_request *r, const
     return r->seen / 2 <= h->o.body_max;
 }
 
+/* False: the tenant has too many connections, so this one is not kept waiting for the refusal. */
+static bool identify(const struct pr_http *h, struct pr_http_request *r)
+{
+    h->o.identify(h->data, r, &r->caller);
+    r->job.tenant = pr_buf_slice(&r->caller.tenant);
+    r->job.hop = r->caller.hop;
+    if (!pr_http_client_assign(pr_http_client_of(r->connection), r->job.tenant)) {
+        refuse_over_share(r, "HTTP connections");
+        r->answered = true;
+        return false;
+    }
+    r->paced = r->job.tenant.len > 0 && h->tenant_workers != NULL;
+    return true;
+}
+
 static enum MHD_Result take_header(const struct pr_http *h, struct pr_http_request *r, const char *method)
 {
     r->started = true;
     r->method = pr_slice_str(method);
+    r->job.connection = r->connection;
+    if (h->o.identify != NULL && !identify(h, r))
+        return MHD_YES;
+    r->workers = r->paced ? h->tenant_workers : h->workers;
     if (h->o.read != NULL)
         h->o.read(h->data, r, &r->reader);
     r->stranger = h->o.admit != NULL && !h->o.admit(h->data, r);
@@ -383,7 +482,7 @@ enum MHD_Result pr_http_on_request(void *cls, struct MHD_Connection *connection,
     if (!pr_http_client_set(client, HTTP_CLIENT_SERVED, false))
         return MHD_NO;
     if (r->started && *upload_size == 0)
-        return r->too_large ? refuse_body(h, connection) : r->no_memory ? refuse_memory(connection) : serve(h, r);
+        return r->too_large && !r->answered ? refuse_body(h, connection) : r->no_memory ? refuse_memory(connection) : serve(h, r);
     bool progress = !r->started || r->seen % PROGRESS_BYTES + *upload_size >= PROGRESS_BYTES;
     bool more = r->started ? take_piece(h, r, upload, *upload_size) : take_header(h, r, method) == MHD_YES;
     *upload_size = 0;
@@ -404,6 +503,10 @@ void pr_http_on_completed(void *cls, struct MHD_Connection *connection, void **r
         r->reader.free(r->reader.data);
     if (r->held > 0)
         h->o.give_memory(h->data, r->held);
+    if (r->shared > 0)
+        pr_share_return(&r->http->tenant_memory, r->job.tenant, r->shared);
+    pr_buf_fini(&r->caller.tenant);
+    pr_buf_fini(&r->refusal.body);
     pr_buf_fini(&r->target);
     pr_buf_fini(&r->raw_path);
     pr_buf_fini(&r->path);

@@ -83,6 +83,11 @@ struct pr_http_response {
 /* {"error":{"code":..,"message":..}} with the given status. */
 void pr_http_error(struct pr_http_response *out, unsigned status, const char *code, const char *fmt, ...) PR_PRINTF(4, 5);
 
+/* 429 with Retry-After. */
+void pr_http_over_share(struct pr_http_response *out, const char *resource);
+/* The answer to this request is a 429 with a copy of this body, whatever its handler goes on to write. */
+void pr_http_relay_refusal(const struct pr_http_request *r, struct pr_slice body, unsigned retry_after_s);
+
 /* For requests that are allowed only over the unix socket. False: a 403 is in *out. */
 bool pr_http_is_local(const struct pr_http_request *req, struct pr_http_response *out);
 /* The same for an endpoint that is read piece by piece: `after` in the query is the "next" of the previous answer, 0 if
@@ -101,6 +106,19 @@ enum pr_http_door {
     PR_HTTP_SHUT,    /* close it without reading */
     PR_HTTP_COUNTED, /* accept it, and call `leave` when it has ended */
     PR_HTTP_OPEN,
+};
+
+enum pr_http_hop { PR_HTTP_DIRECT, PR_HTTP_FORWARDED, PR_HTTP_LAST_HOP /* it is not forwarded again */, PR_HTTP_HOP_NR };
+struct pr_http_caller {
+    struct pr_buf tenant; /* whose shares the request uses; empty: nobody's. It grants no access */
+    enum pr_http_hop hop;
+};
+
+/* The processor time for the requests of all tenants. Several listeners may use the same. */
+struct pr_http_budget {
+    uint64_t us_per_ms;
+    _Atomic bool unlimited;
+    _Atomic uint64_t spent_us; /* or left unused, since the clock began */
 };
 
 struct pr_http;
@@ -125,6 +143,11 @@ struct pr_http_options {
     /* May be NULL. Called for a request with a body when its header is there. False: the body is not stored, so that
      * unauthorised clients use no memory. The handler is still called and must refuse the request. */
     bool (*admit)(void *data, const struct pr_http_request *req);
+    /* May be NULL. The first call when the header is there; without thread_per_connection it must not wait. */
+    void (*identify)(void *data, const struct pr_http_request *req, struct pr_http_caller *ret);
+    unsigned tenant_connections; /* with identify: tenants share so many, besides connections_max */
+    /* May be NULL; needs identify and workers. Tenants then get as many workers of their own (line.h), and share the memory for bodies. */
+    struct pr_http_budget *tenant_budget;
     /* May be NULL; needs thread_per_connection. Called when the header is there, before admit. It sets ret->take if the body is
      * not to be collected. */
     void (*read)(void *data, const struct pr_http_request *req, struct pr_http_reader *ret);

@@ -13,7 +13,7 @@
 #include "common/sys/any_host.h"
 #include "common/sys/unix_path.h"
 
-enum { BACKLOG = 64 };
+enum { BACKLOG = 4096 };
 
 static int listen_fail(int fd, const char **reterr_why)
 {

@@ -1,4 +1,4 @@
-/* refuse.c - the form of errors, and two refusals that several daemons share. */
+/* refuse.c - the form of errors, and refusals that several daemons share. */
 #include "common/base/json.h"
 #include "common/http/http.h"
 
@@ -15,6 +15,13 @@ void pr_http_error(struct pr_http_response *out, unsigned status, const char *co
     pr_buf_clear(&out->body);
     pr_json(&out->body, J_OBJECT(NULL, J_OBJECT("error", J_STR("code", code), J_SLICE("message", pr_buf_slice(&message)))), J_END_LINE);
     pr_buf_fini(&message);
+}
+
+void pr_http_over_share(struct pr_http_response *out, const char *resource)
+{
+    enum { RETRY_AFTER_S = 5 };
+    pr_http_error(out, 429, "over_share", "this tenant has used its share of %s: try again later", resource);
+    out->retry_after_s = RETRY_AFTER_S;
 }
 
 bool pr_http_is_local(const struct pr_http_request *r, struct pr_http_response *out)

@@ -15,6 +15,8 @@ enum {
     BODY_MAX = 1024 * 1024,
     MEMORY_PER_CONNECTION = 32 * 1024, /* half of it is for reading, so a header may have 16 KiB */
     CONNECTIONS_MAX = 256,
+    TENANT_MEMORY = 64 * 1024 * 1024,
+    TENANT_MEMORY_FLOOR = 256 * 1024,
     THREADS_MIN = 2, /* of a pool, in the library */
     STACK_BYTES = 512 * 1024,
 };
@@ -109,7 +111,7 @@ static struct MHD_Daemon *start_daemon(struct pr_http *h)
 {
     /* select() fails from descriptor 1024 on, and with epoll the library spins on a stalled TLS handshake. */
     unsigned flags = MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC | MHD_USE_ERROR_LOG;
-    unsigned limit = h->o.connections_max;
+    unsigned limit = h->o.connections_max + h->o.tenant_connections;
     struct MHD_OptionItem more[5] = {{MHD_OPTION_END, 0, NULL}};
     size_t n = 0;
     if (h->o.thread_per_connection) {
@@ -158,12 +160,16 @@ static struct pr_http *new_server(const struct pr_http_options *o, int fd)
     h->port = pr_http_listen_port(fd);
     h->unix_path = o->unix_path == NULL ? NULL : pr_strdup(o->unix_path);
     h->errors = pr_http_errors_new(o->log, o->name);
-    h->streams = pr_http_streams_new();
-    h->workers = o->workers == 0 ? NULL : pr_http_workers_new(o->workers);
+    h->workers = o->workers == 0 ? NULL : pr_http_workers_new(o->workers, NULL);
+    h->tenant_workers = o->tenant_budget == NULL ? NULL : pr_http_workers_new(o->workers, o->tenant_budget);
+    pr_share_init(&h->tenant_memory, o->log,
+                  (struct pr_share_rule){"API memory", TENANT_MEMORY, TENANT_MEMORY_FLOOR, 0});
+    h->streams = pr_http_streams_new(h->tenant_workers);
     h->clients = pr_http_clients_new(&(struct http_clients_options){
         .listen_fd = fd,
         .limit = h->o.connections_max,
         .limit_of_address = o->unix_path == NULL && o->enter == NULL ? CONNECTIONS_MAX / 2 : 0,
+        .limit_of_tenants = o->tenant_connections,
         .accept = o->thread_per_connection ? accept_connection : NULL,
         .data = h,
         .errors = h->errors,
@@ -175,6 +181,7 @@ static void stop_server(struct pr_http *h)
 {
     pr_http_streams_stop(h->streams);
     pr_http_workers_stop(h->workers);
+    pr_http_workers_stop(h->tenant_workers);
     pr_http_clients_stop(h->clients);
     if (h->o.thread_per_connection) /* otherwise it belongs to the library */
         (void)close(h->listen_fd);
@@ -182,6 +189,8 @@ static void stop_server(struct pr_http *h)
         MHD_stop_daemon(h->daemon);
     pr_http_clients_free(h->clients);
     pr_http_workers_free(h->workers);
+    pr_http_workers_free(h->tenant_workers);
+    pr_share_fini(&h->tenant_memory);
     pr_http_streams_free(h->streams);
     pr_http_errors_free(h->errors);
     if (h->unix_path != NULL)

@@ -6,6 +6,7 @@
 
 #include "common/http/clients.h"
 #include "common/http/http.h"
+#include "common/http/share.h"
 
 /* For clients that do not read their response. Silent ones are closed earlier (clients.h), because in libmicrohttpd
  * 0.9.75 a connection's own thread spins during the last second of this time. */
@@ -21,7 +22,9 @@ struct pr_http {
     struct http_errors *errors;
     struct http_clients *clients;
     struct http_streams *streams;
-    struct http_workers *workers; /* NULL: handlers run on the library's threads */
+    struct http_workers *workers;        /* NULL: handlers run on the library's threads */
+    struct http_workers *tenant_workers; /* NULL without tenant_budget */
+    struct pr_share tenant_memory;
     char *unix_path;
     int listen_fd;
     uint16_t port;

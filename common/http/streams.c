@@ -11,6 +11,7 @@
 enum { WAKE_MS = 200, BLOCK = 16 * 1024 };
 
 struct http_streams {
+    struct http_workers *tenant_workers;
     pthread_mutex_t lock;
     pthread_cond_t cond;
     pthread_t thread;
@@ -30,9 +31,10 @@ struct stream {
     size_t sent;
 };
 
-struct http_streams *pr_http_streams_new(void)
+struct http_streams *pr_http_streams_new(struct http_workers *tenant_workers)
 {
     struct http_streams *all = pr_new(struct http_streams);
+    all->tenant_workers = tenant_workers;
     (void)pthread_mutex_init(&all->lock, NULL);
     pr_cond_init(&all->cond);
     pr_list_init(&all->waiting);
@@ -73,6 +75,19 @@ static bool start_thread(struct http_streams *all)
     return all->running;
 }
 
+static bool refill(struct stream *x)
+{
+    struct http_workers *w = x->all->tenant_workers;
+    if (w == NULL || x->scope[0] == '\0')
+        return x->s.next(x->s.data, &x->buf);
+    if (!pr_http_workers_may_spend(w, pr_slice_str(x->scope)))
+        return true;
+    uint64_t began_us = pr_thread_time_us();
+    bool more = x->s.next(x->s.data, &x->buf);
+    pr_http_workers_spend(w, pr_slice_str(x->scope), pr_thread_time_us() - began_us);
+    return more;
+}
+
 /* The library calls this whenever the connection can take more data. */
 static ssize_t on_read(void *data, uint64_t position, char *out, size_t max)
 {
@@ -82,7 +97,7 @@ static ssize_t on_read(void *data, uint64_t position, char *out, size_t max)
     if (x->sent == x->buf.len) {
         pr_buf_clear(&x->buf);
         x->sent = 0;
-        more = x->s.next(x->s.data, &x->buf);
+        more = refill(x);
     }
     size_t n = PR_MIN(max, x->buf.len - x->sent);
     if (n > 0) {
@@ -117,13 +132,10 @@ static void on_free(void *data)
 /* The caller holds the lock. */
 static bool has_room(const struct http_streams *all, const char *scope)
 {
-    unsigned scoped = 0, same = 0;
-    for (const struct pr_list *n = all->streams.next; n != &all->streams; n = n->next) {
-        const char *other = pr_list_entry(n, struct stream, of_all)->scope;
-        scoped += other[0] != '\0';
-        same += strcmp(other, scope) == 0;
-    }
-    return scope[0] == '\0' ? same < HTTP_STREAMS_MAX : scoped < HTTP_SCOPED_STREAMS_MAX && same < HTTP_STREAMS_OF_SCOPE_MAX;
+    unsigned same = 0;
+    for (const struct pr_list *n = all->streams.next; n != &all->streams; n = n->next)
+        same += strcmp(pr_list_entry(n, struct stream, of_all)->scope, scope) == 0;
+    return same < (scope[0] == '\0' ? HTTP_STREAMS_MAX : HTTP_STREAMS_OF_SCOPE_MAX);
 }
 
 struct MHD_Response *pr_http_stream_response(struct http_streams *all, struct MHD_Connection *connection,

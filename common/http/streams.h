@@ -3,16 +3,16 @@
 #ifndef PR_HTTP_STREAMS_H
 #define PR_HTTP_STREAMS_H
 
-#include "common/http/http.h"
+#include "common/http/workers.h"
 
-struct MHD_Connection;
 struct MHD_Response;
 
-/* Those of requests with a scope (pr_http_scope) are counted apart, so that they cannot take the places of others. */
-enum { HTTP_STREAMS_MAX = 16, HTTP_SCOPED_STREAMS_MAX = 64, HTTP_STREAMS_OF_SCOPE_MAX = 4 };
+/* A scope (pr_http_scope) is a tenant. Its streams are counted apart, and use its shares of connections and processor time. */
+enum { HTTP_STREAMS_MAX = 16, HTTP_STREAMS_OF_SCOPE_MAX = 4 };
 
 struct http_streams;
-struct http_streams *pr_http_streams_new(void);
+/* tenant_workers may be NULL. */
+struct http_streams *pr_http_streams_new(struct http_workers *tenant_workers);
 /* Takes over the stream in any case. NULL: there are too many already. */
 struct MHD_Response *pr_http_stream_response(struct http_streams *all, struct MHD_Connection *connection,
                                              const struct pr_http_stream *s, struct pr_slice scope);

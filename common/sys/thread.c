@@ -18,7 +18,14 @@ int pr_thread_start(pthread_t *ret, const pthread_attr_t *attr, void *(*run)(voi
 
 void pr_thread_lower_priority(void)
 {
-    (void)setpriority(PRIO_PROCESS, (id_t)gettid(), getpriority(PRIO_PROCESS, 0) + NICER);
+    (void)setpriority(PRIO_PROCESS, (id_t)gettid(), getpriority(PRIO_PROCESS, (id_t)getpid()) + NICER);
+}
+
+uint64_t pr_thread_time_us(void)
+{
+    struct timespec t = {0};
+    (void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
+    return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
 }
 
 void pr_cond_init(pthread_cond_t *cond)

@@ -9,6 +9,8 @@
 int pr_thread_start(pthread_t *ret, const pthread_attr_t *attr, void *(*run)(void *data), void *data);
 /* For work that no client should wait behind. The calling thread still gets a quarter of a busy processor. */
 void pr_thread_lower_priority(void);
+/* The processor time that the calling thread has used. */
+uint64_t pr_thread_time_us(void);
 
 /* A condition variable that ignores changes of the time of day. */
 void pr_cond_init(pthread_cond_t *cond);

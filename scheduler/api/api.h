@@ -26,6 +26,8 @@ struct sched_api_caller {
 /* The tenant whose credential the guard has let in; the caller may see and change nothing of others. Empty: the caller is
  * an operator. It is followed by a NUL, and stays the same for the whole request. */
 struct pr_slice sched_api_tenant(const struct pr_http_request *req);
+/* Empty: the request has no such token. */
+struct pr_slice sched_api_bearer(const struct pr_http_request *req);
 void sched_api_caller(struct node *n, const struct pr_http_request *req, struct sched_api_caller *ret);
 void sched_api_caller_fini(struct sched_api_caller *c);
 /* How the caller of an answer without end was let in. */

@@ -18,6 +18,7 @@
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/routes/routes.h"
+#include "scheduler/api/shares.h"
 #include "scheduler/api/tenant_access.h"
 
 enum { REFUSALS_EVERY_MS = 1000 };
@@ -56,6 +57,8 @@ static struct pr_slice bearer_in(const char *header)
     struct pr_slice given, word = pr_slice_cut(pr_slice_str(header), ' ', &given);
     return pr_slice_ieq_str(word, "Bearer") ? pr_slice_trim(given) : PR_SLICE_LIT("");
 }
+
+struct pr_slice sched_api_bearer(const struct pr_http_request *req) { return bearer_in(pr_http_header(req, "Authorization")); }
 
 static const struct pr_conf_token *token_in(const struct pr_config *c, const char *header) { return token_of(c, bearer_in(header)); }
 
@@ -335,7 +338,7 @@ bool sched_api_guard(void *data, const struct pr_http_request *req, const struct
     if (!go_on)
         log_refusal(n, req, &c, out->status);
     sched_api_caller_fini(&c);
-    if (!go_on || refuse_misdirected(n, req, out))
+    if (!go_on || refuse_misdirected(n, req, out) || sched_shares_refuse_change(n, req, right, out))
         return false;
     /* A forwarded request may still have the word in another spelling, and "*" would then multiply without end. */
     if (node == NULL || strcmp(node, n->node_id) == 0 || pr_http_header(req, PR_HTTP_FOR_NODE) != NULL)
@@ -384,7 +387,7 @@ void sched_api_audit(struct node *n, const struct pr_http_request *req, const ch
 {
     struct sched_api_caller c;
     sched_api_caller(n, req, &c);
-    sched_audit_add(n->audit, pr_buf_slice(&c.who), act, target, reason, status);
+    sched_audit_add(n->audit, c.tenant, pr_buf_slice(&c.who), act, target, reason, status);
     sched_api_caller_fini(&c);
 }
 

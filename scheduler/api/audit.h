@@ -6,13 +6,14 @@
 #include "common/base/buf.h"
 #include "common/base/log.h"
 
-enum { AUDIT_MAX = 500, AUDIT_TEXT_MAX = 200 };
+/* Tenants have their own places. When these are full, the tenant with the most entries loses its oldest. */
+enum { AUDIT_MAX = 500, AUDIT_OF_TENANTS_MAX = 1000, AUDIT_TEXT_MAX = 200 };
 
 struct audit;
 struct audit *sched_audit_new(struct pr_log *log);
 void sched_audit_free(struct audit *a);
-/* status: the HTTP status of the answer. */
-void sched_audit_add(struct audit *a, struct pr_slice who, const char *act, struct pr_slice target,
+/* tenant: the caller, or empty for an operator. status: the HTTP status of the answer. */
+void sched_audit_add(struct audit *a, struct pr_slice tenant, struct pr_slice who, const char *act, struct pr_slice target,
                      struct pr_slice reason, unsigned status);
 /* {"audit": [...]}, the latest first. */
 void sched_audit_write(struct audit *a, struct pr_buf *out);

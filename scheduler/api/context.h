@@ -61,6 +61,7 @@ struct node {
     struct pr_http *http, *dashboard; /* the same API at two addresses */
     struct admin_certificate *admin_certificate;
     struct audit *audit;
+    struct api_shares *shares;
     struct keyring *keyring; /* scheduler/state/seal.h */
     struct master_keys *_Atomic master_keys;
     struct pr_replies *rules; /* see sched_api_rules */

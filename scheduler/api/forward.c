@@ -78,6 +78,13 @@ static void write_headers(struct node *n, const struct pr_http_request *req, con
     sched_api_caller_fini(&c);
 }
 
+enum pr_http_hop sched_forward_hop(const struct pr_http_request *req)
+{
+    if (pr_http_header(req, PASSED_ON) != NULL)
+        return PR_HTTP_LAST_HOP;
+    return pr_http_header(req, PR_HTTP_FOR_NODE) != NULL ? PR_HTTP_FORWARDED : PR_HTTP_DIRECT;
+}
+
 static bool is_listed(const struct pr_config *c, struct pr_slice name)
 {
     bool listed = false;
@@ -118,6 +125,8 @@ void sched_forward_wait(struct forward *f, const struct pr_http_request *req)
     int rc = f->pending.rc;
     bool acts = pr_http_method_changes(f->pending.call.method);
     f->reached = rc == 0 && f->pending.call.method.len > 0;
+    if (f->pending.answer.status == 429)
+        pr_http_relay_refusal(req, pr_buf_slice(&f->pending.answer.body), f->pending.answer.retry_after_s);
     struct pr_buf why = {0};
     if (rc == PR_EINVAL) {
         pr_buf_printf(&why, "cannot be asked with TLS (%s): see admin.tls", f->pending.why);

@@ -19,6 +19,8 @@ void sched_forward_answer(struct node *n, const struct forward_wish *w, const st
 void sched_forward_to_leader(struct node *n, uint32_t shard, const struct pr_http_request *req,
                              struct pr_http_response *out);
 
+enum pr_http_hop sched_forward_hop(const struct pr_http_request *req);
+
 struct forward {
     struct pr_arena arena;
     const char *node;
@@ -33,7 +35,8 @@ struct forward_wish {
     uint64_t wait_ms;                     /* 0: as the request says, or the usual time */
     const char *parameter, *value;        /* replaces one of the query; or NULL */
 };
-/* f is all zero. Between these two calls the worker counts as away. */
+/* f is all zero. Between these two calls the worker counts as away. If the node answers 429, so does the request:
+ * the rest would look like a whole answer. */
 void sched_forward_start(struct forward *f, struct node *n, const struct pr_http_request *req,
                          const struct forward_wish *w);
 void sched_forward_wait(struct forward *f, const struct pr_http_request *req);

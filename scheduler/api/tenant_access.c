@@ -24,6 +24,17 @@ enum tenant_verdict sched_tenant_of_secret(struct node *n, struct pr_slice secre
     return verdict;
 }
 
+void sched_tenant_guess(struct node *n, struct pr_slice secret, struct pr_buf *ret_tenant)
+{
+    struct pr_arena arena = {0};
+    struct cust_object o;
+    struct pr_slice id;
+    if (pr_credential_split(secret, &id) && sched_customers_get(n->customers, CUST_CREDENTIAL, id, &arena, &o) == 0 &&
+        pr_credential_check(&o.as_credential, secret))
+        pr_buf_add(ret_tenant, o.tenant);
+    pr_arena_fini(&arena);
+}
+
 struct pr_slice sched_tenant_asked(const struct pr_http_request *req)
 {
     struct pr_slice caller = sched_api_tenant(req);

@@ -16,6 +16,8 @@ enum tenant_verdict {
 };
 /* Appends the tenant's name if it is admitted. */
 enum tenant_verdict sched_tenant_of_secret(struct node *n, struct pr_slice secret, struct pr_buf *ret_tenant);
+/* Appends the name for any valid credential. It does not wait, so it may miss a revocation: not for access control. */
+void sched_tenant_guess(struct node *n, struct pr_slice secret, struct pr_buf *ret_tenant);
 
 /* The tenant that a list is to be filtered by: the caller, or for an operator the one in the query. Empty: all. */
 struct pr_slice sched_tenant_asked(const struct pr_http_request *req);

@@ -19,6 +19,7 @@
 #include "common/sys/clock.h"
 #include "common/daemon/logfd.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/shares.h"
 #include "scheduler/domains/key_maker.h"
 #include "scheduler/domains/verifier.h"
 #include "scheduler/events/indexer.h"
@@ -101,6 +102,7 @@ int sched_node_serve_http(struct node *n, const struct pr_hostport *at, struct p
                                 .begin = begin_request,
                                 .end = end_request};
     char *text = NULL;
+    sched_shares_apply(n->shares, &o);
     int rc = pr_http_start(&o, sched_node_routes, sched_node_n_routes, n, ret, &text);
     if (rc != 0)
         pr_error(n->log, "http_failed", PR_S("error", text == NULL ? pr_strerror(rc) : text));
@@ -194,6 +196,7 @@ static int start_parts(struct node *n)
     n->sources = sched_source_book_new(pr_clock_now().mono);
     n->stops = sched_stop_book_new();
     n->silences = sched_silence_book_new();
+    n->shares = sched_shares_new(n->log);
     n->audit = sched_audit_new(n->log);
     n->traffic = sched_traffic_new();
     n->key_maker = sched_key_maker_new();
@@ -278,6 +281,7 @@ static void release(struct node *n)
     sched_source_book_free(n->sources);
     sched_stop_book_free(n->stops);
     sched_silence_book_free(n->silences);
+    sched_shares_free(n->shares);
     sched_audit_free(n->audit);
     sched_keyring_free(n->keyring);
     pr_replies_free(n->rules);

@@ -40,6 +40,8 @@ static int parse_head(struct http_parser *p, struct pr_slice head)
         struct pr_slice value, name = pr_slice_cut(line, ':', &value);
         if (pr_slice_ieq_str(name, "postrider-shards") || pr_slice_ieq_str(name, "postrider-leads"))
             pr_http_answer_shards(value, &p->answer);
+        if (pr_slice_ieq_str(name, "retry-after"))
+            (void)!pr_parse_u32(pr_slice_trim(value), UINT32_MAX, &p->answer.retry_after_s);
         if (pr_slice_ieq_str(name, "content-type"))
             (void)snprintf(p->answer.type, sizeof p->answer.type, "%.*s", PR_SLICE_ARG(pr_slice_trim(value)));
         if (pr_slice_ieq_str(name, "transfer-encoding"))

@@ -22,6 +22,7 @@ struct pr_http_call {
 
 struct http_answer {
     unsigned status;
+    uint32_t retry_after_s; /* 0: not stated */
     char type[64]; /* Content-Type, cut to fit */
     struct pr_buf body;
     struct pr_bits shards; /* from a scheduler: the shards that the answer covers */
