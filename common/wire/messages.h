@@ -311,6 +311,7 @@ struct wire_job {
     uint32_t n_chunks;
     struct pr_slice body; /* payload part: whole content when <= WIRE_INLINE_BODY_MAX, or empty: BODY_GET */
     struct pr_slice site; /* common/mail/site.h: if the domain has other exchangers, the job must go back; empty: no matter */
+    bool shared; /* there are several tenants, so none may take all connections */
     bool alone; /* no other message may be on its connection at the same time */
     /* These two only for lanes of WIRE_LEVEL_PACKING. */
     struct pr_slice packed_with;   /* for each chunk the id of its dictionary, or zeros; chunks beyond its end are not packed. So is `body` */

@@ -110,7 +110,7 @@ void dlv_credit_explain(struct dlv_lane *l, struct dlv_dest *d)
 /* The remote host is slow or has asked for a pause, or the rate or the lane's own limits hold the mail back. */
 static bool knows_reason(const struct dlv_lane *l, const struct dlv_dest *d, pr_mono now)
 {
-    return d->opening + d->busy > 0 || now.ms < d->silent_until.ms || pr_list_linked(&d->crowd) || l->n_jobs >= l->o.jobs_max ||
+    return d->opening + d->busy > 0 || now.ms < d->silent_until.ms || pr_fair_claim_waits(&d->crowd) || l->n_jobs >= l->o.jobs_max ||
            (d->slots > 0 && (dlv_gcra_next(&d->rate).ms > now.ms || dlv_openings_wait(&d->openings)));
 }
 

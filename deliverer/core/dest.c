@@ -37,7 +37,6 @@ struct dlv_dest *dlv_dest_get(struct dlv_lane *l, struct pr_slice name, struct p
     d->key = b;
     d->name_len = name.len;
     pr_list_init(&d->ways);
-    pr_list_init(&d->crowd);
     pr_list_init(&d->conns);
     pr_list_init(&d->accounts);
     pr_list_init(&d->all);
@@ -71,15 +70,16 @@ void dlv_lane_sources(struct dlv_lane *l, dlv_has_source_fn has, void *data)
 /* Destinations that wait to open a connection take turns: look at the first one again when it may. */
 static void crowd_look(struct dlv_lane *l)
 {
-    if (!pr_list_empty(&l->crowd))
-        dlv_dest_touch(l, pr_list_entry(l->crowd.next, struct dlv_dest, crowd));
+    struct pr_fair_claim *next = pr_fair_queue_next(&l->openings, dlv_shares_of_openings(l));
+    if (next != NULL)
+        dlv_dest_touch(l, pr_container_of(next, struct dlv_dest, crowd));
 }
 
 static void crowd_leave(struct dlv_lane *l, struct dlv_dest *d)
 {
-    if (!pr_list_linked(&d->crowd))
+    if (!pr_fair_claim_waits(&d->crowd))
         return;
-    pr_list_remove(&d->crowd);
+    pr_fair_queue_leave(&l->openings, &d->crowd);
     crowd_look(l);
 }
 
@@ -193,11 +193,9 @@ void dlv_conn_move(struct dlv_dest *d, struct dlv_conn *conn, enum dlv_conn_stat
     (*counter(d, from))--;
     (*counter(d, state))++;
     d->lane->closing += conn->placed && state == DLV_CONN_CLOSING;
-    d->lane->leaving += !conn->placed && state == DLV_CONN_CLOSING;
-    if (pr_list_linked(&conn->greeted)) {
-        pr_list_remove(&conn->greeted);
-        d->lane->n_greeted--;
-    }
+    pr_fair_queue_leave(&d->lane->openings, &conn->opening);
+    if (!conn->placed)
+        pr_fair_queue_leave(&d->lane->places, &conn->place);
     conn->state = state;
     conn->since = now;
     dlv_way_conn_moved(d, conn, from);
@@ -210,7 +208,6 @@ void dlv_lane_open(struct dlv_lane *l, struct dlv_conn *conn, struct dlv_dest *d
 {
     *conn = (struct dlv_conn){.dest = d, .state = DLV_CONN_OPENING, .since = now, .idle_ms = l->o.idle_ms};
     pr_list_init(&conn->link);
-    pr_list_init(&conn->greeted);
     pr_list_push_front(&d->conns, &conn->link);
     dlv_reach_opened(l, conn);
     dlv_pushback_opened(conn);
@@ -219,22 +216,25 @@ void dlv_lane_open(struct dlv_lane *l, struct dlv_conn *conn, struct dlv_dest *d
     d->turn = NULL;
     d->opening++;
     l->open++;
+    pr_fair_queue_wait(&l->openings, &conn->opening, dlv_shares_tenant(&l->openings, conn->way));
+    pr_fair_queue_hold(&l->openings, &conn->opening);
     dlv_dest_touch(l, d);
+    crowd_look(l);
 }
 
 bool dlv_places_give(struct dlv_lane *l, pr_mono now)
 {
-    struct pr_list *node;
-    uint32_t before = l->placed;
-    while (l->placed < l->o.connections_max && (node = pr_list_first(&l->greeted)) != NULL) {
-        struct dlv_conn *conn = pr_list_entry(node, struct dlv_conn, greeted);
+    struct pr_fair_claim *next;
+    size_t before = l->places.held;
+    while ((next = pr_fair_queue_next(&l->places, dlv_shares_of_places(l))) != NULL) {
+        struct dlv_conn *conn = pr_container_of(next, struct dlv_conn, place);
         conn->placed = true;
         conn->made = now;
-        l->placed++;
+        pr_fair_queue_hold(&l->places, next);
         dlv_conn_move(conn->dest, conn, DLV_CONN_IDLE, now);
         dlv_dest_touch(l, conn->dest);
     }
-    if (l->placed == before)
+    if (l->places.held == before)
         return false;
     crowd_look(l);
     return true;
@@ -245,11 +245,11 @@ void dlv_lane_ready(struct dlv_lane *l, struct dlv_conn *conn, pr_mono now)
     conn->made = now;
     dlv_reach_ready(l, conn, now);
     dlv_pushback_ready(conn, now);
-    if (conn->state == DLV_CONN_OPENING && !pr_list_linked(&conn->greeted)) {
-        pr_list_push_back(&l->greeted, &conn->greeted);
-        l->n_greeted++;
+    if (conn->state == DLV_CONN_OPENING && !pr_fair_claim_waits(&conn->place)) {
+        pr_fair_queue_wait(&l->places, &conn->place, dlv_shares_tenant(&l->places, conn->way));
         pr_list_remove(&conn->of_age); /* it waits no longer for its host */
-        (void)dlv_places_give(l, now);
+        if (!dlv_places_give(l, now))
+            crowd_look(l);
     }
     dlv_dest_touch(l, conn->dest);
 }
@@ -284,8 +284,7 @@ void dlv_lane_closed(struct dlv_lane *l, struct dlv_conn *conn, pr_mono now)
     dlv_conn_move(d, conn, DLV_CONN_CLOSING, now);
     d->closing--;
     l->closing -= conn->placed;
-    l->leaving -= !conn->placed;
-    l->placed -= conn->placed;
+    pr_fair_queue_leave(&l->places, &conn->place);
     l->open--;
     pr_list_remove(&conn->link);
     dlv_way_remove_conn(conn);
@@ -430,7 +429,7 @@ bool dlv_lane_is_last(const struct dlv_lane *l, const struct dlv_job *job, pr_mo
 
 bool dlv_places_free(struct dlv_lane *l, struct dlv_lane_action *ret, pr_mono now)
 {
-    if (l->n_greeted <= l->closing || pr_list_empty(&l->idle))
+    if (l->places.waiting <= l->closing || pr_list_empty(&l->idle))
         return false;
     struct dlv_conn *conn = pr_list_entry(l->idle.next, struct dlv_conn, of_age);
     if (awaits_content(conn, now))
@@ -442,8 +441,7 @@ bool dlv_places_free(struct dlv_lane *l, struct dlv_lane_action *ret, pr_mono no
 /* There is no room for more connections that wait for their hosts, or for more jobs: silent hosts have taken most of it. */
 static bool is_pressed(const struct dlv_lane *l)
 {
-    return (!pr_list_empty(&l->crowd) && l->open - l->placed - l->leaving >= l->o.openings_max) ||
-           l->n_ready > l->o.jobs_max / 4 * 3;
+    return dlv_shares_openings_taken(l) || l->n_ready > l->o.jobs_max / 4 * 3;
 }
 
 bool dlv_making_free(struct dlv_lane *l, struct dlv_lane_action *ret, pr_mono now)
@@ -475,16 +473,26 @@ void dlv_lane_behind(struct dlv_lane *l, bool behind)
     l->behind = behind;
 }
 
-/* False when too many connections are being made, wait for the caller, or are ready and wait for a place. */
-static bool may_open(struct dlv_lane *l, struct dlv_dest *d, const struct dlv_way *w, pr_mono now)
+void dlv_lane_resolver_busy(struct dlv_lane *l, bool busy)
 {
+    if (l->resolver_busy == busy)
+        return;
+    l->resolver_busy = busy;
+    crowd_look(l);
+}
+
+/* False when too many connections are being made, wait for the caller, or are ready and wait for a place. */
+static bool may_open(struct dlv_lane *l, struct dlv_dest *d, const struct dlv_way *w, struct pr_slice tenant, pr_mono now)
+{
+    size_t limit = dlv_shares_of_openings(l);
     /* Jobs that wait for the rate must not fill the lane. */
     bool paced = l->congestion.openings.count != 0 && l->n_jobs < l->o.jobs_max / 2;
-    if (l->open - l->placed >= l->o.openings_max || l->n_greeted >= l->o.connections_max || turn_is_full(l) || l->behind)
+    if (l->open - l->places.held >= l->o.openings_max || pr_fair_queue_held(&l->openings, tenant) >= limit || turn_is_full(l) || l->behind)
         return false;
     if (pr_list_entry(w->ready.next, const struct dlv_job, link)->urgent || (paced && dlv_credit_backlog(d) >= LARGE_BACKLOG))
         return true;
-    if (!pr_list_empty(&l->crowd) && l->crowd.next != &d->crowd)
+    const struct pr_fair_claim *next = pr_fair_queue_next(&l->openings, limit);
+    if (next != NULL && next != &d->crowd)
         return false;
     if (!paced || dlv_gcra_take(&l->congestion.openings, now))
         return true;
@@ -514,10 +522,10 @@ static bool plan_open(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_ac
         return false;
     if ((d->streak >= FAILURES_IN_A_ROW && d->failures > 0) || now.ms < d->pushback.paused_until.ms)
         return false;
-    if (!may_open(l, d, w, now)) {
+    struct pr_slice tenant = dlv_shares_tenant(&l->openings, w);
+    if (!may_open(l, d, w, tenant, now)) {
         d->needs_room = true;
-        if (!pr_list_linked(&d->crowd))
-            pr_list_push_back(&l->crowd, &d->crowd);
+        pr_fair_queue_wait(&l->openings, &d->crowd, tenant);
         return false;
     }
     if (!dlv_openings_take(&d->openings, PR_MIN(d->slots - dest_open(d), d->n_ready), now))
@@ -564,6 +572,7 @@ bool dlv_dest_plan(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_actio
         return true;
     if (!d->needs_room)
         crowd_leave(l, d);
+    dlv_shares_review(l, d);
     look_for_slow(l, d, now);
     if (d->n_ready > 0 && dlv_gcra_next(&d->rate).ms > now.ms)
         pr_timerq_set(&l->timers, &d->timer, dlv_gcra_next(&d->rate).ms);

@@ -55,6 +55,7 @@ enum dlv_admit dlv_lane_add(struct dlv_lane *l, struct dlv_job *job, struct pr_s
     job->refusals.unexplained = job->refusals.on_trial = false;
     if (job->urgent)
         l->urgent_until = pr_mono_add(now, URGENT_LATELY_MS);
+    l->shared = job->shared;
     job->lacking = false;
     job->dest = d;
     job->account = a;

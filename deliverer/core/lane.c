@@ -26,8 +26,8 @@ struct dlv_lane *dlv_lane_new(const struct dlv_lane_options *o, pr_mono now)
     pr_map_init(&l->dests, o->seed);
     pr_list_init(&l->all);
     pr_list_init(&l->idle);
-    pr_list_init(&l->crowd);
-    pr_list_init(&l->greeted);
+    pr_fair_queue_init(&l->openings);
+    pr_fair_queue_init(&l->places);
     pr_list_init(&l->making);
     pr_list_init(&l->dirty);
     pr_list_init(&l->credits);
@@ -54,6 +54,8 @@ void dlv_lane_free(struct dlv_lane *l)
     for (unsigned i = 0; i < DLV_GATES_MAX; i++)
         pr_free(l->gates[i]);
     dlv_reach_fini(l);
+    pr_fair_queue_fini(&l->openings);
+    pr_fair_queue_fini(&l->places);
     pr_map_fini(&l->index);
     pr_map_fini(&l->dests);
     pr_free(l);
@@ -131,7 +133,7 @@ void dlv_lane_tick(struct dlv_lane *l, pr_mono now)
         l->jobless_ticks++;
     dlv_shards_tick(l, now);
     dlv_reach_tick(l, now);
-    dlv_congestion_tick(&l->congestion, l->crowd.next != l->crowd.prev, now);
+    dlv_congestion_tick(&l->congestion, l->openings.waiting > 1, now);
     struct pr_list *it, *tmp;
     pr_list_foreach(it, tmp, &l->all)
     {
@@ -145,7 +147,7 @@ void dlv_lane_tick(struct dlv_lane *l, pr_mono now)
 
 pr_mono dlv_lane_deadline(const struct dlv_lane *l)
 {
-    if (l->o.opens_per_turn > 0 && !pr_list_empty(&l->crowd) && !pr_list_empty(&l->dirty))
+    if (l->o.opens_per_turn > 0 && l->openings.waiting > 0 && !pr_list_empty(&l->dirty))
         return (pr_mono){0};
     uint64_t due = PR_MIN(pr_timerq_next(&l->timers), l->next_tick.ms);
     return (pr_mono){PR_MIN(due, dlv_gate_next(l).ms)};
@@ -168,7 +170,7 @@ void dlv_lane_count(const struct dlv_lane *l, struct dlv_lane_counts *ret)
         ret->idle += d->idle;
         ret->busy += d->busy;
         ret->slots += d->slots;
-        ret->waiting += pr_list_linked(&d->crowd);
+        ret->waiting += pr_fair_claim_waits(&d->crowd);
     }
 }
 

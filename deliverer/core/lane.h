@@ -24,6 +24,7 @@
 #define PR_DELIVERER_CORE_LANE_H
 
 #include "common/base/clock.h"
+#include "common/base/shares/fair_queue.h"
 #include "common/base/list.h"
 #include "common/mail/smtp/openings.h"
 #include "common/mail/smtp/pushback.h"
@@ -66,6 +67,8 @@ struct dlv_job {
     uint64_t term;
     bool alone; /* no other job may be on its connection at the same time */
     bool urgent; /* transactional mail: it overtakes other jobs */
+    bool shared; /* there are several tenants, so none may take all connections */
+    struct pr_slice tenant;
     /* Written by the lane only. */
     uint8_t overtaken;
     struct {
@@ -119,7 +122,7 @@ struct dlv_conn {
     uint64_t idle_ms;
     struct dlv_way *way;
     struct pr_list link;
-    struct pr_list greeted;        /* while it waits for a place */
+    struct pr_fair_claim opening, place; /* until it has a place or closes; from its greeting on */
     struct pr_list of_way, of_age; /* while IDLE */
 };
 
@@ -132,6 +135,10 @@ void dlv_lane_configure(struct dlv_lane *l, const struct dlv_lane_options *o);
 void dlv_lane_full(struct dlv_lane *l, bool full);
 /* Sets whether the caller is behind with the connections that it has: then no more are opened. */
 void dlv_lane_behind(struct dlv_lane *l, bool behind);
+/* Sets whether look-ups pile up: then only tenants that make few connections get more. */
+void dlv_lane_resolver_busy(struct dlv_lane *l, bool busy);
+/* The largest tenant that waits because it has its share of the connections, or an empty name. */
+struct pr_slice dlv_lane_over_share(const struct dlv_lane *l);
 /* Accepts no new work: unstarted jobs are given back, and the lane wants no more slots. */
 void dlv_lane_drain(struct dlv_lane *l);
 

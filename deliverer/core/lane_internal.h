@@ -149,7 +149,7 @@ struct dlv_dest {
     /* lane */
     struct pr_timer timer; /* rate */
     struct pr_list all, dirty, news;
-    struct pr_list crowd; /* in lane->crowd */
+    struct pr_fair_claim crowd; /* waits in lane->openings */
     bool needs_room;      /* as found when it was last looked at */
 };
 
@@ -167,15 +167,14 @@ struct dlv_lane {
     bool drained, full, behind;
     uint8_t jobless_ticks; /* since it has taken a job, at most 2 */
     struct pr_list idle;  /* connections of all destinations, the one idle for longest first */
-    struct pr_list crowd; /* destinations that wait because too many connections are being made */
+    struct pr_fair_queue openings; /* connections that are being made, and destinations that wait to make one */
     struct pr_list making; /* connections that wait for their hosts, the one that has waited longest first */
-    struct pr_list greeted; /* connections that are ready and wait for a place among those that move mail */
-    uint32_t n_greeted;
+    struct pr_fair_queue places; /* connections that move mail, and those that are ready and wait for that */
+    bool shared, resolver_busy;
     pr_mono urgent_until; /* lately it had transactional mail */
     pr_mono scarce_until; /* lately an idle connection had to give up its place */
     uint32_t opened; /* since dlv_lane_next has last returned false */
-    uint32_t placed, closing; /* connections that have a place; those of them that are closing */
-    uint32_t leaving;         /* connections that are closing and never had a place */
+    uint32_t closing; /* connections that have a place */
     size_t n_jobs, n_ready, n_running, n_done, n_dests;
     uint32_t open; /* connections, including closing ones */
     struct dlv_gate *gates[DLV_GATES_MAX];  /* created when a destination or an epoch needs one */
@@ -257,6 +256,17 @@ void dlv_dest_free(struct dlv_lane *l, struct dlv_dest *d);
 /* Marks all destinations to be looked at again. */
 void dlv_dests_touch(struct dlv_lane *l);
 void dlv_conn_move(struct dlv_dest *d, struct dlv_conn *conn, enum dlv_conn_state state, pr_mono now);
+
+/* shares.c */
+/* A tenant gets another one if it has fewer than this. */
+size_t dlv_shares_of_openings(const struct dlv_lane *l);
+size_t dlv_shares_of_places(const struct dlv_lane *l);
+/* Destinations wait, and none may open a connection before others have ended. */
+bool dlv_shares_openings_taken(const struct dlv_lane *l);
+/* Whose share a connection for this way uses. */
+struct pr_slice dlv_shares_tenant(const struct pr_fair_queue *q, const struct dlv_way *w);
+/* Call it when another job may have come for connections that wait for a place. */
+void dlv_shares_review(struct dlv_lane *l, struct dlv_dest *d);
 
 /* credit.c */
 struct dlv_account *dlv_account_get(struct dlv_dest *d, struct dlv_shard *s);

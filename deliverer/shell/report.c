@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/net/problems.h"
 #include "deliverer/nexthop/published.h"
 #include "deliverer/shell/report.h"
 
@@ -201,4 +202,7 @@ void dlv_report_gauges(struct dlv_worker *w)
     move_gauge(w, DM_WAITING, 0, 0, (int64_t)c.waiting, &w->gauges->waiting);
     count_connections(w);
     count_capacity(w);
+    struct pr_slice tenant = dlv_lane_over_share(w->lane);
+    if (tenant.len > 0)
+        pr_problem_over_share(w->node->log, tenant, "outgoing connections");
 }

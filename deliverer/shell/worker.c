@@ -211,6 +211,7 @@ static void on_turn(uv_prepare_t *p)
     run_timers(w, now);
     dlv_conns_bury(w);
     dlv_lane_behind(w->lane, pr_stream_handshakes_waiting(w->loop) >= HANDSHAKES_BEHIND);
+    dlv_lane_resolver_busy(w->lane, pr_resolver_is_busy(w->resolver));
     dlv_own_faults_look(w, now);
     while (dlv_lane_next(w->lane, &a, now))
         perform(w, &a);

@@ -20,6 +20,7 @@ enum {
      * within this time without an answer; those that take longer are being looked up, and lie in nobody's buffer. */
     FRESH_MAX = 128,
     FRESH_MS = 50,
+    BUSY_WAITING = 8 * FRESH_MAX,
     CACHE_DEFAULT = 65536,
     TTL_MAX_DEFAULT_MS = 86400000,
     TICK_MIN_MS = 10,
@@ -522,6 +523,11 @@ void pr_resolver_trust(struct pr_resolver *r, bool trusted)
     r->trusted = trusted;
     pr_dns_cache_fini(&r->cache);
     pr_dns_cache_init(&r->cache, r->o.cache_entries, pr_random_seed());
+}
+
+bool pr_resolver_is_busy(const struct pr_resolver *r)
+{
+    return pr_map_count(&r->questions) >= PR_MIN(pr_map_count(&r->ids) + BUSY_WAITING, (size_t)QUESTIONS_MAX / 2);
 }
 
 void pr_resolver_cancel(struct pr_resolver *r, uint64_t query_id)

@@ -86,4 +86,7 @@ void pr_resolver_cancel(struct pr_resolver *r, uint64_t query_id);
 /* Drops pending callbacks; on_closed is called when all handles are closed. */
 void pr_resolver_close(struct pr_resolver *r, void (*on_closed)(void *data), void *data);
 
+/* True if a new question would wait long for its turn, or could soon be refused. */
+bool pr_resolver_is_busy(const struct pr_resolver *r);
+
 #endif

@@ -41,6 +41,8 @@ static struct job *job_new(struct dlv_worker *w, struct batch *b, const struct w
     if (job->group.n_rcpts > 0 && job->group.rcpts[0].owner.len > 0 && job->envelope.sender.len > 0)
         job->envelope.sender = job->group.rcpts[0].owner;
     job->core.urgent = job->envelope.class_ == MAIL_CLASS_TRANSACTIONAL;
+    job->core.shared = in->shared;
+    job->core.tenant = job->envelope.tenant;
     job->key = job->group.domain;
     job->group.domain = pr_mail_key_domain(job->key);
     dlv_mail_init(&job->mail, &job->envelope, &job->group, &job->arena);
