@@ -14,6 +14,7 @@ enum {
     /* So the mail between two flushes of all shards gets this part of the budget, and their copies about half. */
     LOG_PART = 16,
     JOB_BYTES = 256,
+    FLOW_BYTES = 1536,    /* on a leader, with a destination of its own */
     KEY_BYTES = 12 << 10, /* RSA-2048, once it has signed */
     KEYS_MAX = 4096,
     OPENINGS_MAX = 16384,
@@ -60,6 +61,7 @@ struct pr_shard_shares pr_shares_of_shard(const struct pr_config *c, unsigned sh
         .gathered_bytes = within(log * 2, 4 * MIB, 64 * MIB),
         .bodies_bytes = within(log / 2, MIB, 16 * MIB),
         .jobs = within(log / JOB_BYTES * 2, 8 * KIB, 256 * KIB),
+        .flows = within(log / FLOW_BYTES * (LOG_PART / 3), 4 * KIB, UINT32_MAX),
         .files = c->budget.files == 0 ? -1 : (int)within(c->budget.files / shards, 20, INT32_MAX),
     };
     s.unflushed_bytes = s.snapshot_bytes + (log > s.snapshot_bytes ? (log - s.snapshot_bytes) * 2 : 0);

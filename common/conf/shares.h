@@ -20,6 +20,7 @@ struct pr_shard_shares {
     uint64_t gathered_bytes;  /* mail that waits for the log */
     uint64_t bodies_bytes;    /* content read for the jobs of one turn */
     uint64_t jobs;            /* recipient groups in memory */
+    uint64_t flows;           /* what tenants share; a single sender may have more */
     int files;                /* open files of the database; -1: any number */
 };
 struct pr_shard_shares pr_shares_of_shard(const struct pr_config *c, unsigned shards);

@@ -283,7 +283,7 @@ static void end_others_first(struct sched *s, struct dest *d)
     for (uint32_t i = 0; i < d->demand->n_told; i++) {
         struct credit *c = sched_credit_find(s, pr_map_get(&s->lanes_by_id, d->demand->told[i].connection), d);
         if (c != NULL && c->yields)
-            sched_credit_unblock(s, c);
+            sched_credit_unblock(c);
     }
     sched_dispatch(s, d);
 }

@@ -89,9 +89,7 @@ struct dest *sched_dest_open(struct sched *s, struct pr_slice destination, struc
     pr_list_init(&d->credits);
     pr_list_init(&d->dirty);
     pr_list_init(&d->quiet);
-    pr_list_init(&d->idle);
     pr_list_init(&d->waiting);
-    pr_list_init(&d->loaded);
     pr_list_init(&d->flows);
     s->dests[d->ref.id] = d;
     s->live_dests++;
@@ -105,7 +103,6 @@ static void sched_dest_destroy(struct sched *s, struct dest *d)
     (void)pr_map_del_str(&s->dest_names, key);
     pr_list_remove(&d->dirty);
     pr_list_remove(&d->quiet);
-    pr_list_remove(&d->idle);
     pr_list_remove(&d->waiting);
     s->dests[d->ref.id] = NULL;
     s->free_ids[s->n_dests - s->live_dests--] = d->ref.id;
@@ -146,7 +143,6 @@ struct queue *sched_queue_get(struct sched *s, struct dest *d, enum mail_class c
         q->class_ = (uint8_t)class_;
         q->counted = counted;
         pr_list_init(&q->link);
-        pr_list_init(&q->parked_link);
         pr_list_init(&q->of_tenant);
         pr_list_push_back(&t->whole->queues, &q->of_tenant);
         (void)pr_map_put(&s->queues, key, q);
@@ -164,16 +160,6 @@ void sched_queue_release(struct sched *s, struct queue *q)
     pr_list_remove(&q->of_tenant);
     sched_quota_close(s, q);
     pr_free(q);
-}
-
-/* A destination with ready jobs but no credit joins the list whose jobs may be dropped from memory, the oldest first. */
-void sched_dest_idle(struct sched *s, struct dest *d)
-{
-    bool idle = d->ready > 0 && d->avail == 0;
-    if (!idle)
-        pr_list_remove(&d->idle);
-    else if (!pr_list_linked(&d->idle))
-        pr_list_push_back(&s->idle, &d->idle);
 }
 
 static uint32_t reportable(const struct dest *d)

@@ -7,8 +7,8 @@
  *   3. at head_due the flow's timer fires, and a few rows are read, so that the backlog is known;
  *   4. when the destination's next job must come from this flow and the ring is empty, a window of rows is read.
  * All rows of a suspended tenant or campaign stay on disk (tenant_stop.c).
- * A window is what the flow sends in two seconds, 16 to 512 rows. When the pool is used up, the rings of destinations
- * without credit are dropped (sched_flows_evict); nothing is lost, because the rows are on disk. */
+ * A window is what the flow sends in two seconds, 16 to 512 rows. When the pool is used up, the rings of the flows
+ * that have sent nothing for longest are dropped; nothing is lost, because the rows are on disk. */
 #include "scheduler/core/internal.h"
 
 struct flow *sched_flow_find(const struct sched *s, uint32_t id)
@@ -61,7 +61,6 @@ void sched_flow_attach(struct sched *s, struct flow *f, struct queue *q)
     f->queue = q;
     q->n_flows++;
     q->dest->n_flows++;
-    q->dest->ready += f->ring_n;
     q->dest->rows += f->rows;
     q->dest->group->rows += f->rows;
     sched_count_move(s, f, 1);
@@ -88,6 +87,7 @@ void sched_queue_join(struct queue *q)
     struct dest_class *c = &q->dest->classes[q->class_];
     if (pr_list_empty(&c->queues) && c->pass < q->dest->vtime)
         c->pass = q->dest->vtime; /* an idle class must not accumulate a low pass either */
+    q->over_share = false;
     pr_list_push_back(&c->queues, &q->link);
 }
 
@@ -117,12 +117,10 @@ void sched_flow_detach(struct sched *s, struct flow *f)
     q->backlog -= f->backlog;
     f->backlog = 0;
     sched_queue_tell(s, q);
-    d->ready -= f->ring_n;
     f->queue = NULL;
     d->n_flows--;
     q->n_flows--;
     sched_dest_touch(s, d);
-    sched_dest_idle(s, d);
     sched_queue_release(s, q);
     sched_dest_release(s, d);
 }
@@ -172,7 +170,6 @@ static void update_timer(struct sched *s, struct flow *f)
 
 void sched_flow_update(struct sched *s, struct flow *f)
 {
-    struct dest *d = f->queue->dest;
     if (f->flush != NULL && s->now.mono.ms >= f->flush->until.ms)
         sched_flush_end(f);
     if (sched_flow_is_stopped(f))
@@ -187,12 +184,11 @@ void sched_flow_update(struct sched *s, struct flow *f)
     if (f->ring_n == 0)
         pr_list_remove(&f->loaded);
     else if (!pr_list_linked(&f->loaded))
-        pr_list_push_back(&d->loaded, &f->loaded);
+        pr_list_push_back(&s->loaded, &f->loaded);
     uint32_t backlog = backlog_of(s, f);
     f->queue->backlog = f->queue->backlog - f->backlog + backlog;
     f->backlog = backlog;
     sched_queue_tell(s, f->queue);
-    sched_dest_idle(s, d);
 }
 
 void sched_flow_unread(struct flow *f, const struct sched_key *key)
@@ -216,11 +212,25 @@ void sched_flow_passed(struct flow *f, const struct sched_key *key)
         f->cursor = key_after(*key);
 }
 
+/* Whatever its mail waits for, so that no reason for waiting can be forgotten here. */
+static bool evict_oldest(struct sched *s)
+{
+    if (pr_list_empty(&s->loaded))
+        return false;
+    struct flow *f = pr_list_entry(s->loaded.next, struct flow, loaded);
+    uint64_t due = f->heap_due;
+    sched_flow_unload(s, f);
+    sched_flow_update(s, f);
+    if (f->heap_due != due) /* a parked queue may be back in its ring */
+        sched_dest_wait(f->queue->dest, &s->again);
+    return true;
+}
+
 static struct job *job_new_by_eviction(struct sched *s, struct flow *f, const struct sched_row *row)
 {
     struct job *j;
     while ((j = sched_job_new(s, f, row, false)) == NULL)
-        if (!sched_flows_evict(s))
+        if (!evict_oldest(s))
             return NULL;
     return j;
 }
@@ -337,19 +347,4 @@ void sched_flow_unload(struct sched *s, struct flow *f)
         sched_job_forget(s, pr_list_entry(it, struct job, link));
         s->n_evicted++;
     }
-}
-
-bool sched_flows_evict(struct sched *s)
-{
-    struct pr_list *n = pr_list_first(&s->idle);
-    if (n == NULL)
-        return sched_quota_evict(s);
-    struct dest *d = pr_list_entry(n, struct dest, idle);
-    struct pr_list *it;
-    while ((it = pr_list_first(&d->loaded)) != NULL) {
-        struct flow *f = pr_list_entry(it, struct flow, loaded);
-        sched_flow_unload(s, f);
-        sched_flow_update(s, f);
-    }
-    return true;
 }

@@ -7,7 +7,7 @@
  *     flow's timer is armed for it, else the flow is in the heap of its queue;
  *   - a flow is in the heap iff it has ready jobs, unread due rows or an unfinished flush pass;
  *   - a flow whose tenant or campaign is suspended has no ready jobs, no timer and no backlog, and is in no heap;
- *   - a queue is in the ring of its class, or parked at a quota, iff its heap is not empty;
+ *   - a queue is in the ring of its class, or parked at a quota or at its tenant's share, iff its heap is not empty;
  *   - sums (available credit, active jobs, backlog) equal what the lists say. */
 #ifndef PR_SCHEDULER_CORE_INTERNAL_H
 #define PR_SCHEDULER_CORE_INTERNAL_H
@@ -93,7 +93,7 @@ struct flow {
     uint64_t heap_due;
     struct pr_list of_dest;
     struct pr_list count_link; /* in the list of flows to be counted */
-    struct pr_list loaded; /* in the destination's list `loaded`, while ring_n > 0 */
+    struct pr_list loaded; /* in sched.loaded, while ring_n > 0 */
     struct flush *flush;
     uint32_t backlog;     /* its part of the destination's backlog */
     uint32_t drained;     /* jobs issued since drain_start */
@@ -107,6 +107,8 @@ struct tenant {
     uint64_t id, rows;    /* rows: of a whole tenant */
     size_t refs;          /* flows and parts */
     struct pr_list queues; /* of a whole tenant */
+    size_t active;         /* likewise, for share.c: its jobs in flight, */
+    struct pr_list over_share, over_share_link; /* and its queues that wait for fewer of them */
     bool changed, rate_changed;
     size_t name_len;
     char name[];
@@ -124,11 +126,11 @@ struct queue {
     uint16_t want;            /* tickets, while it is parked */
     uint8_t class_;
     bool counted;             /* see sched_flow_counted */
+    bool over_share;          /* `link` is in that list of its tenant */
     uint32_t told;            /* the part of the backlog that counts for the destination */
     uint64_t backlog;         /* of its flows */
     struct wallet *wallet;    /* its quotas; NULL: none */
     struct purse *parked_at;  /* the one that has no ticket; then `link` is in its list */
-    struct pr_list parked_link;
     struct pr_list of_tenant;
 };
 
@@ -177,15 +179,13 @@ struct dest {
     uint32_t active;         /* proposed, issuing, in flight */
     uint32_t held;
     uint32_t n_flows;
-    uint32_t ready;          /* jobs in rings */
     uint64_t backlog;
     uint32_t weight;         /* total weight of the flows in heaps */
     uint32_t reported;       /* backlog that was last reported to the lanes */
     struct dest_demand *demand;
     struct dest_watch watch;
     pr_mono quiet_since;     /* since when the backlog has been lower than reported */
-    struct pr_list dirty, quiet, idle, waiting; /* waiting: for capacity, or for its next turn */
-    struct pr_list loaded;   /* flows with ready jobs */
+    struct pr_list dirty, quiet, waiting; /* waiting: for capacity, or for its next turn */
     struct pr_list flows;
     uint64_t rows;
     uint32_t site_failures;
@@ -262,7 +262,10 @@ struct sched {
     struct demands demands;
 
     struct pr_timerq due;  /* wall: flows by head_due */
-    struct pr_list dirty, quiet, idle, waiting, again, blocked, refused, quarantined;
+    struct pr_list loaded; /* flows with ready jobs, first the one that has sent nothing for longest */
+    struct pr_list over_share; /* tenants */
+    size_t shared_jobs;        /* see sched_share_jobs */
+    struct pr_list dirty, quiet, waiting, again, blocked, refused, quarantined;
     pr_mono check_at;
     uint32_t watch_cursor;
     bool checking;
@@ -339,8 +342,6 @@ void sched_flow_drained(struct sched *s, struct flow *f);
 void sched_flow_free(struct sched *s, struct flow *f);
 /* Drops the flow's ready jobs from memory. Call flow_update afterwards. */
 void sched_flow_unload(struct sched *s, struct flow *f);
-/* Drops the ready jobs of one destination without credit. False: there is none. */
-bool sched_flows_evict(struct sched *s);
 /* Drops a job without a lane from memory; its row will be read again. */
 void sched_job_forget(struct sched *s, struct job *j);
 
@@ -352,7 +353,6 @@ void sched_dest_release(struct sched *s, struct dest *d);
 struct queue *sched_queue_get(struct sched *s, struct dest *d, enum mail_class class_, struct tenant *turns, uint32_t weight, bool counted);
 void sched_queue_release(struct sched *s, struct queue *q);
 void sched_dest_touch(struct sched *s, struct dest *d);
-void sched_dest_idle(struct sched *s, struct dest *d);
 void sched_demand_report(struct sched *s, struct dest *d);
 void sched_demand_flush(struct sched *s);
 void sched_demand_quiet(struct sched *s);
@@ -369,18 +369,18 @@ bool sched_class_may_go(const struct sched *s, const struct dest *d, enum mail_c
 
 /* issue.c */
 void sched_issue_prepare(struct sched *s, struct job *j, struct credit *c, enum sched_where state);
-void sched_credit_give_back(struct sched *s, struct job *j);
+void sched_credit_give_back(struct job *j);
 /* Returns the job to its flow as ready. */
 void sched_job_release(struct sched *s, struct job *j, bool lost);
 
 /* Releases jobs whose hold time is over, and forgets lanes without connection and jobs. */
 void sched_lanes_expire(struct sched *s);
 void sched_refused_wake(struct sched *s);
-void sched_credit_update(struct sched *s, struct credit *c);
+void sched_credit_update(struct credit *c);
 /* NULL: the lane has given none. */
 struct credit *sched_credit_find(const struct sched *s, const struct lane *l, const struct dest *d);
 void sched_credit_block(struct sched *s, struct lane *l, struct dest *d);
-void sched_credit_unblock(struct sched *s, struct credit *c);
+void sched_credit_unblock(struct credit *c);
 void sched_credits_unblock(struct sched *s);
 /* Frees the credits of a destination without mail. Each lane remembers how much it has used. */
 void sched_credits_forget(struct sched *s, struct dest *d);
@@ -401,6 +401,13 @@ void sched_flush_end(struct flow *f);
 /* result.c */
 /* f: NULL if the flow is not known. */
 uint64_t sched_retry_delay(const struct sched *s, const struct flow *f, uint64_t msg_id, uint32_t group, uint32_t attempts_made);
+
+/* share.c */
+bool sched_share_admits(const struct sched *s, const struct tenant *whole);
+/* May the queue's next job go? False: it has left the ring, and comes back when jobs end. */
+bool sched_share_may(struct sched *s, struct queue *q);
+void sched_share_job_ends(struct sched *s, struct tenant *whole);
+void sched_share_wake(struct sched *s, int tenants_max);
 
 /* tenant.c */
 struct tenant *sched_tenant_use(struct sched *s, struct pr_slice name);
@@ -426,8 +433,6 @@ void sched_quota_close(struct sched *s, struct queue *q);
 bool sched_quota_may(struct sched *s, struct queue *q);
 /* Takes it out of the list of a purse; the caller puts it where it belongs. */
 void sched_quota_unpark(struct sched *s, struct queue *q);
-/* Drops ready jobs of a parked queue. False: there is none. */
-bool sched_quota_evict(struct sched *s);
 /* The job has got a destination; one with a wallet is no longer on its way. */
 void sched_quota_job_begins(struct sched *s, struct job *j);
 void sched_quota_job_ends(struct sched *s, struct job *j);

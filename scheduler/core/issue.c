@@ -16,12 +16,12 @@ void sched_issue_prepare(struct sched *s, struct job *j, struct credit *c, enum 
     j->credit = c;
     sched_job_move(s, j, state, c->lane);
     c->issued++;
-    sched_credit_update(s, c);
+    sched_credit_update(c);
     sched_demand_served(s, c->dest);
     s->n_issued++;
 }
 
-void sched_credit_give_back(struct sched *s, struct job *j)
+void sched_credit_give_back(struct job *j)
 {
     struct credit *c = j->credit;
     j->unheard = true;
@@ -29,7 +29,7 @@ void sched_credit_give_back(struct sched *s, struct job *j)
         return;
     j->credit = NULL;
     c->issued--;
-    sched_credit_update(s, c);
+    sched_credit_update(c);
 }
 
 void sched_job_release(struct sched *s, struct job *j, bool lost)
@@ -64,7 +64,7 @@ static void issue_refused(struct sched *s, struct job *j)
 {
     struct flow *f = j->flow;
     struct dest *d = j->dest;
-    sched_credit_give_back(s, j);
+    sched_credit_give_back(j);
     j->attempt_id = 0;
     sched_job_move(s, j, SCHED_HELD, NULL);
     j->wake_ms = pr_mono_add(s->now.mono, SCHED_REFUSED_MS).ms;
@@ -78,7 +78,7 @@ void sched_issue_done(struct sched *s, struct pr_now now, const struct sched_ref
     struct job *j = issuing(s, ref);
     if (j != NULL && j->state == SCHED_PROPOSED) {
         pr_assert(!ok); /* an entry that commits the ISSUE has reported its row before */
-        sched_credit_give_back(s, j);
+        sched_credit_give_back(j);
         sched_job_free(s, j);
     } else if (j != NULL && !ok) {
         issue_refused(s, j);
@@ -88,7 +88,7 @@ void sched_issue_done(struct sched *s, struct pr_now now, const struct sched_ref
             sched_job_release(s, j, false); /* it was never sent */
         } else if (j->dest->suspended || !pr_slice_eq(j->dest->ref.destination, j->flow->queue->dest->ref.destination)) {
             struct dest *d = j->dest;
-            sched_credit_give_back(s, j);
+            sched_credit_give_back(j);
             sched_job_release(s, j, false);
             sched_dispatch(s, d);
         } else {
@@ -111,7 +111,7 @@ int sched_propose(struct sched *s, struct pr_now now, const struct sched_row *ro
     struct job *j = NULL;
     /* A job that already waits goes first, whether because of its class, its tenant or its age. */
     if (s->dispatching && d != NULL && !sched_flow_is_stopped(f) && f->queue->wallet == NULL && d->backlog == 0 && row->key.due_ms <= now.wall.ms &&
-        row->key.due_ms < f->head_due && s->active < s->cfg.inflight_max && !d->suspended &&
+        row->key.due_ms < f->head_due && s->active < s->cfg.inflight_max && !d->suspended && sched_share_admits(s, f->tenant->whole) &&
         sched_class_may_go(s, d, (enum mail_class)f->class_) && sched_job_find(s, row->key.msg_id, row->key.group) == NULL) {
         struct credit *c = sched_pick_credit(d, lane);
         j = c == NULL ? NULL : sched_job_new(s, f, row, false);
@@ -131,7 +131,7 @@ void sched_propose_abort(struct sched *s, struct pr_now now, const struct sched_
     struct job *j = issuing(s, ref);
     if (j != NULL && j->state == SCHED_PROPOSED) {
         struct dest *d = j->dest;
-        sched_credit_give_back(s, j);
+        sched_credit_give_back(j);
         sched_job_free(s, j);
         sched_dispatch(s, d);
     }
@@ -153,7 +153,7 @@ void sched_returned(struct sched *s, struct pr_now now, uint32_t lane, const str
             l->draining = true;
             struct pr_list *it, *tmp;
             pr_list_foreach(it, tmp, &l->credits)
-                sched_credit_update(s, pr_list_entry(it, struct credit, of_lane));
+                sched_credit_update(pr_list_entry(it, struct credit, of_lane));
         }
         s->n_returned++;
         sched_job_release(s, j, false);

@@ -139,11 +139,11 @@ static void leave(struct sched *s, struct job *j)
     pr_list_remove(&j->link);
     if (from == SCHED_READY) {
         j->flow->ring_n--;
-        j->flow->queue->dest->ready--;
         s->ready_bytes -= j->size_bytes;
     }
     if (job_active(from)) {
         s->active--;
+        sched_share_job_ends(s, j->flow->tenant->whole);
         s->active_bytes -= j->size_bytes;
         j->lane->active--;
         j->dest->active--;
@@ -171,13 +171,13 @@ static void enter(struct sched *s, struct job *j, enum sched_where to, struct la
     switch (to) {
     case SCHED_READY:
         ring_insert(j->flow, j);
-        j->flow->queue->dest->ready++;
         s->ready_bytes += j->size_bytes;
         break;
     case SCHED_PROPOSED:
     case SCHED_ISSUING:
     case SCHED_INFLIGHT:
         s->active++;
+        j->flow->tenant->whole->active++;
         s->active_bytes += j->size_bytes;
         lane->active++;
         j->dest->active++;
@@ -234,7 +234,7 @@ void sched_job_drop(struct sched *s, struct job *j)
 {
     struct flow *f = j->flow;
     if (j->state == SCHED_PROPOSED || j->state == SCHED_ISSUING)
-        sched_credit_give_back(s, j);
+        sched_credit_give_back(j);
     if (j->state == SCHED_INFLIGHT) {
         struct sched_ref ref = {j->key.msg_id, j->key.group, j->attempt_id};
         s->act->cancel(s->data, j->lane->connection, &ref);

@@ -46,7 +46,7 @@ struct credit *sched_credit_find(const struct sched *s, const struct lane *l, co
     return pr_map_get(&s->credits, credit_key(l, d));
 }
 
-void sched_credit_update(struct sched *s, struct credit *c)
+void sched_credit_update(struct credit *c)
 {
     struct dest *d = c->dest;
     bool usable = !c->blocked && !c->lane->draining;
@@ -59,7 +59,6 @@ void sched_credit_update(struct sched *s, struct credit *c)
         pr_list_remove(&c->of_dest);
     else if (!pr_list_linked(&c->of_dest))
         pr_list_push_back(&d->credits, &c->of_dest);
-    sched_dest_idle(s, d);
 }
 
 static void credit_free(struct sched *s, struct credit *c)
@@ -67,7 +66,7 @@ static void credit_free(struct sched *s, struct credit *c)
     struct dest *d = c->dest;
     c->allowed = 0;
     c->issued = 0;
-    sched_credit_update(s, c);
+    sched_credit_update(c);
     pr_list_remove(&c->of_lane);
     pr_list_remove(&c->blocked_link);
     (void)pr_map_del(&s->credits, credit_key(c->lane, d));
@@ -120,14 +119,14 @@ void sched_credit_block(struct sched *s, struct lane *l, struct dest *d)
     c->blocked_until = pr_mono_add(s->now.mono, SCHED_BLOCKED_MS);
     pr_list_remove(&c->blocked_link);
     pr_list_push_back(&s->blocked, &c->blocked_link);
-    sched_credit_update(s, c);
+    sched_credit_update(c);
 }
 
-void sched_credit_unblock(struct sched *s, struct credit *c)
+void sched_credit_unblock(struct credit *c)
 {
     c->blocked = c->yields = false;
     pr_list_remove(&c->blocked_link);
-    sched_credit_update(s, c);
+    sched_credit_update(c);
 }
 
 void sched_credits_unblock(struct sched *s)
@@ -137,7 +136,7 @@ void sched_credits_unblock(struct sched *s)
         struct credit *c = pr_list_entry(n, struct credit, blocked_link);
         if (c->blocked_until.ms > s->now.mono.ms)
             return;
-        sched_credit_unblock(s, c);
+        sched_credit_unblock(c);
         sched_dispatch(s, c->dest);
     }
 }
@@ -155,7 +154,7 @@ void sched_credit(struct sched *s, struct pr_now now, uint32_t lane, struct pr_s
         if (c->yields)
             sched_credit_block(s, l, d);
         else
-            sched_credit_unblock(s, c);
+            sched_credit_unblock(c);
         sched_dispatch(s, d);
     }
     sched_step_end(s);

@@ -82,7 +82,7 @@ static struct job *pick_job(struct sched *s, struct dest_class *c, bool *ret_lat
 {
     while (!pr_list_empty(&c->queues)) {
         struct queue *q = pr_list_entry(c->queues.next, struct queue, link);
-        if (q->wallet != NULL && !sched_quota_may(s, q))
+        if (!sched_share_may(s, q) || (q->wallet != NULL && !sched_quota_may(s, q)))
             continue;
         struct flow *f = queue_front(s, q, ret_later);
         if (*ret_later)
@@ -123,6 +123,7 @@ static void issue(struct sched *s, struct job *j, struct credit *c)
     struct sched_issue out;
     sched_issue_prepare(s, j, c, SCHED_ISSUING);
     sched_flow_drained(s, f);
+    pr_list_remove(&f->loaded); /* it goes to the end */
     sched_flow_update(s, f);
     sched_job_to_issue(s, j, &out);
     s->act->issue(s->data, &out);

@@ -205,7 +205,6 @@ void sched_quota_unpark(struct sched *s, struct queue *q)
     sched_purse_touch(s, q->parked_at);
     q->parked_at = NULL;
     pr_list_remove(&q->link);
-    pr_list_remove(&q->parked_link);
 }
 
 void sched_quota_close(struct sched *s, struct queue *q)
@@ -242,7 +241,6 @@ bool sched_quota_may(struct sched *s, struct queue *q)
     sched_purse_touch(s, p);
     pr_list_remove(&q->link);
     pr_list_push_back(&p->parked, &q->link);
-    pr_list_push_back(&s->quotas->parked, &q->parked_link);
     sched_queue_tell(s, q);
     return false;
 }
@@ -259,23 +257,6 @@ void sched_purse_wake(struct sched *s, struct purse *p)
         sched_queue_tell(s, q);
         sched_dispatch(s, q->dest);
     }
-}
-
-/* Their mail must not fill the memory that others need. */
-bool sched_quota_evict(struct sched *s)
-{
-    struct pr_list *n = pr_list_pop_front(&s->quotas->parked), *it, *tmp;
-    if (n == NULL)
-        return false;
-    const struct queue *q = pr_list_entry(n, struct queue, parked_link);
-    pr_list_foreach (it, tmp, &q->dest->loaded) {
-        struct flow *f = pr_list_entry(it, struct flow, loaded);
-        if (f->queue != q)
-            continue;
-        sched_flow_unload(s, f);
-        sched_flow_update(s, f);
-    }
-    return true;
 }
 
 /* ---- jobs ---- */
@@ -414,7 +395,6 @@ void sched_quotas_init(struct sched *s)
     struct quotas *q = s->quotas = pr_calloc(1, sizeof *q + s->cfg.n_shards * sizeof q->sessions[0]);
     pr_map_init(&q->purses, s->cfg.seed);
     pr_map_init(&q->by_serial, 0);
-    pr_list_init(&q->parked);
     pr_list_init(&q->spares);
     pr_list_init(&q->unused);
     pr_list_init(&q->calendars);

@@ -39,7 +39,6 @@ struct quotas {
     bool active; /* there is something to say */
     uint64_t serials, listings;
     uint64_t moves;                           /* changes of `spent` */
-    struct pr_list parked;                    /* queues that may have mail in memory */
     struct pr_list spares, unused, calendars; /* purses: with unused tickets; without a wallet; with a calendar */
     struct quota_session sessions[];          /* by shard */
 };

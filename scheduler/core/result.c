@@ -81,8 +81,10 @@ bool sched_withdraw(struct sched *s, struct pr_now now, const struct sched_ref *
     if (found) {
         struct flow *f = j->flow;
         j->credit = sched_credit_find(s, j->lane, j->dest);
-        sched_credit_give_back(s, j);
-        j->deferred = true;
+        sched_credit_give_back(j);
+        j->unsent = true;
+        if (j->wallet != NULL)
+            sched_quota_job_ends(s, j);
         sched_job_move(s, j, SCHED_COMMITTING, j->lane);
         sched_flow_update(s, f);
         sched_dispatch(s, f->queue->dest);

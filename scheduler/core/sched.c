@@ -57,7 +57,8 @@ static void state_init(struct sched *s)
     sched_demands_init(&s->demands);
     pr_list_init(&s->dirty);
     pr_list_init(&s->quiet);
-    pr_list_init(&s->idle);
+    pr_list_init(&s->loaded);
+    pr_list_init(&s->over_share);
     pr_list_init(&s->waiting);
     pr_list_init(&s->again);
     pr_list_init(&s->blocked);
@@ -68,7 +69,7 @@ static void state_init(struct sched *s)
     s->count_from = (struct sched_key){0};
     memset(s->count, 0, sizeof s->count);
     memset(s->groups, 0, sizeof s->groups);
-    s->active = s->n_cold = 0;
+    s->active = s->n_cold = s->shared_jobs = 0;
     s->ready_bytes = s->active_bytes = 0;
     s->rows = 0;
     s->n_issued = s->n_returned = s->n_released = s->n_evicted = s->n_unknown = 0;
@@ -171,8 +172,10 @@ static void dispatch_waiting(struct sched *s, struct pr_list *list, int max)
 
 void sched_step_end(struct sched *s)
 {
-    if (s->freed)
+    if (s->freed) {
         dispatch_waiting(s, &s->waiting, SCHED_STEP_WAITING);
+        sched_share_wake(s, SCHED_STEP_WAITING);
+    }
     s->freed = false;
     sched_demand_flush(s);
     s->in_step = false;
@@ -328,6 +331,7 @@ void sched_tick(struct sched *s, struct pr_now now)
         sched_refused_wake(s);
         dispatch_waiting(s, &s->again, SCHED_TICK_WAITING);
         dispatch_waiting(s, &s->waiting, SCHED_TICK_WAITING);
+        sched_share_wake(s, SCHED_TICK_WAITING);
         sched_demand_quiet(s);
         sched_demand_tick(s);
         sched_count_step(s);

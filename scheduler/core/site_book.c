@@ -6,10 +6,10 @@
 
 void sched_sites_init(struct site_book *b)
 {
-    *b = (struct site_book){.n_asked = 0};
+    *b = (struct site_book){.shared = false};
     pr_map_init(&b->domains, 0);
     pr_map_init(&b->sites, 0);
-    pr_list_init(&b->due);
+    pr_fair_queue_init(&b->questions);
     pr_list_init(&b->asked);
     pr_list_init(&b->awaited);
 }
@@ -19,6 +19,7 @@ void sched_sites_fini(struct site_book *b)
     pr_assert(pr_map_count(&b->domains) == 0 && pr_map_count(&b->sites) == 0);
     pr_map_fini(&b->domains);
     pr_map_fini(&b->sites);
+    pr_fair_queue_fini(&b->questions);
 }
 
 /* ---- sites ---- */
@@ -67,7 +68,6 @@ struct site_domain *sched_sites_join(struct site_book *b, struct pr_slice domain
     if (d == NULL) {
         d = pr_new(struct site_domain);
         d->name = pr_slice(pr_strndup(domain.ptr, domain.len), domain.len);
-        pr_list_init(&d->link);
         pr_list_init(&d->late);
         pr_list_init(&d->flows);
         (void)pr_map_put_str(&b->domains, domain, d);
@@ -79,10 +79,9 @@ struct site_domain *sched_sites_join(struct site_book *b, struct pr_slice domain
 /* Takes the domain out of the list of due or of open questions. */
 static void settle(struct site_book *b, struct site_domain *d)
 {
-    b->n_asked -= d->tries > 0;
     d->tries = 0;
     pr_list_remove(&d->late);
-    pr_list_remove(&d->link);
+    pr_fair_queue_leave(&b->questions, &d->question);
 }
 
 void sched_sites_leave(struct site_book *b, struct site_domain *d)
@@ -98,32 +97,38 @@ void sched_sites_leave(struct site_book *b, struct site_domain *d)
     pr_free(d);
 }
 
-void sched_sites_use(struct site_book *b, struct site_domain *d, pr_mono now)
+/* A domain that several tenants wait for takes the turn of the one with the fewest open questions. */
+void sched_sites_use(struct site_book *b, struct site_domain *d, struct pr_slice tenant, pr_mono now)
 {
-    if ((!d->known || now.ms >= d->fresh_until.ms) && !pr_list_linked(&d->link))
-        pr_list_push_back(&b->due, &d->link);
+    struct pr_fair_queue *q = &b->questions;
+    if ((d->known && now.ms < d->fresh_until.ms) || d->tries > 0)
+        return;
+    if (!pr_fair_claim_waits(&d->question) || pr_fair_queue_held(q, tenant) < pr_fair_queue_held(q, pr_fair_claim_tenant(&d->question)))
+        pr_fair_queue_wait(q, &d->question, tenant);
 }
 
 static struct site_domain *oldest_asked(struct site_book *b, pr_mono now)
 {
     struct pr_list *n = pr_list_first(&b->asked);
-    struct site_domain *d = n == NULL ? NULL : pr_list_entry(n, struct site_domain, link);
+    struct site_domain *d = n == NULL ? NULL : pr_list_entry(n, struct site_domain, question.link);
     return d != NULL && pr_mono_since(now, d->asked) >= SITE_AGAIN_MS ? d : NULL;
 }
 
 struct site_domain *sched_sites_next(struct site_book *b, pr_mono now)
 {
     struct site_domain *d = oldest_asked(b, now);
-    struct pr_list *n = d == NULL && b->n_asked < SITE_ASKED_MAX ? pr_list_first(&b->due) : NULL;
-    if (n != NULL)
-        d = pr_list_entry(n, struct site_domain, link);
+    size_t limit = pr_fair_queue_limit(&b->questions, SITE_ASKED_MAX, b->shared);
+    struct pr_fair_claim *next = d == NULL ? pr_fair_queue_next(&b->questions, PR_MAX(limit, (size_t)1)) : NULL;
+    if (next != NULL) {
+        pr_fair_queue_hold(&b->questions, next);
+        d = pr_container_of(next, struct site_domain, question);
+    }
     if (d == NULL || d->tries >= SITE_TRIES)
         return NULL;
-    b->n_asked += d->tries == 0;
     d->tries++;
     d->asked = now;
-    pr_list_remove(&d->link);
-    pr_list_push_back(&b->asked, &d->link);
+    pr_list_remove(&d->question.link);
+    pr_list_push_back(&b->asked, &d->question.link);
     pr_list_remove(&d->late);
     if (d->tries == 1 && !d->known)
         pr_list_push_back(&b->awaited, &d->late);

@@ -10,6 +10,7 @@
 #define PR_SCHEDULER_CORE_SITE_BOOK_H
 
 #include "common/base/clock.h"
+#include "common/base/shares/fair_queue.h"
 #include "common/base/list.h"
 #include "common/base/map.h"
 
@@ -36,23 +37,24 @@ struct site_domain {
     struct pr_slice name;
     struct site *site; /* NULL: unknown, or it has none (no exchanger was found) */
     char *provider;    /* that the addresses of its exchangers belong to; or NULL */
-    bool known;              /* there was an answer */
-    bool unsteady;           /* name servers disagree: deliverers must not return its mail because of its exchangers */
-    bool withheld;           /* for the caller */
+    bool known : 1;          /* there was an answer */
+    bool unsteady : 1;       /* name servers disagree: deliverers must not return its mail because of its exchangers */
+    bool withheld : 1;       /* for the caller */
     uint8_t tries, changes;
     uint32_t users;
     pr_mono fresh_until, asked, changed;
     uint64_t asked_of;    /* for the caller */
     struct pr_list late;  /* in `awaited` */
-    struct pr_list link;  /* due or asked */
+    struct pr_fair_claim question; /* due or asked */
     struct pr_list flows; /* of the caller */
 };
 
 struct site_book {
     struct pr_map domains, sites;
-    struct pr_list due, asked;
+    struct pr_fair_queue questions;
+    struct pr_list asked;
     struct pr_list awaited; /* asked for the first time, oldest first */
-    size_t n_asked;
+    bool shared;            /* set by the caller: there are several tenants */
 };
 
 void sched_sites_init(struct site_book *b);
@@ -63,7 +65,7 @@ struct site_domain *sched_sites_join(struct site_book *b, struct pr_slice domain
 void sched_sites_leave(struct site_book *b, struct site_domain *d);
 struct site_domain *sched_sites_find(const struct site_book *b, struct pr_slice domain);
 /* Mail for the domain wants to leave: it is asked for if its site is unknown or the answer old. */
-void sched_sites_use(struct site_book *b, struct site_domain *d, pr_mono now);
+void sched_sites_use(struct site_book *b, struct site_domain *d, struct pr_slice tenant, pr_mono now);
 /* The next domain to ask for now; NULL: none. */
 struct site_domain *sched_sites_next(struct site_book *b, pr_mono now);
 /* The next domain whose first answer is late; each is returned once. */

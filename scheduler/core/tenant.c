@@ -14,6 +14,8 @@ static struct tenant *get(struct sched *s, struct pr_slice name)
     t->id = ++s->tenant_ids;
     t->whole = t->turns = t;
     pr_list_init(&t->queues);
+    pr_list_init(&t->over_share);
+    pr_list_init(&t->over_share_link);
     t->name_len = name.len;
     if (name.len > 0)
         memcpy(t->name, name.ptr, name.len);
@@ -46,5 +48,6 @@ void sched_tenant_leave(struct sched *s, struct tenant *t)
         sched_tenant_leave(s, turns);
     if (whole != t)
         sched_tenant_leave(s, whole);
+    pr_list_remove(&t->over_share_link);
     pr_free(t);
 }

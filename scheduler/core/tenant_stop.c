@@ -4,6 +4,7 @@
  *
  * The shell stores suspensions and replicates them. They end at their time, or when the shell ends them. */
 #include "scheduler/core/internal.h"
+#include "scheduler/core/share.h"
 
 /* A suspension wins against a rate; otherwise the first one counts. */
 static void consider(const struct sched *s, struct pr_slice name, const struct tenant_stop *found[2])
@@ -15,21 +16,33 @@ static void consider(const struct sched *s, struct pr_slice name, const struct t
 }
 
 /* Mail of a campaign waits for three suspensions: of its tenant, of the campaign, and of the tenant's campaign of that name. */
-void sched_tenant_stops_find(const struct sched *s, struct tenant *t)
+static void find(const struct sched *s, struct pr_slice name, const struct tenant_stop *ret[2])
 {
-    struct pr_slice name = pr_slice(t->name, t->name_len), tenant = pr_mail_tenant_of(name), campaign = pr_mail_campaign_of(name);
-    t->stop[0] = t->stop[1] = NULL;
+    struct pr_slice tenant = pr_mail_tenant_of(name), campaign = pr_mail_campaign_of(name);
+    ret[0] = ret[1] = NULL;
     if (s->stops.count == 0)
         return;
-    consider(s, tenant, t->stop);
+    consider(s, tenant, ret);
     for (int all = 0; all < 2 && campaign.len > 0; all++) {
         struct pr_buf text = {0};
         pr_mail_flow_campaign(all ? pr_slice("", 0) : tenant, campaign, &text);
-        consider(s, pr_buf_slice(&text), t->stop);
+        consider(s, pr_buf_slice(&text), ret);
         pr_buf_fini(&text);
     }
-    consider(s, PR_SLICE_LIT(SCHED_UNREAD_TENANTS), t->stop);
-    consider(s, PR_SLICE_LIT(SCHED_ALL_TENANTS), t->stop);
+    consider(s, PR_SLICE_LIT(SCHED_UNREAD_TENANTS), ret);
+    consider(s, PR_SLICE_LIT(SCHED_ALL_TENANTS), ret);
+}
+
+void sched_tenant_stops_find(const struct sched *s, struct tenant *t) { find(s, pr_slice(t->name, t->name_len), t->stop); }
+
+bool sched_has_tenant_stops(const struct sched *s) { return s->stops.count > 0; }
+
+bool sched_campaign_is_restrained(const struct sched *s, struct pr_slice campaign, uint32_t flow)
+{
+    const struct flow *f = sched_flow_find(s, flow);
+    const struct tenant_stop *stop[2];
+    find(s, campaign, stop);
+    return stop[f->class_ == MAIL_CLASS_TRANSACTIONAL] != sched_tenant_stop(f->tenant, f->class_);
 }
 
 struct tenant *sched_flow_turns(const struct flow *f)

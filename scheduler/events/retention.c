@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/suppression.h"
+#include "scheduler/shard/limits/shard_room.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/events/position.h"
 #include "scheduler/events/webhooks/led_shards.h"
@@ -27,16 +28,9 @@ static void consider(struct replicas *shards, uint32_t home, const char *name, u
         *s = (struct slowest){next, name};
 }
 
-static struct slowest slowest_reader(const struct event_node *n, const struct pr_config *c, uint32_t shard)
+static struct slowest slowest_of_ours(struct replicas *shards, const struct pr_config *c, uint32_t shard)
 {
-    struct replicas *shards = n->shards;
     struct slowest s = {UINT64_MAX, NULL};
-    for (size_t i = 0; i < c->events.n_consumers; i++) {
-        const char *name = c->events.consumers[i].name;
-        uint64_t next = sched_consumer_next(n, name, shard);
-        if (next < s.next)
-            s = (struct slowest){next, name};
-    }
     if (c->statistics.enabled)
         consider(shards, 0, POSITION_OF_STATISTICS, shard, &s);
     bool one_list = sched_list_facts(shards).shared;
@@ -44,6 +38,18 @@ static struct slowest slowest_reader(const struct event_node *n, const struct pr
         if (i == shard || !one_list)
             consider(shards, i, POSITION_OF_SUPPRESSION, shard, &s);
     return s;
+}
+
+static struct slowest slowest_reader(const struct event_node *n, const struct pr_config *c, uint32_t shard)
+{
+    struct slowest s = {UINT64_MAX, NULL}, ours = slowest_of_ours(n->shards, c, shard);
+    for (size_t i = 0; i < c->events.n_consumers; i++) {
+        const char *name = c->events.consumers[i].name;
+        uint64_t next = sched_consumer_next(n, name, shard);
+        if (next < s.next)
+            s = (struct slowest){next, name};
+    }
+    return ours.next < s.next ? ours : s;
 }
 
 /* *ret stays if nothing goes. */
@@ -105,6 +111,20 @@ uint64_t sched_events_horizon(const struct event_node *n, const struct pr_config
     return PR_MAX(head.first, PR_MAX(young.number, near.number));
 }
 
+/* The operator's consumers do not count: their outages have never held up mail. */
+static void tell_bounds(const struct event_node *n, const struct pr_config *c, uint32_t shard)
+{
+    struct shard *s = n->shards->of[shard];
+    uint64_t most = most_bytes(n, c, shard);
+    struct event_head head;
+    struct event_mark unread = {0};
+    if (sched_shard_leads(s) && pr_events_head(sched_shard_stage(s), &head) == 0 && head.written - head.dropped > most / 4) {
+        uint64_t ours = slowest_of_ours(n->shards, c, shard).next, webhooks = sched_webhooks_needed(n, shard);
+        (void)!pr_events_mark(sched_shard_stage(s), EVENT_BY_NUMBER, PR_MIN(PR_MIN(ours, webhooks), head.next), &unread);
+    }
+    sched_shard_room_for_events(s, most, unread.offset);
+}
+
 static void retain(const struct event_node *n, const struct pr_config *c)
 {
     struct replicas *shards = n->shards;
@@ -114,6 +134,7 @@ static void retain(const struct event_node *n, const struct pr_config *c)
     REPLICAS_EACH(i, shards) {
         struct event_head head;
         struct event_mark first = {0};
+        tell_bounds(n, c, i);
         if (!sched_shard_leads(shards->of[i]) || pr_events_head(sched_shard_stage(shards->of[i]), &head) != 0 || head.first == head.next ||
             by_age(n, c, i, &head, &first) != 0 || by_size(n, c, i, &head, &first) != 0 || first.number <= head.first)
             continue;

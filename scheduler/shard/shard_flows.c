@@ -2,8 +2,8 @@
 
 #include "common/base/assert.h"
 #include "common/mail/address.h"
-#include "common/wire/version.h"
 #include "scheduler/shard/limits/shard_blocked.h"
+#include "scheduler/shard/limits/shard_room.h"
 #include "scheduler/shard/limits/shard_sites.h"
 #include "scheduler/shard/limits/shard_suspend.h"
 #include "scheduler/shard/limits/shard_warmup.h"
@@ -92,6 +92,7 @@ void sched_shard_flow_added(struct shard *s, const struct pr_fsm_flow *flow, boo
     pr_list_init(&f->of_warmup);
     find_way(s, f, &f->destination, &f->source, &f->refusing);
     pr_assert(pr_map_put(&s->flow_ids, f->flow_id, f) == NULL);
+    sched_shard_room_count(s, flow->tenant, true);
     struct sched_flow_spec spec = {
         .flow = flow->flow_id,
         .tenant = flow->tenant,
@@ -125,6 +126,7 @@ static void flow_free(struct shard *s, struct flow_entry *f)
 
 void sched_shard_flow_dropped(struct shard *s, const struct pr_fsm_flow *flow)
 {
+    sched_shard_room_count(s, flow->tenant, false);
     sched_flow_gone(s->sched, sched_shard_now(s), flow->flow_id);
     struct flow_entry *f = pr_map_del(&s->flow_ids, flow->flow_id);
     if (f != NULL)
@@ -228,15 +230,6 @@ struct pr_slice sched_shard_draw_sources(struct shard *s, const struct wire_enqu
     }
     pr_config_draw(s->config, &ask, &drawn);
     return pr_arena_take(&s->turn, &drawn);
-}
-
-struct pr_slice sched_shard_flow_tenant(struct shard *s, struct pr_slice tenant, struct pr_slice campaign)
-{
-    struct pr_buf both = {0};
-    if (campaign.len == 0 || !sched_shard_may_use(s, WIRE_LEVEL_CAMPAIGN))
-        return tenant;
-    pr_mail_flow_campaign(tenant, campaign, &both);
-    return pr_arena_take(&s->turn, &both);
 }
 
 static void init(struct shard *s) { pr_map_init(&s->flow_ids, pr_rng_next(&s->rng)); }

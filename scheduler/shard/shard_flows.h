@@ -4,6 +4,9 @@
 
 #include "scheduler/shard/shard_internal.h"
 
+/* In place of the campaign in a flow's tenant: see mail/shard_campaigns.h. */
+#define FLOW_MIXED_CAMPAIGNS "\x7f"
+
 struct flow_entry {
     uint32_t flow_id;
     struct pr_slice domain, tenant, pool; /* borrowed from the fsm */
@@ -29,8 +32,6 @@ void sched_shard_flows_configure(struct shard *s);
 bool sched_shard_flow_arrange(struct shard *s, struct flow_entry *f);
 struct flow_entry *sched_shard_flow_find(struct shard *s, enum mail_class class_, struct pr_slice tenant,
                                          struct pr_slice pool, struct pr_slice domain);
-/* The tenant of the mail's flow, with its campaign once all members know that; in s->turn or borrowed. */
-struct pr_slice sched_shard_flow_tenant(struct shard *s, struct pr_slice tenant, struct pr_slice campaign);
 
 /* Arranges all flows if other sources can be used now. */
 void sched_shard_sources_look(struct shard *s);

@@ -51,6 +51,7 @@ struct shard {
     struct shard_admission *intake;
     struct shard_batch *batch;
     struct shard_blocked *blocked;
+    struct shard_campaigns *campaigns;
     struct shard_clock *clock;
     struct shard_admit *admit;
     struct shard_cluster *cluster;
@@ -77,6 +78,7 @@ struct shard {
     struct shard_repeat *repeat;
     struct shard_reports *reports;
     struct shard_results *results;
+    struct shard_room *room;
     struct shard_silences *silences;
     struct shard_sites *sites;
     struct shard_stops *stops;

@@ -37,9 +37,11 @@ const struct shard_part *const sched_shard_parts[] = {
     &sched_shard_reports_part,
     &sched_shard_warmup_part,
     &sched_shard_flows_part,
+    &sched_shard_room_part,
     &sched_shard_leases_part,
     &sched_shard_demand_part,
     &sched_shard_jobs_part,
+    &sched_shard_campaigns_part,
     &sched_shard_sites_part,
     &sched_shard_suppress_part, /* these two take back what the jobs have left out */
     &sched_shard_unread_part,

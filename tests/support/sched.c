@@ -62,7 +62,7 @@ static void check_dest(const struct dest *d)
 {
     struct pr_list *it, *tmp;
     uint64_t avail = 0;
-    size_t ready = 0, flows = 0, in_heap = 0, heaps = 0;
+    size_t flows = 0, in_heap = 0, heaps = 0;
     uint64_t rows = 0;
     pr_list_foreach (it, tmp, (struct pr_list *)(uintptr_t)&d->credits) {
         const struct credit *c = pr_list_entry(it, struct credit, of_dest);
@@ -72,9 +72,8 @@ static void check_dest(const struct dest *d)
     pr_list_foreach (it, tmp, (struct pr_list *)(uintptr_t)&d->flows) {
         const struct flow *f = pr_list_entry(it, struct flow, of_dest);
         pr_assert(f->queue->dest == d);
-        ready += f->ring_n;
         rows += f->rows;
-        in_heap += f->in_heap && f->queue->parked_at == NULL;
+        in_heap += f->in_heap && f->queue->parked_at == NULL && !f->queue->over_share;
         flows++;
     }
     for (int c = 0; c < MAIL_CLASS_NR; c++) {
@@ -84,9 +83,8 @@ static void check_dest(const struct dest *d)
             heaps += check_heap(q, q->root, 0);
         }
     }
-    pr_assert(avail == d->avail && ready == d->ready && rows == d->rows);
+    pr_assert(avail == d->avail && rows == d->rows);
     pr_assert(flows == d->n_flows && in_heap == heaps);
-    pr_assert(pr_list_linked(&d->idle) == (ready > 0 && avail == 0));
 }
 
 static void check_lane(const struct sched *s, const struct lane *l, struct sums *sums)
@@ -184,11 +182,14 @@ void sched_check_invariants(const struct sched *s)
     for (size_t i = 0; i < SCHED_GROUPS_MAX; i++)
         add_group(&of_groups, &s->groups[i]);
     pr_assert(memcmp(&of_dests, &of_groups, sizeof of_dests) == 0);
-    uint64_t of_tenants = 0;
+    uint64_t of_tenants = 0, active = 0;
     const struct tenant *t;
-    for (it = 0; (t = pr_map_next(&s->tenants, &it, NULL)) != NULL;)
+    for (it = 0; (t = pr_map_next(&s->tenants, &it, NULL)) != NULL;) {
         of_tenants += t->rows;
-    pr_assert(of_tenants == rows);
+        active += t->active;
+        pr_assert(pr_list_empty(&t->over_share) || pr_list_linked(&t->over_share_link));
+    }
+    pr_assert(of_tenants == rows && active == s->active);
     check_backlog(s);
     struct pr_list *n, *tmp;
     pr_list_foreach (n, tmp, (struct pr_list *)(uintptr_t)&s->lanes)

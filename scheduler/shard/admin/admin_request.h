@@ -37,7 +37,7 @@ enum admin_action {
     ADMIN_ACTION_NR,
 };
 enum admin_by { ADMIN_BY_PATH, ADMIN_BY_SOURCE, ADMIN_BY_TENANT, ADMIN_BY_NR };
-enum admin_flows { ADMIN_NO_FLOWS, ADMIN_FLOWS_BY_DOMAIN, ADMIN_FLOWS_BY_DESTINATION };
+enum admin_flows { ADMIN_NO_FLOWS, ADMIN_FLOWS_BY_DOMAIN, ADMIN_FLOWS_BY_DESTINATION, ADMIN_FLOWS_BY_TENANT };
 /* The mail of one path or flow, without the names that would need most of the time and memory when there are a million.
  */
 struct admin_size {

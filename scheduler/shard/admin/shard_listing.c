@@ -129,6 +129,8 @@ static void list_flows(struct shard *s, struct admin_request *r)
         const struct flow_entry *f = page[i];
         struct pr_slice name = r->listing.flows == ADMIN_FLOWS_BY_DOMAIN ? pr_mail_key_domain(f->domain)
                                                                  : pr_slice_str(f->refusing != NULL ? f->refusing : f->destination);
+        if (r->listing.flows == ADMIN_FLOWS_BY_TENANT)
+            name = pr_mail_tenant_of(f->tenant);
         add_size(r, name, sched_flow_rows(s->sched, f->flow_id), f->flow_id);
     }
     r->listing.cursor = n == PAGE ? (uint32_t)it : 0;

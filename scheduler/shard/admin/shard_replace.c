@@ -8,6 +8,7 @@
 #include "common/mail/address.h"
 #include "common/mail/gather.h"
 #include "scheduler/shard/limits/shard_tenants.h"
+#include "scheduler/shard/mail/shard_campaigns.h"
 #include "scheduler/shard/reports/shard_history.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
@@ -187,7 +188,7 @@ static int propose(struct shard *s, const struct qread_msg *msg, const struct ma
     struct cmd_enqueue by = {.msg_id = msg->msg_id,
                              .received_ms = msg->received_ms,
                              .class_ = e->class_,
-                             .tenant = sched_shard_flow_tenant(s, e->tenant, e->campaign),
+                             .tenant = sched_shard_flow_tenant(s, e->tenant, e->campaign, 1),
                              .pool = sched_shard_draw_sources(s, &it),
                              .envelope = it.envelope,
                              .size_bytes = msg->size_bytes,

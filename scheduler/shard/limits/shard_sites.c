@@ -11,6 +11,7 @@
 #include "common/conf/delivery/site.h"
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
+#include "scheduler/shard/limits/shard_room.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_flows.h"
 #include "scheduler/shard/shard_parts.h"
@@ -82,7 +83,7 @@ char *sched_shard_destination(struct shard *s, struct flow_entry *f)
 void sched_shard_site_use(struct shard *s, const struct flow_entry *f)
 {
     if (f != NULL && f->home != NULL)
-        sched_sites_use(&s->sites->book, f->home, sched_shard_now(s).mono);
+        sched_sites_use(&s->sites->book, f->home, pr_mail_tenant_of(f->tenant), sched_shard_now(s).mono);
 }
 
 struct pr_slice sched_shard_site_of(const struct flow_entry *f)
@@ -99,7 +100,8 @@ bool sched_shard_site_awaited(struct shard *s, struct pr_slice destination)
     struct site_domain *d = sched_sites_find(&s->sites->book, destination);
     if (d == NULL || (d->known && !d->withheld))
         return false;
-    sched_sites_use(&s->sites->book, d, sched_shard_now(s).mono);
+    for (const struct pr_list *it = d->flows.next; it != &d->flows; it = it->next)
+        sched_shard_site_use(s, pr_list_entry(it, const struct flow_entry, of_home));
     return true;
 }
 
@@ -227,8 +229,9 @@ static void send_questions(struct shard *s)
     struct pr_slice names[WIRE_BATCH_MAX];
     struct site_domain *d;
     pr_mono now = sched_shard_now(s).mono;
-    if (pr_list_empty(&s->sites->book.due) && pr_list_empty(&s->sites->book.asked))
+    if (s->sites->book.questions.waiting == 0 && pr_list_empty(&s->sites->book.asked))
         return;
+    s->sites->book.shared = sched_shard_room_is_shared(s);
     while ((d = sched_sites_given_up(&s->sites->book, now)) != NULL) {
         pr_metric_inc1(s->o.metrics, SM_SITE_LOOKUPS, SM_SITE_UNANSWERED);
         arrange(s, d);

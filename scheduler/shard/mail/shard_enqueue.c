@@ -6,8 +6,10 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/wire/version.h"
+#include "scheduler/shard/limits/shard_room.h"
 #include "scheduler/shard/limits/shard_tenants.h"
 #include "scheduler/shard/mail/shard_acks.h"
+#include "scheduler/shard/mail/shard_campaigns.h"
 #include "scheduler/shard/mail/shard_content.h"
 #include "scheduler/shard/mail/shard_elsewhere.h"
 #include "scheduler/shard/mail/shard_old_lanes.h"
@@ -235,7 +237,7 @@ void sched_shard_on_enqueue(struct shard *s, const struct peer *from, const stru
             sched_shard_acknowledge(s, &asker, WIRE_ACK_INVALID, 0);
             continue;
         }
-        it->tenant = sched_shard_flow_tenant(s, it->tenant, it->campaign);
+        it->tenant = sched_shard_flow_tenant(s, it->tenant, it->campaign, it->n_groups);
         enum wire_ack_status no = refusal(s, it);
         if (s->leading && !sched_shard_takes(s, from, it) && !has_import_key(s, it))
             sched_shard_turn_away(s, &asker, it);

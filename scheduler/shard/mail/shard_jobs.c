@@ -12,7 +12,9 @@
 #include "common/conf/delivery/policy.h"
 #include "common/mail/routing_key.h"
 #include "common/wire/version.h"
+#include "scheduler/shard/limits/shard_room.h"
 #include "scheduler/shard/limits/shard_sites.h"
+#include "scheduler/shard/mail/shard_campaigns.h"
 #include "scheduler/shard/mail/shard_old_lanes.h"
 #include "scheduler/shard/mail/shard_unpack.h"
 #include "scheduler/shard/mail/shard_unread.h"
@@ -102,7 +104,7 @@ void sched_shard_send_job(void *data, const struct sched_issue *issue)
 {
     struct shard *s = data;
     uint64_t now = sched_shard_now(s).wall.ms;
-    if (sched_shard_suppress_withholds(s, issue))
+    if (sched_shard_campaign_withholds(s, issue) || sched_shard_suppress_withholds(s, issue))
         return;
     struct sched_issue *job = SHARD_APPEND(s->jobs->list);
     *job = *issue;
@@ -182,6 +184,7 @@ static int build_job(struct shard *s, const struct sched_issue *issue, bool bare
         .n_chunks = q.inlined ? 0 : q.msg.n_chunks,
         .body = q.shared != NULL ? q.shared->bytes : (struct pr_slice){NULL, payload->len - at},
         .alone = issue->alone,
+        .shared = sched_shard_room_is_shared(s),
         .packed_with = q.msg.packed_with,
         .signed_before = q.group.signed_as,
     };

@@ -2,12 +2,13 @@
  * leader checks some of them each second. Once it has proposed to drop a flow, it reserves no jobs for it, because their rows
  * would belong to another flow. If mail arrives before the command is applied, the flow stays. */
 #include "scheduler/shard/shard_batch.h"
+#include "scheduler/shard/limits/shard_room.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_flows.h"
 #include "scheduler/shard/shard_parts.h"
 
-enum { UNUSED_MS = 60 * 1000, ROUND_MS = 10 * 1000, LOOKS = 16384, DROPS = 2048 };
+enum { UNUSED_MS = 60 * 1000, SHORT_UNUSED_MS = 2000, ROUND_MS = 10 * 1000, LOOKS = 16384, DROPS = 2048 };
 
 struct shard_sweep {
     size_t cursor; /* position in flow_ids */
@@ -34,9 +35,10 @@ static void second(struct shard *s)
 {
     struct pr_now now = sched_shard_now(s);
     size_t drops = 0;
+    bool is_short = sched_shard_room_is_short(s);
     if (sched_shard_is_damaged(s))
         return; /* a flow whose rows cannot be read only looks empty */
-    if (s->sweep->cursor == 0 && now.mono.ms < s->sweep->next.ms)
+    if (s->sweep->cursor == 0 && now.mono.ms < s->sweep->next.ms && !is_short)
         return;
     if (s->sweep->cursor == 0)
         s->sweep->next = pr_mono_add(now.mono, ROUND_MS);
@@ -46,7 +48,7 @@ static void second(struct shard *s)
             s->sweep->cursor = 0;
             return;
         }
-        if (!f->dropping && sched_flow_unused(s->sched, now, f->flow_id, UNUSED_MS))
+        if (!f->dropping && sched_flow_unused(s->sched, now, f->flow_id, is_short ? SHORT_UNUSED_MS : UNUSED_MS))
             drops += drop(s, f);
     }
 }

@@ -159,7 +159,7 @@ static void put_ref(struct pr_buf *b, const struct cmd_attempt_ref *r)
 
 static int put_result(struct pr_buf *b, const struct cmd_result *r)
 {
-    if (r->n_rcpts > CMD_RCPTS_MAX || !name_ok(r->pool) || r->signed_as.len > CMD_SIGNED_MAX)
+    if (r->n_rcpts > CMD_RCPTS_MAX || !name_ok(r->pool) || !name_ok(r->tenant) || r->signed_as.len > CMD_SIGNED_MAX)
         return PR_ETOOBIG;
     put_ref(b, &r->ref);
     pr_buf_le64(b, r->next_due_ms);
@@ -174,7 +174,7 @@ static int put_result(struct pr_buf *b, const struct cmd_result *r)
         pr_buf_len16(b, pr_slice_head(x->diagnostic, CMD_TEXT_MAX));
     }
     PR_TRY(put_optional_enqueue(b, r->bounce));
-    bool has_flags = r->pool.len > 0 || r->signed_as.len > 0;
+    bool has_flags = r->pool.len > 0 || r->signed_as.len > 0 || r->tenant.len > 0;
     if (!r->for_events && !has_flags)
         return 0;
     pr_buf_len16(b, pr_slice_head(r->source, CMD_NAME_MAX));
@@ -183,8 +183,11 @@ static int put_result(struct pr_buf *b, const struct cmd_result *r)
     pr_buf_u8(b, r->stage);
     if (!has_flags)
         return 0;
-    pr_buf_u8(b, (r->for_events ? CMD_RESULT_FOR_EVENTS : 0U) | (r->signed_as.len > 0 ? CMD_RESULT_SIGNED : 0U));
+    pr_buf_u8(b, (r->for_events ? CMD_RESULT_FOR_EVENTS : 0U) | (r->signed_as.len > 0 ? CMD_RESULT_SIGNED : 0U) |
+                     (r->tenant.len > 0 ? CMD_RESULT_TENANT : 0U));
     pr_buf_len16(b, r->pool);
+    if (r->tenant.len > 0)
+        pr_buf_len16(b, r->tenant);
     if (r->signed_as.len > 0)
         pr_buf_len16(b, r->signed_as);
     return 0;

@@ -174,8 +174,9 @@ struct cmd_result {
     enum mail_stage stage;
     struct pr_slice pool; /* of the flow for recipients that are still pending; empty: as before. From WIRE_LEVEL_ISOLATION on */
     struct pr_slice signed_as; /* kept for them, and not read here; empty: as before. From WIRE_LEVEL_PACKING on */
+    struct pr_slice tenant;    /* of their flow, whose pool is then `pool` even if that is empty. From WIRE_LEVEL_SERVICE on */
 };
-enum { CMD_RESULT_FOR_EVENTS = 1, CMD_RESULT_SIGNED = 2 }; /* flags before its pool */
+enum { CMD_RESULT_FOR_EVENTS = 1, CMD_RESULT_SIGNED = 2, CMD_RESULT_TENANT = 4 }; /* flags before its pool */
 
 enum cmd_report_kind {
     CMD_REPORT_NONE,    /* no items: only changes the check time */

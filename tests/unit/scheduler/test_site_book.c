@@ -51,15 +51,15 @@ static void test_asks_once_and_again_when_the_answer_is_old(void **state)
     struct site_domain *a = join("a.example");
     (void)state;
     assert_null(sched_sites_next(&book, (pr_mono){0}));
-    sched_sites_use(&book, a, (pr_mono){0});
-    sched_sites_use(&book, a, (pr_mono){0});
+    sched_sites_use(&book, a, PR_SLICE_LIT("shop"), (pr_mono){0});
+    sched_sites_use(&book, a, PR_SLICE_LIT("shop"), (pr_mono){0});
     assert_ptr_equal(sched_sites_next(&book, (pr_mono){0}), a);
-    sched_sites_use(&book, a, (pr_mono){1});
+    sched_sites_use(&book, a, PR_SLICE_LIT("shop"), (pr_mono){1});
     assert_null(sched_sites_next(&book, (pr_mono){1}));
     assert_true(answer(a, "mx.example", 2));
-    sched_sites_use(&book, a, (pr_mono){SITE_FRESH_MIN_MS});
+    sched_sites_use(&book, a, PR_SLICE_LIT("shop"), (pr_mono){SITE_FRESH_MIN_MS});
     assert_null(sched_sites_next(&book, (pr_mono){SITE_FRESH_MIN_MS}));
-    sched_sites_use(&book, a, (pr_mono){SITE_FRESH_MIN_MS + 2});
+    sched_sites_use(&book, a, PR_SLICE_LIT("shop"), (pr_mono){SITE_FRESH_MIN_MS + 2});
     assert_ptr_equal(sched_sites_next(&book, (pr_mono){SITE_FRESH_MIN_MS + 2}), a);
     assert_false(answer(a, "mx.example", SITE_FRESH_MIN_MS + 3));
     sched_sites_leave(&book, a);
@@ -69,8 +69,8 @@ static void test_a_late_first_answer_is_asked_of_others_once(void **state)
 {
     struct site_domain *a = join("a.example"), *b = join("b.example");
     (void)state;
-    sched_sites_use(&book, a, (pr_mono){0});
-    sched_sites_use(&book, b, (pr_mono){0});
+    sched_sites_use(&book, a, PR_SLICE_LIT("shop"), (pr_mono){0});
+    sched_sites_use(&book, b, PR_SLICE_LIT("shop"), (pr_mono){0});
     assert_true(sched_sites_next(&book, (pr_mono){0}) == a && sched_sites_next(&book, (pr_mono){0}) == b);
     assert_true(answer(a, "mx.example", 1));
     assert_null(sched_sites_late(&book, (pr_mono){SITE_LATE_MS - 1}));
@@ -85,14 +85,14 @@ static void test_gives_up_when_nobody_answers(void **state)
     struct site_domain *a = join("a.example");
     uint64_t now = 0;
     (void)state;
-    sched_sites_use(&book, a, (pr_mono){now});
+    sched_sites_use(&book, a, PR_SLICE_LIT("shop"), (pr_mono){now});
     for (int i = 0; i < SITE_TRIES; i++, now += SITE_AGAIN_MS) {
         assert_null(sched_sites_given_up(&book, (pr_mono){now}));
         assert_ptr_equal(sched_sites_next(&book, (pr_mono){now}), a);
     }
     assert_null(sched_sites_next(&book, (pr_mono){now}));
     assert_ptr_equal(sched_sites_given_up(&book, (pr_mono){now}), a);
-    assert_true(a->known && a->site == NULL && book.n_asked == 0);
+    assert_true(a->known && a->site == NULL && book.questions.held == 0);
     assert_true(answer(a, "mx.example", now)); /* a late answer counts */
     sched_sites_leave(&book, a);
 }
@@ -105,7 +105,7 @@ static void test_open_questions_are_limited(void **state)
     for (int i = 0; i <= SITE_ASKED_MAX; i++) {
         (void)snprintf(name, sizeof name, "d%d.example", i);
         d[i] = join(name);
-        sched_sites_use(&book, d[i], (pr_mono){0});
+        sched_sites_use(&book, d[i], PR_SLICE_LIT("shop"), (pr_mono){0});
     }
     for (int i = 0; i < SITE_ASKED_MAX; i++)
         assert_ptr_equal(sched_sites_next(&book, (pr_mono){0}), d[i]);

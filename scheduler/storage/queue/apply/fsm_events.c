@@ -9,6 +9,7 @@ int pr_fsm_events_load(struct fsm *f)
 {
     struct key k = pr_key_events();
     struct pr_slice row;
+    pr_event_writers_init(&f->log.writers);
     f->log.head = (struct event_head){.first = 1, .next = 1};
     int err = pr_stage_get(f->stage, KV_META, key_slice(&k), &row);
     return err == PR_ENOTFOUND ? 0 : err != 0 ? err : pr_event_head_decode(row, &f->log.head);
@@ -19,6 +20,7 @@ void pr_fsm_events_fini(struct fsm *f)
     pr_buf_fini(&f->log.row);
     pr_buf_fini(&f->log.account);
     pr_buf_fini(&f->log.record);
+    pr_event_writers_fini(&f->log.writers);
 }
 
 static bool is_logged(const struct fsm *f, const struct fsm_msg *m) { return f->log.head.on && pr_mail_kind(m->rec.kind)->has_events; }
@@ -90,6 +92,8 @@ static int forget_balances(struct fsm *f)
 }
 
 /* ---- rows ---- */
+
+static uint64_t end_offset(const struct event_log *l) { return l->head.written + l->row.len; }
 
 static void close_block(struct event_log *l)
 {
@@ -180,6 +184,7 @@ void pr_fsm_event(struct fsm *f, const struct fsm_msg *m, const struct fsm_group
     if (!is_logged(f, m))
         return;
     const struct qread_rcpt *said = e->said == NULL ? &silence : e->said;
+    uint64_t from = end_offset(l);
     if (l->block_events == 0 || l->msg_id != m->id || l->group != g->index || l->command != f->command)
         open_group(f, m, g, e->of);
     pr_buf_u8(&l->row, e->kind);
@@ -190,6 +195,7 @@ void pr_fsm_event(struct fsm *f, const struct fsm_msg *m, const struct fsm_group
     pr_buf_len16(&l->row, said->remote);
     number(l, e->kind);
     count_event(f, m, e->kind);
+    pr_event_writers_note(&l->writers, pr_mail_tenant_of(m->rec.tenant), from, end_offset(l), f->now.ms);
 }
 
 void pr_fsm_event_of_pending(struct fsm *f, const struct fsm_msg *m, const struct fsm_group *g, enum mail_event kind, const char *why)
@@ -253,10 +259,12 @@ int pr_fsm_apply_events(struct fsm *f, const struct cmd_events *c)
 static void log_heard(struct fsm *f, const struct mail_heard *h)
 {
     struct event_log *l = &f->log;
+    uint64_t from = end_offset(l);
     make_room(f);
     open_block(l, EVENT_HEARD);
     pr_mail_heard_encode(h, &l->row);
     number(l, h->kind);
+    pr_event_writers_note(&l->writers, h->tenant, from, end_offset(l), f->now.ms);
     l->msg_id = 0;
 }
 
@@ -287,3 +295,5 @@ int pr_fsm_apply_heard(struct fsm *f, const struct cmd_heard *c)
 }
 
 const struct event_head *pr_fsm_events(const struct fsm *f) { return &f->log.head; }
+
+struct event_writers *pr_fsm_event_writers(struct fsm *f) { return &f->log.writers; }

@@ -6,6 +6,7 @@
 #define PR_QUEUE_FSM_INTERNAL_H
 
 #include "common/base/map.h"
+#include "scheduler/storage/queue/event_writers.h"
 #include "scheduler/storage/queue/records.h"
 #include "scheduler/storage/queue/suppress_news.h"
 #include "scheduler/storage/store/keyspace.h"
@@ -75,6 +76,7 @@ struct event_log {
     struct pr_buf account;            /* key of `balance`; empty: none is open */
     struct event_balance balance;
     struct pr_buf record;
+    struct event_writers writers;
 };
 
 struct fsm {

@@ -166,8 +166,8 @@ static void file_again(struct fsm *f, struct outcome *o, const struct cmd_result
     *ret_held = o->m.rec.held;
     if (g->rec.parked)
         return;
-    if (r->pool.len > 0)
-        g->rec.flow_id = pr_fsm_flow_id(f, o->m.rec.class_, o->m.rec.tenant, r->pool, g->rec.domain);
+    if (r->pool.len + r->tenant.len > 0)
+        g->rec.flow_id = pr_fsm_flow_id(f, o->m.rec.class_, r->tenant.len > 0 ? r->tenant : o->m.rec.tenant, r->pool, g->rec.domain);
     pr_fsm_put_sched(f, &o->m, g);
     pr_fsm_emit(f, FSM_ROW_FILED, FSM_OK)->row = pr_fsm_row_of(&o->m, g);
 }

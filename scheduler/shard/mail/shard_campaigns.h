@@ -1,0 +1,16 @@
+/* shard_campaigns.h - keeps the number of flows independent of the number of campaigns.
+ *
+ * A campaign has flows of its own while there is room. The other campaigns of a tenant share mixed flows. If one of
+ * those is suspended or slowed, its mail is recognised when its turn comes, and moves to flows of its own. */
+#ifndef PR_SCHEDULER_SHARD_SHARD_CAMPAIGNS_H
+#define PR_SCHEDULER_SHARD_SHARD_CAMPAIGNS_H
+
+#include "scheduler/shard/shard_internal.h"
+
+/* The tenant of the flows for a message with so many recipient groups; in s->turn or borrowed. */
+struct pr_slice sched_shard_flow_tenant(struct shard *s, struct pr_slice tenant, struct pr_slice campaign,
+                                        size_t groups);
+/* True: the job must not be sent, and is taken care of. */
+bool sched_shard_campaign_withholds(struct shard *s, const struct sched_issue *issue);
+
+#endif
