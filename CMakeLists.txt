@@ -59,10 +59,10 @@ pr_layer(wire common/wire base customers mail smtp pack pr_proto)
 pr_layer(notes common/notes base)
 pr_layer(link common/link base customers sys conf net bus wire notes)
 pr_layer(store scheduler/storage/store base sys dep_rocksdb)
-pr_layer(queue scheduler/storage/queue base customers mail smtp pack wire store)
+pr_layer(queue scheduler/storage/queue base customers mail smtp pack wire store dep_openssl)
 pr_layer(event_index scheduler/storage/event_index base sys mail queue)
 pr_layer(raftlog scheduler/storage/raftlog base queue dep_uv dep_raft dep_xxhash)
-pr_layer(raft scheduler/storage/raft base store queue raftlog dep_uv dep_raft)
+pr_layer(raft scheduler/storage/raft base sys store queue raftlog dep_uv dep_raft)
 pr_layer(replies common/delivery/replies base sys mail conf smtp dep_pcre2)
 pr_layer(sender common/delivery/sender base sys mail dkim conf policy)
 pr_layer(domain common/customers/domain base mail dkim customers conf policy sender dep_openssl)
@@ -87,6 +87,7 @@ pr_layer(scheduler_shard scheduler/shard base event_index customers sys mail mim
          pack scheduler_state scheduler_member dep_zlib)
 pr_layer(scheduler_events scheduler/events base event_index customers sys mail mime conf dns client net wire queue replies scheduler_state scheduler_shard
          dep_uv dep_zlib dep_openssl dep_curl dep_rdkafka)
+pr_layer(scheduler_erasure scheduler/erasure base sys mail conf net pack wire store queue scheduler_state scheduler_member scheduler_shard scheduler_events)
 pr_layer(scheduler_stats_core scheduler/stats/core base replies)
 pr_layer(scheduler_stats scheduler/stats base event_index sys mail conf net wire store queue replies scheduler_state scheduler_shard scheduler_events
          scheduler_stats_core)
@@ -98,9 +99,9 @@ pr_layer(scheduler_bus scheduler/bus base sys conf net bus daemon wire scheduler
 pr_layer(scheduler_merge scheduler/api/merge base json dep_jansson)
 pr_layer(scheduler_operations scheduler/api/operations base json client http wire scheduler_merge dep_jansson)
 pr_layer(scheduler_api scheduler/api base json scheduler_merge scheduler_operations event_index scheduler_reputation scheduler_domains domain master customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_gate scheduler_core scheduler_state scheduler_member
-         pack scheduler_shard scheduler_events scheduler_stats_core scheduler_stats scheduler_bus auth dep_jansson)
+         pack scheduler_shard scheduler_events scheduler_erasure scheduler_stats_core scheduler_stats scheduler_bus auth dep_jansson)
 pr_layer(scheduler_node scheduler/node base scheduler_reputation master queue http scheduler_domains customers sys bus join conf client net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
-         scheduler_stats scheduler_bus scheduler_api dep_curl dep_jansson)
+         scheduler_erasure scheduler_stats scheduler_bus scheduler_api dep_curl dep_jansson)
 
 pr_embed(pr_conf pr_conf ${CMAKE_SOURCE_DIR}/common/conf/providers.yaml)
 pr_embed(pr_ingress_shell ing_inject ${CMAKE_SOURCE_DIR}/ingress/shell/http/openapi.json)

@@ -32,6 +32,7 @@ struct catalogue_entry {
     uint32_t place;
     unsigned refs; /* callers, and the catalogue while the entry serves */
     pr_mono made, used;
+    bool refused;
     size_t smallest; /* of its differences, or what its birth let expect */
     size_t wasted;   /* by larger ones, and not yet charged for a rival */
     unsigned poor;   /* the highest likeness that brought no gain */
@@ -125,13 +126,16 @@ static void retire(struct catalogue *c, struct catalogue_entry *e)
 
 static bool has_expired(const struct catalogue_entry *e, pr_mono now)
 {
-    return pr_mono_since(now, e->made) >= CATALOGUE_AGE_MS || pr_mono_since(now, e->used) >= CATALOGUE_IDLE_MS;
+    return e->refused || pr_mono_since(now, e->made) >= CATALOGUE_AGE_MS ||
+           pr_mono_since(now, e->used) >= CATALOGUE_IDLE_MS;
 }
 
 static bool fits(const struct catalogue *c, size_t more)
 {
     return c->fixed_bytes + c->entry_bytes + more <= c->limit - c->limit / READY_PART;
 }
+
+void pr_catalogue_refused(struct catalogue_entry *e) { e->refused = true; }
 
 struct pr_slice pr_catalogue_id(const struct catalogue_entry *e) { return pr_slice(e->id.bytes, sizeof e->id.bytes); }
 

@@ -52,6 +52,8 @@ enum pack_outcome pr_catalogue_pack(struct catalogue *c, struct pr_slice scope, 
 /* Appends the original of what was packed with this entry. */
 PR_MUST_USE int pr_catalogue_unpack(struct catalogue *c, const struct catalogue_entry *e, struct pr_slice packed,
                                     struct pr_buf *out);
+/* A shard does not take it, so nothing more is packed with it. */
+void pr_catalogue_refused(struct catalogue_entry *e);
 /* NULL is a no-op. */
 void pr_catalogue_release(struct catalogue *c, struct catalogue_entry *e);
 

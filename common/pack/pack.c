@@ -9,7 +9,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 
-enum { VERSION = 1, HEAD_LEN = 1 + 4 + 8, LEVEL = 1 };
+enum { VERSION = 1, HEAD_LEN = 1 + 4 + 8, LEVEL = 1, WHOLE_TENANT = 't' };
 
 struct pack_id pr_pack_id(struct pr_slice scope, struct pr_slice content)
 {
@@ -26,6 +26,24 @@ struct pack_id pr_pack_id(struct pr_slice scope, struct pr_slice content)
     pr_buf_fini(&front);
     memcpy(id.bytes, digest, sizeof id.bytes);
     return id;
+}
+
+struct pack_id pr_pack_tenant_id(struct pr_slice tenant, struct pr_slice content)
+{
+    struct pr_buf scope = {0};
+    pr_buf_u8(&scope, WHOLE_TENANT);
+    pr_buf_len32(&scope, tenant);
+    struct pack_id id = pr_pack_id(pr_buf_slice(&scope), content);
+    pr_buf_fini(&scope);
+    return id;
+}
+
+bool pr_pack_may_belong(struct pr_slice id, struct pr_slice content, struct pr_slice tenant)
+{
+    if (tenant.len == 0 || pr_slice_eq_str(tenant, "default"))
+        return true;
+    struct pack_id own = pr_pack_tenant_id(tenant, content);
+    return pr_slice_eq(id, pr_slice(own.bytes, sizeof own.bytes));
 }
 
 struct head {

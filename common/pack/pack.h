@@ -24,6 +24,10 @@ struct pack_id {
 };
 /* scope: whose mail may use it. The same content has another name in each scope, so scopes never share a dictionary. */
 struct pack_id pr_pack_id(struct pr_slice scope, struct pr_slice content);
+/* In the scope of all mail that a tenant submits, as ingress/core/scope.c writes it. */
+struct pack_id pr_pack_tenant_id(struct pr_slice tenant, struct pr_slice content);
+/* Always true for an empty tenant, and for "default", whose senders have scopes of their own. */
+bool pr_pack_may_belong(struct pr_slice id, struct pr_slice content, struct pr_slice tenant);
 
 /* The size that a packed form states. PR_ECORRUPT: it is not a packed form. */
 PR_MUST_USE int pr_pack_size(struct pr_slice packed, size_t *ret);

@@ -14,6 +14,26 @@ struct wire_numbers {
     const uint64_t *of;
 };
 
+/* These two: scheduler/storage/queue/erasure_rows.h. */
+struct wire_erasure {
+    struct pr_slice subject; /* the keyed hash of the address */
+    struct pr_slice tenant;  /* empty: all */
+    uint64_t flags;
+    uint64_t ordered_ms, until_ms; /* wall clock; later mail is not affected */
+    uint64_t erased_ms, purged_ms; /* when it had left all records, and all disks; 0: not yet */
+    struct wire_numbers marks;     /* by shard: the purge that its replicas owe; 0: it has not finished */
+    struct wire_numbers members;   /* that have purged their replicas */
+    struct wire_numbers counts;    /* by enum erasure_count */
+};
+
+struct wire_edit {
+    uint64_t op;
+    struct pr_slice key, value;
+    uint64_t family, seen, msg_id, part;
+    uint64_t body_id; /* a new one, from the leader */
+    struct wire_numbers recipients;
+};
+
 struct wire_in_force {
     uint64_t kind;       /* enum published_kind */
     uint64_t home;       /* where the rows have changed */
@@ -56,6 +76,8 @@ struct wire_waiting {
 /* The message RowInForce has the name in_force. */
 #define WIRE_ROWS(X)                                                                                                   \
     X(learned, mail_learned)                                                                                           \
+    X(erasure, wire_erasure)                                                                                           \
+    X(edit, wire_edit)                                                                                                 \
     X(in_force, wire_in_force)                                                                                         \
     X(usage, wire_usage)                                                                                               \
     X(usage_mark, wire_usage_mark)                                                                                     \

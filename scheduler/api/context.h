@@ -70,6 +70,7 @@ struct node {
     struct consumers *_Atomic consumers; /* NULL until the shards run */
     struct webhooks *_Atomic webhooks;   /* likewise */
     struct indexer *indexer;             /* likewise */
+    struct eraser *eraser;               /* likewise */
     struct suppressor *suppressor;       /* likewise */
     struct statistics *statistics;       /* scheduler/stats/statistics.h */
     struct key_maker *key_maker;         /* scheduler/domains/key_maker.h */

@@ -6,6 +6,7 @@
 #include "scheduler/shard/shard_writes.h"
 
 #include "common/base/alloc.h"
+#include "scheduler/shard/admin/shard_erase.h"
 #include "scheduler/shard/limits/shard_copies.h"
 #include "scheduler/shard/limits/shard_suspend.h"
 #include "scheduler/shard/reports/shard_confirm.h"
@@ -128,6 +129,8 @@ static struct admin_request *propose(struct shard *s, struct pr_slice entry)
         sched_shard_commit(s, r);
     else if (valid && c->type == CMD_CUSTOMERS && belongs(s, ROW_CUSTOMER))
         sched_shard_customers_write(s, r);
+    else if (valid && (c->type == CMD_ERASE || c->type == CMD_DICTIONARY || c->type == CMD_NOTES))
+        sched_shard_erase_write(s, r);
     else if (!valid || !write_row(s, r, false))
         sched_shard_admin_finish(r, PR_EPARSE);
     return r;

@@ -82,6 +82,10 @@ bool sched_history_came_back(const struct history_event *sent, struct pr_slice l
 bool sched_history_by_token(struct history *h, struct pr_slice token, uint64_t *ret_msg_id);
 /* How a message ended that has left the queue; appends "CODE TEXT (REMOTE)". False: unknown. */
 bool sched_history_end(struct history *h, uint64_t msg_id, enum sched_history_end *ret_how, struct pr_buf *out);
+/* For erasures. fn gets each event, and each reply of a destination as an event without a message. It may overwrite the texts.
+ * False removes the event. */
+typedef bool (*history_edit_fn)(void *data, const struct history_event *e);
+void sched_history_edit(struct history *h, history_edit_fn fn, void *data);
 
 /* ---- destinations ---- */
 

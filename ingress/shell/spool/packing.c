@@ -68,6 +68,8 @@ bool ing_packing_undo(struct packing *p, struct packed_chunk *chunk, uint32_t sh
     *ret_plain = (struct pr_buf){0};
     int rc = pr_catalogue_unpack(p->catalogue, chunk->entry, packed, ret_plain);
     pr_assert(rc == 0); /* it was proved, and has never left our memory */
+    if (chunk->missed >= MISSES_MAX)
+        pr_catalogue_refused(chunk->entry);
     ing_packing_release(p, chunk);
     return true;
 }

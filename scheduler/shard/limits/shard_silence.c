@@ -283,6 +283,14 @@ void sched_shard_silences_forget(struct shard *s, struct admin_request *r)
         sched_shard_admin_finish(r, 0);
 }
 
+void sched_shard_silence_masked(struct shard *s, struct pr_slice key, struct pr_slice value)
+{
+    const struct silence *x = pr_map_get_str(&s->silences->all.map, key);
+    struct silence masked;
+    if (x != NULL && sched_silence_decode(value, &masked) == 0 && masked.since_ms == x->since_ms && masked.reply.len <= x->reply.len)
+        memcpy((char *)(uintptr_t)x->reply.ptr, masked.reply.ptr, masked.reply.len);
+}
+
 static void ease(struct shard *s, const struct silence *x, uint64_t now_ms)
 {
     struct silence next = *x;

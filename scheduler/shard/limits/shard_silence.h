@@ -9,5 +9,7 @@ void sched_shard_silences_lead(struct shard *s, struct bus_post *lead);
 const struct silences *sched_shard_silences(const struct shard *s);
 /* ADMIN_FORGET */
 void sched_shard_silences_forget(struct shard *s, struct admin_request *r);
+/* An erasure gives a row this value. If it is a silence, the copy in memory gets its reply. */
+void sched_shard_silence_masked(struct shard *s, struct pr_slice key, struct pr_slice value);
 
 #endif

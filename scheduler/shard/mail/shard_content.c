@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/wire/version.h"
+#include "scheduler/shard/admin/shard_erase.h"
 #include "scheduler/shard/mail/shard_unpack.h"
 #include "scheduler/shard/mail/shard_unread.h"
 #include "scheduler/shard/shard_batch.h"
@@ -65,8 +66,10 @@ enum wire_ack_status sched_shard_take_packing(struct shard *s, const struct wire
         return WIRE_ACK_OK;
     uint64_t body_id = sched_shard_next_id(s, sched_shard_now(s).wall);
     const struct cmd c = {.type = CMD_DICTIONARY, .dictionary = {p->with, p->dictionary, body_id}};
-    if (pr_content_learn(sched_shard_reader(s), p->with, p->dictionary) != 0 ||
-        sched_shard_propose(s, &c, &ops, &(struct proposal){key, good == 0}) != 0)
+    int rc = pr_content_learn(sched_shard_reader(s), p->with, p->dictionary);
+    if (rc == 0 && sched_shard_erase_refuses(s, p->with, pr_content_last(sched_shard_reader(s))))
+        return WIRE_ACK_NO_DICTIONARY;
+    if (rc != 0 || sched_shard_propose(s, &c, &ops, &(struct proposal){key, good == 0}) != 0)
         return WIRE_ACK_BUSY; /* the message is not at fault */
     (void)pr_map_put(&s->content->proposed, key, s);
     return WIRE_ACK_OK;

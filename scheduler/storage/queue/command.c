@@ -27,6 +27,7 @@ const char *const pr_cmd_type_names[CMD_TYPE_NR] = {
     [CMD_INDEX] = "index",
     [CMD_FLOW_DROP] = "flow_drop",
     [CMD_REPLACE] = "replace",
+    [CMD_ERASE] = "erase",
     [CMD_NOTES] = "notes",
     [CMD_EVENTS] = "events",
     [CMD_HEARD] = "heard",
@@ -303,6 +304,9 @@ static int put_payload(struct pr_buf *b, const struct cmd *c)
         pr_buf_le32(b, c->replace.seen_groups);
         pr_buf_le32(b, c->replace.seen_pending);
         return put_enqueue(b, c->replace.by);
+    case CMD_ERASE:
+        pr_buf_len32(b, c->erase);
+        return 0;
     case CMD_NOTES:
         return put_notes(b, &c->notes);
     case CMD_EVENTS:

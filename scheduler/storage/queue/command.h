@@ -75,6 +75,7 @@ enum cmd_type {
     CMD_CUSTOMERS, /* from WIRE_LEVEL_CUSTOMERS on */
     CMD_STATS,     /* from WIRE_LEVEL_STATISTICS on */
     CMD_INDEX,     /* from WIRE_LEVEL_SERVICE on: adds so many more messages to the index by tenant */
+    CMD_ERASE,     /* from WIRE_LEVEL_SERVICE on */
     CMD_TYPE_NR,
 };
 extern const char *const pr_cmd_type_names[CMD_TYPE_NR];
@@ -291,6 +292,7 @@ struct cmd {
         uint16_t n_messages; /* INDEX */
         uint32_t flow_id; /* FLOW_DROP */
         struct cmd_replace replace;
+        struct pr_slice erase; /* an encoded struct wire_edit (erasure_rows.h) */
         struct cmd_notes notes;
         struct cmd_events events;
         struct cmd_heard heard;

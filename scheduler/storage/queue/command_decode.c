@@ -371,6 +371,8 @@ static int get_payload(struct pr_slice *in, struct pr_arena *arena, struct cmd *
         return pr_get_le32(in, &c->flow_id);
     case CMD_REPLACE:
         return get_replace(in, arena, &c->replace);
+    case CMD_ERASE:
+        return pr_get_len32(in, &c->erase);
     case CMD_NOTES:
         return get_notes(in, arena, &c->notes);
     case CMD_EVENTS:

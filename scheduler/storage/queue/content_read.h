@@ -34,5 +34,10 @@ PR_MUST_USE int pr_content_dictionary(struct content_reader *r, struct stage *s,
 unsigned pr_content_good_copies(struct content_reader *r, struct stage *s, struct pr_slice id);
 /* Unpacks a dictionary that need not be stored yet, and keeps it. */
 PR_MUST_USE int pr_content_learn(struct content_reader *r, struct pr_slice id, struct pr_slice packed);
+/* The content of the dictionary that was used last. */
+static inline struct pr_slice pr_content_last(const struct content_reader *r)
+{
+    return pr_buf_slice(&r->recent[0].content);
+}
 
 #endif

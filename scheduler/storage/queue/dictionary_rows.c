@@ -2,7 +2,7 @@
 
 #include "common/base/assert.h"
 
-enum { USE_VERSION = 1 };
+enum { USE_VERSION = 1, USE_RETIRED = 2 };
 
 _Static_assert((int)KEY_DICTIONARY_ID_LEN == (int)PACK_ID_LEN, "keys have the whole id");
 
@@ -19,7 +19,7 @@ struct key pr_key_dictionary_use(struct pr_slice id)
 void pr_dictionary_use_encode(const struct dictionary_use *u, struct pr_buf *out)
 {
     pr_buf_clear(out);
-    pr_buf_u8(out, USE_VERSION);
+    pr_buf_u8(out, u->retired ? USE_RETIRED : USE_VERSION);
     pr_buf_le64(out, u->chunks);
     pr_buf_le64(out, u->body_id);
     pr_buf_le64(out, u->keep_ms);
@@ -33,7 +33,8 @@ int pr_dictionary_use_decode(struct pr_slice in, struct dictionary_use *ret)
     bool whole = pr_get_u8(&in, &version) == 0 && pr_get_le64(&in, &ret->chunks) == 0 &&
                  pr_get_le64(&in, &ret->body_id) == 0 && pr_get_le64(&in, &ret->keep_ms) == 0 &&
                  pr_get_le32(&in, &ret->reap_minute) == 0 && pr_get_le32(&in, &ret->bytes) == 0;
-    return whole && version == USE_VERSION && in.len == 0 ? 0 : PR_ECORRUPT;
+    ret->retired = version == USE_RETIRED;
+    return whole && (version == USE_VERSION || ret->retired) && in.len == 0 ? 0 : PR_ECORRUPT;
 }
 
 int pr_dictionary_use_read(struct stage *s, struct pr_slice id, struct dictionary_use *ret)

@@ -30,6 +30,7 @@ struct dictionary_use {
     uint64_t keep_ms;     /* without chunks, it stays until then */
     uint32_t reap_minute; /* of its EXPQ_DICTIONARY row; 0: there is none, which requires chunks */
     uint32_t bytes;       /* of its packed form */
+    bool retired;         /* it takes no new chunks. Its content may be gone already: then body_id is 0 */
 };
 
 void pr_dictionary_use_encode(const struct dictionary_use *u, struct pr_buf *out);

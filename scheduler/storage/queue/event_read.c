@@ -185,13 +185,13 @@ static int read_row(struct reader *r, struct pr_slice row)
         uint16_t kinds;
         uint32_t count;
         if (pr_get_u8(&row, &form) != 0 || pr_get_le16(&row, &kinds) != 0 || pr_get_le32(&row, &count) != 0 || pr_get_len32(&row, &in) != 0 ||
-            form < EVENT_OF_GROUP || form > EVENT_HEARD)
+            form < EVENT_OF_GROUP || form > EVENT_ERASED)
             return PR_ECORRUPT;
         at.number += count;
         bool wanted = at.number > q->from && (q->kinds == 0 || (pr_event_block_kinds(q->kinds) & kinds) != 0);
-        if (form != EVENT_HEARD)
+        if (form < EVENT_HEARD)
             PR_TRY(read_group(r, in, form == EVENT_OF_SAME, kinds, wanted, &e));
-        else if (wanted)
+        else if (form == EVENT_HEARD && wanted)
             PR_TRY(read_heard(r, in, &e));
         if (!r->done && at.number > q->from)
             q->from = PR_MIN(at.number, q->until);

@@ -6,6 +6,7 @@
  *                              kind u8, index u16, code u16, enhanced, diagnostic, remote
  *             EVENT_OF_SAME    the same without the envelope, which is that of the block before
  *             EVENT_HEARD      one item of common/mail/heard.h
+ *             EVENT_ERASED     zeros, in place of a block of a deleted tenant. It has no kinds, and keeps its numbers
  *
  * Envelope and group are copied as the queue stores them, so writing an event decodes nothing. */
 #ifndef PR_QUEUE_EVENT_ROWS_H
@@ -14,7 +15,7 @@
 #include "scheduler/storage/queue/event.h"
 
 enum { EVENT_ROW_VERSION = 1, EVENT_BLOCK_HEAD = 11 };
-enum event_form { EVENT_OF_GROUP = 1, EVENT_OF_SAME, EVENT_HEARD };
+enum event_form { EVENT_OF_GROUP = 1, EVENT_OF_SAME, EVENT_HEARD, EVENT_ERASED };
 
 /* Kinds (1 << enum mail_event) as a block has them: all from the 16th on share the last bit. */
 static inline unsigned pr_event_block_kinds(unsigned kinds) { return (kinds & 0x7fff) | (kinds > 0x7fff ? 0x8000U : 0U); }

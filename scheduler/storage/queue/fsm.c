@@ -16,6 +16,7 @@
 #include "scheduler/storage/queue/apply/fsm_customers.h"
 #include "scheduler/storage/queue/apply/fsm_stats.h"
 #include "scheduler/storage/queue/apply/fsm_dictionary.h"
+#include "scheduler/storage/queue/apply/fsm_erase.h"
 #include "scheduler/storage/queue/apply/fsm_internal.h"
 #include "scheduler/storage/queue/apply/fsm_requests.h"
 #include "scheduler/storage/queue/apply/fsm_tenants.h"
@@ -251,6 +252,8 @@ static int apply_command(struct fsm *f, const struct cmd *c)
         return pr_fsm_apply_flow_drop(f, c->flow_id);
     case CMD_REPLACE:
         return pr_fsm_apply_replace(f, &c->replace);
+    case CMD_ERASE:
+        return pr_fsm_apply_erase(f, c->erase);
     case CMD_NOTES:
         return pr_fsm_apply_notes(f, &c->notes);
     case CMD_EVENTS:

@@ -51,13 +51,14 @@ static int end(struct pr_slice in)
 
 enum { MSG_HELD = 1, MSG_WARNED = 2, MSG_KIND = 4 /* it ends with its kind; only after a command that states it */ };
 enum { MSG_PACKED = 8 }; /* its dictionaries and stored size come last */
+enum { MSG_PURGES = 128 };
 
 void pr_rec_msg_encode(const struct rec_msg *m, struct pr_buf *out)
 {
     bool has_kind = m->kind != pr_wire_kind_by_size(m->size_bytes);
     begin(out);
     pr_buf_u8(out, (m->held ? MSG_HELD : 0U) | (m->delay_warned ? MSG_WARNED : 0U) | (has_kind ? MSG_KIND : 0U) |
-                       (m->packed_with.len > 0 ? MSG_PACKED : 0U));
+                       (m->packed_with.len > 0 ? MSG_PACKED : 0U) | (m->purges ? MSG_PURGES : 0U));
     pr_buf_u8(out, (unsigned)m->class_);
     pr_buf_le64(out, m->received_ms);
     pr_buf_le64(out, m->expiry_ms);
@@ -86,8 +87,9 @@ int pr_rec_msg_decode(struct pr_slice in, struct rec_msg *m)
     uint8_t flags;
     READ(get_version(&in));
     READ(pr_get_u8(&in, &flags));
-    if ((flags & ~(MSG_HELD | MSG_WARNED | MSG_KIND | MSG_PACKED)) != 0)
+    if ((flags & ~(MSG_HELD | MSG_WARNED | MSG_KIND | MSG_PACKED | MSG_PURGES)) != 0)
         return PR_ECORRUPT;
+    m->purges = (flags & MSG_PURGES) != 0;
     m->held = (flags & MSG_HELD) != 0;
     m->delay_warned = (flags & MSG_WARNED) != 0;
     READ(get_class(&in, &m->class_));

@@ -10,6 +10,7 @@
 
 struct rec_msg {
     bool held, delay_warned;
+    bool purges; /* its content names an erased person, so the disks are purged when it ends */
     enum mail_kind kind;
     enum mail_class class_;
     uint64_t received_ms, expiry_ms, check_ms, size_bytes, body_id;

@@ -23,6 +23,10 @@ ROW(COPY_HASH,  GATE, "copied/*",              LE64(number),    ANY,   TIMELESS,
 ROW(COPY_DONE,  GATE, "copied-all",            LE64(number),    ANY,   TIMELESS, NULL) /* a new shard has had all copies */
 ROW(IN_FORCE,   GATE, "copied-in-force",       PROTO(in_force), ANY,   TIMELESS, sched_shard_confirm_write) /* 0.3.0 takes this prefix as timeless */
 ROW(CONFIRMED,  GATE, "suppression/confirmed", LE64(number),    ANY,   TIMELESS, sched_shard_confirm_write) /* confirmations.h */
+ROW(ERASURE,    GATE, "erasure/*",             PROTO(erasure),  ZERO,  TIMELESS, NULL) /* these four: erasure_rows.h */
+ROW(ERASING,    GATE, "erasing/*",             PROTO(erasure),  COPIED, TIMELESS, NULL)
+ROW(ERASED,     GATE, "erased/*",              PROTO(erasure),  ZERO,  TIMELESS, NULL)
+ROW(HASH_KEY,   GATE, "erasure-key",           BYTES,           COPIED, TIMELESS, NULL)
 ROW(HELD_TERM,  GATE, "held",                  LE64(number),    HOMES, TIMELESS, NULL) /* shard_held.c */
 ROW(HELD,       GATE, "held/*",                BYTES,           HOMES, TIMELESS, NULL) /* by holder and part */
 ROW(LEARNED,    GATE, "learned/*",             PROTO(learned),  HOMES, TIMELESS, NULL) /* by pool and destination */

@@ -26,15 +26,20 @@ static uint64_t free_bytes(const struct raft_host *h)
     return statvfs(h->flush_dir, &v) == 0 ? (uint64_t)v.f_bavail * v.f_frsize : 0;
 }
 
+uint64_t pr_raft_compact_room(const struct raft_host *h)
+{
+    uint64_t free_ = free_bytes(h);
+    return (free_ > h->settings.floor_bytes ? free_ - h->settings.floor_bytes : 0) / PR_MAX(h->settings.groups, 1U);
+}
+
 static bool due(struct raft_host *h)
 {
     struct kv *kv = pr_stage_kv(pr_fsm_stage(h->fsm));
     const struct pr_fsm_counters *c = pr_fsm_counters(h->fsm);
     uint64_t live = fsm_stored_bytes(c) + c->upload_bytes + c->packing.dictionary_bytes;
     uint64_t used = kv->ops->property(kv, KV_PROP_DISK_BYTES), free_ = free_bytes(h);
-    uint64_t room = free_ > h->settings.floor_bytes ? free_ - h->settings.floor_bytes : 0;
     h->compact_live = live;
-    h->compact_room = room / 2 / PR_MAX(h->settings.groups, 1U);
+    h->compact_room = pr_raft_compact_room(h) / 2;
     h->compact_scarce = free_ < h->settings.low_bytes;
     return used > 2 * live + h->settings.dead_bytes || (h->compact_scarce && used > live + live / 8 + SCARCE_DEAD);
 }
@@ -52,17 +57,30 @@ static void release_spill(struct raft_host *h)
 }
 
 /* Spills first; this writes at least one row, so RocksDB has something to flush. */
-static void begin(struct raft_host *h)
+static void begin(struct raft_host *h, uv_thread_cb work)
 {
     if (pr_fsm_spill(h->fsm) != 0) {
         pr_raft_repair_failed(h, pr_fsm_error(h->fsm));
         return;
     }
     atomic_store(&h->compacted, false);
-    h->compacting = h->compact_begins = uv_thread_create(&h->compact_thread, compact, h) == 0;
+    h->compacting = h->compact_begins = uv_thread_create(&h->compact_thread, work, h) == 0;
     h->stats.compactions += h->compacting;
     if (h->compacting)
         pr_fsm_hold_spill(h->fsm, true);
+}
+
+static bool may_begin(const struct raft_host *h)
+{
+    return !h->compacting && !pr_fsm_spill_held(h->fsm) && !pr_raft_install_busy(h) && !pr_raft_repair_needs_log(h);
+}
+
+bool pr_raft_compact_with(struct raft_host *h, uv_thread_cb work)
+{
+    if (!may_begin(h))
+        return false;
+    begin(h, work);
+    return h->compacting;
 }
 
 void pr_raft_compact_maybe(struct raft_host *h)
@@ -74,11 +92,11 @@ void pr_raft_compact_maybe(struct raft_host *h)
         h->compacting = false;
         h->compact_next_ms = now + (h->compact_scarce ? LOOK_MS : PAUSE_MS);
     }
-    if (h->compacting || now < h->compact_next_ms || pr_fsm_spill_held(h->fsm) || pr_raft_install_busy(h) || pr_raft_repair_needs_log(h))
+    if (now < h->compact_next_ms || !may_begin(h))
         return;
     h->compact_next_ms = now + LOOK_MS;
     if (due(h))
-        begin(h);
+        begin(h, compact);
 }
 
 void pr_raft_compact_stop(struct raft_host *h)
@@ -88,6 +106,8 @@ void pr_raft_compact_stop(struct raft_host *h)
     struct kv *kv = pr_stage_kv(pr_fsm_stage(h->fsm));
     kv->ops->cancel_compaction(kv);
     (void)uv_thread_join(&h->compact_thread);
+    if (kv->ops->resume_compaction != NULL)
+        kv->ops->resume_compaction(kv);
     h->compacting = false;
     if (h->compact_begins)
         pr_fsm_hold_spill(h->fsm, false);

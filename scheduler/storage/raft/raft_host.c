@@ -145,6 +145,7 @@ static void on_watch(uv_timer_t *handle)
     h->stall_told = stalled;
     pr_raft_flush_watch(h);
     pr_raft_compact_maybe(h);
+    pr_raft_purge_watch(h);
     pr_raft_scrub_watch(h);
 }
 
@@ -490,6 +491,7 @@ int pr_raft_host_start(const struct raft_host_config *config, struct raft_host *
     }
     h->raft_open = true;
     init_handles(h);
+    pr_raft_purge_load(h);
     pr_raft_install_collect(h);
     err = start_raft(h, config, empty, reterr);
     if (err != 0) {

@@ -210,6 +210,8 @@ struct pr_raft_host_stats {
     uint64_t bulk_bytes_received;
     uint64_t scrubbed_bytes, scrubs; /* scrubs: those that have read the whole store without an error */
     uint64_t repairs;                /* installs that replaced a damaged store */
+    uint64_t purged;          /* no file has what was erased up to this index (raft_purge.h) */
+    bool purge_needs_entries; /* it goes on only while the log grows */
     uint64_t installs_held; /* manifests that came while another one was being handled */
 };
 void pr_raft_host_stats(const struct raft_host *h, struct pr_raft_host_stats *ret);

@@ -200,6 +200,7 @@ int pr_raft_install_adopt(struct raft_host *h, uint64_t snapshot_index)
 {
     struct raft_install *in = &h->install;
     struct pr_buf text = {0};
+    pr_raft_purge_forget(h);
     /* Written first, because from now on the database may rightly be ahead of the log. */
     int err = pr_bulk_mark_write(h->flush_dir, &(struct bulk_mark){.index = in->index, .min_index = snapshot_index});
     if (err != 0)

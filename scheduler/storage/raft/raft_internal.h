@@ -31,6 +31,7 @@
 #include "scheduler/storage/raft/raft_bulk_internal.h"
 #include "scheduler/storage/raft/raft_codec.h"
 #include "scheduler/storage/raft/raft_host.h"
+#include "scheduler/storage/raft/raft_purge.h"
 #include "scheduler/storage/raft/raft_repair.h"
 #include "scheduler/storage/raft/raft_scrub.h"
 
@@ -163,6 +164,7 @@ struct raft_host {
     struct raft_install install;
     struct raft_repair repair;
     struct raft_scrub scrub;
+    struct raft_purge purge;
     struct bulk_serve *serve;
     struct raft_members_change change;
     uint64_t members_hash; /* of the members last reported by on_members */
@@ -306,6 +308,10 @@ void pr_raft_fire_completed(struct raft_host *h);
 /* raft_compact.c. The first is called by the timer, the second before closing. */
 void pr_raft_compact_maybe(struct raft_host *h);
 void pr_raft_compact_stop(struct raft_host *h);
+/* Runs other work in place of a compaction, if one could begin now. It sets `compacted` when it is done. */
+bool pr_raft_compact_with(struct raft_host *h, uv_thread_cb work);
+/* This group's part of the free space. */
+uint64_t pr_raft_compact_room(const struct raft_host *h);
 
 /* raft_flush.c */
 /* True while so much waits for the disk that further entries would exceed the memory. It ends without them. */

@@ -62,6 +62,11 @@ PR_MUST_USE int pr_disk_set_term_and_vote(struct disk *d, uint64_t term, uint64_
 /* Sets write_ahead from the next new segment on. */
 void pr_disk_write_ahead(struct disk *d);
 
+/* No file that exists now is used again. The log leaves them with its next few writes, and snapshots remove them. */
+void pr_disk_purge(struct disk *d);
+enum disk_purge { DISK_PURGE_WRITING, DISK_PURGE_LEFT, DISK_PURGE_REMOVED };
+enum disk_purge pr_disk_purge_state(struct disk *d);
+
 struct pr_disk_stats {
     uint64_t writes;        /* writes to the log */
     uint64_t written_bytes; /* bytes in them: entries with all headers and padding */

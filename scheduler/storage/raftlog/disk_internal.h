@@ -130,6 +130,7 @@ struct disk {
     uint64_t busy_until_ns; /* of uv_hrtime */
     uint64_t next_seq;  /* number of the next segment to be made ready */
     uint64_t keep_from; /* entries below this index are no longer needed */
+    uint64_t clean_seq; /* the files of segments below this number are being purged */
     unsigned writers_full; /* threads that wait for free space */
     bool keeper_full;      /* it waits for free space */
     struct pr_list flying; /* struct disk_flight, in the order of the log */

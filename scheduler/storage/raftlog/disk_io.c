@@ -110,6 +110,23 @@ static void look_at_volume(struct disk *d)
     uv_mutex_unlock(&d->lock);
 }
 
+void pr_disk_purge(struct disk *d)
+{
+    uv_mutex_lock(&d->lock);
+    d->clean_seq = d->next_seq + (d->n_ready < DISK_READY); /* the keeper may be making that one from a spare */
+    uv_cond_signal(&d->wake_keeper);
+    uv_mutex_unlock(&d->lock);
+}
+
+enum disk_purge pr_disk_purge_state(struct disk *d)
+{
+    uv_mutex_lock(&d->lock);
+    bool writing = d->n_live == 0 || d->live[d->n_live - 1].seq < d->clean_seq;
+    bool left = !writing && d->live[0].seq < d->clean_seq;
+    uv_mutex_unlock(&d->lock);
+    return writing ? DISK_PURGE_WRITING : left ? DISK_PURGE_LEFT : DISK_PURGE_REMOVED;
+}
+
 void pr_disk_stats(struct disk *d, struct pr_disk_stats *ret)
 {
     uv_mutex_lock(&d->lock);

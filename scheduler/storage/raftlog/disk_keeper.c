@@ -110,7 +110,7 @@ static bool drop_spare(struct disk *d)
 static bool let_go(struct disk *d)
 {
     struct disk_segment s = d->live[0];
-    bool reuse = s.size == d->config.segment_bytes && d->n_spares < spares_max(d);
+    bool reuse = s.size == d->config.segment_bytes && d->n_spares < spares_max(d) && s.seq >= d->clean_seq;
     char name[32], spare[32];
     pr_disk_segment_name(name, "log", s.seq);
     pr_disk_segment_name(spare, "spare", s.seq);
@@ -138,7 +138,7 @@ static bool let_go(struct disk *d)
 static bool work(struct disk *d, bool *ret_failed)
 {
     *ret_failed = false;
-    if (d->n_spares > spares_max(d))
+    if (d->n_spares > spares_max(d) || (d->n_spares > 0 && d->spares[0].seq < d->clean_seq))
         *ret_failed = !drop_spare(d);
     else if (d->put != NULL)
         *ret_failed = !store_manifest(d);

@@ -230,9 +230,10 @@ static bool prepare(struct disk *d, struct disk_flight *w, struct disk_frame *f,
             return false;
         uv_mutex_lock(&d->lock);
         *ret = *current(d);
+        bool leave = ret->seq < d->clean_seq && !d->fresh && d->n_ready > 0;
         uv_mutex_unlock(&d->lock);
         size_t blocks = (size_t)((ret->size - d->write_at) / DISK_BLOCK);
-        if (blocks >= 2) { /* one block is reserved for END */
+        if (blocks >= 2 && !leave) { /* one block is reserved for END */
             pr_disk_frame_begin(f, buffer, PR_MIN(blocks - 1, (size_t)DISK_WRITE_BLOCKS), ret->generation);
             if (d->fresh)
                 add_start(d, f);

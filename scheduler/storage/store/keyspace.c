@@ -101,6 +101,13 @@ struct key pr_key_dictionary(struct pr_slice id) { return with_dictionary(named(
 
 struct key pr_key_expq_from(uint32_t minute) { return of_number(minute, 4); }
 
+struct key pr_key_erasure_mark(uint32_t which)
+{
+    struct key k = named("erased");
+    add_be(&k, which, 4);
+    return k;
+}
+
 struct key pr_key_body(uint64_t body_id, uint32_t chunk)
 {
     struct key k = of_number(body_id, 8);

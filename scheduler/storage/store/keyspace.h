@@ -66,6 +66,7 @@ struct key pr_key_held(void);
 struct key pr_key_notes(void);
 struct key pr_key_epoch(void);
 struct key pr_key_events(void);
+struct key pr_key_erasure_mark(uint32_t which);
 struct key pr_key_upload(uint64_t body_id);
 struct key pr_key_flow(uint32_t flow);
 struct key pr_key_msg(uint64_t msg_id);

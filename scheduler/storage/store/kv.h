@@ -118,6 +118,11 @@ struct kv_ops {
     int (*compact_bodies)(struct kv *kv, uint64_t live_bytes, uint64_t room_bytes);
     /* Makes a compact_bodies that runs in another thread return soon, and later ones at once. Call it before closing. */
     void (*cancel_compaction)(struct kv *kv);
+    /* Undoes cancel_compaction. This and the next are NULL if there are no files. */
+    void (*resume_compaction)(struct kv *kv);
+    /* Writes all files of the family anew, without what was removed or overwritten before the last flush. It runs like
+     * compact_bodies. PR_EAGAIN: an old file is left. */
+    int (*rewrite)(struct kv *kv, enum kv_cf cf);
     /* Reads and verifies about so many more bytes of rows. From any thread, but not during adopt. NULL: there are no files. */
     int (*scrub)(struct kv *kv, struct kv_scrub *at, uint64_t bytes);
     /* Marks the store as damaged for a reason that only a reader of the rows can see. From any thread. May be NULL. */

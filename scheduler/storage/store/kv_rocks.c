@@ -244,13 +244,13 @@ static int rocks_checkpoint(struct kv *kv, const char *path)
     return pr_kv_rocks_take_error(r, text);
 }
 
-static void compact_pointers(struct kv_rocks *r)
+static void compact_family(struct kv_rocks *r, enum kv_cf cf)
 {
     enum { BOTTOMMOST_FORCE = 2 }; /* without it, pointers to removed bodies stay, and their blobs with them */
     rocksdb_compactoptions_t *o = rocksdb_compactoptions_create();
     rocksdb_compactoptions_set_bottommost_level_compaction(o, BOTTOMMOST_FORCE);
     rocksdb_compactoptions_set_exclusive_manual_compaction(o, 0);
-    rocksdb_compact_range_cf_opt(r->live.db, r->live.cfs[KV_BODY], o, NULL, 0, NULL, 0);
+    rocksdb_compact_range_cf_opt(r->live.db, r->live.cfs[cf], o, NULL, 0, NULL, 0);
     rocksdb_compactoptions_destroy(o);
 }
 
@@ -271,7 +271,7 @@ static int rocks_compact_bodies(struct kv *kv, uint64_t live_bytes, uint64_t roo
     uint64_t blobs = 0;
     if (atomic_load(&r->bad_table))
         return 0;
-    compact_pointers(r);
+    compact_family(r, KV_BODY);
     if (atomic_load(&kv->health) != KV_SOUND) /* moving a damaged blob would make RocksDB refuse all writes */
         return 0;
     if (rocksdb_property_int_cf(r->live.db, r->live.cfs[KV_BODY], "rocksdb.total-blob-file-size", &blobs) != 0 ||
@@ -281,9 +281,39 @@ static int rocks_compact_bodies(struct kv *kv, uint64_t live_bytes, uint64_t roo
     int err = percent == 0 ? 0 : set_moving(r, true, percent);
     if (err != 0 || percent == 0)
         return err;
-    compact_pointers(r);
+    compact_family(r, KV_BODY);
     return set_moving(r, false, percent);
 }
+
+static bool has_file(const rocksdb_livefiles_t *files, const char *name)
+{
+    for (int i = 0; i < rocksdb_livefiles_count(files); i++)
+        if (strcmp(rocksdb_livefiles_name(files, i), name) == 0)
+            return true;
+    return false;
+}
+
+/* RocksDB does not say whether a compaction has failed, or has only moved a file to the next level. */
+static int rocks_rewrite(struct kv *kv, enum kv_cf cf)
+{
+    struct kv_rocks *r = of(kv);
+    if (atomic_load(&kv->health) != KV_SOUND)
+        return PR_ECORRUPT;
+    if (cf == KV_BODY)
+        PR_TRY(set_moving(r, true, 100));
+    const rocksdb_livefiles_t *before = rocksdb_livefiles(r->live.db);
+    compact_family(r, cf);
+    const rocksdb_livefiles_t *after = rocksdb_livefiles(r->live.db);
+    int err = cf == KV_BODY ? set_moving(r, false, 100) : 0;
+    for (int i = 0; err == 0 && i < rocksdb_livefiles_count(after); i++)
+        if (strcmp(rocksdb_livefiles_column_family_name(after, i), pr_kv_cf_names[cf]) == 0 && has_file(before, rocksdb_livefiles_name(after, i)))
+            err = PR_EAGAIN;
+    rocksdb_livefiles_destroy(before);
+    rocksdb_livefiles_destroy(after);
+    return err;
+}
+
+static void rocks_resume_compaction(struct kv *kv) { rocksdb_enable_manual_compaction(of(kv)->live.db); }
 
 static void rocks_cancel_compaction(struct kv *kv)
 {
@@ -373,6 +403,8 @@ const struct kv_ops pr_kv_rocks_ops = {
     .adopt = pr_kv_rocks_adopt,
     .compact_bodies = rocks_compact_bodies,
     .cancel_compaction = rocks_cancel_compaction,
+    .resume_compaction = rocks_resume_compaction,
+    .rewrite = rocks_rewrite,
     .scrub = pr_kv_rocks_scrub,
     .note_damage = rocks_note_damage,
     .forget_damage = pr_kv_rocks_forget_damage,

@@ -74,6 +74,7 @@ static rocksdb_options_t *base_options(const struct kv_rocks_settings *s, const 
     rocksdb_options_set_stats_dump_period_sec(o, 0);
     rocksdb_options_set_info_log_level(o, 2 /* warnings */);
     rocksdb_options_set_max_log_file_size(o, 4 * MB);
+    rocksdb_options_set_max_manifest_file_size(o, 1); /* or it keeps the first and last keys of deleted tables, which may be addresses */
     rocksdb_options_set_keep_log_file_num(o, 2);
     rocksdb_options_set_skip_stats_update_on_db_open(o, 1);
     rocksdb_options_set_bytes_per_sync(o, MB);

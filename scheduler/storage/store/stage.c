@@ -288,6 +288,15 @@ void pr_stage_insert(struct stage *s, enum kv_cf cf, struct pr_slice key, struct
         set(n, LIVE | DIRTY | (existed ? BASE : 0));
 }
 
+void pr_stage_insert_copy(struct stage *s, struct pr_slice key, struct pr_slice body)
+{
+    bool existed;
+    struct table_node *n = pr_store_table_put(&s->tables[KV_BODY], key, body.len, &existed);
+    pr_assert(!existed);
+    store_value(n, body);
+    set(n, LIVE | DIRTY);
+}
+
 void pr_stage_put(struct stage *s, enum kv_cf cf, struct pr_slice key, struct pr_slice value)
 {
     pr_assert(!kv_cf_single(cf));

@@ -52,6 +52,8 @@ void pr_stage_unlock(struct stage *s);
 void pr_stage_insert(struct stage *s, enum kv_cf cf, struct pr_slice key, struct pr_slice value);
 void pr_stage_put(struct stage *s, enum kv_cf cf, struct pr_slice key, struct pr_slice value);
 void pr_stage_remove(struct stage *s, enum kv_cf cf, struct pr_slice key);
+/* Inserts a body that cannot be read again from the present log entry. */
+void pr_stage_insert_copy(struct stage *s, struct pr_slice key, struct pr_slice body);
 /* [from, to). Only for keys that will not be read or inserted again. */
 void pr_stage_remove_range(struct stage *s, enum kv_cf cf, struct pr_slice from, struct pr_slice to);
 

@@ -10,6 +10,8 @@
 
 static void remove_content(struct fsm *f, struct pr_slice id, const struct dictionary_use *u)
 {
+    if (u->body_id == 0)
+        return;
     struct key k = pr_key_body(u->body_id, 0);
     pr_stage_remove(f->stage, KV_BODY, key_slice(&k));
     k = pr_key_dictionary(id);
@@ -20,6 +22,7 @@ static void remove_content(struct fsm *f, struct pr_slice id, const struct dicti
 
 static void store_content(struct fsm *f, const struct cmd_dictionary *d, struct dictionary_use *u)
 {
+    u->retired = u->retired && u->body_id != 0;
     u->body_id = f->counters.last_id = d->body_id;
     u->bytes = (uint32_t)d->packed.len;
     struct key k = pr_key_body(d->body_id, 0);
@@ -95,12 +98,27 @@ int pr_fsm_apply_dictionary_reap(struct fsm *f, struct pr_slice id)
     return 0;
 }
 
+int pr_fsm_dictionary_retire(struct fsm *f, struct pr_slice id)
+{
+    struct dictionary_use u;
+    PR_TRY(pr_dictionary_use_read(f->stage, id, &u));
+    u.retired = true;
+    if (u.chunks == 0) {
+        remove_content(f, id, &u);
+        u.body_id = 0;
+    }
+    store_use(f, id, &u);
+    return 0;
+}
+
 int pr_fsm_dictionary_take(struct fsm *f, struct pr_slice id, enum fsm_status *status)
 {
     struct dictionary_use u;
     if (id.len == 0)
         return 0;
     int err = pr_dictionary_use_read(f->stage, id, &u);
+    if (err == 0 && u.retired)
+        err = PR_ENOTFOUND;
     if (err == PR_ENOTFOUND)
         *status = FSM_NO_DICTIONARY;
     if (err != 0)

@@ -6,6 +6,8 @@
 
 PR_MUST_USE int pr_fsm_apply_dictionary(struct fsm *f, const struct cmd_dictionary *d);
 PR_MUST_USE int pr_fsm_apply_dictionary_reap(struct fsm *f, struct pr_slice id);
+/* Also removes its content, if no chunk needs it. PR_ENOTFOUND. */
+PR_MUST_USE int pr_fsm_dictionary_retire(struct fsm *f, struct pr_slice id);
 
 /* Counts a chunk that is about to be stored, or sets *status to FSM_NO_DICTIONARY. An empty id is a no-op. */
 PR_MUST_USE int pr_fsm_dictionary_take(struct fsm *f, struct pr_slice id, enum fsm_status *status);

@@ -10,6 +10,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "scheduler/storage/queue/apply/fsm_dictionary.h"
+#include "scheduler/storage/queue/erasure_rows.h"
 #include "scheduler/storage/queue/apply/fsm_tenants.h"
 
 int pr_fsm_load_msg(struct fsm *f, uint64_t id, struct fsm_msg *ret)
@@ -183,6 +184,8 @@ void pr_fsm_end_msg(struct fsm *f, const struct fsm_msg *m)
     f->counters.shown.bytes -= m->rec.size_bytes;
     if (m->rec.held)
         pr_held_count(f, m, false);
+    if (m->rec.purges)
+        pr_erasure_set_mark(f->stage, ERASURE_PURGE, f->index);
     pr_fsm_emit(f, FSM_MSG_GONE, FSM_OK)->gone.msg_id = m->id;
 }
 
