@@ -222,6 +222,8 @@ const struct principal *pr_tokens_find(const struct pr_tokens *t, struct pr_slic
 bool pr_token_derive(const struct principal *t, struct pr_slice key, uint64_t i, unsigned char ret[PR_TOKEN_HASH_LEN])
 {
     struct pr_buf b = {NULL, 0, 0};
+    if (t->generation != 0)
+        pr_buf_printf(&b, "%llu\n", (unsigned long long)t->generation);
     pr_buf_printf(&b, "%.*s %.*s %llu ", PR_SLICE_ARG(t->marks.of[MAIL_MARK_TENANT]), PR_SLICE_ARG(t->name), (unsigned long long)i);
     pr_buf_add(&b, key);
     bool ok = digest(pr_buf_slice(&b), ret);

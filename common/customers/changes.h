@@ -41,6 +41,9 @@ struct cust_change {
     uint64_t expected;         /* the object's revision, CUST_ABSENT or CUST_ANY */
     bool tenant_in_file;       /* PUT: its tenant is one of the configuration, and need not be stored */
     struct cust_object object; /* except in a PUT, only kind and name count */
+    /* DELETE of a tenant, from WIRE_LEVEL_SERVICE on: the value of its ROW_TOMBSTONE. With one, or with tenant_in_file,
+     * its objects may stay. */
+    struct pr_slice tombstone;
 };
 
 /* Tenants and their objects are judged as they would be after the whole commit, so their order does not matter. */
@@ -49,7 +52,7 @@ enum cust_verdict {
     CUST_EXISTS,      /* CUST_ABSENT was expected */
     CUST_GONE,        /* a revision was expected, and there is no such object */
     CUST_CHANGED,     /* it has another revision */
-    CUST_NO_TENANT,   /* its tenant does not exist */
+    CUST_NO_TENANT,   /* its tenant does not exist, or it is new and its tenant has a tombstone */
     CUST_HAS_OBJECTS, /* the tenant still has domains, credentials or webhooks */
     CUST_VERDICT_NR,
 };

@@ -80,6 +80,7 @@ struct cust_credential {
     struct pr_slice label; /* the operator's name for it, unique in its tenant */
     unsigned char hash[CUST_HASH_LEN];
     bool may_send, may_manage;
+    uint64_t generation; /* tells it from a credential of a former tenant of the same name; 0: there was none */
     bool has_class;
     enum mail_class class_;
 };
@@ -107,5 +108,11 @@ struct cust_object {
         struct cust_webhook as_webhook;
     };
 };
+
+/* A stored tenant's permanent ID. It follows from what every release has stored, so the form has to stay. */
+struct cust_id {
+    char text[28];
+};
+struct cust_id pr_tenant_id(struct pr_slice name, pr_wall created);
 
 #endif

@@ -29,6 +29,9 @@ const char *const pr_mail_event_names[MAIL_EVENT_NR] = {
     [MAIL_EVENT_GUARD_SLOWED] = "guard_slowed",
     [MAIL_EVENT_GUARD_SUSPENDED] = "guard_suspended",
     [MAIL_EVENT_GUARD_LIFTED] = "guard_lifted",
+    [MAIL_EVENT_TENANT_SUSPENDED] = "tenant_suspended",
+    [MAIL_EVENT_TENANT_RESUMED] = "tenant_resumed",
+    [MAIL_EVENT_TENANT_DELETED] = "tenant_deleted",
 };
 
 const char *const pr_mail_cause_names[MAIL_CAUSE_NR] = {"manual", "bounce", "complaint", "unsubscribe"};
@@ -62,7 +65,7 @@ void pr_mail_heard_encode(const struct mail_heard *h, struct pr_buf *out)
     size_t data_len = h->data.metadata.len + h->data.tags.len;
     bool has_data = data_len > 0 && data_len <= DATA_MAX; /* JSON cannot be cut */
     const struct pr_slice delivery[] = {h->source, h->delivered_to, h->signers};
-    bool has_delivery = h->source.len + h->delivered_to.len + h->signers.len > 0;
+    bool has_delivery = h->source.len + h->delivered_to.len + h->signers.len > 0 || h->link_msg_id != 0;
     if (h->orcpt.len > 0 || h->former_shard != 0 || has_data || has_delivery)
         pr_buf_len16(out, pr_slice_head(h->orcpt, MAIL_HEARD_TEXT_MAX));
     if (h->former_shard != 0 || has_data || has_delivery)
@@ -73,6 +76,8 @@ void pr_mail_heard_encode(const struct mail_heard *h, struct pr_buf *out)
     }
     for (size_t i = 0; has_delivery && i < PR_ARRAY_LEN(delivery); i++)
         pr_buf_len16(out, pr_slice_head(delivery[i], MAIL_HEARD_TEXT_MAX));
+    if (h->link_msg_id != 0)
+        pr_buf_le64(out, h->link_msg_id);
     size_t len = out->len - at - 2;
     out->ptr[at] = (char)(len & 0xff);
     out->ptr[at + 1] = (char)(len >> 8);
@@ -107,6 +112,8 @@ int pr_mail_heard_next(struct pr_slice *in, struct mail_heard *ret)
         ret->data = (struct mail_sender_data){{NULL, 0}, {NULL, 0}};
     if (pr_get_len16(&item, &ret->source) != 0 || pr_get_len16(&item, &ret->delivered_to) != 0 || pr_get_len16(&item, &ret->signers) != 0)
         ret->source = ret->delivered_to = ret->signers = pr_slice(NULL, 0);
+    if (pr_get_le64(&item, &ret->link_msg_id) != 0)
+        ret->link_msg_id = 0;
     return ret->orcpt.len > MAIL_HEARD_TEXT_MAX ? PR_EPARSE : 0;
 }
 

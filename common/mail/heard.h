@@ -37,6 +37,10 @@ enum mail_event {
     MAIL_EVENT_GUARD_SLOWED,
     MAIL_EVENT_GUARD_SUSPENDED,
     MAIL_EVENT_GUARD_LIFTED,
+    /* From WIRE_LEVEL_SERVICE on. Here and in the guard's events, `remote` is the tenant's ID. */
+    MAIL_EVENT_TENANT_SUSPENDED,
+    MAIL_EVENT_TENANT_RESUMED,
+    MAIL_EVENT_TENANT_DELETED, /* quiet: it closes the tenant's balance */
     MAIL_EVENT_DOMAIN_MOVED, /* to another tenant; from WIRE_LEVEL_SERVICE on */
     MAIL_EVENT_NR,
 };
@@ -80,6 +84,7 @@ struct mail_heard {
     struct mail_sender_data data; /* likewise; from WIRE_LEVEL_CUSTOMERS on */
     /* From the event `delivered`, from WIRE_LEVEL_STATISTICS on. signers: only if it names a stored sending domain. */
     struct pr_slice source, delivered_to, signers;
+    uint64_t link_msg_id; /* the message of an unsubscribe link, in whichever shard; only on the bus */
 };
 
 /* Appends one item. */

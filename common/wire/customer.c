@@ -111,6 +111,7 @@ static Postrider__CustCredential *put_credential(struct pr_arena *arena, const s
     p->label = pb_from(c->label);
     p->hash = pb_from(pr_slice(c->hash, sizeof c->hash));
     p->may_send = c->may_send;
+    p->generation = c->generation;
     p->may_manage = c->may_manage;
     p->has_class = c->has_class;
     p->mail_class = c->has_class ? c->class_ : 0;
@@ -215,6 +216,7 @@ static int get_credential(const Postrider__CustCredential *p, struct cust_creden
     WIRE_CHECK(p != NULL && p->hash.len == CUST_HASH_LEN && p->mail_class < MAIL_CLASS_NR, PR_EPARSE);
     *c = (struct cust_credential){.label = pb_slice(p->label),
                                   .may_send = p->may_send != 0,
+                                  .generation = p->generation,
                                   .may_manage = p->may_manage != 0,
                                   .has_class = p->has_class != 0,
                                   .class_ = (enum mail_class)p->mail_class};
@@ -294,8 +296,9 @@ int pr_wire_change_encode(const struct cust_change *c, struct pr_buf *out)
     if (c->op == CUST_PUT)
         rc = encode_for_store(o, &object);
     else
-        pr_wire_customer_head_encode(&(struct wire_customer_head){.kind = o->kind, .name = o->name, .tenant = o->name},
-                                     &object);
+        pr_wire_customer_head_encode(
+            &(struct wire_customer_head){.kind = o->kind, .name = o->name, .tenant = o->name, .rest = c->tombstone},
+            &object);
     if (rc == 0) {
         pr_buf_u8(out, c->op);
         pr_buf_u8(out, c->tenant_in_file);

@@ -64,6 +64,19 @@ struct wire_queued_page {
     struct wire_numbers messages, bytes;
 };
 
+/* scheduler/storage/queue/tombstone.h */
+struct wire_tombstone {
+    uint64_t created_ms; /* 0: not known, because 0.3.0 has deleted the tenant */
+    uint64_t deleted_ms;
+    uint64_t mail;    /* enum removal_mail */
+    uint64_t step;    /* enum removal_step */
+    uint64_t step_ms; /* when it began; no two steps have the same */
+};
+
+struct wire_mark {
+    uint64_t value;
+};
+
 struct wire_outages {
     struct wire_numbers from_ms, to_ms; /* oldest first */
 };
@@ -83,6 +96,8 @@ struct wire_waiting {
     X(usage_mark, wire_usage_mark)                                                                                     \
     X(queued, wire_queued)                                                                                             \
     X(queued_page, wire_queued_page)                                                                                   \
+    X(tombstone, wire_tombstone)                                                                                       \
+    X(mark, wire_mark)                                                                                                 \
     X(outages, wire_outages)                                                                                           \
     X(waiting, wire_waiting)
 

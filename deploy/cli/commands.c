@@ -203,11 +203,12 @@ const struct cli_command cli_commands[] = {
     {"tenant", "suspend", "TENANT", 1, 1, TAKES(SUSPEND), CLI_SHAPING, cli_cmd_suspend, "pause delivery of a tenant's mail",
      "Other tenants' mail to the same destinations is still sent, and new mail from this tenant is still accepted. Otherwise\n"
      "works like `dest suspend`.\n"},
-    {"tenant", "resume", "TENANT", 1, 1, TAKES(WISHES), CLI_SHAPING, cli_cmd_resume, "resume delivery of a tenant's mail", NULL},
+    {"tenant", "resume", "TENANT", 1, 1, TAKES(WISHES, CLI_ORIGIN), CLI_SHAPING, cli_cmd_resume, "resume delivery of a tenant's mail",
+     "Without --origin it ends the operator's suspension or, if there is none, the reputation guard's.\n"},
     {"campaign", "suspend", "CAMPAIGN", 1, 1, TAKES(SUSPEND, CLI_TENANT), CLI_SHAPING, cli_cmd_suspend, "pause delivery of a campaign",
      "CAMPAIGN is the name that its messages were submitted with. With --tenant, only that tenant's campaign is paused;\n"
      "without it, campaigns of that name are paused for all tenants. Otherwise works like `dest suspend`.\n"},
-    {"campaign", "resume", "CAMPAIGN", 1, 1, TAKES(WISHES, CLI_TENANT), CLI_SHAPING, cli_cmd_resume, "resume delivery of a campaign",
+    {"campaign", "resume", "CAMPAIGN", 1, 1, TAKES(WISHES, CLI_TENANT, CLI_ORIGIN), CLI_SHAPING, cli_cmd_resume, "resume delivery of a campaign",
      "Give --tenant if the campaign was suspended with it.\n"},
     {"sources", NULL, "", 0, 0, TAKES(SORTED), CLI_SHAPING, cli_cmd_sources,
      "list source IPs and the deliverers that have them (smtp_bind_address)",

@@ -57,6 +57,8 @@ struct quota_keeper_actions {
     void (*tell)(void *data, struct pr_slice name, const struct warmup_record *r, uint64_t budget);
 };
 
+#define QUOTA_NAME_MARK '\x1d' /* between tenant and destination, which is empty for "everywhere" */
+
 struct quota_keeper;
 /* since: when the shard's leader took over. n_old: the shards below this number may have borrowed from a keeper that stored no bounds.
  * Any other shard needs no introduction: it has nothing until it asks. */
@@ -65,6 +67,8 @@ struct quota_keeper *sched_quota_keeper_new(uint32_t shard, uint64_t epoch, uint
 void sched_quota_keeper_free(struct quota_keeper *k);
 /* Call these for each stored row, before the first ask. An old shard without stored bounds may have anything. */
 void sched_quota_keeper_spent(struct quota_keeper *k, const struct quota_spent *spent);
+/* The budget of this name begins anew. */
+void sched_quota_keeper_forget(struct quota_keeper *k, struct pr_now now, struct pr_slice name);
 void sched_quota_keeper_bounds(struct quota_keeper *k, uint32_t shard, struct pr_slice bounds);
 /* No keeper of an older version can follow, which would lend beyond stored bounds. From now on they are stored. */
 void sched_quota_keeper_record(struct quota_keeper *k);

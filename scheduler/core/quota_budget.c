@@ -159,6 +159,18 @@ void sched_quota_keeper_spent(struct quota_keeper *k, const struct quota_spent *
     sched_account_wake(k, a, LOOK_MS);
 }
 
+void sched_quota_keeper_forget(struct quota_keeper *k, struct pr_now now, struct pr_slice name)
+{
+    struct quota_account *a = pr_map_get_str(&k->accounts, name);
+    if (a == NULL)
+        return;
+    k->now = now;
+    a->budget.spent = a->out;
+    a->budget.bound = 0;
+    a->budget.turned = true;
+    sched_account_serve(k, a);
+}
+
 void sched_quota_keeper_stored(struct quota_keeper *k, struct pr_now now, uint64_t id, uint64_t period, uint64_t spent,
                                bool ok)
 {

@@ -13,7 +13,7 @@
 enum {
     WALLET_MAX = 5,
     WANT_MAX = 1000,
-    NAME_MARK = 0x1d,   /* between tenant and destination, which is empty for "everywhere" */
+    NAME_MARK = QUOTA_NAME_MARK,
     SLOWED_MARK = 0x1c, /* ends the name of a slowed tenant or campaign */
     TOLD_EACH = 8,
     SOON_MS = 5000,

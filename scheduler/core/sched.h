@@ -277,6 +277,7 @@ uint64_t sched_waiting(const struct sched *s, struct pr_slice destination);
 void sched_flush_flow(struct sched *s, struct pr_now now, uint32_t flow);
 uint64_t sched_flow_waiting(const struct sched *s, uint32_t flow);
 
+#define SCHED_GUARD_MARK "\x1c" /* before a name: a second suspension of it, which the reputation guard has made */
 #define SCHED_ALL_TENANTS ""
 #define SCHED_UNREAD_TENANTS "\x7f" /* all too, with an end of its own: their limits cannot be read */
 /* Issues nothing more of this tenant until that time (PR_MONO_NEVER: until it is resumed), not even in a flush. Running attempts

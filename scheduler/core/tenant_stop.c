@@ -15,6 +15,16 @@ static void consider(const struct sched *s, struct pr_slice name, const struct t
             found[i] = stop;
 }
 
+static void consider_both(const struct sched *s, struct pr_slice name, const struct tenant_stop *found[2])
+{
+    struct pr_buf marked = {0};
+    pr_buf_str(&marked, SCHED_GUARD_MARK);
+    pr_buf_add(&marked, name);
+    consider(s, name, found);
+    consider(s, pr_buf_slice(&marked), found);
+    pr_buf_fini(&marked);
+}
+
 /* Mail of a campaign waits for three suspensions: of its tenant, of the campaign, and of the tenant's campaign of that name. */
 static void find(const struct sched *s, struct pr_slice name, const struct tenant_stop *ret[2])
 {
@@ -22,11 +32,11 @@ static void find(const struct sched *s, struct pr_slice name, const struct tenan
     ret[0] = ret[1] = NULL;
     if (s->stops.count == 0)
         return;
-    consider(s, tenant, ret);
+    consider_both(s, tenant, ret);
     for (int all = 0; all < 2 && campaign.len > 0; all++) {
         struct pr_buf text = {0};
         pr_mail_flow_campaign(all ? pr_slice("", 0) : tenant, campaign, &text);
-        consider(s, pr_buf_slice(&text), ret);
+        consider_both(s, pr_buf_slice(&text), ret);
         pr_buf_fini(&text);
     }
     consider(s, PR_SLICE_LIT(SCHED_UNREAD_TENANTS), ret);
@@ -116,8 +126,9 @@ void sched_restrain_tenant(struct sched *s, struct pr_now now, struct pr_slice t
     *stop = (struct tenant_stop){before != NULL ? before->tenant : pr_strndup(tenant.ptr, tenant.len), until, leeway};
     (void)pr_map_put_str(&s->stops, tenant, stop);
     apply(s);
+    if (before != NULL || until.ms < s->stops_next.ms)
+        look_ahead(s);
     pr_free(before);
-    look_ahead(s);
     sched_step_end(s);
 }
 

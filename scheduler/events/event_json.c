@@ -110,8 +110,10 @@ void sched_event_json(const struct pr_replies *rules, uint32_t shard, const stru
     pr_json(out, J_OPEN_OBJECT(NULL), J_UINT("shard", shard), NUMBER_IF("number", e->number), J_STR("event", pr_mail_event_names[e->kind]));
     put_time(out, "time", e->time_ms);
     if (e->kind >= MAIL_EVENT_GUARD_SLOWED && e->kind != MAIL_EVENT_DOMAIN_MOVED) {
-        pr_json(out, J_SLICE("tenant", e->envelope->tenant), J_SLICE_IF("campaign", e->envelope->campaign), J_SLICE_IF("reason", e->reason),
-                J_CLOSE_OBJECT);
+        pr_json(out, J_SLICE("tenant", e->envelope->tenant), J_SLICE_IF("tenant_id", e->remote), J_SLICE_IF("campaign", e->envelope->campaign),
+                J_SLICE_IF("reason", e->reason));
+        put_time(out, "until", e->until_ms);
+        pr_json(out, J_CLOSE_OBJECT);
         return;
     }
     if (e->kind >= MAIL_EVENT_DOMAIN_VERIFIED) {

@@ -7,6 +7,8 @@ static struct admin_request *request_for(const struct cmd *c)
     *copy = *c;
     if (c->type == CMD_HEARD)
         copy->heard.items = pr_arena_dup(&r->edit_arena, c->heard.items);
+    if (c->type == CMD_STATS)
+        copy->stats.bytes = pr_arena_dup(&r->edit_arena, c->stats.bytes);
     if (c->type == CMD_GATE_PUT || c->type == CMD_GATE_DEL)
         copy->gate = (struct cmd_gate){pr_arena_dup(&r->edit_arena, c->gate.key), pr_arena_dup(&r->edit_arena, c->gate.value)};
     r->command = copy;

@@ -6,7 +6,7 @@
 
 static void note_stops(struct node *n, enum suspension_of of)
 {
-    struct suspensions stops = {.of = of, .now_ms = pr_clock_now().wall.ms};
+    struct suspensions stops = {.of = of, .only_of_gate = true, .now_ms = pr_clock_now().wall.ms};
     uint64_t unread;
     (void)!sched_api_known_suspensions(n, &stops, &unread);
     sched_stop_book_set(n->stops, &stops, unread);

@@ -3,12 +3,13 @@
 #include "common/conf/parse/value.h"
 #include "common/mail/heard.h"
 #include "common/sys/clock.h"
-
-#define AUTHOR PR_SLICE_LIT("reputation guard")
+#include "scheduler/storage/queue/customer_read.h"
+#include "scheduler/storage/queue/tombstone.h"
 
 enum {
     COMMIT_MS = 5000,
-    MADE_MAX = SUSPENSIONS_MAX / 2, /* the rest is left to operators */
+    MADE_MAX = 10000,
+    MADE_MAX_0_3 = SUSPENSIONS_MAX / 2, /* that version has one limit for all suspensions */
     KEEP_S = (PR_GUARD_WINDOW_MAX_DAYS + 1) * 24 * 3600,
 };
 
@@ -31,24 +32,34 @@ static bool on_row(void *data, const struct pr_row *row)
     return true;
 }
 
-static bool has_ended(const struct ledger *l, const struct suspension *x)
-{
-    return x->until_ms <= pr_clock_now().wall.ms - (uint64_t)sched_shard_ahead_ms(l->zero);
-}
-
 static bool on_suspension(void *data, const struct suspension *x)
 {
     struct ledger *l = data;
-    if ((x->scope != SUSPENSION_TENANT && x->scope != SUSPENSION_CAMPAIGN) || has_ended(l, x))
+    if (sched_suspension_origin(x) != SUSPENSION_BY_GUARD)
         return true;
-    struct ledger_entry *e = entry_named(l, x->name);
+    struct ledger_entry *e = entry_named(l, sched_suspension_subject(x->name));
     e->in_force = sched_suspension_leeway(x->limits).rate.count != 0 ? GUARD_SLOW : GUARD_SUSPEND;
-    if (pr_slice_eq(x->by, AUTHOR)) {
-        e->since_ms = x->since_ms;
-        e->reason = pr_arena_dup(&l->arena, x->reason);
-        l->made[e->in_force]++;
-    }
+    e->since_ms = x->since_ms;
+    e->reason = pr_arena_dup(&l->arena, x->reason);
+    l->made[e->in_force]++;
     return true;
+}
+
+/* Its tenant is deleted and has no mail left. What was written now would pass to the next holder of the name. */
+static bool is_being_removed(const struct ledger *l, struct pr_slice name)
+{
+    struct wire_tombstone t;
+    return pr_tombstone_read(sched_shard_stage(l->zero), ROW_TOMBSTONE, pr_mail_tenant_of(name), &t) &&
+           t.step > REMOVAL_MAIL;
+}
+
+static struct cust_id id_of(const struct ledger *l, struct pr_slice tenant)
+{
+    struct pr_arena arena = {0};
+    struct cust_object o;
+    int rc = pr_customer_read(sched_shard_stage(l->zero), CUST_TENANT, tenant, &arena, &o);
+    pr_arena_fini(&arena);
+    return rc == 0 ? pr_tenant_id(tenant, o.created) : (struct cust_id){""};
 }
 
 static int commit_row(const struct ledger *l, struct pr_row row)
@@ -64,7 +75,9 @@ static int store(const struct ledger *l, const struct ledger_entry *e)
 /* A next leader that repeats it makes the same token, so the event is logged once. */
 static int tell(const struct ledger *l, const struct ledger_entry *e, enum mail_event kind)
 {
+    const struct cust_id id = id_of(l, pr_mail_tenant_of(e->name));
     const struct mail_heard h = {.kind = kind,
+                                 .remote = pr_slice_str(id.text),
                                  .tenant = pr_mail_tenant_of(e->name),
                                  .campaign = pr_mail_campaign_of(e->name),
                                  .reason = e->reason};
@@ -84,6 +97,8 @@ static int tell(const struct ledger *l, const struct ledger_entry *e, enum mail_
 static int catch_up(const struct ledger *l, struct ledger_entry *e)
 {
     uint64_t now_s = pr_clock_now().wall.ms / 1000;
+    if (is_being_removed(l, e->name))
+        return 0;
     if (e->since_ms != 0 && e->since_ms != e->told_ms) {
         e->told_ms = e->since_ms;
         PR_TRY(tell(l, e, e->in_force == GUARD_SLOW ? MAIL_EVENT_GUARD_SLOWED : MAIL_EVENT_GUARD_SUSPENDED));
@@ -116,15 +131,31 @@ static enum suspension_scope scope_of(struct pr_slice name)
     return pr_mail_campaign_of(name).len > 0 ? SUSPENSION_CAMPAIGN : SUSPENSION_TENANT;
 }
 
-static int read_again(struct ledger *l, struct ledger_entry *e)
+static void read_again(struct ledger *l, struct ledger_entry *e)
 {
-    struct suspension x = {.of = SUSPENSION_OF_MAIL, .scope = scope_of(e->name), .name = e->name};
+    struct suspension both[SUSPENSION_ORIGIN_NR];
     l->made[e->in_force] -= e->since_ms != 0;
     *e = (struct ledger_entry){.name = e->name, .told_ms = e->told_ms, .resumed_s = e->resumed_s};
-    int rc = sched_suspension_read(sched_shard_stage(l->zero), &x, &l->arena);
-    if (rc == 0)
-        (void)on_suspension(l, &x);
-    return rc == PR_ENOTFOUND ? 0 : rc;
+    sched_suspension_read_both(sched_shard_stage(l->zero), e->name, &l->arena, both);
+    (void)on_suspension(l, &both[SUSPENSION_BY_GUARD]);
+}
+
+/* Before WIRE_LEVEL_SERVICE the guard shares one row with the operator, who goes first. */
+static int commit_suspension(struct ledger *l, struct suspension x)
+{
+    struct suspension both[SUSPENSION_ORIGIN_NR], own = x;
+    sched_suspension_read_both(sched_shard_stage(l->zero), x.name, &l->arena, both);
+    own.name = both[SUSPENSION_BY_GUARD].name;
+    if (own.name.len == 0)
+        own.name = sched_suspension_guard_name(x.name, &l->arena);
+    int rc = commit_row(l, sched_suspension_row(&own, false, &l->arena));
+    if (rc != PR_EVERSION)
+        return rc;
+    if (both[SUSPENSION_BY_OPERATOR].until_ms > sched_shard_stored_now_ms(l->zero))
+        return 0;
+    if (l->made[GUARD_SLOW] + l->made[GUARD_SUSPEND] >= MADE_MAX_0_3)
+        return PR_ETOOBIG;
+    return commit_row(l, sched_suspension_row(&x, false, &l->arena));
 }
 
 static int suspend(struct ledger *l, const struct pr_conf_guard *g, struct pr_slice name, const struct guard_verdict *v)
@@ -139,9 +170,9 @@ static int suspend(struct ledger *l, const struct pr_conf_guard *g, struct pr_sl
     }
     pr_buf_str(&reason, leeway.transactional ? "; transactional mail is exempt" : "");
     sched_suspension_leeway_text(&leeway, &limits);
-    const struct suspension x = {SUSPENSION_OF_MAIL,    scope_of(name),       name, 0, UINT64_MAX, AUTHOR,
+    const struct suspension x = {SUSPENSION_OF_MAIL,    scope_of(name),       name, 0, UINT64_MAX, SUSPENSION_GUARD,
                                  pr_buf_slice(&reason), pr_buf_slice(&limits)};
-    int rc = commit_row(l, sched_suspension_row(&x, false, &l->arena));
+    int rc = commit_suspension(l, x);
     pr_buf_fini(&reason);
     pr_buf_fini(&limits);
     return rc;
@@ -152,13 +183,13 @@ int sched_ledger_enforce(struct ledger *l, const struct pr_conf_guard *g, struct
 {
     struct ledger_entry *e = entry_named(l, name);
     enum guard_action judged = e->in_force;
-    PR_TRY(read_again(l, e));
-    if (e->in_force != judged)
+    read_again(l, e);
+    if (e->in_force != judged || is_being_removed(l, name))
         return 0;
     if (judged == GUARD_NONE && l->made[GUARD_SLOW] + l->made[GUARD_SUSPEND] >= MADE_MAX)
         return PR_ETOOBIG;
     PR_TRY(suspend(l, g, name, v));
-    PR_TRY(read_again(l, e));
+    read_again(l, e);
     return catch_up(l, e);
 }
 

@@ -1,6 +1,6 @@
 /* ledger.h - what the guard has done, as shard 0 stores it.
  *
- * The guard acts by an ordinary suspension, which operators end as any other. Beside it, the row "guard/NAME" says
+ * The guard acts by a suspension of its own, which only operators end. Beside it, the row "guard/NAME" says
  * which suspension has had its event, or when it was found to have ended. NAME is as pr_mail_flow_campaign makes it.
  *
  * Thread: one that may wait. Errors: those of the store and of scheduler/shard/writes.h. */
@@ -15,7 +15,7 @@ struct ledger_entry {
     struct pr_slice name;
     uint64_t told_ms, resumed_s; /* the row; told_ms is the beginning of the suspension. 0: none */
     enum guard_action in_force;
-    uint64_t since_ms; /* of the suspension in force, if the guard has made it */
+    uint64_t since_ms; /* of the suspension in force */
     struct pr_slice reason;
 };
 

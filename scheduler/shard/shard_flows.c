@@ -178,7 +178,7 @@ static bool on_source(void *data, const struct suspension *x)
 static void clear_suspended(struct shard *s, uint8_t *usable)
 {
     struct sources u = {s->config, sched_shard_now(s).wall.ms, usable};
-    if (sched_suspension_each(s->stage, SUSPENSION_OF_MAIL, on_source, &u) != 0)
+    if (sched_suspension_each_of_gate(s->stage, SUSPENSION_OF_MAIL, on_source, &u) != 0)
         sched_shard_fatal(s, SUSPENSIONS_DAMAGED);
 }
 

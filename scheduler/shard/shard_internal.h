@@ -82,6 +82,8 @@ struct shard {
     struct shard_silences *silences;
     struct shard_sites *sites;
     struct shard_stops *stops;
+    struct shard_announce *announce;
+    struct shard_suspend *suspend;
     struct shard_stats *stats;
     struct shard_suppress *suppress;
     struct shard_sweep *sweep;

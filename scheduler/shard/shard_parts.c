@@ -32,6 +32,7 @@ const struct shard_part *const sched_shard_parts[] = {
     &sched_shard_confirm_part, /* finishes writes */
     &sched_shard_writes_part,
     &sched_shard_events_part,
+    &sched_shard_announce_part,
     &sched_shard_notes_part,
     &sched_shard_tls_reports_part,
     &sched_shard_reports_part,

@@ -39,8 +39,8 @@ extern const struct shard_part sched_shard_batch_part, sched_shard_blocked_part,
     sched_shard_tls_reports_part, sched_shard_unread_part, sched_shard_walls_part, sched_shard_warmup_part,
     sched_shard_watchdog_part, sched_shard_writes_part;
 extern const struct shard_part sched_shard_campaigns_part, sched_shard_room_part;
-extern const struct shard_part sched_shard_confirm_part, sched_shard_list_part;
 extern const struct shard_part sched_shard_admission_part, sched_shard_queued_part;
+extern const struct shard_part sched_shard_announce_part, sched_shard_confirm_part, sched_shard_list_part;
 extern const struct shard_part sched_shard_copies_part, sched_shard_publish_part, sched_shard_stops_part;
 
 extern const struct shard_part sched_shard_admit_part, sched_shard_content_part, sched_shard_unpack_part;

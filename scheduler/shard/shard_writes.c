@@ -7,6 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "scheduler/shard/admin/shard_erase.h"
+#include "scheduler/shard/limits/quota_rows.h"
 #include "scheduler/shard/limits/shard_copies.h"
 #include "scheduler/shard/limits/shard_suspend.h"
 #include "scheduler/shard/reports/shard_confirm.h"

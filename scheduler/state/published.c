@@ -70,7 +70,7 @@ int sched_published_make(struct stage *home, enum published_kind kind, uint64_t 
     struct making m = {.kind = kind, .parts = out, .now_ms = now_ms, .add_ms = add_ms};
     int rc = kind != PUBLISHED_STOPS ? sched_silence_each(home, add_silence, &m) : 0;
     for (unsigned of = 0; kind == PUBLISHED_STOPS && rc == 0 && of < SUSPENSION_OF_NR; of++)
-        rc = sched_suspension_each(home, (enum suspension_of)of, add_suspension, &m);
+        rc = sched_suspension_each_of_gate(home, (enum suspension_of)of, add_suspension, &m);
     pr_buf_fini(&m.key);
     pr_buf_fini(&m.value);
     return rc;

@@ -4,6 +4,7 @@
 #include "common/conf/load.h"
 #include "common/conf/parse/value.h"
 #include "common/mail/envelope.h"
+#include "scheduler/core/sched.h"
 
 enum { VERSION = 1, VERSION_WITH_LEEWAY = 2 };
 
@@ -18,8 +19,26 @@ const char *const sched_suspension_scopes[SUSPENSION_SCOPE_NR] = {
     [SUSPENSION_CAMPAIGN] = "campaign",
 };
 
+const char *const sched_suspension_origins[SUSPENSION_ORIGIN_NR] = {"operator", "guard"};
+
+enum suspension_origin sched_suspension_origin(const struct suspension *x)
+{
+    return pr_slice_eq(x->by, SUSPENSION_GUARD) ? SUSPENSION_BY_GUARD : SUSPENSION_BY_OPERATOR;
+}
+
+struct pr_slice sched_suspension_guard_name(struct pr_slice subject, struct pr_arena *arena)
+{
+    return pr_arena_format(arena, SCHED_GUARD_MARK "%.*s", PR_SLICE_ARG(subject));
+}
+
+struct pr_slice sched_suspension_subject(struct pr_slice name)
+{
+    return pr_slice_starts(name, PR_SLICE_LIT(SCHED_GUARD_MARK)) ? pr_slice_from(name, 1) : name;
+}
+
 void sched_suspension_say(enum suspension_scope scope, struct pr_slice name, struct pr_buf *out)
 {
+    name = sched_suspension_subject(name);
     struct pr_slice tenant = pr_mail_tenant_of(name);
     pr_buf_add(out, scope == SUSPENSION_CAMPAIGN ? pr_mail_campaign_of(name) : name);
     if (scope == SUSPENSION_CAMPAIGN && tenant.len > 0)
@@ -118,6 +137,18 @@ int sched_suspension_read(struct stage *stage, struct suspension *x, struct pr_a
     return sched_suspension_decode(row.key, row.bytes, x);
 }
 
+void sched_suspension_read_both(struct stage *stage, struct pr_slice subject, struct pr_arena *arena,
+                                struct suspension ret[SUSPENSION_ORIGIN_NR])
+{
+    const struct pr_slice names[] = {subject, sched_suspension_guard_name(subject, arena)};
+    memset(ret, 0, SUSPENSION_ORIGIN_NR * sizeof *ret);
+    for (size_t i = 0; i < PR_ARRAY_LEN(names); i++) {
+        struct suspension x = {.scope = pr_mail_campaign_of(subject).len > 0 ? SUSPENSION_CAMPAIGN : SUSPENSION_TENANT, .name = names[i]};
+        if (sched_suspension_read(stage, &x, arena) == 0)
+            ret[sched_suspension_origin(&x)] = x;
+    }
+}
+
 struct each {
     suspension_fn fn;
     void *data;
@@ -137,6 +168,24 @@ int sched_suspension_each(struct stage *stage, enum suspension_of of, suspension
     struct each e = {fn, data, 0};
     int rc = pr_rows_each(stage, kinds[of], "", on_row, &e);
     return rc != 0 ? rc : e.rc;
+}
+
+int sched_suspension_each_like(struct stage *stage, const struct suspension *like, suspension_fn fn, void *data)
+{
+    struct each e = {fn, data, 0};
+    struct pr_buf key = {0};
+    sched_suspension_key(like->of, like->scope, like->name, &key);
+    int rc = pr_rows_each(stage, kinds[like->of], pr_buf_cstr(&key) + pr_row_prefix(kinds[like->of]).len, on_row, &e);
+    pr_buf_fini(&key);
+    return rc != 0 ? rc : e.rc;
+}
+
+int sched_suspension_each_of_gate(struct stage *stage, enum suspension_of of, suspension_fn fn, void *data)
+{
+    for (enum suspension_scope scope = 0; scope < SUSPENSION_SCOPE_NR; scope++)
+        if (!sched_suspension_is_of_core(scope))
+            PR_TRY(sched_suspension_each_like(stage, &(struct suspension){.of = of, .scope = scope}, fn, data));
+    return 0;
 }
 
 bool sched_suspension_limit_next(struct pr_slice *rest, struct pr_slice *ret_key, struct pr_slice *ret_value)
@@ -236,7 +285,7 @@ static bool on_stored(void *data, const struct suspension *x)
 int sched_suspensions_read(struct suspensions *l, struct stage *stage, uint64_t queue_ms)
 {
     struct reading r = {l, queue_ms};
-    return sched_suspension_each(stage, l->of, on_stored, &r);
+    return (l->only_of_gate ? sched_suspension_each_of_gate : sched_suspension_each)(stage, l->of, on_stored, &r);
 }
 
 bool sched_suspensions_stop(const struct suspensions *l, const struct pr_config *c, struct pr_slice destination,

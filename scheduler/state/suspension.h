@@ -49,6 +49,20 @@ struct suspension_leeway sched_suspension_leeway(struct pr_slice limits);
 void sched_suspension_leeway_text(const struct suspension_leeway *l, struct pr_buf *out);
 /* Appends what people call it: "acme", "spring-sale", "spring-sale of acme". */
 void sched_suspension_say(enum suspension_scope scope, struct pr_slice name, struct pr_buf *out);
+/* The guard's suspension of a tenant or campaign has a name of its own, so that an operator's can exist beside it. Before
+ * WIRE_LEVEL_SERVICE only the author tells them apart. */
+#define SUSPENSION_GUARD PR_SLICE_LIT("reputation guard")
+enum suspension_origin { SUSPENSION_BY_OPERATOR, SUSPENSION_BY_GUARD, SUSPENSION_ORIGIN_NR };
+extern const char *const sched_suspension_origins[SUSPENSION_ORIGIN_NR];
+enum suspension_origin sched_suspension_origin(const struct suspension *x);
+struct pr_slice sched_suspension_guard_name(struct pr_slice subject, struct pr_arena *arena);
+struct pr_slice sched_suspension_subject(struct pr_slice name);
+/* The rows of a tenant or campaign by their origin, also if they have expired; a missing one is all zero. */
+void sched_suspension_read_both(struct stage *stage, struct pr_slice subject, struct pr_arena *arena,
+                                struct suspension ret[SUSPENSION_ORIGIN_NR]);
+enum { SUSPENSION_KEPT_MS = 5000 }; /* the row of an expired one stays at least so long */
+/* Tenants and campaigns: the core stops them, and their number has no limit. All others are the gate's. */
+static inline bool sched_suspension_is_of_core(enum suspension_scope scope) { return scope == SUSPENSION_TENANT || scope == SUSPENSION_CAMPAIGN; }
 /* "*": all mail. */
 bool sched_suspension_is_all(enum suspension_scope scope, struct pr_slice name);
 /* True if every shard has the row. */
@@ -67,6 +81,10 @@ PR_MUST_USE int sched_suspension_decode_key(struct pr_slice key, struct suspensi
  * call. */
 typedef bool (*suspension_fn)(void *data, const struct suspension *x);
 PR_MUST_USE int sched_suspension_each(struct stage *stage, enum suspension_of of, suspension_fn fn, void *data);
+/* The same for the gate's. */
+PR_MUST_USE int sched_suspension_each_of_gate(struct stage *stage, enum suspension_of of, suspension_fn fn, void *data);
+/* The same for those with the `of` and `scope` of `like`, whose names begin with its name. */
+PR_MUST_USE int sched_suspension_each_like(struct stage *stage, const struct suspension *like, suspension_fn fn, void *data);
 
 /* Takes the first setting from *rest, a text as in `limits`. False: there is none. */
 bool sched_suspension_limit_next(struct pr_slice *rest, struct pr_slice *ret_key, struct pr_slice *ret_value);
@@ -76,6 +94,7 @@ bool sched_suspension_limit_next(struct pr_slice *rest, struct pr_slice *ret_key
  * clock of now_ms. */
 struct suspensions {
     enum suspension_of of;
+    bool only_of_gate;
     uint64_t now_ms; /* may be advanced later: expired ones are then no longer found */
     struct pr_arena arena;
     struct pr_map map; /* key -> struct suspension */

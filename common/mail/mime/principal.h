@@ -22,6 +22,7 @@ struct principal {
     size_t n_patterns;
     struct pr_slice senders;                /* a token's patterns as they are written */
     unsigned char hash[PRINCIPAL_HASH_LEN]; /* of a token's or credential's secret */
+    uint64_t generation;                    /* of a credential */
 };
 
 /* Case is ignored. A user may also use the null sender, for receipts, and its name if that is an address. A token's

@@ -120,6 +120,8 @@ static void say_done(const struct cli *c, const struct act *act, const json_t *o
     if (act->limits && act->begins) {
         pr_buf_char(out, ':');
         say_limits(c, o, out);
+    } else if (json_object_get(o, "remaining") != NULL) {
+        pr_buf_printf(out, ": one suspension ended, but the %s's goes on: see postrider suspensions", cli_api_str(o, "remaining"));
     } else {
         pr_buf_str(out, act->limits ? ": limits as configured again" : act->begins ? " suspended" : " resumed");
     }
@@ -138,6 +140,9 @@ static int report(const struct cli *c, struct api *a, const json_t *o, const str
     if (shards == 0)
         return cli_fail(CLI_UNAVAILABLE, "no affected shard has a leader at present: try again");
     a->missing = 0; /* a node that did not answer leads no shard, or its shards are counted below */
+    const char *remaining = cli_api_str(o, "remaining");
+    if (cli_api_num(o, "changed") == 0 && remaining[0] != '\0')
+        return cli_fail(CLI_NOTHING, "%s is suspended only by the %s: --origin %s ends that", c->args[0], remaining, remaining);
     if (cli_api_num(o, "changed") == 0 && shards >= of)
         return cli_fail(CLI_NOTHING, "%s %s", c->args[0], act->nothing);
     if (shards < of) {
@@ -222,6 +227,7 @@ static int change(struct cli *c, const struct act *act)
     struct api a = {0};
     json_t *o = NULL, *body = json_pack("{s:s, s:s}", "action", act->action, scope_of(c), c->args[0]);
     bool bad = body == NULL || (cli_has(c, CLI_TENANT) && json_object_set_new(body, "tenant", json_string(c->values[CLI_TENANT])) != 0);
+    bad = bad || (cli_has(c, CLI_ORIGIN) && json_object_set_new(body, "origin", json_string(c->values[CLI_ORIGIN])) != 0);
     int code = bad ? cli_fail(CLI_USAGE, "an argument is not valid UTF-8") : CLI_OK;
     if (code == CLI_OK)
         cli_api_add_wishes(c, body);

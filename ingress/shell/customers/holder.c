@@ -15,6 +15,7 @@ void ing_holder_judge(const struct cust_ask *ask, struct pr_slice secret, struct
     ret->principal = (struct principal){
         .source = PRINCIPAL_CREDENTIAL,
         .name = pr_slice_str(ret->id),
+        .generation = c->generation,
         .marks = {{[MAIL_MARK_TENANT] = pr_slice_str(ret->tenant),
                    [MAIL_MARK_CLASS] = pr_slice_str(c->has_class ? pr_mail_class_names[c->class_] : NULL)}},
         .rules = true,

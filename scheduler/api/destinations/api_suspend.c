@@ -39,9 +39,11 @@ void sched_api_write_suspension(const struct suspension *x, struct pr_buf *b)
 {
     bool campaign = x->scope == SUSPENSION_CAMPAIGN;
     const char *scope = sched_suspension_scopes[x->scope];
-    pr_json(b, J_OPEN_OBJECT(NULL), J_STR("scope", scope), J_SLICE(scope, campaign ? pr_mail_campaign_of(x->name) : x->name),
-            J_IF(campaign, J_SLICE_IF("tenant", pr_mail_tenant_of(x->name))), J_UINT("since_ms", x->since_ms),
-            J_OR_NULL(x->until_ms != UINT64_MAX, J_UINT("until_ms", x->until_ms)), J_SLICE("by", x->by), J_SLICE("reason", x->reason));
+    struct pr_slice name = sched_suspension_subject(x->name);
+    pr_json(b, J_OPEN_OBJECT(NULL), J_STR("scope", scope), J_SLICE(scope, campaign ? pr_mail_campaign_of(name) : name),
+            J_IF(campaign, J_SLICE_IF("tenant", pr_mail_tenant_of(name))), J_UINT("since_ms", x->since_ms),
+            J_OR_NULL(x->until_ms != UINT64_MAX, J_UINT("until_ms", x->until_ms)), J_SLICE("by", x->by), J_SLICE("reason", x->reason),
+            J_IF(sched_suspension_origin(x) == SUSPENSION_BY_GUARD, J_STR("origin", "guard")));
     if (x->of == SUSPENSION_OF_LIMITS)
         write_limits(x->limits, b);
     else
@@ -98,6 +100,9 @@ struct wish {
     char *name; /* owned */
     uint64_t for_ms;
     const char *reason;
+    /* Of a resume: see choose_origin. */
+    const char *remaining; /* the origin of the other suspension, which goes on; NULL: none */
+    bool leaves_row, ends_nothing;
     char *limits; /* in the form of suspension.h; NULL: no limits given; owned */
 };
 
@@ -246,7 +251,7 @@ static int check_name(struct node *n, const struct pr_config *c, const char *tex
     bool known = w->scope == SUSPENSION_SOURCE     ? pr_config_source_named(c, name) != NULL
                  : w->scope == SUSPENSION_PROVIDER ? provider != NULL
                                                    : w->resume || strcmp(text, "*") != 0;
-    if (name.len == 0 || name.len > SUSPENSION_NAME_MAX) {
+    if (name.len == 0 || name.len > SUSPENSION_NAME_MAX || sched_suspension_subject(name).len != name.len) {
         pr_http_error(out, 400, "bad_name", "the name of a %s has 1 to %d characters", sched_suspension_scopes[w->scope],
                       SUSPENSION_NAME_MAX);
         return PR_EPARSE;
@@ -353,6 +358,41 @@ static int read_wish(struct node *n, enum suspension_of of, json_t *body, struct
     return rc;
 }
 
+/* A resume ends one suspension of a tenant or campaign: unless it names the origin, the operator's if there is one. Clients send
+ * it to every node, and the second must not go on to end the guard's. So the first leaves an expired row behind. */
+static int choose_origin(struct node *n, json_t *body, struct wish *w, struct pr_http_response *out)
+{
+    struct suspension both[SUSPENSION_ORIGIN_NR], *own = &both[SUSPENSION_BY_OPERATOR];
+    struct pr_arena arena = {0};
+    size_t origin = pr_name_index(pr_slice_str(pr_tree_text(body, "origin")), sched_suspension_origins, SUSPENSION_ORIGIN_NR);
+    bool applies = w->resume && sched_suspension_is_of_core(w->scope), named = json_object_get(body, "origin") != NULL;
+    if (named && (!applies || origin == SUSPENSION_ORIGIN_NR)) {
+        pr_http_error(out, 400, "bad_origin", "origin must be operator or guard, and is only for resuming a tenant or campaign");
+        return PR_EPARSE;
+    }
+    if (!applies || !sched_replicas_has(&n->replicas, 0))
+        return 0;
+    uint64_t now_ms = sched_shard_stored_now_ms(n->replicas.of[0]);
+    sched_suspension_read_both(sched_shard_stage(n->replicas.of[0]), pr_slice_str(w->name), &arena, both);
+    struct pr_slice guards = both[SUSPENSION_BY_GUARD].name;
+    bool left_behind = own->since_ms == own->until_ms, by_operator = !left_behind && own->until_ms > now_ms;
+    bool repeated = !named && left_behind && own->until_ms + SUSPENSION_KEPT_MS > now_ms;
+    if (named ? origin == SUSPENSION_BY_GUARD : guards.len > 0 && !by_operator && !repeated) {
+        w->remaining = by_operator ? "operator" : NULL;
+        w->ends_nothing = guards.len == 0;
+        if (guards.len > 0) {
+            pr_free(w->name);
+            w->name = pr_strndup(guards.ptr, guards.len);
+        }
+    } else if (guards.len > 0) {
+        w->remaining = "guard";
+        w->ends_nothing = !by_operator;
+        w->leaves_row = !named && n->join != NULL;
+    }
+    pr_arena_fini(&arena);
+    return 0;
+}
+
 static bool concerns(struct node *n, const struct wish *w, uint32_t shard)
 {
     struct pr_slice name = pr_slice_str(w->name);
@@ -376,8 +416,9 @@ static int edit_original(struct node *n, const struct wish *w, const char *by, s
     struct pr_arena arena = {0};
     if (n->join != NULL && sched_api_leader_of(n, 0) == 0)
         return 0;
-    const struct suspension x = {w->of, w->scope, pr_slice_str(w->name), 0, w->for_ms, pr_slice_str(by), pr_slice_str(w->reason), pr_slice_str(w->limits)};
-    const struct pr_row row = sched_suspension_row(&x, w->resume, &arena);
+    const struct suspension x = {w->of, w->scope, pr_slice_str(w->name), 0, w->resume ? 0 : w->for_ms, pr_slice_str(by), pr_slice_str(w->reason),
+                                 pr_slice_str(w->limits)};
+    const struct pr_row row = sched_suspension_row(&x, w->resume && !w->leaves_row, &arena);
     struct write *write = sched_write_start(n->writes, &(struct write_wish){.row = &row, .timeout_ms = API_TIMEOUT_MS / 2});
     int rc = sched_api_wait_while_led(n, 0, write, ELECTION_MS, &ret->index);
     bool here = sched_api_holds(n, 0);
@@ -391,11 +432,12 @@ static int edit_original(struct node *n, const struct wish *w, const char *by, s
 static int edit(struct node *n, const struct wish *w, const char *by, struct done *ret)
 {
     bool everywhere = n->replicas.end > 0 && sched_suspension_is_everywhere(w->scope, pr_slice_str(w->name));
-    if (everywhere)
+    if (everywhere && !w->ends_nothing)
         PR_TRY(edit_original(n, w, by, ret));
     for (uint32_t s = 0; s < n->replicas.end; s++) {
         ret->of += concerns(n, w, s);
-        if (!concerns(n, w, s) || !sched_api_holds(n, s) || (everywhere && s == 0))
+        ret->shards += w->ends_nothing && concerns(n, w, s) && sched_api_holds(n, s);
+        if (w->ends_nothing || !concerns(n, w, s) || !sched_api_holds(n, s) || (everywhere && s == 0))
             continue;
         struct admin_request *r = sched_admin_request_new(w->resume ? ADMIN_RESUME : ADMIN_SUSPEND);
         r->suspension.of = w->of;
@@ -427,7 +469,7 @@ static int api_suspend_look(struct node *n, const struct wish *w, struct done *r
     for (uint32_t s = 0; s < n->replicas.end; s++)
         ret->of += concerns(n, w, s);
     ret->shards = ret->of;
-    ret->changed = !w->resume || sched_suspensions_find(&l, w->scope, pr_slice_str(w->name)) != NULL ? ret->of : 0;
+    ret->changed = !w->resume || (!w->ends_nothing && sched_suspensions_find(&l, w->scope, pr_slice_str(w->name)) != NULL) ? ret->of : 0;
     sched_suspensions_fini(&l);
     return rc;
 }
@@ -539,6 +581,7 @@ static void answer(struct node *n, const struct pr_http_request *req, const stru
     if (rc == 0)
         pr_json(&out->body,
                 J_OBJECT(NULL, J_UINT("shards", done.shards), J_UINT("of", done.of), J_UINT("changed", done.changed),
+                         J_SLICE_IF("remaining", pr_slice_str(w->remaining)),
                          J_IF(done.awaited, J_BOOL("everywhere", done.in_force)), J_IF(before.len > 0, J_RAW(NULL, pr_buf_slice(&before)))),
                 J_END_LINE);
     else if (rc == PR_ETOOBIG)
@@ -559,11 +602,11 @@ static void change(struct node *n, enum suspension_of of, const struct pr_http_r
     json_t *body = sched_api_read_json(req,
                                        of == SUSPENSION_OF_LIMITS
                                            ? "action destination provider limits for_s dry_run reason"
-                                           : "action destination source tenant provider campaign for_s dry_run reason",
+                                           : "action destination source tenant provider campaign origin for_s dry_run reason",
                                        out);
     if (body == NULL)
         return;
-    if (read_wish(n, of, body, &w, out) == 0)
+    if (read_wish(n, of, body, &w, out) == 0 && choose_origin(n, body, &w, out) == 0)
         answer(n, req, &w, out);
     pr_free(w.name);
     pr_free(w.limits);

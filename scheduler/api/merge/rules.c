@@ -3,7 +3,7 @@
 #include "common/base/alloc.h"
 #include "scheduler/api/merge/merge.h"
 
-#define SUSPENDED "scope destination source tenant provider campaign"
+#define SUSPENDED "scope destination source tenant provider campaign origin"
 
 const struct merge sched_merge_counts = {.sum = "messages reset reports forgotten shards changed"};
 const struct merge sched_merge_nodes = {.rows = "nodes", .by_node = true};

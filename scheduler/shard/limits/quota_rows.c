@@ -33,6 +33,15 @@ bool sched_shard_quota_store(void *data, uint64_t id, const struct quota_spent *
     return sched_shard_put(s, &row, &ops, &(struct budget_wait){id, spent->period, spent->spent}) == 0;
 }
 
+bool sched_shard_budget_write(struct shard *s, struct admin_request *r, const struct pr_row *row)
+{
+    struct quota_keeper *k = sched_shard_running_keeper(s);
+    (void)r;
+    if (k != NULL && row->gone)
+        sched_quota_keeper_forget(k, sched_shard_now(s), row->name);
+    return false;
+}
+
 static void bounds_ended(struct shard *s, void *shard, int error)
 {
     struct quota_keeper *k = sched_shard_running_keeper(s);

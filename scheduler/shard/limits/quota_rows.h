@@ -16,5 +16,7 @@ bool sched_shard_quota_store(void *data, uint64_t id, const struct quota_spent *
 bool sched_shard_quota_store_bounds(void *data, uint32_t shard, struct pr_slice bounds);
 /* Gives a new keeper all rows. An error of the store. */
 PR_MUST_USE int sched_shard_quota_rows(struct shard *s, struct quota_keeper *k);
+/* The hook of ROW_BUDGET: deleting the row resets the quota. */
+bool sched_shard_budget_write(struct shard *s, struct admin_request *r, const struct pr_row *row);
 
 #endif

@@ -19,6 +19,7 @@ enum { CHANGES_MAX = 100 /* in one entry of the log */, SAME_ACT_MS = 5000 };
 struct shard_copies {
     uint64_t index;    /* stored or proposed; 0: none */
     uint64_t compared; /* nothing differed at this index */
+    uint64_t tag;      /* no suspension differed at this ROW_STOPS_TAG; 0: none */
     unsigned open;     /* entries */
     bool holding;      /* the shard is new, and sends nothing before it has its copies */
     shard_copy_fn write;
@@ -56,6 +57,7 @@ void sched_shard_copies_note(struct shard *s, const struct admin_request *r)
     if (s->o.id == 0 || !sched_shard_may_use(s, WIRE_LEVEL_PLACEMENT))
         return;
     sched_shard_batch_join(s, true);
+    s->copies->tag = 0;
     note_hash(s, r, 0);
     note_index(s, r->suspension.index);
     sched_shard_batch_join(s, false);
@@ -65,7 +67,8 @@ void sched_shard_copies_note(struct shard *s, const struct admin_request *r)
 
 struct comparison {
     struct shard *s;
-    uint64_t now_ms;      /* in shard 0 */
+    uint64_t now_ms; /* in shard 0 */
+    uint64_t tag;
     struct pr_map copied; /* key -> its hash, in the turn's arena; those that shard 0 has are taken out */
     struct pr_slice *keys;
     size_t n_keys, cap_keys;
@@ -123,6 +126,9 @@ static int compare(struct comparison *c, const struct shard_zero *z)
     for (enum pr_row_kind kind = 0; kind < ROW_UNKNOWN; kind++)
         if (pr_row_is_copied(kind))
             PR_TRY(pr_rows_compare(z->stage, c->s->stage, kind, &c->s->turn, &c->rows));
+    c->tag = pr_row_number(z->stage, ROW_STOPS_TAG);
+    if (c->tag != 0 && c->tag == c->s->copies->tag)
+        return 0;
     PR_TRY(pr_rows_each(c->s->stage, ROW_COPY_HASH, "", on_copied, c));
     for (unsigned of = 0; of < SUSPENSION_OF_NR; of++)
         PR_TRY(sched_suspension_each(z->stage, (enum suspension_of)of, on_original, c));
@@ -179,6 +185,8 @@ static void follow(struct shard *s)
     pr_map_init(&c.copied, 0);
     bool valid = z.applied != s->copies->compared && is_new_enough(s, &z) && compare(&c, &z) == 0;
     valid = sched_shard_zero_leave(s, &z) && valid;
+    if (valid)
+        s->copies->tag = c.n == 0 ? c.tag : 0;
     if (valid && c.n + c.rows.n > 0)
         propose_changes(s, &c, z.applied);
     else if (valid)
@@ -211,7 +219,7 @@ static void second(struct shard *s)
 static void take_over(struct shard *s)
 {
     s->copies->index = pr_row_number(s->stage, ROW_COPY_INDEX);
-    s->copies->compared = 0;
+    s->copies->compared = s->copies->tag = 0;
     s->copies->holding =
         s->o.id >= s->o.n_homes && s->o.replicas != NULL && pr_row_number(s->stage, ROW_COPY_DONE) == 0;
     if (s->copies->holding)

@@ -34,7 +34,7 @@ static void read_own(struct shard *s)
 {
     struct pr_now now = sched_shard_now(s);
     fini(s);
-    s->stops->own = (struct suspensions){.now_ms = now.mono.ms};
+    s->stops->own = (struct suspensions){.only_of_gate = true, .now_ms = now.mono.ms};
     if (sched_suspensions_read(&s->stops->own, s->stage, now.wall.ms) != 0)
         sched_shard_read_failed(s);
     s->stops->valid_until.ms = sched_suspensions_next(&s->stops->own);

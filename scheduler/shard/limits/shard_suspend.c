@@ -9,6 +9,7 @@
 
 #include "common/base/alloc.h"
 #include "common/wire/version.h"
+#include "scheduler/shard/limits/shard_announce.h"
 #include "scheduler/shard/limits/shard_copies.h"
 #include "scheduler/shard/limits/shard_publish.h"
 #include "scheduler/shard/limits/shard_stops.h"
@@ -16,6 +17,10 @@
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_flows.h"
 #include "scheduler/shard/shard_parts.h"
+
+struct shard_suspend {
+    unsigned open; /* proposed rows; one of them may replace a row that still reads as expired */
+};
 
 struct gather {
     struct shard *shard;
@@ -48,13 +53,10 @@ static void add_limits(struct shard *s, struct bus_post *post)
         sched_shard_fatal(s, SUSPENSIONS_DAMAGED);
 }
 
-/* The core stops them, all others are the gate's. */
-static bool is_of_core(enum suspension_scope scope) { return scope == SUSPENSION_TENANT || scope == SUSPENSION_CAMPAIGN; }
-
 static bool tell_gate(void *data, const struct suspension *x)
 {
     const struct gather *g = data;
-    if (x->until_ms > g->now_ms && !is_of_core(x->scope))
+    if (x->until_ms > g->now_ms && !sched_suspension_is_of_core(x->scope))
         sched_bus_post_suspend(g->post, x->scope, x->name, end_of(g->shard, x->until_ms));
     return true;
 }
@@ -79,7 +81,7 @@ static void stop_tenant(struct shard *s, struct pr_slice tenant, uint64_t until_
 static bool tell_core(void *data, const struct suspension *x)
 {
     const struct gather *g = data;
-    if (x->until_ms > g->now_ms && is_of_core(x->scope))
+    if (x->until_ms > g->now_ms && sched_suspension_is_of_core(x->scope))
         stop_tenant(g->shard, x->name, x->until_ms, x->limits);
     return true;
 }
@@ -96,19 +98,28 @@ static bool delete_if_over(void *data, const struct suspension *x)
 {
     struct gather *g = data;
     g->n += x->until_ms > g->now_ms;
-    if (x->until_ms <= g->now_ms) {
+    if (x->until_ms <= g->now_ms && g->shard->suspend->open == 0) {
         const struct pr_row row = sched_suspension_row(x, true, &g->shard->turn);
         (void)!sched_shard_put(g->shard, &row, NULL, NULL);
     }
     return true;
 }
 
-/* Removes expired rows, which have no effect any more; called when a new one is added. Returns the number of rows left. */
-static size_t sweep(struct shard *s, enum suspension_of of)
+/* Also removes expired rows, which have no effect any more. The copies of a tenant's or campaign's go with their original. */
+static bool has_room(struct shard *s, const struct admin_request *r)
 {
     struct gather g = {.shard = s, .now_ms = sched_shard_now(s).wall.ms};
-    read_all(s, of, delete_if_over, &g);
-    return g.n;
+    struct suspension x = {.of = r->suspension.of, .scope = r->suspension.scope, .name = pr_slice_str(r->destination)};
+    if (sched_suspension_is_of_core(x.scope)) {
+        g.now_ms -= SUSPENSION_KEPT_MS;
+        if (r->suspension.index == 0)
+            read_all(s, x.of, delete_if_over, &g);
+        return true;
+    }
+    if (sched_suspension_each_of_gate(s->stage, x.of, delete_if_over, &g) != 0)
+        sched_shard_fatal(s, SUSPENSIONS_DAMAGED);
+    return g.n < SUSPENSIONS_MAX || sched_suspension_is_all(x.scope, x.name) ||
+           (sched_suspension_read(s->stage, &x, &s->turn) == 0 && x.until_ms > g.now_ms);
 }
 
 static void put_in_force(struct shard *s, const struct admin_request *r)
@@ -116,7 +127,7 @@ static void put_in_force(struct shard *s, const struct admin_request *r)
     struct pr_slice name = pr_slice_str(r->destination);
     uint64_t now_ms = sched_shard_now(s).wall.ms;
     uint64_t until_ms = r->action != ADMIN_SUSPEND ? 0 : r->suspension.for_ms == UINT64_MAX ? UINT64_MAX : now_ms + r->suspension.for_ms;
-    if (r->suspension.of == SUSPENSION_OF_MAIL && is_of_core(r->suspension.scope)) {
+    if (r->suspension.of == SUSPENSION_OF_MAIL && sched_suspension_is_of_core(r->suspension.scope)) {
         stop_tenant(s, name, until_ms, pr_slice_str(r->suspension.limits));
         return;
     }
@@ -138,31 +149,67 @@ static void row_applied(struct shard *s, void *data, const struct fsm_effect *f)
     put_in_force(s, r);
     if (r->suspension.scope == SUSPENSION_DESTINATION)
         sched_shard_publish(s, PUBLISHED_STOPS);
+    else if (r->suspension.scope == SUSPENSION_TENANT)
+        sched_shard_announce(s, sched_suspension_subject(pr_slice_str(r->destination)));
+}
+
+static void row_ended(struct shard *s, void *data, int error)
+{
+    s->suspend->open--;
+    sched_shard_admin_ended(s, data, error);
+}
+
+/* In the entry of the change. It spares the other shards their comparisons (shard_copies.c). */
+static void change_tag(struct shard *s)
+{
+    if (s->o.id != 0 || !sched_shard_may_use(s, WIRE_LEVEL_SERVICE))
+        return;
+    sched_shard_batch_join(s, true);
+    (void)!sched_shard_put(s, &(struct pr_row){ROW_STOPS_TAG, .mark = {pr_random_seed()}}, NULL, NULL);
+    sched_shard_batch_join(s, false);
 }
 
 int sched_shard_suspend_propose(struct shard *s, struct admin_request *r)
 {
-    static const struct waiter_ops ops = {.size = sizeof(struct admin_request *), .applied = row_applied, .ended = sched_shard_admin_ended};
+    static const struct waiter_ops ops = {.size = sizeof(struct admin_request *), .applied = row_applied, .ended = row_ended};
     uint64_t now_ms = sched_shard_now(s).wall.ms;
     struct suspension x = {r->suspension.of, r->suspension.scope, pr_slice_str(r->destination), now_ms - PR_MIN(r->suspension.age_ms, now_ms),
                            r->suspension.for_ms == UINT64_MAX ? UINT64_MAX : now_ms + r->suspension.for_ms, pr_slice_str(r->by), pr_slice_str(r->reason),
                            pr_slice_str(r->suspension.limits)};
     const struct pr_row row = sched_suspension_row(&x, r->action != ADMIN_SUSPEND, &s->turn);
     int rc = sched_shard_put(s, &row, &ops, &r);
-    if (rc == 0)
-        (void)sched_admin_request_ref(r);
-    return rc;
+    if (rc != 0)
+        return rc;
+    (void)sched_admin_request_ref(r);
+    s->suspend->open++;
+    change_tag(s);
+    return 0;
+}
+
+/* 0.3.0 stored the guard's suspension under the name that an operator's is about to take. */
+static void move_guards_aside(struct shard *s, const struct admin_request *r)
+{
+    struct suspension x = {.scope = r->suspension.scope, .name = sched_suspension_subject(pr_slice_str(r->destination))};
+    if (s->o.id != 0 || r->action != ADMIN_SUSPEND || pr_slice_eq(SUSPENSION_GUARD, pr_slice_str(r->by)) || !sched_shard_may_use(s, WIRE_LEVEL_SERVICE) ||
+        sched_suspension_read(s->stage, &x, &s->turn) != 0 || sched_suspension_origin(&x) != SUSPENSION_BY_GUARD)
+        return;
+    x.name = sched_suspension_guard_name(x.name, &s->turn);
+    struct admin_request *moved = sched_shard_suspend_request(ADMIN_SUSPEND, &x, sched_shard_now(s).wall.ms);
+    (void)!sched_shard_suspend_propose(s, moved);
+    sched_admin_request_unref(moved);
 }
 
 void sched_shard_suspend_edit(struct shard *s, struct admin_request *r)
 {
     int rc = 0;
+    move_guards_aside(s, r);
     /* An older version would ignore overrides, and exceed the limits as soon as it leads; it would stop at the row of a campaign. */
     if ((r->suspension.of == SUSPENSION_OF_LIMITS && !sched_shard_may_use(s, WIRE_LEVEL_LIMITS)) ||
         (r->suspension.of == SUSPENSION_OF_MAIL && pr_slice_str(r->suspension.limits).len > 0 && !sched_shard_may_use(s, WIRE_LEVEL_STATISTICS)) ||
+        (pr_slice_starts(pr_slice_str(r->destination), PR_SLICE_LIT(SCHED_GUARD_MARK)) && !sched_shard_may_use(s, WIRE_LEVEL_SERVICE)) ||
         (r->suspension.scope == SUSPENSION_CAMPAIGN && !sched_shard_may_use(s, WIRE_LEVEL_CAMPAIGN)))
         rc = PR_EVERSION;
-    else if ((r->action == ADMIN_SUSPEND && sweep(s, r->suspension.of) >= SUSPENSIONS_MAX) || sched_shard_suspend_propose(s, r) != 0)
+    else if ((r->action == ADMIN_SUSPEND && !has_room(s, r)) || sched_shard_suspend_propose(s, r) != 0)
         rc = PR_ETOOBIG;
     if (rc != 0)
         sched_shard_admin_finish(r, rc);
@@ -200,4 +247,4 @@ bool sched_shard_suspend_write(struct shard *s, struct admin_request *r, const s
     return true;
 }
 
-const struct shard_part sched_shard_suspend_part = {.take_over = stop_tenants};
+const struct shard_part sched_shard_suspend_part = {SHARD_STATE(suspend), .take_over = stop_tenants};

@@ -72,3 +72,21 @@ int pr_balance_pages_read(struct stage *heir, uint32_t shard, event_balance_fn o
     pr_buf_fini(&prefix);
     return rc != 0 ? rc : r.error;
 }
+
+bool pr_balance_page_forget(struct pr_row *page, struct pr_slice tenant, struct pr_arena *arena)
+{
+    struct pr_buf out = {0};
+    struct pr_slice in = page->bytes, name, balance;
+    uint64_t time_ms;
+    bool found = false;
+    if (pr_get_le64(&in, &time_ms) != 0)
+        return false;
+    pr_buf_le64(&out, time_ms);
+    while (pr_get_len16(&in, &name) == 0 && pr_get_len16(&in, &balance) == 0) {
+        found = found || pr_slice_eq(name, tenant);
+        pr_buf_len16(&out, pr_slice_eq(name, tenant) ? PR_SLICE_LIT(BALANCE_OF_DELETED) : name);
+        pr_buf_len16(&out, balance);
+    }
+    page->bytes = pr_arena_take(arena, &out);
+    return found;
+}

@@ -13,6 +13,7 @@
 #include "scheduler/storage/queue/rows.h"
 
 enum { BALANCE_PAGE_TENANTS = 200 };
+#define BALANCE_OF_DELETED "(deleted)"
 
 struct balance_page {
     uint32_t shard, number;
@@ -23,5 +24,7 @@ PR_MUST_USE int pr_balance_page_make(struct stage *own, const struct balance_pag
                                      struct pr_row *ret);
 /* Leaves out pages from before the log was last turned on, because all balances begin again then. */
 PR_MUST_USE int pr_balance_pages_read(struct stage *heir, uint32_t shard, event_balance_fn on_tenant, void *data);
+/* Gives the tenant's entry in this page to BALANCE_OF_DELETED. False: it has none. */
+bool pr_balance_page_forget(struct pr_row *page, struct pr_slice tenant, struct pr_arena *arena);
 
 #endif

@@ -16,6 +16,12 @@ ROW(NOTHING,    GATE, "nothing",               BYTES,           ANY,   TIMELESS,
 ROW(QUARANTINE, GATE, "quarantine/*",          BYTES,           ANY,   TIMED,    NULL) /* by message id: the reason */
 ROW(SUSPENSION, GATE, "suspend*",              BYTES,           ANY,   TIMED,    sched_shard_suspend_write) /* suspension.h */
 ROW(OVERRIDE,   GATE, "limits*",               BYTES,           ANY,   TIMED,    sched_shard_suspend_write) /* suspension.h */
+ROW(STOPS_TAG,  GATE, "stops-tag",             PROTO(mark),     ZERO,  TIMELESS, NULL) /* changes with any of these two */
+ROW(ANNOUNCED,  GATE, "announced/*",           PROTO(mark),     ZERO,  TIMED,    NULL) /* shard_announce.c */
+ROW(TOMBSTONE,  GATE, "deleting/*",            PROTO(tombstone), ZERO, TIMELESS, NULL) /* tombstone.h */
+ROW(STEP_DONE,  GATE, "deleting-done/*",       PROTO(mark),     ZERO,  TIMELESS, NULL)
+ROW(FORMER,     GATE, "former/*",              PROTO(tombstone), ZERO, TIMELESS, NULL)
+ROW(FORMER_ALL, GATE, "former-all",            PROTO(mark),     ZERO,  TIMELESS, NULL)
 ROW(SILENCE,    GATE, "silence/*",             BYTES,           HOMES, TIMED,    NULL) /* silence.h */
 ROW(PUBLISHED,  GATE, "home/*",                BYTES,           ZERO,  TIMED,    NULL) /* published.h */
 ROW(COPY_INDEX, GATE, "copied",                LE64(number),    ANY,   TIMELESS, NULL) /* shard_copies.c */
@@ -31,7 +37,7 @@ ROW(HELD_TERM,  GATE, "held",                  LE64(number),    HOMES, TIMELESS,
 ROW(HELD,       GATE, "held/*",                BYTES,           HOMES, TIMELESS, NULL) /* by holder and part */
 ROW(LEARNED,    GATE, "learned/*",             PROTO(learned),  HOMES, TIMELESS, NULL) /* by pool and destination */
 ROW(KEEPER,     GATE, "keeper/*",              LE64(number),    ANY,   TIMELESS, NULL) /* by home: its latest epoch */
-ROW(BUDGET,     GATE, "budget/*",              LE64(budget),    HOMES, TIMED,    NULL) /* quota_rows.c */
+ROW(BUDGET,     GATE, "budget/*",              LE64(budget),    HOMES, TIMED,    sched_shard_budget_write) /* quota_rows.c */
 ROW(WARMUP,     GATE, "warmup/*",              BYTES,           HOMES, TIMED,    NULL) /* by source and budget */
 ROW(LENT,       GATE, "lent/*",                BYTES,           HOMES, TIMED,    NULL) /* by the shard that borrows */
 ROW(TENANTS,    GATE, "stored-tenants",        BYTES,           ANY,   TIMED,    NULL) /* shard_tenants.c */

@@ -224,7 +224,9 @@ def test_an_operators_suspension_stays_and_blocks_do_not_count(b):
     Cli(b).ok("tenant", "suspend", "unpaid", "--reason", "the bill")
     samples(b, {"tenant": "unpaid", "bounced": 100}, {"tenant": "victim", "bounced": 100, "failure": "blocked"})
     rounds(b)
-    assert [s["reason"] for s in suspensions(b, "unpaid") + suspensions(b, "victim")] == ["the bill"]
+    assert [s.get("origin", s["reason"]) for s in suspensions(b, "unpaid") + suspensions(b, "victim")] == ["guard", "the bill"]
+    Cli(b).ok("tenant", "resume", "unpaid", "--origin", "guard")
+    assert [s["reason"] for s in suspensions(b, "unpaid")] == ["the bill"]
 
 
 def test_many_tenants(b):

@@ -1,6 +1,7 @@
 /* fsm_events.c - writes the event log (event_rows.h) and the balances of tenants, in the entry that causes the events; EVENTS and HEARD. */
 #include "common/base/endian.h"
 #include "scheduler/storage/queue/apply/fsm_internal.h"
+#include "scheduler/storage/queue/balance_pages.h"
 #include "scheduler/storage/queue/event_rows.h"
 
 enum { ROW_BYTES = 64 * 1024 /* a row takes no further block */ };
@@ -37,13 +38,11 @@ static void close_account(struct fsm *f)
     pr_buf_clear(&l->account);
 }
 
-/* NULL: the message is older than the log. The row of the tenant stays open for the next message, which mostly has the same. */
-static struct event_balance *balance_of(struct fsm *f, const struct fsm_msg *m)
+/* The row of the tenant stays open for the next message, which mostly has the same. */
+static struct event_balance *open_account(struct fsm *f, struct pr_slice tenant)
 {
     struct event_log *l = &f->log;
-    struct pr_slice row, tenant = pr_mail_tenant_of(m->rec.tenant);
-    if (m->id <= l->head.since_id)
-        return NULL;
+    struct pr_slice row;
     if (l->account.len > 0 && pr_slice_eq(pr_key_balance_tenant(pr_buf_slice(&l->account)), tenant))
         return &l->balance;
     close_account(f);
@@ -52,6 +51,31 @@ static struct event_balance *balance_of(struct fsm *f, const struct fsm_msg *m)
     if (pr_stage_get(f->stage, KV_META, pr_buf_slice(&l->account), &row) != 0 || pr_event_balance_decode(row, &l->balance) != 0)
         l->balance = (struct event_balance){0};
     return &l->balance;
+}
+
+/* NULL: the message is older than the log. */
+static struct event_balance *balance_of(struct fsm *f, const struct fsm_msg *m)
+{
+    return m->id <= f->log.head.since_id ? NULL : open_account(f, pr_mail_tenant_of(m->rec.tenant));
+}
+
+/* The totals stay as they are, and the name keeps only what still waits. */
+static void move_to_deleted(struct fsm *f, struct pr_slice tenant)
+{
+    const struct event_balance old = *open_account(f, tenant);
+    f->log.balance = (struct event_balance){.accepted = old.waiting, .waiting = old.waiting};
+    if (old.waiting == 0) {
+        pr_stage_remove(f->stage, KV_META, pr_buf_slice(&f->log.account));
+        pr_buf_clear(&f->log.account);
+    }
+    if (old.accepted == old.waiting)
+        return;
+    struct event_balance *sum = open_account(f, PR_SLICE_LIT(BALANCE_OF_DELETED));
+    sum->accepted += old.accepted - old.waiting;
+    sum->delivered += old.delivered;
+    sum->bounced += old.bounced;
+    sum->expired += old.expired;
+    sum->deleted += old.deleted;
 }
 
 void pr_fsm_count_waiting(struct fsm *f, const struct fsm_msg *m, int64_t more)
@@ -277,6 +301,8 @@ int pr_fsm_hear(struct fsm *f, struct pr_slice items)
             err = pr_fsm_suppress(f, &h);
         if (err != 0)
             return err;
+        if (h.quiet && h.kind == MAIL_EVENT_TENANT_DELETED)
+            move_to_deleted(f, h.tenant);
         if (!h.quiet && f->log.head.on)
             log_heard(f, &h);
     }
