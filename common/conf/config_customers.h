@@ -30,6 +30,7 @@ struct pr_conf_customers {
     bool self_service;
     struct pr_conf_sending_domains domains;
     struct pr_conf_webhooks webhooks;
+    bool narrow_credentials;
 };
 
 #endif

@@ -75,6 +75,14 @@ struct cust_domain {
     } checks[CUST_RECORD_NR];
 };
 
+/* What the operator has taken from a credential (rights.h), from WIRE_LEVEL_SERVICE on. */
+struct cust_limits {
+    unsigned denied_marks;   /* enum cust_mark */
+    unsigned denied_classes; /* 1 << enum mail_class */
+    unsigned protections;    /* enum mail_protection */
+};
+enum cust_mark { CUST_MARK_CLASS = 1, CUST_MARK_CAMPAIGN = 2 };
+
 /* Its name is an ID, which is a part of the secret (credential.h). */
 struct cust_credential {
     struct pr_slice label; /* the operator's name for it, unique in its tenant */
@@ -83,6 +91,7 @@ struct cust_credential {
     uint64_t generation; /* tells it from a credential of a former tenant of the same name; 0: there was none */
     bool has_class;
     enum mail_class class_;
+    struct cust_limits limits;
 };
 
 /* Its name is TENANT/LABEL. */

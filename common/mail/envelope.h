@@ -82,6 +82,11 @@ struct mail_sender_data {
     struct pr_slice tags;     /* with commas between them */
 };
 
+/* How `signers` begins; see mime/signers.h. */
+#define MAIL_SIGNERS_ONLY "="
+#define MAIL_SIGNERS_NOT_OTHERS "?"
+#define MAIL_SIGNERS_STORED "! "
+
 struct mail_envelope {
     enum mail_kind kind;
     struct pr_slice sender; /* reverse-path without <>, empty = null sender */
@@ -122,6 +127,7 @@ struct mail_envelope {
     struct pr_slice list;       /* what its recipients can leave; empty: all mail of the tenant */
     bool verp;        /* each recipient, alone in its group, gets a return path of its own */
     bool unsubscribe; /* likewise the fields of RFC 8058 */
+    unsigned protections; /* of its credential: bits of enum mail_protection */
     struct pr_slice placeholder; /* the text in its body that each recipient's unsubscribe link replaces; empty: none */
     struct mail_sender_data data;
     uint32_t lifetime_s; /* the sender's; it can only shorten that of the queue. 0: none */

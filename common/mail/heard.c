@@ -36,7 +36,7 @@ const char *const pr_mail_event_names[MAIL_EVENT_NR] = {
 
 const char *const pr_mail_cause_names[MAIL_CAUSE_NR] = {"manual", "bounce", "complaint", "unsubscribe"};
 
-enum { QUIET = 1, LOOK_UP = 2, ELSEWHERE = 128 };
+enum { QUIET = 1, LOOK_UP = 2, AUTHORITY_SHIFT = 5, ELSEWHERE = 128 };
 enum { DATA_MAX = MAIL_METADATA_MAX + MAIL_TAGS_MAX * (MAIL_TAG_MAX + 1) };
 
 enum mail_event pr_mail_event_named(struct pr_slice name)
@@ -51,7 +51,8 @@ void pr_mail_heard_encode(const struct mail_heard *h, struct pr_buf *out)
     size_t at = out->len;
     pr_buf_le16(out, 0);
     pr_buf_u8(out, h->kind);
-    pr_buf_u8(out, (h->quiet ? QUIET : 0U) | (h->look_up ? LOOK_UP : 0U) | (h->elsewhere ? ELSEWHERE : 0U));
+    pr_buf_u8(out, (h->quiet ? QUIET : 0U) | (h->look_up ? LOOK_UP : 0U) | (h->elsewhere ? ELSEWHERE : 0U) |
+                       (unsigned)h->authority << AUTHORITY_SHIFT);
     pr_buf_u8(out, h->class_);
     pr_buf_u8(out, h->cause);
     pr_buf_le16(out, h->code);
@@ -99,6 +100,7 @@ int pr_mail_heard_next(struct pr_slice *in, struct mail_heard *ret)
     ret->quiet = (flags & QUIET) != 0;
     ret->look_up = (flags & LOOK_UP) != 0;
     ret->elsewhere = (flags & ELSEWHERE) != 0;
+    ret->authority = (enum mail_authority)((flags >> AUTHORITY_SHIFT & 3) % MAIL_AUTHORITY_NR);
     ret->class_ = (enum mail_class)class_;
     ret->cause = (enum mail_cause)cause;
     for (size_t i = 0; i < PR_ARRAY_LEN(texts); i++)

@@ -58,6 +58,14 @@ static inline bool pr_mail_event_is_final(enum mail_event e)
 enum mail_cause { MAIL_CAUSE_MANUAL, MAIL_CAUSE_BOUNCE, MAIL_CAUSE_COMPLAINT, MAIL_CAUSE_UNSUBSCRIBE, MAIL_CAUSE_NR };
 extern const char *const pr_mail_cause_names[MAIL_CAUSE_NR];
 
+/* Who changes the suppression list. Stored: never reorder. All but the first are from WIRE_LEVEL_SERVICE on. */
+enum mail_authority {
+    MAIL_AUTHORITY_USUAL, /* feedback, a credential with full rights, or an earlier version */
+    MAIL_AUTHORITY_OPERATOR,
+    MAIL_AUTHORITY_TENANT, /* a credential with MAIL_PROTECT_SUPPRESSIONS */
+    MAIL_AUTHORITY_NR,
+};
+
 enum {
     MAIL_HEARD_TEXT_MAX = 1024,        /* the encoder cuts longer texts */
     MAIL_HEARD_BYTES_MAX = 256 * 1024, /* of the items that are committed together */
@@ -77,6 +85,7 @@ struct mail_heard {
     struct pr_slice recipient, sender, tenant, campaign, list, message_id;
     enum mail_class class_;
     enum mail_cause cause; /* suppressed */
+    enum mail_authority authority; /* suppressed, unsuppressed */
     uint16_t code;
     struct pr_slice enhanced, diagnostic, remote;
     struct pr_slice reason; /* type of a complaint; why an address is suppressed; whom a later bounce names, if `recipient` is empty */

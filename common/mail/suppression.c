@@ -2,6 +2,7 @@
 
 #include "common/base/scan.h"
 #include "common/mail/address.h"
+#include "common/mail/protections.h"
 
 #define QUERY_PREFIX "suppress/"
 
@@ -23,6 +24,11 @@ const char *pr_mail_cause_text(enum mail_cause cause)
     return texts[cause];
 }
 
+bool pr_mail_suppression_yields(const struct mail_suppression *e, enum mail_authority to)
+{
+    return e->authority == to || e->authority == MAIL_AUTHORITY_TENANT || to == MAIL_AUTHORITY_OPERATOR;
+}
+
 bool pr_mail_suppression_heard(const struct mail_heard *h, struct mail_suppression *ret)
 {
     enum mail_cause cause = h->kind == MAIL_EVENT_UNSUBSCRIBED ? MAIL_CAUSE_UNSUBSCRIBE : h->cause;
@@ -31,6 +37,7 @@ bool pr_mail_suppression_heard(const struct mail_heard *h, struct mail_suppressi
                                      .list = h->list,
                                      .cause = cause < MAIL_CAUSE_NR ? cause : MAIL_CAUSE_MANUAL,
                                      .reason = h->reason,
+                                     .authority = h->authority,
                                      .at_ms = h->time_ms,
                                      .until_ms = h->until_ms,
                                      .removed = h->kind == MAIL_EVENT_UNSUPPRESSED};
@@ -49,6 +56,7 @@ struct mail_heard pr_mail_suppression_item(const struct mail_suppression *e)
                                .list = e->list,
                                .class_ = MAIL_CLASS_NORMAL,
                                .cause = e->cause,
+                               .authority = e->authority,
                                .reason = e->reason};
 }
 
@@ -69,7 +77,7 @@ bool pr_mail_suppression_stops(const struct mail_suppression *e, const struct ma
            (e->list.len == 0 || pr_slice_ieq(e->list, pr_slice_head(q->list, MAIL_SUPPRESS_NAME_MAX)));
 }
 
-bool pr_mail_suppression_applies(const struct mail_envelope *e) { return e->submitted && e->sender.len > 0 && pr_mail_kind(e->kind)->suppressible; }
+bool pr_mail_suppression_applies(const struct mail_envelope *e) { return e->submitted && !pr_mail_is_bounce(e) && pr_mail_kind(e->kind)->suppressible; }
 
 void pr_mail_suppression_address(struct pr_slice mailbox, struct pr_buf *out)
 {

@@ -22,7 +22,11 @@ struct mail_suppression {
     struct pr_slice reason;   /* the remote host's or the operator's words */
     uint64_t at_ms, until_ms; /* until_ms 0: for ever */
     bool removed;             /* no entry, but the mark of a removal: it keeps out older entries that arrive late */
+    enum mail_authority authority;
 };
+
+/* May a change with this authority replace or remove the entry? */
+bool pr_mail_suppression_yields(const struct mail_suppression *e, enum mail_authority to);
 
 /* The change of the list that an item stands for; false: none. One without a recipient only asks the list to drop what has ended. */
 bool pr_mail_suppression_heard(const struct mail_heard *h, struct mail_suppression *ret);

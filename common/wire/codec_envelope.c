@@ -82,6 +82,7 @@ void pr_wire_envelope_encode(const struct mail_envelope *e, struct pr_buf *out)
     p.list = pb_from(e->list);
     p.verp = e->verp;
     p.unsubscribe = e->unsubscribe;
+    p.protections = e->protections;
     p.placeholder = pb_from(e->placeholder);
     p.metadata = pb_from(e->data.metadata);
     p.tags = pb_from(e->data.tags);
@@ -137,6 +138,7 @@ int pr_wire_envelope_decode(struct pr_slice in, struct pr_arena *arena, struct m
         .list = pb_slice(p->list),
         .verp = p->verp,
         .unsubscribe = p->unsubscribe,
+        .protections = p->protections,
         .placeholder = pb_slice(p->placeholder),
         .data = {pb_slice(p->metadata), pb_slice(p->tags)},
         .lifetime_s = p->lifetime_s,

@@ -115,6 +115,9 @@ static Postrider__CustCredential *put_credential(struct pr_arena *arena, const s
     p->may_manage = c->may_manage;
     p->has_class = c->has_class;
     p->mail_class = c->has_class ? c->class_ : 0;
+    p->denied_marks = c->limits.denied_marks;
+    p->denied_classes = c->limits.denied_classes;
+    p->protections = c->limits.protections;
     return p;
 }
 
@@ -219,7 +222,8 @@ static int get_credential(const Postrider__CustCredential *p, struct cust_creden
                                   .generation = p->generation,
                                   .may_manage = p->may_manage != 0,
                                   .has_class = p->has_class != 0,
-                                  .class_ = (enum mail_class)p->mail_class};
+                                  .class_ = (enum mail_class)p->mail_class,
+                                  .limits = {p->denied_marks, p->denied_classes, p->protections}};
     memcpy(c->hash, p->hash.data, CUST_HASH_LEN);
     return 0;
 }

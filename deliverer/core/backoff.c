@@ -3,6 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
 #include "common/mail/address.h"
+#include "common/mail/protections.h"
 
 void dlv_names_add_signer(struct dlv_names *n, struct pr_slice domain, struct pr_arena *arena)
 {
@@ -35,7 +36,7 @@ static struct pr_slice sender_of(const struct dlv_mail *m, struct pr_buf *scratc
 /* The domain that SPF is checked for, where return paths have one of their own; otherwise empty. */
 static struct pr_slice path_of(const struct dlv_mail *m, const struct dlv_names *s)
 {
-    bool has = m->envelope->verp && m->envelope->sender.len > 0 && m->group->n_rcpts == 1;
+    bool has = pr_mail_gets_return_path(m->envelope) && m->group->n_rcpts == 1;
     return has ? s->path : PR_SLICE_LIT("");
 }
 

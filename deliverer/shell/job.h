@@ -36,6 +36,7 @@ struct job {
     bool leftover;        /* a result of an earlier process */
     bool masked;          /* the addresses of rewrite.generic have been applied */
     bool identified;      /* it gets our Feedback-ID field in place of any other */
+    bool replaces;        /* see replaced_fields.h */
     bool checked;         /* rules about content apply to it */
     struct pr_slice
         here; /* a content that came with the job but is sent as a chunk; empty: it did not, or is sent at once */

@@ -52,7 +52,7 @@ void ing_checked_mail(struct ing_session *s, const struct ing_question *q, const
     }
     ing_move(s, ING_MAIL, "mail");
     /* RFC 6710 4.1 */
-    bool lowered = timing.priority > 0 && !ing_may_name_class(s);
+    bool lowered = timing.priority > 0 && ing_top_class(s) != MAIL_CLASS_TRANSACTIONAL;
     timing.priority = lowered ? 0 : timing.priority;
     s->tx->timing = timing;
     ing_reply(s, 250, lowered ? "2.3.6" : "2.1.0", lowered ? "0 is the priority of this message: you may not raise it" : "Ok");

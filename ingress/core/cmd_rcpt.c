@@ -1,5 +1,6 @@
 /* RCPT TO (RFC 5321 4.1.1.3): checks the syntax, then whether the client may send there, then the number of recipients.
  * Only the parsed mailbox decides about relaying; see relay.h. */
+#include "common/base/alloc.h"
 #include "common/mail/suppression.h"
 #include "ingress/core/session_internal.h"
 
@@ -84,6 +85,6 @@ void ing_session_foresee(const struct ing_session *s, struct mail_suppress_query
     struct ing_marked m;
     ing_marks_decide(NULL, s->o->party, login, &s->o->pools, &m);
     *ret = (struct mail_suppress_query){.tenant = m.marks.of[MAIL_MARK_TENANT],
-                                        .class_ = ing_may_name_class(s) ? MAIL_CLASS_TRANSACTIONAL : m.class_,
+                                        .class_ = PR_MIN(ing_top_class(s), m.class_),
                                         .tenant_open = (ing_marks_may(s->o->party, login) & 1u << MAIL_MARK_TENANT) != 0};
 }

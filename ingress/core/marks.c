@@ -20,6 +20,19 @@ unsigned ing_marks_may(const struct principal *listener, const struct principal 
     return is_none(login->marks.of[MAIL_MARK_TENANT]) ? may : may & ~BIT(MAIL_MARK_TENANT);
 }
 
+static bool is_denied(const struct principal *login, enum mail_class class_)
+{
+    return login != NULL && (login->denied_classes & BIT(class_)) != 0;
+}
+
+enum mail_class ing_marks_top_class(const struct principal *listener, const struct principal *login)
+{
+    enum mail_class top = (ing_marks_may(listener, login) & BIT(MAIL_MARK_CLASS)) != 0 ? MAIL_CLASS_TRANSACTIONAL : MAIL_CLASS_NR;
+    while (top < MAIL_CLASS_NR && is_denied(login, top))
+        top++;
+    return top;
+}
+
 const char *ing_mark_fault(enum mail_mark mark, struct pr_slice value, const struct ing_pools *pools)
 {
     if (value.len > pr_mail_mark_max[mark])
@@ -49,6 +62,8 @@ void ing_marks_decide(const struct mail_marks *said, const struct principal *lis
             continue;
         ret->why[i] = (ing_marks_may(listener, login) & BIT(i)) == 0 ? "the client may not name it (may_set)"
                                                                      : ing_mark_fault((enum mail_mark)i, named, pools);
+        if (ret->why[i] == NULL && i == MAIL_MARK_CLASS && is_denied(login, pr_mail_class_named(named)))
+            ret->why[i] = "the credential may not use this class (classes)";
         if (ret->why[i] == NULL)
             *is = named;
         else

@@ -18,6 +18,8 @@ struct ing_pools {
 /* The marks that a client who may relay can name. login: NULL if it comes without, from a trusted network. By default such clients name all
  * marks, and logins name class, campaign, and the tenant if they have none. Only its own rule lets a login leave its tenant. */
 unsigned ing_marks_may(const struct principal *listener, const struct principal *login);
+/* The most urgent class that it can name; MAIL_CLASS_NR: none. */
+enum mail_class ing_marks_top_class(const struct principal *listener, const struct principal *login);
 
 struct ing_marked {
     struct mail_marks marks; /* the tenant is "default", and so is the pool, if nobody names one */

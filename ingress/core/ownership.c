@@ -1,6 +1,7 @@
 #include "ingress/core/ownership.h"
 
 #include "common/base/scan.h"
+#include "common/customers/rights.h"
 #include "common/mail/address.h"
 
 enum { TENANT_SHOWN = 64 };
@@ -11,6 +12,7 @@ void ing_ownership_begin(struct ing_ownership *o, const struct ing_ownership_cas
 {
     bool has_credential = of->credential.len > 0;
     *o = (struct ing_ownership){.of = *of,
+                                .class_ = of->class_,
                                 .confined = has_credential || (of->returned && !of->in_file),
                                 .asking = has_credential ? CUST_CREDENTIAL : CUST_TENANT};
     o->of.tenant = pr_arena_dup(&o->arena, of->tenant);
@@ -134,8 +136,11 @@ static void take_credential(struct ing_ownership *o, const struct cust_object *c
 {
     o->asking = CUST_TENANT;
     if (credential != NULL && credential->as_credential.may_send && pr_slice_eq(credential->tenant, o->of.tenant) &&
-        pr_slice_eq(pr_slice(credential->as_credential.hash, CUST_HASH_LEN), o->of.hash))
+        pr_slice_eq(pr_slice(credential->as_credential.hash, CUST_HASH_LEN), o->of.hash)) {
+        o->limits = credential->as_credential.limits;
+        o->class_ = pr_credential_confine(&credential->as_credential, o->class_);
         return;
+    }
     o->verdict = ING_OWNED_REVOKED;
     o->why = PR_SLICE_LIT("The credential has been revoked");
 }
@@ -144,7 +149,7 @@ static void take_tenant(struct ing_ownership *o, const struct cust_object *tenan
 {
     if (tenant != NULL && !o->of.in_file) {
         o->confined = true;
-        o->pool = pr_arena_dup(&o->arena, tenant->as_tenant.pool[o->of.class_]);
+        o->pool = pr_arena_dup(&o->arena, tenant->as_tenant.pool[o->class_]);
     }
     if (o->confined || o->of.in_file)
         begin_domains(o);

@@ -39,6 +39,9 @@ struct ing_ownership {
     struct pr_slice signer; /* YES, with a header: the sending domain of the first address in From */
     struct pr_slice pool;   /* the tenant's for the class; empty: none */
     struct pr_slice why;    /* NO and REVOKED: for the client, with a NUL behind it */
+    /* By the credential as it is now, which may be narrower than when the session began. */
+    struct cust_limits limits;
+    enum mail_class class_;
     /* private */
     struct ing_ownership_case of;
     struct pr_arena arena;

@@ -236,7 +236,7 @@ bool ing_tx_reserve(struct ing_session *s, size_t body);
 void ing_tx_decide_marks(struct ing_session *s);
 /* Brings the data of its header fields into the form for the envelope. */
 enum ing_refusal_id ing_tx_check_data(struct ing_session *s);
-bool ing_may_name_class(const struct ing_session *s);
+enum mail_class ing_top_class(const struct ing_session *s);
 void ing_tx_commit(struct ing_session *s);
 void ing_tx_committed(struct ing_session *s, const struct ing_event *ev);
 struct pr_slice ing_protocol(const struct ing_session *s);

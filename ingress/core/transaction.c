@@ -179,16 +179,16 @@ static struct pr_slice domain_of(struct pr_slice address)
     return at == SIZE_MAX ? pr_slice("", 0) : pr_slice_from(address, at);
 }
 
-bool ing_may_name_class(const struct ing_session *s)
+enum mail_class ing_top_class(const struct ing_session *s)
 {
-    return ing_session_submits(s) && (ing_marks_may(s->o->party, s->login.len > 0 ? &s->party : NULL) & 1u << MAIL_MARK_CLASS) != 0;
+    return ing_session_submits(s) ? ing_marks_top_class(s->o->party, s->login.len > 0 ? &s->party : NULL) : MAIL_CLASS_NR;
 }
 
 void ing_tx_decide_marks(struct ing_session *s)
 {
     struct ing_tx *tx = s->tx;
     struct mail_marks said = tx->marks == NULL ? (struct mail_marks){0} : tx->marks->said;
-    if (tx->timing.priority != 0 && said.of[MAIL_MARK_CLASS].len == 0 && ing_may_name_class(s))
+    if (tx->timing.priority != 0 && said.of[MAIL_MARK_CLASS].len == 0 && ing_top_class(s) != MAIL_CLASS_NR)
         said.of[MAIL_MARK_CLASS] = pr_mail_priority_class(tx->timing.priority);
     if (tx->import != NULL)
         ing_import_marks(tx->import, &said);

@@ -69,6 +69,8 @@ bool ing_inject_decide_marks(struct inject_request *r, const struct principal *t
     bool may_name = (ing_marks_may(NULL, token) & 1u << MAIL_MARK_CLASS) != 0;
     if (r->timing.priority > 0 && !may_name)
         return ing_inject_fail(r, 422, "priority: only a token that may name the class may raise it (may_set)");
+    if (r->timing.priority > 0 && ing_marks_top_class(NULL, token) != MAIL_CLASS_TRANSACTIONAL)
+        return ing_inject_fail(r, 422, "priority: only a credential that may send transactional mail may raise it (classes)");
     if (said.of[MAIL_MARK_CLASS].len == 0 && may_name)
         said.of[MAIL_MARK_CLASS] = pr_mail_priority_class(r->timing.priority);
     ing_marks_decide(&said, NULL, token, &pools, ret);

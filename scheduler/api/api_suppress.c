@@ -81,6 +81,7 @@ struct listing {
     struct pr_slice contains, tenant, list;
     struct pr_slice caller; /* a tenant does not see the entries for all tenants: they come from others' mail too */
     enum mail_cause cause; /* MAIL_CAUSE_NR: any */
+    enum mail_authority authority;
     uint32_t limit, n;
     int64_t ahead_ms;
     struct pr_buf *out;
@@ -103,6 +104,7 @@ static bool on_entry(void *data, const struct mail_suppression *e)
     pr_json(l->out, J_OBJECT(NULL, J_SLICE("address", e->address), J_OR_NULL(e->tenant.len > 0, J_SLICE("tenant", e->tenant)),
                              J_OR_NULL(e->list.len > 0, J_SLICE("list", e->list)), J_STR("cause", pr_mail_cause_names[e->cause]),
                              J_SLICE("reason", e->reason), J_UINT("since_ms", e->at_ms),
+                             J_BOOL("removable", pr_mail_suppression_yields(e, l->authority)),
                              J_OR_NULL(e->until_ms != 0, J_INT("until_ms", (int64_t)e->until_ms + l->ahead_ms))));
     return ++l->n < l->limit;
 }
@@ -160,6 +162,7 @@ void sched_api_suppressions(void *data, const struct pr_http_request *req, struc
                         .caller = sched_api_tenant(req),
                         .list = list_name(pr_slice_str(pr_http_query(req, "list"))),
                         .cause = pr_mail_cause_named(pr_slice_str(cause)),
+                        .authority = sched_tenant_authority(data, req),
                         .limit = LIMIT,
                         .out = &out->body};
     const struct list_facts facts = await_list(data, 0);
@@ -190,6 +193,7 @@ struct change {
     struct shard *shard; /* its list is read */
     uint64_t index;      /* of the last commit */
     struct pr_slice caller; /* as sched_api_tenant */
+    enum mail_authority authority;
     json_t *body, *seen;
     bool removes, dry_run;
     struct mail_suppression wish; /* of the present address; until_ms is the time that it lasts */
@@ -258,6 +262,7 @@ static const char *read_wish(struct change *c, const json_t *one)
 static int add(struct change *c)
 {
     struct mail_suppression e = c->wish;
+    e.authority = c->authority;
     PR_TRY(pr_suppress_latest(sched_shard_stage(c->shard), e.address, e.tenant, &e.at_ms));
     e.at_ms = PR_MAX(e.at_ms + 1, sched_shard_stored_now_ms(c->shard));
     e.until_ms = e.until_ms == 0 ? 0 : e.at_ms + e.until_ms;
@@ -271,11 +276,12 @@ static bool on_removable(void *data, const struct mail_suppression *found)
     struct change *c = data;
     struct mail_suppression e = *found;
     bool of_tenant = c->wish.tenant.len == 0 || pr_slice_eq(e.tenant, c->wish.tenant);
-    if (!of_tenant || (c->wish.list.len > 0 && !pr_slice_ieq(e.list, c->wish.list))) {
+    if (!of_tenant || !pr_mail_suppression_yields(&e, c->authority) || (c->wish.list.len > 0 && !pr_slice_ieq(e.list, c->wish.list))) {
         c->n_left += (of_tenant || e.tenant.len == 0) && (c->wish.list.len == 0 || e.list.len == 0 || pr_slice_ieq(e.list, c->wish.list));
         return true;
     }
     e.removed = true;
+    e.authority = c->authority;
     e.reason = c->wish.reason;
     e.at_ms = PR_MAX(e.at_ms, sched_shard_stored_now_ms(c->shard));
     e.until_ms = 0;
@@ -453,6 +459,7 @@ void sched_api_suppress(void *data, const struct pr_http_request *req, struct pr
     struct change c = {.config = config,
                        .facts = await_list(n, 0),
                        .caller = sched_api_tenant(req),
+                       .authority = sched_tenant_authority(n, req),
                        .body = body,
                        .seen = json_object(),
                        .removes = strcmp(pr_tree_text(body, "action"), "remove") == 0,

@@ -1,6 +1,7 @@
 #include "scheduler/api/tenant_access.h"
 
 #include "common/customers/credential.h"
+#include "common/mail/protections.h"
 #include "scheduler/shard/customers.h"
 #include "scheduler/state/keyring.h"
 #include "scheduler/state/seal.h"
@@ -33,6 +34,21 @@ void sched_tenant_guess(struct node *n, struct pr_slice secret, struct pr_buf *r
         pr_credential_check(&o.as_credential, secret))
         pr_buf_add(ret_tenant, o.tenant);
     pr_arena_fini(&arena);
+}
+
+enum mail_authority sched_tenant_authority(struct node *n, const struct pr_http_request *req)
+{
+    struct pr_arena arena = {0};
+    struct cust_object o;
+    struct pr_slice secret, id;
+    if (sched_api_tenant(req).len == 0)
+        return MAIL_AUTHORITY_OPERATOR;
+    (void)pr_slice_cut(pr_slice_str(pr_http_header(req, "Authorization")), ' ', &secret);
+    bool full = pr_credential_split(pr_slice_trim(secret), &id) &&
+                sched_customers_get(n->customers, CUST_CREDENTIAL, id, &arena, &o) == 0 &&
+                (o.as_credential.limits.protections & MAIL_PROTECT_SUPPRESSIONS) == 0;
+    pr_arena_fini(&arena);
+    return full ? MAIL_AUTHORITY_USUAL : MAIL_AUTHORITY_TENANT;
 }
 
 struct pr_slice sched_tenant_asked(const struct pr_http_request *req)

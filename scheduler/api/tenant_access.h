@@ -6,6 +6,7 @@
 #ifndef PR_SCHEDULER_API_TENANT_ACCESS_H
 #define PR_SCHEDULER_API_TENANT_ACCESS_H
 
+#include "common/mail/heard.h"
 #include "scheduler/api/api.h"
 
 enum tenant_verdict {
@@ -18,6 +19,9 @@ enum tenant_verdict {
 enum tenant_verdict sched_tenant_of_secret(struct node *n, struct pr_slice secret, struct pr_buf *ret_tenant);
 /* Appends the name for any valid credential. It does not wait, so it may miss a revocation: not for access control. */
 void sched_tenant_guess(struct node *n, struct pr_slice secret, struct pr_buf *ret_tenant);
+
+/* Of the caller, over the suppression list. */
+enum mail_authority sched_tenant_authority(struct node *n, const struct pr_http_request *req);
 
 /* The tenant that a list is to be filtered by: the caller, or for an operator the one in the query. Empty: all. */
 struct pr_slice sched_tenant_asked(const struct pr_http_request *req);

@@ -89,6 +89,7 @@ static enum log_verdict on_event(void *data, const struct shard_log *log, const 
                            .tenant = e->envelope->tenant,
                            .list = e->envelope->list,
                            .cause = e->cause,
+                           .authority = e->authority,
                            .reason = pr_slice_head(bounce ? refusal : e->reason, MAIL_SUPPRESS_REASON_MAX)};
     bool wanted = true;
     (void)log;

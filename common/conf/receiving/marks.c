@@ -4,6 +4,7 @@
 
 #include "common/mail/mime/mime.h"
 #include "common/mail/mime/signers.h"
+#include "common/mail/protections.h"
 
 static struct principal with_marks(const struct pr_conf_marks *m)
 {
@@ -45,4 +46,5 @@ void pr_conf_marks_header(const struct pr_config *c, const struct mail_envelope 
             pr_mail_field_text(c->ingress.mark_fields[i].names[0], said[i], out);
     if (c->dkim.n_keys > 0 || pr_mail_signers_stored(e->signers).len > 0)
         pr_mail_signers_write(e->signers, out);
+    pr_mail_protections_write(e->protections, out);
 }

@@ -6,6 +6,8 @@
              "`openssl rand -hex 32`. The first one encrypts. Only schedulers read the file, and they notice changes."},
     {.path = "customers.self_service", .type = CONF_BOOL, FIELD(customers.self_service), .def = "false",
      .help = "A credential with may_manage can manage its tenant's sending domains and credentials, by API and in the dashboard."},
+    {.path = "customers.narrow_credentials", .type = CONF_BOOL, FIELD(customers.narrow_credentials), .def = "false",
+     .help = "By default a new credential has all protections, and may use only its own class and bulk. Existing ones keep their rights."},
     SECTION("customers.domains", "The DNS records of sending domains, how they are checked, and when their keys are replaced."),
     {.path = "customers.domains.key_bits", .type = CONF_UINT, FIELD(customers.domains.key_bits), .def = "2048", .min = 2048, .max = 4096,
      .help = "Length of new RSA keys."},

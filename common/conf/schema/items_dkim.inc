@@ -25,7 +25,7 @@
      .help = "Your service's own domain. All submitted mail gets a second signature with its keys in dkim.keys."},
     {.path = "dkim.feedback_id", .type = CONF_STRING, FIELD(dkim.feedback_id), .max = 15, .def_help = "no Feedback-ID",
      .help = "Your service's name in Gmail's feedback loop: 5 to 15 letters, digits, - and _. Submitted mail gets the signed field "
-             "Feedback-ID: CAMPAIGN:TENANT:CLASS:NAME instead of the client's own."},
+             "Feedback-ID: CAMPAIGN-HASH:TENANT:CLASS:NAME instead of the client's own."},
     {.path = "dkim.keys", .type = CONF_ENTRIES, FIELDS(dkim.keys, dkim.n_keys), .max = 20000,
      .help = "Keys by domain. The most specific entry applies: the domain, then .domain above it, then \"*\". Several keys for "
              "the same entry make several signatures (RSA and Ed25519). `postrider dkim new` makes a key, and `postrider dkim "

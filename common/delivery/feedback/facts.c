@@ -3,6 +3,7 @@
 #include "common/base/text.h"
 #include "common/delivery/feedback/report_internal.h"
 #include "common/mail/mime/header_rewrite.h"
+#include "common/mail/protections.h"
 
 static bool is_word(struct pr_slice s)
 {
@@ -36,5 +37,7 @@ void pr_feedback_facts(struct pr_slice content, struct feedback_facts *ret)
         else if (pr_slice_ieq_str(name, "List-Unsubscribe") || pr_slice_ieq_str(name, "List-Unsubscribe-Post") ||
                  (pr_slice_ieq_str(name, "DKIM-Signature") && pr_report_says(value, PHRASES("list-unsubscribe"))))
             ret->unsubscribe_taken = true;
+        else if (pr_slice_ieq_str(name, MAIL_PROTECTIONS_FIELD))
+            ret->protections |= pr_mail_protections_read(value);
     }
 }

@@ -12,6 +12,7 @@ struct feedback_facts {
     struct pr_slice message_id; /* without its angle brackets; empty: none, or none that is one word of printable text */
     struct pr_slice list;       /* the name in List-Id (RFC 2919); likewise */
     bool unsubscribe_taken;     /* it has such a field of its own, or a signature that one of ours would break */
+    unsigned protections;       /* by MAIL_PROTECTIONS_FIELD */
 };
 
 /* content: begins with the header. Longer values are cut. */

@@ -1,6 +1,7 @@
 /* Writes each command. */
 #include "common/base/assert.h"
 #include "common/mail/address.h"
+#include "common/mail/protections.h"
 #include "common/mail/smtp/forward.h"
 #include "common/mail/client/client_internal.h"
 #include "common/mail/client/deadline.h"
@@ -109,8 +110,11 @@ static void say_rcpt(struct dlv_client *c, const struct txn *t, size_t slot, str
     pr_buf_char(out, '>');
     /* RFC 2852 4.1.4: the host is asked to report delays at least, and the sender hears that the message was relayed. */
     bool lost = dlv_deadline_is_lost(t->mail, &c->caps, c->o.lmtp), traced = lost || (t->mail->envelope->timing.trace && !c->o.lmtp);
+    struct mail_rcpt wish = {.notify = r->notify, .orcpt = r->orcpt};
+    if (r->notify != 0 && t->mail->return_path.len > 0 && (t->mail->envelope->protections & MAIL_PROTECT_BOUNCES) != 0)
+        wish.notify = (r->notify & ~(unsigned)MAIL_NOTIFY_NEVER) | MAIL_NOTIFY_FAILURE;
     if (cap(c, DLV_CAP_DSN) || cap(c, DLV_CAP_AGENT))
-        say_dsn_to(r, lost, out);
+        say_dsn_to(&wish, lost, out);
     /* A host with DSN takes over the duty to report the delivery; otherwise we report it (RFC 3461 5.2.1, 5.2.2). */
     t->mail->results[t->rcpts[slot]].taken = traced                ? MAIL_TAKEN_TRACED
                                              : cap(c, DLV_CAP_DSN) ? MAIL_TAKEN_OVER

@@ -16,9 +16,10 @@ struct principal {
     enum principal_source source;
     struct pr_slice name; /* for a credential, its ID */
     struct mail_marks marks;
-    bool rules;            /* `may` is set; otherwise the defaults of ing_marks_may apply */
-    unsigned may;          /* the marks that it may name: bits (1 << enum mail_mark) */
-    char *const *patterns; /* of its senders: an address, @domain or "*" */
+    bool rules;              /* `may` is set; otherwise the defaults of ing_marks_may apply */
+    unsigned may;            /* the marks that it may name: bits (1 << enum mail_mark) */
+    unsigned denied_classes; /* bits (1 << enum mail_class) */
+    char *const *patterns;   /* of its senders: an address, @domain or "*" */
     size_t n_patterns;
     struct pr_slice senders;                /* a token's patterns as they are written */
     unsigned char hash[PRINCIPAL_HASH_LEN]; /* of a token's or credential's secret */

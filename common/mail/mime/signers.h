@@ -15,10 +15,8 @@
 
 #include "common/base/arena.h"
 #include "common/base/buf.h"
+#include "common/mail/envelope.h"
 
-#define MAIL_SIGNERS_ONLY "="
-#define MAIL_SIGNERS_NOT_OTHERS "?"
-#define MAIL_SIGNERS_STORED "! "
 /* Carries the text through a content filter. */
 #define MAIL_SIGNERS_FIELD "X-Postrider-Signers"
 

@@ -14,8 +14,8 @@
 #include "deliverer/shell/message/checking.h"
 #include "deliverer/shell/message/contents.h"
 #include "deliverer/shell/message/convert.h"
-#include "deliverer/shell/message/feedback_id.h"
 #include "deliverer/shell/message/generic_addresses.h"
+#include "deliverer/shell/message/replaced_fields.h"
 #include "deliverer/shell/message/sign_once.h"
 #include "deliverer/shell/message/signing.h"
 #include "deliverer/shell/message/unpacking.h"
@@ -66,7 +66,7 @@ static bool is_front(const struct fetch *f) { return f->next == f->gathered + 1;
 static bool gather(struct fetch *f, struct pr_slice *bytes, bool last)
 {
     const struct job *job = f->job;
-    if (!is_front(f) || (job->sealed && !job->masked && !job->identified && job->mail.fit == 0))
+    if (!is_front(f) || (job->sealed && !job->masked && !job->replaces && job->mail.fit == 0))
         return true;
     if (f->gathered == 0 && (last || pr_dkim_header_end(*bytes) != SIZE_MAX))
         return true;
@@ -89,7 +89,7 @@ static bool change_header(struct conn *c, struct pr_slice *bytes, struct dlv_ver
         *bytes = pr_buf_slice(&f->masked);
     }
     struct pr_buf without = {0};
-    if (f->job->identified && dlv_feedback_id_drop(*bytes, &without)) {
+    if (f->job->replaces && dlv_job_drop_replaced(f->job, *bytes, &without)) {
         pr_buf_fini(&f->masked);
         f->masked = without;
         *bytes = pr_buf_slice(&f->masked);

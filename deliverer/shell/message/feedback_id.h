@@ -1,6 +1,6 @@
 /* feedback_id.h - the field by which Gmail's feedback loop counts complaints (dkim.feedback_id):
  *
- *   Feedback-ID: CAMPAIGN:TENANT:CLASS:SenderId
+ *   Feedback-ID: CAMPAIGN-HASH:TENANT:CLASS:SenderId
  *
  * Gmail wants only one. A client's own is taken out, because our signature would vouch for whatever it says.
  *
@@ -13,7 +13,5 @@
 
 bool dlv_feedback_id_is_wanted(const struct pr_config *c, const struct mail_envelope *e);
 void dlv_feedback_id_write(const char *sender_id, const struct mail_envelope *e, struct pr_buf *out);
-/* Appends the content without such fields in its header. False: it has none, and nothing is appended. */
-bool dlv_feedback_id_drop(struct pr_slice content, struct pr_buf *out);
 
 #endif

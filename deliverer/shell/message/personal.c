@@ -2,6 +2,7 @@
 
 #include "common/conf/feedback.h"
 #include "common/delivery/feedback/unsubscribe.h"
+#include "common/mail/protections.h"
 #include "deliverer/shell/message/domain_keys.h"
 #include "common/mail/mime/filler.h"
 
@@ -18,7 +19,8 @@ void dlv_job_own_fields(const struct dlv_worker *w, struct job *job)
     if (!(e->verp || e->unsubscribe || in_body) || job->group.n_rcpts != 1 || made)
         return;
     const struct verp_name name = name_of(job);
-    const struct unsubscribe_wish wish = {name.shard, name.msg_id, name.group, e->class_, e->tenant, e->list, e->campaign, job->group.rcpts[0].address};
+    struct pr_slice list = (e->protections & MAIL_PROTECT_ALL_LISTS) != 0 ? PR_SLICE_LIT("") : e->list;
+    const struct unsubscribe_wish wish = {name.shard, name.msg_id, name.group, e->class_, e->tenant, list, e->campaign, job->group.rcpts[0].address};
     struct verp_rules rules;
     struct pr_buf fields = {0}, link = {0};
     pr_config_verp_rules(w->set->config, &rules);
@@ -44,13 +46,13 @@ struct pr_slice dlv_job_path_domain(const struct dlv_worker *w, const struct job
 void dlv_job_return_path(const struct dlv_worker *w, struct job *job)
 {
     const struct mail_envelope *e = &job->envelope;
-    if (!e->verp || e->sender.len == 0 || job->group.n_rcpts != 1)
+    if (!pr_mail_gets_return_path(e) || job->group.n_rcpts != 1)
         return;
     const struct verp_name name = name_of(job);
     struct pr_slice domain = dlv_job_path_domain(w, job);
     struct verp_rules rules;
     struct pr_buf path = {0};
-    if (domain.len == 0 && job->domain != NULL) /* the MX records of a customer's domain do not lead to us */
+    if (domain.len == 0 && (job->domain != NULL || e->sender.len == 0)) /* the MX records of a customer's domain do not lead to us */
         return;
     if (domain.len == 0)
         domain = pr_slice_from(e->sender, pr_slice_rfind(e->sender, '@') + 1);

@@ -10,6 +10,7 @@
 #include "deliverer/shell/link/silences.h"
 #include "deliverer/shell/message/feedback_id.h"
 #include "deliverer/shell/message/sign_once.h"
+#include "deliverer/shell/message/replaced_fields.h"
 #include "deliverer/shell/message/signing.h"
 
 enum { REMEMBERED_MS = 30000 };
@@ -118,10 +119,11 @@ static void add_arc_set(struct dlv_worker *w, struct job *job, struct pr_slice h
 void dlv_job_identify(const struct dlv_worker *w, struct job *job)
 {
     struct pr_buf content = {0};
-    if (job->identified || job->sealed || !dlv_feedback_id_is_wanted(w->set->config, &job->envelope))
+    if (job->replaces || job->sealed)
         return;
-    job->identified = true;
-    if (!job->mail.complete || !dlv_feedback_id_drop(job->mail.content, &content))
+    job->identified = dlv_feedback_id_is_wanted(w->set->config, &job->envelope);
+    job->replaces = job->identified || job->envelope.protections != 0;
+    if (!job->replaces || !job->mail.complete || !dlv_job_drop_replaced(job, job->mail.content, &content))
         return;
     job->mail.content = pr_arena_dup(&job->arena, pr_buf_slice(&content));
     job->mail.size_bytes = content.len;

@@ -5,7 +5,7 @@
 #include "deliverer/shell/job.h"
 #include "deliverer/shell/worker_state.h"
 
-/* For dkim.feedback_id; call it before the content is converted. */
+/* For dkim.feedback_id and replaced_fields.h; call it before the content is converted. */
 void dlv_job_identify(const struct dlv_worker *w, struct job *job);
 /* Makes the signatures, once per attempt, before the first part of the content is sent. head begins with the whole
  * header; whole: it is the whole content. False: the message must not be sent, and *ret_verdict says why. */

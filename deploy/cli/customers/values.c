@@ -38,6 +38,7 @@ json_t *cli_customer_words(struct pr_slice text)
 int cli_customer_setting(const char *word, json_t *body)
 {
     static const char *const secrets[] = {"secret", "previous_secret", "private_key"};
+    static const char *const rights[] = {"may_set", "classes", "protections"};
     struct pr_slice text;
     struct pr_slice member;
     struct pr_slice name = pr_slice_cut(pr_slice_str(word), '=', &text);
@@ -56,7 +57,9 @@ int cli_customer_setting(const char *word, json_t *body)
     if (!json_is_object(into) || json_object_getn(into, field.ptr, field.len) != NULL)
         return cli_fail(CLI_USAGE, "%.*s is given twice", PR_SLICE_ARG(name));
     json_t *value = json_null();
-    if (text.len > 0)
+    if (PR_IS_ONE_OF(field, rights) && text.len > 0)
+        value = pr_slice_eq_str(text, "none") ? json_array() : cli_customer_words(text);
+    else if (text.len > 0)
         value = pr_slice_eq_str(field, "kinds") ? cli_customer_words(text) : cli_customer_value(field, text);
     (void)json_object_setn_new(into, field.ptr, field.len, value);
     return CLI_OK;

@@ -80,8 +80,9 @@ static bool ask(struct check_context *x)
         forget(x);
         return true;
     }
+    bool may_be_bounce = q->sender.len == 0 && ing_session_credential(x->session) == NULL;
     /* Of an alias for several, the queue drops those that are listed. */
-    if (q->sender.len == 0 || verdict->n_mailboxes > 1 || !ing_session_submits(x->session))
+    if (may_be_bounce || verdict->n_mailboxes > 1 || !ing_session_submits(x->session))
         return true;
     struct pr_slice address = verdict->n_mailboxes == 1 ? verdict->mailboxes[0] : q->to->path.text;
     if (!move_to(r, address))

@@ -2,12 +2,15 @@
 
 #include <stdio.h>
 
+#include "common/customers/rights.h"
+
 void ing_holder_judge(const struct cust_ask *ask, struct pr_slice secret, struct holder *ret)
 {
     *ret = (struct holder){.access = ask->state == CUST_UNKNOWN ? HOLDER_UNKNOWN : HOLDER_STRANGER};
     if (ask->state != CUST_FOUND || !pr_credential_check(&ask->object->as_credential, secret))
         return;
     const struct cust_credential *c = &ask->object->as_credential;
+    enum mail_class class_ = pr_credential_class(c);
     ret->access = c->may_send ? HOLDER_SENDS : HOLDER_BARRED;
     (void)snprintf(ret->id, sizeof ret->id, "%.*s", PR_SLICE_ARG(ask->object->name));
     (void)snprintf(ret->tenant, sizeof ret->tenant, "%.*s", PR_SLICE_ARG(ask->object->tenant));
@@ -17,9 +20,11 @@ void ing_holder_judge(const struct cust_ask *ask, struct pr_slice secret, struct
         .name = pr_slice_str(ret->id),
         .generation = c->generation,
         .marks = {{[MAIL_MARK_TENANT] = pr_slice_str(ret->tenant),
-                   [MAIL_MARK_CLASS] = pr_slice_str(c->has_class ? pr_mail_class_names[c->class_] : NULL)}},
+                   [MAIL_MARK_CLASS] = pr_slice_str(class_ < MAIL_CLASS_NR ? pr_mail_class_names[class_] : NULL)}},
         .rules = true,
-        .may = 1U << MAIL_MARK_CLASS | 1U << MAIL_MARK_CAMPAIGN};
+        .may = ((c->limits.denied_marks & CUST_MARK_CLASS) == 0 ? 1U << MAIL_MARK_CLASS : 0) |
+               ((c->limits.denied_marks & CUST_MARK_CAMPAIGN) == 0 ? 1U << MAIL_MARK_CAMPAIGN : 0),
+        .denied_classes = c->limits.denied_classes};
     memcpy(ret->principal.hash, c->hash, sizeof c->hash);
 }
 

@@ -5,6 +5,7 @@
 #include "common/delivery/feedback/facts.h"
 #include "common/mail/gather.h"
 #include "common/mail/mime/header_words.h"
+#include "common/mail/protections.h"
 #include "ingress/shell/spool/spool_internal.h"
 
 _Static_assert((int)MAIL_BODY_HASH_LEN == (int)DKIM_HASH_LEN, "the envelope carries what DKIM needs");
@@ -112,11 +113,13 @@ static void describe_events(struct upload *u, struct pr_slice last, struct mail_
     e->list = lowered(e->list.len > 0 ? e->list : facts.list, arena);
     /* Mail for a content filter gets both when it comes back. A report that we forward must not cause another one. */
     bool in_body = e->placeholder.len > 0;
-    if (!e->submitted || (e->sender.len == 0 && !in_body) || u->pipeline.context.only_forwarded ||
+    if (!e->submitted || (pr_mail_is_bounce(e) && !in_body) || u->pipeline.context.only_forwarded ||
         (e->n_groups > 0 && pr_conf_is_filter(e->groups[0].domain)))
         return;
-    e->verp = e->sender.len > 0 && pr_config_wants_verp(c, e->tenant, e->class_);
-    e->unsubscribe = !facts.unsubscribe_taken && (in_body || pr_config_wants_unsubscribe(c, e->tenant, e->class_));
+    e->protections |= facts.protections;
+    bool keeps_own = facts.unsubscribe_taken && (e->protections & MAIL_PROTECT_LINK) == 0;
+    e->verp = !pr_mail_is_bounce(e) && pr_config_wants_verp(c, e->tenant, e->class_);
+    e->unsubscribe = !keeps_own && (in_body || pr_config_wants_unsubscribe(c, e->tenant, e->class_));
     if (e->verp || e->unsubscribe || in_body)
         separate(u, e, arena);
 }

@@ -4,6 +4,7 @@
  *
  * Whose message it is, is known only at its end. So the header of a large one is kept while the content passes. */
 #include "common/base/alloc.h"
+#include "common/conf/feedback.h"
 #include "common/conf/tenant_terms.h"
 #include "common/link/customers.h"
 #include "common/mail/address.h"
@@ -103,6 +104,27 @@ static void set_pool(struct upload_owner *o)
                    PR_SLICE_ARG(e->tenant), PR_SLICE_ARG(pool));
 }
 
+static void tell_too_many(struct upload *u)
+{
+    ing_upload_refuse_with(u, "protections", 550, PR_SLICE_LIT("5.5.3"),
+                           PR_SLICE_LIT("Too many recipients: send to at most 4096 at a time"));
+}
+
+/* False: with so many recipients the message would leave without links and return paths. */
+static bool set_limits(struct upload_owner *o)
+{
+    const struct ing_ownership *core = &o->inquiry.core;
+    struct mail_envelope *e = &o->envelope;
+    size_t n = 0;
+    e->class_ = core->class_;
+    e->protections = core->limits.protections;
+    if ((core->limits.denied_marks & CUST_MARK_CAMPAIGN) != 0)
+        e->campaign = PR_SLICE_LIT("");
+    for (size_t i = 0; e->protections != 0 && i < e->n_groups; i++)
+        n += e->groups[i].n_rcpts;
+    return n <= PR_FEEDBACK_RCPTS_MAX;
+}
+
 static void conclude(void *data)
 {
     struct upload_owner *o = data;
@@ -113,6 +135,10 @@ static void conclude(void *data)
     }
     if (verdict == ING_OWNED_NO || verdict == ING_OWNED_REVOKED) {
         ing_upload_later(o->stage.upload, tell_refusal);
+        return;
+    }
+    if (!set_limits(o)) {
+        ing_upload_later(o->stage.upload, tell_too_many);
         return;
     }
     if (verdict == ING_OWNED_YES) {

@@ -7,7 +7,9 @@
 #include "common/base/scan.h"
 #include "common/conf/consumers.h"
 #include "common/conf/parse/value.h"
+#include "common/customers/rights.h"
 #include "common/mail/heard.h"
+#include "common/mail/protections.h"
 #include "scheduler/events/webhooks/guard.h"
 
 enum { QUOTED_MAX = 64, HOUR_MS = 3600000, CONNECTIONS_MAX = 10000, SECRET_MIN = 16, SECRET_MAX = 1024 };
@@ -287,8 +289,13 @@ static bool read_class(const struct given *g, struct cust_object *o)
 {
     struct pr_slice name = pr_slice(json_string_value(g->value), json_string_length(g->value));
     size_t i = pr_name_index(name, pr_mail_class_names, MAIL_CLASS_NR);
-    o->as_credential.has_class = i < MAIL_CLASS_NR;
-    o->as_credential.class_ = i < MAIL_CLASS_NR ? (enum mail_class)i : MAIL_CLASS_NORMAL;
+    struct cust_credential *c = &o->as_credential;
+    bool changes = i != (c->has_class ? c->class_ : MAIL_CLASS_NR);
+    c->has_class = i < MAIL_CLASS_NR;
+    c->class_ = c->has_class ? (enum mail_class)i : MAIL_CLASS_NORMAL;
+    if (changes && c->limits.denied_classes != 0) /* the right to the former class ends with it */
+        c->limits.denied_classes =
+            (c->limits.denied_classes | pr_credential_narrow(c).denied_classes) & ~(1U << c->class_);
     return g->value == NULL || i < MAIL_CLASS_NR || BAD(g, "it must be transactional, normal, bulk or null");
 }
 
@@ -296,6 +303,78 @@ static void write_class(const struct cust_object *o, const char *key, struct pr_
 {
     const struct cust_credential *c = &o->as_credential;
     pr_json(out, J_STR_OR_NULL(key, c->has_class ? pr_mail_class_names[c->class_] : NULL));
+}
+
+static const char *const mark_names[] = {"class", "campaign"};
+
+static struct cust_limits usual_limits(const struct field_reader *r, const struct cust_credential *c)
+{
+    return r->config->customers.narrow_credentials ? pr_credential_narrow(c) : (struct cust_limits){0};
+}
+
+/* Bit i stands for names[i]. Without a value *ret stays as it is. */
+static bool read_set(const struct given *g, const char *const *names, size_t n, bool inverted, unsigned *ret)
+{
+    unsigned set = 0, all = (1U << n) - 1;
+    struct pr_buf known = {0};
+    if (g->value == NULL)
+        return true;
+    for (size_t i = 0; i < json_array_size(g->value); i++)
+        set |= 1U << pr_name_index(pr_slice_str(json_string_value(json_array_get(g->value, i))), names, n);
+    *ret = inverted ? all & ~set : set;
+    for (size_t i = 0; i < n; i++)
+        pr_buf_printf(&known, " %s", names[i]);
+    bool good =
+        (json_is_array(g->value) && set <= all) || BAD(g, "it must be a list with some of:%s", pr_buf_cstr(&known));
+    pr_buf_fini(&known);
+    return good;
+}
+
+static void write_set(unsigned set, const char *const *names, size_t n, const char *key, struct pr_buf *out)
+{
+    pr_json(out, J_OPEN_ARRAY(key));
+    for (size_t i = 0; i < n; i++)
+        pr_json(out, J_IF((set & 1U << i) != 0, J_STR(NULL, names[i])));
+    pr_json(out, J_CLOSE_ARRAY);
+}
+
+static bool read_may_set(const struct given *g, struct cust_object *o)
+{
+    o->as_credential.limits.denied_marks = 0;
+    return read_set(g, mark_names, PR_ARRAY_LEN(mark_names), true, &o->as_credential.limits.denied_marks);
+}
+
+static void write_may_set(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    write_set(~o->as_credential.limits.denied_marks, mark_names, PR_ARRAY_LEN(mark_names), key, out);
+}
+
+static bool read_allowed_classes(const struct given *g, struct cust_object *o)
+{
+    struct cust_credential *c = &o->as_credential;
+    c->limits.denied_classes = usual_limits(g->r, c).denied_classes;
+    if (!read_set(g, pr_mail_class_names, MAIL_CLASS_NR, true, &c->limits.denied_classes))
+        return false;
+    if (c->has_class && (c->limits.denied_classes & 1U << c->class_) != 0)
+        return BAD(g, "it must include the credential's class, %s", pr_mail_class_names[c->class_]);
+    return c->limits.denied_classes != CUST_ALL_CLASSES || BAD(g, "it needs a class; may_send: false stops all mail");
+}
+
+static void write_allowed_classes(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    write_set(~o->as_credential.limits.denied_classes, pr_mail_class_names, MAIL_CLASS_NR, key, out);
+}
+
+static bool read_protections(const struct given *g, struct cust_object *o)
+{
+    struct cust_credential *c = &o->as_credential;
+    c->limits.protections = usual_limits(g->r, c).protections;
+    return read_set(g, pr_mail_protection_names, MAIL_PROTECTION_NR, false, &c->limits.protections);
+}
+
+static void write_protections(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    write_set(o->as_credential.limits.protections, pr_mail_protection_names, MAIL_PROTECTION_NR, key, out);
 }
 
 /* ---- webhooks ---- */
@@ -411,6 +490,9 @@ static const struct field {
     {CUST_CREDENTIAL, "may_send", read_may_send, write_may_send},
     {CUST_CREDENTIAL, "may_manage", read_may_manage, write_may_manage},
     {CUST_CREDENTIAL, "class", read_class, write_class},
+    {CUST_CREDENTIAL, "may_set", read_may_set, write_may_set},
+    {CUST_CREDENTIAL, "classes", read_allowed_classes, write_allowed_classes},
+    {CUST_CREDENTIAL, "protections", read_protections, write_protections},
     {CUST_WEBHOOK, "url", read_url, write_url},
     {CUST_WEBHOOK, "kinds", read_kinds, write_kinds},
     {CUST_WEBHOOK, "paused", read_paused, write_paused},
@@ -425,6 +507,13 @@ void sched_fields_names(enum cust_kind kind, struct pr_buf *out)
             pr_buf_printf(out, "%s ", fields[i].name);
 }
 
+/* A program that does not know these fields must not change a credential's rights by leaving them out. */
+static bool is_kept(const struct field *f, const struct cust_object *o)
+{
+    return o->revision != 0 &&
+           (f->read == read_may_set || f->read == read_allowed_classes || f->read == read_protections);
+}
+
 bool sched_fields_read(const struct field_reader *r, const json_t *from, bool whole, struct cust_object *o)
 {
     if (whole && o->kind == CUST_TENANT)
@@ -434,7 +523,7 @@ bool sched_fields_read(const struct field_reader *r, const json_t *from, bool wh
     for (size_t i = 0; i < PR_ARRAY_LEN(fields); i++) {
         json_t *value = json_object_get(from, fields[i].name);
         const struct given g = {r, fields[i].name, json_is_null(value) ? NULL : value};
-        bool resets = whole && fields[i].write != NULL;
+        bool resets = whole && fields[i].write != NULL && !is_kept(&fields[i], o);
         if (fields[i].kind == o->kind && (resets || value != NULL) && !fields[i].read(&g, o))
             return false;
     }

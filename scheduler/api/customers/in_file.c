@@ -77,6 +77,9 @@ static void as_credential(struct in_file *f, const struct principal *p, struct c
     ret->tenant = p->marks.of[MAIL_MARK_TENANT];
     ret->as_credential = (struct cust_credential){
         .label = p->name, .may_send = true, .has_class = class_ != MAIL_CLASS_NR, .class_ = class_};
+    if (p->rules)
+        ret->as_credential.limits.denied_marks = ((p->may & 1U << MAIL_MARK_CLASS) == 0 ? CUST_MARK_CLASS : 0U) |
+                                                 ((p->may & 1U << MAIL_MARK_CAMPAIGN) == 0 ? CUST_MARK_CAMPAIGN : 0U);
 }
 
 static const char *of_login(struct in_file *f, const struct pr_conf_login *login, struct cust_object *ret)

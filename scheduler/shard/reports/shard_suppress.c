@@ -115,6 +115,8 @@ void sched_shard_suppress_prepare(struct shard *s, struct mail_heard *h)
     uint64_t keep_ms = s->config->suppression.unsubscribe.keep_ms;
     if (h->kind == MAIL_EVENT_UNSUBSCRIBED && h->until_ms == 0 && keep_ms > 0)
         h->until_ms = h->time_ms + keep_ms;
+    if (!sched_shard_may_use(s, WIRE_LEVEL_SERVICE))
+        h->authority = MAIL_AUTHORITY_USUAL;
     h->elsewhere = h->elsewhere && s->o.id != 0 && sched_shard_suppress_is_shared(s);
 }
 

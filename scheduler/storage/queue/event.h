@@ -27,6 +27,7 @@ struct event {
     struct pr_slice reason; /* deleted, complained, suppressed */
     uint64_t until_ms;      /* suppressed: its end; 0: none */
     enum mail_cause cause;  /* suppressed */
+    enum mail_authority authority;
     uint64_t heard_ms;      /* mail_heard.time_ms */
 };
 

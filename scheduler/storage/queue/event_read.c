@@ -101,6 +101,7 @@ static int read_heard(struct reader *r, struct pr_slice in, struct event *e)
     *e = (struct event){.number = e->number, .time_ms = e->time_ms, .kind = h.kind, .msg_id = h.msg_id, .group = h.group, .index = h.index,
                         .envelope = &envelope, .recipient = h.recipient, .orcpt = h.orcpt, .code = h.code, .enhanced = h.enhanced,
                         .diagnostic = h.diagnostic, .remote = h.remote, .reason = h.reason, .until_ms = h.until_ms, .cause = h.cause,
+                        .authority = h.authority,
                         .heard_ms = h.time_ms, .former_shard = h.former_shard, .source = h.source, .delivered_to = h.delivered_to};
     if (r->q->msg_id == 0 || r->q->msg_id == h.msg_id)
         pass_on(r, e);

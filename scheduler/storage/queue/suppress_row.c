@@ -1,9 +1,9 @@
-/* An entry: kind u8 (a cause, or MARK), at_ms u64, until_ms u64, list and reason behind their lengths (u16); little-endian. */
+/* An entry: kind u8 (a cause, or MARK; XOR the authority), at_ms u64, until_ms u64, list and reason behind their lengths (u16); little-endian. */
 #include "scheduler/storage/queue/suppress_row.h"
 
 #include "common/base/alloc.h"
 
-enum { MARK = 255, TWIN_MS = 10000 };
+enum { MARK = 255, AUTHORITY_SHIFT = 4, TWIN_MS = 10000 };
 
 void pr_suppress_counts_encode(const struct suppress_counts *c, struct pr_buf *out)
 {
@@ -43,9 +43,14 @@ int pr_suppress_key_parse(struct pr_slice key, struct mail_suppression *ret)
 int pr_suppress_row_next(struct pr_slice *row, struct mail_suppression *ret)
 {
     uint8_t kind;
-    if (pr_get_u8(row, &kind) != 0 || (kind >= MAIL_CAUSE_NR && kind != MARK) || pr_get_le64(row, &ret->at_ms) != 0 ||
+    if (pr_get_u8(row, &kind) != 0 || pr_get_le64(row, &ret->at_ms) != 0 ||
         pr_get_le64(row, &ret->until_ms) != 0 || pr_get_len16(row, &ret->list) != 0 || pr_get_len16(row, &ret->reason) != 0)
         return PR_ECORRUPT;
+    unsigned authority = (unsigned)(kind > MARK / 2 ? kind ^ MARK : kind) >> AUTHORITY_SHIFT;
+    kind ^= (uint8_t)(authority << AUTHORITY_SHIFT);
+    if (authority >= MAIL_AUTHORITY_NR || (kind >= MAIL_CAUSE_NR && kind != MARK))
+        return PR_ECORRUPT;
+    ret->authority = (enum mail_authority)authority;
     ret->removed = kind == MARK;
     ret->cause = ret->removed ? MAIL_CAUSE_MANUAL : (enum mail_cause)kind;
     return 0;
@@ -69,7 +74,7 @@ static bool has_ended(const struct mail_suppression *e, uint64_t now_ms) { retur
 
 static void add_entry(const struct mail_suppression *e, struct pr_buf *out)
 {
-    pr_buf_u8(out, e->removed ? MARK : (unsigned)e->cause);
+    pr_buf_u8(out, (e->removed ? MARK : (unsigned)e->cause) ^ (unsigned)e->authority << AUTHORITY_SHIFT);
     pr_buf_le64(out, e->at_ms);
     pr_buf_le64(out, e->until_ms);
     pr_buf_len16(out, e->list);
@@ -79,7 +84,8 @@ static void add_entry(const struct mail_suppression *e, struct pr_buf *out)
 /* Does a leave no room for b? At the same time a removal wins, and of two entries both do: then the one that comes later stays. */
 static bool overrules(const struct mail_suppression *a, const struct mail_suppression *b)
 {
-    return a->at_ms >= b->at_ms && pr_slice_ieq(a->list, b->list) && (a->removed || (!b->removed && a->cause == b->cause));
+    return a->at_ms >= b->at_ms && pr_slice_ieq(a->list, b->list) && (a->removed || (!b->removed && a->cause == b->cause)) &&
+           pr_mail_suppression_yields(b, a->authority);
 }
 
 /* *ret_n: entries beside the change, which is left to the caller. *ret_wanted: nothing in the row overrules the change. */
@@ -142,6 +148,7 @@ int pr_suppress_row_drop(struct pr_slice row, const struct mail_suppression *gon
 static bool is_twin(const struct mail_suppression *a, const struct mail_suppression *b)
 {
     return !a->removed && !b->removed && a->cause == MAIL_CAUSE_UNSUBSCRIBE && b->cause == a->cause && pr_slice_ieq(a->list, b->list) &&
+           a->authority == b->authority &&
            a->at_ms + TWIN_MS >= b->at_ms && (a->until_ms == 0 || (b->until_ms != 0 && a->until_ms + TWIN_MS >= b->until_ms));
 }
 

@@ -4,7 +4,7 @@
  *   ROW_SUPPRESSION_END until_ms u64, address 0 tenant  -> nothing: the time at which the first of them ends
  *   meta "suppress"                                     -> struct suppress_counts
  *
- * A row has one entry for each list and cause, so a bounce that ends does not take a complaint with it. Changes may come in any order and
+ * A row has one entry for each list, cause and authority, so a bounce that ends does not take a complaint with it. Changes may come in any order and
  * more than once, and the row is the same: the latest time wins.
  *
  * Owns: nothing. Thread: any. Errors: PR_ECORRUPT. */
