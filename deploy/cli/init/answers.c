@@ -1,5 +1,6 @@
 #include "deploy/cli/init/answers.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -47,6 +48,29 @@ static bool read_listen(struct pr_slice text, struct pr_buf *out, struct conf_fa
         pr_conf_hostport_text(&address, out);
     pr_arena_fini(&arena);
     return good;
+}
+
+static bool read_port(struct pr_slice text, struct pr_buf *out, struct conf_fault *f)
+{
+    if (!pr_slice_starts(text, PR_SLICE_LIT("unix:")))
+        return read_listen(text, out, f);
+    pr_buf_str(&f->message, "this needs an IP address and a port");
+    return false;
+}
+
+/* Symbolic links stay, because renewals change them. */
+static bool read_file(struct pr_slice text, struct pr_buf *out, struct conf_fault *f)
+{
+    char *here = pr_slice_starts(text, PR_SLICE_LIT("/")) ? NULL : getcwd(NULL, 0);
+    if (here != NULL)
+        pr_buf_printf(out, "%s/", here);
+    pr_free(here);
+    pr_buf_add(out, text);
+    if (text.len > 0 && access(pr_buf_cstr(out), R_OK) == 0)
+        return true;
+    pr_buf_printf(&f->message, "cannot read \"%.*s\": %s", PR_SLICE_ARG(text),
+                  strerrordesc_np(text.len > 0 ? errno : ENOENT));
+    return false;
 }
 
 static bool read_networks(struct pr_slice text, struct pr_buf *out, struct conf_fault *f)
@@ -115,6 +139,33 @@ static const char *parent_of(const char *hostname)
     return strchr(parent, '.') != NULL ? parent : hostname;
 }
 
+static bool ask_for_service(const struct cli *c, struct pr_arena *arena, struct init_answers *ret)
+{
+    const struct {
+        struct question q;
+        const char *usual, **place;
+    } all[] = {
+        {{CLI_TLS_CERT, "Which file has the TLS certificate for this server's name?", read_file},
+         NULL,
+         &ret->certificate},
+        {{CLI_TLS_KEY, "Which file has the certificate's private key?", read_file}, NULL, &ret->key},
+        {{CLI_SUBMISSION, NULL, read_port}, "0.0.0.0:587", &ret->submission},
+        {{CLI_HTTP_API, NULL, read_port}, "0.0.0.0:8443", &ret->api},
+        {{CLI_UNSUBSCRIBE, NULL, read_port}, "0.0.0.0:443", &ret->unsubscribe},
+    };
+    for (size_t i = 0; i < PR_ARRAY_LEN(all); i++) {
+        if (cli_has(c, CLI_SERVICE)) {
+            *all[i].place = answer(c, &all[i].q, all[i].usual, arena);
+            if (*all[i].place == NULL)
+                return false;
+        } else if (cli_has(c, all[i].q.option)) {
+            cli_note("--%s needs --service", cli_options[all[i].q.option].name);
+            return false;
+        }
+    }
+    return true;
+}
+
 int cli_init_ask(const struct cli *c, struct pr_arena *arena, struct init_answers *ret)
 {
     static const struct question hostname = {CLI_HOSTNAME, "What is this server's name in the DNS?", read_name},
@@ -132,5 +183,5 @@ int cli_init_ask(const struct cli *c, struct pr_arena *arena, struct init_answer
                 (ret->domain = answer(c, &domain, parent_of(ret->hostname), arena)) != NULL &&
                 (ret->networks = answer(c, &networks, "127.0.0.1/32, ::1/128", arena)) != NULL &&
                 (ret->listen = answer(c, &listen, "0.0.0.0:25", arena)) != NULL;
-    return good ? CLI_OK : CLI_USAGE;
+    return good && ask_for_service(c, arena, ret) ? CLI_OK : CLI_USAGE;
 }

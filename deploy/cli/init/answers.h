@@ -9,6 +9,9 @@
 struct init_answers {
     const char *hostname, *domain, *listen, *selector;
     const char *networks; /* separated by ", " */
+    /* NULL without --service. */
+    const char *certificate, *key; /* absolute */
+    const char *submission, *api, *unsubscribe;
 };
 
 /* The texts live in the arena. CLI_OK, or an exit code after printing why. */

@@ -12,6 +12,7 @@
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/init/answers.h"
 #include "deploy/cli/init/safe_start.h"
+#include "deploy/cli/init/service.h"
 
 #define USUAL_FILE "/etc/postrider/postrider.yaml"
 
@@ -81,17 +82,39 @@ static void own_settings(const struct init *i, struct pr_buf *out)
         pr_buf_json(out, pr_slice_str(i->data_dir));
         pr_buf_char(out, '\n');
     }
-    pr_buf_str(out,
-               "\nadmin:\n  dashboard: 127.0.0.1:8080\n\ningress:\n  listeners:\n    - name: smtp\n      address: ");
+    pr_buf_str(out, "\ningress:\n  listeners:\n    - name: smtp\n      address: ");
     pr_buf_json(out, pr_slice_str(a->listen));
+    if (i->start.service != NULL)
+        cli_service_listeners(a, out);
     pr_buf_str(
         out, "\n  # Clients that may send to any domain. Never list a proxy or a NAT gateway.\n  trusted_networks: [");
     for (struct pr_slice rest = pr_slice_str(a->networks); rest.len > 0;) {
         pr_buf_json(out, pr_slice_trim(pr_slice_cut(rest, ',', &rest)));
         pr_buf_str(out, rest.len > 0 ? ", " : "");
     }
+    pr_buf_str(out, "]\n  http:\n    tags_in_header: false # tags come back in events, and recipients do not see them");
+    if (i->start.service != NULL)
+        cli_service_http(a, out);
+    pr_buf_char(out, '\n');
+}
+
+static void customer_settings(const struct init *i, struct pr_buf *out)
+{
     pr_buf_str(out,
-               "]\n  http:\n    tags_in_header: false # tags come back in events, and recipients do not see them\n");
+               "\ncustomers:\n  narrow_credentials: true # new credentials cannot bypass unsubscribes and complaints");
+    if (i->start.service != NULL)
+        cli_service_customers(out);
+    pr_buf_char(out, '\n');
+}
+
+static void admin_settings(const struct init *i, struct pr_buf *out)
+{
+    pr_buf_str(out, "\nadmin:\n  dashboard: 127.0.0.1:8080\n");
+    if (i->start.service == NULL)
+        return;
+    pr_buf_str(out, "  tokens:\n    - name: operator\n      role: admin\n      token: ");
+    cli_safe_start_quote(&i->start, "file:", SAFE_START_TOKEN, out);
+    pr_buf_char(out, '\n');
 }
 
 /* A warning, such as that of an open relay, refuses the text too. */
@@ -116,7 +139,9 @@ static int write_files(const struct init *i)
         code = make_folder(i);
     if (code == CLI_OK)
         code = cli_safe_start_secrets(&i->start, &i->user);
+    admin_settings(i, &text);
     cli_safe_start_settings(&i->start, &text);
+    customer_settings(i, &text);
     if (code == CLI_OK)
         code = check(i, pr_buf_slice(&text));
     if (code == CLI_OK)
@@ -185,6 +210,8 @@ static int print_records(struct init *i)
         cli_note("%s also needs an address record, and that address a PTR record with this name.\n"
                  "Start Postrider, then check all of it: postrider doctor --domain %s",
                  a->hostname, a->domain);
+    if (!json && i->start.service != NULL)
+        cli_service_explain(a);
     return code;
 }
 
@@ -194,6 +221,7 @@ int cli_cmd_init(struct cli *c)
     int code = find_places(&i);
     if (code == CLI_OK)
         code = cli_init_ask(c, &i.arena, &i.answers);
+    i.start.service = cli_has(c, CLI_SERVICE) ? &i.answers : NULL;
     i.start.domain = i.answers.domain;
     i.start.selector = i.answers.selector;
     if (code == CLI_OK)

@@ -5,6 +5,7 @@
 #include "common/base/alloc.h"
 #include "common/base/hex.h"
 #include "common/sys/clock.h"
+#include "deploy/cli/init/service.h"
 
 enum { RSA_BITS = 2048, SECRET_BYTES = 24 };
 
@@ -13,7 +14,7 @@ void cli_safe_start_path(const struct safe_start *s, enum safe_start_file file, 
     if (file == SAFE_START_KEY)
         pr_buf_printf(out, "%s/%s.%s.pem", s->dir, s->selector, s->domain);
     else
-        pr_buf_printf(out, "%s/feedback.secret", s->dir);
+        pr_buf_printf(out, "%s/%s", s->dir, file == SAFE_START_SECRET ? "feedback.secret" : "admin.token");
 }
 
 static int make_content(const struct safe_start *s, enum safe_start_file file, struct pr_buf *out)
@@ -32,7 +33,8 @@ static int make_content(const struct safe_start *s, enum safe_start_file file, s
 int cli_safe_start_secrets(const struct safe_start *s, const struct cli_node_user *user)
 {
     int code = CLI_OK;
-    for (enum safe_start_file file = 0; code == CLI_OK && file < SAFE_START_FILE_NR; file++) {
+    for (enum safe_start_file file = 0;
+         code == CLI_OK && file < (s->service != NULL ? SAFE_START_FILE_NR : SAFE_START_TOKEN); file++) {
         struct pr_buf path = {0}, content = {0};
         cli_safe_start_path(s, file, &path);
         if (access(pr_buf_cstr(&path), F_OK) == 0)
@@ -45,7 +47,7 @@ int cli_safe_start_secrets(const struct safe_start *s, const struct cli_node_use
     return code;
 }
 
-static void add_path(const struct safe_start *s, const char *prefix, enum safe_start_file file, struct pr_buf *out)
+void cli_safe_start_quote(const struct safe_start *s, const char *prefix, enum safe_start_file file, struct pr_buf *out)
 {
     struct pr_buf path = {0};
     pr_buf_str(&path, prefix);
@@ -69,7 +71,9 @@ void cli_safe_start_settings(const struct safe_start *s, struct pr_buf *out)
                   "      selector: \"%s\"\n"
                   "      key_file: ",
                   s->domain, s->domain, s->selector);
-    add_path(s, "", SAFE_START_KEY, out);
+    cli_safe_start_quote(s, "", SAFE_START_KEY, out);
+    if (s->service != NULL)
+        cli_service_dkim(s->service, out);
     pr_buf_printf(out,
                   "\n\n# Each recipient gets a return path of its own, so that bounces that come later are matched.\n"
                   "feedback:\n"
@@ -80,7 +84,9 @@ void cli_safe_start_settings(const struct safe_start *s, struct pr_buf *out)
                   "  keys:\n"
                   "    - secret: ",
                   s->only_bulk_paths ? "bulk" : "transactional, normal, bulk", s->domain, s->domain);
-    add_path(s, "file:", SAFE_START_SECRET, out);
+    cli_safe_start_quote(s, "file:", SAFE_START_SECRET, out);
+    if (s->service != NULL)
+        cli_service_feedback(s->service, out);
     pr_buf_str(out, "\n\n# No more mail to addresses that have bounced, complained or unsubscribed.\n"
                     "suppression:\n"
                     "  enabled: true\n"

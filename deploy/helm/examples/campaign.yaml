@@ -21,3 +21,4 @@ config:
   suppression: {enabled: true}
   events: {enabled: true}
   statistics: {enabled: true}
+  customers: {narrow_credentials: true}
