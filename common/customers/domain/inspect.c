@@ -1,8 +1,6 @@
 #include "common/customers/domain/inspect.h"
 
 #include "common/customers/domain/keys.h"
-#include "common/mailauth/policy/dmarc.h"
-#include "common/mailauth/policy/spf.h"
 
 struct inspection {
     const struct domain_question *q;
@@ -59,78 +57,41 @@ static struct domain_seen inspect_key(struct inspection *x, const struct cust_ke
     return wrong == NULL ? good : fault(x, txt->n == 0 ? CUST_MISSING : CUST_WRONG, name, wrong);
 }
 
-/* ---- SPF ---- */
-
-static bool has_term(struct pr_slice record, struct pr_slice wanted)
+/* The worst of what `doctor` would find. A warning leaves the record good. */
+static struct domain_seen inspect_record(struct inspection *x, struct pr_slice name, enum sender_check check)
 {
-    while (record.ptr != NULL) {
-        struct pr_slice term = pr_slice_cut(record, ' ', &record);
-        struct pr_slice bare = term.len > 0 && !pr_is_alpha(term.ptr[0]) ? pr_slice_from(term, 1) : term;
-        if (pr_slice_ieq_str(bare, "all"))
-            return false;
-        if (pr_slice_ieq(bare, wanted))
-            return bare.len == term.len || term.ptr[0] == '+';
-    }
-    return false;
+    const struct domain_wanted *w = x->q->wanted;
+    const struct sender_facts facts = {.domain = name,
+                                       .sources = w->sources,
+                                       .n_sources = w->n_sources,
+                                       .spf_terms = w->spf_terms,
+                                       .ask = ask,
+                                       .data = x};
+    struct sender_report report;
+    struct domain_seen seen = good;
+    pr_sender_check_record(&facts, check, &report);
+    const struct sender_finding *worst = report.findings;
+    for (size_t i = 1; i < report.n; i++)
+        if (report.findings[i].verdict > worst->verdict)
+            worst = &report.findings[i];
+    if (check == SENDER_DMARC)
+        name = pr_arena_format(x->arena, "_dmarc.%.*s", PR_SLICE_ARG(name));
+    if (worst->verdict == SENDER_BAD)
+        seen = fault(x, worst->absent ? CUST_MISSING : CUST_WRONG, name, worst->text);
+    else if (report.silent > 0)
+        seen = unanswered(x);
+    else if (worst->verdict == SENDER_WARNING)
+        seen = fault(x, CUST_GOOD, name, worst->text);
+    pr_sender_report_fini(&report);
+    return seen;
 }
-
-static bool has_terms(struct pr_slice record, struct pr_slice terms)
-{
-    while (terms.ptr != NULL)
-        if (!has_term(record, pr_slice_cut(terms, ' ', &terms)))
-            return false;
-    return true;
-}
-
-/* The owner may let our sources pass in another way than the one that we propose. */
-static enum spf_result try_sources(struct inspection *x, struct pr_slice name)
-{
-    const struct domain_wanted *wanted = x->q->wanted;
-    struct spf_answer answer = {.result = SPF_NONE};
-    for (size_t i = 0; i < wanted->n_sources && (i == 0 || answer.result == SPF_PASS); i++) {
-        const struct sender_source *source = &wanted->sources[i];
-        const struct spf_question question = {
-            .client = source->addr, .domain = name, .helo = pr_slice_str(source->ehlo), .ask = ask, .data = x};
-        pr_spf_check(&question, &answer);
-    }
-    return answer.result;
-}
-
-static struct domain_seen inspect_spf(struct inspection *x, struct pr_slice name, enum cust_record purpose)
-{
-    const struct policy_answer *txt = ask(x, POLICY_TXT, name);
-    struct spf_question question = {.domain = name, .ask = ask, .data = x, .whole = true};
-    struct pr_slice record = {0}, terms = x->q->wanted->spf_terms;
-    struct spf_answer whole;
-    if (txt->status == POLICY_FAILED)
-        return unanswered(x);
-    for (size_t i = 0; i < txt->n; i++)
-        if (pr_spf_is_record(txt->texts[i]))
-            record = txt->texts[i];
-    if (record.len == 0)
-        return fault(x, CUST_MISSING, name, "no SPF record");
-    question.client = (struct in6_addr){.s6_addr = {[10] = 0xff, [11] = 0xff}};
-    pr_spf_check(&question, &whole);
-    if (whole.result == SPF_PERMERROR)
-        return fault(x, CUST_WRONG, name, whole.why);
-    if (whole.lookups > SPF_LOOKUPS_MAX)
-        return fault(x, CUST_WRONG, name, "the SPF record needs more than 10 look-ups");
-    if (whole.result == SPF_TEMPERROR && x->q->domain->as_domain.checks[purpose].finding == CUST_WRONG)
-        return unanswered(x); /* the fault may lie in what has no answer now */
-    enum spf_result result = has_terms(record, terms) ? SPF_PASS : try_sources(x, name);
-    if (result == SPF_PASS || result == SPF_TEMPERROR)
-        return result == SPF_PASS ? good : unanswered(x);
-    return fault(x, CUST_WRONG, name, pr_arena_printf(x->arena, "the SPF record lacks %.*s", PR_SLICE_ARG(terms)));
-}
-
-/* ---- the others ---- */
 
 static struct domain_seen inspect_return_path(struct inspection *x)
 {
     struct pr_slice name = x->q->domain->as_domain.return_path;
     const char *ours = x->q->wanted->mx;
     const struct policy_answer *mx = ask(x, POLICY_MX, name);
-    struct domain_seen spf = inspect_spf(x, name, CUST_RECORD_RETURN_PATH);
+    struct domain_seen spf = inspect_record(x, name, SENDER_SPF);
     if (mx->status == POLICY_FAILED)
         return unanswered(x);
     if (mx->n == 0)
@@ -139,19 +100,6 @@ static struct domain_seen inspect_return_path(struct inspection *x)
         if (pr_slice_ieq_str(mx->texts[i], ours))
             return spf;
     return fault(x, CUST_WRONG, name, pr_arena_printf(x->arena, "no MX record names %s", ours));
-}
-
-static struct domain_seen inspect_dmarc(struct inspection *x)
-{
-    struct pr_slice name = x->q->domain->name;
-    struct dmarc_found found;
-    pr_dmarc_walk(name, ask, x, &found);
-    name = pr_arena_format(x->arena, "_dmarc.%.*s", PR_SLICE_ARG(found.status == DMARC_FOUND ? found.at : name));
-    if (found.status == DMARC_FOUND)
-        return found.record.faulty ? fault(x, CUST_WRONG, name, "the DMARC record has no valid policy") : good;
-    if (found.status == DMARC_SEVERAL)
-        return fault(x, CUST_WRONG, name, "several DMARC records, so all are ignored");
-    return found.status == DMARC_ABSENT ? fault(x, CUST_MISSING, name, "no DMARC record") : unanswered(x);
 }
 
 void pr_domain_inspect(const struct domain_question *q, struct pr_arena *arena, struct domain_sight *ret)
@@ -165,6 +113,6 @@ void pr_domain_inspect(const struct domain_question *q, struct pr_arena *arena, 
             ret->records[CUST_RECORD_DKIM] = ret->keys[i];
     }
     ret->records[CUST_RECORD_RETURN_PATH] = inspect_return_path(&x);
-    ret->records[CUST_RECORD_SPF] = inspect_spf(&x, q->domain->name, CUST_RECORD_SPF);
-    ret->records[CUST_RECORD_DMARC] = inspect_dmarc(&x);
+    ret->records[CUST_RECORD_SPF] = inspect_record(&x, q->domain->name, SENDER_SPF);
+    ret->records[CUST_RECORD_DMARC] = inspect_record(&x, q->domain->name, SENDER_DMARC);
 }

@@ -11,9 +11,9 @@ int pr_domain_key_read(struct pr_slice pem, struct pr_arena *arena, struct cust_
 {
     struct dkim_key *key = NULL;
     struct pr_buf record = {0};
-    PR_TRY(pr_dkim_key_parse(pem, &key, reterr_text));
-    int rc = pr_dkim_key_record(key, &record);
-    *reterr_text = "cannot derive a public key from it";
+    PR_TRY(pr_dkim_key_parse_published(pem, &key, reterr_text));
+    int rc = pr_dkim_key_is_pair(key) ? pr_dkim_key_record(key, &record) : PR_EPARSE;
+    *reterr_text = "cannot derive a matching public key from it";
     if (rc == 0)
         *ret = (struct cust_key){.record = pr_arena_format(arena, "%s", pr_buf_cstr(&record)),
                                  .private_key = {.bytes = pr_arena_dup(arena, pem)}};

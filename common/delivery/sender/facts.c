@@ -77,6 +77,8 @@ static void find_sources(struct gathering *g)
 {
     const struct pr_config *c = g->c;
     add_drawn_pool(g, g->mail->tenant);
+    for (size_t i = 0; i < c->n_pools && g->mail->all_pools; i++)
+        add_pool(g, pr_slice_str(c->pools[i].name));
     for (size_t i = 0; i < c->n_pools && g->mail->tenant.len == 0; i++)
         for (size_t j = 0; j < c->pools[i].n_tenants; j++)
             add_drawn_pool(g, pr_slice_str(c->pools[i].tenants[j]));

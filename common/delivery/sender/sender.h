@@ -29,6 +29,7 @@ enum sender_verdict { SENDER_GOOD, SENDER_WARNING, SENDER_BAD };
 struct sender_finding {
     enum sender_check check;
     enum sender_verdict verdict;
+    bool absent; /* of SPF and DMARC: there is no such record */
     const char *text;
     const char *advice, *publish; /* what to do; a line for the zone file. NULL: nothing */
 };
@@ -56,6 +57,7 @@ struct sender_facts {
     size_t n_sources;
     const struct sender_key *keys;
     size_t n_keys;
+    struct pr_slice spf_terms; /* only for a stored sending domain: what its owner is asked to put into the SPF record */
     policy_ask_fn ask;
     void *data;
 };
@@ -68,6 +70,8 @@ struct sender_report {
     bool pending;       /* an answer is still to come: ask again from the start. The findings mean nothing */
 };
 void pr_sender_check(const struct sender_facts *f, struct sender_report *ret);
+/* Only SENDER_SPF, with SENDER_COVERED, or SENDER_DMARC. */
+void pr_sender_check_record(const struct sender_facts *f, enum sender_check check, struct sender_report *ret);
 void pr_sender_report_fini(struct sender_report *r);
 
 /* What is wrong with the TXT records that were found at the key's name (static); NULL: they fit the key. */

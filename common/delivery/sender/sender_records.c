@@ -8,10 +8,12 @@
 
 enum { NAMED_MAX = 5 }; /* addresses in a text */
 
+static struct sender_finding *latest(const struct sender_run *r) { return &r->out->findings[r->out->n - 1]; }
+
 /* --- SPF --- */
 
 struct spf_check {
-    struct pr_slice records[2]; /* a third one changes nothing */
+    struct pr_slice records[3]; /* two published ones, as a third changes nothing, and ours */
     size_t n;
     struct in6_addr *missing; /* sources that do not pass */
     size_t n_missing, n_covered;
@@ -19,6 +21,7 @@ struct spf_check {
     struct pr_buf text; /* names them */
     struct pr_buf line; /* the record that would be right */
     bool silent;
+    bool has_ours; /* it leads to the terms that we ask for */
     bool loop; /* it includes itself, perhaps by way of others */
 };
 
@@ -31,6 +34,15 @@ static void ask_spf(struct sender_run *r, const struct sender_source *s, struct 
         q.helo = pr_slice_str(s->ehlo);
     }
     pr_spf_check(&q, ret);
+}
+
+static enum spf_result ask_with_our_terms(struct sender_run *r)
+{
+    struct spf_question q = {.domain = r->f->domain, .ask = pr_sender_ask, .data = r, .assumed = r->f->spf_terms};
+    struct spf_answer a;
+    q.client = (struct in6_addr){.s6_addr = {[10] = 0xff, [11] = 0xff}};
+    pr_spf_check(&q, &a);
+    return a.result;
 }
 
 static void find_missing(struct sender_run *r, struct spf_check *s)
@@ -53,6 +65,11 @@ static void find_missing(struct sender_run *r, struct spf_check *s)
     }
     if (s->n_missing > NAMED_MAX)
         pr_buf_printf(&s->text, " and %zu more", s->n_missing - NAMED_MAX);
+    if (f->spf_terms.len > 0 && (s->n_missing > 0 || s->n_covered == 0)) {
+        enum spf_result result = ask_with_our_terms(r);
+        s->has_ours = result == SPF_PASS;
+        s->silent = s->silent || result == SPF_TEMPERROR;
+    }
 }
 
 /* `without`: the term that makes the present record invalid, or "" */
@@ -61,9 +78,12 @@ static void propose(struct sender_run *r, struct spf_check *s, const char *witho
     const struct policy_answer *txt = pr_sender_ask(r, POLICY_TXT, r->f->domain);
     struct pr_buf record = {0}, name = {0};
     for (size_t i = 0; i < txt->n; i++)
-        if (pr_spf_is_record(txt->texts[i]) && s->n < PR_ARRAY_LEN(s->records))
+        if (pr_spf_is_record(txt->texts[i]) && s->n < PR_ARRAY_LEN(s->records) - 1)
             s->records[s->n++] = txt->texts[i];
-    (void)pr_spf_mend(s->records, s->n, s->missing, s->n_missing, pr_slice_str(without), &record);
+    bool stored = r->f->spf_terms.len > 0;
+    if (stored)
+        s->records[s->n] = pr_arena_format(&r->out->arena, "v=spf1 %.*s", PR_SLICE_ARG(r->f->spf_terms));
+    (void)pr_spf_mend(s->records, s->n + stored, s->missing, stored ? 0 : s->n_missing, pr_slice_str(without), &record);
     pr_buf_add(&name, r->f->domain);
     pr_sender_txt_line(pr_buf_cstr(&name), pr_buf_slice(&record), &s->line);
     (void)pr_buf_cstr(&s->line);
@@ -86,6 +106,7 @@ static bool report_invalid(struct sender_run *r, const struct spf_check *s, cons
         pr_sender_find(r, SENDER_SPF, SENDER_BAD, "correct it, or publish the record without that term", s->line.ptr, "%s", whole->why);
     else
         return false;
+    latest(r)->absent = whole->result == SPF_NONE;
     return true;
 }
 
@@ -106,6 +127,23 @@ static void report_limits(struct sender_run *r, const struct spf_answer *whole)
         pr_sender_find(r, SENDER_SPF, SENDER_GOOD, NULL, NULL, "valid, %u of %d look-ups", whole->lookups, SPF_LOOKUPS_MAX);
 }
 
+static void report_coverage(struct sender_run *r, const struct spf_check *s)
+{
+    static const char anew[] = "publish a new record instead of the present one";
+    struct pr_slice terms = r->f->spf_terms;
+    if (s->n_missing > 0 && s->has_ours)
+        pr_sender_find(r, SENDER_COVERED, SENDER_BAD, "add the sources to the record that customers include", NULL,
+                       "does not cover %s, although it has %.*s: tell the operator of the service", s->text.ptr, PR_SLICE_ARG(terms));
+    else if (s->n_missing > 0 && terms.len == 0)
+        pr_sender_find(r, SENDER_COVERED, SENDER_BAD, anew, s->line.ptr, "does not cover %s", s->text.ptr);
+    else if (s->n_missing == 0 && s->silent)
+        pr_sender_silent(r, SENDER_COVERED, r->f->domain);
+    else if (s->n_missing == 0 && s->n_covered > 0)
+        pr_sender_find(r, SENDER_COVERED, SENDER_GOOD, NULL, NULL, "covers %s%s", s->n_covered == 1 ? "" : "all sources, like ", s->covered);
+    else if (terms.len > 0 && !s->has_ours)
+        pr_sender_find(r, SENDER_COVERED, SENDER_BAD, anew, s->line.ptr, "the SPF record lacks %.*s", PR_SLICE_ARG(terms));
+}
+
 void pr_sender_check_spf(struct sender_run *r)
 {
     struct spf_check s = {0};
@@ -114,17 +152,18 @@ void pr_sender_check_spf(struct sender_run *r)
     s.loop = r->own_txt > 1;
     find_missing(r, &s);
     propose(r, &s, whole.wrong);
-    if (!report_invalid(r, &s, &whole)) {
+    /* Receivers stop at the first match, so a fault behind our terms concerns only a customer's other senders. */
+    bool passes = r->f->spf_terms.len > 0 && s.n_missing == 0 && !s.silent && (s.n_covered > 0 || s.has_ours);
+    bool valid = !report_invalid(r, &s, &whole);
+    if (valid)
         report_limits(r, &whole);
-        if (s.n_missing > 0)
-            pr_sender_find(r, SENDER_COVERED, SENDER_BAD, "publish a new record instead of the present one", s.line.ptr,
-                           "does not cover %s", s.text.ptr);
-        else if (s.silent)
-            pr_sender_silent(r, SENDER_COVERED, r->f->domain);
-        else if (s.n_covered > 0)
-            pr_sender_find(r, SENDER_COVERED, SENDER_GOOD, NULL, NULL, "covers %s%s",
-                           s.n_covered == 1 ? "" : "all sources, like ", s.covered);
+    if (passes && latest(r)->verdict == SENDER_BAD) {
+        latest(r)->verdict = SENDER_WARNING;
+        r->out->bad--;
     }
+    r->out->silent -= passes && whole.result == SPF_TEMPERROR;
+    if (valid)
+        report_coverage(r, &s);
     pr_free(s.missing);
     pr_buf_fini(&s.text);
     pr_buf_fini(&s.line);
@@ -168,7 +207,7 @@ static const char *compare(const struct sender_key *key, struct pr_slice publish
 {
     struct dkim_signature s = {.algorithm = key->rsa ? DKIM_RSA_SHA256 : DKIM_ED25519_SHA256, .domain = pr_slice_str(key->domain)};
     struct dkim_verdict v = {.why = NULL};
-    struct dkim_record *record = NULL;
+    struct dkim_record *record = NULL, *ours = NULL;
     struct dkim_tags wanted, found;
     if (pr_dkim_tags_parse(published, &found) != 0)
         return "malformed key record";
@@ -179,12 +218,12 @@ static const char *compare(const struct sender_key *key, struct pr_slice publish
         return p == NULL ? "the record has no key" : "the key is revoked";
     if (key->record[0] == '\0')
         return NULL;
-    if (pr_dkim_tags_parse(pr_slice_str(key->record), &wanted) == 0 &&
-        !same_octets(p->value, pr_dkim_tags_find(&wanted, "p")->value))
-        return "another key is published";
-    (void)pr_dkim_record_parse(published, &s, &record, &v);
+    bool same = pr_dkim_tags_parse(pr_slice_str(key->record), &wanted) != 0 || same_octets(p->value, pr_dkim_tags_find(&wanted, "p")->value);
+    if (pr_dkim_record_parse(published, &s, &record, &v) && !same) /* an RSA key has two encodings */
+        same = pr_dkim_record_parse(pr_slice_str(key->record), &s, &ours, &v) && pr_dkim_record_same_key(record, ours);
     pr_dkim_record_free(record);
-    return v.why;
+    pr_dkim_record_free(ours);
+    return same ? v.why : "another key is published";
 }
 
 const char *pr_sender_key_fault(const struct sender_key *key, const struct policy_answer *txt)
@@ -259,7 +298,24 @@ static void report_policy(struct sender_run *r, const struct dmarc_found *f)
                        f->record.pct_zero  ? "; pct=0 asks for the next milder treatment, which RFC 9989 writes as t=y"
                        : f->record.has_pct ? "; pct= has no meaning any more (RFC 9989)"
                                            : "");
+    latest(r)->absent = f->status == DMARC_ABSENT;
+    if (found && f->record.strict_dkim && r->f->spf_terms.len > 0)
+        pr_sender_find(r, SENDER_DMARC, SENDER_WARNING, NULL, NULL,
+                       "with strict alignment (adkim=s), each subdomain in From must be a sending domain of its own");
     pr_buf_fini(&line);
+}
+
+void pr_sender_check_record(const struct sender_facts *f, enum sender_check check, struct sender_report *ret)
+{
+    struct sender_run r = {.f = f, .out = ret};
+    struct dmarc_found policy;
+    *ret = (struct sender_report){.n = 0};
+    if (check == SENDER_SPF) {
+        pr_sender_check_spf(&r);
+        return;
+    }
+    pr_dmarc_walk(f->domain, pr_sender_ask, &r, &policy);
+    report_policy(&r, &policy);
 }
 
 void pr_sender_check_dkim_dmarc(struct sender_run *r)
@@ -277,6 +333,7 @@ void pr_sender_check_dkim_dmarc(struct sender_run *r)
     else if (s.silent)
         pr_sender_silent(r, SENDER_ALIGNMENT, pr_slice_str(s.domain));
     else if (r->f->n_keys > 0)
-        pr_sender_find(r, SENDER_ALIGNMENT, SENDER_BAD, "remove signing_domain of the key, or add a key for this domain", NULL,
+        pr_sender_find(r, SENDER_ALIGNMENT, SENDER_BAD,
+                       r->f->spf_terms.len > 0 ? "add it as a sending domain" : "remove signing_domain of the key, or add a key for this domain", NULL,
                        "signatures are of %s, which DMARC does not accept for %.*s", s.domain, PR_SLICE_ARG(domain));
 }

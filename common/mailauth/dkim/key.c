@@ -70,12 +70,14 @@ static bool prepare_ed25519(struct dkim_key *k)
 }
 
 /* Takes the key, unless it fails. */
-static int adopt(EVP_PKEY *pkey, struct dkim_key **ret, const char **reterr_text)
+static int adopt(EVP_PKEY *pkey, bool published, struct dkim_key **ret, const char **reterr_text)
 {
     int type = EVP_PKEY_get_base_id(pkey), bits = EVP_PKEY_get_bits(pkey);
     if (type != EVP_PKEY_RSA && type != EVP_PKEY_ED25519)
         return key_fail(PR_EPARSE, "the key is neither RSA nor Ed25519", reterr_text);
-    if (type == EVP_PKEY_RSA && bits < DKIM_RSA_BITS_MIN)
+    if (type == EVP_PKEY_RSA && published && bits < DKIM_RSA_VERIFY_BITS_MIN)
+        return key_fail(PR_ERANGE, "an RSA key of fewer than 1024 bits (RFC 8301)", reterr_text);
+    if (type == EVP_PKEY_RSA && !published && bits < DKIM_RSA_BITS_MIN)
         return key_fail(PR_ERANGE, "an RSA key of fewer than 2048 bits (RFC 8301)", reterr_text);
     if (type == EVP_PKEY_RSA && bits > DKIM_RSA_BITS_MAX)
         return key_fail(PR_ERANGE, "an RSA key of more than 4096 bits: many receivers cannot use it", reterr_text);
@@ -93,7 +95,7 @@ static int adopt(EVP_PKEY *pkey, struct dkim_key **ret, const char **reterr_text
     return 0;
 }
 
-int pr_dkim_key_parse(struct pr_slice pem, struct dkim_key **ret, const char **reterr_text)
+static int parse_pem(struct pr_slice pem, bool published, struct dkim_key **ret, const char **reterr_text)
 {
     if (pem.len > FILE_MAX)
         return key_fail(PR_ETOOBIG, "too large for a key", reterr_text);
@@ -105,10 +107,36 @@ int pr_dkim_key_parse(struct pr_slice pem, struct dkim_key **ret, const char **r
     ERR_clear_error();
     if (pkey == NULL)
         return key_fail(PR_EPARSE, "no private key in PEM form without a passphrase", reterr_text);
-    int rc = adopt(pkey, ret, reterr_text);
+    int rc = adopt(pkey, published, ret, reterr_text);
     if (rc != 0)
         EVP_PKEY_free(pkey);
     return rc;
+}
+
+int pr_dkim_key_parse(struct pr_slice pem, struct dkim_key **ret, const char **reterr_text)
+{
+    return parse_pem(pem, false, ret, reterr_text);
+}
+
+int pr_dkim_key_parse_published(struct pr_slice pem, struct dkim_key **ret, const char **reterr_text)
+{
+    return parse_pem(pem, true, ret, reterr_text);
+}
+
+bool pr_dkim_key_is_pair(const struct dkim_key *k)
+{
+    static const uint8_t digest[32] = {1};
+    struct pr_buf signature = {0};
+    if (k->algorithm != DKIM_RSA_SHA256) /* its public half is derived */
+        return true;
+    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new(k->pkey, NULL);
+    bool good = ctx != NULL && pr_dkim_key_sign(k, digest, &signature) == 0 && EVP_PKEY_verify_init(ctx) == 1 &&
+                EVP_PKEY_CTX_set_signature_md(ctx, EVP_sha256()) == 1 &&
+                EVP_PKEY_verify(ctx, (const uint8_t *)signature.ptr, signature.len, digest, sizeof digest) == 1;
+    EVP_PKEY_CTX_free(ctx);
+    ERR_clear_error();
+    pr_buf_fini(&signature);
+    return good;
 }
 
 static int check_mode(int fd, const char **reterr_text)

@@ -24,6 +24,8 @@ struct dkim_key;
 PR_MUST_USE int pr_dkim_key_load(const char *path, struct dkim_key **ret, const char **reterr_text);
 /* The same from memory. */
 PR_MUST_USE int pr_dkim_key_parse(struct pr_slice pem, struct dkim_key **ret, const char **reterr_text);
+/* The same for a sending domain, which may bring a key as short as verifiers accept. */
+PR_MUST_USE int pr_dkim_key_parse_published(struct pr_slice pem, struct dkim_key **ret, const char **reterr_text);
 /* A new key as PKCS#8 PEM, which the caller wipes (pr_dkim_key_wipe). bits is for RSA. */
 PR_MUST_USE int pr_dkim_key_generate(enum dkim_algorithm algorithm, unsigned bits, struct pr_buf *out_pem);
 void pr_dkim_key_wipe(struct pr_buf *pem);
@@ -31,6 +33,8 @@ void pr_dkim_key_wipe(struct pr_buf *pem);
 struct dkim_key *pr_dkim_key_ref(struct dkim_key *k);
 void pr_dkim_key_free(struct dkim_key *k);
 
+/* Does its public half verify what its private half signs? A PEM text can pair any two. */
+bool pr_dkim_key_is_pair(const struct dkim_key *k);
 enum dkim_algorithm pr_dkim_key_algorithm(const struct dkim_key *k);
 unsigned pr_dkim_key_bits(const struct dkim_key *k);
 /* Appends the text of its TXT record: v=DKIM1; k=...; p=... */

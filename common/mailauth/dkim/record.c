@@ -92,4 +92,6 @@ void pr_dkim_record_free(struct dkim_record *r)
 
 bool pr_dkim_record_testing(const struct dkim_record *r) { return r->testing; }
 
+bool pr_dkim_record_same_key(const struct dkim_record *a, const struct dkim_record *b) { return EVP_PKEY_eq(a->key, b->key) == 1; }
+
 unsigned pr_dkim_record_bits(const struct dkim_record *r) { return (unsigned)EVP_PKEY_get_bits(r->key); }

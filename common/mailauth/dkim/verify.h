@@ -61,6 +61,7 @@ bool pr_dkim_record_parse(struct pr_slice text, const struct dkim_signature *s, 
                           struct dkim_verdict *ret_verdict);
 void pr_dkim_record_free(struct dkim_record *r);
 bool pr_dkim_record_testing(const struct dkim_record *r); /* t=y */
+bool pr_dkim_record_same_key(const struct dkim_record *a, const struct dkim_record *b);
 unsigned pr_dkim_record_bits(const struct dkim_record *r);
 
 /* body and octets: hash and length of the body, with the signature's canonicalization and limit. */

@@ -265,6 +265,14 @@ static bool varies(const struct spf_term *t)
     return t->kind == SPF_PTR;
 }
 
+static bool is_assumed(const struct run *r, enum spf_kind kind, struct pr_slice name)
+{
+    struct pr_slice rest = r->q->assumed;
+    struct spf_term t;
+    const char *why;
+    return rest.len > 0 && pr_spf_term_next(&rest, &t, &why) && t.kind == kind && pr_slice_ieq(t.domain, name);
+}
+
 static enum match match_term(struct run *r, struct pr_slice domain, const struct spf_term *t)
 {
     static enum match (*const look_up[])(struct run *, struct pr_slice, struct pr_slice, const struct spf_term *) = {
@@ -282,6 +290,8 @@ static enum match match_term(struct run *r, struct pr_slice domain, const struct
     struct pr_buf room = {0};
     struct pr_slice name;
     enum match m = target(r, domain, t->domain, &room, &name) ? look_up[t->kind](r, domain, name, t) : MATCH_PENDING;
+    if (m == MATCH_NO && is_assumed(r, t->kind, name))
+        m = MATCH_YES;
     pr_buf_fini(&room);
     return m == MATCH_YES && r->q->whole ? MATCH_NO : m;
 }
@@ -343,7 +353,7 @@ static bool check_terms(struct run *r, struct pr_slice domain, struct pr_slice t
 static enum spf_result follow(struct run *r, struct pr_slice domain, const struct spf_term *redirect)
 {
     struct pr_buf room = {0};
-    struct pr_slice name;
+    struct pr_slice name = {0};
     enum spf_result result = SPF_PERMERROR;
     if (r->q->whole && varies(redirect))
         result = may_look_up(r) ? SPF_NEUTRAL : SPF_PERMERROR;
@@ -351,6 +361,8 @@ static enum spf_result follow(struct run *r, struct pr_slice domain, const struc
         result = target(r, domain, redirect->domain, &room, &name) ? check_domain(r, name) : SPF_PENDING;
     else
         explain(r, domain, redirect->text, "more than 10 look-ups");
+    if ((result == SPF_NEUTRAL || result == SPF_FAIL || result == SPF_SOFTFAIL) && is_assumed(r, SPF_INCLUDE, name))
+        result = SPF_PASS;
     if (result == SPF_NONE) {
         explain(r, domain, redirect->text, "that domain has no SPF record");
         result = SPF_PERMERROR;

@@ -35,6 +35,7 @@ struct spf_question {
     /* Go through all terms as if none matched, and beyond the limits: to count the look-ups that the record may need.
      * Names that depend on the client or the message are counted, but not looked up. */
     bool whole;
+    struct pr_slice assumed; /* "include:NAME" or "a:NAME": it covers the client, whose address is not known */
     /* Get the text with which the domain explains SPF_FAIL (exp=). Its macros r and t are these. */
     bool explain;
     struct pr_slice receiver; /* empty: unknown */

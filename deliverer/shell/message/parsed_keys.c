@@ -55,7 +55,7 @@ static struct entry *entry_new(const struct cust_object *o, const struct entry *
     if (before != NULL && before->domain.fingerprint == e->domain.fingerprint)
         e->domain.key = pr_dkim_key_ref(before->domain.key);
     if (e->domain.key == NULL && key->private_key.master == 0 && key->private_key.bytes.len > 0 &&
-        pr_dkim_key_parse(key->private_key.bytes, &e->domain.key, &why) != 0)
+        pr_dkim_key_parse_published(key->private_key.bytes, &e->domain.key, &why) != 0)
         e->domain.key = NULL;
     return e;
 }

@@ -20,6 +20,7 @@
 #include "deploy/cli/base/net.h"
 #include "deploy/cli/check/check_files.h"
 #include "deploy/cli/commands/doctor/doctor.h"
+#include "deploy/cli/commands/doctor/stored_domain.h"
 
 enum { WAIT_MS = 3000, FILES_WANTED = 16384, STATUS_MAX = 65536, PEM_MAX = 1 << 20, RENEW_DAYS = 14 };
 
@@ -408,6 +409,7 @@ void cli_doctor_check(struct doctor *d)
     check_names(d);
     check_descriptors(d);
     check_keys(d);
+    cli_doctor_spf_include(d);
     for (size_t i = 0; i < c->n_tables; i++)
         check_table(d, &c->tables[i]);
     check_certificates(d, c);

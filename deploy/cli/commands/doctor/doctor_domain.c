@@ -7,8 +7,9 @@
 #include "deploy/cli/client/output.h"
 #include "deploy/cli/commands/dkim_records.h"
 #include "deploy/cli/commands/doctor/doctor.h"
+#include "deploy/cli/commands/doctor/stored_domain.h"
 
-enum { TIMEOUT_MS = 30000, SOURCE_MS = 1000 };
+enum { TIMEOUT_MS = 30000, SOURCE_MS = 1000, API_MS = 3000 };
 
 /* Below the table, because there they are whole and can be copied into a zone file. */
 static void add_lines(const json_t *findings, struct pr_buf *out)
@@ -74,12 +75,15 @@ static int check_all(struct doctor *d, struct pr_slice domain)
     cli_dns_init(&dns, pr_buf_cstr(&d->servers), timeout_ms);
     facts.ask = cli_dns_ask;
     facts.data = &dns;
+    cli_doctor_stored_domain(d, &arena, &facts);
+    for (size_t i = 0; i < json_array_size(d->findings); i++)
+        (void)json_object_set_new(json_array_get(d->findings, i), "publish", json_null());
     pr_sender_check(&facts, &report);
     for (size_t i = 0; i < report.n; i++)
         take(d, &report.findings[i]);
     int code = print(d);
     if (code == CLI_OK)
-        code = report.bad > 0 ? CLI_FAILED : report.silent > 0 ? CLI_UNAVAILABLE : CLI_OK;
+        code = d->bad > 0 ? CLI_FAILED : report.silent > 0 ? CLI_UNAVAILABLE : CLI_OK;
     pr_sender_report_fini(&report);
     cli_dns_fini(&dns);
     pr_arena_fini(&arena);
@@ -88,7 +92,7 @@ static int check_all(struct doctor *d, struct pr_slice domain)
 
 int cli_doctor_domain(struct cli *c)
 {
-    struct doctor d = {.cli = c, .findings = json_array()};
+    struct doctor d = {.cli = c, .api = {.timeout_ms = API_MS, .quiet = true, .may_lack = true}, .findings = json_array()};
     struct pr_buf domain = {0};
     pr_mail_domain_normalize(pr_slice_str(c->values[CLI_DOMAIN]), &domain);
     int code = CLI_OK;
