@@ -9,6 +9,7 @@
 
 /* Such a window begins at a full hour, which saves reading up to 60 segments. */
 enum { LONG_WINDOW_S = 12 * 3600 };
+enum { VOLUMES = 1 << 17 };
 
 struct account {
     struct guard_case c;
@@ -23,6 +24,8 @@ struct gathering {
     uint64_t now_s, from_s, to_s;
     struct pr_slice *suspects;
     struct pr_buf name;
+    /* Finished recipients by a hash of the campaign, so that the many that are too small to judge take no memory. */
+    uint64_t *volumes, min_volume;
 };
 
 static void add(struct guard_counts *c, struct pr_slice figures)
@@ -72,6 +75,16 @@ static void on_domain(void *data, const struct stats_names *names, struct pr_sli
         add(&a->c.null_sender, figures);
 }
 
+static uint64_t *volume_of(const struct gathering *g, const struct stats_names *names)
+{
+    return &g->volumes[pr_hash(names->of[STATS_CAMPAIGN], pr_hash(names->of[STATS_TENANT], 0)) % VOLUMES];
+}
+
+static void on_volume(void *data, const struct stats_names *names, struct pr_slice figures)
+{
+    *volume_of(data, names) += sched_stats_figures_weight(figures, 1U << STATS_DELIVERED | 1U << STATS_BOUNCED);
+}
+
 static void on_campaign(void *data, const struct stats_names *names, struct pr_slice figures)
 {
     struct gathering *g = data;
@@ -81,6 +94,8 @@ static void on_campaign(void *data, const struct stats_names *names, struct pr_s
     pr_buf_clear(&g->name);
     pr_mail_flow_campaign(a->c.tenant.name, names->of[STATS_CAMPAIGN], &g->name);
     if (g->name.len == a->c.tenant.name.len || pr_slice_eq_str(names->of[STATS_CAMPAIGN], STATS_OTHER))
+        return;
+    if (*volume_of(g, names) < g->min_volume && pr_map_get_str(&g->ledger->entries, pr_buf_slice(&g->name)) == NULL)
         return;
     struct guard_subject *s = pr_map_get_str(&g->e->campaigns, pr_buf_slice(&g->name));
     if (s == NULL) {
@@ -192,6 +207,10 @@ static int gather(struct gathering *g, const struct pr_conf_guard *rules)
         return 0;
     PR_TRY(read_by(g, STATS_CLASS, &all, g->from_s));
     PR_TRY(read_by(g, STATS_DOMAIN, &all, g->from_s));
+    const struct stats_scan volumes = {cube_with(STATS_CAMPAIGN), &all, g->suspects, g->e->n, on_volume, g};
+    g->volumes = pr_arena_zalloc(&g->e->arena, VOLUMES * sizeof *g->volumes);
+    g->min_volume = rules->min_recipients;
+    PR_TRY(sched_stats_snapshot_scan(g->snapshot, &volumes, g->from_s, g->to_s));
     PR_TRY(read_by(g, STATS_CAMPAIGN, &all, g->from_s));
     for (size_t i = 0; i < g->e->n; i++)
         PR_TRY(leave_out_resumed(g, g->e->cases[i]));

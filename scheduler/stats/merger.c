@@ -8,6 +8,7 @@ enum {
     COMMAND_BYTES = 128 * 1024, /* mail of shard 0 shares the log */
     UNUSED_KEPT_S = 30,         /* for queries that are still reading it */
     REMOVALS_MAX = 1000,
+    MEMORY_PART = 128, /* while they are sorted, cells take some twenty times their stored size */
 };
 
 struct output {
@@ -56,6 +57,12 @@ static void retire(const struct step *s, struct stats_segment *x)
     x->start_s = s->m->now_s;
 }
 
+/* The stored size of the cells that a step can hold. */
+static uint64_t room_bytes(const struct step *s)
+{
+    return s->m->memory_bytes == 0 ? UINT64_MAX : s->m->memory_bytes / MEMORY_PART;
+}
+
 /* ---- reading ---- */
 
 static struct output *add_output(struct step *s, struct stats_merge merge)
@@ -93,7 +100,7 @@ static int spread(struct step *s, struct stats_cell cell)
 static int read_journal(struct step *s)
 {
     struct stats_cells facts = {0};
-    uint64_t end = PR_MIN(s->head.journal_end, s->journal_to + STATS_JOURNAL_MAX_BYTES / 2);
+    uint64_t end = PR_MIN(s->head.journal_end, s->journal_to + PR_MIN(room_bytes(s), STATS_JOURNAL_MAX_BYTES / 2));
     int rc = sched_stats_read_journal(s->m->zero, &s->journal_to, end, take_cell, &facts);
     sched_stats_cells_sort(&facts);
     for (size_t i = 0; rc == 0 && i < facts.n; i++)
@@ -111,6 +118,10 @@ static int write_segment(struct step *s, struct output *o)
         const struct stats_segment *input = &s->catalog.items[o->merge.inputs[i]];
         PR_TRY(sched_stats_read_segment(s->m->zero, input->serial, PR_SLICE_LIT(""), take_cell, &o->cells));
         result->trimmed |= input->trimmed;
+        if (o->cells.bytes > room_bytes(s)) {
+            sched_stats_cells_sort(&o->cells);
+            result->trimmed |= sched_stats_cells_trim(&o->cells, room_bytes(s));
+        }
     }
     sched_stats_cells_sort(&o->cells);
     result->limit_bytes = sched_stats_segment_limit(result, s->m->size_bytes);

@@ -20,6 +20,7 @@ struct stats_merger {
     bool journal_is_due; /* even if it is small */
     int (*commit)(void *data, const struct cmd *c); /* returns when `zero` has applied it */
     void *data;
+    uint64_t memory_bytes; /* of the scheduler; 0: no limit */
 };
 /* PR_ENOTFOUND: there was nothing to do. */
 PR_MUST_USE int sched_stats_merge_step(const struct stats_merger *m);

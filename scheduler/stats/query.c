@@ -9,6 +9,8 @@
 #include "scheduler/stats/core/ranking.h"
 
 enum { OF_TENANTS = 1U << STATS_TENANT | 1U << STATS_CAMPAIGN | 1U << STATS_DOMAIN };
+/* A tenant can make any number of these names. */
+enum { UNBOUNDED = 1U << STATS_CAMPAIGN | 1U << STATS_DOMAIN | 1U << STATS_REFUSAL };
 
 const unsigned sched_stats_percents[STATS_PERCENTILES] = {50, 95, 99};
 
@@ -26,6 +28,7 @@ struct run {
     struct stats_scan detail, totals;
     unsigned detailed; /* the grouped dimensions that `totals` lacks; 0: it is not used */
     struct stats_ranking ranking, owners;
+    bool pruned;                         /* the ranking */
     struct pr_map top[STATS_DIMENSIONS]; /* the names that are shown */
     struct pr_map rows;
     size_t rows_cap;
@@ -115,7 +118,7 @@ static size_t choose_rows(struct run *r)
 static void narrow_detail(struct run *r, size_t n_groups)
 {
     enum stats_dimension d = r->ranking.owned_by;
-    if (d != STATS_TENANT && d != STATS_SOURCE)
+    if (r->pruned || (d != STATS_TENANT && d != STATS_SOURCE))
         return;
     for (size_t i = 0; r->detailed != 0 && i < n_groups; i++) {
         const struct stats_group *g = r->ranking.groups[i];
@@ -140,7 +143,11 @@ static void on_ranked(void *data, const struct stats_names *names, struct pr_sli
 {
     struct run *r = data;
     sched_stats_ranking_add(&r->ranking, names, sched_stats_figures_weight(figures, r->sort));
-    if (r->detailed == 0) /* then "(other)" is summed, so all are needed again */
+    if (r->ranking.n > STATS_GROUPS_MAX && (r->q->grouped & UNBOUNDED) != 0) {
+        sched_stats_ranking_prune(&r->ranking, STATS_GROUPS_MAX / 2);
+        r->pruned = true;
+    }
+    if (r->detailed == 0 && !r->pruned) /* then "(other)" is summed, so all are needed again */
         sched_stats_ranking_add(&r->owners, names, 0);
 }
 
@@ -189,7 +196,7 @@ static int read_rows(struct run *r, struct stats_snapshot *s)
     struct stats_scan ranking = r->detail;
     ranking.on_cell = on_ranked;
     PR_TRY(sched_stats_snapshot_scan(s, &ranking, c.from_s, c.to_s));
-    r->result->n_groups = r->ranking.n;
+    r->result->n_groups = r->pruned ? STATS_GROUPS_MAX : r->ranking.n;
     narrow_detail(r, choose_rows(r));
     if (!r->q->series)
         return sum_period(r, s, c.from_s, c.to_s);
@@ -271,6 +278,7 @@ int sched_stats_query(struct stage *zero, const struct stats_query *q, struct st
         rc = read_rows(&r, s);
     finish(&r);
     ret->covers = sched_stats_snapshot_covers(s);
+    ret->covers.bounded = ret->covers.bounded || r.pruned;
     sched_stats_ranking_fini(&r.ranking);
     sched_stats_ranking_fini(&r.owners);
     for (unsigned d = 0; d < STATS_DIMENSIONS; d++)

@@ -8,7 +8,7 @@
 #include "scheduler/stats/core/figures.h"
 #include "scheduler/stats/snapshot.h"
 
-enum { STATS_POINTS_MAX = 200000, STATS_PERCENTILES = 3 };
+enum { STATS_POINTS_MAX = 200000, STATS_GROUPS_MAX = 50000, STATS_PERCENTILES = 3 };
 extern const unsigned sched_stats_percents[STATS_PERCENTILES];
 
 struct stats_query {

@@ -30,10 +30,17 @@ static inline bool matches(const struct stats_filter *f, const struct stats_name
     return true;
 }
 
+static bool is_of_another_tenant(const struct stats_filter *f, struct pr_slice key)
+{
+    return (f->dimensions >> STATS_TENANT & 1) != 0 && !sched_stats_fact_is_of(key, f->names.of[STATS_TENANT]);
+}
+
 static bool keep_journal_cell(void *data, struct stats_cell cell)
 {
     struct stats_snapshot *s = data;
     struct stats_fact fact;
+    if (is_of_another_tenant(&s->of->filter, cell.key))
+        return true;
     if (!sched_stats_fact_read(cell.key, &fact))
         return false;
     if (fact.subject == s->of->subject && fact.time_s >= s->covers.from_s && fact.time_s < s->covers.to_s &&
@@ -47,6 +54,8 @@ static bool keep_waiting_cell(void *data, struct stats_cell cell)
 {
     struct stats_snapshot *s = data;
     struct stats_fact fact;
+    if (is_of_another_tenant(&s->of->filter, cell.key))
+        return true;
     if (!sched_stats_fact_read(cell.key, &fact))
         return false;
     fact.time_s = s->of->now_s;

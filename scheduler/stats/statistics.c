@@ -163,6 +163,7 @@ static bool merge(struct statistics *x, struct shard *zero)
     uint64_t stored_ms = sched_shard_stored_now_ms(zero);
     const struct stats_merger m = {.zero = sched_shard_stage(zero),
                                    .size_bytes = x->follower.config->statistics.size_bytes,
+                                   .memory_bytes = x->follower.config->budget.memory_bytes,
                                    .now_s = now.wall.ms / 1000,
                                    .safe_now_s = PR_MIN(now.wall.ms, stored_ms) / 1000,
                                    .random = pr_random_seed(),

@@ -2,13 +2,12 @@
  * behind it, so the reading does not grow with the queue. */
 #include "scheduler/stats/waiting.h"
 
-#include <stdlib.h>
-
 #include "common/base/alloc.h"
 #include "common/mail/routing_key.h"
 #include "common/wire/messages.h"
 #include "scheduler/events/event_traits.h"
 #include "scheduler/shard/admin/admin_request.h"
+#include "scheduler/stats/core/precedence.h"
 #include "scheduler/stats/core/tally.h"
 
 enum { FLOWS_MAX = 2000, SAMPLES = 2000, SAMPLE_ROWS_MAX = 50, PAGE_BYTES = 256 * 1024, ASK_MS = 3000 };
@@ -98,33 +97,38 @@ static int count_flow(struct census *k, struct admin_size flow, uint64_t rows_pe
     return 0;
 }
 
-static int largest_first(const void *a, const void *b)
+static struct stats_candidate *order_of(const struct admin_listing *flows)
 {
-    const struct admin_size *x = a, *y = b;
-    return (x->rows < y->rows) - (x->rows > y->rows);
+    struct stats_candidate *order = pr_calloc(flows->n_sizes, sizeof *order);
+    for (uint32_t i = 0; i < flows->n_sizes; i++)
+        order[i] = (struct stats_candidate){
+            .tenant = flows->sizes[i].destination, .weight = flows->sizes[i].rows, .cost = 1, .index = i};
+    sched_stats_precedence(order, flows->n_sizes);
+    return order;
 }
 
 static int count_flows(struct census *k, struct shard *s, const struct admin_listing *flows)
 {
     struct admin_request *paths = sched_admin_request_new(ADMIN_DESTINATIONS);
     struct stats_outcome rest = {0};
-    qsort(flows->sizes, flows->n_sizes, sizeof *flows->sizes, largest_first);
+    struct stats_candidate *order = order_of(flows);
     paths->listing.paths_of_flows = true;
     paths->n_ids = PR_MIN(flows->n_sizes, (size_t)FLOWS_MAX);
     paths->ids = pr_calloc(paths->n_ids, sizeof *paths->ids);
     for (size_t i = 0; i < paths->n_ids; i++)
-        paths->ids[i] = flows->sizes[i].flow;
+        paths->ids[i] = flows->sizes[order[i].index].flow;
     int rc = sched_admin_request_run(s, paths, ASK_MS);
     for (size_t i = 0; rc == 0 && i < paths->n_ids; i++) {
         k->destination = pr_slice_str(paths->listing.destinations[i].destination);
         k->source = pr_slice_str(paths->listing.destinations[i].source);
-        rc = count_flow(k, flows->sizes[i], 1 + flows->rows / SAMPLES);
+        rc = count_flow(k, flows->sizes[order[i].index], 1 + flows->rows / SAMPLES);
     }
     for (size_t i = paths->n_ids; i < flows->n_sizes; i++)
-        rest.counts[STATS_WAITING] += flows->sizes[i].rows;
+        rest.counts[STATS_WAITING] += order[i].weight;
     for (unsigned d = 0; d < STATS_PUBLIC_DIMENSIONS; d++)
         rest.names.of[d] = PR_SLICE_LIT(STATS_OTHER);
     sched_stats_tally_outcome(&k->tally, &rest);
+    pr_free(order);
     sched_admin_request_unref(paths);
     return rc;
 }
@@ -136,13 +140,14 @@ int sched_stats_count_waiting(const struct stats_counter *c, struct shard *s, co
         .c = c, .backoffs = backoffs, .stage = sched_shard_stage(s), .now_ms = sched_shard_stored_now_ms(s)};
     struct admin_request *flows = sched_admin_request_new(ADMIN_DESTINATIONS);
     flows->listing.sizes_only = true;
-    flows->listing.flows = ADMIN_FLOWS_BY_DESTINATION;
+    flows->listing.flows = ADMIN_FLOWS_BY_TENANT;
     int rc = sched_admin_request_run(s, flows, ASK_MS);
     if (rc == 0 && flows->listing.n_sizes > 0)
         rc = count_flows(&k, s, &flows->listing);
     sched_admin_request_unref(flows);
     sched_stats_cells_sort(&k.tally.cells);
-    (void)sched_stats_cells_page(&k.tally.cells, 0, PAGE_BYTES, out);
+    sched_stats_facts_trim(&k.tally.cells, PAGE_BYTES);
+    (void)sched_stats_cells_page(&k.tally.cells, 0, SIZE_MAX, out);
     sched_stats_tally_fini(&k.tally);
     pr_buf_fini(&k.domain);
     pr_buf_fini(&k.name);

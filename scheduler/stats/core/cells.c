@@ -3,7 +3,9 @@
 #include <stdlib.h>
 
 #include "common/base/array.h"
+#include "common/base/map.h"
 #include "scheduler/stats/core/figures.h"
+#include "scheduler/stats/core/precedence.h"
 #include "scheduler/stats/core/varint.h"
 
 enum {
@@ -130,17 +132,44 @@ int sched_stats_pages_read(struct pr_slice pages, struct pr_slice prefix, stats_
 
 /* ---- the bound ---- */
 
-struct ranked {
-    uint64_t weight;
-    size_t index;
+struct refusal_owner {
+    uint64_t tenant;
+    size_t cells;
 };
 
-static int heaviest_first(const void *a, const void *b)
+/* The text of a refusal is stored once. It is charged to the tenant with the fewest refusals among those that have it.
+ */
+static void find_owners(const struct stats_cell *cells, size_t n, struct pr_arena *arena, struct pr_map *ret)
 {
-    const struct ranked *x = a, *y = b;
-    if (x->weight != y->weight)
-        return x->weight > y->weight ? -1 : 1;
-    return x->index < y->index ? -1 : 1;
+    struct stats_names names = {0};
+    struct pr_slice rest;
+    for (size_t i = 0, end = 0; i < n;) {
+        struct pr_slice tenant = pr_slice_cut(pr_slice_from(cells[i].key, 1), '\0', &rest);
+        while (end < n && pr_slice_eq(pr_slice_cut(pr_slice_from(cells[end].key, 1), '\0', &rest), tenant))
+            end++;
+        struct refusal_owner *owner = pr_arena_alloc(arena, sizeof *owner);
+        *owner = (struct refusal_owner){pr_hash(tenant, 0), end - i};
+        for (; i < end; i++) {
+            (void)sched_stats_key_read(cells[i].key, &names);
+            uint64_t refusal = pr_hash(names.of[STATS_REFUSAL], 0);
+            const struct refusal_owner *other = pr_map_get(ret, refusal);
+            if (other == NULL || owner->cells < other->cells)
+                (void)pr_map_put(ret, refusal, owner);
+        }
+    }
+}
+
+/* Without owners the key is that of a fact. */
+static uint64_t tenant_of(struct pr_slice key, const struct pr_map *owners)
+{
+    struct stats_fact fact = {0};
+    (void)(owners == NULL ? sched_stats_fact_read(key, &fact) : sched_stats_key_read(key, &fact.names));
+    struct pr_slice tenant = fact.names.of[STATS_TENANT], refusal = fact.names.of[STATS_REFUSAL];
+    if (tenant.len > 0)
+        return pr_hash(tenant, 0);
+    const struct refusal_owner *owner =
+        owners == NULL || refusal.len == 0 ? NULL : pr_map_get(owners, pr_hash(refusal, 0));
+    return owner == NULL ? 0 : owner->tenant;
 }
 
 /* What the cells take whose rank is below `keep`; without ranks, all. */
@@ -158,16 +187,20 @@ static uint64_t stored_bytes(const struct stats_cell *cells, size_t n, const siz
 }
 
 /* Empties the figures of those that go. A cell's size depends on its neighbour, so the number that stay is searched. */
-static void trim_cube(struct stats_cell *cells, size_t n, uint64_t max_bytes)
+static void trim_cube(struct stats_cell *cells, size_t n, uint64_t max_bytes, const struct pr_map *owners)
 {
-    struct ranked *order = pr_calloc(n, sizeof *order);
+    struct stats_candidate *order = pr_calloc(n, sizeof *order);
     size_t *ranks = pr_calloc(n, sizeof *ranks);
     for (size_t i = 0; i < n; i++) {
         uint64_t complaints = sched_stats_figures_weight(cells[i].figures, 1U << STATS_COMPLAINED);
-        order[i] =
-            (struct ranked){sched_stats_figures_weight(cells[i].figures, ~0U) + complaints * COMPLAINT_WEIGHT, i};
+        size_t shared = i == 0 ? 0 : shared_octets(cells[i - 1].key, cells[i].key);
+        order[i] = (struct stats_candidate){
+            .tenant = tenant_of(cells[i].key, owners),
+            .weight = sched_stats_figures_weight(cells[i].figures, ~0U) + complaints * COMPLAINT_WEIGHT,
+            .cost = (uint32_t)(CELL_HEAD_USUAL + cells[i].key.len - shared + cells[i].figures.len),
+            .index = (uint32_t)i};
     }
-    qsort(order, n, sizeof *order, heaviest_first);
+    sched_stats_precedence(order, n);
     for (size_t i = 0; i < n; i++)
         ranks[order[i].index] = i;
     size_t fits = 0;
@@ -199,9 +232,25 @@ static uint64_t bytes_per_share(const uint64_t bytes[STATS_CUBES], uint64_t max_
     return each;
 }
 
+static void remove_empty(struct stats_cells *t)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < t->n; i++)
+        if (t->items[i].figures.len > 0)
+            t->items[kept++] = t->items[i];
+    t->n = t->sorted = kept;
+}
+
+void sched_stats_facts_trim(struct stats_cells *t, uint64_t max_bytes)
+{
+    if (stored_bytes(t->items, t->n, NULL, 0) > max_bytes)
+        trim_cube(t->items, t->n, max_bytes, NULL);
+    remove_empty(t);
+}
+
 unsigned sched_stats_cells_trim(struct stats_cells *t, uint64_t max_bytes)
 {
-    size_t start[STATS_CUBES + 1] = {0}, kept = 0;
+    size_t start[STATS_CUBES + 1] = {0};
     uint64_t bytes[STATS_CUBES];
     unsigned trimmed = 0;
     if (t->bytes <= max_bytes)
@@ -212,16 +261,17 @@ unsigned sched_stats_cells_trim(struct stats_cells *t, uint64_t max_bytes)
         bytes[c] = stored_bytes(t->items + start[c], start[c + 1] - start[c], NULL, 0);
     }
     uint64_t each = bytes_per_share(bytes, max_bytes);
+    unsigned refusals = sched_stats_cube_for(STATS_OF_REFUSALS, 1U << STATS_TENANT, 1U << STATS_SOURCE);
+    struct pr_map owners = {0};
+    find_owners(t->items + start[refusals], start[refusals + 1] - start[refusals], &t->arena, &owners);
     for (unsigned c = 0; c < STATS_CUBES; c++) {
         unsigned share = sched_stats_cubes[c].share;
         if (share == 0 || bytes[c] <= each * share)
             continue;
-        trim_cube(t->items + start[c], start[c + 1] - start[c], each * share);
+        trim_cube(t->items + start[c], start[c + 1] - start[c], each * share, &owners);
         trimmed |= 1U << c;
     }
-    for (size_t i = 0; i < t->n; i++)
-        if (t->items[i].figures.len > 0)
-            t->items[kept++] = t->items[i];
-    t->n = t->sorted = kept;
+    pr_map_fini(&owners);
+    remove_empty(t);
     return trimmed;
 }

@@ -25,11 +25,12 @@ void sched_stats_cells_add(struct stats_cells *t, struct stats_cell cell);
 /* A cell for each cube of its subject. */
 void sched_stats_cells_add_fact(struct stats_cells *t, const struct stats_fact *fact, struct pr_slice figures,
                                 struct pr_buf *scratch);
-/* Sorts them, and sums those with the same key. The two functions below need that. */
+/* Sorts them, and sums those with the same key. The three functions below need that. */
 void sched_stats_cells_sort(struct stats_cells *t);
-/* Drops the cells with the least mail until the pages take about max_bytes. Returns a bit for each cube that lost some.
- */
+/* Drops cells (precedence.h) until the pages take about max_bytes. Returns a bit for each cube that lost some. */
 unsigned sched_stats_cells_trim(struct stats_cells *t, uint64_t max_bytes);
+/* The same for cells of the journal. */
+void sched_stats_facts_trim(struct stats_cells *t, uint64_t max_bytes);
 /* Replaces `out` by the page that begins at that cell and has just reached `bytes`. Returns the next cell. */
 size_t sched_stats_cells_page(const struct stats_cells *t, size_t from, size_t bytes, struct pr_buf *out);
 void sched_stats_cells_fini(struct stats_cells *t);

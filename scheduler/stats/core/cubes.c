@@ -97,3 +97,10 @@ bool sched_stats_fact_read(struct pr_slice key, struct stats_fact *ret)
             return false;
     return true;
 }
+
+bool sched_stats_fact_is_of(struct pr_slice key, struct pr_slice tenant)
+{
+    const size_t at = sizeof(uint32_t) + sizeof(uint8_t);
+    return key.len > at + tenant.len && key.ptr[at + tenant.len] == '\0' &&
+           pr_slice_starts(pr_slice_from(key, at), tenant);
+}

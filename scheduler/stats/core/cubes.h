@@ -55,5 +55,7 @@ struct stats_fact {
 /* The same for the journal. Long names are cut, and the time is rounded down to its minute. */
 void sched_stats_fact_key(const struct stats_fact *fact, struct pr_buf *out);
 bool sched_stats_fact_read(struct pr_slice key, struct stats_fact *ret);
+/* Much quicker than reading it. */
+bool sched_stats_fact_is_of(struct pr_slice key, struct pr_slice tenant);
 
 #endif

@@ -82,6 +82,18 @@ void sched_stats_ranking_sort(struct stats_ranking *r, size_t n)
     }
 }
 
+void sched_stats_ranking_prune(struct stats_ranking *r, size_t n)
+{
+    struct stats_ranking kept = {.grouped = r->grouped, .owned_by = r->owned_by};
+    sched_stats_ranking_sort(r, n);
+    for (size_t i = 0; i < PR_MIN(n, r->n); i++) {
+        const struct stats_names names = sched_stats_group_names(r->grouped, r->groups[i]->key);
+        sched_stats_ranking_add(&kept, &names, r->groups[i]->weight);
+    }
+    sched_stats_ranking_fini(r);
+    *r = kept;
+}
+
 void sched_stats_ranking_fini(struct stats_ranking *r)
 {
     pr_free(r->groups);

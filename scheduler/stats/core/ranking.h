@@ -29,6 +29,8 @@ struct stats_ranking {
 void sched_stats_ranking_add(struct stats_ranking *r, const struct stats_names *names, uint64_t weight);
 /* Brings the n heaviest groups to the front, in order. */
 void sched_stats_ranking_sort(struct stats_ranking *r, size_t n);
+/* Forgets all but the n heaviest groups. Their owners are no longer known. */
+void sched_stats_ranking_prune(struct stats_ranking *r, size_t n);
 void sched_stats_ranking_fini(struct stats_ranking *r);
 
 /* Replaces `out` by the names of these dimensions, and returns it. */

@@ -20,7 +20,7 @@ struct trial {
     struct world *w;
     struct pr_rng rng;
     struct pr_arena arena;
-    uint64_t now_s, size_bytes, position, written;
+    uint64_t now_s, size_bytes, memory_bytes, position, written;
     bool has_faults;
     struct stats_outcome all[OUTCOMES_MAX];
     size_t n;
@@ -96,7 +96,8 @@ static int commit(void *data, const struct cmd *c)
 static int merge_step(struct trial *t)
 {
     return sched_stats_merge_step(&(struct stats_merger){pr_fsm_stage(t->w->fsm), t->size_bytes, t->now_s, t->now_s,
-                                                         pr_rng_next(&t->rng), true, commit, t});
+                                                         pr_rng_next(&t->rng), true, commit, t,
+                                                         .memory_bytes = t->memory_bytes});
 }
 
 static void pass(struct trial *t, uint64_t seconds)
@@ -237,6 +238,77 @@ static void test_beyond_the_bound_small_tenants_are_other(void **state)
     trial_free(t);
 }
 
+/* Each has a campaign, a domain and a refusal of its own. */
+static void defer_many(struct trial *t, const char *tenant, unsigned from, unsigned n, uint64_t each)
+{
+    struct stats_tally tally = {0};
+    struct pr_buf row = {0};
+    for (unsigned i = from; i < from + n; i++) {
+        struct stats_outcome o = {.time_s = t->now_s, .counts[STATS_DEFERRED] = each, .pattern = name(t, i)};
+        o.names.of[STATS_TENANT] = pr_slice_str(tenant);
+        o.names.of[STATS_CAMPAIGN] = o.names.of[STATS_DOMAIN] = o.pattern;
+        sched_stats_tally_outcome(&tally, &o);
+    }
+    sched_stats_cells_sort(&tally.cells);
+    (void)sched_stats_cells_page(&tally.cells, 0, SIZE_MAX, &row);
+    world_do(t->w, &(struct cmd){.type = CMD_STATS, .stats = {CMD_STATS_ADD, .bytes = pr_buf_slice(&row)}});
+    sched_stats_tally_fini(&tally);
+    pr_buf_fini(&row);
+}
+
+static struct stats_result names_of(struct trial *t, enum stats_dimension of, struct pr_slice who,
+                                    enum stats_dimension by)
+{
+    struct stats_query q = {.of = {.from_s = t->now_s - 5 * DAY, .now_s = t->now_s}, .grouped = 1U << by, .limit = 50};
+    struct stats_result r;
+    q.of.subject = by >= STATS_REFUSAL ? STATS_OF_REFUSALS : STATS_OF_MAIL;
+    stats_filter_by(&q.of.filter, of, who);
+    assert_int_equal(sched_stats_query(pr_fsm_stage(t->w->fsm), &q, &r), 0);
+    return r;
+}
+
+static void test_a_flood_of_names_leaves_those_of_other_tenants(void **state)
+{
+    static const enum stats_dimension by[] = {STATS_CAMPAIGN, STATS_DOMAIN, STATS_REFUSAL};
+    (void)state;
+    for (int small_memory = 0; small_memory < 2; small_memory++) {
+        struct trial *t = trial_new(1, small_memory ? 1ULL << 32 : 8 << 20);
+        t->memory_bytes = small_memory ? 4 << 20 : 0;
+        defer_many(t, "quiet", 1, 5, 1);
+        defer_many(t, "loud", 100, 3000, 9);
+        pass(t, 0);
+        pass(t, 3 * DAY);
+        for (size_t d = 0; d < PR_ARRAY_LEN(by); d++) {
+            struct stats_result r = names_of(t, STATS_TENANT, PR_SLICE_LIT("quiet"), by[d]);
+            assert_true(r.covers.bounded);
+            assert_int_equal(r.n_groups, 5);
+            for (size_t i = 0; by[d] == STATS_REFUSAL && i < r.n_rows; i++) {
+                struct stats_result text = names_of(t, STATS_REFUSAL, r.rows[i]->names.of[STATS_REFUSAL], STATS_TEXT);
+                assert_int_equal(text.n_groups, 1);
+                sched_stats_result_fini(&text);
+            }
+            sched_stats_result_fini(&r);
+        }
+        trial_free(t);
+    }
+}
+
+static void test_a_query_ranks_only_so_many_campaigns(void **state)
+{
+    enum { STEP = 2000 };
+    struct trial *t = trial_new(1, 1ULL << 32);
+    (void)state;
+    defer_many(t, "loud", 1, 1, 7);
+    for (unsigned i = 0; i <= STATS_GROUPS_MAX; i += STEP)
+        defer_many(t, "loud", 2 + i, STEP, 1);
+    struct stats_result r = names_of(t, STATS_TENANT, PR_SLICE_LIT("loud"), STATS_CAMPAIGN);
+    assert_true(r.covers.bounded && r.n_groups == STATS_GROUPS_MAX);
+    assert_int_equal(r.rows[0]->total.of[STATS_DEFERRED], 7);
+    assert_int_equal(r.total.of[STATS_DEFERRED], 7 + STATS_GROUPS_MAX + STEP);
+    sched_stats_result_fini(&r);
+    trial_free(t);
+}
+
 static void count_cell(void *data, const struct stats_names *names, struct pr_slice figures)
 {
     (void)names;
@@ -337,6 +409,8 @@ int main(void)
         cmocka_unit_test(test_any_query_is_exact_through_faults_and_late_events),
         cmocka_unit_test(test_many_tenants_are_found_by_seeking),
         cmocka_unit_test(test_beyond_the_bound_small_tenants_are_other),
+        cmocka_unit_test(test_a_flood_of_names_leaves_those_of_other_tenants),
+        cmocka_unit_test(test_a_query_ranks_only_so_many_campaigns),
         cmocka_unit_test(test_wanted_names_may_come_in_any_order),
         cmocka_unit_test(test_late_figures_do_not_rewrite_large_segments),
         cmocka_unit_test(test_all_periods_together_fit_the_size),
