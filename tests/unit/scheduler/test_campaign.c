@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "sched_shell.h"
+#include "scheduler/core/share.h"
 #include "tests/support/support.h"
 
 enum { MANY = 100000 };
@@ -98,6 +99,22 @@ static void test_two_stops(void **state)
     shell_free(sh);
 }
 
+static void test_a_slowed_campaign_is_told_from_its_flow(void **state)
+{
+    const struct pr_slice spring = PR_SLICE_LIT("a\x1espring");
+    const struct sched_leeway slowly = {.transactional = true, .rate_count = 1, .rate_per_ms = 1000};
+    struct shell *sh = shell_new(NULL);
+    (void)state;
+    shell_flow(sh, 1, MAIL_CLASS_BULK, "a\x1emixed", "d");
+    shell_flow(sh, 2, MAIL_CLASS_TRANSACTIONAL, "a\x1emixed", "d");
+    sched_restrain_tenant(sh->sched, sh->now, spring, PR_MONO_NEVER, slowly);
+    assert_true(sched_campaign_is_restrained(sh->sched, spring, 1));
+    assert_false(sched_campaign_is_restrained(sh->sched, spring, 2));
+    sched_restrain_tenant(sh->sched, sh->now, PR_SLICE_LIT("a"), PR_MONO_NEVER, slowly);
+    assert_false(sched_campaign_is_restrained(sh->sched, PR_SLICE_LIT("a\x1esummer"), 1));
+    shell_free(sh);
+}
+
 /* A name for each message: they are forgotten with their flows. */
 static void test_many(void **state)
 {
@@ -121,6 +138,7 @@ static void test_many(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_turns), cmocka_unit_test(test_stops),
-                                       cmocka_unit_test(test_two_stops), cmocka_unit_test(test_many)};
+                                       cmocka_unit_test(test_two_stops), cmocka_unit_test(test_many),
+ cmocka_unit_test(test_a_slowed_campaign_is_told_from_its_flow)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

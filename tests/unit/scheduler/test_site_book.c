@@ -116,6 +116,28 @@ static void test_open_questions_are_limited(void **state)
         sched_sites_leave(&book, d[i]);
 }
 
+static void test_one_tenant_leaves_questions_for_others(void **state)
+{
+    struct site_domain *d[2 * SITE_ASKED_MAX];
+    char name[32];
+    (void)state;
+    book.shared = true;
+    for (int i = 0; i < 2 * SITE_ASKED_MAX; i++) {
+        (void)snprintf(name, sizeof name, "d%d.example", i);
+        d[i] = join(name);
+        sched_sites_use(&book, d[i], PR_SLICE_LIT("loud"), (pr_mono){0});
+        (void)sched_sites_next(&book, (pr_mono){0});
+    }
+    for (int i = 2 * SITE_ASKED_MAX - 10; i < 2 * SITE_ASKED_MAX; i++) {
+        sched_sites_use(&book, d[i], PR_SLICE_LIT("quiet"), (pr_mono){0});
+        sched_sites_use(&book, d[i], PR_SLICE_LIT("loud"), (pr_mono){0});
+        assert_ptr_equal(sched_sites_next(&book, (pr_mono){0}), d[i]);
+    }
+    for (int i = 0; i < 2 * SITE_ASKED_MAX; i++)
+        sched_sites_leave(&book, d[i]);
+    book.shared = false;
+}
+
 /* Each shard has the domains of its mail, up to a hundred thousand and more. */
 static void test_compact(void **state)
 {
@@ -158,6 +180,7 @@ int main(void)
         TEST(test_a_late_first_answer_is_asked_of_others_once),
         TEST(test_gives_up_when_nobody_answers),
         TEST(test_open_questions_are_limited),
+        TEST(test_one_tenant_leaves_questions_for_others),
         TEST(test_compact),
         TEST(test_keeps_its_site_when_a_look_up_fails),
         TEST(test_stays_where_it_is_when_answers_disagree),
