@@ -172,6 +172,8 @@ static int select_messages(struct node *n, json_t *body, struct selection *x, st
                       "and \"all\": true");
         return PR_EPARSE;
     }
+    if (x->tenant.len > 0)
+        f.tenant = x->tenant;
     x->filter = &f;
     int rc = sched_api_scan(n, &at, &f, SCAN_ALL, on_row, x);
     x->filter = NULL;

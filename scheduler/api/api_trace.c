@@ -196,10 +196,10 @@ static size_t search_shard(struct node *n, uint32_t shard, const struct search *
     struct pr_map last; /* message id -> its latest hit, from 1 */
     uint64_t at = 0, end = UINT64_MAX, hits = 0;
     pr_map_init(&last, 0);
-    (void)sched_history_after(h, &end, 0, &events);
+    (void)sched_history_after(h, q->tenant, &end, 0, &events);
     while (at < end) {
         pr_buf_clear(&events);
-        (void)sched_history_after(h, &at, BATCH, &events);
+        (void)sched_history_after(h, q->tenant, &at, BATCH, &events);
         for (struct pr_slice in = pr_buf_slice(&events); sched_history_next(&in, &e);) {
             if (!search_matches(h, q, &e))
                 continue;
@@ -248,7 +248,7 @@ static int find_message(struct node *n, struct pr_slice id, struct pr_slice tena
     *ret_msg_id = 0;
     for (*ret_shard = 0; is_token && *ret_shard < n->replicas.end; ++*ret_shard)
         if (sched_replicas_has(&n->replicas, *ret_shard) &&
-            sched_history_by_token(sched_shard_history(n->replicas.of[*ret_shard]), pr_slice(token, sizeof token), ret_msg_id) &&
+            sched_history_by_token(sched_shard_history(n->replicas.of[*ret_shard]), tenant, pr_slice(token, sizeof token), ret_msg_id) &&
             sched_tenant_owns(n, tenant, *ret_shard, *ret_msg_id))
             return 0;
     *ret_shard = 0;
@@ -448,7 +448,7 @@ static void read_events(struct node *n, struct pr_slice tenant, struct place *p,
         struct history *h = sched_shard_history(n->replicas.of[s]);
         struct pr_buf events = {0}, json = {0};
         struct history_event e;
-        p->lost = !sched_history_after(h, &p->at[s], BATCH, &events) || p->lost;
+        p->lost = !sched_history_after(h, tenant, &p->at[s], BATCH, &events) || p->lost;
         for (struct pr_slice in = pr_buf_slice(&events); sched_history_next(&in, &e);) {
             struct about a;
             if (!is_wanted(&e) || !sched_tenant_owns(n, tenant, s, e.msg_id))

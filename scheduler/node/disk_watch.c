@@ -2,9 +2,11 @@
  * in an orderly way. */
 #include <sys/statvfs.h>
 
+#include "common/base/alloc.h"
 #include "common/conf/shares.h"
 #include "common/sys/clock.h"
 #include "scheduler/member/placement.h"
+#include "scheduler/shard/mail/shard_admission.h"
 #include "scheduler/storage/store/kv.h"
 #include "scheduler/storage/store/stage.h"
 #include "scheduler/state/metrics.h"
@@ -51,10 +53,24 @@ static bool fills_a_node(struct node *n, const struct cluster_map *map, uint32_t
     return false;
 }
 
+/* A disk that is full already is no tenant's fault, and is left to the rules above. */
+static uint64_t least_free(struct node *n, const struct cluster_map *map, uint32_t shard)
+{
+    uint64_t least = n->free_bytes;
+    const struct wire_place *place = map != NULL && shard < map->c.n_places ? &map->c.places[shard] : NULL;
+    for (size_t i = 0; map != NULL && i < (place != NULL ? place->n : map->c.n); i++) {
+        uint64_t member = place != NULL ? pr_wire_member_of(place->replicas[i].id) : map->c.members[i].id;
+        struct directory_node node = sched_directory_node(n->directory, member, pr_clock_now().mono);
+        if (node.silent_ms <= DIRECTORY_FRESH_MS && node.admission != REFUSE_FULL)
+            least = PR_MIN(least, node.free_bytes);
+    }
+    return least - PR_MIN(least, n->config->queue.free_space_low);
+}
+
 void sched_node_watch_disk(struct node *n)
 {
     struct statvfs fs;
-    uint64_t used = 0, blobs = 0, log = 0, debt = 0;
+    uint64_t used = 0, blobs = 0, log = 0, debt = 0, count = 0;
     bool stalled = false;
     if (statvfs(n->config->data_dir, &fs) == 0)
         n->free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
@@ -68,6 +84,7 @@ void sched_node_watch_disk(struct node *n)
         struct sched_shard_view v;
         sched_shard_view(n->replicas.of[i], &v);
         log += v.raft.log_file_bytes;
+        count++;
     }
     pr_metric_set(n->metrics, SM_STORAGE_BYTES, 0, 0, 0, (int64_t)(used > blobs ? used - blobs : 0));
     pr_metric_set(n->metrics, SM_STORAGE_BYTES, 1, 0, 0, (int64_t)log);
@@ -83,5 +100,8 @@ void sched_node_watch_disk(struct node *n)
     struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
     REPLICAS_EACH (i, &n->replicas)
         sched_shard_set_admission(n->replicas.of[i], level == ADMIT && fills_a_node(n, map, i) ? SHARD_ADMISSION_OTHER_FULL : level);
+    count = PR_MAX(count, UINT64_C(1)); /* the first replica may have come meanwhile */
+    REPLICAS_EACH (i, &n->replicas)
+        sched_shard_set_space(n->replicas.of[i], least_free(n, map, i) / count, (used + log) / count);
     sched_cluster_map_unref(map);
 }

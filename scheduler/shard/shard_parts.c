@@ -59,6 +59,7 @@ const struct shard_part *const sched_shard_parts[] = {
     &sched_shard_content_part,
     &sched_shard_unpack_part,
     &sched_shard_queued_part,
+    &sched_shard_admission_part,
     &sched_shard_acks_part,
     &sched_shard_results_part,
     NULL,

@@ -1,18 +1,21 @@
 /* Records lie one after the other in a ring. Each takes a multiple of 8 bytes and never wraps around the end (a record
  * of kind PAD fills the remaining bytes). Positions count all bytes ever written. A hash table by message id points to
  * the latest record with that hash, and each record to the previous one. A chain ends where it leaves the ring, so
- * nothing needs to be removed from the table. */
+ * nothing needs to be removed from the table. Each block of the ring notes whose records begin in it, so that a tenant's
+ * reader can pass over the others. */
 #include "scheduler/state/history.h"
 
 #include <pthread.h>
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/base/bits.h"
 #include "common/mail/smtp/classify.h"
 #include "common/sys/clock.h"
 #include "scheduler/state/last_replies.h"
 
 enum { BYTES_MIN = 64 * 1024, BUCKETS = 1 << 15, PAD = 255, ALIGN = 8 };
+enum { BLOCK_BYTES = 16 * 1024, OWNER_BITS = 8 * sizeof(struct pr_bits), STEPS_MAX = 16384 /* under the lock */ };
 
 const char *const sched_history_kind_names[HISTORY_KIND_NR] = {"received", "group", "queued", "sent",   "reply",
                                                                "reported", "act",   "gone",   "upload", "returned"};
@@ -21,7 +24,8 @@ const char *const sched_history_act_names[HISTORY_ACT_NR] = {"retry",  "hold",  
 const char *const sched_history_end_names[HISTORY_END_NR] = {"delivered", "bounced", "expired", "deleted"};
 
 struct record {
-    uint32_t size;
+    uint16_t size;
+    uint16_t owner; /* a hash of its tenant; 0: not known */
     uint8_t kind, outcome;
     uint16_t code;
     uint64_t before; /* position + 1 of the previous record in the chain; 0: none */
@@ -32,11 +36,19 @@ struct record {
     uint64_t mark; /* a mark derived from its position, to check positions that clients send */
 };
 _Static_assert(sizeof(struct record) % ALIGN == 0, "records are aligned");
+_Static_assert(sizeof(struct record) + HISTORY_GROUP_MAX + HISTORY_TEXTS * HISTORY_TEXT_MAX < UINT16_MAX, "their size fits");
+
+struct block {
+    uint64_t end; /* of its last record */
+    struct pr_bits owners;
+};
 
 struct history {
     pthread_mutex_t lock;
     char *ring;
+    struct block *blocks;
     uint64_t size, tail, head;
+    uint64_t padded; /* position of the last PAD, which has no mark */
     uint64_t last[BUCKETS]; /* position + 1 */
     uint64_t seed;
     struct replies_table *replies;
@@ -48,6 +60,7 @@ struct history *sched_history_new(size_t bytes)
     (void)pthread_mutex_init(&h->lock, NULL);
     h->size = PR_MAX(bytes, (size_t)BYTES_MIN) / ALIGN * ALIGN;
     h->ring = pr_calloc(1, h->size); /* the system provides the memory only as it is written */
+    h->blocks = pr_calloc(h->size / BLOCK_BYTES + 2, sizeof *h->blocks);
     h->replies = sched_replies_new();
     h->seed = pr_random_seed();
     return h;
@@ -60,6 +73,7 @@ void sched_history_free(struct history *h)
     sched_replies_free(h->replies);
     (void)pthread_mutex_destroy(&h->lock);
     pr_free(h->ring);
+    pr_free(h->blocks);
     pr_free(h);
 }
 
@@ -78,6 +92,40 @@ static uint64_t *bucket(struct history *h, uint64_t msg_id)
     return &h->last[pr_hash_u64(msg_id) % BUCKETS];
 }
 
+static uint16_t owner_of(struct pr_slice tenant)
+{
+    return tenant.len == 0 ? 0 : (uint16_t)(1 + pr_hash(tenant, 0) % UINT16_MAX);
+}
+
+static struct block *block_at(const struct history *h, uint64_t position)
+{
+    return &h->blocks[position / BLOCK_BYTES % (h->size / BLOCK_BYTES + 2)];
+}
+
+static unsigned bit_of(uint16_t owner) { return owner == 0 ? 0 : 1U + owner % (OWNER_BITS - 1U); }
+
+/* For the record at the head. */
+static void note_owner(struct history *h, struct record *r, struct pr_slice tenant)
+{
+    struct block *b = block_at(h, h->head);
+    r->owner = owner_of(tenant);
+    for (uint64_t p = r->before; r->owner == 0 && p > h->tail; p = at(h, p - 1)->before)
+        if (at(h, p - 1)->msg_id == r->msg_id)
+            r->owner = at(h, p - 1)->owner;
+    if (b->end <= h->head - h->head % BLOCK_BYTES) /* from the last round */
+        b->owners = (struct pr_bits){0};
+    pr_bits_add(&b->owners, bit_of(r->owner));
+    b->end = h->head + r->size;
+}
+
+/* The next position that is worth a look. owner 0: all. */
+static uint64_t step(const struct history *h, uint16_t owner, uint64_t p)
+{
+    const struct block *b = block_at(h, p);
+    bool foreign = owner != 0 && b->end > p && !pr_bits_has(&b->owners, 0) && !pr_bits_has(&b->owners, bit_of(owner));
+    return foreign ? b->end : p + at(h, p)->size;
+}
+
 static void make_room(struct history *h, uint64_t bytes)
 {
     while (h->head + bytes - h->tail > h->size)
@@ -91,8 +139,9 @@ static struct record *reserve(struct history *h, uint64_t bytes)
     if (left < bytes) {
         make_room(h, left);
         struct record *pad = at(h, h->head);
-        pad->size = (uint32_t)left;
+        pad->size = (uint16_t)left;
         pad->kind = PAD;
+        h->padded = h->head;
         h->head += left;
     }
     make_room(h, bytes);
@@ -108,7 +157,7 @@ static void fill(struct record *r, const struct history_event *e, uint64_t bytes
 {
     char *text = (char *)(r + 1);
     *r = (struct record){
-        .size = (uint32_t)bytes, .kind = (uint8_t)e->kind, .outcome = e->outcome, .code = e->code, .at_ms = e->at_ms,
+        .size = (uint16_t)bytes, .kind = (uint8_t)e->kind, .outcome = e->outcome, .code = e->code, .at_ms = e->at_ms,
         .msg_id = e->msg_id, .number = e->number, .attempt = e->attempt, .first = e->first, .n = e->n, .group = e->group,
         .expired = e->expired,
     };
@@ -134,6 +183,7 @@ void sched_history_add(struct history *h, const struct history_event *e)
     uint64_t *last = bucket(h, e->msg_id);
     fill(r, e, bytes);
     r->before = *last;
+    note_owner(h, r, e->tenant);
     r->mark = mark_of(h, h->head);
     *last = h->head + 1;
     h->head += bytes;
@@ -160,15 +210,17 @@ void sched_history_of(struct history *h, uint64_t msg_id, struct pr_buf *out, ui
     (void)pthread_mutex_unlock(&h->lock);
 }
 
-bool sched_history_after(struct history *h, uint64_t *position, size_t max, struct pr_buf *out)
+bool sched_history_after(struct history *h, struct pr_slice tenant, uint64_t *position, size_t max, struct pr_buf *out)
 {
+    uint16_t owner = owner_of(tenant);
     (void)pthread_mutex_lock(&h->lock);
     uint64_t p = PR_MIN(*position, h->head);
     bool whole = p == h->head || (p >= h->tail && p % ALIGN == 0 && h->size - p % h->size >= sizeof(struct record) &&
                                   at(h, p)->mark == mark_of(h, p));
+    whole = whole || (p >= h->tail && p == h->padded);
     p = whole ? p : h->tail;
-    for (size_t n = 0; p < h->head && n < max; p += at(h, p)->size) {
-        if (at(h, p)->kind == PAD)
+    for (size_t n = 0, steps = 0; p < h->head && n < max && (owner == 0 || steps++ < STEPS_MAX); p = step(h, owner, p)) {
+        if (at(h, p)->kind == PAD || (owner != 0 && at(h, p)->owner != 0 && at(h, p)->owner != owner))
             continue;
         pr_buf_append(out, at(h, p), at(h, p)->size);
         n++;
@@ -195,14 +247,15 @@ static bool is_queued(struct history *h, uint64_t msg_id)
     return false;
 }
 
-bool sched_history_by_token(struct history *h, struct pr_slice token, uint64_t *ret_msg_id)
+bool sched_history_by_token(struct history *h, struct pr_slice tenant, struct pr_slice token, uint64_t *ret_msg_id)
 {
     enum { AT_ONCE = 4096 };
+    uint16_t owner = owner_of(tenant);
     bool found = false, queued = false, more = token.len > 0;
     for (uint64_t p = 0; more && !queued;) {
         (void)pthread_mutex_lock(&h->lock);
         p = PR_MAX(p, h->tail);
-        for (unsigned n = 0; p < h->head && n < AT_ONCE && !queued; n++, p += at(h, p)->size) {
+        for (unsigned n = 0; p < h->head && n < AT_ONCE && !queued; n++, p = step(h, owner, p)) {
             if (!has_token(at(h, p), token))
                 continue;
             found = true;

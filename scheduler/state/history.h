@@ -59,6 +59,7 @@ struct history_event {
     uint32_t first, n; /* REPLY: the recipients of the group that it concerns; RECEIVED: n is the number of all recipients */
     uint64_t number;   /* RECEIVED: size; REPLY: time of the next attempt, 0 for none; REPORTED: see above */
     struct pr_slice text[HISTORY_TEXTS];
+    struct pr_slice tenant; /* only for adding; empty: as in the message's last event */
 };
 
 struct history;
@@ -70,8 +71,8 @@ void sched_history_add(struct history *h, const struct history_event *e);
  * this node led the shard. */
 void sched_history_of(struct history *h, uint64_t msg_id, struct pr_buf *out, uint64_t *ret_since_ms);
 /* Appends the events after *position, at most `max` (0: from the beginning; UINT64_MAX: only set *position to the end).
- * False: some events in between have been overwritten. */
-bool sched_history_after(struct history *h, uint64_t *position, size_t max, struct pr_buf *out);
+ * With a tenant it leaves out most events of others, and may stop early. False: some events in between have been overwritten. */
+bool sched_history_after(struct history *h, struct pr_slice tenant, uint64_t *position, size_t max, struct pr_buf *out);
 /* Takes the first event; its slices borrow from `in`. False: there are no more. */
 bool sched_history_next(struct pr_slice *in, struct history_event *ret);
 /* True if what was sent came back before the attempt began, because the deliverer had no connection for it. `later`: the events
@@ -79,7 +80,7 @@ bool sched_history_next(struct pr_slice *in, struct history_event *ret);
 bool sched_history_came_back(const struct history_event *sent, struct pr_slice later);
 /* Finds the queue id of the message with this token, which its Received field contains. Searches all remembered events
  * without blocking other threads for long. False: not found. */
-bool sched_history_by_token(struct history *h, struct pr_slice token, uint64_t *ret_msg_id);
+bool sched_history_by_token(struct history *h, struct pr_slice tenant, struct pr_slice token, uint64_t *ret_msg_id);
 /* How a message ended that has left the queue; appends "CODE TEXT (REMOTE)". False: unknown. */
 bool sched_history_end(struct history *h, uint64_t msg_id, enum sched_history_end *ret_how, struct pr_buf *out);
 /* For erasures. fn gets each event, and each reply of a destination as an event without a message. It may overwrite the texts.

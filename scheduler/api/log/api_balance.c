@@ -19,6 +19,7 @@ struct account {
 };
 
 struct books {
+    struct pr_slice only; /* empty: all tenants */
     struct pr_arena arena;
     struct account *items;
     size_t n, cap;
@@ -32,6 +33,8 @@ struct books {
 static void on_tenant(void *data, struct pr_slice tenant, const struct event_balance *balance)
 {
     struct books *b = data;
+    if (b->only.len > 0 && !pr_slice_eq(b->only, tenant))
+        return;
     PR_ARRAY_GROW(b->items, b->n, b->cap, 16);
     b->items[b->n++] = (struct account){pr_arena_dup(&b->arena, tenant), *balance, (uint64_t)llabs(pr_event_difference(balance))};
 }
@@ -40,7 +43,7 @@ static int read_shard(struct books *b, uint32_t id, uint32_t n_homes, struct sta
 {
     struct event_head head;
     struct event_mark oldest;
-    PR_TRY(pr_events_balances(stage, &head, on_tenant, b));
+    PR_TRY(pr_events_balance_of(stage, b->only, &head, on_tenant, b));
     for (uint32_t i = n_homes; i < WIRE_SHARDS_MAX; i++)
         if (pr_bits_has(&b->retired, i) && pr_wire_heir(i, n_homes) == id)
             PR_TRY(pr_balance_pages_read(stage, i, on_tenant, b));
@@ -69,8 +72,10 @@ static void read_answer(struct books *b, const struct http_answer *answer)
         const struct event_balance balance = {.accepted = count_of(item, "accepted"), .delivered = count_of(item, "delivered"),
                                               .bounced = count_of(item, "bounced"),   .expired = count_of(item, "expired"),
                                               .deleted = count_of(item, "deleted"),   .waiting = count_of(item, "waiting")};
+        size_t before = b->n;
         on_tenant(b, pr_slice_str(pr_tree_text(item, "tenant")), &balance);
-        b->items[b->n - 1].difference = count_of(item, "difference");
+        if (b->n > before)
+            b->items[b->n - 1].difference = count_of(item, "difference");
     }
     json_array_foreach(json_object_get(o, "shards"), i, item) {
         char *text = json_dumps(item, JSON_COMPACT);
@@ -118,7 +123,7 @@ static void write_numbers(const struct account *a, struct pr_buf *out)
             J_UINT("expired", b->expired), J_UINT("deleted", b->deleted), J_INT("waiting", b->waiting), J_UINT("difference", a->difference));
 }
 
-static void write_books(struct books *b, struct pr_slice only, struct pr_buf *out)
+static void write_books(struct books *b, struct pr_buf *out)
 {
     struct account all = {0};
     if (b->n > 0)
@@ -128,8 +133,6 @@ static void write_books(struct books *b, struct pr_slice only, struct pr_buf *ou
         struct account one = {.tenant = b->items[i].tenant};
         for (; i < b->n && pr_slice_eq(b->items[i].tenant, one.tenant); i++)
             add(&one, &b->items[i]);
-        if (only.len > 0 && !pr_slice_eq(only, one.tenant))
-            continue;
         add(&all, &one);
         pr_json(out, J_OPEN_OBJECT(NULL), J_SLICE("tenant", one.tenant));
         write_numbers(&one, out);
@@ -148,7 +151,7 @@ static void write_books(struct books *b, struct pr_slice only, struct pr_buf *ou
 void sched_api_balance(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct node *n = data;
-    struct books b = {.on = true};
+    struct books b = {.only = sched_tenant_asked(req), .on = true};
     int rc = 0;
     struct pr_bits asked, covered = {0}, others = {0};
     bool is_part = sched_gather_is_asked(req, &asked);
@@ -171,7 +174,7 @@ void sched_api_balance(void *data, const struct pr_http_request *req, struct pr_
     if (sched_api_tenant(req).len > 0) /* the size of the logs tells of all tenants */
         memset(b.shards, 0, sizeof b.shards);
     if (rc == 0)
-        write_books(&b, sched_tenant_asked(req), &out->body);
+        write_books(&b, &out->body);
     else
         sched_api_error_reply(out, rc);
     pr_arena_fini(&b.arena);

@@ -76,6 +76,12 @@ uint64_t sched_shard_tenant_lifetime(struct shard *s, struct pr_slice tenant, en
     return pr_config_tenant_lifetime(s->config, tenant, class_, look_up(s, tenant).limits.lifetime_ms[class_]);
 }
 
+struct wire_queued sched_shard_tenant_queue_limits(struct shard *s, struct pr_slice tenant)
+{
+    const struct stored_tenant stored = look_up(s, tenant);
+    return (struct wire_queued){.messages = stored.limits.queue_messages, .bytes = stored.limits.queue_bytes};
+}
+
 bool sched_shard_tenant_is_stored(struct shard *s, struct pr_slice tenant)
 {
     return pr_config_tenant_entry(s->config, tenant) == NULL && look_up(s, tenant).exists;

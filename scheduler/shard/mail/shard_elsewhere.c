@@ -78,19 +78,27 @@ struct look_up {
     enum wire_ack_status if_unknown;
 };
 
+enum wire_ack_status sched_shard_answer_for_token(struct shard *s, const struct wire_token *token, uint64_t request,
+                                                  enum wire_ack_status if_unknown, uint64_t *ret_msg_id)
+{
+    struct cmd_token key;
+    uint64_t first = 0;
+    memcpy(key.bytes, token->bytes, sizeof key.bytes);
+    pr_stage_lock(s->stage);
+    int rc = pr_fsm_token(s->fsm, &key, ret_msg_id, &first);
+    pr_stage_unlock(s->stage);
+    if (rc != 0)
+        return rc == PR_ENOTFOUND ? if_unknown : WIRE_ACK_BUSY;
+    return first != 0 && request != 0 && first != request ? WIRE_ACK_TAKEN : WIRE_ACK_OK;
+}
+
 static void look_up(struct shard *s, void *data, int error)
 {
     const struct look_up *l = data;
-    struct cmd_token token;
     uint64_t msg_id = 0;
-    uint64_t request = 0;
     enum wire_ack_status status = sched_shard_ack_of_error(error);
-    memcpy(token.bytes, l->asker.token.bytes, sizeof token.bytes);
-    int rc = error != 0 ? PR_EUNAVAIL : pr_fsm_token(s->fsm, &token, &msg_id, &request);
-    if (rc == PR_ENOTFOUND)
-        status = l->if_unknown;
-    else if (rc == 0)
-        status = request != 0 && l->request != 0 && request != l->request ? WIRE_ACK_TAKEN : WIRE_ACK_OK;
+    if (error == 0)
+        status = sched_shard_answer_for_token(s, &l->asker.token, l->request, l->if_unknown, &msg_id);
     sched_shard_acknowledge(s, &l->asker, status, msg_id);
 }
 

@@ -10,6 +10,9 @@ bool sched_shard_takes_part(const struct shard *s, const struct peer *from, cons
 /* The answer for an item that it does not take, unless its token was stored earlier. */
 enum wire_ack_status sched_shard_why_not(const struct shard *s, const struct peer *from,
                                          const struct wire_enqueue_item *it);
+/* By what has been applied so far. *ret_msg_id is set if the token is known. */
+enum wire_ack_status sched_shard_answer_for_token(struct shard *s, const struct wire_token *token, uint64_t request,
+                                                  enum wire_ack_status if_unknown, uint64_t *ret_msg_id);
 /* Looks the token up, and answers. */
 void sched_shard_turn_away(struct shard *s, const struct shard_asker *asker, const struct wire_enqueue_item *it);
 

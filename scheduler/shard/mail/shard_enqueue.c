@@ -9,6 +9,7 @@
 #include "scheduler/shard/limits/shard_room.h"
 #include "scheduler/shard/limits/shard_tenants.h"
 #include "scheduler/shard/mail/shard_acks.h"
+#include "scheduler/shard/mail/shard_admission.h"
 #include "scheduler/shard/mail/shard_campaigns.h"
 #include "scheduler/shard/mail/shard_content.h"
 #include "scheduler/shard/mail/shard_elsewhere.h"
@@ -25,7 +26,6 @@
 #include "scheduler/shard/shard_timing.h"
 
 enum { ISSUE_REFS_MAX = 16 };
-static const uint64_t UPLOAD_LIFETIME_MS = 60 * 60 * 1000;
 
 static const enum wire_ack_status ack_of[FSM_STATUS_NR] = {
     [FSM_OK] = WIRE_ACK_OK,       [FSM_DUPLICATE] = WIRE_ACK_OK,    [FSM_GONE] = WIRE_ACK_BUSY,
@@ -42,13 +42,16 @@ struct enqueue_wait {
     bool counted;               /* in the metrics of mail */
     struct sched_ref *reserved; /* attempts reserved by sched_propose; owned */
     size_t n_reserved;
+    struct shard_charge charge;
 };
+_Static_assert(sizeof(struct enqueue_wait) <= WAITER_DATA_MAX, "it is kept in its entry");
 
 static void not_stored(struct shard *s, const struct enqueue_wait *w, enum wire_ack_status status, uint64_t msg_id)
 {
     for (size_t i = 0; s->leading && i < w->n_reserved; i++)
         sched_propose_abort(s->sched, sched_shard_now(s), &w->reserved[i]);
     pr_free(w->reserved);
+    sched_shard_settle(&w->charge);
     sched_shard_acknowledge(s, &w->asker, status, msg_id);
 }
 
@@ -63,6 +66,7 @@ static void enqueue_applied(struct shard *s, void *data, const struct fsm_effect
     if (w->counted)
         pr_metric_inc1(s->o.metrics, SM_ENQUEUED, w->api ? SM_ORIGIN_API : SM_ORIGIN_SMTP);
     pr_free(w->reserved);
+    sched_shard_settle(&w->charge);
     sched_shard_acknowledge(s, &w->asker, WIRE_ACK_OK, f->msg.msg_id);
 }
 
@@ -211,6 +215,7 @@ static void enqueue_item(struct shard *s, const struct shard_asker *asker, const
     sched_shard_note_received(s, &c.enqueue);
     if (!it->hold && times.release_ms == 0 && imported.at.ms == 0)
         reserve(s, it, &c.enqueue, &w, now);
+    w.charge = sched_shard_charge_item(s, it);
     if (sched_shard_propose(s, &c, &enqueue_ops, &w) != 0) {
         not_stored(s, &w, WIRE_ACK_INVALID, 0);
     } else {
@@ -226,6 +231,19 @@ static bool has_import_key(struct shard *s, const struct wire_enqueue_item *it)
 {
     uint64_t age_ms;
     return sched_shard_imported(s, it->envelope, &age_ms).key.len > 0;
+}
+
+/* A repeat is answered as before, whatever its tenant uses by now. The parts of a large one were not stored again. */
+static void admit_item(struct shard *s, const struct shard_asker *asker, const struct wire_enqueue_item *it, struct pr_shared *large)
+{
+    uint64_t first_id = 0;
+    enum wire_ack_status status = sched_shard_judge_item(s, &asker->peer, it);
+    if (status != WIRE_ACK_OK || it->body_id != 0)
+        status = sched_shard_answer_for_token(s, &it->token, it->request, status, &first_id);
+    if (status == WIRE_ACK_OK && first_id == 0)
+        enqueue_item(s, asker, it, large);
+    else
+        sched_shard_acknowledge(s, asker, status, first_id);
 }
 
 void sched_shard_on_enqueue(struct shard *s, const struct peer *from, const struct wire_enqueue *m, struct pr_shared *large)
@@ -248,7 +266,7 @@ void sched_shard_on_enqueue(struct shard *s, const struct peer *from, const stru
         else if (it->heard.len > 0)
             sched_shard_take_heard(s, &asker, it->heard);
         else
-            enqueue_item(s, &asker, it, large);
+            admit_item(s, &asker, it, large);
         sched_shard_end_work(s);
     }
 }
@@ -260,6 +278,7 @@ struct part_wait {
     struct wire_token token;
     uint64_t body_id;
     uint32_t seq;
+    struct shard_charge charge;
 };
 
 static void answer_part(struct shard *s, const struct part_wait *w, enum wire_ack_status status)
@@ -268,6 +287,7 @@ static void answer_part(struct shard *s, const struct part_wait *w, enum wire_ac
     struct wire_msg m = {.type = WIRE_PART_ACK,
                          .part_ack = {.shard = s->o.id, .token = w->token, .body_id = body_id, .seq = w->seq,
                                       .status = status}};
+    sched_shard_settle(&w->charge);
     sched_bus_post_add(sched_shard_out(s), &w->peer, &m);
 }
 
@@ -284,9 +304,14 @@ void sched_shard_on_part(struct shard *s, const struct peer *from, const struct 
     enum wire_ack_status no = refusal(s, &probe);
     if (no != WIRE_ACK_NOT_LEADER && !sched_shard_takes_part(s, from, m))
         no = WIRE_ACK_ELSEWHERE;
+    uint64_t first_id = 0;
     if (no == WIRE_ACK_OK)
+        no = sched_shard_answer_for_token(s, &m->token, 0, sched_shard_judge_part(s, m), &first_id);
+    if (first_id != 0 && w.body_id == 0)
+        w.body_id = first_id; /* no upload has this id */
+    if (no == WIRE_ACK_OK && first_id == 0)
         no = sched_shard_take_packing(s, &m->packing);
-    if (no != WIRE_ACK_OK) {
+    if (no != WIRE_ACK_OK || first_id != 0) {
         answer_part(s, &w, no);
         return;
     }
@@ -297,9 +322,10 @@ void sched_shard_on_part(struct shard *s, const struct peer *from, const struct 
     struct cmd c = {.type = CMD_PART,
                     .part = {.body_id = w.body_id,
                              .seq = m->seq,
-                             .reap_ms = now.wall.ms + UPLOAD_LIFETIME_MS,
+                             .reap_ms = now.wall.ms + SHARD_UPLOAD_LIFETIME_MS,
                              .bytes = m->bytes,
                              .packed_with = m->packing.with}};
+    w.charge = sched_shard_charge_part(s, m, w.body_id);
     if (sched_shard_propose(s, &c, &ops, &w) != 0)
         answer_part(s, &w, WIRE_ACK_INVALID);
     else

@@ -54,6 +54,7 @@ void sched_shard_note_received(struct shard *s, const struct cmd_enqueue *c)
     struct pr_buf keep = {0};
     struct history_event e = event(HISTORY_RECEIVED, c->msg_id);
     e.number = c->size_bytes;
+    e.tenant = pr_mail_tenant_of(c->tenant);
     e.text[0] = c->envelope;
     e.text[2] = pr_slice((const char *)c->token.bytes, sizeof c->token.bytes);
     e.text[3] = message_id_of(s, c, &keep);
@@ -96,6 +97,9 @@ void sched_shard_note_sent(struct shard *s, const struct sched_issue *issue)
 {
     struct history_event e = event(HISTORY_SENT, issue->ref.msg_id);
     const struct lane_facts *lane = pr_map_get(&s->lanes, issue->lane);
+    const struct pr_fsm_flow *flow = pr_fsm_flow(s->fsm, issue->row.flow);
+    if (flow != NULL) /* its earlier events may be gone */
+        e.tenant = pr_mail_tenant_of(flow->tenant);
     e.group = (uint16_t)issue->ref.group;
     e.attempt = issue->row.attempt + 1;
     if (lane != NULL)

@@ -349,12 +349,14 @@ int pr_events_origin(struct stage *s, uint64_t msg_id, uint32_t group, uint32_t 
 
 /* ---- balances ---- */
 
-static int copy_balances(struct stage *s, struct pr_buf *out)
+static int copy_balances(struct stage *s, struct pr_slice only, struct pr_buf *out)
 {
     struct pr_buf prefix = {0};
-    pr_key_balance(PR_SLICE_LIT(""), &prefix);
+    pr_key_balance(only, &prefix);
     struct stage_iter *it = pr_stage_iter_new(s, KV_META, pr_buf_slice(&prefix), PR_SLICE_LIT(""));
     for (; pr_stage_iter_valid(it) && pr_slice_starts(pr_stage_iter_key(it), pr_buf_slice(&prefix)); pr_stage_iter_next(it)) {
+        if (only.len > 0 && pr_stage_iter_key(it).len > prefix.len)
+            break;
         pr_buf_len16(out, pr_key_balance_tenant(pr_stage_iter_key(it)));
         pr_buf_len16(out, pr_stage_iter_value(it));
     }
@@ -366,11 +368,16 @@ static int copy_balances(struct stage *s, struct pr_buf *out)
 
 int pr_events_balances(struct stage *s, struct event_head *ret_head, event_balance_fn on_tenant, void *data)
 {
+    return pr_events_balance_of(s, PR_SLICE_LIT(""), ret_head, on_tenant, data);
+}
+
+int pr_events_balance_of(struct stage *s, struct pr_slice only, struct event_head *ret_head, event_balance_fn on_tenant, void *data)
+{
     struct pr_buf rows = {0};
     pr_stage_lock(s);
     int err = read_head(s, ret_head);
     if (err == 0)
-        err = copy_balances(s, &rows);
+        err = copy_balances(s, only, &rows);
     pr_stage_unlock(s);
     struct pr_slice rest = pr_buf_slice(&rows), tenant, value;
     while (err == 0 && pr_get_len16(&rest, &tenant) == 0 && pr_get_len16(&rest, &value) == 0) {

@@ -42,5 +42,7 @@ PR_MUST_USE int pr_events_origin(struct stage *s, uint64_t msg_id, uint32_t grou
 /* The balances of all tenants and the head, all of one instant. */
 typedef void (*event_balance_fn)(void *data, struct pr_slice tenant, const struct event_balance *b);
 PR_MUST_USE int pr_events_balances(struct stage *s, struct event_head *ret_head, event_balance_fn on_tenant, void *data);
+/* The same for one tenant; empty: all. */
+PR_MUST_USE int pr_events_balance_of(struct stage *s, struct pr_slice only, struct event_head *ret_head, event_balance_fn on_tenant, void *data);
 
 #endif

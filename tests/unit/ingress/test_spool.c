@@ -12,6 +12,7 @@
 #include "common/link/link.h"
 #include "common/sys/clock.h"
 #include "common/link/customers_lane.h"
+#include "ingress/shell/spool/shares.h"
 #include "ingress/shell/spool/spool.h"
 #include "ingress/shell/stages/kept.h"
 #include "tests/unit/ingress/fake_node.h"
@@ -20,6 +21,7 @@
 enum { MESSAGES_MAX = 200, DEADLINE_MS = 20000, NODES = 2 };
 
 struct client {
+    const char *tenant; /* NULL: default */
     struct upload *upload;
     unsigned committed, spaces, losts;
     enum ing_spool_status status;
@@ -226,7 +228,7 @@ static void commit(struct bench *b, size_t i, struct pr_buf *last)
     struct mail_rcpt rcpt = {.address = PR_SLICE_LIT("u@dest.example")};
     struct mail_group group = {.domain = PR_SLICE_LIT("dest.example"), .rcpts = &rcpt, .n_rcpts = 1};
     struct mail_envelope e = {.sender = PR_SLICE_LIT("a@b.example"),
-                              .tenant = PR_SLICE_LIT("default"),
+                              .tenant = pr_slice_str(c->tenant != NULL ? c->tenant : "default"),
                               .class_ = MAIL_CLASS_NORMAL,
                               .pool = PR_SLICE_LIT("default"),
                               .protocol = PR_SLICE_LIT("ESMTP"),
@@ -363,6 +365,44 @@ static void refusals_reach_the_owner(void **state)
         assert_int_equal(b->clients[i].status, cases[i].status);
     }
     assert_int_equal(b->node->n_messages, 0);
+}
+
+static void one_tenant_is_refused(void **state)
+{
+    struct bench *b = *state;
+    start_node(b, 1);
+    WAIT(b, b->intake == ING_INTAKE_OPEN);
+    b->clients[0].tenant = b->clients[1].tenant = "trial";
+    b->node->answer = WIRE_ACK_SLOW_DOWN;
+    submit(b, 0);
+    WAIT(b, answered(b) == 1);
+    assert_true(b->clients[0].status == ING_SPOOL_OVER_SHARE && b->intake == ING_INTAKE_OPEN);
+    assert_int_equal(ing_spool_refuses(b->spool, PR_SLICE_LIT("bank")), ING_SPOOL_OK);
+    b->node->answers_left = 3;
+    submit(b, 1);
+    WAIT(b, answered(b) == 2);
+    assert_int_equal(b->clients[1].status, ING_SPOOL_OK);
+}
+
+static void a_small_tenant_overtakes(void **state)
+{
+    enum { FLOOD = 50 };
+    struct bench *b = *state;
+    start_node(b, 1);
+    for (uint32_t i = 0; i < FAKE_SHARDS; i++)
+        b->node->shards[i].window_bytes = 64;
+    WAIT(b, b->intake == ING_INTAKE_OPEN);
+    for (size_t i = 0; i < FLOOD; i++) {
+        struct pr_buf body = {0};
+        pr_buf_printf(&body, "%4000zu\r\n", i);
+        b->clients[i].upload = ing_upload_open(b->spool, &b->clients[i], 0);
+        commit(b, i, &body);
+    }
+    b->clients[FLOOD].tenant = "bank";
+    submit(b, FLOOD);
+    WAIT(b, answered(b) == FLOOD + 1);
+    for (size_t i = FAKE_SHARDS; i <= FLOOD; i++)
+        assert_true(b->node->messages[i].size_bytes > 4000);
 }
 
 static void another_shard_when_busy(void **state)
@@ -871,6 +911,8 @@ int main(void)
         T(connects_and_batches),
         T(another_version_gets_nothing),
         T(keeps_the_window),
+        T(one_tenant_is_refused),
+        T(a_small_tenant_overtakes),
         T(repeats_after_unknown),
         T(repeats_after_not_leader),
         T(refusals_reach_the_owner),

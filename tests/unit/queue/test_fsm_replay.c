@@ -14,6 +14,7 @@
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/storage/queue/records.h"
 #include "scheduler/storage/store/kv_rocks.h"
+#include "scheduler/storage/queue/tenant_mail.h"
 #include "tests/unit/queue/fsm_fixture.h"
 
 enum { LIVE_MAX = 64, UPLOADS_MAX = 4, DICTIONARIES = 24 };
@@ -232,6 +233,8 @@ static void add_events(struct driver *d)
 
 static void add_random(struct driver *d)
 {
+    if (d->w->index > 50 && below(d, 8) == 0)
+        world_add(d->w, &(struct cmd){.type = CMD_INDEX, .n_messages = 4});
     if (below(d, 12) == 0)
         add_events(d);
     if (below(d, 4) == 0)
@@ -409,6 +412,28 @@ static void check_events(struct world *w, struct totals *t)
     assert_true(t->pending[0] == 0 && t->pending[1] == 0);
 }
 
+static bool count_message(void *data, const struct qread_msg *m)
+{
+    struct wire_queued *q = data;
+    q->bytes += m->size_bytes;
+    q->space_bytes += pr_message_space(m->stored_bytes, m->envelope.len, m->n_groups);
+    return ++q->messages % 5 != 0;
+}
+
+/* The listing is complete before, while and after the index is built. */
+static uint64_t check_tenant(struct world *w, struct pr_slice tenant)
+{
+    struct wire_queued listed = {0}, counted = pr_fsm_queued(w->fsm, tenant);
+    uint64_t cursor = 0, pages = 0;
+    for (bool more = true; more; pages++)
+        assert_int_equal(pr_qread_tenant_messages(pr_fsm_stage(w->fsm), tenant, &cursor, 3, count_message, &listed, &more), 0);
+    if (pr_fsm_indexed(w->fsm) == UINT64_MAX) {
+        assert_memory_equal(&listed, &counted, sizeof listed);
+        assert_true(pages <= listed.messages / 2 + 1);
+    }
+    return listed.messages;
+}
+
 /* Every row has an owner, every owner has its rows, and the counters match. */
 static void check_world(struct world *w)
 {
@@ -439,6 +464,8 @@ static void check_world(struct world *w)
     assert_int_equal(count_rows(w, KV_SCHED), t.sched);
     assert_int_equal(count_rows(w, KV_LEASE), t.leases);
     assert_int_equal(count_rows(w, KV_EXPQ), t.messages + t.owed + c->uploads + check_dictionaries(w, &t));
+    assert_int_equal(check_tenant(w, PR_SLICE_LIT("default")) + check_tenant(w, PR_SLICE_LIT("other")), t.messages);
+    assert_int_equal(check_tenant(w, PR_SLICE_LIT("othe")), 0);
     check_events(w, &t);
 }
 
@@ -462,6 +489,7 @@ static void make_log(struct log *log, uint64_t seed, size_t n)
             check_world(d.w);
     }
     check_world(d.w);
+    assert_true(n < 300 || pr_fsm_indexed(d.w->fsm) == UINT64_MAX);
     world_free(d.w);
 }
 

@@ -41,11 +41,15 @@ static void test_keys(void **state)
                                                       "warmup/s/b",
                                                       "lent/1",
                                                       "stored-tenants",
+                                                      "indexed",
+                                                      "queued/1",
                                                       "balance/1/0",
                                                       "position/c",
                                                       "webhooks/position",
                                                       "waiting/1",
                                                       "guard/t",
+                                                      "\377am",
+                                                      "\377at",
                                                       "\377c",
                                                       "\377k",
                                                       "\377m",
@@ -129,6 +133,8 @@ static void test_values(void **state)
     stored_as(w, (struct pr_row){.kind = ROW_IN_FORCE}, S(""));
     stored_as(w, (struct pr_row){ROW_IN_FORCE, .in_force = {.kind = 1, .home = 2, .home_index = 3, .zero_index = 4}},
               S("\10\1\20\2\30\3\40\4"));
+    stored_as(w, (struct pr_row){ROW_QUEUED, S("1"), .queued_page = {{1, times}, {1, times + 1}, {1, times + 2}}},
+              S("\12\1\1\22\1\2\32\1\3"));
     stored_as(w, (struct pr_row){ROW_OUTAGES, .outages = {.from_ms = {2, times}, .to_ms = {2, times + 2}}},
               S("\12\2\1\2\22\2\3\4"));
     stored_as(w, (struct pr_row){ROW_WAITING, S("1"), .waiting = {.counted_s = 1, .page = S("x")}}, S("\10\1\22\1x"));

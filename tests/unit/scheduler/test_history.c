@@ -73,12 +73,12 @@ static void test_token(void **state)
         e.msg_id++; /* handed over again */
         sched_history_add(h, &e);
         sched_history_add(h, &(struct history_event){.kind = HISTORY_QUEUED, .msg_id = 2 * i + i % 2});
-        assert_true(sched_history_by_token(h, pr_slice(token, sizeof token), &id));
+        assert_true(sched_history_by_token(h, PR_SLICE_LIT(""), pr_slice(token, sizeof token), &id));
         assert_int_equal(id, 2 * i + i % 2);
     }
     memcpy(token, &(uint64_t){1}, sizeof(uint64_t));
-    assert_false(sched_history_by_token(h, pr_slice(token, sizeof token), &id));
-    assert_false(sched_history_by_token(h, pr_slice("", 0), &id));
+    assert_false(sched_history_by_token(h, PR_SLICE_LIT(""), pr_slice(token, sizeof token), &id));
+    assert_false(sched_history_by_token(h, PR_SLICE_LIT(""), pr_slice("", 0), &id));
     sched_history_free(h);
 }
 
@@ -158,26 +158,48 @@ static void test_after(void **state)
     struct history *h = sched_history_new(SMALL);
     struct pr_buf b = {0};
     uint64_t at = UINT64_MAX;
-    assert_true(sched_history_after(h, &at, 10, &b));
+    assert_true(sched_history_after(h, PR_SLICE_LIT(""), &at, 10, &b));
     assert_int_equal(b.len, 0);
     for (uint64_t i = 0; i < 25; i++)
         reply(h, i, MAIL_OUTCOME_DELIVERED, 250, "Ok", "");
-    assert_true(sched_history_after(h, &at, 10, &b));
+    assert_true(sched_history_after(h, PR_SLICE_LIT(""), &at, 10, &b));
     assert_int_equal(events_in(&b), 10);
     uint64_t middle = at;
-    assert_true(sched_history_after(h, &at, 100, &b));
+    assert_true(sched_history_after(h, PR_SLICE_LIT(""), &at, 100, &b));
     assert_int_equal(events_in(&b), 15);
-    assert_true(sched_history_after(h, &at, 100, &b));
+    assert_true(sched_history_after(h, PR_SLICE_LIT(""), &at, 100, &b));
     assert_int_equal(b.len, 0);
     for (uint64_t bad = 0; bad < 5000; bad++) {
         uint64_t p = bad;
-        (void)sched_history_after(h, &p, 3, &b);
+        (void)sched_history_after(h, PR_SLICE_LIT(""), &p, 3, &b);
         assert_in_range(events_in(&b), 0, 3);
     }
     for (uint64_t i = 0; i < 5000; i++)
         reply(h, i, MAIL_OUTCOME_DELIVERED, 250, "Ok", "");
-    assert_false(sched_history_after(h, &middle, 10, &b)); /* what was there is gone */
+    assert_false(sched_history_after(h, PR_SLICE_LIT(""), &middle, 10, &b)); /* what was there is gone */
     assert_int_equal(events_in(&b), 10);
+    sched_history_free(h);
+    pr_buf_fini(&b);
+}
+
+/* Over many rounds of the ring, a tenant that keeps up gets all its events, and none of the flood. */
+static void test_of_tenant(void **state)
+{
+    (void)state;
+    struct history *h = sched_history_new(SMALL);
+    struct pr_buf b = {0};
+    uint64_t often = 0, seldom = 0;
+    for (uint64_t i = 1; i <= 20000; i++) {
+        bool own = i % 300 == 290;
+        sched_history_add(h, &(struct history_event){.kind = HISTORY_RECEIVED, .msg_id = i, .tenant = pr_slice_str(own ? "shop" : "flood")});
+        reply(h, i, MAIL_OUTCOME_DELIVERED, 250, "Ok", "");
+        assert_true(sched_history_after(h, PR_SLICE_LIT("shop"), &often, 10, &b));
+        assert_int_equal(events_in(&b), own ? 2 : 0);
+        if (i % 300 != 0)
+            continue;
+        assert_true(sched_history_after(h, PR_SLICE_LIT("shop"), &seldom, 10, &b));
+        assert_int_equal(events_in(&b), 2);
+    }
     sched_history_free(h);
     pr_buf_fini(&b);
 }
@@ -223,7 +245,7 @@ static void test_replies(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_ring), cmocka_unit_test(test_token), cmocka_unit_test(test_came_back), cmocka_unit_test(test_end), cmocka_unit_test(test_after),
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_ring), cmocka_unit_test(test_token), cmocka_unit_test(test_came_back), cmocka_unit_test(test_end), cmocka_unit_test(test_after), cmocka_unit_test(test_of_tenant),
                                        cmocka_unit_test(test_replies)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
