@@ -230,7 +230,7 @@ class Cluster(Box):
         """The messages of all shards: each node answers for the shards that it leads."""
         out = []
         for name in self.running():
-            out += self.admin(name).get("/api/v1/messages", limit=query.get("limit", 1000))["messages"]
+            out += self.admin(name).get("/api/v1/messages", **{"limit": 1000, **query})["messages"]
         return out
 
     def hashes(self):
