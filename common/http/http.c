@@ -23,7 +23,7 @@
 
 enum { PROGRESS_BYTES = 4096 }; /* a body that only trickles counts as idle */
 /* Estimates of the processor time that other threads spend on a request, and on each pr_http_away. */
-enum { REQUEST_US = 300, TRIP_US = 500 };
+enum { REQUEST_US = 300, AWAY_US = 500 };
 
 struct pr_http_request {
     struct http_job job;
@@ -41,7 +41,8 @@ struct pr_http_request {
     size_t seen; /* octets of the body received so far */
     size_t held; /* octets reserved by take_memory */
     size_t shared; /* octets of tenant_memory */
-    unsigned away, trips; /* see pr_http_away */
+    uint64_t charged_us;
+    unsigned away; /* see pr_http_away */
     bool paced; /* it runs on tenant_workers */
     bool started, stranger, too_large, no_memory, answered;
 };
@@ -69,10 +70,12 @@ struct pr_slice pr_http_target(const struct pr_http_request *r)
 void pr_http_away(const struct pr_http_request *r, bool away)
 {
     struct pr_http_request *ours = (struct pr_http_request *)(uintptr_t)r;
-    ours->trips += away;
+    ours->charged_us += away ? AWAY_US : 0;
     if ((away ? ours->away++ : --ours->away) == 0 && r->workers != NULL)
         pr_http_workers_away(r->workers, away);
 }
+
+void pr_http_charge(const struct pr_http_request *r, uint64_t cost_us) { ((struct pr_http_request *)(uintptr_t)r)->charged_us += cost_us; }
 
 void pr_http_relay_refusal(const struct pr_http_request *r, struct pr_slice body, unsigned retry_after_s)
 {
@@ -341,7 +344,7 @@ static void answer_tenant(struct http_job *job)
         pr_share_charge(&r->http->tenant_memory, job->tenant, r->out.body.len);
         r->shared += r->out.body.len;
     }
-    uint64_t elsewhere_us = job->refused ? 0 : REQUEST_US + (uint64_t)r->trips * TRIP_US;
+    uint64_t elsewhere_us = job->refused ? 0 : REQUEST_US + r->charged_us;
     pr_http_workers_spend(r->workers, job->tenant, pr_thread_time_us() - began_us + elsewhere_us);
     r->answered = true;
 }

@@ -19,6 +19,8 @@ void pr_http_workers_away(struct http_workers *w, bool away);
 /* The same for a handler that runs on a worker and waits for another server, whose workers may all be waiting for this one. Calls
  * come in pairs, which may overlap. */
 void pr_http_away(const struct pr_http_request *r, bool away);
+/* Adds an estimate of what other threads do for the request to its tenant's processor time. */
+void pr_http_charge(const struct pr_http_request *r, uint64_t cost_us);
 /* Call it before the daemon stops. Returns when all jobs have run; jobs that had not started run with `late` set. NULL is a no-op. */
 void pr_http_workers_stop(struct http_workers *w);
 /* Call it after the daemon has stopped. */

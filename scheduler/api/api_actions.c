@@ -7,7 +7,10 @@
 #include "common/json/tree.h"
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
+#include "common/net/problems.h"
+#include "common/sys/clock.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/shares.h"
 #include "scheduler/api/tenant_access.h"
 #include "scheduler/state/readdress.h"
 
@@ -35,6 +38,8 @@ struct selection {
     const struct api_filter *filter; /* NULL: ids were named */
     struct pr_slice tenant;          /* the caller, if it is one */
     size_t others; /* recipients that still wait, but do not match the filter */
+    struct pr_config *retries; /* set for a tenant's retry, which leaves these two out of `ids`: */
+    size_t too_soon, due;
 };
 
 static void selection_fini(struct selection *x)
@@ -43,6 +48,7 @@ static void selection_fini(struct selection *x)
         pr_free(x->ids[i]);
     for (size_t i = 0; i < x->n_domains; i++)
         pr_free(x->domains[i]);
+    pr_config_unref(x->retries);
 }
 
 static void note_domain(struct selection *x, struct pr_slice domain)
@@ -56,12 +62,19 @@ static void note_domain(struct selection *x, struct pr_slice domain)
         x->more_domains = true;
 }
 
-static void select_id(struct selection *x, uint32_t shard, uint64_t msg_id)
+static void select_row(struct selection *x, const struct api_row *row)
 {
-    PR_ARRAY_GROW(x->ids[shard], x->n[shard], x->cap[shard], 64);
-    x->ids[shard][x->n[shard]++] = msg_id;
+    uint32_t shard = row->shard;
+    if (x->retries != NULL && row->n_groups == 1 && (row->state == API_READY || row->state == API_INFLIGHT)) {
+        x->due++;
+    } else if (x->retries != NULL && !sched_shares_admit_retry(x->retries, row, pr_clock_now().wall)) {
+        x->too_soon++;
+    } else {
+        PR_ARRAY_GROW(x->ids[shard], x->n[shard], x->cap[shard], 64);
+        x->ids[shard][x->n[shard]++] = row->msg.msg_id;
+    }
     if (x->total < SAMPLE)
-        pr_wire_queue_id_format(shard, msg_id, x->sample[x->total]);
+        pr_wire_queue_id_format(shard, row->msg.msg_id, x->sample[x->total]);
     x->total++;
 }
 
@@ -83,7 +96,7 @@ static bool on_row(void *data, const struct api_row *row)
     const struct selection *x = data;
     if (x->tenant.len > 0 && !pr_slice_eq(row->envelope.tenant, x->tenant))
         return true;
-    select_id(data, row->shard, row->msg.msg_id);
+    select_row(data, row);
     count_others(data, row);
     for (size_t g = 0; g < row->n_groups; g++)
         note_domain(data, row->groups[g].domain);
@@ -270,7 +283,8 @@ static int api_actions_act(struct node *n, const struct act *a, const struct sel
 static void write_outcome(struct pr_buf *b, const struct selection *x, const struct outcome *o)
 {
     pr_json(b, J_OPEN_OBJECT(NULL), J_UINT("matched", x->total), J_UINT("changed", o->changed), J_UINT("busy", o->busy),
-            J_UINT("others", x->others), J_SLICE_IF("problem", pr_buf_slice(&o->problem)), J_OPEN_ARRAY("sample"));
+            J_UINT("others", x->others), J_IF(x->too_soon > 0, J_UINT("too_soon", x->too_soon)),
+            J_SLICE_IF("problem", pr_buf_slice(&o->problem)), J_OPEN_ARRAY("sample"));
     for (size_t i = 0; i < PR_MIN(x->total, (size_t)SAMPLE); i++)
         pr_json(b, J_STR(NULL, x->sample[i]));
     pr_json(b, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
@@ -339,13 +353,19 @@ static void run_action(struct node *n, const struct pr_http_request *req, json_t
 {
     struct selection x = {.tenant = sched_api_tenant(req)};
     struct outcome o = {.changed = 0};
+    if (x.tenant.len > 0 && action == ADMIN_RETRY)
+        x.retries = sched_node_config(n);
     int rc = select_messages(n, body, &x, out);
     if (rc == 0 && !json_is_true(json_object_get(body, "dry_run"))) {
         struct sched_api_caller caller;
         sched_api_caller(n, req, &caller);
         const struct act a = {action, pr_buf_cstr(&caller.who), pr_tree_text(body, "reason"),
                               json_object_get(body, "to")};
+        o.changed = x.due;
         rc = api_actions_act(n, &a, &x, &o);
+        sched_shares_charge_commits(req, x.total - x.due - x.too_soon);
+        if (x.too_soon > 0)
+            pr_problem_over_share(n->log, x.tenant, "retries");
         sched_api_caller_fini(&caller);
         if (rc != 0)
             sched_api_error_reply(out, rc);

@@ -15,9 +15,10 @@
 #include "common/mail/address.h"
 #include "common/sys/clock.h"
 #include "scheduler/storage/queue/event_read.h"
-#include "scheduler/storage/queue/suppress_read.h"
+#include "scheduler/storage/queue/suppress_index.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/gather.h"
+#include "scheduler/api/shares.h"
 #include "scheduler/api/tenant_access.h"
 #include "scheduler/events/position.h"
 #include "scheduler/shard/reports/confirmations.h"
@@ -137,7 +138,10 @@ static int write_list(struct node *n, bool shared, struct pr_slice address, stru
     uint64_t total = 0;
     l->ahead_ms = sched_shard_ahead_ms(s);
     pr_json(l->out, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("suppressions"));
-    PR_TRY(pr_suppress_scan(sched_shard_stage(s), address, cursor, SCAN_ROWS, sched_shard_stored_now_ms(s), on_entry, l));
+    if (l->caller.len > 0 && address.len == 0)
+        PR_TRY(pr_suppress_scan_tenant(sched_shard_stage(s), l->caller, cursor, SCAN_ROWS, sched_shard_stored_now_ms(s), on_entry, l));
+    else
+        PR_TRY(pr_suppress_scan(sched_shard_stage(s), address, cursor, SCAN_ROWS, sched_shard_stored_now_ms(s), on_entry, l));
     PR_TRY(pr_suppress_read_counts(sched_shard_stage(s), &counts));
     PR_TRY(sched_tenant_hide_cursor(n, l->caller, cursor));
     for (unsigned i = 0; i < MAIL_CAUSE_NR; i++)
@@ -416,8 +420,12 @@ static void change_list(struct node *n, uint32_t shard, const struct pr_http_req
     }
     if (rc == 0)
         rc = gather(c, addresses);
-    if (rc == 0 && !c->dry_run)
+    if (rc == 0 && !c->removes && sched_shares_refuse_suppressions(n, req, c->shard, c->items.len + c->n_changed * SUPPRESS_ROW_OVERHEAD, out))
+        return;
+    if (rc == 0 && !c->dry_run) {
+        sched_shares_charge_commits(req, c->n_changed);
         rc = commit(n, shard, c);
+    }
     if (rc != 0)
         sched_api_error_reply(out, rc);
     else if (c->n_refused == json_array_size(addresses))

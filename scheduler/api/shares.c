@@ -2,11 +2,13 @@
 
 #include "common/base/scan.h"
 #include "common/http/share.h"
+#include "common/http/workers.h"
 #include "common/net/descriptors.h"
 #include "common/net/problems.h"
 #include "scheduler/api/gather.h"
 #include "scheduler/api/tenant_access.h"
 #include "scheduler/shard/customers.h"
+#include "scheduler/storage/queue/suppress_index.h"
 
 enum {
     CONNECTIONS = 2048,
@@ -16,6 +18,12 @@ enum {
     CHANGES_FLOOR = 20,
     OBJECTS = 100000, /* of each kind */
     OBJECTS_PER_TENANT = 10,
+    LIST_PART_OF_DISK = 8,
+    LIST_FLOOR_PART = 256, /* of the capacity, which shrinks below what is stored when the queue grows */
+    LIST_FLOOR_BYTES = 64 * 1024,
+    LIST_RETRY_S = 3600,
+    COMMIT_US = 50,
+    EXTRA_ATTEMPTS = 2,
 };
 
 struct api_shares {
@@ -118,4 +126,34 @@ bool sched_shares_admit_object(struct node *n, struct pr_slice caller, enum cust
         return true;
     pr_problem_over_share(n->log, caller, "stored objects");
     return false;
+}
+
+bool sched_shares_refuse_suppressions(struct node *n, const struct pr_http_request *req, struct shard *s,
+                                      uint64_t bytes, struct pr_http_response *out)
+{
+    struct pr_slice user = sched_shares_user(n, sched_api_tenant(req));
+    uint64_t own, all, free_bytes = n->free_bytes;
+    if (user.len == 0 || bytes == 0 || pr_suppress_space(sched_shard_stage(s), user, &own) != 0 ||
+        pr_suppress_space(sched_shard_stage(s), PR_SLICE_LIT(""), &all) != 0)
+        return false;
+    struct pr_config *c = sched_node_config(n);
+    uint64_t capacity = (free_bytes - PR_MIN(free_bytes, c->queue.free_space_low) + all) / LIST_PART_OF_DISK;
+    uint64_t limit = pr_fair_limit(capacity - PR_MIN(capacity, all + bytes), capacity);
+    pr_config_unref(c);
+    if (own + bytes <= PR_MAX(limit, LIST_FLOOR_BYTES + capacity / LIST_FLOOR_PART))
+        return false;
+    pr_problem_over_share(n->log, user, "suppressions");
+    pr_http_over_share(out, "suppressions");
+    out->retry_after_s = LIST_RETRY_S;
+    return true;
+}
+
+void sched_shares_charge_commits(const struct pr_http_request *req, size_t n) { pr_http_charge(req, n * COMMIT_US); }
+
+bool sched_shares_admit_retry(const struct pr_config *c, const struct api_row *row, pr_wall now)
+{
+    uint64_t due_ms = PR_MAX(row->msg.received_ms, row->envelope.timing.release.ms);
+    for (size_t i = 0; i + EXTRA_ATTEMPTS < row->attempts && c->queue.n_retry > 0; i++)
+        due_ms += c->queue.retry_ms[PR_MIN(i, c->queue.n_retry - 1)];
+    return row->attempts <= EXTRA_ATTEMPTS || due_ms <= now.ms;
 }

@@ -19,5 +19,12 @@ bool sched_shares_refuse_change(struct node *n, const struct pr_http_request *re
                                 struct pr_http_response *out);
 /* May the caller, which has so many objects of this kind, store another? */
 bool sched_shares_admit_object(struct node *n, struct pr_slice caller, enum cust_kind kind, size_t held);
+/* True after an error reply: the caller may not add so much to the list in this shard. */
+bool sched_shares_refuse_suppressions(struct node *n, const struct pr_http_request *req, struct shard *s,
+                                      uint64_t bytes, struct pr_http_response *out);
+/* The request makes shards commit so many changes. */
+void sched_shares_charge_commits(const struct pr_http_request *req, size_t n);
+/* May a tenant have this message tried now? The stored number of attempts decides, so all nodes and leaders agree. */
+bool sched_shares_admit_retry(const struct pr_config *c, const struct api_row *row, pr_wall now);
 
 #endif

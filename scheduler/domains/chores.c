@@ -66,7 +66,7 @@ static void perform(struct domain_chores *all, const struct pr_config *c, const 
     if (sched_customers_get(all->node->customers, CUST_DOMAIN, pr_slice_str(name), &arena, &domain) == 0)
         chore = pr_domain_chore(&rules, &domain, pr_clock_now().wall, &key);
     if (chore == DOMAIN_MAKE_KEY) {
-        int rc = sched_domain_rotate(all->node, c, pr_slice_str(name), &arena, &domain);
+        int rc = sched_domain_rotate(all->node, c, PR_SLICE_LIT(""), pr_slice_str(name), &arena, &domain);
         if (rc != 0)
             pr_warn(all->node->log, "key_rotation_postponed", PR_S("domain", name), PR_S("error", pr_strerror(rc)));
     } else if (chore != DOMAIN_NO_CHORE) {

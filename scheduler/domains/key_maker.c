@@ -2,28 +2,40 @@
 
 #include <uv.h>
 
-#include "common/base/alloc.h"
+#include "common/base/fair.h"
 #include "common/customers/domain/keys.h"
+#include "common/net/problems.h"
+#include "common/sys/clock.h"
 #include "common/sys/thread.h"
 
+enum { KEYS_CAPACITY = 120, KEYS_FLOOR = 5 };
+
 struct key_maker {
+    struct pr_log *log;
     uint64_t at_once;
     pthread_mutex_t lock; /* for what follows */
     pthread_cond_t ended;
-    uint64_t n_asked, n_ended;
+    struct pr_fair asked;
+    struct pr_list waiting; /* by rank */
+    uint64_t n_running, n_of_operator;
     bool closed;
 };
 
 struct key_order {
+    struct pr_list link;
+    uint64_t rank;
     unsigned bits;
     struct pr_arena *arena;
     struct cust_key *key;
     int rc;
 };
 
-struct key_maker *sched_key_maker_new(void)
+struct key_maker *sched_key_maker_new(struct pr_log *log)
 {
     struct key_maker *m = pr_new(struct key_maker);
+    m->log = log;
+    pr_fair_init(&m->asked, (uint64_t)KEY_MAKER_HALF_LIFE_S * 1000);
+    pr_list_init(&m->waiting);
     m->at_once = PR_MAX(uv_available_parallelism() / 2, 1U);
     (void)pthread_mutex_init(&m->lock, NULL);
     pr_cond_init(&m->ended);
@@ -44,19 +56,43 @@ void sched_key_maker_free(struct key_maker *m)
 {
     if (m == NULL)
         return;
+    pr_fair_fini(&m->asked);
     (void)pthread_cond_destroy(&m->ended);
     (void)pthread_mutex_destroy(&m->lock);
     pr_free(m);
 }
 
-static int await_turn(struct key_maker *m)
+/* The caller holds the lock. */
+static int admit(struct key_maker *m, struct pr_slice tenant)
 {
-    int rc = PR_ENOMEM;
+    if (tenant.len == 0)
+        return m->n_of_operator < KEY_MAKER_WAITING_MAX ? 0 : PR_ENOMEM;
+    pr_fair_age(&m->asked, pr_clock_now().mono.ms);
+    if (pr_fair_used(&m->asked, tenant) >= KEYS_FLOOR && !pr_fair_admits(&m->asked, tenant, 1, KEYS_CAPACITY)) {
+        pr_problem_over_share(m->log, tenant, "key generation");
+        return PR_EDENIED;
+    }
+    pr_fair_take(&m->asked, tenant, 1);
+    return 0;
+}
+
+static int await_turn(struct key_maker *m, struct pr_slice tenant, struct key_order *o)
+{
     (void)pthread_mutex_lock(&m->lock);
-    if (m->n_asked - m->n_ended < m->at_once + KEY_MAKER_WAITING_MAX) {
-        uint64_t number = m->n_asked++;
-        while (!m->closed && number >= m->n_ended + m->at_once)
+    int rc = admit(m, tenant);
+    if (rc == 0) {
+        struct pr_list *before = m->waiting.prev;
+        o->rank = pr_fair_used(&m->asked, tenant);
+        while (before != &m->waiting && pr_list_entry(before, struct key_order, link)->rank > o->rank)
+            before = before->prev;
+        pr_list_insert_after(before, &o->link);
+        m->n_of_operator += tenant.len == 0;
+        while (!m->closed && (m->n_running >= m->at_once || m->waiting.next != &o->link))
             (void)pthread_cond_wait(&m->ended, &m->lock);
+        pr_list_remove(&o->link);
+        m->n_of_operator -= tenant.len == 0;
+        m->n_running++;
+        (void)pthread_cond_broadcast(&m->ended); /* there may be room for the next too */
         rc = m->closed ? PR_ECLOSED : 0;
     }
     (void)pthread_mutex_unlock(&m->lock);
@@ -66,7 +102,7 @@ static int await_turn(struct key_maker *m)
 static void end_turn(struct key_maker *m)
 {
     (void)pthread_mutex_lock(&m->lock);
-    m->n_ended++;
+    m->n_running--;
     (void)pthread_cond_broadcast(&m->ended);
     (void)pthread_mutex_unlock(&m->lock);
 }
@@ -80,13 +116,15 @@ static void *generate(void *data)
     return NULL;
 }
 
-int sched_key_maker_make(struct key_maker *m, unsigned bits, struct pr_arena *arena, struct cust_key *ret)
+int sched_key_maker_make(struct key_maker *m, struct pr_slice tenant, unsigned bits, struct pr_arena *arena,
+                         struct cust_key *ret)
 {
-    struct key_order order = {.bits = bits, .arena = arena, .key = ret, .rc = PR_EIO};
+    struct key_order *order = pr_arena_alloc(arena, sizeof *order);
     pthread_t thread;
-    PR_TRY(await_turn(m));
-    if (pr_thread_start(&thread, NULL, generate, &order) == 0)
+    *order = (struct key_order){.bits = bits, .arena = arena, .key = ret, .rc = PR_EIO};
+    PR_TRY(await_turn(m, tenant, order));
+    if (pr_thread_start(&thread, NULL, generate, order) == 0)
         (void)pthread_join(thread, NULL);
     end_turn(m);
-    return order.rc;
+    return order->rc;
 }

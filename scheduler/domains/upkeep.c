@@ -36,15 +36,15 @@ int sched_domain_store(const struct domain_node *n, struct domain_step *step)
     return rc;
 }
 
-static int try_rotation(const struct domain_node *n, const struct pr_config *c, struct cust_object *domain,
-                        struct cust_key *clear, struct pr_arena *arena)
+static int try_rotation(const struct domain_node *n, const struct pr_config *c, struct pr_slice caller,
+                        struct cust_object *domain, struct cust_key *clear, struct pr_arena *arena)
 {
     if (pr_domain_key(&domain->as_domain, CUST_KEY_NEXT) != NULL)
         return 0;
     if (!pr_domain_has_room(&domain->as_domain))
         return PR_ENOSPC;
     if (clear->record.len == 0)
-        PR_TRY(sched_key_maker_make(n->key_maker, c->customers.domains.key_bits, arena, clear));
+        PR_TRY(sched_key_maker_make(n->key_maker, caller, c->customers.domains.key_bits, arena, clear));
     struct cust_key key = *clear;
     PR_TRY(sched_seal(n->keyring, domain, &key.private_key, SEAL_WAIT_MS, arena));
     struct domain_step step = {.domain = domain, .now = pr_clock_now().wall, .arena = arena};
@@ -52,15 +52,15 @@ static int try_rotation(const struct domain_node *n, const struct pr_config *c, 
     return sched_domain_store(n, &step);
 }
 
-int sched_domain_rotate(const struct domain_node *n, const struct pr_config *c, struct pr_slice name,
-                        struct pr_arena *arena, struct cust_object *ret)
+int sched_domain_rotate(const struct domain_node *n, const struct pr_config *c, struct pr_slice caller,
+                        struct pr_slice name, struct pr_arena *arena, struct cust_object *ret)
 {
     struct cust_key clear = {0};
     int rc = PR_ECONFLICT;
     for (unsigned i = 0; i < TRIES && rc == PR_ECONFLICT; i++) {
         rc = sched_customers_get(n->customers, CUST_DOMAIN, name, arena, ret);
         if (rc == 0)
-            rc = try_rotation(n, c, ret, &clear, arena);
+            rc = try_rotation(n, c, caller, ret, &clear, arena);
     }
     if (clear.private_key.bytes.len > 0)
         pr_wipe((void *)(uintptr_t)clear.private_key.bytes.ptr, clear.private_key.bytes.len);

@@ -20,9 +20,9 @@ struct domain_node {
  * it was read. */
 PR_MUST_USE int sched_domain_store(const struct domain_node *n, struct domain_step *step);
 /* Gives it a next key, unless it has one. *ret is the domain afterwards. PR_ENOSPC: it must first drop a retired key.
- */
-PR_MUST_USE int sched_domain_rotate(const struct domain_node *n, const struct pr_config *c, struct pr_slice name,
-                                    struct pr_arena *arena, struct cust_object *ret);
+ * caller: as in key_maker.h. */
+PR_MUST_USE int sched_domain_rotate(const struct domain_node *n, const struct pr_config *c, struct pr_slice caller,
+                                    struct pr_slice name, struct pr_arena *arena, struct cust_object *ret);
 /* Stores that the record of a key is in our zone now, or no longer. */
 PR_MUST_USE int sched_domain_zone_changed(const struct domain_node *n, struct pr_slice name, struct pr_slice record,
                                           bool in_zone);

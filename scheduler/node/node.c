@@ -199,7 +199,7 @@ static int start_parts(struct node *n)
     n->shares = sched_shares_new(n->log);
     n->audit = sched_audit_new(n->log);
     n->traffic = sched_traffic_new();
-    n->key_maker = sched_key_maker_new();
+    n->key_maker = sched_key_maker_new(n->log);
     n->keyring = sched_keyring_new(n->config->data_dir, n->config->customers.master_key_file, n->log);
     n->bus_ctx = pr_daemon_bus_new(n->daemon, n->config, PR_ROLE_SCHEDULER);
     if (n->bus_ctx == NULL)

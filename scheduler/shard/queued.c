@@ -12,6 +12,7 @@
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/shard/writes.h"
+#include "scheduler/storage/queue/suppress_index.h"
 #include "scheduler/storage/queue/tenant_mail.h"
 
 enum { INDEX_STEP = 1000, PAGE_TENANTS = 1000, MESSAGE_WEIGHT = 64 * 1024 };
@@ -48,7 +49,8 @@ void sched_shard_index_tenants(struct shard *s)
         sched_shard_is_damaged(s))
         return;
     /* Damage must show here: a command that cannot be applied would stop a single node. */
-    if (pr_qread_messages(s->stage, &cursor, INDEX_STEP, pass_over, NULL, &more) == 0)
+    if (pr_qread_messages(s->stage, &cursor, INDEX_STEP, pass_over, NULL, &more) == 0 &&
+        pr_suppress_index_probe(s->stage, INDEX_STEP) == 0)
         s->queued->indexing = sched_shard_propose(s, &step, &ops, NULL) == 0;
 }
 

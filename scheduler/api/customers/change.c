@@ -8,6 +8,7 @@
 #include "common/sys/clock.h"
 #include "scheduler/api/customers/reply.h"
 #include "scheduler/api/customers/request.h"
+#include "scheduler/api/shares.h"
 #include "scheduler/domains/key_maker.h"
 #include "scheduler/state/seal.h"
 
@@ -60,7 +61,7 @@ static int count_held(struct change *x, enum cust_kind kind, size_t *ret)
         }
         pr_arena_fini(&arena);
     }
-    return rc;
+    return rc == 0 && !sched_shares_admit_object(x->call.node, x->call.caller, kind, *ret) ? PR_EDENIED : rc;
 }
 
 static int look_up_all(struct change *x)
@@ -101,8 +102,8 @@ static int make_domain(struct change *x, struct request_item *item)
     struct domain_fault unused;
     if (item->domain.private_key.len == 0 && item->domain.made == NULL) { /* it is kept for further tries */
         struct cust_key *key = pr_arena_zalloc(&x->q.arena, sizeof *key);
-        PR_TRY(
-            sched_key_maker_make(x->call.node->key_maker, x->q.config->customers.domains.key_bits, &x->q.arena, key));
+        PR_TRY(sched_key_maker_make(x->call.node->key_maker, sched_shares_user(x->call.node, x->call.caller),
+                                    x->q.config->customers.domains.key_bits, &x->q.arena, key));
         item->domain.made = key;
     }
     item->domain.tenant = item->after.tenant;

@@ -5,6 +5,7 @@
 #include "common/http/workers.h"
 #include "common/json/tree.h"
 #include "scheduler/api/customers/reply.h"
+#include "scheduler/api/shares.h"
 #include "scheduler/domains/check.h"
 
 static void say_error(int rc, struct pr_http_response *out)
@@ -46,7 +47,8 @@ static int verify(struct customer_call *c, struct pr_slice name, struct cust_obj
 
 static int rotate(struct customer_call *c, struct pr_slice name, struct cust_object *ret, struct pr_http_response *out)
 {
-    int rc = sched_domain_rotate(NODE_FOR_DOMAINS(c->node), c->config, name, &c->arena, ret);
+    int rc = sched_domain_rotate(NODE_FOR_DOMAINS(c->node), c->config, sched_shares_user(c->node, c->caller), name,
+                                 &c->arena, ret);
     if (rc == PR_ENOSPC)
         pr_http_error(out, 409, "too_soon",
                       "the domain gets no further key until a retired one has been dropped: see dkim.rotation.keep");

@@ -8,6 +8,7 @@
 #include "common/base/scan.h"
 #include "scheduler/api/customers/names.h"
 #include "scheduler/api/customers/view.h"
+#include "scheduler/domains/key_maker.h"
 
 #define PREFIX "/api/v1/"
 
@@ -134,6 +135,8 @@ bool sched_customer_fail(int rc, struct customer_fault *f)
          "again"},
         {PR_ENOMEM, 503, "keys_busy",
          "too many requests wait for new keys, and nothing was changed: try again, or ask another scheduler"},
+        {PR_EDENIED, 429, "over_share",
+         "this tenant has used its share of key generation or stored objects: try again later"},
         {PR_ECONFLICT, 409, "busy",
          "concurrent requests keep changing the same objects, and nothing was changed: try again"},
         {PR_ETOOBIG, 413, "too_large", "this change is too large: send it in several requests"},
@@ -147,7 +150,7 @@ bool sched_customer_fail(int rc, struct customer_fault *f)
 void sched_customer_say_fault(const struct customer_fault *f, struct pr_http_response *out)
 {
     out->status = f->status;
-    out->retry_after_s = f->status == 503;
+    out->retry_after_s = f->status == 429 ? KEY_MAKER_HALF_LIFE_S : f->status == 503;
     pr_buf_clear(&out->body);
     pr_json(&out->body,
             J_OBJECT(NULL, J_OBJECT("error", J_STR("code", f->code), J_STR("message", f->message),

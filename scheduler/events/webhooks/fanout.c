@@ -13,10 +13,12 @@ struct fanout *sched_fanout_new(const struct fanout_ops *ops, void *data, uint64
     pr_rng_init(&f->rng, seed);
     pr_map_init(&f->hooks, seed);
     pr_map_init(&f->tenants, seed);
+    pr_fair_init(&f->bytes, 0);
     pr_timerq_init(&f->pauses, now.mono.ms);
     for (size_t i = 0; i < PACE_NR; i++) {
         pr_list_init(&f->waiting[i]);
         pr_list_init(&f->running[i]);
+        pr_fair_init(&f->connections[i], 0);
     }
     return f;
 }
@@ -31,6 +33,9 @@ void sched_fanout_free(struct fanout *f)
         sched_fanout_resign(f, i);
     pr_map_fini(&f->hooks);
     pr_map_fini(&f->tenants);
+    pr_fair_fini(&f->bytes);
+    for (size_t i = 0; i < PACE_NR; i++)
+        pr_fair_fini(&f->connections[i]);
     pr_buf_fini(&f->dropping);
     pr_free(f);
 }
@@ -198,7 +203,7 @@ static const struct stream *first_behind(const struct fanout *f, const struct ho
 
 struct fanout_gauges sched_fanout_gauges(const struct fanout *f)
 {
-    struct fanout_gauges g = {.requests = f->n_requests, .bytes = f->bytes};
+    struct fanout_gauges g = {.requests = f->n_requests, .bytes = pr_fair_total(&f->bytes)};
     for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++) {
         if (f->feeds[i] == NULL)
             continue;

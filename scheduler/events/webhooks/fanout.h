@@ -51,6 +51,8 @@ struct fanout_ops {
     uint64_t (*number_at)(void *data, uint32_t shard, pr_wall time);
     /* The request is freed afterwards; do not report its end. */
     void (*cancel)(void *data, struct fanout_request *r);
+    /* Another tenant's webhook has got the connection that this one was next for. */
+    void (*over_share)(void *data, struct pr_slice tenant);
 };
 
 struct fanout_limits {

@@ -2,7 +2,7 @@
 #ifndef PR_SCHEDULER_EVENTS_WEBHOOKS_FANOUT_INTERNAL_H
 #define PR_SCHEDULER_EVENTS_WEBHOOKS_FANOUT_INTERNAL_H
 
-#include "common/base/map.h"
+#include "common/base/fair.h"
 #include "common/base/rng.h"
 #include "common/base/timerq.h"
 #include "common/wire/messages.h"
@@ -117,11 +117,13 @@ struct fanout {
     uint64_t revision, listing;
     pr_wall newest;
     struct feed *feeds[WIRE_SHARDS_MAX];
-    size_t bytes, n_queues; /* of the streams that have items */
+    struct pr_fair bytes;
+    size_t n_queues; /* of the streams that have items */
 
     struct pr_timerq pauses;
     struct pr_list waiting[PACE_NR], running[PACE_NR]; /* oldest first */
-    unsigned n_running[PACE_NR], n_requests;
+    struct pr_fair connections[PACE_NR];
+    unsigned n_requests;
     struct fanout_counts counts;
     struct pr_buf dropping; /* for sched_fanout_name_dropping */
     uint64_t namings;       /* its calls */

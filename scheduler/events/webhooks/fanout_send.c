@@ -26,8 +26,8 @@ static void release(struct fanout *f, struct request *r)
         s->sending = 0;
     r->hook->request = NULL;
     pr_list_remove(&r->link);
-    f->n_running[r->pace]--;
     f->n_requests--;
+    pr_fair_return(&f->connections[r->pace], pr_slice_str(r->hook->tenant), 1);
     pr_buf_fini(&r->r.batch.lines);
     pr_free(r);
 }
@@ -120,9 +120,29 @@ static void fill_from(struct stream *s, struct outlet_batch *b)
     }
 }
 
+/* The first whose tenant is within its share; if there is none, the first. */
+static struct hook *next_hook(struct fanout *f, enum pace pace)
+{
+    uint64_t capacity = f->limits.connections * eighths[pace] / EIGHTHS;
+    uint64_t limit = pr_fair_limit(
+        capacity - PR_MIN(capacity, pace == PACE_QUICK ? f->n_requests : pr_fair_total(&f->connections[pace])),
+        capacity);
+    struct hook *first = pr_list_entry(f->waiting[pace].next, struct hook, turn);
+    for (struct pr_list *at = &first->turn; at != &f->waiting[pace]; at = at->next) {
+        struct hook *h = pr_list_entry(at, struct hook, turn);
+        if (pr_fair_used(&f->connections[pace], pr_slice_str(h->tenant)) >= limit)
+            continue;
+        if (h != first)
+            f->ops->over_share(f->data, pr_slice_str(first->tenant));
+        return h;
+    }
+    return first;
+}
+
 static struct fanout_request *start(struct fanout *f, enum pace pace)
 {
-    struct hook *h = pr_list_entry(pr_list_pop_front(&f->waiting[pace]), struct hook, turn);
+    struct hook *h = next_hook(f, pace);
+    pr_list_remove(&h->turn);
     struct request *r = h->request = pr_new(struct request);
     struct outlet_batch *b = &r->r.batch;
     *r = (struct request){.r = {.webhook = pr_slice_str(h->name), .created = h->created},
@@ -130,8 +150,8 @@ static struct fanout_request *start(struct fanout *f, enum pace pace)
                           .pace = pace,
                           .started = f->now.mono};
     pr_list_push_back(&f->running[pace], &r->link);
-    f->n_running[pace]++;
     f->n_requests++;
+    pr_fair_take(&f->connections[pace], pr_slice_str(h->tenant), 1);
     STREAMS_EACH (s, &h->streams, of_hook)
         fill_from(s, b);
     pr_list_push_back(&h->streams, pr_list_pop_front(&h->streams));        /* so that a busy shard starves no other */
@@ -158,7 +178,7 @@ static bool make_way(struct fanout *f, enum pace pace)
 
 static bool finds_room(struct fanout *f, enum pace pace)
 {
-    if (pace != PACE_QUICK && f->n_running[pace] >= f->limits.connections * eighths[pace] / EIGHTHS)
+    if (pace != PACE_QUICK && pr_fair_total(&f->connections[pace]) >= f->limits.connections * eighths[pace] / EIGHTHS)
         return pace == PACE_UNKNOWN && make_way(f, pace);
     return f->n_requests < f->limits.connections || make_way(f, PACE_UNKNOWN) || make_way(f, PACE_QUICK);
 }

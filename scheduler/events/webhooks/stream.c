@@ -11,7 +11,7 @@ static struct item *first_item(const struct stream *s)
 static void drop_item(struct fanout *f, struct stream *s, struct item *item)
 {
     s->bytes -= sizeof *item + item->len;
-    f->bytes -= sizeof *item + item->len;
+    pr_fair_return(&f->bytes, pr_slice_str(s->hook->tenant), sizeof *item + item->len);
     s->hook->n_items--;
     pr_list_remove(&item->link);
     f->n_queues -= pr_list_empty(&s->items);
@@ -72,7 +72,8 @@ static bool is_below(const struct fanout *f, const struct stream *s, size_t part
     size_t memory = f->limits.memory_bytes / (h->pace == PACE_QUICK ? 1 : 2);
     if (h->paused || h->probing)
         return !h->paused && h->n_items == 0;
-    return s->bytes == 0 || (f->bytes < memory && s->bytes < PR_MIN(memory / f->n_queues, (size_t)QUEUE_BYTES) / part);
+    return s->bytes == 0 || (pr_fair_admits(&f->bytes, pr_slice_str(h->tenant), 0, memory) &&
+                             s->bytes < PR_MIN(memory / f->n_queues, (size_t)QUEUE_BYTES) / part);
 }
 
 bool sched_stream_has_room(const struct fanout *f, const struct stream *s) { return is_below(f, s, 1); }
@@ -90,7 +91,7 @@ void sched_stream_push(struct fanout *f, struct stream *s, const struct fanout_e
     }
     pr_list_push_back(&s->items, &item->link);
     s->bytes += sizeof *item + line.len;
-    f->bytes += sizeof *item + line.len;
+    pr_fair_take(&f->bytes, pr_slice_str(s->hook->tenant), sizeof *item + line.len);
     s->hook->n_items++;
 }
 

@@ -3,6 +3,7 @@
 
 #include "common/base/bits.h"
 #include "common/net/descriptors.h"
+#include "common/net/problems.h"
 #include "common/sys/clock.h"
 #include "scheduler/events/follower.h"
 #include "scheduler/events/webhooks/led_shards.h"
@@ -111,6 +112,11 @@ static void cancel(void *data, struct fanout_request *r)
     sched_poster_cancel(r->transfer);
 }
 
+static void over_share(void *data, struct pr_slice tenant)
+{
+    pr_problem_over_share(((struct webhooks *)data)->node.log, tenant, "webhook connections");
+}
+
 static void configure(struct webhooks *w)
 {
     const struct pr_conf_webhooks *c = &w->follower.config->customers.webhooks;
@@ -178,7 +184,7 @@ static uint64_t run_requests(void *data, uint64_t pause_ms)
 
 struct webhooks *sched_webhooks_new(struct event_node node)
 {
-    static const struct fanout_ops core_ops = {read_log, number_at, cancel};
+    static const struct fanout_ops core_ops = {read_log, number_at, cancel, over_share};
     static const struct follower_ops ops = {.thread_name = "webhooks",
                                             .low_priority = true,
                                             .needs_rules = true,

@@ -33,6 +33,7 @@ ROW(ERASURE,    GATE, "erasure/*",             PROTO(erasure),  ZERO,  TIMELESS,
 ROW(ERASING,    GATE, "erasing/*",             PROTO(erasure),  COPIED, TIMELESS, NULL)
 ROW(ERASED,     GATE, "erased/*",              PROTO(erasure),  ZERO,  TIMELESS, NULL)
 ROW(HASH_KEY,   GATE, "erasure-key",           BYTES,           COPIED, TIMELESS, NULL)
+ROW(SUPPRESSION_CURSOR, GATE, "suppression/indexed", BYTES,     ANY,   TIMELESS, NULL) /* suppress_index.h */
 ROW(HELD_TERM,  GATE, "held",                  LE64(number),    HOMES, TIMELESS, NULL) /* shard_held.c */
 ROW(HELD,       GATE, "held/*",                BYTES,           HOMES, TIMELESS, NULL) /* by holder and part */
 ROW(LEARNED,    GATE, "learned/*",             PROTO(learned),  HOMES, TIMELESS, NULL) /* by pool and destination */
@@ -62,5 +63,7 @@ ROW(CUSTOMER_NEWS,    DEDUP, "\377on*", BYTES, ZERO, TIMED, NULL)
 ROW(CUSTOMER_OUTCOME, DEDUP, "\377oc*", BYTES, ZERO, TIMED, NULL)
 ROW(CUSTOMER_COMMIT,  DEDUP, "\377or*", BYTES, ZERO, TIMED, NULL)
 ROW(SUPPRESSION,      DEDUP, "\377sa*", BYTES, ANY,  TIMED, NULL) /* suppress_row.h */
+ROW(SUPPRESSION_SPACE, DEDUP, "\377sc*", LE64(number), ANY, TIMED, NULL) /* suppress_index.h */
+ROW(SUPPRESSION_OWNED, DEDUP, "\377st*", BYTES, ANY, TIMED, NULL)
 ROW(SUPPRESSION_END,  DEDUP, "\377su*", BYTES, ANY,  TIMED, NULL)
 ROW(STATS,            DEDUP, "\377z*",  BYTES, ZERO, TIMED, NULL) /* stats_rows.h */

@@ -139,3 +139,13 @@ int pr_suppress_scan(struct stage *s, struct pr_slice address, struct pr_buf *cu
     pr_buf_fini(&upper);
     return err;
 }
+
+int pr_suppress_read_row(struct stage *s, struct pr_slice key, uint64_t now_ms, suppress_entry_fn fn, void *data, bool *go_on)
+{
+    struct pr_buf row = {0};
+    int err = copy_row(s, key, &row);
+    if (err == 0)
+        err = tell_row((struct qread_row){key, pr_buf_slice(&row)}, now_ms, fn, data, go_on);
+    pr_buf_fini(&row);
+    return err == PR_ENOTFOUND ? 0 : err;
+}

@@ -32,5 +32,7 @@ typedef bool (*suppress_entry_fn)(void *data, const struct mail_suppression *e);
 #define SUPPRESS_ALL_STORED UINT64_MAX
 PR_MUST_USE int pr_suppress_scan(struct stage *s, struct pr_slice address, struct pr_buf *cursor, size_t max_rows, uint64_t now_ms,
                                  suppress_entry_fn fn, void *data);
+/* The same for the row with this key, if there is one. *go_on becomes false if fn says so. */
+PR_MUST_USE int pr_suppress_read_row(struct stage *s, struct pr_slice key, uint64_t now_ms, suppress_entry_fn fn, void *data, bool *go_on);
 
 #endif

@@ -63,7 +63,7 @@ struct world {
     struct simulated_shard shards[SHARDS];
     struct flight *flights;
     size_t n_flights;
-    uint64_t events_read, rows_written;
+    uint64_t events_read, rows_written, overtaken;
 };
 
 static struct pr_now world_now(const struct world *w) { return (struct pr_now){{w->now_ms}, {w->now_ms}}; }
@@ -106,6 +106,12 @@ static void cancel(void *data, struct fanout_request *r)
     while (w->flights[i].request != r)
         i++;
     w->flights[i] = w->flights[--w->n_flights];
+}
+
+static void over_share(void *data, struct pr_slice tenant)
+{
+    (void)tenant;
+    ((struct world *)data)->overtaken++;
 }
 
 /* ---- rows ---- */
@@ -164,7 +170,7 @@ static void tell(struct world *w, uint64_t after, uint64_t until)
 /* Another node takes over, whose replica of shard 0 has that revision. */
 static void fail_over(struct world *w, uint64_t revision)
 {
-    static const struct fanout_ops ops = {read_log, number_at, cancel};
+    static const struct fanout_ops ops = {read_log, number_at, cancel, over_share};
     sched_fanout_free(w->core);
     w->core = sched_fanout_new(&ops, w, pr_rng_next(&w->rng), world_now(w));
     sched_fanout_limit(w->core, w->limits);

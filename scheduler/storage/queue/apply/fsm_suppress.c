@@ -3,7 +3,7 @@
  * Rows that have ended go a few at a time with each change, and many at a time with an item that names no recipient. Readers leave them out
  * until then. */
 #include "scheduler/storage/queue/apply/fsm_internal.h"
-#include "scheduler/storage/queue/suppress_row.h"
+#include "scheduler/storage/queue/suppress_index.h"
 
 enum { SWEEP_FEW = 4, SWEEP_MANY = 1000 };
 
@@ -46,6 +46,7 @@ static int change_row(struct list *l, const struct mail_suppression *change)
     PR_TRY(pr_suppress_row_facts(pr_buf_slice(&f->record), &is));
     if (pr_slice_eq(old, pr_buf_slice(&f->record)))
         return 0;
+    PR_TRY(pr_suppress_index_change(f, key, old.len, f->record.len));
     if (existed)
         count_row(l, key, &was, -1);
     if (f->record.len == 0) {

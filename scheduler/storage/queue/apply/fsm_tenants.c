@@ -5,6 +5,7 @@
 #include "common/base/alloc.h"
 #include "common/base/lru.h"
 #include "scheduler/storage/queue/rows.h"
+#include "scheduler/storage/queue/suppress_index.h"
 #include "scheduler/storage/queue/tenant_mail.h"
 
 struct account {
@@ -136,6 +137,10 @@ int pr_fsm_apply_index(struct fsm *f, uint16_t n_messages)
     size_t n = 0;
     pr_fsm_emit(f, FSM_ADMIN_DONE, FSM_OK)->admin.type = CMD_INDEX;
     if (t->indexed == UINT64_MAX || n_messages == 0)
+        return 0;
+    bool list_complete;
+    PR_TRY(pr_suppress_index_build(f, n_messages, &list_complete));
+    if (!list_complete)
         return 0;
     struct fsm_msg *page = pr_arena_zalloc(&f->arena, n_messages * sizeof *page);
     PR_TRY(read_unindexed(f, page, n_messages, &n));
