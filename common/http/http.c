@@ -489,7 +489,7 @@ enum MHD_Result pr_http_on_request(void *cls, struct MHD_Connection *connection,
     bool progress = !r->started || r->seen % PROGRESS_BYTES + *upload_size >= PROGRESS_BYTES;
     bool more = r->started ? take_piece(h, r, upload, *upload_size) : take_header(h, r, method) == MHD_YES;
     *upload_size = 0;
-    (void)pr_http_client_set(client, r->reader.take != NULL && !r->stranger ? HTTP_CLIENT_STREAMING : HTTP_CLIENT_IDLE, progress);
+    (void)pr_http_client_set(client, (r->reader.take != NULL && !r->stranger) || r->paced ? HTTP_CLIENT_STREAMING : HTTP_CLIENT_IDLE, progress);
     return more ? MHD_YES : MHD_NO;
 }
 

@@ -75,7 +75,7 @@ TABLES = [
                                                       ("scheduler/api/customers/request.h", "TENANT_CREDENTIALS_MAX")], "409 `too_many`", ""),
         ("Domains, credentials or webhooks in one request", ("scheduler/api/customers/request.h", "REQUEST_LIST_MAX"), "400",
          "`postrider apply` splits longer lists"),
-        ("Requests that wait for a new DKIM key", ("scheduler/domains/key_maker.h", "KEY_MAKER_WAITING_MAX"), "503 `keys_busy`", "on each scheduler"),
+        ("Operators' requests that wait for a new DKIM key", ("scheduler/domains/key_maker.h", "KEY_MAKER_WAITING_MAX"), "503 `keys_busy`", "on each scheduler"),
         ("The name of a tenant; a label", ("scheduler/api/customers/names.c", "WORD_MAX"), "400", ""),
         ("The file of `postrider apply`", ("common/conf/parse/yaml_tree.h", "CONF_FILE_MAX*"), "refused", "use several files, each with its set"),
     ]),

@@ -124,9 +124,8 @@ static void fill_from(struct stream *s, struct outlet_batch *b)
 static struct hook *next_hook(struct fanout *f, enum pace pace)
 {
     uint64_t capacity = f->limits.connections * eighths[pace] / EIGHTHS;
-    uint64_t limit = pr_fair_limit(
-        capacity - PR_MIN(capacity, pace == PACE_QUICK ? f->n_requests : pr_fair_total(&f->connections[pace])),
-        capacity);
+    uint64_t taken = 1 + (pace == PACE_QUICK ? f->n_requests : pr_fair_total(&f->connections[pace]));
+    uint64_t limit = pr_fair_limit(capacity - PR_MIN(capacity, taken), capacity);
     struct hook *first = pr_list_entry(f->waiting[pace].next, struct hook, turn);
     for (struct pr_list *at = &first->turn; at != &f->waiting[pace]; at = at->next) {
         struct hook *h = pr_list_entry(at, struct hook, turn);

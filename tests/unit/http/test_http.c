@@ -1,6 +1,7 @@
 /* The HTTP server by raw sockets: routes, errors, limits, unix sockets, a stop with a handler running. */
 #include <arpa/inet.h>
 #include <errno.h>
+#include <poll.h>
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -530,6 +531,45 @@ static void test_probe_beside_waiting(void **state)
     pr_http_stop(h);
 }
 
+static void identify(void *data, const struct pr_http_request *r, struct pr_http_caller *ret)
+{
+    (void)data;
+    pr_buf_add(&ret->tenant, pr_slice_str(pr_http_header(r, "Tenant")));
+}
+
+/* Its requests hang, and are more than there are workers, or connections for one address. */
+static void test_beside_a_tenant(void **state)
+{
+    static const char request[] = REQUEST("GET /slow", "Tenant: loop\r\n");
+    struct fixture *f = *state;
+    struct pr_http_budget budget = {.us_per_ms = 1000};
+    struct pollfd held[200];
+    char *text = NULL;
+    const struct pr_http_options o = {.host = "127.0.0.1", .workers = 5, .identify = identify, .tenant_connections = 180, .tenant_budget = &budget};
+    pr_http_stop(f->http);
+    assert_int_equal(pr_http_start(&o, routes, PR_ARRAY_LEN(routes), &f->app, &f->http, &text), 0);
+    for (size_t i = 0; i < PR_ARRAY_LEN(held); i++) {
+        held[i] = (struct pollfd){dial(pr_http_port(f->http)), POLLIN, 0};
+        send_all(held[i].fd, request, strlen(request));
+        assert_string_equal(body_of(ask(f, REQUEST("GET /hello", ""))), "hello\n");
+    }
+    assert_true(poll(held, PR_ARRAY_LEN(held), 20000) > 0);
+    assert_string_equal(body_of(ask(f, REQUEST("GET /hello", "Tenant: calm\r\n"))), "hello\n");
+    pthread_mutex_lock(&f->app.lock);
+    f->app.release = true;
+    pthread_cond_broadcast(&f->app.changed);
+    pthread_mutex_unlock(&f->app.lock);
+    unsigned refused = 0;
+    for (size_t i = 0; i < PR_ARRAY_LEN(held); i++) {
+        char *reply = read_all(held[i].fd);
+        refused += strstr(reply, "Retry-After") != NULL && strstr(reply, "HTTP connections") != NULL;
+        pr_free(reply);
+    }
+    assert_in_range(refused, 1, 70);
+    pr_http_stop(f->http);
+    f->http = NULL;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -545,6 +585,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_stop_waits_for_workers, setup, teardown),
         cmocka_unit_test_setup_teardown(test_stop_begins_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(test_probe_beside_waiting, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_beside_a_tenant, setup, teardown),
         cmocka_unit_test_setup_teardown(test_idle_connections, setup, teardown),
         cmocka_unit_test_setup_teardown(test_limit_of_a_pool, setup, teardown),
         cmocka_unit_test_setup_teardown(test_limit_of_threads, setup, teardown),

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <cmocka.h>
 
+#include "scheduler/storage/queue/suppress_index.h"
 #include "scheduler/storage/queue/suppress_news.h"
 #include "scheduler/storage/queue/suppress_read.h"
 #include "fsm_fixture.h"
@@ -309,9 +310,47 @@ static void test_question_of_an_ingress(void **state)
     pr_buf_fini(&key);
 }
 
+static uint64_t space(struct world *w, const char *tenant)
+{
+    uint64_t bytes;
+    assert_int_equal(pr_suppress_space(pr_fsm_stage(w->fsm), pr_slice_str(tenant), &bytes), 0);
+    return bytes;
+}
+
+static void test_the_index_is_built_while_the_list_changes(void **state)
+{
+    static const char *const tenants[] = {"t", "tt"};
+    struct world *w = world_new(false);
+    struct pr_buf cursor = {0};
+    uint64_t sum = 0;
+    (void)state;
+    for (unsigned i = 0; i < 400; i++) {
+        char address[32];
+        (void)snprintf(address, sizeof address, "%u@x.example", i * 37 % 101);
+        change(w, (struct mail_suppression){.address = pr_slice_str(address), .tenant = pr_slice_str(tenants[i % 2]),
+                                            .reason = pr_slice("reason", i % 7), .until_ms = w->now + DAY, .removed = i % 5 == 0});
+        if (i >= 150)
+            world_do(w, &(struct cmd){.type = CMD_INDEX, .n_messages = 2});
+        if (i == 180)
+            world_reopen(w);
+    }
+    for (size_t i = 0; i < PR_ARRAY_LEN(tenants); i++)
+        do
+            assert_int_equal(pr_suppress_scan_tenant(pr_fsm_stage(w->fsm), pr_slice_str(tenants[i]), &cursor, 1000, w->now, on_entry, &sum), 0);
+        while (cursor.len > 0);
+    assert_int_equal(sum, sum_of_entries(w));
+    assert_true(space(w, "t") > 101 * SUPPRESS_ROW_OVERHEAD && space(w, "t") + space(w, "tt") == space(w, ""));
+    w->now += 40 * DAY;
+    change(w, (struct mail_suppression){.removed = true});
+    assert_int_equal(space(w, ""), 0);
+    pr_buf_fini(&cursor);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_index_is_built_while_the_list_changes),
         cmocka_unit_test(test_whom_an_entry_stops),        cmocka_unit_test(test_the_latest_time_wins_in_any_order),
         cmocka_unit_test(test_what_has_ended_goes),        cmocka_unit_test(test_a_full_row_stops_all_lists),
         cmocka_unit_test(test_question_of_an_ingress),     cmocka_unit_test(test_a_list_moves_whole),

@@ -83,6 +83,24 @@ static void test_slow_webhooks_do_not_wait_for_dead_ones(void **state)
     world_free(w);
 }
 
+static void test_a_tenant_with_many_slow_webhooks_is_overtaken(void **state)
+{
+    struct world *w = world_new(2, 2, (struct fanout_limits){8, 1 << 20, 4000}, 1);
+    (void)state;
+    w->servers[0].manner = w->servers[1].manner = SLOW;
+    for (char name[] = "0/a"; name[2] < 'p'; name[2]++) {
+        struct cust_object another = w->servers[0].object;
+        another.name = pr_slice_str(name);
+        sched_fanout_put(w->core, &another);
+    }
+    flow(w, 60000, 2);
+    w->servers[1].worst_delay_ms = 0;
+    flow(w, 60000, 2);
+    assert_in_range(w->servers[1].worst_delay_ms, 1, 10000);
+    assert_true(w->overtaken > 0);
+    world_free(w);
+}
+
 static void test_memory_is_bounded(void **state)
 {
     struct world *w = world_new(20, 20, tight, 4);
@@ -231,6 +249,7 @@ int main(void)
         cmocka_unit_test(test_healthy_webhooks_share_one_reading_and_one_row),
         cmocka_unit_test(test_dead_webhooks_delay_no_other),
         cmocka_unit_test(test_slow_webhooks_do_not_wait_for_dead_ones),
+        cmocka_unit_test(test_a_tenant_with_many_slow_webhooks_is_overtaken),
         cmocka_unit_test(test_memory_is_bounded),
         cmocka_unit_test(test_changes_hold_at_once),
         cmocka_unit_test(test_a_dead_webhook_does_not_keep_the_log),
