@@ -33,6 +33,7 @@ static void test_keys(void **state)
                                                       "copied-all",
                                                       "copied-in-force",
                                                       "suppression/confirmed",
+                                                      "suppression/indexed",
                                                       "held",
                                                       "held/1",
                                                       "learned/d",
@@ -61,6 +62,8 @@ static void test_keys(void **state)
                                                       "\377oc",
                                                       "\377or",
                                                       "\377sa",
+                                                      "\377sc",
+                                                      "\377st",
                                                       "\377su",
                                                       "\377z",
                                                       "held-later"};
