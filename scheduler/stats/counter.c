@@ -175,8 +175,7 @@ int sched_stats_count_events(struct stats_counter *c, struct replicas *shards, u
     return rc;
 }
 
-/* False: it holds back too little to be shown, or nothing. */
-static bool name_scope(const struct silence *x, struct stats_names *names)
+bool sched_stats_backoff_scope(const struct silence *x, struct stats_names *names)
 {
     if (x->about == MAIL_SILENCE_SOURCE)
         names->of[STATS_SOURCE] = x->name;
@@ -196,7 +195,7 @@ struct cmd_stats sched_stats_count_backoffs(struct stats_counter *c, const struc
     for (const struct silence *x;
          k.tally.cells.bytes < CMD_ENTRY_HARD_MAX / 2 && (x = sched_silences_next(l, &it)) != NULL;) {
         struct stats_names names = {.of[STATS_PROVIDER] = pr_provider_of_destination(c->rules, x->destination)};
-        if (names.of[STATS_PROVIDER].len == 0 || !name_scope(x, &names))
+        if (names.of[STATS_PROVIDER].len == 0 || !sched_stats_backoff_scope(x, &names))
             continue;
         pr_buf_clear(&k.pattern);
         pr_reply_pattern(x->reply, &k.pattern);

@@ -23,5 +23,9 @@ PR_MUST_USE int sched_stats_count_events(struct stats_counter *c, struct replica
                                          uint64_t from, struct cmd_stats *ret, bool *ret_more);
 /* The last minutes of the providers' back-offs, whose times are those of the wall clock. */
 struct cmd_stats sched_stats_count_backoffs(struct stats_counter *c, const struct silences *l, uint64_t now_s);
+/* Sets the names of the mail that it holds back. False: that is too little to be shown, or nothing. */
+struct silence;
+struct stats_names;
+bool sched_stats_backoff_scope(const struct silence *x, struct stats_names *names);
 
 #endif

@@ -2,14 +2,18 @@
  */
 #include "common/base/alloc.h"
 #include "common/base/json.h"
+#include "common/delivery/replies/pattern.h"
+#include "common/delivery/replies/provider.h"
+#include "scheduler/api/limit_rows.h"
 #include "scheduler/api/stats/request.h"
 #include "scheduler/shard/customers.h"
 #include "scheduler/stats/core/ranking.h"
+#include "scheduler/stats/counter.h"
 
 enum { SPANS_MAX = 2000, GAP_S = 60, SCOPE = ((1U << STATS_CLASS) - 1) | 1U << STATS_TEXT };
 
 struct span {
-    struct pr_slice key;
+    struct pr_slice key, destination;
     uint64_t from_s, to_s;
     uint64_t period_s; /* the start of the last period that had it */
 };
@@ -94,14 +98,20 @@ static bool applies(const struct history *h, const struct stats_names *names)
            (uses(h, names, STATS_SOURCE) && (uses(h, names, STATS_DOMAIN) || owns(h, names->of[STATS_DOMAIN])));
 }
 
+/* Another tenant's message may have caused it, so the caller must not see the reply. */
+static bool is_shared(const struct history *h, const struct stats_names *names)
+{
+    return h->for_tenant && names->of[STATS_TENANT].len == 0 && !owns(h, names->of[STATS_DOMAIN]);
+}
+
 static void on_cell(void *data, const struct stats_names *stored, struct pr_slice figures)
 {
     struct history *h = data;
     struct stats_names names = *stored;
     if (!applies(h, &names))
         return;
-    if (h->for_tenant && names.of[STATS_TENANT].len == 0 && !owns(h, names.of[STATS_DOMAIN]))
-        names.of[STATS_TEXT] = PR_SLICE_LIT(""); /* another tenant's message may have got this reply */
+    if (is_shared(h, &names))
+        names.of[STATS_TEXT] = PR_SLICE_LIT("");
     struct stats_figures f = {0};
     sched_stats_figures_add(&f, figures);
     struct pr_slice key = sched_stats_group_key(SCOPE, &names, &h->key);
@@ -137,13 +147,47 @@ static int read_history(struct history *h, struct stage *zero, const struct stat
     return sched_stats_snapshot_close(s, rc);
 }
 
+static void add_current(struct history *h, const struct pr_replies *rules, const struct silence *x)
+{
+    struct stats_names names = {.of[STATS_PROVIDER] = pr_provider_of_destination(rules, x->destination)};
+    if (!sched_stats_backoff_scope(x, &names) || !applies(h, &names))
+        return;
+    /* A small destination would reveal whom other tenants write to. */
+    bool shared = is_shared(h, &names), by_provider = shared || h->asked.names.of[STATS_PROVIDER].len > 0;
+    if (by_provider && names.of[STATS_PROVIDER].len == 0)
+        return;
+    pr_buf_clear(&h->key);
+    if (!shared)
+        pr_reply_pattern(x->reply, &h->key);
+    names.of[STATS_TEXT] = pr_arena_dup(&h->arena, pr_buf_slice(&h->key));
+    h->spans[h->n++] =
+        (struct span){.key = pr_arena_dup(&h->arena, sched_stats_group_key(SCOPE, &names, &h->key)),
+                      .destination = pr_arena_dup(&h->arena, shared ? names.of[STATS_PROVIDER] : x->destination),
+                      .from_s = x->since_ms / 1000,
+                      .to_s = x->until_ms / 1000};
+}
+
+static struct stats_coverage read_current(struct history *h, struct node *n, uint64_t now_s)
+{
+    struct pr_replies *rules = sched_api_rules(n);
+    struct silences all = {.map = {0}};
+    size_t it = 0;
+    sched_api_known_silences(n, &all);
+    for (const struct silence *x; h->n < SPANS_MAX && (x = sched_silences_next(&all, &it)) != NULL;)
+        if (x->until_ms / 1000 > now_s)
+            add_current(h, rules, x);
+    sched_silences_fini(&all);
+    pr_replies_free(rules);
+    return (struct stats_coverage){.from_s = now_s, .to_s = now_s, .bounded = h->n == SPANS_MAX};
+}
+
 static void write_span(const struct span *s, struct pr_buf *b)
 {
     struct stats_names names = sched_stats_group_names(SCOPE, s->key);
     pr_json(b, J_OPEN_OBJECT(NULL), J_UINT("from", s->from_s), J_UINT("to", s->to_s));
     for (unsigned d = 0; d < STATS_CLASS; d++)
         pr_json(b, J_SLICE(sched_stats_dimension_names[d], names.of[d]));
-    pr_json(b, J_SLICE("reason", names.of[STATS_TEXT]), J_CLOSE_OBJECT);
+    pr_json(b, J_SLICE_IF("destination", s->destination), J_SLICE("reason", names.of[STATS_TEXT]), J_CLOSE_OBJECT);
 }
 
 void sched_api_stats_backoffs(void *data, const struct pr_http_request *req, struct pr_http_response *out)
@@ -160,7 +204,9 @@ void sched_api_stats_backoffs(void *data, const struct pr_http_request *req, str
     of.subject = STATS_OF_BACKOFFS;
     of.local_days = false;
     of.filter.dimensions &= 1U << STATS_PROVIDER;
-    if (rc == 0)
+    if (rc == 0 && pr_slice_eq_str(pr_slice_str(pr_http_query(req, "current")), "true"))
+        covers = read_current(&h, n, of.now_s);
+    else if (rc == 0)
         rc = read_history(&h, zero, &of, &covers);
     sched_stats_answer_begin(&covers, &out->body);
     pr_json(&out->body, J_OPEN_ARRAY("backoffs"));
