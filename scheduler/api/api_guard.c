@@ -219,7 +219,7 @@ static bool refuse_caller(const struct sched_api_caller *c, const struct api_ope
 {
     static const char *const names[] = {"", "viewer", "operator", "admin"};
     static const struct pr_http_header_line challenge[] = {{"WWW-Authenticate", "Bearer"}, {NULL, NULL}};
-    if (c->role >= right->role && (!right->content || c->content))
+    if ((c->role >= right->role || (c->tenant.len > 0 && right->self_service)) && (!right->content || c->content))
         return false;
     if (c->wrong_token || (c->role == API_OPEN && c->tokens))
         pr_http_error(out, 401, "token", c->wrong_token ? "the token is not valid" : "a token is needed: Authorization: Bearer TOKEN");
@@ -257,7 +257,7 @@ static bool refuse_credential(struct node *n, const struct pr_http_request *req,
         pr_http_error(out, 503, "behind", "this node cannot check credentials now: try again, or ask another node");
     else if (verdict == TENANT_SENDS_ONLY)
         pr_http_error(out, 403, "sends_only", "this credential may only send mail: it lacks may_manage");
-    else if (!right->tenants)
+    else if (!sched_tenant_may_use(n, right))
         pr_http_error(out, 403, "operators_only", "a tenant's credential cannot be used here: this is for operators");
     else
         return sched_tenant_refuse_other(req, pr_slice_str(pr_http_query(req, "tenant")), out);

@@ -36,18 +36,33 @@ void sched_tenant_guess(struct node *n, struct pr_slice secret, struct pr_buf *r
     pr_arena_fini(&arena);
 }
 
-enum mail_authority sched_tenant_authority(struct node *n, const struct pr_http_request *req)
+bool sched_tenant_may_use(struct node *n, const struct api_operation *op)
+{
+    struct pr_config *c = sched_node_config(n);
+    bool may = op->tenants || (op->self_service && c->customers.self_service);
+    pr_config_unref(c);
+    return may;
+}
+
+struct cust_credential sched_tenant_credential(struct node *n, const struct pr_http_request *req)
 {
     struct pr_arena arena = {0};
+    struct cust_credential own = {.limits.protections = (1U << MAIL_PROTECTION_NR) - 1};
     struct cust_object o;
-    struct pr_slice secret, id;
+    struct pr_slice id;
+    if (pr_credential_split(sched_api_bearer(req), &id) &&
+        sched_customers_get(n->customers, CUST_CREDENTIAL, id, &arena, &o) == 0)
+        own = o.as_credential;
+    own.label = PR_SLICE_LIT("");
+    pr_arena_fini(&arena);
+    return own;
+}
+
+enum mail_authority sched_tenant_authority(struct node *n, const struct pr_http_request *req)
+{
     if (sched_api_tenant(req).len == 0)
         return MAIL_AUTHORITY_OPERATOR;
-    (void)pr_slice_cut(pr_slice_str(pr_http_header(req, "Authorization")), ' ', &secret);
-    bool full = pr_credential_split(pr_slice_trim(secret), &id) &&
-                sched_customers_get(n->customers, CUST_CREDENTIAL, id, &arena, &o) == 0 &&
-                (o.as_credential.limits.protections & MAIL_PROTECT_SUPPRESSIONS) == 0;
-    pr_arena_fini(&arena);
+    bool full = (sched_tenant_credential(n, req).limits.protections & MAIL_PROTECT_SUPPRESSIONS) == 0;
     return full ? MAIL_AUTHORITY_USUAL : MAIL_AUTHORITY_TENANT;
 }
 

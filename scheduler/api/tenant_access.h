@@ -20,6 +20,9 @@ enum tenant_verdict sched_tenant_of_secret(struct node *n, struct pr_slice secre
 /* Appends the name for any valid credential. It does not wait, so it may miss a revocation: not for access control. */
 void sched_tenant_guess(struct node *n, struct pr_slice secret, struct pr_buf *ret_tenant);
 
+bool sched_tenant_may_use(struct node *n, const struct api_operation *op);
+/* The caller's, without its label. If it cannot be read, one without rights. */
+struct cust_credential sched_tenant_credential(struct node *n, const struct pr_http_request *req);
 /* Of the caller, over the suppression list. */
 enum mail_authority sched_tenant_authority(struct node *n, const struct pr_http_request *req);
 

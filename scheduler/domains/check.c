@@ -2,6 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/customers/claim.h"
 #include "common/sys/clock.h"
 #include "scheduler/shard/customers.h"
 #include "scheduler/state/metrics.h"
@@ -22,7 +23,8 @@ int sched_domain_resolver_new(uv_loop_t *loop, const struct pr_config *c, struct
 
 static void inspect(struct domain_check *check)
 {
-    const struct domain_question question = {&check->domain, &check->wanted, pr_answers_ask, check->answers};
+    const struct cust_object domain = pr_cust_plain(&check->domain);
+    const struct domain_question question = {&domain, &check->wanted, pr_answers_ask, check->answers};
     pr_domain_inspect(&question, &check->arena, &check->sight);
 }
 
@@ -54,7 +56,8 @@ int sched_domain_check_start(struct domain_check *check, struct pr_config *c, st
     check->config = pr_config_ref(c);
     check->began = pr_clock_now().mono;
     check->answers = pr_answers_new(resolver, QUESTIONS_MAX);
-    pr_domain_wanted(c, &check->domain, rc == 0 ? &tenant.as_tenant : NULL, &check->arena, &check->wanted);
+    const struct cust_object domain = pr_cust_plain(&check->domain);
+    pr_domain_wanted(c, &domain, rc == 0 ? &tenant.as_tenant : NULL, &check->arena, &check->wanted);
     inspect(check);
     pr_assert(check->sight.pending);
     pr_answers_fetch(check->answers, on_answers, check);
@@ -100,8 +103,7 @@ static int check_once(const struct domain_node *n, struct pr_config *c, struct p
 
 static void on_closed(void *data) { (void)data; }
 
-int sched_domain_check_now(const struct domain_node *n, struct pr_config *c, struct pr_slice name,
-                           struct pr_arena *arena, struct cust_object *ret)
+int sched_domain_check_now(const struct domain_node *n, struct pr_config *c, struct pr_slice name)
 {
     struct pr_resolver *resolver = NULL;
     uv_loop_t loop;
@@ -119,5 +121,5 @@ int sched_domain_check_now(const struct domain_node *n, struct pr_config *c, str
     uv_close((uv_handle_t *)&deadline, NULL);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     (void)uv_loop_close(&loop);
-    return rc != 0 ? rc : sched_customers_get(n->customers, CUST_DOMAIN, name, arena, ret);
+    return rc;
 }

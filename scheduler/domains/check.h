@@ -41,9 +41,7 @@ void sched_domain_check_give_up(struct domain_check *check);
 /* At any time. */
 void sched_domain_check_fini(struct domain_check *check);
 
-/* A whole check, on a loop of its own. *ret is the domain afterwards. PR_EUNAVAIL: the DNS has no answer about its key.
- */
-PR_MUST_USE int sched_domain_check_now(const struct domain_node *n, struct pr_config *c, struct pr_slice name,
-                                       struct pr_arena *arena, struct cust_object *ret);
+/* A whole check, on a loop of its own. PR_EUNAVAIL: the DNS has no answer about its key. */
+PR_MUST_USE int sched_domain_check_now(const struct domain_node *n, struct pr_config *c, struct pr_slice name);
 
 #endif

@@ -1,5 +1,6 @@
 #include "scheduler/domains/upkeep.h"
 
+#include "common/customers/claim.h"
 #include "common/customers/domain/keys.h"
 #include "common/mail/heard.h"
 #include "common/sys/clock.h"
@@ -17,15 +18,31 @@ static void log_events(const struct domain_node *n, struct pr_slice items)
                 PR_S("change", pr_mail_event_names[h.kind]), PR_SL("record", h.enhanced), PR_SL("reason", h.reason));
 }
 
+/* A claim that has been proved replaces the holder's domain. */
+static int promote(const struct domain_node *n, struct domain_step *step, struct cust_change changes[2])
+{
+    struct cust_object holder;
+    changes[1] = changes[0];
+    changes[1].op = CUST_DELETE;
+    changes[0].object = pr_cust_plain(step->domain);
+    int rc = sched_customers_get(n->customers, CUST_DOMAIN, changes[0].object.name, step->arena, &holder);
+    changes[0].expected = rc == 0 ? holder.revision : CUST_ABSENT;
+    if (rc == 0)
+        pr_domain_tell_move(&holder, NULL, &step->events);
+    return rc == PR_ENOTFOUND ? 0 : rc;
+}
+
 int sched_domain_store(const struct domain_node *n, struct domain_step *step)
 {
     /* It keeps its tenant, wherever that is defined. */
-    const struct cust_change change = {
-        .op = CUST_PUT, .expected = step->domain->revision, .tenant_in_file = true, .object = *step->domain};
+    struct cust_change changes[2] = {
+        {.op = CUST_PUT, .expected = step->domain->revision, .tenant_in_file = true, .object = *step->domain}};
     struct cust_outcome outcome = {.verdict = CUST_DONE};
-    int rc = 0;
-    if (step->changed)
-        rc = sched_customers_commit_heard(n->customers, &change, 1, pr_buf_slice(&step->events), COMMIT_MS, &outcome);
+    bool wins = pr_cust_is_claim(step->domain) && step->domain->as_domain.state == CUST_DOMAIN_VERIFIED;
+    int rc = wins ? promote(n, step, changes) : 0;
+    if (rc == 0 && step->changed)
+        rc = sched_customers_commit_heard(n->customers, changes, wins ? 2 : 1, pr_buf_slice(&step->events), COMMIT_MS,
+                                          &outcome);
     if (rc == 0 && outcome.verdict != CUST_DONE)
         rc = PR_ECONFLICT;
     if (rc == 0)

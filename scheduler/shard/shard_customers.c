@@ -56,9 +56,10 @@ static void publish(struct shard *s)
                                 .applied = pr_fsm_applied(s->fsm),
                                 .led = last_led(s),
                                 .has_level = sched_shard_may_use(s, WIRE_LEVEL_CUSTOMERS),
+                                .has_service = sched_shard_may_use(s, WIRE_LEVEL_SERVICE),
                                 .gone = s->o.to_peer == NULL && sched_shard_is_lost(s)};
     if (f.applied == c->facts.applied && f.state == c->facts.state && f.gone == c->facts.gone &&
-        f.has_level == c->facts.has_level && f.led.ms <= c->facts.led.ms)
+        f.has_level == c->facts.has_level && f.has_service == c->facts.has_service && f.led.ms <= c->facts.led.ms)
         return;
     if (pr_customer_totals(s->stage, &f.totals) != 0)
         f.state = FRESHNESS_EMPTY;

@@ -4,6 +4,7 @@
 #include <openssl/evp.h>
 #include <openssl/rand.h>
 
+#include "common/customers/claim.h"
 #include "common/sys/thread.h"
 #include "scheduler/state/keyring_internal.h"
 
@@ -22,7 +23,7 @@ static bool run_cipher(struct crypt *c, struct pr_slice in, unsigned char *out)
     struct pr_buf bound = {0};
     pr_buf_u8(&bound, FORMAT);
     pr_buf_len16(&bound, pr_slice_str(pr_cust_kind_names[c->owner->kind]));
-    pr_buf_len16(&bound, c->owner->name);
+    pr_buf_len16(&bound, pr_cust_plain_name(c->owner));
     pr_buf_len16(&bound, c->owner->tenant);
     EVP_CIPHER_CTX *x = EVP_CIPHER_CTX_new();
     int n = 0;

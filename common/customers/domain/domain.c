@@ -1,6 +1,6 @@
 #include "common/customers/domain/domain.h"
 
-#include <openssl/evp.h>
+#include <openssl/rand.h>
 
 #include "common/base/hex.h"
 #include "common/base/scan.h"
@@ -60,15 +60,14 @@ static int take_key(const struct domain_wish *wish, struct pr_arena *arena, stru
     return 0;
 }
 
-/* It depends on the tenant: aliases that an earlier owner has left in the DNS must prove nothing for another. */
+/* Random, so that CNAME records that an earlier owner has left in the DNS prove nothing, even for that owner. */
 static int delegate(const char *zone, struct cust_object *o, struct pr_arena *arena)
 {
-    unsigned char digest[EVP_MAX_MD_SIZE];
+    unsigned char octets[DELEGATION_OCTETS];
     char label[2 * DELEGATION_OCTETS + 1];
-    struct pr_slice both = pr_arena_format(arena, "%.*s %.*s", PR_SLICE_ARG(o->name), PR_SLICE_ARG(o->tenant));
-    if (EVP_Digest(both.ptr, both.len, digest, NULL, EVP_sha256(), NULL) != 1)
+    if (RAND_bytes(octets, sizeof octets) != 1)
         return PR_EIO;
-    pr_hex_write(digest, DELEGATION_OCTETS, label);
+    pr_hex_write(octets, sizeof octets, label);
     o->as_domain.delegation = pr_arena_format(arena, "%.*s.%s", 2 * DELEGATION_OCTETS, label, zone);
     return 0;
 }

@@ -2,6 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/customers/claim.h"
 #include "common/customers/domain/domain.h"
 #include "common/mailauth/dkim/key.h"
 
@@ -87,7 +88,8 @@ void pr_domain_key_add(struct cust_domain *d, struct cust_key key, pr_wall now, 
 
 struct pr_slice pr_domain_key_name(const struct cust_object *domain, struct pr_slice selector, struct pr_arena *arena)
 {
-    return pr_arena_format(arena, "%.*s._domainkey.%.*s", PR_SLICE_ARG(selector), PR_SLICE_ARG(domain->name));
+    return pr_arena_format(arena, "%.*s._domainkey.%.*s", PR_SLICE_ARG(selector),
+                           PR_SLICE_ARG(pr_cust_plain_name(domain)));
 }
 
 struct pr_slice pr_domain_key_target(const struct cust_domain *d, struct pr_slice selector, struct pr_arena *arena)

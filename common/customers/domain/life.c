@@ -1,6 +1,7 @@
 #include "common/customers/domain/life.h"
 
 #include "common/base/alloc.h"
+#include "common/customers/claim.h"
 #include "common/customers/domain/keys.h"
 #include "common/mail/heard.h"
 
@@ -29,7 +30,7 @@ static void tell(struct domain_step *step, struct mail_heard event)
 {
     event.time_ms = step->now.ms;
     event.tenant = step->domain->tenant;
-    event.remote = step->domain->name;
+    event.remote = pr_cust_plain_name(step->domain);
     pr_mail_heard_encode(&event, &step->events);
     step->changed = true;
 }
@@ -41,6 +42,17 @@ static void tell_of_key(struct domain_step *step, enum mail_event kind, const st
                                    .enhanced = pr_slice_str(pr_domain_record_names[CUST_RECORD_DKIM]),
                                    .diagnostic = pr_arena_format(step->arena, "%s %s %.*s", r.name.ptr, r.type,
                                                                  PR_SLICE_ARG(r.value))});
+}
+
+void pr_domain_tell_move(const struct cust_object *before, const struct cust_object *after, struct pr_buf *events)
+{
+    struct mail_heard event = {.kind = MAIL_EVENT_DOMAIN_MOVED, .tenant = before->tenant, .remote = before->name};
+    pr_mail_heard_encode(&event, events);
+    if (after == NULL || after->as_domain.state == CUST_DOMAIN_PENDING)
+        return;
+    event.kind = MAIL_EVENT_DOMAIN_VERIFIED;
+    event.tenant = after->tenant;
+    pr_mail_heard_encode(&event, events);
 }
 
 /* ---- when things are due ---- */

@@ -36,6 +36,9 @@ struct domain_step {
     struct pr_buf events; /* items of common/mail/heard.h; the caller frees them */
 };
 
+/* Appends the events of a move. after: NULL if a check has told the new owner already. */
+void pr_domain_tell_move(const struct cust_object *before, const struct cust_object *after, struct pr_buf *events);
+
 /* Applies what a check of this revision of the domain has seen. */
 void pr_domain_judge(const struct domain_rules *rules, const struct domain_sight *sight, struct domain_step *step);
 /* Gives it a next key. False: pr_domain_has_room says no. */

@@ -120,6 +120,7 @@ int cli_cmd_customer_list(struct cli *c);
 int cli_cmd_customer_show(struct cli *c);
 int cli_cmd_customer_add(struct cli *c);
 int cli_cmd_customer_set(struct cli *c);
+int cli_cmd_customer_move(struct cli *c);
 int cli_cmd_customer_verify(struct cli *c);
 int cli_cmd_customer_rotate(struct cli *c);
 int cli_cmd_customer_delete(struct cli *c);

@@ -35,7 +35,8 @@ static bool is_null(const struct conf_node *n)
 /* These steer one request. With them a second run would not leave the cluster as it is. */
 static void check_key(struct apply_file *f, const struct conf_node *n)
 {
-    static const char *const words[] = {"new_secret", "dry_run", "reason", "revision", "applied_by", "take_over"};
+    static const char *const words[] = {"new_secret", "dry_run",   "reason", "revision",
+                                        "applied_by", "take_over", "move"};
     if (PR_IS_ONE_OF(n->key, words))
         conf_error(&f->report, n->key_mark, "remove it", "%.*s cannot be in a file", PR_SLICE_ARG(n->key));
     if (pr_slice_find(n->key, '\0') != SIZE_MAX)

@@ -60,6 +60,7 @@ int cli_customers_delete(struct customer_api *a, enum cust_kind kind, const char
     struct pr_buf path = {0};
     cli_customer_path(kind, name, &path);
     pr_buf_printf(&path, "?%s", query);
+    cli_http_parameter("tenant", a->claimant, &path);
     cli_http_parameter("reason", a->reason, &path);
     int code = cli_customers_send(a, "DELETE", pr_buf_cstr(&path), NULL, ret, reterr);
     pr_buf_fini(&path);

@@ -13,6 +13,7 @@
 struct customer_api {
     struct api api;
     struct cli_node node; /* takes the changes; `at` is NULL until the first */
+    const char *claimant; /* the tenant whose claim on a domain is meant; NULL: its holder */
     const char *reason;   /* for deletions; may be NULL */
 };
 

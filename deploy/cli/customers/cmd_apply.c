@@ -41,7 +41,14 @@ static int put(struct apply *a, const struct apply_request *r, bool dry_run, jso
     cli_api_add_wishes(a->c, r->body);
     (void)json_object_set_new(r->body, "dry_run", json_boolean(dry_run));
     (void)json_object_set_new(r->body, "take_over", json_boolean(cli_has(a->c, CLI_TAKE_OVER)));
+    (void)json_object_set_new(r->body, "move", json_true());
     int code = cli_customers_send(&a->to, "PUT", pr_buf_cstr(&path), r->body, ret, &error);
+    if (strcmp(cli_api_str(error, "field"), "move") == 0) { /* 0.3.0 does not know it */
+        json_decref(error);
+        error = NULL;
+        (void)json_object_del(r->body, "move");
+        code = cli_customers_send(&a->to, "PUT", pr_buf_cstr(&path), r->body, ret, &error);
+    }
     if (error != NULL)
         cli_apply_file_blame(&a->file, r, cli_api_str(error, "field"), cli_api_str(error, "message"));
     json_decref(error);
@@ -94,6 +101,8 @@ static json_t *deletion_of(struct apply *a, enum cust_kind kind, const json_t *o
     json_t *change =
         json_pack("{s:s, s:s, s:s}", "action", "delete", "kind", pr_cust_kind_names[kind], "name", pr_buf_cstr(&title));
     pr_buf_fini(&title);
+    if (cli_api_bool(object, "claim"))
+        (void)json_object_set(change, "tenant", json_object_get(object, "tenant"));
     if (!cli_api_bool(object, "read_only") && note_name(a, change))
         return change;
     json_decref(change);
@@ -209,6 +218,7 @@ static int delete_one(struct apply *a, json_t *change)
     json_t *answer = NULL;
     json_t *one = json_pack("[O]", change);
     int code = CLI_OK;
+    a->to.claimant = json_string_value(json_object_get(change, "tenant"));
     if (!cli_has(a->c, CLI_DRY_RUN))
         code = cli_customers_delete(&a->to, (enum cust_kind)kind, cli_api_str(change, "name"), "dry_run=false", &answer,
                                     NULL);

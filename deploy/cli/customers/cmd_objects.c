@@ -1,4 +1,4 @@
-/* cmd_objects.c - tenant, domain, credential and webhook with list, show, add, set, verify, rotate and delete. */
+/* cmd_objects.c - tenant, domain, credential and webhook with list, show, add, set, move, verify, rotate and delete. */
 #include <string.h>
 
 #include "common/base/scan.h"
@@ -24,6 +24,7 @@ static int run(const struct cli *c, int (*verb)(struct act *a))
     struct act a = {.c = c, .to.reason = c->values[CLI_REASON], .body = json_object()};
     struct pr_slice name = pr_slice_str(c->n_args > 0 ? c->args[0] : "");
     struct pr_slice id;
+    a.to.claimant = c->values[CLI_TENANT];
     a.kind = (enum cust_kind)pr_name_index(pr_slice_str(c->command->noun), pr_cust_kind_names, CUST_KIND_NR);
     /* A secret that has leaked names its credential, and must not get into a path. */
     pr_buf_add(&a.name, pr_credential_split(name, &id) ? id : name);
@@ -39,6 +40,16 @@ static int run(const struct cli *c, int (*verb)(struct act *a))
     pr_buf_fini(&a.path);
     cli_api_fini(&a.to.api);
     return code;
+}
+
+/* Several tenants may claim one domain. */
+static void end_path(struct act *a, const char *action)
+{
+    pr_buf_str(&a->path, action);
+    if (a->to.claimant == NULL)
+        return;
+    pr_buf_str(&a->path, "?tenant=");
+    pr_percent_encode(pr_slice_str(a->to.claimant), &a->path);
 }
 
 /* ---- reading ---- */
@@ -58,6 +69,7 @@ static int list(struct act *a)
 
 static int show(struct act *a)
 {
+    end_path(a, "");
     int code = cli_api_one(&a->to.api, "GET", pr_buf_cstr(&a->path), NULL, &a->answer);
     return code == CLI_OK ? cli_customer_print(a->c, a->kind, a->answer) : code;
 }
@@ -147,10 +159,18 @@ static int set(struct act *a)
     return code == CLI_OK ? send_body(a, "PATCH") : code;
 }
 
+static int move(struct act *a)
+{
+    if (json_object_set_new(a->body, "tenant", json_string(a->c->args[1])) != 0)
+        return cli_fail(CLI_USAGE, "the tenant's name is not UTF-8");
+    (void)json_object_set_new(a->body, "move", json_true());
+    return send_body(a, "PATCH");
+}
+
 static int rotate(struct act *a)
 {
     if (a->kind == CUST_DOMAIN)
-        pr_buf_str(&a->path, "/rotate");
+        end_path(a, "/rotate");
     else
         (void)json_object_set_new(a->body, "new_secret", json_true());
     return send_body(a, a->kind == CUST_DOMAIN ? "POST" : "PATCH");
@@ -158,7 +178,7 @@ static int rotate(struct act *a)
 
 static int verify(struct act *a)
 {
-    pr_buf_str(&a->path, "/verify");
+    end_path(a, "/verify");
     int code = send_body(a, "POST");
     if (code == CLI_OK && strcmp(cli_api_str(a->answer, "state"), "verified") != 0)
         return cli_fail(CLI_FAILED, "the domain is not verified: publish the required records, then try again");
@@ -205,6 +225,7 @@ int cli_cmd_customer_list(struct cli *c) { return run(c, list); }
 int cli_cmd_customer_show(struct cli *c) { return run(c, show); }
 int cli_cmd_customer_add(struct cli *c) { return run(c, add); }
 int cli_cmd_customer_set(struct cli *c) { return run(c, set); }
+int cli_cmd_customer_move(struct cli *c) { return run(c, move); }
 int cli_cmd_customer_verify(struct cli *c) { return run(c, verify); }
 int cli_cmd_customer_rotate(struct cli *c) { return run(c, rotate); }
 int cli_cmd_customer_delete(struct cli *c) { return run(c, delete_one); }

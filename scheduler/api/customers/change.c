@@ -3,9 +3,11 @@
 
 #include "common/base/base64.h"
 #include "common/base/json.h"
+#include "common/customers/claim.h"
 #include "common/customers/credential.h"
 #include "common/http/workers.h"
 #include "common/sys/clock.h"
+#include "scheduler/api/customers/ownership.h"
 #include "scheduler/api/customers/reply.h"
 #include "scheduler/api/customers/request.h"
 #include "scheduler/api/shares.h"
@@ -44,7 +46,7 @@ static int look_up(struct change *x, struct request_item *item)
         open_secret(x, item, "secret", &item->before.as_webhook.secret);
         open_secret(x, item, "previous_secret", &item->before.as_webhook.previous_secret);
     }
-    return rc == PR_ENOTFOUND ? 0 : rc;
+    return rc == 0 || rc == PR_ENOTFOUND ? sched_ownership_look_up(x->call.node, &x->q, item) : rc;
 }
 
 static int count_held(struct change *x, enum cust_kind kind, size_t *ret)
@@ -71,7 +73,7 @@ static int look_up_all(struct change *x)
     bool grows[CUST_KIND_NR] = {false};
     for (size_t i = 0; i < q->n; i++) {
         PR_TRY(look_up(x, &q->items[i]));
-        grows[q->items[i].named.kind] |= !q->items[i].stored;
+        grows[q->items[i].named.kind] |= !q->items[i].stored || q->items[i].moves;
     }
     struct pr_slice name = sched_request_tenant(q);
     memset(q->held, 0, sizeof q->held);
@@ -110,6 +112,8 @@ static int make_domain(struct change *x, struct request_item *item)
     item->domain.now = pr_clock_now().wall;
     PR_TRY(pr_domain_new(x->q.config, &item->domain, &x->q.arena, &item->after, &unused));
     item->after.applied_by = applied_by;
+    if (item->claims)
+        item->after.name = pr_claim_name(item->after.name, item->after.tenant, &x->q.arena);
     return 0;
 }
 
@@ -159,7 +163,7 @@ static int commit(struct change *x)
     x->secrets = pr_arena_alloc(&x->q.arena, x->q.n * sizeof *x->secrets);
     for (size_t i = 0; i < x->q.n; i++)
         PR_TRY(prepare(x, i, &changes[i]));
-    PR_TRY(sched_customers_commit(x->call.node->customers, changes, x->q.n, CUSTOMER_COMMIT_MS, &outcome));
+    PR_TRY(sched_ownership_commit(x->call.node, &x->q, changes, &outcome));
     if (outcome.verdict != CUST_DONE)
         return PR_ECONFLICT;
     /* Each put has taken the next revision. Reading them back could show a later change. */
@@ -275,8 +279,11 @@ void sched_api_customers_change(void *data, const struct pr_http_request *req, s
 {
     struct change x = {.secrets = NULL};
     sched_customer_call_init(&x.call, data, req);
-    x.q = (struct customer_request){
-        .config = x.call.config, .kind = x.call.kind, .path_name = x.call.name, .caller = x.call.caller};
+    x.q = (struct customer_request){.config = x.call.config,
+                                    .kind = x.call.kind,
+                                    .path_name = x.call.name,
+                                    .caller = x.call.caller,
+                                    .own = x.call.own};
     if (!pr_slice_eq_str(pr_http_method(req), "POST"))
         x.q.method = pr_slice_eq_str(pr_http_method(req), "PUT") ? REQUEST_PUT : REQUEST_PATCH;
     if (may_be_stored(&x) && sched_request_if_match(pr_http_header(req, "If-Match"), &x.q.revision, &x.q.fault) &&

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "common/base/json.h"
+#include "common/customers/claim.h"
 #include "common/http/workers.h"
 #include "scheduler/api/customers/names.h"
 #include "scheduler/api/customers/reply.h"
@@ -66,6 +67,13 @@ static bool plan(struct deletion *d)
                                      "this %s is defined in %s: remove it there", kind, place);
     if (rc == PR_ENOTFOUND)
         return sched_customer_refuse(&d->fault, CUSTOMER_BLAME(404, "not_found"), "there is no such %s", kind);
+    /* Or repeating the deletion of a domain would delete another tenant's claim. */
+    if (rc == 0 && pr_cust_is_claim(&d->object) && d->call.tenant.len == 0)
+        return sched_customer_refuse(&d->fault, CUSTOMER_BLAME(404, "not_found"),
+                                     "nobody holds this domain: to delete a claim on it, name its tenant");
+    if (rc == 0 && d->call.kind == CUST_CREDENTIAL && d->call.caller.len > 0 &&
+        !sched_request_rights_hold(&d->call.own, &d->object.as_credential, &d->fault))
+        return false;
     if (rc == 0)
         rc = collect(d);
     if (rc != 0)

@@ -7,6 +7,7 @@
 #include "scheduler/api/customers/reply.h"
 #include "scheduler/api/shares.h"
 #include "scheduler/domains/check.h"
+#include "scheduler/domains/claims.h"
 
 static void say_error(int rc, struct pr_http_response *out)
 {
@@ -33,9 +34,24 @@ static bool find_domain(struct customer_call *c, struct cust_object *ret, struct
     return rc == 0;
 }
 
+/* An operator who names no tenant means whoever can prove the domain. */
+static int check_claims(struct customer_call *c, struct pr_slice name)
+{
+    struct cust_page claims = {.n = 0};
+    int rc = c->tenant.len > 0 ? 0 : sched_domain_claims(c->node->customers, name, &c->arena, &claims);
+    for (size_t i = 0; rc == 0 && i < claims.n; i++)
+        rc = sched_domain_check_now(NODE_FOR_DOMAINS(c->node), c->config, claims.items[i].name);
+    return rc == PR_EUNAVAIL ? 0 : rc;
+}
+
 static int verify(struct customer_call *c, struct pr_slice name, struct cust_object *ret, struct pr_http_response *out)
 {
-    int rc = sched_domain_check_now(NODE_FOR_DOMAINS(c->node), c->config, name, &c->arena, ret);
+    const char *unused;
+    int rc = sched_domain_check_now(NODE_FOR_DOMAINS(c->node), c->config, name);
+    if (rc == 0)
+        rc = check_claims(c, name);
+    if (rc == 0 || rc == PR_ENOTFOUND) /* a proved claim is stored under another name */
+        rc = sched_customer_named(c, ret, &unused);
     if (rc == PR_EUNAVAIL)
         pr_http_error(out, 502, "no_dns_answer",
                       "the DNS has no answer about the DKIM record, so the domain keeps its state: check its name "

@@ -1,6 +1,7 @@
 #include "scheduler/api/customers/names.h"
 
 #include "common/base/scan.h"
+#include "common/customers/claim.h"
 #include "common/customers/credential.h"
 #include "common/mail/address.h"
 
@@ -77,5 +78,5 @@ struct pr_slice sched_customer_label(const struct cust_object *o)
 const char *sched_customer_title(const struct cust_object *o, struct pr_arena *arena)
 {
     return o->kind == CUST_CREDENTIAL ? joined(o->tenant, o->as_credential.label, arena)
-                                      : pr_arena_cstr(arena, o->name);
+                                      : pr_arena_cstr(arena, pr_cust_plain_name(o));
 }

@@ -8,6 +8,8 @@
 #include "common/base/scan.h"
 #include "scheduler/api/customers/names.h"
 #include "scheduler/api/customers/view.h"
+#include "scheduler/api/tenant_access.h"
+#include "scheduler/domains/claims.h"
 #include "scheduler/domains/key_maker.h"
 
 #define PREFIX "/api/v1/"
@@ -17,6 +19,9 @@ void sched_customer_call_init(struct customer_call *c, struct node *n, const str
     *c = (struct customer_call){.node = n, .config = sched_node_config(n), .caller = sched_api_tenant(req)};
     struct pr_slice plural = pr_slice_cut(pr_slice_from(pr_http_path(req), strlen(PREFIX)), '/', &c->name);
     c->kind = (enum cust_kind)pr_name_index(plural, sched_customer_plurals, CUST_KIND_NR);
+    c->tenant = sched_tenant_asked(req);
+    if (c->caller.len > 0 && c->kind == CUST_CREDENTIAL)
+        c->own = sched_tenant_credential(n, req);
     c->file.config = c->config;
     pr_assert(c->kind < CUST_KIND_NR);
 }
@@ -28,11 +33,18 @@ void sched_customer_call_fini(struct customer_call *c)
     pr_config_unref(c->config);
 }
 
+static int find(struct customer_call *c, struct pr_slice name, struct cust_object *ret)
+{
+    if (c->kind == CUST_DOMAIN)
+        return sched_domain_find(c->node->customers, name, c->tenant, &c->arena, ret);
+    return sched_customers_get(c->node->customers, c->kind, name, &c->arena, ret);
+}
+
 int sched_customer_named(struct customer_call *c, struct cust_object *ret, const char **ret_place)
 {
     struct customer_name named;
     bool valid = sched_customer_name_parse(c->kind, c->name, &c->arena, &named) == NULL;
-    int rc = valid ? sched_customers_get(c->node->customers, c->kind, named.name, &c->arena, ret) : PR_ENOTFOUND;
+    int rc = valid ? find(c, named.name, ret) : PR_ENOTFOUND;
     *ret_place = NULL;
     if (rc == PR_ENOTFOUND && (c->caller.len == 0 || c->kind == CUST_TENANT))
         *ret_place = sched_in_file_find(&c->file, c->kind, valid ? named.name : c->name, ret);
@@ -64,7 +76,9 @@ void sched_customer_write(struct customer_call *c, const struct cust_object *o, 
     if (defined_in == NULL && o->kind == CUST_DOMAIN &&
         sched_customers_get(c->node->customers, CUST_TENANT, o->tenant, &c->arena, &owner) == 0)
         v.owner = &owner.as_tenant;
-    sched_customer_view(o, &v, out);
+    const struct cust_object plain = pr_cust_plain(o);
+    sched_customer_view(&plain, &v, out);
+    pr_json(out, J_IF(pr_cust_is_claim(o) && !v.for_tenant, J_BOOL("claim", true)));
 }
 
 void sched_customer_set_tag(const struct cust_object *o, struct pr_http_response *out)

@@ -28,8 +28,10 @@ struct customer_call {
     struct node *node;
     struct pr_config *config;
     enum cust_kind kind;
-    struct pr_slice name;   /* as in the path; empty for the collection */
-    struct pr_slice caller; /* as sched_api_tenant */
+    struct pr_slice name;       /* as in the path; empty for the collection */
+    struct pr_slice caller;     /* as sched_api_tenant */
+    struct pr_slice tenant;     /* the caller, or the one in the query: whose claim on a domain is meant */
+    struct cust_credential own; /* the caller's, if a tenant asks about credentials */
     struct in_file file;
     struct pr_arena arena;
 };

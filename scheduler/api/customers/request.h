@@ -31,6 +31,9 @@ struct request_item {
     bool stored;
     struct cust_object before; /* secrets that the JSON gives are in clear here, if they can be decrypted */
     const char *place;         /* of an object with this name in the configuration; NULL: none */
+    bool claims;               /* it is stored, or to be stored, as a claim (common/customers/claim.h) */
+    bool contests;             /* a new claim on a domain that another tenant has proved */
+    bool moves;                /* `before` is another tenant's domain, and this tenant gets it */
     /* Planned. */
     enum request_action action;
     struct cust_object after; /* without the key or secret that is still to be made */
@@ -50,9 +53,10 @@ struct customer_request {
     struct request_item *items; /* the first is the object that the path is about */
     size_t n;
     bool has_list[CUST_KIND_NR];
-    bool dry_run, take_over, sets_applied_by;
+    bool dry_run, take_over, move, claim, sets_applied_by;
     struct pr_slice reason, applied_by;
     /* Found. */
+    struct cust_credential own; /* the caller's, if a tenant asks about credentials */
     bool tenant_stored, tenant_in_file;
     size_t held[CUST_KIND_NR]; /* by the tenant; needed only for kinds of which an item is not stored */
 
@@ -64,7 +68,12 @@ struct customer_request {
 PR_MUST_USE bool sched_request_read(struct customer_request *q, struct pr_slice body);
 /* Whose objects they are; empty if that is not known. Call it when the first item has been looked up. */
 struct pr_slice sched_request_tenant(const struct customer_request *q);
+/* Completes what was found for a domain, whose `before` is the holder's. claim: the tenant's, or NULL. */
+void sched_request_choose_domain(const struct customer_request *q, struct request_item *item,
+                                 const struct cust_object *claim);
 PR_MUST_USE bool sched_request_plan(struct customer_request *q);
+/* For sched_request_plan: what a tenant may not do, although an operator may. */
+PR_MUST_USE bool sched_request_tenant_may(struct customer_request *q, const struct request_item *item);
 /* The answer to a dry run. */
 void sched_request_write_plan(struct customer_request *q, struct pr_buf *out);
 void sched_request_fini(struct customer_request *q);
@@ -74,5 +83,8 @@ PR_MUST_USE bool sched_request_if_match(const char *header, uint64_t *ret_revisi
 /* stored: NULL if there is no such object. */
 PR_MUST_USE bool sched_request_revision_holds(uint64_t revision, const struct cust_object *stored,
                                               struct customer_fault *fault);
+/* May a tenant that uses `own` create, rotate or delete the other? */
+PR_MUST_USE bool sched_request_rights_hold(const struct cust_credential *own, const struct cust_credential *other,
+                                           struct customer_fault *fault);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include "common/base/json.h"
 #include "common/customers/changes.h"
+#include "common/customers/claim.h"
 #include "scheduler/api/customers/request.h"
 #include "scheduler/events/webhooks/guard.h"
 
@@ -27,6 +28,21 @@ struct pr_slice sched_request_tenant(const struct customer_request *q)
 {
     const struct request_item *top = q->items;
     return top->named.tenant.len == 0 && top->stored ? top->before.tenant : top->named.tenant;
+}
+
+void sched_request_choose_domain(const struct customer_request *q, struct request_item *item,
+                                 const struct cust_object *claim)
+{
+    const struct cust_object *holder = &item->before;
+    bool is_others = item->stored && !pr_slice_eq(holder->tenant, item->named.tenant);
+    bool may_claim = holder->as_domain.state != CUST_DOMAIN_VERIFIED || q->claim || q->caller.len > 0;
+    item->moves = is_others && q->move && (q->applied_by.len == 0 || pr_slice_eq(q->applied_by, holder->applied_by));
+    item->claims = !item->moves && (claim != NULL || (is_others && may_claim && q->method != REQUEST_PATCH));
+    item->contests = item->claims && claim == NULL && holder->as_domain.state != CUST_DOMAIN_PENDING;
+    if (!item->claims)
+        return;
+    item->stored = claim != NULL;
+    item->before = claim != NULL ? *claim : (struct cust_object){.kind = CUST_DOMAIN};
 }
 
 static const char *name_field(const struct request_item *item)
@@ -64,8 +80,10 @@ static bool may_change(struct customer_request *q, const struct request_item *it
     if (!pr_slice_eq(o->tenant, sched_request_tenant(q)))
         return CONFLICT(q, item, "other_tenant",
                         q->method == REQUEST_POST || item != q->items ? name_field(item) : "tenant",
-                        "%s %.*s belongs to tenant %.*s: delete it there first", kind, PR_SLICE_ARG(o->name),
-                        PR_SLICE_ARG(o->tenant));
+                        "%s %.*s belongs to tenant %.*s: %s", kind, PR_SLICE_ARG(o->name), PR_SLICE_ARG(o->tenant),
+                        o->kind != CUST_DOMAIN ? "delete it there first"
+                                               : "\"move\": true (`postrider domain move`) moves it now, and "
+                                                 "\"claim\": true once the new tenant has proved it");
     if (item->named.label.len > 0 && !pr_slice_eq(item->named.label, sched_customer_label(o)))
         return CONFLICT(q, item, "fixed", "label", "it cannot be changed: create another %s", kind);
     if (q->method == REQUEST_POST)
@@ -82,7 +100,8 @@ static bool may_create(struct customer_request *q, const struct request_item *it
 {
     enum cust_kind kind = item->named.kind;
     struct pr_slice tenant = item->named.tenant;
-    if (q->method == REQUEST_PATCH || (kind == CUST_CREDENTIAL && (tenant.len == 0 || item->named.label.len == 0)))
+    if ((q->method == REQUEST_PATCH && !item->moves) ||
+        (kind == CUST_CREDENTIAL && (tenant.len == 0 || item->named.label.len == 0)))
         return sched_customer_refuse(&q->fault, CUSTOMER_BLAME(404, "not_found"), "there is no such %s",
                                      pr_cust_kind_names[kind]);
     if (tenant.len == 0)
@@ -104,6 +123,8 @@ static bool plan_domain(struct customer_request *q, struct request_item *item)
     if (pr_domain_check(q->config, &item->domain, &q->arena, &fresh, &why) != 0)
         return sched_customer_refuse(&q->fault, CUSTOMER_BAD(item->at, json_is_string(item->json) ? NULL : why.field),
                                      "%s", why.text);
+    if (item->claims && pr_claim_name(fresh.name, item->named.tenant, &q->arena).len > CUST_NAME_MAX)
+        return sched_customer_refuse(&q->fault, CUSTOMER_BAD(item->at, name_field(item)), "it is too long");
     struct pr_slice path = item->before.as_domain.return_path;
     if (item->stored && item->domain.return_path.len > 0 && !pr_slice_eq(fresh.as_domain.return_path, path))
         return CONFLICT(q, item, "fixed", "return_path", "it is %.*s; to change it, delete the domain and add it again",
@@ -118,13 +139,18 @@ static bool fill(struct customer_request *q, struct request_item *item)
     struct cust_object *o = &item->after;
     bool kept = item->stored && item->place == NULL;
     *o = kept ? item->before : (struct cust_object){.kind = n->kind, .name = n->name, .tenant = n->tenant};
+    bool inherits = n->kind == CUST_CREDENTIAL && q->caller.len > 0;
+    if (item->moves)
+        o->tenant = n->tenant;
+    if (!kept && inherits)
+        o->as_credential = q->own;
     if (!kept && n->kind == CUST_CREDENTIAL)
         o->as_credential.label = n->label;
     /* What somebody else has made joins a set only on request, because `postrider apply` removes what leaves its set.
      */
     if (q->sets_applied_by && (!kept || q->take_over || q->method == REQUEST_PATCH))
         o->applied_by = q->applied_by;
-    return sched_fields_read(&r, item->json, q->method != REQUEST_PATCH, o);
+    return sched_fields_read(&r, item->json, q->method != REQUEST_PATCH && !inherits, o);
 }
 
 static void decide(struct customer_request *q, struct request_item *item)
@@ -140,6 +166,8 @@ static void decide(struct customer_request *q, struct request_item *item)
     if (item->new_secret && o->kind == CUST_WEBHOOK && json_object_get(item->json, "previous_secret") == NULL)
         o->as_webhook.previous_secret = o->as_webhook.secret;
     (void)sched_fields_compare(&item->before, o, &fields);
+    if (item->moves)
+        pr_json(&fields, J_OBJECT("tenant", J_SLICE("old", item->before.tenant), J_SLICE("new", o->tenant)));
     if (item->new_secret)
         pr_json(&fields, J_OBJECT("secret", J_STR("old", "(hidden)"), J_STR("new", "(hidden)")));
     if (!pr_slice_eq(item->before.applied_by, o->applied_by))
@@ -155,7 +183,7 @@ static bool plan_item(struct customer_request *q, struct request_item *item)
     item->action = REQUEST_KEEP;
     item->needs_secret = false;
     item->fields = PR_SLICE_LIT("");
-    if (!fill(q, item))
+    if (!fill(q, item) || (q->caller.len > 0 && !sched_request_tenant_may(q, item)))
         return false;
     if (item->place != NULL)
         return only_carries(q, item) ||
@@ -164,7 +192,7 @@ static bool plan_item(struct customer_request *q, struct request_item *item)
     if (item == q->items && (item->stored || q->method == REQUEST_PUT) &&
         !sched_request_revision_holds(q->revision, item->stored ? &item->before : NULL, &q->fault))
         return false;
-    if (!(item->stored ? may_change(q, item) : may_create(q, item)))
+    if (!(item->stored && !item->moves ? may_change(q, item) : may_create(q, item)))
         return false;
     if (item->named.kind == CUST_DOMAIN && !plan_domain(q, item))
         return false;

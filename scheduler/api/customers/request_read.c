@@ -56,6 +56,8 @@ static void known_members(const struct customer_request *q, const struct request
         pr_buf_str(out, kind == CUST_TENANT ? "domains credentials webhooks " : "return_path selector private_key ");
     if (top && q->method != REQUEST_POST)
         pr_buf_str(out, q->method == REQUEST_PUT ? "revision take_over " : "revision ");
+    if (top && q->caller.len == 0 && (kind == CUST_DOMAIN || (kind == CUST_TENANT && q->method != REQUEST_PATCH)))
+        pr_buf_str(out, q->method == REQUEST_PATCH ? "move " : "move claim ");
     if (top)
         pr_buf_str(out, "applied_by dry_run reason ");
     out->len--;
@@ -102,6 +104,8 @@ static bool read_wishes(struct customer_request *q)
     const struct request_item *top = q->items;
     if (!flag_of(q, top, "dry_run", &q->dry_run) || !flag_of(q, top, "take_over", &q->take_over) ||
         !text_of(q, top, "reason", &q->reason) || !word_of(q, top, "applied_by", &q->applied_by))
+        return false;
+    if (!flag_of(q, top, "move", &q->move) || !flag_of(q, top, "claim", &q->claim))
         return false;
     if (q->caller.len > 0 && q->applied_by.len > 0)
         return BAD(q, top, "applied_by", "only an operator can set it");

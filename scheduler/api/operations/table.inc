@@ -35,6 +35,7 @@
 #define DELETION IF_MATCH, BOOLEAN("dry_run", "Only report what would change"), TEXT("reason", "Recorded in the audit log")
 #define TENANT PATH("tenant", "Tenant name")
 #define SENDING_DOMAIN PATH("domain", "Sending domain")
+#define CLAIMANT TEXT("tenant", "This tenant's domain or claim; by default the holder's")
 #define CREDENTIAL PATH("credential", "ID, or TENANT/LABEL")
 #define WEBHOOK TENANT, PATH("label", "Label of the webhook")
 #endif
@@ -136,7 +137,8 @@ OP("getStats", "GET", "stats", sched_api_stats, VIEWER, ANY, "Delivery statistic
 OP("listRefusals", "GET", "stats/refusals", sched_api_stats_refusals, VIEWER, ANY, "The most frequent refusals, without addresses and IDs",
    .tenants = true, .early = true, .gives = "Refusals", PARAMS(OF_STATS, ROWS("limit", 200, 20)))
 OP("listPastBackoffs", "GET", "stats/backoffs", sched_api_stats_backoffs, VIEWER, ANY, "Past back-offs at providers; an empty name means all",
-   .tenants = true, .early = true, .gives = "PastBackoffs", PARAMS(OF_STATS))
+   .tenants = true, .early = true, .gives = "PastBackoffs",
+   PARAMS(OF_STATS, BOOLEAN("current", "Instead, those in force now, with their `destination` and planned end")))
 OP("addSampleStats", "POST", "stats/samples", sched_api_stats_samples, ADMIN, ANY, "Add sample figures; requires `statistics.sample_data`",
    .early = true, .lax = true, .takes = "Samples", .gives = "SamplesAdded")
 OP("listSuppressions", "GET", "suppressions", sched_api_suppressions, VIEWER, ANY, "List suppressed addresses",
@@ -161,28 +163,28 @@ OP("deleteTenant", "DELETE", "tenants/*", sched_api_customers_delete, ADMIN, ANY
    PARAMS(TENANT, BOOLEAN("cascade", "Also delete its domains, credentials and webhooks; otherwise these cause a 409"), DELETION))
 OP("listDomains", "GET", "domains", sched_api_customers_list, VIEWER, ANY, "List sending domains", .tenants = true, .gives = "Domains", OF_CUSTOMERS)
 OP("createDomain", "POST", "domains", sched_api_customers_change, OPERATOR, ANY, "Create a sending domain; returns the DNS records to publish",
-   .takes = "DomainCreation", .gives = "200=Plan 201=Domain")
-OP("getDomain", "GET", "domains/*", sched_api_customers_get, VIEWER, ANY, "Show a sending domain", .tenants = true, .gives = "Domain", PARAMS(SENDING_DOMAIN))
+   .self_service = true, .takes = "DomainCreation", .gives = "200=Plan 201=Domain")
+OP("getDomain", "GET", "domains/*", sched_api_customers_get, VIEWER, ANY, "Show a sending domain", .tenants = true, .gives = "Domain", PARAMS(SENDING_DOMAIN, CLAIMANT))
 OP("replaceDomain", "PUT", "domains/*", sched_api_customers_change, OPERATOR, ANY, "Create or replace a sending domain; its keys stay",
-   .takes = "DomainReplacement", .gives = "200=Domain|Plan 201=Domain", PARAMS(SENDING_DOMAIN, IF_MATCH))
-OP("updateDomain", "PATCH", "domains/*", sched_api_customers_change, OPERATOR, ANY, "Change fields of a sending domain",
+   .self_service = true, .takes = "DomainReplacement", .gives = "200=Domain|Plan 201=Domain", PARAMS(SENDING_DOMAIN, IF_MATCH))
+OP("updateDomain", "PATCH", "domains/*", sched_api_customers_change, OPERATOR, ANY, "Change a sending domain, or move it to another tenant",
    .takes = "DomainUpdate", .gives = "Domain|Plan", PARAMS(SENDING_DOMAIN, IF_MATCH))
 OP("deleteDomain", "DELETE", "domains/*", sched_api_customers_delete, OPERATOR, ANY, "Delete a sending domain",
-   .gives = "200=Plan 204=", PARAMS(SENDING_DOMAIN, DELETION))
+   .self_service = true, .gives = "200=Plan 204=", PARAMS(SENDING_DOMAIN, CLAIMANT, DELETION))
 OP("verifyDomain", "POST", "domains/*/verify", sched_api_domain_verify, OPERATOR, ANY, "Check its DNS records now; 502 if the key lookup fails",
-   .takes = "Reason", .gives = "Domain", PARAMS(SENDING_DOMAIN))
+   .self_service = true, .takes = "Reason", .gives = "Domain", PARAMS(SENDING_DOMAIN, CLAIMANT))
 OP("rotateDomainKey", "POST", "domains/*/rotate", sched_api_domain_rotate, OPERATOR, ANY, "Create its next DKIM key, unless one is pending; 409 if it has too many",
-   .takes = "Reason", .gives = "Domain", PARAMS(SENDING_DOMAIN))
-OP("listCredentials", "GET", "credentials", sched_api_customers_list, VIEWER, ANY, "List credentials", .gives = "Credentials", OF_CUSTOMERS)
+   .self_service = true, .takes = "Reason", .gives = "Domain", PARAMS(SENDING_DOMAIN, CLAIMANT))
+OP("listCredentials", "GET", "credentials", sched_api_customers_list, VIEWER, ANY, "List credentials", .self_service = true, .gives = "Credentials", OF_CUSTOMERS)
 OP("createCredential", "POST", "credentials", sched_api_customers_change, ADMIN, ANY, "Create a credential; returns its secret",
-   .takes = "CredentialCreation", .gives = "200=Plan 201=Credential")
-OP("getCredential", "GET", "credentials/**", sched_api_customers_get, VIEWER, ANY, "Show a credential", .gives = "Credential", PARAMS(CREDENTIAL))
+   .self_service = true, .takes = "CredentialCreation", .gives = "200=Plan 201=Credential")
+OP("getCredential", "GET", "credentials/**", sched_api_customers_get, VIEWER, ANY, "Show a credential", .self_service = true, .gives = "Credential", PARAMS(CREDENTIAL))
 OP("replaceCredential", "PUT", "credentials/**", sched_api_customers_change, ADMIN, ANY, "Create or replace a credential; its secret stays",
-   .takes = "CredentialReplacement", .gives = "200=Credential|Plan 201=Credential", PARAMS(CREDENTIAL, IF_MATCH))
+   .self_service = true, .takes = "CredentialReplacement", .gives = "200=Credential|Plan 201=Credential", PARAMS(CREDENTIAL, IF_MATCH))
 OP("updateCredential", "PATCH", "credentials/**", sched_api_customers_change, ADMIN, ANY, "Change fields of a credential",
-   .takes = "CredentialUpdate", .gives = "Credential|Plan", PARAMS(CREDENTIAL, IF_MATCH))
+   .self_service = true, .takes = "CredentialUpdate", .gives = "Credential|Plan", PARAMS(CREDENTIAL, IF_MATCH))
 OP("deleteCredential", "DELETE", "credentials/**", sched_api_customers_delete, OPERATOR, ANY, "Delete a credential",
-   .gives = "200=Plan 204=", PARAMS(CREDENTIAL, DELETION))
+   .self_service = true, .gives = "200=Plan 204=", PARAMS(CREDENTIAL, DELETION))
 OP("listWebhooks", "GET", "webhooks", sched_api_customers_list, VIEWER, ANY, "List webhooks", .tenants = true, .gives = "Webhooks", OF_CUSTOMERS)
 OP("createWebhook", "POST", "webhooks", sched_api_customers_change, OPERATOR, ANY, "Create a webhook; returns its secret",
    .tenants = true, .takes = "WebhookCreation", .gives = "200=Plan 201=Webhook")

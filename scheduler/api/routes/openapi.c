@@ -91,6 +91,8 @@ static json_t *operation(const struct document *d, const struct api_operation *o
     json_t *o = json_pack("{s:s*, s:s, s:s*, s:s, s:b, s:b, s:o, s:o}", "operationId", op->id, "summary", op->summary,
                           "x-role", roles[op->role], "x-scope", scopes[op->scope], "x-tenant", op->tenants, "x-content",
                           op->content, "parameters", params, "responses", responses(d, op));
+    if (op->self_service)
+        (void)json_object_set_new(o, "x-self-service", json_true());
     API_PARAMS_EACH (p, op)
         if (p->type != API_INTERNAL)
             (void)json_array_append_new(params, parameter(d, p));
