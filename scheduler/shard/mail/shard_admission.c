@@ -15,7 +15,7 @@
 enum {
     COPIES = 2,               /* new mail is in the log and in the store */
     LITTLE_BYTES = 32 * 1024, /* so much is never the reason for a full disk */
-    PARTS_WINDOW_MIN = 4 << 20,
+    PARTS_WINDOW = 8 << 20,   /* all that Raft lets travel */
 };
 
 /* What the state machine does not count for a tenant. */
@@ -129,7 +129,7 @@ static enum wire_ack_status refuse(struct shard *s, struct pr_slice tenant, cons
     return status;
 }
 
-/* it: NULL for a part. */
+/* begins: nothing of its message has been admitted yet. it: NULL for a part. */
 static enum wire_ack_status judge(struct shard *s, struct pr_slice tenant, uint64_t bytes, bool begins,
                                   const struct wire_enqueue_item *it)
 {
@@ -152,8 +152,7 @@ static enum wire_ack_status judge(struct shard *s, struct pr_slice tenant, uint6
     if (lacks_window(s, a, bytes))
         return refuse(s, tenant, "the intake window", WIRE_ACK_SLOW_DOWN);
     /* An ingress keeps no window for parts, and other mail would wait behind them. */
-    bool ahead = it == NULL && a->log_bytes > PR_MAX(s->shares.window_bytes, (uint64_t)PARTS_WINDOW_MIN);
-    return ahead ? WIRE_ACK_SLOW_DOWN : WIRE_ACK_OK;
+    return it == NULL && a->log_bytes > PARTS_WINDOW ? WIRE_ACK_SLOW_DOWN : WIRE_ACK_OK;
 }
 
 static bool is_old(const struct shard *s, const struct peer *from)
