@@ -118,7 +118,7 @@ static void tell_bounds(const struct event_node *n, const struct pr_config *c, u
     uint64_t most = most_bytes(n, c, shard);
     struct event_head head;
     struct event_mark unread = {0};
-    if (sched_shard_leads(s) && pr_events_head(sched_shard_stage(s), &head) == 0 && head.written - head.dropped > most / 4) {
+    if (pr_events_head(sched_shard_stage(s), &head) == 0 && head.written - head.dropped > most / 4) {
         uint64_t ours = slowest_of_ours(n->shards, c, shard).next, webhooks = sched_webhooks_needed(n, shard);
         (void)!pr_events_mark(sched_shard_stage(s), EVENT_BY_NUMBER, PR_MIN(PR_MIN(ours, webhooks), head.next), &unread);
     }

@@ -37,7 +37,7 @@ struct flow_entry *sched_shard_flow_find(struct shard *s, enum mail_class class_
 void sched_shard_sources_look(struct shard *s);
 /* A deliverer had the source when the flows were last arranged, and it was not suspended. */
 bool sched_shard_has_source(const struct shard *s, const struct pr_conf_source *source);
-/* The sources that the message may leave from; see config.h. Allocated in s->turn. */
+/* limits/shard_pools.c: the sources that the message may leave from; see config.h. Allocated in s->turn. */
 struct pr_slice sched_shard_draw_sources(struct shard *s, const struct wire_enqueue_item *it);
 
 #endif

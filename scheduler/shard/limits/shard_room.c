@@ -3,6 +3,7 @@
 #include "common/net/problems.h"
 #include "scheduler/core/share.h"
 #include "scheduler/shard/customers_node.h"
+#include "scheduler/shard/mail/shard_admission.h"
 #include "scheduler/shard/replicas.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_flows.h"
@@ -21,11 +22,6 @@ struct shard_room {
     uint64_t stored_tenants;
     _Atomic uint64_t events_size, events_unread;
 };
-
-bool sched_shard_room_is_shared(const struct shard *s)
-{
-    return s->room->stored_tenants + s->config->n_tenants > 1 || pr_lru_count(&s->room->flows.users) > 1;
-}
 
 /* ---- flows ---- */
 
@@ -72,7 +68,7 @@ static size_t new_flows(struct shard *s, const struct wire_enqueue_item *it)
     struct pr_slice pool = sched_shard_draw_sources(s, it);
     size_t n = 0;
     for (size_t g = 0; g < it->n_groups; g++)
-        n += sched_shard_flow_find(s, it->class_, it->tenant, pool, it->groups[g].domain) == NULL;
+        n += pr_fsm_flow_named(s->fsm, it->class_, it->tenant, pool, it->groups[g].domain) == NULL;
     return n;
 }
 
@@ -113,7 +109,7 @@ static void share_jobs(struct shard *s)
     s->room->stored_tenants = sched_customers_facts(s->o.customers).totals.count[CUST_TENANT];
     for (const struct lane_facts *l; (l = sched_shard_next_deliverer(s, &it)) != NULL;)
         jobs += l->max_jobs;
-    sched_share_jobs(s->sched, sched_shard_room_is_shared(s) ? jobs / PR_MAX(shards, (size_t)1) : 0);
+    sched_share_jobs(s->sched, sched_shard_is_shared(s) ? jobs / PR_MAX(shards, (size_t)1) : 0);
     struct pr_slice tenant = sched_share_exceeded(s->sched);
     if (tenant.len > 0)
         pr_problem_over_share(s->o.log, tenant, "deliveries in progress");

@@ -10,8 +10,6 @@ const char *sched_shard_room_lacks(struct shard *s, const struct wire_enqueue_it
 bool sched_shard_room_for_campaign(const struct shard *s, struct pr_slice campaign, size_t flows);
 bool sched_shard_room_for_flow(const struct shard *s, struct pr_slice flow_tenant);
 bool sched_shard_room_is_short(const struct shard *s);
-/* There are several tenants. */
-bool sched_shard_room_is_shared(const struct shard *s);
 
 void sched_shard_room_count(struct shard *s, struct pr_slice flow_tenant, bool added);
 /* So many more recipient groups, or fewer, are on their way through the log. Each may bring a flow. */

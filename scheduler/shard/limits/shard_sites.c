@@ -11,7 +11,7 @@
 #include "common/conf/delivery/site.h"
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
-#include "scheduler/shard/limits/shard_room.h"
+#include "scheduler/shard/mail/shard_admission.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_flows.h"
 #include "scheduler/shard/shard_parts.h"
@@ -231,7 +231,7 @@ static void send_questions(struct shard *s)
     pr_mono now = sched_shard_now(s).mono;
     if (s->sites->book.questions.waiting == 0 && pr_list_empty(&s->sites->book.asked))
         return;
-    s->sites->book.shared = sched_shard_room_is_shared(s);
+    s->sites->book.shared = sched_shard_is_shared(s);
     while ((d = sched_sites_given_up(&s->sites->book, now)) != NULL) {
         pr_metric_inc1(s->o.metrics, SM_SITE_LOOKUPS, SM_SITE_UNANSWERED);
         arrange(s, d);

@@ -43,6 +43,7 @@ struct enqueue_wait {
     struct sched_ref *reserved; /* attempts reserved by sched_propose; owned */
     size_t n_reserved;
     struct shard_charge charge;
+    int32_t n_groups;
 };
 _Static_assert(sizeof(struct enqueue_wait) <= WAITER_DATA_MAX, "it is kept in its entry");
 
@@ -52,6 +53,7 @@ static void not_stored(struct shard *s, const struct enqueue_wait *w, enum wire_
         sched_propose_abort(s->sched, sched_shard_now(s), &w->reserved[i]);
     pr_free(w->reserved);
     sched_shard_settle(&w->charge);
+    sched_shard_room_expect(s, -w->n_groups);
     sched_shard_acknowledge(s, &w->asker, status, msg_id);
 }
 
@@ -67,6 +69,7 @@ static void enqueue_applied(struct shard *s, void *data, const struct fsm_effect
         pr_metric_inc1(s->o.metrics, SM_ENQUEUED, w->api ? SM_ORIGIN_API : SM_ORIGIN_SMTP);
     pr_free(w->reserved);
     sched_shard_settle(&w->charge);
+    sched_shard_room_expect(s, -w->n_groups);
     sched_shard_acknowledge(s, &w->asker, WIRE_ACK_OK, f->msg.msg_id);
 }
 
@@ -216,6 +219,8 @@ static void enqueue_item(struct shard *s, const struct shard_asker *asker, const
     if (!it->hold && times.release_ms == 0 && imported.at.ms == 0)
         reserve(s, it, &c.enqueue, &w, now);
     w.charge = sched_shard_charge_item(s, it);
+    w.n_groups = (int32_t)it->n_groups;
+    sched_shard_room_expect(s, w.n_groups);
     if (sched_shard_propose(s, &c, &enqueue_ops, &w) != 0) {
         not_stored(s, &w, WIRE_ACK_INVALID, 0);
     } else {

@@ -12,8 +12,8 @@
 #include "common/conf/delivery/policy.h"
 #include "common/mail/routing_key.h"
 #include "common/wire/version.h"
-#include "scheduler/shard/limits/shard_room.h"
 #include "scheduler/shard/limits/shard_sites.h"
+#include "scheduler/shard/mail/shard_admission.h"
 #include "scheduler/shard/mail/shard_campaigns.h"
 #include "scheduler/shard/mail/shard_old_lanes.h"
 #include "scheduler/shard/mail/shard_unpack.h"
@@ -184,7 +184,7 @@ static int build_job(struct shard *s, const struct sched_issue *issue, bool bare
         .n_chunks = q.inlined ? 0 : q.msg.n_chunks,
         .body = q.shared != NULL ? q.shared->bytes : (struct pr_slice){NULL, payload->len - at},
         .alone = issue->alone,
-        .shared = sched_shard_room_is_shared(s),
+        .shared = sched_shard_is_shared(s),
         .packed_with = q.msg.packed_with,
         .signed_before = q.group.signed_as,
     };
