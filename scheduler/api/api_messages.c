@@ -3,6 +3,7 @@
 #include "common/base/json.h"
 #include "common/mail/sender_data.h"
 #include "common/mail/routing_key.h"
+#include "scheduler/api/customers/life.h"
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/gather.h"
@@ -85,6 +86,7 @@ static void write_row(struct pr_buf *b, const struct node *n, const struct api_r
     pr_json(b, J_OPEN_OBJECT(NULL), J_STR("id", id), J_SLICE("sender", e->sender), J_UINT("size", row->msg.size_bytes),
             J_UINT("arrival_ms", row->arrival_ms), J_UINT("expiry_ms", row->msg.expiry_ms), J_STR("state", sched_api_state_names[row->state]));
     write_reason(b, n, row);
+    sched_tenant_write_message_state(n->replicas.of[row->shard], e, b);
     pr_json(b, J_IF(row->due_ms != UINT64_MAX, J_UINT("due_ms", row->due_ms)), J_UINT("attempts", row->attempts),
             J_STR("class", pr_mail_class_names[row->msg.class_]), J_SLICE("tenant", pr_mail_tenant_of(row->msg.tenant)),
             J_SLICE("campaign", e->campaign), J_SLICE("pool", pool_of(row)), J_SLICE("client_address", e->client_address),

@@ -4,9 +4,15 @@
 #include "common/mail/address.h"
 #include "common/mail/mime/signers.h"
 
+/* Nobody was asked. */
+static bool lacks_our_key(const struct event *e)
+{
+    return e->kind == MAIL_EVENT_DEFERRED && e->code == 0 && pr_slice_starts(e->diagnostic, PR_SLICE_LIT("DKIM: "));
+}
+
 struct pr_slice sched_event_provider(const struct pr_replies *rules, const struct event *e)
 {
-    if (rules == NULL || e->recipient.len == 0 || pr_conf_is_filter(e->way))
+    if (rules == NULL || e->recipient.len == 0 || pr_conf_is_filter(e->way) || lacks_our_key(e))
         return PR_SLICE_LIT("");
     /* Anybody can name a host in a report. */
     struct pr_slice remote = e->kind >= MAIL_EVENT_BOUNCED_LATER ? e->delivered_to : e->remote;
@@ -27,14 +33,14 @@ struct pr_slice sched_event_content_filter(const struct event *e)
 }
 
 /* XFORWARD can name any protocol. */
-static bool is_our_own(const struct mail_envelope *v)
+bool sched_is_our_own_mail(const struct mail_envelope *v)
 {
     return pr_slice_eq_str(v->protocol, "local") && v->client_address.len == 0 && v->imported.at.ms == 0;
 }
 
 bool sched_event_counts(const struct event *e)
 {
-    if (is_our_own(e->envelope))
+    if (sched_is_our_own_mail(e->envelope))
         return false;
     return !pr_conf_is_filter(e->way) || (e->kind != MAIL_EVENT_ACCEPTED && e->kind != MAIL_EVENT_DELIVERED);
 }

@@ -19,5 +19,7 @@ struct pr_slice sched_event_content_filter(const struct event *e);
 bool sched_event_counts(const struct event *e);
 /* True once for each recipient. One that fails on the way into a content filter is counted when it does. */
 bool sched_event_counts_as_accepted(const struct event *e);
+/* Such as a bounce message. */
+bool sched_is_our_own_mail(const struct mail_envelope *v);
 
 #endif

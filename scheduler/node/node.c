@@ -24,6 +24,7 @@
 #include "scheduler/domains/verifier.h"
 #include "scheduler/events/indexer.h"
 #include "scheduler/events/retention.h"
+#include "scheduler/removal/remover.h"
 #include "scheduler/stats/statistics.h"
 #include "scheduler/events/webhooks/webhooks.h"
 #include "scheduler/node/admin_certificate.h"
@@ -135,6 +136,12 @@ static int start_http(struct node *n)
     return rc;
 }
 
+static struct cluster_map *known_cluster(void *data)
+{
+    struct node *n = data;
+    return n->join == NULL ? NULL : sched_join_known(n->join);
+}
+
 static void on_second(uv_timer_t *t)
 {
     struct node *n = t->data;
@@ -148,6 +155,7 @@ static void on_second(uv_timer_t *t)
     sched_verifier_tend(&n->verifier, NODE_FOR_DOMAINS(n), n->config, sched_replicas_leads(&n->replicas, 0));
     sched_admin_certificate_second(n->admin_certificate);
     sched_statistics_tend(&n->statistics, sched_node_events(n), n->config);
+    sched_remover_tend(&n->remover, sched_node_events(n), known_cluster, n->config);
     sched_indexer_tend(&n->indexer, sched_node_events(n));
     sched_events_retain(sched_node_events(n), n->config);
     sched_webhooks_tend(n->webhooks, n->config);
@@ -259,6 +267,7 @@ static void release(struct node *n)
     sched_admin_certificate_free(n->admin_certificate);
     sched_consumers_stop(n->consumers);
     sched_webhooks_stop(n->webhooks);
+    sched_remover_stop(n->remover);
     sched_statistics_stop(n->statistics);
     sched_indexer_stop(n->indexer);
     sched_suppressor_stop(n->suppressor);

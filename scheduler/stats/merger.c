@@ -2,12 +2,15 @@
  * never comes. Each command holds only while the catalog has the revision that the one before has given it. */
 #include "scheduler/stats/merger.h"
 
+#include <stdlib.h>
+
 #include "common/base/array.h"
 
 enum {
     COMMAND_BYTES = 128 * 1024, /* mail of shard 0 shares the log */
     UNUSED_KEPT_S = 30,         /* for queries that are still reading it */
     REMOVALS_MAX = 1000,
+    REWRITES_MAX = 16, /* segments in one step */
     MEMORY_PART = 128, /* while they are sorted, cells take some twenty times their stored size */
 };
 
@@ -21,6 +24,7 @@ struct step {
     struct stats_head head;
     struct stats_catalog catalog;
     uint64_t journal_to;
+    struct pr_slice without; /* a tenant; empty: none */
     struct output *outputs;
     size_t n, cap;
     struct pr_buf edits, key, value;
@@ -111,6 +115,15 @@ static int read_journal(struct step *s)
 
 /* ---- writing ---- */
 
+static void drop_tenant(struct stats_cells *t, struct pr_slice tenant)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < t->n; i++)
+        if (!sched_stats_key_has_tenant(t->items[i].key, tenant))
+            t->items[kept++] = t->items[i];
+    t->n = t->sorted = kept;
+}
+
 static int write_segment(struct step *s, struct output *o)
 {
     struct stats_segment *result = &o->merge.result;
@@ -120,6 +133,8 @@ static int write_segment(struct step *s, struct output *o)
         result->trimmed |= input->trimmed;
         if (o->cells.bytes > room_bytes(s)) {
             sched_stats_cells_sort(&o->cells);
+            if (s->without.len > 0)
+                drop_tenant(&o->cells, s->without);
             result->trimmed |= sched_stats_cells_trim(&o->cells, room_bytes(s));
         }
     }
@@ -209,16 +224,63 @@ static int run(struct step *s)
     return remove_old(s) || s->n > 0 || s->edits.len > 0 ? commit_catalog(s, m->random) : PR_ENOTFOUND;
 }
 
+static int by_serial(const void *a, const void *b)
+{
+    const struct stats_segment *x = a, *y = b;
+    return (x->serial > y->serial) - (x->serial < y->serial);
+}
+
+/* A merge beside this one may carry the cells into a new segment, but that has a higher serial. */
+static int run_removal(struct step *s, struct stats_removal *r)
+{
+    if (s->catalog.n > 0)
+        qsort(s->catalog.items, s->catalog.n, sizeof *s->catalog.items, by_serial);
+    for (size_t i = 0; i < s->catalog.n && s->n < REWRITES_MAX; i++) {
+        const struct stats_segment *x = &s->catalog.items[i];
+        bool has = false;
+        if (x->state == STATS_UNUSED || x->serial <= r->clean_serial)
+            continue;
+        PR_TRY(sched_stats_segment_has_tenant(s->m->zero, x->serial, s->without, &has));
+        if (has)
+            (void)add_output(s,
+                             (struct stats_merge){{.tier = x->tier, .start_s = x->start_s, .state = x->state}, {i}, 1});
+        else if (s->n == 0)
+            r->clean_serial = x->serial;
+    }
+    if (s->n == 0)
+        return PR_ENOTFOUND;
+    PR_TRY(write_outputs(s));
+    return commit_catalog(s, s->m->random);
+}
+
+static int end_step(struct step *s, int rc)
+{
+    for (size_t i = 0; i < s->n; i++)
+        sched_stats_cells_fini(&s->outputs[i].cells);
+    pr_free(s->outputs);
+    sched_stats_catalog_fini(&s->catalog);
+    pr_buf_fini(&s->edits);
+    pr_buf_fini(&s->key);
+    pr_buf_fini(&s->value);
+    return rc;
+}
+
 int sched_stats_merge_step(const struct stats_merger *m)
 {
     struct step s = {.m = m};
-    int rc = run(&s);
-    for (size_t i = 0; i < s.n; i++)
-        sched_stats_cells_fini(&s.outputs[i].cells);
-    pr_free(s.outputs);
-    sched_stats_catalog_fini(&s.catalog);
-    pr_buf_fini(&s.edits);
-    pr_buf_fini(&s.key);
-    pr_buf_fini(&s.value);
-    return rc;
+    return end_step(&s, run(&s));
+}
+
+int sched_stats_remove_step(const struct stats_merger *m, struct pr_slice tenant, struct stats_removal *r)
+{
+    struct step s = {.m = m, .without = tenant};
+    struct stats_merger of_journal = *m;
+    of_journal.journal_is_due = true;
+    int rc = sched_stats_read_catalog(m->zero, &s.head, &s.catalog);
+    if (rc == 0 && r->journal_end == 0)
+        r->journal_end = s.head.journal_end;
+    if (rc != 0 || s.catalog.journal_from >= r->journal_end)
+        return end_step(&s, rc != 0 ? rc : run_removal(&s, r));
+    rc = sched_stats_merge_step(&of_journal);
+    return end_step(&s, rc == PR_ENOTFOUND ? 0 : rc);
 }

@@ -25,4 +25,12 @@ struct stats_merger {
 /* PR_ENOTFOUND: there was nothing to do. */
 PR_MUST_USE int sched_stats_merge_step(const struct stats_merger *m);
 
+/* All zero at first. */
+struct stats_removal {
+    uint64_t journal_end;
+    uint64_t clean_serial; /* no segment up to this one has the tenant */
+};
+/* The same for removing a tenant's cells. Its mail stays in the totals of providers and sources. */
+PR_MUST_USE int sched_stats_remove_step(const struct stats_merger *m, struct pr_slice tenant, struct stats_removal *r);
+
 #endif

@@ -86,3 +86,64 @@ int sched_stats_read_segment(struct stage *zero, uint64_t serial, struct pr_slic
     pr_buf_fini(&pages);
     return rc;
 }
+
+/* ---- where a tenant is ---- */
+
+struct search {
+    struct pr_slice tenant;
+    uint64_t until_s, now_s;
+    bool found;
+};
+
+bool sched_stats_key_has_tenant(struct pr_slice key, struct pr_slice tenant)
+{
+    struct stats_names names = {0};
+    return sched_stats_key_read(key, &names) && pr_slice_eq(names.of[STATS_TENANT], tenant);
+}
+
+static bool search_cell(void *data, struct stats_cell cell)
+{
+    struct search *s = data;
+    s->found = s->found || sched_stats_key_has_tenant(cell.key, s->tenant);
+    return true;
+}
+
+int sched_stats_segment_has_tenant(struct stage *zero, uint64_t serial, struct pr_slice tenant, bool *ret)
+{
+    struct search s = {.tenant = tenant};
+    struct pr_buf prefix = {0};
+    int rc = 0;
+    for (unsigned cube = 0; cube < STATS_CUBES && rc == 0 && !s.found; cube++) {
+        for (unsigned i = 0; i < sched_stats_cubes[cube].n; i++) {
+            if (sched_stats_cubes[cube].dimensions[i] != STATS_TENANT)
+                continue;
+            sched_stats_key(cube, &(struct stats_names){.of[STATS_TENANT] = tenant}, i == 0, &prefix);
+            rc = sched_stats_read_segment(zero, serial, pr_buf_slice(&prefix), search_cell, &s);
+        }
+    }
+    pr_buf_fini(&prefix);
+    *ret = s.found;
+    return rc;
+}
+
+static bool search_fact(void *data, struct stats_cell cell)
+{
+    struct search *s = data;
+    struct stats_fact fact;
+    s->found = sched_stats_fact_read(cell.key, &fact) && pr_slice_eq(fact.names.of[STATS_TENANT], s->tenant);
+    return !s->found;
+}
+
+static bool search_waiting(void *data, const struct pr_row *row)
+{
+    struct search *s = data;
+    if (row->waiting.counted_s <= s->until_s && row->waiting.counted_s + STATS_WAITING_VALID_S > s->now_s)
+        (void)!sched_stats_pages_read(row->waiting.page, PR_SLICE_LIT(""), search_fact, s);
+    return !s->found;
+}
+
+bool sched_stats_shows_waiting(struct stage *zero, struct pr_slice tenant, uint64_t until_s, uint64_t now_s)
+{
+    struct search s = {tenant, until_s, now_s, false};
+    return pr_rows_each(zero, ROW_WAITING, "", search_waiting, &s) != 0 || s.found;
+}

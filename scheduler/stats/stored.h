@@ -21,4 +21,9 @@ PR_MUST_USE int sched_stats_read_journal(struct stage *zero, uint64_t *offset, u
 PR_MUST_USE int sched_stats_read_segment(struct stage *zero, uint64_t serial, struct pr_slice prefix, stats_cell_fn fn,
                                          void *data);
 
+bool sched_stats_key_has_tenant(struct pr_slice key, struct pr_slice tenant);
+PR_MUST_USE int sched_stats_segment_has_tenant(struct stage *zero, uint64_t serial, struct pr_slice tenant, bool *ret);
+/* True if a count of waiting mail from until_s or earlier is still valid, and names the tenant. */
+bool sched_stats_shows_waiting(struct stage *zero, struct pr_slice tenant, uint64_t until_s, uint64_t now_s);
+
 #endif

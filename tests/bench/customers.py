@@ -107,8 +107,9 @@ class Rig:
 
     def costs(self):
         def add_and_delete(_):
-            self.call("POST", "tenants", self.tenant("brief"))
-            self.call("DELETE", "tenants/brief?cascade=true")
+            name = f"brief{time.monotonic_ns()}"
+            self.call("POST", "tenants", self.tenant(name))
+            self.call("DELETE", f"tenants/{name}?cascade=true")
 
         rates = itertools.count(10**6)
         costs = {

@@ -90,6 +90,8 @@ static void print_message(const struct cli *c, const json_t *m, struct pr_buf *o
     cli_field("id", cli_api_str(m, "id"), out);
     cli_field("state", cli_api_str(m, "state"), out);
     cli_field("quarantine", cli_api_str(m, "quarantine"), out);
+    for (size_t k = 0; k < json_array_size(json_object_get(m, "suspended_by")); k++)
+        cli_field("suspension", json_string_value(json_array_get(json_object_get(m, "suspended_by"), k)), out);
     cli_field("on hold", cli_api_str(m, "hold"), out);
     cli_field("sender", pr_buf_cstr(&sender), out);
     cli_field("size", cli_size(cli_api_num(m, "size")).text, out);

@@ -79,6 +79,7 @@ int cli_customers_list(struct customer_api *a, enum cust_kind kind, struct custo
         pr_buf_clear(&path);
         pr_buf_printf(&path, "/api/v1/%s?limit=%u", pr_buf_cstr(&plural), (unsigned)PR_MIN(left, (uint64_t)PAGE_MAX));
         cli_http_parameter("tenant", f->tenant, &path);
+        cli_http_parameter("state", f->state, &path);
         cli_http_parameter("prefix", f->prefix, &path);
         cli_http_parameter("applied_by", f->applied_by, &path);
         cli_http_parameter("cursor", json_string_value(json_object_get(page, "next")), &path);

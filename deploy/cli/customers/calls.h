@@ -30,9 +30,9 @@ int cli_customers_delete(struct customer_api *a, enum cust_kind kind, const char
                          json_t **reterr);
 
 struct customer_filter {
-    const char *tenant, *prefix, *applied_by; /* NULL: any */
-    uint64_t limit;                           /* 0: none */
-    bool more;                                /* set if the limit has cut the list */
+    const char *tenant, *prefix, *state, *applied_by; /* NULL: any */
+    uint64_t limit;                                   /* 0: none */
+    bool more;                                        /* set if the limit has cut the list */
 };
 /* Appends the objects to an array. */
 int cli_customers_list(struct customer_api *a, enum cust_kind kind, struct customer_filter *f, json_t *into);

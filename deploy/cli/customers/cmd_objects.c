@@ -56,8 +56,10 @@ static void end_path(struct act *a, const char *action)
 
 static int list(struct act *a)
 {
-    struct customer_filter f = {
-        .tenant = a->c->values[CLI_TENANT], .prefix = a->c->n_args > 0 ? a->c->args[0] : NULL, .limit = a->c->limit};
+    struct customer_filter f = {.state = a->c->values[CLI_STATE],
+                                .tenant = a->c->values[CLI_TENANT],
+                                .prefix = a->c->n_args > 0 ? a->c->args[0] : NULL,
+                                .limit = a->c->limit};
     a->answer = json_array();
     int code = cli_customers_list(&a->to, a->kind, &f, a->answer);
     if (code == CLI_OK)
@@ -192,10 +194,14 @@ static int confirm(const struct act *a, const json_t *changes)
     size_t others = json_array_size(changes) - 1;
     if (cli_has(a->c, CLI_YES) || (a->kind != CUST_DOMAIN && others == 0))
         return CLI_OK;
+    const json_t *mail = json_object_get(a->answer, "mail");
     if (others > 0)
         pr_buf_printf(&question, "delete the tenant with its domains, credentials and webhooks (%zu)", others);
     else
         pr_buf_str(&question, "delete the domain with its keys");
+    if (cli_api_num(mail, "messages") > 0)
+        pr_buf_printf(&question, " and %s its queued messages (%llu)", cli_api_str(mail, "action"),
+                      (unsigned long long)cli_api_num(mail, "messages"));
     int code = cli_interactive() ? CLI_OK : cli_fail(CLI_USAGE, "add --yes to %s", pr_buf_cstr(&question));
     pr_buf_char(&question, '?');
     if (code == CLI_OK && !cli_confirm(pr_buf_cstr(&question)))
@@ -204,20 +210,32 @@ static int confirm(const struct act *a, const json_t *changes)
     return code;
 }
 
+static int send_deletion(struct act *a, bool real, json_t **ret)
+{
+    struct pr_buf query = {0};
+    pr_buf_printf(&query, "dry_run=%s%s", real ? "false" : "true", cli_has(a->c, CLI_CASCADE) ? "&cascade=true" : "");
+    if (cli_has(a->c, CLI_MAIL)) {
+        pr_buf_str(&query, "&mail=");
+        pr_percent_encode(pr_slice_str(a->c->values[CLI_MAIL]), &query);
+    }
+    int code = cli_customers_delete(&a->to, a->kind, pr_buf_cstr(&a->name), pr_buf_cstr(&query), ret, NULL);
+    pr_buf_fini(&query);
+    return code;
+}
+
 static int delete_one(struct act *a)
 {
-    const char *name = pr_buf_cstr(&a->name);
-    bool cascade = cli_has(a->c, CLI_CASCADE);
     bool real = !cli_has(a->c, CLI_DRY_RUN);
-    json_t *none = NULL;
-    int code = cli_customers_delete(&a->to, a->kind, name, cascade ? "dry_run=true&cascade=true" : "dry_run=true",
-                                    &a->answer, NULL);
+    json_t *done = NULL;
+    int code = send_deletion(a, false, &a->answer);
     const json_t *changes = json_object_get(a->answer, "changes");
     if (code == CLI_OK && real)
         code = confirm(a, changes);
     if (code == CLI_OK && real)
-        code = cli_customers_delete(&a->to, a->kind, name, cascade ? "cascade=true" : "dry_run=false", &none, NULL);
-    json_decref(none);
+        code = send_deletion(a, true, &done);
+    json_decref(done);
+    (void)json_object_set(json_array_get(changes, json_array_size(changes) - 1), "mail",
+                          json_object_get(a->answer, "mail"));
     return code == CLI_OK ? cli_changes_print(a->c, changes, real) : code;
 }
 

@@ -10,18 +10,19 @@
 #define WEBHOOK_FIELDS \
     "The fields are url=URL, kinds=bounced,complained and paused=true. An empty value resets a field. --file supplies your\n" \
     "own secret; - is standard input.\n"
-    {"tenant", "list", "[PREFIX]", 0, 1, TAKES(LISTING), CLI_CUSTOMERS, cli_cmd_customer_list, "list tenants",
-     "Configured tenants come first and are read-only.\n"},
-    {"tenant", "show", "TENANT", 1, 1, NULL, CLI_CUSTOMERS, cli_cmd_customer_show, "show a tenant's limits, lifetimes and pools", NULL},
+    {"tenant", "list", "[PREFIX]", 0, 1, TAKES(LISTING, CLI_STATE), CLI_CUSTOMERS, cli_cmd_customer_list, "list tenants",
+     "Configured tenants come first and are read-only. --state deleted shows the progress of removals.\n"},
+    {"tenant", "show", "TENANT", 1, 1, NULL, CLI_CUSTOMERS, cli_cmd_customer_show, "show a tenant's ID, state, limits, lifetimes and pools", NULL},
     {"tenant", "add", "NAME [FIELD=VALUE...]", 1, ANY_ARGS, TAKES(WISHES, CLI_DOMAIN, CLI_CREDENTIAL, CLI_WEBHOOK),
      CLI_CUSTOMERS, cli_cmd_customer_add, "create a tenant, with its domains, a credential and a webhook",
      "Creates everything or nothing. Prints the DNS records to publish, and the secrets, which cannot be read again.\n"
      "--domain takes several names, separated by commas.\n" TENANT_FIELDS},
     {"tenant", "set", "TENANT FIELD=VALUE...", 2, ANY_ARGS, TAKES(WISHES), CLI_CUSTOMERS, cli_cmd_customer_set,
      "change a tenant's limits, lifetimes or pools", TENANT_FIELDS},
-    {"tenant", "delete", "TENANT", 1, 1, TAKES(WISHES, CLI_CASCADE, CLI_YES), CLI_CUSTOMERS, cli_cmd_customer_delete,
-     "delete a tenant",
-     "Its queued mail, events and suppressions stay.\n"
+    {"tenant", "delete", "TENANT", 1, 1, TAKES(WISHES, CLI_CASCADE, CLI_MAIL, CLI_YES), CLI_CUSTOMERS, cli_cmd_customer_delete,
+     "delete a tenant and its data",
+     "Its queued mail, events, statistics and suppressions are removed in the background; then the name can be used again.\n"
+     "--dry-run counts the mail. A tenant that is also in the configuration keeps its mail and data.\n"
      "Exit code 4: it still has domains, credentials or webhooks, and --cascade is not given.\n"},
     {"domain", "list", "[PREFIX]", 0, 1, TAKES(OF_TENANT), CLI_CUSTOMERS, cli_cmd_customer_list, "list sending domains and their states", NULL},
     {"domain", "show", "SENDING-DOMAIN", 1, 1, TAKES(CLI_WATCH, CLI_TENANT), CLI_CUSTOMERS, cli_cmd_customer_show,

@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "deploy/cli/base/table.h"
+#include "deploy/cli/commands/override.h"
 
 enum { COLUMNS = 4, TXT_STRING_MAX = 255 };
 
@@ -43,6 +44,11 @@ static void add_value(json_t *value, struct pr_buf *out)
 
 /* ---- lists ---- */
 
+static void add_id(const json_t *o, struct cli_table *t)
+{
+    cli_table_cell(t, "%s", cli_api_str(o, "id")[0] != '\0' ? cli_api_str(o, "id") : "-");
+}
+
 static void add_row(enum cust_kind kind, const json_t *o, struct cli_table *t)
 {
     static const char *const fields[CUST_KIND_NR][COLUMNS] = {{"connections", "rate", "quota", "pools"},
@@ -66,21 +72,39 @@ static void add_row(enum cust_kind kind, const json_t *o, struct cli_table *t)
         cli_table_cell(t, "set %s", cli_api_str(o, "applied_by"));
     else
         cli_table_cell(t, "API");
+    if (kind == CUST_TENANT) {
+        cli_table_cell(t, "%s", cli_api_str(o, "state"));
+        add_id(o, t);
+    }
+}
+
+static void add_deleted(const json_t *o, struct cli_table *t)
+{
+    const json_t *removal = json_object_get(o, "removal");
+    cli_table_cell(t, "%s", cli_api_str(o, "name"));
+    add_id(o, t);
+    cli_table_cell(t, "%s", cli_api_str(removal, "step"));
+    cli_table_cell(t, "%s", cli_api_str(removal, "mail"));
+    cli_table_cell(t, "%llu", (unsigned long long)cli_api_num(removal, "messages"));
 }
 
 int cli_customers_print(const struct cli *c, enum cust_kind kind, const json_t *list)
 {
-    static const char *const headers[CUST_KIND_NR][COLUMNS + 3] = {
-        {"NAME", ">CONNECTIONS", "RATE", "QUOTA", "POOLS", "ORIGIN"},
+    static const char *const headers[CUST_KIND_NR][COLUMNS + 5] = {
+        {"NAME", ">CONNECTIONS", "RATE", "QUOTA", "POOLS", "ORIGIN", "STATE", "ID"},
         {"NAME", "TENANT", "STATE", "RETURN-PATH", "ORIGIN"},
         {"NAME", "ID", "MAY-SEND", "MAY-MANAGE", "CLASS", "ORIGIN"},
         {"NAME", "URL", "KINDS", "PAUSED", "ORIGIN"}};
     struct pr_buf out = {0};
     struct cli_table t;
-    cli_table_init(&t, headers[kind], !cli_has(c, CLI_NO_HEADERS));
+    static const char *const of_deleted[] = {"NAME", "ID", "STEP", "MAIL", ">QUEUED", NULL};
+    bool deleted = pr_slice_eq_str(pr_slice_str(c->values[CLI_STATE]), "deleted");
+    cli_table_init(&t, deleted ? of_deleted : headers[kind], !cli_has(c, CLI_NO_HEADERS));
     for (size_t i = 0; i < json_array_size(list); i++) {
         const json_t *o = json_array_get(list, i);
-        if (c->output == CLI_TABLE) {
+        if (c->output == CLI_TABLE && deleted) {
+            add_deleted(o, &t);
+        } else if (c->output == CLI_TABLE) {
             add_row(kind, o, &t);
         } else if (c->output == CLI_JSONL) {
             cli_api_dump(o, true, &out);
@@ -130,6 +154,19 @@ static void add_records(const json_t *records, struct pr_buf *out)
     }
 }
 
+static void add_suspensions(const json_t *list, struct pr_buf *out)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *s = json_array_get(list, i);
+        pr_buf_printf(out, "  %-15sby the %s, ends ", json_object_get(s, "rate") != NULL ? "slowed" : "suspended",
+                      cli_api_str(s, "origin"));
+        cli_override_end(s, out);
+        pr_buf_str(out, cli_api_str(s, "reason")[0] != '\0' ? ": " : "");
+        add_text(s, "reason", out);
+        pr_buf_char(out, '\n');
+    }
+}
+
 static void add_object(enum cust_kind kind, const json_t *o, struct pr_buf *out)
 {
     static const char *const shown[] = {"unicode_name", "id",          "tenant",        "secret",     "connections",
@@ -152,6 +189,7 @@ static void add_object(enum cust_kind kind, const json_t *o, struct pr_buf *out)
     for (size_t i = 0; i < json_array_size(keys); i++)
         pr_buf_printf(out, "  %-15s%s, %s\n", "key", cli_api_str(json_array_get(keys, i), "selector"),
                       cli_api_str(json_array_get(keys, i), "state"));
+    add_suspensions(json_object_get(o, "suspensions"), out);
     add_records(json_object_get(o, "records"), out);
 }
 
@@ -192,6 +230,10 @@ void cli_change_text(const json_t *change, bool done, struct pr_buf *out)
         add_value(json_object_get(json_object_iter_value(it), "new"), out);
         pr_buf_char(out, '\n');
     }
+    const json_t *mail = json_object_get(change, "mail");
+    if (mail != NULL)
+        pr_buf_printf(out, "  queued messages to %s: %llu\n", cli_api_str(mail, "action"),
+                      (unsigned long long)cli_api_num(mail, "messages"));
     if (json_object_get(change, "secret") != NULL)
         pr_buf_printf(out, "  secret: %s  (shown only now)\n", cli_api_str(change, "secret"));
     add_records(json_object_get(change, "records"), out);

@@ -106,6 +106,7 @@ static bool commit(struct unsubscribe *s, const struct pr_config *c, const struc
 {
     struct click k = {.event = {.kind = MAIL_EVENT_UNSUBSCRIBED,
                                 .msg_id = w->msg_id,
+                                .link_msg_id = w->msg_id,
                                 .group = w->group,
                                 .class_ = w->class_,
                                 .recipient = w->address,

@@ -7,6 +7,7 @@
 #include "common/customers/credential.h"
 #include "common/http/workers.h"
 #include "common/sys/clock.h"
+#include "scheduler/api/customers/life.h"
 #include "scheduler/api/customers/ownership.h"
 #include "scheduler/api/customers/reply.h"
 #include "scheduler/api/customers/request.h"
@@ -19,6 +20,7 @@ enum { WEBHOOK_KEY_BYTES = 32, COUNT_PAGE = 500 };
 struct change {
     struct customer_call call;
     struct customer_request q;
+    pr_mono began;
     const char **secrets; /* for each item: one that was made, or NULL */
 };
 
@@ -92,6 +94,9 @@ static int look_up_all(struct change *x)
 
 static bool plan(struct change *x)
 {
+    if (x->q.kind == CUST_TENANT && x->q.method != REQUEST_PATCH &&
+        !sched_tenant_await_name(&x->call, x->q.items->named.name, x->q.dry_run, x->began, &x->q.fault))
+        return false;
     int rc = look_up_all(x);
     return rc == 0 ? sched_request_plan(&x->q) : sched_customer_fail(rc, &x->q.fault);
 }
@@ -146,6 +151,10 @@ static int prepare(struct change *x, size_t i, struct cust_change *ret)
     x->secrets[i] = NULL;
     if (item->action == REQUEST_CREATE && item->after.kind == CUST_DOMAIN)
         PR_TRY(make_domain(x, item));
+    struct wire_tombstone former;
+    if (item->action == REQUEST_CREATE && item->after.kind == CUST_CREDENTIAL &&
+        sched_tenant_tombstone(&x->call, ROW_FORMER, item->after.tenant, &former))
+        item->after.as_credential.generation = former.deleted_ms;
     if (item->needs_secret)
         PR_TRY(make_secret(&item->after, &x->q.arena, &x->secrets[i]));
     if (item->action != REQUEST_KEEP)
@@ -277,7 +286,7 @@ static bool may_be_stored(struct change *x)
 
 void sched_api_customers_change(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
-    struct change x = {.secrets = NULL};
+    struct change x = {.began = pr_clock_now().mono};
     sched_customer_call_init(&x.call, data, req);
     x.q = (struct customer_request){.config = x.call.config,
                                     .kind = x.call.kind,

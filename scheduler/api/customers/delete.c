@@ -1,19 +1,32 @@
 /* delete.c - DELETE of an object, and of a tenant with all that it has.
  *
- * A tenant with more objects than one commit takes goes in several: its credentials first, and itself last. */
+ * A tenant with more objects than one commit takes goes in several: its credentials first, and itself last, with its
+ * tombstone (scheduler/removal/README.md). */
 #include <stdio.h>
 
 #include "common/base/json.h"
+#include "common/base/scan.h"
+#include "common/conf/tenant_terms.h"
 #include "common/customers/claim.h"
 #include "common/http/workers.h"
+#include "common/mail/heard.h"
+#include "common/wire/version.h"
+#include "scheduler/api/customers/life.h"
 #include "scheduler/api/customers/names.h"
 #include "scheduler/api/customers/reply.h"
 #include "scheduler/api/customers/request.h"
+#include "scheduler/shard/queued.h"
 
 struct deletion {
     struct customer_call call;
     bool cascade, dry_run;
     uint64_t revision;
+    /* For a tenant. */
+    enum removal_mail mail;
+    bool names_mail;
+    bool removes; /* its data; not while the configuration has it too, or a member is too old */
+    bool moves;   /* to the configuration, with its objects */
+    uint64_t messages;
     struct cust_object object;
     struct cust_change *changes; /* the object itself is the last */
     size_t n;
@@ -33,6 +46,12 @@ static bool read_request(struct deletion *d, const struct pr_http_request *req)
     if (pr_http_body(req).len > 0 && !pr_slice_eq_str(pr_slice_trim(pr_http_body(req)), "{}"))
         return sched_customer_refuse(&d->fault, CUSTOMER_BLAME(400, "bad_request"),
                                      "a DELETE has no body: dry_run and the like belong in the query");
+    const char *mail = pr_http_query(req, "mail");
+    d->names_mail = mail != NULL;
+    if (d->names_mail)
+        d->mail = (enum removal_mail)pr_name_index(pr_slice_str(mail), pr_removal_mail_names, REMOVAL_MAIL_NR);
+    if (d->mail == REMOVAL_MAIL_NR)
+        return sched_customer_refuse(&d->fault, CUSTOMER_BAD("", "mail"), "it must be delete, bounce or deliver");
     return read_flag(req, "cascade", &d->cascade, &d->fault) && read_flag(req, "dry_run", &d->dry_run, &d->fault) &&
            sched_request_if_match(pr_http_header(req, "If-Match"), &d->revision, &d->fault);
 }
@@ -42,7 +61,7 @@ static int collect(struct deletion *d)
     static const enum cust_kind order[] = {CUST_CREDENTIAL, CUST_WEBHOOK, CUST_DOMAIN};
     struct cust_page pages[PR_ARRAY_LEN(order)] = {{.n = 0}};
     size_t n = 1;
-    for (size_t i = 0; d->call.kind == CUST_TENANT && i < PR_ARRAY_LEN(order); i++) {
+    for (size_t i = 0; d->call.kind == CUST_TENANT && !d->moves && i < PR_ARRAY_LEN(order); i++) {
         const struct cust_query q = {
             .kind = order[i], .tenant = d->object.name, .limit = d->cascade ? 2 * sched_customer_most[order[i]] : 1};
         PR_TRY(sched_customers_list(d->call.node->customers, &q, &d->call.arena, &pages[i]));
@@ -55,6 +74,19 @@ static int collect(struct deletion *d)
             d->changes[d->n++] = (struct cust_change){.op = CUST_DELETE, .expected = o->revision, .object = *o};
     d->changes[d->n++] = (struct cust_change){.op = CUST_DELETE, .expected = d->object.revision, .object = d->object};
     return 0;
+}
+
+static int plan_removal(struct deletion *d)
+{
+    struct node *n = d->call.node;
+    struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
+    bool has_level = n->join == NULL || (map != NULL && map->c.feature_level >= WIRE_LEVEL_SERVICE);
+    bool in_file = pr_config_tenant_entry(d->call.config, d->object.name) != NULL;
+    sched_cluster_map_unref(map);
+    d->removes = has_level && !in_file;
+    d->moves = has_level && in_file && !d->cascade;
+    d->messages = sched_queued_in_cluster(&n->replicas, d->object.name).messages;
+    return d->names_mail && !has_level ? PR_EVERSION : 0;
 }
 
 static bool plan(struct deletion *d)
@@ -74,6 +106,8 @@ static bool plan(struct deletion *d)
     if (rc == 0 && d->call.kind == CUST_CREDENTIAL && d->call.caller.len > 0 &&
         !sched_request_rights_hold(&d->call.own, &d->object.as_credential, &d->fault))
         return false;
+    if (rc == 0 && d->call.kind == CUST_TENANT)
+        rc = plan_removal(d);
     if (rc == 0)
         rc = collect(d);
     if (rc != 0)
@@ -86,12 +120,30 @@ static bool plan(struct deletion *d)
     return sched_request_revision_holds(d->revision, &d->object, &d->fault);
 }
 
+/* Leaves what the last mail needs to the remover, and returns the event. */
+static struct pr_slice prepare_removal(struct deletion *d)
+{
+    const struct cust_id id = pr_tenant_id(d->object.name, d->object.created);
+    struct pr_buf event = {0};
+    for (struct cust_change *x = d->changes; x < d->changes + d->n; x++)
+        if (x->object.kind == CUST_WEBHOOK || (x->object.kind == CUST_DOMAIN && d->mail == REMOVAL_DELIVER))
+            x->op = CUST_EXPECT;
+    d->changes[d->n - 1].tombstone = sched_tenant_new_tombstone(d->object.created, d->mail, &d->call.arena);
+    pr_mail_heard_encode(
+        &(struct mail_heard){MAIL_EVENT_TENANT_DELETED, .tenant = d->object.name, .remote = pr_slice_str(id.text)},
+        &event);
+    return pr_arena_take(&d->call.arena, &event);
+}
+
 static int commit(struct deletion *d)
 {
+    struct pr_slice event = d->removes ? prepare_removal(d) : PR_SLICE_LIT("");
+    d->changes[d->n - 1].tenant_in_file = d->moves;
     for (size_t done = 0; done < d->n; done += CUST_CHANGES_MAX) {
         struct cust_outcome outcome;
-        PR_TRY(sched_customers_commit(d->call.node->customers, d->changes + done,
-                                      PR_MIN(d->n - done, (size_t)CUST_CHANGES_MAX), CUSTOMER_COMMIT_MS, &outcome));
+        size_t n = PR_MIN(d->n - done, (size_t)CUST_CHANGES_MAX);
+        PR_TRY(sched_customers_commit_heard(d->call.node->customers, d->changes + done, n,
+                                            done + n == d->n ? event : PR_SLICE_LIT(""), CUSTOMER_COMMIT_MS, &outcome));
         if (outcome.verdict != CUST_DONE)
             return PR_ECONFLICT;
     }
@@ -116,13 +168,17 @@ static bool run(struct deletion *d)
 
 static void write_plan(struct deletion *d, struct pr_buf *out)
 {
-    pr_json(out, J_OPEN_OBJECT(NULL), J_BOOL("dry_run", true), J_OPEN_ARRAY("changes"));
+    pr_json(out, J_OPEN_OBJECT(NULL), J_BOOL("dry_run", d->dry_run), J_OPEN_ARRAY("changes"));
     for (size_t i = 0; i < d->n; i++) {
         const struct cust_object *o = &d->changes[i].object;
         pr_json(out, J_OBJECT(NULL, J_STR("action", "delete"), J_STR("kind", pr_cust_kind_names[o->kind]),
                               J_STR("name", sched_customer_title(o, &d->call.arena))));
     }
-    pr_json(out, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
+    pr_json(out, J_CLOSE_ARRAY);
+    if (d->call.kind == CUST_TENANT)
+        pr_json(out, J_OBJECT("mail", J_UINT("messages", d->messages),
+                              J_STR("action", d->removes ? pr_removal_mail_names[d->mail] : "keep")));
+    pr_json(out, J_CLOSE_OBJECT, J_END_LINE);
 }
 
 static void audit(struct deletion *d, const struct pr_http_request *req, enum cust_kind kind, struct pr_slice title,
@@ -143,7 +199,8 @@ void sched_api_customers_delete(void *data, const struct pr_http_request *req, s
     pr_http_away(req, false);
     if (!done)
         sched_customer_say_fault(&d.fault, out);
-    else if (d.dry_run)
+    else if (d.dry_run || d.names_mail ||
+             (d.call.kind == CUST_TENANT && pr_slice_starts(pr_http_path(req), PR_SLICE_LIT(API_V2))))
         write_plan(&d, &out->body);
     else
         out->status = 204;

@@ -3,6 +3,7 @@
  * A cursor is f and a number in the configuration, or s and the last name. */
 #include "common/base/json.h"
 #include "common/base/scan.h"
+#include "scheduler/api/customers/life.h"
 #include "scheduler/api/customers/names.h"
 #include "scheduler/api/customers/reply.h"
 
@@ -10,7 +11,7 @@ enum { LIMIT_USUAL = 100, LIMIT_MAX = 1000 };
 
 struct listing {
     struct cust_query query; /* its limit is the room that is left */
-    struct pr_slice prefix, applied_by;
+    struct pr_slice prefix, applied_by, state;
     uint64_t in_file; /* the next there */
     struct pr_buf next;
 };
@@ -41,12 +42,19 @@ static bool read_query(const struct pr_http_request *req, struct listing *l, str
         return sched_customer_refuse(f, CUSTOMER_BAD("", "cursor"),
                                      "it must be the `next` value of an earlier response");
     }
+    l->state = pr_slice_str(pr_http_query(req, "state"));
+    if (pr_http_query(req, "state") != NULL && !pr_has_word(PR_SLICE_LIT("active suspended deleted"), l->state))
+        return sched_customer_refuse(f, CUSTOMER_BAD("", "state"), "it must be active, suspended or deleted");
     return read_word(req, "tenant", &l->query.tenant, f) && read_word(req, "prefix", &l->prefix, f) &&
            read_word(req, "applied_by", &l->applied_by, f);
 }
 
-static void add(struct customer_call *c, const struct cust_object *o, const char *defined_in, struct pr_buf *out)
+static void add(struct customer_call *c, const struct listing *l, const struct cust_object *o, const char *defined_in,
+                struct pr_buf *out)
 {
+    if (sched_customer_is_left_over(c, o) ||
+        (l->state.len > 0 && !pr_slice_eq_str(l->state, sched_tenant_state(c, o->name))))
+        return;
     pr_json(out, J_OPEN_OBJECT(NULL));
     sched_customer_write(c, o, defined_in, NULL, out);
     pr_json(out, J_CLOSE_OBJECT);
@@ -61,7 +69,7 @@ static void list_file(struct customer_call *c, struct listing *l, struct pr_buf 
         const char *place = sched_in_file_at(&c->file, c->kind, l->in_file, l->query.tenant, &o);
         if (place == NULL || !pr_slice_starts(o.name, l->prefix))
             continue;
-        add(c, &o, place, out);
+        add(c, l, &o, place, out);
         l->query.limit--;
     }
     if (l->query.limit == 0)
@@ -88,11 +96,37 @@ static int list_stored(struct customer_call *c, struct listing *l, struct pr_buf
         if (!pr_slice_starts(page.items[i].name, l->prefix))
             return 0;
         if (l->applied_by.len == 0 || pr_slice_eq(l->applied_by, page.items[i].applied_by))
-            add(c, &page.items[i], NULL, out);
+            add(c, l, &page.items[i], NULL, out);
     }
     if (page.more && page.n > 0)
         pr_buf_printf(&l->next, "s%.*s", PR_SLICE_ARG(page.items[page.n - 1].name));
     return 0;
+}
+
+struct deleted_listing {
+    struct customer_call *c;
+    struct listing *l;
+    struct pr_buf *out;
+};
+
+static bool add_deleted(void *data, const struct pr_row *row)
+{
+    const struct deleted_listing *d = data;
+    struct cust_query *q = &d->l->query;
+    if (pr_slice_cmp(row->name, q->after) <= 0 || (q->tenant.len > 0 && !pr_slice_eq(q->tenant, row->name)))
+        return true;
+    sched_tenant_write_deleted(d->c, row->name, d->out);
+    if (--q->limit == 0)
+        pr_buf_printf(&d->l->next, "s%.*s", PR_SLICE_ARG(row->name));
+    return q->limit > 0;
+}
+
+static int list_deleted(struct customer_call *c, struct listing *l, struct pr_buf *out)
+{
+    if (!sched_replicas_has(&c->node->replicas, 0))
+        return PR_EAGAIN;
+    return pr_rows_each(sched_shard_stage(c->node->replicas.of[0]), ROW_TOMBSTONE, pr_arena_cstr(&c->arena, l->prefix),
+                        add_deleted, &(struct deleted_listing){c, l, out});
 }
 
 static int list(struct customer_call *c, struct listing *l, struct pr_buf *out)
@@ -101,10 +135,11 @@ static int list(struct customer_call *c, struct listing *l, struct pr_buf *out)
     if (c->caller.len > 0)
         l->query.tenant = c->caller;
     pr_json(out, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY(sched_customer_plurals[c->kind]));
-    if (!hidden)
+    bool deleted = pr_slice_eq_str(l->state, "deleted");
+    if (!hidden && !deleted)
         list_file(c, l, out);
     if (!hidden && l->query.limit > 0)
-        PR_TRY(list_stored(c, l, out));
+        PR_TRY(deleted ? list_deleted(c, l, out) : list_stored(c, l, out));
     pr_json(out, J_CLOSE_ARRAY, J_OR_NULL(l->next.len > 0, J_SLICE("next", pr_buf_slice(&l->next))),
             J_BOOL("behind", !sched_customers_are_fresh(c->node->customers)), J_CLOSE_OBJECT, J_END_LINE);
     return 0;

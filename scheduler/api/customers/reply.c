@@ -6,6 +6,7 @@
 #include "common/base/assert.h"
 #include "common/base/json.h"
 #include "common/base/scan.h"
+#include "scheduler/api/customers/life.h"
 #include "scheduler/api/customers/names.h"
 #include "scheduler/api/customers/view.h"
 #include "scheduler/api/tenant_access.h"
@@ -46,6 +47,8 @@ int sched_customer_named(struct customer_call *c, struct cust_object *ret, const
     bool valid = sched_customer_name_parse(c->kind, c->name, &c->arena, &named) == NULL;
     int rc = valid ? find(c, named.name, ret) : PR_ENOTFOUND;
     *ret_place = NULL;
+    if (rc == 0 && sched_customer_is_left_over(c, ret))
+        rc = PR_ENOTFOUND;
     if (rc == PR_ENOTFOUND && (c->caller.len == 0 || c->kind == CUST_TENANT))
         *ret_place = sched_in_file_find(&c->file, c->kind, valid ? named.name : c->name, ret);
     if ((rc == 0 || *ret_place != NULL) && c->caller.len > 0 && !pr_slice_eq(ret->tenant, c->caller)) {
@@ -79,6 +82,8 @@ void sched_customer_write(struct customer_call *c, const struct cust_object *o, 
     const struct cust_object plain = pr_cust_plain(o);
     sched_customer_view(&plain, &v, out);
     pr_json(out, J_IF(pr_cust_is_claim(o) && !v.for_tenant, J_BOOL("claim", true)));
+    if (o->kind == CUST_TENANT)
+        sched_tenant_write_state(c, o, out);
 }
 
 void sched_customer_set_tag(const struct cust_object *o, struct pr_http_response *out)
@@ -114,12 +119,16 @@ void sched_api_customers_get(void *data, const struct pr_http_request *req, stru
     const char *place;
     sched_customer_call_init(&c, data, req);
     int rc = sched_customer_named(&c, &o, &place);
+    const char *deleted =
+        rc != 0 && c.kind == CUST_TENANT && c.caller.len == 0 ? sched_tenant_say_deleted(&c, c.name) : NULL;
     if (rc == 0 || place != NULL)
         answer(&c, &o, place, out);
     else if (rc != PR_ENOTFOUND)
         sched_api_customer_error(rc, out);
     else if (!sched_customers_are_fresh(c.node->customers))
         sched_api_customer_error(PR_EAGAIN, out);
+    else if (deleted != NULL)
+        pr_http_error(out, 404, "not_found", "%s", deleted);
     else
         pr_http_error(out, 404, "not_found", "there is no such %s", pr_cust_kind_names[c.kind]);
     sched_customer_call_fini(&c);

@@ -12,7 +12,8 @@
 
 /* A PUT ignores these, so that it takes what a GET has returned. */
 #define SHOWN                                                                                                          \
-    "created_ms changed_ms read_only defined_in shadowed_by id unicode_name state records keys has_previous_secret"
+    "created_ms changed_ms read_only defined_in shadowed_by id unicode_name state suspensions records keys "           \
+    "has_previous_secret"
 
 static struct field_reader reader(struct customer_request *q, const struct request_item *item)
 {

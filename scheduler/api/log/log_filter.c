@@ -64,7 +64,7 @@ bool sched_log_filter_read(const struct pr_http_request *req, const char *code, 
                            struct pr_http_response *out)
 {
     static const char *const truths[] = {"true", "false"};
-    *ret = (struct log_filter){.tenant = sched_tenant_asked(req)};
+    *ret = (struct log_filter){.tenant = sched_tenant_asked(req), .for_tenant = sched_api_tenant(req).len > 0};
     struct reading r = {req, code, out, ret->tenant.len > 0};
     unsigned counted = 0;
     ret->recipient = text_of(&r, "recipient");
@@ -159,6 +159,7 @@ static bool stored_matches(const struct log_filter *f, const struct event *e)
     struct pr_slice original;
     (void)pr_slice_cut(e->orcpt, ';', &original);
     return (f->tenant.len == 0 || pr_slice_eq(v->tenant, f->tenant)) &&
+           !(f->for_tenant && e->kind == MAIL_EVENT_TENANT_DELETED) &&
            (!asks(f, f->campaign, NO_CAMPAIGN) || pr_slice_eq(v->campaign, f->campaign)) &&
            (!asks(f, f->source, NO_SOURCE) || pr_slice_eq(e->source, f->source)) &&
            (f->classes == 0 || (e->msg_id != 0 && (f->classes >> v->class_ & 1) != 0)) &&

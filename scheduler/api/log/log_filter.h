@@ -17,6 +17,7 @@ struct log_filter {
     uint64_t from_ms, to_ms;                    /* wall times */
     uint64_t msg_id;                            /* set by the caller */
     bool counted;
+    bool for_tenant; /* a deletion of its name is that of a former tenant */
 };
 
 /* False after an error reply with this code. */

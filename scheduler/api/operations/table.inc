@@ -26,11 +26,12 @@
     NUMBER("to", 0, UINT32_MAX, "End, in Unix time; exclusive")
 #define ONLY(key) TEXT(key, "Filter; an empty value selects mail that has none")
 #define OF_STATS ONLY("tenant"), ONLY("provider"), ONLY("campaign"), ONLY("source"), TIMES
-#define OF_CUSTOMERS PARAMS( \
+#define OF_CUSTOMERS PARAMS(CUSTOMER_PAGE)
+#define CUSTOMER_PAGE \
     TEXT("tenant", "Tenant name", .component = "of_tenant"), TEXT("prefix", "Prefix of the name, or of a credential's ID", .component = "prefix"), \
     TEXT("applied_by", "Only objects of this set. A page may then be empty and still have a `next`", .component = "applied_by"), \
     TEXT("cursor", "`next` of the previous page", .component = "page_cursor"), \
-    NUMBER("limit", 1, 1000, "Maximum number of results", .usual = 100, .component = "page_limit"))
+    NUMBER("limit", 1, 1000, "Maximum number of results", .usual = 100, .component = "page_limit")
 #define IF_MATCH {.name = "If-Match", .type = API_HEADER, .component = "if_match", .help = "Required ETag, or `*` if the object must exist; otherwise 412"}
 #define DELETION IF_MATCH, BOOLEAN("dry_run", "Only report what would change"), TEXT("reason", "Recorded in the audit log")
 #define TENANT PATH("tenant", "Tenant name")
@@ -151,7 +152,8 @@ OP("changeSuppressions", "POST", "suppressions", sched_api_suppress, OPERATOR, A
 
 /* ---- customers ---- */
 OP("listTenants", "GET", "tenants", sched_api_customers_list, VIEWER, ANY, "List tenants: configured ones first, then stored ones by name",
-   .tenants = true, .gives = "Tenants", OF_CUSTOMERS)
+   .tenants = true, .gives = "Tenants",
+   PARAMS(CUSTOMER_PAGE, TEXT("state", "`deleted` lists those whose data is still being removed", .words = "active suspended deleted")))
 OP("createTenant", "POST", "tenants", sched_api_customers_change, ADMIN, ANY, "Create a tenant with its domains, credentials and webhooks, atomically",
    .takes = "TenantCreation", .gives = "200=Plan 201=Tenant")
 OP("getTenant", "GET", "tenants/*", sched_api_customers_get, VIEWER, ANY, "Show a tenant", .tenants = true, .gives = "Tenant", PARAMS(TENANT))
@@ -159,8 +161,9 @@ OP("replaceTenant", "PUT", "tenants/*", sched_api_customers_change, ADMIN, ANY, 
    .takes = "TenantReplacement", .gives = "200=Tenant|Plan 201=Tenant", PARAMS(TENANT, IF_MATCH))
 OP("updateTenant", "PATCH", "tenants/*", sched_api_customers_change, OPERATOR, ANY, "Change fields of a tenant; null resets one",
    .takes = "TenantUpdate", .gives = "Tenant|Plan", PARAMS(TENANT, IF_MATCH))
-OP("deleteTenant", "DELETE", "tenants/*", sched_api_customers_delete, ADMIN, ANY, "Delete a tenant", .gives = "200=Plan 204=",
-   PARAMS(TENANT, BOOLEAN("cascade", "Also delete its domains, credentials and webhooks; otherwise these cause a 409"), DELETION))
+OP("deleteTenant", "DELETE", "tenants/*", sched_api_customers_delete, ADMIN, ANY, "Delete a tenant, and remove its data in the background", .gives = "200=Plan 204=",
+   PARAMS(TENANT, BOOLEAN("cascade", "Also delete its domains, credentials and webhooks; otherwise these cause a 409"),
+          TEXT("mail", "What happens to its queued mail; by default `delete`. Without it, version 1 answers 204", .words = "delete bounce deliver"), DELETION))
 OP("listDomains", "GET", "domains", sched_api_customers_list, VIEWER, ANY, "List sending domains", .tenants = true, .gives = "Domains", OF_CUSTOMERS)
 OP("createDomain", "POST", "domains", sched_api_customers_change, OPERATOR, ANY, "Create a sending domain; returns the DNS records to publish",
    .self_service = true, .takes = "DomainCreation", .gives = "200=Plan 201=Domain")

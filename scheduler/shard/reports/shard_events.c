@@ -6,6 +6,7 @@
 #include "common/mail/mime/signers.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/cluster/shard_life.h"
+#include "scheduler/shard/limits/shard_zero.h"
 #include "scheduler/shard/mail/shard_acks.h"
 #include "scheduler/shard/reports/shard_confirm.h"
 #include "scheduler/shard/reports/shard_suppress.h"
@@ -13,6 +14,7 @@
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/storage/event_index/walk.h"
+#include "scheduler/storage/queue/tombstone.h"
 
 /* The search for a delivery runs on the shard's thread: so many events are read, among so many after the acceptance. */
 enum { DELIVERY_READ = 16 * INDEX_RUN, DELIVERY_WITHIN = 32 * INDEX_SEGMENT };
@@ -104,6 +106,24 @@ static void look_up(struct shard *s, struct mail_heard *h)
         h->diagnostic = pr_mail_note_other(h->diagnostic, failed, &s->turn);
 }
 
+/* The name may belong to somebody else by now. */
+static bool is_about_deleted_tenant(struct shard *s, const struct mail_heard *h)
+{
+    struct shard_zero z;
+    struct wire_tombstone t;
+    uint64_t msg_id = h->link_msg_id != 0 ? h->link_msg_id : h->msg_id;
+    if (msg_id == 0 || s->o.replicas == NULL || !sched_shard_zero_enter(s, &z))
+        return false;
+    bool deleted = pr_tombstone_read(z.stage, ROW_FORMER, h->tenant, &t);
+    return sched_shard_zero_leave(s, &z) && deleted && msg_id >> CMD_ID_TIME_SHIFT <= t.deleted_ms + REMOVAL_SETTLE_MS;
+}
+
+static bool only_closes_balance(struct pr_slice items)
+{
+    struct mail_heard h;
+    return pr_mail_heard_next(&items, &h) == 0 && items.len == 0 && h.kind == MAIL_EVENT_TENANT_DELETED && h.quiet;
+}
+
 struct heard_wait {
     struct admin_request *admin; /* a reference; NULL: an ingress waits */
     struct shard_asker asker;
@@ -127,13 +147,16 @@ static int propose_heard(struct shard *s, const struct cmd_token *token, struct 
     struct pr_buf prepared = {0};
     if (!sched_shard_may_use(s, WIRE_LEVEL_EVENTS))
         return PR_EVERSION;
-    if (sched_shard_is_sealed(s))
+    if (sched_shard_is_sealed(s) && !only_closes_balance(items))
         return PR_EAGAIN;
     while (items.len > 0 && pr_mail_heard_next(&items, &h) == 0) {
         if (h.look_up)
             look_up(s, &h);
         else if (h.kind == MAIL_EVENT_UNSUBSCRIBED && h.msg_id != 0 && h.former_shard == 0 && !h.quiet) /* the link has the other facts */
             fill_from_log(s, &h, on_origin_data);
+        if (is_about_deleted_tenant(s, &h))
+            h = (struct mail_heard){.kind = MAIL_EVENT_REPLIED, .quiet = true}; /* has no effect */
+        h.link_msg_id = 0;
         if (!sched_shard_may_use(s, WIRE_LEVEL_CUSTOMERS)) /* an older replica would store the event without it */
             h.data = (struct mail_sender_data){{NULL, 0}, {NULL, 0}};
         if (!sched_shard_may_use(s, WIRE_LEVEL_STATISTICS))

@@ -11,6 +11,8 @@
 
 #include "scheduler/storage/queue/rows.h"
 
+enum { REMOVAL_SETTLE_MS = 3000 }; /* by then no ingress accepts a deleted credential */
+
 /* Stored: never reorder. */
 enum removal_mail { REMOVAL_DELETE, REMOVAL_BOUNCE, REMOVAL_DELIVER, REMOVAL_MAIL_NR };
 enum removal_step { REMOVAL_MAIL, REMOVAL_BOUNCES, REMOVAL_EVENTS, REMOVAL_DATA, REMOVAL_RECORDS, REMOVAL_STEP_NR };

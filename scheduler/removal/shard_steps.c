@@ -1,0 +1,137 @@
+#include "common/base/alloc.h"
+#include "common/mail/mime/signers.h"
+#include "common/sys/clock.h"
+#include "scheduler/core/quota.h"
+#include "scheduler/events/event_traits.h"
+#include "scheduler/events/webhooks/led_shards.h"
+#include "scheduler/removal/steps.h"
+#include "scheduler/shard/customers.h"
+#include "scheduler/shard/writes.h"
+#include "scheduler/storage/queue/balance_pages.h"
+#include "scheduler/storage/queue/tenant_mail.h"
+
+enum { PAGE = 256, WEBHOOKS_MS = 5000 };
+
+struct visit {
+    struct removal *r;
+    struct shard *shard;
+    uint64_t ids[PAGE]; /* to end */
+    size_t n;
+    bool awaits; /* a message that is to be delivered */
+    int rc;
+};
+
+/* ---- mail ---- */
+
+/* A login or header field may go on using the name. That mail has no stored sending domain, and is left alone. */
+static bool on_message(void *data, const struct qread_msg *m)
+{
+    struct visit *v = data;
+    const struct wire_tombstone *t = &v->r->tombstone;
+    struct mail_envelope e;
+    if (pr_wire_envelope_decode(m->envelope, &v->r->arena, &e) != 0)
+        e = (struct mail_envelope){0};
+    uint64_t received_ms = m->received_ms + (uint64_t)sched_shard_ahead_ms(v->shard);
+    bool is_bounce = sched_is_our_own_mail(&e), is_older = t->created_ms != 0 && received_ms <= t->deleted_ms;
+    if (!is_older && !is_bounce && pr_mail_signers_stored(e.signers).len == 0)
+        return true;
+    if (is_bounce && t->mail != REMOVAL_DELETE)
+        v->awaits = t->step == REMOVAL_BOUNCES;
+    else if (t->mail == REMOVAL_DELIVER)
+        v->awaits = true;
+    else if (received_ms <= t->step_ms + REMOVAL_SETTLE_MS)
+        v->ids[v->n++] = m->msg_id;
+    return !v->awaits;
+}
+
+static int end_messages(const struct visit *v)
+{
+    struct admin_request *a =
+        sched_admin_request_new(v->r->tombstone.mail == REMOVAL_BOUNCE ? ADMIN_BOUNCE : ADMIN_DELETE);
+    a->ids = pr_memdup(v->ids, v->n * sizeof *v->ids);
+    a->n_ids = v->n;
+    a->by = pr_strdup("postrider");
+    a->reason = pr_strdup("the sender's account has been deleted");
+    int rc = sched_admin_request_run(v->shard, a, REMOVAL_COMMIT_MS);
+    sched_admin_request_unref(a);
+    return rc;
+}
+
+/* It is done after a whole pass that has found nothing. */
+static int end_mail(struct visit *v, struct removal_progress *p)
+{
+    bool more = false;
+    if (p->cursor == 0)
+        p->pass_again = pr_clock_now().wall.ms < v->r->tombstone.deleted_ms + REMOVAL_SETTLE_MS;
+    int rc =
+        pr_qread_tenant_messages(sched_shard_stage(v->shard), v->r->tenant, &p->cursor, PAGE, on_message, v, &more);
+    p->pass_again = p->pass_again || rc != 0 || v->awaits || v->n > 0;
+    if (v->n > 0)
+        PR_TRY(end_messages(v));
+    if (rc == 0 && more && !v->awaits) {
+        v->r->more = true;
+        return PR_EAGAIN;
+    }
+    p->cursor = 0;
+    return p->pass_again ? PR_EAGAIN : 0;
+}
+
+/* ---- events and counters ---- */
+
+static int await_readers(struct visit *v, uint32_t shard, struct removal_progress *p)
+{
+    struct removal *r = v->r;
+    struct event_head head;
+    struct event_position counted;
+    struct cust_page hooks;
+    PR_TRY(pr_events_head(sched_shard_stage(v->shard), &head));
+    if (p->log_end == 0)
+        *p = (struct removal_progress){.log_end = head.next, .began = pr_clock_now().mono};
+    if (head.first >= p->log_end)
+        return 0;
+    if (r->config->statistics.enabled &&
+        (sched_position_read(r->zero, POSITION_OF_STATISTICS, &counted) != 0 || counted.next[shard] < p->log_end))
+        return PR_EAGAIN;
+    PR_TRY(sched_customers_list(r->node->customers, &(struct cust_query){CUST_WEBHOOK, r->tenant, .limit = 1},
+                                &r->arena, &hooks));
+    bool sending = hooks.n > 0 && sched_webhooks_needed(r->node, shard) < p->log_end;
+    return sending && pr_mono_since(pr_clock_now().mono, p->began) < WEBHOOKS_MS ? PR_EAGAIN : 0;
+}
+
+static bool reset_row(void *data, const struct pr_row *found)
+{
+    struct visit *v = data;
+    struct pr_row row = *found;
+    row.gone = row.kind == ROW_BUDGET;
+    if (row.gone || pr_balance_page_forget(&row, v->r->tenant, &v->r->arena))
+        v->rc = removal_put(v->r, v->shard, row);
+    return v->rc == 0;
+}
+
+static int reset_counters(struct visit *v)
+{
+    struct removal *r = v->r;
+    struct pr_buf item = {0};
+    const char *quotas = pr_arena_printf(&r->arena, "%.*s%c", PR_SLICE_ARG(r->tenant), QUOTA_NAME_MARK);
+    PR_TRY(pr_rows_each(sched_shard_stage(v->shard), ROW_BUDGET, quotas, reset_row, v));
+    PR_TRY(v->rc);
+    PR_TRY(pr_rows_each(sched_shard_stage(v->shard), ROW_BALANCE, "", reset_row, v));
+    PR_TRY(v->rc);
+    pr_mail_heard_encode(&(struct mail_heard){MAIL_EVENT_TENANT_DELETED, .quiet = true, .tenant = r->tenant}, &item);
+    struct cmd c = {.type = CMD_HEARD, .heard.items = pr_arena_take(&r->arena, &item)};
+    pr_random_bytes(&c.heard.token, sizeof c.heard.token);
+    return sched_events_write(v->shard, &c, REMOVAL_COMMIT_MS);
+}
+
+int sched_removal_shard_step(struct removal *r, uint32_t shard, struct removal_progress *p)
+{
+    struct visit v = {r, .shard = r->node->shards->of[shard]};
+    if (r->tombstone.step == REMOVAL_EVENTS) {
+        PR_TRY(await_readers(&v, shard, p));
+        PR_TRY(reset_counters(&v));
+    } else {
+        PR_TRY(end_mail(&v, p));
+    }
+    const struct pr_row done = removal_done_row(r, shard);
+    return sched_write_row(r->node->writes, 0, &done, REMOVAL_COMMIT_MS);
+}
