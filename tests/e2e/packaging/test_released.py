@@ -153,6 +153,7 @@ def check_events(box):
 def check_tenant(box):
     """Its credential sends, the key that it has published signs, its webhook is told, and the statistics add to what they had."""
     api, secret, (domain,) = Customers(box), box.release["credential"], box.answers["domain list"]
+    assert api.get("tenants", "blog")["id"] == api.change("tenants", "blog", connections=7)["id"] == box.release["tenant_id"]
     api.verified_domain("blog", domain["name"])
     published = {r["name"].encode() + b".": r["value"].encode() for r in domain["records"]}
     with contextlib.closing(Webhook()) as hook:

@@ -48,6 +48,10 @@ static void test_provider(void **state)
             if (!pr_slice_eq_str(sched_event_provider(rules[k], &e), cases[i][2 + k]))
                 fail_msg("case %zu with rules %zu", i, k);
         }
+        const struct event no_key = {.kind = MAIL_EVENT_DEFERRED,
+                                     .recipient = PR_SLICE_LIT("a@gmail.com"),
+                                     .diagnostic = PR_SLICE_LIT("DKIM: the key s1 of x.example cannot be used")};
+        assert_int_equal(sched_event_provider(rules[k], &no_key).len, 0);
         assert_true(pr_slice_eq_str(
             pr_provider_of_destination(rules[k], PR_SLICE_LIT("mx:mta5.am0.yahoodns.net~1a2b3c4d")), "yahoo"));
         pr_replies_free(rules[k]);

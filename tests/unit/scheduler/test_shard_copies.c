@@ -259,6 +259,30 @@ static void test_a_replica_that_lags_undoes_nothing(void **state)
     assert_true(has_row(n, 1, "suspend-tenant/newer", NULL));
 }
 
+static int suspend(struct node *n, enum suspension_scope scope, const char *name)
+{
+    struct admin_request *r = sched_admin_request_new(ADMIN_SUSPEND);
+    r->suspension = (struct admin_suspension){.scope = scope, .for_ms = UINT64_MAX};
+    r->destination = pr_strdup(name);
+    int rc = sched_admin_request_run(n->replicas.of[0], r, WAIT_MS);
+    sched_admin_request_unref(r);
+    return rc;
+}
+
+static void test_the_limit_spares_tenants_and_the_emergency_stop(void **state)
+{
+    struct node *n = *state;
+    char name[32];
+    assert_int_equal(suspend(n, SUSPENSION_TENANT, "first"), 0);
+    for (unsigned i = 0; i <= SUSPENSIONS_MAX; i++) {
+        (void)snprintf(name, sizeof name, "d%u.example", i);
+        assert_int_equal(suspend(n, SUSPENSION_DESTINATION, name), i < SUSPENSIONS_MAX ? 0 : PR_ETOOBIG);
+    }
+    assert_int_equal(suspend(n, SUSPENSION_DESTINATION, "d0.example"), 0);
+    assert_int_equal(suspend(n, SUSPENSION_DESTINATION, "*"), 0);
+    assert_int_equal(suspend(n, SUSPENSION_TENANT, "spammer"), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -266,6 +290,7 @@ int main(void)
         cmocka_unit_test(test_only_changes_of_shard_0_are_followed),
         cmocka_unit_test(test_a_new_shard_sends_nothing_before_it_has_them),
         cmocka_unit_test(test_a_replica_that_lags_undoes_nothing),
+        cmocka_unit_test(test_the_limit_spares_tenants_and_the_emergency_stop),
     };
     return cmocka_run_group_tests(tests, start, stop);
 }
