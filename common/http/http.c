@@ -361,6 +361,7 @@ static bool dispatch(const struct pr_http *h, struct pr_http_request *r)
         return false;
     }
     r->job.run = r->paced ? answer_tenant : answer;
+    r->job.body_bytes = r->body.len;
     r->job.refused = r->refusal.status != 0;
     bool waits = r->paced || (r->workers != NULL && (h->o.waits == NULL || h->o.waits(r->route)));
     if (waits && pr_http_workers_take(r->workers, &r->job))

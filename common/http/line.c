@@ -6,6 +6,9 @@ enum {
     HALF_LIFE_MS = 5000,
     CREDIT_MS = 100, /* of the budget may be spent in advance */
     DEBT_MAX_MS = 2 * HALF_LIFE_MS,
+    ONLY_REQUEST_WAIT_MS = 20000,
+    BODY_BYTES_PER_US =
+        2, /* counted in advance, so that many first requests of the largest size cannot start at once */
     RUNNING_SHARED = 64,
     RUNNING_MAX = 192,
     /* Forwarded requests have further places, or nodes that ask each other could block each other. */
@@ -90,6 +93,8 @@ void pr_http_line_add(struct http_line *l, struct http_job *job, uint64_t now_ms
     }
     pr_list_push_back(&q->jobs[job->hop], &job->link);
     q->n++;
+    pr_fair_age(&l->time_us, now_ms);
+    pr_fair_take(&l->time_us, job->tenant, job->body_bytes / BODY_BYTES_PER_US);
 }
 
 static struct http_job *first_job(struct pr_list *jobs)
@@ -114,7 +119,8 @@ static struct http_job *candidate(const struct http_line *l, struct tenant_queue
         struct http_job *job = first_job(&q->jobs[hop]);
         if (job == NULL)
             continue;
-        job->refused = !within_share && now_ms >= job->since_ms + HTTP_WAIT_MS;
+        uint64_t wait_ms = q->n == 1 && hop == PR_HTTP_DIRECT ? ONLY_REQUEST_WAIT_MS : HTTP_WAIT_MS;
+        job->refused = !within_share && now_ms >= job->since_ms + wait_ms;
         if (job->refused)
             return job;
         if ((within_share || spare) && has_place(l, job) && (oldest == NULL || job->since_ms < oldest->since_ms))
@@ -123,17 +129,25 @@ static struct http_job *candidate(const struct http_line *l, struct tenant_queue
     return oldest;
 }
 
+/* The lowest goes first. Loops that are slowed down use as little as a calm tenant, but have more requests waiting. */
+static uint64_t rank_of(const struct http_line *l, const struct tenant_queue *q, const struct http_job *job,
+                        uint64_t now_ms)
+{
+    bool overdue = q->n == 1 && job->hop != PR_HTTP_DIRECT && now_ms >= job->since_ms + HTTP_WAIT_MS / 2;
+    return job->refused || overdue ? 0 : pr_fair_used(&l->time_us, job->tenant) * q->n;
+}
+
 static struct http_job *choose(struct http_line *l, bool spare, uint64_t now_ms)
 {
     struct http_job *best = NULL;
-    uint64_t least_us = UINT64_MAX;
+    uint64_t lowest = UINT64_MAX;
     for (struct tenant_queue *q = pr_lru_oldest(&l->queues); q != NULL; q = pr_lru_newer(&l->queues, q)) {
         struct http_job *job = candidate(l, q, spare, now_ms);
         if (job == NULL)
             continue;
-        uint64_t used_us = job->refused ? 0 : pr_fair_used(&l->time_us, job->tenant);
-        if (used_us < least_us) {
-            least_us = used_us;
+        uint64_t rank = rank_of(l, q, job, now_ms);
+        if (rank < lowest) {
+            lowest = rank;
             best = job;
         }
     }

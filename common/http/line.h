@@ -27,6 +27,7 @@ struct http_job {
     bool refused; /* likewise. If it is set from the start, the job is only delayed */
     struct pr_slice tenant;
     enum pr_http_hop hop;
+    size_t body_bytes;
     uint64_t since_ms;
 };
 

@@ -168,7 +168,8 @@ static struct pr_http *new_server(const struct pr_http_options *o, int fd)
     h->clients = pr_http_clients_new(&(struct http_clients_options){
         .listen_fd = fd,
         .limit = h->o.connections_max,
-        .limit_of_address = o->unix_path == NULL && o->enter == NULL ? CONNECTIONS_MAX / 2 : 0,
+        .limit_of_address =
+            o->unix_path == NULL && o->enter == NULL ? (CONNECTIONS_MAX + o->tenant_connections) / 2 : 0,
         .limit_of_tenants = o->tenant_connections,
         .accept = o->thread_per_connection ? accept_connection : NULL,
         .data = h,

@@ -30,6 +30,7 @@ enum {
     SCAN_ROWS = 100000, /* for one answer */
     ADDRESSES_MAX = 10000,
     SAY_BYTES = 128 * 1024,
+    TENANT_SAY_BYTES = 8 * 1024, /* many tenants may commit at once, and mail and operators wait behind them */
     APPLIED_MS = 5000,
     LOOK_MS = 10,
     FOR_MAX_S = 10 * 365 * 24 * 3600,
@@ -308,7 +309,7 @@ static int commit(struct node *n, uint32_t shard, struct change *c)
     while (rest.len > 0) {
         struct pr_slice part = rest;
         struct mail_heard h;
-        while (rest.len > 0 && part.len - rest.len < SAY_BYTES)
+        while (rest.len > 0 && part.len - rest.len < (c->caller.len > 0 ? TENANT_SAY_BYTES : SAY_BYTES))
             PR_TRY(pr_mail_heard_next(&rest, &h));
         const struct cmd heard = {.type = CMD_HEARD, .heard = {.items = pr_slice_head(part, part.len - rest.len)}};
         PR_TRY(sched_write(n->writes, shard, &heard, API_TIMEOUT_MS, &c->index));

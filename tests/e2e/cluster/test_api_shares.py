@@ -71,6 +71,16 @@ def test_the_refusal_of_one_node_is_the_answer(c):
     wait_until(lambda: c.call("loop", "POST", "actions", nothing, size)[0] == 200)
 
 
+def test_a_proxy_opens_many_connections_at_once(c):
+    with contextlib.ExitStack() as stack:
+        connections = [stack.enter_context(contextlib.closing(c.admin("queue-1").connection())) for _ in range(200)]
+        for connection in connections:
+            connection.connect()
+        for connection in connections:
+            connection.request("GET", "/api/v1/nothing", None, c.headers("calm"))
+            assert connection.getresponse().status == 404
+
+
 def test_changes(c):
     assert any(c.call("loop", "POST", "webhooks", {"no": "such field"})[0] == 429 for _ in range(3000))
     assert c.names("changes and DNS checks")

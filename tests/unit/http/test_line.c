@@ -17,7 +17,7 @@ struct client {
 
 struct loops {
     unsigned tenants, connections;
-    uint64_t cost_ms;
+    uint64_t cost_ms, calm_cost_ms;
     bool unlimited;
     uint64_t busy_ms, refused, calm_wait_ms; /* in the second half */
 };
@@ -56,7 +56,7 @@ static struct loops run(struct loops x)
             x.busy_ms = x.refused = x.calm_wait_ms = 0;
         if (c == calm) {
             assert_false(c->job.refused);
-            pr_http_line_spend(&l, c->job.tenant, 500, now);
+            pr_http_line_spend(&l, c->job.tenant, 500 + x.calm_cost_ms * 1000, now);
             x.calm_wait_ms = PR_MAX(x.calm_wait_ms, now - c->job.since_ms);
             calm_due = now + CALM_PAUSE_MS;
             continue;
@@ -79,7 +79,8 @@ static void test_loops_keep_to_the_budget(void **state)
 {
     static const struct loops cases[] = {{.tenants = 1, .connections = 64, .cost_ms = 5},
                                          {.tenants = 3, .connections = 64, .cost_ms = 200},
-                                         {.tenants = 100, .connections = 4, .cost_ms = 20}};
+                                         {.tenants = 100, .connections = 4, .cost_ms = 20},
+                                         {.tenants = 100, .connections = 8, .cost_ms = 5, .calm_cost_ms = 15}};
     (void)state;
     for (size_t i = 0; i < PR_ARRAY_LEN(cases); i++) {
         struct loops x = run(cases[i]);
