@@ -78,7 +78,7 @@ static bool is_wanted(const struct mail_mentions *m, const struct place *p, size
     }
     address[n++] = '@';
     memcpy(address + n, p->domain.ptr, p->domain.len);
-    return m->wanted(m->data, pr_slice(address, n + p->domain.len));
+    return m->wanted == NULL || m->wanted(m->data, pr_slice(address, n + p->domain.len));
 }
 
 /* Where the wanted address begins; p->at: there is none. */

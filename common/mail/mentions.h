@@ -8,7 +8,7 @@
 #include "common/base/slice.h"
 
 struct mail_mentions {
-    bool (*wanted)(void *data, struct pr_slice address); /* may be asked about several readings of one place */
+    bool (*wanted)(void *data, struct pr_slice address); /* gets each reading of a place; NULL: all are */
     void *data;
     bool verp; /* also ann=example.org within another address */
 };

@@ -25,28 +25,27 @@ static const ProtobufCFieldDescriptor *take_field(const ProtobufCMessageDescript
                : NULL;
 }
 
-static void visit(const ProtobufCMessageDescriptor *of, struct pr_slice in, size_t recipient, wire_text_fn fn,
-                  void *data)
+static void visit(const ProtobufCMessageDescriptor *of, struct pr_slice in, wire_text_fn fn, void *data)
 {
     while (in.len > 0) {
         struct pr_slice text;
         const ProtobufCFieldDescriptor *f = take_field(of, &in, &text);
         if (f != NULL && f->type == PROTOBUF_C_TYPE_BYTES)
-            fn(data, f->name, recipient, text);
+            fn(data, f->name, text);
     }
 }
 
 void pr_wire_envelope_texts(struct pr_slice in, wire_text_fn fn, void *data)
 {
-    visit(&postrider__envelope__descriptor, in, 0, fn, data);
+    visit(&postrider__envelope__descriptor, in, fn, data);
 }
 
 void pr_wire_group_texts(struct pr_slice in, wire_text_fn fn, void *data)
 {
-    for (size_t recipient = 0; in.len > 0;) {
+    while (in.len > 0) {
         struct pr_slice one;
         const ProtobufCFieldDescriptor *f = take_field(&postrider__group__descriptor, &in, &one);
         if (f != NULL && f->type == PROTOBUF_C_TYPE_MESSAGE)
-            visit(f->descriptor, one, recipient++, fn, data);
+            visit(f->descriptor, one, fn, data);
     }
 }

@@ -7,8 +7,8 @@
 
 #include "common/base/slice.h"
 
-/* field: its name in proto/queue.proto. recipient: the index of the one that it belongs to, or 0. */
-typedef void (*wire_text_fn)(void *data, const char *field, size_t recipient, struct pr_slice text);
+/* field: its name in proto/queue.proto. */
+typedef void (*wire_text_fn)(void *data, const char *field, struct pr_slice text);
 void pr_wire_envelope_texts(struct pr_slice in, wire_text_fn fn, void *data);
 void pr_wire_group_texts(struct pr_slice in, wire_text_fn fn, void *data);
 

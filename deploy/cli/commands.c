@@ -1,6 +1,7 @@
 /* commands.c - every command of postrider, in the order of its help. */
 #include "common/base/alloc.h"
 #include "deploy/cli/base/commands.h"
+#include "deploy/cli/customers/erase.h"
 #include "deploy/cli/names.h"
 
 #define TAKES(...) ((const enum cli_option[]){__VA_ARGS__, CLI_OPTION_NR})
@@ -262,6 +263,13 @@ const struct cli_command cli_commands[] = {
      "named address (or email, recipient), tenant, list, cause and reason. The options supply values that a line lacks, as\n"
      "in `suppress add`.\n"
      "Exit code 7: invalid or ambiguous lines were reported and skipped.\n"},
+    {"erase", NULL, "ADDRESS", 1, 1, TAKES(WISHES, CLI_TENANT, CLI_YES, CLI_NO_WAIT), CLI_SUPPRESSION, cli_cmd_erase,
+     "erase a person from waiting mail, events and history",
+     "Without --tenant it applies to all tenants. Deletes waiting mail to and from the address, and masks it elsewhere. A\n"
+     "suppression stays in force as a keyed hash. Waits until the address has left all records; the disks follow.\n"},
+    {"erasure", "list", "", 0, 0, TAKES(TABLE, CLI_TENANT, CLI_TOP), CLI_SUPPRESSION, cli_cmd_erasure_list, "list erasures, newest first", NULL},
+    {"erasure", "show", "ID", 1, 1, TAKES(TABLE), CLI_SUPPRESSION, cli_cmd_erasure_show, "show the progress of an erasure",
+     "In the state purging the address has left all records, and in the state done also the files of all schedulers.\n"},
     {"events", "list", "", 0, 0, TAKES(CLI_LIMIT, CLI_EVENT, CLI_TENANT, CLI_CAMPAIGN,
      CLI_RECIPIENT, CLI_DOMAIN, CLI_SENDER, CLI_MESSAGE_ID, CLI_PROVIDER, CLI_SOURCE,
      CLI_SENDING_DOMAIN, CLI_CLASS, CLI_FAILURE, CLI_PATTERN, CLI_UNTIL, CLI_NEWEST_FIRST,

@@ -6,6 +6,7 @@
 #include "common/base/fair.h"
 #include "common/base/json.h"
 #include "common/sys/clock.h"
+#include "scheduler/erasure/match.h"
 
 enum { WHO, ACT, TARGET, REASON, TEXTS };
 static const char *const names[TEXTS] = {"who", "act", "target", "reason"};
@@ -89,6 +90,18 @@ void sched_audit_add(struct audit *a, struct pr_slice tenant, struct pr_slice wh
         e->len[i] = (uint16_t)t.len;
         if (t.len > 0)
             memcpy(e->text[i], t.ptr, t.len);
+    }
+    (void)pthread_mutex_unlock(&a->lock);
+}
+
+void sched_audit_mask(struct audit *a, struct match *m)
+{
+    (void)pthread_mutex_lock(&a->lock);
+    for (struct pr_list *at = a->entries.next; at != &a->entries; at = at->next) {
+        struct entry *e = pr_list_entry(at, struct entry, link);
+        (void)sched_match_begin(m, (struct match_record){e->tenant[0] == '\0' ? OF_OPERATOR : OF_TENANT, pr_slice_str(e->tenant), .at_ms = e->at_ms});
+        for (size_t i = TARGET; i <= REASON; i++)
+            (void)sched_match_mask(m, pr_slice(e->text[i], e->len[i]));
     }
     (void)pthread_mutex_unlock(&a->lock);
 }

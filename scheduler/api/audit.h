@@ -15,6 +15,9 @@ void sched_audit_free(struct audit *a);
 /* tenant: the caller, or empty for an operator. status: the HTTP status of the answer. */
 void sched_audit_add(struct audit *a, struct pr_slice tenant, struct pr_slice who, const char *act, struct pr_slice target,
                      struct pr_slice reason, unsigned status);
+/* Masks erased people in targets and reasons. */
+struct match;
+void sched_audit_mask(struct audit *a, struct match *m);
 /* {"audit": [...]}, the latest first. */
 void sched_audit_write(struct audit *a, struct pr_buf *out);
 

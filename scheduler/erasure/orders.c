@@ -18,7 +18,8 @@ static int commit(const struct event_node *n, const struct wire_edit *e, struct 
     const struct cmd c = pr_erasure_command(e, arena);
     pr_mono until = pr_mono_add(pr_clock_now().mono, timeout_ms);
     uint64_t index;
-    PR_TRY(sched_write(n->writes, 0, &c, timeout_ms, &index));
+    int rc = sched_write(n->writes, 0, &c, timeout_ms, &index);
+    PR_TRY(rc == PR_EPARSE ? PR_EVERSION : rc); /* an older leader cannot read the command */
     while (sched_list_facts(n->shards).applied < index) {
         if (pr_clock_now().mono.ms >= until.ms)
             return PR_EAGAIN;
@@ -31,6 +32,12 @@ static int place(const struct event_node *n, const struct pr_row *row, struct pr
 {
     struct pr_slice value = pr_wire_row_encode(&pr_wire_row_erasure, &row->erasure, arena);
     return commit(n, &(struct wire_edit){.op = ERASE_ORDER, .key = row->name, .value = value}, arena, timeout_ms);
+}
+
+struct cmd sched_erasure_progress(struct pr_slice row_name, const struct wire_erasure *news, struct pr_arena *arena)
+{
+    struct pr_slice value = pr_wire_row_encode(&pr_wire_row_erasure, news, arena);
+    return pr_erasure_command(&(struct wire_edit){.op = ERASE_PROGRESS, .key = row_name, .value = value}, arena);
 }
 
 static bool count_row(void *n, struct pr_slice key, struct pr_slice value)
@@ -113,6 +120,7 @@ int sched_erase_tenant(const struct event_node *n, struct pr_slice name, uint64_
         count(n, ROW_ERASURE, "") >= UNFINISHED_MAX)
         return PR_EAGAIN;
     row.name = name_of(&row.erasure, pr_hash(name, 0), &arena);
+    row.erasure.until_ms = row.erasure.ordered_ms;
     int rc = place(n, &row, &arena, timeout_ms);
     pr_arena_fini(&arena);
     return rc;

@@ -12,9 +12,11 @@
 PR_MUST_USE int sched_erase_person(const struct event_node *n, struct pr_slice address, struct pr_row *row,
                                    struct pr_arena *arena, uint64_t timeout_ms);
 struct pr_slice sched_erasure_id(struct pr_slice row_name);
+/* The command that merges news into an order. */
+struct cmd sched_erasure_progress(struct pr_slice row_name, const struct wire_erasure *news, struct pr_arena *arena);
 
-/* Removes the events, history and suppressions that this name has from before until_ms (wall clock). Its waiting mail
- * must have gone. A repeat does nothing. */
+/* Removes the events, history and suppressions that this name has now. Its waiting mail must have gone. A repeat with
+ * the same until_ms, the end of the tenant, does nothing. */
 PR_MUST_USE int sched_erase_tenant(const struct event_node *n, struct pr_slice name, uint64_t until_ms,
                                    uint64_t timeout_ms);
 /* True until they have left the records of all shards, and if that cannot be read. */

@@ -52,6 +52,8 @@ static struct slowest slowest_reader(const struct event_node *n, const struct pr
     return ours.next < s.next ? ours : s;
 }
 
+uint64_t sched_events_unread(const struct event_node *n, const struct pr_config *c, uint32_t shard) { return slowest_reader(n, c, shard).next; }
+
 /* *ret stays if nothing goes. */
 static int by_age(const struct event_node *n, const struct pr_config *c, uint32_t shard, const struct event_head *head, struct event_mark *ret)
 {

@@ -6,6 +6,8 @@
 
 /* Call it once a second. It does not wait. */
 void sched_events_retain(struct event_node node, const struct pr_config *c);
+/* The first event that a consumer, the statistics or the suppression list have not had; UINT64_MAX: there are no such readers. */
+uint64_t sched_events_unread(const struct event_node *n, const struct pr_config *c, uint32_t shard);
 /* The events below this number are about to go: a reader that must not hold them back gives them up. It moves in steps. 0: none. Any thread. */
 uint64_t sched_events_horizon(const struct event_node *n, const struct pr_config *c, uint32_t shard);
 

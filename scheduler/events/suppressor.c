@@ -7,6 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/suppression.h"
+#include "common/mail/mentions.h"
 #include "common/sys/clock.h"
 #include "scheduler/storage/queue/suppress_read.h"
 #include "common/delivery/replies/replies.h"
@@ -97,7 +98,7 @@ static enum log_verdict on_event(void *data, const struct shard_log *log, const 
         wanted = c->enabled && is_dead_address(x, e) && learn(&c->bounce, MAIL_CAUSE_BOUNCE, &h);
     else if (e->kind == MAIL_EVENT_COMPLAINED)
         wanted = c->enabled && pr_event_is_complaint(e) && learn(&c->complaint, MAIL_CAUSE_COMPLAINT, &h);
-    if (wanted && h.recipient.len > 0)
+    if (wanted && h.recipient.len > 0 && !pr_mail_is_masked(h.recipient))
         pr_mail_heard_encode(&h, &x->items);
     return x->items.len < ITEMS_BYTES ? LOG_NEXT : LOG_FULL;
 }

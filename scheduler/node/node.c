@@ -22,6 +22,7 @@
 #include "scheduler/api/shares.h"
 #include "scheduler/domains/key_maker.h"
 #include "scheduler/domains/verifier.h"
+#include "scheduler/api/erasures/api_erasures.h"
 #include "scheduler/events/indexer.h"
 #include "scheduler/events/retention.h"
 #include "scheduler/removal/remover.h"
@@ -156,6 +157,7 @@ static void on_second(uv_timer_t *t)
     sched_admin_certificate_second(n->admin_certificate);
     sched_statistics_tend(&n->statistics, sched_node_events(n), n->config);
     sched_remover_tend(&n->remover, sched_node_events(n), known_cluster, n->config);
+    sched_node_tend_eraser(n);
     sched_indexer_tend(&n->indexer, sched_node_events(n));
     sched_events_retain(sched_node_events(n), n->config);
     sched_webhooks_tend(n->webhooks, n->config);
@@ -269,6 +271,7 @@ static void release(struct node *n)
     sched_webhooks_stop(n->webhooks);
     sched_remover_stop(n->remover);
     sched_statistics_stop(n->statistics);
+    sched_eraser_stop(n->eraser);
     sched_indexer_stop(n->indexer);
     sched_suppressor_stop(n->suppressor);
     sched_verifier_stop(n->verifier);

@@ -130,7 +130,7 @@ static struct admin_request *propose(struct shard *s, struct pr_slice entry)
         sched_shard_commit(s, r);
     else if (valid && c->type == CMD_CUSTOMERS && belongs(s, ROW_CUSTOMER))
         sched_shard_customers_write(s, r);
-    else if (valid && (c->type == CMD_ERASE || c->type == CMD_DICTIONARY || c->type == CMD_NOTES))
+    else if (valid && (c->type == CMD_ERASE || c->type == CMD_DICTIONARY))
         sched_shard_erase_write(s, r);
     else if (!valid || !write_row(s, r, false))
         sched_shard_admin_finish(r, PR_EPARSE);

@@ -6,6 +6,7 @@
 #include "scheduler/state/history.h"
 
 #include <pthread.h>
+#include <time.h>
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
@@ -14,7 +15,7 @@
 #include "common/sys/clock.h"
 #include "scheduler/state/last_replies.h"
 
-enum { BYTES_MIN = 64 * 1024, BUCKETS = 1 << 15, PAD = 255, ALIGN = 8 };
+enum { BYTES_MIN = 64 * 1024, BUCKETS = 1 << 15, PAD = 255, ERASED = 254, ALIGN = 8 };
 enum { BLOCK_BYTES = 16 * 1024, OWNER_BITS = 8 * sizeof(struct pr_bits), STEPS_MAX = 16384 /* under the lock */ };
 
 const char *const sched_history_kind_names[HISTORY_KIND_NR] = {"received", "group", "queued", "sent",   "reply",
@@ -199,7 +200,7 @@ void sched_history_of(struct history *h, uint64_t msg_id, struct pr_buf *out, ui
         return;
     (void)pthread_mutex_lock(&h->lock);
     for (uint64_t p = *bucket(h, msg_id); p > h->tail && n < HISTORY_OF_MESSAGE_MAX; p = at(h, p - 1)->before)
-        if (at(h, p - 1)->msg_id == msg_id)
+        if (at(h, p - 1)->msg_id == msg_id && at(h, p - 1)->kind != ERASED)
             found[n++] = p - 1;
     for (; n > 0; n--)
         pr_buf_append(out, at(h, found[n - 1]), at(h, found[n - 1])->size);
@@ -220,7 +221,7 @@ bool sched_history_after(struct history *h, struct pr_slice tenant, uint64_t *po
     whole = whole || (p >= h->tail && p == h->padded);
     p = whole ? p : h->tail;
     for (size_t n = 0, steps = 0; p < h->head && n < max && (owner == 0 || steps++ < STEPS_MAX); p = step(h, owner, p)) {
-        if (at(h, p)->kind == PAD || (owner != 0 && at(h, p)->owner != 0 && at(h, p)->owner != owner))
+        if (at(h, p)->kind >= ERASED || (owner != 0 && at(h, p)->owner != 0 && at(h, p)->owner != owner))
             continue;
         pr_buf_append(out, at(h, p), at(h, p)->size);
         n++;
@@ -284,6 +285,32 @@ bool sched_history_next(struct pr_slice *in, struct history_event *ret)
         ret->text[i] = pr_slice(text, r.len[i]);
     *in = pr_slice_from(*in, r.size);
     return true;
+}
+
+static void edit_record(struct record *r, history_edit_fn fn, void *data)
+{
+    struct history_event e;
+    if (r->kind >= ERASED || !sched_history_next(&(struct pr_slice){(const char *)r, r->size}, &e) || fn(data, &e))
+        return;
+    r->kind = ERASED;
+    memset(r + 1, 0, r->size - sizeof *r);
+}
+
+/* It pauses often, because the shard waits for the lock. */
+void sched_history_edit(struct history *h, history_edit_fn fn, void *data)
+{
+    (void)pthread_mutex_lock(&h->lock);
+    for (uint64_t p = h->tail, end = h->head, n = 0; p < end; p = PR_MAX(p, h->tail)) {
+        edit_record(at(h, p), fn, data);
+        p += at(h, p)->size;
+        if (++n % 64 != 0)
+            continue;
+        (void)pthread_mutex_unlock(&h->lock);
+        (void)nanosleep(&(struct timespec){.tv_nsec = 1000}, NULL);
+        (void)pthread_mutex_lock(&h->lock);
+    }
+    sched_replies_edit(h->replies, fn, data);
+    (void)pthread_mutex_unlock(&h->lock);
 }
 
 bool sched_history_came_back(const struct history_event *sent, struct pr_slice later)

@@ -65,6 +65,13 @@ void sched_replies_add(struct replies_table *t, struct pr_slice destination, uin
     note(r, outcome, code, pr_slice_head(text, REPLIES_TEXT_MAX), at_ms);
 }
 
+void sched_replies_edit(struct replies_table *t, history_edit_fn fn, void *data)
+{
+    for (struct replies *r = NULL; (r = pr_lru_newer(&t->by_name, r)) != NULL;)
+        for (const struct reply_seen *s = r->seen; s < r->seen + r->n; s++)
+            (void)fn(data, &(struct history_event){.kind = HISTORY_REPLY, .at_ms = s->at_ms, .text = {{s->text, s->len}}});
+}
+
 bool sched_replies_find(const struct replies_table *t, struct pr_slice destination, struct replies *ret)
 {
     const struct replies *e = pr_lru_peek(&t->by_name, destination);

@@ -12,6 +12,7 @@ struct replies_table *sched_replies_new(void);
 void sched_replies_free(struct replies_table *t);
 void sched_replies_add(struct replies_table *t, struct pr_slice destination, uint8_t outcome, uint16_t code,
                        struct pr_slice text, uint64_t at_ms);
+void sched_replies_edit(struct replies_table *t, history_edit_fn fn, void *data);
 bool sched_replies_find(const struct replies_table *t, struct pr_slice destination, struct replies *ret);
 
 #endif

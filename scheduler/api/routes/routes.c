@@ -4,6 +4,7 @@
 #include "scheduler/api/customers/domain_actions.h"
 #include "scheduler/api/customers/reply.h"
 #include "scheduler/api/customers/webhook_status.h"
+#include "scheduler/api/erasures/api_erasures.h"
 #include "scheduler/api/page.h"
 #include "scheduler/api/stats/request.h"
 

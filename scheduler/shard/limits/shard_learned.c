@@ -1,12 +1,17 @@
 #include "scheduler/shard/limits/shard_learned.h"
 
+#include "common/mail/mentions.h"
 #include "scheduler/shard/shard_batch.h"
 
+/* The gate writes its evidence again and again, so an erasure could not remove an address from it. */
 void sched_shard_learned_put(struct shard *s, const struct sched_shard_post *p)
 {
     for (size_t i = 0; s->leading && p->term == s->term && i < p->learned.n; i++) {
         const struct learned_row *r = &p->learned.items[i];
-        (void)!sched_shard_put(s, &(struct pr_row){ROW_LEARNED, r->key, r->gone, .learned = r->limits}, NULL, NULL);
+        struct pr_row row = {ROW_LEARNED, r->key, r->gone, .learned = r->limits};
+        row.learned.evidence = pr_arena_dup(&s->turn, r->limits.evidence);
+        (void)pr_mail_mask(&(struct mail_mentions){0}, row.learned.evidence);
+        (void)!sched_shard_put(s, &row, NULL, NULL);
     }
 }
 

@@ -9,6 +9,9 @@
 
 #include "common/base/alloc.h"
 #include "common/sys/file.h"
+#include "scheduler/storage/queue/erasure_rows.h"
+
+_Static_assert((int)INDEX_SEGMENT == (int)ERASURE_EVENT_RANGE, "an erasure marks the segments that it changes");
 
 struct event_index {
     struct stage *stage;
@@ -22,6 +25,7 @@ struct event_index {
 
     /* Of the thread that extends it. */
     uint64_t stamp; /* of the event before `next` */
+    uint64_t purge; /* the last one that it has followed */
     struct pr_buf scratch;
 };
 
@@ -59,7 +63,9 @@ static const char *path_of(const struct event_index *x, uint64_t segment, struct
 static uint64_t stamp_before(const struct event_index *x, uint64_t number)
 {
     struct event_mark at;
-    return pr_events_mark(x->stage, EVENT_BY_NUMBER, number - 1, &at) != 0 ? 0 : pr_hash_u64(at.time_ms) ^ at.offset;
+    if (pr_events_mark(x->stage, EVENT_BY_NUMBER, number - 1, &at) != 0)
+        return 0;
+    return pr_hash_u64(at.time_ms) ^ at.offset ^ pr_erasure_mark(x->stage, pr_erasure_mark_of_event(number - 1));
 }
 
 static void remove_files_below(const struct event_index *x, uint64_t first)
@@ -92,6 +98,9 @@ static void follow_head(struct event_index *x, const struct event_head *head)
     /* A snapshot or a repair may have given the store another content. */
     bool other = x->next > head->next || low < x->low ||
                  (x->next > head->first && head->next - x->next >= INDEX_RUN && stamp_before(x, x->next) != x->stamp);
+    uint64_t purge = pr_erasure_mark(x->stage, ERASURE_PURGE);
+    other = other || purge != x->purge;
+    x->purge = purge;
     if (atomic_exchange(&x->damaged, false) || other || (x->next <= low && x->low != low))
         begin_at(x, low, low);
     pthread_mutex_lock(&x->lock);

@@ -32,6 +32,7 @@ enum erasure_op {
     ERASE_DICTIONARY,   /* key: it is retired */
     ERASE_SUPPRESSIONS, /* value: quiet items (common/mail/heard.h). key: the hash key, if they use it */
     ERASE_PURGE,        /* every replica is to purge its files */
+    ERASE_NOTE,         /* key: becomes an empty note that lasts `part` milliseconds; with 0 it goes */
     ERASE_OP_NR,
 };
 struct cmd pr_erasure_command(const struct wire_edit *e, struct pr_arena *arena);

@@ -32,7 +32,7 @@ int pr_events_head(struct stage *s, struct event_head *ret)
     return err;
 }
 
-static int row_start(struct pr_slice *row, struct event_mark *ret)
+int pr_events_row_start(struct pr_slice *row, struct event_mark *ret)
 {
     uint8_t version;
     return pr_get_u8(row, &version) == 0 && version == EVENT_ROW_VERSION && pr_get_le64(row, &ret->number) == 0 &&
@@ -174,7 +174,7 @@ static int read_row(struct reader *r, struct pr_slice row)
 {
     struct event_query *q = r->q;
     struct event_mark at;
-    PR_TRY(row_start(&row, &at));
+    PR_TRY(pr_events_row_start(&row, &at));
     if (at.number > q->from) { /* the files of rows that were dropped may go before the log is applied again, after a crash */
         q->missed += at.number - q->from;
         q->from = at.number;
@@ -274,7 +274,7 @@ static int mark_of(struct stage *s, const struct event_head *head, uint64_t numb
     struct stage_iter *it = pr_stage_iter_new(s, KV_EVENT, key_slice(&from), PR_SLICE_LIT(""));
     if (number < head->next && pr_stage_iter_valid(it)) {
         struct pr_slice row = pr_stage_iter_value(it);
-        err = row_start(&row, ret);
+        err = pr_events_row_start(&row, ret);
         if (err == 0)
             err = pr_key_event_parse(pr_stage_iter_key(it), ret_end);
         ++*ret_end;

@@ -32,6 +32,8 @@ void pr_events_skip_dropped(const struct event_head *head, struct event_query *q
 struct event_mark {
     uint64_t number, offset, time_ms;
 };
+/* Takes it from the front of a stored row. */
+PR_MUST_USE int pr_events_row_start(struct pr_slice *row, struct event_mark *ret);
 enum event_by { EVENT_BY_NUMBER, EVENT_BY_OFFSET, EVENT_BY_TIME };
 /* By number: the row that has it, or the oldest one. Otherwise the first row whose offset or time is not below the value. */
 PR_MUST_USE int pr_events_mark(struct stage *s, enum event_by by, uint64_t value, struct event_mark *ret);

@@ -1,6 +1,7 @@
 #include "scheduler/storage/queue/suppress_read.h"
 
 #include "common/base/alloc.h"
+#include "scheduler/storage/queue/erasure_rows.h"
 #include "scheduler/storage/queue/queue_read_internal.h"
 
 int pr_suppress_read_counts(struct stage *s, struct suppress_counts *ret)
@@ -60,17 +61,44 @@ static int find_in(const struct suppress_source *in, struct pr_slice key, const 
     return err == 0 && !found ? PR_ENOTFOUND : err;
 }
 
-int pr_suppress_find(const struct suppress_source *in, const struct mail_suppress_query *q, const struct mail_suppress_rules *rules,
-                     enum mail_cause *ret)
+/* What stands for the address after an erasure. False: the list has no such entries. */
+static bool subject_of(struct stage *s, struct pr_slice address, struct pr_buf *out)
+{
+    char key[ERASURE_KEY_LEN];
+    struct pr_slice row;
+    pr_stage_lock(s);
+    bool has = pr_stage_peek(s, KV_META, ERASURE_LIST_KEY, &row) == 0 && row.len == sizeof key;
+    if (has)
+        memcpy(key, row.ptr, sizeof key);
+    pr_stage_unlock(s);
+    if (has)
+        pr_erasure_subject(pr_slice(key, sizeof key), address, out);
+    return has;
+}
+
+static int find_under(const struct suppress_source *in, struct pr_slice name, const struct mail_suppress_query *q,
+                      const struct mail_suppress_rules *rules, enum mail_cause *ret)
 {
     struct pr_buf key = {0};
-    pr_suppress_key(q->address, q->tenant, &key);
+    pr_suppress_key(name, q->tenant, &key);
     int err = find_in(in, pr_buf_slice(&key), q, rules, ret);
     if (err == PR_ENOTFOUND && in->of_all && q->tenant.len > 0) {
         key.len = pr_slice_find(pr_buf_slice(&key), '\0') + 1;
         err = find_in(in, pr_buf_slice(&key), q, rules, ret);
     }
     pr_buf_fini(&key);
+    return err;
+}
+
+/* In this order an entry is found even while an erasure moves it. */
+int pr_suppress_find(const struct suppress_source *in, const struct mail_suppress_query *q, const struct mail_suppress_rules *rules,
+                     enum mail_cause *ret)
+{
+    struct pr_buf subject = {0};
+    int err = find_under(in, q->address, q, rules, ret);
+    if (err == PR_ENOTFOUND && subject_of(in->stage, q->address, &subject))
+        err = find_under(in, pr_buf_slice(&subject), q, rules, ret);
+    pr_buf_fini(&subject);
     return err;
 }
 
@@ -105,8 +133,8 @@ static int tell_row(struct qread_row row, uint64_t now_ms, suppress_entry_fn fn,
     return err;
 }
 
-int pr_suppress_scan(struct stage *s, struct pr_slice address, struct pr_buf *cursor, size_t max_rows, uint64_t now_ms,
-                     suppress_entry_fn fn, void *data)
+static int scan(struct stage *s, struct pr_slice address, struct pr_buf *cursor, size_t max_rows, uint64_t now_ms,
+                suppress_entry_fn fn, void *data)
 {
     struct pr_buf upper = {0};
     bool go_on = true, end = false;
@@ -148,4 +176,17 @@ int pr_suppress_read_row(struct stage *s, struct pr_slice key, uint64_t now_ms, 
         err = tell_row((struct qread_row){key, pr_buf_slice(&row)}, now_ms, fn, data, go_on);
     pr_buf_fini(&row);
     return err == PR_ENOTFOUND ? 0 : err;
+}
+
+int pr_suppress_scan(struct stage *s, struct pr_slice address, struct pr_buf *cursor, size_t max_rows, uint64_t now_ms,
+                     suppress_entry_fn fn, void *data)
+{
+    struct pr_buf subject = {0};
+    bool hashed = address.len > 0 && subject_of(s, address, &subject);
+    bool at_subject = hashed && pr_slice_find_slice(pr_buf_slice(cursor), pr_buf_slice(&subject)) != SIZE_MAX;
+    int err = at_subject ? 0 : scan(s, address, cursor, max_rows, now_ms, fn, data);
+    if (err == 0 && hashed && (at_subject || cursor->len == 0))
+        err = scan(s, pr_buf_slice(&subject), cursor, max_rows, now_ms, fn, data);
+    pr_buf_fini(&subject);
+    return err;
 }

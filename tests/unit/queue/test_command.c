@@ -106,6 +106,7 @@ static void all_types(struct cmd_batch *b)
         {.type = CMD_CUSTOMERS, .customers = {.token = {{21}}, .wall_ms = 22, .heard = pr_buf_slice(&heard)}},
         {.type = CMD_STATS, .stats = {CMD_STATS_EDIT, 23, 24, 25, 26, .bytes = PR_SLICE_LIT("cells")}},
         {.type = CMD_INDEX, .n_messages = 27},
+        {.type = CMD_ERASE, .erase = PR_SLICE_LIT("edit")},
     };
     assert_int_equal(PR_ARRAY_LEN(commands), count_types());
     for (size_t i = 0; i < PR_ARRAY_LEN(commands); i++) {
@@ -201,6 +202,9 @@ static void assert_command(const struct cmd *c)
         break;
     case CMD_DICTIONARY_REAP:
         assert_true(pr_slice_eq_str(c->dictionary.id, "fedcba9876543210"));
+        break;
+    case CMD_ERASE:
+        assert_true(pr_slice_eq_str(c->erase, "edit"));
         break;
     case CMD_STATS:
         assert_true(c->stats.op == CMD_STATS_EDIT && c->stats.shard == 23 && c->stats.from == 24 && c->stats.to == 25);

@@ -33,6 +33,10 @@ static void test_keys(void **state)
                                                       "copied-all",
                                                       "copied-in-force",
                                                       "suppression/confirmed",
+                                                      "erasure/t/1",
+                                                      "erasing/t/1",
+                                                      "erased/t/1",
+                                                      "erasure-key",
                                                       "suppression/indexed",
                                                       "held",
                                                       "held/1",
@@ -129,6 +133,10 @@ static void test_values(void **state)
                                          .dip = 13,
                                          .evidence = S("x")};
     stored_as(w, (struct pr_row){ROW_TENANTS, .bytes = S("1")}, S("1"));
+    stored_as(w,
+              (struct pr_row){ROW_ERASURE, S("t/1"),
+                              .erasure = {S("#"), S("t"), 1, 2, 3, 4, 5, {1, times}, {1, times + 1}, {1, times + 2}}},
+              S("\12\1#\22\1t\30\1\40\2\50\3\60\4\70\5\102\1\1\112\1\2\122\1\3"));
     stored_as(w, (struct pr_row){ROW_KEEPER, S("1"), .number = 7}, S(LE("\7")));
     stored_as(w, (struct pr_row){ROW_BUDGET, S("t"), .budget = {.budget_ms = 1, .period = 2, .spent = 3}},
               S(LE("\1") LE("\2") LE("\3")));

@@ -3,6 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "scheduler/storage/queue/apply/fsm_dictionary.h"
+#include "scheduler/storage/queue/apply/fsm_tenants.h"
 #include "scheduler/storage/queue/dictionary_rows.h"
 
 static int overwrite(struct fsm *f, enum kv_cf family, struct pr_slice key, const struct wire_edit *e)
@@ -120,7 +121,9 @@ static int edit_chunk(struct fsm *f, const struct wire_edit *e)
     if (status != FSM_OK)
         return PR_ECONFLICT;
     uint64_t stored_bytes = m.rec.stored_bytes;
+    pr_fsm_tenant_remove(f, &m);
     PR_TRY(move_chunks(f, e, &m.rec));
+    pr_fsm_tenant_add(f, &m);
     if (listed) {
         relist_chunk(f, e, &m.rec);
         f->counters.shown.packing.stored_bytes += m.rec.stored_bytes - stored_bytes;
@@ -145,6 +148,12 @@ static int edit_suppressions(struct fsm *f, const struct wire_edit *e)
     return pr_fsm_hear(f, e->value);
 }
 
+static int edit_note(struct fsm *f, const struct wire_edit *e)
+{
+    struct cmd_note note = {.key = e->key, .written_ms = f->now.ms, .until_ms = f->now.ms + e->part};
+    return pr_fsm_apply_notes(f, &(struct cmd_notes){UINT32_MAX, &note, 1});
+}
+
 static int ask_for_purge(struct fsm *f, const struct wire_edit *e)
 {
     (void)e;
@@ -164,6 +173,7 @@ int pr_fsm_apply_erase(struct fsm *f, struct pr_slice edit)
         [ERASE_DICTIONARY] = retire_dictionary,
         [ERASE_SUPPRESSIONS] = edit_suppressions,
         [ERASE_PURGE] = ask_for_purge,
+        [ERASE_NOTE] = edit_note,
     };
     struct wire_edit e;
     PR_TRY(pr_wire_row_decode(&pr_wire_row_edit, edit, &f->arena, &e));

@@ -1,0 +1,143 @@
+/* Rows of the event log (event_rows.h) keep their length, so numbers, offsets and the positions of readers stay valid.
+ */
+#include "common/conf/suppression.h"
+#include "common/wire/texts.h"
+#include "scheduler/erasure/pass.h"
+#include "scheduler/storage/queue/event_read.h"
+#include "scheduler/storage/queue/event_rows.h"
+
+/* The numbers before the first text. */
+enum { GROUP_NUMBERS = 8 + 2 + 4 + 8, ITEM_NUMBERS = 1 + 2 + 2, FORM_AND_KINDS = 1 + 2 };
+
+struct row {
+    struct pass *p;
+    uint64_t wall_ms;
+    uint64_t unfed;         /* the first event that the suppression list has not had */
+    bool deleted, searched; /* the last envelope's tenant */
+};
+
+static void begin(struct row *r, struct pr_slice tenant)
+{
+    (void)sched_match_begin(&r->p->match, (struct match_record){.tenant = tenant, .at_ms = r->wall_ms});
+    r->deleted = sched_match_is_deleted(&r->p->match);
+    r->searched = !r->deleted && sched_match_begin(&r->p->match, (struct match_record){.tenant = tenant});
+}
+
+static int mask_heard(struct row *r, struct pr_slice in)
+{
+    struct mail_heard h;
+    PR_TRY(pr_mail_heard_next(&in, &h));
+    const struct pr_slice texts[] = {h.recipient,  h.orcpt,  h.sender, h.campaign,      h.list,     h.message_id,
+                                     h.diagnostic, h.remote, h.reason, h.data.metadata, h.data.tags};
+    begin(r, h.tenant);
+    r->deleted = r->deleted && h.kind != MAIL_EVENT_TENANT_DELETED;
+    for (size_t i = 0; r->searched && i < PR_ARRAY_LEN(texts); i++)
+        (void)sched_match_mask(&r->p->match, texts[i]);
+    return 0;
+}
+
+static int mask_three(struct match *m, struct pr_slice *in)
+{
+    for (unsigned i = 0; i < 3; i++) {
+        struct pr_slice text;
+        PR_TRY(pr_get_len16(in, &text));
+        (void)sched_match_mask(m, text);
+    }
+    return 0;
+}
+
+static int mask_replies(struct match *m, struct pr_slice in)
+{
+    struct pr_slice skipped;
+    PR_TRY(mask_three(m, &in));
+    PR_TRY(pr_get_bytes(&in, 1, &skipped));
+    while (pr_get_bytes(&in, ITEM_NUMBERS, &skipped) == 0)
+        PR_TRY(mask_three(m, &in));
+    return 0;
+}
+
+static int mask_group(struct row *r, struct pr_slice in, bool has_envelope)
+{
+    struct pr_slice skipped, envelope = {0}, group;
+    PR_TRY(pr_get_bytes(&in, GROUP_NUMBERS, &skipped));
+    if (has_envelope) {
+        PR_TRY(pr_get_len32(&in, &envelope));
+        begin(r, sched_envelope_tenant(envelope));
+    }
+    if (!r->searched)
+        return 0;
+    PR_TRY(pr_get_len32(&in, &group));
+    pr_wire_envelope_texts(envelope, sched_match_mask_field, &r->p->match);
+    pr_wire_group_texts(group, sched_match_mask_field, &r->p->match);
+    return mask_replies(&r->p->match, in);
+}
+
+static int edit_block(struct row *r, struct pr_slice *rest)
+{
+    char *block = (char *)(uintptr_t)rest->ptr;
+    struct pr_slice in;
+    uint32_t count;
+    if (pr_get_bytes(rest, FORM_AND_KINDS, &in) != 0 || pr_get_le32(rest, &count) != 0 || pr_get_len32(rest, &in) != 0)
+        return PR_ECORRUPT;
+    if (block[0] == EVENT_ERASED)
+        return 0;
+    PR_TRY(block[0] == EVENT_HEARD ? mask_heard(r, in) : mask_group(r, in, block[0] == EVENT_OF_GROUP));
+    if (r->deleted) {
+        memset(block, 0, FORM_AND_KINDS);
+        memset(block + EVENT_BLOCK_HEAD, 0, in.len);
+        block[0] = EVENT_ERASED;
+    }
+    return 0;
+}
+
+/* Counts it. A bounce or complaint must reach the suppression list before it loses its address. */
+static bool on_stored(void *data, const struct event *e)
+{
+    struct row *r = data;
+    struct pass *p = r->p;
+    const struct pr_slice texts[] = {e->recipient, e->orcpt, e->envelope->sender, e->diagnostic, e->reason};
+    begin(r, e->envelope->tenant);
+    for (size_t i = 0; r->searched && i < PR_ARRAY_LEN(texts); i++)
+        (void)sched_match_mentions(&p->match, texts[i]);
+    if (sched_match_count(&p->match, ERASED_EVENTS, p->fresh) && !p->dry_run && e->number >= r->unfed)
+        p->waits = p->waits || e->kind == MAIL_EVENT_BOUNCED || e->kind >= MAIL_EVENT_BOUNCED_LATER;
+    return true;
+}
+
+static uint64_t first_unfed(const struct pass *p)
+{
+    struct event_position at;
+    if (!pr_conf_suppression_on(p->config))
+        return UINT64_MAX;
+    return sched_position_read(p->replica, POSITION_OF_SUPPRESSION, &at) == 0 && p->shard < at.n ? at.next[p->shard]
+                                                                                                 : 0;
+}
+
+static int on_row(struct pass *p, struct pr_slice key, struct pr_slice value)
+{
+    struct wire_edit e = {.op = ERASE_ROW, .family = KV_EVENT, .key = key, .value = value, .seen = pr_hash(value, 0)};
+    struct event_mark at;
+    uint64_t last;
+    PR_TRY(pr_key_event_parse(key, &last));
+    PR_TRY(pr_events_row_start(&value, &at));
+    struct row r = {.p = p, .wall_ms = sched_pass_wall_ms(p, at.time_ms)};
+    while (value.len > 0)
+        PR_TRY(edit_block(&r, &value));
+    if (pr_hash(e.value, 0) == e.seen)
+        return 0;
+    r.unfed = first_unfed(p);
+    e.part = at.number;
+    PR_TRY(pr_events_read(p->stage, &(struct event_query){.from = at.number, .until = last + 1}, on_stored, &r));
+    if (!p->waits)
+        sched_pass_edit(p, &e);
+    return p->dry_run ? 0 : PR_EAGAIN;
+}
+
+int sched_pass_events(struct pass *p)
+{
+    struct event_head head;
+    PR_TRY(pr_events_head(p->stage, &head));
+    p->end = p->end == 0 ? head.next : p->end;
+    struct key end = pr_key_event(p->end);
+    return sched_pass_walk(p, KV_EVENT, key_slice(&end), on_row);
+}
