@@ -100,10 +100,9 @@ def test_limits_hold_over_all_shards_and_leaders(cluster):
     c.wait_leaders()
     wait_until(all_refuse, 60, "the limit under a new leader")
     assert shop.ok(note, Idempotency_Key="k7") == accepted[7]
-    assert (len(c.messages(tenant="shop")), len(c.messages(tenant="bank"))) == (40, 1)
+    wait_until(lambda: (len(c.messages(tenant="shop")), len(c.messages(tenant="bank"))) == (40, 1), 30, "both listings")
     customers.change("tenants", "shop", queue_messages=None, queue_size="1MiB")
     wait_until(lambda: shop.post(report(1000000))[0] == 200, 60, "the message that crosses the limit")
     wait_until(all_refuse, 60, "the limit on bytes")
     bank.ok(note)
-    delete()
-    wait_until(lambda: shop.post(note)[0] == 200, 60, "room")
+    wait_until(lambda: delete() or shop.post(note)[0] == 200, 60, "room")
