@@ -125,7 +125,7 @@ def test_second_signature_and_feedback_id(site, body):
     site.submit(rcpt, mail(body=body, extra="X-Tenant: file\r\nX-Campaign: may: sale\r\nFeedback-ID: a:b:c:\r\n other\r\n"))
     assert signers(site, rcpt) == ["src.example", SERVICE]
     content = site.sink.one(rcpt).content
-    assert re.findall(rb"(?im)^Feedback-ID: (.*)\r$", content) == [b"may__sale:file:normal:examplemail"]
+    assert re.findall(rb"(?im)^Feedback-ID: (.*)\r$", content) == [b"may__sale-b7e45e00:file:normal:examplemail"]
     assert b" other\r\n" not in content and content.endswith(body.encode())
     assert all("feedback-id" in s["h"].lower() for s in signatures(content))
 

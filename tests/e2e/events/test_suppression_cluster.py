@@ -8,6 +8,7 @@ import pytest
 
 from harness.cli import Cli
 from harness.cluster import Cluster
+from harness.customers import Customers
 from harness.ports import free_port
 from harness.sink import Slow
 from harness.wait import wait_until
@@ -109,3 +110,15 @@ def test_nothing_is_sent_a_second_after_its_unsubscribe(c):
     assert {t.rcpts[0] for t in sent} >= set(queued) - set(leavers)
     c.wait_equal()
     cli.ok("audit")
+
+
+def test_an_operators_entry_stays_on_any_node_and_with_a_new_leader(c):
+    change = {"addresses": ["desk@dest.example"], "tenant": "blog"}
+    headers = {"Authorization": "Bearer " + Customers(c).add_tenant("blog")["credentials"][0]["secret"]}
+    Customers(c).do("POST", "suppressions", {"action": "add", **change})
+    c.restart(c.leaders()[0], kill=True)
+    for name in c.nodes:
+        def stays(name=name):
+            answer = Customers(c.admin(name)).call("POST", "suppressions", {"action": "remove", **change}, headers)[1]
+            return (answer.get("changed"), answer.get("left")) == (0, 1)
+        wait_until(stays, 60, f"the entry on {name}", poll=0.2)

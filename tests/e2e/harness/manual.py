@@ -6,7 +6,8 @@ import re
 from .box import ROOT
 
 BLOCK = re.compile(r"^( *)```(\w*)\n(.*?)^ *```", re.M | re.S)
-PAGES = {**{os.path.basename(p): p for p in sorted(glob.glob(f"{ROOT}/docs/**/*.md", recursive=True))}, "../README.md": f"{ROOT}/README.md"}
+PAGES = {**{os.path.basename(p): p for p in sorted(glob.glob(f"{ROOT}/docs/**/*.md", recursive=True))}, "../README.md": f"{ROOT}/README.md",
+         **{page: f"{ROOT}/docs/{page}" for page in ("README.md", "service/README.md")}}
 
 
 def text_of(page):

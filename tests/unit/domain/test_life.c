@@ -216,6 +216,44 @@ static void test_odd_records(void **state)
     end(w);
 }
 
+#define INCLUDED SETTINGS "customers: {domains: {spf_include: spf.service.test}}\n"
+#define FROM(address) INCLUDED "sources: [{name: a, ipv4: " address "}]\npools: [{name: default, sources: [a]}]\n"
+
+static void test_spf_as_a_receiver_judges(void **state)
+{
+    static const char *const settings[] = {INCLUDED, FROM("192.0.2.1"), FROM("192.0.2.99")};
+    static const struct {
+        const char *terms;
+        bool passes[PR_ARRAY_LEN(settings)];
+    } cases[] = {
+        {"include:spf.service.test ~all", {true, true, false}},
+        {"include:SPF.service.test. ~all", {true, true, false}},
+        {"redirect=spf.service.test", {true, true, false}},
+        {"redirect=group.test", {true, true, false}},
+        {"include:group.test include:gone.test -all", {true, true, false}},
+        {"include:gone.test include:group.test -all", {false, false, false}},
+        {"a:a.test a:b.test a:c.test include:group.test -all", {false, false, false}},
+        {"~include:group.test -all", {false, false, false}},
+        {"-all redirect=group.test", {false, false, false}},
+        {"-ip4:192.0.2.1 include:spf.service.test -all", {true, false, false}},
+        {"ip4:192.0.2.0/24 -all", {false, true, true}},
+    };
+    (void)state;
+    for (size_t s = 0; s < PR_ARRAY_LEN(settings); s++) {
+        struct world *w = begin(settings[s]);
+        add(w, "spf.service.test TXT v=spf1 ip4:192.0.2.0/28 -all");
+        add(w, "group.test TXT v=spf1 include:spf.service.test ~all");
+        for (size_t i = 0; i < PR_ARRAY_LEN(cases); i++) {
+            drop(w, "shop.test");
+            add(w, pr_arena_printf(&w->arena, "shop.test TXT v=spf1 %s", cases[i].terms));
+            (void)check(w, 1);
+            if (w->d->checks[CUST_RECORD_SPF].finding != (cases[i].passes[s] ? CUST_GOOD : CUST_WRONG))
+                fail_msg("settings %zu: %s", s, cases[i].terms);
+        }
+        end(w);
+    }
+}
+
 static void test_another_key_proves_nothing(void **state)
 {
     struct world *w = begin(SETTINGS);
@@ -331,6 +369,7 @@ int main(void)
         cmocka_unit_test(test_rotation_waits_for_the_owner),
         cmocka_unit_test(test_delegated_selectors_take_turns),
         cmocka_unit_test(test_bad_wishes),
+        cmocka_unit_test(test_spf_as_a_receiver_judges),
         cmocka_unit_test(test_a_name_that_is_reused_gets_other_cname_targets),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -89,21 +89,24 @@ static uint64_t sum_of_entries(struct world *w)
 static void test_the_latest_time_wins_in_any_order(void **state)
 {
     static const char *const addresses[] = {"a@x.example", "b@x.example"}, *const lists[] = {"", "news"};
+    static const int rank[] = {[MAIL_AUTHORITY_TENANT] = 0, [MAIL_AUTHORITY_USUAL] = 1, [MAIL_AUTHORITY_OPERATOR] = 2};
     struct mail_suppression changes[24];
     struct pr_rng rng;
     (void)state;
     pr_rng_init(&rng, 18);
-    for (unsigned round = 0; round < 50; round++) {
+    for (unsigned round = 0; round < 100; round++) {
         uint64_t expected = 0;
         for (size_t i = 0; i < PR_ARRAY_LEN(changes); i++)
             changes[i] = (struct mail_suppression){.address = pr_slice_str(addresses[pr_rng_next(&rng) % 2]), .tenant = S("t"),
                                                    .list = pr_slice_str(lists[pr_rng_next(&rng) % 2]), .at_ms = NOW0 - 100 + i,
                                                    .cause = (enum mail_cause)(pr_rng_next(&rng) % MAIL_CAUSE_NR),
+                                                   .authority = (enum mail_authority)(round < 50 ? 0 : pr_rng_next(&rng) % MAIL_AUTHORITY_NR),
                                                    .removed = pr_rng_next(&rng) % 4 == 0};
         for (size_t i = 0; i < PR_ARRAY_LEN(changes); i++) {
             bool stays = !changes[i].removed;
             for (size_t k = i + 1; k < PR_ARRAY_LEN(changes); k++)
                 stays = stays && !(changes[k].address.ptr == changes[i].address.ptr && changes[k].list.ptr == changes[i].list.ptr &&
+                                   rank[changes[k].authority] >= rank[changes[i].authority] &&
                                    (changes[k].removed || changes[k].cause == changes[i].cause));
             if (stays)
                 (void)on_entry(&expected, &changes[i]);
