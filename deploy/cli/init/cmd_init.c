@@ -10,6 +10,7 @@
 #include "common/conf/load.h"
 #include "common/delivery/sender/sender.h"
 #include "deploy/cli/base/commands.h"
+#include "deploy/cli/check/check_files.h"
 #include "deploy/cli/init/answers.h"
 #include "deploy/cli/init/safe_start.h"
 #include "deploy/cli/init/service.h"
@@ -123,6 +124,10 @@ static int check(const struct init *i, struct pr_slice text)
     struct pr_config *config = NULL;
     struct pr_conf_errors *e = NULL;
     bool good = pr_config_parse(text, i->file, &config, &e) == 0 && (e == NULL || e->n_warnings == 0);
+    if (good && e != NULL && i->start.service != NULL) {
+        cli_check_certificates(config, e);
+        good = e->n_errors == 0;
+    }
     if (!good)
         cli_print_errors(e);
     pr_conf_errors_free(e);

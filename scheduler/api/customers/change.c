@@ -13,6 +13,7 @@
 #include "scheduler/api/customers/request.h"
 #include "scheduler/api/shares.h"
 #include "scheduler/domains/key_maker.h"
+#include "scheduler/shard/customers_node.h"
 #include "scheduler/state/seal.h"
 
 enum { WEBHOOK_KEY_BYTES = 32, COUNT_PAGE = 500 };
@@ -155,6 +156,11 @@ static int prepare(struct change *x, size_t i, struct cust_change *ret)
     if (item->action == REQUEST_CREATE && item->after.kind == CUST_CREDENTIAL &&
         sched_tenant_tombstone(&x->call, ROW_FORMER, item->after.tenant, &former))
         item->after.as_credential.generation = former.deleted_ms;
+    const struct cust_limits *limits = &item->after.as_credential.limits;
+    if (item->after.kind == CUST_CREDENTIAL &&
+        (limits->denied_marks | limits->denied_classes | limits->protections) != 0 &&
+        !sched_customers_facts(x->call.node->customers).has_service)
+        return PR_EVERSION;
     if (item->needs_secret)
         PR_TRY(make_secret(&item->after, &x->q.arena, &x->secrets[i]));
     if (item->action != REQUEST_KEEP)

@@ -57,9 +57,27 @@ def start(box):
     box.dns.zone("mail.example.net A 192.0.2.1")
     config = yaml.safe_load(Path(path).read_text())
     config["admin"]["dashboard"] = f"127.0.0.1:{free_port()}"
-    config["ingress"]["listeners"].append({"name": "back", "kind": "private", "address": f"127.0.0.1:{box.scanner.back}", "filtered": True, "xforward_networks": ["127.0.0.1"], "trusted_networks": ["127.0.0.1"]})
+    config["ingress"]["listeners"].append(
+        {
+            "name": "back",
+            "kind": "private",
+            "address": f"127.0.0.1:{box.scanner.back}",
+            "filtered": True,
+            "xforward_networks": ["127.0.0.1"],
+            "trusted_networks": ["127.0.0.1"],
+        }
+    )
     Path(box.dir, "rules").write_text(f"/^X-Scan:/ FILTER smtp:[127.0.0.1]:{box.scanner.port}\n")
-    box.start(config=merge(config, {"timing": {"priority": True}, "routes": [{"domain": "filter:scan", "via": f"[127.0.0.1]:{box.scanner.port}"}], "ingress": {"checks": {"header": [f"{box.dir}/rules"]}, "limits": {"recipients": 5000}}}))
+    box.start(
+        config=merge(
+            config,
+            {
+                "timing": {"priority": True},
+                "routes": [{"domain": "filter:scan", "via": f"[127.0.0.1]:{box.scanner.port}"}],
+                "ingress": {"checks": {"header": [f"{box.dir}/rules"]}, "limits": {"recipients": 5000}},
+            },
+        )
+    )
 
 
 @pytest.fixture(scope="module")

@@ -8,6 +8,7 @@ import subprocess
 import dkim
 import pytest
 import yaml
+from harness import tls
 from harness.box import ROOT, Box, merge, program
 from harness.cli import Cli
 from harness.config_files import check_all, folder  # noqa: F401
@@ -87,6 +88,12 @@ def test_questions_on_a_terminal(folder):  # noqa: F811
 def test_a_wrong_answer_writes_nothing(folder, option, value, said):  # noqa: F811
     made = init(f"{folder}/etc/postrider.yaml", "--hostname", "mail.example.com", option, value)
     assert made.returncode == 2 and said in made.stderr and os.listdir(folder) == ["data"], made.stderr
+
+
+def test_a_service_needs_a_certificate_that_works(folder):  # noqa: F811
+    certificate, key = tls.make(folder)
+    made = init(f"{folder}/etc/postrider.yaml", *ANSWERS, "--service", "--tls-cert", key, "--tls-key", certificate)
+    assert made.returncode == 2 and not os.path.exists(f"{folder}/etc"), made.stderr
 
 
 def test_the_check_warns_of_unsafe_sending(folder):  # noqa: F811
