@@ -15,7 +15,7 @@ RUNTIME_12="libcrypt1 libuv1 libzmq5 libprotobuf-c1 librocksdb7.8 libssl3 libc-a
  libpcre2-8-0 libsqlite3-0 libcdb1 liblmdb0 libidn2-0 libraft0 libxxhash0 libzstd1 zlib1g"
 TEST="git mold binutils libcmocka-dev python3 python3-pytest python3-pytest-xdist python3-dnslib python3-aiosmtpd python3-yaml
  python3-jsonschema python3-openssl python3-cryptography python3-dkim python3-authres python3-spf python3-nacl python3-prometheus-client
- swaks libnet-ssleay-perl libmail-srs-perl libmilter1.0.1 kcat openssl curl jq iproute2 procps mount netbase tzdata xz-utils zstd"
+ swaks libnet-ssleay-perl libmail-srs-perl libmilter1.0.1 kcat openssl curl jq iproute2 procps mount netbase xz-utils zstd"
 TEST_ALL="clang llvm libclang-rt-dev clang-format clang-tidy mypy shellcheck chromium fonts-dejavu-core systemd e2fsprogs buildah podman runc
  postfix postfix-cdb postfix-lmdb postfix-ldap postfix-mysql postfix-pcre libsasl2-modules dovecot-core dovecot-lmtpd msmtp procmail maildrop
  rspamd amavisd-new opendkim opendmarc clamav-daemon clamav-milter spamass-milter spamd spamc postgrey postfix-policyd-spf-python
@@ -39,7 +39,7 @@ if grep -qsx VERSION_CODENAME=bookworm /etc/os-release; then
 fi
 command -v npm >/dev/null || TEST_ALL+=" npm" # Debian's would conflict with a Node.js from elsewhere
 
-packages=ca-certificates build="" servers=""
+packages="ca-certificates tzdata" build="" servers=""
 for set in "${@:-build}"; do
     case $set in
     # Other systems have other names for the shared libraries; the -dev packages depend on the right ones.

@@ -6,6 +6,8 @@
 #include "common/base/list.h"
 #include "common/customers/objects.h"
 
+enum { CUST_SEVERAL_TENANTS = 1 << 16 }; /* beside the bits of the kinds that a scheduler says it has */
+
 enum cust_answer {
     CUST_WAIT,
     CUST_FOUND,

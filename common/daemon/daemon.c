@@ -292,6 +292,10 @@ int pr_daemon_main(int argc, char **argv, const char *program, const struct pr_d
         pr_config_unref(d.first);
         return rc == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
     }
+    if (ops->reader == PR_CONF_BY_SCHEDULER && d.config->statistics.time_zone != NULL) { /* before it has threads */
+        (void)setenv("TZ", d.config->statistics.time_zone, 1);
+        tzset();
+    }
     d.log = pr_logfd_new(&(struct pr_logfd_options){
         .fd = STDERR_FILENO, .program = program, .level = pr_daemon_level_of(d.config), .format = pr_daemon_format_of(d.config)});
     d.log->problems = pr_problems_new();

@@ -67,6 +67,13 @@ bool pr_customers_has_none(const struct pr_customers *c, enum cust_kind kind)
     return pr_customer_nodes_have_none(pr_customer_book_nodes(c->book), kind, pr_clock_now().mono);
 }
 
+bool pr_customers_has_several_tenants(const struct pr_customers *c)
+{
+    const struct customer_nodes *n = pr_customer_book_nodes(c->book);
+    uint32_t best = pr_customer_nodes_best(n, pr_clock_now().mono);
+    return best != CUSTOMER_NO_NODE && (n->of[best].state.kinds & CUST_SEVERAL_TENANTS) != 0;
+}
+
 void pr_customers_flush(struct pr_customers *c, pr_mono now) { pr_customer_book_flush(c->book, now); }
 
 /* While a node of an earlier version is a member, the cluster can have no objects. */

@@ -25,5 +25,6 @@ enum cust_answer pr_customers_ask(struct pr_customers *c, enum cust_kind kind, s
 void pr_customers_cancel(struct pr_customers *c, struct cust_ask *ask);
 /* True if the cluster is known to have no object of that kind, so that the caller can spare itself finding the name. */
 bool pr_customers_has_none(const struct pr_customers *c, enum cust_kind kind);
+bool pr_customers_has_several_tenants(const struct pr_customers *c);
 
 #endif

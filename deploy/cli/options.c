@@ -153,8 +153,8 @@ static int read_output(struct cli *c)
                         c->command->run == cli_cmd_queue_list ? ", name or mailq" : " or name", o);
     if (forms[i].variant == CLI_MAILQ && c->command->run != cli_cmd_queue_list)
         return cli_fail(CLI_USAGE, "-o mailq is for queue list");
-    if (forms[i].variant == CLI_CSV && c->command->run != cli_cmd_stats)
-        return cli_fail(CLI_USAGE, "-o csv is for stats");
+    if (forms[i].variant == CLI_CSV && c->command->run != cli_cmd_stats && c->command->run != cli_cmd_usage)
+        return cli_fail(CLI_USAGE, "-o csv is for stats and tenant usage");
     /* These count and have no names. They have always printed their JSON for it, and scripts rely on the exit code. */
     if (forms[i].output == CLI_NAME && (c->command->run == cli_cmd_bench || c->command->run == cli_cmd_queue_flush))
         i = 2;

@@ -21,6 +21,8 @@ done
 rm "$out.libraries"
 install -m 644 /etc/ssl/certs/ca-certificates.crt "$out/etc/ssl/certs/"
 install -D -m 644 /usr/share/doc/libjs-chart.js/copyright "$out/usr/share/doc/postrider/LICENSE.chart.js" # the scheduler contains it
+cp -a /usr/share/zoneinfo "$out/usr/share/"
+rm -rf "$out/usr/share/zoneinfo/localtime" "$out/usr/share/zoneinfo/posix" "$out/usr/share/zoneinfo/right"
 echo 'postrider:x:65532:65532:Postrider:/var/lib/postrider:/usr/sbin/nologin' >"$out/etc/passwd"
 echo 'postrider:x:65532:' >"$out/etc/group"
 echo 'hosts: files dns' >"$out/etc/nsswitch.conf"

@@ -197,6 +197,8 @@ static void need_alone(struct ing_rate_book *b, struct ing_rate_need *need, bool
     }
     if (b->own == NULL)
         b->own = pr_buckets_new(OWN_KEYS, b->seed);
+    if (need->rule->resumes)
+        pr_buckets_raise(b->own, now, pr_lru_key(k), &k->limit, ing_rate_key_level(k, now));
     if (pr_buckets_take(b->own, now, pr_lru_key(k), &k->limit, need->amount, need->amount, 0, &wait) == 0) {
         need_refuse(b, need);
         return;

@@ -54,7 +54,7 @@ struct ing_rate_need {
 struct ing_rate_ask {
     struct pr_list link;
     void *owner; /* the caller's, and so is: */
-    bool bulk;
+    void (*decided)(struct ing_rate_ask *ask);
     pr_mono until;
     enum ing_rate_verdict verdict;
     const struct ing_rate_rule *by;     /* REFUSED: the rule */

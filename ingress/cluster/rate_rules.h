@@ -40,6 +40,7 @@ struct ing_rate_rule {
     unsigned prefix_v4, prefix_v6; /* one client is a network of that length: 1-32, 1-128 */
     struct pr_bucket_limit limit;  /* count 0: no limit, which also hides less specific rules */
     bool warn_only;
+    bool resumes; /* a lane that applies it alone starts from the last level that it has heard */
     char *label; /* for the log: "messages client 192.0.2.0/24"; made by ing_rate_rules_add */
     struct mail_reply refusal; /* text may be NULL: a standard text is made. The code and status are always Postrider's */
 };

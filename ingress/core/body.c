@@ -306,6 +306,7 @@ static void finish(struct ing_session *s)
     }
     ing_tx_decide_marks(s);
     q.author = tx->author;
+    q.tenant = tx->marked.marks.of[MAIL_MARK_TENANT];
     q.rest = pr_buf_slice(&tx->chunk);
     ing_ask(s, &q);
 }

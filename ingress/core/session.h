@@ -207,6 +207,7 @@ struct ing_question {
     uint64_t size_bytes;          /* from MAIL on: as announced, 0 if not; end of data: size of the content */
     struct pr_slice command;      /* an unknown one, which is refused in any case: only the verdict's reply counts. Else empty */
     struct pr_slice rest;         /* end of data: what the spool will get with the commit */
+    struct pr_slice tenant;       /* end of data */
     const struct ing_author *author; /* end of data; NULL: not wanted, or the header is too long to keep */
 };
 

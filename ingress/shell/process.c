@@ -18,6 +18,7 @@
 #include "ingress/shell/sendmail_folder.h"
 #include "ingress/shell/node_internal.h"
 #include "ingress/shell/deliverability/senders.h"
+#include "ingress/shell/shares/shares.h"
 
 enum { DRAIN_MS = 30000, SECOND_MS = 1000, WORKERS_DEFAULT_MAX = 4, SLOW_COMMIT_US = 1000000, FILES_POLL_MS = 60000 };
 
@@ -79,6 +80,7 @@ static void release(struct node *n)
     ing_policy_unref(n->policy);
     pr_bus_ctx_free(n->shared.bus);
     ing_limits_free(n->shared.limits);
+    ing_shares_free(n->shared.shares);
     ing_guard_free(n->shared.guard);
     pr_dialogues_free(n->shared.dialogues);
     ing_milter_board_free(n->shared.milters);
@@ -183,6 +185,7 @@ static int start_workers(struct node *n)
 {
     unsigned count = PR_MIN(count_workers(n->policy->config), (unsigned)NODE_WORKERS_MAX);
     n->shared.lanes = count;
+    n->shared.shares = ing_shares_new(&n->shared.budget, n->shared.log, n->shared.lanes);
     for (unsigned i = 0; i < count; i++) {
         int rc = ing_worker_start(&n->shared, n->policy, i, &n->workers[i]);
         if (rc != 0)

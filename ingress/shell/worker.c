@@ -68,6 +68,8 @@ static void publish(struct worker *w)
     size_t shards;
     atomic_store_explicit(&w->state.writable, ing_spool_writable(w->spool, &shards), memory_order_relaxed);
     atomic_store_explicit(&w->state.has_domains, !pr_customers_has_none(w->customers, CUST_DOMAIN), memory_order_relaxed);
+    if (pr_customers_has_several_tenants(w->customers))
+        ing_shares_expect_several(w->shared->shares);
     atomic_store_explicit(&w->state.shards, shards, memory_order_relaxed);
     atomic_store_explicit(&w->state.pending, ing_spool_pending(w->spool), memory_order_relaxed);
     atomic_store_explicit(&w->state.oldest_us, ing_spool_oldest_us(w->spool), memory_order_relaxed);
@@ -94,6 +96,7 @@ static void on_tick(uv_timer_t *t)
     ing_spool_notes_tick(w->spool, w->notes);
     ing_callouts_tick(w->callouts);
     ing_stress_tick(w);
+    ing_connections_pace(w);
     ing_doors_tick(w);
     ing_injections_expire(w);
     ing_clicks_expire(w, false);
@@ -298,6 +301,7 @@ int ing_worker_start(const struct shared *shared, struct policy *policy, uint32_
     pr_list_init(&w->listeners);
     pr_list_init(&w->connections);
     pr_list_init(&w->starved);
+    pr_list_init(&w->paced);
     pr_list_init(&w->injections);
     pr_list_init(&w->clicks);
     pr_list_init(&w->milter_pools);

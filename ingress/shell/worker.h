@@ -26,6 +26,7 @@ struct shared {
     struct pr_bus_ctx *bus;
     struct budget budget;
     struct limits *limits;
+    struct shares *shares;
     struct guard *guard;
     struct dialogues *dialogues;
     struct milter_board *milters; /* those that do not answer */

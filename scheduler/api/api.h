@@ -93,6 +93,7 @@ void sched_api_event_stream(void *data, const struct pr_http_request *req, struc
 void sched_api_log(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_log_search(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_balance(void *data, const struct pr_http_request *req, struct pr_http_response *out);
+void sched_api_usage(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 /* False after an error reply: the event log is off and empty, or the shards do not run yet. */
 bool sched_api_has_log(struct node *n, struct pr_http_response *out);
 void sched_api_flow(void *data, const struct pr_http_request *req, struct pr_http_response *out);

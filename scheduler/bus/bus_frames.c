@@ -16,6 +16,7 @@ static int shard_of(const struct wire_msg *m, enum wire_role role, uint32_t *ret
     } types[WIRE_TYPE_NR] = {
         [WIRE_ENQUEUE] = {INGRESS, offsetof(struct wire_msg, enqueue.shard)},
         [WIRE_PART] = {INGRESS, offsetof(struct wire_msg, part.shard)},
+        [WIRE_RATE_REQ] = {INGRESS, offsetof(struct wire_msg, rate_req.shard)},
         /* Both keep notes; the shard knows whose are which. */
         [WIRE_NOTES_REQ] = {INGRESS | DELIVERER, offsetof(struct wire_msg, notes_req.shard)},
         [WIRE_CUSTOMERS_REQ] = {INGRESS | DELIVERER, offsetof(struct wire_msg, customers.shard)},
@@ -118,7 +119,7 @@ static bool on_frame(struct bus_server *b, struct sched_shard_post *item)
     } else if (item->msg.type == WIRE_GATE_REQ && l->facts.role == WIRE_ROLE_DELIVERER) {
         sched_bus_on_gate_request(b, l, item);
         return true;
-    } else if (item->msg.type == WIRE_RATE_REQ && l->facts.role == WIRE_ROLE_INGRESS) {
+    } else if (item->msg.type == WIRE_RATE_REQ && !item->msg.rate_req.monthly && l->facts.role == WIRE_ROLE_INGRESS) {
         on_rate_request(b, item);
     } else if (shard_of(&item->msg, l->facts.role, &shard) == 0) {
         sched_bus_to_shard(b, shard, item);

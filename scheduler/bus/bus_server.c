@@ -362,6 +362,14 @@ size_t sched_bus_server_rates(struct bus_server *b, struct pr_slice prefix, size
     return n;
 }
 
+uint64_t sched_bus_server_rate_level(struct bus_server *b, struct pr_slice name, uint32_t shard)
+{
+    pthread_mutex_lock(&b->lock);
+    uint64_t level = sched_rate_set_level(b->rates, name, shard, pr_clock_now());
+    pthread_mutex_unlock(&b->lock);
+    return level;
+}
+
 bool sched_bus_server_rate_reset(struct bus_server *b, struct pr_slice name)
 {
     pthread_mutex_lock(&b->lock);

@@ -82,5 +82,6 @@ size_t sched_bus_server_rates(struct bus_server *b, struct pr_slice prefix, size
                               size_t max);
 /* False: this node has no count of that name. */
 bool sched_bus_server_rate_reset(struct bus_server *b, struct pr_slice name);
+uint64_t sched_bus_server_rate_level(struct bus_server *b, struct pr_slice name, uint32_t shard);
 
 #endif

@@ -112,6 +112,14 @@ size_t sched_rate_set_view(const struct rate_set *s, struct pr_slice prefix, siz
     return n;
 }
 
+uint64_t sched_rate_set_level(struct rate_set *s, struct pr_slice name, uint32_t shard, struct pr_now now)
+{
+    struct tally_answer a = {0};
+    if (s->tallies[shard] != NULL)
+        sched_tally_count(s->tallies[shard], now.mono, &(struct tally_item){.name = name}, &a);
+    return a.level;
+}
+
 bool sched_rate_set_reset(struct rate_set *s, struct pr_slice name, struct pr_now now)
 {
     bool found = false;

@@ -20,6 +20,7 @@ void sched_rate_set_count(struct rate_set *s);
 /* The names with the highest share that begin with prefix; per_shard from each shard. */
 size_t sched_rate_set_view(const struct rate_set *s, struct pr_slice prefix, size_t per_shard,
                            struct bus_rate_view *out, size_t max, struct pr_now now);
+uint64_t sched_rate_set_level(struct rate_set *s, struct pr_slice name, uint32_t shard, struct pr_now now);
 /* False: this node has no count of that name. */
 bool sched_rate_set_reset(struct rate_set *s, struct pr_slice name, struct pr_now now);
 

@@ -78,6 +78,8 @@ void sched_quota_keeper_bounds_stored(struct quota_keeper *k, struct pr_now now,
 bool sched_quota_keeper_ask(struct quota_keeper *k, struct pr_now now, const struct quota_ask *ask);
 /* Calendars may have changed. */
 void sched_quota_keeper_look(struct quota_keeper *k, struct pr_now now);
+/* What the tenant has used of its quota in this period; 0 if another keeper has it. */
+uint64_t sched_quota_keeper_used(const struct quota_keeper *k, struct pr_now now, struct pr_slice tenant);
 /* Sends what is due. Call it at the deadline, and after a batch of asks. */
 void sched_quota_keeper_tick(struct quota_keeper *k, struct pr_now now);
 pr_mono sched_quota_keeper_deadline(const struct quota_keeper *k);

@@ -109,6 +109,18 @@ bool sched_budget_empty(const struct quota_account *a, enum mail_class class_)
     return is_limited(a) && a->budget.spent >= a->budget.amount - reserve;
 }
 
+uint64_t sched_quota_keeper_used(const struct quota_keeper *k, struct pr_now now, struct pr_slice tenant)
+{
+    struct pr_buf name = {0};
+    pr_buf_add(&name, tenant);
+    pr_buf_char(&name, QUOTA_NAME_MARK);
+    const struct quota_account *a = pr_map_get_str(&k->accounts, pr_buf_slice(&name));
+    pr_buf_fini(&name);
+    if (a == NULL || a->limit.budget_ms == 0 || a->budget.period < now.wall.ms / a->limit.budget_ms)
+        return 0;
+    return a->budget.spent - PR_MIN(a->budget.spent, a->unused);
+}
+
 uint64_t sched_budget_ahead(const struct quota_account *a)
 {
     return is_limited(a) ? PR_MAX(a->budget.amount / AHEAD_PART, (uint64_t)1) : UINT64_MAX;

@@ -12,6 +12,7 @@
 #include "scheduler/shard/admin/shard_admin.h"
 #include "scheduler/shard/limits/shard_held.h"
 #include "scheduler/shard/limits/shard_learned.h"
+#include "scheduler/shard/limits/shard_monthly.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/mail/shard_content.h"
@@ -133,6 +134,8 @@ static void on_msg(struct shard *s, struct sched_shard_post *p)
         sched_shard_on_inventory(s, &p->from, &m->inventory);
     else if (m->type == WIRE_NOTES_REQ)
         sched_shard_on_notes(s, &p->from, &m->notes_req);
+    else if (m->type == WIRE_RATE_REQ)
+        sched_shard_on_monthly(s, &p->from, &m->rate_req);
     else if (m->type == WIRE_CUSTOMERS_REQ)
         sched_shard_on_customers(s, &p->from, p->lane.role, &m->customers);
     else if (m->type == WIRE_BODY_GET)

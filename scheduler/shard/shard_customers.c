@@ -1,5 +1,6 @@
 #include "scheduler/shard/shard_customers.h"
 
+#include "common/customers/ask.h"
 #include "common/customers/copy.h"
 #include "common/mail/heard.h"
 #include "common/wire/version.h"
@@ -32,6 +33,7 @@ static struct wire_customers_state state_of(const struct customers_facts *f)
         return (struct wire_customers_state){.usable = true};
     for (unsigned kind = 0; kind < CUST_KIND_NR; kind++)
         state.kinds |= f->totals.count[kind] > 0 ? 1U << kind : 0;
+    state.kinds |= f->totals.count[CUST_TENANT] > 1 ? (unsigned)CUST_SEVERAL_TENANTS : 0;
     return state;
 }
 

@@ -1,5 +1,6 @@
 #include "scheduler/shard/shard_parts.h"
 
+#include "scheduler/shard/limits/shard_monthly.h"
 #include "scheduler/shard/limits/shard_quota.h"
 #include "scheduler/shard/limits/shard_schedules.h"
 #include "scheduler/shard/limits/shard_stops.h"
@@ -34,6 +35,7 @@ const struct shard_part *const sched_shard_parts[] = {
     &sched_shard_events_part,
     &sched_shard_announce_part,
     &sched_shard_notes_part,
+    &sched_shard_monthly_part,
     &sched_shard_tls_reports_part,
     &sched_shard_reports_part,
     &sched_shard_warmup_part,

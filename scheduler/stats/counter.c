@@ -145,7 +145,8 @@ static enum log_verdict on_event(void *data, const struct shard_log *log, const 
         move_accepted(k, log, e, &o.names);
     if ((STATS_ATTEMPTS >> figure & 1) != 0 && o.names.of[STATS_PROVIDER].len > 0)
         note_attempt(k->c, e, o.names.of[STATS_PROVIDER]);
-    return k->reports < REPORTS_MAX && has_room(&k->tally.cells) ? LOG_NEXT : LOG_FULL;
+    return sched_usage_take(&k->c->usage, log, e) && k->reports < REPORTS_MAX && has_room(&k->tally.cells) ? LOG_NEXT
+                                                                                                           : LOG_FULL;
 }
 
 static struct pr_slice finish(struct counting *k, struct pr_buf *out)

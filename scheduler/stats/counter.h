@@ -5,11 +5,13 @@
 #include "common/delivery/replies/replies.h"
 #include "scheduler/events/position.h"
 #include "scheduler/state/silence.h"
+#include "scheduler/stats/usage.h"
 
 struct stats_counter {
     const struct pr_replies *rules;
-    struct pr_buf cells;   /* the command borrows them until the next call */
-    struct pr_map outages; /* by provider: the failures to connect since its last other result */
+    struct pr_buf cells;      /* the command borrows them until the next call */
+    struct usage_count usage; /* the caller initialises it for each count of events */
+    struct pr_map outages;    /* by provider: the failures to connect since its last other result */
 };
 void sched_stats_counter_fini(struct stats_counter *c);
 

@@ -5,6 +5,7 @@
 #include "common/net/problems.h"
 #include "common/sys/clock.h"
 #include "scheduler/events/follower.h"
+#include "scheduler/shard/customers_node.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/writes.h"
 #include "scheduler/state/published.h"
@@ -44,13 +45,22 @@ static int add(struct statistics *x, struct cmd_stats c)
 
 static int count_events(struct statistics *x, uint32_t shard, uint64_t from)
 {
+    struct replicas *shards = x->node.shards;
+    const struct customers_facts facts = sched_customers_facts(x->node.customers);
     struct cmd_stats c;
     bool more = false;
-    if (sched_stats_count_events(&x->counter, x->node.shards, shard, from, &c, &more) != 0 || c.to <= c.from)
-        return 0; /* a damaged shard reports itself, and must not hold up the others */
-    PR_TRY(add(x, c));
-    x->has_backlog = x->has_backlog || more;
-    return 0;
+    sched_usage_init(&x->counter.usage, x->follower.config);
+    int rc = sched_stats_count_events(&x->counter, shards, shard, from, &c, &more);
+    if (rc == 0 && facts.has_service)
+        rc = sched_usage_attach(&x->counter.usage, sched_shard_stage(shards->of[0]), sched_shard_log(shards, shard),
+                                pr_clock_now().wall, &c);
+    /* A damaged shard reports itself, and must not hold up the others. */
+    bool has_news = rc == 0 && (c.to > c.from || c.usage.len > 0);
+    /* A node that does not know the level yet would leave a gap in the monthly totals. */
+    rc = !has_news ? 0 : facts.has_level ? add(x, c) : PR_EVERSION;
+    sched_usage_fini(&x->counter.usage);
+    x->has_backlog = x->has_backlog || (has_news && rc == 0 && more);
+    return rc;
 }
 
 static int count_backoffs(struct statistics *x, struct shard *home)

@@ -100,6 +100,7 @@ int cli_cmd_passwd_verify(struct cli *c);
 int cli_cmd_passwd_list(struct cli *c);
 int cli_cmd_stats(struct cli *c);
 int cli_cmd_stats_refusals(struct cli *c);
+int cli_cmd_usage(struct cli *c);
 int cli_cmd_consumers(struct cli *c);
 int cli_cmd_consumers_move(struct cli *c);
 int cli_cmd_notes(struct cli *c);

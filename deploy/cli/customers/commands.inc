@@ -17,6 +17,9 @@
      CLI_CUSTOMERS, cli_cmd_customer_add, "create a tenant, with its domains, a credential and a webhook",
      "Creates everything or nothing. Prints the DNS records to publish, and the secrets, which cannot be read again.\n"
      "--domain takes several names, separated by commas.\n" TENANT_FIELDS},
+    {"tenant", "usage", "[TENANT]", 0, 1, TAKES(LISTING, CLI_MONTH), CLI_CUSTOMERS, cli_cmd_usage,
+     "show tenants' monthly totals, and their usage of each limit",
+     "Totals count recipients, and need statistics.enabled. -o csv prints those of all tenants, for billing.\n"},
     {"tenant", "set", "TENANT FIELD=VALUE...", 2, ANY_ARGS, TAKES(WISHES), CLI_CUSTOMERS, cli_cmd_customer_set,
      "change a tenant's limits, lifetimes or pools", TENANT_FIELDS},
     {"tenant", "delete", "TENANT", 1, 1, TAKES(WISHES, CLI_CASCADE, CLI_MAIL, CLI_YES), CLI_CUSTOMERS, cli_cmd_customer_delete,

@@ -5,6 +5,7 @@
 #include "ingress/shell/checks/rates.h"
 
 #include "common/base/alloc.h"
+#include "common/customers/plan.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/worker_internal.h"
 
@@ -25,10 +26,12 @@ struct rate_wait {
 
 /* ---- called by the book ---- */
 
+static bool is_monthly(struct pr_slice name) { return pr_slice_starts(name, PR_SLICE_LIT(PLAN_MONTHLY)); }
+
 static uint32_t on_shard(void *data, struct pr_slice name)
 {
     const struct rates *r = data;
-    return ing_spool_rate_shard(r->worker->spool, name);
+    return is_monthly(name) ? 0 : ing_spool_rate_shard(r->worker->spool, name);
 }
 
 static enum ing_rate_tally on_tally(void *data, uint32_t shard, uint64_t *ret_term)
@@ -41,8 +44,9 @@ static void on_send(void *data, uint32_t shard, uint64_t term, pr_mono now, cons
 {
     const struct rates *r = data;
     struct wire_rate_item out[ING_RATE_BATCH];
+    size_t n_rates = 0, n_monthly = 0; /* from the two ends of `out` */
     for (size_t i = 0; i < n; i++)
-        out[i] = (struct wire_rate_item){
+        out[is_monthly(items[i].name) ? n - ++n_monthly : n_rates++] = (struct wire_rate_item){
             .name = items[i].name,
             .count = items[i].limit.count,
             .per_ms = items[i].limit.per_ms,
@@ -55,8 +59,10 @@ static void on_send(void *data, uint32_t shard, uint64_t term, pr_mono now, cons
             .refused = items[i].refused,
             .level = items[i].level,
         };
-    const struct wire_rate_req req = {.shard = shard, .term = term, .asked_ms = now.ms, .items = out, .n = n};
-    ing_spool_rate_send(r->worker->spool, &req);
+    if (n_rates > 0)
+        ing_spool_rate_send(r->worker->spool, &(struct wire_rate_req){shard, term, now.ms, out, n_rates, false});
+    if (n_monthly > 0)
+        ing_spool_rate_send(r->worker->spool, &(struct wire_rate_req){shard, term, now.ms, out + n_rates, n_monthly, true});
 }
 
 /* ---- verdicts ---- */
@@ -91,8 +97,10 @@ static void release(struct rates *r, struct ing_rate_ask *ask)
     r->spare = ask;
 }
 
-static void bulk_decided(struct rates *r, struct rates_bulk *b)
+static void bulk_decided(struct ing_rate_ask *ask)
 {
+    const struct rates *r = ask->owner;
+    struct rates_bulk *b = pr_container_of(ask, struct rates_bulk, ask);
     const struct shared *sh = r->worker->shared;
     const struct ing_rate_rule *w = b->ask.warned, *by = b->ask.by;
     if (w != NULL) {
@@ -111,13 +119,15 @@ static void bulk_decided(struct rates *r, struct rates_bulk *b)
 
 static void on_decided(void *data, struct ing_rate_ask *ask)
 {
-    if (ask->bulk) {
-        bulk_decided(data, ask->owner);
-        return;
-    }
+    (void)data;
+    ask->decided(ask);
+}
+
+static void check_decided(struct ing_rate_ask *ask)
+{
     struct check_context *x = ask->owner;
     rates_answer(x, ask);
-    release(data, ask);
+    release(x->worker->rates, ask);
     x->resume(x);
 }
 
@@ -175,7 +185,7 @@ static bool ask_limits(struct check_context *x)
     r->spare = NULL;
     ing_rate_ask_init(ask);
     ask->owner = x;
-    ask->bulk = false;
+    ask->decided = check_decided;
     if (q->stage == ING_AT_CONNECT) {
         need(r, x->policy, ask, ING_RATE_CONNECTIONS, &s, 1, false);
     } else if (q->stage == ING_AT_MAIL) {
@@ -212,13 +222,13 @@ static void take_bulk(struct worker *w, void *data)
     struct rates_bulk *b = data;
     const struct ing_rate_subject s = {.sender = b->sender, .login = b->login, .tenant = b->tenant};
     ing_rate_ask_init(&b->ask);
-    b->ask.owner = b;
-    b->ask.bulk = true;
+    b->ask.owner = r;
+    b->ask.decided = bulk_decided;
     need(r, b->policy, &b->ask, ING_RATE_MESSAGES, &s, b->messages, false);
     need(r, b->policy, &b->ask, ING_RATE_RECIPIENTS, &s, b->recipients, false);
     need(r, b->policy, &b->ask, ING_RATE_BYTES, &s, b->bytes, false);
     if (ing_rate_take(r->book, &b->ask, pr_clock_now().mono) != ING_RATE_WAIT)
-        bulk_decided(r, b);
+        bulk_decided(&b->ask);
 }
 
 bool ing_worker_take_rates(struct worker *w, struct rates_bulk *b) { return ing_worker_call(w, take_bulk, b); }
@@ -243,6 +253,8 @@ void ing_rates_free(struct rates *r)
     pr_buf_fini(&r->text);
     pr_free(r);
 }
+
+struct ing_rate_book *ing_rates_book(struct rates *r) { return r->book; }
 
 void ing_rates_set_policy(struct rates *r, const struct policy *p)
 {

@@ -14,6 +14,7 @@ struct policy;
 struct rates *ing_rates_new(struct worker *w);
 /* No connection may be left. */
 void ing_rates_free(struct rates *r);
+struct ing_rate_book *ing_rates_book(struct rates *r);
 void ing_rates_set_policy(struct rates *r, const struct policy *p);
 /* Call this before the loop sleeps. */
 void ing_rates_flush(struct rates *r);

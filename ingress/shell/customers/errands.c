@@ -123,3 +123,28 @@ bool ing_errand_is_stored(struct worker *w, struct pr_slice tenant, struct pr_sl
         run(w, &d.errand);
     return d.stored;
 }
+
+/* ---- a plan ---- */
+
+struct intake_errand {
+    struct errand errand;
+    struct pr_slice tenant;
+    struct intake *intake;
+};
+
+static void on_intake(void *errand) { finish(errand); }
+
+static void ask_intake(struct errand *e)
+{
+    const struct intake_errand *i = pr_container_of(e, struct intake_errand, errand);
+    i->intake->done = on_intake;
+    i->intake->data = e;
+    if (ing_intake_take(i->intake, i->tenant))
+        finish(e);
+}
+
+void ing_errand_intake(struct intake *in, struct pr_slice tenant)
+{
+    struct intake_errand i = {.errand.begin = ask_intake, .tenant = tenant, .intake = in};
+    run(in->worker, &i.errand);
+}

@@ -5,10 +5,13 @@
 #define PR_INGRESS_SHELL_ERRANDS_H
 
 #include "ingress/shell/customers/holder.h"
+#include "ingress/shell/customers/intake.h"
 #include "ingress/shell/worker.h"
 
 void ing_errand_holder(struct worker *w, struct pr_slice secret, struct holder *ret);
 /* Is mail of this tenant with that domain in From signed for a sending domain, or else not accepted? */
 bool ing_errand_is_stored(struct worker *w, struct pr_slice tenant, struct pr_slice author);
+/* The caller sets `worker` and `recipients`, and zeroes the rest. */
+void ing_errand_intake(struct intake *in, struct pr_slice tenant);
 
 #endif

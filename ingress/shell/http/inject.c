@@ -54,6 +54,40 @@ static const struct principal *find_token(const struct policy *p, const struct p
 /* The name under which connections are counted; no listener can have it. */
 static const char limits_name[] = "/http";
 
+enum { ORIGINS_MAX = 4096 };
+
+struct origin {
+    uint64_t tenant; /* a hash of the first */
+    bool shared;
+};
+
+static void note_origin(struct inject *in, const struct pr_http_request *req, struct pr_slice tenant)
+{
+    char client[PR_HTTP_CLIENT_LEN];
+    pr_http_client(req, client);
+    pthread_mutex_lock(&in->lock);
+    struct origin *o = pr_lru_get(&in->origins, pr_slice_str(client));
+    if (o == NULL) {
+        pr_lru_trim(&in->origins, ORIGINS_MAX, NULL);
+        o = pr_lru_add(&in->origins, pr_slice_str(client), sizeof *o);
+        o->tenant = pr_hash(tenant, 0);
+    }
+    o->shared |= o->tenant != pr_hash(tenant, 0);
+    pthread_mutex_unlock(&in->lock);
+}
+
+/* Without a configured limit, an address that several tenants use counts as a proxy too. */
+static bool is_proxy(struct inject *in, const struct pr_config *c, const struct in6_addr *client)
+{
+    char text[INET6_ADDRSTRLEN];
+    pr_addr_plain(client, text);
+    pthread_mutex_lock(&in->lock);
+    const struct origin *o = pr_lru_peek(&in->origins, pr_slice_str(text));
+    bool shared = o != NULL && o->shared && c->ingress.http.max_connections_per_client == 0;
+    pthread_mutex_unlock(&in->lock);
+    return shared || pr_cidrs_contain(c->ingress.http.proxy_networks, c->ingress.http.n_proxy_networks, client);
+}
+
 /* Limits connections per client, so that strangers cannot hold all of them. Proxies are exempt, because they carry many
  * clients. */
 static enum pr_http_door on_enter(void *data, const struct in6_addr *client)
@@ -65,7 +99,7 @@ static enum pr_http_door on_enter(void *data, const struct in6_addr *client)
                                   .max_connections = c->ingress.http.max_connections,
                                   .max_connections_per_client = c->ingress.http.max_connections_per_client};
     enum pr_http_door door = PR_HTTP_OPEN;
-    if (!pr_cidrs_contain(c->ingress.http.proxy_networks, c->ingress.http.n_proxy_networks, client))
+    if (!is_proxy(in, c, client))
         door = ing_limits_enter(in->shared->limits, &at, client) ? PR_HTTP_COUNTED : PR_HTTP_SHUT;
     ing_policy_unref(p);
     if (door == PR_HTTP_SHUT) {
@@ -100,12 +134,12 @@ static bool queue_open(struct inject *in, struct pr_http_response *out)
 }
 
 /* Finds the token and counts the request. False: the refusal is in *out. Call end_request in both cases.
- * b: NULL if it shows no credential. */
+ * b: NULL if it shows no credential. Of *d only `use` is set. */
 static bool begin_request(struct inject *in, const struct pr_http_request *req, const struct bearer *b, struct delivery *d,
                           struct pr_http_response *out)
 {
     enum holder_access access = b == NULL ? HOLDER_STRANGER : b->holder.access;
-    *d = (struct delivery){.in = in, .policy = take_policy(in)};
+    *d = (struct delivery){.in = in, .policy = take_policy(in), .use = d->use};
     d->latest = ing_policy_ref(d->policy);
     pr_http_client(req, d->client);
     const struct principal *token = find_token(d->policy, req);
@@ -142,12 +176,17 @@ static void end_request(struct delivery *d)
 
 static const char messages_path[] = "/api/v1/messages";
 
-/* Of a stream, or of any request with a credential. */
+/* Of a request for messages, from its header on. */
 struct reading {
     struct bearer *bearer; /* NULL: it shows no credential */
+    bool known;            /* its token or credential may send */
+    struct share_use use;
+    bool collects; /* on_body gets the body, not the server */
+    struct pr_buf body;
+    size_t body_max, seen;
     struct delivery d;
     const struct pr_http_request *req;
-    struct inject_stream *stream; /* NULL: it is none, and the other members are not in use */
+    struct inject_stream *stream; /* NULL: it is none */
     struct pr_http_response out;
     struct pr_buf counted; /* the name under which the streams of its token are counted; empty: it is not */
 };
@@ -187,10 +226,61 @@ static void on_read_end(void *data)
     if (x->counted.len > 0)
         leave(x->d.in, pr_buf_slice(&x->counted));
     end_request(&x->d);
+    ing_share_end(&x->use);
+    budget_give(budget_of(x->d.in), x->body.len);
+    pr_buf_fini(&x->body);
     pr_buf_fini(&x->counted);
     pr_buf_fini(&x->out.body);
     pr_free(x->bearer);
     pr_free(x);
+}
+
+/* A tenant's body that is refused, or whose size is not announced. */
+static bool on_body(void *data, struct pr_slice piece)
+{
+    struct reading *x = data;
+    const struct inject_outcome *full = &ing_inject_outcomes[ING_SPOOL_MEMORY];
+    x->seen += piece.len;
+    if (x->seen > x->body_max)
+        pr_http_error(&x->out, 413, "too_large", "the body may have at most %zu bytes" INJECT_STREAM_HINT, x->body_max);
+    if (x->out.status != 0 || !ing_inject_take_room(x->d.in, &x->use, x->seen, &x->out))
+        return x->seen / 2 <= x->body_max && ing_inject_skip(&x->use);
+    if (budget_take(budget_of(x->d.in), piece.len, false)) {
+        pr_buf_add(&x->body, piece);
+    } else {
+        pr_http_error(&x->out, full->status, full->code, "%s", full->text);
+        x->out.retry_after_s = 2;
+    }
+    return true;
+}
+
+static struct reading *new_reading(struct inject *in, const struct pr_http_request *req)
+{
+    struct reading *x = pr_new(struct reading);
+    struct policy *p = take_policy(in);
+    const struct principal *token = find_token(p, req);
+    x->bearer = ing_bearer_new(in, req);
+    x->d = (struct delivery){.in = in, .use = &x->use};
+    x->body_max = inject_body_max(p->config);
+    if (token == NULL && x->bearer != NULL && x->bearer->holder.access == HOLDER_SENDS)
+        token = &x->bearer->holder.principal;
+    x->known = token != NULL;
+    if (x->known)
+        ing_share_begin(&x->use, in->shared->shares, token->marks.of[MAIL_MARK_TENANT]);
+    if (x->use.shares != NULL)
+        note_origin(in, req, x->use.tenant);
+    ing_policy_unref(p);
+    return x;
+}
+
+/* True if the server can collect the body, or will refuse it as too large. */
+static bool expect_body(struct reading *x, const struct pr_http_request *req)
+{
+    uint64_t bytes;
+    if (pr_http_header(req, "Transfer-Encoding") != NULL)
+        return !ing_share_applies(&x->use);
+    return pr_parse_u64(pr_slice_str(pr_http_header(req, "Content-Length")), x->body_max, &bytes) != 0 ||
+           ing_inject_take_room(x->d.in, &x->use, bytes, &x->out);
 }
 
 static void on_read(void *data, const struct pr_http_request *req, struct pr_http_reader *ret)
@@ -199,16 +289,13 @@ static void on_read(void *data, const struct pr_http_request *req, struct pr_htt
     struct pr_slice query;
     if (!pr_slice_eq_str(pr_http_method(req), "POST") || !pr_slice_eq_str(pr_slice_cut(pr_http_target(req), '?', &query), messages_path))
         return;
-    struct bearer *bearer = ing_bearer_new(in, req);
+    struct reading *x = new_reading(in, req);
     bool streams = ing_inject_is_stream(req);
-    if (bearer == NULL && !streams)
-        return;
-    struct reading *x = pr_new(struct reading);
-    x->bearer = bearer;
-    *ret = (struct pr_http_reader){streams ? on_piece : NULL, on_read_end, x};
+    x->collects = !streams && !expect_body(x, req);
+    *ret = (struct pr_http_reader){streams ? on_piece : x->collects ? on_body : NULL, on_read_end, x};
     if (!streams)
         return;
-    if (begin_request(in, req, bearer, &x->d, &x->out))
+    if (begin_request(in, req, x->bearer, &x->d, &x->out) && ing_inject_take_turn(in, &x->use, &x->out))
         pr_buf_printf(&x->counted, "%.*s streams", PR_SLICE_ARG(x->d.token->name));
     if (x->counted.len > 0 && !enter(data, pr_buf_slice(&x->counted), STREAMS_PER_TOKEN)) {
         pr_buf_clear(&x->counted);
@@ -223,25 +310,25 @@ static void on_read(void *data, const struct pr_http_request *req, struct pr_htt
 static bool admit(void *data, const struct pr_http_request *req)
 {
     const struct reading *x = pr_http_reader_data(req);
-    struct policy *p = take_policy(data);
-    bool known = (x != NULL && x->bearer != NULL && x->bearer->holder.access == HOLDER_SENDS) || find_token(p, req) != NULL;
-    ing_policy_unref(p);
-    return known;
+    (void)data;
+    return x != NULL && x->known && !x->collects && x->out.status == 0;
 }
 
 static void on_messages(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct reading *x = pr_http_reader_data(req);
-    struct delivery d;
-    if (x != NULL && x->stream != NULL) {
+    if (x->stream != NULL)
         ing_inject_stream_end(x->stream);
+    if (x->stream != NULL || x->out.status != 0) {
         *out = x->out;
         pr_buf_init(&x->out.body);
-        return;
+    } else {
+        struct delivery d = {.use = &x->use};
+        if (begin_request(data, req, x->bearer, &d, out))
+            ing_inject_handle(&d, req, x->collects ? pr_buf_slice(&x->body) : pr_http_body(req), out);
+        end_request(&d);
     }
-    if (begin_request(data, req, x == NULL ? NULL : x->bearer, &d, out))
-        ing_inject_handle(&d, req, out);
-    end_request(&d);
+    ing_inject_delay_refusal(&x->use, out);
 }
 
 /* openapi.json in this folder; tests/e2e/receiving/test_inject.py compares it with real answers. */
@@ -303,6 +390,7 @@ int ing_inject_start(const struct shared *shared, struct policy *policy, struct 
     in->per_token = PR_MAX(c->ingress.http.max_connections / 2, 1U);
     pthread_mutex_init(&in->lock, NULL);
     pr_map_init(&in->busy, pr_random_seed());
+    pr_lru_init(&in->origins, pr_random_seed(), NULL);
     ing_inject_keys_init(&in->keys, pr_random_seed());
     int rc = start_server(in, c);
     if (rc != 0) {
@@ -339,6 +427,7 @@ void ing_inject_stop(struct inject *in)
     ing_http_door_fini(&in->door);
     ing_policy_unref(in->policy);
     pr_map_fini(&in->busy);
+    pr_lru_clear(&in->origins);
     ing_inject_keys_fini(&in->keys);
     pthread_mutex_destroy(&in->lock);
     pr_free(in);

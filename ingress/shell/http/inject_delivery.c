@@ -13,6 +13,7 @@
 #include "common/conf/feedback.h"
 #include "common/mail/mime/header.h"
 #include "common/sys/clock.h"
+#include "ingress/shell/customers/errands.h"
 #include "ingress/shell/http/inject_internal.h"
 #include "ingress/inject/marks.h"
 #include "ingress/shell/checks/rates.h"
@@ -123,6 +124,24 @@ static bool take_memory(struct delivery *d, size_t bytes)
     return budget_take(budget_of(d->in), bytes, false);
 }
 
+/* The window of a request shrinks to its tenant's share. False: that has no memory even for one message. */
+static bool take_share(struct delivery *d, size_t bytes)
+{
+    while (d->use->shares != NULL) {
+        pthread_mutex_lock(&d->lock);
+        size_t n = d->under_way, all = d->bytes + bytes;
+        pthread_mutex_unlock(&d->lock);
+        if ((n == 0 || ing_share_slots(d->use, n, all)) && ing_share_memory(d->use, d->kept + all))
+            break;
+        if (n == 0) {
+            ing_share_blame(d->use, SHARE_MEMORY);
+            return false;
+        }
+        wait_for(d, n / 2, SIZE_MAX);
+    }
+    return true;
+}
+
 static void inject_delivery_give(struct delivery *d, size_t i, struct worker *w)
 {
     struct injection *one = &d->list[i];
@@ -179,7 +198,9 @@ static bool send_one(struct delivery *d, size_t i, struct worker *w)
     one->body.cap = one->body.len;
     one->envelope = make_envelope(d, &one->body);
     (void)ing_inject_data(&d->request, i, &one->room, &one->envelope); /* ing_inject_check has tried it */
-    if (!take_memory(d, one->body.cap + one->room.cap)) {
+    bool has_share = take_share(d, one->body.cap + one->room.cap);
+    if (!has_share || !take_memory(d, one->body.cap + one->room.cap)) {
+        one->status = has_share ? ING_SPOOL_MEMORY : ING_SPOOL_OVER_SHARE;
         pr_buf_fini(&one->body);
         pr_buf_fini(&one->room);
         return true;
@@ -207,7 +228,7 @@ static void on_limits(struct rates_bulk *b)
 }
 
 /* Counts each message as large as the request that describes it. */
-const char *ing_inject_take_rates(struct delivery *d, size_t n, size_t n_rcpts)
+static const char *take_rates(struct delivery *d, size_t n, size_t n_rcpts)
 {
     const struct inject_request *r = &d->request;
     struct rates_bulk b = {.policy = d->latest,
@@ -226,6 +247,25 @@ const char *ing_inject_take_rates(struct delivery *d, size_t n, size_t n_rcpts)
         d->under_way = 0; /* the worker is stopping: it refuses the messages too, and the answer reports that */
     wait_for(d, 0, 0);
     return b.refusal;
+}
+
+struct intake_refusal ing_inject_take_rates(struct delivery *d, size_t n, size_t n_rcpts)
+{
+    struct pr_slice tenant = d->marked.marks.of[MAIL_MARK_TENANT];
+    const char *beyond = take_rates(d, n, n_rcpts);
+    if (beyond != NULL)
+        return (struct intake_refusal){.reply.text = beyond, .status = 429, .code = "rate_limited", .retry_after_s = INJECT_RATE_RETRY_S};
+    bool may_be_stored = d->token->source == PRINCIPAL_CREDENTIAL ||
+                         (!pr_slice_eq_str(tenant, "default") && atomic_load(&ing_worker_state(d->worker)->has_domains));
+    if (n == 0 || d->no_plan || !may_be_stored)
+        return (struct intake_refusal){0};
+    struct intake plan = {.worker = d->worker, .recipients = n_rcpts};
+    ing_errand_intake(&plan, tenant);
+    d->no_plan = !plan.limited;
+    if (plan.refusal == NULL)
+        return (struct intake_refusal){0};
+    pr_info(d->in->shared->log, "inject_refused", PR_SL("login", d->token->name), PR_S("reason", "rate"), PR_S("rule", plan.refusal->rule));
+    return *plan.refusal;
 }
 
 /* All messages of a request go to one worker, because what arrives in one turn of its loop goes to the queue together.
@@ -305,12 +345,12 @@ static bool read_body(struct delivery *d, struct pr_slice type, struct pr_slice 
     return ing_inject_read_json(r, &limits, body);
 }
 
-static bool read_request(struct delivery *d, const struct pr_http_request *req)
+static bool read_request(struct delivery *d, const struct pr_http_request *req, struct pr_slice body)
 {
     struct params p = {.list = NULL};
     struct pr_slice rest, type = pr_slice_str(pr_http_header(req, "Content-Type"));
     pr_http_params(req, on_param, &p);
-    bool ok = read_body(d, pr_slice_trim(pr_slice_cut(type, ';', &rest)), pr_http_body(req), &p);
+    bool ok = read_body(d, pr_slice_trim(pr_slice_cut(type, ';', &rest)), body, &p);
     pr_free(p.list);
     return ok;
 }
@@ -375,6 +415,7 @@ static bool send_all(struct delivery *d, struct worker *w, enum key_state *ret_k
     /* The lines of a stream stand alone: the queue refuses each one that another message has used the key for. */
     *ret_key = d->key.len > 0 && !d->request.streamed ? KEY_OPEN : KEY_OURS;
     for (size_t i = 0; i < d->request.n_messages; i++) {
+        ing_inject_pace(d->use);
         if (!send_one(d, i, w) && i == 0 && !d->request.lenient)
             return false;
         if (*ret_key == KEY_OURS)
@@ -401,6 +442,7 @@ bool ing_inject_send(struct delivery *d, struct pr_http_response *out)
     d->n_given = 0;
     bool ok = send_all(d, d->worker, &key);
     wait_for(d, 0, 0);
+    (void)ing_share_slots(d->use, 0, 0);
     note(d, since);
     ing_inject_results_add(d);
     if (key == KEY_TAKEN)
@@ -418,8 +460,11 @@ static void deliver(struct delivery *d, struct pr_http_response *out)
 {
     struct inject_request *r = &d->request;
     size_t n = 0, n_rcpts = 0;
+    if (r->n_messages > 1 && !ing_inject_take_turn(d->in, d->use, out))
+        return;
     /* Check all messages before sending the first. */
     for (size_t i = 0; i < r->n_messages; i++) {
+        ing_inject_pace(d->use);
         if (ing_inject_check(r, i)) {
             n++;
             n_rcpts += r->messages[i].n_rcpts;
@@ -428,10 +473,10 @@ static void deliver(struct delivery *d, struct pr_http_response *out)
             return;
         }
     }
-    const char *beyond = ing_inject_take_rates(d, n, n_rcpts);
-    if (beyond != NULL) {
-        pr_http_error(out, 429, "rate_limited", "%s", beyond);
-        out->retry_after_s = INJECT_RATE_RETRY_S;
+    struct intake_refusal refusal = ing_inject_take_rates(d, n, n_rcpts);
+    if (refusal.status != 0) {
+        pr_http_error(out, refusal.status, refusal.code, "%s", refusal.reply.text);
+        out->retry_after_s = refusal.retry_after_s;
     } else if (ing_inject_send(d, out)) {
         ing_inject_results_answer(d, out);
     }
@@ -499,12 +544,13 @@ void ing_inject_close(struct delivery *d)
     pr_buf_fini(&d->results.text);
 }
 
-void ing_inject_handle(struct delivery *d, const struct pr_http_request *req, struct pr_http_response *out)
+void ing_inject_handle(struct delivery *d, const struct pr_http_request *req, struct pr_slice body, struct pr_http_response *out)
 {
     if (!ing_inject_read_key(d, req, out))
         return;
-    d->octets = pr_http_body(req).len;
-    if (!read_request(d, req))
+    d->octets = d->kept = body.len;
+    ing_inject_pace(d->use);
+    if (!read_request(d, req, body))
         ing_inject_say_error(&d->request, out);
     else if (ing_inject_open(d, out))
         deliver(d, out);

@@ -5,12 +5,15 @@
 #include <pthread.h>
 
 #include "common/base/map.h"
+#include "common/base/lru.h"
 #include "common/http/http.h"
+#include "ingress/shell/customers/intake.h"
 #include "ingress/shell/http/http_door.h"
 #include "ingress/shell/http/inject.h"
 #include "ingress/inject/inject_keys.h"
 #include "ingress/inject/inject_request.h"
 #include "ingress/shell/http/injection.h"
+#include "ingress/shell/shares/shares.h"
 
 enum { INJECT_RATE_RETRY_S = 30 };
 
@@ -27,6 +30,7 @@ struct inject {
     struct policy *policy;
     struct pr_map busy; /* name of a token -> number of its requests under way */
     struct inject_keys keys;
+    struct pr_lru origins; /* struct origin, by client address */
 };
 
 /* inject_results.c: what has become of the messages of a request so far. */
@@ -39,6 +43,7 @@ struct inject_results {
     unsigned status;
     const char *code;
     struct pr_buf text;
+    unsigned retry_after_s; /* 0: by the status */
     size_t next_line; /* of a stream that was stopped: the first that was not read */
 };
 
@@ -51,6 +56,9 @@ struct delivery {
     struct {
         bool known, is;
     } stored; /* for inject_faults.c */
+    struct share_use *use; /* of the token's tenant */
+    size_t kept;           /* memory of the request besides its messages */
+    bool no_plan;          /* found out for the present batch */
     struct pr_slice key; /* Idempotency-Key, or empty */
     uint64_t key_id;     /* the key as inject_keys knows it */
     uint64_t fingerprint; /* of the request, if there is a key */
@@ -79,7 +87,7 @@ static inline struct budget *budget_of(const struct inject *in)
 }
 
 /* Handles a request that has a valid token; answers when the queue has all messages. */
-void ing_inject_handle(struct delivery *d, const struct pr_http_request *req, struct pr_http_response *out);
+void ing_inject_handle(struct delivery *d, const struct pr_http_request *req, struct pr_slice body, struct pr_http_response *out);
 
 /* Its steps, for inject_stream.c. False: the refusal is in *out. */
 bool ing_inject_read_key(struct delivery *d, const struct pr_http_request *req, struct pr_http_response *out);
@@ -87,12 +95,24 @@ struct inject_limits ing_inject_limits(const struct delivery *d);
 void ing_inject_say_error(struct inject_request *r, struct pr_http_response *out);
 /* May the token send this, with this key? */
 bool ing_inject_open(struct delivery *d, struct pr_http_response *out);
-/* Counts n messages against ingress.rates. Returns NULL, or why they exceed a rate now. */
-const char *ing_inject_take_rates(struct delivery *d, size_t n, size_t n_rcpts);
+/* Counts n messages against ingress.rates and the tenant's plan. The result has a status if they are refused. */
+struct intake_refusal ing_inject_take_rates(struct delivery *d, size_t n, size_t n_rcpts);
 /* Gives the messages that the request has now to the queue, waits for them, and adds them to the results. */
 bool ing_inject_send(struct delivery *d, struct pr_http_response *out);
 /* Frees what the delivery has, open or not, but for its request. */
 void ing_inject_close(struct delivery *d);
+
+/* inject_shares.c: the tenant's shares. Where there is `out`, it gets the refusal. */
+enum { INJECT_SMALL_BYTES = 64 << 10 };
+/* For a request that may take long. */
+bool ing_inject_take_turn(const struct inject *in, struct share_use *use, struct pr_http_response *out);
+/* For a body of that size, and the message that is made of it. */
+bool ing_inject_take_room(const struct inject *in, struct share_use *use, uint64_t bytes, struct pr_http_response *out);
+/* Call this often in long work. Waits while the tenant has used its processor time. */
+void ing_inject_pace(struct share_use *use);
+/* For each piece of a refused body. False: the connection is needed, and must be closed. */
+bool ing_inject_skip(struct share_use *use);
+void ing_inject_delay_refusal(const struct share_use *use, const struct pr_http_response *out);
 
 /* inject_results.c */
 bool ing_inject_may_retry(const struct injection *one);

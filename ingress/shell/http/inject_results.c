@@ -127,6 +127,8 @@ static void add_error(struct inject_results *all, bool streamed, struct pr_buf *
     bool partial = all->accepted > 0 && is_temporary(all->status);
     out->status = all->status;
     out->retry_after_s = all->status == 503 ? 5 : all->status == 429 ? INJECT_RATE_RETRY_S : all->status == 409;
+    if (all->retry_after_s != 0)
+        out->retry_after_s = all->retry_after_s;
     if (all->next_line > 0)
         pr_buf_printf(&all->text, "; the lines from %zu on were not sent", all->next_line);
     /* A whole stream would use up the rates again, and may have taken longer than the queue remembers its messages. */

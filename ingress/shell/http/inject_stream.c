@@ -75,15 +75,19 @@ void ing_inject_stream_revoke(struct inject_stream *s)
 }
 
 /* Counts what the stream keeps in the budget. */
-static bool hold(struct inject_stream *s)
+static enum ing_spool_status hold(struct inject_stream *s)
 {
     size_t bytes = s->lines.head_bytes + s->lines.begun.len + s->lines.batch_bytes + s->d->results.list.len;
+    if (!ing_share_memory(s->d->use, bytes)) {
+        ing_share_blame(s->d->use, SHARE_MEMORY);
+        return ING_SPOOL_OVER_SHARE;
+    }
     if (bytes > s->held && !budget_take(budget_of(s->d->in), bytes - s->held, false))
-        return false;
+        return ING_SPOOL_MEMORY;
     if (bytes < s->held)
         budget_give(budget_of(s->d->in), s->held - bytes);
-    s->held = bytes;
-    return true;
+    s->held = s->d->kept = bytes;
+    return ING_SPOOL_OK;
 }
 
 /* A mailing waits while others use half of the memory, so that there is always some for mail that cannot wait. */
@@ -93,7 +97,7 @@ static enum ing_spool_status wait_for_room(const struct inject_stream *s)
     uint64_t until = pr_clock_now().mono.ms + s->d->policy->config->ingress.commit_timeout_ms;
     while (!atomic_load(&s->d->in->draining)) {
         bool led = atomic_load(&ing_worker_state(s->d->worker)->intake) != ING_INTAKE_NO_LEADER;
-        if (led && budget_used(budget) <= s->held + budget_ceiling(budget, true) / 2)
+        if (led && (ing_share_applies(s->d->use) || budget_used(budget) <= s->held + budget_ceiling(budget, true) / 2))
             return ING_SPOOL_OK;
         if (pr_clock_now().mono.ms >= until)
             return led ? ING_SPOOL_MEMORY : ING_SPOOL_UNAVAILABLE;
@@ -102,13 +106,16 @@ static enum ing_spool_status wait_for_room(const struct inject_stream *s)
     return ING_SPOOL_UNAVAILABLE;
 }
 
-/* Returns how many of the batch may go. *ret_rate: NULL, or the rate that the next one exceeds. */
-static size_t count_allowed(struct delivery *d, const char **ret_rate)
+/* Returns how many of the batch may go. *ret_rate has a status if the next one exceeds a rate. */
+static size_t count_allowed(struct delivery *d, struct intake_refusal *ret_rate)
 {
     size_t n = PR_MIN(d->request.n_messages, STREAM_RECIPIENTS_MAX - d->results.accepted - d->results.refused);
+    d->no_plan = false;
     for (size_t i = 0; i < n; i++) {
-        *ret_rate = ing_inject_check(&d->request, i) ? ing_inject_take_rates(d, 1, 1) : NULL;
-        if (*ret_rate != NULL)
+        ing_inject_pace(d->use);
+        if (ing_inject_check(&d->request, i))
+            *ret_rate = ing_inject_take_rates(d, 1, 1);
+        if (ret_rate->status != 0)
             return i;
     }
     return n;
@@ -118,7 +125,7 @@ static void send_batch(struct inject_stream *s)
 {
     struct delivery *d = s->d;
     struct inject_request *r = &d->request;
-    const char *rate = NULL;
+    struct intake_refusal rate = {0};
     enum ing_spool_status room = wait_for_room(s);
     if (room != ING_SPOOL_OK) {
         stop(s, first_unsent(s), room);
@@ -129,8 +136,9 @@ static void send_batch(struct inject_stream *s)
     r->n_messages = count_allowed(d, &rate);
     if (r->n_messages > 0)
         (void)ing_inject_send(d, s->out);
-    if (rate != NULL)
-        ing_inject_results_stop(&d->results, r->messages[r->n_messages].line, 429, "rate_limited", rate);
+    d->results.retry_after_s = rate.retry_after_s;
+    if (rate.status != 0)
+        ing_inject_results_stop(&d->results, r->messages[r->n_messages].line, rate.status, rate.code, rate.reply.text);
     else if (r->n_messages < all)
         ing_inject_results_stop(&d->results, r->messages[r->n_messages].line, 413, "too_large",
                                 "too many recipients for one request");
@@ -164,13 +172,15 @@ bool ing_inject_stream_take(struct inject_stream *s, struct pr_slice piece)
     const struct inject_request *r = &s->d->request;
     if (is_stopped(s)) {
         s->skipped += piece.len;
-        return s->skipped <= (s->d->token != NULL ? SKIPPED_MAX : 2 * s->lines.head_max);
+        return s->skipped <= (s->d->token != NULL ? SKIPPED_MAX : 2 * s->lines.head_max) && ing_inject_skip(s->d->use);
     }
+    ing_inject_pace(s->d->use);
     read_piece(s, piece);
     if (!is_stopped(s) && r->n_messages > 0 && pr_clock_now().mono.ms >= s->sent_ms + LINGER_MS)
         send_batch(s);
-    if (!is_stopped(s) && !hold(s))
-        stop(s, first_unsent(s), ING_SPOOL_MEMORY);
+    enum ing_spool_status room = is_stopped(s) ? ING_SPOOL_OK : hold(s);
+    if (room != ING_SPOOL_OK)
+        stop(s, first_unsent(s), room);
     return true;
 }
 

@@ -38,9 +38,9 @@ void ing_connection_set_timer(struct connection *c)
     /* If the deadline has moved to a later time, the timer notices that when it fires. */
 }
 
-static void set_reading(struct connection *c)
+void ing_connection_set_reading(struct connection *c)
 {
-    if (c->core_pauses || c->output_full)
+    if (c->core_pauses || c->output_full || pr_list_linked(&c->paced))
         pr_stream_pause(c->stream);
     else
         pr_stream_resume(c->stream);
@@ -64,7 +64,7 @@ void ing_connection_step(struct connection *c, struct ing_event ev)
     bool full = pr_stream_queued(c->stream) > OUTPUT_HIGH;
     if (full && !c->output_full) {
         c->output_full = true;
-        set_reading(c);
+        ing_connection_set_reading(c);
     }
     ing_connection_set_timer(c);
 }
@@ -89,14 +89,14 @@ static void do_pause(void *data)
 {
     struct connection *c = data;
     c->core_pauses = true;
-    set_reading(c);
+    ing_connection_set_reading(c);
 }
 
 static void do_resume(void *data)
 {
     struct connection *c = data;
     c->core_pauses = false;
-    set_reading(c);
+    ing_connection_set_reading(c);
 }
 
 static void do_close(void *data, enum ing_close_reason reason)
@@ -117,9 +117,10 @@ static struct budget *budget_of(const struct connection *c)
 static bool do_reserve(void *data, size_t bytes)
 {
     struct connection *c = data;
+    bool has_share = ing_connection_may_reserve(c, bytes);
     if (bytes <= c->reserved) {
         budget_give(budget_of(c), c->reserved - bytes);
-    } else if (!budget_take(budget_of(c), bytes - c->reserved, c->upload != NULL)) {
+    } else if (!has_share || !budget_take(budget_of(c), bytes - c->reserved, c->upload != NULL)) {
         if (c->upload != NULL && !pr_list_linked(&c->starved))
             pr_list_push_back(&c->worker->starved, &c->starved);
         return false;
@@ -308,6 +309,7 @@ static void on_note(void *data, const struct ing_note *n)
         break;
     case ING_NOTE_ACCEPTED:
         note_accepted(c, n);
+        c->use.slice_us = SHARE_SLICE_US; /* so small messages never wait */
         break;
     case ING_NOTE_AUTH:
         ing_connection_note_auth(c, n);
@@ -390,7 +392,7 @@ static void on_data(struct pr_stream *s, struct pr_slice data)
 {
     struct connection *c = pr_stream_data(s);
     if (c->session != NULL)
-        ing_connection_hear(c, data);
+        ing_connection_hear_paced(c, data);
     else if (c->client.screen == NULL)
         ing_connection_proxy_bytes(c, data);
     else if (!c->closing)
@@ -435,7 +437,7 @@ static void on_drain(struct pr_stream *s)
     if (c->closing || !c->output_full)
         return;
     c->output_full = false;
-    set_reading(c);
+    ing_connection_set_reading(c);
 }
 
 static void on_close(struct pr_stream *s, int reason)
@@ -461,6 +463,8 @@ static void on_close(struct pr_stream *s, int reason)
     ing_limits_leave(w->shared->limits, c->listener->conf->name, c->client.has_addr ? &c->client.addr : NULL);
     pr_timerq_cancel(&w->timers, &c->timer);
     pr_list_remove(&c->starved);
+    pr_list_remove(&c->paced);
+    ing_share_end(&c->use);
     pr_list_remove(&c->link);
     pr_buf_fini(&c->client.tls_text);
     pr_buf_fini(&c->client.tls_issuer);

@@ -261,6 +261,7 @@ void ing_connection_accept(struct door *d, uv_stream_t *server)
     c->client.id = w->next_session++ * 100 + w->index;
     pr_timer_init(&c->timer);
     pr_list_init(&c->starved);
+    pr_list_init(&c->paced);
     pr_list_push_back(&w->connections, &c->link);
     w->n_connections++;
     pr_metric_add(w->shared->metrics, IM_CONNECTIONS, c->listener->label, 0, 0, 1);

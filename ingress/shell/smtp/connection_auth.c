@@ -86,6 +86,8 @@ void ing_connection_auth_answer(void *owner, const struct auth_answer *a)
         c->auth = NULL; /* this answer ends the request */
     if (a->status == ING_AUTH_OK) {
         party = a->holder != NULL ? *a->holder : pr_config_user(c->policy->config, a->login);
+        if (!ing_connection_join(c, party.marks.of[MAIL_MARK_TENANT]))
+            return;
         ev.login = a->login;
         ev.party = &party;
     } else if (a->login.len > 0) {

@@ -4,11 +4,12 @@
 
 #include "ingress/shell/auth/auth.h"
 #include "ingress/shell/checks/checks.h"
+#include "ingress/shell/shares/shares.h"
 #include "ingress/shell/smtp/tally.h"
 #include "ingress/shell/worker_internal.h"
 
 struct connection {
-    struct pr_list link, starved;
+    struct pr_list link, starved, paced;
     struct pr_timer timer; /* of the session; before there is one, of the PROXY header */
     struct worker *worker;
     struct policy *policy;
@@ -27,6 +28,7 @@ struct connection {
     struct auth_request *auth; /* of an exchange under way */
     char auth_login[64]; /* login of the last failed attempt, for the log; shortened */
     uint32_t held_up_ms; /* see ing_drain_tick */
+    struct share_use use; /* from AUTH on */
     size_t reserved;
     bool core_pauses, output_full, closing;
     enum ing_close_reason reason;
@@ -38,6 +40,9 @@ extern const struct pr_stream_ops ing_connection_stream_ops;
 void ing_connection_step(struct connection *c, struct ing_event ev);
 /* Call this when the session's deadline may have changed. */
 void ing_connection_set_timer(struct connection *c);
+
+/* Call this when a reason to pause has come or gone. */
+void ing_connection_set_reading(struct connection *c);
 
 /* Takes references to the worker's present policy and tables. */
 void ing_connection_use(struct connection *c, const struct policy_listener *listener);
@@ -54,6 +59,16 @@ void ing_connection_proxy_failed(struct connection *c, const char *why);
 bool ing_connection_stand_in(void *data, const struct mail_forwarded *client, struct ing_peer *ret);
 /* The peer closed the connection before the header was complete. */
 void ing_connection_proxy_ended(struct connection *c);
+
+/* connection_shares.c */
+/* Its client has logged in. False: the tenant has too many connections, and this one is closed. */
+bool ing_connection_join(struct connection *c, struct pr_slice tenant);
+/* May its session reserve so much? */
+bool ing_connection_may_reserve(struct connection *c, size_t bytes);
+/* ing_connection_hear, at the expense of its tenant. */
+void ing_connection_hear_paced(struct connection *c, struct pr_slice bytes);
+/* Call this several times a second. */
+void ing_connections_pace(struct worker *w);
 
 /* connection_auth.c */
 void ing_connection_note_tls(struct connection *c, const struct pr_tls_info *info);

@@ -104,9 +104,9 @@ void ing_limits_leave(struct limits *l, const char *listener, const struct in6_a
     pthread_mutex_unlock(&l->lock);
 }
 
-size_t ing_limits_count(struct limits *l, const char *listener)
+size_t ing_limits_count(struct limits *l, const char *listener, const struct in6_addr *addr)
 {
-    struct key all = make_key(listener, NULL);
+    struct key all = make_key(listener, addr);
     pthread_mutex_lock(&l->lock);
     uintptr_t n = (uintptr_t)pr_map_get_str(&l->counts, pr_slice(all.bytes, all.len));
     pthread_mutex_unlock(&l->lock);

@@ -19,8 +19,8 @@ unsigned ing_limits_most(const struct pr_conf_listener *at);
 bool ing_limits_enter(struct limits *l, const struct pr_conf_listener *at, const struct in6_addr *addr);
 /* The same for something else than a listener, with `max` for each client. `what` must be no name of a listener. */
 bool ing_limits_hold(struct limits *l, const char *what, const struct in6_addr *addr, unsigned max);
-/* Number of present connections of the listener. */
-size_t ing_limits_count(struct limits *l, const char *listener);
+/* Number of present connections of the listener; with addr, of that client. */
+size_t ing_limits_count(struct limits *l, const char *listener, const struct in6_addr *addr);
 void ing_limits_leave(struct limits *l, const char *listener, const struct in6_addr *addr);
 
 #endif

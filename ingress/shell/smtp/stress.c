@@ -43,7 +43,7 @@ void ing_stress_tick(struct worker *w)
     for (size_t i = 0; i < p->n_listeners; i++) {
         const struct policy_listener *l = &p->listeners[i];
         uint64_t begins = (uint64_t)ing_limits_most(l->conf) * percent / 100;
-        size_t count = ing_limits_count(w->shared->limits, l->conf->name);
+        size_t count = ing_limits_count(w->shared->limits, l->conf->name, NULL);
         bool on = ing_worker_stressed(w, l);
         bool should = percent > 0 && begins > 0 && (on ? count * 10 > begins * 9 : count >= begins);
         if (on != should)

@@ -19,6 +19,8 @@ void ing_upload_release(struct upload *u, size_t bytes)
     u->held -= bytes;
 }
 
+size_t ing_upload_held(const struct upload *u) { return u->held; }
+
 bool ing_upload_reserve(struct upload *u)
 {
     if (!budget_take(u->spool->o.budget, u->pipeline.context.size_hint, false))

@@ -73,6 +73,7 @@ void ing_stage_agreed(const struct upload *u);
 /* Memory that counts against the budget until it is released or the upload ends. */
 void ing_upload_hold(struct upload *u, size_t bytes);
 void ing_upload_release(struct upload *u, size_t bytes);
+size_t ing_upload_held(const struct upload *u);
 /* Holds the announced size, so that large messages cannot block each other half-way. False: no memory for it. */
 PR_MUST_USE bool ing_upload_reserve(struct upload *u);
 

@@ -5,6 +5,7 @@
 #include "common/base/json.h"
 #include "common/customers/claim.h"
 #include "common/customers/credential.h"
+#include "common/customers/plan.h"
 #include "common/http/workers.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/customers/life.h"
@@ -150,6 +151,9 @@ static int prepare(struct change *x, size_t i, struct cust_change *ret)
                                 .expected = item->stored ? item->before.revision : CUST_ABSENT,
                                 .tenant_in_file = x->q.tenant_in_file};
     x->secrets[i] = NULL;
+    if (item->after.kind == CUST_TENANT && plan_is_set(&item->after.as_tenant) &&
+        !sched_customers_facts(x->call.node->customers).has_service)
+        return PR_EVERSION;
     if (item->action == REQUEST_CREATE && item->after.kind == CUST_DOMAIN)
         PR_TRY(make_domain(x, item));
     struct wire_tombstone former;

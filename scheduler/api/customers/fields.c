@@ -175,7 +175,8 @@ static void write_queue_messages(const struct cust_object *o, const char *key, s
 
 static bool read_queue_size(const struct given *g, struct cust_object *o)
 {
-    static const struct conf_item item = {.path = "queue_size", .type = CONF_SIZE, .max = UINT64_C(1) << 50};
+    static const struct conf_item item = {
+        .path = "queue_size", .type = CONF_SIZE, .size = sizeof(uint64_t), .max = UINT64_C(1) << 50};
     o->as_tenant.queue_bytes = 0;
     return read_item(g, &item, "1GiB", &o->as_tenant.queue_bytes);
 }

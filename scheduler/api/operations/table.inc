@@ -140,6 +140,10 @@ OP("listRefusals", "GET", "stats/refusals", sched_api_stats_refusals, VIEWER, AN
 OP("listPastBackoffs", "GET", "stats/backoffs", sched_api_stats_backoffs, VIEWER, ANY, "Past back-offs at providers; an empty name means all",
    .tenants = true, .early = true, .gives = "PastBackoffs",
    PARAMS(OF_STATS, BOOLEAN("current", "Instead, those in force now, with their `destination` and planned end")))
+OP("getUsage", "GET", "usage", sched_api_usage, VIEWER, ANY, "Tenants' monthly totals, and their usage of each limit",
+   .tenants = true, .early = true, .gives = "Usage text/csv",
+   PARAMS(TEXT("tenant", "Tenant name"), TEXT("month", "YYYY-MM or `last`; the default is this month"), ROWS("limit", 1000, 100), CURSOR,
+          TEXT("format", "`csv` has the totals of all pages", .words = "json csv"), INTERNAL("shards")))
 OP("addSampleStats", "POST", "stats/samples", sched_api_stats_samples, ADMIN, ANY, "Add sample figures; requires `statistics.sample_data`",
    .early = true, .lax = true, .takes = "Samples", .gives = "SamplesAdded")
 OP("listSuppressions", "GET", "suppressions", sched_api_suppressions, VIEWER, ANY, "List suppressed addresses",

@@ -30,6 +30,7 @@ enum admin_action {
     ADMIN_DESTINATIONS,
     ADMIN_WRITE, /* proposes `command` */
     ADMIN_WHERE,
+    ADMIN_QUOTAS,  /* `ids` gets what the tenants in `to` have used of the quotas that this shard keeps */
     ADMIN_WAYS,    /* of one message, as far as its source is refused */
     ADMIN_CLUSTER, /* on shard 0's leader: change the cluster's record */
     ADMIN_HASH,    /* on any replica */

@@ -8,6 +8,7 @@
 #include "common/wire/version.h"
 #include "scheduler/shard/cluster/shard_cluster.h"
 #include "scheduler/shard/limits/shard_blocked.h"
+#include "scheduler/shard/limits/shard_quota.h"
 #include "scheduler/shard/limits/shard_silence.h"
 #include "scheduler/shard/limits/shard_sites.h"
 #include "scheduler/shard/limits/shard_suspend.h"
@@ -206,6 +207,15 @@ static void flush(struct shard *s, struct admin_request *r)
     sched_shard_admin_finish(r, 0);
 }
 
+static void read_quotas(struct shard *s, struct admin_request *r)
+{
+    const struct quota_keeper *k = s->quotas == NULL ? NULL : sched_shard_keeper(s);
+    r->ids = pr_calloc(r->n_to, sizeof *r->ids);
+    for (size_t i = 0; k != NULL && i < r->n_to; i++)
+        r->ids[i] = sched_quota_keeper_used(k, sched_shard_now(s), r->to[i]);
+    sched_shard_admin_finish(r, k == NULL ? PR_EIO : 0);
+}
+
 static void find_where(struct shard *s, struct admin_request *r)
 {
     r->where = pr_calloc(r->n_ids, sizeof *r->where);
@@ -235,6 +245,7 @@ static const struct {
     [ADMIN_DESTINATIONS] = {.start = sched_shard_list},
     [ADMIN_WRITE] = {.start = sched_shard_write},
     [ADMIN_WHERE] = {.start = find_where},
+    [ADMIN_QUOTAS] = {.start = read_quotas},
     [ADMIN_WAYS] = {.start = sched_shard_ways},
     [ADMIN_CLUSTER] = {.start = sched_shard_cluster_edit},
     [ADMIN_HASH] = {.start = read_state, .on_followers = true},

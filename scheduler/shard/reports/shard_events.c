@@ -192,7 +192,7 @@ void sched_shard_commit(struct shard *s, struct admin_request *r)
     const struct cmd *c = r->command;
     static const struct waiter_ops ops = {.size = sizeof(struct admin_request *), .ended = sched_shard_admin_ended};
     struct heard_wait w = {.admin = sched_admin_request_ref(r)};
-    uint32_t level = c->type == CMD_STATS ? WIRE_LEVEL_STATISTICS : WIRE_LEVEL_EVENTS;
+    uint32_t level = c->type == CMD_STATS ? (c->stats.op == CMD_STATS_USAGE ? WIRE_LEVEL_SERVICE : WIRE_LEVEL_STATISTICS) : WIRE_LEVEL_EVENTS;
     int rc = c->type == CMD_HEARD             ? propose_heard(s, &c->heard.token, c->heard.items, &w)
              : !sched_shard_may_use(s, level) ? PR_EVERSION
                                               : sched_shard_propose(s, c, &ops, &w.admin);

@@ -54,10 +54,10 @@ bool pr_stats_edit_next(struct pr_slice *in, enum stats_edit *ret_what, struct p
                         struct pr_slice *ret_value)
 {
     uint8_t what;
-    if (pr_get_u8(in, &what) != 0 || what > STATS_EDIT_REMOVE || pr_get_len16(in, ret_key) != 0 ||
+    if (pr_get_u8(in, &what) != 0 || what > STATS_EDIT_COUNT || pr_get_len16(in, ret_key) != 0 ||
         pr_get_len32(in, ret_value) != 0 || !pr_slice_starts(*ret_key, pr_row_prefix(ROW_STATS)))
         return false;
     *ret_what = (enum stats_edit)what;
-    return what == STATS_EDIT_PUT ||
+    return what != STATS_EDIT_REMOVE ||
            (pr_slice_starts(*ret_value, pr_row_prefix(ROW_STATS)) && pr_slice_cmp(*ret_key, *ret_value) < 0);
 }

@@ -1,7 +1,7 @@
-/* Every node applies these, so they only compare a number and store rows. They read nothing from the disk. */
+/* Every node applies these, so they only compare a number and store rows. Only monthly totals are read. */
 #include "scheduler/storage/queue/apply/fsm_stats.h"
 
-#include "scheduler/storage/queue/stats_rows.h"
+#include "scheduler/storage/queue/usage_rows.h"
 
 #define POSITION_ROW PR_SLICE_LIT("position/" POSITION_OF_STATISTICS)
 
@@ -26,7 +26,7 @@ static bool move_position(struct fsm *f, const struct cmd_stats *c)
 
 static bool add(struct fsm *f, const struct cmd_stats *c, struct stats_head *head)
 {
-    if (c->op == CMD_STATS_EVENTS && !move_position(f, c))
+    if ((c->op == CMD_STATS_EVENTS || c->op == CMD_STATS_USAGE) && !move_position(f, c))
         return false;
     pr_stats_journal_key(head->journal_end, &f->record);
     if (c->bytes.len > 0)
@@ -37,27 +37,32 @@ static bool add(struct fsm *f, const struct cmd_stats *c, struct stats_head *hea
     return true;
 }
 
-static bool edit(struct fsm *f, const struct cmd_stats *c, struct stats_head *head)
+static int edit(struct fsm *f, struct pr_slice edits)
 {
-    struct pr_slice edits = c->bytes, key, value;
+    struct pr_slice key, value;
     enum stats_edit what;
-    if (head->revision != c->from)
-        return false;
-    head->revision = c->to;
     while (pr_stats_edit_next(&edits, &what, &key, &value)) {
         if (what == STATS_EDIT_PUT)
             pr_stage_put(f->stage, STATS_FAMILY, key, value);
-        else
+        else if (what == STATS_EDIT_REMOVE)
             pr_stage_remove_range(f->stage, STATS_FAMILY, key, value);
+        else
+            PR_TRY(pr_usage_add(f->stage, key, value));
     }
-    return true;
+    return 0;
 }
 
 int pr_fsm_apply_stats(struct fsm *f, const struct cmd_stats *c)
 {
     struct stats_head head;
     PR_TRY(pr_stats_head_read(f->stage, &head));
-    bool done = c->op == CMD_STATS_EDIT ? edit(f, c, &head) : add(f, c, &head);
+    bool done = c->op == CMD_STATS_EDIT ? head.revision == c->from : add(f, c, &head);
+    if (done && c->op == CMD_STATS_EDIT) {
+        head.revision = c->to;
+        PR_TRY(edit(f, c->bytes));
+    } else if (done && c->op == CMD_STATS_USAGE) {
+        PR_TRY(edit(f, c->usage));
+    }
     if (done)
         pr_stats_head_write(f->stage, &head);
     pr_fsm_emit(f, FSM_ADMIN_DONE, done ? FSM_OK : FSM_DUPLICATE)->admin.type = CMD_STATS;

@@ -1,0 +1,25 @@
+/* plan.h - the names under which a stored tenant's submissions are counted (ingress/cluster/rate_book.h). */
+#ifndef PR_COMMON_CUSTOMERS_PLAN_H
+#define PR_COMMON_CUSTOMERS_PLAN_H
+
+#include "common/base/buf.h"
+#include "common/customers/objects.h"
+
+#define PLAN_INTAKE "recipients plan "
+#define PLAN_MONTHLY "monthly "
+
+/* Replaces the content of `out`. With the id, a new holder of the name starts afresh. */
+static inline struct pr_slice plan_counter(const char *limit, const struct cust_object *tenant, struct pr_buf *out)
+{
+    const struct cust_id id = pr_tenant_id(tenant->name, tenant->created);
+    pr_buf_clear(out);
+    pr_buf_printf(out, "%s%s %.*s", limit, id.text, PR_SLICE_ARG(tenant->name));
+    return pr_buf_slice(out);
+}
+
+static inline bool plan_is_set(const struct cust_tenant *t)
+{
+    return t->intake_rate.count != 0 || t->monthly_quota != 0 || t->queue_messages != 0 || t->queue_bytes != 0;
+}
+
+#endif
