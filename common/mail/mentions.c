@@ -14,13 +14,25 @@ struct place {
 static bool is_one_of(char c, const char *set) { return c != '\0' && strchr(set, c) != NULL; }
 static bool is_letter(char c) { return pr_is_alnum(c) || (unsigned char)c >= 0x80; }
 
+/* The length of a sign in UTF-8 that ends a word, like a quotation mark or a no-break space; otherwise 0. */
+static size_t punctuation_at(struct pr_slice rest)
+{
+    uint32_t c = 0;
+    size_t n = pr_utf8_first(rest, &c);
+    return (c >= 0xa0 && c < 0xc0 && c != 0xb7) || (c >= 0x2010 && c < 0x2070) ||
+                   (c >= 0x3000 && c < 0x3020 && c != 0x3005)
+               ? n
+               : 0;
+}
+
 static struct pr_slice domain_at(struct pr_slice rest)
 {
     size_t n = 0;
     rest = pr_slice_head(rest, PART_MAX);
     if (rest.len > 0 && rest.ptr[0] == '[' && pr_slice_find(rest, ']') != SIZE_MAX)
         return pr_slice_head(rest, pr_slice_find(rest, ']') + 1);
-    while (n < rest.len && (is_letter(rest.ptr[n]) || is_one_of(rest.ptr[n], "-._")))
+    while (n < rest.len && (is_letter(rest.ptr[n]) || is_one_of(rest.ptr[n], "-._")) &&
+           punctuation_at(pr_slice_from(rest, n)) == 0 && !pr_slice_starts(pr_slice_from(rest, n), PR_SLICE_LIT("..")))
         n++;
     while (n > 0 && !is_letter(rest.ptr[n - 1]))
         n--;
@@ -35,8 +47,12 @@ static size_t local_start(const char *text, size_t at)
             from--;
         return from;
     }
-    while (from > least && (is_letter(text[from - 1]) || is_one_of(text[from - 1], ".!#$%&'*+-/=?^_`{|}~")))
+    while (from > least && (is_letter(text[from - 1]) || is_one_of(text[from - 1], ".!#$%&'*+-/=?^_`{|}~"))) {
         from--;
+        size_t n = punctuation_at(pr_slice(text + from, at - from));
+        if (n > 0)
+            return from + n;
+    }
     return from;
 }
 

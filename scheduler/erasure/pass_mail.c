@@ -91,10 +91,11 @@ static struct wire_numbers find_recipients(struct mail *x, const struct rec_grou
         (void)sched_match_is(m, x->person);
         (void)sched_match_is(m, names->rcpts[i].address);
         (void)sched_match_is(m, without_type(names->rcpts[i].orcpt));
-        if (sched_match_count(m, ERASED_RECIPIENTS, x->p->fresh && pending))
+        bool open = pending || (g->rcpts[i].status != MAIL_RCPT_DELIVERED && !g->rcpts[i].reported);
+        if (!sched_match_count(m, ERASED_RECIPIENTS, x->p->fresh && pending))
+            x->others += open;
+        else if (open)
             ended[n++] = i;
-        else
-            x->others += pending || (g->rcpts[i].status != MAIL_RCPT_DELIVERED && !g->rcpts[i].reported);
     }
     x->recipients += g->n_rcpts;
     return (struct wire_numbers){n, ended};
@@ -116,7 +117,7 @@ static int edit_group(struct mail *x, uint16_t index)
     pr_wire_group_texts(g.encoded, sched_match_mask_field, &p->match);
     for (size_t i = 0; g.rcpts != NULL && i < g.n_rcpts; i++)
         (void)sched_match_mask(&p->match, g.rcpts[i].diagnostic);
-    if (pr_hash(e.value, 0) != e.seen || (e.recipients.n > 0 && x->person.len > 0)) {
+    if (pr_hash(e.value, 0) != e.seen || e.recipients.n > 0) {
         x->edited = true;
         sched_pass_edit(p, &e);
     }

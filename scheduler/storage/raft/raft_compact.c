@@ -46,7 +46,7 @@ static bool due(struct raft_host *h)
 
 /* RocksDB flushes before it compacts, and spills must wait for that (fsm.h). It does not report the end of the flush,
  * so the number of unflushed rows is watched. */
-static void release_spill(struct raft_host *h)
+void pr_raft_compact_turn(struct raft_host *h)
 {
     struct kv *kv = pr_stage_kv(pr_fsm_stage(h->fsm));
     if (!h->compact_begins || (kv->ops->property(kv, KV_PROP_UNFLUSHED_ROWS) > 0 && !atomic_load(&h->compacted)))
@@ -86,7 +86,7 @@ bool pr_raft_compact_with(struct raft_host *h, uv_thread_cb work)
 void pr_raft_compact_maybe(struct raft_host *h)
 {
     uint64_t now = uv_now(h->loop);
-    release_spill(h);
+    pr_raft_compact_turn(h);
     if (h->compacting && atomic_load(&h->compacted)) {
         (void)uv_thread_join(&h->compact_thread);
         h->compacting = false;

@@ -117,6 +117,7 @@ static void work(struct raft_host *h)
     pr_raft_propose_waiting(h);
     pr_raft_install_turn(h);
     pr_raft_net_complete_sends(h, 0);
+    pr_raft_compact_turn(h);
     pr_raft_flush_maybe(h);
 }
 

@@ -308,6 +308,7 @@ void pr_raft_fire_completed(struct raft_host *h);
 /* raft_compact.c. The first is called by the timer, the second before closing. */
 void pr_raft_compact_maybe(struct raft_host *h);
 void pr_raft_compact_stop(struct raft_host *h);
+void pr_raft_compact_turn(struct raft_host *h);
 /* Runs other work in place of a compaction, if one could begin now. It sets `compacted` when it is done. */
 bool pr_raft_compact_with(struct raft_host *h, uv_thread_cb work);
 /* This group's part of the free space. */

@@ -91,6 +91,8 @@ static bool rewrite_store(struct raft_host *h)
     if (h->compacting)
         return false;
     p->family += p->rewriting && p->error == 0;
+    if (p->error != 0)
+        p->next_ms = uv_now(h->loop) + p->spent_ms;
     p->rewriting = p->family < PR_ARRAY_LEN(families) && has_room(h) && pr_raft_compact_with(h, rewrite_family);
     return p->family == PR_ARRAY_LEN(families);
 }

@@ -56,6 +56,7 @@ class Tenant:
         self.waiting, self.delivered = self.send("down.example"), self.send("dest.example")
         customers.do("POST", "suppressions", {"action": "add", "addresses": [f"{word}@gone.example"], "tenant": name})
         wait_until(lambda: customers.do("GET", "log", tenant=name, event="delivered")["events"], 30, "a delivery")
+        self.erasure = customers.do("POST", "erasures", {"address": "a@gone.example", "tenant": name, "dry_run": True})["id"]
         now, mine = int(time.time()), {"tenant": name, "provider": "big"}
         backoffs = [{**mine, "from": now - 9, "to": now, "reason": word, "tenant": whose} for whose in (name, "")]
         customers.do("POST", "stats/samples", {"samples": [{**mine, "time": now, "deferred": 1, "reply": word}], "backoffs": backoffs})
@@ -132,6 +133,9 @@ def requests_about(t):
         "GET stats/refusals": ["stats/refusals", f"stats/refusals?tenant={t.name}"],
         "GET stats/backoffs": ["stats/backoffs", f"stats/backoffs?tenant={t.name}"],
         "GET suppressions": ["suppressions", f"suppressions?address={address}", f"suppressions?tenant={t.name}"],
+        "GET erasures": ["erasures", f"erasures?tenant={t.name}"],
+        "GET erasures/{}": [f"erasures/{t.erasure}"],
+        "POST erasures": [("erasures", {"address": address, "tenant": t.name})],
         "GET tenants": ["tenants", f"tenants?tenant={t.name}"],
         "GET tenants/{}": [f"tenants/{t.name}"],
         "GET domains": ["domains", f"domains?tenant={t.name}"],

@@ -50,7 +50,7 @@ def wait_state(box, order, state, **more):
         assert now == {**now, "state": state, **more}
         return now
 
-    return wait_until(reached, 40, state, poll=0.2, advance=True)
+    return wait_until(reached, 200, state, poll=1, advance=True)
 
 
 def deliver_the_rest(box, *suspended):
@@ -124,6 +124,7 @@ def test_nothing_remains_on_three_nodes(c):
         others[f"small{n}@dest.example"] = send(c, f"small{n}@dest.example", newsletter("small", n))
     wait_state(c, order, "done")
     c.wait_equal()
+    assert not files_with(WORD, c.data_of("deliverer"))
     for name in c.nodes:
         assert wait_until(lambda name=name: [files_with(WORD, c.data_of(name))]) == [[]]
         for what in ("log?limit=1000", "messages", "events?after=0", "audit", "suppressions", "destinations/dest.example", "stats/refusals"):
@@ -184,6 +185,21 @@ def test_one_tenant_during_a_delivery(b, request):
     for to in (person, "joann@dest.example", "o'ann@dest.example", "x=ann@dest.example"):
         b.sink.one(to)
     assert person.encode() in b.sink.one("bob@dest.example").content
+
+
+def test_what_leaves_later_is_purged_too(b):
+    """A message that others still needed; a deleted tenant."""
+    cli, customers, person, data = Cli(b), Customers(b), "zebulon@dest.example", f"{b.dir}/data"
+    customers.add_tenant("gone")
+    customers.do("POST", "suppressions", {"action": "add", "addresses": ["zebulon@other.example"], "tenant": "gone"})
+    customers.delete("tenants", "gone", cascade="true")
+    cli.ok("campaign", "suspend", "later")
+    send(b, [person, "carl@dest.example"], campaign="later", shown=person)
+    assert wait_state(b, cli.json("erase", person, "--yes", "--no-wait"), "done")["kept_messages"] == 1
+    assert wait_until(lambda: files_with("zebulon", data))
+    cli.ok("campaign", "resume", "later")
+    b.sink.one("carl@dest.example")
+    wait_until(lambda: not files_with("zebulon", data), 200, "the next purge", poll=20, advance=True)
 
 
 @pytest.mark.parametrize("more", [{"address": "ann"}, {"address": 5}, {"address": "**@a.example"}, {"tenant": ""}, {"tenant": 5}, {"x": 1}])

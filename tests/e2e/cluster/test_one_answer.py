@@ -49,6 +49,7 @@ READS = {
 }
 # What stands for the answer, if all of it cannot be compared.
 VIEWS = {
+    "createErasure": lambda a: a["state"],
     "getCluster": lambda a: ([(s["leader"], s["leads"]) for s in a["shards"]], [n["node"] for n in a["nodes"]]),
     "listRates": lambda a: sorted(r["who"] for r in a["rates"]),
     "getFlow": lambda a: a["samples"][-1][-1],
@@ -85,6 +86,7 @@ def creations(i):
         "replaceWebhook": HOOK,
         "updateWebhook": {"kinds": ["bounced"]},
         "changeSuppressions": {"action": "add", "addresses": [f"{tenant}@gone.example"]},
+        "createErasure": {"address": "nobody@gone.example", "tenant": tenant, "dry_run": True},
         "changeSuspension": {"action": "suspend", "destination": f"d{i}.example", "for_s": 3600},
         "changeOverride": {"action": "set", "destination": f"d{i}.example", "limits": {"connections": 2}},
         "addSampleStats": {"samples": [{"time": int(time.time()), "provider": "big", "deferred": 1, "reply": "450 later"}]},
@@ -130,6 +132,8 @@ class Site:
     def call(self, turn, name, body=None):
         method, path, operation = self.table[name]
         t = "t4" if name == "rotateDomainKey" else f"t{turn}"  # so only one key is generated
+        if name == "getErasure":
+            path = path.format(erasure=self.admins[turn].get("/api/v2/erasures", tenant=t)["erasures"][-1]["id"])
         path = path.format(
             id=self.ids and self.ids[-1], name="d4.example", tenant=t, label="default", domain=f"{t}.example", credential=f"{t}/default"
         )

@@ -11,6 +11,7 @@
 
 #include "common/sys/file.h"
 #include "scheduler/storage/event_index/walk.h"
+#include "scheduler/storage/queue/erasure_rows.h"
 #include "tests/unit/queue/fsm_fixture.h"
 
 enum { RCPTS = 100, EVENTS = 67000 };
@@ -170,11 +171,34 @@ static int tear_down(void **state)
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
 
+static void test_an_erased_address_leaves_the_index(void **state)
+{
+    struct rig *r = *state;
+    struct pr_arena arena = {0};
+    struct key key = pr_key_event(30000);
+    struct wire_edit e = {.op = ERASE_ROW, .family = KV_EVENT, .key = key_slice(&key), .part = 29901};
+    catch_up(r);
+    assert_int_equal(pr_stage_peek(pr_fsm_stage(r->w->fsm), KV_EVENT, e.key, &e.value), 0);
+    e.seen = pr_hash(e.value, 0);
+    char *row = pr_arena_cstr(&arena, e.value);
+    memset(row + pr_slice_find_slice(e.value, PR_SLICE_LIT("ann30000")), '*', 3);
+    e.value.ptr = row;
+    const struct cmd edit = pr_erasure_command(&e, &arena),
+                     purge = pr_erasure_command(&(struct wire_edit){.op = ERASE_PURGE}, &arena);
+    world_do(r->w, &edit);
+    world_do(r->w, &edit);
+    assert_int_equal(status_of(r->w, FSM_ADMIN_DONE), FSM_CONFLICT);
+    world_do(r->w, &purge);
+    catch_up(r);
+    assert_true(finds_quickly(r, "***", 30000));
+    pr_arena_fini(&arena);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {TEST(test_before_and_after_indexing), TEST(test_a_damaged_file_is_built_again),
-                                       TEST(test_a_folder_that_cannot_be_written),
-                                       TEST(test_files_of_another_log_are_not_used),
-                                       TEST(test_a_file_goes_with_its_last_event)};
+    const struct CMUnitTest tests[] = {
+        TEST(test_before_and_after_indexing),          TEST(test_a_damaged_file_is_built_again),
+        TEST(test_an_erased_address_leaves_the_index), TEST(test_a_folder_that_cannot_be_written),
+        TEST(test_files_of_another_log_are_not_used),  TEST(test_a_file_goes_with_its_last_event)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -315,11 +315,39 @@ static void test_writes_are_synced(void **state)
     assert_true(check_synced(r) > 0);
 }
 
+static void append_and_cut(struct rig *r, unsigned n, size_t len)
+{
+    rig_append(r, n, len);
+    rig_wait(r);
+    rig_put(r, r->next - 1, r->term, 1);
+    rig_wait(r);
+}
+
+/* Spare and prepared files have the entries of their earlier use, too. */
+static void test_a_purge_leaves_no_old_bytes(void **state)
+{
+    struct rig *r = *state;
+    for (int i = 0; i < 2; i++)
+        append_and_cut(r, 12, 600000);
+    pr_disk_purge(r->d);
+    int rounds = 0;
+    for (; pr_disk_purge_state(r->d) != DISK_PURGE_REMOVED; rounds++) {
+        assert_true(rounds < 1000);
+        append_and_cut(r, 1, 8);
+        uv_sleep(20);
+    }
+    char cmd[256];
+    (void)snprintf(cmd, sizeof cmd, "test $(cat %s/* | tr -d '\\0' | wc -c) -lt %d", r->dir, 10000 + rounds * 300);
+    assert_int_equal(system(cmd), 0);
+    rig_restart(r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         CASE(test_any_history),
         CASE(test_files_are_used_again),
+        CASE(test_a_purge_leaves_no_old_bytes),
         CASE(test_a_busy_log_keeps_its_files),
         CASE(test_few_and_small_writes),
         CASE(test_several_writes),
