@@ -27,6 +27,7 @@ const char *const pr_problem_kinds[PR_PROBLEM_KIND_NR + 1] = {
     [PR_PROBLEM_COMPLAINT_RATE] = "complaint_rate",
     [PR_PROBLEM_GUARD_FAILING] = "guard_failing",
     [PR_PROBLEM_MASTER_KEY] = "master_key_missing",
+    [PR_PROBLEM_ERASURE_OVERDUE] = "erasure_overdue",
     [PR_PROBLEM_POOL_MISSING] = "pool_missing",
     [PR_PROBLEM_TENANT_OVER_SHARE] = "tenant_over_share",
 };
@@ -49,6 +50,7 @@ static const char *const runbooks[PR_PROBLEM_KIND_NR] = {
     [PR_PROBLEM_COMPLAINT_RATE] = "docs/runbooks.md#the-complaint-rate-is-high",
     [PR_PROBLEM_GUARD_FAILING] = "docs/runbooks.md#the-reputation-guard-cannot-act",
     [PR_PROBLEM_MASTER_KEY] = "docs/runbooks.md#a-master-key-is-missing",
+    [PR_PROBLEM_ERASURE_OVERDUE] = "docs/runbooks.md#an-erasure-is-overdue",
     [PR_PROBLEM_POOL_MISSING] = "docs/runbooks.md#a-pool-is-missing",
     [PR_PROBLEM_TENANT_OVER_SHARE] = "docs/runbooks.md#a-tenant-exceeds-its-share",
 };

@@ -487,6 +487,16 @@ groups:
           summary: "A stored tenant uses a pool that {{ $labels.instance }} does not have"
           description: "Its mail is sent from the default pool. `postrider config diff` names the tenants."
           runbook_url: docs/runbooks.md#a-pool-is-missing
+      - alert: PostriderErasureOverdue
+        expr: >-
+          sum by (namespace, instance) (postrider_problems{kind="erasure_overdue"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "An erasure has not finished in time"
+          description: "`postrider erasure list` shows what it waits for."
+          runbook_url: docs/runbooks.md#an-erasure-is-overdue
       - alert: PostriderTenantOverShare
         expr: >-
           sum by (namespace, instance) (postrider_problems{kind="tenant_over_share"}) > 0

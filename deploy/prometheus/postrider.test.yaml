@@ -612,6 +612,18 @@ tests:
           - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderPoolMissing", alertstate="firing"}'
             value: 1
 
+  - name: PostriderErasureOverdue
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",instance="a",kind="erasure_overdue"}'
+        values: 0x2 1x8
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderErasureOverdue", alertstate="firing"}
+        eval_time: 9m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderErasureOverdue", alertstate="firing"}'
+            value: 1
+
   - name: PostriderTenantOverShare
     interval: 1m
     input_series:

@@ -157,7 +157,7 @@ static uint64_t work(void *data)
         spent_us += step(x, s);
         more = true;
     }
-    return more ? PR_MIN(spent_us * PAUSE_FACTOR / 1000 + 1, (uint64_t)IDLE_MS) : LOOK_MS;
+    return more ? PR_MIN(spent_us * PAUSE_FACTOR / 1000 + 1, (uint64_t)RETRY_MS) : LOOK_MS;
 }
 
 static bool is_needed(struct replicas *shards)

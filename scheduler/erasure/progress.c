@@ -1,12 +1,14 @@
 #include "scheduler/erasure/progress.h"
 
 #include "common/base/fair.h"
+#include "common/net/problems.h"
 #include "common/sys/clock.h"
 #include "scheduler/erasure/memory.h"
 #include "scheduler/erasure/orders.h"
 #include "scheduler/shard/writes.h"
 
 enum { FINISHED_MAX = 10000, FINISHED_DAYS = 30, EXPIRE_MS = 10000, WRITES_MAX = 256 /* in one turn */ };
+enum { ERASING_HOURS = 3, UNFINISHED_HOURS = 18, HOUR_MS = 3600 * 1000, PROBLEM_MS = 2 * 60 * 1000 };
 
 struct turn {
     const struct eraser_node *node;
@@ -19,6 +21,7 @@ struct turn {
     struct match match;
     uint64_t hash;
     struct pr_fair finished;
+    unsigned overdue;
 };
 
 struct erasure_left sched_erasure_left(const struct wire_erasure *e, const struct replicas *shards,
@@ -103,6 +106,8 @@ static void do_own_part(struct progress *p, struct turn *t)
 static bool finish(void *data, const struct pr_row *row)
 {
     struct turn *t = data;
+    uint64_t hours = row->erasure.erased_ms == 0 ? ERASING_HOURS : UNFINISHED_HOURS;
+    t->overdue += row->erasure.ordered_ms + hours * HOUR_MS < t->now_ms;
     if (row->erasure.erased_ms == 0 || sched_erasure_left(&row->erasure, t->node->events.shards, t->map).nodes > 0)
         return true;
     return send_command(t, 0,
@@ -134,6 +139,9 @@ static void lead(struct progress *p, struct turn *t)
 {
     pr_mono now = pr_clock_now().mono;
     (void)!pr_rows_each(t->zero, ROW_ERASURE, "", finish, t);
+    if (t->overdue > 0)
+        pr_problem(t->node->events.log, PR_PROBLEM_ERASURE_OVERDUE, PR_SLICE_LIT("erasures"), PROBLEM_MS,
+                   "Overdue erasures: %u. Their data may still be stored; see `postrider erasure list`.", t->overdue);
     if (now.ms < p->expire_at.ms)
         return;
     pr_fair_init(&t->finished, 0);

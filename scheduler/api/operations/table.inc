@@ -153,7 +153,7 @@ OP("listSuppressions", "GET", "suppressions", sched_api_suppressions, VIEWER, AN
           NUMBER("limit", 1, 10000, "Page size; exceeded if the last address has more entries", .usual = 100), CURSOR))
 OP("changeSuppressions", "POST", "suppressions", sched_api_suppress, OPERATOR, ANY, "Add or remove suppressed addresses",
    .tenants = true, .lax = true, .takes = "SuppressionChange", .gives = "SuppressionsChanged")
-OP("createErasure", "POST", "erasures", sched_api_erase, ADMIN, ANY, "Erase a person's address, in the background",
+OP("createErasure", "POST", "erasures", sched_api_erase, OPERATOR, ANY, "Erase a person's address, in the background",
    .tenants = true, .takes = "ErasureRequest", .gives = "202=Erasure")
 OP("listErasures", "GET", "erasures", sched_api_erasures, VIEWER, ANY, "List erasures, newest first",
    .tenants = true, .gives = "Erasures", PARAMS(TEXT("tenant", "Tenant name"), NUMBER("limit", 1, 10000, "Page size", .usual = 100), CURSOR))

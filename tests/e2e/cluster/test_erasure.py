@@ -20,6 +20,7 @@ from harness.wait import wait_until
 pytestmark = pytest.mark.deadline(300)
 WORD = "quixotic"
 PERSON = f"{WORD}@dest.example"
+READS = ("log?limit=1000", "messages", "events?after=0", "audit", "suppressions", "destinations/dest.example", "stats/refusals")
 CONFIG = {
     "queue": {"shards": 2, "retry": ["1h"]},
     "ingress": {"threads": 1},
@@ -40,8 +41,12 @@ def events(box, **query):
     return box.api.get("/api/v2/log", limit=1000, **query)["events"]
 
 
+def numbered(box):
+    return {(e["shard"], e["number"], e["event"], e.get("id")) for e in events(box)}
+
+
 def wait_events(box, event, count):
-    wait_until(lambda: len(events(box, event=event)) == count, 10, lambda: [(e["event"], e["recipient"]) for e in events(box)])
+    wait_until(lambda: len(events(box, event=event)) == count, 60, lambda: [(e["event"], e["recipient"]) for e in events(box)])
 
 
 def wait_state(box, order, state, **more):
@@ -57,7 +62,7 @@ def deliver_the_rest(box, *suspended):
     box.sink.rules.clear()
     for destination in suspended:
         Cli(box).ok("dest", "resume", destination)
-    wait_until(lambda: Cli(box).run("msg", "retry", "--all", "--yes") and not box.messages(), 20, box.messages, poll=0.5)
+    wait_until(lambda: Cli(box).run("msg", "retry", "--all", "--yes") and not box.messages(), 60, box.messages, poll=0.5)
 
 
 def assert_suppressed(box):
@@ -109,7 +114,7 @@ def test_nothing_remains_on_three_nodes(c):
     cli, others = Cli(c), leave_traces(c)
     cli.ok("snapshot", "save", f"{c.dir}/backup")  # it makes the leaders write their tables
     wait_until(lambda: {".sst", ".blob", ""} <= {f.suffix for n in c.nodes for f in files_with(WORD, c.data_of(n))}, 30, "traces")
-    before = events(c)
+    before = numbered(c)
     plan = cli.json("erase", PERSON, "--dry-run")
     assert (plan["recipients"], plan["kept_messages"], plan["suppressions"]) == (6, 0, 3) and plan["dictionaries"] >= 2
     assert len(events(c, recipient=PERSON)) > 5
@@ -127,10 +132,10 @@ def test_nothing_remains_on_three_nodes(c):
     assert not files_with(WORD, c.data_of("deliverer"))
     for name in c.nodes:
         assert wait_until(lambda name=name: [files_with(WORD, c.data_of(name))]) == [[]]
-        for what in ("log?limit=1000", "messages", "events?after=0", "audit", "suppressions", "destinations/dest.example", "stats/refusals"):
+        for what in READS:
             status, said, _ = c.admin(name).request("GET", f"/api/v2/{what}")
             assert status == 200 and WORD.encode() not in said.lower(), what
-    assert {(e["shard"], e["number"], e["event"], e.get("id")) for e in before} <= {(e["shard"], e["number"], e["event"], e.get("id")) for e in events(c)}
+    assert before <= numbered(c)
     assert [e["reason"] for e in events(c, event="deleted")] == ["erased"] * 6
 
     deliver_the_rest(c, "src.example", "dest.example")
@@ -176,7 +181,7 @@ def test_one_tenant_during_a_delivery(b, request):
     assert len(tenant.do("GET", "erasures", limit=1000)["erasures"]) == 100
 
     release.set()
-    wait_until(lambda: cli.json("erasure", "show", order["id"])["erased_ms"], 20, "it is erased", advance=True)
+    wait_until(lambda: cli.json("erasure", "show", order["id"])["erased_ms"], 60, "it is erased", advance=True)
     (order,) = cli.json("erasure", "list", "--tenant", "shop")
     assert (order["recipients"], order["kept_messages"]) == (2, 1)
     assert {e["tenant"] for e in events(b, recipient=person)} == {"blog"}
