@@ -145,6 +145,8 @@ struct pr_replies *sched_api_rules(struct node *n);
 
 /* node_writes.c: sets n->writes, once the node has its place. */
 void sched_node_writes_start(struct node *n);
+/* As `cluster` of shard_options; any thread. */
+struct cluster_map *sched_node_cluster(void *data);
 
 /* books.c: fills the node's stop_book and silence_book (limit_rows.h). Thread: the main one. */
 void sched_node_books_update(struct node *n);

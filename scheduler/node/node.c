@@ -137,12 +137,6 @@ static int start_http(struct node *n)
     return rc;
 }
 
-static struct cluster_map *known_cluster(void *data)
-{
-    struct node *n = data;
-    return n->join == NULL ? NULL : sched_join_known(n->join);
-}
-
 static void on_second(uv_timer_t *t)
 {
     struct node *n = t->data;
@@ -156,7 +150,7 @@ static void on_second(uv_timer_t *t)
     sched_verifier_tend(&n->verifier, NODE_FOR_DOMAINS(n), n->config, sched_replicas_leads(&n->replicas, 0));
     sched_admin_certificate_second(n->admin_certificate);
     sched_statistics_tend(&n->statistics, sched_node_events(n), n->config);
-    sched_remover_tend(&n->remover, sched_node_events(n), known_cluster, n->config);
+    sched_remover_tend(&n->remover, sched_node_events(n), sched_node_cluster, n->config);
     sched_node_tend_eraser(n);
     sched_indexer_tend(&n->indexer, sched_node_events(n));
     sched_events_retain(sched_node_events(n), n->config);

@@ -2,7 +2,7 @@
 #include "common/sys/clock.h"
 #include "scheduler/api/context.h"
 
-static struct cluster_map *cluster(void *data)
+struct cluster_map *sched_node_cluster(void *data)
 {
     struct node *n = data;
     return n->join == NULL ? NULL : sched_join_known(n->join);
@@ -26,6 +26,6 @@ void sched_node_writes_start(struct node *n)
                                                           .leader = leader,
                                                           .to_peer = to_peer,
                                                           .to_shard = sched_node_to_shard,
-                                                          .cluster = cluster,
+                                                          .cluster = sched_node_cluster,
                                                           .data = n});
 }

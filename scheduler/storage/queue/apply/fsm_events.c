@@ -64,10 +64,10 @@ static void move_to_deleted(struct fsm *f, struct pr_slice tenant)
 {
     const struct event_balance old = *open_account(f, tenant);
     f->log.balance = (struct event_balance){.accepted = old.waiting, .waiting = old.waiting};
-    if (old.waiting == 0) {
-        pr_stage_remove(f->stage, KV_META, pr_buf_slice(&f->log.account));
-        pr_buf_clear(&f->log.account);
-    }
+    close_account(f); /* only a row that exists can be removed */
+    pr_key_balance(tenant, &f->name);
+    if (old.waiting == 0)
+        pr_stage_remove(f->stage, KV_META, pr_buf_slice(&f->name));
     if (old.accepted == old.waiting)
         return;
     struct event_balance *sum = open_account(f, PR_SLICE_LIT(BALANCE_OF_DELETED));
