@@ -2,8 +2,9 @@
 #include "scheduler/erasure/orders.h"
 #include "scheduler/removal/steps.h"
 #include "scheduler/shard/customers.h"
+#include "scheduler/storage/queue/suppress_index.h"
 
-enum { OBJECTS_PAGE = 200 };
+enum { OBJECTS_PAGE = 200, HISTORY_MS = 4000 /* nodes clear it as soon as they see the order */ };
 
 /* ---- rows ---- */
 
@@ -120,11 +121,21 @@ static int advance(struct removal *r)
     return 0;
 }
 
+/* Erasing reads the whole event log. The next holder of the name cannot see those events, but suppressions would apply.
+ */
+static bool awaits_erasure(const struct removal *r)
+{
+    struct stage *zero = sched_shard_stage(r->zero);
+    uint64_t bytes = 0;
+    return sched_erases_tenant(r->node, r->tenant) &&
+           (pr_clock_now().wall.ms < r->tombstone.step_ms + HISTORY_MS || pr_row_number(zero, ROW_INDEXED) == 0 ||
+            pr_suppress_space(zero, r->tenant, &bytes) != 0 || bytes > 0);
+}
+
 static int finish(struct removal *r)
 {
-    if (sched_erases_tenant(r->node, r->tenant) ||
-        sched_stats_shows_waiting(sched_shard_stage(r->zero), r->tenant, r->tombstone.step_ms / 1000,
-                                  pr_clock_now().wall.ms / 1000))
+    if (awaits_erasure(r) || sched_stats_shows_waiting(sched_shard_stage(r->zero), r->tenant,
+                                                       r->tombstone.step_ms / 1000, pr_clock_now().wall.ms / 1000))
         return PR_EAGAIN;
     PR_TRY(delete_rows(r, ROW_STEP_DONE, "/"));
     PR_TRY(removal_put(r, r->zero, (struct pr_row){ROW_TOMBSTONE, r->tenant, .gone = true}));

@@ -133,12 +133,12 @@ static int write_segment(struct step *s, struct output *o)
         result->trimmed |= input->trimmed;
         if (o->cells.bytes > room_bytes(s)) {
             sched_stats_cells_sort(&o->cells);
-            if (s->without.len > 0)
-                drop_tenant(&o->cells, s->without);
             result->trimmed |= sched_stats_cells_trim(&o->cells, room_bytes(s));
         }
     }
     sched_stats_cells_sort(&o->cells);
+    if (s->without.len > 0)
+        drop_tenant(&o->cells, s->without);
     result->limit_bytes = sched_stats_segment_limit(result, s->m->size_bytes);
     result->trimmed |= sched_stats_cells_trim(&o->cells, result->limit_bytes);
     for (size_t i = 0; i < o->cells.n;) {

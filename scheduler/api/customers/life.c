@@ -147,7 +147,7 @@ const char *sched_tenant_say_deleted(struct customer_call *c, struct pr_slice na
             PR_SLICE_ARG(name), pr_removal_step_names[t.step],
             sched_queued_in_cluster(&c->node->replicas, name).messages);
     if (sched_tenant_tombstone(c, ROW_FORMER, name, &t) && t.deleted_ms != 0)
-        return pr_arena_printf(&c->arena, "tenant %.*s was deleted, and its data has been removed", PR_SLICE_ARG(name));
+        return pr_arena_printf(&c->arena, "tenant %.*s was deleted, and its name is free", PR_SLICE_ARG(name));
     return NULL;
 }
 

@@ -185,7 +185,7 @@ static bool read_position(const struct pr_http_request *req, struct wish *w, str
 static bool read_filter(const struct pr_http_request *req, struct wish *w, struct pr_http_response *out)
 {
     w->explain = pr_slice_eq_str(pr_slice_str(pr_http_query(req, "explain")), "true");
-    return sched_api_number(req, "limit", LIMIT_MAX, &w->limit, "invalid", out) && sched_log_filter_read(req, "invalid", &w->filter, out);
+    return sched_api_number(req, "limit", LIMIT_MAX, &w->limit, "invalid", out) && sched_log_filter_read(&w->node->replicas, req, "invalid", &w->filter, out);
 }
 
 bool sched_api_has_log(struct node *n, struct pr_http_response *out)

@@ -283,7 +283,7 @@ void sched_api_log_search(void *data, const struct pr_http_request *req, struct 
         sched_api_error_reply(out, PR_EUNAVAIL);
         return;
     }
-    if (!sched_log_filter_read(req, "bad_query", &w.filter, out) || !sched_api_number(req, "limit", LIMIT_MAX, &w.limit, "bad_query", out) ||
+    if (!sched_log_filter_read(&n->replicas, req, "bad_query", &w.filter, out) || !sched_api_number(req, "limit", LIMIT_MAX, &w.limit, "bad_query", out) ||
         !sched_api_number(req, "scan", SCAN_MAX, &w.scan, "bad_query", out) ||
         !sched_api_number(req, "since_s", UINT32_MAX, &w.since_s, "bad_query", out) ||
         (id.len > 0 && sched_api_parse_id(n, id, &w.shard, &w.filter.msg_id, out) != 0))

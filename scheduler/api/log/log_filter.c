@@ -8,6 +8,7 @@
 #include "scheduler/api/tenant_access.h"
 #include "scheduler/events/event_json.h"
 #include "scheduler/events/event_traits.h"
+#include "scheduler/storage/queue/tombstone.h"
 
 enum { NO_PROVIDER = 1, NO_SOURCE = 2, NO_CAMPAIGN = 4, NO_SENDING_DOMAIN = 8 };
 static const char *const optional[] = {"provider", "source", "campaign", "sending_domain"};
@@ -60,11 +61,11 @@ static bool read_time(struct reading *r, const char *name, uint64_t *ret_ms)
     return true;
 }
 
-bool sched_log_filter_read(const struct pr_http_request *req, const char *code, struct log_filter *ret,
-                           struct pr_http_response *out)
+bool sched_log_filter_read(const struct replicas *shards, const struct pr_http_request *req, const char *code,
+                           struct log_filter *ret, struct pr_http_response *out)
 {
     static const char *const truths[] = {"true", "false"};
-    *ret = (struct log_filter){.tenant = sched_tenant_asked(req), .for_tenant = sched_api_tenant(req).len > 0};
+    *ret = (struct log_filter){.tenant = sched_tenant_asked(req)};
     struct reading r = {req, code, out, ret->tenant.len > 0};
     unsigned counted = 0;
     ret->recipient = text_of(&r, "recipient");
@@ -85,6 +86,10 @@ bool sched_log_filter_read(const struct pr_http_request *req, const char *code, 
     if (ret->kinds == 0 && (ret->pattern.len > 0 || ret->failures != 0))
         ret->kinds = 1U << MAIL_EVENT_DEFERRED | 1U << MAIL_EVENT_BOUNCED | 1U << MAIL_EVENT_BOUNCED_LATER |
                      1U << MAIL_EVENT_EXPIRED;
+    struct wire_tombstone former; /* earlier events are those of another tenant of this name */
+    if (sched_api_tenant(req).len > 0 && sched_replicas_has(shards, 0) &&
+        pr_tombstone_read(sched_shard_stage(shards->of[0]), ROW_FORMER, ret->tenant, &former))
+        ret->from_ms = PR_MAX(ret->from_ms, former.step_ms);
     ret->counted = counted == 1;
     ret->any = r.any;
     return good;
@@ -159,7 +164,6 @@ static bool stored_matches(const struct log_filter *f, const struct event *e)
     struct pr_slice original;
     (void)pr_slice_cut(e->orcpt, ';', &original);
     return (f->tenant.len == 0 || pr_slice_eq(v->tenant, f->tenant)) &&
-           !(f->for_tenant && e->kind == MAIL_EVENT_TENANT_DELETED) &&
            (!asks(f, f->campaign, NO_CAMPAIGN) || pr_slice_eq(v->campaign, f->campaign)) &&
            (!asks(f, f->source, NO_SOURCE) || pr_slice_eq(e->source, f->source)) &&
            (f->classes == 0 || (e->msg_id != 0 && (f->classes >> v->class_ & 1) != 0)) &&

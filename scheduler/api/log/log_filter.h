@@ -17,12 +17,11 @@ struct log_filter {
     uint64_t from_ms, to_ms;                    /* wall times */
     uint64_t msg_id;                            /* set by the caller */
     bool counted;
-    bool for_tenant; /* a deletion of its name is that of a former tenant */
 };
 
 /* False after an error reply with this code. */
-bool sched_log_filter_read(const struct pr_http_request *req, const char *code, struct log_filter *ret,
-                           struct pr_http_response *out);
+bool sched_log_filter_read(const struct replicas *shards, const struct pr_http_request *req, const char *code,
+                           struct log_filter *ret, struct pr_http_response *out);
 
 /* An event is wanted if it passes all of these four. */
 PR_MUST_USE int sched_log_filter_range(const struct log_filter *f, struct shard_log log, uint64_t *from,

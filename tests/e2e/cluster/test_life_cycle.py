@@ -75,8 +75,8 @@ def trip_guard(b, name):
 
 
 def removed(c, name):
-    wait_until(lambda: "has been removed" in c.customers.call("GET", f"tenants/{name}")[1]["error"]["message"], 120,
-               lambda: c.customers.list("tenants", state="deleted"), poll=0.2)
+    wait_until(lambda: "its name is free" in Customers(c).call("GET", f"tenants/{name}")[1]["error"]["message"], 120,
+               lambda: Customers(c).list("tenants", state="deleted"), poll=0.2)
 
 
 def test_neither_suspension_ends_the_other(c):
@@ -163,6 +163,22 @@ def test_queued_mail_ends_as_asked_through_a_change_of_leader(c):
     assert len(c.sink.all("a@bounce.example")) == 4 and b"d=deliver.example" in c.sink.one("deliver0@dest.example").content
 
 
+def test_events_that_are_not_erased_yet_stay_hidden(box):
+    address, api = f"127.0.0.1:{free_port()}", Customers(box)
+    stalled = {"name": "down", "type": "webhook", "webhook": {"url": f"http://127.0.0.1:{free_port()}/", "secret": SECRET}}
+    box.start(config={"admin": {"dashboard": address}, "events": {"enabled": True, "consumers": [stalled]}})
+    box.submit(content=mail(extra="X-Tenant: acme\r\n"))
+    box.queue_empty()
+    old = Admin(address, token=api.add_tenant("acme")["credentials"][0]["secret"])
+    assert old.get("/api/v1/log")["events"]
+    api.delete("tenants", "acme", cascade="true")
+    removed(box, "acme")
+    new = Admin(address, token=api.add_tenant("acme")["credentials"][0]["secret"])
+    for path in ("log", "log/search", "history"):
+        assert "user@dest.example" not in str(new.get(f"/api/v1/{path}"))
+    assert box.api.get("/api/v1/log", event="delivered")["events"]
+
+
 @pytest.mark.skipif(not OLD, reason="POSTRIDER_OLD_BIN names no earlier version")
 def test_what_0_3_0_has_left(box):
     scheduler, api = box.processes["scheduler"], Customers(box)
@@ -181,4 +197,4 @@ def test_what_0_3_0_has_left(box):
     assert origins(box, "stays") == ["operator", "guard"]
     assert box.api.get("/api/v1/log", tenant="gone")["events"]
     api.add_tenant("gone")
-    assert not box.api.get("/api/v1/log", tenant="gone")["events"]
+    wait_until(lambda: not box.api.get("/api/v1/log", tenant="gone")["events"], 60)
