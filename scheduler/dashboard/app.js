@@ -6,26 +6,36 @@ import { cluster, inbox } from './cluster.js';
 import { askStop } from './destination.js';
 import { events, messages, showMessage } from './messages.js';
 import { drawSilence, overview } from './overview.js';
-import { tenants } from './tenants.js';
+import { suppressions } from './suppressions.js';
+import { account, tenants } from './tenants.js';
 
 /* Loaded when it is first shown. */
 const deliverability = async params => (await import('./deliverability/page.js')).deliverability(params);
-const pages = { overview: [overview, 2500], deliverability: [deliverability, 30000], messages: [messages, 0], tenants: [tenants, 5000], events: [events, 1000], cluster: [cluster, 4000], inbox: [inbox, 2000] };
+const pages = { overview: [overview, 2500], deliverability: [deliverability, 30000], messages: [messages, 0], tenants: [tenants, 5000], account: [account, 10000], suppressions: [suppressions, 0], events: [events, 1000], cluster: [cluster, 4000], inbox: [inbox, 2000] };
+const CUSTOMER_TABS = ['account', 'deliverability', 'messages', 'suppressions'];
+const OPERATOR_TABS = [...document.querySelectorAll('.tabs a:not([hidden])')].map(a => a.dataset.page);
 const LEARN_MS = 15000;
 let timer = 0, turn = 0;
 
 function route() {
   const [path, query] = location.hash.replace(/^#\/?/, '').split('?');
-  return { page: state.tenantOnly ? 'deliverability' : pages[path] ? path : 'overview', params: new URLSearchParams(query) };
+  const allowed = state.customer ? CUSTOMER_TABS : state.tenantOnly ? ['deliverability'] : Object.keys(pages).filter(p => p !== 'account');
+  return { page: allowed.includes(path) ? path : allowed[0], params: new URLSearchParams(query) };
 }
+
+const ifAllowed = path => call(path).catch(e => { if (e.code !== 'operators_only') throw e; });
 
 /* Who takes part: asked again now and then, since members come and go while the page is open. */
 async function learn() {
   if (Date.now() - state.learnt < LEARN_MS) return;
-  const status = await call('/api/v1/status').catch(e => { if (e.code !== 'operators_only') throw e; });
-  /* A tenant's credential opens one page. */
-  if (state.tenantOnly !== !status) {
-    state.tenantOnly = document.querySelector('.tabs').hidden = $('find').hidden = !status;
+  const status = await ifAllowed('/api/v1/status');
+  /* Without customers.self_service, a tenant's credential opens one page. */
+  const customer = !status && (await ifAllowed('/api/v2/credentials?limit=1'))?.credentials[0].tenant || '';
+  if (state.tenantOnly !== !status || state.customer !== customer) {
+    state.tenantOnly = !status;
+    state.customer = $('where').textContent = customer;
+    document.querySelector('.tabs').hidden = $('find').hidden = !status && !customer;
+    for (const a of document.querySelectorAll('.tabs a')) a.hidden = !(customer ? CUSTOMER_TABS : OPERATOR_TABS).includes(a.dataset.page);
     showPage();
   }
   if (!status) { state.learnt = Infinity; return; }
@@ -42,6 +52,7 @@ async function learn() {
 function tellSilence(silent) {
   document.body.classList.toggle('stale', silent);
   if (!silent) { state.heard = Date.now(); return ''; }
+  if (state.tenantOnly) return 'The service is not responding. The dashboard retries automatically.';
   drawSilence(state.heard);
   const others = state.clustered && state.nodes.length > 1 ? `, or open the dashboard on another node: ${some(state.nodes.filter(n => n !== state.self))}` : '';
   return `${state.self || 'The scheduler'} is not responding${state.heard ? `; the data shown is from ${clock(state.heard)}` : ''}. Check that it is running${others}. The dashboard retries automatically.`;
@@ -89,6 +100,7 @@ function turnTo() {
 
 export function start() {
   state.learnt = 0;
+  $('sign-out').hidden = !sessionStorage.getItem('token');
   turnTo();
 }
 
@@ -109,6 +121,7 @@ $('drawer-close').addEventListener('click', () => $('drawer').close());
 $('drawer').addEventListener('click', e => { if (e.target === $('drawer') && e.offsetX < 0) $('drawer').close(); });
 $('drawer').addEventListener('close', () => { if (!$('drawer').open) $('drawer-body').replaceChildren(); }); /* it may have shown a secret */
 document.querySelector('.skip').addEventListener('click', e => { e.preventDefault(); $('main').focus(); }); /* the fragment holds the view */
+$('sign-out').addEventListener('click', () => { sessionStorage.removeItem('token'); location.reload(); });
 $('suspend').addEventListener('click', askStop);
 
 document.addEventListener('keydown', e => {

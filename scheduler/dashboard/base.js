@@ -3,7 +3,7 @@ import { start } from './app.js';
 
 export const $ = id => document.getElementById(id);
 const SVG = 'http://www.w3.org/2000/svg';
-export const state = { nodes: [null], span: '', flow: null, shape: new Map(), self: '', clustered: false, tenantOnly: false, learnt: 0, heard: 0, ages: 0, judged: 0, missing: [], missingShards: [], events: [], position: '' };
+export const state = { nodes: [null], span: '', flow: null, shape: new Map(), self: '', clustered: false, tenantOnly: false, customer: '', learnt: 0, heard: 0, ages: 0, judged: 0, missing: [], missingShards: [], events: [], position: '' };
 
 export function h(name, props, ...children) {
   const svg = /^(svg|rect)$/.test(name);

@@ -28,7 +28,7 @@ function stopForm(stop, named, after, ...fields) {
   const form = h('form', { class: 'act', onsubmit: e => {
     e.preventDefault();
     const f = new FormData(form);
-    const body = stop ? { action: 'resume', ...stop.tenant && { tenant: stop.tenant }, [stop.scope]: stopName(stop) } : { action: 'suspend', ...named(f), for_s: Number(f.get('for')) || null };
+    const body = stop ? { action: 'resume', ...['tenant', 'campaign'].includes(stop.scope) && { origin: stop.origin || 'operator' }, ...stop.tenant && { tenant: stop.tenant }, [stop.scope]: stopName(stop) } : { action: 'suspend', ...named(f), for_s: Number(f.get('for')) || null };
     attempt(form, said, async () => {
       const text = await changeStop({ ...body, reason: f.get('reason') });
       setTimeout(after, 400);

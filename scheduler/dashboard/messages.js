@@ -66,7 +66,7 @@ function messageForm(id, m) {
       return changed > 0 ? 'Done.' : 'Nothing was changed: the message is now in another state.';
     });
   } }, h('label', { class: 'wide' }, 'Reason', h('input', { name: 'reason', required: true, maxlength: 200 })),
-  m.state === 'held' ? button('release', 'Release', 'main') : [button('retry', 'Retry now', 'main'), button('hold', 'Hold')], button('delete', 'Delete', 'danger'), said);
+  m.state === 'held' ? !state.tenantOnly && button('release', 'Release', 'main') : [button('retry', 'Retry now', 'main'), !state.tenantOnly && button('hold', 'Hold')], button('delete', 'Delete', 'danger'), said);
   return form;
 }
 
@@ -89,7 +89,7 @@ export async function showMessage(id, logged = [], cursor = '') {
   const whole = events.some(e => e.event === 'received'), first = events[0];
   const words = { ready: 'due now', scheduled: `waiting for the next attempt${m && m.due_ms ? `, in ${span(m.due_ms - Date.now())}` : ''}`, inflight: 'in delivery', held: 'held by an operator' };
   open(id, h('p', { class: 'fact' }, m ? `In the queue: ${words[m.state]}.` : events.length ? 'No longer in the queue.' : log.next ? 'Not in the queue.' : 'There is no record of this message.'),
-    m && facts([['From', m.sender || '<> (a bounce)'], ['To', m.recipients.map(r => r.address).slice(0, 20).join(', ')], ['Size', bytes(m.size)], ['Received', `${moment(m.arrival_ms)}, ${ago(m.arrival_ms)}`], ['Expires', `in ${span(m.expiry_ms - Date.now())}`], ['Metadata', JSON.stringify(m.metadata)], ['Tags', m.tags?.join(', ')], ['In quarantine', m.quarantine], ['On hold', m.hold]]),
+    m && facts([['From', m.sender || '<> (a bounce)'], ['To', m.recipients.map(r => r.address).slice(0, 20).join(', ')], ['Size', bytes(m.size)], ['Received', `${moment(m.arrival_ms)}, ${ago(m.arrival_ms)}`], ['Expires', `in ${span(m.expiry_ms - Date.now())}`], ['Metadata', JSON.stringify(m.metadata)], ['Tags', m.tags?.join(', ')], ['In quarantine', m.quarantine], ['On hold', m.hold], ['Suspended by', m.suspended_by?.map(who => `the ${who}`).join(' and ')]]),
     m && messageForm(id, m),
     events.length ? h('h3', {}, 'History') : null,
     events.length ? h('ol', { class: 'line' }, events.map(e => {
@@ -107,7 +107,7 @@ const FATES = ['delivered', 'deleted', 'expired', 'bounced', 'bounced_later', 'c
 function fold(events) {
   const rows = new Map(), seen = new Set();
   for (const e of events) {
-    if (/^(replied|unsubscribed|(un)?suppressed|(domain|guard)_.*)$/.test(e.event) || seen.has(`${e.id} ${e.place}`)) continue;
+    if (/^(replied|unsubscribed|(un)?suppressed|(domain|guard|tenant)_.*)$/.test(e.event) || seen.has(`${e.id} ${e.place}`)) continue;
     seen.add(`${e.id} ${e.place}`);
     if (!rows.has(e.id)) rows.set(e.id, { id: e.id, sender: e.sender, at_ms: e.received_ms, recipient_count: 0, rank: -1 });
     const m = rows.get(e.id), rank = FATES.includes(e.event) ? FATES.indexOf(e.event) : FATES.length;
@@ -120,6 +120,7 @@ function fold(events) {
 /* What has left the queue is in the event log, if that is on, and is remembered for a while (admin.history). before: the result to go on from. */
 async function gone(params, before = { events: [], log: { next: '' }, most: 0 }) {
   const query = new URLSearchParams([...params].filter(([k, v]) => v && FOUND_BY.includes(k)));
+  if (state.customer) query.set('tenant', state.customer);
   if (!query.size || params.get('state') || params.get('destination')) return { list: [], log: {} };
   const events = [...before.events], most = before.most + 50;
   const [history, log] = await Promise.all([call(`/api/v2/history?${query}`).catch(() => ({ messages: [] })),
@@ -174,6 +175,7 @@ export function messages(params) {
     $('found').replaceChildren(h('p', { class: 'empty asking' }, 'Loading…'));
   }
   fields.destination.parentElement.hidden = !fields.destination.value;
+  fields.tenant.parentElement.hidden = state.tenantOnly;
   shown = asked;
   return search(params);
 }

@@ -1,20 +1,37 @@
 /* A tenant's sending domains, credentials and webhooks in the drawer. */
 import { tick } from './app.js';
-import { $, ago, call, facts, h, moment, number, open, span } from './base.js';
-import { buttons, check, choice, copyable, field, form } from './forms.js';
+import { $, ago, call, facts, h, moment, number, open, span, state } from './base.js';
+import { buttons, check, choice, copyable, field, form, group } from './forms.js';
 
 export const CLASSES = ['transactional', 'normal', 'bulk'];
-const TONES = { verified: 'ok', good: 'ok', ok: 'ok', pending: 'late', behind: 'late', paused: 'late', broken: 'bad', failing: 'bad', wrong: 'bad', missing: 'late', no_event_log: 'bad' };
+const TONES = {
+  active: 'ok',
+  suspended: 'bad',
+  verified: 'ok',
+  good: 'ok',
+  ok: 'ok',
+  pending: 'late',
+  behind: 'late',
+  paused: 'late',
+  broken: 'bad',
+  failing: 'bad',
+  wrong: 'bad',
+  missing: 'late',
+  no_event_log: 'bad',
+};
 const PURPOSES = { dkim: 'DKIM key', return_path: 'Return path', spf: 'SPF', dmarc: 'DMARC' };
 const DOMAIN_STATES = {
-  pending: 'The tenant can send as this domain once the required records are published.',
-  verified: 'The tenant can send as this domain.',
+  pending: 'Mail can be sent from this domain once the required records are published.',
+  verified: 'Mail can be sent from this domain.',
   broken: 'A required record is missing or has changed: publish it again.',
 };
 
+export const query = values => new URLSearchParams(Object.entries(values).filter(([, v]) => v));
 export const purposeOf = r => PURPOSES[r.purpose] || r.purpose;
 export const tag = word => h('span', { class: `tag ${TONES[word] || ''}` }, word.replaceAll('_', ' '));
 export const pathOf = (kinds, name) => `/api/v2/${kinds}/${name.split('/').map(encodeURIComponent).join('/')}`;
+/* Several tenants may claim one domain. */
+const whose = (kinds, tenant) => (kinds === 'domains' && tenant ? `?${query({ tenant })}` : '');
 export const nameOf = o => o.id ?? o.name;
 export const origin = o =>
   o.read_only
@@ -26,8 +43,11 @@ export const origin = o =>
         : '';
 export const originNote = o => origin(o) && h('p', { class: 'why origin' }, origin(o));
 
+const isInUse = credential => sessionStorage.getItem('token')?.startsWith(`pr_${credential.id}_`);
+
 export async function change(method, path, body) {
   const answer = await call(path, body, method);
+  if (answer?.secret && isInUse(answer)) sessionStorage.setItem('token', answer.secret);
   tick();
   return answer;
 }
@@ -39,8 +59,8 @@ export function show(title, ...content) {
 }
 
 /* Asks for the object again, so that an edit begins from its present revision. */
-export const drawer = (kinds, draw) => name =>
-  call(pathOf(kinds, name))
+export const drawer = (kinds, draw) => (name, tenant) =>
+  call(pathOf(kinds, name) + whose(kinds, tenant))
     .then(draw)
     .catch(e => show(name, h('p', {}, e.message)));
 
@@ -50,7 +70,7 @@ export const careful = (title, warning, work, ...fields) =>
 
 const deletion = (kinds, o, title, warning) =>
   careful(title, warning, async () => {
-    await change('DELETE', pathOf(kinds, nameOf(o)));
+    await change('DELETE', pathOf(kinds, nameOf(o)) + whose(kinds, o.tenant));
     $('drawer').close();
   });
 
@@ -88,10 +108,18 @@ export const records = d =>
     ),
   );
 
+const moving = d =>
+  careful(
+    'Move to another tenant',
+    'Its keys and DNS records stay, and queued mail is still signed.',
+    async value => drawDomain(await change('PATCH', pathOf('domains', d.name), { tenant: value('tenant'), move: true, revision: d.revision })),
+    field('Tenant', 'tenant', null, { wide: true, required: true }),
+  );
+
 function drawDomain(d, news) {
   const act = form(
     async (value, action) => {
-      const after = await change('POST', `${pathOf('domains', d.name)}/${action}`, {});
+      const after = await change('POST', `${pathOf('domains', d.name)}/${action}${whose('domains', d.tenant)}`, {});
       drawDomain(after, action === 'verify' ? `Checked at ${moment(Date.now())}.` : 'The next key signs once its record is published.');
     },
     buttons(['Verify now', 'main', 'verify'], ['Rotate the key', '', 'rotate']),
@@ -105,10 +133,19 @@ function drawDomain(d, news) {
       ['State', d.state && tag(d.state)],
       ['Unicode', d.unicode_name],
       ['Tenant', d.tenant],
+      d.claim && ['Claim', 'Another tenant added this domain first. It goes to whoever proves it.'],
       ['Return path', d.return_path],
       ...d.keys.map(k => [`Key ${k.selector}`, k.since_ms ? `${k.state} since ${moment(k.since_ms)}` : k.state]),
     ]),
-    ...(d.read_only ? [] : [act, h('h3', {}, 'DNS records'), records(d), deletion('domains', d, 'Delete the domain', 'Its keys are lost, and the tenant can no longer send as this domain.')]),
+    ...(d.read_only
+      ? []
+      : [
+          act,
+          h('h3', {}, 'DNS records'),
+          records(d),
+          !state.tenantOnly && !d.claim && moving(d),
+          deletion('domains', d, 'Delete the domain', 'Its keys are lost, and mail from this domain is no longer sent, even if it is queued.'),
+        ]),
   );
   if (news) act.querySelector('button').focus();
 }
@@ -126,12 +163,26 @@ export const addDomain = tenant =>
 
 /* ---- credentials ---- */
 
+const RIGHTS = {
+  classes: ['Allowed classes', CLASSES],
+  may_set: ['A message may set its', ['class', 'campaign']],
+  protections: ['Protections', ['unsubscribe_link', 'all_lists', 'bounces', 'suppressions']],
+};
+const rightFields = c => Object.entries(RIGHTS).map(([name, [title, words]]) => group(title, ...words.map(w => check(w.replace('_', ' '), `${name}.${w}`, c[name].includes(w)))));
+/* Only those that differ: the others follow a new class by themselves. */
+const rightBody = (c, value) =>
+  Object.fromEntries(
+    Object.entries(RIGHTS)
+      .map(([name, [, words]]) => [name, words.filter(w => value(`${name}.${w}`))])
+      .filter(([name, now]) => String([...now].sort()) !== String([...c[name]].sort())),
+  );
+
 const credentialFields = c => [
-  choice('Mail class', 'class', c.class || '', [['', 'set by the sender'], ...CLASSES.map(k => [k, k])]),
+  choice('Mail class', 'class', c.class || '', [['', state.tenantOnly ? 'like your credential' : 'set by the sender'], ...CLASSES.map(k => [k, k])]),
   check('May send mail', 'may_send', c.may_send),
   check('May use the admin API for its tenant', 'may_manage', c.may_manage),
 ];
-const credentialBody = value => ({ class: value('class'), may_send: value('may_send'), may_manage: value('may_manage') });
+const credentialBody = value => ({ class: value('class') ?? (state.tenantOnly ? undefined : null), may_send: value('may_send'), may_manage: value('may_manage') });
 export const rights = c => [c.may_send && `sends${c.class ? ` ${c.class} mail` : ''}`, c.may_manage && 'manages'].filter(Boolean).join(', ') || 'none';
 
 export const showCredential = drawer('credentials', c => {
@@ -140,25 +191,22 @@ export const showCredential = drawer('credentials', c => {
   show(
     title,
     originNote(c),
-    facts([
-      ['ID', c.id],
-      ['Tenant', c.tenant],
-      ['Permissions', rights(c)],
-      ['Created', c.created_ms && moment(c.created_ms)],
-    ]),
+    facts([['ID', c.id], ['Tenant', c.tenant], ['Permissions', rights(c)], state.tenantOnly && ['Classes', c.classes.join(', ')], ['Created', c.created_ms && moment(c.created_ms)]]),
     ...(c.read_only
       ? []
       : [
-          form(
-            async value => {
-              await patch(credentialBody(value));
-              $('drawer').close();
-            },
-            credentialFields(c),
-            buttons(['Save', 'main']),
-          ),
+          !state.tenantOnly &&
+            form(
+              async value => {
+                await patch({ ...credentialBody(value), ...rightBody(c, value) });
+                $('drawer').close();
+              },
+              credentialFields(c),
+              rightFields(c),
+              buttons(['Save', 'main']),
+            ),
           careful('Replace the secret', 'The current secret stops working at once.', async () => showSecret(title, credentialSecret(await patch({ new_secret: true })))),
-          deletion('credentials', c, 'Delete the credential', 'Its secret stops working at once.'),
+          deletion('credentials', c, 'Delete the credential', `Its secret stops working at once.${isInUse(c) ? ' You are signed in with it.' : ''}`),
         ]),
   );
 });
@@ -172,7 +220,7 @@ export const addCredential = tenant =>
         showSecret(`Credential ${c.label}`, credentialSecret(c));
       },
       field('Label', 'label', null, { required: true, placeholder: 'e.g. newsletter' }),
-      credentialFields({ may_send: true, may_manage: true }),
+      credentialFields({ may_send: true, may_manage: !state.tenantOnly }),
       buttons(['Add', 'main']),
     ),
   );

@@ -1,6 +1,6 @@
 /* Tenants: the list, one tenant with all that it has, a new one. */
-import { $, call, facts, h, replaceTable, span, table } from './base.js';
-import { buttons, field, form, group } from './forms.js';
+import { $, call, facts, h, moment, plural, replaceTable, span, state, table } from './base.js';
+import { buttons, choice, field, form, group } from './forms.js';
 import {
   addCredential,
   addDomain,
@@ -14,6 +14,7 @@ import {
   originNote,
   pathOf,
   purposeOf,
+  query,
   records,
   rights,
   show,
@@ -24,11 +25,11 @@ import {
   tag,
   webhookSecret,
 } from './objects.js';
+import { backoffPanel, suspensions, usagePanel } from './standing.js';
 
 const PAGE = 50;
 const UNSET = 'default'; /* not "no limit": the entry "*" of the configuration may set one */
-const query = values => new URLSearchParams(Object.entries(values).filter(([, v]) => v));
-const place = values => `#/tenants?${query(values)}`;
+const place = values => `#/${state.customer ? 'account' : 'tenants'}?${query(values)}`;
 const list = (kinds, values) => call(`/api/v2/${kinds}?${query({ limit: PAGE, ...values })}`);
 const cell = (head, text) => h('td', { 'data-head': head }, text);
 const action = (text, key, onclick, props) => h('button', { type: 'button', class: 'end', 'data-dest': key, onclick, ...props }, text);
@@ -49,15 +50,26 @@ const limitFields = t => [
   field('Rate', 'rate', t.rate, { placeholder: 'e.g. 100/min' }),
   field('Quota', 'quota', t.quota, { placeholder: 'e.g. 50000/d' }),
   field('Quota reserve', 'quota_reserve', t.quota_reserve, { placeholder: 'e.g. 10%' }),
+  group(
+    'Plan',
+    field('Intake rate', 'intake_rate', t.intake_rate, { placeholder: 'e.g. 100/min' }),
+    field('Monthly quota', 'monthly_quota', t.monthly_quota, { inputmode: 'numeric', placeholder: 'e.g. 100000' }),
+    field('Queued messages', 'queue_messages', t.queue_messages, { inputmode: 'numeric', placeholder: 'e.g. 10000' }),
+    field('Queue size', 'queue_size', t.queue_size, { placeholder: 'e.g. 1GiB' }),
+  ),
   group('Message lifetime', ...CLASSES.map(c => field(c, `lifetimes.${c}`, t.lifetimes?.[c], { placeholder: UNSET }))),
   group('Pool', ...CLASSES.map(c => field(c, `pools.${c}`, t.pools?.[c], { placeholder: UNSET }))),
 ];
 
 function limitBody(value) {
   const byClass = name => Object.fromEntries(CLASSES.map(c => [c, value(`${name}.${c}`)])),
-    connections = value('connections');
+    count = name => (/^\d+$/.test(value(name)) ? Number(value(name)) : value(name));
   return {
-    connections: /^\d+$/.test(connections) ? Number(connections) : connections,
+    connections: count('connections'),
+    intake_rate: value('intake_rate'),
+    monthly_quota: count('monthly_quota'),
+    queue_messages: count('queue_messages'),
+    queue_size: value('queue_size'),
     rate: value('rate'),
     quota: value('quota'),
     quota_reserve: value('quota_reserve'),
@@ -80,12 +92,17 @@ const editTenant = drawer('tenants', t =>
     ),
     careful(
       'Delete the tenant',
-      'Its domains with their keys, its credentials and its webhooks are deleted too. Its mail, events and suppressions stay, and a new tenant of the same name would see them.',
+      'Its domains with their keys, its credentials and its webhooks are deleted too. Its events, statistics and suppressions are removed in the background.',
       async value => {
         if (value('confirm') !== t.name) throw Object.assign(new Error('the name does not match'), { field: 'confirm' });
-        await call(`${pathOf('tenants', t.name)}?cascade=true`, null, 'DELETE');
+        await call(`${pathOf('tenants', t.name)}?cascade=true&mail=${value('mail')}`, null, 'DELETE');
         location.hash = '#/tenants';
       },
+      choice('Queued mail', 'mail', 'delete', [
+        ['delete', 'delete it'],
+        ['bounce', 'bounce it'],
+        ['deliver', 'deliver it first'],
+      ]),
       field('Type its name to confirm', 'confirm', null, { wide: true }),
     ),
   ),
@@ -123,12 +140,26 @@ const newTenant = () =>
 
 /* ---- the list ---- */
 
+const removalRow = t =>
+  h('tr', {}, h('td', { class: 'full' }, t.name, ' ', tag(t.state)), cell('Deleted', moment(t.removal.deleted_ms)), cell('Still queued', plural(t.removal.messages ?? 0, 'message')));
+
 async function tenantList(params) {
   const prefix = params.get('q'),
     cursor = params.get('cursor');
-  const [page, found] = await Promise.all([list('tenants', { prefix, cursor }), prefix && !cursor && list('domains', { prefix: prefix.toLowerCase(), limit: 10 })]);
+  const [page, found, deleted] = await Promise.all([
+    list('tenants', { prefix, cursor }),
+    prefix && !cursor && list('domains', { prefix: prefix.toLowerCase(), limit: 10 }),
+    list('tenants', { state: 'deleted' }),
+  ]);
   const rows = page.tenants.map(t =>
-    h('tr', {}, h('td', { class: 'full' }, tenantLink(t.name, `tenant ${t.name}`), fromFile(t)), cell('Rate', t.rate || '–'), cell('Quota', t.quota || '–'), cell('Connections', t.connections || '–')),
+    h(
+      'tr',
+      {},
+      h('td', { class: 'full' }, tenantLink(t.name, `tenant ${t.name}`), fromFile(t), t.state === 'suspended' && [' ', tag(t.state)]),
+      cell('Rate', t.rate || '–'),
+      cell('Quota', t.quota || '–'),
+      cell('Connections', t.connections || '–'),
+    ),
   );
   const domains = (found?.domains || []).map(d =>
     h(
@@ -137,7 +168,7 @@ async function tenantList(params) {
       h(
         'td',
         { class: 'full' },
-        action(d.name, `domain ${d.name}`, () => showDomain(d.name), LINK),
+        action(d.name, `domain ${d.name}`, () => showDomain(d.name, d.tenant), LINK),
         fromFile(d),
       ),
       cell('Tenant', d.tenant ? tenantLink(d.tenant, `owner ${d.name}`) : '–'),
@@ -153,6 +184,7 @@ async function tenantList(params) {
         : h('p', { class: 'empty' }, cursor ? 'There are no more tenants.' : prefix ? `No tenant's name begins with ${prefix}.` : 'There are no tenants yet.'),
       pager(params, 'cursor', page.next),
     ),
+    deleted.tenants.length > 0 && h('div', { class: 'panel' }, table('cards', [['Being removed'], ['Deleted'], ['Still queued']], deleted.tenants.map(removalRow))),
     domains.length > 0 && h('div', { class: 'panel' }, table('cards', [[found.next ? 'Sending domain (the first ten)' : 'Sending domain'], ['Tenant'], ['State']], domains)),
   ];
 }
@@ -168,22 +200,34 @@ const limitPanel = t =>
   h(
     'div',
     { class: 'panel' },
-    h('div', { class: 'head' }, h('h2', {}, `Tenant ${t.name}`), t.read_only ? tag('read-only') : action('Edit…', 'edit', () => editTenant(t.name))),
-    originNote(t),
-    facts([
-      ['Connections', t.connections || UNSET],
-      ['Rate', t.rate || UNSET],
-      ['Quota', t.quota || UNSET],
-      ['Reserve', t.quota_reserve],
-      ['Lifetimes', byClass(t.lifetimes)],
-      ['Pools', byClass(t.pools)],
-    ]),
     h(
-      'p',
-      { class: 'pager' },
-      h('a', { href: `#/messages?${query({ tenant: t.name })}`, 'data-dest': 'messages' }, 'Messages'),
-      h('a', { href: `#/deliverability?${query({ tenant: t.name })}`, 'data-dest': 'deliverability' }, 'Deliverability'),
+      'div',
+      { class: 'head' },
+      h('h2', {}, state.customer || `Tenant ${t.name}`),
+      t.state && tag(t.state),
+      !state.customer && (t.read_only ? tag('read-only') : action('Edit…', 'edit', () => editTenant(t.name))),
     ),
+    suspensions(t),
+    !state.customer && originNote(t),
+    facts(
+      [
+        ['ID', t.id && h('code', {}, t.id)],
+        ['Connections', t.connections || UNSET],
+        ['Rate', t.rate || UNSET],
+        ['Quota', t.quota || UNSET],
+        ['Reserve', t.quota_reserve],
+        ['Lifetimes', byClass(t.lifetimes)],
+        ['Pools', byClass(t.pools)],
+      ].filter(([, value]) => !state.customer || value !== UNSET),
+    ),
+    !state.customer &&
+      h(
+        'p',
+        { class: 'pager' },
+        h('a', { href: `#/messages?${query({ tenant: t.name })}`, 'data-dest': 'messages' }, 'Messages'),
+        h('a', { href: `#/deliverability?${query({ tenant: t.name })}`, 'data-dest': 'deliverability' }, 'Deliverability'),
+        h('a', { href: `#/suppressions?${query({ tenant: t.name })}`, 'data-dest': 'suppressions' }, 'Suppressions'),
+      ),
   );
 
 function domainRow(d) {
@@ -211,7 +255,7 @@ const PARTS = [
     open: showDomain,
     add: addDomain,
     word: 'domain',
-    none: 'None. A stored tenant sends only as its own verified domains.',
+    none: 'None. Add a domain and publish its DNS records to send mail from it.',
   },
   {
     kinds: 'credentials',
@@ -245,7 +289,7 @@ async function partPanel({ kinds, title, heads, row, open, add, word, none }, te
         h(
           'td',
           { class: 'full' },
-          action(o.label || nameOf(o), `${word} ${nameOf(o)}`, () => open(nameOf(o)), LINK),
+          action(o.label || nameOf(o), `${word} ${nameOf(o)}`, () => open(nameOf(o), o.tenant), LINK),
           fromFile(o),
         ),
         await row(o),
@@ -273,11 +317,16 @@ async function partPanel({ kinds, title, heads, row, open, add, word, none }, te
 }
 
 async function oneTenant(name, params) {
-  const back = h('p', { class: 'back' }, h('a', { href: '#/tenants', 'data-dest': 'back' }, 'All tenants'));
+  const back = !state.customer && h('p', { class: 'back' }, h('a', { href: '#/tenants', 'data-dest': 'back' }, 'All tenants'));
   /* Not by its path: a name in the configuration may have a slash. A stored tenant is listed after one of the configuration. */
   const t = (await list('tenants', { tenant: name })).tenants.at(-1);
   if (!t) return [back, h('div', { class: 'panel' }, h('p', { class: 'empty' }, `There is no tenant ${name}.`))];
-  return [back, limitPanel(t), ...(await Promise.all(PARTS.map(part => partPanel(part, name, params))))];
+  return [back, limitPanel(t), ...(await Promise.all([usagePanel(name), ...PARTS.map(part => partPanel(part, name, params)), backoffPanel(name)]))];
+}
+
+export async function account(params) {
+  const view = h('div', {}, await oneTenant(state.customer, params));
+  if (!view.isEqualNode($('account-view').firstElementChild)) replaceTable($('account-view'), view);
 }
 
 let drawn = null;

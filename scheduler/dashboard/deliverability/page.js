@@ -141,6 +141,7 @@ async function content(view) {
     const answer = await view.ask('stats', { step: view.step, ...(view.params.events && NO_FILTERS) });
     return [...heading(view, answer), ...(view.params.events ? [await messagesBehind(view, answer)] : await figures(view, answer))];
   } catch (e) {
+    if (e.status === 409 && state.tenantOnly) return [empty(h('h1', { tabindex: -1 }, 'Statistics are off'))];
     if (e.status === 409)
       return [
         empty(

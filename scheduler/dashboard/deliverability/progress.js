@@ -54,7 +54,7 @@ export async function campaignProgress(view) {
       part('ok', 'delivered', `${number(f.delivered)} delivered`),
       part('bad', 'bounced,expired', `${number(failed)} failed`),
       part(null, 'deleted', `${number(unsent)} suppressed or deleted`),
-      h('li', { class: 'rest' }, state.tenantOnly ? queued : h('a', { href: `#/messages?${query(view.scope)}` }, queued)),
+      h('li', { class: 'rest' }, state.tenantOnly && !state.customer ? queued : h('a', { href: `#/messages?${query(view.scope)}` }, queued)),
     ),
   );
 }

@@ -4,9 +4,13 @@ import os
 
 import pytest
 
+from harness.box import MX
 from harness.browser import Browser, chromium
-from harness.customers import Customers
+from harness.cli import Cli
+from harness.customers import Customers, publish
+from harness.inject import Api
 from harness.ports import free_port
+from harness.wait import wait_until
 
 WEB = f"127.0.0.1:{free_port()}"
 URL = "https://hooks.example/<img/src=x>"
@@ -129,3 +133,106 @@ def test_a_customer_from_start_to_end(page, shared):
     page.shows("#tenant-view", "file0")
     assert api.call("GET", "domains/shop.example")[0] == 404
     assert all("400" in line or "404" in line for line in page.said), page.said
+
+
+def test_self_service(page, box):
+    web, port, token = f"127.0.0.1:{free_port()}", free_port(), "the-token-of-an-operator"
+    box.start(config={"admin": {"dashboard": web, "tokens": [{"name": "operator", "role": "admin", "token": token}]},
+                      **{part: {"enabled": True} for part in ("events", "statistics", "suppression")},
+                      "customers": {"self_service": True}, "ingress": {"http": {"address": f"127.0.0.1:{port}"}},
+                      "replies": [{"name": about, "about": about, "match": text, "sample": f"450 {text}", "then": "wait", "for": "1h"}
+                                  for about, text in (("tenant", "take a break"), ("site", "closed"))]})
+    refusals = {"late@dest.example": "450 4.7.0 take a break", "a@gmail.com": "450 4.7.0 closed", "a@small.example": "450 4.7.0 closed"}
+    box.sink.rules["rcpt"] = lambda _, to: refusals.get(to)
+    for domain in ("gmail.com", "small.example"):
+        box.dns.mx(domain, (10, f"mx.{domain}", MX))
+    api = Customers(box)
+    shop, other = api.add_tenant("shop", monthly_quota=10, queue_size="1MiB"), api.add_tenant("other")
+
+    def sign_in(secret):
+        page.fill("token", secret)
+        page.key("Enter", "\r")
+
+    page.go(f"http://{web}/")
+    sign_in(shop["credentials"][0]["secret"])
+    page.shows("#tenant-usage", "0 of 10")
+    assert page.text(".tabs").split() == ["Account", "Deliverability", "Messages", "Suppressions"]
+    page.fits("customer-empty")
+
+    page.press("[data-dest='add domain']")
+    page.fill("name", MARKUP)
+    page.key("Enter", "\r")
+    page.shows("#drawer .wrong", "domain name")
+    page.fits("customer-error")
+    page.fill("name", "shop.example")
+    page.key("Enter", "\r")
+    page.shows("#drawer", "v=DKIM1")
+    publish(box.dns, api.get("domains", "shop.example")["records"])
+    page.press("#drawer [value=verify]")
+    page.shows("#drawer .tag", "verified")
+    page.fits("customer-domain")
+    page.key("Escape")
+
+    page.press("#tenant-credentials .link")
+    page.press("#drawer summary")
+    page.press("#drawer details button")
+    page.shows("#drawer .copy", "pr_")
+    sender = Api(port, page.text("#drawer .copy code"))
+    page.key("Escape")
+    message = {"from": "a@shop.example", "subject": "hi", "text": "x"}
+    wait_until(lambda: sender.ok({**message, "to": "ann@dest.example"}))
+    box.sink.one("ann@dest.example")
+    sender.ok({**message, "to": list(refusals)})
+    wait_until(lambda: len(api.do("GET", "stats/backoffs", current="true")["backoffs"]) == 3)
+    as_other = {"Authorization": "Bearer " + other["credentials"][0]["secret"]}
+    (seen,) = api.call("GET", "stats/backoffs", headers=as_other, current="true")[1]["backoffs"]
+    assert (seen["destination"], seen["reason"]) == (seen["provider"], "")
+    page.press(".tabs [data-page=messages]")
+    page.shows("#found", "ann@dest.example")
+    page.fits("customer-messages")
+    page.press("#found .id")
+    page.shows("#drawer", "Retry now")
+    assert "Hold" not in page.text("#drawer")
+    page.key("Escape")
+
+    page.press(".tabs [data-page=suppressions]")
+    page.shows("#suppression-list", "No address is suppressed")
+    page.press("#suppression-new")
+    page.fill("address", "nobody")
+    page.key("Enter", "\r")
+    page.shows("#drawer .wrong", "address")
+    page.fill("address", "bob@dest.example")
+    page.fill("reason", MARKUP)
+    page.key("Enter", "\r")
+    page.shows("#suppression-list", MARKUP)
+    page.fits("customer-suppressions")
+    page.press("[data-dest='remove bob@dest.example']")
+    page.press("#drawer .danger")
+    page.shows("#suppression-list", "No address is suppressed")
+
+    Cli(box).ok("tenant", "suspend", "shop", "--reason", MARKUP)
+    page.press(".tabs [data-page=account]")
+    page.shows("#account-view", "Suspended by the operator")
+    page.shows("#tenant-backoffs", "take a break")
+    page.fits("customer-suspended")
+
+    page.press("#sign-out")
+    sign_in(token)
+    page.press(".tabs [data-page=tenants]")
+    page.shows("#tenant-view", "shop suspended")
+    page.press("[data-dest='tenant shop']")
+    page.shows("#tenant-view", MARKUP)
+    assert shop["id"] in page.text("#tenant-view")
+    page.fits("tenant-suspended")
+    page.press("#tenant-credentials .link")
+    page.focus("#drawer [name='classes.transactional']")
+    page.key(" ")
+    page.fits("credential")
+    page.press("#drawer .main")
+    wait_until(lambda: "transactional" not in api.get("credentials", "shop/default")["classes"])
+    page.press("[data-dest='domain shop.example']")
+    page.press("#drawer summary")
+    page.fill("tenant", "other")
+    page.key("Enter", "\r")
+    page.shows("#drawer .facts", "other")
+    assert all("status of 40" in line for line in page.said), page.said
