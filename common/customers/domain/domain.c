@@ -1,5 +1,6 @@
 #include "common/customers/domain/domain.h"
 
+#include <openssl/evp.h>
 #include <openssl/rand.h>
 
 #include "common/base/hex.h"
@@ -60,14 +61,16 @@ static int take_key(const struct domain_wish *wish, struct pr_arena *arena, stru
     return 0;
 }
 
-/* Random, so that CNAME records that an earlier owner has left in the DNS prove nothing, even for that owner. */
-static int delegate(const char *zone, struct cust_object *o, struct pr_arena *arena)
+/* It depends on the tenant: aliases that an earlier owner has left in the DNS must prove nothing for another. */
+static int delegate(const char *zone, bool at_random, struct cust_object *o, struct pr_arena *arena)
 {
-    unsigned char octets[DELEGATION_OCTETS];
+    unsigned char digest[EVP_MAX_MD_SIZE];
     char label[2 * DELEGATION_OCTETS + 1];
-    if (RAND_bytes(octets, sizeof octets) != 1)
+    struct pr_slice both = pr_arena_format(arena, "%.*s %.*s", PR_SLICE_ARG(o->name), PR_SLICE_ARG(o->tenant));
+    if ((at_random ? RAND_bytes(digest, DELEGATION_OCTETS)
+                   : EVP_Digest(both.ptr, both.len, digest, NULL, EVP_sha256(), NULL)) != 1)
         return PR_EIO;
-    pr_hex_write(octets, sizeof octets, label);
+    pr_hex_write(digest, DELEGATION_OCTETS, label);
     o->as_domain.delegation = pr_arena_format(arena, "%.*s.%s", 2 * DELEGATION_OCTETS, label, zone);
     return 0;
 }
@@ -96,7 +99,7 @@ int pr_domain_new(const struct pr_config *c, const struct domain_wish *wish, str
     else
         PR_TRY(pr_domain_key_make(how->key_bits, arena, &key));
     if (how->delegation_zone != NULL)
-        PR_TRY(delegate(how->delegation_zone, ret, arena));
+        PR_TRY(delegate(how->delegation_zone, wish->new_targets, ret, arena));
     pr_domain_key_add(&ret->as_domain, key, wish->now, arena);
     return 0;
 }

@@ -19,6 +19,7 @@ struct domain_wish {
     struct pr_slice return_path;           /* one label in front of the name; empty: by the configuration */
     struct pr_slice private_key, selector; /* a key that is brought along, as PEM; or empty */
     const struct cust_key *made;           /* otherwise one of pr_domain_key_make; NULL: it is made here */
+    bool new_targets; /* CNAME records that were published for this tenant name must prove nothing */
     pr_wall now;
 };
 

@@ -116,6 +116,8 @@ static int make_domain(struct change *x, struct request_item *item)
         item->domain.made = key;
     }
     item->domain.tenant = item->after.tenant;
+    item->domain.new_targets =
+        item->claims || x->q.caller.len > 0 || sched_tenant_tombstone(&x->call, ROW_FORMER, item->after.tenant, NULL);
     item->domain.now = pr_clock_now().wall;
     PR_TRY(pr_domain_new(x->q.config, &item->domain, &x->q.arena, &item->after, &unused));
     item->after.applied_by = applied_by;

@@ -168,3 +168,25 @@ def test_a_claim_outlives_the_leader(c):
     c.kill(c.wait_leaders()[0])
     publish(c.dns, records)
     assert c.operator.do("POST", f"domains/{name}/verify", tenant="patient")["state"] == "verified"
+
+
+@pytest.mark.advances_clock
+def test_leftover_cname_records_prove_nothing(box):
+    box.start(config={"customers": {"domains": {"delegation_zone": "keys.example"}}, "dkim": {"rotation": {"program": ["/bin/true"]}}})
+    api, name, key = Customers(box), "left.example", new_key("own")
+
+    def target():
+        return next(r["value"] for r in api.add_domain("shop", name, **key)["records"] if r["type"] == "CNAME")
+
+    for tenant in ("shop", "next"):
+        api.add_tenant(tenant)
+    published = target()
+    api.delete("domains", name)
+    assert target() == published
+    api.change("domains", name, tenant="next", move=True)
+    assert target() != published
+    api.delete("domains", name)
+    api.delete("tenants", "shop", cascade="true")
+    wait_until(lambda: not api.list("tenants", state="deleted"))
+    api.add_tenant("shop")
+    assert target() != published

@@ -323,15 +323,6 @@ static void test_delegated_selectors_take_turns(void **state)
     end(w);
 }
 
-static void test_a_name_that_is_reused_gets_other_cname_targets(void **state)
-{
-    struct world *first = begin(DELEGATED), *second = begin(DELEGATED);
-    (void)state;
-    assert_false(pr_slice_eq(first->d->delegation, second->d->delegation));
-    end(first);
-    end(second);
-}
-
 static void test_bad_wishes(void **state)
 {
     static const char *const cases[][5] = {
@@ -363,14 +354,10 @@ static void test_bad_wishes(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_verified_broken_repaired),
-        cmocka_unit_test(test_odd_records),
-        cmocka_unit_test(test_another_key_proves_nothing),
-        cmocka_unit_test(test_rotation_waits_for_the_owner),
-        cmocka_unit_test(test_delegated_selectors_take_turns),
-        cmocka_unit_test(test_bad_wishes),
+        cmocka_unit_test(test_verified_broken_repaired),       cmocka_unit_test(test_odd_records),
+        cmocka_unit_test(test_another_key_proves_nothing),     cmocka_unit_test(test_rotation_waits_for_the_owner),
+        cmocka_unit_test(test_delegated_selectors_take_turns), cmocka_unit_test(test_bad_wishes),
         cmocka_unit_test(test_spf_as_a_receiver_judges),
-        cmocka_unit_test(test_a_name_that_is_reused_gets_other_cname_targets),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
