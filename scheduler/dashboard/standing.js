@@ -23,11 +23,11 @@ export const suspensions = t =>
     ),
   );
 
-/* A refused query costs its own panel only, and a feature that is off (409) has none. */
+/* A refused query costs its own panel only. */
 async function panel(id, title, path, draw) {
   const content = await call(path).then(draw, e => {
     if (!(e instanceof Refused)) throw e;
-    return e.status !== 409 && h('p', { class: 'empty' }, e.message);
+    return h('p', { class: 'empty' }, e.message);
   });
   return content && h('div', { class: 'panel', id }, h('div', { class: 'head' }, h('h2', {}, title)), content);
 }

@@ -8,8 +8,9 @@ let asked = {};
 const place = values => `#/suppressions?${query({ ...asked, cursor: null, ...values })}`;
 
 async function send(action, address, more) {
-  const { refused } = await change('POST', '/api/v2/suppressions', { action, addresses: [address], ...Object.fromEntries(query(more)) });
-  if (refused?.length) throw Object.assign(new Error(refused[0].error), { field: 'address' });
+  await change('POST', '/api/v2/suppressions', { action, addresses: [address], ...Object.fromEntries(query(more)) }).catch(e => {
+    throw e.status === 400 ? Object.assign(e, { field: 'address' }) : e;
+  });
   $('drawer').close();
 }
 

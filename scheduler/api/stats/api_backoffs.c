@@ -20,7 +20,7 @@ struct span {
 
 struct history {
     struct stats_filter asked;
-    bool for_tenant;
+    bool for_tenant, current;
     struct customers *customers;
     struct pr_map used[STATS_CLASS]; /* with a tenant: the sources and domains of its mail */
     uint64_t period_s;
@@ -75,7 +75,8 @@ static bool owns(const struct history *h, struct pr_slice domain)
     for (; rc == PR_ENOTFOUND && domain.len > 0; domain = parent_of(domain))
         rc = sched_customers_get(h->customers, CUST_DOMAIN, domain, &arena, &o);
     bool is_own = rc == 0 && pr_slice_eq(o.tenant, h->asked.names.of[STATS_TENANT]) &&
-                  pr_map_get_str(&h->used[STATS_DOMAIN], o.name) != NULL; /* anybody can claim one */
+                  (pr_map_get_str(&h->used[STATS_DOMAIN], o.name) != NULL ||
+                   (h->current && o.as_domain.state != CUST_DOMAIN_PENDING)); /* anybody can claim one */
     pr_arena_fini(&arena);
     return is_own;
 }
@@ -198,13 +199,16 @@ void sched_api_stats_backoffs(void *data, const struct pr_http_request *req, str
     struct stage *zero = sched_stats_request(data, req, &of, out);
     if (zero == NULL)
         return;
-    struct history h = {.asked = of.filter, .for_tenant = sched_api_tenant(req).len > 0, .customers = n->customers};
+    struct history h = {.asked = of.filter,
+                        .for_tenant = sched_api_tenant(req).len > 0,
+                        .current = sched_stats_asks_current(req),
+                        .customers = n->customers};
     int rc = (of.filter.dimensions >> STATS_TENANT & 1) != 0 ? find_all_used(&h, n, zero, of) : 0;
     h.spans = pr_arena_alloc(&h.arena, SPANS_MAX * sizeof *h.spans);
     of.subject = STATS_OF_BACKOFFS;
     of.local_days = false;
     of.filter.dimensions &= 1U << STATS_PROVIDER;
-    if (rc == 0 && pr_slice_eq_str(pr_slice_str(pr_http_query(req, "current")), "true"))
+    if (rc == 0 && h.current)
         covers = read_current(&h, n, of.now_s);
     else if (rc == 0)
         rc = read_history(&h, zero, &of, &covers);

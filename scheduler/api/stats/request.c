@@ -35,11 +35,16 @@ static bool read_range(const struct pr_http_request *req, struct stats_selection
     return false;
 }
 
+bool sched_stats_asks_current(const struct pr_http_request *req)
+{
+    return pr_slice_eq_str(pr_slice_str(pr_http_query(req, "current")), "true");
+}
+
 struct stage *sched_stats_request(struct node *n, const struct pr_http_request *req, struct stats_selection *ret,
                                   struct pr_http_response *out)
 {
     struct pr_config *c = sched_node_config(n);
-    bool enabled = c->statistics.enabled;
+    bool enabled = c->statistics.enabled || sched_stats_asks_current(req);
     pr_config_unref(c);
     *ret = (struct stats_selection){.now_s = pr_clock_now().wall.ms / 1000};
     for (enum stats_dimension d = 0; d < STATS_PUBLIC_DIMENSIONS; d++) {

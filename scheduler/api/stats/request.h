@@ -19,5 +19,7 @@ struct stage *sched_stats_request(struct node *n, const struct pr_http_request *
 enum stats_tier sched_stats_auto_step(const struct stats_selection *of);
 /* Opens the object of an answer. */
 void sched_stats_answer_begin(const struct stats_coverage *c, struct pr_buf *out);
+/* For the back-offs in force, which are known without statistics too. */
+bool sched_stats_asks_current(const struct pr_http_request *req);
 
 #endif
