@@ -1,4 +1,5 @@
 /* A request for one small message is neither counted nor paced: to refuse it would cost as much as to serve it. */
+#include <sys/resource.h>
 #include <time.h>
 
 #include "common/sys/clock.h"
@@ -10,6 +11,7 @@ enum {
     PAUSES_MAX = 20, /* for one slice of processor time */
     REFUSAL_MS = 20, /* short, because the connection is occupied meanwhile */
     SKIP_MS = 250,
+    SKIP_WEIGHT = 8, /* time spent on refused bodies is wasted, so it counts more */
 };
 
 static void pause_for(long ms) { (void)nanosleep(&(struct timespec){.tv_nsec = ms * 1000000}, NULL); }
@@ -31,31 +33,55 @@ bool ing_inject_take_room(const struct inject *in, struct share_use *use, uint64
            (ing_share_memory(use, 2 * bytes) || refuse(use, SHARE_MEMORY, out));
 }
 
-static bool has_time(struct share_use *use)
+/* Since the last call. Waiting for a processor counts too, so on a busy machine these threads give way to the few
+ * that all mail needs. */
+static uint64_t spent_us(struct share_use *use)
 {
-    uint64_t before_us = use->thread_us;
-    use->thread_us = pr_thread_time_us();
-    return ing_share_time(use, SHARE_HTTP_TIME, before_us == 0 ? 0 : use->thread_us - before_us);
+    struct rusage r = {0};
+    (void)getrusage(RUSAGE_THREAD, &r);
+    const struct share_clock was = use->clock, now = {pr_clock_us(), pr_thread_time_us(), r.ru_nvcsw};
+    use->clock = now;
+    if (was.real_us == 0)
+        return 0;
+    return now.sleeps == was.sleeps ? now.real_us - was.real_us : now.thread_us - was.thread_us;
 }
 
-void ing_inject_pace(struct share_use *use)
+static bool has_time(struct share_use *use, unsigned weight)
 {
-    if (!ing_share_applies(use) || use->held[SHARE_REQUESTS] == 0 || has_time(use))
-        return;
+    return ing_share_time(use, SHARE_HTTP_TIME, weight * spent_us(use));
+}
+
+static void await_time(struct share_use *use)
+{
     for (unsigned i = 0; i < PAUSES_MAX; i++) {
         pause_for(PAUSE_MS);
         if (ing_share_time(use, SHARE_HTTP_TIME, 0))
             break;
     }
     use->slice_us = SHARE_SLICE_US;
-    use->thread_us = pr_thread_time_us();
+    (void)spent_us(use);
+}
+
+void ing_inject_pace(struct share_use *use)
+{
+    if (ing_share_applies(use) && use->held[SHARE_REQUESTS] > 0 && !has_time(use, 1))
+        await_time(use);
 }
 
 bool ing_inject_skip(struct share_use *use)
 {
-    ing_inject_pace(use);
-    return !ing_share_applies(use) || use->held[SHARE_REQUESTS] > 0 ||
-           (has_time(use) && pr_mono_since(pr_clock_now().mono, use->since) < SKIP_MS);
+    if (!ing_share_applies(use))
+        return true;
+    bool go_on = has_time(use, SKIP_WEIGHT);
+    if (use->held[SHARE_REQUESTS] > 0) {
+        if (!go_on)
+            await_time(use);
+        return true;
+    }
+    if (go_on && pr_mono_since(pr_clock_now().mono, use->since) < SKIP_MS)
+        return true;
+    pause_for(REFUSAL_MS);
+    return false;
 }
 
 void ing_inject_delay_refusal(const struct share_use *use, const struct pr_http_response *out)

@@ -26,8 +26,11 @@ struct share_use {
     struct shares *shares;
     struct pr_slice tenant; /* owned */
     uint64_t held[SHARE_HELD_NR];
-    uint64_t slice_us;  /* what is left of it */
-    uint64_t thread_us; /* the caller's */
+    uint64_t slice_us; /* what is left of it */
+    struct share_clock {
+        uint64_t real_us, thread_us;
+        long sleeps;
+    } clock; /* the caller's */
     pr_mono since;
 };
 

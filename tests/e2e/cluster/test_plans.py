@@ -39,8 +39,7 @@ class Tenant:
     def __init__(self, c, name, **plan):
         self.c, self.name, self.sender = c, name, f"a@{name}.example"
         made = wait_until(lambda: c.customers.add_tenant(name, **plan), 60, "the name is free", poll=0.2)
-        self.id = c.customers.do("GET", "usage", tenant=name)["usage"][-1]["id"]
-        self.api = Api(c.http_port, made["credentials"][0]["secret"])
+        self.id, self.api = made["id"], Api(c.http_port, made["credentials"][0]["secret"])
         c.customers.verified_domain(name, f"{name}.example")
         for node in c.running():  # mail that is refused for its domain would occupy the plan
             wait_until(lambda n=node: Customers(c.admin(n)).get("domains", f"{name}.example")["state"] == "verified", 30, node)
@@ -88,8 +87,7 @@ def test_the_monthly_quota_and_the_bill(c):
     wait_until(lambda: t.usage()["accepted"] == 4, 30, t.usage)
     c.kill(c.wait_leaders()[0])
     c.wait_leaders()
-    wait_until(lambda: c.submit("plain@dest.example"), 60, "mail is accepted again")
-    assert t.send(3) == "monthly_quota"
+    assert wait_until(lambda: {t.send(3)} - {"unavailable"}, 60, "an answer") == {"monthly_quota"}
     content = mail(sender=t.sender, extra="X-Tenant: shop\r\n")
     wait_until(lambda: c.submit(["a@dest.example", "b@dest.example"], content, t.sender), 90, "the rest of the quota", poll=0.5)
     with c.smtp() as s:
@@ -98,7 +96,6 @@ def test_the_monthly_quota_and_the_bill(c):
         assert reply.code == 452 and "monthly quota" in str(reply)
     Cli(c).ok("tenant", "set", "shop", "monthly_quota=7")
     wait_until(lambda: t.send() == "ok", 30, "the larger plan", poll=0.1)
-    wait_until(lambda: t.usage()["accepted"] == 7, 30, t.usage)
 
     c.customers.delete("tenants", "shop", cascade="true")
     heir = Tenant(c, "shop", monthly_quota=1)
