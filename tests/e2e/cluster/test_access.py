@@ -128,7 +128,7 @@ def requests_about(t):
         "GET log": ["log", f"log?tenant={t.name}", f"log?tenant=&tenant={t.name}", "log?shards=3"],
         "GET log/search": [f"log/search?id={t.delivered}", "log/search?domain=dest.example&shards=3"],
         "GET balance": ["balance", f"balance?tenant={t.name}"],
-        "GET usage": ["usage", f"usage?tenant={t.name}", "usage?format=csv", "usage?shards=3", "usage?cursor=a&month=last"],
+        "GET usage": ["usage", f"usage?tenant={t.name}", "usage?cursor=a&month=last"],
         "GET stats": ["stats?group=tenant", f"stats?group=tenant&tenant={t.name}", "stats?group=source,tenant&top=5&tenant="],
         "GET stats/refusals": ["stats/refusals", f"stats/refusals?tenant={t.name}"],
         "GET stats/backoffs": ["stats/backoffs", f"stats/backoffs?tenant={t.name}"],

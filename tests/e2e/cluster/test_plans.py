@@ -102,6 +102,9 @@ def test_the_monthly_quota_and_the_bill(c):
     wait_until(lambda: heir.send() == "ok", 90, "the new holder sends", poll=0.2)
     assert heir.send() == "monthly_quota"
     wait_until(lambda: heir.usage()["accepted"] == 1, 30, heir.usage)
+    for query in ("format=csv", "shards=3"):
+        status, text, _ = c.admin().request("GET", f"/api/v1/usage?{query}", None, {"Authorization": f"Bearer {heir.api.token}"})
+        assert status == 200 and b"blog" not in text and t.id.encode() not in text
     c.customers.add_tenant("idle")
     month = c.customers.do("GET", "usage")
     assert (month["final"], month["incomplete"]) == (False, None)
