@@ -70,6 +70,14 @@ def test_answers_outlive_a_process(box, mailboxes):
     assert len(asked(box, "alice@ours.example")) == 1
 
 
+def test_an_erasure_removes_the_answer(box, mailboxes):
+    box.start(config={"ingress": {"own_domains": ["ours.example"]}, "routes": [{"domain": "ours.example", "via": "lmtp:unix:" + mailboxes.lmtp}]})
+    assert ask(box, "alice@ours.example") == 250
+    wait_until(lambda: Cli(box).json("notes", "callout/"), 20, "the answer is stored")
+    Cli(box).ok("erase", "alice@ours.example", "--yes")
+    assert "alice" not in Cli(box).ok("notes")
+
+
 def test_off(box, mailboxes):
     box.start(config={"ingress": {"own_domains": ["ours.example"], "callouts": {"recipients": "off"}},
                       "routes": [{"domain": "ours.example", "via": "lmtp:unix:" + mailboxes.lmtp}]})
