@@ -28,6 +28,7 @@ CONFIG = {
     "events": {"enabled": True},
     "statistics": {"enabled": True},
     "suppression": {"enabled": True},
+    "replies": [{"name": "full", "match": "mailbox of", "about": "recipient", "then": "wait", "for": "1h", "sample": "452 mailbox of"}],
 }
 
 
@@ -93,6 +94,7 @@ def leave_traces(c):
     c.sink.rules["rcpt"] = f"452 4.2.2 the mailbox of {PERSON} is full"
     others = {"same@dest.example": send(c, [PERSON.title(), "same@dest.example"], shown="list:;")}
     wait_events(c, "deferred", 2)
+    wait_until(lambda: len(c.api.get("/api/v2/silences")["silences"]) == 2, 30, "back-offs")
     Cli(c).ok("dest", "suspend", "dest.example")
     send(c, "from-person@dest.example", sender=PERSON)
     with c.smtp() as client:
@@ -138,6 +140,8 @@ def test_nothing_remains_on_three_nodes(c):
     assert before <= numbered(c)
     assert [e["reason"] for e in events(c, event="deleted")] == ["erased"] * 6
 
+    assert [x["name"] for x in c.api.get("/api/v2/silences")["silences"]] == ["same@dest.example"]
+    cli.ok("backoff", "clear", "dest.example")
     deliver_the_rest(c, "src.example", "dest.example")
     for to, content in others.items():
         assert c.sink.one(to).content.endswith(content.partition(b"\r\n\r\n")[2])
