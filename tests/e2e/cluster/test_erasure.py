@@ -94,6 +94,8 @@ def leave_traces(c):
     c.sink.rules["rcpt"] = f"452 4.2.2 the mailbox of {PERSON} is full"
     others = {"same@dest.example": send(c, [PERSON.title(), "same@dest.example"], shown="list:;")}
     wait_events(c, "deferred", 2)
+    send(c, PERSON)
+    wait_events(c, "deferred", 3)
     wait_until(lambda: len(c.api.get("/api/v2/silences")["silences"]) == 2, 30, "back-offs")
     Cli(c).ok("dest", "suspend", "dest.example")
     send(c, "from-person@dest.example", sender=PERSON)
@@ -118,7 +120,7 @@ def test_nothing_remains_on_three_nodes(c):
     wait_until(lambda: {".sst", ".blob", ""} <= {f.suffix for n in c.nodes for f in files_with(WORD, c.data_of(n))}, 30, "traces")
     before = numbered(c)
     plan = cli.json("erase", PERSON, "--dry-run")
-    assert (plan["recipients"], plan["kept_messages"], plan["suppressions"]) == (6, 0, 3) and plan["dictionaries"] >= 2
+    assert (plan["recipients"], plan["kept_messages"], plan["suppressions"]) == (7, 0, 3) and plan["dictionaries"] >= 2
     assert len(events(c, recipient=PERSON)) > 5
 
     away = c.leaders()[0]
@@ -138,7 +140,7 @@ def test_nothing_remains_on_three_nodes(c):
             status, said, _ = c.admin(name).request("GET", f"/api/v2/{what}")
             assert status == 200 and WORD.encode() not in said.lower(), what
     assert before <= numbered(c)
-    assert [e["reason"] for e in events(c, event="deleted")] == ["erased"] * 6
+    assert [e["reason"] for e in events(c, event="deleted")] == ["erased"] * 7
 
     assert [x["name"] for x in c.api.get("/api/v2/silences")["silences"]] == ["same@dest.example"]
     cli.ok("backoff", "clear", "dest.example")
@@ -163,6 +165,21 @@ def b():
         box.close()
 
 
+def test_what_leaves_later_is_purged_too(b):
+    """A message that others still needed; a deleted tenant. It comes first, because replicas rest after a purge."""
+    cli, customers, person, data = Cli(b), Customers(b), "zebulon@dest.example", f"{b.dir}/data"
+    customers.add_tenant("gone")
+    customers.do("POST", "suppressions", {"action": "add", "addresses": ["zebulon@other.example"], "tenant": "gone"})
+    customers.delete("tenants", "gone", cascade="true")
+    cli.ok("campaign", "suspend", "later")
+    send(b, [person, "carl@dest.example"], campaign="later", shown=person)
+    assert wait_state(b, cli.json("erase", person, "--yes", "--no-wait"), "done")["kept_messages"] == 1
+    assert wait_until(lambda: files_with("zebulon", data))
+    cli.ok("campaign", "resume", "later")
+    b.sink.one("carl@dest.example")
+    wait_until(lambda: not files_with("zebulon", data), 200, "the next purge", poll=20, advance=True)
+
+
 def test_one_tenant_during_a_delivery(b, request):
     """The erasure waits for the attempt. Until then a tenant's orders pile up, to their limit."""
     cli, person, release, asked = Cli(b), "ann@dest.example", threading.Event(), threading.Event()
@@ -175,8 +192,9 @@ def test_one_tenant_during_a_delivery(b, request):
     b.sink.rules["rcpt"] = lambda *_: asked.set() or Hold(release, f"452 4.2.2 <{person}> is full")
     send(b, person)
     assert asked.wait(30)
+    deleted = len(events(b, event="deleted"))
     order = cli.json("erase", person, "--tenant", "shop", "--yes", "--no-wait")
-    wait_events(b, "deleted", 1)
+    wait_events(b, "deleted", deleted + 1)
     wait_state(b, order, "erasing", shards_left=1)
 
     secret = Customers(b).add_tenant("loop")["credentials"][0]["secret"]
@@ -194,21 +212,6 @@ def test_one_tenant_during_a_delivery(b, request):
     for to in (person, "joann@dest.example", "o'ann@dest.example", "x=ann@dest.example"):
         b.sink.one(to)
     assert person.encode() in b.sink.one("bob@dest.example").content
-
-
-def test_what_leaves_later_is_purged_too(b):
-    """A message that others still needed; a deleted tenant."""
-    cli, customers, person, data = Cli(b), Customers(b), "zebulon@dest.example", f"{b.dir}/data"
-    customers.add_tenant("gone")
-    customers.do("POST", "suppressions", {"action": "add", "addresses": ["zebulon@other.example"], "tenant": "gone"})
-    customers.delete("tenants", "gone", cascade="true")
-    cli.ok("campaign", "suspend", "later")
-    send(b, [person, "carl@dest.example"], campaign="later", shown=person)
-    assert wait_state(b, cli.json("erase", person, "--yes", "--no-wait"), "done")["kept_messages"] == 1
-    assert wait_until(lambda: files_with("zebulon", data))
-    cli.ok("campaign", "resume", "later")
-    b.sink.one("carl@dest.example")
-    wait_until(lambda: not files_with("zebulon", data), 200, "the next purge", poll=20, advance=True)
 
 
 @pytest.mark.parametrize("more", [{"address": "ann"}, {"address": 5}, {"address": "**@a.example"}, {"tenant": ""}, {"tenant": 5}, {"x": 1}])
