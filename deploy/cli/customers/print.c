@@ -4,7 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "deploy/cli/base/table.h"
-#include "deploy/cli/commands/override.h"
+#include "deploy/cli/client/merged_list.h"
 
 enum { COLUMNS = 4, TXT_STRING_MAX = 255 };
 
@@ -160,7 +160,10 @@ static void add_suspensions(const json_t *list, struct pr_buf *out)
         const json_t *s = json_array_get(list, i);
         pr_buf_printf(out, "  %-15sby the %s, ends ", json_object_get(s, "rate") != NULL ? "slowed" : "suspended",
                       cli_api_str(s, "origin"));
-        cli_override_end(s, out);
+        if (json_is_null(json_object_get(s, "until_ms")))
+            pr_buf_str(out, "when resumed");
+        else
+            cli_as_until(json_object_get(s, "until_ms"), out);
         pr_buf_str(out, cli_api_str(s, "reason")[0] != '\0' ? ": " : "");
         add_text(s, "reason", out);
         pr_buf_char(out, '\n');
