@@ -4,7 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "deploy/cli/base/table.h"
-#include "deploy/cli/client/merged_list.h"
+#include "deploy/cli/client/output.h"
 
 enum { COLUMNS = 4, TXT_STRING_MAX = 255 };
 
