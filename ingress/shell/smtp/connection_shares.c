@@ -1,6 +1,6 @@
 /* The shares of a tenant that has logged in by SMTP. */
 #include "common/base/alloc.h"
-#include "common/sys/thread.h"
+#include "common/sys/clock.h"
 #include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/shell/stages/stage.h"
 
@@ -71,10 +71,10 @@ bool ing_connection_may_reserve(struct connection *c, size_t bytes)
 
 void ing_connection_hear_paced(struct connection *c, struct pr_slice bytes)
 {
-    uint64_t began_us = ing_share_applies(&c->use) ? pr_thread_time_us() : 0;
+    uint64_t began_us = ing_share_applies(&c->use) ? pr_clock_us() : 0;
     ing_connection_hear(c, bytes);
     if (began_us == 0 || c->closing || !ing_share_applies(&c->use) ||
-        ing_share_time(&c->use, SHARE_SMTP_TIME, pr_thread_time_us() - began_us) || pr_list_linked(&c->paced))
+        ing_share_time(&c->use, SHARE_SMTP_TIME, pr_clock_us() - began_us) || pr_list_linked(&c->paced))
         return;
     pr_list_push_back(&c->worker->paced, &c->paced);
     ing_connection_set_reading(c);

@@ -110,3 +110,7 @@ def test_smtp_connections_from_one_address(site, held):
     assert code == 421 and n < 56
     assert [login(site, held, "modest")[1] for _ in range(6)] == [235] * 6
     assert named(site, "SMTP connections")
+    for name in "abc":  # these fit only because the largest tenant loses connections
+        site.secrets[name] = Customers(site).add_tenant(name)["credentials"][0]["secret"]
+        for _ in range(4):
+            wait_until(lambda t=name: login(site, held, t)[1] == 235, 30, name, poll=0.5)
