@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/base/fair.h"
+#include "common/base/shares/fair.h"
 #include "common/sys/clock.h"
 #include "common/sys/thread.h"
 

@@ -8,7 +8,7 @@
 #ifndef PR_HTTP_LINE_H
 #define PR_HTTP_LINE_H
 
-#include "common/base/fair.h"
+#include "common/base/shares/fair.h"
 #include "common/http/http.h"
 
 enum {

@@ -1,4 +1,4 @@
-/* share.h - a resource that the requests of tenants share by the rule of common/base/fair.h.
+/* share.h - a resource that the requests of tenants share by the rule of common/base/shares/fair.h.
  *
  * Borrows: log, which may be NULL, and the name of the resource. Thread: any. */
 #ifndef PR_HTTP_SHARE_H
@@ -6,8 +6,8 @@
 
 #include <pthread.h>
 
-#include "common/base/fair.h"
 #include "common/base/log.h"
+#include "common/base/shares/fair.h"
 
 struct pr_share_rule {
     const char *resource;

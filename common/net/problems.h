@@ -47,7 +47,8 @@ enum { PR_PROBLEMS_OF_KIND_MAX = 16, PR_PROBLEM_SUBJECT_MAX = 255, PR_PROBLEM_TE
 __attribute__((format(printf, 5, 6))) void pr_problem(struct pr_log *log, enum pr_problem_kind kind,
                                                       struct pr_slice subject, uint64_t for_ms, const char *format,
                                                       ...);
-/* The rule of common/base/fair.h has refused this tenant. resource: as the manual names it, such as "queue space". */
+/* The rule of common/base/shares/fair.h has refused this tenant. resource: as the manual names it, such as "queue
+ * space". */
 void pr_problem_over_share(struct pr_log *log, struct pr_slice tenant, const char *resource);
 /* Does nothing if there is no such problem. */
 void pr_problem_end(struct pr_log *log, enum pr_problem_kind kind, struct pr_slice subject);

@@ -3,7 +3,7 @@
 #include <pthread.h>
 
 #include "common/base/alloc.h"
-#include "common/base/fair.h"
+#include "common/base/shares/fair.h"
 #include "common/base/json.h"
 #include "common/sys/clock.h"
 #include "scheduler/erasure/match.h"

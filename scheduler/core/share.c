@@ -2,7 +2,7 @@
  * them all: its queues leave their rings, as they do for a quota. */
 #include "scheduler/core/share.h"
 
-#include "common/base/fair.h"
+#include "common/base/shares/fair.h"
 #include "scheduler/core/internal.h"
 
 void sched_share_jobs(struct sched *s, size_t jobs) { s->shared_jobs = jobs; }

@@ -1,4 +1,5 @@
-/* share.h - what the shell needs from the core to share a shard among tenants (common/base/fair.h). Thread: the core's.
+/* share.h - what the shell needs from the core to share a shard among tenants (common/base/shares/fair.h). Thread: the
+ * core's.
  */
 #ifndef PR_SCHEDULER_CORE_SHARE_H
 #define PR_SCHEDULER_CORE_SHARE_H

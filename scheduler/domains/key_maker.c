@@ -2,7 +2,7 @@
 
 #include <uv.h>
 
-#include "common/base/fair.h"
+#include "common/base/shares/fair.h"
 #include "common/customers/domain/keys.h"
 #include "common/net/problems.h"
 #include "common/sys/clock.h"

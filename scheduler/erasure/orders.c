@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <time.h>
 
-#include "common/base/fair.h"
+#include "common/base/shares/fair.h"
 #include "common/sys/clock.h"
 #include "scheduler/shard/reports/shard_list.h"
 #include "scheduler/shard/writes.h"

@@ -1,6 +1,6 @@
 #include "scheduler/erasure/progress.h"
 
-#include "common/base/fair.h"
+#include "common/base/shares/fair.h"
 #include "common/net/problems.h"
 #include "common/sys/clock.h"
 #include "scheduler/erasure/memory.h"

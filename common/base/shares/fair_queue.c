@@ -1,6 +1,6 @@
 #include "common/base/shares/fair_queue.h"
 
-#include "common/base/fair.h"
+#include "common/base/shares/fair.h"
 
 struct pr_fair_count {
     struct claimant *of;

@@ -4,7 +4,7 @@
 #include <uv.h>
 
 #include "common/base/alloc.h"
-#include "common/base/fair.h"
+#include "common/base/shares/fair.h"
 #include "common/net/problems.h"
 #include "common/sys/clock.h"
 

@@ -1,4 +1,4 @@
-/* shares.h - how much of this ingress each tenant uses, and whether it may have more (common/base/fair.h).
+/* shares.h - how much of this ingress each tenant uses, and whether it may have more (common/base/shares/fair.h).
  *
  * Nobody is refused until there are two tenants. Clients without a tenant are the operator's, and are not counted.
  * Thread: any; a share_use belongs to one at a time. */

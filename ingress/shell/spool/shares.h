@@ -5,7 +5,7 @@
 #ifndef PR_INGRESS_SHELL_SPOOL_SHARES_H
 #define PR_INGRESS_SHELL_SPOOL_SHARES_H
 
-#include "common/base/fair.h"
+#include "common/base/shares/fair.h"
 #include "ingress/shell/spool/spool.h"
 
 /* What the queue has just answered to this tenant, so that a client in a loop is refused before its content moves. */

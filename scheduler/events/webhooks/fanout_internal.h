@@ -2,8 +2,8 @@
 #ifndef PR_SCHEDULER_EVENTS_WEBHOOKS_FANOUT_INTERNAL_H
 #define PR_SCHEDULER_EVENTS_WEBHOOKS_FANOUT_INTERNAL_H
 
-#include "common/base/fair.h"
 #include "common/base/rng.h"
+#include "common/base/shares/fair.h"
 #include "common/base/timerq.h"
 #include "common/wire/messages.h"
 #include "scheduler/events/webhooks/fanout.h"

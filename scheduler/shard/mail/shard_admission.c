@@ -1,7 +1,7 @@
 #include "scheduler/shard/mail/shard_admission.h"
 
 #include "common/base/alloc.h"
-#include "common/base/fair.h"
+#include "common/base/shares/fair.h"
 #include "common/net/problems.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/customers_node.h"

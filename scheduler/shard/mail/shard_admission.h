@@ -1,5 +1,5 @@
-/* shard_admission.h - may this tenant add mail? The limits of its plan, and its share (common/base/fair.h) of the disk,
- * of the leader's memory and of what waits for the log. The tenant `default` is the operator. */
+/* shard_admission.h - may this tenant add mail? The limits of its plan, and its share (common/base/shares/fair.h) of
+ * the disk, of the leader's memory and of what waits for the log. The tenant `default` is the operator. */
 #ifndef PR_SCHEDULER_SHARD_MAIL_SHARD_ADMISSION_H
 #define PR_SCHEDULER_SHARD_MAIL_SHARD_ADMISSION_H
 

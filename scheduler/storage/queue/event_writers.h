@@ -9,7 +9,7 @@
 #ifndef PR_QUEUE_EVENT_WRITERS_H
 #define PR_QUEUE_EVENT_WRITERS_H
 
-#include "common/base/fair.h"
+#include "common/base/shares/fair.h"
 
 enum { EVENTS_RECENT_MINUTES = 15, EVENTS_UNREAD_MINUTES = 60 };
 

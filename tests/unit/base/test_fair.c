@@ -6,8 +6,8 @@
 
 #include <cmocka.h>
 
-#include "common/base/fair.h"
 #include "common/base/rng.h"
+#include "common/base/shares/fair.h"
 
 enum { CAPACITY = 1000000, MODEST = 300, SEEDS = 40 };
 

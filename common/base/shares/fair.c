@@ -1,4 +1,4 @@
-#include "common/base/fair.h"
+#include "common/base/shares/fair.h"
 
 #include "common/base/alloc.h"
 
