@@ -113,17 +113,15 @@ uint64_t sched_events_horizon(const struct event_node *n, const struct pr_config
     return PR_MAX(head.first, PR_MAX(young.number, near.number));
 }
 
-/* The operator's consumers do not count: their outages have never held up mail. */
+/* Consumers and webhooks do not count: one receiver's outage must not hold up other tenants' mail. */
 static void tell_bounds(const struct event_node *n, const struct pr_config *c, uint32_t shard)
 {
     struct shard *s = n->shards->of[shard];
     uint64_t most = most_bytes(n, c, shard);
     struct event_head head;
     struct event_mark unread = {0};
-    if (pr_events_head(sched_shard_stage(s), &head) == 0 && head.written - head.dropped > most / 4) {
-        uint64_t ours = slowest_of_ours(n->shards, c, shard).next, webhooks = sched_webhooks_needed(n, shard);
-        (void)!pr_events_mark(sched_shard_stage(s), EVENT_BY_NUMBER, PR_MIN(PR_MIN(ours, webhooks), head.next), &unread);
-    }
+    if (pr_events_head(sched_shard_stage(s), &head) == 0 && head.written - head.dropped > most / 4)
+        (void)!pr_events_mark(sched_shard_stage(s), EVENT_BY_NUMBER, PR_MIN(slowest_of_ours(n->shards, c, shard).next, head.next), &unread);
     sched_shard_room_for_events(s, most, unread.offset);
 }
 

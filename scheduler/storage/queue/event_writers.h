@@ -2,7 +2,7 @@
  *
  * The log drops its oldest events, whoever has written them. So what runs short is not the log, but the room until it
  * would drop a protected event: one that was written beside another tenant's, and is recent or unread. Protection ends
- * by time, or a dead webhook would stop all mail.
+ * by time, or a stalled reader would stop all mail.
  *
  * Every replica keeps this in memory; it is no part of the replicated state. Offsets are those of struct event_head.
  * Thread: the shard's. Errors: none. */
