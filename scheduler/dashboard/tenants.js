@@ -321,7 +321,7 @@ async function oneTenant(name, params) {
   /* Not by its path: a name in the configuration may have a slash. A stored tenant is listed after one of the configuration. */
   const t = (await list('tenants', { tenant: name })).tenants.at(-1);
   if (!t) return [back, h('div', { class: 'panel' }, h('p', { class: 'empty' }, `There is no tenant ${name}.`))];
-  return [back, limitPanel(t), ...(await Promise.all([usagePanel(name), ...PARTS.map(part => partPanel(part, name, params)), backoffPanel(name)]))];
+  return [back, limitPanel(t), ...(await Promise.all([usagePanel(name), backoffPanel(name), ...PARTS.map(part => partPanel(part, name, params))]))];
 }
 
 export async function account(params) {
@@ -340,7 +340,8 @@ export async function tenants(params) {
   $('tenant-tools').hidden = !!name;
   if (hash !== drawn && document.activeElement !== $('tenant-q')) $('tenant-q').value = params.get('q') || '';
   if (!view.isEqualNode(box.firstElementChild)) replaceTable(box, view); /* an equal one would only end a selection */
-  if (hash !== drawn && drawn !== null && document.activeElement === document.body) $('main').focus();
+  if (hash !== drawn && drawn !== null && document.activeElement === document.body) $('main').focus({ preventScroll: true });
+  if (name && params.size === 1 && hash !== drawn) scrollTo(0, 0);
   drawn = hash;
 }
 
