@@ -284,12 +284,12 @@ WITH_A_DEAD_NEIGHBOUR = """
     window.whole = window.fetch;
     window.fetch = async (url, options) => {
         const reply = answer => new Response(JSON.stringify(answer), {headers: {'Content-Type': 'application/json'}});
-        if (url.startsWith('/api/v2/') && !url.includes('/cluster')) {
+        if (url.startsWith('/api/v2/')) {
             const answer = await (await whole(url, options)).json();
             return reply({...answer, missing_nodes: ['gone-2'], health: {state: 'degraded', reason: 'no answer from gone-2'}});
         }
         const path = url.split('?')[0];
-        if (path !== '/api/v1/status' && path !== '/api/v2/cluster') return whole(url, options);
+        if (path !== '/api/v1/status' && path !== '/api/v1/cluster') return whole(url, options);
         const status = await (await whole('/api/v1/status', options)).json();
         const replicas = [{name: status.node, state: 'current'}, {name: 'gone-2', state: 'silent'}];
         const shards = [...Array(30).keys()].map(shard => ({shard, leader: status.node, messages: 0, life: 'open', moving: false,
