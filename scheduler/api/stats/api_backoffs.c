@@ -188,7 +188,7 @@ static void write_span(const struct span *s, struct pr_buf *b)
     pr_json(b, J_OPEN_OBJECT(NULL), J_UINT("from", s->from_s), J_UINT("to", s->to_s));
     for (unsigned d = 0; d < STATS_CLASS; d++)
         pr_json(b, J_SLICE(sched_stats_dimension_names[d], names.of[d]));
-    pr_json(b, J_SLICE_IF("destination", s->destination), J_SLICE("reason", names.of[STATS_TEXT]), J_CLOSE_OBJECT);
+    pr_json(b, J_SLICE("destination", s->destination), J_SLICE("reason", names.of[STATS_TEXT]), J_CLOSE_OBJECT);
 }
 
 void sched_api_stats_backoffs(void *data, const struct pr_http_request *req, struct pr_http_response *out)
