@@ -82,8 +82,8 @@ static bool may_change(struct customer_request *q, const struct request_item *it
                         q->method == REQUEST_POST || item != q->items ? name_field(item) : "tenant",
                         "%s %.*s belongs to tenant %.*s: %s", kind, PR_SLICE_ARG(o->name), PR_SLICE_ARG(o->tenant),
                         o->kind != CUST_DOMAIN ? "delete it there first"
-                                               : "\"move\": true (`postrider domain move`) moves it now, and "
-                                                 "\"claim\": true once the new tenant has proved it");
+                                               : "move=true (`postrider domain move`) moves it now, and "
+                                                 "claim=true once the new tenant has proved it");
     if (item->named.label.len > 0 && !pr_slice_eq(item->named.label, sched_customer_label(o)))
         return CONFLICT(q, item, "fixed", "label", "it cannot be changed: create another %s", kind);
     if (q->method == REQUEST_POST)
