@@ -38,3 +38,9 @@ struct event_node sched_node_events(struct node *n)
 {
     return (struct event_node){&n->replicas, n->writes, n->log, sched_node_has_places, n, n->keyring, n->customers};
 }
+
+struct cluster_map *sched_node_cluster(void *data)
+{
+    struct node *n = data;
+    return n->join == NULL ? NULL : sched_join_known(n->join);
+}

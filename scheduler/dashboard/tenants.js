@@ -98,7 +98,7 @@ const editTenant = drawer('tenants', t =>
         await call(`${pathOf('tenants', t.name)}?cascade=true&mail=${value('mail')}`, null, 'DELETE');
         location.hash = '#/tenants';
       },
-      choice('Queued mail', 'mail', 'delete', [
+      choice('Queued mail', 'mail', 'bounce', [
         ['delete', 'delete it'],
         ['bounce', 'bounce it'],
         ['deliver', 'deliver it first'],

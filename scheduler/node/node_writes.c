@@ -2,12 +2,6 @@
 #include "common/sys/clock.h"
 #include "scheduler/api/context.h"
 
-struct cluster_map *sched_node_cluster(void *data)
-{
-    struct node *n = data;
-    return n->join == NULL ? NULL : sched_join_known(n->join);
-}
-
 static uint64_t leader(void *data, uint32_t shard)
 {
     struct node *n = data;

@@ -56,7 +56,7 @@ OPTION(CLI_FILE, "file", 'f', "FILE", "file of users, of tokens, of tenants to a
 OPTION(CLI_CREDENTIAL, "credential", 0, "LABEL", "also create a credential with this label, like default")
 OPTION(CLI_WEBHOOK, "webhook", 0, "URL", "also create a webhook that sends the tenant's events to this URL")
 OPTION(CLI_CASCADE, "cascade", 0, NULL, "also delete the tenant's domains, credentials and webhooks")
-OPTION(CLI_MAIL, "mail", 0, "ACTION", "what to do with the tenant's queued mail: delete (default), bounce or deliver")
+OPTION(CLI_MAIL, "mail", 0, "ACTION", "what to do with the tenant's queued mail: bounce, delete or deliver")
 OPTION(CLI_ORIGIN, "origin", 0, "ORIGIN", "whose suspension to end: operator or guard")
 OPTION(CLI_PRUNE, "prune", 0, NULL, "also delete objects of the file's tenants that are neither in the file nor in a set")
 OPTION(CLI_TAKE_OVER, "take-over", 0, NULL, "move objects that exist already, even those of another set, into the file's set")

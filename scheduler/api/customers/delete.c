@@ -16,6 +16,7 @@
 #include "scheduler/api/customers/reply.h"
 #include "scheduler/api/customers/request.h"
 #include "scheduler/shard/queued.h"
+#include "scheduler/shard/writes.h"
 
 struct deletion {
     struct customer_call call;
@@ -24,7 +25,9 @@ struct deletion {
     /* For a tenant. */
     enum removal_mail mail;
     bool names_mail;
-    bool removes; /* its data; not while the configuration has it too, or a member is too old */
+    bool opts_in; /* otherwise mail and data stay, as in 0.3.0, until the name is reused */
+    bool ends;    /* not while the configuration has it too, or a member is too old */
+    bool removes; /* its data */
     bool moves;   /* to the configuration, with its objects */
     uint64_t messages;
     struct cust_object object;
@@ -48,6 +51,9 @@ static bool read_request(struct deletion *d, const struct pr_http_request *req)
                                      "a DELETE has no body: dry_run and the like belong in the query");
     const char *mail = pr_http_query(req, "mail");
     d->names_mail = mail != NULL;
+    d->opts_in = d->names_mail || d->call.config->written_for >= PR_RELEASE_0_4 ||
+                 pr_slice_starts(pr_http_path(req), PR_SLICE_LIT(API_V2));
+    d->mail = REMOVAL_BOUNCE;
     if (d->names_mail)
         d->mail = (enum removal_mail)pr_name_index(pr_slice_str(mail), pr_removal_mail_names, REMOVAL_MAIL_NR);
     if (d->mail == REMOVAL_MAIL_NR)
@@ -83,7 +89,8 @@ static int plan_removal(struct deletion *d)
     bool has_level = n->join == NULL || (map != NULL && map->c.feature_level >= WIRE_LEVEL_SERVICE);
     bool in_file = pr_config_tenant_entry(d->call.config, d->object.name) != NULL;
     sched_cluster_map_unref(map);
-    d->removes = has_level && !in_file;
+    d->ends = has_level && !in_file;
+    d->removes = d->ends && d->opts_in;
     d->moves = has_level && in_file && !d->cascade;
     d->messages = sched_queued_in_cluster(&n->replicas, d->object.name).messages;
     return d->names_mail && !has_level ? PR_EVERSION : 0;
@@ -120,15 +127,19 @@ static bool plan(struct deletion *d)
     return sched_request_revision_holds(d->revision, &d->object, &d->fault);
 }
 
-/* Leaves what the last mail needs to the remover, and returns the event. */
-static struct pr_slice prepare_removal(struct deletion *d)
+/* Leaves what the last mail needs to the remover. */
+static void prepare_removal(struct deletion *d)
 {
-    const struct cust_id id = pr_tenant_id(d->object.name, d->object.created);
-    struct pr_buf event = {0};
     for (struct cust_change *x = d->changes; x < d->changes + d->n; x++)
         if (x->object.kind == CUST_WEBHOOK || (x->object.kind == CUST_DOMAIN && d->mail == REMOVAL_DELIVER))
             x->op = CUST_EXPECT;
     d->changes[d->n - 1].tombstone = sched_tenant_new_tombstone(d->object.created, d->mail, &d->call.arena);
+}
+
+static struct pr_slice event_of(struct deletion *d)
+{
+    const struct cust_id id = pr_tenant_id(d->object.name, d->object.created);
+    struct pr_buf event = {0};
     pr_mail_heard_encode(
         &(struct mail_heard){MAIL_EVENT_TENANT_DELETED, .tenant = d->object.name, .remote = pr_slice_str(id.text)},
         &event);
@@ -137,7 +148,12 @@ static struct pr_slice prepare_removal(struct deletion *d)
 
 static int commit(struct deletion *d)
 {
-    struct pr_slice event = d->removes ? prepare_removal(d) : PR_SLICE_LIT("");
+    struct pr_slice event = d->ends ? event_of(d) : PR_SLICE_LIT("");
+    if (d->removes)
+        prepare_removal(d);
+    else if (d->ends)
+        PR_TRY(sched_write_row(d->call.node->writes, 0, &(struct pr_row){ROW_FORMER, d->object.name, .tombstone = {0}},
+                               CUSTOMER_COMMIT_MS));
     d->changes[d->n - 1].tenant_in_file = d->moves;
     for (size_t done = 0; done < d->n; done += CUST_CHANGES_MAX) {
         struct cust_outcome outcome;

@@ -151,7 +151,7 @@ const char *sched_tenant_say_deleted(struct customer_call *c, struct pr_slice na
     return NULL;
 }
 
-/* What 0.3.0 has left behind. A name that has objects again has been in use since. */
+/* What a deletion without removal has left behind. A name that has objects again has been in use since. */
 static int remove_remains(struct customer_call *c, struct pr_slice name)
 {
     struct wire_tombstone t;
@@ -165,7 +165,7 @@ static int remove_remains(struct customer_call *c, struct pr_slice name)
             sched_customers_list(c->node->customers, &(struct cust_query){kind, name, .limit = 1}, &c->arena, &page));
     const struct cust_change change = {CUST_DELETE, CUST_ABSENT, .object = {.kind = CUST_TENANT, .name = name},
                                        .tombstone =
-                                           sched_tenant_new_tombstone((pr_wall){0}, REMOVAL_DELETE, &c->arena)};
+                                           sched_tenant_new_tombstone((pr_wall){0}, REMOVAL_BOUNCE, &c->arena)};
     return page.n > 0 ? 0 : sched_customers_commit(c->node->customers, &change, 1, CUSTOMER_COMMIT_MS, &outcome);
 }
 

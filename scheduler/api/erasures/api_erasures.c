@@ -16,19 +16,14 @@
 
 enum { LIMIT = 100, LIMIT_MAX = 10000, TENANT_MAX = 64, COMMIT_MS = 10000 };
 
-static struct cluster_map *cluster_of(void *data)
-{
-    struct node *n = data;
-    return n->join == NULL ? NULL : sched_join_known(n->join);
-}
-
 static void mask_audit(void *data, struct match *m) { sched_audit_mask(((struct node *)data)->audit, m); }
 
 void sched_node_tend_eraser(struct node *n)
 {
     if (n->serving)
-        sched_eraser_tend(
-            &n->eraser, &(struct eraser_node){sched_node_events(n), n->identity.id, cluster_of, mask_audit}, n->config);
+        sched_eraser_tend(&n->eraser,
+                          &(struct eraser_node){sched_node_events(n), n->identity.id, sched_node_cluster, mask_audit},
+                          n->config);
 }
 
 static void write_order(struct node *n, const struct pr_row *row, struct pr_buf *out)
@@ -36,7 +31,7 @@ static void write_order(struct node *n, const struct pr_row *row, struct pr_buf 
     static const char *const counts[ERASED_NR] = {"recipients", "kept_messages", "events", "dictionaries",
                                                   "suppressions"};
     const struct wire_erasure *e = &row->erasure;
-    struct cluster_map *map = cluster_of(n);
+    struct cluster_map *map = sched_node_cluster(n);
     struct erasure_left left = sched_erasure_left(e, &n->replicas, map);
     sched_cluster_map_unref(map);
     pr_json(out, J_OPEN_OBJECT(NULL), J_SLICE("id", sched_erasure_id(row->name)),

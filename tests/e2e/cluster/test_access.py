@@ -135,7 +135,6 @@ def requests_about(t):
         "GET suppressions": ["suppressions", f"suppressions?address={address}", f"suppressions?tenant={t.name}"],
         "GET erasures": ["erasures", f"erasures?tenant={t.name}"],
         "GET erasures/{}": [f"erasures/{t.erasure}"],
-        "POST erasures": [("erasures", {"address": address, "tenant": t.name})],
         "GET tenants": ["tenants", f"tenants?tenant={t.name}"],
         "GET tenants/{}": [f"tenants/{t.name}"],
         "GET domains": ["domains", f"domains?tenant={t.name}"],

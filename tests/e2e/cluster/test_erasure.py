@@ -22,6 +22,7 @@ WORD = "quixotic"
 PERSON = f"{WORD}@dest.example"
 READS = ("log?limit=1000", "messages", "events?after=0", "audit", "suppressions", "destinations/dest.example", "stats/refusals")
 CONFIG = {
+    "customers": {"self_service": True},
     "queue": {"shards": 2, "retry": ["1h"]},
     "ingress": {"threads": 1},
     "admin": {"loopback": "admin", "tokens": [{"name": "operator", "role": "admin", "token": "the-token-of-an-operator", "content": True}]},
@@ -199,6 +200,7 @@ def test_one_tenant_during_a_delivery(b, request):
 
     secret = Customers(b).add_tenant("loop")["credentials"][0]["secret"]
     tenant = Customers(Admin(b.dashboard, token=secret))
+    assert tenant.call("POST", "erasures", {"address": person, "tenant": "blog"})[0] == 403
     assert [tenant.call("POST", "erasures", {"address": person})[0] for _ in range(101)] == [202] * 100 + [429]
     assert len(tenant.do("GET", "erasures", limit=1000)["erasures"]) == 100
 

@@ -111,8 +111,9 @@ def test_a_reused_name_starts_empty(c):
     for name in ("acme", "acme2"):
         c.cli.ok("tenant", "suspend", name, "--for", "ever")
     assert c.customers.call("DELETE", "tenants/acme", cascade="true") == (204, None)
+    assert not c.customers.list("tenants", state="deleted") and len(c.api.get("/api/v2/messages", tenant="acme")["messages"]) == 1
     new = Tenant(c, "acme", quota="2/d")
-    assert new.id != old.id and "tenant_deleted" in old.told() and not origins(c, "acme")
+    assert new.id != old.id and not origins(c, "acme")
     assert web(c.web, "POST", link, "List-Unsubscribe=One-Click")[0] == 200
     for path, rows in (("messages", "messages"), ("history", "messages"), ("suppressions", "suppressions"), ("balance", "tenants")):
         assert new.get(path)[rows] == []
@@ -160,6 +161,7 @@ def test_queued_mail_ends_as_asked_through_a_change_of_leader(c):
         events = [e["event"] for e in once(c.hook.events()).values() if e.get("recipient", "").startswith(action)]
         assert sorted(events) == ["accepted"] * 4 + [end] * 4
         assert not c.customers.list("domains", tenant=action) + c.customers.list("webhooks", tenant=action)
+    assert "tenant_deleted" in t.told()
     assert len(c.sink.all("a@bounce.example")) == 4 and b"d=deliver.example" in c.sink.one("deliver0@dest.example").content
 
 
@@ -171,7 +173,7 @@ def test_events_that_are_not_erased_yet_stay_hidden(box):
     box.queue_empty()
     old = Admin(address, token=api.add_tenant("acme")["credentials"][0]["secret"])
     assert old.get("/api/v1/log")["events"]
-    api.delete("tenants", "acme", cascade="true")
+    api.delete("tenants", "acme", cascade="true", mail="delete")
     removed(box, "acme")
     new = Admin(address, token=api.add_tenant("acme")["credentials"][0]["secret"])
     for path in ("log", "log/search", "history"):
