@@ -47,8 +47,6 @@ static void await_job(struct http_workers *w)
 static void *work(void *data)
 {
     struct http_workers *w = data;
-    if (w->line.budget != NULL)
-        pr_thread_lower_priority();
     (void)pthread_mutex_lock(&w->lock);
     for (;;) {
         struct http_job *job = next_job(w);

@@ -6,7 +6,8 @@
 #include "common/http/line.h"
 
 struct http_workers;
-/* With a budget they are for tenants: they start with the first job, have a low priority, and line.h orders their jobs. */
+/* With a budget they are for tenants: they start with the first job, and line.h orders their jobs. Their priority is the usual
+ * one, because they take locks that mail needs. */
 struct http_workers *pr_http_workers_new(unsigned n, struct pr_http_budget *budget);
 /* As in line.h. */
 void pr_http_workers_spend(struct http_workers *w, struct pr_slice tenant, uint64_t cost_us);

@@ -4,6 +4,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "common/sys/file.h"
+
 enum { NICER = 5 };
 
 int pr_thread_start(pthread_t *ret, const pthread_attr_t *attr, void *(*run)(void *data), void *data)
@@ -44,4 +46,17 @@ struct timespec pr_cond_deadline(uint64_t ms)
     uint64_t ns = (uint64_t)t.tv_nsec + ms % 1000 * 1000000;
     return (struct timespec){.tv_sec = t.tv_sec + (time_t)(ms / 1000 + ns / 1000000000),
                              .tv_nsec = (long)(ns % 1000000000)};
+}
+
+uint64_t pr_thread_demand_us(void)
+{
+    static _Thread_local uint64_t waited_ns; /* never decreases, even if the file cannot be opened now */
+    struct pr_buf text = {0};
+    struct pr_slice rest;
+    if (pr_file_read("/proc/thread-self/schedstat", 128, &text) == 0) {
+        (void)pr_slice_cut(pr_buf_slice(&text), ' ', &rest);
+        (void)!pr_parse_u64(pr_slice_cut(rest, ' ', &rest), UINT64_MAX, &waited_ns);
+    }
+    pr_buf_fini(&text);
+    return pr_thread_time_us() + waited_ns / 1000;
 }

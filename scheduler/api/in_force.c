@@ -37,12 +37,12 @@ static uint64_t answer(struct node *n, uint32_t shard, struct write *w)
     return index;
 }
 
-bool sched_api_await_in_force(struct node *n, uint32_t home, enum published_kind kind)
+bool sched_api_await_in_force(struct node *n, uint32_t home, enum published_kind kind, uint64_t zero_index)
 {
     const pr_mono until = pr_mono_add(pr_clock_now().mono, CONFIRM_MS);
     const struct wire_in_force publish = {.kind = kind, .home = home};
     struct wire_in_force q = publish;
-    q.home_index = answer(n, home, ask(n, home, &publish, until));
+    q.home_index = zero_index != 0 ? zero_index : answer(n, home, ask(n, home, &publish, until));
     q.zero_index = home == 0 ? q.home_index : answer(n, 0, ask(n, 0, &publish, until));
 
     const struct pr_bits retired = sched_api_retired(n);

@@ -100,7 +100,7 @@ static int forget(struct node *n, uint32_t shard, const char *destination, const
     ret->shards += rc == 0;
     ret->changed += rc == 0 ? r->changed : 0;
     ret->awaited = rc == 0 && r->changed > 0 && !dry_run;
-    ret->in_force = ret->awaited && sched_api_await_in_force(n, shard, PUBLISHED_SILENCES);
+    ret->in_force = ret->awaited && sched_api_await_in_force(n, shard, PUBLISHED_SILENCES, 0);
     sched_admin_request_unref(r);
     return rc == PR_ENOTLEADER && n->join != NULL ? 0 : rc;
 }

@@ -457,7 +457,7 @@ static int edit(struct node *n, const struct wish *w, const char *by, struct don
     }
     uint32_t home = everywhere || ret->shards == 0 ? 0 : pr_wire_gate_shard(pr_slice_str(w->name), n->replicas.homes);
     ret->awaited = ret->shards > 0 || ret->index != 0;
-    ret->in_force = ret->awaited && sched_api_await_in_force(n, home, PUBLISHED_STOPS);
+    ret->in_force = ret->awaited && sched_api_await_in_force(n, home, PUBLISHED_STOPS, ret->index);
     return 0;
 }
 

@@ -99,10 +99,10 @@ void sched_survey_take(struct survey *s, struct survey_node *node, const struct 
     json_decref(part);
 }
 
-/* A change goes to the others only if this node has not refused it. */
+/* A change goes to the others only if this node has not refused it. A suspension is urgent, and goes to all at once. */
 void sched_survey_ask(struct survey *s, struct survey_node *only)
 {
-    for (size_t i = 0; changes(s) && i < s->n; i++)
+    for (size_t i = 0; changes(s) && !s->urgent && i < s->n; i++)
         if (s->nodes[i].self)
             ask(s, &s->nodes[i]);
     if (!changes(s) || !is_final(s->refusal.status))

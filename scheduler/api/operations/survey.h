@@ -31,8 +31,9 @@ struct survey {
     struct survey_node *nodes;
     size_t n;
     const char *parameter; /* of the query, which gets another value for the nodes; or NULL */
-    size_t limit;          /* of the merged rows */
-    uint32_t begin, end;   /* the shards that the answer should cover */
+    bool urgent;
+    size_t limit;        /* of the merged rows */
+    uint32_t begin, end; /* the shards that the answer should cover */
     struct pr_bits covered;
     json_t *whole;                   /* NULL: no node has given a part, and `refusal` is the answer */
     json_t *errors;                  /* by node */

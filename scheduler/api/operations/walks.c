@@ -242,6 +242,7 @@ void sched_walk_events(struct survey *s)
 
 void sched_walk_change(struct survey *s)
 {
+    s->urgent = true;
     sched_survey_ask(s, NULL);
     if (s->whole == NULL || pr_tree_number(s->whole, "shards") > 0)
         return;

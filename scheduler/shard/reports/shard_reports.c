@@ -327,20 +327,23 @@ void sched_shard_report_later(struct shard *s, uint64_t msg_id)
     pr_list_push_back(&s->reports->late, &r->link);
 }
 
+/* A message is in the list once for each group that has failed, and one report covers them all. */
 static void report_late(struct shard *s)
 {
     pr_mono now = pr_clock_now().mono;
+    struct pr_map done = {0};
     for (struct pr_list *n; (n = pr_list_first(&s->reports->late)) != NULL;) {
         struct late_report *r = pr_list_entry(n, struct late_report, link);
         if (r->due.ms > now.ms)
-            return;
+            break;
         pr_list_remove(n);
-        if (sched_shard_begin_message(s, r->msg_id)) {
+        if (pr_map_put(&done, r->msg_id, s) == NULL && sched_shard_begin_message(s, r->msg_id)) {
             report_unreported(s, r->msg_id);
             sched_shard_end_work(s);
         }
         pr_free(r);
     }
+    pr_map_fini(&done);
 }
 
 static void forget_late(struct shard *s)

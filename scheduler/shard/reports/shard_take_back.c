@@ -9,7 +9,7 @@
 #include "scheduler/shard/reports/shard_suppress.h"
 #include "scheduler/shard/shard_internal.h"
 
-enum { REPEAT_MS = 100, REST_FACTOR = 4, REST_MAX_MS = 250, LEASE_STEP = 256 };
+enum { REPEAT_MS = 100, REST_FACTOR = 4, REST_MAX_MS = 1000, LEASE_STEP = 256 };
 
 struct held_job {
     pr_mono awaited_until;
