@@ -8,7 +8,7 @@
 #include "common/net/problems.h"
 #include "common/sys/clock.h"
 
-enum { HALF_LIFE_MS = 100, SMALL_BYTES = 160 << 10, SLOTS_PER_WORKER = 1024, SLOT_BYTES = 16 << 10 };
+enum { HALF_LIFE_MS = 100, SLOW_PART = 16, SMALL_BYTES = 160 << 10, SLOTS_PER_WORKER = 1024, SLOT_BYTES = 16 << 10 };
 
 struct shares {
     const struct budget *budget;
@@ -16,6 +16,7 @@ struct shares {
     uint64_t workers, processors;
     _Atomic uint64_t first_tenant; /* a hash; 0: none has come yet */
     _Atomic bool several;
+    _Atomic uint64_t slow_until_ms;
     pthread_mutex_t lock;
     struct pr_fair of[SHARE_NR];
 };
@@ -41,6 +42,12 @@ void ing_shares_free(struct shares *s)
 }
 
 void ing_shares_expect_several(struct shares *s) { s->several = true; }
+
+void ing_shares_slow_down(struct shares *s, pr_mono until)
+{
+    if (until.ms > s->slow_until_ms)
+        s->slow_until_ms = until.ms;
+}
 
 void ing_share_begin(struct share_use *u, struct shares *s, struct pr_slice tenant)
 {
@@ -159,10 +166,11 @@ bool ing_share_time(struct share_use *u, enum share_resource resource, uint64_t 
     }
     struct pr_fair *f = &s->of[resource];
     uint64_t half_processors = resource == SHARE_SMTP_TIME ? 2 * s->workers : s->processors;
+    uint64_t now_ms = pr_clock_now().mono.ms, part = now_ms < s->slow_until_ms ? SLOW_PART : 1;
     pthread_mutex_lock(&s->lock);
-    pr_fair_age(f, pr_clock_now().mono.ms);
+    pr_fair_age(f, now_ms);
     pr_fair_take(f, u->tenant, spent_us - u->slice_us);
-    bool admitted = pr_fair_admits(f, u->tenant, SHARE_SLICE_US, half_processors * HALF_LIFE_MS * 1000);
+    bool admitted = pr_fair_admits(f, u->tenant, SHARE_SLICE_US, half_processors * HALF_LIFE_MS * 1000 / part);
     u->slice_us = admitted ? SHARE_SLICE_US : 0;
     pr_fair_take(f, u->tenant, u->slice_us);
     pthread_mutex_unlock(&s->lock);

@@ -27,6 +27,7 @@ struct share_use {
     struct pr_slice tenant; /* owned */
     uint64_t held[SHARE_HELD_NR];
     uint64_t slice_us; /* what is left of it */
+    uint64_t heard;    /* by SMTP: bytes since its last accepted message */
     struct share_clock {
         uint64_t real_us, thread_us;
         long sleeps;
@@ -39,6 +40,8 @@ struct shares *ing_shares_new(const struct budget *budget, struct pr_log *log, u
 void ing_shares_free(struct shares *s);
 /* The cluster stores several tenants, which may not have come here yet. */
 void ing_shares_expect_several(struct shares *s);
+/* The queue is overloaded, so tenants get far less processor time until then. */
+void ing_shares_slow_down(struct shares *s, pr_mono until);
 
 void ing_share_begin(struct share_use *u, struct shares *s, struct pr_slice tenant);
 /* Returns all that it holds, and zeroes it. */

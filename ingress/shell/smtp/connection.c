@@ -309,7 +309,8 @@ static void on_note(void *data, const struct ing_note *n)
         break;
     case ING_NOTE_ACCEPTED:
         note_accepted(c, n);
-        c->use.slice_us = SHARE_SLICE_US; /* so small messages never wait */
+        c->use.heard = 0; /* so small messages never wait */
+        c->use.slice_us = SHARE_SLICE_US;
         break;
     case ING_NOTE_AUTH:
         ing_connection_note_auth(c, n);

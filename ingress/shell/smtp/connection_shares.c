@@ -2,6 +2,7 @@
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/smtp/connection_internal.h"
+#include "ingress/shell/spool/shares.h"
 #include "ingress/shell/stages/stage.h"
 
 static void turn_away(struct connection *c)
@@ -71,7 +72,9 @@ bool ing_connection_may_reserve(struct connection *c, size_t bytes)
 
 void ing_connection_hear_paced(struct connection *c, struct pr_slice bytes)
 {
-    uint64_t began_us = ing_share_applies(&c->use) ? pr_clock_us() : 0;
+    enum { UNPACED_BYTES = 16 << 10 };
+    c->use.heard += bytes.len;
+    uint64_t began_us = ing_share_applies(&c->use) && c->use.heard > UNPACED_BYTES ? pr_clock_us() : 0;
     ing_connection_hear(c, bytes);
     if (began_us == 0 || c->closing || !ing_share_applies(&c->use) ||
         ing_share_time(&c->use, SHARE_SMTP_TIME, pr_clock_us() - began_us) || pr_list_linked(&c->paced))
@@ -82,6 +85,7 @@ void ing_connection_hear_paced(struct connection *c, struct pr_slice bytes)
 
 void ing_connections_pace(struct worker *w)
 {
+    ing_shares_slow_down(w->shared->shares, ing_spool_lags_until(w->spool));
     for (struct pr_list *it = w->paced.next, *next; it != &w->paced; it = next) {
         struct connection *c = pr_list_entry(it, struct connection, paced);
         next = it->next;

@@ -3,7 +3,7 @@
 #include "common/sys/clock.h"
 #include "ingress/shell/spool/spool_internal.h"
 
-enum { REFUSED_MS = 1000, REFUSALS_MAX = 4096, LITTLE_BYTES = 64 * 1024 };
+enum { REFUSED_MS = 1000, REFUSALS_MAX = 4096, LITTLE_BYTES = 64 * 1024, LAG_MS = 200, LAG_LASTS_MS = 3000 };
 
 struct refusal {
     enum ing_spool_status status;
@@ -43,6 +43,7 @@ void ing_shares_book(struct upload *u)
     struct pr_slice tenant = tenant_of(u);
     uint64_t own = pr_fair_used(booked, tenant);
     u->item.overtakes = own < LITTLE_BYTES && pr_fair_total(booked) - own > LITTLE_BYTES;
+    u->share.late_at = own + u->item.bytes < LITTLE_BYTES ? pr_mono_add(pr_clock_now().mono, LAG_MS) : (pr_mono){0};
     pr_fair_take(booked, tenant, u->item.bytes);
 }
 
@@ -56,6 +57,8 @@ void ing_shares_release(struct upload *u)
 void ing_shares_hear(const struct upload *u, enum ing_spool_status status)
 {
     struct pr_lru *refusals = &u->spool->shares.refusals;
+    if (u->share.late_at.ms != 0 && pr_clock_now().mono.ms > u->share.late_at.ms)
+        u->spool->shares.lags_until = pr_mono_add(pr_clock_now().mono, LAG_LASTS_MS);
     if (status != ING_SPOOL_OVER_SHARE && status != ING_SPOOL_QUEUE_LIMIT)
         return;
     struct refusal *r = pr_lru_add(refusals, tenant_of(u), sizeof *r);
@@ -68,3 +71,5 @@ enum ing_spool_status ing_spool_refuses(const struct spool *sp, struct pr_slice 
     const struct refusal *r = pr_lru_peek(&sp->shares.refusals, tenant);
     return r != NULL && pr_clock_now().mono.ms < r->until.ms ? r->status : ING_SPOOL_OK;
 }
+
+pr_mono ing_spool_lags_until(const struct spool *sp) { return sp->shares.lags_until; }

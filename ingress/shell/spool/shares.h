@@ -10,6 +10,8 @@
 
 /* What the queue has just answered to this tenant, so that a client in a loop is refused before its content moves. */
 enum ing_spool_status ing_spool_refuses(const struct spool *sp, struct pr_slice tenant);
+/* Until then the queue counts as overloaded, because a tenant with little under way has had to wait for it. */
+pr_mono ing_spool_lags_until(const struct spool *sp);
 /* Call before a piece is appended: it leaves before the envelope does. */
 void ing_upload_charge(struct upload *u, struct pr_slice tenant);
 /* Call before the first byte: see wire_enqueue_item.exempt. */
@@ -20,11 +22,13 @@ void ing_upload_exempt(struct upload *u);
 struct spool_shares {
     struct pr_fair booked;  /* bytes in the book */
     struct pr_lru refusals; /* by tenant */
+    pr_mono lags_until;
 };
 
 struct upload_share {
     struct pr_buf tenant; /* of its parts */
     bool exempt;
+    pr_mono late_at; /* 0: it may take long */
 };
 
 void ing_shares_init(struct spool_shares *s);
