@@ -336,7 +336,7 @@ static bool take_share(struct pr_http_request *r, size_t bytes)
 static void answer_tenant(struct http_job *job)
 {
     struct pr_http_request *r = pr_container_of(job, struct pr_http_request, job);
-    uint64_t began_us = pr_thread_demand_us();
+    uint64_t began_us = pr_thread_time_us(), waited_us = pr_thread_waited_us();
     if (job->refused && r->refusal.status == 0 && !r->answered)
         refuse_over_share(r, "API processor time");
     if (!job->refused && r->route != NULL && (r->body.len > 0 || take_share(r, 0))) {
@@ -345,7 +345,9 @@ static void answer_tenant(struct http_job *job)
         r->shared += r->out.body.len;
     }
     uint64_t elsewhere_us = job->refused ? 0 : REQUEST_US + r->charged_us;
-    pr_http_workers_spend(r->workers, job->tenant, pr_thread_demand_us() - began_us + elsewhere_us);
+    uint64_t since_us = waited_us == 0 ? 0 : pr_thread_waited_us(); /* so tenants give way on a busy machine */
+    since_us -= PR_MIN(since_us, waited_us);
+    pr_http_workers_spend(r->workers, job->tenant, pr_thread_time_us() - began_us + since_us + elsewhere_us);
     r->answered = true;
 }
 

@@ -48,9 +48,9 @@ struct timespec pr_cond_deadline(uint64_t ms)
                              .tv_nsec = (long)(ns % 1000000000)};
 }
 
-uint64_t pr_thread_demand_us(void)
+uint64_t pr_thread_waited_us(void)
 {
-    static _Thread_local uint64_t waited_ns; /* never decreases, even if the file cannot be opened now */
+    uint64_t waited_ns = 0;
     struct pr_buf text = {0};
     struct pr_slice rest;
     if (pr_file_read("/proc/thread-self/schedstat", 128, &text) == 0) {
@@ -58,5 +58,5 @@ uint64_t pr_thread_demand_us(void)
         (void)!pr_parse_u64(pr_slice_cut(rest, ' ', &rest), UINT64_MAX, &waited_ns);
     }
     pr_buf_fini(&text);
-    return pr_thread_time_us() + waited_ns / 1000;
+    return waited_ns / 1000;
 }

@@ -11,8 +11,8 @@ int pr_thread_start(pthread_t *ret, const pthread_attr_t *attr, void *(*run)(voi
 void pr_thread_lower_priority(void);
 /* The processor time that the calling thread has used. */
 uint64_t pr_thread_time_us(void);
-/* With the time that it has waited for a processor, if the kernel tells. Reads a file. */
-uint64_t pr_thread_demand_us(void);
+/* The time that it has waited for a processor; 0: not known. Reads a file. */
+uint64_t pr_thread_waited_us(void);
 
 /* A condition variable that ignores changes of the time of day. */
 void pr_cond_init(pthread_cond_t *cond);

@@ -11,6 +11,9 @@ written_for: 0.4.0
 #     - {domain: example.net, selector: 2026-11, key_file: /etc/postrider/2026-11.example.net.pem}
 
 customers:
+  # See docs/service/self-service.md and docs/service/protections.md.
+  self_service: true
+  narrow_credentials: true
   domains:
     mx: mail.example.net              # takes the bounces of all return paths
     spf_include: spf.example.net      # its SPF record lists your source IPs

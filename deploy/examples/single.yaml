@@ -159,6 +159,8 @@ events:
 statistics:
   # enabled: false
   # size: 4GiB
+  # Of the months in tenants' totals. Without it: UTC.
+  # time_zone: Europe/Berlin
   # Only for the sandbox.
   # sample_data: false
 

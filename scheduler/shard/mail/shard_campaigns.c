@@ -45,8 +45,9 @@ static struct pr_slice campaign_of(struct shard *s, const struct pr_fsm_flow *fl
 
 bool sched_shard_campaign_withholds(struct shard *s, const struct sched_issue *issue)
 {
-    const struct pr_fsm_flow *flow = sched_has_tenant_stops(s->sched) ? pr_fsm_flow(s->fsm, issue->row.flow) : NULL;
+    const struct pr_fsm_flow *flow = pr_fsm_flow(s->fsm, issue->row.flow);
     if (flow == NULL || !pr_slice_eq_str(pr_mail_campaign_of(flow->tenant), FLOW_MIXED_CAMPAIGNS) ||
+        !sched_has_tenant_stops(s->sched) ||
         !sched_campaign_is_restrained(s->sched, campaign_of(s, flow, &issue->ref), flow->flow_id))
         return false;
     *SHARD_APPEND(s->campaigns->withheld) = *issue;

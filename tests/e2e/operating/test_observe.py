@@ -294,7 +294,7 @@ def test_openapi(shared, mx, domain):
         if status == 409 and b"no_statistics" in body:  # see test_statistics.py
             continue
         assert status == 200, (path, status, body[:300])
-        (type_, content), = operation["responses"]["200"]["content"].items()
+        (type_, content), *_ = operation["responses"]["200"]["content"].items()
         assert headers["Content-Type"].startswith(type_), (path, headers["Content-Type"])
         if type_ == "application/json":
             jsonschema.validate(json.loads(body), {**content["schema"], "components": doc["components"]},

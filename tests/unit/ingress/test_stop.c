@@ -12,6 +12,7 @@
 
 #include "common/conf/load.h"
 #include "common/sys/clock.h"
+#include "ingress/shell/shares/shares.h"
 #include "ingress/shell/worker.h"
 #include "tests/unit/ingress/fake_node.h"
 
@@ -103,6 +104,7 @@ static int setup(void **state)
     };
     b->shared.metrics = ing_im_metrics(b->shared.table);
     budget_set_limit(&b->shared.budget, 64u << 20);
+    b->shared.shares = ing_shares_new(&b->shared.budget, NULL, 1);
     assert_int_equal(ing_policy_new(b->config, NULL, b->shared.table, NULL, &b->policy), 0);
     b->node = pr_new(struct fake_node);
     b->node->keep = true;
@@ -137,6 +139,7 @@ static int teardown(void **state)
     ing_policy_unref(b->policy);
     pr_config_unref(b->config);
     ing_limits_free(b->shared.limits);
+    ing_shares_free(b->shared.shares);
     ing_im_table_free(b->shared.table);
     fake_forget(b->node);
     pr_free(b->node);
