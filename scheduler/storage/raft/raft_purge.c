@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/sys/clock.h"
 #include "common/sys/file.h"
 #include "scheduler/storage/queue/erasure_rows.h"
 #include "scheduler/storage/raft/raft_internal.h"
@@ -11,7 +12,8 @@
 
 /* A purge rewrites the whole store, so it takes at most a fiftieth of the time, however often it is asked for. */
 enum { REST_FACTOR = 50, REST_MIN_MS = 60 * 1000, REST_MAX_MS = 12 * 3600 * 1000 };
-enum { IDLE, LEAVE_LOG, REWRITE_STORE, CUT_LOG, AWAIT_CHECKPOINTS, STEP_NR };
+enum { STAGGER_BYTES_PER_MS = 1024, STAGGER_MAX_MS = 3600 * 1000 };
+enum { IDLE, BEGIN, LEAVE_LOG, REWRITE_STORE, CUT_LOG, AWAIT_CHECKPOINTS, STEP_NR };
 
 /* Those with addresses in their keys come first, so that later changes replace RocksDB's manifest. */
 static const enum kv_cf families[] = {KV_DEDUP, KV_GATE, KV_MSG, KV_RCPT, KV_EVENT, KV_BODY};
@@ -45,12 +47,24 @@ uint64_t pr_raft_purge_trailing(const struct raft_host *h, uint64_t index)
 
 /* ---- the steps: each returns true when it is complete ---- */
 
+/* All replicas learn of a purge at once. If they also worked at once, no majority would be quick. */
+static bool stagger(struct raft_host *h)
+{
+    struct stage *stage = pr_fsm_stage(h->fsm);
+    if (pr_erasure_mark(stage, ERASURE_PURGE) <= h->stats.purged)
+        return false;
+    uint64_t bytes = store_of(h)->ops->property(store_of(h), KV_PROP_DISK_BYTES) + pr_stage_bytes(stage);
+    uint64_t most_ms = PR_MIN(bytes / STAGGER_BYTES_PER_MS, (uint64_t)STAGGER_MAX_MS);
+    h->purge.next_ms = uv_now(h->loop) + pr_random_seed() % (most_ms + 1);
+    return true;
+}
+
 static bool begin(struct raft_host *h)
 {
     uint64_t index = pr_erasure_mark(pr_fsm_stage(h->fsm), ERASURE_PURGE);
     if (index <= h->stats.purged || h->raft.last_stored < index)
         return false;
-    h->purge = (struct raft_purge){.index = index};
+    h->purge = (struct raft_purge){.step = BEGIN, .index = index};
     pr_disk_purge(h->backend);
     return true;
 }
@@ -136,7 +150,8 @@ static bool finish(struct raft_host *h)
 
 void pr_raft_purge_watch(struct raft_host *h)
 {
-    static bool (*const steps[STEP_NR])(struct raft_host *) = {begin, leave_log, rewrite_store, cut_log, finish};
+    static bool (*const steps[STEP_NR])(struct raft_host *) = {stagger,       begin,   leave_log,
+                                                               rewrite_store, cut_log, finish};
     struct raft_purge *p = &h->purge;
     while (uv_now(h->loop) >= p->next_ms && !h->dead && pr_raft_repair_health(h) == KV_SOUND && steps[p->step](h))
         p->step = (p->step + 1) % STEP_NR;
