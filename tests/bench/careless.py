@@ -20,6 +20,7 @@ GRACE_S = 2
 
 
 def suspension_s(s, node, tenant):
+    threading.Event().wait(1.2)  # the last one has ended
     began = time.monotonic()
     s.admin(node).post("/api/v2/suspensions", {"action": "suspend", "tenant": tenant, "for_s": 1})
     return time.monotonic() - began
@@ -31,7 +32,7 @@ def measure(s, args):
         t = s.traffic(args.seconds * args.rate, args.rate)
         threading.Event().wait(GRACE_S)
         arrived, told = s.arrived(), s.problems()
-        suspend = max(suspension_s(s, node, tenants[0]) for node in s.nodes)
+        suspensions = sorted(suspension_s(s, node, tenants[0]) for node in list(s.nodes) * 6)
         had = replies()
     share = sum(arrived.get(rcpt, math.inf) <= t.ended + GRACE_S for rcpt in [*t.bulk, *t.codes]) / (args.seconds * args.rate)
     delays = sorted(arrived.get(rcpt, math.inf) - at for rcpt, at in t.codes.items())
@@ -43,8 +44,9 @@ def measure(s, args):
     print(f"modest tenant: {len(s.refusals)} refusals, {share:.1%} arrived", *collections.Counter(s.refusals).most_common(5), sep="\n  ")
     if args.verbose:
         print("each login code, s:", *(f"{arrived.get(rcpt, math.inf) - at:.1f}" for rcpt, at in t.codes.items()))
-    print(f"login codes: median {delays[len(delays) // 2]:.2f} s, slowest {delays[-1]:.2f} s; suspension: {suspend:.2f} s")
-    return not s.refusals and share >= 0.9 and delays[-1] <= 2 and suspend <= 1
+    print(f"login codes: median {delays[len(delays) // 2]:.2f} s, slowest {delays[-1]:.2f} s")
+    print(f"suspensions: median {suspensions[len(suspensions) // 2]:.2f} s, slowest {suspensions[-1]:.2f} s")
+    return not s.refusals and share >= 0.9 and delays[-1] <= 2 and suspensions[-1] <= 1
 
 
 def main():
