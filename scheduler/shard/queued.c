@@ -192,7 +192,7 @@ static void publish(struct shard *s)
 static void second(struct shard *s)
 {
     forget_remote(s);
-    if (sched_customers_facts(s->o.customers).totals.count[CUST_TENANT] > 0 || pr_fsm_indexed(s->fsm) > 0)
+    if (sched_customers_facts(s->o.customers).totals.revision > 0 || pr_fsm_indexed(s->fsm) > 0)
         sched_shard_index_tenants(s);
     if (s->map != NULL && s->o.writes != NULL && s->o.replicas != NULL && pr_fsm_indexed(s->fsm) > 0)
         publish(s);

@@ -13,7 +13,7 @@ struct shard;
 struct wire_queued sched_queued_in_cluster(struct replicas *r, struct pr_slice tenant);
 /* The same for a leader, cheap enough for each message. */
 struct wire_queued sched_shard_queued(struct shard *s, struct pr_slice tenant);
-/* Has the index by tenant built (tenant_mail.h). A cluster without tenants never needs it. */
+/* Has the index by tenant built (tenant_mail.h). A cluster that has never had tenants does not need it. */
 void sched_shard_index_tenants(struct shard *s);
 
 #endif
