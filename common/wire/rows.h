@@ -66,7 +66,7 @@ struct wire_queued_page {
 
 /* scheduler/storage/queue/tombstone.h */
 struct wire_tombstone {
-    uint64_t created_ms; /* 0: not known, because its data was left at first */
+    uint64_t created_ms; /* 0: not known, because 0.3.0 has deleted the tenant */
     uint64_t deleted_ms;
     uint64_t mail;    /* enum removal_mail */
     uint64_t step;    /* enum removal_step */

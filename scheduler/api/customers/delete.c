@@ -152,8 +152,10 @@ static int commit(struct deletion *d)
     if (d->removes)
         prepare_removal(d);
     else if (d->ends)
-        PR_TRY(sched_write_row(d->call.node->writes, 0, &(struct pr_row){ROW_FORMER, d->object.name, .tombstone = {0}},
-                               CUSTOMER_COMMIT_MS));
+        PR_TRY(sched_write_row(
+            d->call.node->writes, 0,
+            &(struct pr_row){ROW_FORMER, d->object.name, .tombstone = {.created_ms = d->object.created.ms}},
+            CUSTOMER_COMMIT_MS));
     d->changes[d->n - 1].tenant_in_file = d->moves;
     for (size_t done = 0; done < d->n; done += CUST_CHANGES_MAX) {
         struct cust_outcome outcome;

@@ -163,9 +163,9 @@ static int remove_remains(struct customer_call *c, struct pr_slice name)
     for (enum cust_kind kind = CUST_TENANT; kind < CUST_KIND_NR && page.n == 0; kind++)
         PR_TRY(
             sched_customers_list(c->node->customers, &(struct cust_query){kind, name, .limit = 1}, &c->arena, &page));
-    const struct cust_change change = {CUST_DELETE, CUST_ABSENT, .object = {.kind = CUST_TENANT, .name = name},
-                                       .tombstone =
-                                           sched_tenant_new_tombstone((pr_wall){0}, REMOVAL_BOUNCE, &c->arena)};
+    const struct cust_change change = {
+        CUST_DELETE, CUST_ABSENT, .object = {.kind = CUST_TENANT, .name = name},
+        .tombstone = sched_tenant_new_tombstone((pr_wall){t.created_ms}, REMOVAL_BOUNCE, &c->arena)};
     return page.n > 0 ? 0 : sched_customers_commit(c->node->customers, &change, 1, CUSTOMER_COMMIT_MS, &outcome);
 }
 

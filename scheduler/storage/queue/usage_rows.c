@@ -59,6 +59,12 @@ static int find_holder(struct stage *s, struct pr_slice tenant, pr_wall *ret_cre
     rc = peek(s, pr_row_family(ROW_TOMBSTONE), pr_row_key(ROW_TOMBSTONE, tenant, &room), &pr_wire_row_tombstone,
               &deleted);
     ret_created->ms = deleted.created_ms;
+    if (rc == 0 && deleted.deleted_ms == 0) {
+        pr_buf_clear(&room);
+        rc =
+            peek(s, pr_row_family(ROW_FORMER), pr_row_key(ROW_FORMER, tenant, &room), &pr_wire_row_tombstone, &deleted);
+        ret_created->ms = deleted.deleted_ms == 0 ? deleted.created_ms : 0; /* its mail was left in the queue */
+    }
     pr_buf_fini(&room);
     return rc;
 }
