@@ -171,7 +171,7 @@ def test_what_leaves_later_is_purged_too(b):
     cli, customers, person, data = Cli(b), Customers(b), "zebulon@dest.example", f"{b.dir}/data"
     customers.add_tenant("gone")
     customers.do("POST", "suppressions", {"action": "add", "addresses": ["zebulon@other.example"], "tenant": "gone"})
-    customers.delete("tenants", "gone", cascade="true")
+    customers.delete("tenants", "gone", cascade="true", mail="delete")
     cli.ok("campaign", "suspend", "later")
     send(b, [person, "carl@dest.example"], campaign="later", shown=person)
     assert wait_state(b, cli.json("erase", person, "--yes", "--no-wait"), "done")["kept_messages"] == 1

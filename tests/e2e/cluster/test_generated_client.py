@@ -50,7 +50,7 @@ def test_adds_a_customer_sends_lists_and_cancels(tmp_path):
         config = {"queue": {"shards": 3}, "admin": {"tokens": tokens}, "ingress": {"http": {"address": inject}}}
         cluster = stack.enter_context(closing(Cluster("generated_client", config))).start()
         admin = f"127.0.0.1:{stack.enter_context(closing(balancer(cluster))).address[1]}"
-        assert {Admin(admin, token=TOKEN).get("/api/v2/cluster")["node"] for _ in range(3)} == set(cluster.nodes)
+        assert {Admin(admin, token=TOKEN).get("/api/v1/cluster")["node"] for _ in range(3)} == set(cluster.nodes)
 
         (tmp_path / "package.json").write_text('{"type": "module"}')
         for name, url in (("admin", f"http://{admin}/api/v2/openapi.json"), ("inject", f"http://{inject}/api/v1/openapi.json")):

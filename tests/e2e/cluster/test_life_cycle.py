@@ -106,12 +106,13 @@ def test_a_reused_name_starts_empty(c):
     old.send("dead")
     link = re.search(r"https://u.example(/[^>]+)", c.sink.one("reader@dest.example").content.decode())[1]
     wait_until(lambda: old.get("suppressions")["suppressions"] and old.get("stats")["total"]["bounced"], poll=0.2)
-    old.send("later", release_in=3600)
+    later = old.send("later", release_in=3600)
     trip_guard(c, "acme")
     for name in ("acme", "acme2"):
         c.cli.ok("tenant", "suspend", name, "--for", "ever")
     assert c.customers.call("DELETE", "tenants/acme", cascade="true") == (204, None)
-    assert not c.customers.list("tenants", state="deleted") and len(c.api.get("/api/v2/messages", tenant="acme")["messages"]) == 1
+    assert not c.customers.list("tenants", state="deleted")
+    assert later in [m["id"] for m in c.api.get("/api/v2/messages", tenant="acme")["messages"]]  # a bounce may wait beside it
     new = Tenant(c, "acme", quota="2/d")
     assert new.id != old.id and not origins(c, "acme")
     assert web(c.web, "POST", link, "List-Unsubscribe=One-Click")[0] == 200
