@@ -172,6 +172,7 @@ def test_a_file_that_nobody_writes_any_more_is_closed(feed):
     feed.box.restart("scheduler")
     assert files() == [f"{feed.name}.jsonl"]
     feed.configure(feed.file(format="csv"))
+    wait_until(lambda: files() == [f"{feed.name}-TIME.jsonl.gz"], 30, files)  # until then the old format takes events
     feed.send()
     wait_until(lambda: files() == [f"{feed.name}-TIME.jsonl.gz", f"{feed.name}.csv"], 30, files)
     feed.caught_up()
