@@ -174,7 +174,7 @@ static bool still_asks(const struct pending *p, uint64_t for_ms, pr_mono now)
     if (p->asked.ms == 0 ||
         pr_mono_since(now, p->asked) > (for_ms == 0 ? (uint64_t)PENDING_MS : (uint64_t)JOIN_FRESH_MS))
         return false;
-    return pr_mono_since(now, p->since) >= for_ms;
+    return pr_mono_since(p->asked, p->since) >= for_ms;
 }
 
 size_t sched_join_pending(struct join *j, uint64_t for_ms, struct pr_arena *arena, struct wire_member *out, size_t max)
