@@ -146,16 +146,23 @@ static struct pr_slice event_of(struct deletion *d)
     return pr_arena_take(&d->call.arena, &event);
 }
 
+/* The deletion may still fail, and step_ms must then go on hiding the events of the name's previous holder. */
+static int note_remains(struct deletion *d)
+{
+    struct wire_tombstone before = {0};
+    (void)sched_tenant_tombstone(&d->call, ROW_FORMER, d->object.name, &before);
+    const struct pr_row row = {ROW_FORMER, d->object.name,
+                               .tombstone = {.created_ms = d->object.created.ms, .step_ms = before.step_ms}};
+    return sched_write_row(d->call.node->writes, 0, &row, CUSTOMER_COMMIT_MS);
+}
+
 static int commit(struct deletion *d)
 {
     struct pr_slice event = d->ends ? event_of(d) : PR_SLICE_LIT("");
     if (d->removes)
         prepare_removal(d);
     else if (d->ends)
-        PR_TRY(sched_write_row(
-            d->call.node->writes, 0,
-            &(struct pr_row){ROW_FORMER, d->object.name, .tombstone = {.created_ms = d->object.created.ms}},
-            CUSTOMER_COMMIT_MS));
+        PR_TRY(note_remains(d));
     d->changes[d->n - 1].tenant_in_file = d->moves;
     for (size_t done = 0; done < d->n; done += CUST_CHANGES_MAX) {
         struct cust_outcome outcome;
