@@ -120,6 +120,13 @@ e2e() {
     tally "e2e $1" "$out.xml"
 }
 
+# e2e_listed PRESET LIST
+e2e_listed() {
+    local files
+    mapfile -t files < <(grep -o '^[a-z][^: ]*' "tests/e2e/$2.txt" | sort -u)
+    e2e "$1" "$2" "${files[@]/#/tests/e2e/}"
+}
+
 # Without that release in the clone's history, the upgrade tests are skipped.
 previous_release() {
     stage "build the previous release"
@@ -160,13 +167,11 @@ work_ahead() {
 
 # At most once.
 threads() {
-    local files
     [ -n "$want_threads" ] || return
     want_threads=""
     build tsan "${programs[@]}" threaded_tests || return
     unit tsan -L threads
-    mapfile -t files < <(grep -o '^[a-z][^: ]*' tests/e2e/threads.txt | sort -u)
-    e2e tsan threads "${files[@]/#/tests/e2e/}"
+    e2e_listed tsan threads
 }
 
 # In one piece, since bash reads a script while it runs: somebody may edit it meanwhile.
@@ -190,7 +195,14 @@ threads() {
         if [ -n "$want_e2e" ] && { [ -z "$all" ] || build asan "${programs[@]}"; }; then
             [ -z "$all" ] || previous_release
             work_ahead >"$results/ahead.log" 2>&1 &
-            if [ -n "$all" ]; then e2e asan "" tests/e2e; else e2e release "soak or not slow" tests/e2e; fi
+            if [ -n "$soak" ]; then
+                e2e asan "" tests/e2e
+            elif [ -n "$all" ]; then
+                e2e asan "not release" tests/e2e
+                e2e_listed release release
+            else
+                e2e release "soak or not slow" tests/e2e
+            fi
             threads
             stage "the other builds"
             wait

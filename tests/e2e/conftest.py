@@ -58,7 +58,7 @@ def pytest_collection_modifyitems(config, items):
 
     items.sort(key=weight)
     for item in items:
-        for name, marker in (("slow", "slow"), ("neighbours", "slow"), ("threads", "threads")):
+        for name, marker in (("slow", "slow"), ("neighbours", "slow"), ("threads", "threads"), ("release", "release")):
             if lists.names(name, item.nodeid):
                 item.add_marker(marker)
         if item.get_closest_marker("soak") and not os.environ.get("POSTRIDER_SOAK"):

@@ -43,6 +43,7 @@ def sanitizer_env(directory, name):
     env = dict(os.environ)
     env["ASAN_OPTIONS"] = f"detect_leaks=1:abort_on_error=0:exitcode=99:log_path={directory}/sanitizer.{name}"
     env["ASAN_OPTIONS"] += ":malloc_context_size=" + os.environ.get("POSTRIDER_STACK_DEPTH", "30")
+    env["ASAN_OPTIONS"] += ":detect_odr_violation=0:quarantine_size_mb=16"  # the first is for C++; fresh pages are costly
     env["UBSAN_OPTIONS"] = f"print_stacktrace=1:log_path={directory}/sanitizer.{name}"
     env["LSAN_OPTIONS"] = f"suppressions={os.path.join(ROOT, 'tests', 'e2e', 'lsan.supp')}:print_suppressions=0"
     env["TSAN_OPTIONS"] = f"suppressions={os.path.join(ROOT, 'tests', 'tsan.supp')}:log_path={directory}/sanitizer.{name}"

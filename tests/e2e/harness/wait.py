@@ -16,7 +16,8 @@ def wait_until(condition, timeout=20.0, what=None, poll=0.02, advance=False):
     start = time.monotonic()
     last = None
     while True:
-        late = time.monotonic() - start >= timeout
+        asked = time.monotonic()
+        late = asked - start >= timeout
         try:
             value = condition()
             if value:
@@ -30,7 +31,9 @@ def wait_until(condition, timeout=20.0, what=None, poll=0.02, advance=False):
         if (advance or advancing) and time.monotonic() - start > 0.3 and threading.current_thread() is threading.main_thread():
             clock.advance(max(poll, clock.STEP))
         else:
-            time.sleep(max(poll, min(0.1, (time.monotonic() - start) / 20)))  # a long wait should not take the daemons' processor time
+            # A long wait should not take the daemons' processor time, least of all with a condition that starts programs.
+            cost = time.monotonic() - asked
+            time.sleep(max(poll, min(0.1, (asked - start) / 20), min(3 * cost, (asked - start) / 4, 0.7)))
 
 
 def holds(check, timeout=60.0):

@@ -9,7 +9,7 @@ from harness.box import ROOT
 from harness.lists import FOLDER, entries
 
 
-@pytest.mark.parametrize("name", ["slow", "neighbours", "threads", "large", "full_segments"])
+@pytest.mark.parametrize("name", ["slow", "neighbours", "threads", "release", "large", "full_segments"])
 def test_each_line_names_a_test(name):
     for entry in entries(name):
         file, _, test = entry.partition("::")

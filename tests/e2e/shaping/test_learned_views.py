@@ -108,7 +108,7 @@ def test_learned_views(cluster):
 
     sink.rules["eod"] = None
     sink.wait(n=MESSAGES, timeout=120)
-    wait_until(lambda: cli.json("dest", "list") == [], 150, "an idle destination is not listed", advance=True)
+    wait_until(lambda: cli.json("dest", "list") == [], 150, "an idle destination is not listed", poll=1, advance=True)
     wait_until(lambda: total(c, "/metrics", "postrider_queue_destinations") == 0, 30, "or counted")
     d = cli.json("dest", "show", DOMAIN)
     assert all(n for _, n in learned(d)) and len(learned(d)) == 2 and "done_in_ms" not in d
