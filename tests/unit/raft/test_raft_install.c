@@ -211,6 +211,13 @@ static void test_crash_before_adoption(void **state)
     group_fini(&g);
 }
 
+/* A member can apply an entry before it has stored and acknowledged it, and a promotion waits for that. */
+static bool has_acknowledged_all(struct group *g, void *data)
+{
+    struct node *leader = group_leader(g);
+    return pr_raft_members_match(leader->host, ((struct node *)data)->id) == node_stats(leader).last_index;
+}
+
 /* The first node then needs the vote of a member that takes itself for a learner. */
 static void test_learner_misses_its_promotion(void **state)
 {
@@ -223,6 +230,7 @@ static void test_learner_misses_its_promotion(void **state)
     assert_int_equal(group_change(&g, RAFT_CHANGE_ADD, 2, NULL), 0);
     group_load(&g, 20);
     group_check(&g);
+    assert_true(group_run_until(&g, has_acknowledged_all, &g.nodes[1]));
     node_stop(&g.nodes[1]);
     assert_int_equal(group_change(&g, RAFT_CHANGE_PROMOTE, 2, NULL), PR_EUNKNOWN);
     group_run_ms(&g, 100);
