@@ -231,8 +231,9 @@ static void test_learner_misses_its_promotion(void **state)
     group_load(&g, 20);
     group_check(&g);
     assert_true(group_run_until(&g, has_acknowledged_all, &g.nodes[1]));
-    node_stop(&g.nodes[1]);
+    g.nodes[1].up = false; /* stopping it first could take so long that it counts as silent */
     assert_int_equal(group_change(&g, RAFT_CHANGE_PROMOTE, 2, NULL), PR_EUNKNOWN);
+    node_stop(&g.nodes[1]);
     group_run_ms(&g, 100);
     assert_null(group_leader(&g));
     assert_int_equal(node_start(&g.nodes[1]), 0);
