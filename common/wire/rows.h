@@ -68,9 +68,10 @@ struct wire_queued_page {
 struct wire_tombstone {
     uint64_t created_ms; /* 0: not known, because 0.3.0 has deleted the tenant */
     uint64_t deleted_ms;
-    uint64_t mail;    /* enum removal_mail */
-    uint64_t step;    /* enum removal_step */
-    uint64_t step_ms; /* when it began; no two steps have the same */
+    uint64_t mail;      /* enum removal_mail */
+    uint64_t step;      /* enum removal_step */
+    uint64_t step_ms;   /* when it began; no two steps have the same */
+    uint64_t data_left; /* 1: nothing was removed; the times after created_ms are those of the holder before it */
 };
 
 struct wire_mark {

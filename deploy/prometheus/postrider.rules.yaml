@@ -495,7 +495,7 @@ groups:
           severity: warning
         annotations:
           summary: "An erasure has not finished in time"
-          description: "`postrider erasure list` shows what it waits for."
+          description: "`postrider erasure list` and `postrider tenant list --state deleted` show what it waits for."
           runbook_url: docs/runbooks.md#an-erasure-is-overdue
       - alert: PostriderTenantOverShare
         expr: >-

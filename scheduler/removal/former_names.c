@@ -11,7 +11,7 @@ static int note(struct removal *r, struct pr_slice name)
         pr_customer_read(zero, CUST_TENANT, name, &r->arena, &o) != PR_ENOTFOUND ||
         pr_tombstone_read(zero, ROW_TOMBSTONE, name, NULL) || pr_tombstone_read(zero, ROW_FORMER, name, NULL))
         return 0;
-    return removal_put(r, r->zero, (struct pr_row){ROW_FORMER, name, .tombstone = {0}});
+    return removal_put(r, r->zero, (struct pr_row){ROW_FORMER, name, .tombstone.data_left = 1});
 }
 
 int sched_removal_note_former_names(struct removal *r)

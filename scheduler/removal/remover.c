@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/tenant_terms.h"
+#include "common/net/problems.h"
 #include "common/sys/clock.h"
 #include "common/wire/version.h"
 #include "scheduler/events/follower.h"
@@ -11,6 +12,7 @@
 #include "scheduler/shard/customers_node.h"
 
 enum { BUSY_PAUSE_MS = 2, PAUSE_MS = 100, SLOW_AFTER_MS = 30000, OF_CLUSTER = WIRE_SHARDS_MAX };
+enum { OVERDUE_MS = 3 * 3600 * 1000, PROBLEM_MS = 30000 };
 
 struct remover {
     struct event_node node;
@@ -37,6 +39,22 @@ static struct removal_progress *progress_of(struct turn *t, struct removal *r, u
     return p;
 }
 
+static void report_if_overdue(struct removal *r)
+{
+    const struct wire_tombstone *t = &r->tombstone;
+    uint64_t due_ms = t->step_ms + OVERDUE_MS;
+    if (t->step == REMOVAL_MAIL && t->mail == REMOVAL_DELIVER)
+        due_ms += r->config->queue.lifetime_ms;
+    else if (t->step == REMOVAL_BOUNCES && t->mail != REMOVAL_DELETE)
+        due_ms += r->config->queue.bounce_lifetime_ms;
+    if (pr_clock_now().wall.ms > due_ms)
+        pr_problem(r->node->log, PR_PROBLEM_ERASURE_OVERDUE,
+                   pr_arena_format(&r->arena, "tenant %.*s", PR_SLICE_ARG(r->tenant)), PROBLEM_MS,
+                   "The removal of the deleted tenant %.*s is stuck at the step `%s`, so its data is still stored; see "
+                   "`postrider tenant list --state deleted`.",
+                   PR_SLICE_ARG(r->tenant), pr_removal_step_names[t->step]);
+}
+
 static int run_steps(struct turn *t, struct removal *r)
 {
     struct replicas *shards = r->node->shards;
@@ -48,7 +66,10 @@ static int run_steps(struct turn *t, struct removal *r)
         if (p != NULL && !p->done && !t->remover->follower.stopping)
             p->done = sched_removal_shard_step(r, i, p) == 0;
     }
-    return leads ? sched_removal_cluster_step(r, progress_of(t, r, OF_CLUSTER)) : 0;
+    int rc = leads ? sched_removal_cluster_step(r, progress_of(t, r, OF_CLUSTER)) : 0;
+    if (rc != 0)
+        report_if_overdue(r);
+    return rc;
 }
 
 /* The row was read a while ago. */

@@ -16,7 +16,6 @@
 #include "scheduler/api/customers/reply.h"
 #include "scheduler/api/customers/request.h"
 #include "scheduler/shard/queued.h"
-#include "scheduler/shard/writes.h"
 
 struct deletion {
     struct customer_call call;
@@ -146,14 +145,14 @@ static struct pr_slice event_of(struct deletion *d)
     return pr_arena_take(&d->call.arena, &event);
 }
 
-/* The deletion may still fail, and step_ms must then go on hiding the events of the name's previous holder. */
-static int note_remains(struct deletion *d)
+/* The row goes on hiding the events of the name's previous holder, and the feedback about its mail. */
+static void note_remains(struct deletion *d)
 {
-    struct wire_tombstone before = {0};
-    (void)sched_tenant_tombstone(&d->call, ROW_FORMER, d->object.name, &before);
-    const struct pr_row row = {ROW_FORMER, d->object.name,
-                               .tombstone = {.created_ms = d->object.created.ms, .step_ms = before.step_ms}};
-    return sched_write_row(d->call.node->writes, 0, &row, CUSTOMER_COMMIT_MS);
+    struct wire_tombstone t = {0};
+    (void)sched_tenant_tombstone(&d->call, ROW_FORMER, d->object.name, &t);
+    t.created_ms = d->object.created.ms;
+    t.data_left = 1;
+    d->changes[d->n - 1].tombstone = pr_wire_row_encode(&pr_wire_row_tombstone, &t, &d->call.arena);
 }
 
 static int commit(struct deletion *d)
@@ -162,7 +161,7 @@ static int commit(struct deletion *d)
     if (d->removes)
         prepare_removal(d);
     else if (d->ends)
-        PR_TRY(note_remains(d));
+        note_remains(d);
     d->changes[d->n - 1].tenant_in_file = d->moves;
     for (size_t done = 0; done < d->n; done += CUST_CHANGES_MAX) {
         struct cust_outcome outcome;

@@ -112,7 +112,7 @@ bool sched_tenant_tombstone(struct customer_call *c, enum pr_row_kind kind, stru
 struct pr_slice sched_tenant_new_tombstone(pr_wall created, enum removal_mail mail, struct pr_arena *arena)
 {
     uint64_t now_ms = pr_clock_now().wall.ms;
-    const struct wire_tombstone t = {created.ms, now_ms, mail, REMOVAL_MAIL, now_ms};
+    const struct wire_tombstone t = {created.ms, now_ms, mail, REMOVAL_MAIL, .step_ms = now_ms};
     return pr_wire_row_encode(&pr_wire_row_tombstone, &t, arena);
 }
 
@@ -146,7 +146,7 @@ const char *sched_tenant_say_deleted(struct customer_call *c, struct pr_slice na
             "tenant %.*s was deleted, and its data is being removed (step: %s; queued messages: %" PRIu64 ")",
             PR_SLICE_ARG(name), pr_removal_step_names[t.step],
             sched_queued_in_cluster(&c->node->replicas, name).messages);
-    if (sched_tenant_tombstone(c, ROW_FORMER, name, &t) && t.deleted_ms != 0)
+    if (sched_tenant_tombstone(c, ROW_FORMER, name, &t) && !t.data_left)
         return pr_arena_printf(&c->arena, "tenant %.*s was deleted, and its name is free", PR_SLICE_ARG(name));
     return NULL;
 }
@@ -157,7 +157,7 @@ static int remove_remains(struct customer_call *c, struct pr_slice name)
     struct wire_tombstone t;
     struct cust_page page = {0};
     struct cust_outcome outcome;
-    if (!sched_tenant_tombstone(c, ROW_FORMER, name, &t) || t.deleted_ms != 0 ||
+    if (!sched_tenant_tombstone(c, ROW_FORMER, name, &t) || !t.data_left ||
         pr_config_tenant_entry(c->config, name) != NULL)
         return 0;
     for (enum cust_kind kind = CUST_TENANT; kind < CUST_KIND_NR && page.n == 0; kind++)

@@ -2,7 +2,7 @@
  *
  *   ROW_TOMBSTONE  name       -> its data is being removed, and nothing can be created under the name
  *   ROW_STEP_DONE  name/shard -> step_ms of the last step that this shard has done
- *   ROW_FORMER     name       -> the tombstone as of REMOVAL_EVENTS, for ever; no deleted_ms if the data was left
+ *   ROW_FORMER     name       -> the tombstone as of REMOVAL_EVENTS, for ever; or one with data_left
  *   ROW_FORMER_ALL            -> the names that 0.3.0 has deleted have their rows
  *
  * Thread: any. */

@@ -63,7 +63,7 @@ static int find_holder(struct stage *s, struct pr_slice tenant, pr_wall *ret_cre
         pr_buf_clear(&room);
         rc =
             peek(s, pr_row_family(ROW_FORMER), pr_row_key(ROW_FORMER, tenant, &room), &pr_wire_row_tombstone, &deleted);
-        ret_created->ms = deleted.deleted_ms == 0 ? deleted.created_ms : 0; /* its mail was left in the queue */
+        ret_created->ms = deleted.data_left ? deleted.created_ms : 0;
     }
     pr_buf_fini(&room);
     return rc;

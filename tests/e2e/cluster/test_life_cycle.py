@@ -125,6 +125,10 @@ def test_a_reused_name_starts_empty(c):
     assert [e["tenant_id"] for e in c.api.get("/api/v2/log", event="tenant_deleted", tenant="acme")["events"]] == [old.id]
     assert kept.get("stats", campaign="own")["total"]["bounced"] == 1 and kept.get("suppressions")["suppressions"]
     assert origins(c, "acme2") == ["operator"] and c.api.get("/api/v2/balance")["difference"] == 0
+    c.customers.delete("tenants", "acme", cascade="true")
+    wait_until(lambda: all(c.admin(n).request("GET", "/api/v1/tenants/acme")[0] == 404 for n in c.nodes))
+    assert web(c.web, "POST", link, "List-Unsubscribe=One-Click")[0] == 200
+    assert not c.api.get("/api/v2/suppressions", tenant="acme")["suppressions"]
 
 
 def test_a_tenant_moves_to_the_configuration_and_back(c):
@@ -180,6 +184,23 @@ def test_events_that_are_not_erased_yet_stay_hidden(box):
     for path in ("log", "log/search", "history"):
         assert "user@dest.example" not in str(new.get(f"/api/v1/{path}"))
     assert box.api.get("/api/v1/log", event="delivered")["events"]
+
+
+def test_a_stuck_removal_is_reported(box):
+    api, cli = Customers(box.start()), Cli(box)
+    cli.ok("tenant", "suspend", "acme", "--for", "ever")
+    box.submit(content=mail(extra="X-Tenant: acme\r\n"))
+    api.add_tenant("acme")
+    cli.ok("msg", "hold", "--tenant", "acme", "--yes")
+    api.do("DELETE", "tenants/acme", cascade="true", mail="deliver")
+    clock.advance(1)
+    assert not box.api.get("/api/v2/status")["problems"]
+    box.stop()
+    clock.set(time.time() + 6 * clock.DAY)
+    box.start()
+    box.log("scheduler").wait("problem", kind="erasure_overdue", subject="tenant acme")
+    cli.ok("msg", "delete", "--tenant", "acme", "--yes")
+    removed(box, "acme")
 
 
 @pytest.mark.skipif(not OLD, reason="POSTRIDER_OLD_BIN names no earlier version")

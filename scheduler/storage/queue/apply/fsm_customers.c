@@ -78,20 +78,26 @@ static int keeps_objects(struct commit *c, struct pr_slice tenant, bool *ret)
     return err;
 }
 
-static struct pr_slice tombstone_key(struct fsm *f, struct pr_slice tenant)
-{
-    return pr_row_key(ROW_TOMBSTONE, tenant, &f->name);
-}
-
 static bool has_tombstone(struct fsm *f, struct pr_slice tenant)
 {
     struct pr_slice row;
-    return pr_stage_peek(f->stage, pr_row_family(ROW_TOMBSTONE), tombstone_key(f, tenant), &row) == 0;
+    return pr_stage_peek(f->stage, pr_row_family(ROW_TOMBSTONE), pr_row_key(ROW_TOMBSTONE, tenant, &f->name), &row) ==
+           0;
 }
 
 static bool brings_tombstone(const struct wire_change *x)
 {
     return x->op == CUST_DELETE && x->object.kind == CUST_TENANT && x->object.rest.len > 0;
+}
+
+static bool starts_removal(const struct wire_change *x)
+{
+    struct pr_arena arena = {0};
+    struct wire_tombstone t;
+    bool starts = brings_tombstone(x) && pr_wire_row_decode(&pr_wire_row_tombstone, x->object.rest, &arena, &t) == 0 &&
+                  !t.data_left;
+    pr_arena_fini(&arena);
+    return starts;
 }
 
 static enum cust_verdict compare(uint64_t expected, uint64_t revision)
@@ -111,12 +117,12 @@ static int judge(struct commit *c, const struct wire_change *x, enum cust_verdic
     *ret = compare(x->expected, old.revision);
     if (*ret != CUST_DONE)
         return 0;
-    if ((x->op == CUST_PUT || brings_tombstone(x)) && has_tombstone(c->f, x->object.tenant)) {
+    if ((x->op == CUST_PUT || starts_removal(x)) && has_tombstone(c->f, x->object.tenant)) {
         *ret = pr_slice_eq(old.tenant, x->object.tenant) ? CUST_DONE : CUST_NO_TENANT;
     } else if (x->op == CUST_PUT && x->object.kind != CUST_TENANT && !x->tenant_in_file) {
         PR_TRY(tenant_stays(c, x->object.tenant, &is_so));
         *ret = is_so ? CUST_DONE : CUST_NO_TENANT;
-    } else if (x->op == CUST_DELETE && x->object.kind == CUST_TENANT && !x->tenant_in_file && !brings_tombstone(x)) {
+    } else if (x->op == CUST_DELETE && x->object.kind == CUST_TENANT && !x->tenant_in_file && !starts_removal(x)) {
         PR_TRY(keeps_objects(c, x->object.name, &is_so));
         *ret = is_so ? CUST_HAS_OBJECTS : CUST_DONE;
     }
@@ -143,8 +149,10 @@ static int make(struct commit *c, const struct wire_change *x)
     bool puts = x->op == CUST_PUT;
     PR_TRY(load(f, o.kind, o.name, &old));
     bool existed = old.revision != 0;
-    if (brings_tombstone(x))
-        pr_stage_put(f->stage, pr_row_family(ROW_TOMBSTONE), tombstone_key(f, o.name), o.rest);
+    if (brings_tombstone(x)) {
+        enum pr_row_kind kind = starts_removal(x) ? ROW_TOMBSTONE : ROW_FORMER;
+        pr_stage_put(f->stage, pr_row_family(kind), pr_row_key(kind, o.name, &f->name), o.rest);
+    }
     if (x->op == CUST_EXPECT || (!puts && !existed))
         return 0;
     bool same_owner = puts && existed && pr_slice_eq(old.tenant, o.tenant);
