@@ -85,7 +85,8 @@ static size_t take_signers(struct ing_tx *tx)
 {
     struct pr_buf *b = &tx->chunk, signers = {NULL, 0, 0};
     size_t before = b->len;
-    b->len = tx->trace_bytes + pr_mail_signers_take(b->ptr + tx->trace_bytes, b->len - tx->trace_bytes, &signers);
+    b->len = tx->trace_bytes +
+             pr_mail_signers_take(b->ptr + tx->trace_bytes, b->len - tx->trace_bytes, &signers, &tx->is_new);
     tx->total_bytes -= before - b->len;
     tx->signers = pr_arena_take(&tx->arena, &signers);
     return before - b->len;

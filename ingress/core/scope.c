@@ -21,6 +21,8 @@ struct pr_slice ing_session_tenant(struct ing_session *s)
     return s->tx->marked.marks.of[MAIL_MARK_TENANT];
 }
 
+bool ing_session_is_new(const struct ing_session *s) { return s->tx->is_new; }
+
 void ing_session_scope(struct ing_session *s, struct pr_buf *out)
 {
     const struct ing_tx *tx = s->tx;

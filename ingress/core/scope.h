@@ -22,5 +22,7 @@ struct ing_session;
 void ing_session_scope(struct ing_session *s, struct pr_buf *out);
 /* The tenant of that message, as far as its header has arrived. */
 struct pr_slice ing_session_tenant(struct ing_session *s);
+/* Likewise: does it return from a filter before the queue? */
+bool ing_session_is_new(const struct ing_session *s);
 
 #endif

@@ -72,6 +72,7 @@ struct ing_tx {
     struct pr_slice sender, envid, submitter;
     struct pr_slice from; /* as the client gave it; sender is what the envelope has */
     struct pr_slice signers; /* as a content filter has passed them on */
+    bool is_new;             /* it has come with MAIL_NEW_FIELD */
     struct pr_slice hold; /* why the message begins on hold; empty: it does not */
     struct pr_buf prepend; /* header fields below our Received field */
     enum mail_ret ret;

@@ -79,12 +79,15 @@ static void add_words(struct pr_slice value, struct pr_buf *out)
     }
 }
 
-size_t pr_mail_signers_take(char *content, size_t len, struct pr_buf *signers)
+size_t pr_mail_signers_take(char *content, size_t len, struct pr_buf *signers, bool *ret_is_new)
 {
     size_t kept = 0, at = 0;
+    *ret_is_new = false;
     for (size_t n; (n = pr_mail_field_len(pr_slice(content + at, len - at))) > 0; at += n) {
         struct pr_slice value, name = pr_slice_cut(pr_slice(content + at, n), ':', &value);
-        if (!pr_slice_ieq_str(name, MAIL_SIGNERS_FIELD)) {
+        if (pr_slice_ieq_str(name, MAIL_NEW_FIELD)) {
+            *ret_is_new = true;
+        } else if (!pr_slice_ieq_str(name, MAIL_SIGNERS_FIELD)) {
             memmove(content + kept, content + at, n);
             kept += n;
         } else if (signers->len == 0) {

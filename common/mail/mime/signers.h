@@ -19,6 +19,9 @@
 
 /* Carries the text through a content filter. */
 #define MAIL_SIGNERS_FIELD "X-Postrider-Signers"
+/* Says that the filter is before the queue, so that the tenant's limits still have to be applied. It can only restrict.
+ */
+#define MAIL_NEW_FIELD "X-Postrider-New"
 
 /* Adds the domain of an address, of @domain, or a domain, to a text that has its first word. Domains beyond
  * 16 KiB are left out. */
@@ -32,7 +35,7 @@ struct pr_slice pr_mail_signers_stored(struct pr_slice signers);
 /* Appends MAIL_SIGNERS_FIELD, unless the text is empty. */
 void pr_mail_signers_write(struct pr_slice signers, struct pr_buf *out);
 /* Removes these fields from the header at the beginning of the content, and appends the text of the first one. Returns
- * the new length. */
-size_t pr_mail_signers_take(char *content, size_t len, struct pr_buf *signers);
+ * the new length. Removes MAIL_NEW_FIELD too. */
+size_t pr_mail_signers_take(char *content, size_t len, struct pr_buf *signers, bool *ret_is_new);
 
 #endif

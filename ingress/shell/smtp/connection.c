@@ -204,8 +204,7 @@ static enum ing_spool_status do_open(void *data, uint64_t size_bytes, struct pr_
                                         .submitted = ing_session_submits(c->session), .utf8 = ing_session_utf8(c->session),
                                         .filtered = c->listener->conf->filtered && !is_new, .imported = import != NULL, .own_report = own_report,
                                         .unchecked = own_report && !c->listener->conf->check_bounces};
-    if (origin.filtered || own_report || (origin.imported && !is_new))
-        ing_upload_exempt(c->upload);
+    ing_upload_exempt(c->upload, origin.filtered || own_report || (origin.imported && !is_new));
     if (!ing_stages_open(c->upload, &origin) || !ing_checks_open(&c->checks, origin.unchecked)) {
         do_abort(c);
         return ING_SPOOL_MEMORY;
@@ -219,6 +218,8 @@ static void tell_scope(const struct connection *c, size_t len)
     struct pr_buf *scope = ing_upload_scope(c->upload, len);
     if (scope != NULL)
         ing_session_scope(c->session, scope);
+    if (ing_session_is_new(c->session))
+        ing_upload_exempt(c->upload, false);
 }
 
 static bool do_append(void *data, struct pr_buf *chunk)

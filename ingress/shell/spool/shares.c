@@ -28,7 +28,7 @@ void ing_upload_charge(struct upload *u, struct pr_slice tenant)
         pr_buf_add(&u->share.tenant, tenant);
 }
 
-void ing_upload_exempt(struct upload *u) { u->share.exempt = true; }
+void ing_upload_exempt(struct upload *u, bool exempt) { u->share.exempt = exempt; }
 
 static struct pr_slice tenant_of(const struct upload *u)
 {

@@ -14,8 +14,8 @@ enum ing_spool_status ing_spool_refuses(const struct spool *sp, struct pr_slice 
 pr_mono ing_spool_lags_until(const struct spool *sp);
 /* Call before a piece is appended: it leaves before the envelope does. */
 void ing_upload_charge(struct upload *u, struct pr_slice tenant);
-/* Call before the first byte: see wire_enqueue_item.exempt. */
-void ing_upload_exempt(struct upload *u);
+/* Likewise: see wire_enqueue_item.exempt. */
+void ing_upload_exempt(struct upload *u, bool exempt);
 
 /* ---- for the spool ---- */
 

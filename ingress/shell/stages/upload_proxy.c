@@ -15,6 +15,7 @@
 #include "common/conf/receiving/marks.h"
 #include "common/link/customers.h"
 #include "common/sys/clock.h"
+#include "common/mail/mime/signers.h"
 #include "common/net/stream.h"
 #include "common/mail/client/client.h"
 #include "common/mail/gather.h"
@@ -384,6 +385,8 @@ static void on_finish(struct stage *s, const struct mail_envelope *envelope, str
     p->rcpts = pr_mail_envelope_rcpts(envelope, 0, &p->arena, &p->n);
     p->left = pr_arena_alloc(&p->arena, (p->n + 1) * sizeof *p->left);
     pr_conf_marks_header(p->lookups->config, envelope, !pr_customers_has_none(p->lookups->worker->customers, CUST_DOMAIN), &p->marks);
+    if (envelope->submitted && !pr_slice_eq_str(envelope->tenant, "default"))
+        pr_buf_str(&p->marks, MAIL_NEW_FIELD ": yes\r\n");
     p->until = pr_mono_add(pr_clock_now().mono, ANSWERS * p->lookups->config->ingress.proxy_filter.timeout_ms);
     (void)uv_timer_init(p->lookups->worker->loop, &p->timer);
     p->timer.data = p;

@@ -231,6 +231,23 @@ def test_a_filter_before_the_queue(site):
     assert signers(site, "proxied@dest.example") == SHOP and b"X-Filtered" in site.sink.one("proxied@dest.example").header
 
 
+def test_queue_limits_hold_behind_a_filter_before_the_queue(site):
+    cli = Cli(site)
+    cli.ok("tenant", "suspend", "shop")
+    cli.ok("tenant", "set", "shop", "queue_messages=1")
+    try:
+        with session(site, port=site.proxy_port) as c:
+            wait_until(lambda: send(c, "limited@dest.example") == 452, 30, poll=0.2)
+            assert send(c, "no@dest.example", body=LARGE) == 452
+    finally:
+        cli.ok("tenant", "set", "shop", "queue_messages=")
+        cli.ok("tenant", "resume", "shop")
+    with session(site, port=site.proxy_port) as c:
+        wait_until(lambda: send(c, "unlimited@dest.example") == 250, 30, poll=0.2)
+    assert b"X-Postrider" not in site.sink.one("unlimited@dest.example").header
+    stays(lambda: not site.sink.all("no@dest.example"), 2)  # and the ingress forgets the refusals
+
+
 def test_milters_and_filters_cannot_change_the_domain(site):
     with session(site, "shop") as c:
         for change in (change_header(1, "From", "a@bank.example"), sender("<a@bank.example>")):
