@@ -6,6 +6,9 @@
 
 /* The resource of which this mail's tenant has used its share, or NULL. it->tenant is that of its flows. */
 const char *sched_shard_room_lacks(struct shard *s, const struct wire_enqueue_item *it);
+/* When deferred mail is tried again: later, if its tenant's deferrals would push the events of others out of the log.
+ */
+uint64_t sched_shard_room_for_retry(struct shard *s, struct pr_slice tenant, uint64_t due_ms);
 /* May the campaign (pr_mail_flow_campaign) get so many more flows of its own? */
 bool sched_shard_room_for_campaign(const struct shard *s, struct pr_slice campaign, size_t flows);
 bool sched_shard_room_for_flow(const struct shard *s, struct pr_slice flow_tenant);

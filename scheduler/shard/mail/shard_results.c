@@ -9,6 +9,7 @@
 #include "common/wire/version.h"
 #include "scheduler/shard/limits/shard_schedules.h"
 #include "scheduler/shard/limits/shard_blocked.h"
+#include "scheduler/shard/limits/shard_room.h"
 #include "scheduler/shard/limits/shard_warmup.h"
 #include "scheduler/shard/reports/shard_dsn.h"
 #include "scheduler/shard/reports/shard_history.h"
@@ -301,7 +302,10 @@ static uint64_t next_due(struct shard *s, const struct work *w, uint64_t usual_m
 {
     struct sched_times t = sched_shard_times(s, w->msg.envelope, w->msg.received_ms);
     uint64_t now = sched_shard_now(s).wall.ms;
-    uint64_t due = sched_times_by_deadline(&t, now, sched_shard_due(s, w->group.flow_id, w->in, usual_ms));
+    uint64_t due = sched_shard_due(s, w->group.flow_id, w->in, usual_ms);
+    if (w->n_open > w->n_aborted)
+        due = sched_shard_room_for_retry(s, pr_mail_tenant_of(w->msg.tenant), due);
+    due = sched_times_by_deadline(&t, now, due);
     return t.lifetime_ms != 0 && w->msg.expiry_ms > now ? PR_MIN(due, w->msg.expiry_ms) : due;
 }
 

@@ -1,4 +1,6 @@
 """Tenants' shares of the flows in memory and of the event log."""
+import time
+
 import pytest
 
 from harness.box import Box
@@ -68,3 +70,19 @@ def test_a_flood_leaves_the_events_of_others(small):
     is_named(small, "loud has used its share of the event log")
     small.as_tenant["quiet"].ok(simple("second@d0.example"))
     assert Customers(small).do("GET", "log", tenant="quiet")["events"][0]["recipient"] == "first@d0.example"
+
+
+@pytest.mark.advances_clock
+def test_deferrals_leave_the_events_of_others(small):
+    small.sink.rules["rcpt"] = lambda _, to: "450 4.2.2 Mailbox full " + "x" * 400 if "full" in to else None
+    start(small, {"events": {"enabled": True, "size": "1MiB"}, "queue": {"retry": ["1s"]}})
+    for name in ("one", "two"):
+        Customers(small).add_tenant(name)
+    small.as_tenant["quiet"].ok(simple("first@d0.example"))
+    small.as_tenant["loud"].ok(simple("full@d0.example", bcc=[f"full{i}@d0.example" for i in range(89)]))
+    wait_until(lambda: (small.messages(tenant="loud")[0].get("due_ms") or 0) > (time.time() + 600) * 1000, 60, small.messages)
+    is_named(small, "loud has used its share of the event log")
+    assert Customers(small).do("GET", "log", tenant="quiet")["events"][0]["recipient"] == "first@d0.example"
+    small.sink.rules["rcpt"] = None
+    Cli(small).ok("msg", "retry", "--tenant", "loud", "--yes")
+    small.sink.one("full@d0.example")
