@@ -8,10 +8,12 @@
 
 #include "common/base/alloc.h"
 #include "common/base/shares/fair.h"
+#include "common/net/problems.h"
 #include "common/sys/clock.h"
 #include "common/sys/thread.h"
 
 enum { IDLE_MIN_MS = 1000, SILENT_MS = HTTP_SILENT_S * 1000, SWEEP_MS = 1000, FULL_LOOK_MS = 100 };
+enum { PATIENCE_MS = IDLE_MIN_MS * 3 / 2 }; /* after it, the largest tenant is evidently using its connections */
 
 struct http_client {
     struct pr_list link;
@@ -33,16 +35,18 @@ struct http_clients {
     pthread_cond_t entered;
     struct pr_list open;        /* oldest progress first */
     struct pr_fair tenants;     /* without those that are closing */
-    unsigned n_open, n_closing; /* without those of tenants */
+    unsigned n_open, n_closing; /* without those that count apart */
     bool room_wanted;           /* a new client waits, and no connection is idle long enough */
+    pr_mono wanted_since;
     bool entering, stopping;
 };
 
+static bool counts_apart(const struct http_client *c) { return c->tenant != NULL && c->all->o.limit_of_tenants > 0; }
+
 static void close_client(struct http_client *c)
 {
-    if (c->tenant == NULL)
-        c->all->n_closing += !c->closing;
-    else if (!c->closing)
+    c->all->n_closing += !c->closing && !counts_apart(c);
+    if (c->tenant != NULL && !c->closing)
         pr_fair_return(&c->all->tenants, pr_slice_str(c->tenant), 1);
     c->closing = true;
     (void)shutdown(c->fd, SHUT_RDWR);
@@ -60,7 +64,7 @@ static struct http_client *idlest(struct http_clients *all, const struct in6_add
 {
     for (struct pr_list *l = all->open.next; l != &all->open; l = l->next) {
         struct http_client *c = pr_list_entry(l, struct http_client, link);
-        if (c->state == HTTP_CLIENT_IDLE && c->tenant == NULL &&
+        if (c->state == HTTP_CLIENT_IDLE && !counts_apart(c) &&
             (address == NULL || IN6_ARE_ADDR_EQUAL(&c->address, address)) && is_awaited(c))
             return c;
     }
@@ -72,7 +76,7 @@ static void limit_address(struct http_clients *all, struct http_client *newest)
     unsigned n = 0;
     for (struct pr_list *l = all->open.next; l != &all->open; l = l->next) {
         const struct http_client *c = pr_list_entry(l, struct http_client, link);
-        n += !c->closing && c->tenant == NULL && IN6_ARE_ADDR_EQUAL(&c->address, &newest->address);
+        n += !c->closing && !counts_apart(c) && IN6_ARE_ADDR_EQUAL(&c->address, &newest->address);
     }
     if (n <= all->o.limit_of_address)
         return;
@@ -81,25 +85,30 @@ static void limit_address(struct http_clients *all, struct http_client *newest)
     close_client(idle != NULL ? idle : newest);
 }
 
+static void name_client(struct http_client *c, struct pr_slice tenant)
+{
+    if (c->tenant != NULL)
+        pr_fair_return(&c->all->tenants, pr_slice_str(c->tenant), !c->closing);
+    pr_free(c->tenant);
+    c->tenant = tenant.len == 0 ? NULL : pr_strndup(tenant.ptr, tenant.len);
+    if (c->tenant != NULL)
+        pr_fair_take(&c->all->tenants, tenant, 1);
+}
+
 static void count_client(struct http_client *c, struct pr_slice tenant)
 {
-    if (tenant.len > 0) {
-        c->tenant = pr_strndup(tenant.ptr, tenant.len);
-        pr_fair_take(&c->all->tenants, tenant, 1);
-    } else if (++c->all->n_open >= c->all->o.limit) {
+    name_client(c, tenant);
+    if (!counts_apart(c) && ++c->all->n_open >= c->all->o.limit)
         (void)eventfd_write(c->all->wake_fd, 1);
-    }
 }
 
 static void uncount_client(struct http_client *c)
 {
     struct http_clients *all = c->all;
-    if (c->tenant != NULL) {
-        pr_fair_return(&all->tenants, pr_slice_str(c->tenant), !c->closing);
-        pr_free(c->tenant);
-        c->tenant = NULL;
+    bool apart = counts_apart(c);
+    name_client(c, PR_SLICE_LIT(""));
+    if (apart)
         return;
-    }
     all->n_closing -= c->closing;
     all->room_wanted = false;
     if (all->n_open-- >= all->o.limit)
@@ -140,27 +149,35 @@ void pr_http_client_refuse(struct http_client *c)
     pthread_mutex_unlock(&c->all->lock);
 }
 
+/* The idlest connection of the tenants that have at least so many. */
+static struct http_client *idlest_of_large(struct http_clients *all, uint64_t connections)
+{
+    for (struct pr_list *l = all->open.next; l != &all->open; l = l->next) {
+        struct http_client *c = pr_list_entry(l, struct http_client, link);
+        if (c->state == HTTP_CLIENT_IDLE && c->tenant != NULL &&
+            pr_fair_used(&all->tenants, pr_slice_str(c->tenant)) >= connections && is_awaited(c))
+            return c;
+    }
+    return NULL;
+}
+
 static bool finds_room(struct http_clients *all, struct pr_slice tenant)
 {
     bool within_share = pr_fair_admits(&all->tenants, tenant, 1, all->o.limit_of_tenants);
     if (within_share && pr_fair_total(&all->tenants) < all->o.limit_of_tenants)
         return true;
-    uint64_t own = pr_fair_used(&all->tenants, tenant);
-    for (struct pr_list *l = all->open.next; l != &all->open; l = l->next) {
-        struct http_client *c = pr_list_entry(l, struct http_client, link);
-        if (c->state == HTTP_CLIENT_IDLE && c->tenant != NULL &&
-            pr_fair_used(&all->tenants, pr_slice_str(c->tenant)) >= own && is_awaited(c)) {
-            close_client(c);
-            return true;
-        }
-    }
-    return false;
+    struct http_client *c = idlest_of_large(all, pr_fair_used(&all->tenants, tenant));
+    if (c != NULL)
+        close_client(c);
+    return c != NULL;
 }
 
 bool pr_http_client_assign(struct http_client *c, struct pr_slice tenant)
 {
     pthread_mutex_lock(&c->all->lock);
-    if (!c->closing && (c->tenant != NULL || tenant.len > 0)) {
+    if (!c->closing && c->all->o.limit_of_tenants == 0) {
+        name_client(c, tenant);
+    } else if (!c->closing && (c->tenant != NULL || tenant.len > 0)) {
         uncount_client(c);
         c->over_share = tenant.len > 0 && !finds_room(c->all, tenant);
         count_client(c, c->over_share ? PR_SLICE_LIT("") : tenant);
@@ -188,7 +205,7 @@ bool pr_http_client_set(struct http_client *c, enum http_client_state state, boo
 bool pr_http_client_gives_way(struct http_client *c)
 {
     pthread_mutex_lock(&c->all->lock);
-    bool wanted = c->tenant == NULL && (c->all->room_wanted || c->over_share);
+    bool wanted = !counts_apart(c) && (c->all->room_wanted || c->over_share);
     if (wanted)
         c->all->room_wanted = false;
     pthread_mutex_unlock(&c->all->lock);
@@ -206,9 +223,25 @@ static void close_silent(struct http_clients *all, pr_mono now)
     }
 }
 
+/* Connections without a tenant count as those of one more. */
+static struct http_client *idlest_of_largest(struct http_clients *all)
+{
+    if (all->o.limit_of_tenants > 0)
+        return NULL;
+    uint64_t most = pr_fair_used(&all->tenants, pr_fair_largest(&all->tenants));
+    return most > 1 && most > all->n_open - pr_fair_total(&all->tenants) ? idlest_of_large(all, most) : NULL;
+}
+
 static void make_room(struct http_clients *all)
 {
-    struct http_client *c = all->n_closing > 0 ? NULL : idlest(all, NULL);
+    if (!all->room_wanted)
+        all->wanted_since = pr_clock_now().mono;
+    bool patient = pr_mono_since(pr_clock_now().mono, all->wanted_since) < PATIENCE_MS;
+    struct http_client *c = all->n_closing == 0 && patient ? idlest_of_largest(all) : NULL;
+    if (c != NULL)
+        pr_problem_over_share(all->o.log, pr_slice_str(c->tenant), "HTTP connections");
+    else if (all->n_closing == 0)
+        c = idlest(all, NULL);
     pr_http_errors_full(all->o.errors, all->o.limit);
     if (c != NULL && pr_mono_since(pr_clock_now().mono, c->progress) >= IDLE_MIN_MS)
         close_client(c);

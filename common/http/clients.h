@@ -27,11 +27,12 @@ struct http_clients_options {
     int listen_fd;
     unsigned limit;
     unsigned limit_of_address; /* 0: none. Beyond it, the address loses its own idlest connection. */
-    unsigned limit_of_tenants;
+    unsigned limit_of_tenants; /* 0: they count for `limit`, and the largest is the first to lose an idle one */
     /* Accepts one connection; true: pr_http_client_new will follow. NULL: the library accepts, up to the limit. */
     bool (*accept)(void *data);
     void *data;
     struct http_errors *errors;
+    struct pr_log *log;
 };
 
 struct http_clients;

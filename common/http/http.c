@@ -77,6 +77,8 @@ void pr_http_away(const struct pr_http_request *r, bool away)
 
 void pr_http_charge(const struct pr_http_request *r, uint64_t cost_us) { ((struct pr_http_request *)(uintptr_t)r)->charged_us += cost_us; }
 
+void pr_http_name_tenant(const struct pr_http_request *r, struct pr_slice tenant) { (void)pr_http_client_assign(pr_http_client_of(r->connection), tenant); }
+
 void pr_http_relay_refusal(const struct pr_http_request *r, struct pr_slice body, unsigned retry_after_s)
 {
     struct pr_http_response *ours = &((struct pr_http_request *)(uintptr_t)r)->refusal;

@@ -83,6 +83,8 @@ struct pr_http_response {
 /* {"error":{"code":..,"message":..}} with the given status. */
 void pr_http_error(struct pr_http_response *out, unsigned status, const char *code, const char *fmt, ...) PR_PRINTF(4, 5);
 
+/* For a server without `identify`: counts the request's connection for this tenant. */
+void pr_http_name_tenant(const struct pr_http_request *r, struct pr_slice tenant);
 /* 429 with Retry-After. */
 void pr_http_over_share(struct pr_http_response *out, const char *resource);
 /* The answer to this request is a 429 with a copy of this body, whatever its handler goes on to write. */

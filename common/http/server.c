@@ -174,6 +174,7 @@ static struct pr_http *new_server(const struct pr_http_options *o, int fd)
         .accept = o->thread_per_connection ? accept_connection : NULL,
         .data = h,
         .errors = h->errors,
+        .log = o->log,
     });
     return h;
 }

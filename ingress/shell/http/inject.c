@@ -269,6 +269,8 @@ static struct reading *new_reading(struct inject *in, const struct pr_http_reque
         ing_share_begin(&x->use, in->shared->shares, token->marks.of[MAIL_MARK_TENANT]);
     if (x->use.shares != NULL)
         note_origin(in, req, x->use.tenant);
+    if (ing_share_applies(&x->use))
+        pr_http_name_tenant(req, x->use.tenant);
     ing_policy_unref(p);
     return x;
 }

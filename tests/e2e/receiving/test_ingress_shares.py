@@ -95,6 +95,20 @@ def test_long_requests(site, held):
     assert post(site, "greedy")[0] == post(site, "modest", 70000)[0] == 200
 
 
+def test_idle_http_connections(site, held):
+    def connect():
+        return held.enter_context(contextlib.closing(http.client.HTTPConnection("127.0.0.1", site.http_port, timeout=60)))
+
+    def post_on(c, tenant):
+        headers = {"Authorization": f"Bearer {site.secrets[tenant]}", "Content-Type": "application/json"}
+        c.request("POST", "/api/v1/messages", json.dumps(message(tenant, 50)), headers)
+        return json.load(c.getresponse())["messages"]
+
+    oldest = connect()
+    assert post_on(oldest, "modest") and all(post_on(connect(), "greedy") for _ in range(40))
+    assert post_on(oldest, "modest") and named(site, "HTTP connections")
+
+
 def test_memory_by_smtp(site, held):
     codes = []
     while 452 not in codes:
