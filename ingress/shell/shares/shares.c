@@ -9,6 +9,7 @@
 #include "common/sys/clock.h"
 
 enum { HALF_LIFE_MS = 100, SLOW_PART = 16, SMALL_BYTES = 160 << 10, SLOTS_PER_WORKER = 1024, SLOT_BYTES = 16 << 10 };
+enum { RIVALS_MS = 60000 };
 
 struct shares {
     const struct budget *budget;
@@ -16,6 +17,7 @@ struct shares {
     uint64_t workers, processors;
     _Atomic uint64_t first_tenant; /* a hash; 0: none has come yet */
     _Atomic bool several;
+    _Atomic uint64_t last_tenant, rivals_until_ms; /* the operator is a rival too */
     _Atomic uint64_t slow_until_ms;
     pthread_mutex_t lock;
     struct pr_fair of[SHARE_NR];
@@ -51,9 +53,11 @@ void ing_shares_slow_down(struct shares *s, pr_mono until)
 
 void ing_share_begin(struct share_use *u, struct shares *s, struct pr_slice tenant)
 {
+    uint64_t first = 0, hash = pr_hash(tenant, 0) | 1, last = atomic_exchange(&s->last_tenant, hash);
+    if (last != 0 && last != hash)
+        s->rivals_until_ms = pr_clock_now().mono.ms + RIVALS_MS;
     if (tenant.len == 0 || pr_slice_eq_str(tenant, "default"))
         return;
-    uint64_t first = 0, hash = pr_hash(tenant, 0) | 1;
     if (!atomic_compare_exchange_strong(&s->first_tenant, &first, hash) && first != hash)
         s->several = true;
     *u = (struct share_use){s, pr_slice(pr_memdup(tenant.ptr, tenant.len), tenant.len), .slice_us = SHARE_SLICE_US,
@@ -156,7 +160,8 @@ bool ing_share_connection(struct share_use *u, uint64_t left, uint64_t capacity,
 
 /* ---- what is spent ---- */
 
-/* A slice is charged in advance, or all that wait would start at once. */
+/* A slice is charged in advance, or all that wait would start at once. Time that nobody uses is lost, so none is kept
+ * for tenants that do not send. */
 bool ing_share_time(struct share_use *u, enum share_resource resource, uint64_t spent_us)
 {
     struct shares *s = u->shares;
@@ -170,7 +175,8 @@ bool ing_share_time(struct share_use *u, enum share_resource resource, uint64_t 
     pthread_mutex_lock(&s->lock);
     pr_fair_age(f, now_ms);
     pr_fair_take(f, u->tenant, spent_us - u->slice_us);
-    bool admitted = pr_fair_admits(f, u->tenant, SHARE_SLICE_US, half_processors * HALF_LIFE_MS * 1000 / part);
+    bool alone = part == 1 && now_ms >= s->rivals_until_ms && pr_fair_used(f, u->tenant) == pr_fair_total(f);
+    bool admitted = alone || pr_fair_admits(f, u->tenant, SHARE_SLICE_US, half_processors * HALF_LIFE_MS * 1000 / part);
     u->slice_us = admitted ? SHARE_SLICE_US : 0;
     pr_fair_take(f, u->tenant, u->slice_us);
     pthread_mutex_unlock(&s->lock);

@@ -82,9 +82,42 @@ static void test_processor_time(void **state)
     scene_free(s);
 }
 
+static bool may_go_on(struct shares *s, const char *tenant, uint64_t spent_us)
+{
+    struct share_use u = {0};
+    ing_share_begin(&u, s, pr_slice_str(tenant));
+    bool admitted = ing_share_time(&u, SHARE_SMTP_TIME, spent_us);
+    ing_share_end(&u);
+    return admitted;
+}
+
+static void test_the_only_sender_gets_all_until_another_comes(void **state)
+{
+    struct shares *s = ing_shares_new(NULL, NULL, 1);
+    (void)state;
+    ing_shares_expect_several(s);
+    assert_true(may_go_on(s, "large", 1000000));
+    assert_true(may_go_on(s, "small", 100));
+    assert_false(may_go_on(s, "large", 1000000));
+    ing_shares_free(s);
+}
+
+static void test_a_slow_queue_leaves_less(void **state)
+{
+    struct shares *s = ing_shares_new(NULL, NULL, 1);
+    (void)state;
+    assert_true(may_go_on(s, "small", 100));
+    assert_true(may_go_on(s, "large", 50000));
+    ing_shares_slow_down(s, PR_MONO_NEVER);
+    assert_false(may_go_on(s, "large", 50000));
+    ing_shares_free(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_only_sender_gets_all_until_another_comes),
+        cmocka_unit_test(test_a_slow_queue_leaves_less),
         cmocka_unit_test(test_a_single_tenant_gets_all),
         cmocka_unit_test(test_many_greedy_tenants_leave_room),
         cmocka_unit_test(test_processor_time),
