@@ -251,3 +251,36 @@ def test_mail_of_a_stored_tenant_never_leaves_unsigned(cluster):
         assert [t.rcpts for t in c.sink.wait(n=2)] == [["first@dest.example"], ["second@dest.example"]]
         change(c, "deliverer")
     assert_signed("shop@dest.example")
+
+
+@pytest.mark.advances_clock
+def test_plans_erasure_and_removal_wait_for_the_last_scheduler(cluster):
+    if not old_has("customers"):
+        pytest.skip("the earlier version stores no tenants")
+    c = cluster
+    start(c, old=["queue-3"], config={"events": {"enabled": True}})
+    api = Customers(c.admin("queue-1"))
+    made = api.add_tenant("shop")
+    api.verified_domain("shop", "shop.example", c.dns)
+    c.admin("queue-1").post("/api/v2/suspensions", {"action": "suspend", "tenant": "shop"})
+
+    def submit():
+        with c.smtp() as client:
+            client.envelope("a@shop.example", "ann@dest.example")
+            return client.data(mail(sender="a@shop.example", extra="X-Tenant: shop\r\n")).code
+
+    def erase():
+        body = json.dumps({"address": "ann@dest.example"})
+        return c.admin("queue-1").request("POST", "/api/v2/erasures", body, {"Content-Type": "application/json"})
+
+    wait_until(lambda: submit() == 250)
+    for status, answer, *_ in (api.call("PATCH", "tenants/shop", {"queue_messages": 1}), erase(),
+                               api.call("DELETE", "tenants/shop", cascade="true", mail="delete")):
+        assert status >= 400 and "not_yet" in str(answer), answer
+    change(c, "queue-3")
+    assert wait_until(lambda: api.change("tenants", "shop", queue_messages=1), 30)["id"] == made["id"]
+    wait_until(lambda: submit() == 452, 30, "the limit holds", poll=0.5)
+    assert erase()[0] == 202
+    wait_until(lambda: "ann@" not in str([c.admin(n).get(f"/api/v2/{p}") for n in c.nodes for p in ("log", "messages")]), 60, poll=0.5)
+    api.delete("tenants", "shop", cascade="true", mail="delete")
+    assert not c.sink.all()
