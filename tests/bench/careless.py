@@ -6,6 +6,7 @@ more than 2 s from the start of its submission, or a suspension more than 1 s.""
 
 import argparse
 import collections
+import contextlib
 import math
 import os
 import sys
@@ -26,7 +27,16 @@ def suspension_s(s, node, tenant):
     return time.monotonic() - began
 
 
+def favour_schedulers(s):
+    for name in s.nodes:
+        for thread in map(int, os.listdir(f"/proc/{s.processes[name].popen.pid}/task")):
+            with contextlib.suppress(ProcessLookupError):
+                os.setpriority(os.PRIO_PROCESS, thread, os.getpriority(os.PRIO_PROCESS, thread) - 10)
+
+
 def measure(s, args):
+    if args.favour_schedulers:
+        favour_schedulers(s)
     tenants = [f"careless{i}" for i in range(args.tenants)]
     with s.careless(tenants, max(args.loops, args.tenants), args.seed) as replies:
         t = s.traffic(args.seconds * args.rate, args.rate)
@@ -56,6 +66,7 @@ def main():
     parser.add_argument("--seconds", type=int, default=60, help="length of the run")
     parser.add_argument("--rate", type=int, default=10, help="the modest tenant's messages a second")
     parser.add_argument("--seed", type=int, default=1, help="of the loops")
+    parser.add_argument("--favour-schedulers", action="store_true", help="nice -10, so that they wait less for the other processes")
     parser.add_argument("--verbose", action="store_true", help="print the replies to each kind of request")
     args = parser.parse_args()
     with service() as s:
