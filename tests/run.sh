@@ -85,9 +85,10 @@ tally() {
 
 # compile PRESET [TARGET...]
 compile() {
+    flock 9 # work_ahead may be building the same
     cmake --preset "$1" -DPOSTRIDER_WERROR=ON >"$results/configure-$1.log" 2>&1 || { cat "$results/configure-$1.log"; return 1; }
     cmake --build "build/$1" -j "$jobs" -- --quiet "${@:2}"
-}
+} 9>"$results/$1.lock"
 
 build() {
     stage "build $1"
@@ -160,6 +161,7 @@ lint() {
 # Uses the processor time that the end-to-end tests leave idle. Whatever fails here is done again, and reported, by its own stage.
 work_ahead() {
     renice -n 19 $BASHPID && chrt --idle -p 0 $BASHPID
+    [ -z "$want_threads" ] || compile tsan "${programs[@]}" threaded_tests
     [ -z "$want_unit" ] || compile release ${all:+long_tests}
     [ -z "$want_lint" ] || [ -z "$linters" ] || { linter clang-tidy && touch "$results/clang-tidy.passed"; }
     [ -z "$want_unit" ] || [ -z "$all" ] || compile asan
