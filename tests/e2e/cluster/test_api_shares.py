@@ -61,10 +61,15 @@ def test_the_refusal_of_one_node_is_the_answer(c):
     size, nothing = 1000000, {"action": "retry", "all": True, "dry_run": True}
     wait_until(lambda: c.call("calm", "GET", "messages")[1]["missing_nodes"] == [])
     with contextlib.ExitStack() as stack:
-        for _ in range(64):
-            upload = stack.enter_context(contextlib.closing(c.admin("queue-2").connection()))
-            upload.request("POST", "/api/v1/actions", b" " * size, {**c.headers("loop"), "Content-Length": size + 1})
-        wait_until(lambda: c.call("loop", "POST", "actions", nothing, size)[0] == 429)
+
+        def is_refused_after(uploads):
+            for _ in range(uploads):
+                upload = stack.enter_context(contextlib.closing(c.admin("queue-2").connection()))
+                upload.request("POST", "/api/v1/actions", b" " * size, {**c.headers("loop"), "Content-Length": size + 1})
+            return c.call("loop", "POST", "actions", nothing, size)[0] == 429
+
+        if not is_refused_after(64):  # it has overtaken the last uploads, and then left room for one like itself
+            wait_until(lambda: is_refused_after(4))
         assert c.names("API memory")
         assert c.call("calm", "POST", "actions", nothing)[0] == 200
         assert c.call("operator", "POST", "actions", nothing, size)[0] == 200
