@@ -124,6 +124,10 @@ class Process:
                     return True
         return False
 
+    def handles(self, number):
+        with open(f"/proc/{self.pid}/status", encoding="ascii") as f:
+            return any(int(line.split()[1], 16) >> (number - 1) & 1 for line in f if line.startswith(("SigCgt:", "SigBlk:")))
+
     def kill(self):
         self.killed = True
         if self.running():

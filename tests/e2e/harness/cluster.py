@@ -135,6 +135,7 @@ class Cluster(Box):
     def _end(self, name):
         p = self.processes[name]
         if p.popen is not None and not p.killed:
+            wait_until(lambda: not p.running() or p.handles(signal.SIGTERM), 30, f"{name} has started far enough to stop cleanly")
             code = p.stop()
             assert code == 0, f"{p.name} ended with {code}:\n{p.log.tail()}\n{self.sanitizer_reports()}"
 
