@@ -77,23 +77,21 @@ def test_heal_and_remove(c):
 @pytest.mark.deadline(240)
 def test_leaders_are_spread_when_the_command_returns(request):
     c = Cluster(request.node.name, CONFIG)
+    request.addfinalizer(c.close)
 
     def leading():
         return sorted(name for shard, name in c.leaders().items() if shard != 0)
 
-    try:
-        c.start(config={"queue": {"shards": 5}})
-        new = c.new_node()
-        c.write_config()
-        c.reload_nodes()
-        c.run(new)
-        cli = Cli(c)
-        wait_until(lambda: c.edit("add", new, vote=True), 30, "it is added")
-        cli.ok("shard", "rebalance", timeout=130)
-        assert leading() == sorted(c.nodes)
-        cli.ok("wait", "quorum-plus-one", timeout=130)
-        cli.ok("drain", new, timeout=130)
-        cli.ok("undrain", new, timeout=130)
-        assert leading() == sorted(c.nodes)
-    finally:
-        c.close()
+    c.start(config={"queue": {"shards": 5}})
+    new = c.new_node()
+    c.write_config()
+    c.reload_nodes()
+    c.run(new)
+    cli = Cli(c)
+    wait_until(lambda: c.edit("add", new, vote=True), 30, "it is added")
+    cli.ok("shard", "rebalance", timeout=130)
+    assert leading() == sorted(c.nodes)
+    cli.ok("wait", "quorum-plus-one", timeout=130)
+    cli.ok("drain", new, timeout=130)
+    cli.ok("undrain", new, timeout=130)
+    assert leading() == sorted(c.nodes)
