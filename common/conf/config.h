@@ -195,6 +195,21 @@ struct pr_conf_token {
     bool content; /* may read the content of messages */
 };
 
+/* Members of this group of the identity provider have this role. */
+struct pr_conf_group {
+    char *name;
+    enum pr_admin_role role;
+    bool content;
+};
+
+struct pr_conf_oidc {
+    char *issuer; /* NULL: off */
+    char *audience, *groups_claim;
+    char *keys_file, *ca_file; /* NULL: not set */
+    struct pr_conf_group *groups;
+    size_t n_groups;
+};
+
 /* What a daemon may use; 0: any amount. shares.h divides it. */
 struct pr_conf_budget {
     uint64_t memory_bytes;
@@ -208,6 +223,7 @@ enum pr_release { PR_RELEASE_0_1, PR_RELEASE_0_2, PR_RELEASE_0_3, PR_RELEASE_0_4
 
 struct pr_config {
     enum pr_release written_for;
+    char *rollback_to; /* the release whose feature level is kept; NULL: none */
     uint64_t text_hash; /* hash of the files' text; 0: there is no file */
     char **include;     /* further files, and directories of them: see files.h */
     size_t n_include;
@@ -265,6 +281,7 @@ struct pr_config {
         struct pr_hostport inbox;     /* of the trial sink; set only in `postrider dev` */
         struct pr_conf_token *tokens;
         size_t n_tokens;
+        struct pr_conf_oidc oidc;
         enum pr_admin_role loopback; /* role of callers on this machine over TCP, while there are no tokens */
         struct {
             char *certificate, *key, *ca_file, *server_name; /* NULL: not set */

@@ -30,6 +30,13 @@ const char *const pr_problem_kinds[PR_PROBLEM_KIND_NR + 1] = {
     [PR_PROBLEM_ERASURE_OVERDUE] = "erasure_overdue",
     [PR_PROBLEM_POOL_MISSING] = "pool_missing",
     [PR_PROBLEM_TENANT_OVER_SHARE] = "tenant_over_share",
+    [PR_PROBLEM_IDENTITY_CONFLICT] = "identity_conflict",
+    [PR_PROBLEM_NODE_FENCED] = "node_fenced",
+    [PR_PROBLEM_ZONE_MISSING] = "zone_missing",
+    [PR_PROBLEM_SHARD_DOWN] = "shard_down",
+    [PR_PROBLEM_BACKUP_FAILING] = "backup_failing",
+    [PR_PROBLEM_JOURNAL_BEHIND] = "journal_behind",
+    [PR_PROBLEM_MASTER_KEY_UNSAVED] = "master_key_unsaved",
 };
 
 static const char *const runbooks[PR_PROBLEM_KIND_NR] = {
@@ -53,6 +60,13 @@ static const char *const runbooks[PR_PROBLEM_KIND_NR] = {
     [PR_PROBLEM_ERASURE_OVERDUE] = "docs/runbooks.md#an-erasure-is-overdue",
     [PR_PROBLEM_POOL_MISSING] = "docs/runbooks.md#a-pool-is-missing",
     [PR_PROBLEM_TENANT_OVER_SHARE] = "docs/runbooks.md#a-tenant-exceeds-its-share",
+    [PR_PROBLEM_IDENTITY_CONFLICT] = "docs/runbooks.md#a-machine-was-cloned",
+    [PR_PROBLEM_NODE_FENCED] = "docs/runbooks.md#a-machine-was-reverted-to-a-snapshot",
+    [PR_PROBLEM_ZONE_MISSING] = "docs/runbooks.md#a-scheduler-has-no-zone",
+    [PR_PROBLEM_SHARD_DOWN] = "docs/runbooks.md#a-shard-has-lost-its-majority",
+    [PR_PROBLEM_BACKUP_FAILING] = "docs/runbooks.md#backups-fail",
+    [PR_PROBLEM_JOURNAL_BEHIND] = "docs/runbooks.md#the-backup-journal-is-behind",
+    [PR_PROBLEM_MASTER_KEY_UNSAVED] = "docs/runbooks.md#the-master-key-has-no-backup",
 };
 
 const char *pr_problem_runbook(const char *kind)

@@ -40,6 +40,7 @@ enum {
     WIRE_LEVEL_CUSTOMERS = 14, /* queue: tenants, domains, credentials and webhooks as rows; the sender's data in envelopes */
     WIRE_LEVEL_STATISTICS = 15, /* queue: statistics, providers in events and their index; mail taken over from another MTA */
     WIRE_LEVEL_SERVICE = 16,    /* queue: shares, plans and the life cycle of tenants; erasure */
+    WIRE_LEVEL_RECOVERY = 16,   /* fencing of machines, recovery of one shard, backups and their journal */
 };
 
 bool pr_wire_version_supported(uint32_t version);

@@ -507,6 +507,76 @@ groups:
           summary: "A resource of {{ $labels.instance }} is short, and its largest user is being refused"
           description: "`postrider status` names the tenant and the resource."
           runbook_url: docs/runbooks.md#a-tenant-exceeds-its-share
+      - alert: PostriderIdentityConflict
+        expr: >-
+          sum by (namespace, instance) (postrider_problems{kind="identity_conflict"}) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Two processes claim the same identity"
+          description: "One of them is refused. `postrider status` names the node."
+          runbook_url: docs/runbooks.md#a-machine-was-cloned
+      - alert: PostriderNodeFenced
+        expr: >-
+          sum by (namespace, instance) (postrider_problems{kind="node_fenced"}) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A scheduler has less data than it acknowledged"
+          description: "It takes no part until it is rebuilt. `postrider status` names it."
+          runbook_url: docs/runbooks.md#a-machine-was-reverted-to-a-snapshot
+      - alert: PostriderZoneMissing
+        expr: >-
+          sum by (namespace, instance) (postrider_problems{kind="zone_missing"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A scheduler has no zone, but others have"
+          description: "Losing one zone may stop a shard. `postrider cluster status` shows the zones."
+          runbook_url: docs/runbooks.md#a-scheduler-has-no-zone
+      - alert: PostriderShardDown
+        expr: >-
+          sum by (namespace, instance) (postrider_problems{kind="shard_down"}) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A shard has no majority"
+          description: "Its mail waits. `postrider status` names the shard and its silent nodes."
+          runbook_url: docs/runbooks.md#a-shard-has-lost-its-majority
+      - alert: PostriderBackupFailing
+        expr: >-
+          sum by (namespace, instance) (postrider_problems{kind="backup_failing"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A backup has failed, or the newest one is too old"
+          description: "`postrider status` has the reason."
+          runbook_url: docs/runbooks.md#backups-fail
+      - alert: PostriderJournalBehind
+        expr: >-
+          sum by (namespace, instance) (postrider_problems{kind="journal_behind"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Recent changes have not reached the backup storage"
+          description: "A restore would not know of them. Mail is not affected."
+          runbook_url: docs/runbooks.md#the-backup-journal-is-behind
+      - alert: PostriderMasterKeyUnsaved
+        expr: >-
+          sum by (namespace, instance) (postrider_problems{kind="master_key_unsaved"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A master key exists only on the schedulers' disks"
+          description: "If they are lost, so are the DKIM keys of stored sending domains."
+          runbook_url: docs/runbooks.md#the-master-key-has-no-backup
       - alert: PostriderMasterKeyMissing
         expr: >-
           sum by (namespace, instance) (postrider_problems{kind="master_key_missing"}) > 0

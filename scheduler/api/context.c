@@ -44,3 +44,13 @@ struct cluster_map *sched_node_cluster(void *data)
     struct node *n = data;
     return n->join == NULL ? NULL : sched_join_known(n->join);
 }
+
+bool sched_node_may_use(struct node *n, uint32_t level)
+{
+    if (n->join == NULL)
+        return n->lone_level >= level;
+    struct cluster_map *map = sched_join_known(n->join);
+    bool may = map != NULL && map->c.feature_level >= level;
+    sched_cluster_map_unref(map);
+    return may;
+}

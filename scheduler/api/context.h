@@ -62,6 +62,8 @@ struct node {
     struct admin_certificate *admin_certificate;
     struct audit *audit;
     struct api_shares *shares;
+    struct oidc *oidc; /* scheduler/api/oidc.h */
+    _Atomic uint32_t lone_level; /* the feature level while it has no cluster */
     struct keyring *keyring; /* scheduler/state/seal.h */
     struct master_keys *_Atomic master_keys;
     struct pr_replies *rules; /* see sched_api_rules */
@@ -107,6 +109,8 @@ int sched_node_run(int argc, char **argv, struct pr_seat *seat);
 struct pr_config *sched_node_config(struct node *n);
 /* The record says where each shard lives, so a node may lack some. Any thread. */
 bool sched_node_has_places(void *node);
+/* Has the cluster, or the single machine, reached this feature level? Any thread. */
+bool sched_node_may_use(struct node *n, uint32_t level);
 struct event_node sched_node_events(struct node *n);
 #define NODE_FOR_DOMAINS(n) (&(const struct domain_node){(n)->customers, (n)->keyring, (n)->key_maker, (n)->log, (n)->metrics})
 void sched_node_fatal(void *data, const char *text);

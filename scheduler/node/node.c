@@ -3,6 +3,7 @@
  * acknowledges nothing more. Stop: leadership is handed over, then the shards stop (the bus still sends their last
  * answers), then the bus, then the connections. */
 #include "common/conf/upgrade.h"
+#include "common/wire/version.h"
 #include "scheduler/api/context.h"
 
 #include <errno.h>
@@ -419,6 +420,6 @@ int sched_node_run(int argc, char **argv, struct pr_seat *seat)
     static const struct pr_daemon_ops ops = {
         .reader = PR_CONF_BY_SCHEDULER, .start = start, .reload = reload, .stop = stop, .flush = flush};
     struct node node = {.lock_fd = -1, .lock = PTHREAD_MUTEX_INITIALIZER, .rules_lock = PTHREAD_MUTEX_INITIALIZER,
-                        .books_lock = PTHREAD_MUTEX_INITIALIZER};
+                        .books_lock = PTHREAD_MUTEX_INITIALIZER, .lone_level = WIRE_FEATURE_LEVEL};
     return pr_daemon_main(argc, argv, "postrider-scheduler", &ops, &node, seat);
 }

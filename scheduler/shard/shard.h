@@ -49,6 +49,7 @@ struct shard_options {
     struct directory *directory; /* NULL: no cluster */
     /* The cluster's record when this node got its place, used as the first record. NULL: no cluster. */
     struct cluster_map *founding;
+    const _Atomic uint32_t *lone_level; /* the feature level without a cluster; NULL: that of this version */
     void (*to_bus)(void *data, struct bus_post *post); /* takes the post */
     /* Sends a frame to another replica; NULL: no cluster. Called on any thread of the shard. */
     void (*to_peer)(void *data, uint64_t to, enum pr_peer_channel channel, uint32_t shard, struct pr_slice frame);
