@@ -61,3 +61,22 @@ const char *pr_claims_login(struct pr_slice json, const struct pr_claims_rules *
     json_decref(claims);
     return why;
 }
+
+static const json_t *claim_at(const json_t *object, struct pr_slice path)
+{
+    const json_t *whole = json_object_getn(object, path.ptr, path.len);
+    struct pr_slice rest, first = pr_slice_cut(path, '.', &rest);
+    return whole != NULL || rest.len == 0 ? whole : claim_at(json_object_getn(object, first.ptr, first.len), rest);
+}
+
+void pr_claims_each(struct pr_slice json, const char *name, void (*each)(void *data, const char *value), void *data)
+{
+    json_t *claims = json_loadb(json.ptr, json.len, JSON_REJECT_DUPLICATES, NULL);
+    const json_t *claim = claim_at(claims, pr_slice_str(name));
+    if (json_is_string(claim))
+        each(data, json_string_value(claim));
+    for (size_t i = 0; i < json_array_size(claim); i++)
+        if (json_is_string(json_array_get(claim, i)))
+            each(data, json_string_value(json_array_get(claim, i)));
+    json_decref(claims);
+}

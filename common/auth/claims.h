@@ -17,5 +17,7 @@ struct pr_claims_rules {
 
 /* Appends the login. NULL, or what is wrong (static). */
 const char *pr_claims_login(struct pr_slice json, const struct pr_claims_rules *r, pr_wall now, struct pr_buf *ret_login);
+/* Calls `each` for the texts of a claim, which is a list or a single one. The name may be a path: realm_access.roles. */
+void pr_claims_each(struct pr_slice json, const char *name, void (*each)(void *data, const char *value), void *data);
 
 #endif

@@ -19,6 +19,8 @@ struct sched_api_caller {
     bool ambient;     /* allowed without a token, because the request comes from this machine */
     bool by_cluster;  /* it has shown the cluster's own token */
     bool wrong_token, tokens /* tokens: some are configured */;
+    bool by_provider;    /* it has shown a valid token of admin.oidc */
+    const char *refusal; /* what is wrong with such a token; or NULL */
     enum pr_http_peer peer;
     struct pr_buf who; /* for the audit log */
     struct pr_slice tenant; /* as sched_api_tenant */

@@ -1,6 +1,6 @@
 /* Access control. The permissions of its folder protect the unix socket: whoever can open it may do everything. Over
- * TCP a token identifies the caller and gives the role. Without configured tokens only requests from this machine are
- * allowed, with the role in admin.loopback. A tenant's credential opens only the routes that are marked for it, whose
+ * TCP a token, ours or an identity provider's, identifies the caller and gives the role. Without either only requests from this
+ * machine are allowed, with the role in admin.loopback. A tenant's credential opens only the routes that are marked for it, whose
  * handlers keep to that tenant (tenant_access.h).
  *
  * A proxy on this machine may pass on requests of strangers: recognisably forwarded requests do not count as coming
@@ -13,10 +13,12 @@
 #include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/base/scan.h"
+#include "common/conf/member_admin.h"
 #include "common/conf/parse/lost.h"
 #include "common/customers/credential.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/oidc.h"
 #include "scheduler/api/routes/routes.h"
 #include "scheduler/api/shares.h"
 #include "scheduler/api/tenant_access.h"
@@ -89,6 +91,31 @@ static void caller_by_cluster(const struct pr_http_request *req, struct sched_ap
         pr_buf_printf(&ret->who, " for %s", by);
 }
 
+static const enum api_role roles[] = {
+    [PR_ADMIN_VIEWER] = API_VIEWER, [PR_ADMIN_OPERATOR] = API_OPERATOR, [PR_ADMIN_ADMIN] = API_ADMIN, [PR_ADMIN_NOBODY] = API_OPEN};
+
+static void caller_by_token(struct node *n, const struct pr_config *c, const char *header, struct sched_api_caller *ret)
+{
+    const struct pr_conf_token *t = token_in(c, header);
+    struct oidc_rights rights = {.role = PR_ADMIN_NOBODY};
+    struct pr_buf user = {0};
+    if (t != NULL) {
+        rights = (struct oidc_rights){t->role, t->content};
+        pr_buf_str(&user, t->name);
+    } else if (sched_oidc_applies(c, bearer_in(header))) {
+        ret->refusal = sched_oidc_open(n->oidc, c, bearer_in(header), &user, &rights);
+        ret->by_provider = ret->refusal == NULL;
+    }
+    ret->role = roles[rights.role];
+    ret->content = rights.content;
+    ret->wrong_token = t == NULL && !ret->by_provider;
+    if (!ret->wrong_token) {
+        pr_buf_clear(&ret->who);
+        pr_buf_add(&ret->who, pr_buf_slice(&user));
+    }
+    pr_buf_fini(&user);
+}
+
 void sched_api_pass_init(struct sched_api_pass *p, const struct pr_http_request *req)
 {
     const char *header = pr_http_header(req, "Authorization");
@@ -118,8 +145,12 @@ bool sched_api_pass_holds(struct node *n, const struct sched_api_pass *p)
     if (p->tenant[0] != '\0')
         return credential_holds(n, p);
     struct pr_config *c = sched_node_config(n);
-    bool holds = p->token != NULL ? token_in(c, p->token) != NULL || is_cluster_token(n, p->token)
-                                  : p->peer == PR_HTTP_PEER_UNIX || (c->admin.n_tokens == 0 && c->admin.loopback != PR_ADMIN_NOBODY);
+    struct sched_api_caller caller = {.role = API_OPEN};
+    if (p->token != NULL)
+        caller_by_token(n, c, p->token, &caller);
+    bool holds = p->token != NULL ? caller.role != API_OPEN || is_cluster_token(n, p->token)
+                                  : p->peer == PR_HTTP_PEER_UNIX || (!pr_config_admin_has_tokens(c) && c->admin.loopback != PR_ADMIN_NOBODY);
+    sched_api_caller_fini(&caller);
     pr_config_unref(c);
     return holds;
 }
@@ -128,8 +159,6 @@ struct pr_slice sched_api_tenant(const struct pr_http_request *req) { return pr_
 
 void sched_api_caller(struct node *n, const struct pr_http_request *req, struct sched_api_caller *ret)
 {
-    static const enum api_role roles[] = {
-        [PR_ADMIN_VIEWER] = API_VIEWER, [PR_ADMIN_OPERATOR] = API_OPERATOR, [PR_ADMIN_ADMIN] = API_ADMIN, [PR_ADMIN_NOBODY] = API_OPEN};
     const char *header = pr_http_header(req, "Authorization");
     struct pr_config *c = sched_node_config(n);
     *ret = (struct sched_api_caller){.role = API_OPEN, .tenant = sched_api_tenant(req)};
@@ -139,14 +168,7 @@ void sched_api_caller(struct node *n, const struct pr_http_request *req, struct 
     } else if (is_cluster_token(n, header)) {
         caller_by_cluster(req, ret);
     } else if (header != NULL) {
-        const struct pr_conf_token *t = token_in(c, header);
-        ret->wrong_token = t == NULL;
-        if (t != NULL) {
-            ret->role = roles[t->role];
-            ret->content = t->content;
-            pr_buf_clear(&ret->who);
-            pr_buf_str(&ret->who, t->name);
-        }
+        caller_by_token(n, c, header, ret);
     } else if (ret->peer == PR_HTTP_PEER_UNIX) {
         ret->role = API_ADMIN;
         ret->content = true;
@@ -154,11 +176,11 @@ void sched_api_caller(struct node *n, const struct pr_http_request *req, struct 
         const char *by = pr_http_header(req, "X-Postrider-By");
         if (by != NULL)
             pr_buf_printf(&ret->who, " for %s", by);
-    } else if (ret->peer == PR_HTTP_PEER_LOOPBACK && c->admin.n_tokens == 0 && !is_forwarded(req)) {
+    } else if (ret->peer == PR_HTTP_PEER_LOOPBACK && !pr_config_admin_has_tokens(c) && !is_forwarded(req)) {
         ret->role = roles[c->admin.loopback];
         ret->ambient = true;
     }
-    ret->tokens = c->admin.n_tokens > 0;
+    ret->tokens = pr_config_admin_has_tokens(c);
     pr_config_unref(c);
 }
 
@@ -221,7 +243,11 @@ static bool refuse_caller(const struct sched_api_caller *c, const struct api_ope
     static const struct pr_http_header_line challenge[] = {{"WWW-Authenticate", "Bearer"}, {NULL, NULL}};
     if ((c->role >= right->role || (c->tenant.len > 0 && right->self_service)) && (!right->content || c->content))
         return false;
-    if (c->wrong_token || (c->role == API_OPEN && c->tokens))
+    if (c->refusal != NULL)
+        pr_http_error(out, 401, "token", "%s", c->refusal);
+    else if (c->by_provider && c->role == API_OPEN)
+        pr_http_error(out, 403, "role", "none of the token's groups is in admin.oidc.groups");
+    else if (c->wrong_token || (c->role == API_OPEN && c->tokens))
         pr_http_error(out, 401, "token", c->wrong_token ? "the token is not valid" : "a token is needed: Authorization: Bearer TOKEN");
     else if (c->role == API_OPEN)
         pr_http_error(out, 403, "no_tokens", "access requires a token here, and admin.tokens is empty");
@@ -264,6 +290,18 @@ static bool refuse_credential(struct node *n, const struct pr_http_request *req,
     return true;
 }
 
+/* Makes sure that an identity provider's token can be judged. True after an error reply. */
+static bool refuse_unjudged(struct node *n, const struct pr_http_request *req, struct pr_http_response *out)
+{
+    struct pr_config *c = sched_node_config(n);
+    struct pr_slice token = sched_api_bearer(req);
+    bool refused = sched_oidc_applies(c, token) && token_of(c, token) == NULL && !sched_oidc_refresh(n->oidc, c, token);
+    pr_config_unref(c);
+    if (refused)
+        pr_http_error(out, 503, "oidc_keys", "the identity provider's keys cannot be loaded: see oidc_keys_failed in the log");
+    return refused;
+}
+
 /* Logs requests with a wrong token, and changes that the caller may not make. Opening a page without a token is normal
  * and not logged. */
 static void log_refusal(struct node *n, const struct pr_http_request *req, const struct sched_api_caller *c,
@@ -275,7 +313,7 @@ static void log_refusal(struct node *n, const struct pr_http_request *req, const
     if (now - last < REFUSALS_EVERY_MS || !atomic_compare_exchange_strong(&n->refusal_logged_ms, &last, now))
         return;
     pr_warn(n->log, "admin_refused", PR_SL("who", pr_buf_slice(&c->who)), PR_SL("path", pr_http_path(req)), PR_U("status", status),
-            PR_S("why", c->wrong_token ? "nobody has this token" : "not allowed"));
+            PR_S("why", c->refusal != NULL ? c->refusal : c->wrong_token ? "nobody has this token" : "not allowed"));
 }
 
 void sched_api_caller_fini(struct sched_api_caller *c) { pr_buf_fini(&c->who); }
@@ -332,6 +370,8 @@ bool sched_api_guard(void *data, const struct pr_http_request *req, const struct
     struct sched_api_caller c;
     if (right->role == API_OPEN)
         return true;
+    if (refuse_unjudged(n, req, out))
+        return false;
     sched_api_caller(n, req, &c);
     bool go_on = !refuse_credential(n, req, right, &c, out) && !refuse_caller(&c, right, out) && !refuse_browser(req, &c, out);
     const char *node = pr_http_query(req, "node");

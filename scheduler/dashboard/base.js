@@ -97,7 +97,7 @@ function askToken() {
     start();
   } }, h('label', { class: 'wide' }, 'Token', h('input', { name: 'token', type: 'password', required: true, autocomplete: 'off' })),
   h('button', { class: 'main' }, 'Sign in'));
-  open('Sign in', h('p', {}, 'Enter a token from admin.tokens in the configuration, or a tenant\'s credential. It is kept until you close this tab.'), form);
+  open('Sign in', h('p', {}, 'Enter a token from admin.tokens or your identity provider, or a tenant\'s credential. It is kept until you close this tab.'), form);
 }
 
 export function table(kind, heads, rows) {

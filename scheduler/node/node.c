@@ -20,6 +20,7 @@
 #include "common/sys/clock.h"
 #include "common/daemon/logfd.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/oidc.h"
 #include "scheduler/api/shares.h"
 #include "scheduler/domains/key_maker.h"
 #include "scheduler/domains/verifier.h"
@@ -203,6 +204,7 @@ static int start_parts(struct node *n)
     n->silences = sched_silence_book_new();
     n->shares = sched_shares_new(n->log);
     n->audit = sched_audit_new(n->log);
+    n->oidc = sched_oidc_new(n->log);
     n->traffic = sched_traffic_new();
     n->key_maker = sched_key_maker_new(n->log);
     n->keyring = sched_keyring_new(n->config->data_dir, n->config->customers.master_key_file, n->log);
@@ -290,6 +292,7 @@ static void release(struct node *n)
     sched_silence_book_free(n->silences);
     sched_shares_free(n->shares);
     sched_audit_free(n->audit);
+    sched_oidc_free(n->oidc);
     sched_keyring_free(n->keyring);
     pr_replies_free(n->rules);
     sched_traffic_free(n->traffic);

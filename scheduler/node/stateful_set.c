@@ -4,19 +4,11 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/net/client/fetch.h"
 #include "common/sys/file.h"
 #include "scheduler/member/identity.h"
 
-enum { TIMEOUT_MS = 3000, TOKEN_MAX = 16 * 1024, ANSWER_MAX = 1024 * 1024 };
-
-static size_t on_answer(char *bytes, size_t size, size_t n, void *data)
-{
-    struct pr_buf *answer = data;
-    if (answer->len + size * n > ANSWER_MAX)
-        return 0;
-    pr_buf_add(answer, pr_slice(bytes, size * n));
-    return size * n;
-}
+enum { TIMEOUT_MS = 3000, TOKEN_MAX = 16 * 1024 };
 
 /* The token is read each time, because the kubelet renews it. NULL: there is none. */
 static struct curl_slist *authorization(const struct pr_libcurl *lib, const char *dir, struct pr_buf *reterr)
@@ -47,21 +39,9 @@ static long get(const struct pr_libcurl *lib, const struct pr_config *c, struct 
                                       .ca_file = ca_file,
                                       .timeout_ms = TIMEOUT_MS,
                                       .https_only = true,
-                                      .no_proxy = true,
-                                      .on_answer = on_answer,
-                                      .data = answer};
+                                      .no_proxy = true};
     struct curl_slist *headers = authorization(lib, c->cluster.service_account, reterr);
-    CURL *e = headers == NULL ? NULL : pr_curl_new(lib, &o);
-    long status = 0;
-    if (e != NULL) {
-        (void)lib->curl_easy_setopt(e, CURLOPT_HTTPHEADER, headers);
-        CURLcode code = lib->curl_easy_perform(e);
-        if (code == CURLE_OK)
-            (void)lib->curl_easy_getinfo(e, CURLINFO_RESPONSE_CODE, &status);
-        else
-            pr_buf_str(reterr, lib->curl_easy_strerror(code));
-        lib->curl_easy_cleanup(e);
-    }
+    long status = headers == NULL ? 0 : pr_curl_fetch(lib, o, headers, answer, reterr);
     lib->curl_slist_free_all(headers);
     pr_free(ca_file);
     return status;

@@ -5,6 +5,9 @@
     {.path = "written_for", .type = CONF_ENUM, FIELD(written_for), .def = "0.1.0", .choices = PR_RELEASES,
      .help = "The release that this configuration was written or last reviewed for. `postrider config check` and the scheduler's log name "
              "the settings that later releases treat differently. It has no effect on mail."},
+    {.path = "rollback_to", .type = CONF_CHOICE, FIELD(rollback_to), .choices = "0.3.0", .def_help = "none",
+     .help = "After an upgrade from this release, the queue stays readable for it, and features that store new kinds of data wait. "
+             "Remove the setting to finalize the upgrade, which cannot be undone."},
     {.path = "hostname", .type = CONF_FQDN, FIELD(hostname), .def_help = "the machine's name", .reload = PR_CONF_RESTART,
      .help = "Name of this server in the banner, EHLO, Received fields and bounces. It needs forward-confirmed reverse DNS, or other "
              "servers may refuse its mail."},
@@ -153,6 +156,25 @@
      .reload = PR_CONF_RESTART,
      .help = "Memory per scheduler for message history (`postrider msg trace`, also after delivery). New events replace the oldest "
              "ones. A delivered message needs about half a KiB. The default is lower if `memory` is small."},
+    SECTION("admin.oidc", "Accepts the signed tokens (JWT) of an OpenID Connect provider on the admin API, beside admin.tokens."),
+    {.path = "admin.oidc.issuer", .type = CONF_STRING, FIELD(admin.oidc.issuer), .min = 1, .max = 1000, .def_help = "none",
+     .help = "The provider's URL, exactly as in the claim iss. Its keys are found by discovery."},
+    {.path = "admin.oidc.audience", .type = CONF_STRING, FIELD(admin.oidc.audience), .min = 1, .max = 1000, .def_help = "none",
+     .help = "Required in the claim aud; usually the client ID."},
+    {.path = "admin.oidc.groups_claim", .type = CONF_STRING, FIELD(admin.oidc.groups_claim), .min = 1, .max = 255, .def = "groups",
+     .help = "The claim that lists the user's groups. It may be a path, such as realm_access.roles."},
+    {.path = "admin.oidc.groups", .type = CONF_ENTRIES, FIELDS(admin.oidc.groups, admin.oidc.n_groups), .max = 1000,
+     .help = "A user has the highest role of these groups, and without one no access."},
+    {.path = "admin.oidc.groups[].name", .type = CONF_STRING, .flags = CONF_F_KEY, IN(pr_conf_group, name), .max = 255,
+     .help = "Exactly as in the claim."},
+    {.path = "admin.oidc.groups[].role", .type = CONF_ENUM, IN(pr_conf_group, role), .def = "viewer", .choices = "viewer|operator|admin",
+     .help = "As for admin.tokens."},
+    {.path = "admin.oidc.groups[].content", .type = CONF_BOOL, IN(pr_conf_group, content), .def = "false",
+     .help = "Allows reading message content too."},
+    {.path = "admin.oidc.keys_file", .type = CONF_PATH, FIELD(admin.oidc.keys_file), .def_help = "discovery",
+     .help = "The provider's keys (JWKS), if the schedulers cannot reach it."},
+    {.path = "admin.oidc.ca_file", .type = CONF_PATH, FIELD(admin.oidc.ca_file), .def_help = "the system's authorities",
+     .help = "PEM file with the CAs that sign the provider's certificate."},
     SECTION("admin.tls", "TLS for the scheduler's admin API and dashboard. With any of these settings all of their TCP addresses speak "
                          "HTTPS, and so do the postrider command and the schedulers to each other. Set them on all machines."),
     {.path = "admin.tls.certificate", .type = CONF_PATH, FIELD(admin.tls.certificate), .reload = PR_CONF_RESTART,

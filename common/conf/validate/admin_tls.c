@@ -17,7 +17,7 @@ static const char *on_network(const struct pr_config *c)
 static void check_clear(const struct conf_check *k)
 {
     const char *setting = on_network(k->c);
-    if (setting == NULL || (k->c->admin.n_tokens == 0 && k->c->cluster.token == NULL))
+    if (setting == NULL || (!pr_config_admin_has_tokens(k->c) && k->c->cluster.token == NULL))
         return;
     warn_since(k, PR_RELEASE_0_3, place(k, origin(k, setting, NULL) != NULL ? setting : "admin.tokens", NULL),
                "set admin.tls.certificate and admin.tls.key on every scheduler",

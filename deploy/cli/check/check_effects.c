@@ -4,6 +4,7 @@
 #include "common/base/map.h"
 #include "common/conf/receiving/domain_class.h"
 #include "common/conf/tools/changed.h"
+#include "common/conf/member_admin.h"
 #include "deploy/cli/check/check_files.h"
 
 struct check {
@@ -58,7 +59,7 @@ static void check_needs(const struct check *k)
     } rows[] = {
         {"cluster.node", c->cluster.on, "there are no cluster.nodes"},
         {"cluster.replace_after", c->cluster.on, "there are no cluster.nodes"},
-        {"admin.loopback", c->admin.n_tokens == 0 || c->admin.loopback == PR_ADMIN_NOBODY, "there are admin.tokens, which give the rights"},
+        {"admin.loopback", !pr_config_admin_has_tokens(c) || c->admin.loopback == PR_ADMIN_NOBODY, "there are admin.tokens, which give the rights"},
         {"ingress.auth.users", auth, no_auth},
         {"ingress.auth.dovecot", auth, no_auth},
         {"ingress.auth.tables", auth, no_auth},
