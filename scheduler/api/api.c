@@ -12,6 +12,7 @@
 #include "common/daemon/logfd.h"
 #include "common/wire/version.h"
 #include "scheduler/api/standing.h"
+#include "scheduler/member/level.h"
 #include "scheduler/state/metrics.h"
 
 enum { SILENT_MS = 10000 };
@@ -127,7 +128,7 @@ static void collect_raft(struct node *n)
     struct peer_lags *lags = pr_new(struct peer_lags);
     struct pr_bits local = {0};
     if (n->join == NULL || map != NULL)
-        pr_metric_set(n->metrics, SM_CLUSTER_LEVEL, 0, 0, 0, n->join == NULL ? (uint32_t)WIRE_FEATURE_LEVEL : sched_api_cluster_level(n, map));
+        pr_metric_set(n->metrics, SM_CLUSTER_LEVEL, 0, 0, 0, n->join == NULL ? n->lone_level : sched_api_cluster_level(n, map));
     REPLICAS_EACH(i, &n->replicas) {
         struct sched_shard_view v;
         sched_shard_view(n->replicas.of[i], &v);
@@ -324,6 +325,8 @@ void sched_api_status(void *data, const struct pr_http_request *req, struct pr_h
     struct pr_config *c = sched_node_config(n);
     bool inbox = c->admin.inbox.host != NULL || c->admin.inbox.unix_path != NULL;
     pr_config_unref(c);
+    if (n->first_config->rollback_to != NULL)
+        pr_json(b, J_OBJECT("rollback", J_STR("to", n->first_config->rollback_to), J_BOOL("possible", !sched_node_may_use(n, LEVEL_OF_0_3 + 1))));
     pr_json(b, J_BOOL("cluster", n->join != NULL), J_BOOL("inbox", inbox), J_UINT("quarantined", quarantined(n)), J_CLOSE_OBJECT, J_END_LINE);
 }
 

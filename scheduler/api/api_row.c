@@ -252,7 +252,7 @@ void sched_api_error_reply(struct pr_http_response *out, int rc)
         {PR_EUNKNOWN, 503, "outcome_unknown"}, {PR_EAGAIN, 503, "busy"},
     };
     if (rc == PR_EVERSION) {
-        pr_http_error(out, 409, "not_yet", "a member of the cluster does not support this yet: finish its upgrade first");
+        pr_http_error(out, 409, "not_yet", "this needs a finished upgrade: upgrade all schedulers, and remove rollback_to");
         return;
     }
     for (size_t i = 0; i < PR_ARRAY_LEN(table); i++)

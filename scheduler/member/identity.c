@@ -11,9 +11,11 @@
 #include "common/base/alloc.h"
 #include "common/base/hex.h"
 #include "common/sys/file.h"
+#include "common/wire/version.h"
 
 enum { FILE_MAX = 2 * 1024 * 1024 };
 static const char head[] = "postrider-identity 1\n";
+static const char level_head[] = "postrider-identity 2\n"; /* and a level follows; 0.3.0 refuses this */
 static const char holdings_head[] = "postrider-replicas 1\n";
 
 void sched_identity_fini(struct identity *id)
@@ -38,7 +40,10 @@ static int identity_fail(struct pr_buf *reterr, int rc, const char *path, const 
 
 static void print(const struct identity *id, struct pr_buf *b)
 {
-    pr_buf_str(b, head);
+    if (id->level == 0)
+        pr_buf_str(b, head);
+    else
+        pr_buf_printf(b, "%slevel %" PRIu32 "\n", level_head, id->level);
     pr_buf_printf(b, "incarnation %016" PRIx64 "\ncluster %016" PRIx64 "\nid %" PRIu64 "\nadded %u\nstarted %u\nname %s\nfounding ",
                   id->incarnation, id->cluster_id, id->id, (unsigned)id->added, (unsigned)id->started, id->name == NULL ? "" : id->name);
     pr_hex_encode(pr_slice(id->founding.ptr, id->founding.len), b);
@@ -147,10 +152,16 @@ static int parse(struct pr_slice text, void *into)
 {
     struct identity *id = into;
     struct pr_slice rest = text, name;
-    uint64_t added, started;
-    if (!pr_slice_starts(text, pr_slice_str(head)))
+    uint64_t added, started, level = 0;
+    bool has_level = pr_slice_starts(text, pr_slice_str(level_head));
+    if (!has_level && !pr_slice_starts(text, pr_slice_str(head)))
         return PR_EVERSION;
     rest = pr_slice_from(rest, sizeof head - 1);
+    if (has_level && number_line(&rest, "level", UINT32_MAX, &level) != 0)
+        return PR_ECORRUPT;
+    if (level > WIRE_FEATURE_LEVEL)
+        return PR_EVERSION;
+    id->level = (uint32_t)level;
     if (hex_line(&rest, "incarnation", &id->incarnation) != 0 || hex_line(&rest, "cluster", &id->cluster_id) != 0 ||
         number_line(&rest, "id", UINT64_MAX, &id->id) != 0 || number_line(&rest, "added", 1, &added) != 0 || number_line(&rest, "started", 1, &started) != 0 ||
         next_line(&rest, "name", &name) != 0 || bytes_line(&rest, "founding", &id->founding) != 0)
@@ -171,7 +182,7 @@ static int load(const char *dir, const char *name, int (*read)(struct pr_slice t
     int rc = err == 0 ? 0 : err == ENOENT ? PR_ENOTFOUND : identity_fail(reterr, PR_EIO, path, strerror(err));
     if (rc == 0 && (rc = read(pr_buf_slice(&text), into)) != 0)
         (void)identity_fail(reterr, rc, path,
-                   rc == PR_EVERSION ? "written by a later version" : "damaged: restore it, or replace this node");
+                   rc == PR_EVERSION ? "written by a later version: install that one again" : "damaged: restore it, or replace this node");
     pr_buf_fini(&text);
     pr_free(path);
     return rc;

@@ -238,7 +238,7 @@ static void ask(struct join *j)
                                   .cluster_id = j->o.identity->cluster_id,
                                   .id = j->o.identity->id,
                                   .list_hash = j->list_hash,
-                                  .feature_level = WIRE_FEATURE_LEVEL,
+                                  .feature_level = sched_join_own_level(j),
                                   .address = me.address,
                                   .bulk_address = me.bulk_address,
                                   .peer_address = me.peer_address,

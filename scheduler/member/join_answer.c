@@ -3,6 +3,7 @@
 #include "common/wire/version.h"
 #include "scheduler/member/access.h"
 #include "scheduler/member/join_internal.h"
+#include "scheduler/member/level.h"
 
 enum { PENDING_MS = 15000 };
 
@@ -70,6 +71,22 @@ static void note_level(struct join *j, uint64_t id, uint32_t level)
     j->levels[at].level = level;
 }
 
+/* Lock held. A member with rollback_to claims no more than that release has, so the cluster's level cannot rise. */
+static uint32_t own_level(const struct join *j)
+{
+    bool held =
+        j->o.holds_level && j->o.identity->id != 0 && (j->map == NULL || j->map->c.feature_level <= LEVEL_OF_0_3);
+    return held ? (uint32_t)LEVEL_OF_0_3 : (uint32_t)WIRE_FEATURE_LEVEL;
+}
+
+uint32_t sched_join_own_level(struct join *j)
+{
+    pthread_mutex_lock(&j->lock);
+    uint32_t level = own_level(j);
+    pthread_mutex_unlock(&j->lock);
+    return level;
+}
+
 uint32_t sched_join_level(struct join *j, uint64_t id)
 {
     uint32_t level = 0;
@@ -78,7 +95,7 @@ uint32_t sched_join_level(struct join *j, uint64_t id)
         if (j->levels[i].id == id)
             level = j->levels[i].level;
     if (id == j->o.identity->id)
-        level = WIRE_FEATURE_LEVEL;
+        level = own_level(j);
     pthread_mutex_unlock(&j->lock);
     return level;
 }

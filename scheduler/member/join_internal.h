@@ -45,6 +45,8 @@ static inline const struct pr_conf_node *self_node(const struct join *j)
 
 static inline struct pr_slice text(const char *s) { return s == NULL ? pr_slice(NULL, 0) : pr_slice_str(s); }
 
+/* Takes the lock. */
+uint32_t sched_join_own_level(struct join *j);
 struct wire_member sched_join_self_member(struct join *j, uint64_t id, struct pr_arena *arena);
 
 #endif

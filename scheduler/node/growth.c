@@ -10,7 +10,6 @@
 #include "common/conf/joined.h"
 #include "common/net/bus/bus_roster.h"
 #include "common/sys/clock.h"
-#include "common/wire/version.h"
 #include "scheduler/node/joining.h"
 
 enum { POLL_MS = 10, ADMIN_TOKEN_BYTES = 24 };
@@ -107,7 +106,7 @@ static int write_record(struct node *n, struct growth *g)
     c.members = &m;
     c.keys = keys;
     c.n_keys = PR_ARRAY_LEN(keys);
-    c.feature_level = WIRE_FEATURE_LEVEL;
+    c.feature_level = n->lone_level;
     c.revision++;
     pr_buf_clear(&n->identity.founding);
     pr_wire_cluster_encode(&c, &n->identity.founding);

@@ -31,6 +31,7 @@
 #include "scheduler/stats/statistics.h"
 #include "scheduler/events/webhooks/webhooks.h"
 #include "scheduler/node/admin_certificate.h"
+#include "scheduler/node/data_level.h"
 #include "scheduler/node/joining.h"
 #include "scheduler/node/master_keys.h"
 #include "scheduler/node/pod.h"
@@ -149,10 +150,12 @@ static void on_second(uv_timer_t *t)
     sched_node_expire_backups(n);
     sched_node_sample_flow(n);
     sched_joining_second(n);
+    if (n->serving)
+        sched_data_level_tend(n);
     sched_verifier_tend(&n->verifier, NODE_FOR_DOMAINS(n), n->config, sched_replicas_leads(&n->replicas, 0));
     sched_admin_certificate_second(n->admin_certificate);
     sched_statistics_tend(&n->statistics, sched_node_events(n), n->config);
-    sched_remover_tend(&n->remover, sched_node_events(n), sched_node_cluster, n->config);
+    sched_remover_tend(&n->remover, sched_node_events(n), sched_node_cluster, n->config, sched_node_may_use(n, WIRE_LEVEL_SERVICE));
     sched_node_tend_eraser(n);
     sched_indexer_tend(&n->indexer, sched_node_events(n));
     sched_events_retain(sched_node_events(n), n->config);
@@ -423,6 +426,6 @@ int sched_node_run(int argc, char **argv, struct pr_seat *seat)
     static const struct pr_daemon_ops ops = {
         .reader = PR_CONF_BY_SCHEDULER, .start = start, .reload = reload, .stop = stop, .flush = flush};
     struct node node = {.lock_fd = -1, .lock = PTHREAD_MUTEX_INITIALIZER, .rules_lock = PTHREAD_MUTEX_INITIALIZER,
-                        .books_lock = PTHREAD_MUTEX_INITIALIZER, .lone_level = WIRE_FEATURE_LEVEL};
+                        .books_lock = PTHREAD_MUTEX_INITIALIZER};
     return pr_daemon_main(argc, argv, "postrider-scheduler", &ops, &node, seat);
 }

@@ -8,8 +8,9 @@
 #include "common/base/alloc.h"
 #include "common/conf/shares.h"
 #include "common/sys/clock.h"
-#include "common/wire/version.h"
 #include "scheduler/events/webhooks/webhooks.h"
+#include "scheduler/member/level.h"
+#include "scheduler/node/data_level.h"
 #include "scheduler/node/joining.h"
 #include "scheduler/node/replica_keeper.h"
 #include "scheduler/node/replica_start.h"
@@ -42,7 +43,7 @@ static void found_alone(struct node *n, uint32_t shards)
                              .revision = 1,
                              .next_id = 2,
                              .n_homes = shards,
-                             .feature_level = WIRE_FEATURE_LEVEL,
+                             .feature_level = sched_level_allowed(n->config, me->level),
                              .members = &m,
                              .n = 1};
     struct pr_arena arena = {0};
@@ -83,7 +84,7 @@ static int check_place(struct node *n)
     uint32_t shards = founding->c.n_homes;
     bool of_cluster = founding->c.n > 1 || founding->c.n_places > 0;
     /* A machine without a cluster uses all features, so it must not begin one at a lower level. */
-    bool outdated = !clustered(n) && founding->c.feature_level < WIRE_FEATURE_LEVEL;
+    bool outdated = !clustered(n) && founding->c.feature_level < sched_level_allowed(n->config, me->level);
     sched_cluster_map_unref(founding);
     if (!clustered(n) && of_cluster)
         return node_group_refuse(n, "this directory belongs to a node of a cluster", "list its nodes under cluster.nodes");
@@ -155,6 +156,7 @@ int sched_node_group_serve(struct node *n)
         sched_join_map(n->join, sched_cluster_map_ref(record));
         sched_node_group_news(n);
     }
+    sched_data_level_tend(n);
     sched_node_tell_bus(n, BUS_POST_SHARDS, shards);
     sched_node_writes_start(n);
     PR_TRY(sched_keeper_open(n->keeper));
@@ -203,6 +205,7 @@ static int start_ways(struct node *n, const struct pr_conf_node *grown)
         .log = n->log,
         .dir = n->dir,
         .n_shards = n->config->queue.shards,
+        .holds_level = n->first_config->rollback_to != NULL,
         .identity = &n->identity,
         .on_placed = on_placed,
         .on_failed = sched_node_fatal,

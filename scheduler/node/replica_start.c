@@ -201,6 +201,7 @@ static void *start_one(void *data)
         .dir = dir,
         .raft_id = s->id,
         .budget = n->budget,
+        .lone_level = &n->lone_level,
         .to_bus = to_bus,
         .to_shard = sched_node_to_shard,
         .read_books = sched_node_books_read,

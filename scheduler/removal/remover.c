@@ -17,6 +17,7 @@ enum { OVERDUE_MS = 3 * 3600 * 1000, PROBLEM_MS = 30000 };
 struct remover {
     struct event_node node;
     struct cluster_map *(*cluster)(void *data);
+    _Atomic bool has_level;
     struct follower follower;
     struct pr_map progress; /* of the thread */
 };
@@ -106,7 +107,7 @@ static uint64_t work(void *data)
         x, {&x->node, x->follower.config, map, .zero = x->node.shards->of[0]}, x->progress, FOLLOWER_IDLE_MS};
     pr_map_init(&x->progress, 0);
     (void)!pr_rows_each(sched_shard_stage(t.base.zero), ROW_TOMBSTONE, "", on_tombstone, &t);
-    if (lacks_former_names(&x->node) && (map == NULL || map->c.feature_level >= WIRE_LEVEL_SERVICE))
+    if (lacks_former_names(&x->node) && x->has_level)
         (void)!sched_removal_note_former_names(&t.base);
     pr_arena_fini(&t.base.arena);
     pr_map_fini_all(&t.earlier);
@@ -122,7 +123,7 @@ static bool note_any(void *data, const struct pr_row *row)
 }
 
 void sched_remover_tend(struct remover **x, struct event_node node, struct cluster_map *(*cluster)(void *data),
-                        struct pr_config *config)
+                        struct pr_config *config, bool has_level)
 {
     static const struct follower_ops ops = {.thread_name = "removal", .read = work};
     if (node.shards->homes == 0 || !sched_replicas_has(node.shards, 0))
@@ -133,7 +134,8 @@ void sched_remover_tend(struct remover **x, struct event_node node, struct clust
         (*x)->cluster = cluster;
         sched_follower_init(&(*x)->follower, &ops, *x, node.shards);
     }
-    bool wanted = lacks_former_names(&node);
+    (*x)->has_level = has_level;
+    bool wanted = has_level && lacks_former_names(&node);
     (void)!pr_rows_each(sched_shard_stage(node.shards->of[0]), ROW_TOMBSTONE, "", note_any, &wanted);
     if (sched_follower_tend(&(*x)->follower, config, wanted) && wanted)
         sched_follower_wake(&(*x)->follower);

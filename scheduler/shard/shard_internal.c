@@ -46,7 +46,9 @@ struct sched_row sched_shard_row(const struct fsm_row *row)
 bool sched_shard_may_use(const struct shard *s, uint32_t level)
 {
     const struct cluster_map *known = s->map != NULL ? s->map : s->o.founding;
-    return s->o.to_peer == NULL || (known != NULL && known->c.feature_level >= level);
+    if (s->o.to_peer == NULL)
+        return s->o.lone_level == NULL || *s->o.lone_level >= level;
+    return known != NULL && known->c.feature_level >= level;
 }
 
 void sched_shard_cancel(void *data, uint32_t lane_id, const struct sched_ref *ref)

@@ -5,9 +5,9 @@
     {.path = "written_for", .type = CONF_ENUM, FIELD(written_for), .def = "0.1.0", .choices = PR_RELEASES,
      .help = "The release that this configuration was written or last reviewed for. `postrider config check` and the scheduler's log name "
              "the settings that later releases treat differently. It has no effect on mail."},
-    {.path = "rollback_to", .type = CONF_CHOICE, FIELD(rollback_to), .choices = "0.3.0", .def_help = "none",
+    {.path = "rollback_to", .type = CONF_CHOICE, FIELD(rollback_to), .choices = "0.3.0", .def_help = "none", .reload = PR_CONF_RESTART,
      .help = "After an upgrade from this release, the queue stays readable for it, and features that store new kinds of data wait. "
-             "Remove the setting to finalize the upgrade, which cannot be undone."},
+             "The upgrade is final once all schedulers have started without the setting."},
     {.path = "hostname", .type = CONF_FQDN, FIELD(hostname), .def_help = "the machine's name", .reload = PR_CONF_RESTART,
      .help = "Name of this server in the banner, EHLO, Received fields and bounces. It needs forward-confirmed reverse DNS, or other "
              "servers may refuse its mail."},

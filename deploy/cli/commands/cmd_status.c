@@ -104,6 +104,18 @@ static void queue_line(const json_t *o, size_t n, size_t led, struct pr_buf *out
         pr_buf_printf(out, "compressed: to %s\n", cli_size(cli_api_num(q, "stored_bytes")).text);
 }
 
+static void upgrade_line(const json_t *nodes, struct pr_buf *out)
+{
+    const json_t *rollback = NULL;
+    for (size_t i = 0; rollback == NULL && i < json_array_size(nodes); i++)
+        rollback = json_object_get(json_array_get(nodes, i), "rollback");
+    if (rollback != NULL && cli_api_bool(rollback, "possible"))
+        pr_buf_printf(out, "upgrade: can be rolled back to %s; to finalize it, restart the schedulers without rollback_to\n",
+                      cli_api_str(rollback, "to"));
+    else if (rollback != NULL)
+        pr_buf_printf(out, "upgrade: rollback_to has no effect, because the data is already too new for %s\n", cli_api_str(rollback, "to"));
+}
+
 static void print_health(const json_t *o, struct pr_buf *out)
 {
     const json_t *health = json_object_get(o, "health"), *p;
@@ -147,6 +159,7 @@ static void print_status(const struct cli *c, const json_t *o, struct pr_buf *ou
     shard_rows(&reports, json_array_size(nodes) == 1, &t);
     cli_table_end(&t, out);
     queue_line(o, reports.n, reports.led, out);
+    upgrade_line(nodes, out);
     print_health(o, out);
 }
 

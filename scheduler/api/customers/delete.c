@@ -84,10 +84,8 @@ static int collect(struct deletion *d)
 static int plan_removal(struct deletion *d)
 {
     struct node *n = d->call.node;
-    struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
-    bool has_level = n->join == NULL || (map != NULL && map->c.feature_level >= WIRE_LEVEL_SERVICE);
+    bool has_level = sched_node_may_use(n, WIRE_LEVEL_SERVICE);
     bool in_file = pr_config_tenant_entry(d->call.config, d->object.name) != NULL;
-    sched_cluster_map_unref(map);
     d->ends = has_level && !in_file;
     d->removes = d->ends && d->opts_in;
     d->moves = has_level && in_file && !d->cascade;

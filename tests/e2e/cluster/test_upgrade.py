@@ -3,7 +3,9 @@ the earlier one; without it there is nothing to test."""
 import functools
 import json
 import os
+import pathlib
 import re
+import signal
 import subprocess
 import tempfile
 import urllib.request
@@ -13,7 +15,8 @@ import pytest
 
 from harness import clock
 from harness.admin import ApiError
-from harness.box import program, root_option
+from harness.box import Box, program, root_option
+from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.contents import wait_compressed
 from harness.customers import Customers
@@ -284,3 +287,85 @@ def test_plans_erasure_and_removal_wait_for_the_last_scheduler(cluster):
     wait_until(lambda: "ann@" not in str([c.admin(n).get(f"/api/v2/{p}") for n in c.nodes for p in ("log", "messages")]), 60, poll=0.5)
     api.delete("tenants", "shop", cascade="true", mail="delete")
     assert not c.sink.all()
+
+
+@pytest.mark.advances_clock
+@pytest.mark.parametrize("single", [True, False], ids=["single", "cluster"])
+def test_an_upgrade_is_taken_back_until_it_is_finalized(request, single):
+    """The old version gets back all that both have stored. Afterwards it says that the data is too new."""
+    if not old_has("customers"):
+        pytest.skip("rollback_to is for 0.3.0")
+    config = {"queue": {"shards": 2}, "events": {"enabled": True}, "statistics": {"enabled": True}, "suppression": {"enabled": True},
+              "admin": {"loopback": "admin"}}
+    c = Box(request.node.name, config) if single else Cluster(request.node.name, config)
+    request.addfinalizer(c.close)
+    schedulers, keys, sent = ["scheduler"] if single else list(c.nodes), {}, []
+
+    def run(old, setting=None):
+        c.write_config(setting)
+        for name, p in c.processes.items():
+            assert p.popen is None or p.stop() == 0
+            file = os.path.basename(p.argv[0])
+            p.argv[0] = os.path.join(OLD, file) if old else program(file)
+            p.start()
+        c.wait_ready(list(c.processes))
+
+    def command(*words):
+        said = []
+        holds(lambda: said.append(Cli(c).ok(*words)))
+        return said[0]
+
+    def use(tenant):
+        api = Customers(c.admin(schedulers[0]))
+        api.add_tenant(tenant)
+        keys[tenant], = (r["value"].encode() for r in api.verified_domain(tenant, f"{tenant}.example", c.dns)["records"] if r["purpose"] == "dkim")
+        api.add_tenant(f"{tenant}-gone")
+        api.delete("tenants", f"{tenant}-gone", cascade="true")
+        command("dest", "suspend", "dest.example")
+        command("suppress", "add", f"no-{tenant}@dest.example")
+
+        def submit(to):
+            with c.smtp() as client:
+                client.envelope(f"a@{tenant}.example", to)
+                return client.data(mail(sender=f"a@{tenant}.example", extra=f"X-Tenant: {tenant}\r\n") + b"some text\r\n" * 1000).code == 250
+
+        for to in (f"{tenant}{i}@dest.example" for i in range(8)):
+            wait_until(functools.partial(submit, to), 60)
+            sent.append((tenant, to))
+        wait_until(lambda: submit(f"{tenant}@src.example"), 60)
+        c.sink.one(f"{tenant}@src.example")
+
+    def erase():
+        return c.admin(schedulers[0]).request("POST", "/api/v2/erasures", '{"address": "ann@dest.example"}', {"Content-Type": "application/json"})[0]
+
+    c.start([])
+    run(old=True)
+    use("before")
+    run(old=False, setting={"rollback_to": "0.3.0"})
+    use("after")
+    c.write_config()
+    for name in schedulers:
+        c.processes[name].signal(signal.SIGHUP)
+    clock.advance(20)
+    assert "can be rolled back to 0.3.0" in command("status") and erase() >= 400
+
+    run(old=True)
+    assert all(f"no-{tenant}@" in command("suppress", "list") for tenant in keys)
+    command("dest", "resume", "dest.example")
+    for tenant, to in sent:
+        assert dkim.verify(c.sink.one(to).content, dnsfunc=lambda name, timeout, key=keys[tenant]: key)
+    use("again")
+    assert not [e for name in schedulers for e in c.log(name).events("problem") if e["kind"].endswith("damaged")]
+
+    run(old=False)
+    wait_until(lambda: erase() == 202, 60)
+    last = c.processes[schedulers[-1]]
+    identity = pathlib.Path(c.config["data_dir"] if single else c.data_of(schedulers[-1]), "queue", "identity")
+    wait_until(lambda: "level" in identity.read_text())
+    assert last.stop() == 0
+    r = subprocess.run([f"{OLD}/postrider-scheduler", *last.argv[1:]], capture_output=True, text=True, timeout=60)
+    assert r.returncode == 1 and "written by a later version" in r.stderr
+    c.write_config({"rollback_to": "0.3.0"})
+    last.start()
+    c.wait_ready(list(c.processes))
+    assert "rollback_to has no effect" in command("status")

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/wire/version.h"
 #include "scheduler/member/identity.h"
 
 #include <cmocka.h>
@@ -71,6 +72,14 @@ static void test_round_trip(void **state)
     assert_string_equal(out.name, "queue-2");
     assert_true(pr_slice_eq(pr_buf_slice(&out.founding), pr_buf_slice(&in.founding)));
     sched_identity_fini(&out);
+    in.level = WIRE_FEATURE_LEVEL;
+    save(d, &in);
+    assert_int_equal(load(d, &out), 0);
+    assert_int_equal(out.level, WIRE_FEATURE_LEVEL);
+    sched_identity_fini(&out);
+    in.level++;
+    save(d, &in);
+    assert_int_equal(load(d, &out), PR_EVERSION);
     sched_identity_fini(&in);
 }
 
