@@ -47,12 +47,12 @@ struct consumer_place sched_consumer_place(const struct event_node *n, const cha
     if (pr_events_head(sched_shard_stage(s), &head) != 0)
         return place; /* the shard logs it */
     if (p.next != 0)
-        place.missed += head.first - PR_MIN(p.next, head.first);
+        place.missed += pr_events_between(&head, p.next, head.first);
     uint64_t next = PR_MAX(p.next, head.first), now_ms = sched_shard_stored_now_ms(s);
     if (next >= head.next || pr_events_mark(sched_shard_stage(s), EVENT_BY_NUMBER, next, &oldest) != 0 ||
         oldest.time_ms == 0)
         return place;
-    place.behind = head.next - next;
+    place.behind = pr_events_between(&head, next, head.next);
     place.lag_ms = now_ms - PR_MIN(oldest.time_ms, now_ms);
     return place;
 }

@@ -91,7 +91,7 @@ static int by_size(const struct event_node *n, const struct pr_config *c, uint32
     struct slowest s = slowest_reader(n, c, shard);
     if (s.next < ret->number)
         pr_warn(n->log, "events_dropped_unread", PR_U("shard", shard), PR_S("reader", s.name),
-                PR_U("events", ret->number - PR_MAX(s.next, head->first)), PR_S("hint", "the log has reached events.size"));
+                PR_U("events", pr_events_between(head, PR_MAX(s.next, head->first), ret->number)), PR_S("hint", "the log has reached events.size"));
     return 0;
 }
 

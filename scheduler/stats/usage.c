@@ -42,7 +42,7 @@ bool sched_usage_take(struct usage_count *u, const struct shard_log *log, const 
 static bool follows_gap(const struct wire_usage_mark *mark, const struct event_head *head, const struct cmd_stats *c)
 {
     return c->missed > 0 || PR_MAX(c->from, UINT64_C(1)) != PR_MAX(mark->next, UINT64_C(1)) ||
-           (c->from == POSITION_OLDEST && head->first > 1) ||
+           (c->from == POSITION_OLDEST && pr_events_between(head, 1, head->first) > 0) ||
            (head->since_ms != mark->log_since_ms && head->since_id != 0);
 }
 

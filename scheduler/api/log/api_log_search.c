@@ -138,7 +138,7 @@ static int begin_track(struct track *t)
     PR_TRY(pr_events_head(t->stage, &head));
     PR_TRY(pr_events_mark(t->stage, EVENT_BY_NUMBER, head.first, &at));
     uint64_t now_ms = (uint64_t)((int64_t)pr_clock_now().wall.ms - log.ahead_ms);
-    uint64_t kept_ms = head.first == 1 ? 0 : at.time_ms != 0 ? at.time_ms : now_ms;
+    uint64_t kept_ms = pr_events_between(&head, 1, head.first) == 0 ? 0 : at.time_ms != 0 ? at.time_ms : now_ms;
     uint64_t asked_ms = w->since_s == 0 ? 0 : now_ms - PR_MIN(now_ms, (uint64_t)w->since_s * 1000);
     t->on = head.on;
     t->behind = until > head.next || sched_log_is_behind(w->node, t->shard);
@@ -149,6 +149,7 @@ static int begin_track(struct track *t)
     t->low = at.number;
     t->since_ms = PR_MAX(t->since_ms, w->filter.from_ms);
     t->walk = sched_log_filter_walk(&w->filter, w->node->replicas.of[t->shard]);
+    t->walk.head = head;
     until = until == 0 ? head.next : PR_MIN(until, head.next);
     PR_TRY(sched_log_filter_range(&w->filter, log, &t->low, &until));
     return move_to(t, until);

@@ -62,8 +62,10 @@ static const char *path_of(const struct event_index *x, uint64_t segment, struct
 /* 0: it cannot be read. */
 static uint64_t stamp_before(const struct event_index *x, uint64_t number)
 {
+    struct event_head head;
     struct event_mark at;
-    if (pr_events_mark(x->stage, EVENT_BY_NUMBER, number - 1, &at) != 0)
+    if (pr_events_head(x->stage, &head) != 0 ||
+        pr_events_mark(x->stage, EVENT_BY_NUMBER, pr_events_until(&head, number) - 1, &at) != 0)
         return 0;
     return pr_hash_u64(at.time_ms) ^ at.offset ^ pr_erasure_mark(x->stage, pr_erasure_mark_of_event(number - 1));
 }
@@ -161,6 +163,11 @@ int pr_event_index_extend(struct event_index *x, bool *ret_more)
     if (pr_events_head(x->stage, &head) != 0)
         return EIO;
     follow_head(x, &head);
+    uint64_t after_jump = pr_events_from(&head, x->next) / INDEX_SEGMENT * INDEX_SEGMENT;
+    if (x->next % INDEX_SEGMENT == 0 && after_jump > x->next) { /* the segments in between get no files */
+        begin_at(x, x->low, after_jump);
+        x->stamp = stamp_before(x, after_jump);
+    }
     uint64_t end = (x->open + 1) * INDEX_SEGMENT, until = PR_MIN(end, head.next / INDEX_RUN * INDEX_RUN);
     if (x->next == until && until < end)
         return 0;

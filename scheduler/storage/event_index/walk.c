@@ -14,15 +14,21 @@ static bool is_candidate(struct index_walk *w, uint64_t number)
 
 uint64_t pr_index_walk_back(struct index_walk *w, bool may_match, uint64_t low, uint64_t until)
 {
-    while (until > low && is_candidate(w, until - 1) == may_match)
-        until = PR_MAX(low, (until - 1) / INDEX_RUN * INDEX_RUN);
+    for (; until > low; until = PR_MAX(low, (until - 1) / INDEX_RUN * INDEX_RUN)) {
+        until = PR_MAX(low, pr_events_until(&w->head, until));
+        if (until == low || is_candidate(w, until - 1) != may_match)
+            break;
+    }
     return until;
 }
 
 static uint64_t walk_on(struct index_walk *w, bool may_match, uint64_t from, uint64_t until)
 {
-    while (from < until && is_candidate(w, from) == may_match)
-        from = PR_MIN(until, (from / INDEX_RUN + 1) * INDEX_RUN);
+    for (; from < until; from = PR_MIN(until, (from / INDEX_RUN + 1) * INDEX_RUN)) {
+        from = PR_MIN(until, pr_events_from(&w->head, from));
+        if (from == until || is_candidate(w, from) != may_match)
+            break;
+    }
     return from;
 }
 
@@ -43,10 +49,9 @@ int pr_index_walk_read(struct index_walk *w, struct stage *s, struct event_query
                        void *data)
 {
     struct caller c = {on_event, data, true};
-    struct event_head head;
-    PR_TRY(pr_events_head(s, &head));
-    uint64_t end = q->until == 0 ? head.next : PR_MIN(q->until, head.next);
-    pr_events_skip_dropped(&head, q);
+    PR_TRY(pr_events_head(s, &w->head));
+    uint64_t end = q->until == 0 ? w->head.next : PR_MIN(q->until, w->head.next);
+    pr_events_skip_dropped(&w->head, q);
     while (c.wants && most > 0 && (q->from = walk_on(w, false, q->from, end)) < end) {
         struct event_query part = *q;
         part.until = walk_on(w, true, q->from, PR_MIN(end, q->from + most));

@@ -10,6 +10,7 @@ struct index_walk {
     struct event_index *index;
     struct index_query query;
     /* The last lookup; zero at first. */
+    struct event_head head; /* for its jumps; the caller of pr_index_walk_back sets it */
     bool looked;
     uint64_t segment;
     struct pr_bits runs;

@@ -232,11 +232,11 @@ struct cmd_notes {
     uint32_t n;
 };
 
-/* Turns the event log on or off, or drops its oldest rows. */
-enum cmd_events_op { CMD_EVENTS_OFF, CMD_EVENTS_ON, CMD_EVENTS_DROP, CMD_EVENTS_OP_NR };
+/* Turns the event log on or off, drops its oldest rows, or (from WIRE_LEVEL_RECOVERY on) skips numbers. */
+enum cmd_events_op { CMD_EVENTS_OFF, CMD_EVENTS_ON, CMD_EVENTS_DROP, CMD_EVENTS_JUMP, CMD_EVENTS_OP_NR };
 struct cmd_events {
     enum cmd_events_op op;
-    uint64_t first, dropped; /* DROP: number and offset of the first row that stays */
+    uint64_t first, dropped; /* DROP: number and offset of the first row that stays. JUMP: `first` is the next number */
 };
 
 struct cmd_heard {

@@ -7,7 +7,7 @@
 
 /* Something that happened to one recipient. */
 struct event {
-    uint64_t number; /* in its shard: from 1 on, without gaps */
+    uint64_t number; /* in its shard: from 1 on, without gaps but for the jump at each restore */
     uint64_t time_ms; /* of the commit; never less than that of the event before */
     enum mail_event kind;
     uint64_t msg_id; /* 0: it is about no message */
@@ -40,12 +40,24 @@ static inline bool pr_event_is_complaint(const struct event *e)
     return e->kind == MAIL_EVENT_COMPLAINED && !pr_slice_ieq_str(e->reason, "not-spam") && !pr_slice_ieq_str(e->reason, "auth-failure");
 }
 
+enum { EVENT_JUMPS_MAX = 16 };
+
 struct event_head {
     bool on;
     uint64_t first, next;       /* the log has the numbers [first, next) */
     uint64_t dropped, written;  /* octets of the rows that are gone, and of all rows ever */
     uint64_t since_id, since_ms; /* it was turned on last after this message, at this time; the balance leaves older ones out */
+    uint32_t n_jumps;
+    struct event_jump {
+        uint64_t from, to; /* no event has these numbers (event_jump.h), and `first` is not among them */
+    } jumps[EVENT_JUMPS_MAX]; /* ascending */
 };
+
+/* How many of the numbers [from, to) belong to events, whether they are kept or not. */
+uint64_t pr_events_between(const struct event_head *h, uint64_t from, uint64_t to);
+/* These step over jumps: the first number from `from` on that may be an event's, and the end of the last one below `until`. */
+uint64_t pr_events_from(const struct event_head *h, uint64_t from);
+uint64_t pr_events_until(const struct event_head *h, uint64_t until);
 
 /* Recipients of one tenant. `waiting` follows the rows of the queue, the others follow the events. */
 struct event_balance {

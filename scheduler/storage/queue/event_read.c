@@ -48,6 +48,7 @@ struct reader {
     event_fn on_event;
     void *data;
     bool done;
+    struct event_head head;
     uint64_t newest_id; /* of the messages that were accepted in the blocks so far, wanted or not */
     struct pr_arena arena;
     struct pr_slice stored_envelope; /* of the last block that had one */
@@ -176,8 +177,8 @@ static int read_row(struct reader *r, struct pr_slice row)
     struct event_mark at;
     PR_TRY(pr_events_row_start(&row, &at));
     if (at.number > q->from) { /* the files of rows that were dropped may go before the log is applied again, after a crash */
-        q->missed += at.number - q->from;
-        q->from = at.number;
+        q->missed += pr_events_between(&r->head, q->from, at.number);
+        q->from = PR_MIN(at.number, q->until);
     }
     while (row.len > 0 && !r->done) {
         struct event e = {.number = at.number, .time_ms = at.time_ms};
@@ -203,21 +204,18 @@ static int read_row(struct reader *r, struct pr_slice row)
 
 void pr_events_skip_dropped(const struct event_head *head, struct event_query *q)
 {
-    if (q->from >= head->first)
-        return;
-    q->missed += head->first - PR_MAX(q->from, (uint64_t)1);
-    q->from = head->first;
+    q->missed += pr_events_between(head, q->from, head->first);
+    q->from = pr_events_from(head, PR_MAX(q->from, head->first));
 }
 
 /* Copies rows, each behind its length, and fixes the end of the query. */
-static int copy_rows(struct stage *s, struct event_query *q, size_t bytes, struct pr_buf *out)
+static int copy_rows(struct stage *s, struct event_query *q, struct event_head *head, size_t bytes, struct pr_buf *out)
 {
-    struct event_head head;
     pr_stage_lock(s);
-    int err = read_head(s, &head);
-    q->until = q->until == 0 ? head.next : PR_MIN(q->until, head.next);
+    int err = read_head(s, head);
+    q->until = q->until == 0 ? head->next : PR_MIN(q->until, head->next);
     if (err == 0)
-        pr_events_skip_dropped(&head, q);
+        pr_events_skip_dropped(head, q);
     if (err == 0 && q->from < q->until) {
         struct key from = pr_key_event(q->from), last = pr_key_event(q->until - 1);
         struct stage_iter *it = pr_stage_iter_new(s, KV_EVENT, key_slice(&from), PR_SLICE_LIT(""));
@@ -243,14 +241,14 @@ static int read_with(struct stage *s, struct reader *r)
     prepare_shifts(r);
     while (err == 0 && left > 0 && !r->done) {
         pr_buf_clear(&rows);
-        err = copy_rows(s, q, PR_MIN(left, (size_t)STEP_BYTES), &rows);
+        err = copy_rows(s, q, &r->head, PR_MIN(left, (size_t)STEP_BYTES), &rows);
         left = rows.len == 0 ? 0 : left - PR_MIN(left, rows.len);
         struct pr_slice rest = pr_buf_slice(&rows), row;
         while (err == 0 && !r->done && pr_get_len32(&rest, &row) == 0)
             err = read_row(r, row);
         pr_arena_fini(&r->arena);
     }
-    q->more = q->from < q->until;
+    q->more = pr_events_from(&r->head, q->from) < q->until;
     q->until = until;
     pr_buf_fini(&rows);
     return err;
@@ -295,7 +293,7 @@ int pr_events_mark(struct stage *s, enum event_by by, uint64_t value, struct eve
     while (low < high) {
         uint64_t middle = low + (high - low) / 2;
         PR_TRY(mark_of(s, &head, middle, ret, &end));
-        if ((by == EVENT_BY_OFFSET ? ret->offset : ret->time_ms) < value)
+        if (ret->number < head.next && (by == EVENT_BY_OFFSET ? ret->offset : ret->time_ms) < value) /* no row follows the last jump yet */
             low = end;
         else
             high = PR_MIN(middle, ret->number);

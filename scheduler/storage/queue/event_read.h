@@ -25,7 +25,7 @@ struct event_query {
 /* The event is borrowed until the call returns. False: it is the last one that is wanted now. */
 typedef bool (*event_fn)(void *data, const struct event *e);
 PR_MUST_USE int pr_events_read(struct stage *s, struct event_query *q, event_fn on_event, void *data);
-/* Moves q->from to the oldest event, if it is before it. */
+/* Moves q->from to the oldest event, if it is before it, and out of a jump. */
 void pr_events_skip_dropped(const struct event_head *head, struct event_query *q);
 
 /* Where a row begins; behind the last row: head.next, head.written and no time. Rows are dropped whole. */

@@ -12,6 +12,7 @@
 #include "common/sys/file.h"
 #include "scheduler/storage/event_index/walk.h"
 #include "scheduler/storage/queue/erasure_rows.h"
+#include "scheduler/storage/queue/event_jump.h"
 #include "tests/unit/queue/fsm_fixture.h"
 
 enum { RCPTS = 100, EVENTS = 67000 };
@@ -23,13 +24,10 @@ struct rig {
 };
 
 /* Event N accepts NAMEN@bücher.example. */
-static struct world *filled(const char *name, uint64_t now)
+static void fill(struct world *w, const char *name, unsigned events)
 {
-    struct world *w = world_new(true);
     struct pr_buf group = {0};
-    w->now = now;
-    world_do(w, &(struct cmd){.type = CMD_EVENTS, .events = {.op = CMD_EVENTS_ON}});
-    for (unsigned n = 1; n <= EVENTS;) {
+    for (unsigned n = 1; n <= events;) {
         char addresses[RCPTS][48];
         struct mail_rcpt to[RCPTS] = {0};
         struct mail m;
@@ -44,6 +42,14 @@ static struct world *filled(const char *name, uint64_t now)
         world_do(w, &m.cmd);
     }
     pr_buf_fini(&group);
+}
+
+static struct world *filled(const char *name, uint64_t now)
+{
+    struct world *w = world_new(true);
+    w->now = now;
+    world_do(w, &(struct cmd){.type = CMD_EVENTS, .events = {.op = CMD_EVENTS_ON}});
+    fill(w, name, EVENTS);
     return w;
 }
 
@@ -194,11 +200,70 @@ static void test_an_erased_address_leaves_the_index(void **state)
     pr_arena_fini(&arena);
 }
 
+static uint64_t jump(struct world *w, uint64_t now_ms)
+{
+    assert_int_equal(pr_events_jump(pr_fsm_stage(w->fsm), now_ms, &w->batch), 0);
+    world_apply(w);
+    world_reopen(w);
+    return pr_fsm_events(w->fsm)->next;
+}
+
+static void test_a_jump_is_stepped_over(void **state)
+{
+    struct rig *r = *state;
+    struct pr_buf scratch = {0};
+    uint64_t first = jump(r->w, NOW0);
+    restart(r);
+    catch_up(r);
+    fill(r->w, "bob", 2000);
+    catch_up(r);
+    assert_true(finds_quickly(r, "ann", EVENTS));
+    struct index_walk walk = {.index = r->index};
+    struct event_query q = {0};
+    struct seen seen = {.wanted = first + 999};
+    pr_index_keys_add(&walk.query.keys, INDEX_RECIPIENT, PR_SLICE_LIT("bob1000@bücher.example"), &scratch);
+    assert_int_equal(pr_index_walk_read(&walk, pr_fsm_stage(r->w->fsm), &q, EVENTS, on_event, &seen), 0);
+    assert_true(seen.hits == 1 && seen.read <= 2 * INDEX_RUN && q.missed == 0 && !q.more);
+    assert_int_equal(pr_index_walk_back(&walk, false, 1, first + 1), 1);
+    pr_buf_fini(&scratch);
+}
+
+/* A reader at any position gets each event once, and has missed only those that were dropped. */
+static void test_many_jumps(void **state)
+{
+    struct world *w = ((struct rig *)*state)->w;
+    uint64_t starts[EVENT_JUMPS_MAX + 2];
+    for (unsigned i = 0; i < PR_ARRAY_LEN(starts); i++) {
+        uint64_t before = pr_fsm_events(w->fsm)->next;
+        w->now += 1000;
+        starts[i] = jump(w, i == 5 ? NOW0 - 1 : w->now); /* once with a clock that is behind */
+        assert_true(starts[i] > before + 100000 && starts[i] < UINT64_C(1) << 53);
+        struct event_mark at;
+        assert_int_equal(pr_events_mark(pr_fsm_stage(w->fsm), EVENT_BY_TIME, w->now - 1000, &at), 0);
+        assert_int_equal(at.number, i == 0 ? 1 : starts[i - 1]);
+        fill(w, "bob", RCPTS);
+    }
+    for (unsigned i = 2; i < PR_ARRAY_LEN(starts); i++) {
+        struct event_query q = {.from = starts[i - 1] + RCPTS + 7, .max_bytes = 1, .more = true};
+        struct seen seen = {.wanted = starts[i]};
+        while (q.more)
+            assert_int_equal(pr_events_read(pr_fsm_stage(w->fsm), &q, on_event, &seen), 0);
+        assert_true(seen.hits == 1 && seen.read == (PR_ARRAY_LEN(starts) - i) * RCPTS && q.missed == 0);
+    }
+    struct event_query q = {.from = EVENTS - 9};
+    assert_int_equal(pr_events_read(pr_fsm_stage(w->fsm), &q, on_event, &(struct seen){0}), 0);
+    assert_int_equal(q.missed, 10);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        TEST(test_before_and_after_indexing),          TEST(test_a_damaged_file_is_built_again),
-        TEST(test_an_erased_address_leaves_the_index), TEST(test_a_folder_that_cannot_be_written),
-        TEST(test_files_of_another_log_are_not_used),  TEST(test_a_file_goes_with_its_last_event)};
+    const struct CMUnitTest tests[] = {TEST(test_a_jump_is_stepped_over),
+                                       TEST(test_many_jumps),
+                                       TEST(test_before_and_after_indexing),
+                                       TEST(test_a_damaged_file_is_built_again),
+                                       TEST(test_an_erased_address_leaves_the_index),
+                                       TEST(test_a_folder_that_cannot_be_written),
+                                       TEST(test_files_of_another_log_are_not_used),
+                                       TEST(test_a_file_goes_with_its_last_event)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

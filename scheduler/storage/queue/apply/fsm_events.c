@@ -262,6 +262,21 @@ static void drop_rows(struct fsm *f, const struct cmd_events *c)
     h->dropped = c->dropped;
 }
 
+static void jump(struct fsm *f, uint64_t to)
+{
+    struct event_head *h = &f->log.head;
+    close_row(f);
+    if (to <= h->next)
+        return;
+    if (h->n_jumps == EVENT_JUMPS_MAX) {
+        h->jumps[1].from = h->jumps[0].from;
+        memmove(h->jumps, h->jumps + 1, --h->n_jumps * sizeof *h->jumps);
+    }
+    h->jumps[h->n_jumps++] = (struct event_jump){h->next, to};
+    h->first = h->first == h->next ? to : h->first;
+    h->next = to;
+}
+
 int pr_fsm_apply_events(struct fsm *f, const struct cmd_events *c)
 {
     struct event_head *h = &f->log.head;
@@ -273,6 +288,8 @@ int pr_fsm_apply_events(struct fsm *f, const struct cmd_events *c)
     }
     if (c->op == CMD_EVENTS_DROP)
         drop_rows(f, c);
+    else if (c->op == CMD_EVENTS_JUMP)
+        jump(f, c->first);
     else
         h->on = c->op == CMD_EVENTS_ON;
     f->log.changed = true;
