@@ -31,8 +31,8 @@ struct wire_member {
     struct pr_slice zone;                                            /* empty: none */
 };
 
-/* A replica's Raft id is its member's id with a generation: the revision of the record that put it there, or 0. A
- * replica that is deleted and comes back has forgotten its votes, so it must be somebody else. */
+/* A replica's Raft id is its member's id with a generation: the revision of the record that put it there or recovered
+ * its shard, or 0. A replica that is deleted and comes back has forgotten its votes, so it must be somebody else. */
 static inline uint64_t pr_wire_replica_id(uint64_t member, uint64_t generation) { return generation << 32 | member; }
 static inline uint64_t pr_wire_member_of(uint64_t replica) { return replica & UINT32_MAX; }
 static inline uint64_t pr_wire_generation_of(uint64_t replica) { return replica >> 32; }
@@ -60,6 +60,19 @@ struct wire_place {
     size_t n;
     uint64_t *founders; /* the replicas that its group begins with; each of them creates it so */
     size_t n_founders;
+};
+
+/* The latest new start of a shard that had lost its majority (scheduler/member/recovery.h). From WIRE_LEVEL_RECOVERY
+ * on. */
+struct wire_recovery {
+    uint32_t shard;
+    uint64_t generation; /* the revision that ordered it; replicas of an earlier one belong to the old group */
+    uint64_t member;     /* the only voter that the new group begins with */
+    uint64_t term;       /* that it begins with */
+    uint64_t at_ms;
+    uint64_t spent_ms; /* its quotas count as used up in the period that has this time; 0: in none */
+    bool abandoned;    /* it begins empty */
+    bool stale;        /* its state may lack more than the last moments of the old group */
 };
 
 /* With it machines may join: common/join/token.h. */
@@ -96,7 +109,18 @@ struct wire_cluster {
     size_t n_tokens;
     struct wire_admitted *keys;
     size_t n_keys;
+    struct wire_recovery *recoveries; /* at most one for each shard */
+    size_t n_recoveries;
 };
+
+/* NULL: the shard has never been recovered. */
+static inline const struct wire_recovery *pr_wire_recovery_of(const struct wire_cluster *c, uint32_t shard)
+{
+    for (size_t i = 0; i < c->n_recoveries; i++)
+        if (c->recoveries[i].shard == shard)
+            return &c->recoveries[i];
+    return NULL;
+}
 
 /* The numbers of all shards are below this. */
 static inline uint32_t pr_wire_shards_end(const struct wire_cluster *c)

@@ -108,6 +108,37 @@ static int access_decode(struct pr_arena *arena, const Postrider__ClusterRecord 
     return 0;
 }
 
+static void recoveries_encode(struct pr_arena *arena, const struct wire_cluster *c, Postrider__ClusterRecord *p)
+{
+    p->n_recoveries = c->n_recoveries;
+    p->recoveries = PB_ARRAY(arena, Postrider__ShardRecovery, postrider__shard_recovery__init, c->n_recoveries);
+    for (size_t i = 0; i < c->n_recoveries; i++) {
+        const struct wire_recovery *r = &c->recoveries[i];
+        p->recoveries[i]->shard = r->shard;
+        p->recoveries[i]->generation = r->generation;
+        p->recoveries[i]->member = r->member;
+        p->recoveries[i]->term = r->term;
+        p->recoveries[i]->at_ms = r->at_ms;
+        p->recoveries[i]->spent_ms = r->spent_ms;
+        p->recoveries[i]->abandoned = r->abandoned;
+        p->recoveries[i]->stale = r->stale;
+    }
+}
+
+static int recoveries_decode(struct pr_arena *arena, const Postrider__ClusterRecord *p, struct wire_cluster *c)
+{
+    WIRE_CHECK(p->n_recoveries <= WIRE_SHARDS_MAX, PR_EPARSE);
+    c->recoveries = pr_arena_alloc(arena, p->n_recoveries * sizeof *c->recoveries);
+    for (size_t i = 0; i < p->n_recoveries; i++) {
+        const Postrider__ShardRecovery *r = p->recoveries[i];
+        WIRE_CHECK(r->shard < pr_wire_shards_end(c) && pr_wire_recovery_of(c, r->shard) == NULL, PR_EPARSE);
+        WIRE_CHECK(r->generation != 0 && r->generation <= UINT32_MAX && r->member != 0 && r->member <= UINT32_MAX, PR_EPARSE);
+        c->recoveries[c->n_recoveries++] =
+            (struct wire_recovery){r->shard, r->generation, r->member, r->term, r->at_ms, r->spent_ms, r->abandoned, r->stale};
+    }
+    return 0;
+}
+
 void pr_wire_cluster_encode(const struct wire_cluster *c, struct pr_buf *out)
 {
     struct pr_arena arena = {0};
@@ -139,6 +170,7 @@ void pr_wire_cluster_encode(const struct wire_cluster *c, struct pr_buf *out)
     for (size_t i = 0; i < c->n_places; i++)
         place_encode(&arena, &c->places[i], p.places[i]);
     access_encode(&arena, c, &p);
+    recoveries_encode(&arena, c, &p);
     pr_wire_pack(&p.base, out);
     pr_arena_fini(&arena);
 }
@@ -192,6 +224,7 @@ int pr_wire_cluster_decode(struct pr_slice in, struct pr_arena *arena, struct wi
             WIRE_CHECK(c.members[j].id != c.members[i].id && !pr_slice_eq(c.members[j].name, c.members[i].name), PR_EPARSE);
     }
     WIRE_TRY(access_decode(arena, p, &c));
+    WIRE_TRY(recoveries_decode(arena, p, &c));
     *ret = c;
     return 0;
 }

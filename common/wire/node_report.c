@@ -3,7 +3,7 @@
 #include "common/wire/codec.h"
 #include "peer.pb-c.h"
 
-enum { REPORT_MAX = 128 * 1024 };
+enum { REPORT_MAX = 128 * 1024 + WIRE_RECORD_MAX };
 
 static void put_shard(struct pr_arena *arena, const struct wire_shard_report *s, Postrider__ShardReport *p)
 {
@@ -37,6 +37,18 @@ void pr_wire_node_report_encode(const struct wire_node_report *r, struct pr_buf 
     p.led = PB_ARRAY(&arena, Postrider__ShardReport, postrider__shard_report__init, r->n);
     for (size_t i = 0; i < r->n; i++)
         put_shard(&arena, &r->led[i], p.led[i]);
+    p.n_unled = r->n_unled;
+    p.unled = PB_ARRAY(&arena, Postrider__ShardReport, postrider__shard_report__init, r->n_unled);
+    for (size_t i = 0; i < r->n_unled; i++) {
+        put_shard(&arena, &r->unled[i].shard, p.unled[i]);
+        p.unled[i]->replica = r->unled[i].replica;
+        p.unled[i]->last_term = r->unled[i].last_term;
+        p.unled[i]->last_index = r->unled[i].last_index;
+        p.unled[i]->damaged = r->unled[i].damaged;
+    }
+    p.recovered = r->recovered;
+    p.returning = r->returning;
+    p.record = pb_from(r->record);
     pr_wire_pack(&p.base, out);
     pr_arena_fini(&arena);
 }
@@ -66,12 +78,23 @@ int pr_wire_node_report_decode(struct pr_slice in, struct pr_arena *arena, struc
     ProtobufCAllocator allocator = pr_wire_allocator(arena);
     WIRE_CHECK(in.len <= REPORT_MAX, PR_EPARSE);
     const Postrider__NodeReport *p = postrider__node_report__unpack(&allocator, in.len, (const uint8_t *)in.ptr);
-    WIRE_CHECK(p != NULL && p->n_led <= WIRE_SHARDS_MAX, PR_EPARSE);
+    WIRE_CHECK(p != NULL && p->n_led <= WIRE_SHARDS_MAX && p->n_unled <= WIRE_SHARDS_MAX, PR_EPARSE);
     struct wire_node_report r = {.free_bytes = p->free_bytes,
                                  .admission = p->admission,
                                  .nearly_full = p->nearly_full,
                                  .led = pr_arena_alloc(arena, p->n_led * sizeof *r.led),
-                                 .n = p->n_led};
+                                 .n = p->n_led,
+                                 .unled = pr_arena_alloc(arena, p->n_unled * sizeof *r.unled),
+                                 .n_unled = p->n_unled,
+                                 .recovered = p->recovered,
+                                 .returning = p->returning,
+                                 .record = pb_slice(p->record)};
+    for (size_t i = 0; i < r.n_unled; i++) {
+        const Postrider__ShardReport *u = p->unled[i];
+        r.unled[i] = (struct wire_unled_report){
+            .replica = u->replica, .last_term = u->last_term, .last_index = u->last_index, .damaged = u->damaged};
+        WIRE_TRY(get_shard(u, &r.unled[i].shard));
+    }
     for (size_t i = 0; i < r.n; i++)
         WIRE_TRY(get_shard(p->led[i], &r.led[i]));
     *ret = r;

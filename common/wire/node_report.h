@@ -30,12 +30,26 @@ struct wire_shard_report {
     size_t n;
 };
 
+/* A replica that knows no leader. */
+struct wire_unled_report {
+    struct wire_shard_report shard; /* term, messages, and the voters of its group */
+    uint64_t replica;
+    uint64_t last_term, last_index; /* the end of its log */
+    bool damaged;                   /* its store cannot be used */
+};
+
 struct wire_node_report {
     uint64_t free_bytes;
     unsigned admission; /* as in wire_shard_state */
     bool nearly_full;   /* it should get no more replicas */
     struct wire_shard_report *led;
     size_t n;
+    /* For scheduler/member/recovery.h; older versions neither send nor read these. */
+    struct wire_unled_report *unled;
+    size_t n_unled;
+    uint64_t recovered;     /* the generation of the latest recovery that it knows */
+    bool returning;         /* it was away, and may have missed one */
+    struct pr_slice record; /* the cluster's, for a node that has missed one; mostly empty */
 };
 
 void pr_wire_node_report_encode(const struct wire_node_report *r, struct pr_buf *out);
