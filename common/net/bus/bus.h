@@ -68,6 +68,8 @@ void pr_bus_ctx_peers(struct pr_bus_ctx *c, const struct pr_allowed *list, size_
 void pr_bus_ctx_watch(struct pr_bus_ctx *c, pr_bus_refused_fn on_refused, void *data);
 /* Counts since the start. Any thread. */
 void pr_bus_ctx_refused(const struct pr_bus_ctx *c, uint64_t ret[PR_BUS_REFUSED_NR]);
+/* How often a node that has the expected key has not accepted ours. Any thread. */
+uint64_t pr_bus_ctx_denied(const struct pr_bus_ctx *c);
 
 /* A received message with both frames. Borrowed slices live until pr_bus_msg_free (any thread). */
 struct pr_bus_msg;

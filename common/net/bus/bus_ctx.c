@@ -151,6 +151,8 @@ void pr_bus_ctx_refused(const struct pr_bus_ctx *c, uint64_t ret[PR_BUS_REFUSED_
         ret[i] = atomic_load_explicit(&c->refused[i], memory_order_relaxed);
 }
 
+uint64_t pr_bus_ctx_denied(const struct pr_bus_ctx *c) { return atomic_load(&c->denied); }
+
 enum pr_bus_refused pr_ctx_admit(struct pr_bus_ctx *c, const char *key, unsigned roles, struct pr_allowed *ret)
 {
     struct pr_slice k = pr_slice_str(key);

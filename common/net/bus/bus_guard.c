@@ -115,8 +115,10 @@ static void on_event(struct pr_bus *b, uint16_t event)
         on_handshake_failed(b);
         break;
     case ZMQ_EVENT_HANDSHAKE_FAILED_AUTH:
-        if (b->secured && !b->router) /* on a ROUTER, ZAP has counted it already */
+        if (b->secured && !b->router) { /* on a ROUTER, ZAP has counted it already */
+            b->ctx->denied++;
             on_handshake_failed(b);
+        }
         break;
     case ZMQ_EVENT_DISCONNECTED:
         if (b->state != BUS_UP)

@@ -69,7 +69,7 @@ struct pr_bus_ctx {
     atomic_uint monitors;         /* numbers the monitors' addresses */
     atomic_uint connects[64];     /* by a hash of the address: sockets that have connected to it */
     struct zap *zap;              /* NULL: no socket needs it yet */
-    atomic_uint_fast64_t refused[PR_BUS_REFUSED_NR];
+    atomic_uint_fast64_t refused[PR_BUS_REFUSED_NR], denied;
     pr_bus_refused_fn on_refused; /* under lock */
     void *on_refused_data;
     uint64_t last_report_ms; /* under lock */
