@@ -297,6 +297,7 @@ bool pr_raft_members_paused(const struct raft_host *h);
 
 /* raft_machine.c */
 void pr_raft_machine_init(struct raft_host *h);
+void pr_raft_machine_drop_loaded(struct raft_snapshot *snapshot, struct raft_entry *entries, size_t n);
 /* By how much the end of the log may be below the state's index `applied`, in a group with several voters. */
 uint64_t pr_raft_machine_may_be_ahead(const struct raft_host *h, uint64_t applied);
 int pr_raft_machine_load(struct raft_io *io, raft_term *term, raft_id *voted_for, struct raft_snapshot **snapshot,

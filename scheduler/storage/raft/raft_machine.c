@@ -317,7 +317,7 @@ static int begin_term(struct raft_host *h, raft_term *term, raft_id *voted_for)
 }
 
 /* libraft does not free the results of a load that failed. */
-static void drop_loaded(struct raft_snapshot *snapshot, struct raft_entry *entries, size_t n)
+void pr_raft_machine_drop_loaded(struct raft_snapshot *snapshot, struct raft_entry *entries, size_t n)
 {
     void *batch = NULL;
     for (size_t i = 0; i < n; i++) {
@@ -356,6 +356,6 @@ int pr_raft_machine_load(struct raft_io *io, raft_term *term, raft_id *voted_for
     if (rv == 0 && (alone || pr_fsm_applied(h->fsm) >= *start_index + *n_entries))
         rv = begin_term(h, term, voted_for);
     if (rv != 0)
-        drop_loaded(*snapshot, *entries, *n_entries);
+        pr_raft_machine_drop_loaded(*snapshot, *entries, *n_entries);
     return rv;
 }
