@@ -163,6 +163,7 @@ void pr_raft_host_stats(const struct raft_host *h, struct pr_raft_host_stats *re
     *ret = h->stats;
     ret->term = raft_current_term(r);
     ret->last_index = raft_last_index(r);
+    ret->last_term = PR_MAX(pr_log_ring_term(&h->log, ret->last_index), pr_fsm_applied_term(h->fsm));
     ret->commit_index = raft_commit_index(r);
     ret->group_commit = PR_MAX(ret->commit_index, h->led_commit);
     ret->unled_ms = raft_state(r) == RAFT_LEADER ? 0 : h->led_ms == 0 ? UINT64_MAX : uv_now(h->loop) - h->led_ms;

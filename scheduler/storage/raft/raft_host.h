@@ -193,6 +193,7 @@ PR_MUST_USE int pr_raft_host_transfer(struct raft_host *h, uint64_t node, raft_h
 
 struct pr_raft_host_stats {
     uint64_t term, last_index, commit_index, applied_index, durable_index;
+    uint64_t last_term;    /* of the last entry in the log, or in the state if that is later */
     uint64_t group_commit; /* commit index of the group as the leader reports it; commit_index is limited by this node's own log */
     uint64_t unled_ms;     /* since the last message from a leader; 0 on the leader; UINT64_MAX: there was none */
     uint64_t log_bytes; /* entries kept in memory */

@@ -1,4 +1,4 @@
-/* raft_seed.h - turns a backup into the state of a new group: see pr_raft_seed_restore.
+/* raft_seed.h - turns a backup, or a replica whose group is lost, into the state of a new group.
  *
  * Thread: any without a running loop. Errors: with a text that names the file. */
 #ifndef PR_RAFT_RAFT_SEED_H
@@ -35,5 +35,10 @@ PR_MUST_USE int pr_raft_seed_adopt(const struct raft_seed *s, uint64_t *ret_next
 /* The second step. The new log starts after an installed snapshot, like that of a member that was given a checkpoint.
  * So members that join later get a checkpoint too. The old cluster's record of its members is removed. */
 PR_MUST_USE int pr_raft_seed_restore(const struct raft_seed *s, struct raft_seed_result *ret, struct pr_buf *reterr);
+
+/* Does the same in place, for a replica that is stopped or has no files yet. First it applies all entries of the log,
+ * committed or not. The new group begins at that term, and far above the old log indexes, which others have stored.
+ * `amend` must replace the record of the cluster. After a failure or a crash, only this function can open the replica. */
+PR_MUST_USE int pr_raft_seed_recover(const struct raft_seed *s, uint64_t term, struct raft_seed_result *ret, struct pr_buf *reterr);
 
 #endif

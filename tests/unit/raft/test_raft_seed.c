@@ -9,6 +9,8 @@
 #include <signal.h>
 #include <sys/resource.h>
 
+#include "common/base/alloc.h"
+#include "scheduler/storage/queue/event_jump.h"
 #include "scheduler/storage/raft/raft_seed.h"
 #include "tests/unit/raft/host_fixture.h"
 
@@ -152,8 +154,75 @@ static void test_failing_disk(void **state)
     pr_buf_fini(&error);
 }
 
+static int amend_events(void *data, struct stage *state, struct cmd_batch *batch)
+{
+    (void)data;
+    return pr_events_jump(state, 5000, batch);
+}
+
+static uint64_t stored_index(const struct raft_seed *seed)
+{
+    struct kv_rocks_settings settings;
+    struct pr_buf error = {0};
+    struct kv *kv = NULL;
+    struct fsm *f = NULL;
+    pr_kv_rocks_settings_default(&settings);
+    assert_int_equal(pr_kv_rocks_open(seed->db, &settings, &kv, &error), 0);
+    assert_int_equal(pr_fsm_open(kv, &f, &error), 0);
+    uint64_t index = pr_fsm_applied(f);
+    pr_fsm_free(f);
+    kv_close(kv);
+    return index;
+}
+
+static void run(const char *verb, const char *from, const char *to)
+{
+    char line[256];
+    (void)snprintf(line, sizeof line, "%s %s %s", verb, from, to);
+    assert_int_equal(system(line), 0);
+}
+
+/* The mail is only in the log. The work is done again after a crash before the log was replaced, and after one behind it. */
+static void test_recovery_applies_the_log_and_can_be_repeated(void **state)
+{
+    (void)state;
+    struct shard s;
+    struct raft_seed_result r;
+    struct pr_buf error = {0};
+    shard_init(&s);
+    char *db = pr_strdup_printf("%s/db", s.dir), *log = pr_strdup_printf("%s/raft", s.dir), *old = pr_strdup_printf("%s/old", s.dir);
+    start(&s);
+    add(&s, 100, FIRST);
+    shard_stop(&s);
+    run("rm -r", db, "");
+    run("cp -a", log, old);
+
+    const struct raft_seed seed = {.db = db, .log = log, .node = 1ULL << 32 | 1, .now_ms = 5000, .amend = amend_events};
+    assert_int_equal(stored_index(&seed), 0);
+    for (unsigned i = 0; i < 3; i++) {
+        if (pr_raft_seed_recover(&seed, RAFT_SEED_TERMS, &r, &error) != 0)
+            fail_msg("%s", pr_buf_cstr(&error));
+        assert_int_equal(r.messages, FIRST);
+        if (i == 0) {
+            run("rm -r", log, "");
+            run("mv", old, log);
+        }
+    }
+    s.settings.node_id = seed.node;
+    start(&s);
+    assert_true(s.led_term > RAFT_SEED_TERMS && pr_fsm_applied(s.fsm) > UINT32_MAX);
+    add(&s, 200, LATE);
+    assert_int_equal(pr_fsm_counters(s.fsm)->messages, FIRST + LATE);
+    shard_stop(&s);
+    shard_remove(&s);
+    pr_free(db);
+    pr_free(log);
+    pr_free(old);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_backup_and_restore), cmocka_unit_test(test_failing_disk)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_backup_and_restore), cmocka_unit_test(test_failing_disk),
+                                       cmocka_unit_test(test_recovery_applies_the_log_and_can_be_repeated)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
