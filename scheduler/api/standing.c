@@ -48,7 +48,7 @@ void sched_standing_of(struct node *n, const struct wire_cluster *c, uint32_t sh
     if (place == NULL || shard == 0) {
         for (const struct wire_member *m = c->members; m < c->members + c->n; m++)
             if (m->voter)
-                add_copy(ret, m->id, m->leaving);
+                add_copy(ret, sched_cluster_replica_of(c, shard, m->id), m->leaving);
         return;
     }
     for (size_t i = 0; i < place->n; i++)

@@ -65,6 +65,9 @@ struct quota_keeper;
 struct quota_keeper *sched_quota_keeper_new(uint32_t shard, uint64_t epoch, uint32_t n_old, pr_mono since,
                                             const struct quota_keeper_actions *actions, void *data);
 void sched_quota_keeper_free(struct quota_keeper *k);
+/* The shard was recovered, so the stored budgets may be too low: by a little in the period that has at_ms, and by any
+ * amount in the one that has spent_ms. Wall times; 0: never. Call it first. */
+void sched_quota_keeper_recovered(struct quota_keeper *k, uint64_t at_ms, uint64_t spent_ms);
 /* Call these for each stored row, before the first ask. An old shard without stored bounds may have anything. */
 void sched_quota_keeper_spent(struct quota_keeper *k, const struct quota_spent *spent);
 /* The budget of this name begins anew. */

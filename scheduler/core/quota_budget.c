@@ -84,6 +84,30 @@ void sched_budget_use_reserve(struct quota_keeper *k, struct quota_account *a)
     (void)sched_budget_keep(k, use);
 }
 
+void sched_quota_keeper_recovered(struct quota_keeper *k, uint64_t at_ms, uint64_t spent_ms)
+{
+    k->recovered_ms = at_ms;
+    k->spent_ms = spent_ms;
+}
+
+static bool is_in_period(const struct quota_account *a, uint64_t ms)
+{
+    return ms != 0 && ms / a->limit.budget_ms == a->budget.period;
+}
+
+/* A replica that was current lacks at most the row that was being stored, because a keeper stores one at a time. */
+static void make_up_for_recovery(const struct quota_keeper *k, struct quota_account *a)
+{
+    struct quota_budget *b = &a->budget;
+    if (!is_limited(a) || b->period == 0 || b->made_up || pr_list_empty(&a->loans))
+        return;
+    b->made_up = true;
+    if (is_in_period(a, k->spent_ms))
+        b->spent = PR_MAX(b->spent, b->amount);
+    else if (is_in_period(a, k->recovered_ms))
+        b->spent = PR_MAX(b->spent, PR_MIN(b->spent + sched_budget_ahead(a), b->amount));
+}
+
 void sched_budget_settle(struct quota_keeper *k, struct quota_account *a)
 {
     struct quota_budget *b = &a->budget;
@@ -101,6 +125,7 @@ void sched_budget_settle(struct quota_keeper *k, struct quota_account *a)
         b->bound = 0;
         b->turned = true;
     }
+    make_up_for_recovery(k, a);
 }
 
 bool sched_budget_empty(const struct quota_account *a, enum mail_class class_)

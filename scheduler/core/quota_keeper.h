@@ -19,6 +19,7 @@ struct quota_budget {
     uint64_t spent, bound; /* lent in it; what is stored */
     bool turned;           /* the period began without a stored row */
     bool storing, has_row;
+    bool made_up;                 /* for what a recovery has lost */
     bool unsaved;                 /* the calendar's state has changed */
     struct warmup_record *warmup; /* NULL: no calendar */
 };
@@ -73,6 +74,7 @@ struct quota_keeper {
     pr_mono begun; /* tickets of the keeper before may have been used until then */
     pr_mono hello_at, lower_at, write_at;
     bool records;
+    uint64_t recovered_ms, spent_ms; /* sched_quota_keeper_recovered */
     struct pr_map accounts, by_id;
     struct pr_list unrecorded;
     struct pr_timerq timers;

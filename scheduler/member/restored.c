@@ -50,7 +50,7 @@ struct wire_cluster sched_restored_record(const struct restore_wish *w, struct p
     c.members = w->members;
     c.n = w->n;
     c.next_id = w->n + 1;
-    c.n_preferred = 0;
+    c.n_preferred = c.n_recoveries = 0;
     for (size_t i = 0; i < c.n; i++)
         c.members[i].voter = c.members[i].founder = i == 0;
     keep_admissions(&c, w->old, arena);

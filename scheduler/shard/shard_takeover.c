@@ -16,6 +16,13 @@
 
 enum { LEASE_SCAN_ROWS = 1024 };
 
+/* After a recovery the terms have jumped too, but the deliverers still have their attempts and results. */
+static bool is_from_backup(const struct shard *s, uint64_t attempt_id)
+{
+    bool recovered = s->o.founding != NULL && pr_wire_recovery_of(&s->o.founding->c, s->o.id) != NULL;
+    return !recovered && (attempt_id >> SCHED_ATTEMPT_TERM_SHIFT) + RAFT_SEED_TERMS <= s->term;
+}
+
 static bool on_lease(void *data, const struct pr_qread_lease *l)
 {
     struct shard *s = data;
@@ -33,7 +40,7 @@ static bool on_lease(void *data, const struct pr_qread_lease *l)
         .attempt_id = l->attempt_id,
         .holder = sched_shard_holder(l->node_id, l->lane),
         .boot_id = l->boot_id,
-        .restored = (l->attempt_id >> SCHED_ATTEMPT_TERM_SHIFT) + RAFT_SEED_TERMS <= s->term,
+        .restored = is_from_backup(s, l->attempt_id),
     };
     sched_lease_found(s->sched, sched_shard_now(s), &lease);
     return true;

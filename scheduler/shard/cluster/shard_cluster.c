@@ -224,7 +224,7 @@ static void take_over(struct shard *s)
 static uint64_t silence_ms(const struct raft_members *group, uint64_t id)
 {
     for (size_t i = 0; i < group->n; i++)
-        if (group->items[i].node == id)
+        if (pr_wire_member_of(group->items[i].node) == id)
             return group->items[i].is_self ? 0 : group->items[i].contact_ms;
     return 0;
 }
@@ -281,8 +281,8 @@ static void name_silent_members(struct shard *s)
         if (s->map->c.n_places > 0 && sched_directory_node(s->o.directory, listed->id, pr_clock_now().mono).silent_ms < SILENT_MS)
             continue; /* its new replica has not started yet */
         pr_problem(s->o.log, PR_PROBLEM_LINK_DOWN, listed->name, PROBLEM_MS,
-                   "This scheduler cannot reach the scheduler %.*s: that node or the link to it is down. Mail flows, but with one copy "
-                   "fewer.",
+                   "This scheduler cannot reach the scheduler %.*s: that node or the link to it is down. Shards that still have a majority "
+                   "work with one copy fewer.",
                    PR_SLICE_ARG(listed->name));
     }
 }
@@ -350,7 +350,7 @@ static void group_since(struct shard *s, const struct admin_request *r, uint64_t
     pr_raft_host_members(s->raft, ret);
     for (size_t i = 0; i < ret->n; i++) {
         struct raft_member *m = &ret->items[i];
-        if (!m->is_self && m->contact_ms > waited_ms && (named == NULL || m->node != named->id))
+        if (!m->is_self && m->contact_ms > waited_ms && (named == NULL || pr_wire_member_of(m->node) != named->id))
             m->contact_ms = UINT64_MAX;
     }
 }

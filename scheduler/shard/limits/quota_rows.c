@@ -97,10 +97,24 @@ static bool on_bounds(void *data, const struct pr_row *row)
     return true;
 }
 
+static const struct wire_recovery *recovery_of(const struct shard *s)
+{
+    return s->map == NULL ? NULL : pr_wire_recovery_of(&s->map->c, s->o.id);
+}
+
+bool sched_shard_quota_lacks_bounds(struct shard *s)
+{
+    const struct wire_recovery *r = recovery_of(s);
+    return r != NULL && r->stale && pr_clock_now().wall.ms < r->at_ms + QUOTA_LOAN_MS;
+}
+
 int sched_shard_quota_rows(struct shard *s, struct quota_keeper *k)
 {
+    const struct wire_recovery *r = recovery_of(s);
     struct reading x = {s, k};
+    if (r != NULL)
+        sched_quota_keeper_recovered(k, r->at_ms, r->spent_ms);
     PR_TRY(pr_rows_each(s->stage, ROW_BUDGET, "", on_budget, &x));
     PR_TRY(pr_rows_each(s->stage, ROW_WARMUP, "", on_warmup, &x));
-    return pr_rows_each(s->stage, ROW_LENT, "", on_bounds, &x);
+    return sched_shard_quota_lacks_bounds(s) ? 0 : pr_rows_each(s->stage, ROW_LENT, "", on_bounds, &x);
 }

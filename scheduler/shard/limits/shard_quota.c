@@ -133,7 +133,8 @@ struct quota_keeper *sched_shard_keeper(struct shard *s)
     if (s->quotas->keeper != NULL || s->o.id >= s->o.n_homes)
         return s->quotas->keeper;
     bool always_recorded = s->o.founding != NULL && s->o.founding->c.feature_level >= WIRE_LEVEL_ISOLATION;
-    struct quota_keeper *k = sched_quota_keeper_new(s->o.id, s->term, always_recorded ? 0 : s->o.n_homes, s->led_since, &actions, s);
+    uint32_t n_old = sched_shard_quota_lacks_bounds(s) ? pr_wire_shards_end(&s->map->c) : always_recorded ? 0 : s->o.n_homes;
+    struct quota_keeper *k = sched_quota_keeper_new(s->o.id, s->term, n_old, s->led_since, &actions, s);
     if (sched_shard_quota_rows(s, k) != 0) {
         sched_quota_keeper_free(k);
         return NULL;

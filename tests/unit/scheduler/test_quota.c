@@ -200,6 +200,23 @@ static void test_stored_rows_count(void **unused)
     rig_free(r);
 }
 
+static void test_counts_that_a_recovery_has_lost_are_made_up(void **unused)
+{
+    const struct quota_spent row = {PR_SLICE_LIT("q"), warmup_day_ms, DAY, 100, NULL};
+    const struct sched_quota limit = {.budget = 640, .budget_ms = warmup_day_ms};
+    struct rig *r = rig_new(limit, &row, 1);
+    (void)unused;
+    sched_quota_keeper_recovered(r->keeper, r->now.wall.ms, 0);
+    assert_int_equal(use_up(r, MAIL_CLASS_NORMAL), 640 - 100 - 640 / 64);
+    rig_free(r);
+    r = rig_new(limit, NULL, 1);
+    sched_quota_keeper_recovered(r->keeper, r->now.wall.ms, r->now.wall.ms);
+    assert_int_equal(use_up(r, MAIL_CLASS_NORMAL), 0);
+    r->now.wall.ms += NOON_MS;
+    assert_int_equal(use_up(r, MAIL_CLASS_NORMAL), 640);
+    rig_free(r);
+}
+
 static void test_a_quota_recovers_from_a_clock_that_was_ahead(void **unused)
 {
     const struct quota_spent row = {PR_SLICE_LIT("q"), warmup_day_ms, DAY + 8, 10, NULL};
@@ -325,6 +342,7 @@ int main(void)
         cmocka_unit_test(test_a_reserve_is_left_for_transactional_mail),
         cmocka_unit_test(test_a_purse_learns_its_class_after_an_upgrade),
         cmocka_unit_test(test_stored_rows_count),
+        cmocka_unit_test(test_counts_that_a_recovery_has_lost_are_made_up),
         cmocka_unit_test(test_a_quota_recovers_from_a_clock_that_was_ahead),
         cmocka_unit_test(test_a_complaint_repeats_the_day),
         cmocka_unit_test(test_tickets_end_with_their_day),
