@@ -6,6 +6,7 @@
 #include "common/base/assert.h"
 #include "scheduler/member/access.h"
 #include "scheduler/member/placement.h"
+#include "scheduler/member/recovery.h"
 
 enum { HEARD_MS = 3000, ALIVE_MS = 1500 /* several heartbeats */ };
 
@@ -98,16 +99,33 @@ static bool has_place(const struct wire_cluster *c, uint32_t shard) { return sha
 
 uint64_t sched_cluster_replica_of(const struct wire_cluster *c, uint32_t shard, uint64_t member)
 {
-    if (!has_place(c, shard))
-        return shard < c->n_homes ? member : 0;
+    if (!has_place(c, shard)) {
+        const struct wire_recovery *r = pr_wire_recovery_of(c, shard);
+        return shard < c->n_homes && member != 0 ? pr_wire_replica_id(member, r == NULL ? 0 : r->generation) : 0;
+    }
     const struct wire_replica *r = sched_place_of(&c->places[shard], member);
     return r == NULL ? 0 : r->id;
+}
+
+/* A recovered shard that lives on all members: their ids get its generation. */
+static struct wire_cluster recovered_goal(const struct wire_cluster *c, uint32_t shard, struct pr_arena *arena)
+{
+    struct wire_cluster goal = {.members = pr_arena_alloc(arena, c->n * sizeof *goal.members),
+                                .n = c->n,
+                                .preferred = pr_arena_zalloc(arena, (shard + 1) * sizeof *goal.preferred),
+                                .n_preferred = shard + 1};
+    goal.preferred[shard] = sched_cluster_replica_of(c, shard, sched_cluster_leader_for(c, shard));
+    for (size_t i = 0; i < c->n; i++) {
+        goal.members[i] = c->members[i];
+        goal.members[i].id = sched_cluster_replica_of(c, shard, c->members[i].id);
+    }
+    return goal;
 }
 
 struct wire_cluster sched_cluster_goal(const struct wire_cluster *c, uint32_t shard, struct pr_arena *arena)
 {
     if (!has_place(c, shard))
-        return *c;
+        return pr_wire_recovery_of(c, shard) == NULL ? *c : recovered_goal(c, shard, arena);
     const struct wire_place *place = &c->places[shard];
     struct wire_cluster goal = {.members = pr_arena_alloc(arena, place->n * sizeof *goal.members),
                                 .preferred = pr_arena_zalloc(arena, (shard + 1) * sizeof *goal.preferred),
@@ -143,6 +161,15 @@ static const struct raft_member *in_group(const struct raft_members *group, uint
 {
     for (size_t i = 0; i < group->n; i++)
         if (group->items[i].node == id)
+            return &group->items[i];
+    return NULL;
+}
+
+/* In a group that has at most one replica on each member, as those without a place do. */
+static const struct raft_member *on_member(const struct raft_members *group, uint64_t member)
+{
+    for (size_t i = 0; i < group->n; i++)
+        if (pr_wire_member_of(group->items[i].node) == member)
             return &group->items[i];
     return NULL;
 }
@@ -239,7 +266,7 @@ struct cluster_step sched_cluster_next_step(const struct wire_cluster *c, const 
 
 bool sched_cluster_counts_on(const struct raft_members *group, uint64_t id)
 {
-    const struct raft_member *m = in_group(group, id);
+    const struct raft_member *m = on_member(group, id);
     return group->n == 0 || group->changing || (m != NULL && m->role == RAFT_MEMBER_VOTER);
 }
 
@@ -283,7 +310,7 @@ static int cluster_map_refuse(struct editing *x, int rc, const char *why)
 
 static bool is_alive(const struct raft_members *group, uint64_t id)
 {
-    const struct raft_member *m = in_group(group, id);
+    const struct raft_member *m = on_member(group, id);
     return m != NULL && (m->is_self || m->contact_ms <= ALIVE_MS);
 }
 
@@ -294,7 +321,7 @@ static bool has_quorum(const struct editing *x, uint64_t but, size_t n_voters)
     size_t alive = 0;
     for (size_t i = 0; i < x->c->n; i++) {
         uint64_t id = x->c->members[i].id;
-        const struct raft_member *m = in_group(x->group, id);
+        const struct raft_member *m = on_member(x->group, id);
         alive += x->c->members[i].voter && id != but && is_alive(x->group, id) && m->role == RAFT_MEMBER_VOTER;
     }
     return n_voters > 0 && alive > n_voters / 2;
@@ -305,8 +332,9 @@ static bool goes_on(const struct raft_members *group, uint64_t without)
 {
     size_t n = 0, alive = 0;
     for (size_t i = 0; i < group->n; i++) {
+        uint64_t member = pr_wire_member_of(group->items[i].node);
         n += group->items[i].role == RAFT_MEMBER_VOTER;
-        alive += group->items[i].role == RAFT_MEMBER_VOTER && group->items[i].node != without && is_alive(group, group->items[i].node);
+        alive += group->items[i].role == RAFT_MEMBER_VOTER && member != without && is_alive(group, member);
     }
     return alive > n / 2;
 }
@@ -365,6 +393,13 @@ static int edit_promote(struct editing *x)
     return want_vote(x, x->m);
 }
 
+/* It is silent, and has had no vote since shard 0 was recovered. */
+static bool is_given_up(const struct editing *x, uint64_t id)
+{
+    const struct raft_member *m = on_member(x->group, id);
+    return pr_wire_recovery_of(x->c, 0) != NULL && !is_alive(x->group, id) && (m == NULL || m->role != RAFT_MEMBER_VOTER);
+}
+
 /* Removing a member begins with this, too. */
 static int edit_demote(struct editing *x)
 {
@@ -374,7 +409,7 @@ static int edit_demote(struct editing *x)
         return 0;
     if (n == 1)
         return cluster_map_refuse(x, PR_EUNAVAIL, "it is the last voter");
-    if (!has_quorum(x, x->m->id, n - 1))
+    if (!is_given_up(x, x->m->id) && !has_quorum(x, x->m->id, n - 1))
         return cluster_map_refuse(x, PR_EUNAVAIL, "the reachable voters that remain would not be a majority");
     x->m->voter = false;
     return 0;
@@ -411,7 +446,7 @@ static int edit_replace(struct editing *x, struct pr_arena *arena)
         return cluster_map_refuse(x, PR_EUNAVAIL, "the reachable voters are not a majority");
     /* A replaced member is refused for ever, even if its disk is found again. If a group needed that disk, it could never work again. */
     if (x->e->unled)
-        return cluster_map_refuse(x, PR_EUNAVAIL, "a shard has no leader: it needs the disk of this member, or of another missing one");
+        return cluster_map_refuse(x, PR_EUNAVAIL, "a shard has no leader: it needs the disk of this member, or of another missing one; if those are lost, run `postrider shard recover all`");
     const struct wire_member old = *x->m;
     *x->m = *j;
     x->m->id = x->c->next_id++;
@@ -515,7 +550,9 @@ int sched_cluster_edit_apply(const struct wire_cluster *c, const struct cluster_
     for (size_t i = 0; i < next.n; i++)
         if (pr_slice_eq(next.members[i].name, e->name))
             x.m = &next.members[i];
-    int rc = e->access != NULL ? sched_access_apply(e->access, &next, arena, ret_refusal) : edit(&x, arena);
+    int rc = e->access != NULL         ? sched_access_apply(e->access, &next, arena, ret_refusal)
+             : e->recovery.member != 0 ? sched_recovery_enter(&e->recovery, &next, arena, ret_refusal)
+                                       : edit(&x, arena);
     sched_access_tidy(&next, arena);
     next.revision++;
     if (rc == 0)

@@ -53,6 +53,7 @@ extern const char *const sched_cluster_edit_names[CLUSTER_EDIT_NR];
 struct access_edit;
 struct cluster_edit {
     const struct access_edit *access; /* not NULL: this is the edit (access.h), and `op` is unset */
+    struct wire_recovery recovery;    /* likewise if its member is not 0 (recovery.h) */
     enum cluster_edit_op op;
     struct pr_slice name;
     uint32_t shard;             /* PREFER */

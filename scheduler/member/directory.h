@@ -34,4 +34,32 @@ struct directory_node {
 };
 struct directory_node sched_directory_node(struct directory *d, uint64_t member, pr_mono now);
 
+/* ---- shards without a majority (recovery.h) ---- */
+
+/* What that member last said of its replica. False: it has none, or one with a leader. */
+bool sched_directory_unled(struct directory *d, uint64_t member, uint32_t shard, struct wire_unled_report *ret);
+struct directory_past {
+    uint64_t term;                   /* the highest in which it had a leader; 0: none was heard of */
+    uint64_t unled_ms;               /* since then, or else since the first report of any node */
+    struct wire_shard_report report; /* the last one of a leader, however old; or zero */
+};
+void sched_directory_past(struct directory *d, uint32_t shard, pr_mono now, struct directory_past *ret);
+
+/* Notes the recoveries of a record, and returns the generation of the latest one that it knows. */
+uint64_t sched_directory_fence(struct directory *d, const struct wire_cluster *c);
+/* The same for that member, by its last report. */
+uint64_t sched_directory_recovered(struct directory *d, uint64_t member);
+/* The replicas of that generation belong to a group that was replaced. */
+bool sched_directory_is_fenced(struct directory *d, uint32_t shard, uint64_t generation);
+
+/* A node that has started, or has heard nobody for a while, may have missed a recovery. It is returning until it has a
+ * report from a node that is not, or from all others, or for DIRECTORY_RETURN_MS from its first contact. */
+enum { DIRECTORY_ALONE_MS = 6000, DIRECTORY_RETURN_MS = 3000 };
+/* Call it with each frame from another node. True: this node is returning. */
+bool sched_directory_contact(struct directory *d, pr_mono now);
+/* Ends the return if it may. self: this member of c. refused: a node refuses its key, so it may have been removed, and
+ * waiting is not enough. True: it is still returning. */
+bool sched_directory_return(struct directory *d, const struct wire_cluster *c, uint64_t self, bool refused,
+                            pr_mono now);
+
 #endif

@@ -4,6 +4,7 @@
 #include "scheduler/member/placement.h"
 
 #include "common/base/alloc.h"
+#include "scheduler/member/cluster_map.h"
 
 enum { NOBODY = WIRE_MEMBERS_MAX, FRESH_MS = 3000, HOME_VOTERS = 5, SMALL_BYTES = 64 * 1024 * 1024 };
 /* Open shards share the new mail, closed ones only the disks. Each kind is balanced by itself. */
@@ -309,6 +310,7 @@ bool sched_placement_add_shard(struct plan *p, uint32_t number)
 
 void sched_placement_begin(struct plan *p)
 {
+    const struct wire_cluster before = p->c;
     p->changed = true;
     p->c.places[0] = empty_place(p);
     p->c.n_places = 1;
@@ -318,7 +320,8 @@ void sched_placement_begin(struct plan *p)
         struct wire_place *place = &p->c.places[p->c.n_places++];
         *place = empty_place(p);
         for (size_t i = 0; i < p->c.n && place->n < WIRE_REPLICAS_MAX; i++)
-            place->replicas[place->n++] = (struct wire_replica){p->c.members[i].id, !p->c.members[i].voter};
+            place->replicas[place->n++] = (struct wire_replica){
+                sched_cluster_replica_of(&before, shard, p->c.members[i].id), !p->c.members[i].voter};
     }
 }
 
@@ -357,7 +360,7 @@ static bool is_at_rest(const struct survey *v, const struct set *s)
     bool stuck = false, moving = s->shard == 0 ? !p->founding && p->reports[0]->n != s->n : place->n != s->n;
     for (size_t i = 0; i < s->n; i++) {
         uint64_t id = p->c.members[s->at[i]].id;
-        if (votes(p, s->shard, s->shard == 0 ? id : sched_place_of(place, id)->id))
+        if (votes(p, s->shard, sched_cluster_replica_of(&p->c, s->shard, id)))
             continue;
         moving = true;
         stuck = stuck || is_lost(v, s->at[i]);

@@ -9,6 +9,8 @@
 #include "common/net/problems.h"
 #include "common/sys/clock.h"
 #include "common/sys/file.h"
+#include "scheduler/member/recovery.h"
+#include "scheduler/node/recovery.h"
 #include "scheduler/node/replica_start.h"
 
 enum { LOOK_MS = 200, RETRY_MS = 10000 };
@@ -21,6 +23,7 @@ struct replica_keeper {
     bool running[WIRE_SHARDS_MAX];
     unsigned waits[WIRE_SHARDS_MAX]; /* for the readers of one that is no longer held */
     bool dirty;                      /* the file lacks a change */
+    uint64_t recovered;              /* the latest recovery; the file gets each at once, for the next start */
     pr_mono retry;
     struct pr_worker *worker;
     uv_timer_t timer;
@@ -89,19 +92,28 @@ int sched_keeper_new(struct node *n, struct replica_keeper **ret)
 
 struct cluster_map *sched_keeper_record(const struct replica_keeper *k) { return k->map; }
 
+static const struct wire_recovery *recovery_due(const struct replica_keeper *k, uint32_t shard)
+{
+    return sched_recovery_due(&k->map->c, shard, k->n->identity.id, k->held.ids[shard]);
+}
+
 int sched_keeper_open(struct replica_keeper *k)
 {
+    uint64_t ids[WIRE_SHARDS_MAX];
     bool news = false;
+    if (k->n->directory != NULL)
+        (void)sched_directory_fence(k->n->directory, &k->map->c);
     for (uint32_t s = 0; s < WIRE_SHARDS_MAX; s++) {
-        k->n->shards_expected += k->held.ids[s] != 0;
+        ids[s] = recovery_due(k, s) == NULL ? k->held.ids[s] : 0; /* its files may be half converted */
+        k->n->shards_expected += ids[s] != 0;
         if (k->stored && k->held.ids[s] == 0)
             (void)remove_directory(k, s);
     }
-    PR_TRY(sched_replicas_start(k->n, k->held.ids, k->map));
+    PR_TRY(sched_replicas_start(k->n, ids, k->map));
     for (uint32_t s = 0; s < WIRE_SHARDS_MAX; s++) {
-        k->running[s] = k->held.ids[s] != 0;
-        news = news || k->held.made[s] != k->running[s];
-        k->held.made[s] = k->running[s];
+        k->running[s] = ids[s] != 0;
+        news = news || (k->running[s] && !k->held.made[s]);
+        k->held.made[s] = k->held.made[s] || k->running[s];
     }
     return k->stored && news && !save(k) ? PR_EIO : 0;
 }
@@ -113,30 +125,57 @@ static uint64_t wanted(const struct replica_keeper *k, uint32_t shard)
     return sched_cluster_replica_of(&k->map->c, shard, k->n->identity.id);
 }
 
+/* A replica of a group that was replaced stays, fenced, until the new one has had a leader. If the recovery fails, it
+ * is the best one that is left. */
+static bool is_spare(const struct replica_keeper *k, uint32_t shard)
+{
+    const struct wire_recovery *r = pr_wire_recovery_of(&k->map->c, shard);
+    struct directory_past past;
+    if (r == NULL || r->abandoned || pr_wire_generation_of(k->held.ids[shard]) >= r->generation ||
+        (shard < k->map->c.n_places && k->map->c.places[shard].life == WIRE_SHARD_RETIRED))
+        return false;
+    sched_directory_past(k->n->directory, shard, pr_clock_now().mono, &past);
+    return past.term < r->term;
+}
+
+static void withdraw(struct replica_keeper *k, uint32_t shard)
+{
+    if (!sched_replicas_has(&k->n->replicas, shard))
+        return;
+    k->waits[shard] = 0;
+    k->dirty = true;
+    sched_replicas_withdraw(&k->n->replicas, shard);
+}
+
 static void give_up(struct replica_keeper *k)
 {
     for (uint32_t s = 0; s < WIRE_SHARDS_MAX; s++) {
         if (k->held.ids[s] == 0 || k->held.ids[s] == wanted(k, s))
             continue;
+        const struct wire_recovery *due = recovery_due(k, s);
+        if (due == NULL && is_spare(k, s))
+            continue;
+        withdraw(k, s);
+        if (due != NULL && !due->abandoned)
+            continue;
         k->held.ids[s] = 0;
         k->held.made[s] = false;
         k->dirty = true;
-        k->waits[s] = 0;
-        sched_replicas_withdraw(&k->n->replicas, s);
     }
 }
 
-static void delete_unused(struct replica_keeper *k)
+static void stop_unused(struct replica_keeper *k)
 {
     for (uint32_t s = 0; s < WIRE_SHARDS_MAX; s++) {
-        if (!k->running[s] || k->held.ids[s] != 0 || !sched_replicas_unused(&k->n->replicas, &k->waits[s]))
+        if (!k->running[s] || sched_replicas_has(&k->n->replicas, s) ||
+            !sched_replicas_unused(&k->n->replicas, &k->waits[s]))
             continue;
         struct shard *shard = sched_replicas_take(&k->n->replicas, s);
         sched_shard_stop(shard);
         sched_shard_join(shard);
         k->running[s] = false;
         sched_node_tell_bus(k->n, BUS_POST_REPLICA_GONE, s);
-        if (remove_directory(k, s))
+        if (k->held.ids[s] == 0 && remove_directory(k, s))
             pr_info(k->n->log, "replica_deleted", PR_U("shard", s));
     }
 }
@@ -148,7 +187,11 @@ static bool start_new(struct replica_keeper *k)
     for (uint32_t s = 0; s < WIRE_SHARDS_MAX; s++) {
         if (k->running[s] || wanted(k, s) == 0)
             continue;
-        if (k->held.ids[s] == 0 && !remove_directory(k, s)) {
+        const struct wire_recovery *due = recovery_due(k, s);
+        if (due == NULL && k->held.ids[s] != 0 && k->held.ids[s] != wanted(k, s))
+            continue; /* a spare one, after a recovery that failed here */
+        if ((k->held.ids[s] == 0 && !remove_directory(k, s)) ||
+            (due != NULL && (!save(k) || sched_node_recover(k->n, &k->map->c, due) != 0))) {
             all = false;
             continue;
         }
@@ -178,15 +221,18 @@ static void look(uv_timer_t *t)
     if (map != NULL && map->c.revision > k->map->c.revision &&
         sched_cluster_by_id(&map->c, k->n->identity.id) != NULL) {
         sched_cluster_map_unref(k->map);
+        uint64_t recovered = sched_directory_fence(k->n->directory, &map->c);
+        k->dirty = k->dirty || recovered != k->recovered;
+        k->recovered = recovered;
         k->map = sched_cluster_map_ref(map);
         k->n->replicas.end = pr_wire_shards_end(&map->c);
     }
     sched_cluster_map_unref(map);
-    if (k->map->c.n_places == 0 || k->n->stopping || now.ms < k->retry.ms)
+    if ((k->map->c.n_places == 0 && k->map->c.n_recoveries == 0) || k->n->stopping || now.ms < k->retry.ms)
         return;
     give_up(k);
     if (!k->dirty || save(k)) {
-        delete_unused(k);
+        stop_unused(k);
         if (start_new(k))
             return;
     }

@@ -3,7 +3,9 @@
 #include <sys/stat.h>
 
 #include "common/base/alloc.h"
+#include "common/sys/clock.h"
 #include "common/sys/in_hand.h"
+#include "common/wire/peer.h"
 
 char *sched_replica_path(const char *dir, uint32_t shard) { return pr_strdup_printf("%s/shard-%02u", dir, shard); }
 
@@ -100,7 +102,7 @@ static bool outdated(void *data, struct pr_arena *arena, struct wire_member *ret
     return sched_join_outdated(n->join, arena, ret);
 }
 
-static void on_cluster(void *data, struct cluster_map *map)
+void sched_node_take_record(void *data, struct cluster_map *map)
 {
     struct node *n = data;
     sched_join_map(n->join, map);
@@ -108,9 +110,20 @@ static void on_cluster(void *data, struct cluster_map *map)
     (void)uv_async_send(&n->news);
 }
 
+/* Members of a group that was replaced must not elect each other, not even before they have heard of that. */
+static bool is_fenced(struct node *n, const struct pr_peer_frame *f)
+{
+    if (sched_directory_contact(n->directory, pr_clock_now().mono))
+        return true;
+    bool of_group = f->channel == PR_PEER_BULK || !pr_wire_is_peer_msg(f->bytes);
+    return of_group && sched_directory_is_fenced(n->directory, f->shard, f->from_generation);
+}
+
 int sched_node_to_shard(void *data, uint32_t shard, struct sched_shard_post *item)
 {
     struct node *n = data;
+    if (item->kind == SHARD_POST_PEER && is_fenced(n, item->frame))
+        return PR_ECLOSED;
     return sched_replicas_post(&n->replicas, shard, item);
 }
 
@@ -134,7 +147,7 @@ static size_t founders(const struct node *n, const struct wire_cluster *c, uint3
         for (size_t i = 0; !n->identity.added && i < c->n; i++)
             if (c->members[i].founder)
                 out[count++] = c->members[i].id;
-    } else {
+    } else if (shard < c->n_places) {
         for (; count < c->places[shard].n_founders; count++)
             out[count] = c->places[shard].founders[count];
     }
@@ -165,7 +178,7 @@ void sched_replica_cluster_options(struct node *n, struct cluster_map *map, stru
     o->all_led = all_led;
     o->asking = asking;
     o->outdated = outdated;
-    o->on_cluster = on_cluster;
+    o->on_cluster = sched_node_take_record;
 }
 
 static void connect_to_cluster(const struct starting *s, struct shard_options *o, uint64_t *voters)

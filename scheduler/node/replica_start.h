@@ -20,6 +20,8 @@ void sched_replica_cluster_options(struct node *n, struct cluster_map *map, stru
 /* Among how many replicas the node's memory and disk are divided. */
 uint32_t sched_replicas_expected(const struct node *n, const struct wire_cluster *c);
 
+/* The node goes by this record, unless it knows a newer one. Takes the reference. */
+void sched_node_take_record(void *data, struct cluster_map *map);
 void sched_node_configure_shard(struct node *n, uint32_t shard, struct pr_config *config);
 void sched_node_tell_bus(struct node *n, enum bus_post_kind kind, uint32_t shard);
 
