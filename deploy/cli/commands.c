@@ -424,6 +424,11 @@ const struct cli_command cli_commands[] = {
      "The node must have a replica of the shard, so no data is copied.\n"},
     {"shard", "rebalance", "", 0, 0, TAKES(MEMBERS), CLI_CLUSTER, cli_cmd_shard_rebalance, "spread shard leadership evenly over the nodes",
      "Waits until a new node has the replicas that it will lead. For a large queue, raise --timeout or use --no-wait.\n"},
+    {"shard", "recover", "SHARD|all", 1, 1, TAKES(MEMBERS, CLI_YES, CLI_ABANDON, CLI_RESET_QUOTAS), CLI_CLUSTER, cli_cmd_shard_recover,
+     "rebuild a shard that has lost its majority for good",
+     "The shard starts again from its best surviving replica while the others run. The command first says what may be lost or\n"
+     "sent twice. If the missing nodes can come back with their disks, wait for them instead: that loses nothing.\n"
+     "all: every shard without a leader, shard 0 first. Exit code 4: refused, for example because a majority answers.\n"},
     {"drain", NULL, "NODE", 1, 1, TAKES(MEMBERS), CLI_CLUSTER, cli_cmd_drain, "move all leadership off a node before you stop it", NULL},
     {"undrain", NULL, "NODE", 1, 1, TAKES(MEMBERS), CLI_CLUSTER, cli_cmd_undrain, "let a drained node lead its shards again", NULL},
     {"wait", NULL, "ready|quorum-plus-one|drained NODE|leaders", 1, 2, NULL, CLI_CLUSTER, cli_cmd_wait,

@@ -119,6 +119,7 @@ void sched_api_cluster(void *data, const struct pr_http_request *req, struct pr_
 void sched_api_backup(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_backup_read(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_cluster_edit(void *data, const struct pr_http_request *req, struct pr_http_response *out);
+void sched_api_recovery(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 
 /* Parses the body as a JSON object; NULL after an error reply. */
 struct json_t *sched_api_read_json(const struct pr_http_request *req, const char *known, struct pr_http_response *out);

@@ -83,6 +83,7 @@ int cli_cmd_member_remove(struct cli *c);
 int cli_cmd_member_replace(struct cli *c);
 int cli_cmd_leader_transfer(struct cli *c);
 int cli_cmd_shard_rebalance(struct cli *c);
+int cli_cmd_shard_recover(struct cli *c);
 int cli_cmd_drain(struct cli *c);
 int cli_cmd_undrain(struct cli *c);
 int cli_cmd_wait(struct cli *c);

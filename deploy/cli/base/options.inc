@@ -74,6 +74,8 @@ OPTION(CLI_WATCH, "watch", 'w', NULL, "repeat every two seconds, until Ctrl-C or
 OPTION(CLI_SORT_BY, "sort-by", 0, "KEY", "sort by a field of the JSON output, like ready; largest numbers first")
 OPTION(CLI_HEADER, "header", 0, NULL, "for an address in a header field instead of the envelope")
 OPTION(CLI_ROTATE, "rotate", 0, "N", "DIR holds several backups: add one, named by its time, and keep the newest N")
+OPTION(CLI_ABANDON, "abandon", 0, NULL, "give up the shard's mail, and start it empty")
+OPTION(CLI_RESET_QUOTAS, "reset-quotas", 0, NULL, "do not treat quotas whose counts were lost as used up")
 OPTION(CLI_LEARNER, "learner", 0, NULL, "the node gets a copy of the queue, but no vote until `member promote`")
 OPTION(CLI_MESSAGES, "messages", 0, "N", "number of messages (default 10000)")
 OPTION(CLI_CONNECTIONS, "connections", 0, "N", "number of simultaneous connections (bench: 20; dest set: replaces limits[].connections)")

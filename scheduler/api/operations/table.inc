@@ -217,6 +217,8 @@ OP("getCluster", "GET", "cluster", sched_api_cluster, VIEWER, NODES, "Members, s
    PARAMS(TEXT("hash", "Any value: add the hash of each replica's rows"), TEXT("members", "Any value: omit the shards")))
 OP("changeCluster", "POST", "cluster", sched_api_cluster_edit, ADMIN, OWNER, "Change members or leaders",
    .early = true, .lax = true, .takes = "ClusterChange", .gives = "ClusterChanged")
+OP("recoverShard", "POST", "recovery", sched_api_recovery, ADMIN, OWNER, "Rebuild or abandon a shard that has lost its majority for good",
+   .early = true, .takes = "RecoveryOrder", .gives = "Recovery")
 OP("listJoinTokens", "GET", "join", sched_api_join, ADMIN, ANY, "List valid join tokens and admitted keys", .early = true, .gives = "Joins")
 OP("changeJoinTokens", "POST", "join", sched_api_join_edit, ADMIN, ANY, "Add or revoke a join token, or revoke keys; the first token turns a single node into a cluster",
    .early = true, .lax = true, .takes = "JoinChange", .gives = "JoinToken")

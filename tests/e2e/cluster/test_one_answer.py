@@ -64,6 +64,7 @@ VIEWS = {
 CLUSTER_ONLY = {
     "getCluster": None,
     "changeCluster": {"op": "rebalance", "dry_run": True},
+    "recoverShard": {"shard": 0, "dry_run": True},
     "changeJoinTokens": {"op": "revoke_token", "name": "none"},
 }
 
