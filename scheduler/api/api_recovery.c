@@ -122,6 +122,14 @@ static void give_order(const struct recovering *x, struct pr_http_response *out)
     }
 }
 
+/* The directory learns of a new leader a moment after the replica; a replica without a vote remembers a dead one. */
+static uint64_t leader_of_zero(struct node *n, pr_mono now)
+{
+    uint64_t leader = sched_api_leader_of(n, 0);
+    bool runs = sched_directory_node(n->directory, leader, now).silent_ms <= DIRECTORY_FRESH_MS;
+    return leader != 0 && runs ? leader : sched_directory_leader(n->directory, 0, now);
+}
+
 static void recover_shard(struct recovering *x, uint32_t shard, const json_t *body, struct pr_http_response *out)
 {
     struct node *n = x->n;
@@ -132,7 +140,7 @@ static void recover_shard(struct recovering *x, uint32_t shard, const json_t *bo
                                        .now = now.wall};
     sched_recovery_survey(n->directory, x->c, shard, now.mono, &x->remains);
     const char *why = sched_recovery_order(n->directory, x->c, &x->remains, &wish, now.mono, &x->order);
-    uint64_t owner = shard == 0 ? x->order.member : sched_directory_leader(n->directory, 0, now.mono);
+    uint64_t owner = shard == 0 ? x->order.member : leader_of_zero(n, now.mono);
     if (why != NULL)
         refuse_recovery(x, why, out);
     else if (owner != 0 && owner != n->identity.id)

@@ -87,29 +87,36 @@ static int show_and_confirm(const struct cli *c, const json_t *plans)
                : cli_fail(CLI_REFUSED, "nothing was changed");
 }
 
-/* Every node that answers must follow the new leader, because any of them may get the next request. */
-static bool is_recovered(struct api *a, const json_t *order)
+static bool follows_order(const json_t *shard, const json_t *order)
+{
+    return cli_api_num(shard, "leader_id") != 0 && cli_api_num(shard, "term") >= cli_api_num(order, "term");
+}
+
+/* Any node may get the next request, so all should know the new leader. One that is fenced never will. */
+static bool is_recovered(struct api *a, const json_t *order, uint64_t *led_since_ms)
 {
     struct cluster_view v;
     const json_t *answer, *shard;
     size_t i, j;
     uint64_t number = cli_api_num(order, "shard");
-    bool done = cli_cluster_view_get(a, false, true, &v) == CLI_OK &&
-                cli_api_num(cli_cluster_view_shard(&v, number), "term") >= cli_api_num(order, "term");
+    bool all = true;
+    bool led =
+        cli_cluster_view_get(a, false, true, &v) == CLI_OK && follows_order(cli_cluster_view_shard(&v, number), order);
     json_array_foreach (v.answers, i, answer)
         json_array_foreach (json_object_get(answer, "shards"), j, shard)
-            if (cli_api_num(shard, "shard") == number)
-                done = done && cli_api_num(shard, "leader_id") != 0 &&
-                       cli_api_num(shard, "term") >= cli_api_num(order, "term");
+            all = all && (cli_api_num(shard, "shard") != number || follows_order(shard, order));
     cli_cluster_view_fini(&v);
     a->missing = 0;
-    return done;
+    if (led && *led_since_ms == 0)
+        *led_since_ms = cli_now_ms();
+    return led && (all || cli_now_ms() >= *led_since_ms + ASK_MS);
 }
 
 static int await_recovery(const struct cli *c, struct api *a, json_t *order, uint64_t until_ms)
 {
     unsigned long long shard = cli_api_num(order, "shard");
-    while (!is_recovered(a, order)) {
+    uint64_t led_since_ms = 0;
+    while (!is_recovered(a, order, &led_since_ms)) {
         if (cli_now_ms() >= until_ms)
             return cli_fail(CLI_TIMEOUT, "shard %llu is still being recovered on %s: see postrider status", shard,
                             cli_api_str(order, "node"));
