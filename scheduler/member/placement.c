@@ -377,7 +377,12 @@ static void repair(struct survey *v, struct set *s)
     } else if (s->n < s->target) {
         move(v, s, NOBODY, choose(v, s, NOBODY));
     } else if (is_lost(v, from)) {
-        move(v, s, from, choose(v, s, from));
+        size_t to = choose(v, s, from);
+        /* A home's further copies must not hold up the removal of one lost member until the next is removed too. */
+        if (to == NOBODY && v->p->c.members[from].leaving && s->n > v->p->c.copies)
+            drop(v, s, from);
+        else
+            move(v, s, from, to);
     } else if (in_zone(v, s, from, NOBODY) > zone_limit(v, s) && v->p->nodes[from].silent_ms <= FRESH_MS) {
         size_t to = choose(v, s, from);
         if (to != NOBODY && in_zone(v, s, to, from) < zone_limit(v, s))
