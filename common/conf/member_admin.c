@@ -18,12 +18,20 @@ bool pr_hostport_is_on_network(const struct pr_hostport *at)
     return at->host != NULL && !pr_conf_host_is_loopback(pr_slice_str(at->host));
 }
 
-bool pr_config_admin_tls_is_lost(const struct pr_config *c)
+static bool is_lost(const struct pr_config *c, struct pr_slice section)
 {
     for (const struct pr_conf_lost *l = pr_config_lost(c); l != NULL; l = l->next)
-        if (pr_slice_starts(pr_slice_str(l->setting), PR_SLICE_LIT("admin.tls")))
+        if (pr_slice_starts(pr_slice_str(l->setting), section))
             return true;
     return false;
+}
+
+bool pr_config_admin_tls_is_lost(const struct pr_config *c) { return is_lost(c, PR_SLICE_LIT("admin.tls")); }
+bool pr_config_oidc_is_lost(const struct pr_config *c) { return is_lost(c, PR_SLICE_LIT("admin.oidc")); }
+
+bool pr_config_admin_has_tokens(const struct pr_config *c)
+{
+    return c->admin.n_tokens > 0 || c->admin.oidc.issuer != NULL || pr_config_oidc_is_lost(c);
 }
 
 bool pr_config_admin_has_tls(const struct pr_config *c)

@@ -17,17 +17,10 @@ static inline bool pr_hostport_is_set(const struct pr_hostport *at)
     return at->host != NULL || at->unix_path != NULL;
 }
 
-static inline bool pr_config_has_oidc(const struct pr_config *c)
-{
-    return c->admin.oidc.issuer != NULL && c->admin.oidc.audience != NULL;
-}
-
+/* Could a value of admin.oidc not be read? Then none of it is used. */
+bool pr_config_oidc_is_lost(const struct pr_config *c);
 /* If so, admin.loopback does not apply. */
-static inline bool pr_config_admin_has_tokens(const struct pr_config *c)
-{
-    return c->admin.n_tokens > 0 || c->admin.oidc.issuer != NULL;
-}
-
+bool pr_config_admin_has_tokens(const struct pr_config *c);
 /* Can other machines connect to it? */
 bool pr_hostport_is_on_network(const struct pr_hostport *at);
 /* Could a value of admin.tls not be read (parse/lost.h)? */

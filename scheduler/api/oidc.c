@@ -9,7 +9,6 @@
 #include "common/auth/jwks.h"
 #include "common/base/alloc.h"
 #include "common/conf/member_admin.h"
-#include "common/conf/parse/lost.h"
 #include "common/net/client/fetch.h"
 #include "common/sys/clock.h"
 #include "common/sys/file.h"
@@ -177,21 +176,22 @@ bool sched_oidc_refresh(struct oidc *o, const struct pr_config *config, struct p
 
 bool sched_oidc_applies(const struct pr_config *c, struct pr_slice token)
 {
-    return pr_config_has_oidc(c) && pr_slice_starts(token, PR_SLICE_LIT("ey")); /* {" in base64 */
+    return c->admin.oidc.issuer != NULL && c->admin.oidc.audience != NULL && !pr_config_oidc_is_lost(c) &&
+           pr_slice_starts(token, PR_SLICE_LIT("ey")); /* {" in base64 */
 }
 
 struct granting {
-    const struct pr_config *config;
+    const struct pr_conf_oidc *oidc;
     struct oidc_rights *rights;
 };
 
 static void grant(void *data, const char *name)
 {
     const struct granting *g = data;
-    const struct pr_conf_oidc *c = &g->config->admin.oidc;
+    const struct pr_conf_oidc *c = g->oidc;
     for (size_t i = 0; i < c->n_groups; i++) {
         const struct pr_conf_group *group = &c->groups[i];
-        if (pr_config_lacks(g->config, group) || strcmp(group->name, name) != 0)
+        if (strcmp(group->name, name) != 0)
             continue;
         if (g->rights->role == PR_ADMIN_NOBODY || group->role > g->rights->role)
             g->rights->role = group->role;
@@ -213,7 +213,7 @@ const char *sched_oidc_open(struct oidc *o, const struct pr_config *config, stru
     if (why == NULL)
         why = pr_claims_login(pr_buf_slice(&claims), &rules, pr_clock_now().wall, ret_user);
     if (why == NULL)
-        pr_claims_each(pr_buf_slice(&claims), c->groups_claim, grant, &(struct granting){config, ret});
+        pr_claims_each(pr_buf_slice(&claims), c->groups_claim, grant, &(struct granting){c, ret});
     pr_buf_fini(&claims);
     return why;
 }

@@ -1,3 +1,4 @@
+#include "common/conf/member_admin.h"
 #include "common/conf/parse/value.h"
 #include "common/conf/validate/check.h"
 
@@ -5,7 +6,7 @@ void pr_conf_oidc_check(const struct conf_check *k)
 {
     const struct pr_conf_oidc *c = &k->c->admin.oidc;
     struct conf_url u;
-    if (c->issuer == NULL && c->audience == NULL && c->n_groups == 0)
+    if ((c->issuer == NULL && c->audience == NULL && c->n_groups == 0) || pr_config_oidc_is_lost(k->c))
         return;
     if (c->issuer == NULL || c->audience == NULL) {
         error_at(k, place(k, "admin.oidc", NULL), "issuer: https://login.example.com, audience: postrider",
