@@ -196,12 +196,31 @@ int pr_wire_cluster_decode(struct pr_slice in, struct pr_arena *arena, struct wi
     return 0;
 }
 
+static Postrider__Run *run_encode(struct wire_encoder *e, const struct wire_run *run)
+{
+    if (run->boot_id == 0)
+        return NULL;
+    Postrider__Run *p = PB_ARRAY(e->arena, Postrider__Run, postrider__run__init, 1)[0];
+    p->boot_id = run->boot_id;
+    p->start = run->start;
+    p->count = run->count;
+    p->fenced = run->fenced;
+    return p;
+}
+
+static struct wire_run run_decode(const Postrider__Run *p)
+{
+    if (p == NULL || p->boot_id == 0)
+        return (struct wire_run){.boot_id = 0};
+    return (struct wire_run){p->boot_id, p->start, p->count, p->fenced};
+}
+
 static void join_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
     const struct wire_join *j = &m->join;
     Postrider__Join *p = frame->join;
-    (void)e;
     PLACE_PUT(p, j);
+    p->run = run_encode(e, &j->run);
     p->cluster_id = j->cluster_id;
     p->id = j->id;
     p->list_hash = j->list_hash;
@@ -217,6 +236,7 @@ static int join_decode(struct wire_decoder *d, const Postrider__Frame *frame, st
     WIRE_CHECK(p->incarnation != 0 && PLACE_FITS(p) && fits(p->zone, WIRE_ZONE_MAX), PR_EPARSE);
     m->join = (struct wire_join){
         PLACE_OF(p),
+        .run = run_decode(p->run),
         .cluster_id = p->cluster_id,
         .id = p->id,
         .list_hash = p->list_hash,
@@ -231,7 +251,8 @@ static void join_ok_encode(struct wire_encoder *e, const struct wire_msg *m, Pos
 {
     const struct wire_join_ok *j = &m->join_ok;
     Postrider__JoinOk *p = frame->join_ok;
-    (void)e;
+    p->run = run_encode(e, &j->run);
+    p->seen = run_encode(e, &j->seen);
     p->name = pb_from(j->name);
     p->incarnation = j->incarnation;
     p->list_hash = j->list_hash;
@@ -257,6 +278,8 @@ static int join_ok_decode(struct wire_decoder *d, const Postrider__Frame *frame,
         .list_hash = p->list_hash,
         .verdict = (enum wire_join_verdict)p->verdict,
         .your_id = p->your_id,
+        .run = run_decode(p->run),
+        .seen = run_decode(p->seen),
         .record = pb_slice(p->record),
         .revision = p->revision,
         .zone = pb_slice(p->zone),

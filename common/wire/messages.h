@@ -536,6 +536,12 @@ struct wire_customers { /* CUSTOMERS_REQ, CUSTOMERS */
     size_t n;
 };
 
+/* One run of a scheduler's process: scheduler/member/witness.h. */
+struct wire_run {
+    uint64_t boot_id;      /* 0: none, or the sender is of an older version */
+    uint64_t start, count; /* the counter in its data directory: when the process began, and now */
+    bool fenced;
+};
 struct wire_join {
     struct pr_slice name;
     uint64_t incarnation; /* random, of this data directory */
@@ -544,6 +550,7 @@ struct wire_join {
     uint32_t feature_level; /* of the asking node */
     struct pr_slice address, bulk_address, peer_address, admin, key, zone;
     uint64_t revision; /* a member wants the record only if it is newer than this */
+    struct wire_run run;
 };
 enum wire_join_verdict {
     WIRE_JOIN_FORMING, /* the answering node belongs to no cluster either; name, incarnation and list_hash are its own */
@@ -562,6 +569,8 @@ struct wire_join_ok {
     uint64_t revision;      /* of the answering node's record */
     struct pr_slice zone;   /* of the answering node */
     uint32_t feature_level; /* of the answering node; 0: an older one */
+    struct wire_run run;    /* of the answering node */
+    struct wire_run seen;   /* the furthest run of the asking node that it knows */
 };
 
 struct wire_msg {
