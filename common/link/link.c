@@ -524,11 +524,10 @@ static int follow_roster(struct pr_links *s, pr_mono now)
     s->roster_changes = pr_bus_roster_changes(s->ctx);
     struct pr_roster *roster = pr_bus_roster(s->ctx);
     struct pr_conf_node *all = pr_calloc(PR_SCHEDULERS_MAX, sizeof *all);
-    const char *local = pr_bus_local_scheduler(s->ctx); /* the listed socket leads to it already */
-    size_t merged = pr_roster_merge(s->listed, s->n_listed, roster, all), n = 0;
-    for (size_t i = 0; i < merged; i++)
-        if (!all[i].unlisted || local == NULL || strcmp(all[i].name, local) != 0)
-            all[n++] = all[i];
+    /* A single machine has become a cluster. After its next start, the scheduler no longer has the listed socket. */
+    const char *local = pr_bus_local_scheduler(s->ctx);
+    bool grown = local != NULL && roster != NULL && pr_conf_node_named(roster->nodes, roster->n, local) != NULL;
+    size_t n = pr_roster_merge(s->listed, grown ? 0 : s->n_listed, roster, all);
     s->n_wanted = (unsigned)n;
     int rc = set_nodes(s, all, n, now);
     pr_free(all);

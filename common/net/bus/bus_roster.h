@@ -2,7 +2,7 @@
  * whose schedulers it connects to and accepts besides the listed ones, and the keys that have joined.
  *
  * A roster that says more than the list is kept on disk, so that a daemon can start when its seeds are gone. A daemon
- * that began on a single machine gets its key with the first roster; its local sockets stay as they are.
+ * that began on a single machine gets its key with the first roster.
  *
  * Owns: the context has references to roster and configuration. Thread: any, unless noted. Errors: logged. */
 #ifndef PR_NET_BUS_ROSTER_H
