@@ -63,22 +63,36 @@ static void find_self(struct pr_config *c)
     pr_buf_fini(&machine);
 }
 
+/* *dir: cluster.dir at first, and then where the files are. */
+static int load_joined(struct pr_config *c, unsigned readers, const char **dir, struct pr_joined *ret)
+{
+    struct pr_arena *arena = &conf_impl(c)->arena;
+    const char *copy = pr_joined_copy_dir(c, arena);
+    int err = pr_joined_load(*dir, arena, ret);
+    if (err != ENOENT || copy == NULL)
+        return err;
+    *dir = copy;
+    err = pr_joined_load(copy, arena, ret);
+    return err != 0 && (readers & PR_CONF_BY_COMMAND) != 0 ? ENOENT : err; /* ordinary users run commands too */
+}
+
 void pr_conf_cluster_joined(struct pr_config *c, struct pr_conf_report *report)
 {
     struct pr_arena *arena = &conf_impl(c)->arena;
     struct pr_joined j = {.roles = 0};
     c->cluster.dir = pr_arena_printf(arena, "%s/cluster", c->data_dir);
-    int err = (report->readers & PR_CONF_UNJOINED) != 0 ? ENOENT : pr_joined_load(c->cluster.dir, arena, &j);
+    const char *dir = c->cluster.dir;
+    int err = (report->readers & PR_CONF_UNJOINED) != 0 ? ENOENT : load_joined(c, report->readers, &dir, &j);
     if (err != 0 && err != ENOENT)
-        conf_error(report, CONF_NO_MARK, "restore it, or join again", "cannot read %s/joined: %s", c->cluster.dir,
+        conf_error(report, CONF_NO_MARK, "restore it, or join again", "cannot read %s/joined: %s", dir,
                    err == EILSEQ ? "it is damaged" : strerrordesc_np(err));
     c->cluster.joined = j.roles;
     c->cluster.on = c->cluster.n_listed > 0 || c->cluster.n_seeds > 0 || j.roles != 0;
     if (c->cluster.on)
-        c->cluster.roster = pr_joined_load_file(c->cluster.dir, "roster", arena);
+        c->cluster.roster = pr_joined_load_file(j.roles != 0 ? dir : c->cluster.dir, "roster", arena);
     if (j.address == NULL)
         return;
-    c->cluster.token = pr_joined_load_file(c->cluster.dir, "admin-token", arena);
+    c->cluster.token = pr_joined_load_file(dir, "admin-token", arena);
     c->cluster.node = pr_arena_cstr(arena, pr_slice_str(j.name));
     if (c->cluster.address == NULL)
         c->cluster.address = pr_arena_cstr(arena, pr_slice_str(j.address));
@@ -139,8 +153,29 @@ static void add_unlisted(struct pr_config *c)
     pr_roster_unref(r);
 }
 
+static void complete_listed(struct pr_config *c)
+{
+    struct pr_arena *arena = &conf_impl(c)->arena;
+    struct pr_roster *r = NULL;
+    if (pr_roster_parse(pr_slice_str(c->cluster.roster), &r) != 0)
+        return;
+    for (size_t i = 0; i < c->cluster.n_listed; i++) {
+        struct pr_conf_node *n = &c->cluster.listed[i];
+        const struct pr_conf_node *known = n->name == NULL ? NULL : pr_conf_node_named(r->nodes, r->n, n->name);
+        if (known == NULL || n->address == NULL)
+            continue;
+        if (n->key == NULL)
+            n->key = pr_conf_node_copy(arena, known).key;
+        if (n->admin.host == NULL && n->admin.unix_path == NULL)
+            n->admin = pr_joined_node(c, arena, n->name, n->address).admin;
+    }
+    pr_roster_unref(r);
+}
+
 void pr_conf_cluster_lone(struct pr_config *c)
 {
+    if (pr_config_lists_only_addresses(c))
+        complete_listed(c);
     if (!c->cluster.on) {
         struct pr_conf_node *n = pr_arena_zalloc(&conf_impl(c)->arena, sizeof *n);
         *n = (struct pr_conf_node){

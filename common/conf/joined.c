@@ -92,6 +92,62 @@ int pr_joined_load(const char *dir, struct pr_arena *arena, struct pr_joined *re
     return 0;
 }
 
+char *pr_joined_copy_dir(const struct pr_config *c, struct pr_arena *arena)
+{
+    struct pr_slice file = pr_slice_str(conf_impl(c)->file);
+    while (file.len > 1 && file.ptr[file.len - 1] == '/')
+        file.len--;
+    return file.len == 0 ? NULL : pr_arena_printf(arena, "%.*s.cluster", PR_SLICE_ARG(file));
+}
+
+static int copy_file(const char *from, const char *to, const char *name, struct pr_arena *arena)
+{
+    struct pr_buf text = {0}, old = {0};
+    const char *path = pr_arena_printf(arena, "%s/%s", to, name);
+    int err = pr_file_read(pr_arena_printf(arena, "%s/%s", from, name), PR_ROSTER_TEXT_MAX, &text);
+    int old_err = pr_file_read(path, PR_ROSTER_TEXT_MAX, &old);
+    if (err == 0 && (old_err != 0 || !pr_slice_eq(pr_buf_slice(&text), pr_buf_slice(&old))))
+        err = pr_joined_save_file(to, name, pr_buf_slice(&text));
+    else if (err == ENOENT)
+        err = old_err == ENOENT || unlink(path) == 0 || errno == ENOENT ? 0 : errno;
+    pr_buf_wipe(&old);
+    pr_buf_wipe(&text);
+    return err;
+}
+
+/* Does nothing unless `from` is that of a machine that has joined. */
+static int copy_files(const char *from, const char *to, struct pr_arena *arena)
+{
+    /* `joined` is last, because with it the others count. */
+    static const char *const names[] = {"scheduler.key", "ingress.key", "deliverer.key", "allowed",
+                                        "admin-token",   "roster",      "joined"};
+    struct pr_joined j;
+    int err = 0;
+    if (from == NULL || to == NULL || pr_joined_load(from, arena, &j) != 0)
+        return 0;
+    for (size_t i = 0; i < PR_ARRAY_LEN(names) && err == 0; i++)
+        err = copy_file(from, to, names[i], arena);
+    return err;
+}
+
+int pr_joined_mirror(const struct pr_config *c)
+{
+    struct pr_arena arena = {0};
+    int err = copy_files(c->cluster.dir, pr_joined_copy_dir(c, &arena), &arena);
+    pr_arena_fini(&arena);
+    return err;
+}
+
+int pr_joined_recover(const struct pr_config *c)
+{
+    struct pr_arena arena = {0};
+    struct pr_joined j;
+    bool lost = c->cluster.joined != 0 && pr_joined_load(c->cluster.dir, &arena, &j) == ENOENT;
+    int err = lost ? copy_files(pr_joined_copy_dir(c, &arena), c->cluster.dir, &arena) : 0;
+    pr_arena_fini(&arena);
+    return err;
+}
+
 char *pr_joined_address(struct pr_arena *arena, struct pr_slice text)
 {
     const struct pr_slice tcp = PR_SLICE_LIT("tcp://");

@@ -5,6 +5,9 @@
  *   admin-token  of a cluster that grew from one machine: with it schedulers use each other's admin API
  *   ROLE.key, allowed   as in cluster.keys (common/net/bus/keys.h)
  *
+ * The directory CONFIGURATION.cluster, beside the configuration, has a copy. It counts while the data directory has no
+ * file `joined`, so that a machine that has lost its disk does not start as a single one.
+ *
  * A load of the configuration reads the first three. Owns: nothing. Thread: any. Errors: 0 or an errno. */
 #ifndef PR_CONF_JOINED_H
 #define PR_CONF_JOINED_H
@@ -28,6 +31,18 @@ PR_MUST_USE int pr_joined_save_file(const char *dir, const char *name, struct pr
 PR_MUST_USE int pr_joined_load(const char *dir, struct pr_arena *arena, struct pr_joined *ret);
 /* NULL: there is no such file, or it cannot be read. */
 char *pr_joined_load_file(const char *dir, const char *name, struct pr_arena *arena);
+
+/* Where the copy is; NULL: the configuration has no file. */
+char *pr_joined_copy_dir(const struct pr_config *c, struct pr_arena *arena);
+/* Brings the copy up to date, if the machine has joined. */
+PR_MUST_USE int pr_joined_mirror(const struct pr_config *c);
+/* Fills cluster.dir from the copy, if the configuration was loaded with that. */
+PR_MUST_USE int pr_joined_recover(const struct pr_config *c);
+/* On such a machine, cluster.nodes corrects the addresses of the roster, and takes the keys from there. */
+static inline bool pr_config_lists_only_addresses(const struct pr_config *c)
+{
+    return c->cluster.joined != 0 && c->cluster.keys == NULL;
+}
 
 /* "HOST", "HOST:PORT" or "tcp://HOST:PORT" as a scheduler's address. NULL: it is none of them, or no room is left for
  * the other ports. */

@@ -39,6 +39,11 @@ static void allow_shared_keys(struct pr_security *security, const struct pr_conf
 int pr_join_security_load(const struct pr_config *c, enum pr_role role, struct pr_security **ret, struct pr_buf *reterr)
 {
     struct pr_key_pair own = {0};
+    int err = pr_joined_recover(c);
+    if (err != 0) {
+        pr_buf_printf(reterr, "cannot put this machine's keys back into %s: %s", c->cluster.dir, strerrordesc_np(err));
+        return PR_EIO;
+    }
     int rc = pr_security_load(c, role, ret, reterr);
     if (rc == PR_ENOTFOUND && c->cluster.n_seeds > 0) {
         rc = make_key(c, role, &own, reterr);

@@ -6,13 +6,15 @@
 #include <sys/stat.h>
 
 #include "common/base/alloc.h"
+#include "common/conf/joined.h"
 #include "common/join/seeker.h"
+#include "common/net/problems.h"
 #include "common/sys/clock.h"
 #include "common/sys/file.h"
 #include "scheduler/node/pod.h"
 
 /* A member that was removed asks every five seconds, and must still get the answer that makes it end. */
-enum { FAREWELL_MS = 12000, FORMER_MAX = 32, WALK_FILES = 16 };
+enum { FAREWELL_MS = 12000, FORMER_MAX = 32, WALK_FILES = 16, PROBLEM_MS = 3000 };
 
 struct former {
     struct pr_allowed who;
@@ -93,11 +95,26 @@ void sched_joining_news(struct node *n)
     pr_bus_learn(n->bus_ctx, roster_of(&map->c));
 }
 
+/* While every member has every shard, zones decide nothing. */
+static void check_zone(struct node *n, const struct wire_cluster *c)
+{
+    const struct wire_member *me = sched_cluster_by_id(c, n->identity.id);
+    size_t zoned = 0;
+    for (size_t i = 0; i < c->n; i++)
+        zoned += c->members[i].zone.len > 0;
+    if (me != NULL && me->zone.len == 0 && zoned > 0 && c->n > n->config->queue.copies)
+        pr_problem(n->log, PR_PROBLEM_ZONE_MISSING, me->name, PROBLEM_MS,
+                   "This scheduler has no zone, but others have. The zone in which it stands may hold most copies of a "
+                   "shard, and its loss would then stop that mail. Set cluster.zone here, and reload.");
+}
+
 void sched_joining_second(struct node *n)
 {
     struct joining *j = n->joining;
     if (j == NULL)
         return;
+    if (j->told != NULL)
+        check_zone(n, &j->told->c);
     size_t before = j->n_former;
     while (j->n_former > 0 && pr_clock_now().mono.ms >= j->former[0].until.ms)
         memmove(&j->former[0], &j->former[1], --j->n_former * sizeof *j->former);
@@ -184,7 +201,8 @@ int sched_joining_start(struct node *n, const struct pr_conf_node *self)
     j->self = pr_conf_node_copy(&j->arena, self);
     j->server = sched_join_server_start(n, &j->self);
     sched_joining_news(n);
-    if (self->unlisted && (admin->host == NULL || admin->port != self->admin.port))
+    bool by_roster = self->unlisted || pr_config_lists_only_addresses(n->config);
+    if (by_roster && (admin->host == NULL || admin->port != self->admin.port))
         PR_TRY(sched_node_serve_http(n, &j->self.admin, &j->http));
     if (!pr_seeker_wanted(n->config, PR_ROLE_SCHEDULER))
         return 0;

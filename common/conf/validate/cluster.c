@@ -58,12 +58,15 @@ static void check_node(const struct conf_check *k, struct pr_map *seen, const st
     struct conf_mark at = place(k, "cluster.nodes", n);
     if (pr_config_lacks(k->c, n))
         return; /* its key cannot be read, which was reported */
-    if (n->key == NULL && far)
+    if (n->key == NULL && pr_config_lists_only_addresses(k->c))
+        error_at(k, at, "the names are in the file `roster` of <data_dir>/cluster",
+                 "the cluster that this machine has joined has no scheduler called %s", n->name);
+    else if (n->key == NULL && far)
         error_at(k, at, "postrider keys new --node NAME --role scheduler",
                  "%s is reached over the network, so it needs a key", n->name);
     else if (n->key == NULL && k->c->cluster.keys != NULL)
         error_at(k, at, "postrider keys show", "with cluster.keys every node has its key; %s has none", n->name);
-    else if (n->key != NULL && k->c->cluster.keys == NULL)
+    else if (n->key != NULL && k->c->cluster.keys == NULL && k->c->cluster.joined == 0)
         error_at(k, place(k, "cluster.nodes[].key", n), "keys: /etc/postrider/keys under cluster",
                  "a key of %s, but no cluster.keys with ours", n->name);
 }

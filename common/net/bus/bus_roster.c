@@ -50,6 +50,18 @@ bool pr_learned_endpoint(const struct bus_learned *l, const char *address, struc
     return false;
 }
 
+static void mirror(const struct bus_learned *l)
+{
+    struct pr_arena arena = {0};
+    int err = pr_joined_mirror(l->config);
+    if (err != 0)
+        pr_warn(l->log, "membership_not_copied", PR_S("path", pr_joined_copy_dir(l->config, &arena)),
+                PR_S("error", strerrordesc_np(err)),
+                PR_S("hint", "let the daemons write this directory, and reload: or else this machine starts as a "
+                             "single one when its data disk is lost"));
+    pr_arena_fini(&arena);
+}
+
 void pr_bus_ctx_configure(struct pr_bus_ctx *c, struct pr_config *config, enum pr_role role, struct pr_log *log)
 {
     struct bus_learned *l = &c->learned;
@@ -65,6 +77,7 @@ void pr_bus_ctx_configure(struct pr_bus_ctx *c, struct pr_config *config, enum p
     }
     pr_config_unref(l->config);
     l->config = pr_config_ref(config);
+    mirror(l);
     pthread_mutex_unlock(&l->learning);
 }
 
@@ -131,6 +144,7 @@ static void store(struct bus_learned *l, const struct pr_roster *r)
     if (err != 0 && c->cluster.n_seeds == 0)
         pr_warn(l->log, "roster_not_saved", PR_S("path", c->cluster.dir), PR_S("error", strerrordesc_np(err)),
                 PR_S("hint", "after a restart this daemon needs one of the schedulers that it knew before"));
+    mirror(l);
 }
 
 void pr_bus_learn(struct pr_bus_ctx *c, struct pr_roster *r)

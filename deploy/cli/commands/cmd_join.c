@@ -54,16 +54,22 @@ static int read_token(struct joiner *j)
     return CLI_OK;
 }
 
+/* And not left by an earlier join. */
+static bool is_in_file(const struct joiner *j, const char *setting)
+{
+    struct pr_buf where = {0};
+    bool in_file = pr_config_where(j->config, setting, NULL, &where);
+    pr_buf_fini(&where);
+    return in_file;
+}
+
 static const char *own_name(struct joiner *j)
 {
     char machine[256] = "";
     struct pr_slice rest;
-    struct pr_buf where = {0};
-    bool in_file = pr_config_where(j->config, "cluster.node", NULL, &where);
-    pr_buf_fini(&where);
     if (cli_has(j->c, CLI_NODE))
         return j->c->values[CLI_NODE];
-    if (in_file)
+    if (is_in_file(j, "cluster.node"))
         return j->config->cluster.node;
     (void)gethostname(machine, sizeof machine - 1);
     return pr_arena_cstr(&j->arena, pr_slice_cut(pr_slice_str(machine), '.', &rest));
@@ -72,7 +78,8 @@ static const char *own_name(struct joiner *j)
 static int read_wishes(struct joiner *j)
 {
     const char *seed = pr_joined_address(&j->arena, pr_slice_str(j->c->args[0]));
-    const char *own = cli_has(j->c, CLI_ADDRESS) ? j->c->values[CLI_ADDRESS] : j->config->cluster.address;
+    const char *configured = is_in_file(j, "cluster.address") ? j->config->cluster.address : NULL;
+    const char *own = cli_has(j->c, CLI_ADDRESS) ? j->c->values[CLI_ADDRESS] : configured;
     const char *zone = j->c->values[CLI_ZONE];
     if (seed == NULL || !pr_joined_port(&j->arena, seed, PR_PORT_JOIN, &j->seed))
         return cli_fail(CLI_USAGE, "ADDRESS must be a scheduler's address: HOST or HOST:PORT");
@@ -107,6 +114,9 @@ static int prepare_disk(struct joiner *j)
     if (code == CLI_OK && (!cli_node_make_dir(c->data_dir, &user) || !cli_node_make_dir(c->cluster.dir, &user) ||
                            chmod(c->cluster.dir, 0700) != 0 || access(c->cluster.dir, W_OK) != 0))
         code = cli_fail(CLI_FAILED, "cannot write in %s: %s", c->cluster.dir, strerrordesc_np(errno));
+    const char *copy = pr_joined_copy_dir(c, &j->arena);
+    if (code == CLI_OK && copy != NULL) /* the daemons fill it, or say that they cannot */
+        (void)cli_node_make_dir(copy, &user);
     cli_node_user_fini(&user);
     for (unsigned role = 0; code == CLI_OK && role <= PR_ROLE_DELIVERER; role++) {
         if (!has_role(j, role))
