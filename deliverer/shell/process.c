@@ -263,8 +263,8 @@ static int on_start(struct pr_daemon *d, void *data)
     note_config(p, p->node.config);
     p->node.on_worker_event = on_worker_event;
     p->node.journals.lock_fd = -1;
-    pr_random_bytes(&p->node.boot_id, sizeof p->node.boot_id);
-    p->node.boot_id |= 1; /* never 0 */
+    /* Of two clones, the schedulers keep the one with the lower id. */
+    p->node.boot_id = pr_clock_now().wall.ms << 20 | pr_random_seed() >> 44 | 1;
     if (dlv_journal_dir_open(p->node.config->data_dir, p->node.log, &p->node.journals) != 0) {
         pr_filewatch_stop(p->watch);
         return 1;

@@ -32,6 +32,16 @@ void sched_bus_hello_ok(struct bus_server *b, const struct peer *to)
     sched_bus_send_all(b, post);
 }
 
+bool sched_bus_is_connected(struct bus_server *b, const struct lane *l)
+{
+    struct bus_post *post = sched_bus_post_new(BUS_POST_SEND);
+    struct wire_msg m = hello_ok(b, &l->facts.control);
+    sched_bus_post_add(post, &l->facts.control, &m);
+    bool sent = sched_bus_send_one(b, pr_list_entry(post->out.next, struct bus_out, link));
+    sched_bus_post_free(post);
+    return sent;
+}
+
 void sched_bus_hello_ok_to_all(struct bus_server *b)
 {
     struct bus_post *post = sched_bus_post_new(BUS_POST_SEND);
@@ -162,6 +172,8 @@ void sched_bus_on_hello(struct bus_server *b, const struct peer *from, const str
         refuse_version(b, from, h);
         return;
     }
+    if (!h->bulk && sched_bus_keeps_out(b, h))
+        return;
     sched_source_book_hear(b->o.sources, h, pr_clock_now().mono);
     if (h->bulk) {
         bulk_up(b, from, h);

@@ -30,24 +30,25 @@ static int send_frame(struct pr_bus *socket, struct bus_out *o)
     return pr_bus_send(socket, bus_routing(&o->to), pr_buf_slice(&o->header), &o->payload);
 }
 
-static void send_to(struct bus_server *b, struct bus_out *o)
+bool sched_bus_send_one(struct bus_server *b, struct bus_out *o)
 {
     struct pr_bus *socket = o->to.bulk ? b->bulk : b->control;
     struct lane *l = o->to.bulk ? NULL : pr_map_get_str(&b->by_routing, bus_routing(&o->to));
     if (l != NULL)
         l->sent++; /* count unsent messages too, so that the lane notices the loss */
-    if (socket == NULL || send_frame(socket, o) != 0) {
-        pr_metric_inc1(b->o.metrics, SM_BUS_DROPPED, SM_DROP_NO_ROUTE);
-        if (l != NULL)
-            return_unsent(b, o);
-    }
+    if (socket != NULL && send_frame(socket, o) == 0)
+        return true;
+    pr_metric_inc1(b->o.metrics, SM_BUS_DROPPED, SM_DROP_NO_ROUTE);
+    if (l != NULL)
+        return_unsent(b, o);
+    return false;
 }
 
 void sched_bus_send_all(struct bus_server *b, struct bus_post *post)
 {
     struct pr_list *it, *tmp;
     pr_list_foreach(it, tmp, &post->out)
-        send_to(b, pr_list_entry(it, struct bus_out, link));
+        (void)sched_bus_send_one(b, pr_list_entry(it, struct bus_out, link));
     sched_bus_post_free(post);
 }
 

@@ -2,6 +2,7 @@
  *
  *   bus_server.c  thread, sockets, timer, posts of the shards, views
  *   bus_lanes.c   registry of lanes: HELLO, new, silent and lost lanes
+ *   bus_clones.c  two processes with one name
  *   bus_shards.c  what lanes are told of shards, and shards of lanes
  *   bus_frames.c  incoming frames: checks and distribution */
 #ifndef PR_SCHEDULER_BUS_BUS_SERVER_INTERNAL_H
@@ -17,7 +18,7 @@
 #include "scheduler/bus/rate_set.h"
 #include "scheduler/bus/relay.h"
 
-enum { EARLY_MAX = WIRE_HOMES_MAX };
+enum { EARLY_MAX = WIRE_HOMES_MAX, NEWCOMERS_MAX = 64 };
 
 struct lane {
     struct lane_facts facts;
@@ -30,6 +31,13 @@ struct lane {
     struct sched_shard_post
         *early[EARLY_MAX]; /* gate requests that arrived before the lane's record was committed there */
     size_t n_early;
+};
+
+/* A process that says HELLO under the name of one that is still connected. */
+struct newcomer {
+    uint64_t boot_id;
+    pr_mono since, asked;
+    bool is_clone;
 };
 
 struct bus_server {
@@ -45,6 +53,7 @@ struct bus_server {
     struct relay *relay; /* NULL while it has no sockets */
     struct bus_shards *shards;
     uint32_t next_lane_id;
+    struct newcomer newcomers[NEWCOMERS_MAX];
     pr_mono next_hello, next_version_log;
     bool open; /* shards accept posts */
     bool stopping;
@@ -62,6 +71,11 @@ static inline struct pr_slice bus_routing(const struct peer *p)
 
 /* bus_server.c; takes the post */
 void sched_bus_send_all(struct bus_server *b, struct bus_post *post);
+/* False: the socket has refused the frame. */
+bool sched_bus_send_one(struct bus_server *b, struct bus_out *o);
+
+/* bus_clones.c. True: the HELLO must be ignored. */
+bool sched_bus_keeps_out(struct bus_server *b, const struct wire_hello *h);
 
 /* bus_shards.c */
 struct bus_shards *sched_bus_shards_new(const struct pr_config *config);
@@ -80,6 +94,8 @@ void sched_bus_tell_shards(struct bus_server *b, const struct lane *l, enum shar
 /* bus_lanes.c */
 void sched_bus_on_hello(struct bus_server *b, const struct peer *from, const struct wire_hello *h);
 void sched_bus_hello_ok(struct bus_server *b, const struct peer *to);
+/* Finds that out by sending HELLO_OK. */
+bool sched_bus_is_connected(struct bus_server *b, const struct lane *l);
 void sched_bus_hello_ok_to_all(struct bus_server *b);
 struct lane *sched_bus_lane_by_id(struct bus_server *b, uint32_t lane_id);
 /* Counts the frame. True: earlier frames are missing, and the lane has been dropped */
