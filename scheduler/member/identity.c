@@ -11,10 +11,12 @@
 #include "common/base/alloc.h"
 #include "common/base/hex.h"
 #include "common/sys/file.h"
+#include "scheduler/member/witness.h"
 
 enum { FILE_MAX = 2 * 1024 * 1024 };
 static const char head[] = "postrider-identity 1\n";
 static const char holdings_head[] = "postrider-replicas 1\n";
+static const char witness_head[] = "postrider-witness 1\n";
 
 void sched_identity_fini(struct identity *id)
 {
@@ -75,6 +77,16 @@ int sched_holdings_save(const char *dir, const struct holdings *h, struct pr_buf
     pr_hex_encode(pr_buf_slice(&h->record), &text);
     pr_buf_char(&text, '\n');
     return store(dir, "replicas", &text, reterr);
+}
+
+int sched_witness_save(const char *dir, const struct witness *w, struct pr_buf *reterr)
+{
+    struct pr_buf text = {0};
+    pr_buf_printf(&text, "%scount %" PRIu64 "\nfence %u\n", witness_head, w->count, (unsigned)w->fence);
+    for (const struct witness_seen *s = w->seen; s < w->seen + w->n; s++)
+        pr_buf_printf(&text, "incarnation %016" PRIx64 "\nboot %016" PRIx64 "\ncount %" PRIu64 "\n", s->incarnation,
+                      s->boot_id, s->count);
+    return store(dir, "witness", &text, reterr);
 }
 
 /* ---- reading ---- */
@@ -143,6 +155,25 @@ static int parse_holdings(struct pr_slice text, void *into)
     return bytes_line(&rest, "record", &h->record) == 0 && ends_with_hash(text, rest) ? 0 : PR_ECORRUPT;
 }
 
+static int parse_witness(struct pr_slice text, void *into)
+{
+    struct witness *w = into;
+    uint64_t fence;
+    if (!pr_slice_starts(text, pr_slice_str(witness_head)))
+        return PR_EVERSION;
+    struct pr_slice rest = pr_slice_from(text, sizeof witness_head - 1);
+    PR_TRY(number_line(&rest, "count", INT64_MAX, &w->count));
+    PR_TRY(number_line(&rest, "fence", WITNESS_AHEAD, &fence));
+    w->fence = (enum witness_fence)fence;
+    while (w->n < WITNESS_SEEN_MAX && pr_slice_starts(rest, PR_SLICE_LIT("incarnation "))) {
+        struct witness_seen *s = &w->seen[w->n++];
+        PR_TRY(hex_line(&rest, "incarnation", &s->incarnation));
+        PR_TRY(hex_line(&rest, "boot", &s->boot_id));
+        PR_TRY(number_line(&rest, "count", UINT64_MAX, &s->count));
+    }
+    return ends_with_hash(text, rest) ? 0 : PR_ECORRUPT;
+}
+
 static int parse(struct pr_slice text, void *into)
 {
     struct identity *id = into;
@@ -192,4 +223,10 @@ int sched_holdings_load(const char *dir, struct holdings *ret, struct pr_buf *re
 {
     *ret = (struct holdings){0};
     return load(dir, "replicas", parse_holdings, ret, reterr);
+}
+
+int sched_witness_load(const char *dir, struct witness *ret, struct pr_buf *reterr)
+{
+    *ret = (struct witness){0};
+    return load(dir, "witness", parse_witness, ret, reterr);
 }

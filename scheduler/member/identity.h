@@ -33,6 +33,11 @@ struct holdings {
 PR_MUST_USE int sched_holdings_load(const char *dir, struct holdings *ret, struct pr_buf *reterr);
 PR_MUST_USE int sched_holdings_save(const char *dir, const struct holdings *h, struct pr_buf *reterr);
 
+/* The file `witness` beside it: the stored part of witness.h. */
+struct witness;
+PR_MUST_USE int sched_witness_load(const char *dir, struct witness *ret, struct pr_buf *reterr);
+PR_MUST_USE int sched_witness_save(const char *dir, const struct witness *w, struct pr_buf *reterr);
+
 /* "dir/name"; the caller frees it. */
 char *sched_path_in(const char *dir, const char *name);
 

@@ -9,8 +9,10 @@
 #include "scheduler/member/access.h"
 #include "scheduler/member/join_internal.h"
 
-/* A member asks every second for a while after its connections have changed, and then seldom. */
-enum { ASK_MS = 200, ASK_SOON_MS = 1000, ASK_OFTEN_MS = 3000, ASK_PLACED_MS = 5000, TELL_MS = 10000, GONE_MS = 12000 };
+/* A member asks a few others every second, and each at least every five. For a while after its connections have
+ * changed, it asks all of them. */
+enum { ASK_MS = 200, ASK_PLACED_MS = 1000, ASK_ALL_MS = 3000, ASK_FEW = 4, ROUNDS_MAX = 5 };
+enum { TELL_MS = 10000, GONE_MS = 12000 };
 
 static bool placed(struct join *j)
 {
@@ -114,7 +116,7 @@ static bool may_be_first(struct join *j)
     struct pr_roster *roster = pr_bus_roster(j->o.ctx);
     bool knows_cluster = roster != NULL && roster->cluster_id != 0;
     pr_roster_unref(roster);
-    return !self_node(j)->unlisted || (j->seeds_are_new && !knows_cluster);
+    return j->config->cluster.joined == 0 && (!self_node(j)->unlisted || (j->seeds_are_new && !knows_cluster));
 }
 
 static void try_to_found(struct join *j, pr_mono now)
@@ -133,11 +135,11 @@ static void try_to_found(struct join *j, pr_mono now)
 /* ---- asking ---- */
 
 /* A member that was away may not know the present leaders, and would refuse them. So it takes a newer record from any
- * member. */
+ * member. A fenced one does not, because it would delete the replicas that have been rebuilt elsewhere. */
 static void on_placed_reply(struct join *j, struct other *o, const struct wire_join_ok *r, pr_mono now)
 {
     struct cluster_map *map = NULL;
-    bool known = r->your_id == j->o.identity->id;
+    bool known = sched_join_witness_answer(j, o, r) && r->your_id == j->o.identity->id;
     o->revision = known ? r->revision : 0;
     if (r->record.len == 0 || sched_cluster_map_decode(r->record, &map) != 0 || map->c.cluster_id != j->o.identity->cluster_id ||
         map->c.revision < j->revision) {
@@ -192,7 +194,8 @@ static void on_reply(struct join *j, struct other *o, const struct wire_join_ok 
     if (placed(j)) {
         on_placed_reply(j, o, r, now);
     } else if (r->verdict == WIRE_JOIN_UNKNOWN || r->verdict == WIRE_JOIN_GONE) {
-        tell(j, now, has_joined(j) ? "the cluster has not made this node a member yet: see `postrider cluster status`"
+        tell(j, now, has_joined(j) ? "the cluster has not made this node a member yet: see `postrider cluster status`. After the loss "
+                                     "of its disk, run `postrider member replace NAME`"
                                    : "a cluster exists: run `postrider member add NAME` or `postrider member replace NAME`", o->node.name);
     } else if (pr_wire_cluster_decode(r->record, arena, &c) == 0) {
         save_and_go(j, c.cluster_id, r->your_id, r->verdict == WIRE_JOIN_ADDED, r->record);
@@ -225,8 +228,17 @@ static const struct other *best_informed(struct join *j, uint64_t *ret_ours)
     return best;
 }
 
-static void ask(struct join *j)
+static struct wire_run own_run(struct join *j)
 {
+    pthread_mutex_lock(&j->lock);
+    const struct wire_run run = sched_witness_run(&j->witness);
+    pthread_mutex_unlock(&j->lock);
+    return run;
+}
+
+static void ask(struct join *j, bool all)
+{
+    size_t rounds = all ? 1 : PR_MIN((j->others.n + ASK_FEW - 1) / ASK_FEW, (size_t)ROUNDS_MAX);
     uint64_t ours;
     const struct other *best = best_informed(j, &ours);
     struct pr_buf header = {0};
@@ -244,9 +256,13 @@ static void ask(struct join *j)
                                   .peer_address = me.peer_address,
                                   .admin = me.admin,
                                   .key = me.key,
-                                  .zone = me.zone}};
+                                  .zone = me.zone,
+                                  .run = own_run(j)}};
+    j->round++;
     for (size_t i = 0; i < j->others.n; i++) {
         struct other *o = j->others.items[i];
+        if (o != best && (i + j->round) % rounds != 0)
+            continue;
         m.join.revision = o == best ? ours : UINT64_MAX;
         o->revision = 0;
         pr_buf_clear(&header);
@@ -264,8 +280,7 @@ static void open_others(struct join *j)
     j->list_hash = sched_founders_hash(j->config, j->o.n_shards);
     pthread_mutex_unlock(&j->lock);
     sched_others_set(&j->others, j->config, self_node(j)->name);
-    j->next_ask = (pr_mono){0};
-    j->ask_often_until = pr_mono_add(pr_clock_now().mono, ASK_OFTEN_MS);
+    j->ask_all_until = pr_mono_add(pr_clock_now().mono, ASK_ALL_MS);
 }
 
 static void on_timer(uv_timer_t *t)
@@ -276,14 +291,15 @@ static void on_timer(uv_timer_t *t)
     pr_mono now = pr_clock_now().mono;
     if (j->others.roster_changes != pr_bus_roster_changes(j->o.ctx))
         open_others(j);
-    if (!placed(j) || now.ms >= j->next_ask.ms) {
-        j->next_ask = pr_mono_add(now, now.ms < j->ask_often_until.ms ? ASK_SOON_MS : ASK_PLACED_MS);
-        ask(j);
-    }
+    sched_join_witness_decide(j);
+    if (placed(j))
+        sched_join_witness_count(j, now);
+    bool waits = !placed(j) || (!j->may_vote && j->stored_fence == WITNESS_UNFENCED);
+    ask(j, waits || now.ms < j->ask_all_until.ms);
     if (!placed(j))
         try_to_found(j, now);
     end_if_gone(j, now);
-    (void)uv_timer_start(&j->timer, on_timer, placed(j) ? ASK_SOON_MS : ASK_MS, 0);
+    (void)uv_timer_start(&j->timer, on_timer, waits ? ASK_MS : ASK_PLACED_MS, 0);
 }
 
 /* ---- the thread ---- */
@@ -341,6 +357,8 @@ int sched_join_start(const struct join_options *o, struct join **ret)
     j->config = pr_config_ref(o->config);
     pthread_mutex_init(&j->lock, NULL);
     int rc = o->identity->id == 0 ? 0 : sched_cluster_map_decode(pr_buf_slice(&o->identity->founding), &j->map);
+    if (rc == 0)
+        rc = sched_join_witness_load(j);
     if (rc == 0)
         rc = pr_worker_start(&ops, j, "join", &j->worker);
     if (rc != 0) {

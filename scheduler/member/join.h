@@ -28,8 +28,9 @@ struct join_options {
     const char *dir; /* directory of the identity file; copied */
     uint32_t n_shards;
     struct identity *identity; /* changed only by join, before on_placed */
-    /* Both are called on the thread of join. */
+    /* All are called on the thread of join. */
     void (*on_placed)(void *data);                  /* the node has become a member, with its identity on disk; or it has got a newer record */
+    void (*on_standing)(void *data);                /* sched_join_may_vote has changed */
     void (*on_failed)(void *data, const char *why); /* the process must stop */
     void *data;
 };
@@ -63,6 +64,8 @@ size_t sched_join_pending(struct join *j, uint64_t for_ms, struct pr_arena *aren
 bool sched_join_outdated(struct join *j, struct pr_arena *arena, struct wire_member *ret);
 /* Whether all seeds that answered last were without a cluster. A node with seeds founds one only then. */
 void sched_join_seeds_are_new(struct join *j, bool yes);
+/* False: the others have not vouched for this node's data directory yet, or it is fenced (witness.h). */
+bool sched_join_may_vote(struct join *j);
 /* Another member has said that the record no longer has this one. */
 bool sched_join_is_gone(const struct join *j);
 

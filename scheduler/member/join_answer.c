@@ -102,13 +102,16 @@ static void join_decide(struct join *j, const struct wire_join *a, struct wire_j
 {
     const struct wire_cluster *c = &j->map->c;
     const struct wire_member *m = sched_cluster_by_name(c, a->name);
+    bool valid = sched_join_witness_ask(j, a, ret);
     if (m != NULL && m->incarnation == a->incarnation) {
         /* After the first change of the record, the voters may differ from those at the founding. So a founder that
          * comes later does not bootstrap, but gets everything from the leader. */
         ret->verdict = m->founder && c->revision == 1 ? WIRE_JOIN_MEMBER : WIRE_JOIN_ADDED;
         ret->your_id = m->id;
-        note_level(j, m->id, a->feature_level);
-        note_details(j, m, a);
+        if (!a->run.fenced)
+            note_level(j, m->id, a->feature_level);
+        if (valid)
+            note_details(j, m, a);
     } else if (a->id != 0 && a->cluster_id == c->cluster_id && a->id < c->next_id &&
                sched_cluster_by_id(c, a->id) == NULL) {
         ret->verdict = WIRE_JOIN_GONE;
@@ -133,6 +136,7 @@ void sched_join_answer(struct join *j, const struct wire_join *a, struct pr_aren
         ret->zone = pr_arena_dup(arena, sched_join_self_member(j, 0, arena).zone);
     } else {
         join_decide(j, a, ret);
+        ret->run = sched_witness_run(&j->witness);
         ret->revision = j->map->c.revision;
         if (ret->revision > a->revision || ret->verdict == WIRE_JOIN_GONE || (a->id == 0 && ret->your_id != 0))
             pr_wire_cluster_encode(&j->map->c, &record);

@@ -16,6 +16,7 @@ struct other {
     struct pr_conf_node node; /* in arena */
     struct pr_bus *bus;
     uint64_t revision; /* of its record */
+    bool testified;    /* it knows us as a member, and has said what it has seen of us */
     /* From its last answer, if that was FORMING; otherwise incarnation is 0. */
     uint64_t incarnation, list_hash;
     pr_mono heard;

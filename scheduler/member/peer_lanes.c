@@ -12,6 +12,7 @@ struct peer_lanes {
 
 struct news {
     uint64_t self;
+    bool muted;
     struct cluster_map *map;
     struct pr_config *config;
 };
@@ -60,7 +61,7 @@ static void on_post(struct pr_worker *w, void *posted, void *data)
         if (list[count - 1].address == NULL)
             count--; /* it has no address yet */
     }
-    pr_peers_set(p->peers, n->map->c.cluster_id, n->self, list, count);
+    pr_peers_set(p->peers, n->map->c.cluster_id, n->muted ? 0 : n->self, list, count);
     pr_arena_fini(&arena);
     news_free(n);
 }
@@ -121,10 +122,10 @@ int sched_peer_lanes_start(const struct peer_lanes_options *o, struct peer_lanes
     return rc;
 }
 
-void sched_peer_lanes_set(struct peer_lanes *p, uint64_t self, struct cluster_map *map, struct pr_config *config)
+void sched_peer_lanes_set(struct peer_lanes *p, uint64_t self, bool muted, struct cluster_map *map, struct pr_config *config)
 {
     struct news *n = pr_new(struct news);
-    *n = (struct news){self, sched_cluster_map_ref(map), pr_config_ref(config)};
+    *n = (struct news){self, muted, sched_cluster_map_ref(map), pr_config_ref(config)};
     if (pr_worker_post(p->worker, n) != 0)
         news_free(n);
 }

@@ -187,6 +187,8 @@ static void on_placed(void *data)
     (void)uv_async_send(&n->news);
 }
 
+static void on_standing(void *data) { (void)uv_async_send(&((struct node *)data)->news); }
+
 static const struct pr_conf_node *own_node(const struct node *n) { return &n->config->cluster.nodes[n->config->cluster.self]; }
 
 /* grown: our node, if the configuration is that of a single machine. */
@@ -205,6 +207,7 @@ static int start_ways(struct node *n, const struct pr_conf_node *grown)
         .n_shards = n->config->queue.shards,
         .identity = &n->identity,
         .on_placed = on_placed,
+        .on_standing = on_standing,
         .on_failed = sched_node_fatal,
         .data = n,
     };
@@ -254,7 +257,7 @@ void sched_node_group_news(struct node *n)
 {
     struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
     if (map != NULL)
-        sched_peer_lanes_set(n->peers, n->identity.id, map, n->config);
+        sched_peer_lanes_set(n->peers, n->identity.id, !sched_join_may_vote(n->join), map, n->config);
     sched_joining_news(n);
     sched_cluster_map_unref(map);
 }
