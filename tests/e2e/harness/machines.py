@@ -1,11 +1,16 @@
 """Further machines for a Box: each has its own configuration file, data directory and ports, and no key to begin with."""
 
 import os
+import shlex
+import shutil
+import signal
+import subprocess
 
 from .admin import Admin
 from .box import ROLES, Process, merge, program, root_option, save_yaml
 from .cli import Cli
 from .ports import free_port
+from .wait import wait_until
 
 
 def five_ports():
@@ -27,7 +32,7 @@ class Machine:
         self.run_dir = os.path.join(box.dir, name, "run")
         self.config_path = os.path.join(box.dir, name + ".yaml")
         self.cli = Cli(self)
-        self.config = {}
+        self.config, self.roles = {}, ROLES
         os.makedirs(self.data, mode=0o700)
         self.write_config(config)
 
@@ -47,12 +52,50 @@ class Machine:
         return self.box.processes.setdefault(name, Process(name, argv, self.dir))
 
     def start(self, *roles):
-        for role in roles or ROLES:
+        for role in roles or self.roles:
             self.process(role).start()
 
     def stop(self, *roles):
-        for role in roles or reversed(ROLES):
+        for role in roles or reversed(self.roles):
             assert self.process(role).stop() == 0, self.process(role).log.tail()
+
+    def kill(self, *roles):
+        for role in roles or self.roles:
+            self.process(role).kill()
+
+    def runs(self, role="scheduler"):
+        return self.process(role).running()
+
+    def wipe(self):
+        """A new, empty data disk."""
+        shutil.rmtree(self.data)
+        os.makedirs(self.data, mode=0o700)
+
+    def copy_disk(self, to):
+        """Stop or pause the daemons first."""
+        shutil.copytree(self.data, to, ignore=shutil.ignore_patterns("maildrop"), dirs_exist_ok=True)  # a socket is there
+
+    def type(self, line, **names):
+        """A line of the manual, which must succeed; returns its output. names: for the words in capitals."""
+        for word, value in {**names, "/var/lib/postrider": self.data, "/etc/postrider/postrider.yaml": self.config_path}.items():
+            line = line.replace(word, value)
+        words = shlex.split(line)
+        if words[0] == "postrider":
+            return self.cli.ok(*words[1:], timeout=180)
+        if words[0] != "systemctl":
+            return subprocess.run(line, shell=True, check=True, capture_output=True, text=True).stdout
+        assert words[-1] == "postrider", line
+        if words[1] in ("stop", "disable", "restart"):
+            self.halt()
+        if words[1] in ("start", "enable", "restart"):
+            self.start()
+        return ""
+
+    def halt(self):
+        """Stops the daemons that run."""
+        for role in filter(self.runs, reversed(self.roles)):
+            wait_until(lambda role=role: self.process(role).handles(signal.SIGTERM), 30, f"{self.name} has started far enough to stop")
+            self.stop(role)
 
     def admin(self, role="scheduler"):
         return Admin("unix:" + os.path.join(self.run_dir, role + ".http"))
