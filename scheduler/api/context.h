@@ -50,6 +50,7 @@ struct node {
     int (*grow)(struct node *n, const char *address, struct pr_buf *reterr);
     const char *_Atomic cluster_token; /* the file admin-token (common/conf/joined.h); NULL: none */
     _Atomic bool record_is_recent;     /* it comes from shard 0 or another member, and not from the identity */
+    _Atomic bool shut_out;             /* it is fenced or refused, so the silence of other nodes says nothing about them */
     struct reporter *reporter;
     struct bulk_budget *budget;
     struct identity identity;

@@ -67,6 +67,8 @@ bool sched_join_outdated(struct join *j, struct pr_arena *arena, struct wire_mem
 void sched_join_seeds_are_new(struct join *j, bool yes);
 /* False: the others have not vouched for this node's data directory yet, or it is fenced (witness.h). */
 bool sched_join_may_vote(struct join *j);
+/* It hears no other node, though they may all run. */
+bool sched_join_is_fenced(struct join *j);
 /* Another member has said that the record no longer has this one. */
 bool sched_join_is_gone(const struct join *j);
 

@@ -27,6 +27,14 @@ bool sched_join_may_vote(struct join *j)
     return yes;
 }
 
+bool sched_join_is_fenced(struct join *j)
+{
+    pthread_mutex_lock(&j->lock);
+    bool yes = j->witness.fence != WITNESS_UNFENCED;
+    pthread_mutex_unlock(&j->lock);
+    return yes;
+}
+
 bool sched_join_witness_ask(struct join *j, const struct wire_join *a, struct wire_join_ok *ret)
 {
     if (a->id == 0 || a->cluster_id != j->o.identity->cluster_id)
@@ -72,13 +80,14 @@ void sched_join_witness_decide(struct join *j)
 
 static void report_fence(struct join *j, enum witness_fence fence)
 {
-    pr_problem(j->o.log, PR_PROBLEM_NODE_FENCED, text(self_node(j)->name), PROBLEM_MS, "%s",
-               fence == WITNESS_BEHIND
-                   ? "This scheduler is fenced: its data directory is older than what it has acknowledged, as after a "
-                     "return to a snapshot. It neither votes nor stores mail. Rebuild it, or shut it down if it is a "
-                     "clone."
-                   : "This scheduler is fenced: while it was down, another returned to a snapshot and went on. Its data "
-                     "directory may have the only copy of accepted mail. Keep that directory.");
+    pr_problem(
+        j->o.log, PR_PROBLEM_NODE_FENCED, text(self_node(j)->name), PROBLEM_MS, "%s",
+        fence == WITNESS_BEHIND
+            ? "This scheduler is fenced: its data directory is older than what it has acknowledged, as after a "
+              "return to a snapshot. It neither votes nor stores mail. Rebuild it, or shut it down if it is a "
+              "clone."
+            : "This scheduler is fenced: while it was down, another returned to a snapshot and went on. Its data "
+              "directory may have the only copy of accepted mail. Keep that directory.");
 }
 
 /* The lock is not held while the disk works, because the bus needs it to answer. A disk that takes no writes is
