@@ -141,6 +141,9 @@ static void recover_shard(struct recovering *x, uint32_t shard, const json_t *bo
     sched_recovery_survey(n->directory, x->c, shard, now.mono, &x->remains);
     const char *why = sched_recovery_order(n->directory, x->c, &x->remains, &wish, now.mono, &x->order);
     uint64_t owner = shard == 0 ? x->order.member : leader_of_zero(n, now.mono);
+    if (n->shut_out)
+        why = "this scheduler is fenced, or another refuses it, so it cannot tell who runs: ask another, or see "
+              "`postrider status`";
     if (why != NULL)
         refuse_recovery(x, why, out);
     else if (owner != 0 && owner != n->identity.id)

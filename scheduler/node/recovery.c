@@ -37,7 +37,7 @@ static const char *effect_of(const struct wire_cluster *c, uint32_t shard)
 
 void sched_node_name_lost_shards(struct node *n, const struct wire_cluster *c, pr_mono now)
 {
-    if (!speaks(n, c, now))
+    if (n->shut_out || !speaks(n, c, now))
         return;
     for (uint32_t shard = 0; shard < pr_wire_shards_end(c); shard++) {
         struct remains r;

@@ -104,6 +104,7 @@ static void take_stock(struct reporter *r, const struct wire_cluster *c, pr_mono
     ret->recovered = sched_directory_fence(n->directory, c);
     ret->returning = sched_directory_return(n->directory, c->feature_level >= WIRE_LEVEL_PLACEMENT ? c : &no_reports,
                                             n->identity.id, refused, now);
+    n->shut_out = (refused && ret->returning) || sched_join_is_fenced(n->join);
     if (!refused || !ret->returning || c->n < 2)
         r->admitted = now;
     else if (pr_mono_since(now, r->admitted) >= RECOVERY_SILENT_MS)

@@ -33,6 +33,20 @@ static int find_unled(struct api *a, struct pr_bits *ret)
     return code == CLI_OK ? code : cli_fail(code, "no scheduler of a cluster answers: see postrider status");
 }
 
+/* The scheduler that gets the order may be cut off from a leader that this command reaches. */
+static int take_if_unled(struct api *a, uint32_t shard, struct pr_bits *ret)
+{
+    struct cluster_view v;
+    const json_t *led = cli_cluster_view_get(a, false, true, &v) == CLI_OK ? cli_cluster_view_shard(&v, shard) : NULL;
+    int code = led == NULL ? CLI_OK
+                           : cli_fail(CLI_REFUSED, "shard %u: it has a leader, %s, so it needs no recovery", shard,
+                                      cli_api_str(led, "leader"));
+    cli_cluster_view_fini(&v);
+    a->missing = 0;
+    pr_bits_add(ret, shard);
+    return code;
+}
+
 /* With `all`, a shard that is refused does not keep the others waiting. */
 static int plan_recoveries(const struct cli *c, struct api *a, const struct pr_bits *shards, json_t *plans)
 {
@@ -176,10 +190,8 @@ int cli_cmd_shard_recover(struct cli *c)
     json_t *plans = json_array();
     int code = cli_api_init(&a, c), refused = CLI_OK;
     a.timeout_ms = PR_MIN(a.timeout_ms, (uint64_t)ASK_MS);
-    if (!all)
-        pr_bits_add(&shards, shard);
-    else if (code == CLI_OK)
-        code = find_unled(&a, &shards);
+    if (code == CLI_OK)
+        code = all ? find_unled(&a, &shards) : take_if_unled(&a, shard, &shards);
     if (code == CLI_OK)
         refused = plan_recoveries(c, &a, &shards, plans);
     if (code == CLI_OK && json_array_size(plans) > 0)

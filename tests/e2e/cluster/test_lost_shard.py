@@ -8,6 +8,7 @@ import subprocess
 import pytest
 
 from harness import manual
+from harness.admin import ApiError
 from harness.box import program, sanitizer_env
 from harness.cli import Cli
 from harness.cluster import Cluster
@@ -67,7 +68,7 @@ def submit(c, tenant, names):
 @pytest.mark.deadline(300)
 def test_two_old_members_that_return_together_are_rebuilt():
     """The survivor crashes during the recovery, and one shard is abandoned."""
-    tenants = [{"name": "held"}] + [{"name": f"t{i}", "quota": "50/d", "connections": 2} for i in range(4)]
+    tenants = [{"name": "held"}] + [{"name": f"t{i}", "quota": "50/d", "connections": 2} for i in (4, 5)]
     config = {"queue": {"shards": 2}, "events": {"enabled": True}, "tenants": tenants, "log": {"level": "info"}}
     with contextlib.closing(Cluster("lost_shard", config)) as c:
         c.start()
@@ -94,7 +95,7 @@ def test_two_old_members_that_return_together_are_rebuilt():
         assert {p["shard"]: p["messages"] for p in plans} == waiting
         assert all(p["node"] == "queue-3" and p["silent"] == list(old) for p in plans)
 
-        cli.ok("shard", "recover", "0", "--yes", "--no-wait")
+        cli.ok("shard", "recover", "0", "--reset-quotas", "--yes", "--no-wait")
         log = c.nodes["queue-3"].log
         wait_until(lambda: "shard_recovering" in log.written(), 30, "the recovery begins", poll=0.001)
         c.kill("queue-3")
@@ -108,7 +109,7 @@ def test_two_old_members_that_return_together_are_rebuilt():
         for name in old:
             c.run(name)
         cli.ok("wait", "quorum-plus-one", timeout=150)
-        for t in tenants[1:]:  # both shards keep some of these limits
+        for t in tenants[1:]:  # each shard keeps the quota of one
             submit(c, t["name"], [t["name"]])
             c.sink.wait(f"{t['name']}@dest.example", timeout=120)
         c.wait_equal()
@@ -167,6 +168,9 @@ def test_the_runbook_after_two_of_four_machines_are_lost():
             wait_until(lambda m=m, log=log: not m.runs() or "no part in elections" in log.written(), 60, log.tail)
         assert old_terms(replaced.process("scheduler"), removed.process("scheduler")) == led
         for m in (replaced, removed):
+            if m.runs():
+                with pytest.raises(ApiError, match="cannot tell who runs"):
+                    m.admin().post("/api/v2/recovery", {"shard": 0})
             m.kill("scheduler")
         with pytest.raises(AssertionError, match="suppression list"):
             c.send(new, SUPPRESSED)
