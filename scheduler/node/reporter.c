@@ -131,8 +131,9 @@ static void look(uv_timer_t *t)
     take_stock(r, &map->c, now, &report);
     uint64_t digest = look_at_replicas(r, &report, now) + report.recovered * 2 + report.returning;
     sched_directory_hear(n->directory, n->identity.id, &report, now);
-    if ((digest != r->digest || pr_mono_since(now, r->told) >= TELL_MS) &&
-        map->c.feature_level >= WIRE_LEVEL_PLACEMENT) {
+    /* After a cold start all are returning, and the first elections wait for their reports. */
+    bool due = digest != r->digest || report.returning || pr_mono_since(now, r->told) >= TELL_MS;
+    if (due && map->c.feature_level >= WIRE_LEVEL_PLACEMENT) {
         r->digest = digest;
         r->told = now;
         tell(n, &map->c, report, now);

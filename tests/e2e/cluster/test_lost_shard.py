@@ -101,7 +101,8 @@ def test_two_old_members_that_return_together_are_rebuilt():
         c.kill("queue-3")
         c.run("queue-3")
         wait_until(lambda: c.leaders().get(0) and set(lost_shards(survivor)) == {1}, 90, log.tail)
-        (order,) = cli.json("shard", "recover", "1", "--abandon", "--reset-quotas", "--yes")
+        (abandon,) = manual.lines(PAGE, "--abandon")
+        (order,) = cli.json(*abandon.replace("SHARD", "1").split()[1:], "--reset-quotas", "--yes")
         assert order["complete"] and order["action"] == "abandon"
         survivor.post("/api/v1/suspensions", {"action": "resume", "tenant": "held"})
         c.sink.wait(n=waiting[0], timeout=60)
