@@ -13,6 +13,7 @@
  * the check: with each of the mutations (rules that a model breaks) some seed must fail. */
 #include <stdlib.h>
 
+#include "cluster/accidents.h"
 #include "cluster/bystander.h"
 #include "common/conf/load.h"
 #include "scheduler/state/metrics.h"
@@ -125,6 +126,8 @@ static struct world *world_new(uint64_t seed, enum mutation mutation, bool traci
     raft_init_world(w);
     w->config = make_config(w);
     strict_new(w);
+    if (kind == KIND_USUAL && seed % 4 == 2 && w->plan.nodes >= 3)
+        accidents_new(w);
     for (unsigned i = 0; i < w->plan.nodes; i++)
         name_proc(w, PROC_NODE + i, "queue", i);
     if (kind != KIND_CROWD)
@@ -161,6 +164,7 @@ static void world_free(struct world *w)
     ledger_fini(w);
     strict_free(w);
     bystander_free(w);
+    accidents_free(w);
     pr_config_unref(w->config);
     pr_metrics_free(w->metrics);
     pr_free(w->heap);
@@ -237,6 +241,10 @@ static uint64_t run_seed(uint64_t seed, enum mutation mutation, bool tracing, bo
     settle(w);
     if (seed % 4 == 1)
         resume_mailings(w);
+    if (w->accidents != NULL) {
+        accidents_clone_deliverer(w);
+        settle(w);
+    }
     if (seed % 4 <= 1)
         await_reaps(w);
     check_end(w);

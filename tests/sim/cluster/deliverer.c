@@ -455,7 +455,7 @@ void lane_start(struct world *w, unsigned index)
     l->proc->up = true;
     l->proc->life++;
     struct proc *before = dlv_client_enter(l->proc);
-    l->boot = pr_rng_next(&w->rng) | 1;
+    l->boot = w->us / 1000 << 20 | pr_rng_next(&w->rng) >> 44 | 1;
     o.seed = pr_rng_next(&w->rng);
     o.jobs_max = 200;
     l->core = dlv_lane_new(&o, now_of(l));

@@ -2,6 +2,7 @@
  * for followers. They survive their process. These definitions replace the real ones when the program is linked. */
 #include "replica.h"
 
+#include "accidents.h"
 #include "scheduler/storage/store/keyspace.h"
 #include "tests/support/kv_mem.h"
 #include "scheduler/storage/store/kv_rocks.h"
@@ -210,7 +211,7 @@ static void image_arrive(struct world *w, void *ptr, uint64_t value)
         return;
     }
     r->image_coming = false;
-    bool cut = w->cut[PROC_NODE + s->from][PROC_NODE + r->node];
+    bool cut = w->cut[PROC_NODE + s->from][PROC_NODE + r->node] || !accidents_pass(w, s->from, r->node, false);
     /* Raft 7: if the log has the image's last entry, it continues. The entries after that one may already have counted for a majority. */
     bool needed = r->host != NULL && r->host->rm.commit < s->image.index &&
                   rm_disk_term(&r->disk, s->image.index) != s->image.term;

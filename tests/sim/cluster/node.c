@@ -5,6 +5,7 @@
 #include "scheduler/shard/shard_internal.h"
 #include "scheduler/state/stop_book.h"
 #include "common/net/problems.h"
+#include "accidents.h"
 #include "bystander.h"
 
 struct node {
@@ -22,6 +23,7 @@ static void emit(struct pr_log *log, enum pr_log_level level, const char *event,
 {
     (void)log;
     (void)level;
+    the_world()->n.conflicts += pr_slice_find_slice(fields, pr_slice_str(pr_problem_kinds[PR_PROBLEM_IDENTITY_CONFLICT])) != SIZE_MAX;
     bystander_logged(the_world(), event, fields);
     trace("%s%.*s", event, PR_SLICE_ARG(fields));
 }
@@ -134,6 +136,7 @@ void node_start(struct world *w, unsigned index)
     struct proc *before = dlv_client_enter(n->proc);
     trace("starts");
     n->ending = false;
+    accidents_node_starts(w, index);
     start_bus(n);
     tell_bus(n, BUS_POST_SHARDS);
     for (uint32_t s = 0; s < w->plan.shards; s++)

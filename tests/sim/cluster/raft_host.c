@@ -8,6 +8,7 @@
  * Checked here: one leader per term; what was committed once never changes, on no replica; nothing is committed that a
  * majority of disks does not have. */
 #include "scheduler/storage/queue/left_bodies.h"
+#include "accidents.h"
 #include "replica.h"
 
 /* --- checks --- */
@@ -26,7 +27,7 @@ static unsigned disks_with(const struct raft_world *rw, const struct world *w, u
     unsigned n = 0;
     for (unsigned i = 0; i < w->plan.nodes; i++) {
         const struct rm_disk *d = &rw->replicas[i][shard].disk;
-        n += index < d->first || (index <= d->synced && rm_disk_term(d, index) == term);
+        n += accidents_took_disk(w, i) || index < d->first || (index <= d->synced && rm_disk_term(d, index) == term);
     }
     return n;
 }
@@ -96,7 +97,7 @@ void host_arrive(struct world *w, void *ptr, uint64_t value)
         after(w, NULL, r->host->proc->paused_us - w->us, host_arrive, m, value);
         return;
     }
-    if (r->host != NULL && !w->cut[PROC_NODE + m->from][PROC_NODE + m->to]) {
+    if (r->host != NULL && !w->cut[PROC_NODE + m->from][PROC_NODE + m->to] && accidents_pass(w, m->from, m->to, m->type < RM_APPEND)) {
         struct proc *before = dlv_client_enter(r->host->proc);
         rm_receive(&r->host->rm, m, host_local_ms(r->host));
         host_arm(r->host);

@@ -70,6 +70,7 @@ struct sink;
 struct ledger;
 struct strict;
 struct bystander;
+struct accidents;
 
 struct happening {
     uint64_t at_us, seq;
@@ -120,6 +121,7 @@ struct world {
     struct raft_world *raft;
     struct strict *strict;
     struct bystander *bystander;
+    struct accidents *accidents;
     struct pr_conf_node listed[NODES_MAX]; /* cluster.nodes of the configuration */
     char addresses[NODES_MAX][2][48];
 
@@ -130,7 +132,7 @@ struct world {
     /* for the summary */
     struct {
         uint64_t accepted, unknown, refused, delivered, duplicates, bounced, crashes, cuts, elections, leaders, installs,
-            restarts, resets, unpacked;
+            restarts, resets, unpacked, conflicts;
     } n;
 };
 
