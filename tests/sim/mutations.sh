@@ -239,4 +239,7 @@ dictionary "a message that has gone still counts" 'u.chunks--;' ''
 dictionary "an unused dictionary stays" 'u->reap_minute >= key_minute(pr_fsm_time(f))' 'u->reap_minute >= 2'
 change "an old deliverer gets packed mail" scheduler/shard/mail/shard_jobs.c 'unpacks = lane->level >= WIRE_LEVEL_PACKING' 'unpacks = lane->level > 0'
 change "tenants share dictionaries" ingress/core/scope.c 'pr_buf_len32(out, tenant);' ''
+change "a reverted node is not fenced" scheduler/member/witness.c 'w->count : w->start' 'w->count : UINT64_MAX'
+change "a node votes before any witness has answered" scheduler/member/witness.c 'answered > 0 && ' ''
+change "each scheduler keeps the deliverer that came first" scheduler/bus/bus_clones.c 'boot_id < h->boot_id' 'boot_id != h->boot_id'
 exit $bad

@@ -1,11 +1,12 @@
 /* Machines that are emptied, reverted to a snapshot, or cloned, amid the other faults. The witnesses are real
  * (scheduler/member/witness.h); their requests, and the replacement of a member, are modelled.
  *
- * What must hold: a stale directory never takes part in Raft, and no other one is ever fenced. One machine at a time has
- * an accident, and only once all others have stored a count beyond its snapshot: without a witness, the real cluster
- * cannot tell either. */
+ * What must hold: a stale directory never takes part in Raft, and no other one is ever fenced. One machine at a time
+ * has an accident, and only once all others have stored a count beyond its snapshot: without a witness, the real
+ * cluster cannot tell either. */
 #include "accidents.h"
 
+#include "deliverer.h"
 #include "replica.h"
 #include "scheduler/member/witness.h"
 #include "tests/support/kv_mem.h"
@@ -337,5 +338,7 @@ void accidents_clone_deliverer(struct world *w)
     send_for(w, 6ULL * SECOND_US);
     if (lane_begun(w, clone) > 0 || w->n.conflicts == 0)
         broken("a cloned deliverer has got mail, or nobody was told of it");
+    if (!w->lanes[0]->links[node].registered)
+        broken("node %u has taken a cloned deliverer for the original", node);
     lane_free(w, clone);
 }
