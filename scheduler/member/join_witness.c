@@ -72,13 +72,14 @@ void sched_join_witness_decide(struct join *j)
 
 static void report_fence(struct join *j, enum witness_fence fence)
 {
-    pr_problem(j->o.log, PR_PROBLEM_NODE_FENCED, text(self_node(j)->name), PROBLEM_MS, "%s",
-               fence == WITNESS_BEHIND
-                   ? "This scheduler is fenced: its data directory is older than what it has acknowledged, as after a "
-                     "return to a snapshot. It neither votes nor stores mail. Rebuild it, or shut it down if it is a "
-                     "clone."
-                   : "This scheduler is fenced: while it was down, another returned to a snapshot and went on. Its data "
-                     "directory may have the only copy of accepted mail. Keep that directory.");
+    pr_problem(
+        j->o.log, PR_PROBLEM_NODE_FENCED, text(self_node(j)->name), PROBLEM_MS, "%s",
+        fence == WITNESS_BEHIND
+            ? "This scheduler is fenced: its data directory is older than what it has acknowledged, as after a "
+              "return to a snapshot. It neither votes nor stores mail. Rebuild it, or shut it down if it is a "
+              "clone."
+            : "This scheduler is fenced: while it was down, another returned to a snapshot and went on. Its data "
+              "directory may have the only copy of accepted mail. Keep that directory.");
 }
 
 /* The lock is not held while the disk works, because the bus needs it to answer. A disk that takes no writes is

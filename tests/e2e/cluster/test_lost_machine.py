@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import re
 import shutil
 import signal
 
@@ -46,14 +47,16 @@ def replace(c, m):
     follow(other, "member replace", NAME=m.node)
 
 
-def stored(m, name=None):
-    """A count in its file `witness`: its own, or the one that it knows of that machine."""
-    with open(f"{m.data}/queue/witness", encoding="ascii") as f:
-        words = f.read().split()
-    if name is None:
-        return int(words[words.index("count") + 1])
-    with open(f"{name.data}/queue/identity", encoding="ascii") as f:
-        return int(words[words.index(f.read().split()[3]) + 4])
+def field(m, file, pattern):
+    with open(f"{m.data}/queue/{file}", encoding="ascii") as f:
+        found = re.search(pattern, f.read())
+    assert found, pattern
+    return found[1]
+
+
+def count_seen(witness, m):
+    incarnation = field(m, "identity", r"incarnation (\w+)")
+    return int(field(witness, "witness", incarnation + r"\nboot \w+\ncount (\d+)"))
 
 
 def snapshot(m, to, witnesses):
@@ -63,8 +66,8 @@ def snapshot(m, to, witnesses):
             p.signal(signal.SIGSTOP)
             stack.callback(p.signal, signal.SIGCONT)
         wait_until(lambda: m.copy_disk(to) or True, 30)
-        count = stored(m)
-    wait_until(lambda: all(stored(w, m) > count for w in witnesses), 60, "the others have seen it run")
+        count = int(field(m, "witness", r"count (\d+)"))
+    wait_until(lambda: all(count_seen(w, m) > count for w in witnesses), 60, "the others have seen it run")
 
 
 def revert(m, to):
@@ -103,6 +106,19 @@ def test_a_disk_is_lost(c, index):
     assert c.is_signed(c.sink.one(f"empty-{index}@dest.example").content)
     with contextlib.suppress(AssertionError):  # it may be refused at once
         c.send(m, SUPPRESSED)
+    replace(c, m)
+    end(c)
+
+
+@pytest.mark.soak
+def test_a_disk_is_damaged(c):
+    m = c.machines[1]
+    m.kill("scheduler")
+    os.truncate(f"{m.data}/queue/identity", 30)
+    m.start("scheduler")
+    m.process("scheduler").log.wait("identity_unreadable")
+    assert m.process("scheduler").popen.wait(60) != 0
+    follow(m, "queue.old")
     replace(c, m)
     end(c)
 
@@ -214,12 +230,18 @@ def test_the_last_copy_of_mail_is_not_overwritten():
         assert "only copy" in wait_until(lambda: c.problems("node_fenced"), 60)[0]["text"]
 
 
-def test_a_scheduler_without_a_zone_is_named():
+def test_a_missing_zone_and_a_missing_copy_of_the_keys_are_named():
     with joined(1) as c:
         first = c.machines[0]
+        first.halt()
+        shutil.rmtree(first.config_path + ".cluster")
+        os.symlink("/nonexistent/copy", first.config_path + ".cluster")
+        first.start("scheduler")
+        c.wait_ready()
         for zone in "bca":
             c.join(c.new_machine(roles=("scheduler",)), "--zone", zone)
         assert wait_until(lambda: c.problems("zone_missing"), 90)[0]["subject"] == first.node
+        first.process("scheduler").log.wait("membership_not_copied")
         first.write_config({"cluster": {"zone": "a"}})
         first.process("scheduler").signal(SIGHUP)
         wait_until(lambda: not c.problems("zone_missing"), 60)

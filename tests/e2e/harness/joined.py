@@ -139,6 +139,8 @@ class Joined(Box):
             self.load.stopping = True
         for m in self.machines:
             m.halt()
+        for p in self.processes.values():
+            assert p.popen is None or p.killed or p.popen.poll() in (0, None), f"{p.name} has ended:\n{p.log.tail()}"
 
     # ---- mail
 
@@ -201,4 +203,9 @@ class Joined(Box):
 def joined(size=3, config=None, roles=ROLES):
     """A grown cluster with its tenants, before any load."""
     with contextlib.closing(Joined(config=config)) as c:
-        yield c.grow(size, roles).sign_up()
+        try:
+            yield c.grow(size, roles).sign_up()
+        except BaseException:
+            c.failed = True
+            print(c.report())
+            raise
