@@ -95,7 +95,7 @@
              "admin.scheduler."},
     {.path = "cluster.nodes[].key", .type = CONF_PUBLIC_KEY, NODE(key),
      .help = "Public key of the node, as `postrider keys show` prints it. Required when an address is neither ipc:// nor "
-             "loopback. The node itself uses a changed key after a restart."},
+             "loopback, except on a machine that has joined. The node itself uses a changed key after a restart."},
     {.path = "cluster.nodes[].zone", .type = CONF_STRING, NODE(zone), .max = 63,
      .help = "The zone of the node, unless its own cluster.zone names one."},
     {.path = "cluster.zone", .type = CONF_STRING, .flags = CONF_F_UNSET, FIELD(cluster.zone), .max = 63,
