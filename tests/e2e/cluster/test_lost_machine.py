@@ -99,7 +99,7 @@ def test_a_disk_is_lost(c, index):
     m = c.machines[index]
     c.crash(m)
     m.wipe()
-    follow(m, "queue.old")
+    follow(m, "queue-old")
     m.process("scheduler").log.wait("waiting_for_a_place")
     wait_until(lambda: m.is_ready("ingress") and m.is_ready("deliverer"), 60, m.process("ingress").log.tail)
     c.send(m, f"empty-{index}@dest.example")
@@ -118,7 +118,7 @@ def test_a_disk_is_damaged(c):
     m.start("scheduler")
     m.process("scheduler").log.wait("identity_unreadable")
     assert m.process("scheduler").popen.wait(60) != 0
-    follow(m, "queue.old")
+    follow(m, "queue-old")
     replace(c, m)
     end(c)
 
@@ -142,7 +142,7 @@ def test_a_machine_is_reverted(c):
     assert second.cli.run("wait", "leaders", "--timeout", "4s").returncode != 0
     first.start("scheduler")
     first.cli.ok("wait", "leaders")
-    follow(m, "queue.old")
+    follow(m, "queue-old")
     replace(c, m)
     end(c)
 
