@@ -209,9 +209,10 @@ bool sched_directory_contact(struct directory *d, pr_mono now)
     return returning;
 }
 
-static bool may_return(struct directory *d, const struct wire_cluster *c, uint64_t self, bool refused, pr_mono now)
+static bool may_return(struct directory *d, const struct wire_cluster *c, uint64_t self, struct directory_doubts doubts,
+                       pr_mono now)
 {
-    bool all = true, vouched = false;
+    bool all = c->n >= doubts.roster, vouched = false;
     for (const struct wire_member *m = c->members; m < c->members + c->n; m++) {
         if (m->id == self)
             continue;
@@ -223,13 +224,14 @@ static bool may_return(struct directory *d, const struct wire_cluster *c, uint64
         all = all && heard;
         vouched = vouched || (heard && !n->returning);
     }
-    return all || vouched || (!refused && pr_mono_since(now, d->back) >= DIRECTORY_RETURN_MS);
+    return vouched || (!doubts.refused && (all || pr_mono_since(now, d->back) >= DIRECTORY_RETURN_MS));
 }
 
-bool sched_directory_return(struct directory *d, const struct wire_cluster *c, uint64_t self, bool refused, pr_mono now)
+bool sched_directory_return(struct directory *d, const struct wire_cluster *c, uint64_t self,
+                            struct directory_doubts doubts, pr_mono now)
 {
     pthread_mutex_lock(&d->lock);
-    d->returned = !is_alone(d, now) && (d->returned || may_return(d, c, self, refused, now));
+    d->returned = !is_alone(d, now) && (d->returned || may_return(d, c, self, doubts, now));
     bool returning = !d->returned;
     pthread_mutex_unlock(&d->lock);
     return returning;

@@ -57,9 +57,12 @@ bool sched_directory_is_fenced(struct directory *d, uint32_t shard, uint64_t gen
 enum { DIRECTORY_ALONE_MS = 6000, DIRECTORY_RETURN_MS = 3000 };
 /* Call it with each frame from another node. True: this node is returning. */
 bool sched_directory_contact(struct directory *d, pr_mono now);
-/* Ends the return if it may. self: this member of c. refused: a node refuses its key, so it may have been removed, and
- * waiting is not enough. True: it is still returning. */
-bool sched_directory_return(struct directory *d, const struct wire_cluster *c, uint64_t self, bool refused,
-                            pr_mono now);
+struct directory_doubts {
+    bool refused;  /* a node denies its key, so it may have been removed: only a node that stayed can end the return */
+    size_t roster; /* schedulers that it knows of; after a start its record may be older, and have fewer */
+};
+/* Ends the return if it may. self: this member of c. True: it is still returning. */
+bool sched_directory_return(struct directory *d, const struct wire_cluster *c, uint64_t self,
+                            struct directory_doubts doubts, pr_mono now);
 
 #endif

@@ -1,6 +1,7 @@
 #include "scheduler/node/reporter.h"
 
 #include "common/base/alloc.h"
+#include "common/net/bus/bus_roster.h"
 #include "common/net/problems.h"
 #include "common/sys/clock.h"
 #include "common/wire/version.h"
@@ -99,13 +100,14 @@ static bool is_refused(struct reporter *r, pr_mono now)
 static void take_stock(struct reporter *r, const struct wire_cluster *c, pr_mono now, struct wire_node_report *ret)
 {
     struct node *n = r->n;
-    const struct wire_cluster no_reports = {0};
+    struct pr_roster *roster = pr_bus_roster(n->bus_ctx);
     bool refused = is_refused(r, now);
+    const struct directory_doubts doubts = {refused, roster == NULL ? 0 : roster->n};
+    pr_roster_unref(roster);
     ret->recovered = sched_directory_fence(n->directory, c);
-    ret->returning = sched_directory_return(n->directory, c->feature_level >= WIRE_LEVEL_PLACEMENT ? c : &no_reports,
-                                            n->identity.id, refused, now);
+    ret->returning = sched_directory_return(n->directory, c, n->identity.id, doubts, now);
     n->shut_out = (refused && ret->returning) || sched_join_is_fenced(n->join);
-    if (!refused || !ret->returning || c->n < 2)
+    if (!refused || !ret->returning || PR_MAX(c->n, doubts.roster) < 2)
         r->admitted = now;
     else if (pr_mono_since(now, r->admitted) >= RECOVERY_SILENT_MS)
         pr_problem(n->log, PR_PROBLEM_NODE_FENCED, PR_SLICE_LIT("refused"), REFUSED_MS,

@@ -141,6 +141,8 @@ def test_the_runbook_after_two_of_four_machines_are_lost():
         assert "postrider shard recover 0" in down[0] and replaced.node in down[0]
 
         look, recover = manual.lines(PAGE, "recover all --dry-run")
+        # The node with the best replica counts its own ten seconds.
+        wait_until(lambda: "10 seconds" not in here.cli.run(*look.split()[1:]).stderr, 30, "no shard is refused for now")
         said = here.type(look)
         assert "Shard 0: rebuild" in said and "may be sent twice" in said
         assert answer(here, recover, b"n").returncode == REFUSED
@@ -151,7 +153,7 @@ def test_the_runbook_after_two_of_four_machines_are_lost():
         revoke, token = manual.lines(PAGE, "keys revoke")
         for m in (replaced, removed):
             here.type(revoke, NAME=m.node)
-        printed = here.type(token).split()
+        printed = here.type(token, ROLES=",".join(replaced.roles)).split()
         new = c.new_machine(replaced.node)
         join, start = manual.lines(PAGE, "postrider join ADDRESS")
         new.type(f"{join} --address {new.address}", ADDRESS=printed[2], TOKEN=printed[printed.index("--token") + 1], NAME=new.node)

@@ -24,7 +24,7 @@ struct world {
     struct wire_cluster c;
     struct directory *d;
     pr_mono now;
-    bool refused;
+    struct directory_doubts doubts;
     struct remains remains;
     struct wire_recovery order;
 };
@@ -185,7 +185,7 @@ static bool is_returning_after(struct world *w, uint64_t member, struct wire_nod
 {
     (void)sched_directory_contact(w->d, w->now);
     sched_directory_hear(w->d, member, &r, w->now);
-    bool returning = sched_directory_return(w->d, &w->c, 1, w->refused, w->now);
+    bool returning = sched_directory_return(w->d, &w->c, 1, w->doubts, w->now);
     assert_int_equal(sched_directory_contact(w->d, w->now), returning);
     return returning;
 }
@@ -202,13 +202,21 @@ static void test_a_node_that_returns_listens_first(void **state)
         assert_int_equal(is_returning_after(w, m, returning), m < NODES);
 
     w->now.ms += DIRECTORY_ALONE_MS;
+    w->doubts.roster = NODES + 1;
+    for (uint64_t m = 2; m <= NODES; m++)
+        assert_true(is_returning_after(w, m, returning));
+    w->doubts = (struct directory_doubts){.refused = true};
+    assert_true(is_returning_after(w, 2, returning));
+    w->doubts.refused = false;
+
+    w->now.ms += DIRECTORY_ALONE_MS;
     assert_true(is_returning_after(w, 2, returning));
     w->now.ms += DIRECTORY_RETURN_MS;
     assert_true(is_returning_after(w, 3, (struct wire_node_report){.recovered = 11}));
     w->now.ms += DIRECTORY_FRESH_MS + 1;
-    w->refused = true;
+    w->doubts.refused = true;
     assert_true(is_returning_after(w, 2, returning));
-    w->refused = false;
+    w->doubts.refused = false;
     assert_false(is_returning_after(w, 2, returning));
 }
 
