@@ -26,6 +26,20 @@ static void put_shard(struct pr_arena *arena, const struct wire_shard_report *s,
     }
 }
 
+static Postrider__Testimony put_testimony(const struct wire_testimony *t)
+{
+    Postrider__Testimony p = POSTRIDER__TESTIMONY__INIT;
+    p.stamp = t->stamp;
+    p.echo = t->echo;
+    p.doubts = t->doubts;
+    p.taken = t->taken;
+    p.backs = t->backs;
+    p.lends = t->lends;
+    p.keys_revision = t->keys_revision;
+    p.keys_settled = t->keys_settled;
+    return p;
+}
+
 void pr_wire_node_report_encode(const struct wire_node_report *r, struct pr_buf *out)
 {
     struct pr_arena arena = {0};
@@ -33,6 +47,8 @@ void pr_wire_node_report_encode(const struct wire_node_report *r, struct pr_buf 
     p.free_bytes = r->free_bytes;
     p.admission = r->admission;
     p.nearly_full = r->nearly_full;
+    Postrider__Testimony testimony = put_testimony(&r->testimony);
+    p.testimony = r->testimony.stamp == 0 ? NULL : &testimony;
     p.n_led = r->n;
     p.led = PB_ARRAY(&arena, Postrider__ShardReport, postrider__shard_report__init, r->n);
     for (size_t i = 0; i < r->n; i++)
@@ -74,6 +90,10 @@ int pr_wire_node_report_decode(struct pr_slice in, struct pr_arena *arena, struc
                                  .n = p->n_led};
     for (size_t i = 0; i < r.n; i++)
         WIRE_TRY(get_shard(p->led[i], &r.led[i]));
+    const Postrider__Testimony *t = p->testimony;
+    if (t != NULL)
+        r.testimony = (struct wire_testimony){t->stamp, t->echo,  t->doubts,        t->taken,
+                                              t->backs, t->lends, t->keys_revision, t->keys_settled};
     *ret = r;
     return 0;
 }

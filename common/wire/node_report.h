@@ -30,12 +30,25 @@ struct wire_shard_report {
     size_t n;
 };
 
+/* What the sender promises the receiver (scheduler/state/witness.h). The sets have one bit for each home. */
+struct wire_testimony {
+    uint64_t stamp;         /* the sender's process and time; 0: it is too old to testify */
+    uint64_t echo;          /* the last stamp that it has from the receiver */
+    uint64_t doubts;        /* their gates get no lease */
+    uint64_t taken;         /* it has backed a stand-in, which may still have something lent */
+    uint64_t backs;         /* the receiver may stand in */
+    uint64_t lends;         /* the sender stands in */
+    uint64_t keys_revision; /* shards with an older record get no lease for their keys */
+    bool keys_settled;      /* nor do they have one left */
+};
+
 struct wire_node_report {
     uint64_t free_bytes;
     unsigned admission; /* as in wire_shard_state */
     bool nearly_full;   /* it should get no more replicas */
     struct wire_shard_report *led;
     size_t n;
+    struct wire_testimony testimony;
 };
 
 void pr_wire_node_report_encode(const struct wire_node_report *r, struct pr_buf *out);

@@ -92,6 +92,9 @@ void pr_wire_peer_encode(const struct wire_peer_msg *m, struct pr_buf *out)
         frame.clock = &clock;
         clock.wall_ms = m->clock.wall.ms;
         clock.lacks_rows = m->clock.lacks_rows;
+        clock.disk_full = m->clock.disk_full;
+        clock.counts_lanes = m->clock.counts_lanes;
+        clock.lanes = m->clock.lanes;
         break;
     case WIRE_PEER_QUOTA_ASK:
         frame.body_case = POSTRIDER__PEER_FRAME__BODY_QUOTA_ASK;
@@ -179,7 +182,8 @@ static int decode(struct pr_slice frame, struct pr_arena *arena, struct wire_pee
     WIRE_CHECK(p != NULL, PR_EPARSE);
     *m = (struct wire_peer_msg){.type = WIRE_PEER_CLOCK, .level = WIRE_LEVEL_TYPED_FRAMES, .relayed = p->relayed};
     if (p->body_case == POSTRIDER__PEER_FRAME__BODY_CLOCK)
-        m->clock = (struct wire_peer_clock){{p->clock->wall_ms}, p->clock->lacks_rows};
+        m->clock = (struct wire_peer_clock){
+            {p->clock->wall_ms}, p->clock->lacks_rows, p->clock->disk_full, p->clock->counts_lanes, p->clock->lanes};
     else if (p->body_case == POSTRIDER__PEER_FRAME__BODY_QUOTA_GRANT)
         get_grant(arena, p->quota_grant, m);
     else if (p->body_case == POSTRIDER__PEER_FRAME__BODY_WRITE)

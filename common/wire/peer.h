@@ -16,6 +16,9 @@ enum wire_peer_type { WIRE_PEER_CLOCK, WIRE_PEER_QUOTA_ASK, WIRE_PEER_QUOTA_GRAN
 struct wire_peer_clock {
     pr_wall wall;
     bool lacks_rows; /* the sender's node cannot read one of its replicas */
+    bool disk_full;
+    bool counts_lanes; /* false: it is too old to give the next */
+    uint32_t lanes;    /* of ingresses and deliverers, that are connected to it */
 };
 
 /* A command for the leader of a shard, and its answer (scheduler/shard/writes.h). From WIRE_LEVEL_PLACEMENT on. */

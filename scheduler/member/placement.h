@@ -30,6 +30,8 @@ struct plan {
     uint64_t heal_after_ms;                                   /* 0: silent members keep their replicas */
     uint64_t retire_after_ms; /* if it is very short, keys move sooner too; 0: not given */
     uint64_t steady_ms;       /* how long the number of members that hold replicas has been the same, at least */
+    struct pr_bits lost;      /* shards without a leader that should give up their keys */
+    struct pr_bits fenced;    /* shards that take no keys until they have applied c.key_owners */
     pr_wall now;
     bool founding; /* nothing exists yet, so there are no reports, and a change costs nothing */
     bool changed;  /* set by whoever edits c */

@@ -33,6 +33,7 @@ struct shard_options {
     struct source_book *sources; /* NULL: all sources can be used */
     struct stop_book *stops;     /* NULL: nothing is suspended */
     struct silence_book *silences; /* NULL: all sources are wanted everywhere */
+    struct witness *witness;       /* NULL: it needs no lease for its keys */
     struct writes *writes;         /* see writes.h; NULL: the shard writes to no other */
     struct replicas *replicas;     /* of this node; NULL: the shard reads nothing from shard 0 */
     struct customers *customers;   /* see customers.h; NULL: only the configuration has tenants */
@@ -89,7 +90,7 @@ void sched_shard_join(struct shard *s);
 
 /* The admission level that the bus reports: see struct wire_shard_state. Set by the node's disk watch. */
 void sched_shard_set_admission(struct shard *s, unsigned level);
-/* A further level: the disk of another replica is full. Lanes are told 4, but what is small and cannot go to another
+/* A further level: the disk of another replica is full. Lanes are told 4, but what cannot go to another
  * shard is still taken. */
 enum { SHARD_ADMISSION_OTHER_FULL = 5 };
 

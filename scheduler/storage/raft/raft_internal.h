@@ -82,6 +82,7 @@ struct raft_peer {
     uint64_t node; /* 0: free */
     bool heard;
     uint64_t heard_ms;
+    uint64_t answered_ms; /* when it last answered an AppendEntries; 0: never */
     uint64_t next_index; /* the one after the last entry sent to it */
     /* The last AppendEntries: the index before its entries, and its time. waits: it had entries, and no answer has come yet. */
     uint64_t asked_index, asked_ms;

@@ -326,6 +326,8 @@ void pr_raft_host_receive(struct raft_host *h, uint64_t from_node, struct pr_sli
     if (p != NULL) {
         p->heard = true;
         p->heard_ms = uv_now(h->loop);
+        if (m.type == RAFT_APPEND_ENTRIES_RESULT)
+            p->answered_ms = p->heard_ms;
         p->waits = p->waits && m.type != RAFT_APPEND_ENTRIES_RESULT;
     }
     switch (m.type) {
