@@ -50,6 +50,7 @@ void sched_shard_update_view(struct shard *s)
     };
     if (s->raft != NULL) {
         v.leader_id = pr_wire_member_of(pr_raft_host_leader(s->raft, &v.term));
+        v.leader = v.leader && v.term == s->term; /* the shard hears of its successor a turn later than Raft */
         pr_raft_host_stats(s->raft, &v.raft);
         pr_raft_host_members(s->raft, &v.members);
     }
