@@ -24,6 +24,11 @@ static struct wire_key_route route_of(const struct shard *s, const struct wire_t
     return pr_wire_key_route(owners_of(s), s->o.n_homes, token);
 }
 
+bool sched_shard_owns_key(const struct shard *s, const struct wire_token *token)
+{
+    return route_of(s, token).owner == s->o.id;
+}
+
 static bool is_below(const struct shard *s, const struct peer *from, uint32_t level)
 {
     const struct lane_facts *lane = pr_map_get(&s->lanes, from->lane_id);

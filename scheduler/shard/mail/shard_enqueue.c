@@ -96,7 +96,7 @@ static enum wire_ack_status refusal(const struct shard *s, const struct wire_enq
     unsigned level = atomic_load_explicit(&s->admission, memory_order_relaxed);
     if (!s->leading)
         return WIRE_ACK_NOT_LEADER;
-    if (level == SHARD_ADMISSION_OTHER_FULL && (it->heard.len > 0 || it->kind == MAIL_KIND_CALLOUT || it->body_id != 0))
+    if (level == SHARD_ADMISSION_OTHER_FULL && (it->heard.len > 0 || it->kind == MAIL_KIND_CALLOUT || it->body_id != 0 || it->request != 0))
         level = 0;
     if (level >= 4)
         return WIRE_ACK_FULL;
@@ -305,7 +305,7 @@ void sched_shard_on_part(struct shard *s, const struct peer *from, const struct 
     static const struct waiter_ops ops = {.size = sizeof(struct part_wait), .applied = part_applied, .failed = part_failed};
     struct pr_now now = sched_shard_now(s);
     struct part_wait w = {.peer = *from, .token = m->token, .body_id = m->body_id, .seq = m->seq};
-    struct wire_enqueue_item probe = {.class_ = MAIL_CLASS_NORMAL};
+    struct wire_enqueue_item probe = {.class_ = MAIL_CLASS_NORMAL, .request = sched_shard_owns_key(s, &m->token)};
     enum wire_ack_status no = refusal(s, &probe);
     if (no != WIRE_ACK_NOT_LEADER && !sched_shard_takes_part(s, from, m))
         no = WIRE_ACK_ELSEWHERE;

@@ -496,7 +496,7 @@ int pr_raft_host_transfer(struct raft_host *h, uint64_t node, raft_host_changed_
 {
     (void)on_done;
     (void)data;
-    if (h->r->w->plan.bystander || h->r->w->plan.strict)
+    if (h->r->w->plan.bystander || h->r->w->plan.strict || h->r->w->raft->full[h->r->node])
         return PR_EUNAVAIL; /* the model cannot hand over, so leaders stay where they were elected */
     broken("node %u is to hand over to %" PRIu64, h->r->node, node);
 }
