@@ -39,18 +39,29 @@ static void count_errors(struct node *n, uint32_t shard, uint64_t errors)
     n->store_errors[shard] = errors;
 }
 
-/* Where other shards can take the mail, one stops when the disk of any of its replicas is full. */
-static bool fills_a_node(struct node *n, const struct cluster_map *map, uint32_t shard)
+static bool is_full(struct node *n, uint64_t member)
 {
-    if (map == NULL || shard >= map->c.n_places || sched_plan_holders(&map->c) <= map->c.copies)
-        return false;
-    const struct wire_place *place = &map->c.places[shard];
-    for (size_t i = 0; i < place->n; i++) {
-        struct directory_node node = sched_directory_node(n->directory, pr_wire_member_of(place->replicas[i].id), pr_clock_now().mono);
-        if (!place->replicas[i].going && node.silent_ms <= DIRECTORY_FRESH_MS && node.admission == REFUSE_FULL)
-            return true;
+    struct directory_node node = sched_directory_node(n->directory, member, pr_clock_now().mono);
+    return node.silent_ms <= DIRECTORY_FRESH_MS && node.admission == REFUSE_FULL;
+}
+
+/* A replica whose disk is full will stop, so a shard takes nothing if it needs that one for its majority. Otherwise it
+ * leaves to other shards what they can take, if these may be on other disks. */
+static unsigned level_by_replicas(struct node *n, const struct cluster_map *map, uint32_t shard)
+{
+    size_t voters = 0, full = 0;
+    const struct wire_place *place = map != NULL && shard < map->c.n_places ? &map->c.places[shard] : NULL;
+    for (size_t i = 0; map != NULL && i < (place != NULL ? place->n : map->c.n); i++) {
+        if (place != NULL ? place->replicas[i].going : !map->c.members[i].voter)
+            continue;
+        voters++;
+        full += is_full(n, place != NULL ? pr_wire_member_of(place->replicas[i].id) : map->c.members[i].id);
     }
-    return false;
+    if (full == 0)
+        return ADMIT;
+    if (2 * full >= voters)
+        return REFUSE_FULL;
+    return place != NULL && sched_plan_holders(&map->c) > map->c.copies ? SHARD_ADMISSION_OTHER_FULL : ADMIT;
 }
 
 /* A disk that is full already is no tenant's fault, and is left to the rules above. */
@@ -99,7 +110,7 @@ void sched_node_watch_disk(struct node *n)
     n->admission = level;
     struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
     REPLICAS_EACH (i, &n->replicas)
-        sched_shard_set_admission(n->replicas.of[i], level == ADMIT && fills_a_node(n, map, i) ? SHARD_ADMISSION_OTHER_FULL : level);
+        sched_shard_set_admission(n->replicas.of[i], level == ADMIT ? level_by_replicas(n, map, i) : level);
     count = PR_MAX(count, UINT64_C(1)); /* the first replica may have come meanwhile */
     REPLICAS_EACH (i, &n->replicas)
         sched_shard_set_space(n->replicas.of[i], least_free(n, map, i) / count, (used + log) / count);

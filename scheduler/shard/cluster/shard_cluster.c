@@ -9,6 +9,7 @@
 #include "common/base/alloc.h"
 #include "common/net/problems.h"
 #include "common/wire/version.h"
+#include "scheduler/member/fitness.h"
 #include "scheduler/shard/cluster/shard_planner.h"
 #include "scheduler/shard/limits/shard_walls.h"
 #include "scheduler/shard/shard_batch.h"
@@ -162,30 +163,41 @@ static void change(struct shard *s, const struct cluster_step *step)
         on_changed(s, rc);
 }
 
-static void transfer(struct shard *s, uint64_t to)
+/* False: that member does not answer. */
+static bool transfer(struct shard *s, uint64_t to)
 {
-    s->cluster->changing = true;
     int rc = pr_raft_host_transfer(s->raft, to, on_changed, s);
-    if (rc != 0)
-        on_changed(s, rc);
-    else
+    s->cluster->changing = rc == 0;
+    if (rc == 0)
         pr_info(s->o.log, "shard_transfer", PR_U("shard", s->o.id), PR_U("member", pr_wire_member_of(to)));
+    else if (rc != PR_EUNAVAIL)
+        on_changed(s, rc);
+    return rc != PR_EUNAVAIL;
 }
 
-/* A node that cannot read one of its replicas misses suspensions and back-offs that concern the mail of all shards. */
-static bool lacks_rows(const struct shard *s, uint64_t replica)
+/* Every change of leader that is not an election. must: this node stops, or leaves the group, so any voter is better. */
+static void hand_over(struct shard *s, const struct wire_cluster *goal, const struct raft_members *group, bool must)
 {
-    return replica == s->o.raft_id ? sched_shard_lacks_rows(s) : sched_shard_walls_lacks_rows(s, pr_wire_member_of(replica));
-}
-
-static uint64_t successor(struct shard *s, const struct wire_cluster *goal, const struct raft_members *group)
-{
+    struct wire_peer_clock states[RAFT_MEMBERS_MAX];
     struct pr_raft_host_stats stats;
     bool unfit[RAFT_MEMBERS_MAX];
     pr_raft_host_stats(s->raft, &stats);
     for (size_t i = 0; i < group->n; i++)
-        unfit[i] = lacks_rows(s, group->items[i].node);
-    return sched_cluster_successor(goal, s->o.id, group, unfit, stats.last_index);
+        states[i] = sched_shard_walls_of(s, pr_wire_member_of(group->items[i].node));
+    bool yields = sched_fitness_judge(goal, group, states, must, unfit);
+    if (!yields && pr_mono_since(pr_clock_now().mono, s->led_since) < LED_MIN_MS)
+        return;
+    for (size_t tries = 0; tries < group->n; tries++) {
+        uint64_t to = sched_cluster_successor(goal, s->o.id, group, unfit, stats.last_index);
+        if (to == 0)
+            break;
+        if (transfer(s, to))
+            return;
+        for (size_t i = 0; i < group->n; i++)
+            unfit[i] = unfit[i] || group->items[i].node == to;
+    }
+    if (must)
+        (void)transfer(s, 0);
 }
 
 static void try_edit(struct shard *s);
@@ -201,15 +213,10 @@ static void take_step(struct shard *s)
     if (goal.n == 0) /* retired */
         return;
     struct cluster_step step = sched_cluster_next_step(&goal, &group);
-    if (step.type == CLUSTER_STEP_CHANGE) {
+    if (step.type == CLUSTER_STEP_CHANGE)
         change(s, &step);
-    } else if (step.type == CLUSTER_STEP_TRANSFER) {
-        transfer(s, successor(s, &goal, &group));
-    } else if (pr_mono_since(now, s->led_since) >= LED_MIN_MS || lacks_rows(s, s->o.raft_id)) {
-        uint64_t to = successor(s, &goal, &group);
-        if (to != 0)
-            transfer(s, to);
-    }
+    else
+        hand_over(s, &goal, &group, step.type == CLUSTER_STEP_TRANSFER);
 }
 
 static void take_over(struct shard *s)
@@ -320,9 +327,15 @@ static void watch(struct shard *s)
 
 void sched_shard_leave(struct shard *s)
 {
+    struct raft_members group;
+    struct wire_cluster goal = {0};
     s->cluster->leaving = true;
-    if (!lone(s) && s->leading && s->raft != NULL && !s->cluster->changing)
-        transfer(s, 0);
+    if (lone(s) || !s->leading || s->raft == NULL || s->cluster->changing)
+        return;
+    if (s->map != NULL)
+        goal = sched_cluster_goal(&s->map->c, s->o.id, &s->turn);
+    pr_raft_host_members(s->raft, &group);
+    hand_over(s, &goal, &group, true);
 }
 
 /* ---- edits ---- */

@@ -15,7 +15,7 @@
 #include "common/base/assert.h"
 #include "scheduler/storage/raft/raft_internal.h"
 
-enum { CHANGE_MAX_MS = 120 * 1000, TRANSFER_ELECTIONS = 5 };
+enum { CHANGE_MAX_MS = 120 * 1000, TRANSFER_ELECTIONS = 5, ANSWER_BEATS = 4 };
 
 const char *const pr_raft_member_role_names[RAFT_MEMBER_ROLE_NR] = {
     [RAFT_MEMBER_SPARE] = "spare",
@@ -277,13 +277,21 @@ static void submit_change(struct raft_host *h)
 
 /* ------------------------------------------------------------------------------------------------------- transfer */
 
-/* The voter with the most log among those that are not silent. 0: none. */
+/* A node that has moved may be heard, while nothing reaches it yet. Proposals would wait for it until the deadline. */
+static bool answers(struct raft_host *h, uint64_t node)
+{
+    const struct raft_peer *p = pr_raft_net_peer(h, node);
+    return p != NULL && p->answered_ms != 0 &&
+           uv_now(h->loop) - p->answered_ms <= (uint64_t)ANSWER_BEATS * h->settings.heartbeat_ms;
+}
+
+/* The voter with the most log among those that answer. 0: none. */
 static uint64_t furthest(struct raft_host *h)
 {
     uint64_t best = 0, best_match = 0;
     for (unsigned i = 0; i < h->raft.configuration.n; i++) {
         const struct raft_server *s = &h->raft.configuration.servers[i];
-        if (s->role != RAFT_VOTER || s->id == h->settings.node_id || !is_heard(h, s->id))
+        if (s->role != RAFT_VOTER || s->id == h->settings.node_id || !answers(h, s->id))
             continue;
         if (pr_raft_repair_health_of(h, s->id) > pr_raft_repair_health(h))
             continue;
@@ -305,7 +313,7 @@ static int check_target(struct raft_host *h, uint64_t node)
         return count_voters(h) < 2 ? PR_ENOTFOUND : furthest(h) == 0 ? PR_EUNAVAIL : 0;
     if (s == NULL || s->role != RAFT_VOTER)
         return PR_ENOTFOUND;
-    return is_heard(h, node) ? 0 : PR_EUNAVAIL;
+    return answers(h, node) ? 0 : PR_EUNAVAIL;
 }
 
 int pr_raft_host_transfer(struct raft_host *h, uint64_t node, raft_host_changed_fn on_done, void *data)
@@ -327,7 +335,7 @@ static void on_yielded(void *data, int status)
 
 void pr_raft_members_yield(struct raft_host *h, uint64_t node)
 {
-    if (pr_sm_state(&h->change.sm) == CHANGE_NONE && !h->change.transfer_open)
+    if (pr_sm_state(&h->change.sm) == CHANGE_NONE && !h->change.transfer_open && answers(h, node))
         begin(h, TRANSFER_DRAIN, node, h->settings.election_timeout_ms, on_yielded, NULL);
 }
 
@@ -361,9 +369,9 @@ static void drain(struct raft_host *h, uint64_t now)
     struct raft_members_change *c = &h->change;
     uint64_t target = c->node != 0 ? c->node : furthest(h);
     bool quiet = pr_list_empty(&h->proposals) && h->appends == 0;
-    if (now >= c->deadline_ms)
+    if (now >= c->deadline_ms || target == 0 || !answers(h, target))
         finish(h, PR_ETIMEOUT);
-    else if (quiet && target != 0 && pr_raft_members_match(h, target) == raft_last_index(&h->raft))
+    else if (quiet && pr_raft_members_match(h, target) == raft_last_index(&h->raft))
         hand_over(h, target);
 }
 

@@ -102,6 +102,14 @@ class Network:
         """Disconnects the node from everything, including the hub."""
         ip("-n", self.hub, "link", "set", f"n{self.names.index(name) + 1}", "up" if plugged else "down")
 
+    def move(self, name):
+        """Gives the node the next address of its network; the old one leads nowhere."""
+        ns, (net, _, last) = self.of(name), self.hosts[name].rpartition(".")
+        self.hosts[name] = f"{net}.{int(last) + 1}"
+        ip("-n", ns, "addr", "flush", "dev", "eth0")
+        ip("-n", ns, "addr", "add", self.hosts[name] + "/24", "dev", "eth0")
+        ip("-n", ns, "route", "replace", "default", "via", net + ".1")
+
     def heal(self):
         for rule in self.cuts:
             ip("-n", self.hub, "rule", "del", *rule)
