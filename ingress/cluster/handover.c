@@ -353,6 +353,13 @@ static void move_elsewhere(struct ing_book *b, struct ing_lane *l, bool open, pr
 void ing_book_tick(struct ing_book *b, pr_mono now)
 {
     bool open = ing_book_intake(b) == ING_INTAKE_OPEN;
+    for (size_t s = 0; s < b->shards.n; s++) {
+        pr_mono *since = &b->lanes[s].alone_since;
+        if (!open || b->shards.leader[s] != ING_NO_NODE)
+            *since = (pr_mono){0};
+        else if (since->ms == 0)
+            *since = now;
+    }
     for (size_t s = 0; b->n > 0 && s < b->shards.n; s++) {
         resend_silent(b, &b->lanes[s], now);
         if (b->shards.leader[s] == ING_NO_NODE)
@@ -365,4 +372,33 @@ void ing_book_tick(struct ing_book *b, pr_mono now)
         unlink_item(b, item);
         link_item(b, item, now);
     }
+}
+
+bool ing_book_is_lost(const struct ing_book *b, uint32_t shard, pr_mono now)
+{
+    if (shard >= b->shards.n || b->shards.leader[shard] != ING_NO_NODE)
+        return false;
+    return b->lanes[shard].alone_since.ms != 0 && pr_mono_since(now, b->lanes[shard].alone_since) >= ING_LOST_MS;
+}
+
+static struct ing_item *first_keyed(const struct pr_list *items)
+{
+    for (struct pr_list *at = items->next; at != items; at = at->next)
+        if (pr_list_entry(at, struct ing_item, link)->keyed)
+            return pr_list_entry(at, struct ing_item, link);
+    return NULL;
+}
+
+struct ing_item *ing_book_give_up(struct ing_book *b, pr_mono now, enum ing_fate *ret_fate)
+{
+    for (uint32_t s = 0; b->n > 0 && s < b->shards.n; s++) {
+        if (!ing_book_is_lost(b, s, now))
+            continue;
+        struct ing_item *it = first_keyed(&b->lanes[s].queue);
+        if (it == NULL) /* one that was sent comes back there when its time is over */
+            continue;
+        *ret_fate = end(b, it, it->maybe_stored ? ING_FATE_UNKNOWN : ING_FATE_UNAVAILABLE);
+        return it;
+    }
+    return NULL;
 }

@@ -28,6 +28,7 @@ enum {
     ING_RESEND_MS = 10000, /* resend after this time without an answer on a working link */
     ING_TRIES = 3,         /* shards that may answer BUSY before the client is refused */
     ING_SLOW_DOWNS = 20,   /* the same for SLOW_DOWN; each costs a tick */
+    ING_LOST_MS = 10000,   /* a shard that has no leader for so long, while others take mail, is not waited for */
 };
 
 enum ing_item_state { ING_ITEM_AWAY, ING_ITEM_HOMELESS, ING_ITEM_QUEUED, ING_ITEM_SENT };
@@ -58,6 +59,7 @@ struct ing_lane {
     uint32_t n;       /* in both lists */
     uint32_t node;    /* node that the messages in `sent` went to */
     uint64_t session; /* session of the link they went over */
+    pr_mono alone_since; /* since when it has no leader while others take mail; 0: it is not so */
 };
 
 struct ing_key_route {
@@ -130,5 +132,8 @@ enum ing_fate ing_book_answer(struct ing_book *b, struct ing_item *it, uint32_t 
 
 /* Call this several times a second: resends what has had no answer for long and finds shards for homeless messages. */
 void ing_book_tick(struct ing_book *b, pr_mono now);
+/* Takes out a message whose key only a lost shard can answer for; its client may repeat it safely. NULL: there is none. */
+struct ing_item *ing_book_give_up(struct ing_book *b, pr_mono now, enum ing_fate *ret_fate);
+bool ing_book_is_lost(const struct ing_book *b, uint32_t shard, pr_mono now);
 
 #endif

@@ -11,6 +11,7 @@
  *   -> NAME SHARD@NODE [asks | vouched]
  *   UNSENT SHARD N                        the last N were not sent after all
  *   ANSWER NAME SHARD@NODE ok|not_leader|busy|full|unknown|invalid|taken|elsewhere|no_dictionary = wait|stored|unavailable|full|invalid|taken|unknown
+ *   GIVES_UP nothing | NAME unavailable|unknown     the next message that waits for a lost shard
  *   IS NAME away|homeless|queued|sent [SHARD] [maybe]
  *   INTAKE open|no_leader|refused|full | WRITABLE N | LEADER SHARD NODE|none
  *   T+MS                                  time passes, in steps of 100 ms with a tick each */
@@ -162,6 +163,17 @@ static void on_answer(struct run *r, const struct pr_slice *w)
         fail(r, "another verdict", pr_slice_str(verdicts[v]));
 }
 
+static void on_gives_up(struct run *r, const struct pr_slice *w)
+{
+    enum ing_fate fate = ING_FATE_WAIT;
+    const struct message *m = (const struct message *)ing_book_give_up(&r->book, r->now, &fate);
+    const char *name = m == NULL ? "nothing" : m->name;
+    if (!pr_slice_eq_str(w[1], name))
+        fail(r, "gives up", pr_slice_str(name));
+    if (m != NULL && !pr_slice_eq_str(w[2], fate == ING_FATE_UNKNOWN ? "unknown" : "unavailable"))
+        fail(r, "another verdict", w[1]);
+}
+
 static void on_is(struct run *r, const struct pr_slice *w, size_t n)
 {
     static const char *const states[] = {"away", "homeless", "queued", "sent", NULL};
@@ -213,6 +225,8 @@ static void on_event(struct run *r, struct pr_slice line)
         ing_book_unsent(&r->book, (uint32_t)number(r, w[1]), number(r, w[2]));
     else if (pr_slice_eq_str(w[0], "ANSWER"))
         on_answer(r, w);
+    else if (pr_slice_eq_str(w[0], "GIVES_UP"))
+        on_gives_up(r, w);
     else if (pr_slice_eq_str(w[0], "IS"))
         on_is(r, w, n);
     else if (pr_slice_eq_str(w[0], "LEADER"))

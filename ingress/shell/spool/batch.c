@@ -164,3 +164,10 @@ void ing_batch_on_ack(struct spool *sp, const struct pr_link *from, const struct
     }
     sp->dirty = true;
 }
+
+void ing_batch_give_up(struct spool *sp, pr_mono now)
+{
+    enum ing_fate fate;
+    for (struct ing_item *it; (it = ing_book_give_up(&sp->book, now, &fate)) != NULL;)
+        finish(upload_of(it), fate, 0);
+}

@@ -199,7 +199,8 @@ static void tick_one(struct upload *u, pr_mono now)
     }
     if (!u->parts.trouble || in_flight(u) > 0 || now.ms < u->parts.retry_at.ms)
         return;
-    if (pr_mono_since(now, u->parts.trouble_since) > SPOOL_PARTS_TROUBLE_MS) {
+    if (pr_mono_since(now, u->parts.trouble_since) > SPOOL_PARTS_TROUBLE_MS ||
+        (u->item.keyed && ing_book_is_lost(&u->spool->book, u->item.shard, now))) {
         ing_upload_lose(u, ING_SPOOL_UNAVAILABLE);
         return;
     }

@@ -176,6 +176,7 @@ void ing_spool_tick(struct spool *sp)
     pr_links_tick(&sp->links, now);
     ing_parts_tick(sp, now);
     ing_book_tick(&sp->book, now);
+    ing_batch_give_up(sp, now);
     ing_packing_tick(&sp->packing, now);
     update_intake(sp);
     count_resent(sp);

@@ -161,6 +161,7 @@ extern const struct pr_link_role ing_spool_role;
 /* batch.c */
 void ing_batch_add(struct upload *u);
 void ing_batch_flush(struct spool *sp);
+void ing_batch_give_up(struct spool *sp, pr_mono now);
 void ing_batch_on_ack(struct spool *sp, const struct pr_link *from, const struct wire_enqueue_ack *ack);
 
 /* describe.c */
