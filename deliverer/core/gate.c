@@ -10,6 +10,7 @@
  * counted twice. */
 #include "common/base/assert.h"
 #include "deliverer/core/lane_internal.h"
+#include "deliverer/core/stand_in.h"
 
 /* NULL: out of range. */
 static struct dlv_gate *dlv_gate_get(struct dlv_lane *l, uint32_t shard)
@@ -43,6 +44,14 @@ void dlv_gate_leave(struct dlv_dest *d)
     d->gate = NULL;
 }
 
+static void give_up_slots(struct dlv_lane *l, struct dlv_dest *d)
+{
+    d->slots = 0;
+    d->seq = d->acked_seq = d->told_ack = d->told_seq = 0;
+    d->told_wants = 0;
+    dlv_dest_touch(l, d);
+}
+
 void dlv_lane_gates(struct dlv_lane *l, uint32_t n_shards, dlv_gate_of_fn gate_of)
 {
     struct pr_list *it, *tmp;
@@ -55,10 +64,7 @@ void dlv_lane_gates(struct dlv_lane *l, uint32_t n_shards, dlv_gate_of_fn gate_o
         struct dlv_dest *d = pr_list_entry(it, struct dlv_dest, all);
         dlv_gate_leave(d);
         dlv_gate_join(l, d);
-        d->slots = 0;
-        d->seq = d->acked_seq = d->told_ack = d->told_seq = 0;
-        d->told_wants = 0;
-        dlv_dest_touch(l, d);
+        give_up_slots(l, d);
     }
 }
 
@@ -239,7 +245,7 @@ size_t dlv_lane_gate_request(struct dlv_lane *l, uint32_t shard, struct dlv_want
     g->sent = now;
     g->times[g->t_seq % GATE_SENT_MAX].t_seq = g->t_seq;
     g->times[g->t_seq % GATE_SENT_MAX].at = now;
-    *ret_epoch = g->epoch;
+    *ret_epoch = g->stand_in != 0 ? g->stand_in : g->epoch;
     *ret_t_seq = g->t_seq;
     return n;
 }
@@ -247,7 +253,7 @@ size_t dlv_lane_gate_request(struct dlv_lane *l, uint32_t shard, struct dlv_want
 void dlv_lane_gate_epoch(struct dlv_lane *l, uint32_t shard, uint64_t epoch, pr_mono now)
 {
     struct dlv_gate *g = dlv_gate_get(l, shard);
-    if (g == NULL || epoch < g->epoch)
+    if (g == NULL || epoch < g->epoch || g->stand_in != 0)
         return;
     g->heard = true;
     if (epoch == g->epoch)
@@ -272,10 +278,55 @@ void dlv_lane_gate_epoch(struct dlv_lane *l, uint32_t shard, uint64_t epoch, pr_
 
 void dlv_lane_gate_lost(struct dlv_lane *l, uint32_t shard)
 {
-    if (shard >= DLV_GATES_MAX || l->gates[shard] == NULL)
+    if (shard >= DLV_GATES_MAX || l->gates[shard] == NULL || l->gates[shard]->stand_in != 0)
         return;
     l->gates[shard]->heard = false;
     l->gates[shard]->full = true;
+}
+
+/* Neither the lease nor a late answer of one gate may count for the slots of the other. */
+static void change_gate(struct dlv_lane *l, struct dlv_gate *g, uint64_t stand_in, pr_mono now)
+{
+    struct pr_list *it, *tmp;
+    g->stand_in = stand_in;
+    g->heard = stand_in != 0;
+    g->full = true;
+    g->period = now;
+    g->lease.ms = PR_MIN(g->lease.ms, now.ms);
+    for (size_t i = 0; i < GATE_SENT_MAX; i++)
+        g->times[i].t_seq = 0;
+    pr_list_foreach(it, tmp, &l->all)
+    {
+        struct dlv_dest *d = pr_list_entry(it, struct dlv_dest, all);
+        if (d->gate != g)
+            continue;
+        d->openings.turns = 0;
+        d->silence_new = now.ms < d->silent_until.ms;
+        give_up_slots(l, d);
+    }
+}
+
+void dlv_lane_stand_in(struct dlv_lane *l, uint32_t shard, uint32_t node, uint64_t epoch, pr_mono now)
+{
+    struct dlv_gate *g = dlv_gate_get(l, shard);
+    if (g == NULL || g->stand_in == epoch)
+        return;
+    g->stand_in_node = node;
+    change_gate(l, g, epoch, now);
+}
+
+void dlv_lane_stand_in_ends(struct dlv_lane *l, uint32_t shard, uint32_t node, pr_mono now)
+{
+    uint32_t at = 0;
+    if (dlv_lane_stand_in_of(l, shard, &at) != 0 && at == node)
+        change_gate(l, l->gates[shard], 0, now);
+}
+
+uint64_t dlv_lane_stand_in_of(const struct dlv_lane *l, uint32_t shard, uint32_t *ret_node)
+{
+    const struct dlv_gate *g = shard < DLV_GATES_MAX ? l->gates[shard] : NULL;
+    *ret_node = g == NULL ? 0 : g->stand_in_node;
+    return g == NULL ? 0 : g->stand_in;
 }
 
 static void feedback_arrived(struct dlv_dest *d, uint64_t t_seq)
@@ -323,7 +374,8 @@ bool dlv_lane_gate_grant(struct dlv_lane *l, uint32_t shard, uint64_t epoch, uin
         return false;
     dlv_lane_gate_epoch(l, shard, epoch, now);
     g->answered = PR_MAX(g->answered, t_seq);
-    g->lease.ms = PR_MAX(g->lease.ms, pr_mono_add(g->times[t_seq % GATE_SENT_MAX].at, ttl_ms).ms);
+    if (ttl_ms > 0)
+        g->lease.ms = PR_MAX(g->lease.ms, pr_mono_add(g->times[t_seq % GATE_SENT_MAX].at, ttl_ms).ms);
     for (size_t i = 0; i < n; i++)
         apply(l, g, &items[i], t_seq, now);
     return true;

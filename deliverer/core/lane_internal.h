@@ -80,6 +80,8 @@ struct dlv_account {
 struct dlv_gate {
     uint32_t shard;
     uint64_t epoch;    /* highest seen */
+    uint64_t stand_in; /* the epoch of the gate that is asked in its place; 0: none */
+    uint32_t stand_in_node;
     uint64_t t_seq;    /* last sent */
     uint64_t answered;
     pr_mono sent;

@@ -37,7 +37,10 @@ void sched_bus_on_gate_request(struct bus_server *b, struct lane *l, struct sche
 {
     struct bus_post *post = sched_bus_post_new(BUS_POST_SEND);
     pthread_mutex_lock(&b->lock);
-    int rc = sched_gate_set_request(b->gates, &l->facts, &item->msg.gate_req, pr_clock_now(), post);
+    struct pr_now now = pr_clock_now();
+    int rc = PR_EUNAVAIL;
+    if (sched_bus_gate_may_answer(b, l, &item->msg.gate_req, now, post))
+        rc = sched_gate_set_request(b->gates, &l->facts, &item->msg.gate_req, now, post);
     pthread_mutex_unlock(&b->lock);
     sched_bus_send_all(b, post);
     if (rc == PR_EAGAIN && l->n_early < EARLY_MAX)

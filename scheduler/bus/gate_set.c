@@ -6,9 +6,11 @@
 #include "common/conf/delivery/site.h"
 #include "common/daemon/daemon_metrics.h"
 #include "common/sys/clock.h"
+#include "common/wire/stand_in.h"
 #include "scheduler/gate/gate.h"
 #include "scheduler/shard/shard.h"
 #include "scheduler/state/metrics.h"
+#include "scheduler/state/witness.h"
 
 /* Numbers of destinations by state, and by the limit that holds back due mail, and of wanted connections. */
 struct gate_counts {
@@ -19,13 +21,13 @@ struct gate_counts {
 };
 
 struct gate_set {
-    struct gate_server *gates[WIRE_HOMES_MAX]; /* NULL: another node leads the shard */
+    struct gate_server *gates[2 * WIRE_HOMES_MAX]; /* see place_of; NULL: it does not run here */
     struct pr_config *config;
     struct pr_log *log;
     struct pr_metrics *metrics;
     int (*to_shard)(void *data, uint32_t shard, struct sched_shard_post *item);
     void *data;
-    uint32_t n_shards;
+    uint32_t n_shards, n_gates;
     pr_mono counted;
     struct gate_counts sums; /* of the round under way */
     uint32_t counting, cursor; /* where it goes on: gate, and destination in it */
@@ -40,6 +42,7 @@ struct gate_server {
     struct gate_config gate_config;
     const struct gate_set *set;
     uint32_t shard;
+    bool drains;
     struct pr_map lanes;  /* holder -> struct lane_facts, for the connected lanes */
     struct silences silences;  /* about sources and sites, in monotonic time */
     struct suspensions limits; /* overrides of limits by operators, in monotonic time */
@@ -130,7 +133,7 @@ static void on_grant(void *data, uint64_t holder, uint64_t t_seq, const struct g
             .openings = items[i].openings,
         };
     struct wire_msg m = {.type = WIRE_GATE_GRANT,
-                         .gate_grant = {g->shard, sched_gate_epoch(g->gate), t_seq, (uint32_t)g->gate_config.lease_ms, slots, n}};
+                         .gate_grant = {g->shard, sched_gate_epoch(g->gate), t_seq, g->drains ? 0 : (uint32_t)g->gate_config.lease_ms, slots, n}};
     sched_bus_post_add(g->out, &lane->control, &m);
 }
 
@@ -201,6 +204,7 @@ static struct gate_server *server_new(const struct gate_set *s, const struct bus
     g->set = s;
     g->shard = lead->shard;
     sched_gate_config_default(&g->gate_config);
+    pr_assert(g->gate_config.lease_ms + g->gate_config.hold_ms < WITNESS_LENT_MS);
     g->gate_config.seed = pr_random_seed();
     pr_map_init(&g->lanes, g->gate_config.seed);
     g->gate = sched_gate_new(&g->gate_config, &actions, g, now, lead->term, lead->members, lead->n_members, true);
@@ -360,6 +364,17 @@ static void server_silence(struct gate_server *g, const struct bus_post *p, stru
 
 /* ---- all gates ---- */
 
+/* The gates that stand in come after the others. */
+static uint32_t place_of(const struct gate_set *s, uint32_t shard, uint64_t term)
+{
+    return pr_wire_is_stand_in(term) ? s->n_shards + shard : shard;
+}
+
+static struct gate_server *server_of(const struct gate_set *s, uint32_t shard, uint64_t term)
+{
+    return shard < s->n_shards ? s->gates[place_of(s, shard, term)] : NULL;
+}
+
 struct gate_set *sched_gate_set_new(const struct bus_server_options *o)
 {
     struct gate_set *s = pr_new(struct gate_set);
@@ -375,19 +390,23 @@ void sched_gate_set_free(struct gate_set *s)
 {
     if (s == NULL)
         return;
-    for (uint32_t i = 0; i < s->n_shards; i++)
+    for (uint32_t i = 0; i < s->n_gates; i++)
         server_free(s->gates[i]);
     pr_config_unref(s->config);
     pr_free(s);
 }
 
-void sched_gate_set_shards(struct gate_set *s, uint32_t n_shards) { s->n_shards = n_shards; }
+void sched_gate_set_shards(struct gate_set *s, uint32_t n_shards)
+{
+    s->n_shards = n_shards;
+    s->n_gates = 2 * n_shards;
+}
 
 void sched_gate_set_config(struct gate_set *s, struct pr_config *config, struct pr_now now, struct bus_post *out)
 {
     pr_config_unref(s->config);
     s->config = pr_config_ref(config);
-    for (uint32_t i = 0; i < s->n_shards; i++) {
+    for (uint32_t i = 0; i < s->n_gates; i++) {
         struct gate_server *g = s->gates[i];
         if (g == NULL)
             continue;
@@ -399,12 +418,29 @@ void sched_gate_set_config(struct gate_set *s, struct pr_config *config, struct 
 
 void sched_gate_set_lead(struct gate_set *s, const struct bus_post *lead, struct pr_now now)
 {
-    sched_gate_set_end(s, lead->shard);
-    s->gates[lead->shard] = server_new(s, lead, now);
-    server_suspend(s->gates[lead->shard], lead, now);
-    server_silence(s->gates[lead->shard], lead, now);
-    sched_gate_recall(s->gates[lead->shard]->gate, now, &lead->learned);
+    struct gate_server **g = &s->gates[place_of(s, lead->shard, lead->term)];
+    server_free(*g);
+    *g = server_new(s, lead, now);
+    server_suspend(*g, lead, now);
+    server_silence(*g, lead, now);
+    sched_gate_recall((*g)->gate, now, &lead->learned);
 }
+
+void sched_gate_set_drain(struct gate_set *s, uint32_t shard, struct pr_now now, struct bus_post *out)
+{
+    struct gate_server *g = s->gates[s->n_shards + shard];
+    g->drains = true;
+    g->out = out;
+    sched_gate_suspend(g->gate, now, GATE_STOP_DESTINATION, PR_SLICE_LIT("*"), PR_MONO_NEVER);
+    g->out = NULL;
+}
+
+bool sched_gate_set_stand_in_has_lent(const struct gate_set *s, uint32_t shard)
+{
+    return sched_gate_has_lent(s->gates[s->n_shards + shard]->gate);
+}
+
+void sched_gate_set_end_stand_in(struct gate_set *s, uint32_t shard) { sched_gate_set_end(s, s->n_shards + shard); }
 
 void sched_gate_set_end(struct gate_set *s, uint32_t shard)
 {
@@ -415,7 +451,7 @@ void sched_gate_set_end(struct gate_set *s, uint32_t shard)
 bool sched_gate_set_lane_up(struct gate_set *s, uint32_t shard, uint64_t term, const struct lane_facts *lane,
                             struct pr_now now)
 {
-    struct gate_server *g = shard < s->n_shards ? s->gates[shard] : NULL;
+    struct gate_server *g = server_of(s, shard, term);
     if (g == NULL || sched_gate_epoch(g->gate) != term)
         return false;
     pr_free(pr_map_put(&g->lanes, holder_of(lane), pr_memdup(lane, sizeof *lane)));
@@ -433,7 +469,7 @@ static bool knows(const struct gate_server *g, const struct lane_facts *lane)
 void sched_gate_set_lane_down(struct gate_set *s, const struct lane_facts *lane)
 {
     /* The sockets may still exist on the other side, so do not take back the slots: the lease ends by itself. */
-    for (uint32_t i = 0; i < s->n_shards; i++)
+    for (uint32_t i = 0; i < s->n_gates; i++)
         if (s->gates[i] != NULL && knows(s->gates[i], lane))
             pr_free(pr_map_del(&s->gates[i]->lanes, holder_of(lane)));
 }
@@ -441,7 +477,7 @@ void sched_gate_set_lane_down(struct gate_set *s, const struct lane_facts *lane)
 int sched_gate_set_request(struct gate_set *s, const struct lane_facts *lane, const struct wire_gate_req *req,
                            struct pr_now now, struct bus_post *out)
 {
-    struct gate_server *g = req->shard < s->n_shards ? s->gates[req->shard] : NULL;
+    struct gate_server *g = server_of(s, req->shard, req->gate_epoch);
     if (g == NULL)
         return PR_ENOTFOUND;
     if (!knows(g, lane))
@@ -477,7 +513,7 @@ static void count(struct gate_set *s, struct pr_now now)
 
 void sched_gate_set_tick(struct gate_set *s, struct pr_now now, struct bus_post *out)
 {
-    for (uint32_t i = 0; i < s->n_shards; i++)
+    for (uint32_t i = 0; i < s->n_gates; i++)
         if (s->gates[i] != NULL)
             server_tick(s->gates[i], now, out);
     if (pr_mono_since(now.mono, s->counted) < COUNT_EVERY_MS)
@@ -488,7 +524,7 @@ void sched_gate_set_tick(struct gate_set *s, struct pr_now now, struct bus_post 
 
 void sched_gate_set_flush(struct gate_set *s, const char *destination, struct pr_now now, struct bus_post *out)
 {
-    for (uint32_t i = 0; i < s->n_shards; i++) {
+    for (uint32_t i = 0; i < s->n_gates; i++) {
         struct gate_server *g = s->gates[i];
         if (g == NULL)
             continue;
@@ -504,7 +540,7 @@ void sched_gate_set_flush(struct gate_set *s, const char *destination, struct pr
 
 void sched_gate_set_post(struct gate_set *s, const struct bus_post *p, struct pr_now now, struct bus_post *out)
 {
-    struct gate_server *g = p->shard < s->n_shards ? s->gates[p->shard] : NULL;
+    struct gate_server *g = server_of(s, p->shard, p->term);
     if (g == NULL || sched_gate_epoch(g->gate) != p->term)
         return;
     g->out = out;
@@ -522,7 +558,7 @@ void sched_gate_set_post(struct gate_set *s, const struct bus_post *p, struct pr
 bool sched_gate_set_view(struct gate_set *s, struct pr_now now, uint32_t *shard, uint32_t *cursor, bus_path_fn each, void *data)
 {
     struct gate_path_info page[64];
-    for (size_t looks = 0; *shard < s->n_shards && looks < VIEW_LOOKS;) {
+    for (size_t looks = 0; *shard < s->n_gates && looks < VIEW_LOOKS;) {
         const struct gate_server *g = s->gates[*shard];
         size_t n = g == NULL ? 0 : sched_gate_path_list(g->gate, now, cursor, page, PR_ARRAY_LEN(page));
         for (size_t i = 0; i < n; i++)
@@ -533,5 +569,5 @@ bool sched_gate_set_view(struct gate_set *s, struct pr_now now, uint32_t *shard,
             *cursor = 0;
         }
     }
-    return *shard < s->n_shards;
+    return *shard < s->n_gates;
 }

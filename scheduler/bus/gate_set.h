@@ -1,6 +1,8 @@
 /* gate_set.h - the gates of the shards that this node leads. The gate of the shard that a destination hashes to
  * (pr_wire_gate_shard) keeps its limits. A gate exists as long as the leadership, and uses the term as its epoch. Thread:
- * the bus's; views under the bus's lock. */
+ * the bus's; views under the bus's lock.
+ *
+ * A shard may have a second gate here, which stands in for the first. Its term says so (common/wire/stand_in.h). */
 #ifndef PR_SCHEDULER_BUS_GATE_SET_H
 #define PR_SCHEDULER_BUS_GATE_SET_H
 
@@ -18,6 +20,10 @@ void sched_gate_set_config(struct gate_set *s, struct pr_config *config, struct 
 void sched_gate_set_lead(struct gate_set *s, const struct bus_post *lead, struct pr_now now);
 /* Leadership has ended; does nothing if there was none. */
 void sched_gate_set_end(struct gate_set *s, uint32_t shard);
+/* The gate that stands in takes back what it has lent, and prolongs no lease any more. */
+void sched_gate_set_drain(struct gate_set *s, uint32_t shard, struct pr_now now, struct bus_post *out);
+bool sched_gate_set_stand_in_has_lent(const struct gate_set *s, uint32_t shard);
+void sched_gate_set_end_stand_in(struct gate_set *s, uint32_t shard);
 /* False: this node has no gate of that shard and term. */
 bool sched_gate_set_lane_up(struct gate_set *s, uint32_t shard, uint64_t term, const struct lane_facts *lane,
                             struct pr_now now);

@@ -141,6 +141,8 @@ void sched_gate_recorded(struct gate *g, struct pr_now now, bool ok);
 void sched_gate_recall(struct gate *g, struct pr_now now, const struct learned_rows *rows);
 void sched_gate_free(struct gate *g);
 uint64_t sched_gate_epoch(const struct gate *g);
+/* False: no lane may use anything of this gate, and no part of a rate rests. */
+bool sched_gate_has_lent(const struct gate *g);
 
 /* A lane says HELLO. If its boot id has changed, the old process and its sockets are gone, so its slots are free at once. */
 void sched_gate_lane_up(struct gate *g, struct pr_now now, uint64_t holder, uint64_t boot_id);

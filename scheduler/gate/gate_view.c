@@ -70,6 +70,16 @@ size_t sched_gate_path_list(const struct gate *g, struct pr_now now, uint32_t *c
     return n;
 }
 
+bool sched_gate_has_lent(const struct gate *g)
+{
+    for (size_t i = 0; i < g->n_ids; i++) {
+        const struct path *p = g->by_id[i];
+        if (p != NULL && (p->charged > 0 || p->resting > 0))
+            return true;
+    }
+    return false;
+}
+
 int sched_gate_path_get(const struct gate *g, struct pr_now now, struct pr_slice destination, struct pr_slice pool,
                   struct gate_path_info *ret)
 {

@@ -21,7 +21,7 @@ static bool all_have_applied(const struct plan *p)
 {
     const struct wire_key_owners *k = &p->c.key_owners;
     for (uint32_t s = 0; s < p->c.n_places; s++)
-        if (pr_wire_key_owners_need(k, p->c.n_homes, s) &&
+        if (pr_wire_key_owners_need(k, p->c.n_homes, s) && !pr_bits_has(&p->fenced, s) &&
             (p->reports[s] == NULL || p->reports[s]->revision < k->since))
             return false;
     return true;
@@ -38,13 +38,14 @@ static void finish_move(struct plan *p)
         set_owners(p, k->now, k->now);
 }
 
-/* The empty set if those are the homes. False: there are none, or one has no leader and could not take its share. */
+/* Without the lost ones; the empty set if those are the homes. False: there are none, or one has no leader and could
+ * not take its share. */
 static bool open_shards(const struct plan *p, struct pr_bits *ret)
 {
     bool homes = true;
     *ret = (struct pr_bits){0};
     for (uint32_t s = 0; s < p->c.n_places; s++) {
-        bool open = p->c.places[s].life == WIRE_SHARD_OPEN;
+        bool open = p->c.places[s].life == WIRE_SHARD_OPEN && !pr_bits_has(&p->lost, s);
         if (open && p->reports[s] == NULL && !p->founding)
             return false;
         if (open)

@@ -4,6 +4,9 @@
  *   2. When all shards of both sets have applied that, no former owner takes a new token any more.
  *   3. When the last one that they took is forgotten, the set before is dropped.
  *
+ * A lost shard cannot apply anything. In step 2 it is enough that it is fenced (scheduler/state/witness.h). Nobody can
+ * ask it for its tokens, so its keys are refused until step 3.
+ *
  * Meanwhile a closed shard goes on taking the keys that it owns. Older ingresses know only the rule for the homes, so
  * the keys are there while one is connected.
  *
@@ -16,6 +19,7 @@
 enum {
     KEYS_MOVE_MS = 11 * 60 * 1000,    /* tokens are remembered for a minute less */
     KEYS_OLD_LANE_MS = 5 * 60 * 1000, /* an older ingress that is gone for a shorter time may be restarting */
+    KEYS_LOST_MS = 60 * 1000,         /* a shard without a leader loses its keys then, or after heal_after */
 };
 
 void sched_key_moves_step(struct plan *p);

@@ -2,6 +2,7 @@
  * go there. */
 #include "common/base/alloc.h"
 #include "common/wire/version.h"
+#include "deliverer/core/stand_in.h"
 #include "deliverer/shell/link/link.h"
 #include "deliverer/shell/link/own_faults.h"
 
@@ -30,6 +31,8 @@ static void on_down(void *data, struct pr_link *l, enum pr_link_loss why, bool w
         pr_warn(w->node->log, EV_LANE_LOST, PR_U("lane", w->index), PR_S("node", l->name));
     if (was_up)
         (void)__atomic_sub_fetch(&w->links->n_registered, 1, __ATOMIC_RELEASE);
+    for (uint32_t home = 0; home < w->links->n_homes; home++)
+        dlv_lane_stand_in_ends(w->lane, home, l->node, pr_clock_now().mono);
     dlv_lane_lost(w->lane, l->node);
 }
 

@@ -1,6 +1,8 @@
 /* Handles messages from a scheduler node. A leader that speaks for the first time gets the waiting results and then the
  * inventory. */
 #include "common/base/alloc.h"
+#include "common/wire/stand_in.h"
+#include "deliverer/core/stand_in.h"
 #include "deliverer/shell/link/jobs.h"
 #include "deliverer/shell/link/notes.h"
 #include "deliverer/shell/link/silences.h"
@@ -102,6 +104,19 @@ static void on_grant(struct dlv_worker *w, const struct wire_gate_grant *g, pr_m
     } while (at < g->n);
 }
 
+/* A grant counts only from the gate that the lane asks now. */
+static void on_gate(struct dlv_worker *w, const struct pr_link *l, const struct wire_gate_grant *g, pr_mono now)
+{
+    uint32_t node;
+    uint64_t stand_in = pr_wire_is_stand_in(g->gate_epoch) ? g->gate_epoch : 0;
+    if (stand_in != 0 && g->t_seq == 0 && g->ttl_ms > 0 && l->up)
+        dlv_lane_stand_in(w->lane, g->shard, l->node, stand_in, now);
+    else if (stand_in != 0 && g->t_seq == 0)
+        dlv_lane_stand_in_ends(w->lane, g->shard, l->node, now);
+    else if (stand_in == dlv_lane_stand_in_of(w->lane, g->shard, &node))
+        on_grant(w, g, now);
+}
+
 static void unexpected(struct dlv_worker *w)
 {
     pr_metric_inc1(w->node->metrics, DM_BUS_DROPPED, DM_DROP_UNEXPECTED);
@@ -114,7 +129,7 @@ static void on_cancel(struct dlv_worker *w, const struct wire_refs *refs)
         dlv_jobs_cancelled(w, refs);
 }
 
-static void dispatch_control(struct dlv_worker *w, const struct wire_msg *m, pr_mono now)
+static void dispatch_control(struct dlv_worker *w, const struct pr_link *l, const struct wire_msg *m, pr_mono now)
 {
     switch (m->type) {
     case WIRE_DEMAND:
@@ -128,7 +143,7 @@ static void dispatch_control(struct dlv_worker *w, const struct wire_msg *m, pr_
         on_cancel(w, &m->refs);
         break;
     case WIRE_GATE_GRANT:
-        on_grant(w, &m->gate_grant, now);
+        on_gate(w, l, &m->gate_grant, now);
         break;
     case WIRE_NOTES:
         dlv_notes_answers(w->notes, &m->notes);
@@ -169,7 +184,7 @@ void dlv_link_on_message(void *data, struct pr_link *l, bool bulk, const struct 
     } else if (m->type == WIRE_JOB && !bulk) {
         dlv_jobs_received(l, frame, &m->jobs);
     } else {
-        dispatch_control(data, m, pr_clock_now().mono);
+        dispatch_control(data, l, m, pr_clock_now().mono);
         pr_bus_msg_free(frame);
     }
 }

@@ -2,6 +2,7 @@
  * requests to the gates. Each goes to the leader of its shard, in this order. */
 #include "common/base/alloc.h"
 #include "deliverer/core/refusal.h"
+#include "deliverer/core/stand_in.h"
 #include "deliverer/shell/link/jobs.h"
 #include "deliverer/shell/link/silences.h"
 #include "deliverer/shell/link/sites.h"
@@ -202,7 +203,9 @@ static void ask_gate(struct dlv_worker *w, uint32_t shard, pr_mono now)
             .accepted = wants[i].accepted,
             .pushback = wants[i].pushback,
         };
-    dlv_link_send(dlv_link_leader(w, shard), false, &m);
+    uint32_t node;
+    bool stands_in = dlv_lane_stand_in_of(w->lane, shard, &node) != 0;
+    dlv_link_send(stands_in ? &w->links->nodes.links[node] : dlv_link_leader(w, shard), false, &m);
     pr_free(items);
     pr_free(wants);
 }

@@ -10,6 +10,7 @@
 #include "scheduler/shard/queued.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_parts.h"
+#include "scheduler/state/witness.h"
 #include "scheduler/storage/queue/tenant_mail.h"
 
 enum {
@@ -165,6 +166,9 @@ static bool is_old(const struct shard *s, const struct peer *from)
 enum wire_ack_status sched_shard_judge_item(struct shard *s, const struct peer *from,
                                             const struct wire_enqueue_item *it)
 {
+    if (it->request != 0 &&
+        !sched_witness_may_take_keys(s->o.witness, s->map == NULL ? 0 : s->map->c.revision, pr_clock_now().mono))
+        return WIRE_ACK_BUSY;
     /* Its parts have not been judged if their ingress is older. */
     bool begins = upload_of(s, it->body_id) == NULL;
     enum wire_ack_status status = judge(s, payer_of(it), log_bytes_of(it), begins, it);
