@@ -80,6 +80,7 @@ static void on_tick(uv_timer_t *timer)
     sched_rate_set_count(b->rates);
     pthread_mutex_unlock(&b->lock);
     sched_bus_send_all(b, post);
+    sched_bus_stand_ins_tick(b, now);
     sched_bus_drop_silent_lanes(b, now.mono);
     sched_relay_tick(b->relay, now.mono);
     if (now.mono.ms >= b->next_hello.ms) {
@@ -193,6 +194,9 @@ static void on_post(struct pr_worker *w, void *posted, void *data)
     case BUS_POST_MEMBER:
         on_member(b, p);
         break;
+    case BUS_POST_STAND_IN:
+        sched_bus_stand_in_rows(b, p);
+        break;
     case BUS_POST_SUSPEND:
     case BUS_POST_SILENCE:
     case BUS_POST_KEEP:
@@ -268,6 +272,7 @@ int sched_bus_server_start(const struct bus_server_options *o, struct bus_server
     pr_map_init(&b->by_bulk, o->boot_id);
     b->shards = sched_bus_shards_new(o->config);
     b->gates = sched_gate_set_new(o);
+    b->stand_ins = sched_bus_stand_ins_new();
     b->rates = sched_rate_set_new(o->metrics);
     b->slot = ret;
     struct pr_worker *worker = NULL;
@@ -303,6 +308,7 @@ void sched_bus_server_join(struct bus_server *b)
     pr_map_fini(&b->by_routing);
     pr_map_fini(&b->by_bulk);
     sched_gate_set_free(b->gates);
+    sched_bus_stand_ins_free(b->stand_ins);
     sched_rate_set_free(b->rates);
     pr_free(b->shards);
     pthread_mutex_destroy(&b->lock);

@@ -3,7 +3,8 @@
  *   bus_server.c  thread, sockets, timer, posts of the shards, views
  *   bus_lanes.c   registry of lanes: HELLO, new, silent and lost lanes
  *   bus_shards.c  what lanes are told of shards, and shards of lanes
- *   bus_frames.c  incoming frames: checks and distribution */
+ *   bus_frames.c  incoming frames: checks and distribution
+ *   bus_stand_in.c  gates in place of homes that have no leader */
 #ifndef PR_SCHEDULER_BUS_BUS_SERVER_INTERNAL_H
 #define PR_SCHEDULER_BUS_BUS_SERVER_INTERNAL_H
 
@@ -41,6 +42,7 @@ struct bus_server {
     uv_timer_t timer;
     uint32_t n_homes;
     struct gate_set *gates;
+    struct stand_ins *stand_ins;
     struct rate_set *rates;
     struct relay *relay; /* NULL while it has no sockets */
     struct bus_shards *shards;
@@ -88,6 +90,15 @@ bool sched_bus_frames_lost(struct bus_server *b, struct lane *l, const struct sc
 void sched_bus_note_heartbeat(struct bus_server *b, struct lane *l, const struct wire_heartbeat *beat);
 void sched_bus_drop_silent_lanes(struct bus_server *b, pr_mono now);
 void sched_bus_lane_free(struct lane *l);
+
+/* bus_stand_in.c */
+struct stand_ins *sched_bus_stand_ins_new(void);
+void sched_bus_stand_ins_free(struct stand_ins *s);
+void sched_bus_stand_in_rows(struct bus_server *b, struct bus_post *p);
+void sched_bus_stand_ins_tick(struct bus_server *b, struct pr_now now);
+/* False: the gate must not answer this request. Call it with the lock held. */
+bool sched_bus_gate_may_answer(struct bus_server *b, const struct lane *l, const struct wire_gate_req *req,
+                               struct pr_now now, struct bus_post *out);
 
 /* bus_frames.c */
 void sched_bus_on_message(void *data, struct pr_bus *bus, struct pr_bus_msg *msg);

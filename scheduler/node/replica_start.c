@@ -193,6 +193,7 @@ static void *start_one(void *data)
         .metrics = n->metrics,
         .sources = n->sources,
         .stops = n->stops,
+        .witness = n->witness,
         .silences = n->silences,
         .writes = n->writes,
         .replicas = &n->replicas,

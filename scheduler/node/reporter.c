@@ -3,6 +3,8 @@
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
 #include "common/wire/version.h"
+#include "scheduler/node/witnessing.h"
+#include "scheduler/state/witness.h"
 
 enum { LOOK_MS = 200, TELL_MS = 900 };
 
@@ -11,6 +13,7 @@ struct reporter {
     struct pr_worker *worker;
     uv_timer_t timer;
     pr_mono told;
+    unsigned looks;
     uint64_t digest; /* of what others should hear at once */
     struct wire_shard_report led[WIRE_SHARDS_MAX];
 };
@@ -35,15 +38,19 @@ static uint64_t look_at_replicas(struct reporter *r, struct wire_node_report *re
     return digest;
 }
 
-static void tell(struct node *n, const struct wire_node_report *report)
+static void tell(struct node *n, struct wire_node_report *report)
 {
     struct cluster_map *map = sched_join_known(n->join);
     struct pr_buf frame = {0};
-    pr_wire_node_report_encode(report, &frame);
-    for (size_t i = 0; map != NULL && map->c.feature_level >= WIRE_LEVEL_PLACEMENT && i < map->c.n; i++)
-        if (map->c.members[i].id != n->identity.id)
-            pr_peers_send(sched_peer_lanes_peers(n->peers), map->c.members[i].id, PR_PEER_RAFT, WIRE_TO_NODE,
-                          pr_buf_slice(&frame));
+    for (size_t i = 0; map != NULL && map->c.feature_level >= WIRE_LEVEL_PLACEMENT && i < map->c.n; i++) {
+        uint64_t to = map->c.members[i].id;
+        if (to == n->identity.id)
+            continue;
+        report->testimony = sched_witness_testify(n->witness, to, pr_clock_now().mono);
+        pr_buf_clear(&frame);
+        pr_wire_node_report_encode(report, &frame);
+        pr_peers_send(sched_peer_lanes_peers(n->peers), to, PR_PEER_RAFT, WIRE_TO_NODE, pr_buf_slice(&frame));
+    }
     pr_buf_fini(&frame);
     sched_cluster_map_unref(map);
 }
@@ -53,6 +60,8 @@ static void look(uv_timer_t *t)
     struct reporter *r = t->data;
     struct node *n = r->n;
     pr_mono now = pr_clock_now().mono;
+    if (sched_witnessing_look(n, now, ++r->looks % (1000 / LOOK_MS) == 0))
+        r->told = (pr_mono){0};
     if (n->free_bytes == 0) /* not measured yet */
         return;
     struct pr_config *config = sched_node_config(n);
@@ -74,8 +83,10 @@ void sched_reporter_hear(struct node *n, const struct pr_peer_frame *frame)
 {
     struct pr_arena arena = {0};
     struct wire_node_report report;
-    if (pr_wire_node_report_decode(frame->bytes, &arena, &report) == 0)
+    if (pr_wire_node_report_decode(frame->bytes, &arena, &report) == 0) {
         sched_directory_hear(n->directory, frame->from, &report, pr_clock_now().mono);
+        sched_witness_hear(n->witness, frame->from, &report.testimony, pr_clock_now().mono);
+    }
     pr_arena_fini(&arena);
 }
 

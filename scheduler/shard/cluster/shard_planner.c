@@ -2,9 +2,11 @@
 
 #include "common/base/alloc.h"
 #include "common/net/problems.h"
+#include "scheduler/member/key_moves.h"
 #include "scheduler/member/planner.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_parts.h"
+#include "scheduler/state/witness.h"
 
 enum { PROBLEM_MS = 3000 };
 
@@ -131,11 +133,26 @@ static void log_old_lanes(struct shard *s, const struct plan *p)
     s->planner->held_back = held_back;
 }
 
+static void note_lost(struct shard *s, struct plan *p)
+{
+    uint64_t after_ms = p->heal_after_ms == 0 ? KEYS_LOST_MS : PR_MIN(p->heal_after_ms, (uint64_t)KEYS_LOST_MS);
+    for (uint32_t shard = 0; s->o.witness != NULL && shard < p->c.n_places; shard++) {
+        if (p->reports[shard] != NULL)
+            continue;
+        if (sched_witness_lost_ms(s->o.witness, shard, pr_clock_now().mono) >=
+            PR_MAX(after_ms, (uint64_t)WITNESS_LEADERLESS_MS))
+            pr_bits_add(&p->lost, shard);
+        if (sched_witness_keys_fenced(s->o.witness, shard, p->c.key_owners.since))
+            pr_bits_add(&p->fenced, shard);
+    }
+}
+
 const struct wire_cluster *sched_shard_planner_next(struct shard *s)
 {
     if (s->o.directory == NULL)
         return NULL;
     struct plan *p = gather(s);
+    note_lost(s, p);
     if (s->planner->outage.ms != 0 && pr_mono_since(pr_clock_now().mono, s->planner->outage) < p->heal_after_ms)
         p->heal_after_ms = 0;
     sched_planner_step(p, s->config->queue.copies);
