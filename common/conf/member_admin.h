@@ -17,6 +17,10 @@ static inline bool pr_hostport_is_set(const struct pr_hostport *at)
     return at->host != NULL || at->unix_path != NULL;
 }
 
+/* Could a value of admin.oidc not be read? Then none of it is used. */
+bool pr_config_oidc_is_lost(const struct pr_config *c);
+/* If so, admin.loopback does not apply. */
+bool pr_config_admin_has_tokens(const struct pr_config *c);
 /* Can other machines connect to it? */
 bool pr_hostport_is_on_network(const struct pr_hostport *at);
 /* Could a value of admin.tls not be read (parse/lost.h)? */
