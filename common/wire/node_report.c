@@ -26,9 +26,9 @@ static void put_shard(struct pr_arena *arena, const struct wire_shard_report *s,
     }
 }
 
-static Postrider__Testimony put_testimony(const struct wire_testimony *t)
+static Postrider__Promise put_promise(const struct wire_promise *t)
 {
-    Postrider__Testimony p = POSTRIDER__TESTIMONY__INIT;
+    Postrider__Promise p = POSTRIDER__PROMISE__INIT;
     p.stamp = t->stamp;
     p.echo = t->echo;
     p.doubts = t->doubts;
@@ -47,8 +47,8 @@ void pr_wire_node_report_encode(const struct wire_node_report *r, struct pr_buf 
     p.free_bytes = r->free_bytes;
     p.admission = r->admission;
     p.nearly_full = r->nearly_full;
-    Postrider__Testimony testimony = put_testimony(&r->testimony);
-    p.testimony = r->testimony.stamp == 0 ? NULL : &testimony;
+    Postrider__Promise promise = put_promise(&r->promise);
+    p.promise = r->promise.stamp == 0 ? NULL : &promise;
     p.n_led = r->n;
     p.led = PB_ARRAY(&arena, Postrider__ShardReport, postrider__shard_report__init, r->n);
     for (size_t i = 0; i < r->n; i++)
@@ -90,10 +90,10 @@ int pr_wire_node_report_decode(struct pr_slice in, struct pr_arena *arena, struc
                                  .n = p->n_led};
     for (size_t i = 0; i < r.n; i++)
         WIRE_TRY(get_shard(p->led[i], &r.led[i]));
-    const Postrider__Testimony *t = p->testimony;
+    const Postrider__Promise *t = p->promise;
     if (t != NULL)
-        r.testimony = (struct wire_testimony){t->stamp, t->echo,  t->doubts,        t->taken,
-                                              t->backs, t->lends, t->keys_revision, t->keys_settled};
+        r.promise = (struct wire_promise){t->stamp, t->echo,  t->doubts,        t->taken,
+                                          t->backs, t->lends, t->keys_revision, t->keys_settled};
     *ret = r;
     return 0;
 }

@@ -30,9 +30,9 @@ struct wire_shard_report {
     size_t n;
 };
 
-/* What the sender promises the receiver (scheduler/state/witness.h). The sets have one bit for each home. */
-struct wire_testimony {
-    uint64_t stamp;         /* the sender's process and time; 0: it is too old to testify */
+/* What the sender promises the receiver (scheduler/state/quorum.h). The sets have one bit for each home. */
+struct wire_promise {
+    uint64_t stamp;         /* the sender's process and time; 0: it is too old to promise anything */
     uint64_t echo;          /* the last stamp that it has from the receiver */
     uint64_t doubts;        /* their gates get no lease */
     uint64_t taken;         /* it has backed a stand-in, which may still have something lent */
@@ -48,7 +48,7 @@ struct wire_node_report {
     bool nearly_full;   /* it should get no more replicas */
     struct wire_shard_report *led;
     size_t n;
-    struct wire_testimony testimony;
+    struct wire_promise promise;
 };
 
 void pr_wire_node_report_encode(const struct wire_node_report *r, struct pr_buf *out);

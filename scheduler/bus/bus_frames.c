@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/wire/stand_in.h"
 #include "scheduler/bus/bus_server_internal.h"
 
 /* The shard that a message is for; PR_EDENIED if the role may not send it. */
@@ -39,7 +40,7 @@ void sched_bus_on_gate_request(struct bus_server *b, struct lane *l, struct sche
     pthread_mutex_lock(&b->lock);
     struct pr_now now = pr_clock_now();
     int rc = PR_EUNAVAIL;
-    if (sched_bus_gate_may_answer(b, l, &item->msg.gate_req, now, post))
+    if (!pr_wire_is_stand_in(item->msg.gate_req.gate_epoch) || sched_bus_stand_in_hears(b, l, &item->msg.gate_req, now, post))
         rc = sched_gate_set_request(b->gates, &l->facts, &item->msg.gate_req, now, post);
     pthread_mutex_unlock(&b->lock);
     sched_bus_send_all(b, post);

@@ -96,9 +96,9 @@ struct stand_ins *sched_bus_stand_ins_new(void);
 void sched_bus_stand_ins_free(struct stand_ins *s);
 void sched_bus_stand_in_rows(struct bus_server *b, struct bus_post *p);
 void sched_bus_stand_ins_tick(struct bus_server *b, struct pr_now now);
-/* False: the gate must not answer this request. Call it with the lock held. */
-bool sched_bus_gate_may_answer(struct bus_server *b, const struct lane *l, const struct wire_gate_req *req,
-                               struct pr_now now, struct bus_post *out);
+/* Call it before the request, with the lock held. False: that gate has ended. */
+bool sched_bus_stand_in_hears(struct bus_server *b, const struct lane *l, const struct wire_gate_req *req,
+                              struct pr_now now, struct bus_post *out);
 
 /* bus_frames.c */
 void sched_bus_on_message(void *data, struct pr_bus *bus, struct pr_bus_msg *msg);

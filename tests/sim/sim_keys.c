@@ -2,7 +2,8 @@
  *
  * Idempotency keys while shards open and close, in steps of a second. The planner, the rules of the shards and the
  * books of the ingresses are real. Each shard and ingress learns of the record at its own pace, at times for longer
- * than a move takes; an ingress of 0.2.0 comes and goes; frames are lost; clients repeat their keys at any ingress.
+ * than a move takes; shards are cut off and fenced; an ingress of 0.2.0 comes and goes; frames are lost; clients repeat
+ * their keys at any ingress.
  *
  * Checked: no key is stored twice within the time that tokens are remembered. After the faults every message is taken
  * at once, and the open shards get equal shares. */
@@ -45,6 +46,8 @@ struct replica {
     struct cluster_map map;
     struct wire_shard_report report;
     uint64_t deaf_until_s;
+    uint64_t cut_until_s;   /* the planner does not hear of it, but ingresses do */
+    uint64_t keys_revision; /* it has no lease for keys while its record is older */
 };
 
 struct world {
@@ -77,6 +80,20 @@ static bool hears(struct world *w, uint64_t *deaf_until_s)
     return !w->faults || (w->now_s >= *deaf_until_s && fault(w, 2));
 }
 
+static void cut_off(struct world *w, uint32_t shard)
+{
+    struct replica *r = &w->replicas[shard];
+    struct plan *p = &w->plan;
+    if (fault(w, 4000))
+        r->cut_until_s = r->deaf_until_s = w->now_s + pr_rng_below(&w->rng, 2 * LAG_MAX_S);
+    bool cut = w->faults && w->now_s < r->cut_until_s;
+    if (cut && fault(w, 20))
+        r->keys_revision = p->c.key_owners.since;
+    p->reports[shard] = cut ? NULL : &r->report;
+    (cut ? pr_bits_add : pr_bits_remove)(&p->lost, shard);
+    (cut && r->keys_revision >= p->c.key_owners.since ? pr_bits_add : pr_bits_remove)(&p->fenced, shard);
+}
+
 static void spread_record(struct world *w)
 {
     struct plan *p = &w->plan;
@@ -87,6 +104,8 @@ static void spread_record(struct world *w)
     w->old_connected = w->faults && w->old_connected != fault(w, w->old_connected ? 200 : 3000);
     p->now.ms = w->now_s * 1000;
     p->c.revision++;
+    for (uint32_t s = 0; s < SHARDS; s++)
+        cut_off(w, s);
     sched_key_moves_step(p);
     for (struct replica *r = w->replicas; r < w->replicas + SHARDS; r++) {
         if (hears(w, &r->deaf_until_s))
@@ -111,6 +130,8 @@ static enum ing_answer hand_over(struct world *w, struct ingress *in, struct upl
         return ING_ANSWER_OK;
     if (!sched_shard_takes(s, &from, &it))
         return sched_shard_why_not(s, &from, &it) == WIRE_ACK_BUSY ? ING_ANSWER_BUSY : ING_ANSWER_ELSEWHERE;
+    if (s->map->c.revision < w->replicas[s->o.id].keys_revision)
+        return ING_ANSWER_BUSY;
     check(w, !remembered, "a key is stored twice");
     u->key->shard = s->o.id;
     u->key->stored_s = w->now_s;

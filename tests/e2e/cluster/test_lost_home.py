@@ -128,7 +128,7 @@ def there_and_back(w, back):
     w.send(12)
     back()
     w.send(8)
-    w.wait_delivered(120)
+    w.wait_delivered(70)  # a gate that missed an idle deliverer would wait for 91 s
     wait_until(lambda: w.said("gate_stood_in"), 120, "the home takes over", poll=1)
     w.send(8)
     w.wait_delivered(60)

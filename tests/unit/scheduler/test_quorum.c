@@ -1,4 +1,4 @@
-/* Six to nine witnesses, with cuts, restarts, and reports that are late, lost or out of order. Any node may believe at
+/* Six to nine members, with cuts, restarts, and reports that are late, lost or out of order. Any node may believe at
  * any time that it leads the home. No two gates may ever have something lent at once, and no fenced shard take a key.
  * When the faults end, somebody must lend. */
 #include <setjmp.h>
@@ -8,7 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/base/rng.h"
 #include "common/wire/version.h"
-#include "scheduler/state/witness.h"
+#include "scheduler/state/quorum.h"
 
 #include <cmocka.h>
 
@@ -16,8 +16,8 @@ enum { NODES = 9, FRAMES = 1024, STEP_MS = 500, SEEDS = 30, PHASES = 24, LATE_MS
 enum { HOME = 1, OLD_RECORD = 9, NEW_RECORD = 10, NOBODY = NODES };
 
 struct node {
-    struct witness *w;
-    struct witness_memory disk;
+    struct quorum *w;
+    struct quorum_memory disk;
     bool has_new_record, disk_fails;
     pr_mono lent;      /* what this process has lent as a stand-in may be in use until then */
     pr_mono left_over; /* the same for earlier processes */
@@ -26,7 +26,7 @@ struct node {
 struct frame {
     pr_mono arrives; /* 0: free */
     unsigned from, to;
-    struct wire_testimony t;
+    struct wire_promise t;
 };
 
 struct world {
@@ -45,9 +45,9 @@ static bool chance(struct world *w, unsigned one_in) { return pr_rng_below(&w->r
 
 static void restart(struct world *w, struct node *n)
 {
-    sched_witness_free(n->w);
-    n->w = sched_witness_new(pr_rng_next(&w->rng));
-    sched_witness_start(n->w, &n->disk, false, w->now);
+    sched_quorum_free(n->w);
+    n->w = sched_quorum_new(pr_rng_next(&w->rng));
+    sched_quorum_start(n->w, &n->disk, false, w->now);
     n->left_over.ms = PR_MAX(n->left_over.ms, n->lent.ms);
     n->lent = (pr_mono){0};
     n->has_new_record = false;
@@ -70,7 +70,7 @@ static struct world *world_new(uint64_t seed, unsigned n)
 static void world_free(struct world *w)
 {
     for (unsigned i = 0; i < w->n; i++)
-        sched_witness_free(w->nodes[i].w);
+        sched_quorum_free(w->nodes[i].w);
     pr_free(w);
 }
 
@@ -80,7 +80,7 @@ static void send_reports(struct world *w, unsigned from)
     for (unsigned to = 0; to < w->n; to++) {
         if (to == from)
             continue;
-        struct wire_testimony t = sched_witness_testify(w->nodes[from].w, to + 1, w->now);
+        struct wire_promise t = sched_quorum_promise(w->nodes[from].w, to + 1, w->now);
         while (f->arrives.ms != 0)
             f++;
         uint64_t delay = w->faults && chance(w, 10) ? pr_rng_below(&w->rng, LATE_MS) : 0;
@@ -102,7 +102,7 @@ static void step_node(struct world *w, unsigned i)
                              .places = w->places,
                              .n_places = 3};
     struct pr_bits led = {0};
-    struct witness_memory m;
+    struct quorum_memory m;
     pr_bits_add(&led, 0);
     if (w->leader != NOBODY && w->side[w->leader] == w->side[i])
         pr_bits_add(&led, HOME);
@@ -111,10 +111,10 @@ static void step_node(struct world *w, unsigned i)
         c.revision = c.key_owners.since = NEW_RECORD;
         pr_bits_add(&c.key_owners.now, 2);
     }
-    (void)sched_witness_step(n->w, i + 1, &c, &led, &led, w->now);
-    if (sched_witness_unsaved(n->w, &m) && !n->disk_fails) {
+    (void)sched_quorum_step(n->w, i + 1, &c, &led, &led, w->now);
+    if (sched_quorum_unsaved(n->w, &m) && !n->disk_fails) {
         n->disk = m;
-        sched_witness_saved(n->w, &m, w->now);
+        sched_quorum_saved(n->w, &m, w->now);
     }
     send_reports(w, i);
 }
@@ -129,22 +129,22 @@ static void assert_nothing_lent(const struct world *w, unsigned but)
 static void act(struct world *w, unsigned i)
 {
     struct node *n = &w->nodes[i];
-    if (sched_witness_home_may_lend(n->w, HOME, w->now)) {
+    if (sched_quorum_home_may_lend(n->w, HOME, w->now)) {
         assert_nothing_lent(w, NOBODY);
-        w->home_lent = pr_mono_add(w->now, WITNESS_LENT_MS);
+        w->home_lent = pr_mono_add(w->now, QUORUM_LENT_MS);
         w->home_lends = w->home_lends || i == w->leader;
     }
-    if (sched_witness_may_stand_in(n->w, HOME, w->now.ms < n->lent.ms, w->now)) {
+    if (sched_quorum_may_stand_in(n->w, HOME, w->now.ms < n->lent.ms, w->now)) {
         assert_nothing_lent(w, i);
         if (w->now.ms < w->home_lent.ms)
             fail_msg("seed %u at %u ms: the home still has something lent", (unsigned)w->seed, (unsigned)w->now.ms);
-        n->lent = pr_mono_add(w->now, WITNESS_LENT_MS);
+        n->lent = pr_mono_add(w->now, QUORUM_LENT_MS);
         w->stands_in = true;
     } else if (!w->faults || chance(w, 100)) {
         n->lent = (pr_mono){0}; /* the lanes have given it back */
     }
-    w->fenced = w->fenced || sched_witness_keys_fenced(n->w, HOME, NEW_RECORD);
-    if (w->fenced && sched_witness_may_take_keys(n->w, OLD_RECORD, w->now))
+    w->fenced = w->fenced || sched_quorum_keys_fenced(n->w, HOME, NEW_RECORD);
+    if (w->fenced && sched_quorum_may_take_keys(n->w, OLD_RECORD, w->now))
         fail_msg("seed %u at %u ms: node %u takes keys", (unsigned)w->seed, (unsigned)w->now.ms, i);
 }
 
@@ -156,7 +156,7 @@ static void run(struct world *w, uint64_t ms)
         for (struct frame *f = w->frames; f < w->frames + FRAMES; f++) {
             if (f->arrives.ms == 0 || f->arrives.ms > w->now.ms)
                 continue;
-            sched_witness_hear(w->nodes[f->to].w, f->from + 1, &f->t, w->now);
+            sched_quorum_hear(w->nodes[f->to].w, f->from + 1, &f->t, w->now);
             f->arrives.ms = 0;
         }
         for (unsigned i = 0; i < w->n; i++) {
@@ -197,7 +197,7 @@ static void test_never_two(void **state)
     unsigned stood_in = 0;
     (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        struct world *w = world_new(seed, WITNESS_MEMBERS_MIN + seed % 4);
+        struct world *w = world_new(seed, QUORUM_MEMBERS_MIN + seed % 4);
         for (unsigned phase = 0; phase < PHASES; phase++) {
             new_faults(w);
             run(w, pr_rng_below(&w->rng, chance(w, 2) ? 20000 : 160000));
@@ -242,7 +242,11 @@ static void test_no_majority(void **state)
         w->side[n - 1] = w->side[n - 2] = w->side[n - 3] = 1;
         run(w, 200000);
         assert_true(w->home_lends && !w->stands_in);
-        assert_true(sched_witness_may_take_keys(w->nodes[0].w, OLD_RECORD, w->now));
+        assert_true(sched_quorum_may_take_keys(w->nodes[0].w, OLD_RECORD, w->now));
+        w->side[1] = 1;
+        run(w, 20000);
+        assert_true(w->home_lends == (n == 5));
+        assert_true((sched_quorum_lacking_ms(w->nodes[0].w, w->now) > 0) == (n == 6));
         world_free(w);
     }
 }
