@@ -30,7 +30,7 @@ struct wire_shard_report {
     size_t n;
 };
 
-/* What the sender promises the receiver (scheduler/state/quorum.h). The sets have one bit for each home. */
+/* What the sender promises the receiver (scheduler/state/leases.h). The sets have one bit for each home. */
 struct wire_promise {
     uint64_t stamp;         /* the sender's process and time; 0: it is too old to promise anything */
     uint64_t echo;          /* the last stamp that it has from the receiver */

@@ -29,7 +29,7 @@ struct node {
     struct source_book *sources;
     pthread_mutex_t books_lock; /* held from reading the rows to setting `stops` and `silences` */
     struct stop_book *stops;
-    struct quorum *quorum;
+    struct leases *leases;
     struct silence_book *silences;
     struct pr_bus_ctx *bus_ctx;
     struct bus_server *_Atomic bus;

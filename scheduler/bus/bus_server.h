@@ -25,7 +25,7 @@ struct bus_server_options {
     struct pr_slice node_id;
     uint64_t boot_id;
     struct source_book *sources;
-    struct quorum *quorum; /* NULL: gates need no lease, and none stands in */
+    struct leases *leases; /* NULL: gates need no lease, and none stands in */
     struct keyring *keyring; /* scheduler/state/seal.h */
     /* Takes the item on success; called on any thread of the bus. */
     int (*to_shard)(void *data, uint32_t shard, struct sched_shard_post *item);

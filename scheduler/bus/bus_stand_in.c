@@ -1,4 +1,4 @@
-/* Gates that stand in for homes without a leader, while the members allow it (scheduler/state/quorum.h).
+/* Gates that stand in for homes without a leader, while the members allow it (scheduler/state/leases.h).
  *
  *   none     -> lending    the node has sent the home's suspensions, overrides and silences, and has its lease
  *   lending  -> draining   the lease has ended, or the rows have stopped coming
@@ -9,7 +9,7 @@
 #include "common/wire/stand_in.h"
 #include "common/wire/version.h"
 #include "scheduler/bus/bus_server_internal.h"
-#include "scheduler/state/quorum.h"
+#include "scheduler/state/leases.h"
 
 enum {
     ANNOUNCE_MS = 500,
@@ -85,7 +85,7 @@ void sched_bus_stand_in_rows(struct bus_server *b, struct bus_post *p)
     struct bus_post *out = sched_bus_post_new(BUS_POST_SEND);
     s->rows_came = now.mono;
     pthread_mutex_lock(&b->lock);
-    if (s->epoch == 0 && sched_quorum_may_stand_in(b->o.quorum, p->shard, false, now.mono)) {
+    if (s->epoch == 0 && sched_leases_may_stand_in(b->o.leases, p->shard, false, now.mono)) {
         p->term = s->epoch = pr_wire_stand_in_epoch(pr_random_seed());
         sched_gate_set_lead(b->gates, p, now);
         keep_rows(s, p);
@@ -100,7 +100,7 @@ void sched_bus_stand_in_rows(struct bus_server *b, struct bus_post *p)
 static void check_lease(struct bus_server *b, uint32_t home, struct pr_now now, struct bus_post *out)
 {
     struct stand_in *s = &b->stand_ins->of[home];
-    if (s->draining.ms != 0 || (sched_quorum_may_stand_in(b->o.quorum, home, true, now.mono) &&
+    if (s->draining.ms != 0 || (sched_leases_may_stand_in(b->o.leases, home, true, now.mono) &&
                                 pr_mono_since(now.mono, s->rows_came) < ROWS_MS))
         return;
     s->draining = now.mono;
@@ -112,7 +112,7 @@ static void tick(struct bus_server *b, uint32_t home, struct pr_now now, struct 
     struct stand_in *s = &b->stand_ins->of[home];
     check_lease(b, home, now, out);
     uint64_t drained_ms = s->draining.ms == 0 ? 0 : pr_mono_since(now.mono, s->draining);
-    if (drained_ms >= QUORUM_LENT_MS ||
+    if (drained_ms >= LEASES_LENT_MS ||
         (drained_ms >= DRAIN_MIN_MS && !sched_gate_set_stand_in_has_lent(b->gates, home))) {
         announce(b, home, true, out);
         sched_gate_set_end_stand_in(b->gates, home);
@@ -127,7 +127,7 @@ static void tick(struct bus_server *b, uint32_t home, struct pr_now now, struct 
 
 void sched_bus_stand_ins_tick(struct bus_server *b, struct pr_now now)
 {
-    if (b->o.quorum == NULL)
+    if (b->o.leases == NULL)
         return;
     struct bus_post *out = sched_bus_post_new(BUS_POST_SEND);
     pthread_mutex_lock(&b->lock);
@@ -135,7 +135,7 @@ void sched_bus_stand_ins_tick(struct bus_server *b, struct pr_now now)
         if (b->stand_ins->of[home].epoch != 0)
             tick(b, home, now, out);
         else
-            (void)sched_quorum_may_stand_in(b->o.quorum, home, false, now.mono);
+            (void)sched_leases_may_stand_in(b->o.leases, home, false, now.mono);
     }
     pthread_mutex_unlock(&b->lock);
     sched_bus_send_all(b, out);

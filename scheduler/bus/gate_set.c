@@ -10,7 +10,7 @@
 #include "scheduler/gate/gate.h"
 #include "scheduler/shard/shard.h"
 #include "scheduler/state/metrics.h"
-#include "scheduler/state/quorum.h"
+#include "scheduler/state/leases.h"
 
 /* Numbers of destinations by state, and by the limit that holds back due mail, and of wanted connections. */
 struct gate_counts {
@@ -25,7 +25,7 @@ struct gate_set {
     struct pr_config *config;
     struct pr_log *log;
     struct pr_metrics *metrics;
-    struct quorum *quorum;
+    struct leases *leases;
     int (*to_shard)(void *data, uint32_t shard, struct sched_shard_post *item);
     void *data;
     uint32_t n_shards, n_gates;
@@ -113,7 +113,7 @@ static void on_limit(void *data, struct pr_slice destination, struct pr_slice po
 /* Without its lease a gate still listens: a lane that has nothing sends its table only once, and would be waited for. */
 static bool is_mute(const struct gate_server *g)
 {
-    return !pr_wire_is_stand_in(sched_gate_epoch(g->gate)) && !sched_quorum_home_may_lend(g->set->quorum, g->shard, pr_clock_now().mono);
+    return !pr_wire_is_stand_in(sched_gate_epoch(g->gate)) && !sched_leases_home_may_lend(g->set->leases, g->shard, pr_clock_now().mono);
 }
 
 static void on_grant(void *data, uint64_t holder, uint64_t t_seq, const struct gate_slot *items, size_t n)
@@ -211,7 +211,7 @@ static struct gate_server *server_new(const struct gate_set *s, const struct bus
     g->set = s;
     g->shard = lead->shard;
     sched_gate_config_default(&g->gate_config);
-    pr_assert(g->gate_config.lease_ms + g->gate_config.hold_ms < QUORUM_LENT_MS);
+    pr_assert(g->gate_config.lease_ms + g->gate_config.hold_ms < LEASES_LENT_MS);
     g->gate_config.seed = pr_random_seed();
     pr_map_init(&g->lanes, g->gate_config.seed);
     g->gate = sched_gate_new(&g->gate_config, &actions, g, now, lead->term, lead->members, lead->n_members, true);
@@ -388,7 +388,7 @@ struct gate_set *sched_gate_set_new(const struct bus_server_options *o)
     s->config = pr_config_ref(o->config);
     s->log = o->log;
     s->metrics = o->metrics;
-    s->quorum = o->quorum;
+    s->leases = o->leases;
     s->to_shard = o->to_shard;
     s->data = o->data;
     return s;

@@ -4,7 +4,7 @@
  *   2. When all shards of both sets have applied that, no former owner takes a new token any more.
  *   3. When the last one that they took is forgotten, the set before is dropped.
  *
- * A lost shard cannot apply anything. In step 2 it is enough that it is fenced (scheduler/state/quorum.h). Nobody can
+ * A lost shard cannot apply anything. In step 2 it is enough that it is fenced (scheduler/state/leases.h). Nobody can
  * ask it for its tokens, so its keys are refused until step 3.
  *
  * Meanwhile a closed shard goes on taking the keys that it owns. Older ingresses know only the rule for the homes, so

@@ -178,7 +178,7 @@ static int start_bus(struct node *n)
         .node_id = pr_slice_str(n->bus_name),
         .boot_id = n->boot_id,
         .sources = n->sources,
-        .quorum = n->quorum,
+        .leases = n->leases,
         .keyring = n->keyring,
         .to_shard = sched_node_to_shard,
         .answer_join = n->join == NULL ? NULL : sched_node_group_answer,

@@ -15,8 +15,8 @@
 #include "scheduler/node/replica_keeper.h"
 #include "scheduler/node/replica_start.h"
 #include "scheduler/node/reporter.h"
-#include "scheduler/node/quorum_watch.h"
-#include "scheduler/state/quorum.h"
+#include "scheduler/node/lease_watch.h"
+#include "scheduler/state/leases.h"
 #include "scheduler/reputation/reputation.h"
 #include "scheduler/state/keyring.h"
 
@@ -214,7 +214,7 @@ static int start_ways(struct node *n, const struct pr_conf_node *grown)
         .data = n,
     };
     n->directory = sched_directory_new();
-    PR_TRY(sched_quorum_watch_start(n, grown != NULL));
+    sched_lease_watch_start(n, grown != NULL);
     PR_TRY(sched_peer_lanes_start(&po, &peers));
     n->peers = peers;
     PR_TRY(sched_join_start(&jo, &join));
@@ -247,7 +247,7 @@ int sched_node_group_start(struct node *n)
     struct bulk_limits limits;
     pr_bulk_limits_default(&limits);
     n->budget = pr_bulk_budget_new(&limits);
-    n->quorum = sched_quorum_new(n->boot_id);
+    n->leases = sched_leases_new(n->boot_id);
     int rc = know_myself(n);
     n->placed_before = n->identity.id != 0;
     if (rc == 0 && n->placed_before)
@@ -330,7 +330,7 @@ void sched_node_group_free(struct node *n)
         sched_peer_lanes_stop(n->peers);
     sched_join_stop(n->join);
     sched_directory_free(n->directory);
-    sched_quorum_free(n->quorum);
+    sched_leases_free(n->leases);
     pr_bulk_budget_free(n->budget);
     sched_identity_fini(&n->identity);
 }

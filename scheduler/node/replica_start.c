@@ -193,7 +193,7 @@ static void *start_one(void *data)
         .metrics = n->metrics,
         .sources = n->sources,
         .stops = n->stops,
-        .quorum = n->quorum,
+        .leases = n->leases,
         .silences = n->silences,
         .writes = n->writes,
         .replicas = &n->replicas,

@@ -3,8 +3,8 @@
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
 #include "common/wire/version.h"
-#include "scheduler/node/quorum_watch.h"
-#include "scheduler/state/quorum.h"
+#include "scheduler/node/lease_watch.h"
+#include "scheduler/state/leases.h"
 
 enum { LOOK_MS = 200, TELL_MS = 900 };
 
@@ -46,7 +46,7 @@ static void tell(struct node *n, struct wire_node_report *report)
         uint64_t to = map->c.members[i].id;
         if (to == n->identity.id)
             continue;
-        report->promise = sched_quorum_promise(n->quorum, to, pr_clock_now().mono);
+        report->promise = sched_leases_promise(n->leases, to, pr_clock_now().mono);
         pr_buf_clear(&frame);
         pr_wire_node_report_encode(report, &frame);
         pr_peers_send(sched_peer_lanes_peers(n->peers), to, PR_PEER_RAFT, WIRE_TO_NODE, pr_buf_slice(&frame));
@@ -60,7 +60,7 @@ static void look(uv_timer_t *t)
     struct reporter *r = t->data;
     struct node *n = r->n;
     pr_mono now = pr_clock_now().mono;
-    if (sched_quorum_watch_look(n, now, ++r->looks % (1000 / LOOK_MS) == 0))
+    if (sched_lease_watch_look(n, now, ++r->looks % (1000 / LOOK_MS) == 0))
         r->told = (pr_mono){0};
     if (n->free_bytes == 0) /* not measured yet */
         return;
@@ -85,7 +85,7 @@ void sched_reporter_hear(struct node *n, const struct pr_peer_frame *frame)
     struct wire_node_report report;
     if (pr_wire_node_report_decode(frame->bytes, &arena, &report) == 0) {
         sched_directory_hear(n->directory, frame->from, &report, pr_clock_now().mono);
-        sched_quorum_hear(n->quorum, frame->from, &report.promise, pr_clock_now().mono);
+        sched_leases_hear(n->leases, frame->from, &report.promise, pr_clock_now().mono);
     }
     pr_arena_fini(&arena);
 }

@@ -6,7 +6,7 @@
 #include "scheduler/member/planner.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_parts.h"
-#include "scheduler/state/quorum.h"
+#include "scheduler/state/leases.h"
 
 enum { PROBLEM_MS = 3000 };
 
@@ -136,13 +136,13 @@ static void log_old_lanes(struct shard *s, const struct plan *p)
 static void note_lost(struct shard *s, struct plan *p)
 {
     uint64_t after_ms = p->heal_after_ms == 0 ? KEYS_LOST_MS : PR_MIN(p->heal_after_ms, (uint64_t)KEYS_LOST_MS);
-    for (uint32_t shard = 0; s->o.quorum != NULL && shard < p->c.n_places; shard++) {
+    for (uint32_t shard = 0; s->o.leases != NULL && shard < p->c.n_places; shard++) {
         if (p->reports[shard] != NULL)
             continue;
-        if (sched_quorum_lost_ms(s->o.quorum, shard, pr_clock_now().mono) >=
-            PR_MAX(after_ms, (uint64_t)QUORUM_LEADERLESS_MS))
+        if (sched_leases_lost_ms(s->o.leases, shard, pr_clock_now().mono) >=
+            PR_MAX(after_ms, (uint64_t)LEASES_LEADERLESS_MS))
             pr_bits_add(&p->lost, shard);
-        if (sched_quorum_keys_fenced(s->o.quorum, shard, p->c.key_owners.since))
+        if (sched_leases_keys_fenced(s->o.leases, shard, p->c.key_owners.since))
             pr_bits_add(&p->fenced, shard);
     }
 }

@@ -10,7 +10,7 @@
 #include "scheduler/shard/queued.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_parts.h"
-#include "scheduler/state/quorum.h"
+#include "scheduler/state/leases.h"
 #include "scheduler/storage/queue/tenant_mail.h"
 
 enum {
@@ -167,7 +167,7 @@ enum wire_ack_status sched_shard_judge_item(struct shard *s, const struct peer *
                                             const struct wire_enqueue_item *it)
 {
     if (it->request != 0 &&
-        !sched_quorum_may_take_keys(s->o.quorum, s->map == NULL ? 0 : s->map->c.revision, pr_clock_now().mono))
+        !sched_leases_may_take_keys(s->o.leases, s->map == NULL ? 0 : s->map->c.revision, pr_clock_now().mono))
         return WIRE_ACK_BUSY;
     /* Its parts have not been judged if their ingress is older. */
     bool begins = upload_of(s, it->body_id) == NULL;

@@ -141,15 +141,20 @@ def test_a_home_that_is_cut_off(request):
         w = World(c, 1)
         cut = set(sorted(c.places()[1])[-3:])
         c.network.split(cut, set(c.nodes) - cut)
-        wait_until(lambda: c.leaders()[1] in cut, 60, c.leaders)
+        wait_until(lambda: c.leaders().get(1) in cut, 60, c.leaders)
         there_and_back(w, c.network.heal)
 
 
 @pytest.mark.soak
-def test_shard_0_without_a_majority(request):
+@pytest.mark.parametrize("end", ["restarted", "recovered"])
+def test_shard_0_without_a_majority(request, end):
     with cluster(request.node.name, 7, deliverers=2) as c:
         w = World(c, 0)
-        dead = [m["name"] for m in c.newest()["members"] if m["voter"]][:3]
+        dead = [m["name"] for m in c.newest()["members"] if m["voter"]][-3:]
         for name in dead:
             c.kill(name)
-        there_and_back(w, lambda: [c.run(name) for name in dead])
+        ends = {
+            "restarted": lambda: [c.run(name) for name in dead],
+            "recovered": lambda: Cli(c).ok("shard", "recover", "0", "--yes", timeout=200),
+        }
+        there_and_back(w, ends[end])

@@ -8,7 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/base/rng.h"
 #include "common/wire/version.h"
-#include "scheduler/state/quorum.h"
+#include "scheduler/state/leases.h"
 
 #include <cmocka.h>
 
@@ -16,8 +16,8 @@ enum { NODES = 9, FRAMES = 1024, STEP_MS = 500, SEEDS = 30, PHASES = 24, LATE_MS
 enum { HOME = 1, OLD_RECORD = 9, NEW_RECORD = 10, NOBODY = NODES };
 
 struct node {
-    struct quorum *w;
-    struct quorum_memory disk;
+    struct leases *w;
+    struct leases_memory disk;
     bool has_new_record, disk_fails;
     pr_mono lent;      /* what this process has lent as a stand-in may be in use until then */
     pr_mono left_over; /* the same for earlier processes */
@@ -45,12 +45,14 @@ static bool chance(struct world *w, unsigned one_in) { return pr_rng_below(&w->r
 
 static void restart(struct world *w, struct node *n)
 {
-    sched_quorum_free(n->w);
-    n->w = sched_quorum_new(pr_rng_next(&w->rng));
-    sched_quorum_start(n->w, &n->disk, false, w->now);
+    sched_leases_free(n->w);
+    n->w = sched_leases_new(pr_rng_next(&w->rng));
+    if (w->faults && chance(w, 10))
+        n->disk = sched_leases_memory_lost();
+    n->has_new_record = n->has_new_record && n->disk.backed[0] == UINT64_MAX;
+    sched_leases_start(n->w, &n->disk, false, w->now);
     n->left_over.ms = PR_MAX(n->left_over.ms, n->lent.ms);
     n->lent = (pr_mono){0};
-    n->has_new_record = false;
 }
 
 static struct world *world_new(uint64_t seed, unsigned n)
@@ -70,7 +72,7 @@ static struct world *world_new(uint64_t seed, unsigned n)
 static void world_free(struct world *w)
 {
     for (unsigned i = 0; i < w->n; i++)
-        sched_quorum_free(w->nodes[i].w);
+        sched_leases_free(w->nodes[i].w);
     pr_free(w);
 }
 
@@ -80,7 +82,7 @@ static void send_reports(struct world *w, unsigned from)
     for (unsigned to = 0; to < w->n; to++) {
         if (to == from)
             continue;
-        struct wire_promise t = sched_quorum_promise(w->nodes[from].w, to + 1, w->now);
+        struct wire_promise t = sched_leases_promise(w->nodes[from].w, to + 1, w->now);
         while (f->arrives.ms != 0)
             f++;
         uint64_t delay = w->faults && chance(w, 10) ? pr_rng_below(&w->rng, LATE_MS) : 0;
@@ -102,7 +104,7 @@ static void step_node(struct world *w, unsigned i)
                              .places = w->places,
                              .n_places = 3};
     struct pr_bits led = {0};
-    struct quorum_memory m;
+    struct leases_memory m;
     pr_bits_add(&led, 0);
     if (w->leader != NOBODY && w->side[w->leader] == w->side[i])
         pr_bits_add(&led, HOME);
@@ -111,10 +113,10 @@ static void step_node(struct world *w, unsigned i)
         c.revision = c.key_owners.since = NEW_RECORD;
         pr_bits_add(&c.key_owners.now, 2);
     }
-    (void)sched_quorum_step(n->w, i + 1, &c, &led, &led, w->now);
-    if (sched_quorum_unsaved(n->w, &m) && !n->disk_fails) {
+    (void)sched_leases_step(n->w, i + 1, &c, &led, &led, w->now);
+    if (sched_leases_unsaved(n->w, &m) && !n->disk_fails) {
         n->disk = m;
-        sched_quorum_saved(n->w, &m, w->now);
+        sched_leases_saved(n->w, &m, w->now);
     }
     send_reports(w, i);
 }
@@ -129,22 +131,22 @@ static void assert_nothing_lent(const struct world *w, unsigned but)
 static void act(struct world *w, unsigned i)
 {
     struct node *n = &w->nodes[i];
-    if (sched_quorum_home_may_lend(n->w, HOME, w->now)) {
+    if (sched_leases_home_may_lend(n->w, HOME, w->now)) {
         assert_nothing_lent(w, NOBODY);
-        w->home_lent = pr_mono_add(w->now, QUORUM_LENT_MS);
+        w->home_lent = pr_mono_add(w->now, LEASES_LENT_MS);
         w->home_lends = w->home_lends || i == w->leader;
     }
-    if (sched_quorum_may_stand_in(n->w, HOME, w->now.ms < n->lent.ms, w->now)) {
+    if (sched_leases_may_stand_in(n->w, HOME, w->now.ms < n->lent.ms, w->now)) {
         assert_nothing_lent(w, i);
         if (w->now.ms < w->home_lent.ms)
             fail_msg("seed %u at %u ms: the home still has something lent", (unsigned)w->seed, (unsigned)w->now.ms);
-        n->lent = pr_mono_add(w->now, QUORUM_LENT_MS);
+        n->lent = pr_mono_add(w->now, LEASES_LENT_MS);
         w->stands_in = true;
     } else if (!w->faults || chance(w, 100)) {
         n->lent = (pr_mono){0}; /* the lanes have given it back */
     }
-    w->fenced = w->fenced || sched_quorum_keys_fenced(n->w, HOME, NEW_RECORD);
-    if (w->fenced && sched_quorum_may_take_keys(n->w, OLD_RECORD, w->now))
+    w->fenced = w->fenced || sched_leases_keys_fenced(n->w, HOME, NEW_RECORD);
+    if (w->fenced && sched_leases_may_take_keys(n->w, OLD_RECORD, w->now))
         fail_msg("seed %u at %u ms: node %u takes keys", (unsigned)w->seed, (unsigned)w->now.ms, i);
 }
 
@@ -156,7 +158,7 @@ static void run(struct world *w, uint64_t ms)
         for (struct frame *f = w->frames; f < w->frames + FRAMES; f++) {
             if (f->arrives.ms == 0 || f->arrives.ms > w->now.ms)
                 continue;
-            sched_quorum_hear(w->nodes[f->to].w, f->from + 1, &f->t, w->now);
+            sched_leases_hear(w->nodes[f->to].w, f->from + 1, &f->t, w->now);
             f->arrives.ms = 0;
         }
         for (unsigned i = 0; i < w->n; i++) {
@@ -197,7 +199,7 @@ static void test_never_two(void **state)
     unsigned stood_in = 0;
     (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        struct world *w = world_new(seed, QUORUM_MEMBERS_MIN + seed % 4);
+        struct world *w = world_new(seed, LEASES_MEMBERS_MIN + seed % 4);
         for (unsigned phase = 0; phase < PHASES; phase++) {
             new_faults(w);
             run(w, pr_rng_below(&w->rng, chance(w, 2) ? 20000 : 160000));
@@ -242,11 +244,11 @@ static void test_no_majority(void **state)
         w->side[n - 1] = w->side[n - 2] = w->side[n - 3] = 1;
         run(w, 200000);
         assert_true(w->home_lends && !w->stands_in);
-        assert_true(sched_quorum_may_take_keys(w->nodes[0].w, OLD_RECORD, w->now));
+        assert_true(sched_leases_may_take_keys(w->nodes[0].w, OLD_RECORD, w->now));
         w->side[1] = 1;
         run(w, 20000);
         assert_true(w->home_lends == (n == 5));
-        assert_true((sched_quorum_lacking_ms(w->nodes[0].w, w->now) > 0) == (n == 6));
+        assert_true((sched_leases_lacking_ms(w->nodes[0].w, w->now) > 0) == (n == 6));
         world_free(w);
     }
 }

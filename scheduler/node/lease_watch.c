@@ -1,4 +1,4 @@
-#include "scheduler/node/quorum_watch.h"
+#include "scheduler/node/lease_watch.h"
 
 #include <errno.h>
 #include <string.h>
@@ -8,15 +8,15 @@
 #include "common/sys/clock.h"
 #include "common/sys/file.h"
 #include "scheduler/api/limit_rows.h"
-#include "scheduler/state/quorum.h"
+#include "scheduler/state/leases.h"
 
-#define FILE_NAME "stand-ins"
+#define FILE_NAME "leases"
 
 enum { FILE_MAX = 4096, TELL_AFTER_MS = 20000, PROBLEM_MS = 3000 };
 
 /* ---- the file: the cluster's id, the memory, and a hash of both ---- */
 
-static int decode(struct pr_slice in, uint64_t *ret_cluster, struct quorum_memory *ret)
+static int decode(struct pr_slice in, uint64_t *ret_cluster, struct leases_memory *ret)
 {
     uint64_t hash = 0, wanted = pr_hash(pr_slice_head(in, sizeof hash + sizeof *ret), 0);
     PR_TRY(pr_get_le64(&in, ret_cluster));
@@ -27,28 +27,28 @@ static int decode(struct pr_slice in, uint64_t *ret_cluster, struct quorum_memor
     return hash == wanted ? 0 : PR_ECORRUPT;
 }
 
-int sched_quorum_watch_start(struct node *n, bool alone)
+void sched_lease_watch_start(struct node *n, bool alone)
 {
-    struct quorum_memory m = {0};
+    struct leases_memory m = {0};
     struct pr_buf bytes = {0};
     uint64_t cluster = 0;
     char *path = sched_path_in(n->dir, FILE_NAME);
     int err = pr_file_read(path, FILE_MAX, &bytes);
     int rc = err == 0 ? decode(pr_buf_slice(&bytes), &cluster, &m) : err == ENOENT ? 0 : PR_EIO;
-    if (rc != 0)
-        pr_error(n->log, "stand_ins_unreadable", PR_S("path", path),
-                 PR_S("error", err != 0 ? strerror(err) : "damaged"),
-                 PR_S("hint", "delete the file when every shard has had a leader for two minutes"));
-    if (cluster != n->identity.cluster_id) /* it was restored */
-        m = (struct quorum_memory){0};
-    sched_quorum_start(n->quorum, &m, alone, pr_clock_now().mono);
+    if (rc != 0) {
+        pr_warn(n->log, "leases_unreadable", PR_S("path", path), PR_S("error", err != 0 ? strerror(err) : "damaged"),
+                PR_S("hint", "for two minutes this scheduler does not count towards the leases of the others"));
+        m = sched_leases_memory_lost();
+    } else if (cluster != n->identity.cluster_id) { /* it was restored */
+        m = (struct leases_memory){0};
+    }
+    sched_leases_start(n->leases, &m, alone, pr_clock_now().mono);
     pr_buf_fini(&bytes);
     pr_free(path);
-    return rc;
 }
 
 /* Until it succeeds this node promises nothing new, and it is tried again. */
-static void save(struct node *n, const struct quorum_memory *m)
+static void save(struct node *n, const struct leases_memory *m)
 {
     struct pr_buf bytes = {0};
     pr_buf_le64(&bytes, n->identity.cluster_id);
@@ -58,7 +58,7 @@ static void save(struct node *n, const struct quorum_memory *m)
     pr_buf_le64(&bytes, pr_hash(pr_buf_slice(&bytes), 0));
     int err = pr_file_replace(n->dir, FILE_NAME, 0640, pr_buf_slice(&bytes));
     if (err == 0)
-        sched_quorum_saved(n->quorum, m, pr_clock_now().mono);
+        sched_leases_saved(n->leases, m, pr_clock_now().mono);
     else
         pr_problem(n->log, PR_PROBLEM_SHARD_DOWN, PR_SLICE_LIT("the file " FILE_NAME), PROBLEM_MS,
                    "This scheduler cannot write %s/" FILE_NAME " (%s), so it cannot help to move the limits and keys "
@@ -128,7 +128,7 @@ static void post_rows(struct node *n, uint32_t home)
 
 /* ---- the operator ---- */
 
-static void tell_operator(struct node *n, uint32_t home, const struct quorum_view *v)
+static void tell_operator(struct node *n, uint32_t home, const struct leases_view *v)
 {
     char subject[40];
     (void)snprintf(subject, sizeof subject, "destinations of shard %u", home);
@@ -142,11 +142,11 @@ static void tell_operator(struct node *n, uint32_t home, const struct quorum_vie
                      "off. To take over takes more than half of at least six schedulers.");
 }
 
-bool sched_quorum_watch_look(struct node *n, pr_mono now, bool second)
+bool sched_lease_watch_look(struct node *n, pr_mono now, bool second)
 {
     struct cluster_map *map = sched_join_known(n->join);
     struct pr_bits led = {0}, current = {0};
-    struct quorum_memory m;
+    struct leases_memory m;
     if (map == NULL)
         return false;
     for (uint32_t s = 0; s < pr_wire_shards_end(&map->c); s++) {
@@ -158,16 +158,16 @@ bool sched_quorum_watch_look(struct node *n, pr_mono now, bool second)
         if (r.revision >= map->c.revision)
             pr_bits_add(&current, s);
     }
-    bool news = sched_quorum_step(n->quorum, n->identity.id, &map->c, &led, &current, now);
-    if (sched_quorum_unsaved(n->quorum, &m))
+    bool news = sched_leases_step(n->leases, n->identity.id, &map->c, &led, &current, now);
+    if (sched_leases_unsaved(n->leases, &m))
         save(n, &m);
-    if (second && sched_quorum_lacking_ms(n->quorum, now) >= QUORUM_LEASE_MS)
+    if (second && sched_leases_lacking_ms(n->leases, now) >= LEASES_LAST_MS)
         pr_problem(n->log, PR_PROBLEM_LINK_DOWN, PR_SLICE_LIT("most schedulers"), PROBLEM_MS,
                    "This scheduler reaches fewer than half of the schedulers, so the others may be keeping its limits. "
                    "It lends no connections and refuses idempotency keys. Bring them back, or recover their shards and "
                    "remove them with `postrider member remove`.");
     for (uint32_t h = 0; second && map->c.n_places > 0 && h < map->c.n_homes; h++) {
-        struct quorum_view v = sched_quorum_view(n->quorum, h, now);
+        struct leases_view v = sched_leases_view(n->leases, h, now);
         if (v.backed)
             post_rows(n, h);
         if (v.chosen && v.leaderless_ms >= TELL_AFTER_MS)
