@@ -20,6 +20,7 @@
 #include "scheduler/storage/raft/raft_seed.h"
 #include "common/conf/load.h"
 #include "common/sys/clock.h"
+#include "scheduler/storage/queue/event_jump.h"
 #include "scheduler/storage/store/kv_rocks.h"
 #include "common/wire/version.h"
 #include "scheduler/events/position.h"
@@ -166,6 +167,7 @@ static int limit_positions(void *data, struct stage *state, struct cmd_batch *ba
 {
     struct restoring *r = data;
     sched_restore_missing_keys(r->config, state, &r->missing_keys); /* only shard 0 has secrets */
+    PR_TRY(pr_events_jump(state, pr_clock_now().wall.ms, batch));
     return sched_positions_limit(state, &r->end, batch);
 }
 
