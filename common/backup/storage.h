@@ -1,0 +1,47 @@
+/* storage.h - named objects outside the cluster: in a directory, or in a bucket of S3-compatible storage. Each is
+ * encrypted with the recovery key and authenticated together with its name. It is there whole or not at all.
+ *
+ * A name has parts of letters, digits and "-_.", with "/" between them. No part begins with a dot, and no name is the
+ * folder of another. A folder is a name with "/" at its end.
+ *
+ * Owns: copies of the settings, the key and one connection. Thread: one at a time, which may block for minutes, and
+ * without limit on a network file system. Errors: PR_EIO or as said, with a sentence appended to reterr. */
+#ifndef PR_BACKUP_STORAGE_H
+#define PR_BACKUP_STORAGE_H
+
+#include "common/base/arena.h"
+#include "common/base/buf.h"
+#include "common/conf/config_backup.h"
+
+enum { STORAGE_OBJECT_MAX = 64 << 20, STORAGE_NAME_MAX = 255 };
+
+struct pr_storage;
+
+/* Reads the key, and does not touch the storage. stop: may be NULL; once it is true, requests to S3 end within a second
+ * with PR_ECLOSED. */
+PR_MUST_USE int pr_storage_open(const struct pr_conf_backup *c, const _Atomic bool *stop, struct pr_storage **ret,
+                                struct pr_buf *reterr);
+void pr_storage_close(struct pr_storage *s); /* NULL is a no-op */
+/* For messages: backup.to. */
+const char *pr_storage_place(const struct pr_storage *s);
+
+/* Replaces an object of that name. It is durable when this returns. PR_ETOOBIG. */
+PR_MUST_USE int pr_storage_put(struct pr_storage *s, const char *name, struct pr_slice content, struct pr_buf *reterr);
+/* Replaces the content of *ret. PR_ENOTFOUND; PR_EDENIED: it has another key; PR_ECORRUPT. */
+PR_MUST_USE int pr_storage_get(struct pr_storage *s, const char *name, struct pr_buf *ret, struct pr_buf *reterr);
+/* It is no error if there is no such object. */
+PR_MUST_USE int pr_storage_delete(struct pr_storage *s, const char *name, struct pr_buf *reterr);
+/* Everything in the folder, at any depth. */
+PR_MUST_USE int pr_storage_delete_folder(struct pr_storage *s, const char *folder, struct pr_buf *reterr);
+
+struct storage_names {
+    const char **names; /* whole names, in the order of strcmp */
+    size_t n, cap;
+    struct pr_arena arena;
+};
+/* Everything in the folder, at any depth. *ret is all zero before, and needs fini even after an error. */
+PR_MUST_USE int pr_storage_list(struct pr_storage *s, const char *folder, struct storage_names *ret,
+                                struct pr_buf *reterr);
+void pr_storage_names_fini(struct storage_names *l);
+
+#endif
