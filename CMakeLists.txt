@@ -43,6 +43,7 @@ pr_layer(policy common/mailauth/policy base mail)
 pr_layer(mailauth common/mailauth base mail mime dkim policy)
 pr_layer(dns common/net/dns base sys policy dep_uv dep_cares)
 pr_layer(client common/net/client base sys conf dep_openssl dep_curl dep_rdkafka)
+pr_layer(backup common/backup base sys conf client master dep_openssl dep_curl)
 pr_layer(net common/net base sys conf dep_uv dep_openssl)
 pr_layer(table common/table base sys mail auth rewrite conf client net dep_uv dep_pcre2 dep_sqlite dep_cdb dep_lmdb dep_mariadb dep_pq dep_ldap
          dep_hiredis)

@@ -21,6 +21,7 @@ add_custom_target(threaded_tests DEPENDS ${threaded_programs})
 # The layers that the tests of each area link.
 set(area_access access)
 set(area_auth auth)
+set(area_backup backup)
 set(area_base base)
 set(area_checks checks)
 set(area_cli cli)

@@ -9,6 +9,7 @@
 #include "common/base/buf.h"
 #include "common/base/err.h"
 #include "common/base/slice.h"
+#include "common/conf/config_backup.h"
 #include "common/conf/config_consumers.h"
 #include "common/conf/config_customers.h"
 #include "common/conf/config_dkim.h"
@@ -316,6 +317,7 @@ struct pr_config {
     struct pr_conf_suppression suppression;
     struct pr_conf_feedback feedback;
     struct pr_conf_customers customers;
+    struct pr_conf_backup backup;
 
     struct {
         unsigned threads; /* 0: as many as useful */

@@ -131,6 +131,7 @@ static const struct conf_item items[] = {
 #include "common/conf/schema/items_delivery.inc"
 #include "common/conf/schema/items_dkim.inc"
 #include "common/conf/schema/items_customers.inc"
+#include "common/conf/schema/items_backup.inc"
 #include "common/conf/schema/items_routes.inc"
 #include "common/conf/schema/items_local.inc"
 #include "common/conf/schema/items_replies.inc"

@@ -22,6 +22,7 @@ enum conf_phase { CONF_DECODED, CONF_INDEXED };
     ROW(pr_conf_reputation_check, CONF_DECODED)                                                                        \
     ROW(pr_conf_statistics_check, CONF_DECODED)                                                                        \
     ROW(pr_conf_cluster_check, CONF_DECODED)                                                                           \
+    ROW(pr_conf_backup_check, CONF_DECODED)                                                                            \
     ROW(pr_conf_tables_check, CONF_DECODED)                                                                            \
     ROW(pr_conf_rates_check, CONF_DECODED)                                                                             \
     ROW(pr_conf_milters_check, CONF_DECODED)                                                                           \
