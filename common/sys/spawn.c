@@ -35,3 +35,14 @@ int pr_spawn(const struct pr_spawn *s, int *ret_fd, pid_t *ret_pid)
     *ret_fd = error == 0 ? ends[0] : -1;
     return error;
 }
+
+bool pr_program_dir(struct pr_buf *out)
+{
+    enum { PATH_LEN = 4096 };
+    ssize_t n = readlink("/proc/self/exe", pr_buf_reserve(out, PATH_LEN), PATH_LEN);
+    if (n <= 0)
+        return false;
+    size_t slash = pr_slice_rfind(pr_slice(out->ptr, (size_t)n), '/');
+    out->len = slash == SIZE_MAX ? 0 : slash;
+    return true;
+}

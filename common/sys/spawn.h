@@ -5,6 +5,8 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
+#include "common/base/buf.h"
+
 struct pr_spawn {
     const char *path;
     char *const *arguments, *const *environment;
@@ -14,5 +16,8 @@ struct pr_spawn {
 /* The program gets a session of its own, and the socket as its standard input. The caller closes *ret_fd and waits for
  * *ret_pid. Returns 0 or an errno. */
 int pr_spawn(const struct pr_spawn *s, int *ret_fd, pid_t *ret_pid);
+
+/* The folder of this program, which also contains our others. `out` is empty before. False: see errno. */
+bool pr_program_dir(struct pr_buf *out);
 
 #endif

@@ -14,6 +14,7 @@
 #include "common/daemon/resources.h"
 #include "common/join/token.h"
 #include "common/sys/file.h"
+#include "common/sys/spawn.h"
 #include "deploy/cli/base/maildrop.h"
 
 int cli_node_user(const char *name, struct cli_node_user *ret)
@@ -186,22 +187,11 @@ bool cli_node_supervises(const struct pr_config *config, const char *role)
     return runs && (roles_of(config) & pr_join_roles_parse(pr_slice_str(role))) != 0;
 }
 
-bool cli_node_program_dir(struct pr_buf *out)
-{
-    enum { PATH_LEN = 4096 };
-    ssize_t n = readlink("/proc/self/exe", pr_buf_reserve(out, PATH_LEN), PATH_LEN);
-    if (n <= 0)
-        return false;
-    size_t slash = pr_slice_rfind(pr_slice(out->ptr, (size_t)n), '/');
-    out->len = slash == SIZE_MAX ? 0 : slash;
-    return true;
-}
-
 int cli_node_add_daemon(struct supervisor *s, const char *role, const char *name, const char *file, uint64_t stop_ms)
 {
     struct pr_buf path = {0};
     int code = CLI_OK;
-    if (!cli_node_program_dir(&path))
+    if (!pr_program_dir(&path))
         return cli_fail(CLI_FAILED, "cannot tell where this program is");
     pr_buf_printf(&path, "/postrider-%s", role);
     const char *const argv[] = {pr_buf_cstr(&path), file == NULL ? NULL : "-c", file, NULL};
@@ -220,7 +210,7 @@ int cli_node_add_maildrop(struct supervisor *s, const struct pr_config *config, 
     struct pr_buf path = {0};
     if (!config->sendmail.enabled)
         return CLI_OK;
-    if (!cli_node_program_dir(&path))
+    if (!pr_program_dir(&path))
         return cli_fail(CLI_FAILED, "cannot tell where this program is");
     pr_buf_str(&path, "/postrider");
     const char *const argv[] = {pr_buf_cstr(&path), "sendmail", "-q5s", file == NULL ? NULL : "-C", file, NULL};

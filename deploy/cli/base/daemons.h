@@ -27,8 +27,6 @@ int cli_node_lock(const struct pr_config *config);
 /* Is there a `postrider run` on this machine that starts this daemon? */
 bool cli_node_supervises(const struct pr_config *config, const char *role);
 
-/* The folder of this program, which also contains the daemons. */
-bool cli_node_program_dir(struct pr_buf *out);
 /* Adds ingress, deliverer and scheduler, in the order in which they stop. file NULL: defaults. CLI_OK or an exit code. */
 int cli_node_add_daemons(struct supervisor *s, const struct pr_config *config, const char *file);
 /* Adds the process that hands over mail kept by the sendmail command while no ingress answered. */

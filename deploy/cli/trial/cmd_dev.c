@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "common/sys/file.h"
+#include "common/sys/spawn.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/daemons.h"
 #include "deploy/cli/base/file.h"
@@ -63,7 +64,7 @@ static bool make_folder(struct dev *d)
 static int add_sink(struct dev *d)
 {
     struct pr_buf program = {0}, listen_at = {0};
-    if (!cli_node_program_dir(&program))
+    if (!pr_program_dir(&program))
         return cli_fail(CLI_FAILED, "cannot tell where this program is");
     pr_buf_str(&program, "/postrider");
     pr_buf_printf(&listen_at, "127.0.0.1:%u", (unsigned)d->ports.sink);
@@ -338,7 +339,7 @@ static void print_table(const struct dev *d, uint64_t ready_ms)
 static void print_next(const struct dev *d)
 {
     struct pr_buf dir = {0};
-    const char *path = cli_node_program_dir(&dir) ? pr_buf_cstr(&dir) : "";
+    const char *path = pr_program_dir(&dir) ? pr_buf_cstr(&dir) : "";
     if (d->link.len == 0)
         (void)printf("\nexport POSTRIDER_CONFIG=%s\n", d->config_path.ptr);
     if (d->nodes > 3)
