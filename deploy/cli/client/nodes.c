@@ -1,5 +1,6 @@
 #include "deploy/cli/client/nodes.h"
 
+#include <netdb.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -48,6 +49,9 @@ static void start(struct cli_question *q, const struct api *a, const struct cli_
                               .body = body,
                               .tls = pr_admin_tls_of(a->config),
                               .deadline_ms = cli_now_ms() + timeout_ms + (node->through || v2 ? PASS_ON_MS : 0)};
+    for (size_t i = 0; i < CLI_NODES_MAX && q->pending.call.tls.server_name == NULL; i++)
+        if (node->at == &a->nodes.found[i])
+            q->pending.call.tls.server_name = a->nodes.name;
     pr_http_call_start(&q->pending);
 }
 
@@ -210,6 +214,25 @@ static bool learn_from(struct api *a, const struct cli_nodes *seeds)
     return source != NULL;
 }
 
+bool cli_api_learn_at(struct api *a, const struct pr_hostport *at)
+{
+    struct cli_nodes *l = &a->nodes, *seeds = pr_new(struct cli_nodes);
+    struct addrinfo *list = NULL;
+    (void)snprintf(l->name, sizeof l->name, "%s", at->host);
+    (void)getaddrinfo(at->host, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &list);
+    for (const struct addrinfo *x = list; x != NULL && seeds->n < CLI_NODES_MAX; x = x->ai_next) {
+        char *text = l->found_text[seeds->n];
+        l->found[seeds->n] = (struct pr_hostport){.host = text, .port = at->port};
+        if (getnameinfo(x->ai_addr, x->ai_addrlen, text, INET6_ADDRSTRLEN, NULL, 0, NI_NUMERICHOST) == 0)
+            add_node(seeds, NULL, &l->found[seeds->n], false);
+    }
+    if (list != NULL)
+        freeaddrinfo(list);
+    bool learned = seeds->n > 0 && learn_from(a, seeds);
+    pr_free(seeds);
+    return learned;
+}
+
 const struct cli_nodes *cli_api_nodes(struct api *a)
 {
     const struct pr_config *c = a->config;
@@ -219,6 +242,8 @@ const struct cli_nodes *cli_api_nodes(struct api *a)
     a->nodes.sure = false;
     add_node(seeds, NULL, &c->admin.scheduler, false); /* this machine's, which may need no token */
     bool learned = learn_from(a, seeds);
+    if (!learned && c->cluster.n_seeds > 0 && c->admin.scheduler.host != NULL)
+        learned = cli_api_learn_at(a, &c->admin.scheduler);
     list_file(c, seeds);
     if (!learned && (seeds->n == 1 || !learn_from(a, seeds)))
         list_file(c, &a->nodes);

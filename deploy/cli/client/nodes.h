@@ -6,6 +6,7 @@
 #define PR_DEPLOY_CLI_CLIENT_NODES_H
 
 #include <jansson.h>
+#include <netinet/in.h>
 
 #include "common/conf/config.h"
 #include "common/net/client/calls.h"
@@ -23,11 +24,18 @@ struct cli_nodes {
     struct cli_node items[CLI_NODES_MAX];
     size_t n;  /* 0: not asked yet */
     bool sure; /* a node has answered; otherwise these are the nodes of the file */
+    /* The addresses of a name that cli_api_learn_at has asked. */
+    char name[256];
+    struct pr_hostport found[CLI_NODES_MAX];
+    char found_text[CLI_NODES_MAX][INET6_ADDRSTRLEN];
 };
 
 struct api;
 /* Asks at the first call. There is at least one. */
 const struct cli_nodes *cli_api_nodes(struct api *a);
+/* Asks every address of the name, since some may be empty nodes. True: one is in a cluster, whose members are now the
+ * nodes. */
+bool cli_api_learn_at(struct api *a, const struct pr_hostport *at);
 /* The next call of cli_api_nodes asks again. */
 void cli_api_forget_nodes(struct api *a);
 /* NULL: there is none. */
