@@ -43,6 +43,17 @@ static json_t *named(const char *before, const json_t *list, const char *member)
     return result;
 }
 
+/* An unsaved master key is a warning: it must not change the health of a cluster that has only been upgraded. */
+static bool has_trouble(const json_t *problems)
+{
+    size_t i;
+    json_t *p;
+    json_array_foreach (problems, i, p)
+        if (strcmp(pr_tree_text(p, "kind"), "master_key_unsaved") != 0)
+            return true;
+    return false;
+}
+
 /* The worst thing that is wrong; NULL: nothing. */
 static json_t *trouble_of(const json_t *whole)
 {
@@ -56,7 +67,7 @@ static json_t *trouble_of(const json_t *whole)
         return json_string(has_peer(whole, "deliverer") ? "no ingress" : "no deliverer");
     if (json_array_size(silent) > 0)
         return named("no answer from ", silent, NULL);
-    if (json_array_size(problems) > 0)
+    if (has_trouble(problems))
         return named("", problems, "kind");
     if (pr_tree_number(whole, "short_of_copies") > 0)
         return counted(pr_tree_number(whole, "short_of_copies"), "shard", "with too few copies");

@@ -29,8 +29,8 @@ static void check_problems(struct doctor *d, const json_t *status)
     json_t *list = json_object_get(status, "problems"), *p;
     size_t i;
     json_array_foreach(list, i, p)
-        cli_doctor_find(d, cli_api_str(p, "kind"), DOCTOR_BAD, cli_api_str(p, "runbook"), "%s %s: %s", cli_api_str(p, "role"),
-                        cli_api_str(p, "node"), cli_api_str(p, "text"));
+        cli_doctor_find(d, cli_api_str(p, "kind"), strcmp(cli_api_str(p, "kind"), "master_key_unsaved") == 0 ? DOCTOR_WARNING : DOCTOR_BAD,
+                        cli_api_str(p, "runbook"), "%s %s: %s", cli_api_str(p, "role"), cli_api_str(p, "node"), cli_api_str(p, "text"));
 }
 
 static void check_copies(struct doctor *d, const json_t *status)
