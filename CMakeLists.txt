@@ -97,13 +97,14 @@ pr_layer(scheduler_reputation scheduler/reputation base sys mail conf net queue 
          scheduler_events scheduler_reputation_core)
 pr_layer(scheduler_removal scheduler/removal base customers sys mail mime conf net wire queue scheduler_core scheduler_state scheduler_member scheduler_shard
          scheduler_events scheduler_erasure scheduler_stats)
+pr_layer(scheduler_backup scheduler/backup base backup master sys conf net queue scheduler_state scheduler_shard scheduler_events)
 pr_layer(scheduler_domains scheduler/domains base customers domain sys mail conf dns net sender scheduler_state scheduler_shard scheduler_events dep_uv)
 pr_layer(scheduler_bus scheduler/bus base sys conf net bus daemon wire scheduler_gate scheduler_state scheduler_shard)
 pr_layer(scheduler_merge scheduler/api/merge base json dep_jansson)
 pr_layer(scheduler_operations scheduler/api/operations base json client http wire scheduler_merge dep_jansson)
-pr_layer(scheduler_api scheduler/api base json scheduler_merge scheduler_operations event_index scheduler_reputation scheduler_domains domain master customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_gate scheduler_core scheduler_state scheduler_member
+pr_layer(scheduler_api scheduler/api base scheduler_backup json scheduler_merge scheduler_operations event_index scheduler_reputation scheduler_domains domain master customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_gate scheduler_core scheduler_state scheduler_member
          pack scheduler_shard scheduler_events scheduler_erasure scheduler_stats_core scheduler_stats scheduler_bus auth dep_curl dep_jansson)
-pr_layer(scheduler_node scheduler/node base scheduler_removal scheduler_reputation master queue http scheduler_domains customers sys bus join conf client net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
+pr_layer(scheduler_node scheduler/node base backup scheduler_backup scheduler_removal scheduler_reputation master queue http scheduler_domains customers sys bus join conf client net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
          scheduler_erasure scheduler_stats scheduler_bus scheduler_api dep_curl dep_jansson)
 
 pr_embed(pr_conf pr_conf ${CMAKE_SOURCE_DIR}/common/conf/providers.yaml)

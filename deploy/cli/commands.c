@@ -455,19 +455,24 @@ const struct cli_command cli_commands[] = {
     {"keys", "check", "", 0, 0, TAKES(CLI_DIR, CLI_USER), CLI_CLUSTER, cli_cmd_keys_check,
      "check the permissions and contents of the key directory",
      "As root, it checks with the permissions of the daemons' user: --user, else the owner of data_dir, else postrider.\n"},
-    {"snapshot", "save", "DIR", 1, 1, TAKES(CLI_NODE, CLI_ROTATE, CLI_DAMAGED), CLI_BACKUP, cli_cmd_snapshot_save,
+    {"backup", "now", "", 0, 0, TAKES(CLI_RESCUE, CLI_CLAIM, CLI_NO_WAIT, CLI_REASON), CLI_BACKUP, cli_cmd_backup_now,
+     "make an encrypted backup in backup.to, outside the schedule", "With --rescue, run it on a scheduler that still has its data.\n"},
+    {"backup", "list", "", 0, 0, TAKES(CLI_SOURCE_PLACE, CLI_NO_HEADERS), CLI_BACKUP, cli_cmd_backup_list, "list the complete backups in backup.to", NULL},
+    {"backup", "verify", "[NAME]", 0, 1, TAKES(CLI_SOURCE_PLACE), CLI_BACKUP, cli_cmd_backup_verify,
+     "download a backup, by default the newest, and read all of it", "It needs room for one shard in $TMPDIR, and no running cluster.\n"},
+    {"snapshot", "save", "DIR", 1, 1, TAKES(CLI_NODE, CLI_RESCUE, CLI_ROTATE, CLI_DAMAGED), CLI_BACKUP, cli_cmd_snapshot_save,
      "back up the running queue into a new directory",
      "Saves a consistent state of each shard, including all mail accepted before the command started. In a cluster each\n"
      "shard comes from one of its replicas, preferably from --node. A shard that cannot be reached fails the backup. With\n"
-     "--node a shard needs no leader, and with --allow-damage as well it may be missing. DIR must be empty or not exist. It\n"
+     "--rescue or --node a shard needs no leader, and with --allow-damage as well it may be missing. DIR must be empty or new. It\n"
      "contains mail, so only its owner can read it.\n"
      "Every message in the copy is verified. If one is damaged, the command fails and --rotate keeps the older backups.\n"},
     {"snapshot", "check", "DIR", 1, 1, NULL, CLI_BACKUP, cli_cmd_snapshot_check, "check that a backup is complete and undamaged", NULL},
-    {"restore", NULL, "DIR", 1, 1, TAKES(CLI_NEW_CLUSTER, CLI_IF_EMPTY, CLI_TOGETHER, CLI_DAMAGED, CLI_USER),
-     CLI_BACKUP, cli_cmd_restore, "start a new cluster from a backup",
+    {"restore", NULL, "[DIR]", 0, 1,
+     TAKES(CLI_NEW_CLUSTER, CLI_BACKUP_NAME, CLI_SOURCE_PLACE, CLI_ADDRESS, CLI_ZONE, CLI_IF_EMPTY, CLI_TOGETHER, CLI_DAMAGED, CLI_USER),
+     CLI_BACKUP, cli_cmd_restore, "start a new cluster from a backup in backup.to, or from DIR",
      "The daemons must be stopped, and data_dir must not contain a queue (exit code 4 if it does). This node becomes the\n"
-     "only member. Start the others with empty directories and add them with `member add`; nodes of the old cluster cannot\n"
-     "join.\n"
+     "only member. The others start empty, and come by `join` or `member add`; nodes of the old cluster cannot join.\n"
      "If the old cluster had spread its shards, no node needs room for all: run the command with --together on every node,\n"
      "with the same backup, cluster.nodes and NAME. Never reuse a NAME, even for one node that lost its disk.\n"
      "If DIR holds several backups (`snapshot save --rotate`), the newest is used. When run as root, the files are owned by\n"
@@ -475,7 +480,7 @@ const struct cli_command cli_commands[] = {
     {"secrets", "status", "", 0, 0, TAKES(CLI_NO_HEADERS), CLI_BACKUP, cli_cmd_secrets_status,
      "list the master keys, and how many stored secrets each encrypts",
      "Master keys encrypt the DKIM keys and webhook secrets that the cluster stores. Exit code 1: one of them is missing.\n"},
-    {"secrets", "export", "", 0, 0, NULL, CLI_BACKUP, cli_cmd_secrets_export, "print the master keys, which no backup contains",
+    {"secrets", "export", "", 0, 0, NULL, CLI_BACKUP, cli_cmd_secrets_export, "print the master keys, which `snapshot save` leaves out",
      "Run it on a scheduler, as root or the daemons' user. Keep the output apart from the backups, and export again after\n"
      "each rotation.\n"},
     {"secrets", "import", "FILE", 1, 1, NULL, CLI_BACKUP, cli_cmd_secrets_import, "give exported master keys to a restored cluster",
@@ -586,6 +591,8 @@ const struct cli_command cli_commands[] = {
     {"version", NULL, "", 0, 0, NULL, CLI_ABOUT, cli_cmd_version, "print the version", NULL},
     {"help", "reference", "", 0, 0, NULL, CLI_UNLISTED, cli_cmd_help_reference, "print the reference of all commands as Markdown", NULL},
     {"man", NULL, "[PAGE]", 0, 1, NULL, CLI_UNLISTED, cli_cmd_man, "print a manual page in troff; without PAGE, list the pages", NULL},
+    {"backup", "upload", "NAME DIR", 2, 2, TAKES(CLI_SOURCE_PLACE, CLI_RESCUE), CLI_UNLISTED, cli_cmd_backup_upload,
+     "what the scheduler runs for each backup", NULL},
     {"sink", "run", "", 0, 0, TAKES(CLI_LISTEN, CLI_HTTP, CLI_BEHAVE), CLI_UNLISTED, cli_cmd_sink_run,
      "accept all mail by SMTP and keep the latest messages in memory", NULL},
     {"sink", "list", "", 0, 0, TAKES(LISTING, CLI_HTTP), CLI_UNLISTED, cli_cmd_sink_list, "list the messages in the sandbox's sink",

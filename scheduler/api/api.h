@@ -117,6 +117,8 @@ void sched_api_rates(void *data, const struct pr_http_request *req, struct pr_ht
 void sched_api_rates_reset(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_cluster(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_backup(void *data, const struct pr_http_request *req, struct pr_http_response *out);
+void sched_api_backups(void *data, const struct pr_http_request *req, struct pr_http_response *out);
+void sched_api_backups_start(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_backup_read(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_cluster_edit(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 

@@ -75,6 +75,7 @@ struct node {
     struct eraser *eraser;               /* likewise */
     struct suppressor *suppressor;       /* likewise */
     struct statistics *statistics;       /* scheduler/stats/statistics.h */
+    struct backups *_Atomic backups;     /* scheduler/backup/backups.h */
     struct remover *remover;             /* scheduler/removal/remover.h */
     struct key_maker *key_maker;         /* scheduler/domains/key_maker.h */
     struct verifier *verifier;           /* scheduler/domains/verifier.h */

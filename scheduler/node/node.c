@@ -22,6 +22,7 @@
 #include "scheduler/api/api.h"
 #include "scheduler/api/oidc.h"
 #include "scheduler/api/shares.h"
+#include "scheduler/backup/backups.h"
 #include "scheduler/domains/key_maker.h"
 #include "scheduler/domains/verifier.h"
 #include "scheduler/api/erasures/api_erasures.h"
@@ -157,6 +158,9 @@ static void on_second(uv_timer_t *t)
     sched_statistics_tend(&n->statistics, sched_node_events(n), n->config);
     sched_remover_tend(&n->remover, sched_node_events(n), sched_node_cluster, n->config, sched_node_may_use(n, WIRE_LEVEL_SERVICE));
     sched_node_tend_eraser(n);
+    if (n->serving)
+        sched_backups_tend(&n->backups, &(struct backup_node){sched_node_events(n), n->metrics, pr_daemon_config_file(n->daemon),
+                                                              n->identity.cluster_id}, n->config);
     sched_indexer_tend(&n->indexer, sched_node_events(n));
     sched_events_retain(sched_node_events(n), n->config);
     sched_webhooks_tend(n->webhooks, n->config);
@@ -269,6 +273,7 @@ static void release(struct node *n)
     sched_admin_certificate_free(n->admin_certificate);
     sched_consumers_stop(n->consumers);
     sched_webhooks_stop(n->webhooks);
+    sched_backups_stop(n->backups);
     sched_remover_stop(n->remover);
     sched_statistics_stop(n->statistics);
     sched_eraser_stop(n->eraser);

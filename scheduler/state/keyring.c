@@ -240,6 +240,19 @@ void sched_keyring_view(struct keyring *k, struct keyring_view *ret)
     pthread_mutex_unlock(&k->lock);
 }
 
+void sched_keyring_copy(struct keyring *k, struct master_list *ret)
+{
+    ret->n = 0;
+    pthread_mutex_lock(&k->lock);
+    for (size_t i = 0; i < k->own.n; i++)
+        if (k->own.keys[i].has_bytes)
+            (void)pr_masters_merge(ret, &k->own.keys[i]);
+    for (size_t i = 0; i < k->supplied.n; i++)
+        if (k->supplied.keys[i].has_bytes)
+            (void)pr_masters_merge(ret, &k->supplied.keys[i]);
+    pthread_mutex_unlock(&k->lock);
+}
+
 /* ---- life ---- */
 
 struct keyring *sched_keyring_new(const char *data_dir, const char *supplied, struct pr_log *log)

@@ -58,6 +58,8 @@ struct keyring_view {
     } keys[2 * MASTER_KEYS_MAX]; /* none that are removed */
 };
 void sched_keyring_view(struct keyring *k, struct keyring_view *ret);
+/* The keys that are here, with their bytes, also the supplied ones: for backups. Wipe it after use. */
+void sched_keyring_copy(struct keyring *k, struct master_list *ret);
 /* Has that other member said that it has the key? */
 bool sched_keyring_is_with(struct keyring *k, uint64_t member, uint64_t id);
 

@@ -205,7 +205,7 @@ void sched_keyring_step(struct keyring *k, const struct keyring_cluster *c, pr_m
     (void)snprintf(id, sizeof id, "%016" PRIx64, current);
     if (current != k->stepped_current && current != 0)
         pr_info(k->log, "master_key_in_use", PR_S("id", id),
-                PR_S("hint", "backups do not contain it: keep a copy apart from them (postrider secrets export)"));
+                PR_S("hint", "without backup.to, keep a copy elsewhere (postrider secrets export)"));
     pthread_mutex_lock(&k->lock);
     if (current != k->stepped_current && k->stepped_current != 0)
         k->settled = pr_mono_add(now, KEYRING_SETTLE_MS);

@@ -207,6 +207,12 @@ static const struct pr_metric_def defs[SM_METRIC_NR] = {
     [SM_RATE_ANSWERS] = COUNTER("postrider_rate_answers_total",
                                 "Answers to ingress nodes about ingress.rates; a grant may be for many messages.",
                                 LABEL("result", rate_answers)),
+    [SM_BACKUPS] =
+        COUNTER("postrider_backups_total", "Backups to backup.to that this node has run.", LABEL("result", results)),
+    [SM_BACKUP_TIME] = GAUGE("postrider_backup_last_success_timestamp_seconds",
+                             "When the newest complete backup began; 0 unless this node leads shard 0.", NONE),
+    [SM_BACKUP_BYTES] = GAUGE("postrider_backup_size_bytes", "Size of that backup.", NONE),
+    [SM_BACKUP_RUNNING] = GAUGE("postrider_backup_running", "1 while this node runs a backup.", NONE),
     [SM_CONFIG_RELOADS] = COUNTER("postrider_config_reloads_total", "Configuration reloads.", LABEL("result", results)),
     [SM_CONFIG_TIME] =
         GAUGE("postrider_config_last_success_timestamp_seconds", "When the configuration was last loaded.", NONE),

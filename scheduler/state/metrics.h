@@ -76,6 +76,10 @@ enum sm_metric {
     SM_BUS_REFUSED,  /* enum pr_bus_refused - 1 */
     SM_RATE_NAMES,
     SM_RATE_ANSWERS,   /* granted, refused */
+    SM_BACKUPS,        /* ok, failed */
+    SM_BACKUP_TIME,
+    SM_BACKUP_BYTES,
+    SM_BACKUP_RUNNING,
     SM_CONFIG_RELOADS, /* ok, failed */
     SM_CONFIG_TIME,
     SM_CONFIG_INFO,    /* names: hash */

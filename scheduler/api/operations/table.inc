@@ -230,6 +230,9 @@ OP("reloadConfig", "POST", "config", sched_api_config_reload, OPERATOR, NODES, "
    .early = true, .lax = true, .merge = &sched_merge_nodes, .takes = "Reason", .gives = "Reload", .merged = "Reloads")
 OP("listAudit", "GET", "audit", sched_api_audit_list, VIEWER, NODES, "Recent changes by operators, newest first",
    .early = true, .merge = &sched_merge_audit, .gives = "Audit")
+OP("getBackups", "GET", "backups", sched_api_backups, VIEWER, NODE, "Show the progress of the backups that this node makes", .gives = "Backups")
+OP("startBackup", "POST", "backups", sched_api_backups_start, ADMIN, OWNER, "Start a backup to backup.to", .takes = "BackupStart",
+   .gives = "BackupStarted")
 OP("changeBackup", "POST", "backup", sched_api_backup, ADMIN, NODE, "Create or release a backup of a local shard, for `postrider snapshot`",
    .content = true, .lax = true, .takes = "BackupChange")
 OP("readBackup", "GET", "backup/*", sched_api_backup_read, ADMIN, NODE, "Read part of a backup file; empty at its end",

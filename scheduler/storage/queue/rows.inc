@@ -22,6 +22,7 @@ ROW(TOMBSTONE,  GATE, "deleting/*",            PROTO(tombstone), ZERO, TIMELESS,
 ROW(STEP_DONE,  GATE, "deleting-done/*",       PROTO(mark),     ZERO,  TIMELESS, NULL)
 ROW(FORMER,     GATE, "former/*",              PROTO(tombstone), ZERO, TIMELESS, NULL)
 ROW(FORMER_ALL, GATE, "former-all",            PROTO(mark),     ZERO,  TIMELESS, NULL)
+ROW(KEY_SAVED,  GATE, "master-key-saved/*",    PROTO(mark),     ZERO,  TIMELESS, NULL) /* saved_keys.h */
 ROW(SILENCE,    GATE, "silence/*",             BYTES,           HOMES, TIMED,    NULL) /* silence.h */
 ROW(PUBLISHED,  GATE, "home/*",                BYTES,           ZERO,  TIMED,    NULL) /* published.h */
 ROW(COPY_INDEX, GATE, "copied",                LE64(number),    ANY,   TIMELESS, NULL) /* shard_copies.c */

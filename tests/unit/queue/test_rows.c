@@ -26,6 +26,7 @@ static void test_keys(void **state)
                                                       "deleting-done/t/1",
                                                       "former/t",
                                                       "former-all",
+                                                      "master-key-saved/1",
                                                       "silence/d",
                                                       "home/1/stops/0",
                                                       "copied",
