@@ -64,6 +64,17 @@ int pr_storage_open(const struct pr_conf_backup *c, const _Atomic bool *stop, st
     return rc;
 }
 
+int pr_storage_open_at(const struct pr_conf_backup *c, const char *place, struct pr_storage **ret,
+                       struct pr_buf *reterr)
+{
+    struct pr_conf_backup other = *c;
+    char *copy = place == NULL ? NULL : pr_strdup(place);
+    other.to = place == NULL ? c->to : copy;
+    int rc = pr_storage_open(&other, NULL, ret, reterr);
+    pr_free(copy);
+    return rc;
+}
+
 void pr_storage_close(struct pr_storage *s)
 {
     if (s == NULL)

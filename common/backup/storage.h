@@ -21,6 +21,9 @@ struct pr_storage;
  * with PR_ECLOSED. */
 PR_MUST_USE int pr_storage_open(const struct pr_conf_backup *c, const _Atomic bool *stop, struct pr_storage **ret,
                                 struct pr_buf *reterr);
+/* The same with another place than backup.to, unless that is NULL. */
+PR_MUST_USE int pr_storage_open_at(const struct pr_conf_backup *c, const char *place, struct pr_storage **ret,
+                                   struct pr_buf *reterr);
 void pr_storage_close(struct pr_storage *s); /* NULL is a no-op */
 /* For messages: backup.to. */
 const char *pr_storage_place(const struct pr_storage *s);

@@ -9,6 +9,7 @@
 #include "common/json/tree.h"
 #include "common/wire/version.h"
 #include "scheduler/api/api.h"
+#include "scheduler/backup/saved_keys.h"
 #include "scheduler/shard/customers.h"
 #include "scheduler/state/keyring.h"
 #include "scheduler/state/secret_census.h"
@@ -127,18 +128,41 @@ static void edit_keys(struct node *n, const struct pr_http_request *req, const j
     pr_buf_fini(&why);
 }
 
+static void note_saved(struct node *n, const struct pr_http_request *req, const json_t *body, uint64_t id,
+                       struct pr_http_response *out)
+{
+    struct keyring_view view;
+    size_t i = 0;
+    sched_keyring_view(n->keyring, &view);
+    while (i < view.n && view.keys[i].id != id)
+        i++;
+    int rc = i == view.n ? PR_ENOTFOUND : PR_EAGAIN;
+    if (i < view.n && n->writes != NULL)
+        rc = sched_saved_keys_note(n->writes, id, API_TIMEOUT_MS);
+    if (rc == 0)
+        pr_json(&out->body, J_OBJECT(NULL, J_HEX("id", id)), J_END_LINE);
+    else
+        sched_api_error_reply(out, rc);
+    sched_api_audit(n, req, "master key saved", pr_slice_str(pr_tree_text(body, "id")),
+                    pr_slice_str(pr_tree_text(body, "reason")), out->status);
+}
+
 void sched_api_master_keys_edit(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     json_t *body = sched_api_read_json(req, "action id reason", out);
     if (body == NULL)
         return;
     uint64_t id = 0;
-    bool removes = strcmp(pr_tree_text(body, "action"), "remove") == 0;
-    if (!removes && strcmp(pr_tree_text(body, "action"), "rotate") != 0)
-        pr_http_error(out, 400, "bad_action", "action must be rotate or remove");
-    else if (removes ? pr_parse_hex64(pr_slice_str(pr_tree_text(body, "id")), &id) != 0 || id == 0
-                     : json_object_get(body, "id") != NULL)
-        pr_http_error(out, 400, "bad_id", "id (16 hexadecimal digits) is required for remove, and only for it");
+    const char *action = pr_tree_text(body, "action");
+    bool saved = strcmp(action, "saved") == 0, has_id = saved || strcmp(action, "remove") == 0;
+    if (!has_id && strcmp(action, "rotate") != 0)
+        pr_http_error(out, 400, "bad_action", "action must be rotate, remove or saved");
+    else if (has_id ? pr_parse_hex64(pr_slice_str(pr_tree_text(body, "id")), &id) != 0 || id == 0
+                    : json_object_get(body, "id") != NULL)
+        pr_http_error(out, 400, "bad_id",
+                      "id (16 hexadecimal digits) is required for remove and saved, and only for them");
+    else if (saved)
+        note_saved(data, req, body, id, out);
     else
         edit_keys(data, req, body, id, out);
     json_decref(body);

@@ -1,7 +1,6 @@
 #include "scheduler/member/restored.h"
 
 #include "common/net/bus/keys.h"
-#include "common/wire/version.h"
 
 /* The old cluster may have gone on after the backup, and lanes that have heard it must take the new record as newer. */
 enum { REVISION_STEP = 1 << 16 };
@@ -32,12 +31,16 @@ static void place_shards(struct wire_cluster *c, const uint64_t *bytes, struct p
 }
 
 /* Ingress nodes and deliverers stay admitted. A token may have been used after the backup, so none is kept. */
-static void keep_admissions(struct wire_cluster *c, const struct wire_cluster *old, struct pr_arena *arena)
+static void keep_admissions(struct wire_cluster *c, const struct restore_wish *w, struct pr_arena *arena)
 {
+    const struct wire_cluster *old = w->old;
     c->n_tokens = c->n_keys = 0;
-    c->keys = pr_arena_alloc(arena, old->n_keys * sizeof *c->keys);
+    c->keys = pr_arena_alloc(arena, (old->n_keys + w->n_keys) * sizeof *c->keys);
+    for (size_t i = 0; i < w->n_keys; i++)
+        c->keys[c->n_keys++] = w->keys[i];
     for (size_t i = 0; i < old->n_keys; i++)
-        if (old->keys[i].role != PR_ROLE_SCHEDULER)
+        if (old->keys[i].role != PR_ROLE_SCHEDULER &&
+            (w->n_keys == 0 || !pr_slice_eq(old->keys[i].node, w->keys[0].node)))
             c->keys[c->n_keys++] = old->keys[i];
 }
 
@@ -46,14 +49,14 @@ struct wire_cluster sched_restored_record(const struct restore_wish *w, struct p
     struct wire_cluster c = *w->old;
     c.cluster_id = w->cluster_id;
     c.revision = c.n_places == 0 ? 1 : c.revision + REVISION_STEP;
-    c.feature_level = WIRE_FEATURE_LEVEL;
+    c.feature_level = w->level;
     c.members = w->members;
     c.n = w->n;
     c.next_id = w->n + 1;
     c.n_preferred = 0;
     for (size_t i = 0; i < c.n; i++)
         c.members[i].voter = c.members[i].founder = i == 0;
-    keep_admissions(&c, w->old, arena);
+    keep_admissions(&c, w, arena);
     if (c.key_owners.since != 0)
         c.key_owners.since = c.revision;
     c.places = pr_arena_alloc(arena, c.n_places * sizeof *c.places);

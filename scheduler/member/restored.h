@@ -10,9 +10,12 @@
 struct restore_wish {
     const struct wire_cluster *old; /* only n_homes, if the backup has no record */
     uint64_t cluster_id;
+    uint32_t level;
     struct wire_member *members; /* with ids from 1 on; several only if `old` has places */
     size_t n;
-    const uint64_t *bytes; /* of each shard; the members get about equal shares */
+    const uint64_t *bytes;            /* of each shard; the members get about equal shares */
+    const struct wire_admitted *keys; /* new ones, which replace those of the same node */
+    size_t n_keys;
 };
 struct wire_cluster sched_restored_record(const struct restore_wish *w, struct pr_arena *arena);
 

@@ -6,9 +6,7 @@
  * has chosen, and restores the shards that it gives to this node. */
 #include "scheduler/node/restore.h"
 
-#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -16,6 +14,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/sys/file.h"
 #include "scheduler/storage/raft/raft_seed.h"
 #include "common/conf/load.h"
@@ -26,11 +25,14 @@
 #include "scheduler/events/position.h"
 #include "scheduler/member/identity.h"
 #include "scheduler/member/join.h"
+#include "scheduler/member/level.h"
 #include "scheduler/member/restored.h"
 #include "scheduler/api/context.h"
+#include "scheduler/node/restore_machine.h"
 #include "scheduler/node/restore_secrets.h"
+#include "scheduler/node/restore_source.h"
 
-enum { EXIT_FAILED = 1, EXIT_USAGE = 2, EXIT_REFUSED = 4, COPY_BYTES = 1 << 20, RESERVE_BYTES = 64 << 20 };
+enum { EXIT_FAILED = 1, EXIT_USAGE = 2, EXIT_REFUSED = 4, RESERVE_BYTES = 64 << 20 };
 
 static int restore_fail(int code, const char *what, const char *why)
 {
@@ -47,61 +49,6 @@ static int make_dir(const char *path)
 
 static int sync_dir(const char *path) { return pr_file_sync_dir(path) == 0 ? 0 : restore_fail(EXIT_FAILED, path, strerror(errno)); }
 
-static bool copy_bytes(int in, int out, char *piece)
-{
-    for (;;) {
-        ssize_t n = read(in, piece, COPY_BYTES);
-        if (n <= 0)
-            return n == 0;
-        if (pr_file_write(out, pr_slice(piece, (size_t)n)) != 0)
-            return false;
-    }
-}
-
-static int copy_file(const char *from_dir, const char *to_dir, const char *name, char *piece)
-{
-    char *from = sched_path_in(from_dir, name), *to = sched_path_in(to_dir, name);
-    int in = open(from, O_RDONLY | O_CLOEXEC | O_NOFOLLOW), out = -1;
-    if (in >= 0)
-        out = open(to, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0640);
-    bool ok = out >= 0 && copy_bytes(in, out, piece) && fsync(out) == 0;
-    int rc = ok ? 0 : restore_fail(EXIT_FAILED, in < 0 ? from : to, strerror(errno));
-    if (in >= 0)
-        (void)close(in);
-    if (out >= 0)
-        (void)close(out);
-    pr_free(from);
-    pr_free(to);
-    return rc;
-}
-
-static int copy_dir(const char *from, const char *to)
-{
-    char *piece = pr_malloc(COPY_BYTES);
-    DIR *d = opendir(from);
-    int rc = d == NULL ? restore_fail(EXIT_FAILED, from, strerror(errno)) : make_dir(to);
-    for (struct dirent *e; rc == 0 && (e = readdir(d)) != NULL;)
-        if (e->d_name[0] != '.')
-            rc = copy_file(from, to, e->d_name, piece);
-    if (d != NULL)
-        (void)closedir(d);
-    pr_free(piece);
-    return rc == 0 ? sync_dir(to) : rc;
-}
-
-static uint64_t size_of(const char *dir)
-{
-    uint64_t sum = 0;
-    struct stat st;
-    DIR *d = opendir(dir);
-    for (struct dirent *e; d != NULL && (e = readdir(d)) != NULL;)
-        if (fstatat(dirfd(d), e->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(st.st_mode))
-            sum += (uint64_t)st.st_size;
-    if (d != NULL)
-        (void)closedir(d);
-    return sum;
-}
-
 /* ---- shards ---- */
 
 static char *shard_dir(const char *dir, uint32_t shard)
@@ -113,10 +60,13 @@ static char *shard_dir(const char *dir, uint32_t shard)
 
 struct restoring {
     const struct pr_config *config;
-    const char *backup, *together; /* the second: NULL if this node restores all */
+    struct restore_source from;
+    const char *together; /* NULL: this node restores all */
+    struct restore_machine machine;
+    bool joins; /* the machine gets the files of one that has joined */
+    uint32_t old_level;
     char *temp;
-    bool saved[WIRE_SHARDS_MAX];
-    uint64_t bytes[WIRE_SHARDS_MAX];
+    struct pr_buf why;
     struct pr_arena arena;
     struct pr_buf old_record, missing_keys;
     struct wire_cluster record;
@@ -124,15 +74,13 @@ struct restoring {
     struct event_position end;
 };
 
-static void survey(struct restoring *r)
+/* Prints r->why after an error. */
+static int checked(struct restoring *r, int rc)
 {
-    for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++) {
-        char *path = shard_dir(r->backup, i);
-        r->saved[i] = access(path, R_OK | X_OK) == 0;
-        r->bytes[i] = size_of(path);
-        r->end.next[i] = UINT64_MAX;
-        pr_free(path);
-    }
+    if (rc != 0)
+        (void)fprintf(stderr, "postrider: %s\n", pr_buf_cstr(&r->why));
+    pr_buf_clear(&r->why);
+    return rc == 0 ? 0 : EXIT_FAILED;
 }
 
 /* Other members get shard 0 from the first. */
@@ -144,18 +92,17 @@ static bool is_mine(const struct restoring *r, uint32_t shard)
 /* A shard that the backup lacks begins empty: it was added while the backup was made, or was saved as missing. */
 static int adopt_shard(struct restoring *r, uint32_t shard)
 {
-    char *from = shard_dir(r->backup, shard), *to = shard_dir(r->temp, shard);
+    char *to = shard_dir(r->temp, shard);
     char *copy = sched_path_in(to, "restored"), *db = sched_path_in(to, "db");
     const struct raft_seed seed = {.db = db, .checkpoint = copy};
     struct pr_buf error = {0};
     int rc = make_dir(to);
     r->end.next[shard] = 1;
-    if (rc == 0 && r->saved[shard])
-        rc = copy_dir(from, copy);
-    if (rc == 0 && r->saved[shard] && pr_raft_seed_adopt(&seed, &r->end.next[shard], shard == 0 ? &r->old_record : NULL, &error) != 0)
-        rc = restore_fail(EXIT_FAILED, from, pr_buf_cstr(&error));
+    if (rc == 0 && r->from.saved[shard])
+        rc = checked(r, sched_restore_source_copy(&r->from, shard, copy, &r->why));
+    if (rc == 0 && r->from.saved[shard] && pr_raft_seed_adopt(&seed, &r->end.next[shard], shard == 0 ? &r->old_record : NULL, &error) != 0)
+        rc = restore_fail(EXIT_FAILED, r->from.title, pr_buf_cstr(&error));
     pr_buf_fini(&error);
-    pr_free(from);
     pr_free(to);
     pr_free(copy);
     pr_free(db);
@@ -167,7 +114,8 @@ static int limit_positions(void *data, struct stage *state, struct cmd_batch *ba
 {
     struct restoring *r = data;
     sched_restore_missing_keys(r->config, state, &r->missing_keys); /* only shard 0 has secrets */
-    PR_TRY(pr_events_jump(state, pr_clock_now().wall.ms, batch));
+    if (r->record.feature_level >= WIRE_LEVEL_RECOVERY)
+        PR_TRY(pr_events_jump(state, pr_clock_now().wall.ms, batch));
     return sched_positions_limit(state, &r->end, batch);
 }
 
@@ -181,7 +129,7 @@ static int restore_shard(struct restoring *r, uint32_t shard)
     int rc = pr_raft_seed_restore(&s, &result, &error) == 0 ? sync_dir(to) : restore_fail(EXIT_FAILED, to, pr_buf_cstr(&error));
     if (rc == 0)
         (void)fprintf(stderr, "shard %u of %u: %llu messages%s\n", shard + 1, r->end.n, (unsigned long long)result.messages,
-                      r->saved[shard] ? "" : " (it is not in the backup)");
+                      r->from.saved[shard] ? "" : " (it is not in the backup)");
     pr_buf_fini(&error);
     pr_free(to);
     pr_free(db);
@@ -191,21 +139,25 @@ static int restore_shard(struct restoring *r, uint32_t shard)
 
 /* ---- the node ---- */
 
+/* The file says how this node belongs to a cluster. */
+static bool is_configured(const struct pr_config *c) { return c->cluster.n_listed > 0 || c->cluster.n_seeds > 0; }
+
 static int read_old_record(struct restoring *r, struct wire_cluster *ret)
 {
     *ret = (struct wire_cluster){0};
     if (r->old_record.len > 0 && pr_wire_cluster_decode(pr_buf_slice(&r->old_record), &r->arena, ret) != 0)
-        return restore_fail(EXIT_FAILED, r->backup, "the record of its cluster cannot be read");
+        return restore_fail(EXIT_FAILED, r->from.title, "the record of its cluster cannot be read");
     if (ret->feature_level > WIRE_FEATURE_LEVEL)
-        return restore_fail(EXIT_FAILED, r->backup, "it was written by a later version");
-    while (r->old_record.len == 0 && ret->n_homes < WIRE_HOMES_MAX && r->saved[ret->n_homes])
+        return restore_fail(EXIT_FAILED, r->from.title, "it was written by a later version");
+    r->old_level = ret->feature_level;
+    while (r->old_record.len == 0 && ret->n_homes < WIRE_HOMES_MAX && r->from.saved[ret->n_homes])
         ret->n_homes++;
     if (r->together != NULL && ret->n_places == 0)
-        return restore_fail(EXIT_USAGE, r->backup, "each node of its cluster had all shards: restore it on one node, without --together");
-    if (r->config->cluster.on)
+        return restore_fail(EXIT_USAGE, r->from.title, "each node of its cluster had all shards: restore it on one node, without --together");
+    /* Only a cluster can run shards that were added. */
+    r->joins = !is_configured(r->config) && (r->config->cluster.on || r->machine.address != NULL || ret->n_places > ret->n_homes);
+    if (r->config->cluster.on || r->joins)
         return 0;
-    if (r->together != NULL || ret->n_places > ret->n_homes)
-        return restore_fail(EXIT_FAILED, r->backup, "only a cluster can run its shards: list this node under cluster.nodes, even if it is the only one");
     *ret = (struct wire_cluster){.n_homes = ret->n_homes};
     return 0;
 }
@@ -215,7 +167,7 @@ static uint64_t shared_id(const struct restoring *r)
 {
     uint64_t id = pr_hash(pr_slice_str(r->together), pr_hash(pr_buf_slice(&r->old_record), 0));
     for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++)
-        id = pr_hash_u64(id + r->bytes[i]);
+        id = pr_hash_u64(id + r->from.bytes[i]);
     for (size_t i = 0; i < r->config->cluster.n_listed; i++)
         id = pr_hash(pr_slice_str(r->config->cluster.listed[i].name), id);
     return id | 1;
@@ -225,18 +177,27 @@ static int plan(struct restoring *r)
 {
     const struct pr_config *c = r->config;
     struct wire_cluster old;
-    struct restore_wish w = {.old = &old, .cluster_id = r->together == NULL ? pr_random_seed() | 1 : shared_id(r), .bytes = r->bytes};
+    struct restore_wish w = {.old = &old, .cluster_id = r->together == NULL ? pr_random_seed() | 1 : shared_id(r), .bytes = r->from.bytes};
     int rc = read_old_record(r, &old);
+    if (rc == 0 && r->joins)
+        rc = checked(r, sched_restore_machine_plan(&r->machine, c, &r->arena, &r->why));
     if (rc != 0)
         return rc;
     w.n = r->together == NULL ? 1 : c->cluster.n_listed;
     r->self = w.members = pr_arena_alloc(&r->arena, w.n * sizeof *w.members);
     w.members[0] = (struct wire_member){.id = 1, .name = pr_slice_str(c->hostname), .incarnation = pr_random_seed() | 1};
-    for (size_t i = 0; c->cluster.on && i < w.n; i++) {
+    for (size_t i = 0; is_configured(c) && i < w.n; i++) {
         const struct pr_conf_node *node = &c->cluster.nodes[r->together == NULL ? c->cluster.self : i];
         w.members[i] = sched_join_member(node, i + 1, pr_hash(pr_slice_str(node->name), w.cluster_id) | 1, &r->arena);
         r->self = i == c->cluster.self ? &w.members[i] : r->self;
     }
+    if (r->joins) {
+        w.members[0] = sched_join_member(&r->machine.self, 1, w.members[0].incarnation, &r->arena);
+        w.members[0].zone = pr_slice_str(r->machine.zone);
+        w.keys = r->machine.keys;
+        w.n_keys = RESTORE_OWN_KEYS;
+    }
+    w.level = sched_level_allowed(c, r->old_level);
     r->record = sched_restored_record(&w, &r->arena);
     r->end.n = pr_wire_shards_end(&r->record);
     return 0;
@@ -247,6 +208,7 @@ static int write_identity(const struct restoring *r)
     struct identity me = {.incarnation = r->self->incarnation,
                           .cluster_id = r->record.cluster_id,
                           .id = r->self->id,
+                          .level = r->record.feature_level > LEVEL_OF_0_3 ? r->record.feature_level : 0,
                           .added = !r->self->founder,
                           .started = r->self->founder,
                           .name = pr_strndup(r->self->name.ptr, r->self->name.len)};
@@ -254,8 +216,8 @@ static int write_identity(const struct restoring *r)
     pr_wire_cluster_encode(&r->record, &me.founding);
     int rc = sched_identity_save(r->temp, &me, &error) == 0 ? 0 : restore_fail(EXIT_FAILED, r->temp, pr_buf_cstr(&error));
     if (rc == 0)
-        (void)fprintf(stderr, "%s is %s member of the new cluster %016llx\n", me.name, r->record.n == 1 ? "the only" : "a",
-                      (unsigned long long)me.cluster_id);
+        (void)fprintf(stderr, "%s is %s member of the new cluster %016llx%s%s\n", me.name, r->record.n == 1 ? "the only" : "a",
+                      (unsigned long long)me.cluster_id, r->joins ? ", at " : "", r->joins ? r->machine.self.address : "");
     pr_buf_fini(&error);
     sched_identity_fini(&me);
     return rc;
@@ -282,7 +244,7 @@ static int restore_own_shards(struct restoring *r)
 {
     uint64_t bytes = 0;
     for (uint32_t i = 1; i < r->end.n; i++)
-        bytes += is_mine(r, i) ? r->bytes[i] : 0;
+        bytes += is_mine(r, i) ? r->from.bytes[i] : 0;
     int rc = check_room(r->config->data_dir, bytes);
     char *first = shard_dir(r->temp, 0);
     if (rc == 0 && !is_mine(r, 0) && pr_file_remove_tree(first) != 0)
@@ -295,39 +257,58 @@ static int restore_own_shards(struct restoring *r)
     return rc;
 }
 
-static int restore(const struct pr_config *c, const char *backup, const char *together)
+/* From then on the old cluster, if a part of it still runs, makes no backups there. */
+static void take_storage(struct restoring *r)
 {
-    char *queue = sched_path_in(c->data_dir, "queue");
-    struct restoring r = {.config = c, .backup = backup, .together = together, .temp = sched_path_in(c->data_dir, "queue.restoring")};
-    survey(&r);
-    int rc = !r.saved[0] ? restore_fail(EXIT_FAILED, backup, "there is no backup here") : check_empty(queue);
-    if (rc == 0) {
-        (void)pr_file_remove_tree(r.temp); /* left by an interrupted restore */
-        rc = check_room(c->data_dir, r.bytes[0]);
-    }
+    if (r->from.storage == NULL || r->from.place != NULL || pr_catalog_set_owner(r->from.storage, r->record.cluster_id, &r->why) == 0)
+        return;
+    (void)fprintf(stderr, "postrider: warning: %s. Backups of the new cluster begin after `postrider backup now --claim`\n",
+                  pr_buf_cstr(&r->why));
+    pr_buf_clear(&r->why);
+}
+
+static int build_queue(struct restoring *r)
+{
+    const struct pr_config *c = r->config;
+    (void)pr_file_remove_tree(r->temp); /* left by an interrupted restore */
+    PR_TRY(checked(r, sched_restore_source_open(&r->from, c, &r->why)));
+    PR_TRY(check_room(c->data_dir, r->from.bytes[0]));
+    if (r->from.storage != NULL)
+        PR_TRY(checked(r, sched_restore_master_keys(c, r->from.storage, &r->why)));
+    PR_TRY(make_dir(r->temp));
+    PR_TRY(adopt_shard(r, 0));
+    PR_TRY(plan(r));
+    PR_TRY(restore_own_shards(r));
+    PR_TRY(write_identity(r));
+    return r->joins ? checked(r, sched_restore_machine_save(&r->machine, c, &r->record, &r->why)) : 0;
+}
+
+static int restore(struct restoring *r)
+{
+    char *queue = sched_path_in(r->config->data_dir, "queue");
+    r->temp = sched_path_in(r->config->data_dir, "queue.restoring");
+    for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++)
+        r->end.next[i] = UINT64_MAX;
+    int rc = check_empty(queue);
     if (rc == 0)
-        rc = make_dir(r.temp);
-    if (rc == 0)
-        rc = adopt_shard(&r, 0);
-    if (rc == 0)
-        rc = plan(&r);
-    if (rc == 0)
-        rc = restore_own_shards(&r);
-    if (rc == 0)
-        rc = write_identity(&r);
-    if (rc == 0 && rename(r.temp, queue) != 0)
+        rc = build_queue(r);
+    if (rc == 0 && rename(r->temp, queue) != 0)
         rc = restore_fail(EXIT_FAILED, queue, strerror(errno));
     if (rc == 0)
-        rc = sync_dir(c->data_dir);
+        rc = sync_dir(r->config->data_dir);
     else
-        (void)pr_file_remove_tree(r.temp);
-    if (rc == 0)
-        (void)fputs(pr_buf_cstr(&r.missing_keys), stderr);
-    pr_buf_fini(&r.missing_keys);
-    pr_arena_fini(&r.arena);
-    pr_buf_fini(&r.old_record);
+        (void)pr_file_remove_tree(r->temp);
+    if (rc == 0) {
+        take_storage(r);
+        (void)fputs(pr_buf_cstr(&r->missing_keys), stderr);
+    }
+    sched_restore_source_fini(&r->from);
+    pr_buf_fini(&r->missing_keys);
+    pr_buf_fini(&r->why);
+    pr_arena_fini(&r->arena);
+    pr_buf_fini(&r->old_record);
     pr_free(queue);
-    pr_free(r.temp);
+    pr_free(r->temp);
     return rc;
 }
 
@@ -341,24 +322,54 @@ int sched_verify_run(const char *path)
     return rc == 0 ? 0 : EXIT_FAILED;
 }
 
+static bool read_arguments(int argc, char **argv, const char **ret_file, struct restoring *r)
+{
+    static const char *const names[] = {"config", "dir", "storage", "backup", "damaged", "together", "address", "zone"};
+    const char **values[] = {ret_file,         &r->from.dir, &r->from.place,      &r->from.wanted,
+                             &r->from.damaged, &r->together, &r->machine.address, &r->machine.zone};
+    for (int i = 1; i < argc; i++) {
+        struct pr_slice value, name = pr_slice_cut(pr_slice_str(argv[i]), '=', &value);
+        size_t at = pr_name_index(name, names, PR_ARRAY_LEN(names));
+        if (at == PR_ARRAY_LEN(names) || value.ptr == NULL)
+            return false;
+        *values[at] = value.ptr;
+    }
+    return true;
+}
+
+static int check_node(const struct restoring *r)
+{
+    const struct pr_config *c = r->config;
+    if (c->cluster.on && c->cluster.self == SIZE_MAX)
+        return restore_fail(EXIT_FAILED, "cluster.nodes", "this machine is not among them: name it in cluster.node");
+    if (r->together != NULL && c->cluster.self >= c->cluster.n_listed)
+        return restore_fail(EXIT_FAILED, "cluster.nodes", "with --together it must list all nodes that restore, and this one is not among them");
+    if (is_configured(c) && (r->machine.address != NULL || r->machine.zone != NULL))
+        return restore_fail(EXIT_USAGE, "--address, --zone", "the section `cluster` of the configuration says that already");
+    if (r->machine.zone != NULL && r->machine.address == NULL)
+        return restore_fail(EXIT_USAGE, "--zone", "it needs --address");
+    return 0;
+}
+
 int sched_restore_run(int argc, char **argv)
 {
     struct pr_config *config = NULL;
     struct pr_conf_errors *errors = NULL;
     struct pr_buf text = {0};
-    if (argc != 3 && argc != 4)
+    struct restoring r = {0};
+    const char *file = NULL;
+    if (!read_arguments(argc, argv, &file, &r))
         return restore_fail(EXIT_USAGE, "restore", "this is called by `postrider restore`");
-    int rc = pr_config_load(argv[1][0] == '\0' ? NULL : argv[1], &config, &errors) == 0 ? 0 : EXIT_FAILED;
+    int rc = pr_config_load(file, &config, &errors) == 0 ? 0 : EXIT_FAILED;
+    r.config = config;
     if (rc != 0) {
         pr_conf_errors_render(errors, &text);
         (void)fputs(pr_buf_cstr(&text), stderr);
-    } else if (config->cluster.on && config->cluster.self == SIZE_MAX) {
-        rc = restore_fail(EXIT_FAILED, "cluster.nodes", "this machine is not among them: name it in cluster.node");
-    } else if (argc == 4 && config->cluster.self >= config->cluster.n_listed) {
-        rc = restore_fail(EXIT_FAILED, "cluster.nodes", "with --together it must list all nodes that restore, and this one is not among them");
-    } else {
-        rc = restore(config, argv[2], argc == 4 ? argv[3] : NULL);
     }
+    if (rc == 0)
+        rc = check_node(&r);
+    if (rc == 0)
+        rc = restore(&r);
     pr_conf_errors_free(errors);
     pr_buf_fini(&text);
     pr_config_unref(config);

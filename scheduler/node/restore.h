@@ -3,8 +3,8 @@
 #ifndef PR_SCHEDULER_NODE_RESTORE_H
 #define PR_SCHEDULER_NODE_RESTORE_H
 
-/* argv: "restore", the configuration file ("": the defaults), the backup, and the name of --together if it is given. Exit code: 0; 1 after an error; 4 if there is
- * a queue already. */
+/* argv: "restore", and words NAME=VALUE for the configuration file and the options of the command. Exit code: 0; 1 after an error; 4 if
+ * there is a queue already. */
 int sched_restore_run(int argc, char **argv);
 /* `postrider-scheduler verify SHARD_DIRECTORY`: reads every row of one shard of a backup. Exit code: 0, or 1 after it has said why. */
 int sched_verify_run(const char *path);

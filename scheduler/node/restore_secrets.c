@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "common/backup/catalog.h"
 #include "common/base/alloc.h"
 #include "common/customers/master/master_file.h"
 #include "scheduler/state/secret_census.h"
@@ -25,6 +26,31 @@ static bool file_has_key(const char *path, uint64_t id)
     return has;
 }
 
+static int import_keys(void *data, struct master_list *l)
+{
+    size_t added;
+    return pr_masters_import(l, data, &added);
+}
+
+/* A damaged key may be one that nothing needs. If it is needed, it is named as missing. */
+int sched_restore_master_keys(const struct pr_config *c, struct pr_storage *s, struct pr_buf *reterr)
+{
+    struct master_list *lists = pr_calloc(2, sizeof *lists), *found = &lists[0];
+    const char *supplied = c->customers.master_key_file;
+    int rc = pr_catalog_read_keys(s, found, reterr);
+    if (rc == PR_ECORRUPT) {
+        pr_buf_clear(reterr);
+        rc = 0;
+    }
+    for (size_t i = 0; supplied != NULL && i < found->n; i++) /* a supplied key is never stored */
+        found->keys[i].has_bytes = !file_has_key(supplied, found->keys[i].id);
+    if (rc == 0 && found->n > 0)
+        rc = pr_master_file_edit(c->data_dir, import_keys, found, &lists[1], reterr);
+    pr_wipe(lists, 2 * sizeof *lists);
+    pr_free(lists);
+    return rc;
+}
+
 void sched_restore_missing_keys(const struct pr_config *c, struct stage *first_shard, struct pr_buf *out)
 {
     struct secret_census *census = pr_new(struct secret_census);
@@ -37,7 +63,7 @@ void sched_restore_missing_keys(const struct pr_config *c, struct stage *first_s
         if (file_has_key(pr_buf_cstr(&own), id) || (supplied != NULL && file_has_key(supplied, id)))
             continue;
         pr_buf_printf(out,
-                      "postrider: the master key %016" PRIx64 " is missing; a backup does not contain it. It encrypts "
+                      "postrider: the master key %016" PRIx64 " is missing; it is not in the backup. It encrypts "
                       "%" PRIu64 " of the DKIM keys and webhook secrets, and mail and webhooks that need them will "
                       "wait. Give it with `postrider secrets import FILE`, before or after the start. FILE is what "
                       "`postrider secrets export` printed, or the file " MASTER_FILE " in the data_dir of an old "

@@ -13,7 +13,7 @@
 #define KEYS_PATH "/api/v1/master-keys"
 #define COUNT_PATH KEYS_PATH "?count"
 
-enum { LOOK_MS = 500, STANDSTILL_MS = 90000 };
+enum { LOOK_MS = 500, STANDSTILL_MS = 90000, TELL_MS = 3000 };
 
 /* ---- status ---- */
 
@@ -101,7 +101,8 @@ static int report_rotation(const struct cli *c, struct api *a, const json_t *o)
     pr_buf_printf(&out, "the stored secrets %s encrypted with the new master key %s\n", waits ? "are" : "will be",
                   cli_api_str(o, "id"));
     int code = cli_print(&out);
-    cli_note("backups from now on need this key: keep a copy apart from them (postrider secrets export)");
+    if (a->config->backup.to == NULL)
+        cli_note("backups from now on need this key: keep a copy apart from them (postrider secrets export)");
     return code;
 }
 
@@ -131,7 +132,26 @@ static void free_keys(struct master_list *l)
     pr_free(l);
 }
 
-static int export_keys(const struct pr_config *config)
+/* Ends the warning that a key exists nowhere else. The export must work without a running scheduler too. */
+static void tell_saved(const struct cli *c, const struct master_list *l)
+{
+    struct api a;
+    int code = cli_api_init(&a, c);
+    a.quiet = true;
+    a.timeout_ms = TELL_MS;
+    for (size_t i = 0; code == CLI_OK && i < l->n; i++) {
+        if (!l->keys[i].has_bytes)
+            continue;
+        json_t *answer = NULL, *body = json_pack("{s:s, s:o}", "action", "saved", "id",
+                                                 json_sprintf("%016llx", (unsigned long long)l->keys[i].id));
+        code = cli_api_one(&a, "POST", KEYS_PATH, body, &answer);
+        json_decref(body);
+        json_decref(answer);
+    }
+    cli_api_fini(&a);
+}
+
+static int export_keys(const struct cli *c, const struct pr_config *config)
 {
     struct master_list *l = pr_new(struct master_list);
     struct pr_buf path = {0}, why = {0}, out = {0};
@@ -149,6 +169,8 @@ static int export_keys(const struct pr_config *config)
                         config->data_dir);
     if (code == CLI_OK)
         code = cli_print(&out);
+    if (code == CLI_OK)
+        tell_saved(c, l);
     pr_buf_wipe(&out);
     pr_buf_fini(&path);
     pr_buf_fini(&why);
@@ -161,7 +183,7 @@ int cli_cmd_secrets_export(struct cli *c)
     struct pr_config *config = NULL;
     int code = cli_load_config(c, true, &config);
     if (code == CLI_OK)
-        code = export_keys(config);
+        code = export_keys(c, config);
     pr_config_unref(config);
     return code;
 }

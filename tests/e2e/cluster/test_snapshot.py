@@ -152,7 +152,7 @@ def test_readers_skip_no_event_after_a_restore(box):
     shutil.copytree(early + "/shard-01", late + "/shard-01")
     shutil.rmtree(box.config["data_dir"])
     os.mkdir(box.config["data_dir"])
-    subprocess.run([program("postrider-scheduler"), "restore", box.config_path, late], check=True, timeout=60, env=sanitizer_env(box.dir, "restore"))
+    subprocess.run([program("postrider-scheduler"), "restore", f"config={box.config_path}", f"dir={late}"], check=True, timeout=60, env=sanitizer_env(box.dir, "restore"))
     box.start()
     assert consumer()["position"] == before["position"].split(".")[0] + ".1"
     gone = [f"gone{i}@dest.example" for i in range(4)]

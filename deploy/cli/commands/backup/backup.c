@@ -2,207 +2,37 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
-#include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
-#include "common/base/array.h"
-#include "common/base/assert.h"
-#include "common/base/hex.h"
+#include "common/base/alloc.h"
 #include "common/sys/file.h"
+#include "common/sys/spawn.h"
+#include "deploy/cli/base/duration.h"
 
 enum { PIECE = 1 << 20, MANIFEST_MAX = 64 << 20 };
-static const char head[] = "postrider-backup 1\n", placed_head[] = "postrider-backup 2\n";
-
-void cli_backup_fini(struct backup *b)
-{
-    pr_free(b->files);
-    *b = (struct backup){0};
-}
-
-void cli_backup_add_shard(struct backup *b, uint32_t shard, uint64_t applied)
-{
-    pr_bits_add(&b->saved, shard);
-    b->applied[shard] = applied;
-    b->last = shard;
-    b->shards++;
-}
-
-void cli_backup_add(struct backup *b, const struct backup_file *f)
-{
-    PR_ARRAY_GROW(b->files, b->n, b->cap, 64);
-    b->files[b->n++] = *f;
-    b->bytes += f->size;
-}
-
-void cli_backup_path(const char *dir, uint32_t shard, const char *name, struct pr_buf *out)
-{
-    pr_buf_clear(out);
-    pr_buf_printf(out, "%s/shard-%02u", dir, shard);
-    if (name != NULL)
-        pr_buf_printf(out, "/%s", name);
-}
-
-bool cli_backup_name_ok(const char *name)
-{
-    static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789.-_";
-    size_t len = strlen(name);
-    return len > 0 && len <= BACKUP_NAME_MAX && name[0] != '.' && strspn(name, letters) == len;
-}
-
-/* ---- hashes ---- */
-
-EVP_MD_CTX *cli_backup_hash_new(void)
-{
-    EVP_MD_CTX *h = EVP_MD_CTX_new();
-    pr_assert(h != NULL && EVP_DigestInit_ex(h, EVP_sha256(), NULL) == 1);
-    return h;
-}
-
-void cli_backup_hash_end(EVP_MD_CTX *h, char ret_hex[BACKUP_HASH_LEN + 1])
-{
-    unsigned char out[EVP_MAX_MD_SIZE];
-    unsigned len = 0;
-    pr_assert(EVP_DigestFinal_ex(h, out, &len) == 1 && len * 2 == BACKUP_HASH_LEN);
-    EVP_MD_CTX_free(h);
-    pr_hex_write(out, len, ret_hex);
-    ret_hex[BACKUP_HASH_LEN] = '\0';
-}
-
-static void hash_text(struct pr_slice text, char ret_hex[BACKUP_HASH_LEN + 1])
-{
-    EVP_MD_CTX *h = cli_backup_hash_new();
-    (void)EVP_DigestUpdate(h, text.ptr, text.len);
-    cli_backup_hash_end(h, ret_hex);
-}
-
-/* ---- the manifest ---- */
 
 int cli_backup_write(const char *dir, const struct backup *b)
 {
     struct pr_buf text = {0};
-    char hash[BACKUP_HASH_LEN + 1];
-    pr_buf_printf(&text, "%scluster %s\ntaken %" PRIu64 "\n", b->placed ? placed_head : head, b->cluster, b->taken_s);
-    for (uint32_t s = 0; s < BACKUP_SHARDS_MAX; s++) {
-        if (pr_bits_has(&b->missing, s))
-            pr_buf_printf(&text, "missing %u\n", s);
-        if (!pr_bits_has(&b->saved, s))
-            continue;
-        pr_buf_printf(&text, "shard %u %" PRIu64 "\n", s, b->applied[s]);
-        for (const struct backup_file *f = b->files; f < b->files + b->n; f++)
-            if (f->shard == s)
-                pr_buf_printf(&text, "file %" PRIu64 " %s %s\n", f->size, f->hash, f->name);
-    }
-    hash_text(pr_buf_slice(&text), hash);
-    pr_buf_printf(&text, "end %s\n", hash);
+    pr_backup_format(b, &text);
     int err = pr_file_replace(dir, "manifest", 0600, pr_buf_slice(&text));
     pr_buf_fini(&text);
     return err == 0 ? CLI_OK : cli_fail(CLI_FAILED, "cannot write %s/manifest: %s", dir, strerrordesc_np(err));
 }
 
-static bool text_of(struct pr_slice s, size_t max, char *out)
-{
-    if (s.len == 0 || s.len > max)
-        return false;
-    memcpy(out, s.ptr, s.len);
-    out[s.len] = '\0';
-    return strlen(out) == s.len;
-}
-
-static bool parse_file(struct pr_slice rest, struct backup *b)
-{
-    struct backup_file f = {.shard = b->last};
-    struct pr_slice size = pr_slice_cut(rest, ' ', &rest), hash = pr_slice_cut(rest, ' ', &rest);
-    if (b->shards == 0 || pr_parse_u64(size, INT64_MAX, &f.size) != PR_OK || hash.len != BACKUP_HASH_LEN ||
-        !text_of(hash, BACKUP_HASH_LEN, f.hash) || !text_of(rest, BACKUP_NAME_MAX, f.name) ||
-        !cli_backup_name_ok(f.name))
-        return false;
-    cli_backup_add(b, &f);
-    return true;
-}
-
-static bool parse_shard(struct pr_slice rest, struct backup *b)
-{
-    uint32_t number;
-    uint64_t applied;
-    struct pr_slice n = pr_slice_cut(rest, ' ', &rest);
-    if (pr_parse_u32(n, BACKUP_SHARDS_MAX - 1, &number) != PR_OK || pr_parse_u64(rest, UINT64_MAX, &applied) != PR_OK ||
-        (b->placed && b->shards > 0 ? number <= b->last : number != b->shards))
-        return false;
-    cli_backup_add_shard(b, number, applied);
-    return true;
-}
-
-static bool parse_missing(struct pr_slice rest, struct backup *b)
-{
-    uint32_t number;
-    if (!b->placed || pr_parse_u32(rest, BACKUP_SHARDS_MAX - 1, &number) != PR_OK)
-        return false;
-    pr_bits_add(&b->missing, number);
-    return true;
-}
-
-static bool parse_line(struct pr_slice line, struct backup *b)
-{
-    struct pr_slice rest, key = pr_slice_cut(line, ' ', &rest);
-    if (pr_slice_eq_str(key, "cluster"))
-        return text_of(rest, sizeof b->cluster - 1, b->cluster);
-    if (pr_slice_eq_str(key, "taken"))
-        return pr_parse_u64(rest, UINT64_MAX, &b->taken_s) == PR_OK;
-    if (pr_slice_eq_str(key, "shard"))
-        return parse_shard(rest, b);
-    if (pr_slice_eq_str(key, "missing"))
-        return parse_missing(rest, b);
-    return pr_slice_eq_str(key, "file") && parse_file(rest, b);
-}
-
-/* The text above the last line, if its hash is correct. */
-static bool check_end(struct pr_slice *text)
-{
-    char hash[BACKUP_HASH_LEN + 1];
-    const size_t end = 4 + BACKUP_HASH_LEN + 1;
-    if (text->len < end)
-        return false;
-    struct pr_slice last = pr_slice_from(*text, text->len - end);
-    *text = pr_slice_head(*text, text->len - end);
-    hash_text(*text, hash);
-    return pr_slice_starts(last, PR_SLICE_LIT("end ")) && pr_slice_eq_str(pr_slice(last.ptr + 4, BACKUP_HASH_LEN), hash);
-}
-
-static bool parse(struct pr_slice text, struct backup *b)
-{
-    b->placed = pr_slice_starts(text, pr_slice_str(placed_head));
-    bool ok = check_end(&text);
-    text = pr_slice_from(text, ok ? sizeof head - 1 : text.len);
-    while (ok && text.len > 0)
-        ok = parse_line(pr_slice_cut(text, '\n', &text), b);
-    return ok && b->shards > 0;
-}
-
 int cli_backup_read(const char *dir, struct backup *ret)
 {
-    struct pr_buf path = {0}, text = {0};
+    struct pr_buf text = {0};
+    char *path = pr_strdup_printf("%s/manifest", dir);
     *ret = (struct backup){0};
-    pr_buf_printf(&path, "%s/manifest", dir);
-    int fd = open(pr_buf_cstr(&path), O_RDONLY | O_CLOEXEC), code = CLI_OK;
-    ssize_t n = fd < 0 ? -1 : 1;
-    while (n > 0 && text.len < MANIFEST_MAX) {
-        n = read(fd, pr_buf_reserve(&text, PIECE), PIECE);
-        text.len += n > 0 ? (size_t)n : 0;
-    }
-    if (n < 0)
-        code = cli_fail(CLI_FAILED, "no backup: cannot read %s: %s", pr_buf_cstr(&path), strerrordesc_np(errno));
-    else if (!pr_slice_starts(pr_buf_slice(&text), PR_SLICE_LIT("postrider-backup ")))
-        code = cli_fail(CLI_FAILED, "%s is not the manifest of a backup", pr_buf_cstr(&path));
-    else if (!pr_slice_starts(pr_buf_slice(&text), pr_slice_str(head)) && !pr_slice_starts(pr_buf_slice(&text), pr_slice_str(placed_head)))
-        code = cli_fail(CLI_FAILED, "%s was written by a later version", pr_buf_cstr(&path));
-    else if (!parse(pr_buf_slice(&text), ret))
-        code = cli_fail(CLI_FAILED, "%s is damaged", pr_buf_cstr(&path));
-    if (fd >= 0)
-        (void)close(fd);
-    if (code != CLI_OK)
-        cli_backup_fini(ret);
-    pr_buf_fini(&path);
+    int err = pr_file_read(path, MANIFEST_MAX, &text), code = CLI_OK;
+    int rc = err == 0 ? pr_backup_parse(pr_buf_slice(&text), ret) : 0;
+    if (err != 0)
+        code = cli_fail(CLI_FAILED, "no backup: cannot read %s: %s", path, strerrordesc_np(err));
+    else if (rc != 0)
+        code = cli_fail(CLI_FAILED, "%s %s", path, pr_backup_fault(rc));
+    pr_free(path);
     pr_buf_fini(&text);
     return code;
 }
@@ -216,7 +46,7 @@ static int verify_file(const char *path, const struct backup_file *f, char *piec
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     if (fd < 0)
         return cli_fail(CLI_FAILED, "cannot read %s: %s", path, strerrordesc_np(errno));
-    EVP_MD_CTX *h = cli_backup_hash_new();
+    EVP_MD_CTX *h = pr_backup_hash_new();
     ssize_t n;
     while ((n = read(fd, piece, PIECE)) > 0) {
         (void)EVP_DigestUpdate(h, piece, (size_t)n);
@@ -224,7 +54,7 @@ static int verify_file(const char *path, const struct backup_file *f, char *piec
     }
     int failed = errno;
     (void)close(fd);
-    cli_backup_hash_end(h, hash);
+    pr_backup_hash_end(h, hash);
     if (n < 0)
         return cli_fail(CLI_FAILED, "cannot read %s: %s", path, strerrordesc_np(failed));
     if (size != f->size || strcmp(hash, f->hash) != 0)
@@ -238,11 +68,62 @@ int cli_backup_verify(const char *dir, const struct backup *b)
     char *piece = pr_malloc(PIECE);
     int code = CLI_OK;
     for (size_t i = 0; i < b->n; i++) {
-        cli_backup_path(dir, b->files[i].shard, b->files[i].name, &path);
+        pr_backup_path(dir, b->files[i].shard, b->files[i].name, &path);
         int rc = verify_file(pr_buf_cstr(&path), &b->files[i], piece);
         code = rc != CLI_OK ? rc : code; /* report all errors, not only the first */
     }
     pr_free(piece);
     pr_buf_fini(&path);
     return code;
+}
+
+int cli_backup_run_scheduler(char **arguments)
+{
+    struct pr_buf path = {0};
+    int status = 0;
+    if (!pr_program_dir(&path))
+        return cli_fail(CLI_FAILED, "cannot tell where this program is");
+    pr_buf_str(&path, "/postrider-scheduler");
+    (void)pr_buf_cstr(&path);
+    arguments[0] = path.ptr;
+    pid_t pid = fork();
+    if (pid == 0) {
+        (void)execv(path.ptr, arguments);
+        (void)cli_fail(CLI_FAILED, "cannot run %s: %s", path.ptr, strerrordesc_np(errno));
+        _exit(CLI_FAILED);
+    }
+    bool ended = pid > 0 && waitpid(pid, &status, 0) == pid && WIFEXITED(status);
+    pr_buf_fini(&path);
+    return ended ? WEXITSTATUS(status) : cli_fail(CLI_FAILED, "postrider-scheduler %s was interrupted", arguments[1]);
+}
+
+int cli_backup_verify_shard(const char *dir, uint32_t shard)
+{
+    struct pr_buf path = {0};
+    char verb[] = "verify";
+    pr_backup_path(dir, shard, NULL, &path);
+    (void)pr_buf_cstr(&path);
+    int code = cli_backup_run_scheduler((char *[]){NULL, verb, path.ptr, NULL});
+    pr_buf_fini(&path);
+    return code == CLI_OK ? code : CLI_FAILED;
+}
+
+int cli_backup_verify_content(const char *dir, const struct backup *b)
+{
+    int code = CLI_OK;
+    for (uint32_t i = 0; i < BACKUP_SHARDS_MAX; i++) {
+        if (pr_bits_has(&b->missing, i))
+            code = cli_fail(CLI_FAILED, "shard %u is missing in %s", i, dir);
+        if (pr_bits_has(&b->saved, i) && cli_backup_verify_shard(dir, i) != CLI_OK)
+            code = CLI_FAILED;
+    }
+    return code;
+}
+
+int cli_backup_print(const char *name, const char *what, const struct backup *b)
+{
+    struct pr_buf out = {0};
+    pr_buf_printf(&out, "%s %s: %u shards, %zu files, %llu MB, taken %s UTC from cluster %s\n", name, what, b->shards, b->n,
+                  (unsigned long long)(b->bytes >> 20), cli_time(b->taken_s * 1000).text, b->cluster);
+    return cli_print(&out);
 }

@@ -7,29 +7,15 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "common/backup/manifest.h"
 #include "common/base/alloc.h"
 #include "deploy/cli/base/file.h"
 
-enum { DAY_S = 86400, STAMP_LEN = 16 };
+enum { DAY_S = 86400 };
 
-/* The names sort by time. */
-static void stamp(uint64_t at_s, char out[STAMP_LEN + 1])
-{
-    time_t t = (time_t)at_s;
-    struct tm tm;
-    out[0] = '\0';
-    if (gmtime_r(&t, &tm) != NULL)
-        (void)strftime(out, STAMP_LEN + 1, "%Y%m%dT%H%M%SZ", &tm);
-}
-
-static int is_ours(const struct dirent *e)
-{
-    const char *s = e->d_name;
-    return strlen(s) == STAMP_LEN && strspn(s, "0123456789") == 8 && s[8] == 'T' && strspn(s + 9, "0123456789") == 6 && s[15] == 'Z';
-}
+static int is_ours(const struct dirent *e) { return pr_backup_stamp_time(pr_slice_str(e->d_name)) != 0; }
 
 static int newest_first(const struct dirent **a, const struct dirent **b)
 {
@@ -39,12 +25,12 @@ static int newest_first(const struct dirent **a, const struct dirent **b)
 int cli_rotate_next(const char *folder, uint64_t taken_s, struct pr_buf *out)
 {
     enum { TRIES = 60 };
-    char name[STAMP_LEN + 1];
+    char name[BACKUP_STAMP_LEN + 1];
     if (mkdir(folder, 0700) != 0 && errno != EEXIST)
         return cli_fail(CLI_FAILED, "cannot make %s: %s", folder, strerrordesc_np(errno));
     /* A name has whole seconds: if another backup has this one, take the next that is free. */
     for (unsigned i = 0; i < TRIES; i++) {
-        stamp(taken_s + i, name);
+        pr_backup_stamp(taken_s + i, name);
         pr_buf_clear(out);
         pr_buf_printf(out, "%s/%s", folder, name);
         if (mkdir(pr_buf_cstr(out), 0700) == 0)
@@ -81,9 +67,9 @@ int cli_rotate_old(const char *folder, uint64_t now_s, unsigned keep)
 {
     struct dirent **list = NULL;
     struct pr_buf path = {0};
-    char yesterday[STAMP_LEN + 1];
+    char yesterday[BACKUP_STAMP_LEN + 1];
     int code = CLI_OK, n = scandir(folder, &list, is_ours, newest_first);
-    stamp(now_s - DAY_S, yesterday);
+    pr_backup_stamp(now_s - DAY_S, yesterday);
     for (int i = 0; i < n; i++) {
         pr_buf_clear(&path);
         pr_buf_printf(&path, "%s/%s", folder, list[i]->d_name);

@@ -42,11 +42,13 @@ const char *cli_supplier_of(const struct cluster_view *v, const struct supplier_
         const char *name = cli_api_str(answer, "node");
         const json_t *replica = replica_in(answer, w->shard);
         bool is_wanted = w->wanted != NULL && strcmp(name, w->wanted) == 0;
-        if (replica == NULL || json_object_get(w->tried, name) != NULL || (leader == NULL && w->wanted == NULL))
+        if (replica == NULL || json_object_get(w->tried, name) != NULL || (leader == NULL && !w->rescue) ||
+            strcmp(cli_api_str(answer, "cluster"), cli_api_str(v->newest, "cluster")) != 0)
             continue;
-        if (is_wanted)
+        if (is_wanted && leader != NULL)
             return name;
-        if ((w->wanted == NULL || cli_cluster_view_placed(v)) && price(answer, replica, leader) < least) {
+        bool may = w->wanted == NULL || leader == NULL || cli_cluster_view_placed(v);
+        if (may && (price(answer, replica, leader) < least || (is_wanted && price(answer, replica, leader) == least))) {
             least = price(answer, replica, leader);
             best = name;
         }
@@ -61,7 +63,7 @@ void cli_supplier_say_none(const struct cluster_view *v, const struct supplier_w
     size_t i;
     json_array_foreach (json_object_get(cli_cluster_view_listed(v, w->shard), "replicas"), i, replica)
         pr_buf_printf(&names, "%s%s", i == 0 ? "; its replicas are on " : ", ", cli_api_str(replica, "name"));
-    bool unled = w->wanted == NULL && cli_cluster_view_shard(v, w->shard) == NULL;
+    bool unled = !w->rescue && cli_cluster_view_shard(v, w->shard) == NULL;
     (void)cli_fail(CLI_UNAVAILABLE, "shard %u %s%s", w->shard, unled ? "has no leader" : "cannot be read from any node",
                    pr_buf_cstr(&names));
     pr_buf_fini(&names);

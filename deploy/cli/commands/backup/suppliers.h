@@ -6,7 +6,8 @@
 
 struct supplier_wish {
     uint32_t shard;
-    const char *wanted;  /* the node of --node, or NULL. With one, a shard needs no leader */
+    const char *wanted;  /* the node of --node, or NULL */
+    bool rescue;         /* a shard needs no leader; without one, its newest replica is taken */
     const json_t *tried; /* an object with the names of nodes that have failed */
 };
 /* The name of a node that has answered and has a replica; borrowed from the view. NULL: there is none. */

@@ -1,0 +1,54 @@
+/* catalog.h - the backups in a storage:
+ *
+ *   owner                              the id of the one cluster that may write here
+ *   master-keys/ID                     every master key that it has had
+ *   backups/NAME                       a manifest; NAME is a time (manifest.h)
+ *   data/NAME/shard-NN/FILE/OFFSET     the files, in pieces
+ *
+ * A manifest is written after its pieces and deleted before them. Pieces without one are the remains of an upload.
+ *
+ * Owns: nothing. Thread and errors: as in storage.h. */
+#ifndef PR_BACKUP_CATALOG_H
+#define PR_BACKUP_CATALOG_H
+
+#include "common/backup/manifest.h"
+#include "common/backup/storage.h"
+#include "common/customers/master/master_key.h"
+
+/* `postrider backup upload` tells the scheduler in such lines: shards that are done, all shards, bytes. */
+#define BACKUP_PROGRESS "progress "
+
+/* The names of the complete backups, oldest first. As pr_storage_list. */
+PR_MUST_USE int pr_catalog_list(struct pr_storage *s, struct storage_names *ret, struct pr_buf *reterr);
+/* Reads the manifest of that backup; if the name is empty, of the newest, whose name it sets. PR_ENOTFOUND. */
+PR_MUST_USE int pr_catalog_read(struct pr_storage *s, char name[BACKUP_STAMP_LEN + 1], struct backup *ret,
+                                struct pr_buf *reterr);
+/* The same for what an operator has typed; NULL: the newest. */
+PR_MUST_USE int pr_catalog_pick(struct pr_storage *s, const char *wanted, char ret_name[BACKUP_STAMP_LEN + 1],
+                                struct backup *ret, struct pr_buf *reterr);
+/* Writes the shard's files into a new directory, and checks their hashes. */
+PR_MUST_USE int pr_catalog_fetch(struct pr_storage *s, const char *name, const struct backup *b, uint32_t shard,
+                                 const char *dir, struct pr_buf *reterr);
+
+/* Writes it, reads it back and compares. */
+PR_MUST_USE int pr_catalog_put_piece(struct pr_storage *s, const char *name, const struct backup_file *f,
+                                     uint64_t offset, struct pr_slice bytes, struct pr_buf *reterr);
+/* Writes the manifest, if the storage still belongs to the backup's cluster and has all its files. */
+PR_MUST_USE int pr_catalog_complete(struct pr_storage *s, const char *name, const struct backup *b,
+                                    struct pr_buf *reterr);
+/* Deletes one backup, or its remains. */
+PR_MUST_USE int pr_catalog_delete(struct pr_storage *s, const char *name, struct pr_buf *reterr);
+/* Deletes all but the newest `keep` backups, and the remains of uploads that began before the newest. ret_oldest: the
+ * name of the oldest that is kept, or empty. */
+PR_MUST_USE int pr_catalog_prune(struct pr_storage *s, size_t keep, char ret_oldest[BACKUP_STAMP_LEN + 1],
+                                 struct pr_buf *reterr);
+
+/* PR_ECONFLICT: it belongs to another cluster; PR_ENOTFOUND: to none. */
+PR_MUST_USE int pr_catalog_check_owner(struct pr_storage *s, uint64_t cluster_id, struct pr_buf *reterr);
+PR_MUST_USE int pr_catalog_set_owner(struct pr_storage *s, uint64_t cluster_id, struct pr_buf *reterr);
+
+PR_MUST_USE int pr_catalog_put_key(struct pr_storage *s, const struct master_key *key, struct pr_buf *reterr);
+/* Oldest last. PR_ECORRUPT: one is damaged, and *ret has the others. */
+PR_MUST_USE int pr_catalog_read_keys(struct pr_storage *s, struct master_list *ret, struct pr_buf *reterr);
+
+#endif

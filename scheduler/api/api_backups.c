@@ -1,0 +1,54 @@
+/* api_backups.c - the backups of backup.to (scheduler/backup). */
+#include <jansson.h>
+
+#include "common/base/json.h"
+#include "common/json/tree.h"
+#include "scheduler/api/api.h"
+#include "scheduler/backup/backups.h"
+
+void sched_api_backups(void *data, const struct pr_http_request *req, struct pr_http_response *out)
+{
+    struct node *n = data;
+    struct backups *x = n->backups;
+    const struct backup_state s = x == NULL ? (struct backup_state){0} : sched_backups_state(x);
+    const struct backup_result *last = &s.last_requested;
+    (void)req;
+    pr_json(&out->body, J_OPEN_OBJECT(NULL), J_STR("node", n->node_id), J_BOOL("running", s.running),
+            J_UINT("shards_done", s.progress.shards_done), J_UINT("shards", s.progress.shards),
+            J_UINT("bytes", s.progress.bytes), J_OR_NULL(s.newest_s != 0, J_UINT("newest_ms", s.newest_s * 1000)),
+            J_UINT("requests", s.requests));
+    if (last->request != 0)
+        pr_json(&out->body, J_OBJECT("last_requested", J_UINT("request", last->request), J_STR("name", last->name),
+                                     J_UINT("bytes", last->bytes), J_STR("error", last->error)));
+    pr_json(&out->body, J_CLOSE_OBJECT, J_END_LINE);
+}
+
+static bool is_switch(const json_t *value) { return value == NULL || json_is_boolean(value); }
+
+void sched_api_backups_start(void *data, const struct pr_http_request *req, struct pr_http_response *out)
+{
+    struct node *n = data;
+    json_t *body = sched_api_read_json(req, "rescue claim reason", out);
+    if (body == NULL)
+        return;
+    const struct backup_wish wish = {pr_tree_flag(body, "rescue"), pr_tree_flag(body, "claim")};
+    struct pr_config *config = sched_node_config(n);
+    struct backups *x = n->backups;
+    if (!is_switch(json_object_get(body, "rescue")) || !is_switch(json_object_get(body, "claim"))) {
+        pr_http_error(out, 400, "bad_body", "rescue and claim must be true or false");
+    } else if (config->backup.to == NULL) {
+        pr_http_error(out, 409, "no_storage", "set backup.to and backup.key_file in the configuration");
+    } else if (x == NULL) {
+        pr_http_error(out, 503, "no_queue", "this node is starting, or has no place in a cluster yet");
+    } else if (!wish.rescue && !sched_replicas_leads(&n->replicas, 0)) {
+        sched_api_say_leader(n, 0, out);
+    } else {
+        pr_json(&out->body,
+                J_OBJECT(NULL, J_STR("node", n->node_id), J_UINT("request", sched_backups_request(x, wish))),
+                J_END_LINE);
+        sched_api_audit(n, req, wish.claim ? "claim storage and back up" : "back up", pr_slice_str(config->backup.to),
+                        pr_slice_str(pr_tree_text(body, "reason")), out->status);
+    }
+    pr_config_unref(config);
+    json_decref(body);
+}

@@ -1,0 +1,367 @@
+/* A thread that hangs in the storage is abandoned at the stop. So after it has waited there, it uses the node only if
+ * `stopping` is false. */
+#include "scheduler/backup/backups.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "common/backup/catalog.h"
+#include "common/sys/clock.h"
+#include "scheduler/backup/saved_keys.h"
+#include "scheduler/backup/schedule.h"
+#include "scheduler/events/follower.h"
+#include "scheduler/shard/replicas.h"
+#include "scheduler/state/keyring.h"
+#include "scheduler/state/metrics.h"
+
+#define SUBJECT PR_SLICE_LIT("backup.to")
+
+enum { TURN_MS = 1000, POLL_MS = 200, STOP_MS = 2000, LOOK_MS = 60000, LOOK_AGAIN_MS = 10000 };
+enum { SETTLE_MS = 10000 }; /* by then all shards have leaders, and their journals have begun */
+enum { FAULT_OF_LOOK, FAULT_OF_RUN, FAULT_NR };
+
+struct backups {
+    struct follower follower;
+    struct backup_node n;
+    uint64_t on_duty_since_s; /* of the main thread; 0: it is not */
+
+    /* Of the thread. */
+    bool leads, on_duty;
+    struct pr_config *looked_with; /* a reference; NULL: it has not looked on this duty */
+    struct pr_storage *storage;    /* NULL: the last look has failed */
+    pr_mono next_look, not_before;
+    unsigned failures;
+    char newest[BACKUP_STAMP_LEN + 1]; /* of any cluster */
+    struct saved_keys keys;
+    struct backup_upload upload;
+    struct backup_result run;
+    bool rescuing;
+
+    pthread_mutex_t lock; /* for the rest */
+    struct backup_state state;
+    struct backup_wish wish;
+    uint64_t taken; /* requests */
+    char faults[FAULT_NR][PR_PROBLEM_TEXT_MAX];
+};
+
+static void set_fault(struct backups *x, int of, const char *text)
+{
+    pthread_mutex_lock(&x->lock);
+    (void)snprintf(x->faults[of], sizeof x->faults[of], "%s", text);
+    pthread_mutex_unlock(&x->lock);
+}
+
+static void set_newest(struct backups *x, uint64_t taken_s, uint64_t bytes)
+{
+    pthread_mutex_lock(&x->lock);
+    x->state.newest_s = taken_s;
+    x->state.newest_bytes = bytes;
+    pthread_mutex_unlock(&x->lock);
+}
+
+/* ---- the storage ---- */
+
+/* Backups without an owner may be a copy of another cluster's. */
+static int take_storage(struct backups *x, bool claim, struct pr_buf *why)
+{
+    int rc = pr_catalog_check_owner(x->storage, x->n.cluster_id, why);
+    if (rc == PR_ENOTFOUND && x->newest[0] != '\0' && !claim)
+        pr_buf_str(why, ", although there are backups: take them over with postrider backup now --claim");
+    else if (rc == PR_ENOTFOUND || (claim && (rc == PR_ECONFLICT || rc == PR_ECORRUPT))) {
+        pr_buf_clear(why);
+        rc = pr_catalog_set_owner(x->storage, x->n.cluster_id, why);
+    }
+    return rc;
+}
+
+/* A backup that is damaged, or of the cluster that this one was restored from, does not count. */
+static int read_newest(struct backups *x, struct pr_buf *why)
+{
+    struct backup b;
+    uint64_t of = 0;
+    x->newest[0] = '\0';
+    int rc = pr_catalog_read(x->storage, x->newest, &b, why);
+    if (rc == PR_EIO || rc == PR_ECLOSED)
+        return rc;
+    bool own = rc == 0 && pr_parse_hex64(pr_slice_str(b.cluster), &of) == 0 && of == x->n.cluster_id;
+    set_newest(x, own ? b.taken_s : 0, own ? b.bytes : 0);
+    pr_buf_clear(why);
+    pr_backup_fini(&b);
+    return 0;
+}
+
+static void close_storage(struct backups *x)
+{
+    pr_storage_close(x->storage);
+    x->storage = NULL;
+}
+
+static int look(struct backups *x, bool claim, struct pr_buf *why)
+{
+    close_storage(x);
+    pr_config_unref(x->looked_with);
+    x->looked_with = pr_config_ref(x->follower.config);
+    int rc = pr_storage_open(&x->looked_with->backup, &x->follower.stopping, &x->storage, why);
+    if (rc == 0)
+        rc = read_newest(x, why);
+    if (rc == 0)
+        rc = take_storage(x, claim, why);
+    if (rc == 0)
+        rc = x->follower.stopping ? PR_ECLOSED : sched_saved_keys_store(&x->keys, x->n.node.keyring, x->storage, why);
+    if (rc != 0)
+        close_storage(x);
+    set_fault(x, FAULT_OF_LOOK, rc == 0 ? "" : pr_buf_cstr(why));
+    x->next_look = pr_mono_add(pr_clock_now().mono, rc == 0 ? LOOK_MS : LOOK_AGAIN_MS);
+    return rc;
+}
+
+static bool must_look(struct backups *x)
+{
+    return x->looked_with != x->follower.config || pr_clock_now().mono.ms >= x->next_look.ms ||
+           (x->storage != NULL && sched_saved_keys_lack(&x->keys, x->n.node.keyring));
+}
+
+static int prune(struct backups *x, struct pr_buf *why)
+{
+    char oldest[BACKUP_STAMP_LEN + 1];
+    return pr_catalog_prune(x->storage, x->follower.config->backup.keep, oldest, why);
+}
+
+/* ---- one backup ---- */
+
+static void publish(struct backups *x, bool ended)
+{
+    pthread_mutex_lock(&x->lock);
+    x->state.running = !ended;
+    x->state.progress = x->upload.progress;
+    if (ended && x->run.request != 0)
+        x->state.last_requested = x->run;
+    pthread_mutex_unlock(&x->lock);
+}
+
+static void end_run(struct backups *x, const char *error)
+{
+    const bool failed = error[0] != '\0';
+    if (x->follower.stopping)
+        return;
+    x->run.bytes = x->upload.progress.bytes;
+    x->failures = failed ? x->failures + 1 : 0;
+    x->not_before = pr_mono_add(pr_clock_now().mono, sched_backup_retry_ms(PR_MAX(x->failures, 1U)));
+    (void)snprintf(x->run.error, sizeof x->run.error, "%s", error);
+    pr_metric_inc1(x->n.metrics, SM_BACKUPS, failed);
+    if (failed)
+        pr_warn(x->n.node.log, "backup_failed", PR_S("name", x->run.name), PR_S("error", error));
+    else
+        pr_info(x->n.node.log, "backup_complete", PR_S("name", x->run.name), PR_U("bytes", x->run.bytes));
+    publish(x, true);
+}
+
+/* The child has ended. What it leaves if the storage is away goes after the next good backup. */
+static void finish(struct backups *x, int rc, struct pr_buf *why)
+{
+    struct pr_buf later = {0};
+    int tidied = look(x, false, &later);
+    if (tidied == 0 && rc != 0)
+        tidied = pr_catalog_delete(x->storage, x->run.name, &later);
+    else if (tidied == 0 && !x->rescuing)
+        tidied = prune(x, &later);
+    if (rc != 0)
+        x->next_look = pr_clock_now().mono; /* it may have seen the manifest that is deleted now */
+    set_fault(x, FAULT_OF_RUN, pr_buf_cstr(rc != 0 || tidied == 0 || x->storage == NULL ? why : &later));
+    end_run(x, pr_buf_cstr(why));
+    pr_buf_fini(&later);
+}
+
+static void begin(struct backups *x, uint64_t request, struct backup_wish wish)
+{
+    const struct pr_config *c = x->follower.config;
+    struct pr_buf why = {0};
+    x->run = (struct backup_result){.request = request};
+    x->upload.progress = (struct upload_progress){0};
+    x->rescuing = wish.rescue;
+    int rc = x->leads || wish.rescue ? look(x, wish.claim, &why) : PR_ENOTLEADER;
+    if (rc == PR_ENOTLEADER)
+        pr_buf_str(&why, "this node no longer leads shard 0: try again");
+    uint64_t after_s = pr_backup_stamp_time(pr_slice_str(x->newest)) + 1;
+    pr_backup_stamp(PR_MAX(pr_clock_now().wall.ms / 1000, after_s), x->run.name);
+    const struct upload_wish w = {x->n.config_file, c->data_dir, c->backup.to, x->run.name, wish.rescue, x->n.node.log};
+    if (rc == 0 && !x->follower.stopping && sched_upload_start(&x->upload, &w, &why) != 0)
+        set_fault(x, FAULT_OF_RUN, pr_buf_cstr(&why));
+    if (x->upload.pid != 0) {
+        pr_info(x->n.node.log, "backup_started", PR_S("name", x->run.name), PR_S("to", c->backup.to));
+        publish(x, false);
+    } else {
+        end_run(x, pr_buf_cstr(&why));
+    }
+    pr_buf_fini(&why);
+}
+
+static void go_on(struct backups *x)
+{
+    struct pr_buf why = {0};
+    int rc = PR_ENOTLEADER;
+    if (x->leads || x->rescuing) {
+        rc = sched_upload_poll(&x->upload, POLL_MS, &why);
+    } else {
+        sched_upload_kill(&x->upload);
+        pr_buf_str(&why, "another node leads shard 0 now, and takes over the backups");
+    }
+    if (rc == PR_EAGAIN)
+        publish(x, false);
+    else
+        finish(x, rc, &why);
+    pr_buf_fini(&why);
+}
+
+/* ---- the thread ---- */
+
+static void change_duty(struct backups *x, bool on_duty)
+{
+    x->on_duty = on_duty;
+    x->failures = 0;
+    x->not_before = pr_mono_add(pr_clock_now().mono, SETTLE_MS);
+    x->next_look = pr_clock_now().mono;
+    x->keys.n = 0;
+    close_storage(x);
+    set_newest(x, 0, 0);
+    for (int of = 0; of < FAULT_NR; of++)
+        set_fault(x, of, "");
+}
+
+static uint64_t take_request(struct backups *x, struct backup_wish *ret)
+{
+    pthread_mutex_lock(&x->lock);
+    uint64_t request = x->state.requests > x->taken ? x->state.requests : 0;
+    x->taken = x->state.requests;
+    *ret = x->wish;
+    x->wish = (struct backup_wish){0};
+    pthread_mutex_unlock(&x->lock);
+    return request;
+}
+
+static bool is_due(struct backups *x)
+{
+    struct pr_now now = pr_clock_now();
+    uint64_t newest_s = sched_backups_state(x).newest_s;
+    return x->on_duty && x->storage != NULL && now.mono.ms >= x->not_before.ms &&
+           (x->failures > 0 ||
+            sched_backup_is_due(newest_s, x->follower.config->backup.every_ms / 1000, now.wall.ms / 1000));
+}
+
+static uint64_t watch_node(void *data)
+{
+    struct backups *x = data;
+    x->leads = sched_replicas_leads(x->n.node.shards, 0);
+    sched_saved_keys_watch(&x->keys, &x->n.node);
+    return TURN_MS;
+}
+
+static uint64_t work(void *data, uint64_t pause_ms)
+{
+    struct backups *x = data;
+    struct backup_wish wish;
+    struct pr_buf ignored = {0};
+    bool on_duty = x->leads && x->follower.config->backup.to != NULL;
+    if (on_duty != x->on_duty)
+        change_duty(x, on_duty);
+    if (on_duty && must_look(x))
+        (void)look(x, false, &ignored);
+    pr_buf_fini(&ignored);
+    if (x->follower.stopping)
+        return 0;
+    if (x->upload.pid != 0) {
+        go_on(x);
+        return 0;
+    }
+    uint64_t request = take_request(x, &wish);
+    if (request != 0 || is_due(x))
+        begin(x, request, wish);
+    return x->upload.pid != 0 ? 0 : pause_ms;
+}
+
+static void end_thread(void *data)
+{
+    struct backups *x = data;
+    sched_upload_kill(&x->upload);
+    close_storage(x);
+    pr_config_unref(x->looked_with);
+}
+
+/* ---- other threads ---- */
+
+uint64_t sched_backups_request(struct backups *x, struct backup_wish wish)
+{
+    pthread_mutex_lock(&x->lock);
+    uint64_t request = ++x->state.requests;
+    x->wish = (struct backup_wish){x->wish.rescue || wish.rescue, x->wish.claim || wish.claim};
+    pthread_mutex_unlock(&x->lock);
+    sched_follower_wake(&x->follower);
+    return request;
+}
+
+struct backup_state sched_backups_state(struct backups *x)
+{
+    pthread_mutex_lock(&x->lock);
+    struct backup_state state = x->state;
+    pthread_mutex_unlock(&x->lock);
+    return state;
+}
+
+static void report(struct backups *x, const struct pr_config *c, bool on_duty)
+{
+    const struct backup_state state = sched_backups_state(x);
+    const uint64_t now_s = pr_clock_now().wall.ms / 1000;
+    struct pr_log *log = x->n.node.log;
+    char fault[PR_PROBLEM_TEXT_MAX];
+    pthread_mutex_lock(&x->lock);
+    memcpy(fault, x->faults[x->faults[FAULT_OF_LOOK][0] != '\0' ? FAULT_OF_LOOK : FAULT_OF_RUN], sizeof fault);
+    pthread_mutex_unlock(&x->lock);
+    if (!on_duty || x->on_duty_since_s == 0)
+        x->on_duty_since_s = on_duty ? now_s : 0;
+    const uint64_t since_s = state.newest_s != 0 ? state.newest_s : x->on_duty_since_s;
+    pr_metric_set(x->n.metrics, SM_BACKUP_TIME, 0, 0, 0, on_duty ? (int64_t)state.newest_s : 0);
+    pr_metric_set(x->n.metrics, SM_BACKUP_BYTES, 0, 0, 0, on_duty ? (int64_t)state.newest_bytes : 0);
+    pr_metric_set(x->n.metrics, SM_BACKUP_RUNNING, 0, 0, 0, state.running);
+    if (on_duty && fault[0] != '\0')
+        pr_problem(log, PR_PROBLEM_BACKUP_FAILING, SUBJECT, 0, "Backups fail, while mail moves: %s.", fault);
+    else if (on_duty && sched_backup_is_overdue(since_s, c->backup.every_ms / 1000, now_s))
+        pr_problem(log, PR_PROBLEM_BACKUP_FAILING, SUBJECT, 0,
+                   "No backup has been completed for %" PRIu64 " minutes: %s may be too slow, or hang.",
+                   (now_s - since_s) / 60, c->backup.to);
+    else
+        pr_problem_end(log, PR_PROBLEM_BACKUP_FAILING, SUBJECT);
+}
+
+void sched_backups_tend(struct backups *_Atomic *at, const struct backup_node *n, struct pr_config *config)
+{
+    static const struct follower_ops ops = {
+        .thread_name = "backups", .low_priority = true, .read = watch_node, .send = work, .end = end_thread};
+    struct backups *x = *at;
+    if (n->node.shards->homes == 0 || n->node.writes == NULL || n->cluster_id == 0)
+        return;
+    if (x == NULL) {
+        x = pr_new(struct backups);
+        x->n = *n;
+        pthread_mutex_init(&x->lock, NULL);
+        sched_follower_init(&x->follower, &ops, x, n->node.shards);
+        sched_upload_clean(config->data_dir);
+    }
+    const bool leads = sched_replicas_leads(n->node.shards, 0), on = config->backup.to != NULL;
+    (void)sched_follower_tend(&x->follower, config, on || (leads && sched_keyring_current(n->node.keyring) != 0));
+    report(x, config, on && leads);
+    *at = x;
+}
+
+void sched_backups_stop(struct backups *x)
+{
+    if (x == NULL)
+        return;
+    sched_follower_dismiss(&x->follower);
+    if (!sched_follower_join(&x->follower, pr_mono_add(pr_clock_now().mono, STOP_MS))) {
+        sched_follower_abandon(&x->follower);
+        return;
+    }
+    sched_follower_fini(&x->follower);
+    pthread_mutex_destroy(&x->lock);
+    pr_free(x);
+}

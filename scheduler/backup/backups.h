@@ -1,0 +1,46 @@
+/* backups.h - makes the backups of backup.to, on a schedule and on request, and reports when they fail.
+ *
+ * Owns: a thread, which starts when it is first needed. Thread: the main one, unless noted. */
+#ifndef PR_SCHEDULER_BACKUP_BACKUPS_H
+#define PR_SCHEDULER_BACKUP_BACKUPS_H
+
+#include "common/backup/manifest.h"
+#include "common/net/problems.h"
+#include "scheduler/backup/upload.h"
+#include "scheduler/events/event_node.h"
+
+struct backups;
+
+struct backup_node {
+    struct event_node node;
+    struct pr_metrics *metrics;
+    const char *config_file; /* borrowed until stop */
+    uint64_t cluster_id;
+};
+/* Call it once a second. Sets *x once the node has its shards. */
+void sched_backups_tend(struct backups *_Atomic *x, const struct backup_node *n, struct pr_config *config);
+/* Does not wait for storage that hangs. NULL is a no-op. */
+void sched_backups_stop(struct backups *x);
+
+struct backup_wish {
+    bool rescue; /* on this node, even if no shard has a leader */
+    bool claim;  /* the storage becomes this cluster's */
+};
+/* Any thread. A backup begins after the one that may be running. Returns the number of the request. */
+uint64_t sched_backups_request(struct backups *x, struct backup_wish wish);
+
+struct backup_state {
+    bool running;
+    struct upload_progress progress;
+    uint64_t newest_s, newest_bytes; /* 0: this node knows of none */
+    uint64_t requests;
+    struct backup_result {
+        uint64_t request, bytes; /* it answers all requests up to this one */
+        char name[BACKUP_STAMP_LEN + 1];
+        char error[PR_PROBLEM_TEXT_MAX]; /* empty: it is complete */
+    } last_requested;
+};
+/* Any thread. */
+struct backup_state sched_backups_state(struct backups *x);
+
+#endif
