@@ -53,6 +53,7 @@ ROW(GUARD,      GATE, "guard/*",               LE64(guard),     ZERO,  TIMED,   
 ROW(TENANT_MESSAGE,   DEDUP, "\377am*", BYTES, ANY,  TIMED, NULL) /* tenant_mail.h */
 ROW(TENANT_TOTALS,    DEDUP, "\377at*", PROTO(queued), ANY, TIMED, NULL)
 ROW(DICTIONARY_USE,   DEDUP, "\377c*",  BYTES, ANY,  TIMED, NULL) /* dictionary_rows.h */
+ROW(JOURNAL,          DEDUP, "\377j*",  BYTES, ANY,  TIMED, NULL) /* journal_rows.h */
 ROW(REQUEST,          DEDUP, "\377k*",  BYTES, ANY,  TIMED, NULL) /* apply/fsm_requests.h */
 ROW(IMPORT,           DEDUP, "\377m*",  BYTES, ANY,  TIMED, NULL)
 ROW(NOTE,             DEDUP, "\377n*",  BYTES, ANY,  TIMED, NULL) /* apply/fsm_notes.c */

@@ -56,6 +56,7 @@ static void test_keys(void **state)
                                                       "\377am",
                                                       "\377at",
                                                       "\377c",
+                                                      "\377j",
                                                       "\377k",
                                                       "\377m",
                                                       "\377n",
