@@ -21,6 +21,7 @@ const struct shard_part *const sched_shard_parts[] = {
     &sched_shard_admit_part,
     &sched_shard_walls_part,
     &sched_shard_clock_part,
+    &sched_shard_journal_part, /* before the parts whose commands it records */
     &sched_shard_stats_part,   /* updates the view, which later parts read */
     &sched_shard_suspend_part, /* these tell the core what limits mail, before it hears of flows */
     &sched_shard_stops_part,

@@ -44,7 +44,7 @@ extern const struct shard_part sched_shard_announce_part, sched_shard_confirm_pa
 extern const struct shard_part sched_shard_copies_part, sched_shard_publish_part, sched_shard_stops_part;
 
 extern const struct shard_part sched_shard_admit_part, sched_shard_content_part, sched_shard_unpack_part;
-extern const struct shard_part sched_shard_customers_part, sched_shard_tenants_part;
+extern const struct shard_part sched_shard_customers_part, sched_shard_tenants_part, sched_shard_journal_part;
 
 extern const struct shard_part *const sched_shard_parts[]; /* ends with NULL */
 #define SHARD_EACH(hook, ...)                                                                                          \

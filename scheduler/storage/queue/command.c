@@ -35,6 +35,7 @@ const char *const pr_cmd_type_names[CMD_TYPE_NR] = {
     [CMD_DICTIONARY_REAP] = "dictionary_reap",
     [CMD_CUSTOMERS] = "customers",
     [CMD_STATS] = "stats",
+    [CMD_JOURNAL] = "journal",
 };
 
 enum { HEADER_LEN = 24, NOW_AT = 8, ACKED_AT = 16, PAD = 8, HAS_REQUEST = 0x80, REQUEST_ROW = 0x40, HAS_KIND = 0x20 };
@@ -261,6 +262,18 @@ static int put_customers(struct pr_buf *b, const struct cmd_customers *c)
     return 0;
 }
 
+static void put_journal(struct pr_buf *b, const struct cmd_journal *c)
+{
+    pr_buf_u8(b, c->op);
+    pr_buf_le64(b, c->from);
+    pr_buf_le64(b, c->to);
+    pr_buf_le64(b, c->bytes);
+    pr_buf_le64(b, c->msg_id);
+    pr_buf_le16(b, c->group);
+    pr_buf_le16(b, c->index);
+    pr_buf_u8(b, c->event);
+}
+
 static int put_payload(struct pr_buf *b, const struct cmd *c)
 {
     switch (c->type) {
@@ -327,6 +340,9 @@ static int put_payload(struct pr_buf *b, const struct cmd *c)
         return put_customers(b, &c->customers);
     case CMD_STATS:
         put_stats(b, &c->stats);
+        return 0;
+    case CMD_JOURNAL:
+        put_journal(b, &c->journal);
         return 0;
     case CMD_NONE:
     case CMD_TYPE_NR:

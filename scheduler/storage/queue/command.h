@@ -76,6 +76,7 @@ enum cmd_type {
     CMD_STATS,     /* from WIRE_LEVEL_STATISTICS on */
     CMD_INDEX,     /* from WIRE_LEVEL_SERVICE on: adds so many more messages to the index by tenant */
     CMD_ERASE,     /* from WIRE_LEVEL_SERVICE on */
+    CMD_JOURNAL,   /* from WIRE_LEVEL_RECOVERY on */
     CMD_TYPE_NR,
 };
 extern const char *const pr_cmd_type_names[CMD_TYPE_NR];
@@ -270,6 +271,22 @@ struct cmd_stats {
     struct pr_slice usage; /* edits of the monthly totals */
 };
 
+/* The journal for backups (journal_rows.h). */
+enum cmd_journal_op {
+    CMD_JOURNAL_OFF,
+    CMD_JOURNAL_ON,     /* `bytes` may wait */
+    CMD_JOURNAL_DROP,   /* the rows [from, to), of so many `bytes`, are stored outside the cluster */
+    CMD_JOURNAL_FINISH, /* in a restore: that recipient has had this final event. Its group must have no lease */
+    CMD_JOURNAL_OP_NR,
+};
+struct cmd_journal {
+    enum cmd_journal_op op;
+    uint64_t from, to, bytes;
+    uint64_t msg_id;
+    uint16_t group, index;
+    uint8_t event;
+};
+
 /* A new leader announces its term, and the difference between its wall clock and the time of its entries. */
 struct cmd_epoch {
     uint64_t term;
@@ -298,6 +315,7 @@ struct cmd {
         struct cmd_heard heard;
         struct cmd_customers customers;
         struct cmd_stats stats;
+        struct cmd_journal journal;
         struct cmd_dictionary dictionary; /* DICTIONARY, DICTIONARY_REAP */
     };
 };

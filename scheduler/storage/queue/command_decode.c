@@ -336,6 +336,21 @@ static int get_customers(struct pr_slice *in, struct cmd_customers *c)
     return pr_wire_changes_valid(c->changes) && (c->heard.len == 0 || pr_mail_heard_valid(c->heard)) ? 0 : PR_EPARSE;
 }
 
+static int get_journal(struct pr_slice *in, struct cmd_journal *c)
+{
+    uint8_t op;
+    PR_TRY(pr_get_u8(in, &op));
+    PR_TRY(pr_get_le64(in, &c->from));
+    PR_TRY(pr_get_le64(in, &c->to));
+    PR_TRY(pr_get_le64(in, &c->bytes));
+    PR_TRY(pr_get_le64(in, &c->msg_id));
+    PR_TRY(pr_get_le16(in, &c->group));
+    PR_TRY(pr_get_le16(in, &c->index));
+    PR_TRY(pr_get_u8(in, &c->event));
+    c->op = (enum cmd_journal_op)op;
+    return op < CMD_JOURNAL_OP_NR && (op != CMD_JOURNAL_FINISH || pr_mail_event_is_final((enum mail_event)c->event)) ? 0 : PR_EPARSE;
+}
+
 static int get_payload(struct pr_slice *in, struct pr_arena *arena, struct cmd *c)
 {
     switch (c->type) {
@@ -387,6 +402,8 @@ static int get_payload(struct pr_slice *in, struct pr_arena *arena, struct cmd *
         return get_customers(in, &c->customers);
     case CMD_STATS:
         return get_stats(in, &c->stats);
+    case CMD_JOURNAL:
+        return get_journal(in, &c->journal);
     case CMD_NONE:
     case CMD_TYPE_NR:
         break;

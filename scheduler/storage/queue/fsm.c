@@ -18,6 +18,7 @@
 #include "scheduler/storage/queue/apply/fsm_dictionary.h"
 #include "scheduler/storage/queue/apply/fsm_erase.h"
 #include "scheduler/storage/queue/apply/fsm_internal.h"
+#include "scheduler/storage/queue/apply/fsm_journal.h"
 #include "scheduler/storage/queue/apply/fsm_requests.h"
 #include "scheduler/storage/queue/apply/fsm_tenants.h"
 
@@ -144,6 +145,8 @@ static int load_all(struct fsm *f)
     if (err == 0)
         err = pr_fsm_events_load(f);
     if (err == 0)
+        err = pr_journal_head_peek(f->stage, &f->journal.head);
+    if (err == 0)
         err = pr_fsm_flows_load(f);
     if (err == 0)
         err = load_dedup(f);
@@ -180,6 +183,7 @@ void pr_fsm_free(struct fsm *f)
     pr_ages_fini(&f->ages);
     pr_fsm_tenants_free(f->tenants);
     pr_fsm_events_fini(f);
+    pr_fsm_journal_fini(f);
     pr_stage_free(f->stage);
     pr_arena_fini(&f->arena);
     pr_buf_fini(&f->dedup_row);
@@ -197,6 +201,7 @@ int pr_fsm_adopt(struct fsm *f, const char *path, struct pr_buf *reterr)
     pr_dedup_fini(&f->dedup);
     pr_fsm_events_fini(f); /* an entry that failed may have left some */
     f->log = (struct event_log){0};
+    pr_fsm_journal_fini(f);
     pr_map_init(&f->flows, 0);
     pr_map_init(&f->flow_names, 0);
     f->counters = (struct rec_counters){0};
@@ -268,6 +273,8 @@ static int apply_command(struct fsm *f, const struct cmd *c)
         return pr_fsm_apply_customers(f, &c->customers);
     case CMD_STATS:
         return pr_fsm_apply_stats(f, &c->stats);
+    case CMD_JOURNAL:
+        return pr_fsm_apply_journal(f, &c->journal);
     case CMD_NONE:
     case CMD_TYPE_NR:
         break;
@@ -349,6 +356,7 @@ static int apply_entry(struct fsm *f, uint64_t index, struct pr_slice entry)
     }
     end_dedup(f);
     pr_fsm_events_end(f);
+    pr_fsm_journal_end(f);
     return pr_fsm_dictionaries_end(f);
 }
 
@@ -359,6 +367,7 @@ int pr_fsm_apply(struct fsm *f, uint64_t index, uint64_t term, struct pr_slice e
     if (index <= f->applied)
         return 0;
     f->effects = effects;
+    f->term = term;
     pr_fsm_flows_forget_dropped(f);
     pr_stage_lock(f->stage);
     int err = apply_entry(f, index, entry);
@@ -376,6 +385,14 @@ int pr_fsm_apply(struct fsm *f, uint64_t index, uint64_t term, struct pr_slice e
     f->applied = index;
     f->applied_term = term;
     return spill && f->spill_holds == 0 ? pr_fsm_spill(f) : 0;
+}
+
+int pr_fsm_replay(struct fsm *f, struct pr_slice entry)
+{
+    f->replaying = true;
+    int err = pr_fsm_apply(f, f->applied + 1, f->applied_term, entry, NULL);
+    f->replaying = false;
+    return err;
 }
 
 void pr_fsm_skip(struct fsm *f, uint64_t index, uint64_t term)

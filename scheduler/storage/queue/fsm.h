@@ -163,6 +163,9 @@ void pr_fsm_free(struct fsm *f);
 /* Applies one entry. Entries at or below pr_fsm_applied are skipped (0, no effects). effects may be NULL. */
 PR_MUST_USE int pr_fsm_apply(struct fsm *f, uint64_t index, uint64_t term, struct pr_slice entry,
                              struct fsm_effects *effects);
+/* For a restore: applies an entry from the backups' journal as the next one. Its events count in the balances and are not written again, and
+ * changes to customers are made whatever has become of their objects. */
+PR_MUST_USE int pr_fsm_replay(struct fsm *f, struct pr_slice entry);
 /* Callbacks that note which command is being applied, so that a command that crashes the process again and again can be
  * left out. The watcher must leave out the same commands on all replicas, because their states must stay equal. */
 struct fsm_watch {

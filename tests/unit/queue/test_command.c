@@ -107,6 +107,7 @@ static void all_types(struct cmd_batch *b)
         {.type = CMD_STATS, .stats = {CMD_STATS_EDIT, 23, 24, 25, 26, .bytes = PR_SLICE_LIT("cells")}},
         {.type = CMD_INDEX, .n_messages = 27},
         {.type = CMD_ERASE, .erase = PR_SLICE_LIT("edit")},
+        {.type = CMD_JOURNAL, .journal = {CMD_JOURNAL_FINISH, 1, 2, 3, 4, 5, 6, MAIL_EVENT_BOUNCED}},
     };
     assert_int_equal(PR_ARRAY_LEN(commands), count_types());
     for (size_t i = 0; i < PR_ARRAY_LEN(commands); i++) {
@@ -171,6 +172,10 @@ static void assert_command(const struct cmd *c)
         break;
     case CMD_EPOCH:
         assert_true(c->epoch.term == 7 && c->epoch.ahead_ms == 8);
+        break;
+    case CMD_JOURNAL:
+        assert_true(c->journal.op == CMD_JOURNAL_FINISH && c->journal.from == 1 && c->journal.to == 2 && c->journal.bytes == 3 &&
+                    c->journal.msg_id == 4 && c->journal.group == 5 && c->journal.index == 6 && c->journal.event == MAIL_EVENT_BOUNCED);
         break;
     case CMD_INDEX:
         assert_true(c->n_messages == 27);

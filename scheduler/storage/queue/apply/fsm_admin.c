@@ -1,5 +1,5 @@
 /* fsm_admin.c - commands of operators and of the scheduler itself: HOLD, UNHOLD, DELETE, RETRY, GATE_PUT and GATE_DEL, EPOCH. */
-#include "scheduler/storage/queue/apply/fsm_internal.h"
+#include "scheduler/storage/queue/apply/fsm_journal.h"
 
 static void answer(struct fsm *f, enum cmd_type type, uint64_t id, enum fsm_status status, uint32_t count)
 {
@@ -69,6 +69,7 @@ int pr_fsm_apply_hold(struct fsm *f, uint64_t msg_id)
     if (err == 0 && status == FSM_OK && m.rec.held)
         status = FSM_CONFLICT;
     if (err == 0 && status == FSM_OK) {
+        pr_fsm_journal_command(f, &(struct cmd){.type = CMD_HOLD, .admin = {.msg_id = msg_id}});
         pr_fsm_set_held(f, &m, true);
         err = each_group(f, &m, 0, hold_group, &count);
         if (err == 0)
@@ -112,6 +113,7 @@ int pr_fsm_apply_unhold(struct fsm *f, const struct cmd_admin *a)
     if (err == 0 && status == FSM_OK && !m.rec.held)
         status = FSM_CONFLICT;
     if (err == 0 && status == FSM_OK) {
+        pr_fsm_journal_command(f, &(struct cmd){.type = CMD_UNHOLD, .admin = *a});
         pr_fsm_set_held(f, &m, false);
         err = each_group(f, &m, a->due_ms, unhold_group, &count);
         if (err == 0)
@@ -203,6 +205,8 @@ int pr_fsm_apply_gate(struct fsm *f, enum cmd_type type, const struct cmd_gate *
         pr_stage_remove(f->stage, KV_GATE, g->key);
     else
         status = FSM_GONE;
+    if (status == FSM_OK)
+        pr_fsm_journal_command(f, &(struct cmd){.type = type, .gate = *g});
     answer(f, type, 0, status, status == FSM_OK);
     return 0;
 }

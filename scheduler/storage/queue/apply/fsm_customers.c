@@ -2,6 +2,7 @@
  * refused: the node that sent it reads it there, and a repeat after a change of leader finds it and does nothing. */
 #include "scheduler/storage/queue/apply/fsm_customers.h"
 
+#include "scheduler/storage/queue/apply/fsm_journal.h"
 #include "scheduler/storage/queue/customer_rows.h"
 
 struct commit {
@@ -132,7 +133,7 @@ static int judge(struct commit *c, const struct wire_change *x, enum cust_verdic
 static int judge_all(struct commit *c, struct cust_outcome *ret)
 {
     *ret = (struct cust_outcome){.verdict = CUST_DONE};
-    for (uint32_t i = 0; i < c->n && ret->verdict == CUST_DONE; i++) {
+    for (uint32_t i = 0; i < c->n && ret->verdict == CUST_DONE && !c->f->replaying; i++) {
         PR_TRY(judge(c, &c->changes[i], &ret->verdict));
         ret->index = ret->verdict == CUST_DONE ? 0 : i;
     }
@@ -228,8 +229,10 @@ static int run(struct commit *c, const struct cmd_customers *command)
     PR_TRY(judge_all(c, &outcome));
     for (uint32_t i = 0; i < c->n && outcome.verdict == CUST_DONE; i++)
         PR_TRY(make(c, &c->changes[i]));
-    if (outcome.verdict == CUST_DONE)
+    if (outcome.verdict == CUST_DONE) {
         PR_TRY(pr_fsm_hear(c->f, command->heard));
+        pr_fsm_journal_command(c->f, &(struct cmd){.type = CMD_CUSTOMERS, .customers = *command});
+    }
     outcome.revision = c->totals.shown.revision;
     return store_outcome(c, &command->token, &outcome);
 }

@@ -3,6 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "scheduler/storage/queue/apply/fsm_dictionary.h"
+#include "scheduler/storage/queue/apply/fsm_journal.h"
 #include "scheduler/storage/queue/apply/fsm_tenants.h"
 #include "scheduler/storage/queue/dictionary_rows.h"
 
@@ -157,6 +158,7 @@ static int edit_note(struct fsm *f, const struct wire_edit *e)
 static int ask_for_purge(struct fsm *f, const struct wire_edit *e)
 {
     (void)e;
+    pr_fsm_journal_purge(f);
     pr_erasure_set_mark(f->stage, ERASURE_PURGE, f->index);
     return 0;
 }
@@ -180,6 +182,9 @@ int pr_fsm_apply_erase(struct fsm *f, struct pr_slice edit)
     int err = e.op < ERASE_OP_NR ? ops[e.op](f, &e) : PR_EVERSION;
     if (err != 0 && err != PR_ENOTFOUND && err != PR_ECONFLICT)
         return err;
+    /* A restored cluster carries out the orders again, so it needs neither their progress nor the other edits. */
+    if (err == 0 && (e.op == ERASE_HASH_KEY || e.op == ERASE_ORDER || e.op == ERASE_SUPPRESSIONS))
+        pr_fsm_journal_command(f, &(struct cmd){.type = CMD_ERASE, .erase = edit});
     pr_fsm_emit(f, FSM_ADMIN_DONE, err == 0 ? FSM_OK : FSM_CONFLICT)->admin.type = CMD_ERASE;
     return 0;
 }

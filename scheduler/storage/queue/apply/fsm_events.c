@@ -1,6 +1,6 @@
 /* fsm_events.c - writes the event log (event_rows.h) and the balances of tenants, in the entry that causes the events; EVENTS and HEARD. */
 #include "common/base/endian.h"
-#include "scheduler/storage/queue/apply/fsm_internal.h"
+#include "scheduler/storage/queue/apply/fsm_journal.h"
 #include "scheduler/storage/queue/balance_pages.h"
 #include "scheduler/storage/queue/event_rows.h"
 
@@ -205,7 +205,11 @@ void pr_fsm_event(struct fsm *f, const struct fsm_msg *m, const struct fsm_group
 {
     static const struct qread_rcpt silence;
     struct event_log *l = &f->log;
+    pr_fsm_journal_event(f, m, g, e);
     if (!is_logged(f, m))
+        return;
+    count_event(f, m, e->kind);
+    if (f->replaying)
         return;
     const struct qread_rcpt *said = e->said == NULL ? &silence : e->said;
     uint64_t from = end_offset(l);
@@ -218,14 +222,13 @@ void pr_fsm_event(struct fsm *f, const struct fsm_msg *m, const struct fsm_group
     pr_buf_len16(&l->row, said->diagnostic);
     pr_buf_len16(&l->row, said->remote);
     number(l, e->kind);
-    count_event(f, m, e->kind);
     pr_event_writers_note(&l->writers, pr_mail_tenant_of(m->rec.tenant), from, end_offset(l), f->now.ms);
 }
 
 void pr_fsm_event_of_pending(struct fsm *f, const struct fsm_msg *m, const struct fsm_group *g, enum mail_event kind, const char *why)
 {
     const struct qread_rcpt said = {.diagnostic = pr_slice_str(why)};
-    for (uint32_t i = 0; is_logged(f, m) && i < g->rec.n_rcpts; i++)
+    for (uint32_t i = 0; (is_logged(f, m) || f->journal.head.on) && i < g->rec.n_rcpts; i++)
         if (g->rec.rcpts == NULL || g->rec.rcpts[i].status == MAIL_RCPT_PENDING)
             pr_fsm_event(f, m, g, &(struct fsm_event){.kind = kind, .index = i, .said = &said});
 }
@@ -320,7 +323,7 @@ int pr_fsm_hear(struct fsm *f, struct pr_slice items)
             return err;
         if (h.quiet && h.kind == MAIL_EVENT_TENANT_DELETED)
             move_to_deleted(f, h.tenant);
-        if (!h.quiet && f->log.head.on)
+        if (!h.quiet && f->log.head.on && !f->replaying)
             log_heard(f, &h);
     }
     return 0;
@@ -333,6 +336,7 @@ int pr_fsm_apply_heard(struct fsm *f, const struct cmd_heard *c)
         return 0;
     }
     PR_TRY(pr_fsm_hear(f, c->items));
+    pr_fsm_journal_command(f, &(struct cmd){.type = CMD_HEARD, .heard = *c});
     answer(f, CMD_HEARD, FSM_OK);
     return 0;
 }

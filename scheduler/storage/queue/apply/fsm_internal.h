@@ -7,6 +7,7 @@
 
 #include "common/base/map.h"
 #include "scheduler/storage/queue/event_writers.h"
+#include "scheduler/storage/queue/journal_rows.h"
 #include "scheduler/storage/queue/records.h"
 #include "scheduler/storage/queue/suppress_news.h"
 #include "scheduler/storage/store/keyspace.h"
@@ -79,6 +80,15 @@ struct event_log {
     struct event_writers writers;
 };
 
+/* fsm_journal.c */
+struct fsm_journal {
+    struct journal_head head;
+    bool changed;      /* the head, by the present entry */
+    struct pr_buf row; /* being written */
+    uint64_t msg_id;   /* whose envelope the next record need not repeat; 0: none */
+    struct pr_buf scratch;
+};
+
 struct fsm {
     struct kv *kv;
     struct stage *stage;
@@ -88,6 +98,7 @@ struct fsm {
     struct fsm_tenants *tenants;
     struct note_count notes;
     struct event_log log;
+    struct fsm_journal journal;
     struct suppress_news listed;
     struct dedup dedup;
     struct pr_buf dedup_row;  /* tokens of the present entry */
@@ -103,7 +114,8 @@ struct fsm {
     struct pr_buf record, name; /* scratch for encoding */
     struct pr_buf released;     /* fsm_dictionary.c */
     pr_wall now;
-    uint64_t index;
+    uint64_t index, term;
+    bool replaying; /* pr_fsm_replay */
     uint32_t command;
     struct fsm_effects *effects;
     struct fsm_effect sink; /* receives effects when the caller wants none */

@@ -4,6 +4,7 @@
  * the pending recipients without a report, then add the new groups after the old ones. Group numbers are never reused,
  * because the keys of their rows may be written only once. Failures that still have to be reported stay as they are. */
 #include "scheduler/storage/queue/apply/fsm_internal.h"
+#include "scheduler/storage/queue/apply/fsm_journal.h"
 #include "scheduler/storage/queue/apply/fsm_tenants.h"
 
 static int check_groups(struct fsm *f, const struct cmd_replace *r, const struct fsm_msg *m, enum fsm_status *ret)
@@ -97,8 +98,10 @@ int pr_fsm_apply_replace(struct fsm *f, const struct cmd_replace *r)
     struct fsm_msg m;
     enum fsm_status status;
     int err = check(f, r, &m, &status);
-    if (err == 0 && status == FSM_OK)
+    if (err == 0 && status == FSM_OK) {
+        pr_fsm_journal_command(f, &(struct cmd){.type = CMD_REPLACE, .replace = *r}); /* before the records of its events */
         err = replace(f, r->by, &m);
+    }
     if (err != 0)
         return err;
     struct fsm_effect *x = pr_fsm_emit(f, FSM_ADMIN_DONE, status);
