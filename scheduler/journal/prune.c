@@ -1,0 +1,33 @@
+#include "scheduler/journal/prune.h"
+
+#include "scheduler/journal/segment.h"
+
+enum { MARGIN_MS = 3600 * 1000 }; /* the clocks of nodes differ */
+
+/* UINT64_MAX: it is not known. */
+static uint64_t written_ms(struct pr_storage *s, const char *name)
+{
+    struct segment_name n;
+    if (!sched_segment_name_parse(name, &n))
+        return UINT64_MAX;
+    if (!n.idle)
+        return n.written_ms;
+    struct pr_buf bytes = {0}, why = {0};
+    struct segment idle = {0};
+    bool read = pr_storage_get(s, name, &bytes, &why) == 0 && sched_segment_decode(pr_buf_slice(&bytes), &idle) == 0;
+    pr_buf_fini(&bytes);
+    pr_buf_fini(&why);
+    pr_buf_fini(&idle.rows);
+    return read ? idle.until_ms : UINT64_MAX;
+}
+
+int sched_journal_prune(struct pr_storage *s, uint64_t oldest_ms, struct pr_buf *reterr)
+{
+    struct storage_names all = {0};
+    int rc = pr_storage_list(s, JOURNAL_FOLDER, &all, reterr);
+    for (size_t i = 0; rc == 0 && i < all.n && oldest_ms > MARGIN_MS; i++)
+        if (written_ms(s, all.names[i]) < oldest_ms - MARGIN_MS)
+            rc = pr_storage_delete(s, all.names[i], reterr);
+    pr_storage_names_fini(&all);
+    return rc;
+}

@@ -1,0 +1,276 @@
+#include "scheduler/journal/restore.h"
+
+#include <inttypes.h>
+
+#include "common/base/alloc.h"
+#include "common/sys/file.h"
+#include "common/wire/cluster.h"
+#include "scheduler/events/event_json.h"
+#include "scheduler/journal/replay.h"
+#include "scheduler/state/suspension.h"
+#include "scheduler/storage/store/kv_rocks.h"
+
+enum { WRITE_BYTES = 1 << 20, SHOWN_GAPS = 20, EARLY_MS = 60000 };
+
+struct journal_restore {
+    struct journal_source source;
+    struct storage_names names;
+    struct match erased;
+    struct journal_gaps gaps;
+    uint64_t until_ms[WIRE_SHARDS_MAX]; /* 0: the shard is not reported */
+    uint64_t finished, changes, lost;
+    uint32_t n_shards;
+    struct pr_bits written;      /* shards with rows since the backup */
+    uint64_t other_id, other_ms; /* the cluster that wrote here last, apart from the backup's */
+};
+
+int sched_journal_restore_open(const struct journal_source *source, struct journal_restore **ret, struct pr_buf *reterr)
+{
+    struct journal_restore *r = pr_new(struct journal_restore);
+    struct segment_name n;
+    r->source = *source;
+    int rc = pr_storage_list(source->storage, JOURNAL_FOLDER, &r->names, reterr);
+    for (size_t i = 0; rc == 0 && i < r->names.n; i++) {
+        if (!sched_segment_name_parse(r->names.names[i], &n) || n.written_ms < source->began_ms)
+            continue;
+        if (n.cluster_id == source->cluster_id) {
+            pr_bits_add(&r->written, (uint32_t)n.shard);
+        } else if (n.written_ms > r->other_ms) {
+            r->other_id = n.cluster_id;
+            r->other_ms = n.written_ms;
+        }
+    }
+    if (rc != 0)
+        sched_journal_restore_free(r);
+    *ret = rc == 0 ? r : NULL;
+    return rc;
+}
+
+void sched_journal_restore_free(struct journal_restore *r)
+{
+    if (r == NULL)
+        return;
+    pr_storage_names_fini(&r->names);
+    sched_match_fini(&r->erased);
+    pr_free(r->gaps.of);
+    pr_free(r);
+}
+
+/* ---- one shard ---- */
+
+static int replay_object(struct journal_restore *r, struct replay *p, const char *name, struct pr_buf *reterr)
+{
+    struct pr_buf bytes = {0}, why = {0};
+    struct segment s = {0};
+    int rc = pr_storage_get(r->source.storage, name, &bytes, &why);
+    if (rc == 0 && (rc = sched_segment_decode(pr_buf_slice(&bytes), &s)) == PR_EVERSION)
+        pr_buf_printf(&why, "%s was written by a later version: restore with that version", name);
+    if (rc == PR_ENOTFOUND || rc == PR_ECORRUPT || rc == PR_EDENIED) {
+        sched_replay_damaged(p);
+        rc = 0;
+    } else if (rc != 0) {
+        pr_buf_add(reterr, pr_buf_slice(&why));
+    } else if ((rc = sched_replay_segment(p, &s)) != 0) {
+        pr_buf_printf(reterr, "%s cannot be applied: %s %s", name, pr_strerror(rc),
+                      p->fsm == NULL ? "" : pr_fsm_error(p->fsm));
+    }
+    pr_buf_fini(&bytes);
+    pr_buf_fini(&why);
+    pr_buf_fini(&s.rows);
+    return rc;
+}
+
+static int replay_all(struct journal_restore *r, struct replay *p, struct pr_buf *reterr)
+{
+    struct segment_name n;
+    int rc = sched_replay_begin(p);
+    if (rc != 0)
+        pr_buf_printf(reterr, "shard %u cannot be read: %s", p->shard, pr_strerror(rc));
+    for (size_t i = 0; rc == 0 && i < r->names.n; i++)
+        if (sched_segment_name_parse(r->names.names[i], &n) && n.cluster_id == r->source.cluster_id &&
+            n.shard == p->shard && sched_replay_wants(p, &n))
+            rc = replay_object(r, p, r->names.names[i], reterr);
+    sched_replay_end(p);
+    if (rc == 0 && p->fsm != NULL && (rc = pr_fsm_spill(p->fsm)) != 0)
+        pr_buf_str(reterr, pr_fsm_error(p->fsm));
+    return rc;
+}
+
+static bool add_order(void *erased, const struct pr_row *row)
+{
+    if (!row->malformed && (row->erasure.flags & ERASURE_DRY_RUN) == 0)
+        (void)sched_match_add(erased, row);
+    return true;
+}
+
+/* The journal has no progress of erasures, so all that were ordered since the backup are open. */
+static int read_erasures(struct journal_restore *r, struct stage *zero, struct pr_buf *reterr)
+{
+    struct pr_row key = {.kind = ROW_HASH_KEY};
+    int rc = pr_rows_each(zero, ROW_ERASURE, "", add_order, &r->erased);
+    if (rc != 0)
+        pr_buf_printf(reterr, "the erasures cannot be read: %s", pr_strerror(rc));
+    r->erased.key = pr_row_read(zero, &key, &r->erased.arena) == 0 ? key.bytes : PR_SLICE_LIT("");
+    return rc;
+}
+
+static int list_lost(struct journal_restore *r, struct replay *p, struct pr_buf *reterr)
+{
+    struct pr_buf lines = {0};
+    int err = 0;
+    for (bool more = true; more && err == 0;) {
+        more = sched_lost_next(&p->lost, p->shard, &r->erased, &lines, &r->lost);
+        if (more && lines.len < WRITE_BYTES)
+            continue;
+        err = pr_file_write(r->source.lost_fd, pr_buf_slice(&lines));
+        pr_buf_clear(&lines);
+    }
+    pr_buf_fini(&lines);
+    if (err != 0)
+        pr_buf_printf(reterr, "the list of lost mail cannot be written: %s", strerror(err));
+    return err == 0 ? 0 : PR_EIO;
+}
+
+static int restore_state(struct journal_restore *r, uint32_t shard, struct fsm *f, bool mine, struct pr_buf *reterr)
+{
+    struct replay p = {.fsm = f, .shard = shard, .began_ms = r->source.began_ms, .gaps = &r->gaps};
+    size_t gaps_before = r->gaps.n;
+    int rc = replay_all(r, &p, reterr);
+    if (rc == 0 && shard == 0 && f != NULL)
+        rc = read_erasures(r, pr_fsm_stage(f), reterr);
+    if (rc == 0 && mine)
+        rc = list_lost(r, &p, reterr);
+    r->n_shards = PR_MAX(r->n_shards, p.n_shards);
+    if (mine) {
+        r->until_ms[shard] = PR_MAX(p.until_ms, UINT64_C(1));
+        r->finished += p.finished;
+        r->changes += p.changes;
+    } else {
+        r->gaps.n = gaps_before;
+    }
+    sched_replay_fini(&p);
+    return rc;
+}
+
+int sched_journal_restore_shard(struct journal_restore *r, uint32_t shard, const char *db, bool mine,
+                                struct pr_buf *reterr)
+{
+    struct kv_rocks_settings settings;
+    struct kv *kv = NULL;
+    struct fsm *f = NULL;
+    pr_kv_rocks_settings_default(&settings);
+    int rc = db == NULL ? 0 : pr_kv_rocks_open(db, &settings, &kv, reterr);
+    if (rc == 0 && db != NULL)
+        rc = pr_fsm_open(kv, &f, reterr);
+    if (rc == 0)
+        rc = restore_state(r, shard, f, mine, reterr);
+    pr_fsm_free(f);
+    kv_close(kv);
+    return rc;
+}
+
+/* A number between the known ones is that of a retired shard, unless it has a journal again. */
+int sched_journal_restore_added(struct journal_restore *r, const struct pr_bits *known, struct pr_buf *reterr)
+{
+    uint32_t end = 0;
+    PR_BITS_EACH(i, known)
+    end = i + 1;
+    for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++)
+        if (!pr_bits_has(known, i) && (pr_bits_has(&r->written, i) || (i >= end && i < r->n_shards)))
+            PR_TRY(restore_state(r, i, NULL, true, reterr));
+    return 0;
+}
+
+/* ---- the report ---- */
+
+static void say_gap(const struct journal_gap *g, struct pr_buf *out)
+{
+    static const char *const causes[GAP_CAUSE_NR] = {
+        [GAP_OFF] = "the journal was off",
+        [GAP_MISSING] = "objects are missing in the storage",
+        [GAP_DAMAGED] = "an object is damaged, or has another key",
+        [GAP_OVERFLOW_MAIL] = "the storage was away for too long, so mail was not recorded (all else was)",
+        [GAP_OVERFLOW_ALL] = "the storage was away for too long, so nothing was recorded",
+    };
+    pr_buf_printf(out, "journal: GAP in shard %u from ", g->shard);
+    sched_event_time(g->from_ms, out);
+    pr_buf_str(out, g->to_ms == 0 ? " on" : " to ");
+    if (g->to_ms != 0)
+        sched_event_time(g->to_ms, out);
+    pr_buf_printf(out, ": %s\n", causes[g->cause]);
+}
+
+static void say_ends(const struct journal_restore *r, struct pr_buf *out)
+{
+    uint64_t latest = 0, common = UINT64_MAX;
+    for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++)
+        latest = PR_MAX(latest, r->until_ms[i]);
+    for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++)
+        if (r->until_ms[i] != 0 && r->until_ms[i] + EARLY_MS >= latest)
+            common = PR_MIN(common, r->until_ms[i]);
+    if (latest == 0)
+        return;
+    pr_buf_str(out, "journal: it ends at ");
+    sched_event_time(common, out);
+    pr_buf_char(out, '\n');
+    for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++) {
+        if (r->until_ms[i] == 0 || r->until_ms[i] >= common)
+            continue;
+        pr_buf_printf(out, "journal: in shard %u it ends earlier, at ", i);
+        sched_event_time(r->until_ms[i], out);
+        pr_buf_char(out, '\n');
+    }
+}
+
+bool sched_journal_restore_report(const struct journal_restore *r, struct pr_buf *out)
+{
+    pr_buf_printf(out,
+                  "journal: %" PRIu64 " recipients were finished after the backup and get no mail again; %" PRIu64
+                  " other changes were applied\n"
+                  "journal: %" PRIu64
+                  " recipients were accepted after the backup and not delivered; their mail is lost\n",
+                  r->finished, r->changes, r->lost);
+    say_ends(r, out);
+    for (size_t i = 0; i < r->gaps.n && i < SHOWN_GAPS; i++)
+        say_gap(&r->gaps.of[i], out);
+    if (r->gaps.n > SHOWN_GAPS)
+        pr_buf_printf(out, "journal: and %zu more gaps\n", r->gaps.n - SHOWN_GAPS);
+    if (r->other_ms != 0) {
+        pr_buf_printf(out, "journal: another cluster, %016" PRIx64 ", wrote a journal here until ", r->other_id);
+        sched_event_time(r->other_ms, out);
+        pr_buf_str(out, ", which was not applied; if it has a backup, restore that instead\n");
+    }
+    pr_buf_printf(out,
+                  "journal: what happened after the end%s is unknown: deliveries repeat, lost mail is not listed, and "
+                  "unsubscribes, erasures, suspensions and changes to customers are undone\n",
+                  r->gaps.n > 0 ? " or in a gap" : "");
+    return r->gaps.n == 0;
+}
+
+/* ---- the pause ---- */
+
+static int add_row(const struct pr_row *row, struct pr_arena *arena, struct cmd_batch *batch)
+{
+    const struct cmd c = pr_row_command(row, arena);
+    return pr_cmd_batch_add(batch, &c);
+}
+
+/* Each shard has it from the start, as a copy, so that it ends with the original (shard_copies.c). */
+int sched_journal_pause(struct stage *state, uint32_t shard, uint64_t now_ms, struct cmd_batch *batch)
+{
+    struct pr_arena arena = {0};
+    struct suspension x = {.name = PR_SLICE_LIT("*"),
+                           .since_ms = now_ms,
+                           .until_ms = UINT64_MAX,
+                           .by = PR_SLICE_LIT("restore"),
+                           .reason = PR_SLICE_LIT("restored from a backup")};
+    struct suspension earlier = x;
+    if (sched_suspension_read(state, &earlier, &arena) == 0 && earlier.until_ms == UINT64_MAX)
+        x = earlier; /* the operator should see why it was suspended */
+    const struct pr_row row = sched_suspension_row(&x, false, &arena);
+    int rc = add_row(&row, &arena, batch);
+    if (rc == 0 && shard != 0)
+        rc = add_row(&(struct pr_row){ROW_COPY_HASH, row.key, .number = 0}, &arena, batch);
+    pr_arena_fini(&arena);
+    return rc;
+}

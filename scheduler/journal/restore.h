@@ -1,0 +1,38 @@
+/* restore.h - the journal's part of a restore: reads it from the storage, applies it to the shards of a backup, lists
+ * the mail that is lost, and says what cannot be known.
+ *
+ * Borrows: the storage and the file. Thread: one, which may block. Errors: with a sentence in reterr. An object that is
+ * missing or damaged is no error, but a gap; storage that cannot be reached is one. */
+#ifndef PR_SCHEDULER_JOURNAL_RESTORE_H
+#define PR_SCHEDULER_JOURNAL_RESTORE_H
+
+#include "common/backup/storage.h"
+#include "common/base/bits.h"
+#include "scheduler/storage/queue/command.h"
+#include "scheduler/storage/store/stage.h"
+
+struct journal_restore;
+
+struct journal_source {
+    struct pr_storage *storage;
+    uint64_t cluster_id, began_ms; /* of the backup; the time is before its first checkpoint */
+    int lost_fd;                   /* gets a line of JSON for each lost recipient */
+};
+PR_MUST_USE int sched_journal_restore_open(const struct journal_source *source, struct journal_restore **ret,
+                                           struct pr_buf *reterr);
+void sched_journal_restore_free(struct journal_restore *r); /* NULL is a no-op */
+
+/* Between pr_raft_seed_adopt and pr_raft_seed_restore. db NULL: the backup lacks the shard. Shard 0 comes first,
+ * because it has the erasures; also where it is not `mine`, and then it is neither listed nor reported. */
+PR_MUST_USE int sched_journal_restore_shard(struct journal_restore *r, uint32_t shard, const char *db, bool mine,
+                                            struct pr_buf *reterr);
+/* Last, on one node: the shards that were added after the backup. known: those that the nodes have restored. */
+PR_MUST_USE int sched_journal_restore_added(struct journal_restore *r, const struct pr_bits *known,
+                                            struct pr_buf *reterr);
+/* Appends lines for the operator. False: the journal has a gap. */
+bool sched_journal_restore_report(const struct journal_restore *r, struct pr_buf *out);
+
+/* Adds commands for the first entry of each restored shard, which suspend all delivery. */
+PR_MUST_USE int sched_journal_pause(struct stage *state, uint32_t shard, uint64_t now_ms, struct cmd_batch *batch);
+
+#endif
