@@ -89,6 +89,7 @@ pr_layer(scheduler_shard scheduler/shard base event_index customers sys mail mim
 pr_layer(scheduler_events scheduler/events base event_index customers sys mail mime conf dns client net wire queue replies scheduler_state scheduler_shard
          dep_uv dep_zlib dep_openssl dep_curl dep_rdkafka)
 pr_layer(scheduler_erasure scheduler/erasure base sys mail conf net pack wire store queue scheduler_state scheduler_member scheduler_shard scheduler_events)
+pr_layer(scheduler_journal scheduler/journal base backup sys mail net wire store queue scheduler_state scheduler_events scheduler_erasure dep_zlib)
 pr_layer(scheduler_stats_core scheduler/stats/core base replies)
 pr_layer(scheduler_stats scheduler/stats base event_index sys mail conf net wire store queue replies scheduler_state scheduler_shard scheduler_events
          scheduler_stats_core)
@@ -104,7 +105,7 @@ pr_layer(scheduler_operations scheduler/api/operations base json client http wir
 pr_layer(scheduler_api scheduler/api base json scheduler_merge scheduler_operations event_index scheduler_reputation scheduler_domains domain master customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_gate scheduler_core scheduler_state scheduler_member
          pack scheduler_shard scheduler_events scheduler_erasure scheduler_stats_core scheduler_stats scheduler_bus auth dep_curl dep_jansson)
 pr_layer(scheduler_node scheduler/node base scheduler_removal scheduler_reputation master queue http scheduler_domains customers sys bus join conf client net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
-         scheduler_erasure scheduler_stats scheduler_bus scheduler_api dep_curl dep_jansson)
+         scheduler_erasure scheduler_journal scheduler_stats scheduler_bus scheduler_api dep_curl dep_jansson)
 
 pr_embed(pr_conf pr_conf ${CMAKE_SOURCE_DIR}/common/conf/providers.yaml)
 pr_embed(pr_ingress_shell ing_inject ${CMAKE_SOURCE_DIR}/ingress/shell/http/openapi.json)

@@ -74,6 +74,7 @@ struct node {
     struct indexer *indexer;             /* likewise */
     struct eraser *eraser;               /* likewise */
     struct suppressor *suppressor;       /* likewise */
+    struct uploader *uploader;           /* scheduler/journal/uploader.h */
     struct statistics *statistics;       /* scheduler/stats/statistics.h */
     struct remover *remover;             /* scheduler/removal/remover.h */
     struct key_maker *key_maker;         /* scheduler/domains/key_maker.h */

@@ -30,6 +30,7 @@
 #include "scheduler/removal/remover.h"
 #include "scheduler/stats/statistics.h"
 #include "scheduler/events/webhooks/webhooks.h"
+#include "scheduler/journal/uploader.h"
 #include "scheduler/node/admin_certificate.h"
 #include "scheduler/node/data_level.h"
 #include "scheduler/node/joining.h"
@@ -157,6 +158,7 @@ static void on_second(uv_timer_t *t)
     sched_statistics_tend(&n->statistics, sched_node_events(n), n->config);
     sched_remover_tend(&n->remover, sched_node_events(n), sched_node_cluster, n->config, sched_node_may_use(n, WIRE_LEVEL_SERVICE));
     sched_node_tend_eraser(n);
+    sched_uploader_tend(&n->uploader, sched_node_events(n), n->identity.cluster_id, n->config);
     sched_indexer_tend(&n->indexer, sched_node_events(n));
     sched_events_retain(sched_node_events(n), n->config);
     sched_webhooks_tend(n->webhooks, n->config);
@@ -272,6 +274,7 @@ static void release(struct node *n)
     sched_remover_stop(n->remover);
     sched_statistics_stop(n->statistics);
     sched_eraser_stop(n->eraser);
+    sched_uploader_stop(n->uploader);
     sched_indexer_stop(n->indexer);
     sched_suppressor_stop(n->suppressor);
     sched_verifier_stop(n->verifier);

@@ -167,7 +167,8 @@ static int limit_positions(void *data, struct stage *state, struct cmd_batch *ba
 {
     struct restoring *r = data;
     sched_restore_missing_keys(r->config, state, &r->missing_keys); /* only shard 0 has secrets */
-    PR_TRY(pr_events_jump(state, pr_clock_now().wall.ms, batch));
+    if (r->config->rollback_to == NULL) /* that version could not open the store */
+        PR_TRY(pr_events_jump(state, pr_clock_now().wall.ms, batch));
     return sched_positions_limit(state, &r->end, batch);
 }
 
