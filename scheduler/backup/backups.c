@@ -10,6 +10,7 @@
 #include "scheduler/backup/saved_keys.h"
 #include "scheduler/backup/schedule.h"
 #include "scheduler/events/follower.h"
+#include "scheduler/journal/prune.h"
 #include "scheduler/shard/replicas.h"
 #include "scheduler/state/keyring.h"
 #include "scheduler/state/metrics.h"
@@ -124,7 +125,12 @@ static bool must_look(struct backups *x)
 static int prune(struct backups *x, struct pr_buf *why)
 {
     char oldest[BACKUP_STAMP_LEN + 1];
-    return pr_catalog_prune(x->storage, x->follower.config->backup.keep, oldest, why);
+    struct backup b;
+    PR_TRY(pr_catalog_prune(x->storage, x->follower.config->backup.keep, oldest, why));
+    PR_TRY(pr_catalog_read(x->storage, oldest, &b, why));
+    int rc = sched_journal_prune(x->storage, b.taken_s * 1000, why);
+    pr_backup_fini(&b);
+    return rc;
 }
 
 /* ---- one backup ---- */

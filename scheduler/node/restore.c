@@ -7,6 +7,7 @@
 #include "scheduler/node/restore.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -23,6 +24,7 @@
 #include "scheduler/storage/store/kv_rocks.h"
 #include "common/wire/version.h"
 #include "scheduler/events/position.h"
+#include "scheduler/journal/restore.h"
 #include "scheduler/member/identity.h"
 #include "scheduler/member/join.h"
 #include "scheduler/member/level.h"
@@ -31,6 +33,8 @@
 #include "scheduler/node/restore_machine.h"
 #include "scheduler/node/restore_secrets.h"
 #include "scheduler/node/restore_source.h"
+
+#define LOST_FILE "lost-mail.jsonl"
 
 enum { EXIT_FAILED = 1, EXIT_USAGE = 2, EXIT_REFUSED = 4, RESERVE_BYTES = 64 << 20 };
 
@@ -65,6 +69,9 @@ struct restoring {
     struct restore_machine machine;
     bool joins; /* the machine gets the files of one that has joined */
     uint32_t old_level;
+    struct journal_restore *journal; /* NULL: the backup is a directory */
+    int lost_fd;
+    uint32_t shard; /* that is being restored */
     char *temp;
     struct pr_buf why;
     struct pr_arena arena;
@@ -114,6 +121,8 @@ static int limit_positions(void *data, struct stage *state, struct cmd_batch *ba
 {
     struct restoring *r = data;
     sched_restore_missing_keys(r->config, state, &r->missing_keys); /* only shard 0 has secrets */
+    if (r->journal != NULL)
+        PR_TRY(sched_journal_pause(state, r->shard, pr_clock_now().wall.ms, batch));
     if (r->record.feature_level >= WIRE_LEVEL_RECOVERY)
         PR_TRY(pr_events_jump(state, pr_clock_now().wall.ms, batch));
     return sched_positions_limit(state, &r->end, batch);
@@ -123,6 +132,7 @@ static int restore_shard(struct restoring *r, uint32_t shard)
 {
     char *to = shard_dir(r->temp, shard), *db = sched_path_in(to, "db"), *log = sched_path_in(to, "log");
     struct raft_seed_result result;
+    r->shard = shard;
     struct pr_buf error = {0};
     const struct raft_seed s = {
         .db = db, .log = log, .node = r->self->id, .now_ms = pr_clock_now().wall.ms, .amend = limit_positions, .data = r};
@@ -135,6 +145,57 @@ static int restore_shard(struct restoring *r, uint32_t shard)
     pr_free(db);
     pr_free(log);
     return rc;
+}
+
+/* ---- the journal ---- */
+
+/* The list goes into the new queue's folder, which gets its owner and is there whole or not at all. */
+static int open_journal(struct restoring *r)
+{
+    struct journal_source source = {.storage = r->from.storage, .began_ms = r->from.manifest.taken_s * 1000};
+    if (source.storage == NULL)
+        return 0;
+    char *path = sched_path_in(r->temp, LOST_FILE);
+    source.lost_fd = r->lost_fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    (void)!pr_parse_hex64(pr_slice_str(r->from.manifest.cluster), &source.cluster_id);
+    int rc = r->lost_fd < 0 ? restore_fail(EXIT_FAILED, path, strerror(errno))
+                            : checked(r, sched_journal_restore_open(&source, &r->journal, &r->why));
+    pr_free(path);
+    return rc;
+}
+
+static int replay_shard(struct restoring *r, uint32_t shard)
+{
+    if (r->journal == NULL)
+        return 0;
+    char *dir = shard_dir(r->temp, shard), *db = sched_path_in(dir, "db");
+    int rc = sched_journal_restore_shard(r->journal, shard, r->from.saved[shard] ? db : NULL, is_mine(r, shard), &r->why);
+    pr_free(dir);
+    pr_free(db);
+    return checked(r, rc);
+}
+
+static int close_journal(struct restoring *r)
+{
+    struct pr_bits known = {0};
+    if (r->journal == NULL)
+        return 0;
+    for (uint32_t i = 0; i < r->end.n; i++)
+        pr_bits_add(&known, i);
+    if (r->self->founder)
+        PR_TRY(checked(r, sched_journal_restore_added(r->journal, &known, &r->why)));
+    return fsync(r->lost_fd) == 0 ? 0 : restore_fail(EXIT_FAILED, LOST_FILE, strerror(errno));
+}
+
+static void report_journal(const struct restoring *r, const char *queue)
+{
+    struct pr_buf text = {0};
+    if (r->journal == NULL)
+        return;
+    (void)sched_journal_restore_report(r->journal, &text);
+    (void)fprintf(stderr, "%sThe lost mail is listed in %s/" LOST_FILE "\nDelivery is paused until you run: postrider dest resume '*'\n",
+                  pr_buf_cstr(&text), queue);
+    pr_buf_fini(&text);
 }
 
 /* ---- the node ---- */
@@ -247,11 +308,15 @@ static int restore_own_shards(struct restoring *r)
         bytes += is_mine(r, i) ? r->from.bytes[i] : 0;
     int rc = check_room(r->config->data_dir, bytes);
     char *first = shard_dir(r->temp, 0);
+    if (rc == 0)
+        rc = replay_shard(r, 0);
     if (rc == 0 && !is_mine(r, 0) && pr_file_remove_tree(first) != 0)
         rc = restore_fail(EXIT_FAILED, first, "it cannot be removed");
     pr_free(first);
     for (uint32_t i = 1; rc == 0 && i < r->end.n; i++)
         rc = is_mine(r, i) ? adopt_shard(r, i) : 0;
+    for (uint32_t i = 1; rc == 0 && i < r->end.n; i++)
+        rc = is_mine(r, i) ? replay_shard(r, i) : 0;
     for (uint32_t i = 0; rc == 0 && i < r->end.n; i++)
         rc = is_mine(r, i) ? restore_shard(r, i) : 0;
     return rc;
@@ -278,7 +343,9 @@ static int build_queue(struct restoring *r)
     PR_TRY(make_dir(r->temp));
     PR_TRY(adopt_shard(r, 0));
     PR_TRY(plan(r));
+    PR_TRY(open_journal(r));
     PR_TRY(restore_own_shards(r));
+    PR_TRY(close_journal(r));
     PR_TRY(write_identity(r));
     return r->joins ? checked(r, sched_restore_machine_save(&r->machine, c, &r->record, &r->why)) : 0;
 }
@@ -300,8 +367,12 @@ static int restore(struct restoring *r)
         (void)pr_file_remove_tree(r->temp);
     if (rc == 0) {
         take_storage(r);
+        report_journal(r, queue);
         (void)fputs(pr_buf_cstr(&r->missing_keys), stderr);
     }
+    sched_journal_restore_free(r->journal);
+    if (r->lost_fd >= 0)
+        (void)close(r->lost_fd);
     sched_restore_source_fini(&r->from);
     pr_buf_fini(&r->missing_keys);
     pr_buf_fini(&r->why);
@@ -356,7 +427,7 @@ int sched_restore_run(int argc, char **argv)
     struct pr_config *config = NULL;
     struct pr_conf_errors *errors = NULL;
     struct pr_buf text = {0};
-    struct restoring r = {0};
+    struct restoring r = {.lost_fd = -1};
     const char *file = NULL;
     if (!read_arguments(argc, argv, &file, &r))
         return restore_fail(EXIT_USAGE, "restore", "this is called by `postrider restore`");
