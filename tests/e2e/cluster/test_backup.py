@@ -13,6 +13,7 @@ from harness.backups import Seaweed, Stall, in_directory, recovery_key
 from harness.cli import Cli
 from harness.contents import noise
 from harness.customers import Customers
+from harness.reload import reload
 from harness.smtp import mail
 from harness.wait import wait_until
 
@@ -68,8 +69,7 @@ def test_a_directory(box):
 
     large = mail(to="large@dest.example", body=noise(1, 6 << 20))  # of several pieces
     kept = {box.submit("large@dest.example", large), box.submit("kept@dest.example")}
-    box.write_config({**WAITS, "backup": backup})
-    cli.ok("config", "reload")
+    reload(box, {**WAITS, "backup": backup})
     wait_until(lambda: box.api.metrics().sum(LAST) and not problem(box, "master_key_unsaved"), 90, "the first backup comes by itself", poll=0.2)
     remains = storage / "data/20200101T000000Z/shard-00/CURRENT/0"
     remains.parent.mkdir(parents=True)
@@ -87,11 +87,12 @@ def test_a_directory(box):
     wait_until(lambda: "mount it" in problem(box), 60)
     assert box.api.metrics().sum("postrider_backups_total", result="failed") > 0
     os.rename(f"{storage}-away", storage)
-    made = [made[1], cli.json("backup", "now")["name"]]
+    cli.ok("backup", "now")
+    made = names(cli)
     wait_until(lambda: not problem(box), 60)
 
     lose_disk(box)
-    box.start()
+    box.start(config={**WAITS, "backup": backup})
     assert "belongs to the cluster" in fails(cli, "backup", "now"), "an empty cluster must not push the good backups out"
     lose_disk(box)
     assert names(cli) == made
