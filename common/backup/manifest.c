@@ -10,6 +10,7 @@
 #define STAMP "%Y%m%dT%H%M%SZ"
 
 static const char head[] = "postrider-backup 1\n", placed_head[] = "postrider-backup 2\n";
+static const char level_head[] = "postrider-backup 3\n";
 
 void pr_backup_fini(struct backup *b)
 {
@@ -79,7 +80,10 @@ void pr_backup_format(const struct backup *b, struct pr_buf *out)
 {
     struct pr_buf text = {0};
     char hash[BACKUP_HASH_LEN + 1];
-    pr_buf_printf(&text, "%scluster %s\ntaken %" PRIu64 "\n", b->placed ? placed_head : head, b->cluster, b->taken_s);
+    const char *first = b->placed ? placed_head : head;
+    pr_buf_printf(&text, "%scluster %s\ntaken %" PRIu64 "\n", b->level != 0 ? level_head : first, b->cluster, b->taken_s);
+    if (b->level != 0)
+        pr_buf_printf(&text, "level %u\n", b->level);
     for (uint32_t s = 0; s < BACKUP_SHARDS_MAX; s++) {
         if (pr_bits_has(&b->missing, s))
             pr_buf_printf(&text, "missing %u\n", s);
@@ -145,6 +149,8 @@ static bool parse_line(struct pr_slice line, struct backup *b)
         return text_of(rest, sizeof b->cluster - 1, b->cluster);
     if (pr_slice_eq_str(key, "taken"))
         return pr_parse_u64(rest, UINT64_MAX, &b->taken_s) == PR_OK;
+    if (pr_slice_eq_str(key, "level"))
+        return pr_parse_u32(rest, UINT32_MAX, &b->level) == PR_OK;
     if (pr_slice_eq_str(key, "shard"))
         return parse_shard(rest, b);
     if (pr_slice_eq_str(key, "missing"))
@@ -181,7 +187,8 @@ int pr_backup_parse(struct pr_slice text, struct backup *ret)
     *ret = (struct backup){0};
     if (!pr_slice_starts(text, PR_SLICE_LIT("postrider-backup ")))
         return PR_EPARSE;
-    if (!pr_slice_starts(text, pr_slice_str(head)) && !pr_slice_starts(text, pr_slice_str(placed_head)))
+    if (!pr_slice_starts(text, pr_slice_str(head)) && !pr_slice_starts(text, pr_slice_str(placed_head)) &&
+        !pr_slice_starts(text, pr_slice_str(level_head)))
         return PR_EVERSION;
     if (parse(text, ret))
         return 0;

@@ -9,7 +9,10 @@
  *   end SHA256                     of all lines above
  *
  * Version 2 is for a cluster whose shards have places: numbers may be left out, and earlier programs would take all
- * shards for homes. The manifest is written last: without one there is no backup. Thread: any. */
+ * shards for homes. Version 3 is for a single machine whose data 0.3.0 cannot open. It has a line "level N"; a cluster
+ * has that in its record.
+ *
+ * The manifest is written last: without one there is no backup. Thread: any. */
 #ifndef PR_BACKUP_MANIFEST_H
 #define PR_BACKUP_MANIFEST_H
 
@@ -29,6 +32,7 @@ struct backup_file {
 struct backup {
     char cluster[17];
     uint64_t taken_s, bytes;
+    uint32_t level; /* 0: not stated */
     bool placed;
     struct pr_bits saved, missing;
     uint32_t shards, last; /* how many are saved, and the number of the last one */

@@ -208,9 +208,9 @@ static int read_old_record(struct restoring *r, struct wire_cluster *ret)
     *ret = (struct wire_cluster){0};
     if (r->old_record.len > 0 && pr_wire_cluster_decode(pr_buf_slice(&r->old_record), &r->arena, ret) != 0)
         return restore_fail(EXIT_FAILED, r->from.title, "the record of its cluster cannot be read");
-    if (ret->feature_level > WIRE_FEATURE_LEVEL)
+    r->old_level = PR_MAX(ret->feature_level, r->from.manifest.level);
+    if (r->old_level > WIRE_FEATURE_LEVEL)
         return restore_fail(EXIT_FAILED, r->from.title, "it was written by a later version");
-    r->old_level = ret->feature_level;
     while (r->old_record.len == 0 && ret->n_homes < WIRE_HOMES_MAX && r->from.saved[ret->n_homes])
         ret->n_homes++;
     if (r->together != NULL && ret->n_places == 0)
@@ -411,7 +411,7 @@ static bool read_arguments(int argc, char **argv, const char **ret_file, struct 
 static int check_node(const struct restoring *r)
 {
     const struct pr_config *c = r->config;
-    if (c->cluster.on && c->cluster.self == SIZE_MAX)
+    if (is_configured(c) && c->cluster.self == SIZE_MAX)
         return restore_fail(EXIT_FAILED, "cluster.nodes", "this machine is not among them: name it in cluster.node");
     if (r->together != NULL && c->cluster.self >= c->cluster.n_listed)
         return restore_fail(EXIT_FAILED, "cluster.nodes", "with --together it must list all nodes that restore, and this one is not among them");

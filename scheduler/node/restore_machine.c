@@ -94,7 +94,7 @@ static int own_key(const struct pr_config *c, enum pr_role role, const char *nam
 int sched_restore_machine_plan(struct restore_machine *m, const struct pr_config *c, struct pr_arena *arena,
                                struct pr_buf *reterr)
 {
-    const char *name = c->cluster.on ? c->cluster.node : c->hostname;
+    const char *name = c->cluster.on && c->cluster.node != NULL ? c->cluster.node : c->hostname;
     const char *given = m->address != NULL ? m->address : c->cluster.address;
     const char *address = pr_joined_address(arena, pr_slice_str(given != NULL ? given : only_address(arena)));
     if (m->zone != NULL && !pr_key_node_valid(pr_slice_str(m->zone)))

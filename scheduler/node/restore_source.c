@@ -79,17 +79,22 @@ static uint64_t size_of(const char *dir)
 
 static int survey_directory(struct restore_source *s, struct pr_buf *reterr)
 {
-    struct pr_buf path = {0};
+    struct pr_buf path = {0}, text = {0};
     s->title = s->dir;
     for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++) {
         pr_backup_path(s->dir, i, NULL, &path);
         s->saved[i] = access(pr_buf_cstr(&path), R_OK | X_OK) == 0;
         s->bytes[i] = size_of(pr_buf_cstr(&path));
     }
-    pr_buf_fini(&path);
-    if (!s->saved[0])
+    pr_buf_clear(&path);
+    pr_buf_printf(&path, "%s/manifest", s->dir);
+    bool found = s->saved[0] && pr_file_read(pr_buf_cstr(&path), STORAGE_OBJECT_MAX, &text) == 0 &&
+                 pr_backup_parse(pr_buf_slice(&text), &s->manifest) == 0;
+    if (!found)
         pr_buf_printf(reterr, "%s: there is no backup here", s->dir);
-    return s->saved[0] ? 0 : PR_ENOTFOUND;
+    pr_buf_fini(&path);
+    pr_buf_fini(&text);
+    return found ? 0 : PR_ENOTFOUND;
 }
 
 /* ---- a storage ---- */

@@ -256,6 +256,7 @@ static int copy_shard(struct save *s, uint32_t shard)
     }
     if (code == CLI_OK) {
         (void)snprintf(s->b.cluster, sizeof s->b.cluster, "%s", cli_api_str(made, "cluster"));
+        s->b.level = s->b.placed ? 0 : (uint32_t)cli_api_num(made, "level");
         pr_backup_add_shard(&s->b, shard, cli_api_num(made, "applied"));
     } else {
         s->b.n = files;
