@@ -1,0 +1,138 @@
+"""The journal between backups, with the event log off: docs/operate/backup-journal.md."""
+
+import glob
+import json
+import os
+import re
+import socket
+from pathlib import Path
+
+import pytest
+
+from harness.box import Box
+from harness.cli import Cli
+from harness.cluster import Cluster
+from harness.customers import Customers
+from harness.wait import holds, stays, wait_until
+
+pytestmark = pytest.mark.deadline(400)
+SHARDS = 3
+TOKEN = {"name": "backup", "role": "admin", "content": True, "token": "b" * 30}
+CONFIG = {"queue": {"shards": SHARDS, "retry": ["1h"]}, "log": {"level": "info"}, "admin": {"tokens": [TOKEN]}}
+USER = ["--user", "root" if os.geteuid() else "nobody"]
+
+
+def secret(box, name, text):
+    path = Path(box.dir, name)
+    path.write_text(text, encoding="ascii")
+    path.chmod(0o600)
+    return str(path)
+
+
+def behind(box):
+    return [p["text"] for p in box.api.get("/api/v1/status")["problems"] if p["kind"] == "journal_behind"]
+
+
+def wait_stored(to):
+    """A shard writes its idle object only when no row waits. The first may have been on its way already."""
+    for _ in range(2):
+        for path in glob.glob(f"{to}/journal/*/*-idle"):
+            os.remove(path)
+        wait_until(lambda: len(glob.glob(f"{to}/journal/*/*-idle")) == SHARDS, 120, "all is stored", advance=True)
+
+
+def send(c, name, count=6):
+    return {f"{name}{i}@dest.example": c.submit(f"{name}{i}@dest.example") for i in range(count)}
+
+
+def wait_queue(c, *mail):
+    wanted = {id_ for part in mail for id_ in part.values()}
+    wait_until(lambda: {m["id"] for m in c.messages()} == wanted, 60, c.messages)
+
+
+@pytest.fixture
+def boxes():
+    old, new = Cluster("journal", CONFIG), Box("restored", CONFIG)
+    yield old, new
+    old.close()
+    new.close()
+
+
+def test_absent_storage_and_new_leaders_leave_no_gap(boxes):
+    c, new = boxes
+    to, refused = f"{c.dir}/storage", {"done", "kept", "lost", "gone"}
+    os.mkdir(to)
+    backup = {"to": to, "key_file": secret(c, "key", "thirty-two characters or more, of any kind")}
+    c.sink.rules["rcpt"] = lambda _, rcpt: "450 4.2.2 full" if rcpt[:4] in refused else None
+    c.start(config={"backup": backup})
+    cli, customers = Cli(c), Customers(c)
+    revoked = customers.add_tenant("shop")["credentials"][0]["id"]
+    done, kept = send(c, "done"), send(c, "kept")
+    cli.ok("dest", "suspend", "before.example")
+    cli.ok("backup", "now")
+
+    os.rename(to, to + ".away")
+    refused.remove("done")
+    lost, fast = send(c, "lost"), send(c, "fast")
+    send(c, "gone", 1)
+    wait_until(lambda: cli.run("msg", "retry", *done.values()) and all(c.sink.all(r) for r in done | fast), 60, "mail moves", poll=0.5)
+    customers.delete("credentials", revoked)
+    cli.ok("dest", "resume", "before.example")
+    cli.ok("dest", "suspend", "after.example")
+    assert to in wait_until(lambda: behind(c), 120, "the operator is told", advance=True)[0]
+
+    leader = c.wait_leaders()[0]
+    c.kill(leader)
+    c.wait_leaders()
+    os.rename(to + ".away", to)
+    customers.add_tenant("bank")
+    order = customers.do("POST", "erasures", {"address": "gone0@dest.example"})
+    c.run(leader)
+    c.wait_ready([leader])
+    c.wait_spread(advance=True)
+    wait_queue(c, kept, lost)
+    wait_stored(to)
+    wait_until(lambda: not behind(c), 60, "the problem ends", advance=True)
+    c.wait_equal()
+    for name in c.processes:
+        c.kill(name)
+
+    new.overrides = {**CONFIG, "backup": backup}
+    new.write_config()
+    restored = Cli(new).run("restore", "--new-cluster", *USER)
+    assert restored.returncode == 0 and "GAP" not in restored.stderr, restored.stderr
+    listed = Path(re.search(r"/\S+\.jsonl", restored.stderr)[0]).read_text(encoding="utf-8")
+    assert {(x["recipient"], x["id"]) for x in map(json.loads, listed.splitlines())} == set(lost.items())
+    new.start()
+    customers = Customers(new)
+    wait_queue(new, kept)
+
+    @holds
+    def changes_are_in_force():
+        assert {t["name"] for t in customers.list("tenants")} == {"shop", "bank"}
+        assert customers.call("GET", f"credentials/{revoked}")[0] == 404
+        assert {s["name"] for s in new.api.get("/api/v1/suspensions")["suspensions"]} == {"*", "after.example"}
+
+    wait_until(lambda: customers.get("erasures", order["id"])["state"] == "done", 200, "erased again", poll=1, advance=True)
+    Cli(new).ok("msg", "retry", "--all", "--yes")
+    stays(lambda: not new.sink.all(), 3, "delivery is paused")
+    Cli(new).ok("dest", "resume", "*")
+    new.queue_empty(60)
+    assert all(new.sink.all(r) for r in kept) and len(new.sink.all()) == len(kept)
+
+
+def test_storage_that_never_answers():
+    box = Box("journal-hangs", CONFIG)
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        s3 = {
+            "endpoint": f"http://127.0.0.1:{silent.getsockname()[1]}",
+            "credentials_file": secret(box, "s3", "aws_access_key_id = a\naws_secret_access_key = b\n"),
+        }
+        try:
+            box.start(config={"backup": {"to": "s3://bucket", "key_file": secret(box, "key", "0123456789abcdefghijklmnopqrstuvwxyz"), "s3": s3}})
+            wait_until(lambda: behind(box), 120, "the operator is told", advance=True)
+            box.submit("ann@dest.example")
+            box.sink.one("ann@dest.example")
+            box.stop()
+        finally:
+            box.close()
