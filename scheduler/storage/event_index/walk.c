@@ -56,7 +56,7 @@ int pr_index_walk_read(struct index_walk *w, struct stage *s, struct event_query
         struct event_query part = *q;
         part.until = walk_on(w, true, q->from, PR_MIN(end, q->from + most));
         part.max_bytes = SIZE_MAX;
-        most -= part.until - part.from;
+        most -= pr_events_between(&w->head, part.from, part.until);
         PR_TRY(pr_events_read(s, &part, pass_on, &c));
         q->from = part.from;
         q->missed = part.missed;
