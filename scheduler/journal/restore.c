@@ -20,7 +20,6 @@ struct journal_restore {
     uint64_t until_ms[WIRE_SHARDS_MAX]; /* 0: the shard is not reported */
     uint64_t finished, changes, lost;
     uint32_t n_shards;
-    struct pr_bits written;      /* shards with rows since the backup */
     uint64_t other_id, other_ms; /* the cluster that wrote here last, apart from the backup's */
 };
 
@@ -34,7 +33,7 @@ int sched_journal_restore_open(const struct journal_source *source, struct journ
         if (!sched_segment_name_parse(r->names.names[i], &n) || n.written_ms < source->began_ms)
             continue;
         if (n.cluster_id == source->cluster_id) {
-            pr_bits_add(&r->written, (uint32_t)n.shard);
+            r->n_shards = PR_MAX(r->n_shards, (uint32_t)n.shard + 1);
         } else if (n.written_ms > r->other_ms) {
             r->other_id = n.cluster_id;
             r->other_ms = n.written_ms;
@@ -169,15 +168,10 @@ int sched_journal_restore_shard(struct journal_restore *r, uint32_t shard, const
     return rc;
 }
 
-/* A number between the known ones is that of a retired shard, unless it has a journal again. */
-int sched_journal_restore_added(struct journal_restore *r, const struct pr_bits *known, struct pr_buf *reterr)
+int sched_journal_restore_added(struct journal_restore *r, uint32_t first, struct pr_buf *reterr)
 {
-    uint32_t end = 0;
-    PR_BITS_EACH(i, known)
-    end = i + 1;
-    for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++)
-        if (!pr_bits_has(known, i) && (pr_bits_has(&r->written, i) || (i >= end && i < r->n_shards)))
-            PR_TRY(restore_state(r, i, NULL, true, reterr));
+    for (uint32_t i = first; i < r->n_shards; i++)
+        PR_TRY(restore_state(r, i, NULL, true, reterr));
     return 0;
 }
 

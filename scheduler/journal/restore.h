@@ -7,7 +7,6 @@
 #define PR_SCHEDULER_JOURNAL_RESTORE_H
 
 #include "common/backup/storage.h"
-#include "common/base/bits.h"
 #include "scheduler/storage/queue/command.h"
 #include "scheduler/storage/store/stage.h"
 
@@ -26,8 +25,8 @@ void sched_journal_restore_free(struct journal_restore *r); /* NULL is a no-op *
  * because it has the erasures; also where it is not `mine`, and then it is neither listed nor reported. */
 PR_MUST_USE int sched_journal_restore_shard(struct journal_restore *r, uint32_t shard, const char *db, bool mine,
                                             struct pr_buf *reterr);
-/* Last, on one node: the shards that were added after the backup. known: those that the nodes have restored. */
-PR_MUST_USE int sched_journal_restore_added(struct journal_restore *r, const struct pr_bits *known,
+/* Last, on one node: the shards that were added after the backup. They have the numbers from `first` on. */
+PR_MUST_USE int sched_journal_restore_added(struct journal_restore *r, uint32_t first,
                                             struct pr_buf *reterr);
 /* Appends lines for the operator. False: the journal has a gap. */
 bool sched_journal_restore_report(const struct journal_restore *r, struct pr_buf *out);

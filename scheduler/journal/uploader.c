@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "common/backup/storage.h"
+#include "common/backup/catalog.h"
 #include "common/base/alloc.h"
 #include "common/net/problems.h"
 #include "common/sys/clock.h"
@@ -12,7 +12,7 @@
 #include "scheduler/journal/segment.h"
 
 enum { EVERY_MS = 15000, RETRY_MS = 5000, LOOK_MS = 1000, COMMIT_MS = 5000, STOP_MS = 2000 };
-enum { BEHIND_MS = 60000, PROBLEM_MS = 3000, ERROR_MAX = 256 };
+enum { BEHIND_MS = 60000, PROBLEM_MS = 3000, ERROR_MAX = 320 };
 
 struct uploader {
     struct event_node node;
@@ -41,6 +41,19 @@ static void close_storage(void *data)
     u->opened = NULL;
 }
 
+/* Rows are dropped once they are stored. So they must not go to a directory that only this node sees, or under a key
+ * that only this node has. */
+static int check_owner(struct uploader *u, struct pr_buf *reterr)
+{
+    int rc = pr_catalog_check_owner(u->storage, u->cluster_id, reterr);
+    if (rc == PR_ENOTFOUND) {
+        pr_buf_clear(reterr);
+        pr_buf_printf(reterr, "this scheduler sees no backups in %s; all must have the same storage there",
+                      pr_storage_place(u->storage));
+    }
+    return rc;
+}
+
 static int put(struct uploader *u, uint32_t shard, const struct segment *s, struct pr_buf *reterr)
 {
     if (u->opened != u->follower.config) {
@@ -48,6 +61,7 @@ static int put(struct uploader *u, uint32_t shard, const struct segment *s, stru
         PR_TRY(pr_storage_open(&u->follower.config->backup, &u->follower.stopping, &u->storage, reterr));
         u->opened = pr_config_ref(u->follower.config);
     }
+    PR_TRY(check_owner(u, reterr));
     const struct segment_name n = sched_segment_name(s, u->cluster_id, shard, pr_clock_now().wall.ms);
     struct pr_buf name = {0}, bytes = {0};
     sched_segment_encode(s, &bytes);

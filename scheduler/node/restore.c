@@ -177,13 +177,10 @@ static int replay_shard(struct restoring *r, uint32_t shard)
 
 static int close_journal(struct restoring *r)
 {
-    struct pr_bits known = {0};
     if (r->journal == NULL)
         return 0;
-    for (uint32_t i = 0; i < r->end.n; i++)
-        pr_bits_add(&known, i);
     if (r->self->founder)
-        PR_TRY(checked(r, sched_journal_restore_added(r->journal, &known, &r->why)));
+        PR_TRY(checked(r, sched_journal_restore_added(r->journal, r->end.n, &r->why)));
     return fsync(r->lost_fd) == 0 ? 0 : restore_fail(EXIT_FAILED, LOST_FILE, strerror(errno));
 }
 

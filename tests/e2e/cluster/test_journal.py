@@ -4,6 +4,7 @@ import glob
 import json
 import os
 import re
+import shutil
 import socket
 from pathlib import Path
 
@@ -111,7 +112,7 @@ def test_absent_storage_and_new_leaders_leave_no_gap(boxes):
     def changes_are_in_force():
         assert {t["name"] for t in customers.list("tenants")} == {"shop", "bank"}
         assert customers.call("GET", f"credentials/{revoked}")[0] == 404
-        assert {s["name"] for s in new.api.get("/api/v1/suspensions")["suspensions"]} == {"*", "after.example"}
+        assert {s["destination"] for s in new.api.get("/api/v1/suspensions")["suspensions"]} == {"*", "after.example"}
 
     wait_until(lambda: customers.get("erasures", order["id"])["state"] == "done", 200, "erased again", poll=1, advance=True)
     Cli(new).ok("msg", "retry", "--all", "--yes")
@@ -136,3 +137,20 @@ def test_storage_that_never_answers():
             box.stop()
         finally:
             box.close()
+
+
+def test_storage_of_another_cluster_gets_nothing():
+    box = Box("journal-foreign", CONFIG)
+    to = f"{box.dir}/storage"
+    os.mkdir(to)
+    try:
+        box.start(["scheduler"], {"backup": {"to": to, "key_file": secret(box, "key", "0123456789abcdefghijklmnopqrstuvwxyz")}})
+        Cli(box).ok("backup", "now")
+        wait_until(lambda: os.listdir(f"{to}/journal"), 60, "its own journal", advance=True)
+        box.stop()
+        shutil.rmtree(f"{box.dir}/data")
+        box.start(["scheduler"])
+        assert "belongs to the cluster" in wait_until(lambda: behind(box), 120, "the operator is told", advance=True)[0]
+        assert len(os.listdir(f"{to}/journal")) == 1
+    finally:
+        box.close()

@@ -117,7 +117,7 @@ static bool restore(struct rig *r)
     save(r);
     assert_int_equal(sched_journal_restore_open(&source, &j, &text), 0);
     assert_int_equal(sched_journal_restore_shard(j, 0, r->db, true, &text), 0);
-    assert_int_equal(sched_journal_restore_added(j, &(struct pr_bits){{1}}, &text), 0);
+    assert_int_equal(sched_journal_restore_added(j, 1, &text), 0);
     bool whole = sched_journal_restore_report(j, &text);
     sched_journal_restore_free(j);
     assert_int_equal(close(source.lost_fd), 0);
