@@ -88,7 +88,9 @@ static void fill_from_log(struct shard *s, struct mail_heard *h, event_fn take_o
     struct filling f = {h, &s->turn, 0};
     if (pr_events_origin(s->stage, h->msg_id, h->group, h->index, take_origin, &f) != 0)
         return;
-    struct event_query q = {.from = f.origin, .until = f.origin + DELIVERY_WITHIN, .kinds = 1U << MAIL_EVENT_DELIVERED, .msg_id = h->msg_id};
+    uint64_t until = f.origin + DELIVERY_WITHIN, after_jump = pr_events_from(pr_fsm_events(s->fsm), until);
+    struct event_query q = {.from = f.origin, .until = after_jump == until ? until : after_jump + DELIVERY_WITHIN,
+                            .kinds = 1U << MAIL_EVENT_DELIVERED, .msg_id = h->msg_id};
     struct index_walk walk = {.index = s->event_index, .query = {{{pr_index_key_of_number(INDEX_QUEUE_ID, h->msg_id)}, 1}, q.kinds}};
     (void)!pr_index_walk_read(&walk, s->stage, &q, DELIVERY_READ, on_delivery, &f);
 }
