@@ -154,7 +154,7 @@ static void read_state(struct shard *s, struct admin_request *r)
     if (rc == 0 && r->action == ADMIN_HASH)
         rc = pr_raft_host_hash(s->raft, on_hashed, r);
     else if (rc == 0)
-        rc = pr_fsm_applied(s->fsm) < r->snapshot.applied ? PR_EAGAIN : pr_raft_host_backup(s->raft, r->snapshot.path, on_hashed, r);
+        rc = pr_raft_host_reached(s->raft, r->snapshot.applied) ? pr_raft_host_backup(s->raft, r->snapshot.path, on_hashed, r) : PR_EAGAIN;
     if (rc == 0)
         return;
     sched_admin_request_unref(r);

@@ -77,6 +77,12 @@ int pr_raft_host_hash(struct raft_host *h, raft_host_hash_fn on_done, void *data
     return 0;
 }
 
+bool pr_raft_host_reached(struct raft_host *h, uint64_t index)
+{
+    return pr_fsm_applied(h->fsm) >= index ||
+           (may_read(h) == 0 && !pr_raft_install_pending(h) && raft_last_applied(&h->raft) >= index);
+}
+
 int pr_raft_host_backup(struct raft_host *h, const char *path, raft_host_hash_fn on_done, void *data)
 {
     int err = may_read(h);

@@ -229,5 +229,7 @@ PR_MUST_USE int pr_raft_host_hash(struct raft_host *h, raft_host_hash_fn on_done
 /* Makes a checkpoint of the store in the directory `path`, which must not exist. It holds the state after the entry
  * `applied`, or a later one (hash is 0). Works on followers too. Errors as with pr_raft_host_hash. */
 PR_MUST_USE int pr_raft_host_backup(struct raft_host *h, const char *path, raft_host_hash_fn on_done, void *data);
+/* Does the state have everything up to that entry? Its own index does not count changes of members. */
+bool pr_raft_host_reached(struct raft_host *h, uint64_t index);
 
 #endif

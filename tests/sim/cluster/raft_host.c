@@ -509,6 +509,8 @@ int pr_raft_host_hash(struct raft_host *h, raft_host_hash_fn on_done, void *data
     broken("node %u is asked for a hash", h->r->node);
 }
 
+bool pr_raft_host_reached(struct raft_host *h, uint64_t index) { return pr_fsm_applied(h->fsm) >= index; }
+
 int pr_raft_host_backup(struct raft_host *h, const char *path, raft_host_hash_fn on_done, void *data)
 {
     (void)path;

@@ -35,6 +35,23 @@ static void test_three_agree(void **state)
     group_fini(&g);
 }
 
+static void test_a_backup_need_not_wait_behind_a_change_of_members(void **state)
+{
+    struct group g;
+    (void)state;
+    group_init(&g, 3, 1);
+    group_start(&g);
+    assert_true(group_run_until(&g, has_leader, NULL));
+    group_load(&g, 5);
+    assert_int_equal(group_change(&g, RAFT_CHANGE_DEMOTE, a_follower(&g)->id, NULL), 0);
+    struct node *leader = group_leader(&g);
+    uint64_t commit = node_stats(leader).commit_index;
+    assert_true(node_stats(leader).applied_index < commit);
+    assert_true(pr_raft_host_reached(leader->host, commit));
+    assert_false(pr_raft_host_reached(leader->host, commit + 1));
+    group_fini(&g);
+}
+
 /* One after the other is stopped and started again under load. */
 static void test_restarts_under_load(void **state)
 {
@@ -429,6 +446,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_three_agree),
+        cmocka_unit_test(test_a_backup_need_not_wait_behind_a_change_of_members),
         cmocka_unit_test(test_restarts_under_load),
         cmocka_unit_test(test_bad_network),
         cmocka_unit_test(test_a_silent_member_gets_entries_once),
