@@ -185,6 +185,7 @@ threads() {
         [ -z "$linters" ] || tests/lint/ruff.sh build/tools
         [ -z "$linters" ] || tests/lint/javascript.sh build/tools
         if [ -n "$want_e2e" ] && [ -n "$all" ]; then
+            tests/e2e/seaweedfs.sh build/tools || echo "the tests of backups to S3 are skipped"
             tests/chart/tools.sh build/tools || echo "the tests that render the Helm chart are skipped"
             tests/exim.sh build/tools || echo "the tests with Exim are skipped"
         fi

@@ -105,6 +105,7 @@ def changes(i):
         "reloadConfig": {},
         "changeMasterKeys": {"action": "remove", "id": "0123456789abcdef"},
         "rotateDomainKey": {},
+        "startBackup": {},
         **dict.fromkeys(("deleteWebhook", "deleteCredential", "deleteDomain", "deleteTenant")),
     }
 
@@ -319,7 +320,7 @@ def test_changes(sites):
     for turn in TURNS:
         for name, body in changes(turn).items():
             expected = one.result(turn, name, body)
-            assert (expected[0] < 300 or name == "changeMasterKeys") and five.result(turn, name, body) == expected, name
+            assert (expected[0] < 300 or name in ("changeMasterKeys", "startBackup")) and five.result(turn, name, body) == expected, name
         for name, body in CLUSTER_ONLY.items():
             assert five.result(turn, name, body) == five.result(0, name, body), name
     assert not five.box.messages()
