@@ -158,6 +158,19 @@ static int put_checked(struct pr_storage *s, const char *name, struct pr_slice c
     return rc;
 }
 
+int pr_catalog_begin(struct pr_storage *s, uint64_t from_s, char ret_name[BACKUP_STAMP_LEN + 1], struct pr_buf *reterr)
+{
+    int rc = 0;
+    for (bool taken = true; rc == 0 && taken; from_s++) {
+        struct storage_names l = {0};
+        pr_backup_stamp(from_s, ret_name);
+        rc = pr_storage_list(s, name_in(DATA, ret_name, "/").text, &l, reterr);
+        taken = l.n > 0;
+        pr_storage_names_fini(&l);
+    }
+    return rc != 0 ? rc : pr_storage_put(s, name_in(DATA, ret_name, "/begun").text, PR_SLICE_LIT(""), reterr);
+}
+
 int pr_catalog_put_piece(struct pr_storage *s, const char *name, const struct backup_file *f, uint64_t offset,
                          struct pr_slice bytes, struct pr_buf *reterr)
 {

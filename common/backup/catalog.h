@@ -3,6 +3,7 @@
  *   owner                              the id of the one cluster that may write here
  *   master-keys/ID                     every master key that it has had
  *   backups/NAME                       a manifest; NAME is a time (manifest.h)
+ *   data/NAME/begun                    the name is taken
  *   data/NAME/shard-NN/FILE/OFFSET     the files, in pieces
  *
  * A manifest is written after its pieces and deleted before them. Pieces without one are the remains of an upload.
@@ -30,6 +31,9 @@ PR_MUST_USE int pr_catalog_pick(struct pr_storage *s, const char *wanted, char r
 PR_MUST_USE int pr_catalog_fetch(struct pr_storage *s, const char *name, const struct backup *b, uint32_t shard,
                                  const char *dir, struct pr_buf *reterr);
 
+/* Takes the first name from that time on that no other upload has. */
+PR_MUST_USE int pr_catalog_begin(struct pr_storage *s, uint64_t from_s, char ret_name[BACKUP_STAMP_LEN + 1],
+                                 struct pr_buf *reterr);
 /* Writes it, reads it back and compares. */
 PR_MUST_USE int pr_catalog_put_piece(struct pr_storage *s, const char *name, const struct backup_file *f,
                                      uint64_t offset, struct pr_slice bytes, struct pr_buf *reterr);

@@ -81,7 +81,8 @@ void pr_backup_format(const struct backup *b, struct pr_buf *out)
     struct pr_buf text = {0};
     char hash[BACKUP_HASH_LEN + 1];
     const char *first = b->placed ? placed_head : head;
-    pr_buf_printf(&text, "%scluster %s\ntaken %" PRIu64 "\n", b->level != 0 ? level_head : first, b->cluster, b->taken_s);
+    pr_buf_printf(&text, "%scluster %s\ntaken %" PRIu64 "\n", b->level != 0 ? level_head : first, b->cluster,
+                  b->taken_s);
     if (b->level != 0)
         pr_buf_printf(&text, "level %u\n", b->level);
     for (uint32_t s = 0; s < BACKUP_SHARDS_MAX; s++) {

@@ -36,7 +36,6 @@ struct backups {
     struct saved_keys keys;
     struct backup_upload upload;
     struct backup_result run;
-    bool rescuing;
 
     pthread_mutex_t lock; /* for the rest */
     struct backup_state state;
@@ -169,7 +168,7 @@ static void finish(struct backups *x, int rc, struct pr_buf *why)
     int tidied = look(x, false, &later);
     if (tidied == 0 && rc != 0)
         tidied = pr_catalog_delete(x->storage, x->run.name, &later);
-    else if (tidied == 0 && !x->rescuing)
+    else if (tidied == 0 && x->leads)
         tidied = prune(x, &later);
     if (rc != 0)
         x->next_look = pr_clock_now().mono; /* it may have seen the manifest that is deleted now */
@@ -184,14 +183,15 @@ static void begin(struct backups *x, uint64_t request, struct backup_wish wish)
     struct pr_buf why = {0};
     x->run = (struct backup_result){.request = request};
     x->upload.progress = (struct upload_progress){0};
-    x->rescuing = wish.rescue;
-    int rc = x->leads || wish.rescue ? look(x, wish.claim, &why) : PR_ENOTLEADER;
-    if (rc == PR_ENOTLEADER)
-        pr_buf_str(&why, "this node no longer leads shard 0: try again");
-    uint64_t after_s = pr_backup_stamp_time(pr_slice_str(x->newest)) + 1;
-    pr_backup_stamp(PR_MAX(pr_clock_now().wall.ms / 1000, after_s), x->run.name);
+    int rc = look(x, wish.claim, &why);
+    if (rc == 0) {
+        uint64_t after_s = pr_backup_stamp_time(pr_slice_str(x->newest)) + 1;
+        rc = pr_catalog_begin(x->storage, PR_MAX(pr_clock_now().wall.ms / 1000, after_s), x->run.name, &why);
+    }
     const struct upload_wish w = {x->n.config_file, c->data_dir, c->backup.to, x->run.name, wish.rescue, x->n.node.log};
-    if (rc == 0 && !x->follower.stopping && sched_upload_start(&x->upload, &w, &why) != 0)
+    if (rc == 0 && !x->follower.stopping)
+        rc = sched_upload_start(&x->upload, &w, &why);
+    if (rc != 0 && x->storage != NULL)
         set_fault(x, FAULT_OF_RUN, pr_buf_cstr(&why));
     if (x->upload.pid != 0) {
         pr_info(x->n.node.log, "backup_started", PR_S("name", x->run.name), PR_S("to", c->backup.to));
@@ -206,7 +206,7 @@ static void go_on(struct backups *x)
 {
     struct pr_buf why = {0};
     int rc = PR_ENOTLEADER;
-    if (x->leads || x->rescuing) {
+    if (x->leads || x->run.request != 0) { /* the new leader would not repeat one that was requested */
         rc = sched_upload_poll(&x->upload, POLL_MS, &why);
     } else {
         sched_upload_kill(&x->upload);
@@ -258,7 +258,10 @@ static uint64_t watch_node(void *data)
 {
     struct backups *x = data;
     x->leads = sched_replicas_leads(x->n.node.shards, 0);
-    sched_saved_keys_watch(&x->keys, &x->n.node);
+    const bool will_store = x->leads && x->follower.config->backup.to != NULL &&
+                            (!x->on_duty || (x->storage != NULL && sched_saved_keys_lack(&x->keys, x->n.node.keyring)));
+    if (!will_store)
+        sched_saved_keys_watch(&x->keys, &x->n.node);
     return TURN_MS;
 }
 

@@ -245,8 +245,10 @@ static int plan(struct restoring *r)
     r->self = w.members = pr_arena_alloc(&r->arena, w.n * sizeof *w.members);
     w.members[0] = (struct wire_member){.id = 1, .name = pr_slice_str(c->hostname), .incarnation = pr_random_seed() | 1};
     for (size_t i = 0; is_configured(c) && i < w.n; i++) {
-        const struct pr_conf_node *node = &c->cluster.nodes[r->together == NULL ? c->cluster.self : i];
-        w.members[i] = sched_join_member(node, i + 1, pr_hash(pr_slice_str(node->name), w.cluster_id) | 1, &r->arena);
+        struct pr_conf_node node = c->cluster.nodes[r->together == NULL ? c->cluster.self : i];
+        if (node.unlisted && c->cluster.keys == NULL) /* those that come by the seeds need its key in the first roster */
+            PR_TRY(checked(r, sched_restore_machine_key(c, PR_ROLE_SCHEDULER, node.name, &r->arena, &node.key, &r->why)));
+        w.members[i] = sched_join_member(&node, i + 1, pr_hash(pr_slice_str(node.name), w.cluster_id) | 1, &r->arena);
         r->self = i == c->cluster.self ? &w.members[i] : r->self;
     }
     if (r->joins) {

@@ -69,9 +69,8 @@ static int check_address(const char *address, struct pr_arena *arena, struct pr_
     return 0;
 }
 
-/* Keys of an earlier attempt or cluster are used again. */
-static int own_key(const struct pr_config *c, enum pr_role role, const char *name, struct pr_arena *arena, char **ret,
-                   struct pr_buf *reterr)
+int sched_restore_machine_key(const struct pr_config *c, enum pr_role role, const char *name, struct pr_arena *arena,
+                              char **ret, struct pr_buf *reterr)
 {
     struct pr_key_pair k = {0};
     int rc = pr_key_pair_read(c->cluster.dir, role, &k, reterr);
@@ -102,10 +101,10 @@ int sched_restore_machine_plan(struct restore_machine *m, const struct pr_config
     m->zone = m->zone != NULL ? m->zone : c->cluster.zone;
     PR_TRY(check_address(address, arena, reterr));
     m->self = pr_joined_node(c, arena, name, address);
-    PR_TRY(own_key(c, PR_ROLE_SCHEDULER, name, arena, &m->self.key, reterr));
+    PR_TRY(sched_restore_machine_key(c, PR_ROLE_SCHEDULER, name, arena, &m->self.key, reterr));
     for (unsigned role = PR_ROLE_INGRESS; role <= PR_ROLE_DELIVERER; role++) {
         char *key;
-        PR_TRY(own_key(c, (enum pr_role)role, name, arena, &key, reterr));
+        PR_TRY(sched_restore_machine_key(c, (enum pr_role)role, name, arena, &key, reterr));
         m->keys[role - PR_ROLE_INGRESS] =
             (struct wire_admitted){pr_slice_str(key), pr_slice_str(m->self.name), role, pr_clock_now().wall.ms, 0};
     }

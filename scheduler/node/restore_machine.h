@@ -6,6 +6,7 @@
 #define PR_SCHEDULER_NODE_RESTORE_MACHINE_H
 
 #include "common/conf/config.h"
+#include "common/net/bus/keys.h"
 #include "common/wire/cluster.h"
 
 enum { RESTORE_OWN_KEYS = 2 };
@@ -16,6 +17,9 @@ struct restore_machine {
     struct wire_admitted keys[RESTORE_OWN_KEYS]; /* of its ingress and deliverer */
 };
 
+/* The public key of that role in cluster.dir, which is made if it is missing. */
+PR_MUST_USE int sched_restore_machine_key(const struct pr_config *c, enum pr_role role, const char *name,
+                                          struct pr_arena *arena, char **ret, struct pr_buf *reterr);
 /* Chooses the address, and makes the keys that it lacks. */
 PR_MUST_USE int sched_restore_machine_plan(struct restore_machine *m, const struct pr_config *c, struct pr_arena *arena,
                                            struct pr_buf *reterr);

@@ -102,9 +102,9 @@ def test_all_machines_are_destroyed(c):
 
     new = c.new_machine()
     follow(new, "--address ADDRESS", ADDRESS=new.address)
+    (printed,) = follow(new, "join-token create", COUNT="2")
     for _ in range(2):
         m = c.new_machine(roles=("scheduler", "deliverer"))
-        (printed,) = follow(new, "join-token create")
         m.type(f"{printed} --node {m.node} --address {m.address}")
         m.start()
     c.wait_whole()

@@ -34,7 +34,8 @@ static void test_shards_are_shared_by_size_and_keep_their_lives(void **state)
     struct wire_member members[] = {{.id = 1}, {.id = 2, .voter = true}};
     struct pr_arena arena = {0};
     (void)state;
-    const struct wire_cluster c = sched_restored_record(&(struct restore_wish){&old, 99, 15, members, 2, bytes, NULL, 0}, &arena);
+    const struct wire_cluster c =
+        sched_restored_record(&(struct restore_wish){&old, 99, 15, members, 2, bytes, NULL, 0}, &arena);
     static const uint64_t owners[] = {0, 2, 0, 1, 2};
     for (uint32_t s = 1; s < 5; s++) {
         for (uint64_t member = 1; member <= 7; member++)

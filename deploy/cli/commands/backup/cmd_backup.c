@@ -29,6 +29,8 @@ static int code_of(int rc, struct pr_buf *why)
 static int open_storage(const struct cli *c, const struct pr_config *config, struct pr_storage **ret)
 {
     struct pr_buf why = {0};
+    if (config->backup.to == NULL && !cli_has(c, CLI_SOURCE_PLACE))
+        return cli_fail(CLI_REFUSED, "there are no backups: set backup.to and backup.key_file in the configuration");
     return code_of(pr_storage_open_at(&config->backup, c->values[CLI_SOURCE_PLACE], ret, &why), &why);
 }
 
