@@ -18,6 +18,7 @@ from harness.wait import holds, stays, wait_until
 
 pytestmark = pytest.mark.deadline(400)
 SHARDS = 3
+KEY = "0123456789abcdefghijklmnopqrstuvwxyz"
 TOKEN = {"name": "backup", "role": "admin", "content": True, "token": "b" * 30}
 CONFIG = {"queue": {"shards": SHARDS, "retry": ["1h"]}, "log": {"level": "info"}, "admin": {"tokens": [TOKEN]}}
 USER = ["--user", "root" if os.geteuid() else "nobody"]
@@ -63,7 +64,7 @@ def test_absent_storage_and_new_leaders_leave_no_gap(boxes):
     c, new = boxes
     to, refused = f"{c.dir}/storage", {"done", "kept", "lost", "gone"}
     os.mkdir(to)
-    backup = {"to": to, "key_file": secret(c, "key", "thirty-two characters or more, of any kind")}
+    backup = {"to": to, "key_file": secret(c, "key", KEY)}
     c.sink.rules["rcpt"] = lambda _, rcpt: "450 4.2.2 full" if rcpt[:4] in refused else None
     c.start(config={"backup": backup})
     cli, customers = Cli(c), Customers(c)
@@ -130,7 +131,7 @@ def test_storage_that_never_answers():
             "credentials_file": secret(box, "s3", "aws_access_key_id = a\naws_secret_access_key = b\n"),
         }
         try:
-            box.start(config={"backup": {"to": "s3://bucket", "key_file": secret(box, "key", "0123456789abcdefghijklmnopqrstuvwxyz"), "s3": s3}})
+            box.start(config={"backup": {"to": "s3://bucket", "key_file": secret(box, "key", KEY), "s3": s3}})
             wait_until(lambda: behind(box), 120, "the operator is told", advance=True)
             box.submit("ann@dest.example")
             box.sink.one("ann@dest.example")
@@ -144,7 +145,7 @@ def test_storage_of_another_cluster_gets_nothing():
     to = f"{box.dir}/storage"
     os.mkdir(to)
     try:
-        box.start(["scheduler"], {"backup": {"to": to, "key_file": secret(box, "key", "0123456789abcdefghijklmnopqrstuvwxyz")}})
+        box.start(["scheduler"], {"backup": {"to": to, "key_file": secret(box, "key", KEY)}})
         Cli(box).ok("backup", "now")
         wait_until(lambda: os.listdir(f"{to}/journal"), 60, "its own journal", advance=True)
         box.stop()

@@ -102,8 +102,8 @@ static uint32_t each_pending(struct life *l, struct world *w, uint64_t id, struc
     uint32_t n = 0;
     if (pr_qread_message(pr_fsm_stage(w->fsm), id, &l->arena, &msg) != 0)
         return 0;
-    for (uint16_t i = 0; i < msg.n_groups; i++) {
-        if (!read_group(w, id, i, &l->arena, &g))
+    for (uint32_t i = 0; i < msg.n_groups; i++) {
+        if (!read_group(w, id, (uint16_t)i, &l->arena, &g))
             continue;
         assert_int_equal(pr_qread_group_decode(&g, &l->arena, &names), 0);
         for (size_t k = 0; k < names.n_rcpts; k++) {
