@@ -117,7 +117,8 @@ static int survey_storage(struct restore_source *s, const struct pr_config *c, s
 static int download(struct restore_source *s, uint32_t shard, const char *to, struct pr_buf *reterr)
 {
     struct pr_buf why = {0};
-    (void)fprintf(stderr, "downloading shard %u: %llu MB\n", shard, (unsigned long long)(s->bytes[shard] >> 20));
+    (void)fprintf(stderr, "shard %u of %u: downloading %llu MB\n", shard + 1, s->manifest.last + 1,
+                  (unsigned long long)(s->bytes[shard] >> 20));
     int rc = pr_catalog_fetch(s->storage, s->name, &s->manifest, shard, to, reterr);
     if (rc == PR_ECORRUPT || rc == PR_ENOTFOUND)
         pr_buf_str(reterr, ". Choose an older one of `postrider backup list` with --backup");

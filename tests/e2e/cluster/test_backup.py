@@ -70,7 +70,9 @@ def test_a_directory(box):
     large = mail(to="large@dest.example", body=noise(1, 6 << 20))  # of several pieces
     kept = {box.submit("large@dest.example", large), box.submit("kept@dest.example")}
     reload(box, {**WAITS, "backup": backup})
-    wait_until(lambda: box.api.metrics().sum(LAST) and not problem(box, "master_key_unsaved"), 90, "the first backup comes by itself", poll=0.2)
+    wait_until(
+        lambda: box.api.metrics().sum(LAST) and not problem(box, "master_key_unsaved"), 90, "the first backup comes by itself", poll=0.2
+    )
     remains = storage / "data/20200101T000000Z/shard-00/CURRENT/0"
     remains.parent.mkdir(parents=True)
     remains.write_text("interrupted")

@@ -30,7 +30,10 @@ def pods():
                 "join_secrets": [{"name": "scheduler", "role": "scheduler", "secret": TOKEN}],
             },
         }
-        own = [{"admin": {"scheduler": f"{h}:{admin}"}, "cluster": {"node": f"queue-{n}", "address": f"tcp://{h}:{port}"}} for n, h in enumerate(HOSTS)]
+        own = [
+            {"admin": {"scheduler": f"{h}:{admin}"}, "cluster": {"node": f"queue-{n}", "address": f"tcp://{h}:{port}"}}
+            for n, h in enumerate(HOSTS)
+        ]
         save_yaml(f"{box.dir}/job.yaml", merge(merge(box.base(), box.overrides), {"admin": {"scheduler": f"queue.test:{admin}"}}))
         yield [Machine(box, f"queue-{n}", config) for n, config in enumerate(own)]
 

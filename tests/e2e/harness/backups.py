@@ -39,18 +39,30 @@ class Seaweed:
         self.dir, self.port = pathlib.Path(directory, "weed"), free_port()
         self.id, self.secret = "BACKUPS", secrets.token_hex(20)
         self.dir.mkdir()
-        user = {"name": "backups", "credentials": [{"accessKey": self.id, "secretKey": self.secret}], "actions": ["Admin", "Read", "Write", "List"]}
+        user = {
+            "name": "backups",
+            "credentials": [{"accessKey": self.id, "secretKey": self.secret}],
+            "actions": ["Admin", "Read", "Write", "List"],
+        }
         (self.dir / "s3.json").write_text(json.dumps({"identities": [user]}), encoding="ascii")
         self.credentials = self.dir / "credentials"
         self.credentials.write_text(f"aws_access_key_id = {self.id}\naws_secret_access_key = {self.secret}\n", encoding="ascii")
         argv = [WEED, "server", f"-dir={self.dir}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false", "-master.peers=none"]
-        argv += ["-master.volumeSizeLimitMB=64", "-volume.max=50", "-volume.minFreeSpace=0", "-filer", f"-filer.localSocket={self.dir}/filer"]
+        argv += [
+            "-master.volumeSizeLimitMB=64",
+            "-volume.max=50",
+            "-volume.minFreeSpace=0",
+            "-filer",
+            f"-filer.localSocket={self.dir}/filer",
+        ]
         argv += ["-s3", f"-s3.config={self.dir}/s3.json", f"-s3.port={self.port}", "-s3.port.iceberg=0", f"-s3.localSocket={self.dir}/s3"]
         argv += [f"-{part}.port={free_port()}" for part in ("master", "volume", "filer")]
         argv += [f"-{part}.port.grpc={free_port()}" for part in ("master", "volume", "filer", "s3")]
         with open(self.dir / "log", "wb") as log:
             env = {"HOME": str(self.dir), "TMPDIR": str(self.dir)}
-            self.process = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.dir, env=env, preexec_fn=die_with_parent)
+            self.process = subprocess.Popen(
+                argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.dir, env=env, preexec_fn=die_with_parent
+            )
 
     def wait_ready(self):
         def takes_objects():

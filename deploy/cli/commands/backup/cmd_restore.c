@@ -52,6 +52,17 @@ static int give_folder(const struct pr_config *config, const char *name, const s
     return code;
 }
 
+/* As `join` does: the daemons fill it, or say that they cannot. */
+static void prepare_copy(const struct pr_config *config, const struct cli_node_user *u)
+{
+    struct pr_arena arena = {0};
+    struct pr_joined joined;
+    const char *copy = pr_joined_copy_dir(config, &arena);
+    if (copy != NULL && pr_joined_load(config->cluster.dir, &arena, &joined) == 0)
+        (void)cli_node_make_dir(copy, u);
+    pr_arena_fini(&arena);
+}
+
 static int run_restore(const struct cli *c, const char *dir)
 {
     struct pr_arena arena = {0};
@@ -96,6 +107,8 @@ static int restore(const struct cli *c, const struct pr_config *config, const ch
         code = give_folder(config, "queue", &user);
     if (code == CLI_OK)
         code = give_folder(config, "cluster", &user);
+    if (code == CLI_OK)
+        prepare_copy(config, &user);
     if (code == CLI_OK)
         cli_note("restored%s.%s",
                  dir == NULL ? "" : ": mail that was delivered after the backup will be delivered again",
