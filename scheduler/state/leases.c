@@ -214,7 +214,7 @@ static struct wire_promise promise(struct leases *l, uint64_t to, pr_mono now)
 {
     const struct member *m = member_of(l, to);
     struct wire_promise t = {.stamp = l->process << TIME_BITS | now.ms,
-                             .echo = m == NULL ? 0 : m->said.stamp,
+                             .echo = m == NULL || l->saved.backed[0] == ANYBODY ? 0 : m->said.stamp,
                              .keys_revision = l->saved.keys_revision,
                              .keys_settled =
                                  l->saved.keys_revision != 0 && pr_mono_since(now, l->keys_saved) >= KEYS_SETTLE_MS};
