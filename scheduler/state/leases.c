@@ -12,6 +12,7 @@ enum {
     GAP_MS = LEASES_LAST_MS + LEASES_LENT_MS, /* from the last lease for one gate to the first for another */
     KEYS_NOTICE_MS = 3000,                     /* for the shards that work to apply a new record */
     KEYS_SETTLE_MS = LEASES_LAST_MS + 200,
+    PATIENCE_MS = 5000, /* or a stand-in and its backers could give up and begin by turns */
     TIME_BITS = 44, /* of a stamp; the others are drawn by the process */
 };
 
@@ -33,6 +34,7 @@ struct basis {
 struct home {
     pr_mono promised;  /* when this node last gave its gate, or its stand-in, a lease; 0: none is left */
     pr_mono withdrawn; /* since when the stand-in gets none; 0: it does */
+    pr_mono preferred; /* when the stand-in was last this node's choice */
     pr_mono lease;     /* of its gate, if that runs on this node */
     pr_mono inherited; /* until then an earlier process on this node may have something lent */
     bool lends;
@@ -179,11 +181,13 @@ static void step_home(struct leases *l, uint32_t home, pr_mono now)
     bool over = h->promised.ms == 0 || pr_mono_since(now, h->promised) >= GAP_MS;
     if (*backed != l->saved.backed[home])
         return;
+    if (*backed != 0 && choose(l, home, now) == *backed)
+        h->preferred = now;
     if (*backed == 0) {
         if (over && !vouches(l, home, now))
             *backed = choose(l, home, now);
         h->withdrawn = (pr_mono){0};
-    } else if (!is_led(l, home, now) && choose(l, home, now) == *backed) {
+    } else if (!is_led(l, home, now) && pr_mono_since(now, h->preferred) < PATIENCE_MS) {
         h->withdrawn = (pr_mono){0};
     } else if (h->withdrawn.ms == 0) {
         h->withdrawn = now;

@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-enum { NODES = 9, FRAMES = 1024, STEP_MS = 500, SEEDS = 30, PHASES = 24, LATE_MS = 12000 };
+enum { NODES = 9, FRAMES = 1024, STEP_MS = 500, SEEDS = 40, PHASES = 24, LATE_MS = 12000 };
 enum { HOME = 1, OLD_RECORD = 9, NEW_RECORD = 10, NOBODY = NODES };
 
 struct node {
@@ -47,9 +47,11 @@ static void restart(struct world *w, struct node *n)
 {
     sched_leases_free(n->w);
     n->w = sched_leases_new(pr_rng_next(&w->rng));
-    if (w->faults && chance(w, 10))
-        n->disk = sched_leases_memory_lost();
     n->has_new_record = n->has_new_record && n->disk.backed[0] == UINT64_MAX;
+    if (w->faults && chance(w, 10)) { /* it loses its file, but not its record as well */
+        n->has_new_record = n->has_new_record || n->disk.keys_revision != 0;
+        n->disk = sched_leases_memory_lost();
+    }
     sched_leases_start(n->w, &n->disk, false, w->now);
     n->left_over.ms = PR_MAX(n->left_over.ms, n->lent.ms);
     n->lent = (pr_mono){0};
@@ -206,7 +208,7 @@ static void test_never_two(void **state)
             stood_in += w->stands_in;
         }
         heal(w, seed % 2 == 0 ? 0 : NOBODY);
-        run(w, 240000);
+        run(w, 330000);
         if (w->home_lends != (w->leader != NOBODY) || w->stands_in != (w->leader == NOBODY))
             fail_msg("seed %u: nobody lends", (unsigned)seed);
         world_free(w);
