@@ -6,6 +6,7 @@ import os
 import pathlib
 import shutil
 import signal
+import time
 
 import pytest
 from harness import clock
@@ -164,6 +165,10 @@ def test_s3(box, weed):
         box.sink.one("meanwhile@dest.example")
         wait_until(lambda: box.api.metrics().sum("postrider_backup_running") and box.api.get("/api/v1/backups")["bytes"], 60)
         assert len({name.split("/")[3] for name in weed.names("one/two/data/")}) == 2 and names(cli) == good
+        assert not problem(box)
+        clock.set(time.time() + 13 * 3600)
+        wait_until(lambda: problem(box), 60, "the newest is too old")
+        clock.set(time.time() - 13 * 3600)
         (upload,) = children(box.processes["scheduler"])
         os.kill(upload, signal.SIGKILL)
         stall.at = None
