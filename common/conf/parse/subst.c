@@ -79,7 +79,8 @@ static bool lose(const struct subst *s, struct conf_node *n, const char *hint, c
 
 static bool subst_env(struct subst *s, struct conf_node *n, struct pr_slice body, struct pr_buf *out)
 {
-    size_t at = pr_slice_find_slice(body, PR_SLICE_LIT(":-"));
+    size_t fallback = pr_slice_find_slice(body, PR_SLICE_LIT(":-"));
+    size_t at = PR_MIN(fallback, pr_slice_find_slice(body, PR_SLICE_LIT(":+")));
     struct pr_slice name = at == SIZE_MAX ? body : pr_slice_head(body, at);
     if (!env_name_valid(name)) {
         conf_error(s->report, n->mark, "${env:NAME} or ${env:NAME:-default}", "\"%.*s\" is not a valid variable name",
@@ -89,7 +90,13 @@ static bool subst_env(struct subst *s, struct conf_node *n, struct pr_slice body
     n->from = pr_arena_cstr(s->arena, name);
     n->by_variable = true;
     const char *value = getenv(n->from);
-    if (at != SIZE_MAX && (value == NULL || *value == '\0')) {
+    bool is_set = value != NULL && *value != '\0';
+    if (at != fallback) { /* :+ */
+        if (is_set)
+            pr_buf_add(out, pr_slice_from(body, at + 2));
+        return true;
+    }
+    if (at != SIZE_MAX && !is_set) {
         pr_buf_add(out, pr_slice_from(body, at + 2));
         return true;
     }

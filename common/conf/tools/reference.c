@@ -157,7 +157,8 @@ void pr_conf_reference(struct pr_buf *out)
         cell(out, pr_conf_types[t].example);
         pr_buf_str(out, " |\n");
     }
-    pr_buf_str(out, "\nEvery value may contain `${env:NAME}`, `${env:NAME:-default}` and `${file:PATH}`; `$${` is a literal "
+    pr_buf_str(out, "\nEvery value may contain `${env:NAME}`, `${env:NAME:-default}`, `${env:NAME:+text}` (the text if the "
+                    "variable is set, else nothing) and `${file:PATH}`; `$${` is a literal "
                     "`${`.\n\n"
                     "`postrider config check` and `config apply` reject an invalid value, or one whose file or variable is unreadable. "
                     "Daemons still start if they can safely do without it, and log `value_invalid` or `value_unreadable` with the "

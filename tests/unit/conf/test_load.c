@@ -453,11 +453,12 @@ static void test_substituted_values(void **state)
 {
     (void)state;
     struct result r = load(HOST "data_dir: ${env:PR_TEST_DIR}/${env:PR_TEST_N}\n"
-                                "ingress: {banner: \"mail.example.com $${env:X} $5 ${env:PR_TEST_UNSET:-a:-b}\"}\n"
+                                "ingress: {banner: \"mail.example.com $${env:X} $5 ${env:PR_TEST_UNSET:-a:-b}"
+                                " ${env:PR_TEST_UNSET:-c:+d} ${env:PR_TEST_N:+e:-f}${env:PR_TEST_UNSET:+g}\"}\n"
                                 "queue: {shards: \"${env:PR_TEST_N}\"}\n");
     assert_int_equal(r.rc, PR_OK);
     assert_string_equal(r.c->data_dir, "/srv/mail/7");
-    assert_string_equal(r.c->ingress.banner, "mail.example.com ${env:X} $5 a:-b");
+    assert_string_equal(r.c->ingress.banner, "mail.example.com ${env:X} $5 a:-b c:+d e:-f");
     assert_int_equal(r.c->queue.shards, 7);
     done(&r);
 }
