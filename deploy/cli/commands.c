@@ -455,6 +455,10 @@ const struct cli_command cli_commands[] = {
     {"keys", "check", "", 0, 0, TAKES(CLI_DIR, CLI_USER), CLI_CLUSTER, cli_cmd_keys_check,
      "check the permissions and contents of the key directory",
      "As root, it checks with the permissions of the daemons' user: --user, else the owner of data_dir, else postrider.\n"},
+    {"keys", "secret", "URL ENTRY...", 2, 16, TAKES(CLI_DIR), CLI_CLUSTER, cli_cmd_keys_secret,
+     "give a Kubernetes Secret the random entries that it lacks",
+     "The Helm chart runs this in a pod. URL is the Secret's in the Kubernetes API; it is created if necessary. No entry is\n"
+     "ever replaced, and a Secret that a controller owns is left alone. --dir has the service account's token and ca.crt.\n"},
     {"snapshot", "save", "DIR", 1, 1, TAKES(CLI_NODE, CLI_ROTATE, CLI_DAMAGED), CLI_BACKUP, cli_cmd_snapshot_save,
      "back up the running queue into a new directory",
      "Saves a consistent state of each shard, including all mail accepted before the command started. In a cluster each\n"

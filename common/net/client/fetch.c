@@ -21,6 +21,9 @@ long pr_curl_fetch(const struct pr_libcurl *lib, struct pr_curl_options o, const
     long status = 0;
     if (e != NULL) {
         (void)lib->curl_easy_setopt(e, CURLOPT_HTTPHEADER, headers);
+        (void)lib->curl_easy_setopt(e, CURLOPT_CUSTOMREQUEST, o.method);
+        if (o.body != NULL)
+            (void)lib->curl_easy_setopt(e, CURLOPT_POSTFIELDS, o.body);
         code = lib->curl_easy_perform(e);
     }
     if (code == CURLE_OK)

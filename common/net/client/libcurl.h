@@ -28,6 +28,7 @@ struct pr_curl_options {
     const char *url;     /* NULL: set for each request */
     const char *ca_file; /* the only authorities that are trusted; NULL: the system's */
     uint64_t timeout_ms; /* for a whole request; 0: none */
+    const char *method, *body; /* of pr_curl_fetch; NULL: GET, none */
     bool https_only, no_proxy;
     bool bundle_only; /* for many connections to public servers: the system's file of authorities without its directory */
     curl_write_callback on_answer;

@@ -64,6 +64,7 @@ int cli_cmd_keys_allow(struct cli *c);
 int cli_cmd_keys_deny(struct cli *c);
 int cli_cmd_keys_list(struct cli *c);
 int cli_cmd_keys_check(struct cli *c);
+int cli_cmd_keys_secret(struct cli *c);
 int cli_cmd_dkim_new(struct cli *c);
 int cli_cmd_dkim_dns(struct cli *c);
 int cli_cmd_dkim_rotate(struct cli *c);
