@@ -41,6 +41,23 @@ static void check_copies(struct doctor *d, const json_t *status)
                         "%llu %s too few current copies", (unsigned long long)lacking, lacking == 1 ? "shard has" : "shards have");
 }
 
+/* In the Helm chart each role has pods of its own, so this one has no listeners to try. */
+static bool is_pod(const struct doctor *d) { return d->api.config->cluster.stateful_set != NULL; }
+
+static void check_ingress_pods(struct doctor *d, const json_t *status)
+{
+    json_t *peer;
+    size_t i;
+    bool connected = false;
+    json_array_foreach(json_object_get(status, "peers"), i, peer)
+        connected = connected || strcmp(cli_api_str(peer, "role"), "ingress") == 0;
+    if (connected)
+        cli_doctor_find(d, "listener", DOCTOR_GOOD, NULL, "an ingress pod is connected");
+    else
+        cli_doctor_find(d, "listener", DOCTOR_BAD, "kubectl get pods -l app.kubernetes.io/component=ingress, and read their logs",
+                        "no ingress pod is connected, so no mail is accepted");
+}
+
 static void check_schedulers(struct doctor *d)
 {
     json_t *o = NULL, *node;
@@ -74,6 +91,8 @@ static void check_schedulers(struct doctor *d)
     }
     check_problems(d, o);
     check_copies(d, o);
+    if (is_pod(d))
+        check_ingress_pods(d, o);
     if (silent > 0)
         cli_doctor_find(d, "scheduler", DOCTOR_BAD,
                         "check that these machines are up and their admin addresses are reachable",
@@ -305,7 +324,8 @@ static void check_certificate(struct doctor *d, const struct pr_conf_certificate
     char *error = NULL;
     bool read = pr_file_read(c->certificate, PEM_MAX, &certificate) == 0 && pr_file_read(c->key, PEM_MAX, &key) == 0;
     if (!read)
-        cli_doctor_find(d, "certificate", DOCTOR_WARNING, "run this as root, or as the daemons' user",
+        cli_doctor_find(d, "certificate", DOCTOR_WARNING,
+                        is_pod(d) ? "only the pods that use it have it: run this there" : "run this as root, or as the daemons' user",
                         "%s or its key cannot be read", c->certificate);
     else if (pr_tls_server_new(pr_buf_cstr(&certificate), pr_buf_cstr(&key), &tls, &error) != 0)
         cli_doctor_find(d, "certificate", DOCTOR_BAD, "use a PEM file whose first certificate matches the key", "%s: %s",
@@ -401,7 +421,7 @@ void cli_doctor_check(struct doctor *d)
 {
     const struct pr_config *c = d->api.config;
     check_schedulers(d);
-    for (size_t i = 0; i < c->ingress.n_listeners; i++)
+    for (size_t i = 0; i < c->ingress.n_listeners && !is_pod(d); i++)
         check_listener(d, &c->ingress.listeners[i]);
     check_senders(d);
     check_disk(d);
