@@ -9,6 +9,8 @@ postrider=${POSTRIDER:-../build/asan/bin/postrider} out=${1:-}
 awk -F'`' '/^## /{section = substr($0, 4) "."} /\*Restart\.\* \|$/{name = section $2; gsub(/\[\]/, "", name); print name}' \
     "${out:-.}/configuration.md" >"${out:-../deploy/helm/postrider/files}/restart-settings.txt"
 "$postrider" config schema >"${out:-../deploy/examples}/postrider.schema.json"
+# A chart can read only files in its own folder.
+cp ../deploy/prometheus/postrider.rules.yaml ../deploy/grafana/postrider.json "${out:-../deploy/helm/postrider/files}"
 # Settings stand in the chart's values under `config`: Helm refuses a misspelt one before it renders anything.
 chart=../deploy/helm/postrider/values.schema.json
 text=$(sed '/^    "config": /,$d' $chart
