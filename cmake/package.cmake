@@ -13,10 +13,10 @@ set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SECTION mail)
 set(CPACK_DEBIAN_PACKAGE_PRIORITY optional)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
-# Earlier versions of libraft can lose committed entries.
-set(CPACK_DEBIAN_PACKAGE_DEPENDS "libraft0 (>= 0.22.1), ca-certificates, tzdata, systemd | systemd-standalone-sysusers, systemd | systemd-standalone-tmpfiles")
+# Earlier versions of libraft can lose committed entries. libcurl is loaded at run time, for webhooks and backups, so dpkg-shlibdeps misses it.
+set(CPACK_DEBIAN_PACKAGE_DEPENDS "libraft0 (>= 0.22.1), libcurl4 | libcurl4t64, ca-certificates, tzdata, systemd | systemd-standalone-sysusers, systemd | systemd-standalone-tmpfiles")
 # Loaded only for tables in databases, on other hosts, or in a directory.
-set(CPACK_DEBIAN_PACKAGE_SUGGESTS "libmariadb3, libpq5, libldap-2.5-0 | libldap2, libhiredis0.14 | libhiredis1.1.0, libcurl4 | libcurl4t64, librdkafka1")
+set(CPACK_DEBIAN_PACKAGE_SUGGESTS "libmariadb3, libpq5, libldap-2.5-0 | libldap2, libhiredis0.14 | libhiredis1.1.0, librdkafka1")
 # It brings sendmail, mailq and the like.
 set(CPACK_DEBIAN_PACKAGE_PROVIDES mail-transport-agent)
 set(CPACK_DEBIAN_PACKAGE_CONFLICTS mail-transport-agent)

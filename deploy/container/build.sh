@@ -1,12 +1,21 @@
 #!/bin/bash
-# build.sh [--programs BINDIR] [TAG]   (default TAG: postrider:VERSION)
+# build.sh [--programs BINDIR] [--archive FILE] [--inventory FILE] [TAG]   (default TAG: postrider:VERSION)
 # Builds the image with buildah and runs it: as user 65532, read-only, without capabilities. --programs uses programs that are
-# already built, instead of the Dockerfile's first stage; that needs no network.
+# already built, instead of the Dockerfile's first stage; that needs no network. --archive saves the image, and --inventory lists
+# the Debian packages in it.
 # Exit code 0: it works; 77 and the word SKIPPED: this machine has no buildah or podman, or lets no container run.
 set -euo pipefail
+programs="" archive="" inventory=""
+while [[ ${1:-} == -* ]]; do
+    case $1 in
+    --programs) programs=$(realpath "${2:?--programs BINDIR}") ;;
+    --archive) archive=$(realpath "${2:?--archive FILE}") ;;
+    --inventory) inventory=$(realpath "${2:?--inventory FILE}") ;;
+    *) sed -n '2,6s/^# \{0,1\}//p' "$0"; exit 2 ;;
+    esac
+    shift 2
+done
 cd "$(dirname "$0")/../.."
-programs=
-if [ "${1:-}" = --programs ]; then programs=${2:?--programs BINDIR}; shift 2; fi
 tag=${1:-postrider:$(deploy/version.sh)}
 skip() { echo "SKIPPED: $*"; exit 77; }
 command -v buildah >/dev/null && command -v podman >/dev/null || skip "no buildah and podman here (Debian has both)"
@@ -23,6 +32,17 @@ if [ -n "$programs" ]; then
     rm -f "$root.Dockerfile"
 else
     buildah bud --build-arg COMMIT="$(git rev-parse --short=12 HEAD 2>/dev/null || true)" -t "$tag" -f deploy/container/Dockerfile .
+fi
+
+if [ -n "$archive" ]; then
+    rm -f "$archive"
+    buildah push -q "$tag" "docker-archive:$archive:$tag"
+fi
+if [ -n "$inventory" ]; then
+    container=$(buildah from --pull-never "$tag")
+    awk '/^Package: / {name = source = $2} /^Source: / {source = $2} /^Version: / {version = $2} /^Description: / {print name, version, source}' \
+        "$(buildah mount "$container")"/var/lib/dpkg/status.d/* >"$inventory"
+    buildah rm "$container" >/dev/null
 fi
 
 # Limits that work on every machine. Prefer runc if it is installed, because it also works with cgroups v1.

@@ -1,5 +1,6 @@
 #!/bin/bash
-# rootfs.sh BINDIR OUT: writes the content of the image to OUT: the four programs, their libraries, certificates and a user.
+# rootfs.sh BINDIR OUT: writes the content of the image to OUT: the programs, their libraries, certificates, a user, and the
+# records and licences of the Debian packages that all this comes from.
 set -euo pipefail
 bin=$1 out=$2
 mkdir -p "$out"/{usr/bin,etc/ssl/certs,etc/postrider,var/lib/postrider,run/postrider,tmp}
@@ -18,11 +19,34 @@ grep -o '/[^ ]*' "$out.libraries" | sort -u | while read -r library; do
     # Install the file under the name that the loader looks for, even if that is a symbolic link here.
     install -D -m 755 "$(readlink -f "$library")" "$out$library"
 done
-rm "$out.libraries"
 install -m 644 /etc/ssl/certs/ca-certificates.crt "$out/etc/ssl/certs/"
-install -D -m 644 /usr/share/doc/libjs-chart.js/copyright "$out/usr/share/doc/postrider/LICENSE.chart.js" # the scheduler contains it
 cp -a /usr/share/zoneinfo "$out/usr/share/"
 rm -rf "$out/usr/share/zoneinfo/localtime" "$out/usr/share/zoneinfo/posix" "$out/usr/share/zoneinfo/right"
+
+# dpkg knows a file by one of its paths, with or without /usr.
+package_of() {
+    local file
+    file=$(readlink -f "$1")
+    { dpkg-query -S "$file" "${file#/usr}" 2>/dev/null || true; } | sed -n '/^diversion /!s/[:,].*//p' | grep -m 1 . ||
+        { echo "rootfs.sh: $1 is from no package, so the image's inventory would lack it" >&2; return 1; }
+}
+# The scheduler contains Chart.js.
+packages=(base-files ca-certificates tzdata libjs-chart.js)
+while read -r library; do
+    packages+=("$(package_of "$library")")
+done < <(grep -o '/[^ ]*' "$out.libraries" | sort -u)
+rm "$out.libraries"
+# Scanners read os-release and status.d, as in distroless images.
+mkdir -p "$out/var/lib/dpkg/status.d"
+for package in $(printf '%s\n' "${packages[@]}" | sort -u); do
+    dpkg-query --status "$package:$(dpkg --print-architecture)" >"$out/var/lib/dpkg/status.d/$package" 2>/dev/null ||
+        dpkg-query --status "$package" >"$out/var/lib/dpkg/status.d/$package"
+    install -D -m 644 "/usr/share/doc/$package/copyright" "$out/usr/share/doc/$package/copyright"
+done
+cp -a /usr/share/common-licenses "$out/usr/share/"
+install -m 644 /etc/os-release /etc/debian_version "$out/etc/"
+install -D -m 644 "$(dirname "$0")/../../LICENSE" "$out/usr/share/doc/postrider/LICENSE"
+
 echo 'postrider:x:65532:65532:Postrider:/var/lib/postrider:/usr/sbin/nologin' >"$out/etc/passwd"
 echo 'postrider:x:65532:' >"$out/etc/group"
 echo 'hosts: files dns' >"$out/etc/nsswitch.conf"
