@@ -1,8 +1,8 @@
 #!/bin/bash
 # make-keys.sh RELEASE
-# Prints a Secret for `kubectl create -f -`, for Kustomize and other tools that only render the chart; `helm install` needs none. It has
+# Prints a Secret for `kubectl create -f -`, for those who keep it themselves; otherwise a Job of the chart makes one. It has
 # new CURVE keys: one for each of the first five schedulers (further ones make their own), one for all ingresses, one for all deliverers.
-# It also has the token for the admin API of other schedulers, and a token without rights for the other roles.
+# It also has the token for the admin API of other schedulers, a token without rights for the other roles, and the recovery key of backups.
 # Needs OpenSSL 1.1.1 or later; set OPENSSL to its path if it is not the openssl command on the PATH.
 # With --keep DIR, existing keys in DIR are used again and new ones are stored there. To change a key, remove its file.
 set -euo pipefail
@@ -63,9 +63,9 @@ for role in ingress deliverer; do
 done
 printf 'apiVersion: v1\nkind: Secret\nmetadata:\n  name: %s-keys\ntype: Opaque\ndata:\n' "$full"
 entry allowed <"$dir/own/allowed"
-for token in admin no; do
-    [ -s "$dir/$token.token" ] || "$openssl" rand -base64 32 | tr '+/' '-_' | tr -d '=\n' >"$dir/$token.token"
-    entry "$token.token" <"$dir/$token.token"
+for file in admin.token no.token recovery.key; do
+    [ -s "$dir/$file" ] || "$openssl" rand -base64 32 | tr '+/' '-_' | tr -d '=\n' >"$dir/$file"
+    entry "$file" <"$dir/$file"
 done
 for role in ingress deliverer; do entry "$role.key" <"$dir/own/$role.key"; done
 for ((i = 0; i < 5; i++)); do

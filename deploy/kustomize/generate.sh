@@ -11,7 +11,7 @@ render() {
     mkdir -p "$out/$1"
     {
         echo "# Made from deploy/helm/postrider by deploy/kustomize/generate.sh: change the chart, not this file."
-        "$helm" template postrider ../helm/postrider --namespace postrider --no-hooks --kube-version 1.31 \
+        "$helm" template postrider ../helm/postrider --namespace postrider --skip-tests --kube-version 1.31 \
             --set monitoring.dashboard=false,upgradeCheck=false ${2:+--values "$2"} 2>/dev/null |
             sed -e '/^ *app.kubernetes.io\/managed-by: /d' -e '/^ *helm.sh\/chart: /d' -e '/^# Source: /d'
     } >"$out/$1/postrider.yaml"

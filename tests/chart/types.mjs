@@ -10,6 +10,7 @@ const tools = resolve(process.argv[2]);
 const { parseAllDocuments } = createRequire(join(tools, "installed.json"))("yaml");
 const packages = {
   "monitoring.coreos.com": "@kubernetes-models/prometheus-operator/",
+  "gateway.networking.k8s.io": "@kubernetes-models/gateway-api/",
   "keda.sh": "@kubernetes-models/keda/",
   "cert-manager.io": "@kubernetes-models/cert-manager/",
 };

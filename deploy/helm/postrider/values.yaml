@@ -7,23 +7,57 @@ hostname: mail.example.com
 image:
   repository: postrider
   tag: ""                     # default: the version of the chart
+  digest: ""                  # sha256:..., to pin the image
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
 clusterDomain: cluster.local  # the suffix of Service names
 
-# The Secret with the admin token and the secrets with which pods join the cluster. The chart makes RELEASE-postrider-keys unless it exists.
+commonLabels: {}              # on every object and pod
+commonAnnotations: {}
+serviceAccount: {annotations: {}}
+
+# For every container that reads the configuration, which can use ${env:NAME}. Each role has `env` and `envFrom` too.
+env: []
+envFrom: []
+
+fixedUser: true               # pods run as user and group 65532. false: the platform chooses user and fsGroup, as OpenShift does
+podSecurityContext: {}        # merged into that of every pod
+
+# The Secret with the admin token, the secrets with which pods join the cluster, and the recovery key of backups. A Job makes
+# RELEASE-postrider-keys, or adds what it lacks. It never changes an entry.
 keys:
-  existingSecret: ""
-  # true: it has join secrets; false: it is one of deploy/helm/make-keys.sh. By default Helm looks at the Secret. Tools that only render the
-  # chart, like `helm template` and Argo CD, cannot look, and take false; with true give them an existingSecret.
-  joinSecrets: null
+  existingSecret: ""          # your own instead; then there is no Job
+  joinSecrets: null           # true: it has join secrets; false: it is one of deploy/helm/make-keys.sh. By default each pod looks
 
 # TLS for the admin API, the dashboard and the schedulers' metrics. Without it tokens cross the network in clear.
 adminTls:
   secretName: ""   # of type kubernetes.io/tls; a renewed certificate is used without a restart
   serverName: ""   # a name in the certificate; by default RELEASE-postrider-admin.NAMESPACE.svc
   caKey: ca.crt    # the authority's certificate in that Secret; "" for a public authority
+  # The issuer must be able to sign serverName. dnsNames are further names.
+  certManager: {enabled: false, issuerRef: {name: "", kind: ClusterIssuer}, dnsNames: []}
+
+# TLS for HTTP injection and unsubscribe links. Their Services then listen on 443.
+httpTls:
+  secretName: ""
+  certManager: {enabled: false, issuerRef: {name: "", kind: ClusterIssuer}, dnsNames: []} # default: the names of the Services
+
+# Makes the HTTP APIs reachable from outside: one object for each host name that is set.
+publish:
+  kind: Ingress               # or HTTPRoute
+  hosts: {inject: "", unsubscribe: "", admin: ""}
+  annotations: {}             # such as cert-manager.io/cluster-issuer
+  className: ""               # of an Ingress
+  tlsSecretName: ""           # of an Ingress; default: SERVICE-public-tls
+  parentRefs: []              # of an HTTPRoute
+
+# Stored tenants, as in the file of `postrider apply`. A Job applies them after each install and upgrade.
+customers:
+  tenants: []
+  allowDelete: false          # true: what leaves this list is deleted, domains with their keys. false: the Job refuses then
+  env: []                     # for ${env:NAME} in the list, such as a webhook's secret
+  envFrom: []
 
 # By default the schedulers make the master key of stored DKIM keys and webhook secrets, and keep it on their volumes.
 masterKeys:
@@ -53,7 +87,10 @@ scheduler:
   resources: {requests: {cpu: 500m, memory: 1Gi}, limits: {memory: 2Gi}}
   nodeSelector: {}
   tolerations: []
+  podLabels: {}
   podAnnotations: {}
+  env: []
+  envFrom: []
   podSpec: {}                 # added to the pod's spec, as for the other roles: priorityClassName, affinity ... Maps are merged, lists
                               # replaced; containers, initContainers and volumes are added to those of the chart
 
@@ -66,10 +103,11 @@ ingress:
   exposure: local
   proxyNetworks: []
   # spec: added to the Service's, such as {loadBalancerSourceRanges: [...]}, or {ipFamilyPolicy: PreferDualStack} for mail over IPv6 too.
-  service: {type: LoadBalancer, annotations: {}, loadBalancerClass: "", spec: {}}
+  service: {type: LoadBalancer, annotations: {}, labels: {}, loadBalancerClass: "", spec: {}}
   trustedNetworks: []         # clients that may send to any domain; default: none
   ownDomains: []
   relayDomains: []
+  submission: false           # opens 587 and 465 for the credentials of stored tenants; needs tls
   usersSecret: ""             # Secret with the file `users` of `postrider passwd`; with tls it opens 587 and 465
   tls:
     secretName: ""            # of type kubernetes.io/tls; a renewed certificate is used without a restart
@@ -83,7 +121,10 @@ ingress:
   resources: {requests: {cpu: 250m, memory: 256Mi}, limits: {memory: 512Mi}}
   nodeSelector: {}
   tolerations: []
+  podLabels: {}
   podAnnotations: {}
+  env: []
+  envFrom: []
   podSpec: {}
 
 deliverer:
@@ -102,20 +143,27 @@ deliverer:
   nodeSelector: {}
   tolerations: []
   podAnnotations: {}
+  env: []
+  envFrom: []
   podSpec: {}
 
 # Before `helm upgrade` changes anything, a Job checks the new configuration. It mounts what all pods mount, so it waits in vain for
 # a Secret that this same upgrade creates: then use `helm upgrade --no-hooks`.
 upgradeCheck: true
 
-# Backups of the queue, in case a majority of the volumes is lost (`postrider snapshot`). A backup contains mail.
+# Encrypted backups that the schedulers make. One of them and the release's Secret are enough to restore: docs/start/kubernetes.md
 backup:
+  to: ""                      # s3://BUCKET/PREFIX, or a directory such as /backups
+  s3: {credentialsSecret: "", endpoint: "", region: ""} # the Secret has the file `credentials`; by default the endpoint is Amazon's
+  sharedClaim: ""             # for a directory: a ReadWriteMany claim, which every scheduler mounts there
+  every: ""                   # default: that of the setting backup.every
+  keep: 7
+  restore: false              # true: schedulers with empty volumes start from the newest backup
+  # The older way: a CronJob runs `postrider snapshot save` to a volume of its own, unencrypted and without the master key.
   enabled: false
   schedule: "17 3 * * *"
-  keep: 7
   existingClaim: ""           # default: the chart makes one, which stays when the release is removed
   storage: {size: 20Gi, className: ""}
-  restore: false              # true: the scheduler starts a new cluster from the newest backup: docs/start/kubernetes.md
   resources: {requests: {cpu: 100m, memory: 64Mi}, limits: {memory: 256Mi}}
 
 # Mounted in every pod, for instance for Secrets with DKIM keys.
@@ -131,7 +179,8 @@ networkPolicy:
   delivererPorts: [25, 465, 587, 24, 443] # ports that mail leaves to, and HTTPS for MTA-STS; for a Service, name the port of its pods
 
 monitoring:
-  podMonitor: true            # made if the cluster knows this kind (monitoring.coreos.com/v1)
+  operator: null              # does the Prometheus operator run? By default: if Helm knows of monitoring.coreos.com/v1
+  podMonitor: true            # these two need it
   prometheusRule: true
   dashboard: true             # a ConfigMap for Grafana's sidecar
   runbooks: docs/runbooks.md   # address of your copy of that page: alerts link to their section of it

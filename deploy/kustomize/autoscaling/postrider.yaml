@@ -5,23 +5,24 @@ kind: NetworkPolicy
 metadata:
   name: postrider-scheduler
   labels:
-    app.kubernetes.io/name: postrider
-    app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: scheduler
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/version: 0.4.0
 spec:
   podSelector:
     matchLabels:
       app.kubernetes.io/name: postrider
-      app.kubernetes.io/instance: postrider
+      app.kubernetes.io/instance: "postrider"
       app.kubernetes.io/component: scheduler
+  # Not Egress: schedulers call webhooks, Kafka, backup storage and the OIDC provider, wherever those are.
   policyTypes: [Ingress]
   ingress:
     - from:
         - podSelector:
             matchLabels:
               app.kubernetes.io/name: postrider
-              app.kubernetes.io/instance: postrider
+              app.kubernetes.io/instance: "postrider"
               app.kubernetes.io/component: ingress
       ports:
         - {port: 7102}
@@ -31,7 +32,7 @@ spec:
         - podSelector:
             matchLabels:
               app.kubernetes.io/name: postrider
-              app.kubernetes.io/instance: postrider
+              app.kubernetes.io/instance: "postrider"
               app.kubernetes.io/component: deliverer
       ports:
         - {port: 7102}
@@ -41,7 +42,7 @@ spec:
         - podSelector:
             matchLabels:
               app.kubernetes.io/name: postrider
-              app.kubernetes.io/instance: postrider
+              app.kubernetes.io/instance: "postrider"
               app.kubernetes.io/component: scheduler
       ports:
         - {port: 7102}
@@ -53,7 +54,7 @@ spec:
         - podSelector:
             matchLabels:
               app.kubernetes.io/name: postrider
-              app.kubernetes.io/instance: postrider
+              app.kubernetes.io/instance: "postrider"
               app.kubernetes.io/component: test
         - namespaceSelector:
             matchLabels:
@@ -66,15 +67,15 @@ kind: NetworkPolicy
 metadata:
   name: postrider-ingress
   labels:
-    app.kubernetes.io/name: postrider
-    app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: ingress
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/version: 0.4.0
 spec:
   podSelector:
     matchLabels:
       app.kubernetes.io/name: postrider
-      app.kubernetes.io/instance: postrider
+      app.kubernetes.io/instance: "postrider"
       app.kubernetes.io/component: ingress
   policyTypes: [Ingress]
   ingress:
@@ -94,15 +95,15 @@ kind: NetworkPolicy
 metadata:
   name: postrider-deliverer
   labels:
-    app.kubernetes.io/name: postrider
-    app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: deliverer
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/version: 0.4.0
 spec:
   podSelector:
     matchLabels:
       app.kubernetes.io/name: postrider
-      app.kubernetes.io/instance: postrider
+      app.kubernetes.io/instance: "postrider"
       app.kubernetes.io/component: deliverer
   policyTypes: [Ingress, Egress]
   ingress:
@@ -128,7 +129,7 @@ spec:
         - podSelector:
             matchLabels:
               app.kubernetes.io/name: postrider
-              app.kubernetes.io/instance: postrider
+              app.kubernetes.io/instance: "postrider"
               app.kubernetes.io/component: scheduler
       ports:
         - {port: 7101}
@@ -138,7 +139,7 @@ spec:
         - podSelector:
             matchLabels:
               app.kubernetes.io/name: postrider
-              app.kubernetes.io/instance: postrider
+              app.kubernetes.io/instance: "postrider"
               app.kubernetes.io/component: test
       ports:
         - {port: 2500}
@@ -148,17 +149,17 @@ kind: PodDisruptionBudget
 metadata:
   name: postrider-deliverer
   labels:
-    app.kubernetes.io/name: postrider
-    app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: deliverer
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/version: 0.4.0
 spec:
   maxUnavailable: 25%
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: postrider
-      app.kubernetes.io/instance: postrider
+      app.kubernetes.io/instance: "postrider"
       app.kubernetes.io/component: deliverer
 ---
 apiVersion: policy/v1
@@ -166,17 +167,17 @@ kind: PodDisruptionBudget
 metadata:
   name: postrider-ingress
   labels:
-    app.kubernetes.io/name: postrider
-    app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: ingress
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/version: 0.4.0
 spec:
   maxUnavailable: 25%
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: postrider
-      app.kubernetes.io/instance: postrider
+      app.kubernetes.io/instance: "postrider"
       app.kubernetes.io/component: ingress
 ---
 apiVersion: policy/v1
@@ -184,10 +185,10 @@ kind: PodDisruptionBudget
 metadata:
   name: postrider-scheduler
   labels:
-    app.kubernetes.io/name: postrider
-    app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: scheduler
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/version: 0.4.0
 spec:
   maxUnavailable: 1
   # A scheduler that is not ready may still vote, so it too may go only while all the others are ready.
@@ -195,7 +196,7 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: postrider
-      app.kubernetes.io/instance: postrider
+      app.kubernetes.io/instance: "postrider"
       app.kubernetes.io/component: scheduler
 ---
 apiVersion: v1
@@ -203,9 +204,9 @@ kind: ServiceAccount
 metadata:
   name: postrider
   labels:
-    app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/version: 0.4.0
 automountServiceAccountToken: false
 ---
 apiVersion: v1
@@ -213,9 +214,9 @@ kind: ConfigMap
 metadata:
   name: postrider
   labels:
-    app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/version: 0.4.0
 data:
   postrider.yaml: |
     admin:
@@ -229,6 +230,49 @@ data:
         token: file:/etc/postrider/keys/admin.token
     cluster:
       address: ${env:POSTRIDER_ADDRESS:-}
+      replace_after: 1m
+      seeds:
+      - tcp://postrider-scheduler.postrider.svc:7101
+      stateful_set: https://kubernetes.default.svc/apis/apps/v1/namespaces/postrider/statefulsets/postrider-scheduler/scale
+      zone: ${env:POSTRIDER_ZONE:-}
+    data_dir: /var/lib/postrider
+    delivery:
+      connections: 500
+    hostname: mail.example.com
+    include:
+    - ${env:POSTRIDER_LISTED_KEY:+listed-}keys.yaml
+    ingress:
+      listeners:
+      - address: '[::]:2525'
+        name: smtp
+      own_domains: []
+      relay_domains: []
+      shutdown_delay: 15s
+      trusted_networks: []
+    log:
+      format: json
+    queue:
+      shards: 12
+    reload_on_change: true
+    runtime_dir: /run/postrider
+  keys.yaml: |
+    cluster:
+      founders:
+      - postrider-scheduler-0
+      - postrider-scheduler-1
+      - postrider-scheduler-2
+      join_secrets:
+      - name: scheduler
+        role: scheduler
+        secret: file:/etc/postrider/keys/admin.token
+      - name: ingress
+        role: ingress
+        secret: file:/etc/postrider/keys/ingress.secret
+      - name: deliverer
+        role: deliverer
+        secret: file:/etc/postrider/keys/deliverer.secret
+  listed-keys.yaml: |
+    cluster:
       join_secrets:
       - name: scheduler
         role: scheduler
@@ -247,39 +291,16 @@ data:
         admin: postrider-scheduler-2.postrider-scheduler.postrider.svc:7104
         key: ${file:/etc/postrider/keys/public/postrider-scheduler-2}
         name: postrider-scheduler-2
-      replace_after: 1m
-      seeds:
-      - tcp://postrider-scheduler.postrider.svc:7101
-      stateful_set: https://kubernetes.default.svc/apis/apps/v1/namespaces/postrider/statefulsets/postrider-scheduler/scale
-      zone: ${env:POSTRIDER_ZONE:-}
-    data_dir: /var/lib/postrider
-    delivery:
-      connections: 500
-    hostname: mail.example.com
-    ingress:
-      listeners:
-      - address: '[::]:2525'
-        name: smtp
-      own_domains: []
-      relay_domains: []
-      shutdown_delay: 15s
-      trusted_networks: []
-    log:
-      format: json
-    queue:
-      shards: 12
-    reload_on_change: true
-    runtime_dir: /run/postrider
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: postrider-scheduler
   labels:
-    app.kubernetes.io/name: postrider
-    app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: scheduler
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/version: 0.4.0
 rules:
   - {apiGroups: [apps], resources: [statefulsets/scale], resourceNames: [postrider-scheduler], verbs: [get]}
 ---
@@ -289,10 +310,10 @@ kind: RoleBinding
 metadata:
   name: postrider-scheduler
   labels:
-    app.kubernetes.io/name: postrider
-    app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: scheduler
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/version: 0.4.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: postrider-scheduler}
 subjects:
   - {kind: ServiceAccount, name: postrider, namespace: postrider}
@@ -302,10 +323,10 @@ kind: Service
 metadata:
   name: postrider-ingress
   labels:
-    app.kubernetes.io/name: postrider
-    app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: ingress
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/version: 0.4.0
 spec:
   externalTrafficPolicy: Local
   ports:
@@ -324,16 +345,16 @@ kind: Service
 metadata:
   name: postrider-scheduler
   labels:
-    app.kubernetes.io/name: postrider
-    app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: scheduler
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/version: 0.4.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/instance: "postrider"
     app.kubernetes.io/component: scheduler
   ports:
     - {name: control, port: 7101}
@@ -348,14 +369,14 @@ kind: Service
 metadata:
   name: postrider-admin
   labels:
-    app.kubernetes.io/name: postrider
-    app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: scheduler
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/version: 0.4.0
 spec:
   selector:
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/instance: "postrider"
     app.kubernetes.io/component: scheduler
   ports:
     - {name: http, port: 80, targetPort: admin}
@@ -365,37 +386,36 @@ kind: Deployment
 metadata:
   name: postrider-deliverer
   labels:
-    app.kubernetes.io/name: postrider
-    app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: deliverer
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/version: 0.4.0
 spec:
   strategy: {rollingUpdate: {maxUnavailable: 0, maxSurge: 25%}}
   selector:
     matchLabels:
       app.kubernetes.io/name: postrider
-      app.kubernetes.io/instance: postrider
+      app.kubernetes.io/instance: "postrider"
       app.kubernetes.io/component: deliverer
   template:
     metadata:
-      
       labels:
-        app.kubernetes.io/name: postrider
-        app.kubernetes.io/instance: postrider
         app.kubernetes.io/component: deliverer
+        app.kubernetes.io/instance: postrider
+        app.kubernetes.io/name: postrider
       annotations:
-        checksum/restart-settings: 16f4c4ad50b980613460ab48051f201c7cb494c8a25b7a943527d4a1ab21e7a9
+        checksum/restart-settings: 1f4ae99024cd6f4b10d9c40b83c63c3c88b7b5d258d76c3a7c385dc85931c110
         kubectl.kubernetes.io/default-container: deliverer
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       serviceAccountName: postrider
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
       # Stores no mail: after SIGTERM it finishes the messages in progress and ends.
@@ -407,12 +427,11 @@ spec:
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: postrider
-              app.kubernetes.io/instance: postrider
+              app.kubernetes.io/instance: "postrider"
               app.kubernetes.io/component: deliverer
       containers:
         - name: deliverer
           command: [postrider-deliverer, -c, /etc/postrider/config/postrider.yaml]
-          
           image: postrider:0.4.0
           imagePullPolicy: IfNotPresent
           securityContext:
@@ -434,6 +453,9 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: POSTRIDER_NODE_IP
               valueFrom: {fieldRef: {fieldPath: status.hostIP}}
+            # Only a Secret of make-keys.sh has this public key.
+            - name: POSTRIDER_LISTED_KEY
+              valueFrom: {secretKeyRef: {name: postrider-keys, key: postrider-scheduler-0.public, optional: true}}
           ports:
             - {name: admin, containerPort: 7106}
           startupProbe: {httpGet: {path: /startupz, port: admin}, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 720}
@@ -446,62 +468,69 @@ spec:
               cpu: 250m
               memory: 256Mi
       volumes:
-        - name: data
-          emptyDir: {}
         
         - name: config
           configMap: {name: postrider}
+        - name: data
+          emptyDir: {}
         - name: run
           emptyDir: {}
         - name: keys
-          secret:
-            secretName: postrider-keys
+          projected:
             defaultMode: 0440
-            items:
-              - {key: no.token, path: admin.token}
-              - {key: postrider-scheduler-0.public, path: public/postrider-scheduler-0}
-              - {key: postrider-scheduler-1.public, path: public/postrider-scheduler-1}
-              - {key: postrider-scheduler-2.public, path: public/postrider-scheduler-2}
-              - {key: postrider-scheduler-3.public, path: public/postrider-scheduler-3}
-              - {key: postrider-scheduler-4.public, path: public/postrider-scheduler-4}
-              - {key: deliverer.key, path: own/deliverer.key}
+            sources:
+              - secret:
+                  name: postrider-keys
+                  items:
+                    - {key: no.token, path: admin.token}
+              - secret:
+                  name: postrider-keys
+                  optional: true
+                  items:
+                    - {key: no.secret, path: ingress.secret}
+                    - {key: deliverer.secret, path: deliverer.secret}
+                    - {key: postrider-scheduler-0.public, path: public/postrider-scheduler-0}
+                    - {key: postrider-scheduler-1.public, path: public/postrider-scheduler-1}
+                    - {key: postrider-scheduler-2.public, path: public/postrider-scheduler-2}
+                    - {key: postrider-scheduler-3.public, path: public/postrider-scheduler-3}
+                    - {key: postrider-scheduler-4.public, path: public/postrider-scheduler-4}
+                    - {key: deliverer.key, path: own/deliverer.key}
 ---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: postrider-ingress
   labels:
-    app.kubernetes.io/name: postrider
-    app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: ingress
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/version: 0.4.0
 spec:
   strategy: {rollingUpdate: {maxUnavailable: 0, maxSurge: 25%}}
   selector:
     matchLabels:
       app.kubernetes.io/name: postrider
-      app.kubernetes.io/instance: postrider
+      app.kubernetes.io/instance: "postrider"
       app.kubernetes.io/component: ingress
   template:
     metadata:
-      
       labels:
-        app.kubernetes.io/name: postrider
-        app.kubernetes.io/instance: postrider
         app.kubernetes.io/component: ingress
+        app.kubernetes.io/instance: postrider
+        app.kubernetes.io/name: postrider
       annotations:
-        checksum/restart-settings: 16f4c4ad50b980613460ab48051f201c7cb494c8a25b7a943527d4a1ab21e7a9
+        checksum/restart-settings: 1f4ae99024cd6f4b10d9c40b83c63c3c88b7b5d258d76c3a7c385dc85931c110
         kubectl.kubernetes.io/default-container: ingress
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       serviceAccountName: postrider
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
       # Stores no mail: after SIGTERM it finishes the messages in progress and ends.
@@ -513,12 +542,11 @@ spec:
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: postrider
-              app.kubernetes.io/instance: postrider
+              app.kubernetes.io/instance: "postrider"
               app.kubernetes.io/component: ingress
       containers:
         - name: ingress
           command: [postrider-ingress, -c, /etc/postrider/config/postrider.yaml]
-          
           image: postrider:0.4.0
           imagePullPolicy: IfNotPresent
           securityContext:
@@ -540,6 +568,9 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: POSTRIDER_NODE_IP
               valueFrom: {fieldRef: {fieldPath: status.hostIP}}
+            # Only a Secret of make-keys.sh has this public key.
+            - name: POSTRIDER_LISTED_KEY
+              valueFrom: {secretKeyRef: {name: postrider-keys, key: postrider-scheduler-0.public, optional: true}}
           ports:
             - {name: admin, containerPort: 7105}
             - {name: smtp, containerPort: 2525}
@@ -555,35 +586,43 @@ spec:
               cpu: 250m
               memory: 256Mi
       volumes:
-        - name: data
-          emptyDir: {}
         
         - name: config
           configMap: {name: postrider}
+        - name: data
+          emptyDir: {}
         - name: run
           emptyDir: {}
         - name: keys
-          secret:
-            secretName: postrider-keys
+          projected:
             defaultMode: 0440
-            items:
-              - {key: no.token, path: admin.token}
-              - {key: postrider-scheduler-0.public, path: public/postrider-scheduler-0}
-              - {key: postrider-scheduler-1.public, path: public/postrider-scheduler-1}
-              - {key: postrider-scheduler-2.public, path: public/postrider-scheduler-2}
-              - {key: postrider-scheduler-3.public, path: public/postrider-scheduler-3}
-              - {key: postrider-scheduler-4.public, path: public/postrider-scheduler-4}
-              - {key: ingress.key, path: own/ingress.key}
+            sources:
+              - secret:
+                  name: postrider-keys
+                  items:
+                    - {key: no.token, path: admin.token}
+              - secret:
+                  name: postrider-keys
+                  optional: true
+                  items:
+                    - {key: ingress.secret, path: ingress.secret}
+                    - {key: no.secret, path: deliverer.secret}
+                    - {key: postrider-scheduler-0.public, path: public/postrider-scheduler-0}
+                    - {key: postrider-scheduler-1.public, path: public/postrider-scheduler-1}
+                    - {key: postrider-scheduler-2.public, path: public/postrider-scheduler-2}
+                    - {key: postrider-scheduler-3.public, path: public/postrider-scheduler-3}
+                    - {key: postrider-scheduler-4.public, path: public/postrider-scheduler-4}
+                    - {key: ingress.key, path: own/ingress.key}
 ---
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata:
   name: postrider-ingress
   labels:
-    app.kubernetes.io/name: postrider
-    app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: ingress
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/version: 0.4.0
 spec:
   scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: postrider-ingress}
   minReplicas: 2
@@ -597,10 +636,10 @@ kind: StatefulSet
 metadata:
   name: postrider-scheduler
   labels:
-    app.kubernetes.io/name: postrider
-    app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: scheduler
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/version: 0.4.0
 spec:
   replicas: 3
   serviceName: postrider-scheduler
@@ -610,32 +649,41 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: postrider
-      app.kubernetes.io/instance: postrider
+      app.kubernetes.io/instance: "postrider"
       app.kubernetes.io/component: scheduler
   template:
     metadata:
-      
       labels:
-        app.kubernetes.io/name: postrider
-        app.kubernetes.io/instance: postrider
         app.kubernetes.io/component: scheduler
+        app.kubernetes.io/instance: postrider
+        app.kubernetes.io/name: postrider
       annotations:
-        checksum/restart-settings: b139e216c166b1e7c176a7915fddc7aa9742673dc9dbecdac67f675e80ec4b75
+        checksum/restart-settings: 91a4d30f5ea0d2bb8ef920be1353e1741951d60735708b1894845878b17b73d3
         kubectl.kubernetes.io/default-container: scheduler
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       serviceAccountName: postrider
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
       # A pod that the StatefulSet no longer wants first gives its replicas to the others. Any other one ends within seconds.
       terminationGracePeriodSeconds: 3600
+      # Two schedulers on one node could have two of a shard's three replicas.
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: postrider
+                  app.kubernetes.io/instance: "postrider"
+                  app.kubernetes.io/component: scheduler
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -645,7 +693,7 @@ spec:
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: postrider
-              app.kubernetes.io/instance: postrider
+              app.kubernetes.io/instance: "postrider"
               app.kubernetes.io/component: scheduler
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
@@ -653,12 +701,11 @@ spec:
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: postrider
-              app.kubernetes.io/instance: postrider
+              app.kubernetes.io/instance: "postrider"
               app.kubernetes.io/component: scheduler
       initContainers:
         - name: check
           command: [postrider, config, check]
-          
           image: postrider:0.4.0
           imagePullPolicy: IfNotPresent
           securityContext:
@@ -688,6 +735,9 @@ spec:
             # Kubernetes copies this label from the node since 1.35. Without it the variable is empty.
             - name: POSTRIDER_ZONE
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            # Only a Secret of make-keys.sh has this public key.
+            - name: POSTRIDER_LISTED_KEY
+              valueFrom: {secretKeyRef: {name: postrider-keys, key: postrider-scheduler-0.public, optional: true}}
           resources:
             limits:
               memory: 2Gi
@@ -697,7 +747,6 @@ spec:
       containers:
         - name: scheduler
           command: [postrider-scheduler, -c, /etc/postrider/config/postrider.yaml]
-          
           image: postrider:0.4.0
           imagePullPolicy: IfNotPresent
           securityContext:
@@ -727,6 +776,9 @@ spec:
             # Kubernetes copies this label from the node since 1.35. Without it the variable is empty.
             - name: POSTRIDER_ZONE
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            # Only a Secret of make-keys.sh has this public key.
+            - name: POSTRIDER_LISTED_KEY
+              valueFrom: {secretKeyRef: {name: postrider-keys, key: postrider-scheduler-0.public, optional: true}}
           ports:
             - {name: control, containerPort: 7101}
             - {name: bulk, containerPort: 7102}
@@ -749,122 +801,131 @@ spec:
         - name: run
           emptyDir: {}
         - name: keys
-          secret:
-            secretName: postrider-keys
+          projected:
             defaultMode: 0440
-            items:
-              - {key: admin.token, path: admin.token}
-              - {key: postrider-scheduler-0.public, path: public/postrider-scheduler-0}
-              - {key: postrider-scheduler-0.key, path: postrider-scheduler-0/scheduler.key}
-              - {key: postrider-scheduler-1.public, path: public/postrider-scheduler-1}
-              - {key: postrider-scheduler-1.key, path: postrider-scheduler-1/scheduler.key}
-              - {key: postrider-scheduler-2.public, path: public/postrider-scheduler-2}
-              - {key: postrider-scheduler-2.key, path: postrider-scheduler-2/scheduler.key}
-              - {key: postrider-scheduler-3.public, path: public/postrider-scheduler-3}
-              - {key: postrider-scheduler-3.key, path: postrider-scheduler-3/scheduler.key}
-              - {key: postrider-scheduler-4.public, path: public/postrider-scheduler-4}
-              - {key: postrider-scheduler-4.key, path: postrider-scheduler-4/scheduler.key}
-              # Further schedulers make their own keys, but must know those of ingresses and deliverers too.
-              - {key: allowed, path: postrider-scheduler-0/allowed}
-              - {key: allowed, path: postrider-scheduler-1/allowed}
-              - {key: allowed, path: postrider-scheduler-2/allowed}
-              - {key: allowed, path: postrider-scheduler-3/allowed}
-              - {key: allowed, path: postrider-scheduler-4/allowed}
-              - {key: allowed, path: postrider-scheduler-5/allowed}
-              - {key: allowed, path: postrider-scheduler-6/allowed}
-              - {key: allowed, path: postrider-scheduler-7/allowed}
-              - {key: allowed, path: postrider-scheduler-8/allowed}
-              - {key: allowed, path: postrider-scheduler-9/allowed}
-              - {key: allowed, path: postrider-scheduler-10/allowed}
-              - {key: allowed, path: postrider-scheduler-11/allowed}
-              - {key: allowed, path: postrider-scheduler-12/allowed}
-              - {key: allowed, path: postrider-scheduler-13/allowed}
-              - {key: allowed, path: postrider-scheduler-14/allowed}
-              - {key: allowed, path: postrider-scheduler-15/allowed}
-              - {key: allowed, path: postrider-scheduler-16/allowed}
-              - {key: allowed, path: postrider-scheduler-17/allowed}
-              - {key: allowed, path: postrider-scheduler-18/allowed}
-              - {key: allowed, path: postrider-scheduler-19/allowed}
-              - {key: allowed, path: postrider-scheduler-20/allowed}
-              - {key: allowed, path: postrider-scheduler-21/allowed}
-              - {key: allowed, path: postrider-scheduler-22/allowed}
-              - {key: allowed, path: postrider-scheduler-23/allowed}
-              - {key: allowed, path: postrider-scheduler-24/allowed}
-              - {key: allowed, path: postrider-scheduler-25/allowed}
-              - {key: allowed, path: postrider-scheduler-26/allowed}
-              - {key: allowed, path: postrider-scheduler-27/allowed}
-              - {key: allowed, path: postrider-scheduler-28/allowed}
-              - {key: allowed, path: postrider-scheduler-29/allowed}
-              - {key: allowed, path: postrider-scheduler-30/allowed}
-              - {key: allowed, path: postrider-scheduler-31/allowed}
-              - {key: allowed, path: postrider-scheduler-32/allowed}
-              - {key: allowed, path: postrider-scheduler-33/allowed}
-              - {key: allowed, path: postrider-scheduler-34/allowed}
-              - {key: allowed, path: postrider-scheduler-35/allowed}
-              - {key: allowed, path: postrider-scheduler-36/allowed}
-              - {key: allowed, path: postrider-scheduler-37/allowed}
-              - {key: allowed, path: postrider-scheduler-38/allowed}
-              - {key: allowed, path: postrider-scheduler-39/allowed}
-              - {key: allowed, path: postrider-scheduler-40/allowed}
-              - {key: allowed, path: postrider-scheduler-41/allowed}
-              - {key: allowed, path: postrider-scheduler-42/allowed}
-              - {key: allowed, path: postrider-scheduler-43/allowed}
-              - {key: allowed, path: postrider-scheduler-44/allowed}
-              - {key: allowed, path: postrider-scheduler-45/allowed}
-              - {key: allowed, path: postrider-scheduler-46/allowed}
-              - {key: allowed, path: postrider-scheduler-47/allowed}
-              - {key: allowed, path: postrider-scheduler-48/allowed}
-              - {key: allowed, path: postrider-scheduler-49/allowed}
-              - {key: allowed, path: postrider-scheduler-50/allowed}
-              - {key: allowed, path: postrider-scheduler-51/allowed}
-              - {key: allowed, path: postrider-scheduler-52/allowed}
-              - {key: allowed, path: postrider-scheduler-53/allowed}
-              - {key: allowed, path: postrider-scheduler-54/allowed}
-              - {key: allowed, path: postrider-scheduler-55/allowed}
-              - {key: allowed, path: postrider-scheduler-56/allowed}
-              - {key: allowed, path: postrider-scheduler-57/allowed}
-              - {key: allowed, path: postrider-scheduler-58/allowed}
-              - {key: allowed, path: postrider-scheduler-59/allowed}
-              - {key: allowed, path: postrider-scheduler-60/allowed}
-              - {key: allowed, path: postrider-scheduler-61/allowed}
-              - {key: allowed, path: postrider-scheduler-62/allowed}
-              - {key: allowed, path: postrider-scheduler-63/allowed}
-              - {key: allowed, path: postrider-scheduler-64/allowed}
-              - {key: allowed, path: postrider-scheduler-65/allowed}
-              - {key: allowed, path: postrider-scheduler-66/allowed}
-              - {key: allowed, path: postrider-scheduler-67/allowed}
-              - {key: allowed, path: postrider-scheduler-68/allowed}
-              - {key: allowed, path: postrider-scheduler-69/allowed}
-              - {key: allowed, path: postrider-scheduler-70/allowed}
-              - {key: allowed, path: postrider-scheduler-71/allowed}
-              - {key: allowed, path: postrider-scheduler-72/allowed}
-              - {key: allowed, path: postrider-scheduler-73/allowed}
-              - {key: allowed, path: postrider-scheduler-74/allowed}
-              - {key: allowed, path: postrider-scheduler-75/allowed}
-              - {key: allowed, path: postrider-scheduler-76/allowed}
-              - {key: allowed, path: postrider-scheduler-77/allowed}
-              - {key: allowed, path: postrider-scheduler-78/allowed}
-              - {key: allowed, path: postrider-scheduler-79/allowed}
-              - {key: allowed, path: postrider-scheduler-80/allowed}
-              - {key: allowed, path: postrider-scheduler-81/allowed}
-              - {key: allowed, path: postrider-scheduler-82/allowed}
-              - {key: allowed, path: postrider-scheduler-83/allowed}
-              - {key: allowed, path: postrider-scheduler-84/allowed}
-              - {key: allowed, path: postrider-scheduler-85/allowed}
-              - {key: allowed, path: postrider-scheduler-86/allowed}
-              - {key: allowed, path: postrider-scheduler-87/allowed}
-              - {key: allowed, path: postrider-scheduler-88/allowed}
-              - {key: allowed, path: postrider-scheduler-89/allowed}
-              - {key: allowed, path: postrider-scheduler-90/allowed}
-              - {key: allowed, path: postrider-scheduler-91/allowed}
-              - {key: allowed, path: postrider-scheduler-92/allowed}
-              - {key: allowed, path: postrider-scheduler-93/allowed}
-              - {key: allowed, path: postrider-scheduler-94/allowed}
-              - {key: allowed, path: postrider-scheduler-95/allowed}
-              - {key: allowed, path: postrider-scheduler-96/allowed}
-              - {key: allowed, path: postrider-scheduler-97/allowed}
-              - {key: allowed, path: postrider-scheduler-98/allowed}
-              - {key: allowed, path: postrider-scheduler-99/allowed}
+            sources:
+              - secret:
+                  name: postrider-keys
+                  items:
+                    - {key: admin.token, path: admin.token}
+              - secret:
+                  name: postrider-keys
+                  optional: true
+                  items:
+                    - {key: recovery.key, path: recovery.key}
+                    - {key: ingress.secret, path: ingress.secret}
+                    - {key: deliverer.secret, path: deliverer.secret}
+                    - {key: postrider-scheduler-0.public, path: public/postrider-scheduler-0}
+                    - {key: postrider-scheduler-0.key, path: postrider-scheduler-0/scheduler.key}
+                    - {key: postrider-scheduler-1.public, path: public/postrider-scheduler-1}
+                    - {key: postrider-scheduler-1.key, path: postrider-scheduler-1/scheduler.key}
+                    - {key: postrider-scheduler-2.public, path: public/postrider-scheduler-2}
+                    - {key: postrider-scheduler-2.key, path: postrider-scheduler-2/scheduler.key}
+                    - {key: postrider-scheduler-3.public, path: public/postrider-scheduler-3}
+                    - {key: postrider-scheduler-3.key, path: postrider-scheduler-3/scheduler.key}
+                    - {key: postrider-scheduler-4.public, path: public/postrider-scheduler-4}
+                    - {key: postrider-scheduler-4.key, path: postrider-scheduler-4/scheduler.key}
+                    # Further schedulers make their own keys, but must know those of ingresses and deliverers too.
+                    - {key: allowed, path: postrider-scheduler-0/allowed}
+                    - {key: allowed, path: postrider-scheduler-1/allowed}
+                    - {key: allowed, path: postrider-scheduler-2/allowed}
+                    - {key: allowed, path: postrider-scheduler-3/allowed}
+                    - {key: allowed, path: postrider-scheduler-4/allowed}
+                    - {key: allowed, path: postrider-scheduler-5/allowed}
+                    - {key: allowed, path: postrider-scheduler-6/allowed}
+                    - {key: allowed, path: postrider-scheduler-7/allowed}
+                    - {key: allowed, path: postrider-scheduler-8/allowed}
+                    - {key: allowed, path: postrider-scheduler-9/allowed}
+                    - {key: allowed, path: postrider-scheduler-10/allowed}
+                    - {key: allowed, path: postrider-scheduler-11/allowed}
+                    - {key: allowed, path: postrider-scheduler-12/allowed}
+                    - {key: allowed, path: postrider-scheduler-13/allowed}
+                    - {key: allowed, path: postrider-scheduler-14/allowed}
+                    - {key: allowed, path: postrider-scheduler-15/allowed}
+                    - {key: allowed, path: postrider-scheduler-16/allowed}
+                    - {key: allowed, path: postrider-scheduler-17/allowed}
+                    - {key: allowed, path: postrider-scheduler-18/allowed}
+                    - {key: allowed, path: postrider-scheduler-19/allowed}
+                    - {key: allowed, path: postrider-scheduler-20/allowed}
+                    - {key: allowed, path: postrider-scheduler-21/allowed}
+                    - {key: allowed, path: postrider-scheduler-22/allowed}
+                    - {key: allowed, path: postrider-scheduler-23/allowed}
+                    - {key: allowed, path: postrider-scheduler-24/allowed}
+                    - {key: allowed, path: postrider-scheduler-25/allowed}
+                    - {key: allowed, path: postrider-scheduler-26/allowed}
+                    - {key: allowed, path: postrider-scheduler-27/allowed}
+                    - {key: allowed, path: postrider-scheduler-28/allowed}
+                    - {key: allowed, path: postrider-scheduler-29/allowed}
+                    - {key: allowed, path: postrider-scheduler-30/allowed}
+                    - {key: allowed, path: postrider-scheduler-31/allowed}
+                    - {key: allowed, path: postrider-scheduler-32/allowed}
+                    - {key: allowed, path: postrider-scheduler-33/allowed}
+                    - {key: allowed, path: postrider-scheduler-34/allowed}
+                    - {key: allowed, path: postrider-scheduler-35/allowed}
+                    - {key: allowed, path: postrider-scheduler-36/allowed}
+                    - {key: allowed, path: postrider-scheduler-37/allowed}
+                    - {key: allowed, path: postrider-scheduler-38/allowed}
+                    - {key: allowed, path: postrider-scheduler-39/allowed}
+                    - {key: allowed, path: postrider-scheduler-40/allowed}
+                    - {key: allowed, path: postrider-scheduler-41/allowed}
+                    - {key: allowed, path: postrider-scheduler-42/allowed}
+                    - {key: allowed, path: postrider-scheduler-43/allowed}
+                    - {key: allowed, path: postrider-scheduler-44/allowed}
+                    - {key: allowed, path: postrider-scheduler-45/allowed}
+                    - {key: allowed, path: postrider-scheduler-46/allowed}
+                    - {key: allowed, path: postrider-scheduler-47/allowed}
+                    - {key: allowed, path: postrider-scheduler-48/allowed}
+                    - {key: allowed, path: postrider-scheduler-49/allowed}
+                    - {key: allowed, path: postrider-scheduler-50/allowed}
+                    - {key: allowed, path: postrider-scheduler-51/allowed}
+                    - {key: allowed, path: postrider-scheduler-52/allowed}
+                    - {key: allowed, path: postrider-scheduler-53/allowed}
+                    - {key: allowed, path: postrider-scheduler-54/allowed}
+                    - {key: allowed, path: postrider-scheduler-55/allowed}
+                    - {key: allowed, path: postrider-scheduler-56/allowed}
+                    - {key: allowed, path: postrider-scheduler-57/allowed}
+                    - {key: allowed, path: postrider-scheduler-58/allowed}
+                    - {key: allowed, path: postrider-scheduler-59/allowed}
+                    - {key: allowed, path: postrider-scheduler-60/allowed}
+                    - {key: allowed, path: postrider-scheduler-61/allowed}
+                    - {key: allowed, path: postrider-scheduler-62/allowed}
+                    - {key: allowed, path: postrider-scheduler-63/allowed}
+                    - {key: allowed, path: postrider-scheduler-64/allowed}
+                    - {key: allowed, path: postrider-scheduler-65/allowed}
+                    - {key: allowed, path: postrider-scheduler-66/allowed}
+                    - {key: allowed, path: postrider-scheduler-67/allowed}
+                    - {key: allowed, path: postrider-scheduler-68/allowed}
+                    - {key: allowed, path: postrider-scheduler-69/allowed}
+                    - {key: allowed, path: postrider-scheduler-70/allowed}
+                    - {key: allowed, path: postrider-scheduler-71/allowed}
+                    - {key: allowed, path: postrider-scheduler-72/allowed}
+                    - {key: allowed, path: postrider-scheduler-73/allowed}
+                    - {key: allowed, path: postrider-scheduler-74/allowed}
+                    - {key: allowed, path: postrider-scheduler-75/allowed}
+                    - {key: allowed, path: postrider-scheduler-76/allowed}
+                    - {key: allowed, path: postrider-scheduler-77/allowed}
+                    - {key: allowed, path: postrider-scheduler-78/allowed}
+                    - {key: allowed, path: postrider-scheduler-79/allowed}
+                    - {key: allowed, path: postrider-scheduler-80/allowed}
+                    - {key: allowed, path: postrider-scheduler-81/allowed}
+                    - {key: allowed, path: postrider-scheduler-82/allowed}
+                    - {key: allowed, path: postrider-scheduler-83/allowed}
+                    - {key: allowed, path: postrider-scheduler-84/allowed}
+                    - {key: allowed, path: postrider-scheduler-85/allowed}
+                    - {key: allowed, path: postrider-scheduler-86/allowed}
+                    - {key: allowed, path: postrider-scheduler-87/allowed}
+                    - {key: allowed, path: postrider-scheduler-88/allowed}
+                    - {key: allowed, path: postrider-scheduler-89/allowed}
+                    - {key: allowed, path: postrider-scheduler-90/allowed}
+                    - {key: allowed, path: postrider-scheduler-91/allowed}
+                    - {key: allowed, path: postrider-scheduler-92/allowed}
+                    - {key: allowed, path: postrider-scheduler-93/allowed}
+                    - {key: allowed, path: postrider-scheduler-94/allowed}
+                    - {key: allowed, path: postrider-scheduler-95/allowed}
+                    - {key: allowed, path: postrider-scheduler-96/allowed}
+                    - {key: allowed, path: postrider-scheduler-97/allowed}
+                    - {key: allowed, path: postrider-scheduler-98/allowed}
+                    - {key: allowed, path: postrider-scheduler-99/allowed}
         - name: account
           projected:
             sources:
@@ -883,10 +944,10 @@ kind: ScaledObject
 metadata:
   name: postrider-deliverer
   labels:
-    app.kubernetes.io/name: postrider
-    app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: deliverer
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/version: 0.4.0
 spec:
   scaleTargetRef: {name: postrider-deliverer}
   minReplicaCount: 2
@@ -901,3 +962,115 @@ spec:
         # Connections that the waiting mail could use, divided by the connections of one deliverer.
         query: sum(max_over_time(postrider_scheduler_wanted_connections{namespace="postrider"}[2m]))
         threshold: "500"
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: postrider-keys
+  labels:
+    app.kubernetes.io/component: keys
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/version: 0.4.0
+  annotations:
+    helm.sh/hook: pre-install,pre-upgrade
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
+    helm.sh/hook-weight: "-3"
+automountServiceAccountToken: false
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: postrider-keys
+  labels:
+    app.kubernetes.io/component: keys
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/version: 0.4.0
+  annotations:
+    helm.sh/hook: pre-install,pre-upgrade
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
+    helm.sh/hook-weight: "-3"
+rules:
+  - {apiGroups: [""], resources: [secrets], resourceNames: [postrider-keys], verbs: [get, patch]}
+  # Kubernetes cannot limit this right to a name.
+  - {apiGroups: [""], resources: [secrets], verbs: [create]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: postrider-keys
+  labels:
+    app.kubernetes.io/component: keys
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/version: 0.4.0
+  annotations:
+    helm.sh/hook: pre-install,pre-upgrade
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
+    helm.sh/hook-weight: "-3"
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: postrider-keys}
+subjects:
+  - {kind: ServiceAccount, name: postrider-keys, namespace: postrider}
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: postrider-keys
+  labels:
+    app.kubernetes.io/component: keys
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/version: 0.4.0
+  annotations:
+    helm.sh/hook: pre-install,pre-upgrade
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
+    helm.sh/hook-weight: "-2"
+spec:
+  backoffLimit: 3
+  ttlSecondsAfterFinished: 300
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/component: keys
+        app.kubernetes.io/instance: postrider
+        app.kubernetes.io/name: postrider
+    spec:
+      restartPolicy: Never
+      
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      serviceAccountName: postrider-keys
+      securityContext:
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: keys
+          command: [postrider, keys, secret, "https://kubernetes.default.svc/api/v1/namespaces/postrider/secrets/postrider-keys",
+                    admin.token, no.token, ingress.secret, deliverer.secret, no.secret, recovery.key]
+          image: postrider:0.4.0
+          imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - {name: account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
+          terminationMessagePolicy: FallbackToLogsOnError
+          resources: {requests: {cpu: 50m, memory: 64Mi}, limits: {memory: 256Mi}}
+      volumes:
+        - name: account
+          projected:
+            sources:
+              - serviceAccountToken: {path: token, expirationSeconds: 600}
+              - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}

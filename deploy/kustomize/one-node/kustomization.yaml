@@ -1,5 +1,5 @@
 # For kubectl apply -k: one scheduler, one ingress and one deliverer, for a Kubernetes cluster of one node or for a trial; see
-# ../base. Create the keys with deploy/helm/make-keys.sh postrider.
+# ../base.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: postrider

@@ -9,6 +9,7 @@ import yaml
 
 from .admin import Admin
 from .box import ROOT, Process, program, root_option, sanitizer_env
+from .kube_secrets import serve_secrets
 from .ports import free_port
 from .stateful_set import StatefulSet
 from .texts import replaced
@@ -50,20 +51,34 @@ class Release:
     FULL = "mail-postrider"
     SCHEDULERS = ["mail-postrider-scheduler-" + n for n in "012345"]
 
-    def __init__(self, directory, values):
+    def __init__(self, directory, values, listed=False):
+        """listed: there is a Secret of make-keys.sh already."""
         self.dir = str(directory)
-        if values.get("keys", {}).get("joinSecrets"):
-            secret = next(d for d in render(values) if d["kind"] == "Secret")
-        else:
-            secret = yaml.safe_load(subprocess.run([f"{ROOT}/deploy/helm/make-keys.sh", "mail"], capture_output=True, timeout=60, check=True).stdout)
-        self.secret = {k: base64.b64decode(v) for k, v in secret["data"].items()}
         hosts = [f"127.0.1.{i + 1}" for i in range(len(self.SCHEDULERS))]
         self.hosts = dict(zip(self.SCHEDULERS, hosts))
         self.bus, self.sink = self._five_ports(hosts), free_port()
         self.ports = {7104: self.bus + 3, 7105: free_port(), 7106: free_port(), 2525: free_port()}
         self.set = StatefulSet(self.dir, "post", f"{self.FULL}-scheduler")
         self.maps, self.pods, self.versions = {}, {}, 0
+        self.secrets = serve_secrets(self.set)
+        if listed:
+            made = subprocess.run([f"{ROOT}/deploy/helm/make-keys.sh", "mail"], capture_output=True, timeout=60, check=True)
+            self.secrets[f"{self.FULL}-keys"] = yaml.safe_load(made.stdout)
         self.apply(values)
+        code, said = self.make_secret()
+        assert code == 0, said
+
+    @property
+    def secret(self):
+        return {k: base64.b64decode(v) for k, v in self.secrets[f"{self.FULL}-keys"]["data"].items()}
+
+    def make_secret(self):
+        """The first hook: exit code and what was said."""
+        (container,) = self.specs[f"{self.FULL}-keys"]["containers"]
+        words = [word.replace("kubernetes.default.svc", self.set.host) for word in container["command"][1:]]
+        r = subprocess.run([program("postrider"), *words, "--dir", self.set.account], capture_output=True, text=True, timeout=100,
+                           env=sanitizer_env(self.dir, "keys"), check=False)
+        return r.returncode, r.stdout + r.stderr
 
     @staticmethod
     def _five_ports(hosts):
@@ -104,6 +119,8 @@ class Release:
         """A pod that ends: exit code and what was said."""
         spec = self.specs[f"{self.FULL}-{name}"]
         self._lay_out(name, spec)
+        if name == "customers":
+            self._write_config(name, name, self.maps[f"{self.FULL}-{name}"])
         return self._run(name, spec.get("initContainers", []) + spec["containers"])
 
     def prepare(self, pod):
@@ -119,7 +136,7 @@ class Release:
         for c in containers:
             if c.get("restartPolicy") == "Always":
                 continue  # the sink, which start_sink stands for
-            env = {e["name"]: self._localise(pod, e["value"]) for e in c["env"] if "value" in e}
+            env = {e["name"]: self._localise(pod, e["value"]) for e in c["env"] if "value" in e} | self._from_secret(c)
             argv = [program(c["command"][0])] + [self._localise(pod, a) for a in c["command"][1:]]
             r = subprocess.run(argv, capture_output=True, text=True, timeout=100, env={**sanitizer_env(self.dir, pod), **env})
             said += r.stdout + r.stderr
@@ -129,16 +146,21 @@ class Release:
 
     # ---- what the kubelet does
 
+    def _from_secret(self, container):
+        keys = {e["name"]: e.get("valueFrom", {}).get("secretKeyRef", {}).get("key") for e in container["env"]}
+        return {name: self.secret[key].decode() for name, key in keys.items() if key in self.secret}
+
     def _lay_out(self, pod, spec):
         root = os.path.join(self.dir, pod)
         for folder in ("data", "run"):
             os.makedirs(os.path.join(root, folder), exist_ok=True)
-        for item in next(v for v in spec["volumes"] if v["name"] == "keys")["secret"]["items"]:
+        secret, sources = self.secret, [s["secret"] for s in next(v for v in spec["volumes"] if v["name"] == "keys")["projected"]["sources"]]
+        for item in (i for s in sources for i in s["items"] if i["key"] in secret or not s.get("optional")):
             path = os.path.join(root, "keys", item["path"])
             os.makedirs(os.path.dirname(path), exist_ok=True)
             if not os.path.exists(path):
                 with open(path, "wb") as f:
-                    f.write(self.secret[item["key"]])
+                    f.write(secret[item["key"]])
                 os.chmod(path, 0o440)
         return root
 
@@ -157,7 +179,7 @@ class Release:
         text = re.sub(rf"({self.FULL}-scheduler-\d)\.{self.FULL}-scheduler\.post\.svc", lambda m: self.hosts[m[1]], text)
         text = text.replace(service, self.hosts[self.SCHEDULERS[0]])
         if pod in self.hosts:  # by the name of the machine, and by the environment
-            text = text.replace("cluster:\n", f"cluster:\n  node: {pod}\n", 1).replace("${env:POSTRIDER_KEYS:-own}", pod)
+            text = text.replace("  replace_after:", f"  node: {pod}\n  replace_after:", 1).replace("${env:POSTRIDER_KEYS:-own}", pod)
         return text
 
     def _write_config(self, pod, volume, data):
@@ -182,7 +204,8 @@ class Release:
             self._write_config(name, "config", self.maps[self.FULL])
             command = spec["containers"][0]["command"]
             argv = [program(command[0])] + [self._localise(name, a) for a in command[1:]]
-            self.pods[name] = Process(name, argv + root_option(), self.dir)
+            env = [f"{k}={v}" for k, v in self._from_secret(spec["containers"][0]).items()]
+            self.pods[name] = Process(name, ["env", *env, *argv, *root_option()], self.dir)
             self.pods[name].start()
             assert os.path.isdir(root)
 
@@ -206,8 +229,9 @@ class Release:
 
     def postrider(self, *words, pod=SCHEDULERS[0]):
         """kubectl exec POD -- postrider ..."""
+        env = self._from_secret(self.specs[f"{self.FULL}-scheduler"]["containers"][0])
         return subprocess.run([program("postrider"), *words, "-c", f"{self.dir}/{pod}/config/postrider.yaml"], capture_output=True, text=True,
-                              timeout=100, env=sanitizer_env(self.dir, "postrider"))
+                              timeout=100, env={**sanitizer_env(self.dir, "postrider"), **env})
 
     def stop(self):
         """Stops the processes in order; every exit code must be 0."""

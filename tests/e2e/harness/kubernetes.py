@@ -20,8 +20,9 @@ KEPT = f"{ROOT}/build/kubernetes"
 ADDRESS = "10.244.0.1"
 REGISTRY = "localhost:5000"
 PLUGINS = "/usr/lib/cni"
-VOLUMES = 40
+VOLUMES = 80
 ZONE = "here"
+HERE = {"required": {"nodeSelectorTerms": [{"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": ["node"]}]}]}}
 FROM_KUBERNETES = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy", "kubectl", "helm", "coredns")
 FROM_DEBIAN = ("containerd", "runc", f"{PLUGINS}/bridge", "docker-registry", "podman", "catatonit", "debootstrap", "iptables", "jq")
 
@@ -216,10 +217,19 @@ class Node:
                      "volumeBindingMode": "WaitForFirstConsumer", "metadata": {"name": "folders", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}}})
         for n in range(VOLUMES):
             os.makedirs(f"{self.dir}/volumes/{n}/lost+found", mode=0o700)
-        here = {"required": {"nodeSelectorTerms": [{"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": ["node"]}]}]}}
         self.create(*({"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": f"folder-{n}"},
-                       "spec": {"capacity": {"storage": f"{20 + 30 * (n % 2)}Gi"}, "accessModes": ["ReadWriteOnce"], "storageClassName": "folders", "nodeAffinity": here,
+                       "spec": {"capacity": {"storage": f"{20 + 30 * (n % 2)}Gi"}, "accessModes": ["ReadWriteOnce"], "storageClassName": "folders", "nodeAffinity": HERE,
                                 "local": {"path": f"{self.dir}/volumes/{n}"}}} for n in range(VOLUMES)))
+
+    def share(self, namespace, claim):
+        """A ReadWriteMany claim. One of the same name has the same files, also after the namespace was deleted."""
+        folder, volume = f"{self.dir}/volumes/{claim}", f"{claim}-{secrets.token_hex(4)}"
+        os.makedirs(folder, exist_ok=True)
+        both = {"accessModes": ["ReadWriteMany"], "storageClassName": ""}
+        self.create({"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": volume},
+                     "spec": {**both, "capacity": {"storage": "1Gi"}, "nodeAffinity": HERE, "local": {"path": folder}}},
+                    {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": claim, "namespace": namespace},
+                     "spec": {**both, "volumeName": volume, "resources": {"requests": {"storage": "1Gi"}}}})
 
     def close(self):
         if self.unshare and self.unshare.poll() is None:

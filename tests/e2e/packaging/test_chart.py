@@ -31,7 +31,7 @@ EVERYTHING = {
                 "tls": {"certManager": {"enabled": True, "issuerRef": {"name": "letsencrypt"}}}, "autoscaling": {"enabled": True}},
     "deliverer": {"autoscaling": {"enabled": True}, "podLabels": {"egress": "a"}, "podSpec": {"priorityClassName": "mail"}},
     "scheduler": {"replicas": 6, "spreadNodes": False, "storage": {"className": "fast"}, "autoscaling": {"enabled": True}}, "keys": {"joinSecrets": True},
-    "networkPolicy": {"admin": [{"podSelector": {}}]},
+    "networkPolicy": {"admin": [{"podSelector": {}}]}, "publish": {"kind": "HTTPRoute", "hosts": {"admin": "a.example"}, "parentRefs": [{"name": "g"}]},
     "config": {"queue": {"lifetime": "3d"}, "routes": [{"domain": "example.com", "via": "[192.0.2.9]:25"}]},
     "test": {"enabled": True}, "backup": {"enabled": True}, "extraObjects": [{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "{{ .Release.Name }}-x"}}],
 }
@@ -76,7 +76,17 @@ def judge(docs):
 
 
 def configuration(docs):
-    return next(d["data"]["postrider.yaml"] for d in docs if d["kind"] == "ConfigMap" and "postrider.yaml" in d.get("data", {}))
+    """postrider.yaml, with the keys.yaml that it includes."""
+    data = next(d["data"] for d in docs if d["kind"] == "ConfigMap" and "postrider.yaml" in d.get("data", {}))
+    return with_keys(data)
+
+
+def with_keys(data):
+    config = yaml.safe_load(data["postrider.yaml"])
+    if "keys.yaml" in data:
+        assert config["include"].pop().endswith("}keys.yaml")
+        config["cluster"].update(yaml.safe_load(data["keys.yaml"])["cluster"])
+    return yaml.safe_dump(config)
 
 
 def check_configuration(text, tmp_path):
@@ -137,7 +147,10 @@ def test_renders(values, version, helm_program, tmp_path):
     assert {"PodMonitor", "PrometheusRule", "NetworkPolicy"} <= kinds
     assert (values == EVERYTHING) == ({"HorizontalPodAutoscaler", "ScaledObject", "Certificate", "CronJob"} <= kinds)
     with open(f"{ROOT}/deploy/prometheus/postrider.rules.yaml", encoding="utf-8") as f:
-        assert next(d for d in docs if d["kind"] == "PrometheusRule")["spec"] == yaml.safe_load(f)
+        groups = next(d for d in docs if d["kind"] == "PrometheusRule")["spec"]["groups"]
+        if values == EVERYTHING:
+            assert "mail-postrider-backup" in groups.pop()["rules"][0]["expr"]
+        assert groups == yaml.safe_load(f)["groups"], "run docs/tools/generate.sh"
 
 
 @needs_helm
@@ -165,7 +178,7 @@ def test_a_config_map_for_each_file(tmp_path):
         for source in others:
             (item,) = source["items"]
             (tmp_path / volume["name"] / item["path"]).write_text(maps[source["name"]][item["key"]])
-        check_configuration(maps[main["name"]]["postrider.yaml"], tmp_path / volume["name"])
+        check_configuration(with_keys(maps[main["name"]]), tmp_path / volume["name"])
     before = templates(values)
     assert templates({**values, "configFiles": {**files, "sources": "sources: []"}}) == before
     after = templates({**values, "configFiles": {**files, "sources": "queue: {cache: 64MiB}"}})
@@ -248,15 +261,17 @@ def test_who_is_restarted(change, restarted):
 
 @needs_helm
 def test_rights_and_secrets():
-    """Rendering alone makes no Secret, because it would be another one each time. No ingress or deliverer can act as another role."""
-    assert "Secret" not in [d["kind"] for d in render() + render({"keys": {"joinSecrets": True, "existingSecret": "mine"}})]
+    """No ingress or deliverer can act as another role, or read backups."""
+    assert not [d for d in render({"keys": {"existingSecret": "mine"}}) if d["metadata"]["name"].endswith("-keys")]
     docs = render(EVERYTHING)
-    role, = (d for d in docs if d["kind"] == "Role")
+    role, = (d for d in docs if d["kind"] == "Role" and "helm.sh/hook" not in d["metadata"].get("annotations", {}))
     assert role["rules"] == [{"apiGroups": ["apps"], "resources": ["statefulsets/scale"], "resourceNames": ["mail-postrider-scheduler"], "verbs": ["get"]}]
     volumes = {name.rsplit("-", 1)[1]: {v["name"]: v for v in spec["volumes"]} for name, _, spec, _ in pods(docs)}
-    assert [name for name in volumes if "account" in volumes[name]] == ["scheduler"]
+    assert sorted(name for name in volumes if "account" in volumes[name]) == ["keys", "scheduler"]
     for name in ("ingress", "deliverer"):
-        assert {item["key"] for item in volumes[name]["keys"]["secret"]["items"]} == {"no.token", "no.secret", f"{name}.secret"}
+        keys = next(v for v in templates({})[name]["spec"]["volumes"] if v["name"] == "keys")
+        items = {item["key"] for source in keys["projected"]["sources"] for item in source["secret"]["items"]}
+        assert {key for key in items if not key.endswith(".public")} == {"no.token", "no.secret", f"{name}.secret", f"{name}.key"}
 
 
 @needs_helm
@@ -266,7 +281,7 @@ def test_admin_tls_and_master_keys(tmp_path):
     check_types(docs)
     check_configuration(configuration(docs), tmp_path)
     assert yaml.safe_load(configuration(docs))["admin"]["tls"]["server_name"] == "mail-postrider-admin.post.svc"
-    for name, _, spec, _ in pods(docs):
+    for name, _, spec, _ in (pod for pod in pods(docs) if "env" in pod[2]["containers"][0]):
         volumes, is_scheduler = {v["name"]: v for v in spec["volumes"]}, name.endswith("scheduler")
         assert ("tls.key" in [item["key"] for item in volumes["admin-tls"]["secret"]["items"]]) == ("master-keys" in volumes) == is_scheduler
         schemes = [probe["httpGet"].get("scheme") for key, probe in spec["containers"][0].items() if key.endswith("Probe")]
@@ -276,7 +291,7 @@ def test_admin_tls_and_master_keys(tmp_path):
 @needs_helm
 def test_nothing_but_an_operator_takes_schedulers_away():
     spec = {d["kind"]: d.get("spec") for d in render(EVERYTHING) if d["metadata"]["name"] == "mail-postrider-scheduler"}
-    assert spec["HorizontalPodAutoscaler"]["behavior"]["scaleDown"] == {"selectPolicy": "Disabled"} and spec["StatefulSet"]["replicas"] == 6
+    assert spec["HorizontalPodAutoscaler"]["behavior"]["scaleDown"] == {"selectPolicy": "Disabled"} and "replicas" not in spec["StatefulSet"]
     assert (spec["PodDisruptionBudget"]["maxUnavailable"], spec["PodDisruptionBudget"]["unhealthyPodEvictionPolicy"]) == (1, "IfHealthyBudget")
 
 
@@ -356,7 +371,7 @@ def test_jobs_find_a_node():
     possible."""
     where = {"nodeSelector": {"kubernetes.io/arch": "amd64"}, "tolerations": [{"key": "mail", "operator": "Exists"}]}
     once = {name: spec for name, _, spec, _ in pods(render({"scheduler": where, "backup": {"enabled": True}})) if spec.get("restartPolicy") == "Never"}
-    assert len(once) == 3 and all(where.items() <= spec.items() for spec in once.values())
+    assert len(once) == 5 and all(where.items() <= spec.items() for spec in once.values())
 
 
 @needs_helm
@@ -389,13 +404,12 @@ def send(release, n=1):
 
 @pytest.fixture
 def release(tmp_path, request):
-    r = Release(tmp_path, getattr(request, "param", VALUES))
+    r = Release(tmp_path, VALUES, listed=getattr(request, "param", "listed") == "listed")
     yield r
     r.kill()
 
 
 VALUES = {"scheduler": {"replicas": 1, "shards": 2}, "hostname": "mx.test.example", "test": {"enabled": True}}
-JOINING = {**VALUES, "keys": {"joinSecrets": True}}
 
 
 def is_whole(release, names):
@@ -409,13 +423,17 @@ def test_configuration_and_keys_work(release):
     say. A message is accepted and delivered over the bus that the keys secure."""
     first = release.SCHEDULERS[0]
     release.start_sink()
-    release.start(first, "ingress", "deliverer")
+    release.start(first)
+    release.wait_ready()
+    assert "no ingress pod is connected" in release.postrider("doctor", "--dns", "127.0.0.1:1").stdout
+    release.start("ingress", "deliverer")
     release.wait_ready()
     with pytest.raises(ApiError, match="401"):
         Admin(release.admin(first).address).get("/api/v1/status")
     status = release.postrider("cluster", "status")
     assert status.returncode == 0, status.stdout + status.stderr
     send(release)
+    assert "good     listener" in release.postrider("doctor", "--dns", "127.0.0.1:1").stdout
     # `helm test`, with a mail to the sink and without.
     assert release.helm_test() == (0, ANY)
     release.apply({**VALUES, "test": {"enabled": False}})
@@ -437,11 +455,11 @@ def test_configuration_and_keys_work(release):
 
 @needs_helm
 @pytest.mark.deadline(400)
-@pytest.mark.parametrize("release", [JOINING], ids=["joining"], indirect=True)
+@pytest.mark.parametrize("release", ["joining"], indirect=True)
 def test_three_five_three(release):
     """Schedulers come and go with the size of the StatefulSet alone."""
     old, new = release.SCHEDULERS[:3], release.SCHEDULERS[3:5]
-    three = {**JOINING, "scheduler": {"replicas": 3, "shards": 2}, "backup": {"enabled": True}}
+    three = {**VALUES, "scheduler": {"replicas": 3, "shards": 2}, "backup": {"enabled": True}}
     release.apply(three)
     release.start_sink()
     release.start(*old, "ingress", "deliverer")
@@ -483,7 +501,7 @@ def test_three_five_three(release):
 
 
 @needs_helm
-@pytest.mark.parametrize("release", [VALUES, JOINING], ids=["listed", "joining"], indirect=True)
+@pytest.mark.parametrize("release", ["listed", "joining"], indirect=True)
 def test_back_from_a_backup(release):
     """All volumes except the backups' are lost: the next scheduler starts from the newest backup, but never overwrites an existing
     queue."""

@@ -43,6 +43,8 @@ def test_runs_in_a_ready_scheduler(kube, box):
     r = kube.kubectl("postrider", "-n", "mail", "version", "-o", "name")
     assert (r.returncode, r.stdout) == (0, VERSION + "\n"), r.stderr
     assert kube.executed == [("post-scheduler-1", "scheduler", ["postrider", "version", "-o", "name"])]
+    assert kube.kubectl("postrider", "-n", "mail", "--pod", "post-scheduler-0", "version").returncode == 0
+    assert kube.executed[-1][0] == "post-scheduler-0"
     r = kube.kubectl("postrider", "--context=a", "--namespace", "mail", "msg", "get", "nonsense id", "--timeout", "5s")
     assert r.returncode == 3 or r.returncode == 2, r.stderr
     assert kube.executed[-1][2][1:4] == ["msg", "get", "nonsense id"]  # one word stays one

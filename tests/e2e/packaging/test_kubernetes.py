@@ -2,12 +2,15 @@
 the steps of one story. Each queues mail that nobody takes yet; the last one wants all of it, once.
 
 The image is built by the page's line, on a Debian from debootstrap under the name of debian:12-slim. That compiles Postrider. The result is kept in
-build/kubernetes/image.tar; POSTRIDER_IMAGE names such a file to use instead. The upgrade of a release of 0.2.0 needs POSTRIDER_OLD_IMAGE, a
-file with an earlier version as localhost:5000/postrider:old."""
+build/kubernetes/image.tar; POSTRIDER_IMAGE names such a file to use instead, or POSTRIDER_BIN a folder of programs to make one of. Earlier
+releases are built from the history; POSTRIDER_OLD_BIN may name the programs of 0.3.0.
+
+`-k runbook` runs only the accidents, and `-k released` only the upgrades."""
 import base64
 import json
 import os
 import re
+import subprocess
 import threading
 from contextlib import contextmanager
 
@@ -48,11 +51,13 @@ class Reader:
         self.queued, self.unsure = {}, []  # id: recipient; failures
         self.run(f"ln -sfn {ROOT}/deploy deploy")
         self.first_values()
+        self.set("backup.to", "/backups")
+        self.set("backup.sharedClaim", "backups")
+        self.values.update(yaml.safe_load(block(PAGE, "customers:")))
 
     def first_values(self):
         self.values = yaml.safe_load(block(PAGE, "image: {repository").replace("REGISTRY", REGISTRY))
         self.set("scheduler.spreadNodes", False)
-        self.set("backup.enabled", True)
         self.set("config.queue.hold_time", "1m")  # for mail that was on its way when all pods ended
         for role in ("scheduler", "ingress", "deliverer"):  # to fit on two processors
             self.set(f"{role}.resources.requests.cpu", "100m")
@@ -64,6 +69,25 @@ class Reader:
             at = at.setdefault(name, {})
         at[last] = value
         self.node.write("home/my-values.yaml", self.values)
+
+    def install(self):
+        """Once."""
+        if self.run("kubectl get namespace mail", check=False).returncode == 0:
+            return
+        namespace, *others = printed("create namespace")
+        self.run(namespace)
+        self.offer_dovecot()
+        self.node.share("mail", "backups")
+        for line in others:
+            said = self.run(line)
+        assert "Succeeded" in said.stdout
+
+    def dkim_records(self):
+        return re.findall(r"p=[\w+/]{40}", self.run(printed("credential rotate")[1]).stdout)
+
+    def lose_volumes(self, *numbers):
+        for line in printed("--wait=false"):
+            self.run(re.sub(r"(\S+-)1\b", lambda name: " ".join(f"{name[1]}{n}" for n in numbers), line))
 
     def upgrade(self, more="", **kw):
         return self.run(f"{printed('--for=delete')[0]} {more}", **kw)
@@ -156,10 +180,21 @@ def node():
     n.close()
 
 
+def image_of(node, programs, name):
+    """As the Dockerfile's last stage."""
+    root = f"{node.dir}/root-{name.rpartition(':')[2]}"
+    subprocess.run([f"{ROOT}/deploy/container/rootfs.sh", programs, root], check=True)
+    with open(f"{ROOT}/deploy/container/Dockerfile", encoding="utf-8") as f:
+        user, env = re.findall(r"^(?:USER|ENV) (.*)", f.read(), re.M)
+    node.run(f"tar -c -C {root} . | podman import -c 'USER {user}' {' '.join(f'-c ENV={e}' for e in env.split())} - {name}")
+
+
 @pytest.fixture(scope="module")
 def image(node):
     if os.environ.get("POSTRIDER_IMAGE"):
         node.run(f"podman load -i {os.path.abspath(os.environ['POSTRIDER_IMAGE'])}")
+    elif os.environ.get("POSTRIDER_BIN"):
+        image_of(node, os.environ["POSTRIDER_BIN"], IMAGE)
     else:
         node.run(f"tar -c -C {debian()} --exclude './var/lib/apt/lists/*' . | podman import - docker.io/library/debian:12-slim")
         node.run(printed("podman push")[0], cwd=ROOT, online=True)
@@ -187,18 +222,45 @@ def reader(story, request):
         print(story.run(f"{KUBECTL} get pods,pvc; {POSTRIDER} cluster status; {KUBECTL} logs --prefix -l app.kubernetes.io/name=postrider", check=False).stdout)
 
 
-def test_begin(reader):
-    for line in printed("create namespace"):
-        said = reader.run(line)
-    assert "Succeeded" in said.stdout
-    reader.offer_dovecot()
+@pytest.fixture
+def installed(reader):
+    reader.install()
+
+
+def test_begin(reader, installed):
     reader.send()
     reader.is_whole(3)
     assert {m["zone"] for m in reader.cluster()["members"]} == {ZONE}
-    for line in (inline("kubectl postrider"), inline(f"{KUBECTL} exec postrider-scheduler-0 -- postrider status")):
+    for line in (inline(f"{POSTRIDER} status"), inline(f"{KUBECTL} exec postrider-scheduler-0 -- postrider status")):
         assert reader.run(line).stderr == ""
+    assert "good     listener" in reader.run(f"{POSTRIDER} doctor", check=False).stdout
     alias, = (line for line in lines("observing.md", "alias prod") if line.startswith("alias lab"))
     reader.run(f"kubectl config set-context lab --cluster test --user admin; shopt -s expand_aliases\n{alias}\nlab status")
+
+
+def test_template_gives_what_is_installed(reader, installed):
+    rendered = reader.run("helm -n mail template postrider deploy/helm/postrider -f my-values.yaml").stdout
+    stored = reader.run("helm -n mail get manifest postrider; helm -n mail get hooks postrider").stdout
+    first, second = (sorted(json.dumps(d, sort_keys=True) for d in yaml.safe_load_all(text) if d) for text in (rendered, stored))
+    assert first == second
+    assert not reader.get("role,rolebinding,serviceaccount -l app.kubernetes.io/component=keys")["items"]
+
+
+def test_a_tenant_submits(reader, installed):
+    """With a user that the platform has chosen."""
+    reader.run(KUBECTL + " create secret tls tls --cert {} --key {}".format(*tls.make(reader.node.home, "mail.example.com")))
+    reader.set("ingress.tls.secretName", "tls")
+    reader.set("ingress.submission", True)
+    reader.set("fixedUser", False)
+    reader.set("podSecurityContext", {"runAsUser": 1000650000, "fsGroup": 1000650000})
+    reader.upgrade()
+    reader.run(printed("create namespace")[2])
+    secret, = set(re.findall(r"pr_\w+", reader.run(printed("credential rotate")[0]).stdout))
+    with wait_until(lambda: reader.smtp(587), 120, "port 587", poll=1) as c:
+        c.starttls()
+        c.ehlo()
+        c.expect("AUTH PLAIN " + base64.b64encode(f"\0wiki\0{secret}".encode()).decode(), 235)
+    reader.is_whole(3)
 
 
 def test_submission_and_signatures(reader):
@@ -208,11 +270,9 @@ def test_submission_and_signatures(reader):
         reader.run(re.sub("^postrider", program("postrider"), line))
     reader.run(f"{program('postrider')} passwd set --file users anna@example.com", stdin="some words\n")
     reader.run(f"{KUBECTL} create secret generic users --from-file=users")
-    reader.run(KUBECTL + " create secret tls tls --cert {} --key {}".format(*tls.make(reader.node.home, "mail.example.com")))
     signing = yaml.safe_load(text)
     reader.values["config"].update(signing.pop("config"))
     reader.values.update(signing)
-    reader.set("ingress.tls.secretName", "tls")
     reader.set("ingress.usersSecret", "users")
     reader.upgrade()
     reader.run(printed("create namespace")[2])
@@ -289,10 +349,10 @@ def test_a_member_without_a_pod_stops_evictions(reader):
     reader.is_whole(3)
 
 
-def test_a_volume_is_lost(reader):
+def test_runbook_a_volume_is_lost(reader, installed):
+    reader.send()
     before = reader.get("pvc data-postrider-scheduler-1")["spec"]["volumeName"]
-    for line in printed("--wait=false"):
-        reader.run(line)
+    reader.lose_volumes(1)
     reader.send()
     reader.is_whole(3)
     assert reader.get("pvc data-postrider-scheduler-1")["spec"]["volumeName"] != before
@@ -321,17 +381,56 @@ def test_a_new_version(reader):
     assert not [name for name, pod in reader.pods().items() if before.get(name) == pod]
 
 
-def test_a_majority_of_the_volumes_is_gone(reader):
+def test_runbook_a_majority_of_the_volumes_is_gone(reader, installed):
     reader.send()
-    for line in printed("--wait=false"):
-        reader.run(re.sub(r"\S+-1\b", lambda name: f"{name[0]} {name[0][:-1]}0", line))
-    *_, restore = steps = re.sub(r"\|\n", "|", "\n".join(printed("create job last"))).splitlines()
-    for line in steps:
-        reader.run(line)
-    reader.is_whole(1)
-    reader.run(restore.partition(" --set")[0])
+    reader.is_whole(3)
+    records = reader.dkim_records()
+    reader.lose_volumes(0, 1)
+    reader.until(f"{KUBECTL} wait --for=jsonpath={{.status.phase}}=Running pod/postrider-scheduler-0 pod/postrider-scheduler-1")
+    look, recover = printed("shard recover")
+    reader.until(look)
+    reader.run(recover)
     reader.is_whole(3)
     reader.send()
+    assert reader.dkim_records() == records != []
+
+
+def restore(reader):
+    install, rollout, report, resume = printed("backup.restore=true")
+    for line in (install, rollout):
+        reader.run(line)
+    assert "dest resume" in reader.run(report).stdout
+    reader.run(resume)
+    reader.upgrade()
+    reader.is_whole(3)
+    reader.send()
+
+
+def test_runbook_the_last_volume_is_given_up(reader, installed):
+    reader.send()
+    reader.is_whole(3)
+    records = reader.dkim_records()
+    reader.lose_volumes(0, 1)
+    reader.until(f"{KUBECTL} wait --for=jsonpath={{.status.phase}}=Running pod/postrider-scheduler-0 pod/postrider-scheduler-1")
+    reader.run(inline(f"{POSTRIDER} --pod postrider-scheduler-2 backup now"))
+    for line in printed("delete pvc -l"):
+        reader.run(line)
+    restore(reader)
+    assert reader.dkim_records() == records != []
+
+
+def test_runbook_only_the_backup_and_the_secret_are_left(reader, installed):
+    reader.send()
+    records = reader.dkim_records()
+    for line in printed("backup list"):
+        reader.run(line)
+    theirs = [name for name in ("tls", "users", "dkim") if reader.run(f"{KUBECTL} get secret {name} -o yaml >{name}.yaml", check=False).returncode == 0]
+    reader.run("kubectl delete namespace mail && kubectl create namespace mail")
+    reader.offer_dovecot()
+    reader.node.share("mail", "backups")
+    reader.run(inline(f"{KUBECTL} create -f") + "".join(f" -f {name}.yaml" for name in theirs))
+    restore(reader)
+    assert reader.dkim_records() == records != []
 
 
 def test_uninstall_and_install_again(reader):
@@ -342,29 +441,78 @@ def test_uninstall_and_install_again(reader):
     reader.is_whole(3)
 
 
-def test_all_mail_arrives_once(reader):
+def test_all_mail_of_the_runbooks_arrives_once(reader):
     reader.take_all_mail()
 
 
-@pytest.mark.skipif(not os.environ.get("POSTRIDER_OLD_IMAGE"), reason="needs POSTRIDER_OLD_IMAGE")
-def test_a_release_of_0_2_0_upgrades_and_grows(reader):
-    with open(f"{ROOT}/tests/released/0.2.0/release.json", encoding="utf-8") as f:
+def install_release(reader, version, own_secret):
+    """With its chart and its programs."""
+    with open(f"{ROOT}/tests/released/{version}/release.json", encoding="utf-8") as f:
         commit = json.load(f)["commit"]
-    reader.run(f"mkdir old && git -C {ROOT} archive {commit} deploy | tar -x -C old")
-    reader.run(f"podman load -i {os.path.abspath(os.environ['POSTRIDER_OLD_IMAGE'])} && podman push {REGISTRY}/postrider:old")
+    if not os.path.exists(f"{reader.node.home}/{version}"):
+        reader.run(f"mkdir {version} && git -C {ROOT} archive {commit} deploy | tar -x -C {version}")
+        programs = os.environ.get("POSTRIDER_OLD_BIN") if version == "0.3.0" else None
+        if not programs:
+            subprocess.run([f"{ROOT}/tests/released/build.sh", version, f"{KEPT}/{version}"], check=True)
+        # The image has a fifth program, which the chart does not run.
+        reader.run(f"cp -r {os.path.abspath(programs or f'{KEPT}/{version}/bin')} {version}/bin && cd {version}/bin && ln -f postrider postrider-node")
+        image_of(reader.node, f"{reader.node.home}/{version}/bin", f"{REGISTRY}/postrider:{version}")
+        reader.run(f"podman push {REGISTRY}/postrider:{version}")
     namespace, install, rollout, _ = printed("create namespace")
     reader.first_values()
-    reader.run(f"{namespace} && old/deploy/helm/make-keys.sh postrider | {KUBECTL} create -f -")
-    reader.run(install.replace("deploy/", "old/deploy/") + f" --set image.tag=old && {rollout}")
+    del reader.values["config"]["written_for"]
+    reader.set("backup.enabled", version == "0.3.0")
+    reader.run(namespace + (f" && {version}/deploy/helm/make-keys.sh postrider | {KUBECTL} create -f -" if own_secret else ""))
+    reader.run(install.replace("deploy/", f"{version}/deploy/") + f" && {rollout}")
     reader.offer_dovecot()
     reader.send()
+
+
+def upgrade_release(reader):
+    before = reader.get("secret postrider-keys")["data"]
     with reader.sending():
         reader.upgrade()
-        reader.run(rollout)
+        reader.run(printed("create namespace")[2])
+    after = reader.get("secret postrider-keys")["data"]
+    assert before.items() < after.items() and "recovery.key" in after
+    reader.is_whole(3)
+
+
+@pytest.mark.parametrize("version", ["0.2.0", "0.3.0"])
+def test_released_with_listed_keys_upgrades_and_grows(reader, version):
+    install_release(reader, version, own_secret=True)
+    upgrade_release(reader)
+    with reader.sending():
         for line in printed("scale statefulset"):
             reader.run(line)
     reader.is_whole(6)
     reader.send()
+    reader.take_all_mail()
+
+
+def test_released_0_3_0_goes_back_upgrades_and_restores_from_its_cron_job(reader):
+    install_release(reader, "0.3.0", own_secret=False)
+    reader.set("config.rollback_to", "0.3.0")
+    upgrade_release(reader)
+    with reader.sending():
+        reader.run("helm -n mail rollback postrider 1 && " + printed("create namespace")[2])
+    reader.is_whole(3)
+    del reader.values["config"]["rollback_to"]
+    reader.set("customers", yaml.safe_load(block(PAGE, "customers:"))["customers"])
+    reader.upgrade("--wait --timeout 10m")
+    reader.is_whole(3)
+    records = reader.dkim_records()
+
+    reader.lose_volumes(0, 1)
+    for line in re.sub(r"\|\n", "|", "\n".join(printed("create job last") + printed("delete pvc -l"))).splitlines():
+        reader.run(line)
+    install, rollout, *_ = printed("backup.restore=true")
+    for line in (f"{install} {inline('--set scheduler.replicas')}", rollout, inline(f"{POSTRIDER} secrets import")):
+        reader.run(line)
+    reader.upgrade()
+    reader.is_whole(3)
+    assert reader.dkim_records() == records != []
+    assert reader.run(f"{POSTRIDER} status", check=False).stdout.count("master_key_missing") == 0
     reader.take_all_mail()
 
 
@@ -376,11 +524,25 @@ def test_the_demo(reader):
     reader.run("kubectl delete namespace demo")
 
 
-def test_without_helm(reader):
+def test_rendered_and_applied(reader):
+    """Twice, as after each commit."""
+    reader.first_values()
+    reader.set("scheduler.autoscaling.enabled", True)
+    namespace, apply = printed("--skip-tests")
+    for line in (namespace, apply):
+        reader.run(line)
+    reader.run("kubectl -n postrider wait --for=condition=Available --timeout 10m deployment --all && kubectl postrider -n postrider wait quorum-plus-one")
+    look = "kubectl -n postrider get secret,statefulset,deployment -o jsonpath='{..data} {..spec}'"
+    before = reader.run(look).stdout
+    reader.run(apply)
+    assert reader.run(look).stdout == before
+    reader.run("kubectl delete namespace postrider")
+
+
+def test_kustomize(reader):
     """With the image in an overlay."""
     reader.node.write("home/overlay/kustomization.yaml", {"resources": ["../kustomize/one-node"],
                                                           "images": [{"name": "postrider", "newName": f"{REGISTRY}/postrider"}]})
-    for line in printed("make-keys.sh"):
-        reader.run(line)
+    reader.run(printed("--skip-tests")[0])
     reader.run(f"cp -r deploy/kustomize . && {inline('kubectl apply -k')} --dry-run=server && kubectl apply -k overlay")
     reader.run("kubectl -n postrider wait --for=condition=Available --timeout 10m deployment --all && kubectl postrider -n postrider status")

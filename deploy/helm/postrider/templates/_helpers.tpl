@@ -5,50 +5,35 @@
 {{/* Pods of a role: (list $ "ingress") */}}
 {{- define "postrider.selector" -}}
 app.kubernetes.io/name: postrider
-app.kubernetes.io/instance: {{ (index . 0).Release.Name }}
+app.kubernetes.io/instance: {{ (index . 0).Release.Name | quote }}
 {{- with index . 1 }}
 app.kubernetes.io/component: {{ . }}
 {{- end }}
 {{- if and (eq (index . 1) "deliverer") (index . 0).Values.deliverer.name }}
-postrider/pool: {{ (index . 0).Values.deliverer.name }}
+postrider/pool: {{ (index . 0).Values.deliverer.name | quote }}
 {{- end }}
 {{- end }}
 
-{{- define "postrider.labels" -}}
-{{ include "postrider.selector" . }}
-app.kubernetes.io/version: {{ (index . 0).Chart.AppVersion | quote }}
-app.kubernetes.io/managed-by: {{ (index . 0).Release.Service }}
-helm.sh/chart: {{ printf "%s-%s" (index . 0).Chart.Name (index . 0).Chart.Version }}
+{{/* Labels and annotations of an object: (list $ role), or (list $ role (dict "labels" ... "annotations" ...)) with its own. */}}
+{{- define "postrider.metadata" -}}
+{{- $root := index . 0 }}
+{{- $own := index (append . dict) 2 }}
+{{- $chart := dict "app.kubernetes.io/version" $root.Chart.AppVersion "app.kubernetes.io/managed-by" $root.Release.Service
+      "helm.sh/chart" (printf "%s-%s" $root.Chart.Name $root.Chart.Version) -}}
+labels: {{- merge (include "postrider.selector" . | fromYaml) ($own.labels | default dict) $chart ($root.Values.commonLabels | default dict) | toYaml | nindent 2 }}
+{{- with merge dict ($own.annotations | default dict) ($root.Values.commonAnnotations | default dict) }}
+annotations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+
+{{/* The same for a hook: (list $ role events weight). */}}
+{{- define "postrider.hookMetadata" -}}
+{{- include "postrider.metadata" (list (index . 0) (index . 1) (dict "annotations" (dict "helm.sh/hook" (index . 2) "helm.sh/hook-weight" (index . 3)
+      "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" "helm.sh/hook-output-log-policy" "hook-failed"))) }}
 {{- end }}
 
 {{- define "postrider.image" -}}
-{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
-{{- end }}
-
-{{- define "postrider.keys" -}}
-{{ .Values.keys.existingSecret | default (printf "%s-keys" (include "postrider.fullname" .)) }}
-{{- end }}
-
-{{/* "true" if the Secret is one of make-keys.sh, with keys for up to five schedulers that the configuration lists. Otherwise it has join
-     secrets. A tool that only renders the chart sees no Secret, and would make other secrets each time. */}}
-{{- define "postrider.listed" -}}
-{{- $keys := .Values.keys }}
-{{- if not (kindIs "bool" $keys.joinSecrets) }}
-{{- $secret := lookup "v1" "Secret" .Release.Namespace (include "postrider.keys" .) }}
-{{- if $secret }}{{ $_ := set $keys "joinSecrets" (not (hasKey ($secret.data | default dict) "allowed")) }}
-{{- else }}{{ $_ := set $keys "joinSecrets" (and (empty $keys.existingSecret) (not (empty (lookup "v1" "Secret" .Release.Namespace "")))) }}
-{{- end }}
-{{- end }}
-{{- if not $keys.joinSecrets }}true{{ end }}
-{{- end }}
-
-{{- define "postrider.tls" -}}
-{{- if .Values.ingress.tls.secretName }}{{ .Values.ingress.tls.secretName }}
-{{- else if .Values.ingress.tls.certManager.enabled }}{{ include "postrider.fullname" . }}-tls{{ end -}}
-{{- end }}
-
-{{- define "postrider.adminName" -}}
-{{ .Values.adminTls.serverName | default (printf "%s-admin.%s.svc" (include "postrider.fullname" .) .Release.Namespace) }}
+{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}{{ with .Values.image.digest }}@{{ . }}{{ end }}
 {{- end }}
 
 {{/* Prints nothing. Autoscalers refuse such a range only after the upgrade. */}}
@@ -58,158 +43,19 @@ helm.sh/chart: {{ printf "%s-%s" (index . 0).Chart.Name (index . 0).Chart.Versio
 {{- end }}
 {{- end }}
 
-{{/* The section `cluster`. Nothing in it has to change with the number of schedulers, or `kubectl scale` would not work. */}}
-{{- define "postrider.cluster" -}}
-{{- $set := printf "%s-scheduler" (include "postrider.fullname" .) }}
-{{- $service := printf "%s.%s.svc" $set .Release.Namespace }}
-{{- $replicas := int .Values.scheduler.replicas }}
-address: ${env:POSTRIDER_ADDRESS:-}
-zone: ${env:POSTRIDER_ZONE:-}
-seeds: ["tcp://{{ $service }}:7101"]
-replace_after: 1m
-stateful_set: https://kubernetes.default.svc/apis/apps/v1/namespaces/{{ .Release.Namespace }}/statefulsets/{{ $set }}/scale
-join_secrets:
-  {{- /* Whoever has the admin token can let a scheduler join anyway. */}}
-  - {name: scheduler, role: scheduler, secret: "file:/etc/postrider/keys/admin.token"}
-{{- if include "postrider.listed" . }}
-keys: /etc/postrider/keys/${env:POSTRIDER_KEYS:-own}
-nodes:
-  {{- range $i := until (ge $replicas 5 | ternary 5 (ge $replicas 3 | ternary 3 1)) }}
-  {{- $name := printf "%s-%d" $set $i }}
-  - name: {{ $name }}
-    address: tcp://{{ $name }}.{{ $service }}:7101
-    admin: {{ $name }}.{{ $service }}:7104
-    key: ${file:/etc/postrider/keys/public/{{ $name }}}
-  {{- end }}
-{{- else }}
-  - {name: ingress, role: ingress, secret: "file:/etc/postrider/keys/ingress.secret"}
-  - {name: deliverer, role: deliverer, secret: "file:/etc/postrider/keys/deliverer.secret"}
-founders:
-  {{- range $i := until $replicas }}
-  - {{ $set }}-{{ $i }}
-  {{- end }}
-{{- end }}
-{{- end }}
-
-{{/* postrider.yaml, the same for all pods. A scheduler's node has the name of its pod. [::] includes IPv4. */}}
-{{- define "postrider.config" -}}
-{{- $full := include "postrider.fullname" . }}
-{{- $proxy := dict }}
-{{- if eq .Values.ingress.exposure "proxy" }}
-{{- if not .Values.ingress.proxyNetworks }}{{ fail "ingress.proxyNetworks: which load balancer speaks the PROXY protocol? From others it is a syntax error." }}{{ end }}
-{{- $proxy = dict "proxy_networks" .Values.ingress.proxyNetworks }}
-{{- end }}
-{{- $listeners := list (merge (dict "name" "smtp" "address" "[::]:2525") $proxy) }}
-{{- $in := dict "trusted_networks" .Values.ingress.trustedNetworks "own_domains" .Values.ingress.ownDomains "shutdown_delay" .Values.ingress.shutdownDelay }}
-{{- $relay := .Values.ingress.relayDomains }}
-{{- /* Deliverers of a pool may have their own host name, for sources[].deliverers. */}}
-{{- $hostname := .Values.deliverer.pools | empty | ternary .Values.hostname (printf "${env:POSTRIDER_HOSTNAME:-%s}" .Values.hostname) }}
-{{- $config := dict "hostname" $hostname "data_dir" "/var/lib/postrider" "runtime_dir" "/run/postrider" "reload_on_change" true
-      "log" (dict "format" "json")
-      "admin" (dict "scheduler" "${env:POSTRIDER_ADMIN:-[::]:7104}" "ingress" "[::]:7105" "deliverer" "[::]:7106")
-      "cluster" (include "postrider.cluster" . | fromYaml)
-      "queue" (dict "shards" (int .Values.scheduler.shards))
-      "delivery" (dict "connections" (int .Values.deliverer.connections)) }}
-{{- if include "postrider.tls" . }}
-{{- $_ := set $in "certificates" (list (dict "name" "main" "certificate" "/etc/postrider/tls/tls.crt" "key" "/etc/postrider/tls/tls.key")) }}
-{{- if .Values.ingress.usersSecret }}
-{{- $_ := set $in "auth" (dict "users" "/etc/postrider/users/users") }}
-{{- $listeners = append $listeners (merge (dict "name" "submission" "kind" "submission" "address" "[::]:2587") $proxy) }}
-{{- $listeners = append $listeners (merge (dict "name" "submissions" "kind" "submissions" "address" "[::]:2465") $proxy) }}
-{{- end }}
-{{- end }}
-{{- if (.Values.adminTls).secretName }}
-{{- $tls := dict "certificate" "/etc/postrider/admin-tls/tls.crt" "key" "/etc/postrider/admin-tls/tls.key" "server_name" (include "postrider.adminName" .) }}
-{{- if .Values.adminTls.caKey }}{{ $_ := set $tls "ca_file" "/etc/postrider/admin-tls/ca.crt" }}{{ end }}
-{{- $_ := set $config.admin "tls" $tls }}
-{{- end }}
-{{- if (.Values.masterKeys).secretName }}
-{{- $_ := set $config "customers" (dict "master_key_file" "/etc/postrider/master-keys/master-keys") }}
-{{- end }}
-{{- $routes := (.Values.config | default dict).routes | default list }}
-{{- if .Values.test.enabled }}
-{{- $relay = append $relay .Values.test.domain }}
-{{- $routes = append $routes (dict "domain" .Values.test.domain "via" (printf "[%s-test.%s.svc.%s]:2500" $full .Release.Namespace .Values.clusterDomain)) }}
-{{- end }}
-{{- $_ := set $in "relay_domains" $relay }}
-{{- $_ := set $in "listeners" $listeners }}
-{{- $_ := set $config "ingress" $in }}
-{{- $config = mergeOverwrite $config (deepCopy (.Values.config | default dict)) }}
-{{- if $routes }}{{ $_ := set $config "routes" $routes }}{{ end }}
-{{- /* Schedulers, and `postrider` in their pods, use this token for each other's admin API. */}}
-{{- $token := dict "name" "cluster" "role" "admin" "content" true "token" "file:/etc/postrider/keys/admin.token" }}
-{{- $_ := set $config.admin "tokens" (prepend ($config.admin.tokens | default list) $token) }}
-{{- /* Each file is named, so that a pod which lacks a new one keeps its last configuration instead of loading a part. */}}
-{{- range $name, $_ := .Values.configFiles }}
-{{- $_ := set $config "include" (append ($config.include | default list) (printf "conf.d/%s.yaml" $name)) }}
-{{- end }}
-{{- toYaml $config }}
-{{- end }}
-
-{{/* The text of one of configFiles. */}}
-{{- define "postrider.configFile" -}}
-{{ if kindIs "string" . }}{{ . | default "{}" }}{{ else }}{{ toYaml . }}{{ end }}
-{{- end }}
-
-{{/* The volume of postrider.yaml and configFiles: (list $ name-of-its-ConfigMap optional). */}}
-{{- define "postrider.configVolume" -}}
-{{- $map := index . 1 }}
-{{- $optional := index . 2 | ternary ", optional: true" "" }}
-{{- with (index . 0).Values.configFiles -}}
-projected:
-  sources:
-    - configMap: {name: {{ $map }}{{ $optional }}}
-    {{- range $name, $_ := . }}
-    - configMap: {name: {{ $map }}-file-{{ $name }}{{ $optional }}, items: [{key: {{ $name }}.yaml, path: conf.d/{{ $name }}.yaml}]}
-    {{- end }}
-{{- else -}}
-configMap: {name: {{ $map }}{{ $optional }}}
-{{- end }}
-{{- end }}
-
-{{/* The values at a path in a configuration: (list configuration keys); in a list, of each entry. */}}
-{{- define "postrider.pick" -}}
-{{- $at := index . 0 }}
-{{- $keys := index . 1 }}
-{{- if kindIs "slice" $at }}
-{{- range $at }}{{ include "postrider.pick" (list . $keys) }}{{ end }}
-{{- else if not $keys }}{{ toJson $at }},
-{{- else if and (kindIs "map" $at) (hasKey $at (first $keys)) }}{{ include "postrider.pick" (list (index $at (first $keys)) (rest $keys)) }}
-{{- else }}-,
-{{- end }}
-{{- end }}
-
-{{/* What a role takes from the configuration at its start only: (list $ "ingress"). All else it notices by itself, so only this may restart
-     its pods. files/restart-settings.txt is made from the table of settings. */}}
-{{- define "postrider.restartSettings" -}}
-{{- $root := index . 0 }}
-{{- $config := include "postrider.config" $root | fromYaml }}
-{{- range $root.Values.configFiles }}{{ $config = mergeOverwrite $config (include "postrider.configFile" . | fromYaml) }}{{ end }}
-{{- $readers := dict "ingress" "ingress" "sendmail" "ingress" "delivery" "ingress deliverer" "queue" "scheduler" }}
-{{- range $path := $root.Files.Lines "files/restart-settings.txt" }}
-{{- $keys := splitList "." $path }}
-{{- $value := include "postrider.pick" (list $config $keys) }}
-{{- if and $path (contains (index $ 1) (get $readers (first $keys) | default (index $ 1))) (regexMatch "[^-,]" $value) }}
-{{ $path }}={{ $value }}
-{{- end }}
-{{- end }}
-{{- end }}
-
 {{/* Metadata of pods: (list $ "ingress" values). No label has the chart's version, so that a new version alone restarts no pod. */}}
 {{- define "postrider.podMetadata" -}}
 {{- $root := index . 0 }}
 {{- $values := index . 2 }}
-labels:
-  {{- include "postrider.selector" (list $root (index . 1)) | nindent 2 }}
-  {{- with $values.podLabels }}
-  {{- toYaml . | nindent 2 }}
-  {{- end }}
-annotations:
-  checksum/restart-settings: {{ include "postrider.restartSettings" (list $root (index . 1)) | sha256sum }}
-  kubectl.kubernetes.io/default-container: {{ index . 1 }}
-  {{- with $values.podAnnotations }}
-  {{- toYaml . | nindent 2 }}
-  {{- end }}
+{{- $annotations := dict }}
+{{- if has (index . 1) (list "scheduler" "ingress" "deliverer") }}
+{{- $annotations = dict "checksum/restart-settings" (include "postrider.restartSettings" (list $root (index . 1)) | sha256sum)
+      "kubectl.kubernetes.io/default-container" (index . 1) }}
+{{- end -}}
+labels: {{- merge (include "postrider.selector" . | fromYaml) ($values.podLabels | default dict) ($root.Values.commonLabels | default dict) | toYaml | nindent 2 }}
+{{- with merge dict ($values.podAnnotations | default dict) $annotations ($root.Values.commonAnnotations | default dict) }}
+annotations: {{- toYaml . | nindent 2 }}
+{{- end }}
 {{- end }}
 
 {{/* A pod, changed by podSpec in its values: (list $ "ingress" values). Its template is "postrider.ingressPod". */}}
@@ -234,20 +80,15 @@ annotations:
 automountServiceAccountToken: false
 enableServiceLinks: false
 {{- if ne (index . 1) "upgrade" }}
-serviceAccountName: {{ include "postrider.fullname" $root }}
+serviceAccountName: {{ include "postrider.fullname" $root }}{{ if eq (index . 1) "keys" }}-keys{{ end }}
 {{- end }}
 {{- with $root.Values.imagePullSecrets }}
 imagePullSecrets:
   {{- toYaml . | nindent 2 }}
 {{- end }}
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 65532
-  runAsGroup: 65532
-  fsGroup: 65532
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile:
-    type: RuntimeDefault
+{{- $security := dict "runAsNonRoot" true "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") }}
+{{- if ne (toString $root.Values.fixedUser) "false" }}{{ $security = merge $security (dict "runAsUser" 65532 "runAsGroup" 65532 "fsGroup" 65532) }}{{ end }}
+securityContext: {{- mergeOverwrite $security (deepCopy ($root.Values.podSecurityContext | default dict)) | toYaml | nindent 2 }}
 {{- with $values.nodeSelector }}
 nodeSelector:
   {{- toYaml . | nindent 2 }}
@@ -258,17 +99,35 @@ tolerations:
 {{- end }}
 {{- end }}
 
-{{/* (list $ role) */}}
-{{- define "postrider.container" -}}
-{{- $root := index . 0 }}
-{{- $service := printf "%s-scheduler.%s.svc" (include "postrider.fullname" $root) $root.Release.Namespace }}
-image: {{ include "postrider.image" $root }}
-imagePullPolicy: {{ $root.Values.image.pullPolicy }}
+{{/* The pod of a Job: (list $ role). It goes where schedulers may. */}}
+{{- define "postrider.jobPodSpec" -}}
+restartPolicy: Never
+{{ include "postrider.podSpec" (append . (pick (index . 0).Values.scheduler "nodeSelector" "tolerations")) }}
+{{- end }}
+
+{{- define "postrider.bareContainer" -}}
+image: {{ include "postrider.image" . }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
   capabilities:
     drop: [ALL]
+{{- end }}
+
+{{- define "postrider.smallResources" -}}
+resources: {requests: {cpu: 50m, memory: 64Mi}, limits: {memory: 256Mi}}
+{{- end }}
+
+{{/* A container with the configuration: (list $ role) */}}
+{{- define "postrider.container" -}}
+{{- $root := index . 0 }}
+{{- $service := printf "%s-scheduler.%s.svc" (include "postrider.fullname" $root) $root.Release.Namespace }}
+{{- $own := has (index . 1) (list "scheduler" "ingress" "deliverer" "customers") | ternary (get $root.Values (index . 1)) dict }}
+{{- include "postrider.bareContainer" $root }}
+{{- with concat ($root.Values.envFrom | default list) ($own.envFrom | default list) }}
+envFrom: {{- toYaml . | nindent 2 }}
+{{- end }}
 volumeMounts:
   {{- include "postrider.mounts" . | nindent 2 }}
 env:
@@ -294,6 +153,15 @@ env:
   # The command asks any scheduler, and the others through that one.
   - {name: POSTRIDER_ADMIN, value: "{{ $service }}:7104"}
   {{- end }}
+  {{- if not (include "postrider.keyLayout" $root) }}
+  # Only a Secret of make-keys.sh has this public key.
+  - name: POSTRIDER_LISTED_KEY
+    valueFrom: {secretKeyRef: {name: {{ include "postrider.keys" $root }}, key: {{ include "postrider.fullname" $root }}-scheduler-0.public, optional: true}}
+  {{- end }}
+  {{- $names := list }}
+  {{- range $own.env }}{{ $names = append $names .name }}{{ end }}
+  {{- range $root.Values.env }}{{ if not (has .name $names) }}{{ toYaml (list .) | nindent 2 }}{{ end }}{{ end }}
+  {{- with $own.env }}{{ toYaml . | nindent 2 }}{{ end }}
 {{- end }}
 
 {{- define "postrider.mounts" -}}
@@ -303,13 +171,22 @@ env:
 - {name: keys, mountPath: /etc/postrider/keys, readOnly: true}
 - {name: run, mountPath: /run/postrider}
 - {name: data, mountPath: /var/lib/postrider}
-{{- if or (eq (index . 1) "backup") (and (eq (index . 1) "scheduler") $root.Values.backup.restore) }}
+{{- if include "postrider.mountsSnapshots" . }}
 - {name: backup, mountPath: /backup}
+{{- end }}
+{{- if and (eq (index . 1) "scheduler") $root.Values.backup.sharedClaim }}
+- {name: shared-backup, mountPath: {{ $root.Values.backup.to }}}
+{{- end }}
+{{- if and (has (index . 1) (list "scheduler" "upgrade")) ($root.Values.backup.s3).credentialsSecret }}
+- {name: s3, mountPath: /etc/postrider/s3, readOnly: true}
+{{- end }}
+{{- if eq (index . 1) "customers" }}
+- {name: customers, mountPath: /etc/postrider/customers, readOnly: true}
 {{- end }}
 {{- if eq (index . 1) "scheduler" }}
 - {name: account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
 {{- end }}
-{{- if ($root.Values.adminTls).secretName }}
+{{- if include "postrider.adminTls" $root }}
 - {name: admin-tls, mountPath: /etc/postrider/admin-tls, readOnly: true}
 {{- end }}
 {{- if and (eq (index . 1) "scheduler") ($root.Values.masterKeys).secretName }}
@@ -320,6 +197,9 @@ env:
 {{- end }}
 {{- if and $ingress (include "postrider.tls" $root) }}
 - {name: tls, mountPath: /etc/postrider/tls, readOnly: true}
+{{- end }}
+{{- if and $ingress (include "postrider.httpTls" $root) }}
+- {name: http-tls, mountPath: /etc/postrider/http-tls, readOnly: true}
 {{- end }}
 {{- if and $ingress $root.Values.ingress.usersSecret }}
 - {name: users, mountPath: /etc/postrider/users, readOnly: true}
@@ -339,35 +219,6 @@ livenessProbe: {httpGet: {path: /livez, port: admin}, periodSeconds: 10, timeout
 readinessProbe: {httpGet: {path: "/readyz?exclude=not-stopping", port: admin}, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 2}
 {{- end }}
 
-{{/* What a pod gets of the Secret: (list $ role). All roles have the same configuration, so ingresses and deliverers get worthless
-     secrets in place of those of other roles. */}}
-{{- define "postrider.keyItems" -}}
-{{- $role := index . 1 }}
-{{- $set := printf "%s-scheduler" (include "postrider.fullname" (index . 0)) }}
-{{- $stateless := has $role (list "ingress" "deliverer") }}
-- {key: {{ $stateless | ternary "no" "admin" }}.token, path: admin.token}
-{{- if not (include "postrider.listed" (index . 0)) }}
-{{- range list "ingress" "deliverer" }}
-- {key: {{ and $stateless (ne . $role) | ternary "no" . }}.secret, path: {{ . }}.secret}
-{{- end }}
-{{- else }}
-{{- range $i := until 5 }}
-- {key: {{ $set }}-{{ $i }}.public, path: public/{{ $set }}-{{ $i }}}
-{{- if eq $role "scheduler" }}
-- {key: {{ $set }}-{{ $i }}.key, path: {{ $set }}-{{ $i }}/scheduler.key}
-{{- end }}
-{{- end }}
-{{- if $stateless }}
-- {key: {{ $role }}.key, path: own/{{ $role }}.key}
-{{- else if eq $role "scheduler" }}
-# Further schedulers make their own keys, but must know those of ingresses and deliverers too.
-{{- range $i := until 100 }}
-- {key: allowed, path: {{ $set }}-{{ $i }}/allowed}
-{{- end }}
-{{- end }}
-{{- end }}
-{{- end }}
-
 {{/* Volumes: (list $ role). Nothing in them depends on the number of schedulers, so that pods need not change with it. */}}
 {{- define "postrider.volumes" -}}
 {{- $root := index . 0 }}
@@ -379,17 +230,31 @@ readinessProbe: {httpGet: {path: "/readyz?exclude=not-stopping", port: admin}, p
 - name: next
   {{- include "postrider.configVolume" (list $root (printf "%s-next" $full) false) | nindent 2 }}
 {{- end }}
-{{- if or (eq $role "backup") (and (eq $role "scheduler") $root.Values.backup.restore) }}
+{{- if include "postrider.mountsSnapshots" . }}
 - name: backup
   persistentVolumeClaim: {claimName: {{ $root.Values.backup.existingClaim | default (printf "%s-backup" $full) }}}
+{{- end }}
+{{- if and (eq $role "scheduler") $root.Values.backup.sharedClaim }}
+- name: shared-backup
+  persistentVolumeClaim: {claimName: {{ $root.Values.backup.sharedClaim }}}
+{{- end }}
+{{- if and (has $role (list "scheduler" "upgrade")) ($root.Values.backup.s3).credentialsSecret }}
+- name: s3
+  # Optional, because mail must move without backups. The schedulers report that those fail.
+  secret: {secretName: {{ $root.Values.backup.s3.credentialsSecret }}, defaultMode: 0440, optional: true}
+{{- end }}
+{{- if eq $role "customers" }}
+- name: customers
+  configMap: {name: {{ $full }}-customers}
+{{- end }}
+{{- if ne $role "scheduler" }}
+- name: data
+  emptyDir: {}
 {{- end }}
 - name: run
   emptyDir: {}
 - name: keys
-  secret:
-    secretName: {{ include "postrider.keys" $root }}
-    defaultMode: 0440
-    items: {{- include "postrider.keyItems" . | trim | nindent 6 }}
+  {{- include "postrider.keysVolume" . | nindent 2 }}
 {{- if eq $role "scheduler" }}
 - name: account
   projected:
@@ -398,10 +263,13 @@ readinessProbe: {httpGet: {path: "/readyz?exclude=not-stopping", port: admin}, p
       - serviceAccountToken: {path: token, expirationSeconds: {{ max 86400 (mul 5 $root.Values.scheduler.terminationGracePeriodSeconds) }}}
       - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
 {{- end }}
-{{- with ($root.Values.adminTls).secretName }}
+{{- with include "postrider.adminTls" $root }}
 - name: admin-tls
   secret:
     secretName: {{ . }}
+    {{- if and (eq $role "upgrade") ($root.Values.adminTls.certManager).enabled }}
+    optional: true # this upgrade may be the one that orders it
+    {{- end }}
     defaultMode: 0440
     items:
       - {key: tls.crt, path: tls.crt}
@@ -419,6 +287,10 @@ readinessProbe: {httpGet: {path: "/readyz?exclude=not-stopping", port: admin}, p
 {{- if eq $role "ingress" }}
 {{- with include "postrider.tls" $root }}
 - name: tls
+  secret: {secretName: {{ . }}, defaultMode: 0440}
+{{- end }}
+{{- with include "postrider.httpTls" $root }}
+- name: http-tls
   secret: {secretName: {{ . }}, defaultMode: 0440}
 {{- end }}
 {{- with $root.Values.ingress.usersSecret }}

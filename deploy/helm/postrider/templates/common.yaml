@@ -3,24 +3,22 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ $full }}
-  labels: {{- include "postrider.labels" (list . "") | nindent 4 }}
+  {{- include "postrider.metadata" (list . "" (.Values.serviceAccount | default dict)) | nindent 2 }}
 automountServiceAccountToken: false
 ---
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $full }}
-  labels: {{- include "postrider.labels" (list . "") | nindent 4 }}
-data:
-  postrider.yaml: |
-    {{- include "postrider.config" . | nindent 4 }}
+  {{- include "postrider.metadata" (list . "") | nindent 2 }}
+data: {{- include "postrider.configData" . | nindent 2 }}
 {{- range $name, $file := .Values.configFiles }}
 ---
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $full }}-file-{{ $name }}
-  labels: {{- include "postrider.labels" (list $ "") | nindent 4 }}
+  {{- include "postrider.metadata" (list $ "") | nindent 2 }}
 data:
   {{ $name }}.yaml: {{ include "postrider.configFile" $file | toJson }}
 {{- end }}

@@ -21,10 +21,7 @@ containers:
       - {name: admin, containerPort: 7106}
     {{- include "postrider.probes" . | nindent 4 }}
     resources: {{- toYaml $v.resources | nindent 6 }}
-volumes:
-  - name: data
-    emptyDir: {}
-  {{- include "postrider.volumes" (list . "deliverer") | nindent 2 }}
+volumes: {{- include "postrider.volumes" (list . "deliverer") | nindent 2 }}
 {{- end }}
 {{- /* One Deployment, or one for each of deliverer.pools, whose own values override those for all. */}}
 {{- range $pool := .Values.deliverer.pools | default (list dict) }}
@@ -37,7 +34,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: {{ $name }}
-  labels: {{- include "postrider.labels" (list $root "deliverer") | nindent 4 }}
+  {{- include "postrider.metadata" (list $root "deliverer") | nindent 2 }}
 spec:
   {{- if not $v.autoscaling.enabled }}
   replicas: {{ $v.replicas }}
@@ -54,7 +51,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ $name }}
-  labels: {{- include "postrider.labels" (list $root "deliverer") | nindent 4 }}
+  {{- include "postrider.metadata" (list $root "deliverer") | nindent 2 }}
 spec:
   maxUnavailable: 25%
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -66,7 +63,7 @@ apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
 metadata:
   name: {{ $name }}
-  labels: {{- include "postrider.labels" (list $root "deliverer") | nindent 4 }}
+  {{- include "postrider.metadata" (list $root "deliverer") | nindent 2 }}
 spec:
   scaleTargetRef: {name: {{ $name }}}
   {{- include "postrider.replicas" (list "deliverer" $v.autoscaling) }}

@@ -20,10 +20,7 @@ containers:
       - {name: submissions, containerPort: 2465}
     {{- include "postrider.probes" . | nindent 4 }}
     resources: {{- toYaml $v.resources | nindent 6 }}
-volumes:
-  - name: data
-    emptyDir: {}
-  {{- include "postrider.volumes" (list . "ingress") | nindent 2 }}
+volumes: {{- include "postrider.volumes" (list . "ingress") | nindent 2 }}
 {{- end }}
 {{- /* An unprivileged process cannot listen below 1024. */}}
 {{- define "postrider.ingressService" -}}
@@ -38,8 +35,12 @@ externalTrafficPolicy: {{ eq $v.exposure "cluster" | ternary "Cluster" "Local" }
 selector: {{- include "postrider.selector" (list . "ingress") | nindent 2 }}
 ports:
   - {name: smtp, port: 25, targetPort: smtp}
-  {{- if and (include "postrider.tls" .) $v.usersSecret }}
+  {{- $listeners := include "postrider.pick" (list (include "postrider.config" . | fromYaml) (list "ingress" "listeners" "address")) }}
+  {{- $withUsers := and (include "postrider.tls" .) $v.usersSecret }}
+  {{- if or $withUsers (contains `:2587"` $listeners) }}
   - {name: submission, port: 587, targetPort: submission}
+  {{- end }}
+  {{- if or $withUsers (contains `:2465"` $listeners) }}
   - {name: submissions, port: 465, targetPort: submissions}
   {{- end }}
 {{- end }}
@@ -54,11 +55,12 @@ ports:
 {{- $full := include "postrider.fullname" . }}
 {{- $name := printf "%s-ingress" $full }}
 {{- $v := .Values.ingress }}
+{{- $http := include "postrider.httpTls" . | empty | ternary "name: http, port: 80" "name: https, appProtocol: https, port: 443" }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: {{ $name }}
-  labels: {{- include "postrider.labels" (list . "ingress") | nindent 4 }}
+  {{- include "postrider.metadata" (list . "ingress") | nindent 2 }}
 spec:
   {{- if not $v.autoscaling.enabled }}
   replicas: {{ $v.replicas }}
@@ -74,7 +76,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ $name }}
-  labels: {{- include "postrider.labels" (list . "ingress") | nindent 4 }}
+  {{- include "postrider.metadata" (list . "ingress") | nindent 2 }}
 spec:
   maxUnavailable: 25%
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -85,10 +87,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
-  labels: {{- include "postrider.labels" (list . "ingress") | nindent 4 }}
-  {{- with $v.service.annotations }}
-  annotations: {{- toYaml . | nindent 4 }}
-  {{- end }}
+  {{- include "postrider.metadata" (list . "ingress" (pick $v.service "annotations" "labels")) | nindent 2 }}
 spec: {{- mergeOverwrite (include "postrider.ingressService" . | fromYaml) (deepCopy ($v.service.spec | default dict)) | toYaml | nindent 2 }}
 {{- with include "postrider.injectPort" . }}
 ---
@@ -97,11 +96,11 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $full }}-inject
-  labels: {{- include "postrider.labels" (list $ "ingress") | nindent 4 }}
+  {{- include "postrider.metadata" (list $ "ingress") | nindent 2 }}
 spec:
   selector: {{- include "postrider.selector" (list $ "ingress") | nindent 4 }}
   ports:
-    - {name: http, port: 80, targetPort: {{ . }}}
+    - { {{- $http }}, targetPort: {{ . }}}
 {{- end }}
 {{- with include "postrider.unsubscribePort" . }}
 ---
@@ -110,11 +109,11 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $full }}-unsubscribe
-  labels: {{- include "postrider.labels" (list $ "ingress") | nindent 4 }}
+  {{- include "postrider.metadata" (list $ "ingress") | nindent 2 }}
 spec:
   selector: {{- include "postrider.selector" (list $ "ingress") | nindent 4 }}
   ports:
-    - {name: http, port: 80, targetPort: {{ . }}}
+    - { {{- $http }}, targetPort: {{ . }}}
 {{- end }}
 {{- if $v.autoscaling.enabled }}
 ---
@@ -122,7 +121,7 @@ apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata:
   name: {{ $name }}
-  labels: {{- include "postrider.labels" (list . "ingress") | nindent 4 }}
+  {{- include "postrider.metadata" (list . "ingress") | nindent 2 }}
 spec:
   scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: {{ $name }}}
   {{- include "postrider.replicas" (list "ingress" $v.autoscaling) }}
@@ -131,18 +130,4 @@ spec:
   metrics:
     - type: Resource
       resource: {name: cpu, target: {type: Utilization, averageUtilization: {{ $v.autoscaling.cpu }}}}
-{{- end }}
-{{- with $v.tls.certManager }}
-{{- if .enabled }}
----
-apiVersion: cert-manager.io/v1
-kind: Certificate
-metadata:
-  name: {{ $full }}
-  labels: {{- include "postrider.labels" (list $ "ingress") | nindent 4 }}
-spec:
-  secretName: {{ include "postrider.tls" $ }}
-  dnsNames: {{- toYaml (.dnsNames | default (list $.Values.hostname)) | nindent 4 }}
-  issuerRef: {name: {{ required "ingress.tls.certManager.issuerRef.name: which issuer?" .issuerRef.name }}, kind: {{ .issuerRef.kind }}}
-{{- end }}
 {{- end }}

@@ -7,10 +7,11 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ $full }}-scheduler
-  labels: {{- include "postrider.labels" (list . "scheduler") | nindent 4 }}
+  {{- include "postrider.metadata" (list . "scheduler") | nindent 2 }}
 spec:
   podSelector:
     matchLabels: {{- include "postrider.selector" (list . "scheduler") | nindent 6 }}
+  # Not Egress: schedulers call webhooks, Kafka, backup storage and the OIDC provider, wherever those are.
   policyTypes: [Ingress]
   ingress:
     {{- range $role := list "ingress" "deliverer" "scheduler" }}
@@ -40,6 +41,10 @@ spec:
         - podSelector:
             matchLabels: {{- include "postrider.selector" (list . "upgrade") | nindent 14 }}
         {{- end }}
+        {{- if or (.Values.customers).tenants (.Values.customers).allowDelete }}
+        - podSelector:
+            matchLabels: {{- include "postrider.selector" (list . "customers") | nindent 14 }}
+        {{- end }}
         {{- if .Values.backup.enabled }}
         - podSelector:
             matchLabels: {{- include "postrider.selector" (list . "backup") | nindent 14 }}
@@ -54,7 +59,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ $full }}-ingress
-  labels: {{- include "postrider.labels" (list . "ingress") | nindent 4 }}
+  {{- include "postrider.metadata" (list . "ingress") | nindent 2 }}
 spec:
   podSelector:
     matchLabels: {{- include "postrider.selector" (list . "ingress") | nindent 6 }}
@@ -80,7 +85,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ $full }}-deliverer
-  labels: {{- include "postrider.labels" (list . "deliverer") | nindent 4 }}
+  {{- include "postrider.metadata" (list . "deliverer") | nindent 2 }}
 spec:
   podSelector:
     matchLabels: {{- include "postrider.selector" (list . "deliverer") | nindent 6 }}

@@ -3,7 +3,7 @@
 {{ include "postrider.podSpec" (list . "scheduler" $v) | trim }}
 # A pod that the StatefulSet no longer wants first gives its replicas to the others. Any other one ends within seconds.
 terminationGracePeriodSeconds: {{ $v.terminationGracePeriodSeconds | default 3600 }}
-{{- if and $v.spreadNodes (not (include "postrider.listed" .)) }}
+{{- if and $v.spreadNodes (ne (include "postrider.keyLayout" .) "listed") }}
 # Two schedulers on one node could have two of a shard's three replicas.
 affinity:
   podAntiAffinity:
@@ -33,10 +33,10 @@ initContainers:
     {{- include "postrider.container" (list . "scheduler") | nindent 4 }}
     resources: {{- toYaml $v.resources | nindent 6 }}
   {{- if .Values.backup.restore }}
-  {{- if ne (int $v.replicas) 1 }}{{ fail "backup.restore: one scheduler begins with the backup, so set scheduler.replicas: 1; others join it later" }}{{ end }}
-  # Does nothing when the pod is created again, because the data is already there.
+  {{- if and (ne (int $v.replicas) 1) (not .Values.backup.to) }}{{ fail "backup.restore: one scheduler begins with the backup, so set scheduler.replicas: 1; others join it later" }}{{ end }}
+  # Does nothing on a volume that has a queue, or in any pod but the first.
   - name: restore
-    command: [postrider, restore, --new-cluster, --if-empty, /backup]
+    command: [postrider, restore, --new-cluster, --if-empty{{ if not .Values.backup.to }}, /backup{{ end }}]
     {{- include "postrider.container" (list . "scheduler") | nindent 4 }}
     resources: {{- toYaml $v.resources | nindent 6 }}
   {{- end }}
@@ -50,7 +50,7 @@ containers:
       - {name: peer, containerPort: 7103}
       - {name: admin, containerPort: 7104}
       - {name: join, containerPort: 7105}
-    {{- $scheme := (.Values.adminTls).secretName | empty | ternary "" ", scheme: HTTPS" }}
+    {{- $scheme := include "postrider.adminTls" . | empty | ternary "" ", scheme: HTTPS" }}
     {{- include "postrider.probes" . | replace "port: admin" (print "port: admin" $scheme) | nindent 4 }}
     resources: {{- toYaml $v.resources | nindent 6 }}
 volumes: {{- include "postrider.volumes" (list . "scheduler") | nindent 2 }}
@@ -64,7 +64,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
-  labels: {{- include "postrider.labels" (list . "scheduler") | nindent 4 }}
+  {{- include "postrider.metadata" (list . "scheduler") | nindent 2 }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -81,11 +81,11 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $full }}-admin
-  labels: {{- include "postrider.labels" (list . "scheduler") | nindent 4 }}
+  {{- include "postrider.metadata" (list . "scheduler") | nindent 2 }}
 spec:
   selector: {{- include "postrider.selector" (list . "scheduler") | nindent 4 }}
   ports:
-    {{- if (.Values.adminTls).secretName }}
+    {{- if include "postrider.adminTls" . }}
     - {name: https, port: 443, targetPort: admin}
     {{- else }}
     - {name: http, port: 80, targetPort: admin}
@@ -95,12 +95,17 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
-  labels: {{- include "postrider.labels" (list . "scheduler") | nindent 4 }}
+  {{- /* The autoscaler owns the number. But if `helm upgrade` took it out of a manifest that had it, it would become 1 and schedulers would leave. */}}
+  {{- $replicas := $v.replicas }}
+  {{- if ($v.autoscaling).enabled }}
+  {{- $live := .Release.IsUpgrade | ternary (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) dict }}
+  {{- $replicas = and $live (not (dig "metadata" "annotations" "postrider/replicas" "" $live)) | empty | ternary 0 (max $v.replicas (dig "spec" "replicas" 0 $live)) }}
+  {{- end }}
+  {{- include "postrider.metadata" (list . "scheduler" (empty $replicas | ternary (dict "annotations" (dict "postrider/replicas" "autoscaler")) dict)) | nindent 2 }}
 spec:
-  {{- /* Left out, it would become 1 for a moment, and schedulers would leave. */}}
-  {{- $live := dict }}
-  {{- if ($v.autoscaling).enabled }}{{ $live = lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}{{ end }}
-  replicas: {{ max $v.replicas (dig "spec" "replicas" 0 $live) }}
+  {{- with $replicas }}
+  replicas: {{ . }}
+  {{- end }}
   serviceName: {{ $name }}
   # With OrderedReady a cluster could not start after a full outage: the first pod would wait for a majority that is not started yet.
   podManagementPolicy: Parallel
@@ -124,7 +129,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ $name }}
-  labels: {{- include "postrider.labels" (list . "scheduler") | nindent 4 }}
+  {{- include "postrider.metadata" (list . "scheduler") | nindent 2 }}
 spec:
   maxUnavailable: 1
   # A scheduler that is not ready may still vote, so it too may go only while all the others are ready.
@@ -136,7 +141,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: {{ $name }}
-  labels: {{- include "postrider.labels" (list . "scheduler") | nindent 4 }}
+  {{- include "postrider.metadata" (list . "scheduler") | nindent 2 }}
 rules:
   - {apiGroups: [apps], resources: [statefulsets/scale], resourceNames: [{{ $name }}], verbs: [get]}
 ---
@@ -145,7 +150,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: {{ $name }}
-  labels: {{- include "postrider.labels" (list . "scheduler") | nindent 4 }}
+  {{- include "postrider.metadata" (list . "scheduler") | nindent 2 }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}}
 subjects:
   - {kind: ServiceAccount, name: {{ $full }}, namespace: {{ .Release.Namespace }}}
@@ -155,7 +160,7 @@ apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata:
   name: {{ $name }}
-  labels: {{- include "postrider.labels" (list . "scheduler") | nindent 4 }}
+  {{- include "postrider.metadata" (list . "scheduler") | nindent 2 }}
 spec:
   scaleTargetRef: {apiVersion: apps/v1, kind: StatefulSet, name: {{ $name }}}
   {{- if gt (int $v.replicas) (int $v.autoscaling.maxReplicas) }}{{ fail "scheduler.autoscaling: maxReplicas is below scheduler.replicas" }}{{ end }}

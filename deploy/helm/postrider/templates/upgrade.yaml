@@ -6,25 +6,15 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ include "postrider.fullname" . }}-next
-  labels: {{- include "postrider.labels" (list . "upgrade") | nindent 4 }}
-  annotations:
-    helm.sh/hook: pre-upgrade,pre-rollback
-    helm.sh/hook-weight: "-1"
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-data:
-  postrider.yaml: |
-    {{- include "postrider.config" . | nindent 4 }}
+  {{- include "postrider.hookMetadata" (list . "upgrade" "pre-upgrade,pre-rollback" "-1") | nindent 2 }}
+data: {{- include "postrider.configData" . | nindent 2 }}
 {{- range $part, $file := .Values.configFiles }}
 ---
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ include "postrider.fullname" $ }}-next-file-{{ $part }}
-  labels: {{- include "postrider.labels" (list $ "upgrade") | nindent 4 }}
-  annotations:
-    helm.sh/hook: pre-upgrade,pre-rollback
-    helm.sh/hook-weight: "-1"
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+  {{- include "postrider.hookMetadata" (list $ "upgrade" "pre-upgrade,pre-rollback" "-1") | nindent 2 }}
 data:
   {{ $part }}.yaml: {{ include "postrider.configFile" $file | toJson }}
 {{- end }}
@@ -33,37 +23,29 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ $name }}
-  labels: {{- include "postrider.labels" (list . "upgrade") | nindent 4 }}
-  annotations:
-    helm.sh/hook: pre-upgrade,pre-rollback
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-    # Helm 4 prints the output of a failed check. With Helm 3 use: kubectl logs job/{{ $name }} --all-containers
-    helm.sh/hook-output-log-policy: hook-failed
+  # Helm 4 prints the output of a failed check. With Helm 3 use: kubectl logs job/{{ $name }} --all-containers
+  {{- include "postrider.hookMetadata" (list . "upgrade" "pre-upgrade,pre-rollback" "0") | nindent 2 }}
 spec:
   backoffLimit: 0
   activeDeadlineSeconds: 240
+  ttlSecondsAfterFinished: 300
   template:
-    metadata:
-      labels: {{- include "postrider.selector" (list . "upgrade") | nindent 8 }}
+    metadata: {{- include "postrider.podMetadata" (list . "upgrade" dict) | nindent 6 }}
     spec:
-      restartPolicy: Never
-      {{- include "postrider.podSpec" (list . "upgrade" (pick .Values.scheduler "nodeSelector" "tolerations")) | nindent 6 }}
+      {{- include "postrider.jobPodSpec" (list . "upgrade") | nindent 6 }}
       # No init container: Helm does not print what those say.
       containers:
         - name: configuration
           command: [postrider, config, check]
           {{- include "postrider.container" (list . "upgrade") | nindent 10 }}
           terminationMessagePolicy: FallbackToLogsOnError
-          resources: {requests: {cpu: 50m, memory: 64Mi}, limits: {memory: 256Mi}}
-        {{- if include "postrider.listed" . }}
+          {{- include "postrider.smallResources" . | nindent 10 }}
+        {{- if ne (include "postrider.keyLayout" .) "joined" }}
         - name: members
           command: [postrider, cluster, check, /etc/postrider/config/postrider.yaml, --timeout, 10s]
           {{- include "postrider.container" (list . "upgrade") | nindent 10 }}
           terminationMessagePolicy: FallbackToLogsOnError
-          resources: {requests: {cpu: 50m, memory: 64Mi}, limits: {memory: 256Mi}}
+          {{- include "postrider.smallResources" . | nindent 10 }}
         {{- end }}
-      volumes:
-        - name: data
-          emptyDir: {}
-        {{- include "postrider.volumes" (list . "upgrade") | nindent 8 }}
+      volumes: {{- include "postrider.volumes" (list . "upgrade") | nindent 8 }}
 {{- end }}

@@ -4,7 +4,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $full }}-test
-  labels: {{- include "postrider.labels" (list . "test") | nindent 4 }}
+  {{- include "postrider.metadata" (list . "test") | nindent 2 }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -17,13 +17,9 @@ apiVersion: v1
 kind: Pod
 metadata:
   name: {{ $full }}-test
-  labels: {{- include "postrider.labels" (list . "test") | nindent 4 }}
-  annotations:
-    helm.sh/hook: test
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+  {{- include "postrider.hookMetadata" (list . "test" "test" "0") | nindent 2 }}
 spec:
-  restartPolicy: Never
-  {{- include "postrider.podSpec" (list . "test" (pick .Values.scheduler "nodeSelector" "tolerations")) | nindent 2 }}
+  {{- include "postrider.jobPodSpec" (list . "test") | nindent 2 }}
   {{- if .Values.test.enabled }}
   initContainers:
     # A sidecar: it runs as long as the container below.
@@ -31,7 +27,7 @@ spec:
       restartPolicy: Always
       command: [postrider, sink, run, --listen, "[::]:2500", --http, /run/postrider/sink.http]
       {{- include "postrider.container" (list . "test") | nindent 6 }}
-      resources: {requests: {cpu: 50m, memory: 64Mi}, limits: {memory: 256Mi}}
+      {{- include "postrider.smallResources" . | nindent 6 }}
   {{- end }}
   containers:
     - name: test
@@ -41,8 +37,5 @@ spec:
       command: [postrider, status]
       {{- end }}
       {{- include "postrider.container" (list . "test") | nindent 6 }}
-      resources: {requests: {cpu: 50m, memory: 64Mi}, limits: {memory: 256Mi}}
-  volumes:
-    - name: data
-      emptyDir: {}
-    {{- include "postrider.volumes" (list . "test") | nindent 4 }}
+      {{- include "postrider.smallResources" . | nindent 6 }}
+  volumes: {{- include "postrider.volumes" (list . "test") | nindent 4 }}

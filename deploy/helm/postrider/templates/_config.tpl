@@ -1,0 +1,136 @@
+{{/* The section `cluster`. Nothing in it has to change with the number of schedulers, or `kubectl scale` would not work. */}}
+{{- define "postrider.cluster" -}}
+{{- $set := printf "%s-scheduler" (include "postrider.fullname" .) }}
+{{- $service := printf "%s.%s.svc" $set .Release.Namespace }}
+address: ${env:POSTRIDER_ADDRESS:-}
+zone: ${env:POSTRIDER_ZONE:-}
+seeds: ["tcp://{{ $service }}:7101"]
+replace_after: 1m
+stateful_set: https://kubernetes.default.svc/apis/apps/v1/namespaces/{{ .Release.Namespace }}/statefulsets/{{ $set }}/scale
+{{- end }}
+
+{{/* postrider.yaml, the same for all pods. A scheduler's node has the name of its pod. [::] includes IPv4. */}}
+{{- define "postrider.config" -}}
+{{- $full := include "postrider.fullname" . }}
+{{- $proxy := dict }}
+{{- if eq .Values.ingress.exposure "proxy" }}
+{{- if not .Values.ingress.proxyNetworks }}{{ fail "ingress.proxyNetworks: which load balancer speaks the PROXY protocol? From others it is a syntax error." }}{{ end }}
+{{- $proxy = dict "proxy_networks" .Values.ingress.proxyNetworks }}
+{{- end }}
+{{- $listeners := list (merge (dict "name" "smtp" "address" "[::]:2525") $proxy) }}
+{{- $in := dict "trusted_networks" .Values.ingress.trustedNetworks "own_domains" .Values.ingress.ownDomains "shutdown_delay" .Values.ingress.shutdownDelay }}
+{{- $relay := .Values.ingress.relayDomains }}
+{{- /* Deliverers of a pool may have their own host name, for sources[].deliverers. */}}
+{{- $hostname := .Values.deliverer.pools | empty | ternary .Values.hostname (printf "${env:POSTRIDER_HOSTNAME:-%s}" .Values.hostname) }}
+{{- $config := dict "hostname" $hostname "data_dir" "/var/lib/postrider" "runtime_dir" "/run/postrider" "reload_on_change" true
+      "log" (dict "format" "json")
+      "admin" (dict "scheduler" "${env:POSTRIDER_ADMIN:-[::]:7104}" "ingress" "[::]:7105" "deliverer" "[::]:7106")
+      "cluster" (merge (include "postrider.cluster" . | fromYaml) (include "postrider.ownKeySettings" . | fromYaml))
+      "queue" (dict "shards" (int .Values.scheduler.shards))
+      "delivery" (dict "connections" (int .Values.deliverer.connections)) }}
+{{- if include "postrider.tls" . }}
+{{- $_ := set $in "certificates" (list (dict "name" "main" "certificate" "/etc/postrider/tls/tls.crt" "key" "/etc/postrider/tls/tls.key")) }}
+{{- if .Values.ingress.usersSecret }}{{ $_ := set $in "auth" (dict "users" "/etc/postrider/users/users") }}{{ end }}
+{{- if or .Values.ingress.usersSecret .Values.ingress.submission }}
+{{- $listeners = append $listeners (merge (dict "name" "submission" "kind" "submission" "address" "[::]:2587") $proxy) }}
+{{- $listeners = append $listeners (merge (dict "name" "submissions" "kind" "submissions" "address" "[::]:2465") $proxy) }}
+{{- end }}
+{{- else if .Values.ingress.submission }}{{ fail "ingress.submission: logins need a certificate, so set ingress.tls.secretName or ingress.tls.certManager" }}
+{{- end }}
+{{- if include "postrider.httpTls" . }}
+{{- $pair := dict "certificate" "/etc/postrider/http-tls/tls.crt" "key" "/etc/postrider/http-tls/tls.key" }}
+{{- if include "postrider.injectPort" . }}{{ $_ := set $in "http" (deepCopy $pair) }}{{ end }}
+{{- if include "postrider.unsubscribePort" . }}{{ $_ := set $config "feedback" (dict "unsubscribe" (deepCopy $pair)) }}{{ end }}
+{{- end }}
+{{- if .Values.backup.to }}{{ $_ := set $config "backup" (include "postrider.backupSettings" . | fromYaml) }}{{ end }}
+{{- if include "postrider.adminTls" . }}
+{{- $tls := dict "certificate" "/etc/postrider/admin-tls/tls.crt" "key" "/etc/postrider/admin-tls/tls.key" "server_name" (include "postrider.adminName" .) }}
+{{- if .Values.adminTls.caKey }}{{ $_ := set $tls "ca_file" "/etc/postrider/admin-tls/ca.crt" }}{{ end }}
+{{- $_ := set $config.admin "tls" $tls }}
+{{- end }}
+{{- if (.Values.masterKeys).secretName }}
+{{- $_ := set $config "customers" (dict "master_key_file" "/etc/postrider/master-keys/master-keys") }}
+{{- end }}
+{{- $routes := (.Values.config | default dict).routes | default list }}
+{{- if .Values.test.enabled }}
+{{- $relay = append $relay .Values.test.domain }}
+{{- $routes = append $routes (dict "domain" .Values.test.domain "via" (printf "[%s-test.%s.svc.%s]:2500" $full .Release.Namespace .Values.clusterDomain)) }}
+{{- end }}
+{{- $_ := set $in "relay_domains" $relay }}
+{{- $_ := set $in "listeners" $listeners }}
+{{- $_ := set $config "ingress" $in }}
+{{- $config = mergeOverwrite $config (deepCopy (.Values.config | default dict)) }}
+{{- if $routes }}{{ $_ := set $config "routes" $routes }}{{ end }}
+{{- /* Schedulers, and `postrider` in their pods, use this token for each other's admin API. */}}
+{{- $token := dict "name" "cluster" "role" "admin" "content" true "token" "file:/etc/postrider/keys/admin.token" }}
+{{- $_ := set $config.admin "tokens" (prepend ($config.admin.tokens | default list) $token) }}
+{{- /* Each file is named, so that a pod which lacks a new one keeps its last configuration instead of loading a part. */}}
+{{- range $name, $_ := .Values.configFiles }}
+{{- $_ := set $config "include" (append ($config.include | default list) (printf "conf.d/%s.yaml" $name)) }}
+{{- end }}
+{{- if not (include "postrider.keyLayout" .) }}
+{{- $_ := set $config "include" (append ($config.include | default list) "${env:POSTRIDER_LISTED_KEY:+listed-}keys.yaml") }}
+{{- end }}
+{{- toYaml $config }}
+{{- end }}
+
+{{/* The data of the ConfigMap with postrider.yaml. */}}
+{{- define "postrider.configData" -}}
+postrider.yaml: |
+  {{- include "postrider.config" . | nindent 2 }}
+{{- if not (include "postrider.keyLayout" .) }}
+{{- range $file, $layout := dict "keys.yaml" "joined" "listed-keys.yaml" "listed" }}
+{{ $file }}: |
+  {{- dict "cluster" (include "postrider.keySettings" (list $ $layout) | fromYaml) | toYaml | nindent 2 }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The text of one of configFiles. */}}
+{{- define "postrider.configFile" -}}
+{{ if kindIs "string" . }}{{ . | default "{}" }}{{ else }}{{ toYaml . }}{{ end }}
+{{- end }}
+
+{{/* The volume of postrider.yaml and configFiles: (list $ name-of-its-ConfigMap optional). */}}
+{{- define "postrider.configVolume" -}}
+{{- $map := index . 1 }}
+{{- $optional := index . 2 | ternary ", optional: true" "" }}
+{{- with (index . 0).Values.configFiles -}}
+projected:
+  sources:
+    - configMap: {name: {{ $map }}{{ $optional }}}
+    {{- range $name, $_ := . }}
+    - configMap: {name: {{ $map }}-file-{{ $name }}{{ $optional }}, items: [{key: {{ $name }}.yaml, path: conf.d/{{ $name }}.yaml}]}
+    {{- end }}
+{{- else -}}
+configMap: {name: {{ $map }}{{ $optional }}}
+{{- end }}
+{{- end }}
+
+{{/* The values at a path in a configuration: (list configuration keys); in a list, of each entry. */}}
+{{- define "postrider.pick" -}}
+{{- $at := index . 0 }}
+{{- $keys := index . 1 }}
+{{- if kindIs "slice" $at }}
+{{- range $at }}{{ include "postrider.pick" (list . $keys) }}{{ end }}
+{{- else if not $keys }}{{ toJson $at }},
+{{- else if and (kindIs "map" $at) (hasKey $at (first $keys)) }}{{ include "postrider.pick" (list (index $at (first $keys)) (rest $keys)) }}
+{{- else }}-,
+{{- end }}
+{{- end }}
+
+{{/* What a role takes from the configuration at its start only: (list $ "ingress"). All else it notices by itself, so only this may restart
+     its pods. files/restart-settings.txt is made from the table of settings. */}}
+{{- define "postrider.restartSettings" -}}
+{{- $root := index . 0 }}
+{{- $config := include "postrider.config" $root | fromYaml }}
+{{- range $root.Values.configFiles }}{{ $config = mergeOverwrite $config (include "postrider.configFile" . | fromYaml) }}{{ end }}
+{{- $readers := dict "ingress" "ingress" "sendmail" "ingress" "delivery" "ingress deliverer" "queue" "scheduler" }}
+{{- range $path := $root.Files.Lines "files/restart-settings.txt" }}
+{{- $keys := splitList "." $path }}
+{{- $value := include "postrider.pick" (list $config $keys) }}
+{{- if and $path (contains (index $ 1) (get $readers (first $keys) | default (index $ 1))) (regexMatch "[^-,]" $value) }}
+{{ $path }}={{ $value }}
+{{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,175 @@
+"""What the chart's values make, for those who keep them in Git. test_chart.py checks that Kubernetes would admit it."""
+
+import os
+import shutil
+
+import pytest
+import yaml
+
+from harness.box import ROOT
+from harness.chart import CHART, HELMS, Release, helm, pods, render
+
+pytestmark = pytest.mark.skipif(not HELMS, reason="no helm: tests/chart/tools.sh build/tools")
+HTTP = {"ingress": {"http": {"address": "[::]:8025"}}, "feedback": {"unsubscribe": {"address": "[::]:8026"}}}
+ISSUED = {"certManager": {"enabled": True, "issuerRef": {"name": "ca"}}}
+WIKI = {"name": "wiki", "domains": ["wiki.example"], "credentials": [{"label": "app"}]}
+BUSY = {"backup": {"enabled": True}, "customers": {"tenants": [WIKI]}, "test": {"enabled": True}}
+
+
+def named(docs, kind):
+    return {d["metadata"]["name"].removeprefix("mail-postrider-"): d for d in docs if d["kind"] == kind}
+
+
+def settings(docs):
+    return yaml.safe_load(named(docs, "ConfigMap")["mail-postrider"]["data"]["postrider.yaml"])
+
+
+def test_a_copy_renders_the_same_without_secrets(tmp_path):
+    shutil.copytree(CHART, tmp_path / "chart", symlinks=True)
+    values = {**BUSY, "monitoring": {"operator": True}}
+    r = helm("template", "mail", str(tmp_path / "chart"), "--namespace", "post", values=values)
+    docs = render(values)
+    assert [d for d in yaml.safe_load_all(r.stdout) if d] == docs, r.stderr
+    assert not named(docs, "Secret") and named(docs, "PrometheusRule")
+    for source in ("grafana/postrider.json", "prometheus/postrider.rules.yaml"):
+        copy = tmp_path / "chart" / "files" / os.path.basename(source)
+        with open(f"{ROOT}/deploy/{source}", "rb") as f:
+            assert copy.read_bytes() == f.read(), "run docs/tools/generate.sh"
+
+
+@pytest.mark.parametrize("version", ["0.2.0", "0.3.0"])
+def test_released_values_alone_are_enough(version, tmp_path):
+    """`helm upgrade --reuse-values` takes no defaults of the new chart."""
+    shutil.copytree(CHART, tmp_path / "chart")
+    shutil.copy(f"{ROOT}/tests/chart/values-{version}.yaml", tmp_path / "chart" / "values.yaml")
+    values = {"backup": {"enabled": True}}
+    r = helm("template", "mail", str(tmp_path / "chart"), "--namespace", "post", values=values)
+    assert r.returncode == 0, r.stderr
+    docs = [d for d in yaml.safe_load_all(r.stdout) if d]
+    assert [d["metadata"] for d in docs] == [d["metadata"] for d in render(values)]
+    assert all(spec["securityContext"]["runAsUser"] == 65532 for _, _, spec, _ in pods(docs))
+
+
+def test_labels_annotations_environment_and_user():
+    everywhere = {"commonLabels": {"team": "mail"}, "commonAnnotations": {"owner": "a"}, "fixedUser": False}
+    env = {"env": [{"name": "A", "value": "all"}], "envFrom": [{"secretRef": {"name": "s"}}]}
+    own = {"ingress": {"env": [{"name": "A", "value": "own"}], "podLabels": {"team": "edge"}}}
+    docs = render({**BUSY, **everywhere, **env, **own, "podSecurityContext": {"fsGroup": 7}})
+    for d in docs:
+        assert (d["metadata"]["labels"]["team"], d["metadata"]["annotations"]["owner"]) == ("mail", "a"), d["metadata"]
+    for name, labels, spec, _ in pods(docs):
+        is_ingress = name.endswith("-ingress")
+        assert labels["team"] == ("edge" if is_ingress else "mail")
+        assert not {"runAsUser", "runAsGroup"} & set(spec["securityContext"]) and spec["securityContext"]["fsGroup"] == 7
+        for c in spec["containers"] + spec.get("initContainers", []):
+            if c["name"] not in ("keys", "claim"):
+                assert [e["value"] for e in c["env"] if e["name"] == "A"] == ["own" if is_ingress else "all"]
+                assert c["envFrom"] == env["envFrom"]
+    # Kubernetes refuses a change of these.
+    before, after = (named(d, "StatefulSet")["scheduler"]["spec"] for d in (render(), docs))
+    assert all(before[field] == after[field] for field in ("selector", "volumeClaimTemplates"))
+
+
+def test_a_pod_binds_the_backup_claim_at_once():
+    def job(values):
+        ((name, d),) = ((n, d) for n, d in named(render({**BUSY, **values}), "Job").items() if "annotations" not in d["metadata"])
+        assert d["spec"]["template"]["spec"]["volumes"][0]["persistentVolumeClaim"]["claimName"] == "mail-postrider-backup"
+        return name
+
+    assert job({}) == job({"hostname": "other.example"}) != job({"image": {"tag": "next"}})
+
+
+def test_submission_without_a_file_of_users():
+    def ports(values):
+        return [p["port"] for p in named(render(values), "Service")["ingress"]["spec"]["ports"]]
+
+    tls = {"tls": {"secretName": "tls"}}
+    listeners = [{"name": "s", "kind": "submission", "address": "[::]:2587"}]
+    assert ports({"ingress": tls}) == [25]
+    assert ports({"ingress": {**tls, "submission": True}}) == [25, 587, 465]
+    assert ports({"ingress": tls, "config": {"ingress": {"listeners": listeners}}}) == [25, 587]
+
+
+@pytest.mark.parametrize("kind", ["Ingress", "HTTPRoute"])
+def test_https_and_public_names(kind):
+    hosts = {api: f"{api}.example.com" for api in ("inject", "unsubscribe", "admin")}
+    values = {"config": HTTP, "httpTls": ISSUED, "adminTls": ISSUED, "networkPolicy": {"admin": [{"podSelector": {}}]}}
+    docs = render({**values, "publish": {"kind": kind, "hosts": hosts, "parentRefs": [{"name": "gateway"}]}})
+    names = {d["spec"]["secretName"]: d["spec"]["dnsNames"] for d in named(docs, "Certificate").values()}
+    assert names == {
+        "mail-postrider-admin-tls": ["mail-postrider-admin.post.svc"],
+        "mail-postrider-http-tls": ["mail-postrider-inject.post.svc", "mail-postrider-unsubscribe.post.svc"],
+    }
+    volumes = named(docs, "Deployment")["ingress"]["spec"]["template"]["spec"]["volumes"]
+    assert set(names) <= {v.get("secret", {}).get("secretName") for v in volumes}
+    config = settings(docs)
+    assert config["ingress"]["http"]["key"] == config["feedback"]["unsubscribe"]["key"] == "/etc/postrider/http-tls/tls.key"
+    for api in hosts:
+        assert [p["port"] for p in named(docs, "Service")[api]["spec"]["ports"]] == [443]
+        text = yaml.safe_dump(named(docs, kind)[api]["spec"])
+        assert hosts[api] in text and "443" in text and ("/metrics" in text) == (api == "admin")
+    assert named(docs, "NetworkPolicy")["scheduler"]["spec"]["policyTypes"] == ["Ingress"]
+
+
+@pytest.mark.parametrize(
+    "values, said",
+    [
+        ({"ingress": {"submission": True}}, "need a certificate"),
+        ({"httpTls": ISSUED}, "no HTTP listener"),
+        ({"adminTls": {"certManager": {"enabled": True}}}, "which issuer"),
+        ({"publish": {"hosts": {"inject": "a.example"}}}, "config.ingress.http.address"),
+        ({"publish": {"hosts": {"admin": "a.example"}}}, "networkPolicy.admin"),
+        ({"publish": {"kind": "HTTPRoute", "hosts": {"inject": "a.example"}}, "config": HTTP}, "which Gateway"),
+        ({"backup": {"to": "s3://b/p"}}, "credentialsSecret"),
+        ({"backup": {"to": "/backups"}}, "sharedClaim"),
+        ({"image": {"tag": "0.3.0"}}, "keys.joinSecrets"),
+    ],
+)
+def test_says_what_is_missing(values, said):
+    r = helm("template", "mail", CHART, values=values)
+    assert r.returncode != 0 and said in r.stderr, r.stderr
+
+
+@pytest.fixture
+def release(tmp_path):
+    r = Release(tmp_path, {"scheduler": {"replicas": 1, "shards": 1}, "customers": {"tenants": [WIKI]}})
+    yield r
+    r.kill()
+
+
+def test_the_secret_is_completed_and_never_changed(release):
+    first = release.secret
+    assert len(set(first.values())) == 6 and all(len(value) >= 32 for value in first.values())
+    (stored,) = release.secrets.values()
+    del stored["data"]["recovery.key"]  # as 0.3.0 made it
+    stored["metadata"]["ownerReferences"] = [{"kind": "SealedSecret"}]
+    assert release.make_secret()[0] == 0 and "recovery.key" not in release.secret
+    del stored["metadata"]["ownerReferences"]
+    code, said = release.make_secret()
+    second = release.secret
+    assert code == 0 and [key for key in first if first[key] != second[key]] == ["recovery.key"]
+    assert "recovery.key" in said and second["recovery.key"].decode() not in said
+    assert release.make_secret()[0] == 0 and release.secret == second
+    with open(f"{release.set.account}/token", "w", encoding="ascii") as f:
+        f.write("another")
+    code, said = release.make_secret()
+    assert code == 1 and "401: Unauthorized" in said
+
+
+def test_tenants_from_values(release):
+    def apply(**customers):
+        release.apply({**release.values, "customers": customers})
+        return release.run_once("customers")
+
+    def tenants():
+        return sorted(release.postrider("tenant", "list", "-o", "name").stdout.split())
+
+    release.start(release.SCHEDULERS[0])
+    release.wait_ready()
+    code, said = apply(tenants=[WIKI, {"name": "shop"}])
+    assert code == 0 and "pr_" not in said and tenants() == ["shop", "wiki"], said
+    code, said = apply(tenants=[{"name": "shop"}])
+    assert code == 2 and "wiki.example" in said and tenants() == ["shop", "wiki"], said
+    assert apply(tenants=[{"name": "shop"}], allowDelete=True)[0] == 0
+    assert release.postrider("domain", "show", "wiki.example").returncode != 0
+    release.stop()
