@@ -3,6 +3,7 @@
 # records and licences of the Debian packages that all this comes from.
 set -euo pipefail
 bin=$1 out=$2
+unset LD_PRELOAD # ldd would list it
 mkdir -p "$out"/{usr/bin,etc/ssl/certs,etc/postrider,var/lib/postrider,run/postrider,tmp}
 for program in postrider postrider-ingress postrider-scheduler postrider-deliverer postrider-node; do
     install -m 755 "$bin/$program" "$out/usr/bin/"
@@ -24,21 +25,17 @@ cp -a /usr/share/zoneinfo "$out/usr/share/"
 rm -rf "$out/usr/share/zoneinfo/localtime" "$out/usr/share/zoneinfo/posix" "$out/usr/share/zoneinfo/right"
 
 # dpkg knows a file by one of its paths, with or without /usr.
-package_of() {
-    local file
-    file=$(readlink -f "$1")
-    { dpkg-query -S "$file" "${file#/usr}" 2>/dev/null || true; } | sed -n '/^diversion /!s/[:,].*//p' | grep -m 1 . ||
-        { echo "rootfs.sh: $1 is from no package, so the image's inventory would lack it" >&2; return 1; }
-}
-# The scheduler contains Chart.js.
-packages=(base-files ca-certificates tzdata libjs-chart.js)
-while read -r library; do
-    packages+=("$(package_of "$library")")
-done < <(grep -o '/[^ ]*' "$out.libraries" | sort -u)
+mapfile -t files < <(grep -o '/[^ ]*' "$out.libraries" | xargs readlink -f | sort -u)
 rm "$out.libraries"
+owners=$(dpkg-query -S "${files[@]}" "${files[@]#/usr}" 2>/dev/null | grep -v '^diversion ' || true)
+for file in "${files[@]}"; do
+    grep -qF "${file#/usr}" <<<"$owners" || { echo "rootfs.sh: $file is from no package, so the image's inventory would lack it" >&2; exit 1; }
+done
+# The scheduler contains Chart.js.
+mapfile -t packages < <({ cut -d: -f1 <<<"$owners"; printf '%s\n' base-files ca-certificates tzdata libjs-chart.js; } | sort -u)
 # Scanners read os-release and status.d, as in distroless images.
 mkdir -p "$out/var/lib/dpkg/status.d"
-for package in $(printf '%s\n' "${packages[@]}" | sort -u); do
+for package in "${packages[@]}"; do
     dpkg-query --status "$package:$(dpkg --print-architecture)" >"$out/var/lib/dpkg/status.d/$package" 2>/dev/null ||
         dpkg-query --status "$package" >"$out/var/lib/dpkg/status.d/$package"
     install -D -m 644 "/usr/share/doc/$package/copyright" "$out/usr/share/doc/$package/copyright"

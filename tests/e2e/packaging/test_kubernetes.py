@@ -2,7 +2,7 @@
 the steps of one story. Each queues mail that nobody takes yet; the last one wants all of it, once.
 
 The image is built by the page's line, on a Debian from debootstrap under the name of debian:12-slim. That compiles Postrider. The result is kept in
-build/kubernetes/image.tar; POSTRIDER_IMAGE names such a file to use instead, or POSTRIDER_BIN a folder of programs to make one of. Earlier
+build/kubernetes/image.tar; POSTRIDER_IMAGE names such a file to use instead, or a folder of programs to make one of. Earlier
 releases are built from the history; POSTRIDER_OLD_BIN may name the programs of 0.3.0.
 
 `-k runbook` runs only the accidents, and `-k released` only the upgrades."""
@@ -191,10 +191,10 @@ def image_of(node, programs, name):
 
 @pytest.fixture(scope="module")
 def image(node):
-    if os.environ.get("POSTRIDER_IMAGE"):
+    if os.path.isdir(os.environ.get("POSTRIDER_IMAGE", "")):
+        image_of(node, os.environ["POSTRIDER_IMAGE"], IMAGE)
+    elif os.environ.get("POSTRIDER_IMAGE"):
         node.run(f"podman load -i {os.path.abspath(os.environ['POSTRIDER_IMAGE'])}")
-    elif os.environ.get("POSTRIDER_BIN"):
-        image_of(node, os.environ["POSTRIDER_BIN"], IMAGE)
     else:
         node.run(f"tar -c -C {debian()} --exclude './var/lib/apt/lists/*' . | podman import - docker.io/library/debian:12-slim")
         node.run(printed("podman push")[0], cwd=ROOT, online=True)
