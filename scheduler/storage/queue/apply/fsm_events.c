@@ -1,6 +1,6 @@
 /* fsm_events.c - writes the event log (event_rows.h) and the balances of tenants, in the entry that causes the events; EVENTS and HEARD. */
 #include "common/base/endian.h"
-#include "scheduler/storage/queue/apply/fsm_internal.h"
+#include "scheduler/storage/queue/apply/fsm_journal.h"
 #include "scheduler/storage/queue/balance_pages.h"
 #include "scheduler/storage/queue/event_rows.h"
 
@@ -205,7 +205,11 @@ void pr_fsm_event(struct fsm *f, const struct fsm_msg *m, const struct fsm_group
 {
     static const struct qread_rcpt silence;
     struct event_log *l = &f->log;
+    pr_fsm_journal_event(f, m, g, e);
     if (!is_logged(f, m))
+        return;
+    count_event(f, m, e->kind);
+    if (f->replaying)
         return;
     const struct qread_rcpt *said = e->said == NULL ? &silence : e->said;
     uint64_t from = end_offset(l);
@@ -218,14 +222,13 @@ void pr_fsm_event(struct fsm *f, const struct fsm_msg *m, const struct fsm_group
     pr_buf_len16(&l->row, said->diagnostic);
     pr_buf_len16(&l->row, said->remote);
     number(l, e->kind);
-    count_event(f, m, e->kind);
     pr_event_writers_note(&l->writers, pr_mail_tenant_of(m->rec.tenant), from, end_offset(l), f->now.ms);
 }
 
 void pr_fsm_event_of_pending(struct fsm *f, const struct fsm_msg *m, const struct fsm_group *g, enum mail_event kind, const char *why)
 {
     const struct qread_rcpt said = {.diagnostic = pr_slice_str(why)};
-    for (uint32_t i = 0; is_logged(f, m) && i < g->rec.n_rcpts; i++)
+    for (uint32_t i = 0; (is_logged(f, m) || f->journal.head.on) && i < g->rec.n_rcpts; i++)
         if (g->rec.rcpts == NULL || g->rec.rcpts[i].status == MAIL_RCPT_PENDING)
             pr_fsm_event(f, m, g, &(struct fsm_event){.kind = kind, .index = i, .said = &said});
 }
@@ -262,6 +265,21 @@ static void drop_rows(struct fsm *f, const struct cmd_events *c)
     h->dropped = c->dropped;
 }
 
+static void jump(struct fsm *f, uint64_t to)
+{
+    struct event_head *h = &f->log.head;
+    close_row(f);
+    if (to <= h->next)
+        return;
+    if (h->n_jumps == EVENT_JUMPS_MAX) {
+        h->jumps[1].from = h->jumps[0].from;
+        memmove(h->jumps, h->jumps + 1, --h->n_jumps * sizeof *h->jumps);
+    }
+    h->jumps[h->n_jumps++] = (struct event_jump){h->next, to};
+    h->first = h->first == h->next ? to : h->first;
+    h->next = to;
+}
+
 int pr_fsm_apply_events(struct fsm *f, const struct cmd_events *c)
 {
     struct event_head *h = &f->log.head;
@@ -273,6 +291,8 @@ int pr_fsm_apply_events(struct fsm *f, const struct cmd_events *c)
     }
     if (c->op == CMD_EVENTS_DROP)
         drop_rows(f, c);
+    else if (c->op == CMD_EVENTS_JUMP)
+        jump(f, c->first);
     else
         h->on = c->op == CMD_EVENTS_ON;
     f->log.changed = true;
@@ -303,7 +323,7 @@ int pr_fsm_hear(struct fsm *f, struct pr_slice items)
             return err;
         if (h.quiet && h.kind == MAIL_EVENT_TENANT_DELETED)
             move_to_deleted(f, h.tenant);
-        if (!h.quiet && f->log.head.on)
+        if (!h.quiet && f->log.head.on && !f->replaying)
             log_heard(f, &h);
     }
     return 0;
@@ -316,6 +336,7 @@ int pr_fsm_apply_heard(struct fsm *f, const struct cmd_heard *c)
         return 0;
     }
     PR_TRY(pr_fsm_hear(f, c->items));
+    pr_fsm_journal_command(f, &(struct cmd){.type = CMD_HEARD, .heard = *c});
     answer(f, CMD_HEARD, FSM_OK);
     return 0;
 }
