@@ -21,7 +21,7 @@ serviceAccount: {annotations: {}}
 env: []
 envFrom: []
 
-fixedUser: true               # pods run as user and group 65532. false: the platform chooses user and fsGroup, as OpenShift does
+fixedUser: true               # pods run as user and group 65532. false: the platform chooses, as OpenShift does. Not to be changed later
 podSecurityContext: {}        # merged into that of every pod
 
 # The Secret with the admin token, the secrets with which pods join the cluster, and the recovery key of backups. A Job makes

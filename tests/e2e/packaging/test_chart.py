@@ -17,7 +17,7 @@ from harness.admin import Admin, ApiError
 from harness.box import ROOT, VERSION, program
 from harness.chart import CHART, HELM, HELMS, Release, helm, pods, render
 from harness.smtp import Smtp, mail
-from harness.manual import PAGES
+from harness.manual import PAGES, block
 from harness.wait import wait_until
 
 KUSTOMIZE = f"{ROOT}/deploy/kustomize"
@@ -192,6 +192,20 @@ def test_values_of_the_manual(tmp_path):
     docs = render(values)
     judge(docs)
     check_configuration(configuration(docs), tmp_path)
+
+
+@needs_helm
+def test_backup_values_of_the_manual(tmp_path):
+    values = yaml.safe_load(block("kubernetes.md", "s3://mail-backups"))
+    values["backup"].update(restore=True, every="1h")
+    docs = render(values)
+    judge(docs)
+    check_types(docs)
+    check_configuration(configuration(docs), tmp_path)
+    assert yaml.safe_load(configuration(docs))["backup"] == {
+        "to": "s3://mail-backups/postrider", "key_file": "/etc/postrider/keys/recovery.key", "every": "1h", "keep": 7,
+        "s3": {"credentials_file": "/etc/postrider/s3/credentials", "region": "eu-central-1"}}
+    assert [name.rsplit("-", 1)[1] for name, _, spec, _ in pods(docs) if "backup-storage" in str(spec)] == ["scheduler", "upgrade"]
 
 
 @needs_helm

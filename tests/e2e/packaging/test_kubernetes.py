@@ -53,6 +53,8 @@ class Reader:
         self.first_values()
         self.set("backup.to", "/backups")
         self.set("backup.sharedClaim", "backups")
+        self.set("fixedUser", False)
+        self.set("podSecurityContext", {"runAsUser": 1000650000, "fsGroup": 1000650000})  # as OpenShift would choose them
         self.values.update(yaml.safe_load(block(PAGE, "customers:")))
 
     def first_values(self):
@@ -247,12 +249,9 @@ def test_template_gives_what_is_installed(reader, installed):
 
 
 def test_a_tenant_submits(reader, installed):
-    """With a user that the platform has chosen."""
     reader.run(KUBECTL + " create secret tls tls --cert {} --key {}".format(*tls.make(reader.node.home, "mail.example.com")))
     reader.set("ingress.tls.secretName", "tls")
     reader.set("ingress.submission", True)
-    reader.set("fixedUser", False)
-    reader.set("podSecurityContext", {"runAsUser": 1000650000, "fsGroup": 1000650000})
     reader.upgrade()
     reader.run(printed("create namespace")[2])
     secret, = set(re.findall(r"pr_\w+", reader.run(printed("credential rotate")[0]).stdout))
