@@ -20,6 +20,7 @@ import yaml
 from harness import tls
 from harness.admin import Admin
 from harness.box import ROOT, VERSION, program
+from harness.chart import HELMS
 from harness.kubernetes import ADDRESS, KEPT, REGISTRY, ZONE, Node, debian, lacks
 from harness.manual import block, lines, text_of
 from harness.sink import Sink
@@ -444,12 +445,33 @@ def test_all_mail_of_the_runbooks_arrives_once(reader):
     reader.take_all_mail()
 
 
+def unpack_release(reader, version):
+    with open(f"{ROOT}/tests/released/{version}/release.json", encoding="utf-8") as f:
+        reader.run(f"mkdir -p {version} && git -C {ROOT} archive {json.load(f)['commit']} deploy | tar -x -C {version}")
+
+
+@pytest.mark.parametrize("helm", HELMS, ids=os.path.basename)
+def test_released_keeps_its_size_and_secret_with_each_helm(reader, helm):
+    """No pod runs: there is no such image."""
+    namespace = os.path.basename(helm)
+    kubectl, helm = f"kubectl -n {namespace}", f"{helm} -n {namespace}"
+
+    def look():
+        return reader.run(kubectl + " get secret/postrider-keys statefulset/postrider-scheduler -o jsonpath='{..data} {..spec.replicas}'").stdout
+    unpack_release(reader, "0.3.0")
+    reader.run(f"{helm} install postrider 0.3.0/deploy/helm/postrider --create-namespace --set scheduler.autoscaling.enabled=true")
+    reader.run(f"{kubectl} scale statefulset postrider-scheduler --replicas 5")
+    before = look()
+    reader.run(f"{helm} upgrade postrider deploy/helm/postrider --reuse-values --no-hooks")
+    assert look() == before
+    reader.run(f"{kubectl} scale statefulset postrider-scheduler --replicas 3 && {helm} rollback postrider 1 --no-hooks")
+    reader.run(f"kubectl delete namespace {namespace} --wait=false")
+
+
 def install_release(reader, version, own_secret):
     """With its chart and its programs."""
-    with open(f"{ROOT}/tests/released/{version}/release.json", encoding="utf-8") as f:
-        commit = json.load(f)["commit"]
-    if not os.path.exists(f"{reader.node.home}/{version}"):
-        reader.run(f"mkdir {version} && git -C {ROOT} archive {commit} deploy | tar -x -C {version}")
+    unpack_release(reader, version)
+    if not os.path.exists(f"{reader.node.home}/{version}/bin"):
         programs = os.environ.get("POSTRIDER_OLD_BIN") if version == "0.3.0" else None
         if not programs:
             subprocess.run([f"{ROOT}/tests/released/build.sh", version, f"{KEPT}/{version}"], check=True)

@@ -56,3 +56,17 @@ spec:
               - serviceAccountToken: {path: token, expirationSeconds: 600}
               - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
 {{- end }}
+{{- /* 0.3.0 had the Secret in its manifest. It stays there, unchanged, or `helm rollback` to that release would fail with Helm 3. */}}
+{{- if and .Release.IsUpgrade (not .Values.keys.existingSecret) }}
+{{- $live := lookup "v1" "Secret" .Release.Namespace (include "postrider.keys" .) }}
+{{- if eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" $live) .Release.Name }}
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ include "postrider.keys" . }}
+  {{- include "postrider.metadata" (list . "" (dict "annotations" (dict "helm.sh/resource-policy" "keep"))) | nindent 2 }}
+type: Opaque
+data: {{- pick $live.data "admin.token" "no.token" "ingress.secret" "deliverer.secret" "no.secret" | toYaml | nindent 2 }}
+{{- end }}
+{{- end }}
