@@ -460,6 +460,10 @@ const struct cli_command cli_commands[] = {
     {"keys", "check", "", 0, 0, TAKES(CLI_DIR, CLI_USER), CLI_CLUSTER, cli_cmd_keys_check,
      "check the permissions and contents of the key directory",
      "As root, it checks with the permissions of the daemons' user: --user, else the owner of data_dir, else postrider.\n"},
+    {"keys", "secret", "URL ENTRY...", 2, 16, TAKES(CLI_DIR), CLI_CLUSTER, cli_cmd_keys_secret,
+     "give a Kubernetes Secret the random entries that it lacks",
+     "The Helm chart runs this in a pod. URL is the Secret's in the Kubernetes API; it is created if necessary. No entry is\n"
+     "ever replaced, and a Secret that a controller owns is left alone. --dir has the service account's token and ca.crt.\n"},
     {"backup", "now", "", 0, 0, TAKES(CLI_RESCUE, CLI_CLAIM, CLI_NO_WAIT, CLI_REASON), CLI_BACKUP, cli_cmd_backup_now,
      "make an encrypted backup in backup.to, outside the schedule", "With --rescue, run it on a scheduler that still has its data.\n"},
     {"backup", "list", "", 0, 0, TAKES(CLI_SOURCE_PLACE, CLI_NO_HEADERS), CLI_BACKUP, cli_cmd_backup_list, "list the complete backups in backup.to", NULL},
