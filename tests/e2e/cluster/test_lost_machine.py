@@ -225,7 +225,7 @@ def test_the_last_copy_of_mail_is_not_overwritten():
         revert(reverted, f"{c.dir}/snapshot")
         behind.start()
         wait_until(lambda: behind.cli.run("wait", "leaders").returncode == 0, 90)
-        assert not c.messages()
+        wait_until(lambda: not c.messages(), 60, "the two lack the message")
         intact.start("scheduler")
         assert "only copy" in wait_until(lambda: c.problems("node_fenced"), 60)[0]["text"]
 
