@@ -43,7 +43,7 @@ def settings_in(text):
     with open(f"{ROOT}/deploy/examples/postrider.schema.json", encoding="utf-8") as f:
         known = set(json.load(f)["properties"])
     members = yaml.safe_load(text)
-    return members if isinstance(members, dict) and set(members) <= known else None
+    return members if isinstance(members, dict) and set(members) <= known and not text.startswith("# my-values.yaml") else None
 
 
 def moved(text, folder):
