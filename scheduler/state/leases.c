@@ -10,10 +10,10 @@
 
 enum {
     GAP_MS = LEASES_LAST_MS + LEASES_LENT_MS, /* from the last lease for one gate to the first for another */
-    KEYS_NOTICE_MS = 3000,                     /* for the shards that work to apply a new record */
+    KEYS_NOTICE_MS = 3000,                    /* for the shards that work to apply a new record */
     KEYS_SETTLE_MS = LEASES_LAST_MS + 200,
     PATIENCE_MS = 5000, /* or a stand-in and its backers could give up and begin by turns */
-    TIME_BITS = 44, /* of a stamp; the others are drawn by the process */
+    TIME_BITS = 44,     /* of a stamp; the others are drawn by the process */
 };
 
 #define ANYBODY UINT64_MAX /* in leases_memory.backed */
@@ -23,6 +23,7 @@ struct member {
     struct wire_promise said;
     pr_mono heard;
     pr_mono lease; /* the end of what it has promised this node */
+    bool leaving;  /* it may lead for a long time yet, so it gets leases, but gives none */
 };
 
 /* The cluster as a shard knew it last. Machines that are added or removed on one side of a cut make no majority. */
@@ -47,7 +48,7 @@ struct leases {
     bool needs_leases, stepped, news;
     struct leases_memory memory, saved;
     struct member members[WIRE_MEMBERS_MAX];
-    size_t n;
+    size_t n, staying;
     struct home homes[WIRE_HOMES_MAX];
     uint32_t n_homes;
     pr_mono led[WIRE_SHARDS_MAX];
@@ -115,14 +116,16 @@ static struct member *member_of(struct leases *l, uint64_t id)
 static void note_members(struct leases *l, const struct wire_cluster *c)
 {
     struct member next[WIRE_MEMBERS_MAX];
-    size_t n = 0;
+    size_t n = 0, staying = 0;
     for (const struct wire_member *m = c->members; m < c->members + c->n; m++) {
         const struct member *known = member_of(l, m->id);
-        if (!m->leaving)
-            next[n++] = known != NULL ? *known : (struct member){.id = m->id};
+        next[n] = known != NULL ? *known : (struct member){.id = m->id};
+        next[n++].leaving = m->leaving;
+        staying += !m->leaving;
     }
     memcpy(l->members, next, n * sizeof *next);
     l->n = n;
+    l->staying = staying;
 }
 
 static bool is_heard(const struct member *m, pr_mono now)
@@ -133,6 +136,11 @@ static bool is_heard(const struct member *m, pr_mono now)
 static bool is_led(const struct leases *l, uint32_t shard, pr_mono now)
 {
     return l->led[shard].ms != 0 && pr_mono_since(now, l->led[shard]) < LEASES_LEADERLESS_MS;
+}
+
+static bool counts(const struct leases *l, const struct member *m, uint32_t shard)
+{
+    return !m->leaving && m->id < l->basis[shard].next_id;
 }
 
 static bool is_majority(const struct leases *l, uint32_t shard, size_t n)
@@ -148,7 +156,7 @@ static uint64_t choose(const struct leases *l, uint32_t home, pr_mono now)
     uint64_t best = 0, best_weight = 0;
     for (const struct member *m = l->members; m < l->members + l->n; m++) {
         uint64_t weight = pr_hash_u64(m->id * WIRE_HOMES_MAX + home) >> 1 | (m->said.lends >> home & 1) << 63;
-        if (is_heard(m, now) && weight >= best_weight) {
+        if (is_heard(m, now) && !m->leaving && weight >= best_weight) {
             best = m->id;
             best_weight = weight;
         }
@@ -257,7 +265,7 @@ static void hear(struct leases *l, uint64_t from, const struct wire_promise *t, 
     pr_mono echo = time_of(t->echo);
     bool ours = t->echo >> TIME_BITS == l->process && echo.ms >= l->started.ms && echo.ms <= now.ms;
     l->news = l->news || !same_process || !is_heard(m, now);
-    *m = (struct member){from, *t, now, ours ? pr_mono_add(echo, LEASES_LAST_MS) : (pr_mono){0}};
+    *m = (struct member){from, *t, now, ours ? pr_mono_add(echo, LEASES_LAST_MS) : (pr_mono){0}, m->leaving};
 }
 
 void sched_leases_hear(struct leases *l, uint64_t from, const struct wire_promise *t, pr_mono now)
@@ -271,9 +279,9 @@ void sched_leases_hear(struct leases *l, uint64_t from, const struct wire_promis
 static pr_mono lease_of_half(const struct leases *l, uint64_t without)
 {
     uint64_t ends[WIRE_MEMBERS_MAX];
-    size_t n = 0, half = (l->n + 1) / 2;
+    size_t n = 0, half = (l->staying + 1) / 2;
     for (const struct member *m = l->members; m < l->members + l->n; m++) {
-        if ((m->said.doubts & without) != 0)
+        if (m->leaving || (m->said.doubts & without) != 0)
             continue;
         size_t at = n++;
         for (; at > 0 && ends[at - 1] < m->lease.ms; at--)
@@ -306,12 +314,12 @@ bool sched_leases_step(struct leases *l, uint64_t self, const struct wire_cluste
     l->self = self;
     l->n_homes = c->n_homes;
     note_members(l, c);
-    l->needs_leases = c->feature_level >= WIRE_LEVEL_RECOVERY && c->n_places > 0 && l->n >= LEASES_MEMBERS_MIN;
+    l->needs_leases = c->feature_level >= WIRE_LEVEL_RECOVERY && c->n_places > 0 && l->staying >= LEASES_MEMBERS_MIN;
     for (uint32_t s = 0; s < pr_wire_shards_end(c); s++) {
         if (pr_bits_has(led, s))
             l->led[s] = now;
         if (pr_bits_has(current, s) || !l->stepped)
-            l->basis[s] = (struct basis){l->needs_leases ? l->n : 0, c->next_id};
+            l->basis[s] = (struct basis){l->needs_leases ? l->staying : 0, c->next_id};
     }
     l->stepped = true;
     for (uint32_t h = 0; h < c->n_homes; h++)
@@ -382,7 +390,7 @@ static bool has_backers(const struct leases *l, uint32_t home, pr_mono now)
 {
     size_t n = 0;
     for (const struct member *m = l->members; m < l->members + l->n; m++)
-        n += m->id < l->basis[home].next_id && now.ms < m->lease.ms && (m->said.backs & bit(home)) != 0;
+        n += counts(l, m, home) && now.ms < m->lease.ms && (m->said.backs & bit(home)) != 0;
     return is_majority(l, home, n);
 }
 
@@ -417,7 +425,7 @@ bool sched_leases_keys_fenced(struct leases *l, uint32_t shard, uint64_t revisio
     size_t n = 0;
     lock(l);
     for (const struct member *m = l->members; m < l->members + l->n; m++)
-        n += m->id < l->basis[shard].next_id && m->said.keys_settled && m->said.keys_revision >= revision;
+        n += counts(l, m, shard) && m->said.keys_settled && m->said.keys_revision >= revision;
     bool fenced = is_majority(l, shard, n);
     unlock(l);
     return fenced;
@@ -428,7 +436,7 @@ struct leases_view sched_leases_view(struct leases *l, uint32_t home, pr_mono no
     size_t heard = 0;
     lock(l);
     for (const struct member *m = l->members; m < l->members + l->n; m++)
-        heard += m->id < l->basis[home].next_id && is_heard(m, now);
+        heard += counts(l, m, home) && is_heard(m, now);
     struct leases_view v = {.leaderless_ms = pr_mono_since(now, l->led[home].ms != 0 ? l->led[home] : l->started),
                             .chosen = choose(l, home, now) == l->self,
                             .possible = is_majority(l, home, heard),

@@ -255,9 +255,20 @@ static void test_no_majority(void **state)
     }
 }
 
+static void test_a_leaving_member_still_serves(void **state)
+{
+    struct world *w = world_new(1, 8);
+    (void)state;
+    w->members[0].leaving = true;
+    run(w, 20000);
+    assert_true(w->home_lends && sched_leases_may_take_keys(w->nodes[0].w, OLD_RECORD, w->now));
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_there_and_back), cmocka_unit_test(test_no_majority),
+                                       cmocka_unit_test(test_a_leaving_member_still_serves),
                                        cmocka_unit_test(test_never_two)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
