@@ -26,8 +26,7 @@ void sched_journal_restore_free(struct journal_restore *r); /* NULL is a no-op *
 PR_MUST_USE int sched_journal_restore_shard(struct journal_restore *r, uint32_t shard, const char *db, bool mine,
                                             struct pr_buf *reterr);
 /* Last, on one node: the shards that were added after the backup. They have the numbers from `first` on. */
-PR_MUST_USE int sched_journal_restore_added(struct journal_restore *r, uint32_t first,
-                                            struct pr_buf *reterr);
+PR_MUST_USE int sched_journal_restore_added(struct journal_restore *r, uint32_t first, struct pr_buf *reterr);
 /* Appends lines for the operator. False: the journal has a gap. */
 bool sched_journal_restore_report(const struct journal_restore *r, struct pr_buf *out);
 

@@ -4,12 +4,12 @@
 #include "common/net/problems.h"
 #include "common/sys/clock.h"
 #include "common/wire/version.h"
-#include "scheduler/node/lease_watch.h"
-#include "scheduler/state/leases.h"
 #include "scheduler/member/recovery.h"
+#include "scheduler/node/lease_watch.h"
 #include "scheduler/node/recovery.h"
 #include "scheduler/node/replica_start.h"
 #include "scheduler/shard/shard_damage.h"
+#include "scheduler/state/leases.h"
 
 enum { LOOK_MS = 200, TELL_MS = 900, REFUSED_MS = 5000 /* several attempts to connect */ };
 

@@ -1,9 +1,9 @@
 /* Machines that are emptied, reverted to a snapshot, or cloned, amid the other faults. The witnesses are real
  * (scheduler/member/witness.h); their requests, and the replacement of a member, are modelled.
  *
- * What must hold: a stale directory never takes part in Raft, and no other one is ever fenced. One machine at a time has
- * an accident, and only once all others have stored a count beyond its snapshot: without a witness, the real cluster
- * cannot tell either. */
+ * What must hold: a stale directory never takes part in Raft, and no other one is ever fenced. One machine at a time
+ * has an accident, and only once all others have stored a count beyond its snapshot: without a witness, the real
+ * cluster cannot tell either. */
 #include "accidents.h"
 
 #include "replica.h"
