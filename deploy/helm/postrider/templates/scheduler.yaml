@@ -3,7 +3,12 @@
 {{ include "postrider.podSpec" (list . "scheduler" $v) | trim }}
 # A pod that the StatefulSet no longer wants first gives its replicas to the others. Any other one ends within seconds.
 terminationGracePeriodSeconds: {{ $v.terminationGracePeriodSeconds | default 3600 }}
-{{- if and $v.spreadNodes (ne (include "postrider.keyLayout" .) "listed") }}
+{{- /* Releases with a Secret of make-keys.sh have never had this rule, and may have fewer nodes than schedulers. */}}
+{{- $listed := eq (include "postrider.keyLayout" .) "listed" }}
+{{- if and .Release.IsUpgrade (not (include "postrider.keyLayout" .)) }}
+{{- $listed = hasKey (dig "data" dict (lookup "v1" "Secret" .Release.Namespace (include "postrider.keys" .))) "allowed" }}
+{{- end }}
+{{- if and $v.spreadNodes (not $listed) }}
 # Two schedulers on one node could have two of a shard's three replicas.
 affinity:
   podAntiAffinity:
