@@ -6,6 +6,7 @@
  * cluster cannot tell either. */
 #include "accidents.h"
 
+#include "deliverer.h"
 #include "replica.h"
 #include "scheduler/member/witness.h"
 #include "tests/support/kv_mem.h"
@@ -337,5 +338,7 @@ void accidents_clone_deliverer(struct world *w)
     send_for(w, 6ULL * SECOND_US);
     if (lane_begun(w, clone) > 0 || w->n.conflicts == 0)
         broken("a cloned deliverer has got mail, or nobody was told of it");
+    if (!w->lanes[0]->links[node].registered)
+        broken("node %u has taken a cloned deliverer for the original", node);
     lane_free(w, clone);
 }
