@@ -26,6 +26,20 @@ static void put_shard(struct pr_arena *arena, const struct wire_shard_report *s,
     }
 }
 
+static Postrider__Promise put_promise(const struct wire_promise *t)
+{
+    Postrider__Promise p = POSTRIDER__PROMISE__INIT;
+    p.stamp = t->stamp;
+    p.echo = t->echo;
+    p.doubts = t->doubts;
+    p.taken = t->taken;
+    p.backs = t->backs;
+    p.lends = t->lends;
+    p.keys_revision = t->keys_revision;
+    p.keys_settled = t->keys_settled;
+    return p;
+}
+
 void pr_wire_node_report_encode(const struct wire_node_report *r, struct pr_buf *out)
 {
     struct pr_arena arena = {0};
@@ -33,6 +47,8 @@ void pr_wire_node_report_encode(const struct wire_node_report *r, struct pr_buf 
     p.free_bytes = r->free_bytes;
     p.admission = r->admission;
     p.nearly_full = r->nearly_full;
+    Postrider__Promise promise = put_promise(&r->promise);
+    p.promise = r->promise.stamp == 0 ? NULL : &promise;
     p.n_led = r->n;
     p.led = PB_ARRAY(&arena, Postrider__ShardReport, postrider__shard_report__init, r->n);
     for (size_t i = 0; i < r->n; i++)
@@ -97,6 +113,10 @@ int pr_wire_node_report_decode(struct pr_slice in, struct pr_arena *arena, struc
     }
     for (size_t i = 0; i < r.n; i++)
         WIRE_TRY(get_shard(p->led[i], &r.led[i]));
+    const Postrider__Promise *t = p->promise;
+    if (t != NULL)
+        r.promise = (struct wire_promise){t->stamp, t->echo,  t->doubts,        t->taken,
+                                          t->backs, t->lends, t->keys_revision, t->keys_settled};
     *ret = r;
     return 0;
 }

@@ -30,6 +30,18 @@ struct wire_shard_report {
     size_t n;
 };
 
+/* What the sender promises the receiver (scheduler/state/leases.h). The sets have one bit for each home. */
+struct wire_promise {
+    uint64_t stamp;         /* the sender's process and time; 0: it is too old to promise anything */
+    uint64_t echo;          /* the last stamp that it has from the receiver */
+    uint64_t doubts;        /* their gates get no lease */
+    uint64_t taken;         /* it has backed a stand-in, which may still have something lent */
+    uint64_t backs;         /* the receiver may stand in */
+    uint64_t lends;         /* the sender stands in */
+    uint64_t keys_revision; /* shards with an older record get no lease for their keys */
+    bool keys_settled;      /* nor do they have one left */
+};
+
 /* A replica that knows no leader. */
 struct wire_unled_report {
     struct wire_shard_report shard; /* term, messages, and the voters of its group */
@@ -44,6 +56,7 @@ struct wire_node_report {
     bool nearly_full;   /* it should get no more replicas */
     struct wire_shard_report *led;
     size_t n;
+    struct wire_promise promise;
     /* For scheduler/member/recovery.h; older versions neither send nor read these. */
     struct wire_unled_report *unled;
     size_t n_unled;

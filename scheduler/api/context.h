@@ -29,6 +29,7 @@ struct node {
     struct source_book *sources;
     pthread_mutex_t books_lock; /* held from reading the rows to setting `stops` and `silences` */
     struct stop_book *stops;
+    struct leases *leases;
     struct silence_book *silences;
     struct pr_bus_ctx *bus_ctx;
     struct bus_server *_Atomic bus;
@@ -75,7 +76,9 @@ struct node {
     struct indexer *indexer;             /* likewise */
     struct eraser *eraser;               /* likewise */
     struct suppressor *suppressor;       /* likewise */
+    struct uploader *uploader;           /* scheduler/journal/uploader.h */
     struct statistics *statistics;       /* scheduler/stats/statistics.h */
+    struct backups *_Atomic backups;     /* scheduler/backup/backups.h */
     struct remover *remover;             /* scheduler/removal/remover.h */
     struct key_maker *key_maker;         /* scheduler/domains/key_maker.h */
     struct verifier *verifier;           /* scheduler/domains/verifier.h */

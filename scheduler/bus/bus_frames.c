@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/wire/stand_in.h"
 #include "scheduler/bus/bus_server_internal.h"
 
 /* The shard that a message is for; PR_EDENIED if the role may not send it. */
@@ -37,7 +38,10 @@ void sched_bus_on_gate_request(struct bus_server *b, struct lane *l, struct sche
 {
     struct bus_post *post = sched_bus_post_new(BUS_POST_SEND);
     pthread_mutex_lock(&b->lock);
-    int rc = sched_gate_set_request(b->gates, &l->facts, &item->msg.gate_req, pr_clock_now(), post);
+    struct pr_now now = pr_clock_now();
+    int rc = PR_EUNAVAIL;
+    if (!pr_wire_is_stand_in(item->msg.gate_req.gate_epoch) || sched_bus_stand_in_hears(b, l, &item->msg.gate_req, now, post))
+        rc = sched_gate_set_request(b->gates, &l->facts, &item->msg.gate_req, now, post);
     pthread_mutex_unlock(&b->lock);
     sched_bus_send_all(b, post);
     if (rc == PR_EAGAIN && l->n_early < EARLY_MAX)

@@ -206,6 +206,7 @@ static void *start_one(void *data)
         .metrics = n->metrics,
         .sources = n->sources,
         .stops = n->stops,
+        .leases = n->leases,
         .silences = n->silences,
         .writes = n->writes,
         .replicas = &n->replicas,

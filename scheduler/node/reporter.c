@@ -6,9 +6,11 @@
 #include "common/sys/clock.h"
 #include "common/wire/version.h"
 #include "scheduler/member/recovery.h"
+#include "scheduler/node/lease_watch.h"
 #include "scheduler/node/recovery.h"
 #include "scheduler/node/replica_start.h"
 #include "scheduler/shard/shard_damage.h"
+#include "scheduler/state/leases.h"
 
 enum { LOOK_MS = 200, TELL_MS = 900, REFUSED_MS = 5000 /* several attempts to connect */ };
 
@@ -17,6 +19,7 @@ struct reporter {
     struct pr_worker *worker;
     uv_timer_t timer;
     pr_mono told;
+    unsigned looks;
     uint64_t refusals;
     pr_mono refused_until, admitted;
     uint64_t digest; /* of what others should hear at once */
@@ -66,24 +69,22 @@ static uint64_t look_at_replicas(struct reporter *r, struct wire_node_report *re
 /* A member that has missed a recovery gets the record too, because shard 0 cannot bring it. */
 static void tell(struct node *n, const struct wire_cluster *c, struct wire_node_report report, pr_mono now)
 {
-    struct pr_buf plain = {0}, record = {0}, full = {0};
-    pr_wire_node_report_encode(&report, &plain);
+    struct pr_buf record = {0}, frame = {0};
     for (const struct wire_member *m = c->members; m < c->members + c->n; m++) {
         if (m->id == n->identity.id)
             continue;
         bool missed = sched_directory_recovered(n->directory, m->id) < report.recovered &&
                       sched_directory_node(n->directory, m->id, now).silent_ms <= DIRECTORY_FRESH_MS;
-        if (missed && full.len == 0) {
+        if (missed && record.len == 0)
             pr_wire_cluster_encode(c, &record);
-            report.record = pr_buf_slice(&record);
-            pr_wire_node_report_encode(&report, &full);
-        }
-        pr_peers_send(sched_peer_lanes_peers(n->peers), m->id, PR_PEER_RAFT, WIRE_TO_NODE,
-                      pr_buf_slice(missed ? &full : &plain));
+        report.record = missed ? pr_buf_slice(&record) : (struct pr_slice){0};
+        report.promise = sched_leases_promise(n->leases, m->id, pr_clock_now().mono);
+        pr_buf_clear(&frame);
+        pr_wire_node_report_encode(&report, &frame);
+        pr_peers_send(sched_peer_lanes_peers(n->peers), m->id, PR_PEER_RAFT, WIRE_TO_NODE, pr_buf_slice(&frame));
     }
-    pr_buf_fini(&plain);
     pr_buf_fini(&record);
-    pr_buf_fini(&full);
+    pr_buf_fini(&frame);
 }
 
 /* That is all that a removed member hears of its cluster. */
@@ -120,6 +121,8 @@ static void look(uv_timer_t *t)
     struct reporter *r = t->data;
     struct node *n = r->n;
     pr_mono now = pr_clock_now().mono;
+    if (sched_lease_watch_look(n, now, ++r->looks % (1000 / LOOK_MS) == 0))
+        r->told = (pr_mono){0};
     if (n->free_bytes == 0) /* not measured yet */
         return;
     struct pr_config *config = sched_node_config(n);
@@ -164,6 +167,7 @@ void sched_reporter_hear(struct node *n, const struct pr_peer_frame *frame)
         if (report.record.len > 0 && n->join != NULL)
             take_record(n, report.record);
         sched_directory_hear(n->directory, frame->from, &report, now);
+        sched_leases_hear(n->leases, frame->from, &report.promise, now);
     }
     pr_arena_fini(&arena);
 }

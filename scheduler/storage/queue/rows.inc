@@ -22,6 +22,7 @@ ROW(TOMBSTONE,  GATE, "deleting/*",            PROTO(tombstone), ZERO, TIMELESS,
 ROW(STEP_DONE,  GATE, "deleting-done/*",       PROTO(mark),     ZERO,  TIMELESS, NULL)
 ROW(FORMER,     GATE, "former/*",              PROTO(tombstone), ZERO, TIMELESS, NULL)
 ROW(FORMER_ALL, GATE, "former-all",            PROTO(mark),     ZERO,  TIMELESS, NULL)
+ROW(KEY_SAVED,  GATE, "master-key-saved/*",    PROTO(mark),     ZERO,  TIMELESS, NULL) /* saved_keys.h */
 ROW(SILENCE,    GATE, "silence/*",             BYTES,           HOMES, TIMED,    NULL) /* silence.h */
 ROW(PUBLISHED,  GATE, "home/*",                BYTES,           ZERO,  TIMED,    NULL) /* published.h */
 ROW(COPY_INDEX, GATE, "copied",                LE64(number),    ANY,   TIMELESS, NULL) /* shard_copies.c */
@@ -53,6 +54,7 @@ ROW(GUARD,      GATE, "guard/*",               LE64(guard),     ZERO,  TIMED,   
 ROW(TENANT_MESSAGE,   DEDUP, "\377am*", BYTES, ANY,  TIMED, NULL) /* tenant_mail.h */
 ROW(TENANT_TOTALS,    DEDUP, "\377at*", PROTO(queued), ANY, TIMED, NULL)
 ROW(DICTIONARY_USE,   DEDUP, "\377c*",  BYTES, ANY,  TIMED, NULL) /* dictionary_rows.h */
+ROW(JOURNAL,          DEDUP, "\377j*",  BYTES, ANY,  TIMED, NULL) /* journal_rows.h */
 ROW(REQUEST,          DEDUP, "\377k*",  BYTES, ANY,  TIMED, NULL) /* apply/fsm_requests.h */
 ROW(IMPORT,           DEDUP, "\377m*",  BYTES, ANY,  TIMED, NULL)
 ROW(NOTE,             DEDUP, "\377n*",  BYTES, ANY,  TIMED, NULL) /* apply/fsm_notes.c */

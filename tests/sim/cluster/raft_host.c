@@ -497,7 +497,7 @@ int pr_raft_host_transfer(struct raft_host *h, uint64_t node, raft_host_changed_
 {
     (void)on_done;
     (void)data;
-    if (h->r->w->plan.bystander || h->r->w->plan.strict)
+    if (h->r->w->plan.bystander || h->r->w->plan.strict || h->r->w->raft->full[h->r->node])
         return PR_EUNAVAIL; /* the model cannot hand over, so leaders stay where they were elected */
     broken("node %u is to hand over to %" PRIu64, h->r->node, node);
 }
@@ -508,6 +508,8 @@ int pr_raft_host_hash(struct raft_host *h, raft_host_hash_fn on_done, void *data
     (void)data;
     broken("node %u is asked for a hash", h->r->node);
 }
+
+bool pr_raft_host_reached(struct raft_host *h, uint64_t index) { return pr_fsm_applied(h->fsm) >= index; }
 
 int pr_raft_host_backup(struct raft_host *h, const char *path, raft_host_hash_fn on_done, void *data)
 {
