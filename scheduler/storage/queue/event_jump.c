@@ -23,5 +23,5 @@ int pr_events_jump(struct stage *state, uint64_t now_ms, struct cmd_batch *batch
     if (head.n_jumps == EVENT_JUMPS_MAX)
         PR_TRY(drop_oldest(state, &head, batch));
     uint64_t to = now_ms * 1000 > head.next ? now_ms * 1000 : head.next + MARGIN;
-    return pr_cmd_batch_add(batch, &(struct cmd){.type = CMD_EVENTS, .events = {CMD_EVENTS_JUMP, to}});
+    return pr_cmd_batch_add(batch, &(struct cmd){.type = CMD_EVENTS, .events = {.op = CMD_EVENTS_JUMP, .first = to}});
 }
