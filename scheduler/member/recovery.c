@@ -137,7 +137,8 @@ static const char *refusal(const struct wire_cluster *c, const struct remains *r
                "restore a backup";
     if (!w->abandon && r->best == 0)
         return r->shard == 0 ? "no node that answers has a usable replica of it: restore a backup"
-                             : "no node that answers has a usable replica of it: bring one back, or give up its mail with --abandon";
+                             : "no node that answers has a usable replica of it: bring one back, or give up its mail "
+                               "with --abandon";
     return NULL;
 }
 

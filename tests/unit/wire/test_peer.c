@@ -35,7 +35,7 @@ static void test_frames_for_older_members(void **unused)
                               "\6\0\0\0\0\0\0\0"
                               "\7\0\0\0\0\0\0\0";
     const struct wire_peer_msg grant = {.type = WIRE_PEER_QUOTA_GRANT, .grant = {1, 3, 2, 4, 5, &given, 1, {8}}};
-    const struct wire_peer_msg clock = {.type = WIRE_PEER_CLOCK, .clock = {{2}, true}};
+    const struct wire_peer_msg clock = {.type = WIRE_PEER_CLOCK, .clock = {.wall = {2}, .lacks_rows = true}};
     struct pr_arena arena = {0};
     struct wire_peer_msg back;
     (void)unused;
@@ -53,7 +53,7 @@ static void test_frames_for_older_members(void **unused)
 static void test_nothing_is_lost(void **unused)
 {
     const struct wire_peer_msg all[] = {
-        {.type = WIRE_PEER_CLOCK, .clock = {{1700000000000}, true}},
+        {.type = WIRE_PEER_CLOCK, .clock = {.wall = {1700000000000}, .lacks_rows = true}},
         {.type = WIRE_PEER_QUOTA_ASK, .relayed = true, .ask = {1, 2, 3, 4, 5, &wanted, 1, {6}, {"why", 3}}},
         {.type = WIRE_PEER_QUOTA_GRANT, .grant = {1, 3, 2, 4, 5, &given, 1, {8}}},
     };
