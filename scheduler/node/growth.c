@@ -12,7 +12,7 @@
 #include "common/sys/clock.h"
 #include "scheduler/node/joining.h"
 
-enum { POLL_MS = 10, ADMIN_TOKEN_BYTES = 24 };
+enum { POLL_MS = 10 };
 enum state { IDLE, ASKED, ANSWERED };
 
 struct growth {
@@ -24,7 +24,7 @@ struct growth {
     struct pr_arena arena;
     struct pr_conf_node self; /* in arena */
     struct shard_options for_shards;
-    struct pr_allowed keys[PR_ROLE_DELIVERER + 1];
+    char *keys[PR_ROLE_DELIVERER + 1]; /* in arena */
 };
 
 static int fail(struct growth *g, const char *what, const char *name, int err)
@@ -68,26 +68,46 @@ static int check(struct node *n, struct growth *g)
     return why != NULL ? PR_ECONFLICT : check_ports(n, g);
 }
 
-/* Keys of an attempt that failed are used again. */
+int sched_machine_key(const char *dir, enum pr_role role, const char *name, struct pr_arena *arena, char **ret,
+                      struct pr_buf *reterr)
+{
+    struct pr_key_pair k = {0};
+    int rc = pr_key_pair_read(dir, role, &k, reterr);
+    if (rc == PR_ENOTFOUND) {
+        pr_buf_clear(reterr);
+        rc = pr_key_pair_make(role, pr_slice_str(name), &k) == 0 ? 0 : PR_EIO;
+        if (rc == 0)
+            rc = pr_key_pair_write(dir, &k, reterr);
+        else
+            pr_buf_str(reterr, "cannot make a key: hostname becomes the name of this node, and may be too long");
+    }
+    if (rc == 0 && strcmp(k.node, name) != 0) {
+        pr_buf_printf(reterr, "%s has the keys of the node %s: move that folder away", dir, k.node);
+        rc = PR_EIO;
+    }
+    *ret = pr_arena_cstr(arena, pr_slice_str(k.public_key));
+    pr_key_pair_clear(&k);
+    return rc;
+}
+
+int sched_machine_save(const char *dir, const struct pr_joined *joined, char ret_token[SCHED_ADMIN_TOKEN_SIZE])
+{
+    uint8_t bytes[SCHED_ADMIN_TOKEN_SIZE / 2];
+    pr_random_bytes(bytes, sizeof bytes);
+    pr_hex_write(bytes, sizeof bytes, ret_token);
+    ret_token[2 * sizeof bytes] = '\0';
+    pr_wipe(bytes, sizeof bytes);
+    int err = pr_joined_save_file(dir, "admin-token", pr_slice_str(ret_token));
+    return err != 0 ? err : pr_joined_save(dir, joined);
+}
+
 static int make_keys(struct node *n, struct growth *g)
 {
-    const char *dir = n->config->cluster.dir;
-    int rc = 0;
-    for (unsigned role = 0; role <= PR_ROLE_DELIVERER && rc == 0; role++) {
-        struct pr_key_pair k = {0};
-        rc = pr_key_pair_read(dir, (enum pr_role)role, &k, g->why);
-        if (rc == PR_ENOTFOUND) {
-            pr_buf_clear(g->why);
-            rc = pr_key_pair_make((enum pr_role)role, pr_slice_str(n->node_id), &k);
-            rc = rc != 0 ? rc : pr_key_pair_write(dir, &k, g->why);
-        }
-        if (rc == 0 && (strcmp(k.node, n->node_id) != 0 ||
-                        !pr_allowed_make(k.role, pr_slice_str(k.node), pr_slice_str(k.public_key), &g->keys[role])))
-            rc = fail(g, "use the keys of another node in", dir, EEXIST);
-        pr_key_pair_clear(&k);
-    }
-    g->self.key = g->keys[PR_ROLE_SCHEDULER].key;
-    return rc;
+    for (unsigned role = 0; role <= PR_ROLE_DELIVERER; role++)
+        PR_TRY(sched_machine_key(n->config->cluster.dir, (enum pr_role)role, n->node_id, &g->arena, &g->keys[role],
+                                 g->why));
+    g->self.key = g->keys[PR_ROLE_SCHEDULER];
+    return 0;
 }
 
 /* The record that the machine has had from the start gets addresses, keys and the level. */
@@ -102,7 +122,7 @@ static int write_record(struct node *n, struct growth *g)
     m.zone = pr_slice_str(n->config->cluster.zone);
     for (unsigned role = PR_ROLE_INGRESS; role <= PR_ROLE_DELIVERER; role++)
         keys[role - PR_ROLE_INGRESS] =
-            (struct wire_admitted){pr_slice_str(g->keys[role].key), m.name, role, pr_clock_now().wall.ms, 0};
+            (struct wire_admitted){pr_slice_str(g->keys[role]), m.name, role, pr_clock_now().wall.ms, 0};
     c.members = &m;
     c.keys = keys;
     c.n_keys = PR_ARRAY_LEN(keys);
@@ -122,14 +142,8 @@ static int write_files(struct node *n, struct growth *g)
 {
     const char *dir = n->config->cluster.dir;
     const struct pr_joined joined = {.roles = PR_JOIN_ROLES, .name = n->node_id, .address = g->self.address};
-    uint8_t bytes[ADMIN_TOKEN_BYTES];
-    char *token = pr_arena_zalloc(&g->arena, 2 * sizeof bytes + 1);
-    pr_random_bytes(bytes, sizeof bytes);
-    pr_hex_write(bytes, sizeof bytes, token);
-    pr_wipe(bytes, sizeof bytes);
-    int err = pr_joined_save_file(dir, "admin-token", pr_slice_str(token));
-    if (err == 0)
-        err = pr_joined_save(dir, &joined);
+    char *token = pr_arena_zalloc(&g->arena, SCHED_ADMIN_TOKEN_SIZE);
+    int err = sched_machine_save(dir, &joined, token);
     if (err == 0)
         n->cluster_token = token;
     return err == 0 ? 0 : fail(g, "write in", dir, err);

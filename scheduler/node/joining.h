@@ -47,6 +47,15 @@ void sched_growth_init(struct node *n);
 void sched_growth_run(struct node *n);  /* does what the API has asked for, if anything */
 void sched_growth_free(struct node *n); /* after the bus has stopped */
 
+/* growth.c, also for a restore. The public key of that role in `dir`; the pair is made if it is missing. */
+PR_MUST_USE int sched_machine_key(const char *dir, enum pr_role role, const char *name, struct pr_arena *arena,
+                                  char **ret, struct pr_buf *reterr);
+/* Writes a new admin token, and then the file `joined`. Returns an errno. */
+enum { SCHED_ADMIN_TOKEN_SIZE = 49 };
+struct pr_joined;
+PR_MUST_USE int sched_machine_save(const char *dir, const struct pr_joined *joined,
+                                   char ret_token[SCHED_ADMIN_TOKEN_SIZE]);
+
 /* node_group.c: starts the connections to other nodes and connects the running shards to them. Both arguments
  * must last until the bus has stopped; the caller frees ret_options->founding. */
 PR_MUST_USE int sched_node_group_grow(struct node *n, const struct pr_conf_node *self,

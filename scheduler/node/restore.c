@@ -30,6 +30,7 @@
 #include "scheduler/member/level.h"
 #include "scheduler/member/restored.h"
 #include "scheduler/api/context.h"
+#include "scheduler/node/joining.h"
 #include "scheduler/node/restore_machine.h"
 #include "scheduler/node/restore_secrets.h"
 #include "scheduler/node/restore_source.h"
@@ -247,7 +248,7 @@ static int plan(struct restoring *r)
     for (size_t i = 0; is_configured(c) && i < w.n; i++) {
         struct pr_conf_node node = c->cluster.nodes[r->together == NULL ? c->cluster.self : i];
         if (node.unlisted && c->cluster.keys == NULL) /* those that come by the seeds need its key in the first roster */
-            PR_TRY(checked(r, sched_restore_machine_key(c, PR_ROLE_SCHEDULER, node.name, &r->arena, &node.key, &r->why)));
+            PR_TRY(checked(r, sched_machine_key(c->cluster.dir, PR_ROLE_SCHEDULER, node.name, &r->arena, &node.key, &r->why)));
         w.members[i] = sched_join_member(&node, i + 1, pr_hash(pr_slice_str(node.name), w.cluster_id) | 1, &r->arena);
         r->self = i == c->cluster.self ? &w.members[i] : r->self;
     }

@@ -6,13 +6,10 @@
 #include <netdb.h>
 #include <unistd.h>
 
-#include "common/base/hex.h"
 #include "common/conf/joined.h"
 #include "common/net/bus/keys.h"
 #include "common/sys/clock.h"
 #include "scheduler/node/joining.h"
-
-enum { ADMIN_TOKEN_BYTES = 24 };
 
 /* Counts the addresses of that family that other machines may reach; *ret is the last. */
 static unsigned count_addresses(const struct ifaddrs *list, int family, char ret[NI_MAXHOST])
@@ -69,27 +66,6 @@ static int check_address(const char *address, struct pr_arena *arena, struct pr_
     return 0;
 }
 
-int sched_restore_machine_key(const struct pr_config *c, enum pr_role role, const char *name, struct pr_arena *arena,
-                              char **ret, struct pr_buf *reterr)
-{
-    struct pr_key_pair k = {0};
-    int rc = pr_key_pair_read(c->cluster.dir, role, &k, reterr);
-    if (rc == PR_ENOTFOUND) {
-        pr_buf_clear(reterr);
-        rc = pr_key_pair_make(role, pr_slice_str(name), &k) == 0
-                 ? pr_key_pair_write(c->cluster.dir, &k, reterr)
-                 : machine_fail(reterr,
-                                "cannot make a key: hostname becomes the name of this node, and may be too long");
-    }
-    if (rc == 0 && strcmp(k.node, name) != 0) {
-        pr_buf_printf(reterr, "%s has the keys of the node %s: move that folder away", c->cluster.dir, k.node);
-        rc = PR_EIO;
-    }
-    *ret = pr_arena_cstr(arena, pr_slice_str(k.public_key));
-    pr_key_pair_clear(&k);
-    return rc;
-}
-
 int sched_restore_machine_plan(struct restore_machine *m, const struct pr_config *c, struct pr_arena *arena,
                                struct pr_buf *reterr)
 {
@@ -101,10 +77,10 @@ int sched_restore_machine_plan(struct restore_machine *m, const struct pr_config
     m->zone = m->zone != NULL ? m->zone : c->cluster.zone;
     PR_TRY(check_address(address, arena, reterr));
     m->self = pr_joined_node(c, arena, name, address);
-    PR_TRY(sched_restore_machine_key(c, PR_ROLE_SCHEDULER, name, arena, &m->self.key, reterr));
+    PR_TRY(sched_machine_key(c->cluster.dir, PR_ROLE_SCHEDULER, name, arena, &m->self.key, reterr));
     for (unsigned role = PR_ROLE_INGRESS; role <= PR_ROLE_DELIVERER; role++) {
         char *key;
-        PR_TRY(sched_restore_machine_key(c, (enum pr_role)role, name, arena, &key, reterr));
+        PR_TRY(sched_machine_key(c->cluster.dir, (enum pr_role)role, name, arena, &key, reterr));
         m->keys[role - PR_ROLE_INGRESS] =
             (struct wire_admitted){pr_slice_str(key), pr_slice_str(m->self.name), role, pr_clock_now().wall.ms, 0};
     }
@@ -116,18 +92,12 @@ int sched_restore_machine_save(const struct restore_machine *m, const struct pr_
 {
     const struct pr_joined joined = {PR_JOIN_ROLES, m->self.name, m->self.address, m->zone};
     struct pr_roster *roster = pr_roster_new(record->cluster_id, record->revision, &m->self, 1);
-    uint8_t bytes[ADMIN_TOKEN_BYTES];
-    char token[2 * sizeof bytes];
-    pr_random_bytes(bytes, sizeof bytes);
-    pr_hex_write(bytes, sizeof bytes, token);
+    char token[SCHED_ADMIN_TOKEN_SIZE];
     int err = pr_joined_save_roster(c->cluster.dir, roster);
     if (err == 0)
-        err = pr_joined_save_file(c->cluster.dir, "admin-token", pr_slice(token, sizeof token));
-    if (err == 0)
-        err = pr_joined_save(c->cluster.dir, &joined);
+        err = sched_machine_save(c->cluster.dir, &joined, token);
     if (err != 0)
         pr_buf_printf(reterr, "cannot write in %s: %s", c->cluster.dir, strerrordesc_np(err));
-    pr_wipe(bytes, sizeof bytes);
     pr_wipe(token, sizeof token);
     pr_roster_unref(roster);
     return err == 0 ? 0 : PR_EIO;

@@ -17,9 +17,6 @@ struct restore_machine {
     struct wire_admitted keys[RESTORE_OWN_KEYS]; /* of its ingress and deliverer */
 };
 
-/* The public key of that role in cluster.dir, which is made if it is missing. */
-PR_MUST_USE int sched_restore_machine_key(const struct pr_config *c, enum pr_role role, const char *name,
-                                          struct pr_arena *arena, char **ret, struct pr_buf *reterr);
 /* Chooses the address, and makes the keys that it lacks. */
 PR_MUST_USE int sched_restore_machine_plan(struct restore_machine *m, const struct pr_config *c, struct pr_arena *arena,
                                            struct pr_buf *reterr);
