@@ -112,6 +112,8 @@ def changes(i):
 
 
 def comparable(value):
+    if isinstance(value, str):
+        return re.sub(r"master key \w{16}", "master key", value)
     if isinstance(value, dict):
         return {k: comparable(v) for k, v in value.items() if not VARIES.fullmatch(k)}
     return sorted(map(comparable, value), key=lambda v: json.dumps(v, sort_keys=True)) if isinstance(value, list) else value
