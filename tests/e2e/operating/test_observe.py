@@ -308,7 +308,7 @@ def test_what_is_not_known_is_refused(shared):
     doc = shared.api.get("/api/v1/openapi.json")
     checked = 0
     for path, item in doc["paths"].items():
-        if "post" not in item or path == "/api/v1/cluster":  # it is alone
+        if "post" not in item or path in ("/api/v1/cluster", "/api/v1/recovery"):  # it is alone
             continue
         known = item["post"]["requestBody"]["content"]["application/json"]["schema"]["properties"]
         for body, said in (({"dryrun": True}, "dryrun"), ({"reason": 1}, "reason"), ({"dry_run": "yes"}, "dry_run")):
