@@ -159,10 +159,11 @@ static void on_second(uv_timer_t *t)
     sched_statistics_tend(&n->statistics, sched_node_events(n), n->config);
     sched_remover_tend(&n->remover, sched_node_events(n), sched_node_cluster, n->config, sched_node_may_use(n, WIRE_LEVEL_SERVICE));
     sched_node_tend_eraser(n);
-    if (n->serving)
+    if (n->serving) { /* until then the identity belongs to the thread that joins */
         sched_backups_tend(&n->backups, &(struct backup_node){sched_node_events(n), n->metrics, pr_daemon_config_file(n->daemon),
                                                               n->identity.cluster_id}, n->config);
-    sched_uploader_tend(&n->uploader, sched_node_events(n), n->identity.cluster_id, n->config);
+        sched_uploader_tend(&n->uploader, sched_node_events(n), n->identity.cluster_id, n->config);
+    }
     sched_indexer_tend(&n->indexer, sched_node_events(n));
     sched_events_retain(sched_node_events(n), n->config);
     sched_webhooks_tend(n->webhooks, n->config);
