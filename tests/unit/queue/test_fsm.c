@@ -517,7 +517,7 @@ static void test_unreadable_entries_stop(void **state)
     assert_int_equal(pr_fsm_apply(w->fsm, 1, 1, pr_slice(entry, good.len), NULL), PR_EVERSION);
     assert_non_null(strstr(pr_fsm_error(w->fsm), "log entry 1"));
     memcpy(entry, good.ptr, good.len);
-    entry[24] = 99; /* an unknown command */
+    entry[24] = CMD_TYPE_NR; /* an unknown command */
     assert_int_equal(pr_fsm_apply(w->fsm, 1, 1, pr_slice(entry, good.len), NULL), PR_EVERSION);
     assert_int_equal(pr_fsm_apply(w->fsm, 1, 1, pr_slice(good.ptr, good.len - 8), NULL), PR_EPARSE);
     assert_true(pr_fsm_applied(w->fsm) == 0);
