@@ -78,6 +78,29 @@ admin:
   #   key: /etc/postrider/tls/admin.key
   #   ca_file: /etc/postrider/tls/ca.crt
   #   server_name: postrider.example.internal
+  # Also accept the tokens of an OpenID Connect provider. A user's groups decide the role.
+  # oidc:
+  #   issuer: https://login.example.com/realms/staff
+  #   audience: postrider
+  #   groups_claim: groups
+  #   groups:
+  #     - {name: mail-admins, role: admin}
+  #   # The provider's public keys, if the schedulers cannot fetch them.
+  #   keys_file: /etc/postrider/oidc-keys.json
+
+# Encrypted backups, and between them a journal. Keep a copy of the recovery key outside the cluster.
+# backup:
+#   to: s3://mail-backups/postrider
+#   key_file: /etc/postrider/recovery-key
+#   every: 6h
+#   keep: 7
+#   s3:
+#     endpoint: https://s3.example.com
+#     region: us-east-1
+#     credentials_file: /etc/postrider/s3-credentials
+
+# Set this before an upgrade from that release, to keep the way back open. Removing it makes the upgrade final.
+# rollback_to: 0.3.0
 
 # The schedulers make and share the master key that encrypts stored DKIM keys and webhook secrets, unless you supply it:
 # customers:
