@@ -450,7 +450,7 @@ def unpack_release(reader, version):
         reader.run(f"mkdir -p {version} && git -C {ROOT} archive {json.load(f)['commit']} deploy | tar -x -C {version}")
 
 
-@pytest.mark.parametrize("helm", HELMS, ids=os.path.basename)
+@pytest.mark.parametrize("helm", HELMS, ids=[os.path.basename(h) for h in HELMS])
 def test_released_keeps_its_size_and_secret_with_each_helm(reader, helm):
     """No pod runs: there is no such image."""
     namespace = os.path.basename(helm)
