@@ -301,7 +301,7 @@ def test_the_job_refuses_a_wrong_configuration(reader):
     r = reader.upgrade("--set config.ingress.trusted_networks={10.0.0.0/33}", check=False)
     assert r.returncode != 0 and reader.get("configmap postrider")["data"] == before
     assert "10.0.0.0/33" in r.stdout + r.stderr or reader.run("helm version --short").stdout.startswith("v3")
-    assert "10.0.0.0/33" in reader.run(inline(f"{KUBECTL} logs job")).stdout
+    assert "10.0.0.0/33" in reader.run(inline(f"{KUBECTL} logs job/postrider-upgrade")).stdout
 
 
 def test_a_scheduler_goes(reader):
