@@ -315,9 +315,9 @@ static int open_socket(struct pr_link *l, bool detour, struct pr_bus **socket)
     char *text = NULL;
     if (detour || socket == &l->scout)
         pr_wire_detour_identity(detour ? l->name : NULL, pr_random_seed(), &id);
-    else /* Routing ids must be short: a long node name is cut off; the boot id makes the id unique. */
-        pr_buf_printf(&id, "%c:%.*s:%016" PRIx64 ":%u:%u%s", s->role->name[0], PR_SLICE_ARG(node), s->boot_id, s->lane,
-                      l->session, socket == &l->bulk ? ":bulk" : "");
+    else /* Must be short, and never used before: a scheduler under a new name would take it for the old session. */
+        pr_buf_printf(&id, "%c:%.*s:%016" PRIx64 ":%u:%u:%u%s", s->role->name[0], PR_SLICE_ARG(node), s->boot_id,
+                      s->lane, l->node, l->session, socket == &l->bulk ? ":bulk" : "");
     int rc = pr_bus_connect(s->ctx, s->loop, address, pr_buf_slice(&id), on_frame, l, socket, &text);
     if (rc == 0)
         s->open_sockets++;

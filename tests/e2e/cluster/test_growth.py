@@ -103,6 +103,18 @@ def most_at_a_time(transactions):
     return max(itertools.accumulate(step for _, step in edges))
 
 
+def test_the_first_token_stops_no_delivery(growth):
+    """The deliverer moves to the scheduler's network socket. No shard gets a new leader, which would mend the session."""
+    g, box = growth, growth.box
+    wait_until(lambda: len(box.sink.all()) >= 20, 60, "mail is delivered")
+    g.cli.ok("join-token", "create", "--address", g.seed)
+    box.log("scheduler").wait("lane_up", 2, role="deliverer")
+    g.flows()
+    g.load.stop()
+    g.cli.ok("dest", "resume", "stopped.example")
+    wait_until(lambda: box.api.get("/api/v1/balance")["waiting"] == 0, 40, lambda: box.api.get("/api/v1/balance"), POLL)
+
+
 @pytest.mark.deadline(900)
 def test_one_three_nine_three(growth):
     g, box = growth, growth.box
