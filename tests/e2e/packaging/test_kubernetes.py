@@ -484,7 +484,8 @@ def install_release(reader, version, own_secret):
     del reader.values["config"]["written_for"]
     reader.set("backup.enabled", version == "0.3.0")
     reader.run(namespace + (f" && {version}/deploy/helm/make-keys.sh postrider | {KUBECTL} create -f -" if own_secret else ""))
-    reader.run(install.replace("deploy/", f"{version}/deploy/") + f" && {rollout}")
+    # The chart of 0.2.0 names the image of 0.1.0.
+    reader.run(install.replace("deploy/", f"{version}/deploy/") + f" --set image.tag={version} && {rollout}")
     reader.offer_dovecot()
     reader.send()
 
