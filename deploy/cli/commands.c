@@ -484,8 +484,8 @@ const struct cli_command cli_commands[] = {
      "only member. The others start empty, and come by `join` or `member add`; nodes of the old cluster cannot join.\n"
      "If the old cluster had spread its shards, no node needs room for all: run the command with --together on every node,\n"
      "with the same backup, cluster.nodes and NAME. Never reuse a NAME, even for one node that lost its disk.\n"
-     "If DIR holds several backups (`snapshot save --rotate`), the newest is used. When run as root, the files are owned by\n"
-     "--user, by default postrider (or nobody).\n"},
+     "If DIR holds several backups (`snapshot save --rotate`), the newest is used. It may also be the `queue` directory of a\n"
+     "stopped scheduler, which is only read. When run as root, the files are owned by --user, by default postrider (or nobody).\n"},
     {"secrets", "status", "", 0, 0, TAKES(CLI_NO_HEADERS), CLI_BACKUP, cli_cmd_secrets_status,
      "list the master keys, and how many stored secrets each encrypts",
      "Master keys encrypt the DKIM keys and webhook secrets that the cluster stores. Exit code 1: one of them is missing.\n"},

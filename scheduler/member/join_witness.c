@@ -87,7 +87,8 @@ static void report_fence(struct join *j, enum witness_fence fence)
               "return to a snapshot. It neither votes nor stores mail. Rebuild it, or shut it down if it is a "
               "clone."
             : "This scheduler is fenced: while it was down, another returned to a snapshot and went on. Its data "
-              "directory may have the only copy of accepted mail. Keep that directory.");
+              "directory may have the only copy of accepted mail. Keep that directory, and restore it on a spare "
+              "machine.");
 }
 
 /* The lock is not held while the disk works, because the bus needs it to answer. A disk that takes no writes is

@@ -102,12 +102,13 @@ static int adopt_shard(struct restoring *r, uint32_t shard)
 {
     char *to = shard_dir(r->temp, shard);
     char *copy = sched_path_in(to, "restored"), *db = sched_path_in(to, "db");
-    const struct raft_seed seed = {.db = db, .checkpoint = copy};
+    const struct raft_seed seed = {.db = db, .checkpoint = r->from.replicas ? NULL : copy};
     struct pr_buf error = {0};
     int rc = make_dir(to);
     r->end.next[shard] = 1;
     if (rc == 0 && r->from.saved[shard])
-        rc = checked(r, sched_restore_source_copy(&r->from, shard, copy, &r->why));
+        rc = checked(r, r->from.replicas ? sched_restore_source_replica(&r->from, shard, to, &r->why)
+                                         : sched_restore_source_copy(&r->from, shard, copy, &r->why));
     if (rc == 0 && r->from.saved[shard] && pr_raft_seed_adopt(&seed, &r->end.next[shard], shard == 0 ? &r->old_record : NULL, &error) != 0)
         rc = restore_fail(EXIT_FAILED, r->from.title, pr_buf_cstr(&error));
     pr_buf_fini(&error);

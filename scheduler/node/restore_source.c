@@ -4,12 +4,15 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/base/alloc.h"
 #include "common/sys/file.h"
 #include "scheduler/member/identity.h"
+#include "scheduler/storage/queue/rows.h"
+#include "scheduler/storage/raft/raft_seed.h"
 #include "scheduler/storage/store/kv_rocks.h"
 
 enum { COPY_BYTES = 1 << 20 };
@@ -50,6 +53,23 @@ static int copy_file(const char *from_dir, const char *to_dir, const char *name,
     return rc;
 }
 
+static bool is_dir(DIR *d, const char *name)
+{
+    struct stat st;
+    return fstatat(dirfd(d), name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISDIR(st.st_mode);
+}
+
+static int copy_dir(const char *from, const char *to, struct pr_buf *reterr);
+
+static int copy_subdir(const char *from_dir, const char *to_dir, const char *name, struct pr_buf *reterr)
+{
+    char *from = sched_path_in(from_dir, name), *to = sched_path_in(to_dir, name);
+    int rc = copy_dir(from, to, reterr);
+    pr_free(from);
+    pr_free(to);
+    return rc;
+}
+
 static int copy_dir(const char *from, const char *to, struct pr_buf *reterr)
 {
     char *piece = pr_malloc(COPY_BYTES);
@@ -57,7 +77,8 @@ static int copy_dir(const char *from, const char *to, struct pr_buf *reterr)
     int rc = d != NULL && mkdir(to, 0750) == 0 ? 0 : file_error(d == NULL ? from : to, reterr);
     for (struct dirent *e; rc == 0 && (e = readdir(d)) != NULL;)
         if (e->d_name[0] != '.')
-            rc = copy_file(from, to, e->d_name, piece, reterr);
+            rc = is_dir(d, e->d_name) ? copy_subdir(from, to, e->d_name, reterr)
+                                      : copy_file(from, to, e->d_name, piece, reterr);
     if (d != NULL)
         (void)closedir(d);
     pr_free(piece);
@@ -95,6 +116,72 @@ static int survey_directory(struct restore_source *s, struct pr_buf *reterr)
     pr_buf_fini(&path);
     pr_buf_fini(&text);
     return found ? 0 : PR_ENOTFOUND;
+}
+
+/* ---- the queue directory of a stopped scheduler ---- */
+
+static bool has_file(const char *dir, const char *name)
+{
+    char *path = sched_path_in(dir, name);
+    bool has = access(path, R_OK) == 0;
+    pr_free(path);
+    return has;
+}
+
+static bool is_in_use(const char *dir)
+{
+    char *path = sched_path_in(dir, "scheduler.lock");
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    bool used = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0;
+    if (fd >= 0)
+        (void)close(fd);
+    pr_free(path);
+    return used;
+}
+
+static int survey_replicas(struct restore_source *s, struct pr_buf *reterr)
+{
+    char name[24];
+    s->title = s->dir;
+    s->replicas = true;
+    for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++) {
+        (void)snprintf(name, sizeof name, "shard-%02u/db", i);
+        s->saved[i] = has_file(s->dir, name);
+    }
+    if (s->saved[0] && !is_in_use(s->dir))
+        return 0;
+    pr_buf_printf(reterr, "%s: %s", s->dir, s->saved[0] ? "its scheduler runs: stop it first" : "it has no shard 0");
+    return PR_ENOTFOUND;
+}
+
+/* An entry cannot be empty, and the restore removes this row anyway. */
+static int forget_deliverers(void *data, struct stage *state, struct cmd_batch *batch)
+{
+    struct pr_arena arena = {0};
+    const struct cmd c = pr_row_command(&(struct pr_row){ROW_MEMBERS, .gone = true}, &arena);
+    int rc = pr_cmd_batch_add(batch, &c);
+    (void)data, (void)state;
+    pr_arena_fini(&arena);
+    return rc;
+}
+
+int sched_restore_source_replica(const struct restore_source *s, uint32_t shard, const char *to, struct pr_buf *reterr)
+{
+    struct raft_seed_result result;
+    char *from = pr_strdup_printf("%s/shard-%02u", s->dir, shard);
+    char *db = sched_path_in(to, "db"), *log = sched_path_in(to, "log");
+    const struct raft_seed seed = {.db = db, .log = log, .node = 1, .amend = forget_deliverers};
+    int rc = copy_subdir(from, to, "db", reterr);
+    if (rc == 0)
+        rc = copy_subdir(from, to, "log", reterr);
+    if (rc == 0)
+        rc = pr_raft_seed_recover(&seed, 1, &result, reterr);
+    if (rc == 0 && pr_file_remove_tree(log) != 0)
+        rc = file_error(log, reterr);
+    pr_free(from);
+    pr_free(db);
+    pr_free(log);
+    return rc;
 }
 
 /* ---- a storage ---- */
@@ -135,7 +222,9 @@ static int download(struct restore_source *s, uint32_t shard, const char *to, st
 
 int sched_restore_source_open(struct restore_source *s, const struct pr_config *c, struct pr_buf *reterr)
 {
-    return s->dir != NULL ? survey_directory(s, reterr) : survey_storage(s, c, reterr);
+    if (s->dir == NULL)
+        return survey_storage(s, c, reterr);
+    return has_file(s->dir, "scheduler.lock") ? survey_replicas(s, reterr) : survey_directory(s, reterr);
 }
 
 int sched_restore_source_copy(struct restore_source *s, uint32_t shard, const char *to, struct pr_buf *reterr)

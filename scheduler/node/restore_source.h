@@ -1,5 +1,5 @@
 /* restore_source.h - the backup that is restored: a directory of `snapshot save`, which the command has checked, or one
- * in a storage, which is checked shard by shard as it arrives.
+ * in a storage, which is checked shard by shard as it arrives. Or the queue directory of a stopped scheduler.
  *
  * Owns: the storage and the manifest. Thread: that of the restore. Errors: any, with a sentence. */
 #ifndef PR_SCHEDULER_NODE_RESTORE_SOURCE_H
@@ -14,6 +14,7 @@ struct restore_source {
     const char *dir, *place, *wanted, *damaged;
 
     const char *title; /* for messages */
+    bool replicas;     /* dir is a queue directory */
     bool saved[WIRE_SHARDS_MAX];
     uint64_t bytes[WIRE_SHARDS_MAX];
     struct pr_storage *storage; /* NULL: a directory */
@@ -26,6 +27,9 @@ PR_MUST_USE int sched_restore_source_open(struct restore_source *s, const struct
 /* Copies a shard that is saved into a new directory. */
 PR_MUST_USE int sched_restore_source_copy(struct restore_source *s, uint32_t shard, const char *to,
                                           struct pr_buf *reterr);
+/* In its place, for `replicas`: makes TO/db, with all entries of the replica's log applied. */
+PR_MUST_USE int sched_restore_source_replica(const struct restore_source *s, uint32_t shard, const char *to,
+                                             struct pr_buf *reterr);
 void sched_restore_source_fini(struct restore_source *s);
 
 #endif

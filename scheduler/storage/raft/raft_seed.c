@@ -67,10 +67,10 @@ int pr_raft_seed_adopt(const struct raft_seed *s, uint64_t *ret_next_event, stru
     struct fsm *f = NULL;
     struct event_head head = {0};
     int err = open_state(s, &kv, &f, reterr);
-    if (err == 0)
+    if (err == 0 && s->checkpoint != NULL)
         err = pr_fsm_adopt(f, s->checkpoint, reterr);
     if (err == 0 && pr_fsm_applied(f) == 0) {
-        pr_buf_printf(reterr, "%s holds no queue", s->checkpoint);
+        pr_buf_printf(reterr, "%s holds no queue", s->checkpoint != NULL ? s->checkpoint : s->db);
         err = PR_ECORRUPT;
     }
     if (err == 0 && (err = pr_events_head(pr_fsm_stage(f), &head)) != 0)

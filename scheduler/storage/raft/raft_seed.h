@@ -19,7 +19,7 @@ enum {
 struct raft_seed {
     const char *db;         /* directory of the new database; created */
     const char *log;        /* directory of the new log; created */
-    const char *checkpoint; /* a complete one on the same filesystem; it is consumed */
+    const char *checkpoint; /* a complete one on the same filesystem; it is consumed. NULL: db is there already */
     uint64_t node;          /* the only voter */
     uint64_t now_ms;        /* wall clock */
     /* Adds commands of the caller's to the first entry of the new group. */

@@ -230,6 +230,21 @@ def test_the_last_copy_of_mail_is_not_overwritten():
         intact.start("scheduler")
         assert "only copy" in wait_until(lambda: c.problems("node_fenced"), 60)[0]["text"]
 
+        spare = c.new_machine()
+        restore, give_keys, delete_older = lines(PAGE, "--older-than AGE")
+        assert "stop it first" in spare.cli.run("restore", "--new-cluster", f"{intact.data}/queue").stderr
+        with open(f"{c.dir}/keys", "w", encoding="ascii") as f:
+            f.write(intact.cli.ok("secrets", "export"))
+        intact.stop("scheduler")
+        spare.type(restore, DIR=f"{intact.data}/queue")
+        spare.type(give_keys, FILE=f"{c.dir}/keys")
+        spare.start("scheduler")
+        wait_until(lambda: spare.is_ready("scheduler"), 60)
+        assert "no message matched" in spare.cli.run(*delete_older.replace("AGE", "1h").split()[1:]).stderr
+        spare.start("deliverer")
+        spare.cli.ok("dest", "resume", "*")
+        assert c.is_signed(c.sink.one("kept@dest.example").content)
+
 
 def test_a_missing_zone_and_a_missing_copy_of_the_keys_are_named():
     with joined(1) as c:

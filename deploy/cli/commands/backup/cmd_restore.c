@@ -117,8 +117,18 @@ static int restore(const struct cli *c, const struct pr_config *config, const ch
     return code;
 }
 
+static bool is_queue_directory(const char *dir)
+{
+    char *lock = pr_strdup_printf("%s/scheduler.lock", dir);
+    bool is = access(lock, F_OK) == 0;
+    pr_free(lock);
+    return is;
+}
+
 static int restore_directory(const struct cli *c, const struct pr_config *config)
 {
+    if (is_queue_directory(c->args[0]))
+        return restore(c, config, c->args[0]);
     struct backup b;
     struct pr_buf picked = {0};
     cli_rotate_pick(c->args[0], &picked);
