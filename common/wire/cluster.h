@@ -104,6 +104,7 @@ struct wire_cluster {
     uint32_t copies;           /* queue.copies as it is in force; 0 below WIRE_LEVEL_PLACEMENT */
     struct wire_place *places; /* by number of the shard */
     size_t n_places;           /* 0: there are only the homes, and each lives on every member; else >= n_homes */
+    bool stand_ins;            /* others may keep the limits of a home without a leader; never cleared */
     struct wire_key_owners key_owners;
     struct wire_join_token *tokens;
     size_t n_tokens;

@@ -164,6 +164,7 @@ void pr_wire_cluster_encode(const struct wire_cluster *c, struct pr_buf *out)
     p.n_preferred = c->n_preferred;
     p.preferred = c->preferred;
     p.copies = c->copies;
+    p.stand_ins = c->stand_ins;
     p.key_owners = pb_from(pr_wire_key_owners_encode(&c->key_owners, &arena));
     p.n_places = c->n_places;
     p.places = PB_ARRAY(&arena, Postrider__ShardPlace, postrider__shard_place__init, c->n_places);
@@ -211,6 +212,7 @@ int pr_wire_cluster_decode(struct pr_slice in, struct pr_arena *arena, struct wi
         .preferred = p->preferred,
         .n_preferred = p->n_preferred,
         .copies = p->copies,
+        .stand_ins = p->stand_ins != 0,
         .places = pr_arena_alloc(arena, p->n_places * sizeof *c.places),
         .n_places = p->n_places,
     };

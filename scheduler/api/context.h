@@ -30,6 +30,7 @@ struct node {
     pthread_mutex_t books_lock; /* held from reading the rows to setting `stops` and `silences` */
     struct stop_book *stops;
     struct leases *leases;
+    struct quota_stand_ins *stand_ins;
     struct silence_book *silences;
     struct pr_bus_ctx *bus_ctx;
     struct bus_server *_Atomic bus;

@@ -79,6 +79,12 @@ void sched_quota_keeper_stored(struct quota_keeper *k, struct pr_now now, uint64
 void sched_quota_keeper_bounds_stored(struct quota_keeper *k, struct pr_now now, uint32_t shard, bool ok);
 /* True: it is the next frame of the shard's session, so grants should go back the way it came. */
 bool sched_quota_keeper_ask(struct quota_keeper *k, struct pr_now now, const struct quota_ask *ask);
+/* A stand-in may have used the rates until then. */
+void sched_quota_keeper_rates_from(struct quota_keeper *k, pr_mono at);
+/* The shards that have not listed are known to have nothing. */
+void sched_quota_keeper_await_nobody(struct quota_keeper *k, struct pr_now now);
+/* It lends nothing from now on. True: all loans have ended. */
+bool sched_quota_keeper_drain(struct quota_keeper *k);
 /* Calendars may have changed. */
 void sched_quota_keeper_look(struct quota_keeper *k, struct pr_now now);
 /* What the tenant has used of its quota in this period; 0 if another keeper has it. */

@@ -128,7 +128,7 @@ void sched_account_refund(struct quota_account *a, uint64_t n)
 static bool has_room(struct quota_keeper *k, struct quota_account *a)
 {
     const struct sched_quota *q = &a->limit;
-    if (q->connections != 0 && a->out + unknown(k, a) >= q->connections)
+    if (k->draining || (q->connections != 0 && a->out + unknown(k, a) >= q->connections))
         return false;
     if (q->rate_count == 0 || a->level >= q->rate_per_ms)
         return true;

@@ -58,6 +58,28 @@ void sched_quota_keeper_look(struct quota_keeper *k, struct pr_now now)
     }
 }
 
+void sched_quota_keeper_rates_from(struct quota_keeper *k, pr_mono at)
+{
+    size_t it = 0;
+    if (at.ms <= k->begun.ms)
+        return;
+    k->begun = at;
+    for (struct quota_account *a; (a = pr_map_next(&k->accounts, &it, NULL)) != NULL;) {
+        a->level = 0;
+        a->filled = at;
+    }
+}
+
+bool sched_quota_keeper_drain(struct quota_keeper *k)
+{
+    size_t it = 0;
+    k->draining = true;
+    for (const struct quota_account *a; (a = pr_map_next(&k->accounts, &it, NULL)) != NULL;)
+        if (a->out > 0)
+            return false;
+    return true;
+}
+
 /* ---- loans ---- */
 
 static void loan_end(struct quota_keeper *k, struct quota_loan *l)
@@ -161,9 +183,16 @@ static void found(struct quota_keeper *k, struct quota_borrower *b)
     if (!b->missing)
         return;
     sched_quota_keeper_look(k, k->now);
-    k->begun.ms = PR_MIN(k->now.mono.ms, pr_mono_add(k->since, QUOTA_HANDOVER_MS).ms);
+    k->begun.ms = PR_MAX(k->begun.ms, PR_MIN(k->now.mono.ms, pr_mono_add(k->since, QUOTA_HANDOVER_MS).ms));
     b->missing = false;
     k->n_missing--;
+}
+
+void sched_quota_keeper_await_nobody(struct quota_keeper *k, struct pr_now now)
+{
+    k->now = now;
+    for (uint32_t i = 0; i < k->n_shards; i++)
+        found(k, &k->borrowers[i]);
 }
 
 static void set_silent(struct quota_keeper *k, struct quota_borrower *b, bool silent)

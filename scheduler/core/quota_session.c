@@ -38,7 +38,7 @@ uint64_t sched_quotas_unanswered_ms(const struct sched *s, uint32_t keeper)
 void sched_quota_keeper_known(struct sched *s, struct pr_now now, uint32_t keeper, uint64_t epoch)
 {
     sched_step_begin(s, now);
-    if (keeper < s->cfg.n_shards && epoch >= s->quotas->sessions[keeper].epoch) {
+    if (keeper < s->cfg.n_shards) {
         s->quotas->sessions[keeper].epoch = epoch;
         s->quotas->sessions[keeper].list = s->quotas->active = true;
     }

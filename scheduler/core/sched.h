@@ -294,7 +294,7 @@ void sched_resume_tenant(struct sched *s, struct pr_now now, struct pr_slice ten
 
 /* ---- quotas (quota.h) ---- */
 
-/* This epoch of a keeper, or a later one, is stored: no leader of this shard will listen to an earlier one. */
+/* The keeper to listen to. Unless it stands in, its epoch is stored: no leader of this shard will listen to an earlier one. */
 void sched_quota_keeper_known(struct sched *s, struct pr_now now, uint32_t keeper, uint64_t epoch);
 void sched_quota_grant(struct sched *s, struct pr_now now, const struct quota_grant *grant);
 /* Call it after each batch of events, and at its deadline: asks for what is wanted, and gives back what is not. */

@@ -133,13 +133,16 @@ static void tell_operator(struct node *n, uint32_t home, const struct leases_vie
     char subject[40];
     (void)snprintf(subject, sizeof subject, "destinations of shard %u", home);
     pr_problem(n->log, PR_PROBLEM_SHARD_DOWN, pr_slice_str(subject), PROBLEM_MS,
-               "This scheduler hears of no leader of shard %u, which keeps the limits of some destinations. %s", home,
-               v->stands_in ? "This scheduler keeps them meanwhile, so their mail in other shards moves."
+               "This scheduler hears of no leader of shard %u, which keeps the limits of some destinations and "
+               "tenants. %s",
+               home,
+               v->stands_in ? "This scheduler keeps them meanwhile, so their mail in other shards moves, unless it "
+                              "needs an hourly or daily quota that this shard counts."
                : v->possible
                    ? "Their mail waits in all shards, for about two minutes: then no connection that it has "
                      "lent can be open, and another scheduler takes over."
                    : "Their mail waits in all shards until it is back or recovered, because it may only be cut "
-                     "off. To take over takes more than half of at least six schedulers.");
+                     "off. To take over takes more than half of at least six schedulers, and written_for: 0.4.0.");
 }
 
 bool sched_lease_watch_look(struct node *n, pr_mono now, bool second)
@@ -163,9 +166,10 @@ bool sched_lease_watch_look(struct node *n, pr_mono now, bool second)
         save(n, &m);
     if (second && sched_leases_lacking_ms(n->leases, now) >= LEASES_LAST_MS)
         pr_problem(n->log, PR_PROBLEM_LINK_DOWN, PR_SLICE_LIT("most schedulers"), PROBLEM_MS,
-                   "This scheduler reaches fewer than half of the schedulers, so the others may be keeping its limits. "
-                   "It lends no connections and refuses idempotency keys. Bring them back, or recover their shards and "
-                   "remove them with `postrider member remove`.");
+                   "This scheduler reaches fewer than half of the schedulers, so the others may have taken over. It "
+                   "%srefuses idempotency keys. Bring them back, or recover their shards and remove them with "
+                   "`postrider member remove`.",
+                   map->c.stand_ins ? "lends no connections and " : "");
     for (uint32_t h = 0; second && map->c.n_places > 0 && h < map->c.n_homes; h++) {
         struct leases_view v = sched_leases_view(n->leases, h, now);
         if (v.backed)

@@ -16,6 +16,7 @@
 #include "scheduler/node/replica_start.h"
 #include "scheduler/node/reporter.h"
 #include "scheduler/node/lease_watch.h"
+#include "scheduler/shard/limits/shard_stand_in.h"
 #include "scheduler/state/leases.h"
 #include "scheduler/reputation/reputation.h"
 #include "scheduler/state/keyring.h"
@@ -251,6 +252,7 @@ int sched_node_group_start(struct node *n)
     pr_bulk_limits_default(&limits);
     n->budget = pr_bulk_budget_new(&limits);
     n->leases = sched_leases_new(n->boot_id);
+    n->stand_ins = sched_quota_stand_ins_new();
     int rc = know_myself(n);
     n->placed_before = n->identity.id != 0;
     if (rc == 0 && n->placed_before)
@@ -333,6 +335,7 @@ void sched_node_group_free(struct node *n)
         sched_peer_lanes_stop(n->peers);
     sched_join_stop(n->join);
     sched_directory_free(n->directory);
+    sched_quota_stand_ins_free(n->stand_ins);
     sched_leases_free(n->leases);
     pr_bulk_budget_free(n->budget);
     sched_identity_fini(&n->identity);

@@ -207,6 +207,7 @@ static void *start_one(void *data)
         .sources = n->sources,
         .stops = n->stops,
         .leases = n->leases,
+        .stand_ins = s->shard == 0 ? n->stand_ins : NULL,
         .silences = n->silences,
         .writes = n->writes,
         .replicas = &n->replicas,

@@ -78,13 +78,10 @@ static void on_timer(uv_timer_t *t)
 
 static void set_timer(struct shard *s)
 {
-    uint64_t wait = TIMER_MAX_MS;
-    if (s->leading) {
-        pr_mono now = pr_clock_now().mono;
-        pr_mono core = sched_deadline(s->sched), parts = sched_shard_parts_deadline(s);
-        uint64_t due_ms = PR_MIN(core.ms, parts.ms);
-        wait = due_ms <= now.ms ? 0 : PR_MIN(due_ms - now.ms, (uint64_t)TIMER_MAX_MS);
-    }
+    pr_mono now = pr_clock_now().mono, parts = sched_shard_parts_deadline(s);
+    pr_mono core = s->leading ? sched_deadline(s->sched) : PR_MONO_NEVER;
+    uint64_t due_ms = PR_MIN(core.ms, parts.ms);
+    uint64_t wait = due_ms <= now.ms ? 0 : PR_MIN(due_ms - now.ms, (uint64_t)TIMER_MAX_MS);
     (void)uv_timer_start(&thread_of(s)->timer, on_timer, wait, 0);
 }
 

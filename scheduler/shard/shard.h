@@ -33,7 +33,8 @@ struct shard_options {
     struct source_book *sources; /* NULL: all sources can be used */
     struct stop_book *stops;     /* NULL: nothing is suspended */
     struct silence_book *silences; /* NULL: all sources are wanted everywhere */
-    struct leases *leases;       /* NULL: it needs no lease for its keys */
+    struct leases *leases;       /* NULL: it needs no lease for its keys and quotas */
+    struct quota_stand_ins *stand_ins; /* for shard 0; NULL: none */
     struct writes *writes;         /* see writes.h; NULL: the shard writes to no other */
     struct replicas *replicas;     /* of this node; NULL: the shard reads nothing from shard 0 */
     struct customers *customers;   /* see customers.h; NULL: only the configuration has tenants */

@@ -29,6 +29,7 @@ const struct shard_part *const sched_shard_parts[] = {
     &sched_shard_publish_part,
     &sched_shard_tenants_part,
     &sched_shard_quotas_part,
+    &sched_shard_stand_in_part,
     &sched_shard_list_part,
     &sched_shard_customers_part, /* uses the freshness that the list has found */
     &sched_shard_confirm_part, /* finishes writes */
@@ -123,8 +124,9 @@ pr_mono sched_shard_parts_deadline(const struct shard *s)
 {
     pr_mono first = PR_MONO_NEVER;
     for (const struct shard_part *const *part = sched_shard_parts; *part != NULL; part++) {
-        pr_mono due = (*part)->deadline == NULL ? PR_MONO_NEVER : (*part)->deadline(s);
-        first.ms = PR_MIN(first.ms, due.ms);
+        pr_mono turn = (*part)->deadline == NULL || !s->leading ? PR_MONO_NEVER : (*part)->deadline(s);
+        pr_mono flush = (*part)->flush_at == NULL ? PR_MONO_NEVER : (*part)->flush_at(s);
+        first.ms = PR_MIN(first.ms, PR_MIN(turn.ms, flush.ms));
     }
     return first;
 }

@@ -12,6 +12,7 @@ struct shard_part {
     void (*fini)(struct shard *s);  /* after a fatal error, step_down was not called */
     void (*watch)(struct shard *s); /* once a second, on every replica */
     void (*flush)(struct shard *s); /* at the end of each turn, on every replica, after entries went to the log */
+    pr_mono (*flush_at)(const struct shard *s); /* when it needs the next flush */
 
     /* The others are for the leader. */
     void (*take_over)(struct shard *s);
@@ -38,7 +39,7 @@ extern const struct shard_part sched_shard_batch_part, sched_shard_blocked_part,
     sched_shard_stats_part, sched_shard_suppress_part, sched_shard_suspend_part, sched_shard_sweep_part,
     sched_shard_tls_reports_part, sched_shard_unread_part, sched_shard_walls_part, sched_shard_warmup_part,
     sched_shard_watchdog_part, sched_shard_writes_part;
-extern const struct shard_part sched_shard_campaigns_part, sched_shard_room_part;
+extern const struct shard_part sched_shard_campaigns_part, sched_shard_room_part, sched_shard_stand_in_part;
 extern const struct shard_part sched_shard_admission_part, sched_shard_queued_part;
 extern const struct shard_part sched_shard_announce_part, sched_shard_confirm_part, sched_shard_list_part;
 extern const struct shard_part sched_shard_copies_part, sched_shard_publish_part, sched_shard_stops_part;

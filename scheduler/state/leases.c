@@ -30,6 +30,7 @@ struct member {
 struct basis {
     size_t n; /* 0: the shard needs no lease, so nobody can take its place */
     uint64_t next_id;
+    bool limits; /* its limits need one too, not only its keys */
 };
 
 struct home {
@@ -38,6 +39,7 @@ struct home {
     pr_mono preferred; /* when the stand-in was last this node's choice */
     pr_mono lease;     /* of its gate, if that runs on this node */
     pr_mono inherited; /* until then an earlier process on this node may have something lent */
+    pr_mono tickets;   /* until then a keeper of quotas that stands in here may have some lent */
     bool lends;
 };
 
@@ -45,7 +47,7 @@ struct leases {
     pthread_mutex_t lock;
     uint64_t process, self;
     pr_mono started;
-    bool needs_leases, stepped, news;
+    bool needs_leases, limits_too, stepped, news;
     struct leases_memory memory, saved;
     struct member members[WIRE_MEMBERS_MAX];
     size_t n, staying;
@@ -92,7 +94,7 @@ void sched_leases_start(struct leases *l, const struct leases_memory *saved, boo
 {
     lock(l);
     l->memory = l->saved = *saved;
-    l->needs_leases = !alone;
+    l->needs_leases = l->limits_too = !alone;
     l->started = l->keys_saved = now;
     for (uint32_t s = 0; s < WIRE_SHARDS_MAX; s++)
         l->led[s] = s < WIRE_HOMES_MAX && saved->backed[s] != 0 ? (pr_mono){0} : now;
@@ -166,7 +168,7 @@ static uint64_t choose(const struct leases *l, uint32_t home, pr_mono now)
 
 static bool vouches(const struct leases *l, uint32_t home, pr_mono now)
 {
-    return l->memory.backed[home] == 0 && l->saved.backed[home] == 0 && (is_led(l, home, now) || l->basis[home].n == 0);
+    return l->memory.backed[home] == 0 && l->saved.backed[home] == 0 && (is_led(l, home, now) || !l->basis[home].limits);
 }
 
 static bool backs(const struct leases *l, uint32_t home, uint64_t member)
@@ -237,7 +239,7 @@ static struct wire_promise promise(struct leases *l, uint64_t to, pr_mono now)
         t.taken |= l->saved.backed[home] != 0 ? bit(home) : 0;
         t.backs |= backed ? bit(home) : 0;
         bool was_self = l->saved.backed[home] == l->self || l->saved.backed[home] == ANYBODY;
-        t.lends |= h->lends || (now.ms < h->inherited.ms && was_self) ? bit(home) : 0;
+        t.lends |= h->lends || now.ms < h->tickets.ms || (now.ms < h->inherited.ms && was_self) ? bit(home) : 0;
         if (vouched || backed)
             h->promised = now;
     }
@@ -315,11 +317,12 @@ bool sched_leases_step(struct leases *l, uint64_t self, const struct wire_cluste
     l->n_homes = c->n_homes;
     note_members(l, c);
     l->needs_leases = c->feature_level >= WIRE_LEVEL_RECOVERY && c->n_places > 0 && l->staying >= LEASES_MEMBERS_MIN;
+    l->limits_too = l->needs_leases && c->stand_ins;
     for (uint32_t s = 0; s < pr_wire_shards_end(c); s++) {
         if (pr_bits_has(led, s))
             l->led[s] = now;
         if (pr_bits_has(current, s) || !l->stepped)
-            l->basis[s] = (struct basis){l->needs_leases ? l->staying : 0, c->next_id};
+            l->basis[s] = (struct basis){l->needs_leases ? l->staying : 0, c->next_id, l->limits_too};
     }
     l->stepped = true;
     for (uint32_t h = 0; h < c->n_homes; h++)
@@ -371,7 +374,7 @@ bool sched_leases_home_may_lend(struct leases *l, uint32_t home, pr_mono now)
     if (l == NULL)
         return true;
     lock(l);
-    bool may = now.ms < l->homes[home].lease.ms || (!l->needs_leases && !is_taken(l, home, now));
+    bool may = now.ms < l->homes[home].lease.ms || (!l->limits_too && !is_taken(l, home, now));
     unlock(l);
     return may;
 }
@@ -394,14 +397,58 @@ static bool has_backers(const struct leases *l, uint32_t home, pr_mono now)
     return is_majority(l, home, n);
 }
 
+static bool may_stand_in(const struct leases *l, uint32_t home, pr_mono now)
+{
+    return l->stepped && backs(l, home, l->self) && now.ms >= l->homes[home].inherited.ms && has_backers(l, home, now);
+}
+
 bool sched_leases_may_stand_in(struct leases *l, uint32_t home, bool has_lent, pr_mono now)
 {
     lock(l);
-    struct home *h = &l->homes[home];
-    bool may = l->stepped && backs(l, home, l->self) && now.ms >= h->inherited.ms && has_backers(l, home, now);
-    h->lends = may || has_lent;
+    bool may = may_stand_in(l, home, now);
+    l->homes[home].lends = may || has_lent;
     unlock(l);
     return may;
+}
+
+bool sched_leases_claim_tickets(struct leases *l, uint32_t home, pr_mono now)
+{
+    lock(l);
+    bool may = may_stand_in(l, home, now);
+    if (may)
+        l->homes[home].tickets = pr_mono_add(now, LEASES_LENT_MS);
+    unlock(l);
+    return may;
+}
+
+void sched_leases_tickets_returned(struct leases *l, uint32_t home)
+{
+    lock(l);
+    l->homes[home].tickets = (pr_mono){0};
+    unlock(l);
+}
+
+bool sched_leases_has_lapsed(struct leases *l, uint32_t home, pr_mono now)
+{
+    size_t n = 0;
+    lock(l);
+    for (const struct member *m = l->members; m < l->members + l->n; m++)
+        n += !m->leaving && is_heard(m, now) && (m->said.taken & bit(home)) != 0;
+    bool lapsed = 2 * n > l->staying;
+    unlock(l);
+    return lapsed;
+}
+
+uint64_t sched_leases_stand_in(struct leases *l, uint32_t home, pr_mono now)
+{
+    uint64_t id = 0;
+    if (l == NULL)
+        return 0;
+    lock(l);
+    for (const struct member *m = l->members; id == 0 && m < l->members + l->n; m++)
+        id = (m->said.lends & bit(home)) != 0 && is_heard(m, now) ? m->id : 0;
+    unlock(l);
+    return id;
 }
 
 uint64_t sched_leases_lacking_ms(struct leases *l, pr_mono now)
@@ -439,7 +486,7 @@ struct leases_view sched_leases_view(struct leases *l, uint32_t home, pr_mono no
         heard += counts(l, m, home) && is_heard(m, now);
     struct leases_view v = {.leaderless_ms = pr_mono_since(now, l->led[home].ms != 0 ? l->led[home] : l->started),
                             .chosen = choose(l, home, now) == l->self,
-                            .possible = is_majority(l, home, heard),
+                            .possible = l->basis[home].limits && is_majority(l, home, heard),
                             .backed = backs(l, home, l->self),
                             .stands_in = l->homes[home].lends};
     unlock(l);

@@ -54,6 +54,13 @@ bool sched_leases_home_may_lend(struct leases *l, uint32_t home, pr_mono now);
 bool sched_leases_may_take_keys(struct leases *l, uint64_t revision, pr_mono now);
 /* May this node lend in place of the home? The others wait for it until a call with has_lent false gets a no. */
 bool sched_leases_may_stand_in(struct leases *l, uint32_t home, bool has_lent, pr_mono now);
+/* The same for a keeper of quotas. After a yes, the others wait until its tickets are returned, or have ended. */
+bool sched_leases_claim_tickets(struct leases *l, uint32_t home, pr_mono now);
+void sched_leases_tickets_returned(struct leases *l, uint32_t home);
+/* Most members back a stand-in, so all that the home itself has lent has ended. */
+bool sched_leases_has_lapsed(struct leases *l, uint32_t home, pr_mono now);
+/* The member that stands in for the home; 0: none. l may be NULL. */
+uint64_t sched_leases_stand_in(struct leases *l, uint32_t home, pr_mono now);
 
 /* For how long this node has needed a lease and had none; else 0. */
 uint64_t sched_leases_lacking_ms(struct leases *l, pr_mono now);
@@ -65,7 +72,7 @@ bool sched_leases_keys_fenced(struct leases *l, uint32_t shard, uint64_t revisio
 struct leases_view {
     uint64_t leaderless_ms;
     bool chosen;    /* this node would stand in, as far as it knows */
-    bool possible;  /* it hears enough members for that */
+    bool possible;  /* the cluster allows that, and it hears enough members */
     bool backed;    /* it backs itself */
     bool stands_in; /* it has lent, or may */
 };

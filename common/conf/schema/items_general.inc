@@ -4,7 +4,7 @@
              "lists are joined; a single value or named entry may appear in only one file."},
     {.path = "written_for", .type = CONF_ENUM, FIELD(written_for), .def = "0.1.0", .choices = PR_RELEASES,
      .help = "The release that this configuration was written or last reviewed for. `postrider config check` and the scheduler's log name "
-             "the settings that later releases treat differently. It has no effect on mail."},
+             "the settings that later releases treat differently. From 0.4.0 it also opts in to the changes that the upgrade guide marks so."},
     {.path = "rollback_to", .type = CONF_CHOICE, FIELD(rollback_to), .choices = "0.3.0", .def_help = "none", .reload = PR_CONF_RESTART,
      .help = "After an upgrade from this release, the queue stays readable for it, and features that store new kinds of data wait. "
              "The upgrade is final once all schedulers have started without the setting."},

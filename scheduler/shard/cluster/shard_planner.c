@@ -2,6 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/net/problems.h"
+#include "common/wire/version.h"
 #include "scheduler/member/key_moves.h"
 #include "scheduler/member/planner.h"
 #include "scheduler/shard/shard_clock.h"
@@ -147,6 +148,15 @@ static void note_lost(struct shard *s, struct plan *p)
     }
 }
 
+/* Opt-in, because a scheduler then delivers only while it reaches half of the members. */
+static void allow_stand_ins(const struct shard *s, struct plan *p)
+{
+    if (p->c.stand_ins || s->config->written_for < PR_RELEASE_0_4 || p->c.feature_level < WIRE_LEVEL_RECOVERY ||
+        p->c.n < LEASES_MEMBERS_MIN)
+        return;
+    p->c.stand_ins = p->changed = true;
+}
+
 const struct wire_cluster *sched_shard_planner_next(struct shard *s)
 {
     if (s->o.directory == NULL)
@@ -156,6 +166,7 @@ const struct wire_cluster *sched_shard_planner_next(struct shard *s)
     if (s->planner->outage.ms != 0 && pr_mono_since(pr_clock_now().mono, s->planner->outage) < p->heal_after_ms)
         p->heal_after_ms = 0;
     sched_planner_step(p, s->config->queue.copies);
+    allow_stand_ins(s, p);
     log_old_lanes(s, p);
     if (!p->changed && sched_placement_is_balanced(p))
         s->planner->balanced = s->map->c.revision;

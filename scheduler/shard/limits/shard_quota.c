@@ -9,15 +9,18 @@
 
 #include "common/base/alloc.h"
 #include "common/net/problems.h"
+#include "common/wire/stand_in.h"
 #include "common/wire/version.h"
 #include "scheduler/member/hosts.h"
 #include "scheduler/shard/limits/quota_rows.h"
 #include "scheduler/shard/limits/shard_blocked.h"
+#include "scheduler/shard/limits/shard_stand_in.h"
 #include "scheduler/shard/limits/shard_tenants.h"
 #include "scheduler/shard/limits/shard_warmup.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_parts.h"
+#include "scheduler/state/leases.h"
 
 enum { HERE = 0 /* no member has this id */, STUCK_MS = 60000, PROBLEM_MS = 5000 };
 
@@ -38,6 +41,9 @@ struct shard_quotas {
     bool known_keeper[WIRE_HOMES_MAX], known_borrower[WIRE_SHARDS_MAX];
     struct way keeper_at[WIRE_HOMES_MAX], borrower_at[WIRE_SHARDS_MAX];
     uint64_t keeper_epochs[WIRE_HOMES_MAX]; /* that answered through them */
+    uint64_t stand_ins[WIRE_HOMES_MAX];     /* the epoch of the one that lends in place of each home; 0: none */
+    pr_mono unleased;                       /* when this home last lacked its lease */
+    bool lapsed;                            /* for so long that no shard has tickets of an earlier keeper */
     const struct way *asker;                /* during an ask */
 };
 
@@ -94,6 +100,18 @@ static void send_frame(struct shard *s, uint32_t shard, const struct way *way, s
     pr_buf_fini(&out);
 }
 
+void sched_shard_quota_send(struct shard *s, uint64_t member, uint32_t shard, struct wire_peer_msg *f)
+{
+    struct pr_buf out = {0};
+    f->level = WIRE_LEVEL_TYPED_FRAMES;
+    pr_wire_peer_encode(f, &out);
+    if (member == HERE || member == self(s))
+        send_here(s, shard, pr_buf_slice(&out));
+    else if (s->o.to_peer != NULL)
+        s->o.to_peer(s->o.data, member, PR_PEER_RAFT, shard, pr_buf_slice(&out));
+    pr_buf_fini(&out);
+}
+
 static void relay(struct shard *s, uint64_t from, uint32_t shard, struct wire_peer_msg *f)
 {
     uint64_t term, leader = shard != s->o.id ? known_leader(s, shard) : s->raft == NULL ? 0 : pr_wire_member_of(pr_raft_host_leader(s->raft, &term));
@@ -107,7 +125,13 @@ void sched_shard_quota_ask(void *data, const struct quota_ask *ask)
 {
     struct shard *s = data;
     struct shard_quotas *q = s->quotas;
-    if (ask->epoch == 0 && ask->complaint.len == 0)
+    bool searches = ask->epoch == 0 && ask->complaint.len == 0;
+    uint64_t stand_in = searches || q->stand_ins[ask->keeper] != 0 ? sched_leases_stand_in(s->o.leases, ask->keeper, pr_clock_now().mono) : 0;
+    if (stand_in != 0) {
+        sched_shard_quota_send(s, stand_in, 0, &(struct wire_peer_msg){.type = WIRE_PEER_QUOTA_ASK, .ask = *ask});
+        return;
+    }
+    if (searches)
         q->known_keeper[ask->keeper] = false;
     /* A shard that has nothing would not notice that its listing is lost. */
     bool known = ask->epoch != 0 && q->known_keeper[ask->keeper] && (ask->seq > 1 || ask->n > 0);
@@ -142,11 +166,32 @@ struct quota_keeper *sched_shard_keeper(struct shard *s)
     return s->quotas->keeper = k;
 }
 
+/* False: a stand-in may be lending, so the keeper says nothing. */
+static bool keeper_may_lend(struct shard *s)
+{
+    struct shard_quotas *q = s->quotas;
+    pr_mono now = pr_clock_now().mono;
+    if (s->o.id >= s->o.n_homes)
+        return false;
+    if (!sched_leases_home_may_lend(s->o.leases, s->o.id, now)) {
+        q->unleased = now;
+        q->lapsed = q->lapsed || sched_leases_has_lapsed(s->o.leases, s->o.id, now);
+        return false;
+    }
+    if (q->keeper == NULL)
+        return false;
+    if (q->lapsed)
+        sched_quota_keeper_await_nobody(q->keeper, sched_shard_now(s));
+    q->lapsed = false;
+    sched_quota_keeper_rates_from(q->keeper, q->unleased);
+    return true;
+}
+
 static void ask_came(struct shard *s, struct way from, const struct quota_ask *ask)
 {
     struct shard_quotas *q = s->quotas;
     struct quota_keeper *k = sched_shard_keeper(s);
-    if (k == NULL) /* the shard asks again */
+    if (!keeper_may_lend(s)) /* the shard asks again */
         return;
     if (sched_shard_may_use(s, WIRE_LEVEL_ISOLATION) || ask->shard >= s->o.n_homes) /* this shard may be late to learn the level */
         sched_quota_keeper_record(k);
@@ -176,6 +221,7 @@ static void fence_ended(struct shard *s, void *data, int error)
     if (error != 0 || w->epoch < q->fences[w->keeper])
         return; /* the keeper says it again */
     q->fences[w->keeper] = w->epoch;
+    q->stand_ins[w->keeper] = 0;
     sched_quota_keeper_known(s->sched, sched_shard_now(s), w->keeper, w->epoch);
 }
 
@@ -188,11 +234,29 @@ static void store_fence(struct shard *s, uint32_t keeper, uint64_t epoch)
         s->quotas->fences_open[keeper] = epoch;
 }
 
+/* The leases let either the home or one stand-in speak, so the shard follows whichever it hears. */
+static void follow(struct shard *s, uint32_t keeper, uint64_t stand_in)
+{
+    struct shard_quotas *q = s->quotas;
+    if (q->stand_ins[keeper] == stand_in)
+        return;
+    q->stand_ins[keeper] = stand_in;
+    sched_quota_keeper_known(s->sched, sched_shard_now(s), keeper, stand_in != 0 ? stand_in : q->fences[keeper]);
+}
+
 static void grant_came(struct shard *s, struct way from, const struct quota_grant *g)
 {
     struct shard_quotas *q = s->quotas;
-    if (g->keeper >= s->o.n_homes || g->epoch < q->fences[g->keeper] || g->epoch == 0)
+    if (g->keeper >= s->o.n_homes || g->epoch == 0)
         return;
+    if (pr_wire_is_stand_in(g->epoch)) {
+        follow(s, g->keeper, g->epoch);
+        sched_quota_grant(s->sched, sched_shard_now(s), g);
+        return;
+    }
+    if (g->epoch < q->fences[g->keeper])
+        return;
+    follow(s, g->keeper, 0);
     if (!q->known_keeper[g->keeper] || g->epoch > q->keeper_epochs[g->keeper]) {
         q->known_keeper[g->keeper] = true;
         q->keeper_at[g->keeper] = from;
@@ -219,6 +283,8 @@ void sched_shard_quota_heard(struct shard *s, uint64_t from, struct wire_peer_ms
     uint32_t shard = m->type == WIRE_PEER_QUOTA_ASK ? m->ask.keeper : m->grant.shard;
     if (s->leading && m->level >= WIRE_LEVEL_ISOLATION)
         all_are_new(s);
+    if (m->type == WIRE_PEER_QUOTA_ASK && !m->relayed && sched_shard_stand_in_ask(s, from, &m->ask))
+        return;
     if (!s->leading || shard != s->o.id)
         relay(s, from, shard, m);
     else if (m->type == WIRE_PEER_QUOTA_ASK)
@@ -295,13 +361,14 @@ static void end(struct shard *s)
 static void turn(struct shard *s)
 {
     sched_quotas_ask(s->sched, sched_shard_now(s));
-    if (s->quotas->keeper != NULL)
+    if (keeper_may_lend(s))
         sched_quota_keeper_tick(s->quotas->keeper, sched_shard_now(s));
 }
 
 static pr_mono deadline(const struct shard *s)
 {
-    pr_mono keeper = s->quotas->keeper == NULL ? PR_MONO_NEVER : sched_quota_keeper_deadline(s->quotas->keeper);
+    bool lends = s->quotas->keeper != NULL && sched_leases_home_may_lend(s->o.leases, s->o.id, pr_clock_now().mono);
+    pr_mono keeper = lends ? sched_quota_keeper_deadline(s->quotas->keeper) : PR_MONO_NEVER;
     return (pr_mono){PR_MIN(keeper.ms, sched_quotas_deadline(s->sched).ms)};
 }
 

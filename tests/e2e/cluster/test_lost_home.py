@@ -16,10 +16,12 @@ from harness.sink import Slow
 from harness.wait import wait_until
 
 HOMES = 2
+SHARED = [f"shared{i}.example" for i in range(6)]  # enough for each home to keep the tenant's limit of one
 CONFIG = {
+    "written_for": "0.4.0",
     "queue": {"shards": HOMES, "delay_warning": "0s"},
     "cluster": {"heal_after": "10s", "retire_after": "2s"},
-    "limits": [{"destination": "*", "connections": 3}],
+    "limits": [{"destination": "*", "connections": 3}, *({"destination": d, "connections_per_tenant": 1} for d in SHARED)],
     "ingress": {"threads": 1},
     "log": {"level": "info"},
 }
@@ -35,15 +37,16 @@ def home_of(domain):
 
 
 class World:
-    """Three destinations of one home: an ordinary one, one that an operator has limited further, and a suspended one."""
+    """Three destinations of one home: an ordinary one, one that an operator has limited further, and a suspended one.
+    And some where the tenant has a limit."""
 
     def __init__(self, c, home):
         self.c, self.home, self.numbers, self.sent = c, home, itertools.count(), []
         names = (name for i in itertools.count() if home_of(name := f"d{i}.example") == home)
-        self.sinks = {n: c.new_sink(host=c.host(), rules={"eod": lambda *_: Slow(0.2)}) for n in itertools.islice(names, 3)}
+        self.plain, self.narrow, self.stopped = own = list(itertools.islice(names, 3))
+        self.sinks = {n: c.new_sink(host=c.host(), rules={"eod": lambda *_: Slow(0.2)}) for n in own + SHARED}
         for name, sink in self.sinks.items():
             c.dns.mx(name, (10, "mx." + name, sink.host))
-        self.plain, self.narrow, self.stopped = self.sinks
         for words in (("set", self.narrow, "--connections", "1", "--rate", "2/s", "--for", "1d"), ("suspend", self.stopped)):
             wait_until(lambda words=words: Cli(c).run("dest", *words).returncode == 0, 60, str(words))
         self.send(8)
@@ -55,14 +58,17 @@ class World:
                 wait_until(lambda to=to: self.c.client.ok(simple(to)), 60, to)
                 self.sent.append(to)
 
-    def wait_delivered(self, seconds):
+    def wait_delivered(self, seconds, but=()):
         def missing():
             arrived = {t.rcpts[0] for sink in self.sinks.values() for t in sink.all()}
-            return [to for to in self.sent if to not in arrived and not to.endswith(self.stopped)]
+            return [to for to in self.sent if to not in arrived and not to.endswith((self.stopped, *but))]
 
         wait_until(lambda: not missing(), seconds, missing, poll=0.5)
         most = [sink.max_open for sink in self.sinks.values()]
-        assert most[0] <= 3 and most[1:] == [1, 0]
+        assert most[0] <= 3 and most[1:3] == [1, 0]
+        for name in SHARED:
+            dots = sorted(t.dot for t in self.sinks[name].all())
+            assert all(b - a >= 0.2 for a, b in itertools.pairwise(dots)), f"two messages at a time to {name}"
         times = [t.started for t in self.sinks[self.narrow].all()]
         assert all(b - a > 3 for a, b in zip(times, times[10:], strict=False))  # five seconds, less the receiver's delays
 
@@ -119,12 +125,12 @@ def test_keys_leave_a_shard_that_is_cut_off(request):
         assert not post("repeated")[0] & lost
 
 
-def there_and_back(w, back):
+def there_and_back(w, back, waiting=()):
     wait_until(lambda: w.told("for about two minutes"), 90, "the operator is told", poll=1)
     w.send(8)
     wait_until(lambda: w.told("keeps them meanwhile"), 240, "another node stands in", poll=1)
     w.send(8)
-    w.wait_delivered(60)
+    w.wait_delivered(60, but=waiting)
     w.send(12)
     back()
     w.send(8)
@@ -142,7 +148,7 @@ def test_a_home_that_is_cut_off(request):
         cut = set(sorted(c.places()[1])[-3:])
         c.network.split(cut, set(c.nodes) - cut)
         wait_until(lambda: c.leaders().get(1) in cut, 60, c.leaders)
-        there_and_back(w, c.network.heal)
+        there_and_back(w, c.network.heal, waiting=SHARED)  # shards behind the cut get no tickets
 
 
 @pytest.mark.soak

@@ -34,7 +34,7 @@ struct world {
     uint64_t seed;
     pr_mono now, home_lent;
     unsigned n, leader, side[NODES];
-    bool faults, fenced, home_lends, stands_in;
+    bool opted_out, faults, fenced, home_lends, stands_in;
     struct node nodes[NODES];
     struct frame frames[FRAMES];
     struct wire_member members[NODES];
@@ -104,7 +104,8 @@ static void step_node(struct world *w, unsigned i)
                              .members = w->members,
                              .n = w->n,
                              .places = w->places,
-                             .n_places = 3};
+                             .n_places = 3,
+                             .stand_ins = !w->opted_out};
     struct pr_bits led = {0};
     struct leases_memory m;
     pr_bits_add(&led, 0);
@@ -138,7 +139,9 @@ static void act(struct world *w, unsigned i)
         w->home_lent = pr_mono_add(w->now, LEASES_LENT_MS);
         w->home_lends = w->home_lends || i == w->leader;
     }
-    if (sched_leases_may_stand_in(n->w, HOME, w->now.ms < n->lent.ms, w->now)) {
+    bool tickets = w->seed % 4 < 2; /* else connections */
+    if (tickets ? sched_leases_claim_tickets(n->w, HOME, w->now)
+                : sched_leases_may_stand_in(n->w, HOME, w->now.ms < n->lent.ms, w->now)) {
         assert_nothing_lent(w, i);
         if (w->now.ms < w->home_lent.ms)
             fail_msg("seed %u at %u ms: the home still has something lent", (unsigned)w->seed, (unsigned)w->now.ms);
@@ -146,6 +149,7 @@ static void act(struct world *w, unsigned i)
         w->stands_in = true;
     } else if (!w->faults || chance(w, 100)) {
         n->lent = (pr_mono){0}; /* the lanes have given it back */
+        sched_leases_tickets_returned(n->w, HOME);
     }
     w->fenced = w->fenced || sched_leases_keys_fenced(n->w, HOME, NEW_RECORD);
     if (w->fenced && sched_leases_may_take_keys(n->w, OLD_RECORD, w->now))
@@ -255,6 +259,18 @@ static void test_no_majority(void **state)
     }
 }
 
+static void test_limits_stay_with_their_home_by_default(void **state)
+{
+    struct world *w = world_new(1, 9);
+    (void)state;
+    w->opted_out = true;
+    run(w, 2000);
+    w->side[0] = w->side[1] = w->side[2] = 1;
+    run(w, 200000);
+    assert_true(w->home_lends && !w->stands_in);
+    world_free(w);
+}
+
 static void test_a_leaving_member_still_serves(void **state)
 {
     struct world *w = world_new(1, 8);
@@ -269,6 +285,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_there_and_back), cmocka_unit_test(test_no_majority),
                                        cmocka_unit_test(test_a_leaving_member_still_serves),
+                                       cmocka_unit_test(test_limits_stay_with_their_home_by_default),
                                        cmocka_unit_test(test_never_two)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

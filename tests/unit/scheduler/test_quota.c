@@ -185,6 +185,35 @@ static void test_a_purse_learns_its_class_after_an_upgrade(void **unused)
     rig_free(r);
 }
 
+static void test_a_stand_in_hands_back_when_its_loans_have_ended(void **unused)
+{
+    struct rig *r = rig_new((struct sched_quota){.connections = 5}, NULL, SHARDS);
+    (void)unused;
+    assert_int_equal(state(r, 0, MAIL_CLASS_NORMAL, (struct quota_ask_item){.want = 1}), 1);
+    assert_false(sched_quota_keeper_drain(r->keeper));
+    assert_int_equal(state(r, 0, MAIL_CLASS_NORMAL, (struct quota_ask_item){.busy = 1, .want = 2}), 0);
+    assert_false(sched_quota_keeper_drain(r->keeper));
+    assert_int_equal(state(r, 0, MAIL_CLASS_NORMAL, (struct quota_ask_item){.want = 2}), 0);
+    assert_true(sched_quota_keeper_drain(r->keeper));
+    rig_free(r);
+}
+
+static void test_a_rate_starts_empty_after_a_stand_in(void **unused)
+{
+    struct rig *r = rig_new((struct sched_quota){.rate_count = 1, .rate_per_ms = 60000}, NULL, SHARDS);
+    (void)unused;
+    pass(r, 600000);
+    sched_quota_keeper_rates_from(r->keeper, r->now.mono);
+    assert_int_equal(state(r, 0, MAIL_CLASS_NORMAL, (struct quota_ask_item){.want = 2}), 0);
+    for (int s = 1; s <= 60; s++) {
+        assert_int_equal(r->got[0][MAIL_CLASS_NORMAL].total, 0);
+        say(r, 0, NULL);
+        pass(r, 1000);
+    }
+    assert_int_equal(r->got[0][MAIL_CLASS_NORMAL].total, 1);
+    rig_free(r);
+}
+
 static void test_stored_rows_count(void **unused)
 {
     const struct warmup_record record = {.first_day = DAY, .day = DAY, .lent = 2};
@@ -341,6 +370,8 @@ int main(void)
         cmocka_unit_test(test_a_default_reserve_follows_transactional_mail),
         cmocka_unit_test(test_a_reserve_is_left_for_transactional_mail),
         cmocka_unit_test(test_a_purse_learns_its_class_after_an_upgrade),
+        cmocka_unit_test(test_a_stand_in_hands_back_when_its_loans_have_ended),
+        cmocka_unit_test(test_a_rate_starts_empty_after_a_stand_in),
         cmocka_unit_test(test_stored_rows_count),
         cmocka_unit_test(test_counts_that_a_recovery_has_lost_are_made_up),
         cmocka_unit_test(test_a_quota_recovers_from_a_clock_that_was_ahead),
