@@ -1,6 +1,5 @@
 """Temporary limits set by an operator: the whole cluster keeps them, also when leaders change, and they end by themselves."""
 import signal
-import threading
 import time
 
 import pytest
@@ -8,7 +7,7 @@ import pytest
 from harness.admin import ApiError
 from harness.cli import Cli
 from harness.cluster import Cluster
-from harness.sink import Hold, Slow
+from harness.sink import Slow
 from harness.wait import wait_until
 from harness.many import submit_many
 
@@ -17,6 +16,7 @@ CONFIG = {
     "limits": [{"destination": "*", "connections": 8}],
     "providers": [{"name": "big", "domains": ["big.example"]}],
 }
+BACKLOG = 700
 
 
 def slow_site(box, domain, seconds=0.2):
@@ -41,41 +41,21 @@ def more(s, n):
     s.wait(n=have + n, timeout=60)
 
 
-class Turnstile:
-    """Lets in as many messages as it is told to, however fast the machine is; the others keep their connections waiting."""
+def busy_site(box):
+    """All 8 connections are open, and have mail for long. Replies come at one quick pace: if they got slower with more
+    connections, the gate would take the site for a tarpit and try fewer."""
+    s = slow_site(box, "slow.example", 0.4)
+    Cli(box).ok("dest", "suspend", "slow.example")
+    submit_many(box, "slow.example", BACKLOG)
+    Cli(box).ok("dest", "resume", "slow.example")
+    wait_until(lambda: s.open == 8, 40, lambda: f"all connections are used, not {s.open}")
+    return s
 
-    def __init__(self):
-        self.passes, self.given = threading.Semaphore(0), 0
 
-    def wait(self, timeout=None):
-        return self.passes.acquire(timeout=timeout)
-
-    def more(self, s, n):
-        self.given += n
-        self.passes.release(n)
-        s.wait(n=self.given, timeout=60)
-
-    def until_at_most(self, s, n):
-        """Each connection above the limit ends with its message. The pause lets the limit arrive before the mail is used up."""
-        def fell():
-            if s.open > n:
-                self.more(s, 1)
-            return s.open <= n
-        wait_until(fell, 40, lambda: f"{s.open} connections open, {n} allowed", poll=0.2)
-        from_now_on(s, n)
-
-    def until_open(self, s, n):
-        """Slots that move between deliverers are free only when the one who loses them has ended its messages, so some must pass.
-        One passes for each connection, because the gate adds connections only where they deliver more."""
-        seen = []
-
-        def reached():
-            seen.append(s.open)
-            if 0 < s.open < n and seen[-4:] == [s.open] * 4:
-                self.more(s, s.open)
-                seen.clear()
-            return s.open == n
-        wait_until(reached, 40, lambda: f"all connections are used, not {s.open}", poll=0.5)
+def drain(s):
+    s.rules.clear()
+    s.wait(n=BACKLOG, timeout=120)
+    assert s.max_open <= 8
 
 
 @pytest.fixture
@@ -88,16 +68,13 @@ def in_force(box, scope="destination"):
 
 
 def test_lower_and_back(shared, cli):
-    s, door = slow_site(shared, "slow.example"), Turnstile()
-    s.rules["eod"] = Hold(door)
-    submit_many(shared, "slow.example", 150)
-    door.until_open(s, 8)
+    s = busy_site(shared)
     assert "connections 2 (before: 8)" in cli.ok("dest", "set", "slow.example", "--connections", "2", "--dry-run")
     assert in_force(shared) == 0
     out = cli.ok("dest", "set", "slow.example", "--connections", "2", "--for", "2h", "--reason", "they complain")
     assert "connections 2 (before: 8) for 2h" in out
-    door.until_at_most(s, 2)
-    door.more(s, 20)
+    from_now_on(s, 2)
+    more(s, 20)
     assert s.max_open == 2
     wait_until(lambda: shared.api.get("/api/v1/destinations/slow.example")["connections"] == 2, 20, "the deliverer reports both")
     d = shared.api.get("/api/v1/destinations/slow.example")
@@ -109,13 +86,11 @@ def test_lower_and_back(shared, cli):
     assert "set limits" in cli.ok("audit") and "slow.example connections=2" in cli.ok("audit")
     # A reload leaves it alone: it stands over whatever the file says.
     shared.processes["scheduler"].signal(signal.SIGHUP)
-    door.more(s, 10)
+    more(s, 10)
     assert s.max_open == 2
     cli.ok("dest", "unset", "slow.example", "--reason", "all is well")
     wait_until(lambda: s.max_open > 2, 20, "more than two again")
-    door.passes.release(1000)
-    s.wait(n=150, timeout=60)
-    assert s.max_open <= 8
+    drain(s)
     assert cli.run("dest", "unset", "slow.example").returncode == 3
 
 
@@ -173,30 +148,23 @@ def test_leader_dies(request):
     try:
         c.start()
         c.wait_spread()
-        door = Turnstile()
-        s = c.new_sink(host=c.host(), rules={"eod": Hold(door)})
-        c.dns.mx("slow.example", (10, "mx.slow.example", s.host))
-        cli = Cli(c)
-        submit_many(c, "slow.example", 150)
-        door.until_open(s, 8)
+        s, cli = busy_site(c), Cli(c)
         cli.ok("dest", "set", "slow.example", "--connections", "2", "--for", "1h")
         end = c.api.get("/api/v1/overrides")["overrides"][0]["until_ms"]
-        door.until_at_most(s, 2)
+        from_now_on(s, 2)
         gate = wait_until(lambda: [n for n in c.nodes if c.admin(n).get("/api/v1/destinations/slow.example")["limit"] == 2], 10, "who has it")
-        door.more(s, 10)
+        more(s, 10)
         c.kill(gate[0])
         left = wait_until(lambda: [n for n in c.running() if c.admin(n).get("/api/v1/destinations/slow.example")["limit"] == 2], 40,
                           "another leader has it")
         assert left and left != gate
-        door.more(s, 10)
+        more(s, 10)
         assert s.max_open == 2
         assert [o["until_ms"] for o in c.admin(left[0]).get("/api/v1/overrides")["overrides"]] == [end]
         cli.ok("dest", "set", "slow.example", "--connections", "2", "--for", "2s")
         wait_until(lambda: s.max_open > 2, 60, "it ends by itself")
         c.run(gate[0])
-        door.passes.release(1000)
-        s.wait(n=150, timeout=120)
-        assert s.max_open <= 8
+        drain(s)
         c.wait_ready(gate)
         wait_until(lambda: c.admin(gate[0]).get("/api/v1/overrides") == {"overrides": []}, 20, "the node has caught up")
         c.wait_equal()
