@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "scheduler/member/cluster_map.h"
+#include "scheduler/member/shard_count.h"
 
 enum { NOBODY = WIRE_MEMBERS_MAX, FRESH_MS = 3000, HOME_VOTERS = 5, SMALL_BYTES = 64 * 1024 * 1024 };
 /* Open shards share the new mail, closed ones only the disks. Each kind is balanced by itself. */
@@ -414,6 +415,97 @@ static void improve(struct survey *v, struct set *s)
     move(v, s, from, to);
 }
 
+/* ---- aim 5 ---- */
+
+enum { SWAP_TRIES = 16 /* shards in a step */ };
+
+struct partners {
+    struct set sets[WIRE_SHARDS_MAX]; /* the open shards that two failures stop */
+    size_t n;
+    int shared[WIRE_MEMBERS_MAX][WIRE_MEMBERS_MAX];
+};
+
+/* Counts the member in or out beside the others of the set. Returns the change in the sum of the cubes of `shared`,
+ * which is the larger the fewer pairs there are. */
+static int pair_up(struct partners *x, const struct set *s, size_t member, size_t but, int sign)
+{
+    int change = 0;
+    for (const size_t *at = s->at; at < s->at + s->n; at++) {
+        if (*at == but)
+            continue;
+        int before = x->shared[member][*at], after = before + sign;
+        change += after * after * after - before * before * before;
+        x->shared[*at][member] = x->shared[member][*at] = after;
+    }
+    return change;
+}
+
+/* Counts as if a and b changed places (sign 1), or takes that back. */
+static int count_swap(struct partners *x, const struct set *s, size_t a, const struct set *t, size_t b, int sign)
+{
+    return pair_up(x, s, a, a, -sign) + pair_up(x, s, b, a, sign) + pair_up(x, t, b, b, -sign) +
+           pair_up(x, t, a, b, sign);
+}
+
+static bool may_replace(const struct survey *v, const struct set *s, size_t from, size_t to)
+{
+    return can_take(v, s, to) && v->incoming[to] == 0 && in_zone(v, s, to, from) < zone_limit(v, s);
+}
+
+static bool swap_with_best(struct survey *v, struct partners *x, struct set *s)
+{
+    struct {
+        struct set *t;
+        size_t a, b;
+        int gain;
+    } best = {0};
+    for (struct set *t = x->sets; t < x->sets + x->n; t++)
+        for (size_t i = 0; i < s->n * t->n; i++) {
+            size_t a = s->at[i / t->n], b = t->at[i % t->n];
+            if (!may_replace(v, s, a, b) || !may_replace(v, t, b, a))
+                continue;
+            int gain = count_swap(x, s, a, t, b, 1);
+            (void)count_swap(x, s, a, t, b, -1);
+            if (gain > best.gain) {
+                best.t = t;
+                best.a = a;
+                best.b = b;
+                best.gain = gain;
+            }
+        }
+    if (best.t == NULL)
+        return false;
+    move(v, s, best.a, best.b);
+    move(v, best.t, best.b, best.a);
+    return true;
+}
+
+/* Two shards exchange a member, so the shares stay equal. It copies mail only to make failures rarer, so it waits until
+ * the cluster has long had its size, all members answer, and nothing else moves. */
+static void regroup(struct survey *v)
+{
+    struct plan *p = v->p;
+    if (p->changed || p->steady_ms < SHARD_COUNT_STEADY_MS || p->c.copies != 3)
+        return;
+    for (size_t i = 0; i < p->c.n; i++)
+        if (p->nodes[i].silent_ms > FRESH_MS || p->c.members[i].leaving)
+            return;
+    struct partners *x = pr_arena_zalloc(p->arena, sizeof *x);
+    for (uint32_t shard = 1; shard < p->c.n_places; shard++) {
+        struct set s = set_of(v, shard);
+        if (s.kind != KIND_OPEN)
+            continue;
+        if (!is_known(p, shard) || !is_at_rest(v, &s))
+            return;
+        x->sets[x->n++] = s;
+        for (size_t i = s.n; i-- > 0; s.n--)
+            (void)pair_up(x, &s, s.at[i], s.at[i], 1);
+    }
+    for (size_t i = 0; i < PR_MIN(x->n, (size_t)SWAP_TRIES); i++)
+        if (swap_with_best(v, x, &x->sets[(p->now.ms / 1000 * SWAP_TRIES + i) % x->n]))
+            return;
+}
+
 static void each_at_rest(struct survey *v, void (*edit)(struct survey *v, struct set *s))
 {
     for (uint32_t shard = 0; shard < v->p->c.n_places; shard++) {
@@ -435,6 +527,7 @@ void sched_placement_step(struct plan *p)
     each_at_rest(v, repair);
     if (!sched_plan_many_silent(p))
         each_at_rest(v, improve);
+    regroup(v);
     for (uint32_t shard = 1; p->founding && shard < p->c.n_places; shard++)
         end_moves(p, shard);
     sched_placement_choose_leaders(p);

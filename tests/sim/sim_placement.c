@@ -9,8 +9,10 @@
 #include "common/wire/version.h"
 #include "scheduler/member/cluster_map.h"
 #include "scheduler/member/planner.h"
+#include "scheduler/member/shard_count.h"
 #include "seeds.h"
 
+enum { NO_ZONES = 13 }; /* a cluster with so many homes has none */
 enum { IDS = 400, HEAL_S = 40, COPY_S = 4, REST_S = 30, SETTLE_S = 3000, MB = 1024 * 1024 };
 
 struct node {
@@ -36,6 +38,8 @@ struct world {
     struct node nodes[IDS]; /* by member id */
     struct group groups[WIRE_SHARDS_MAX];
     unsigned moves;
+    bool zoneless;
+    bool steady;   /* the cluster has long had its size */
     bool flickers; /* moves that had no leader or were given up are not counted, so more may run */
 };
 
@@ -191,6 +195,7 @@ static struct plan *gather(struct world *w)
     struct plan *p = sched_plan_new(&w->record->c, &w->arena);
     p->heal_after_ms = HEAL_S * 1000ULL;
     p->now.ms = (w->second + 1) * 1000;
+    p->steady_ms = w->steady ? SHARD_COUNT_STEADY_MS : 0;
     for (size_t i = 0; i < p->c.n; i++) {
         const struct node *n = &w->nodes[p->c.members[i].id];
         p->nodes[i] = (struct plan_node){n->silent_s * 1000ULL, n->full ? 0 : 1000000ULL * MB, n->full};
@@ -284,7 +289,7 @@ static struct wire_member new_member(struct world *w, uint64_t id)
                                 .name = pr_slice_str(n->name),
                                 .voter = id <= 5,
                                 .incarnation = id,
-                                .zone = pr_slice_str(zones[id % 3])};
+                                .zone = pr_slice_str(w->zoneless ? "" : zones[id % 3])};
 }
 
 static void edit(struct world *w, const struct cluster_edit *e)
@@ -332,6 +337,7 @@ static struct world *found(uint64_t seed, size_t nodes, uint32_t homes)
                              .members = members,
                              .n = nodes};
     w->seed = seed;
+    w->zoneless = homes == NO_ZONES;
     pr_rng_init(&w->rng, seed);
     for (size_t i = 0; i < nodes; i++)
         members[i] = new_member(w, i + 1);
@@ -524,6 +530,24 @@ static void small_history(uint64_t seed)
     end(w);
 }
 
+/* Nine nodes that came one by one. The best is three groups of three, in which 9 of the 36 pairs share shards. */
+static void nine_regroup(uint64_t seed)
+{
+    struct world *w = found(seed, 3, seed % 2 == 0 ? NO_ZONES : 4);
+    for (size_t n = 4; n <= 9; n++) {
+        grow(w, n);
+        settle(w);
+    }
+    w->steady = true;
+    settle(w);
+    check_copies(w);
+    check(w, fatal_pairs(w) <= 12 * 100 / 36, "%u %% of the pairs of nine nodes stop a shard", fatal_pairs(w));
+    check(w, busiest(w, false) <= 130 && busiest(w, true) <= 130, "the shares are no longer equal");
+    if (!w->zoneless)
+        check_zones(w);
+    end(w);
+}
+
 static void large_history(uint64_t seed)
 {
     struct world *w = found(seed, 100, 12);
@@ -545,8 +569,10 @@ int main(int argc, char **argv)
 {
     bool one = argc > 1 && strcmp(argv[1], "--seed") == 0;
     uint64_t last = argc > 1 ? seeds_number(argv[2]) : 20;
-    for (uint64_t seed = one ? last : 1; seed <= last; seed++)
+    for (uint64_t seed = one ? last : 1; seed <= last; seed++) {
         small_history(seed);
+        nine_regroup(seed);
+    }
     large_history(last);
     return 0;
 }
