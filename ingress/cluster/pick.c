@@ -51,12 +51,19 @@ bool ing_pick_again(struct ing_picker *p, const struct ing_shard_view *v, uint64
 struct field {
     unsigned rank;
     uint32_t waiting[ING_NODES_MAX], share;
+    bool in_use[ING_NODES_MAX];
+    enum { ANY_SHARD, SHARD_IN_USE, NEW_LEADER } wanted;
 };
 
-static void survey(const struct ing_shard_view *v, size_t n, uint64_t bytes, struct field *ret)
+static bool is_in_use(const struct ing_picker *p, size_t shard, pr_mono now)
+{
+    return now.ms < p->stay[shard].until.ms && p->given[shard] < p->stay[shard].given;
+}
+
+static void survey(const struct ing_picker *p, const struct ing_shard_view *v, size_t n, uint64_t bytes, pr_mono now, struct field *ret)
 {
     bool leads[ING_NODES_MAX] = {false};
-    uint32_t nodes = 0, all = 0;
+    uint32_t nodes = 0, in_use = 0, all = 0;
     *ret = (struct field){.rank = RANK_NONE};
     for (size_t i = 0; i < n; i++)
         ret->rank = PR_MIN(ret->rank, rank_of(&v[i], bytes));
@@ -65,25 +72,41 @@ static void survey(const struct ing_shard_view *v, size_t n, uint64_t bytes, str
             continue;
         nodes += !leads[v[i].node];
         leads[v[i].node] = true;
+        in_use += !ret->in_use[v[i].node] && is_in_use(p, i, now);
+        ret->in_use[v[i].node] = ret->in_use[v[i].node] || is_in_use(p, i, now);
         ret->waiting[v[i].node] += v[i].n_waiting;
         all += v[i].n_waiting;
     }
-    uint32_t least = nodes <= ING_FEW_LEADERS ? ING_BATCH_MIN_FEW : ING_BATCH_MIN;
-    ret->share = nodes <= 1 ? UINT32_MAX : PR_MAX(all / nodes + 1, least);
+    uint32_t width = PR_MIN(nodes, PR_MAX(all / ING_PER_LEADER + 1, (uint32_t)ING_FEW_LEADERS));
+    ret->share = width <= 1 ? UINT32_MAX : PR_MAX(all / width + 1, (uint32_t)ING_BATCH_MIN);
+    ret->wanted = width == nodes ? ANY_SHARD : in_use < width ? NEW_LEADER : SHARD_IN_USE;
+}
+
+static bool fits(const struct ing_picker *p, const struct ing_shard_view *v, size_t shard, pr_mono now, const struct field *f)
+{
+    uint32_t node = v[shard].node;
+    return f->wanted == NEW_LEADER ? !f->in_use[node] : f->waiting[node] < f->share && (f->wanted == ANY_SHARD || is_in_use(p, shard, now));
 }
 
 /* Some leader always has less than its share. */
-static size_t least_given(struct ing_picker *p, const struct ing_shard_view *v, size_t n, uint64_t bytes, const struct field *f)
+static size_t least_given(struct ing_picker *p, const struct ing_shard_view *v, size_t n, uint64_t bytes, pr_mono now, const struct field *f)
 {
     size_t best = SIZE_MAX, start = pr_rng_below(&p->rng, n);
     for (size_t k = 0; k < n; k++) {
         size_t i = start + k < n ? start + k : start + k - n;
-        if (p->given[i] + ARREARS_MAX < p->most_given)
+        if (p->given[i] + ARREARS_MAX < p->most_given && !is_in_use(p, i, now))
             p->given[i] = p->most_given - ARREARS_MAX;
-        if (rank_of(&v[i], bytes) == f->rank && f->waiting[v[i].node] < f->share && (best == SIZE_MAX || p->given[i] < p->given[best]))
+        if (rank_of(&v[i], bytes) == f->rank && fits(p, v, i, now, f) && (best == SIZE_MAX || p->given[i] < p->given[best]))
             best = i;
     }
     return best;
+}
+
+static void take_into_use(struct ing_picker *p, size_t shard, pr_mono now)
+{
+    p->given[shard] = p->most_given; /* or it would get all mail until it has caught up */
+    p->stay[shard].until = pr_mono_add(now, ING_STAY_MS / 2 + pr_rng_below(&p->rng, ING_STAY_MS));
+    p->stay[shard].given = p->most_given + ING_STAY_BYTES;
 }
 
 static bool clearly_shorter(uint64_t a, uint64_t b)
@@ -95,17 +118,19 @@ static bool clearly_shorter(uint64_t a, uint64_t b)
 size_t ing_pick_shard(struct ing_picker *p, const struct ing_shard_view *v, size_t n, uint64_t bytes, pr_mono now)
 {
     struct field f;
-    survey(v, n, bytes, &f);
+    survey(p, v, n, bytes, now, &f);
     p->favourite = SIZE_MAX;
     if (f.rank == RANK_NONE)
         return SIZE_MAX;
-    size_t s = least_given(p, v, n, bytes, &f);
+    size_t s = least_given(p, v, n, bytes, now, &f);
     size_t rival = n == 1 ? s : (s + 1 + pr_rng_below(&p->rng, n - 1)) % n;
-    if (rank_of(&v[rival], bytes) <= (f.rank | RANK_FAR) && f.waiting[v[rival].node] < f.share && clearly_shorter(v[rival].queued, v[s].queued))
+    if (rank_of(&v[rival], bytes) <= (f.rank | RANK_FAR) && fits(p, v, rival, now, &f) && clearly_shorter(v[rival].queued, v[s].queued))
         s = rival;
+    if (f.wanted == NEW_LEADER)
+        take_into_use(p, s, now);
     p->favourite = s;
     p->rank = rank_of(&v[s], bytes);
-    p->most = f.share - f.waiting[v[s].node] + (p->rank == f.rank ? v[s].n_waiting : 0);
+    p->most = f.share - PR_MIN(f.share, f.waiting[v[s].node]) + (p->rank == f.rank ? v[s].n_waiting : 0);
     p->run_end = pr_mono_add(now, ING_RUN_MS);
     p->run_bytes = bytes;
     charge(p, s, bytes);

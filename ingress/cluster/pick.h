@@ -2,7 +2,8 @@
  *
  * Messages that arrive together share a write if they go to one shard. So a lane has a favourite, which it keeps for a short run while
  * mail is under way to it, and then takes the shard that it has given least. That makes the load even also if there is only one lane.
- * Three things come first:
+ * Among more than three leaders it takes turns with three shards only, and with more as more mail is under way. Each of them is replaced
+ * after some seconds or megabytes. So batches, dictionaries and tickets are used as well as in a small cluster. Three things come first:
  *
  *   - The state of a shard: one that is full, silent or slow is left at once, and one led in another zone is the second choice.
  *   - No leader gets more than its share of the messages under way. Otherwise they would all wait for the first node that pauses.
@@ -24,9 +25,11 @@ enum { ING_ADMISSION_REFUSE = 3, ING_ADMISSION_DISK_FULL = 4 };
 enum {
     ING_RUN_MS = 20,
     ING_RUN_BYTES = 1 << 20,
-    ING_FEW_LEADERS = 3,  /* these store all mail anyway, and small shares only split their writes */
-    ING_BATCH_MIN_FEW = 24,
-    ING_BATCH_MIN = 8,    /* so many messages may be under way to each leader, whatever its share */
+    ING_FEW_LEADERS = 3,
+    ING_BATCH_MIN = 24,  /* so many messages may be under way to each leader, whatever its share */
+    ING_PER_LEADER = 96, /* messages under way for which one more leader is used */
+    ING_STAY_MS = 10000,
+    ING_STAY_BYTES = 8 << 20,
     ING_SLOW_MS = 50,     /* after this time without an answer, shards that answer are preferred */
     ING_STALLED_MS = 500, /* and after this time all others: it may be about to lose its leader */
 };
@@ -52,6 +55,10 @@ struct ing_picker {
     pr_mono run_end;
     uint64_t run_bytes;
     uint64_t given[ING_SHARDS_MAX], most_given;
+    struct {
+        pr_mono until;
+        uint64_t given;
+    } stay[ING_SHARDS_MAX]; /* the shard is in use until either is reached */
     struct pr_rng rng;
 };
 

@@ -81,40 +81,65 @@ static void nine_nodes(struct ing_shard_view v[SHARDS], struct ing_picker *p)
         v[s] = (struct ing_shard_view){.leader = true, .node = s % NODES, .window_left = 1 << 24};
 }
 
-static void one_lane_keeps_mail_together_and_spreads_it(void **state)
+/* 1,000 messages a second for ten minutes. */
+static void one_lane_uses_few_shards_at_a_time_and_all_in_the_end(void **state)
 {
     (void)state;
+    enum { SECONDS = 600, EVEN = SECONDS * 1000 / SHARDS };
     struct ing_shard_view v[SHARDS];
     struct ing_picker p;
-    unsigned n[SHARDS] = {0}, changes = 0;
+    unsigned n[SHARDS] = {0}, changes = 0, used = 0;
     size_t last = 0;
     nine_nodes(v, &p);
-    for (unsigned i = 0; i < 3600; i++) {
-        size_t s = pick(&p, v, SHARDS, 20000, i);
-        changes += s != last;
-        v[last].n_waiting = 0;
-        v[s].n_waiting = 1;
-        n[last = s]++;
+    for (unsigned second = 0; second < SECONDS; second++) {
+        bool seen[SHARDS] = {false};
+        for (unsigned ms = 0; ms < 1000; ms++) {
+            size_t s = pick(&p, v, SHARDS, 2000, second * 1000 + ms);
+            changes += s != last;
+            used += !seen[s];
+            seen[s] = true;
+            v[last].n_waiting = 0;
+            v[s].n_waiting = 1;
+            n[last = s]++;
+        }
     }
-    assert_in_range(changes, 1, 3600 / ING_RUN_MS);
+    assert_in_range(changes, 1, SECONDS * 1000 / ING_RUN_MS);
+    assert_in_range(used, 3 * SECONDS, 4 * SECONDS);
     for (unsigned s = 0; s < SHARDS; s++)
-        assert_in_range(n[s], 200 - ING_RUN_MS, 200 + ING_RUN_MS);
+        assert_in_range(n[s], EVEN / 2, EVEN * 3 / 2);
+}
+
+static void more_mail_under_way_goes_to_more_leaders(void **state)
+{
+    (void)state;
+    for (unsigned leaders = ING_FEW_LEADERS; leaders <= NODES; leaders++) {
+        struct ing_shard_view v[SHARDS];
+        struct ing_picker p;
+        unsigned used = 0;
+        nine_nodes(v, &p);
+        for (unsigned i = 0; i < leaders * ING_PER_LEADER; i++)
+            v[pick(&p, v, SHARDS, 100, 0)].n_waiting++;
+        for (unsigned node = 0; node < NODES; node++)
+            used += v[node].n_waiting + v[NODES + node].n_waiting > 0;
+        assert_int_equal(used, leaders);
+    }
 }
 
 /* All nodes but one answer at once, and the senders have 90 messages under way. */
-static void a_node_that_pauses_holds_few_messages(void **state)
+static void a_node_that_pauses_holds_its_share_at_most(void **state)
 {
     (void)state;
     struct ing_shard_view v[SHARDS];
     struct ing_picker p;
     nine_nodes(v, &p);
+    size_t paused = pick(&p, v, SHARDS, 100, 0) % NODES;
     for (unsigned round = 0; round < 20; round++) {
-        for (unsigned i = v[0].n_waiting + v[NODES].n_waiting; i < 90; i++)
+        for (unsigned i = v[paused].n_waiting + v[NODES + paused].n_waiting; i < 90; i++)
             v[pick(&p, v, SHARDS, 100, round)].n_waiting++;
         for (unsigned s = 0; s < SHARDS; s++)
-            v[s].n_waiting = v[s].node == 0 ? v[s].n_waiting : 0;
+            v[s].n_waiting = v[s].node == paused ? v[s].n_waiting : 0;
     }
-    assert_in_range(v[0].n_waiting + v[NODES].n_waiting, 1, 10);
+    assert_in_range(v[paused].n_waiting + v[NODES + paused].n_waiting, 1, 30);
 }
 
 static void the_favourite_is_left_at_once(void **state)
@@ -216,8 +241,9 @@ int main(void)
         cmocka_unit_test(not_the_stalled),
         cmocka_unit_test(equal_ones_share),
         cmocka_unit_test(short_queue_fills_up),
-        cmocka_unit_test(one_lane_keeps_mail_together_and_spreads_it),
-        cmocka_unit_test(a_node_that_pauses_holds_few_messages),
+        cmocka_unit_test(one_lane_uses_few_shards_at_a_time_and_all_in_the_end),
+        cmocka_unit_test(more_mail_under_way_goes_to_more_leaders),
+        cmocka_unit_test(a_node_that_pauses_holds_its_share_at_most),
         cmocka_unit_test(the_favourite_is_left_at_once),
         cmocka_unit_test(own_zone_first),
         cmocka_unit_test(large_mail_uses_both),
