@@ -27,7 +27,8 @@
 #include "deliverer/shell/message/signing.h"
 #include "deliverer/shell/worker.h"
 
-enum { LANES_MAX = 64, SIGNING_LANES_MAX = 8, ALIVE_MS = 10000, RELOAD_MS = 20000, FILES_POLL_MS = 60000 };
+enum { LANES_MAX = 64, LANES_AUTO_MAX = 32, LANES_FEW = 8, LANE_BYTES = 64 << 20 };
+enum { ALIVE_MS = 10000, RELOAD_MS = 20000, FILES_POLL_MS = 60000 };
 
 struct process {
     struct dlv_node node; /* first */
@@ -136,16 +137,17 @@ static int start_http(struct process *p)
 
 /* --- life --- */
 
-/* A signature with RSA-2048 takes ten times as long as all else that a lane does for a message. So where mail is signed, each
- * core gets a lane. */
+/* A signature with RSA-2048 takes ten times as long as all else that a lane does for a message, and a key may be stored at
+ * any time. So each core gets a lane, except on a small machine whose cores the other daemons need too. */
 static unsigned lanes_wanted(const struct pr_config *c)
 {
     unsigned cores = uv_available_parallelism();
+    uint64_t fit = c->budget.memory_bytes == 0 ? cores : PR_MAX(c->budget.memory_bytes / LANE_BYTES, (uint64_t)LANES_FEW);
     if (c->delivery.threads > 0)
         return PR_MIN(c->delivery.threads, (unsigned)LANES_MAX);
-    if (c->dkim.n_keys > 0)
-        return PR_MIN(cores, (unsigned)SIGNING_LANES_MAX);
-    return cores <= 2 ? 1 : PR_MIN(cores / 2, 4u);
+    if (cores <= 2 && c->dkim.n_keys == 0 && !c->cluster.on)
+        return 1;
+    return (unsigned)PR_MIN(PR_MIN(cores, fit), (uint64_t)LANES_AUTO_MAX);
 }
 
 /* Frees what exists; works after an incomplete start too. */

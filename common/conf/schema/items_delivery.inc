@@ -1,7 +1,7 @@
 /* items_delivery.inc - sending mail. */
     SECTION("delivery", "Sending mail."),
     {.path = "delivery.threads", .type = CONF_UINT, FIELD(delivery.threads), .def = "0", .max = 64,
-     .reload = PR_CONF_RESTART, .help = "Number of worker threads; 0: chosen to suit this machine."},
+     .reload = PR_CONF_RESTART, .help = "Number of worker threads; 0: one for each core, up to 32, as far as the memory allows."},
     {.path = "delivery.ehlo", .type = CONF_FQDN, FIELD(delivery.ehlo), .def_help = "hostname",
      .help = "EHLO name, if it differs from hostname."},
     {.path = "delivery.smtp_port", .type = CONF_UINT, FIELD(delivery.smtp_port), .def = "25", .min = 1, .max = 65535,
