@@ -47,7 +47,7 @@ struct pr_conf_queue {
     unsigned retry_jitter_percent;
     uint64_t hold_time_ms; /* time after which the leases of a silent deliverer end */
     uint64_t free_space_low, free_space_floor; /* below low: refuse mail (452); below floor: stop in an orderly way */
-    uint64_t memtable_bytes, cache_bytes; /* for the whole node, divided among its shards */
+    uint64_t memtable_bytes, cache_bytes; /* for the whole node */
     uint64_t snapshot_bytes, trailing_bytes; /* per shard */
     uint64_t scrub_bytes_per_s, scrub_interval_ms;
     unsigned commit_in_flight;

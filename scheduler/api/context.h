@@ -31,6 +31,7 @@ struct node {
     struct stop_book *stops;
     struct leases *leases;
     struct quota_stand_ins *stand_ins;
+    struct kv_rocks_pool *stores;
     struct silence_book *silences;
     struct pr_bus_ctx *bus_ctx;
     struct bus_server *_Atomic bus;

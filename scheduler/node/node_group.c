@@ -18,6 +18,7 @@
 #include "scheduler/node/lease_watch.h"
 #include "scheduler/shard/limits/shard_stand_in.h"
 #include "scheduler/state/leases.h"
+#include "scheduler/storage/store/kv_rocks.h"
 #include "scheduler/reputation/reputation.h"
 #include "scheduler/state/keyring.h"
 
@@ -251,6 +252,7 @@ int sched_node_group_start(struct node *n)
     struct bulk_limits limits;
     pr_bulk_limits_default(&limits);
     n->budget = pr_bulk_budget_new(&limits);
+    n->stores = pr_kv_rocks_pool_new(pr_shares_of_shard(n->config, 1).cache_bytes, uv_available_parallelism());
     n->leases = sched_leases_new(n->boot_id);
     n->stand_ins = sched_quota_stand_ins_new();
     int rc = know_myself(n);
@@ -338,5 +340,6 @@ void sched_node_group_free(struct node *n)
     sched_quota_stand_ins_free(n->stand_ins);
     sched_leases_free(n->leases);
     pr_bulk_budget_free(n->budget);
+    pr_kv_rocks_pool_free(n->stores);
     sched_identity_fini(&n->identity);
 }

@@ -216,6 +216,7 @@ static void *start_one(void *data)
         .dir = dir,
         .raft_id = s->id,
         .budget = n->budget,
+        .stores = n->stores,
         .lone_level = &n->lone_level,
         .to_bus = to_bus,
         .to_shard = sched_node_to_shard,

@@ -278,7 +278,7 @@ static int open_store(struct shard *s, struct pr_buf *reterr)
     pr_buf_printf(&dir, "%s/db", s->o.dir);
     pr_kv_rocks_settings_default(&settings);
     settings.write_buffer_bytes = s->shares.memtable_bytes;
-    settings.cache_bytes = s->shares.cache_bytes;
+    settings.pool = s->o.stores;
     settings.max_open_files = s->shares.files;
     int rc = sched_shard_open_state(s, pr_buf_cstr(&dir), &settings, reterr);
     pr_buf_fini(&dir);

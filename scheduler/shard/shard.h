@@ -34,6 +34,7 @@ struct shard_options {
     struct stop_book *stops;     /* NULL: nothing is suspended */
     struct silence_book *silences; /* NULL: all sources are wanted everywhere */
     struct leases *leases;       /* NULL: it needs no lease for its keys and quotas */
+    struct kv_rocks_pool *stores;      /* may be NULL */
     struct quota_stand_ins *stand_ins; /* for shard 0; NULL: none */
     struct writes *writes;         /* see writes.h; NULL: the shard writes to no other */
     struct replicas *replicas;     /* of this node; NULL: the shard reads nothing from shard 0 */

@@ -8,9 +8,14 @@
 
 #include "scheduler/storage/store/kv.h"
 
+/* What all stores of a process share: the block cache, and the threads that flush and compact. */
+struct kv_rocks_pool;
+struct kv_rocks_pool *pr_kv_rocks_pool_new(uint64_t cache_bytes, unsigned cores);
+void pr_kv_rocks_pool_free(struct kv_rocks_pool *p); /* after the stores; NULL is a no-op */
+
 struct kv_rocks_settings {
+    struct kv_rocks_pool *pool;  /* NULL: the store has a small cache of its own */
     uint64_t write_buffer_bytes; /* all memtables of this shard together */
-    uint64_t cache_bytes;        /* block cache of this shard */
     uint64_t blob_file_bytes;
     uint64_t min_blob_bytes;     /* smaller bodies stay in the tables */
     uint64_t rate_limit_bytes_per_s; /* flush and compaction; 0: none */

@@ -28,11 +28,35 @@
 
 #define MB (1024ULL * 1024)
 
+struct kv_rocks_pool {
+    rocksdb_cache_t *cache;
+};
+
+/* Each store runs one flush and one compaction at a time, so further threads serve further shards. */
+struct kv_rocks_pool *pr_kv_rocks_pool_new(uint64_t cache_bytes, unsigned cores)
+{
+    enum { CORES_PER_THREAD = 4, THREADS_MAX = 8 };
+    struct kv_rocks_pool *p = pr_new(struct kv_rocks_pool);
+    int threads = (int)PR_MIN((cores + CORES_PER_THREAD) / CORES_PER_THREAD, (unsigned)THREADS_MAX);
+    rocksdb_env_t *env = rocksdb_create_default_env();
+    rocksdb_env_set_background_threads(env, threads);
+    rocksdb_env_set_high_priority_background_threads(env, threads);
+    rocksdb_env_destroy(env);
+    p->cache = rocksdb_cache_create_lru((size_t)cache_bytes);
+    return p;
+}
+
+void pr_kv_rocks_pool_free(struct kv_rocks_pool *p)
+{
+    if (p != NULL)
+        rocksdb_cache_destroy(p->cache);
+    pr_free(p);
+}
+
 void pr_kv_rocks_settings_default(struct kv_rocks_settings *s)
 {
     *s = (struct kv_rocks_settings){
         .write_buffer_bytes = 64 * MB,
-        .cache_bytes = 32 * MB,
         .blob_file_bytes = 128 * MB,
         .min_blob_bytes = 4096,
         .rate_limit_bytes_per_s = 0,
@@ -42,13 +66,14 @@ void pr_kv_rocks_settings_default(struct kv_rocks_settings *s)
 }
 
 /* What RocksDB 7.8 writes, whatever the library's own defaults are: a checkpoint or backup must open on a node with another version.
- * Compression and filters are set for each family below. */
+ * Compression and filters are set for each family below. Filters and indexes are partitioned, so that a look-up that misses the cache
+ * reads 4 KB of them, and not all. */
 #define DATABASE_FORMAT "write_dbid_to_manifest=false;track_and_verify_wals_in_manifest=false;wal_compression=kNoCompression"
 #define FAMILY_FORMAT \
     "compaction_style=kCompactionStyleLevel;num_levels=7;level_compaction_dynamic_level_bytes=false;" \
     "bottommost_compression=kDisableCompressionOption;enable_blob_files=false;" \
-    "block_based_table_factory={format_version=5;checksum=kXXH3;index_type=kBinarySearch;enable_index_compression=true;" \
-    "data_block_index_type=kDataBlockBinarySearch;whole_key_filtering=true;partition_filters=false;optimize_filters_for_memory=false}"
+    "block_based_table_factory={format_version=5;checksum=kXXH3;index_type=kTwoLevelIndexSearch;enable_index_compression=true;" \
+    "data_block_index_type=kDataBlockBinarySearch;whole_key_filtering=true;partition_filters=true;optimize_filters_for_memory=false}"
 
 /* Replaces o. The C API lacks setters for many options. */
 static rocksdb_options_t *with_options(rocksdb_options_t *o, const char *options)
@@ -425,7 +450,8 @@ void pr_kv_rocks_release(struct kv_rocks *r)
     rocksdb_readoptions_destroy(r->read);
     rocksdb_readoptions_destroy(r->read_durable);
     rocksdb_writeoptions_destroy(r->write);
-    rocksdb_cache_destroy(r->cache);
+    if (r->settings.pool == NULL)
+        rocksdb_cache_destroy(r->cache);
     if (r->limiter != NULL)
         rocksdb_ratelimiter_destroy(r->limiter);
     pthread_mutex_destroy(&r->error_lock);
@@ -449,7 +475,7 @@ static struct kv_rocks *rocks_new(const char *dir, const struct kv_rocks_setting
     rocksdb_readoptions_set_read_tier(r->read_durable, PERSISTED_TIER);
     r->write = rocksdb_writeoptions_create();
     rocksdb_writeoptions_disable_WAL(r->write, 1);
-    r->cache = rocksdb_cache_create_lru((size_t)s->cache_bytes);
+    r->cache = s->pool != NULL ? s->pool->cache : rocksdb_cache_create_lru(32 * MB);
     if (s->rate_limit_bytes_per_s > 0)
         r->limiter = rocksdb_ratelimiter_create((int64_t)s->rate_limit_bytes_per_s, 100 * 1000, 10);
     return r;

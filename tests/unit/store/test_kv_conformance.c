@@ -482,7 +482,7 @@ static void test_rocks_writes_the_formats_of_7_8(void **state)
     flush(t);
     /* A table ends with its format version and a magic number. */
     want_in_files(t, "*.sst", KV_CF_NR, PR_SLICE_LIT("\5\0\0\0\xf7\xcf\xf4\x85\xb7\x41\xe2\x88"));
-    want_in_files(t, "*.sst", KV_CF_NR, PR_SLICE_LIT("fullfilter.rocksdb.BuiltinBloomFilter"));
+    want_in_files(t, "*.sst", KV_CF_NR, PR_SLICE_LIT("partitionedfilter.rocksdb.BuiltinBloomFilter"));
     want_in_files(t, "OPTIONS-*", 1, PR_SLICE_LIT(" checksum=kXXH3"));
     want_in_files(t, "OPTIONS-*", 1, PR_SLICE_LIT(" write_dbid_to_manifest=false"));
     want_in_files(t, "OPTIONS-*", 1, PR_SLICE_LIT(" level_compaction_dynamic_level_bytes=false"));
