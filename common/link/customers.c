@@ -77,13 +77,13 @@ bool pr_customers_has_several_tenants(const struct pr_customers *c)
 void pr_customers_flush(struct pr_customers *c, pr_mono now) { pr_customer_book_flush(c->book, now); }
 
 /* While a node of an earlier version is a member, the cluster can have no objects. */
-void pr_customers_hello_ok(struct pr_customers *c, const struct pr_link *l, const struct wire_hello_ok *h, pr_mono now)
+void pr_customers_state(struct pr_customers *c, const struct pr_link *l, const struct wire_customers_state *state,
+                        pr_mono heard)
 {
     static const struct wire_customers_state none = {.usable = true};
-    if (c == NULL)
-        return;
-    const struct wire_customers_state *state = h->feature_level < WIRE_LEVEL_CUSTOMERS ? &none : &h->customers;
-    pr_customer_nodes_hear(pr_customer_book_nodes(c->book), l->node, h->boot_id, state, now);
+    if (c != NULL)
+        pr_customer_nodes_hear(pr_customer_book_nodes(c->book), l->node, l->boot_id,
+                               l->level < WIRE_LEVEL_CUSTOMERS ? &none : state, heard);
 }
 
 void pr_customers_link_down(struct pr_customers *c, const struct pr_link *l)

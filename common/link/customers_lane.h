@@ -19,7 +19,8 @@ void pr_customers_configure(struct pr_customers *c, const struct pr_config *conf
 void pr_customers_flush(struct pr_customers *c, pr_mono now);
 
 /* For link.c. NULL is a no-op. */
-void pr_customers_hello_ok(struct pr_customers *c, const struct pr_link *l, const struct wire_hello_ok *h, pr_mono now);
+void pr_customers_state(struct pr_customers *c, const struct pr_link *l, const struct wire_customers_state *state,
+                        pr_mono heard);
 void pr_customers_link_down(struct pr_customers *c, const struct pr_link *l);
 void pr_customers_answers(struct pr_customers *c, const struct pr_link *l, const struct wire_customers *m, pr_mono now);
 void pr_customers_tick(struct pr_customers *c, pr_mono now);

@@ -115,7 +115,8 @@ bool pr_link_idle_lasts(struct pr_link *l, pr_mono now)
     if (!l->idle.is)
         return false;
     bool asks = pr_mono_since(now, l->idle.asked) >= ASK_ROLE_MS;
-    if (!l->up || l->broken || now.ms >= l->next_bulk_hello.ms || !borrow_news(l, now) || (asks && !role_agrees(l, now)))
+    if (!l->up || l->broken || now.ms >= l->next_bulk_hello.ms || !borrow_news(l, now) ||
+        (asks && !role_agrees(l, now)))
         end(l, now);
     return l->idle.is;
 }

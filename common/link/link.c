@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/link/customers_lane.h"
+#include "common/link/idle.h"
 #include "common/net/problems.h"
 #include "common/sys/clock.h"
 #include "common/wire/version.h"
@@ -41,6 +42,8 @@ static bool count_sent(struct pr_link *l, bool bulk, const struct wire_msg *m, b
         s->role->unsent(s->data);
     if (sent)
         pr_metric_inc2(s->metrics, s->role->metrics.messages, 1, (unsigned)m->type);
+    if (m->type != WIRE_HELLO && m->type != WIRE_HEARTBEAT)
+        pr_link_idle_used(l, pr_clock_now().mono);
     if (sent && !bulk)
         l->sent = m->type == WIRE_HELLO ? 0 : l->sent + 1;
     return sent;
@@ -97,7 +100,7 @@ static void send_hello(struct pr_link *l, bool bulk, pr_mono now)
     pr_arena_fini(&arena);
 }
 
-static void send_heartbeat(struct pr_link *l)
+static void send_heartbeat(struct pr_link *l, bool idle)
 {
     const struct pr_links *s = l->set;
     struct pr_buf faults = {0}, problems = {0};
@@ -108,7 +111,7 @@ static void send_heartbeat(struct pr_link *l)
     struct pr_roster *roster = s->lane == 0 ? pr_bus_roster(s->ctx) : NULL;
     struct pr_slice known = roster != NULL ? roster->head : pr_slice_str(s->lane == 0 ? "none" : NULL);
     const struct wire_msg m = {.type = WIRE_HEARTBEAT,
-                               .heartbeat = {l->sent, pr_buf_slice(&faults), pr_buf_slice(&problems), known}};
+                               .heartbeat = {l->sent, pr_buf_slice(&faults), pr_buf_slice(&problems), known, idle}};
     if (!pr_link_send(l, false, &m, NULL))
         pr_link_lose(l, PR_LINK_DISCONNECTED);
     pr_roster_unref(roster);
@@ -154,7 +157,9 @@ static void go_up(struct pr_link *l, const struct wire_hello_ok *h, pr_mono now)
     l->boot_id = h->boot_id;
     l->level = h->feature_level;
     l->received = h->frames;
-    l->last_beat = l->next_heartbeat = now;
+    l->ups++;
+    l->idle.is = false;
+    l->idle.used = l->last_beat = l->next_heartbeat = now;
     l->set->role->up(l->set->data, l, h, restarted);
     send_hello(l, true, now);
 }
@@ -202,7 +207,8 @@ static void on_hello_ok(struct pr_link *l, const struct wire_hello_ok *h, pr_mon
     l->counts_rates = h->counts_rates;
     l->holds = h->holds;
     l->keeps_notes = h->keeps_notes;
-    pr_customers_hello_ok(s->customers, l, h, now);
+    pr_customers_state(s->customers, l, &h->customers, now);
+    pr_link_idle_heard(l, h, now);
     s->role->shards(s->data, l, h);
     struct pr_roster *roster;
     if (h->roster.len > 0 && pr_roster_parse(h->roster, &roster) == 0)
@@ -241,6 +247,7 @@ static bool dispatch(struct pr_link *l, const struct pr_bus *bus, const struct w
         return false;
     }
     l->received += !bulk;
+    pr_link_idle_used(l, now);
     if (m->type == WIRE_CUSTOMERS) {
         pr_customers_answers(s->customers, l, &m->customers, now);
         return false;
@@ -280,7 +287,11 @@ static void on_connection_lost(void *data, struct pr_bus *bus)
         l->set->role->arrived(l->set->data);
 }
 
-void pr_links_prepare(struct pr_bus_ctx *ctx) { pr_bus_ctx_on_lost(ctx, on_connection_lost); }
+void pr_links_prepare(struct pr_bus_ctx *ctx)
+{
+    pr_bus_ctx_on_lost(ctx, on_connection_lost);
+    pr_link_idle_prepare(ctx);
+}
 
 static void on_socket_closed(void *data)
 {
@@ -397,7 +408,7 @@ static void beat(struct pr_link *l, pr_mono now)
     l->next_heartbeat = pr_mono_add(now, HEARTBEAT_MS);
     l->last_beat = now;
     if (l->up)
-        send_heartbeat(l);
+        send_heartbeat(l, pr_link_idle_begins(l, now));
     if (pr_wire_detour_lasts(&l->detour, now))
         pr_problem(s->log, PR_PROBLEM_LINK_DOWN, pr_slice_str(l->name), PROBLEM_MS,
                    "This %s cannot reach the scheduler %s at %s. %s through %s.", s->role->name, l->name, l->address,
@@ -407,6 +418,8 @@ static void beat(struct pr_link *l, pr_mono now)
 static void tick(struct pr_link *l, pr_mono now)
 {
     const struct pr_link_role *role = l->set->role;
+    if (pr_link_idle_lasts(l, now))
+        return;
     while (detour_step(l, now))
         continue;
     bool slept = role->renews && pr_mono_since(now, l->last_beat) > role->silence_ms;
@@ -473,7 +486,8 @@ static struct pr_link *new_link(struct pr_links *s, const char *name)
                           .name = pr_strdup(name),
                           .address = l->address,
                           .bulk_address = l->bulk_address,
-                          .session = l->session};
+                          .session = l->session,
+                          .ups = l->ups};
     return l;
 }
 

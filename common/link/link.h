@@ -10,6 +10,7 @@
  *   4. While the direct link is cut, it goes through another node (common/wire/detour.h).
  *   5. The heartbeats of lane 0 name the roster that the process has, and a node with a newer one sends it. All lanes
  *      have links to the listed nodes and to those of the roster.
+ *   6. A link without traffic pauses step 2 (idle.h).
  *
  * Owns: sockets. Thread: that of its loop. Errors: reported to the callbacks; a link keeps trying. */
 #ifndef PR_LINK_LINK_H
@@ -50,6 +51,12 @@ struct pr_link {
     /* private */
     struct pr_bus *control, *bulk, *scout;
     struct wire_detour detour;
+    struct {
+        bool is;
+        unsigned first_ups; /* of lane 0's link, when it began */
+        pr_mono used, asked;
+    } idle;
+    unsigned ups;  /* how often it has come up */
     bool unlisted; /* no longer in the configuration or the roster: no sockets */
     bool broken;   /* the tick opens new sockets, because of `loss` */
     enum pr_link_loss loss;
@@ -84,6 +91,9 @@ struct pr_link_role {
     void (*shards)(void *data, struct pr_link *l, const struct wire_hello_ok *h);
     /* bulk_up has changed while the link is up. */
     void (*bulk)(void *data, struct pr_link *l);
+    /* Called once a second in place of `shards` while the link is idle, and before. False: it must not be. May be NULL.
+     */
+    bool (*may_idle)(void *data, const struct pr_link *l, pr_mono now);
     /* Any other message. Takes over the frame. */
     void (*message)(void *data, struct pr_link *l, bool bulk, const struct wire_msg *m, struct pr_bus_msg *frame);
     /* Something has arrived, so the deadline may have changed; or a message could not be sent. Either may be NULL. */

@@ -134,6 +134,7 @@ static void put_job(struct wire_encoder *e, const struct wire_job *j, Postrider_
     p->body = pr_wire_put_payload(e, j->body);
     p->site = pb_from(j->site);
     p->alone = j->alone;
+    p->line = j->line;
     p->shared = j->shared;
     p->packed_with = pb_from(j->packed_with);
     p->signed_before = pb_from(j->signed_before);
@@ -168,6 +169,7 @@ static int get_job(struct wire_decoder *d, const Postrider__Job *p, struct wire_
         .n_chunks = p->n_chunks,
         .site = pb_slice(p->site),
         .alone = p->alone,
+        .line = p->line,
         .shared = p->shared,
         .packed_with = pb_slice(p->packed_with),
         .signed_before = pb_slice(p->signed_before),

@@ -193,6 +193,7 @@ static void heartbeat_encode(struct wire_encoder *e, const struct wire_msg *m, P
     frame->heartbeat->sender_faults = pb_from(m->heartbeat.sender_faults);
     frame->heartbeat->problems = pb_from(m->heartbeat.problems);
     frame->heartbeat->roster = pb_from(m->heartbeat.roster);
+    frame->heartbeat->idle = m->heartbeat.idle;
 }
 
 static int heartbeat_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
@@ -201,7 +202,8 @@ static int heartbeat_decode(struct wire_decoder *d, const Postrider__Frame *fram
     WIRE_CHECK(frame->heartbeat->sender_faults.len <= WIRE_FAULTS_MAX, PR_ETOOBIG);
     WIRE_CHECK(frame->heartbeat->problems.len <= WIRE_FAULTS_MAX, PR_ETOOBIG);
     m->heartbeat = (struct wire_heartbeat){frame->heartbeat->frames, pb_slice(frame->heartbeat->sender_faults),
-                                           pb_slice(frame->heartbeat->problems), pb_slice(frame->heartbeat->roster)};
+                                           pb_slice(frame->heartbeat->problems), pb_slice(frame->heartbeat->roster),
+                                           frame->heartbeat->idle != 0};
     return 0;
 }
 

@@ -7,7 +7,7 @@
 #include "common/wire/version.h"
 
 enum {
-    QUIET_MS = 2 * WIRE_CLUSTER_BEAT_MS + 120,
+    QUIET_MS = WIRE_DETOUR_QUIET_MS,
     DIRECT_FIRST_MS = 60,  /* a node that was busy answers on both ways at about the same time */
     RESTARTED_MS = 1500,   /* a node that has started is found within a second on the direct link too */
     NEXT_HELPER_MS = 3000, /* the helper's own link to the node may be the one that is down */

@@ -13,7 +13,7 @@
 #include "common/base/clock.h"
 
 /* Nodes of a cluster send HELLO_OK so often, from feature level WIRE_LEVEL_ISOLATION on. */
-enum { WIRE_CLUSTER_BEAT_MS = 290 };
+enum { WIRE_CLUSTER_BEAT_MS = 290, WIRE_DETOUR_QUIET_MS = 2 * WIRE_CLUSTER_BEAT_MS + 120 };
 
 /* Nodes are numbered by the lane, below 32. All zero: direct, and no scout. */
 struct wire_detour {

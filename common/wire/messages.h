@@ -142,7 +142,9 @@ struct wire_heartbeat {
     struct pr_slice sender_faults; /* JSON, as an ingress lists them, <= WIRE_FAULTS_MAX; empty: no news */
     struct pr_slice problems;      /* JSON (common/net/problems.h), <= WIRE_FAULTS_MAX; only lane 0 sends them; empty: none */
     struct pr_slice roster;        /* the first line of the lane's roster; empty: it wants none */
+    bool idle;                     /* no more heartbeats until the link is used (common/link/idle.h) */
 };
+enum { WIRE_IDLE_AFTER_MS = 3000 };
 enum { WIRE_FAULTS_MAX = 512 * 1024 };
 
 struct wire_token {
@@ -312,6 +314,7 @@ struct wire_job {
     struct pr_slice body; /* payload part: whole content when <= WIRE_INLINE_BODY_MAX, or empty: BODY_GET */
     struct pr_slice site; /* common/mail/site.h: if the domain has other exchangers, the job must go back; empty: no matter */
     bool shared; /* there are several tenants, so none may take all connections */
+    uint64_t line; /* the shard's jobs with this number must run one after the other; 0: none */
     bool alone; /* no other message may be on its connection at the same time */
     /* These two only for lanes of WIRE_LEVEL_PACKING. */
     struct pr_slice packed_with;   /* for each chunk the id of its dictionary, or zeros; chunks beyond its end are not packed. So is `body` */

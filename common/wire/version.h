@@ -41,6 +41,8 @@ enum {
     WIRE_LEVEL_STATISTICS = 15, /* queue: statistics, providers in events and their index; mail taken over from another MTA */
     WIRE_LEVEL_SERVICE = 16,    /* queue: shares, plans and the life cycle of tenants; erasure */
     WIRE_LEVEL_RECOVERY = 16,   /* fencing of machines, recovery of one shard, backups and their journal */
+    WIRE_LEVEL_IDLE = 16,       /* bus: idle links send no heartbeats */
+    WIRE_LEVEL_LINES = 16,      /* deliverer: jobs that must run one after the other */
 };
 
 bool pr_wire_version_supported(uint32_t version);

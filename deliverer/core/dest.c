@@ -37,6 +37,7 @@ struct dlv_dest *dlv_dest_get(struct dlv_lane *l, struct pr_slice name, struct p
     d->key = b;
     d->name_len = name.len;
     pr_list_init(&d->ways);
+    pr_list_init(&d->held);
     pr_list_init(&d->conns);
     pr_list_init(&d->accounts);
     pr_list_init(&d->all);

@@ -23,6 +23,7 @@ static void leave_running(struct dlv_lane *l, struct dlv_job *job)
 /* The job no longer counts for its account. */
 static void leave_account(struct dlv_lane *l, struct dlv_job *job)
 {
+    dlv_line_remove(l, job);
     job->account->in_hand--;
     dlv_dest_touch(l, job->dest);
     job->account = NULL;
@@ -64,7 +65,7 @@ enum dlv_admit dlv_lane_add(struct dlv_lane *l, struct dlv_job *job, struct pr_s
     pr_list_init(&job->link);
     pr_list_init(&job->of_shard);
     job->way = l->way_of == NULL ? 0 : l->way_of(l->way_of_data, job);
-    dlv_way_add_job(job, false);
+    dlv_line_add(s, job);
     pr_list_push_back(&s->jobs, &job->of_shard);
     dlv_index_put(l, job);
     a->in_hand++;
@@ -107,6 +108,8 @@ void dlv_job_return(struct dlv_lane *l, struct dlv_job *job, enum dlv_return_rea
 void dlv_dest_return_ready(struct dlv_lane *l, struct dlv_dest *d, enum dlv_return_reason reason)
 {
     struct pr_list *it, *tmp;
+    while (!pr_list_empty(&d->held))
+        dlv_job_return(l, pr_list_entry(d->held.next, struct dlv_job, link), reason);
     pr_list_foreach(it, tmp, &d->ways)
     {
         struct dlv_way *w = pr_list_entry(it, struct dlv_way, of_dest);

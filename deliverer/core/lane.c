@@ -47,8 +47,10 @@ void dlv_lane_free(struct dlv_lane *l)
     while ((node = pr_list_first(&l->all)) != NULL)
         dlv_dest_free(l, pr_list_entry(node, struct dlv_dest, all));
     for (unsigned i = 0; i < l->shards_end; i++) {
-        if (l->shards[i] != NULL)
+        if (l->shards[i] != NULL) {
             pr_map_fini(&l->shards[i]->past);
+            pr_map_fini(&l->shards[i]->lines);
+        }
         pr_free(l->shards[i]);
     }
     for (unsigned i = 0; i < DLV_GATES_MAX; i++)

@@ -66,6 +66,7 @@ struct dlv_job {
     uint32_t shard;
     uint64_t term;
     bool alone; /* no other job may be on its connection at the same time */
+    uint64_t line; /* the shard's jobs with this number run one after the other; 0: none */
     bool urgent; /* transactional mail: it overtakes other jobs */
     bool shared; /* there are several tenants, so none may take all connections */
     struct pr_slice tenant;
@@ -87,6 +88,7 @@ struct dlv_job {
     struct dlv_account *account;
     struct dlv_conn *conn; /* while STARTED or DOT */
     struct dlv_way *waits_in; /* while READY */
+    struct dlv_job *ahead, *behind; /* in its line */
     pr_mono received;
     pr_mono sent;           /* when the result was last sent */
     struct pr_list link;    /* in one of these lists: ready, results to send, results sent, returns */
@@ -157,6 +159,8 @@ bool dlv_lane_hears(struct dlv_lane *l, uint32_t node, uint32_t shard, uint64_t 
 uint32_t dlv_lane_leader(const struct dlv_lane *l, uint32_t shard);
 /* Call this for any other message from the leader of the shard's present term. */
 void dlv_lane_contact(struct dlv_lane *l, uint32_t shard, uint64_t term, pr_mono now);
+/* The same for all shards that the node leads. Returns how many of them have jobs here. */
+unsigned dlv_lane_node_lives(struct dlv_lane *l, uint32_t node, pr_mono now);
 uint64_t dlv_lane_term(const struct dlv_lane *l, uint32_t shard);
 /* Iterates over the jobs of a shard in any phase, for the inventory: start with NULL; NULL ends it. */
 struct dlv_job *dlv_lane_shard_next(struct dlv_lane *l, uint32_t shard, const struct dlv_job *after);

@@ -52,6 +52,7 @@ struct dlv_shard {
     pr_mono contact;
     uint64_t retry_ms;
     struct pr_map past; /* jobs received in this term for destinations dropped since: hash -> count + 1 */
+    struct pr_map lines;   /* number -> its last job */
     struct pr_list jobs;   /* of_shard, any phase */
     struct pr_list unsent; /* results */
     struct pr_list sent;   /* results, oldest first */
@@ -105,7 +106,7 @@ struct dlv_way {
     struct pr_list of_dest;
     struct pr_list ready; /* jobs */
     struct pr_list idle;  /* connections, the one used last first */
-    uint32_t n_ready, n_idle, n_opening, n_conns;
+    uint32_t n_ready, n_held, n_idle, n_opening, n_conns;
     pr_mono opened; /* the latest connection */
 };
 
@@ -114,6 +115,7 @@ struct dlv_dest {
     struct pr_buf key; /* name, NUL, pool */
     size_t name_len;
     struct pr_list ways;  /* those with jobs or connections */
+    struct pr_list held;  /* jobs that have another ahead of them in their line */
     struct dlv_way *turn; /* way that the connection being opened is for */
     struct pr_list conns;
     uint32_t n_ready, n_running /* jobs */;
@@ -223,6 +225,12 @@ struct dlv_way *dlv_way_get(struct dlv_dest *d, uint64_t key);
 /* Adds a READY job to its way, or removes it. */
 void dlv_way_add_job(struct dlv_job *job, bool front);
 void dlv_way_remove_job(struct dlv_job *job);
+/* Adds a job that no connection may take until it is released. */
+void dlv_way_hold_job(struct dlv_job *job);
+void dlv_way_release_job(struct dlv_job *job);
+/* line.c. The first adds a new job to its way too. The second is for one that is done or given back. */
+void dlv_line_add(struct dlv_shard *s, struct dlv_job *job);
+void dlv_line_remove(struct dlv_lane *l, struct dlv_job *job);
 void dlv_way_add_conn(struct dlv_way *w, struct dlv_conn *conn);
 void dlv_way_remove_conn(struct dlv_conn *conn);
 /* Call this after conn_move. */

@@ -16,6 +16,7 @@ struct dlv_shard *dlv_shard_get(struct dlv_lane *l, uint32_t number)
         s->node = DLV_NO_NODE;
         s->retry_ms = l->o.result_retry_ms;
         pr_map_init(&s->past, l->o.seed);
+        pr_map_init(&s->lines, l->o.seed);
         pr_list_init(&s->jobs);
         pr_list_init(&s->unsent);
         pr_list_init(&s->sent);
@@ -135,6 +136,19 @@ void dlv_lane_contact(struct dlv_lane *l, uint32_t shard, uint64_t term, pr_mono
     struct dlv_shard *s = dlv_shard_get(l, shard);
     if (s != NULL && s->led && term == s->term)
         mark_spoken(s, now);
+}
+
+unsigned dlv_lane_node_lives(struct dlv_lane *l, uint32_t node, pr_mono now)
+{
+    unsigned busy = 0;
+    for (unsigned i = 0; i < l->shards_end; i++) {
+        struct dlv_shard *s = l->shards[i];
+        if (s == NULL || !s->led || s->node != node)
+            continue;
+        mark_spoken(s, now);
+        busy += !pr_list_empty(&s->jobs);
+    }
+    return busy;
 }
 
 uint64_t dlv_lane_term(const struct dlv_lane *l, uint32_t shard)

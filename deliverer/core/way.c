@@ -26,7 +26,7 @@ struct dlv_way *dlv_way_get(struct dlv_dest *d, uint64_t key)
 
 static void way_settle(struct dlv_way *w)
 {
-    if (w->n_ready > 0 || w->n_conns > 0)
+    if (w->n_ready > 0 || w->n_held > 0 || w->n_conns > 0)
         return;
     pr_list_remove(&w->of_dest);
     pr_free(w);
@@ -63,9 +63,27 @@ void dlv_way_remove_job(struct dlv_job *job)
     struct dlv_way *w = job->waits_in;
     pr_list_remove(&job->link);
     job->waits_in = NULL;
-    w->n_ready--;
-    job->dest->n_ready--;
+    if (job->ahead != NULL) {
+        w->n_held--;
+    } else {
+        w->n_ready--;
+        job->dest->n_ready--;
+    }
     way_settle(w);
+}
+
+void dlv_way_hold_job(struct dlv_job *job)
+{
+    job->waits_in = dlv_way_get(job->dest, job->way);
+    job->waits_in->n_held++;
+    pr_list_push_back(&job->dest->held, &job->link);
+}
+
+void dlv_way_release_job(struct dlv_job *job)
+{
+    pr_list_remove(&job->link);
+    job->waits_in->n_held--;
+    dlv_way_add_job(job, false);
 }
 
 void dlv_way_add_conn(struct dlv_way *w, struct dlv_conn *conn)

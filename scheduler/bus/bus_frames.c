@@ -113,9 +113,7 @@ static bool on_frame(struct bus_server *b, struct sched_shard_post *item)
         sched_bus_hello_ok(b, &item->from);
         return false;
     }
-    pthread_mutex_lock(&b->lock);
-    l->last_seen = pr_clock_now().mono;
-    pthread_mutex_unlock(&b->lock);
+    sched_bus_note_frame(b, l, &item->msg);
     item->from.lane_id = l->facts.lane_id;
     item->lane.role = l->facts.role;
     if (item->msg.type == WIRE_HEARTBEAT) {

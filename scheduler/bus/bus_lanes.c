@@ -42,16 +42,41 @@ bool sched_bus_is_connected(struct bus_server *b, const struct lane *l)
     return sent;
 }
 
-void sched_bus_hello_ok_to_all(struct bus_server *b)
+void sched_bus_beat(struct bus_server *b)
 {
     struct bus_post *post = sched_bus_post_new(BUS_POST_SEND);
     size_t it = 0;
     for (struct lane *l; (l = pr_map_next(&b->by_routing, &it, NULL)) != NULL;) {
+        if (l->idle && !b->news_due)
+            continue;
         struct wire_msg m = hello_ok(b, &l->facts.control);
         sched_bus_post_add(post, &l->facts.control, &m);
     }
+    b->news_due = false;
     sched_bus_send_all(b, post);
 }
+
+void sched_bus_hello_ok_to_all(struct bus_server *b)
+{
+    b->news_due = true;
+    sched_bus_beat(b);
+}
+
+/* A lane that calls itself idle has not got a frame that was sent a moment ago. It will get it, or be found silent. */
+void sched_bus_note_frame(struct bus_server *b, struct lane *l, const struct wire_msg *m)
+{
+    pr_mono now = pr_clock_now().mono;
+    bool was_idle = l->idle;
+    pthread_mutex_lock(&b->lock);
+    l->last_seen = now;
+    pthread_mutex_unlock(&b->lock);
+    l->idle = m->type == WIRE_HEARTBEAT && m->heartbeat.idle && l->facts.lane != 0 &&
+              pr_mono_since(now, l->used) >= WIRE_IDLE_AFTER_MS / 2;
+    if (was_idle && !l->idle)
+        sched_bus_hello_ok(b, &l->facts.control);
+}
+
+static uint64_t process_of(const struct lane *l) { return l->facts.boot_id * WIRE_ROLE_NR + l->facts.role; }
 
 static void count_peers(struct bus_server *b)
 {
@@ -75,6 +100,8 @@ void sched_bus_lane_free(struct lane *l)
 
 static void lane_down(struct bus_server *b, struct lane *l, const char *reason)
 {
+    if (pr_map_get(&b->firsts, process_of(l)) == l)
+        (void)pr_map_del(&b->firsts, process_of(l));
     pthread_mutex_lock(&b->lock);
     pr_map_del_str(&b->by_routing, bus_routing(&l->facts.control));
     pr_map_del_str(&b->by_bulk, pr_slice(l->bulk_routing, l->bulk_len));
@@ -126,6 +153,8 @@ static void lane_up(struct bus_server *b, const struct peer *from, const struct 
     memcpy(l->facts.node, h->node_id.ptr, h->node_id.len);
     (void)snprintf(l->facts.http, sizeof l->facts.http, "%.*s", PR_SLICE_ARG(h->http));
     l->last_seen = pr_clock_now().mono;
+    if (h->lane == 0)
+        (void)pr_map_put(&b->firsts, process_of(l), l);
     pthread_mutex_lock(&b->lock);
     pr_map_put_str(&b->by_routing, bus_routing(from), l);
     pthread_mutex_unlock(&b->lock);
@@ -186,8 +215,10 @@ void sched_bus_on_hello(struct bus_server *b, const struct peer *from, const str
     }
     if (l == NULL)
         lane_up(b, from, h);
-    else
+    else {
         l->received = 0;
+        l->idle = false;
+    }
     sched_bus_hello_ok(b, from);
 }
 
@@ -235,6 +266,14 @@ void sched_bus_note_heartbeat(struct bus_server *b, struct lane *l, const struct
 void sched_bus_drop_silent_lanes(struct bus_server *b, pr_mono now)
 {
     size_t it = 0;
+    pthread_mutex_lock(&b->lock);
+    for (struct lane *l; (l = pr_map_next(&b->by_routing, &it, NULL)) != NULL;) {
+        const struct lane *first = l->idle ? pr_map_get(&b->firsts, process_of(l)) : NULL;
+        if (first != NULL)
+            l->last_seen.ms = PR_MAX(l->last_seen.ms, first->last_seen.ms);
+    }
+    pthread_mutex_unlock(&b->lock);
+    it = 0;
     for (struct lane *l; (l = pr_map_next(&b->by_routing, &it, NULL)) != NULL;)
         if (pr_mono_since(now, l->last_seen) > LANE_SILENT_MS)
             lane_down(b, l, "silent");

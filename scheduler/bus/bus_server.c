@@ -36,6 +36,10 @@ bool sched_bus_send_one(struct bus_server *b, struct bus_out *o)
     struct lane *l = o->to.bulk ? NULL : pr_map_get_str(&b->by_routing, bus_routing(&o->to));
     if (l != NULL)
         l->sent++; /* count unsent messages too, so that the lane notices the loss */
+    if (l != NULL && !o->hello_ok) {
+        l->used = pr_clock_now().mono;
+        l->idle = false;
+    }
     if (socket != NULL && send_frame(socket, o) == 0)
         return true;
     pr_metric_inc1(b->o.metrics, SM_BUS_DROPPED, SM_DROP_NO_ROUTE);
@@ -86,7 +90,7 @@ static void on_tick(uv_timer_t *timer)
     sched_relay_tick(b->relay, now.mono);
     if (now.mono.ms >= b->next_hello.ms) {
         b->next_hello = pr_mono_add(now.mono, sched_relay_has_peers(b->relay) ? WIRE_CLUSTER_BEAT_MS : HELLO_OK_EVERY_MS);
-        sched_bus_hello_ok_to_all(b);
+        sched_bus_beat(b);
     }
 }
 
@@ -271,6 +275,7 @@ int sched_bus_server_start(const struct bus_server_options *o, struct bus_server
     pthread_mutex_init(&b->lock, NULL);
     pr_map_init(&b->by_routing, o->boot_id);
     pr_map_init(&b->by_bulk, o->boot_id);
+    pr_map_init(&b->firsts, o->boot_id);
     b->shards = sched_bus_shards_new(o->config);
     b->gates = sched_gate_set_new(o);
     b->stand_ins = sched_bus_stand_ins_new();
@@ -308,6 +313,7 @@ void sched_bus_server_join(struct bus_server *b)
         sched_bus_lane_free(l);
     pr_map_fini(&b->by_routing);
     pr_map_fini(&b->by_bulk);
+    pr_map_fini(&b->firsts);
     sched_gate_set_free(b->gates);
     sched_bus_stand_ins_free(b->stand_ins);
     sched_rate_set_free(b->rates);

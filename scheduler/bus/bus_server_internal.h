@@ -24,6 +24,8 @@ enum { EARLY_MAX = WIRE_HOMES_MAX, NEWCOMERS_MAX = 64 };
 struct lane {
     struct lane_facts facts;
     pr_mono last_seen;
+    pr_mono used; /* when it last got a control frame other than HELLO_OK */
+    bool idle;    /* lane 0 of its process speaks for it (common/link/idle.h) */
     uint64_t sent, received; /* control frames: sent to it since it is known; received from it since its last HELLO */
     char bulk_routing[PR_BUS_PEER_MAX];
     uint8_t bulk_len;
@@ -57,6 +59,7 @@ struct bus_server {
     uint32_t next_lane_id;
     struct newcomer newcomers[NEWCOMERS_MAX];
     pr_mono next_hello, next_version_log;
+    bool news_due; /* idle lanes get the next HELLO_OK too */
     bool open; /* shards accept posts */
     bool stopping;
     struct bus_server_options wider;                /* set before `widen_to` */
@@ -64,6 +67,7 @@ struct bus_server {
     pthread_mutex_t lock; /* protects lanes and gates from readers on other threads */
     struct pr_map by_routing; /* control routing id -> struct lane */
     struct pr_map by_bulk;
+    struct pr_map firsts; /* process -> its lane 0 */
 };
 
 static inline struct pr_slice bus_routing(const struct peer *p)
@@ -99,6 +103,10 @@ void sched_bus_hello_ok(struct bus_server *b, const struct peer *to);
 /* Finds that out by sending HELLO_OK. */
 bool sched_bus_is_connected(struct bus_server *b, const struct lane *l);
 void sched_bus_hello_ok_to_all(struct bus_server *b);
+/* The same without the idle lanes. */
+void sched_bus_beat(struct bus_server *b);
+/* Call it with each frame of the lane but HELLO. */
+void sched_bus_note_frame(struct bus_server *b, struct lane *l, const struct wire_msg *m);
 struct lane *sched_bus_lane_by_id(struct bus_server *b, uint32_t lane_id);
 /* Counts the frame. True: earlier frames are missing, and the lane has been dropped */
 bool sched_bus_frames_lost(struct bus_server *b, struct lane *l, const struct sched_shard_post *item);

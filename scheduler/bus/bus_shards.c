@@ -42,8 +42,10 @@ static bool note_customers(struct bus_server *b, const struct wire_customers_sta
 {
     const struct wire_customers_state was = b->shards->customers;
     b->shards->customers = *now;
-    if (was.revision != now->revision)
+    if (was.revision != now->revision) {
         b->next_hello = (pr_mono){0};
+        b->news_due = true;
+    }
     return was.usable != now->usable || was.kinds != now->kinds;
 }
 
@@ -53,8 +55,10 @@ bool sched_bus_shards_note(struct bus_server *b, const struct bus_post *state)
     const struct wire_shard_state *s = &state->state, was = t->of[s->shard];
     bool keys_move = state->layout.key_owners.since > t->layout.key_owners.since;
     bool customers = s->shard == 0 && note_customers(b, &state->customers);
-    if (state->layout.revision > t->layout.revision)
+    if (state->layout.revision > t->layout.revision) {
         t->layout = state->layout;
+        b->news_due = true;
+    }
     t->of[s->shard] = *s;
     if (t->only_old_deliverers && s->leader && s->shard >= b->n_homes && s->queued > 0)
         pr_problem(b->o.log, PR_PROBLEM_MAIL_STUCK, PR_SLICE_LIT("older deliverers"), PROBLEM_MS,

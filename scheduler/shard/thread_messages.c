@@ -68,6 +68,7 @@ void sched_bus_post_add(struct bus_post *p, const struct peer *to, const struct 
 {
     struct bus_out *o = pr_new(struct bus_out);
     o->to = *to;
+    o->hello_ok = m->type == WIRE_HELLO_OK;
     pr_wire_encode(m, &o->header, &o->payload);
     pr_list_push_back(&p->out, &o->link);
 }

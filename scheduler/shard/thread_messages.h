@@ -109,6 +109,7 @@ struct bus_out {
     struct peer to;
     struct pr_buf header, payload;
     struct pr_shared *shared; /* a reference, in place of the payload; or NULL */
+    bool hello_ok;
 };
 struct bus_post {
     enum bus_post_kind kind;

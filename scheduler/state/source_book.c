@@ -171,6 +171,8 @@ void sched_source_book_of_lane(struct source_book *b, uint64_t boot_id, uint32_t
 {
     pthread_mutex_lock(&b->lock);
     const struct lane_sources *l = pr_map_get(&b->lanes, lane_key(boot_id, lane));
+    if (l == NULL) /* its link is idle */
+        l = pr_map_get(&b->lanes, lane_key(boot_id, 0));
     if (l != NULL)
         pr_buf_add(out, pr_buf_slice(&l->names));
     pthread_mutex_unlock(&b->lock);

@@ -94,6 +94,9 @@ typedef void (*pr_bus_recv_fn)(void *data, struct pr_bus *bus, struct pr_bus_msg
 /* on_lost is called with the data of each DEALER of this context whose connection has ended, after its last message. Call
  * this before the first socket is made. */
 void pr_bus_ctx_on_lost(struct pr_bus_ctx *c, void (*on_lost)(void *data, struct pr_bus *bus));
+/* What the threads of this context share; it is freed with the context. Attach it once, before they start. */
+void pr_bus_ctx_attach(struct pr_bus_ctx *c, void *data, void (*free_data)(void *data));
+void *pr_bus_ctx_attached(const struct pr_bus_ctx *c); /* NULL: nothing */
 
 /* address: ipc:///path or tcp://host:port; with a name for host it binds on all addresses of the machine. PR_EDENIED:
  * the context is secured, and its table does not have this address. */

@@ -102,6 +102,8 @@ void pr_bus_ctx_free(struct pr_bus_ctx *c)
     pr_bus_names_free(c);
     pr_learned_fini(&c->learned);
     pr_security_free(c->security);
+    if (c->attached != NULL)
+        c->free_attached(c->attached);
     (void)pthread_mutex_destroy(&c->lock);
     pr_free(c);
 }
@@ -136,6 +138,14 @@ void pr_bus_ctx_peers(struct pr_bus_ctx *c, const struct pr_allowed *list, size_
 }
 
 void pr_bus_ctx_on_lost(struct pr_bus_ctx *c, void (*on_lost)(void *data, struct pr_bus *bus)) { c->on_lost = on_lost; }
+
+void pr_bus_ctx_attach(struct pr_bus_ctx *c, void *data, void (*free_data)(void *data))
+{
+    c->attached = data;
+    c->free_attached = free_data;
+}
+
+void *pr_bus_ctx_attached(const struct pr_bus_ctx *c) { return c->attached; }
 
 void pr_bus_ctx_watch(struct pr_bus_ctx *c, pr_bus_refused_fn on_refused, void *data)
 {

@@ -75,6 +75,7 @@ struct pr_bus_ctx {
     uint64_t last_report_ms; /* under lock */
     uint64_t unreported;
     void (*on_lost)(void *data, struct pr_bus *bus);
+    void *attached, (*free_attached)(void *data);
 };
 
 /* Is the key listed for one of these roles? Any thread. */
@@ -105,7 +106,7 @@ struct bus_options {
     struct pr_slice identity;  /* connects when not empty, else binds */
     const char *server_key;    /* for a DEALER: used instead of the key in the context's table */
     uint64_t frame_max;        /* bytes; PR_BUS_MSG_MAX */
-    int heartbeat_ms, heartbeat_timeout_ms;
+    int unacknowledged_ms;     /* a connection whose data has waited so long for TCP's acknowledgement ends */
     int reconnect_ms, reconnect_max_ms;
     pr_bus_recv_fn on_msg;
     void *data;

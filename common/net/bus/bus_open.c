@@ -57,9 +57,10 @@ static int set_common(void *socket, const struct bus_options *o, bool router)
      * ROUTER sends none and uses the TTL in those that it receives. Otherwise libzmq 4.3.4 would abort: it keeps the
      * old connection of a peer that has reconnected, and fails when it sends a heartbeat on it. */
     const struct option heartbeat[] = {
-        {ZMQ_HEARTBEAT_IVL, o->heartbeat_ms != 0 ? o->heartbeat_ms : HEARTBEAT_MS},
-        {ZMQ_HEARTBEAT_TIMEOUT, o->heartbeat_timeout_ms != 0 ? o->heartbeat_timeout_ms : HEARTBEAT_TIMEOUT_MS},
+        {ZMQ_HEARTBEAT_IVL, HEARTBEAT_MS},
+        {ZMQ_HEARTBEAT_TIMEOUT, HEARTBEAT_TIMEOUT_MS},
         {ZMQ_HEARTBEAT_TTL, HEARTBEAT_TTL_MS},
+        {ZMQ_TCP_MAXRT, o->unacknowledged_ms},
     };
     int64_t max = (int64_t)(o->frame_max != 0 ? o->frame_max : PR_BUS_MSG_MAX) + HEADER_ROOM;
     int rc = set_options(socket, common, PR_ARRAY_LEN(common));

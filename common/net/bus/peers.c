@@ -18,8 +18,7 @@
 #include "common/net/bus/peers_header.h"
 
 enum {
-    HEARTBEAT_MS = 500, /* frames queued for a peer that is gone are freed within two seconds */
-    HEARTBEAT_TIMEOUT_MS = 2000,
+    UNACKNOWLEDGED_MS = 2000, /* so frames queued for a peer that is gone are freed, without frames that probe it */
     RECONNECT_MS = 50,
     RECONNECT_MAX_MS = 500,
 };
@@ -366,8 +365,7 @@ static void open_lane(struct pr_peers *p, struct peer *peer, enum pr_peer_channe
     const struct bus_options o = {.address = peer->addresses[channel],
                                   .identity = pr_buf_slice(&identity),
                                   .server_key = peer->key,
-                                  .heartbeat_ms = HEARTBEAT_MS,
-                                  .heartbeat_timeout_ms = HEARTBEAT_TIMEOUT_MS,
+                                  .unacknowledged_ms = UNACKNOWLEDGED_MS,
                                   .reconnect_ms = RECONNECT_MS,
                                   .reconnect_max_ms = RECONNECT_MAX_MS,
                                   .on_msg = on_unasked,
@@ -499,8 +497,6 @@ int pr_peers_new(uv_loop_t *loop, const struct pr_peers_options *o, struct pr_pe
             p->o.queue_bytes[i] = default_queue_bytes[i];
     const struct bus_options b = {.address = o->address,
                                   .frame_max = PR_PEER_FRAME_MAX,
-                                  .heartbeat_ms = HEARTBEAT_MS,
-                                  .heartbeat_timeout_ms = HEARTBEAT_TIMEOUT_MS,
                                   .on_msg = on_message,
                                   .data = p};
     int rc = pr_bus_open(o->ctx, loop, &b, &p->router, reterr_text);

@@ -32,6 +32,7 @@ static struct job *job_new(struct dlv_worker *w, struct batch *b, const struct w
     job->core.shard = jobs->shard;
     job->core.term = jobs->term;
     job->core.alone = in->alone;
+    job->core.line = in->line;
     job->attempt = in->attempt;
     if (pr_wire_envelope_decode(in->envelope, &job->arena, &job->envelope) != 0 ||
         pr_wire_group_decode(in->recipients, &job->arena, &job->group) != 0 || job->group.n_rcpts > DLV_RCPTS_MAX) {

@@ -36,6 +36,12 @@ static void on_down(void *data, struct pr_link *l, enum pr_link_loss why, bool w
     dlv_lane_lost(w->lane, l->node);
 }
 
+/* With jobs, the node must notice if this thread alone hangs. */
+static bool may_idle(void *data, const struct pr_link *l, pr_mono now)
+{
+    return dlv_lane_node_lives(((struct dlv_worker *)data)->lane, l->node, now) == 0;
+}
+
 static void on_arrived(void *data) { dlv_worker_touch(data); }
 
 static void on_unsent(void *data) { pr_metric_inc1(((struct dlv_worker *)data)->node->metrics, DM_BUS_DROPPED, DM_DROP_NOT_CONNECTED); }
@@ -70,6 +76,7 @@ static const struct pr_link_role role = {
     .down = on_down,
     .shards = dlv_link_on_shards,
     .bulk = dlv_link_on_bulk,
+    .may_idle = may_idle,
     .message = dlv_link_on_message,
     .arrived = on_arrived,
     .unsent = on_unsent,

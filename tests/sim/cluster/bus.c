@@ -428,3 +428,10 @@ void bus_close_all(struct world *w)
         unref(s);
     }
 }
+
+/* Its ingresses have one lane. */
+void *pr_bus_ctx_attached(const struct pr_bus_ctx *c)
+{
+    (void)c;
+    return NULL;
+}

@@ -113,6 +113,34 @@ static void test_some_share_no_connection(void **state)
     world_end(&w);
 }
 
+static void test_a_line_runs_one_job_at_a_time(void **state)
+{
+    struct world w;
+    (void)state;
+    world_open(&w, 4);
+    struct dlv_job *jobs[5];
+    for (int i = 0; i < 5; i++) {
+        jobs[i] = job_make(&w, 0, 5);
+        jobs[i]->alone = true;
+        jobs[i]->line = 7;
+        assert_int_equal(job_arrives(&w, jobs[i]), DLV_ADMIT_OK);
+    }
+    turn(&w);
+    assert_int_equal(dlv_lane_find(w.lane, 0, &jobs[0]->ref)->phase, DLV_PHASE_STARTED);
+    assert_true(jobs[1]->phase == DLV_PHASE_READY && jobs[4]->phase == DLV_PHASE_READY);
+    assert_false(dlv_lane_cancel(w.lane, jobs[1]));
+    assert_false(dlv_lane_cancel(w.lane, jobs[4]));
+    turn(&w);
+    assert_int_equal(jobs[2]->phase, DLV_PHASE_READY);
+    job_finish(&w, jobs[0]);
+    turn(&w);
+    assert_true(jobs[2]->phase == DLV_PHASE_STARTED && jobs[3]->phase == DLV_PHASE_READY);
+    job_finish(&w, jobs[2]);
+    turn(&w);
+    job_finish(&w, jobs[3]);
+    world_end(&w);
+}
+
 static void test_old_term_is_refused(void **state)
 {
     struct world w;
@@ -393,6 +421,7 @@ int main(void)
         cmocka_unit_test(test_connections_follow_jobs_and_slots),
         cmocka_unit_test(test_taken_behind_a_running_one),
         cmocka_unit_test(test_some_share_no_connection),
+        cmocka_unit_test(test_a_line_runs_one_job_at_a_time),
         cmocka_unit_test(test_old_term_is_refused),
         cmocka_unit_test(test_job_of_a_newer_term),
         cmocka_unit_test(test_results_are_repeated),
