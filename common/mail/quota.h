@@ -26,6 +26,7 @@ struct quota_ask_item {
     uint64_t seen, back;        /* totals: tickets received; tickets returned, because nothing was sent */
     bool empty;                 /* it takes the budget for used up, and wants to hear when that changes */
     bool gone;                  /* it needs no more, and the rest is not stated */
+    uint32_t ahead;             /* unused tickets that it would like to have, if there are plenty */
 };
 struct quota_ask {
     uint32_t keeper; /* the shard whose leader is asked */
@@ -46,6 +47,7 @@ struct quota_grant_item {
     uint32_t use_ms;        /* they can be used for so long after `asked` */
     bool empty;             /* the budget is used up for this class */
     bool recall;            /* transactional mail waits for the tickets that it does not use */
+    bool plenty;            /* nobody waits: it may keep unused tickets, and tell of changes later */
 };
 struct quota_grant {
     uint32_t keeper;

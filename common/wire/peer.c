@@ -38,7 +38,8 @@ static void put_ask(struct pr_arena *arena, const struct quota_ask *a, Postrider
                                                  .seen = it->seen,
                                                  .back = it->back,
                                                  .empty = it->empty,
-                                                 .gone = it->gone};
+                                                 .gone = it->gone,
+                                                 .ahead = it->ahead};
     }
 }
 
@@ -55,8 +56,8 @@ static void put_grant(struct pr_arena *arena, const struct quota_grant *g, Postr
     p->items = PB_ARRAY(arena, Postrider__QuotaGrantItem, postrider__quota_grant_item__init, g->n);
     for (size_t i = 0; i < g->n; i++) {
         const struct quota_grant_item *it = &g->items[i];
-        *p->items[i] =
-            (Postrider__QuotaGrantItem){p->items[i]->base, it->serial, it->total, it->use_ms, it->empty, it->recall};
+        *p->items[i] = (Postrider__QuotaGrantItem){p->items[i]->base, it->serial, it->total, it->use_ms,
+                                                   it->empty,         it->recall, it->plenty};
     }
 }
 
@@ -131,7 +132,7 @@ static int get_ask(struct pr_arena *arena, const Postrider__QuotaAsk *p, struct 
                                           x->budget_ms,   x->reserve,    x->calendar,    x->reserve_if_used};
         items[i] = (struct quota_ask_item){pb_slice(x->name), x->serial, limit,   (enum mail_class)x->mail_class,
                                            x->busy,           x->spare,  x->want, x->seen,
-                                           x->back,           x->empty,  x->gone};
+                                           x->back,           x->empty,  x->gone, x->ahead};
     }
     m->type = WIRE_PEER_QUOTA_ASK;
     m->ask = (struct quota_ask){
@@ -144,7 +145,7 @@ static void get_grant(struct pr_arena *arena, const Postrider__QuotaGrant *p, st
     struct quota_grant_item *items = pr_arena_alloc(arena, p->n_items * sizeof *items);
     for (size_t i = 0; i < p->n_items; i++) {
         const Postrider__QuotaGrantItem *x = p->items[i];
-        items[i] = (struct quota_grant_item){x->serial, x->total, x->use_ms, x->empty, x->recall};
+        items[i] = (struct quota_grant_item){x->serial, x->total, x->use_ms, x->empty, x->recall, x->plenty};
     }
     m->type = WIRE_PEER_QUOTA_GRANT;
     m->grant =

@@ -212,7 +212,7 @@ struct lane {
     uint32_t connection; /* 0: none */
     uint32_t jobs_max;
     uint32_t active;
-    bool draining;
+    bool draining, takes_lines;
     bool inventoried;    /* its inventory has arrived on this connection */
     struct pr_list jobs; /* proposed, issuing, in flight, committing */
     struct pr_list held;
@@ -431,6 +431,8 @@ bool sched_quota_is_slowed(const struct queue *q);
 void sched_quota_close(struct sched *s, struct queue *q);
 /* It has a wallet: may its next job go? False: it has left the ring, and comes back with a ticket. */
 bool sched_quota_may(struct sched *s, struct queue *q);
+/* True: it needs no tickets, or has them and nobody else waits for any. */
+bool sched_quota_has_plenty(struct sched *s, const struct queue *q);
 /* Takes it out of the list of a purse; the caller puts it where it belongs. */
 void sched_quota_unpark(struct sched *s, struct queue *q);
 /* The job has got a destination; one with a wallet is no longer on its way. */
@@ -444,6 +446,11 @@ void sched_queue_tell(struct sched *s, struct queue *q);
 void sched_queue_join(struct queue *q);
 /* Each of its messages needs a connection of its own, because there may be only so many at a time. */
 bool sched_quota_alone(const struct queue *q);
+/* After sched_quota_may: the credit for the queue's next job, which is c unless the job joins a line of another lane. */
+struct credit *sched_quota_credit(struct sched *s, const struct queue *q, struct credit *c);
+/* One of its jobs has ended, so the next may join that line. Dispatch afterwards. */
+void sched_quota_refill(struct sched *s, struct queue *q);
+uint64_t sched_quota_line(const struct job *j);
 struct quota_wait {
     struct pr_slice tenant;
     bool everywhere, unanswered;

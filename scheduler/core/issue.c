@@ -110,9 +110,10 @@ int sched_propose(struct sched *s, struct pr_now now, const struct sched_row *ro
     struct dest *d = f == NULL ? NULL : f->queue->dest;
     struct job *j = NULL;
     /* A job that already waits goes first, whether because of its class, its tenant or its age. */
-    if (s->dispatching && d != NULL && !sched_flow_is_stopped(f) && f->queue->wallet == NULL && d->backlog == 0 && row->key.due_ms <= now.wall.ms &&
+    if (s->dispatching && d != NULL && !sched_flow_is_stopped(f) && d->backlog == 0 && row->key.due_ms <= now.wall.ms &&
         row->key.due_ms < f->head_due && s->active < s->cfg.inflight_max && !d->suspended && sched_share_admits(s, f->tenant->whole) &&
-        sched_class_may_go(s, d, (enum mail_class)f->class_) && sched_job_find(s, row->key.msg_id, row->key.group) == NULL) {
+        sched_class_may_go(s, d, (enum mail_class)f->class_) && sched_job_find(s, row->key.msg_id, row->key.group) == NULL &&
+        sched_quota_has_plenty(s, f->queue)) {
         struct credit *c = sched_pick_credit(d, lane);
         j = c == NULL ? NULL : sched_job_new(s, f, row, false);
         if (j != NULL) {

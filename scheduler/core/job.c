@@ -206,7 +206,7 @@ static void enter(struct sched *s, struct job *j, enum sched_where to, struct la
 void sched_job_move(struct sched *s, struct job *j, enum sched_where to, struct lane *lane)
 {
     pr_assert((legal[j->state] & TO(to)) != 0);
-    j->unsent = to == SCHED_READY && j->state != SCHED_HELD;
+    j->unsent = (to == SCHED_READY && j->state != SCHED_HELD) || (to == SCHED_ON_DISK && j->state == SCHED_PROPOSED);
     if (j->state != SCHED_ON_DISK)
         leave(s, j);
     enter(s, j, to, lane);
@@ -254,6 +254,7 @@ void sched_job_to_issue(const struct sched *s, const struct job *j, struct sched
 {
     *ret = (struct sched_issue){.ref = {j->key.msg_id, j->key.group, j->attempt_id}, .lane = j->connection,
                                 .holder = j->lane->holder, .boot_id = j->boot_id, .issued = s->now.wall,
-                                .pool = j->dest->ref.pool, .alone = sched_quota_alone(j->flow->queue)};
+                                .pool = j->dest->ref.pool, .line = sched_quota_line(j),
+                                .alone = sched_quota_alone(j->flow->queue)};
     sched_job_to_row(j, &ret->row);
 }

@@ -151,6 +151,6 @@ void sched_dispatch(struct sched *s, struct dest *d)
             continue;
         d->vtime = c->pass;
         c->pass += STRIDE_ONE / s->cfg.class_weight[class_];
-        issue(s, j, credit);
+        issue(s, j, j->flow->queue->wallet == NULL ? credit : sched_quota_credit(s, j->flow->queue, credit));
     }
 }

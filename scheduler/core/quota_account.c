@@ -5,6 +5,7 @@
 #include "scheduler/core/quota_keeper.h"
 
 enum { BURST_MS = 100 /* what a rate allows in this time may come at once, and at least one message */ };
+enum { SHORT_MS = 10000, PART_FOR_ONE = 8 };
 static const unsigned strides[MAIL_CLASS_NR] = {
     [MAIL_CLASS_TRANSACTIONAL] = 1, [MAIL_CLASS_NORMAL] = 4, [MAIL_CLASS_BULK] = 16};
 
@@ -165,18 +166,35 @@ static void give(struct quota_account *a, struct quota_loan *l)
     sched_loan_touch(l);
 }
 
-/* Other mail may hold a ticket while it waits for a connection. */
+/* Other mail may hold a ticket while it waits for a connection, or for a line of jobs. */
 static void recall(struct quota_account *a)
 {
     struct pr_list *it, *tmp;
-    if (a->unused == 0 || pr_list_empty(&a->wanting[MAIL_CLASS_TRANSACTIONAL]))
+    if (a->out == 0 || pr_list_empty(&a->wanting[MAIL_CLASS_TRANSACTIONAL]))
         return;
     pr_list_foreach (it, tmp, &a->loans) {
         struct quota_loan *l = pr_list_entry(it, struct quota_loan, of_account);
-        if (l->class_ == MAIL_CLASS_TRANSACTIONAL || l->spare == 0 || l->recalled)
+        if (l->class_ == MAIL_CLASS_TRANSACTIONAL || l->spare + (a->limit.connections != 0 ? l->busy : 0) == 0 ||
+            l->recalled)
             continue;
         l->recalled = true;
         sched_loan_touch(l);
+    }
+}
+
+/* Whoever has tickets ahead must return them, and tell what it has used. */
+static void run_short(struct quota_keeper *k, struct quota_account *a)
+{
+    struct pr_list *it, *tmp;
+    bool was_short = k->now.mono.ms < a->short_until.ms;
+    a->short_until = pr_mono_add(k->now.mono, SHORT_MS);
+    if (was_short)
+        return;
+    pr_list_foreach (it, tmp, &a->loans) {
+        struct quota_loan *l = pr_list_entry(it, struct quota_loan, of_account);
+        if (l->plenty)
+            sched_loan_touch(l);
+        l->plenty = false;
     }
 }
 
@@ -185,9 +203,14 @@ static void lend(struct quota_keeper *k, struct quota_account *a)
     for (struct quota_loan *l; (l = next_loan(a)) != NULL;) {
         if (a->unused >= sched_budget_ahead(a) && loan_unused(l) > 0) {
             pr_list_remove(&l->wanting); /* until it has used what it has */
+            run_short(k, a);
             continue;
         }
-        if (!has_room(k, a) || !sched_budget_covered(k, a))
+        if (!has_room(k, a)) {
+            run_short(k, a);
+            return;
+        }
+        if (!sched_budget_covered(k, a))
             return;
         if (!sched_loan_cover(l, 1) && k->records) {
             pr_list_push_back(&k->unrecorded, &a->unrecorded);
@@ -195,6 +218,47 @@ static void lend(struct quota_keeper *k, struct quota_account *a)
         }
         give(a, l);
     }
+    if (k->draining || sched_budget_empty(a, MAIL_CLASS_BULK))
+        run_short(k, a);
+}
+
+/* The most unused tickets for one loan. A shard that dies with them takes little from the others. */
+static uint64_t most_ahead(const struct quota_account *a)
+{
+    const struct sched_quota *q = &a->limit;
+    uint64_t most = PR_MIN(sched_budget_ahead(a), q->connections == 0 ? UINT64_MAX : (uint64_t)q->connections);
+    if (q->rate_count != 0)
+        most = PR_MIN(most, q->rate_count * BURST_MS / q->rate_per_ms);
+    return q->calendar ? 0 : most / PART_FOR_ONE;
+}
+
+/* Half of each limit is left for those who ask when they need it. */
+static bool has_plenty(const struct quota_keeper *k, const struct quota_account *a)
+{
+    const struct sched_quota *q = &a->limit;
+    uint64_t part = sched_budget_ahead(a);
+    return !k->draining && k->now.mono.ms >= a->short_until.ms &&
+           (q->connections == 0 || 2 * (a->out + unknown(k, a)) < q->connections) &&
+           (q->rate_count == 0 || 2 * a->level > q->rate_count * BURST_MS) &&
+           (part == UINT64_MAX ||
+            (2 * a->unused < part && a->budget.spent + a->budget.reserve + 2 * part < a->budget.amount));
+}
+
+void sched_loan_stock(struct quota_keeper *k, struct quota_loan *l, uint64_t ahead)
+{
+    struct quota_account *a = l->account;
+    uint64_t wanted = PR_MIN(ahead, most_ahead(a));
+    if (wanted == 0 || !has_plenty(k, a))
+        return;
+    if (!l->plenty)
+        sched_loan_touch(l);
+    l->plenty = true;
+    if (loan_unused(l) > wanted / 2)
+        return;
+    (void)sched_loan_cover(l, wanted - loan_unused(l)); /* in one write */
+    while (loan_unused(l) < wanted && has_plenty(k, a) && sched_budget_covered(k, a) &&
+           (sched_loan_cover(l, 1) || !k->records))
+        give(a, l);
 }
 
 static void tell_empty(struct quota_account *a)

@@ -73,6 +73,8 @@ void sched_quota_keeper_rates_from(struct quota_keeper *k, pr_mono at)
 bool sched_quota_keeper_drain(struct quota_keeper *k)
 {
     size_t it = 0;
+    if (!k->draining)
+        sched_quota_keeper_look(k, k->now);
     k->draining = true;
     for (const struct quota_account *a; (a = pr_map_next(&k->accounts, &it, NULL)) != NULL;)
         if (a->out > 0)
@@ -169,10 +171,12 @@ static void on_change(struct quota_keeper *k, struct quota_borrower *b, const st
         return;
     if (it->gone && b->asked.ms != 0) /* an older version may have used tickets without saying so */
         take_back(l);
-    if (it->gone || (loan_out(l) + l->want == 0 && !it->empty))
+    if (it->gone || (loan_out(l) + l->want + it->ahead == 0 && !it->empty)) {
         loan_end(k, l);
-    else
-        sched_account_serve(k, l->account);
+        return;
+    }
+    sched_account_serve(k, l->account);
+    sched_loan_stock(k, l, it->ahead);
 }
 
 /* ---- shards ---- */
@@ -232,6 +236,7 @@ static void on_listing(struct quota_keeper *k, struct quota_borrower *b, const s
         if (l == NULL)
             continue;
         l->listed = true;
+        l->plenty = false;
         take_back(l); /* they belong to the session before */
         sched_loan_queue(l);
         if (!b->listed && l->account->budget.turned)
@@ -311,7 +316,7 @@ static void flush(struct quota_keeper *k, uint32_t shard)
         while (used < BATCH && (n = pr_list_pop_front(&b->dirty)) != NULL) {
             struct quota_loan *l = pr_list_entry(n, struct quota_loan, dirty);
             items[used++] = (struct quota_grant_item){l->serial, l->given, sched_budget_use_ms(k, l->account),
-                                                      sched_budget_empty(l->account, l->class_), l->recalled};
+                                                      sched_budget_empty(l->account, l->class_), l->recalled, l->plenty};
             if (loan_pending(l) > 0) /* no more before it answers, or all tickets would drain away to a shard that has died */
                 pr_list_remove(&l->wanting);
         }

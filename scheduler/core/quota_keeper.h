@@ -32,6 +32,7 @@ struct quota_account {
     uint64_t unused; /* of these */
     uint64_t level;  /* messages that the rate allows now, times rate_per_ms */
     pr_mono filled;
+    pr_mono short_until; /* somebody had to wait, so nothing is lent ahead until then */
     struct quota_budget budget;
     unsigned empty; /* classes for which the budget is used up, a bit each */
     struct pr_list loans, wanting[MAIL_CLASS_NR];
@@ -48,7 +49,7 @@ struct quota_loan {
     enum mail_class class_;
     uint64_t serial, busy, spare, want;
     uint64_t given, seen, back;
-    bool recalled, listed;
+    bool recalled, listed, plenty;
     struct pr_list of_account, of_borrower, wanting, dirty;
 };
 
@@ -95,6 +96,8 @@ void sched_account_free(struct quota_account *a);
 void sched_account_settle(struct quota_keeper *k, struct quota_account *a);
 /* Lends what can be lent, and frees the account if nothing of it need be remembered. */
 void sched_account_serve(struct quota_keeper *k, struct quota_account *a);
+/* After that: brings the unused tickets of the loan up to so many, as far as there are plenty. */
+void sched_loan_stock(struct quota_keeper *k, struct quota_loan *l, uint64_t ahead);
 /* Serves it again after at most so long. */
 void sched_account_wake(struct quota_keeper *k, struct quota_account *a, uint64_t after_ms);
 void sched_account_refund(struct quota_account *a, uint64_t n);

@@ -18,20 +18,56 @@ enum {
     TOLD_EACH = 8,
     SOON_MS = 5000,
     UNANSWERED_MS = 3000,
+    AHEAD_MIN = 4,
+    KEPT_MS = 10000,
+    KEPT_MAX = 4096, /* purses */
 };
 
 /* Shared by a queue and its jobs on their way, which keep it when their flow moves. */
 struct wallet {
     uint32_t refs, n;
     struct purse *purses[WALLET_MAX];
+    struct line *line; /* NULL: none; otherwise only its jobs have this wallet */
 };
 
 /* ---- purses ---- */
 
-void sched_purse_touch(struct sched *s, struct purse *p)
+static void touch(struct sched *s, struct purse *p, bool urgent)
 {
+    struct quota_session *x = &s->quotas->sessions[p->keeper];
+    x->urgent = x->urgent || urgent;
     if (!pr_list_linked(&p->dirty))
-        pr_list_push_back(&s->quotas->sessions[p->keeper].dirty, &p->dirty);
+        pr_list_push_back(&x->dirty, &p->dirty);
+}
+
+void sched_purse_touch(struct sched *s, struct purse *p) { touch(s, p, true); }
+void sched_purse_touch_later(struct sched *s, struct purse *p) { touch(s, p, !p->plenty); }
+
+uint32_t sched_purse_ahead(const struct sched *s, const struct purse *p)
+{
+    if (p->want == 0 && (p->used.ms == 0 || pr_mono_since(s->now.mono, p->used) >= KEPT_MS))
+        return 0;
+    return PR_MIN(AHEAD_MIN + 2 * PR_MAX(p->uses[0], p->uses[1]), (uint32_t)WANT_MAX);
+}
+
+static void note_use(struct sched *s, struct purse *p)
+{
+    uint64_t seconds = s->now.mono.ms / 1000 - p->used.ms / 1000;
+    if (seconds > 0) {
+        p->uses[1] = seconds == 1 ? p->uses[0] : 0;
+        p->uses[0] = 0;
+    }
+    p->uses[0]++;
+    p->used = s->now.mono;
+}
+
+void sched_purse_run_short(struct sched *s, struct purse *p)
+{
+    if (!p->plenty)
+        return;
+    p->plenty = false;
+    sched_purse_return_spares(s, p);
+    sched_purse_touch(s, p);
 }
 
 void sched_purse_return_spares(struct sched *s, struct purse *p)
@@ -41,7 +77,7 @@ void sched_purse_return_spares(struct sched *s, struct purse *p)
     p->back += p->spare;
     p->spare = 0;
     pr_list_remove(&p->spares);
-    sched_purse_touch(s, p);
+    sched_purse_touch_later(s, p);
 }
 
 static struct purse *purse_new(struct sched *s, struct pr_slice key, uint32_t keeper, enum mail_class class_)
@@ -53,6 +89,7 @@ static struct purse *purse_new(struct sched *s, struct pr_slice key, uint32_t ke
     p->serial = ++s->quotas->serials;
     p->keeper = keeper;
     pr_list_init(&p->parked);
+    pr_list_init(&p->lines);
     pr_list_init(&p->dirty);
     pr_list_init(&p->spares);
     pr_list_init(&p->unused);
@@ -109,8 +146,11 @@ static void wallet_add(struct sched *s, struct wallet *w, struct pr_buf *name, u
     if (p == NULL)
         p = purse_new(s, pr_buf_slice(name), keeper, class_);
     pr_buf_clear(name);
-    if (!same_limit(&p->limit, limit))
+    if (!same_limit(&p->limit, limit)) {
+        sched_purse_run_short(s, p);
+        sched_lines_close(p);
         sched_purse_touch(s, p);
+    }
     if (limit->calendar && !pr_list_linked(&p->of_calendars))
         pr_list_push_back(&s->quotas->calendars, &p->of_calendars);
     p->limit = *limit;
@@ -156,13 +196,41 @@ static struct wallet *wallet_new(struct sched *s, const struct queue *q, const s
     return w.n == 0 ? NULL : pr_memdup(&w, sizeof w);
 }
 
+static bool same_purses(const struct wallet *a, const struct wallet *b)
+{
+    return a != NULL && b != NULL && a->n == b->n && memcmp(a->purses, b->purses, a->n * sizeof a->purses[0]) == 0;
+}
+
+/* A line of the purse that the queue's next job could join; NULL: none. */
+static struct line *line_for(const struct sched *s, const struct purse *p, const struct queue *q, bool with_credit)
+{
+    struct line *l = sched_line_with_room(s, p, q->dest, with_credit);
+    return l != NULL && same_purses(sched_line_wallet(l), q->wallet) ? l : NULL;
+}
+
+static bool is_kept(const struct sched *s, const struct purse *p)
+{
+    return p->plenty && sched_purse_ahead(s, p) > 0 && pr_map_count(&s->quotas->purses) <= KEPT_MAX;
+}
+
+void sched_purses_age(struct sched *s)
+{
+    for (struct pr_list *n; (n = pr_list_first(&s->quotas->kept)) != NULL;) {
+        if (is_kept(s, pr_list_entry(n, struct purse, unused)))
+            return;
+        pr_list_remove(n);
+        pr_list_push_back(&s->quotas->unused, n);
+    }
+}
+
 static void wallet_unref(struct sched *s, struct wallet *w)
 {
     if (w == NULL || --w->refs > 0)
         return;
+    sched_line_free(w->line);
     for (uint32_t i = 0; i < w->n; i++)
         if (--w->purses[i]->refs == 0)
-            pr_list_push_back(&s->quotas->unused, &w->purses[i]->unused);
+            pr_list_push_back(is_kept(s, w->purses[i]) ? &s->quotas->kept : &s->quotas->unused, &w->purses[i]->unused);
     pr_free(w);
 }
 
@@ -216,22 +284,31 @@ void sched_quota_close(struct sched *s, struct queue *q)
 
 /* The purse to wait for; NULL: each has a ticket. A budget that is used up comes first, so that no other ticket is
  * asked for. */
-static struct purse *lacking(struct sched *s, const struct wallet *w)
+static struct purse *lacking(struct sched *s, const struct queue *q)
 {
+    const struct wallet *w = q->wallet;
     struct purse *first = NULL;
     for (uint32_t i = 0; i < w->n; i++) {
         struct purse *p = w->purses[i];
         if (s->now.mono.ms >= p->spare_until.ms)
             sched_purse_return_spares(s, p);
-        if (p->spare == 0 && (first == NULL || (p->empty && !first->empty)))
+        if (p->spare == 0 && (first == NULL || (p->empty && !first->empty)) && line_for(s, p, q, true) == NULL)
             first = p;
     }
     return first;
 }
 
+bool sched_quota_has_plenty(struct sched *s, const struct queue *q)
+{
+    for (uint32_t i = 0; q->wallet != NULL && i < q->wallet->n; i++)
+        if (!q->wallet->purses[i]->plenty || q->wallet->purses[i]->spare == 0)
+            return false;
+    return q->wallet == NULL || lacking(s, q) == NULL;
+}
+
 bool sched_quota_may(struct sched *s, struct queue *q)
 {
-    struct purse *p = lacking(s, q->wallet);
+    struct purse *p = lacking(s, q);
     if (p == NULL)
         return true;
     uint64_t want = PR_MIN(q->backlog, q->dest->avail);
@@ -259,35 +336,99 @@ void sched_purse_wake(struct sched *s, struct purse *p)
     }
 }
 
+struct credit *sched_quota_credit(struct sched *s, const struct queue *q, struct credit *c)
+{
+    struct line **l = &s->quotas->joined;
+    for (uint32_t i = 0; *l == NULL && i < q->wallet->n; i++)
+        if (q->wallet->purses[i]->spare == 0)
+            *l = line_for(s, q->wallet->purses[i], q, true);
+    return *l == NULL ? c : sched_pick_credit(q->dest, sched_line_connection(*l));
+}
+
+void sched_quota_refill(struct sched *s, struct queue *q)
+{
+    if (q->parked_at == NULL || line_for(s, q->parked_at, q, false) == NULL)
+        return;
+    sched_quota_unpark(s, q);
+    sched_queue_join(q);
+    sched_queue_tell(s, q);
+}
+
 /* ---- jobs ---- */
 
 static void count(struct sched *s, const struct wallet *w, int by)
 {
     for (uint32_t i = 0; w != NULL && i < w->n; i++) {
-        w->purses[i]->busy += (uint32_t)by;
-        sched_purse_touch(s, w->purses[i]);
+        w->purses[i]->busy += (uint32_t)sched_line_count(s, w->line, w->purses[i], by);
+        sched_purse_touch_later(s, w->purses[i]);
     }
+}
+
+/* The one whose connections are scarce; NULL: none. A line would bunch up what a rate has spread. */
+static struct purse *purse_for_line(const struct wallet *w)
+{
+    struct purse *found = NULL;
+    for (struct purse *const *p = w->purses; p < w->purses + w->n; p++) {
+        if ((*p)->limit.rate_count != 0 || (found != NULL && (*p)->limit.connections != 0))
+            return NULL;
+        found = (*p)->limit.connections != 0 ? *p : found;
+    }
+    return found != NULL && !found->plenty && found->limit.budget_ms == 0 ? found : NULL;
+}
+
+/* Returns a reference: to a copy with a new line, if the job may begin one. */
+static struct wallet *wallet_with_ticket(struct sched *s, struct wallet *w, const struct job *j)
+{
+    struct purse *p = sched_lines_are_useful(s, j) ? purse_for_line(w) : NULL;
+    if (p == NULL) {
+        w->refs++;
+        return w;
+    }
+    struct wallet *own = pr_memdup(w, sizeof *w);
+    own->refs = 1;
+    own->line = sched_line_new(s, p, own, j);
+    for (uint32_t i = 0; i < w->n; i++)
+        w->purses[i]->refs++;
+    return own;
+}
+
+static void use_ticket(struct sched *s, struct purse *p)
+{
+    note_use(s, p);
+    if (--p->spare > 0)
+        return;
+    pr_list_remove(&p->spares);
+    sched_purse_touch(s, p);
 }
 
 void sched_quota_job_begins(struct sched *s, struct job *j)
 {
     const struct queue *q = j->flow->queue;
+    struct line *joined = s->quotas->joined;
     if (pr_map_count(&s->quotas->purses) == 0)
         return;
-    struct wallet *w = q->dest == j->dest ? q->wallet : wallet_new(s, q, j->dest);
+    struct wallet *w = joined != NULL       ? sched_line_wallet(joined)
+                       : q->dest == j->dest ? q->wallet
+                                            : wallet_new(s, q, j->dest);
     if (w == NULL)
         return;
-    w->refs += w == q->wallet;
+    s->quotas->joined = NULL;
+    j->ticket = j->state == SCHED_ISSUING || j->state == SCHED_PROPOSED; /* others are on their way already */
+    if (j->ticket && w == q->wallet)
+        w = wallet_with_ticket(s, w, j);
+    else
+        w->refs += joined != NULL || w == q->wallet;
     j->wallet = w;
-    j->ticket = j->state == SCHED_ISSUING; /* others are on their way already */
     j->unheard = j->deferred = false;
     count(s, w, 1);
     for (uint32_t i = 0; j->ticket && i < w->n; i++) {
-        pr_assert(w->purses[i]->spare > 0);
-        if (--w->purses[i]->spare == 0)
-            pr_list_remove(&w->purses[i]->spares);
+        pr_assert(w->purses[i]->spare > 0 || joined != NULL);
+        if (w->purses[i]->spare > 0)
+            use_ticket(s, w->purses[i]);
     }
 }
+
+uint64_t sched_quota_line(const struct job *j) { return j->wallet == NULL ? 0 : sched_line_id(j->wallet->line); }
 
 /* A tenant's quota counts a message when it is done. A warm-up budget counts it when the host has heard of it. */
 static bool comes_back(const struct purse *p, const struct job *j)
@@ -318,11 +459,6 @@ void sched_quota_lane_lost(struct sched *s, struct lane *l)
 
 /* ---- other limits apply ---- */
 
-static bool same_purses(const struct wallet *a, const struct wallet *b)
-{
-    return a != NULL && b != NULL && a->n == b->n && memcmp(a->purses, b->purses, a->n * sizeof a->purses[0]) == 0;
-}
-
 /* only NULL: of all tenants. */
 static void recount(struct sched *s, const struct pr_list *jobs, const struct tenant *only)
 {
@@ -332,6 +468,10 @@ static void recount(struct sched *s, const struct pr_list *jobs, const struct te
         if (j->dest == NULL || (only != NULL && j->flow->tenant->whole != only))
             continue;
         struct wallet *w = wallet_new(s, j->flow->queue, j->dest);
+        if (sched_quota_line(j) != 0 && (same_purses(w, j->wallet) || j->state == SCHED_ISSUING)) {
+            wallet_unref(s, w); /* it must not leave without its line */
+            continue;
+        }
         j->ticket = j->ticket && same_purses(w, j->wallet);
         count(s, w, 1);
         count(s, j->wallet, -1);
@@ -397,6 +537,7 @@ void sched_quotas_init(struct sched *s)
     pr_map_init(&q->by_serial, 0);
     pr_list_init(&q->spares);
     pr_list_init(&q->unused);
+    pr_list_init(&q->kept);
     pr_list_init(&q->calendars);
     for (uint32_t i = 0; i < s->cfg.n_shards; i++)
         pr_list_init(&q->sessions[i].dirty);

@@ -50,6 +50,9 @@ static void take(struct sched *s, struct purse *p, const struct quota_grant_item
     if (p->empty != it->empty)
         sched_purse_touch(s, p);
     p->empty = it->empty;
+    if (!it->plenty)
+        sched_purse_run_short(s, p);
+    p->plenty = it->plenty;
     if (it->total > p->seen) {
         if (s->now.mono.ms >= p->spare_until.ms)
             sched_purse_return_spares(s, p);
@@ -60,9 +63,11 @@ static void take(struct sched *s, struct purse *p, const struct quota_grant_item
         p->spare_until = pr_mono_add(asked.ms != 0 ? asked : s->now.mono, it->use_ms);
         pr_list_remove(&p->spares);
         pr_list_push_back(&s->quotas->spares, &p->spares);
-        sched_purse_touch(s, p);
+        sched_purse_touch_later(s, p);
         sched_purse_wake(s, p);
     }
+    if (it->recall)
+        sched_lines_close(p);
     if (it->recall && p->spare > 0) {
         p->spare_until.ms = PR_MIN(p->spare_until.ms, s->now.mono.ms + RECALL_MS);
         pr_list_remove(&p->spares);
@@ -110,7 +115,7 @@ void sched_quota_grant(struct sched *s, struct pr_now now, const struct quota_gr
 
 /* ---- saying ---- */
 
-static struct quota_ask_item item_of(const struct quota_session *x, const struct purse *p)
+static struct quota_ask_item item_of(const struct sched *s, const struct quota_session *x, const struct purse *p)
 {
     return (struct quota_ask_item){.name = p->name,
                                    .serial = p->serial,
@@ -121,7 +126,8 @@ static struct quota_ask_item item_of(const struct quota_session *x, const struct
                                    .want = x->deaf ? 0 : p->want,
                                    .seen = p->seen,
                                    .back = p->back,
-                                   .empty = p->empty};
+                                   .empty = p->empty,
+                                   .ahead = x->deaf ? 0 : sched_purse_ahead(s, p)};
 }
 
 static void say(struct sched *s, uint32_t keeper, const struct quota_ask_item *items, size_t n)
@@ -145,9 +151,13 @@ static void list(struct sched *s, uint32_t keeper)
     struct quota_session *x = &s->quotas->sessions[keeper];
     struct quota_ask_item *items = pr_calloc(x->n_purses + 1, sizeof *items);
     size_t n = 0, it = 0;
-    for (const struct purse *p; (p = pr_map_next(&s->quotas->purses, &it, NULL)) != NULL;)
-        if (p->keeper == keeper && (p->busy + p->spare + p->want > 0 || p->limit.budget_ms != 0))
-            items[n++] = item_of(x, p);
+    for (struct purse *p; (p = pr_map_next(&s->quotas->purses, &it, NULL)) != NULL;) {
+        if (p->keeper != keeper)
+            continue;
+        sched_purse_run_short(s, p);
+        if (p->busy + p->spare + p->want > 0 || p->limit.budget_ms != 0)
+            items[n++] = item_of(s, x, p);
+    }
     while (pr_list_pop_front(&x->dirty) != NULL)
         continue;
     x->list = x->greeted = false;
@@ -157,24 +167,27 @@ static void list(struct sched *s, uint32_t keeper)
     pr_free(items);
 }
 
+static uint64_t next_beat_ms(const struct quota_session *x)
+{
+    return x->beat_at.ms == 0 ? 0 : x->beat_at.ms + (x->asked.ms == 0 ? BEAT_MS : SEARCH_MS);
+}
+
 static void tell_changes(struct sched *s, uint32_t keeper)
 {
     struct quota_session *x = &s->quotas->sessions[keeper];
     struct quota_ask_item items[ASK_MAX];
     struct pr_list *d;
+    if (!x->urgent && s->now.mono.ms < next_beat_ms(x))
+        return;
+    x->urgent = false;
     while (x->session != 0 && (x->n_gone > 0 || !pr_list_empty(&x->dirty))) {
         size_t n = 0;
         while (n < ASK_MAX && x->n_gone > 0)
             items[n++] = (struct quota_ask_item){.serial = x->gone[--x->n_gone], .gone = true};
         while (n < ASK_MAX && (d = pr_list_pop_front(&x->dirty)) != NULL)
-            items[n++] = item_of(x, pr_list_entry(d, struct purse, dirty));
+            items[n++] = item_of(s, x, pr_list_entry(d, struct purse, dirty));
         say(s, keeper, items, n);
     }
-}
-
-static uint64_t next_beat_ms(const struct quota_session *x)
-{
-    return x->beat_at.ms == 0 ? 0 : x->beat_at.ms + (x->asked.ms == 0 ? BEAT_MS : SEARCH_MS);
 }
 
 /* A frame without items is always answered, so it shows whether the way to the keeper and back works. */
@@ -207,8 +220,13 @@ static void return_spares(struct sched *s)
             break;
         sched_purse_return_spares(s, p);
     }
-    pr_list_foreach (it, tmp, &s->quotas->unused)
-        sched_purse_return_spares(s, pr_list_entry(it, struct purse, unused));
+    sched_purses_age(s);
+    pr_list_foreach (it, tmp, &s->quotas->unused) {
+        struct purse *p = pr_list_entry(it, struct purse, unused);
+        sched_purse_return_spares(s, p);
+        if (pr_list_linked(&p->dirty))
+            sched_purse_touch(s, p); /* its last state, with the tickets that come back */
+    }
 }
 
 static void look_at_calendar(struct sched *s, struct purse *p)
@@ -239,6 +257,7 @@ static void drop_unused(struct sched *s)
         PR_ARRAY_GROW(x->gone, x->n_gone, x->cap_gone, 16);
         if (x->session != 0)
             x->gone[x->n_gone++] = p->serial;
+        x->urgent = x->urgent || !p->plenty || x->n_purses == 1;
         sched_purse_free(s, p);
     }
 }
@@ -282,7 +301,7 @@ pr_mono sched_quotas_deadline(const struct sched *s)
         const struct quota_session *x = &q->sessions[k];
         if (x->n_purses > 0)
             at.ms = PR_MIN(at.ms, next_beat_ms(x));
-        if (x->session != 0 && !pr_list_empty(&x->dirty))
+        if (x->session != 0 && x->urgent && !pr_list_empty(&x->dirty))
             at = s->now.mono;
     }
     return at;

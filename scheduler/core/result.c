@@ -61,6 +61,7 @@ int sched_result(struct sched *s, struct pr_now now, const struct sched_result *
             d->site_failures = result->site_failure || result->aborted ? d->site_failures + 1 : 0;
             d->failed_bytes = j->size_bytes;
         }
+        sched_quota_refill(s, f->queue);
         sched_flow_update(s, f);
         sched_dispatch(s, d);
     } else {

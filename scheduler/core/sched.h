@@ -73,6 +73,7 @@ struct sched_issue {
     uint64_t holder, boot_id;
     pr_wall issued;
     struct pr_slice pool; /* whose credit and ticket it has used, wherever its flow has moved since; borrowed until the next event */
+    uint64_t line; /* the lane must run the jobs with this number one after the other; 0: none */
     bool alone; /* its tenant may have so many messages on their way: each has a connection of its own */
 };
 
@@ -204,6 +205,8 @@ void sched_propose_abort(struct sched *s, struct pr_now now, const struct sched_
 /* A thread of a deliverer has connected (HELLO). lane: id of this connection, not 0, never used before in this term. An
  * older connection of the same holder counts as down. Its INVENTORY must follow, after the results of its crash journal. */
 void sched_lane_up(struct sched *s, struct pr_now now, uint32_t lane, uint64_t holder, uint64_t boot_id, uint32_t jobs_max);
+/* That connection obeys sched_issue.line. */
+void sched_lane_takes_lines(struct sched *s, uint32_t lane);
 /* The connection is lost or silent. Its jobs are held until the holder's inventory, but at most for hold_time. */
 void sched_lane_down(struct sched *s, struct pr_now now, uint32_t lane);
 /* A total since sched_lane_up. The latest value counts, and may be lower than the one before. */
@@ -296,6 +299,8 @@ void sched_resume_tenant(struct sched *s, struct pr_now now, struct pr_slice ten
 
 /* The keeper to listen to. Unless it stands in, its epoch is stored: no leader of this shard will listen to an earlier one. */
 void sched_quota_keeper_known(struct sched *s, struct pr_now now, uint32_t keeper, uint64_t epoch);
+/* Call it for each entry that is committed. */
+void sched_commit_took(struct sched *s, uint64_t ms);
 void sched_quota_grant(struct sched *s, struct pr_now now, const struct quota_grant *grant);
 /* Call it after each batch of events, and at its deadline: asks for what is wanted, and gives back what is not. */
 void sched_quotas_ask(struct sched *s, struct pr_now now);

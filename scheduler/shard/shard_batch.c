@@ -27,7 +27,7 @@ struct entry {
     struct stage_twin *twins; /* its large bodies as the bus has brought them; references */
     size_t n_twins;
     bool urgent;   /* it has a command that cannot wait for others */
-    pr_mono since; /* when its first command was added */
+    pr_mono due;   /* otherwise, when the first one has waited long enough */
     uint64_t proposed_us;
 };
 
@@ -46,7 +46,7 @@ static struct entry *entry_new(struct shard *s)
 {
     struct entry *e = pr_new(struct entry);
     e->shard = s;
-    e->since = pr_clock_now().mono;
+    e->due = PR_MONO_NEVER;
     pr_list_init(&e->link);
     (void)pr_buf_reserve(&e->batch.buf, s->batch->entry_room);
     return e;
@@ -107,6 +107,10 @@ int sched_shard_propose(struct shard *s, const struct cmd *c, const struct waite
     if (w->ops->size > 0)
         memcpy(w->data, data, w->ops->size);
     e->urgent = e->urgent || !w->ops->patient;
+    if (!e->urgent) {
+        pr_mono due = pr_mono_add(pr_clock_now().mono, w->ops->patience_ms != 0 ? w->ops->patience_ms : RESULTS_WAIT_MS);
+        e->due.ms = PR_MIN(e->due.ms, due.ms);
+    }
     return 0;
 }
 
@@ -185,7 +189,9 @@ static void on_committed(void *data, int status, uint64_t index, const struct fs
         entry_end(s, e, status != 0 ? status : PR_EUNKNOWN);
         return;
     }
-    pr_metric_observe(s->o.metrics, SM_RAFT_COMMIT_DURATION, 0, 0, 0, uv_hrtime() / 1000 - e->proposed_us);
+    uint64_t took_us = uv_hrtime() / 1000 - e->proposed_us;
+    pr_metric_observe(s->o.metrics, SM_RAFT_COMMIT_DURATION, 0, 0, 0, took_us);
+    sched_commit_took(s->sched, took_us / 1000);
     for (size_t i = 0; i < effects->n; i++) {
         const struct fsm_effect *f = &effects->items[i];
         struct waiter *w = &e->waiters.items[f->command];
@@ -234,7 +240,7 @@ static pr_mono deadline(const struct shard *s)
     const struct entry *e = patient_entry(s);
     if (!pr_list_empty(&s->batch->gathering) && pr_clock_now().mono.ms < s->batch->refused_until.ms)
         return s->batch->refused_until;
-    return e == NULL || !has_room(s) ? PR_MONO_NEVER : pr_mono_add(e->since, RESULTS_WAIT_MS);
+    return e == NULL || !has_room(s) ? PR_MONO_NEVER : e->due;
 }
 
 /* If an entry is refused at once, its jobs return to the core, which proposes others in their place. Without a pause

@@ -7,8 +7,9 @@
 
 /* What to do about a command. `data` belongs to the file that has proposed it. Any function may be NULL. */
 struct waiter_ops {
-    size_t size;  /* of the data; at most WAITER_DATA_MAX */
-    bool patient; /* the command may wait a moment for others to share the write */
+    size_t size;          /* of the data; at most WAITER_DATA_MAX */
+    bool patient;         /* the command may wait a moment for others to share the write */
+    unsigned patience_ms; /* if so, for how long; 0: as results do */
     /* The command is committed, and this is the answer of the state machine, which may be a refusal. */
     void (*applied)(struct shard *s, void *data, const struct fsm_effect *answer);
     /* Each other effect of the command, in the order of the state machine: before or after the answer. */

@@ -168,7 +168,8 @@ static uint64_t choose(const struct leases *l, uint32_t home, pr_mono now)
 
 static bool vouches(const struct leases *l, uint32_t home, pr_mono now)
 {
-    return l->memory.backed[home] == 0 && l->saved.backed[home] == 0 && (is_led(l, home, now) || !l->basis[home].limits);
+    return l->memory.backed[home] == 0 && l->saved.backed[home] == 0 &&
+           (is_led(l, home, now) || !l->basis[home].limits);
 }
 
 static bool backs(const struct leases *l, uint32_t home, uint64_t member)

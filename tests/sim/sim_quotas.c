@@ -29,16 +29,17 @@
 #include "tests/support/support.h"
 
 enum {
-    SHARDS = 3, DESTS = 2, MAILS = 240, TRIES = 2 * MAILS, ROWS = TRIES + 200, FRAMES = 4000, STEP_MS = 5, WORK_MS = 200, AWAY_MS = 800,
+    SHARDS = 3, DESTS = 2, MAILS = 240, TRIES = 2 * MAILS, ROWS = TRIES + 250, FRAMES = 4000, STEP_MS = 5, WORK_MS = 200, AWAY_MS = 800,
     ITEMS_MAX = 64, FAULTS_MS = 15000, CALM_MS = 60000, END_MS = 170000, PERIOD_MS = 2000, MIDNIGHT_MS = 8000, FIRST_DAY = 20000,
     FURTHER = 200, APPEARS_MS = 3000,
     SLOW_MS = 80000, /* a transaction of the lost part may take so long */
 };
-enum tenant { SLOTS, RATE, FREE, BUDGET, WARM /* its source is new */, LATE /* it sends only after the failure */, TENANTS };
+enum tenant { SLOTS, RATE, FREE, BUDGET, WARM /* its source is new */, AMPLE /* it mostly gets tickets ahead */, LINES,
+              LATE /* it sends only after the failure */, TENANTS };
 enum { FLOWS = TENANTS * DESTS * 2 /* bulk and transactional */ };
 enum failure { NO_FAILURE, DEAD_SHARD, NO_ASKS, NO_GRANTS, LOST_LANE, FAILURES };
 
-enum mutation { MUT_NONE, MUT_NO_FENCE, MUT_NO_BOUNDS, MUT_ANY_BOUNDS, MUT_FORGET_BUSY, MUT_FORGET_SPENT, MUT_NO_CLASS, MUT_NR };
+enum mutation { MUT_NONE, MUT_NO_FENCE, MUT_NO_BOUNDS, MUT_ANY_BOUNDS, MUT_FORGET_BUSY, MUT_FORGET_SPENT, MUT_NO_CLASS, MUT_NO_LINES, MUT_NR };
 static const char *const mutation_names[MUT_NR] = {
     [MUT_NONE] = "none",
     [MUT_NO_FENCE] = "no-fence",         /* a new leader listens to a keeper that was replaced */
@@ -47,6 +48,7 @@ static const char *const mutation_names[MUT_NR] = {
     [MUT_FORGET_BUSY] = "forget-busy",   /* a new leader does not list what is on its way */
     [MUT_FORGET_SPENT] = "forget-spent", /* a new keeper begins with a whole budget */
     [MUT_NO_CLASS] = "no-class",         /* keepers are not told the class */
+    [MUT_NO_LINES] = "no-lines",         /* lanes run the jobs of a line at the same time */
 };
 
 /* What a keeper's shard has stored. */
@@ -62,7 +64,7 @@ struct mail {
     struct sched_issue issue;
     bool filed, leased, done;
     bool lost;        /* with its deliverer */
-    uint64_t sent_ms;
+    uint64_t sent_ms, begins_ms;
     uint64_t ends_ms; /* 0: not on its way */
     uint64_t by_ms;   /* it must have left by then; 0: at any time */
 };
@@ -112,8 +114,8 @@ struct world {
     struct frame *frames, lost;
     size_t n_frames;
     uint64_t lines[SHARDS][2 * SHARDS][2]; /* latest arrival, so that frames keep their order */
-    uint64_t sent_ms[ROWS * SHARDS];       /* of the tenant with a rate */
-    size_t n_sent;
+    uint64_t sent_ms[TENANTS][ROWS * SHARDS];
+    size_t n_sent[TENANTS], n_plenty;
     struct rows rows[SHARDS];
     uint64_t counted[END_MS / PERIOD_MS + 2][2]; /* of BUDGET, in each period: all, and bulk */
     uint64_t warmed[2];                          /* of WARM, on each day */
@@ -121,11 +123,12 @@ struct world {
 };
 
 static const struct sched_quota everywhere[TENANTS] = {[SLOTS] = {.connections = 3},
+                                                       [AMPLE] = {.connections = 16, .rate_count = 100, .rate_per_ms = 1000},
                                                        [RATE] = {.rate_count = 20, .rate_per_ms = 1000},
                                                        [BUDGET] = {.budget = 25, .budget_ms = PERIOD_MS, .reserve = 5}};
-static const struct sched_quota at_dest[TENANTS] = {[SLOTS] = {.connections = 2}, [RATE] = {.connections = 4}, [LATE] = {.connections = 1, .rate_count = 20, .rate_per_ms = 1000}};
+static const struct sched_quota at_dest[TENANTS] = {[SLOTS] = {.connections = 2}, [LINES] = {.connections = 2}, [RATE] = {.connections = 4}, [AMPLE] = {.connections = 8}, [LATE] = {.connections = 1, .rate_count = 20, .rate_per_ms = 1000}};
 static const unsigned calendar[] = {25, 600};
-static const char *const tenants[TENANTS] = {"slots", "rate", "free", "budget", "warm", "late"};
+static const char *const tenants[TENANTS] = {"slots", "rate", "free", "budget", "warm", "ample", "lines", "late"};
 static const char *const dests[DESTS] = {"a.example", "b.example"};
 
 static _Noreturn void broken(const struct world *w, const char *what, uint64_t a, uint64_t b)
@@ -144,6 +147,7 @@ static struct pr_slice source_of(unsigned tenant) { return pr_slice_str(tenant =
 static bool has_further(const struct world *w) { return w->seed / (2 * FAILURES) % 2 != 0; }
 static uint32_t number_of(const struct world *w, uint32_t shard) { return shard == 0 && has_further(w) ? FURTHER : shard; }
 static uint32_t index_of(uint32_t number) { return number == FURTHER ? 0 : number; }
+static bool is_far(const struct world *w) { return w->seed % 3 == 0; } /* commits are slow, so tickets carry lines */
 static bool chance(struct world *w, unsigned of) { return pr_rng_below(&w->rng, of) == 0; }
 
 /* ---- the network ---- */
@@ -196,8 +200,10 @@ static void on_grant(void *data, const struct quota_grant *g)
     if (g->n > ITEMS_MAX)
         broken(w, "many grants", g->n, 0);
     f->granted = *g;
-    for (size_t i = 0; i < g->n; i++)
+    for (size_t i = 0; i < g->n; i++) {
         f->grants[i] = g->items[i];
+        w->n_plenty += g->items[i].plenty;
+    }
 }
 
 /* ---- shards ---- */
@@ -252,12 +258,17 @@ static void on_send(void *data, const struct sched_issue *issue)
     struct shard *s = data;
     struct world *w = s->world;
     struct mail *m = &s->mails[issue->ref.msg_id - 1];
-    m->ends_ms = w->ms + 1 + pr_rng_below(&w->rng, WORK_MS);
+    m->issue = *issue;
+    m->begins_ms = w->ms;
+    for (const struct mail *x = s->mails + s->oldest; issue->line != 0 && w->mutation != MUT_NO_LINES && x < s->mails + s->n_mails; x++)
+        if (x->leased && x->issue.line == issue->line)
+            m->begins_ms = PR_MAX(m->begins_ms, x->ends_ms);
+    m->ends_ms = m->begins_ms + 1 + pr_rng_below(&w->rng, WORK_MS);
     m->sent_ms = w->ms;
     m->by_ms = 0;
     count(w, m, 1);
-    if (tenant_of(issue->row.flow) == RATE)
-        w->sent_ms[w->n_sent++] = w->ms;
+    unsigned tenant = tenant_of(issue->row.flow);
+    w->sent_ms[tenant][w->n_sent[tenant]++] = w->ms;
 }
 
 static void on_cancel(void *data, uint32_t lane, const struct sched_ref *ref) { (void)data, (void)lane, (void)ref; }
@@ -318,6 +329,7 @@ static void shard_settle(struct shard *s)
 {
     while (s->n_issued > 0) {
         struct sched_ref ref = s->issued[--s->n_issued];
+        sched_commit_took(s->sched, is_far(s->world) ? WORK_MS / 2 : 1);
         sched_issue_done(s->sched, now_of(s->world), &ref, true);
     }
 }
@@ -326,6 +338,7 @@ static void lane_start(struct shard *s, const struct sched_inventory_item *items
 {
     struct pr_now now = now_of(s->world);
     sched_lane_up(s->sched, now, ++s->connection, s->holder, 1, 1000);
+    sched_lane_takes_lines(s->sched, s->connection);
     sched_inventory(s->sched, now, s->connection, items, n, true);
     for (unsigned d = 0; d < DESTS; d++) {
         sched_credit(s->sched, now, s->connection, pr_slice_str(dests[d]), source_of(FREE), 1000000);
@@ -576,7 +589,7 @@ static void check_slots(const struct world *w)
     for (unsigned s = 0; s < SHARDS; s++)
         for (size_t i = w->shards[s].oldest; i < w->shards[s].n_mails; i++) {
             const struct mail *m = &w->shards[s].mails[i];
-            busy[tenant_of(m->row.flow)][dest_of(m->row.flow)] += !m->done && m->leased && m->ends_ms > w->ms;
+            busy[tenant_of(m->row.flow)][dest_of(m->row.flow)] += !m->done && m->leased && m->begins_ms <= w->ms && m->ends_ms > w->ms;
         }
     for (unsigned t = 0; t < TENANTS; t++) {
         if (everywhere[t].connections != 0 && busy[t][0] + busy[t][1] > everywhere[t].connections)
@@ -588,13 +601,14 @@ static void check_slots(const struct world *w)
 }
 
 /* Some may come at once: what the rate allows in 100 ms, and one in its place. */
-static void check_rate(const struct world *w)
+static void check_rate(const struct world *w, unsigned tenant)
 {
-    const struct sched_quota *q = &everywhere[RATE];
-    for (size_t i = 0; i < w->n_sent; i++)
-        for (size_t k = i + 1; k < w->n_sent; k++)
-            if ((k - i) * q->rate_per_ms > (w->sent_ms[k] - w->sent_ms[i] + 100 + 2 * STEP_MS) * q->rate_count)
-                broken(w, "more has left than the rate allows", k - i, w->sent_ms[k] - w->sent_ms[i]);
+    const struct sched_quota *q = &everywhere[tenant];
+    const uint64_t *sent_ms = w->sent_ms[tenant];
+    for (size_t i = 0; i < w->n_sent[tenant]; i++)
+        for (size_t k = i + 1; k < w->n_sent[tenant]; k++)
+            if ((k - i) * q->rate_per_ms > (sent_ms[k] - sent_ms[i] + 100 + 2 * STEP_MS) * q->rate_count)
+                broken(w, "more has left than the rate allows", k - i, sent_ms[k] - sent_ms[i]);
 }
 
 /* Mail that is not done. timed: only that with a deadline. */
@@ -639,6 +653,8 @@ static void fail(struct world *w, enum failure failure)
     for (size_t i = s->oldest; i < s->n_mails; i++) {
         struct mail *m = &s->mails[i];
         m->lost = m->leased && failure == LOST_LANE;
+        if (m->leased && (m->begins_ms > w->ms || m->ends_ms <= w->ms)) /* it is not the first of its line */
+            m->begins_ms = w->ms + SLOW_MS;
         if (m->leased)
             m->ends_ms = w->ms + SLOW_MS;
     }
@@ -658,12 +674,13 @@ static void second_part(struct world *w, enum failure failure)
     for (unsigned t = 0; t < LATE; t++)
         mailing(&w->shards[0], t, failure == NO_FAILURE ? 0 : 20);
     for (unsigned s = 0; s < SHARDS && failure == NO_FAILURE; s++)
-        for (unsigned i = 0; i < 60; i++)
-            (void)mail_comes(&w->shards[s], flow_of(i % 2 ? SLOTS : RATE, i / 2 % DESTS, false));
+        for (unsigned i = 0; i < 90; i++)
+            (void)mail_comes(&w->shards[s], flow_of(i % 3 == 0 ? SLOTS : i % 3 == 1 ? RATE : LINES, i / 3 % DESTS, false));
     run_for(w, 300 + pr_rng_below(&w->rng, 300), STEP_MS);
     if (failure == NO_FAILURE) {
         login_code(w, RATE, 2 * WORK_MS + 100);
         login_code(w, SLOTS, 2 * WORK_MS + 100);
+        login_code(w, LINES, 6 * WORK_MS + 100);
     } else {
         fail(w, failure);
         login_code(w, FREE, 100);
@@ -680,6 +697,8 @@ static void second_part(struct world *w, enum failure failure)
     login_code(w, SLOTS, 2000); /* the lost part has not taken the tickets again */
     run_for(w, 2500, 10 * STEP_MS);
 }
+
+static uint64_t lent_ahead;
 
 static void run_seed(void *data, uint64_t seed)
 {
@@ -705,7 +724,9 @@ static void run_seed(void *data, uint64_t seed)
         run_for(w, 500, STEP_MS);
     }
     second_part(w, (enum failure)(seed % FAILURES));
-    check_rate(w);
+    check_rate(w, RATE);
+    check_rate(w, AMPLE);
+    lent_ahead += w->n_plenty;
     for (uint32_t i = 0; i < 2 * SHARDS; i++)
         keeper_free(w->keepers[i]);
     for (unsigned s = 0; s < SHARDS; s++)
@@ -731,6 +752,10 @@ int main(int argc, char **argv)
     }
     for (uint64_t s = from; s < from + seeds; s++)
         run_seed(&mutation, s);
+    if (all && lent_ahead == 0) {
+        fputs("no tickets were lent ahead\n", stderr);
+        return 1;
+    }
     for (enum mutation m = MUT_NONE + 1; all && m < MUT_NR; m++)
         if (!seeds_notice(run_seed, &m, 200)) {
             fprintf(stderr, "mutation %s is not caught\n", mutation_names[m]);

@@ -184,6 +184,7 @@ static int build_job(struct shard *s, const struct sched_issue *issue, bool bare
         .n_chunks = q.inlined ? 0 : q.msg.n_chunks,
         .body = q.shared != NULL ? q.shared->bytes : (struct pr_slice){NULL, payload->len - at},
         .alone = issue->alone,
+        .line = issue->line,
         .shared = sched_shard_is_shared(s),
         .packed_with = q.msg.packed_with,
         .signed_before = q.group.signed_as,

@@ -252,6 +252,7 @@ static void lane(struct fuzz *f, uint8_t a, uint8_t b)
     if (b & 1) {
         *c = ++f->next_connection;
         sched_lane_up(f->sched, f->now, *c, a % LANES + 1u, b & 2 ? 1 : b, 1u + (b >> 3));
+        sched_lane_takes_lines(f->sched, *c);
     } else {
         sched_lane_down(f->sched, f->now, *c);
         *c = 0;
@@ -296,7 +297,9 @@ static void step(struct fuzz *f, const uint8_t *e)
             depose(f);
         else if (e[1] == 8)
             sched_quota_grant(f->sched, f->now, &(struct quota_grant){.epoch = 1, .session = f->session, .seq = ++f->grants, .n = 1,
-                              .items = &(struct quota_grant_item){f->serial, f->given += e[2], QUOTA_USE_MS, e[3] & 1, e[3] & 2}});
+                              .items = &(struct quota_grant_item){f->serial, f->given += e[2], QUOTA_USE_MS, e[3] & 1, e[3] & 2, e[3] & 4}});
+        else if (e[1] == 9)
+            sched_commit_took(f->sched, 10ULL * e[2]);
         else if (f->there[msg])
             sched_retry_row(f->sched, f->now, &f->rows[msg]);
         break;

@@ -214,6 +214,26 @@ static void test_a_rate_starts_empty_after_a_stand_in(void **unused)
     rig_free(r);
 }
 
+static void test_tickets_are_lent_ahead_until_somebody_waits(void **unused)
+{
+    struct rig *r = rig_new((struct sched_quota){.connections = 40}, NULL, SHARDS);
+    const struct quota_grant_item *first = &r->got[0][MAIL_CLASS_NORMAL];
+    (void)unused;
+    (void)state(r, 0, MAIL_CLASS_NORMAL, (struct quota_ask_item){.ahead = 100}); /* its bounds are stored first */
+    assert_int_equal(state(r, 0, MAIL_CLASS_NORMAL, (struct quota_ask_item){.ahead = 100}), 5);
+    assert_true(first->plenty);
+    assert_int_equal(state(r, 0, MAIL_CLASS_NORMAL, (struct quota_ask_item){.spare = 5, .ahead = 100}), 0);
+    uint32_t busy = 0;
+    for (uint64_t n;
+         (n = state(r, 1, MAIL_CLASS_NORMAL, (struct quota_ask_item){.busy = busy, .want = 40 - busy})) > 0;)
+        busy += (uint32_t)n;
+    assert_int_equal(busy, 35);
+    assert_false(first->plenty);
+    assert_int_equal(state(r, 0, MAIL_CLASS_NORMAL, (struct quota_ask_item){.back = 5, .ahead = 100}), 0);
+    assert_true(r->got[1][MAIL_CLASS_NORMAL].total > 35);
+    rig_free(r);
+}
+
 static void test_stored_rows_count(void **unused)
 {
     const struct warmup_record record = {.first_day = DAY, .day = DAY, .lent = 2};
@@ -372,6 +392,7 @@ int main(void)
         cmocka_unit_test(test_a_purse_learns_its_class_after_an_upgrade),
         cmocka_unit_test(test_a_stand_in_hands_back_when_its_loans_have_ended),
         cmocka_unit_test(test_a_rate_starts_empty_after_a_stand_in),
+        cmocka_unit_test(test_tickets_are_lent_ahead_until_somebody_waits),
         cmocka_unit_test(test_stored_rows_count),
         cmocka_unit_test(test_counts_that_a_recovery_has_lost_are_made_up),
         cmocka_unit_test(test_a_quota_recovers_from_a_clock_that_was_ahead),
