@@ -76,6 +76,17 @@ static unsigned kinds_in(void *data, uint32_t shard)
     return x->shared && shard != x->shard ? 0 : shard == x->list ? LEARNED : KINDS;
 }
 
+/* The ingress has mostly committed an unsubscribe there already. */
+static bool is_listed(const struct suppressor *x, const struct mail_heard *h)
+{
+    struct mail_suppression e;
+    bool covered = false;
+    if (!x->shared || h->kind != MAIL_EVENT_UNSUBSCRIBED || !sched_replicas_has(x->shards, 0) || !pr_mail_suppression_heard(h, &e))
+        return false;
+    struct shard *zero = x->shards->of[0];
+    return pr_suppress_covers(sched_shard_stage(zero), &e, sched_shard_stored_now_ms(zero), &covered) == 0 && covered;
+}
+
 static enum log_verdict on_event(void *data, const struct shard_log *log, const struct event *e)
 {
     struct suppressor *x = data;
@@ -98,7 +109,7 @@ static enum log_verdict on_event(void *data, const struct shard_log *log, const 
         wanted = c->enabled && is_dead_address(x, e) && learn(&c->bounce, MAIL_CAUSE_BOUNCE, &h);
     else if (e->kind == MAIL_EVENT_COMPLAINED)
         wanted = c->enabled && pr_event_is_complaint(e) && learn(&c->complaint, MAIL_CAUSE_COMPLAINT, &h);
-    if (wanted && h.recipient.len > 0 && !pr_mail_is_masked(h.recipient))
+    if (wanted && h.recipient.len > 0 && !pr_mail_is_masked(h.recipient) && !is_listed(x, &h))
         pr_mail_heard_encode(&h, &x->items);
     return x->items.len < ITEMS_BYTES ? LOG_NEXT : LOG_FULL;
 }

@@ -1,5 +1,5 @@
 /* confirmations.h - asks the leaders of all shards to confirm that they honour the suppression list up to an index of
- * the log of shard 0. The question is a write of ROW_CONFIRMED, which a leader commits only when that is true
+ * the log of shard 0. The question is a write of ROW_CONFIRMED, which a leader answers only when that is true
  * (shard_confirm.c). One write to each shard is under way at a time, so changes share them under load.
  * ROW_IN_FORCE is the same question about suspensions, overrides and silences (scheduler/api/in_force.h); a leader of
  * an older version commits it at once.

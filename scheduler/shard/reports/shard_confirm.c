@@ -1,7 +1,6 @@
-/* A confirmation is stored, so that it binds the next leader too: that one sends nothing that the list might stop until
- * its node has applied as much of shard 0 (shard_suppress.c).
- *
- * Shard 0 confirms like the others. Its entry tells the followers at once that the change is committed. */
+/* A confirmation of the suppression list costs no write. It is stored with the shard's next entry, or after a while if
+ * mail waits there. From then on it binds the next leader too: that one sends nothing that the list might stop until
+ * its node has applied as much of shard 0 (shard_suppress.c). */
 #include "scheduler/shard/reports/shard_confirm.h"
 
 #include "common/base/alloc.h"
@@ -14,8 +13,9 @@
 #include "scheduler/shard/reports/shard_take_back.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_parts.h"
+#include "scheduler/storage/queue/suppress_read.h"
 
-enum { LOOK_MS = 5, ASK_MS = 100, UNSUBSCRIBE_MS = 8000 };
+enum { LOOK_MS = 10, ASK_MS = 100, STORE_MS = 5000, UNSUBSCRIBE_MS = 8000 };
 
 struct question {
     struct admin_request *request; /* a reference */
@@ -31,6 +31,7 @@ struct unsubscribe {
 
 struct shard_confirm {
     uint64_t confirmed;
+    pr_mono unstored; /* since when; 0: it is stored */
     SHARD_ARRAY(struct question) questions;
     SHARD_ARRAY(struct unsubscribe) unsubscribes; /* oldest first */
     struct confirmations *others;                 /* NULL until the first unsubscribe */
@@ -66,7 +67,25 @@ static void confirm_list(struct shard *s, struct question *q, uint64_t honoured)
 {
     s->confirm->confirmed = PR_MAX(PR_MIN(s->confirm->confirmed, honoured), q->row.number);
     q->row.number = s->confirm->confirmed;
-    confirm(s, q);
+    struct suppress_counts own;
+    if (s->o.id != 0 && (pr_suppress_read_counts(s->stage, &own) != 0 || own.rows > 0)) {
+        confirm(s, q); /* its own entries are about to be dropped (scheduler/events/list_mover.c) */
+        return;
+    }
+    if (s->o.id != 0 && s->o.to_peer != NULL && s->confirm->unstored.ms == 0)
+        s->confirm->unstored = pr_clock_now().mono;
+    if (s->o.id == 0 && s->raft != NULL)
+        pr_raft_host_tell_commit(s->raft);
+    sched_shard_admin_ended(s, (void *)&q->request, 0);
+}
+
+static void store_confirmed(struct shard *s)
+{
+    struct shard_confirm *x = s->confirm;
+    bool overdue = pr_fsm_counters(s->fsm)->messages > 0 && pr_mono_since(pr_clock_now().mono, x->unstored) >= STORE_MS;
+    if ((overdue || sched_shard_batch_bytes(s) > 0) &&
+        sched_shard_put(s, &(struct pr_row){ROW_CONFIRMED, .number = x->confirmed}, NULL, NULL) == 0)
+        x->unstored = (pr_mono){0};
 }
 
 /* Does now what would otherwise happen within the next seconds. False: it is not done yet. */
@@ -154,6 +173,8 @@ static void turn(struct shard *s)
         answer_questions(s);
     if (s->confirm->unsubscribes.n > 0)
         acknowledge_unsubscribes(s);
+    if (s->confirm->unstored.ms != 0)
+        store_confirmed(s);
 }
 
 static pr_mono deadline(const struct shard *s)

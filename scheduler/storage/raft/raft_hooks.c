@@ -203,6 +203,12 @@ static void on_election(uv_timer_t *timer)
     look_at_time(timer->data);
 }
 
+void pr_raft_host_tell_commit(struct raft_host *h)
+{
+    if (h->raft.state == RAFT_LEADER && !h->closing && !h->reading)
+        (void)uv_timer_start(&h->election, on_election, h->raft.heartbeat_timeout + 1, 0);
+}
+
 static void on_tick(struct raft_io *io)
 {
     struct raft_host *h = of(io);

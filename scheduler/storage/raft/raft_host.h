@@ -128,6 +128,8 @@ void pr_raft_host_connect(struct raft_host *h, struct raft_link *link, struct ra
 
 /* The leader as far as this node knows: an id or 0; *ret_term is the current term. If it is this node, wait for on_leader before acting. */
 uint64_t pr_raft_host_leader(const struct raft_host *h, uint64_t *ret_term);
+/* The next heartbeat goes at once, so that followers apply what is committed. */
+void pr_raft_host_tell_commit(struct raft_host *h);
 
 /* Passes in a frame from this member. The link must have authenticated it and checked cluster and shard. Malformed
  * frames are dropped and counted. */

@@ -66,6 +66,16 @@ def test_any_node_takes_a_change(c):
         assert not answer["everywhere"] or c.app.post({"from": "s@src.example", "to": address, "text": "x"})[0] == 422
 
 
+def test_a_change_is_committed_in_shard_0_alone(c):
+    def entries():
+        return max(c.cluster(name)["shards"][1]["applied"] for name in c.nodes)
+
+    before = entries()
+    for i in range(40):
+        wait_until(lambda i=i: c.api.post(PATH, {"action": "add", "addresses": [f"once{i}@dest.example"]}), 30)
+    assert entries() - before < 20
+
+
 def test_later_bounces_and_complaints(c):
     from harness.feedback import complaint, status
     send(c, ["gone@dest.example", "shut@dest.example", "angry@dest.example"], "feedback")
