@@ -184,6 +184,7 @@ target_link_libraries(sim_receivers PRIVATE pr_deliverer_core)
 pr_link_area(sim_rates ingress_cores)
 target_link_libraries(sim_keys PRIVATE pr_scheduler_shard pr_ingress_cluster)
 target_link_libraries(sim_placement PRIVATE pr_scheduler_member)
+target_link_libraries(sim_frames PRIVATE pr_scheduler_member pr_ingress_cluster pr_raft)
 target_sources(sim_raft PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/sim/cluster/raft_model.c)
 # All daemons in one program. What the simulation defines itself (clock, loops, bus, Raft, RocksDB) is not taken from the libraries.
 target_link_libraries(sim_cluster PRIVATE pr_scheduler_node pr_deliverer_core pr_ingress_shell pr_replies)
@@ -206,6 +207,7 @@ add_custom_target(long_tests DEPENDS ${long_sims})
 # The loaders of tests/bench.
 pr_program(queue_bench tests/bench/queue_bench.c raft store)
 pr_program(event_fill tests/bench/event_fill.c queue store sys)
+pr_program(list_fill tests/bench/list_fill.c queue store sys)
 pr_program(stats_fill tests/bench/stats_fill.c scheduler_stats)
 set_target_properties(stats_fill PROPERTIES EXCLUDE_FROM_ALL ON)
 

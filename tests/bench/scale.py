@@ -7,50 +7,34 @@ against: one machine and three nodes without a quota, beside the programs in --o
 POSTRIDER_BIN: the daemons to measure."""
 import argparse
 import contextlib
-import json
 import os
 import re
 import statistics
-import struct
-import subprocess
 import sys
 import tempfile
 import time
 
-from rig import ROOT, Cgroup, build, read
+from rig import ROOT, Cgroup, Traffic, read
 
 sys.path.insert(0, os.path.join(ROOT, "tests", "e2e"))
 
 from harness.box import Box  # noqa: E402
 from harness.cli import Cli  # noqa: E402
 from harness.cluster import Cluster  # noqa: E402
-from harness.ports import free_port  # noqa: E402
-from harness.wait import wait_until  # noqa: E402
 
 SIZES = (3, 6, 9)
 PERIOD_US = 100000  # the kernel's default
 
 
 class Run:
-    def __init__(self, options, directory):
-        self.options, self.directory = options, directory
-        self.load_program, self.sink_program = build(directory, "bench_load"), build(directory, "bench_sink")
-        self.status, self.sink_port = os.path.join(directory, "status"), free_port()
-
-    @contextlib.contextmanager
-    def sink(self):
-        argv = [self.sink_program, self.status, os.path.join(self.directory, "result"), f"127.0.0.1:{self.sink_port}"]
-        with subprocess.Popen(argv) as sink:
-            try:
-                yield
-            finally:
-                sink.terminate()
+    def __init__(self, options, traffic):
+        self.options, self.traffic = options, traffic
 
     @contextlib.contextmanager
     def cluster(self, size, programs=None, before=lambda c: None):
         config = {"log": {"level": "warn"}, "queue": {"shards": self.options.shards},
                   "limits": [{"destination": "*", "connections": self.options.connections}],
-                  "routes": [{"domain": "*", "via": f"[127.0.0.1]:{self.sink_port}"}]}
+                  "routes": [{"domain": "*", "via": f"[127.0.0.1]:{self.traffic.port}"}]}
         c = Cluster("scale", config, size=size) if size > 1 else Box("scale", config)
         for p in c.processes.values():
             p.argv[0] = os.path.join(programs or os.path.dirname(p.argv[0]), os.path.basename(p.argv[0]))
@@ -69,18 +53,12 @@ class Run:
 
     def send(self, c, count):
         scale = max(1, len(getattr(c, "nodes", ())) // 3)
-        out = subprocess.run([self.load_program, "127.0.0.1", str(c.listen_port), str(self.options.sessions * scale), str(count),
-                              str(self.options.size), "1", "0", "0", "dest.example"], check=False, capture_output=True, text=True).stdout
-        assert json.loads(out)["accepted"] == count, out
-
-    def arrived(self):
-        with open(self.status, "rb") as f:
-            return struct.unpack("Q", f.read(8))[0]
+        self.traffic.send(c.listen_port, count, size=self.options.size, sessions=self.options.sessions * scale)
 
     def rate(self, c, count):
-        wanted, began = self.arrived() + count, time.monotonic()
-        self.send(c, count)
-        wait_until(lambda: self.arrived() >= wanted, 600, "all mail")
+        began = time.monotonic()
+        with self.traffic.awaiting(count):
+            self.send(c, count)
         return count / (time.monotonic() - began)
 
 
@@ -186,11 +164,9 @@ def main():
     options = parser.parse_args()
     if not set(options.works) <= set(works) or "against" in options.works and not options.old:
         parser.error("the works are bytes, rate, and against with --old")
-    with tempfile.TemporaryDirectory() as directory:
-        run = Run(options, directory)
-        with run.sink():
-            for work in options.works or ("bytes", "rate"):
-                works[work](run)
+    with tempfile.TemporaryDirectory() as directory, Traffic(directory) as traffic:
+        for work in options.works or ("bytes", "rate"):
+            works[work](Run(options, traffic))
 
 
 if __name__ == "__main__":
