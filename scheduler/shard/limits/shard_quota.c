@@ -12,6 +12,7 @@
 #include "common/wire/stand_in.h"
 #include "common/wire/version.h"
 #include "scheduler/member/hosts.h"
+#include "scheduler/shard/limits/quota_frames.h"
 #include "scheduler/shard/limits/quota_rows.h"
 #include "scheduler/shard/limits/shard_blocked.h"
 #include "scheduler/shard/limits/shard_stand_in.h"
@@ -49,15 +50,6 @@ struct shard_quotas {
 
 /* ---- frames ---- */
 
-static void send_here(struct shard *s, uint32_t shard, struct pr_slice frame)
-{
-    struct sched_shard_post *item = pr_new(struct sched_shard_post);
-    item->kind = SHARD_POST_QUOTA;
-    pr_buf_add(&item->quota, frame);
-    if (s->o.to_shard(s->o.data, shard, item) != 0)
-        sched_shard_post_free(item);
-}
-
 static uint64_t self(const struct shard *s) { return pr_wire_member_of(s->o.raft_id); }
 
 static uint64_t known_leader(const struct shard *s, uint32_t shard)
@@ -92,23 +84,11 @@ static void send_frame(struct shard *s, uint32_t shard, const struct way *way, s
     pr_wire_peer_encode(f, &out);
     struct pr_slice frame = pr_buf_slice(&out);
     if (way == NULL || way->member == HERE)
-        send_here(s, shard, frame);
+        sched_shard_quota_post(s, shard, frame);
     if (way != NULL && way->member != HERE && s->o.to_peer != NULL)
         s->o.to_peer(s->o.data, way->member, PR_PEER_RAFT, way->relayed && placed ? 0 : shard, frame);
     if (way == NULL && s->o.to_peer != NULL)
         send_to_hosts(s, shard, frame);
-    pr_buf_fini(&out);
-}
-
-void sched_shard_quota_send(struct shard *s, uint64_t member, uint32_t shard, struct wire_peer_msg *f)
-{
-    struct pr_buf out = {0};
-    f->level = WIRE_LEVEL_TYPED_FRAMES;
-    pr_wire_peer_encode(f, &out);
-    if (member == HERE || member == self(s))
-        send_here(s, shard, pr_buf_slice(&out));
-    else if (s->o.to_peer != NULL)
-        s->o.to_peer(s->o.data, member, PR_PEER_RAFT, shard, pr_buf_slice(&out));
     pr_buf_fini(&out);
 }
 

@@ -7,8 +7,6 @@
 
 /* from: the member, 0 for this node. */
 void sched_shard_quota_heard(struct shard *s, uint64_t from, struct wire_peer_msg *m);
-/* Between a stand-in and a borrower: to the shard's replica on that member, 0 for this node. */
-void sched_shard_quota_send(struct shard *s, uint64_t member, uint32_t shard, struct wire_peer_msg *f);
 /* This shard's keeper, which begins at the first call. NULL: the shard is no home, or the store cannot be read. */
 struct quota_keeper *sched_shard_keeper(struct shard *s);
 /* NULL: it has not begun, or another node leads. */

@@ -7,7 +7,7 @@
 #include "common/sys/clock.h"
 #include "common/wire/stand_in.h"
 #include "scheduler/core/quota.h"
-#include "scheduler/shard/limits/shard_quota.h"
+#include "scheduler/shard/limits/quota_frames.h"
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/state/leases.h"
 
