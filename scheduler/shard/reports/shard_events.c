@@ -141,12 +141,19 @@ static void heard_ended(struct shard *s, void *data, int error)
         sched_shard_acknowledge(s, &w->asker, error == 0 ? WIRE_ACK_OK : sched_shard_ack_of_error(error), 0);
 }
 
+/* Each entry of shard 0 goes to every node, and all leaders are asked about it. So unsubscribes wait for each other. */
+static const struct waiter_ops *unsubscribe_ops(const struct shard *s)
+{
+    enum { FEW_MEMBERS = 9 };
+    static const struct waiter_ops few = {.size = sizeof(struct heard_wait), .patient = true, .patience_ms = 50, .ended = heard_ended};
+    static const struct waiter_ops many = {.size = sizeof(struct heard_wait), .patient = true, .patience_ms = 150, .ended = heard_ended};
+    return s->map != NULL && s->map->c.n > FEW_MEMBERS ? &many : &few;
+}
+
 /* PR_EVERSION, PR_EPARSE, PR_ETOOBIG. */
 static int propose_heard(struct shard *s, const struct cmd_token *token, struct pr_slice items, struct heard_wait *w)
 {
     static const struct waiter_ops ops = {.size = sizeof *w, .ended = heard_ended};
-    /* Each entry of shard 0 goes to every node, and all leaders are asked about it. */
-    static const struct waiter_ops in_batches = {.size = sizeof *w, .patient = true, .patience_ms = 50, .ended = heard_ended};
     struct mail_heard h;
     struct pr_buf prepared = {0};
     if (!sched_shard_may_use(s, WIRE_LEVEL_EVENTS))
@@ -172,7 +179,7 @@ static int propose_heard(struct shard *s, const struct cmd_token *token, struct 
         w->unsubscribes = w->unsubscribes || h.kind == MAIL_EVENT_UNSUBSCRIBED;
     }
     const struct cmd c = {.type = CMD_HEARD, .heard = {*token, pr_buf_slice(&prepared)}};
-    int rc = items.len > 0 ? PR_EPARSE : sched_shard_propose(s, &c, w->unsubscribes ? &in_batches : &ops, w);
+    int rc = items.len > 0 ? PR_EPARSE : sched_shard_propose(s, &c, w->unsubscribes ? unsubscribe_ops(s) : &ops, w);
     pr_buf_fini(&prepared);
     return rc;
 }
