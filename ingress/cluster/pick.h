@@ -27,7 +27,7 @@ enum {
     ING_RUN_BYTES = 1 << 20,
     ING_FEW_LEADERS = 3,
     ING_BATCH_MIN = 24,  /* so many messages may be under way to each leader, whatever its share */
-    ING_PER_LEADER = 96, /* messages under way for which one more leader is used */
+    ING_PER_LEADER = 48, /* messages under way for which one more leader is used */
     ING_STAY_MS = 10000,
     ING_STAY_BYTES = 8 << 20,
     ING_SLOW_MS = 50,     /* after this time without an answer, shards that answer are preferred */
