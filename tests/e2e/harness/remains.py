@@ -35,12 +35,20 @@ def block(table, offset, size):
     return data[: -4 - 4 * int.from_bytes(data[-4:], "little")]
 
 
-def rows(table):
-    index, at = block(table, *varints(table, len(table) - 52, 4)[2:4]), 0
+def handles(index):
+    at = 0
     while at < len(index):
         _, length, at = varints(index, at, 2)
         offset, size, at = varints(index, at + length, 2)
-        data, i, key = block(table, offset, size), 0, b""
+        yield offset, size
+
+
+def rows(table):
+    places = list(handles(block(table, *varints(table, len(table) - 52, 4)[2:4])))
+    if b"top-level.index.size" in table[-4096:]:  # the index has partitions
+        places = [place for partition in places for place in handles(block(table, *partition))]
+    for place in places:
+        data, i, key = block(table, *place), 0, b""
         while i < len(data):
             shared, own, length, i = varints(data, i, 3)
             key = key[:shared] + data[i : i + own]
