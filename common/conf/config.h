@@ -293,7 +293,7 @@ struct pr_config {
     struct pr_conf_ingress ingress;
 
     struct {
-        bool enabled;
+        bool enabled, reject_unlisted_recipient;
         char *spool; /* folder with the socket of the ingress, and with mail that it could not take */
         struct pr_hostport address; /* an ingress on another machine; neither host nor path: the socket in spool */
         struct pr_conf_marks marks; /* may_set alone */
@@ -348,7 +348,7 @@ struct pr_config {
         } tls_reports;
         struct pr_conf_names status_filter;
         char *credentials_table; /* next hop or host -> login:password; NULL: none */
-        bool credentials_by_sender;
+        bool credentials_by_sender, tls_required_header;
         enum { PR_CREDENTIALS_VERIFIED, PR_CREDENTIALS_REQUIRED, PR_CREDENTIALS_OPTIONAL } credentials_tls;
         struct pr_conf_names credentials_mechanisms;
         struct pr_conf_credentials *credentials;
@@ -408,6 +408,7 @@ struct pr_config {
         size_t n_virtual_domains;
         char *always_bcc; /* NULL: nobody */
         char *recipient_delimiter; /* NULL or "": none */
+        bool as_postfix;
         char *origin;              /* NULL: hostname */
         unsigned expansion_max, depth_max;
     } rewrite;

@@ -117,6 +117,8 @@ struct pr_conf_listener {
     bool normalize_line_endings;         /* false: refuse bare CR, LF, NUL */
     bool strict_envelopes;
     bool require_brackets, helo_required;
+    enum { PR_UTF8_UNTRUSTED, PR_UTF8_ALWAYS, PR_UTF8_NEVER } require_smtputf8;
+    uint64_t timeout_ms; /* 0: those of ingress.timeouts */
     enum pr_client_certificate client_certificate;
     enum pr_client_name client_name;
     bool received_client, received_tls, received_login;

@@ -9,13 +9,14 @@ struct pr_conf_pipe {
     struct pr_conf_names argv;
     bool crlf;
     uint64_t size_bytes; /* 0: no limit */
+    uint64_t timeout_ms; /* 0: local.timeout */
 };
 
 struct pr_conf_local {
     char *socket, *deliverer_user, *default_user;
     char *spool_directory, *home_mailbox, *mailbox_command, *luser_relay;
     char *mailbox_transport, *fallback_transport; /* as routes[].via */
-    struct pr_conf_names mailbox_commands, forward_path, allow_commands, allow_files, locks;
+    struct pr_conf_names aliases, mailbox_commands, forward_path, allow_commands, allow_files, locks;
     uint64_t mailbox_bytes; /* 0: no limit */
     uint64_t timeout_ms;
     unsigned concurrency;

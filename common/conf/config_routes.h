@@ -42,7 +42,7 @@ struct pr_conf_route {
     size_t n_fallback;
     struct pr_conf_route *when_blocked; /* a last resort for mail that via does not want from any source of its pool */
     size_t n_when_blocked;
-    struct pr_conf_names senders, logins, tenants, listeners; /* whose mail takes a transport */
+    struct pr_conf_names senders, logins, tenants, listeners, pools; /* whose mail takes a transport */
     struct pr_conf_names recipient_domains;                   /* and for whom */
     struct pr_conf_names arguments; /* of a program */
     uint64_t timeout_ms;            /* for a program, or a request */

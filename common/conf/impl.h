@@ -35,7 +35,8 @@ struct conf_impl {
     struct pr_conf_route default_route, lost_filter, lost_transport, dev_null;
     struct conf_transports *transports; /* transport.c */
     struct pr_conf_tls default_tls;
-    struct pr_conf_limit default_limit;
+    struct pr_conf_limit default_limit, user_limit;
+    bool has_local; /* see pr_config_has_local */
     uint64_t shortest_lifetime_ms; /* of limits[]; 0: none has one */
     struct pr_config *provider_file; /* a reference; NULL: none, or the shipped one */
     struct pr_config *written;       /* a reference, see running.h; NULL: this is it */

@@ -65,6 +65,10 @@ const struct pr_conf_route *pr_config_when_blocked(const struct pr_config *c, co
 const struct pr_conf_limit *pr_config_limit(const struct pr_config *c, struct pr_slice destination)
 {
     const struct conf_impl *impl = conf_impl(c);
+    if (pr_conf_is_user(destination)) {
+        const struct pr_conf_limit *own = pr_map_get_str(&impl->limits, destination);
+        return own != NULL ? own : &impl->user_limit;
+    }
     if (impl->limits.count == 0)
         return &impl->default_limit;
     const struct pr_conf_limit *l = pr_config_transport_limit(c, destination);
@@ -79,6 +83,8 @@ const struct pr_conf_limit *pr_config_limit(const struct pr_config *c, struct pr
 struct pr_slice pr_config_destination(const struct pr_config *c, struct pr_slice domain)
 {
     const struct pr_conf_route *r = pr_config_route(c, domain);
+    if (pr_conf_is_user(pr_mail_key_transport(domain)) && pr_map_get_str(&conf_impl(c)->limits, PR_SLICE_LIT(PR_LOCAL_HOP)) == NULL)
+        return pr_mail_key_transport(domain);
     if (r->has_limits)
         return r->kind == PR_ROUTE_MX ? domain : pr_slice_str(r->destination);
     return r->kind == PR_ROUTE_MX ? pr_mail_key_domain(domain) : pr_slice_str(r->text);
@@ -184,6 +190,7 @@ void pr_config_rewrite_rules(const struct pr_config *c, struct mail_rewrite_rule
         .origin = origin_of(c),
         .host = c->hostname,
         .keeps_domain = c->rewrite.origin == NULL,
+        .as_postfix = c->rewrite.as_postfix,
         .role = role_of,
         .wants_whole = wants_whole,
         .data = c,

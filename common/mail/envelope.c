@@ -59,16 +59,16 @@ static void split(struct pr_slice text, struct pr_slice *ret_local, struct pr_sl
 static uintptr_t index_of(void *value) { return (uintptr_t)value; }
 
 /* Index of the group for the next recipient of the domain; opens a new one if there is none or the last one is full. */
-static size_t group_for(struct grouping *g, struct pr_slice domain, struct pr_slice owner)
+static size_t group_for(struct grouping *g, struct pr_slice domain, const struct mail_rcpt *rcpt)
 {
-    struct pr_slice key = domain;
+    struct pr_slice key = domain, owner = rcpt->owner;
     if (owner.len > 0) {
         pr_buf_clear(&g->owned);
         pr_buf_printf(&g->owned, "%.*s\n%.*s", PR_SLICE_ARG(domain), PR_SLICE_ARG(owner));
         key = pr_buf_slice(&g->owned);
     }
     uintptr_t at = index_of(pr_map_get_str(&g->open, key));
-    if (at != 0 && g->groups[at - 1].n_rcpts < MAIL_GROUP_RCPTS_MAX)
+    if (at != 0 && !rcpt->alone && g->groups[at - 1].n_rcpts < MAIL_GROUP_RCPTS_MAX)
         return at - 1;
     struct mail_group *group = &g->groups[g->n_groups++];
     group->domain = at != 0 ? g->groups[at - 1].domain : pr_arena_dup(g->arena, domain);
@@ -106,7 +106,7 @@ static void add(struct grouping *g, const struct mail_rcpt *rcpt)
     }
     struct kept *k = &g->kept[g->n_kept++];
     k->rcpt = *rcpt;
-    k->group = group_for(g, rcpt->way.len > 0 ? rcpt->way : pr_slice_head(pr_buf_slice(&g->key), domain_len), rcpt->owner);
+    k->group = group_for(g, rcpt->way.len > 0 ? rcpt->way : pr_slice_head(pr_buf_slice(&g->key), domain_len), rcpt);
     g->groups[k->group].n_rcpts++;
     (void)pr_map_put_str(&g->addresses, pr_buf_slice(&g->key), k);
 }

@@ -32,6 +32,7 @@ enum mail_rcpt_status {
 
 struct mail_rcpt {
     struct pr_slice way; /* in the ingress: the domain whose way it takes; empty: its own. Not stored */
+    bool alone;          /* likewise: it gets a group of its own */
     struct pr_slice given; /* in the ingress: what the client gave, if an alias has replaced it. Not stored */
     struct pr_slice address; /* local@domain as given */
     struct pr_slice orcpt;   /* "rfc822;user@example" decoded, empty if none */

@@ -7,7 +7,7 @@
 
 static const char *const text_names[MAIL_IMPORT_TEXT_NR] = {"hold",  "filter", "addr",  "name",     "helo",
                                                             "proto", "tenant", "class", "campaign", "pool"};
-static const char *const flag_names[MAIL_IMPORT_FLAG_NR] = {"warned", "submitted", "unexpanded", "new"};
+static const char *const flag_names[MAIL_IMPORT_FLAG_NR] = {"warned", "submitted", "unexpanded", "new", "requiretls"};
 
 static bool is_text(struct pr_slice s) { return s.len > 0 && s.len <= MAIL_IMPORT_TEXT_MAX && pr_mail_text_valid(s); }
 

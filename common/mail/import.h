@@ -28,8 +28,12 @@ enum mail_import_flag {
     MAIL_IMPORT_SUBMITTED,  /* by a client who may relay */
     MAIL_IMPORT_UNEXPANDED, /* canonical maps and virtual aliases have not been applied */
     MAIL_IMPORT_NEW,        /* nor have BCC rules and the content filter */
+    MAIL_IMPORT_REQUIRETLS, /* RFC 8689 */
     MAIL_IMPORT_FLAG_NR,
 };
+
+/* How the reply ends if the key is known, so that nothing was stored. */
+#define MAIL_IMPORT_KNOWN " by an earlier import"
 
 enum { MAIL_IMPORT_TEXT_MAX = 255, MAIL_IMPORT_LINE_MAX = 10000, MAIL_IMPORT_RCPTS = 500 };
 

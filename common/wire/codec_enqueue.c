@@ -129,6 +129,7 @@ static void ack_encode(struct wire_encoder *e, const struct wire_msg *m, Postrid
         p->items[i]->token = pr_wire_put_token(&a->items[i].token);
         p->items[i]->status = a->items[i].status;
         p->items[i]->msg_id = a->items[i].msg_id;
+        p->items[i]->repeated = a->items[i].repeated;
     }
 }
 
@@ -141,6 +142,7 @@ static int ack_decode(struct wire_decoder *d, const Postrider__Frame *frame, str
         WIRE_CHECK(p->items[i]->status < WIRE_ACK_NR, PR_EPARSE);
         items[i].status = (enum wire_ack_status)p->items[i]->status;
         items[i].msg_id = p->items[i]->msg_id;
+        items[i].repeated = p->items[i]->repeated;
         WIRE_TRY(pr_wire_get_token(p->items[i]->token, &items[i].token));
     }
     m->enqueue_ack = (struct wire_enqueue_ack){p->shard, p->acked_bytes, items, p->n_items};

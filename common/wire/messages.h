@@ -212,6 +212,7 @@ struct wire_enqueue_ack_item {
     struct wire_token token;
     enum wire_ack_status status;
     uint64_t msg_id; /* OK */
+    bool repeated;   /* OK: its token was known */
 };
 struct wire_enqueue_ack {
     uint32_t shard;

@@ -15,6 +15,9 @@ char **dlv_agent_environment(const struct pr_conf_route *hop, struct pr_arena *a
 /* How the agent for a URL passes on the field Retry-After: "HTTP status 429, retry after 120 s". */
 #define DLV_AGENT_RETRY_AFTER ", retry after "
 
+/* How postrider-local says that a delivery has not begun, followed by the seconds after which its turn may come. */
+#define DLV_AGENT_NO_TURN "Waiting for earlier deliveries to end" DLV_AGENT_RETRY_AFTER
+
 /* For main: was this process started as an agent? */
 bool dlv_agent_is_meant(int argc, char **argv);
 int dlv_agent_run(char **argv);

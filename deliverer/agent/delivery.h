@@ -22,7 +22,6 @@ struct agent_delivery {
     struct pr_slice sender, recipient, queue_id, client_address; /* without control characters */
     struct pr_slice original, client_name, helo, protocol;       /* likewise; original: the recipient before aliases */
     unsigned notify;       /* enum mail_notify */
-    int begun; /* what `begin` has returned */
     int content; /* a file; read it by offset. Its lines end with LF, unless the kind wants CRLF */
     uint64_t size;
     void **kept; /* what a kind keeps from one delivery to the next */
@@ -33,8 +32,6 @@ struct agent_ops {
     bool (*check)(const struct agent_delivery *d, struct pr_buf *out);   /* at RCPT, or NULL; false: it has appended a refusal */
     void (*deliver)(const struct agent_delivery *d, struct pr_buf *out); /* appends one reply with dlv_agent_say */
     void (*release)(void *kept);                                         /* or NULL */
-    /* NULL, or starts a delivery that `deliver` then waits for. Returns a descriptor that is readable by then, or -errno. */
-    int (*begin)(const struct agent_delivery *d);
     bool wants_crlf, ignores_content;
 };
 #define AGENT_NO_OPS(...)

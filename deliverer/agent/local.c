@@ -85,8 +85,6 @@ static bool check(const struct agent_delivery *d, struct pr_buf *out)
     return out->len == before;
 }
 
-static int begin(const struct agent_delivery *d) { return place(d, d->content); }
+static void deliver(const struct agent_delivery *d, struct pr_buf *out) { await_reply(d, place(d, d->content), out); }
 
-static void deliver(const struct agent_delivery *d, struct pr_buf *out) { await_reply(d, d->begun, out); }
-
-const struct agent_ops dlv_agent_local = {.check = check, .begin = begin, .deliver = deliver};
+const struct agent_ops dlv_agent_local = {.check = check, .deliver = deliver};

@@ -1,7 +1,6 @@
 /* The agent's side of LMTP (RFC 2033). Its only client is the deliverer. A message is kept whole before anybody gets it, so a deliverer
  * that dies in the middle leaves no half of one. */
 #include <errno.h>
-#include <poll.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -13,13 +12,12 @@
 #include "common/sys/file.h"
 #include "deliverer/agent/delivery.h"
 
-enum { READ_BYTES = 64 * 1024, COMMAND_MAX = 8192, SLOW_MS = 1000 };
+enum { READ_BYTES = 64 * 1024, COMMAND_MAX = 8192 };
 enum { EXTENSIONS = MAIL_EXT_8BITMIME | MAIL_EXT_DSN | MAIL_EXT_SMTPUTF8 | MAIL_FORGIVE_UTF8 };
 
 struct recipient {
     struct pr_slice address, original;
     unsigned notify;
-    int begun;
 };
 
 struct session {
@@ -29,7 +27,7 @@ struct session {
     struct pr_arena arena; /* of the transaction */
     struct mail_forwarded client;
     struct recipient rcpts[MAIL_GROUP_RCPTS_MAX];
-    size_t n_rcpts, n_begun;
+    size_t n_rcpts;
 };
 
 /* Sends what is to be said. False: the deliverer has gone. */
@@ -57,7 +55,7 @@ static void reset(struct session *s)
     pr_arena_fini(&s->arena);
     s->d = (struct agent_delivery){.o = s->d.o, .kept = s->d.kept};
     s->client = (struct mail_forwarded){0};
-    s->n_rcpts = s->n_begun = 0;
+    s->n_rcpts = 0;
 }
 
 static void on_xforward(struct session *s, struct pr_slice args)
@@ -107,7 +105,7 @@ static void on_rcpt(struct session *s, struct pr_slice args)
     s->d.recipient = pr_arena_dup(&s->arena, to.path.text);
     if (s->d.o->ops->check != NULL && !s->d.o->ops->check(&s->d, &s->out))
         return;
-    s->rcpts[s->n_rcpts++] = (struct recipient){s->d.recipient, original_of(s, &to), to.notify, -1};
+    s->rcpts[s->n_rcpts++] = (struct recipient){s->d.recipient, original_of(s, &to), to.notify};
     dlv_agent_say(&s->out, "2.1.5", "Ok");
 }
 
@@ -148,22 +146,7 @@ static const struct agent_delivery *delivery_to(struct session *s, size_t i)
     s->d.recipient = s->rcpts[i].address;
     s->d.original = s->rcpts[i].original;
     s->d.notify = s->rcpts[i].notify;
-    s->d.begun = s->rcpts[i].begun;
     return &s->d;
-}
-
-static bool has_ended(const struct recipient *r, int wait_ms)
-{
-    return r->begun < 0 || poll(&(struct pollfd){.fd = r->begun, .events = POLLIN}, 1, wait_ms) > 0;
-}
-
-/* Begins delivery i. While that hangs, those behind it go ahead. */
-static void begin(struct session *s, size_t i)
-{
-    while (s->n_begun <= i || (s->n_begun < s->n_rcpts && !has_ended(&s->rcpts[i], 0))) {
-        s->rcpts[s->n_begun].begun = s->d.o->ops->begin(delivery_to(s, s->n_begun));
-        (void)has_ended(&s->rcpts[s->n_begun++], SLOW_MS);
-    }
 }
 
 /* Each recipient's reply leaves before the next delivery begins: if the deliverer has gone, the others are left to its successor. */
@@ -177,8 +160,6 @@ static bool on_data(struct session *s)
     pr_buf_str(&s->out, "354 Go on\r\n");
     bool alive = receive(s, &error);
     for (size_t i = 0; alive && i < s->n_rcpts; i++) {
-        if (error == 0 && s->d.o->ops->begin != NULL)
-            begin(s, i);
         if (error != 0)
             dlv_agent_say(&s->out, "4.3.0", "The message cannot be kept for its delivery: %s", strerror(error));
         else

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/sys/clock.h"
 #include "deliverer/local/job.h"
 
 enum { VARIABLES_MAX = 24 };
@@ -52,7 +53,7 @@ static void run(struct local_job *j, const struct account *as, struct program *p
     uint64_t step = dlv_local_step(j, pr_arena_printf(&j->arena, "command of %u", as->uid), pr_slice_str(name));
     set(j, p, "PATH", "/usr/bin:/bin");
     set(j, p, "LANG", "C");
-    if (step != 0 && dlv_local_may_deliver(j, as))
+    if (step != 0 && dlv_local_may_deliver(j, as) && dlv_local_take_command_turn(j))
         dlv_local_step_ended(j, step, dlv_local_run(j, as, execute, p, true));
 }
 
@@ -140,6 +141,8 @@ void dlv_local_pipe(struct local_job *j, struct pr_slice hop)
         dlv_local_say(j, "4.3.5", "local.pipes has no %.*s", PR_SLICE_ARG(hop));
     if (pipe == NULL || job_only_asks(j) || (strchr(pipe->flags, 'D') != NULL && !dlv_local_is_new(j)))
         return;
+    if (pipe->timeout_ms > 0)
+        j->deadline_ms = pr_clock_now().mono.ms + pipe->timeout_ms;
     struct program p = {.argv = pipe_arguments(j, pipe, nexthop),
                         .form = pr_arena_printf(&j->arena, "%s%s", pipe->flags, pipe->crlf ? "\r" : ""),
                         .directory = pipe->directory != NULL ? pipe->directory : "/",

@@ -151,6 +151,8 @@ static void carry_out(struct local_job *j)
         !dlv_local_take_turn(j, unix_user ? j->user : pr_arena_printf(&j->arena, "%s@%s", j->user, domain)))
         return;
     j->deadline_ms = pr_clock_now().mono.ms + j->conf->timeout_ms;
+    if (!job_only_asks(j))
+        dlv_local_progress_read(j);
     if (unix_user)
         dlv_local_user(j);
     else if (pr_slice_eq_str(j->order.hop, "virtual:"))
@@ -173,11 +175,14 @@ void dlv_local_serve(const struct local_host *host, int connection)
     } else {
         dlv_local_say(&j, "4.3.5", "postrider-local does not understand the deliverer: restart both");
     }
-    (void)!pr_file_write(connection, pr_buf_slice(&j.reply));
+    bool heard = pr_file_write(connection, pr_buf_slice(&j.reply)) == 0;
+    if (j.done.len > 0)
+        dlv_local_progress_end(&j, heard);
     pr_buf_fini(&bytes);
     pr_buf_fini(&j.reply);
     pr_buf_fini(&j.done);
     pr_map_fini(&j.steps);
-    pr_free(j.forwards);
+    pr_free(j.forwards.of);
+    pr_free(j.members.of);
     pr_arena_fini(&j.arena);
 }

@@ -26,6 +26,11 @@ struct local_host {
     int progress; /* a folder for progress.c */
 };
 
+struct local_addresses {
+    struct pr_slice *of;
+    size_t n, cap;
+};
+
 struct local_job {
     const struct local_host *host;
     const struct pr_conf_local *conf;
@@ -34,11 +39,10 @@ struct local_job {
     const char *local, *user; /* in lower case, with and without the extension */
     uint64_t deadline_ms;
     struct pr_arena arena;
-    struct pr_buf reply; /* the worst one so far */
-    struct pr_map steps; /* progress.c: those that need not be taken again */
-    struct pr_buf done;  /* progress.c: those that have succeeded */
-    struct pr_slice *forwards;
-    size_t n_forwards, cap_forwards;
+    struct pr_buf reply;                      /* the worst one so far */
+    struct pr_map steps;                      /* progress.c: those that need not be taken again */
+    struct pr_buf done;                       /* progress.c: those that have succeeded */
+    struct local_addresses forwards, members; /* members: of an alias, and not to be rewritten */
 };
 
 static inline bool job_only_asks(const struct local_job *j) { return j->order.d.content < 0; }
@@ -59,7 +63,9 @@ bool dlv_local_is_new(struct local_job *j);
 void dlv_local_transport(struct local_job *j, const char *hop);
 
 /* ---- rights.c: all that depends on being root ---- */
-/* By name, or by id if that is NULL. Returns 0, ENOENT or another errno. */
+/* By name, or by id if that is NULL. Returns 0, ACCOUNT_UNKNOWN or an errno; ENOENT is that of a directory
+ * that cannot be reached. */
+enum { ACCOUNT_UNKNOWN = -1 };
 int dlv_local_account(const char *name, uid_t uid, struct pr_arena *arena, struct account *ret);
 /* The same for a USER or USER:GROUP that must exist. False: the job has its reply. */
 bool dlv_local_need_account(struct local_job *j, const char *name, uid_t uid, struct account *ret);
@@ -76,18 +82,22 @@ struct pr_slice dlv_local_run(struct local_job *j, const struct account *as, loc
 
 /* ---- progress.c: a job that is deferred in part does not repeat its other parts ---- */
 void dlv_local_progress_read(struct local_job *j);
-void dlv_local_progress_write(struct local_job *j);
+void dlv_local_progress_keep(struct local_job *j);
+/* heard: the deliverer has got the reply. */
+void dlv_local_progress_end(struct local_job *j, bool heard);
 /* Returns the id of a step, or 0 if it has been taken. */
 uint64_t dlv_local_step(struct local_job *j, const char *kind, struct pr_slice target);
 void dlv_local_step_ended(struct local_job *j, uint64_t step, struct pr_slice reply);
 
 /* turns.c: waits until fewer than local.concurrency jobs have this recipient. False: the job has its reply. */
 bool dlv_local_take_turn(struct local_job *j, const char *recipient);
+/* Commands have a part of all places, so that mailboxes always have some. */
+bool dlv_local_take_command_turn(struct local_job *j);
 
 /* lookup.c: the value of the first key that one of the tables has. keys ends with NULL. */
 struct local_entry {
     const struct pr_conf_table *table;
-    const char *value;
+    const char *key, *value;
 };
 enum local_found dlv_local_lookup(struct local_job *j, struct pr_conf_names tables, const char *const *keys,
                                   struct local_entry *ret);
@@ -106,7 +116,7 @@ void dlv_local_store(struct local_job *j, struct account as, struct local_mailbo
 void dlv_local_command(struct local_job *j, const struct account *as, const char *command);
 void dlv_local_pipe(struct local_job *j, struct pr_slice hop);
 
-/* relay.c: gives the message to a server; and back to the ingress, for j->forwards. */
+/* relay.c: gives the message to a server; and back to the ingress, for j->forwards and j->members. */
 void dlv_local_relay(struct local_job *j, const struct pr_conf_route *hop);
 void dlv_local_forward(struct local_job *j);
 
@@ -114,8 +124,15 @@ void dlv_local_forward(struct local_job *j);
  * also names the recipient, so the delivery goes on. */
 enum local_found dlv_local_alias(struct local_job *j, bool has_mailbox);
 enum local_found dlv_local_forward_file(struct local_job *j, const struct account *user);
-/* Adds to j->forwards. False: it is not an address. */
-bool dlv_local_forward_to(struct local_job *j, struct pr_slice address);
+/* Only the commands, files and :include: files of an alias. MISSING: one of these names the recipient. */
+enum local_found dlv_local_alias_targets(struct local_job *j, const struct local_entry *alias);
+/* The domain for names without one. */
+struct pr_slice dlv_local_origin(const struct local_job *j);
+/* Adds to j->forwards or j->members. False: it is not an address. */
+bool dlv_local_forward_to(struct local_job *j, struct local_addresses *list, struct pr_slice address);
+
+/* aliases.c: as dlv_local_alias, for local.aliases. */
+enum local_found dlv_local_aliases(struct local_job *j);
 
 /* users.c, virtual.c */
 void dlv_local_user(struct local_job *j);

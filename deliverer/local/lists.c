@@ -9,6 +9,7 @@
 #include "common/conf/receiving/virtual.h"
 #include "common/mail/address.h"
 #include "common/mail/rewrite/alias_list.h"
+#include "common/mail/rewrite/written.h"
 #include "common/sys/file.h"
 #include "deliverer/local/job.h"
 
@@ -72,17 +73,23 @@ static enum local_found read_as(struct local_job *j, const struct account *as, s
     return LOCAL_FOUND;
 }
 
-bool dlv_local_forward_to(struct local_job *j, struct pr_slice address)
+struct pr_slice dlv_local_origin(const struct local_job *j)
 {
     const char *origin = j->host->config->rewrite.origin;
-    struct pr_slice rest, domain = origin != NULL ? pr_slice_str(origin) : j->macros.of[PR_MACRO_DOMAIN];
+    return origin != NULL ? pr_slice_str(origin) : j->macros.of[PR_MACRO_DOMAIN];
+}
+
+bool dlv_local_forward_to(struct local_job *j, struct local_addresses *list, struct pr_slice address)
+{
+    struct pr_buf mailbox = {0};
+    struct pr_slice rest;
     struct mail_address a;
-    if (pr_slice_find(address, '@') == SIZE_MAX)
-        address = pr_slice_str(pr_arena_printf(&j->arena, "%.*s@%.*s", PR_SLICE_ARG(address), PR_SLICE_ARG(domain)));
-    if (pr_mail_address_parse(address, MAIL_ADDRESS_BARE | MAIL_ADDRESS_ALLOW_UTF8, &a, &rest) != 0)
+    pr_mail_written_mailbox(address, dlv_local_origin(j), &mailbox);
+    if (pr_mail_address_parse(pr_arena_take(&j->arena, &mailbox), MAIL_ADDRESS_BARE | MAIL_ADDRESS_ALLOW_UTF8, &a,
+                              &rest) != 0)
         return false;
-    PR_ARRAY_GROW(j->forwards, j->n_forwards, j->cap_forwards, 8);
-    j->forwards[j->n_forwards++] = pr_arena_dup(&j->arena, a.text);
+    PR_ARRAY_GROW(list->of, list->n, list->cap, 8);
+    list->of[list->n++] = a.text;
     return true;
 }
 
@@ -93,8 +100,9 @@ static bool is_self(const struct local_job *j, const struct list *l, struct pr_s
     struct pr_slice local = pr_mail_local_plain(pr_slice_head(address, PR_MIN(at, (size_t)MAIL_LOCAL_MAX)), plain);
     struct pr_slice domain = at == SIZE_MAX ? j->macros.of[PR_MACRO_DOMAIN] : pr_slice_from(address, at + 1);
     /* The ingress has made other forms of the name in an alias recipients of their own. */
-    if (strcmp(l->kind, "alias") == 0)
-        return pr_slice_ieq_str(local, j->local) && pr_mail_domain_eq(domain, j->macros.of[PR_MACRO_DOMAIN]);
+    if (strcmp(l->kind, "alias") == 0) /* for local.aliases, aliases.c decides */
+        return j->conf->aliases.n == 0 && pr_slice_ieq_str(local, j->local) &&
+               pr_mail_domain_eq(domain, j->macros.of[PR_MACRO_DOMAIN]);
     return (pr_slice_ieq_str(local, j->local) || pr_slice_ieq_str(local, j->user)) &&
            (at == SIZE_MAX || pr_config_is_local(j->host->config, domain));
 }
@@ -104,7 +112,7 @@ static void take_address(struct walk *w, const struct list *l, struct pr_slice a
     address = pr_text_trim(pr_slice_from(address, address.ptr[0] == '\\'));
     if (is_self(w->job, l, address))
         w->names_self = true;
-    else if (strcmp(l->kind, "alias") != 0 && !dlv_local_forward_to(w->job, address))
+    else if (strcmp(l->kind, "alias") != 0 && !dlv_local_forward_to(w->job, &w->job->forwards, address))
         dlv_local_say(w->job, "4.2.4", "%s has an entry that is not an address", l->name);
 }
 
@@ -149,12 +157,13 @@ static void take_member(struct walk *w, const struct list *l, struct pr_slice me
     struct local_job *j = w->job;
     struct pr_buf target = {0};
     enum mail_alias_kind kind = pr_mail_alias_kind(member);
-    if (strcmp(l->kind, "forward") == 0 && pr_slice_starts(member, PR_SLICE_LIT("~/"))) {
-        kind = MAIL_ALIAS_FILE;
-        pr_buf_str(&target, l->owner.home);
-        member = pr_slice_from(member, 1);
-    }
     pr_mail_alias_target(member, &target);
+    if (kind == MAIL_ALIAS_ADDRESS && l->owner.uid != 0 && pr_slice_starts(pr_buf_slice(&target), PR_SLICE_LIT("~/"))) {
+        const char *path = pr_arena_printf(&j->arena, "%s%s", l->owner.home, pr_buf_cstr(&target) + 1);
+        kind = MAIL_ALIAS_FILE;
+        pr_buf_clear(&target);
+        pr_buf_str(&target, path);
+    }
     w->targets += kind != MAIL_ALIAS_ADDRESS;
     w->includes += kind == MAIL_ALIAS_INCLUDE;
     if (++w->members > ADDRESSES_MAX || w->targets > TARGETS_MAX)
@@ -191,12 +200,26 @@ static bool has_targets(struct pr_slice value)
 }
 
 /* Mail that was in the queue before its alias existed goes back to the ingress, which expands it. */
-static bool send_back(struct walk *w, const struct list *l, const char *alias)
+static bool send_back(struct local_job *j, const char *alias)
 {
-    struct local_job *j = w->job;
-    take_list(w, l, pr_slice_str(alias));
-    return !w->names_self && pr_conf_owns(j->host->config, j->macros.of[PR_MACRO_DOMAIN]) &&
-           dlv_local_forward_to(j, j->order.d.recipient);
+    struct walk w = {.job = j};
+    take_list(&w, &(struct list){.kind = "alias", .name = "the alias"}, pr_slice_str(alias));
+    return !w.names_self && pr_conf_owns(j->host->config, j->macros.of[PR_MACRO_DOMAIN]) &&
+           dlv_local_forward_to(j, &j->forwards, j->order.d.recipient);
+}
+
+enum local_found dlv_local_alias_targets(struct local_job *j, const struct local_entry *alias)
+{
+    struct list l = {.kind = "alias", .name = "the alias"};
+    struct walk w = {.job = j};
+    uid_t uid;
+    if (has_targets(pr_slice_str(alias->value)) && (!dlv_local_table_owner(j, alias->table, &uid) ||
+                                                    (uid != 0 && !dlv_local_need_account(j, NULL, uid, &l.owner))))
+        return LOCAL_FAILED;
+    take_list(&w, &l, pr_slice_str(alias->value));
+    if (w.members == w.includes)
+        dlv_local_say(j, "4.2.4", "The list has no members");
+    return w.names_self ? LOCAL_MISSING : LOCAL_FOUND;
 }
 
 enum local_found dlv_local_alias(struct local_job *j, bool has_mailbox)
@@ -204,20 +227,12 @@ enum local_found dlv_local_alias(struct local_job *j, bool has_mailbox)
     const struct pr_config *c = j->host->config;
     const struct pr_conf_names tables = {c->rewrite.maps[MAIL_MAP_ALIASES].tables, c->rewrite.maps[MAIL_MAP_ALIASES].n};
     struct local_entry alias;
-    struct list l = {.kind = "alias", .name = "the alias"};
-    struct walk w = {.job = j};
-    uid_t uid;
     enum local_found found = dlv_local_lookup(j, tables, (const char *[]){j->local, j->user, NULL}, &alias);
     if (found != LOCAL_FOUND || job_only_asks(j))
         return found;
-    if (!has_targets(pr_slice_str(alias.value)))
-        return !has_mailbox && send_back(&w, &l, alias.value) ? LOCAL_FOUND : LOCAL_MISSING;
-    if (!dlv_local_table_owner(j, alias.table, &uid) || (uid != 0 && !dlv_local_need_account(j, NULL, uid, &l.owner)))
-        return LOCAL_FAILED;
-    take_list(&w, &l, pr_slice_str(alias.value));
-    if (w.members == w.includes)
-        dlv_local_say(j, "4.2.4", "The list has no members");
-    return w.names_self ? LOCAL_MISSING : LOCAL_FOUND;
+    if (has_targets(pr_slice_str(alias.value)))
+        return dlv_local_alias_targets(j, &alias);
+    return !has_mailbox && send_back(j, alias.value) ? LOCAL_FOUND : LOCAL_MISSING;
 }
 
 enum local_found dlv_local_forward_file(struct local_job *j, const struct account *user)

@@ -9,7 +9,7 @@ struct question {
     const char *const *keys;
 };
 
-/* The result is "=TABLE VALUE", "-" or a reply. */
+/* The result is "=KEY TABLE VALUE" with the index of the key, "-" or a reply. */
 static void ask(struct local_job *j, const void *data, struct pr_buf *out)
 {
     const struct question *q = data;
@@ -20,7 +20,7 @@ static void ask(struct local_job *j, const void *data, struct pr_buf *out)
             const char *table = q->tables.names[i];
             enum pr_table_status status = pr_table_ask(reader, pr_slice_str(table), pr_slice_str(*key), &value);
             if (status == PR_TABLE_FOUND)
-                pr_buf_printf(out, "=%s %s", table, pr_buf_cstr(&value));
+                pr_buf_printf(out, "=%td %s %s", key - q->keys, table, pr_buf_cstr(&value));
             else if (status == PR_TABLE_FAILED)
                 dlv_agent_say(out, "4.3.0", "Table %s does not answer: see postrider table check", table);
         }
@@ -38,11 +38,17 @@ enum local_found dlv_local_lookup(struct local_job *j, struct pr_conf_names tabl
     struct pr_slice value, result = dlv_local_run(j, &j->host->daemons, ask, &(struct question){tables, keys}, false);
     if (pr_slice_eq_str(result, "-"))
         return LOCAL_MISSING;
-    for (size_t i = 0; i < c->n_tables && pr_slice_starts(result, PR_SLICE_LIT("=")); i++)
-        if (pr_slice_eq_str(pr_slice_cut(pr_slice_from(result, 1), ' ', &value), c->tables[i].name)) {
-            *ret = (struct local_entry){&c->tables[i], pr_arena_cstr(&j->arena, value)};
+    for (size_t k = 0; keys[k] != NULL; k++) {
+        struct pr_slice front = pr_slice_str(pr_arena_printf(&j->arena, "=%zu ", k));
+        const struct pr_conf_table *t =
+            pr_slice_starts(result, front)
+                ? pr_config_table(c, pr_slice_cut(pr_slice_from(result, front.len), ' ', &value))
+                : NULL;
+        if (t != NULL) {
+            *ret = (struct local_entry){t, keys[k], pr_arena_cstr(&j->arena, value)};
             return LOCAL_FOUND;
         }
+    }
     dlv_local_step_ended(j, 0, result);
     return LOCAL_FAILED;
 }

@@ -1,5 +1,6 @@
 /* The queue has one result for a recipient, whose .forward file may name several places. While one of them defers the
- * mail, a file lists the others that have it. Without that file they get it again; nothing is lost. */
+ * mail, a file lists the others that have it. So it does if the deliverer has gone before the reply. Without that
+ * file they get it again; nothing is lost. */
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -28,17 +29,23 @@ void dlv_local_progress_read(struct local_job *j)
     (void)close(fd);
 }
 
-void dlv_local_progress_write(struct local_job *j)
+void dlv_local_progress_keep(struct local_job *j)
 {
-    if (j->done.len == 0 || j->order.d.queue_id.len == 0 || j->reply.len == 0 || j->reply.ptr[0] != '4') {
-        (void)unlinkat(j->host->progress, file_name(j), 0);
+    if (j->done.len == 0 || j->order.d.queue_id.len == 0)
         return;
-    }
-    int fd = openat(j->host->progress, file_name(j), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    int fd = openat(j->host->progress, file_name(j), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     if (fd >= 0) {
         (void)!pr_file_write(fd, pr_buf_slice(&j->done));
         (void)close(fd);
     }
+}
+
+void dlv_local_progress_end(struct local_job *j, bool heard)
+{
+    if (heard && j->reply.ptr[0] != '4')
+        (void)unlinkat(j->host->progress, file_name(j), 0);
+    else
+        dlv_local_progress_keep(j);
 }
 
 uint64_t dlv_local_step(struct local_job *j, const char *kind, struct pr_slice target)

@@ -16,15 +16,15 @@ enum { CONNECT_MS = 30 * 1000, REPLY_MS = 5 * 60 * 1000 };
 struct relay {
     const struct pr_hostport *server;
     const char *name;
-    bool lmtp, forwards;
+    bool lmtp, forwards, members;
     struct mail_group group;
 };
 
 /* Returns why recipients may be left without a result. */
-static const char *talk(struct local_job *j, int fd, bool lmtp, struct dlv_mail *mail)
+static const char *talk(struct local_job *j, int fd, const struct relay *r, struct dlv_mail *mail)
 {
-    const struct dlv_client_options o = {.name = pr_slice_str(j->host->config->hostname),
-                                         .lmtp = lmtp,
+    const struct dlv_client_options o = {.name = pr_slice_str(r->members ? PR_MEMBERS_HELO : j->host->config->hostname),
+                                         .lmtp = r->lmtp,
                                          .greeting_ms = REPLY_MS,
                                          .command_ms = REPLY_MS,
                                          .data_ms = REPLY_MS,
@@ -113,7 +113,7 @@ static void send_mail(struct local_job *j, const void *data, struct pr_buf *out)
     /* The content goes as it came; a server that cannot take it says so. */
     mail.facts = (struct dlv_facts){.known = true};
     if (error == 0 && pr_socket_connect(to, pr_clock_now().mono.ms + CONNECT_MS, &fd, &why) == 0) {
-        why = talk(j, fd, r->lmtp, &mail);
+        why = talk(j, fd, r, &mail);
         (void)close(fd);
     }
     const struct dlv_result open = {.outcome = MAIL_OUTCOME_TEMP, .diagnostic = pr_slice_str(why)};
@@ -160,9 +160,12 @@ void dlv_local_relay(struct local_job *j, const struct pr_conf_route *hop)
 void dlv_local_forward(struct local_job *j)
 {
     const struct pr_conf_listener *door = j->host->config->ingress.forward;
-    if (door != NULL)
-        send_all(j, (struct relay){.server = &door->address, .name = "the ingress", .forwards = true}, j->forwards,
-                 j->n_forwards);
-    else if (j->n_forwards > 0)
+    if (door != NULL) {
+        struct relay r = {.server = &door->address, .name = "the ingress", .forwards = true};
+        send_all(j, r, j->forwards.of, j->forwards.n);
+        r.members = true;
+        send_all(j, r, j->members.of, j->members.n);
+    } else if (j->forwards.n + j->members.n > 0) {
         dlv_local_say(j, "4.3.5", "Forwarding needs an entry of routes with via: local");
+    }
 }

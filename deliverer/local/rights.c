@@ -25,7 +25,7 @@ int dlv_local_account(const char *name, uid_t uid, struct pr_arena *arena, struc
     int error =
         name != NULL ? getpwnam_r(name, &entry, room, sizeof room, &p) : getpwuid_r(uid, &entry, room, sizeof room, &p);
     if (p == NULL)
-        return error != 0 ? error : ENOENT;
+        return error != 0 ? error : ACCOUNT_UNKNOWN;
     *ret = (struct account){.uid = p->pw_uid,
                             .gid = p->pw_gid,
                             .name = pr_arena_cstr(arena, pr_slice_str(p->pw_name)),

@@ -1,6 +1,5 @@
 /* Mail for Unix users, in the order of Postfix's local(8): alias, .forward file, mailbox, and what applies to unknown
  * names. */
-#include <errno.h>
 #include <sys/stat.h>
 
 #include "deliverer/local/job.h"
@@ -35,7 +34,8 @@ static void to_unknown(struct local_job *j)
     if (j->conf->fallback_transport != NULL)
         dlv_local_transport(j, j->conf->fallback_transport);
     /* A name like "a@b" or a%b would choose where the mail goes. */
-    else if (address.len == 0 || strpbrk(j->local, "@%!") != NULL || !dlv_local_forward_to(j, pr_buf_slice(&address)))
+    else if (address.len == 0 || strpbrk(j->local, "@%!") != NULL ||
+             !dlv_local_forward_to(j, &j->forwards, pr_buf_slice(&address)))
         dlv_local_say(j, "5.1.1", "Unknown user");
     pr_buf_fini(&address);
 }
@@ -53,18 +53,18 @@ static int find_user(struct local_job *j, struct account *ret)
     of[PR_MACRO_EXTENSION] = pr_slice_str(pr_arena_lower(&j->arena, of[PR_MACRO_EXTENSION]));
     if (pr_slice_find(of[PR_MACRO_EXTENSION], '/') != SIZE_MAX) /* commands make file names of it */
         of[PR_MACRO_EXTENSION] = PR_SLICE_LIT("");
-    return error == ENOENT ? dlv_local_account(j->user, 0, &j->arena, ret) : error;
+    return error == ACCOUNT_UNKNOWN ? dlv_local_account(j->user, 0, &j->arena, ret) : error;
 }
 
 static void resolve(struct local_job *j)
 {
     struct account user;
     int error = find_user(j, &user);
-    if (error != 0 && error != ENOENT) {
+    if (error != 0 && error != ACCOUNT_UNKNOWN) {
         dlv_local_say(j, "4.3.0", "The user database does not answer: %s", strerror(error));
         return;
     }
-    if ((error == 0 && job_only_asks(j)) ||
+    if ((error == 0 && job_only_asks(j)) || dlv_local_aliases(j) != LOCAL_MISSING ||
         dlv_local_alias(j, error == 0 && user.uid != 0 && user.uid != j->host->daemons.uid) != LOCAL_MISSING ||
         (error == 0 && dlv_local_forward_file(j, &user) != LOCAL_MISSING))
         return;
@@ -81,9 +81,7 @@ void dlv_local_user(struct local_job *j)
     if (job_only_asks(j)) {
         resolve(j);
     } else if (dlv_local_is_new(j)) {
-        dlv_local_progress_read(j);
         resolve(j);
         dlv_local_forward(j);
-        dlv_local_progress_write(j);
     }
 }

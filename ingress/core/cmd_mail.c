@@ -71,7 +71,7 @@ void ing_cmd_mail(struct ing_session *s, struct pr_slice args)
         return;
     }
     args = ing_hold(s, ING_AT_MAIL, args);
-    unsigned forgiven = ing_forgiven(s) | (ing_relays(s) ? MAIL_FORGIVE_UTF8 : 0);
+    unsigned forgiven = ing_forgiven(s) | (s->o->forgives_utf8[ing_relays(s)] ? MAIL_FORGIVE_UTF8 : 0);
     int rc = pr_mail_command_from(args, known_ext(s) | forgiven, &from, &refusal);
     bool bare = rc != 0 && ing_path_add_origin(s, &args);
     if (bare)

@@ -35,7 +35,7 @@ void ing_cmd_rcpt(struct ing_session *s, struct pr_slice args)
 {
     struct mail_to to;
     struct mail_reply refusal;
-    unsigned ext = (s->extended ? s->o->ext : 0) | ing_forgiven(s) | (ing_relays(s) ? MAIL_FORGIVE_UTF8 : 0);
+    unsigned ext = (s->extended ? s->o->ext : 0) | ing_forgiven(s) | (s->o->forgives_utf8[ing_relays(s)] ? MAIL_FORGIVE_UTF8 : 0);
     args = ing_hold(s, ING_AT_RCPT, args);
     int rc = pr_mail_command_to(args, ext, s->tx->smtputf8, &to, &refusal);
     bool bare = rc != 0 && ing_path_add_origin(s, &args);

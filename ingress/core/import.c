@@ -56,6 +56,8 @@ void ing_import_describe(const struct mail_import *m, struct mail_envelope *e)
 {
     e->imported =
         (struct mail_imported){.at = e->arrival, .retry = m->retry, .warned = m->is[MAIL_IMPORT_WARNED], .key = m->key};
+    e->requiretls = e->requiretls || m->is[MAIL_IMPORT_REQUIRETLS];
+    e->tls_optional = e->tls_optional && !e->requiretls;
     if (m->arrival.ms != 0)
         e->arrival.ms = PR_MIN(m->arrival.ms, e->arrival.ms);
     replace(&e->client_address, m->texts[MAIL_IMPORT_ADDRESS]);

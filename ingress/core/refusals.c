@@ -184,6 +184,7 @@ enum ing_refusal_id ing_refusal_of_spool(enum ing_spool_status status)
     case ING_SPOOL_LOOKUP:
         return ING_R_LOOKUP;
     case ING_SPOOL_OK:
+    case ING_SPOOL_KNOWN:
     case ING_SPOOL_STATUS_NR:
         break;
     }

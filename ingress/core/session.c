@@ -21,6 +21,7 @@ void ing_options_init(struct ing_options *o)
                MAIL_EXT_BINARYMIME | MAIL_EXT_REQUIRETLS,
         .pipelining = true,
         .vrfy = true,
+        .forgives_utf8 = {false, true},
         .refuse_early_talkers = true,
         .line_policy = MAIL_DOT_REJECT,
         .message_size_max = 25 << 20,

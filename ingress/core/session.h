@@ -93,6 +93,7 @@ struct ing_options {
     bool strict_paths;       /* accept only the exact form MAIL FROM:<a@b> (otherwise MAIL_FORGIVE_PATHS) */
     bool require_brackets;   /* of the other forms, accept only those with blanks */
     bool helo_optional;
+    bool forgives_utf8[2]; /* by whether the client may relay: a UTF-8 address needs no SMTPUTF8 */
     bool soft_bounce;        /* 4yz in place of 5yz */
     /* Appends what replaces a command line, if anything does. NULL: nothing does. */
     void (*filter_command)(const void *patterns, struct pr_slice line, struct pr_buf *out);
@@ -176,6 +177,7 @@ enum ing_spool_status {
     ING_SPOOL_TAKEN,       /* another request has used its token; not for SMTP, where tokens are random */
     ING_SPOOL_OVER_SHARE,  /* its tenant has used its fair share: 452 4.3.1 */
     ING_SPOOL_QUEUE_LIMIT, /* its tenant has queued all that its plan allows: 452 4.3.1 */
+    ING_SPOOL_KNOWN,       /* like OK, for an import whose key the queue has had before */
     ING_SPOOL_STATUS_NR,
 };
 

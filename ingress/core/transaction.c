@@ -261,12 +261,12 @@ static void note_marks(struct ing_session *s, struct pr_slice id)
     }
 }
 
-static void accepted(struct ing_session *s, struct pr_slice id)
+static void accepted(struct ing_session *s, struct pr_slice id, bool known)
 {
     s->accepted++;
     s->errors = 0;
     s->harmless = 0;
-    pr_mail_reply_printf(&s->out, 250, "2.0.0", "Ok: queued as %.*s", PR_SLICE_ARG(id));
+    pr_mail_reply_printf(&s->out, 250, "2.0.0", "Ok: queued as %.*s%s", PR_SLICE_ARG(id), known ? MAIL_IMPORT_KNOWN : "");
     ing_note_command(s, 250);
     if (s->ops->note != NULL) {
         const struct ing_tx *tx = s->tx;
@@ -297,10 +297,10 @@ void ing_tx_committed(struct ing_session *s, const struct ing_event *ev)
         ing_refuse_verdict(s, ING_AT_EOD, ev->verdict, nothing);
     else if (ev->reply != NULL && ev->reply->code >= 400)
         ing_refuse_reply(s, ING_AT_EOD, ING_WHY_POLICY, ev->reply, nothing);
-    else if (ev->status != ING_SPOOL_OK)
+    else if (ev->status != ING_SPOOL_OK && ev->status != ING_SPOOL_KNOWN)
         ing_refuse(s, ING_AT_EOD, ing_refusal_of_spool(ev->status), nothing);
     else
-        accepted(s, ev->id);
+        accepted(s, ev->id, ev->status == ING_SPOOL_KNOWN);
     ing_tx_drop(s);
     if (!s->closing)
         ing_move(s, ING_READY, "answered");

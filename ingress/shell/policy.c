@@ -129,6 +129,10 @@ static void set_options(struct policy *p, struct policy_listener *l)
     o->line_policy = l->conf->normalize_line_endings ? MAIL_DOT_NORMALIZE : MAIL_DOT_REJECT;
     o->strict_paths = l->conf->strict_envelopes;
     o->require_brackets = l->conf->require_brackets;
+    o->forgives_utf8[false] = l->conf->require_smtputf8 == PR_UTF8_NEVER;
+    o->forgives_utf8[true] = l->conf->require_smtputf8 != PR_UTF8_ALWAYS;
+    if (l->conf->timeout_ms > 0)
+        o->command_timeout_ms = o->data_timeout_ms = l->conf->timeout_ms;
     o->soft_bounce = c->soft_bounce;
     o->command_patterns = p->command_filter;
     o->filter_command = p->command_filter == NULL || l->conf == c->ingress.local ? NULL : ing_command_filter_apply;

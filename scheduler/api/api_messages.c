@@ -4,6 +4,7 @@
 #include "common/mail/sender_data.h"
 #include "common/mail/routing_key.h"
 #include "scheduler/api/customers/life.h"
+#include "scheduler/state/stop_book.h"
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/gather.h"
@@ -77,6 +78,20 @@ static const char *why_not_exportable(const struct api_row *row)
     return e->placeholder.len > 0 ? "its unsubscribe links are made on delivery" : NULL;
 }
 
+static bool waits_at_suspended(const struct node *n, const struct api_row *row)
+{
+    struct pr_config *c = sched_node_config((struct node *)(uintptr_t)n);
+    struct pr_buf scratch = {0};
+    bool stopped = false;
+    for (size_t g = 0; g < row->n_groups && !stopped; g++)
+        for (size_t i = 0; i < row->groups[g].n_rcpts && !stopped; i++)
+            stopped = row->groups[g].rcpts[i].status == MAIL_RCPT_PENDING &&
+                      sched_stop_book_has(n->stops, c, sched_api_destination_of(c, row->groups[g].domain, &scratch), PR_SLICE_LIT(""));
+    pr_buf_fini(&scratch);
+    pr_config_unref(c);
+    return stopped;
+}
+
 /* The caller closes the object. */
 static void write_row(struct pr_buf *b, const struct node *n, const struct api_row *row)
 {
@@ -86,6 +101,7 @@ static void write_row(struct pr_buf *b, const struct node *n, const struct api_r
     pr_json(b, J_OPEN_OBJECT(NULL), J_STR("id", id), J_SLICE("sender", e->sender), J_UINT("size", row->msg.size_bytes),
             J_UINT("arrival_ms", row->arrival_ms), J_UINT("expiry_ms", row->msg.expiry_ms), J_STR("state", sched_api_state_names[row->state]));
     write_reason(b, n, row);
+    pr_json(b, J_IF(waits_at_suspended(n, row), J_BOOL("destination_suspended", true)));
     sched_tenant_write_message_state(n->replicas.of[row->shard], e, b);
     pr_json(b, J_IF(row->due_ms != UINT64_MAX, J_UINT("due_ms", row->due_ms)), J_UINT("attempts", row->attempts),
             J_STR("class", pr_mail_class_names[row->msg.class_]), J_SLICE("tenant", pr_mail_tenant_of(row->msg.tenant)),

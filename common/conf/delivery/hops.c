@@ -2,7 +2,9 @@
  * [2001:DB8:0::1]:25. Limits, TLS policies and logins are looked up by the text of a route, so entries with another
  * spelling are also stored under that text. */
 #include "common/base/alloc.h"
+#include "common/conf/delivery/local.h"
 #include "common/conf/impl.h"
+#include "common/conf/parse/postfix_hop.h"
 #include "common/conf/parse/value.h"
 
 void pr_conf_hop_key(struct pr_slice text, struct pr_buf *out)
@@ -50,6 +52,10 @@ int pr_config_next_hop(const struct pr_config *c, struct pr_slice text, struct p
     struct pr_buf key = {0};
     bool hop = pr_slice_find(text, ':') != SIZE_MAX || pr_slice_find(text, '[') != SIZE_MAX;
     int rc = hop && pr_conf_parse_route(text, &arena, &r, &f) == 0 ? PR_ENOTFOUND : PR_EPARSE;
+    if (rc == PR_ENOTFOUND && pr_conf_is_user(text) && c->written_for >= PR_RELEASE_0_4) {
+        *ret = text;
+        rc = PR_OK;
+    }
     if (rc == PR_ENOTFOUND)
         pr_conf_hop_key(text, &key);
     if (rc == PR_ENOTFOUND)
@@ -66,6 +72,28 @@ int pr_config_next_hop(const struct pr_config *c, struct pr_slice text, struct p
     return rc;
 }
 
+/* Is the route what Postfix calls TRANSPORT:NEXTHOP? The transport's name counts only where there is no host. */
+static bool is_postfix_filter(const struct pr_conf_route *r, struct pr_slice text)
+{
+    struct pr_slice hop, name = pr_slice_cut(text, ':', &hop), own = pr_slice_str(r->text);
+    struct pr_buf via = {0}, key = {0}, other = {0};
+    const struct pr_postfix_client client = {.lmtp = pr_route_kind(r)->final, .no_mx = !r->mx_of_host, .socket_directory = ""};
+    if (pr_route_kind(r)->as_user)
+        pr_buf_printf(&via, "pipe:%.*s", PR_SLICE_ARG(hop.len > 0 ? text : name));
+    else if (!pr_postfix_hop_next(&hop, client, &via))
+        return hop.ptr != NULL && pr_slice_eq_str(name, r->domain + sizeof PR_FILTER_PREFIX - 1);
+    pr_conf_hop_key(pr_buf_slice(&via), &key);
+    pr_conf_hop_key(own, &other);
+    bool same = r->next_hop.unix_path == NULL
+                    ? pr_slice_eq(pr_buf_slice(&key), pr_buf_slice(&other))
+                    : pr_slice_starts(pr_buf_slice(&via), PR_SLICE_LIT("lmtp:unix:/")) && /* a relative path is its end */
+                          pr_slice_iends(own, pr_slice_from(pr_buf_slice(&via), strlen("lmtp:unix:")));
+    pr_buf_fini(&via);
+    pr_buf_fini(&key);
+    pr_buf_fini(&other);
+    return same;
+}
+
 const char *pr_config_filter(const struct pr_config *c, struct pr_slice text)
 {
     const char *found = NULL;
@@ -78,7 +106,8 @@ const char *pr_config_filter(const struct pr_config *c, struct pr_slice text)
         if (r->domain == NULL || r->text == NULL || !pr_conf_is_filter(pr_slice_str(r->domain)))
             continue;
         pr_conf_hop_key(pr_slice_str(r->text), &other);
-        if (pr_slice_eq_str(name, r->domain + sizeof PR_FILTER_PREFIX - 1) || (hop.len > 0 && pr_slice_eq(pr_buf_slice(&key), pr_buf_slice(&other))))
+        if (pr_slice_eq_str(name, r->domain + sizeof PR_FILTER_PREFIX - 1) ||
+            (hop.len > 0 && pr_slice_eq(pr_buf_slice(&key), pr_buf_slice(&other))) || (hop.ptr != NULL && is_postfix_filter(r, text)))
             found = r->domain;
     }
     pr_buf_fini(&key);

@@ -1,10 +1,14 @@
 #include "common/conf/delivery/local.h"
 
+#include "common/base/scan.h"
 #include "common/conf/impl.h"
 #include "common/conf/parse/value.h"
 #include "common/mail/address.h"
+#include "common/mail/routing_key.h"
 
-bool pr_route_is_local(const struct pr_conf_route *r) { return pr_slice_eq_str(pr_slice_str(r->text), "local:"); }
+enum { SEPARATE_MAX = 4096 }; /* groups of one message */
+
+bool pr_route_is_local(const struct pr_conf_route *r) { return pr_slice_eq_str(pr_slice_str(r->text), PR_LOCAL_HOP); }
 
 bool pr_config_is_local(const struct pr_config *c, struct pr_slice domain)
 {
@@ -15,6 +19,31 @@ bool pr_config_is_local(const struct pr_config *c, struct pr_slice domain)
     return local;
 }
 
+bool pr_config_has_local(const struct pr_config *c) { return conf_impl(c)->has_local; }
+
+/* The key stays if the name would need quotes or is too long. */
+static struct pr_slice key_of_user(const struct pr_config *c, const struct mail_rcpt *r, struct pr_arena *arena)
+{
+    struct pr_slice name = pr_slice_head(r->address, pr_slice_rfind(r->address, '@'));
+    size_t len = 1;
+    while (len < name.len && pr_slice_find(pr_slice_str(c->rewrite.recipient_delimiter), name.ptr[len]) == SIZE_MAX)
+        len++;
+    name = pr_slice_head(name, len);
+    struct pr_slice key = pr_slice_str(pr_arena_printf(
+        arena, "%.*s " PR_LOCAL_HOP "%s", PR_SLICE_ARG(pr_mail_key_domain(r->way)), pr_arena_lower(arena, name)));
+    return pr_all_alnum(name, "._-+=") && key.len <= MAIL_ROUTING_KEY_MAX ? key : r->way;
+}
+
+void pr_config_separate_local(const struct pr_config *c, struct mail_rcpt *rcpts, size_t n, struct pr_arena *arena)
+{
+    for (size_t i = 0; i < n && n <= SEPARATE_MAX; i++) {
+        const struct pr_conf_route *route = pr_config_route(c, rcpts[i].way);
+        rcpts[i].alone = pr_route_kind(route)->as_user && !pr_conf_is_filter(rcpts[i].way);
+        if (rcpts[i].alone && pr_route_is_local(route) && !route->has_limits && c->written_for >= PR_RELEASE_0_4)
+            rcpts[i].way = key_of_user(c, &rcpts[i], arena);
+    }
+}
+
 const struct pr_conf_pipe *pr_config_pipe(const struct pr_config *c, struct pr_slice hop, struct pr_slice *ret_nexthop)
 {
     struct pr_slice kind = pr_slice_cut(hop, ':', &hop), name = pr_slice_cut(hop, ':', ret_nexthop);
@@ -22,6 +51,14 @@ const struct pr_conf_pipe *pr_config_pipe(const struct pr_config *c, struct pr_s
         if (pr_slice_eq_str(name, c->local.pipes[i].name))
             return &c->local.pipes[i];
     return NULL;
+}
+
+uint64_t pr_config_local_timeout_ms(const struct pr_config *c)
+{
+    uint64_t ms = c->local.timeout_ms;
+    for (size_t i = 0; i < c->local.n_pipes; i++)
+        ms = c->local.pipes[i].timeout_ms > ms ? c->local.pipes[i].timeout_ms : ms;
+    return ms;
 }
 
 bool pr_conf_hop_read(const char *text, struct pr_arena *arena, struct pr_conf_route *ret)

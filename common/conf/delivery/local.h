@@ -6,12 +6,29 @@
 
 #include "common/base/arena.h"
 #include "common/conf/config.h"
+#include "common/mail/envelope.h"
+
+/* With written_for: 0.4.0 each Unix user is a destination, "local:NAME", which stands in the routing key. */
+#define PR_LOCAL_HOP "local:"
+static inline bool pr_conf_is_user(struct pr_slice name)
+{
+    return name.len > strlen(PR_LOCAL_HOP) && pr_slice_starts(name, PR_SLICE_LIT(PR_LOCAL_HOP));
+}
+/* Those whose `way` leads to postrider-local get a group each, so that each result is recorded when it is known. */
+void pr_config_separate_local(const struct pr_config *c, struct mail_rcpt *rcpts, size_t n, struct pr_arena *arena);
+/* Does an entry of `routes` lead there? */
+bool pr_config_has_local(const struct pr_config *c);
+
+/* By this name in EHLO, postrider-local tells the ingress that its recipients are not to be rewritten. */
+#define PR_MEMBERS_HELO "alias-members.invalid"
 
 bool pr_route_is_local(const struct pr_conf_route *r);
 /* Does the route of the domain lead to Unix users? */
 bool pr_config_is_local(const struct pr_config *c, struct pr_slice domain);
 /* hop: pipe:NAME or pipe:NAME:NEXTHOP. NULL: there is none. */
 const struct pr_conf_pipe *pr_config_pipe(const struct pr_config *c, struct pr_slice hop, struct pr_slice *ret_nexthop);
+/* The longest that postrider-local allows a delivery. */
+uint64_t pr_config_local_timeout_ms(const struct pr_config *c);
 /* Reads a text of the form of routes[].via. */
 bool pr_conf_hop_read(const char *text, struct pr_arena *arena, struct pr_conf_route *ret);
 bool pr_conf_names_have(const struct pr_conf_names *list, const char *name);

@@ -6,6 +6,7 @@
 #include "common/conf/delivery/local.h"
 #include "common/conf/delivery/route_options.h"
 #include "common/conf/impl.h"
+#include "common/conf/parse/postfix_hop.h"
 #include "common/conf/parse/value.h"
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
@@ -17,7 +18,7 @@ struct candidate {
     const struct pr_conf_route *route;
     struct candidate *next; /* later in `routes` */
 };
-enum by { BY_SENDER, BY_LOGIN, BY_TENANT, BY_LISTENER, BY_RECIPIENT, BY_NR };
+enum by { BY_SENDER, BY_LOGIN, BY_TENANT, BY_LISTENER, BY_POOL, BY_RECIPIENT, BY_NR };
 
 struct conf_transports {
     struct pr_map candidates[BY_NR];
@@ -31,7 +32,7 @@ struct conf_transports {
 
 static const struct pr_conf_names *condition(const struct pr_conf_route *r, enum by by)
 {
-    const struct pr_conf_names *const all[BY_NR] = {&r->senders, &r->logins, &r->tenants, &r->listeners, &r->recipient_domains};
+    const struct pr_conf_names *const all[BY_NR] = {&r->senders, &r->logins, &r->tenants, &r->listeners, &r->pools, &r->recipient_domains};
     return all[by];
 }
 
@@ -181,7 +182,8 @@ const struct pr_conf_route *pr_config_transport_for(const struct pr_config *c, c
     fold(ask->recipient, &recipient);
     fold(ask->sender, &sender);
     fold(ask->login, &login);
-    struct fact facts[BY_NR] = {[BY_LOGIN] = {{pr_buf_slice(&login)}, 1}, [BY_TENANT] = {{ask->tenant}, 1}, [BY_LISTENER] = {{ask->listener}, 1}};
+    struct fact facts[BY_NR] = {[BY_LOGIN] = {{pr_buf_slice(&login)}, 1}, [BY_TENANT] = {{ask->tenant}, 1}, [BY_LISTENER] = {{ask->listener}, 1},
+                                [BY_POOL] = {{ask->pool.len > 0 ? ask->pool : PR_SLICE_LIT("default")}, 1}};
     address_fact(pr_buf_slice(&sender), &facts[BY_SENDER]);
     address_fact(pr_buf_slice(&recipient), &facts[BY_RECIPIENT]);
     for (enum by by = BY_SENDER; by < BY_NR; by++)
@@ -215,41 +217,23 @@ static const struct pr_conf_route *named(const struct pr_config *c, struct pr_sl
     return r;
 }
 
-/* Postfix also takes the names of services for ports. */
-static void add_host(struct pr_slice host, struct pr_buf *out)
-{
-    static const struct {
-        const char *name, *port;
-    } services[] = {{":smtp", ":25"}, {":submission", ":587"}, {":smtps", ":465"}, {":submissions", ":465"}};
-    for (size_t i = 0; i < PR_ARRAY_LEN(services); i++)
-        if (pr_slice_iends(host, pr_slice_str(services[i].name))) {
-            pr_buf_printf(out, "%.*s%s", (int)(host.len - strlen(services[i].name)), host.ptr, services[i].port);
-            return;
-        }
-    pr_buf_add(out, host);
-}
-
-/* Rewrites TRANSPORT:NEXTHOP of Postfix's transport(5) as a value of `via`. protocol: of that TRANSPORT in routes, or NULL. */
+/* Rewrites TRANSPORT:NEXTHOP of Postfix's transport(5) as values of `via`, with line ends between them. protocol: of
+ * that TRANSPORT in routes, or NULL. */
 static void from_postfix(const struct pr_config *c, struct pr_slice value, const char *protocol, struct pr_buf *out)
 {
-    struct pr_slice hop, kind = pr_slice_cut(value, ':', &hop), port;
+    struct pr_slice hops, kind = pr_slice_cut(value, ':', &hops);
     kind = protocol != NULL ? pr_slice_str(protocol) : kind;
-    if (hop.ptr != NULL && (kind.len == 0 || pr_slice_eq_str(kind, "smtp") || pr_slice_eq_str(kind, "relay"))) {
-        add_host(hop.len == 0 ? PR_SLICE_LIT("mx") : hop, out);
-    } else if (pr_slice_eq_str(kind, "lmtp") && !pr_slice_starts(hop, PR_SLICE_LIT("unix:"))) {
-        hop = pr_slice_from(hop, pr_slice_starts(hop, PR_SLICE_LIT("inet:")) ? 5 : 0);
-        struct pr_slice host = pr_slice_cut(hop, ':', &port);
-        if (!pr_slice_starts(hop, PR_SLICE_LIT("[")))
-            pr_buf_printf(out, "lmtp:[%.*s]:%.*s", PR_SLICE_ARG(host), PR_SLICE_ARG(port.len > 0 ? port : PR_SLICE_LIT("24")));
-        else
-            pr_buf_printf(out, "lmtp:%.*s%s", PR_SLICE_ARG(hop), hop.ptr[hop.len - 1] == ']' ? ":24" : "");
-    } else if (pr_slice_eq_str(kind, "lmtp") && hop.len > 5 && hop.ptr[5] != '/') {
-        pr_buf_printf(out, "lmtp:unix:%s/%.*s", c->routing.socket_directory, PR_SLICE_ARG(pr_slice_from(hop, 5)));
-    } else if (pr_slice_eq_str(kind, "lmtp")) {
-        pr_buf_printf(out, "lmtp:%.*s", PR_SLICE_ARG(hop));
-    } else {
-        add_host(value, out);
+    const struct pr_postfix_client client = {.lmtp = pr_slice_eq_str(kind, "lmtp"), .socket_directory = c->routing.socket_directory};
+    bool smtp = hops.ptr != NULL && (kind.len == 0 || pr_slice_eq_str(kind, "smtp") || pr_slice_eq_str(kind, "relay"));
+    if (!smtp && !client.lmtp && (!pr_conf_is_host_hop(value) || pr_slice_eq_str(kind, "smtps"))) {
+        pr_buf_add(out, value);
+        return;
     }
+    hops = smtp || client.lmtp ? hops : value;
+    while (pr_postfix_hop_next(&hops, client, out))
+        pr_buf_char(out, '\n');
+    if (out->len == 0)
+        pr_buf_str(out, client.lmtp ? "lmtp:" : "mx");
 }
 
 /* One next hop is one destination, however tables spell it: as the configuration does, or else with its port. A domain's
@@ -295,6 +279,23 @@ static int read_hop(const struct pr_config *c, struct pr_slice text, struct pr_s
     return rc;
 }
 
+/* The hosts after the first are its fallbacks. They stand in the routing key, as many as fit. */
+static int read_hops(const struct pr_config *c, struct pr_slice lines, struct pr_slice value, struct pr_buf *out)
+{
+    struct pr_buf next = {0};
+    int rc = read_hop(c, pr_slice_cut(lines, '\n', &lines), value, out);
+    while (rc == PR_OK && lines.len > 0) {
+        pr_buf_clear(&next);
+        rc = read_hop(c, pr_slice_cut(lines, '\n', &lines), value, &next);
+        if (rc != PR_OK)
+            pr_buf_clear(out);
+        if (rc != PR_OK || out->len + 1 + next.len <= MAIL_TRANSPORT_MAX)
+            pr_buf_printf(out, "%s%s", rc == PR_OK ? "," : "", pr_buf_cstr(&next));
+    }
+    pr_buf_fini(&next);
+    return rc;
+}
+
 int pr_config_transport_read(const struct pr_config *c, struct pr_slice value, struct pr_buf *out)
 {
     struct pr_slice hop;
@@ -305,8 +306,7 @@ int pr_config_transport_read(const struct pr_config *c, struct pr_slice value, s
     value = pr_slice_from(value, pr_conf_is_transport(value) ? sizeof PR_TRANSPORT_PREFIX - 1 : 0);
     const struct pr_conf_route *r = named(c, pr_slice_cut(value, ':', &hop));
     bool is_smtp = r != NULL && !pr_route_kind(r)->final;
-    bool is_lmtp = r != NULL && !is_smtp && !pr_route_kind(r)->agent &&
-                   (pr_slice_starts(hop, PR_SLICE_LIT("inet:")) || pr_slice_starts(hop, PR_SLICE_LIT("unix:")) || pr_slice_starts(hop, PR_SLICE_LIT("[")));
+    bool is_lmtp = r != NULL && !is_smtp && !pr_route_kind(r)->agent && (pr_slice_find(hop, ':') != SIZE_MAX || pr_slice_find(hop, '[') == 0);
     struct pr_slice own;
     const struct pr_conf_pipe *pipe = r == NULL ? NULL : pr_config_pipe(c, pr_slice_str(r->text), &own);
     if (r != NULL && (hop.len == 0 || !(is_smtp || is_lmtp || pipe != NULL))) {
@@ -318,7 +318,7 @@ int pr_config_transport_read(const struct pr_config *c, struct pr_slice value, s
         pr_buf_printf(&text, "pipe:%s:%.*s", pipe->name, PR_SLICE_ARG(hop));
     else
         from_postfix(c, value, is_smtp ? "smtp" : is_lmtp ? "lmtp" : NULL, &text);
-    int rc = read_hop(c, pr_buf_slice(&text), value, &found);
+    int rc = read_hops(c, pr_buf_slice(&text), value, &found);
     if (rc == PR_OK && r != NULL && pipe == NULL && (r->has_own || r->has_limits))
         pr_buf_printf(out, "%s:", r->domain);
     pr_buf_add(out, pr_buf_slice(&found));
@@ -327,10 +327,30 @@ int pr_config_transport_read(const struct pr_config *c, struct pr_slice value, s
     return rc;
 }
 
-/* text: a next hop, or with a transport "transport:NAME:" and a next hop. */
-static const struct pr_conf_route *from_table(struct conf_transports *t, const struct pr_conf_route *transport, struct pr_slice text)
+/* They come before the fallbacks that the route would have anyway. */
+static void add_fallbacks(const struct pr_config *c, struct pr_conf_route *r, struct pr_slice hops, struct pr_arena *arena)
 {
-    struct pr_slice hop = pr_slice_from(text, transport == NULL ? 0 : strlen(transport->domain) + 1);
+    struct conf_fault f = {0};
+    size_t n, taken = 0;
+    const struct pr_conf_route *others = pr_config_fallback(c, r, &n);
+    struct pr_conf_route *all = pr_arena_zalloc(arena, (hops.len / 2 + 1 + n) * sizeof *all), parsed = {0};
+    while (hops.len > 0)
+        if (pr_conf_parse_route(pr_slice_cut(hops, ',', &hops), arena, &parsed, &f) == PR_OK && !pr_route_kind(&parsed)->agent)
+            all[taken++] = pr_conf_route_through(r, &parsed, arena);
+    for (size_t i = 0; i < n; i++)
+        all[taken++] = others[i];
+    r->fallback = all;
+    r->n_fallback = taken;
+    pr_conf_fault_fini(&f);
+}
+
+/* text: a next hop, or with a transport "transport:NAME:" and a next hop. */
+static const struct pr_conf_route *from_table(const struct pr_config *c, const struct pr_conf_route *transport, struct pr_slice text)
+{
+    struct conf_transports *t = conf_impl(c)->transports;
+    struct pr_slice more = {0}, hop = pr_slice_from(text, transport == NULL ? 0 : strlen(transport->domain) + 1);
+    if (pr_conf_is_host_hop(hop) || pr_slice_starts(hop, PR_SLICE_LIT("lmtp:[")))
+        hop = pr_slice_cut(hop, ',', &more);
     struct conf_fault f = {0};
     (void)pthread_mutex_lock(&t->lock);
     struct pr_conf_route *r = pr_map_get_str(&t->from_tables, text), parsed = {0};
@@ -339,6 +359,8 @@ static const struct pr_conf_route *from_table(struct conf_transports *t, const s
         r = pr_arena_alloc(&t->arena, sizeof *r);
         parsed.domain = parsed.text;
         *r = transport == NULL ? parsed : pr_conf_route_through(transport, &parsed, &t->arena);
+        if (more.len > 0)
+            add_fallbacks(c, r, more, &t->arena);
         (void)pr_map_put_str(&t->from_tables, text, r);
     }
     (void)pthread_mutex_unlock(&t->lock);
@@ -349,12 +371,14 @@ static const struct pr_conf_route *from_table(struct conf_transports *t, const s
 const struct pr_conf_route *pr_conf_transport_route(const struct pr_config *c, struct pr_slice transport)
 {
     const struct conf_impl *impl = conf_impl(c);
+    if (pr_conf_is_user(transport))
+        transport = PR_SLICE_LIT(PR_LOCAL_HOP);
     const struct pr_conf_route *r = pr_conf_is_transport(transport) ? pr_map_get_str(&impl->routes, transport)
-                                                                    : from_table(impl->transports, NULL, transport);
+                                                                    : from_table(c, NULL, transport);
     if (r == NULL && pr_conf_is_transport(transport)) {
         struct pr_slice hop;
         r = named(c, pr_slice_cut(pr_slice_from(transport, sizeof PR_TRANSPORT_PREFIX - 1), ':', &hop));
-        r = r == NULL ? NULL : from_table(impl->transports, r, transport);
+        r = r == NULL ? NULL : from_table(c, r, transport);
     }
     return r == NULL ? &impl->lost_transport : r;
 }
@@ -365,7 +389,7 @@ int pr_conf_transport_hop(const struct pr_config *c, const struct pr_conf_route 
     if (c->routing.recipient_tables.n + c->routing.sender_tables.n == 0)
         return PR_ENOTFOUND;
     spell(c, hop, &text);
-    const struct pr_conf_route *r = from_table(conf_impl(c)->transports, NULL, pr_buf_slice(&text));
+    const struct pr_conf_route *r = from_table(c, NULL, pr_buf_slice(&text));
     pr_buf_fini(&text);
     if (r != NULL)
         *ret = pr_slice_str(r->text);

@@ -16,7 +16,7 @@ bool pr_config_has_transports(const struct pr_config *c);
 bool pr_config_has_dead_ends(const struct pr_config *c);
 
 struct pr_transport_ask {
-    struct pr_slice sender, login, tenant, listener; /* empty: none */
+    struct pr_slice sender, login, tenant, listener, pool; /* empty: none */
     struct pr_slice recipient; /* asks only the transports with recipient_domains; empty: only the others */
 };
 /* The first transport in `routes` whose conditions all hold; NULL: none. */

@@ -93,8 +93,10 @@ void pr_conf_index(struct pr_config *c)
     if (c->auto_connections)
         default_to_auto(c);
     for (size_t i = 0; i < c->n_routes; i++)
-        if (c->routes[i].domain != NULL)
+        if (c->routes[i].domain != NULL) {
             pr_map_put_str(&impl->routes, pr_slice_str(c->routes[i].domain), &c->routes[i]);
+            impl->has_local = impl->has_local || pr_route_kind(&c->routes[i])->as_user;
+        }
     for (size_t i = 0; i < c->n_limits; i++)
         if (c->limits[i].destination != NULL)
             pr_map_put_str(&impl->limits, pr_slice_str(c->limits[i].destination), &c->limits[i]);
@@ -116,6 +118,8 @@ void pr_conf_index(struct pr_config *c)
     pr_conf_providers_index(c);
     pr_conf_tenants_index(c);
     pr_conf_schedules_index(c);
+    impl->user_limit = impl->default_limit;
+    impl->user_limit.connections = c->local.concurrency;
     const struct pr_conf_limit *star = pr_map_get_str(&impl->limits, PR_SLICE_LIT("*"));
     const struct pr_conf_limit *sites = pr_map_get_str(&impl->limits, PR_SLICE_LIT("mx:*"));
     for (size_t i = 0; star != NULL && i < c->n_limits; i++)

@@ -64,6 +64,7 @@ static void derive_local(struct pr_config *c)
     l->address.unix_path = pr_arena_printf(arena, "%s/submit", c->sendmail.spool);
     l->tls_mode = PR_LISTENER_TLS_NONE;
     l->marks = c->sendmail.marks;
+    l->reject_unlisted_recipient = c->sendmail.reject_unlisted_recipient;
     c->ingress.local = l;
 }
 

@@ -47,6 +47,8 @@ PR_MUST_USE int pr_conf_parse_hostport(struct pr_slice s, struct pr_arena *arena
                                        struct conf_fault *f);
 /* For rows of hop_kinds.h; others call pr_conf_parse_route. */
 PR_MUST_USE int pr_conf_parse_relay(struct pr_slice s, struct pr_arena *arena, struct pr_conf_route *r, struct conf_fault *f);
+/* Would pr_conf_parse_route take it for a relay host? */
+bool pr_conf_is_host_hop(struct pr_slice via);
 PR_MUST_USE int pr_conf_parse_lmtp(struct pr_slice s, struct pr_arena *arena, struct pr_conf_route *r, struct conf_fault *f);
 /* NULL: each % is followed by one of the letters, or by another %. */
 const char *pr_conf_placeholder_fault(struct pr_slice text, const char *letters);

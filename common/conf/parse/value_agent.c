@@ -202,6 +202,8 @@ static unsigned kind_of(struct pr_slice via)
     return PR_ROUTE_HOST;
 }
 
+bool pr_conf_is_host_hop(struct pr_slice via) { return kind_of(via) == PR_ROUTE_HOST; }
+
 int pr_conf_parse_route(struct pr_slice s, struct pr_arena *arena, struct pr_conf_route *ret, struct conf_fault *f)
 {
     struct pr_conf_route r = {.kind = kind_of(s)};

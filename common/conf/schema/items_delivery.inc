@@ -95,6 +95,8 @@
     {.path = "delivery.credentials_by_sender", .type = CONF_BOOL, FIELD(delivery.credentials_by_sender), .def = "false",
      .help = "Look up the envelope sender, then its @domain, in that table before the next hop (Postfix: "
              "smtp_sender_dependent_authentication)."},
+    {.path = "delivery.tls_required_header", .type = CONF_BOOL, FIELD(delivery.tls_required_header), .def = "true",
+     .help = "Obey the header field TLS-Required: No (RFC 8689), except towards a host that gets a login (Postfix: tls_required_enable)."},
     {.path = "delivery.credentials_tls", .type = CONF_ENUM, FIELD(delivery.credentials_tls), .def = "verified", .choices = "verified|required|optional",
      .help = "TLS for logins from a table, unless the next hop has its own TLS policy. verified: with a valid certificate. required:"
              " with any certificate. optional: also log in without TLS, exposing the password to eavesdroppers."},

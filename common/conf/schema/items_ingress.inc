@@ -110,6 +110,10 @@
              "or a name without a domain."},
     {.path = "ingress.listeners[].require_brackets", .type = CONF_BOOL, LISTENER(require_brackets), .def = "false",
      .help = "Refuse addresses without <> in MAIL and RCPT, but allow spaces (Postfix: strict_rfc821_envelopes)."},
+    {.path = "ingress.listeners[].require_smtputf8", .type = CONF_ENUM, LISTENER(require_smtputf8), .def = "auto", .choices = "auto|always|never",
+     .help = "Refuse a non-ASCII address unless MAIL has the parameter SMTPUTF8. auto: for clients that may not relay (Postfix: strict_smtputf8)."},
+    {.path = "ingress.listeners[].timeout", .type = CONF_DURATION, LISTENER(timeout_ms), .def = "0", MS, .max = 60 * MINUTE,
+     .help = "Replaces ingress.timeouts.command and data; 0: those apply (Postfix: -o smtpd_timeout)."},
     {.path = "ingress.listeners[].helo_required", .type = CONF_BOOL, LISTENER(helo_required), .def = "true",
      .help = "MAIL without EHLO or HELO gets 503 (Postfix: smtpd_helo_required). With false, a client can avoid EHLO rules by skipping "
              "EHLO."},
@@ -492,6 +496,8 @@
      .def_help = "/var/spool/postrider, or <data_dir>/maildrop when data_dir is not the default", .reload = PR_CONF_RESTART,
      .help = "Directory of that socket. Mail waits here while no ingress answers (Postfix: maildrop). Users need access to it; "
              "`postrider run` creates it with the right modes."},
+    {.path = "sendmail.reject_unlisted_recipient", .type = CONF_BOOL, FIELD(sendmail.reject_unlisted_recipient), .def = "true",
+     .help = "As for a listener. false: as in Postfix, the next hop decides whether a recipient exists."},
     {.path = "sendmail.address", .type = CONF_HOSTPORT, FIELD(sendmail.address), .def_help = "the socket in spool",
      .help = "An ingress on another machine that trusts this one (Postfix: relayhost of a null client)."},
     {.path = "sendmail.may_set", .type = CONF_CHOICE, .flags = CONF_F_LIST, FIELDS(sendmail.marks.may_set, sendmail.marks.n_may_set),

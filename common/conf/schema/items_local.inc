@@ -3,6 +3,8 @@
 #define LOCAL_LIST(f) .flags = CONF_F_LIST, FIELDS(local.f.names, local.f.n)
     SECTION("local", "Delivery to Unix users, virtual mailboxes and commands, for routes with via: local, virtual or "
                      "pipe:NAME. It needs the service postrider-local."),
+    {.path = "local.aliases", .type = CONF_STRING, LOCAL_LIST(aliases), .max = 64, .def_help = "none",
+     .help = "Tables like /etc/aliases, which apply on delivery, and only to mail with via: local (Postfix: alias_maps)."},
     {.path = "local.spool_directory", .type = CONF_STRING, FIELD(local.spool_directory), .def = "/var/mail",
      .max = 1000,
      .help = "Directory with an mbox file for each user; if it ends with /, a Maildir (Postfix: "
@@ -85,6 +87,8 @@
      .def = "MAILER-DAEMON", .max = 320, .help = "The sender of bounces, in $sender and Return-Path."},
     {.path = "local.pipes[].eol", .type = CONF_ENUM, IN(pr_conf_pipe, crlf), .def = "lf", .choices = "lf|crlf",
      .help = "Line ends of the message."},
+    {.path = "local.pipes[].timeout", .type = CONF_DURATION, IN(pr_conf_pipe, timeout_ms), .def = "0", MS, .max = 9 * MINUTE,
+     .help = "Replaces local.timeout; 0: that applies (Postfix: TRANSPORT_time_limit)."},
     {.path = "local.pipes[].size", .type = CONF_SIZE, IN(pr_conf_pipe, size_bytes), .def = "0",
      .help = "Larger messages bounce; 0: no limit."},
 /* clang-format on */

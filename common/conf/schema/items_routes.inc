@@ -84,6 +84,8 @@
      .help = "The same for tenants."},
     {.path = "routes[].listeners", .type = CONF_STRING, .flags = CONF_F_LIST, NAMES(listeners), .max = 64, .def_help = "any",
      .help = "The same for listeners; sendmail and http count as such."},
+    {.path = "routes[].pools", .type = CONF_STRING, .flags = CONF_F_LIST, NAMES(pools), .max = 64, .def_help = "any",
+     .help = "The same for the pool that the message, its login or its listener names; otherwise that is default."},
     {.path = "routes[].recipient_domains", .type = CONF_STRING, .flags = CONF_F_LIST, NAMES(recipient_domains), .max = 255,
      .def_help = "those without a route",
      .help = "Narrows these conditions to recipients in these domains (.example.com for all subdomains), and then applies even if they have a route."},

@@ -119,7 +119,7 @@
      .help = "Replace recipients of any domain with one or more addresses, which are looked up again (Postfix: virtual_alias_maps)."},
     {.path = "rewrite.aliases", .type = CONF_STRING, .flags = CONF_F_LIST,
      FIELDS(rewrite.maps[MAIL_MAP_ALIASES].tables, rewrite.maps[MAIL_MAP_ALIASES].n), .max = 64, .def_help = "none",
-     .help = "Aliases for users of own_domains, with only the user name as key (Postfix: alias_maps). Files like /etc/aliases "
+     .help = "Aliases for users of own_domains, with only the user name as key, on arrival; see also local.aliases. Files like /etc/aliases "
              "can be used, but commands, files and :include: in them need a route with via: local."},
     {.path = "rewrite.virtual_domains", .type = CONF_DOMAIN, .flags = CONF_F_LIST,
      FIELDS(rewrite.virtual_domains, rewrite.n_virtual_domains), .def = "",
@@ -142,6 +142,9 @@
      .max = 8,
      .help = "Begins an address extension: user+anything is also looked up as user, and keeps its extension (Postfix: "
              "recipient_delimiter). \"\": no extensions."},
+    {.path = "rewrite.as_postfix", .type = CONF_BOOL, FIELD(rewrite.as_postfix), .def = "false",
+     .help = "As in Postfix, apply each canonical table to its own result, and also before recipient_bcc and to the addresses of copies. "
+             "A redirected message has no copies, and the header is not rewritten again after a filter."},
     {.path = "rewrite.origin", .type = CONF_FQDN, FIELD(rewrite.origin), .def_help = "an own domain",
      .help = "Domain added to names without one, in tables and in submitted headers (Postfix: myorigin). By default it is "
              "hostname if that is one of ingress.own_domains, otherwise the first of them. Aliases keep the domain that they "

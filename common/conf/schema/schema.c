@@ -113,7 +113,8 @@ static const char condition_choices[] =
     {.path = "ingress.restrictions." stage "[].code", .type = CONF_UINT, RULE(code), .min = 400, .max = 599,          \
      .def_help = "set by the condition", .help = "Reply code of a refusal; 421 and 521 close the connection."},           \
     {.path = "ingress.restrictions." stage "[].text", .type = CONF_STRING, RULE(text), .max = 400,                    \
-     .def_help = "set by the condition", .help = "Text of a refusal. It may begin with an enhanced status code such as 5.7.1."}, \
+     .def_help = "set by the condition", .help = "Text of a refusal. It may begin with an enhanced status code such as 5.7.1. "  \
+     "With a zone it may contain $(client_address), $(client_helo), $(sender) and $(recipient)."}, \
     {.path = "ingress.restrictions." stage "[].listeners", .type = CONF_STRING, .flags = CONF_F_LIST,                 \
      LIST_IN(pr_conf_rule, listeners, n_listeners), .max = 32, .def_help = "those of kind smtp and private",          \
      .help = "Names of the listeners that the rule applies to."}

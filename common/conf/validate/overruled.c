@@ -148,7 +148,8 @@ static bool is_hidden(const struct pr_config *c, const struct pr_conf_route *r, 
         const struct pr_transport_ask ask = {.sender = pr_buf_slice(&address),
                                              .login = a_case(&r->logins, i % logins),
                                              .tenant = a_case(&r->tenants, i / logins % tenants),
-                                             .listener = a_case(&r->listeners, i / logins / tenants)};
+                                             .listener = a_case(&r->listeners, i / logins / tenants),
+                                             .pool = PR_SLICE_LIT("\n")};
         const struct pr_conf_route *first = ++*asks > ASKS_MAX ? NULL : pr_config_transport_for(c, &ask);
         hidden = first != NULL && first < r;
         if (hidden)

@@ -34,7 +34,7 @@ static bool is_listener(const struct pr_config *c, const char *name)
 
 static void check_conditions(const struct conf_check *k, const struct pr_conf_route *r)
 {
-    bool any = r->senders.n + r->logins.n + r->tenants.n + r->listeners.n > 0;
+    bool any = r->senders.n + r->logins.n + r->tenants.n + r->listeners.n + r->pools.n > 0;
     struct conf_mark at = place(k, "routes[].domain", r);
     if (any && !pr_conf_is_transport(pr_slice_str(r->domain)))
         conf_error(k->report, at, "domain: \"transport:NAME\"", "senders, logins, tenants and listeners choose a transport, and %s is not one", r->domain);

@@ -9,6 +9,9 @@
  *
  * A rule, or the value of a table, may name a class. Then the rules of that class come next, and after them the rule behind
  * the one that named it. The condition `list` does the same, but a permit inside ends only that class. */
+#include <arpa/inet.h>
+
+#include "common/conf/delivery/local.h"
 #include "common/filter/access/access.h"
 
 #include <stdio.h>
@@ -95,6 +98,27 @@ static bool null_mx_reply(struct pr_access_run *r, enum pr_access_if condition)
     return true;
 }
 
+/* The text of a rule about a DNS list can name what is listed. */
+static void listed_reply(struct pr_access_run *r, uint16_t code, const char *enhanced, const char *text)
+{
+    char address[INET6_ADDRSTRLEN] = "";
+    const struct pr_access_facts *f = &r->facts;
+    struct pr_buf b = {0};
+    if (f->address != NULL && IN6_IS_ADDR_V4MAPPED(f->address))
+        (void)inet_ntop(AF_INET, &f->address->s6_addr[12], address, sizeof address);
+    else if (f->address != NULL)
+        (void)inet_ntop(AF_INET6, f->address, address, sizeof address);
+    const struct pr_macros m = {.of = {[PR_MACRO_CLIENT_ADDRESS] = pr_slice_str(address),
+                                       [PR_MACRO_CLIENT_HELO] = f->helo,
+                                       [PR_MACRO_SENDER] = f->sender != NULL ? f->sender->text : PR_SLICE_LIT(""),
+                                       [PR_MACRO_RECIPIENT] = f->recipient != NULL ? f->recipient->text : PR_SLICE_LIT("")}};
+    bool filled = strstr(text, "$(") != NULL && pr_macros_expand(&m, pr_slice_str(text), &b) != PR_EPARSE;
+    for (size_t i = 0; i < b.len; i++)
+        b.ptr[i] = (char)(pr_is_ctl(b.ptr[i]) || (unsigned char)b.ptr[i] > 0x7f ? '?' : b.ptr[i]);
+    set_reply(&r->result, code, enhanced, filled ? pr_slice_head(pr_buf_slice(&b), 480) : pr_slice_str(text));
+    pr_buf_fini(&b);
+}
+
 static void access_refuse(struct pr_access_run *r, const struct pr_conf_rule *rule, const struct access_action *said, bool unsure)
 {
     const struct pr_condition *c = &pr_conditions[rule->if_];
@@ -109,7 +133,9 @@ static void access_refuse(struct pr_access_run *r, const struct pr_conf_rule *ru
         return;
     if (defer != (code < 500))
         code = defer ? 450 : 554;
-    if (rule->text != NULL)
+    if (rule->text != NULL && c->zone)
+        listed_reply(r, code, c->enhanced, rule->text);
+    else if (rule->text != NULL)
         set_reply(res, code, c->enhanced, pr_slice_str(rule->text));
     else if (said->text.len > 0)
         set_reply(res, code, c->enhanced, said->text);

@@ -23,7 +23,7 @@ static size_t skip_one(struct pr_slice s, size_t i)
     return PR_MIN(i + 1, s.len);
 }
 
-static bool is_between(char c) { return c == ',' || c == ' ' || c == '\t'; }
+static bool is_between(char c) { return c == ',' || c == ';' || c == ' ' || c == '\t'; }
 
 /* Skips commas, white space and comments before an address. */
 static struct pr_slice skip_between(struct pr_slice s)
@@ -36,7 +36,7 @@ static struct pr_slice skip_between(struct pr_slice s)
 /* Position of the < in `Name <address>` before the next comma; SIZE_MAX: none. */
 static size_t find_angle(struct pr_slice s)
 {
-    for (size_t i = 0; i < s.len && s.ptr[i] != ','; i = skip_one(s, i))
+    for (size_t i = 0; i < s.len && s.ptr[i] != ',' && s.ptr[i] != ';'; i = skip_one(s, i))
         if (s.ptr[i] == '<')
             return i;
     return SIZE_MAX;

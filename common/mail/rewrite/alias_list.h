@@ -17,9 +17,9 @@ enum mail_alias_kind {
     MAIL_ALIAS_INCLUDE
 };
 
-/* Takes the next member; empty at the end. Members are separated by commas or white space, and addresses may have names
- * and comments. A command without quotes ends at a comma. A word that begins with # and is not an address begins a
- * remark. */
+/* Takes the next member; empty at the end. Members are separated by commas, semicolons or white space, and addresses
+ * may have names and comments. A command without quotes ends at a comma. A word that begins with # and is not an
+ * address begins a remark. */
 struct pr_slice pr_mail_alias_next(struct pr_slice *value);
 enum mail_alias_kind pr_mail_alias_kind(struct pr_slice member);
 /* Appends the command or path of a member that is not an address, without quotes. */

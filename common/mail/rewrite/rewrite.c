@@ -14,6 +14,7 @@
 #include "common/base/text.h"
 #include "common/mail/address.h"
 #include "common/mail/rewrite/alias_list.h"
+#include "common/mail/rewrite/written.h"
 
 const char *const pr_mail_map_names[MAIL_MAP_NR] = {
     [MAIL_MAP_SENDER_CANONICAL] = "sender_canonical",
@@ -48,6 +49,7 @@ static size_t tables_of(const struct mail_rewrite_rules *rules, enum mail_rewrit
     return canonical && (rules->canonical_off & 1u << what) != 0 ? 0 : rules->maps[map].n;
 }
 
+enum { ROUNDS_MAX = 10 };
 enum form { FORM_ALL, FORM_NO_EXT, FORM_USER_EXT, FORM_USER, FORM_DOMAIN, FORM_NR };
 
 struct node {
@@ -63,6 +65,8 @@ struct mail_rewrite {
     enum mail_rewrite_what what;
     enum mail_rewrite_state state;
     bool utf8, changed, asked, masked;
+    bool before_bcc;  /* it is the canonical form of the address whose copy is sought */
+    unsigned rounds;  /* of the present canonical map */
     bool seeks_owner; /* of the alias in the last step, which is expanded afterwards */
     struct pr_arena arena;
     struct node *nodes;
@@ -299,6 +303,10 @@ static bool complete(struct mail_rewrite *w, struct pr_slice word, struct pr_sli
     struct mail_address a;
     struct pr_text_fault fault;
     word = pr_text_trim(word);
+    if (pr_slice_starts(word, PR_SLICE_LIT("\"")) && word.ptr[word.len - 1] == '"' && pr_slice_find(word, '@') != SIZE_MAX) {
+        pr_mail_written_mailbox(word, pr_slice_str(w->rules->origin), &b);
+        word = pr_arena_take(&w->arena, &b);
+    }
     bool keeps_ext =
         p.ext.len > 0 && map_now(w) != MAIL_MAP_ALIASES && !is_bcc(map_now(w)) && (w->form == FORM_NO_EXT || w->form == FORM_USER);
     size_t at = pr_slice_rfind(word, '@');
@@ -328,13 +336,20 @@ static bool complete(struct mail_rewrite *w, struct pr_slice word, struct pr_sli
 static void next_map(struct mail_rewrite *w)
 {
     w->nodes[w->cursor].at++;
-    w->form = w->table = 0;
+    w->form = w->table = w->rounds = 0;
 }
 
 static void next_node(struct mail_rewrite *w)
 {
     w->cursor++;
     w->form = w->table = 0;
+}
+
+static void begin_as(struct mail_rewrite *w, enum mail_rewrite_what what)
+{
+    w->what = what;
+    w->nodes[0].at = w->form = w->table = w->rounds = 0;
+    w->masked = w->before_bcc = false;
 }
 
 /* Applies a canonical map: replaces one address by one. */
@@ -348,8 +363,14 @@ static void replace(struct mail_rewrite *w, struct pr_slice value)
     }
     if (!complete(w, word, &address))
         return;
+    bool again = w->rules->as_postfix && map_now(w) != MAIL_MAP_GENERIC && !same(address, w->nodes[w->cursor].address);
     w->nodes[w->cursor].address = address;
-    next_map(w);
+    if (w->rules->as_postfix && is_bcc(map_now(w)))
+        begin_as(w, MAIL_REWRITE_RECIPIENT);
+    else if (again && ++w->rounds < ROUNDS_MAX)
+        w->form = w->table = 0;
+    else
+        next_map(w);
 }
 
 static void warn(struct mail_rewrite *w, struct pr_slice what, const char *why)
@@ -458,6 +479,10 @@ enum mail_rewrite_state pr_mail_rewrite_next(struct mail_rewrite *w, struct mail
         }
         if (!w->masked && !w->rules->expanded && w->nodes[w->cursor].at == order[w->what].again)
             masquerade(w);
+        if (w->before_bcc && w->nodes[0].at == order[w->what].again) {
+            begin_as(w, MAIL_REWRITE_RECIPIENT_BCC);
+            w->changed = false;
+        }
         if (w->nodes[w->cursor].at == order[w->what].n) {
             next_node(w);
             continue;
@@ -550,7 +575,8 @@ struct mail_rewrite *pr_mail_rewrite_new(const struct mail_rewrite_rules *rules,
     struct mail_rewrite *w = pr_new(struct mail_rewrite);
     struct pr_buf full = {0};
     w->rules = rules;
-    w->what = what;
+    w->before_bcc = rules->as_postfix && what == MAIL_REWRITE_RECIPIENT_BCC;
+    w->what = w->before_bcc ? MAIL_REWRITE_RECIPIENT : what;
     w->state = MAIL_REWRITE_ASK;
     w->utf8 = utf8;
     pr_buf_add(&full, address);

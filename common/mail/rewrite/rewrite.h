@@ -58,6 +58,7 @@ struct mail_rewrite_rules {
     const char *origin;     /* domain for names written without one */
     const char *host;       /* NULL, or another domain whose users have keys without the domain */
     bool keeps_domain;      /* use the origin only for results of addresses in other domains */
+    bool as_postfix;        /* canonical maps repeat, and apply before recipient_bcc and to copies */
     bool expanded;          /* the recipient is itself a result of canonical maps and virtual aliases */
     enum mail_domain_role (*role)(const void *data, struct pr_slice domain);
     /* NULL, or says whether the domain's mail goes to postrider-local, which knows commands, files and :include:. */

@@ -141,9 +141,9 @@ static void disconnect(struct remote_link *l)
 {
     const struct functions *lib = &((const struct prepared *)l->prepared)->lib;
     struct connection *c = l->handle;
+    lib->mysql_close(c->db); /* first, so that closing the query reads nothing more */
     if (c->query != NULL)
         (void)lib->mysql_stmt_close(c->query);
-    lib->mysql_close(c->db);
     pr_free(c);
 }
 
@@ -200,7 +200,7 @@ static bool add_cell(const struct functions *lib, MYSQL_STMT *query, const struc
     return ok;
 }
 
-enum reading { READ, TOO_MANY, BROKEN };
+enum reading { READ, TOO_MANY, BROKEN, BROKEN_IN_ROWS };
 
 static enum reading read_rows(const struct functions *lib, MYSQL_STMT *query, struct remote_values *v)
 {
@@ -217,22 +217,31 @@ static enum reading read_rows(const struct functions *lib, MYSQL_STMT *query, st
         for (unsigned i = 0; i < columns && reading == READ; i++)
             reading = add_cell(lib, query, r, i, v) ? READ : TOO_MANY;
     pr_free(r);
-    return reading == READ && rc != MYSQL_NO_DATA ? BROKEN : reading;
+    return reading == READ && rc != MYSQL_NO_DATA ? BROKEN_IN_ROWS : reading;
+}
+
+/* The library notes an error in a later result only for the connection. */
+static unsigned error_of(const struct connection *c, const struct prepared *p)
+{
+    unsigned code = p->lib.mysql_stmt_errno(c->query);
+    return code != 0 ? code : p->lib.mysql_errno(c->db);
 }
 
 static enum reading run_query(struct connection *c, const struct prepared *p, const struct pr_buf *values, uint64_t nulls,
                               struct remote_values *v)
 {
-    enum reading reading = execute(c, p, values, nulls) ? READ : BROKEN;
-    int rc;
-    if (reading == READ && p->lib.mysql_stmt_field_count(c->query) > 0)
-        reading = read_rows(&p->lib, c->query, v);
-    if (reading != READ)
-        return reading;
-    /* CALL has a second result, without rows. It may be an error. */
-    while ((rc = p->lib.mysql_stmt_next_result(c->query)) == 0)
-        (void)p->lib.mysql_stmt_free_result(c->query);
-    if (rc > 0 && p->lib.mysql_stmt_errno(c->query) != 0)
+    int rc = 0;
+    if (!execute(c, p, values, nulls))
+        return BROKEN;
+    /* CALL has a result for each SELECT, and a last one without rows. The first with rows counts; any may be an error. */
+    for (struct pr_buf unused = {0}; rc == 0; rc = p->lib.mysql_stmt_next_result(c->query)) {
+        struct remote_values later = {.set = v->set, .key = v->key, .out = &unused};
+        enum reading reading = p->lib.mysql_stmt_field_count(c->query) == 0 ? READ : read_rows(&p->lib, c->query, v->n > 0 ? &later : v);
+        pr_buf_fini(&unused);
+        if (reading != READ)
+            return reading;
+    }
+    if (rc > 0 && error_of(c, p) != 0)
         return BROKEN;
     (void)p->lib.mysql_stmt_free_result(c->query);
     return READ;
@@ -327,8 +336,15 @@ static enum pr_table_status find(struct remote_link *l, const struct table_ask *
         l->handle = NULL;
         return status;
     }
-    unsigned code = p->lib.mysql_stmt_errno(c->query);
-    enum pr_table_status status = pr_table_failed(scratch, ret_value, "%s", p->lib.mysql_stmt_error(c->query));
+    unsigned code = error_of(c, p);
+    bool of_query = p->lib.mysql_stmt_errno(c->query) != 0;
+    enum pr_table_status status =
+        pr_table_failed(scratch, ret_value, "%s", of_query ? p->lib.mysql_stmt_error(c->query) : p->lib.mysql_error(c->db));
+    if (reading == BROKEN_IN_ROWS && !is_lost(code)) { /* the library would go on waiting for rows */
+        disconnect(l);
+        l->handle = NULL;
+        return status;
+    }
     /* A server or proxy may say why it closes a connection, as MySQL does with error 4031 after wait_timeout. */
     l->lost = is_lost(code) || p->lib.mysql_ping(c->db) != 0;
     return status;

@@ -1,5 +1,4 @@
 /* source_passwd.c - the users of the system, from wherever nsswitch.conf has them. The value is the home directory. */
-#include <errno.h>
 #include <pwd.h>
 
 #include "common/table/source.h"
@@ -24,7 +23,7 @@ static enum pr_table_status find_passwd(void *source, const struct table_ask *as
     pr_buf_add(scratch, ask->key);
     int error = getpwnam_r(pr_buf_cstr(scratch), &entry, room, sizeof room, &found);
     pr_buf_clear(scratch);
-    if (error != 0 && error != ENOENT)
+    if (error != 0) /* also ENOENT, which glibc gives for a directory that cannot be reached */
         return pr_table_failed(scratch, ret_value, "the user database does not answer: %s", strerrordesc_np(error));
     if (found == NULL)
         return PR_TABLE_NOT_FOUND;

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <sys/un.h>
 
+#include "common/conf/delivery/local.h"
 #include "common/base/alloc.h"
 #include "common/conf/delivery/policy.h"
 #include "common/mail/routing_key.h"
@@ -512,7 +513,7 @@ void dlv_conn_talk(struct conn *c)
     if (!pr_route_kind(c->attempt->conf)->agent)
         o.hear = dlv_hear;
     else /* the agent keeps the time itself, and says what took too long */
-        o.dot_ms += pr_route_kind(c->attempt->conf)->as_user ? c->set->config->local.timeout_ms : c->attempt->conf->timeout_ms;
+        o.dot_ms += pr_route_kind(c->attempt->conf)->as_user ? pr_config_local_timeout_ms(c->set->config) : c->attempt->conf->timeout_ms;
     o.hear_data = c;
     c->client = dlv_client_new(&o);
     dlv_conn_event(c, &ev);

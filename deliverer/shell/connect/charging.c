@@ -132,6 +132,20 @@ static void weigh(struct dlv_worker *w, struct job *job)
     (void)pthread_mutex_unlock(&w->node->quiet_lock);
 }
 
+/* Waiting for a turn is no attempt. */
+static void await_turn(struct job *job, struct dlv_result *r)
+{
+    struct pr_slice rest, words = PR_SLICE_LIT(DLV_AGENT_NO_TURN);
+    size_t at = pr_slice_find_slice(r->diagnostic, words);
+    uint64_t seconds;
+    if (at == SIZE_MAX || job->group.n_rcpts > 1 ||
+        pr_parse_u64(pr_slice_cut(pr_slice_from(r->diagnostic, at + words.len), ' ', &rest), 3600, &seconds) != 0)
+        return;
+    job->again_ms = seconds * 1000;
+    r->code = 0;
+    r->diagnostic = PR_SLICE_LIT(MAIL_NOT_TRIED "earlier local deliveries have not ended");
+}
+
 void dlv_charge(struct dlv_worker *w, struct job *job)
 {
     size_t deferred = dlv_evidence_deferred(&job->mail);
@@ -139,6 +153,7 @@ void dlv_charge(struct dlv_worker *w, struct job *job)
     if (deferred < job->group.n_rcpts && job->mail.results[deferred].code == 451 && job->conn != NULL &&
         job->conn->hop != NULL && pr_route_kind(job->conn->hop)->as_user) {
         job->mail.scope = MAIL_SCOPE_RCPT;
+        await_turn(job, &job->mail.results[deferred]);
         return;
     }
     dlv_wait_name(w, job);

@@ -231,7 +231,7 @@ enum dlv_wish dlv_wish_of(const struct pr_config *c, const struct mail_envelope 
 {
     if (e->requiretls) /* RFC 8689 5: better a report to a host that does not know the extension than none */
         return e->sender.len == 0 ? DLV_WISH_VERIFIED : DLV_WISH_REQUIRETLS;
-    if (!e->tls_optional)
+    if (!e->tls_optional || !c->delivery.tls_required_header)
         return DLV_WISH_NOTHING;
     bool named;
     bool strict = c->delivery.tls > PR_TLS_OPPORTUNISTIC || c->delivery.mta_sts.enabled || c->delivery.tls_reports.from != NULL ||
@@ -265,7 +265,8 @@ struct security dlv_hop_security_for(struct settings *s, struct pr_slice domain,
     const struct pr_conf_credentials *credentials = login != NULL ? &s->from_table : pr_route_credentials(s->config, hop, domain);
     enum pr_hop_login how = credentials == NULL ? PR_HOP_NO_LOGIN : credentials->in_clear ? PR_HOP_LOGIN_IN_CLEAR : PR_HOP_LOGIN;
     struct pr_policy p = pr_config_policy_with(s->config, domain, hop, login != NULL ? pr_config_table_login(s->config) : how, found);
-    grant_wish(s->config, &p, hop, wish);
+    if (wish != DLV_WISH_OPTIONAL || credentials == NULL) /* a sender cannot give our password away */
+        grant_wish(s->config, &p, hop, wish);
     struct security m = make_policy(s, &p.tls, log);
     m.credentials = credentials;
     if (credentials != NULL)

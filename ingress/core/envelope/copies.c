@@ -32,11 +32,14 @@ void ing_copies_redirect(struct ing_copies *c, struct pr_slice address)
 
 void ing_copies_begin(struct ing_copies *c, struct mail_envelope *e)
 {
-    bool by_rcpt = !c->returned && pr_mail_rewrite_needed(&c->rules, MAIL_REWRITE_RECIPIENT_BCC);
+    bool alone = c->instead.len > 0 && c->rules.as_postfix;
+    bool by_rcpt = !c->returned && !alone && pr_mail_rewrite_needed(&c->rules, MAIL_REWRITE_RECIPIENT_BCC);
     c->envelope = e;
+    if (alone)
+        c->n = 0;
     if (c->instead.len > 0)
         want(c, MAIL_REWRITE_RECIPIENT, c->instead, 0);
-    if (!c->returned && e->sender.len > 0 && pr_mail_rewrite_needed(&c->rules, MAIL_REWRITE_SENDER_BCC))
+    if (!c->returned && !alone && e->sender.len > 0 && pr_mail_rewrite_needed(&c->rules, MAIL_REWRITE_SENDER_BCC))
         want(c, MAIL_REWRITE_SENDER_BCC, e->sender, MAIL_NOTIFY_NEVER);
     for (size_t g = 0; g < e->n_groups; g++)
         for (size_t i = 0; i < e->groups[g].n_rcpts; i++) {
@@ -58,7 +61,8 @@ static enum ing_progress expand(struct ing_copies *c, struct ing_query *q)
     enum mail_rewrite_state state = ing_query_rewrite(q, c->machine);
     if (state == MAIL_REWRITE_ASK)
         return ING_PROGRESS_ASK;
-    if (state != MAIL_REWRITE_DONE) {
+    bool nobody = state == MAIL_REWRITE_UNKNOWN && c->rules.as_postfix; /* such a copy bounces later */
+    if (state != MAIL_REWRITE_DONE && !nobody) {
         q->why = pr_mail_rewrite_why(c->machine);
         return ING_PROGRESS_FAILED;
     }

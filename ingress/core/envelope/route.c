@@ -163,6 +163,8 @@ enum ing_progress ing_route_next(struct ing_route *r, struct ing_query *q)
         return progress;
     if (r->rules.reports)
         r->envelope->returns = pr_buf_slice(&r->returns);
+    if (r->rules.separate != NULL)
+        r->rules.separate(r->rules.data, r->rcpts, r->n_rcpts, &r->arena);
     pr_mail_envelope_group(r->envelope, r->rcpts, r->n_rcpts, r->rules.hostname, &r->arena);
     return ING_PROGRESS_DONE;
 }

@@ -21,6 +21,8 @@ struct ing_route_rules {
     /* As pr_config_routing_key. */
     bool (*routing_key)(const void *data, struct pr_slice domain, struct pr_slice own, struct pr_slice general,
                         struct pr_buf *out);
+    /* NULL, or as pr_config_separate_local. */
+    void (*separate)(const void *data, struct mail_rcpt *rcpts, size_t n, struct pr_arena *arena);
     const void *data;
     bool reports;                             /* a table can lead a report elsewhere; only then the rest counts */
     struct pr_slice notices[ING_NOTICES_MAX]; /* who gets copies of reports; may be empty */

@@ -5,6 +5,7 @@
  * Aliases are resolved at RCPT and not at the end of data, because there each recipient has its own reply: an unknown
  * user is refused, and one whose table is down gets a temporary failure, without affecting the others and before any
  * content is sent. */
+#include "common/conf/delivery/local.h"
 #include "common/conf/feedback.h"
 #include "common/mailauth/srs.h"
 #include "common/sys/clock.h"
@@ -134,6 +135,12 @@ static bool is_expanded(const struct check_context *x)
     return !is_new;
 }
 
+static bool is_member(const struct check_context *x)
+{
+    return x->listener->conf == x->policy->config->ingress.forward &&
+           pr_slice_eq_str(ing_session_helo(x->session), PR_MEMBERS_HELO);
+}
+
 static bool ask(struct check_context *x)
 {
     const struct ing_question *q = x->question;
@@ -143,7 +150,7 @@ static bool ask(struct check_context *x)
     const struct ing_options *o = &x->listener->options;
     struct pr_buf text = {NULL, 0, 0};
     clear(x);
-    if (a->kind == MAIL_ADDRESS_NULL || (sender && is_expanded(x)))
+    if (a->kind == MAIL_ADDRESS_NULL || (sender && is_expanded(x)) || is_member(x))
         return true;
     struct verp_name name;
     enum pr_feedback_address is = sender ? PR_FEEDBACK_NONE : pr_config_feedback_address(x->policy->config, a->text, pr_clock_now().wall, &name);

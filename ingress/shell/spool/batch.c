@@ -138,7 +138,7 @@ static const enum ing_answer answers[WIRE_ACK_NR] = {
     [WIRE_ACK_SLOW_DOWN] = ING_ANSWER_SLOW_DOWN,
 };
 
-static void finish(struct upload *u, enum ing_fate verdict, uint64_t msg_id)
+static void finish(struct upload *u, enum ing_fate verdict, uint64_t msg_id, bool known)
 {
     static const enum ing_spool_status statuses[] = {
         [ING_FATE_STORED] = ING_SPOOL_OK,           [ING_FATE_UNAVAILABLE] = ING_SPOOL_UNAVAILABLE,
@@ -148,7 +148,7 @@ static void finish(struct upload *u, enum ing_fate verdict, uint64_t msg_id)
     };
     ing_shares_hear(u, statuses[verdict]);
     if (verdict != ING_FATE_WAIT)
-        ing_upload_finish(u, statuses[verdict], msg_id);
+        ing_upload_finish(u, known && verdict == ING_FATE_STORED ? ING_SPOOL_KNOWN : statuses[verdict], msg_id);
 }
 
 void ing_batch_on_ack(struct spool *sp, const struct pr_link *from, const struct wire_enqueue_ack *ack)
@@ -160,7 +160,8 @@ void ing_batch_on_ack(struct spool *sp, const struct pr_link *from, const struct
         if (u != NULL && a->status == WIRE_ACK_NO_DICTIONARY)
             u->packing.body.missed++;
         if (u != NULL)
-            finish(u, ing_book_answer(&sp->book, &u->item, from->node, ack->shard, answers[a->status], now), a->msg_id);
+            finish(u, ing_book_answer(&sp->book, &u->item, from->node, ack->shard, answers[a->status], now), a->msg_id,
+                   a->repeated && u->meta.imported);
     }
     sp->dirty = true;
 }
@@ -169,5 +170,5 @@ void ing_batch_give_up(struct spool *sp, pr_mono now)
 {
     enum ing_fate fate;
     for (struct ing_item *it; (it = ing_book_give_up(&sp->book, now, &fate)) != NULL;)
-        finish(upload_of(it), fate, 0);
+        finish(upload_of(it), fate, 0, false);
 }

@@ -95,6 +95,7 @@ struct upload_meta {
     enum mail_class class_;
     bool api; /* arrived over HTTP */
     enum mail_kind kind;
+    bool imported; /* with a key, so its client is told of a repeat */
     bool tells; /* there is no message: the bytes are heard events */
     bool hold;
 };

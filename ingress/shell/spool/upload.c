@@ -171,6 +171,7 @@ static void encode(struct upload *u, const struct mail_envelope *e)
 {
     pr_wire_envelope_encode(e, &u->meta.bytes);
     u->meta.envelope_len = u->meta.bytes.len;
+    u->meta.imported = e->imported.key.len > 0;
     u->meta.class_ = e->class_;
     u->meta.hold = e->hold.len > 0;
     u->meta.kind = e->kind;

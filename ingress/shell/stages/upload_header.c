@@ -105,7 +105,8 @@ static bool begin(struct upload_header *h, const struct mail_envelope *envelope,
 static bool on_open(struct upload *u, const struct stage_origin *origin)
 {
     struct mail_rewrite_rules rules;
-    if (!origin->submitted || (origin->imported && origin->filtered) || !pr_config_has_canonical(origin->lookups->config))
+    bool once = origin->imported || origin->lookups->config->rewrite.as_postfix;
+    if (!origin->submitted || (once && origin->filtered) || !pr_config_has_canonical(origin->lookups->config))
         return true;
     ing_lookups_rules(origin->lookups, &rules);
     if (!pr_mail_canonical_needed(&rules))

@@ -1,5 +1,6 @@
 /* The last stage before the queue, so it also sees recipients that rules and milters have added. ingress/core/envelope/route.c decides. */
 #include "common/base/alloc.h"
+#include "common/conf/delivery/local.h"
 #include "common/conf/delivery/transport.h"
 #include "common/conf/reports.h"
 #include "ingress/core/envelope/route.h"
@@ -30,7 +31,8 @@ static bool routes_reports(struct lookups *lookups)
 static struct pr_slice transport_for(const void *data, const struct mail_envelope *e, struct pr_slice login, struct pr_slice recipient)
 {
     const struct upload_route *r = data;
-    const struct pr_transport_ask ask = {.sender = e->sender, .login = login, .tenant = e->tenant, .listener = r->listener, .recipient = recipient};
+    const struct pr_transport_ask ask = {.sender = e->sender, .login = login, .tenant = e->tenant, .listener = r->listener,
+                                         .pool = e->pool, .recipient = recipient};
     const struct pr_conf_route *route = pr_config_transport_for(r->asker.lookups->config, &ask);
     return pr_slice_str(route == NULL ? NULL : route->domain);
 }
@@ -41,13 +43,19 @@ static bool routing_key(const void *data, struct pr_slice domain, struct pr_slic
     return pr_config_routing_key(r->asker.lookups->config, domain, own, general, out);
 }
 
+static void separate(const void *data, struct mail_rcpt *rcpts, size_t n, struct pr_arena *arena)
+{
+    pr_config_separate_local(((const struct upload_route *)data)->asker.lookups->config, rcpts, n, arena);
+}
+
 static void set_rules(struct upload_route *r, struct lookups *lookups)
 {
     const struct pr_config *c = lookups->config;
     struct ing_route_rules *rules = &r->core.rules;
     struct pr_buf to = {0};
     *rules = (struct ing_route_rules){.hostname = pr_slice_str(c->hostname), .hosted_route = pr_slice_str(c->ingress.hosted.route),
-                                      .transport_for = transport_for, .routing_key = routing_key, .data = r, .reports = routes_reports(lookups)};
+                                      .transport_for = transport_for, .routing_key = routing_key, .separate = separate, .data = r,
+                                      .reports = routes_reports(lookups)};
     ing_lookups_rules(lookups, &rules->rewrite);
     for (size_t i = 0; i < PR_ARRAY_LEN(notices) && rules->reports; i++) {
         pr_buf_clear(&to);
@@ -78,7 +86,7 @@ static void go_on(struct asker *a)
 
 void ing_upload_route(struct upload *u, struct lookups *lookups, const char *listener)
 {
-    if (!pr_config_has_transports(lookups->config) && !routes_reports(lookups))
+    if (!pr_config_has_transports(lookups->config) && !pr_config_has_local(lookups->config) && !routes_reports(lookups))
         return;
     struct upload_route *r = pr_new(struct upload_route);
     r->listener = pr_arena_dup(&r->core.arena, pr_slice_str(listener));

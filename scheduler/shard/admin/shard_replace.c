@@ -4,9 +4,11 @@
  * changes that state first, the operator only has to repeat the request. */
 #include "scheduler/shard/admin/shard_admin.h"
 
+#include "common/conf/delivery/local.h"
 #include "common/conf/delivery/transport.h"
 #include "common/mail/address.h"
 #include "common/mail/gather.h"
+#include "common/mail/routing_key.h"
 #include "scheduler/shard/limits/shard_tenants.h"
 #include "scheduler/shard/mail/shard_campaigns.h"
 #include "scheduler/shard/reports/shard_history.h"
@@ -55,7 +57,7 @@ static bool on_group(void *data, const struct pr_qread_group *group)
     if (pr_conf_is_filter(m.domain))
         x->filter = pr_arena_dup(x->arena, m.domain);
     for (size_t i = 0; i < m.n_rcpts; i++) {
-        m.rcpts[i].way = pr_slice_eq(m.domain, x->hosted) ? x->hosted : pr_slice("", 0);
+        m.rcpts[i].way = pr_slice_eq(pr_mail_key_domain(m.domain), x->hosted) ? x->hosted : pr_slice("", 0);
         if (m.rcpts[i].status == MAIL_RCPT_PENDING)
             add(x, &m.rcpts[i]);
     }
@@ -125,7 +127,7 @@ static int requeue(const struct admin_request *r, const struct waiting *from, st
 /* One with recipient_domains. The listener is not stored. */
 static struct pr_slice narrow_transport(const struct pr_config *c, const struct mail_envelope *e, struct pr_slice recipient)
 {
-    const struct pr_transport_ask ask = {.sender = e->sender, .login = e->sharer, .tenant = e->tenant, .recipient = recipient};
+    const struct pr_transport_ask ask = {.sender = e->sender, .login = e->sharer, .tenant = e->tenant, .pool = e->pool, .recipient = recipient};
     const struct pr_conf_route *r = pr_config_transport_for(c, &ask);
     return pr_slice_str(r == NULL ? "" : r->domain);
 }
@@ -217,6 +219,7 @@ int sched_shard_replace(struct shard *s, const struct admin_request *r, uint64_t
         return PR_ECONFLICT;
     for (size_t i = 0; i < to.n; i++)
         e->smtputf8 = e->smtputf8 || !pr_is_ascii(to.rcpts[i].address);
+    pr_config_separate_local(s->config, to.rcpts, to.n, &s->turn);
     pr_mail_envelope_group(e, to.rcpts, to.n, pr_slice_str(s->config->hostname), &s->turn);
     if (from.filter.len > 0)
         pr_mail_envelope_gather(e, from.filter, &s->turn);

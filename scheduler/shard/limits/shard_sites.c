@@ -8,6 +8,7 @@
 #include "scheduler/shard/limits/shard_sites.h"
 
 #include "common/base/alloc.h"
+#include "common/conf/delivery/local.h"
 #include "common/conf/delivery/site.h"
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
@@ -68,7 +69,9 @@ char *sched_shard_destination(struct shard *s, struct flow_entry *f)
     f->by_site = site != NULL && !withheld && !sched_stop_book_has_destination(s->o.stops, domain);
     if (f->home != NULL)
         f->home->withheld = withheld;
-    if (!f->by_site)
+    if (pr_conf_is_user(pr_mail_key_transport(f->domain)) && sched_stop_book_has_destination(s->o.stops, PR_SLICE_LIT(PR_LOCAL_HOP)))
+        pr_buf_str(&name, PR_LOCAL_HOP); /* the operator means all users */
+    else if (!f->by_site)
         pr_buf_add(&name, pr_config_destination(s->config, pr_mail_key_transport(f->domain).len > 0 ? f->domain : domain));
     else if (p != NULL && p->n_networks > 0)
         pr_mail_domain_normalize(pr_slice_str(p->name), &name);
@@ -142,7 +145,7 @@ static void on_credit(struct shard *s, const struct peer *from, const struct wir
 
 void sched_shard_sites_rearrange(struct shard *s)
 {
-    if (pr_map_count(&s->sites->book.domains) == 0)
+    if (pr_map_count(&s->sites->book.domains) == 0 && !pr_config_has_local(s->config))
         return;
     size_t it = 0;
     for (struct site_domain *d; (d = pr_map_next(&s->sites->book.domains, &it, NULL)) != NULL;)

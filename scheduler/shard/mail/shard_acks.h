@@ -9,6 +9,7 @@ struct shard_asker {
     struct peer peer;
     struct wire_token token;
     uint64_t size_bytes; /* counts against its window */
+    bool repeats;        /* its token was known */
 };
 /* The answer leaves at the end of the turn. */
 void sched_shard_acknowledge(struct shard *s, const struct shard_asker *to, enum wire_ack_status status,

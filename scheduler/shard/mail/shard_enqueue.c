@@ -60,6 +60,7 @@ static void not_stored(struct shard *s, const struct enqueue_wait *w, enum wire_
 static void enqueue_applied(struct shard *s, void *data, const struct fsm_effect *f)
 {
     struct enqueue_wait *w = data;
+    w->asker.repeats = f->status == FSM_DUPLICATE;
     if (f->status != FSM_OK) {
         not_stored(s, w, ack_of[f->status], f->msg.msg_id);
         return;
@@ -248,14 +249,14 @@ static void admit_item(struct shard *s, const struct shard_asker *asker, const s
     if (status == WIRE_ACK_OK && first_id == 0)
         enqueue_item(s, asker, it, large);
     else
-        sched_shard_acknowledge(s, asker, status, first_id);
+        sched_shard_acknowledge(s, &(struct shard_asker){asker->peer, asker->token, asker->size_bytes, first_id != 0}, status, first_id);
 }
 
 void sched_shard_on_enqueue(struct shard *s, const struct peer *from, const struct wire_enqueue *m, struct pr_shared *large)
 {
     for (size_t i = 0; i < m->n; i++) {
         struct wire_enqueue_item *it = &m->items[i];
-        const struct shard_asker asker = {*from, it->token, it->size_bytes};
+        const struct shard_asker asker = {*from, it->token, it->size_bytes, false};
         if (!sched_shard_begin_enqueue(s, &it->token)) {
             sched_shard_acknowledge(s, &asker, WIRE_ACK_INVALID, 0);
             continue;

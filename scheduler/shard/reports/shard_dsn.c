@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/plant.h"
+#include "common/conf/delivery/local.h"
 #include "common/conf/delivery/transport.h"
 #include "common/conf/reports.h"
 #include "common/mail/address.h"
@@ -98,6 +99,7 @@ static void address_report(struct shard *s, const struct mail_dsn *d, struct mai
         rcpts[n++] = report_rcpt(s, e, to, pr_buf_slice(&key));
         pr_buf_fini(&key);
     }
+    pr_config_separate_local(s->config, rcpts, n, &s->turn);
     pr_mail_envelope_group(e, rcpts, n, pr_slice_str(s->config->hostname), &s->turn);
 }
 

@@ -1,0 +1,77 @@
+#include "common/conf/parse/postfix_hop.h"
+
+#include "common/base/alloc.h"
+#include "common/conf/parse/value.h"
+
+struct pr_slice pr_postfix_port(struct pr_slice text)
+{
+    static const struct {
+        const char *name, *number;
+    } services[] = {{"smtp", "25"},         {"lmtp", "24"},   {"submission", "587"}, {"smtps", "465"},
+                    {"submissions", "465"}, {"ssmtp", "465"}, {"urd", "465"}};
+    uint32_t number;
+    for (size_t i = 0; i < PR_ARRAY_LEN(services); i++)
+        if (pr_slice_ieq_str(text, services[i].name))
+            return pr_slice_str(services[i].number);
+    return pr_parse_u32(text, UINT16_MAX, &number) == 0 ? text : PR_SLICE_LIT("");
+}
+
+static bool is_separator(char c) { return c == ',' || pr_is_space(c); }
+
+static struct pr_slice next_word(struct pr_slice *list)
+{
+    size_t n = 0;
+    while (list->len > 0 && is_separator(list->ptr[0]))
+        *list = pr_slice_from(*list, 1);
+    while (n < list->len && !is_separator(list->ptr[n]))
+        n++;
+    struct pr_slice word = pr_slice_head(*list, n);
+    *list = pr_slice_from(*list, n);
+    return word;
+}
+
+static bool skip(struct pr_slice *text, const char *prefix)
+{
+    bool has = pr_slice_istarts(*text, pr_slice_str(prefix));
+    *text = pr_slice_from(*text, has ? strlen(prefix) : 0);
+    return has;
+}
+
+static void add_host(struct pr_slice hop, struct pr_postfix_client client, struct pr_buf *out)
+{
+    struct in6_addr address;
+    struct pr_slice port;
+    bool brackets = pr_slice_find(hop, ']') != SIZE_MAX && skip(&hop, "[");
+    if (brackets)
+        (void)skip(&hop, "ipv6:");
+    struct pr_slice host = pr_slice_cut(hop, brackets ? ']' : ':', &port);
+    bool has_port = brackets ? skip(&port, ":") || port.len > 0 : port.ptr != NULL;
+    if (!has_port)
+        port = pr_slice_str(client.port != NULL ? client.port : client.lmtp ? "24" : "25");
+    if (pr_postfix_port(port).len > 0)
+        port = pr_postfix_port(port);
+    brackets = brackets || client.lmtp || client.no_mx || pr_slice_ieq_str(host, "localhost") ||
+               pr_conf_parse_address(host, &address);
+    pr_buf_printf(out, brackets ? "[%.*s]" : "%.*s", PR_SLICE_ARG(host));
+    /* Tables of logins and TLS policies know a host as it was written. */
+    if (has_port || client.lmtp || !pr_slice_eq_str(port, "25"))
+        pr_buf_printf(out, ":%.*s", PR_SLICE_ARG(port));
+}
+
+bool pr_postfix_hop_next(struct pr_slice *list, struct pr_postfix_client client, struct pr_buf *out)
+{
+    struct pr_slice hop = next_word(list);
+    if (hop.len == 0)
+        return false;
+    pr_buf_str(out, client.lmtp ? "lmtp:" : "");
+    if (client.lmtp && skip(&hop, "unix:")) {
+        bool relative = hop.len > 0 && hop.ptr[0] != '/' && client.socket_directory != NULL;
+        pr_buf_printf(out, "unix:%s%s%.*s", relative ? client.socket_directory : "", relative ? "/" : "",
+                      PR_SLICE_ARG(hop));
+        return true;
+    }
+    if (client.lmtp)
+        (void)skip(&hop, "inet:");
+    add_host(hop, client, out);
+    return true;
+}
