@@ -3,8 +3,8 @@ pr_layer(cli_base deploy/cli/base client conf daemon dns join mail sys table dep
 pr_layer(cli_client deploy/cli/client cli_base client conf http json scheduler_merge scheduler_operations dep_jansson)
 pr_layer(cli_check deploy/cli/check cli_base access auth bus checks client conf mail net replies rewrite sys table)
 pr_layer(cli_init deploy/cli/init cli_base cli_check conf dkim mail sender sys)
-pr_layer(cli_sendmail deploy/cli/sendmail cli_base cli_client client conf dsn ingress_core mail mime smtp sys table wire dep_cdb dep_lmdb)
-pr_layer(cli_migrate deploy/cli/migrate cli_base cli_client cli_check cli_sendmail conf dkim mail mime replies rewrite smtp sys dep_jansson
+pr_layer(cli_sendmail deploy/cli/sendmail cli_base cli_client client conf dsn ingress_core mail mime rewrite smtp sys table wire dep_cdb dep_lmdb)
+pr_layer(cli_migrate deploy/cli/migrate cli_base cli_client cli_check cli_sendmail auth conf dkim mail mime replies rewrite smtp sys dep_jansson
          dep_openssl dep_pcre2 dep_uv)
 pr_layer(cli_trial deploy/cli/trial cli_base cli_client cli_init client conf dkim http ingress_core mail mime sys dep_jansson)
 pr_layer(cli_customers deploy/cli/customers cli_base cli_client conf customers mail sys dep_jansson)

@@ -542,11 +542,12 @@ const struct cli_command cli_commands[] = {
      "PROCESS is ingress, deliverer, sink, or a scheduler: node-1, node-2 ... `postrider dev` restarts it. A message may\n"
      "arrive twice if the killed deliverer had sent it but not yet received the reply.\n"},
 #include "deploy/cli/migrate/commands.inc"
-    {"migrate", "queue", "[DIR]", 0, 1, TAKES(CLI_DRY_RUN, CLI_LISTEN, CLI_CONNECTIONS), CLI_POSTFIX,
+    {"migrate", "queue", "[DIR]", 0, 1, TAKES(CLI_DRY_RUN, CLI_LISTEN, CLI_CONNECTIONS, CLI_AGAIN), CLI_POSTFIX,
      cli_cmd_migrate_queue, "take over the mail in Postfix's queue",
      "Sends the mail in DIR (default /var/spool/postfix) to the listener of kind import, or to --listen, over 16 connections.\n"
      "It keeps arrival times, holds and DSN parameters, and skips finished recipients. The files move to DIR/postrider.\n"
-     "After an interruption run it again: no mail is lost or duplicated.\n"
+     "After an interruption run it again: no mail is lost or duplicated. Messages that the cluster knows from an earlier\n"
+     "import are set aside in DIR/postrider/known; --again imports those once more.\n"
      "Postfix must be stopped, except for --dry-run. Before you stop it, set defer_transports to all its transports, reload\n"
      "it and let running deliveries finish; a delivery that is cut off may be repeated.\n"
      "Exit code 4: Postfix is running, or there is no import listener, 5: Postrider took no mail for --timeout (default 1m),\n"

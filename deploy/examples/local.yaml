@@ -20,15 +20,13 @@ tables:
   - {name: mailboxes, entries: [info@shop.example shop.example/info/]}
   - {name: queues, entries: [support@tickets.example.com ok]}
 
-rewrite:
-  aliases: [aliases]
-
 routes:
   - {domain: example.com, via: local}
   - {domain: virtual.invalid, via: virtual}
   - {domain: tickets.example.com, via: "pipe:tickets"}
 
 local:
+  aliases: [aliases]
   # Where a user's mail goes. The first of these that is set applies.
   # mailbox_transport: lmtp:unix:/run/dovecot/lmtp
   mailbox_commands: []

@@ -21,6 +21,7 @@ OPTION(CLI_ALL, "all", 0, NULL, "select all messages; for help, list all command
 OPTION(CLI_FOR, "for", 0, "TIME", "duration, or ever for no expiry (default 1h; for suppress it depends on the cause)")
 OPTION(CLI_REASON, "reason", 0, "TEXT", "reason, for the audit log and for other operators")
 OPTION(CLI_DRY_RUN, "dry-run", 'n', NULL, "only show what would change")
+OPTION(CLI_AGAIN, "again", 0, NULL, "also import the messages that were set aside as known")
 OPTION(CLI_YES, "yes", 'y', NULL, "do not ask for confirmation")
 OPTION(CLI_TOP, "top", 0, "N", "number of lines (default 20)")
 OPTION(CLI_TO, "to", 0, "ADDRESS", "recipient; for `msg redirect` also several, separated by commas")

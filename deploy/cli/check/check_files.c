@@ -49,7 +49,15 @@ static void say(struct judging *j, enum pr_conf_severity severity, unsigned line
 
 static bool names(const struct pr_config *c, enum mail_map map, const char *table)
 {
-    return pr_name_listed(pr_slice_str(table), c->rewrite.maps[map].tables, c->rewrite.maps[map].n);
+    return pr_name_listed(pr_slice_str(table), c->rewrite.maps[map].tables, c->rewrite.maps[map].n) ||
+           (map == MAIL_MAP_ALIASES && pr_name_listed(pr_slice_str(table), c->local.aliases.names, c->local.aliases.n));
+}
+
+static bool always_local(const void *config, struct pr_slice domain)
+{
+    (void)config;
+    (void)domain;
+    return true;
 }
 
 /* Writes an address that the key matches. False: there is none, as for the line of a domain in a virtual file. */
@@ -88,6 +96,10 @@ static void check_address(struct judging *j, enum mail_map map, unsigned line, s
     rules.canonical_off = 0;
     for (unsigned m = 0; m < MAIL_MAP_NR; m++)
         rules.maps[m].n = m == map;
+    if (map == MAIL_MAP_ALIASES && j->config->local.aliases.n > 0) {
+        rules.maps[map].tables = j->config->local.aliases.names;
+        rules.is_local = always_local;
+    }
     if (address_for(j, key, rules.origin, &address)) {
         struct mail_rewrite *w = pr_mail_rewrite_new(&rules, uses[map], pr_buf_slice(&address), true);
         for (bool first = true; (state = pr_mail_rewrite_next(w, &q)) == MAIL_REWRITE_ASK; first = false)

@@ -7,17 +7,12 @@
 
 #include "common/base/alloc.h"
 #include "common/base/json.h"
+#include "common/conf/parse/value.h"
 #include "deploy/cli/base/yaml.h"
 #include "deploy/cli/check/inspect.h"
 #include "deploy/cli/client/api.h"
 
-static const struct {
-    const char *key, *title;
-} results[MIGRATION_RESULT_NR] = {
-    [MIGRATION_CARRIED] = {"carried_over", "Carried over"},
-    [MIGRATION_NOT_NEEDED] = {"not_needed", "Not needed"},
-    [MIGRATION_NOT_POSSIBLE] = {"not_possible", "Not possible"},
-};
+static const char *const results[MIGRATION_RESULT_NR] = {"carried_over", "not_needed", "not_possible"};
 
 PR_PRINTF(2, 0) static const char *vformat(struct migration *m, const char *fmt, va_list ap)
 {
@@ -75,6 +70,16 @@ void cli_migration_fini(struct migration *m)
 
 /* ---- the configuration ---- */
 
+static void append_once(json_t *list, json_t *value)
+{
+    size_t i = 0;
+    while (i < json_array_size(list) && !json_equal(json_array_get(list, i), value))
+        i++;
+    if (i == json_array_size(list))
+        json_array_append(list, value);
+    json_decref(value);
+}
+
 /* Leaves the last key in *path. */
 static json_t *parent_of(json_t *map, const char **path, bool create)
 {
@@ -127,6 +132,45 @@ const char *cli_migration_file(struct migration *m, const char *name, struct pr_
     return path;
 }
 
+/* Our lists have no exceptions, so a network is halved until its parts are free of them. */
+void cli_migration_add_network(json_t *list, struct pr_cidr net, const struct pr_cidr *exceptions, size_t n,
+                               bool only_inner)
+{
+    struct pr_buf text = {0};
+    struct pr_cidr *inner = pr_calloc(n + 1, sizeof *inner);
+    size_t n_inner = 0;
+    bool covered = false;
+    for (size_t i = 0; i < n; i++) {
+        covered |= !only_inner && exceptions[i].prefix <= net.prefix && pr_cidr_contains(&exceptions[i], &net.net);
+        if (exceptions[i].prefix > net.prefix && pr_cidr_contains(&net, &exceptions[i].net))
+            inner[n_inner++] = exceptions[i];
+    }
+    if (!covered && n_inner > 0) {
+        unsigned bit = net.prefix++;
+        cli_migration_add_network(list, net, inner, n_inner, false);
+        net.net.s6_addr[bit / 8] |= (uint8_t)(0x80U >> (bit % 8));
+        cli_migration_add_network(list, net, inner, n_inner, false);
+    } else if (!covered) {
+        pr_conf_cidr_text(&net, &text);
+        append_once(list, json_string(pr_buf_cstr(&text)));
+    }
+    pr_buf_fini(&text);
+    pr_free(inner);
+}
+
+/* Tables come before routes, so one in front of them catches all mail. */
+static void hold_mail(struct migration *m)
+{
+    cli_migration_append(m->config, "tables",
+                         json_pack("{sssss[s]}", "name", "not-converted", "type", "pcre", "entries",
+                                   "/^/ retry:4.3.5 The configuration is not complete"),
+                         MIGRATION_MARK);
+    cli_migration_append(m->config, "routing.recipient_tables", NULL, NULL);
+    json_array_insert_new(cli_migration_get(m->config, "routing.recipient_tables"), 0, json_string("not-converted"));
+    cli_migration_step(m, "The table not-converted in routing.recipient_tables keeps all mail waiting. When you have "
+                          "settled what is not possible, remove it and run `postrider msg requeue --all`.");
+}
+
 /* ---- the report ---- */
 
 void cli_migration_report(struct migration *m, enum migration_result result, const char *where, const char *name,
@@ -134,9 +178,10 @@ void cli_migration_report(struct migration *m, enum migration_result result, con
 {
     va_list ap;
     va_start(ap, fmt);
-    json_array_append_new(m->items, json_pack("{sososs so}", "name", cli_migration_string(name), "where",
-                                              cli_migration_string(where), "result", results[result].key, "text",
-                                              cli_migration_string(vformat(m, fmt, ap))));
+    json_array_append_new(m->items, json_pack("{sososssosb}", "name", cli_migration_string(name), "where",
+                                              cli_migration_string(where), "result", results[result], "text",
+                                              cli_migration_string(vformat(m, fmt, ap)), "changes_mail",
+                                              result == MIGRATION_NOT_POSSIBLE && cli_migration_changes_mail(name)));
     va_end(ap);
     m->counts[result]++;
 }
@@ -145,42 +190,11 @@ void cli_migration_step(struct migration *m, const char *fmt, ...)
 {
     va_list ap;
     va_start(ap, fmt);
-    json_t *step = cli_migration_string(vformat(m, fmt, ap));
+    append_once(m->steps, cli_migration_string(vformat(m, fmt, ap)));
     va_end(ap);
-    size_t i = 0;
-    while (i < json_array_size(m->steps) && !json_equal(json_array_get(m->steps, i), step))
-        i++;
-    if (i == json_array_size(m->steps))
-        json_array_append(m->steps, step);
-    json_decref(step);
 }
 
 static const char *field(const json_t *item, const char *key) { return json_string_value(json_object_get(item, key)); }
-
-static void report_text(const struct migration *m, struct pr_buf *out)
-{
-    size_t i, start = out->len;
-    json_t *item;
-    for (unsigned r = 0; r < MIGRATION_RESULT_NR; r++) {
-        if (m->counts[r] == 0)
-            continue;
-        pr_buf_printf(out, "%s:\n", results[r].title);
-        json_array_foreach (m->items, i, item) {
-            if (strcmp(field(item, "result"), results[r].key) == 0)
-                pr_buf_printf(out, "  %-14s %s: %s\n", field(item, "where"), field(item, "name"), field(item, "text"));
-        }
-        pr_buf_char(out, '\n');
-    }
-    json_array_foreach (m->steps, i, item) {
-        pr_buf_printf(out, "%s  %zu. %s\n", i == 0 ? "Before you start Postrider:\n" : "", i + 1,
-                      json_string_value(item));
-    }
-    pr_buf_printf(out, "%s%u carried over, %u not needed, %u not possible\n", i > 0 ? "\n" : "",
-                  m->counts[MIGRATION_CARRIED], m->counts[MIGRATION_NOT_NEEDED], m->counts[MIGRATION_NOT_POSSIBLE]);
-    for (i = start; i < out->len; i++)
-        if (pr_is_ctl(out->ptr[i]) && out->ptr[i] != '\n')
-            out->ptr[i] = ' ';
-}
 
 struct closing {
     const struct migration *m;
@@ -193,7 +207,7 @@ static void report_json(const struct closing *k, const struct pr_conf_errors *e,
     struct pr_buf check = {0};
     json_t *all = json_pack("{so}", "source", cli_migration_string(k->m->source));
     for (unsigned r = 0; r < MIGRATION_RESULT_NR; r++)
-        json_object_set_new(all, results[r].key, json_integer(k->m->counts[r]));
+        json_object_set_new(all, results[r], json_integer(k->m->counts[r]));
     json_object_set(all, "items", k->m->items);
     json_object_set(all, "steps", k->m->steps);
     if (e == NULL) {
@@ -221,9 +235,9 @@ static int print_outcome(const struct pr_conf_errors *e, const char *user, void 
         report_json(k, e, &out);
     } else if (e == NULL) {
         pr_buf_printf(&out, "%.*s\n", PR_SLICE_ARG(k->yaml));
-        report_text(k->m, &out);
+        cli_migration_report_text(k->m, &out);
     } else {
-        report_text(k->m, &out);
+        cli_migration_report_text(k->m, &out);
         pr_conf_errors_render(e, &out);
         pr_buf_printf(
             &out,
@@ -267,12 +281,14 @@ int cli_migration_finish(struct migration *m)
     struct closing k = {.m = m};
     struct pr_buf report = {0};
     bool dry = cli_has(m->cli, CLI_DRY_RUN);
+    if (m->holds_mail)
+        hold_mail(m);
     pr_buf_printf(&k.yaml,
                   "# Converted from %s by `postrider migrate`. Comments name the original settings; see also "
                   "migration-report.txt.\n",
                   m->product);
     cli_yaml_config(m->config, &k.yaml);
-    report_text(m, &report);
+    cli_migration_report_text(m, &report);
     k.file = cli_migration_file(m, "postrider.yaml", pr_buf_slice(&k.yaml), false);
     (void)cli_migration_file(m, "migration-report.txt", pr_buf_slice(&report), false);
     int code = dry ? print_outcome(NULL, NULL, &k) : write_files(m);

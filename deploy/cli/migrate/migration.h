@@ -8,7 +8,10 @@
 #include <jansson.h>
 
 #include "common/base/arena.h"
+#include "common/conf/config.h"
 #include "deploy/cli/base/cli.h"
+
+#define MIGRATION_MARK "NOT CONVERTED: see migration-report.txt"
 
 enum migration_result { MIGRATION_CARRIED, MIGRATION_NOT_NEEDED, MIGRATION_NOT_POSSIBLE, MIGRATION_RESULT_NR };
 
@@ -19,6 +22,7 @@ struct migration {
     json_t *config;               /* as for cli_yaml_config */
     json_t *items, *steps, *files;
     unsigned counts[MIGRATION_RESULT_NR];
+    bool holds_mail; /* all of it waits, until the operator has settled what is not possible */
     struct pr_arena arena;
 };
 
@@ -40,6 +44,10 @@ json_t *cli_migration_append(json_t *map, const char *path, json_t *value, const
 /* Borrowed; NULL: not set. */
 json_t *cli_migration_get(json_t *map, const char *path);
 
+/* Adds the network to the list, less the exceptions. only_inner: those that contain it do not count. */
+void cli_migration_add_network(json_t *list, struct pr_cidr net, const struct pr_cidr *exceptions, size_t n,
+                               bool only_inner);
+
 /* Adds a file beside the configuration, and returns its path. Only the daemons' user can read a secret one. */
 const char *cli_migration_file(struct migration *m, const char *name, struct pr_slice content, bool secret);
 
@@ -48,5 +56,9 @@ void cli_migration_report(struct migration *m, enum migration_result result, con
                           const char *fmt, ...) PR_PRINTF(5, 6);
 /* Something that the operator must do before the start. Repeats are dropped. */
 void cli_migration_step(struct migration *m, const char *fmt, ...) PR_PRINTF(2, 3);
+
+/* report.c. False: without this setting the same mail reaches the same people. */
+bool cli_migration_changes_mail(const char *name);
+void cli_migration_report_text(const struct migration *m, struct pr_buf *out);
 
 #endif

@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
 #include "common/base/text.h"
+#include "common/conf/delivery/local.h"
 #include "common/conf/load.h"
 #include "common/table/ask.h"
 #include "deploy/cli/base/file.h"
@@ -252,16 +253,15 @@ static void renew_aliases(const struct pr_conf_table *table)
 int cli_newaliases_main(int argc, char **argv)
 {
     struct pr_config *config = NULL;
-    struct mail_rewrite_rules rules;
     (void)argc;
     (void)argv;
     if (cli_sendmail_config(NULL, &config) != 0)
         return 0;
-    pr_config_rewrite_rules(config, &rules);
-    for (size_t i = 0; i < rules.maps[MAIL_MAP_ALIASES].n; i++)
-        for (size_t k = 0; k < config->n_tables; k++)
-            if (strcmp(config->tables[k].name, rules.maps[MAIL_MAP_ALIASES].tables[i]) == 0)
-                renew_aliases(&config->tables[k]);
+    const struct pr_conf_names early = {config->rewrite.maps[MAIL_MAP_ALIASES].tables,
+                                        config->rewrite.maps[MAIL_MAP_ALIASES].n};
+    for (const struct pr_conf_table *t = config->tables; t < config->tables + config->n_tables; t++)
+        if (pr_conf_names_have(&early, t->name) || pr_conf_names_have(&config->local.aliases, t->name))
+            renew_aliases(t);
     pr_config_unref(config);
     return 0;
 }

@@ -1,9 +1,10 @@
 #include "deploy/cli/sendmail/queue_file.h"
 
 #include "common/base/array.h"
+#include "common/mail/rewrite/written.h"
 #include "common/mail/timing.h"
 
-enum { PROBE_FLAGS = 0x300, LENGTH_BITS_MAX = 35 };
+enum { WANTS_SMTPUTF8 = 1, WANTS_REQUIRETLS = 1 << 5, PROBE_FLAGS = 0x300, LENGTH_BITS_MAX = 35 };
 
 const char *const cli_queue_attributes[MAIL_IMPORT_TEXT_NR] = {
     [MAIL_IMPORT_ADDRESS] = "log_client_address",  [MAIL_IMPORT_NAME] = "log_client_name",
@@ -100,7 +101,8 @@ static void read_envelope(struct queue_file *f, struct queue_rcpt *next, const s
     switch (r->type) {
     case 'C':
         f->cleaned |= r->offset == 0;
-        f->smtputf8 = (number(r->data, 5, UINT32_MAX) & 1) != 0;
+        f->smtputf8 = (number(r->data, 5, UINT32_MAX) & WANTS_SMTPUTF8) != 0;
+        f->requiretls = (number(r->data, 5, UINT32_MAX) & WANTS_REQUIRETLS) != 0;
         break;
     case 'T':
         if (f->arrival_us == 0)
@@ -177,27 +179,9 @@ void cli_queue_file_fini(struct queue_file *f)
 
 struct pr_slice cli_queue_mailbox(struct pr_slice internal, const char *origin, struct pr_arena *arena)
 {
-    struct pr_slice local = pr_slice_head(internal, pr_slice_rfind(internal, '@'));
     struct pr_buf b = {0};
-    const char *quote = "";
-    if (internal.len == 0)
-        return PR_SLICE_LIT("");
-    for (size_t i = 0; i < local.len; i++)
-        if (strchr(" \"(),:;<>@[\\]", local.ptr[i]) != NULL)
-            quote = "\"";
-    pr_buf_str(&b, quote);
-    for (size_t i = 0; i < local.len; i++) {
-        if (local.ptr[i] == '"' || local.ptr[i] == '\\')
-            pr_buf_char(&b, '\\');
-        pr_buf_char(&b, local.ptr[i]);
-    }
-    pr_buf_str(&b, quote);
-    pr_buf_add(&b, pr_slice_from(internal, local.len));
-    if (local.len == internal.len)
-        pr_buf_printf(&b, "@%s", origin);
-    struct pr_slice mailbox = pr_arena_dup(arena, pr_buf_slice(&b));
-    pr_buf_fini(&b);
-    return mailbox;
+    pr_mail_internal_mailbox(internal, pr_slice_str(origin), &b);
+    return b.len == 0 ? PR_SLICE_LIT("") : pr_arena_take(arena, &b);
 }
 
 static void read_log_line(struct pr_slice line, struct queue_log_entry *e)

@@ -38,7 +38,7 @@ struct queue_rcpt {
 struct queue_file {
     bool cleaned; /* false: as the sendmail command has left it in the maildrop */
     bool probe;   /* it only verifies an address, and must not be delivered */
-    bool smtputf8, warned, local, submitted;
+    bool smtputf8, requiretls, warned, local, submitted;
     uint64_t arrival_us;
     enum mail_ret ret;
     struct pr_slice sender, full_name, envid, login, redirect, verp;

@@ -16,6 +16,7 @@
 #include "common/mail/mime/header.h"
 #include "common/mail/mime/header_rewrite.h"
 #include "common/mail/mime/mime.h"
+#include "common/mail/rewrite/written.h"
 #include "deploy/cli/sendmail/sendmail.h"
 
 enum { ADDRESS_PARSE = MAIL_ADDRESS_BARE | MAIL_ADDRESS_ALLOW_UTF8, RCPTS_MAX = 100000 };
@@ -41,14 +42,9 @@ struct draft {
 /* Removes white space and invisible characters at both ends, and adds the domain if there is none. */
 static struct pr_slice qualify(struct pr_arena *arena, struct pr_slice domain, struct pr_slice address)
 {
-    address = pr_text_trim(address);
-    if (address.len == 0 || pr_slice_rfind(address, '@') != SIZE_MAX)
-        return address;
     struct pr_buf b = {0};
-    pr_buf_printf(&b, "%.*s@%.*s", PR_SLICE_ARG(address), PR_SLICE_ARG(domain));
-    struct pr_slice whole = pr_arena_dup(arena, pr_buf_slice(&b));
-    pr_buf_fini(&b);
-    return whole;
+    pr_mail_written_mailbox(address, domain, &b);
+    return pr_arena_take(arena, &b);
 }
 
 bool cli_sendmail_add_recipient(struct sendmail_message *m, struct pr_slice domain, struct pr_slice address)
@@ -289,7 +285,7 @@ static int find_sender(struct draft *d)
     }
     s = qualify(&d->m->arena, o->domain, s);
     d->m->sender = "";
-    if (s.len == 0)
+    if (s.len == 0 || pr_mail_is_daemon(s, o->domain))
         return 0;
     if (pr_mail_address_parse(s, ADDRESS_PARSE, &a, &rest) != PR_OK) {
         pr_buf_printf(d->error, "sender: \"%.*s\" is not an address", PR_SLICE_ARG(s));

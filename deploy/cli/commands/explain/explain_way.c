@@ -450,6 +450,7 @@ static bool find_key(struct way *w, struct pr_slice domain, struct pr_slice own,
     struct pr_transport_ask ask = {.sender = pr_slice_str(c->values[CLI_FROM] != NULL ? c->values[CLI_FROM] : "anybody"),
                                    .login = pr_slice_str(c->values[CLI_LOGIN]),
                                    .tenant = w->marks.of[MAIL_MARK_TENANT],
+                                   .pool = w->marks.of[MAIL_MARK_POOL],
                                    .listener = pr_slice_str(l != NULL ? l->name : c->values[CLI_LISTENER])};
     const struct pr_conf_route *chosen = pr_config_transport_for(w->config, &ask);
     struct pr_buf general = {0}, by = {0}, recipient = {0};

@@ -6,7 +6,7 @@
 #include "common/base/scan.h"
 #include "common/sys/file.h"
 #include "deploy/cli/base/commands.h"
-#include "deploy/cli/migrate/bulk/sending.h"
+#include "deploy/cli/migrate/bulk/powermta.h"
 
 static const struct advice powermta_advice[] = {
     {"log-*", MIGRATION_NOT_NEEDED, "see `log`; `postrider trace` shows sessions"},
@@ -17,15 +17,11 @@ static const struct advice powermta_advice[] = {
     {"smtp-pattern-list", MIGRATION_NOT_NEEDED, "no domain that was carried over uses it"},
     {"bounce-category-patterns", MIGRATION_NOT_POSSIBLE,
      "the classes of failures are built in: try `postrider reply explain`"},
-    {"smtp-listener smtp-port smtp-ip smtp-service total-max-smtp-in", MIGRATION_NOT_POSSIBLE,
-     "not converted: set ingress.listeners"},
-    {"always-allow-relaying", MIGRATION_NOT_POSSIBLE,
-     "not converted: list the clients that may relay in ingress.trusted_networks"},
-    {"smtp-user require-auth allow-unencrypted-plain-auth", MIGRATION_NOT_POSSIBLE,
-     "not converted: see ingress.auth, and add logins with `postrider passwd set`"},
-    {"smtp-server-tls-* allow-starttls", MIGRATION_NOT_POSSIBLE, "not converted: set tls of the listener"},
-    {"process-x-virtual-mta process-x-job", MIGRATION_NOT_POSSIBLE,
-     "not converted: trusted networks may use this field; may_set of a listener or login changes that"},
+    {"total-max-smtp-in", MIGRATION_NOT_POSSIBLE, "not converted: set max_connections of the listeners"},
+    {"always-allow-relaying smtp-service require-auth process-x-virtual-mta process-x-job default-virtual-mta",
+     MIGRATION_NOT_NEEDED, "no listener, login or network that may relay has this source"},
+    {"allow-unencrypted-plain-auth allow-starttls smtp-server-tls-*", MIGRATION_NOT_POSSIBLE,
+     "only that of a whole listener is converted: check its tls, auth and auth_in_clear"},
     {"retain-x-* jobid-header", MIGRATION_NOT_POSSIBLE, "not converted: see ingress.header_fields"},
     {"process-x-envid", MIGRATION_NOT_POSSIBLE, "use ENVID= of MAIL, or envid by HTTP"},
     {"max-message-size", MIGRATION_NOT_POSSIBLE, "not converted: set ingress.limits.message_size"},
@@ -46,15 +42,16 @@ static const struct advice powermta_advice[] = {
     {"backoff-notify", MIGRATION_NOT_POSSIBLE, "use the alert PostriderSourceBlocked"},
     {"backoff-*", MIGRATION_NOT_POSSIBLE,
      "not used: a rule in `replies` needs a pattern, and either pauses mail or lowers its rate"},
-    {"type file-* command", MIGRATION_NOT_POSSIBLE,
-     "not converted, so this mail would leave by SMTP: add an entry to `routes`"},
+    {"file-* command", MIGRATION_NOT_POSSIBLE,
+     "this mail waits: give its entry in `routes` a via of program: or maildir:"},
     {"mx-connection-attempts max-errors-per-connection smtp-421-*", MIGRATION_NOT_POSSIBLE,
-     "Postrider decides when to try another connection or MX host; it cannot be set for a domain"},
-    {"bounce-upon-no-mx", MIGRATION_NOT_POSSIBLE, "a domain without MX records is tried at its own address"},
+     "Postrider decides when to try another connection or MX host; remove it"},
+    {"bounce-upon-no-mx", MIGRATION_NOT_POSSIBLE,
+     "a domain without MX records is tried at its own address: to refuse one, give it via: error in `routes`"},
     {"assume-delivery-*", MIGRATION_NOT_POSSIBLE,
      "such mail is tried again; a longer limits[].timeouts.dot makes that rarer"},
     {"dummy-smtp-*", MIGRATION_NOT_POSSIBLE, "run `postrider sink` instead"},
-    {"dkim-*", MIGRATION_NOT_POSSIBLE, "not converted: the settings in `dkim` hold for all mail"},
+    {"dkim-*", MIGRATION_NOT_POSSIBLE, "not converted: the settings in `dkim` hold for all mail, so check those"},
     {0},
 };
 
@@ -103,7 +100,8 @@ static void convert_pools(struct sending *s)
         struct directive *d = cli_directive_find(block, "default-virtual-mta");
         if (same)
             cli_sending_default_pool(s, d);
-        else
+        else if (pr_is_digit(block->value[0]) ||
+                 strchr(block->value, ':') != NULL) /* a named one has a listener or login */
             NOT_POSSIBLE(s, d, "not converted, as it differs between clients: set `pool` for the listener or login");
     }
 }
@@ -160,10 +158,12 @@ int cli_cmd_migrate_powermta(struct cli *c)
                           cli_directive_value(&s.root, "host-name", ""));
     convert_virtual_mta(&s, &s.root, "default");
     DIRECTIVES_EACH (block, &s.root, "virtual-mta")
-        convert_virtual_mta(&s, block, strcmp(block->value, "{default}") == 0 ? "default" : block->value);
+        convert_virtual_mta(&s, block, cli_powermta_mta_name(block));
+    cli_powermta_routed_sources(&s);
     convert_pools(&s);
     convert_keys(&s, &s.root, dir, signs_below(&s.root));
     cli_powermta_domains(&s);
+    cli_powermta_clients(&s, dir);
     int code = why != NULL ? cli_fail(CLI_FAILED, "%s; name PowerMTA's configuration file", why)
                            : cli_sending_finish(&s, powermta_advice);
     pr_free(dir);

@@ -2,6 +2,7 @@
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
 #include "deploy/cli/client/api.h"
+#include "deploy/cli/migrate/bulk/powermta.h"
 #include "deploy/cli/migrate/bulk/powermta_nested.h"
 
 enum { EXPANSIONS_MAX = 5000 };
@@ -75,7 +76,7 @@ static void expand(struct expansion *x, const char *pattern, unsigned depth)
                depth + 1);
 }
 
-static json_t *domains_of(struct sending *s, struct directive *d, const char *pattern)
+json_t *cli_powermta_domains_of(struct sending *s, struct directive *d, const char *pattern)
 {
     struct expansion x = {s, d, json_array(), 0};
     expand(&x, pattern, 0);
@@ -88,7 +89,7 @@ static bool is_made_up(const char *queue)
            pr_slice_iends(pr_slice_str(queue), PR_SLICE_LIT(".rollup"));
 }
 
-static struct directive *hops_of(const struct directive *block)
+struct directive *cli_powermta_hops(const struct directive *block)
 {
     struct directive *d = cli_directive_find(block, "smtp-hosts");
     return d != NULL ? d : cli_directive_find(block, "route");
@@ -97,7 +98,7 @@ static struct directive *hops_of(const struct directive *block)
 static void add_members(struct sending *s, struct directive *d, const char *queue, const char *prefix,
                         const char *pattern)
 {
-    json_t *members = domains_of(s, d, pattern);
+    json_t *members = cli_powermta_domains_of(s, d, pattern);
     const char *member;
     STRINGS_EACH (member, i, members)
         (void)cli_sending_provider(s, d, queue, TEXT(s, "%s%s", prefix, member));
@@ -115,9 +116,7 @@ static void convert_queues(struct sending *s)
     }
     DIRECTIVES_EACH (block, &s->root, "domain") {
         struct directive *d = cli_directive_find(block, "queue-to");
-        if (d != NULL && (strcmp(block->value, "*") == 0 || strchr(d->value, '/') != NULL)) {
-            NOT_POSSIBLE(s, d, "not converted: add an entry to `routes`, with the next hop or pool of that queue");
-        } else if (d != NULL) {
+        if (d != NULL && strcmp(block->value, "*") != 0 && strchr(d->value, '/') == NULL) {
             add_members(s, d, d->value, "", block->value);
             if (!is_made_up(d->value))
                 add_members(s, d, d->value, "", d->value);
@@ -135,7 +134,7 @@ static struct scope scope_of(struct sending *s, struct directive *block)
         NOT_POSSIBLE(s, block, "no queue-to or MX roll-up that was carried over leads here");
         return (struct scope){NULL, NULL};
     }
-    json_t *domains = domains_of(s, block, block->value);
+    json_t *domains = cli_powermta_domains_of(s, block, block->value);
     return (struct scope){json_copy(domains), domains};
 }
 
@@ -158,7 +157,7 @@ static const char *next_hop(struct sending *s, struct directive *d, const char *
         hop = TEXT(s, "%s:25", hop);
     if (pr_all_alnum(pr_slice_str(hop), "-.:[]")) /* so it can name no program or file */
         return cli_sending_value(s, d, "routes[].via", hop);
-    NOT_POSSIBLE(s, d, "\"%s\" is not a host: add an entry to `routes`", theirs);
+    NOT_POSSIBLE(s, d, "\"%s\" is not a host, and is left out: check its entry in `routes`", theirs);
     return NULL;
 }
 
@@ -195,20 +194,30 @@ static bool leads_to_own_mx(const struct directive *d, const struct scope *scope
     return false;
 }
 
-/* The limits of routed mail are those of its next hop. */
-static void convert_route(struct sending *s, struct directive *block, struct scope *scope)
+const char *cli_powermta_set_hops(struct sending *s, struct directive *block, json_t *route)
 {
-    struct directive *d = hops_of(block);
-    const char *first = NULL, *domain;
+    struct directive *d = cli_powermta_hops(block);
+    const char *first = NULL;
     for (struct pr_slice rest = pr_slice_str(d->value), word; (word = pr_take_word(&rest, ", \t")).len > 0;) {
         const char *hop = next_hop(s, d, TEXT_OF(s, word));
         if (hop == NULL)
             continue;
-        STRINGS_EACH (domain, i, scope->domains)
-            (void)cli_sending_set(s, d, cli_sending_entry(s, d, "routes[].domain", domain),
-                                  first == NULL ? "routes[].via" : "routes[].fallback", hop);
+        (void)cli_sending_set(s, d, route, first == NULL ? "routes[].via" : "routes[].fallback", hop);
         convert_login(s, block, hop);
         first = first == NULL ? hop : first;
+    }
+    return first;
+}
+
+/* other: as cli_powermta_other_route. The limits of routed mail are those of its next hop. */
+static void convert_route(struct sending *s, struct directive *block, struct scope *scope, struct directive *d,
+                          const char *other)
+{
+    const char *first = NULL, *domain;
+    STRINGS_EACH (domain, i, scope->domains) {
+        json_t *route = cli_sending_entry(s, d, "routes[].domain", domain);
+        if (other != NULL || (first = cli_powermta_set_hops(s, block, route)) == NULL)
+            (void)cli_sending_set(s, d, route, "routes[].via", other != NULL ? other : POWERMTA_WAITS);
     }
     if (first != NULL && !cli_scope_is_all(scope) && json_array_clear(scope->destinations) == 0)
         (void)json_array_append_new(scope->destinations, json_string(first));
@@ -299,10 +308,12 @@ static void convert_domain(struct sending *s, struct directive *block, struct ne
 {
     struct scope scope = scope_of(s, block);
     if (json_array_size(scope.domains) > 0) {
-        struct directive *hops = hops_of(block);
-        bool by_mx = hops == NULL || leads_to_own_mx(hops, &scope);
-        if (!by_mx)
-            convert_route(s, block, &scope);
+        struct directive *hops = cli_powermta_hops(block);
+        struct directive *by = NULL;
+        const char *other = cli_powermta_other_route(s, block, &by);
+        bool by_mx = other == NULL && (hops == NULL || leads_to_own_mx(hops, &scope));
+        if (!by_mx && block->parent == &s->root)
+            convert_route(s, block, &scope, other != NULL ? by : hops, other);
         cli_powermta_nested_add(s, nested, block, &scope, by_mx ? hops : NULL);
         convert_backoff(s, block, &scope);
         DIRECTIVES_EACH (d, block, NULL) {
@@ -363,7 +374,7 @@ static void convert_inner_domains(struct sending *s, struct nested_domains *nest
         const json_t *sources = json_object_get(cli_sending_entry(s, NULL, "pools[].name", pool->value), "sources");
         DIRECTIVES_EACH (block, pool, "domain") {
             if (json_array_size(sources) == json_array_size(cli_migration_get(s->m.config, "sources")) &&
-                hops_of(block) == NULL)
+                cli_powermta_hops(block) == NULL)
                 convert_domain(s, block, nested);
             else
                 convert_inner_domain(s, block, NULL, SIZE_MAX);
@@ -384,6 +395,7 @@ void cli_powermta_domains(struct sending *s)
     DIRECTIVES_EACH (block, &s->root, "domain")
         if (strcmp(block->value, "*") != 0)
             convert_domain(s, block, &nested);
+    cli_powermta_pool_routes(s);
     convert_inner_domains(s, &nested);
     cli_powermta_nested_finish(s, &nested);
     DIRECTIVES_EACH (d, &s->root, "domain-macro")

@@ -82,6 +82,18 @@ static struct directive *take_tag(struct migration *m, struct directive *top, st
     return block;
 }
 
+/* A list of domains that ends with a comma goes on, unless a directive or a tag follows. */
+static bool is_open_macro(struct pr_slice line, struct pr_slice rest)
+{
+    struct pr_slice next = {0};
+    if (!pr_slice_istarts(line, PR_SLICE_LIT("domain-macro")) || !pr_slice_iends(line, PR_SLICE_LIT(",")) ||
+        !pr_text_line(&rest, &next))
+        return false;
+    next = without_comment(pr_text_trim(next));
+    struct pr_slice word = pr_take_word(&next, " \t");
+    return word.len > 0 && word.ptr[0] != '<' && (next.len == 0 || pr_slice_iends(word, PR_SLICE_LIT(",")));
+}
+
 void cli_powermta_parse(struct migration *m, struct directive *block, const char *path, struct pr_slice text)
 {
     struct directive *top = block;
@@ -92,7 +104,7 @@ void cli_powermta_parse(struct migration *m, struct directive *block, const char
         bool goes_on = pr_slice_iends(line, PR_SLICE_LIT("\\")) && text.len > 0;
         first = joined.len == 0 ? n : first;
         pr_buf_add(&joined, pr_slice_head(line, line.len - goes_on));
-        if (goes_on || joined.len == 0)
+        if (goes_on || is_open_macro(pr_buf_slice(&joined), text) || joined.len == 0)
             continue;
         const char *where = cli_migration_format(m, "%s:%u", basename(path), first);
         if (joined.ptr[0] == '<')

@@ -27,9 +27,10 @@ int cli_sending_finish(struct sending *s, const struct advice *advice)
         return cli_fail(CLI_FAILED, "%s has no settings", s->m.source);
     cli_sending_complete_limits(s);
     cli_directives_report(&s->m, &s->root, advice);
-    cli_migration_step(
-        &s->m,
-        "Say who may submit mail: ingress.listeners, and ingress.trusted_networks or logins. So far nobody may.");
+    if (cli_migration_get(s->m.config, "ingress.listeners") == NULL)
+        cli_migration_step(
+            &s->m,
+            "Say who may submit mail: ingress.listeners, and ingress.trusted_networks or logins. So far nobody may.");
     if (cli_migration_get(s->m.config, "hostname") == NULL)
         cli_migration_step(&s->m, "Set hostname.");
     if (cli_migration_get(s->m.config, "sources") != NULL &&

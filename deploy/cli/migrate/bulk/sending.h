@@ -93,7 +93,6 @@ bool cli_sample_reply(const char *pattern, struct pr_buf *out);
 
 /* ---- the products ---- */
 
-void cli_powermta_domains(struct sending *s);
 void cli_kumomta_shaping(struct sending *s);
 
 #endif

@@ -2,7 +2,7 @@
 #include "deploy/cli/migrate/postfix/convert.h"
 
 static const struct pf_row local_rows[] = {
-    {"alias_maps", "rewrite.aliases", PF_TABLES, PF_ALWAYS},
+    {"alias_maps", "local.aliases", PF_TABLES, PF_ALWAYS},
     {"home_mailbox", "local.home_mailbox", PF_TEXT, PF_IF_GIVEN},
     {"mail_spool_directory", "local.spool_directory", PF_TEXT, PF_IF_GIVEN},
     {"mailbox_command", "local.mailbox_command", PF_RAW, PF_IF_GIVEN},
@@ -85,10 +85,11 @@ static void pipe_service(struct pf_view v)
         else if (value[0] != '\0' || pf_eq(key, "null_sender"))
             pf_put(pipe, key, value);
     }
+    cli_pf_row(pf_in(v, pipe, "local.pipes[]."),
+               (struct pf_row){PF_FORMAT(v, "%s_time_limit", v.service->name), "timeout", PF_SECONDS, PF_IF_GIVEN});
     if (v.service->entry->verdict == PF_CARRIED)
         cli_migration_append(v.map, "local.pipes", json_incref(pipe), NULL);
     json_decref(pipe);
-    cli_pf_set(v, PF_FORMAT(v, "%s_time_limit", v.service->name), "local.timeout applies to all commands", NULL);
 }
 
 const char *cli_pf_agent(struct pf_view v, const char *next_hop)

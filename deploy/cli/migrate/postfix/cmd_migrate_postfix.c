@@ -6,8 +6,6 @@
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/migrate/postfix/convert.h"
 
-#define MARK "NOT CONVERTED: see migration-report.txt"
-
 /* Mail from sendmail and from a filter passes no restrictions, so it is kept from leaving instead. */
 static void close_listeners(struct pf_view v)
 {
@@ -19,30 +17,18 @@ static void close_listeners(struct pf_view v)
         if (closed && json_object_get(listener, "filtered") == NULL)
             json_array_append(names, json_object_get(listener, "name"));
         else if (closed)
-            v.x->delivery_held = true;
+            v.x->m.holds_mail = true;
     }
-    v.x->delivery_held |= json_object_get(v.x->closed, "*") != NULL;
+    v.x->m.holds_mail |= json_object_get(v.x->closed, "*") != NULL;
     if (json_array_size(names) > 0) {
         cli_migration_append(v.map, "ingress.restrictions.rcpt", NULL, NULL);
-        json_array_insert_new(cli_migration_get(v.map, "ingress.restrictions.rcpt"), 0,
-                              json_pack("{sssssOss}", "if", "any", "then", "defer", "listeners", names, "#", MARK));
+        json_array_insert_new(
+            cli_migration_get(v.map, "ingress.restrictions.rcpt"), 0,
+            json_pack("{sssssOss}", "if", "any", "then", "defer", "listeners", names, "#", MIGRATION_MARK));
         PF_STEP(v, "The first rule of ingress.restrictions.rcpt defers all mail of its listeners. Remove it when you "
                    "have settled the cause.");
     }
     json_decref(names);
-}
-
-/* Tables come before routes, so one in front of them catches all mail. */
-static void hold_delivery(struct pf_view v)
-{
-    json_t *table =
-        json_pack("{sss[s]}", "type", "pcre", "entries", "/^/ retry:4.3.5 The configuration is not complete");
-    cli_migration_append(v.map, "routing.recipient_tables", NULL, NULL);
-    json_array_insert_new(cli_migration_get(v.map, "routing.recipient_tables"), 0,
-                          json_string(cli_pf_add_named(v, "tables", "not-converted", table, MARK)));
-    PF_STEP(v, "The table not-converted in routing.recipient_tables keeps all mail waiting. When you have settled what "
-               "is not possible, "
-               "remove it and run `postrider msg requeue --all`.");
 }
 
 static void order_sections(struct pf_view v)
@@ -73,8 +59,6 @@ static void convert(struct pf_view v)
     }
     cli_pf_report(v);
     close_listeners(v);
-    if (v.x->delivery_held)
-        hold_delivery(v);
     order_sections(v);
     PF_STEP(v, "Let the daemons' user read the keys and tables that the file names (for Debian's /etc/ssl/private: "
                "usermod -aG ssl-cert postrider). They stay where they are, so do "

@@ -58,12 +58,12 @@ static void milters(struct pf_view v, const char *name, const char *listener_nam
         milter(v, name, *w, listener_name);
 }
 
-/* A file of rules that remove the fields of message_drop_headers; NULL: it is not set. */
+/* A file of rules that remove the fields of message_drop_headers; NULL: there are none. */
 static json_t *dropped_fields(struct pf_view v)
 {
     static const char name[] = "message_drop_headers";
     const char **fields = pf_words(v, cli_pf_take(v, name, "checks.header"));
-    if (!pf_given(v, name) || fields[0] == NULL)
+    if (fields[0] == NULL)
         return NULL;
     for (const char **w = fields; *w != NULL; w++)
         *w = PF_FORMAT(v, "/^\\Q%s\\E\\s*:/ IGNORE", *w);

@@ -13,10 +13,9 @@
 struct pf_conversion {
     struct migration m;
     struct pf_config cf;
-    json_t *named;      /* by kind and name: the tables, classes and so on that exist, without their comments */
-    json_t *closed;     /* keys: the listeners that defer all mail; "*": all of them */
-    bool delivery_held; /* all routes to other hosts wait */
-    json_t *filters;    /* keys: the arguments of FILTER actions in tables */
+    json_t *named;   /* by kind and name: the tables, classes and so on that exist, without their comments */
+    json_t *closed;  /* keys: the listeners that defer all mail; "*": all of them */
+    json_t *filters; /* keys: the arguments of FILTER actions in tables */
 };
 
 /* The parameters as one service sees them, and where their settings go. */
@@ -143,14 +142,14 @@ const char **cli_pf_lines(struct pf_view v, const char *spec);
 const char **cli_pf_members(struct pf_view v, const char *name);
 /* Writes lines into a file beside the configuration, once, and returns its path. */
 const char *cli_pf_file(struct pf_view v, const char *name, const char **lines, bool secret);
+/* indexed.c: reports a text that differs from the index made of it. */
+void cli_pf_compare_index(struct pf_view v, const char *name, const char *type, const char *path);
 /* For header_checks and the like. */
 json_t *cli_pf_check_files(struct pf_view v, const char *name);
 
 /* ---- network.c ---- */
 
 json_t *cli_pf_networks(struct pf_view v, const char *name);
-/* A number; NULL: an unknown name. */
-const char *cli_pf_port(const char *port);
 /* inet:HOST:PORT or unix:/PATH, for a socket as the service sees it. */
 const char *cli_pf_socket(struct pf_view v, const char *address);
 /* Where an inet service listens. */

@@ -151,6 +151,30 @@ static void relay_domains(struct pf_view v, struct domains d)
             NULL);
 }
 
+/* An address that is left in an alias domain has no alias. That comes before all transports. */
+static void alias_domains(struct pf_view v, struct domains alias, struct domains local)
+{
+    static const char name[] = "virtual_alias_domains";
+    json_t *tables = json_copy(alias.tables);
+    json_t *domain_of = json_pack("{ss}", "type", "pcre");
+    if (json_array_size(alias.names) > 0)
+        json_array_append_new(tables, json_string(table_of(v, name, "", alias.names)));
+    for (size_t i = 0; i < json_array_size(local.names); i++)
+        cli_migration_append(domain_of, "entries", json_sprintf("/@\\Q%s\\E$/ .", at(local.names, i)), NULL);
+    cli_migration_append(domain_of, "entries", json_string("/@([^@]+)$/ $1"), NULL);
+    for (size_t i = 0; i < json_array_size(tables); i++) {
+        json_t *pipe =
+            json_pack("{sss[sss]sb}", "type", "pipe", "tables",
+                      cli_pf_add_named(v, "tables", "other_domain", json_incref(domain_of), name), at(tables, i),
+                      cli_pf_table(v, "no_alias", "static:{error:5.1.1 User unknown in virtual alias table}"),
+                      "whole_keys", true);
+        cli_migration_append(v.map, "routing.recipient_tables",
+                             json_string(cli_pf_add_named(v, "tables", "without_alias", pipe, name)), NULL);
+    }
+    json_decref(domain_of);
+    json_decref(tables);
+}
+
 static void relocated(struct pf_view v)
 {
     static const char name[] = "relocated_maps";
@@ -174,8 +198,13 @@ void cli_pf_domains(struct pf_view v)
     struct domains relay = read_domains(v, "relay_domains", seen, cli_pf_among("relay_domains", parents));
     own_domains(v, local, hosted);
     extend(v, "virtual_alias_domains", "ingress.alias_domain_tables", alias.tables);
+    if (json_array_size(alias.names) > 0 && cli_pf_peek(v, "virtual_alias_maps")[0] == '\0') /* nobody exists there */
+        cli_migration_append(v.map, "rewrite.virtual_aliases",
+                             json_string(table_of(v, "virtual_alias_domains", "", alias.names)),
+                             "virtual_alias_domains");
     if (pf_given(v, "virtual_alias_domains"))
         cli_pf_set(v, "virtual_alias_domains", "rewrite.virtual_domains", json_incref(alias.names));
+    alias_domains(v, alias, local);
     relocated(v);
     extend(v, "transport_maps", "routing.recipient_tables", transports);
     relay_domains(v, relay);

@@ -70,6 +70,7 @@ static void names(struct pf_view v)
     cli_pf_set(v, "myhostname", "hostname", cli_migration_string(host));
     cli_migration_set(v.map, "log.format", json_string("postfix"), "for fail2ban, logwatch and pflogsumm");
     cli_pf_set(v, "myorigin", "rewrite.origin", cli_migration_string(origin));
+    cli_migration_set(v.map, "rewrite.as_postfix", json_true(), NULL);
     cli_pf_set(v, "recipient_delimiter", "rewrite.recipient_delimiter",
                cli_migration_string(cli_pf_peek(v, "recipient_delimiter")));
 }
@@ -188,6 +189,7 @@ static void sendmail(struct pf_view v)
     static const struct {
         const char *name, *open;
     } guards[] = {{"authorized_submit_users", "static:*"}, {"local_login_sender_maps", "static:\\*"}};
+    cli_migration_set(v.map, "sendmail.reject_unlisted_recipient", json_false(), "as in Postfix");
     for (size_t i = 0; i < PR_ARRAY_LEN(guards); i++) {
         const char *value = cli_pf_take(v, guards[i].name, "sendmail.enabled");
         if (cli_pf_among(value, guards[i].open))

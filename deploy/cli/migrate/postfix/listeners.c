@@ -9,6 +9,7 @@ static const struct pf_row rows[] = {
     {"milter_macro_daemon_name", "milter_daemon_name", PF_TEXT, PF_IF_OVERRIDDEN},
     {"smtpd_helo_required", "helo_required", PF_BOOL, PF_ALWAYS},
     {"strict_rfc821_envelopes", "require_brackets", PF_BOOL, PF_IF_GIVEN},
+    {"smtpd_timeout", "timeout", PF_SECONDS, PF_IF_OVERRIDDEN},
     {"smtputf8_enable", "smtputf8", PF_BOOL, PF_ALWAYS},
     {"smtpd_hide_client_session", "received.client", PF_INVERSE, PF_IF_GIVEN},
     {"smtpd_authorized_xforward_hosts", "xforward_networks", PF_NETWORKS, PF_IF_GIVEN},
@@ -84,6 +85,8 @@ static void session(struct pf_view v)
         json_object_set_new(v.map, "reject_unlisted_recipient", json_false());
         cli_pf_not_needed(v, "local_recipient_maps relay_recipient_maps", "This listener does not check recipients.");
     }
+    cli_pf_set(v, "strict_smtputf8", "require_smtputf8",
+               json_string(cli_pf_yes(v, "strict_smtputf8", "require_smtputf8") ? "always" : "never"));
     extensions(v);
     limits(v);
 }
@@ -158,7 +161,7 @@ void cli_pf_listeners(struct pf_view v)
     if (cli_migration_get(v.map, "ingress.screen") == NULL)
         cli_pf_not_needed(v, "postscreen_*", "master.cf has no postscreen service.");
     if (json_array_size(cli_migration_get(v.map, "ingress.listeners")) == 0) {
-        cli_pf_not_needed(v, "smtpd_* strict_rfc821_envelopes smtputf8_enable tls_preempt_cipherlist",
+        cli_pf_not_needed(v, "smtpd_* strict_rfc821_envelopes *smtputf8* tls_preempt_cipherlist",
                           "Nothing listens for SMTP.");
         cli_migration_append(v.map, "ingress.listeners",
                              json_pack("{sssssss[]}", "name", "closed", "kind", "private", "address", "127.0.0.1:2525",

@@ -1,6 +1,7 @@
 /* network.c - networks, sockets and the addresses of listeners. No name is resolved. */
 #include <uv.h>
 
+#include "common/conf/parse/postfix_hop.h"
 #include "common/conf/parse/value.h"
 #include "deploy/cli/migrate/postfix/convert.h"
 
@@ -19,31 +20,10 @@ static bool parse_network(struct pf_view v, const char *text, struct pr_cidr *re
     return rc == 0;
 }
 
-/* Our lists have no exceptions, so a network is halved until its parts are free of them. */
-static void add_except(json_t *set, struct pr_cidr net, const struct pr_cidr *exceptions, size_t n)
-{
-    struct pr_buf text = {0};
-    for (size_t i = 0; i < n; i++) {
-        if (exceptions[i].prefix <= net.prefix && pr_cidr_contains(&exceptions[i], &net.net))
-            return;
-        if (exceptions[i].prefix > net.prefix && pr_cidr_contains(&net, &exceptions[i].net)) {
-            unsigned bit = net.prefix++;
-            add_except(set, net, exceptions, n);
-            net.net.s6_addr[bit / 8] |= (uint8_t)(0x80U >> (bit % 8));
-            add_except(set, net, exceptions, n);
-            return;
-        }
-    }
-    pr_conf_cidr_text(&net, &text);
-    json_object_set_new(set, pr_buf_cstr(&text), json_true());
-    pr_buf_fini(&text);
-}
-
 json_t *cli_pf_networks(struct pf_view v, const char *name)
 {
     struct pr_buf exceptions = {0};
-    json_t *set = json_object(), *list = json_array(), *unused;
-    const char *key;
+    json_t *list = json_array();
     for (const char **w = cli_pf_members(v, name); *w != NULL; w++) {
         struct pr_cidr net;
         if (cli_pf_among(*w, "?::ffff:*")) /* Postfix compares such clients by their IPv4 address */
@@ -58,25 +38,12 @@ json_t *cli_pf_networks(struct pf_view v, const char *name)
         } else if (**w == '!') {
             pr_buf_append(&exceptions, &net, sizeof net);
         } else {
-            add_except(set, net, (const struct pr_cidr *)(const void *)exceptions.ptr, exceptions.len / sizeof net);
+            cli_migration_add_network(list, net, (const struct pr_cidr *)(const void *)exceptions.ptr,
+                                      exceptions.len / sizeof net, false);
         }
     }
-    json_object_foreach (set, key, unused) {
-        json_array_append_new(list, json_string(key));
-    }
-    json_decref(set);
     pr_buf_fini(&exceptions);
     return list;
-}
-
-const char *cli_pf_port(const char *port)
-{
-    uint32_t number;
-    if (pr_parse_u32(pr_slice_str(port), UINT16_MAX, &number) == 0)
-        return port;
-    if (cli_pf_among(port, "smtps submissions ssmtp urd"))
-        return "465";
-    return pf_eq(port, "smtp") ? "25" : pf_eq(port, "submission") ? "587" : pf_eq(port, "lmtp") ? "24" : NULL;
 }
 
 static bool is_chrooted(struct pf_view v)
@@ -121,8 +88,9 @@ static bool add_address(struct pf_view v, json_t *list, const char *host, const 
 json_t *cli_pf_addresses(struct pf_view v)
 {
     json_t *list = json_array();
-    const char *name = v.service->name, *colon = strrchr(name, ':'),
-               *port = cli_pf_port(colon == NULL ? name : colon + 1);
+    const char *name = v.service->name, *colon = strrchr(name, ':');
+    struct pr_slice number = pr_postfix_port(pr_slice_str(colon == NULL ? name : colon + 1));
+    const char *port = number.len > 0 ? number.ptr : NULL;
     const char *hosts = colon == NULL || colon == name
                             ? cli_pf_take(pf_as(v, NULL), "inet_interfaces", "ingress.listeners[].address")
                             : PF_FORMAT(v, "%.*s", (int)(colon - name), name);

@@ -165,8 +165,10 @@ static bool read_ours(const struct request *r, struct pf_config *cf)
         return false;
     json_t *settings = settings_of(c, 0), *changed = settings_of(c, PR_CONF_SHOW_NON_DEFAULT);
     for (size_t i = 0; i < PR_ARRAY_LEN(answers); i++) {
-        json_t *value = cli_migration_get(settings, answers[i].path);
-        if (r->given_only && cli_migration_get(changed, answers[i].path) == NULL)
+        bool on_delivery = c->local.aliases.n > 0 && strcmp(answers[i].path, "rewrite.aliases") == 0;
+        const char *path = on_delivery ? "local.aliases" : answers[i].path;
+        json_t *value = cli_migration_get(settings, path);
+        if (r->given_only && cli_migration_get(changed, path) == NULL)
             continue;
         pr_buf_printf(&text, "%s = ", answers[i].name);
         for (size_t k = 0; k < (json_is_array(value) ? json_array_size(value) : 1); k++) {

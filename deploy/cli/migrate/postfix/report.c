@@ -79,7 +79,7 @@ void cli_pf_close(struct pf_view v, const char *name, const char *what_to_do)
 
 void cli_pf_hold(struct pf_view v, const char *name, const char *what_to_do)
 {
-    v.x->delivery_held = true;
+    v.x->m.holds_mail = true;
     cli_pf_not_possible(v, name, PF_FORMAT(v, "%s Mail waits in the queue meanwhile.", what_to_do));
 }
 
@@ -169,7 +169,8 @@ static void settle_parameter(struct pf_view v, struct pf_entry *e)
         else if (set && cli_pf_among(e->name, PROTECTING))
             cli_pf_hold(v, e->name, text);
         else
-            cli_pf_not_possible(v, e->name, text);
+            cli_pf_not_possible(v, e->name,
+                                PF_FORMAT(v, "%s If you can do without it, remove it and convert again.", text));
     }
     pr_buf_fini(&advice);
 }

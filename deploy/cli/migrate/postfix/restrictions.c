@@ -89,7 +89,8 @@ static const char *policy_service(struct pf_view listener, const char *name, con
 static void set_reply(struct pf_view v, const char *restriction, struct pr_conf_rule *r, json_t *rule)
 {
     for (size_t i = 0; i < PR_ARRAY_LEN(codes); i++)
-        if (cli_pf_among(restriction, codes[i].restrictions) && pf_given(v, codes[i].parameter))
+        if (cli_pf_among(restriction, codes[i].restrictions) && pf_given(v, codes[i].parameter) &&
+            json_object_get(rule, "text") == NULL)
             r->code = (unsigned)cli_pf_number(v, codes[i].parameter, "ingress.restrictions.classes[].code", 0);
     if (r->code != 0 && r->code < 400) /* 250 accepts */
         r->then = PR_THEN_WARN;
@@ -105,6 +106,58 @@ static void set_reply(struct pf_view v, const char *restriction, struct pr_conf_
         cli_pf_row(pf_in(v, rule, "ingress.restrictions.classes[]."),
                    (struct pf_row){PF_FORMAT(v, "%s_reject_reason", pf_after(restriction, "reject_")), "text", PF_TEXT,
                                    PF_IF_GIVEN});
+}
+
+/* The list's entry in rbl_reply_maps, or else default_rbl_reply if that is set; or NULL. */
+static const char *rbl_template(struct pf_view v, const char *list)
+{
+    static const char name[] = "rbl_reply_maps";
+    const char *rest, *zone = cli_pf_cut(v, list, '=', &rest), *found = NULL;
+    for (const char **w = pf_words(v, cli_pf_take(v, name, "ingress.restrictions.classes[].text")); *w != NULL; w++) {
+        const char **lines = cli_pf_among(*w, "*pcre:* *regexp:*") ? NULL : cli_pf_lines(v, *w);
+        if (lines == NULL)
+            cli_pf_not_possible(v, name, "Its entries cannot be listed: set text and code in the rules with a zone.");
+        for (; lines != NULL && *lines != NULL; lines++) {
+            const char *key = PF_FORMAT(v, "%.*s", (int)strcspn(*lines, " \t"), *lines);
+            if (pf_eq(key, list))
+                return *lines + strlen(key);
+            found = found == NULL && pf_eq(key, zone) ? *lines + strlen(key) : found;
+        }
+    }
+    if (found != NULL || !pf_given(v, "default_rbl_reply"))
+        return found;
+    cli_pf_set(v, "default_rbl_reply", "ingress.restrictions.classes[].text", NULL);
+    return cli_pf_raw(&v.x->cf, v.service, "default_rbl_reply");
+}
+
+static void rbl_reply(struct pf_view v, const char *restriction, const char *list, struct pr_conf_rule *r, json_t *rule)
+{
+    const char *template = rbl_template(v, list), *rest, *zone = cli_pf_cut(v, list, '=', &rest);
+    size_t kind = cli_pf_among(restriction, "*_helo")        ? 1
+                  : cli_pf_among(restriction, "*_sender")    ? 2
+                  : cli_pf_among(restriction, "*_recipient") ? 3
+                  : cli_pf_among(restriction, "*_rhsbl_*")   ? 4
+                                                             : 0;
+    static const char *const classes[] = {"Client host", "Helo command", "Sender address", "Recipient address",
+                                          "Client host"};
+    static const char *const whats[] = {"client_address", "client_helo", "sender", "recipient", "client_address"};
+    struct pf_config macros = {0};
+    uint32_t code;
+    if (template == NULL)
+        return;
+    cli_pf_parse_main(
+        &macros,
+        pr_slice_str(PF_FORMAT(v,
+                               "text = %s\nrbl_code = %s\nrbl_domain = %s\nrbl_class = %s\nrbl_what = $$(%s)\n"
+                               "client = $$(client_address)\nclient_address = $client\nhelo_name = "
+                               "$$(client_helo)\nsender = $$(sender)\nrecipient = $$(recipient)\n",
+                               template, cli_pf_peek(v, "maps_rbl_reject_code"), zone, classes[kind], whats[kind])));
+    const char *reply = cli_pf_expand(&macros, NULL, "text", false);
+    if (reply != NULL && pr_parse_u32(pr_slice_str(cli_pf_cut(v, reply, ' ', &rest)), 599, &code) == 0 && code >= 400) {
+        r->code = code;
+        pf_put(rule, "text", rest);
+    }
+    cli_pf_config_fini(&macros);
 }
 
 static bool has_argument(const struct pr_conf_rule *r)
@@ -127,6 +180,8 @@ static json_t *make_rule(struct pf_view v, const char *name, const char *restric
         cli_migration_append(rule, "replies", cli_migration_string(replies), NULL);
     if (r.lookup != 0)
         pf_put(rule, "lookup", pr_access_lookup_names[r.lookup]);
+    if (cli_pf_among(restriction, "reject_rbl* reject_rhsbl_*"))
+        rbl_reply(pf_top(v), restriction, argument, &r, rule);
     set_reply(pf_top(v), restriction, &r, rule);
     return rule;
 }
@@ -197,6 +252,7 @@ void cli_pf_restriction_classes(struct pf_view v)
     }
     for (size_t i = 0; i < PR_ARRAY_LEN(codes); i++)
         cli_pf_not_needed(v, codes[i].parameter, "No restriction list has a rule that uses it.");
+    cli_pf_not_needed(v, "rbl_reply_maps default_rbl_reply", "No restriction list has a rule that uses it.");
 }
 
 /* ---- lists ---- */

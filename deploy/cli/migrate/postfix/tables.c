@@ -141,7 +141,7 @@ static json_t *with_entries(struct pf_view v, const char *name, const char *type
     return in_file(pf_eq(type, "inline") ? "text" : type, cli_pf_file(v, name, lines, true));
 }
 
-static json_t *from_text(struct pf_view v, const char *type, const char *file)
+static json_t *from_text(struct pf_view v, const char *name, const char *type, const char *file)
 {
     const char *path = cli_pf_path(v, file), *indexed = cli_pf_path(v, PF_FORMAT(v, "%s.%s", file, type));
     if (access(path, F_OK) != 0 && cli_pf_among(type, "lmdb cdb") && access(indexed, F_OK) == 0)
@@ -149,6 +149,7 @@ static json_t *from_text(struct pf_view v, const char *type, const char *file)
     if (access(path, F_OK) != 0 && !pf_eq(type, "texthash"))
         PF_STEP(v, "Create %s, which Postrider reads as text. `postmap -s %s:%s` prints what Postfix has.", path, type,
                 path);
+    cli_pf_compare_index(v, name, type, path);
     return in_file("text", path);
 }
 
@@ -171,7 +172,7 @@ static json_t *simple_table(struct pf_view v, const char *name, const char *spec
 {
     const char *rest, *type = type_of(v, spec, &rest);
     if (cli_pf_among(type, FROM_TEXT))
-        return from_text(v, type, rest);
+        return from_text(v, name, type, rest);
     if (cli_pf_among(type, "inline " PATTERNS) && rest[0] == '{')
         return with_entries(v, name, type, cli_pf_lines(v, spec));
     if (cli_pf_among(type, PATTERNS) || (cli_pf_among(type, "mysql pgsql sqlite ldap") && cli_pf_among(rest, "/* .*")))

@@ -286,6 +286,8 @@ void cli_pf_client_tls(struct pf_view v)
     ciphers(v, "smtp_tls", false, "tls_ciphers");
     ciphers(v, "smtp_tls", true, "tls_mandatory_ciphers");
     curves(v, "tls_curves");
+    cli_pf_set(v, "tls_required_enable", "tls_required_header",
+               json_boolean(cli_pf_yes(v, "tls_required_enable", "tls_required_header")));
     bool unsigned_mx =
         pf_eq(pf_text(v.map, "tls"), "dane") && !pf_eq(cli_pf_peek(v, "smtp_tls_dane_insecure_mx_policy"), "may");
     cli_pf_set(v, "smtp_tls_dane_insecure_mx_policy", "dane_unsigned_mx", unsigned_mx ? json_true() : NULL);

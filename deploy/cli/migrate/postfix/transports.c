@@ -1,6 +1,7 @@
 /* transports.c - outgoing mail: transports and next hops become routes, with their options, logins and limits. */
 #include <inttypes.h>
 
+#include "common/conf/parse/postfix_hop.h"
 #include "deploy/cli/migrate/postfix/convert.h"
 
 /* The names lack smtp_ or lmtp_. */
@@ -43,23 +44,20 @@ static json_t *find(struct pf_view v, const char *path, const char *key, const c
 
 static const char *host_hop(struct pf_view v, const char *hop)
 {
-    const char *colon = strrchr(hop, ':');
-    bool has_port = colon != NULL && strchr(colon, ']') == NULL;
-    const char *host = has_port ? PF_FORMAT(v, "%.*s", (int)(colon - hop), hop) : hop;
-    const char *port = has_port ? colon + 1 : cli_pf_take(pf_top(v), client_name(v, "tcp_port"), "routes[].via");
-    bool no_mx = cli_pf_yes(pf_top(v), "disable_dns_lookups", "routes[].via");
-    no_mx = pf_eq(cli_pf_take(pf_top(v), client_name(v, "dns_support_level"), "routes[].via"), "disabled") || no_mx;
-    port = cli_pf_port(port) != NULL ? cli_pf_port(port) : port;
-    if (pr_slice_istarts(pr_slice_str(host), PR_SLICE_LIT("[ipv6:")))
-        host = PF_FORMAT(v, "[%s", host + strlen("[ipv6:"));
-    if (host[0] != '[' &&
-        (no_mx || is_lmtp(v) || pf_eq(host, "localhost") || host[strspn(host, "0123456789.")] == '\0'))
-        host = PF_FORMAT(v, "[%s]", host);
-    if (cli_pf_among("native", cli_pf_peek(v, client_name(v, "host_lookup"))) || strpbrk(host, ".:") == NULL ||
-        (no_mx && pr_is_alpha(host[1])))
+    struct pr_slice list = pr_slice_str(hop);
+    struct pr_buf b = {0};
+    struct pr_postfix_client client = {.lmtp = is_lmtp(v),
+                                       .no_mx = cli_pf_yes(pf_top(v), "disable_dns_lookups", "routes[].via"),
+                                       .port = cli_pf_take(pf_top(v), client_name(v, "tcp_port"), "routes[].via")};
+    client.no_mx |= pf_eq(cli_pf_take(pf_top(v), client_name(v, "dns_support_level"), "routes[].via"), "disabled");
+    (void)pr_postfix_hop_next(&list, client, &b);
+    const char *via = pr_arena_take_cstr(&v.x->cf.arena, &b);
+    const char *host = via + (client.lmtp ? strlen("lmtp:") : 0);
+    bool is_name = pr_is_alpha(host[host[0] == '[']) && strstr(host, "::") == NULL;
+    if (cli_pf_among("native", cli_pf_peek(v, client_name(v, "host_lookup"))) ||
+        (is_name && (client.no_mx || strchr(host, '.') == NULL)))
         cli_pf_set(pf_top(v), client_name(v, "host_lookup"), "delivery.host_lookup", json_string("native"));
-    return !has_port && pf_eq(port, "25") ? host
-                                          : PF_FORMAT(v, "%s:%s", host, port); /* tables know it as it was written */
+    return via;
 }
 
 static json_t *host_hops(struct pf_view v, const char **hops)
@@ -115,10 +113,7 @@ const char *cli_pf_via(struct pf_view v, const char *name, const char *transport
         cli_pf_not_needed(t, "lmtp_*tls*", "LMTP over a local socket needs no TLS.");
         return PF_FORMAT(v, "lmtp:%s", cli_pf_socket(t, hop));
     }
-    return PF_FORMAT(v, "lmtp:%s",
-                     host_hop(t, hop == NULL                      ? "localhost"
-                                 : pf_after(hop, "inet:") != NULL ? pf_after(hop, "inet:")
-                                                                  : hop));
+    return host_hop(t, hop == NULL ? "localhost" : hop);
 }
 
 /* ---- limits ---- */
@@ -163,9 +158,7 @@ static void set_limits(struct pf_view t, const char *destination)
                             "limits[]."}; /* the queue manager reads these, and not the -o of a transport */
     uint32_t processes;
     pf_put(limit.map, "destination", destination);
-    /* local's own limit is for each recipient. */
-    const char *concurrency = pf_eq(s->command, "local") ? "default_destination_concurrency_limit"
-                                                         : limit_name(limit, s->name, "destination_concurrency_limit");
+    const char *concurrency = limit_name(limit, s->name, "destination_concurrency_limit");
     cli_pf_row(limit, (struct pf_row){concurrency, "connections", PF_COUNT, PF_IF_GIVEN});
     if (pr_parse_u32(pr_slice_str(s->processes), UINT32_MAX, &processes) == 0 && processes > 0 &&
         processes < cli_pf_number(limit, concurrency, "connections", 0))
@@ -317,8 +310,9 @@ json_t *cli_pf_route(struct pf_view v, const char *name, const char *domain, con
     if (cli_pf_among(route.service->command, "smtp lmtp"))
         route_options(route, hop);
     bool by_name = pf_eq(via, "mx") || pf_eq(domain, "*") ||
-                   (pf_after(domain, "transport:") != NULL && !cli_pf_among(route.service->command, "pipe local"));
-    set_limits(route, by_name ? domain : via);
+                   (pf_after(domain, "transport:") != NULL && !pf_eq(route.service->command, "pipe"));
+    if (!pf_eq(route.service->command, "local")) /* each user has local.concurrency */
+        set_limits(route, by_name ? domain : via);
     return route.map;
 }
 
@@ -330,12 +324,17 @@ const char *cli_pf_filter(struct pf_view v, const char *name, const char *transp
     const char *filter = cli_pf_name(v, "filter", cli_pf_cut(v, transport, ':', &hop), text, &is_new);
     json_decref(text);
     cli_pf_route(v, name, PF_FORMAT(v, "filter:%s", filter), transport);
+    struct pf_view client = resolve(v, name, transport, &hop);
+    if (pf_overridden(client, "smtp_generic_maps") && cli_pf_peek(client, "smtp_generic_maps")[0] == '\0')
+        cli_pf_not_needed(client, "smtp_generic_maps", "rewrite.generic does not apply to filters.");
     return filter;
 }
 
-/* The transports that the tables of a parameter name get routes. A database can name any. */
-static void named_transports(struct pf_view v, const char *name)
+/* The transports that the tables of a parameter name get routes. A database can name any. Returns the
+ * names of those that send by SMTP. */
+static json_t *named_transports(struct pf_view v, const char *name)
 {
+    json_t *clients = json_array();
     json_t *named = json_object();
     bool all = false;
     for (const char **w = pf_words(v, cli_pf_peek(v, name)); *w != NULL; w++) {
@@ -351,17 +350,57 @@ static void named_transports(struct pf_view v, const char *name)
             !cli_pf_among(s->command, "smtp lmtp local virtual pipe error discard"))
             continue;
         if (cli_pf_among(s->name, "local virtual error retry discard"))
-            (void)cli_pf_via(v, name, s->name);
+            (void)cli_pf_via(v, "transport_maps", s->name);
         else
-            cli_pf_route(v, name, PF_FORMAT(v, "transport:%s", s->name), s->name);
+            cli_pf_route(v, "transport_maps", PF_FORMAT(v, "transport:%s", s->name), s->name);
+        if (pf_eq(s->command, "smtp"))
+            json_array_append_new(clients, json_string(s->name));
     }
     json_decref(named);
+    return clients;
 }
 
-static void sender_tables(struct pf_view v, const char *name)
+/* In a sender's table a transport without a next hop sends to relayhost, and in transport_maps to the recipient's
+ * domain. So it gets a second route, and this table leads there. NULL: there is no difference. */
+static const char *to_relayhost(struct pf_view v, const char *name, const json_t *clients)
 {
-    for (const char **w = pf_words(v, cli_pf_take(v, name, "routing.sender_tables")); *w != NULL; w++)
-        cli_migration_append(v.map, "routing.sender_tables", json_string(cli_pf_table(v, name, *w)), name);
+    if (cli_pf_peek(v, "relayhost")[0] == '\0' || json_array_size(clients) == 0)
+        return NULL;
+    json_t *table = json_pack("{ss}", "type", "pcre");
+    for (size_t i = 0; i < json_array_size(clients); i++) {
+        const char *client = json_string_value(json_array_get(clients, i));
+        cli_pf_route(v, name, PF_FORMAT(v, "transport:%s-relayhost", client), client);
+        cli_migration_append(table, "entries", json_sprintf("/^\\Q%s\\E:?$/ %s-relayhost", client, client), NULL);
+    }
+    cli_migration_append(table, "entries", json_string("/(.*)/ $1"), NULL);
+    return cli_pf_add_named(v, "tables", "to_relayhost", table, name);
+}
+
+/* then: NULL, or a table that gets each result. */
+static void sender_tables(struct pf_view v, const char *name, const char *then)
+{
+    for (const char **w = pf_words(v, cli_pf_take(v, name, "routing.sender_tables")); *w != NULL; w++) {
+        const char *table = cli_pf_table(v, name, *w);
+        if (then != NULL)
+            table = cli_pf_add_named(v, "tables", table,
+                                     json_pack("{sss[ss]sb}", "type", "pipe", "tables", table, then, "whole_keys",
+                                               cli_pf_among(*w, "*pcre:* *regexp:*")),
+                                     name);
+        cli_migration_append(v.map, "routing.sender_tables", json_string(table), name);
+    }
+}
+
+static void tables_of_transports(struct pf_view v)
+{
+    static const char by_sender[] = "sender_dependent_default_transport_maps";
+    json_t *clients = named_transports(v, by_sender);
+    json_decref(named_transports(v, "transport_maps"));
+    sender_tables(v, by_sender, to_relayhost(v, by_sender, clients));
+    sender_tables(v, "sender_dependent_relayhost_maps", NULL);
+    if (json_array_size(clients) > 0 && cli_pf_peek(v, "sender_dependent_relayhost_maps")[0] != '\0')
+        PF_STEP(v, "A sender who is in both sender_dependent_* tables gets only the transport: write the relay host "
+                   "behind it, as NAME:[host].");
+    json_decref(clients);
 }
 
 void cli_pf_delivery(struct pf_view v)
@@ -374,7 +413,7 @@ void cli_pf_delivery(struct pf_view v)
     if (cli_pf_among(protocols, "ipv4 ipv6"))
         cli_pf_set(delivery, "inet_protocols", pf_eq(protocols, "ipv4") ? "ipv6" : "ipv4", json_false());
     if (pf_given(v, "smtp_tcp_port") &&
-        pr_parse_u32(pr_slice_str(cli_pf_port(cli_pf_peek(v, "smtp_tcp_port"))), UINT16_MAX, &port) == 0)
+        pr_parse_u32(pr_postfix_port(pr_slice_str(cli_pf_peek(v, "smtp_tcp_port"))), UINT16_MAX, &port) == 0)
         cli_pf_set(delivery, "smtp_tcp_port", "smtp_port", json_integer(port));
     if (pf_eq(cli_pf_peek(v, "smtp_dns_support_level"), "dnssec"))
         cli_pf_set(delivery, "smtp_dns_support_level", "dns.trusted", json_true());
@@ -389,10 +428,7 @@ void cli_pf_delivery(struct pf_view v)
     logins(delivery);
     cli_pf_client_tls(delivery);
     cli_pf_route(v, "default_transport", "*", cli_pf_take(v, "default_transport", "routes[].via"));
-    sender_tables(v, "sender_dependent_default_transport_maps");
-    sender_tables(v, "sender_dependent_relayhost_maps");
-    named_transports(v, "sender_dependent_default_transport_maps");
-    named_transports(v, "transport_maps");
+    tables_of_transports(v);
     if (cli_pf_peek(v, "transport_maps")[0] != '\0' &&
         !pf_eq(cli_pf_peek(v, "queue_directory"), cli_pf_default("queue_directory")))
         cli_pf_row(v, (struct pf_row){"queue_directory", "routing.socket_directory", PF_TEXT, PF_ALWAYS});

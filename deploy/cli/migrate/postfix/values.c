@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "common/conf/load.h"
+#include "common/mail/rewrite/written.h"
 #include "deploy/cli/migrate/postfix/convert.h"
 
 enum { NAME_MAX_LEN = 28 };
@@ -134,6 +135,13 @@ static json_t *bounded(struct pf_view v, const struct pf_row *r, char unit)
                                          : json_integer((json_int_t)n);
 }
 
+static json_t *mailbox(struct pf_view v, const char *text)
+{
+    struct pr_buf b = {0};
+    pr_mail_written_mailbox(pr_slice_str(text), pr_slice_str(pf_text(v.x->m.config, "rewrite.origin")), &b);
+    return cli_migration_string(pr_arena_take_cstr(&v.x->cf.arena, &b));
+}
+
 static json_t *row_value(struct pf_view v, const struct pf_row *r)
 {
     const char *text = r->form == PF_RAW ? cli_pf_raw(&v.x->cf, v.service, r->name) : cli_pf_take(v, r->name, r->path);
@@ -147,8 +155,7 @@ static json_t *row_value(struct pf_view v, const struct pf_row *r)
     case PF_ADDRESS:
         if (empty || pf_eq(text, "<>"))
             return NULL;
-        return cli_migration_string(
-            strchr(text, '@') != NULL ? text : PF_FORMAT(v, "%s@%s", text, pf_text(v.x->m.config, "rewrite.origin")));
+        return mailbox(v, text);
     case PF_WORDS:
         return cli_pf_list(cli_pf_members(v, r->name));
     case PF_BOOL:

@@ -1,7 +1,9 @@
 /* cmd_migrate_queue.c - postrider migrate queue. A file leaves Postfix's queues before it is sent, so that a Postfix
  * that starts after an interruption cannot deliver it too:
  *
- *   QUEUE/ID -> postrider/importing/ID.QUEUE -> sent -> postrider/imported/ID.QUEUE */
+ *   QUEUE/ID -> postrider/importing/ID.QUEUE -> sent -> postrider/imported/ID.QUEUE
+ *
+ * One that the cluster knows from an earlier import goes to postrider/known instead, from where --again takes it. */
 #include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>
@@ -18,6 +20,7 @@
 enum { CONNECTIONS = 16, CONNECTIONS_MAX = 100, PATIENCE_MS = 60000, GIVE_UP_AFTER = 3, LOG_KINDS = 2 };
 static const char importing[] = "postrider/importing";
 static const char imported[] = "postrider/imported";
+static const char known[] = "postrider/known";
 
 struct run {
     struct transfer_job model;
@@ -26,14 +29,15 @@ struct run {
     struct spool_list files, logs[LOG_KINDS];
     struct pr_map log_of[LOG_KINDS]; /* by queue id */
     pthread_mutex_t lock;            /* for all that follows */
-    size_t next, done, messages, held, skipped;
+    size_t next, done, messages, held, skipped, known;
+    bool again;
     size_t unavailable; /* files in a row that failed for want of the listener */
     struct transfer_result sum;
     json_t *left;
     uint64_t progress_ms;
 };
 
-enum outcome { MOVED, SKIPPED, LEFT };
+enum outcome { MOVED, KNOWN, SKIPPED, LEFT };
 
 static enum outcome leave(struct transfer_result *result, const char *what, const char *why)
 {
@@ -55,12 +59,12 @@ static int read_logs(const struct run *r, struct transfer_job *job)
 }
 
 /* The name is taken if the queue has been restored from a backup. */
-static int put_away(const struct run *r, const struct spool_entry *e)
+static int put_away(const struct run *r, const struct spool_entry *e, const char *dir)
 {
     struct pr_buf name = {0};
     pr_buf_str(&name, e->name);
     int err;
-    while ((err = cli_spool_move(&r->spool, e, imported, pr_buf_cstr(&name))) == EEXIST)
+    while ((err = cli_spool_move(&r->spool, e, dir, pr_buf_cstr(&name))) == EEXIST)
         pr_buf_char(&name, '~');
     pr_buf_fini(&name);
     return err;
@@ -70,19 +74,21 @@ static enum outcome move(const struct run *r, struct transfer_job *job, struct t
 {
     const struct spool_entry *e = job->entry;
     struct pr_buf name = {0};
-    bool resumed = strcmp(e->dir, importing) == 0;
+    job->again = strcmp(e->dir, known) == 0;
+    bool resumed = job->again || strcmp(e->dir, importing) == 0;
     pr_buf_printf(&name, "%s.%s", e->id, e->queue);
-    const struct spool_entry ours = {.dir = importing, .name = pr_buf_cstr(&name)};
+    const struct spool_entry ours = resumed ? *e : (struct spool_entry){.dir = importing, .name = pr_buf_cstr(&name)};
     int err = resumed ? 0 : cli_spool_move(&r->spool, e, ours.dir, ours.name);
     bool ok = err == 0 && cli_transfer(job, result);
+    bool passed_over = result->known && !resumed;
     if (ok)
-        err = put_away(r, &ours);
+        err = put_away(r, &ours, passed_over ? known : imported);
     else if (err == 0 && !resumed && (result->touched || cli_spool_move(&r->spool, &ours, e->dir, e->name) != 0))
         pr_buf_printf(&result->why, " (the file waits in %s)", importing);
     pr_buf_fini(&name);
     if (err != 0)
         return leave(result, "cannot move the file", strerrordesc_np(err));
-    return ok ? MOVED : LEFT;
+    return !ok ? LEFT : passed_over ? KNOWN : MOVED;
 }
 
 static enum outcome take(const struct run *r, struct transfer_job *job, struct pr_buf *bytes,
@@ -113,6 +119,7 @@ static enum outcome take(const struct run *r, struct transfer_job *job, struct p
 static void count(struct run *r, const struct spool_entry *e, enum outcome outcome, struct transfer_result *result)
 {
     r->skipped += outcome == SKIPPED;
+    r->known += outcome == KNOWN;
     r->unavailable += result->unavailable;
     if (outcome == MOVED) {
         r->unavailable = 0;
@@ -168,6 +175,10 @@ static int work_through(const struct cli *c, struct run *r, uint32_t connections
     if (r->unavailable > 0)
         code = cli_fail(CLI_UNAVAILABLE,
                         "Postrider does not take mail now: check postrider status, then run this command again");
+    if (r->known > 0)
+        cli_note("%zu messages were imported before, and are not queued again. If that mail was deleted, as after a "
+                 "trial, repeat this command with --again",
+                 r->known);
     const struct summary_row rows[] = {
         {"messages", "Messages imported:", r->messages},
         {"held", "  on hold:", r->held},
@@ -175,6 +186,7 @@ static int work_through(const struct cli *c, struct run *r, uint32_t connections
         {"finished", "Recipients that Postfix had finished:", r->sum.finished},
         {"returned", "Recipients expired or rejected:", r->sum.returned},
         {"reports", "Bounces and other DSNs queued:", r->sum.reports},
+        {"known", "Messages known from an earlier import:", r->known},
         {"skipped", "Incomplete files and address probes:", r->skipped},
         {"not_tried", "Messages not tried:", r->files.n - r->done},
     };
@@ -186,7 +198,7 @@ static int list_files(struct run *r)
     static const char *const queues[] = {importing, "active", "incoming", "maildrop", "deferred", "hold", "corrupt"};
     static const char *const logs[LOG_KINDS] = {"bounce", "trace"};
     bool any = false;
-    int code = CLI_OK;
+    int code = r->again ? cli_spool_list(&r->spool, known, &r->files) : CLI_OK;
     for (size_t i = 0; i < PR_ARRAY_LEN(queues) && code == CLI_OK; i++) {
         any |= faccessat(r->spool.fd, queues[i], F_OK, 0) == 0;
         code = cli_spool_list(&r->spool, queues[i], &r->files);
@@ -254,6 +266,7 @@ int cli_cmd_migrate_queue(struct cli *c)
         return CLI_FAILED;
     struct run r = {.model = {.config = config, .patience_ms = c->timeout_ms != 0 ? c->timeout_ms : PATIENCE_MS},
                     .lock = PTHREAD_MUTEX_INITIALIZER,
+                    .again = cli_has(c, CLI_AGAIN),
                     .left = json_array()};
     int code = cli_spool_open(&r.spool, c->n_args > 0 ? c->args[0] : "/var/spool/postfix", !dry);
     if (code == CLI_OK)

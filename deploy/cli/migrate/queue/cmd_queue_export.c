@@ -1,7 +1,8 @@
 /* cmd_queue_export.c - postrider queue export. At no time can both servers deliver a message, and a second run finishes
  * whatever the first has begun:
  *
- *   1. An empty file postrider/exporting/ID.QUEUE notes whether the message was on hold.
+ *   1. An empty file postrider/exporting/ID.QUEUE notes whether the message was on hold, or suspended.
+ *      Postfix has no suspensions, so both go into its hold queue.
  *   2. The message is put on hold, and its file is filled and synced.
  *   3. The message is deleted.
  *   4. The file moves into its queue. */
@@ -40,19 +41,26 @@ static int failed(const struct exporter *x, int err)
 
 static int sync_all(const struct exporter *x) { return syncfs(x->dir) == 0 ? CLI_OK : failed(x, errno); }
 
+static const char *queue_of(const json_t *m)
+{
+    if (strcmp(cli_stored_queue(m), "hold") == 0)
+        return "hold";
+    return json_object_get(m, "suspended_by") != NULL || cli_api_bool(m, "destination_suspended") ? "suspended"
+                                                                                                  : "deferred";
+}
+
 static int note(void *data, const json_t *m)
 {
-    static const char *const queues[] = {"deferred", "hold"};
+    static const char *const queues[] = {"deferred", "hold", "suspended"};
     struct exporter *x = data;
     struct pr_buf name = {0};
-    bool held = strcmp(cli_stored_queue(m), "hold") == 0;
     bool noted = false;
     for (size_t i = 0; i < PR_ARRAY_LEN(queues); i++) {
         pr_buf_printf(&name, "%s.%s", cli_api_str(m, "id"), queues[i]);
         noted |= faccessat(x->dir, pr_buf_cstr(&name), F_OK, 0) == 0;
         pr_buf_clear(&name);
     }
-    pr_buf_printf(&name, "%s.%s", cli_api_str(m, "id"), queues[held]);
+    pr_buf_printf(&name, "%s.%s", cli_api_str(m, "id"), queue_of(m));
     int code = noted || mknodat(x->dir, pr_buf_cstr(&name), S_IFREG | 0600, 0) == 0 ? CLI_OK : failed(x, errno);
     pr_buf_fini(&name);
     return code;
@@ -73,7 +81,7 @@ static int only_count(void *data, const json_t *m)
         cli_summary_leave(x->left, cli_api_str(m, "id"), obstacle(m));
     } else {
         x->messages++;
-        x->held += strcmp(cli_stored_queue(m), "hold") == 0;
+        x->held += strcmp(queue_of(m), "deferred") != 0;
     }
     return CLI_OK;
 }
@@ -152,7 +160,7 @@ static int move_to_queue(const struct exporter *x, const struct spool_entry *e, 
     struct pr_buf dir = {0};
     pr_buf_printf(&id, "%05X%llX", (unsigned)(st->st_ctim.tv_nsec / 1000), (unsigned long long)st->st_ino);
     pr_buf_printf(&dir, "deferred/%c", id.ptr[0]);
-    const char *to = strcmp(e->queue, "hold") == 0 ? "hold" : pr_buf_cstr(&dir);
+    const char *to = strcmp(e->queue, "deferred") != 0 ? "hold" : pr_buf_cstr(&dir);
     int fd = cli_spool_dir(&x->spool, to, true);
     int err =
         fd >= 0 && fchown(fd, st->st_uid, (gid_t)-1) == 0 ? cli_spool_move(&x->spool, e, to, pr_buf_cstr(&id)) : errno;
@@ -183,7 +191,7 @@ static int publish(struct exporter *x, const struct spool_entry *e)
     if (err != 0)
         return failed(x, err);
     x->messages++;
-    x->held += strcmp(e->queue, "hold") == 0;
+    x->held += strcmp(e->queue, "deferred") != 0;
     return CLI_OK;
 }
 

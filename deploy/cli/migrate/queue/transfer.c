@@ -6,6 +6,7 @@
 #include "common/base/hex.h"
 #include "common/conf/parse/value.h"
 #include "common/mail/mime/header.h"
+#include "common/mail/rewrite/written.h"
 #include "common/mail/smtp/command.h"
 #include "deploy/cli/base/cli.h"
 #include "deploy/cli/base/smtp_client.h"
@@ -46,6 +47,8 @@ static struct pr_slice key_of(struct transfer *t, struct pr_slice part)
     unsigned char *key = pr_arena_alloc(&t->arena, SHA256_DIGEST_LENGTH);
     pr_buf_append(&b, t->digest, sizeof t->digest);
     pr_buf_add(&b, part);
+    if (t->job->again)
+        pr_buf_le64(&b, t->job->st.st_ino); /* the same until the file has been moved for good */
     (void)SHA256((const unsigned char *)b.ptr, b.len, key);
     pr_buf_fini(&b);
     return pr_slice(key, MAIL_IMPORT_KEY_LEN);
@@ -125,6 +128,8 @@ static bool deliver(struct transfer *t, const struct smtp_envelope *e, struct pr
         result->touched |= !rejected && strcmp(r.stage, "end of data") == 0;
         pr_buf_clear(&result->why);
         pr_buf_printf(&result->why, "%s: %s", r.stage, answered ? pr_buf_cstr(&r.reply) : r.why);
+        if (r.accepted && tries == 1 && pr_slice_iends(pr_buf_slice(&r.reply), PR_SLICE_LIT(MAIL_IMPORT_KNOWN)))
+            result->known = true;
         pr_buf_fini(&r.reply);
         if (r.accepted || (rejected && at_rcpt))
             return true;
@@ -187,7 +192,9 @@ static bool send_report(struct transfer *t, enum mail_dsn_kind kind, const struc
         pr_buf_len32(&b, rcpts[i]->address);
     const struct mail_import m = {.key = key_of(t, pr_buf_slice(&b)),
                                   .arrival = {cli_wall_ms()},
-                                  .is = {[MAIL_IMPORT_SUBMITTED] = true, [MAIL_IMPORT_UNEXPANDED] = true},
+                                  .is = {[MAIL_IMPORT_SUBMITTED] = true,
+                                         [MAIL_IMPORT_UNEXPANDED] = true,
+                                         [MAIL_IMPORT_REQUIRETLS] = t->f->requiretls},
                                   .texts = {[MAIL_IMPORT_HOLD] = t->import.texts[MAIL_IMPORT_HOLD]}};
     pr_hex_write(m.key.ptr, m.key.len, id);
     const struct mail_dsn dsn = {.kind = kind,
@@ -389,7 +396,8 @@ static void describe(struct transfer *t)
                               .is = {[MAIL_IMPORT_WARNED] = f->warned,
                                      [MAIL_IMPORT_SUBMITTED] = is_submitted(t),
                                      [MAIL_IMPORT_UNEXPANDED] = is_new || awaits_aliases(f),
-                                     [MAIL_IMPORT_NEW] = is_new}};
+                                     [MAIL_IMPORT_NEW] = is_new,
+                                     [MAIL_IMPORT_REQUIRETLS] = f->requiretls}};
     memcpy(m->texts, f->texts, sizeof m->texts);
     t->result->held = strcmp(queue, "hold") == 0;
     m->texts[MAIL_IMPORT_HOLD] = pr_slice_str(t->result->held ? "on hold in Postfix" : "");
@@ -401,6 +409,8 @@ static void describe(struct transfer *t)
                                          .ret = f->ret,
                                          .smtputf8 = f->smtputf8,
                                          .arrival = m->arrival};
+    if (!f->cleaned && pr_mail_is_daemon(t->envelope.sender, pr_slice_str(t->origin)))
+        t->envelope.sender = PR_SLICE_LIT("");
 }
 
 static bool check(struct transfer *t)

@@ -16,6 +16,7 @@ struct transfer_job {
     const struct pr_hostport *to; /* NULL: a dry run */
     uint64_t patience_ms;         /* for so long a temporary failure is tried again */
     const struct spool_entry *entry;
+    bool again; /* although the cluster knows it */
     struct stat st;
     struct queue_file file;
     struct pr_buf log; /* its files in bounce/ and trace/ */
@@ -24,6 +25,7 @@ struct transfer_job {
 struct transfer_result {
     size_t recipients, finished, returned, reports;
     bool held;
+    bool known;        /* the cluster has had it, or a part of it, before */
     bool touched;      /* the queue has a part of it, or may have */
     bool unavailable;  /* the failure is not this message's */
     struct pr_buf why; /* of the failure; the caller frees it */
