@@ -376,11 +376,12 @@ def test_a_hanging_user_stops_nobody_else(site):
         first = site.submit([f"{slow}@ours.example", f"{beside}@ours.example"])
         wait_until(lambda: mbox(site, beside))
         ids = [send(site, slow, sender=f"a@sender{i}.example") for i in range(30)]
-        wait_until(lambda: str(site.messages()).count("Earlier deliveries") >= len(ids) - 1, 30, "all but one deferred")
+        wait_until(lambda: str(site.messages()).count("earlier local deliveries") >= len(ids) - 1, 30, "all but one wait")
         for _ in range(10):
             send(site, later)
         wait_until(lambda: len(mbox(site, later)) == 10)
-    gone(site, first)
+    for id_ in [first, *ids]:  # a failed attempt would wait for an hour
+        gone(site, id_)
 
 
 def test_orders_come_from_the_deliverer_only(site):

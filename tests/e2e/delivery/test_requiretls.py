@@ -78,3 +78,13 @@ def test_tls_required_no(strict):
     submit(strict, "goes@plain.example", params="", content=mail(extra="TLS-Required: No\r\n"))
     assert not strict.plain.one("goes@plain.example").session.tls
     assert not [t for t in strict.plain.all() if "waits@plain.example" in t.rcpts]
+
+
+def test_tls_required_no_does_not_expose_a_password(box):
+    smarthost = box.new_sink(host=box.host(), extensions=["AUTH PLAIN"], strict=False)
+    hop = f"[{smarthost.host}]:{smarthost.port}"
+    box.start(config={"routes": [{"domain": "*", "via": hop}], "tables": [{"name": "logins", "entries": [f"{hop} office:secret"]}],
+                      "delivery": {"tls": "required", "credentials_table": "logins", "credentials_tls": "optional"}})
+    box.submit(content=mail(extra="TLS-Required: No\r\n"))
+    wait_until(lambda: box.messages(state="scheduled"))
+    assert smarthost.sessions and not [c for s in smarthost.sessions for c in s.commands if "AUTH" in str(c)]

@@ -79,6 +79,8 @@ def describe(probe, place, text):
 
 
 class Site(LocalBox):
+    patience = 20  # seconds, for copies that are missing when the queue is at rest
+
     def __init__(self, setup, users=()):
         super().__init__(setup, users)
         a, host = self.accounts, f"127.53.{random.randrange(256)}.{random.randrange(1, 255)}"
@@ -108,10 +110,13 @@ class Site(LocalBox):
                            stdin=subprocess.DEVNULL, env=sanitizer_env(self.dir, "command"))
         assert r.returncode == 0, f"{argv}: {r.returncode}\n{r.stdout}{r.stderr}"
 
+    def files(self):
+        return {path.name: path.read_text() for path in (SETUPS / self.name).iterdir()}
+
     def install(self):
         texts = collections.defaultdict(str)
-        for path in [*(SETUPS / "common").iterdir(), *(SETUPS / self.name).iterdir()]:
-            texts[path.name] += re.sub("@([A-Z]+)@", lambda m: str(self.values.get(m[1], m[0])), path.read_text())
+        for name, text in [*((path.name, path.read_text()) for path in (SETUPS / "common").iterdir()), *self.files().items()]:
+            texts[name] += re.sub("@([A-Z]+)@", lambda m: str(self.values.get(m[1], m[0])), text)
         for name, text in texts.items():
             os.utime(self.accounts.write(f"conf/{name}", text), (1, 1))  # Postfix waits while a file is new
         for name in re.findall(r"hash:\$config_directory/(\w+)", texts["main.cf"]):
@@ -121,9 +126,18 @@ class Site(LocalBox):
         for name, path in self.private.items():
             (self.spool / "private" / name).symlink_to(path)
 
+    def sent(self):
+        return [(f"<{t.sender}> to <{to}>", t.content.decode().replace("\r\n", "\n"))
+                for t in self.world.all() for to in t.rcpts]
+
+    def describe(self, probe, place, text):
+        return describe(probe, place, text)
+
+    def submit(self, probe, subject):
+        return probe.send(self.values[probe.port], subject)
+
     def copies(self, server, probes):
-        found = [(f"<{t.sender}> to <{to}>", t.content.decode().replace("\r\n", "\n"))
-                 for t in self.world.all() for to in t.rcpts]
+        found = self.sent()
         for top in self.mailboxes:
             for path in pathlib.Path(top).rglob("*"):
                 if path.parent.name != "tmp" and not path.name.startswith("dovecot") and path.is_file():
@@ -133,7 +147,7 @@ class Site(LocalBox):
         result = collections.defaultdict(list)
         for place, text in found:
             if number := re.search(rf"Subject: .*{server}-(\d+)", text):
-                result[int(number[1])].append(describe(probes[int(number[1])], place, text))
+                result[int(number[1])].append(self.describe(probes[int(number[1])], place, text))
         return {n: sorted(all_) for n, all_ in result.items()}
 
     def observe(self, server, probes, is_busy):
@@ -146,16 +160,16 @@ class Site(LocalBox):
             looks.append(is_busy())
             return not any(looks[-8:])
         looks = [True]
-        replies = [p.send(self.values[p.port], f"{server}-{n}") for n, p in enumerate(probes)]
+        replies = [self.submit(p, f"{server}-{n}") for n, p in enumerate(probes)]
         wait_until(at_rest, 40, f"{server} has delivered what it can")
         with contextlib.suppress(Deadline):  # the comparison says what is missing
-            wait_until(complete, 20)
+            wait_until(complete, self.patience)
         got = self.copies(server, probes)
         return [(r, got.get(n, [])) for n, r in enumerate(replies)]
 
     def in_postfix(self, probes):
         def is_busy():
-            return any(files for queue in ("incoming", "active") for _, _, files in os.walk(self.spool / queue))
+            return any(files for queue in ("maildrop", "incoming", "active") for _, _, files in os.walk(self.spool / queue))
         self.install()
         master = Process("postfix", self.accounts.command(["/usr/lib/postfix/sbin/master", "-c", self.conf, "-s"]), self.dir)
         master.start()

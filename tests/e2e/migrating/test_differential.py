@@ -86,8 +86,8 @@ def test_unix_users_with_procmail(own):
         a.write(f"home/{name}/.forward", text.replace("DIR", site.dir) + "\n", name)
     copies = {"bob": 1, "Ann": 1, "ann+lists": 1, "bob+work": 1, "bob+play": 1,
               "friends": 2, "noreply": 0, "archive": 1, "refuser": 1, "busy": 0,
-              "stale": 1, "away": 1, "copy": 2, "ping": 1, "piper+x": 1, "filer": 2, "chain": 1, "gone": REJECTED}
-    aliases = {"postmaster": 1, "root+lists": 1, "staff": 3, "team": 3, "both": 2}
+              "stale": 1, "away": 1, "copy": 2, "ping": 1, "piper+x": 1, "filer": 2, "gone": REJECTED}
+    aliases = {"postmaster": 1, "root+lists": 1, "staff": 3, "team": 3, "both": 2, "chain": 1}
     compare(site, [
         *(Probe(f"{name}@ours.example", n, renamed=True) for name, n in aliases.items()),
         Probe("root@ours.example", intended="Delivered-To names the final mailbox"),

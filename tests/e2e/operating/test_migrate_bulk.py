@@ -1,5 +1,6 @@
 """migrate powermta and migrate kumomta: the result passes the check, sends as the original would, and the report lacks no line."""
 
+import base64
 import json
 import os
 import re
@@ -9,7 +10,7 @@ import pytest
 import yaml
 
 from harness.cli import Cli
-from harness.smtp import mail
+from harness.smtp import Smtp, mail
 from harness.wait import wait_until
 
 POWERMTA = r"""host-name mail.src.example
@@ -135,12 +136,57 @@ def test_powermta(box):
     wait_until(lambda: "6/min" in Cli(box).run("backoff", "list").stdout, 30)
 
 
+def test_powermta_clients_and_black_holes(box):
+    hole = box.new_sink(host=box.host())
+    text = f"""smtp-listener 127.0.0.1:{box.listen_port}
+<source 127.0.0.9>
+    always-allow-relaying no
+</source>
+<source 127.0.0.0/28>
+    always-allow-relaying yes
+    process-x-virtual-mta yes
+</source>
+<source 0/0>
+    allow-unencrypted-plain-auth yes
+</source>
+<source apps>
+    always-allow-relaying yes
+</source>
+<smtp-user shop>
+    password s3cret-word
+    source apps
+</smtp-user>
+{VIRTUAL_MTA.format("live", "127.0.0.3")}<virtual-mta trial>
+    smtp-source-host 127.0.0.4 trial.src.example
+    <domain *>
+        smtp-hosts [{hole.host}]:{hole.port}
+    </domain>
+</virtual-mta>
+<domain never.example>
+    type discard
+</domain>
+"""
+    _, config = migrate(box, "powermta", {"config": text}, 0)
+    box.start(config=config)
+    for to, pool in (("a@dest.example", "trial"), ("b@never.example", "live"), ("c@dest.example", "live")):
+        box.submit(to, mail(extra=f"x-virtual-mta: {pool}\r\n"))
+    box.queue_empty()
+    assert [[t.rcpts for t in sink.all()] for sink in (hole, box.sink)] == [[["a@dest.example"]], [["c@dest.example"]]]
+    for client in ("127.0.0.9", "127.0.0.16"):
+        with Smtp(box.address, source=client) as c:
+            c.expect("MAIL FROM:<a@src.example>", 250)
+            assert c.cmd("RCPT TO:<d@dest.example>").code >= 500
+            c.expect("RSET", 250)
+            c.expect("AUTH PLAIN " + base64.b64encode(b"\0shop\0s3cret-word").decode(), 235)
+            c.message("a@src.example", "d@dest.example", mail())
+
+
 def test_kumomta(box):
     _, config = migrate(box, "kumomta", {"a.toml": KUMOMTA, "b.toml": "[default]\nconnection_limit = 30\n"}, 0, "utf-16", "\r\n")
     assert limits(config)["*"] == {"connections_per_source": 30, "rate_per_source": "1000/h", "connections": 30}
     assert limits(config)["big-mail"]["connections_per_source"] == 10
     assert config["pools"] == [{"name": "main", "sources": ["ip-1:2"], "tenants": ["shop", "default"]}]
-    assert config["queue"]["retry"] == ["5m", "10m", "15m"]
+    assert config["queue"]["retry"] == ["5m", "10m", "15m"] and config["delivery"]["mta_sts"]["enabled"]
     assert config["delivery"]["tls_policies"] == [{"destination": "bank.example", "mode": "verified"}]
     assert Path(config["dkim"]["keys"][0]["key_file"]).read_text() == Path(box.dir, "dkim.pem").read_text()
     for reply in ("421 [TS03] later", "451 easy does it"):
@@ -160,7 +206,8 @@ BAD = {
 def test_a_bad_line_costs_that_line(box, product):
     name, lines, bad = BAD[product]
     items, config = migrate(box, product, {name: "\n".join(lines)}, 7)
-    assert impossible(items) == bad and limits(config)["*"] == {"messages_per_connection": 7} and "routes" not in config
+    assert impossible(items) == bad and limits(config)["*"] == {"messages_per_connection": 7}
+    assert all(route["via"].startswith("error:4.") for route in config.get("routes", []))  # its mail waits
     assert Cli(box).run("migrate", product, "absent", "--dry-run", config=False).returncode == 1
 
 

@@ -93,9 +93,10 @@ def test_the_report_has_all_that_postconf_lists(etc):
     listed = [line.split()[0] for option in ("-n", "-P") for line in postfix_says("-c", etc, option).splitlines()]
     listed += ["/".join(line.split()[:2]) for line in postfix_says("-c", etc, "-M").splitlines()]
     assert set(c.results) == set(listed) - {"config_directory"}
-    assert [n for n, r in c.results.items() if r == "not_possible"] == ["confirm_delay_cleared", "127.0.0.1:2587/inet/smtpd_timeout"]
+    assert [n for n, r in c.results.items() if r == "not_possible"] == ["confirm_delay_cleared"]
+    assert [x.get("timeout") for x in c.config["ingress"]["listeners"]] == [None, "9s"]
     assert (c.code, c.results["mua"], c.results["biff"]) == (7, "carried_over", "not_needed")
-    assert c.config["delivery"] == {"tls": "none", "tls_ca_dir": "/etc/ssl/certs"}
+    assert c.config["delivery"] == {"tls": "none", "tls_ca_dir": "/etc/ssl/certs", "tls_required_header": False}
     assert (c.config["queue"]["delay_warning"], c.config["rewrite"]["recipient_delimiter"]) == (0, "")
 
 
@@ -281,5 +282,49 @@ postscreen_dnsbl_sites = list.example=127.0.0.[2..4]*3, list.example=127.0.0.9*-
 def test_a_rate_delay_slows_only_its_transport(etc):
     converted = Converted(etc, "mydestination = test.example\nsmtp_transport_rate_delay = 5s\n", MASTER + "local unix - n n - - local\n")
     limits = {entry["destination"]: (entry["total_rate"], entry["connections"]) for entry in converted.config["limits"]}
-    assert (converted.code, limits["*"], limits["local"]) == (0, ("12/min", 1), ("unlimited", 20))
+    assert (converted.code, limits) == (0, {"*": ("12/min", 1)})  # Unix users have limits of their own
     assert "12/min" in postrider("-c", converted.out / "postrider.yaml", "config", "show").stdout
+
+
+def test_the_report_begins_with_what_changes_mail(etc):
+    master = MASTER + "".join(f"127.0.0.1:{port} inet n - n - - smtpd -o strict_8bitmime=yes\n" for port in range(2530, 2540))
+    c = Converted(etc, "default_destination_concurrency_failed_cohort_limit = 3\n", master)
+    lost = [item for item in c.report["items"] if item["result"] == "not_possible"]
+    assert sum(item["changes_mail"] for item in lost) == 10
+    first = (c.out / "migration-report.txt").read_text().split("Not possible:\n")[1].split("\n\n")[0]
+    assert first.count(next(item["text"] for item in lost if item["changes_mail"])) == 1 and "cohort" not in first
+
+
+def test_a_text_that_differs_from_its_index(etc):
+    main = "virtual_alias_maps = hash:$config_directory/virtual\n"
+    subprocess.run(["/usr/sbin/postmap", write(etc, "virtual", "a@b.example  C@d.example, e@d.example\n")], check=True)
+    assert Converted(etc, main).code == 0
+    write(etc, "virtual", "a@b.example other@d.example\n")
+    Path(etc, "out").rename(Path(etc, "first"))
+    assert Converted(etc, main).results["virtual_alias_maps"] == "not_possible"
+
+
+def test_aliases_as_0_3_0_converted_them_get_a_warning(etc):
+    write(etc, "aliases", "sales: root\n")
+    master = MASTER + "local unix - n n - - local\n"
+    c = Converted(etc, "mydestination = $myhostname\nmyorigin = ours.example\nalias_maps = hash:$config_directory/aliases\n", master)
+    file = c.out / "postrider.yaml"
+    assert "local.aliases" not in postrider("config", "check", file).stdout
+    c.config["rewrite"]["aliases"] = c.config["local"].pop("aliases")
+    file.write_text(yaml.safe_dump({**c.config, "written_for": "0.3.0"}))
+    done = postrider("config", "check", file)
+    assert done.returncode == 0 and "move the tables to local.aliases" in done.stdout + done.stderr
+
+
+def test_replies_of_blocklists_and_strict_smtputf8(box, etc):
+    box.dns.zone("20.0.0.127.list.example A 127.0.0.2")
+    write(etc, "replies", "list.example 550 5.7.1 $rbl_class $rbl_what is in $rbl_domain${rbl_reason?; $rbl_reason}\n")
+    start(box, etc, "default_transport = $sink\nmynetworks = 127.0.0.0/8\nsmtpd_client_restrictions = reject_rbl_client list.example\n"
+                    "rbl_reply_maps = hash:$config_directory/replies\n", ["-o strict_smtputf8=yes"])
+
+    def reply(listener, client, rcpt):
+        with Smtp((f"127.0.0.{listener}", box.listen_port), source=f"127.0.0.{client}") as s:
+            return [s.cmd("MAIL FROM:<a@src.example>"), s.cmd(f"RCPT TO:<{rcpt}>")][-1]
+
+    assert str(reply(1, 20, "a@else.example")) == "550 5.7.1 Client host 127.0.0.20 is in list.example"
+    assert [reply(listener, 21, "jörg@else.example").code // 100 for listener in (1, 2)] == [2, 5]

@@ -297,6 +297,36 @@ def test_export_and_round_trip(new):
     assert t.body == BODY.encode() and (t.sender_params["ENVID"], t.sender_params["RET"]) == ("e0", "HDRS")
 
 
+def test_suspended_mail_leaves_on_hold_and_known_mail_is_named(new):
+    cli, real, copy = Cli(new), f"{new.dir}/real", f"{new.dir}/copy"
+    cli.ok("tenant", "suspend", "abuser")
+    new.submit("victim@dest.example", mail(extra="X-Tenant: abuser\r\n"), sender="abuser@src.example")
+    cli.ok("queue", "export", real, "--sender", "abuser@src.example", "--yes")
+    assert len(os.listdir(f"{real}/hold")) == 1
+    shutil.copytree(real, copy)
+    assert cli.json("migrate", "queue", copy)["messages"] == 1
+    cli.ok("msg", "delete", "--sender", "abuser@src.example", "--yes")
+    counts = cli.json("migrate", "queue", real)
+    assert (counts["messages"], counts["known"]) == (0, 1) and not new.messages(sender="abuser@src.example")
+    assert cli.json("migrate", "queue", real, "--again")["messages"] == len(new.messages(sender="abuser@src.example")) == 1
+
+
+def test_requiretls_is_imported(new):
+    def record(kind, text):
+        return kind + bytes([len(text)]) + text.encode()
+
+    envelope = record(b"T", f"{int(time.time())} 0") + record(b"S", "boss@src.example") + record(b"R", "secret@dest.example")
+    content = record(b"N", "Subject: secret") + record(b"N", "")
+    size = record(b"C", " ".join(f"{n:15}" for n in (len(content), 97 + len(envelope) + 2, 1, 0, len(content), 1 << 5)))
+    file = Path(new.dir, "strict/incoming/A1B2C3D4E2")
+    file.parent.mkdir(parents=True)
+    file.write_bytes(size + envelope + record(b"M", "") + content + record(b"X", "") + record(b"E", ""))
+    file.chmod(0o700)
+    Cli(new).ok("migrate", "queue", f"{new.dir}/strict")
+    wait_until(lambda: "5.7.30" in new.log("deliverer").text())
+    assert not new.sink.all("secret@dest.example")
+
+
 # ---- kills
 
 
@@ -350,7 +380,7 @@ def test_killed_ten_times():
             wait_until(lambda: len(c.sink.all()) >= n - held, 60 + n // 20, poll=0.5)
             for name in os.listdir(done):  # as if the queue were restored from a backup, which changes the ids
                 os.rename(f"{done}/{name}", f"{old.spool}/incoming/F{name.split('.')[0]}")
-            assert cli.json("migrate", "queue", old.spool, timeout=60 + n // 20)["messages"] == n
+            assert cli.json("migrate", "queue", old.spool, timeout=60 + n // 20)["known"] == n
             assert len(c.sink.all()) == n - held
             cli.ok("msg", "release", "--all", "--yes", "--timeout", "5m", timeout=300)
             wait_until(lambda: len(c.sink.all()) >= n, 60 + n // 20, poll=0.5)

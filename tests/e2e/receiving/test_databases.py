@@ -107,6 +107,19 @@ def test_queries_of_postfix(server, tmp_path):
     assert r.returncode == 5 and "more than 1 values" in r.stderr, r.stderr
 
 
+def test_a_late_error_is_a_failure(server, tmp_path):
+    if server.type == "mysql":
+        nothing = "SELECT goto FROM alias WHERE address = a"
+        server.sql(f"USE postfix;\nDELIMITER //\nCREATE PROCEDURE broken(a text) BEGIN {nothing}; SELECT a FROM gone; END//\n"
+                   f"CREATE PROCEDURE second(a text) BEGIN {nothing}; SELECT 'found'; END//\n"
+                   "GRANT EXECUTE ON postfix.* TO postfix@localhost//")
+        t = Tables(tmp_path, [table(server, name, f"CALL {name}('%s')") for name in ("broken", "second")])
+        assert t.run("table", "query", "broken", "x").returncode == 5 and t.get("second", "x") == "found"
+    two = "SELECT (SELECT maildir FROM mailbox WHERE username = 'anna' AND active = 1) FROM alias WHERE address = '%s'"
+    r = Tables(tmp_path, [table(server, "two", two)]).run("table", "query", "two", "info@shop.example")
+    assert r.returncode == 5 and "more than" in r.stderr, r.stderr
+
+
 def test_keys_are_data(server, tmp_path):
     t = Tables(tmp_path, [table(server, "aliases", ALIASES),
                           table(server, "echo", "SELECT CAST('%s' AS char(200))" if server.type == "mysql" else "SELECT '%s'")])

@@ -1,0 +1,123 @@
+"""Drawn Postfix configurations behave alike in Postfix and, converted, in Postrider.
+
+POSTRIDER_SEEDS=FIRST-LAST chooses other seeds; the soak test takes 300."""
+
+import collections
+import contextlib
+import email
+import os
+import pathlib
+import random
+import re
+import shutil
+import subprocess
+
+import pytest
+
+from harness import tls
+from harness.accounts import DAEMONS, needs_accounts
+from harness.differential import Site
+from harness.drawn import DOMAINS, HOST, USERS, Drawn
+from harness.smtp import Reply, mail
+
+pytestmark = [
+    needs_accounts,
+    pytest.mark.deadline(200),
+    pytest.mark.skipif(not shutil.which("postmap"), reason="Postfix is not installed"),
+]
+FIRST, LAST = map(int, os.environ.get("POSTRIDER_SEEDS", "1-300" if os.environ.get("POSTRIDER_SOAK") else "1-4").split("-"))
+FIELDS = ("Return-Path", "From", "Cc", "Bcc", "X-Topic", "X-Seen")
+
+
+class DrawnSite(Site):
+    patience = 4
+
+    def __init__(self, drawn):
+        super().__init__("drawn", [*USERS, "vmail"])
+        self.drawn, a = drawn, self.accounts
+        net = f"127.54.{random.randrange(256)}.{random.randrange(1, 80) * 3}".rsplit(".", 1)
+        hosts = {name: f"{net[0]}.{int(net[1]) + i}" for i, name in enumerate(("NEAR", "PLAIN", "DOWN"))}
+        self.values.update(hosts, VMAIL=a.uid["vmail"])
+        self.world.tls = tls.server_context(self.values["CERT"], self.values["KEY"])
+        self.servers = {"world": self.world}
+        for name, context in (("NEAR", self.world.tls), ("PLAIN", None)):
+            self.servers[name] = self.new_sink(host=hosts[name], port=25, strict=False, rules=self.world.rules, tls=context)
+        self.dns.mx("hub.example", (10, "mx.hub.example", hosts["NEAR"]))
+        for domain in (*DOMAINS, HOST):
+            self.dns.mx(domain, (10, "mx." + domain, self.world.host))
+        for name, text in drawn.forwards.items():
+            a.write(f"home/{name}/.forward", text + "\n", name)
+        a.mounts["/etc/postfix/main.cf"] = a.write("main.cf", f"alternate_config_directories = {self.conf}\n")
+        a.folder("submit", DAEMONS, 0o3733)
+        pathlib.Path(a.folder("links"), "sendmail").symlink_to(f"{self.dir}/bin/postrider")
+        self.enclose()
+
+    def base(self):
+        return {**super().base(), "sendmail": {"spool": f"{self.dir}/submit"}}
+
+    def files(self):
+        return self.drawn.files()
+
+    def use_sendmail(self, command):
+        self.accounts.write("sendmail", f'#!/bin/sh\n{command} "$@"\n', mode=0o755)
+
+    def submit(self, probe, subject):
+        if probe.port != "sendmail":
+            return super().submit(probe, subject)
+        text = mail(subject, "hello\r\n", "ann", extra=probe.field and probe.field + "\r\n")
+        argv = [f"{self.dir}/sendmail", "-oi", "-f", probe.sender or "<>", "--", *probe.to.split()]
+        done = subprocess.run(self.accounts.command(argv), input=text, check=False)
+        return [Reply(250 if done.returncode == 0 else 550, [""])]
+
+    def bounced_in_postfix(self):
+        log = pathlib.Path(self.dir, "maillog").read_text()
+        failed = set(re.findall(r"(\w+): to=.* status=bounced", log))
+        return {int(n) for queue_id, n in re.findall(r"(\w+): message-id=<postfix-(\d+)", log) if queue_id in failed}
+
+    def sent(self):
+        return [
+            (f"<{t.sender}> to <{to}> at {name}, TLS {bool(t.session.tls)}, by {t.session.helo}", t.content.decode().replace("\r\n", "\n"))
+            for name, sink in self.servers.items()
+            for t in sink.all()
+            for to in t.rcpts
+        ]
+
+    def describe(self, probe, place, text):
+        m = email.message_from_string(text)
+        if m.get_content_type() == "multipart/report":
+            return f"a report: {place}".lower()
+        fields = [f"{name}: {value.strip('<>')}" for name in FIELDS for value in m.get_all(name, [])]
+        return " | ".join([place, *fields]).lower()
+
+
+def agree(theirs, ours, given_up):
+    """Where Postfix makes two equal copies, one will do. What it accepts and then gives up, Postrider may refuse."""
+    (said, got), (we_said, we_got) = theirs, ours
+    if given_up and any(a.code == 250 and b.code >= 500 for a, b in zip(said, we_said)):
+        return True
+    more = [c for c in collections.Counter(we_got) - collections.Counter(got) if not c.startswith("a report")]
+    return [r.code // 100 for r in said] == [r.code // 100 for r in we_said] and set(got) == set(we_got) and not more
+
+
+@pytest.mark.parametrize("seed", range(FIRST, LAST + 1))
+def test_a_drawn_configuration(seed):
+    drawn = Drawn(seed)
+    with contextlib.closing(DrawnSite(drawn)) as site:
+        for probe in drawn.probes:
+            probe.expected = 0
+        site.use_sendmail(f"exec /usr/sbin/sendmail -C {site.conf}")
+        theirs = site.in_postfix(drawn.probes)
+        bounced = site.bounced_in_postfix()
+        for probe, seen in zip(drawn.probes, theirs):
+            probe.expected = len(set(seen[1]))
+        site.use_sendmail(f"POSTRIDER_CONFIG={site.config_path} exec {site.dir}/links/sendmail")
+        ours = site.in_postrider(drawn.probes)
+    discards = "DISCARD" in "".join(drawn.files().values())
+    faults = [
+        "\n    ".join([str(p), f"Postfix:   {a[0]}", *a[1], f"Postrider: {b[0]}", *b[1]])
+        for n, (p, a, b) in enumerate(zip(drawn.probes, theirs, ours))
+        if not agree(a, b, n in bounced or (discards and not a[1]))
+    ]
+    if faults:
+        files = [f"--- {name}\n{text.rstrip()}\n" for name, text in {**drawn.files(), **drawn.forwards}.items()]
+        pytest.fail("".join(files) + "\n".join(faults), pytrace=False)
