@@ -13,9 +13,10 @@ enum { DEPTH_MAX = 100, MEMBERS_MAX = 20000 };
 struct expansion {
     struct local_job *job;
     struct pr_table_reader *reader;
-    struct pr_map seen;    /* addresses in lower case, and the names of nested aliases */
+    struct pr_map seen;    /* members by member_key, and the names of nested aliases */
     struct pr_map covered; /* those of them that get their copy by an alias with a delivery of its own */
     struct pr_buf lines;
+    bool owned;        /* the first alias has an owner */
     const char *fault; /* a reply's text */
 };
 
@@ -106,9 +107,12 @@ static bool find_alias(struct expansion *x, const char *name, struct alias *ret)
     return strcmp(ret->name, name) != 0 && has_key(x, ret->name, &ret->value);
 }
 
-static struct pr_slice folded(struct expansion *x, struct pr_slice mailbox)
+/* A local user is the same in each domain, unless the member is rewritten again. */
+static struct pr_slice member_key(struct expansion *x, struct pr_slice mailbox)
 {
-    return pr_slice(pr_arena_lower(&x->job->arena, mailbox), mailbox.len);
+    const char *name = x->owned ? NULL : local_name(x, mailbox);
+    return name != NULL ? pr_arena_format(&x->job->arena, "%s@", name)
+                        : pr_slice_str(pr_arena_lower(&x->job->arena, mailbox));
 }
 
 /* Only members without an alias, so two aliases never leave each other out. */
@@ -119,13 +123,13 @@ static void cover(struct expansion *x, const struct alias *a)
     for (struct pr_slice member; (member = pr_mail_alias_next(&rest)).len > 0;)
         if (pr_mail_alias_kind(member) == MAIL_ALIAS_ADDRESS &&
             !find_alias(x, local_name(x, mailbox_of(x, member)), &other))
-            (void)pr_map_put_str(&x->covered, folded(x, mailbox_of(x, member)), x);
+            (void)pr_map_put_str(&x->covered, member_key(x, mailbox_of(x, member)), x);
 }
 
-static void expand(struct expansion *x, const struct alias *a, bool owned);
+static void expand(struct expansion *x, const struct alias *a);
 
 /* False: the member is a recipient itself. */
-static bool expand_nested(struct expansion *x, const struct alias *above, const char *name, bool owned)
+static bool expand_nested(struct expansion *x, const struct alias *above, const char *name)
 {
     struct alias nested = {.above = above, .depth = above->depth + 1};
     if (!find_alias(x, name, &nested) || has_owner(x, nested.name))
@@ -138,11 +142,11 @@ static bool expand_nested(struct expansion *x, const struct alias *above, const 
         if (strcmp(a->name, nested.name) == 0 || nested.depth > DEPTH_MAX)
             x->fault = "The aliases form a loop";
     if (pr_map_put_str(&x->seen, pr_slice_str(nested.name), x) == NULL)
-        expand(x, &nested, owned);
+        expand(x, &nested);
     return true;
 }
 
-static void expand(struct expansion *x, const struct alias *a, bool owned)
+static void expand(struct expansion *x, const struct alias *a)
 {
     struct pr_slice rest = pr_slice_str(a->value);
     for (struct pr_slice member; x->fault == NULL && (member = pr_mail_alias_next(&rest)).len > 0;) {
@@ -151,16 +155,31 @@ static void expand(struct expansion *x, const struct alias *a, bool owned)
         struct pr_slice mailbox = mailbox_of(x, member);
         const char *name = local_name(x, mailbox);
         bool itself = is_itself(x, a, member, name);
-        if ((itself || member.ptr[0] == '\\' || !expand_nested(x, a, name, owned)) &&
-            pr_map_put_str(&x->seen, folded(x, mailbox), x) == NULL)
+        if ((itself || member.ptr[0] == '\\' || !expand_nested(x, a, name)) &&
+            pr_map_put_str(&x->seen, member_key(x, mailbox), x) == NULL)
             pr_buf_printf(&x->lines, "%c%.*s\n",
-                          itself                  ? 'S'
-                          : name == NULL || owned ? 'F'
-                                                  : 'L',
+                          itself                     ? 'S'
+                          : name == NULL || x->owned ? 'F'
+                                                     : 'L',
                           PR_SLICE_ARG(mailbox));
         if (pr_map_count(&x->seen) > MEMBERS_MAX)
             x->fault = "The alias has too many members";
     }
+}
+
+static void add_owner(struct expansion *x, const char *name, struct pr_buf *out)
+{
+    struct mail_rewrite_rules rules;
+    size_t n = 0;
+    pr_config_rewrite_rules(x->job->host->config, &rules);
+    struct pr_slice owner = mailbox_of(x, pr_arena_format(&x->job->arena, "owner-%s", name));
+    struct mail_rewrite *w = pr_mail_rewrite_new(&rules, MAIL_REWRITE_SENDER, owner, true);
+    if (pr_table_rewrite(x->reader, w) == MAIL_REWRITE_DONE)
+        owner = pr_mail_rewrite_results(w, &n)[0];
+    else
+        x->fault = "The alias's owner cannot be rewritten: see postrider table check";
+    pr_buf_printf(out, "O%.*s\n", PR_SLICE_ARG(owner));
+    pr_mail_rewrite_free(w);
 }
 
 /* The result is a reply, or "=" and lines: O owner, S the recipient itself, L a local member, F any other. */
@@ -168,14 +187,13 @@ static void list_members(struct local_job *j, const void *data, struct pr_buf *o
 {
     const struct alias *a = data;
     struct expansion x = {.job = j, .reader = pr_table_reader_new(j->host->config)};
-    bool owned = has_owner(&x, a->name);
+    x.owned = has_owner(&x, a->name);
     pr_buf_char(out, '=');
-    if (owned)
-        pr_buf_printf(out, "O%.*s\n",
-                      PR_SLICE_ARG(mailbox_of(&x, pr_slice_str(pr_arena_printf(&j->arena, "owner-%s", a->name)))));
-    expand(&x, a, owned);
+    if (x.owned)
+        add_owner(&x, a->name, out);
+    expand(&x, a);
     for (struct pr_slice rest = pr_buf_slice(&x.lines), line; (line = pr_slice_cut(rest, '\n', &rest)).len > 0;)
-        if (line.ptr[0] == 'S' || pr_map_get_str(&x.covered, folded(&x, pr_slice_from(line, 1))) == NULL)
+        if (line.ptr[0] == 'S' || pr_map_get_str(&x.covered, member_key(&x, pr_slice_from(line, 1))) == NULL)
             pr_buf_printf(out, "%.*s\n", PR_SLICE_ARG(line));
     if (x.fault != NULL) {
         pr_buf_clear(out);

@@ -7,7 +7,7 @@ written_for: 0.4.0
 
 ingress:
   own_domains: [example.com, tickets.example.com]
-  own_recipients: [users, mailboxes, queues]
+  own_recipients: [users, aliases, mailboxes, queues]
   hosted:
     tables: [domains]
     route: virtual.invalid

@@ -144,7 +144,8 @@
              "recipient_delimiter). \"\": no extensions."},
     {.path = "rewrite.as_postfix", .type = CONF_BOOL, FIELD(rewrite.as_postfix), .def = "false",
      .help = "As in Postfix, apply each canonical table to its own result, and also before recipient_bcc and to the addresses of copies. "
-             "A redirected message has no copies, and the header is not rewritten again after a filter."},
+             "A redirected message has no copies, the header is not rewritten again after a filter, generic drops extensions, and "
+             "keys without a domain do not apply to the host name."},
     {.path = "rewrite.origin", .type = CONF_FQDN, FIELD(rewrite.origin), .def_help = "an own domain",
      .help = "Domain added to names without one, in tables and in submitted headers (Postfix: myorigin). By default it is "
              "hostname if that is one of ingress.own_domains, otherwise the first of them. Aliases keep the domain that they "

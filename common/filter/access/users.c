@@ -82,9 +82,12 @@ static enum answer unlisted(struct pr_access_run *r, const struct mail_address *
         [PR_DOMAIN_RELAY] = {c->ingress.relay_recipients, c->ingress.n_relay_recipients}};
     if (users[r->domain_class].n == 0 && r->domain_class != PR_DOMAIN_ALIAS)
         return ANSWER_NO;
-    const struct pr_conf_names places[] = {users[r->domain_class], map_tables(c, canonical),
-                                           map_tables(c, MAIL_MAP_CANONICAL), map_tables(c, MAIL_MAP_VIRTUAL_ALIASES),
-                                           r->domain_class == PR_DOMAIN_OWN ? map_tables(c, MAIL_MAP_ALIASES) : none};
+    const struct pr_conf_names places[] = {users[r->domain_class],
+                                           map_tables(c, canonical),
+                                           map_tables(c, MAIL_MAP_CANONICAL),
+                                           map_tables(c, MAIL_MAP_VIRTUAL_ALIASES),
+                                           r->domain_class == PR_DOMAIN_OWN ? map_tables(c, MAIL_MAP_ALIASES) : none,
+                                           c->rewrite.as_postfix ? map_tables(c, MAIL_MAP_RECIPIENT_CANONICAL) : none};
     for (; r->phase < PR_ARRAY_LEN(places); r->phase++) {
         answer = find_user(r, a, places[r->phase]);
         if (answer != ANSWER_NO)

@@ -126,7 +126,7 @@ static bool make_key(struct mail_rewrite *w)
     if (map == MAIL_MAP_ALIASES && !bare)
         return false;
     if (bare && role_of(w, p.domain) != MAIL_DOMAIN_OWN && !pr_slice_ieq_str(p.domain, w->rules->origin) &&
-        (w->rules->host == NULL || !pr_slice_ieq_str(p.domain, w->rules->host)))
+        (w->rules->host == NULL || w->rules->as_postfix || !pr_slice_ieq_str(p.domain, w->rules->host)))
         return false;
     pr_buf_clear(&w->key);
     pr_buf_str(&w->key, w->seeks_owner ? "owner-" : "");
@@ -307,8 +307,8 @@ static bool complete(struct mail_rewrite *w, struct pr_slice word, struct pr_sli
         pr_mail_written_mailbox(word, pr_slice_str(w->rules->origin), &b);
         word = pr_arena_take(&w->arena, &b);
     }
-    bool keeps_ext =
-        p.ext.len > 0 && map_now(w) != MAIL_MAP_ALIASES && !is_bcc(map_now(w)) && (w->form == FORM_NO_EXT || w->form == FORM_USER);
+    bool drops_ext = map_now(w) == MAIL_MAP_ALIASES || is_bcc(map_now(w)) || (w->rules->as_postfix && map_now(w) == MAIL_MAP_GENERIC);
+    bool keeps_ext = p.ext.len > 0 && !drops_ext && (w->form == FORM_NO_EXT || w->form == FORM_USER);
     size_t at = pr_slice_rfind(word, '@');
     struct pr_slice local = pr_slice_head(word, at);
     if (pr_text_check(word, word, &fault) != 0) {

@@ -176,7 +176,10 @@ class Drawn:
         self.main["smtp_tls_security_level"] = self.one("may", "may", "encrypt", "none")
         if self.chance(0.5):
             keys = self.some(["dest.example", "hub.example", "[@NEAR@]", "[@PLAIN@]:smtp", "branch.example"], 2)
-            self.table("smtp_tls_policy_maps", ((key, self.one("none", "may", "encrypt")) for key in keys))
+            levels = {key: self.one("none", "may", "encrypt") for key in keys}
+            if "[@NEAR@]" in levels:
+                levels["[@NEAR@]:25"] = levels["@NEAR@"] = levels["[@NEAR@]"]
+            self.table("smtp_tls_policy_maps", levels)
 
     def probe(self):
         def party():
@@ -186,7 +189,7 @@ class Drawn:
 
         inside = self.chance(0.5)
         sender = self.one(party(), party(), "") if inside else self.one("joe@src.example", "joe@src.example", "", party())
-        to = " ".join(dict.fromkeys(party() for _ in range(self.one(1, 1, 1, 2))))
+        to = " ".join({a.lower(): a for a in [party() for _ in range(self.one(1, 1, 1, 2))]}.values())
         field = self.one("", "", f"Cc: {party()}", "Bcc: secret@dest.example", "X-Topic: offer", "TLS-Required: No")
         if inside and self.chance(0.25):
             sender = self.one(sender, "ann", "MAILER-DAEMON")

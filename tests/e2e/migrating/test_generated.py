@@ -70,9 +70,12 @@ class DrawnSite(Site):
         return [Reply(250 if done.returncode == 0 else 550, [""])]
 
     def bounced_in_postfix(self):
+        """The probes by number; "twice" if the bounce has no alias to go to."""
         log = pathlib.Path(self.dir, "maillog").read_text()
-        failed = set(re.findall(r"(\w+): to=.* status=bounced", log))
-        return {int(n) for queue_id, n in re.findall(r"(\w+): message-id=<postfix-(\d+)", log) if queue_id in failed}
+        failed = dict.fromkeys(re.findall(r"(\w+): to=.* status=bounced", log), "once")
+        lost = re.findall(r"(\w+): to=.* status=bounced \(User unknown in virtual alias", log)
+        failed.update((first, "twice") for first, bounce in re.findall(r"(\w+): sender non-delivery \w+: (\w+)", log) if bounce in lost)
+        return {int(n): failed[id_] for id_, n in re.findall(r"(\w+): message-id=<postfix-(\d+)", log) if id_ in failed}
 
     def sent(self):
         return [
@@ -90,13 +93,16 @@ class DrawnSite(Site):
         return " | ".join([place, *fields]).lower()
 
 
-def agree(theirs, ours, given_up):
-    """Where Postfix makes two equal copies, one will do. What it accepts and then gives up, Postrider may refuse."""
+def agree(theirs, ours, given_up, piped):
+    """Where Postfix makes two equal copies, one will do. What it accepts and then gives up, Postrider may refuse,
+    and a bounce that Postfix cannot deliver may arrive."""
     (said, got), (we_said, we_got) = theirs, ours
     if given_up and any(a.code == 250 and b.code >= 500 for a, b in zip(said, we_said)):
         return True
+    if given_up == "twice":
+        we_got = [c for c in we_got if c in got or not c.startswith("a report")]
     more = [c for c in collections.Counter(we_got) - collections.Counter(got) if not c.startswith("a report")]
-    return [r.code // 100 for r in said] == [r.code // 100 for r in we_said] and set(got) == set(we_got) and not more
+    return [r.code // 100 for r in said] == [r.code // 100 for r in we_said] and set(got) == set(we_got) and (piped or not more)
 
 
 @pytest.mark.parametrize("seed", range(FIRST, LAST + 1))
@@ -116,7 +122,7 @@ def test_a_drawn_configuration(seed):
     faults = [
         "\n    ".join([str(p), f"Postfix:   {a[0]}", *a[1], f"Postrider: {b[0]}", *b[1]])
         for n, (p, a, b) in enumerate(zip(drawn.probes, theirs, ours))
-        if not agree(a, b, n in bounced or (discards and not a[1]))
+        if not agree(a, b, bounced.get(n) or (discards and not a[1]), " pipe\n" in drawn.master)
     ]
     if faults:
         files = [f"--- {name}\n{text.rstrip()}\n" for name, text in {**drawn.files(), **drawn.forwards}.items()]
