@@ -204,14 +204,10 @@ static void list_members(struct local_job *j, const void *data, struct pr_buf *o
     pr_buf_fini(&x.lines);
 }
 
-enum local_found dlv_local_aliases(struct local_job *j)
+/* LOCAL_MISSING: the recipient itself is among them. */
+static enum local_found forward_members(struct local_job *j, const struct alias *alias)
 {
-    struct local_entry entry;
-    enum local_found found = dlv_local_lookup(j, j->conf->aliases, (const char *[]){j->local, j->user, NULL}, &entry);
-    if (found != LOCAL_FOUND || job_only_asks(j))
-        return found;
-    const struct alias alias = {.name = entry.key, .value = entry.value};
-    struct pr_slice lines = dlv_local_run(j, &j->host->daemons, list_members, &alias, false);
+    struct pr_slice lines = dlv_local_run(j, &j->host->daemons, list_members, alias, false);
     if (!pr_slice_starts(lines, PR_SLICE_LIT("="))) {
         dlv_local_step_ended(j, 0, lines);
         return LOCAL_FAILED;
@@ -227,8 +223,29 @@ enum local_found dlv_local_aliases(struct local_job *j)
         else if (!dlv_local_forward_to(j, line.ptr[0] == 'L' ? &j->members : &j->forwards, mailbox))
             dlv_local_say(j, "4.2.4", "The alias has an entry that is not an address");
     }
+    return stays ? LOCAL_MISSING : LOCAL_FOUND;
+}
+
+enum local_found dlv_local_aliases(struct local_job *j)
+{
+    struct local_entry entry;
+    enum local_found found = dlv_local_lookup(j, j->conf->aliases, (const char *[]){j->local, j->user, NULL}, &entry);
+    if (found != LOCAL_FOUND || job_only_asks(j))
+        return found;
+    enum local_found members = forward_members(j, &(struct alias){.name = entry.key, .value = entry.value});
+    if (members == LOCAL_FAILED)
+        return members;
     dlv_local_forward(j); /* before a command can hang */
     dlv_local_progress_keep(j);
     found = dlv_local_alias_targets(j, &entry);
-    return stays && found == LOCAL_FOUND ? LOCAL_MISSING : found;
+    return found == LOCAL_FOUND ? members : found;
+}
+
+bool dlv_local_catch_all(struct local_job *j, struct pr_slice address)
+{
+    struct pr_slice rest = address, first = pr_mail_alias_next(&rest);
+    if (j->conf->aliases.n == 0 || job_only_asks(j) || first.len != address.len ||
+        pr_mail_alias_kind(first) != MAIL_ALIAS_ADDRESS)
+        return dlv_local_forward_to(j, &j->forwards, address);
+    return forward_members(j, &(struct alias){.name = "", .value = pr_arena_cstr(&j->arena, address)}) != LOCAL_MISSING;
 }

@@ -133,6 +133,8 @@ bool dlv_local_forward_to(struct local_job *j, struct local_addresses *list, str
 
 /* aliases.c: as dlv_local_alias, for local.aliases. */
 enum local_found dlv_local_aliases(struct local_job *j);
+/* For luser_relay, which counts like the member of an alias. False: it is no address. */
+bool dlv_local_catch_all(struct local_job *j, struct pr_slice address);
 
 /* users.c, virtual.c */
 void dlv_local_user(struct local_job *j);

@@ -34,8 +34,7 @@ static void to_unknown(struct local_job *j)
     if (j->conf->fallback_transport != NULL)
         dlv_local_transport(j, j->conf->fallback_transport);
     /* A name like "a@b" or a%b would choose where the mail goes. */
-    else if (address.len == 0 || strpbrk(j->local, "@%!") != NULL ||
-             !dlv_local_forward_to(j, &j->forwards, pr_buf_slice(&address)))
+    else if (address.len == 0 || strpbrk(j->local, "@%!") != NULL || !dlv_local_catch_all(j, pr_buf_slice(&address)))
         dlv_local_say(j, "5.1.1", "Unknown user");
     pr_buf_fini(&address);
 }

@@ -87,6 +87,8 @@ rewrite:
   aliases: [people]
   # Replace addresses in mail that leaves by SMTP, in envelope and header.
   generic: [public]
+  # Apply the tables in the order, and as often, as Postfix does.
+  # as_postfix: true
   # Mail for user+anything goes to user.
   # recipient_delimiter: "+"
   # Domain added to names without one, such as "alice".

@@ -39,6 +39,7 @@ ingress:
       # Strangers are tested before they may speak SMTP (docs/receive/screen.md).
       screen: true
       # helo_required: true
+      # require_smtputf8: always
       # max_connections_per_trusted_client: 500
       # check_bounces: false
       # require_brackets: true

@@ -14,6 +14,8 @@ ingress:
 
 delivery:
   tls: dane
+  # Senders cannot lift it with the header field TLS-Required: No.
+  # tls_required_header: false
   # A resolver on this machine that validates DNSSEC, such as unbound.
   dns:
     servers: [127.0.0.1]

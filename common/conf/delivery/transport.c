@@ -225,7 +225,7 @@ static void from_postfix(const struct pr_config *c, struct pr_slice value, const
     kind = protocol != NULL ? pr_slice_str(protocol) : kind;
     const struct pr_postfix_client client = {.lmtp = pr_slice_eq_str(kind, "lmtp"), .socket_directory = c->routing.socket_directory};
     bool smtp = hops.ptr != NULL && (kind.len == 0 || pr_slice_eq_str(kind, "smtp") || pr_slice_eq_str(kind, "relay"));
-    if (!smtp && !client.lmtp && (!pr_conf_is_host_hop(value) || pr_slice_eq_str(kind, "smtps"))) {
+    if (!smtp && !client.lmtp && (value.len == 0 || !pr_conf_is_host_hop(value) || pr_slice_eq_str(kind, "smtps"))) {
         pr_buf_add(out, value);
         return;
     }

@@ -35,14 +35,16 @@ enum answer pr_access_classify(struct pr_access_run *r, const struct mail_addres
     return answer;
 }
 
-static enum answer find_user(struct pr_access_run *r, const struct mail_address *a, struct pr_conf_names tables)
+/* by_name: the address may also be listed without its domain, if that is ours. */
+static enum answer find_user(struct pr_access_run *r, const struct mail_address *a, struct pr_conf_names tables,
+                             bool by_name)
 {
     if (r->keys.n == 0) {
         struct mail_rewrite_rules rules;
         pr_config_rewrite_rules(r->access->config, &rules);
         bool bare = a->kind == MAIL_ADDRESS_LOCAL || rules.role(rules.data, a->domain) == MAIL_DOMAIN_OWN ||
                     pr_mail_domain_eq(a->domain, pr_slice_str(rules.origin));
-        pr_access_keys_user(&r->keys, a, rules.delimiters, bare);
+        pr_access_keys_user(&r->keys, a, rules.delimiters, bare && by_name);
     }
     return pr_access_search(r, tables.names, tables.n, 1);
 }
@@ -89,9 +91,12 @@ static enum answer unlisted(struct pr_access_run *r, const struct mail_address *
                                            r->domain_class == PR_DOMAIN_OWN ? map_tables(c, MAIL_MAP_ALIASES) : none,
                                            c->rewrite.as_postfix ? map_tables(c, MAIL_MAP_RECIPIENT_CANONICAL) : none};
     for (; r->phase < PR_ARRAY_LEN(places); r->phase++) {
-        answer = find_user(r, a, places[r->phase]);
+        /* The machine's users have no mailboxes in a hosted domain, even if it is the origin. */
+        answer = find_user(r, a, places[r->phase],
+                           r->phase > 0 || r->domain_class != PR_DOMAIN_HOSTED || !c->rewrite.as_postfix);
         if (answer != ANSWER_NO)
             return negated(answer);
+        pr_access_keys_clear(&r->keys);
     }
     return ANSWER_YES;
 }
@@ -121,7 +126,8 @@ static bool names_login(const struct pr_access_run *r)
 
 enum answer pr_access_login_owns(struct pr_access_run *r)
 {
-    enum answer found = find_user(r, r->facts.sender, pr_conf_listener_owners(r->access->config, r->facts.listener));
+    enum answer found =
+        find_user(r, r->facts.sender, pr_conf_listener_owners(r->access->config, r->facts.listener), true);
     return found == ANSWER_YES ? yes_if(names_login(r)) : found;
 }
 
@@ -138,7 +144,7 @@ static enum answer mismatch(struct pr_access_run *r, enum answer unowned)
     struct pr_conf_names tables = pr_conf_listener_owners(r->access->config, f->listener);
     if (tables.n == 0 || f->credential || f->sender == NULL || f->sender->kind == MAIL_ADDRESS_NULL)
         return ANSWER_NO;
-    enum answer found = find_user(r, f->sender, tables);
+    enum answer found = find_user(r, f->sender, tables, true);
     return found == ANSWER_YES ? yes_if(!names_login(r)) : found == ANSWER_NO ? unowned : found;
 }
 

@@ -272,7 +272,8 @@ static void add_alias(struct mail_rewrite *w, struct pr_slice address, bool last
 static struct pr_slice domain_for(const struct mail_rewrite *w, struct pr_slice name, const struct parts *p)
 {
     bool ours = role_of(w, p->domain) == MAIL_DOMAIN_OWN;
-    return ours && (w->rules->keeps_domain || pr_slice_ieq(name, p->user) || pr_slice_ieq(name, p->local))
+    bool itself = (pr_slice_ieq(name, p->user) || pr_slice_ieq(name, p->local)) && (!w->rules->as_postfix || map_now(w) == MAIL_MAP_ALIASES);
+    return ours && (w->rules->keeps_domain || itself)
                ? p->domain
                : pr_slice_str(w->rules->origin);
 }

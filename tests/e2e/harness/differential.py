@@ -80,6 +80,7 @@ def describe(probe, place, text):
 
 class Site(LocalBox):
     patience = 20  # seconds, for copies that are missing when the queue is at rest
+    may_wait = ()
 
     def __init__(self, setup, users=()):
         super().__init__(setup, users)
@@ -161,7 +162,8 @@ class Site(LocalBox):
             return not any(looks[-8:])
         looks = [True]
         replies = [self.submit(p, f"{server}-{n}") for n, p in enumerate(probes)]
-        wait_until(at_rest, 40, f"{server} has delivered what it can")
+        with contextlib.suppress(*self.may_wait):
+            wait_until(at_rest, 40, f"{server} has delivered what it can")
         with contextlib.suppress(Deadline):  # the comparison says what is missing
             wait_until(complete, self.patience)
         got = self.copies(server, probes)

@@ -44,7 +44,7 @@ class Drawn:
     def table(self, parameter, entries, name=None):
         name = name or parameter.removesuffix("_maps")
         self.tables[name] = "".join(f"{key} {value}\n" for key, value in dict(entries).items())
-        self.mentioned += [key for key in dict(entries) if "@" in key[1:]]
+        self.mentioned += [key for key in dict(entries) if key.count("@") == 1 and key[0] != "@" and key[-1] != "@"]
         if parameter:
             self.main[parameter] = f"hash:$config_directory/{name}"
         return f"hash:$config_directory/{name}"
@@ -98,7 +98,8 @@ class Drawn:
             lines.append("owner-team: cem")
         self.tables["aliases"] = "\n".join(lines) + "\n"
         if self.chance(0.3):
-            self.forwards["cem"] = self.one("\\cem, far@dest.example", "far@dest.example; phone@dest.example", "ann", '"~/saved"')
+            own = "\\cem" if self.kind.get(self.main["myorigin"].replace("$myhostname", HOST)) == "local" else "phone@dest.example"
+            self.forwards["cem"] = self.one(f"{own}, far@dest.example", "far@dest.example; phone@dest.example", "ann", '"~/saved"')
 
     def virtual(self):
         keys = [*(self.address(ALIASES) for _ in range(5)), f"@{self.one(*DOMAINS)}", "sales"]

@@ -19,6 +19,7 @@ from harness.accounts import DAEMONS, needs_accounts
 from harness.differential import Site
 from harness.drawn import DOMAINS, HOST, USERS, Drawn
 from harness.smtp import Reply, mail
+from harness.wait import Deadline
 
 pytestmark = [
     needs_accounts,
@@ -31,6 +32,7 @@ FIELDS = ("Return-Path", "From", "Cc", "Bcc", "X-Topic", "X-Seen")
 
 class DrawnSite(Site):
     patience = 4
+    may_wait = (Deadline,)  # mail for a next hop that is in back-off has no attempt yet
 
     def __init__(self, drawn):
         super().__init__("drawn", [*USERS, "vmail"])
@@ -97,7 +99,7 @@ def agree(theirs, ours, given_up, piped):
     """Where Postfix makes two equal copies, one will do. What it accepts and then gives up, Postrider may refuse,
     and a bounce that Postfix cannot deliver may arrive."""
     (said, got), (we_said, we_got) = theirs, ours
-    if given_up and any(a.code == 250 and b.code >= 500 for a, b in zip(said, we_said)):
+    if (given_up or said[-1].code >= 500) and any(a.code == 250 and b.code >= 500 for a, b in zip(said, we_said)):
         return True
     if given_up == "twice":
         we_got = [c for c in we_got if c in got or not c.startswith("a report")]

@@ -1,7 +1,7 @@
 /* Any bytes as TOML, as PowerMTA's configuration and as a pattern: the tree is whole and shallow, and a sample is a
  * refusal. */
 #include "common/base/assert.h"
-#include "deploy/cli/migrate/bulk/sending.h"
+#include "deploy/cli/migrate/bulk/powermta.h"
 
 static void check_tree(const struct directive *block)
 {

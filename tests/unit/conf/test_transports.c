@@ -88,7 +88,7 @@ static void test_the_first_entry_whose_conditions_hold(void **state)
                                "  - {domain: \"transport:shop\", via: mx, senders: [\"@Shop.example\", .below.example, \"<>\"]}\n");
     (void)state;
     for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++) {
-        struct pr_transport_ask ask = {pr_slice_str(rows[i].sender), pr_slice_str(rows[i].login), pr_slice_str(rows[i].tenant), PR_SLICE_LIT("main"), {0}};
+        struct pr_transport_ask ask = {pr_slice_str(rows[i].sender), pr_slice_str(rows[i].login), pr_slice_str(rows[i].tenant), PR_SLICE_LIT("main"), {0}, {0}};
         const struct pr_conf_route *r = pr_config_transport_for(c, &ask);
         if (!pr_slice_eq_str(pr_slice_str(r == NULL ? NULL : r->domain + strlen(PR_TRANSPORT_PREFIX)), rows[i].name))
             fail_msg("row %zu: %s", i, r == NULL ? "none" : r->domain);
