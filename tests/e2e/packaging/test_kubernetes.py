@@ -554,10 +554,14 @@ def test_rendered_and_applied(reader):
     for line in (namespace, apply):
         reader.run(line)
     reader.run("kubectl -n postrider wait --for=condition=Available --timeout 10m deployment --all && kubectl postrider -n postrider wait quorum-plus-one")
-    look = "kubectl -n postrider get secret,statefulset,deployment -o jsonpath='{..data} {..spec}'"
-    before = reader.run(look).stdout
+
+    def look():
+        found = json.loads(reader.run("kubectl -n postrider get secret,statefulset,deployment -o json").stdout)["items"]
+        return {(item["kind"], item["metadata"]["name"]): item.get("spec", item.get("data")) for item in found}
+
+    before = look()
     reader.run(apply)
-    assert reader.run(look).stdout == before
+    assert look() == before
     reader.run("kubectl delete namespace postrider")
 
 
