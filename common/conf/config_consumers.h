@@ -3,6 +3,7 @@
 #define PR_CONF_CONFIG_CONSUMERS_H
 
 #include "common/conf/config_values.h"
+#include "common/customers/formats.h"
 
 enum pr_consumer_type { PR_CONSUMER_FILE, PR_CONSUMER_WEBHOOK, PR_CONSUMER_KAFKA, PR_CONSUMER_TYPE_NR };
 enum pr_consumer_start { PR_CONSUMER_OLDEST, PR_CONSUMER_NOW };
@@ -25,7 +26,8 @@ struct pr_conf_consumer {
         unsigned keep; /* 0: all */
     } file;
     struct {
-        char *url, *secret, *previous_secret, *token, *ca_file;
+        char *url, *secret, *previous_secret, *token, *basic_auth, *ca_file;
+        enum cust_format format;
     } webhook;
     struct {
         char **brokers, **properties; /* NAME=VALUE */

@@ -40,6 +40,7 @@ static void take_webhook(struct copying *c, struct cust_webhook *w)
     take(c, &w->url);
     take(c, &w->secret.bytes);
     take(c, &w->previous_secret.bytes);
+    take(c, &w->authorization.bytes);
 }
 
 static size_t take_all(struct cust_object *o, void *memory)

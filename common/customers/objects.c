@@ -14,3 +14,5 @@ struct cust_id pr_tenant_id(struct pr_slice name, pr_wall created)
     (void)snprintf(id.text, sizeof id.text, "tn_%012" PRIx64 "%012" PRIx64, created.ms & mask, pr_hash(name, 0) & mask);
     return id;
 }
+
+const char *const pr_cust_format_names[CUST_FORMAT_NR] = {"postrider", "mailgun", "sendgrid", "listmonk"};

@@ -7,6 +7,7 @@
 #ifndef PR_CUSTOMERS_OBJECTS_H
 #define PR_CUSTOMERS_OBJECTS_H
 
+#include "common/customers/formats.h"
 #include "common/mail/envelope.h"
 
 enum cust_kind { CUST_TENANT, CUST_DOMAIN, CUST_CREDENTIAL, CUST_WEBHOOK, CUST_KIND_NR };
@@ -101,6 +102,11 @@ struct cust_webhook {
     struct pr_slice *kinds; /* of events; none: all */
     size_t n_kinds;
     bool paused;
+    /* From WIRE_LEVEL_SERVICE on. */
+    enum cust_format format;
+    struct cust_secret authorization; /* the value of that header field; empty: none */
+    uint32_t batch_events;            /* 0: as many as the format has */
+    uint64_t resend;                  /* events that were set aside up to this revision are sent again */
 };
 
 struct cust_object {

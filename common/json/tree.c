@@ -82,3 +82,17 @@ void pr_tree_write(const json_t *value, struct pr_buf *out)
     (void)json_dump_callback(value, on_piece, out, JSON_COMPACT);
     pr_buf_char(out, '\n');
 }
+
+/* Each comma and bracket outside of strings begins at most one value. */
+size_t pr_tree_count_values(struct pr_slice json)
+{
+    size_t n = 1;
+    bool quoted = false;
+    for (size_t i = 0; i < json.len; i++) {
+        char c = json.ptr[i];
+        i += quoted && c == '\\';
+        quoted ^= c == '"';
+        n += !quoted && (c == ',' || c == '[' || c == '{');
+    }
+    return n;
+}

@@ -103,4 +103,10 @@ PR_MUST_USE int pr_mail_heard_next(struct pr_slice *in, struct mail_heard *ret);
 /* One or more whole items, and not too many? */
 bool pr_mail_heard_valid(struct pr_slice items);
 
+/* By the type of a feedback report. */
+static inline bool pr_mail_report_is_complaint(struct pr_slice type)
+{
+    return !pr_slice_ieq_str(type, "not-spam") && !pr_slice_ieq_str(type, "auth-failure");
+}
+
 #endif

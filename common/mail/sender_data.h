@@ -9,7 +9,7 @@
 #include "common/base/buf.h"
 #include "common/mail/envelope.h"
 
-enum { MAIL_METADATA_MAX = 4096, MAIL_METADATA_DEPTH = 8, MAIL_TAGS_MAX = 20, MAIL_TAG_MAX = 64 };
+enum { MAIL_METADATA_MAX = 12288, MAIL_METADATA_DEPTH = 8, MAIL_TAGS_MAX = 20, MAIL_TAG_MAX = 255 };
 
 /* Adds the tags of a list with commas to those in `tags`, without blanks around them and without repeats. False: one is
  * too long or has a control character, or there are too many. */

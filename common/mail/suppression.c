@@ -24,6 +24,14 @@ const char *pr_mail_cause_text(enum mail_cause cause)
     return texts[cause];
 }
 
+enum mail_cause pr_mail_cause_of_text(struct pr_slice text)
+{
+    enum mail_cause cause = 0;
+    while (cause < MAIL_CAUSE_NR && !pr_slice_eq_str(text, pr_mail_cause_text(cause)))
+        cause++;
+    return cause;
+}
+
 bool pr_mail_suppression_yields(const struct mail_suppression *e, enum mail_authority to)
 {
     return e->authority == to || e->authority == MAIL_AUTHORITY_TENANT || to == MAIL_AUTHORITY_OPERATOR;

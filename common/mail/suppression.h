@@ -13,6 +13,8 @@ enum mail_cause pr_mail_cause_named(struct pr_slice name);
 /* The enhanced status, and a sentence for the sender. */
 const char *pr_mail_cause_status(enum mail_cause cause);
 const char *pr_mail_cause_text(enum mail_cause cause);
+/* MAIL_CAUSE_NR: it is none of those. */
+enum mail_cause pr_mail_cause_of_text(struct pr_slice text);
 
 struct mail_suppression {
     struct pr_slice address;

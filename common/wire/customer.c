@@ -130,6 +130,10 @@ static Postrider__CustWebhook *put_webhook(struct pr_arena *arena, const struct 
     p->n_kinds = w->n_kinds;
     p->kinds = put_texts(arena, w->kinds, w->n_kinds);
     p->paused = w->paused;
+    p->format = w->format;
+    p->authorization = w->authorization.bytes.len == 0 ? NULL : put_secret(arena, &w->authorization);
+    p->batch_events = w->batch_events;
+    p->resend = w->resend;
     return p;
 }
 
@@ -230,13 +234,17 @@ static int get_credential(const Postrider__CustCredential *p, struct cust_creden
 
 static int get_webhook(const Postrider__CustWebhook *p, struct pr_arena *arena, struct cust_webhook *w)
 {
-    WIRE_CHECK(p != NULL, PR_EPARSE);
+    WIRE_CHECK(p != NULL && p->format < CUST_FORMAT_NR, PR_EPARSE);
     *w = (struct cust_webhook){.url = pb_slice(p->url),
                                .secret = get_secret(p->secret),
                                .previous_secret = get_secret(p->previous_secret),
                                .kinds = pr_arena_alloc(arena, p->n_kinds * sizeof *w->kinds),
                                .n_kinds = p->n_kinds,
-                               .paused = p->paused != 0};
+                               .paused = p->paused != 0,
+                               .format = (enum cust_format)p->format,
+                               .authorization = get_secret(p->authorization),
+                               .batch_events = p->batch_events,
+                               .resend = p->resend};
     for (size_t i = 0; i < p->n_kinds; i++)
         w->kinds[i] = pb_slice(p->kinds[i]);
     return 0;
@@ -275,7 +283,8 @@ static bool has_clear_secret(const struct cust_object *o)
     for (size_t i = 0; o->kind == CUST_DOMAIN && i < o->as_domain.n_keys; i++)
         if (is_clear(&o->as_domain.keys[i].private_key))
             return true;
-    return o->kind == CUST_WEBHOOK && (is_clear(&o->as_webhook.secret) || is_clear(&o->as_webhook.previous_secret));
+    return o->kind == CUST_WEBHOOK && (is_clear(&o->as_webhook.secret) || is_clear(&o->as_webhook.previous_secret) ||
+                                       is_clear(&o->as_webhook.authorization));
 }
 
 /* What is stored must be readable: one bad row would fail every listing. */

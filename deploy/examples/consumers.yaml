@@ -35,6 +35,8 @@ events:
         secret: file:/etc/postrider/shop-webhook
         # previous_secret: file:/etc/postrider/shop-webhook.old
         # token: file:/etc/postrider/shop-token
+        # basic_auth: file:/etc/postrider/shop-login
+        # format: mailgun
         # ca_file: /etc/postrider/shop-ca.pem
 
     - name: warehouse

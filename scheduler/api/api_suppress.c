@@ -201,6 +201,7 @@ struct change {
     enum mail_authority authority;
     json_t *body, *seen;
     bool removes, dry_run;
+    json_t *marks; /* while it removes one cause: the time of each removal, by tenant and list; else NULL */
     struct mail_suppression wish; /* of the present address; until_ms is the time that it lasts */
     struct pr_buf items, refused;
     size_t n_changed, n_left, n_refused;
@@ -276,10 +277,36 @@ static int add(struct change *c)
     return 0;
 }
 
+static json_t *mark_of(struct change *c, const struct mail_suppression *e, bool set)
+{
+    struct pr_buf key = {0};
+    pr_buf_printf(&key, "%.*s\n%.*s", PR_SLICE_ARG(e->tenant), PR_SLICE_ARG(e->list));
+    if (set)
+        (void)json_object_set_new_nocheck(c->marks, pr_buf_cstr(&key), json_integer((json_int_t)e->at_ms));
+    json_t *mark = json_object_get(c->marks, pr_buf_cstr(&key));
+    pr_buf_fini(&key);
+    return mark;
+}
+
+/* A removal overrules all causes of its tenant and list, so the others are added again after it. */
+static bool on_other_cause(void *data, const struct mail_suppression *found)
+{
+    struct change *c = data;
+    struct mail_suppression e = *found;
+    const json_t *mark = mark_of(c, &e, false);
+    if (mark != NULL && e.cause != c->wish.cause && pr_mail_suppression_yields(&e, c->authority)) {
+        e.at_ms = PR_MAX(e.at_ms, (uint64_t)json_integer_value(mark) + 1);
+        pr_mail_suppression_encode(&e, &c->items);
+    }
+    return true;
+}
+
 static bool on_removable(void *data, const struct mail_suppression *found)
 {
     struct change *c = data;
     struct mail_suppression e = *found;
+    if (c->marks != NULL && e.cause != c->wish.cause)
+        return true;
     bool of_tenant = c->wish.tenant.len == 0 || pr_slice_eq(e.tenant, c->wish.tenant);
     if (!of_tenant || !pr_mail_suppression_yields(&e, c->authority) || (c->wish.list.len > 0 && !pr_slice_ieq(e.list, c->wish.list))) {
         c->n_left += (of_tenant || e.tenant.len == 0) && (c->wish.list.len == 0 || e.list.len == 0 || pr_slice_ieq(e.list, c->wish.list));
@@ -291,6 +318,8 @@ static bool on_removable(void *data, const struct mail_suppression *found)
     e.at_ms = PR_MAX(e.at_ms, sched_shard_stored_now_ms(c->shard));
     e.until_ms = 0;
     pr_mail_suppression_encode(&e, &c->items);
+    if (c->marks != NULL)
+        (void)mark_of(c, &e, true);
     c->n_changed++;
     return true;
 }
@@ -298,7 +327,13 @@ static bool on_removable(void *data, const struct mail_suppression *found)
 static int remove_all(struct change *c)
 {
     struct pr_buf cursor = {0};
-    int rc = pr_suppress_scan(sched_shard_stage(c->shard), c->wish.address, &cursor, SIZE_MAX, sched_shard_stored_now_ms(c->shard), on_removable, c);
+    uint64_t now_ms = sched_shard_stored_now_ms(c->shard);
+    c->marks = json_is_string(json_object_get(c->body, "cause")) ? json_object() : NULL;
+    int rc = pr_suppress_scan(sched_shard_stage(c->shard), c->wish.address, &cursor, SIZE_MAX, now_ms, on_removable, c);
+    pr_buf_clear(&cursor);
+    if (rc == 0 && json_object_size(c->marks) > 0)
+        rc = pr_suppress_scan(sched_shard_stage(c->shard), c->wish.address, &cursor, SIZE_MAX, now_ms, on_other_cause, c);
+    json_decref(c->marks);
     pr_buf_fini(&cursor);
     return rc;
 }
@@ -479,8 +514,8 @@ void sched_api_suppress(void *data, const struct pr_http_request *req, struct pr
         pr_http_error(out, 400, "bad_action", "action must be add or remove");
     else if (count == 0 || count > ADDRESSES_MAX)
         pr_http_error(out, 400, "bad_addresses", "addresses must be a list of 1 to %d addresses", ADDRESSES_MAX);
-    else if (c.removes && (json_object_get(body, "cause") != NULL || json_object_get(body, "for_s") != NULL))
-        pr_http_error(out, 400, "invalid", "cause and for_s are for add only: remove takes the entries of all causes");
+    else if (c.removes && json_object_get(body, "for_s") != NULL)
+        pr_http_error(out, 400, "invalid", "for_s is for add only");
     else if (!pr_conf_suppression_on(config))
         pr_http_error(out, 409, "not_enabled", "there is no suppression list: set suppression.enabled to true and reload");
     else if (shard == UINT32_MAX)

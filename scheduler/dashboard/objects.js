@@ -230,8 +230,14 @@ export const addCredential = tenant =>
 const webhookFields = w => [
   field('URL', 'url', w.url, { wide: true, required: true, inputmode: 'url', placeholder: 'e.g. https://app.example.com/events' }),
   field('Event types', 'kinds', w.kinds.join(', '), { wide: true, placeholder: 'all, or e.g. bounced, complained' }),
+  choice('Format', 'format', w.format, [
+    ['postrider', 'Postrider'],
+    ['mailgun', 'Mailgun'],
+    ['sendgrid', 'SendGrid'],
+    ['listmonk', 'listmonk'],
+  ]),
 ];
-const webhookBody = value => ({ url: value('url'), kinds: (value('kinds') || '').split(/[\s,]+/).filter(Boolean) });
+const webhookBody = value => ({ url: value('url'), format: value('format'), kinds: (value('kinds') || '').split(/[\s,]+/).filter(Boolean) });
 
 /* null: it is a consumer of the configuration. */
 export const statusOf = async w => (w.read_only ? null : call(`${pathOf('webhooks', w.name)}/status`).catch(() => ({ state: 'unknown' })));
@@ -252,7 +258,15 @@ export const showWebhook = drawer('webhooks', async w => {
             ['Last success', s.success_ms ? ago(s.success_ms) : 'none known'],
             s.failure_ms && ['Last failure', `${ago(s.failure_ms)}: ${s.error}`],
             s.dropped_ms && ['Dropped events', `${number(s.dropped)}, last ${ago(s.dropped_ms)}`],
+            s.set_aside && ['Refused events', number(s.set_aside)],
+            w.public_key && ['Public key', copyable(w.public_key, 'the public key')],
           ]),
+          s.set_aside
+            ? careful('Send refused events again', 'Those that are refused again stay set aside.', async () => {
+                await patch({ resend: true });
+                $('drawer').close();
+              })
+            : [],
           form(
             async value => {
               await patch({ ...webhookBody(value), paused: value('paused'), ...(w.has_previous_secret && !value('previous_secret') && { previous_secret: null }) });

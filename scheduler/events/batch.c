@@ -2,6 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
+#include "common/delivery/formats/formats.h"
 #include "common/sys/clock.h"
 #include "scheduler/events/event_csv.h"
 #include "scheduler/events/follower.h"
@@ -19,9 +20,11 @@ void sched_batch_init(struct event_batch *b, const struct pr_conf_consumer *conf
         bytes = PR_MIN(bytes, conf->file.rotate_bytes);
     *b = (struct event_batch){.conf = conf,
                               .keyed = keyed,
-                              .kinds = conf->n_kinds == 0 ? ~0U : 0,
+                              .kinds = conf->n_kinds != 0 ? 0 : webhook ? pr_format_usual_kinds(conf->webhook.format) : ~0U,
                               .events_max = conf->batch_events != 0 ? conf->batch_events : webhook ? 1000 : 10000,
                               .bytes_max = (size_t)(bytes - PR_MIN(bytes, (uint64_t)AROUND_BYTES))};
+    if (webhook && pr_format_is_single(conf->webhook.format))
+        b->events_max = 1;
     for (size_t i = 0; i < conf->n_kinds; i++)
         b->kinds |= 1U << pr_mail_event_named(pr_slice_str(conf->kinds[i]));
 }
@@ -58,6 +61,17 @@ static void add_key(uint32_t shard, const struct event *e, struct pr_buf *out)
     pr_buf_len16(out, e->msg_id != 0 ? pr_slice_str(id) : e->recipient);
 }
 
+/* False: the format has no such event. */
+static bool add_converted(const struct filling *f, uint32_t shard, const struct event *e)
+{
+    struct pr_buf ours = {0};
+    sched_event_json(f->rules, shard, e, &ours);
+    bool has = pr_format_line(f->b->conf->webhook.format, pr_buf_slice(&ours), &f->b->out.lines);
+    pr_buf_str(&f->b->out.lines, has ? "\n" : "");
+    pr_buf_fini(&ours);
+    return has;
+}
+
 static enum log_verdict on_event(void *data, const struct shard_log *log, const struct event *e)
 {
     struct filling *f = data;
@@ -68,6 +82,9 @@ static enum log_verdict on_event(void *data, const struct shard_log *log, const 
         return LOG_NEXT;
     if (conf->type == PR_CONSUMER_FILE && conf->file.format == PR_CONSUMER_CSV) {
         sched_event_csv(f->rules, log->shard, e, &out->lines);
+    } else if (conf->type == PR_CONSUMER_WEBHOOK && conf->webhook.format != CUST_FORMAT_POSTRIDER) {
+        if (!add_converted(f, log->shard, e))
+            return LOG_NEXT;
     } else {
         sched_event_json(f->rules, log->shard, e, &out->lines);
         pr_buf_char(&out->lines, '\n');

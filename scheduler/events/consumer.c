@@ -17,6 +17,7 @@ enum {
     BEFORE_MS = 2000, /* a successor waits so long for the last commit of the one before it */
     FIRST_PAUSE_MS = 250,
     LOG_EVERY_MS = 60000,
+    TIMEOUTS = 2,     /* of one batch; after the next it counts as too large */
     GROW_AFTER = 100, /* good batches, after one was too large */
     IDLE_MS = 10000,  /* then the memory of the batch is given back */
 };
@@ -307,9 +308,19 @@ static void fill(struct run *r)
 
 static void note_outcome(struct run *r, int rc, struct outlet_failure *f)
 {
+    const struct pr_conf_consumer *conf = r->k->conf;
+    bool webhook = conf->type == PR_CONSUMER_WEBHOOK, too_slow = webhook && rc == PR_ETIMEOUT && r->failures >= TIMEOUTS;
     if (rc == 0) {
         pass_batch(r);
-    } else if (rc == PR_ETOOBIG && r->batch.out.n > 1) {
+    } else if (webhook && rc == PR_EDENIED && conf->webhook.format == CUST_FORMAT_MAILGUN && r->successes > 0) {
+        struct pr_buf position = {0}; /* before the first success, the receiver may only have another key */
+        sched_position_format(&r->at, &position);
+        pr_warn(r->k->node.log, "consumer_skipped", PR_S("consumer", conf->name), PR_SL("position", pr_buf_slice(&position)),
+                PR_S("hint", "the receiver answered 406: to send the event again, move the consumer to this position"));
+        pr_buf_fini(&position);
+        r->batch.out.n = 0;
+        pass_batch(r);
+    } else if ((rc == PR_ETOOBIG || too_slow) && r->batch.out.n > 1) {
         r->most = r->batch.out.n / 2;
         r->successes = 0;
         r->batch.out.n = 0;

@@ -34,7 +34,8 @@ struct outlet_ops {
     bool keyed;
     /* Never fails: what is wrong shows in send. */
     void *(*open)(const struct outlet_setup *s);
-    /* 0: all events are safe at the far end. PR_ETOOBIG: it wants fewer at a time. After an error any of them may have arrived. */
+    /* 0: all events are safe at the far end. PR_ETOOBIG: it wants fewer at a time. PR_EINVAL: it refuses one of them; PR_EDENIED:
+     * and wants no further try. PR_EAGAIN: it wants fewer requests. PR_ETIMEOUT: it has them, and has not answered in time. After an error any of them may have arrived. */
     int (*send)(void *outlet, const struct outlet_batch *b, struct outlet_failure *reterr);
     /* Work between batches, on every node; running: the consumer runs on this one. */
     int (*tend)(void *outlet, bool running, struct pr_buf *reterr_why);

@@ -6,6 +6,7 @@ struct webhook {
     struct outlet_setup s;
     struct poster *poster; /* keeps the connection; NULL until the first batch */
     struct post *post;
+    struct pr_buf authorization;
     int rc;
 };
 
@@ -29,7 +30,8 @@ static int send_batch(void *outlet, const struct outlet_batch *b, struct outlet_
 {
     struct webhook *w = outlet;
     const struct pr_conf_consumer *k = w->s.conf;
-    const struct webhook_request request = {pr_slice_str(k->name), k->webhook.secret, k->webhook.previous_secret, k->webhook.token, b};
+    const struct webhook_request request = {pr_slice_str(k->name), k->webhook.secret, k->webhook.previous_secret, w->authorization.len > 0 ? w->authorization.ptr : NULL,
+                                            k->webhook.format, b};
     const struct post_wish wish = {.consumer = k, .connections = 1, .url = pr_slice_str(k->webhook.url), .request = request, .data = reterr};
     if (w->poster == NULL && (w->poster = sched_poster_new(on_end, w)) == NULL) {
         pr_buf_str(&reterr->why, "too many open files");
@@ -56,12 +58,15 @@ static void *open_webhook(const struct outlet_setup *s)
 {
     struct webhook *w = pr_new(struct webhook);
     w->s = *s;
+    sched_webhook_authorization(pr_slice_str(s->conf->webhook.basic_auth), pr_slice_str(s->conf->webhook.token), &w->authorization);
+    (void)pr_buf_cstr(&w->authorization);
     return w;
 }
 
 static void close_webhook(void *outlet)
 {
     disconnect(outlet);
+    pr_buf_wipe(&((struct webhook *)outlet)->authorization);
     pr_free(outlet);
 }
 

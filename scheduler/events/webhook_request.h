@@ -1,5 +1,6 @@
-/* webhook_request.h - a batch as {"consumer": NAME, "events": [...]}, signed as www.standardwebhooks.com describes, and
- * what the answer means. For configured webhooks and those of tenants. Thread: any. */
+/* webhook_request.h - a batch as a request in the webhook's format, and what the answer means. All formats are signed
+ * as www.standardwebhooks.com describes, besides their own way. For configured webhooks and those of tenants. Thread:
+ * any. */
 #ifndef PR_SCHEDULER_EVENTS_WEBHOOK_REQUEST_H
 #define PR_SCHEDULER_EVENTS_WEBHOOK_REQUEST_H
 
@@ -8,9 +9,13 @@
 
 struct webhook_request {
     struct pr_slice name;
-    const char *secret, *previous_secret, *token; /* each may be NULL */
+    const char *secret, *previous_secret, *authorization; /* each may be NULL */
+    enum cust_format format;
     const struct outlet_batch *batch;
 };
+
+/* Appends the value of Authorization. user_password, or else token; both may be empty. */
+void sched_webhook_authorization(struct pr_slice user_password, struct pr_slice token, struct pr_buf *out);
 
 /* Sets body and header fields. The handle borrows `text` and the result, which the caller frees. NULL: it could not be
  * signed. */

@@ -86,6 +86,7 @@ size_t sched_secrets_of(struct cust_object *o, struct cust_secret *ret[CUST_KEYS
     if (o->kind == CUST_WEBHOOK) {
         ret[n++] = &o->as_webhook.secret;
         ret[n++] = &o->as_webhook.previous_secret;
+        ret[n++] = &o->as_webhook.authorization;
     }
     return n;
 }

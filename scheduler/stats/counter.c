@@ -27,13 +27,7 @@ struct counting {
     struct pr_buf pattern, domain;
 };
 
-static bool was_suppressed(const struct event *e)
-{
-    for (enum mail_cause cause = 0; cause < MAIL_CAUSE_NR; cause++)
-        if (pr_slice_eq_str(e->reason, pr_mail_cause_text(cause)))
-            return true;
-    return false;
-}
+static bool was_suppressed(const struct event *e) { return pr_mail_cause_of_text(e->reason) != MAIL_CAUSE_NR; }
 
 /* STATS_COUNTS: it is not counted. */
 static enum stats_figure figure_of(const struct event *e)

@@ -54,6 +54,13 @@ static void check_webhook(const struct conf_check *k, const struct pr_conf_consu
     check_secret(k, to, KEY "webhook.previous_secret", to->webhook.previous_secret);
     if (to->webhook.token != NULL && strpbrk(to->webhook.token, "\r\n") != NULL)
         error_at(k, setting_place(k, to, KEY "webhook.token"), NULL, "the token has more than one line");
+    if (to->webhook.basic_auth != NULL && to->webhook.token != NULL)
+        error_at(k, setting_place(k, to, KEY "webhook.basic_auth"), "one of them",
+                 "a request has either basic_auth or a token");
+    else if (to->webhook.basic_auth != NULL && strchr(to->webhook.basic_auth, ':') == NULL &&
+             !pr_slice_starts(pr_slice_str(to->webhook.basic_auth), PR_SLICE_LIT("(redacted")))
+        error_at(k, setting_place(k, to, KEY "webhook.basic_auth"), "USER:PASSWORD",
+                 "there is no colon behind the user");
     if (conf_is_path(to->webhook.ca_file) && access(to->webhook.ca_file, R_OK) != 0)
         warn_at(k, setting_place(k, to, KEY "webhook.ca_file"), NULL, "%s cannot be read, so consumer %s waits",
                 to->webhook.ca_file, to->name);
@@ -68,7 +75,9 @@ static void check_webhook(const struct conf_check *k, const struct pr_conf_consu
     else if (pr_slice_ieq_str(u.scheme, "http") && !pr_conf_host_is_loopback(u.host))
         warn_at(k, setting_place(k, to, KEY "webhook.url"), "https://",
                 "addresses of recipients%s cross the network in clear",
-                to->webhook.token != NULL ? " and the token" : "");
+                to->webhook.token != NULL        ? " and the token"
+                : to->webhook.basic_auth != NULL ? " and the password"
+                                                 : "");
 }
 
 static const struct {

@@ -30,6 +30,8 @@ void pr_feedback_facts(struct pr_slice content, struct feedback_facts *ret)
     *ret = (struct feedback_facts){.unsubscribe_taken = false};
     for (size_t len; (len = pr_mail_field_len(content)) > 0; content = pr_slice_from(content, len)) {
         struct pr_slice value, name = pr_slice_trim(pr_slice_cut(pr_slice_head(content, len), ':', &value));
+        if (pr_slice_ieq_str(name, "List-Unsubscribe"))
+            ret->unsubscribe = value;
         if (ret->message_id.len == 0 && pr_slice_ieq_str(name, "Message-ID"))
             ret->message_id = identifier(value, FEEDBACK_MESSAGE_ID_MAX);
         else if (ret->list.len == 0 && pr_slice_ieq_str(name, "List-Id"))

@@ -11,6 +11,7 @@ enum { FEEDBACK_MESSAGE_ID_MAX = 250, FEEDBACK_LIST_MAX = 200 };
 struct feedback_facts {
     struct pr_slice message_id; /* without its angle brackets; empty: none, or none that is one word of printable text */
     struct pr_slice list;       /* the name in List-Id (RFC 2919); likewise */
+    struct pr_slice unsubscribe; /* the value of List-Unsubscribe, as it is written */
     bool unsubscribe_taken;     /* it has such a field of its own, or a signature that one of ours would break */
     unsigned protections;       /* by MAIL_PROTECTIONS_FIELD */
 };

@@ -130,6 +130,8 @@ int cli_cmd_customer_set(struct cli *c);
 int cli_cmd_customer_move(struct cli *c);
 int cli_cmd_customer_verify(struct cli *c);
 int cli_cmd_customer_rotate(struct cli *c);
+int cli_cmd_webhook_status(struct cli *c);
+int cli_cmd_webhook_resend(struct cli *c);
 int cli_cmd_customer_delete(struct cli *c);
 int cli_cmd_apply(struct cli *c);
 int cli_cmd_token_new(struct cli *c);

@@ -76,6 +76,13 @@ static int show(struct act *a)
     return code == CLI_OK ? cli_customer_print(a->c, a->kind, a->answer) : code;
 }
 
+static int status(struct act *a)
+{
+    end_path(a, "/status");
+    int code = cli_api_one(&a->to.api, "GET", pr_buf_cstr(&a->path), NULL, &a->answer);
+    return code == CLI_OK ? cli_webhook_status_print(a->c, a->answer) : code;
+}
+
 /* ---- changing ---- */
 
 static int send_body(struct act *a, const char *method)
@@ -89,7 +96,7 @@ static int send_body(struct act *a, const char *method)
     return cli_customer_print(a->c, a->kind, a->answer);
 }
 
-static int add_secret(struct act *a, const char *path)
+static int add_secret(struct act *a, const char *field, const char *path)
 {
     struct pr_buf text = {0};
     struct pr_text_fault fault;
@@ -104,8 +111,7 @@ static int add_secret(struct act *a, const char *path)
     if (code == CLI_OK && secret.len == 0)
         code = cli_fail(CLI_USAGE, "%s is empty", path);
     if (code == CLI_OK)
-        (void)json_object_set_new(a->body, a->kind == CUST_DOMAIN ? "private_key" : "secret",
-                                  json_stringn(secret.ptr, secret.len));
+        (void)json_object_set_new(a->body, field, json_stringn(secret.ptr, secret.len));
     pr_buf_wipe(&text);
     return code;
 }
@@ -113,10 +119,20 @@ static int add_secret(struct act *a, const char *path)
 /* The words after the name, and --file. */
 static int add_settings(struct act *a)
 {
+    static const char *const from_files[] = {"basic_auth", "token"};
     int code = CLI_OK;
     for (unsigned i = 1; code == CLI_OK && i < a->c->n_args; i++)
         code = cli_customer_setting(a->c->args[i], a->body);
-    return code == CLI_OK && cli_has(a->c, CLI_FILE) ? add_secret(a, a->c->values[CLI_FILE]) : code;
+    for (size_t i = 0; code == CLI_OK && a->kind == CUST_WEBHOOK && i < PR_ARRAY_LEN(from_files); i++) {
+        const char *given = json_string_value(json_object_get(a->body, from_files[i]));
+        if (given != NULL && given[0] != '@')
+            code = cli_fail(CLI_USAGE, "other users can read a command line: write %s=@FILE, or @- for standard input",
+                            from_files[i]);
+        else if (given != NULL)
+            code = add_secret(a, from_files[i], given + 1);
+    }
+    const char *field = a->kind == CUST_DOMAIN ? "private_key" : "secret";
+    return code == CLI_OK && cli_has(a->c, CLI_FILE) ? add_secret(a, field, a->c->values[CLI_FILE]) : code;
 }
 
 /* Takes the value, which is NULL if the option is not UTF-8. */
@@ -176,6 +192,12 @@ static int rotate(struct act *a)
     else
         (void)json_object_set_new(a->body, "new_secret", json_true());
     return send_body(a, a->kind == CUST_DOMAIN ? "POST" : "PATCH");
+}
+
+static int resend(struct act *a)
+{
+    (void)json_object_set_new(a->body, "resend", json_true());
+    return send_body(a, "PATCH");
 }
 
 static int verify(struct act *a)
@@ -247,3 +269,5 @@ int cli_cmd_customer_move(struct cli *c) { return run(c, move); }
 int cli_cmd_customer_verify(struct cli *c) { return run(c, verify); }
 int cli_cmd_customer_rotate(struct cli *c) { return run(c, rotate); }
 int cli_cmd_customer_delete(struct cli *c) { return run(c, delete_one); }
+int cli_cmd_webhook_status(struct cli *c) { return run(c, status); }
+int cli_cmd_webhook_resend(struct cli *c) { return run(c, resend); }

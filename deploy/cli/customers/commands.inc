@@ -8,8 +8,9 @@
     "The fields are may_send=false, may_manage=false, class=bulk, classes=normal,bulk, may_set=class,campaign and\n" \
     "protections=unsubscribe_link,all_lists,bounces,suppressions. The last two may be none. An empty value resets a field.\n"
 #define WEBHOOK_FIELDS \
-    "The fields are url=URL, kinds=bounced,complained and paused=true. An empty value resets a field. --file supplies your\n" \
-    "own secret; - is standard input.\n"
+    "The fields are url=URL, kinds=bounced,complained, paused=true, format=postrider|mailgun|sendgrid|listmonk,\n" \
+    "batch_events=100, and basic_auth=@FILE (with USER:PASSWORD) or token=@FILE. An empty value resets a field. --file\n" \
+    "supplies your own secret; - is standard input.\n"
     {"tenant", "list", "[PREFIX]", 0, 1, TAKES(LISTING, CLI_STATE), CLI_CUSTOMERS, cli_cmd_customer_list, "list tenants",
      "Configured tenants come first and are read-only. --state deleted shows the progress of removals.\n"},
     {"tenant", "show", "TENANT", 1, 1, NULL, CLI_CUSTOMERS, cli_cmd_customer_show, "show a tenant's ID, state, limits, lifetimes and pools", NULL},
@@ -62,6 +63,8 @@
      "send a tenant's events to a URL", "Needs events.enabled. Prints the secret that signs the requests, if it has generated one.\n" WEBHOOK_FIELDS},
     {"webhook", "set", "WEBHOOK [FIELD=VALUE...]", 1, ANY_ARGS, TAKES(WISHES, CLI_FILE), CLI_CUSTOMERS, cli_cmd_customer_set,
      "change or pause a webhook", WEBHOOK_FIELDS},
+    {"webhook", "status", "WEBHOOK", 1, 1, NULL, CLI_CUSTOMERS, cli_cmd_webhook_status, "show a webhook's lag, and the events that it refused", NULL},
+    {"webhook", "resend", "WEBHOOK", 1, 1, TAKES(WISHES), CLI_CUSTOMERS, cli_cmd_webhook_resend, "send the events that a webhook refused again", NULL},
     {"webhook", "rotate", "WEBHOOK", 1, 1, TAKES(WISHES), CLI_CUSTOMERS, cli_cmd_customer_rotate, "replace a webhook's secret",
      "Requests are signed with both secrets until `postrider webhook set WEBHOOK previous_secret=`.\n"},
     {"webhook", "delete", "WEBHOOK", 1, 1, TAKES(WISHES), CLI_CUSTOMERS, cli_cmd_customer_delete, "delete a webhook", NULL},

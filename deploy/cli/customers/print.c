@@ -173,11 +173,11 @@ static void add_suspensions(const json_t *list, struct pr_buf *out)
 static void add_object(enum cust_kind kind, const json_t *o, struct pr_buf *out)
 {
     static const char *const shown[] = {
-        "unicode_name",  "id",          "tenant",        "secret",         "connections", "rate",       "quota",
-        "quota_reserve", "intake_rate", "monthly_quota", "queue_messages", "queue_size",  "lifetimes",  "pools",
-        "state",         "return_path", "may_send",      "may_manage",     "class",       "classes",    "may_set",
-        "protections",   "url",         "kinds",         "paused",         "applied_by",  "defined_in", "shadowed_by",
-        "claim"};
+        "unicode_name",  "id",          "tenant",        "secret",         "connections", "rate",         "quota",
+        "quota_reserve", "intake_rate", "monthly_quota", "queue_messages", "queue_size",  "lifetimes",    "pools",
+        "state",         "return_path", "may_send",      "may_manage",     "class",       "classes",      "may_set",
+        "protections",   "url",         "kinds",         "paused",         "format",      "batch_events", "public_key",
+        "applied_by",    "defined_in",  "shadowed_by",   "claim"};
     const json_t *keys = json_object_get(o, "keys");
     pr_buf_printf(out, "%s%s ", out->len > 0 ? "\n" : "", pr_cust_kind_names[kind]);
     cli_customer_title(kind, o, out);
@@ -215,6 +215,34 @@ int cli_customer_print(const struct cli *c, enum cust_kind kind, const json_t *o
         for (size_t i = 0; i < json_array_size(list); i++)
             add_object((enum cust_kind)k, json_array_get(list, i), &out);
     }
+    return cli_print(&out);
+}
+
+int cli_webhook_status_print(const struct cli *c, const json_t *status)
+{
+    static const char *const shown[] = {"state", "error", "lag_ms", "dropped", "set_aside"};
+    static const char *const of_event[] = {"time", "event", "recipient"};
+    const json_t *events = json_object_get(status, "set_aside_events");
+    struct pr_buf out = {0};
+    if (c->output != CLI_TABLE) {
+        cli_api_dump(status, c->output == CLI_JSONL, &out);
+        return cli_print(&out);
+    }
+    pr_buf_str(&out, "webhook ");
+    add_text(status, "name", &out);
+    for (size_t i = 0; i < PR_ARRAY_LEN(shown); i++) {
+        json_t *value = json_object_get(status, shown[i]);
+        if (value == NULL || json_is_null(value))
+            continue;
+        pr_buf_printf(&out, "\n  %-15s", shown[i]);
+        add_value(value, &out);
+    }
+    for (size_t i = 0; i < json_array_size(events); i++)
+        for (size_t k = 0; k < PR_ARRAY_LEN(of_event); k++) {
+            pr_buf_str(&out, k == 0 ? "\n    " : "  ");
+            add_text(json_object_get(json_array_get(events, i), "event"), of_event[k], &out);
+        }
+    pr_buf_char(&out, '\n');
     return cli_print(&out);
 }
 

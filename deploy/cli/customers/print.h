@@ -14,4 +14,6 @@ void cli_change_text(const json_t *change, bool done, struct pr_buf *out);
 /* Leaves out those whose action is keep. */
 int cli_changes_print(const struct cli *c, const json_t *changes, bool done);
 
+int cli_webhook_status_print(const struct cli *c, const json_t *status);
+
 #endif

@@ -49,6 +49,8 @@ static int look_up(struct change *x, struct request_item *item)
     if (item->stored && n->kind == CUST_WEBHOOK) {
         open_secret(x, item, "secret", &item->before.as_webhook.secret);
         open_secret(x, item, "previous_secret", &item->before.as_webhook.previous_secret);
+        open_secret(x, item, json_is_string(json_object_get(item->json, "token")) ? "token" : "basic_auth",
+                    &item->before.as_webhook.authorization);
     }
     return rc == 0 || rc == PR_ENOTFOUND ? sched_ownership_look_up(x->call.node, &x->q, item) : rc;
 }
@@ -165,6 +167,11 @@ static int prepare(struct change *x, size_t i, struct cust_change *ret)
     const struct cust_limits *limits = &item->after.as_credential.limits;
     if (item->after.kind == CUST_CREDENTIAL &&
         (limits->denied_marks | limits->denied_classes | limits->protections) != 0 &&
+        !sched_customers_facts(x->call.node->customers).has_service)
+        return PR_EVERSION;
+    const struct cust_webhook *w = &item->after.as_webhook;
+    if (item->after.kind == CUST_WEBHOOK &&
+        (w->format != CUST_FORMAT_POSTRIDER || w->authorization.bytes.len > 0 || w->batch_events != 0) &&
         !sched_customers_facts(x->call.node->customers).has_service)
         return PR_EVERSION;
     if (item->needs_secret)

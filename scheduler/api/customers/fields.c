@@ -10,9 +10,17 @@
 #include "common/customers/rights.h"
 #include "common/mail/heard.h"
 #include "common/mail/protections.h"
+#include "scheduler/events/webhook_request.h"
 #include "scheduler/events/webhooks/guard.h"
 
-enum { QUOTED_MAX = 64, HOUR_MS = 3600000, CONNECTIONS_MAX = 10000, SECRET_MIN = 16, SECRET_MAX = 1024 };
+enum {
+    QUOTED_MAX = 64,
+    HOUR_MS = 3600000,
+    CONNECTIONS_MAX = 10000,
+    SECRET_MIN = 16,
+    SECRET_MAX = 1024,
+    BATCH_EVENTS_MAX = 1000
+};
 
 /* One member of the JSON. */
 struct given {
@@ -445,6 +453,63 @@ static void write_paused(const struct cust_object *o, const char *key, struct pr
     pr_json(out, J_BOOL(key, o->as_webhook.paused));
 }
 
+static bool read_format(const struct given *g, struct cust_object *o)
+{
+    size_t i = g->value == NULL
+                   ? 0
+                   : pr_name_index(pr_slice_str(json_string_value(g->value)), pr_cust_format_names, CUST_FORMAT_NR);
+    o->as_webhook.format = (enum cust_format)(i % CUST_FORMAT_NR);
+    return i < CUST_FORMAT_NR || BAD(g, "it must be postrider, mailgun, sendgrid or listmonk");
+}
+
+static void write_format(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    pr_json(out, J_STR(key, pr_cust_format_names[o->as_webhook.format]));
+}
+
+static bool read_batch_events(const struct given *g, struct cust_object *o)
+{
+    uint64_t n = 0;
+    bool good = read_count(g, BATCH_EVENTS_MAX, &n);
+    o->as_webhook.batch_events = (uint32_t)n;
+    return good;
+}
+
+static void write_batch_events(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    pr_json(out, J_OR_NULL(o->as_webhook.batch_events != 0, J_UINT(key, o->as_webhook.batch_events)));
+}
+
+static bool read_resend(const struct given *g, struct cust_object *o)
+{
+    bool again = false;
+    bool good = sched_field_flag(g->r, g->value, g->field, false, &again);
+    o->as_webhook.resend = again ? o->revision : o->as_webhook.resend;
+    return good;
+}
+
+/* basic_auth and token are two ways to set one header field. Either as null removes it. */
+static bool read_authorization(const struct field_reader *r, const json_t *from, struct cust_object *o)
+{
+    const struct given basic = {r, "basic_auth", json_object_get(from, "basic_auth")},
+                       token = {r, "token", json_object_get(from, "token")};
+    struct pr_slice user, bearer;
+    struct pr_buf value = {0};
+    if (basic.value == NULL && token.value == NULL)
+        return true;
+    if (!sched_field_text(r, basic.value, basic.field, &user) ||
+        !sched_field_text(r, token.value, token.field, &bearer))
+        return false;
+    if (user.ptr != NULL && (bearer.ptr != NULL || pr_slice_find(user, ':') == SIZE_MAX || user.len > SECRET_MAX))
+        return BAD(&basic, "it must be USER:PASSWORD with at most %d characters, and excludes token", SECRET_MAX);
+    if (bearer.ptr != NULL && (bearer.len == 0 || bearer.len > SECRET_MAX || !pr_all_printable(bearer, " ")))
+        return BAD(&token, "it must be one word of at most %d ASCII characters", SECRET_MAX);
+    sched_webhook_authorization(user, bearer, &value);
+    o->as_webhook.authorization = (struct cust_secret){.bytes = pr_arena_dup(r->arena, pr_buf_slice(&value))};
+    pr_buf_wipe(&value);
+    return true;
+}
+
 static bool read_any_secret(const struct given *g, struct cust_secret *ret)
 {
     struct pr_buf key = {0};
@@ -476,7 +541,7 @@ static const struct field {
     enum cust_kind kind;
     const char *name;
     bool (*read)(const struct given *g, struct cust_object *o);
-    void (*write)(const struct cust_object *o, const char *key, struct pr_buf *out); /* NULL: it is a secret */
+    void (*write)(const struct cust_object *o, const char *key, struct pr_buf *out); /* NULL: it is not shown */
 } fields[] = {
     {CUST_TENANT, "connections", read_connections, write_connections},
     {CUST_TENANT, "rate", read_rate, write_rate},
@@ -497,6 +562,9 @@ static const struct field {
     {CUST_WEBHOOK, "url", read_url, write_url},
     {CUST_WEBHOOK, "kinds", read_kinds, write_kinds},
     {CUST_WEBHOOK, "paused", read_paused, write_paused},
+    {CUST_WEBHOOK, "format", read_format, write_format},
+    {CUST_WEBHOOK, "batch_events", read_batch_events, write_batch_events},
+    {CUST_WEBHOOK, "resend", read_resend, NULL},
     {CUST_WEBHOOK, "secret", read_secret, NULL},
     {CUST_WEBHOOK, "previous_secret", read_previous_secret, NULL},
 };
@@ -506,6 +574,7 @@ void sched_fields_names(enum cust_kind kind, struct pr_buf *out)
     for (size_t i = 0; i < PR_ARRAY_LEN(fields); i++)
         if (fields[i].kind == kind)
             pr_buf_printf(out, "%s ", fields[i].name);
+    pr_buf_str(out, kind == CUST_WEBHOOK ? "basic_auth token " : "");
 }
 
 /* A program that does not know these fields must not change a credential's rights by leaving them out. */
@@ -528,7 +597,7 @@ bool sched_fields_read(const struct field_reader *r, const json_t *from, bool wh
         if (fields[i].kind == o->kind && (resets || value != NULL) && !fields[i].read(&g, o))
             return false;
     }
-    return true;
+    return o->kind != CUST_WEBHOOK || read_authorization(r, from, o);
 }
 
 void sched_fields_write(const struct cust_object *o, struct pr_buf *out)
@@ -570,6 +639,10 @@ size_t sched_fields_compare(const struct cust_object *before, const struct cust_
     if (after->kind != CUST_WEBHOOK)
         return n;
     const struct cust_webhook *was = &before->as_webhook;
+    if (was->resend != after->as_webhook.resend)
+        pr_json(out, J_OBJECT("resend", J_BOOL("old", false), J_BOOL("new", true)));
+    n += was->resend != after->as_webhook.resend;
+    n += compare_secret("authorization", &was->authorization, &after->as_webhook.authorization, out);
     n += compare_secret("secret", &was->secret, &after->as_webhook.secret, out);
     return n + compare_secret("previous_secret", &was->previous_secret, &after->as_webhook.previous_secret, out);
 }

@@ -119,6 +119,12 @@ static const char *of_consumer(struct in_file *f, const struct pr_conf_consumer 
     ret->name = pr_slice_str(k->name);
     ret->tenant = pr_slice_str(k->n_tenants == 1 ? k->tenants[0] : NULL);
     w->url = pr_slice_str(pr_arena_take_cstr(&f->arena, &url));
+    w->format = k->webhook.format;
+    w->batch_events = k->batch_events;
+    w->secret.bytes =
+        pr_slice_str(w->format == CUST_FORMAT_SENDGRID ? k->webhook.secret : NULL); /* for the public key */
+    w->authorization.bytes =
+        pr_slice_str(k->webhook.token != NULL || k->webhook.basic_auth != NULL ? "(hidden)" : NULL);
     w->kinds = pr_arena_alloc(&f->arena, (k->n_kinds + 1) * sizeof *w->kinds);
     for (; w->n_kinds < k->n_kinds; w->n_kinds++)
         w->kinds[w->n_kinds] = pr_slice_str(k->kinds[w->n_kinds]);

@@ -6,12 +6,14 @@
 #include "common/base/assert.h"
 #include "common/base/json.h"
 #include "common/base/scan.h"
+#include "common/delivery/formats/signature.h"
 #include "scheduler/api/customers/life.h"
 #include "scheduler/api/customers/names.h"
 #include "scheduler/api/customers/view.h"
 #include "scheduler/api/tenant_access.h"
 #include "scheduler/domains/claims.h"
 #include "scheduler/domains/key_maker.h"
+#include "scheduler/state/seal.h"
 
 #define PREFIX "/api/v1/"
 
@@ -68,6 +70,18 @@ int sched_customer_catch_up(struct customer_call *c)
     return sched_customers_commit(c->node->customers, &nothing, 1, CUSTOMER_COMMIT_MS, &outcome);
 }
 
+/* Left out while this node lacks the master key. */
+static void write_public_key(struct customer_call *c, const struct cust_object *o, struct pr_buf *out)
+{
+    struct pr_slice secret = o->as_webhook.secret.bytes;
+    struct pr_buf key = {0};
+    if ((o->as_webhook.secret.master == 0 ||
+         sched_unseal(c->node->keyring, o, &o->as_webhook.secret, &c->arena, &secret) == 0) &&
+        secret.len > 0 && pr_sendgrid_public_key(secret, &key))
+        pr_json(out, J_SLICE("public_key", pr_buf_slice(&key)));
+    pr_buf_fini(&key);
+}
+
 void sched_customer_write(struct customer_call *c, const struct cust_object *o, const char *defined_in,
                           const char *new_secret, struct pr_buf *out)
 {
@@ -82,6 +96,8 @@ void sched_customer_write(struct customer_call *c, const struct cust_object *o, 
     const struct cust_object plain = pr_cust_plain(o);
     sched_customer_view(&plain, &v, out);
     pr_json(out, J_IF(pr_cust_is_claim(o) && !v.for_tenant, J_BOOL("claim", true)));
+    if (o->kind == CUST_WEBHOOK && o->as_webhook.format == CUST_FORMAT_SENDGRID)
+        write_public_key(c, o, out);
     if (o->kind == CUST_TENANT)
         sched_tenant_write_state(c, o, out);
 }

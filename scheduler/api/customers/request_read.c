@@ -13,7 +13,7 @@
 /* A PUT ignores these, so that it takes what a GET has returned. */
 #define SHOWN                                                                                                          \
     "created_ms changed_ms read_only defined_in shadowed_by id unicode_name state suspensions records keys "           \
-    "has_previous_secret"
+    "has_previous_secret has_authorization public_key"
 
 static struct field_reader reader(struct customer_request *q, const struct request_item *item)
 {

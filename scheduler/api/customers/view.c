@@ -55,7 +55,8 @@ void sched_customer_view(const struct cust_object *o, const struct customer_view
     if (o->kind == CUST_DOMAIN)
         write_domain(o, v, out);
     if (o->kind == CUST_WEBHOOK)
-        pr_json(out, J_BOOL("has_previous_secret", o->as_webhook.previous_secret.bytes.len > 0));
+        pr_json(out, J_BOOL("has_previous_secret", o->as_webhook.previous_secret.bytes.len > 0),
+                J_BOOL("has_authorization", o->as_webhook.authorization.bytes.len > 0));
     pr_json(out, J_OR_NULL(stored, J_UINT("revision", o->revision)),
             J_OR_NULL(stored, J_UINT("created_ms", o->created.ms)),
             J_OR_NULL(stored, J_UINT("changed_ms", o->changed.ms)), J_BOOL("read_only", !stored));

@@ -18,6 +18,7 @@ struct wish {
     uint32_t limit;
     struct log_filter filter;
     bool explain;
+    bool in_order; /* no later page has an older event, unless it is written later */
 };
 
 /* ---- what one shard has to offer ---- */
@@ -111,6 +112,10 @@ static void write_page(struct wish *w, const struct log_parts *parts, struct pr_
         offers[i].rest = sched_log_part_open(parts->of[i], offers[i].numbers, OFFER_NR);
         offers[i].next = sched_log_item_next(&offers[i].rest);
     }
+    for (o = offers; w->in_order && o < offers + w->at.n; o++) {
+        o->numbers[OFFER_CUT] |= o->numbers[OFFER_MORE];
+        cut = cut || (o->next.number == 0 && o->numbers[OFFER_CUT] != 0);
+    }
     pr_json(out, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("events"));
     for (uint32_t i = 0; i < w->limit && !cut && (o = oldest_of(offers, w->at.n)) != NULL; i++) {
         pr_json(out, J_IF(i > 0, J_BREAK), J_RAW(NULL, o->next.json));
@@ -185,6 +190,7 @@ static bool read_position(const struct pr_http_request *req, struct wish *w, str
 static bool read_filter(const struct pr_http_request *req, struct wish *w, struct pr_http_response *out)
 {
     w->explain = pr_slice_eq_str(pr_slice_str(pr_http_query(req, "explain")), "true");
+    w->in_order = pr_slice_eq_str(pr_slice_str(pr_http_query(req, "in_order")), "true");
     return sched_api_number(req, "limit", LIMIT_MAX, &w->limit, "invalid", out) && sched_log_filter_read(&w->node->replicas, req, "invalid", &w->filter, out);
 }
 

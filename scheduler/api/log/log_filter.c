@@ -77,6 +77,7 @@ bool sched_log_filter_read(const struct replicas *shards, const struct pr_http_r
     ret->source = text_of(&r, "source");
     ret->sending_domain = text_of(&r, "sending_domain");
     ret->pattern = text_of(&r, "pattern");
+    ret->tags = text_of(&r, "tags");
     bool good = read_list(&r, "event", "kinds of events", pr_mail_event_names, MAIL_EVENT_NR, &ret->kinds) &&
                 read_list(&r, "class", "classes", pr_mail_class_names, MAIL_CLASS_NR, &ret->classes) &&
                 read_list(&r, "failure", "classes of failures", pr_failure_names, PR_FAILURE_NR, &ret->failures) &&
@@ -158,12 +159,25 @@ static bool asks(const struct log_filter *f, struct pr_slice text, unsigned none
     return text.len > 0 || (f->without & none) != 0;
 }
 
+static bool has_tags(struct pr_slice tags, struct pr_slice wanted)
+{
+    while (wanted.len > 0) {
+        struct pr_slice tag = pr_slice_trim(pr_slice_cut(wanted, ',', &wanted)), rest = tags;
+        bool found = tag.len == 0;
+        while (!found && rest.len > 0)
+            found = pr_slice_ieq(pr_slice_cut(rest, ',', &rest), tag);
+        if (!found)
+            return false;
+    }
+    return true;
+}
+
 static bool stored_matches(const struct log_filter *f, const struct event *e)
 {
     const struct mail_envelope *v = e->envelope;
     struct pr_slice original;
     (void)pr_slice_cut(e->orcpt, ';', &original);
-    return (f->tenant.len == 0 || pr_slice_eq(v->tenant, f->tenant)) &&
+    return (f->tenant.len == 0 || pr_slice_eq(v->tenant, f->tenant)) && has_tags(v->data.tags, f->tags) &&
            (!asks(f, f->campaign, NO_CAMPAIGN) || pr_slice_eq(v->campaign, f->campaign)) &&
            (!asks(f, f->source, NO_SOURCE) || pr_slice_eq(e->source, f->source)) &&
            (f->classes == 0 || (e->msg_id != 0 && (f->classes >> v->class_ & 1) != 0)) &&

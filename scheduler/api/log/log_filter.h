@@ -12,7 +12,8 @@
 struct log_filter {
     bool any; /* something was asked for */
     /* Empty or 0: any. */
-    struct pr_slice recipient, domain, sender, message_id, tenant, campaign, provider, source, sending_domain, pattern;
+    struct pr_slice recipient, domain, sender, message_id, tenant, campaign, provider, source, sending_domain, pattern,
+        tags;
     unsigned kinds, classes, failures, without; /* bits */
     uint64_t from_ms, to_ms;                    /* wall times */
     uint64_t msg_id;                            /* set by the caller */

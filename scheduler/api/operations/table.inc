@@ -18,7 +18,7 @@
     OF_MAIL, TEXT("message_id", "Message-ID header field"), TEXT("event", "Event types, separated by commas"), \
     TEXT("provider", "Mailbox provider"), TEXT("source", "Source that the mail left from"), TEXT("sending_domain", "As in the statistics"), \
     TEXT("class", "Mail classes, separated by commas"), TEXT("failure", "Failure classes, separated by commas"), \
-    TEXT("pattern", "Text of a refusal in the statistics"), \
+    TEXT("pattern", "Text of a refusal in the statistics"), TEXT("tags", "Only mail with all of these tags, separated by commas"), \
     TEXT("without", "Only events that lack these, separated by commas: provider, source, campaign, sending_domain"), \
     BOOLEAN("counted", "Omit deliveries to a content filter, and feedback reports other than complaints"), TIMES, INTERNAL("shards")
 #define TIMES \
@@ -117,7 +117,8 @@ OP("streamEvents", "GET", "events/stream", sched_api_event_stream, VIEWER, NODE,
 OP("readLog", "GET", "log", sched_api_log, VIEWER, ANY, "Read the event log, oldest first",
    .tenants = true, .early = true, .gives = "Log",
    PARAMS(OF_EVENTS, TEXT("position", "`oldest` (default), `now`, or `position` of the previous answer"), ROWS("limit", 10000, 1000),
-          BOOLEAN("explain", "Add stage, rule and action to refusals")))
+          BOOLEAN("explain", "Add stage, rule and action to refusals"),
+          BOOLEAN("in_order", "End the page where a shard with older events has not been searched yet")))
 OP("searchLog", "GET", "log/search", sched_api_log_search, VIEWER, ANY, "Search the event log, newest first",
    .tenants = true, .early = true, .gives = "LogSearch",
    PARAMS(OF_EVENTS, TEXT("id", "Queue ID"), ROWS("limit", 1000, 200), NUMBER("scan", 1, 200000, "Events to examine", .usual = 200000), CURSOR))

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "common/base/bits.h"
+#include "common/delivery/formats/formats.h"
 #include "scheduler/events/webhooks/fanout_internal.h"
 
 struct fanout *sched_fanout_new(const struct fanout_ops *ops, void *data, uint64_t seed, struct pr_now now)
@@ -52,7 +53,7 @@ static struct hook *hook_new(struct fanout *f, const struct cust_object *o)
     h->name = pr_strndup(o->name.ptr, o->name.len);
     h->tenant = pr_strndup(o->tenant.ptr, o->tenant.len);
     h->created = o->created;
-    h->most = BATCH_EVENTS;
+    h->most = FIRST_BATCH_EVENTS;
     pr_list_init(&h->streams);
     pr_list_init(&h->turn);
     pr_timer_init(&h->pause);
@@ -97,7 +98,7 @@ void sched_fanout_delete(struct fanout *f, struct pr_slice name)
 
 static unsigned kinds_of(const struct cust_webhook *w)
 {
-    unsigned kinds = w->n_kinds == 0 ? ~0U : 0;
+    unsigned kinds = w->n_kinds == 0 ? pr_format_usual_kinds(w->format) : 0;
     for (size_t i = 0; i < w->n_kinds; i++)
         kinds |= 1U << pr_mail_event_named(w->kinds[i]);
     return kinds;
@@ -112,7 +113,12 @@ static void change(struct fanout *f, struct hook *h, const struct cust_object *o
     h->url_hash = url_hash;
     h->kinds = kinds_of(&o->as_webhook);
     h->paused = o->as_webhook.paused;
-    h->ceiling = BATCH_EVENTS;
+    h->format = o->as_webhook.format;
+    h->resend = o->as_webhook.resend;
+    h->ceiling = pr_format_is_single(h->format)    ? 1
+                 : o->as_webhook.batch_events != 0 ? o->as_webhook.batch_events
+                                                   : BATCH_EVENTS;
+    h->most = PR_MIN(h->most, h->ceiling);
     if (moved || h->paused)
         sched_fanout_cancel(f, h);
     if (moved) {
@@ -180,6 +186,10 @@ void sched_fanout_status(const struct fanout *f, const struct cust_object *webho
         if (is_behind(f, s) && (ret->behind_since.ms == 0 || s->oldest.ms < ret->behind_since.ms))
             ret->behind_since = s->oldest;
         ret->dropped += s->dropped;
+        ret->set_aside += s->aside.n;
+        for (size_t i = 0; i < s->aside.n && ret->n_listed < FANOUT_LISTED_MAX; i++)
+            ret->listed[ret->n_listed++] =
+                (struct fanout_listed){s->feed->shard, s->aside.list[i].number, {s->aside.list[i].at_ms}};
         ret->dropped_at.ms = PR_MAX(ret->dropped_at.ms, s->dropped_at.ms);
     }
 }

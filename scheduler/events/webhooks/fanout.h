@@ -15,6 +15,7 @@
 enum {
     FANOUT_PATIENCE_MS = 1000, /* a request that takes longer is slow */
     FANOUT_ERROR_MAX = 160,
+    FANOUT_LISTED_MAX = 100,
 };
 
 struct fanout;
@@ -40,6 +41,7 @@ struct fanout_event {
 struct fanout_request {
     struct pr_slice webhook;
     pr_wall created;           /* of the webhook, whose name may be used again */
+    enum cust_format format;   /* of the lines */
     struct outlet_batch batch; /* the caller may free the lines early */
     void *transfer;            /* the caller's */
 };
@@ -58,7 +60,7 @@ struct fanout_ops {
 struct fanout_limits {
     unsigned connections; /* 8 or more */
     size_t memory_bytes;  /* of all queues; each may hold one event beyond that */
-    uint64_t retry_max_ms;
+    uint64_t retry_max_ms, timeout_ms;
 };
 
 struct fanout *sched_fanout_new(const struct fanout_ops *ops, void *data, uint64_t seed, struct pr_now now);
@@ -112,6 +114,13 @@ struct fanout_status {
     pr_wall dropped_at;
     uint64_t dropped;
     char error[FANOUT_ERROR_MAX];
+    uint64_t set_aside;
+    size_t n_listed; /* of those */
+    struct fanout_listed {
+        uint32_t shard;
+        uint64_t number;
+        pr_wall refused;
+    } listed[FANOUT_LISTED_MAX];
 };
 struct pr_bits;
 void sched_fanout_status(const struct fanout *f, const struct cust_object *webhook, const struct pr_bits *shards,

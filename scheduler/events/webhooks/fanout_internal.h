@@ -11,6 +11,8 @@
 enum {
     LATE_MS = 5000, /* so long a stream holds the shard's position back; then it gets a row */
     BATCH_EVENTS = 1000,
+    FIRST_BATCH_EVENTS = 16,
+    SET_ASIDE_MAX = 500, /* of one stream */
     BATCH_BYTES = (512 << 10) - 512,
 };
 
@@ -31,12 +33,17 @@ struct hook {
     pr_wall created;
     unsigned kinds;
     bool paused;
+    enum cust_format format;
+    uint64_t resend; /* as in struct cust_webhook */
 
     struct pr_list streams;
     size_t n_items;
     bool probing; /* it keeps one event in memory, and sends that until it succeeds */
     enum pace pace;
     unsigned failures;    /* in a row */
+    bool repeats;         /* its next request has the events of the last, and so the same id */
+    size_t suspects;      /* the receiver refuses one of its next so many events */
+    unsigned refusals;    /* of single events, since the last success */
     size_t most, ceiling; /* events in a request: now, and since it called one too large */
     struct pr_list turn;  /* in `waiting` */
     struct pr_timer pause;
@@ -59,6 +66,17 @@ struct item {
 struct stream_row {
     uint64_t next; /* 0: the shard's position holds */
     uint64_t oldest_ms, dropped, dropped_ms, hanging;
+    uint64_t aside; /* sched_set_aside_digest of the events that follow these numbers */
+};
+
+struct set_aside {
+    struct refused_event {
+        uint64_t number, at_ms;
+        uint64_t revision;    /* of the webhook then */
+        uint64_t singled_out; /* it was refused again after the receiver had taken another */
+    } * list;
+    size_t n, cap;
+    uint64_t unstored; /* the lowest number that the stored row may lack; 0: none */
 };
 
 /* The events of one webhook in one shard. It exists only while some wait, or while it has a row. */
@@ -70,8 +88,9 @@ struct stream {
     bool behind; /* new events pass it by; it has all before `scanned` */
     bool taking; /* part of the present scan */
     uint64_t scanned;
-    uint64_t sending; /* the last number in the webhook's request; 0: none */
-    pr_mono since;    /* it has not been up to date since then */
+    uint64_t sending; /* the last number in the webhook's present or last request; 0: none */
+    struct set_aside aside;
+    pr_mono since; /* it has not been up to date since then */
     pr_wall oldest, dropped_at;
     uint64_t dropped;
     struct stream_row stored, storing; /* all 0: no row. They differ while it is written */
@@ -90,6 +109,7 @@ struct feed {
     struct pr_list streams;
     bool hungry;       /* a stream may be behind and have room */
     bool from_highest; /* catching up takes turns */
+    uint64_t horizon;  /* no event below it is set aside */
     uint64_t expired;  /* no stream has events below it */
     bool changed;      /* the rows may be out of date */
     bool has_stored;
@@ -104,6 +124,8 @@ struct request {
     struct pr_list link;
     enum pace pace;
     pr_mono started;
+    uint32_t shard;  /* of the next */
+    uint64_t resent; /* the number of its only event, which was set aside; 0: it has the next events of the streams */
 };
 
 struct fanout {
@@ -161,6 +183,21 @@ void sched_stream_from_creation(struct fanout *f, struct hook *h, struct feed *f
 /* fanout_send.c. After any change of a webhook's queues: it gets in line, and more is read for it. */
 void sched_fanout_review(struct fanout *f, struct hook *h);
 void sched_fanout_cancel(struct fanout *f, struct hook *h);
+
+/* fanout_read.c: appends the line of one event for the webhook, if the log still has it. False: it cannot be read now.
+ */
+bool sched_fanout_read_one(struct fanout *f, const struct stream *s, uint64_t number, struct pr_buf *out);
+
+/* set_aside.c. False: the stream has too many. */
+bool sched_set_aside(struct fanout *f, struct stream *s, uint64_t number);
+void sched_set_aside_forget(struct stream *s, uint64_t number);
+void sched_set_aside_expire(struct stream *s, uint64_t horizon);
+/* The stream that has an event to send again, or NULL. */
+struct stream *sched_set_aside_due(const struct hook *h, uint64_t *ret_number);
+void sched_set_aside_write(const struct set_aside *a, struct pr_buf *out);
+void sched_set_aside_read(struct pr_slice in, struct set_aside *a);
+/* 0: there are none. */
+uint64_t sched_set_aside_digest(const struct set_aside *a);
 
 /* fanout_rows.c. Its row, if it has one, is deleted. */
 void sched_fanout_orphan(const struct stream *s);

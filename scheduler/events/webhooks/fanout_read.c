@@ -1,5 +1,6 @@
 /* fanout_read.c - the three passes over a log: for new events, for streams that are behind, and for events that such
  * streams are about to lose. Each is shared by all streams that it concerns. */
+#include "common/delivery/formats/formats.h"
 #include "scheduler/events/webhooks/fanout_internal.h"
 
 enum { DROPPING_BYTES = 256 }; /* of the names in one line of the log */
@@ -11,15 +12,32 @@ struct pass {
     void (*take)(struct pass *p, struct hook *h, const struct fanout_event *e);
     size_t takers;
     struct pr_buf line; /* of the present event; empty until somebody needs it */
+    struct pr_buf converted;
+    const struct hook *only; /* of a pass for one event */
+    struct pr_buf *out;
 };
 
-static void queue(struct pass *p, struct stream *s, const struct fanout_event *e)
+/* Empty: the webhook's format has no such event. */
+static struct pr_slice line_for(struct pass *p, const struct hook *h, const struct fanout_event *e)
 {
     if (p->line.len == 0) {
         e->write(e->data, &p->line);
         pr_buf_char(&p->line, '\n');
     }
-    sched_stream_push(p->f, s, e, pr_buf_slice(&p->line));
+    if (h->format == CUST_FORMAT_POSTRIDER)
+        return pr_buf_slice(&p->line);
+    pr_buf_clear(&p->converted);
+    if (pr_format_line(h->format, pr_buf_slice(&p->line), &p->converted))
+        pr_buf_char(&p->converted, '\n');
+    return pr_buf_slice(&p->converted);
+}
+
+static void queue(struct pass *p, struct stream *s, const struct fanout_event *e)
+{
+    struct pr_slice line = line_for(p, s->hook, e);
+    if (line.len == 0)
+        return;
+    sched_stream_push(p->f, s, e, line);
     if (s->hook->n_items == 1)
         sched_fanout_review(p->f, s->hook);
 }
@@ -41,9 +59,27 @@ static bool run(struct pass *p)
     p->scan.shard = p->feed->shard;
     p->f->ops->read(p->f->data, &p->scan);
     pr_buf_fini(&p->line);
-    p->f->counts.missed += p->scan.missed;
+    pr_buf_fini(&p->converted);
+    p->f->counts.missed += p->only == NULL ? p->scan.missed : 0;
     p->feed->changed = p->feed->changed || p->scan.from > from;
     return p->scan.from > from;
+}
+
+static void take_one(struct pass *p, struct hook *h, const struct fanout_event *e)
+{
+    if (h == p->only)
+        pr_buf_add(p->out, line_for(p, h, e));
+}
+
+bool sched_fanout_read_one(struct fanout *f, const struct stream *s, uint64_t number, struct pr_buf *out)
+{
+    struct pass p = {.scan = {.from = number, .until = number + 1},
+                     .f = f,
+                     .feed = s->feed,
+                     .take = take_one,
+                     .only = s->hook,
+                     .out = out};
+    return run(&p);
 }
 
 /* ---- new events ---- */
@@ -158,6 +194,10 @@ bool sched_fanout_expire(struct fanout *f, uint32_t shard, uint64_t horizon)
     struct feed *feed = f->feeds[shard];
     uint64_t until = PR_MIN(horizon, feed->read), lowest = until;
     struct pass p = {.scan = {.from = until, .until = until}, .f = f, .feed = feed, .take = take_expired};
+    if (horizon != feed->horizon)
+        STREAMS_EACH (s, &feed->streams, of_feed)
+            sched_set_aside_expire(s, horizon);
+    feed->horizon = horizon;
     if (until <= feed->expired)
         return false;
     STREAMS_EACH (s, &feed->streams, of_feed) {

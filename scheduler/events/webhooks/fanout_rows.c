@@ -17,11 +17,14 @@ enum {
 
 /* ---- the form of rows: numbers, to which later versions may add ---- */
 
-static void add_row(struct pr_slice key, const uint64_t *numbers, size_t n, struct pr_buf *out)
+static void add_row(struct pr_slice key, const uint64_t *numbers, size_t n, const struct set_aside *aside,
+                    struct pr_buf *out)
 {
     struct pr_buf value = {0};
     for (size_t i = 0; i < n; i++)
         pr_buf_le64(&value, numbers[i]);
+    if (aside != NULL)
+        sched_set_aside_write(aside, &value);
     pr_buf_len16(out, key);
     pr_buf_len16(out, pr_buf_slice(&value));
     pr_buf_fini(&value);
@@ -33,11 +36,11 @@ static bool read_position(struct pr_slice in, struct position_row *ret)
            pr_get_le64(&in, &ret->revision) == 0 && pr_get_le64(&in, &ret->newest_ms) == 0 && ret->next != 0;
 }
 
-static bool read_stream(struct pr_slice in, struct stream_row *ret)
+static bool read_stream(struct pr_slice *in, struct stream_row *ret)
 {
-    return pr_get_le64(&in, &ret->next) == 0 && pr_get_le64(&in, &ret->oldest_ms) == 0 &&
-           pr_get_le64(&in, &ret->dropped) == 0 && pr_get_le64(&in, &ret->dropped_ms) == 0 &&
-           pr_get_le64(&in, &ret->hanging) == 0;
+    return pr_get_le64(in, &ret->next) == 0 && pr_get_le64(in, &ret->oldest_ms) == 0 &&
+           pr_get_le64(in, &ret->dropped) == 0 && pr_get_le64(in, &ret->dropped_ms) == 0 &&
+           pr_get_le64(in, &ret->hanging) == 0;
 }
 
 uint64_t sched_fanout_needed(struct pr_slice value)
@@ -46,7 +49,7 @@ uint64_t sched_fanout_needed(struct pr_slice value)
     return read_position(value, &row) ? row.needed : 0;
 }
 
-static bool is_row(const struct stream_row *row) { return row->next != 0 || row->dropped_ms != 0; }
+static bool is_row(const struct stream_row *row) { return row->next != 0 || row->dropped_ms != 0 || row->aside != 0; }
 
 static void add_key(const struct hook *h, struct pr_buf *out)
 {
@@ -67,11 +70,13 @@ static void restore_stream(struct fanout *f, struct feed *feed, struct pr_slice 
 {
     struct hook *h = hook_of_key(f, key);
     struct stream_row row;
-    if (h == NULL || !read_stream(value, &row)) {
+    if (h == NULL || !read_stream(&value, &row)) {
         pr_buf_len16(&feed->orphans, key);
         return;
     }
     struct stream *s = sched_stream_new(h, feed);
+    sched_set_aside_read(value, &s->aside);
+    row.aside = sched_set_aside_digest(&s->aside);
     s->stored = s->storing = row;
     s->behind = row.next != 0 && row.next < feed->read;
     s->scanned = row.next;
@@ -83,6 +88,8 @@ static void restore_stream(struct fanout *f, struct feed *feed, struct pr_slice 
         h->probing = true;
         h->most = 1;
     }
+    if (s->aside.n > 0)
+        sched_fanout_review(f, h);
 }
 
 static void find_position(struct fanout *f, struct feed *feed, struct pr_slice rows)
@@ -160,7 +167,7 @@ static size_t delete_orphans(struct feed *feed, struct pr_buf *out)
     struct pr_slice rest = pr_buf_slice(&feed->orphans), key;
     size_t n = 0;
     for (; feed->has_stored && n < ROUND_ROWS && pr_get_len16(&rest, &key) == 0; n++)
-        add_row(key, NULL, 0, out);
+        add_row(key, NULL, 0, NULL, out);
     if (n > 0)
         pr_buf_consume(&feed->orphans, feed->orphans.len - rest.len);
     return n;
@@ -168,7 +175,8 @@ static size_t delete_orphans(struct feed *feed, struct pr_buf *out)
 
 static struct stream_row wanted_row(const struct fanout *f, const struct stream *s)
 {
-    struct stream_row row = {.dropped = s->dropped, .dropped_ms = s->dropped_at.ms};
+    struct stream_row row = {
+        .dropped = s->dropped, .dropped_ms = s->dropped_at.ms, .aside = sched_set_aside_digest(&s->aside)};
     uint64_t next = sched_stream_next(s);
     if (sched_stream_is_late(f, s) || (next != 0 && s->stored.next != 0 && next < s->feed->stored.next)) {
         row.next = next;
@@ -183,7 +191,7 @@ static void write_stream(struct stream *s, struct stream_row row, struct pr_buf 
     const uint64_t numbers[] = {row.next, row.oldest_ms, row.dropped, row.dropped_ms, row.hanging};
     struct pr_buf key = {0};
     add_key(s->hook, &key);
-    add_row(pr_buf_slice(&key), numbers, is_row(&row) ? PR_ARRAY_LEN(numbers) : 0, out);
+    add_row(pr_buf_slice(&key), numbers, is_row(&row) ? PR_ARRAY_LEN(numbers) : 0, &s->aside, out);
     pr_buf_fini(&key);
     s->storing = row;
 }
@@ -203,6 +211,10 @@ void sched_fanout_rows(struct fanout *f, uint32_t shard, struct pr_buf *out)
             write_stream(s, row, out);
         if (s->stored.next != 0)
             p.needed = PR_MIN(p.needed, s->stored.next);
+        if (row.aside == s->stored.aside && row.aside == s->storing.aside)
+            s->aside.unstored = 0;
+        if (s->aside.unstored != 0 && s->stored.next == 0)
+            p.next = PR_MIN(p.next, s->aside.unstored);
         if (next != 0 && (s->stored.next == 0 || s->storing.next == 0)) {
             p.next = PR_MIN(p.next, next);
             feed->changed = true; /* it may become late */
@@ -212,7 +224,8 @@ void sched_fanout_rows(struct fanout *f, uint32_t shard, struct pr_buf *out)
     feed->storing = p;
     feed->next_rows = pr_mono_add(f->now.mono, n >= ROUND_ROWS ? 0 : ROUND_MS);
     if (!feed->has_stored || memcmp(&p, &feed->stored, sizeof p) != 0)
-        add_row(PR_SLICE_LIT(FANOUT_POSITION_ROW), (uint64_t[]){p.next, p.needed, p.revision, p.newest_ms}, 4, out);
+        add_row(PR_SLICE_LIT(FANOUT_POSITION_ROW), (uint64_t[]){p.next, p.needed, p.revision, p.newest_ms}, 4, NULL,
+                out);
 }
 
 void sched_fanout_rows_stored(struct fanout *f, uint32_t shard)

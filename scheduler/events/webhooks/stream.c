@@ -42,13 +42,15 @@ void sched_stream_free(struct fanout *f, struct stream *s)
     sched_stream_rewind(f, s, 0);
     pr_list_remove(&s->of_hook);
     pr_list_remove(&s->of_feed);
+    pr_free(s->aside.list);
     pr_free(s);
 }
 
 void sched_stream_settle(struct fanout *f, struct stream *s)
 {
     s->behind = s->behind && s->scanned < s->feed->read;
-    if (sched_stream_next(s) == 0 && s->dropped_at.ms == 0 && s->stored.next == 0 && s->storing.next == 0)
+    if (sched_stream_next(s) == 0 && s->dropped_at.ms == 0 && s->stored.next == 0 && s->storing.next == 0 &&
+        s->aside.n == 0 && (s->stored.aside | s->storing.aside) == 0)
         sched_stream_free(f, s);
 }
 

@@ -48,20 +48,22 @@ static struct post *send_request(struct webhooks *w, struct fanout_request *r, s
 {
     struct pr_arena arena = {0};
     struct cust_object o;
-    struct pr_slice secret = {0}, previous = {0};
+    struct pr_slice secret = {0}, previous = {0}, authorization = {0};
     struct post *post = NULL;
     if (sched_customers_get(w->node.customers, CUST_WEBHOOK, r->webhook, &arena, &o) != 0 ||
         o.created.ms != r->created.ms) {
         pr_buf_str(why, "the scheduler cannot read the webhook now");
     } else if (!unseal(w, &o, &o.as_webhook.secret, &arena, &secret) ||
-               !unseal(w, &o, &o.as_webhook.previous_secret, &arena, &previous)) {
+               !unseal(w, &o, &o.as_webhook.previous_secret, &arena, &previous) ||
+               !unseal(w, &o, &o.as_webhook.authorization, &arena, &authorization)) {
         pr_buf_str(why, "the scheduler cannot decrypt the webhook's secret");
     } else {
-        const struct post_wish wish = {.config = w->follower.config,
-                                       .connections = w->connections,
-                                       .url = o.as_webhook.url,
-                                       .request = {r->webhook, secret.ptr, previous.ptr, NULL, &r->batch},
-                                       .data = r};
+        const struct post_wish wish = {
+            .config = w->follower.config,
+            .connections = w->connections,
+            .url = o.as_webhook.url,
+            .request = {r->webhook, secret.ptr, previous.ptr, authorization.ptr, r->format, &r->batch},
+            .data = r};
         post = sched_poster_send(w->poster, &wish, why);
     }
     pr_arena_fini(&arena);
@@ -124,7 +126,7 @@ static void configure(struct webhooks *w)
     w->led.config = w->follower.config;
     w->led.rules = w->follower.rules;
     w->connections = (unsigned)PR_MAX(PR_MIN(files, (uint64_t)c->connections), (uint64_t)CONNECTIONS_MIN);
-    sched_fanout_limit(w->core, (struct fanout_limits){w->connections, MEMORY_BYTES, c->retry_max_ms});
+    sched_fanout_limit(w->core, (struct fanout_limits){w->connections, MEMORY_BYTES, c->retry_max_ms, c->timeout_ms});
 }
 
 /* Failures are their tenants' concern, and there may be thousands; the operator hears only of losses. */

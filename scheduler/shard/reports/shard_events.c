@@ -53,6 +53,7 @@ static bool on_origin_data(void *data, const struct event *e)
     struct filling *f = data;
     f->origin = e->number;
     f->h->sender = pr_arena_dup(f->arena, e->envelope->sender);
+    f->h->message_id = pr_arena_dup(f->arena, e->envelope->message_id);
     if (pr_mail_signers_stored(e->envelope->signers).len > 0)
         f->h->signers = pr_arena_dup(f->arena, e->envelope->signers);
     f->h->data.metadata = pr_arena_dup(f->arena, e->envelope->data.metadata);
@@ -68,7 +69,6 @@ static bool on_origin(void *data, const struct event *e)
     f->h->tenant = pr_arena_dup(f->arena, e->envelope->tenant);
     f->h->campaign = pr_arena_dup(f->arena, e->envelope->campaign);
     f->h->list = pr_arena_dup(f->arena, e->envelope->list);
-    f->h->message_id = pr_arena_dup(f->arena, e->envelope->message_id);
     f->h->class_ = e->envelope->class_;
     return on_origin_data(data, e);
 }

@@ -37,7 +37,7 @@ static inline uint32_t pr_event_message_shard(const struct event *e, uint32_t lo
 /* These types of feedback (RFC 6430, RFC 6591) are no wish of the recipient to get less. */
 static inline bool pr_event_is_complaint(const struct event *e)
 {
-    return e->kind == MAIL_EVENT_COMPLAINED && !pr_slice_ieq_str(e->reason, "not-spam") && !pr_slice_ieq_str(e->reason, "auth-failure");
+    return e->kind == MAIL_EVENT_COMPLAINED && pr_mail_report_is_complaint(e->reason);
 }
 
 enum { EVENT_JUMPS_MAX = 16 };

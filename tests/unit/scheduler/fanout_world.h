@@ -18,14 +18,15 @@
 #include <cmocka.h>
 
 enum { SHARDS = 2, TICK_MS = 100, TIMEOUT_MS = 15000, STEP_EVENTS = 300, STEPS_IN_TICK = 20, START_MS = 1000000 };
+enum { EACH_MS = 200 };
 
-enum manner { QUICK, SLOW, REFUSES, HANGS, WANTS_FEW };
+enum manner { QUICK, SLOW, REFUSES, HANGS, WANTS_FEW, PICKY, REJECTS, THROTTLES, SLOW_FOR_EACH };
 
 struct server {
     char tenant[12], name[16];
     struct cust_object object; /* revision 0: there is no webhook */
     enum manner manner;
-    uint64_t owed, got, repeats, requests, worst_delay_ms;
+    uint64_t owed, got, repeats, requests, worst_delay_ms, served_ms;
 };
 
 struct logged {
@@ -258,6 +259,15 @@ static void receive(struct world *w, struct server *server, struct pr_slice line
     }
 }
 
+/* A picky server refuses one event in 97. */
+static bool has_bad_event(struct pr_slice lines)
+{
+    for (uint64_t id = 0; lines.len > 0 && pr_parse_u64(pr_slice_cut(lines, '\n', &lines), UINT64_MAX, &id) == 0;)
+        if (id % 97 == 0)
+            return true;
+    return false;
+}
+
 static void end_requests(struct world *w)
 {
     for (size_t i = w->n_flights; i-- > 0;) {
@@ -268,9 +278,17 @@ static void end_requests(struct world *w)
             continue;
         if (f.manner == WANTS_FEW && f.request->batch.n > 5)
             rc = PR_ETOOBIG;
-        if (rc == 0)
+        if (f.manner == REJECTS || (f.manner == PICKY && has_bad_event(pr_buf_slice(&f.request->batch.lines))))
+            rc = PR_EINVAL;
+        if (f.manner == THROTTLES && w->now_ms < f.server->served_ms + 1000)
+            rc = PR_EAGAIN;
+        if (rc == 0) {
             receive(w, f.server, pr_buf_slice(&f.request->batch.lines));
-        else
+            f.server->served_ms = w->now_ms;
+        }
+        if (f.manner == SLOW_FOR_EACH && f.request->batch.n * EACH_MS > TIMEOUT_MS)
+            rc = PR_ETIMEOUT;
+        if (rc != 0)
             pr_buf_str(&failure.why, "no");
         w->flights[i] = w->flights[--w->n_flights];
         sched_fanout_ended(w->core, f.request, rc, &failure);
@@ -280,13 +298,15 @@ static void end_requests(struct world *w)
 
 static void start_requests(struct world *w)
 {
-    static const uint64_t takes_ms[] = {[SLOW] = 3000, [HANGS] = TIMEOUT_MS, [WANTS_FEW] = 0};
+    static const uint64_t takes_ms[] = {[SLOW] = 3000, [HANGS] = TIMEOUT_MS, [SLOW_FOR_EACH] = 0};
     for (struct fanout_request *r; (r = sched_fanout_next(w->core)) != NULL;) {
         uint32_t tenant = 0;
         assert_int_equal(pr_parse_u32(pr_slice_head(r->webhook, r->webhook.len - 2), UINT32_MAX, &tenant), 0);
         struct server *s = &w->servers[tenant];
         assert_true(w->n_flights < w->limits.connections && r->batch.n > 0);
-        w->flights[w->n_flights++] = (struct flight){r, s, s->manner, w->now_ms + takes_ms[s->manner]};
+        uint64_t ms =
+            s->manner == SLOW_FOR_EACH ? PR_MIN(r->batch.n * EACH_MS, (size_t)TIMEOUT_MS) : takes_ms[s->manner];
+        w->flights[w->n_flights++] = (struct flight){r, s, s->manner, w->now_ms + ms};
         s->requests++;
     }
 }
@@ -329,7 +349,16 @@ static struct fanout_status status_of(const struct world *w, size_t tenant)
     return status;
 }
 
-/* All servers are mended. Then each gets all its events, and nothing is left in memory or in the rows. */
+static void ask_again(struct world *w, size_t tenant)
+{
+    struct cust_object *o = &w->servers[tenant].object;
+    o->as_webhook.resend = o->revision;
+    o->revision = ++w->revision;
+    tell(w, w->revision - 1, w->revision);
+}
+
+/* All servers are mended, and ask for what they have refused. Then each gets all its events, and nothing is left in
+ * memory or in the rows. */
 static void expect_all_to_arrive(struct world *w)
 {
     uint64_t lacking = 1;
@@ -339,8 +368,12 @@ static void expect_all_to_arrive(struct world *w)
         assert_true(round < 200);
         pass(w, 2000);
         lacking = 0;
-        for (size_t i = 0; i < w->n_servers; i++)
-            lacking += w->servers[i].owed - w->servers[i].got;
+        for (size_t i = 0; i < w->n_servers; i++) {
+            uint64_t aside = w->servers[i].object.revision == 0 ? 0 : status_of(w, i).set_aside;
+            lacking += w->servers[i].owed - w->servers[i].got + aside;
+            if (aside > 0)
+                ask_again(w, i);
+        }
     }
     pass(w, TIMEOUT_MS + w->limits.retry_max_ms + 10000);
     assert_int_equal(sched_fanout_gauges(w->core).bytes, 0);

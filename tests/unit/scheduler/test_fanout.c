@@ -1,8 +1,10 @@
 /* The core of tenants' webhooks in the world of fanout_world.h. */
 #include "tests/unit/scheduler/fanout_world.h"
 
-static const struct fanout_limits usual = {.connections = 512, .memory_bytes = 64 << 20, .retry_max_ms = 60000};
-static const struct fanout_limits tight = {.connections = 8, .memory_bytes = 4096, .retry_max_ms = 4000};
+static const struct fanout_limits usual = {
+    .connections = 512, .memory_bytes = 64 << 20, .retry_max_ms = 60000, .timeout_ms = TIMEOUT_MS};
+static const struct fanout_limits tight = {
+    .connections = 8, .memory_bytes = 4096, .retry_max_ms = 4000, .timeout_ms = TIMEOUT_MS};
 
 static void flow(struct world *w, uint64_t ms, size_t in_tick)
 {
@@ -69,7 +71,7 @@ static void test_dead_webhooks_delay_no_other(void **state)
 
 static void test_slow_webhooks_do_not_wait_for_dead_ones(void **state)
 {
-    struct world *w = world_new(200, 200, (struct fanout_limits){32, 1 << 20, 4000}, 3);
+    struct world *w = world_new(200, 200, (struct fanout_limits){32, 1 << 20, 4000, TIMEOUT_MS}, 3);
     (void)state;
     for (size_t i = 0; i < w->n_servers; i++)
         w->servers[i].manner = i < 5 ? SLOW : QUICK;
@@ -85,7 +87,7 @@ static void test_slow_webhooks_do_not_wait_for_dead_ones(void **state)
 
 static void test_a_tenant_with_many_slow_webhooks_is_overtaken(void **state)
 {
-    struct world *w = world_new(2, 2, (struct fanout_limits){8, 1 << 20, 4000}, 1);
+    struct world *w = world_new(2, 2, (struct fanout_limits){8, 1 << 20, 4000, TIMEOUT_MS}, 1);
     (void)state;
     w->servers[0].manner = w->servers[1].manner = SLOW;
     for (char name[] = "0/a"; name[2] < 'p'; name[2]++) {
@@ -204,6 +206,70 @@ static void test_a_gap_is_shown(void **state)
     world_free(w);
 }
 
+static void test_a_rate_limit_gets_large_requests(void **state)
+{
+    struct world *w = world_new(1, 1, usual, 8);
+    (void)state;
+    w->servers[0].manner = THROTTLES;
+    flow(w, 30000, 10);
+    pass(w, 10000);
+    assert_int_equal(w->servers[0].got, 3000);
+    world_free(w);
+}
+
+static void test_a_slow_receiver_gets_no_repeats(void **state)
+{
+    struct world *w = world_new(1, 1, usual, 9);
+    (void)state;
+    w->servers[0].manner = SLOW_FOR_EACH;
+    happen(w, 0, 600);
+    pass(w, 600 * EACH_MS + 10000);
+    assert_int_equal(w->servers[0].got, 600);
+    assert_int_equal(w->servers[0].repeats, 0);
+    world_free(w);
+}
+
+static void test_refused_events_are_set_aside(void **state)
+{
+    struct world *w = world_new(1, 1, usual, 10);
+    struct server *s = &w->servers[0];
+    (void)state;
+    s->manner = PICKY;
+    happen(w, 0, 1000);
+    pass(w, 120000);
+    uint64_t refused = s->owed - s->got, requests = s->requests;
+    assert_in_range(refused, 9, 11);
+    assert_in_range(requests, refused, 30 * refused);
+    fail_over(w, w->revision);
+    pass(w, 60000);
+    assert_int_equal(status_of(w, 0).set_aside, refused);
+    assert_int_equal(status_of(w, 0).n_listed, refused);
+    assert_int_equal(status_of(w, 0).behind_since.ms, 0);
+    assert_int_equal(s->requests, requests);
+    ask_again(w, 0);
+    pass(w, 60000);
+    assert_int_equal(s->requests, requests + refused);
+    expect_all_to_arrive(w);
+    assert_int_equal(s->repeats, 0);
+    world_free(w);
+}
+
+/* As with a wrong key for the signatures. */
+static void test_a_receiver_that_refuses_all_loses_none(void **state)
+{
+    struct world *w = world_new(1, 1, usual, 11);
+    (void)state;
+    w->servers[0].manner = REJECTS;
+    happen(w, 0, 3000);
+    pass(w, 3600000);
+    assert_in_range(status_of(w, 0).set_aside, 500, 1000);
+    w->servers[0].manner = QUICK;
+    pass(w, 300000);
+    assert_int_equal(w->servers[0].got, 3000);
+    assert_int_equal(status_of(w, 0).set_aside + status_of(w, 0).dropped, 0);
+    world_free(w);
+}
+
 /* Nodes die in the middle of a round of writes, and learn of new webhooks late. */
 static void any_history(uint64_t seed)
 {
@@ -212,7 +278,8 @@ static void any_history(uint64_t seed)
     for (size_t step = 0, made = 10; step < 600; step++) {
         uint64_t dice = pr_rng_below(&w->rng, 100);
         if (dice < 10) {
-            w->servers[pr_rng_below(&w->rng, w->n_servers)].manner = (enum manner)pr_rng_below(&w->rng, WANTS_FEW + 1);
+            w->servers[pr_rng_below(&w->rng, w->n_servers)].manner =
+                (enum manner)pr_rng_below(&w->rng, SLOW_FOR_EACH + 1);
         } else if (dice < 14 && made < w->n_servers) {
             create(w, made++);
         } else if (dice < 18) {
@@ -254,6 +321,10 @@ int main(void)
         cmocka_unit_test(test_changes_hold_at_once),
         cmocka_unit_test(test_a_dead_webhook_does_not_keep_the_log),
         cmocka_unit_test(test_a_gap_is_shown),
+        cmocka_unit_test(test_a_rate_limit_gets_large_requests),
+        cmocka_unit_test(test_a_slow_receiver_gets_no_repeats),
+        cmocka_unit_test(test_refused_events_are_set_aside),
+        cmocka_unit_test(test_a_receiver_that_refuses_all_loses_none),
         cmocka_unit_test(test_nothing_is_lost_in_any_history),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
