@@ -76,11 +76,12 @@ pr_layer(deliverer_nexthop deliverer/nexthop base sys mail conf dns client net t
 pr_layer(deliverer_shell deliverer/shell base customers sys mail mime feedback dkim auth conf mailauth dns net table checks http bus smtp daemon tls_policy wire
          pack notes link replies deliverer_agent deliverer_client deliverer_core deliverer_nexthop)
 pr_layer(ingress_core ingress/core base customers mail mime rewrite smtp)
-pr_layer(ingress_inject ingress/inject base mail mime feedback auth conf smtp ingress_core dep_jansson)
+pr_layer(ingress_dialects ingress/dialects base json mail mime customers formats dep_jansson dep_zlib)
+pr_layer(ingress_inject ingress/inject base json mail mime feedback auth conf smtp ingress_core ingress_dialects dep_jansson)
 pr_layer(ingress_protocol ingress/protocol base mail mime smtp)
 pr_layer(ingress_cluster ingress/cluster base mail notes)
 pr_layer(ingress_shell ingress/shell base customers sys mail mime feedback dkim auth rewrite conf mailauth dns net table access checks http bus smtp daemon wire
-         pack notes link sender deliverer_client ingress_core ingress_inject ingress_protocol ingress_cluster)
+         pack notes link sender json client deliverer_client ingress_core ingress_dialects ingress_inject ingress_protocol ingress_cluster)
 pr_layer(scheduler_gate scheduler/gate base smtp)
 pr_layer(scheduler_core scheduler/core base mail scheduler_gate)
 pr_layer(scheduler_state scheduler/state base customers master net dep_openssl sys mail rewrite conf table bus smtp daemon wire store queue scheduler_core)
@@ -92,10 +93,10 @@ pr_layer(scheduler_events scheduler/events base event_index customers sys mail m
 pr_layer(scheduler_erasure scheduler/erasure base sys mail conf net pack wire store queue scheduler_state scheduler_member scheduler_shard scheduler_events)
 pr_layer(scheduler_journal scheduler/journal base backup sys mail net wire store queue scheduler_state scheduler_events scheduler_erasure dep_zlib)
 pr_layer(scheduler_stats_core scheduler/stats/core base replies)
-pr_layer(scheduler_stats scheduler/stats base event_index sys mail conf net wire store queue replies formats scheduler_state scheduler_shard scheduler_events
+pr_layer(scheduler_stats scheduler/stats base event_index sys mail conf net wire store queue replies scheduler_state scheduler_shard scheduler_events
          scheduler_stats_core)
 pr_layer(scheduler_reputation_core scheduler/reputation/core base mail conf replies)
-pr_layer(scheduler_reputation scheduler/reputation base sys mail conf net queue replies formats scheduler_state scheduler_shard scheduler_stats_core scheduler_stats
+pr_layer(scheduler_reputation scheduler/reputation base sys mail conf net queue replies scheduler_state scheduler_shard scheduler_stats_core scheduler_stats
          scheduler_events scheduler_reputation_core)
 pr_layer(scheduler_removal scheduler/removal base customers sys mail mime conf net wire queue scheduler_core scheduler_state scheduler_member scheduler_shard
          scheduler_events scheduler_erasure scheduler_stats)

@@ -251,6 +251,7 @@ struct pr_conf_ingress {
         char **names;
         size_t n;
     } mark_fields[MAIL_FIELD_NR]; /* header fields that name marks or carry the sender's data */
+    struct pr_conf_names dialects;
     struct pr_cidr *trusted_networks;
     size_t n_trusted_networks;
     char **own_domains;

@@ -52,6 +52,8 @@ struct pr_slice pr_http_method(const struct pr_http_request *r)
     return r->method;
 }
 
+struct MHD_Connection *pr_http_connection(const struct pr_http_request *r) { return r->connection; }
+
 struct pr_slice pr_http_path(const struct pr_http_request *r)
 {
     return pr_buf_slice(&r->path);
@@ -247,9 +249,11 @@ static enum MHD_Result send_response(struct MHD_Connection *connection, struct p
     return ok;
 }
 
-static enum MHD_Result respond(struct MHD_Connection *connection, struct pr_http_response *out, const char *allow)
+static enum MHD_Result respond(const struct pr_http_request *r, struct pr_http_response *out, const char *allow)
 {
-    return send_response(connection, out, allow, make_response(out));
+    if (out->status >= 400 && r->http->o.shape_error != NULL)
+        r->http->o.shape_error(r, out);
+    return send_response(r->connection, out, allow, make_response(out));
 }
 
 static enum MHD_Result respond_stream(const struct pr_http *h, const struct pr_http_request *r, struct pr_http_response *out)
@@ -260,7 +264,7 @@ static enum MHD_Result respond_stream(const struct pr_http *h, const struct pr_h
     if (m != NULL)
         return send_response(connection, out, NULL, m);
     pr_http_error(out, 503, "too_many_streams", "too many streams are open already");
-    return respond(connection, out, NULL);
+    return respond(r, out, NULL);
 }
 
 static enum MHD_Result refuse_unrouted(const struct pr_http *h, struct pr_http_request *r)
@@ -274,23 +278,23 @@ static enum MHD_Result refuse_unrouted(const struct pr_http *h, struct pr_http_r
         pr_http_error(&out, 405, "method_not_allowed", "this path accepts only %s", pr_buf_cstr(&methods));
     else
         pr_http_error(&out, 404, "not_found", "no such path");
-    enum MHD_Result ok = respond(r->connection, &out, known ? pr_buf_cstr(&methods) : NULL);
+    enum MHD_Result ok = respond(r, &out, known ? pr_buf_cstr(&methods) : NULL);
     pr_buf_fini(&methods);
     return ok;
 }
 
-static enum MHD_Result refuse_body(const struct pr_http *h, struct MHD_Connection *connection)
+static enum MHD_Result refuse_body(const struct pr_http *h, const struct pr_http_request *r)
 {
     struct pr_http_response out = {0};
     pr_http_error(&out, 413, "too_large", "the body may have at most %zu bytes%s", h->o.body_max, h->o.body_hint == NULL ? "" : h->o.body_hint);
-    return respond(connection, &out, NULL);
+    return respond(r, &out, NULL);
 }
 
-static enum MHD_Result refuse_memory(struct MHD_Connection *connection)
+static enum MHD_Result refuse_memory(const struct pr_http_request *r)
 {
     struct pr_http_response out = {.retry_after_s = 2};
     pr_http_error(&out, 503, "memory", "no memory for this request now");
-    return respond(connection, &out, NULL);
+    return respond(r, &out, NULL);
 }
 
 static void refuse_over_share(struct pr_http_request *r, const char *resource)
@@ -389,12 +393,12 @@ static enum MHD_Result serve(const struct pr_http *h, struct pr_http_request *r)
     if ((!r->answered && dispatch(h, r)) || delay_refusal(r))
         return MHD_YES;
     if (r->refusal.status != 0)
-        return respond(r->connection, &r->refusal, NULL);
+        return respond(r, &r->refusal, NULL);
     if (r->route == NULL)
         return refuse_unrouted(h, r);
     struct pr_http_response out = r->out;
     r->out = (struct pr_http_response){.status = 0};
-    return out.stream.next != NULL ? respond_stream(h, r, &out) : respond(r->connection, &out, NULL);
+    return out.stream.next != NULL ? respond_stream(h, r, &out) : respond(r, &out, NULL);
 }
 
 /* --- callbacks of the library --- */
@@ -476,7 +480,7 @@ static enum MHD_Result take_header(const struct pr_http *h, struct pr_http_reque
     if (h->o.read != NULL)
         h->o.read(h->data, r, &r->reader);
     r->stranger = h->o.admit != NULL && !h->o.admit(h->data, r);
-    return r->reader.take == NULL && announces_too_much(h, r) ? refuse_body(h, r->connection) : MHD_YES;
+    return r->reader.take == NULL && announces_too_much(h, r) ? refuse_body(h, r) : MHD_YES;
 }
 
 enum MHD_Result pr_http_on_request(void *cls, struct MHD_Connection *connection, const char *url, const char *method,
@@ -490,7 +494,7 @@ enum MHD_Result pr_http_on_request(void *cls, struct MHD_Connection *connection,
     if (!pr_http_client_set(client, HTTP_CLIENT_SERVED, false))
         return MHD_NO;
     if (r->started && *upload_size == 0)
-        return r->too_large && !r->answered ? refuse_body(h, connection) : r->no_memory ? refuse_memory(connection) : serve(h, r);
+        return r->too_large && !r->answered ? refuse_body(h, r) : r->no_memory ? refuse_memory(r) : serve(h, r);
     bool progress = !r->started || r->seen % PROGRESS_BYTES + *upload_size >= PROGRESS_BYTES;
     bool more = r->started ? take_piece(h, r, upload, *upload_size) : take_header(h, r, method) == MHD_YES;
     *upload_size = 0;

@@ -33,6 +33,10 @@ void pr_http_override_query(const struct pr_http_request *r, const char *key, co
 /* Calls `each` for all parameters of the query in order, decoded; a name may occur more than once. */
 typedef void (*pr_http_param_fn)(void *data, const char *name, const char *value);
 void pr_http_params(const struct pr_http_request *r, pr_http_param_fn each, void *data);
+/* Likewise for the fields of a body with a form, multipart or URL-encoded. Returns what is wrong with it, or NULL. */
+enum { PR_HTTP_FIELDS_MAX = 20000 };
+typedef void (*pr_http_field_fn)(void *data, struct pr_slice name, struct pr_slice value, struct pr_slice filename, struct pr_slice type);
+const char *pr_http_form(const struct pr_http_request *r, struct pr_slice body, pr_http_field_fn each, void *data);
 const char *pr_http_header(const struct pr_http_request *r, const char *name);
 /* A text that the guard leaves for the handler: what the caller is confined to. It is copied, and followed by a NUL. */
 void pr_http_set_scope(const struct pr_http_request *r, struct pr_slice scope);
@@ -165,6 +169,8 @@ struct pr_http_options {
                   struct pr_http_response *out);
     /* May be NULL. Called after each handler, before the reply is sent. */
     void (*finish)(void *data, const struct pr_http_route *route, struct pr_http_response *out);
+    /* May be NULL. Called for each reply with a status from 400 on, also the server's own; it may replace status and body. */
+    void (*shape_error)(const struct pr_http_request *req, struct pr_http_response *out);
     /* Both or none: called before guard and after finish; `end` gets what `begin` returned. */
     unsigned (*begin)(void *data);
     void (*end)(void *data, unsigned ticket);

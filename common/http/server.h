@@ -30,6 +30,7 @@ struct pr_http {
     uint16_t port;
 };
 
+struct MHD_Connection *pr_http_connection(const struct pr_http_request *r);
 struct http_client *pr_http_client_of(struct MHD_Connection *connection);
 
 /* Callbacks of the library; cls is the struct pr_http. */

@@ -74,42 +74,8 @@ void pr_mail_import_format(const struct mail_import *m, struct pr_buf *out)
         }
 }
 
-static struct pr_slice next_word(struct pr_slice *s)
-{
-    size_t n = 0;
-    while (s->len > 0 && (s->ptr[0] <= ' ' || s->ptr[0] == ','))
-        *s = pr_slice_from(*s, 1);
-    while (n < s->len && s->ptr[n] > ' ' && s->ptr[n] != ',')
-        n++;
-    struct pr_slice word = pr_slice_head(*s, n);
-    *s = pr_slice_from(*s, n);
-    return word;
-}
-
 bool pr_mail_received_time(struct pr_slice value, pr_wall *ret)
 {
-    static const char *const months[] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
-                                         "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
     size_t at = pr_slice_rfind(value, ';');
-    if (at == SIZE_MAX)
-        return false;
-    value = pr_slice_from(value, at + 1);
-    struct pr_slice day = next_word(&value);
-    if (day.len > 0 && pr_is_alpha(day.ptr[0]))
-        day = next_word(&value);
-    struct pr_slice name = next_word(&value);
-    struct pr_slice year = next_word(&value);
-    struct pr_slice clock = next_word(&value);
-    struct pr_slice zone = next_word(&value);
-    size_t month = 0;
-    while (month < PR_ARRAY_LEN(months) && !pr_slice_ieq_str(name, months[month]))
-        month++;
-    if (zone.len != 5) /* a name: RFC 5322 4.3 */
-        zone = PR_SLICE_LIT("+0000");
-    struct pr_buf text = {0};
-    pr_buf_printf(&text, "%.*s-%02zu-%s%.*sT%.*s%s%.*s:%.*s", PR_SLICE_ARG(year), month + 1, day.len == 1 ? "0" : "",
-                  PR_SLICE_ARG(day), PR_SLICE_ARG(clock), clock.len == 5 ? ":00" : "", 3, zone.ptr, 2, zone.ptr + 3);
-    bool valid = pr_mail_time_parse(pr_buf_slice(&text), ret);
-    pr_buf_fini(&text);
-    return valid;
+    return at != SIZE_MAX && pr_mail_date_parse(pr_slice_from(value, at + 1), true, ret);
 }

@@ -147,3 +147,53 @@ struct pr_slice pr_mail_priority_class(int priority)
 {
     return pr_slice_str(priority == 0 ? "" : pr_mail_class_names[priority > 0 ? MAIL_CLASS_TRANSACTIONAL : MAIL_CLASS_BULK]);
 }
+
+static struct pr_slice next_word(struct pr_slice *s)
+{
+    size_t n = 0;
+    while (s->len > 0 && (s->ptr[0] <= ' ' || s->ptr[0] == ','))
+        *s = pr_slice_from(*s, 1);
+    while (n < s->len && s->ptr[n] > ' ' && s->ptr[n] != ',')
+        n++;
+    struct pr_slice word = pr_slice_head(*s, n);
+    *s = pr_slice_from(*s, n);
+    return word;
+}
+
+/* RFC 5322 4.3. Empty: the name is not known. */
+static struct pr_slice named_zone(struct pr_slice name)
+{
+    static const char *const zones[][2] = {{"UT", "+0000"},  {"UTC", "+0000"}, {"GMT", "+0000"}, {"Z", "+0000"},
+                                           {"EDT", "-0400"}, {"EST", "-0500"}, {"CDT", "-0500"}, {"CST", "-0600"},
+                                           {"MDT", "-0600"}, {"MST", "-0700"}, {"PDT", "-0700"}, {"PST", "-0800"}};
+    for (size_t i = 0; i < PR_ARRAY_LEN(zones); i++)
+        if (pr_slice_ieq_str(name, zones[i][0]))
+            return pr_slice_str(zones[i][1]);
+    return PR_SLICE_LIT("");
+}
+
+bool pr_mail_date_parse(struct pr_slice value, bool any_zone, pr_wall *ret)
+{
+    static const char *const months[] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
+                                         "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
+    struct pr_slice day = next_word(&value);
+    if (day.len > 0 && pr_is_alpha(day.ptr[0]))
+        day = next_word(&value);
+    struct pr_slice name = next_word(&value);
+    struct pr_slice year = next_word(&value);
+    struct pr_slice clock = next_word(&value);
+    struct pr_slice zone = next_word(&value);
+    size_t month = 0;
+    while (month < PR_ARRAY_LEN(months) && !pr_slice_ieq_str(name, months[month]))
+        month++;
+    zone = zone.len == 5 ? zone : named_zone(zone);
+    if (zone.len == 0 && !any_zone)
+        return false;
+    zone = zone.len == 0 ? PR_SLICE_LIT("+0000") : zone;
+    struct pr_buf text = {0};
+    pr_buf_printf(&text, "%.*s-%02zu-%s%.*sT%.*s%s%.*s:%.*s", PR_SLICE_ARG(year), month + 1, day.len == 1 ? "0" : "",
+                  PR_SLICE_ARG(day), PR_SLICE_ARG(clock), clock.len == 5 ? ":00" : "", 3, zone.ptr, 2, zone.ptr + 3);
+    bool valid = pr_mail_time_parse(pr_buf_slice(&text), ret);
+    pr_buf_fini(&text);
+    return valid;
+}

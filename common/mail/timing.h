@@ -21,6 +21,8 @@ struct mail_timing_wish {
 
 /* 2027-01-04T09:00:00Z, also with a fraction or an offset (RFC 3339 5.6); later than 1970. */
 PR_MUST_USE bool pr_mail_time_parse(struct pr_slice text, pr_wall *ret);
+/* Mon, 4 Jan 2027 09:00:00 +0000 (RFC 5322 3.3). any_zone: a zone that is missing or not known counts as UTC. */
+PR_MUST_USE bool pr_mail_date_parse(struct pr_slice value, bool any_zone, pr_wall *ret);
 /* In UTC, without a fraction. */
 void pr_mail_time_format(pr_wall t, struct pr_buf *out);
 

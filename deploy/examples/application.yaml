@@ -45,6 +45,8 @@ ingress:
     max_connections: 256
     # Tags appear only in events, and are not sent to the recipient.
     tags_in_header: false
+  # For applications that were written for these services.
+  # dialects: [mailgun, sendgrid]
 
 sendmail:
   enabled: true

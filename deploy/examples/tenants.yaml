@@ -43,6 +43,7 @@ ingress:
     metadata: [X-Postrider-Metadata]
     tags: [X-Postrider-Tags]
     unsubscribe_placeholder: [X-Postrider-Unsubscribe]
+    # into_metadata: [X-Listmonk-Campaign]
 
 sources:
   - {name: a, ipv4: 192.0.2.10}

@@ -1,7 +1,7 @@
 #!/bin/bash
 # generate.sh [DIR]: writes anew what is made from the table of settings: configuration.md, postfix-parameters.md, the schema for
 # editors, and for the Helm chart the schema of `config` in its values and the list of settings that take effect at the next start; and
-# api.md, commands.md, log-events.md and limits.md from the source. POSTRIDER: the command, default build/asan/bin/postrider.
+# api.md, commands.md, dialects.md, log-events.md and limits.md from the source. POSTRIDER: the command, default build/asan/bin/postrider.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 postrider=${POSTRIDER:-../build/asan/bin/postrider} out=${1:-}
@@ -40,6 +40,7 @@ join_rows() {
 mv "${out:-reference}/postfix-parameters.md.new" "${out:-reference}/postfix-parameters.md"
 "$postrider" help reference >"${out:-reference}/commands.md"
 /usr/bin/python3 tools/log_events.py >"${out:-reference}/log-events.md"
+/usr/bin/python3 tools/dialects.py >"${out:-reference}/dialects.md"
 /usr/bin/python3 tools/limits.py >"${out:-reference}/limits.md"
 text=$(sed '/^<!-- made by generate.sh -->$/q' reference/api.md; echo; "$postrider-scheduler" openapi | /usr/bin/python3 tools/api.py)
 echo "$text" >"${out:-reference}/api.md"

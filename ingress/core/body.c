@@ -298,8 +298,14 @@ static void finish(struct ing_session *s)
         ing_header_amend(s); /* the message has a header and no body */
         id = fault(s);
     }
+    const char *text = NULL;
     if (id == ING_R_NONE)
-        id = ing_tx_check_data(s);
+        id = ing_tx_check_data(s, &text);
+    if (text != NULL) {
+        ing_refuse_reply(s, ING_AT_EOD, ING_WHY_HEADER, &(struct mail_reply){550, "5.6.0", text}, pr_slice("", 0));
+        end(s);
+        return;
+    }
     if (id != ING_R_NONE) {
         refuse_message(s, ING_AT_EOD, id);
         return;

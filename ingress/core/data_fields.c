@@ -4,7 +4,7 @@
 #include "common/mail/sender_data.h"
 #include "ingress/core/session_internal.h"
 
-enum ing_refusal_id ing_tx_check_data(struct ing_session *s)
+enum ing_refusal_id ing_tx_check_data(struct ing_session *s, const char **reterr_text)
 {
     struct pr_buf text = {0};
     if (s->tx->marks == NULL)
@@ -20,6 +20,13 @@ enum ing_refusal_id ing_tx_check_data(struct ing_session *s)
     f->tags = pr_arena_take(&s->tx->arena, &text);
     if (!ok)
         return ING_R_TAGS;
+    struct mail_sender_data data = {f->metadata, f->tags};
+    *reterr_text =
+        s->o->add_fields == NULL ? NULL : s->o->add_fields(f->listed, &data, &s->tx->marks->said, &s->tx->arena);
+    f->metadata = data.metadata;
+    f->tags = data.tags;
+    if (*reterr_text != NULL)
+        return ING_R_METADATA;
     if (f->placeholder.len > 0 && !(s->o->links && pr_mail_placeholder_valid(f->placeholder)))
         return s->o->links ? ING_R_PLACEHOLDER : ING_R_NO_LINKS;
     const struct mail_envelope asked = {.data.metadata = f->metadata, .placeholder = f->placeholder};

@@ -108,6 +108,8 @@ struct ing_options {
     const struct mail_mark_fields *mark_fields; /* header fields in which clients who may relay name marks; NULL: none */
     /* Writes metadata as envelopes have it, or returns what is wrong. NULL: metadata is dropped. */
     const char *(*read_metadata)(struct pr_slice text, struct pr_buf *out);
+    /* As ing_metadata_add_fields. NULL: such fields have no effect. */
+    const char *(*add_fields)(const struct mail_listed_field *fields, struct mail_sender_data *data, struct mail_marks *said, struct pr_arena *arena);
     bool links;                                 /* unsubscribe links can be made */
     const struct principal *party;              /* the listener; NULL: it says nothing of its mail */
     struct ing_pools pools;

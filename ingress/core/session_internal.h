@@ -236,7 +236,7 @@ bool ing_tx_reserve(struct ing_session *s, size_t body);
 /* Whose mail it is, now that the header is known. */
 void ing_tx_decide_marks(struct ing_session *s);
 /* Brings the data of its header fields into the form for the envelope. */
-enum ing_refusal_id ing_tx_check_data(struct ing_session *s);
+enum ing_refusal_id ing_tx_check_data(struct ing_session *s, const char **reterr_text); /* the text, if set, is better than the refusal's */
 enum mail_class ing_top_class(const struct ing_session *s);
 void ing_tx_commit(struct ing_session *s);
 void ing_tx_committed(struct ing_session *s, const struct ing_event *ev);

@@ -3,6 +3,7 @@
 #include "common/base/text.h"
 #include "common/mail/address.h"
 #include "common/mail/mime/addrlist.h"
+#include "common/mail/mime/word_decode.h"
 #include "common/mail/text.h"
 #include "ingress/inject/inject_members.h"
 
@@ -49,15 +50,19 @@ static bool push_name(struct inject_request *r, const char *where, struct pr_sli
 
 bool ing_inject_read_list(struct inject_request *r, const char *where, struct pr_slice text, struct inject_names *to)
 {
-    struct pr_buf address = {NULL, 0, 0}, name = {NULL, 0, 0};
+    struct pr_buf address = {NULL, 0, 0}, name = {NULL, 0, 0}, decoded = {NULL, 0, 0};
     int rc = 0;
     bool ok = pr_mail_text_valid(text) || ing_inject_fail(r, 422, "%s must be one line without control characters", where);
-    while (ok && (rc = pr_mail_addrlist_next(&text, &address, &name)) == 0)
-        ok = push_name(r, where, pr_buf_slice(&name), pr_buf_slice(&address), to);
+    while (ok && (rc = pr_mail_addrlist_next(&text, &address, &name)) == 0) {
+        pr_buf_clear(&decoded);
+        pr_mail_words_decode(pr_buf_slice(&name), &decoded);
+        ok = push_name(r, where, pr_buf_slice(&decoded), pr_buf_slice(&address), to);
+    }
     if (ok && rc != PR_ENOTFOUND)
         ok = ing_inject_fail(r, 422, "%s: a quote or bracket is not closed", where);
     pr_buf_fini(&address);
     pr_buf_fini(&name);
+    pr_buf_fini(&decoded);
     return ok;
 }
 

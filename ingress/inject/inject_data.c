@@ -64,7 +64,10 @@ bool ing_inject_read_data_fields(struct inject_request *r, const struct mail_dat
     if (f->too_long)
         return ing_inject_fail(r, 422, "a header field with metadata or tags has more than %d octets",
                                MAIL_DATA_FIELD_MAX);
-    if (ing_inject_varies(r, f->metadata) || ing_inject_varies(r, f->tags))
+    bool varies = ing_inject_varies(r, f->metadata) || ing_inject_varies(r, f->tags);
+    for (const struct mail_listed_field *one = f->listed; one != NULL; one = one->next)
+        varies = varies || ing_inject_varies(r, one->value);
+    if (varies)
         return ing_inject_fail(r, 422, "headers: metadata and tags take no substitutions; set them for each recipient");
     if (r->data.metadata.len == 0 && f->metadata.len > 0) {
         const char *fault = ing_metadata_read(f->metadata, &text);
@@ -78,39 +81,90 @@ bool ing_inject_read_data_fields(struct inject_request *r, const struct mail_dat
         if (!ok)
             return fail_tags(r);
     }
-    return read_placeholder(r, f->placeholder);
+    const char *fault = ing_metadata_add_fields(f->listed, &r->data, &r->in_header, &r->arena);
+    return fault != NULL ? ing_inject_fail(r, 422, "%s", fault) : read_placeholder(r, f->placeholder);
 }
 
 /* ---- {{unsubscribe_url}} ---- */
 
-/* The deliverer knows one spelling of the placeholder. Substitution writes it; in a text without any, this does. */
-static void find_link(struct inject_request *r, struct pr_slice *text)
+/* Editors of HTML and URL builders encode the braces. */
+static const char *const opening[] = {"{", "%7B", "&#123;", "&#x7B;", NULL};
+static const char *const closing[] = {"}", "%7D", "&#125;", "&#x7D;", NULL};
+static const char *const blank[] = {" ", "\t", "%20", NULL};
+
+/* Takes up to `most` of these spellings from one end of the text, and returns their number. */
+static unsigned strip(struct pr_slice *text, bool at_end, const char *const *spellings, unsigned most)
 {
+    unsigned n = 0;
+    for (const char *const *s = spellings; *s != NULL && n < most;) {
+        struct pr_slice one = pr_slice_str(*s++);
+        if (!(at_end ? pr_slice_iends(*text, one) : pr_slice_istarts(*text, one)))
+            continue;
+        *text = at_end ? pr_slice_head(*text, text->len - one.len) : pr_slice_from(*text, one.len);
+        s = spellings;
+        n++;
+    }
+    return n;
+}
+
+/* The deliverer knows one spelling of the placeholder. True: the text has it. */
+static bool find_link(struct inject_request *r, struct pr_slice *text)
+{
+    enum { BLANKS_MAX = 100, RAW = 3 };
+    const struct pr_slice name = PR_SLICE_LIT(INJECT_LINK_NAME);
     struct pr_buf plain = {0};
     struct pr_slice rest = *text;
     bool found = false;
-    for (struct mail_placeholder p; pr_mail_placeholder(rest, &p); rest = pr_slice_from(rest, p.end)) {
-        bool link = pr_slice_eq_str(p.name, INJECT_LINK_NAME);
-        found = found || link;
-        if (r->templates)
+    for (size_t at; (at = pr_slice_find_slice(rest, name)) != SIZE_MAX;) {
+        struct pr_slice before = pr_slice_head(rest, at), after = pr_slice_from(rest, at + name.len);
+        (void)strip(&before, true, blank, BLANKS_MAX);
+        (void)strip(&after, false, blank, BLANKS_MAX);
+        struct pr_slice left = before, right = after;
+        unsigned opened = strip(&left, true, opening, RAW), braces = strip(&right, false, closing, opened);
+        if (braces < 2) {
+            pr_buf_add(&plain, pr_slice_head(rest, at + name.len));
+            rest = pr_slice_from(rest, at + name.len);
             continue;
-        pr_buf_add(&plain, pr_slice_head(rest, link ? p.begin : p.end));
-        pr_buf_str(&plain, link ? INJECT_LINK : "");
+        }
+        (void)strip(&before, true, opening, braces);
+        pr_buf_add(&plain, before);
+        pr_buf_str(&plain, braces == RAW && r->templates ? "{" INJECT_LINK "}" : INJECT_LINK);
+        rest = right;
+        found = true;
     }
-    if (found && !r->templates) {
+    if (found) {
         pr_buf_add(&plain, rest);
         *text = keep(r, &plain);
     }
-    r->has_link = r->has_link || found;
     pr_buf_fini(&plain);
+    return found;
 }
 
 void ing_inject_find_link(struct inject_request *r)
 {
-    if (!r->limits.links || r->placeholder.len > 0)
+    bool ours = r->limits.links && r->placeholder.len == 0;
+    if (!ours && !r->templates)
         return;
-    find_link(r, &r->compose.text);
-    find_link(r, &r->compose.html);
+    bool in_text = find_link(r, &r->compose.text), in_html = find_link(r, &r->compose.html);
+    r->has_link = ours && (in_text || in_html);
+}
+
+bool ing_inject_find_link_in(struct inject_request *r, struct mail_extra *field)
+{
+    return pr_slice_ieq_str(field->name, "List-Unsubscribe") && find_link(r, &field->value);
+}
+
+bool ing_inject_field_has_link(const struct mail_extra *field)
+{
+    return pr_slice_ieq_str(field->name, "List-Unsubscribe") &&
+           pr_slice_find_slice(field->value, PR_SLICE_LIT(INJECT_LINK)) != SIZE_MAX;
+}
+
+static bool fields_have_link(const struct mail_extra *list, size_t n)
+{
+    while (n > 0 && !ing_inject_field_has_link(&list[n - 1]))
+        n--;
+    return n > 0;
 }
 
 /* ---- one message ---- */
@@ -134,7 +188,10 @@ bool ing_inject_data(struct inject_request *r, size_t i, struct pr_buf *room, st
 {
     const struct inject_message *m = &r->messages[i];
     struct inject_values values = {.own = m->values, .common = r->values};
-    bool ours = r->has_link && ing_inject_value(&values, PR_SLICE_LIT(INJECT_LINK_NAME)).ptr == NULL;
+    bool in_header = fields_have_link(r->compose.extras, r->compose.n_extras) ||
+                     (m->own != NULL && fields_have_link(m->own->extras, m->own->n_extras));
+    bool ours = (r->has_link || (in_header && r->placeholder.len == 0)) &&
+                ing_inject_value(&values, PR_SLICE_LIT(INJECT_LINK_NAME)).ptr == NULL;
     e->placeholder = ours ? PR_SLICE_LIT(INJECT_LINK) : r->placeholder;
     e->data = r->data;
     return m->data.metadata.len + m->data.tags.len == 0 || merge(r, &m->data, room, &e->data);

@@ -43,6 +43,12 @@ bool ing_inject_keys_begin(struct inject_keys *k, uint64_t key, uint64_t request
     return true;
 }
 
+uint64_t ing_inject_keys_age(const struct inject_keys *k, uint64_t key, uint64_t now_ms)
+{
+    const struct entry *e = pr_lru_peek(&k->entries, pr_slice(&key, sizeof key));
+    return e == NULL || e->since_ms + INJECT_KEY_MS <= now_ms ? 0 : now_ms - PR_MIN(e->since_ms, now_ms);
+}
+
 void ing_inject_keys_end(struct inject_keys *k, uint64_t key, bool stored)
 {
     struct entry *e = pr_lru_peek(&k->entries, pr_slice(&key, sizeof key));

@@ -20,6 +20,8 @@ void ing_inject_keys_fini(struct inject_keys *k);
 
 /* key: unique to this client. False: another request has used it. True: the request is under way until inject_keys_end. */
 PR_MUST_USE bool ing_inject_keys_begin(struct inject_keys *k, uint64_t key, uint64_t request, uint64_t now_ms);
+/* 0: it is not known. */
+uint64_t ing_inject_keys_age(const struct inject_keys *k, uint64_t key, uint64_t now_ms);
 /* stored: the queue has stored some of it, or may have. If not, the client may use the key again for another request. */
 void ing_inject_keys_end(struct inject_keys *k, uint64_t key, bool stored);
 

@@ -2,6 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/text.h"
+#include "common/json/tree.h"
 #include "ingress/inject/inject_members.h"
 
 /* Parsed values take many times the memory of their text, so both are limited. */
@@ -40,7 +41,7 @@ static json_t *parse(const struct inject_lines *l, struct pr_slice text)
     json_t *value = NULL;
     if (l->too_long)
         (void)ing_inject_fail(l->request, 413, "the line is longer than %zu octets", line_max(l));
-    else if (ing_inject_count_values(text) > LINE_VALUES_MAX)
+    else if (pr_tree_count_values(text) > LINE_VALUES_MAX)
         (void)ing_inject_fail(l->request, 413, "the line has more than %d values", LINE_VALUES_MAX);
     else if ((value = json_loadb(text.ptr, text.len, JSON_REJECT_DUPLICATES | JSON_DECODE_ANY, &error)) == NULL)
         (void)ing_inject_fail(l->request, 400, "column %d: %s; each line must be one JSON value in UTF-8", error.column,

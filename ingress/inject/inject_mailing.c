@@ -18,7 +18,11 @@ bool ing_inject_read_options(struct inject_request *r)
 {
     if (!get_flag(r, "skip_invalid", &r->lenient) || !get_flag(r, "substitute_headers", &r->in_fields))
         return false;
-    r->templates = r->streamed || r->in_fields;
+    const json_t *missing = ing_inject_member(r->root, "allow_missing");
+    if (missing != NULL && !json_is_boolean(missing))
+        return ing_inject_fail(r, 422, "allow_missing must be true or false");
+    r->allow_missing = json_is_true(missing);
+    r->templates = r->allow_missing || r->streamed || r->in_fields;
     if (r->streamed)
         return r->lenient ||
                ing_inject_fail(r, 422,

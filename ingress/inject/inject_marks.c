@@ -42,6 +42,11 @@ bool ing_inject_header_mark(struct inject_request *r, struct pr_slice name, stru
     size_t field = pr_mail_mark_field(fields, name);
     if (field == SIZE_MAX || pr_mail_field_is_foreign(fields->list[field].mark, value))
         return false;
+    const struct mail_listed_field listed = {NULL, fields->list[field].mark, fields->list[field].name, pr_slice_trim(value)};
+    if (listed.kind >= MAIL_FIELD_COPIED) {
+        pr_mail_field_list(&r->data_fields, listed, &r->arena);
+        return listed.kind == MAIL_FIELD_HOSTED;
+    }
     struct pr_slice *said = pr_mail_field_place(fields->list[field].mark, &r->in_header, &r->data_fields);
     if (said->len == 0)
         *said = pr_slice_trim(value);

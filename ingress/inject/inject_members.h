@@ -17,8 +17,7 @@ static inline struct pr_slice inject_text_of(const json_t *s)
     return pr_slice(json_string_value(s), json_string_length(s));
 }
 
-/* For inject_lines.c: an upper limit of the values in a JSON text; the message in r->root; one entry of `recipients`. */
-size_t ing_inject_count_values(struct pr_slice json);
+/* For inject_lines.c: the message in r->root; one entry of `recipients`. */
 bool ing_inject_read_root(struct inject_request *r);
 bool ing_inject_read_recipient(struct inject_request *r, const json_t *entry, size_t i);
 /* inject_mailing.c: the members that only a mailing needs, read first; what its messages share, made last. */
@@ -29,6 +28,7 @@ bool ing_inject_prepare(struct inject_request *r);
 struct inject_values {
     const json_t *own, *common;
     bool link; /* without a value, the name of the unsubscribe link stands for its placeholder */
+    bool allow_missing;
 };
 struct pr_slice ing_inject_value(void *values, struct pr_slice name);
 /* Turns the result of pr_mail_substitute into status and error. */
@@ -44,6 +44,21 @@ bool ing_inject_read_data_fields(struct inject_request *r, const struct mail_dat
 #define INJECT_LINK_NAME "unsubscribe_url"
 #define INJECT_LINK "{{" INJECT_LINK_NAME "}}"
 void ing_inject_find_link(struct inject_request *r);
+/* Gives the name of the link its usual spelling in a List-Unsubscribe field. False: the field is another, or lacks the name. */
+bool ing_inject_find_link_in(struct inject_request *r, struct mail_extra *field);
+bool ing_inject_field_has_link(const struct mail_extra *field);
+
+/* inject_headers.c: the member `headers` of the request or of an entry of `recipients`. The list has room for one more. */
+bool ing_inject_read_headers(struct inject_request *r, const json_t *o, struct mail_extra **ret, size_t *ret_n);
+/* Checks the final value of a structured field, and writes it as the header has it. */
+bool ing_inject_finish_field(struct inject_request *r, struct mail_extra *field, struct pr_arena *arena);
+/* inject_own.c: the members of an entry that replace the request's. lists: its to, cc and bcc. */
+struct inject_names;
+bool ing_inject_read_own(struct inject_request *r, const json_t *entry, struct inject_message *m, struct inject_names *lists);
+void ing_inject_apply_own(const struct inject_own *own, struct pr_mail_compose *c, struct pr_arena *arena);
+/* A string, or a number as it is written. False: neither. */
+bool ing_inject_value_text(struct inject_request *r, const json_t *v, struct pr_slice *ret);
+enum { INJECT_LINE_TEXT_MAX = 10000 };
 
 /* Returns NULL for a missing member and also for null, which programs write for empty fields. */
 const json_t *ing_inject_member(const json_t *o, const char *key);

@@ -1,5 +1,6 @@
 /* Reads a complete message, with its envelope in the query. */
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/base/suggest.h"
 #include "common/base/text.h"
 #include "common/mail/mime/addrlist.h"
@@ -16,13 +17,7 @@ static struct pr_slice find_from(struct inject_request *r, struct pr_slice heade
     struct pr_buf address = {NULL, 0, 0}, name = {NULL, 0, 0};
     struct pr_slice found = pr_slice("", 0);
     size_t n = 0;
-    while (header.len > 0) {
-        size_t end = pr_slice_find(header, '\n');
-        end = end == SIZE_MAX ? header.len : end + 1;
-        while (end < header.len && (header.ptr[end] == ' ' || header.ptr[end] == '\t')) {
-            size_t more = pr_slice_find(pr_slice_from(header, end), '\n');
-            end = more == SIZE_MAX ? header.len : end + more + 1;
-        }
+    for (size_t end; (end = pr_mail_field_len(header)) > 0;) {
         struct pr_slice list, field = pr_slice_head(header, end);
         bool from = pr_slice_ieq_str(pr_slice_trim(pr_slice_cut(field, ':', &list)), "from");
         for (int rc = 0; from && n < 2 && (rc = pr_mail_addrlist_next(&list, &address, &name)) != PR_ENOTFOUND;) {
@@ -77,7 +72,7 @@ static bool check_raw(struct inject_request *r)
 }
 
 struct envelope {
-    const char *from, *notify, *ret, *envid, *list, *metadata, *tags, *marks[MAIL_MARK_NR], *timing[INJECT_TIMING_NR];
+    const char *from, *notify, *ret, *envid, *list, *metadata, *tags, *envelope, *marks[MAIL_MARK_NR], *timing[INJECT_TIMING_NR];
     struct inject_names rcpts;
 };
 
@@ -94,9 +89,9 @@ static bool read_rcpts(struct inject_request *r, const char *name, const char *v
 static bool read_param(struct inject_request *r, const struct inject_param *p, struct envelope *e)
 {
     static const char *const names[] = {"to", "cc", "bcc", "from", "notify", "ret", "envid", "tenant", "class", "campaign", "pool", "list",
-                                        "metadata", "tags", INJECT_TIMING_NAMES};
+                                        "metadata", "tags", "envelope", INJECT_TIMING_NAMES};
     const char **places[] = {&e->from, &e->notify, &e->ret, &e->envid, &e->marks[MAIL_MARK_TENANT], &e->marks[MAIL_MARK_CLASS],
-                             &e->marks[MAIL_MARK_CAMPAIGN], &e->marks[MAIL_MARK_POOL], &e->list, &e->metadata, &e->tags};
+                             &e->marks[MAIL_MARK_CAMPAIGN], &e->marks[MAIL_MARK_POOL], &e->list, &e->metadata, &e->tags, &e->envelope};
     struct pr_suggest near;
     pr_suggest_init(&near, pr_slice_str(p->name));
     for (size_t i = 0; i < PR_ARRAY_LEN(names); i++) {
@@ -115,20 +110,65 @@ static bool read_param(struct inject_request *r, const struct inject_param *p, s
                        near.best != NULL ? near.best : "", near.best != NULL ? "\"?" : "");
 }
 
-bool ing_inject_read_raw(struct inject_request *r, const struct inject_limits *limits, struct pr_slice body,
-                     const struct inject_param *params, size_t n_params)
+static bool read_field_rcpts(struct inject_request *r, const char *name, struct pr_slice list, struct envelope *e)
+{
+    struct pr_buf address = {NULL, 0, 0}, shown = {NULL, 0, 0};
+    int rc = 0;
+    bool ok = true;
+    while (ok && (rc = pr_mail_addrlist_next(&list, &address, &shown)) == 0)
+        ok = ing_inject_read_list(r, name, pr_buf_slice(&address), &e->rcpts);
+    pr_buf_fini(&address);
+    pr_buf_fini(&shown);
+    return ok && (rc == PR_ENOTFOUND || ing_inject_fail(r, 422, "%s: a quote or bracket is not closed", name));
+}
+
+/* envelope=header: what the query lacks comes from the fields From, To, Cc and Bcc. */
+static bool complete_envelope(struct inject_request *r, struct envelope *e)
+{
+    static const char *const names[] = {"To", "Cc", "Bcc"};
+    struct pr_slice header = pr_buf_slice(&r->raw), list;
+    if (!pr_slice_eq_str(pr_slice_str(e->envelope), "header"))
+        return ing_inject_fail(r, 422, "envelope must be header, or be left out");
+    if (e->from == NULL && (e->from = pr_arena_cstr(&r->arena, find_from(r, header)))[0] == '\0')
+        return ing_inject_fail(r, 422, "the message needs a From field with one address");
+    if (e->rcpts.n > 0)
+        return true;
+    for (size_t n; (n = pr_mail_field_len(header)) > 0; header = pr_slice_from(header, n)) {
+        size_t i = pr_name_iindex(pr_slice_trim(pr_slice_cut(pr_slice_head(header, n), ':', &list)), names, PR_ARRAY_LEN(names));
+        if (i < PR_ARRAY_LEN(names) && !read_field_rcpts(r, names[i], list, e))
+            return false;
+    }
+    return e->rcpts.n > 0 || ing_inject_fail(r, 422, "the message has no address in To, Cc or Bcc");
+}
+
+static bool read_content(struct inject_request *r, struct pr_slice body)
 {
     struct mail_crlf_encoder crlf;
     struct pr_buf room = {NULL, 0, 0};
     struct pr_slice text;
     struct pr_text_fault fault;
+    bool ok = pr_text_open(body, &room, &text, &fault) == 0 || ing_inject_fail(r, 400, "%s", fault.text);
+    if (ok) {
+        pr_mail_crlf_encoder_init(&crlf);
+        pr_mail_crlf_encode(&crlf, text, &r->raw);
+        pr_mail_crlf_finish(&crlf, &r->raw);
+    }
+    pr_buf_fini(&room);
+    return ok;
+}
+
+bool ing_inject_read_raw(struct inject_request *r, const struct inject_limits *limits, struct pr_slice body,
+                     const struct inject_param *params, size_t n_params)
+{
     struct envelope e = {.from = NULL};
     *r = (struct inject_request){.limits = *limits};
     for (size_t i = 0; i < n_params; i++)
         if (!read_param(r, &params[i], &e))
             return false;
-    if (e.from == NULL || e.rcpts.n == 0)
-        return ing_inject_fail(r, 422, "the envelope is missing: ?from=a@example.com&to=b@example.com,c@example.com");
+    if (e.envelope == NULL && (e.from == NULL || e.rcpts.n == 0))
+        return ing_inject_fail(r, 422, "the envelope is missing: ?from=a@example.com&to=b@example.com,c@example.com, or ?envelope=header");
+    if (!read_content(r, body) || (e.envelope != NULL && !complete_envelope(r, &e)))
+        return false;
     for (unsigned i = 0; i < MAIL_MARK_NR; i++)
         if (!ing_inject_read_mark(r, (enum mail_mark)i, pr_slice_str(e.marks[i])))
             return false;
@@ -145,13 +185,5 @@ bool ing_inject_read_raw(struct inject_request *r, const struct inject_limits *l
     const struct mail_data_fields data = {.metadata = pr_slice_str(e.metadata), .tags = pr_slice_str(e.tags)};
     if (!ing_inject_read_timing(r, timing) || !ing_inject_read_data_fields(r, &data))
         return false;
-    if (pr_text_open(body, &room, &text, &fault) != 0) {
-        pr_buf_fini(&room);
-        return ing_inject_fail(r, 400, "%s", fault.text);
-    }
-    pr_mail_crlf_encoder_init(&crlf);
-    pr_mail_crlf_encode(&crlf, text, &r->raw);
-    pr_mail_crlf_finish(&crlf, &r->raw);
-    pr_buf_fini(&room);
     return check_raw(r) && ing_inject_read_data_fields(r, &r->data_fields);
 }

@@ -20,9 +20,15 @@ static bool fill(struct inject_request *r, struct inject_values *v, bool html, s
     return ing_inject_filled(r, html ? "html" : "text", rc, name);
 }
 
+/* Mail programs sort by it, so scheduled mail has the time of its release. */
+static pr_wall date_of(const struct inject_request *r, size_t i, const struct inject_stamp *stamp)
+{
+    return (pr_wall){PR_MAX(stamp->now.ms, ing_inject_timing(r, i)->release.ms)};
+}
+
 static void add_raw(const struct inject_request *r, const struct inject_stamp *stamp, struct pr_buf *out)
 {
-    struct mail_completion c = {.date = stamp->now, .id = stamp->id, .hostname = stamp->hostname, .sender = r->sender};
+    struct mail_completion c = {.date = date_of(r, 0, stamp), .id = stamp->id, .hostname = stamp->hostname, .sender = r->sender};
     pr_mail_complete(&c, r->raw_seen, out);
     pr_buf_add(out, pr_buf_slice(&r->raw));
 }
@@ -39,15 +45,18 @@ static struct pr_slice common_boundary(struct inject_common *common, struct pr_s
 static bool compose(struct inject_request *r, size_t i, const struct inject_stamp *stamp, struct pr_buf *out)
 {
     struct pr_mail_compose c = r->compose;
-    struct inject_values v = {r->messages[i].values, r->values, false}, in_body = {v.own, v.common, r->has_link};
+    struct inject_values v = {r->messages[i].values, r->values, false, r->allow_missing};
+    struct inject_values in_body = {v.own, v.common, r->has_link, r->allow_missing};
     struct pr_arena header = {NULL, 0, 0};
     struct pr_buf text = {NULL, 0, 0}, html = {NULL, 0, 0};
     bool kept = stamp != NULL || r->common == NULL;
+    if (r->messages[i].own != NULL)
+        ing_inject_apply_own(r->messages[i].own, &c, &header);
     bool ok = ing_inject_fill_header(r, &v, &c, &header) && fill(r, &in_body, false, &c.text, kept ? &text : NULL) &&
               fill(r, &in_body, true, &c.html, kept ? &html : NULL);
     if (ok && stamp != NULL) {
         c.to = r->messages[i].to;
-        c.date = stamp->now;
+        c.date = date_of(r, i, stamp);
         c.id = stamp->id;
         c.hostname = stamp->hostname;
         c.encoded = r->common != NULL;

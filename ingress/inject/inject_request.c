@@ -8,12 +8,14 @@
 #include "common/base/suggest.h"
 #include "common/base/text.h"
 #include "common/base/base64.h"
+#include "common/json/tree.h"
 #include "common/mail/mime/mime.h"
 #include "common/mail/text.h"
 #include "ingress/inject/inject_members.h"
 
-enum { LINE_TEXT_MAX = 10000, EXTRAS_MAX = 100, ATTACHMENTS_MAX = 100, CONTENT_ID_MAX = 128, VALUES_MAX = 1000,
-       VALUES_PER_RECIPIENT = 200 };
+enum { ATTACHMENTS_MAX = 100, CONTENT_ID_MAX = 128, VALUES_MAX = 1000,
+       VALUES_PER_RECIPIENT = 200,
+       RCPTS_PER_ENTRY = 4 /* on average */ };
 
 bool ing_inject_fail(struct inject_request *r, unsigned status, const char *fmt, ...)
 {
@@ -72,8 +74,8 @@ bool ing_inject_get_line(struct inject_request *r, const json_t *o, const char *
 {
     if (!get_text(r, o, key, ret))
         return false;
-    if (ret->len > LINE_TEXT_MAX)
-        return ing_inject_fail(r, 422, "%s is too long: %zu octets, and %d are allowed", key, ret->len, LINE_TEXT_MAX);
+    if (ret->len > INJECT_LINE_TEXT_MAX)
+        return ing_inject_fail(r, 422, "%s is too long: %zu octets, and %d are allowed", key, ret->len, INJECT_LINE_TEXT_MAX);
     if (!pr_mail_text_valid(*ret))
         return ing_inject_fail(r, 422, "%s must be one line without control characters", key);
     return true;
@@ -84,8 +86,7 @@ static bool get_names(struct inject_request *r, const json_t *o, const char *key
     return ing_inject_read_names(r, key, json_object_get(o, key), to);
 }
 
-/* Accepts a string, or a number as it is written. ret: in the arena, or the string's. False: neither. */
-static bool value_text(struct inject_request *r, const json_t *v, struct pr_slice *ret)
+bool ing_inject_value_text(struct inject_request *r, const json_t *v, struct pr_slice *ret)
 {
     char text[40];
     if (json_is_string(v)) {
@@ -108,43 +109,6 @@ static bool value_text(struct inject_request *r, const json_t *v, struct pr_slic
 
 /* ---- other members ---- */
 
-/* Refuses header fields that Postrider writes itself; for some of them the error names the member to use. */
-static bool refuse_header(struct inject_request *r, const char *name)
-{
-    static const char *const members[][2] = {{"From", "from"}, {"Reply-To", "reply_to"}, {"To", "to"},
-                                             {"Cc", "cc"},     {"Bcc", "bcc"},           {"Subject", "subject"},
-                                             {"Return-Path", "envelope_from"}};
-    for (size_t i = 0; i < PR_ARRAY_LEN(members); i++)
-        if (pr_slice_ieq_str(pr_slice_str(name), members[i][0]))
-            return ing_inject_fail(r, 422, "headers: %s has its own JSON field: \"%s\"", name, members[i][1]);
-    return ing_inject_fail(r, 422, "headers: \"%.80s\" is not a field that can be added", name);
-}
-
-static bool read_header(struct inject_request *r, const char *name, const json_t *value, struct mail_extra *ret)
-{
-    struct pr_slice text;
-    struct pr_buf plain = {NULL, 0, 0};
-    if (!pr_mail_field_free(pr_slice_str(name)))
-        return refuse_header(r, name);
-    if (!value_text(r, value, &text))
-        return ing_inject_fail(r, 422, "headers: the value of %s is not a string", name);
-    if (text.len > LINE_TEXT_MAX)
-        return ing_inject_fail(r, 422, "headers: the value of %s is too long: %zu octets, and %d are allowed", name, text.len, LINE_TEXT_MAX);
-    if (!pr_mail_text_valid(text))
-        return ing_inject_fail(r, 422, "headers: the value of %s must be one line without control characters", name);
-    if (ing_inject_varies(r, text)) { /* the rest is checked for each message */
-        *ret = (struct mail_extra){pr_slice_str(name), text, pr_mail_field_structured(pr_slice_str(name))};
-        return true;
-    }
-    bool structured = pr_mail_field_structured(pr_slice_str(name)),
-         ok = !structured || pr_mail_field_plain_value(name, text, &plain);
-    if (ok)
-        *ret = (struct mail_extra){pr_slice_str(name), structured ? pr_arena_dup(&r->arena, pr_buf_slice(&plain)) : text, structured};
-    pr_buf_fini(&plain);
-    return ok || ing_inject_fail(r, 422, "headers: %s is a structured field: it must be ASCII (in a URL, %%C3%%BC is a u with an umlaut), and "
-                                     "no word may be longer than a line of 998 octets", name);
-}
-
 /* Programs written for 0.2.0 may look for this field in their mail. They send no metadata. */
 static struct mail_extra tags_field(struct inject_request *r, const json_t *tags)
 {
@@ -162,20 +126,11 @@ static struct mail_extra tags_field(struct inject_request *r, const json_t *tags
 
 static bool read_extras(struct inject_request *r, const json_t *o)
 {
-    const json_t *v = ing_inject_member(o, "headers"), *tags = ing_inject_member(o, "tags");
-    size_t n = 0;
-    const char *key;
-    json_t *value;
-    if (v != NULL && !json_is_object(v))
-        return ing_inject_fail(r, 422, "headers must be an object of names and values");
-    if (json_object_size(v) > EXTRAS_MAX)
-        return ing_inject_fail(r, 422, "headers: more than %d", EXTRAS_MAX);
-    struct mail_extra *list = pr_arena_zalloc(&r->arena, (json_object_size(v) + 1) * sizeof *list);
-    json_object_foreach((json_t *)(uintptr_t)v, key, value)
-        if (!json_is_null(value) && !read_header(r, key, value, &list[n]))
-            return false;
-        else if (!json_is_null(value) && !ing_inject_header_mark(r, list[n].name, list[n].value))
-            n++;
+    const json_t *tags = ing_inject_member(o, "tags");
+    struct mail_extra *list;
+    size_t n;
+    if (!ing_inject_read_headers(r, o, &list, &n))
+        return false;
     if (!ing_inject_read_data(r, o, &r->data) || !ing_inject_read_data_fields(r, &r->data_fields))
         return false;
     if (json_array_size(tags) > 0 && r->limits.tags_in_header && ing_inject_member(o, "metadata") == NULL)
@@ -254,6 +209,20 @@ static bool read_attachments(struct inject_request *r, const json_t *o)
     return true;
 }
 
+/* A list is written with commas between its elements. */
+static bool add_value(struct inject_request *r, const json_t *v, struct pr_buf *out)
+{
+    for (size_t i = 0; i < (json_is_array(v) ? json_array_size(v) : 1); i++) {
+        const json_t *one = json_is_array(v) ? json_array_get(v, i) : v;
+        struct pr_slice text = pr_slice_str(json_is_true(one) ? "true" : "false");
+        if (!json_is_boolean(one) && !ing_inject_value_text(r, one, &text))
+            return false;
+        pr_buf_str(out, i > 0 ? ", " : "");
+        pr_buf_add(out, text);
+    }
+    return true;
+}
+
 /* Reads substitutions; their values become texts. If there are any, all texts of the request are templates. */
 static bool read_values(struct inject_request *r, const json_t *o, const json_t **ret)
 {
@@ -264,24 +233,28 @@ static bool read_values(struct inject_request *r, const json_t *o, const json_t 
     *ret = v;
     for (void *it = json_object_iter((json_t *)(uintptr_t)v); it != NULL; it = json_object_iter_next((json_t *)(uintptr_t)v, it)) {
         const json_t *value = json_object_iter_value(it);
-        struct pr_slice text;
+        struct pr_buf text = {NULL, 0, 0};
         if (json_is_string(value) || json_is_null(value))
             continue;
-        if (!value_text(r, value, &text)) {
+        bool ok = add_value(r, value, &text);
+        if (ok)
+            (void)json_object_iter_set_new((json_t *)(uintptr_t)v, it, json_stringn(pr_buf_cstr(&text), text.len));
+        pr_buf_fini(&text);
+        if (!ok) {
             r->wrong_value = pr_slice_str(json_object_iter_key(it));
-            return ing_inject_fail(r, 422, "substitutions: \"%.80s\" is neither a string nor a number", r->wrong_value.ptr);
+            return ing_inject_fail(r, 422, "substitutions: \"%.80s\" is neither a string nor a number, true, false or a list of those",
+                                   r->wrong_value.ptr);
         }
-        (void)json_object_iter_set_new((json_t *)(uintptr_t)v, it, json_stringn(text.ptr, text.len));
     }
     return true;
 }
 
 /* ---- recipients ---- */
 
-/* An address in any of its forms, or {"to", "substitutions", "metadata", "tags"}. */
+/* An address in any of its forms, or an object with "to". `to` is followed by the lists for cc and bcc. */
 static bool read_entry(struct inject_request *r, const json_t *one, struct inject_message *m, struct inject_names *to)
 {
-    static const char *const known[] = {"to", "substitutions", "metadata", "tags"};
+    static const char *const known[] = {"to", "substitutions", "metadata", "tags", "cc", "bcc", "subject", "headers", "release_at"};
     const json_t *who = json_is_object(one) ? ing_inject_member(one, "to") : NULL;
     r->templates |= ing_inject_member(one, "substitutions") != NULL;
     r->wrong_member = json_object_get(one, "address") != NULL ? PR_SLICE_LIT("address") : PR_SLICE_LIT("to");
@@ -291,6 +264,8 @@ static bool read_entry(struct inject_request *r, const json_t *one, struct injec
         return ing_inject_fail(r, 422, "to is missing");
     if (!ing_inject_read_names(r, who != NULL ? "recipients: to" : "recipients", who != NULL ? who : one, to))
         return false;
+    if (who != NULL && !ing_inject_read_own(r, one, m, to))
+        return false;
     if (to->n == 1)
         r->wrong_member = PR_SLICE_LIT("substitutions");
     return !json_is_object(one) || (read_values(r, one, &m->values) && ing_inject_read_data(r, one, &m->data));
@@ -299,18 +274,22 @@ static bool read_entry(struct inject_request *r, const json_t *one, struct injec
 bool ing_inject_read_recipient(struct inject_request *r, const json_t *entry, size_t i)
 {
     struct inject_message *m = &r->messages[i];
-    struct inject_names to = {NULL, 0, 0};
-    bool utf8 = r->utf8, ok = read_entry(r, entry, m, &to);
-    if (ok && to.n != 1)
+    struct inject_names lists[3] = {{NULL, 0, 0}};
+    bool utf8 = r->utf8, ok = read_entry(r, entry, m, lists);
+    /* Only a list may name several, so that a comma in a customer's address does not show the mail to somebody else. */
+    bool counts = lists[0].n == 1 || (lists[0].n > 1 && json_is_array(json_object_get(entry, "to")));
+    if (ok && !counts)
         ok = r->lenient ? ing_inject_fail(r, 422, "to must be one address") : ing_inject_fail(r, 422, "recipients: entry %zu is not one address", i);
-    if (to.n == 1) {
-        m->to = (struct mail_names){to.list, 1};
-        ing_inject_make_rcpts(r, &to, 1, m);
+    if (counts) {
+        m->to = (struct mail_names){lists[0].list, lists[0].n};
+        ing_inject_make_rcpts(r, lists, 3, m);
     }
-    if (!r->lenient)
-        return ok;
+    if (ok && m->n_rcpts > r->limits.recipients_max)
+        ok = ing_inject_fail(r, 422, "recipients: more than %zu in one entry", r->limits.recipients_max);
     m->utf8 = r->utf8; /* one such address must not keep the others from servers without SMTPUTF8 */
     r->utf8 = utf8;
+    if (!r->lenient)
+        return ok;
     if (!ok)
         ing_inject_blame(r, m);
     r->wrong_member = pr_slice("", 0);
@@ -328,6 +307,8 @@ static bool read_recipients(struct inject_request *r, const json_t *list)
     json_array_foreach(list, i, one)
         if (!ing_inject_read_recipient(r, one, i))
             return false;
+        else if (r->n_rcpts > RCPTS_PER_ENTRY * r->limits.recipients_max)
+            return ing_inject_fail(r, 422, "recipients: more than %zu addresses in all", RCPTS_PER_ENTRY * r->limits.recipients_max);
     r->n_messages = n;
     return true;
 }
@@ -367,22 +348,8 @@ static bool known_members(struct inject_request *r)
 {
     static const char *const known[] = {"from", "reply_to", "to", "cc", "bcc", "recipients", "envelope_from", "subject", "text",
                                         "html", "headers", "metadata", "tags", "attachments", "tenant", "class", "campaign", "pool", "list", "substitutions", "notify", "ret", "envid",
-                                        INJECT_TIMING_NAMES, "skip_invalid", "substitute_headers"};
+                                        INJECT_TIMING_NAMES, "skip_invalid", "substitute_headers", "allow_missing"};
     return ing_inject_known(r, "", r->root, known, PR_ARRAY_LEN(known));
-}
-
-/* An upper limit: each comma and bracket outside of strings begins at most one value. */
-size_t ing_inject_count_values(struct pr_slice json)
-{
-    size_t n = 1;
-    bool quoted = false;
-    for (size_t i = 0; i < json.len; i++) {
-        char c = json.ptr[i];
-        i += quoted && c == '\\';
-        quoted ^= c == '"';
-        n += !quoted && (c == ',' || c == '[' || c == '{');
-    }
-    return n;
 }
 
 /* The memory budget counts the octets of the body, but "[]," takes fifty times as many when parsed, so the number of
@@ -395,7 +362,7 @@ static bool load(struct inject_request *r, struct pr_slice body)
     struct pr_text_fault fault;
     json_error_t error;
     bool ok = pr_text_open(body, &room, &text, &fault) == 0 || ing_inject_fail(r, 400, "%s", fault.text);
-    if (ok && ing_inject_count_values(text) > values_max)
+    if (ok && pr_tree_count_values(text) > values_max)
         ok = ing_inject_fail(r, 413, "more than %zu values" INJECT_STREAM_HINT, values_max);
     if (ok) {
         r->root = json_loadb(text.ptr == NULL ? "" : text.ptr, text.len, JSON_REJECT_DUPLICATES, &error);
@@ -418,7 +385,7 @@ static bool get_timing(struct inject_request *r, const json_t *o)
     struct pr_slice values[INJECT_TIMING_NR] = {{NULL, 0}};
     for (size_t i = 0; i < INJECT_TIMING_NR; i++) {
         const json_t *v = ing_inject_member(o, names[i]);
-        if (v != NULL && !value_text(r, v, &values[i]))
+        if (v != NULL && !ing_inject_value_text(r, v, &values[i]))
             return ing_inject_fail(r, 422, "%s is neither a string nor a number", names[i]);
     }
     return ing_inject_read_timing(r, values);
@@ -430,12 +397,17 @@ bool ing_inject_read_root(struct inject_request *r)
         return ing_inject_fail(r, 400, "the body is not a JSON object");
     struct pr_mail_compose *c = &r->compose;
     c->subject = pr_slice("", 0);
-    if (!known_members(r) || !ing_inject_read_options(r) || !read_envelope(r, r->root) ||
+    if (!known_members(r) || !ing_inject_read_options(r) || !get_timing(r, r->root) || !read_envelope(r, r->root) ||
         !ing_inject_get_line(r, r->root, "subject", &c->subject) ||
         !get_text(r, r->root, "text", &c->text) || !get_text(r, r->root, "html", &c->html) || !read_extras(r, r->root) ||
         !read_attachments(r, r->root) || !ing_inject_read_marks(r) || !get_reports(r, r->root) ||
-        !get_timing(r, r->root) || !read_values(r, r->root, &r->values))
+        !read_values(r, r->root, &r->values))
         return false;
+    /* Programs send an empty text for a part that they do not have, and mail programs would show it. */
+    if (c->text.ptr != NULL && pr_slice_strip(c->html).len == 0)
+        c->html = pr_slice(NULL, 0);
+    if (c->html.ptr != NULL && pr_slice_strip(c->text).len == 0)
+        c->text = pr_slice(NULL, 0);
     ing_inject_find_link(r);
     return c->text.ptr != NULL || c->html.ptr != NULL ? ing_inject_prepare(r) : ing_inject_fail(r, 422, "no text and no html");
 }
@@ -444,6 +416,12 @@ bool ing_inject_read_json(struct inject_request *r, const struct inject_limits *
 {
     *r = (struct inject_request){.limits = *limits};
     return load(r, body) && ing_inject_read_root(r);
+}
+
+bool ing_inject_read_tree(struct inject_request *r, const struct inject_limits *limits, json_t *root)
+{
+    *r = (struct inject_request){.limits = *limits, .root = root};
+    return ing_inject_read_root(r);
 }
 
 /* FNV-1a: does not depend on the pieces in which the text comes. */
@@ -499,6 +477,10 @@ void ing_inject_identity(const struct inject_request *r, size_t i, struct pr_buf
         (void)json_dump_callback(m->values, add_dump, out, JSON_COMPACT | JSON_SORT_KEYS);
     if (m->data.metadata.len + m->data.tags.len > 0)
         pr_buf_printf(out, "\n%.*s\n%.*s", PR_SLICE_ARG(m->data.metadata), PR_SLICE_ARG(m->data.tags));
+    for (size_t k = 1; k < m->n_rcpts; k++)
+        pr_buf_printf(out, "\n%.*s", PR_SLICE_ARG(m->rcpts[k].address));
+    if (m->own != NULL)
+        pr_buf_add(out, m->own->identity);
 }
 
 void ing_inject_request_fini(struct inject_request *r)

@@ -24,14 +24,25 @@ struct inject_fault {
     struct pr_slice field, text;
 };
 
+/* What an entry of `recipients` has in place of the request's. */
+struct inject_own {
+    struct mail_names cc;
+    struct pr_slice subject;         /* ptr NULL: the request's */
+    const struct mail_extra *extras; /* they replace the request's of the same names */
+    size_t n_extras;
+    struct mail_timing timing;
+    struct pr_slice identity; /* in a stream: these members as they were given */
+};
+
 /* One message of the queue. */
 struct inject_message {
-    struct mail_names to;   /* as shown in the header; in a request with `recipients` the one recipient */
+    struct mail_names to;   /* as shown in the header */
     struct mail_rcpt *rcpts;
     size_t n_rcpts;
     const json_t *values;   /* substitutions of this message, or NULL */
     struct mail_sender_data data; /* its own, without the request's */
-    bool utf8;              /* in a lenient request: its address needs SMTPUTF8 */
+    const struct inject_own *own; /* NULL: nothing */
+    bool utf8;              /* of an entry of `recipients`: its addresses need SMTPUTF8 */
     size_t line;            /* in a stream; from 1 */
     struct inject_fault fault;
 };
@@ -75,6 +86,7 @@ struct inject_request {
     const json_t *values;    /* substitutions of all messages, or NULL */
     bool templates;          /* there are substitutions: {{name}} stands for a value in every message */
     bool in_fields;          /* also in header fields other than the subject */
+    bool allow_missing;      /* a name without a value stands for nothing */
     bool lenient;            /* a bad recipient does not refuse the request */
     bool streamed;           /* see inject_lines.h */
     struct inject_common *common; /* NULL: there is only one message */
@@ -93,6 +105,8 @@ struct inject_request {
 
 /* False: status and error say why. Call inject_request_fini in both cases. */
 bool ing_inject_read_json(struct inject_request *r, const struct inject_limits *limits, struct pr_slice body);
+/* The same for a request that is parsed already; takes the reference. */
+bool ing_inject_read_tree(struct inject_request *r, const struct inject_limits *limits, json_t *root);
 /* A parameter of the query, decoded; a name may occur more than once. */
 struct inject_param {
     const char *name, *value;
@@ -120,6 +134,11 @@ bool ing_inject_check(struct inject_request *r, size_t i);
 /* Puts the sender's data and the placeholder of message i into the envelope, which may then borrow from `room`, an empty buffer.
  * False: with the request's data it exceeds a limit. */
 bool ing_inject_data(struct inject_request *r, size_t i, struct pr_buf *room, struct mail_envelope *e);
+
+static inline const struct mail_timing *ing_inject_timing(const struct inject_request *r, size_t i)
+{
+    return r->messages[i].own != NULL ? &r->messages[i].own->timing : &r->timing;
+}
 
 /* Facts from outside that go into a message. */
 struct inject_stamp {

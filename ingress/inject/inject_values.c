@@ -15,6 +15,8 @@ struct pr_slice ing_inject_value(void *values, struct pr_slice name)
         found = json_object_getn(v->common, name.ptr, name.len);
     if (!json_is_string(found) && v->link && pr_slice_eq_str(name, INJECT_LINK_NAME))
         return PR_SLICE_LIT(INJECT_LINK);
+    if (!json_is_string(found) && v->allow_missing && !pr_slice_eq_str(name, INJECT_LINK_NAME))
+        return PR_SLICE_LIT("");
     return !json_is_string(found) ? pr_slice(NULL, 0) : inject_text_of(found);
 }
 
@@ -24,7 +26,7 @@ bool ing_inject_filled(struct inject_request *r, const char *where, int rc, stru
     if (rc == PR_ENOTFOUND && pr_slice_eq_str(name, INJECT_LINK_NAME))
         return ing_inject_fail(r, 422,
                                "%s: there is no substitution for " INJECT_LINK "; Postrider's own link needs "
-                               "feedback.unsubscribe.url, and goes into text and html only",
+                               "feedback.unsubscribe.url, and goes into text, html and List-Unsubscribe only",
                                where);
     if (rc == PR_ENOTFOUND)
         return ing_inject_fail(r, 422, "%s: there is no substitution for {{%.*s}}", where,
@@ -99,24 +101,16 @@ static bool fill_mailbox(struct filler *f, const char *where, struct mail_name *
     return true;
 }
 
+/* Without a value the placeholder of the link stays, and the deliverer replaces the whole field. */
 static bool fill_extra(struct filler *f, struct mail_extra *e)
 {
-    if (!ing_inject_varies(f->r, e->value) || !pr_mail_field_free(e->name)) /* tags are not templates */
-        return true;
-    const char *name = pr_arena_cstr(f->arena, e->name);
-    if (!fill_line(f, name, FIELD_MAX, e->structured, &e->value))
-        return false;
-    if (!e->structured)
-        return true;
-    pr_buf_clear(&f->text);
-    if (!pr_mail_field_plain_value(name, e->value, &f->text))
-        return ing_inject_fail(
-            f->r, 422,
-            "%s is a structured field: its substitutions must be ASCII (in a URL, %%C3%%BC is a u with an umlaut), "
-            "and no word may be longer than a line of 998 octets",
-            name);
-    e->value = pr_arena_dup(f->arena, pr_buf_slice(&f->text));
-    return true;
+    bool link = ing_inject_field_has_link(e);
+    if ((!link && !ing_inject_varies(f->r, e->value)) || pr_slice_istarts(e->name, PR_SLICE_LIT("X-Postrider-")))
+        return true; /* tags are not templates */
+    f->values->link =
+        link && f->r->limits.links && (f->r->placeholder.len == 0 || pr_slice_eq_str(f->r->placeholder, INJECT_LINK));
+    return fill_line(f, pr_arena_cstr(f->arena, e->name), FIELD_MAX, e->structured, &e->value) &&
+           ing_inject_finish_field(f->r, e, f->arena);
 }
 
 static bool fill_fields(struct filler *f, struct pr_mail_compose *c)
@@ -141,8 +135,8 @@ bool ing_inject_fill_header(struct inject_request *r, struct inject_values *v, s
                             struct pr_arena *arena)
 {
     struct filler f = {.r = r, .values = v, .arena = arena};
-    bool ok = !r->templates || (fill_line(&f, "subject", r->limits.message_size_max, false, &c->subject) &&
-                                (!r->in_fields || fill_fields(&f, c)));
+    bool ok = (!r->templates || fill_line(&f, "subject", r->limits.message_size_max, false, &c->subject)) &&
+              fill_fields(&f, c);
     if (ok)
         r->wrong_value = pr_slice("", 0);
     pr_buf_fini(&f.text);

@@ -1,11 +1,30 @@
 #include "ingress/inject/marks.h"
 
+#include "common/base/scan.h"
+
+/* A smarthost may be the service itself, which then needs its fields. */
+static bool replaces_service(const struct pr_config *c, enum ing_dialect_name service)
+{
+    bool has_smarthost = false;
+    for (size_t i = 0; i < c->n_routes; i++)
+        has_smarthost |= c->routes[i].kind == PR_ROUTE_HOST;
+    return !has_smarthost || ing_speaks(c, service);
+}
+
+bool ing_speaks(const struct pr_config *c, enum ing_dialect_name dialect)
+{
+    return pr_name_listed(pr_slice_str(ing_dialect_names[dialect]), c->ingress.dialects.names, c->ingress.dialects.n);
+}
+
 void ing_marks_fields(const struct pr_config *c, struct mail_mark_fields *ret)
 {
     *ret = (struct mail_mark_fields){.n = 0};
     for (unsigned mark = 0; mark < MAIL_FIELD_NR; mark++)
         for (size_t i = 0; i < c->ingress.mark_fields[mark].n; i++)
             pr_mail_mark_fields_add(ret, (enum mail_mark)mark, pr_slice_str(c->ingress.mark_fields[mark].names[i]));
+    for (enum ing_dialect_name service = 0; service < ING_DIALECT_NR; service++)
+        if (replaces_service(c, service))
+            ing_options_add_fields(service, ret);
 }
 
 static bool has_pool(const void *data, struct pr_slice name)

@@ -8,8 +8,11 @@
 #include "common/base/log.h"
 #include "common/conf/config.h"
 #include "ingress/core/marks.h"
+#include "ingress/dialects/options.h"
 
 void ing_marks_fields(const struct pr_config *c, struct mail_mark_fields *ret);
+/* Does ingress.dialects list it? */
+bool ing_speaks(const struct pr_config *c, enum ing_dialect_name dialect);
 struct ing_pools ing_marks_pools(const struct pr_config *c);
 
 /* Logs a mark that the client named in vain. */

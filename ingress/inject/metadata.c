@@ -4,13 +4,14 @@
 
 #include "common/mail/sender_data.h"
 #include "common/mail/text.h"
+#include "ingress/dialects/dialect.h"
 
 enum { DIGITS_FEWEST = 15, DIGITS_EXACT = 17, DELETE = 0x7f };
 
 static const char no_object[] = "must be a JSON object without duplicate names";
-static const char too_large[] = "must be at most 4096 octets as compact JSON";
+static const char too_large[] = "must be at most 12288 octets as compact JSON";
 static const char too_deep[] = "must be nested at most 8 deep";
-_Static_assert(MAIL_METADATA_MAX == 4096 && MAIL_METADATA_DEPTH == 8, "the texts above");
+_Static_assert(MAIL_METADATA_MAX == 12288 && MAIL_METADATA_DEPTH == 8, "the texts above");
 
 /* The fewest digits that give the same number: 19.99, not 19.989999999999998. */
 static int digits_of(double number)
@@ -92,5 +93,51 @@ const char *ing_metadata_merge(struct pr_slice under, struct pr_slice over, stru
     json_t *value = load(under);
     const char *fault = json_object_update_new(value, load(over)) == 0 ? ing_metadata_write(value, out) : no_object;
     json_decref(value);
+    return fault;
+}
+
+/* `request` has them as members of a native request. */
+static const char *add_members(const json_t *request, struct mail_sender_data *data, struct mail_marks *said,
+                               struct pr_arena *arena)
+{
+    const json_t *tags = json_object_get(request, "tags");
+    const json_t *given = json_object_get(request, "metadata");
+    struct pr_buf text = {0};
+    bool fit = true;
+    json_t *metadata = load(data->metadata);
+    (void)json_object_update_missing(metadata, (json_t *)(uintptr_t)given);
+    const char *fault = ing_metadata_write(metadata, &text);
+    json_decref(metadata);
+    data->metadata = pr_arena_take(arena, &text);
+    pr_buf_add(&text, data->tags);
+    for (size_t i = 0; fit && i < json_array_size(tags); i++)
+        fit = pr_mail_tags_add(ing_dialect_text(json_array_get(tags, i)), &text);
+    data->tags = pr_arena_take(arena, &text);
+    struct pr_slice pool = ing_dialect_text(json_object_get(request, "pool"));
+    if (said->of[MAIL_MARK_POOL].len == 0 && pr_mail_text_valid(pool))
+        said->of[MAIL_MARK_POOL] = pr_arena_dup(arena, pool);
+    if (fault != NULL)
+        return pr_arena_printf(arena, "the metadata of the header %s", fault);
+    return fit ? NULL
+               : pr_arena_printf(arena, "the header may have %d tags of up to %d octets", MAIL_TAGS_MAX, MAIL_TAG_MAX);
+}
+
+const char *ing_metadata_add_fields(const struct mail_listed_field *fields, struct mail_sender_data *data,
+                                    struct mail_marks *said, struct pr_arena *arena)
+{
+    struct ing_translation t;
+    bool ok = true;
+    if (fields == NULL)
+        return NULL;
+    ing_translation_init(&t);
+    for (const struct mail_listed_field *f = fields; ok && f != NULL; f = f->next)
+        ok = f->kind == MAIL_FIELD_COPIED
+                 ? ing_dialect_put(&t, ing_dialect_object(t.request, "metadata"), f->name, f->value)
+                 : ing_dialect_read_field(&t, f->name, f->value);
+    for (size_t i = 0; i < t.error.len; i++) /* it may quote the sender, and goes into an SMTP reply */
+        if (t.error.ptr[i] < ' ' || t.error.ptr[i] > '~')
+            t.error.ptr[i] = '?';
+    const char *fault = ok ? add_members(t.request, data, said, arena) : pr_arena_cstr(arena, pr_buf_slice(&t.error));
+    ing_translation_fini(&t);
     return fault;
 }

@@ -145,6 +145,7 @@ static void set_options(struct policy *p, struct policy_listener *l)
     o->party = &l->party;
     o->mark_fields = &p->mark_fields;
     o->read_metadata = ing_metadata_read;
+    o->add_fields = ing_metadata_add_fields;
     o->links = pr_config_makes_links(c);
     o->pools = ing_marks_pools(c);
     o->asks = ing_checks_stages(c, l->conf, l->check_stages);

@@ -153,17 +153,25 @@ def session(shared):
 
 
 @pytest.fixture(scope="session")
-def nodemailer(request):
+def npm(request):
+    """Runs a command of npm in a new folder, and returns that."""
+    def run(*words):
+        d = tempfile.mkdtemp(prefix="npm-", dir="/var/tmp")
+        request.addfinalizer(lambda: shutil.rmtree(d, ignore_errors=True))
+        if not shutil.which("npm"):
+            pytest.skip("no npm on this machine")
+        r = subprocess.run(["npm", *words, "--silent", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", d],
+                           cwd=d, capture_output=True, text=True, timeout=200, check=False)
+        if r.returncode != 0:
+            pytest.skip("the npm registry cannot be reached: " + r.stderr.strip()[-200:])
+        return d
+    return run
+
+
+@pytest.fixture(scope="session")
+def nodemailer(npm):
     """The folder that has its node_modules."""
-    d = tempfile.mkdtemp(prefix="npm-", dir="/var/tmp")
-    request.addfinalizer(lambda: shutil.rmtree(d, ignore_errors=True))
-    if not shutil.which("npm"):
-        pytest.skip("no npm on this machine")
-    r = subprocess.run(["npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", d, "nodemailer@7"],
-                       capture_output=True, text=True, timeout=100, check=False)
-    if r.returncode != 0:
-        pytest.skip("the npm registry cannot be reached: " + r.stderr.strip()[-200:])
-    return d
+    return npm("install", "nodemailer@7")
 
 
 numbers = itertools.count(1)

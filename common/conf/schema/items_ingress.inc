@@ -238,6 +238,10 @@
     MARK_FIELDS("tags", MAIL_FIELD_TAGS, "X-Postrider-Tags", "Comma-separated tags, included in every event of the message."),
     MARK_FIELDS("unsubscribe_placeholder", MAIL_FIELD_PLACEHOLDER, "X-Postrider-Unsubscribe",
                 "Body text to be replaced by each recipient's unsubscribe link."),
+    MARK_FIELDS("into_metadata", MAIL_FIELD_COPIED, "",
+                "Fields that are copied into the metadata under their names, like X-Listmonk-Campaign. They stay in the message."),
+    {.path = "ingress.dialects", .type = CONF_CHOICE, .flags = CONF_F_LIST, FIELDS(ingress.dialects.names, ingress.dialects.n), .def = "",
+     .choices = "mailgun|sendgrid", .help = "Hosted services whose sending APIs ingress.http also speaks, under /v3/."},
 
     {.path = "ingress.trusted_networks", .type = CONF_CIDR, .flags = CONF_F_LIST,
      FIELDS(ingress.trusted_networks, ingress.n_trusted_networks), .def = "",

@@ -91,7 +91,7 @@ static void check_field(const struct conf_check *k, unsigned mark, size_t i)
     struct conf_mark at = key_member_place(k, "ingress.header_fields", pr_mail_mark_names[mark], NULL, i);
     if (!pr_mail_field_name_valid(pr_slice_str(name)))
         error_at(k, at, "a name alone, like X-Tenant", "\"%s\" is not a field name", name);
-    else if (!is_for_data(mark, name) &&
+    else if (mark != MAIL_FIELD_COPIED && !is_for_data(mark, name) &&
              (!pr_mail_field_free(pr_slice_str(name)) || pr_mail_field_structured(pr_slice_str(name))))
         error_at(k, at, "a field of your own, like X-Tenant",
                  "%s would be removed from the mail, and its readers need it", name);

@@ -365,7 +365,7 @@ static void header_fields(struct search *s, unsigned from, unsigned to)
 }
 
 static void mark_fields(struct search *s) { header_fields(s, 0, MAIL_MARK_NR); }
-static void data_fields(struct search *s) { header_fields(s, MAIL_MARK_NR, MAIL_FIELD_NR); }
+static void data_fields(struct search *s) { header_fields(s, MAIL_MARK_NR, MAIL_FIELD_COPIED); }
 
 static void compression(struct search *s)
 {

@@ -6,9 +6,31 @@
 struct element {
     struct pr_buf *address, *name;
     struct pr_buf comment;
-    bool angle, had_angle, gap;
-    size_t depth; /* nesting of comments */
+    bool angle, had_angle, gap, had_colon;
 };
+
+enum { GROUP_LOOKAHEAD = 1000 };
+
+/* Until a < shows what the text before it is, it is also collected as a display name. */
+static void add_to_name(struct element *e, struct pr_slice token)
+{
+    bool quoted = token.ptr[0] == '"';
+    if (pr_is_space(token.ptr[0]) && e->name->len > 0 && e->name->ptr[e->name->len - 1] != ' ')
+        pr_buf_char(e->name, ' ');
+    for (size_t i = quoted; i + quoted < token.len && !pr_is_space(token.ptr[0]); i++) {
+        i += quoted && token.ptr[i] == '\\';
+        if (token.ptr[i] != '\r' && token.ptr[i] != '\n')
+            pr_buf_char(e->name, token.ptr[i]);
+    }
+}
+
+/* A group ends with a semicolon. Without one, the colon of `Shop: News <news@shop.example>` is a part of the name. */
+static bool begins_group(struct element *e, struct pr_slice rest)
+{
+    bool first = !e->had_colon;
+    e->had_colon = true;
+    return first && pr_slice_find(pr_slice_head(rest, GROUP_LOOKAHEAD), ';') != SIZE_MAX;
+}
 
 /* Drops white space within an address, and keeps it as a separator between words. */
 static void add_octet(struct element *e, char c)
@@ -69,24 +91,10 @@ static bool take_literal(struct element *e, struct pr_slice s, size_t at, size_t
 /* The text before the < is a display name. */
 static void open_angle(struct element *e)
 {
-    pr_buf_clear(e->name);
-    pr_buf_add(e->name, pr_buf_slice(e->address));
+    e->name->len -= e->name->len > 0 && e->name->ptr[e->name->len - 1] == ' ';
     pr_buf_clear(e->address);
     e->angle = e->had_angle = true;
     e->gap = false;
-}
-
-static void unquote(struct pr_buf *name)
-{
-    size_t n = 0;
-    for (size_t i = 0; i < name->len; i++) {
-        if (name->ptr[i] == '"')
-            continue;
-        if (name->ptr[i] == '\\' && i + 1 < name->len)
-            i++;
-        name->ptr[n++] = name->ptr[i];
-    }
-    name->len = n;
 }
 
 /* Some programs quote the whole address: "ann@example.com". */
@@ -147,6 +155,10 @@ static bool read_element(struct element *e, struct pr_slice s, size_t *ret_end)
             add_octet(e, c);
         if (!ok)
             return false;
+        if (c == ':' && !e->had_angle && begins_group(e, pr_slice_from(s, end)))
+            pr_buf_clear(e->name);
+        else if (!e->had_angle)
+            add_to_name(e, pr_slice(s.ptr + i, end - i));
         i = end;
     }
     *ret_end = i < s.len ? i + 1 : i;
@@ -161,13 +173,14 @@ int pr_mail_addrlist_next(struct pr_slice *in, struct pr_buf *ret_address, struc
         pr_buf_clear(ret_address);
         pr_buf_clear(ret_name);
         bool ok = read_element(&e, *in, &end);
-        if (!e.had_angle)
+        if (!e.had_angle) {
+            pr_buf_clear(ret_name);
             pr_buf_add(ret_name, pr_buf_slice(&e.comment));
+        }
         pr_buf_fini(&e.comment);
         if (!ok)
             return PR_EPARSE;
         *in = pr_slice_from(*in, end);
-        unquote(ret_name);
         drop_route(ret_address);
         drop_quotes(ret_address);
         if (ret_address->len > 0 || e.had_angle)

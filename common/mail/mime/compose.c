@@ -30,7 +30,12 @@ static void add_header(const struct pr_mail_compose *c, struct pr_buf *out)
     add_names("To", c->to, out);
     add_names("Cc", c->cc, out);
     pr_mail_field_text("Subject", c->subject, out);
-    pr_mail_complete(&own, MAIL_HEADER_FROM, out);
+    unsigned seen = MAIL_HEADER_FROM;
+    for (size_t i = 0; i < c->n_extras; i++)
+        seen |= pr_slice_ieq_str(c->extras[i].name, "Date")         ? MAIL_HEADER_DATE
+                : pr_slice_ieq_str(c->extras[i].name, "Message-ID") ? MAIL_HEADER_MESSAGE_ID
+                                                                    : 0;
+    pr_mail_complete(&own, seen, out);
     for (size_t i = 0; i < c->n_extras; i++) {
         pr_buf_clear(&name);
         pr_buf_add(&name, c->extras[i].name);

@@ -32,7 +32,7 @@ struct mail_attachment {
 };
 
 struct mail_extra {
-    struct pr_slice name, value; /* the name must pass pr_mail_field_free */
+    struct pr_slice name, value; /* the name must pass pr_mail_field_free, or be Sender, Message-ID or Date */
     bool structured;             /* the value comes from pr_mail_field_plain_value */
 };
 

@@ -6,7 +6,8 @@
 
 const char *const pr_mail_mark_names[MAIL_FIELD_NR] = {
     [MAIL_MARK_TENANT] = "tenant", [MAIL_MARK_CLASS] = "class", [MAIL_MARK_CAMPAIGN] = "campaign", [MAIL_MARK_POOL] = "pool",
-    [MAIL_FIELD_METADATA] = "metadata", [MAIL_FIELD_TAGS] = "tags", [MAIL_FIELD_PLACEHOLDER] = "unsubscribe_placeholder"};
+    [MAIL_FIELD_METADATA] = "metadata", [MAIL_FIELD_TAGS] = "tags", [MAIL_FIELD_PLACEHOLDER] = "unsubscribe_placeholder",
+    [MAIL_FIELD_COPIED] = "into_metadata"};
 
 /* As in the configuration, and what the queue keeps of a campaign. */
 const size_t pr_mail_mark_max[MAIL_MARK_NR] = {
@@ -14,7 +15,7 @@ const size_t pr_mail_mark_max[MAIL_MARK_NR] = {
 
 void pr_mail_mark_fields_add(struct mail_mark_fields *f, enum mail_mark mark, struct pr_slice name)
 {
-    if (f->n == MAIL_MARK_FIELDS_MAX || name.len == 0 || name.len > MAIL_MARK_FIELD_LEN)
+    if (f->n == PR_ARRAY_LEN(f->list) || name.len == 0 || name.len > MAIL_MARK_FIELD_LEN)
         return;
     f->initials |= 1u << ((unsigned char)name.ptr[0] & 31);
     f->list[f->n].name = name;
@@ -78,6 +79,18 @@ struct pr_slice *pr_mail_field_place(enum mail_mark kind, struct mail_marks *mar
     return kind == MAIL_FIELD_METADATA ? &data->metadata : kind == MAIL_FIELD_TAGS ? &data->tags : &data->placeholder;
 }
 
+void pr_mail_field_list(struct mail_data_fields *data, struct mail_listed_field field, struct pr_arena *arena)
+{
+    enum { LISTED_MAX = 100 };
+    data->too_long |= ++data->n_listed > LISTED_MAX;
+    if (data->too_long)
+        return;
+    struct mail_listed_field *kept = pr_arena_alloc(arena, sizeof *kept);
+    *kept = (struct mail_listed_field){NULL, field.kind, field.name, pr_arena_dup(arena, field.value)};
+    *(data->last == NULL ? &data->listed : &data->last->next) = kept;
+    data->last = kept;
+}
+
 bool pr_mail_field_is_foreign(enum mail_mark kind, struct pr_slice value)
 {
     value = skip_blank(value);
@@ -91,11 +104,14 @@ static void end_field(struct mail_marks_taker *t)
         return;
     enum mail_mark kind = t->fields->list[t->open - 1].mark;
     struct pr_slice *said = pr_mail_field_place(kind, &t->said, &t->data);
+    struct pr_slice name = t->fields->list[t->open - 1].name;
     t->open = 0;
-    if (said->len > 0)
+    if (kind < MAIL_FIELD_COPIED && said->len > 0)
         return;
     pr_mail_words_decode(pr_slice(t->value_len > sizeof t->value ? t->long_value : t->value, t->value_len), &text);
-    if (text.len > 0 && !pr_mail_field_is_foreign(kind, pr_buf_slice(&text)))
+    if (kind >= MAIL_FIELD_COPIED)
+        pr_mail_field_list(&t->data, (struct mail_listed_field){NULL, kind, name, pr_buf_slice(&text)}, t->arena);
+    else if (text.len > 0 && !pr_mail_field_is_foreign(kind, pr_buf_slice(&text)))
         *said = pr_arena_dup(t->arena, pr_buf_slice(&text));
     pr_buf_fini(&text);
 }
@@ -143,7 +159,7 @@ size_t pr_mail_marks_take(struct mail_marks_taker *t, char *content, size_t len)
             begin_line(t, line);
         if (t->open != 0)
             add_value(t, line);
-        if (t->open == 0 || (t->covered >> (t->open - 1) & 1) != 0) {
+        if (t->open == 0 || (t->covered >> (t->open - 1) & 1) != 0 || t->fields->list[t->open - 1].mark == MAIL_FIELD_COPIED) {
             memmove(content + kept, line.ptr, line.len);
             kept += line.len;
         }

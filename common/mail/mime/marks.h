@@ -14,7 +14,10 @@
 enum mail_mark {
     MAIL_MARK_TENANT, MAIL_MARK_CLASS, MAIL_MARK_CAMPAIGN, MAIL_MARK_POOL, MAIL_MARK_NR,
     /* No marks, but their header fields are named, read and removed in the same way (common/mail/sender_data.h). */
-    MAIL_FIELD_METADATA = MAIL_MARK_NR, MAIL_FIELD_TAGS, MAIL_FIELD_PLACEHOLDER, MAIL_FIELD_NR,
+    MAIL_FIELD_METADATA = MAIL_MARK_NR, MAIL_FIELD_TAGS, MAIL_FIELD_PLACEHOLDER,
+    MAIL_FIELD_COPIED, /* goes into the metadata, and stays in the header */
+    MAIL_FIELD_NR,
+    MAIL_FIELD_HOSTED = MAIL_FIELD_NR, /* a hosted service's, like X-SMTPAPI; no setting names them */
 };
 extern const char *const pr_mail_mark_names[MAIL_FIELD_NR];
 /* The longest name of each, in octets. */
@@ -25,19 +28,29 @@ struct mail_marks {
     struct pr_slice of[MAIL_MARK_NR];
 };
 
+struct mail_listed_field {
+    struct mail_listed_field *next;
+    enum mail_mark kind;
+    struct pr_slice name, value;
+};
+
 /* The values of the other fields, unfolded and decoded. */
 struct mail_data_fields {
     struct pr_slice metadata, tags, placeholder;
-    bool too_long; /* one has more than MAIL_DATA_FIELD_MAX octets as it is written */
+    struct mail_listed_field *listed, *last; /* all of the kinds MAIL_FIELD_COPIED and MAIL_FIELD_HOSTED, in order */
+    unsigned n_listed;
+    bool too_long; /* one has more than MAIL_DATA_FIELD_MAX octets as it is written, or too many are listed */
 };
+void pr_mail_field_list(struct mail_data_fields *data, struct mail_listed_field field, struct pr_arena *arena);
 
-/* Where the value of such a field is kept. */
+/* Where the value of a field is kept, for the kinds that are not listed. */
 struct pr_slice *pr_mail_field_place(enum mail_mark kind, struct mail_marks *marks, struct mail_data_fields *data);
 /* True for a metadata field that does not even begin like a JSON object. Its sender uses the name for something else, so it is an
  * ordinary header field. */
 bool pr_mail_field_is_foreign(enum mail_mark kind, struct pr_slice value);
 
-enum { MAIL_MARK_FIELDS_MAX = 40, MAIL_MARK_FIELD_LEN = 31, MAIL_DATA_FIELD_MAX = 16 * 1024 };
+enum { MAIL_MARK_FIELDS_MAX = 40, MAIL_MARK_FIELD_LEN = 31, MAIL_DATA_FIELD_MAX = 24 * 1024 };
+enum { MAIL_HOSTED_FIELDS_MAX = 24 };
 
 /* The header fields that name marks. */
 struct mail_mark_fields {
@@ -46,9 +59,9 @@ struct mail_mark_fields {
     struct {
         struct pr_slice name; /* borrowed */
         enum mail_mark mark;
-    } list[MAIL_MARK_FIELDS_MAX];
+    } list[MAIL_MARK_FIELDS_MAX + MAIL_HOSTED_FIELDS_MAX];
 };
-/* More than MAIL_MARK_FIELDS_MAX are ignored. */
+/* Those that do not fit are ignored. */
 void pr_mail_mark_fields_add(struct mail_mark_fields *f, enum mail_mark mark, struct pr_slice name);
 /* Index in the list, whatever the case of the letters; SIZE_MAX: not in it. f may be NULL. */
 size_t pr_mail_mark_field(const struct mail_mark_fields *f, struct pr_slice name);

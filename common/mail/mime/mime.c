@@ -177,7 +177,7 @@ bool pr_mail_field_name_valid(struct pr_slice name)
 static bool has_names(struct pr_slice name)
 {
     static const char *const fields[] = {"Disposition-Notification-To", "Return-Receipt-To", "Errors-To", "Mail-Reply-To",
-                                         "Mail-Followup-To", "List-Id"};
+                                         "Mail-Followup-To", "List-Id", "Sender"};
     return PR_IS_ONE_OF(name, fields);
 }
 
@@ -185,7 +185,8 @@ bool pr_mail_field_structured(struct pr_slice name)
 {
     static const char *const fields[] = {"In-Reply-To", "References",  "Archived-At", "Auto-Submitted", "Precedence",
                                          "Importance",  "Priority",    "Sensitivity", "Feedback-ID",    "Expires",
-                                         "Supersedes",  "Autocrypt",   "BIMI-Selector", "Require-Recipient-Valid-Since"};
+                                         "Supersedes",  "Autocrypt",   "BIMI-Selector", "Require-Recipient-Valid-Since",
+                                         "Message-ID",  "Date"};
     return PR_IS_ONE_OF(name, fields) || has_names(name) || pr_slice_istarts(name, PR_SLICE_LIT("List-"));
 }
 

@@ -261,15 +261,16 @@ static void write_header(struct draft *d, struct pr_buf *out)
 /* Senders are often configured as `Shop <shop@example.com>`. An empty text, or <>, is the null sender. */
 static bool read_sender(struct draft *d, struct pr_slice text, struct pr_slice *ret)
 {
-    struct pr_buf address = {0}, name = {0}, more = {0};
+    struct pr_buf address = {0}, name = {0}, more = {0}, its_name = {0};
     int rc = pr_mail_addrlist_next(&text, &address, &name);
-    bool one = rc == PR_ENOTFOUND || (rc == PR_OK && pr_mail_addrlist_next(&text, &more, &more) == PR_ENOTFOUND);
+    bool one = rc == PR_ENOTFOUND || (rc == PR_OK && pr_mail_addrlist_next(&text, &more, &its_name) == PR_ENOTFOUND);
     *ret = one && rc == PR_OK ? pr_arena_dup(&d->m->arena, pr_buf_slice(&address)) : pr_slice("", 0);
     if (one && d->name.len == 0)
         d->name = pr_arena_dup(&d->m->arena, pr_buf_slice(&name));
     pr_buf_fini(&address);
     pr_buf_fini(&name);
     pr_buf_fini(&more);
+    pr_buf_fini(&its_name);
     return one;
 }
 

@@ -22,7 +22,8 @@ static void on_answer(struct cust_ask *ask)
     struct auth_credential *c = r->credential;
     struct pr_slice login = pr_sasl_login(c->sasl);
     ing_holder_judge(ask, pr_sasl_password(c->sasl), &c->holder);
-    bool named = pr_slice_ieq_str(login, c->holder.id) || pr_slice_ieq_str(login, c->holder.tenant);
+    bool named = pr_slice_ieq_str(login, c->holder.id) || pr_slice_ieq_str(login, c->holder.tenant) ||
+                 pr_slice_eq_str(login, "apikey"); /* fixed in programs that were written for SendGrid */
     if (c->holder.access != HOLDER_SENDS || !named) {
         ing_auth_ready(r, c->holder.access == HOLDER_UNKNOWN ? ING_AUTH_UNAVAILABLE : ING_AUTH_FAILED);
         return;

@@ -1,16 +1,33 @@
 #include "ingress/shell/http/bearer.h"
 
 #include "common/base/alloc.h"
+#include "common/base/base64.h"
+#include "common/base/scan.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/customers/errands.h"
 #include "ingress/shell/http/inject_internal.h"
 
 enum { CHECK_MS = 500 };
 
+/* Mailgun's clients log in as "api". The request keeps the decoded text. */
+static struct pr_slice password_of(const struct pr_http_request *req, struct pr_slice encoded)
+{
+    struct pr_buf text = {0};
+    struct pr_slice password = {0};
+    if (pr_http_scope(req).len == 0 && pr_mail_base64_decode(encoded, &text) == 0)
+        (void)pr_slice_cut(pr_buf_slice(&text), ':', &password);
+    if (password.len > 0 && pr_no_controls(password))
+        pr_http_set_scope(req, password);
+    pr_buf_wipe(&text);
+    return pr_http_scope(req);
+}
+
 struct pr_slice ing_bearer_secret(const struct pr_http_request *req)
 {
     const struct pr_slice scheme = PR_SLICE_LIT("Bearer ");
     struct pr_slice said = pr_slice_str(pr_http_header(req, "Authorization"));
+    if (pr_slice_istarts(said, PR_SLICE_LIT("Basic ")) && ing_dialect_asked(req) == ING_MAILGUN)
+        return password_of(req, pr_slice_trim(pr_slice_from(said, strlen("Basic "))));
     return pr_slice_istarts(said, scheme) ? pr_slice_trim(pr_slice_from(said, scheme.len)) : pr_slice("", 0);
 }
 

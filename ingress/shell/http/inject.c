@@ -9,7 +9,8 @@
 #include "ingress/shell/http/inject_internal.h"
 
 enum { TOKENS_RETRY_S = 30 }; /* while the file of tokens cannot be read */
-enum { STREAMS_PER_TOKEN = 4 };
+enum { STREAMS_PER_TOKEN = 4, CALLS_PER_CREDENTIAL = 4 };
+enum { DIALECT_WAIT_MS = 20000 }; /* Anymail waits 30 s */
 
 /* ---- limit per token ---- */
 
@@ -117,12 +118,20 @@ static void on_leave(void *data, const struct in6_addr *client)
     ing_limits_leave(in->shared->limits, limits_name, client);
 }
 
-/* Refuses at once a request that could only wait. */
-static bool queue_open(struct inject *in, struct pr_http_response *out)
+static bool has_leader(const struct inject *in)
 {
     bool open = false;
     for (unsigned i = 0; i < in->n_workers; i++)
         open |= atomic_load(&ing_worker_state(in->workers[i])->intake) == ING_INTAKE_OPEN;
+    return open;
+}
+
+/* Refuses a request that could only wait: at once, or at that time. */
+static bool queue_open(struct inject *in, pr_mono until, struct pr_http_response *out)
+{
+    bool open = has_leader(in);
+    while (!open && ing_inject_wait(in, until))
+        open = has_leader(in);
     enum ing_spool_status s = !open || atomic_load(&in->draining)  ? ING_SPOOL_UNAVAILABLE
                               : budget_full(&in->shared->budget) ? ING_SPOOL_MEMORY
                                                                    : ING_SPOOL_OK;
@@ -136,7 +145,7 @@ static bool queue_open(struct inject *in, struct pr_http_response *out)
 /* Finds the token and counts the request. False: the refusal is in *out. Call end_request in both cases.
  * b: NULL if it shows no credential. Of *d only `use` is set. */
 static bool begin_request(struct inject *in, const struct pr_http_request *req, const struct bearer *b, struct delivery *d,
-                          struct pr_http_response *out)
+                          pr_mono until, struct pr_http_response *out)
 {
     enum holder_access access = b == NULL ? HOLDER_STRANGER : b->holder.access;
     *d = (struct delivery){.in = in, .policy = take_policy(in), .use = d->use};
@@ -161,7 +170,7 @@ static bool begin_request(struct inject *in, const struct pr_http_request *req, 
     } else {
         d->token = token;
     }
-    return d->token != NULL && queue_open(in, out);
+    return d->token != NULL && queue_open(in, until, out);
 }
 
 static void end_request(struct delivery *d)
@@ -289,15 +298,16 @@ static void on_read(void *data, const struct pr_http_request *req, struct pr_htt
 {
     struct inject *in = data;
     struct pr_slice query;
-    if (!pr_slice_eq_str(pr_http_method(req), "POST") || !pr_slice_eq_str(pr_slice_cut(pr_http_target(req), '?', &query), messages_path))
+    bool native = pr_slice_eq_str(pr_slice_cut(pr_http_target(req), '?', &query), messages_path);
+    if (!pr_slice_eq_str(pr_http_method(req), "POST") || (!native && ing_dialect_asked(req) == ING_DIALECT_NR))
         return;
     struct reading *x = new_reading(in, req);
-    bool streams = ing_inject_is_stream(req);
+    bool streams = native && ing_inject_is_stream(req);
     x->collects = !streams && !expect_body(x, req);
     *ret = (struct pr_http_reader){streams ? on_piece : x->collects ? on_body : NULL, on_read_end, x};
     if (!streams)
         return;
-    if (begin_request(in, req, x->bearer, &x->d, &x->out) && ing_inject_take_turn(in, &x->use, &x->out))
+    if (begin_request(in, req, x->bearer, &x->d, (pr_mono){0}, &x->out) && ing_inject_take_turn(in, &x->use, &x->out))
         pr_buf_printf(&x->counted, "%.*s streams", PR_SLICE_ARG(x->d.token->name));
     if (x->counted.len > 0 && !enter(data, pr_buf_slice(&x->counted), STREAMS_PER_TOKEN)) {
         pr_buf_clear(&x->counted);
@@ -326,11 +336,56 @@ static void on_messages(void *data, const struct pr_http_request *req, struct pr
         pr_buf_init(&x->out.body);
     } else {
         struct delivery d = {.use = &x->use};
-        if (begin_request(data, req, x->bearer, &d, out))
-            ing_inject_handle(&d, req, x->collects ? pr_buf_slice(&x->body) : pr_http_body(req), out);
+        struct pr_slice body = x->collects ? pr_buf_slice(&x->body) : pr_http_body(req);
+        bool native = ing_dialect_asked(req) == ING_DIALECT_NR;
+        pr_mono until = native ? (pr_mono){0} : pr_mono_add(pr_clock_now().mono, DIALECT_WAIT_MS);
+        bool begun = begin_request(data, req, x->bearer, &d, until, out);
+        if (begun && native)
+            ing_inject_handle(&d, req, body, out);
+        else if (begun)
+            ing_dialect_send(&d, req, body, until, out);
         end_request(&d);
     }
     ing_inject_delay_refusal(&x->use, out);
+}
+
+static void on_dialect(void *data, const struct pr_http_request *req, struct pr_http_response *out)
+{
+    struct policy *p = take_policy(data);
+    bool on = ing_dialect_is_on(p->config, ing_dialect_asked(req), out);
+    ing_policy_unref(p);
+    if (on)
+        on_messages(data, req, out);
+}
+
+static void call_with_credential(struct inject *in, const struct policy *p, const struct pr_http_request *req, struct pr_http_response *out)
+{
+    struct bearer *b = ing_bearer_new(in, req);
+    struct pr_buf name = {0};
+    pr_buf_printf(&name, "%s calls", b == NULL ? "" : b->holder.id);
+    if (b == NULL && find_token(p, req) != NULL) {
+        pr_http_error(out, 403, "forbidden", "events and suppressions need a tenant's credential, not a token");
+    } else if (b == NULL || b->holder.access == HOLDER_STRANGER) {
+        pr_http_error(out, 401, "unauthorized", "send a credential");
+    } else if (b->holder.access == HOLDER_UNKNOWN) {
+        pr_http_error(out, 503, "unavailable", "credentials cannot be checked now");
+    } else if (!enter(in, pr_buf_slice(&name), CALLS_PER_CREDENTIAL)) {
+        pr_http_error(out, 429, "too_many_requests", "%d calls of this credential are under way", CALLS_PER_CREDENTIAL);
+        out->retry_after_s = 1;
+    } else {
+        ing_dialect_call(in, p->config, req, out);
+        leave(in, pr_buf_slice(&name));
+    }
+    pr_buf_fini(&name);
+    pr_free(b);
+}
+
+static void on_call(void *data, const struct pr_http_request *req, struct pr_http_response *out)
+{
+    struct policy *p = take_policy(data);
+    if (ing_dialect_is_on(p->config, ING_MAILGUN, out))
+        call_with_credential(data, p, req, out);
+    ing_policy_unref(p);
 }
 
 /* openapi.json in this folder; tests/e2e/receiving/test_inject.py compares it with real answers. */
@@ -346,6 +401,14 @@ static void on_openapi(void *data, const struct pr_http_request *req, struct pr_
 static const struct pr_http_route routes[] = {
     {"POST", messages_path, on_messages},
     {"GET", "/api/v1/openapi.json", on_openapi},
+    {"POST", "/v3/mail/send", on_dialect},
+    {"POST", "/v3/*/messages", on_dialect},
+    {"POST", "/v3/*/messages.mime", on_dialect},
+    {"GET", "/v3/*/events", on_call},
+    {"GET", "/v3/*/events/*", on_call},
+    {"DELETE", "/v3/*/bounces/*", on_call},
+    {"DELETE", "/v3/*/complaints/*", on_call},
+    {"DELETE", "/v3/*/unsubscribes/*", on_call},
 };
 
 /* ---- life ---- */
@@ -369,6 +432,7 @@ static int start_server(struct inject *in, const struct pr_config *c)
                                       .body_hint = INJECT_STREAM_HINT,
                                       .read = on_read,
                                       .admit = admit,
+                                      .shape_error = ing_dialect_shape_error,
                                       .enter = on_enter,
                                       .leave = on_leave,
                                       .take_memory = take_bytes,

@@ -46,10 +46,14 @@ static void wait_for(struct delivery *d, size_t messages, size_t bytes)
 static bool derive_token(const struct delivery *d, size_t i, unsigned char ret[PR_TOKEN_HASH_LEN])
 {
     struct pr_buf text = {NULL, 0, 0};
-    if (!d->request.streamed)
+    bool by_address = d->manner != NULL && d->manner->by_address;
+    if (!d->request.streamed && !by_address)
         return pr_token_derive(d->token, d->key, i, ret);
     pr_buf_printf(&text, "%.*s\n", PR_SLICE_ARG(d->key));
-    ing_inject_identity(&d->request, i, &text);
+    if (by_address)
+        pr_buf_add(&text, d->request.messages[i].rcpts[0].address);
+    else
+        ing_inject_identity(&d->request, i, &text);
     bool ok = pr_token_derive(d->token, pr_buf_slice(&text), 0, ret);
     pr_buf_fini(&text);
     return ok;
@@ -60,9 +64,12 @@ static void make_name(const struct delivery *d, size_t i, struct wire_token *ret
 {
     unsigned char hash[PR_TOKEN_HASH_LEN];
     pr_random_bytes(ret->bytes, sizeof ret->bytes);
+    struct wire_token name = *ret;
     if (d->key.len > 0 && derive_token(d, i, hash))
         memcpy(ret->bytes, hash, sizeof ret->bytes);
-    pr_hex_write(ret->bytes, sizeof ret->bytes, ret_text);
+    if (d->manner == NULL) /* a dialect's batch has the same key when it is sent again on another day */
+        name = *ret;
+    pr_hex_write(name.bytes, sizeof name.bytes, ret_text);
     ret_text[2 * sizeof ret->bytes] = '\0';
 }
 
@@ -173,6 +180,8 @@ static bool send_one(struct delivery *d, size_t i, struct worker *w)
     *one = (struct injection){.has_token = d->key.len > 0,
                               .holder = d->token->source == PRINCIPAL_CREDENTIAL ? d->token : NULL,
                               .request = d->fingerprint,
+                              .lasting = d->manner != NULL && d->manner->by_address,
+                              .keeps_suppressed = d->manner != NULL,
                               .timeout_ms = d->policy->config->ingress.commit_timeout_ms,
                               .done = on_done,
                               .data = d,
@@ -207,6 +216,7 @@ static bool send_one(struct delivery *d, size_t i, struct worker *w)
     }
     one->held = one->body.cap;
     one->envelope.smtputf8 |= d->request.messages[i].utf8;
+    one->envelope.timing = *ing_inject_timing(&d->request, i);
     if (then == PR_FAULT_HOLD)
         one->envelope.hold = pr_buf_slice(&d->fault);
     one->rcpts = d->request.messages[i].rcpts;
@@ -320,7 +330,7 @@ struct inject_limits ing_inject_limits(const struct delivery *d)
     return (struct inject_limits){c->ingress.message_size_max, c->ingress.recipients_max, c->ingress.hops_max,
                                   &d->policy->mark_fields, {c->queue.timing.release_max_ms, c->queue.timing.deliver_by_min_ms},
                                   pr_clock_now().wall, pr_config_makes_links(c),
-                                  c->ingress.http.tags_in_header && d->token != NULL && d->token->source == PRINCIPAL_TOKEN};
+                                  c->ingress.http.tags_in_header && d->manner == NULL && d->token != NULL && d->token->source == PRINCIPAL_TOKEN};
 }
 
 static bool read_body(struct delivery *d, struct pr_slice type, struct pr_slice body, const struct params *p)
@@ -413,7 +423,7 @@ static enum key_state key_after(const struct injection *one)
 static bool send_all(struct delivery *d, struct worker *w, enum key_state *ret_key)
 {
     /* The lines of a stream stand alone: the queue refuses each one that another message has used the key for. */
-    *ret_key = d->key.len > 0 && !d->request.streamed ? KEY_OPEN : KEY_OURS;
+    *ret_key = d->key.len > 0 && !d->request.streamed && d->manner == NULL ? KEY_OPEN : KEY_OURS;
     for (size_t i = 0; i < d->request.n_messages; i++) {
         ing_inject_pace(d->use);
         if (!send_one(d, i, w) && i == 0 && !d->request.lenient)
@@ -432,6 +442,31 @@ static bool send_all(struct delivery *d, struct worker *w, enum key_state *ret_k
     return true;
 }
 
+/* Without a key, a message that the queue may have must not be sent again. */
+static bool is_worth_waiting(const struct delivery *d, const struct injection *one)
+{
+    return one->trouble == INJECTION_IN_PROGRESS ||
+           (one->trouble == INJECTION_OK && (one->status == ING_SPOOL_UNAVAILABLE || (one->status == ING_SPOOL_UNKNOWN && d->key.len > 0)));
+}
+
+/* For clients that try only once: sees them through the change of a leader. */
+static void send_rest_again(struct delivery *d)
+{
+    for (size_t i = 0, n = d->n_given; i < n;) {
+        if (!is_worth_waiting(d, &d->list[i])) {
+            i++;
+            continue;
+        }
+        if (!ing_inject_wait(d->in, d->manner->until))
+            return;
+        for (size_t k = i; k < n; k++)
+            if (is_worth_waiting(d, &d->list[k]))
+                (void)send_one(d, k, d->worker);
+        wait_for(d, 0, 0);
+        d->n_given = n;
+    }
+}
+
 bool ing_inject_send(struct delivery *d, struct pr_http_response *out)
 {
     struct inject_request *r = &d->request;
@@ -442,6 +477,8 @@ bool ing_inject_send(struct delivery *d, struct pr_http_response *out)
     d->n_given = 0;
     bool ok = send_all(d, d->worker, &key);
     wait_for(d, 0, 0);
+    if (ok && d->manner != NULL)
+        send_rest_again(d);
     (void)ing_share_slots(d->use, 0, 0);
     note(d, since);
     ing_inject_results_add(d);
@@ -456,7 +493,7 @@ bool ing_inject_send(struct delivery *d, struct pr_http_response *out)
     return ok;
 }
 
-static void deliver(struct delivery *d, struct pr_http_response *out)
+void ing_inject_deliver(struct delivery *d, struct pr_http_response *out)
 {
     struct inject_request *r = &d->request;
     size_t n = 0, n_rcpts = 0;
@@ -473,6 +510,8 @@ static void deliver(struct delivery *d, struct pr_http_response *out)
             return;
         }
     }
+    if (d->manner != NULL && d->manner->test)
+        return;
     struct intake_refusal refusal = ing_inject_take_rates(d, n, n_rcpts);
     if (refusal.status != 0) {
         pr_http_error(out, refusal.status, refusal.code, "%s", refusal.reply.text);
@@ -482,14 +521,32 @@ static void deliver(struct delivery *d, struct pr_http_response *out)
     }
 }
 
+/* 0: it has none. */
+static uint64_t key_id_of(const struct delivery *d)
+{
+    unsigned char hash[PR_TOKEN_HASH_LEN];
+    uint64_t id = 0;
+    if (d->key.len > 0 && pr_token_derive(d->token, d->key, UINT64_MAX, hash))
+        memcpy(&id, hash, sizeof id);
+    return id;
+}
+
+uint64_t ing_inject_key_age(const struct delivery *d)
+{
+    uint64_t id = key_id_of(d);
+    pthread_mutex_lock(&d->in->lock);
+    uint64_t age_ms = ing_inject_keys_age(&d->in->keys, id, pr_clock_now().mono.ms);
+    pthread_mutex_unlock(&d->in->lock);
+    return age_ms;
+}
+
 /* False: another request used this key, and the queue would take these messages for that one's. */
 static bool begin_key(struct delivery *d, struct pr_http_response *out)
 {
-    unsigned char hash[PR_TOKEN_HASH_LEN];
-    if (d->key.len == 0 || !pr_token_derive(d->token, d->key, UINT64_MAX, hash))
+    d->key_id = key_id_of(d);
+    if (d->key_id == 0)
         return true;
-    memcpy(&d->key_id, hash, sizeof d->key_id);
-    d->fingerprint = ing_inject_request_hash(&d->request);
+    d->fingerprint = d->manner != NULL ? d->manner->fingerprint : ing_inject_request_hash(&d->request);
     pthread_mutex_lock(&d->in->lock);
     bool ok = ing_inject_keys_begin(&d->in->keys, d->key_id, d->fingerprint, pr_clock_now().mono.ms);
     pthread_mutex_unlock(&d->in->lock);
@@ -553,7 +610,7 @@ void ing_inject_handle(struct delivery *d, const struct pr_http_request *req, st
     if (!read_request(d, req, body))
         ing_inject_say_error(&d->request, out);
     else if (ing_inject_open(d, out))
-        deliver(d, out);
+        ing_inject_deliver(d, out);
     ing_inject_close(d);
     ing_inject_request_fini(&d->request);
 }

@@ -7,6 +7,7 @@
 #include "common/base/map.h"
 #include "common/base/lru.h"
 #include "common/http/http.h"
+#include "ingress/dialects/options.h"
 #include "ingress/shell/customers/intake.h"
 #include "ingress/shell/http/http_door.h"
 #include "ingress/shell/http/inject.h"
@@ -47,6 +48,14 @@ struct inject_results {
     size_t next_line; /* of a stream that was stopped: the first that was not read */
 };
 
+/* How a request in a dialect differs. Its suppressed recipients are accepted, so that the queue reports them by an event. */
+struct inject_manner {
+    pr_mono until;        /* so long it waits for a queue that takes no mail */
+    bool test;            /* it is only checked */
+    bool by_address;      /* under its key each address gets one message, for as long as the queue remembers imported mail */
+    uint64_t fingerprint; /* of the request, before it got its id */
+};
+
 /* A request under way: what its messages share, and their progress. */
 struct delivery {
     struct inject *in;
@@ -64,6 +73,7 @@ struct delivery {
     uint64_t fingerprint; /* of the request, if there is a key */
     char client[PR_HTTP_CLIENT_LEN];
     struct inject_request request;
+    const struct inject_manner *manner; /* NULL: it is native */
     struct ing_marked marked;
     size_t octets; /* octets of the request's body */
     struct worker *worker; /* NULL: the delivery is not open */
@@ -95,6 +105,10 @@ struct inject_limits ing_inject_limits(const struct delivery *d);
 void ing_inject_say_error(struct inject_request *r, struct pr_http_response *out);
 /* May the token send this, with this key? */
 bool ing_inject_open(struct delivery *d, struct pr_http_response *out);
+/* Checks, counts and sends all messages of a request that is open, and answers. */
+void ing_inject_deliver(struct delivery *d, struct pr_http_response *out);
+/* How long ago this ingress first saw the delivery's key; 0: it has not. */
+uint64_t ing_inject_key_age(const struct delivery *d);
 /* Counts n messages against ingress.rates and the tenant's plan. The result has a status if they are refused. */
 struct intake_refusal ing_inject_take_rates(struct delivery *d, size_t n, size_t n_rcpts);
 /* Gives the messages that the request has now to the queue, waits for them, and adds them to the results. */
@@ -113,6 +127,18 @@ void ing_inject_pace(struct share_use *use);
 /* For each piece of a refused body. False: the connection is needed, and must be closed. */
 bool ing_inject_skip(struct share_use *use);
 void ing_inject_delay_refusal(const struct share_use *use, const struct pr_http_response *out);
+
+/* Sleeps a moment. False: the time is over, or the ingress stops. */
+bool ing_inject_wait(const struct inject *in, pr_mono until);
+
+/* dialect_send.c. ING_DIALECT_NR: the path is ours. */
+enum ing_dialect_name ing_dialect_asked(const struct pr_http_request *req);
+bool ing_dialect_is_on(const struct pr_config *c, enum ing_dialect_name dialect, struct pr_http_response *out);
+void ing_dialect_shape_error(const struct pr_http_request *req, struct pr_http_response *out);
+/* As ing_inject_handle. */
+void ing_dialect_send(struct delivery *d, const struct pr_http_request *req, struct pr_slice body, pr_mono until, struct pr_http_response *out);
+/* dialect_calls.c: for a request with a valid credential. */
+void ing_dialect_call(struct inject *in, const struct pr_config *c, const struct pr_http_request *req, struct pr_http_response *out);
 
 /* inject_results.c */
 bool ing_inject_may_retry(const struct injection *one);

@@ -122,8 +122,9 @@ void ing_inject_results_stop(struct inject_results *all, size_t line, unsigned s
     pr_buf_str(&all->text, text);
 }
 
-static void add_error(struct inject_results *all, bool streamed, struct pr_buf *head, struct pr_http_response *out)
+static void add_error(struct delivery *d, struct pr_buf *head, struct pr_http_response *out)
 {
+    struct inject_results *all = &d->results;
     bool partial = all->accepted > 0 && is_temporary(all->status);
     out->status = all->status;
     out->retry_after_s = all->status == 503 ? 5 : all->status == 429 ? INJECT_RATE_RETRY_S : all->status == 409;
@@ -132,8 +133,10 @@ static void add_error(struct inject_results *all, bool streamed, struct pr_buf *
     if (all->next_line > 0)
         pr_buf_printf(&all->text, "; the lines from %zu on were not sent", all->next_line);
     /* A whole stream would use up the rates again, and may have taken longer than the queue remembers its messages. */
-    if (streamed && all->accepted > 0)
+    if (d->request.streamed && all->accepted > 0)
         pr_buf_str(&all->text, "; do not repeat the lines that have an id");
+    else if (partial && d->manner != NULL)
+        pr_buf_str(&all->text, "; send the same request again, and nobody gets a second copy");
     else if (partial)
         pr_buf_str(&all->text, "; with an Idempotency-Key the request can be sent again as it is");
     pr_json(head, J_OBJECT("error", J_STR("code", partial && all->status != 429 ? "partial" : all->code),
@@ -147,7 +150,7 @@ void ing_inject_results_answer(struct delivery *d, struct pr_http_response *out)
     pr_json(&head, J_OPEN_OBJECT(NULL));
     /* A permanent failure counts only if no message was stored. */
     if (all->next_line > 0 || is_temporary(all->status) || all->accepted == 0)
-        add_error(all, d->request.streamed, &head, out);
+        add_error(d, &head, out);
     pr_json(&head, J_UINT("accepted", all->accepted), J_IF(d->request.lenient, J_UINT("refused", all->refused)),
             J_IF(all->next_line > 0, J_UINT("next_line", all->next_line)), J_OPEN_ARRAY("messages"));
     /* The list may be large, so it is not copied. */

@@ -7,6 +7,7 @@
 #include "ingress/shell/http/inject_internal.h"
 
 enum {
+    WAIT_MS = 200,
     PAUSE_MS = 50,
     PAUSES_MAX = 20, /* for one slice of processor time */
     REFUSAL_MS = 20, /* short, because the connection is occupied meanwhile */
@@ -15,6 +16,14 @@ enum {
 };
 
 static void pause_for(long ms) { (void)nanosleep(&(struct timespec){.tv_nsec = ms * 1000000}, NULL); }
+
+bool ing_inject_wait(const struct inject *in, pr_mono until)
+{
+    if (pr_clock_now().mono.ms >= until.ms || atomic_load(&in->draining))
+        return false;
+    pause_for(WAIT_MS);
+    return true;
+}
 
 static bool refuse(struct share_use *use, enum share_resource resource, struct pr_http_response *out)
 {

@@ -80,7 +80,7 @@ static void on_committed(void *owner, enum ing_spool_status status, struct pr_sl
 {
     struct injection *in = owner;
     memcpy(in->id, id.ptr, PR_MIN(id.len, (size_t)WIRE_QUEUE_ID_LEN));
-    end(in, status);
+    end(in, status == ING_SPOOL_KNOWN ? ING_SPOOL_OK : status);
 }
 
 static void on_refused(void *owner, const struct ing_verdict *verdict)
@@ -176,7 +176,10 @@ void ing_injection_named(struct injection *in)
     struct pr_buf *scope = ing_upload_scope(in->upload, in->body.len);
     if (scope != NULL)
         ing_scope_write(in->envelope.tenant, ING_SENDER_TOKEN, in->envelope.sharer, scope);
-    if (in->has_token && !ing_upload_bind(in->upload, &in->token, in->request)) {
+    if (in->lasting && ing_spool_imports(w->spool)) {
+        in->envelope.imported = (struct mail_imported){.at = in->envelope.arrival, .key = pr_slice(in->token.bytes, sizeof in->token.bytes)};
+        ing_upload_place(in->upload, in->envelope.imported.key);
+    } else if (in->has_token && !ing_upload_bind(in->upload, &in->token, in->request)) {
         in->trouble = INJECTION_IN_PROGRESS;
         ing_upload_abort(in->upload);
         end(in, ING_SPOOL_UNAVAILABLE);

@@ -37,6 +37,8 @@ struct injection {
     bool has_token;     /* see upload_bind */
     struct wire_token token;
     uint64_t request;
+    bool lasting;          /* the queue keeps the token like the key of imported mail */
+    bool keeps_suppressed; /* the queue drops them later, with an event */
     const struct principal *holder; /* as in struct stage_origin */
     uint64_t timeout_ms;
     void (*done)(struct injection *in); /* called last; the worker does not use the injection afterwards */

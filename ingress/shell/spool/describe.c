@@ -117,6 +117,8 @@ static void describe_events(struct upload *u, struct pr_slice last, struct mail_
         (e->n_groups > 0 && pr_conf_is_filter(e->groups[0].domain)))
         return;
     e->protections |= facts.protections;
+    if (in_body && pr_slice_find_slice(facts.unsubscribe, e->placeholder) != SIZE_MAX) /* only the body gets the link */
+        e->protections |= MAIL_PROTECT_LINK;
     bool keeps_own = facts.unsubscribe_taken && (e->protections & MAIL_PROTECT_LINK) == 0;
     e->verp = !pr_mail_is_bounce(e) && pr_config_wants_verp(c, e->tenant, e->class_);
     e->unsubscribe = !keeps_own && (in_body || pr_config_wants_unsubscribe(c, e->tenant, e->class_));

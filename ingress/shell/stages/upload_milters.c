@@ -5,6 +5,7 @@
  *   3. Refused or discarded: the upload ends here. Otherwise it continues as an ordinary one: header, body and envelope as
  *      the milters left them. */
 #include "common/base/alloc.h"
+#include "ingress/inject/marks.h"
 #include "ingress/protocol/milter_edit.h"
 #include "ingress/shell/milter/milters.h"
 #include "ingress/shell/stages/pieces.h"
@@ -72,6 +73,43 @@ static bool change_envelope(struct upload_judge *j)
 
 /* ---- the content ---- */
 
+/* Removes the fields that name marks, and returns what they say. */
+static struct mail_marks take_marks(struct upload_judge *j, struct pr_buf *header)
+{
+    struct mail_mark_fields fields = {.n = 0};
+    for (unsigned mark = 0; mark < MAIL_MARK_NR; mark++)
+        for (size_t i = 0; i < j->config->ingress.mark_fields[mark].n; i++)
+            pr_mail_mark_fields_add(&fields, (enum mail_mark)mark, pr_slice_str(j->config->ingress.mark_fields[mark].names[i]));
+    struct mail_marks_taker taker = {.fields = &fields, .arena = &j->arena};
+    header->len = pr_mail_marks_take(&taker, header->ptr, header->len);
+    pr_mail_marks_end(&taker);
+    return taker.said;
+}
+
+/* A milter may name class, campaign and pool. The client's own fields are gone by now, unless a signature covers them;
+ * those have been judged by the client's rights. The tenant stays, because ownership has been checked for it. */
+static void follow_marks(struct upload_judge *j, struct pr_buf *header)
+{
+    struct mail_envelope *e = &j->pieces.envelope;
+    const struct ing_pools pools = ing_marks_pools(j->config);
+    struct pr_buf before = {NULL, 0, 0};
+    pr_buf_add(&before, pr_slice_head(pr_buf_slice(&j->pieces.content->pieces[0]), ing_milter_message_body(&j->message)));
+    const struct mail_marks was = take_marks(j, &before), said = take_marks(j, header);
+    pr_buf_fini(&before);
+    for (enum mail_mark mark = 0; mark < MAIL_MARK_NR; mark++) {
+        struct pr_slice value = said.of[mark];
+        if (value.len == 0 || pr_slice_eq(value, was.of[mark]))
+            continue;
+        const char *why = mark == MAIL_MARK_TENANT ? "a milter cannot name it" : ing_mark_fault(mark, value, &pools);
+        if (why != NULL)
+            ing_marks_warn(j->pieces.stage.context->log, ing_upload_token(j->pieces.stage.upload), "milter", pr_slice("", 0), mark, value, why);
+        else if (mark == MAIL_MARK_CLASS)
+            e->class_ = pr_mail_class_named(value);
+        else
+            *(mark == MAIL_MARK_POOL ? &e->pool : &e->campaign) = value;
+    }
+}
+
 /* Writes the changed content behind the old one, and drops that. */
 static void rewrite(struct upload_judge *j)
 {
@@ -82,6 +120,8 @@ static void rewrite(struct upload_judge *j)
     if (!m->now.header_changed && !m->body_changed)
         return;
     ing_milter_message_header(m, &header);
+    if (m->now.header_changed && p->envelope.submitted)
+        follow_marks(j, &header);
     ing_pieces_append(p, old, pr_buf_slice(&header));
     pr_buf_fini(&header);
     if (m->body_changed)

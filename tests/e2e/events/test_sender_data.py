@@ -111,11 +111,11 @@ def test_every_event_has_the_data(b, fresh):
 
 
 def test_a_stream(b, fresh):
-    head = simple(None, metadata={"mailing": "x" * 3000})
+    head = simple(None, metadata={"mailing": "x" * 11000})
     lines = [{"to": fresh, "metadata": {"n": 1}}, {"to": fresh, "metadata": {"n": "x" * 2000}}, {"to": fresh, "tags": "one"}]
     code, answer, _ = b.app.stream([head, *lines])
     assert (code, [m.get("field") for m in answer["messages"]]) == (200, [None, "metadata", "tags"])
-    assert data_in(b, "delivered", fresh) == ({"mailing": "x" * 3000, "n": 1}, None)
+    assert data_in(b, "delivered", fresh) == ({"mailing": "x" * 11000, "n": 1}, None)
 
 
 def test_header_fields(b, fresh):

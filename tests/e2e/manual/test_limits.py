@@ -94,7 +94,7 @@ def post(port, path, body, token, **headers):
     lambda n: {"subject": "ab " * (3333 * n)},
     lambda n: {"headers": {"X-Field": "ab " * (3333 * n)}},
     lambda n: {"tags": [f"t{i}" for i in range(20 * n)]},
-    lambda n: {"tags": ["t" * (64 * n)]},
+    lambda n: {"tags": ["t" * (255 * n)]},
 ], ids=["attachments", "headers", "subject", "header", "tags", "tag"])
 def test_requests(large, more, fresh):
     for n, want in ((1, 200), (10, 422)):

@@ -267,7 +267,7 @@ def test_a_key_is_for_one_request_at_every_ingress(api):
 
 @pytest.mark.parametrize("change,status,words", [
     ({"subject": "a\r\nBcc: x@dest.example"}, 422, "subject"),
-    ({"tags": ["a,b"]}, 422, "without commas"), ({"tags": ["a", ""]}, 422, "1 to 64 octets"), ({"tags": [" "]}, 422, "1 to 64 octets"),
+    ({"tags": ["a,b"]}, 422, "without commas"), ({"tags": ["a", ""]}, 422, "1 to 255 octets"), ({"tags": [" "]}, 422, "1 to 255 octets"),
     ({"from": "a@b.example\r\nX: y"}, 422, "from"),
     ({"to": "\"x\r\ny\" <a@dest.example>"}, 422, "to"),
     ({"headers": {"X-A": "1\nX-B: 2"}}, 422, "X-A"),

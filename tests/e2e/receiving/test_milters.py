@@ -76,6 +76,18 @@ def test_old_protocol(box):
 
 # ---- changes
 
+def test_a_milter_names_class_and_campaign(box):
+    fields = [add_header("X-Class", "bulk"), add_header("X-Job", "april"), add_header("X-Tenant", "other"), add_header("X-Pool", "none")]
+    with Milter(answers={"E": [*fields, quarantine("to be looked at"), CONTINUE]}) as m:
+        start(box, m)
+        assert send(box) == 250
+        held, = box.messages()
+        assert [box.api.get("/api/v1/messages/" + held["id"])[key] for key in ("class", "campaign", "tenant", "pool")] == [
+            "bulk", "april", "default", "default"]
+        Cli(box).ok("msg", "release", held["id"])
+        assert not any(name in box.sink.one().header for name in (b"X-Class", b"X-Job", b"X-Tenant", b"X-Pool"))
+
+
 def test_all_changes(box):
     new = b"another body\r\n" * 10000
     changes = [add_header("X-Last", "end\n of it"), insert_header(0, "X-First", "top"), insert_header(2, "X-Second", "below Received"),

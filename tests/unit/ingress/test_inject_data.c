@@ -83,7 +83,7 @@ static void test_size(void **state)
 {
     (void)state;
     expect_with_size(MAIL_METADATA_MAX, "'to':'c@d.test'", "{\"a\":\"000");
-    expect_with_size(MAIL_METADATA_MAX + 1, "'to':'c@d.test'", "422 metadata must be at most 4096");
+    expect_with_size(MAIL_METADATA_MAX + 1, "'to':'c@d.test'", "422 metadata must be at most 12288");
     expect_with_size(MAIL_METADATA_MAX, "'recipients':[{'to':'c@d.test','metadata':{'b':1}}]",
                      "422 metadata must be at");
 }

@@ -74,7 +74,7 @@ static void test_a_bad_line_costs_one_line(void **state)
     struct pr_buf text = {0};
     (void)state;
     reads_as(PR_SLICE_LIT(HEAD "\n{\"to\":\n{\"to\":\"nobody\"}\n\"bob@d.test\"\n{\"to\":\"c@d.test\",\"subs\":1}\n"
-                               "{\"to\":\"c@d.test\",\"substitutions\":{\"n\":[]}}\n{\"to\":\"c@d.test\","
+                               "{\"to\":\"c@d.test\",\"substitutions\":{\"n\":{}}}\n{\"to\":\"c@d.test\","
                                "\"substitutions\":{\"n\":\"\\n\"}}\n"
                                "\"a@d.test, b@d.test\"\nnull\n{}\n" ANN),
              "2! 3!to 4!substitutions.n 5!subs 6!substitutions.n 7!substitutions.n 8!to 9!to 10!to 11=ann@d.test ");

@@ -136,7 +136,7 @@ static void test_query(void **state)
         {{{"from", ""}, {"to", "a@b.test"}, {"from", "s@b.test"}}, "from appears twice in the query"},
         {{{"from", "a@b.test, c@d.test"}, {"to", "a@b.test"}}, "from must be one address"},
         {{{"from", ""}, {"to", "ann shop@b.test"}}, "to: \"ann shop@b.test\" is not an address (in a query + is a space: write %2B for it)"},
-        {{{"to", "a@b.test"}}, "the envelope is missing: ?from=a@example.com&to=b@example.com,c@example.com"},
+        {{{"to", "a@b.test"}}, "the envelope is missing: ?from=a@example.com&to=b@example.com,c@example.com, or ?envelope=header"},
     };
     for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++) {
         struct inject_request r;
@@ -175,7 +175,7 @@ static const struct {
     /* Values. */
     {"'to':'a@b.test','subject':'{{n}} {{price}} {{big}} {{z}}','substitutions':{'n':3,'price':19.99,'big':1e30,'z':-0.1}",
      "Subject: 3 19.99 1e+30 -0.1\r\n"},
-    {"'to':'a@b.test','subject':'{{n}}','substitutions':{'n':true}", "\"n\" is neither a string nor a number"},
+    {"'to':'a@b.test','subject':'{{n}}','substitutions':{'n':{}}", "\"n\" is neither a string nor a number"},
     {"'to':'a@b.test','subject':'{{n}}','substitutions':{'n':null}", "there is no substitution for {{n}}"},
     {"'recipients':[{'to':'a@b.test','substitutions':{'n':'1'}},'c@d.test'],'subject':'{{n}}'", "there is no substitution for {{n}}"},
     {"'recipients':[{'to':'a@b.test','substitutions':{'n':null}}],'subject':'{{n}}','substitutions':{'n':'us'}", "Subject: us\r\n"},

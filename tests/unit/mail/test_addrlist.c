@@ -30,6 +30,7 @@ static const struct {
     {"a@b.example", "a@b.example|;"},
     {" a@b , c@d,", "a@b|;c@d|;"},
     {"Ann <a@b>", "a@b|Ann;"},
+    {"Dr.  Jane Doe <a@b>, Ann @ Shop (Sales) <c@d>, Re: AC\\DC <e@f>", "a@b|Dr. Jane Doe;c@d|Ann @ Shop (Sales);e@f|Re: AC\\DC;"},
     {"\"Doe, Ann\" <a@b>, c@d (Bob (B) Doe)", "a@b|Doe, Ann;c@d|Bob (B) Doe;"},
     {"\"a \\\"b\\\" c\" <a@b>", "a@b|a \"b\" c;"},
     {"root (Cron Daemon)", "root|Cron Daemon;"},

@@ -25,6 +25,8 @@ spec:
         {{- if eq $role "scheduler" }}
         - {port: 7103}
         - {port: 7104}
+        {{- else if and (eq $role "ingress") (has "mailgun" (dig "ingress" "dialects" list ($.Values.config | default dict) | default list | toStrings)) }}
+        - {port: 7104}
         {{- end }}
     {{- end }}
     {{- if $onNodes }}

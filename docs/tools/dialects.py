@@ -1,0 +1,40 @@
+#!/usr/bin/python3
+"""dialects.py: writes dialects.md to standard output, from the table of options."""
+
+import re
+from pathlib import Path
+
+TABLE = Path(__file__).resolve().parents[2] / "ingress/dialects/options.inc"
+ROW = re.compile(r'^OPTION\((\w+), "([^"]+)", (\w+), "([^"]*)"\)$', re.MULTILINE)
+HEAD = """# Options of Mailgun and SendGrid
+
+<!-- made by generate.sh -->
+
+[Applications switch](../start/from-hosted.md) to these calls. An option that is refused, or not listed, gets a 400 that names it;
+by SMTP, 550. A refused option passes if it is empty or switched off. `*` stands for any ending.
+See also the [limits](limits.md#mail-by-http)."""
+CALLS = {
+    "Mailgun": """`POST /v3/DOMAIN/messages` and `messages.mime` take a form, with Basic authentication.
+
+`GET /v3/DOMAIN/events` takes `begin`, `end`, `ascending=yes`, `limit`, `event` (with OR), `tags` (with AND), `recipient`,
+`message-id` and `severity`. `DELETE /v3/DOMAIN/bounces/ADDRESS` lifts a suppression of that cause, and so do
+`complaints` and `unsubscribes`.""",
+    "SendGrid": "`POST /v3/mail/send` takes JSON, also with gzip, and a bearer token.",
+}
+
+
+def main() -> None:
+    rows = ROW.findall(TABLE.read_text(encoding="utf-8"))
+    print(HEAD)
+    for service, calls in CALLS.items():
+        names: dict[tuple[bool, str, str], list[str]] = {}
+        for dialect, name, treatment, note in rows:
+            if dialect == service.upper() and treatment != "GROUP":
+                names.setdefault((name.startswith("X-"), treatment.lower(), note), []).append(f"`{name}`")
+        print(f"\n## {service}\n\n{calls}\n\n| option or header field | is | note |\n|---|---|---|")
+        for (_, treatment, note), group in names.items():
+            print(f"| {', '.join(group)} | {treatment} | {note[:1].upper()}{note[1:]} |")
+
+
+if __name__ == "__main__":
+    main()

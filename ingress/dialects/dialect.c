@@ -1,0 +1,125 @@
+#include "ingress/dialects/dialect.h"
+
+#include "common/base/alloc.h"
+#include "common/base/scan.h"
+#include "common/json/tree.h"
+#include "common/mail/timing.h"
+
+enum { SHOWN_MAX = 80, VALUES_MAX = 200000 };
+
+void ing_translation_init(struct ing_translation *t) { *t = (struct ing_translation){.request = json_object()}; }
+
+void ing_translation_fini(struct ing_translation *t)
+{
+    json_decref(t->request);
+    pr_buf_fini(&t->message);
+    pr_buf_fini(&t->error);
+}
+
+const struct ing_dialect *ing_dialect(enum ing_dialect_name name)
+{
+    return name == ING_MAILGUN ? &ing_mailgun : &ing_sendgrid;
+}
+
+bool ing_dialect_read_field(struct ing_translation *t, struct pr_slice name, struct pr_slice value)
+{
+    return ing_dialect(ing_option_find(ING_MAILGUN, name) != NULL ? ING_MAILGUN : ING_SENDGRID)
+        ->read_field(t, name, value);
+}
+
+bool ing_dialect_fail(struct ing_translation *t, const char *fmt, ...)
+{
+    va_list ap;
+    pr_buf_clear(&t->error);
+    va_start(ap, fmt);
+    pr_buf_vprintf(&t->error, fmt, ap);
+    va_end(ap);
+    return false;
+}
+
+const struct ing_option *ing_dialect_admit(struct ing_translation *t, enum ing_dialect_name dialect,
+                                           struct pr_slice name, bool on)
+{
+    const struct ing_option *o = ing_option_find(dialect, name);
+    if (o != NULL && (o->treatment != ING_OPTION_REFUSED || !on))
+        return o;
+    name = pr_utf8_head(name, SHOWN_MAX);
+    (void)ing_dialect_fail(t, "%.*s is not supported: %s", PR_SLICE_ARG(name),
+                           o == NULL ? "this option is not known" : o->note);
+    return NULL;
+}
+
+json_t *ing_dialect_object(json_t *o, const char *key)
+{
+    if (json_object_get(o, key) == NULL)
+        pr_tree_put(o, key, json_object());
+    return json_object_get(o, key);
+}
+
+json_t *ing_dialect_list(json_t *o, const char *key)
+{
+    if (json_object_get(o, key) == NULL)
+        pr_tree_put(o, key, json_array());
+    return json_object_get(o, key);
+}
+
+bool ing_dialect_put(struct ing_translation *t, json_t *to, struct pr_slice key, struct pr_slice value)
+{
+    bool has_nul = pr_slice_find(key, '\0') != SIZE_MAX || pr_slice_find(value, '\0') != SIZE_MAX;
+    json_t *text = has_nul ? NULL : json_stringn(value.len == 0 ? "" : value.ptr, value.len);
+    int rc = json_is_array(to) ? json_array_append_new(to, text)
+                               : json_object_setn_new(to, key.len == 0 ? "" : key.ptr, key.len, text);
+    return rc == 0 || ing_dialect_fail(t, "%.*s is not text in UTF-8", PR_SLICE_ARG(pr_utf8_head(key, SHOWN_MAX)));
+}
+
+bool ing_dialect_put_header(struct ing_translation *t, json_t *to, struct pr_slice name, struct pr_slice value)
+{
+    if (pr_slice_strip(value).len == 0 || pr_slice_ieq_str(name, "MIME-Version"))
+        return true;
+    if (to == t->request && pr_slice_ieq_str(name, "Reply-To"))
+        return ing_dialect_put(t, ing_dialect_list(to, "reply_to"), name, value);
+    if (to == t->request && pr_slice_ieq_str(name, "Return-Path"))
+        return ing_dialect_put(t, to, PR_SLICE_LIT("envelope_from"), value);
+    json_t *headers = ing_dialect_object(to, "headers");
+    if (name.len == 0 || json_object_getn(headers, name.ptr, name.len) != NULL)
+        return ing_dialect_fail(t, "the header field \"%.*s\" has no name, or appears twice",
+                                PR_SLICE_ARG(pr_utf8_head(name, SHOWN_MAX)));
+    return ing_dialect_put(t, headers, name, value);
+}
+
+bool ing_dialect_put_time(struct ing_translation *t, json_t *to, pr_wall release)
+{
+    struct pr_buf text = {0};
+    pr_mail_time_format(release, &text);
+    bool ok = ing_dialect_put(t, to, PR_SLICE_LIT("release_at"), pr_buf_slice(&text));
+    pr_buf_fini(&text);
+    return ok;
+}
+
+void ing_dialect_add_value(const json_t *value, struct pr_buf *out)
+{
+    enum { DIGITS = 15 }; /* 19.99, not 19.989999999999998 */
+    if (value == NULL || json_is_string(value) || json_is_null(value)) {
+        pr_buf_add(out, ing_dialect_text(value));
+        return;
+    }
+    char *text = json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY | JSON_REAL_PRECISION(DIGITS));
+    pr_buf_add(out, pr_slice_str(text));
+    pr_free(text);
+}
+
+json_t *ing_dialect_parse(struct ing_translation *t, const char *name, struct pr_slice text)
+{
+    json_error_t error;
+    if (pr_tree_count_values(text) > VALUES_MAX) {
+        (void)ing_dialect_fail(t, "%s has more than %d values", name, VALUES_MAX);
+        return NULL;
+    }
+    json_t *value = json_loadb(text.len == 0 ? "" : text.ptr, text.len, 0, &error);
+    if (json_is_object(value))
+        return value;
+    (void)ing_dialect_fail(t, "%s is not a JSON object%s%s", name, value == NULL ? ": " : "",
+                           value == NULL ? error.text : "");
+    json_decref(value);
+    return NULL;
+}

@@ -1,0 +1,146 @@
+#include "ingress/dialects/literals.h"
+
+#include "common/base/alloc.h"
+#include "common/json/tree.h"
+#include "common/mail/mime/compose.h"
+
+enum { EFFORT_FREE = 16 << 20, EFFORT_PER_OCTET = 16, GROWTH_FREE = 1 << 20 };
+
+/* The name of a lone brace. Keys have numbers. */
+#define BRACE "brace"
+
+void ing_literals_init(struct ing_literals *l, struct ing_translation *t)
+{
+    *l = (struct ing_literals){.t = t, .names = json_object(), .effort = EFFORT_FREE, .room = GROWTH_FREE};
+    pr_tree_put(t->request, "substitute_headers", json_true());
+    pr_tree_put(ing_dialect_object(t->request, "substitutions"), BRACE, json_string("{"));
+}
+
+void ing_literals_fini(struct ing_literals *l) { json_decref(l->names); }
+
+static bool add_key(struct ing_literals *l, struct pr_slice key, struct pr_slice name)
+{
+    if (key.len == 0 || key.len > ING_LITERAL_MAX || json_object_size(l->names) == ING_LITERALS_MAX)
+        return ing_dialect_fail(l->t, "a request may replace %d different keys of 1 to %d octets", ING_LITERALS_MAX,
+                                ING_LITERAL_MAX);
+    l->begins[(unsigned char)key.ptr[0]] = l->has_length[key.len] = true;
+    return ing_dialect_put(l->t, l->names, key, name);
+}
+
+static struct pr_slice name_of(const struct ing_literals *l, struct pr_slice key)
+{
+    return ing_dialect_text(key.len == 0 ? NULL : json_object_getn(l->names, key.ptr, key.len));
+}
+
+bool ing_literals_set(struct ing_literals *l, json_t *entry, struct pr_slice key, struct pr_slice value)
+{
+    struct pr_buf number = {0};
+    bool ok = true;
+    if (name_of(l, key).len == 0) {
+        pr_buf_u64(&number, json_object_size(l->names));
+        ok = add_key(l, key, pr_buf_slice(&number)) &&
+             ing_dialect_put(l->t, ing_dialect_object(l->t->request, "substitutions"), pr_buf_slice(&number), key);
+    }
+    pr_buf_fini(&number);
+    return ok && ing_dialect_put(l->t, ing_dialect_object(entry, "substitutions"), name_of(l, key), value);
+}
+
+bool ing_literals_link(struct ing_literals *l, struct pr_slice key)
+{
+    return add_key(l, key, PR_SLICE_LIT("unsubscribe_url"));
+}
+
+/* The length of the longest key that the text begins with, or 0. */
+static size_t match(struct ing_literals *l, struct pr_slice text)
+{
+    if (text.len == 0 || !l->begins[(unsigned char)text.ptr[0]])
+        return 0;
+    for (size_t n = PR_MIN(text.len, (size_t)ING_LITERAL_MAX); n > 0; n--) {
+        size_t cost = l->has_length[n] ? n : (size_t)(n % EFFORT_PER_OCTET == 0);
+        l->effort -= PR_MIN(l->effort, cost);
+        if (l->has_length[n] && name_of(l, pr_slice_head(text, n)).len > 0)
+            return n;
+    }
+    return 0;
+}
+
+bool ing_literals_rewrite(struct ing_literals *l, struct pr_slice text, struct pr_buf *out)
+{
+    size_t copied = 0;
+    l->room += text.len;
+    l->effort += EFFORT_PER_OCTET * text.len;
+    for (size_t at = 0; at < text.len;) {
+        size_t n = match(l, pr_slice_from(text, at));
+        struct pr_slice next = pr_slice_from(text, at + 1);
+        bool brace = n == 0 && text.ptr[at] == '{' && (pr_slice_starts(next, PR_SLICE_LIT("{")) || match(l, next) > 0);
+        if (l->effort == 0 || l->room == 0)
+            return ing_dialect_fail(
+                l->t, "the keys of the substitutions occur too often in the text: use keys like %%name%%");
+        if (n == 0 && !brace) {
+            at++;
+            continue;
+        }
+        struct pr_slice name = brace ? PR_SLICE_LIT(BRACE) : name_of(l, pr_slice(text.ptr + at, n));
+        pr_buf_append(out, text.ptr + copied, at - copied);
+        pr_buf_printf(out, "{{{%.*s}}}", PR_SLICE_ARG(name));
+        l->room -= PR_MIN(l->room, name.len + strlen("{{{}}}"));
+        copied = at += brace ? 1 : n;
+    }
+    pr_buf_add(out, pr_slice_from(text, copied));
+    return true;
+}
+
+static bool rewrite_string(struct ing_literals *l, json_t *string)
+{
+    struct pr_buf text = {0};
+    bool ok = ing_literals_rewrite(l, ing_dialect_text(string), &text);
+    if (ok && text.len > 0)
+        (void)json_string_setn_nocheck(string, text.ptr, text.len);
+    pr_buf_fini(&text);
+    return ok;
+}
+
+static bool rewrite_mailbox(struct ing_literals *l, json_t *mailbox)
+{
+    return rewrite_string(l, json_is_object(mailbox) ? json_object_get(mailbox, "name") : mailbox);
+}
+
+static bool rewrite_header(struct ing_literals *l, json_t *o)
+{
+    const char *name;
+    json_t *value;
+    json_object_foreach (json_object_get(o, "headers"), name, value)
+        if (!rewrite_string(l, value))
+            return false;
+    return rewrite_string(l, json_object_get(o, "subject"));
+}
+
+bool ing_literals_finish(struct ing_literals *l)
+{
+    json_t *request = l->t->request, *one;
+    size_t i;
+    json_array_foreach (json_object_get(request, "recipients"), i, one)
+        if (!rewrite_header(l, one))
+            return false;
+    json_array_foreach (json_object_get(request, "reply_to"), i, one)
+        if (!rewrite_mailbox(l, one))
+            return false;
+    return rewrite_header(l, request) && rewrite_mailbox(l, json_object_get(request, "from")) &&
+           rewrite_string(l, json_object_get(request, "text")) && rewrite_string(l, json_object_get(request, "html"));
+}
+
+static struct pr_slice value_of(void *data, struct pr_slice name)
+{
+    const json_t *const *sets = data;
+    const json_t *own = json_object_getn(sets[0], name.ptr, name.len);
+    const json_t *value = own != NULL ? own : json_object_getn(sets[1], name.ptr, name.len);
+    return value != NULL ? ing_dialect_text(value) : PR_SLICE_LIT("");
+}
+
+bool ing_literals_fill(const struct ing_literals *l, const json_t *entry, struct pr_slice template, size_t max,
+                       struct pr_buf *out)
+{
+    const json_t *sets[] = {json_object_get(entry, "substitutions"), json_object_get(l->t->request, "substitutions")};
+    struct pr_slice missing;
+    return pr_mail_substitute(template, false, max, value_of, sets, out, &missing) == 0;
+}

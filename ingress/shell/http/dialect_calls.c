@@ -1,0 +1,165 @@
+/* Mailgun's events and suppressions. An ingress has neither, so it asks a scheduler's admin API, with the client's own
+ * credential: rights and shares are decided there, and the ingress needs no token of its own. */
+#include "common/base/array.h"
+#include "common/conf/member_admin.h"
+#include "common/conf/roster.h"
+#include "common/json/tree.h"
+#include "common/net/bus/bus.h"
+#include "common/net/client/call.h"
+#include "common/sys/clock.h"
+#include "ingress/dialects/mailgun/events.h"
+#include "ingress/shell/http/bearer.h"
+#include "ingress/shell/http/inject_internal.h"
+
+enum { PATIENCE_MS = 20000, CONNECT_MS = 1000, SCHEDULERS_TRIED = 4, ANSWER_MAX = 16 << 20, RETRY_S = 5 };
+
+struct asking {
+    struct inject *in;
+    const struct pr_config *config;
+    struct pr_http_call call;
+    struct http_answer answer;
+};
+
+static bool ask_at(struct asking *a, const struct pr_hostport *at)
+{
+    const char *why;
+    pr_buf_fini(&a->answer.body);
+    a->answer = (struct http_answer){0};
+    a->call.to = PR_SOCKET_OURS(at);
+    if (pr_hostport_is_set(at) && pr_http_call(&a->call, &a->answer, &why) == 0)
+        return a->answer.status != 503;
+    a->answer.status = 0;
+    return false;
+}
+
+/* The scheduler of this machine, if there is one, and then others by turns. */
+static void ask_any(struct asking *a)
+{
+    const struct pr_config *c = a->config;
+    if (ask_at(a, &c->admin.scheduler))
+        return;
+    struct pr_arena arena = {0};
+    struct pr_roster *roster = pr_bus_roster(a->in->shared->bus);
+    struct pr_conf_node *all = pr_calloc(PR_SCHEDULERS_MAX, sizeof *all);
+    size_t n = pr_roster_merge(c->cluster.listed, c->cluster.n_listed, roster, all),
+           first = atomic_fetch_add(&a->in->turn, 1);
+    for (size_t i = 0; i < PR_MIN(n, (size_t)SCHEDULERS_TRIED); i++) {
+        const struct pr_conf_node *node = &all[(first + i) % n];
+        struct pr_buf admin = {0};
+        pr_conf_admin_print(&node->admin, &admin);
+        const struct pr_member_addresses given = {pr_slice_str(node->name), pr_arena_take(&arena, &admin),
+                                                  pr_slice_str(node->address)};
+        const struct pr_hostport at = pr_config_member_admin(c, &given, &arena);
+        if (ask_at(a, &at))
+            break;
+    }
+    pr_free(all);
+    pr_roster_unref(roster);
+    pr_arena_fini(&arena);
+}
+
+/* False: the refusal is in *out. */
+static bool ask(struct asking *a, const char *method, struct pr_slice target, struct pr_slice body,
+                struct pr_http_response *out)
+{
+    a->call.method = pr_slice_str(method);
+    a->call.target = target;
+    a->call.body = body;
+    ask_any(a);
+    if (a->answer.status == 200)
+        return true;
+    json_t *refusal = pr_tree_parse(pr_buf_slice(&a->answer.body));
+    const char *text = pr_tree_text(json_object_get(refusal, "error"), "message");
+    if (text[0] == '\0')
+        pr_warn(a->in->shared->log, "dialect_call_failed", PR_U("status", a->answer.status),
+                PR_S("hint",
+                     "for Mailgun's events and suppressions, an ingress must reach admin.scheduler of a scheduler"));
+    pr_http_error(out, text[0] == '\0' ? 503 : a->answer.status, "refused", "%s",
+                  text[0] == '\0' ? "no scheduler answers now" : text);
+    out->retry_after_s = out->status == 503 ? RETRY_S : a->answer.retry_after_s;
+    json_decref(refusal);
+    return false;
+}
+
+/* ---- the calls ---- */
+
+struct parameters {
+    struct ing_field *list;
+    size_t n, cap;
+};
+
+static void on_parameter(void *data, const char *name, const char *value)
+{
+    struct parameters *p = data;
+    PR_ARRAY_GROW(p->list, p->n, p->cap, 8);
+    p->list[p->n++] = (struct ing_field){.name = pr_slice_str(name), .value = pr_slice_str(value)};
+}
+
+static void read_page(struct asking *a, struct ing_mailgun_poll *poll, struct pr_http_response *out)
+{
+    struct pr_buf target = {0};
+    while (!poll->done && out->status < 400) {
+        pr_buf_clear(&target);
+        ing_mailgun_poll_target(poll, &target);
+        if (ask(a, "GET", pr_buf_slice(&target), PR_SLICE_LIT(""), out) &&
+            !ing_mailgun_poll_take(poll, pr_buf_slice(&a->answer.body))) {
+            pr_http_error(out, 503, "unavailable", "%s", pr_buf_cstr(&poll->t.error));
+            out->retry_after_s = RETRY_S;
+        }
+    }
+    pr_buf_fini(&target);
+}
+
+/* rest: what follows /v3/DOMAIN/events/. */
+static void list_events(struct asking *a, const struct pr_http_request *req, struct pr_slice rest,
+                        struct pr_http_response *out)
+{
+    struct parameters given = {0};
+    struct ing_mailgun_poll poll;
+    struct pr_buf url = {0};
+    bool secure = a->in->tls || pr_slice_ieq_str(pr_slice_str(pr_http_header(req, "X-Forwarded-Proto")), "https");
+    pr_http_params(req, on_parameter, &given);
+    if (ing_mailgun_poll_init(&poll, given.list, given.n, rest))
+        read_page(a, &poll, out);
+    else
+        pr_http_error(out, 400, "invalid", "%s", pr_buf_cstr(&poll.t.error));
+    pr_buf_printf(&url, "%s://%.*s/v3/%.*s/events", secure ? "https" : "http",
+                  PR_SLICE_ARG(pr_slice_str(pr_http_header(req, "Host"))), PR_SLICE_ARG(pr_http_tail(req)));
+    if (out->status < 400)
+        ing_mailgun_poll_answer(&poll, pr_buf_slice(&url), &out->body);
+    ing_mailgun_poll_fini(&poll);
+    pr_buf_fini(&url);
+    pr_free(given.list);
+}
+
+static void remove_address(struct asking *a, struct pr_slice list, struct pr_slice address,
+                           struct pr_http_response *out)
+{
+    struct pr_buf body = {0};
+    ing_mailgun_removal(list, address, &body);
+    if (ask(a, "POST", PR_SLICE_LIT("/api/v1/suppressions"), pr_buf_slice(&body), out))
+        out->status = ing_mailgun_removal_answer(pr_buf_slice(&a->answer.body), address, &out->body);
+    pr_buf_fini(&body);
+}
+
+void ing_dialect_call(struct inject *in, const struct pr_config *c, const struct pr_http_request *req,
+                      struct pr_http_response *out)
+{
+    struct pr_buf headers = {0};
+    struct pr_slice rest,
+        name = pr_slice_cut(pr_slice_from(pr_http_path(req), strlen("/v3//") + pr_http_tail(req).len), '/', &rest);
+    pr_buf_printf(&headers, "Authorization: Bearer %.*s\r\n", PR_SLICE_ARG(ing_bearer_secret(req)));
+    struct asking a = {.in = in,
+                       .config = c,
+                       .call = {.headers = pr_buf_slice(&headers),
+                                .deadline_ms = pr_clock_now().mono.ms + PATIENCE_MS,
+                                .connect_ms = CONNECT_MS,
+                                .body_max = ANSWER_MAX,
+                                .tls = pr_admin_tls_of(c)}};
+    if (pr_slice_eq_str(name, "events"))
+        list_events(&a, req, rest, out);
+    else
+        remove_address(&a, name, rest, out);
+    pr_buf_fini(&a.answer.body);
+    pr_buf_wipe(&headers);
+}
