@@ -75,9 +75,7 @@ static const char *local_name(struct expansion *x, struct pr_slice mailbox)
 
 static const char *user_of(struct expansion *x, const char *name)
 {
-    const char *delimiters = x->job->host->config->rewrite.recipient_delimiter;
-    size_t len = name[0] == '\0' || delimiters == NULL ? strlen(name) : 1 + strcspn(name + 1, delimiters);
-    return pr_arena_cstr(&x->job->arena, pr_slice(name, len));
+    return pr_arena_cstr(&x->job->arena, pr_config_local_user(x->job->host->config, pr_slice_str(name)));
 }
 
 static bool is_itself(struct expansion *x, const struct alias *a, struct pr_slice member, const char *name)

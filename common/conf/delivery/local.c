@@ -21,14 +21,18 @@ bool pr_config_is_local(const struct pr_config *c, struct pr_slice domain)
 
 bool pr_config_has_local(const struct pr_config *c) { return conf_impl(c)->has_local; }
 
-/* The key stays if the name would need quotes or is too long. */
-static struct pr_slice key_of_user(const struct pr_config *c, const struct mail_rcpt *r, struct pr_arena *arena)
+struct pr_slice pr_config_local_user(const struct pr_config *c, struct pr_slice name)
 {
-    struct pr_slice name = pr_slice_head(r->address, pr_slice_rfind(r->address, '@'));
     size_t len = 1;
     while (len < name.len && pr_slice_find(pr_slice_str(c->rewrite.recipient_delimiter), name.ptr[len]) == SIZE_MAX)
         len++;
-    name = pr_slice_head(name, len);
+    return pr_slice_head(name, len);
+}
+
+/* The key stays if the name would need quotes or is too long. */
+static struct pr_slice key_of_user(const struct pr_config *c, const struct mail_rcpt *r, struct pr_arena *arena)
+{
+    struct pr_slice name = pr_config_local_user(c, pr_slice_head(r->address, pr_slice_rfind(r->address, '@')));
     struct pr_slice key = pr_slice_str(pr_arena_printf(
         arena, "%.*s " PR_LOCAL_HOP "%s", PR_SLICE_ARG(pr_mail_key_domain(r->way)), pr_arena_lower(arena, name)));
     return pr_all_alnum(name, "._-+=") && key.len <= MAIL_ROUTING_KEY_MAX ? key : r->way;

@@ -16,6 +16,8 @@ static inline bool pr_conf_is_user(struct pr_slice name)
 }
 /* Those whose `way` leads to postrider-local get a group each, so that each result is recorded when it is known. */
 void pr_config_separate_local(const struct pr_config *c, struct mail_rcpt *rcpts, size_t n, struct pr_arena *arena);
+/* A local part without its extension. */
+struct pr_slice pr_config_local_user(const struct pr_config *c, struct pr_slice name);
 /* Does an entry of `routes` lead there? */
 bool pr_config_has_local(const struct pr_config *c);
 

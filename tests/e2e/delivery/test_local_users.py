@@ -67,6 +67,11 @@ def test_aliases_apply_once_and_only_to_local_mail(site):
     assert sorted(to for t in site.sink.all() for to in t.rcpts) == ["far@dest.example", "moved@ours.example", "sales@dest.example"]
 
 
+def test_explain_shows_the_alias_that_applies(site):
+    assert "sales: ann, team" in Cli(site).run("explain", "--to", "Sales@ours.example").stdout
+    assert "moved: ann" not in Cli(site).run("explain", "--to", "moved@ours.example").stdout
+
+
 def test_a_loop_of_aliases_waits(site):
     id_ = site.submit("ring@ours.example")
     assert "loop" in diagnostic(site, "ring@ours.example")

@@ -7,6 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/conf/delivery/local.h"
 #include "common/conf/delivery/policy.h"
 #include "common/conf/delivery/route_options.h"
 #include "common/conf/delivery/site.h"
@@ -525,18 +526,47 @@ static bool sort_key_of(struct way *w, struct pr_slice address, struct pr_buf *o
     return true;
 }
 
-static void explain_domain(struct way *w, struct pr_slice sort_key)
+/* Returns whether the mail goes to Unix users. */
+static bool explain_domain(struct way *w, struct pr_slice sort_key)
 {
     struct pr_buf key = {0}, by = {0};
     struct pr_slice why;
     (void)pr_slice_cut(sort_key, '\t', &why);
     if (why.ptr != NULL)
         fact(w, "failure", place(w, "routing.recipient_tables", NULL, &by), "%.*s: the client has to try again", PR_SLICE_ARG(why));
-    if (why.ptr == NULL && find_key(w, pr_mail_key_domain(sort_key), pr_mail_key_transport(sort_key), &key))
+    bool found = why.ptr == NULL && find_key(w, pr_mail_key_domain(sort_key), pr_mail_key_transport(sort_key), &key);
+    bool local = found && pr_route_is_local(pr_config_route(w->config, pr_buf_slice(&key)));
+    if (found)
         explain_key(w, pr_buf_slice(&key));
     else
         w->code = PR_MAX(w->code, CLI_UNAVAILABLE);
     pr_buf_fini(&key);
+    pr_buf_fini(&by);
+    return local;
+}
+
+static void say_alias(struct way *w, struct pr_slice address)
+{
+    const struct pr_conf_names *tables = &w->config->local.aliases;
+    char plain[MAIL_LOCAL_MAX];
+    struct pr_slice name = pr_slice_str(pr_arena_lower(&w->arena, pr_mail_local_plain(pr_slice_head(address, pr_slice_rfind(address, '@')), plain)));
+    const struct pr_slice keys[] = {name, pr_config_local_user(w->config, name)};
+    struct pr_buf value = {0}, by = {0};
+    for (size_t i = 0; i < PR_ARRAY_LEN(keys) * tables->n; i++) {
+        struct pr_slice key = keys[i / tables->n];
+        const char *table = tables->names[i % tables->n];
+        enum pr_table_status status = pr_table_ask(w->tables, pr_slice_str(table), key, &value);
+        if (status == PR_TABLE_FOUND) {
+            fact(w, "alias", place(w, "local.aliases", NULL, &by), "%.*s: %s", PR_SLICE_ARG(key), pr_buf_cstr(&value));
+            break;
+        }
+        if (status == PR_TABLE_FAILED) {
+            fact(w, "failure", place(w, "local.aliases", NULL, &by), "table %s does not answer: mail waits", table);
+            w->code = PR_MAX(w->code, CLI_UNAVAILABLE);
+            break;
+        }
+    }
+    pr_buf_fini(&value);
     pr_buf_fini(&by);
 }
 
@@ -574,9 +604,13 @@ static void explain_all(struct way *w, const struct pr_slice *to, size_t n)
                 cli_table_cell(&w->table, "recipient");
                 cli_table_cell(&w->table, "%s", json_string_value(json_array_get(who, k)));
             }
-            explain_domain(w, pr_buf_slice(&domain));
-            for (size_t k = 0; k < json_array_size(who); k++)
-                say_suppressed(w, json_string_value(json_array_get(who, k)));
+            bool local = explain_domain(w, pr_buf_slice(&domain));
+            for (size_t k = 0; k < json_array_size(who); k++) {
+                const char *address = json_string_value(json_array_get(who, k));
+                if (local)
+                    say_alias(w, pr_slice_str(address));
+                say_suppressed(w, address);
+            }
         }
         json_decref(who);
         pr_buf_fini(&domain);
