@@ -33,7 +33,7 @@ static EVP_PKEY *derive_key(struct pr_slice secret)
     const unsigned char *at = der;
     memcpy(der, before, sizeof before);
     memcpy(der + sizeof before + MAC_LEN, curve, sizeof curve);
-    if (!mac(secret, PR_SLICE_LIT("postrider webhook key P-256"), der + sizeof before))
+    if (!mac(secret, PR_SLICE_LIT("postrider-webhook-key-P-256"), der + sizeof before))
         return NULL;
     der[sizeof before] &= 0x7f; /* below the order of the group */
     EVP_PKEY *key = d2i_PrivateKey(EVP_PKEY_EC, NULL, &at, sizeof der);

@@ -569,10 +569,10 @@ static const struct field {
     {CUST_WEBHOOK, "previous_secret", read_previous_secret, NULL},
 };
 
-void sched_fields_names(enum cust_kind kind, struct pr_buf *out)
+void sched_fields_names(enum cust_kind kind, bool whole, struct pr_buf *out)
 {
     for (size_t i = 0; i < PR_ARRAY_LEN(fields); i++)
-        if (fields[i].kind == kind)
+        if (fields[i].kind == kind && !(whole && fields[i].read == read_resend))
             pr_buf_printf(out, "%s ", fields[i].name);
     pr_buf_str(out, kind == CUST_WEBHOOK ? "basic_auth token " : "");
 }

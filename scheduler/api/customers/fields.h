@@ -27,8 +27,8 @@ PR_MUST_USE bool sched_field_text(const struct field_reader *r, const json_t *va
 PR_MUST_USE bool sched_field_flag(const struct field_reader *r, const json_t *value, const char *field, bool usual,
                                   bool *ret);
 
-/* Appends the names, each followed by a blank. */
-void sched_fields_names(enum cust_kind kind, struct pr_buf *out);
+/* Appends the names, each followed by a blank. whole: for a request that creates or replaces the object. */
+void sched_fields_names(enum cust_kind kind, bool whole, struct pr_buf *out);
 /* Sets the fields that the JSON object has; null resets one. `whole` resets the others too, except a webhook's secrets,
  * which nobody can read back; but with a secret it resets the previous one. */
 PR_MUST_USE bool sched_fields_read(const struct field_reader *r, const json_t *from, bool whole, struct cust_object *o);

@@ -50,7 +50,7 @@ static void known_members(const struct customer_request *q, const struct request
     pr_buf_str(out, kind == CUST_TENANT || kind == CUST_DOMAIN ? "name " : "label ");
     if (top && kind != CUST_TENANT)
         pr_buf_str(out, "tenant ");
-    sched_fields_names(kind, out);
+    sched_fields_names(kind, q->method != REQUEST_PATCH, out);
     if (kind == CUST_CREDENTIAL || kind == CUST_WEBHOOK)
         pr_buf_str(out, "new_secret ");
     else if (q->method != REQUEST_PATCH)
