@@ -105,12 +105,19 @@ static bool find_alias(struct expansion *x, const char *name, struct alias *ret)
     return strcmp(ret->name, name) != 0 && has_key(x, ret->name, &ret->value);
 }
 
-/* A local user is the same in each domain, unless the member is rewritten again. */
+/* Under an owner, members without an alias are rewritten again. */
+static bool stays_local(struct expansion *x, const char *name)
+{
+    struct alias own;
+    return name != NULL && (!x->owned || find_alias(x, name, &own));
+}
+
+/* A name that stays local is the same in each domain. */
 static struct pr_slice member_key(struct expansion *x, struct pr_slice mailbox)
 {
-    const char *name = x->owned ? NULL : local_name(x, mailbox);
-    return name != NULL ? pr_arena_format(&x->job->arena, "%s@", name)
-                        : pr_slice_str(pr_arena_lower(&x->job->arena, mailbox));
+    const char *name = local_name(x, mailbox);
+    return stays_local(x, name) ? pr_arena_format(&x->job->arena, "%s@", name)
+                                : pr_slice_str(pr_arena_lower(&x->job->arena, mailbox));
 }
 
 /* Only members without an alias, so two aliases never leave each other out. */
@@ -156,9 +163,9 @@ static void expand(struct expansion *x, const struct alias *a)
         if ((itself || member.ptr[0] == '\\' || !expand_nested(x, a, name)) &&
             pr_map_put_str(&x->seen, member_key(x, mailbox), x) == NULL)
             pr_buf_printf(&x->lines, "%c%.*s\n",
-                          itself                     ? 'S'
-                          : name == NULL || x->owned ? 'F'
-                                                     : 'L',
+                          itself                 ? 'S'
+                          : stays_local(x, name) ? 'L'
+                                                 : 'F',
                           PR_SLICE_ARG(mailbox));
         if (pr_map_count(&x->seen) > MEMBERS_MAX)
             x->fault = "The alias has too many members";

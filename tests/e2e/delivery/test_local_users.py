@@ -14,6 +14,7 @@ from harness.wait import wait_until
 pytestmark = needs_accounts
 HANGING = [f"slow{i}" for i in range(12)]
 ALIASES = ["sales: ann, team", "team: ann, bob, far@dest.example", "moved: ann", "ring: round", "round: ring"]
+ALIASES += ["list: own@ours.example, own@also.example", "owner-list: ann", "own: own, kept@dest.example"]
 # Users that are not in /etc/passwd come from a directory, which is down while the file exists.
 DIRECTORY = """#include <errno.h>
 #include <nss.h>
@@ -25,7 +26,7 @@ int _nss_away_getpwnam_r(const char *n, void *p, char *b, unsigned long size, in
 
 @pytest.fixture(scope="module")
 def site():
-    with contextlib.closing(LocalBox("local_users", ["ann", "bob", "eve", *HANGING])) as b:
+    with contextlib.closing(LocalBox("local_users", ["ann", "bob", "eve", "own", *HANGING])) as b:
         a = b.accounts
         source = a.write("away.c", DIRECTORY)
         subprocess.run(["cc", "-shared", "-fPIC", f'-DFLAG="{b.dir}/down"', "-o", f"{b.dir}/libnss_away.so.2", source], check=True)
@@ -38,12 +39,12 @@ def site():
                 "written_for": "0.4.0",
                 "queue": {"retry": ["1h"]},
                 "limits": [{"destination": "*", "rate": "10/min"}],
-                "ingress": {"own_domains": ["ours.example"]},
+                "ingress": {"own_domains": ["ours.example", "also.example"]},
                 "sendmail": {"spool": str(a.folder("maildrop", DAEMONS, 0o3733))},
                 "tables": [{"name": "aliases", "entries": ALIASES}, {"name": "ways", "entries": [moved]}],
                 "rewrite": {"origin": "ours.example"},
                 "routing": {"recipient_tables": ["ways"]},
-                "routes": [{"domain": "ours.example", "via": "local"}],
+                "routes": [{"domain": domain, "via": "local"} for domain in ("ours.example", "also.example")],
                 "local": {"aliases": ["aliases"]},
             }
         )
@@ -65,6 +66,13 @@ def test_aliases_apply_once_and_only_to_local_mail(site):
     site.queue_empty()
     assert [copies(site, name) for name in ("ann", "bob")] == [1, 1]
     assert sorted(to for t in site.sink.all() for to in t.rcpts) == ["far@dest.example", "moved@ours.example", "sales@dest.example"]
+
+
+def test_a_list_with_an_owner_expands_a_members_alias_once(site):
+    site.submit("list@ours.example")
+    site.queue_empty()
+    assert copies(site, "own") == 1
+    assert [t.sender for t in site.sink.all() if "kept@dest.example" in t.rcpts] == ["owner-list@ours.example"]
 
 
 def test_explain_shows_the_alias_that_applies(site):

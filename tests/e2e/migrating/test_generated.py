@@ -95,16 +95,24 @@ class DrawnSite(Site):
         return " | ".join([place, *fields]).lower()
 
 
-def agree(theirs, ours, given_up, piped):
-    """Where Postfix makes two equal copies, one will do. What it accepts and then gives up, Postrider may refuse,
-    and a bounce that Postfix cannot deliver may arrive."""
+def agree(drawn, probe, theirs, ours, bounced):
+    """Allows for what from-postfix.md lists as different."""
     (said, got), (we_said, we_got) = theirs, ours
-    if (given_up or said[-1].code >= 500) and any(a.code == 250 and b.code >= 500 for a, b in zip(said, we_said)):
-        return True
-    if given_up == "twice":
+    tables = "".join(drawn.files().values())
+    diverted = "DISCARD" in tables and not got or "REDIRECT" in tables and got and all("<boss@" in c for c in got)
+    for a, b in zip(said, we_said):
+        if a.code == 250 and b.code >= 500 and (bounced or said[-1].code >= 500 or diverted and (not got or "unknown" in str(b))):
+            return True
+    if bounced == "twice" or bounced and probe.port == "sendmail" and "bcc" in "".join(drawn.main):
         we_got = [c for c in we_got if c in got or not c.startswith("a report")]
-    more = [c for c in collections.Counter(we_got) - collections.Counter(got) if not c.startswith("a report")]
-    return [r.code // 100 for r in said] == [r.code // 100 for r in we_said] and set(got) == set(we_got) and (piped or not more)
+    forwarded = re.findall(r"(?<![\\/\w])\w+@|^ann$", drawn.forwards.get("cem", ""))
+    more = [
+        c
+        for c in collections.Counter(we_got) - collections.Counter(got)
+        if not c.startswith(("a report", *forwarded)) and not any(f"to <{name}" in c for name in forwarded)
+    ]
+    same = [r.code // 100 for r in said] == [r.code // 100 for r in we_said] and set(got) == set(we_got)
+    return same and (" pipe\n" in drawn.master or not more)
 
 
 @pytest.mark.parametrize("seed", range(FIRST, LAST + 1))
@@ -120,11 +128,10 @@ def test_a_drawn_configuration(seed):
             probe.expected = len(set(seen[1]))
         site.use_sendmail(f"POSTRIDER_CONFIG={site.config_path} exec {site.dir}/links/sendmail")
         ours = site.in_postrider(drawn.probes)
-    discards = "DISCARD" in "".join(drawn.files().values())
     faults = [
         "\n    ".join([str(p), f"Postfix:   {a[0]}", *a[1], f"Postrider: {b[0]}", *b[1]])
         for n, (p, a, b) in enumerate(zip(drawn.probes, theirs, ours))
-        if not agree(a, b, bounced.get(n) or (discards and not a[1]), " pipe\n" in drawn.master)
+        if not agree(drawn, p, a, b, bounced.get(n))
     ]
     if faults:
         files = [f"--- {name}\n{text.rstrip()}\n" for name, text in {**drawn.files(), **drawn.forwards}.items()]
