@@ -172,7 +172,7 @@ static struct sendmail_envelope envelope_of(const struct sendmail_args *a, const
                                       .utf8 = m->utf8};
 }
 
-static int deliver(const struct pr_config *config, const struct sendmail_args *a)
+static int deliver(struct pr_config *config, const struct sendmail_args *a)
 {
     struct pr_buf input = {0}, text = {0};
     struct sendmail_message m;
@@ -210,7 +210,7 @@ static int deliver(const struct pr_config *config, const struct sendmail_args *a
     return code;
 }
 
-static int queue(const struct pr_config *config, const struct sendmail_args *a)
+static int queue(struct pr_config *config, const struct sendmail_args *a)
 {
     if (a->queue_id != NULL || a->queue_site != NULL)
         return cli_postqueue_flush(a->config, a->queue_site, a->queue_id);

@@ -85,7 +85,7 @@ struct sendmail_envelope {
 };
 /* Sends the message to the ingress, or stores it in the maildrop if the ingress does not answer or cannot take it now.
  * 0: the message is safe on disk. Otherwise an exit code, and the text says what happened. */
-int cli_sendmail_submit(const struct pr_config *config, const struct sendmail_envelope *e, struct pr_slice content,
+int cli_sendmail_submit(struct pr_config *config, const struct sendmail_envelope *e, struct pr_slice content,
                         bool verbose, struct pr_buf *ret_text);
 /* Asks the ingress about each recipient and prints the answers. */
 int cli_sendmail_verify(const struct pr_config *config, const struct sendmail_envelope *e);
@@ -101,14 +101,14 @@ bool cli_sendmail_is_off(const struct pr_config *config);
 uint64_t cli_sendmail_patience_ms(const struct pr_config *config);
 
 /* Runs an SMTP server on standard input and output. */
-int cli_sendmail_smtp(const struct pr_config *config);
+int cli_sendmail_smtp(struct pr_config *config);
 
 /* Sends the mail in the maildrop, once or repeatedly until SIGTERM. SIGHUP reads the configuration `file` again. */
-int cli_sendmail_drain(const struct pr_config *config, const char *file, uint64_t every_ms, bool verbose);
+int cli_sendmail_drain(struct pr_config *config, const char *file, uint64_t every_ms, bool verbose);
 
 /* Sends the sender a bounce for each recipient whose refusal is not empty. False: that is impossible. */
 struct maildrop_file;
-bool cli_sendmail_bounce(const struct pr_config *config, const struct maildrop_file *f, const struct pr_buf *refusals);
+bool cli_sendmail_bounce(struct pr_config *config, const struct maildrop_file *f, const struct pr_buf *refusals);
 
 /* ---- commands with their own names ---- */
 

@@ -15,6 +15,7 @@
 #include "common/mail/smtp/command.h"
 #include "common/mail/address.h"
 #include "common/mail/dsn/dsn.h"
+#include "common/table/ask.h"
 #include "deploy/cli/base/cli.h"
 #include "deploy/cli/base/maildrop.h"
 #include "deploy/cli/base/smtp_client.h"
@@ -24,7 +25,7 @@
 enum { NAMES_MAX = 10000 };
 
 struct drain {
-    const struct pr_config *config;
+    struct pr_config *config;
     struct pr_hostport to;
     struct pr_buf scratch;
     bool verbose;
@@ -91,14 +92,29 @@ static int keep(const struct drain *d, const char *mail, const char *const *rcpt
     return cli_maildrop_add(d->config->sendmail.spool, mail, rcpts, n, content, since_ms);
 }
 
+/* Appends the sender as the ingress would have rewritten it, or as it is if the tables do not answer. */
+static void add_sender(struct pr_config *config, struct pr_slice sender, struct pr_buf *out)
+{
+    struct mail_rewrite_rules rules;
+    size_t n;
+    pr_config_rewrite_rules(config, &rules);
+    struct pr_table_reader *tables = pr_table_reader_new(config);
+    struct mail_rewrite *w = pr_mail_rewrite_new(&rules, MAIL_REWRITE_SENDER, sender, true);
+    if (pr_table_rewrite(tables, w) == MAIL_REWRITE_DONE)
+        sender = pr_mail_rewrite_results(w, &n)[0];
+    if (pr_mail_mailbox_ascii(sender, out) != 0)
+        pr_buf_add(out, sender);
+    pr_mail_rewrite_free(w);
+    pr_table_reader_free(tables);
+}
+
 /* Sends a report to the ingress, or stores it for the next run. False: the report cannot be sent. */
 static bool send_report(struct drain *d, const struct mail_dsn *dsn)
 {
     struct pr_buf out = {0}, to = {0};
     pr_mail_dsn_format(dsn, &out);
     pr_buf_str(&to, "RCPT TO:<");
-    if (pr_mail_mailbox_ascii(dsn->original->sender, &to) != 0)
-        pr_buf_add(&to, dsn->original->sender);
+    add_sender(d->config, dsn->original->sender, &to);
     pr_buf_char(&to, '>');
     const char *rcpt = pr_buf_cstr(&to);
     struct smtp_envelope e = {.mail =
@@ -153,7 +169,7 @@ static const char *return_to_sender(struct drain *d, const struct maildrop_file 
     return said;
 }
 
-bool cli_sendmail_bounce(const struct pr_config *config, const struct maildrop_file *f, const struct pr_buf *refusals)
+bool cli_sendmail_bounce(struct pr_config *config, const struct maildrop_file *f, const struct pr_buf *refusals)
 {
     struct drain d = {.config = config};
     d.to = cli_sendmail_ingress(config, &d.scratch);
@@ -349,7 +365,7 @@ static void repeat(struct drain *d, const char *file, uint64_t every_ms)
     pr_config_unref(own);
 }
 
-int cli_sendmail_drain(const struct pr_config *config, const char *file, uint64_t every_ms, bool verbose)
+int cli_sendmail_drain(struct pr_config *config, const char *file, uint64_t every_ms, bool verbose)
 {
     struct drain d = {.config = config, .verbose = verbose};
     int code = 0;

@@ -14,7 +14,7 @@
 #include "ingress/core/session.h"
 
 struct server {
-    const struct pr_config *config;
+    struct pr_config *config;
     struct ing_session *session;
     struct pr_buf content;
     struct pr_arena arena; /* for the present message */
@@ -186,7 +186,7 @@ static void serve(struct server *s)
     pr_free(bytes);
 }
 
-int cli_sendmail_smtp(const struct pr_config *config)
+int cli_sendmail_smtp(struct pr_config *config)
 {
     struct server s = {.config = config};
     struct ing_options o;

@@ -103,7 +103,7 @@ static int keep(const struct pr_config *config, const struct commands *c, size_t
     return EX_TEMPFAIL;
 }
 
-static void bounce(const struct pr_config *config, const struct commands *c, size_t from, size_t n, struct pr_slice content, struct pr_buf *refusals)
+static void bounce(struct pr_config *config, const struct commands *c, size_t from, size_t n, struct pr_slice content, struct pr_buf *refusals)
 {
     struct pr_buf name = {0};
     pr_buf_printf(&name, "/%llx.%x.%zx", (unsigned long long)cli_wall_ms(), (unsigned)getpid(), from);
@@ -117,7 +117,7 @@ static void bounce(const struct pr_config *config, const struct commands *c, siz
 }
 
 /* One transaction. */
-static int submit(const struct pr_config *config, const struct commands *c, size_t from, size_t n, struct pr_slice content,
+static int submit(struct pr_config *config, const struct commands *c, size_t from, size_t n, struct pr_slice content,
                   bool verbose, struct pr_buf *ret_text)
 {
     struct pr_buf scratch = {0};
@@ -150,7 +150,7 @@ static int submit(const struct pr_config *config, const struct commands *c, size
     return code;
 }
 
-int cli_sendmail_submit(const struct pr_config *config, const struct sendmail_envelope *e, struct pr_slice content,
+int cli_sendmail_submit(struct pr_config *config, const struct sendmail_envelope *e, struct pr_slice content,
                         bool verbose, struct pr_buf *ret_text)
 {
     struct commands c;

@@ -444,7 +444,7 @@ def test_refused_later(box):
     box.write_config()
     spool = make_spool(box)
     family = Family(box)
-    family.ok("sendmail", "-f", "app@dest.example", "good@dest.example", "bad@dest.example", text="Subject: s\n\nx\n")
+    family.ok("sendmail", "-f", "app@inside.example", "good@dest.example", "bad@dest.example", text="Subject: s\n\nx\n")
     (name,) = dropped(box)
     path = os.path.join(spool, name)
     with open(path, "rb") as f:
@@ -452,8 +452,9 @@ def test_refused_later(box):
     with open(path, "wb") as f:  # an address that the ingress does not take
         f.write(text.replace(b"<bad@dest.example>", b"<bad@@dest.example>"))
     family.ok("sendmail", "-N", "never", "-f", "quiet@dest.example", "nobody@aliases.example", text="Subject: s\n\nx\n")
-    box.start(config={"tables": [{"name": "aliases", "entries": ["one@aliases.example one@dest.example"]}],
-                      "rewrite": {"virtual_domains": ["aliases.example"], "virtual_aliases": ["aliases"]}})
+    box.start(config={"tables": [{"name": "aliases", "entries": ["one@aliases.example one@dest.example"]},
+                                 {"name": "public", "entries": ["app@inside.example app@dest.example"]}],
+                      "rewrite": {"virtual_domains": ["aliases.example"], "virtual_aliases": ["aliases"], "sender_canonical": ["public"]}})
     told = family.run("sendmail", "-q").err
     assert "returned to the sender" in told and "dropped, as its sender wants no reports" in told, told
     received(box, "good@dest.example")
