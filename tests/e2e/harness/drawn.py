@@ -94,7 +94,8 @@ class Drawn:
             lines.append(f"{name}: {', '.join(self.some(members, 3))}")
         if self.chance(0.4):
             lines.append(f"bob: bob, {self.one(*FAR)}")
-        if self.chance(0.25):
+        virtual = [d for d, kind in self.kind.items() if kind == "alias"]
+        if self.chance(0.25) and not any(d in self.main["myorigin"] or f"@{d}" in "".join(lines) for d in virtual):
             lines.append("owner-team: cem")
         self.tables["aliases"] = "\n".join(lines) + "\n"
         if self.chance(0.3):

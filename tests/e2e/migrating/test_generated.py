@@ -27,6 +27,7 @@ pytestmark = [
     pytest.mark.skipif(not shutil.which("postmap"), reason="Postfix is not installed"),
 ]
 FIRST, LAST = map(int, os.environ.get("POSTRIDER_SEEDS", "1-300" if os.environ.get("POSTRIDER_SOAK") else "1-4").split("-"))
+FOUND = [] if "POSTRIDER_SEEDS" in os.environ else [442]  # local delivery only by a transport table
 FIELDS = ("Return-Path", "From", "Cc", "Bcc", "X-Topic", "X-Seen")
 
 
@@ -115,7 +116,7 @@ def agree(drawn, probe, theirs, ours, bounced):
     return same and (" pipe\n" in drawn.master or not more)
 
 
-@pytest.mark.parametrize("seed", range(FIRST, LAST + 1))
+@pytest.mark.parametrize("seed", [*range(FIRST, LAST + 1), *FOUND])
 def test_a_drawn_configuration(seed):
     drawn = Drawn(seed)
     with contextlib.closing(DrawnSite(drawn)) as site:

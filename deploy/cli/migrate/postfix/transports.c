@@ -349,7 +349,10 @@ static json_t *named_transports(struct pf_view v, const char *name)
         if ((!all && json_object_get(named, s->name) == NULL) ||
             !cli_pf_among(s->command, "smtp lmtp local virtual pipe error discard"))
             continue;
-        if (cli_pf_among(s->name, "local virtual error retry discard"))
+        /* Aliases and .forward files need some route to local. */
+        bool only_way = pf_eq(s->name, "local") && json_object_get(named, "local") != NULL &&
+                        find(v, "routes", "via", "local") == NULL;
+        if (cli_pf_among(s->name, "local virtual error retry discard") && !only_way)
             (void)cli_pf_via(v, "transport_maps", s->name);
         else
             cli_pf_route(v, "transport_maps", PF_FORMAT(v, "transport:%s", s->name), s->name);
