@@ -209,6 +209,13 @@ static void list_members(struct local_job *j, const void *data, struct pr_buf *o
     pr_buf_fini(&x.lines);
 }
 
+/* The owner hears of failures, whatever the sender asked for (RFC 3461 5.2.7.1). */
+static void send_as_owner(struct local_job *j, struct pr_slice owner)
+{
+    j->order.d.sender = j->macros.of[PR_MACRO_SENDER] = owner;
+    j->order.d.notify = 0;
+}
+
 /* LOCAL_MISSING: the recipient itself is among them. */
 static enum local_found forward_members(struct local_job *j, const struct alias *alias)
 {
@@ -224,7 +231,7 @@ static enum local_found forward_members(struct local_job *j, const struct alias 
         if (line.ptr[0] == 'S')
             stays = true;
         else if (line.ptr[0] == 'O')
-            j->order.d.sender = j->macros.of[PR_MACRO_SENDER] = mailbox;
+            send_as_owner(j, mailbox);
         else if (!dlv_local_forward_to(j, line.ptr[0] == 'L' ? &j->members : &j->forwards, mailbox))
             dlv_local_say(j, "4.2.4", "The alias has an entry that is not an address");
     }
