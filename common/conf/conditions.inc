@@ -72,7 +72,8 @@ CONDITION(INVALID_HELO, invalid_helo, HELO, REJECT, 501, "5.5.2", "The host name
 CONDITION(PLAINTEXT_SESSION, plaintext_session, CONNECT, DEFER, 450, "4.7.1", "Session encryption is required",
           .forged = "everybody is meant", .postfix = "reject_plaintext_session")
 CONDITION(UNLISTED_SENDER, unlisted_sender, MAIL, REJECT, 550, "5.1.0", "Sender refused: user unknown",
-          .forged = "anybody can write any sender", .postfix = "reject_unlisted_sender")
+          .forged = "anybody can write any sender", .postfix = "reject_unlisted_sender",
+          .postfix_note = "A sender whose transport is error: passes; refuse it in an access table.")
 CONDITION(UNLISTED_RECIPIENT, unlisted_recipient, RCPT, REJECT, 550, "5.1.1", "Recipient refused: user unknown", .only_there = true,
           .postfix = "reject_unlisted_recipient", .postfix_note = "Without the rule they are refused after the list.")
 CONDITION(OWNER_MISMATCH, owner_mismatch, MAIL, REJECT, 553, "5.7.1",

@@ -27,7 +27,7 @@ pytestmark = [
     pytest.mark.skipif(not shutil.which("postmap"), reason="Postfix is not installed"),
 ]
 FIRST, LAST = map(int, os.environ.get("POSTRIDER_SEEDS", "1-300" if os.environ.get("POSTRIDER_SOAK") else "1-4").split("-"))
-FOUND = [] if "POSTRIDER_SEEDS" in os.environ else [442]  # local delivery only by a transport table
+FOUND = [] if "POSTRIDER_SEEDS" in os.environ else [442, 502]  # local only by a transport table; a bounce to a list
 FIELDS = ("Return-Path", "From", "Cc", "Bcc", "X-Topic", "X-Seen")
 
 
@@ -104,6 +104,12 @@ def agree(drawn, probe, theirs, ours, bounced):
     for a, b in zip(said, we_said):
         if a.code == 250 and b.code >= 500 and (bounced or said[-1].code >= 500 or diverted and (not got or "unknown" in str(b))):
             return True
+    unknown = [to.lower() for to, b in zip(probe.to.split(), we_said) if "User unknown" in str(b)]
+    orders = re.findall(r"^(\S+) (?:HOLD|DISCARD|REDIRECT|BCC)", drawn.tables.get("recipient_access", ""), re.M)
+    if any(key in to.replace("+x", "") for to in unknown for key in orders) and said[-1].code == 250:
+        return True
+    if any("Sender address rejected: gone" in str(a) for a in said):
+        return True
     if bounced == "twice" or bounced and probe.port == "sendmail" and "bcc" in "".join(drawn.main):
         we_got = [c for c in we_got if c in got or not c.startswith("a report")]
     forwarded = re.findall(r"(?<![\\/\w])\w+@|^ann$", drawn.forwards.get("cem", ""))

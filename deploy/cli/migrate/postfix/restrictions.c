@@ -196,6 +196,13 @@ static json_t *unknown_rule(struct pf_view v, const char *name, const char *word
     return permits ? NULL : json_pack("{ssss}", "if", "any", "then", "defer");
 }
 
+static void note_unlisted_sender(struct pf_view v)
+{
+    if (cli_pf_peek(pf_top(v), "transport_maps")[0] != '\0')
+        PF_STEP(v, "If transport_maps has entries with error:, refuse those addresses as senders in an access table: "
+                   "reject_unlisted_sender no longer does.");
+}
+
 /* Takes a restriction and its argument from *words. NULL: it needs no rule. */
 static json_t *take_rule(struct pf_view v, const char *name, const char *list, const char ***words)
 {
@@ -215,6 +222,8 @@ static json_t *take_rule(struct pf_view v, const char *name, const char *list, c
         return json_pack("{ssso}", "if", "class", "class", cli_migration_string(word));
     if (!pr_conf_rule_of_postfix(pr_slice_str(word), &r) || (has_argument(&r) && **words == NULL))
         return unknown_rule(v, name, word);
+    if (pf_eq(word, "reject_unlisted_sender"))
+        note_unlisted_sender(v);
     if (warn && pf_after(word, "permit") == NULL)
         r.then = PR_THEN_WARN;
     return make_rule(v, name, word, r, has_argument(&r) ? *(*words)++ : NULL);
@@ -316,8 +325,10 @@ void cli_pf_restrictions(struct pf_view v)
         const char *stage = delay && lists[i].delayed ? "rcpt" : lists[i].stage;
         if (i != (relay_first ? RELAY_AFTER : RELAY_BEFORE))
             add_list(v, lists[i].name, stage);
-        if (i == SENDER && cli_pf_yes(pf_top(v), "smtpd_reject_unlisted_sender", "ingress.restrictions"))
+        if (i == SENDER && cli_pf_yes(pf_top(v), "smtpd_reject_unlisted_sender", "ingress.restrictions")) {
             call(v, stage, json_pack("{ss}", "if", "unlisted_sender"), "smtpd_reject_unlisted_sender");
+            note_unlisted_sender(v);
+        }
     }
 }
 
