@@ -1,5 +1,7 @@
 #include "deliverer/nexthop/tls_table.h"
 
+#include "common/conf/parse/postfix_hop.h"
+
 bool dlv_is_clear_url(const struct pr_conf_route *hop) { return pr_route_kind(hop)->tls == PR_HOP_TLS_NEVER; }
 
 static void on_value(void *data, enum pr_table_status status, struct pr_slice value);
@@ -20,23 +22,15 @@ static void end(struct dlv_tls_table *t)
 
 static void ask_hop(struct dlv_tls_table *t)
 {
+    struct pr_buf others = {0};
     t->at_hop = true;
+    if (t->hop->kind == PR_ROUTE_HOST)
+        pr_postfix_hop_spellings(t->hop, &others);
+    t->spellings = pr_arena_take(&t->arena, &others);
     if (t->hop->kind == PR_ROUTE_MX || t->hop->next_hop.host == NULL || pr_config_domain_policy(t->config, pr_slice_str(t->hop->text)) != NULL)
         end(t);
     else
         ask_key(t, pr_slice_str(t->hop->text));
-}
-
-/* [host] and [host]:25 are one next hop. */
-static void ask_other_spelling(struct dlv_tls_table *t)
-{
-    struct pr_slice port = PR_SLICE_LIT(":25");
-    struct pr_buf key = {0};
-    bool written = pr_slice_iends(t->key, port);
-    pr_buf_add(&key, written ? pr_slice_head(t->key, t->key.len - port.len) : t->key);
-    pr_buf_str(&key, written ? "" : ":25");
-    struct pr_slice kept = pr_arena_take(&t->arena, &key);
-    ask_key(t, kept);
 }
 
 static void fail(struct dlv_tls_table *t, struct pr_slice reason)
@@ -65,8 +59,8 @@ static void on_value(void *data, enum pr_table_status status, struct pr_slice va
         if (dlv_is_clear_url(t->hop) && policy->mode >= PR_TLS_REQUIRED)
             t->failure = DLV_CLEAR_URL;
     }
-    if (t->at_hop && status != PR_TABLE_FOUND && t->hop->next_hop.port == 25 && pr_slice_eq_str(t->key, t->hop->text))
-        ask_other_spelling(t);
+    if (t->at_hop && status != PR_TABLE_FOUND && t->spellings.len > 0)
+        ask_key(t, pr_slice_cut(t->spellings, '\0', &t->spellings));
     else if (t->at_hop)
         end(t);
     else if (status == PR_TABLE_FOUND || dot == SIZE_MAX)

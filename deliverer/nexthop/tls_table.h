@@ -1,5 +1,5 @@
 /* tls_table.h - asks delivery.tls_table about a domain and its next hop. Keys: the domain, then .parent for each of its parents; the next
- * hop as written in routes, then with or without its port 25.
+ * hop as written in routes, then in its other spellings.
  *
  * Owns: the query, and what was found. Thread: that of the tables. */
 #ifndef PR_DELIVERER_SHELL_TLS_TABLE_H
@@ -22,7 +22,7 @@ struct dlv_tls_table {
     const char *failure; /* NULL: none; otherwise the mail must wait */
     /* private */
     struct pr_arena arena;
-    struct pr_slice key;
+    struct pr_slice key, spellings;
     bool at_hop;
     uint64_t query;
 };

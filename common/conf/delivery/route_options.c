@@ -3,6 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/delivery/transport.h"
 #include "common/conf/impl.h"
+#include "common/conf/parse/postfix_hop.h"
 
 static bool logs_in(const struct pr_conf_route *hop) { return !hop->has_own || hop->own.auth; }
 
@@ -36,11 +37,6 @@ static void add_sender_keys(const struct pr_config *c, struct pr_slice sender, s
 void pr_route_login_keys(const struct pr_config *c, const struct pr_conf_route *hop, struct pr_slice sender,
                          struct pr_buf *out)
 {
-    /* The table may spell a port otherwise than the route does. */
-    static const struct {
-        uint16_t port;
-        const char *text;
-    } ports[] = {{25, ""}, {25, ":smtp"}, {587, ":submission"}, {465, ":smtps"}, {465, ":submissions"}};
     if (pr_route_login_table(c, hop) == NULL)
         return;
     if (c->delivery.credentials_by_sender && !pr_conf_is_filter(pr_slice_str(hop->domain)))
@@ -48,9 +44,7 @@ void pr_route_login_keys(const struct pr_config *c, const struct pr_conf_route *
     if (hop->own.credentials_table == NULL && pr_config_credentials(c, pr_slice_str(hop->text)) != NULL)
         return;
     pr_buf_printf(out, "%s%c%s%c", hop->text, 0, hop->next_hop.host, 0);
-    for (size_t i = 0; i < PR_ARRAY_LEN(ports); i++)
-        if (ports[i].port == hop->next_hop.port)
-            pr_buf_printf(out, hop->mx_of_host ? "%s%s%c" : "[%s]%s%c", hop->next_hop.host, ports[i].text, 0);
+    pr_postfix_hop_spellings(hop, out);
 }
 
 enum pr_hop_login pr_config_table_login(const struct pr_config *c)

@@ -18,5 +18,8 @@ struct pr_postfix_client {
 bool pr_postfix_hop_next(struct pr_slice *list, struct pr_postfix_client client, struct pr_buf *out);
 /* The number of a port that is given as one, or by the name of a mail service. Empty: it is neither. */
 struct pr_slice pr_postfix_port(struct pr_slice text);
+struct pr_conf_route;
+/* Appends how else than in its text a table's key may name this SMTP host, each with a NUL. */
+void pr_postfix_hop_spellings(const struct pr_conf_route *hop, struct pr_buf *out);
 
 #endif

@@ -183,11 +183,13 @@ def test_commands_for_a_domain_whose_mail_goes_through_next_hops(box):
 
 def test_a_tls_policy_finds_its_next_hop_in_any_spelling(box):
     """No host has an address, so nothing connects to port 25."""
-    box.write_config({"routes": [{"domain": "a.example", "via": "[a.relay.example]:25"}, {"domain": "b.example", "via": "[b.relay.example]"}],
+    box.write_config({"routes": [{"domain": "a.example", "via": "[a.relay.example]:25"}, {"domain": "b.example", "via": "[b.relay.example]"},
+                                 {"domain": "d.example", "via": "[d.relay.example]:587"}, {"domain": "e.example", "via": f"[127.0.0.1]:{box.sink.port}"}],
                       "routing": {"recipient_tables": ["transport"]},
                       "delivery": {"tls_table": "tls", "tls_policies": [{"destination": "provider.example", "mode": "required"}]},
-                      "tables": [{"name": "tls", "entries": ["[a.relay.example] encrypt", "[b.relay.example]:25 encrypt"]},
+                      "tables": [{"name": "tls", "entries": ["[a.relay.example] encrypt", "[b.relay.example]:25 encrypt",
+                                                             "[d.relay.example]:submission encrypt", f"127.0.0.1:{box.sink.port} encrypt"]},
                                  {"name": "transport", "entries": ["c.example smtp:provider.example"]}]})
-    for domain in ("a.example", "b.example"):
+    for domain in ("a.example", "b.example", "d.example", "e.example"):
         assert "required (delivery.tls_table)" in Cli(box).run("tls", domain).stdout
     assert re.search(r"(?m)^tls +required", Cli(box).run("explain", "--to", "x@c.example").stdout)

@@ -27,7 +27,7 @@ pytestmark = [
     pytest.mark.skipif(not shutil.which("postmap"), reason="Postfix is not installed"),
 ]
 FIRST, LAST = map(int, os.environ.get("POSTRIDER_SEEDS", "1-300" if os.environ.get("POSTRIDER_SOAK") else "1-4").split("-"))
-FOUND = [] if "POSTRIDER_SEEDS" in os.environ else [442, 502]  # local only by a transport table; a bounce to a list
+FOUND = [] if "POSTRIDER_SEEDS" in os.environ else [442, 502, 675]  # each found a fault
 FIELDS = ("Return-Path", "From", "Cc", "Bcc", "X-Topic", "X-Seen")
 
 
