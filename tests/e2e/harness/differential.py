@@ -183,8 +183,8 @@ class Site(LocalBox):
 
     def in_postrider(self, probes):
         def is_busy():
-            return any(r["status"] == "pending" and not r["diagnostic"] for m in self.messages() if m["state"] != "held"
-                       for r in m["recipients"])
+            return any(r["status"] == "pending" and not r["diagnostic"] or "in progress" in m.get("not_exportable", "")
+                       for m in self.messages() if m["state"] != "held" for r in m["recipients"])
         self.run(program("postrider"), "migrate", "postfix", self.conf, "--into", f"{self.dir}/converted")
         (self.spool / "private").chmod(0o711)  # the report asks for access to the sockets
         self.start()

@@ -94,8 +94,7 @@ class Drawn:
             lines.append(f"{name}: {', '.join(self.some(members, 3))}")
         if self.chance(0.4):
             lines.append(f"bob: bob, {self.one(*FAR)}")
-        virtual = [d for d, kind in self.kind.items() if kind == "alias"]
-        if self.chance(0.25) and not any(d in self.main["myorigin"] or f"@{d}" in "".join(lines) for d in virtual):
+        if self.chance(0.25):
             lines.append("owner-team: cem")
         self.tables["aliases"] = "\n".join(lines) + "\n"
         if self.chance(0.3):
@@ -179,6 +178,8 @@ class Drawn:
         if self.chance(0.5):
             keys = self.some(["dest.example", "hub.example", "[@NEAR@]", "[@PLAIN@]:smtp", "branch.example"], 2)
             levels = {key: self.one("none", "may", "encrypt") for key in keys}
+            if any("relayhost" in name or "transport_maps" in name for name in self.main):
+                levels = {key: level for key, level in levels.items() if key[0] == "[" or key == "hub.example" or level != "encrypt"}
             if "[@NEAR@]" in levels:
                 levels["[@NEAR@]:25"] = levels["@NEAR@"] = levels["[@NEAR@]"]
             self.table("smtp_tls_policy_maps", levels)

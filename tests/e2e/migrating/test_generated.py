@@ -73,12 +73,16 @@ class DrawnSite(Site):
         return [Reply(250 if done.returncode == 0 else 550, [""])]
 
     def bounced_in_postfix(self):
-        """The probes by number; "twice" if the bounce has no alias to go to."""
+        """The probes by number, each with "once", "unknown" for a virtual alias, or "twice" if the bounce has no alias to go to."""
         log = pathlib.Path(self.dir, "maillog").read_text()
         failed = dict.fromkeys(re.findall(r"(\w+): to=.* status=bounced", log), "once")
         lost = re.findall(r"(\w+): to=.* status=bounced \(User unknown in virtual alias", log)
-        failed.update((first, "twice") for first, bounce in re.findall(r"(\w+): sender non-delivery \w+: (\w+)", log) if bounce in lost)
-        return {int(n): failed[id_] for id_, n in re.findall(r"(\w+): message-id=<postfix-(\d+)", log) if id_ in failed}
+        failed.update(dict.fromkeys(lost, "unknown"))
+        twice = [first for first, bounce in re.findall(r"(\w+): sender non-delivery \w+: (\w+)", log) if bounce in lost]
+        kinds = collections.defaultdict(set)
+        for id_, n in re.findall(r"(\w+): message-id=<postfix-(\d+)", log):
+            kinds[int(n)] |= {failed[id_], "twice" if id_ in twice else "once"} if id_ in failed else set()
+        return kinds
 
     def sent(self):
         return [
@@ -110,7 +114,9 @@ def agree(drawn, probe, theirs, ours, bounced):
         return True
     if any("Sender address rejected: gone" in str(a) for a in said):
         return True
-    if bounced == "twice" or bounced and probe.port == "sendmail" and "bcc" in "".join(drawn.main):
+    if "unknown" in bounced and "owner-team" in tables:
+        got, we_got = ([c for c in copies if not c.startswith("a report")] for copies in (got, we_got))
+    if "twice" in bounced or bounced and probe.port == "sendmail" and "bcc" in "".join(drawn.main):
         we_got = [c for c in we_got if c in got or not c.startswith("a report")]
     forwarded = re.findall(r"(?<![\\/\w])\w+@|^ann$", drawn.forwards.get("cem", ""))
     more = [
@@ -138,7 +144,7 @@ def test_a_drawn_configuration(seed):
     faults = [
         "\n    ".join([str(p), f"Postfix:   {a[0]}", *a[1], f"Postrider: {b[0]}", *b[1]])
         for n, (p, a, b) in enumerate(zip(drawn.probes, theirs, ours))
-        if not agree(drawn, p, a, b, bounced.get(n))
+        if not agree(drawn, p, a, b, bounced[n])
     ]
     if faults:
         files = [f"--- {name}\n{text.rstrip()}\n" for name, text in {**drawn.files(), **drawn.forwards}.items()]

@@ -279,6 +279,12 @@ void cli_pf_client_tls(struct pf_view v)
     cli_pf_set(v, "smtp_tls_security_level", "tls",
                json_string(client_mode(v, "smtp", cli_pf_peek(v, "relayhost"), "tls")));
     cli_pf_set(v, "smtp_tls_policy_maps", "tls_table", json_string(cli_pf_one_table(v, "smtp_tls_policy_maps")));
+    if (cli_pf_peek(v, "smtp_tls_policy_maps")[0] != '\0' &&
+        (cli_pf_peek(v, "relayhost")[0] != '\0' || cli_pf_peek(v, "transport_maps")[0] != '\0' ||
+         cli_pf_peek(v, "sender_dependent_relayhost_maps")[0] != '\0' ||
+         cli_pf_peek(v, "sender_dependent_default_transport_maps")[0] != '\0'))
+        PF_STEP(v, "A domain that needs TLS by smtp_tls_policy_maps now needs it at a relay host too: make sure that "
+                   "your relay hosts offer TLS.");
     cli_pf_row(v, (struct pf_row){"smtp_tls_CAfile", "tls_ca_file", PF_PATH, PF_IF_GIVEN});
     cli_pf_row(v, (struct pf_row){"smtp_tls_CApath", "tls_ca_dir", PF_PATH, PF_IF_GIVEN});
     protocols(v, "smtp_tls_protocols", "tls_min_version", "tls_max_version");
