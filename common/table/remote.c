@@ -367,10 +367,13 @@ static void do_job(struct remote *r, struct remote_link *l, struct job *j)
     struct pr_slice value = {0};
     uint64_t left = pr_remote_left_ms(j->deadline_ms);
     struct table_ask ask = {j->key, j->secret, j->deadline_ms - PR_MIN(left / 10, (uint64_t)REPORT_MS)};
-    if (left > 0 && !pr_inbox_is_closed(j->inbox)) {
-        enum pr_table_status status = concerns(&r->set, j->key) ? ask_servers(r, l, &ask, &scratch, &value) : PR_TABLE_NOT_FOUND;
+    bool wanted = left > 0 && !pr_inbox_is_closed(j->inbox);
+    enum pr_table_status status = wanted && concerns(&r->set, j->key) ? ask_servers(r, l, &ask, &scratch, &value) : PR_TABLE_NOT_FOUND;
+    (void)pthread_mutex_lock(&r->lock);
+    r->busy--; /* first, because whoever gets the answer may close the table, and then waits only for idle threads */
+    (void)pthread_mutex_unlock(&r->lock);
+    if (wanted)
         pr_inbox_put(j->inbox, j->id, status, value);
-    }
     pr_inbox_unref(j->inbox);
     pr_buf_fini(&scratch);
     job_free(j);
@@ -398,7 +401,6 @@ static void *run(void *data)
         (void)pthread_mutex_unlock(&r->lock);
         do_job(r, &link, j);
         (void)pthread_mutex_lock(&r->lock);
-        r->busy--;
     }
     (void)pthread_mutex_unlock(&r->lock);
     leave_server(r, &link);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/net/tls_thread.h"
 #include "deploy/cli/base/screen.h"
 #include "deploy/cli/names.h"
 #include "deploy/cli/sendmail/sendmail.h"
@@ -54,6 +55,7 @@ static int run_family(int argc, char **argv)
 
 int main(int argc, char **argv)
 {
+    pr_tls_threads_may_outlast_main();
     (void)signal(SIGPIPE, SIG_IGN);
     int family = run_family(argc, argv);
     if (family >= 0)
