@@ -21,6 +21,7 @@ bool ing_mailgun_time(struct pr_slice text, pr_wall *ret)
     ret->ms = seconds;
     for (size_t i = 0; i < 3; i++)
         ret->ms = ret->ms * 10 + (i < fraction.len ? (unsigned)(fraction.ptr[i] - '0') : 0);
+    ret->ms += fraction.len > 3 && fraction.ptr[3] >= '5'; /* clients compute with floats */
     return true;
 }
 

@@ -244,7 +244,7 @@ def causes(site, address):
 
 
 def test_events_and_suppressions(site, fresh):
-    gone, begin = "gone." + fresh, time.time() - 0.001
+    gone, begin = "gone." + fresh, time.time() - 0.002
     to = [gone, "blocked." + fresh, *(f"{i}.{fresh}" for i in range(10))]
     first = site.mailgun(to, variables({}), ("o:tag", "x"), ("o:tag", fresh))[1]["id"]
     assert site.mailgun("other." + fresh, ("o:tag", "x"))[0] == 200
@@ -261,7 +261,7 @@ def test_events_and_suppressions(site, fresh):
     failed = sorted((e["recipient"], e["severity"], e["delivery-status"]["code"]) for e in found if e["event"] == "failed")
     assert failed == [(to[1], "temporary", 554), (gone, "permanent", 550), (gone, "permanent", 605)]
     assert found[-1] in site.events(begin=found[-1]["timestamp"], end=found[-1]["timestamp"])
-    assert not site.events(tags=fresh, begin=found[-1]["timestamp"] + 0.001, event="failed", severity="permanent")
+    assert not site.events(tags=fresh, begin=found[-1]["timestamp"] + 0.000999, event="failed", severity="permanent")
 
     complaint = {"action": "add", "addresses": [gone], "cause": "complaint"}
     assert site.api.call("POST", "suppressions", complaint, {"Authorization": "Bearer " + site.secret})[0] == 200
