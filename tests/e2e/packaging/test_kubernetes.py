@@ -56,7 +56,7 @@ class Reader:
         self.set("backup.sharedClaim", "backups")
         self.set("fixedUser", False)
         self.set("podSecurityContext", {"runAsUser": 1000650000, "fsGroup": 1000650000})  # as OpenShift would choose them
-        self.values.update(yaml.safe_load(block(PAGE, "customers:")))
+        self.set("customers", yaml.safe_load(block(PAGE, "customers:"))["customers"])
 
     def first_values(self):
         self.values = yaml.safe_load(block(PAGE, "image: {repository").replace("REGISTRY", REGISTRY))
