@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
+#include "common/conf/delivery/route_options.h"
 #include "common/conf/delivery/transport.h"
 #include "load_fixture.h"
 
@@ -189,6 +190,39 @@ static void test_hosts_with_such_names_stay_hosts(void **state)
     pr_config_unref(c);
 }
 
+static bool finds_login(const char *settings, const char *via, const char *key)
+{
+    struct pr_buf text = {0}, keys = {0};
+    bool found = false;
+    pr_buf_printf(&text, "%sdelivery: {credentials_table: t}\ntables: [{name: t, entries: [\"a b:c\"]}]\n", settings);
+    pr_buf_printf(&text, "routes: [{domain: a.example, via: \"%s\"}]\n", via);
+    struct pr_config *c = load(pr_buf_cstr(&text));
+    pr_route_login_keys(c, &c->routes[0], PR_SLICE_LIT(""), &keys);
+    for (struct pr_slice rest = pr_buf_slice(&keys); rest.len > 0 && !found;)
+        found = pr_slice_eq_str(pr_slice_cut(rest, '\0', &rest), key);
+    pr_config_unref(c);
+    pr_buf_fini(&keys);
+    pr_buf_fini(&text);
+    return found;
+}
+
+static void test_new_spellings_of_a_login_are_opt_in(void **state)
+{
+    static const struct {
+        const char *via, *key;
+        bool released;
+    } rows[] = {
+        {"[h.example]:25", "[h.example]", true},   {"[h.example]:587", "[h.example]:submission", true},
+        {"[h.example]", "[h.example]:25", false},  {"[h.example]:465", "[h.example]:ssmtp", false},
+        {"[192.0.2.1]:587", "192.0.2.1:587", false},
+    };
+    (void)state;
+    for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++) {
+        assert_int_equal(finds_login("", rows[i].via, rows[i].key), rows[i].released);
+        assert_true(finds_login("written_for: 0.4.0\n", rows[i].via, rows[i].key));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -197,6 +231,7 @@ int main(void)
         cmocka_unit_test(test_what_the_check_says),
         cmocka_unit_test(test_hidden_by_earlier_ones),
         cmocka_unit_test(test_hosts_with_such_names_stay_hosts),
+        cmocka_unit_test(test_new_spellings_of_a_login_are_opt_in),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
