@@ -4,6 +4,7 @@ import copy
 import ctypes
 import glob
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -28,6 +29,7 @@ BIN = os.environ.get("POSTRIDER_BIN") or next(filter(os.path.isdir, BUILDS), BUI
 VERSION = subprocess.run([f"{ROOT}/deploy/version.sh"], capture_output=True, text=True, check=True).stdout.strip()
 MX = "127.0.0.2"  # where mail for dest.example goes
 SANITIZER = ("ERROR: AddressSanitizer", "ERROR: LeakSanitizer", "runtime error:", "ThreadSanitizer", "Assertion `")
+KILLED_IN_LEAK_CHECK = re.compile(r"==\d+==Unable to get registers from thread \d+\.\n")  # LeakSanitizer's helper outlives a SIGKILL
 
 
 def program(name):
@@ -273,7 +275,7 @@ class Box:
         out = []
         for name in sorted(os.listdir(self.dir)):
             if name.startswith("sanitizer.") or name.endswith(".log"):
-                text = Log(os.path.join(self.dir, name)).written()
+                text = KILLED_IN_LEAK_CHECK.sub("", Log(os.path.join(self.dir, name)).written())
                 if name.startswith("sanitizer.") and text or any(s in text for s in SANITIZER):
                     out.append(f"--- {name}\n{text[-6000:]}")
         return "\n".join(out)
