@@ -13,6 +13,7 @@ from harness.box import program, sanitizer_env
 from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.joined import SUPPRESSED, joined
+from harness.queue_ids import shard_of
 from harness.receivers import once
 from harness.wait import wait_until
 
@@ -61,8 +62,7 @@ def refuses(cli, code, part, *words):
 
 def submit(c, tenant, names):
     with c.smtp() as client:
-        for name in names:
-            client.message("s@src.example", f"{name}@dest.example", f"X-Tenant: {tenant}\r\n\r\nx\r\n".encode())
+        return [client.message("s@src.example", f"{name}@dest.example", f"X-Tenant: {tenant}\r\n\r\nx\r\n".encode()) for name in names]
 
 
 @pytest.mark.deadline(300)
@@ -113,8 +113,14 @@ def test_two_old_members_that_return_together_are_rebuilt():
         for t in tenants[1:]:  # each shard keeps the quota of one
             submit(c, t["name"], [t["name"]])
             c.sink.wait(f"{t['name']}@dest.example", timeout=120)
+        late = []  # which shard takes a message is the ingress's choice
+        while 1 not in map(shard_of, late):
+            assert len(late) < 200, "the abandoned shard takes no mail"
+            late += submit(c, "held", [f"late{len(late)}"])
+        expected = waiting[0] + len(tenants) - 1 + len(late)
+        c.sink.wait(n=expected, timeout=60)
         c.wait_equal()
-        assert len(c.sink.all()) == waiting[0] + len(tenants) - 1
+        assert len(c.sink.all()) == expected
         assert old_terms(*(c.nodes[name] for name in old)) == led
         after = events_of(survivor)
         once(before + after)
