@@ -50,9 +50,11 @@ class Answer(BaseHTTPRequestHandler):
             "/staff/.well-known/openid-configuration": {"issuer": p.calls_itself, "jwks_uri": p.issuer + "/certs"},
             "/staff/certs": p.keys.jwks,
         }
+        body = json.dumps(pages[self.path]).encode()
         self.send_response(200)
+        self.send_header("Content-Length", str(len(body)))  # Python sends no close_notify, and newer libcurl needs one of them
         self.end_headers()
-        self.wfile.write(json.dumps(pages[self.path]).encode())
+        self.wfile.write(body)
 
     def log_message(self, *args):
         pass
