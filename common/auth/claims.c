@@ -21,9 +21,9 @@ static const char *check_time(const json_t *claims, bool required, int64_t now_s
     const json_t *end = json_object_get(claims, "exp"), *start = json_object_get(claims, "nbf");
     if (end == NULL && required)
         return "the token has no expiry";
-    if (end != NULL && (!json_is_number(end) || json_number_value(end) + SKEW_S <= (double)now_s))
+    if (end != NULL && (!json_is_number(end) || json_number_value(end) + (double)SKEW_S <= (double)now_s))
         return "the token has expired";
-    return start == NULL || (json_is_number(start) && json_number_value(start) - SKEW_S <= (double)now_s) ? NULL : "the token is not valid yet";
+    return start == NULL || (json_is_number(start) && json_number_value(start) - (double)SKEW_S <= (double)now_s) ? NULL : "the token is not valid yet";
 }
 
 static const char *check(const json_t *claims, const struct pr_claims_rules *r, int64_t now_s)

@@ -66,7 +66,7 @@ uint64_t pr_bulk_budget_take(struct bulk_budget *b, enum bulk_lane_kind kind, ui
         l->credit += (double)(now_ms - l->last_ms) * rate;
         l->last_ms = now_ms;
     }
-    l->credit = PR_MIN(l->credit, rate * BURST_MS);
+    l->credit = PR_MIN(l->credit, rate * (double)BURST_MS);
     uint64_t wait = 0;
     if (l->credit > 0)
         l->credit -= (double)bytes;

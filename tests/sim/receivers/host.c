@@ -29,7 +29,7 @@ void host_init(struct host *h, uint64_t seed, uint32_t sources)
     if (h->kind == HOST_NETWORK)
         h->network = sources * h->per_source * percent / 100 + 1;
     if (h->kind == HOST_RATE || h->kind == HOST_QUOTA)
-        h->per_hour = (uint32_t)(host_capacity(h) * HOUR_MS * percent / 100 / sources);
+        h->per_hour = (uint32_t)(host_capacity(h) * (double)HOUR_MS * percent / 100 / sources);
 }
 
 void host_change(struct host *h)
@@ -55,7 +55,7 @@ double host_capacity(const struct host *h)
 {
     double each_ms =
         mean_ms(h) + (double)(host_setup_ms(h) + h->rtt_ms) / PR_MIN(h->per_connection, (uint32_t)OUR_PER_CONNECTION);
-    return h->per_hour != 0 ? (double)h->per_hour * h->sources / HOUR_MS
+    return h->per_hour != 0 ? (double)h->per_hour * h->sources / (double)HOUR_MS
                             : PR_MIN(h->sources * h->per_source, h->network) / each_ms;
 }
 
@@ -89,7 +89,7 @@ static bool take_token(struct host *h, uint32_t source, uint64_t now_ms)
     uint64_t before_ms = h->of[source].counted_ms;
     h->of[source].counted_ms = now_ms;
     if (h->kind == HOST_RATE)
-        *tokens = PR_MIN(*tokens + (double)(now_ms - before_ms) * h->per_hour / HOUR_MS, (double)h->burst);
+        *tokens = PR_MIN(*tokens + (double)(now_ms - before_ms) * h->per_hour / (double)HOUR_MS, (double)h->burst);
     else if (now_ms / HOUR_MS != before_ms / HOUR_MS)
         *tokens = h->per_hour;
     if (*tokens < 1)
