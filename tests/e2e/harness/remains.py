@@ -45,7 +45,7 @@ def handles(index):
 
 def rows(table):
     places = list(handles(block(table, *varints(table, len(table) - 52, 4)[2:4])))
-    if b"top-level.index.size" in table[-4096:]:  # the index has partitions
+    if b"-level.index.size" in table[-4096:]:  # the index has partitions; how the name begins depends on the one before it
         places = [place for partition in places for place in handles(block(table, *partition))]
     for place in places:
         data, i, key = block(table, *place), 0, b""
