@@ -63,7 +63,7 @@ static size_t followers(const struct world *w, uint32_t shard)
 }
 
 /* A second of a link that is not idle: the node's beats, and the lane's heartbeat and HELLO with its answer. */
-static double link_frames(void) { return 1000.0 / WIRE_CLUSTER_BEAT_MS + 3; }
+static double link_frames(void) { return 1000.0 / (double)WIRE_CLUSTER_BEAT_MS + 3; }
 
 static double idle_frames(const struct world *w)
 {
@@ -74,7 +74,7 @@ static double idle_frames(const struct world *w)
         raft_frames += 2.0 * (double)followers(w, s) * 1000 / raft.heartbeat_ms;
     double reports = n * (n - 1), first_lanes = 2 * n * n * link_frames();
     double connections = 2 * n * n * (INGRESS_LANES + DELIVERER_LANES) + 3 * n * (n - 1);
-    return raft_frames + reports + first_lanes + connections * PINGS_PER_5_S / 5;
+    return raft_frames + reports + first_lanes + connections * (double)PINGS_PER_5_S / 5;
 }
 
 static double send_one(struct world *w, uint64_t ms)
