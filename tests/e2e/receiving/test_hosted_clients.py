@@ -133,8 +133,10 @@ def test_anymail_classifies_the_events(site, fresh, service, request):
         return [{"body": p.body.decode(), "authorization": p.headers["Authorization"]} for p in list(hook.posts)]
 
     def classified():
-        events = run(site, [*DJANGO, "receive", service], posts=posts(), key=SECRET)
-        events = [e for e in events if e[0].endswith(fresh) and e[1] not in ("queued", "delivered")]
+        once = {}  # a shard that goes back to the restarted leader repeats its last events
+        for event_id, *event in run(site, [*DJANGO, "receive", service], posts=posts(), key=SECRET):
+            assert once.setdefault(event_id, event) == event
+        events = [e for e in once.values() if e[0].endswith(fresh) and e[1] not in ("queued", "delivered")]
         return len(events) == 7 and events
 
     events = wait_until(classified, 90, posts, poll=1)

@@ -46,7 +46,9 @@ def receive():
     events = []
 
     def note(event, **_):
-        events.append([event.recipient, event.event_type, event.reject_reason, event.message_id, event.tags, event.metadata])
+        about = [event.recipient, event.event_type, event.reject_reason, event.message_id, event.tags, event.metadata]
+        # For Mailgun, event_id is the token of the signature, which is new in each request.
+        events.append([event.esp_event["event-data"]["id"] if service == "mailgun" else event.event_id, *about])
 
     tracking.connect(note)
     for post in order["posts"]:
