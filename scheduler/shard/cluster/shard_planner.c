@@ -137,6 +137,7 @@ static void log_old_lanes(struct shard *s, const struct plan *p)
 static void note_lost(struct shard *s, struct plan *p)
 {
     uint64_t after_ms = p->heal_after_ms == 0 ? KEYS_LOST_MS : PR_MIN(p->heal_after_ms, (uint64_t)KEYS_LOST_MS);
+    after_ms -= PR_MIN(after_ms, (uint64_t)DIRECTORY_FRESH_MS); /* a silent leader still counts for that long */
     for (uint32_t shard = 0; s->o.leases != NULL && shard < p->c.n_places; shard++) {
         if (p->reports[shard] != NULL)
             continue;
