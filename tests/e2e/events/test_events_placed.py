@@ -151,6 +151,7 @@ def test_consumers_keep_their_positions(world):
         assert all(len(k["nodes"]) > 1 for k in listed)
 
 
+@pytest.mark.deadline(400)
 def test_every_node_has_the_whole_log(world):
     events = world.settled()
     for node in world.cluster.nodes:

@@ -3,6 +3,7 @@
 import base64
 import contextlib
 import hmac
+import itertools
 import json
 import pathlib
 
@@ -76,7 +77,8 @@ def test_sendgrid(site, receiver, fresh):
 
         def told(one=one):
             events = [e for body in bodies(one) for e in body if e["email"].endswith(fresh) and e["event"] != "processed"]
-            return len(events) >= 4 and {kind_of(e["email"]): e for e in events}
+            found = {kind_of(e["email"]): e for e in events}
+            return len(found) == 4 and found
 
         found = wait_until(told, 30, "four events")
         assert [found[kind]["event"] for kind in ("later", "good")] == ["deferred", "delivered"] and found["good"]["order"] == "7"
@@ -95,7 +97,8 @@ def test_listmonk(site, receiver, fresh):
     assert Cli(site.box).run("webhook", "set", hook.name, "basic_auth=api_user:s3cret").returncode == 2
     shown = Cli(site.box).json("webhook", "set", hook.name, "format=listmonk", f"basic_auth=@{login}")
     assert shown["has_authorization"] and "s3cret" not in json.dumps(shown)
-    wait_until(lambda: site.mailgun("gone.first" + fresh) and any("email" in b for b in bodies(hook)), 30, "the change holds", poll=0.5)
+    dead = (f"gone.{i}-{fresh}" for i in itertools.count())  # each bounces only once
+    wait_until(lambda: site.mailgun(next(dead)) and any("email" in b for b in bodies(hook)), 30, "the change holds", poll=0.5)
     send_to_all_kinds(site, fresh)
     (told,) = wait_until(lambda: [b for b in bodies(hook) if b.get("email", "").endswith("." + fresh)], 30, "the bounce")
     assert (told["email"], told["type"], told["campaign_uuid"]) == ("gone." + fresh, "hard", "c-1")

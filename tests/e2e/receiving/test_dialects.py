@@ -249,6 +249,7 @@ def test_events_and_suppressions(site, fresh):
     first = site.mailgun(to, variables({}), ("o:tag", "x"), ("o:tag", fresh))[1]["id"]
     assert site.mailgun("other." + fresh, ("o:tag", "x"))[0] == 200
     wait_until(lambda: causes(site, gone), 30, "the dead address is suppressed")
+    wait_until(lambda: len(site.events(event="delivered OR failed", tags=fresh)) == len(to), 30, "the batch has ended")
     assert site.mailgun(gone, ("o:tag", "x"), ("o:tag", fresh))[0] == 200
 
     def complete():
