@@ -111,10 +111,10 @@ class MariaDb(Server):
     def argv(self):
         return ["mariadbd", "--no-defaults", f"--datadir={self.dir}/data", f"--socket={self.path}", f"--port={self.port}",
                 "--bind-address=127.0.0.1", f"--pid-file={self.dir}/pid", "--innodb-buffer-pool-size=64M",
-                "--innodb-flush-log-at-trx-commit=0", "--skip-log-bin", "--performance-schema=off"]
+                "--innodb-flush-log-at-trx-commit=0", "--skip-log-bin", "--performance-schema=off", "--skip-ssl"]
 
     def sql(self, text):
-        return self.run("mariadb", "--no-defaults", f"--socket={self.path}", "-uroot", "--default-character-set=utf8mb4", "-N", text=text)
+        return self.run("mariadb", "--no-defaults", "--skip-ssl", f"--socket={self.path}", "-uroot", "--default-character-set=utf8mb4", "-N", text=text)
 
 
 class Postgres(Server):

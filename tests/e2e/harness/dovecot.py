@@ -72,6 +72,26 @@ service auth {{
 }}
 """
 
+# How Dovecot 2.4 spells the same.
+SINCE_2_4 = {
+    "base_dir =": "dovecot_config_version = 2.4.0\ndovecot_storage_version = 2.4.0\nbase_dir =",
+    "disable_plaintext_auth = yes": "auth_allow_cleartext = no",
+    "disable_plaintext_auth = no": "auth_allow_cleartext = yes",
+    "passdb {\n  driver = passwd-file\n  args = scheme=PLAIN": "passdb passwd-file {\n  default_password_scheme = PLAIN\n  passwd_file_path =",
+    "userdb {\n  driver = static\n  args = uid=65534 gid=65534 home=/nonexistent": "userdb static {",
+    "userdb {\n  driver = passwd-file\n  args = username_format=%u": "userdb passwd-file {\n  passwd_file_path =",
+    "mail_location = maildir:": "mail_driver = maildir\nmail_path = ",
+    "inet_listener {\n    address =": "inet_listener tcp {\n    listen =",
+}
+
+
+def for_this_version(conf):
+    if subprocess.check_output(["/usr/sbin/dovecot", "--version"], text=True).startswith("2.3."):
+        return conf
+    for old, new in SINCE_2_4.items():
+        conf = conf.replace(old, new)
+    return conf
+
 
 class Dovecot:
     def __init__(self, users, mechanisms="plain login scram-sha-256", port=None, disable_plaintext="yes"):
@@ -85,7 +105,8 @@ class Dovecot:
         with open(os.path.join(self.dir, "users"), "w", encoding="utf-8") as f:
             f.writelines(f"{name}:{password}\n" for name, password in users.items())
         with open(os.path.join(self.dir, "conf"), "w", encoding="utf-8") as f:
-            f.write(self.conf().format(dir=self.dir, user=user, group=group, mechanisms=mechanisms, inet=inet, disable=disable_plaintext))
+            conf = self.conf().format(dir=self.dir, user=user, group=group, mechanisms=mechanisms, inet=inet, disable=disable_plaintext)
+            f.write(for_this_version(conf))
         self.popen = None
         self.start()
 

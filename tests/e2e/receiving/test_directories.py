@@ -233,6 +233,7 @@ class Counted(BaseHTTPRequestHandler):
         self.server.asked.append(self.path)
         server, key = self.path.split("/")[-2:]
         self.send_response(500 if server in key else 200)
+        self.send_header("Content-Length", 0)
         self.end_headers()
 
     def log_message(self, *args):

@@ -258,7 +258,7 @@ def test_msmtp(subm, mechanism, fresh):
     assert r.returncode != 0 and b"535" in r.stderr, r.stderr
     r = send(SECRET)
     assert r.returncode == 0, r.stderr
-    assert "with ESMTPSA" in received(subm.sink.one(fresh))
+    assert re.search("with (E|UTF8)SMTPSA", received(subm.sink.one(fresh)))  # newer versions always ask for SMTPUTF8
     subm.log("ingress").wait("auth", mechanism=mechanism.upper(), result="ok", login=ALICE)
 
 
