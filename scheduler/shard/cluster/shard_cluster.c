@@ -393,8 +393,10 @@ static void try_edit(struct shard *s)
     int rc = sched_cluster_edit_apply(&s->map->c, &r->cluster.edit, &group, &s->turn, &next, &r->cluster.refusal);
     if (rc == 0 && (r->cluster.refusal = sched_shard_planner_refusal(s, &r->cluster.edit)) != NULL)
         rc = replace || r->cluster.edit.op == CLUSTER_DRAIN ? PR_EUNAVAIL : PR_ENOSPC;
-    /* A group that has just lost its majority needs a moment to notice that it has no leader. */
-    if ((rc == PR_EUNAVAIL || (rc == 0 && replace)) && waited_ms < EDIT_WAIT_MS)
+    /* A member that died a moment ago still counts as running, and a group that has just lost its majority needs a
+     * moment to notice that it has no leader. */
+    bool may_be_dead = rc == PR_ECONFLICT && named != NULL && silence_ms(&group, named->id) > waited_ms;
+    if ((rc == PR_EUNAVAIL || (replace && (rc == 0 || may_be_dead))) && waited_ms < EDIT_WAIT_MS)
         return;
     s->cluster->edit = NULL;
     if (r->cluster.by_itself)

@@ -127,6 +127,25 @@ def test_the_first_leader_takes_a_change_at_once(request):
         c.close()
 
 
+def test_a_member_that_died_a_moment_ago_is_replaced(cluster):
+    cluster.start()
+    cluster.wait_spread()
+    leader = cluster.leaders()[0]
+    victim = next(name for name in cluster.nodes if name != leader)
+    cluster.kill(victim)
+    cluster.wipe(victim)
+    cluster.run(victim)
+
+    def answer():
+        try:
+            return cluster.edit("replace", victim) and 200
+        except ApiError as e:
+            return e.status not in (404, 421, 503) and e.status
+
+    assert wait_until(answer, 60) == 200
+    cluster.wait_ready([victim])
+
+
 def test_refusals(cluster):
     """Changes that would cost the majority are refused."""
     cluster.start()
