@@ -212,11 +212,15 @@ static bool enter_server(struct remote *r, struct remote_link *l, size_t server,
     l->server = server;
     l->deadline_ms = deadline_ms;
     l->refused = false;
+    (void)pthread_mutex_lock(&r->lock);
+    bool again = r->failed_ms[server] != 0;
+    (void)pthread_mutex_unlock(&r->lock);
     bool ok = r->type->connect(l, &reason);
-    if (!ok) {
+    /* A repeated attempt that the deadline has cut short tells less than the one before. */
+    if (!ok && !(again && why->len > 0 && pr_remote_left_ms(deadline_ms) == 0))
         blame(r, server, pr_buf_slice(&reason), why);
+    if (!ok)
         leave_server(r, l);
-    }
     set_failed(r, server, ok ? pr_slice("", 0) : pr_buf_slice(why));
     pr_buf_fini(&reason);
     return ok;

@@ -277,6 +277,21 @@ def test_no_query_in_clear_where_tls_is_required(server, tmp_path):
     assert "stray:6: warning: this line: is not NAME = VALUE" in r.stderr and "secret" not in r.stderr + r.stdout
 
 
+def test_the_reason_outlasts_an_attempt_that_is_cut_short(tmp_path):
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+
+        def refuse_tls_once():
+            with listener.accept()[0] as client:
+                client.recv(8)
+                client.sendall(b"N")
+
+        threading.Thread(target=refuse_tls_once, daemon=True).start()
+        servers = [f"127.0.0.1:{listener.getsockname()[1]}"]
+        t = Tables(tmp_path, [{"name": "t", "type": "pgsql", "servers": servers, "user": "u", "database": "d", "query": ALIASES,
+                               "tls": "required", "timeout": "4s"}])
+        assert "required" in t.run("table", "query", "t", "info@shop.example").stderr
+
+
 def test_no_login_in_clear_where_tls_is_required(server, tmp_path):
     """This server has no TLS. What it is sent is seen on the way."""
     def seen(tls):
