@@ -271,12 +271,24 @@ static bool is_down(const struct cluster_view *v, const json_t *shard, uint64_t 
     return m != NULL && !cli_api_bool(m, "heard");
 }
 
+/* Each shard's entry comes from its leader, which names the preferred member by its own copy of the record. */
+static bool leaders_know(const struct cluster_view *v, uint64_t revision)
+{
+    size_t i, j;
+    json_t *answer, *shard;
+    json_array_foreach(v->answers, i, answer) json_array_foreach(json_object_get(answer, "shards"), j, shard) {
+        if (cli_api_bool(shard, "leads") && cli_api_num(answer, "revision") < revision)
+            return false;
+    }
+    return true;
+}
+
 /* The leaders are chosen a moment after the change. A scheduler before 0.4.0 does not say when. */
 static bool leaders_are_chosen(const struct cluster_view *v, const struct target *t)
 {
     const json_t *said = json_object_get(cli_cluster_view_shard(v, 0), "balanced_revision");
     uint64_t balanced = said == NULL ? t->revision : (uint64_t)json_integer_value(said);
-    return balanced >= t->revision && cli_api_num(v->newest, "revision") >= balanced;
+    return balanced >= t->revision && leaders_know(v, balanced);
 }
 
 static bool goal_preferred(const struct api *a, const struct cluster_view *v, const struct target *t)
