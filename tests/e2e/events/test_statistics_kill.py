@@ -43,6 +43,8 @@ class Site(Cluster):
         return {
             "statistics": {"enabled": True},
             "queue": {"retry": ["1s"], "delay_warning": "0s"},
+            # Without a rule, a deferral may be taken for a limit on connections, and be repeated within its attempt.
+            "replies": [{"name": "busy", "match": "mailbox busy", "about": "recipient", "then": "retry", "sample": "450 mailbox busy"}],
             "providers": [{"name": name, "domains": [domain]} for domain, name in PROVIDERS.items()],
             "sources": [{"name": f"ip{i}", "ipv4": f"127.0.7.{i}"} for i in (1, 2)],
             "pools": [{"name": "default", "sources": ["ip1", "ip2"]}],
