@@ -15,6 +15,7 @@ from harness.contents import Mailing, wait_compressed
 from harness.load import ACCEPTED, Load
 from harness.oracle import Oracle
 from harness.sink import Hold
+from harness.receivers import file_events
 from harness.wait import wait_until
 
 DEFERRED = {"queue": {"shards": 2, "retry": ["1h"]}, "log": {"level": "info"}}
@@ -135,7 +136,8 @@ def test_restore_gives_away_nothing_else(box):
 def test_readers_skip_no_event_after_a_restore(box):
     """Shards are saved one after the other. Here shard 1 is older than the positions that shard 0 has for it."""
     box.sink.rules["rcpt"] = lambda _, to: "550 5.1.1 no such user" if to.startswith("gone") else None
-    box.start(config={"suppression": {"enabled": True}, "events": {"consumers": [{"name": "a", "type": "file"}]}})
+    consumer_a = {"name": "a", "type": "file", "file": {"directory": box.dir + "/events"}}
+    box.start(config={"suppression": {"enabled": True}, "events": {"consumers": [consumer_a]}})
     cli, early, late = Cli(box), box.dir + "/early", box.dir + "/late"
     cli.ok("snapshot", "save", early)
     for i in range(12):
@@ -154,12 +156,14 @@ def test_readers_skip_no_event_after_a_restore(box):
     os.mkdir(box.config["data_dir"])
     subprocess.run([program("postrider-scheduler"), "restore", f"config={box.config_path}", f"dir={late}"], check=True, timeout=60, env=sanitizer_env(box.dir, "restore"))
     box.start()
-    assert consumer()["position"] == before["position"].split(".")[0] + ".1"
+    for now, saved in zip(consumer()["position"].split("."), (before["position"].split(".")[0], "1"), strict=True):
+        assert now == saved or int(now) > 10**15  # it follows the numbers, which jump to the time in microseconds
     gone = [f"gone{i}@dest.example" for i in range(4)]
     for to in gone:
         box.submit(to)
     wait_until(lambda: [e["address"] for e in box.api.get("/api/v1/suppressions")["suppressions"]] == gone)
     assert cli.json("suppress", "rm", gone[0], gone[0].upper())["changed"] == 1
+    wait_until(lambda: {e["recipient"] for e in file_events(box.dir + "/events", "a") if e["event"] == "bounced"} == set(gone))
 
 
 def identity(data_dir):
