@@ -423,7 +423,7 @@ spec:
       containers:
         - name: deliverer
           command: [postrider-deliverer, -c, /etc/postrider/config/postrider.yaml]
-          image: postrider:0.4.0
+          image: postrider:0.5.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -539,7 +539,7 @@ spec:
       containers:
         - name: ingress
           command: [postrider-ingress, -c, /etc/postrider/config/postrider.yaml]
-          image: postrider:0.4.0
+          image: postrider:0.5.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -670,7 +670,7 @@ spec:
       initContainers:
         - name: check
           command: [postrider, config, check]
-          image: postrider:0.4.0
+          image: postrider:0.5.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -711,7 +711,7 @@ spec:
       containers:
         - name: scheduler
           command: [postrider-scheduler, -c, /etc/postrider/config/postrider.yaml]
-          image: postrider:0.4.0
+          image: postrider:0.5.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -997,7 +997,7 @@ spec:
         - name: keys
           command: [postrider, keys, secret, "https://kubernetes.default.svc/api/v1/namespaces/postrider/secrets/postrider-keys",
                     admin.token, no.token, ingress.secret, deliverer.secret, no.secret, recovery.key]
-          image: postrider:0.4.0
+          image: postrider:0.5.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
