@@ -218,12 +218,12 @@ struct pr_conf_budget {
 };
 
 /* Values of written_for. */
-enum pr_release { PR_RELEASE_0_1, PR_RELEASE_0_2, PR_RELEASE_0_3, PR_RELEASE_0_4 };
-#define PR_RELEASE_LATEST "0.4.0"
-#define PR_RELEASES "0.1.0|0.2.0|0.3.0|" PR_RELEASE_LATEST
+enum pr_release { PR_RELEASE_0_1, PR_RELEASE_0_2, PR_RELEASE_0_3, PR_RELEASE_0_4, PR_RELEASE_0_5 };
+#define PR_RELEASE_LATEST "0.5.0"
+#define PR_RELEASES "0.1.0|0.2.0|0.3.0|0.4.0|" PR_RELEASE_LATEST
 
 struct pr_config {
-    enum pr_release written_for;
+    enum pr_release written_for; /* only chooses defaults and notes: see schema/defaults.h */
     char *rollback_to; /* the release whose feature level is kept; NULL: none */
     uint64_t text_hash; /* hash of the files' text; 0: there is no file */
     char **include;     /* further files, and directories of them: see files.h */
@@ -255,6 +255,7 @@ struct pr_config {
         char *zone; /* NULL: none */
         uint64_t replace_after_ms, heal_after_ms; /* 0: never automatically */
         uint64_t retire_after_ms;
+        bool limit_failover;
         struct pr_conf_node *listed;
         size_t n_listed;
         char *address; /* of our scheduler, if the list does not have it; NULL: none */
@@ -317,6 +318,9 @@ struct pr_config {
     struct pr_conf_suppression suppression;
     struct pr_conf_feedback feedback;
     struct pr_conf_customers customers;
+    struct {
+        bool mail, event_log, admin_api;
+    } fair_shares;
     struct pr_conf_backup backup;
 
     struct {
@@ -348,7 +352,7 @@ struct pr_config {
         } tls_reports;
         struct pr_conf_names status_filter;
         char *credentials_table; /* next hop or host -> login:password; NULL: none */
-        bool credentials_by_sender, tls_required_header;
+        bool credentials_by_sender, credentials_any_spelling, tls_required_header;
         enum { PR_CREDENTIALS_VERIFIED, PR_CREDENTIALS_REQUIRED, PR_CREDENTIALS_OPTIONAL } credentials_tls;
         struct pr_conf_names credentials_mechanisms;
         struct pr_conf_credentials *credentials;

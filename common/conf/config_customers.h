@@ -23,6 +23,7 @@ struct pr_conf_webhooks {
     char *ca_file; /* NULL: the system's authorities */
     unsigned connections;
     uint64_t timeout_ms, retry_max_ms;
+    bool skip_refused;
 };
 
 struct pr_conf_customers {
@@ -30,7 +31,8 @@ struct pr_conf_customers {
     bool self_service;
     struct pr_conf_sending_domains domains;
     struct pr_conf_webhooks webhooks;
-    bool narrow_credentials;
+    bool narrow_credentials, domain_claims;
+    enum { PR_PURGE_NEVER, PR_PURGE_ON_REUSE, PR_PURGE_AT_ONCE } purge_deleted;
 };
 
 #endif

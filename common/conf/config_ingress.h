@@ -252,6 +252,7 @@ struct pr_conf_ingress {
         size_t n;
     } mark_fields[MAIL_FIELD_NR]; /* header fields that name marks or carry the sender's data */
     struct pr_conf_names dialects;
+    bool all_hosted_fields;
     struct pr_cidr *trusted_networks;
     size_t n_trusted_networks;
     char **own_domains;
@@ -332,6 +333,7 @@ struct pr_conf_ingress {
     struct pr_conf_ingress_rate *rates;
     size_t n_rates;
     unsigned rates_of; /* bits 1 << enum pr_rate_of: everything that some entry limits */
+    bool rates_by_credential;
     bool rates_refuse; /* refuse if no queue node answers */
     struct {
         struct pr_hostport address; /* neither host nor path: off */

@@ -6,8 +6,13 @@
 #define PR_CONF_UPGRADE_H
 
 #include "common/conf/load.h"
+#include "common/conf/schema/defaults.h"
 
 /* All have the severity PR_CONF_NOTE, and a hint. The caller frees them. */
 struct pr_conf_errors *pr_conf_upgrade_notes(const struct pr_config *c);
+/* The defaults that a higher written_for would change in this file, then one without a path. The caller frees them. */
+struct pr_conf_default *pr_conf_later_defaults(const struct pr_config *c);
+/* The last n warnings were introduced by that release, so they do not fail a strict check of an older file. */
+void pr_conf_warned_since(const struct pr_config *c, enum pr_release release, size_t n, struct pr_conf_errors *e);
 
 #endif

@@ -42,7 +42,7 @@ static bool take_shared(struct local_job *j, uint64_t first, unsigned fifths)
 {
     const struct pr_config *c = j->host->config;
     unsigned all = PR_MIN(c->delivery.connections_max, SHARED_MAX * 5U / 2);
-    return c->written_for < PR_RELEASE_0_4 || !pr_slice_eq_str(j->order.hop, PR_LOCAL_HOP) ||
+    return !c->local.destination_per_user || !pr_slice_eq_str(j->order.hop, PR_LOCAL_HOP) ||
            take_place(j, first, PR_MAX(all * fifths / 5, fifths));
 }
 

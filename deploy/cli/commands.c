@@ -57,7 +57,8 @@ const struct cli_command cli_commands[] = {
      "An error would stop a daemon, or make it reject or delay mail. Files named in settings are checked too. As root, it\n"
      "checks with the permissions of the daemons' user: --user, else the owner of data_dir, else postrider.\n"
      "Exit code 0: no errors, 1: errors, 2: usage. With --strict, warnings count as errors.\n"
-     "Notes name what has changed since the release in written_for. They never fail the check, nor do newer warnings.\n"},
+     "Notes name what has changed since the release in written_for. They never fail the check, nor do newer warnings.\n"
+     "It also lists the defaults that a higher written_for would change.\n"},
     {"config", "show", "[FILE]", 0, 1, TAKES(CLI_NON_DEFAULT), CLI_SETUP, cli_cmd_config_show,
      "print the effective settings, including defaults (postconf)", "Prints YAML, or JSON with -o json. Secrets are hidden.\n"},
     {"config", "diff", "[FILE]", 0, 1, TAKES(CLI_NO_HEADERS), CLI_SETUP, cli_cmd_config_diff,

@@ -9,7 +9,7 @@
 #   postrider run -c application.yaml
 
 hostname: relay.example.com
-written_for: 0.4.0
+written_for: 0.5.0
 data_dir: /var/lib/postrider
 
 ingress:
@@ -47,6 +47,7 @@ ingress:
     tags_in_header: false
   # For applications that were written for these services.
   # dialects: [mailgun, sendgrid]
+  # hosted_fields: dialects
 
 sendmail:
   enabled: true

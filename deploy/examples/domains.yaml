@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=postrider.schema.json
 # The DNS records of customers' sending domains, how the cluster checks them, and their webhooks. See docs/send/domains.md.
 hostname: mail.example.net
-written_for: 0.4.0
+written_for: 0.5.0
 
 # Your own signature beside each customer's, and your name in Gmail's Feedback-ID field.
 # dkim:
@@ -14,6 +14,8 @@ customers:
   # See docs/service/self-service.md and docs/service/protections.md.
   self_service: true
   narrow_credentials: true
+  domain_claims: true
+  purge_deleted: at_once
   domains:
     mx: mail.example.net              # takes the bounces of all return paths
     spf_include: spf.example.net      # its SPF record lists your source IPs
@@ -35,3 +37,10 @@ customers:
     connections: 512
     timeout: 15s
     retry_max: 5m
+    skip_refused: true
+
+# See docs/service/shares.md.
+fair_shares:
+  mail: true
+  event_log: true
+  admin_api: true

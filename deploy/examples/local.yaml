@@ -3,7 +3,7 @@
 #
 #   systemctl enable --now postrider-local
 hostname: mail.example.com
-written_for: 0.4.0
+written_for: 0.5.0
 
 ingress:
   own_domains: [example.com, tickets.example.com]
@@ -44,6 +44,7 @@ local:
   default_user: nobody
   timeout: 9m
   concurrency: 2
+  destination_per_user: true
   socket: /run/postrider-local/socket
   deliverer_user: postrider
   virtual:

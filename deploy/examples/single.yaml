@@ -16,8 +16,8 @@
 # address back to the name.
 hostname: mail.example.com
 
-# `postrider config check` names the settings that later releases treat differently.
-written_for: 0.4.0
+# Chooses some defaults. `postrider config check` says what a higher value would change.
+written_for: 0.5.0
 
 # Directory of the queue. It must be on a local disk that honours fsync, and only one scheduler may use it.
 data_dir: /var/lib/postrider

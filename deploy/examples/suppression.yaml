@@ -1,11 +1,12 @@
 # yaml-language-server: $schema=postrider.schema.json
 # No more mail to dead addresses, and to recipients who have complained or unsubscribed. See docs/events/suppression.md.
 hostname: mail.example.com
-written_for: 0.4.0
+written_for: 0.5.0
 
 suppression:
   enabled: true
   at_injection: refuse      # or drop: accept the mail, and do not send it
+  null_sender: true         # also stop a tenant's mail that looks like a bounce
   bounce:
     stops: all
     keep: 90d

@@ -2,13 +2,17 @@
 
 #include "common/base/scan.h"
 
-/* A smarthost may be the service itself, which then needs its fields. */
-static bool replaces_service(const struct pr_config *c, enum ing_dialect_name service)
+/* The next hop may be the service itself, which then needs its fields. Which one a message takes is known too late. */
+static bool may_relay(const struct pr_config *c)
 {
-    bool has_smarthost = false;
-    for (size_t i = 0; i < c->n_routes; i++)
-        has_smarthost |= c->routes[i].kind == PR_ROUTE_HOST;
-    return !has_smarthost || ing_speaks(c, service);
+    for (size_t i = 0; i < c->n_routes; i++) {
+        const struct pr_conf_route *r = &c->routes[i];
+        bool program_or_url = (pr_route_kind(r)->options & (PR_HOP_ARGUMENTS | PR_HOP_TOKEN)) != 0;
+        if (r->kind == PR_ROUTE_HOST || program_or_url || r->n_fallback > 0 || r->n_when_blocked > 0)
+            return true;
+    }
+    return c->routing.recipient_tables.n > 0 || c->routing.sender_tables.n > 0 || c->delivery.n_fallback_relays > 0 ||
+           c->delivery.n_when_blocked > 0 || c->local.n_pipes > 0;
 }
 
 bool ing_speaks(const struct pr_config *c, enum ing_dialect_name dialect)
@@ -23,7 +27,7 @@ void ing_marks_fields(const struct pr_config *c, struct mail_mark_fields *ret)
         for (size_t i = 0; i < c->ingress.mark_fields[mark].n; i++)
             pr_mail_mark_fields_add(ret, (enum mail_mark)mark, pr_slice_str(c->ingress.mark_fields[mark].names[i]));
     for (enum ing_dialect_name service = 0; service < ING_DIALECT_NR; service++)
-        if (replaces_service(c, service))
+        if (ing_speaks(c, service) || (c->ingress.all_hosted_fields && !may_relay(c)))
             ing_options_add_fields(service, ret);
 }
 

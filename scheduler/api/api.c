@@ -326,7 +326,8 @@ void sched_api_status(void *data, const struct pr_http_request *req, struct pr_h
     bool inbox = c->admin.inbox.host != NULL || c->admin.inbox.unix_path != NULL;
     pr_config_unref(c);
     if (n->first_config->rollback_to != NULL)
-        pr_json(b, J_OBJECT("rollback", J_STR("to", n->first_config->rollback_to), J_BOOL("possible", !sched_node_may_use(n, LEVEL_OF_0_3 + 1))));
+        pr_json(b, J_OBJECT("rollback", J_STR("to", n->first_config->rollback_to),
+                            J_BOOL("possible", !sched_node_may_use(n, sched_level_ceiling(n->first_config) + 1))));
     pr_json(b, J_BOOL("cluster", n->join != NULL), J_BOOL("inbox", inbox), J_UINT("quarantined", quarantined(n)), J_CLOSE_OBJECT, J_END_LINE);
 }
 

@@ -57,7 +57,8 @@ struct suppressor {
 
 static bool is_dead_address(const struct suppressor *x, const struct event *e)
 {
-    return (e->kind == MAIL_EVENT_BOUNCED_LATER || pr_mail_suppression_applies(e->envelope)) &&
+    bool null_sender = x->follower.config->suppression.null_sender;
+    return (e->kind == MAIL_EVENT_BOUNCED_LATER || pr_mail_suppression_applies(e->envelope, null_sender)) &&
            pr_failure_is_dead_address(sched_event_failure(x->follower.rules, e));
 }
 

@@ -27,7 +27,7 @@ struct join_options {
     struct pr_log *log;
     const char *dir; /* directory of the identity file; copied */
     uint32_t n_shards;
-    bool holds_level; /* rollback_to was set at the start */
+    uint32_t held_level; /* by rollback_to at the start; 0: none */
     struct identity *identity; /* changed only by join, before on_placed */
     /* All are called on the thread of join. */
     void (*on_placed)(void *data);                  /* the node has become a member, with its identity on disk; or it has got a newer record */

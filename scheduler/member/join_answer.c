@@ -74,9 +74,9 @@ static void note_level(struct join *j, uint64_t id, uint32_t level)
 /* Lock held. A member with rollback_to claims no more than that release has, so the cluster's level cannot rise. */
 static uint32_t own_level(const struct join *j)
 {
-    bool held =
-        j->o.holds_level && j->o.identity->id != 0 && (j->map == NULL || j->map->c.feature_level <= LEVEL_OF_0_3);
-    return held ? (uint32_t)LEVEL_OF_0_3 : (uint32_t)WIRE_FEATURE_LEVEL;
+    bool held = j->o.held_level != 0 && j->o.identity->id != 0 &&
+                (j->map == NULL || j->map->c.feature_level <= j->o.held_level);
+    return held ? j->o.held_level : (uint32_t)WIRE_FEATURE_LEVEL;
 }
 
 uint32_t sched_join_own_level(struct join *j)

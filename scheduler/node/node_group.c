@@ -211,7 +211,7 @@ static int start_ways(struct node *n, const struct pr_conf_node *grown)
         .log = n->log,
         .dir = n->dir,
         .n_shards = n->config->queue.shards,
-        .holds_level = n->first_config->rollback_to != NULL,
+        .held_level = sched_level_ceiling(n->first_config),
         .identity = &n->identity,
         .on_placed = on_placed,
         .on_standing = on_standing,

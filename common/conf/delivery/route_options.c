@@ -56,7 +56,7 @@ void pr_route_login_keys(const struct pr_config *c, const struct pr_conf_route *
     if (hop->own.credentials_table == NULL && pr_config_credentials(c, pr_slice_str(hop->text)) != NULL)
         return;
     pr_buf_printf(out, "%s%c%s%c", hop->text, 0, hop->next_hop.host, 0);
-    if (c->written_for >= PR_RELEASE_0_4)
+    if (c->delivery.credentials_any_spelling)
         pr_postfix_hop_spellings(hop, out);
     else
         add_released_spellings(hop, out);

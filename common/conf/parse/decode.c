@@ -3,6 +3,7 @@
 #include "common/base/assert.h"
 #include "common/base/suggest.h"
 #include "common/conf/parse/value.h"
+#include "common/conf/schema/defaults.h"
 
 #define SECRET_FILE PR_SLICE_LIT("file:")
 
@@ -88,13 +89,13 @@ static void parse_default(struct conf_decoder *d, const struct conf_item *item, 
     pr_conf_fault_fini(&f);
 }
 
-static void default_list(struct conf_decoder *d, const struct conf_item *item, void *base)
+static void default_list(struct conf_decoder *d, const struct conf_item *item, const char *def, void *base)
 {
-    size_t n = item->def[0] == '\0' ? 0 : 1;
-    for (const char *p = item->def; *p != '\0'; p++)
+    size_t n = def[0] == '\0' ? 0 : 1;
+    for (const char *p = def; *p != '\0'; p++)
         n += *p == ',';
     char *array = pr_arena_zalloc(d->arena, n * item->size);
-    struct pr_slice rest = pr_slice_str(item->def);
+    struct pr_slice rest = pr_slice_str(def);
     for (size_t i = 0; i < n; i++)
         parse_default(d, item, pr_slice_trim(pr_slice_cut(rest, ',', &rest)), array + i * item->size);
     *(void **)field_of(base, item->offset) = array;
@@ -104,12 +105,13 @@ static void default_list(struct conf_decoder *d, const struct conf_item *item, v
 void pr_conf_set_defaults(struct conf_decoder *d, const struct conf_item *parent, void *base)
 {
     for (const struct conf_item *item = NULL; (item = pr_conf_next_child(d->schema, parent, item)) != NULL;) {
+        const char *def = pr_conf_default_in(d->release, item);
         if (item->type == CONF_SECTION)
             pr_conf_set_defaults(d, item, base);
-        else if (item->def != NULL && (item->flags & CONF_F_LIST))
-            default_list(d, item, base);
-        else if (item->def != NULL)
-            parse_default(d, item, pr_slice_str(item->def), field_of(base, item->offset));
+        else if (def != NULL && (item->flags & CONF_F_LIST))
+            default_list(d, item, def, base);
+        else if (def != NULL)
+            parse_default(d, item, pr_slice_str(def), field_of(base, item->offset));
     }
 }
 
@@ -409,8 +411,20 @@ static void decode_map(struct conf_decoder *d, const struct conf_item *parent, c
     }
 }
 
+/* Needed before any default is set. A wrong value is reported when its turn comes. */
+static enum pr_release release_of(const struct conf_node *root)
+{
+    for (const struct conf_node *n = root == NULL ? NULL : root->first; n != NULL; n = n->next) {
+        size_t i = pr_slice_eq_str(n->key, "written_for") ? pr_conf_choice_find(PR_RELEASES, n->text) : SIZE_MAX;
+        if (i != SIZE_MAX)
+            return (enum pr_release)i;
+    }
+    return PR_RELEASE_0_1;
+}
+
 void pr_conf_decode(struct conf_decoder *d, const struct conf_node *root, void *dest)
 {
+    d->release = release_of(root);
     pr_conf_set_defaults(d, NULL, dest);
     if (root == NULL || is_null(root))
         return;

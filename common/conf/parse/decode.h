@@ -21,6 +21,7 @@ struct conf_decoder {
     struct pr_conf_report *report;
     const char *dir; /* folder of the file; or NULL */
     struct pr_map *origins; /* (item, element) -> struct conf_origin in the arena */
+    enum pr_release release; /* whose defaults apply; pr_conf_decode sets it */
 };
 
 /* Sets dest (zeroed) to the defaults, then to the values in root. root may be NULL. */

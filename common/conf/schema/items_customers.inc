@@ -8,6 +8,13 @@
      .help = "A credential with may_manage can manage its tenant's sending domains and credentials, by API and in the dashboard."},
     {.path = "customers.narrow_credentials", .type = CONF_BOOL, FIELD(customers.narrow_credentials), .def = "false",
      .help = "By default a new credential has all protections, and may use only its own class and bulk. Existing ones keep their rights."},
+    {.path = "customers.purge_deleted", .type = CONF_ENUM, FIELD(customers.purge_deleted),
+     .def = "never", .choices = "never|on_reuse|at_once",
+     .help = "When a deleted tenant's queued mail bounces and its data is removed. on_reuse: when its name is "
+             "created again; never: the new tenant inherits both. /api/v2 and `tenant delete --mail` always purge."},
+    {.path = "customers.domain_claims", .type = CONF_BOOL, FIELD(customers.domain_claims), .def = "false",
+     .help = "Adding a domain that another tenant has not verified makes a claim instead of getting 409. With "
+             "/api/v2 or self_service it always does."},
     SECTION("customers.domains", "The DNS records of sending domains, how they are checked, and when their keys are replaced."),
     {.path = "customers.domains.key_bits", .type = CONF_UINT, FIELD(customers.domains.key_bits), .def = "2048", .min = 2048, .max = 4096,
      .help = "Length of new RSA keys."},
@@ -47,3 +54,14 @@
      .max = 10 * MINUTE, .help = "Timeout for a webhook to confirm a batch."},
     {.path = "customers.webhooks.retry_max", .type = CONF_DURATION, FIELD(customers.webhooks.retry_max_ms), .def = "5m", MS, .min = 10,
      .max = HOUR, .help = "Maximum retry delay. Delays start at 1s and double. Changing the webhook ends the delay."},
+    {.path = "customers.webhooks.skip_refused", .type = CONF_BOOL, FIELD(customers.webhooks.skip_refused),
+     .def = "false",
+     .help = "Set aside an event that a webhook refuses, and send the later ones. Otherwise they wait, except in the "
+             "formats of other services."},
+    SECTION("fair_shares", "Where the largest of several tenants is refused temporarily, so that the others are not."),
+    {.path = "fair_shares.mail", .type = CONF_BOOL, FIELD(fair_shares.mail), .def = "false",
+     .help = "Refuse its mail when the queue or an ingress is nearly full."},
+    {.path = "fair_shares.event_log", .type = CONF_BOOL, FIELD(fair_shares.event_log), .def = "false",
+     .help = "Refuse its mail, and retry it less often, before events.size drops other tenants' recent events."},
+    {.path = "fair_shares.admin_api", .type = CONF_BOOL, FIELD(fair_shares.admin_api), .def = "false",
+     .help = "Limit its API requests, changes, suppressions and retries."},

@@ -92,6 +92,10 @@
     {.path = "delivery.credentials_table", .type = CONF_STRING, FIELD(delivery.credentials_table), .max = 64,
      .help = "Table of logins for next hops not in credentials. Keys: the next hop as written in routes, then the host alone. Value: "
              "login:password. Its entries are secrets, like tokens."},
+    {.path = "delivery.credentials_any_spelling", .type = CONF_BOOL, FIELD(delivery.credentials_any_spelling),
+     .def = "false",
+     .help = "A key of credentials_table also matches if it adds :25, or has an IP address without brackets, :ssmtp "
+             "or :urd."},
     {.path = "delivery.credentials_by_sender", .type = CONF_BOOL, FIELD(delivery.credentials_by_sender), .def = "false",
      .help = "Look up the envelope sender, then its @domain, in that table before the next hop (Postfix: "
              "smtp_sender_dependent_authentication)."},

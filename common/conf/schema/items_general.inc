@@ -3,9 +3,11 @@
      .help = "More configuration files, or directories whose *.yaml and *.yml files are read in name order. Sections are merged and "
              "lists are joined; a single value or named entry may appear in only one file."},
     {.path = "written_for", .type = CONF_ENUM, FIELD(written_for), .def = "0.1.0", .choices = PR_RELEASES,
-     .help = "The release that this configuration was written or last reviewed for. `postrider config check` and the scheduler's log name "
-             "the settings that later releases treat differently. From 0.4.0 it also opts in to the changes that the upgrade guide marks so."},
-    {.path = "rollback_to", .type = CONF_CHOICE, FIELD(rollback_to), .choices = "0.3.0", .def_help = "none", .reload = PR_CONF_RESTART,
+     .help = "The release that this configuration was written or last reviewed for. It chooses the defaults of "
+             "some settings. `postrider config check` names those that a higher value would change, and the "
+             "settings that later releases treat differently."},
+    {.path = "rollback_to", .type = CONF_CHOICE, FIELD(rollback_to), .choices = "0.3.0|0.4.0", .def_help = "none",
+     .reload = PR_CONF_RESTART,
      .help = "After an upgrade from this release, the queue stays readable for it, and features that store new kinds of data wait. "
              "The upgrade is final once all schedulers have started without the setting."},
     {.path = "hostname", .type = CONF_FQDN, FIELD(hostname), .def_help = "the machine's name", .reload = PR_CONF_RESTART,
@@ -101,6 +103,9 @@
     {.path = "cluster.zone", .type = CONF_STRING, .flags = CONF_F_UNSET, FIELD(cluster.zone), .max = 63,
      .help = "The availability zone, room or rack of this machine. With three zones or more, none has a majority of a shard's replicas. "
              "An empty variable leaves it unset."},
+    {.path = "cluster.limit_failover", .type = CONF_BOOL, FIELD(cluster.limit_failover), .def = "false",
+     .help = "Among six or more schedulers, others take over the limits of a shard without a leader. A scheduler "
+             "then delivers only while it reaches half of them. Once in force, it cannot be switched off."},
     {.path = "cluster.heal_after", .type = CONF_DURATION, FIELD(cluster.heal_after_ms), .def = "15m", MS, .max = 30 * DAY,
      .help = "The replicas of a scheduler unreachable for this long are rebuilt on the others, unless more than a third of the "
              "schedulers are unreachable. 0: never."},

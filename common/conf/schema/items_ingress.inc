@@ -242,6 +242,10 @@
                 "Fields that are copied into the metadata under their names, like X-Listmonk-Campaign. They stay in the message."),
     {.path = "ingress.dialects", .type = CONF_CHOICE, .flags = CONF_F_LIST, FIELDS(ingress.dialects.names, ingress.dialects.n), .def = "",
      .choices = "mailgun|sendgrid", .help = "Hosted services whose sending APIs ingress.http also speaks, under /v3/."},
+    {.path = "ingress.hosted_fields", .type = CONF_ENUM, FIELD(ingress.all_hosted_fields),
+     .def = "dialects", .choices = "dialects|all",
+     .help = "Whose control fields, such as X-SMTPAPI, are translated and removed from submitted mail, or refused. "
+             "dialects: those of ingress.dialects; all: also the others, unless any mail can go to a smarthost."},
 
     {.path = "ingress.trusted_networks", .type = CONF_CIDR, .flags = CONF_F_LIST,
      FIELDS(ingress.trusted_networks, ingress.n_trusted_networks), .def = "",
@@ -459,6 +463,9 @@
      .help = "Text of the refusal."},
     {.path = "ingress.rates[].warn_only", .type = CONF_BOOL, RATE(warn_only), .def = "false",
      .help = "Refuse nothing; only log and count what would be refused."},
+    {.path = "ingress.rates_by_credential", .type = CONF_BOOL, FIELD(ingress.rates_by_credential), .def = "false",
+     .help = "SMTP mail with a stored credential counts for the credential's tenant in ingress.rates, as HTTP mail "
+             "does. Otherwise it counts for the listener's."},
     {.path = "ingress.rates_unanswered", .type = CONF_ENUM, FIELD(ingress.rates_refuse), .def = "accept",
      .choices = "accept|refuse",
      .help = "What to do if no scheduler reports the remaining allowance within 2 s. accept: each ingress thread applies the limits "

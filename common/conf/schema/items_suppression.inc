@@ -5,6 +5,9 @@
                            "tenant has its own list."),
     {.path = "suppression.enabled", .type = CONF_BOOL, FIELD(suppression.enabled), .def = "false",
      .help = "Keep the list and obey it. This turns the event log on."},
+    {.path = "suppression.null_sender", .type = CONF_BOOL, FIELD(suppression.null_sender), .def = "false",
+     .help = "The list also applies to mail with a null sender, if it comes from a tenant's login or by HTTP. "
+             "For a credential with protections it always does."},
     {.path = "suppression.at_injection", .type = CONF_ENUM, FIELD(suppression.at_injection), .def = "refuse", .choices = "refuse|drop",
      .help = "For new mail to a listed address. refuse: 550 at RCPT, an error by HTTP. drop: accept it, and do not send it."},
     SECTION("suppression.bounce", "Addresses that have hard-bounced, in the SMTP session or asynchronously. Blocks and expiry never "

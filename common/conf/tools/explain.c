@@ -4,6 +4,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/conditions.h"
 #include "common/conf/load.h"
+#include "common/conf/schema/defaults.h"
 #include "common/conf/schema/postfix_names.h"
 #include "common/conf/schema/schema.h"
 
@@ -15,8 +16,11 @@ static void describe(const struct conf_item *item, struct pr_buf *out)
     else if (item->type != CONF_SECTION && item->type != CONF_ENTRIES && pr_conf_types[item->type].example != NULL)
         pr_buf_printf(out, "  value: %s\n", pr_conf_types[item->type].example);
     const char *def = item->def != NULL ? item->def : item->def_help;
-    if (def != NULL)
-        pr_buf_printf(out, "  default: %s\n", def[0] == '\0' ? "none" : def);
+    if (def != NULL) {
+        pr_buf_printf(out, "  default: %s", def[0] == '\0' ? "none" : def);
+        pr_conf_defaults_describe(item, "", out);
+        pr_buf_char(out, '\n');
+    }
     if (item->reload == PR_CONF_RESTART && item->type != CONF_SECTION)
         pr_buf_str(out, "  takes effect after a restart\n");
     const char *before = "  Postfix: ";

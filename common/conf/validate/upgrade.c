@@ -412,6 +412,53 @@ static void copies(struct search *s)
         found_unless_written(s, "queue.copies", NULL, NULL);
 }
 
+static void clusters(struct search *s)
+{
+    if (s->c->cluster.on)
+        found(s, "cluster", NULL, NULL);
+}
+
+/* ---- tenants, and next hops ---- */
+
+static void claims(struct search *s)
+{
+    if (s->c->customers.self_service)
+        found(s, "customers.self_service", NULL, NULL);
+    else if (s->c->customers.domain_claims && s->c->admin.n_tokens > 0)
+        found(s, "customers.domain_claims", NULL, NULL);
+}
+
+static void tenant_api(struct search *s)
+{
+    if (s->c->admin.scheduler.host != NULL && pr_config_has_senders(s->c))
+        found(s, "admin.scheduler", NULL, NULL);
+}
+
+static void suppressions(struct search *s)
+{
+    if (s->c->suppression.enabled)
+        found(s, "suppression.enabled", NULL, NULL);
+}
+
+static void logins(struct search *s)
+{
+    if (s->c->delivery.n_credentials > 0 || s->c->delivery.credentials_table != NULL)
+        found_unless_written(s, "delivery.tls_required_header", NULL, NULL);
+}
+
+static void tls_table(struct search *s)
+{
+    if (s->c->delivery.tls_table != NULL)
+        found(s, "delivery.tls_table", NULL, NULL);
+}
+
+static void mysql_tables(struct search *s)
+{
+    EACH (t, s->c->tables, s->c->n_tables)
+        if (t->type == PR_TABLE_MYSQL)
+            found(s, "tables[].name", t, t->name);
+}
+
 /* ---- the table ---- */
 
 static const struct change {
@@ -420,6 +467,22 @@ static const struct change {
     bool common; /* most configurations have what it looks for */
     const char *effect, *hint;
 } changes[] = {
+    {claims, PR_RELEASE_0_5, false, "a DELETE of a domain that several tenants have added gets 409 unless it names one",
+     "add ?tenant= or --tenant"},
+    {tenant_api, PR_RELEASE_0_4, false,
+     "a tenant gets 429 before it takes all connections of the admin port, or 64 MiB for bodies and unread answers",
+     "let tenants' programs repeat a request after 429"},
+    {suppressions, PR_RELEASE_0_4, false, "a tenant cannot remove a suppression that an operator adds",
+     "add it with the tenant's credential if the tenant should be able to"},
+    {logins, PR_RELEASE_0_4, false, "mail with TLS-Required: No waits if a host that gets a login has no valid TLS",
+     "correct that host's TLS, or give it a TLS policy"},
+    {tls_table, PR_RELEASE_0_4, false, "a key like [host]:submission matches, so mail waits until its policy is met",
+     "remove lines that should not apply"},
+    {mysql_tables, PR_RELEASE_0_4, false, "mail is deferred if any result of a stored procedure fails",
+     "try the table with postrider table query"},
+    {clusters, PR_RELEASE_0_4, false,
+     "a reverted or cloned machine is fenced, and a scheduler that is cut off answers an Idempotency-Key with 503",
+     "never put back a copy of one node's data directory"},
     {https_listeners, PR_RELEASE_0_4, false, "HTTPS clients need TLS 1.2 or later",
      "update clients that have only TLS 1.0 or 1.1"},
     {reserves, PR_RELEASE_0_4, false,
@@ -505,8 +568,25 @@ struct pr_conf_errors *pr_conf_upgrade_notes(const struct pr_config *c)
         s.first.file = pr_conf_mark_file(&report, s.first);
         if (s.n > 0)
             pr_conf_report(&report, PR_CONF_NOTE, s.first, x->hint, "%s: since %.*s, %s", pr_buf_cstr(&s.names),
-                           PR_SLICE_ARG(pr_conf_choice_at(PR_RELEASES, x->since)), x->effect);
+                           PR_SLICE_ARG(pr_conf_release_name(x->since)), x->effect);
         pr_buf_fini(&s.names);
     }
     return pr_conf_report_finish(&report);
+}
+
+struct pr_conf_default *pr_conf_later_defaults(const struct pr_config *c)
+{
+    struct pr_conf_default *later = pr_calloc(pr_conf_n_defaults + 1, sizeof *later), *next = later;
+    EACH (d, pr_conf_defaults, pr_conf_n_defaults) {
+        const struct conf_item *item = pr_conf_schema_find(&pr_conf_schema, d->path);
+        if (d->since > c->written_for && pr_conf_origin_find(&conf_impl(c)->origins, item, NULL) == NULL)
+            *next++ = *d;
+    }
+    return later;
+}
+
+void pr_conf_warned_since(const struct pr_config *c, enum pr_release release, size_t n, struct pr_conf_errors *e)
+{
+    if (c->written_for < release)
+        e->n_newer += n;
 }

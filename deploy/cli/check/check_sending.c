@@ -1,5 +1,6 @@
 /* config check for mail that goes straight to mail exchangers in a way that harms the sender's reputation. */
 #include "common/conf/delivery/site.h"
+#include "common/conf/upgrade.h"
 #include "deploy/cli/check/check_files.h"
 
 void cli_check_sending(const struct pr_config *c, struct pr_conf_errors *e)
@@ -17,6 +18,5 @@ void cli_check_sending(const struct pr_config *c, struct pr_conf_errors *e)
             c, "dkim", NULL, PR_CONF_WARNING, e,
             "mail goes straight to mail exchangers, and dkim.keys is empty. Large providers refuse bulk mail "
             "without a signature: postrider dkim new makes a key");
-    if (c->written_for < PR_RELEASE_0_3)
-        e->n_newer += e->n_warnings - before;
+    pr_conf_warned_since(c, PR_RELEASE_0_3, e->n_warnings - before, e);
 }

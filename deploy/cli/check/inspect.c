@@ -132,6 +132,8 @@ int cli_inspect(const struct cli *c, const struct cli_inspection *what)
         i.text = pr_buf_slice(&text);
     if (what->ret_notes != NULL && i.rc == PR_OK)
         *what->ret_notes = pr_conf_upgrade_notes(i.config);
+    if (what->ret_defaults != NULL && i.rc == PR_OK)
+        *what->ret_defaults = pr_conf_later_defaults(i.config);
     int code = cli_as_daemons(c, i.config, inspect_look, &i);
     pr_conf_errors_free(i.errors);
     pr_config_unref(i.config);

@@ -22,6 +22,7 @@ struct cli_inspection {
     int (*tell)(const struct pr_conf_errors *e, const char *user, void *data); /* once; its exit code is the result */
     void *data;
     struct pr_conf_errors **ret_notes; /* or NULL. Gets pr_conf_upgrade_notes before `tell`, if the file loads */
+    struct pr_conf_default **ret_defaults; /* likewise, pr_conf_later_defaults */
 };
 int cli_inspect(const struct cli *c, const struct cli_inspection *what);
 

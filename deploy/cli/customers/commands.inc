@@ -26,7 +26,7 @@
     {"tenant", "delete", "TENANT", 1, 1, TAKES(WISHES, CLI_CASCADE, CLI_MAIL, CLI_YES), CLI_CUSTOMERS, cli_cmd_customer_delete,
      "delete a tenant and its data",
      "Its queued mail, events, statistics and suppressions are removed in the background; then the name can be used again.\n"
-     "Without --mail the mail bounces; if written_for is below 0.4.0, mail and data then stay until the name is reused.\n"
+     "Without --mail the mail bounces if customers.purge_deleted is at_once; otherwise mail and data stay.\n"
      "--dry-run counts the mail. A tenant that is also in the configuration keeps its mail and data.\n"
      "Exit code 4: it still has domains, credentials or webhooks, and --cascade is not given.\n"},
     {"domain", "list", "[PREFIX]", 0, 1, TAKES(OF_TENANT), CLI_CUSTOMERS, cli_cmd_customer_list, "list sending domains and their states", NULL},

@@ -164,7 +164,8 @@ static void need(struct rates *r, const struct policy *p, struct ing_rate_ask *a
 static struct ing_rate_subject subject_of(const struct check_context *x, const struct ing_question *q)
 {
     const struct principal p = ing_check_principal(x);
-    struct pr_slice tenant = p.marks.of[MAIL_MARK_TENANT];
+    bool counts = x->policy->config->ingress.rates_by_credential || ing_session_credential(x->session) == NULL;
+    struct pr_slice tenant = counts ? p.marks.of[MAIL_MARK_TENANT] : PR_SLICE_LIT("");
     return (struct ing_rate_subject){
         .client = x->client->has_addr ? x->client->addr.s6_addr : NULL,
         .trusted = x->client->trusted,

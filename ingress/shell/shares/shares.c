@@ -76,7 +76,7 @@ void ing_share_end(struct share_use *u)
     *u = (struct share_use){0};
 }
 
-bool ing_share_applies(const struct share_use *u) { return u->shares != NULL && u->shares->several; }
+bool ing_share_applies(const struct share_use *u) { return u->shares != NULL && !u->unlimited && u->shares->several; }
 
 const char *ing_share_blame(const struct share_use *u, enum share_resource resource)
 {
@@ -111,7 +111,7 @@ static bool hold(struct share_use *u, enum share_resource resource, uint64_t amo
     if (amount == held)
         return true;
     pthread_mutex_lock(&s->lock);
-    bool admitted = amount < held || !s->several || admits(u, resource, amount, capacity);
+    bool admitted = amount < held || !ing_share_applies(u) || admits(u, resource, amount, capacity);
     if (amount < held)
         pr_fair_return(&s->of[resource], u->tenant, held - amount);
     else if (admitted)
@@ -146,7 +146,7 @@ bool ing_share_connection(struct share_use *u, uint64_t left, uint64_t capacity,
     struct pr_fair *f = &s->of[SHARE_CONNECTIONS];
     pthread_mutex_lock(&s->lock);
     uint64_t used = pr_fair_used(f, u->tenant) + 1, small = capacity / (2 * pr_lru_count(&f->users) + 8) + 1;
-    bool is_short = s->several && left <= capacity / 4;
+    bool is_short = ing_share_applies(u) && left <= capacity / 4;
     bool admitted = !is_short || used <= small || used <= pr_fair_limit(left, capacity);
     struct pr_slice largest = admitted && is_short && left <= capacity / 8 ? pr_fair_largest(f) : u->tenant;
     if (pr_fair_used(f, largest) > PR_MAX(used, small))

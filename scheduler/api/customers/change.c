@@ -309,6 +309,7 @@ void sched_api_customers_change(void *data, const struct pr_http_request *req, s
     sched_customer_call_init(&x.call, data, req);
     x.q = (struct customer_request){.config = x.call.config,
                                     .kind = x.call.kind,
+                                    .v2 = x.call.v2,
                                     .path_name = x.call.name,
                                     .caller = x.call.caller,
                                     .own = x.call.own};

@@ -15,6 +15,7 @@
 #include "scheduler/api/customers/names.h"
 #include "scheduler/api/customers/reply.h"
 #include "scheduler/api/customers/request.h"
+#include "scheduler/domains/claims.h"
 #include "scheduler/shard/queued.h"
 
 struct deletion {
@@ -24,7 +25,7 @@ struct deletion {
     /* For a tenant. */
     enum removal_mail mail;
     bool names_mail;
-    bool opts_in; /* otherwise mail and data stay, as in 0.3.0, until the name is reused */
+    bool opts_in; /* otherwise mail and data stay */
     bool ends;    /* not while the configuration has it too, or a member is too old */
     bool removes; /* its data */
     bool moves;   /* to the configuration, with its objects */
@@ -50,8 +51,7 @@ static bool read_request(struct deletion *d, const struct pr_http_request *req)
                                      "a DELETE has no body: dry_run and the like belong in the query");
     const char *mail = pr_http_query(req, "mail");
     d->names_mail = mail != NULL;
-    d->opts_in = d->names_mail || d->call.config->written_for >= PR_RELEASE_0_4 ||
-                 pr_slice_starts(pr_http_path(req), PR_SLICE_LIT(API_V2));
+    d->opts_in = d->names_mail || d->call.v2 || d->call.config->customers.purge_deleted == PR_PURGE_AT_ONCE;
     d->mail = REMOVAL_BOUNCE;
     if (d->names_mail)
         d->mail = (enum removal_mail)pr_name_index(pr_slice_str(mail), pr_removal_mail_names, REMOVAL_MAIL_NR);
@@ -107,6 +107,12 @@ static bool plan(struct deletion *d)
     if (rc == 0 && pr_cust_is_claim(&d->object) && d->call.tenant.len == 0)
         return sched_customer_refuse(&d->fault, CUSTOMER_BLAME(404, "not_found"),
                                      "nobody holds this domain: to delete a claim on it, name its tenant");
+    struct cust_page claims = {0};
+    if (rc == 0 && d->call.kind == CUST_DOMAIN && d->call.tenant.len == 0)
+        rc = sched_domain_claims(d->call.node->customers, d->object.name, &d->call.arena, &claims);
+    if (claims.n > 0)
+        return sched_customer_refuse(&d->fault, (struct customer_blame){409, "other_tenant", "", "tenant"},
+                                     "several tenants have added this domain: name one with ?tenant= (--tenant)");
     if (rc == 0 && d->call.kind == CUST_CREDENTIAL && d->call.caller.len > 0 &&
         !sched_request_rights_hold(&d->call.own, &d->object.as_credential, &d->fault))
         return false;
@@ -221,8 +227,7 @@ void sched_api_customers_delete(void *data, const struct pr_http_request *req, s
     pr_http_away(req, false);
     if (!done)
         sched_customer_say_fault(&d.fault, out);
-    else if (d.dry_run || d.names_mail ||
-             (d.call.kind == CUST_TENANT && pr_slice_starts(pr_http_path(req), PR_SLICE_LIT(API_V2))))
+    else if (d.dry_run || d.names_mail || (d.call.kind == CUST_TENANT && d.call.v2))
         write_plan(&d, &out->body);
     else
         out->status = 204;

@@ -172,7 +172,8 @@ static int remove_remains(struct customer_call *c, struct pr_slice name)
 bool sched_tenant_await_name(struct customer_call *c, struct pr_slice name, bool dry_run, pr_mono since,
                              struct customer_fault *f)
 {
-    int rc = dry_run ? 0 : remove_remains(c, name);
+    bool inherits = !c->v2 && c->config->customers.purge_deleted == PR_PURGE_NEVER;
+    int rc = dry_run || inherits ? 0 : remove_remains(c, name);
     if (rc != 0)
         return sched_customer_fail(rc, f);
     for (struct wire_tombstone t; sched_tenant_tombstone(c, ROW_TOMBSTONE, name, &t);) {

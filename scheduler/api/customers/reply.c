@@ -23,6 +23,7 @@ void sched_customer_call_init(struct customer_call *c, struct node *n, const str
     struct pr_slice plural = pr_slice_cut(pr_slice_from(pr_http_path(req), strlen(PREFIX)), '/', &c->name);
     c->kind = (enum cust_kind)pr_name_index(plural, sched_customer_plurals, CUST_KIND_NR);
     c->tenant = sched_tenant_asked(req);
+    c->v2 = pr_slice_starts(pr_http_path(req), PR_SLICE_LIT(API_V2));
     if (c->caller.len > 0 && c->kind == CUST_CREDENTIAL)
         c->own = sched_tenant_credential(n, req);
     c->file.config = c->config;

@@ -28,6 +28,7 @@ struct customer_call {
     struct node *node;
     struct pr_config *config;
     enum cust_kind kind;
+    bool v2;
     struct pr_slice name;       /* as in the path; empty for the collection */
     struct pr_slice caller;     /* as sched_api_tenant */
     struct pr_slice tenant;     /* the caller, or the one in the query: whose claim on a domain is meant */

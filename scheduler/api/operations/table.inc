@@ -174,7 +174,7 @@ OP("updateTenant", "PATCH", "tenants/*", sched_api_customers_change, OPERATOR, A
    .takes = "TenantUpdate", .gives = "Tenant|Plan", PARAMS(TENANT, IF_MATCH))
 OP("deleteTenant", "DELETE", "tenants/*", sched_api_customers_delete, ADMIN, ANY, "Delete a tenant, and remove its data in the background", .gives = "200=Plan 204=",
    PARAMS(TENANT, BOOLEAN("cascade", "Also delete its domains, credentials and webhooks; otherwise these cause a 409"),
-          TEXT("mail", "What happens to its queued mail; by default `bounce`. Without it, version 1 answers 204, and removes data only with `written_for: 0.4.0`", .words = "delete bounce deliver"), DELETION))
+          TEXT("mail", "What happens to its queued mail; by default `bounce`. Without it, version 1 answers 204, and removes data only with `customers.purge_deleted: at_once`", .words = "delete bounce deliver"), DELETION))
 OP("listDomains", "GET", "domains", sched_api_customers_list, VIEWER, ANY, "List sending domains", .tenants = true, .gives = "Domains", OF_CUSTOMERS)
 OP("createDomain", "POST", "domains", sched_api_customers_change, OPERATOR, ANY, "Create a sending domain; returns the DNS records to publish",
    .self_service = true, .takes = "DomainCreation", .gives = "200=Plan 201=Domain")

@@ -152,7 +152,7 @@ static void note_lost(struct shard *s, struct plan *p)
 /* Opt-in, because a scheduler then delivers only while it reaches half of the members. */
 static void allow_stand_ins(const struct shard *s, struct plan *p)
 {
-    if (p->c.stand_ins || s->config->written_for < PR_RELEASE_0_4 || p->c.feature_level < WIRE_LEVEL_RECOVERY ||
+    if (p->c.stand_ins || !s->config->cluster.limit_failover || p->c.feature_level < WIRE_LEVEL_RECOVERY ||
         p->c.n < LEASES_MEMBERS_MIN)
         return;
     p->c.stand_ins = p->changed = true;

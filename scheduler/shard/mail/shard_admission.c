@@ -146,7 +146,8 @@ static enum wire_ack_status judge(struct shard *s, struct pr_slice tenant, uint6
     const char *lacking = it == NULL ? NULL : sched_shard_room_lacks(s, it);
     if (lacking != NULL)
         return refuse(s, tenant, lacking, WIRE_ACK_OVER_SHARE);
-    if (it != NULL && !begins) /* its content is stored already */
+    bool is_stored = it != NULL && !begins;
+    if (is_stored || !s->config->fair_shares.mail)
         return WIRE_ACK_OK;
     if (lacks_space(s, tenant, a, bytes))
         return refuse(s, tenant, "queue space", WIRE_ACK_OVER_SHARE);

@@ -177,7 +177,8 @@ void sched_shard_suppress_group(struct shard *s, uint64_t msg_id, uint32_t group
     if (rc != 0 && rc != PR_ENOTFOUND)
         sched_shard_cannot_lead(s, "the record of a message cannot be read");
     if (rc != 0 ||
-        pr_wire_envelope_decode(q.msg.envelope, &s->turn, &e) != 0 || !pr_mail_suppression_applies(&e) ||
+        pr_wire_envelope_decode(q.msg.envelope, &s->turn, &e) != 0 ||
+        !pr_mail_suppression_applies(&e, s->config->suppression.null_sender) ||
         pr_qread_group_decode(&q.group, &s->turn, &ret->group) != 0) {
         ret->group.n_rcpts = 0;
         return;

@@ -80,7 +80,6 @@ def test_one_call_on_any_node(c):
 
 def test_bad_input_changes_nothing(c):
     c.one.add_tenant("owner", [brought(c, "taken.example")])
-    c.one.verified_domain("owner", "taken.example", c.dns)
     before = state(c)
     for more, status, field in (
             ({"name": "a b"}, 400, "name"), ({"name": "default"}, 400, "name"), ({"name": "owner"}, 409, "name"),

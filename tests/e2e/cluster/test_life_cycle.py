@@ -37,6 +37,7 @@ def c():
         c.hook, c.http, c.web = hook, free_port(), free_port()
         c.sink.rules["rcpt"] = lambda _, to: "550 5.1.1 User unknown" if "dead" in to else None
         c.start(config={"queue": {"shards": 3}, "ingress": {"http": {"address": f"127.0.0.1:{c.http}"}},
+                        "customers": {"purge_deleted": "on_reuse"},
                         "feedback": {"keys": [{"secret": "what nobody can guess"}],
                                      "unsubscribe": {"url": "https://u.example", "address": f"127.0.0.1:{c.web}"}}})
         c.customers, c.cli = Customers(c), Cli(c)
@@ -220,5 +221,5 @@ def test_what_0_3_0_has_left(box):
     Cli(box).ok("tenant", "suspend", "stays")
     assert origins(box, "stays") == ["operator", "guard"]
     assert box.api.get("/api/v1/log", tenant="gone")["events"]
-    api.add_tenant("gone")
+    box.api.post("/api/v2/tenants", {"name": "gone"})
     wait_until(lambda: not box.api.get("/api/v1/log", tenant="gone")["events"], 60)

@@ -82,7 +82,7 @@ def test_unverified_claims_block_nobody(c):
     for method, path in (("GET", ""), ("DELETE", ""), ("POST", "/verify"), ("POST", "/rotate")):
         assert early.refusal(method, f"domains/{name}{path}") == (404, "not_found")
 
-    assert [c.operator.call("DELETE", f"domains/{name}")[0] for _ in range(2)] == [204, 404]
+    assert [c.operator.call("DELETE", f"domains/{name}", **whose)[0] for whose in ({}, {"tenant": "brand"}, {})] == [409, 204, 404]
     assert c.operator.get("domains", name)["tenant"] == "late"
     Cli(c).ok("domain", "delete", name, "--tenant", "late", "--yes")
 
@@ -172,7 +172,8 @@ def test_a_claim_outlives_the_leader(c):
 
 @pytest.mark.advances_clock
 def test_leftover_cname_records_prove_nothing(box):
-    box.start(config={"customers": {"domains": {"delegation_zone": "keys.example"}}, "dkim": {"rotation": {"program": ["/bin/true"]}}})
+    box.start(config={"customers": {"domain_claims": True, "domains": {"delegation_zone": "keys.example"}},
+                      "dkim": {"rotation": {"program": ["/bin/true"]}}})
     api, name, key = Customers(box), "left.example", new_key("own")
 
     def target():

@@ -37,6 +37,13 @@ def nodes(n):
 # What the note says; a configuration; what fills its %s if it is affected, and if not.
 # fmt: off
 CHANGES = [
+    ("self_service: since 0.5.0", "customers: {self_service: %s}", "true", "false"),
+    ("a tenant gets 429", SENDERS % "" + "admin: {%s}", "scheduler: '127.0.0.1:7104'", ""),
+    ("cannot remove a suppression", "suppression: {enabled: %s}", "true", "false"),
+    ("TLS-Required", "tables: [{name: t, entries: [a b:c]}]\ndelivery: {%s}", "credentials_table: t", ""),
+    ("delivery.tls_table", "tables: [{name: t, entries: [a may]}]\ndelivery: {%s}", "tls_table: t", ""),
+    ("stored procedure", "tables: [{name: t, type: %s, servers: [127.0.0.1], query: \"SELECT '%%s'\"}]", "mysql", "pgsql"),
+    ("is fenced", "%s", nodes(3), "queue: {copies: 3}"),
     ("ingress.http.certificate: since 0.4.0", "ingress: {http: {address: '127.0.0.1:8025', tokens: DIR/wide, %s}}",
      "certificate: /nonexistent, key: /nonexistent", ""),
     ("tenants[shop].quota_reserve", "tenants: [{name: shop, quota: 20/d, %s}]", "", "quota_reserve: 10%"),
@@ -108,6 +115,22 @@ def test_what_ends_notes(check):
     assert notes(check, "") == []
     for example in pathlib.Path(ROOT, "deploy/examples").glob("*.yaml"):
         assert notes(check, example.read_text()) == [], example
+
+
+def test_the_check_names_each_default_that_would_change(check):
+    def named(text):
+        found = json.loads(check(text, "-o", "json").stdout).get("defaults", [])
+        assert all(d["consequence"] in check(text).stdout for d in found[:1])
+        return [(d["path"], d["written_for"], d["old"], d["new"]) for d in found]
+
+    everything = named("")
+    assert everything[0] == ("customers.purge_deleted", "0.4.0", "never", "at_once")
+    assert named("customers: {purge_deleted: never}") == everything[1:]
+    assert named("written_for: 0.4.0") == [row for row in everything if row[1] > "0.4.0"]
+    assert named("written_for: 0.5.0") == []
+    assert check("", "--strict").returncode == 0
+    guide = pathlib.Path(ROOT, "docs/operate/upgrading.md").read_text()
+    assert [path for path, *_ in everything if f"| `{path}` |" not in guide] == []
 
 
 def test_a_strict_check_passes_as_in_its_release(check):

@@ -49,6 +49,7 @@ void bystander_config(struct world *w, struct pr_buf *text)
                   "queue: {shards: %u, hold_time: 4m, retry: [1m]}\n"
                   "events: {enabled: true}\nsuppression: {enabled: true}\n"
                   "limits: [{destination: \"mx:*\", connections: %u}]\n"
+                  "fair_shares: {mail: true, event_log: true}\n"
                   "tenants:\n"
                   "  - {name: \"*\", connections: 4, quota: 100000/d}\n"
                   "  - {name: news, connections: 20}\n"

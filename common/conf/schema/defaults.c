@@ -1,0 +1,70 @@
+#include "common/conf/schema/defaults.h"
+
+#include "common/base/alloc.h"
+
+/* Oldest release first. Before its first row, a setting has the default of the schema. */
+const struct pr_conf_default pr_conf_defaults[] = {
+    {"customers.purge_deleted", PR_RELEASE_0_4, "at_once",
+     "deleting a tenant bounces its queued mail, and removes its suppressions, events and statistics"},
+    {"customers.domain_claims", PR_RELEASE_0_4, "true",
+     "adding another tenant's unverified domain gets 201 instead of 409, and whoever proves it sends its mail"},
+    {"customers.webhooks.skip_refused", PR_RELEASE_0_4, "true",
+     "an event that a tenant's webhook refuses is set aside, and may be dropped, so that later ones arrive"},
+    {"fair_shares.mail", PR_RELEASE_0_4, "true",
+     "when the queue or an ingress is nearly full, the largest tenant's mail gets 429, 452 or 421"},
+    {"fair_shares.event_log", PR_RELEASE_0_4, "true",
+     "a tenant's mail, even transactional, gets 429 or 452 when recent events fill about 40% of events.size"},
+    {"fair_shares.admin_api", PR_RELEASE_0_4, "true",
+     "a tenant with many API requests gets 429, and its retries add at most two attempts to a message"},
+    {"ingress.rates_by_credential", PR_RELEASE_0_4, "true",
+     "SMTP mail with a stored credential is deferred above its tenant's rate in ingress.rates"},
+    {"ingress.hosted_fields", PR_RELEASE_0_4, "all",
+     "without a smarthost, Mailgun's and SendGrid's header fields are removed, and mail with some of them gets 550"},
+    {"suppression.null_sender", PR_RELEASE_0_4, "true",
+     "mail with a null sender, from a tenant or by HTTP, is refused or dropped if its recipient is suppressed"},
+    {"cluster.limit_failover", PR_RELEASE_0_4, "true",
+     "six or more schedulers take over a lost shard's limits, and one that is cut off stops delivering; irreversible"},
+    {"local.destination_per_user", PR_RELEASE_0_4, "true",
+     "each Unix user is a destination with its own limits, and local mail gets only part of delivery.connections"},
+    {"delivery.credentials_any_spelling", PR_RELEASE_0_4, "true",
+     "more lines of credentials_table match, so mail to their hosts needs a login and TLS"},
+
+    {"ingress.hosted_fields", PR_RELEASE_0_5, "dialects",
+     "Mailgun's and SendGrid's header fields reach the recipient, unless ingress.dialects lists the service"},
+};
+const size_t pr_conf_n_defaults = PR_ARRAY_LEN(pr_conf_defaults);
+
+struct pr_slice pr_conf_release_name(enum pr_release release) { return pr_conf_choice_at(PR_RELEASES, release); }
+
+const char *pr_conf_default_in(enum pr_release release, const struct conf_item *item)
+{
+    const char *value = item->def;
+    for (const struct pr_conf_default *d = pr_conf_defaults; d < pr_conf_defaults + pr_conf_n_defaults; d++)
+        if (d->since <= release && strcmp(d->path, item->path) == 0)
+            value = d->value;
+    return value;
+}
+
+void pr_conf_defaults_describe(const struct conf_item *item, const char *quote, struct pr_buf *out)
+{
+    for (const struct pr_conf_default *d = pr_conf_defaults; d < pr_conf_defaults + pr_conf_n_defaults; d++)
+        if (strcmp(d->path, item->path) == 0)
+            pr_buf_printf(out, "; %s%s%s from written_for %.*s", quote, d->value, quote,
+                          PR_SLICE_ARG(pr_conf_release_name(d->since)));
+}
+
+static bool is_path_of(const struct pr_conf_default *d, const char *path)
+{
+    const char *key = strchr(d->path, ']'), *given = strrchr(path, ']');
+    if (key == NULL || given == NULL)
+        return strcmp(d->path, path) == 0;
+    return strncmp(d->path, path, (size_t)(key - d->path)) == 0 && strcmp(key, given) == 0;
+}
+
+const char *pr_conf_consequence(const char *path, const char *value)
+{
+    for (const struct pr_conf_default *d = pr_conf_defaults; d < pr_conf_defaults + pr_conf_n_defaults; d++)
+        if (is_path_of(d, path) && strcmp(d->value, value) == 0)
+            return d->consequence;
+    return NULL;
+}
