@@ -40,11 +40,19 @@ static const char *check(const json_t *claims, const struct pr_claims_rules *r, 
     return check_time(claims, !r->introspected, now_s);
 }
 
-/* Some providers write this boolean as a text. */
-static bool is_unverified(const json_t *claims)
+/* NULL if NAME_verified says that only the user vouches for the claim (OpenID Connect Core 5.1). Some providers omit
+ * that boolean, and some write it as a text or a number. */
+static const json_t *trusted_claim(const json_t *object, struct pr_slice name)
 {
-    const json_t *said = json_object_get(claims, "email_verified");
-    return json_is_false(said) || pr_slice_ieq_str(pr_slice_str(json_string_value(said)), "false");
+    struct pr_buf key = {0};
+    pr_buf_printf(&key, "%.*s_verified", (int)name.len, name.ptr);
+    const json_t *verified = json_object_get(object, pr_buf_cstr(&key));
+    pr_buf_fini(&key);
+    struct pr_slice text = pr_slice_str(json_string_value(verified));
+    if (json_is_false(verified) || (json_is_number(verified) && json_number_value(verified) == 0) ||
+        pr_slice_ieq_str(text, "false") || pr_slice_eq_str(text, "0"))
+        return NULL;
+    return json_object_getn(object, name.ptr, name.len);
 }
 
 const char *pr_claims_login(struct pr_slice json, const struct pr_claims_rules *r, pr_wall now, struct pr_buf *ret_login)
@@ -52,8 +60,7 @@ const char *pr_claims_login(struct pr_slice json, const struct pr_claims_rules *
     json_t *claims = json_loadb(json.ptr, json.len, JSON_REJECT_DUPLICATES, NULL);
     const char *why = json_is_object(claims) ? check(claims, r, (int64_t)(now.ms / 1000)) : "the claims are not JSON", *login = NULL;
     for (size_t i = 0; i < r->n_login && login == NULL && why == NULL; i++)
-        if (strcmp(r->login[i], "email") != 0 || !is_unverified(claims))
-            login = json_string_value(json_object_get(claims, r->login[i]));
+        login = json_string_value(trusted_claim(claims, pr_slice_str(r->login[i])));
     if (why == NULL && !pr_login_valid(pr_slice_str(login)))
         why = "the token names no login";
     if (why == NULL)
@@ -64,7 +71,7 @@ const char *pr_claims_login(struct pr_slice json, const struct pr_claims_rules *
 
 static const json_t *claim_at(const json_t *object, struct pr_slice path)
 {
-    const json_t *whole = json_object_getn(object, path.ptr, path.len);
+    const json_t *whole = trusted_claim(object, path);
     struct pr_slice rest, first = pr_slice_cut(path, '.', &rest);
     return whole != NULL || rest.len == 0 ? whole : claim_at(json_object_getn(object, first.ptr, first.len), rest);
 }

@@ -114,6 +114,29 @@ def test_groups_give_roles(b):
     assert ask(b, token([], realm_access={"roles": ["Admins"]}))[0] == 200
 
 
+def test_an_unverified_claim_gives_no_role_and_no_name(b):
+    def status(**claims):
+        return ask(b, b.provider.token([], **claims))[0]
+
+    def roles_from(claim):
+        oidc = {**b.oidc, "groups_claim": claim, "groups": [{"name": ann, "role": "admin"}]}
+        reload(b, {"admin": {"dashboard": b.web, "oidc": oidc}})
+
+    ann = "ann@example.com"
+    token = b.provider.token(["Admins"], sub="u1", email=ann, email_verified=False)
+    wait_for(b, token, 200)
+    assert ask(b, token, "/api/v2/suspensions", {"action": "suspend", "destination": "dest.example"})[0] == 200
+    assert {e["who"] for e in b.log("scheduler").events("audit")} == {"u1"}
+    for claim in ("email", "phone_number", "https://example.com/email"):
+        roles_from(claim)
+        assert status(sub="u1", **{claim: ann}) == 200
+        for values, wanted in (([True, "true", 1, None], 200), ([False, "false", "False", 0, "0"], 403)):
+            for value in values:
+                assert status(sub="u1", **{claim: ann, f"{claim}_verified": value}) == wanted, (claim, value)
+    roles_from("user.email")
+    assert [status(user={"email": ann, "email_verified": value}) for value in (True, False)] == [200, 403]
+
+
 def test_keys_follow_the_provider(b):
     p = b.provider
     p.calls_itself += "/"
