@@ -6,6 +6,8 @@ add_compile_options(
     -fno-common -fstack-protector-strong -fno-omit-frame-pointer)
 if(POSTRIDER_WERROR)
     add_compile_options(-Werror)
+else()
+    list(PREPEND CMAKE_C_COMPILER_LAUNCHER sh ${CMAKE_CURRENT_LIST_DIR}/keep_warnings.sh)
 endif()
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
     add_compile_options(-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2 -g1)

@@ -101,10 +101,9 @@ target_link_libraries(unit_base_test_json PRIVATE dep_jansson)
 target_link_options(unit_net_test_logfd PRIVATE -Wl,--wrap=pr_cond_deadline)
 target_link_options(unit_net_test_resolver PRIVATE -Wl,--wrap=pr_resolver_ares_send,--wrap=pr_clock_now)
 
-# Under a sanitizer, optimizing a scenario runner, a fuzz target or these layers takes longer than it saves.
-set(replay_options "")
+# Optimizing a scenario runner or a fuzz target takes longer than it saves; under a sanitizer, these layers too.
+set(replay_options -O0 -U_FORTIFY_SOURCE)
 if(POSTRIDER_SANITIZE AND NOT POSTRIDER_FUZZ)
-    set(replay_options -O0)
     foreach(layer cli cli_base cli_client cli_check cli_init cli_sendmail cli_migrate cli_trial cli_customers cli_commands
             ingress_shell deliverer_shell deliverer_local scheduler_api scheduler_events scheduler_node)
         target_compile_options(pr_${layer} PRIVATE -O0)

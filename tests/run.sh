@@ -1,6 +1,6 @@
 #!/bin/bash
 # run.sh [--all] [--lint] [--unit] [--e2e] [--threads] [--soak] [--pauses] [--no-install]
-# Installs the packages, builds with warnings as errors and runs the tests.
+# Installs the packages, builds what the quick start has not built, and runs the tests. A compiler's warning fails.
 #   (no option)   the release build, without slow tests and third-party servers: at most 10 minutes on two cores
 #   --all         adds those, the linters, the sanitizers and an upgrade from the previous release: at most 45 minutes
 #   --soak        --all, with longer kill and load tests, fresh Debian machines and Kubernetes
@@ -86,8 +86,8 @@ tally() {
 # compile PRESET [TARGET...]
 compile() {
     flock 9 # work_ahead may be building the same
-    cmake --preset "$1" -DPOSTRIDER_WERROR=ON >"$results/configure-$1.log" 2>&1 || { cat "$results/configure-$1.log"; return 1; }
-    cmake --build "build/$1" -j "$jobs" -- --quiet "${@:2}"
+    cmake --preset "$1" >"$results/configure-$1.log" 2>&1 || { cat "$results/configure-$1.log"; return 1; }
+    cmake --build "build/$1" -j "$jobs" -- --quiet "${@:2}" && tests/lint/warnings.sh "build/$1"
 } 9>"$results/$1.lock"
 
 build() {

@@ -133,5 +133,19 @@ tree
 chain 1
 expect fail "structure, a long cycle" 'scheduler_shard: 8 files call each other' structure
 
+# A warning does not stop a build, and fails the check until its file is corrected.
+mkdir "$tmp/w"
+printf '%s\n' 'cmake_minimum_required(VERSION 3.25)' 'project(w C)' "include($lint/../../cmake/options.cmake)" \
+    'add_executable(w w.c)' >"$tmp/w/CMakeLists.txt"
+compile() {
+    echo "int main(void) { $1 }" >"$tmp/w/w.c"
+    cmake -G Ninja -S "$tmp/w" -B "$tmp/w/build" && ninja -C "$tmp/w/build"
+}
+expect pass "warnings, the build" 'unused variable' compile 'int unused;'
+expect fail "warnings, recorded" 'unused variable' "$lint/warnings.sh" "$tmp/w/build"
+expect fail "warnings, an error" 'error:' compile 'wrong'
+expect pass "warnings, the corrected build" '' compile 'return 0;'
+expect pass "warnings, none" '' "$lint/warnings.sh" "$tmp/w/build"
+
 echo "selftest: $cases cases, $bad wrong"
 [ "$bad" = 0 ]
