@@ -305,7 +305,8 @@ def test_admin_tls_and_master_keys(tmp_path):
 @needs_helm
 def test_nothing_but_an_operator_takes_schedulers_away():
     spec = {d["kind"]: d.get("spec") for d in render(EVERYTHING) if d["metadata"]["name"] == "mail-postrider-scheduler"}
-    assert spec["HorizontalPodAutoscaler"]["behavior"]["scaleDown"] == {"selectPolicy": "Disabled"} and "replicas" not in spec["StatefulSet"]
+    assert spec["HorizontalPodAutoscaler"]["behavior"]["scaleDown"] == {"selectPolicy": "Disabled"}
+    assert spec["StatefulSet"]["replicas"] == 6
     assert (spec["PodDisruptionBudget"]["maxUnavailable"], spec["PodDisruptionBudget"]["unhealthyPodEvictionPolicy"]) == (1, "IfHealthyBudget")
 
 

@@ -37,7 +37,7 @@ def test_a_copy_renders_the_same_without_secrets(tmp_path):
             assert copy.read_bytes() == f.read(), "run docs/tools/generate.sh"
 
 
-@pytest.mark.parametrize("version", ["0.2.0", "0.3.0"])
+@pytest.mark.parametrize("version", ["0.2.0", "0.3.0", "0.4.0"])
 def test_released_values_alone_are_enough(version, tmp_path):
     """`helm upgrade --reuse-values` takes no defaults of the new chart."""
     shutil.copytree(CHART, tmp_path / "chart")
@@ -122,7 +122,6 @@ def test_https_and_public_names(kind):
         ({"publish": {"kind": "HTTPRoute", "hosts": {"inject": "a.example"}}, "config": HTTP}, "which Gateway"),
         ({"backup": {"to": "s3://b/p"}}, "credentialsSecret"),
         ({"backup": {"to": "/backups"}}, "sharedClaim"),
-        ({"image": {"tag": "0.3.0"}}, "keys.joinSecrets"),
     ],
 )
 def test_says_what_is_missing(values, said):

@@ -5,12 +5,30 @@
 {{/* A Secret is "joined" if it has join secrets, and "listed" if it is one of make-keys.sh, with keys of up to five schedulers that the
      configuration lists. Empty: the values do not say which. Then pods get the settings and files for both, and choose when they start. */}}
 {{- define "postrider.keyLayout" -}}
-{{- if kindIs "bool" .Values.keys.joinSecrets }}{{ .Values.keys.joinSecrets | ternary "joined" "listed" }}
-{{- else if include "postrider.oldImage" . }}
-{{- fail "keys.joinSecrets: an image before 0.4.0 needs this value: false if the release's Secret is from make-keys.sh, otherwise true" }}
+{{- if or (kindIs "bool" .Values.keys.joinSecrets) (include "postrider.oldImage" .) }}
+{{- include "postrider.likelyKeyLayout" . }}
 {{- end }}
 {{- end }}
 
+{{/* For what pods cannot choose. Tools that only render the chart see no Secret, and get "listed", as with 0.3.0.
+     The answer is kept in the values, because each look-up is a request. */}}
+{{- define "postrider.likelyKeyLayout" -}}
+{{- $keys := .Values.keys }}
+{{- if kindIs "bool" $keys.joinSecrets }}{{ $_ := set $keys "joined" $keys.joinSecrets }}
+{{- else if not (hasKey $keys "joined") }}
+{{- $secret := lookup "v1" "Secret" .Release.Namespace (include "postrider.keys" .) }}
+{{- if $secret }}{{ $_ := set $keys "joined" (not (hasKey ($secret.data | default dict) "allowed")) }}
+{{- else }}{{ $_ := set $keys "joined" (not (or $keys.existingSecret (empty (include "postrider.seesCluster" .)))) }}
+{{- end }}
+{{- end }}
+{{- $keys.joined | ternary "joined" "listed" }}
+{{- end }}
+
+{{- define "postrider.seesCluster" -}}
+{{ if lookup "v1" "Secret" .Release.Namespace "" }}true{{ end }}
+{{- end }}
+
+{{/* Such an image can neither choose a layout nor make the Secret. */}}
 {{- define "postrider.oldImage" -}}
 {{ if regexMatch `^v?0\.[1-3]\.[0-9]` (toString .Values.image.tag) }}true{{ end }}
 {{- end }}

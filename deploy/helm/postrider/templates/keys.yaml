@@ -56,10 +56,13 @@ spec:
               - serviceAccountToken: {path: token, expirationSeconds: 600}
               - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
 {{- end }}
-{{- /* 0.3.0 had the Secret in its manifest. It stays there, unchanged, or `helm rollback` to that release would fail with Helm 3. */}}
-{{- if and .Release.IsUpgrade (not .Values.keys.existingSecret) }}
+{{- /* 0.3.0 had the Secret in its manifest. It stays there, unchanged, or `helm rollback` to that release would fail with Helm 3.
+       For an old image Helm also makes it, if it can see that there is none. */}}
+{{- $noJob := and (include "postrider.oldImage" .) (eq (include "postrider.keyLayout" .) "joined") }}
+{{- if and (or .Release.IsUpgrade $noJob) (not .Values.keys.existingSecret) }}
 {{- $live := lookup "v1" "Secret" .Release.Namespace (include "postrider.keys" .) }}
-{{- if eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" $live) .Release.Name }}
+{{- $isNew := and $noJob (not $live) (include "postrider.seesCluster" .) }}
+{{- if or $isNew (eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" $live) .Release.Name) }}
 ---
 apiVersion: v1
 kind: Secret
@@ -67,6 +70,11 @@ metadata:
   name: {{ include "postrider.keys" . }}
   {{- include "postrider.metadata" (list . "" (dict "annotations" (dict "helm.sh/resource-policy" "keep"))) | nindent 2 }}
 type: Opaque
-data: {{- pick $live.data "admin.token" "no.token" "ingress.secret" "deliverer.secret" "no.secret" | toYaml | nindent 2 }}
+data:
+  {{- range $entry := list "admin.token" "no.token" "ingress.secret" "deliverer.secret" "no.secret" }}
+  {{- with empty $isNew | ternary (dig "data" $entry "" $live) (randAlphaNum 43 | b64enc) }}
+  {{ $entry }}: {{ quote . }}
+  {{- end }}
+  {{- end }}
 {{- end }}
 {{- end }}

@@ -4,11 +4,11 @@
 # A pod that the StatefulSet no longer wants first gives its replicas to the others. Any other one ends within seconds.
 terminationGracePeriodSeconds: {{ $v.terminationGracePeriodSeconds | default 3600 }}
 {{- /* Releases with a Secret of make-keys.sh have never had this rule, and may have fewer nodes than schedulers. */}}
-{{- $listed := eq (include "postrider.keyLayout" .) "listed" }}
-{{- if and .Release.IsUpgrade (not (include "postrider.keyLayout" .)) }}
-{{- $listed = hasKey (dig "data" dict (lookup "v1" "Secret" .Release.Namespace (include "postrider.keys" .))) "allowed" }}
+{{- $onePerNode := $v.onePerNode }}
+{{- if not (kindIs "bool" $onePerNode) }}
+{{- $onePerNode = and $v.spreadNodes (eq (include "postrider.likelyKeyLayout" .) "joined") }}
 {{- end }}
-{{- if and $v.spreadNodes (not $listed) }}
+{{- if $onePerNode }}
 # Two schedulers on one node could have two of a shard's three replicas.
 affinity:
   podAntiAffinity:
@@ -104,7 +104,13 @@ metadata:
   {{- $replicas := $v.replicas }}
   {{- if ($v.autoscaling).enabled }}
   {{- $live := .Release.IsUpgrade | ternary (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) dict }}
-  {{- $replicas = and $live (not (dig "metadata" "annotations" "postrider/replicas" "" $live)) | empty | ternary 0 (max $v.replicas (dig "spec" "replicas" 0 $live)) }}
+  {{- $wasOmitted := dig "metadata" "annotations" "postrider/replicas" "" $live }}
+  {{- $omit := $v.autoscaling.omitReplicas }}
+  {{- if not (kindIs "bool" $omit) }}
+  {{- $omit = or $wasOmitted (eq (toString (.Values.config).written_for) "0.4.0") }}
+  {{- end }}
+  {{- $replicas = max $v.replicas (dig "spec" "replicas" 0 $live) }}
+  {{- if and $omit (or $wasOmitted (not $live)) }}{{ $replicas = 0 }}{{ end }}
   {{- end }}
   {{- include "postrider.metadata" (list . "scheduler" (empty $replicas | ternary (dict "annotations" (dict "postrider/replicas" "autoscaler")) dict)) | nindent 2 }}
 spec:
