@@ -16,11 +16,11 @@ from harness.customers import Customers
 from harness.feedback import web
 from harness.inject import Api
 from harness.ports import free_port
+from harness.previous import OLD, old_has
 from harness.receivers import SECRET, Webhook, once
 from harness.smtp import mail
 from harness.wait import wait_until
 
-OLD = os.environ.get("POSTRIDER_OLD_BIN")
 CONFIG = {
     "events": {"enabled": True},
     "suppression": {"enabled": True},
@@ -208,7 +208,8 @@ def test_a_stuck_removal_is_reported(box):
 def test_what_0_3_0_has_left(box):
     scheduler, api = box.processes["scheduler"], Customers(box)
     scheduler.argv[0] = os.path.join(OLD, "postrider-scheduler")
-    box.start(config=CONFIG)
+    # With rollback_to, a later release stores only what 0.3.0 did.
+    box.start(config={**CONFIG, "rollback_to": "0.3.0"} if old_has("backup") else CONFIG)
     box.submit(content=mail(extra="X-Tenant: gone\r\n"))
     box.queue_empty()
     api.add_tenant("stays")
@@ -216,6 +217,8 @@ def test_what_0_3_0_has_left(box):
     api.delete("tenants", "gone", cascade="true")
     trip_guard(box, "stays")
     scheduler.argv[0] = program("postrider-scheduler")
+    box.overrides.pop("rollback_to", None)
+    box.write_config()
     box.restart("scheduler")
     clock.advance(3)
     Cli(box).ok("tenant", "suspend", "stays")

@@ -7,7 +7,6 @@ import pathlib
 import re
 import signal
 import subprocess
-import tempfile
 import urllib.request
 
 import dkim
@@ -15,7 +14,7 @@ import pytest
 
 from harness import clock
 from harness.admin import ApiError
-from harness.box import Box, program, root_option
+from harness.box import Box, program
 from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.contents import wait_compressed
@@ -23,11 +22,11 @@ from harness.customers import Customers
 from harness.dkim_keys import signatures
 from harness.faults import Trial
 from harness.ports import free_port
+from harness.previous import OLD, old_has
 from harness.sink import Slow
 from harness.smtp import mail
 from harness.wait import holds, wait_until
 
-OLD = os.environ.get("POSTRIDER_OLD_BIN")
 PACKING = 13  # the feature level
 SEED = int(os.environ.get("POSTRIDER_SEED", "20261121"))
 CONFIG = {"queue": {"shards": 3, "hold_time": "20s", "retry": ["1s", "2s"], "retry_jitter": "10%"},
@@ -35,16 +34,6 @@ CONFIG = {"queue": {"shards": 3, "hold_time": "20s", "retry": ["1s", "2s"], "ret
           "ingress": {"timeouts": {"commit": "8s"}}}
 
 pytestmark = [pytest.mark.skipif(not OLD, reason="POSTRIDER_OLD_BIN names no earlier version"), pytest.mark.deadline(400)]
-
-
-@functools.cache
-def old_has(section):
-    """Whether the earlier version knows these settings. It cannot be asked for its number: 0.2.0 calls itself 0.1.0."""
-    with tempfile.NamedTemporaryFile("w", suffix=".yaml") as f:
-        print(f"hostname: mx.test.example\n{section}: {{}}", file=f, flush=True)
-        r = subprocess.run([f"{OLD}/postrider-scheduler", "-c", f.name, "--check", *root_option()], capture_output=True, text=True)
-    assert r.returncode == 0 or section in r.stderr, r
-    return r.returncode == 0
 
 
 def is_0_1_0():
@@ -226,7 +215,7 @@ def test_the_suppression_list_holds_during_an_upgrade(cluster):
 
 @pytest.mark.advances_clock
 def test_mail_of_a_stored_tenant_never_leaves_unsigned(cluster):
-    """An ingress and a deliverer of 0.3.0 get tenants and keys from new schedulers. With older ones it waits, and other mail moves."""
+    """An ingress and a deliverer since 0.3.0 get tenants and keys from new schedulers. With older ones it waits, and other mail moves."""
     c, content = cluster, mail(sender="a@shop.example", extra="X-Tenant: shop\r\n")
     start(c, old=["ingress", "deliverer"])
     Customers(c).add_tenant("shop")
@@ -260,6 +249,8 @@ def test_mail_of_a_stored_tenant_never_leaves_unsigned(cluster):
 def test_plans_erasure_and_removal_wait_for_the_last_scheduler(cluster):
     if not old_has("customers"):
         pytest.skip("the earlier version stores no tenants")
+    if old_has("backup"):
+        pytest.skip("the earlier version has these features: tests/upgrade.sh 0.3.0")
     c = cluster
     start(c, old=["queue-3"], config={"events": {"enabled": True}})
     api = Customers(c.admin("queue-1"))
@@ -292,9 +283,11 @@ def test_plans_erasure_and_removal_wait_for_the_last_scheduler(cluster):
 @pytest.mark.advances_clock
 @pytest.mark.parametrize("single", [True, False], ids=["single", "cluster"])
 def test_an_upgrade_is_taken_back_until_it_is_finalized(request, single):
-    """The old version gets back all that both have stored. Afterwards it says that the data is too new."""
+    """The old version gets back all that both have stored. Afterwards 0.3.0 says that the data is too new."""
     if not old_has("customers"):
-        pytest.skip("rollback_to is for 0.3.0")
+        pytest.skip("rollback_to is for 0.3.0 and later")
+    release = "0.4.0" if old_has("backup") else "0.3.0"
+    same_level = release == "0.4.0"
     config = {"queue": {"shards": 2}, "events": {"enabled": True}, "statistics": {"enabled": True}, "suppression": {"enabled": True},
               "admin": {"loopback": "admin"}}
     c = Box(request.node.name, config) if single else Cluster(request.node.name, config)
@@ -341,13 +334,14 @@ def test_an_upgrade_is_taken_back_until_it_is_finalized(request, single):
     c.start([])
     run(old=True)
     use("before")
-    run(old=False, setting={"rollback_to": "0.3.0"})
+    run(old=False, setting={"rollback_to": release})
     use("after")
     c.write_config()
     for name in schedulers:
         c.processes[name].signal(signal.SIGHUP)
     clock.advance(20)
-    assert "can be rolled back to 0.3.0" in command("status") and erase() >= 400
+    assert f"can be rolled back to {release}" in command("status")
+    assert (erase() == 202) if same_level else (erase() >= 400)
 
     run(old=True)
     assert all(f"no-{tenant}@" in command("suppress", "list") for tenant in keys)
@@ -363,8 +357,9 @@ def test_an_upgrade_is_taken_back_until_it_is_finalized(request, single):
     identity = pathlib.Path(c.config["data_dir"] if single else c.data_of(schedulers[-1]), "queue", "identity")
     wait_until(lambda: "level" in identity.read_text())
     assert last.stop() == 0
-    r = subprocess.run([f"{OLD}/postrider-scheduler", *last.argv[1:]], capture_output=True, text=True, timeout=60)
-    assert r.returncode == 1 and "written by a later version" in r.stderr
+    if not same_level:
+        r = subprocess.run([f"{OLD}/postrider-scheduler", *last.argv[1:]], capture_output=True, text=True, timeout=60)
+        assert r.returncode == 1 and "written by a later version" in r.stderr
     c.write_config({"rollback_to": "0.3.0"})
     last.start()
     c.wait_ready(list(c.processes))

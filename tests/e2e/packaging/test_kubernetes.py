@@ -3,7 +3,7 @@ the steps of one story. Each queues mail that nobody takes yet; the last one wan
 
 The image is built by the page's line, on a Debian from debootstrap under the name of debian:12-slim. That compiles Postrider. The result is kept in
 build/kubernetes/image.tar; POSTRIDER_IMAGE names such a file to use instead, or a folder of programs to make one of. Earlier
-releases are built from the history; POSTRIDER_OLD_BIN may name the programs of 0.3.0.
+releases are built from the history.
 
 `-k runbook` runs only the accidents, and `-k released` only the upgrades."""
 import base64
@@ -472,11 +472,9 @@ def install_release(reader, version, own_secret):
     """With its chart and its programs."""
     unpack_release(reader, version)
     if not os.path.exists(f"{reader.node.home}/{version}/bin"):
-        programs = os.environ.get("POSTRIDER_OLD_BIN") if version == "0.3.0" else None
-        if not programs:
-            subprocess.run([f"{ROOT}/tests/released/build.sh", version, f"{KEPT}/{version}"], check=True)
+        subprocess.run([f"{ROOT}/tests/released/build.sh", version, f"{KEPT}/{version}"], check=True)
         # The image has a fifth program, which the chart does not run.
-        reader.run(f"cp -r {os.path.abspath(programs or f'{KEPT}/{version}/bin')} {version}/bin && cd {version}/bin && ln -f postrider postrider-node")
+        reader.run(f"cp -r {KEPT}/{version}/bin {version}/bin && cd {version}/bin && ln -f postrider postrider-node")
         image_of(reader.node, f"{reader.node.home}/{version}/bin", f"{REGISTRY}/postrider:{version}")
         reader.run(f"podman push {REGISTRY}/postrider:{version}")
     namespace, install, rollout, _ = printed("create namespace")

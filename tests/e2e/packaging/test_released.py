@@ -2,7 +2,7 @@
 
 tests/released/VERSION has
   promises.txt   its interfaces (promises.py)
-  data.tar.xz    a data directory, from 0.2.0 on left by a kill -9; beside it the configuration and the files that it names
+  data.tar.xz    a data directory, from 0.2.0 on left by a kill -9, from 0.4.0 on with backups; beside it the configuration and the files that it names
   answers.json   what the release's own commands printed about that data
   release.json   its commit, the secrets that clients have, and the SHA-256 of each message"""
 import collections
@@ -43,8 +43,15 @@ RELEASES = sorted((Path(p).parent for p in glob.glob(f"{ROOT}/tests/released/*/r
 STATS = "stats --since 300d --by tenant"
 # Every other field is compared. as_of() has the two things that change in a known way.
 DEPEND_ON_NOW = {
-    STATS: {"from", "to", "step_s"},  # the period that is asked for
+    STATS: {"from", "to", "step_s", "waiting", "held_back"},  # the period that is asked for; samples of the present
+    "tenant usage --month 2027-01": {"final", "limits"},  # the month ends
     "domain list": {"finding", "problem", "revision", "changed_ms"},  # a DNS check is due, and stores what it finds
+}
+# The journal has no deferrals and no events.
+AS_IN_THE_BACKUP = {
+    "queue list": {"state", "attempts", "due_ms", "enhanced", "diagnostic", "remote"},
+    "audit balance": {"bytes", "next"},
+    STATS: {"deferred"},
 }
 # Defaults that 0.2.0 changed. They cannot be what both releases had.
 SUPERSEDED = {'setting .ingress.auth.mechanisms default ["PLAIN", "LOGIN", "SCRAM-SHA-256"]',
@@ -60,7 +67,7 @@ def unpack(box, release, days):
     with tarfile.open(release / "data.tar.xz") as f:
         f.extraction_filter = lambda member, path: member  # our own files, with their modes
         f.extractall(box.dir)
-    for name in {"users", "tokens", "secret"} & set(os.listdir(release)):
+    for name in {"users", "tokens", "secret", "recovery.key"} & set(os.listdir(release)):
         os.chmod(shutil.copy(release / name, box.dir), 0o640)
     for made, name in zip(tls.make(box.dir), ("cert.pem", "key.pem")):
         os.rename(made, os.path.join(box.dir, name))
@@ -94,11 +101,12 @@ def differences(then, now, free, at):
         yield f"{at} was {then!r}, is {now!r}"
 
 
-def check_answers(box):
+def check_answers(box, also_free=None):
     cli, wrong = Cli(box), []
     for command, then in box.answers.items():
         wanted, ask = (as_of(time.time() * 1000, then), cli.lines) if isinstance(then, list) else (then, cli.json)
-        wrong += differences(wanted, ask(*command.split()), DEPEND_ON_NOW.get(command, set()), command)
+        free = DEPEND_ON_NOW.get(command, set()) | (also_free or {}).get(command, set())
+        wrong += differences(wanted, ask(*command.split()), free, command)
     assert not wrong, "\n".join(wrong)
 
 
@@ -140,11 +148,16 @@ def check_logins(box):
     box.sink.one("token@one.example")
 
 
-def check_events(box):
-    """The file consumer continues where it was, and a suppressed address gets no mail."""
+def check_suppressions(box):
+    """An erased address is listed by its hash."""
     with box.smtp() as c:
         c.envelope("ann@shop.example", "other@one.example")
-        assert c.cmd(f"RCPT TO:<{box.answers['suppress list'][0]['address']}>") == 550
+        for address in (entry["address"] for entry in box.answers["suppress list"] if not entry["tenant"]):
+            assert c.cmd(f"RCPT TO:<{address if '@' in address else box.release['erased']}>") == 550
+
+
+def check_events(box):
+    """The file consumer continues where it was."""
     box.queue_empty()
     events = once(Cli(box).lines("events", "list", "--limit", "1000"))
     wait_until(lambda: once(file_events(box.dir + "/data/events", "archive")).keys() >= events.keys(), 60)
@@ -180,10 +193,36 @@ def test_data_opens_whole_and_works(box, release, days):
     check_delivery(box)
     check_logins(box)
     if "suppress list" in box.answers:
+        check_suppressions(box)
         check_events(box)
     if "credential" in box.release:
         check_tenant(box)
     assert not box.log("scheduler").events("clock_was_set")
+
+
+@pytest.mark.parametrize("release", [r for r in RELEASES if (r / "recovery.key").exists()], ids=os.path.basename)
+def test_backup_and_journal_are_restored(box, release):
+    """The stored tenant and the erasure are only in the journal."""
+    unpack(box, release, 1)
+    shutil.rmtree(f"{box.dir}/data")
+    box.start([])
+    cli = Cli(box)
+    cli.ok("backup", "verify")
+    r = cli.run("restore", "--new-cluster")
+    assert r.returncode == 0 and "journal:" in r.stderr and "GAP" not in r.stderr, r
+    box.start(["scheduler", "ingress"])
+    cli.ok("dest", "resume", "*")
+    wait_until(lambda: [bool(e["erased_ms"]) for e in cli.json("erasure", "list")] == [True], 60)
+    accepted = [e for e in box.answers.pop("events list --limit 1000") if e["event"] == "accepted"]
+    events = cli.lines("events", "list", "--limit", "1000")
+    assert not list(differences(accepted, [e for e in events if e["event"] == "accepted"], set(), "events"))
+    assert box.release["erased"] not in str(events)
+    held = [[m["id"] for m in ms if m["state"] == "held"] for ms in (box.answers["queue list"], cli.lines("queue", "list"))]
+    assert held[0] == held[1]
+    check_answers(box, AS_IN_THE_BACKUP)
+    check_delivery(box)
+    check_suppressions(box)
+    check_tenant(box)
 
 
 def commands(cli):
@@ -202,6 +241,7 @@ def test_interfaces_stay(box):
     events = subprocess.run([sys.executable, os.path.join(ROOT, "docs", "tools", "log_events.py"), "--json"], capture_output=True, text=True, check=True)
     parts = [promises.settings(json.loads(cli.ok("config", "schema", config=False))), promises.events(json.loads(events.stdout))]
     parts += [promises.routes(api.get("/api/v1/openapi.json")) for api in (box.api, box.http)]
+    parts += [promises.routes(box.api.get("/api/v2/openapi.json"))]
     parts += [promises.metrics(role, box.admin(role).request("GET", "/metrics")[1].decode()) for role in ROLES]
     parts += [promises.options(c, cli.ok(*c.split(), "--help", config=False)) for c in sorted(set(commands(cli)))]
     kept = SUPERSEDED.union(*parts)
