@@ -11,6 +11,7 @@
 #include "common/base/assert.h"
 #include "common/filter/content/checks.h"
 #include "common/link/customers_lane.h"
+#include "common/sys/choices.h"
 #include "deliverer/shell/connect/agents.h"
 #include "deliverer/shell/connect/attempt.h"
 #include "deliverer/shell/connect/hop_tls.h"
@@ -382,7 +383,7 @@ int dlv_worker_start(struct dlv_node *node, unsigned index, unsigned lanes, stru
     pr_list_init(&w->fetches);
     pr_list_init(&w->agents);
     pr_list_init(&w->silences);
-    pr_rng_init(&w->rng, pr_random_seed());
+    pr_rng_init(&w->rng, pr_choices_seed("deliverer", index));
     dlv_dead_init(&w->dead);
     int rc = dlv_settings_new(node->config, node->signing, node->rules, lanes, node->log, &w->set);
     if (rc == 0)

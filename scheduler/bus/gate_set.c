@@ -5,6 +5,7 @@
 #include "common/base/map.h"
 #include "common/conf/delivery/site.h"
 #include "common/daemon/daemon_metrics.h"
+#include "common/sys/choices.h"
 #include "common/sys/clock.h"
 #include "common/wire/stand_in.h"
 #include "scheduler/gate/gate.h"
@@ -212,7 +213,7 @@ static struct gate_server *server_new(const struct gate_set *s, const struct bus
     g->shard = lead->shard;
     sched_gate_config_default(&g->gate_config);
     pr_assert(g->gate_config.lease_ms + g->gate_config.hold_ms < LEASES_LENT_MS);
-    g->gate_config.seed = pr_random_seed();
+    g->gate_config.seed = pr_choices_seed("gate", lead->shard);
     pr_map_init(&g->lanes, g->gate_config.seed);
     g->gate = sched_gate_new(&g->gate_config, &actions, g, now, lead->term, lead->members, lead->n_members, true);
     return g;

@@ -8,6 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/sys/choices.h"
 #include "common/sys/in_hand.h"
 #include "scheduler/shard/admin/shard_admin.h"
 #include "scheduler/shard/limits/shard_held.h"
@@ -323,6 +324,7 @@ int sched_shard_start(const struct shard_options *o, struct shard **ret, struct 
     s->o.founding = o->founding == NULL ? NULL : sched_cluster_map_ref(o->founding);
     pthread_mutex_init(&s->lock, NULL);
     pr_rng_init(&s->rng, pr_random_seed());
+    pr_rng_init(&s->choices, pr_choices_seed("shard", o->id));
     pr_map_init(&s->lanes, pr_rng_next(&s->rng));
     sched_shard_parts_init(s);
     core_config(s, &sc);

@@ -70,7 +70,7 @@ static struct counter *counter_get(struct dlv_worker *w, struct pr_slice key)
     struct counter *x = pr_lru_get(&c->counters, key);
     if (x == NULL) {
         x = pr_lru_add(&c->counters, key, sizeof *x);
-        x->writer = pr_rng_next(&w->rng);
+        x->writer = pr_random_seed();
         pr_lru_trim(&c->counters, COUNTERS_MAX, NULL);
     }
     return x;

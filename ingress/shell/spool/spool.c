@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/conf/shares.h"
 #include "common/link/customers_lane.h"
+#include "common/sys/choices.h"
 #include "common/sys/clock.h"
 #include "common/wire/key_owners.h"
 #include "common/wire/version.h"
@@ -234,7 +235,7 @@ int ing_spool_new(uv_loop_t *loop, const struct spool_options *o, struct spool *
     sp->node_id = pr_strndup(o->node_id.ptr, o->node_id.len);
     sp->intake = ING_INTAKE_NO_LEADER;
     pr_map_init(&sp->uploads, pr_random_seed());
-    ing_book_init(&sp->book, pr_random_seed());
+    ing_book_init(&sp->book, pr_choices_seed("ingress", o->lane));
     sp->book.key_route = ing_spool_key_route;
     sp->packing.metrics = o->metrics;
     ing_shares_init(&sp->shares);

@@ -4,6 +4,7 @@
 #include "common/base/bits.h"
 #include "common/net/descriptors.h"
 #include "common/net/problems.h"
+#include "common/sys/choices.h"
 #include "common/sys/clock.h"
 #include "scheduler/events/follower.h"
 #include "scheduler/events/webhooks/led_shards.h"
@@ -196,7 +197,7 @@ struct webhooks *sched_webhooks_new(struct event_node node)
     struct webhooks *w = pr_new(struct webhooks);
     w->node = node;
     w->led.node = &w->node;
-    w->led.core = w->core = sched_fanout_new(&core_ops, w, pr_random_seed(), pr_clock_now());
+    w->led.core = w->core = sched_fanout_new(&core_ops, w, pr_choices_seed("webhooks", 0), pr_clock_now());
     sched_follower_init(&w->follower, &ops, w, node.shards);
     pthread_mutex_init(&w->lock, NULL);
     return w;

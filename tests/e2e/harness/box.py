@@ -27,6 +27,7 @@ ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", "..", "..")
 BUILDS = [os.path.join(ROOT, "build", preset, "bin") for preset in ("asan", "release")]
 BIN = os.environ.get("POSTRIDER_BIN") or next(filter(os.path.isdir, BUILDS), BUILDS[0])
 VERSION = subprocess.run([f"{ROOT}/deploy/version.sh"], capture_output=True, text=True, check=True).stdout.strip()
+SEED = os.environ.get("POSTRIDER_SEED") or "1"  # of the daemons' random choices (common/sys/choices.h)
 MX = "127.0.0.2"  # where mail for dest.example goes
 SANITIZER = ("ERROR: AddressSanitizer", "ERROR: LeakSanitizer", "runtime error:", "ThreadSanitizer", "Assertion `")
 KILLED_IN_LEAK_CHECK = re.compile(r"==\d+==Unable to get registers from thread \d+\.\n")  # LeakSanitizer's helper outlives a SIGKILL
@@ -41,8 +42,8 @@ def root_option():
     return ["--allow-root"] if os.geteuid() == 0 else []
 
 
-def sanitizer_env(directory, name):
-    env = dict(os.environ)
+def sanitizer_env(directory, name, seed=SEED):
+    env = dict(os.environ, POSTRIDER_TEST_SEED=f"{seed} {name}")
     env["ASAN_OPTIONS"] = f"detect_leaks=1:abort_on_error=0:exitcode=99:log_path={directory}/sanitizer.{name}"
     env["ASAN_OPTIONS"] += ":malloc_context_size=" + os.environ.get("POSTRIDER_STACK_DEPTH", "30")
     env["ASAN_OPTIONS"] += ":detect_odr_violation=0:quarantine_size_mb=16"  # the first is for C++; fresh pages are costly
@@ -93,6 +94,7 @@ class Process:
         self.log = Log(os.path.join(directory, name + ".log"))
         self.popen = None
         self.killed = False
+        self.seed = SEED
         self.netns = None  # path of the network namespace it runs in; None: ours
 
     def prepare(self):
@@ -105,7 +107,7 @@ class Process:
         self.killed = False
         with open(self.log.path, "ab") as out:
             self.popen = subprocess.Popen(self.argv, stdin=subprocess.DEVNULL, stdout=out, stderr=out, cwd=self.directory,
-                                          env=sanitizer_env(self.directory, self.name), preexec_fn=self.prepare)
+                                          env=sanitizer_env(self.directory, self.name, self.seed), preexec_fn=self.prepare)
 
     @property
     def pid(self):
@@ -327,7 +329,7 @@ class Box:
         wait_until(lambda: not self.messages(), timeout, lambda: f"queue empty, has {self.messages()[:3]}")
 
     def report(self):
-        parts = [f"box {self.name} in {self.dir}"]
+        parts = [f"box {self.name} in {self.dir}, POSTRIDER_SEED={SEED}"]
         for p in self.processes.values():
             if p.popen is not None:
                 parts.append(f"--- {p.name} ({'running' if p.running() else p.popen.returncode})\n{p.log.tail(40)}")

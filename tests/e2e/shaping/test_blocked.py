@@ -29,6 +29,7 @@ def box(request):
     b.prompt = ("127.0.0.1", free_port())
     relay = f"[127.0.7.1]:{b.smtp_port}"
     b.relay = b.new_sink(host="127.0.7.1")
+    b.processes["scheduler"].seed = 1  # with it, neither shard draws out2 for any message of this file
     b.start(config={
         "queue": {"retry": ["5m"], "delay_warning": "0s"},
         "ingress": {"listeners": [{"name": "main", "address": f"127.0.0.1:{b.listen_port}", "class": "bulk"},
@@ -70,20 +71,16 @@ def refused(b, id_):
 
 
 def test_codes_leave_from_another_source(box):
-    b = box
-    # One newsletter in 1001 is given out2 by the pool. Such a round proves nothing, and is repeated once.
-    for name in ("picky.example", "fussy.example"):
-        s, rule = host(b, name, OUT1)
-        news = [b.submit(f"n{i}@{name}") for i in range(10)]
-        codes = [code(b, f"c{i}@{name}") for i in range(10)]
-        for i in range(10):
-            assert s.one(f"c{i}@{name}").session.peer[0] == OUT2
-        codes.append(code(b, f"late@{name}"))
-        assert s.one(f"late@{name}").session.peer[0] == OUT2
-        # Newsletters that were given out1 wait for it, and few found out.
-        waiting = wait_until(lambda: left(b, name, codes), 20, "the codes are gone")
-        if len(waiting) != len(news) - 1:
-            break
+    b, name = box, "picky.example"
+    s, rule = host(b, name, OUT1)
+    news = [b.submit(f"n{i}@{name}") for i in range(10)]
+    codes = [code(b, f"c{i}@{name}") for i in range(10)]
+    for i in range(10):
+        assert s.one(f"c{i}@{name}").session.peer[0] == OUT2
+    codes.append(code(b, f"late@{name}"))
+    assert s.one(f"late@{name}").session.peer[0] == OUT2
+    # Newsletters that were given out1 wait for it, and few found out.
+    waiting = wait_until(lambda: left(b, name, codes), 20, "the codes are gone")
     assert sorted(waiting) == sorted(news), [t.session.peer for t in s.all() if t.rcpts[0].startswith("n")]
     assert len(rule.refused) <= 4, rule.refused
     assert not b.sink.all("sender@src.example")
