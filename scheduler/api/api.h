@@ -86,8 +86,6 @@ void sched_api_silence_forget(void *data, const struct pr_http_request *req, str
 /* Writes a list of those for one destination, or for all if it is empty. led: only those of the shards that this node leads. */
 PR_MUST_USE int sched_api_write_silences(struct node *n, struct pr_slice destination, bool led, struct pr_buf *b);
 void sched_api_count_silences(struct node *n, int64_t counts[MAIL_SILENCE_NR]);
-/* An operator wants another try now. NULL: everywhere, but not from senders and tenants that are not wanted. */
-void sched_api_lift_silences(struct node *n, const char *destination);
 void sched_api_trace(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_history(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_events(void *data, const struct pr_http_request *req, struct pr_http_response *out);

@@ -10,11 +10,12 @@
 #include "common/net/problems.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/destinations/backoffs.h"
 #include "scheduler/api/shares.h"
 #include "scheduler/api/tenant_access.h"
 #include "scheduler/state/readdress.h"
 
-enum { SAMPLE = 5, DOMAINS = 32, SCAN_ALL = UINT32_MAX, REDIRECT_MAX = 100, REQUEUE_PIECE = 1000 };
+enum { SAMPLE = 5, SCAN_ALL = UINT32_MAX, REDIRECT_MAX = 100, REQUEUE_PIECE = 1000 };
 
 static const char *const actions[] = {
     [ADMIN_RETRY] = "retry",
@@ -32,9 +33,8 @@ struct selection {
     size_t n[WIRE_SHARDS_MAX], cap[WIRE_SHARDS_MAX];
     size_t total;
     char sample[SAMPLE][WIRE_QUEUE_ID_LEN + 1];
-    char *domains[DOMAINS]; /* domains of the recipients */
-    size_t n_domains;
-    bool more_domains; /* there are more domains than fit */
+    bool ends_backoffs;      /* an operator who asks for another try wants it now */
+    struct name_set domains; /* with ends_backoffs: of the recipients that still wait */
     const struct api_filter *filter; /* NULL: ids were named */
     struct pr_slice tenant;          /* the caller, if it is one */
     size_t others; /* recipients that still wait, but do not match the filter */
@@ -46,20 +46,15 @@ static void selection_fini(struct selection *x)
 {
     for (size_t i = 0; i < WIRE_SHARDS_MAX; i++)
         pr_free(x->ids[i]);
-    for (size_t i = 0; i < x->n_domains; i++)
-        pr_free(x->domains[i]);
+    sched_name_set_fini(&x->domains);
     pr_config_unref(x->retries);
 }
 
-static void note_domain(struct selection *x, struct pr_slice domain)
+static void note_domain(struct selection *x, const struct mail_group *g)
 {
-    for (size_t i = 0; i < x->n_domains; i++)
-        if (pr_slice_eq_str(domain, x->domains[i]))
-            return;
-    if (x->n_domains < DOMAINS)
-        x->domains[x->n_domains++] = pr_strndup(domain.ptr, domain.len);
-    else
-        x->more_domains = true;
+    for (size_t i = 0; i < g->n_rcpts; i++)
+        if (g->rcpts[i].status == MAIL_RCPT_PENDING)
+            sched_name_set_add(&x->domains, g->domain);
 }
 
 static void select_row(struct selection *x, const struct api_row *row)
@@ -98,8 +93,8 @@ static bool on_row(void *data, const struct api_row *row)
         return true;
     select_row(data, row);
     count_others(data, row);
-    for (size_t g = 0; g < row->n_groups; g++)
-        note_domain(data, row->groups[g].domain);
+    for (size_t g = 0; x->ends_backoffs && g < row->n_groups; g++)
+        note_domain(data, &row->groups[g]);
     return true;
 }
 
@@ -203,6 +198,7 @@ struct act {
 };
 struct outcome {
     size_t changed, busy;
+    bool unconfirmed;      /* a back-off may still be in force */
     struct pr_buf problem; /* the first reason why a message was not changed */
 };
 
@@ -284,32 +280,25 @@ static void write_outcome(struct pr_buf *b, const struct selection *x, const str
 {
     pr_json(b, J_OPEN_OBJECT(NULL), J_UINT("matched", x->total), J_UINT("changed", o->changed), J_UINT("busy", o->busy),
             J_UINT("others", x->others), J_IF(x->too_soon > 0, J_UINT("too_soon", x->too_soon)),
+            J_IF(o->unconfirmed, J_BOOL("everywhere", false)),
             J_SLICE_IF("problem", pr_buf_slice(&o->problem)), J_OPEN_ARRAY("sample"));
     for (size_t i = 0; i < PR_MIN(x->total, (size_t)SAMPLE); i++)
         pr_json(b, J_STR(NULL, x->sample[i]));
     pr_json(b, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
 }
 
-static void probe(struct node *n, const char *domain)
+/* A deliverer's back-off would defer the messages again, so it ends first. The gates open last, or messages would leave
+ * before the action reaches them. */
+static int act_and_end_backoffs(struct node *n, const struct act *a, const struct selection *x, struct outcome *o)
 {
-    sched_api_lift_silences(n, domain);
-    struct bus_post *post = sched_bus_post_new(BUS_POST_FLUSH);
-    post->destination = domain == NULL ? NULL : pr_strdup(domain);
-    sched_bus_server_post(n->bus, post);
-}
-
-/* An operator who asks for another try wants it now, so suspended destinations are probed at once. */
-static void probe_domains(struct node *n, const struct selection *x)
-{
-    if (x->more_domains)
-        probe(n, NULL);
-    for (size_t i = 0; i < x->n_domains && !x->more_domains; i++) {
-        char *site = sched_api_site_of(n, x->domains[i]);
-        probe(n, x->domains[i]);
-        if (site != NULL)
-            probe(n, site);
-        pr_free(site);
-    }
+    struct name_set destinations = {0};
+    sched_backoffs_add_domains(n, &x->domains, &destinations);
+    o->unconfirmed = !sched_backoffs_end_at_deliverers(n, &destinations);
+    int rc = api_actions_act(n, a, x, o);
+    if (rc == 0 && !sched_backoffs_end(n, &destinations))
+        o->unconfirmed = true;
+    sched_name_set_fini(&destinations);
+    return rc;
 }
 
 /* Writes " of domain held.example, state held", because a few sample ids do not show what else was selected. */
@@ -355,6 +344,7 @@ static void run_action(struct node *n, const struct pr_http_request *req, json_t
     struct outcome o = {.changed = 0};
     if (x.tenant.len > 0 && action == ADMIN_RETRY)
         x.retries = sched_node_config(n);
+    x.ends_backoffs = x.tenant.len == 0 && (action == ADMIN_RETRY || action == ADMIN_REQUEUE);
     int rc = select_messages(n, body, &x, out);
     if (rc == 0 && !json_is_true(json_object_get(body, "dry_run"))) {
         struct sched_api_caller caller;
@@ -362,15 +352,13 @@ static void run_action(struct node *n, const struct pr_http_request *req, json_t
         const struct act a = {action, pr_buf_cstr(&caller.who), pr_tree_text(body, "reason"),
                               json_object_get(body, "to")};
         o.changed = x.due;
-        rc = api_actions_act(n, &a, &x, &o);
+        rc = act_and_end_backoffs(n, &a, &x, &o);
         sched_shares_charge_commits(req, x.total - x.due - x.too_soon);
         if (x.too_soon > 0)
             pr_problem_over_share(n->log, x.tenant, "retries");
         sched_api_caller_fini(&caller);
         if (rc != 0)
             sched_api_error_reply(out, rc);
-        else if (x.tenant.len == 0 && (action == ADMIN_RETRY || action == ADMIN_REQUEUE))
-            probe_domains(n, &x);
         /* Clients ask all nodes, and most of them have no matching message, so do not log those. */
         if (x.total > 0)
             audit_action(n, req, body, &x, o.changed, rc == 0 ? 200 : out->status);
@@ -504,22 +492,11 @@ void sched_api_actions(void *data, const struct pr_http_request *req, struct pr_
 
 /* ---- flush ---- */
 
-/* Counts the messages in the shards that this node leads. */
-/* Before the mail is tried, or deliverers would still keep it back. */
-static void lift_first(struct node *n, const char *destination)
-{
-    char *site = destination == NULL ? NULL : sched_api_site_of(n, destination);
-    sched_api_lift_silences(n, destination);
-    if (site != NULL)
-        sched_api_lift_silences(n, site);
-    pr_free(site);
-}
-
-static int flush(struct node *n, const char *destination, bool dry_run, uint64_t *ret_messages)
+/* For the shards that this node leads: counts the messages, and adds where they go to `routed`. */
+static int flush_shards(struct node *n, const char *destination, bool dry_run, struct name_set *routed,
+                        uint64_t *ret_messages)
 {
     int rc = 0;
-    if (!dry_run)
-        lift_first(n, destination);
     for (uint32_t s = 0; s < n->replicas.end && rc == 0; s++) {
         if (!sched_api_holds(n, s))
             continue;
@@ -528,14 +505,31 @@ static int flush(struct node *n, const char *destination, bool dry_run, uint64_t
         r->dry_run = dry_run;
         rc = sched_admin_request_run(n->replicas.of[s], r, API_TIMEOUT_MS);
         *ret_messages += rc == 0 ? r->changed : 0;
-        if (rc == 0 && r->site != NULL && !dry_run)
-            probe(n, r->site);
-        for (size_t i = 0; rc == 0 && !dry_run && i < r->n_sites; i++)
-            probe(n, pr_arena_cstr(&r->edit_arena, r->sites[i].destination));
+        if (rc == 0)
+            sched_name_set_add(routed, pr_slice_str(r->site));
+        for (size_t i = 0; rc == 0 && i < r->n_sites; i++)
+            sched_name_set_add(routed, r->sites[i].destination);
         sched_admin_request_unref(r);
     }
-    if (!dry_run)
-        probe(n, destination);
+    return rc;
+}
+
+/* Back-offs end before the mail is tried, or deliverers would defer it again. */
+static int flush(struct node *n, const char *destination, bool dry_run, uint64_t *ret_messages, bool *ret_confirmed)
+{
+    struct pr_config *c = sched_node_config(n);
+    struct name_set names = {0};
+    if (destination != NULL) {
+        sched_name_set_add(&names, pr_slice_str(destination));
+        sched_name_set_add(&names, pr_config_destination(c, pr_slice_str(destination)));
+    }
+    int rc = flush_shards(n, destination, true, &names, ret_messages);
+    if (rc == 0 && !dry_run) {
+        *ret_confirmed = destination == NULL ? sched_backoffs_end_here(n) : sched_backoffs_end(n, &names);
+        rc = flush_shards(n, destination, false, &names, &(uint64_t){0});
+    }
+    sched_name_set_fini(&names);
+    pr_config_unref(c);
     return rc;
 }
 
@@ -544,9 +538,11 @@ static void run_flush(struct node *n, const struct pr_http_request *req, json_t 
 {
     bool dry_run = json_is_true(json_object_get(body, "dry_run"));
     uint64_t messages = 0;
-    int rc = flush(n, destination, dry_run, &messages);
+    bool confirmed = true;
+    int rc = flush(n, destination, dry_run, &messages, &confirmed);
     if (rc == 0)
-        pr_json(&out->body, J_OBJECT(NULL, J_UINT("messages", messages)), J_END_LINE);
+        pr_json(&out->body, J_OBJECT(NULL, J_UINT("messages", messages), J_IF(!confirmed, J_BOOL("everywhere", false))),
+                J_END_LINE);
     else
         sched_api_error_reply(out, rc);
     if (!dry_run)

@@ -539,10 +539,8 @@ void sched_gate_set_flush(struct gate_set *s, const char *destination, struct pr
             continue;
         g->out = out;
         (void)sched_gate_flush(g->gate, now, pr_slice_str(destination));
-        if (destination != NULL) {
-            (void)sched_gate_flush(g->gate, now, pr_config_destination(s->config, pr_slice_str(destination)));
+        if (destination != NULL)
             sched_gate_relearn(g->gate, now, pr_slice_str(destination));
-        }
         g->out = NULL;
     }
 }

@@ -500,10 +500,14 @@ size_t sched_gate_flush(struct gate *g, struct pr_now now, struct pr_slice desti
 {
     size_t n = 0;
     step_begin(g, now);
-    for (size_t i = 0; i < g->n_ids; i++) {
-        struct path *p = g->by_id[i];
-        if (p != NULL && (destination.len == 0 || pr_slice_eq(p->destination, destination)))
-            n += sched_path_flush(g, p);
+    struct site *s = pr_map_get_str(&g->sites, destination);
+    struct pr_list *it, *tmp;
+    if (destination.len == 0) {
+        for (size_t i = 0; i < g->n_ids; i++)
+            n += g->by_id[i] != NULL && sched_path_flush(g, g->by_id[i]);
+    } else if (s != NULL) {
+        pr_list_foreach(it, tmp, &s->paths)
+            n += sched_path_flush(g, pr_list_entry(it, struct path, of_site));
     }
     step_end(g);
     return n;

@@ -9,6 +9,7 @@
 #include "scheduler/shard/admin/shard_erase.h"
 #include "scheduler/shard/limits/quota_rows.h"
 #include "scheduler/shard/limits/shard_copies.h"
+#include "scheduler/shard/limits/shard_silence.h"
 #include "scheduler/shard/limits/shard_suspend.h"
 #include "scheduler/shard/reports/shard_confirm.h"
 #include "scheduler/shard/reports/shard_events.h"

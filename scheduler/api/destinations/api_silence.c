@@ -93,7 +93,7 @@ static int forget(struct node *n, uint32_t shard, const char *destination, const
     if (!sched_api_holds(n, shard))
         return 0;
     struct admin_request *r = sched_admin_request_new(ADMIN_FORGET);
-    r->destination = destination == NULL ? NULL : pr_strdup(destination);
+    r->destination = pr_strdup(destination);
     r->silence = key == NULL ? NULL : pr_strdup(key);
     r->dry_run = dry_run;
     int rc = sched_admin_request_run(n->replicas.of[shard], r, API_TIMEOUT_MS);
@@ -103,24 +103,6 @@ static int forget(struct node *n, uint32_t shard, const char *destination, const
     ret->in_force = ret->awaited && sched_api_await_in_force(n, shard, PUBLISHED_SILENCES, 0);
     sched_admin_request_unref(r);
     return rc == PR_ENOTLEADER && n->join != NULL ? 0 : rc;
-}
-
-void sched_api_lift_silences(struct node *n, const char *destination)
-{
-    struct done ignored = {0};
-    for (uint32_t s = 0; destination == NULL && s < n->replicas.end; s++)
-        (void)forget(n, s, NULL, NULL, false, &ignored);
-    if (destination == NULL)
-        return;
-    struct pr_config *c = sched_node_config(n);
-    struct pr_slice hop = pr_config_destination(c, pr_slice_str(destination));
-    (void)forget(n, pr_wire_gate_shard(pr_slice_str(destination), n->replicas.homes), destination, NULL, false, &ignored);
-    if (!pr_slice_eq_str(hop, destination)) {
-        char *name = pr_strndup(hop.ptr, hop.len);
-        (void)forget(n, pr_wire_gate_shard(hop, n->replicas.homes), name, NULL, false, &ignored);
-        pr_free(name);
-    }
-    pr_config_unref(c);
 }
 
 /* The key of the one that the request names, or nothing if it means all of the destination. */

@@ -111,8 +111,7 @@ struct admin_request {
     size_t n_ids;
     char *destination; /* FLUSH: NULL for all; DESTINATIONS: a domain whose site is wanted, or NULL; owned */
     char *by, *reason; /* SUSPEND, RETRY to REQUEUE: owned */
-    char *silence;     /* FORGET: key of one; NULL: all of `destination`, and without one, all about sources and sites;
-                          owned */
+    char *silence;     /* FORGET: key of one; NULL: all of `destination`; owned */
     struct pr_slice *to; /* REDIRECT: addresses; in edit_arena */
     size_t n_to;
     struct readdress *readdress; /* REQUEUE: look-ups for all their addresses; owned */

@@ -161,17 +161,13 @@ static void read_state(struct shard *s, struct admin_request *r)
     sched_shard_admin_finish(r, rc);
 }
 
-enum { LISTED_MAX = 64 }; /* further ones are flushed too, but a suspended one is not probed early */
-
-static void list_destination(struct admin_request *r, struct pr_slice destination)
+/* Once for each flow. */
+static void list_destination(const struct shard *s, struct admin_request *r, struct pr_slice destination)
 {
-    for (size_t i = 0; i < r->n_sites; i++)
-        if (pr_slice_eq(r->sites[i].destination, destination))
-            return;
     if (r->sites == NULL)
-        r->sites = pr_arena_alloc(&r->edit_arena, LISTED_MAX * sizeof *r->sites);
-    if (r->n_sites < LISTED_MAX)
-        r->sites[r->n_sites++] = (struct admin_site){pr_slice_str(r->destination), pr_arena_dup(&r->edit_arena, destination)};
+        r->sites = pr_arena_alloc(&r->edit_arena, pr_map_count(&s->flow_ids) * sizeof *r->sites);
+    r->sites[r->n_sites++] =
+        (struct admin_site){pr_slice_str(r->destination), pr_arena_dup(&r->edit_arena, destination)};
 }
 
 /* Flushes the mail for r->destination that a route or a transport takes to other destinations, and lists those in r->sites.
@@ -185,7 +181,7 @@ static uint64_t flush_routed(struct shard *s, struct admin_request *r, const str
         if (!pr_slice_eq(pr_mail_key_domain(f->domain), domain) || (site != NULL ? f->home == site : pr_slice_eq_str(domain, f->destination)))
             continue;
         n += sched_flow_waiting(s->sched, f->flow_id);
-        list_destination(r, pr_slice_str(f->destination));
+        list_destination(s, r, pr_slice_str(f->destination));
         if (!r->dry_run)
             sched_flush_flow(s->sched, sched_shard_now(s), f->flow_id);
     }

@@ -268,9 +268,8 @@ void sched_shard_silences_forget(struct shard *s, struct admin_request *r)
     for (struct silence *x; (x = sched_silences_next(&s->silences->all, &it)) != NULL;) {
         pr_buf_clear(&key);
         sched_silence_key(&(struct silence){.about = x->about, .name = x->name, .destination = x->destination}, &key); /* also for its rate */
-        bool meant = r->silence != NULL       ? pr_slice_eq_str(pr_buf_slice(&key), r->silence)
-                     : r->destination == NULL ? is_for_gate(x)
-                                              : pr_slice_eq_str(x->destination, r->destination);
+        bool meant = r->silence != NULL ? pr_slice_eq_str(pr_buf_slice(&key), r->silence)
+                                        : pr_slice_eq_str(x->destination, r->destination);
         if (!meant || left_ms(s, x) == 0)
             continue;
         if (r->dry_run)
@@ -281,6 +280,44 @@ void sched_shard_silences_forget(struct shard *s, struct admin_request *r)
     pr_buf_fini(&key);
     if (r->open == 0)
         sched_shard_admin_finish(r, 0);
+}
+
+static void lifted(struct shard *s, void *data, int error)
+{
+    const struct admin_request *r = *(struct admin_request **)data;
+    if (error == 0 && r->destination != NULL) {
+        struct bus_post *probe = sched_bus_post_new(BUS_POST_FLUSH);
+        probe->destination = pr_strdup(r->destination);
+        s->o.to_bus(s->o.data, probe);
+    }
+    sched_shard_admin_ended(s, data, error);
+}
+
+static bool is_lifted_by(const struct silence *x, const struct pr_row *row)
+{
+    if (row->name.len == 0)
+        return is_for_gate(x);
+    return pr_slice_eq(x->destination, row->name) && (row->kind == ROW_PROBE || !is_for_gate(x));
+}
+
+/* The barrier also waits for removals that another request has proposed. */
+bool sched_shard_silences_write(struct shard *s, struct admin_request *r, const struct pr_row *row)
+{
+    static const struct waiter_ops ops = {.size = sizeof(struct admin_request *), .ended = lifted};
+    size_t it = 0;
+    for (struct silence *x; (x = sched_silences_next(&s->silences->all, &it)) != NULL;) {
+        if (!is_lifted_by(x, row) || (!x->gone && left_ms(s, x) == 0))
+            continue;
+        forget(s, x, NULL);
+        r->changed++;
+    }
+    if (row->kind == ROW_PROBE && row->name.len > 0)
+        r->destination = pr_strndup(row->name.ptr, row->name.len);
+    (void)sched_admin_request_ref(r);
+    int rc = r->changed == 0 ? 0 : sched_shard_put(s, &(struct pr_row){ROW_NOTHING, .gone = true}, &ops, &r);
+    if (r->changed == 0 || rc != 0)
+        lifted(s, &r, rc);
+    return true;
 }
 
 void sched_shard_silence_masked(struct shard *s, struct pr_slice key, struct pr_slice value)

@@ -24,6 +24,8 @@ ROW(FORMER,     GATE, "former/*",              PROTO(tombstone), ZERO, TIMELESS,
 ROW(FORMER_ALL, GATE, "former-all",            PROTO(mark),     ZERO,  TIMELESS, NULL)
 ROW(KEY_SAVED,  GATE, "master-key-saved/*",    PROTO(mark),     ZERO,  TIMELESS, NULL) /* saved_keys.h */
 ROW(SILENCE,    GATE, "silence/*",             BYTES,           HOMES, TIMED,    NULL) /* silence.h */
+ROW(LIFT,       GATE, "lift/*",                BYTES,           HOMES, TIMELESS, sched_shard_silences_write)
+ROW(PROBE,      GATE, "probe/*",               BYTES,           HOMES, TIMELESS, sched_shard_silences_write)
 ROW(PUBLISHED,  GATE, "home/*",                BYTES,           ZERO,  TIMED,    NULL) /* published.h */
 ROW(COPY_INDEX, GATE, "copied",                LE64(number),    ANY,   TIMELESS, NULL) /* shard_copies.c */
 ROW(COPY_HASH,  GATE, "copied/*",              LE64(number),    ANY,   TIMELESS, NULL) /* by the key of the copy */

@@ -28,6 +28,8 @@ static void test_keys(void **state)
                                                       "former-all",
                                                       "master-key-saved/1",
                                                       "silence/d",
+                                                      "lift/d",
+                                                      "probe/d",
                                                       "home/1/stops/0",
                                                       "copied",
                                                       "copied/suspend/d",

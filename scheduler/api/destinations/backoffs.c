@@ -1,0 +1,127 @@
+/* Each request is the deletion of a row that is never stored, so a leader of 0.4.0 commits it without any effect. */
+#include "scheduler/api/destinations/backoffs.h"
+
+#include "common/base/alloc.h"
+#include "scheduler/api/api.h"
+#include "scheduler/api/in_force.h"
+
+enum { WRITES_AT_ONCE = 128, WRITE_MS = 5000 };
+
+void sched_name_set_add(struct name_set *set, struct pr_slice name)
+{
+    if (name.len > 0 && pr_map_get_str(&set->map, name) == NULL)
+        (void)pr_map_put_str(&set->map, name, pr_strndup(name.ptr, name.len));
+}
+
+void sched_name_set_fini(struct name_set *set) { pr_map_fini_all(&set->map); }
+
+void sched_backoffs_add_domains(struct node *n, const struct name_set *domains, struct name_set *destinations)
+{
+    struct pr_config *c = sched_node_config(n);
+    struct site_names sites = {0};
+    size_t it = 0;
+    if (pr_map_count(&domains->map) > 0)
+        sched_site_names_read(&sites, n);
+    for (const char *domain; (domain = pr_map_next(&domains->map, &it, NULL)) != NULL;) {
+        struct pr_slice hop = pr_config_destination(c, pr_slice_str(domain));
+        sched_name_set_add(destinations, pr_slice_str(domain));
+        sched_name_set_add(destinations, hop);
+        sched_name_set_add(destinations, sched_site_names_of(&sites, hop));
+    }
+    sched_site_names_fini(&sites);
+    pr_config_unref(c);
+}
+
+struct requests {
+    struct node *node;
+    enum pr_row_kind kind;
+    struct {
+        struct write *write;
+        uint32_t home;
+    } open[WRITES_AT_ONCE];
+    size_t n_open;
+    struct pr_bits changed, failed; /* homes */
+};
+
+static void collect(struct requests *r)
+{
+    for (size_t i = 0; i < r->n_open; i++) {
+        int rc = sched_api_wait_while_led(r->node, r->open[i].home, r->open[i].write, 0, NULL);
+        if (rc == 0 && sched_write_changed(r->open[i].write))
+            pr_bits_add(&r->changed, r->open[i].home);
+        else if (rc != 0 && rc != PR_ETOOBIG) /* no back-off is stored under so long a name */
+            pr_bits_add(&r->failed, r->open[i].home);
+        sched_write_free(r->open[i].write);
+    }
+    r->n_open = 0;
+}
+
+static void request(struct requests *r, uint32_t home, struct pr_slice destination)
+{
+    const struct pr_row row = {r->kind, destination, .gone = true};
+    const struct write_wish wish = {.shard = home, .row = &row, .timeout_ms = WRITE_MS};
+    if (pr_bits_has(&r->failed, home))
+        return;
+    r->open[r->n_open].home = home;
+    r->open[r->n_open].write = sched_write_start(r->node->writes, &wish);
+    if (++r->n_open == WRITES_AT_ONCE)
+        collect(r);
+}
+
+static uint32_t home_of(const struct node *n, const char *destination)
+{
+    return pr_wire_gate_shard(pr_slice_str(destination), n->replicas.homes);
+}
+
+static void request_each(struct requests *r, const struct name_set *destinations)
+{
+    size_t it = 0;
+    for (const char *name; r->node->replicas.end > 0 && (name = pr_map_next(&destinations->map, &it, NULL)) != NULL;)
+        request(r, home_of(r->node, name), pr_slice_str(name));
+    collect(r);
+}
+
+static bool await_in_force(const struct requests *r)
+{
+    PR_BITS_EACH (home, &r->changed)
+        if (!sched_api_await_in_force(r->node, home, PUBLISHED_SILENCES, 0))
+            return false;
+    return pr_bits_empty(&r->failed);
+}
+
+/* This also reaches a gate that stands in for a home without a leader. NULL: all destinations. */
+static void probe_own_gates(struct node *n, const char *destination)
+{
+    struct bus_post *post = sched_bus_post_new(BUS_POST_FLUSH);
+    post->destination = destination == NULL ? NULL : pr_strdup(destination);
+    sched_bus_server_post(n->bus, post);
+}
+
+bool sched_backoffs_end_at_deliverers(struct node *n, const struct name_set *destinations)
+{
+    struct requests r = {.node = n, .kind = ROW_LIFT};
+    request_each(&r, destinations);
+    return await_in_force(&r);
+}
+
+bool sched_backoffs_end(struct node *n, const struct name_set *destinations)
+{
+    struct requests r = {.node = n, .kind = ROW_PROBE};
+    size_t it = 0;
+    request_each(&r, destinations);
+    for (const char *name; !pr_bits_empty(&r.failed) && (name = pr_map_next(&destinations->map, &it, NULL)) != NULL;)
+        if (pr_bits_has(&r.failed, home_of(n, name)))
+            probe_own_gates(n, name);
+    return await_in_force(&r);
+}
+
+bool sched_backoffs_end_here(struct node *n)
+{
+    struct requests r = {.node = n, .kind = ROW_PROBE};
+    for (uint32_t home = 0; home < n->replicas.homes; home++)
+        if (sched_api_holds(n, home))
+            request(&r, home, PR_SLICE_LIT(""));
+    collect(&r);
+    probe_own_gates(n, NULL);
+    return await_in_force(&r);
+}
