@@ -54,6 +54,10 @@ struct pr_slice pr_http_method(const struct pr_http_request *r)
 
 struct MHD_Connection *pr_http_connection(const struct pr_http_request *r) { return r->connection; }
 
+struct http_workers *pr_http_workers_of(const struct pr_http_request *r) { return r->workers; }
+
+uint64_t pr_http_charged_us(const struct pr_http_request *r) { return r->charged_us; }
+
 struct pr_slice pr_http_path(const struct pr_http_request *r)
 {
     return pr_buf_slice(&r->path);

@@ -56,6 +56,8 @@ struct pr_http_stream {
     bool (*next)(void *data, struct pr_buf *out);
     void (*free)(void *data);
     void *data;
+    /* May be NULL; needs workers. `next` then runs on a worker like that request's handler, and may use it and wait. */
+    const struct pr_http_request *request;
 };
 
 /* Takes a body piece by piece as it arrives, whatever its size; the handler is called at its end. `take` may wait, and the client

@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/list.h"
+#include "common/http/server.h"
 #include "common/sys/thread.h"
 
 enum { WAKE_MS = 200, BLOCK = 16 * 1024 };
@@ -29,6 +30,8 @@ struct stream {
     struct pr_http_stream s;
     struct pr_buf buf;
     size_t sent;
+    struct http_job job;
+    bool refilled, ended;
 };
 
 struct http_streams *pr_http_streams_new(struct http_workers *tenant_workers)
@@ -75,30 +78,46 @@ static bool start_thread(struct http_streams *all)
     return all->running;
 }
 
-static bool refill(struct stream *x)
+static uint64_t cost_us(const struct stream *x)
 {
-    struct http_workers *w = x->all->tenant_workers;
-    if (w == NULL || x->scope[0] == '\0')
-        return x->s.next(x->s.data, &x->buf);
-    if (!pr_http_workers_may_spend(w, pr_slice_str(x->scope)))
+    return pr_thread_time_us() + (x->s.request == NULL ? 0 : pr_http_charged_us(x->s.request));
+}
+
+static bool is_paced(const struct stream *x) { return x->all->tenant_workers != NULL && x->scope[0] != '\0'; }
+
+static void refill(struct http_job *job)
+{
+    struct stream *x = pr_container_of(job, struct stream, job);
+    uint64_t began_us = cost_us(x);
+    x->ended = job->late || (!job->refused && !x->s.next(x->s.data, &x->buf));
+    x->refilled = true;
+    if (is_paced(x))
+        pr_http_workers_spend(x->all->tenant_workers, job->tenant, cost_us(x) - began_us);
+}
+
+/* True: a worker has it, and the library will call again. */
+static bool start_refill(struct stream *x)
+{
+    pr_buf_clear(&x->buf);
+    x->sent = 0;
+    x->job = (struct http_job){.connection = x->connection, .run = refill, .tenant = pr_slice_str(x->scope)};
+    if (is_paced(x) && !pr_http_workers_may_spend(x->all->tenant_workers, x->job.tenant))
+        return false;
+    if (x->s.request != NULL && pr_http_workers_take(pr_http_workers_of(x->s.request), &x->job))
         return true;
-    uint64_t began_us = pr_thread_time_us();
-    bool more = x->s.next(x->s.data, &x->buf);
-    pr_http_workers_spend(w, pr_slice_str(x->scope), pr_thread_time_us() - began_us);
-    return more;
+    x->job.late = x->s.request != NULL;
+    refill(&x->job);
+    return false;
 }
 
 /* The library calls this whenever the connection can take more data. */
 static ssize_t on_read(void *data, uint64_t position, char *out, size_t max)
 {
     struct stream *x = data;
-    bool more = true;
     (void)position;
-    if (x->sent == x->buf.len) {
-        pr_buf_clear(&x->buf);
-        x->sent = 0;
-        more = refill(x);
-    }
+    if (x->sent == x->buf.len && !x->refilled && !x->ended && start_refill(x))
+        return 0;
+    x->refilled = false;
     size_t n = PR_MIN(max, x->buf.len - x->sent);
     if (n > 0) {
         memcpy(out, x->buf.ptr + x->sent, n);
@@ -106,7 +125,7 @@ static ssize_t on_read(void *data, uint64_t position, char *out, size_t max)
         return (ssize_t)n;
     }
     (void)pthread_mutex_lock(&x->all->lock);
-    bool wait = more && !x->all->stopping;
+    bool wait = !x->ended && !x->all->stopping;
     if (wait) {
         MHD_suspend_connection(x->connection);
         pr_list_push_back(&x->all->waiting, &x->link);

@@ -3,8 +3,19 @@
 
 #include "common/base/json.h"
 #include "common/json/tree.h"
-#include "scheduler/api/api.h"
+#include "scheduler/api/routes/routes.h"
 #include "scheduler/backup/backups.h"
+
+/* The leader of shard 0 makes the backups. Without one, any node may be making a rescue backup. */
+static bool ask_leader(struct node *n, const struct pr_http_request *req, struct pr_http_response *out)
+{
+    struct pr_http_response answer = {0};
+    sched_forward_to_leader(n, 0, req, &answer);
+    if (answer.status == 200)
+        pr_buf_add(&out->body, pr_buf_slice(&answer.body));
+    pr_buf_fini(&answer.body);
+    return answer.status == 200;
+}
 
 void sched_api_backups(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
@@ -12,11 +23,15 @@ void sched_api_backups(void *data, const struct pr_http_request *req, struct pr_
     struct backups *x = n->backups;
     const struct backup_state s = x == NULL ? (struct backup_state){0} : sched_backups_state(x);
     const struct backup_result *last = &s.last_requested;
-    (void)req;
+    const bool elsewhere = sched_operation_means_cluster(req) && !sched_api_holds(n, 0);
+    if (elsewhere && ask_leader(n, req, out))
+        return;
     pr_json(&out->body, J_OPEN_OBJECT(NULL), J_STR("node", n->node_id), J_BOOL("running", s.running),
             J_UINT("shards_done", s.progress.shards_done), J_UINT("shards", s.progress.shards),
             J_UINT("bytes", s.progress.bytes), J_OR_NULL(s.newest_s != 0, J_UINT("newest_ms", s.newest_s * 1000)),
             J_UINT("requests", s.requests));
+    if (elsewhere)
+        pr_json(&out->body, J_ARRAY("missing_shards", J_UINT(NULL, 0)));
     if (last->request != 0)
         pr_json(&out->body, J_OBJECT("last_requested", J_UINT("request", last->request), J_STR("name", last->name),
                                      J_UINT("bytes", last->bytes), J_STR("error", last->error)));

@@ -12,6 +12,7 @@
 #include "common/mail/routing_key.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/routes/routes.h"
 #include "scheduler/api/tenant_access.h"
 
 enum { BATCH = 500, SHOWN_RCPTS = 20, SHOWN_GROUPS = 16, KEEPALIVE_MS = 10000 };
@@ -535,12 +536,16 @@ static void follower_free(void *data)
 
 void sched_api_event_stream(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
-    struct follower *f = pr_new(struct follower);
     const char *after = pr_http_header(req, "Last-Event-ID");
+    out->content_type = "text/event-stream";
+    if (sched_operation_means_cluster(req)) {
+        out->stream = sched_survey_event_stream(data, req, after == NULL ? "" : after);
+        return;
+    }
+    struct follower *f = pr_new(struct follower);
     f->n = data;
     sched_api_pass_init(&f->pass, req);
     if (place_read(f->n, after == NULL ? "" : after, &f->place) != 0)
         (void)!place_read(f->n, "", &f->place);
-    out->content_type = "text/event-stream";
-    out->stream = (struct pr_http_stream){follower_next, follower_free, f};
+    out->stream = (struct pr_http_stream){follower_next, follower_free, f, NULL};
 }

@@ -83,9 +83,9 @@ static void request_each(struct requests *r, const struct name_set *destinations
 
 static bool await_in_force(const struct requests *r)
 {
-    PR_BITS_EACH (home, &r->changed)
-        if (!sched_api_await_in_force(r->node, home, PUBLISHED_SILENCES, 0))
-            return false;
+    PR_BITS_EACH(home, &r->changed)
+    if (!sched_api_await_in_force(r->node, home, PUBLISHED_SILENCES, 0))
+        return false;
     return pr_bits_empty(&r->failed);
 }
 

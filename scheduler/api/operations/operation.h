@@ -46,6 +46,7 @@ struct api_operation {
     bool early;                     /* it can be answered before the queue is open */
     bool lax;                       /* version 1 ignores unknown parameters */
     bool complete;                  /* the answer of version 1 is not limited to the node's shards */
+    bool one_node;                  /* in version 1, and with ?node=, its scope is API_NODE */
     const struct api_param *params; /* ended by one without a name; may be NULL */
     const struct merge *merge;
     void (*walk)(struct survey *s); /* whom to ask for what (survey.h); NULL: all nodes, once */

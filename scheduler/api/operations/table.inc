@@ -112,8 +112,8 @@ OP("listSenderFaults", "GET", "sender-faults", sched_api_faults, VIEWER, ANY, "F
 OP("pollEvents", "GET", "events", sched_api_events, VIEWER, SHARDS, "Message events since the previous request, from memory",
    .tenants = true, .merge = &sched_merge_events, .walk = sched_walk_events, .gives = "Events",
    PARAMS(TEXT("after", "`next` of the previous answer, or 0 for all; by default from now on")))
-OP("streamEvents", "GET", "events/stream", sched_api_event_stream, VIEWER, NODE, "This node's message events, as server-sent events",
-   .tenants = true, .lax = true, .gives = "text/event-stream")
+OP("streamEvents", "GET", "events/stream", sched_api_event_stream, VIEWER, ANY, "Message events, as server-sent events",
+   .one_node = true, .tenants = true, .lax = true, .gives = "text/event-stream")
 OP("readLog", "GET", "log", sched_api_log, VIEWER, ANY, "Read the event log, oldest first",
    .tenants = true, .early = true, .gives = "Log",
    PARAMS(OF_EVENTS, TEXT("position", "`oldest` (default), `now`, or `position` of the previous answer"), ROWS("limit", 10000, 1000),
@@ -233,7 +233,8 @@ OP("reloadConfig", "POST", "config", sched_api_config_reload, OPERATOR, NODES, "
    .early = true, .lax = true, .merge = &sched_merge_nodes, .takes = "Reason", .gives = "Reload", .merged = "Reloads")
 OP("listAudit", "GET", "audit", sched_api_audit_list, VIEWER, NODES, "Recent changes by operators, newest first",
    .early = true, .merge = &sched_merge_audit, .gives = "Audit")
-OP("getBackups", "GET", "backups", sched_api_backups, VIEWER, NODE, "Show the progress of the backups that this node makes", .gives = "Backups")
+OP("getBackups", "GET", "backups", sched_api_backups, VIEWER, ANY, "Show the progress of backups",
+   .one_node = true, .gives = "Backups")
 OP("startBackup", "POST", "backups", sched_api_backups_start, ADMIN, OWNER, "Start a backup to backup.to", .takes = "BackupStart",
    .gives = "BackupStarted")
 OP("changeBackup", "POST", "backup", sched_api_backup, ADMIN, NODE, "Create or release a backup of a local shard, for `postrider snapshot`",

@@ -14,7 +14,8 @@ struct asking {
     struct node *node;
     const struct pr_http_request *req;
     const struct pr_http_route *route;
-    struct pr_buf *unmerged; /* gets the parts; NULL: they are merged */
+    struct pr_slice method, target; /* empty: those of the request */
+    struct pr_buf *unmerged;        /* gets the parts; NULL: they are merged */
 };
 
 static void answer_here(const struct asking *s, const struct survey_node *node, struct forward *call)
@@ -67,6 +68,8 @@ static void ask(struct survey *s)
         if (s->nodes[i].due && !s->nodes[i].self)
             sched_forward_start(&calls[i], a->node, a->req,
                                 &(struct forward_wish){.node = pr_slice_str(s->nodes[i].name),
+                                                       .method = a->method,
+                                                       .target = a->target,
                                                        .last = true,
                                                        .wait_ms = wait_for(a, &s->nodes[i]),
                                                        .parameter = s->parameter,
@@ -99,7 +102,8 @@ static struct survey *prepare(struct asking *a)
     struct pr_config *config = sched_node_config(n);
     size_t members = map == NULL ? 0 : map->c.n;
     size_t listed = n->join != NULL && members == 0 && sched_operation_is_v2(a->route) ? config->cluster.n_listed : 0;
-    sched_survey_init(s, sched_operation_of(a->route), pr_http_target(a->req), members + listed + 1);
+    struct pr_slice target = a->target.len > 0 ? a->target : pr_http_target(a->req);
+    sched_survey_init(s, sched_operation_of(a->route), target, members + listed + 1);
     s->ask = ask;
     s->end = n->replicas.end;
     s->covered = sched_api_retired(n);
@@ -144,6 +148,15 @@ void sched_survey_answer(struct node *n, const struct pr_http_request *req, cons
         ask_owner(n, req, route, out);
         return;
     }
+    sched_survey_run(prepare(&a), out);
+    sched_survey_fini(&a.survey);
+}
+
+void sched_survey_get(struct node *n, const struct pr_http_request *req, struct pr_slice target,
+                      struct pr_http_response *out)
+{
+    struct asking a = {.node = n, .req = req, .method = PR_SLICE_LIT("GET"), .target = target};
+    a.route = &sched_node_routes[sched_operation_find(a.method, target) - sched_operations];
     sched_survey_run(prepare(&a), out);
     sched_survey_fini(&a.survey);
 }

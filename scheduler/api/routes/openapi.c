@@ -87,9 +87,10 @@ static json_t *operation(const struct document *d, const struct api_operation *o
 {
     static const char *const roles[] = {NULL, "viewer", "operator", "admin"};
     static const char *const scopes[] = {"node", "any", "owner", "nodes", "shards"};
+    const enum api_scope scope = op->one_node && !d->v2 ? API_NODE : op->scope;
     json_t *params = json_array(), *takes = json_object_get(d->schemas, op->takes != NULL ? op->takes : "AnyObject");
     json_t *o = json_pack("{s:s*, s:s, s:s*, s:s, s:b, s:b, s:o, s:o}", "operationId", op->id, "summary", op->summary,
-                          "x-role", roles[op->role], "x-scope", scopes[op->scope], "x-tenant", op->tenants, "x-content",
+                          "x-role", roles[op->role], "x-scope", scopes[scope], "x-tenant", op->tenants, "x-content",
                           op->content, "parameters", params, "responses", responses(d, op));
     if (op->self_service)
         (void)json_object_set_new(o, "x-self-service", json_true());
@@ -98,7 +99,7 @@ static json_t *operation(const struct document *d, const struct api_operation *o
             (void)json_array_append_new(params, parameter(d, p));
     if (op->role != API_OPEN)
         pr_tree_put(o, "security", json_pack("[{s:[]}]", "token"));
-    if (op->role != API_OPEN && (!d->v2 || op->scope == API_NODE) &&
+    if (op->role != API_OPEN && (!d->v2 || op->scope == API_NODE || op->one_node) &&
         !pr_slice_eq_str(pr_slice_str(op->gives), "text/event-stream"))
         (void)json_array_append_new(params, reference("parameters", PR_SLICE_LIT("node")));
     if (has_body)

@@ -21,3 +21,9 @@ const struct api_operation *sched_operation_of(const struct pr_http_route *route
 {
     return &sched_operations[route - sched_node_routes];
 }
+
+bool sched_operation_means_cluster(const struct pr_http_request *req)
+{
+    return pr_slice_starts(pr_http_path(req), PR_SLICE_LIT(API_V2)) && pr_http_query(req, "node") == NULL &&
+           sched_forward_hop(req) == PR_HTTP_DIRECT;
+}

@@ -109,9 +109,9 @@ struct admin_request {
     enum admin_action action;
     uint64_t *ids; /* RETRY to REQUEUE, WHERE, WAYS; owned */
     size_t n_ids;
-    char *destination; /* FLUSH: NULL for all; DESTINATIONS: a domain whose site is wanted, or NULL; owned */
-    char *by, *reason; /* SUSPEND, RETRY to REQUEUE: owned */
-    char *silence;     /* FORGET: key of one; NULL: all of `destination`; owned */
+    char *destination;   /* FLUSH: NULL for all; DESTINATIONS: a domain whose site is wanted, or NULL; owned */
+    char *by, *reason;   /* SUSPEND, RETRY to REQUEUE: owned */
+    char *silence;       /* FORGET: key of one; NULL: all of `destination`; owned */
     struct pr_slice *to; /* REDIRECT: addresses; in edit_arena */
     size_t n_to;
     struct readdress *readdress; /* REQUEUE: look-ups for all their addresses; owned */
