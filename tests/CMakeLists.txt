@@ -192,7 +192,9 @@ target_link_options(sim_cluster PRIVATE -Wl,--allow-multiple-definition) # the f
 add_test(NAME sim_cluster_crowd COMMAND sim_cluster --crowd)
 add_test(NAME sim_cluster_strict COMMAND sim_cluster --strict --seed 13) # a host refuses mail during an election
 add_test(NAME sim_cluster_bystander COMMAND sim_cluster --bystander)
-set_tests_properties(sim_cluster_crowd sim_cluster_strict sim_cluster_bystander PROPERTIES LABELS sim COST 100 TIMEOUT 600 ENVIRONMENT "${ubsan_env}")
+add_test(NAME sim_cluster_paces COMMAND sim_cluster --paces --seeds 12)
+set_tests_properties(sim_cluster_crowd sim_cluster_strict sim_cluster_bystander sim_cluster_paces
+    PROPERTIES LABELS sim COST 100 TIMEOUT 600 ENVIRONMENT "${ubsan_env}")
 set_property(TEST ${long_sims} sim_cluster_crowd sim_cluster_bystander APPEND PROPERTY LABELS long)
 set_property(TEST sim_cluster_crowd sim_cluster_bystander APPEND PROPERTY LABELS slow)
 if(NOT POSTRIDER_SANITIZE) # many sources: a receiver that punishes, one that slows down, and a limit for all

@@ -164,6 +164,7 @@ change "the loans of a silent shard never end" scheduler/core/quota_keeper.c 'b-
 change "a new keeper waits for a dead shard for ever" scheduler/core/quota_keeper.c 'return pr_mono_add(k->since, QUOTA_LOAN_MS);' 'return pr_mono_add(k->since, UINT32_MAX);' sim_quotas
 change "a new keeper forgets the loans of a shard that is no home" scheduler/core/quota_keeper.c 'b->missing || sched_bounds_none(&b->bounds)' 'true' sim_quotas
 change "a resumed domain sends beside its site" scheduler/shard/shard_parts.c '.suspended = sched_shard_is_suspended' '.suspended = NULL' sim_cluster --crowd
+change "a returned rate is lent again at once" scheduler/gate/gate_path.c 'rate == 0 || p->limit.rate_count == 0' 'true' sim_cluster --paces
 change "a new shard sends before it knows what is suspended" scheduler/shard/limits/shard_copies.c 'if (s->copies->holding)' 'if (false)' unit_scheduler_test_shard_copies
 change "a replica of shard 0 that lags ends a suspension" scheduler/shard/limits/shard_copies.c 'return z->applied >= s->copies->index;' 'return true;' unit_scheduler_test_shard_copies
 change "a late repeat of a write undoes a newer one" scheduler/shard/shard_writes.c 'if (m->serial < x->oldest)' 'if (false)' unit_scheduler_test_shard_copies

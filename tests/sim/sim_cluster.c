@@ -1,4 +1,4 @@
-/* sim_cluster [--crowd [--hours N] | --strict | --bystander [--trouble NAME]] [--seeds N] [--from N] [--seed N] [--mutate NAME] [--trace] [--verbose]
+/* sim_cluster [--crowd [--hours N] | --strict | --paces | --bystander [--trouble NAME]] [--seeds N] [--from N] [--seed N] [--mutate NAME] [--trace] [--verbose]
  *
  * The whole queue in virtual time: one to five scheduler nodes with their shards, deliverers, ingresses, senders and
  * destinations, all in this one thread; what is real and what is a model stands in cluster/world.h. Until the end of the
@@ -15,6 +15,7 @@
 
 #include "cluster/accidents.h"
 #include "cluster/bystander.h"
+#include "cluster/paces.h"
 #include "common/conf/load.h"
 #include "scheduler/state/metrics.h"
 #include "seeds.h"
@@ -83,6 +84,8 @@ static struct pr_config *make_config(struct world *w)
                       w->ledger->sinks[i].name, w->ledger->sinks[i].limit, (unsigned)between(w, 1, 20));
     if (w->plan.bystander)
         bystander_config(w, &text);
+    if (w->plan.pace != NULL)
+        paces_config(w, &text);
     if (pr_config_parse(pr_buf_slice(&text), "sim", &c, &errors) != 0) {
         struct pr_buf out = {0};
         pr_conf_errors_render(errors, &out);
@@ -101,7 +104,7 @@ static void name_proc(struct world *w, unsigned id, const char *what, unsigned i
     p->clock = (struct clock_of){.base_us = between(w, 0, 1000000) * 1000, .ppm = (int64_t)between(w, 0, 2000) - 1000};
 }
 
-enum kind { KIND_USUAL, KIND_CROWD, KIND_STRICT, KIND_BYSTANDER };
+enum kind { KIND_USUAL, KIND_CROWD, KIND_STRICT, KIND_BYSTANDER, KIND_PACES };
 
 static struct world *world_new(uint64_t seed, enum mutation mutation, bool tracing, enum kind kind, uint32_t rate)
 {
@@ -109,7 +112,8 @@ static struct world *world_new(uint64_t seed, enum mutation mutation, bool traci
     w->seed = seed;
     w->mutation = mutation;
     w->tracing = tracing;
-    w->options = kind == KIND_BYSTANDER ? "--bystander " : kind == KIND_STRICT ? "--strict " : kind == KIND_CROWD ? "--crowd " : "";
+    static const char *const options[] = {"", "--crowd ", "--strict ", "--bystander ", "--paces "};
+    w->options = options[kind];
     w->faults = true;
     pr_rng_init(&w->rng, seed);
     world_set(w);
@@ -122,6 +126,8 @@ static struct world *world_new(uint64_t seed, enum mutation mutation, bool traci
         plan_strict(w);
     else if (kind == KIND_BYSTANDER)
         bystander_plan(w);
+    else if (kind == KIND_PACES)
+        paces_plan(w);
     ledger_init(w);
     raft_init_world(w);
     w->config = make_config(w);
@@ -423,7 +429,7 @@ int main(int argc, char **argv)
 {
     uint64_t seeds = 0, from = 1, mutated_seeds = 0, hours = 0;
     enum mutation mutation = MUT_NONE;
-    bool verbose = false, tracing = false, crowd = false, strict = false, bystander = false;
+    bool verbose = false, tracing = false, crowd = false, strict = false, bystander = false, paces = false;
     const char *trouble = NULL;
     for (int i = 1; i < argc; i++) {
         const char *value = i + 1 < argc ? argv[i + 1] : NULL;
@@ -436,6 +442,8 @@ int main(int argc, char **argv)
             i++;
         } else if (strcmp(argv[i], "--strict") == 0) {
             strict = true;
+        } else if (strcmp(argv[i], "--paces") == 0) {
+            paces = true;
         } else if (strcmp(argv[i], "--bystander") == 0) {
             bystander = true;
         } else if (strcmp(argv[i], "--trouble") == 0) {
@@ -460,7 +468,7 @@ int main(int argc, char **argv)
             mutated_seeds = seeds_number(value);
             i++;
         } else {
-            fprintf(stderr, "usage: sim_cluster [--crowd [--hours N] | --strict | --bystander [--trouble NAME]] [--seeds N] [--from N] [--seed N] [--mutate NAME] [--mutations SEEDS] "
+            fprintf(stderr, "usage: sim_cluster [--crowd [--hours N] | --strict | --paces | --bystander [--trouble NAME]] [--seeds N] [--from N] [--seed N] [--mutate NAME] [--mutations SEEDS] "
                             "[--trace] [--verbose]\n");
             return 2;
         }
@@ -469,7 +477,12 @@ int main(int argc, char **argv)
         seeds = !bystander ? 200 : trouble == NULL ? n_troubles : 1;
     for (uint64_t s = from; bystander && s < from + seeds; s++)
         run_bystander(s, trouble, tracing, verbose);
-    if (bystander)
+    for (uint64_t s = from; paces && s < from + seeds; s++) {
+        struct world *w = world_new(s, MUT_NONE, tracing, KIND_PACES, 0);
+        paces_run(w);
+        world_free(w);
+    }
+    if (bystander || paces)
         return 0;
     if (strict) {
         run_strict(from, tracing);

@@ -84,7 +84,7 @@ def test_rate(box, mx):
     began = time.time()
     submit_many(box, "slowly.example", 30)
     dots = sorted(t.dot - began for t in s.wait(n=30, timeout=15))
-    # A burst of one second's worth, then the rate. Delays can bunch messages, so sim_cluster_crowd checks the other windows.
+    # A burst of one second's worth, then the rate. Delays can bunch messages, so sim_cluster_paces checks the other windows.
     assert all(i <= 5 + 5 * dot for i, dot in enumerate(dots)), dots
 
 

@@ -458,6 +458,8 @@ void lane_start(struct world *w, unsigned index)
     l->boot = w->us / 1000 << 20 | pr_rng_next(&w->rng) >> 44 | 1;
     o.seed = pr_rng_next(&w->rng);
     o.jobs_max = 200;
+    if (w->plan.pace != NULL)
+        o.idle_ms = w->config->delivery.idle_timeout_ms;
     l->core = dlv_lane_new(&o, now_of(l));
     l->next_conn += 1;
     l->quiet = (struct dlv_quiet){.items = {{0}}};

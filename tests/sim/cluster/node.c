@@ -181,19 +181,34 @@ void node_read_stops(struct world *w, unsigned index)
     sched_stop_book_set(n->stops, &l, 0);
 }
 
-void nodes_suspend(struct world *w, const char *destination, bool suspend)
+static void ask_home(struct world *w, enum admin_action action, const char *destination, const char *limits,
+                     uint64_t for_ms)
 {
     uint32_t home = pr_wire_gate_shard(pr_slice_str(destination), w->plan.shards);
     for (unsigned i = 0; i < w->plan.nodes; i++) {
         struct proc *before = dlv_client_enter(w->nodes[i]->proc);
-        struct admin_request *r = sched_admin_request_new(suspend ? ADMIN_SUSPEND : ADMIN_RESUME);
+        struct admin_request *r = sched_admin_request_new(action);
         r->destination = pr_strdup(destination);
-        r->suspension = (struct admin_suspension){.scope = SUSPENSION_DESTINATION, .for_ms = UINT64_MAX};
+        r->suspension = (struct admin_suspension){.scope = SUSPENSION_DESTINATION, .for_ms = for_ms};
+        if (limits != NULL) {
+            r->suspension.of = SUSPENSION_OF_LIMITS;
+            r->suspension.limits = pr_strdup(limits);
+        }
         if (sched_admin_request_start(w->nodes[i]->shards[home], r) != 0)
             broken("node %u takes no request", i);
         sched_admin_request_unref(r);
         leave(before);
     }
+}
+
+void nodes_suspend(struct world *w, const char *destination, bool suspend)
+{
+    ask_home(w, suspend ? ADMIN_SUSPEND : ADMIN_RESUME, destination, NULL, UINT64_MAX);
+}
+
+void nodes_override(struct world *w, const char *destination, const char *limits, uint64_t for_ms)
+{
+    ask_home(w, ADMIN_SUSPEND, destination, limits, for_ms);
 }
 
 void nodes_list(struct world *w)

@@ -95,6 +95,7 @@ struct plan {
     unsigned sinks;   /* number that get mail */
     bool crowd;       /* much mail, one recipient each, and all sinks are fast */
     uint32_t rate;    /* messages a second that a sink may get; 0: any number */
+    const struct pace *pace; /* one domain with a low rate: paces.h; or NULL */
     bool strict;      /* some sinks have quotas that nobody knows: strict.c */
     bool bystander;   /* steady mail with every feature on, and one thing is bad: bystander.c */
 };
@@ -294,6 +295,7 @@ void node_free(struct world *w, unsigned index);
 void node_start(struct world *w, unsigned index);
 void node_read_stops(struct world *w, unsigned index); /* what a real node does once a second */
 void nodes_suspend(struct world *w, const char *destination, bool suspend);
+void nodes_override(struct world *w, const char *destination, const char *limits, uint64_t for_ms);
 void node_crash(struct world *w, unsigned index);
 struct shard *node_shard(struct world *w, unsigned node, uint32_t shard); /* NULL when down */
 
