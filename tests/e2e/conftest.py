@@ -16,7 +16,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 # Each worker reads all tests, and rewriting their assertions takes seconds. The result is kept, outside of the sources.
 sys.pycache_prefix, sys.dont_write_bytecode = os.path.abspath(sys.path[0] + "/../../build/pycache"), False
 
-from harness import clock, lists, wait  # noqa: E402
+from harness import clock, elections, lists, wait  # noqa: E402
 from harness.box import BIN, Box, program  # noqa: E402
 from harness.shared_queue import SharedQueue  # noqa: E402
 
@@ -106,6 +106,7 @@ def pytest_runtest_protocol(item, nextitem):
         raise DeadlineExceeded(f"{item.nodeid} took longer than {seconds} s")
 
     os.environ["POSTRIDER_SMALL_SEGMENTS"] = "0" if lists.names("full_segments", item.nodeid) else "1"
+    elections.prevented_by_default = not (item.get_closest_marker("slow") or item.get_closest_marker("soak"))
     old = signal.signal(signal.SIGALRM, expired)
     signal.alarm(seconds)
     yield

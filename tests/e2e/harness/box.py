@@ -103,11 +103,14 @@ class Process:
         if self.netns:
             enter(self.netns)
 
+    def environment(self):
+        return sanitizer_env(self.directory, self.name, self.seed)
+
     def start(self):
         self.killed = False
         with open(self.log.path, "ab") as out:
             self.popen = subprocess.Popen(self.argv, stdin=subprocess.DEVNULL, stdout=out, stderr=out, cwd=self.directory,
-                                          env=sanitizer_env(self.directory, self.name, self.seed), preexec_fn=self.prepare)
+                                          env=self.environment(), preexec_fn=self.prepare)
 
     @property
     def pid(self):

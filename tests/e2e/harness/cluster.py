@@ -3,11 +3,32 @@ import os
 import shutil
 import signal
 
+from . import elections
 from .admin import Admin, ApiError
 from .box import Box, Process, merge, program, root_option, save_yaml
 from .cli import Cli
 from .ports import free_port
 from .wait import wait_until
+
+
+class Scheduler(Process):
+    """Once the test has ended or frozen one, its cluster has elections again."""
+
+    def environment(self):
+        return super().environment() | self.elections.environment()
+
+    def signal(self, number):
+        if number != signal.SIGHUP:
+            self.elections.allow()
+        super().signal(number)
+
+    def kill(self):
+        self.elections.allow()
+        super().kill()
+
+    def stop(self, timeout=40):
+        self.elections.allow()
+        return super().stop(timeout)
 
 
 class Cluster(Box):
@@ -18,6 +39,7 @@ class Cluster(Box):
         super().__init__(name, config)
         self.keys, self.network, self.disks = keys, network, disks or {}
         del self.processes["scheduler"]
+        self.elections = elections.Elections(self.dir)
         self.listed = []
         self.nodes = {}
         for _ in range(size):
@@ -41,8 +63,8 @@ class Cluster(Box):
             node["key"] = self.new_key("scheduler", name, name)[0]
         if listed:
             self.listed.append(node)
-        p = Process(name, [program("postrider-scheduler"), "-c", self.config_of(name)] + root_option(), self.dir)
-        p.node = node
+        p = Scheduler(name, [program("postrider-scheduler"), "-c", self.config_of(name)] + root_option(), self.dir)
+        p.node, p.elections = node, self.elections
         p.netns = self.network.path(name) if self.network else None
         self.nodes[name] = self.processes[name] = p
         return name
@@ -106,6 +128,8 @@ class Cluster(Box):
             self.processes[role].start()
         self.wait_ready(roles)
         if whole:  # or leaders would change in the middle of the test
+            if elections.prevented_by_default and not self.network and not self.disks:
+                self.elections.prevent()
             self.wait_spread(advance=True)
         return self
 

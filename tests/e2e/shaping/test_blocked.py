@@ -29,7 +29,7 @@ def box(request):
     b.prompt = ("127.0.0.1", free_port())
     relay = f"[127.0.7.1]:{b.smtp_port}"
     b.relay = b.new_sink(host="127.0.7.1")
-    b.processes["scheduler"].seed = 1  # with it, neither shard draws out2 for any message of this file
+    b.processes["scheduler"].seed = 1  # with it, neither shard draws out2 for its first 100 messages
     b.start(config={
         "queue": {"retry": ["5m"], "delay_warning": "0s"},
         "ingress": {"listeners": [{"name": "main", "address": f"127.0.0.1:{b.listen_port}", "class": "bulk"},
