@@ -1,4 +1,4 @@
-"""Walks the table of operations: version 2 gives the same result on a single node and through each of five, or says what is missing."""
+"""Walks the table of operations: version 2 has the same result and effect on one node and through each of five, or says what is missing."""
 
 import itertools
 import json
@@ -10,6 +10,7 @@ import jsonschema
 import pytest
 import yaml
 
+from harness.backoffs import KINDS, REPLIES, backoffs, block
 from harness.box import Box, save_yaml
 from harness.browser import Browser, chromium
 from harness.cli import Cli
@@ -27,6 +28,7 @@ CONFIG = {
     "statistics": {"enabled": True, "sample_data": True},
     "suppression": {"enabled": True},
     "customers": {"webhooks": {"allowed_networks": ["127.0.0.0/8"]}},
+    "replies": REPLIES,
     "sources": [{"name": "out", "ipv4": "127.0.9.1"}],
     "delivery": {"tls_reports": {"from": "tls@src.example"}},
     "ingress": {"rates": [{"limit": "messages", "by": "sender", "rate": "1000/d"}]},
@@ -60,6 +62,19 @@ VIEWS = {
     "moveConsumer": lambda a: a["skipped"],
     "listScrapeTargets": lambda a: isinstance(a, list),
     "getOpenApi": lambda a: json.dumps(a),
+}
+# The lists that show the state, each with the operations that may change it.
+STATE = {
+    "messages": "actOnMessages|flushQueue|changeSuspension",
+    "silences": "actOnMessages|flushQueue|clearBackoffs",
+    "suspensions": "changeSuspension",
+    "overrides": "changeOverride",
+    "rates": "resetRate",
+    "suppressions": "changeSuppressions",
+    "tenants": ".*Tenant",
+    "domains": ".*Domain.*",
+    "credentials": ".*Credential",
+    "webhooks": ".*Webhook",
 }
 CLUSTER_ONLY = {
     "getCluster": None,
@@ -111,6 +126,22 @@ def changes(i):
     }
 
 
+def unblockings(i):
+    """By a blocked recipient: the change for it, whether that ends its back-off, and who gets the message."""
+    rows = {}
+    for kind, verb in itertools.product(KINDS, ("retry", "requeue", "flush", "forget", "redirect", "hold")):
+        domain = f"{verb}-{kind}{i}.example"
+        rcpt, other = f"{kind}@{domain}", f"new-{kind}{i}@dest.example"
+        action = {"action": verb, "filter": {"domain": domain}}
+        rows[rcpt] = {
+            "flush": ("flushQueue", {"destination": domain}, True, [rcpt]),
+            "forget": ("clearBackoffs", {"action": verb, "destination": domain}, True, []),
+            "redirect": ("actOnMessages", {**action, "to": [other]}, False, [other]),
+            "hold": ("actOnMessages", action, False, []),
+        }.get(verb, ("actOnMessages", action, True, [rcpt]))
+    return rows
+
+
 def comparable(value):
     if isinstance(value, str):
         return re.sub(r"master key \w{16}", "master key", value)
@@ -141,7 +172,7 @@ class Site:
         path = path.format(
             id=self.ids and self.ids[-1], name="d4.example", tenant=t, label="default", domain=f"{t}.example", credential=f"{t}/default"
         )
-        admin = self.admins[turn]
+        admin = self.admins[turn % 5]
         admin.timeout = 90  # keys are generated at low priority
         text = None if body is None else json.dumps(body)
         status, said, headers = admin.request(method, f"{path}?{READS.get(name, '')}", text, {"Content-Type": "application/json"})
@@ -162,6 +193,14 @@ class Site:
 
         return wait_until(answered, 30, name, poll=0.2)
 
+    def state(self, turn):
+        lists = {what: self.admins[turn % 5].get(f"/api/v2/{what}", limit=1000 if what == "messages" else None)[what] for what in STATE}
+        lists["rates"] = [r["who"] for r in lists["rates"]]
+        return {what: comparable(rows) for what, rows in lists.items()}
+
+    def arrived(self):
+        return sorted(rcpt for t in self.box.sink.all() for rcpt in t.rcpts)
+
     def send(self):
         """A campaign goes to several destinations, and each destination gets another amount."""
         with self.box.smtp() as client:
@@ -179,6 +218,7 @@ def sites():
         cluster.start()
         Cli(cluster).ok("wait", "quorum-plus-one")
         wait_until(lambda: not any(s["moving"] for s in cluster.newest()["shards"]), 60, "the replicas are in place")
+        cluster.elections.prevent()
         cluster.wait_spread()
         one, five = Site(box, [box.api] * 5), Site(cluster, [cluster.admin(name) for name in cluster.nodes])
         for turn in TURNS:
@@ -195,13 +235,16 @@ def sites():
 
 
 def reads(site):
-    return [name for name, (method, _, o) in site.table.items() if method == "GET" and o["x-scope"] != "node" and name not in CLUSTER_ONLY]
+    apart = {*CLUSTER_ONLY, "streamEvents"}  # test_owners.py follows the stream
+    return [name for name, (method, _, o) in site.table.items() if method == "GET" and o["x-scope"] != "node" and name not in apart]
 
 
 def test_no_operation_is_left_out(sites):
     one, _ = sites
     of_one_node = {name for name, (_, _, o) in one.table.items() if o["x-scope"] == "node"}
-    assert {*reads(one), *creations(0), *changes(0), *CLUSTER_ONLY, *of_one_node} == set(one.table)
+    assert {*reads(one), *creations(0), *changes(0), *CLUSTER_ONLY, *of_one_node, "streamEvents"} == set(one.table)
+    by_nature = {"changeBackup", "readBackup", "listInbox", "getInboxMessage"}
+    assert {name for name in of_one_node if one.table[name][1].startswith("/api/")} == by_nature
 
 
 def test_reads(sites):
@@ -317,19 +360,52 @@ def test_version_1_still_adds_up(sites):
         assert ("one.example" in str(admin.get("/api/v2/suspensions"))) == (action == "suspend")
 
 
+class Walk:
+    """Makes each change at both sites, and reads its effects through another node."""
+
+    def __init__(self, sites):
+        self.sites, self.arrived = sites, []
+        self.state, self.backoffs = sites[0].state(0), backoffs(sites[0].admins[0])
+
+    def change(self, turn, name, body, ends=(), arrives=()):
+        one, five = self.sites
+        expected = one.result(turn, name, body)
+        assert (expected[0] < 300 or name in ("changeMasterKeys", "startBackup")) and five.result(turn, name, body) == expected, name
+        self.backoffs -= set(ends)
+        self.arrived = sorted([*self.arrived, *arrives])
+        for site in self.sites:
+            assert backoffs(site.admins[(turn + 1) % 5]) == self.backoffs, (name, body)
+            for rcpt in arrives:
+                site.box.sink.one(rcpt)
+                wait_until(lambda box=site.box, rcpt=rcpt: not box.messages(recipient=rcpt))
+            assert site.arrived() == self.arrived, (name, body)
+        before, self.state = self.state, one.state(turn)
+        wait_until(lambda: all(five.state(turn + 1)[what] == self.state[what] for what in STATE if re.fullmatch(STATE[what], name)))
+        for what, found in five.state(turn + 1).items():
+            assert found == self.state[what], (name, body, what)
+            assert found == before[what] or re.fullmatch(STATE[what], name), (name, body, what)
+
+
 def test_changes(sites):
-    one, five = sites
-    position = five.admins[0].get("/api/v2/events")["next"]
+    five = sites[1]
+    for site in sites:
+        block(site.box, {rcpt: "blocked" for turn in TURNS for rcpt in unblockings(turn)})
+    walk, position = Walk(sites), five.admins[0].get("/api/v2/events")["next"]
     for turn in TURNS:
-        for name, body in changes(turn).items():
-            expected = one.result(turn, name, body)
-            assert (expected[0] < 300 or name in ("changeMasterKeys", "startBackup")) and five.result(turn, name, body) == expected, name
+        for name, body in creations(turn + 5).items():
+            walk.change(turn + 5, name, body)
+        for rcpt, (name, body, ends, arrives) in unblockings(turn).items():
+            walk.change(turn, name, body, [rcpt.partition("@")[2]] if ends else [], arrives)
         for name, body in CLUSTER_ONLY.items():
             assert five.result(turn, name, body) == five.result(0, name, body), name
-    assert not five.box.messages()
+        for name, body in changes(turn).items():
+            walk.change(turn, name, body)
     page = five.admins[1].get("/api/v2/events", after=position)
     assert sorted(e["id"] for e in page["events"] if e["event"] == "gone") == sorted(five.ids)
     assert five.admins[2].get("/api/v2/events", after=page["next"])["events"] == []
+    walk.change(0, "actOnMessages", {"action": "delete", "filter": {"campaign": "blocked"}})
+    walk.change(1, "flushQueue", {}, [name for name in walk.backoffs if "-source" in name])
+    assert not five.box.messages()
 
 
 def test_the_largest_destination_is_small_on_most_nodes(sites):
