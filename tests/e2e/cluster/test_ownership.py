@@ -186,7 +186,7 @@ def test_leftover_cname_records_prove_nothing(box):
     assert target() == published
     api.change("domains", name, tenant="next", move=True)
     assert target() != published
-    api.delete("domains", name)
+    api.delete("domains", name, tenant="next")
     api.delete("tenants", "shop", cascade="true")
     wait_until(lambda: not api.list("tenants", state="deleted"))
     api.add_tenant("shop")

@@ -27,7 +27,8 @@ def c():
     try:
         c.http_port = free_port()
         listener = {"name": "main", "address": f"127.0.0.1:{c.listen_port}", "auth": "optional", "auth_in_clear": True}
-        c.start(config={"ingress": {"threads": 2, "listeners": [listener], "http": {"address": f"127.0.0.1:{c.http_port}"}}})
+        c.start(config={"ingress": {"threads": 2, "listeners": [listener], "http": {"address": f"127.0.0.1:{c.http_port}"}},
+                        "customers": {"purge_deleted": "on_reuse"}})
         c.sink.rules["rcpt"] = lambda _, to: "450 4.2.2 full" if to.startswith("kept") else None
         c.customers = Customers(c)
         yield c
