@@ -255,7 +255,8 @@ def test_a_tenant_changes_what_is_its_own(c):
 
 def open_stream(c, node, secret):
     connection = c.admin(node).connection()
-    connection.request("GET", "/api/v1/events/stream", headers={"Authorization": f"Bearer {secret}", "Last-Event-ID": "0"})
+    version = 1 if node == "queue-1" else 2
+    connection.request("GET", f"/api/v{version}/events/stream", headers={"Authorization": f"Bearer {secret}", "Last-Event-ID": "0"})
     return connection, connection.getresponse()
 
 

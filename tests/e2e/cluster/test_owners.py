@@ -10,6 +10,7 @@ import pytest
 from harness.backoffs import KINDS, REPLIES, backoffs, block
 from harness.cli import Cli
 from harness.cluster import Cluster
+from harness.queue_ids import shard_of
 from harness.wait import stays
 
 CONFIG = {"queue": {"shards": 3, "retry": ["1h"]}, "replies": REPLIES, "limits": [{"destination": "mx:*", "connections": 5}]}
@@ -37,9 +38,12 @@ def test_a_backoff_ends_at_its_gate(c, verb):
 
 
 def test_many_domains_do_not_mean_all(c):
+    block(c, {f"source@spring{i}.example": "spring" for i in range(6)})
     rcpts = [f"u@many{i}.example" for i in range(150)]
     c.api.post("/api/v2/suspensions", {"action": "suspend", "campaign": "spring"})
-    c.submit(rcpts, b"X-Campaign: spring\r\n\r\nHello\r\n")
+    shards = set()
+    while len(shards) < 3:
+        shards.add(shard_of(c.submit(rcpts, b"X-Campaign: spring\r\n\r\nHello\r\n")))
     Cli(c).ok("msg", "retry", "--campaign", "spring", "--yes")
     assert backoffs(c.api) == c.unrelated
 
