@@ -140,11 +140,10 @@ static void on_sighup(uv_signal_t *s, int signum)
 
 static void on_sigurg(uv_signal_t *s, int signum)
 {
-    struct pr_daemon *d = s->data;
+    struct pr_wait none = pr_wait_begin(0);
     (void)signum;
-    if (d->ops->flush != NULL && !d->stopping && !d->stopped)
-        d->ops->flush(d->data);
-    pr_logfd_flush(d->log);
+    (void)pr_daemon_flush(s->data, &none);
+    pr_wait_fini(&none);
 }
 
 static void begin_stop(struct pr_daemon *d)
@@ -192,12 +191,13 @@ static void on_close_wait(uv_timer_t *t)
     uv_stop(&d->loop);
 }
 
-static void run_loop(struct pr_daemon *d)
+static void run_loop(struct pr_daemon *d, struct flush_socket *flush)
 {
     d->running = true;
     if (!d->stopped)
         uv_run(&d->loop, UV_RUN_DEFAULT);
     d->running = false;
+    pr_daemon_flush_close(flush);
     pr_reload_close(&d->reload);
     pr_filewatch_stop(d->watch);
     d->watch = NULL;
@@ -255,6 +255,7 @@ static int run(struct pr_daemon *d)
     pr_resources_init(&d->resources, d->config, d->ops->reader, d->seat != NULL, d->log);
     pr_resources_watch(&d->resources, &d->loop);
     d->config->budget = d->resources.budget;
+    struct flush_socket *flush = pr_daemon_flush_connect(d);
     if (d->ops->start(d, d->data) != 0) {
         d->stopped = true;
         d->exit_code = EXIT_FAILURE;
@@ -265,7 +266,7 @@ static int run(struct pr_daemon *d)
         else
             pr_seat_started(d->seat);
     }
-    run_loop(d);
+    run_loop(d, flush);
     pr_info(d->log, "stopped", PR_I("exit_code", d->exit_code));
     return d->exit_code;
 }
@@ -322,6 +323,8 @@ struct pr_config *pr_daemon_config(struct pr_daemon *d)
 struct pr_bus_hub *pr_daemon_hub(const struct pr_daemon *d) { return pr_seat_hub(d->seat); }
 
 bool pr_daemon_memory_low(const struct pr_daemon *d) { return d->resources.memory_low; }
+
+uint64_t pr_daemon_reloads(const struct pr_daemon *d) { return d->reloads; }
 
 uint64_t pr_daemon_reload_failures(const struct pr_daemon *d)
 {

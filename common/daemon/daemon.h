@@ -10,6 +10,7 @@
 #include "common/base/buf.h"
 #include "common/base/log.h"
 #include "common/conf/parse/lost.h"
+#include "common/sys/wait.h"
 
 struct pr_daemon;
 struct pr_seat;
@@ -26,8 +27,10 @@ struct pr_daemon_ops {
     void (*stop)(struct pr_daemon *d, void *data);
     /* Settings that need a restart keep their values at a reload, unless this says otherwise (running.h). May be NULL. */
     bool (*unused)(void *data, const char *path);
-    /* SIGURG: start to write what waits for a batch. May be NULL. */
-    void (*flush)(void *data);
+    /* Waits until its threads have handled what was posted to them. May be NULL. */
+    void (*await_threads)(void *data, struct pr_wait *wait);
+    /* SIGURG: commits what waits for a batch. Returns the number of commits so far. May be NULL. */
+    uint64_t (*flush)(void *data, struct pr_wait *wait);
 };
 
 /* Runs until stopped; returns the exit code. Parses -c/--config FILE, --check, --version, --help. Refuses to run as root
@@ -44,6 +47,8 @@ const char *pr_daemon_config_file(const struct pr_daemon *d);
 struct pr_log *pr_daemon_log(struct pr_daemon *d);
 /* True while the process has nearly reached its memory budget. */
 bool pr_daemon_memory_low(const struct pr_daemon *d);
+/* Number of reloads that all threads have applied. Any thread. */
+uint64_t pr_daemon_reloads(const struct pr_daemon *d);
 /* Number of reloads that found an error in the configuration and changed nothing: for metrics. Any thread. */
 uint64_t pr_daemon_reload_failures(const struct pr_daemon *d);
 /* Reloads as on SIGHUP and waits for the result; do not call it on the main loop. Appends a JSON object: "ok", "file",
@@ -64,6 +69,8 @@ PR_MUST_USE int pr_worker_start(const struct pr_worker_ops *ops, void *data, con
 /* Any thread. Items posted before pr_worker_stop are all passed to ops->post before ops->stop is called. Later ones are
  * refused with PR_ECLOSED, and the caller keeps them. */
 PR_MUST_USE int pr_worker_post(struct pr_worker *w, void *item);
+/* Waits until the thread has handled all items and input that it has now. Any other thread. */
+void pr_worker_await(struct pr_worker *w, struct pr_wait *wait);
 /* True if the thread's loop has turned within the last max_age_ms: for /livez. Any thread. */
 bool pr_worker_alive(const struct pr_worker *w, uint64_t max_age_ms);
 /* pr_worker_stop asks the thread to stop (any thread). pr_worker_join waits for its end and frees it (not on the worker itself). */

@@ -10,7 +10,7 @@
 #include "common/daemon/notify.h"
 #include "common/net/bus/keys.h"
 
-enum { FILES_POLL_MS = 60000, FILES_REST_MS = 1000 };
+enum { FILES_POLL_MS = 60000, FILES_REST_MS = 1000, APPLY_MS = 5000 };
 
 static void print_messages(const struct pr_conf_errors *e)
 {
@@ -227,6 +227,19 @@ static int until_restart(struct pr_daemon *d, struct pr_config **now)
     return 0;
 }
 
+static void confirm_reload(struct pr_daemon *d, struct pr_buf *outcome)
+{
+    struct pr_wait wait = pr_wait_begin(APPLY_MS);
+    if (d->ops->await_threads != NULL)
+        d->ops->await_threads(d->data, &wait);
+    if (wait.missing.len > 0)
+        pr_warn(d->log, "config_unconfirmed", PR_SL("by", pr_buf_slice(&wait.missing)));
+    pr_json(outcome, J_SLICE_IF("unconfirmed", pr_buf_slice(&wait.missing)));
+    pr_wait_fini(&wait);
+    d->reloads++;
+    pr_info(d->log, "config_reloaded");
+}
+
 void pr_daemon_reload_now(struct pr_daemon *d)
 {
     struct pr_config *now = NULL;
@@ -258,7 +271,7 @@ void pr_daemon_reload_now(struct pr_daemon *d)
         d->config = rc == 0 ? now : d->config;
         if (rc == 0) {
             pr_daemon_tell_lost(d, now);
-            pr_info(d->log, "config_reloaded");
+            confirm_reload(d, &outcome);
         } else {
             pr_error(d->log, "config_reload_failed",
                      PR_S("error", "a file that it names cannot be used: the previous configuration stays in use"));

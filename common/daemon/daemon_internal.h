@@ -30,6 +30,7 @@ struct pr_daemon {
     bool running, stopping, stopped, gave_up;
     int exit_code;
     uint64_t reload_failures; /* atomic */
+    _Atomic uint64_t reloads;
     struct pr_reload reload;
     struct pr_resources resources;
 };
@@ -39,5 +40,11 @@ enum pr_log_level pr_daemon_level_of(const struct pr_config *c);
 enum pr_log_format pr_daemon_format_of(const struct pr_config *c);
 void pr_daemon_tell_lost(const struct pr_daemon *d, const struct pr_config *c);
 void pr_daemon_reload_now(struct pr_daemon *d);
+
+/* daemon_flush.c. Returns a number that grows with each log line and commit. */
+uint64_t pr_daemon_flush(struct pr_daemon *d, struct pr_wait *wait);
+/* NULL: nobody will ask. */
+struct flush_socket *pr_daemon_flush_connect(struct pr_daemon *d);
+void pr_daemon_flush_close(struct flush_socket *s);
 
 #endif

@@ -287,13 +287,16 @@ void pr_logfd_configure(struct pr_log *log, enum pr_log_level level, enum pr_log
     pthread_mutex_unlock(&l->lock);
 }
 
-void pr_logfd_flush(struct pr_log *log)
+uint64_t pr_logfd_flush(struct pr_log *log)
 {
     struct logfd *l = (struct logfd *)(void *)log;
     pthread_mutex_lock(&l->lock);
     l->urgent = l->pending.len > 0;
     pthread_cond_signal(&l->wake);
+    uint64_t taken = l->taken;
+    wait_written(l, taken);
     pthread_mutex_unlock(&l->lock);
+    return taken;
 }
 
 void pr_logfd_end(struct pr_log *log)

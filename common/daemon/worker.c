@@ -42,6 +42,8 @@ struct pr_worker {
     pthread_cond_t started_cond;
     struct inbox inbox;
     bool started, closed; /* under lock */
+    uint64_t asked;       /* under lock: see pr_worker_await */
+    _Atomic uint64_t answered;
     int start_rc;
 
     struct inbox batch; /* used by the thread only */
@@ -78,10 +80,12 @@ static void on_event(uv_poll_t *p, int status, int events)
     w->inbox = w->batch;
     w->inbox.n = 0;
     bool closed = w->closed;
+    uint64_t asked = w->asked;
     pthread_mutex_unlock(&w->lock);
     w->batch = taken;
     for (size_t i = 0; i < w->batch.n; i++)
         w->ops.post(w, w->batch.items[i], w->data);
+    w->answered = asked;
     /* Nothing can be posted after `closed` was set, so this batch was the last one. */
     if (closed && !w->stop_called)
         begin_stop(w);
@@ -225,6 +229,26 @@ int pr_worker_post(struct pr_worker *w, void *item)
     else
         pthread_mutex_unlock(&w->lock);
     return 0;
+}
+
+/* Returns 0 once the thread is stopping. */
+static uint64_t ask(struct pr_worker *w)
+{
+    pthread_mutex_lock(&w->lock);
+    uint64_t question = w->closed ? 0 : ++w->asked;
+    unlock_and_wake(w);
+    return question;
+}
+
+/* The second answer comes in a later turn of the loop, so the first turn has sent its output. */
+void pr_worker_await(struct pr_worker *w, struct pr_wait *wait)
+{
+    for (unsigned i = 0; i < 2; i++) {
+        uint64_t question = ask(w);
+        while (w->answered < question)
+            if (!pr_wait_for(wait, "thread %s", w->name))
+                return;
+    }
 }
 
 bool pr_worker_alive(const struct pr_worker *w, uint64_t max_age_ms)

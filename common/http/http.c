@@ -14,6 +14,7 @@
 #include <sys/socket.h>
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/http/route.h"
 #include "common/http/server.h"
 #include "common/http/streams.h"
@@ -33,6 +34,8 @@ struct pr_http_request {
     const struct pr_http_route *route;
     struct pr_http_response out; /* set by a worker until it is sent */
     struct pr_http_response refusal; /* sent instead, if it has a status */
+    const char *list_name;           /* see pr_http_add_items */
+    struct pr_buf list;
     struct MHD_Connection *connection;
     struct pr_slice method;
     struct pr_buf target, raw_path, path, tail, body, scope;
@@ -92,6 +95,31 @@ void pr_http_relay_refusal(const struct pr_http_request *r, struct pr_slice body
     ours->retry_after_s = retry_after_s;
     pr_buf_clear(&ours->body);
     pr_buf_add(&ours->body, body);
+}
+
+static bool has_item(struct pr_slice list, struct pr_slice item)
+{
+    while (list.len > 0)
+        if (pr_slice_eq(pr_slice_trim(pr_slice_cut(list, ',', &list)), item))
+            return true;
+    return false;
+}
+
+void pr_http_add_items(const struct pr_http_request *r, const char *name, struct pr_slice items)
+{
+    enum { LIST_BYTES = 700 }; /* proxies refuse long headers */
+    struct pr_http_request *ours = (struct pr_http_request *)(uintptr_t)r;
+    while (items.len > 0) {
+        struct pr_slice item = pr_slice_trim(pr_slice_cut(items, ',', &items));
+        item = r->list.len > LIST_BYTES ? PR_SLICE_LIT("others") : item;
+        if (has_item(pr_buf_slice(&r->list), item))
+            continue;
+        pr_buf_str(&ours->list, r->list.len > 0 ? ", " : "");
+        for (size_t i = 0; i < item.len; i++)
+            pr_buf_char(&ours->list, pr_is_ctl(item.ptr[i]) ? '?' : item.ptr[i]);
+        (void)pr_buf_cstr(&ours->list);
+        ours->list_name = name;
+    }
 }
 
 struct pr_slice pr_http_body(const struct pr_http_request *r)
@@ -257,7 +285,10 @@ static enum MHD_Result respond(const struct pr_http_request *r, struct pr_http_r
 {
     if (out->status >= 400 && r->http->o.shape_error != NULL)
         r->http->o.shape_error(r, out);
-    return send_response(r->connection, out, allow, make_response(out));
+    struct MHD_Response *m = make_response(out);
+    if (m != NULL && r->list.len > 0)
+        (void)MHD_add_response_header(m, r->list_name, r->list.ptr);
+    return send_response(r->connection, out, allow, m);
 }
 
 static enum MHD_Result respond_stream(const struct pr_http *h, const struct pr_http_request *r, struct pr_http_response *out)
@@ -317,7 +348,7 @@ static void run_handler(struct pr_http_request *r)
     } else if (h->o.guard == NULL || h->o.guard(h->data, r, r->route, &r->out)) {
         r->route->handler(h->data, r, &r->out);
         if (h->o.finish != NULL)
-            h->o.finish(h->data, r->route, &r->out);
+            h->o.finish(h->data, r, r->route, &r->out);
     }
     if (h->o.end != NULL)
         h->o.end(h->data, ticket);
@@ -523,6 +554,7 @@ void pr_http_on_completed(void *cls, struct MHD_Connection *connection, void **r
         pr_share_return(&r->http->tenant_memory, r->job.tenant, r->shared);
     pr_buf_fini(&r->caller.tenant);
     pr_buf_fini(&r->refusal.body);
+    pr_buf_fini(&r->list);
     pr_buf_fini(&r->target);
     pr_buf_fini(&r->raw_path);
     pr_buf_fini(&r->path);

@@ -96,6 +96,10 @@ void pr_http_over_share(struct pr_http_response *out, const char *resource);
 /* The answer to this request is a 429 with a copy of this body, whatever its handler goes on to write. */
 void pr_http_relay_refusal(const struct pr_http_request *r, struct pr_slice body, unsigned retry_after_s);
 
+/* Adds the items of a list, separated by commas, to a header of the answer, each once. A request has at most one such
+ * header; its name is static. */
+void pr_http_add_items(const struct pr_http_request *r, const char *name, struct pr_slice items);
+
 /* For requests that are allowed only over the unix socket. False: a 403 is in *out. */
 bool pr_http_is_local(const struct pr_http_request *req, struct pr_http_response *out);
 /* The same for an endpoint that is read piece by piece: `after` in the query is the "next" of the previous answer, 0 if
@@ -170,7 +174,8 @@ struct pr_http_options {
     bool (*guard)(void *data, const struct pr_http_request *req, const struct pr_http_route *route,
                   struct pr_http_response *out);
     /* May be NULL. Called after each handler, before the reply is sent. */
-    void (*finish)(void *data, const struct pr_http_route *route, struct pr_http_response *out);
+    void (*finish)(void *data, const struct pr_http_request *req, const struct pr_http_route *route,
+                   struct pr_http_response *out);
     /* May be NULL. Called for each reply with a status from 400 on, also the server's own; it may replace status and body. */
     void (*shape_error)(const struct pr_http_request *req, struct pr_http_response *out);
     /* Both or none: called before guard and after finish; `end` gets what `begin` returned. */

@@ -152,7 +152,7 @@ enum cust_answer pr_customer_book_ask(struct customer_book *b, enum cust_kind ki
     if (name.len == 0 || name.len > CUST_NAME_MAX || pr_customer_nodes_have_none(&b->nodes, kind, now))
         return CUST_NONE;
     struct cust_entry *e = entry_get(b, kind, name);
-    uint64_t age_ms = e->known ? pr_mono_since(now, e->known_at) : UINT64_MAX;
+    uint64_t age_ms = e->known && e->as_of >= b->nodes.settled ? pr_mono_since(now, e->known_at) : UINT64_MAX;
     bool unchanged = is_unchanged(b, e, now);
     if (!unchanged && age_ms >= CUSTOMER_FRESH_MS / 2)
         want(b, e);
@@ -219,10 +219,15 @@ static bool learn(struct customer_book *b, struct cust_entry *e, const struct wi
 
 void pr_customer_book_answers(struct customer_book *b, const struct wire_customers *m)
 {
-    for (size_t i = 0; i < m->n && pr_customer_nodes_believe(&b->nodes, &m->state); i++) {
+    bool believed = pr_customer_nodes_believe(&b->nodes, &m->state);
+    for (size_t i = 0; i < m->n; i++) {
         char room[CUST_NAME_MAX + 1];
         struct cust_entry *e = pr_lru_peek(&b->entries, key_in(room, m->items[i].kind, m->items[i].name));
-        if (e == NULL || !learn(b, e, &m->items[i], m->state.revision))
+        if (e != NULL && !believed) { /* a change has overtaken the answer */
+            pr_list_remove(&e->question);
+            want(b, e);
+        }
+        if (e == NULL || !believed || !learn(b, e, &m->items[i], m->state.revision))
             continue;
         e->known_at.ms = PR_MAX(e->known_at.ms, m->asked_ms);
         pr_list_remove(&e->question);

@@ -1,8 +1,9 @@
 /* customer_book.h - a lane's cache of objects, and its questions under way (customers.h has the caller's side). Pure.
  *
  * An answer is used while the cluster's revision is the one at which it was given, and otherwise for
- * CUSTOMER_FRESH_MS. One that is used in the second half of that time is asked for again, so that nobody waits for it.
- * A question names the revision that the lane has, and the object comes only if it has changed.
+ * CUSTOMER_FRESH_MS, unless a later revision is required. One that is used in the second half of that time is asked for
+ * again, so that nobody waits for it. A question names the revision that the lane has, and the object comes only if it
+ * has changed.
  *
  * Owns: objects. Borrows: asks. Thread: one at a time. Objects are freed only by `answers` and `flush`. */
 #ifndef PR_LINK_CUSTOMER_BOOK_H

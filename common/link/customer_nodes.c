@@ -32,6 +32,15 @@ void pr_customer_nodes_hear(struct customer_nodes *n, uint32_t node, uint64_t bo
     n->settling_since = now;
 }
 
+void pr_customer_nodes_require(struct customer_nodes *n, uint64_t revision, pr_mono now)
+{
+    if (revision <= n->settled)
+        return;
+    n->settled = revision;
+    n->settling = PR_MAX(n->settling, revision);
+    n->settled_heard = now;
+}
+
 void pr_customer_nodes_lose(struct customer_nodes *n, uint32_t node) { n->of[node].state.usable = false; }
 
 bool pr_customer_nodes_believe(const struct customer_nodes *n, const struct wire_customers_state *state)

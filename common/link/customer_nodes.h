@@ -32,6 +32,8 @@ struct customer_nodes {
 
 void pr_customer_nodes_hear(struct customer_nodes *n, uint32_t node, uint64_t boot_id,
                             const struct wire_customers_state *state, pr_mono now);
+/* A node has this revision, and from now on nothing older is believed. */
+void pr_customer_nodes_require(struct customer_nodes *n, uint64_t revision, pr_mono now);
 void pr_customer_nodes_lose(struct customer_nodes *n, uint32_t node);
 bool pr_customer_nodes_believe(const struct customer_nodes *n, const struct wire_customers_state *state);
 

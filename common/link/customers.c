@@ -86,6 +86,12 @@ void pr_customers_state(struct pr_customers *c, const struct pr_link *l, const s
                                l->level < WIRE_LEVEL_CUSTOMERS ? &none : state, heard);
 }
 
+void pr_customers_require(struct pr_customers *c, uint64_t revision, pr_mono now)
+{
+    if (c != NULL)
+        pr_customer_nodes_require(pr_customer_book_nodes(c->book), revision, now);
+}
+
 void pr_customers_link_down(struct pr_customers *c, const struct pr_link *l)
 {
     if (c != NULL)

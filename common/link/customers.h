@@ -5,8 +5,9 @@
  *       use(&ask);                                     // FOUND, NONE or UNKNOWN; otherwise on_answer comes later
  *   pr_customers_cancel(worker->customers, &ask);      // harmless unless it waits
  *
- * Answers are at most about a second old, and UNKNOWN comes after seven seconds. In a cluster without objects the
- * answer is NONE at once. Names are compared octet by octet, so bring domains into their normal form first.
+ * Answers include each change that the lane has confirmed (scheduler/api/in_force.h), and are at most about a second
+ * old. UNKNOWN comes after seven seconds. In a cluster without objects the answer is NONE at once. Names are compared
+ * octet by octet, so bring domains into their normal form first.
  *
  * An ingress gets domains without private keys. A deliverer gets no credentials, and domains with the key that is
  * CUST_KEY_SIGNING in clear; if that has no bytes, the scheduler could not decrypt it and the mail must wait. Neither

@@ -21,6 +21,7 @@ void pr_customers_flush(struct pr_customers *c, pr_mono now);
 /* For link.c. NULL is a no-op. */
 void pr_customers_state(struct pr_customers *c, const struct pr_link *l, const struct wire_customers_state *state,
                         pr_mono heard);
+void pr_customers_require(struct pr_customers *c, uint64_t revision, pr_mono now);
 void pr_customers_link_down(struct pr_customers *c, const struct pr_link *l);
 void pr_customers_answers(struct pr_customers *c, const struct pr_link *l, const struct wire_customers *m, pr_mono now);
 void pr_customers_tick(struct pr_customers *c, pr_mono now);

@@ -90,6 +90,7 @@ static void send_hello(struct pr_link *l, bool bulk, pr_mono now)
                                    .boot_id = s->boot_id,
                                    .lane = s->lane,
                                    .bulk = bulk,
+                                   .confirms = true,
                                    .http = s->http}};
     if (s->role->hello != NULL)
         s->role->hello(s->data, &m.hello, &arena);
@@ -110,8 +111,9 @@ static void send_heartbeat(struct pr_link *l, bool idle)
         s->role->heartbeat(s->data, l, &faults);
     struct pr_roster *roster = s->lane == 0 ? pr_bus_roster(s->ctx) : NULL;
     struct pr_slice known = roster != NULL ? roster->head : pr_slice_str(s->lane == 0 ? "none" : NULL);
-    const struct wire_msg m = {.type = WIRE_HEARTBEAT,
-                               .heartbeat = {l->sent, pr_buf_slice(&faults), pr_buf_slice(&problems), known, idle}};
+    const struct wire_msg m = {
+        .type = WIRE_HEARTBEAT,
+        .heartbeat = {l->sent, pr_buf_slice(&faults), pr_buf_slice(&problems), known, idle, l->answered}};
     if (!pr_link_send(l, false, &m, NULL))
         pr_link_lose(l, PR_LINK_DISCONNECTED);
     pr_roster_unref(roster);
@@ -158,6 +160,7 @@ static void go_up(struct pr_link *l, const struct wire_hello_ok *h, pr_mono now)
     l->level = h->feature_level;
     l->received = h->frames;
     l->ups++;
+    l->answered = 0;
     l->idle.is = false;
     l->idle.used = l->last_beat = l->next_heartbeat = now;
     l->set->role->up(l->set->data, l, h, restarted);
@@ -213,6 +216,11 @@ static void on_hello_ok(struct pr_link *l, const struct wire_hello_ok *h, pr_mon
     struct pr_roster *roster;
     if (h->roster.len > 0 && pr_roster_parse(h->roster, &roster) == 0)
         pr_bus_learn(s->ctx, roster);
+    if (l->up && h->question != l->answered) {
+        pr_customers_require(s->customers, h->customers.revision, now);
+        l->answered = h->question;
+        send_heartbeat(l, l->idle.is);
+    }
 }
 
 /* Comes in answer to our HELLO, or to a message that the node dropped because it does not know this socket. */

@@ -48,6 +48,7 @@ struct pr_link {
     bool up, bulk_up;
     uint32_t level; /* the node's feature level; the next three say what it understands */
     bool counts_rates, holds, keeps_notes;
+    uint64_t answered; /* as in struct wire_heartbeat */
     /* private */
     struct pr_bus *control, *bulk, *scout;
     struct wire_detour detour;

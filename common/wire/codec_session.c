@@ -16,6 +16,7 @@ static void hello_encode(struct wire_encoder *e, const struct wire_msg *m, Postr
     p->lane = h->lane;
     p->max_jobs = h->max_jobs;
     p->fetches = h->fetches;
+    p->confirms = h->confirms;
     p->bulk = h->bulk;
     if (h->version != 0)
         frame->version = h->version;
@@ -47,6 +48,7 @@ static int hello_decode(struct wire_decoder *d, const Postrider__Frame *frame, s
         .lane = p->lane,
         .max_jobs = p->max_jobs,
         .fetches = p->fetches,
+        .confirms = p->confirms,
         .bulk = p->bulk,
         .version = frame->version,
         .feature_level = p->feature_level,
@@ -152,6 +154,7 @@ static void hello_ok_encode(struct wire_encoder *e, const struct wire_msg *m, Po
     p->counts_rates = h->counts_rates;
     p->holds = h->holds;
     p->keeps_notes = h->keeps_notes;
+    p->question = h->question;
     p->roster = pb_from(h->roster);
 }
 
@@ -181,6 +184,7 @@ static int hello_ok_decode(struct wire_decoder *d, const Postrider__Frame *frame
         .counts_rates = p->counts_rates,
         .holds = p->holds,
         .keeps_notes = p->keeps_notes,
+        .question = p->question,
         .roster = pb_slice(p->roster),
     };
     return 0;
@@ -194,6 +198,7 @@ static void heartbeat_encode(struct wire_encoder *e, const struct wire_msg *m, P
     frame->heartbeat->problems = pb_from(m->heartbeat.problems);
     frame->heartbeat->roster = pb_from(m->heartbeat.roster);
     frame->heartbeat->idle = m->heartbeat.idle;
+    frame->heartbeat->answered = m->heartbeat.answered;
 }
 
 static int heartbeat_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
@@ -203,7 +208,7 @@ static int heartbeat_decode(struct wire_decoder *d, const Postrider__Frame *fram
     WIRE_CHECK(frame->heartbeat->problems.len <= WIRE_FAULTS_MAX, PR_ETOOBIG);
     m->heartbeat = (struct wire_heartbeat){frame->heartbeat->frames, pb_slice(frame->heartbeat->sender_faults),
                                            pb_slice(frame->heartbeat->problems), pb_slice(frame->heartbeat->roster),
-                                           frame->heartbeat->idle != 0};
+                                           frame->heartbeat->idle != 0, frame->heartbeat->answered};
     return 0;
 }
 

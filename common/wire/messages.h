@@ -77,6 +77,7 @@ struct wire_hello {
     uint32_t lane;           /* loop thread, 0.. */
     uint32_t max_jobs;       /* D: the most jobs that it accepts at a time */
     bool fetches;            /* D: a job of no chunks may come without its body */
+    bool confirms;           /* it answers the `question` of HELLO_OK */
     bool bulk;               /* this is the bulk socket of the same lane */
     uint32_t version;        /* see version.h; when encoding, 0 means this program's own version, here and in feature_level */
     uint32_t feature_level;
@@ -133,6 +134,7 @@ struct wire_hello_ok {
     bool counts_rates; /* this node understands RATE_REQ */
     bool holds;        /* and `hold` of ENQUEUE */
     bool keeps_notes;  /* and NOTES_REQ */
+    uint64_t question; /* when it changes, the lane stops using older `customers`, and answers with a heartbeat */
     struct pr_slice roster; /* common/conf/roster.h, in answer to a heartbeat that names an older one; else empty */
     bool unknown;    /* this node does not know the lane that it answers (any more): the lane must send HELLO */
 };
@@ -143,6 +145,7 @@ struct wire_heartbeat {
     struct pr_slice problems;      /* JSON (common/net/problems.h), <= WIRE_FAULTS_MAX; only lane 0 sends them; empty: none */
     struct pr_slice roster;        /* the first line of the lane's roster; empty: it wants none */
     bool idle;                     /* no more heartbeats until the link is used (common/link/idle.h) */
+    uint64_t answered;             /* the last `question` of HELLO_OK */
 };
 enum { WIRE_IDLE_AFTER_MS = 3000 };
 enum { WIRE_FAULTS_MAX = 512 * 1024 };

@@ -63,8 +63,8 @@ static void put_grant(struct pr_arena *arena, const struct quota_grant *g, Postr
 
 static void put_write(const struct wire_peer_write *w, Postrider__PeerWrite *p)
 {
-    *p = (Postrider__PeerWrite){p->base,   w->origin, w->boot_id,  w->serial,
-                                w->oldest, w->term,   w->any_term, pb_from(w->entry)};
+    *p = (Postrider__PeerWrite){p->base, w->origin,   w->boot_id,        w->serial, w->oldest,
+                                w->term, w->any_term, pb_from(w->entry), w->awaited};
 }
 
 static void put_written(const struct wire_peer_written *w, Postrider__PeerWritten *p)
@@ -155,8 +155,8 @@ static void get_grant(struct pr_arena *arena, const Postrider__QuotaGrant *p, st
 static void get_write(const Postrider__PeerWrite *p, struct wire_peer_msg *m)
 {
     m->type = WIRE_PEER_WRITE;
-    m->write =
-        (struct wire_peer_write){p->origin, p->boot_id, p->serial, p->oldest, p->term, p->any_term, pb_slice(p->entry)};
+    m->write = (struct wire_peer_write){p->origin, p->boot_id,  p->serial,          p->oldest,
+                                        p->term,   p->any_term, pb_slice(p->entry), p->awaited};
 }
 
 static int get_written(const Postrider__PeerWritten *p, struct wire_peer_msg *m)

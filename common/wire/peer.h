@@ -29,6 +29,7 @@ struct wire_peer_write {
     uint64_t term;   /* it must not be committed in another one, unless any_term is set */
     bool any_term;
     struct pr_slice entry; /* a log entry with one command */
+    uint64_t awaited;      /* not 0: a replica of shard 0 ignores the entry, and answers when it has this index */
 };
 
 enum wire_written_outcome {

@@ -53,6 +53,7 @@ static void on_metrics(void *data, const struct pr_http_request *req, struct pr_
     for (unsigned i = 0; i < PR_LOG_LEVEL_NR; i++)
         pr_metric_set(p->node.metrics, DM_LOG_MESSAGES, i, 0, 0, (int64_t)lines[i]);
     uint64_t refused = pr_daemon_reload_failures(p->daemon) + __atomic_load_n(&p->refused_reloads, __ATOMIC_RELAXED);
+    pr_metric_set(p->node.metrics, DM_CONFIG_RELOADS, 0, 0, 0, (int64_t)pr_daemon_reloads(p->daemon));
     pr_metric_set(p->node.metrics, DM_CONFIG_RELOADS, 1, 0, 0, (int64_t)refused);
     pr_problems_metrics(p->node.log, pr_http_metrics_format(req), &out->body);
     pr_http_metrics(req, p->node.metrics, out);
@@ -324,7 +325,6 @@ static int on_reload(struct pr_daemon *d, struct pr_config *config, void *data)
     read_rules(p, config);
     use(p, config, signing);
     dlv_signing_unref(signing);
-    pr_metric_inc1(p->node.metrics, DM_CONFIG_RELOADS, 0);
     return 0;
 }
 
@@ -339,9 +339,17 @@ static void on_stop(struct pr_daemon *d, void *data)
     (void)uv_async_send(&p->async);
 }
 
+static void await_threads(void *data, struct pr_wait *wait)
+{
+    struct process *p = data;
+    for (unsigned i = 0; i < p->n; i++)
+        dlv_worker_await(p->workers[i], wait);
+}
+
 int dlv_node_run(int argc, char **argv, struct pr_seat *seat)
 {
-    static const struct pr_daemon_ops ops = {.reader = PR_CONF_BY_DELIVERER, .start = on_start, .reload = on_reload, .stop = on_stop};
+    static const struct pr_daemon_ops ops = {.reader = PR_CONF_BY_DELIVERER, .start = on_start, .reload = on_reload,
+                                             .stop = on_stop, .await_threads = await_threads};
     struct process p = {.n = 0};
     return pr_daemon_main(argc, argv, "postrider-deliverer", &ops, &p, seat);
 }

@@ -436,6 +436,8 @@ void dlv_worker_join(struct dlv_worker *w)
     pr_free(w);
 }
 
+void dlv_worker_await(struct dlv_worker *w, struct pr_wait *wait) { pr_worker_await(own(w)->thread, wait); }
+
 bool dlv_worker_alive(const struct dlv_worker *w, uint64_t max_age_ms)
 {
     return pr_worker_alive(own(w)->thread, max_age_ms);

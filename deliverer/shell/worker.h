@@ -4,6 +4,7 @@
 #ifndef PR_DELIVERER_SHELL_WORKER_H
 #define PR_DELIVERER_SHELL_WORKER_H
 
+#include "common/sys/wait.h"
 #include "deliverer/shell/process.h"
 #include "deliverer/shell/message/signing.h"
 
@@ -16,6 +17,7 @@ void dlv_worker_stop(struct dlv_worker *w);
 /* Waits for the end of the thread, then frees. */
 void dlv_worker_join(struct dlv_worker *w);
 
+void dlv_worker_await(struct dlv_worker *w, struct pr_wait *wait);
 bool dlv_worker_alive(const struct dlv_worker *w, uint64_t max_age_ms);
 /* Number of scheduler nodes that have registered the lane. */
 unsigned dlv_worker_registered(const struct dlv_worker *w);

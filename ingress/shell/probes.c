@@ -104,6 +104,7 @@ static void on_metrics(void *data, const struct pr_http_request *req, struct pr_
     pr_metric_set(m, IM_SHARDS, 0, 0, 0, (int64_t)can);
     pr_metric_set(m, IM_SHARDS, 1, 0, 0, (int64_t)(shards - can));
     pr_metric_set(m, IM_MEMORY, 0, 0, 0, (int64_t)budget_used(&n->shared.budget));
+    pr_metric_set(m, IM_CONFIG_RELOADS, 0, 0, 0, (int64_t)pr_daemon_reloads(n->daemon));
     pr_metric_set(m, IM_CONFIG_RELOADS, 1, 0, 0, (int64_t)pr_daemon_reload_failures(n->daemon) + atomic_load(&n->policy_failures));
     pr_problems_metrics(n->shared.log, pr_http_metrics_format(req), &out->body);
     pr_http_metrics(req, m, out);

@@ -370,7 +370,6 @@ static int reload(struct pr_daemon *d, struct pr_config *config, void *data)
     pr_daemon_bus_reload(d, n->shared.bus, config, PR_ROLE_INGRESS); /* first, because it holds the keys of new nodes */
     if (!ing_doors_can_open(pr_daemon_loop(d), n->policy->config, config, n->shared.log) || !use_config(n, config))
         return PR_EINVAL;
-    pr_metric_inc1(n->shared.metrics, IM_CONFIG_RELOADS, 0);
     return 0;
 }
 
@@ -394,9 +393,17 @@ static bool unused(void *data, const char *path)
            (n->unsubscribe_failed && pr_slice_starts(pr_slice_str(path), PR_SLICE_LIT("feedback.unsubscribe.")));
 }
 
+static void await_threads(void *data, struct pr_wait *wait)
+{
+    struct node *n = data;
+    for (unsigned i = 0; i < n->n_workers; i++)
+        ing_worker_await(n->workers[i], wait);
+}
+
 int ing_ingress_run(int argc, char **argv, struct pr_seat *seat)
 {
-    static const struct pr_daemon_ops ops = {.reader = PR_CONF_BY_INGRESS, .start = start, .reload = reload, .stop = stop, .unused = unused};
+    static const struct pr_daemon_ops ops = {.reader = PR_CONF_BY_INGRESS, .start = start, .reload = reload,
+                                             .stop = stop, .unused = unused, .await_threads = await_threads};
     struct node node = {.http = NULL};
     return pr_daemon_main(argc, argv, "postrider-ingress", &ops, &node, seat);
 }

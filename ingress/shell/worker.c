@@ -350,6 +350,8 @@ const struct worker_state *ing_worker_state(const struct worker *w)
     return &w->state;
 }
 
+void ing_worker_await(struct worker *w, struct pr_wait *wait) { pr_worker_await(w->thread, wait); }
+
 bool ing_worker_alive(const struct worker *w, uint64_t max_age_ms)
 {
     return pr_worker_alive(w->thread, max_age_ms);

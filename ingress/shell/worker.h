@@ -67,6 +67,7 @@ PR_MUST_USE bool ing_worker_call(struct worker *w, void (*fn)(struct worker *w, 
 void ing_worker_stop(struct worker *w);
 void ing_worker_join(struct worker *w);
 const struct worker_state *ing_worker_state(const struct worker *w);
+void ing_worker_await(struct worker *w, struct pr_wait *wait);
 bool ing_worker_alive(const struct worker *w, uint64_t max_age_ms);
 
 #endif

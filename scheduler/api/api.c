@@ -256,6 +256,7 @@ void sched_node_collect_metrics(struct node *n)
 {
     uint64_t lines[PR_LOG_LEVEL_NR], dropped;
     sched_node_collect_queue(n);
+    pr_metric_set(n->metrics, SM_CONFIG_RELOADS, 0, 0, 0, (int64_t)pr_daemon_reloads(n->daemon));
     pr_metric_set(n->metrics, SM_CONFIG_RELOADS, 1, 0, 0, (int64_t)pr_daemon_reload_failures(n->daemon));
     pr_daemon_bus_metrics(n->bus_ctx, n->metrics, SM_BUS_REFUSED);
     pr_logfd_counts(n->log, lines, &dropped);

@@ -52,6 +52,10 @@ bool sched_api_begin(struct node *n, const struct pr_http_route *route, struct p
 /* Adds a header with the shards that the answer covers. Clients that ask all nodes can see from it whether a shard is
  * missing. A partial answer also gets missing_shards. */
 void sched_api_finish(void *data, const struct pr_http_route *route, struct pr_http_response *out);
+/* The same as `finish` of the HTTP server. */
+void sched_api_conclude(void *data, const struct pr_http_request *req, const struct pr_http_route *route,
+                        struct pr_http_response *out);
+void sched_api_revision(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 /* Writes an operator's action to the audit log, whether it was done or refused. */
 void sched_api_audit(struct node *n, const struct pr_http_request *req, const char *act, struct pr_slice target,
                      struct pr_slice reason, unsigned status);

@@ -198,7 +198,6 @@ struct act {
 };
 struct outcome {
     size_t changed, busy;
-    bool unconfirmed;      /* a back-off may still be in force */
     struct pr_buf problem; /* the first reason why a message was not changed */
 };
 
@@ -280,7 +279,6 @@ static void write_outcome(struct pr_buf *b, const struct selection *x, const str
 {
     pr_json(b, J_OPEN_OBJECT(NULL), J_UINT("matched", x->total), J_UINT("changed", o->changed), J_UINT("busy", o->busy),
             J_UINT("others", x->others), J_IF(x->too_soon > 0, J_UINT("too_soon", x->too_soon)),
-            J_IF(o->unconfirmed, J_BOOL("everywhere", false)),
             J_SLICE_IF("problem", pr_buf_slice(&o->problem)), J_OPEN_ARRAY("sample"));
     for (size_t i = 0; i < PR_MIN(x->total, (size_t)SAMPLE); i++)
         pr_json(b, J_STR(NULL, x->sample[i]));
@@ -289,14 +287,15 @@ static void write_outcome(struct pr_buf *b, const struct selection *x, const str
 
 /* A deliverer's back-off would defer the messages again, so it ends first. The gates open last, or messages would leave
  * before the action reaches them. */
-static int act_and_end_backoffs(struct node *n, const struct act *a, const struct selection *x, struct outcome *o)
+static int act_and_end_backoffs(struct node *n, const struct pr_http_request *req, const struct act *a,
+                                const struct selection *x, struct outcome *o)
 {
     struct name_set destinations = {0};
     sched_backoffs_add_domains(n, &x->domains, &destinations);
-    o->unconfirmed = !sched_backoffs_end_at_deliverers(n, &destinations);
+    sched_backoffs_end_at_deliverers(n, req, &destinations);
     int rc = api_actions_act(n, a, x, o);
-    if (rc == 0 && !sched_backoffs_end(n, &destinations))
-        o->unconfirmed = true;
+    if (rc == 0)
+        sched_backoffs_end(n, req, &destinations);
     sched_name_set_fini(&destinations);
     return rc;
 }
@@ -352,7 +351,7 @@ static void run_action(struct node *n, const struct pr_http_request *req, json_t
         const struct act a = {action, pr_buf_cstr(&caller.who), pr_tree_text(body, "reason"),
                               json_object_get(body, "to")};
         o.changed = x.due;
-        rc = act_and_end_backoffs(n, &a, &x, &o);
+        rc = act_and_end_backoffs(n, req, &a, &x, &o);
         sched_shares_charge_commits(req, x.total - x.due - x.too_soon);
         if (x.too_soon > 0)
             pr_problem_over_share(n->log, x.tenant, "retries");
@@ -515,7 +514,8 @@ static int flush_shards(struct node *n, const char *destination, bool dry_run, s
 }
 
 /* Back-offs end before the mail is tried, or deliverers would defer it again. */
-static int flush(struct node *n, const char *destination, bool dry_run, uint64_t *ret_messages, bool *ret_confirmed)
+static int flush(struct node *n, const struct pr_http_request *req, const char *destination, bool dry_run,
+                 uint64_t *ret_messages)
 {
     struct pr_config *c = sched_node_config(n);
     struct name_set names = {0};
@@ -525,7 +525,10 @@ static int flush(struct node *n, const char *destination, bool dry_run, uint64_t
     }
     int rc = flush_shards(n, destination, true, &names, ret_messages);
     if (rc == 0 && !dry_run) {
-        *ret_confirmed = destination == NULL ? sched_backoffs_end_here(n) : sched_backoffs_end(n, &names);
+        if (destination == NULL)
+            sched_backoffs_end_here(n, req);
+        else
+            sched_backoffs_end(n, req, &names);
         rc = flush_shards(n, destination, false, &names, &(uint64_t){0});
     }
     sched_name_set_fini(&names);
@@ -538,11 +541,9 @@ static void run_flush(struct node *n, const struct pr_http_request *req, json_t 
 {
     bool dry_run = json_is_true(json_object_get(body, "dry_run"));
     uint64_t messages = 0;
-    bool confirmed = true;
-    int rc = flush(n, destination, dry_run, &messages, &confirmed);
+    int rc = flush(n, req, destination, dry_run, &messages);
     if (rc == 0)
-        pr_json(&out->body, J_OBJECT(NULL, J_UINT("messages", messages), J_IF(!confirmed, J_BOOL("everywhere", false))),
-                J_END_LINE);
+        pr_json(&out->body, J_OBJECT(NULL, J_UINT("messages", messages)), J_END_LINE);
     else
         sched_api_error_reply(out, rc);
     if (!dry_run)

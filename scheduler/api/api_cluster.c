@@ -8,6 +8,7 @@
 #include "common/json/tree.h"
 #include "common/wire/version.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/in_force.h"
 #include "scheduler/api/standing.h"
 #include "scheduler/member/placement.h"
 
@@ -165,8 +166,10 @@ static void write_shard(struct node *n, const struct cluster_map *map, uint32_t 
             J_UINT("durable", v.raft.durable_index), J_UINT("log_bytes", v.raft.log_bytes), J_UINT("installs", v.raft.installs),
             J_UINT("messages", v.counters.messages), J_UINT("preferred", sched_cluster_leader_for(&map->c, id)),
             J_SLICE("leader", name_of(map, s->leader)));
-    if (id == 0 && v.leader)
-        pr_json(b, J_UINT("balanced_revision", v.balanced));
+    if (id == 0 && v.leader) {
+        struct pr_bits moving = sched_standing_leaders_moving(n, v.balanced);
+        pr_json(b, J_UINT("balanced_revision", v.balanced), J_BOOL("leaders_moving", !pr_bits_empty(&moving)));
+    }
     write_group(b, map, &v);
     write_standing(map, id, s, b);
     if (hash && local && hash_of(n->replicas.of[id], &applied, &value) == 0)
@@ -259,6 +262,14 @@ static void run_edit(struct node *n, struct admin_request *r, struct pr_http_res
     }
 }
 
+/* The other changes copy mail, which may take hours. */
+static void await_edit(struct node *n, const struct pr_http_request *req, const struct admin_cluster *c)
+{
+    enum cluster_edit_op op = c->edit.op;
+    if (op == CLUSTER_DRAIN || op == CLUSTER_UNDRAIN || op == CLUSTER_PREFER || op == CLUSTER_REBALANCE)
+        (void)sched_api_await_in_force(n, req, (struct committed_change){CHANGE_LEADERS, .record = c->revision});
+}
+
 void sched_api_cluster_edit(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct node *n = data;
@@ -275,6 +286,8 @@ void sched_api_cluster_edit(void *data, const struct pr_http_request *req, struc
     if (read_edit(n, body, r, out) == 0) {
         struct pr_buf act = {0}, target = {0};
         run_edit(n, r, out);
+        if (out->status == 200 && !r->dry_run)
+            await_edit(n, req, &r->cluster);
         pr_buf_printf(&act, "cluster %s", sched_cluster_edit_names[r->cluster.edit.op]);
         pr_buf_add(&target, r->cluster.edit.name);
         if (r->cluster.edit.op == CLUSTER_PREFER)

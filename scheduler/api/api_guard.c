@@ -16,8 +16,10 @@
 #include "common/conf/member_admin.h"
 #include "common/conf/parse/lost.h"
 #include "common/customers/credential.h"
+#include "common/http/workers.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/in_force.h"
 #include "scheduler/api/oidc.h"
 #include "scheduler/api/routes/routes.h"
 #include "scheduler/api/shares.h"
@@ -264,12 +266,25 @@ static bool refuse_caller(const struct sched_api_caller *c, const struct api_ope
     return true;
 }
 
+/* One that is unknown may just have been made through another node. */
+static enum tenant_verdict judge_credential(struct node *n, const struct pr_http_request *req, struct pr_buf *ret_tenant)
+{
+    struct pr_slice secret = sched_api_bearer(req), id;
+    enum tenant_verdict verdict = sched_tenant_of_secret(n, secret, ret_tenant);
+    if (verdict != TENANT_WRONG || !pr_credential_split(secret, &id))
+        return verdict;
+    pr_http_away(req, true);
+    int rc = sched_api_catch_up(n);
+    pr_http_away(req, false);
+    return rc == 0 ? sched_tenant_of_secret(n, secret, ret_tenant) : TENANT_UNKNOWN;
+}
+
 /* A token that the configuration lacks may be a tenant's credential; then the caller becomes that tenant. True after an error reply. */
 static bool refuse_credential(struct node *n, const struct pr_http_request *req, const struct api_operation *right, struct sched_api_caller *c,
                               struct pr_http_response *out)
 {
     struct pr_buf tenant = {0};
-    enum tenant_verdict verdict = c->wrong_token ? sched_tenant_of_secret(n, bearer_in(pr_http_header(req, "Authorization")), &tenant) : TENANT_WRONG;
+    enum tenant_verdict verdict = c->wrong_token ? judge_credential(n, req, &tenant) : TENANT_WRONG;
     if (verdict == TENANT_WRONG)
         return false;
     c->wrong_token = false;
@@ -415,6 +430,23 @@ void sched_api_finish(void *data, const struct pr_http_route *route, struct pr_h
     out->body.len = pr_slice_rfind(pr_buf_slice(&out->body), '}');
     sched_gather_write_shards("missing_shards", &missing, &out->body);
     pr_json(&out->body, J_CLOSE_OBJECT, J_END_LINE);
+}
+
+/* What was not found may just have been made through another node. */
+void sched_api_conclude(void *data, const struct pr_http_request *req, const struct pr_http_route *route,
+                        struct pr_http_response *out)
+{
+    struct node *n = data;
+    if (out->status == 404 && n->join != NULL && sched_operation_of(route)->scope == API_ANY &&
+        !pr_http_method_changes(pr_http_method(req))) {
+        pr_http_away(req, true);
+        (void)!sched_api_catch_up(n); /* the handler knows whether a node that is behind may answer */
+        pr_http_away(req, false);
+        pr_buf_fini(&out->body);
+        *out = (struct pr_http_response){.status = 200, .kept = out->kept};
+        route->handler(n, req, out);
+    }
+    sched_api_finish(n, route, out);
 }
 
 bool sched_api_waits(const struct pr_http_route *route)

@@ -12,6 +12,7 @@
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/gather.h"
+#include "scheduler/api/in_force.h"
 
 enum { EDIT_MS = 8000, AGAIN_MS = 50, FOR_S = 3600, FOR_MAX_S = 7 * 24 * 3600, USES_MAX = 1000 };
 
@@ -206,6 +207,8 @@ static bool commit(struct wish *w, const struct pr_http_request *req)
         sched_forward_to_leader(w->node, 0, req, w->out);
     else
         sched_api_error_reply(w->out, rc);
+    if (rc == 0)
+        (void)sched_api_await_in_force(w->node, req, (struct committed_change){0});
     return rc != PR_ENOTLEADER;
 }
 

@@ -4,7 +4,6 @@
  * While shard 0 has no leader, and below WIRE_LEVEL_PLACEMENT, a change goes to a shard that this node leads and spreads from its event log. */
 #include <inttypes.h>
 #include <jansson.h>
-#include <time.h>
 
 #include "common/base/alloc.h"
 #include "common/base/hex.h"
@@ -14,6 +13,7 @@
 #include "common/json/tree.h"
 #include "common/mail/address.h"
 #include "common/sys/clock.h"
+#include "scheduler/api/in_force.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/storage/queue/suppress_index.h"
 #include "scheduler/api/api.h"
@@ -21,7 +21,6 @@
 #include "scheduler/api/shares.h"
 #include "scheduler/api/tenant_access.h"
 #include "scheduler/events/position.h"
-#include "scheduler/shard/reports/confirmations.h"
 #include "scheduler/shard/reports/shard_list.h"
 
 enum {
@@ -32,7 +31,6 @@ enum {
     SAY_BYTES = 128 * 1024,
     TENANT_SAY_BYTES = 8 * 1024, /* many tenants may commit at once, and mail and operators wait behind them */
     APPLIED_MS = 5000,
-    LOOK_MS = 10,
     FOR_MAX_S = 10 * 365 * 24 * 3600,
 };
 
@@ -45,23 +43,14 @@ static uint32_t led_shard(const struct node *n)
     return UINT32_MAX;
 }
 
-/* False: the time is over. */
-static bool pause_until(const struct node *n, pr_mono until)
+/* Gives the node's list some time to catch up. */
+static struct list_facts await_list(struct node *n)
 {
-    if (pr_clock_now().mono.ms >= until.ms || n->stopping)
-        return false;
-    (void)nanosleep(&(struct timespec){.tv_nsec = LOOK_MS * 1000000L}, NULL);
-    return true;
-}
-
-/* Gives the node's list some time to catch up, and to reach that index. */
-static struct list_facts await_list(struct node *n, uint64_t index)
-{
-    pr_mono until = pr_mono_add(pr_clock_now().mono, APPLIED_MS);
+    const struct pr_wait wait = pr_wait_begin(APPLIED_MS);
     struct list_facts f;
     do
         f = sched_list_facts(&n->replicas);
-    while (f.shared && (f.state == FRESHNESS_BEHIND || (f.state == FRESHNESS_CURRENT && f.applied < index)) && pause_until(n, until));
+    while (f.shared && f.state == FRESHNESS_BEHIND && !n->stopping && pr_wait_pause(&wait));
     return f;
 }
 
@@ -170,7 +159,7 @@ void sched_api_suppressions(void *data, const struct pr_http_request *req, struc
                         .authority = sched_tenant_authority(data, req),
                         .limit = LIMIT,
                         .out = &out->body};
-    const struct list_facts facts = await_list(data, 0);
+    const struct list_facts facts = await_list(data);
     int rc = 0;
     if (limit != NULL && (pr_parse_u32(pr_slice_str(limit), LIMIT_MAX, &l.limit) != 0 || l.limit == 0))
         pr_http_error(out, 400, "bad_limit", "limit must be a number from 1 to %d", LIMIT_MAX);
@@ -356,7 +345,7 @@ static int commit(struct node *n, uint32_t shard, struct change *c)
 static bool wait_until_read(struct node *n, uint32_t shard)
 {
     struct event_head head;
-    pr_mono until = pr_mono_add(pr_clock_now().mono, APPLIED_MS);
+    const struct pr_wait wait = pr_wait_begin(APPLIED_MS);
     if (pr_events_head(sched_shard_stage(n->replicas.of[shard]), &head) != 0)
         return false;
     for (uint32_t i = 0; i < n->replicas.end;) {
@@ -364,35 +353,22 @@ static bool wait_until_read(struct node *n, uint32_t shard)
         if (i == shard || !sched_replicas_has(&n->replicas, i) ||
             (sched_position_read(n->replicas.of[i], POSITION_OF_SUPPRESSION, &p) == 0 && p.next[shard] >= head.next))
             i++;
-        else if (!pause_until(n, until))
+        else if (n->stopping || !pr_wait_pause(&wait))
             return false;
     }
     return true;
 }
 
-static bool wait_until_confirmed(struct node *n, uint64_t index)
-{
-    struct confirmations *all = sched_confirmations_new(n->writes, NULL);
-    struct confirm_wish wish = {.index = index};
-    const struct pr_bits retired = sched_api_retired(n);
-    pr_mono until = pr_mono_add(pr_clock_now().mono, CONFIRM_MS);
-    bool everywhere;
-    for (uint32_t i = 0; i < n->replicas.end; i++)
-        if (!pr_bits_has(&retired, i))
-            pr_bits_add(&wish.shards, i);
-    do
-        everywhere = sched_confirmations_poll(all, &wish).by_all >= index;
-    while (!everywhere && pause_until(n, until));
-    sched_confirmations_free(all);
-    (void)await_list(n, index); /* so that the caller reads its own change */
-    return everywhere;
-}
-
-static bool is_everywhere(struct node *n, uint32_t shard, const struct change *c)
+static bool is_everywhere(struct node *n, const struct pr_http_request *req, uint32_t shard, const struct change *c)
 {
     if (c->dry_run || c->n_changed == 0)
         return true;
-    return !c->facts.shared ? wait_until_read(n, shard) : shard == 0 && wait_until_confirmed(n, c->index);
+    if (!c->facts.shared)
+        return wait_until_read(n, shard);
+    if (shard == 0)
+        return sched_api_await_in_force(n, req, (struct committed_change){CHANGE_SUPPRESSIONS, .revision = c->index});
+    sched_api_name_unconfirmed(req, 0);
+    return false;
 }
 
 /* A wish that a request repeats, in any spelling, counts once. */
@@ -469,7 +445,7 @@ static void change_list(struct node *n, uint32_t shard, const struct pr_http_req
     else
         pr_json(&out->body,
                 J_OBJECT(NULL, J_UINT("changed", c->n_changed), J_UINT("left", c->n_left),
-                         J_BOOL("everywhere", is_everywhere(n, shard, c)),
+                         J_BOOL("everywhere", is_everywhere(n, req, shard, c)),
                          J_ARRAY("refused", J_RAW(NULL, pr_buf_slice(&c->refused)))),
                 J_END_LINE);
     if (!c->dry_run)
@@ -501,7 +477,7 @@ void sched_api_suppress(void *data, const struct pr_http_request *req, struct pr
         return;
     struct pr_config *config = sched_node_config(n);
     struct change c = {.config = config,
-                       .facts = await_list(n, 0),
+                       .facts = await_list(n),
                        .caller = sched_api_tenant(req),
                        .authority = sched_tenant_authority(n, req),
                        .body = body,

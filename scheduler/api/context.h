@@ -65,6 +65,7 @@ struct node {
     struct pr_http *http, *dashboard; /* the same API at two addresses */
     struct admin_certificate *admin_certificate;
     struct audit *audit;
+    struct overdue *overdue; /* scheduler/api/in_force.h */
     struct api_shares *shares;
     struct oidc *oidc; /* scheduler/api/oidc.h */
     _Atomic uint32_t lone_level; /* the feature level while it has no cluster */

@@ -4,6 +4,7 @@
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/gather.h"
+#include "scheduler/api/in_force.h"
 #include "scheduler/api/operations/operation.h"
 
 #define PASSED_ON "X-Postrider-Passed-On"
@@ -74,6 +75,8 @@ static void write_headers(struct node *n, const struct pr_http_request *req, con
         pr_buf_printf(out, "Authorization: Bearer %s\r\n", own_token);
     if (revision != NULL && w->method.len == 0)
         pr_buf_printf(out, "If-Match: %s\r\n", revision);
+    if (!sched_api_wants_confirmation(req))
+        pr_buf_str(out, PR_HTTP_CONFIRM ": no\r\n");
     pr_buf_printf(out, PR_HTTP_FOR_NODE ": %.*s\r\n%s", PR_SLICE_ARG(w->node), w->last ? PASSED_ON ": 1\r\n" : "");
     sched_api_caller_fini(&c);
 }
@@ -125,6 +128,7 @@ void sched_forward_wait(struct forward *f, const struct pr_http_request *req)
     int rc = f->pending.rc;
     bool acts = pr_http_method_changes(f->pending.call.method);
     f->reached = rc == 0 && f->pending.call.method.len > 0;
+    pr_http_add_items(req, PR_HTTP_UNCONFIRMED, pr_slice_str(f->pending.answer.unconfirmed));
     if (f->pending.answer.status == 429)
         pr_http_relay_refusal(req, pr_buf_slice(&f->pending.answer.body), f->pending.answer.retry_after_s);
     struct pr_buf why = {0};

@@ -67,6 +67,35 @@ struct directory_node sched_standing_of_member(struct node *n, const struct wire
     return facts;
 }
 
+/* A node that has just started has heard nobody yet. */
+bool sched_standing_is_silent(struct node *n, const struct wire_member *m)
+{
+    uint64_t running_ms = pr_clock_now().wall.ms - n->started_ms;
+    return PR_MIN(sched_standing_of_member(n, m).silent_ms, running_ms) > DIRECTORY_FRESH_MS;
+}
+
+/* The leader of shard 0 chooses them a moment after the change. A silent member takes over when it comes back. */
+struct pr_bits sched_standing_leaders_moving(struct node *n, uint64_t revision)
+{
+    struct pr_bits moving = {0}, retired = sched_api_retired(n);
+    struct sched_shard_view zero = {0};
+    if (sched_replicas_has(&n->replicas, 0))
+        sched_shard_view(n->replicas.of[0], &zero);
+    struct cluster_map *map = sched_join_known(n->join);
+    if (map->c.revision < PR_MAX(revision, zero.revision) || (zero.leader && zero.balanced < revision))
+        pr_bits_add(&moving, 0);
+    for (uint32_t s = 0; s < pr_wire_shards_end(&map->c); s++) {
+        if (pr_bits_has(&retired, s))
+            continue;
+        const struct wire_member *m = sched_cluster_by_id(&map->c, sched_cluster_leader_for(&map->c, s));
+        uint64_t leader = sched_api_leader_of(n, s);
+        if (leader == 0 || (m != NULL && m->id != leader && !sched_standing_is_silent(n, m)))
+            pr_bits_add(&moving, s);
+    }
+    sched_cluster_map_unref(map);
+    return moving;
+}
+
 static void count_shards(struct node *n, const struct wire_cluster *c)
 {
     int64_t lives[WIRE_SHARD_LIFE_NR] = {0}, leaderless = 0, lacking = 0, moving = 0;

@@ -38,6 +38,10 @@ static inline bool sched_standing_is_short(const struct standing *s) { return s-
 /* For the node itself the facts are fresh. */
 struct directory_node sched_standing_of_member(struct node *n, const struct wire_member *m);
 
+bool sched_standing_is_silent(struct node *n, const struct wire_member *m);
+/* The shards whose leaders still have to change after that revision of the record. */
+struct pr_bits sched_standing_leaders_moving(struct node *n, uint64_t revision);
+
 /* Sets the metrics of placement. c: NULL on a single machine, and while the node has no record. */
 void sched_standing_metrics(struct node *n, const struct wire_cluster *c);
 

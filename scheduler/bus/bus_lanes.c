@@ -17,6 +17,7 @@ static struct wire_msg hello_ok(struct bus_server *b, const struct peer *to)
                                       .boot_id = b->o.boot_id,
                                       .frames = l == NULL ? 0 : l->sent,
                                       .unknown = known == NULL,
+                                      .question = l == NULL ? 0 : l->confirm.asked,
                                       .counts_rates = true,
                                       .holds = true,
                                       .keeps_notes = true}};
@@ -76,8 +77,6 @@ void sched_bus_note_frame(struct bus_server *b, struct lane *l, const struct wir
         sched_bus_hello_ok(b, &l->facts.control);
 }
 
-static uint64_t process_of(const struct lane *l) { return l->facts.boot_id * WIRE_ROLE_NR + l->facts.role; }
-
 static void count_peers(struct bus_server *b)
 {
     int64_t n[WIRE_ROLE_NR] = {0};
@@ -100,8 +99,8 @@ void sched_bus_lane_free(struct lane *l)
 
 static void lane_down(struct bus_server *b, struct lane *l, const char *reason)
 {
-    if (pr_map_get(&b->firsts, process_of(l)) == l)
-        (void)pr_map_del(&b->firsts, process_of(l));
+    if (pr_map_get(&b->firsts, bus_process_of(l)) == l)
+        (void)pr_map_del(&b->firsts, bus_process_of(l));
     pthread_mutex_lock(&b->lock);
     pr_map_del_str(&b->by_routing, bus_routing(&l->facts.control));
     pr_map_del_str(&b->by_bulk, pr_slice(l->bulk_routing, l->bulk_len));
@@ -153,8 +152,9 @@ static void lane_up(struct bus_server *b, const struct peer *from, const struct 
     memcpy(l->facts.node, h->node_id.ptr, h->node_id.len);
     (void)snprintf(l->facts.http, sizeof l->facts.http, "%.*s", PR_SLICE_ARG(h->http));
     l->last_seen = pr_clock_now().mono;
+    l->confirm.able = h->confirms;
     if (h->lane == 0)
-        (void)pr_map_put(&b->firsts, process_of(l), l);
+        (void)pr_map_put(&b->firsts, bus_process_of(l), l);
     pthread_mutex_lock(&b->lock);
     pr_map_put_str(&b->by_routing, bus_routing(from), l);
     pthread_mutex_unlock(&b->lock);
@@ -254,6 +254,7 @@ void sched_bus_note_heartbeat(struct bus_server *b, struct lane *l, const struct
     if (beat->roster.len > 0)
         send_roster(b, l, beat->roster);
     pthread_mutex_lock(&b->lock);
+    sched_bus_lane_answered(l, beat->answered);
     if (beat->sender_faults.len > 0 && l->facts.role == WIRE_ROLE_INGRESS) {
         pr_buf_clear(&l->sender_faults);
         pr_buf_add(&l->sender_faults, beat->sender_faults);
@@ -268,7 +269,7 @@ void sched_bus_drop_silent_lanes(struct bus_server *b, pr_mono now)
     size_t it = 0;
     pthread_mutex_lock(&b->lock);
     for (struct lane *l; (l = pr_map_next(&b->by_routing, &it, NULL)) != NULL;) {
-        const struct lane *first = l->idle ? pr_map_get(&b->firsts, process_of(l)) : NULL;
+        const struct lane *first = l->idle ? pr_map_get(&b->firsts, bus_process_of(l)) : NULL;
         if (first != NULL)
             l->last_seen.ms = PR_MAX(l->last_seen.ms, first->last_seen.ms);
     }

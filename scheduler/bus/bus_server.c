@@ -193,6 +193,9 @@ static void on_post(struct pr_worker *w, void *posted, void *data)
     case BUS_POST_OPEN:
         on_open(b);
         break;
+    case BUS_POST_ASK:
+        sched_bus_ask_lanes(b, p->question);
+        break;
     case BUS_POST_LEAD:
         on_lead(b, p);
         break;
@@ -301,6 +304,8 @@ bool sched_bus_server_alive(const struct bus_server *b, uint64_t max_age_ms)
 {
     return pr_worker_alive(b->worker, max_age_ms);
 }
+
+struct pr_worker *sched_bus_server_worker(const struct bus_server *b) { return b->worker; }
 
 void sched_bus_server_stop(struct bus_server *b) { pr_worker_stop(b->worker); }
 

@@ -45,6 +45,10 @@ void sched_bus_server_widen(struct bus_server *b, const struct pr_conf_node *sel
 /* Always takes the post (frees it if the thread has ended). */
 void sched_bus_server_post(struct bus_server *b, struct bus_post *p);
 bool sched_bus_server_alive(const struct bus_server *b, uint64_t max_age_ms);
+struct pr_worker *sched_bus_server_worker(const struct bus_server *b);
+/* Waits until all lanes act on the customers as this node has them now. It does not wait for a lane that is
+ * disconnected or has owed an answer for seconds; name_silent counts those as missing too. Any other thread. */
+void sched_bus_server_await_lanes(struct bus_server *b, bool name_silent, struct pr_wait *wait);
 void sched_bus_server_stop(struct bus_server *b);
 void sched_bus_server_join(struct bus_server *b);
 

@@ -3,6 +3,7 @@
  *   bus_server.c  thread, sockets, timer, posts of the shards, views
  *   bus_lanes.c   registry of lanes: HELLO, new, silent and lost lanes
  *   bus_clones.c  two processes with one name
+ *   bus_confirm.c questions that all lanes answer
  *   bus_shards.c  what lanes are told of shards, and shards of lanes
  *   bus_frames.c  incoming frames: checks and distribution
  *   bus_stand_in.c  gates in place of homes that have no leader */
@@ -21,12 +22,20 @@
 
 enum { EARLY_MAX = WIRE_HOMES_MAX, NEWCOMERS_MAX = 64 };
 
+/* Under the lock. */
+struct lane_confirm {
+    bool able; /* false: it is older than 0.5.0 */
+    uint64_t asked, answered;
+    pr_mono due; /* of its next answer */
+};
+
 struct lane {
     struct lane_facts facts;
     pr_mono last_seen;
     pr_mono used; /* when it last got a control frame other than HELLO_OK */
     bool idle;    /* lane 0 of its process speaks for it (common/link/idle.h) */
     uint64_t sent, received; /* control frames: sent to it since it is known; received from it since its last HELLO */
+    struct lane_confirm confirm;
     char bulk_routing[PR_BUS_PEER_MAX];
     uint8_t bulk_len;
     struct pr_buf sender_faults; /* as the ingress has listed them */
@@ -57,6 +66,7 @@ struct bus_server {
     struct relay *relay; /* NULL while it has no sockets */
     struct bus_shards *shards;
     uint32_t next_lane_id;
+    _Atomic uint64_t wanted, asked; /* questions to the lanes */
     struct newcomer newcomers[NEWCOMERS_MAX];
     pr_mono next_hello, next_version_log;
     bool news_due; /* idle lanes get the next HELLO_OK too */
@@ -75,6 +85,8 @@ static inline struct pr_slice bus_routing(const struct peer *p)
     return pr_slice(p->routing, p->routing_len);
 }
 
+static inline uint64_t bus_process_of(const struct lane *l) { return l->facts.boot_id * WIRE_ROLE_NR + l->facts.role; }
+
 /* bus_server.c; takes the post */
 void sched_bus_send_all(struct bus_server *b, struct bus_post *post);
 /* False: the socket has refused the frame. */
@@ -82,6 +94,11 @@ bool sched_bus_send_one(struct bus_server *b, struct bus_out *o);
 
 /* bus_clones.c. True: the HELLO must be ignored. */
 bool sched_bus_keeps_out(struct bus_server *b, const struct wire_hello *h);
+
+/* bus_confirm.c */
+void sched_bus_ask_lanes(struct bus_server *b, uint64_t question);
+/* With the lock held. */
+void sched_bus_lane_answered(struct lane *l, uint64_t question);
 
 /* bus_shards.c */
 struct bus_shards *sched_bus_shards_new(const struct pr_config *config);

@@ -45,7 +45,7 @@ static void take_config(struct follower *f)
 
 static void turn(struct follower *f)
 {
-    uint64_t pause_ms = FOLLOWER_IDLE_MS;
+    uint64_t pause_ms = FOLLOWER_IDLE_MS, asked = f->asked;
     take_config(f);
     if (f->ops->read != NULL) {
         if (!sched_follower_enter(f))
@@ -53,7 +53,11 @@ static void turn(struct follower *f)
         pause_ms = f->ops->read(f->data);
         sched_follower_leave(f);
     }
-    sched_follower_pause(f, f->ops->send == NULL ? pause_ms : f->ops->send(f->data, pause_ms));
+    if (f->ops->send != NULL)
+        pause_ms = f->ops->send(f->data, pause_ms);
+    if (pause_ms > 0)
+        f->answered = asked;
+    sched_follower_pause(f, pause_ms);
 }
 
 static void *run(void *data)
@@ -127,6 +131,15 @@ void sched_follower_leave(struct follower *f)
 }
 
 void sched_follower_wake(struct follower *f) { announce(f, &f->woken); }
+
+void sched_follower_await(struct follower *f, struct pr_wait *wait)
+{
+    uint64_t question = ++f->asked;
+    sched_follower_wake(f);
+    while (f->running && !f->stopping && f->answered < question)
+        if (!pr_wait_for(wait, "thread %s", f->ops->thread_name))
+            break;
+}
 
 void sched_follower_pause(struct follower *f, uint64_t ms) { (void)await(f, &f->woken, ms); }
 

@@ -8,6 +8,7 @@
 
 #include <pthread.h>
 
+#include "common/sys/wait.h"
 #include "scheduler/events/position.h"
 #include "scheduler/storage/queue/event_read.h"
 
@@ -46,6 +47,7 @@ struct follower {
     pthread_cond_t changed;
     struct pr_config *latest;
     bool woken, done;
+    _Atomic uint64_t asked, answered;
 };
 
 void sched_follower_init(struct follower *f, const struct follower_ops *ops, void *data, struct replicas *shards);
@@ -60,6 +62,8 @@ bool sched_follower_enter(struct follower *f);
 void sched_follower_leave(struct follower *f);
 /* Any thread: ends the present pause, or the next one. */
 void sched_follower_wake(struct follower *f);
+/* Any other thread: waits until the reader has reached the present end of the logs, or pauses after an error. */
+void sched_follower_await(struct follower *f, struct pr_wait *wait);
 /* On the thread. */
 void sched_follower_pause(struct follower *f, uint64_t ms);
 

@@ -223,6 +223,12 @@ struct suppressor *sched_suppressor_start(struct replicas *shards, struct writes
     return x;
 }
 
+void sched_suppressor_await(struct suppressor *x, struct pr_wait *wait)
+{
+    if (x != NULL)
+        sched_follower_await(&x->follower, wait);
+}
+
 void sched_suppressor_stop(struct suppressor *x)
 {
     if (x == NULL)

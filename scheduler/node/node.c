@@ -20,6 +20,7 @@
 #include "common/sys/clock.h"
 #include "common/daemon/logfd.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/in_force.h"
 #include "scheduler/api/oidc.h"
 #include "scheduler/api/shares.h"
 #include "scheduler/backup/backups.h"
@@ -28,6 +29,7 @@
 #include "scheduler/api/erasures/api_erasures.h"
 #include "scheduler/events/indexer.h"
 #include "scheduler/events/retention.h"
+#include "scheduler/node/flush.h"
 #include "scheduler/removal/remover.h"
 #include "scheduler/stats/statistics.h"
 #include "scheduler/events/webhooks/webhooks.h"
@@ -105,7 +107,7 @@ int sched_node_serve_http(struct node *n, const struct pr_hostport *at, struct p
                                 .waits = sched_api_waits,
                                 .certificate = sched_admin_certificate_for(n, at),
                                 .guard = sched_api_guard,
-                                .finish = sched_api_finish,
+                                .finish = sched_api_conclude,
                                 .begin = begin_request,
                                 .end = end_request};
     char *text = NULL;
@@ -142,6 +144,23 @@ static int start_http(struct node *n)
     return rc;
 }
 
+/* Starts the background jobs that are wanted, and gives them the configuration. */
+static void tend_jobs(struct node *n)
+{
+    sched_verifier_tend(&n->verifier, NODE_FOR_DOMAINS(n), n->config, sched_replicas_leads(&n->replicas, 0));
+    sched_statistics_tend(&n->statistics, sched_node_events(n), n->config);
+    sched_remover_tend(&n->remover, sched_node_events(n), sched_node_cluster, n->config, sched_node_may_use(n, WIRE_LEVEL_SERVICE));
+    sched_node_tend_eraser(n);
+    if (n->serving) { /* until then the identity belongs to the thread that joins */
+        sched_backups_tend(&n->backups, &(struct backup_node){sched_node_events(n), n->metrics, pr_daemon_config_file(n->daemon),
+                                                              n->identity.cluster_id}, n->config);
+        sched_uploader_tend(&n->uploader, sched_node_events(n), n->identity.cluster_id, n->config);
+    }
+    sched_indexer_tend(&n->indexer, sched_node_events(n));
+    sched_events_retain(sched_node_events(n), n->config);
+    sched_webhooks_tend(n->webhooks, n->config);
+}
+
 static void on_second(uv_timer_t *t)
 {
     struct node *n = t->data;
@@ -154,19 +173,8 @@ static void on_second(uv_timer_t *t)
     sched_joining_second(n);
     if (n->serving)
         sched_data_level_tend(n);
-    sched_verifier_tend(&n->verifier, NODE_FOR_DOMAINS(n), n->config, sched_replicas_leads(&n->replicas, 0));
     sched_admin_certificate_second(n->admin_certificate);
-    sched_statistics_tend(&n->statistics, sched_node_events(n), n->config);
-    sched_remover_tend(&n->remover, sched_node_events(n), sched_node_cluster, n->config, sched_node_may_use(n, WIRE_LEVEL_SERVICE));
-    sched_node_tend_eraser(n);
-    if (n->serving) { /* until then the identity belongs to the thread that joins */
-        sched_backups_tend(&n->backups, &(struct backup_node){sched_node_events(n), n->metrics, pr_daemon_config_file(n->daemon),
-                                                              n->identity.cluster_id}, n->config);
-        sched_uploader_tend(&n->uploader, sched_node_events(n), n->identity.cluster_id, n->config);
-    }
-    sched_indexer_tend(&n->indexer, sched_node_events(n));
-    sched_events_retain(sched_node_events(n), n->config);
-    sched_webhooks_tend(n->webhooks, n->config);
+    tend_jobs(n);
     sched_replicas_leave(&n->replicas, ticket);
     if (n->free_bytes < n->config->queue.free_space_floor && !n->stopping) {
         pr_error(n->log, "disk_floor", PR_U("free_bytes", n->free_bytes),
@@ -215,6 +223,7 @@ static int start_parts(struct node *n)
     n->silences = sched_silence_book_new();
     n->shares = sched_shares_new(n->log);
     n->audit = sched_audit_new(n->log);
+    n->overdue = pr_new(struct overdue);
     n->oidc = sched_oidc_new(n->log);
     n->traffic = sched_traffic_new();
     n->key_maker = sched_key_maker_new(n->log);
@@ -305,6 +314,7 @@ static void release(struct node *n)
     sched_silence_book_free(n->silences);
     sched_shares_free(n->shares);
     sched_audit_free(n->audit);
+    pr_free(n->overdue);
     sched_oidc_free(n->oidc);
     sched_keyring_free(n->keyring);
     pr_replies_free(n->rules);
@@ -370,24 +380,14 @@ static int reload(struct pr_daemon *d, struct pr_config *config, void *data)
     REPLICAS_EACH (i, &n->replicas)
         sched_node_configure_shard(n, i, config);
     sched_consumers_configure(n->consumers, config);
-    sched_webhooks_tend(n->webhooks, config);
+    unsigned ticket = sched_replicas_enter(&n->replicas);
+    tend_jobs(n);
+    sched_replicas_leave(&n->replicas, ticket);
     sched_suppressor_configure(n->suppressor, config);
     sched_node_group_config(n);
     sched_admin_certificate_load(n->admin_certificate);
-    pr_metric_inc1(n->metrics, SM_CONFIG_RELOADS, 0);
     pr_daemon_config_metrics(config, n->metrics, SM_CONFIG_TIME, SM_CONFIG_INFO);
     return 0;
-}
-
-static void flush(void *data)
-{
-    struct node *n = data;
-    REPLICAS_EACH (i, &n->replicas) {
-        struct sched_shard_post *item = pr_new(struct sched_shard_post);
-        item->kind = SHARD_POST_HURRY;
-        if (sched_replicas_post(&n->replicas, i, item) != 0)
-            sched_shard_post_free(item);
-    }
 }
 
 static void end(struct node *n)
@@ -434,7 +434,8 @@ static void stop(struct pr_daemon *d, void *data)
 int sched_node_run(int argc, char **argv, struct pr_seat *seat)
 {
     static const struct pr_daemon_ops ops = {
-        .reader = PR_CONF_BY_SCHEDULER, .start = start, .reload = reload, .stop = stop, .flush = flush};
+        .reader = PR_CONF_BY_SCHEDULER, .start = start, .reload = reload, .stop = stop,
+        .await_threads = sched_node_await_threads, .flush = sched_node_flush};
     struct node node = {.lock_fd = -1, .lock = PTHREAD_MUTEX_INITIALIZER, .rules_lock = PTHREAD_MUTEX_INITIALIZER,
                         .books_lock = PTHREAD_MUTEX_INITIALIZER};
     return pr_daemon_main(argc, argv, "postrider-scheduler", &ops, &node, seat);

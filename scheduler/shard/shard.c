@@ -345,6 +345,8 @@ int sched_shard_start(const struct shard_options *o, struct shard **ret, struct 
 
 bool sched_shard_alive(const struct shard *s, uint64_t max_age_ms) { return pr_worker_alive(s->worker, max_age_ms); }
 
+struct pr_worker *sched_shard_worker(const struct shard *s) { return s->worker; }
+
 void sched_shard_stop(struct shard *s) { pr_worker_stop(s->worker); }
 
 void sched_shard_join(struct shard *s)

@@ -113,6 +113,8 @@ uint64_t sched_shard_ran_since_ms(const struct shard *s, uint64_t for_ms);
 struct stage *sched_shard_stage(struct shard *s);
 struct event_index *sched_shard_event_index(struct shard *s);
 
+struct pr_worker *sched_shard_worker(const struct shard *s);
+
 /* The history of its messages while this node leads it. */
 struct history *sched_shard_history(struct shard *s);
 

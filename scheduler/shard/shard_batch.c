@@ -39,6 +39,7 @@ struct shard_batch {
     bool same_entry;       /* the next command must join the one before */
     size_t entry_room;     /* likely size of an entry, reserved so that it need not move while it grows */
     uint64_t last_id;
+    _Atomic uint64_t begun, ended; /* entries */
     void (*on_effect)(struct shard *s, const struct fsm_effect *f);
 };
 
@@ -46,6 +47,7 @@ static struct entry *entry_new(struct shard *s)
 {
     struct entry *e = pr_new(struct entry);
     e->shard = s;
+    s->batch->begun++;
     e->due = PR_MONO_NEVER;
     pr_list_init(&e->link);
     (void)pr_buf_reserve(&e->batch.buf, s->batch->entry_room);
@@ -61,6 +63,7 @@ static void note_length(struct shard *s, size_t len)
 
 static void entry_free(struct entry *e)
 {
+    e->shard->batch->ended++;
     for (size_t i = 0; i < e->n_twins; i++)
         pr_shared_unref(e->twins[i].body);
     pr_free(e->twins);
@@ -123,6 +126,10 @@ int sched_shard_put(struct shard *s, const struct pr_row *row, const struct wait
 void sched_shard_batch_join(struct shard *s, bool on) { s->batch->same_entry = on; }
 
 size_t sched_shard_batch_bytes(const struct shard *s) { return s->batch->gathered_bytes; }
+
+uint64_t sched_shard_entries_begun(const struct shard *s) { return s->batch->begun; }
+
+uint64_t sched_shard_entries_ended(const struct shard *s) { return s->batch->ended; }
 
 uint64_t sched_shard_next_id(struct shard *s, pr_wall now)
 {

@@ -45,4 +45,8 @@ void sched_shard_batch_offer(void *entry, struct pr_slice bytes);
 void sched_shard_batch_flush(struct shard *s);
 void sched_shard_batch_drop_all(struct shard *s, int status);
 
+/* Counts of log entries, for any thread. One ends when it is applied or has failed. */
+uint64_t sched_shard_entries_begun(const struct shard *s);
+uint64_t sched_shard_entries_ended(const struct shard *s);
+
 #endif

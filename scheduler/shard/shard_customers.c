@@ -67,11 +67,11 @@ static void publish(struct shard *s)
         f.state = FRESHNESS_EMPTY;
     f.was_usable = f.state == FRESHNESS_BEHIND ? c->facts.was_usable : f.state != FRESHNESS_EMPTY;
     c->facts = f;
-    sched_customers_publish(s->o.customers, &f);
     struct wire_customers_state was = c->told;
     c->told = state_of(&f);
     if (was.usable != c->told.usable || was.led != c->told.led || was.revision != c->told.revision)
         sched_shard_tell_bus_state(s);
+    sched_customers_publish(s->o.customers, &f); /* last: whoever sees it may ask the lanes to confirm it */
 }
 
 /* After a crash a replica applies its log only when it hears a leader. Without one, it answers from its last flush. */

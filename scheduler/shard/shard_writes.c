@@ -7,6 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "scheduler/shard/admin/shard_erase.h"
+#include "scheduler/shard/customers_node.h"
 #include "scheduler/shard/limits/quota_rows.h"
 #include "scheduler/shard/limits/shard_copies.h"
 #include "scheduler/shard/limits/shard_silence.h"
@@ -17,7 +18,7 @@
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/shard/writes.h"
 
-enum { HERE = 0 };
+enum { HERE = 0, AWAITED_MAX = 4096 };
 
 struct taken {
     struct wire_peer_written answer;
@@ -31,8 +32,9 @@ struct sender {
 };
 
 struct shard_writes {
-    struct pr_map senders; /* by member */
-    size_t open;           /* requests */
+    struct pr_map senders;                         /* by member */
+    size_t open;                                   /* requests */
+    SHARD_ARRAY(struct wire_peer_written) awaited; /* answers that wait until their index is applied */
 };
 
 static uint64_t self(const struct shard *s) { return pr_wire_member_of(s->o.raft_id); }
@@ -165,7 +167,12 @@ static void write_came(struct shard *s, uint64_t from, struct wire_peer_msg *m)
     if (!m->relayed)
         w->origin = from == HERE ? self(s) : from;
     struct wire_peer_written a = {.origin = w->origin, .boot_id = w->boot_id, .serial = w->serial, .shard = s->o.id};
-    if (s->leading) {
+    if (w->awaited != 0) {
+        a.index = w->awaited;
+        if (s->writes->awaited.n < AWAITED_MAX)
+            *SHARD_APPEND(s->writes->awaited) = a;
+        sched_shard_spread_commit(s, w->awaited);
+    } else if (s->leading) {
         a.term = s->term;
         a.outcome = WIRE_WRITTEN_OTHER_TERM;
         if (w->any_term || w->term == s->term)
@@ -233,6 +240,23 @@ static void turn(struct shard *s)
         answer_finished(s, x);
 }
 
+/* The node's other threads read what the customers' part has published earlier in this flush. */
+static void answer_awaited(struct shard *s)
+{
+    struct shard_writes *x = s->writes;
+    if (x->awaited.n == 0)
+        return;
+    const struct customers_facts f = sched_customers_facts(s->o.customers);
+    for (size_t i = x->awaited.n; i-- > 0;) {
+        struct wire_peer_written a = x->awaited.items[i];
+        if (f.applied < a.index && f.state == FRESHNESS_CURRENT)
+            continue;
+        x->awaited.items[i] = x->awaited.items[--x->awaited.n];
+        a.index = f.applied;
+        answer(s, a.origin, &a);
+    }
+}
+
 static void take_over(struct shard *s) { sched_shard_copies_set_writer(s, write_copy); }
 
 static void begin(struct shard *s) { pr_map_init(&s->writes->senders, 0); }
@@ -247,9 +271,12 @@ static void end(struct shard *s)
         pr_free(x);
     }
     pr_map_fini(&s->writes->senders);
+    pr_free(s->writes->awaited.items);
+    *s->writes = (struct shard_writes){0};
     begin(s);
 }
 
 const struct shard_part sched_shard_writes_part = {
-    SHARD_STATE(writes), .init = begin, .fini = end, .take_over = take_over, .step_down = end, .turn = turn,
+    SHARD_STATE(writes), .init = begin,           .fini = end, .take_over = take_over, .step_down = end,
+    .turn = turn,        .flush = answer_awaited,
 };

@@ -94,6 +94,7 @@ enum bus_post_kind {
     BUS_POST_KEEP,     /* the gate records from now on what lanes may hold */
     BUS_POST_RECORDED, /* answers SHARD_POST_HELD */
     BUS_POST_STAND_IN, /* as LEAD, again and again, for a home that this node may stand in for */
+    BUS_POST_ASK,      /* all lanes must answer `question` */
 };
 
 /* A suspension that an operator began or ended. The gate does not deal with tenants. */
@@ -126,6 +127,7 @@ struct bus_post {
     uint64_t *members; /* LEAD: lanes that may still have slots from an earlier leader; owned */
     size_t n_members;
     uint32_t lane_id; /* MEMBER */
+    uint64_t question; /* ASK */
     uint64_t digest;  /* STAND_IN: changes with `suspends` and `limits` */
     struct bus_suspend *suspends; /* LEAD: all present suspensions for the new gate; SUSPEND: the changes; owned */
     size_t n_suspends;

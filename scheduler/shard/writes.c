@@ -11,7 +11,7 @@ struct write {
     struct writes *all;
     struct pr_list link; /* in `open` of its shard, while it is under way */
     uint32_t shard, wake;
-    uint64_t serial;
+    uint64_t serial, member, awaited;
     struct pr_buf entry;
     pr_mono repeat_at, until;
     unsigned tries;
@@ -94,7 +94,7 @@ static void send_write(const struct write *w, const struct wire_peer_write *m)
 {
     const struct writes_options *o = &w->all->o;
     struct pr_buf frame = {0};
-    uint64_t to = receiver(w);
+    uint64_t to = w->member != 0 ? w->member : receiver(w);
     pr_wire_peer_encode(&(struct wire_peer_msg){.type = WIRE_PEER_WRITE, .level = WIRE_LEVEL_PLACEMENT, .write = *m},
                         &frame);
     if (to == o->member)
@@ -112,6 +112,7 @@ static struct wire_peer_write frame_of(const struct write *w)
                                     .serial = w->serial,
                                     .oldest = pr_list_entry(all->open[w->shard].next, struct write, link)->serial,
                                     .term = all->terms[w->shard],
+                                    .awaited = w->awaited,
                                     .entry = pr_buf_slice(&w->entry)};
 }
 
@@ -134,6 +135,8 @@ struct write *sched_write_start(struct writes *all, const struct write_wish *wis
     struct write *w = pr_new(struct write);
     *w = (struct write){.all = all,
                         .shard = wish->shard,
+                        .member = wish->member,
+                        .awaited = wish->awaited,
                         .wake = wish->wake == NULL ? NO_SHARD : wish->wake->o.id,
                         .until = pr_mono_add(pr_clock_now().mono, wish->timeout_ms)};
     pr_list_init(&w->link);

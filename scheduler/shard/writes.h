@@ -43,6 +43,9 @@ struct write_wish {
     const struct pr_row *row; /* instead of a command */
     uint64_t timeout_ms;
     const struct shard *wake; /* gets a turn when the answer has come; may be NULL */
+    /* Not 0: only asks this member's replica of shard 0 for its index. It answers when it has applied `awaited`, or
+     * cannot soon. One before 0.5.0 passes the command on to the leader instead. */
+    uint64_t member, awaited;
 };
 struct write *sched_write_start(struct writes *all, const struct write_wish *wish);
 /* PR_EAGAIN: it is under way. Repeats are sent from here, so call it at least once a second. */

@@ -44,7 +44,7 @@ EXCEPTIONS = {
     "common/conf/validate/upgrade.c": {"written_for": "notes and warnings", "PR_RELEASE_": ""},
     "CMakeLists.txt": {"-DNDEBUG": "strips it from CMake's own flags"},
     "tests/e2e/harness/wait.py": {"time.sleep": "the poll of wait_until"},
-    "tests/e2e/harness/barrier.py": {"time.sleep": "the poll of the barrier"},
+    "tests/e2e/harness/idle.py": {"time.sleep": "the poll for busy threads"},
     "tests/e2e/harness/clock.py": {"time.sleep": "busy daemons need real time"},
     # These two hold the words they look for.
     "tests/lint/banned.py": None,

@@ -44,6 +44,9 @@ static int parse_head(struct http_parser *p, struct pr_slice head)
             (void)!pr_parse_u32(pr_slice_trim(value), UINT32_MAX, &p->answer.retry_after_s);
         if (pr_slice_ieq_str(name, "content-type"))
             (void)snprintf(p->answer.type, sizeof p->answer.type, "%.*s", PR_SLICE_ARG(pr_slice_trim(value)));
+        if (pr_slice_ieq_str(name, PR_HTTP_UNCONFIRMED))
+            (void)snprintf(p->answer.unconfirmed, sizeof p->answer.unconfirmed, "%.*s",
+                           PR_SLICE_ARG(pr_slice_trim(value)));
         if (pr_slice_ieq_str(name, "transfer-encoding"))
             rc = PR_EVERSION; /* our server never sends such an answer */
         if (pr_slice_ieq_str(name, "content-length")) {

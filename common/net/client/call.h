@@ -20,10 +20,15 @@ struct pr_http_call {
     struct pr_admin_tls tls; /* not for a unix socket */
 };
 
+/* Headers about changes: see scheduler/api/in_force.h. */
+#define PR_HTTP_UNCONFIRMED "Postrider-Unconfirmed"
+#define PR_HTTP_CONFIRM "Postrider-Confirm"
+
 struct http_answer {
     unsigned status;
     uint32_t retry_after_s; /* 0: not stated */
     char type[64]; /* Content-Type, cut to fit */
+    char unconfirmed[1024]; /* likewise */
     struct pr_buf body;
     struct pr_bits shards; /* from a scheduler: the shards that the answer covers */
     unsigned n_shards;     /* number of all shards; 0: not stated */

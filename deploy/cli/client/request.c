@@ -180,6 +180,24 @@ static void note_missing(struct api *a, json_t *answer)
     }
 }
 
+void cli_api_note_unconfirmed(struct api *a, const char *who)
+{
+    if (who[0] == '\0' || a->said_unconfirmed)
+        return;
+    a->said_unconfirmed = true;
+    cli_note("the change is stored, but not yet confirmed by %s: see `postrider status`", who);
+}
+
+/* A scheduler before 0.5.0 answers 404. */
+void cli_api_confirm(struct api *a, const struct cli_node *node)
+{
+    struct http_answer r = {0};
+    a->unconfirmed = false;
+    bool failed = cli_api_try(a, node, "GET", CLI_API_V2 "revision", PR_SLICE_LIT(""), &r) != CLI_OK || r.status >= 500;
+    cli_api_note_unconfirmed(a, failed ? "the cluster" : r.unconfirmed);
+    pr_buf_fini(&r.body);
+}
+
 static int send_request(struct api *a, const struct request *r, struct outcome *o)
 {
     const struct http_answer *answer = &o->q.pending.answer;
@@ -190,6 +208,9 @@ static int send_request(struct api *a, const struct request *r, struct outcome *
         ask(a, a->one, r, o);
     }
     note_missing(a, o->json);
+    cli_api_note_unconfirmed(a, answer->unconfirmed);
+    if (json_is_false(json_object_get(o->json, "everywhere"))) /* all that older schedulers say */
+        cli_api_note_unconfirmed(a, "all shards");
     int rc = o->q.pending.rc;
     if (rc != 0)
         return a->quiet ? cli_api_transport_code(rc) : cli_api_transport_error(o->node.at, rc, o->q.pending.why);

@@ -17,6 +17,10 @@ int cli_api_fetch(struct api *a, const char *path, struct pr_buf *ret_body);
 int cli_api_pages(struct api *a, const char *path, const char *rows, size_t most, json_t **ret);
 /* The node that answers this GET, as cli_api_one finds it. Prints nothing. */
 struct cli_node cli_api_choose(struct api *a, const char *path);
+/* Ends api.unconfirmed: the scheduler waits once for all changes so far. */
+void cli_api_confirm(struct api *a, const struct cli_node *node);
+/* Says once who has not confirmed a change; `who` may be empty. */
+void cli_api_note_unconfirmed(struct api *a, const char *who);
 /* The exit code of a command: code, or CLI_PARTIAL if something is missing that could have changed the result. */
 int cli_api_end(const struct api *a, int code);
 

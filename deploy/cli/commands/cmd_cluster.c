@@ -262,46 +262,13 @@ static bool goal_leads(const struct api *a, const struct cluster_view *v, const 
     return strcmp(cli_api_str(cli_cluster_view_shard(v, t->shard), "leader"), t->name) == 0;
 }
 
-/* A leader does not hear a replica that is only starting either, but then its node answers. */
-static bool is_down(const struct cluster_view *v, const json_t *shard, uint64_t id)
-{
-    const json_t *m = cli_cluster_view_member(shard, id), *answer;
-    size_t i;
-    json_array_foreach(v->answers, i, answer) if (cli_api_num(answer, "id") == id) return false;
-    return m != NULL && !cli_api_bool(m, "heard");
-}
-
-/* Each shard's entry comes from its leader, which names the preferred member by its own copy of the record. */
-static bool leaders_know(const struct cluster_view *v, uint64_t revision)
-{
-    size_t i, j;
-    json_t *answer, *shard;
-    json_array_foreach(v->answers, i, answer) json_array_foreach(json_object_get(answer, "shards"), j, shard) {
-        if (cli_api_bool(shard, "leads") && cli_api_num(answer, "revision") < revision)
-            return false;
-    }
-    return true;
-}
-
-/* The leaders are chosen a moment after the change. A scheduler before 0.4.0 does not say when. */
-static bool leaders_are_chosen(const struct cluster_view *v, const struct target *t)
-{
-    const json_t *said = json_object_get(cli_cluster_view_shard(v, 0), "balanced_revision");
-    uint64_t balanced = said == NULL ? t->revision : (uint64_t)json_integer_value(said);
-    return balanced >= t->revision && leaders_know(v, balanced);
-}
-
+/* The leader of shard 0 judges that. One before 0.4.0 does not say. */
 static bool goal_preferred(const struct api *a, const struct cluster_view *v, const struct target *t)
 {
-    bool ok = cli_cluster_view_led(v) && leaders_are_chosen(v, t);
+    const json_t *zero = cli_cluster_view_shard(v, 0), *balanced = json_object_get(zero, "balanced_revision");
     (void)a;
-    for (size_t s = 0; ok && s < cli_cluster_view_shards(v); s++) {
-        const json_t *at = cli_cluster_view_shard(v, s);
-        uint64_t preferred = cli_api_num(cli_cluster_view_listed(v, s), "preferred");
-        /* A preferred member that is down takes over when it comes back, so do not wait for it. */
-        ok = at == NULL || preferred == cli_api_num(at, "leader_id") || is_down(v, at, preferred);
-    }
-    return ok;
+    return cli_cluster_view_led(v) && !cli_api_bool(zero, "leaders_moving") &&
+           (balanced == NULL || (uint64_t)json_integer_value(balanced) >= t->revision);
 }
 
 struct change {
@@ -416,6 +383,7 @@ static int change(struct cli *c, const struct change *what, const char *name, js
                : c->n_args > 0 && name[0] == '\0'    ? cli_fail(CLI_USAGE, "the name of the node is empty")
                                                      : cli_api_init(&a, c);
     a.timeout_ms = PR_MIN(a.timeout_ms, (uint64_t)10000);
+    a.unconfirmed = cli_has(c, CLI_NO_WAIT) || a.timeout_ms < 10000; /* the scheduler's wait must fit in */
     if (code == CLI_OK) {
         struct cluster_view before;
         (void)cli_cluster_view_get(&a, false, true, &before);

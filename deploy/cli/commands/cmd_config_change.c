@@ -405,6 +405,8 @@ static int apply_to(const struct api *a, const char *role, const struct pr_hostp
         (void)json_object_set(known, cli_api_str(x, "path"), x);
     }
     (void)json_object_set_new(all, role, answer);
+    if (json_object_get(answer, "unconfirmed") != NULL)
+        cli_note("the %s has reloaded, but that is not yet confirmed by %s", role, cli_api_str(answer, "unconfirmed"));
     if (cli_api_bool(answer, "ok"))
         return CLI_OK;
     say_messages(answer);

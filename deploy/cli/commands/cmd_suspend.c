@@ -149,8 +149,6 @@ static int report(const struct cli *c, struct api *a, const json_t *o, const str
         a->missing = 1;
         cli_note("only %llu of %llu shards have applied it, the others have no leader at present: run the command again",
                  (unsigned long long)shards, (unsigned long long)of);
-    } else if (json_is_false(json_object_get(o, "everywhere"))) {
-        cli_note("the change is stored, but a shard has not applied it yet: see `postrider cluster status`");
     }
     if (c->output == CLI_NAME)
         pr_buf_printf(&out, "%s\n", c->args[0]);

@@ -7,6 +7,7 @@
 
 #include "common/base/scan.h"
 #include "deploy/cli/base/commands.h"
+#include "deploy/cli/client/request.h"
 #include "deploy/cli/customers/apply_file.h"
 #include "deploy/cli/customers/print.h"
 
@@ -233,6 +234,7 @@ static int change_all(struct apply *a)
 {
     size_t n = 0;
     int code = CLI_OK;
+    a->to.api.unconfirmed = true;
     for (size_t i = 0; code == CLI_OK && i < a->file.n; i++)
         code = carry_out(a, &a->file.requests[i]);
     for (size_t i = 0; code == CLI_OK && i < json_array_size(a->deletions); i++)
@@ -241,6 +243,8 @@ static int change_all(struct apply *a)
         n += !is_kept(json_array_get(a->done, i));
     if (a->c->output == CLI_JSON && cli_changes_print(a->c, a->done, !cli_has(a->c, CLI_DRY_RUN)) != CLI_OK)
         code = CLI_FAILED;
+    if (n > 0 && !cli_has(a->c, CLI_DRY_RUN))
+        cli_api_confirm(&a->to.api, &a->to.node);
     if (code != CLI_OK && n > 0)
         return cli_fail(CLI_PARTIAL, "only a part of the changes was made: run the command again");
     if (code == CLI_OK && n == 0)

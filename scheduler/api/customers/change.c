@@ -12,6 +12,7 @@
 #include "scheduler/api/customers/ownership.h"
 #include "scheduler/api/customers/reply.h"
 #include "scheduler/api/customers/request.h"
+#include "scheduler/api/in_force.h"
 #include "scheduler/api/shares.h"
 #include "scheduler/domains/key_maker.h"
 #include "scheduler/shard/customers_node.h"
@@ -212,7 +213,7 @@ static bool run(struct change *x)
             rc = commit(x);
         else if (tries > 0 || q->fault.status == 400 || q->fault.status >= 500)
             return false;
-        else if ((rc = sched_customer_catch_up(&x->call)) == 0)
+        else if ((rc = sched_api_catch_up(x->call.node)) == 0)
             rc = PR_ECONFLICT;
     }
     return rc == 0 || sched_customer_fail(rc, &q->fault);
@@ -287,6 +288,8 @@ static void carry_out(struct change *x, const struct pr_http_request *req, struc
     for (size_t i = 0; !q->dry_run && i < (done ? q->n : 1); i++)
         if (!done || q->items[i].action != REQUEST_KEEP)
             audit(x, req, &q->items[i], out->status);
+    if (done && !q->dry_run)
+        (void)sched_api_await_in_force(x->call.node, req, (struct committed_change){.kinds = CHANGE_CUSTOMERS});
 }
 
 /* Objects of the configuration have names that no stored one can have, like "*". */

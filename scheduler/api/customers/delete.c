@@ -15,6 +15,7 @@
 #include "scheduler/api/customers/names.h"
 #include "scheduler/api/customers/reply.h"
 #include "scheduler/api/customers/request.h"
+#include "scheduler/api/in_force.h"
 #include "scheduler/domains/claims.h"
 #include "scheduler/shard/queued.h"
 
@@ -188,7 +189,7 @@ static bool run(struct deletion *d)
             rc = commit(d);
         else if (tries > 0 || d->fault.status >= 500)
             return false;
-        else if ((rc = sched_customer_catch_up(&d->call)) == 0)
+        else if ((rc = sched_api_catch_up(d->call.node)) == 0)
             rc = PR_ECONFLICT;
     }
     return rc == 0 || sched_customer_fail(rc, &d->fault);
@@ -238,5 +239,7 @@ void sched_api_customers_delete(void *data, const struct pr_http_request *req, s
     /* Only for an object that was found: any other text may be a secret, given in place of its ID. */
     if (!done && !d.dry_run && d.n > 0)
         audit(&d, req, d.call.kind, d.call.name, out->status);
+    if (done && !d.dry_run)
+        (void)sched_api_await_in_force(d.call.node, req, (struct committed_change){.kinds = CHANGE_CUSTOMERS});
     sched_customer_call_fini(&d.call);
 }

@@ -5,6 +5,7 @@
 #include "common/http/workers.h"
 #include "common/json/tree.h"
 #include "scheduler/api/customers/reply.h"
+#include "scheduler/api/in_force.h"
 #include "scheduler/api/shares.h"
 #include "scheduler/domains/check.h"
 #include "scheduler/domains/claims.h"
@@ -22,7 +23,7 @@ static bool find_domain(struct customer_call *c, struct cust_object *ret, struct
 {
     const char *place = NULL;
     c->name = pr_slice_head(c->name, pr_slice_rfind(c->name, '/'));
-    int rc = sched_customer_catch_up(c);
+    int rc = sched_api_catch_up(c->node);
     if (rc == 0)
         rc = sched_customer_named(c, ret, &place);
     if (place != NULL)
@@ -87,6 +88,8 @@ static void act(struct node *n, const struct pr_http_request *req, bool rotates,
     pr_http_away(req, false);
     if (rotates)
         sched_api_audit(n, req, "domain_rotate", c.name, pr_slice_str(pr_tree_text(body, "reason")), out->status);
+    if (out->status == 200)
+        (void)sched_api_await_in_force(n, req, (struct committed_change){.kinds = CHANGE_CUSTOMERS});
     sched_customer_call_fini(&c);
     json_decref(body);
 }

@@ -61,16 +61,6 @@ int sched_customer_named(struct customer_call *c, struct cust_object *ret, const
     return rc;
 }
 
-int sched_customer_catch_up(struct customer_call *c)
-{
-    const struct cust_change nothing = {
-        .op = CUST_EXPECT, .expected = CUST_ANY, .object = {.kind = CUST_TENANT, .name = PR_SLICE_LIT("*")}};
-    struct cust_outcome outcome;
-    if (c->node->join == NULL)
-        return 0;
-    return sched_customers_commit(c->node->customers, &nothing, 1, CUSTOMER_COMMIT_MS, &outcome);
-}
-
 /* Left out while this node lacks the master key. */
 static void write_public_key(struct customer_call *c, const struct cust_object *o, struct pr_buf *out)
 {

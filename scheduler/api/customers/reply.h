@@ -42,8 +42,6 @@ void sched_customer_call_fini(struct customer_call *c);
 /* Looks up the object that the path names. PR_ENOTFOUND: none is stored that the caller may see; then *ret_place is set
  * if *ret is one of the configuration, and NULL otherwise. */
 PR_MUST_USE int sched_customer_named(struct customer_call *c, struct cust_object *ret, const char **ret_place);
-/* Waits until this node has all changes that were made before, so that a refusal does not rest on an old state. */
-PR_MUST_USE int sched_customer_catch_up(struct customer_call *c);
 
 /* Adds the members of an object to the open JSON object. defined_in and new_secret may be NULL. */
 void sched_customer_write(struct customer_call *c, const struct cust_object *o, const char *defined_in,

@@ -100,7 +100,6 @@ static int forget(struct node *n, uint32_t shard, const char *destination, const
     ret->shards += rc == 0;
     ret->changed += rc == 0 ? r->changed : 0;
     ret->awaited = rc == 0 && r->changed > 0 && !dry_run;
-    ret->in_force = ret->awaited && sched_api_await_in_force(n, shard, PUBLISHED_SILENCES, 0);
     sched_admin_request_unref(r);
     return rc == PR_ENOTLEADER && n->join != NULL ? 0 : rc;
 }
@@ -147,6 +146,9 @@ void sched_api_silence_forget(void *data, const struct pr_http_request *req, str
     if (rc == 0) {
         rc = forget(n, pr_wire_gate_shard(pr_buf_slice(&name), n->replicas.homes), pr_buf_cstr(&name), key.len == 0 ? NULL : pr_buf_cstr(&key), dry_run,
                     &done);
+        const struct committed_change change = {CHANGE_LIMITS, .published = PUBLISHED_SILENCES,
+                                                .home = pr_wire_gate_shard(pr_buf_slice(&name), n->replicas.homes)};
+        done.in_force = done.awaited && sched_api_await_in_force(n, req, change);
         if (rc == 0)
             pr_json(&out->body,
                     J_OBJECT(NULL, J_UINT("shards", done.shards), J_UINT("of", 1), J_UINT("changed", done.changed),

@@ -429,7 +429,8 @@ static int edit_original(struct node *n, const struct wish *w, const char *by, s
     return n->join != NULL && (rc == PR_ENOTLEADER || (rc == PR_ETIMEOUT && !here)) ? 0 : rc;
 }
 
-static int edit(struct node *n, const struct wish *w, const char *by, struct done *ret)
+static int edit(struct node *n, const struct pr_http_request *req, const struct wish *w, const char *by,
+                struct done *ret)
 {
     bool everywhere = n->replicas.end > 0 && sched_suspension_is_everywhere(w->scope, pr_slice_str(w->name));
     if (everywhere && !w->ends_nothing)
@@ -457,7 +458,8 @@ static int edit(struct node *n, const struct wish *w, const char *by, struct don
     }
     uint32_t home = everywhere || ret->shards == 0 ? 0 : pr_wire_gate_shard(pr_slice_str(w->name), n->replicas.homes);
     ret->awaited = ret->shards > 0 || ret->index != 0;
-    ret->in_force = ret->awaited && sched_api_await_in_force(n, home, PUBLISHED_STOPS, ret->index);
+    const struct committed_change change = {CHANGE_LIMITS, ret->index, home, .published = PUBLISHED_STOPS};
+    ret->in_force = ret->awaited && sched_api_await_in_force(n, req, change);
     return 0;
 }
 
@@ -576,7 +578,7 @@ static void answer(struct node *n, const struct pr_http_request *req, const stru
     int rc = tell ? write_before(n, w, &before) : 0;
     sched_api_caller(n, req, &c);
     if (rc == 0)
-        rc = w->dry_run ? api_suspend_look(n, w, &done) : edit(n, w, pr_buf_cstr(&c.who), &done);
+        rc = w->dry_run ? api_suspend_look(n, w, &done) : edit(n, req, w, pr_buf_cstr(&c.who), &done);
     sched_api_caller_fini(&c);
     if (rc == 0)
         pr_json(&out->body,

@@ -81,12 +81,15 @@ static void request_each(struct requests *r, const struct name_set *destinations
     collect(r);
 }
 
-static bool await_in_force(const struct requests *r)
+static void await_in_force(const struct requests *r, const struct pr_http_request *req)
 {
-    PR_BITS_EACH(home, &r->changed)
-    if (!sched_api_await_in_force(r->node, home, PUBLISHED_SILENCES, 0))
-        return false;
-    return pr_bits_empty(&r->failed);
+    struct committed_change change = {CHANGE_LIMITS, .published = PUBLISHED_SILENCES};
+    for (change.home = 0; change.home < r->node->replicas.homes; change.home++) {
+        if (pr_bits_has(&r->failed, change.home))
+            sched_api_name_unconfirmed(req, change.home);
+        else if (pr_bits_has(&r->changed, change.home))
+            (void)sched_api_await_in_force(r->node, req, change);
+    }
 }
 
 /* This also reaches a gate that stands in for a home without a leader. NULL: all destinations. */
@@ -97,14 +100,15 @@ static void probe_own_gates(struct node *n, const char *destination)
     sched_bus_server_post(n->bus, post);
 }
 
-bool sched_backoffs_end_at_deliverers(struct node *n, const struct name_set *destinations)
+void sched_backoffs_end_at_deliverers(struct node *n, const struct pr_http_request *req,
+                                      const struct name_set *destinations)
 {
     struct requests r = {.node = n, .kind = ROW_LIFT};
     request_each(&r, destinations);
-    return await_in_force(&r);
+    await_in_force(&r, req);
 }
 
-bool sched_backoffs_end(struct node *n, const struct name_set *destinations)
+void sched_backoffs_end(struct node *n, const struct pr_http_request *req, const struct name_set *destinations)
 {
     struct requests r = {.node = n, .kind = ROW_PROBE};
     size_t it = 0;
@@ -112,10 +116,10 @@ bool sched_backoffs_end(struct node *n, const struct name_set *destinations)
     for (const char *name; !pr_bits_empty(&r.failed) && (name = pr_map_next(&destinations->map, &it, NULL)) != NULL;)
         if (pr_bits_has(&r.failed, home_of(n, name)))
             probe_own_gates(n, name);
-    return await_in_force(&r);
+    await_in_force(&r, req);
 }
 
-bool sched_backoffs_end_here(struct node *n)
+void sched_backoffs_end_here(struct node *n, const struct pr_http_request *req)
 {
     struct requests r = {.node = n, .kind = ROW_PROBE};
     for (uint32_t home = 0; home < n->replicas.homes; home++)
@@ -123,5 +127,5 @@ bool sched_backoffs_end_here(struct node *n)
             request(&r, home, PR_SLICE_LIT(""));
     collect(&r);
     probe_own_gates(n, NULL);
-    return await_in_force(&r);
+    await_in_force(&r, req);
 }

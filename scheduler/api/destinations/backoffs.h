@@ -17,13 +17,14 @@ void sched_name_set_fini(struct name_set *set);
 /* Adds the domains, and the next hops and sites that they have in the shards that this node leads. */
 void sched_backoffs_add_domains(struct node *n, const struct name_set *domains, struct name_set *destinations);
 
-/* These return false if a shard has not confirmed the change. */
+/* These wait, and name what is missing, as scheduler/api/in_force.h says. */
 
 /* Ends only those that deliverers enforce, such as a sender's. This makes no message due. */
-bool sched_backoffs_end_at_deliverers(struct node *n, const struct name_set *destinations);
+void sched_backoffs_end_at_deliverers(struct node *n, const struct pr_http_request *req,
+                                      const struct name_set *destinations);
 /* Ends all of them, and makes the gates probe. */
-bool sched_backoffs_end(struct node *n, const struct name_set *destinations);
+void sched_backoffs_end(struct node *n, const struct pr_http_request *req, const struct name_set *destinations);
 /* Ends those of sources and sites, at every destination whose gate is on this node. */
-bool sched_backoffs_end_here(struct node *n);
+void sched_backoffs_end_here(struct node *n, const struct pr_http_request *req);
 
 #endif

@@ -250,6 +250,7 @@ OP("listScrapeTargets", "GET", "sd", sched_api_targets, VIEWER, ANY, "Metrics ad
    .early = true, .lax = true, .gives = "ScrapeTargets")
 OP("getOpenApi", "GET", "openapi.json", sched_api_openapi, OPEN, ANY, "The OpenAPI document")
 
+PLAIN("awaitRevision", API_V2 "revision", sched_api_revision, OPERATOR, ANY, "Wait until all earlier changes of customers and suppressions hold")
 PLAIN("getMetrics", "/metrics", sched_api_metrics, OPEN, NODE, "Metrics for Prometheus", .gives = "text/plain")
 PLAIN("getDetailedMetrics", "/metrics/detailed", sched_api_metrics_detailed, VIEWER, NODE, "Gauges of the busiest destinations, sources, tenants or paths",
       .lax = true, .gives = "text/plain",

@@ -151,8 +151,7 @@ static bool work_on_shards(struct webhooks *w, bool look)
 {
     bool more = false;
     sched_led_shards_check(&w->led);
-    if (look)
-        sched_webhook_news_follow(&w->news, w->node.customers, w->core);
+    sched_webhook_news_follow(&w->news, w->node.customers, w->core);
     if (w->news.listed && sched_fanout_webhooks(w->core) > 0)
         more = sched_led_shards_work(&w->led, look);
     else

@@ -61,9 +61,9 @@ static bool is_unled(const struct asked_shard *a, uint32_t shard, struct directo
            (d == NULL || sched_directory_leader(d, shard, now) == 0);
 }
 
-struct confirmed sched_confirmations_poll(struct confirmations *c, const struct confirm_wish *wish)
+uint64_t sched_confirmations_poll(struct confirmations *c, const struct confirm_wish *wish)
 {
-    struct confirmed least = {UINT64_MAX, UINT64_MAX};
+    uint64_t least = UINT64_MAX;
     for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++) {
         struct asked_shard *a = &c->shards[i];
         take_answer(a);
@@ -71,9 +71,8 @@ struct confirmed sched_confirmations_poll(struct confirmations *c, const struct 
             continue;
         if (a->write == NULL && a->confirmed < wish->index)
             ask(c, i, wish->index);
-        least.by_all = PR_MIN(least.by_all, a->confirmed);
         if (!is_unled(a, i, wish->directory))
-            least.by_led = PR_MIN(least.by_led, a->confirmed);
+            least = PR_MIN(least, a->confirmed);
     }
     return least;
 }

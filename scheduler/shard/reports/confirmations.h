@@ -24,11 +24,8 @@ struct confirm_wish {
     struct pr_bits shards;
     struct directory *directory; /* may be NULL */
 };
-struct confirmed {
-    uint64_t by_all;
-    uint64_t by_led; /* without the shards that have not answered for CONFIRM_MS and have no leader */
-};
-/* Takes answers and sends questions; call it at least once a second. */
-struct confirmed sched_confirmations_poll(struct confirmations *c, const struct confirm_wish *wish);
+/* Takes answers and sends questions; call it at least once a second. Returns the index that all have confirmed, except
+ * shards that have not answered for CONFIRM_MS and have no leader. */
+uint64_t sched_confirmations_poll(struct confirmations *c, const struct confirm_wish *wish);
 
 #endif

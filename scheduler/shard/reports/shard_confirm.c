@@ -30,7 +30,7 @@ struct unsubscribe {
 };
 
 struct shard_confirm {
-    uint64_t confirmed;
+    uint64_t confirmed, spread;
     pr_mono unstored; /* since when; 0: it is stored */
     SHARD_ARRAY(struct question) questions;
     SHARD_ARRAY(struct unsubscribe) unsubscribes; /* oldest first */
@@ -60,6 +60,15 @@ static void confirm(struct shard *s, struct question *q)
     int rc = alone ? 0 : sched_shard_put(s, &q->row, &ops, (void *)&q->request);
     if (alone || rc != 0)
         sched_shard_admin_ended(s, (void *)&q->request, rc);
+}
+
+/* Any further entry tells them what is committed. */
+void sched_shard_spread_commit(struct shard *s, uint64_t index)
+{
+    if (!s->leading || s->o.to_peer == NULL || index <= s->confirm->spread)
+        return;
+    s->confirm->spread = pr_fsm_applied(s->fsm);
+    (void)!sched_shard_put(s, &(struct pr_row){ROW_NOTHING, .gone = true}, NULL, NULL);
 }
 
 /* The row never decreases, unless a restore has left it beyond the log of shard 0. */
@@ -152,7 +161,7 @@ static void acknowledge_unsubscribes(struct shard *s)
         x->others = sched_confirmations_new(s->o.writes, s);
     const struct confirm_wish wish = {x->unsubscribes.items[x->unsubscribes.n - 1].index, all_shards(s),
                                       s->o.directory};
-    uint64_t confirmed = sched_confirmations_poll(x->others, &wish).by_led;
+    uint64_t confirmed = sched_confirmations_poll(x->others, &wish);
     for (size_t i = 0; i < x->unsubscribes.n; i++) {
         const struct unsubscribe *u = &x->unsubscribes.items[i];
         if (u->index <= confirmed)

@@ -13,4 +13,7 @@ bool sched_shard_confirm_write(struct shard *s, struct admin_request *r, const s
 /* An unsubscribe has been applied. True: it is acknowledged later. */
 bool sched_shard_confirm_awaits(struct shard *s, const struct shard_asker *asker);
 
+/* A leader makes its followers apply that index now, instead of at the next heartbeat. */
+void sched_shard_spread_commit(struct shard *s, uint64_t index);
+
 #endif

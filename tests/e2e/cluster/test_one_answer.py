@@ -51,6 +51,7 @@ READS = {
 }
 # What stands for the answer, if all of it cannot be compared.
 VIEWS = {
+    "awaitRevision": lambda a: a["revision"] > 0,
     "createErasure": lambda a: a["state"],
     "getCluster": lambda a: ([(s["leader"], s["leads"]) for s in a["shards"]], [n["node"] for n in a["nodes"]]),
     "listRates": lambda a: sorted(r["who"] for r in a["rates"]),
@@ -380,7 +381,6 @@ class Walk:
                 wait_until(lambda box=site.box, rcpt=rcpt: not box.messages(recipient=rcpt))
             assert site.arrived() == self.arrived, (name, body)
         before, self.state = self.state, one.state(turn)
-        wait_until(lambda: all(five.state(turn + 1)[what] == self.state[what] for what in STATE if re.fullmatch(STATE[what], name)))
         for what, found in five.state(turn + 1).items():
             assert found == self.state[what], (name, body, what)
             assert found == before[what] or re.fullmatch(STATE[what], name), (name, body, what)

@@ -31,7 +31,7 @@ def test_a_backoff_ends_at_its_gate(c, verb):
     for (rcpt, id_), node in zip(ids.items(), itertools.cycle(c.nodes)):
         before, domain = backoffs(c.api), rcpt.partition("@")[2]
         path, body = ("flush", {"destination": domain}) if verb == "flush" else ("actions", {"action": verb, "ids": [id_]})
-        assert c.admin(node).post(f"/api/v2/{path}", body).get("everywhere", True)
+        c.admin(node).post(f"/api/v2/{path}", body)
         (ended,) = before - backoffs(c.api)
         assert ended.endswith(domain)
         c.sink.one(rcpt)

@@ -26,7 +26,6 @@ class Customer(Customers):
         self.c, self.name = c, name
         self.secret = c.operator.add_tenant(name, credentials=[credential])["credentials"][0]["secret"]
         super().__init__(Admin(c.nodes["queue-2"].node["admin"], token=self.secret))
-        wait_until(lambda: self.call("GET", "tenants")[0] == 200)
 
     def add(self, domain):
         return self.add_domain(self.name, domain, **new_key(self.name))

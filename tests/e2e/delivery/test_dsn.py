@@ -5,7 +5,7 @@ from email.utils import parsedate_to_datetime
 
 import pytest
 
-from harness import barrier, clock
+from harness import clock
 from harness.box import SIGHUP
 from harness.cli import Cli
 from harness import tls
@@ -122,7 +122,6 @@ def reload(shared):
         shared.write_config(extra)
         shared.processes["scheduler"].signal(SIGHUP)
         wait_until(lambda: reloads() > before, 20, "the lifetime")
-        barrier.settle()
         changed.append(extra)
 
     yield to

@@ -8,7 +8,7 @@ import threading
 
 import pytest
 
-from harness import clock, users
+from harness import users
 from harness.box import Background, Box
 from harness.cli import Cli
 from harness.content_filter import Filter
@@ -235,7 +235,6 @@ def test_queue_limits_hold_behind_a_filter_before_the_queue(site):
     cli = Cli(site)
     cli.ok("tenant", "suspend", "shop")
     cli.ok("tenant", "set", "shop", "queue_messages=1")
-    clock.advance(2)  # until every shard has the plan
     try:
         with session(site, port=site.proxy_port) as c:
             wait_until(lambda: send(c, "limited@dest.example") == 452, 30, poll=0.2)

@@ -107,7 +107,7 @@ int pthread_cond_timedwait(pthread_cond_t *cond, pthread_mutex_t *mutex, const s
                                   until);
 }
 
-/* As if the machine had other work. The name tells barrier.py that the thread is not idle. */
+/* As if the machine had other work. The name tells idle.py that the thread is not idle. */
 static void pause_at_random(void)
 {
     uint32_t dice[2];

@@ -13,11 +13,10 @@ import signal
 import subprocess
 import tempfile
 import time
-import weakref
 
 import pytest
 
-from . import barrier
+from . import barrier, idle
 
 DAY = 86400
 STEP = 0.2  # well below the time after which a silent peer counts as lost
@@ -38,7 +37,6 @@ class Offsets(ctypes.Structure):
 
 
 offsets = Offsets()
-loops = weakref.WeakSet()  # of asyncio, whose timers follow this clock
 
 
 def install():
@@ -54,6 +52,7 @@ def install():
         os.chmod(path, 0o755)
     offsets = Offsets.in_file(f"{folder}/offsets")
     os.environ.update(LD_PRELOAD=f"{folder}/clock.so {os.environ.get('LD_PRELOAD', '')}".strip(), TEST_CLOCK=f"{folder}/offsets")
+    barrier.listen(f"{folder}/flush")
     time.time = lambda: machine_time() + (offsets.wall_ns + offsets.skipped_ns) / 1e9
     time.monotonic = lambda: machine_monotonic() + offsets.skipped_ns / 1e9
     set(START)
@@ -72,10 +71,10 @@ def advance(seconds):
     """Lets that time pass, without the part in which all daemons would only wait."""
     end = time.monotonic() + seconds
     while (left := end - time.monotonic()) > 0:
-        if "TEST_CLOCK" in os.environ and barrier.settle():
+        if "TEST_CLOCK" in os.environ and idle.settle():
             offsets.skipped_ns += round(max(0, min(end - time.monotonic(), STEP)) * 1e9)
-            barrier.signal_threads(signal.SIGWINCH)
-            for loop in list(loops):
+            idle.signal_threads(signal.SIGWINCH)
+            for loop in list(barrier.loops):
                 with contextlib.suppress(RuntimeError):  # it is closed
                     loop.call_soon_threadsafe(lambda: None)
         else:

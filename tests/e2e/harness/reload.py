@@ -1,5 +1,4 @@
 """Reloading the daemons."""
-from . import barrier
 from .box import ROLES, SIGHUP
 from .wait import wait_until
 
@@ -20,4 +19,3 @@ def reload(box, extra):
     hup(box)
     for r in ROLES:
         wait_until(lambda: reloads(box, r, "ok") == before[r] + 1, 20, f"{r} reloaded:\n{box.log(r).tail(10)}")
-    barrier.settle()  # the other threads take it after the main one

@@ -22,7 +22,7 @@ import threading
 import time
 from dataclasses import dataclass, field
 
-from . import clock
+from . import barrier
 from .wait import wait_until
 
 
@@ -129,7 +129,7 @@ class Sink:
         self.listening = False
         self._tasks = set()
         self._loop = asyncio.new_event_loop()
-        clock.loops.add(self._loop)
+        barrier.loops.add(self._loop)
         self._thread = threading.Thread(target=self._run, daemon=True)
         self._thread.start()
         self.up()

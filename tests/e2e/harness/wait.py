@@ -47,5 +47,5 @@ def stays(condition, seconds, what="condition"):
     while (left := end - time.monotonic()) > 0:
         assert condition(), f"did not stay true for {seconds} s: {what}"
         clock.advance(min(left, clock.STEP))
-    barrier.settle()
+    barrier.flush()
     assert condition(), f"did not stay true for {seconds} s: {what}"

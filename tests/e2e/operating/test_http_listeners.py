@@ -13,7 +13,7 @@ import ssl
 
 import pytest
 
-from harness import barrier, clock, tls
+from harness import clock, tls
 from harness.admin import Admin
 from harness.box import Box
 from harness.inject import new_token, simple
@@ -130,7 +130,7 @@ def test_it_accepts_again_after_a_lack_of_descriptors(listener):
     resource.prlimit(listener.process.pid, resource.RLIMIT_NOFILE, (16, hard))
     try:
         listener.tcp()
-        barrier.settle()
+        clock.advance(0.2)  # it tries to accept
         listener.ask(early)
     finally:
         resource.prlimit(listener.process.pid, resource.RLIMIT_NOFILE, (soft, hard))

@@ -7,7 +7,6 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from harness import barrier
 from harness.box import ROLES, SIGHUP, Box
 from harness.cli import Cli
 from harness.dns import Rule
@@ -45,7 +44,6 @@ def reload(box, config=None):
     box.write_config()
     box.processes["ingress"].signal(SIGHUP)
     wait_until(lambda: box.log("ingress").text().count("config_reloaded") > loaded, 20, "reloaded")
-    barrier.settle()
 
 
 def send(box, sender=f"news@{DOMAIN}", rcpt="user@dest.example", **content):

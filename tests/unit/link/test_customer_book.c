@@ -123,6 +123,22 @@ static void test_an_answer_is_used_for_a_second_after_a_change(void **state)
     assert_int_equal(l->ask.state, CUST_NONE);
 }
 
+static void test_nothing_older_than_a_required_revision_is_used(void **state)
+{
+    struct lane *l = *state;
+    hear(l, 0, 5);
+    assert_int_equal(ask(l, "a"), CUST_WAIT);
+    answer(l, 5, "a", 3, "key");
+    hear(l, 1, 6);
+    pr_customer_nodes_require(pr_customer_book_nodes(l->book), 6, l->now);
+    assert_true(ask(l, "a") == CUST_WAIT && l->asked_node == 1);
+    answer(l, 5, "a", 3, NULL);
+    pass(l, 0);
+    assert_true(l->answered == 1 && l->questions == 3);
+    answer(l, 6, "a", 0, NULL);
+    assert_true(l->answered == 2 && l->ask.state == CUST_NONE);
+}
+
 static void test_without_an_answer_the_result_is_unknown(void **state)
 {
     struct lane *l = *state;
@@ -189,6 +205,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_cluster_without_objects_costs_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(test_an_answer_is_used_for_a_second_after_a_change, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_nothing_older_than_a_required_revision_is_used, setup, teardown),
         cmocka_unit_test_setup_teardown(test_without_an_answer_the_result_is_unknown, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_node_that_lacks_a_change_is_not_believed, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_domain_without_its_key_is_asked_for_again, setup, teardown),

@@ -132,7 +132,6 @@ struct changing {
     json_t *body, *addresses;
     size_t bytes;
     uint64_t changed, left, bad;
-    bool lags;
 };
 
 static int set_text(const struct cli *c, enum cli_option o, json_t *body)
@@ -167,7 +166,6 @@ static int send_batch(struct changing *x)
     int code = cli_api_one(&x->api, "POST", PATH, x->body, &answer);
     x->changed += cli_api_num(answer, "changed");
     x->left += cli_api_num(answer, "left");
-    x->lags = code == CLI_OK && !cli_api_bool(answer, "everywhere");
     json_array_foreach(json_object_get(answer, "refused"), i, refused) {
         x->bad++;
         cli_note("%s: %s", cli_api_str(json_array_get(x->addresses, cli_api_num(refused, "index")), "address"), cli_api_str(refused, "error"));
@@ -206,8 +204,6 @@ static int tell(const struct cli *c, const struct changing *x, const char *done)
     int code = cli_print(&out);
     if (x->left > 0)
         cli_note("an entry for all tenants or all lists still stops this mail: see `postrider suppress show ADDRESS`");
-    if (x->lags)
-        cli_note("the change is stored, but a shard has not applied it yet: see `postrider cluster status`");
     return code != CLI_OK ? code : x->changed == 0 ? (x->bad > 0 ? CLI_FAILED : CLI_NOTHING) : x->bad > 0 ? CLI_PARTIAL : CLI_OK;
 }
 

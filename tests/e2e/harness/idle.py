@@ -1,0 +1,67 @@
+"""Finds the moments in which the clock may skip. It only saves time: to know that something is done, use the barrier."""
+import ctypes
+import os
+import threading
+import time
+from time import monotonic  # the machine's
+
+HOPS = 12  # from thread to thread: more than a result needs from the sink to a majority of disks
+BUSY = 3.0  # seconds after which a thread counts as one that never rests
+libc = ctypes.CDLL(None)
+
+
+def read(path):
+    try:
+        fd = os.open(path, os.O_RDONLY)
+        try:
+            return os.read(fd, 4096)
+        finally:
+            os.close(fd)
+    except OSError:  # it has ended
+        return b""
+
+
+def threads_of(pid):
+    try:
+        return [int(tid) for tid in os.listdir(f"/proc/{pid}/task")]
+    except OSError:
+        return []
+
+
+def programs():
+    """Process ids. Of a wrapper or a supervisor, only the main thread has children."""
+    me = os.getpid()
+    found = [int(pid) for tid in threads_of(me) for pid in read(f"/proc/{me}/task/{tid}/children").split()]
+    for pid in found:
+        found += map(int, read(f"/proc/{pid}/task/{pid}/children").split())
+    return [pid for pid in found if os.path.basename(read(f"/proc/{pid}/cmdline").partition(b"\0")[0]).startswith(b"postrider")]
+
+
+def works(stat):
+    name, _, rest = read(stat).rpartition(b") ")
+    return rest[:1] in (b"R", b"D") or rest[:1] == b"S" and name.endswith(b"(paused")
+
+
+def settle():
+    """Waits until they, and the test's servers, have done what can be done without time passing. False: they stay busy.
+
+    A thread that hands work on wakes the next one before it sleeps itself. So work gets at least one hop further in each round."""
+    me, end, quiet = threading.get_native_id(), monotonic() + BUSY, 0
+    stats = [f"/proc/{pid}/task/{tid}/stat" for pid in (os.getpid(), *programs()) for tid in threads_of(pid) if tid != me]
+    for _ in range(HOPS):
+        working = list(filter(works, stats))
+        quiet = 0 if working else quiet + 1
+        if quiet == 2:
+            return True
+        while working:
+            if monotonic() > end:
+                return False
+            time.sleep(0.002)
+            working = list(filter(works, working))
+    return False
+
+
+def signal_threads(number):
+    for pid in programs():
+        for tid in threads_of(pid):
+            libc.tgkill(pid, tid, number)
