@@ -74,6 +74,7 @@ struct cust_domain {
         struct pr_slice text; /* what is wrong */
         pr_wall since;
     } checks[CUST_RECORD_NR];
+    bool taken_over; /* by a proved claim, so the operator's programs may still have it under its former tenant */
 };
 
 /* What the operator has taken from a credential (rights.h), from WIRE_LEVEL_SERVICE on. */

@@ -82,6 +82,7 @@ static Postrider__CustDomain *put_domain(struct pr_arena *arena, const struct cu
     p->state = d->state;
     p->return_path = pb_from(d->return_path);
     p->delegation = pb_from(d->delegation);
+    p->taken_over = d->taken_over;
     p->n_keys = d->n_keys;
     p->keys = PB_ARRAY(arena, Postrider__CustKey, postrider__cust_key__init, d->n_keys);
     for (size_t i = 0; i < d->n_keys; i++) {
@@ -197,6 +198,7 @@ static int get_domain(const Postrider__CustDomain *p, struct cust_domain *d)
     *d = (struct cust_domain){.state = (enum cust_domain_state)p->state,
                               .return_path = pb_slice(p->return_path),
                               .delegation = pb_slice(p->delegation),
+                              .taken_over = p->taken_over,
                               .n_keys = p->n_keys};
     for (size_t i = 0; i < p->n_keys; i++) {
         const Postrider__CustKey *k = p->keys[i];

@@ -27,6 +27,7 @@ static int promote(const struct domain_node *n, struct domain_step *step, struct
     changes[0].object = pr_cust_plain(step->domain);
     int rc = sched_customers_get(n->customers, CUST_DOMAIN, changes[0].object.name, step->arena, &holder);
     changes[0].expected = rc == 0 ? holder.revision : CUST_ABSENT;
+    changes[0].object.as_domain.taken_over = rc == 0;
     if (rc == 0)
         pr_domain_tell_move(&holder, NULL, &step->events);
     return rc == PR_ENOTFOUND ? 0 : rc;

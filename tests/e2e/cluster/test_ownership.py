@@ -99,6 +99,7 @@ def test_a_new_proof_takes_a_domain_over(c):
     assert buyer.verify(name) == "pending"
     publish(c.dns, records)
     assert buyer.verify(name) == "verified"
+    assert c.operator.call("DELETE", f"domains/{name}")[0] == 409
     buyer.sends(name)
     c.sink.one("buyer@dest.example")
     Cli(c).ok("tenant", "resume", "seller")
