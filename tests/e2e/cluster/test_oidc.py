@@ -152,7 +152,7 @@ def test_keys_follow_the_provider(b):
     assert ask(b, old)[0] == 401
 
     p.awake.clear()
-    clock.advance(601)
+    clock.advance(601, step=30)  # the other daemons may lose the scheduler
     before, waiting = p.asked, Background(ask, b, new)
     wait_until(lambda: p.asked > before)
     assert ask(b, new)[0] == 200 and b.api.status_of(STATUS) == 200

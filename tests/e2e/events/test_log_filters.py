@@ -2,12 +2,12 @@
 
 import json
 import os
-import time
 from pathlib import Path
 
 import pytest
 import yaml
 
+from harness import clock
 from harness.box import MX, Box
 from harness.cli import Cli
 from harness.feedback import SECRET, STRANGER, complaint, events
@@ -61,8 +61,8 @@ def test_most_of_the_log_is_not_read(b, query):
     ({"class": "bulk", "without": "source"}, ["Ann@firm.example"]),
     ({"sending_domain": "SHOP.example", "event": "delivered"}, ["Ann@firm.example"]),
     ({"pattern": "550 5.7.1 <address> house rule seven"}, ODD),
-    ({"event": "deferred", "from": int(time.time()) - 5, "to": 2**32 - 1}, ["full@gmail.com"]),
-    ({"to": int(time.time()) - 5}, []),
+    ({"event": "deferred", "from": int(clock.START) - 5, "to": 2**32 - 1}, ["full@gmail.com"]),
+    ({"to": int(clock.START) - 5}, []),
     ({"from": 2**32 - 1}, []),
 ])
 def test_filters(b, query, recipients):

@@ -67,12 +67,12 @@ def today():
     return datetime.datetime.fromtimestamp(time.time(), datetime.UTC).date()
 
 
-def advance(seconds):
+def advance(seconds, step=STEP):
     """Lets that time pass, without the part in which all daemons would only wait."""
     end = time.monotonic() + seconds
     while (left := end - time.monotonic()) > 0:
         if "TEST_CLOCK" in os.environ and idle.settle():
-            offsets.skipped_ns += round(max(0, min(end - time.monotonic(), STEP)) * 1e9)
+            offsets.skipped_ns += round(max(0, min(end - time.monotonic(), step)) * 1e9)
             idle.signal_threads(signal.SIGWINCH)
             for loop in list(barrier.loops):
                 with contextlib.suppress(RuntimeError):  # it is closed
