@@ -31,7 +31,7 @@ struct pr_conf_customers {
     bool self_service;
     struct pr_conf_sending_domains domains;
     struct pr_conf_webhooks webhooks;
-    bool narrow_credentials, domain_claims;
+    bool narrow_credentials, domain_claims, refuse_ambiguous_delete;
     enum { PR_PURGE_NEVER, PR_PURGE_ON_REUSE, PR_PURGE_AT_ONCE } purge_deleted;
 };
 

@@ -29,6 +29,8 @@ const struct pr_conf_default pr_conf_defaults[] = {
     {"delivery.credentials_any_spelling", PR_RELEASE_0_4, "true",
      "more lines of credentials_table match, so mail to their hosts needs a login and TLS"},
 
+    {"customers.refuse_ambiguous_delete", PR_RELEASE_0_5, "true",
+     "deleting a domain that several tenants have added gets 409 unless it names one, so its holder keeps sending"},
     {"ingress.hosted_fields", PR_RELEASE_0_5, "dialects",
      "Mailgun's and SendGrid's header fields reach the recipient, unless ingress.dialects lists the service"},
 };

@@ -15,6 +15,10 @@
     {.path = "customers.domain_claims", .type = CONF_BOOL, FIELD(customers.domain_claims), .def = "false",
      .help = "Adding a domain that another tenant has not verified makes a claim instead of getting 409. With "
              "/api/v2 or self_service it always does."},
+    {.path = "customers.refuse_ambiguous_delete", .type = CONF_BOOL, FIELD(customers.refuse_ambiguous_delete),
+     .def = "false",
+     .help = "Deleting a domain that several tenants have added gets 409 unless the request names one. Otherwise it "
+             "deletes the holder's."},
     SECTION("customers.domains", "The DNS records of sending domains, how they are checked, and when their keys are replaced."),
     {.path = "customers.domains.key_bits", .type = CONF_UINT, FIELD(customers.domains.key_bits), .def = "2048", .min = 2048, .max = 4096,
      .help = "Length of new RSA keys."},

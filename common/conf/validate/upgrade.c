@@ -420,14 +420,6 @@ static void clusters(struct search *s)
 
 /* ---- tenants, and next hops ---- */
 
-static void claims(struct search *s)
-{
-    if (s->c->customers.self_service)
-        found(s, "customers.self_service", NULL, NULL);
-    else if (s->c->customers.domain_claims && s->c->admin.n_tokens > 0)
-        found(s, "customers.domain_claims", NULL, NULL);
-}
-
 static void tenant_api(struct search *s)
 {
     if (s->c->admin.scheduler.host != NULL && pr_config_has_senders(s->c))
@@ -467,8 +459,6 @@ static const struct change {
     bool common; /* most configurations have what it looks for */
     const char *effect, *hint;
 } changes[] = {
-    {claims, PR_RELEASE_0_5, false, "a DELETE of a domain that several tenants have added gets 409 unless it names one",
-     "add ?tenant= or --tenant"},
     {tenant_api, PR_RELEASE_0_4, false,
      "a tenant gets 429 before it takes all connections of the admin port, or 64 MiB for bodies and unread answers",
      "let tenants' programs repeat a request after 429"},

@@ -102,7 +102,7 @@ static json_t *deletion_of(struct apply *a, enum cust_kind kind, const json_t *o
     json_t *change =
         json_pack("{s:s, s:s, s:s}", "action", "delete", "kind", pr_cust_kind_names[kind], "name", pr_buf_cstr(&title));
     pr_buf_fini(&title);
-    if (cli_api_bool(object, "claim"))
+    if (kind == CUST_DOMAIN) /* other tenants may have added it too */
         (void)json_object_set(change, "tenant", json_object_get(object, "tenant"));
     if (!cli_api_bool(object, "read_only") && note_name(a, change))
         return change;
@@ -213,19 +213,31 @@ static int carry_out(struct apply *a, const struct apply_request *r)
     return code == CLI_OK ? report(a, r->changes) : code;
 }
 
-static int delete_one(struct apply *a, json_t *change)
+static int send_deletion(struct apply *a, const json_t *change, json_t **reterr)
 {
     size_t kind = pr_name_index(pr_slice_str(cli_api_str(change, "kind")), pr_cust_kind_names, CUST_KIND_NR);
     json_t *answer = NULL;
+    int code = cli_customers_delete(&a->to, (enum cust_kind)kind, cli_api_str(change, "name"), "dry_run=false", &answer,
+                                    reterr);
+    json_decref(answer);
+    return code;
+}
+
+static int delete_one(struct apply *a, json_t *change)
+{
+    json_t *error = NULL;
     json_t *one = json_pack("[O]", change);
-    int code = CLI_OK;
     a->to.claimant = json_string_value(json_object_get(change, "tenant"));
-    if (!cli_has(a->c, CLI_DRY_RUN))
-        code = cli_customers_delete(&a->to, (enum cust_kind)kind, cli_api_str(change, "name"), "dry_run=false", &answer,
-                                    NULL);
+    int code = cli_has(a->c, CLI_DRY_RUN) ? CLI_OK : send_deletion(a, change, &error);
+    if (strcmp(cli_api_str(error, "code"), "unknown_parameter") == 0) { /* 0.3.0 takes no tenant */
+        a->to.claimant = NULL;
+        code = send_deletion(a, change, NULL);
+    } else if (error != NULL) {
+        (void)cli_fail(code, "%s", cli_api_str(error, "message"));
+    }
     if (code == CLI_OK)
         code = report(a, one);
-    json_decref(answer);
+    json_decref(error);
     json_decref(one);
     return code;
 }

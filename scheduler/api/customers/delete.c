@@ -109,7 +109,8 @@ static bool plan(struct deletion *d)
         return sched_customer_refuse(&d->fault, CUSTOMER_BLAME(404, "not_found"),
                                      "nobody holds this domain: to delete a claim on it, name its tenant");
     struct cust_page claims = {0};
-    bool of_any_tenant = rc == 0 && d->call.kind == CUST_DOMAIN && d->call.tenant.len == 0;
+    bool of_any_tenant = rc == 0 && d->call.kind == CUST_DOMAIN && d->call.tenant.len == 0 &&
+                         d->call.config->customers.refuse_ambiguous_delete;
     if (of_any_tenant)
         rc = sched_domain_claims(d->call.node->customers, d->object.name, &d->call.arena, &claims);
     if (of_any_tenant && (claims.n > 0 || d->object.as_domain.taken_over))

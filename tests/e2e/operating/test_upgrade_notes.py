@@ -37,7 +37,6 @@ def nodes(n):
 # What the note says; a configuration; what fills its %s if it is affected, and if not.
 # fmt: off
 CHANGES = [
-    ("self_service: since 0.5.0", "customers: {self_service: %s}", "true", "false"),
     ("a tenant gets 429", SENDERS % "" + "admin: {%s}", "scheduler: '127.0.0.1:7104'", ""),
     ("cannot remove a suppression", "suppression: {enabled: %s}", "true", "false"),
     ("TLS-Required", "tables: [{name: t, entries: [a b:c]}]\ndelivery: {%s}", "credentials_table: t", ""),

@@ -9,7 +9,7 @@ import pytest
 from harness.admin import Admin
 from harness.box import Box, mail
 from harness.cli import Cli
-from harness.customers import Customers
+from harness.customers import Customers, publish
 from harness.inject import Api, simple
 from harness.ports import free_port
 
@@ -99,12 +99,29 @@ def test_a_second_customer_cannot_delete_the_domain_of_the_first(b):
     assert api.call("POST", "domains", second)[0] == 409
     assert v2(b, "POST", "domains", second) == 201
     api.delete("domains", "taken.example", tenant="blog")
-    apply(b, {"customers": {"domain_claims": True}})
+    apply(b, {"written_for": "0.5.0"})
     assert api.call("POST", "domains", second)[0] == 201
     assert api.call("DELETE", "domains/taken.example")[0] == v2(b, "DELETE", "domains/taken.example") == 409
     api.delete("domains", "taken.example", tenant="blog")
     assert api.get("domains", "taken.example")["tenant"] == "shop"
     assert api.call("DELETE", "domains/taken.example")[0] == 204
+
+
+def test_a_domain_that_was_taken_over_is_deleted_by_its_tenant(b, tmp_path):
+    def apply_file(*domains):
+        file = tmp_path / "tenants.yaml"
+        file.write_text(json.dumps({"set": "heirs", "tenants": [{"name": "heir", "domains": [{"name": d} for d in domains]}]}))
+        Cli(b).ok("apply", "-f", str(file), "--yes")
+
+    api, name = b.customers, "moved.example"
+    apply(b, {"written_for": "0.5.0"})
+    api.add_domain("shop", name, **b.key)
+    apply_file(name)
+    publish(b.dns, api.do("GET", f"domains/{name}", tenant="heir")["records"])
+    assert api.do("POST", f"domains/{name}/verify", tenant="heir")["state"] == "verified"
+    assert api.call("DELETE", f"domains/{name}")[0] == 409
+    apply_file()
+    assert api.call("GET", f"domains/{name}")[0] == 404
 
 
 def test_a_recreated_tenant_keeps_its_suppressions(b):
