@@ -91,6 +91,7 @@ def test_the_harness_lets_no_stall_move_a_leader(c):
 
 
 def test_what_is_missing_is_named(c):
+    """As api.md shows it."""
     leader = c.leaders()[0]
     asked, other = sorted(set(c.nodes) - {leader})
     with stream(c.admin(asked)) as events:
