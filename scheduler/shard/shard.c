@@ -323,8 +323,7 @@ int sched_shard_start(const struct shard_options *o, struct shard **ret, struct 
     s->shares = pr_shares_of_shard(o->config, o->n_local);
     s->o.founding = o->founding == NULL ? NULL : sched_cluster_map_ref(o->founding);
     pthread_mutex_init(&s->lock, NULL);
-    pr_rng_init(&s->rng, pr_random_seed());
-    pr_rng_init(&s->choices, pr_choices_seed("shard", o->id));
+    pr_rng_init(&s->rng, pr_choices_seed("shard", o->id));
     pr_map_init(&s->lanes, pr_rng_next(&s->rng));
     sched_shard_parts_init(s);
     core_config(s, &sc);

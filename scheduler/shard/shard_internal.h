@@ -29,7 +29,6 @@ struct shard {
     struct sched *sched;
     struct history *history;
     struct pr_rng rng;
-    struct pr_rng choices; /* common/sys/choices.h */
     struct pr_arena turn;    /* scratch, freed at the end of the turn */
     struct bus_post *out;    /* sent at the end of the turn; NULL when empty */
     struct cluster_map *map; /* this shard's copy of the cluster's record; NULL: none yet */

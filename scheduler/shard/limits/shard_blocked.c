@@ -148,7 +148,7 @@ uint64_t sched_shard_due(struct shard *s, uint32_t flow_id, const struct wire_re
         return PR_MIN(due_ms, now_ms + AGAIN_MS);
     if (again_ms == 0 || now_ms + again_ms >= due_ms || !may_hasten(s))
         return due_ms;
-    return PR_MIN(due_ms, now_ms + again_ms + pr_rng_below(&s->choices, again_ms / 10 + 1)); /* not all at once */
+    return PR_MIN(due_ms, now_ms + again_ms + pr_rng_below(&s->rng, again_ms / 10 + 1)); /* not all at once */
 }
 
 void sched_shard_flow_list(struct shard *s, struct flow_entry *f)

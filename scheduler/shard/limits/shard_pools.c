@@ -10,7 +10,7 @@ struct pr_slice sched_shard_draw_sources(struct shard *s, const struct wire_enqu
     struct pr_pool_ask ask = {.pool = it->pool,
                               .tenant = pr_mail_tenant_of(it->tenant),
                               .n_domains = it->n_groups,
-                              .random = pr_rng_next(&s->choices)};
+                              .random = pr_rng_next(&s->rng)};
     if (s->config->n_pools == 0)
         return it->pool;
     struct pr_slice *domains = pr_arena_alloc(&s->turn, it->n_groups * sizeof *domains);
