@@ -57,7 +57,7 @@ static void test_the_operator_allows_and_refuses(void **state)
                                 {address_of(PR_SLICE_LIT("fd00::")), 16}};
     struct pr_cidr refused[] = {{address_of(PR_SLICE_LIT("10.1.2.0")), 96 + 24},
                                 {address_of(PR_SLICE_LIT("192.0.2.0")), 96 + 24}};
-    const struct pr_conf_webhooks c = {allowed, refused, PR_ARRAY_LEN(allowed), PR_ARRAY_LEN(refused), NULL, 0, 0, 0};
+    const struct pr_conf_webhooks c = {allowed, refused, PR_ARRAY_LEN(allowed), PR_ARRAY_LEN(refused), .ca_file = NULL};
     (void)state;
     expect(&c, true, "10.1.0.1 10.1.3.1 fd00::1 198.51.100.1");
     expect(&c, false, "10.2.0.1 10.1.2.1 fd01::1 127.0.0.1 192.0.2.1 64:ff9b::192.0.2.1 64:ff9b::10.1.0.1");
