@@ -179,10 +179,10 @@ static void test_session_and_gate(void **state)
     struct wire w = {0};
     struct pr_slice sources[] = {PR_SLICE_LIT("ip-1"), PR_SLICE_LIT("ip-2")};
     struct wire_msg out, in = {.type = WIRE_HELLO,
-                               .hello = {WIRE_ROLE_DELIVERER, PR_SLICE_LIT("node"), 99, 3, 1000, true, true, 0, 0, sources, 2, 0, PR_SLICE_LIT("mx:7106")}};
+                               .hello = {WIRE_ROLE_DELIVERER, PR_SLICE_LIT("node"), 99, 3, 1000, true, true, true, 0, 0, sources, 2, 0, PR_SLICE_LIT("mx:7106")}};
     assert_int_equal(round_trip(&w, &in, &out), 0);
     assert_int_equal(out.hello.boot_id, 99);
-    assert_true(out.hello.bulk && out.hello.fetches);
+    assert_true(out.hello.bulk && out.hello.fetches && out.hello.confirms);
     assert_slice(out.hello.http, PR_SLICE_LIT("mx:7106"));
     assert_true(out.hello.n_sources == 2 && pr_slice_eq_str(out.hello.sources[1], "ip-2"));
     sources[0].len = 0;
