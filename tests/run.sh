@@ -87,7 +87,7 @@ tally() {
 compile() {
     flock 9 # work_ahead may be building the same
     cmake --preset "$1" >"$results/configure-$1.log" 2>&1 || { cat "$results/configure-$1.log"; return 1; }
-    cmake --build "build/$1" -j "$jobs" -- --quiet "${@:2}" && tests/lint/warnings.sh "build/$1"
+    cmake --build "build/$1" -j "$jobs" -- --quiet "${@:2}" && tests/lint/warnings.sh "build/$1" "${@:2}"
 } 9>"$results/$1.lock"
 
 build() {

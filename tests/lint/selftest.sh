@@ -136,13 +136,15 @@ expect fail "structure, a long cycle" 'scheduler_shard: 8 files call each other'
 # A warning does not stop a build, and fails the check until its file is corrected.
 mkdir "$tmp/w"
 printf '%s\n' 'cmake_minimum_required(VERSION 3.25)' 'project(w C)' "include($lint/../../cmake/options.cmake)" \
-    'add_executable(w w.c)' >"$tmp/w/CMakeLists.txt"
+    'add_executable(w w.c)' 'add_executable(v v.c)' >"$tmp/w/CMakeLists.txt"
+echo 'int main(void) { return 0; }' >"$tmp/w/v.c"
 compile() {
     echo "int main(void) { $1 }" >"$tmp/w/w.c"
     cmake -G Ninja -S "$tmp/w" -B "$tmp/w/build" && ninja -C "$tmp/w/build"
 }
 expect pass "warnings, the build" 'unused variable' compile 'int unused;'
 expect fail "warnings, recorded" 'unused variable' "$lint/warnings.sh" "$tmp/w/build"
+expect pass "warnings, of another target" '' "$lint/warnings.sh" "$tmp/w/build" v
 expect fail "warnings, an error" 'error:' compile 'wrong'
 expect pass "warnings, the corrected build" '' compile 'return 0;'
 expect pass "warnings, none" '' "$lint/warnings.sh" "$tmp/w/build"

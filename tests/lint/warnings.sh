@@ -1,8 +1,9 @@
 #!/bin/bash
-# warnings.sh BUILD: fails if the compiler warned about an object of that build, whenever it was compiled.
+# warnings.sh BUILD [TARGET...]: fails if the compiler warned about an object of those targets, whenever it was compiled.
 set -euo pipefail
 cd "${1:?which build}"
-objects=$(ninja -t targets all | sed -n 's/\.o: C_COMPILER.*/.o/p')
+shift
+objects=$(ninja -t commands "$@" | sed -n 's/.* -o \([^ ]*\.o\) -c .*/\1/p')
 [ -n "$objects" ]
 status=0
 for object in $objects; do
