@@ -129,8 +129,8 @@ def changes(i):
 
 def unblockings(i):
     """By a blocked recipient: the change for it, whether that ends its back-off, and who gets the message."""
-    rows = {}
-    for kind, verb in itertools.product(KINDS, ("retry", "requeue", "flush", "forget", "redirect", "hold")):
+    rows, kind = {}, KINDS[i % len(KINDS)]
+    for verb in ("retry", "requeue", "flush", "forget", "redirect", "hold"):
         domain = f"{verb}-{kind}{i}.example"
         rcpt, other = f"{kind}@{domain}", f"new-{kind}{i}@dest.example"
         action = {"action": verb, "filter": {"domain": domain}}
