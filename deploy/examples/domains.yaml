@@ -15,6 +15,7 @@ customers:
   self_service: true
   narrow_credentials: true
   domain_claims: true
+  refuse_ambiguous_delete: true
   purge_deleted: at_once
   domains:
     mx: mail.example.net              # takes the bounces of all return paths
