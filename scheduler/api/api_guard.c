@@ -267,7 +267,8 @@ static bool refuse_caller(const struct sched_api_caller *c, const struct api_ope
 }
 
 /* One that is unknown may just have been made through another node. */
-static enum tenant_verdict judge_credential(struct node *n, const struct pr_http_request *req, struct pr_buf *ret_tenant)
+static enum tenant_verdict judge_credential(struct node *n, const struct pr_http_request *req,
+                                            struct pr_buf *ret_tenant)
 {
     struct pr_slice secret = sched_api_bearer(req), id;
     enum tenant_verdict verdict = sched_tenant_of_secret(n, secret, ret_tenant);
