@@ -359,10 +359,11 @@ def test_sender_login_match(subm):
 
 
 def test_tenant_by_login(subm, fresh):
+    subm.api.post("/api/v1/suspensions", {"action": "suspend", "destination": "waits.example"})
     with sub(subm) as c:
         c.expect("AUTH PLAIN " + plain(BOB, SECRET), 235)
-        id_ = c.message("x@shop.example", "waits@nowhere.example", mail(), params=" AUTH=x+40shop.example")
-    m = wait_until(lambda: subm.api.get(f"/api/v1/messages/{id_}"), 20)
+        id_ = c.message("x@shop.example", "ann@waits.example", mail(), params=" AUTH=x+40shop.example")
+    m = subm.api.get(f"/api/v1/messages/{id_}")
     assert m.get("tenant") == "shop", m
     record = wait_until(lambda: subm.log("ingress").events("accepted", id=id_), 20, "its line in the log")[0]
     assert record["login"] == BOB and record["submitter"] == "x@shop.example" and record["tls"].startswith("TLSv1.")
