@@ -169,7 +169,8 @@ int pr_bus_guard_monitor(struct pr_bus *b)
     int linger = 0;
     if (!needs_monitor(b))
         return 0;
-    (void)snprintf(name, sizeof name, "inproc://monitor-%u", atomic_fetch_add(&b->ctx->monitors, 1));
+    /* The daemons of one process share ZeroMQ's names. */
+    (void)snprintf(name, sizeof name, "inproc://monitor-%p-%u", (void *)b->ctx, atomic_fetch_add(&b->ctx->monitors, 1));
     if (zmq_socket_monitor(b->socket, name, watched) != 0)
         return PR_EIO;
     b->monitor = zmq_socket(b->ctx->zmq, ZMQ_PAIR);

@@ -179,6 +179,7 @@ def test_one_process_grows_reloads_and_restarts(box):
     node.signal(SIGHUP)
     node.log.wait("config_reloaded", n=3)
     assert not node.log.events("config_needs_restart")
+    assert "Invalid argument" not in node.log.text()
     assert node.stop() == 0, node.log.tail()
     node.start()
     box.wait_ready()
