@@ -55,8 +55,6 @@ struct pr_slice pr_http_method(const struct pr_http_request *r)
     return r->method;
 }
 
-struct MHD_Connection *pr_http_connection(const struct pr_http_request *r) { return r->connection; }
-
 struct http_workers *pr_http_workers_of(const struct pr_http_request *r) { return r->workers; }
 
 uint64_t pr_http_charged_us(const struct pr_http_request *r) { return r->charged_us; }

@@ -33,10 +33,6 @@ void pr_http_override_query(const struct pr_http_request *r, const char *key, co
 /* Calls `each` for all parameters of the query in order, decoded; a name may occur more than once. */
 typedef void (*pr_http_param_fn)(void *data, const char *name, const char *value);
 void pr_http_params(const struct pr_http_request *r, pr_http_param_fn each, void *data);
-/* Likewise for the fields of a body with a form, multipart or URL-encoded. Returns what is wrong with it, or NULL. */
-enum { PR_HTTP_FIELDS_MAX = 20000 };
-typedef void (*pr_http_field_fn)(void *data, struct pr_slice name, struct pr_slice value, struct pr_slice filename, struct pr_slice type);
-const char *pr_http_form(const struct pr_http_request *r, struct pr_slice body, pr_http_field_fn each, void *data);
 const char *pr_http_header(const struct pr_http_request *r, const char *name);
 /* A text that the guard leaves for the handler: what the caller is confined to. It is copied, and followed by a NUL. */
 void pr_http_set_scope(const struct pr_http_request *r, struct pr_slice scope);

@@ -30,7 +30,6 @@ struct pr_http {
     uint16_t port;
 };
 
-struct MHD_Connection *pr_http_connection(const struct pr_http_request *r);
 struct http_workers *pr_http_workers_of(const struct pr_http_request *r);
 uint64_t pr_http_charged_us(const struct pr_http_request *r); /* so far; see pr_http_charge */
 struct http_client *pr_http_client_of(struct MHD_Connection *connection);

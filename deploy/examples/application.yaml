@@ -48,6 +48,8 @@ ingress:
   # For applications that were written for these services.
   # dialects: [mailgun, sendgrid]
   # hosted_fields: dialects
+  # Refuse mail that would arrive with a placeholder instead of its unsubscribe link.
+  # strict_placeholders: true
 
 sendmail:
   enabled: true

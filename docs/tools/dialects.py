@@ -12,9 +12,17 @@ HEAD = """# Options of Mailgun and SendGrid
 
 [Applications switch](../start/from-hosted.md) to these calls. An option that is refused, or not listed, gets a 400 that names it;
 by SMTP, 550. A refused option passes if it is empty or switched off. `*` stands for any ending.
-See also the [limits](limits.md#mail-by-http)."""
+See also the [limits](limits.md#mail-by-http).
+
+The subject and header fields may be folded, and may have encoded words (RFC 2047). Postrider composes the message itself, so it ignores
+the header fields `MIME-Version`, `Content-Type`, `Content-Transfer-Encoding` and `Content-Disposition`."""
 CALLS = {
     "Mailgun": """`POST /v3/DOMAIN/messages` and `messages.mime` take a form, with Basic authentication.
+
+- The form may be multipart or URL-encoded, with text in UTF-8 or ISO-8859-1. `to[]` and `to[0]` mean `to`, and likewise for all
+  names but those of `v:`.
+- Fields may also be in the query. If both have a field, the form's value counts; recipients and tags are added up, and either one
+  can switch on test mode.
 
 `GET /v3/DOMAIN/events` takes `begin`, `end`, `ascending=yes`, `limit`, `event` (with OR), `tags` (with AND), `recipient`,
 `message-id` and `severity`. `DELETE /v3/DOMAIN/bounces/ADDRESS` lifts a suppression of that cause, and so do

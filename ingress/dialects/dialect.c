@@ -3,9 +3,13 @@
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
 #include "common/json/tree.h"
+#include "common/mail/mime/lex.h"
+#include "common/mail/mime/mime.h"
+#include "common/mail/mime/word_decode.h"
+#include "common/mail/text.h"
 #include "common/mail/timing.h"
 
-enum { SHOWN_MAX = 80, VALUES_MAX = 200000 };
+enum { SHOWN_MAX = 80, VALUES_MAX = 200000, JOINED_MAX = 2000 };
 
 void ing_translation_init(struct ing_translation *t) { *t = (struct ing_translation){.request = json_object()}; }
 
@@ -72,19 +76,46 @@ bool ing_dialect_put(struct ing_translation *t, json_t *to, struct pr_slice key,
     return rc == 0 || ing_dialect_fail(t, "%.*s is not text in UTF-8", PR_SLICE_ARG(pr_utf8_head(key, SHOWN_MAX)));
 }
 
+bool ing_dialect_put_line(struct ing_translation *t, json_t *to, struct pr_slice key, struct pr_slice value,
+                          bool free_text)
+{
+    struct pr_buf line = {0}, decoded = {0};
+    pr_mail_lex_unfold(value, &line);
+    value = pr_buf_slice(&line);
+    /* Decoding would hide control characters from the check that refuses them. */
+    if (free_text && pr_slice_find_slice(value, PR_SLICE_LIT("=?")) != SIZE_MAX && pr_mail_text_valid(value)) {
+        pr_mail_words_decode(value, &decoded);
+        value = pr_buf_slice(&decoded);
+    }
+    bool ok = ing_dialect_put(t, to, key, value);
+    pr_buf_fini(&line);
+    pr_buf_fini(&decoded);
+    return ok;
+}
+
 bool ing_dialect_put_header(struct ing_translation *t, json_t *to, struct pr_slice name, struct pr_slice value)
 {
-    if (pr_slice_strip(value).len == 0 || pr_slice_ieq_str(name, "MIME-Version"))
+    /* These describe the message that the client has taken apart, not the one that we compose. */
+    static const char *const layout[] = {"MIME-Version", "Content-Type", "Content-Transfer-Encoding",
+                                         "Content-Disposition"};
+    if (pr_slice_strip(value).len == 0 || PR_IS_ONE_OF(name, layout))
         return true;
     if (to == t->request && pr_slice_ieq_str(name, "Reply-To"))
-        return ing_dialect_put(t, ing_dialect_list(to, "reply_to"), name, value);
+        return ing_dialect_put_line(t, ing_dialect_list(to, "reply_to"), name, value, false);
     if (to == t->request && pr_slice_ieq_str(name, "Return-Path"))
-        return ing_dialect_put(t, to, PR_SLICE_LIT("envelope_from"), value);
+        return ing_dialect_put_line(t, to, PR_SLICE_LIT("envelope_from"), value, false);
     json_t *headers = ing_dialect_object(to, "headers");
-    if (name.len == 0 || json_object_getn(headers, name.ptr, name.len) != NULL)
-        return ing_dialect_fail(t, "the header field \"%.*s\" has no name, or appears twice",
+    struct pr_slice before = ing_dialect_text(name.len == 0 ? NULL : json_object_getn(headers, name.ptr, name.len));
+    if (name.len == 0 || before.len > JOINED_MAX)
+        return ing_dialect_fail(t, "the header field \"%.*s\" has no name, or appears too often",
                                 PR_SLICE_ARG(pr_utf8_head(name, SHOWN_MAX)));
-    return ing_dialect_put(t, headers, name, value);
+    struct pr_buf joined = {0};
+    if (before.len > 0 && !pr_slice_eq(before, value))
+        pr_buf_printf(&joined, "%.*s, ", PR_SLICE_ARG(before));
+    pr_buf_add(&joined, value);
+    bool ok = ing_dialect_put_line(t, headers, name, pr_buf_slice(&joined), !pr_mail_field_structured(name));
+    pr_buf_fini(&joined);
+    return ok;
 }
 
 bool ing_dialect_put_time(struct ing_translation *t, json_t *to, pr_wall release)

@@ -69,6 +69,9 @@ json_t *ing_dialect_object(json_t *o, const char *key);
 json_t *ing_dialect_list(json_t *o, const char *key);
 /* Sets a member of an object, or appends to a list. False: one of the two is not text. */
 bool ing_dialect_put(struct ing_translation *t, json_t *to, struct pr_slice key, struct pr_slice value);
+/* The same for a value that may be written as in a header. It is unfolded; in free text, encoded words are decoded. */
+bool ing_dialect_put_line(struct ing_translation *t, json_t *to, struct pr_slice key, struct pr_slice value,
+                          bool free_text);
 /* to: the request, or an entry of its recipients. */
 bool ing_dialect_put_header(struct ing_translation *t, json_t *to, struct pr_slice name, struct pr_slice value);
 bool ing_dialect_put_time(struct ing_translation *t, json_t *to, pr_wall release);

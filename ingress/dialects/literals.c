@@ -11,12 +11,17 @@ enum { EFFORT_FREE = 16 << 20, EFFORT_PER_OCTET = 16, GROWTH_FREE = 1 << 20 };
 
 void ing_literals_init(struct ing_literals *l, struct ing_translation *t)
 {
-    *l = (struct ing_literals){.t = t, .names = json_object(), .effort = EFFORT_FREE, .room = GROWTH_FREE};
+    *l = (struct ing_literals){
+        .t = t, .names = json_object(), .links = json_array(), .effort = EFFORT_FREE, .room = GROWTH_FREE};
     pr_tree_put(t->request, "substitute_headers", json_true());
     pr_tree_put(ing_dialect_object(t->request, "substitutions"), BRACE, json_string("{"));
 }
 
-void ing_literals_fini(struct ing_literals *l) { json_decref(l->names); }
+void ing_literals_fini(struct ing_literals *l)
+{
+    json_decref(l->names);
+    json_decref(l->links);
+}
 
 static bool add_key(struct ing_literals *l, struct pr_slice key, struct pr_slice name)
 {
@@ -32,6 +37,28 @@ static struct pr_slice name_of(const struct ing_literals *l, struct pr_slice key
     return ing_dialect_text(key.len == 0 ? NULL : json_object_getn(l->names, key.ptr, key.len));
 }
 
+/* A value is not a template, but it may bring a footer with the link. */
+static bool rewrite_links(struct ing_literals *l, json_t *value)
+{
+    const struct pr_slice ours = PR_SLICE_LIT("{{unsubscribe_url}}");
+    for (size_t i = 0; i < json_array_size(l->links); i++) {
+        struct pr_slice key = ing_dialect_text(json_array_get(l->links, i)), rest = ing_dialect_text(value);
+        struct pr_buf text = {0};
+        for (size_t at; l->room > 0 && (at = pr_slice_find_slice(rest, key)) != SIZE_MAX;) {
+            pr_buf_add(&text, pr_slice_head(rest, at));
+            pr_buf_add(&text, ours);
+            rest = pr_slice_from(rest, at + key.len);
+            l->room -= PR_MIN(l->room, ours.len);
+        }
+        if (text.len > 0) {
+            pr_buf_add(&text, rest);
+            (void)json_string_setn_nocheck(value, text.ptr, text.len);
+        }
+        pr_buf_fini(&text);
+    }
+    return l->room > 0 || ing_dialect_fail(l->t, "the unsubscribe link occurs too often in the substitutions");
+}
+
 bool ing_literals_set(struct ing_literals *l, json_t *entry, struct pr_slice key, struct pr_slice value)
 {
     struct pr_buf number = {0};
@@ -42,12 +69,15 @@ bool ing_literals_set(struct ing_literals *l, json_t *entry, struct pr_slice key
              ing_dialect_put(l->t, ing_dialect_object(l->t->request, "substitutions"), pr_buf_slice(&number), key);
     }
     pr_buf_fini(&number);
-    return ok && ing_dialect_put(l->t, ing_dialect_object(entry, "substitutions"), name_of(l, key), value);
+    json_t *values = ing_dialect_object(entry, "substitutions");
+    struct pr_slice name = name_of(l, key);
+    return ok && ing_dialect_put(l->t, values, name, value) &&
+           rewrite_links(l, json_object_getn(values, name.ptr, name.len));
 }
 
 bool ing_literals_link(struct ing_literals *l, struct pr_slice key)
 {
-    return add_key(l, key, PR_SLICE_LIT("unsubscribe_url"));
+    return add_key(l, key, PR_SLICE_LIT("unsubscribe_url")) && ing_dialect_put(l->t, l->links, key, key);
 }
 
 /* The length of the longest key that the text begins with, or 0. */

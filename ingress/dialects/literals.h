@@ -15,6 +15,7 @@ enum { ING_LITERAL_MAX = 200, ING_LITERALS_MAX = 10000 };
 struct ing_literals {
     struct ing_translation *t;
     json_t *names; /* of the substitutions, by key */
+    json_t *links; /* the keys that stand for our unsubscribe link */
     bool begins[UCHAR_MAX + 1], has_length[ING_LITERAL_MAX + 1];
     uint64_t effort; /* octets that may still be looked up */
     size_t room;     /* and by which the texts may still grow */
@@ -25,7 +26,7 @@ void ing_literals_init(struct ing_literals *l, struct ing_translation *t);
 void ing_literals_fini(struct ing_literals *l);
 /* Gives an entry of `recipients` a value for the key. */
 bool ing_literals_set(struct ing_literals *l, json_t *entry, struct pr_slice key, struct pr_slice value);
-/* The key stands for our unsubscribe link. */
+/* The key stands for our unsubscribe link, also in the values that are set afterwards. */
 bool ing_literals_link(struct ing_literals *l, struct pr_slice key);
 
 /* These come after all keys are known. The first appends the template of a text. */

@@ -107,15 +107,15 @@ static unsigned strip(struct pr_slice *text, bool at_end, const char *const *spe
     return n;
 }
 
-/* The deliverer knows one spelling of the placeholder. True: the text has it. */
-static bool find_link(struct inject_request *r, struct pr_slice *text)
+/* Replaces each spelling of the link's name; those with three braces by `raw`. True: the text has one. */
+static bool replace_link(struct pr_slice *text, struct pr_slice link, struct pr_slice raw, struct pr_arena *arena)
 {
-    enum { BLANKS_MAX = 100, RAW = 3 };
+    enum { BLANKS_MAX = 100, RAW = 3, GROWTH_MAX = 64 << 10 };
     const struct pr_slice name = PR_SLICE_LIT(INJECT_LINK_NAME);
     struct pr_buf plain = {0};
     struct pr_slice rest = *text;
     bool found = false;
-    for (size_t at; (at = pr_slice_find_slice(rest, name)) != SIZE_MAX;) {
+    for (size_t at; plain.len < 2 * text->len + GROWTH_MAX && (at = pr_slice_find_slice(rest, name)) != SIZE_MAX;) {
         struct pr_slice before = pr_slice_head(rest, at), after = pr_slice_from(rest, at + name.len);
         (void)strip(&before, true, blank, BLANKS_MAX);
         (void)strip(&after, false, blank, BLANKS_MAX);
@@ -128,25 +128,61 @@ static bool find_link(struct inject_request *r, struct pr_slice *text)
         }
         (void)strip(&before, true, opening, braces);
         pr_buf_add(&plain, before);
-        pr_buf_str(&plain, braces == RAW && r->templates ? "{" INJECT_LINK "}" : INJECT_LINK);
+        pr_buf_add(&plain, braces == RAW ? raw : link);
         rest = right;
         found = true;
     }
     if (found) {
         pr_buf_add(&plain, rest);
-        *text = keep(r, &plain);
+        *text = pr_arena_take(arena, &plain);
     }
     pr_buf_fini(&plain);
     return found;
 }
 
-void ing_inject_find_link(struct inject_request *r)
+/* The deliverer knows one spelling of the placeholder. */
+static bool find_link(struct inject_request *r, struct pr_slice *text)
 {
-    bool ours = r->limits.links && r->placeholder.len == 0;
+    const char *raw = r->templates ? "{" INJECT_LINK "}" : INJECT_LINK;
+    return replace_link(text, PR_SLICE_LIT(INJECT_LINK), pr_slice_str(raw), &r->arena);
+}
+
+bool ing_inject_allow_dead_link(struct inject_request *r)
+{
+    return !r->limits.strict_placeholders ||
+           ing_inject_fail(r, 422, "the unsubscribe placeholder cannot be replaced: %s",
+                           r->limits.links ? "the header names another one" : "feedback.unsubscribe.url is not set");
+}
+
+bool ing_inject_find_link(struct inject_request *r)
+{
+    bool ours = r->limits.links && (r->placeholder.len == 0 || pr_slice_eq_str(r->placeholder, INJECT_LINK));
+    struct pr_slice text = r->compose.text, html = r->compose.html;
+    bool in_text = find_link(r, &text), in_html = find_link(r, &html);
     if (!ours && !r->templates)
-        return;
-    bool in_text = find_link(r, &r->compose.text), in_html = find_link(r, &r->compose.html);
+        return !(in_text || in_html) || ing_inject_allow_dead_link(r);
+    r->compose.text = text;
+    r->compose.html = html;
     r->has_link = ours && (in_text || in_html);
+    return true;
+}
+
+struct pr_slice ing_inject_link_value(void *values, struct pr_slice name)
+{
+    const struct pr_slice link_name = PR_SLICE_LIT(INJECT_LINK_NAME);
+    struct inject_values *v = values;
+    const struct inject_request *r = v->request;
+    struct pr_slice value = ing_inject_value(values, name);
+    if (value.len == 0 && r->limits.strict_placeholders && pr_slice_iends(name, PR_SLICE_LIT("{{" INJECT_LINK_NAME)))
+        return pr_slice(NULL, 0); /* stray braces come before the link, and allow_missing would drop both */
+    if (pr_slice_find_slice(value, link_name) == SIZE_MAX || ++v->n_links > MAIL_FILLINGS_MAX)
+        return value;
+    struct pr_slice link = ing_inject_value(&(struct inject_values){.own = v->own, .common = v->common}, link_name);
+    bool ours = link.ptr == NULL || pr_slice_eq_str(link, INJECT_LINK);
+    if (ours)
+        link = r->placeholder.len > 0 ? r->placeholder : PR_SLICE_LIT(INJECT_LINK);
+    v->message->has_link |= replace_link(&value, link, link, v->arena) && ours;
+    return value;
 }
 
 bool ing_inject_find_link_in(struct inject_request *r, struct mail_extra *field)
@@ -192,6 +228,7 @@ bool ing_inject_data(struct inject_request *r, size_t i, struct pr_buf *room, st
                      (m->own != NULL && fields_have_link(m->own->extras, m->own->n_extras));
     bool ours = (r->has_link || (in_header && r->placeholder.len == 0)) &&
                 ing_inject_value(&values, PR_SLICE_LIT(INJECT_LINK_NAME)).ptr == NULL;
+    ours |= m->has_link && r->limits.links && r->placeholder.len == 0;
     e->placeholder = ours ? PR_SLICE_LIT(INJECT_LINK) : r->placeholder;
     e->data = r->data;
     return m->data.metadata.len + m->data.tags.len == 0 || merge(r, &m->data, room, &e->data);

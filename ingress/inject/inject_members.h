@@ -29,6 +29,11 @@ struct inject_values {
     const json_t *own, *common;
     bool link; /* without a value, the name of the unsubscribe link stands for its placeholder */
     bool allow_missing;
+    /* For ing_inject_link_value: */
+    const struct inject_request *request;
+    struct inject_message *message;
+    struct pr_arena *arena;
+    unsigned n_links;
 };
 struct pr_slice ing_inject_value(void *values, struct pr_slice name);
 /* Turns the result of pr_mail_substitute into status and error. */
@@ -43,7 +48,11 @@ bool ing_inject_read_data(struct inject_request *r, const json_t *o, struct mail
 bool ing_inject_read_data_fields(struct inject_request *r, const struct mail_data_fields *f);
 #define INJECT_LINK_NAME "unsubscribe_url"
 #define INJECT_LINK "{{" INJECT_LINK_NAME "}}"
-void ing_inject_find_link(struct inject_request *r);
+bool ing_inject_find_link(struct inject_request *r);
+/* As ing_inject_value, where the link may go. A value is not a template, but it may bring a footer with the link. */
+struct pr_slice ing_inject_link_value(void *values, struct pr_slice name);
+/* The message has the link's name, and no link can take its place. False: that refuses it. */
+bool ing_inject_allow_dead_link(struct inject_request *r);
 /* Gives the name of the link its usual spelling in a List-Unsubscribe field. False: the field is another, or lacks the name. */
 bool ing_inject_find_link_in(struct inject_request *r, struct mail_extra *field);
 bool ing_inject_field_has_link(const struct mail_extra *field);

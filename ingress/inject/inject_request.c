@@ -408,7 +408,8 @@ bool ing_inject_read_root(struct inject_request *r)
         c->html = pr_slice(NULL, 0);
     if (c->html.ptr != NULL && pr_slice_strip(c->text).len == 0)
         c->text = pr_slice(NULL, 0);
-    ing_inject_find_link(r);
+    if (!ing_inject_find_link(r))
+        return false;
     return c->text.ptr != NULL || c->html.ptr != NULL ? ing_inject_prepare(r) : ing_inject_fail(r, 422, "no text and no html");
 }
 
@@ -420,7 +421,7 @@ bool ing_inject_read_json(struct inject_request *r, const struct inject_limits *
 
 bool ing_inject_read_tree(struct inject_request *r, const struct inject_limits *limits, json_t *root)
 {
-    *r = (struct inject_request){.limits = *limits, .root = root};
+    *r = (struct inject_request){.limits = *limits, .root = root, .compose.keeps_words = true};
     return ing_inject_read_root(r);
 }
 

@@ -43,6 +43,7 @@ struct inject_message {
     struct mail_sender_data data; /* its own, without the request's */
     const struct inject_own *own; /* NULL: nothing */
     bool utf8;              /* of an entry of `recipients`: its addresses need SMTPUTF8 */
+    bool has_link;          /* a value has brought the unsubscribe link; known after ing_inject_check */
     size_t line;            /* in a stream; from 1 */
     struct inject_fault fault;
 };
@@ -56,6 +57,7 @@ struct inject_limits {
     pr_wall now;
     bool links;          /* unsubscribe links can be made */
     bool tags_in_header; /* as ingress.http.tags_in_header */
+    bool strict_placeholders; /* as the setting of that name */
 };
 
 /* What the messages of a mailing have in common, encoded once. */
@@ -105,7 +107,7 @@ struct inject_request {
 
 /* False: status and error say why. Call inject_request_fini in both cases. */
 bool ing_inject_read_json(struct inject_request *r, const struct inject_limits *limits, struct pr_slice body);
-/* The same for a request that is parsed already; takes the reference. */
+/* The same for a dialect's request, which is parsed already and may have encoded words; takes the reference. */
 bool ing_inject_read_tree(struct inject_request *r, const struct inject_limits *limits, json_t *root);
 /* A parameter of the query, decoded; a name may occur more than once. */
 struct inject_param {

@@ -75,7 +75,9 @@ static bool fill_line(struct filler *f, const char *where, size_t max, bool stru
 {
     struct pr_slice name = {"", 0};
     pr_buf_clear(&f->text);
-    int rc = pr_mail_substitute(*text, false, max, ing_inject_value, f->values, &f->text, &name);
+    bool may_link = pr_slice_ieq_str(pr_slice_str(where), "List-Unsubscribe");
+    int rc = pr_mail_substitute(*text, false, max, may_link ? ing_inject_link_value : ing_inject_value, f->values,
+                                &f->text, &name);
     if (!ing_inject_filled(f->r, where, rc, name) || !values_fit(f, where, *text, structured))
         return false;
     *text = pr_arena_dup(f->arena, pr_buf_slice(&f->text));

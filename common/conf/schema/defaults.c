@@ -31,6 +31,8 @@ const struct pr_conf_default pr_conf_defaults[] = {
 
     {"customers.refuse_ambiguous_delete", PR_RELEASE_0_5, "true",
      "deleting a domain that several tenants have added gets 409 unless it names one, so its holder keeps sending"},
+    {"ingress.strict_placeholders", PR_RELEASE_0_5, "true",
+     "mail whose unsubscribe placeholder cannot be replaced is refused; the dialect mailgun also replaces by SMTP"},
     {"ingress.hosted_fields", PR_RELEASE_0_5, "dialects",
      "Mailgun's and SendGrid's header fields reach the recipient, unless ingress.dialects lists the service"},
 };

@@ -242,6 +242,9 @@
                 "Fields that are copied into the metadata under their names, like X-Listmonk-Campaign. They stay in the message."),
     {.path = "ingress.dialects", .type = CONF_CHOICE, .flags = CONF_F_LIST, FIELDS(ingress.dialects.names, ingress.dialects.n), .def = "",
      .choices = "mailgun|sendgrid", .help = "Hosted services whose sending APIs ingress.http also speaks, under /v3/."},
+    {.path = "ingress.strict_placeholders", .type = CONF_BOOL, FIELD(ingress.strict_placeholders), .def = "false",
+     .help = "Refuse submitted mail whose unsubscribe placeholder cannot be replaced. With the dialect mailgun, "
+             "also replace its placeholders in mail by SMTP."},
     {.path = "ingress.hosted_fields", .type = CONF_ENUM, FIELD(ingress.all_hosted_fields),
      .def = "dialects", .choices = "dialects|all",
      .help = "Whose control fields, such as X-SMTPAPI, are translated and removed from submitted mail, or refused. "

@@ -1,11 +1,10 @@
 /* Takes a mail apart. Systems that return mail break MIME in many ways, so nothing is refused: a part that never ends lasts to the
  * end, and a multipart without its boundary is text. */
 #include "common/base/alloc.h"
-#include "common/base/base64.h"
-#include "common/base/hex.h"
 #include "common/delivery/feedback/report_internal.h"
 #include "common/mail/mime/entity.h"
 #include "common/mail/mime/header.h"
+#include "common/mail/mime/word_decode.h"
 
 enum { DEPTH_MAX = 5, PARTS_MAX = 64, NOTICE_MAX = 16 * 1024, MARKER_LINE_MAX = 120 };
 /* The reader runs on a loop thread, and pays for each line and tag. These bounds are far above what real reports have. */
@@ -18,49 +17,10 @@ struct walk {
     unsigned n_parts, n_markup;
 };
 
-static void decode_quoted(struct pr_slice s, struct pr_buf *out)
-{
-    struct pr_slice line;
-    while (pr_report_line(&s, &line)) {
-        bool soft = line.len > 0 && line.ptr[line.len - 1] == '=';
-        line.len -= soft;
-        for (size_t i = 0; i < line.len; i++) {
-            char c = line.ptr[i];
-            i += pr_hex_unescape('=', pr_slice_from(line, i), &c) ? 2 : 0;
-            pr_buf_char(out, c);
-        }
-        if (!soft)
-            pr_buf_char(out, '\n');
-    }
-}
-
-/* Unlike pr_mail_base64_decode it passes over what does not belong (RFC 2045 6.8), and takes a text that is cut off. */
-static void decode_base64(struct pr_slice s, struct pr_buf *out)
-{
-    uint32_t bits = 0, n = 0;
-    size_t len = 0;
-    char *to = pr_buf_reserve(out, s.len + 1);
-    for (size_t i = 0; i < s.len; i++) {
-        char c = s.ptr[i];
-        int v = pr_base64_digit(c);
-        n = c == '=' ? 0 : n;
-        if (v < 0)
-            continue;
-        bits = (bits & 0xffff) << 6 | (uint32_t)v;
-        if ((n += 6) >= 8)
-            to[len++] = (char)(bits >> (n -= 8) & 0xff);
-    }
-    out->len += len;
-}
-
 static struct pr_slice decoded(struct pr_slice body, enum mail_entity_encoding encoding, struct pr_arena *arena)
 {
     struct pr_buf out = {0};
-    if (encoding == MAIL_ENTITY_QP)
-        decode_quoted(body, &out);
-    else if (encoding == MAIL_ENTITY_BASE64)
-        decode_base64(body, &out);
-    else
+    if (!pr_mail_body_decode(body, encoding, &out))
         return body;
     return pr_report_lines(pr_arena_take(arena, &out), LINES_MAX);
 }
@@ -229,7 +189,7 @@ static struct pr_slice subject_of(struct pr_slice header, struct pr_arena *arena
         if (pr_report_clean(pr_slice_head(s, at), arena).len > 0)
             pr_buf_add(&out, pr_slice_head(s, at));
         size_t start = out.len;
-        (pr_lower(encoding.ptr[0]) == 'b' ? decode_base64 : decode_quoted)(text, &out);
+        (void)pr_mail_body_decode(text, pr_lower(encoding.ptr[0]) == 'b' ? MAIL_ENTITY_BASE64 : MAIL_ENTITY_QP, &out);
         out.len -= out.len > start && out.ptr[out.len - 1] == '\n';
         for (size_t i = start; i < out.len; i++)
             out.ptr[i] = out.ptr[i] == '_' ? ' ' : out.ptr[i];

@@ -2,9 +2,9 @@
 #include "common/delivery/tls_policy/tls_report.h"
 
 #include "common/base/alloc.h"
-#include "common/base/hex.h"
 #include "common/mail/address.h"
 #include "common/delivery/tls_policy/sts.h"
+#include "common/mail/mime/word_decode.h"
 
 enum { DAY_LEN = 8, REASON_MAX = 100 };
 
@@ -18,11 +18,7 @@ static bool add_mailbox(struct pr_slice text, struct pr_buf *out)
     struct mail_address a;
     struct pr_slice rest;
     text = pr_slice_cut(text, '?', &rest);
-    for (size_t i = 0; i < text.len; i++) {
-        char c = text.ptr[i];
-        i += pr_hex_unescape('%', pr_slice_from(text, i), &c) ? 2 : 0;
-        pr_buf_char(&plain, c);
-    }
+    pr_mail_unescape(text, '%', ' ', &plain);
     bool ok = pr_mail_address_parse(pr_buf_slice(&plain), MAIL_ADDRESS_BARE, &a, &rest) == 0 && a.kind == MAIL_ADDRESS_DOMAIN && !a.utf8;
     if (ok)
         pr_buf_add(out, a.text);

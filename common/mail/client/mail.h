@@ -44,7 +44,7 @@ struct dlv_mail {
     uint64_t size_bytes;    /* of the content; 0: unknown */
     struct dlv_facts facts; /* of the content; clear them when it changes */
     struct pr_slice ident;  /* its queue id, for a content filter, which also hears from whom it came (XFORWARD); otherwise empty */
-    unsigned fit;           /* enum mail_to: what the content was converted for already */
+    unsigned fit;           /* enum mail_target: what the content was converted for already */
     int64_t by_mono_ms;     /* the deadline in the envelope, on the monotonic clock */
     struct pr_arena *arena;
     struct dlv_result *results; /* [n_rcpts], by index in the group; recipients that are not pending stay undecided */
@@ -74,7 +74,7 @@ static inline bool dlv_mail_open(const struct dlv_mail *m, size_t i)
 size_t dlv_mail_open_count(const struct dlv_mail *m);
 
 struct dlv_facts dlv_mail_look(const struct dlv_mail *m);
-/* How the content must be converted for a host with these extensions: enum mail_to bits that are not in m->fit. The
+/* How the content must be converted for a host with these extensions: enum mail_target bits that are not in m->fit. The
  * facts must be known. */
 struct dlv_caps;
 unsigned dlv_mail_needs(const struct dlv_mail *m, const struct dlv_caps *caps, bool lmtp);

@@ -21,6 +21,17 @@ static void add_names(const char *field, struct mail_names names, struct pr_buf 
     pr_buf_str(out, "\r\n");
 }
 
+static void add_field(const struct pr_mail_compose *c, const char *name, struct pr_slice text, struct pr_buf *out)
+{
+    struct pr_buf plain = {0};
+    bool has_words = c->keeps_words && pr_slice_find_slice(text, PR_SLICE_LIT("=?")) != SIZE_MAX;
+    if (has_words && pr_mail_field_plain_value(name, text, &plain))
+        pr_mail_field_plain(name, pr_buf_slice(&plain), out);
+    else
+        pr_mail_field_text(name, text, out);
+    pr_buf_fini(&plain);
+}
+
 static void add_header(const struct pr_mail_compose *c, struct pr_buf *out)
 {
     struct mail_completion own = {.date = c->date, .id = c->id, .hostname = c->hostname};
@@ -29,7 +40,7 @@ static void add_header(const struct pr_mail_compose *c, struct pr_buf *out)
     add_names("Reply-To", c->reply_to, out);
     add_names("To", c->to, out);
     add_names("Cc", c->cc, out);
-    pr_mail_field_text("Subject", c->subject, out);
+    add_field(c, "Subject", c->subject, out);
     unsigned seen = MAIL_HEADER_FROM;
     for (size_t i = 0; i < c->n_extras; i++)
         seen |= pr_slice_ieq_str(c->extras[i].name, "Date")         ? MAIL_HEADER_DATE
@@ -42,7 +53,7 @@ static void add_header(const struct pr_mail_compose *c, struct pr_buf *out)
         if (c->extras[i].structured)
             pr_mail_field_plain(pr_buf_cstr(&name), c->extras[i].value, out);
         else
-            pr_mail_field_text(pr_buf_cstr(&name), c->extras[i].value, out);
+            add_field(c, pr_buf_cstr(&name), c->extras[i].value, out);
     }
     pr_buf_fini(&name);
     pr_buf_str(out, "MIME-Version: 1.0\r\n");

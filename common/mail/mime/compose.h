@@ -49,6 +49,7 @@ struct pr_mail_compose {
     pr_wall date;
     struct pr_slice id, hostname; /* Message-ID: <id@hostname>; the id is made of letters, digits and dots */
     struct pr_slice boundary;     /* takes the place of the id in boundaries; may be empty */
+    bool keeps_words;             /* encoded words in the subject and the extras are not encoded again */
 };
 void pr_mail_compose(const struct pr_mail_compose *c, struct pr_buf *out);
 

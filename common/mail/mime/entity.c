@@ -73,6 +73,7 @@ static void read_encoding(struct mail_entity *e, struct pr_slice s)
     for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
         if (pr_slice_ieq_str(name, known[i].name))
             e->encoding = known[i].encoding;
+    e->unknown_encoding = e->encoding == MAIL_ENTITY_8BIT && name.len > 0 && !pr_slice_ieq_str(name, "8bit");
 }
 
 void pr_mail_entity_field(struct mail_entity *e, struct pr_slice field)

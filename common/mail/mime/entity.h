@@ -29,6 +29,7 @@ struct mail_entity {
     enum mail_entity_kind kind;
     enum mail_entity_encoding encoding;
     bool has_version, has_type, has_encoding;
+    bool unknown_encoding; /* it counts as MAIL_ENTITY_8BIT */
     bool other;  /* it is attached, or its type is not text */
     bool digest; /* its parts are messages unless they state another type */
     bool sealed; /* signed or encrypted: its parts must not change */

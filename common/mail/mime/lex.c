@@ -39,3 +39,14 @@ struct pr_slice pr_mail_lex_parameter(struct pr_slice *s)
     *s = pr_slice_from(*s, PR_MIN(end + 1, s->len));
     return p;
 }
+
+void pr_mail_lex_unfold(struct pr_slice s, struct pr_buf *out)
+{
+    for (size_t i = 0; i < s.len; i++) {
+        size_t lf = i + (s.ptr[i] == '\r' && i + 1 < s.len);
+        if (s.ptr[lf] == '\n' && (lf + 1 == s.len || pr_is_blank(s.ptr[lf + 1])))
+            i = lf;
+        else
+            pr_buf_char(out, s.ptr[i] == '\t' ? ' ' : s.ptr[i]);
+    }
+}

@@ -13,5 +13,7 @@ size_t pr_mail_lex_skip(struct pr_slice s, size_t at);
 void pr_mail_lex_unquote(struct pr_slice s, struct pr_buf *out);
 /* Takes the text before the next ; from *s, without surrounding blanks. */
 struct pr_slice pr_mail_lex_parameter(struct pr_slice *s);
+/* Appends a value with a space for each fold and tab. Any other line end stays, unless it ends the value. */
+void pr_mail_lex_unfold(struct pr_slice s, struct pr_buf *out);
 
 #endif

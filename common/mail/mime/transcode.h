@@ -19,7 +19,7 @@
 #include "common/base/buf.h"
 
 /* What the next host accepts. */
-enum mail_to {
+enum mail_target {
     MAIL_TO_7BIT = 1,         /* no octet above 127 */
     MAIL_TO_TEXT = 2,         /* lines that end in CRLF, no NUL; implied by 7BIT */
     MAIL_TO_LINES = 4,        /* at most 998 octets in a line */

@@ -1,13 +1,21 @@
-/* word_decode.h - the text of an unstructured header field (RFC 5322 2.2.1) as people read it.
+/* word_decode.h - undoes MIME's encodings of header fields, parameters and bodies.
  *
  * Owns: nothing. Thread: any. Errors: none; encoded words that cannot be decoded stay as they are written. */
 #ifndef PR_MAIL_WORD_DECODE_H
 #define PR_MAIL_WORD_DECODE_H
 
-#include "common/base/buf.h"
+#include "common/mail/mime/entity.h"
 
 /* Appends the value without line ends and surrounding blanks, with its encoded words (RFC 2047) in UTF-8, US-ASCII and ISO-8859-1 decoded.
  * The result is valid UTF-8 without control characters: others become '?'. */
 void pr_mail_words_decode(struct pr_slice value, struct pr_buf *out);
+/* Appends the value of a parameter of an unfolded field: a token, a quoted string, or the forms of RFC 2231. */
+void pr_mail_parameter_decode(struct pr_slice value, const char *name, struct pr_buf *out);
+/* Appends a body that is in base64 or quoted-printable. False: it has another encoding. */
+bool pr_mail_body_decode(struct pr_slice body, enum mail_entity_encoding encoding, struct pr_buf *out);
+/* Appends s with its escapes, such as %2F, decoded. The character `space` stands for one. */
+void pr_mail_unescape(struct pr_slice s, char prefix, char space, struct pr_buf *out);
+/* Appends ISO-8859-1 as UTF-8. */
+void pr_mail_latin1_decode(struct pr_slice s, struct pr_buf *out);
 
 #endif

@@ -9,6 +9,9 @@
 
 enum { COPIES_BYTES = 2000 }; /* each entry repeats cc and bcc */
 
+const char *const ing_mailgun_links[ING_MAILGUN_LINK_NR] = {"%unsubscribe_url%", "%tag_unsubscribe_url%",
+                                                            "%mailing_list_unsubscribe_url%"};
+
 struct batch {
     struct ing_translation *t;
     size_t most;
@@ -164,12 +167,11 @@ static bool split(struct batch *b, struct pr_slice variables)
 
 bool ing_mailgun_personalize(struct ing_translation *t, const struct pr_slice *variables, size_t most)
 {
-    static const char *const links[] = {"%unsubscribe_url%", "%tag_unsubscribe_url%", "%mailing_list_unsubscribe_url%"};
     struct batch b = {.t = t, .most = most, .variables = json_object()};
     bool ok = true;
     ing_literals_init(&b.literals, t);
-    for (size_t i = 0; ok && i < PR_ARRAY_LEN(links); i++)
-        ok = ing_literals_link(&b.literals, pr_slice_str(links[i]));
+    for (size_t i = 0; ok && i < ING_MAILGUN_LINK_NR; i++)
+        ok = ing_literals_link(&b.literals, pr_slice_str(ing_mailgun_links[i]));
     ok = ok && (variables == NULL || split(&b, *variables)) && ing_literals_finish(&b.literals);
     ing_literals_fini(&b.literals);
     json_decref(b.variables);

@@ -7,4 +7,8 @@
 /* Turns the texts of the request into templates. With variables, each address in `to` gets a message of its own. */
 bool ing_mailgun_personalize(struct ing_translation *t, const struct pr_slice *variables, size_t most);
 
+/* The placeholders for the unsubscribe link. */
+enum { ING_MAILGUN_LINK_NR = 3 };
+extern const char *const ing_mailgun_links[ING_MAILGUN_LINK_NR];
+
 #endif

@@ -27,7 +27,7 @@ static bool put_file(struct ing_translation *t, const struct ing_field *f)
     pr_mail_base64_encode(f->value, &content);
     pr_tree_put(file, "content", json_stringn_nocheck(pr_buf_cstr(&content), content.len));
     pr_buf_fini(&content);
-    return ing_dialect_put(t, file, PR_SLICE_LIT("filename"), f->filename) &&
+    return ing_dialect_put_line(t, file, PR_SLICE_LIT("filename"), f->filename, true) &&
            ing_dialect_put(t, file, PR_SLICE_LIT("type"), f->type) &&
            (!has_prefix(f, "inline") || ing_dialect_put(t, file, PR_SLICE_LIT("content_id"), f->filename));
 }
@@ -61,13 +61,17 @@ static bool put_field(struct ing_translation *t, const struct ing_field *f)
 {
     static const char *const lists[] = {"to", "cc", "bcc"};
     static const char *const texts[] = {"from", "subject", "text", "html"};
+    enum { FROM, SUBJECT };
     size_t list = pr_name_index(f->name, lists, PR_ARRAY_LEN(lists)),
            text = pr_name_index(f->name, texts, PR_ARRAY_LEN(texts));
     if (list < PR_ARRAY_LEN(lists))
-        return ing_dialect_put(t, ing_dialect_list(t->request, lists[list]), f->name, f->value);
+        return ing_dialect_put_line(t, ing_dialect_list(t->request, lists[list]), f->name, f->value, false);
+    if (text < PR_ARRAY_LEN(texts) && json_object_get(t->request, texts[text]) != NULL)
+        return ing_dialect_fail(t, "%s appears twice", texts[text]);
+    if (text == FROM || text == SUBJECT)
+        return ing_dialect_put_line(t, t->request, f->name, f->value, text == SUBJECT);
     if (text < PR_ARRAY_LEN(texts))
-        return json_object_get(t->request, texts[text]) == NULL ? ing_dialect_put(t, t->request, f->name, f->value)
-                                                                : ing_dialect_fail(t, "%s appears twice", texts[text]);
+        return ing_dialect_put(t, t->request, f->name, f->value);
     if (has_prefix(f, "attachment") || has_prefix(f, "inline"))
         return put_file(t, f);
     if (has_prefix(f, "h:"))
@@ -137,7 +141,8 @@ static struct pr_slice mailing_of(const struct ing_call *call)
 
 static bool translate(struct ing_translation *t, const struct ing_call *call)
 {
-    for (const struct ing_field *f = call->fields; f < call->fields + call->n_fields; f++) {
+    for (size_t i = 0; i < call->n_fields; i++) {
+        const struct ing_field *f = &call->fields[i];
         bool is_header = has_prefix(f, "X-"); /* these rows are not for forms */
         const struct ing_option *o = is_header ? NULL : ing_dialect_admit(t, ING_MAILGUN, f->name, is_on(f->value));
         if (is_header)

@@ -106,6 +106,9 @@ static bool put_common(struct ing_translation *t, json_t *to, const json_t *from
     const char *name;
     if (is_on(json_object_get(from, "subject")) || to == t->request)
         copy(to, "subject", from, "subject");
+    struct pr_slice subject = ing_dialect_text(json_object_get(from, "subject"));
+    if (subject.len > 0 && !ing_dialect_put_line(t, to, PR_SLICE_LIT("subject"), subject, true))
+        return false;
     copy(to, "metadata", from, "custom_args");
     (void)json_object_del(json_object_get(to, "metadata"), "sg_message_id");
     if (is_on(headers) && !json_is_object(headers))

@@ -1,11 +1,11 @@
 /* Mail in the dialect of a hosted service: the request is translated (ingress/dialects), and then takes the way of any
  * other. Such clients have one status for all recipients, and most try only once. */
-#include "common/base/array.h"
 #include "common/base/hex.h"
 #include "common/json/tree.h"
 #include "common/sys/clock.h"
 #include "ingress/dialects/dialect.h"
 #include "ingress/dialects/gzip.h"
+#include "ingress/dialects/mailgun/form.h"
 #include "ingress/inject/marks.h"
 #include "ingress/shell/http/inject_internal.h"
 
@@ -16,8 +16,7 @@ struct sending {
     const struct ing_dialect *dialect;
     struct ing_translation t;
     struct pr_arena arena;
-    struct ing_field *fields;
-    size_t n_fields, cap;
+    struct ing_form form;
     struct pr_buf unzipped, key, answer;
     size_t held; /* of the memory budget */
     char id[2 * ID_BYTES + 1];
@@ -81,15 +80,6 @@ static bool take_memory(struct sending *s, size_t bytes, struct pr_http_response
     return true;
 }
 
-static void on_field(void *data, struct pr_slice name, struct pr_slice value, struct pr_slice filename,
-                     struct pr_slice type)
-{
-    struct sending *s = data;
-    PR_ARRAY_GROW(s->fields, s->n_fields, s->cap, 16);
-    s->fields[s->n_fields++] = (struct ing_field){pr_arena_dup(&s->arena, name), pr_arena_dup(&s->arena, value),
-                                                  pr_arena_dup(&s->arena, filename), pr_arena_dup(&s->arena, type)};
-}
-
 static bool translate(struct sending *s, const struct pr_http_request *req, struct pr_slice body,
                       struct pr_http_response *out)
 {
@@ -102,12 +92,11 @@ static bool translate(struct sending *s, const struct pr_http_request *req, stru
         fault = "the body must be plain, or one gzip file";
     body = zipped ? pr_buf_slice(&s->unzipped) : body;
     if (fault == NULL && s->dialect->takes_form)
-        fault = pr_http_form(req, body, on_field, s);
-    const struct ing_call call = {body, s->fields, s->n_fields, s->d->policy->config->ingress.recipients_max,
+        fault = ing_form_read(&s->form, pr_http_target(req), pr_slice_str(pr_http_header(req, "Content-Type")), body);
+    const struct ing_call call = {body, s->form.fields, s->form.n, s->d->policy->config->ingress.recipients_max,
                                   pr_slice_iends(pr_http_path(req), PR_SLICE_LIT(".mime"))};
     if (fault == NULL && !s->dialect->translate(&s->t, &call))
         fault = pr_buf_cstr(&s->t.error);
-    pr_buf_fini(&s->unzipped);
     if (fault != NULL)
         pr_http_error(out, 400, "invalid", "%s", fault);
     return fault == NULL;
@@ -205,7 +194,8 @@ void ing_dialect_send(struct delivery *d, const struct pr_http_request *req, str
     ing_translation_fini(&s.t);
     budget_give(budget_of(d->in), s.held);
     pr_arena_fini(&s.arena);
-    pr_free(s.fields);
+    ing_form_fini(&s.form);
+    pr_buf_fini(&s.unzipped);
     pr_buf_fini(&s.key);
     pr_buf_fini(&s.answer);
 }

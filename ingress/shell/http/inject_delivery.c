@@ -178,6 +178,8 @@ static bool send_one(struct delivery *d, size_t i, struct worker *w)
     struct injection *one = &d->list[i];
     char id[ID_LEN + 1];
     *one = (struct injection){.has_token = d->key.len > 0,
+                              .composed = d->request.raw.ptr == NULL,
+                              .dialect = d->manner != NULL,
                               .holder = d->token->source == PRINCIPAL_CREDENTIAL ? d->token : NULL,
                               .request = d->fingerprint,
                               .lasting = d->manner != NULL && d->manner->by_address,
@@ -330,7 +332,8 @@ struct inject_limits ing_inject_limits(const struct delivery *d)
     return (struct inject_limits){c->ingress.message_size_max, c->ingress.recipients_max, c->ingress.hops_max,
                                   &d->policy->mark_fields, {c->queue.timing.release_max_ms, c->queue.timing.deliver_by_min_ms},
                                   pr_clock_now().wall, pr_config_makes_links(c),
-                                  c->ingress.http.tags_in_header && d->manner == NULL && d->token != NULL && d->token->source == PRINCIPAL_TOKEN};
+                                  c->ingress.http.tags_in_header && d->manner == NULL && d->token != NULL && d->token->source == PRINCIPAL_TOKEN,
+                                  c->ingress.strict_placeholders};
 }
 
 static bool read_body(struct delivery *d, struct pr_slice type, struct pr_slice body, const struct params *p)

@@ -40,6 +40,7 @@ struct injection {
     bool lasting;          /* the queue keeps the token like the key of imported mail */
     bool keeps_suppressed; /* the queue drops them later, with an event */
     const struct principal *holder; /* as in struct stage_origin */
+    bool composed, dialect;         /* likewise */
     uint64_t timeout_ms;
     void (*done)(struct injection *in); /* called last; the worker does not use the injection afterwards */
     void *data;

@@ -4,6 +4,7 @@ STAGE(STAGE_HEADER, ing_stage_header)   /* canonical addresses in the header */
 STAGE(STAGE_KEPT, ing_stage_kept)       /* waits until the sender is verified */
 STAGE(STAGE_CHECKS, ing_stage_checks)   /* rules about content */
 STAGE(STAGE_MILTERS, ing_stage_milters) /* milters */
+STAGE(STAGE_LINKS, ing_stage_links)     /* Mailgun's unsubscribe placeholders */
 STAGE(STAGE_OWNER, ing_stage_owner)     /* a stored tenant's own domains */
 STAGE(STAGE_HEARD, ing_stage_heard)     /* bounces and complaints to our own addresses */
 STAGE(STAGE_COPIES, ing_stage_copies)   /* further recipients */

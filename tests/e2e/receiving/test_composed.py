@@ -119,6 +119,13 @@ def test_the_unsubscribe_link_works_in_any_spelling(site, fresh, spelling, more)
     site.unsubscribe(site.box.sink.one(fresh))
 
 
+@pytest.mark.parametrize("own", [None, "https://shop.example/u"])
+def test_the_link_in_a_value(site, fresh, own):
+    values = {"footer": "<{{ unsubscribe_url }}>", "unsubscribe_url": own}
+    m = sent(site, fresh, text="{{footer}}", headers={"List-Unsubscribe": "{{footer}}"}, substitute_headers=True, substitutions=values)
+    assert m.get_all("List-Unsubscribe") == [body_of(m)] and body_of(m).startswith("<" + (own or "https://u.ours.example/"))
+
+
 def test_the_link_in_the_header_alone(site, fresh):
     header = {"List-Unsubscribe": "<{{unsubscribe_url}}>"}
     assert sent(site, fresh, headers=header)["List-Unsubscribe"].startswith("<https://u.ours.example/")

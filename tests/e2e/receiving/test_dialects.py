@@ -6,7 +6,7 @@ import gzip
 import json
 import signal
 import time
-from urllib.parse import quote
+from urllib.parse import quote, urlencode
 
 import pytest
 
@@ -99,6 +99,74 @@ def test_mailgun_sends_nothing(site, fresh, field, status, words):
     got, answer = site.mailgun(fresh, field)
     assert got == status and words in answer["message"], answer
     assert not site.box.api.get("/api/v1/log", recipient=fresh)["events"]
+
+
+def test_fields_in_the_query(site, fresh):
+    path, kind = f"/v3/{DOMAIN}/messages?", "application/x-www-form-urlencoded"
+    form = urlencode({"from": SENDER, "to": fresh, "text": "Hi"})
+    for query, status, sent in (("o:testmode=yes", 200, 0), ("template=a", 400, 0), ("o:surprise=1", 400, 0), ("proxy=1&" + form, 200, 1)):
+        assert (site.request("POST", path + query, form + "&o:testmode=no", Content_Type=kind)[0], copies(site, fresh)) == (status, sent)
+    assert (site.request("POST", path + form)[0], copies(site, fresh)) == (200, 2)
+
+
+@pytest.mark.parametrize("charset", ["utf-8", "koi8-r"])
+def test_fields_that_are_encoded_already(site, fresh, charset):
+    words = "\r\n ".join(f"=?{charset}?B?{base64.b64encode(text.encode(charset)).decode()}?=" for text in ("Ваш ", "заказ"))
+    assert site.mailgun("a." + fresh, ("subject", words), ("h:X-Topic", words))[0] == 200
+    assert site.sendgrid("b." + fresh, subject=words, headers={"X-Topic": words})[0] == 202
+    assert {str(arrived(site, to + fresh)[name]) for to in ("a.", "b.") for name in ("Subject", "X-Topic")} == {"Ваш заказ"}
+
+
+def raw_mail(text, encoding="7bit"):
+    return f"From: {SENDER}\r\nSubject: News\r\nMIME-Version: 1.0\r\nContent-Transfer-Encoding: {encoding}\r\n\r\n{text}\r\n"
+
+
+def has_link(site, to):
+    return body_of(arrived(site, to)).split()[-1].startswith("https://u.ours.example/")
+
+
+@pytest.mark.parametrize(
+    "message",
+    [
+        raw_mail("%unsubscribe_url%"),
+        raw_mail("=25tag_unsub=\r\nscribe_url%", "quoted-printable"),
+        raw_mail(base64.encodebytes(b"word " * 60000 + b"%mailing_list_unsubscribe_url%").decode(), "base64"),
+    ],
+    ids=["plain", "quoted", "large"],
+)
+def test_the_link_in_a_complete_message(site, fresh, message):
+    assert site.mailgun([fresh, "b." + fresh], ("message", message), path="messages.mime")[0] == 200
+    assert has_link(site, fresh) and has_link(site, "b." + fresh)
+
+
+def test_the_link_in_a_variable(site, fresh):
+    assert site.mailgun(fresh, ("text", "%recipient.end%"), variables({fresh: {"end": "Leave: %unsubscribe_url%"}}))[0] == 200
+    assert has_link(site, fresh)
+
+
+def test_a_placeholder_is_replaced_or_refused(box):
+    site, message = Hosted(box), raw_mail("%unsubscribe_url%")
+
+    def post(**fields):
+        body = json.dumps({"from": SENDER, "to": "x@dest.example", **fields})
+        return site.request("POST", "/api/v1/messages", body, Authorization="Bearer " + site.secret, Content_Type="application/json")[0]
+
+    def statuses():
+        mime = site.mailgun("x@dest.example", ("message", message), path="messages.mime")[0]
+        return mime, post(text="{{unsubscribe_url}}"), post(text="{{a}}", substitutions={"a": "{{unsubscribe_url}}"})
+
+    box.start(config=site.config({"ingress": {"strict_placeholders": True}}))
+    site.sign_up()
+    box.submit("ann@dest.example", message.encode())
+    assert has_link(site, "ann@dest.example")
+    with pytest.raises(AssertionError, match="550 5.6.0 Message has different"):
+        box.submit("x@dest.example", raw_mail("%unsubscribe_url% %tag_unsubscribe_url%").encode())
+    assert post(text="{{ and {{unsubscribe_url}}", allow_missing=True) == 422
+    no_links = {"feedback": {"unsubscribe": {"url": None}}}
+    reload(box, no_links)
+    assert statuses() == (400, 422, 422)
+    reload(box, {**no_links, "ingress": {"strict_placeholders": False}})
+    assert statuses() == (200, 200, 200)
 
 
 def test_all_errors_have_the_shape_of_the_dialect(site):

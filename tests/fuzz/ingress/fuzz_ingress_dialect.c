@@ -13,7 +13,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void compose(json_t *request)
 {
-    const struct inject_limits limits = {SIZE_MOST, 50, 100, NULL, {86400000, 0}, {1800000000000}, true, false};
+    const struct inject_limits limits = {SIZE_MOST, 50, 100, NULL, {86400000, 0}, {1800000000000}, true, false, true};
     const struct inject_stamp stamp = {limits.now, PR_SLICE_LIT("1"), PR_SLICE_LIT("mx.example")};
     struct inject_request r;
     bool ok = ing_inject_read_tree(&r, &limits, json_incref(request));

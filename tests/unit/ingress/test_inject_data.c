@@ -57,6 +57,8 @@ static void test_members(void **state)
         {TO "'text':'{{unsubscribe_url}}','substitutions':{'a':1}", "||{{unsubscribe_url}}|0"},
         {TO "'text':'{{unsubscribe_url}}','substitutions':{'unsubscribe_url':'own'}", "|||0"},
         {TO "'subject':'{{unsubscribe_url}}','substitutions':{'a':1}", "422 subject: there is no substitution"},
+        {TO "'text':'{{a}}','substitutions':{'a':'{{ unsubscribe_url }}'}", "||{{unsubscribe_url}}|0"},
+        {TO "'text':'unused','substitutions':{'a':'{{unsubscribe_url}}'}", "|||0"},
         {TO "'lifetime':600", "|||600"},
         {TO "'lifetime':'1h30m'", "|||5400"},
         {TO "'lifetime':0", "422 lifetime"},
