@@ -5,7 +5,7 @@
  *      | ^            | other: dot       | other: the CR was bare
  *      | | LF         | dropped          |
  *      v |            v                  v
- *     TEXT --CR--> CR (other: the CR was bare, back to TEXT)
+ *     TEXT --CR--> CR (other: the CR was bare, back to TEXT) --CR--> CR_CR (LF: one line end, as in Postfix)
  *
  * Only the two octets CR LF lead to LINE_START. So a dot after a bare LF or CR or a NUL is text: it can neither end the
  * data nor be removed. Normalisation changes only the output; the state follows the octets as received. */
@@ -13,7 +13,7 @@
 
 #include "common/mail/dot_scan.h"
 
-enum { LINE_START, TEXT, CR, DOT, DOT_CR };
+enum { LINE_START, TEXT, CR, CR_CR, DOT, DOT_CR };
 enum { FATAL_DEFECTS = MAIL_DOT_BARE_LF | MAIL_DOT_BARE_CR | MAIL_DOT_NUL };
 
 void pr_mail_dot_decoder_init(struct mail_dot_decoder *d, enum mail_dot_policy policy)
@@ -75,9 +75,16 @@ static void take_octet(struct mail_dot_decoder *d, char c, struct pr_buf *out)
         d->state = DOT_CR;
     } else if (d->state == DOT_CR && c == '\n') {
         d->done = true;
-    } else if (d->state == CR && c == '\n') {
+    } else if ((d->state == CR || d->state == CR_CR) && c == '\n') {
         end_line(d, out);
         d->state = LINE_START;
+    } else if (d->state == CR && c == '\r') {
+        d->defects |= MAIL_DOT_BARE_CR;
+        d->state = CR_CR;
+    } else if (d->state == CR_CR) {
+        end_line(d, out);
+        d->state = CR;
+        take_octet(d, c, out);
     } else {
         if (d->state == CR || d->state == DOT_CR)
             stray(d, MAIL_DOT_BARE_CR, out);

@@ -2,8 +2,8 @@
  *
  * Inbound: only CRLF.CRLF (or .CRLF as the first line) ends data. A leading dot is removed only after a genuine CRLF.
  * Bare CR, bare LF and NUL are either noted for refusal (policy reject: the message is read to its genuine end and
- * dropped) or normalised: a bare CR or LF becomes CRLF, a NUL is removed. The input may be split at any byte without
- * changing the result. */
+ * dropped) or normalised: a bare CR or LF becomes CRLF, and so does CR CR LF; a NUL is removed. The input may be split
+ * at any byte without changing the result. */
 #ifndef PR_MAIL_DOT_H
 #define PR_MAIL_DOT_H
 

@@ -7,7 +7,7 @@
 #include "common/base/assert.h"
 #include "common/mail/dot_scan.h"
 
-enum { LINE_START, TEXT, CR /* seen, not yet written */, FINISHED };
+enum { LINE_START, TEXT, CR, CR_CR /* both: seen, not yet written */, FINISHED };
 
 /* The writer's position: in[run, at) is to be copied unchanged. */
 struct writer {
@@ -37,15 +37,31 @@ static void take_special(struct writer *w)
     }
     flush_run(w);
     w->run = ++w->at;
-    if (c == '\r' && last) {
+    if (c == '\r') {
         w->state = CR;
     } else if (c != '\0') {
-        w->defects |= c == '\r' ? MAIL_DOT_BARE_CR : MAIL_DOT_BARE_LF;
+        w->defects |= MAIL_DOT_BARE_LF;
         pr_buf_append(w->out, "\r\n", 2);
         w->state = LINE_START;
     } else {
         w->defects |= MAIL_DOT_NUL;
     }
+}
+
+/* Each CR is a line end, except that CR CR LF is only one: programs write that when they convert CR LF once more. */
+static void take_after_cr(struct writer *w)
+{
+    char c = w->in.ptr[w->at];
+    if (c != '\n') {
+        w->defects |= MAIL_DOT_BARE_CR;
+        if (w->state == CR_CR)
+            pr_buf_append(w->out, "\r\n", 2);
+    }
+    if (c != '\r')
+        pr_buf_append(w->out, "\r\n", 2);
+    if (c == '\r' || c == '\n')
+        w->run = ++w->at;
+    w->state = c == '\r' ? CR_CR : LINE_START;
 }
 
 /* Returns the defects found. */
@@ -54,16 +70,11 @@ static unsigned encode(unsigned *state, struct pr_slice in, bool stuff, struct p
     struct writer w = {.in = in, .state = *state, .out = out};
     bool high = false;
     pr_assert(*state != FINISHED);
-    if (in.len == 0)
-        return 0;
-    if (w.state == CR) {
-        /* The CR becomes a line end, whether an LF follows it or not. */
-        pr_buf_append(out, "\r\n", 2);
-        w.at = w.run = in.ptr[0] == '\n';
-        w.defects = in.ptr[0] == '\n' ? 0 : MAIL_DOT_BARE_CR;
-        w.state = LINE_START;
-    }
     while (w.at < in.len) {
+        if (w.state == CR || w.state == CR_CR) {
+            take_after_cr(&w);
+            continue;
+        }
         if (w.state == LINE_START && stuff && in.ptr[w.at] == '.') {
             flush_run(&w);
             pr_buf_char(out, '.');
@@ -85,6 +96,8 @@ static unsigned encode(unsigned *state, struct pr_slice in, bool stuff, struct p
 static void finish(unsigned *state, struct pr_buf *out)
 {
     pr_assert(*state != FINISHED);
+    if (*state == CR_CR)
+        pr_buf_append(out, "\r\n", 2);
     if (*state != LINE_START)
         pr_buf_append(out, "\r\n", 2);
     *state = FINISHED;

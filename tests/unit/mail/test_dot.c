@@ -74,7 +74,7 @@ static const struct {
     {BYTES("a\r.\r\n" SMUGGLED "\r\n.\r\n"), "a\r\n.\r\n" SMUGGLED "\r\n", "a", MAIL_DOT_BARE_CR, 0},
     {BYTES("a\r.\n" SMUGGLED "\r\n.\r\n"), "a\r\n.\r\n" SMUGGLED "\r\n", "a", MAIL_DOT_BARE_CR | MAIL_DOT_BARE_LF, 0},
     {BYTES("a\n.\r" SMUGGLED "\r\n.\r\n"), "a\r\n.\r\n" SMUGGLED "\r\n", "a", MAIL_DOT_BARE_CR | MAIL_DOT_BARE_LF, 0},
-    {BYTES("a\r\r\n.\r" SMUGGLED "\r\n.\r\n"), "a\r\n\r\n\r\n" SMUGGLED "\r\n", "a", MAIL_DOT_BARE_CR, 0},
+    {BYTES("a\r\r\n.\r" SMUGGLED "\r\n.\r\n"), "a\r\n\r\n" SMUGGLED "\r\n", "a", MAIL_DOT_BARE_CR, 0},
     {BYTES("a\r\n.\r\r\n" SMUGGLED "\r\n.\r\n"), "a\r\n\r\n\r\n" SMUGGLED "\r\n", "a\r\n", MAIL_DOT_BARE_CR, 0},
     {BYTES("a\n\n.\r\n" SMUGGLED "\r\n.\r\n"), "a\r\n\r\n.\r\n" SMUGGLED "\r\n", "a", MAIL_DOT_BARE_LF, 0},
     {BYTES("a\n\r.\r\n" SMUGGLED "\r\n.\r\n"), "a\r\n\r\n.\r\n" SMUGGLED "\r\n", "a",
@@ -101,7 +101,8 @@ static const struct {
     {BYTES("\0.\r\n" SMUGGLED "\r\n.\r\n"), ".\r\n" SMUGGLED "\r\n", "", MAIL_DOT_NUL, 0},
     /* A true end of data is recognised whatever is next to it. */
     {BYTES("a\n\r\n.\r\nX"), "a\r\n\r\n", "a", MAIL_DOT_BARE_LF, 1},
-    {BYTES("a\r\r\n.\r\nX"), "a\r\n\r\n", "a", MAIL_DOT_BARE_CR, 1},
+    {BYTES("a\r\r\n.\r\nX"), "a\r\n", "a", MAIL_DOT_BARE_CR, 1},
+    {BYTES("a\r\r\nb\r\r\n\r\r\nc\r\rd\r\n.\r\n"), "a\r\nb\r\n\r\nc\r\n\r\nd\r\n", "a", MAIL_DOT_BARE_CR, 0},
     {BYTES("a\0\r\n.\r\n\n"), "a\r\n", "a", MAIL_DOT_NUL, 1},
     {BYTES("a\r\n.\r\n.\r\n"), "a\r\n", NULL, 0, 3},
     {BYTES("a\r\n.\r\n\n.\n"), "a\r\n", NULL, 0, 3},
@@ -151,11 +152,18 @@ static struct model model(struct pr_slice in)
         m.used = at + 5;
         end = at + 2;
     }
-    for (size_t i = 0; i < end; i++) {
+    for (size_t i = 0, after_dot = SIZE_MAX; i < end; i++) {
         char c = in.ptr[i];
         bool after_crlf = i == 0 || (i >= 2 && in.ptr[i - 1] == '\n' && in.ptr[i - 2] == '\r');
-        if (c == '.' && after_crlf)
+        if (c == '.' && after_crlf) {
+            after_dot = i + 1;
             continue;
+        }
+        struct pr_slice rest = pr_slice_from(in, i);
+        if (i != after_dot && (pr_slice_starts(rest, PR_SLICE_LIT("\r\r\n")) || pr_slice_eq_str(rest, "\r\r"))) {
+            m.defects |= MAIL_DOT_BARE_CR;
+            continue;
+        }
         if (c == '\r' && i + 1 < in.len && in.ptr[i + 1] == '\n') {
             pr_buf_str(&m.out, "\r\n");
             i++;
@@ -347,7 +355,8 @@ static void encoders(void **state)
         {BYTES("a\r\n\0.\r\nQUIT"), "a\r\n..\r\nQUIT\r\n.\r\n", "a\r\n.\r\nQUIT\r\n"},
         {BYTES("a\r\n.\0\r\n"), "a\r\n..\r\n.\r\n", "a\r\n.\r\n"},
         {BYTES("a\r\0\n"), "a\r\n\r\n.\r\n", "a\r\n\r\n"},
-        {BYTES("a\r\r\n.\r\n"), "a\r\n\r\n..\r\n.\r\n", "a\r\n\r\n.\r\n"},
+        {BYTES("a\r\r\n.\r\n"), "a\r\n..\r\n.\r\n", "a\r\n.\r\n"},
+        {BYTES("a\r\r.\r\r"), "a\r\n\r\n..\r\n\r\n.\r\n", "a\r\n\r\n.\r\n\r\n"},
         {BYTES("\0"), ".\r\n", ""},
         {BYTES("a\0"), "a\r\n.\r\n", "a\r\n"},
         {BYTES("a\0b\0\0c"), "abc\r\n.\r\n", "abc\r\n"},
