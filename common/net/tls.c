@@ -192,27 +192,68 @@ static struct pr_slice asked_name(SSL *ssl)
     if (pr_get_be16(&list, &list_len) != 0 || list_len != list.len || pr_get_u8(&list, &type) != 0 ||
         type != TLSEXT_NAMETYPE_host_name || pr_get_be16(&list, &name_len) != 0 || pr_get_bytes(&list, name_len, &name) != 0)
         return (struct pr_slice){NULL, 0}; /* malformed: OpenSSL itself refuses it */
+    name.len -= name.len > 0 && name.ptr[name.len - 1] == '.'; /* RFC 6066 3 forbids the dot, but some clients send it */
     return name;
+}
+
+static bool is_for(X509 *cert, struct pr_slice name)
+{
+    return name.len > 0 && X509_check_host(cert, name.ptr, name.len, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS, NULL) == 1;
 }
 
 static size_t choose(const struct pr_tls_ctx *c, struct pr_slice name)
 {
-    name.len -= name.len > 0 && name.ptr[name.len - 1] == '.'; /* RFC 6066 3 forbids the dot, but some clients send it */
-    for (size_t i = 0; name.len > 0 && i < c->n_ssl_ctxs; i++)
-        if (X509_check_host(SSL_CTX_get0_certificate(c->ssl_ctxs[i]), name.ptr, name.len, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS,
-                            NULL) == 1)
+    for (size_t i = 0; i < c->n_ssl_ctxs; i++)
+        if (is_for(SSL_CTX_get0_certificate(c->ssl_ctxs[i]), name))
             return i;
     return 0; /* the default; a client that verifies names will refuse it */
+}
+
+/* A client that has asked for none of our names may expect any name of the first certificate. */
+static bool can_replace(X509 *other, X509 *first, struct pr_slice name)
+{
+    if (is_for(first, name))
+        return is_for(other, name);
+    GENERAL_NAMES *names = X509_get_ext_d2i(first, NID_subject_alt_name, NULL, NULL);
+    bool can = names != NULL || X509_subject_name_cmp(other, first) == 0;
+    for (int i = 0; can && i < sk_GENERAL_NAME_num(names); i++) {
+        const GENERAL_NAME *n = sk_GENERAL_NAME_value(names, i);
+        if (n->type == GEN_DNS)
+            can = is_for(other, pr_slice(n->d.dNSName->data, (size_t)n->d.dNSName->length));
+        else if (n->type == GEN_IPADD)
+            can = X509_check_ip(other, n->d.ip->data, (size_t)n->d.ip->length, 0) == 1;
+    }
+    GENERAL_NAMES_free(names);
+    return can;
+}
+
+/* A connection holds one certificate for each type of key, and OpenSSL takes one that the client supports. */
+static void offer_other_keys(const struct pr_tls_ctx *c, size_t chosen, struct pr_slice name, SSL *ssl)
+{
+    X509 *first = SSL_CTX_get0_certificate(c->ssl_ctxs[chosen]);
+    for (size_t i = chosen + 1; i < c->n_ssl_ctxs; i++) {
+        X509 *other = SSL_CTX_get0_certificate(c->ssl_ctxs[i]);
+        EVP_PKEY *key = SSL_CTX_get0_privatekey(c->ssl_ctxs[i]);
+        STACK_OF(X509) *chain = NULL;
+        if (EVP_PKEY_get_id(key) == EVP_PKEY_get_id(X509_get0_pubkey(first)) || !can_replace(other, first, name))
+            continue;
+        (void)SSL_CTX_get0_chain_certs(c->ssl_ctxs[i], &chain);
+        if (SSL_use_cert_and_key(ssl, other, key, chain, 0) != 1) /* an earlier one has this type */
+            ERR_clear_error();
+    }
 }
 
 /* Runs before the ticket look-up. The session id context depends on the certificate, so no session resumes under another one. */
 static int on_client_hello(SSL *ssl, int *alert, void *arg)
 {
     struct pr_tls_ctx *c = arg;
-    size_t i = choose(c, asked_name(ssl));
+    struct pr_slice name = asked_name(ssl);
+    size_t i = choose(c, name);
     unsigned char context = (unsigned char)i;
-    if (SSL_set_SSL_CTX(ssl, c->ssl_ctxs[i]) != NULL && SSL_set_session_id_context(ssl, &context, 1) == 1)
+    if (SSL_set_SSL_CTX(ssl, c->ssl_ctxs[i]) != NULL && SSL_set_session_id_context(ssl, &context, 1) == 1) {
+        offer_other_keys(c, i, name, ssl);
         return SSL_CLIENT_HELLO_SUCCESS;
+    }
     *alert = SSL_AD_INTERNAL_ERROR;
     return SSL_CLIENT_HELLO_ERROR;
 }

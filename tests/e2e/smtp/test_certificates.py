@@ -44,6 +44,21 @@ def copy(to, files, folder):
     os.replace(os.path.join(folder, "..tmp"), os.path.join(folder, "..data"))
 
 
+def test_two_types_of_key_for_one_name(box):
+    rsa = {"name": "rsa", "certificate": f"{box.dir}/rsa.crt", "key": f"{box.dir}/rsa.key"}
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=rsa", "-addext",
+                    "subjectAltName=DNS:one.example", "-keyout", rsa["key"], "-out", rsa["certificate"]], check=True)
+    ecdsa = [{"name": n, **pair(box, n + ".example")} for n in ("one", "two")]
+    box.start(config={"ingress": {"certificates": [*ecdsa, rsa]}})
+    for ciphers, subject in (("ECDHE+aECDSA", "one.example"), ("ECDHE+aRSA", "rsa")):
+        client = insecure()
+        client.maximum_version = ssl.TLSVersion.TLSv1_2
+        client.set_ciphers(ciphers)
+        assert {shown(box.listen_port, name, client) for name in (None, "one.example", "other.example")} == {subject}
+    with pytest.raises(OSError):
+        shown(box.listen_port, "two.example", client)
+
+
 def test_server_name_chooses(box):
     box.start(config={"ingress": {
         "certificates": [{"name": n, **pair(box, n + ".example")} for n in ("one", "two", "three")],
