@@ -4,6 +4,7 @@
 
 #include "common/auth/users.h"
 #include "common/base/scan.h"
+#include "common/mail/text.h"
 
 enum { SKEW_S = 60 };
 
@@ -58,13 +59,17 @@ static const json_t *trusted_claim(const json_t *object, struct pr_slice name)
 const char *pr_claims_login(struct pr_slice json, const struct pr_claims_rules *r, pr_wall now, struct pr_buf *ret_login)
 {
     json_t *claims = json_loadb(json.ptr, json.len, JSON_REJECT_DUPLICATES, NULL);
-    const char *why = json_is_object(claims) ? check(claims, r, (int64_t)(now.ms / 1000)) : "the claims are not JSON", *login = NULL;
-    for (size_t i = 0; i < r->n_login && login == NULL && why == NULL; i++)
-        login = json_string_value(trusted_claim(claims, pr_slice_str(r->login[i])));
-    if (why == NULL && !pr_login_valid(pr_slice_str(login)))
+    const char *why = json_is_object(claims) ? check(claims, r, (int64_t)(now.ms / 1000)) : "the claims are not JSON";
+    struct pr_slice login = {0};
+    for (size_t i = 0; i < r->n_login && login.len == 0; i++) {
+        login = pr_slice_str(json_string_value(trusted_claim(claims, pr_slice_str(r->login[i]))));
+        if (r->only_shown && (login.len > PR_LOGIN_MAX || !pr_mail_text_valid(login)))
+            login.len = 0;
+    }
+    if (why == NULL && (r->only_shown ? login.len == 0 : !pr_login_valid(login)))
         why = "the token names no login";
     if (why == NULL)
-        pr_buf_str(ret_login, login);
+        pr_buf_add(ret_login, login);
     json_decref(claims);
     return why;
 }

@@ -13,6 +13,7 @@ struct pr_claims_rules {
     size_t n_login;
     const char *issuer, *audience, *scope; /* NULL: any */
     bool introspected; /* the answer of an endpoint: "active" must be true, and the time may be missing */
+    bool only_shown;   /* the name is for logs and grants nothing: the first printable claim will do */
 };
 
 /* Appends the login. NULL, or what is wrong (static). */

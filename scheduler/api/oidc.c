@@ -204,8 +204,11 @@ const char *sched_oidc_open(struct oidc *o, const struct pr_config *config, stru
 {
     static const char *const names[] = {"email", "preferred_username", "sub"};
     const struct pr_conf_oidc *c = &config->admin.oidc;
-    const struct pr_claims_rules rules = {
-        .login = names, .n_login = PR_ARRAY_LEN(names), .issuer = c->issuer, .audience = c->audience};
+    const struct pr_claims_rules rules = {.login = names,
+                                          .n_login = PR_ARRAY_LEN(names),
+                                          .issuer = c->issuer,
+                                          .audience = c->audience,
+                                          .only_shown = true};
     struct pr_buf claims = {0};
     const char *why;
     *ret = (struct oidc_rights){.role = PR_ADMIN_NOBODY};

@@ -74,7 +74,7 @@ static void test_claims(void **state)
         {"", false, NULL},
     };
     for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++) {
-        struct pr_claims_rules r = {logins, 2, "i", "a", "smtp", rows[i].introspected};
+        struct pr_claims_rules r = {logins, 2, "i", "a", "smtp", rows[i].introspected, false};
         struct pr_buf login = {0};
         const char *why = pr_claims_login(pr_slice_str(rows[i].json), &r, (pr_wall){1000 * 1000}, &login);
         if ((why == NULL) != (rows[i].login != NULL))
@@ -83,6 +83,20 @@ static void test_claims(void **state)
             assert_string_equal(pr_buf_cstr(&login), rows[i].login);
         pr_buf_fini(&login);
     }
+}
+
+static void test_a_name_that_is_only_shown(void **state)
+{
+    static const char *const names[] = {"email", "name", "sub"};
+    static const char json[] = "{\"exp\":9,\"email\":\"\",\"name\":\"a\\nb\",\"sub\":\"system:Ann Example\"}";
+    struct pr_claims_rules r = {.login = names, .n_login = 2, .only_shown = true};
+    struct pr_buf name = {0};
+    (void)state;
+    assert_non_null(pr_claims_login(pr_slice_str(json), &r, (pr_wall){0}, &name));
+    r.n_login = 3;
+    assert_null(pr_claims_login(pr_slice_str(json), &r, (pr_wall){0}, &name));
+    assert_string_equal(pr_buf_cstr(&name), "system:Ann Example");
+    pr_buf_fini(&name);
 }
 
 /* The key and signature of RFC 8037 A.2 and A.4. */
@@ -112,6 +126,7 @@ static void test_rfc8037(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_messages), cmocka_unit_test(test_claims), cmocka_unit_test(test_rfc8037)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_messages), cmocka_unit_test(test_claims),
+        cmocka_unit_test(test_a_name_that_is_only_shown), cmocka_unit_test(test_rfc8037)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
