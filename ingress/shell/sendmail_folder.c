@@ -35,7 +35,9 @@ static void describe(const struct pr_config *c, struct pr_buf *out)
         pr_buf_str(out, "rewrite:\n");
         add_text("  origin", rules.origin, out);
     }
-    pr_buf_printf(out, "ingress:\n  limits:\n    message_size: %lluB\n    recipients: %u\n  timeouts:\n    commit: %llums\nsendmail:\n",
+    pr_buf_str(out, "ingress:\n");
+    add_text("  mail_name", c->ingress.mail_name, out);
+    pr_buf_printf(out, "  limits:\n    message_size: %lluB\n    recipients: %u\n  timeouts:\n    commit: %llums\nsendmail:\n",
                   (unsigned long long)c->ingress.message_size_max, (unsigned)c->ingress.recipients_max,
                   (unsigned long long)c->ingress.commit_timeout_ms);
     add_text("  spool", c->sendmail.spool, out);

@@ -341,7 +341,9 @@ static struct access_frame rules_called(struct pr_access_run *r, const struct pr
     if (answer == ANSWER_YES && rule->class_ != NULL)
         return class_frame(r, rule->class_);
     bool says = answer == ANSWER_YES && rule->then == PR_THEN_AUTO && pr_conditions[rule->if_].then == PR_THEN_AUTO;
-    if (!says || pr_access_action_parse(pr_buf_slice(&r->value), &a))
+    /* A class named relay goes before the action RELAY, which earlier releases did not know. */
+    bool may_be_class = pr_slice_istarts(pr_slice_trim(pr_buf_slice(&r->value)), PR_SLICE_LIT("relay"));
+    if (!says || (!may_be_class && pr_access_action_parse(pr_buf_slice(&r->value), &a)))
         return (struct access_frame){.list = NULL};
     const struct pr_conf_rules *list = pr_access_value_rules(r->access->config, pr_buf_slice(&r->value), &r->arena);
     bool one_class = list != NULL && list->n == 1 && list->rules[0].class_ != NULL;

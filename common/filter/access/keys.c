@@ -132,6 +132,7 @@ bool pr_access_action_parse(struct pr_slice value, struct access_action *ret)
     } words[] = {
         {"OK", PR_THEN_PERMIT, ACCESS_NOTHING},
         {"PERMIT", PR_THEN_PERMIT, ACCESS_NOTHING},
+        {"RELAY", PR_THEN_PERMIT, ACCESS_NOTHING}, /* Sendmail's word, which Postfix reads as OK */
         {"DUNNO", PR_THEN_AUTO, ACCESS_NOTHING},
         {"REJECT", PR_THEN_REJECT, ACCESS_NOTHING},
         {"DEFER", PR_THEN_DEFER, ACCESS_NOTHING},

@@ -187,6 +187,7 @@ static int deliver(struct pr_config *config, const struct sendmail_args *a)
     find_person(a, &p);
     pr_config_rewrite_rules(config, &rules);
     struct sendmail_origin origin = {.hostname = pr_slice_str(config->hostname),
+                                     .mail_name = pr_slice_str(config->ingress.mail_name),
                                      .domain = pr_slice_str(rules.origin),
                                      .user = pr_buf_slice(&p.user),
                                      .full_name = pr_buf_slice(&p.name),

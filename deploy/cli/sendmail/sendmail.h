@@ -60,7 +60,7 @@ struct sendmail_message {
 
 /* Facts about the sender, collected by the caller. */
 struct sendmail_origin {
-    struct pr_slice hostname;
+    struct pr_slice hostname, mail_name;
     struct pr_slice domain; /* added to names without a domain */
     struct pr_slice user, full_name;
     unsigned uid;

@@ -236,8 +236,8 @@ static void write_header(struct draft *d, struct pr_buf *out)
 {
     const struct sendmail_origin *o = d->origin;
     struct pr_mail_header_scan scan;
-    pr_buf_printf(out, "Received: by %.*s (Postrider, from userid %u)\r\n\tid %.*s; ", PR_SLICE_ARG(o->hostname), o->uid,
-                  PR_SLICE_ARG(o->id));
+    pr_buf_printf(out, "Received: by %.*s (%.*s, from userid %u)\r\n\tid %.*s; ", PR_SLICE_ARG(o->hostname),
+                  PR_SLICE_ARG(o->mail_name), o->uid, PR_SLICE_ARG(o->id));
     pr_mail_date_format((pr_wall){o->now_ms}, out);
     pr_buf_str(out, "\r\n");
     pr_mail_header_scan_init(&scan);

@@ -91,6 +91,7 @@ static void test_actions(void **state)
         uint16_t code;
         const char *text;
     } cases[] = {
+        {"RELAY", true, PR_THEN_PERMIT, 0, ""},
         {"OK", true, PR_THEN_PERMIT, 0, ""},
         {" permit ", true, PR_THEN_PERMIT, 0, ""},
         {"1700000000", true, PR_THEN_PERMIT, 0, ""},
@@ -106,7 +107,6 @@ static void test_actions(void **state)
         {"650 5.7.1 no", false, PR_THEN_PERMIT, 0, ""}, /* a typing error in a refusal must not permit anything */
         {"INFO seen", true, PR_THEN_WARN, 0, "seen"},
         {"PREPEND X-Bulk: yes", true, PR_THEN_AUTO, 0, "X-Bulk: yes"},
-        {"RELAY", false, PR_THEN_PERMIT, 0, ""}, /* a table cannot permit relaying */
         {"yes please", false, PR_THEN_PERMIT, 0, ""},
         {"", false, PR_THEN_PERMIT, 0, ""},
     };

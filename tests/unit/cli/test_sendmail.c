@@ -72,7 +72,7 @@ static void test_arguments(void **state)
     }
 }
 
-#define OWN "Received: by h.example (Postrider, from userid 7)\r\n\tid i; Thu, 01 Jan 1970 00:00:00 +0000\r\n"
+#define OWN "Received: by h.example (Postfix, from userid 7)\r\n\tid i; Thu, 01 Jan 1970 00:00:00 +0000\r\n"
 #define DATE "Date: Thu, 01 Jan 1970 00:00:00 +0000\r\n"
 #define ID "Message-ID: <i@h.example>\r\n"
 #define FROM "From: Joe <joe@h.example>\r\n"
@@ -101,7 +101,8 @@ static void test_messages(void **state)
 {
     char one[] = "z@y", *rcpts[] = {one};
     const struct sendmail_args a = {.from_header = true, .recipients = rcpts, .n_recipients = 1};
-    const struct sendmail_origin o = {.hostname = PR_SLICE_LIT("h.example"), .domain = PR_SLICE_LIT("h.example"), .user = PR_SLICE_LIT("joe"),
+    const struct sendmail_origin o = {.mail_name = PR_SLICE_LIT("Postfix"),
+                                      .hostname = PR_SLICE_LIT("h.example"), .domain = PR_SLICE_LIT("h.example"), .user = PR_SLICE_LIT("joe"),
                                       .full_name = PR_SLICE_LIT("Joe"), .uid = 7, .id = PR_SLICE_LIT("i")};
     (void)state;
     for (size_t i = 0; i < PR_ARRAY_LEN(messages); i++) {
@@ -137,7 +138,8 @@ static const struct {
 static void test_senders(void **state)
 {
     char one[] = "z@y", *rcpts[] = {one};
-    const struct sendmail_origin o = {.hostname = PR_SLICE_LIT("h.example"), .domain = PR_SLICE_LIT("h.example"), .user = PR_SLICE_LIT("joe"),
+    const struct sendmail_origin o = {.mail_name = PR_SLICE_LIT("Postfix"),
+                                      .hostname = PR_SLICE_LIT("h.example"), .domain = PR_SLICE_LIT("h.example"), .user = PR_SLICE_LIT("joe"),
                                       .full_name = PR_SLICE_LIT("Joe"), .uid = 7, .id = PR_SLICE_LIT("i")};
     (void)state;
     for (size_t i = 0; i < PR_ARRAY_LEN(senders); i++) {
@@ -165,7 +167,8 @@ static void test_what_is_wrong(void **state)
         {"<a@b", "to: a quote, comment or bracket is not closed"},
     };
     const struct sendmail_args a = {.from_header = true};
-    const struct sendmail_origin o = {.hostname = PR_SLICE_LIT("h.example"), .domain = PR_SLICE_LIT("h.example"), .user = PR_SLICE_LIT("joe"),
+    const struct sendmail_origin o = {.mail_name = PR_SLICE_LIT("Postfix"),
+                                      .hostname = PR_SLICE_LIT("h.example"), .domain = PR_SLICE_LIT("h.example"), .user = PR_SLICE_LIT("joe"),
                                       .id = PR_SLICE_LIT("i")};
     (void)state;
     for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++) {
