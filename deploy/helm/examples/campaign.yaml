@@ -2,13 +2,9 @@
 # Start from this file, and add the other examples with a further -f. Make the secrets, and publish the records that are printed:
 #   postrider init --hostname mail.example.com --domain example.com --selector 2026-11 --yes first/postrider.yaml
 #   kubectl -n mail create secret generic sending --from-file=first/2026-11.example.com.pem --from-file=first/feedback.secret
-extraVolumes:
-  - {name: sending, secret: {secretName: sending, defaultMode: 0440}}
-extraVolumeMounts:
-  - {name: sending, mountPath: /etc/postrider/sending, readOnly: true}
+secretMounts: {sending: sending} # at /etc/postrider/sending
 config:
-  provider_file: shipped
-  connections: auto
+  written_for: 0.5.0
   dkim:
     also_sign_as: example.com
     keys:
@@ -18,7 +14,3 @@ config:
     forward_to: postmaster@example.com
     keys:
       - secret: file:/etc/postrider/sending/feedback.secret
-  suppression: {enabled: true}
-  events: {enabled: true}
-  statistics: {enabled: true}
-  customers: {narrow_credentials: true}

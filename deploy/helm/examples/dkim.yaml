@@ -1,11 +1,9 @@
 # Sign outgoing mail with DKIM. Put the key into a Secret:
 #   postrider dkim new --domain example.com --selector 2026-11
 #   kubectl -n mail create secret generic dkim --from-file=2026-11.example.com.pem
-extraVolumes:
-  - {name: dkim, secret: {secretName: dkim, defaultMode: 0440}}
-extraVolumeMounts:
-  - {name: dkim, mountPath: /etc/postrider/dkim, readOnly: true}
+secretMounts: {dkim: dkim} # at /etc/postrider/dkim
 config:
+  written_for: 0.5.0
   dkim:
     keys:
       - {domain: example.com, selector: 2026-11, key_file: /etc/postrider/dkim/2026-11.example.com.pem}

@@ -1,11 +1,9 @@
 # All mail leaves through the relay of a provider, with a login. The password comes from a Secret; type it, Enter, then Ctrl-D:
 #   kubectl -n mail create secret generic relay --from-file=password=/dev/stdin
 # A new password in the Secret is noticed within about a minute.
-extraVolumes:
-  - {name: relay, secret: {secretName: relay, defaultMode: 0440}}
-extraVolumeMounts:
-  - {name: relay, mountPath: /etc/postrider/relay, readOnly: true}
+secretMounts: {relay: relay} # at /etc/postrider/relay
 config:
+  written_for: 0.5.0
   routes:
     - {domain: "*", via: "[smtp.provider.example]:587"}
     # Our own mailboxes are not at the provider's.

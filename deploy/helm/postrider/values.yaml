@@ -66,6 +66,7 @@ masterKeys:
 # Merged into postrider.yaml, where it replaces what the chart sets. docs/configuration.md has every setting. Pods notice a change within
 # about a minute, without a restart; only settings marked *Restart* there restart the pods of the roles that use them.
 config: {}
+#  written_for: 0.5.0         # begin with this: it turns on provider limits, suppression, events and statistics
 #  routes:
 #    - {domain: example.com, via: "[10.0.0.20]:25"}
 
@@ -168,7 +169,9 @@ backup:
   storage: {size: 20Gi, className: ""}
   resources: {requests: {cpu: 100m, memory: 64Mi}, limits: {memory: 256Mi}}
 
-# Mounted in every pod, for instance for Secrets with DKIM keys.
+# Secrets with keys or passwords, for every pod: {dkim: my-keys} mounts the Secret my-keys at /etc/postrider/dkim.
+secretMounts: {}
+# Other volumes for every pod. A later values file replaces these lists.
 extraVolumes: []
 extraVolumeMounts: []
 
@@ -176,6 +179,8 @@ networkPolicy:
   enabled: true
   # Who may reach the admin API, besides Postrider itself. It can read and delete mail.
   admin: []
+  # Who may reach listeners on other ports than 2525, 2587 and 2465. By default: the pods of this namespace.
+  listeners: [{podSelector: {}}]
   # Who may read metrics. They are on the port of the admin API.
   monitoring: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}}]
   delivererPorts: [25, 465, 587, 24, 443] # ports that mail leaves to, and HTTPS for MTA-STS; for a Service, name the port of its pods

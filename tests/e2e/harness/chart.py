@@ -27,7 +27,7 @@ def helm(*args, values=None, program=HELM):
 def render(values=None, *args, program=HELM):
     r = helm("template", "mail", CHART, "--namespace", "post", *args, values=values, program=program)
     assert r.returncode == 0, r.stderr
-    return [d for d in yaml.safe_load_all(r.stdout) if d]
+    return [d for d in yaml.load_all(r.stdout, yaml.CSafeLoader) if d]
 
 
 def pods(docs):

@@ -2,6 +2,7 @@
 fetch it the committed base alone is judged, and the rest is skipped. Only test_kubernetes.py has a Kubernetes. Here what it would admit is
 checked by the types of its objects, and by the rules of the restricted pod security standard, written out below."""
 import glob
+import itertools
 import json
 import os
 import re
@@ -161,6 +162,18 @@ def test_examples(path, tmp_path):
     judge(docs)
     check_types(docs)
     check_configuration(configuration(docs), tmp_path)
+
+
+@needs_helm
+def test_examples_in_pairs(tmp_path):
+    """The chart itself refuses a file that no pod has. The ways of egress are alternatives."""
+    with_settings = [path for path in EXAMPLES if set(yaml.safe_load(read(path)).get("config", {})) > {"written_for"}]
+    assert len(with_settings) == len(EXAMPLES) - 3  # the others only size the release
+    for first, second in itertools.combinations(with_settings, 2):
+        if "/egress-" not in first or "/egress-" not in second:
+            docs = render({}, "-f", first, "-f", second)
+            judge(docs)
+            check_configuration(configuration(docs), tmp_path)
 
 
 @needs_helm

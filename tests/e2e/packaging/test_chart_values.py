@@ -1,7 +1,9 @@
 """What the chart's values make, for those who keep them in Git. test_chart.py checks that Kubernetes would admit it."""
 
 import os
+import re
 import shutil
+import subprocess
 
 import pytest
 import yaml
@@ -172,3 +174,27 @@ def test_tenants_from_values(release):
     assert apply(tenants=[{"name": "shop"}], allowDelete=True)[0] == 0
     assert release.postrider("domain", "show", "wiki.example").returncode != 0
     release.stop()
+
+
+def test_a_version_with_a_revision(tmp_path):
+    subprocess.run([HELMS[0], "package", CHART, "--version", "1.0.0+" + "a" * 64, "-d", tmp_path], check=True)
+    r = helm("template", "mail", str(next(tmp_path.glob("*.tgz"))))
+    assert set(re.findall(r"helm.sh/chart: (.*)", r.stdout)) == {"postrider-1.0.0_".ljust(63, "a")}
+
+
+def test_a_file_that_no_pod_has():
+    config = {"ingress": {"http": {"tokens": "/etc/postrider/apps/tokens"}}}
+    render({"config": config})
+    config["written_for"] = "0.5.0"
+    r = helm("template", CHART, values={"config": config, "secretMounts": {"app": "tokens"}})
+    assert r.returncode != 0 and "No pod has /etc/postrider/apps/tokens" in r.stderr
+    render({"config": config, "secretMounts": {"apps": "tokens"}})
+
+
+def test_further_listeners_stay_inside_the_cluster():
+    addresses = {"smtp": "[::]:2525", "back": "[::]:10025", "own": "127.0.0.1:10026"}
+    docs = render({"config": {"ingress": {"listeners": [{"name": n, "address": a} for n, a in addresses.items()]}}})
+    service = named(docs, "Service")["listeners"]["spec"]
+    assert "type" not in service and [port["targetPort"] for port in service["ports"]] == [10025]
+    rules = named(docs, "NetworkPolicy")["ingress"]["spec"]["ingress"]
+    assert [rule["from"] for rule in rules if {"port": 10025} in rule["ports"]] == [[{"podSelector": {}}]]

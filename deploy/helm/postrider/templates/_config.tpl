@@ -134,3 +134,52 @@ configMap: {name: {{ $map }}{{ $optional }}}
 {{- end }}
 {{- end }}
 {{- end }}
+
+{{/* The settings of `config` and of each of configFiles, as a JSON array. */}}
+{{- define "postrider.givenSettings" -}}
+{{- $all := list (.Values.config | default dict) }}
+{{- range .Values.configFiles }}{{ $all = append $all (include "postrider.configFile" . | fromYaml) }}{{ end }}
+{{- toJson $all }}
+{{- end }}
+
+{{/* Not empty if the settings ask for the defaults of 0.5.0 or later. */}}
+{{- define "postrider.safeDefaults" -}}
+{{- range include "postrider.givenSettings" . | fromJsonArray }}
+{{- $release := regexFind `^\d+\.\d+\.\d+$` (toString .written_for) }}
+{{- if semverCompare ">=0.5.0" ($release | default "0.1.0") }}true{{ end }}
+{{- end }}
+{{- end }}
+
+{{/* What to say if the settings name files in /etc/postrider that no pod has. `config check` only warns of them,
+     because each role has other files. */}}
+{{- define "postrider.unmounted" -}}
+{{- $mounts := list }}
+{{- range list "scheduler" "ingress" }}
+{{- $mounts = concat $mounts (include "postrider.mounts" (list $ .) | fromYamlArray) }}
+{{- end }}
+{{- $missing := list }}
+{{- range regexFindAll `[":]/etc/postrider/[-\w./]+` (include "postrider.givenSettings" .) -1 }}
+{{- $path := trimAll `":` . }}
+{{- $found := false }}
+{{- range $mounts }}
+{{- if hasPrefix (printf "%s/" (clean .mountPath)) (printf "%s/" $path) }}{{ $found = true }}{{ end }}
+{{- end }}
+{{- if not $found }}{{ $missing = append $missing $path }}{{ end }}
+{{- end }}
+{{- with $missing -}}
+No pod has {{ uniq . | join ", " }}. Mount its Secret with secretMounts; a later values file replaces extraVolumes.
+{{- end }}
+{{- end }}
+
+{{/* The ports of further listeners that other pods can reach, as a JSON array. */}}
+{{- define "postrider.furtherPorts" -}}
+{{- $ports := list }}
+{{- range include "postrider.givenSettings" . | fromJsonArray }}
+{{- range (.ingress).listeners }}
+{{- if not (regexMatch `^(unix:|127\.|\[::1\]|localhost:)` (toString .address)) }}
+{{- $ports = append $ports (regexFind ":[0-9]+$" (toString .address) | trimPrefix ":") }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- without $ports "" "2525" "2587" "2465" | uniq | toJson }}
+{{- end }}

@@ -14,12 +14,17 @@ postrider/pool: {{ (index . 0).Values.deliverer.name | quote }}
 {{- end }}
 {{- end }}
 
+{{/* A version as the value of a label. Flux appends +REVISION to it. */}}
+{{- define "postrider.label" -}}
+{{ replace "+" "_" . | trunc 63 | trimAll "-_." }}
+{{- end }}
+
 {{/* Labels and annotations of an object: (list $ role), or (list $ role (dict "labels" ... "annotations" ...)) with its own. */}}
 {{- define "postrider.metadata" -}}
 {{- $root := index . 0 }}
 {{- $own := index (append . dict) 2 }}
-{{- $chart := dict "app.kubernetes.io/version" $root.Chart.AppVersion "app.kubernetes.io/managed-by" $root.Release.Service
-      "helm.sh/chart" (printf "%s-%s" $root.Chart.Name $root.Chart.Version) -}}
+{{- $chart := dict "app.kubernetes.io/version" (include "postrider.label" $root.Chart.AppVersion) "app.kubernetes.io/managed-by" $root.Release.Service
+      "helm.sh/chart" (printf "%s-%s" $root.Chart.Name $root.Chart.Version | include "postrider.label") -}}
 labels: {{- merge (include "postrider.selector" . | fromYaml) ($own.labels | default dict) $chart ($root.Values.commonLabels | default dict) | toYaml | nindent 2 }}
 {{- with merge dict ($own.annotations | default dict) ($root.Values.commonAnnotations | default dict) }}
 annotations: {{- toYaml . | nindent 2 }}
@@ -204,6 +209,9 @@ env:
 {{- if and $ingress $root.Values.ingress.usersSecret }}
 - {name: users, mountPath: /etc/postrider/users, readOnly: true}
 {{- end }}
+{{- range $folder, $secret := $root.Values.secretMounts }}{{ if $secret }}
+- {name: secret-{{ $folder }}, mountPath: /etc/postrider/{{ $folder }}, readOnly: true}
+{{- end }}{{ end }}
 {{- with $root.Values.extraVolumeMounts }}
 {{ toYaml . }}
 {{- end }}
@@ -298,6 +306,10 @@ readinessProbe: {httpGet: {path: "/readyz?exclude=not-stopping", port: admin}, p
   secret: {secretName: {{ . }}, defaultMode: 0440}
 {{- end }}
 {{- end }}
+{{- range $folder, $secret := $root.Values.secretMounts }}{{ if $secret }}
+- name: secret-{{ $folder }}
+  secret: {secretName: {{ quote $secret }}, defaultMode: 0440}
+{{- end }}{{ end }}
 {{- with $root.Values.extraVolumes }}
 {{ toYaml . }}
 {{- end }}

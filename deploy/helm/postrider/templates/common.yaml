@@ -1,4 +1,5 @@
 {{- $full := include "postrider.fullname" . }}
+{{- if include "postrider.safeDefaults" . }}{{ with include "postrider.unmounted" . }}{{ fail . }}{{ end }}{{ end }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:

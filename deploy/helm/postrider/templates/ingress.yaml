@@ -89,6 +89,21 @@ metadata:
   name: {{ $name }}
   {{- include "postrider.metadata" (list . "ingress" (pick $v.service "annotations" "labels")) | nindent 2 }}
 spec: {{- mergeOverwrite (include "postrider.ingressService" . | fromYaml) (deepCopy ($v.service.spec | default dict)) | toYaml | nindent 2 }}
+{{- with include "postrider.furtherPorts" . | fromJsonArray }}
+---
+# Further listeners, such as one for mail that returns from a filter. The load balancer does not publish them.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $full }}-listeners
+  {{- include "postrider.metadata" (list $ "ingress") | nindent 2 }}
+spec:
+  selector: {{- include "postrider.selector" (list $ "ingress") | nindent 4 }}
+  ports:
+    {{- range . }}
+    - {name: smtp-{{ . }}, port: {{ . }}, targetPort: {{ . }}}
+    {{- end }}
+{{- end }}
 {{- with include "postrider.injectPort" . }}
 ---
 # Port for messages by HTTP from applications in the cluster. It has its own service, so that the load balancer does not publish it.

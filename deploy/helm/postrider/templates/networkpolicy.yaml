@@ -77,6 +77,14 @@ spec:
         {{- with include "postrider.injectPort" . }}
         - {port: {{ . }}}
         {{- end }}
+    {{- $further := include "postrider.furtherPorts" . | fromJsonArray }}
+    {{- if and $further .Values.networkPolicy.listeners }}
+    - from: {{- toYaml .Values.networkPolicy.listeners | nindent 8 }}
+      ports:
+        {{- range $further }}
+        - {port: {{ . }}}
+        {{- end }}
+    {{- end }}
     {{- with $admin }}
     - from: {{- toYaml . | nindent 8 }}
       ports:
