@@ -51,6 +51,7 @@ struct pr_conf_dkim {
     struct pr_conf_dkim_key *keys;
     size_t n_keys;
     char *also_sign_as; /* NULL: no second signature */
+    bool one_via_relay;
     char *feedback_id;  /* Gmail's SenderId; NULL: no Feedback-ID */
     struct pr_conf_rotation rotation;
     struct pr_conf_forwarding forwarding;

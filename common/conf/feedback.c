@@ -14,6 +14,11 @@ bool pr_config_wants_verp(const struct pr_config *c, struct pr_slice tenant, enu
     return c->feedback.n_keys > 0 && in_scope(&c->feedback.verp.scope, tenant, class_);
 }
 
+bool pr_config_verp_via(const struct pr_config *c, const struct pr_conf_route *hop)
+{
+    return hop->kind != PR_ROUTE_HOST || c->feedback.verp.via_relay;
+}
+
 bool pr_config_makes_links(const struct pr_config *c) { return c->feedback.n_keys > 0 && c->feedback.unsubscribe.url != NULL; }
 
 bool pr_config_wants_unsubscribe(const struct pr_config *c, struct pr_slice tenant, enum mail_class class_)

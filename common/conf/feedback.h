@@ -11,6 +11,8 @@ enum { PR_FEEDBACK_RCPTS_MAX = 4096 }; /* the queue takes no message with more g
 /* For submitted mail. */
 bool pr_config_wants_verp(const struct pr_config *c, struct pr_slice tenant, enum mail_class class_);
 bool pr_config_wants_unsubscribe(const struct pr_config *c, struct pr_slice tenant, enum mail_class class_);
+/* May mail with a return path use it at this next hop? */
+bool pr_config_verp_via(const struct pr_config *c, const struct pr_conf_route *hop);
 /* Can mail have an unsubscribe link at all? */
 bool pr_config_makes_links(const struct pr_config *c);
 /* Borrows from c. */

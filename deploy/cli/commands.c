@@ -40,12 +40,13 @@ const char *const cli_group_titles[CLI_UNLISTED] = {
 
 const struct cli_command cli_commands[] = {
     {"init", NULL, "[FILE]", 0, 1,
-     TAKES(CLI_HOSTNAME, CLI_DOMAIN, CLI_TRUST, CLI_LISTEN, CLI_SELECTOR, CLI_DATA_DIR,
+     TAKES(CLI_HOSTNAME, CLI_DOMAIN, CLI_TRUST, CLI_LISTEN, CLI_RELAY, CLI_RELAY_LOGIN, CLI_SELECTOR, CLI_DATA_DIR,
      CLI_SERVICE, CLI_TLS_CERT, CLI_TLS_KEY, CLI_SUBMISSION, CLI_HTTP_API, CLI_UNSUBSCRIBE,
      CLI_USER, CLI_YES), CLI_SETUP, cli_cmd_init, "write a configuration that is safe for a first campaign, and print its DNS records",
-     "On a terminal it asks for the host name, the sending domain, the trusted networks and the SMTP address, unless options\n"
-     "give them; --yes takes the defaults. It writes FILE (default /etc/postrider/postrider.yaml), and beside it a DKIM key\n"
-     "and a secret for return paths. It enables provider limits, signing, return paths, suppression and events.\n"
+     "On a terminal it asks for the host name, the sending domain, the trusted networks and the SMTP address, and\n"
+     "whether mail leaves directly or through a relay. It asks nothing if options give the first four; --yes takes\n"
+     "the defaults. It writes FILE (default /etc/postrider/postrider.yaml), and beside it a DKIM key, a secret for\n"
+     "return paths and the relay's password. Provider limits, signing, suppression and events are on.\n"
      "--service needs a TLS certificate. It also enables the reputation guard and self-service, and writes admin.token.\n"
      "Exit code 2: an answer is missing or wrong, 4: FILE exists. No file is ever overwritten.\n"},
     {"run", NULL, "", 0, 0, TAKES(CLI_USER), CLI_SETUP, cli_cmd_run, "run the scheduler, ingress and deliverer on this machine",

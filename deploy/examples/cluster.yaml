@@ -9,7 +9,6 @@
 
 hostname: mail.example.com
 written_for: 0.5.0
-connections: auto
 data_dir: /var/lib/postrider
 runtime_dir: /run/postrider
 
@@ -121,8 +120,7 @@ ingress:
   own_domains:
     - example.com
 
-# Limits count for each mailbox provider. For DKIM and the rest of a safe start, see what `postrider init` writes.
-provider_file: shipped
+# For signatures and return paths, add the sections dkim and feedback that `postrider init` writes.
 
 routes:
   - domain: example.com

@@ -23,6 +23,8 @@ feedback:
     tenants: [shop, default]
     domain: bounces.example.com                      # needs MX and SPF records
     prefix: bounce
+    via_relay: false                                 # true only if your relay takes these senders
+    with_notify: false                               # a sender that asks for DSNs gets them itself
   complaint_addresses: [fbl@bounces.example.com]
   max_age: 30d
   forward_to: postmaster@example.com

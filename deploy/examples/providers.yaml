@@ -10,6 +10,8 @@ written_for: 0.5.0
 
 # Google, Microsoft, Yahoo, Apple and Orange by their mail exchangers, so company domains are in it too: postrider reply shipped
 provider_file: shipped
+# The connections to each of them grow with the number of sources.
+connections: auto
 
 # One more, whose customers give its exchangers names of their own.
 providers:

@@ -16,7 +16,8 @@
 # address back to the name.
 hostname: mail.example.com
 
-# Chooses some defaults. `postrider config check` says what a higher value would change.
+# Turns on provider limits, suppression, events, statistics and other defaults of this release.
+# `postrider config check` says what a higher value would change.
 written_for: 0.5.0
 
 # Directory of the queue. It must be on a local disk that honours fsync, and only one scheduler may use it.
@@ -151,13 +152,13 @@ sendmail:
 
 # What has happened to each recipient, for `postrider events list`, `audit` and `msg find`. Files, webhooks, Kafka: consumers.yaml.
 events:
-  # enabled: false
+  # enabled: true
   # keep: 7d
   # size: 16GiB
 
 # Delivery by provider, tenant and campaign for 13 months, for `postrider stats` and the dashboard.
 statistics:
-  # enabled: false
+  # enabled: true
   # size: 4GiB
   # Of the months in tenants' totals. Without it: UTC.
   # time_zone: Europe/Berlin

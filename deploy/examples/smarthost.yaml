@@ -2,6 +2,7 @@
 #
 # A client of a smarthost: applications on this machine submit mail, and it leaves through the relay of a provider, with a
 # login and over verified TLS. single.yaml explains the settings that are not here.
+# If you have run `postrider init`, add only `routes` and `delivery` to its file.
 #
 #   install -m 0640 -g postrider /dev/stdin /etc/postrider/relay.password     type the password, then Ctrl-D
 #   postrider config check -c smarthost.yaml
@@ -31,6 +32,10 @@ routes:
   # Mail for this domain goes directly to its mail exchangers, not through the relay.
   - domain: bank.example
     via: mx
+
+dkim:
+  # Some providers refuse a second signature. all: sign as for direct mail.
+  via_relay: one
 
 delivery:
   # Use TLS when the host offers it. tls_policies below has other modes for single destinations.

@@ -4,6 +4,7 @@
 #include "common/base/text.h"
 #include "common/conf/delivery/site.h"
 #include "common/conf/impl.h"
+#include "common/conf/schema/defaults.h"
 #include "common/mail/address.h"
 
 extern const struct pr_embedded pr_conf_providers_yaml;
@@ -160,9 +161,12 @@ void pr_conf_provider_file_add(struct pr_config *c, struct conf_node *root, cons
         dir = setting->mark.part->dir;
     if (rules.len > 0)
         pr_conf_report_file(report, dir, rules);
-    if (name.len == 0 || pr_slice_eq_str(pr_slice_str(report->file), PR_CONF_RUNNING))
+    if (setting == NULL)
+        name = pr_slice_str(
+            pr_conf_default_in(pr_conf_release_of(root), pr_conf_schema_find(&pr_conf_schema, "provider_file")));
+    if (name.len == 0 || pr_slice_eq_str(name, "none") || pr_slice_eq_str(pr_slice_str(report->file), PR_CONF_RUNNING))
         return;
-    if (!pr_slice_eq_str(name, CONF_SHIPPED)) {
+    if (setting != NULL && !pr_slice_eq_str(name, CONF_SHIPPED)) {
         path = pr_conf_path_in(dir, name, &conf_impl(c)->arena);
         pr_conf_report_file(report, dir, name);
         setting->text = pr_slice_str(path);

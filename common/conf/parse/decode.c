@@ -412,7 +412,7 @@ static void decode_map(struct conf_decoder *d, const struct conf_item *parent, c
 }
 
 /* Needed before any default is set. A wrong value is reported when its turn comes. */
-static enum pr_release release_of(const struct conf_node *root)
+enum pr_release pr_conf_release_of(const struct conf_node *root)
 {
     for (const struct conf_node *n = root == NULL ? NULL : root->first; n != NULL; n = n->next) {
         size_t i = pr_slice_eq_str(n->key, "written_for") ? pr_conf_choice_find(PR_RELEASES, n->text) : SIZE_MAX;
@@ -424,7 +424,7 @@ static enum pr_release release_of(const struct conf_node *root)
 
 void pr_conf_decode(struct conf_decoder *d, const struct conf_node *root, void *dest)
 {
-    d->release = release_of(root);
+    d->release = pr_conf_release_of(root);
     pr_conf_set_defaults(d, NULL, dest);
     if (root == NULL || is_null(root))
         return;

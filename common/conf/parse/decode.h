@@ -24,6 +24,8 @@ struct conf_decoder {
     enum pr_release release; /* whose defaults apply; pr_conf_decode sets it */
 };
 
+/* Whose defaults the file asks for. root may be NULL. */
+enum pr_release pr_conf_release_of(const struct conf_node *root);
 /* Sets dest (zeroed) to the defaults, then to the values in root. root may be NULL. */
 void pr_conf_decode(struct conf_decoder *d, const struct conf_node *root, void *dest);
 /* Sets the defaults of everything directly in parent (NULL: the top) at base; lists of maps have their own base. */

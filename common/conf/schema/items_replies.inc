@@ -39,4 +39,5 @@
      .help = "File with other rules, written like replies. `postrider reply shipped` prints the built-in ones."},
     {.path = "provider_file", .type = CONF_STRING, FIELD(provider_file), .max = 4000, .def_help = "none",
      .help = "shipped: the built-in providers and limits, which `postrider reply shipped` prints. Or a similar file: its providers and "
-             "limits are added to those here, which take precedence, and its replies replace the shipped rules."},
+             "limits are added to those here, which take precedence, and its replies replace the shipped rules. "
+             "none: only the providers and limits here."},

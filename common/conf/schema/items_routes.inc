@@ -164,7 +164,7 @@
     {.path = "routing.socket_directory", .type = CONF_PATH, FIELD(routing.socket_directory), .def = "/var/spool/postfix",
      .help = "Directory for relative paths in these tables, as in lmtp:unix:private/dovecot-lmtp (Postfix: queue_directory)."},
 
-    {.path = "connections", .type = CONF_ENUM, FIELD(auto_connections), .def = "fixed", .choices = "fixed|auto", .flags = CONF_F_RARE,
+    {.path = "connections", .type = CONF_ENUM, FIELD(auto_connections), .def = "fixed", .choices = "fixed|auto",
      .help = "The default of limits[].connections and delivery.connections. fixed: 20 and 500. auto: both are auto."},
     {.path = "limits", .type = CONF_ENTRIES, FIELDS(limits, n_limits), .max = 20000,
      .help = "Cluster-wide limits for a destination. The most specific entry applies; unset values come from \"*\"."},

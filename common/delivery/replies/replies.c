@@ -192,7 +192,7 @@ struct pr_replies *pr_replies_new(struct pr_config *c, pr_replies_fault_fn fn, v
         where = c->provider_file;
     if (r->file == NULL)
         r->file = read_shipped();
-    if (c->provider_file == NULL)
+    if (c->provider_file == NULL || strcmp(c->provider_file, "none") == 0)
         r->providers = where == NULL ? pr_config_ref(r->file) : read_shipped();
     add_rules(r, r->file, where, fn, data);
     return r;

@@ -3,6 +3,7 @@
 #include "common/conf/feedback.h"
 #include "common/delivery/feedback/unsubscribe.h"
 #include "common/mail/protections.h"
+#include "deliverer/shell/connect/conn.h"
 #include "deliverer/shell/message/domain_keys.h"
 #include "common/mail/mime/filler.h"
 
@@ -37,8 +38,22 @@ void dlv_job_own_fields(const struct dlv_worker *w, struct job *job)
     job->own_fields = pr_arena_take(&job->arena, &fields);
 }
 
+/* Other hosts send their DSNs to the envelope sender, and a provider's relay takes only senders that it knows. */
+static bool keeps_sender(const struct pr_config *c, const struct job *job)
+{
+    const struct mail_envelope *e = &job->envelope;
+    if (!pr_mail_gets_return_path(e) || job->group.n_rcpts != 1)
+        return true;
+    bool wants_dsn = (job->group.rcpts[0].notify & ~(unsigned)MAIL_NOTIFY_NEVER) != 0;
+    if (wants_dsn && !c->feedback.verp.with_notify && (e->protections & MAIL_PROTECT_BOUNCES) == 0)
+        return true;
+    return !pr_config_verp_via(c, job->conn != NULL ? job->conn->hop : pr_config_route(c, job->key));
+}
+
 struct pr_slice dlv_job_path_domain(const struct dlv_worker *w, const struct job *job)
 {
+    if (keeps_sender(w->set->config, job))
+        return PR_SLICE_LIT("");
     bool has_own = job->domain != NULL && job->domain->return_path.len > 0;
     return has_own ? job->domain->return_path : pr_slice_str(w->set->config->feedback.verp.domain);
 }
@@ -46,7 +61,8 @@ struct pr_slice dlv_job_path_domain(const struct dlv_worker *w, const struct job
 void dlv_job_return_path(const struct dlv_worker *w, struct job *job)
 {
     const struct mail_envelope *e = &job->envelope;
-    if (!pr_mail_gets_return_path(e) || job->group.n_rcpts != 1)
+    job->mail.return_path = PR_SLICE_LIT(""); /* an earlier host of this attempt may have had one */
+    if (keeps_sender(w->set->config, job))
         return;
     const struct verp_name name = name_of(job);
     struct pr_slice domain = dlv_job_path_domain(w, job);

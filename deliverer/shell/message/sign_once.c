@@ -25,6 +25,7 @@ struct seal {
     struct dlv_signing *signing;
     pr_mono made;
     struct pr_buf fields, kept;
+    bool only_one;
 };
 struct dlv_seals {
     struct seal slots[SEALS]; /* indexed by message */
@@ -52,12 +53,17 @@ void dlv_seals_free(struct dlv_worker *w)
     pr_free(w->seals);
 }
 
+static bool gets_only_one(const struct dlv_worker *w, const struct job *job)
+{
+    return w->set->config->dkim.one_via_relay && job->conn != NULL && job->conn->hop->kind == PR_ROUTE_HOST;
+}
+
 static void remember(struct dlv_worker *w, const struct job *job, pr_mono now, struct pr_buf *fields, struct pr_buf *kept)
 {
     struct seal *s = slot_of(w, job);
     forget(s);
     *s = (struct seal){job->core.shard, job->core.ref.msg_id, job->masked, job->mail.fit, dlv_signing_ref(w->set->signing), now,
-                       *fields, *kept};
+                       *fields, *kept, gets_only_one(w, job)};
     pr_buf_init(fields);
     pr_buf_init(kept);
 }
@@ -67,7 +73,7 @@ static bool recall(struct dlv_worker *w, struct job *job, pr_mono now)
 {
     const struct seal *s = slot_of(w, job);
     if (s->msg_id != job->core.ref.msg_id || s->shard != job->core.shard || s->masked != job->masked || s->fit != job->mail.fit ||
-        s->signing != w->set->signing ||
+        s->signing != w->set->signing || s->only_one != gets_only_one(w, job) ||
         pr_mono_since(now, s->made) > REMEMBERED_MS)
         return false;
     job->mail.prefix = pr_arena_dup(&job->arena, pr_buf_slice(&s->fields));
@@ -89,7 +95,8 @@ static struct dlv_signing_outcome sign(struct dlv_worker *w, struct job *job, st
 {
     struct pr_buf fields = {0};
     struct dlv_kept kept = {.before = job->signed_before};
-    const struct dlv_unsigned message = {&job->envelope, job->domain, job->mail.prefix, head, whole};
+    const struct dlv_unsigned message = {&job->envelope, job->domain, job->mail.prefix, head, whole,
+                                         gets_only_one(w, job)};
     struct dlv_signing_outcome o = dlv_sign(w->set->signing, &message, now->wall, w->node->metrics, &kept, &fields);
     job->signed_as = pr_arena_dup(&job->arena, pr_buf_slice(&kept.after));
     pr_buf_add(&fields, message.added);

@@ -202,7 +202,7 @@ struct work {
     const struct dlv_signing *s;
     const struct mail_envelope *e;
     struct pr_slice content;
-    bool complete;
+    bool complete, only_one;
     pr_wall now;
     struct pr_metrics *metrics;
     struct pr_buf joined; /* added fields, then the header; empty: none are added */
@@ -355,10 +355,19 @@ static struct dlv_signing_outcome sign_one(struct work *w, const struct dkim_sig
     return rc != 0 ? failure(w, DM_DKIM_CRYPTO, false, "the signature could not be made") : unsigned_(DM_DKIM_SIGNED);
 }
 
+static const struct dkim_ring_key *first_rsa(const struct dkim_ring_key *k)
+{
+    while (k != NULL && (k->key == NULL || pr_dkim_key_algorithm(k->key) != DKIM_RSA_SHA256))
+        k = k->next;
+    return k;
+}
+
 static struct dlv_signing_outcome sign_chain(struct work *w, const struct dkim_ring_key *k, struct pr_buf *out)
 {
     struct dlv_signing_outcome o = unsigned_(DM_DKIM_SIGNED);
-    for (; k != NULL && o.result == DM_DKIM_SIGNED; k = k->next)
+    if (w->only_one && first_rsa(k) != NULL) /* not all receivers verify Ed25519 */
+        k = first_rsa(k);
+    for (; k != NULL && o.result == DM_DKIM_SIGNED; k = w->only_one ? NULL : k->next)
         o = sign_one(w, &(struct dkim_signer){k->key, signing_domain(w, k), pr_slice_str(k->selector)}, out);
     return o;
 }
@@ -385,7 +394,7 @@ static uint64_t covered(const struct work *w, struct pr_slice header)
     uint64_t h = pr_hash(header, pr_hash(pr_slice(w->hash, sizeof w->hash), w->canon));
     if (w->keys == NULL && w->stored != NULL)
         h = pr_hash(w->stored->name, h ^ pr_hash_u64(w->stored->fingerprint) ^ w->s->plan_hash);
-    return cover_chain(w, w->service, cover_chain(w, w->keys, h));
+    return cover_chain(w, w->service, cover_chain(w, w->keys, h + w->only_one));
 }
 
 /* Why the message gets no signature for its author; DM_DKIM_SIGNED: it does. */
@@ -450,7 +459,8 @@ static struct dlv_signing_outcome sign(struct work *w, struct dlv_kept *kept, st
     if (pr_dkim_header_split(header, &w->header) != 0)
         return failure(w, DM_DKIM_HEADER, true, "the header is too large to sign");
     struct dlv_signing_outcome author = choose(w);
-    choose_service(w);
+    if (!w->only_one || author.result != DM_DKIM_SIGNED)
+        choose_service(w);
     if (author.result != DM_DKIM_SIGNED && w->service == NULL)
         return author;
     if (!find_hash(w, end))
@@ -467,6 +477,7 @@ struct dlv_signing_outcome dlv_sign(const struct dlv_signing *s, const struct dl
                                     struct dlv_kept *kept, struct pr_buf *out)
 {
     struct work w = {.s = s, .e = m->envelope, .stored = m->domain, .content = m->content, .complete = m->complete, .now = now, .metrics = metrics};
+    w.only_one = m->only_one;
     pr_buf_add(&w.joined, m->added);
     struct dlv_signing_outcome o = sign(&w, kept, out);
     pr_metric_inc1(metrics, DM_DKIM_MESSAGES, o.result);
@@ -479,10 +490,8 @@ struct dlv_signing_outcome dlv_sign(const struct dlv_signing *s, const struct dl
 /* RFC 8617 knows RSA only. *ret_closed: the chain takes no more sets, which is no failure of ours. */
 static const char *seal(struct work *w, bool *ret_closed, struct pr_buf *out)
 {
-    const struct dkim_ring_key *k = look_up(w, pr_slice_str(w->s->seal_as)) ? w->keys : NULL;
+    const struct dkim_ring_key *k = look_up(w, pr_slice_str(w->s->seal_as)) ? first_rsa(w->keys) : NULL;
     size_t end = pr_dkim_header_end(w->content);
-    while (k != NULL && (k->key == NULL || pr_dkim_key_algorithm(k->key) != DKIM_RSA_SHA256))
-        k = k->next;
     if (k == NULL)
         return "ARC: the RSA key of forwarding.seal_as cannot be used";
     if (pr_dkim_header_split(pr_slice_head(w->content, end), &w->header) != 0)

@@ -50,6 +50,7 @@ struct dlv_unsigned {
     struct pr_slice added;           /* header fields that will stand in front of the content */
     struct pr_slice content;         /* begins with the whole header */
     bool complete;                   /* it is the whole message; otherwise the envelope has the hash of the body */
+    bool only_one;                   /* it gets at most one signature */
 };
 /* Appends one field per key to out. Updates the metrics. */
 struct dlv_signing_outcome dlv_sign(const struct dlv_signing *s, const struct dlv_unsigned *m, pr_wall now, struct pr_metrics *metrics,

@@ -100,6 +100,8 @@ int cli_cmd_secrets_rotate(struct cli *c);
 int cli_cmd_secrets_remove(struct cli *c);
 int cli_cmd_secrets_export(struct cli *c);
 int cli_cmd_secrets_import(struct cli *c);
+/* From standard input, without echo. CLI_OK, or an exit code after printing why. */
+int cli_read_password(bool twice, struct pr_buf *out);
 int cli_cmd_passwd_set(struct cli *c);
 int cli_cmd_passwd_delete(struct cli *c);
 int cli_cmd_passwd_verify(struct cli *c);

@@ -55,7 +55,7 @@ static bool ask(const char *prompt, struct pr_buf *out)
     return ok;
 }
 
-static int get_password(bool twice, struct pr_buf *out)
+int cli_read_password(bool twice, struct pr_buf *out)
 {
     struct pr_buf again = {NULL, 0, 0};
     int code = CLI_OK;
@@ -99,7 +99,7 @@ int cli_cmd_passwd_set(struct cli *c)
     bool found = false;
     int code = check_login(login);
     if (code == CLI_OK)
-        code = get_password(true, &password);
+        code = cli_read_password(true, &password);
     if (code == CLI_OK)
         code = make_line(c, login, pr_buf_slice(&password), &line);
     if (code == CLI_OK)
@@ -150,7 +150,7 @@ int cli_cmd_passwd_verify(struct cli *c)
     int code = load(c, &users);
     if (code == CLI_OK) {
         u = pr_users_find(users, pr_slice_str(c->args[0]));
-        code = u == NULL ? cli_fail(CLI_NOTHING, "there is no login %s", c->args[0]) : get_password(false, &password);
+        code = u == NULL ? cli_fail(CLI_NOTHING, "there is no login %s", c->args[0]) : cli_read_password(false, &password);
     }
     if (code == CLI_OK && !pr_password_verify(u->hash, pr_buf_slice(&password)))
         code = cli_fail(CLI_AUTH, "wrong password for %s", c->args[0]);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/conf/parse/value.h"
 #include "common/mail/address.h"
 
@@ -90,6 +91,35 @@ static bool read_networks(struct pr_slice text, struct pr_buf *out, struct conf_
     return true;
 }
 
+/* Providers name a host and a port. Without brackets, a route would look up the MX records of that name. */
+static bool read_relay(struct pr_slice text, struct pr_buf *out, struct conf_fault *f)
+{
+    if (pr_slice_ieq_str(text, "none"))
+        return true;
+    struct pr_arena arena = {0};
+    struct pr_conf_route hop = {0};
+    size_t colon = pr_slice_rfind(text, ':');
+    bool has_port = colon != SIZE_MAX && pr_is_number(pr_slice_from(text, colon + 1));
+    struct pr_slice host = has_port ? pr_slice_head(text, colon) : text;
+    pr_buf_printf(out, pr_slice_starts(host, PR_SLICE_LIT("[")) ? "%.*s" : "[%.*s]", PR_SLICE_ARG(host));
+    pr_buf_add(out, has_port ? pr_slice_from(text, colon) : PR_SLICE_LIT(":587"));
+    bool good = (has_port || pr_slice_find(host, '.') != SIZE_MAX) && /* "yes" and "no" are not host names */
+                pr_conf_parse_route(pr_buf_slice(out), &arena, &hop, f) == 0;
+    pr_buf_clear(&f->hint);
+    pr_buf_clear(&f->message);
+    pr_buf_str(&f->message, "this needs a host like smtp.provider.example:587, or none");
+    pr_arena_fini(&arena);
+    return good;
+}
+
+static bool read_login(struct pr_slice text, struct pr_buf *out, struct conf_fault *f)
+{
+    if (!pr_slice_ieq_str(text, "none"))
+        pr_buf_add(out, text);
+    pr_buf_str(&f->message, "this needs a login like app@example.com, or none");
+    return text.len > 0 && pr_no_controls(text);
+}
+
 /* NULL: it is wrong, and the reason was printed. */
 static const char *take(const struct question *q, struct pr_slice text, struct pr_arena *arena)
 {
@@ -122,6 +152,8 @@ static const char *answer(const struct cli *c, const struct question *q, const c
         (void)fprintf(stderr, "%s%s%s%s ", q->text, usual == NULL ? "" : " [", usual == NULL ? "" : usual,
                       usual == NULL ? "" : "]");
         if (fgets(line, sizeof line, stdin) == NULL) {
+            if (q->option == CLI_RELAY) /* a script that knows only the earlier questions */
+                return "";
             cli_note("no answer: nothing was written");
             return NULL;
         }
@@ -137,6 +169,26 @@ static const char *parent_of(const char *hostname)
 {
     const char *parent = strchr(hostname, '.') + 1;
     return strchr(parent, '.') != NULL ? parent : hostname;
+}
+
+/* A script that gives the other four answers as options expects no question, even on a terminal. */
+static bool ask_for_relay(const struct cli *c, struct pr_arena *arena, struct init_answers *ret)
+{
+    struct question relay = {CLI_RELAY,
+                             "Which relay does mail leave through? With none it leaves directly, by port 25.",
+                             read_relay},
+                    login = {CLI_RELAY_LOGIN, "What is your login at the relay?", read_login};
+    if (cli_has(c, CLI_HOSTNAME) && cli_has(c, CLI_DOMAIN) && cli_has(c, CLI_TRUST) && cli_has(c, CLI_LISTEN))
+        relay.text = login.text = NULL;
+    ret->relay = answer(c, &relay, "none", arena);
+    if (ret->relay == NULL)
+        return false;
+    if (ret->relay[0] == '\0' && cli_has(c, CLI_RELAY_LOGIN)) {
+        cli_note("--relay-login needs --relay");
+        return false;
+    }
+    ret->relay_login = ret->relay[0] == '\0' ? "" : answer(c, &login, "none", arena);
+    return ret->relay_login != NULL;
 }
 
 static bool ask_for_service(const struct cli *c, struct pr_arena *arena, struct init_answers *ret)
@@ -183,5 +235,5 @@ int cli_init_ask(const struct cli *c, struct pr_arena *arena, struct init_answer
                 (ret->domain = answer(c, &domain, parent_of(ret->hostname), arena)) != NULL &&
                 (ret->networks = answer(c, &networks, "127.0.0.1/32, ::1/128", arena)) != NULL &&
                 (ret->listen = answer(c, &listen, "0.0.0.0:25", arena)) != NULL;
-    return good && ask_for_service(c, arena, ret) ? CLI_OK : CLI_USAGE;
+    return good && ask_for_service(c, arena, ret) && ask_for_relay(c, arena, ret) ? CLI_OK : CLI_USAGE;
 }

@@ -8,7 +8,8 @@
 /* All are checked, and in canonical form. */
 struct init_answers {
     const char *hostname, *domain, *listen, *selector;
-    const char *networks; /* separated by ", " */
+    const char *networks;            /* separated by ", " */
+    const char *relay, *relay_login; /* as in routes[].via; empty: none */
     /* NULL without --service. */
     const char *certificate, *key; /* absolute */
     const char *submission, *api, *unsubscribe;

@@ -76,7 +76,8 @@ static void own_settings(const struct init *i, struct pr_buf *out)
     pr_buf_printf(out,
                   "# Made by postrider init. `postrider config explain NAME` describes a setting, and\n"
                   "# `postrider config reference` all of them.\n"
-                  "written_for: " PR_RELEASE_LATEST "\nhostname: %s\n",
+                  "written_for: " PR_RELEASE_LATEST " # turns on provider limits, suppression, events and statistics\n"
+                  "hostname: %s\n",
                   a->hostname);
     if (i->data_dir != NULL) {
         pr_buf_str(out, "data_dir: ");
@@ -93,18 +94,38 @@ static void own_settings(const struct init *i, struct pr_buf *out)
         pr_buf_json(out, pr_slice_trim(pr_slice_cut(rest, ',', &rest)));
         pr_buf_str(out, rest.len > 0 ? ", " : "");
     }
-    pr_buf_str(out, "]\n  http:\n    tags_in_header: false # tags come back in events, and recipients do not see them");
+    pr_buf_char(out, ']');
     if (i->start.service != NULL)
         cli_service_http(a, out);
     pr_buf_char(out, '\n');
 }
 
-static void customer_settings(const struct init *i, struct pr_buf *out)
+/* A host name that is not below the domain may be a mail domain itself, with other people's mailboxes. */
+static void system_mail_settings(const struct init_answers *a, struct pr_buf *out)
 {
-    pr_buf_str(out,
-               "\ncustomers:\n  narrow_credentials: true # new credentials cannot bypass unsubscribes and complaints");
-    if (i->start.service != NULL)
-        cli_service_customers(out);
+    const char *parent = strchr(a->hostname, '.');
+    while (parent != NULL && strcmp(parent + 1, a->domain) != 0)
+        parent = strchr(parent + 1, '.');
+    pr_buf_printf(out,
+                  "\n# Who gets this machine's own mail, such as cron's. Remove this if it has mailboxes.\n"
+                  "tables:\n"
+                  "  - {name: system-mail, entries: [\"%s@%s postmaster@%s\"]}\n"
+                  "rewrite:\n"
+                  "  virtual_aliases: [system-mail]\n",
+                  parent != NULL ? "" : "root", a->hostname, a->domain);
+}
+
+static void relay_settings(const struct init *i, struct pr_buf *out)
+{
+    const struct init_answers *a = &i->answers;
+    if (i->start.relayed)
+        pr_buf_printf(out, "\nroutes:\n  - {domain: \"*\", via: \"%s\"}\n", a->relay);
+    if (!i->start.logs_in)
+        return;
+    pr_buf_printf(out, "delivery:\n  credentials:\n    - next_hop: \"%s\"\n      login: ", a->relay);
+    pr_buf_json(out, pr_slice_str(a->relay_login));
+    pr_buf_str(out, "\n      password_file: ");
+    cli_safe_start_quote(&i->start, "", SAFE_START_PASSWORD, out);
     pr_buf_char(out, '\n');
 }
 
@@ -144,9 +165,12 @@ static int write_files(const struct init *i)
         code = make_folder(i);
     if (code == CLI_OK)
         code = cli_safe_start_secrets(&i->start, &i->user);
+    relay_settings(i, &text);
+    system_mail_settings(&i->answers, &text);
     admin_settings(i, &text);
     cli_safe_start_settings(&i->start, &text);
-    customer_settings(i, &text);
+    if (i->start.service != NULL)
+        cli_service_customers(&text);
     if (code == CLI_OK)
         code = check(i, pr_buf_slice(&text));
     if (code == CLI_OK)
@@ -227,6 +251,8 @@ int cli_cmd_init(struct cli *c)
     if (code == CLI_OK)
         code = cli_init_ask(c, &i.arena, &i.answers);
     i.start.service = cli_has(c, CLI_SERVICE) ? &i.answers : NULL;
+    i.start.relayed = pr_slice_str(i.answers.relay).len > 0;
+    i.start.logs_in = pr_slice_str(i.answers.relay_login).len > 0;
     i.start.domain = i.answers.domain;
     i.start.selector = i.answers.selector;
     if (code == CLI_OK)

@@ -5,21 +5,27 @@
 #include "common/base/alloc.h"
 #include "common/base/hex.h"
 #include "common/sys/clock.h"
+#include "deploy/cli/base/commands.h"
 #include "deploy/cli/init/service.h"
 
 enum { RSA_BITS = 2048, SECRET_BYTES = 24 };
 
 void cli_safe_start_path(const struct safe_start *s, enum safe_start_file file, struct pr_buf *out)
 {
+    static const char *const names[] = {[SAFE_START_PASSWORD] = "relay.password",
+                                        [SAFE_START_SECRET] = "feedback.secret",
+                                        [SAFE_START_TOKEN] = "admin.token"};
     if (file == SAFE_START_KEY)
         pr_buf_printf(out, "%s/%s.%s.pem", s->dir, s->selector, s->domain);
     else
-        pr_buf_printf(out, "%s/%s", s->dir, file == SAFE_START_SECRET ? "feedback.secret" : "admin.token");
+        pr_buf_printf(out, "%s/%s", s->dir, names[file]);
 }
 
 static int make_content(const struct safe_start *s, enum safe_start_file file, struct pr_buf *out)
 {
     char bytes[SECRET_BYTES];
+    if (file == SAFE_START_PASSWORD)
+        return cli_read_password(false, out);
     if (file == SAFE_START_KEY)
         return pr_dkim_key_generate(s->algorithm, RSA_BITS, out) == 0 ? CLI_OK
                                                                       : cli_fail(CLI_FAILED, "no key could be made");
@@ -30,11 +36,19 @@ static int make_content(const struct safe_start *s, enum safe_start_file file, s
     return CLI_OK;
 }
 
+static bool is_needed(const struct safe_start *s, enum safe_start_file file)
+{
+    if (file == SAFE_START_PASSWORD)
+        return s->logs_in;
+    return file == SAFE_START_KEY || s->service != NULL || (file == SAFE_START_SECRET && !s->relayed);
+}
+
 int cli_safe_start_secrets(const struct safe_start *s, const struct cli_node_user *user)
 {
     int code = CLI_OK;
-    for (enum safe_start_file file = 0;
-         code == CLI_OK && file < (s->service != NULL ? SAFE_START_FILE_NR : SAFE_START_TOKEN); file++) {
+    for (enum safe_start_file file = 0; code == CLI_OK && file < SAFE_START_FILE_NR; file++) {
+        if (!is_needed(s, file))
+            continue;
         struct pr_buf path = {0}, content = {0};
         cli_safe_start_path(s, file, &path);
         if (access(pr_buf_cstr(&path), F_OK) == 0)
@@ -59,11 +73,7 @@ void cli_safe_start_quote(const struct safe_start *s, const char *prefix, enum s
 void cli_safe_start_settings(const struct safe_start *s, struct pr_buf *out)
 {
     pr_buf_printf(out,
-                  "\n# Limits count for each mailbox provider and each set of mail exchangers, not for each domain.\n"
-                  "provider_file: shipped\n"
-                  "\n# Connections grow with the source addresses, as far as each receiver allows.\n"
-                  "connections: auto\n"
-                  "\n# All submitted mail is signed. Mail of another domain gets this signature beside its own.\n"
+                  "\n# All submitted mail is signed. Mail of other domains gets this signature too.\n"
                   "dkim:\n"
                   "  also_sign_as: %s\n"
                   "  keys:\n"
@@ -72,30 +82,29 @@ void cli_safe_start_settings(const struct safe_start *s, struct pr_buf *out)
                   "      key_file: ",
                   s->domain, s->domain, s->selector);
     cli_safe_start_quote(s, "", SAFE_START_KEY, out);
+    if (s->sandbox)
+        pr_buf_str(out, "\n  via_relay: all # the sink stands for the recipients' servers");
     if (s->service != NULL)
         cli_service_dkim(s->service, out);
+    pr_buf_char(out, '\n');
+    if (!is_needed(s, SAFE_START_SECRET))
+        return;
     pr_buf_printf(out,
-                  "\n\n# Each recipient gets a return path of its own, so that bounces that come later are matched.\n"
-                  "feedback:\n"
-                  "  verp:\n"
+                  "\nfeedback:\n"
+                  "  verp: # each recipient gets its own return path, so that later bounces are matched\n"
                   "    classes: [%s]\n"
-                  "    domain: " SAFE_START_RETURN_PATH ".%s\n"
-                  "  forward_to: postmaster@%s # gets what arrives there and is not understood\n"
+                  "    domain: " SAFE_START_RETURN_PATH ".%s\n",
+                  s->sandbox ? "bulk" : "transactional, normal, bulk", /* the sink counts mail by its sender */
+                  s->domain);
+    if (s->sandbox)
+        pr_buf_str(out, "    via_relay: true\n");
+    pr_buf_printf(out,
+                  "  forward_to: postmaster@%s # gets bounces and complaints that are not understood\n"
                   "  keys:\n"
                   "    - secret: ",
-                  s->only_bulk_paths ? "bulk" : "transactional, normal, bulk", s->domain, s->domain);
+                  s->domain);
     cli_safe_start_quote(s, "file:", SAFE_START_SECRET, out);
     if (s->service != NULL)
         cli_service_feedback(s->service, out);
-    pr_buf_str(out, "\n\n# No more mail to addresses that have bounced, complained or unsubscribed.\n"
-                    "suppression:\n"
-                    "  enabled: true\n"
-                    "\n# What has happened to each recipient: postrider events list\n"
-                    "events:\n"
-                    "  enabled: true\n");
-    if (s->events_size != NULL)
-        pr_buf_printf(out, "  size: %s\n", s->events_size);
-    pr_buf_str(out, "\n# Delivery by provider, tenant and campaign, for 13 months: postrider stats\n"
-                    "statistics:\n"
-                    "  enabled: true\n");
+    pr_buf_char(out, '\n');
 }

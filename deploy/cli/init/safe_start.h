@@ -1,4 +1,4 @@
-/* safe_start.h - the settings with which a first campaign does no harm, and the secrets that they need. `init` and
+/* safe_start.h - the settings for a first campaign that need a domain or a key, and their secrets. `init` and
  * `dev` both start from them. Thread: main. */
 #ifndef PR_DEPLOY_CLI_INIT_SAFE_START_H
 #define PR_DEPLOY_CLI_INIT_SAFE_START_H
@@ -13,12 +13,18 @@ struct safe_start {
     const char *domain, *selector;
     const char *dir; /* of the secrets; absolute */
     enum dkim_algorithm algorithm;
-    const char *events_size;            /* NULL: the default */
-    bool only_bulk_paths;               /* other mail keeps its sender, by which the sandbox's sink counts it */
+    bool sandbox;
+    bool relayed, logs_in;              /* all mail leaves through a relay; with a password */
     const struct init_answers *service; /* NULL: it has no customers */
 };
 
-enum safe_start_file { SAFE_START_KEY, SAFE_START_SECRET, SAFE_START_TOKEN /* of a service */, SAFE_START_FILE_NR };
+enum safe_start_file {
+    SAFE_START_PASSWORD, /* first, so that nothing is written if it is missing */
+    SAFE_START_KEY,
+    SAFE_START_SECRET,
+    SAFE_START_TOKEN, /* of a service */
+    SAFE_START_FILE_NR
+};
 void cli_safe_start_path(const struct safe_start *s, enum safe_start_file file, struct pr_buf *out);
 /* The same behind a prefix, as a YAML string. */
 void cli_safe_start_quote(const struct safe_start *s, const char *prefix, enum safe_start_file file,

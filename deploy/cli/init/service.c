@@ -35,6 +35,7 @@ void cli_service_listeners(const struct init_answers *a, struct pr_buf *out)
 
 void cli_service_http(const struct init_answers *a, struct pr_buf *out)
 {
+    pr_buf_str(out, "\n  http:");
     add_setting(4, "address", a->api, out);
     add_certificate(4, a, out);
 }
@@ -64,12 +65,12 @@ void cli_service_feedback(const struct init_answers *a, struct pr_buf *out)
 
 void cli_service_customers(struct pr_buf *out)
 {
-    pr_buf_str(out, "\n  self_service: true # customers add domains and rotate credentials themselves\n"
+    pr_buf_str(out, "\ncustomers:\n  self_service: true # customers add domains and rotate credentials themselves\n"
                     "\n# Slows or suspends a customer with too many bounces or complaints, whatever the class.\n"
                     "reputation:\n"
                     "  guard:\n"
                     "    enabled: true\n"
-                    "    exempt_transactional: false");
+                    "    exempt_transactional: false\n");
 }
 
 void cli_service_explain(const struct init_answers *a)

@@ -51,6 +51,9 @@ void cli_migration_init(struct migration *m, const struct cli *c, const char *pr
                             .steps = json_array(),
                             .files = json_object()};
     cli_migration_set(m->config, "written_for", json_string(PR_RELEASE_LATEST), NULL);
+    cli_migration_set(m->config, "provider_file", json_string("none"), "only the converted limits apply");
+    cli_migration_set(m->config, "connections", json_string("fixed"), NULL);
+    cli_migration_set(m->config, "suppression.enabled", json_false(), "addresses that have bounced still get mail");
     m->source = pr_arena_cstr(&m->arena, pr_slice_str(source));
     m->into = cli_has(c, CLI_INTO) ? c->values[CLI_INTO] : "/etc/postrider";
     if (m->into[0] != '/' && getcwd(here, sizeof here) != NULL)

@@ -144,7 +144,7 @@ static int prepare(struct dev *d, const struct cli *c)
         return code;
     if (!make_folder(d))
         return CLI_FAILED;
-    const struct safe_start start = {"example.org", "dev", d->dir.ptr, DKIM_ED25519_SHA256, "256MiB", true, NULL};
+    const struct safe_start start = {"example.org", "dev", d->dir.ptr, DKIM_ED25519_SHA256, .sandbox = true};
     const struct dev_config plan = {d->dir.ptr, d->ports.smtp, d->ports.sink, d->ports.dashboards[0], d->nodes, &start,
                                     cli_has(c, CLI_SAMPLE_DATA)};
     if (cli_safe_start_secrets(&start, &d->user) != CLI_OK)

@@ -55,6 +55,8 @@ bool cli_dev_config_write(const struct dev_config *d, const char *path)
                   "  shards: %u\n"
                   "  retry: [5s, 10s, 30s, 1m, 5m, 15m, 1h]\n"
                   "  free_space: {low: 128MiB, floor: 64MiB}\n"
+                  "events:\n"
+                  "  size: 256MiB\n"
                   "routes:\n"
                   "  - domain: \"*\"\n"
                   "    via: \"[127.0.0.1]:%u\"\n",

@@ -70,7 +70,8 @@ static void begin(struct examination *x, const struct shared *sh, const struct p
     const struct mail_marks *m = &a->marked->marks;
     size_t at = pr_slice_rfind(a->sender, '@');
     *x = (struct examination){.shared = sh, .c = c, .most = most, .a = a};
-    if (at != SIZE_MAX && c->feedback.verp.domain != NULL && pr_config_wants_verp(c, m->of[MAIL_MARK_TENANT], a->marked->class_))
+    if (at != SIZE_MAX && c->feedback.verp.domain != NULL && pr_config_wants_verp(c, m->of[MAIL_MARK_TENANT], a->marked->class_) &&
+        pr_config_verp_via(c, pr_config_route(c, PR_SLICE_LIT("elsewhere.invalid"))))
         pr_buf_str(&x->sender_domain, c->feedback.verp.domain); /* receivers check SPF for that one */
     else if (at != SIZE_MAX)
         pr_mail_domain_normalize(pr_slice_from(a->sender, at + 1), &x->sender_domain);

@@ -3,6 +3,8 @@
 import json
 import os
 import pty
+import re
+import smtplib
 import subprocess
 
 import dkim
@@ -11,7 +13,9 @@ import yaml
 from harness import tls
 from harness.box import ROOT, Box, merge, program
 from harness.cli import Cli
-from harness.config_files import check_all, folder  # noqa: F401
+from harness.config_files import check_all, folder, write  # noqa: F401
+from harness.reload import reload
+from harness.sendmail import Family
 from harness.smtp import mail
 
 ANSWERS = ["--hostname", "mail.example.com", "--selector", "2026-11"]
@@ -35,12 +39,13 @@ def test_a_first_campaign(folder):  # noqa: F811
     assert records["bounces.example.com", "MX"] == "10 mail.example.com."
     assert os.stat(f"{folder}/etc/2026-11.example.com.pem").st_mode & 0o077 == 0
     written = yaml.safe_load(read(path))
-    safe = {name: written[name] for name in written.keys() - {"written_for", "hostname", "data_dir", "admin", "ingress"}}
+    safe = {name: written[name] for name in written.keys() - {"hostname", "data_dir", "admin", "ingress"}}
 
     chart = read(f"{ROOT}/deploy/helm/examples/campaign.yaml").replace("/etc/postrider/sending", f"{folder}/etc")
-    assert yaml.safe_load(chart)["config"] == safe
+    assert yaml.safe_load(chart)["config"] == merge(safe, {"tables": None, "rewrite": None})  # pods have no cron
 
     box = Box("init", merge(safe, {"ingress": {"trusted_networks": written["ingress"]["trusted_networks"]}}))
+    box.overrides = merge(box.overrides, {"hostname": written["hostname"], "ingress": {"own_domains": []}})
     try:
         assert Cli(box).json("config", "check", path) == {"errors": 0, "warnings": 0, "messages": [], "notes": []}
         box.start()
@@ -50,6 +55,16 @@ def test_a_first_campaign(folder):  # noqa: F811
         assert got.sender.endswith("@bounces.example.com")
         assert dkim.verify(got.content, dnsfunc=lambda name, **_: records[name.decode().rstrip("."), "TXT"].encode())
         box.log("deliverer").wait("delivery", dest="google")
+
+        box.dns.mx("example.com", (10, "mx.example.com", box.sink.host))
+        Family(box).ok("sendmail", "root", text="Subject: the backup has failed\n\ndisk full\n")
+        box.sink.one("postmaster@example.com")
+
+        with smtplib.SMTP(*box.address, "app.example.com") as client:
+            for notify in ("FAILURE", "NEVER"):
+                client.sendmail("app@example.com", f"{notify}@dest.example", mail(), rcpt_options=[f"NOTIFY={notify}"])
+        assert box.sink.one("FAILURE@dest.example").sender == "app@example.com"
+        assert box.sink.one("NEVER@dest.example").sender.endswith("@bounces.example.com")
     finally:
         box.close()
 
@@ -62,6 +77,7 @@ def test_questions_on_a_terminal(folder):  # noqa: F811
     """A wrong answer is asked for again."""
     ours, theirs = pty.openpty()
     os.write(ours, "mail\nMail.Bücher.example.\n\n10.0.0.0/33\n10.1.0.0/16 10.2.0.7\n\n".encode())
+    os.write(ours, b"yes\nsmtp.provider.example\n\n")
     made = init(f"{folder}/postrider.yaml", stdin=theirs, stderr=theirs)
     os.close(ours)
     os.close(theirs)
@@ -69,6 +85,42 @@ def test_questions_on_a_terminal(folder):  # noqa: F811
     written = yaml.safe_load(read(f"{folder}/postrider.yaml"))
     assert written["hostname"] == "mail.xn--bcher-kva.example"
     assert written["ingress"]["trusted_networks"] == ["10.1.0.0/16", "10.2.0.7/32"]
+    assert written["routes"] == [{"domain": "*", "via": "[smtp.provider.example]:587"}]
+
+
+def test_a_relay_with_a_login(folder):  # noqa: F811
+    path, relay = f"{folder}/etc/postrider.yaml", ["--relay", "smtp.provider.example:465", "--relay-login", "app"]
+    assert init(path, *ANSWERS, *relay).returncode == 2 and not os.listdir(f"{folder}/etc")
+    with open(write(folder, "typed", "some words\n"), encoding="utf-8") as typed:
+        made = init(path, *ANSWERS, *relay, stdin=typed)
+    assert made.returncode == 0 and "feedback" not in read(path), made
+    (login,) = yaml.safe_load(read(path))["delivery"]["credentials"]
+    assert (login["next_hop"], login["login"]) == ("[smtp.provider.example]:465", "app")
+    assert read(login["password_file"]) == "some words" and os.stat(login["password_file"]).st_mode & 0o077 == 0
+
+
+def test_return_paths_and_signatures_fit_the_route(box):
+    assert init(f"{box.dir}/first.yaml", *ANSWERS).returncode == 0
+    written = yaml.safe_load(read(f"{box.dir}/first.yaml"))
+    keys, other = written["dkim"]["keys"], f"{box.dir}/ed.pem"
+    Cli(box).ok("dkim", "new", other, "--domain=src.example", "--selector=ed", "--type=ed25519", config=False)
+    keys += [{"domain": "src.example", "selector": "ed", "key_file": other}, {**keys[0], "domain": "src.example"}]
+    routes = [{"domain": "relayed.example", "via": f"[{box.sink.host}]:{box.sink.port}"}]
+    box.start(config={"routes": routes, **{name: written[name] for name in ("written_for", "dkim", "feedback")}})
+
+    def seen(rcpt):
+        got = box.sink.one(rcpt)
+        return got.sender.split("@")[1], re.findall(r"\sa=(\w+)-sha256;.*?\sd=([\w.]+)", got.header.decode(), re.S)
+
+    direct = "bounces.example.com", [("ed25519", "src.example"), ("rsa", "src.example"), ("rsa", "example.com")]
+    box.submit(["a@dest.example", "a@relayed.example"])
+    assert seen("a@dest.example") == direct
+    assert seen("a@relayed.example") == ("src.example", [("rsa", "src.example")])
+    box.submit("b@relayed.example", mail(sender="s@keyless.example"))
+    assert seen("b@relayed.example") == ("src.example", [("rsa", "example.com")])
+    reload(box, {"written_for": "0.4.0"})
+    box.submit("c@relayed.example")
+    assert seen("c@relayed.example") == direct
 
 
 @pytest.mark.parametrize(
@@ -78,6 +130,9 @@ def test_questions_on_a_terminal(folder):  # noqa: F811
         ("--domain", "x.example\nroutes: []", "--domain"),
         ("--selector", "../x", "--selector"),
         ("--listen", "25", "--listen"),
+        ("--relay", 'a.example"}', "--relay"),
+        ("--relay", "a.example:99999", "--relay"),
+        ("--relay-login", "app", "needs --relay"),
         ("--service", "--yes", "--tls-cert is needed"),
         ("--service", "--tls-cert=missing.crt", "cannot read"),
         ("--submission", "127.0.0.1:587", "needs --service"),

@@ -1,6 +1,7 @@
 """`postrider migrate postfix` and `postconf`: how the files are read, the report, and that nothing becomes more permissive."""
 
 import configparser
+import contextlib
 import ipaddress
 import json
 import os
@@ -13,6 +14,7 @@ import pytest
 import yaml
 from harness.box import program
 from harness.config_files import folder, write  # noqa: F401
+from harness.dns import Dns
 from harness.smtp import Smtp, mail
 from harness.wait import wait_until
 
@@ -328,3 +330,29 @@ def test_replies_of_blocklists_and_strict_smtputf8(box, etc):
 
     assert str(reply(1, 20, "a@else.example")) == "550 5.7.1 Client host 127.0.0.20 is in list.example"
     assert [reply(listener, 21, "jörg@else.example").code // 100 for listener in (1, 2)] == [2, 5]
+
+
+def test_our_defaults_change_no_mail_unnoticed(etc):
+    relays = "sender_dependent_relayhost_maps = inline:{@a.example=[192.0.2.1]}\nrelay_domains = b.example\n"
+    c = Converted(etc, relays + "relay_destination_concurrency_limit = 5\n")
+    shown = json.loads(postrider("config", "show", c.out / "postrider.yaml", "-o", "json").stdout)
+    assert not shown["suppression"]["enabled"] and not shown.get("providers")
+    assert not any(shown["ingress"]["header_fields"].get(mark) for mark in ("tenant", "class", "campaign", "pool"))
+    for words in ("5xx", "does not apply to relay_domains"):
+        assert any(words in step for step in c.report["steps"])
+
+
+def test_the_access_value_relay(etc):
+    """It means OK, and so opens no relay. A class of that name keeps its meaning."""
+    def is_taken(to, classes):
+        rules = {"rcpt": [{"if": "client_table", "table": "t"}, {"if": "any", "then": "reject"}], "classes": classes}
+        ingress = {"own_domains": ["a.example"], "restrictions": rules, "callouts": {"recipients": "off"}}
+        config = {"ingress": ingress, "tables": [{"name": "t", "type": "cidr", "entries": ["127.0.0.9/32 relay"]}],
+                  "routes": [{"domain": "*", "via": "discard"}], "delivery": {"dns": {"servers": [dns.address]}}}
+        file = write(etc, "relay.yaml", json.dumps(config))
+        said = postrider("explain", "-c", file, "--client", "127.0.0.9", "--from", "s@c.example", "--to", to).stdout
+        return "taken" in said and "5.7.1" not in said
+
+    with contextlib.closing(Dns()) as dns:
+        assert is_taken("ann@a.example", []) and not is_taken("ann@b.example", [])
+        assert not is_taken("ann@a.example", [{"name": "relay", "if": "any", "then": "reject"}])

@@ -69,7 +69,7 @@ def package(request):
 
 
 def answer_init(m, line):
-    m.run(f"printf 'mail.example.com\\n\\n\\n0.0.0.0:2525\\n' | script -qec '{line}' /dev/null")
+    m.run(f"printf 'mail.example.com\\n\\n\\n0.0.0.0:2525\\n\\n' | script -qec '{line}' /dev/null")
 
 
 def add_sources(m):
@@ -82,14 +82,15 @@ def install(m, package):
     shutil.copy(package, f"{m.root}{HOME}/build/release")
     add_sources(m)
     apt, init, check, start, status = lines("install.md", "systemctl enable")
-    copy, edit = lines("install.md", "sudo nano")
+    edit, = lines("install.md", "sudo nano")
     m.install(apt)
     answer_init(m, init)
     assert "no errors, no warnings" in m.run(check).stdout
-    m.run(copy)
+    ingress, routes = block("install.md", "own_domains").split("routes:")
+    configure(m, "\ningress:\n", f"\nroutes:{routes}{ingress}")
     m.run(f"(until sudo test -e /etc/postrider/.postrider.yaml.swp; do sleep 0.1; done; printf '#\\r\\017\\r\\030'; "
           f"while sudo test -e /etc/postrider/.postrider.yaml.swp; do sleep 0.1; done) | script -qec '{edit}' /dev/null", env={"TERM": "vt100"})
-    assert m.read("/etc/postrider/postrider.yaml").startswith("#\n# yaml")
+    assert m.read("/etc/postrider/postrider.yaml").startswith("#\n# Made")
     m.run(check)
     m.run(start)
     m.run(status)
@@ -141,7 +142,7 @@ def test_the_package_takes_the_place_of_postfix(server):
 def test_port_25(server):
     assert "users:" not in server.run(inline("install.md", "sudo ss")).stdout
     assert "Relaying denied" in server.run(inline("install.md", "sudo postrider explain"), check=False).stdout
-    configure(server, "address: 0.0.0.0:2525", re.search("address: .*", block("install.md", "IPv4 and IPv6"))[0])
+    configure(server, 'address: "0.0.0.0:2525"', re.search("address: .*", block("install.md", "IPv4 and IPv6"))[0])
     server.run("sudo postrider config apply")
     assert send(server, 25, "anna@example.com") == "250\n" and "Refused" in send(server, 2525, "anna@example.com")
     assert "Relaying denied" in send(server, 25, "b@two.example", source="127.0.0.9")

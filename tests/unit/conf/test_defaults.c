@@ -42,8 +42,9 @@ static void test_each_row_changes_its_setting_in_its_release(void **state)
 
 static void test_the_file_overrules_the_release(void **state)
 {
-    struct pr_config *c = load("fair_shares: {mail: false}\nwritten_for: 0.5.0\n");
+    struct pr_config *c = load("fair_shares: {mail: false}\nprovider_file: none\nwritten_for: 0.5.0\n");
     (void)state;
+    assert_int_equal(c->n_providers, 0);
     assert_false(c->fair_shares.mail);
     assert_true(c->fair_shares.admin_api);
     pr_config_unref(c);

@@ -137,6 +137,11 @@ static void relay_domains(struct pf_view v, struct domains d)
     if (pf_eq(transport, "relay") && !has_options && pf_eq(cli_pf_peek(v, "default_transport"), "smtp") &&
         cli_pf_peek(v, "sender_dependent_default_transport_maps")[0] == '\0')
         return;
+    const char *hop;
+    (void)cli_pf_cut(v, transport, ':', &hop);
+    if (pr_slice_str(hop).len == 0 && cli_pf_peek(v, "sender_dependent_relayhost_maps")[0] != '\0')
+        PF_STEP(v, "sender_dependent_relayhost_maps does not apply to relay_domains, which have their own routes. "
+                   "If it must, remove those routes, or add a transport with senders and recipient_domains.");
     routes(v, "relay_transport", d.names);
     if (json_array_size(d.tables) > 0)
         cli_pf_route(v, "relay_transport", "transport:relay-domains", transport);

@@ -221,6 +221,11 @@ void cli_pf_general(struct pf_view v)
         cli_pf_set(v, "smtpd_client_auth_rate_limit", "ingress.auth.failures_per_network",
                    json_sprintf("%" PRIu64 "/%" PRIu64 "s", logins,
                                 cli_pf_number(v, "anvil_rate_time_unit", "ingress.rates", 's')));
+    for (const char **w = pf_words(v, "tenant class campaign pool"); *w != NULL; w++)
+        cli_migration_set(v.map, PF_FORMAT(v, "ingress.header_fields.%s", *w), json_array(),
+                          "as in Postfix, no such field is read or removed");
+    PF_STEP(v, "Mail that gets a 5xx reply about a block or rate limit waits and is retried, where Postfix bounces it. "
+               "To bounce it, add a rule to replies with match: ^5, about: message and then: bounce.");
     sendmail(v);
     mailq_users(v);
 }

@@ -35,8 +35,9 @@ void cli_sample_settings(struct pr_buf *out)
     (void)gmtime_r(&start_s, &start);
     pr_buf_printf(
         out,
-        "  sample_data: true\n"
         "\n# For the sample data.\n"
+        "statistics:\n"
+        "  sample_data: true\n"
         "sources:\n"
         "  - {name: ip-1, ipv4: 127.0.0.11}\n"
         "  - {name: ip-2, ipv4: 127.0.0.12}\n"
