@@ -166,13 +166,13 @@ class Process:
 class Box:
     live = []  # for reports of failures
 
-    def __init__(self, name="box", config=None, sink=True):
+    def __init__(self, name="box", config=None, sink=True, dns_port=None):
         # Short, since socket paths are at most 107 octets; on disk, since /tmp may be memory.
         self.dir = tempfile.mkdtemp(prefix="pr-", dir=os.environ.get("POSTRIDER_TMP", "/var/tmp"))
         self.name = name
         self.smtp_port = free_port(("127.0.0.1", MX, "127.0.0.3", "127.0.0.4", "127.0.0.5"))
         self.listen_port = free_port()
-        self.dns = Dns()
+        self.dns = Dns(port=dns_port)
         self.dns.mx("dest.example", (10, "mx.dest.example", MX))
         self.dns.mx("src.example", (10, "mx.src.example", MX))
         self.hosts = 0

@@ -7,12 +7,12 @@ from .smtp import Smtp
 class Filter:
     """Marks mail and returns it, as its rules allow."""
 
-    def __init__(self, back, **rules):
+    def __init__(self, back, port=0, **rules):
         self.back = back
         self.seen = []
         self.sink = Sink(
             host="127.0.0.1",
-            port=0,
+            port=port,
             name="filter.example",
             extensions=[*(e for e in DEFAULT_EXTENSIONS if e != "CHUNKING"), "XFORWARD NAME ADDR PROTO HELO IDENT SOURCE"],
             rules={"eod": self.give_back, **rules},

@@ -1,6 +1,6 @@
 """An SMTP and LMTP server that catches mail, records every byte of it, misbehaves on demand and is strict with its client.
 
-Rules say what happens at a stage. A stage is connect, ehlo, helo, lhlo, starttls, mail, rcpt, data (the command), eod (after
+Rules say what happens at a stage. A stage is connect, ehlo, helo, lhlo, starttls, auth, mail, rcpt, data (the command), eod (after
 the final dot or the last BDAT chunk; once per recipient with LMTP), bdat (a chunk that is not the last), rset, noop, quit.
 A rule is one of
     "451 4.3.0 busy"    this reply (several lines: "250-a\\r\\n250 b")
@@ -523,6 +523,11 @@ class _Connection:
             self.sink.violation(self.session, "XFORWARD was not offered")
         self.session.forwarded.update(self.params(argument.split()))
         await self.act("xforward", argument, "250 2.0.0 ok")
+
+    async def do_auth(self, argument):
+        if "AUTH" not in self.features:
+            self.sink.violation(self.session, "AUTH was not offered")
+        await self.act("auth", argument, "235 2.7.0 ok")
 
     async def do_noop(self, _):
         self.quiet("NOOP")
