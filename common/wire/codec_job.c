@@ -230,6 +230,7 @@ static int return_decode(struct wire_decoder *d, const Postrider__Frame *frame, 
 static void refs_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
     Postrider__Refs *p = frame->cancel;
+    p->unless_begun = m->refs.unless_begun;
     p->shard = m->refs.shard;
     p->term = m->refs.term;
     p->n_items = m->refs.n;
@@ -239,7 +240,7 @@ static void refs_encode(struct wire_encoder *e, const struct wire_msg *m, Postri
 static int refs_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
 {
     const Postrider__Refs *p = frame->cancel;
-    m->refs = (struct wire_refs){.shard = p->shard, .term = p->term, .n = p->n_items};
+    m->refs = (struct wire_refs){.shard = p->shard, .term = p->term, .n = p->n_items, .unless_begun = p->unless_begun};
     return pr_wire_get_refs(d->arena, p->items, p->n_items, &m->refs.items);
 }
 

@@ -336,7 +336,13 @@ struct wire_attempt_ref {
     uint32_t group;
     uint64_t attempt_id;
 };
-enum wire_return_reason { WIRE_RETURN_NO_SLOT, WIRE_RETURN_DRAINING, WIRE_RETURN_STALE_TERM, WIRE_RETURN_NR };
+enum wire_return_reason {
+    WIRE_RETURN_NO_SLOT,
+    WIRE_RETURN_DRAINING,
+    WIRE_RETURN_STALE_TERM,
+    WIRE_RETURN_BEGUN, /* the lane keeps these jobs; only in answer to wire_refs.unless_begun */
+    WIRE_RETURN_NR,
+};
 struct wire_return {
     uint32_t shard;
     uint64_t term;
@@ -383,6 +389,7 @@ struct wire_refs { /* RESULT_ACK, CANCEL */
     uint64_t term;
     struct wire_attempt_ref *items;
     size_t n;
+    bool unless_begun; /* CANCEL: a transaction that has begun goes on. Lanes before 0.5.0 abort it */
 };
 
 enum wire_phase { WIRE_PHASE_QUEUED, WIRE_PHASE_STARTED, WIRE_PHASE_DOT, WIRE_PHASE_DONE, WIRE_PHASE_NR };

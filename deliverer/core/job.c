@@ -57,7 +57,7 @@ enum dlv_admit dlv_lane_add(struct dlv_lane *l, struct dlv_job *job, struct pr_s
     if (job->urgent)
         l->urgent_until = pr_mono_add(now, URGENT_LATELY_MS);
     l->shared = job->shared;
-    job->lacking = false;
+    job->lacking = job->cancelled = false;
     job->dest = d;
     job->account = a;
     job->conn = NULL;
@@ -132,6 +132,7 @@ void dlv_lane_give_back(struct dlv_lane *l, struct dlv_job *job)
 
 bool dlv_lane_cancel(struct dlv_lane *l, struct dlv_job *job)
 {
+    job->cancelled = true;
     if (job->phase == DLV_PHASE_READY)
         dlv_job_return(l, job, DLV_RETURN_CANCELLED);
     return job->phase == DLV_PHASE_STARTED;
@@ -265,7 +266,7 @@ bool dlv_lane_requeue(struct dlv_lane *l, struct dlv_job *job, bool free, pr_mon
     l->n_ready++;
     if (l->drained)
         dlv_job_return(l, job, DLV_RETURN_DRAINING);
-    else if (pr_mono_since(now, s->contact) >= l->o.self_ms)
+    else if (job->cancelled || pr_mono_since(now, s->contact) >= l->o.self_ms)
         dlv_job_return(l, job, DLV_RETURN_NO_SLOT);
     dlv_dest_touch(l, d);
     return true;

@@ -80,6 +80,7 @@ struct dlv_job {
     uint64_t way; /* jobs with the same number may share a connection: see way.c */
     enum dlv_phase phase;
     enum dlv_return_reason reason;
+    bool cancelled;    /* it must not get another connection */
     bool lacking;      /* its content is not here */
     pr_mono ask_again; /* for the content, not before */
     unsigned sessions; /* number of connections it has been given to */

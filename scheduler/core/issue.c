@@ -72,6 +72,20 @@ static void issue_refused(struct sched *s, struct job *j)
     sched_dispatch(s, d);
 }
 
+/* A suspended domain leaves its site, so the flow may have another destination than the job. */
+static bool is_suspended(const struct job *j)
+{
+    return j->dest->suspended || j->flow->queue->dest->suspended || sched_flow_is_stopped(j->flow);
+}
+
+uint32_t sched_flow_at_lane(const struct sched *s, const struct sched_ref *ref, bool *ret_suspended)
+{
+    const struct job *j = sched_job_find(s, ref->msg_id, ref->group);
+    bool out = j != NULL && j->attempt_id == ref->attempt_id && (j->state == SCHED_INFLIGHT || j->state == SCHED_HELD);
+    *ret_suspended = out && is_suspended(j);
+    return out ? j->flow->id : 0;
+}
+
 void sched_issue_done(struct sched *s, struct pr_now now, const struct sched_ref *ref, bool ok)
 {
     sched_step_begin(s, now);
@@ -86,7 +100,7 @@ void sched_issue_done(struct sched *s, struct pr_now now, const struct sched_ref
         struct lane *l = j->lane;
         if (l->connection != j->connection) {
             sched_job_release(s, j, false); /* it was never sent */
-        } else if (j->dest->suspended || !pr_slice_eq(j->dest->ref.destination, j->flow->queue->dest->ref.destination)) {
+        } else if (is_suspended(j) || !pr_slice_eq(j->dest->ref.destination, j->flow->queue->dest->ref.destination)) {
             struct dest *d = j->dest;
             sched_credit_give_back(j);
             sched_job_release(s, j, false);

@@ -283,8 +283,8 @@ uint64_t sched_flow_waiting(const struct sched *s, uint32_t flow);
 #define SCHED_GUARD_MARK "\x1c" /* before a name: a second suspension of it, which the reputation guard has made */
 #define SCHED_ALL_TENANTS ""
 #define SCHED_UNREAD_TENANTS "\x7f" /* all too, with an end of its own: their limits cannot be read */
-/* Issues nothing more of this tenant until that time (PR_MONO_NEVER: until it is resumed), not even in a flush. Running attempts
- * end normally. Writes nothing, and does not affect other tenants. Call it after sched_start; the flows need not be known yet.
+/* Issues nothing more of this tenant until that time (PR_MONO_NEVER: until it is resumed), not even in a flush. The shell recalls
+ * the jobs that have left. Writes nothing, and does not affect other tenants. Call it after sched_start; the flows need not be known yet.
  * A campaign is named as pr_mail_flow_campaign does. */
 void sched_suspend_tenant(struct sched *s, struct pr_now now, struct pr_slice tenant, pr_mono until);
 /* The same with exceptions; it replaces a suspension of that name. All zero: none. */
@@ -395,5 +395,7 @@ enum sched_where {
 };
 extern const char *const sched_where_names[SCHED_WHERE_NR];
 enum sched_where sched_where(const struct sched *s, uint64_t msg_id, uint32_t group);
+/* The flow of a job that a lane has; 0: none has it. *ret_suspended: it would not be issued now. */
+uint32_t sched_flow_at_lane(const struct sched *s, const struct sched_ref *ref, bool *ret_suspended);
 
 #endif

@@ -14,6 +14,7 @@
 #include "scheduler/shard/limits/shard_held.h"
 #include "scheduler/shard/limits/shard_learned.h"
 #include "scheduler/shard/limits/shard_monthly.h"
+#include "scheduler/shard/reports/shard_take_back.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/mail/shard_content.h"
@@ -126,6 +127,8 @@ static void on_msg(struct shard *s, struct sched_shard_post *p)
         on_content(s, p);
     else if (m->type == WIRE_RESULT)
         sched_shard_on_results(s, &p->from, &m->results);
+    else if (m->type == WIRE_RETURN && m->return_.reason == WIRE_RETURN_BEGUN)
+        sched_take_back_on_begun(s, &m->return_);
     else if (m->type == WIRE_RETURN)
         sched_shard_on_return(s, &p->from, &m->return_);
     else if (m->type == WIRE_INVENTORY)

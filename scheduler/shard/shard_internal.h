@@ -48,6 +48,7 @@ struct shard {
 
     /* The state of the parts. Only the file of that name knows what is in it. */
     struct shard_acks *acks;
+    struct shard_actions *actions;
     struct shard_admission *intake;
     struct shard_batch *batch;
     struct shard_blocked *blocked;
@@ -87,6 +88,7 @@ struct shard {
     struct shard_stats *stats;
     struct shard_suppress *suppress;
     struct shard_sweep *sweep;
+    struct shard_take_back *take_back;
     struct shard_tenants *tenants;
     struct shard_tls_reports *tls_reports;
     struct shard_unpack *unpack;

@@ -1,4 +1,4 @@
-/* sim_cluster [--crowd [--hours N] | --strict | --paces | --bystander [--trouble NAME]] [--seeds N] [--from N] [--seed N] [--mutate NAME] [--trace] [--verbose]
+/* sim_cluster [--crowd [--hours N] | --strict | --paces | --overload | --bystander [--trouble NAME]] [--seeds N] [--from N] [--seed N] [--mutate NAME] [--trace] [--verbose]
  *
  * The whole queue in virtual time: one to five scheduler nodes with their shards, deliverers, ingresses, senders and
  * destinations, all in this one thread; what is real and what is a model stands in cluster/world.h. Until the end of the
@@ -15,6 +15,7 @@
 
 #include "cluster/accidents.h"
 #include "cluster/bystander.h"
+#include "cluster/overload.h"
 #include "cluster/paces.h"
 #include "common/conf/load.h"
 #include "scheduler/state/metrics.h"
@@ -104,7 +105,7 @@ static void name_proc(struct world *w, unsigned id, const char *what, unsigned i
     p->clock = (struct clock_of){.base_us = between(w, 0, 1000000) * 1000, .ppm = (int64_t)between(w, 0, 2000) - 1000};
 }
 
-enum kind { KIND_USUAL, KIND_CROWD, KIND_STRICT, KIND_BYSTANDER, KIND_PACES };
+enum kind { KIND_USUAL, KIND_CROWD, KIND_STRICT, KIND_BYSTANDER, KIND_PACES, KIND_OVERLOAD };
 
 static struct world *world_new(uint64_t seed, enum mutation mutation, bool tracing, enum kind kind, uint32_t rate)
 {
@@ -112,7 +113,7 @@ static struct world *world_new(uint64_t seed, enum mutation mutation, bool traci
     w->seed = seed;
     w->mutation = mutation;
     w->tracing = tracing;
-    static const char *const options[] = {"", "--crowd ", "--strict ", "--bystander ", "--paces "};
+    static const char *const options[] = {"", "--crowd ", "--strict ", "--bystander ", "--paces ", "--overload "};
     w->options = options[kind];
     w->faults = true;
     pr_rng_init(&w->rng, seed);
@@ -128,6 +129,8 @@ static struct world *world_new(uint64_t seed, enum mutation mutation, bool traci
         bystander_plan(w);
     else if (kind == KIND_PACES)
         paces_plan(w);
+    else if (kind == KIND_OVERLOAD)
+        overload_plan(w);
     ledger_init(w);
     raft_init_world(w);
     w->config = make_config(w);
@@ -430,6 +433,7 @@ int main(int argc, char **argv)
     uint64_t seeds = 0, from = 1, mutated_seeds = 0, hours = 0;
     enum mutation mutation = MUT_NONE;
     bool verbose = false, tracing = false, crowd = false, strict = false, bystander = false, paces = false;
+    bool overload = false;
     const char *trouble = NULL;
     for (int i = 1; i < argc; i++) {
         const char *value = i + 1 < argc ? argv[i + 1] : NULL;
@@ -444,6 +448,8 @@ int main(int argc, char **argv)
             strict = true;
         } else if (strcmp(argv[i], "--paces") == 0) {
             paces = true;
+        } else if (strcmp(argv[i], "--overload") == 0) {
+            overload = true;
         } else if (strcmp(argv[i], "--bystander") == 0) {
             bystander = true;
         } else if (strcmp(argv[i], "--trouble") == 0) {
@@ -468,7 +474,7 @@ int main(int argc, char **argv)
             mutated_seeds = seeds_number(value);
             i++;
         } else {
-            fprintf(stderr, "usage: sim_cluster [--crowd [--hours N] | --strict | --paces | --bystander [--trouble NAME]] [--seeds N] [--from N] [--seed N] [--mutate NAME] [--mutations SEEDS] "
+            fprintf(stderr, "usage: sim_cluster [--crowd [--hours N] | --strict | --paces | --overload | --bystander [--trouble NAME]] [--seeds N] [--from N] [--seed N] [--mutate NAME] [--mutations SEEDS] "
                             "[--trace] [--verbose]\n");
             return 2;
         }
@@ -477,12 +483,12 @@ int main(int argc, char **argv)
         seeds = !bystander ? 200 : trouble == NULL ? n_troubles : 1;
     for (uint64_t s = from; bystander && s < from + seeds; s++)
         run_bystander(s, trouble, tracing, verbose);
-    for (uint64_t s = from; paces && s < from + seeds; s++) {
-        struct world *w = world_new(s, MUT_NONE, tracing, KIND_PACES, 0);
-        paces_run(w);
+    for (uint64_t s = from; (paces || overload) && s < from + seeds; s++) {
+        struct world *w = world_new(s, MUT_NONE, tracing, paces ? KIND_PACES : KIND_OVERLOAD, 0);
+        (paces ? paces_run : overload_run)(w);
         world_free(w);
     }
-    if (bystander || paces)
+    if (bystander || paces || overload)
         return 0;
     if (strict) {
         run_strict(from, tracing);

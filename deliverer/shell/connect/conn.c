@@ -292,9 +292,9 @@ static bool is_late(struct job *job, struct dlv_verdict *ret)
 
 static bool is_cancelled(const struct job *job, struct dlv_verdict *ret)
 {
-    if (job->mail.cancelled)
+    if (job->core.cancelled)
         *ret = dlv_verdict_cancelled();
-    return job->mail.cancelled;
+    return job->core.cancelled;
 }
 
 static void start_job(struct conn *c, struct job *job)

@@ -123,15 +123,21 @@ void dlv_jobs_received(struct pr_link *from, struct pr_bus_msg *msg, const struc
 
 void dlv_jobs_cancelled(struct dlv_worker *w, const struct wire_refs *refs)
 {
+    struct wire_attempt_ref begun[WIRE_BATCH_MAX];
+    size_t n_begun = 0;
     for (size_t i = 0; i < refs->n; i++) {
         struct dlv_ref ref = {refs->items[i].msg_id, refs->items[i].group, refs->items[i].attempt_id};
         struct dlv_job *job = dlv_lane_find(w->lane, refs->shard, &ref);
-        if (job == NULL || !dlv_lane_cancel(w->lane, job))
+        if (job != NULL && refs->unless_begun && job->phase != DLV_PHASE_READY)
+            begun[n_begun++] = refs->items[i];
+        if (job == NULL || !dlv_lane_cancel(w->lane, job) || refs->unless_begun)
             continue;
         job_of(job)->mail.cancelled = true;
         if (job_of(job)->conn != NULL && !job_of(job)->conn->core.dot)
             dlv_conn_abort(job_of(job)->conn);
     }
+    give_back(dlv_link_leader(w, refs->shard), &(struct wire_jobs){.shard = refs->shard, .term = refs->term}, begun,
+              n_begun, WIRE_RETURN_BEGUN);
 }
 
 void dlv_jobs_acknowledged(struct dlv_worker *w, const struct wire_refs *refs)

@@ -104,6 +104,16 @@ struct admin_snapshot {
     char *path; /* BACKUP: directory to create; owned */
     uint64_t applied, hash;
 };
+/* Of an action by filter, whose messages come in many requests. */
+struct admin_selection {
+    /* HOLD, DELETE: until the last request, no such message leaves. It is called on the shard's thread; may be NULL. */
+    bool (*selects)(struct shard *s, const void *filter, uint64_t msg_id);
+    const void *filter; /* in edit_arena */
+    uint64_t end;       /* only lower ids are selected; it also names the action. The shard replaces 0 */
+    bool last;
+    uint64_t patience_ms; /* DELETE waits so long for transactions that have begun */
+    size_t intercepted;   /* result: further messages that were changed because they were about to leave */
+};
 
 struct admin_request {
     enum admin_action action;
@@ -122,9 +132,11 @@ struct admin_request {
     struct admin_listing listing;
     struct admin_cluster cluster;
     struct admin_snapshot snapshot;
+    struct admin_selection selection;
     /* Results, valid after sched_admin_request_run returned 0. */
     size_t changed; /* number of messages changed; with FLUSH of messages waiting */
     size_t busy;    /* messages left alone because they are being delivered */
+    size_t gone;    /* messages that had left the queue */
     char *site;     /* FLUSH, DESTINATIONS: the destination that the domain `destination` shares; NULL: none; owned */
     struct admin_way *ways; /* WAYS; in edit_arena */
     size_t n_ways;
@@ -133,7 +145,7 @@ struct admin_request {
     enum sched_where *where; /* WHERE: state of group 0 for each id */
     /* private */
     int status;
-    size_t next, open;
+    size_t next, open, awaited;
     bool done;
     int refs;
     pthread_mutex_t lock;

@@ -1,141 +1,20 @@
-/* Actions of operators. Each message is changed by a command. At most a few hundred are open at a time, so that a
- * request for a million messages does not use too much memory or delay others in the log. The waiting thread is told
- * when all are committed. */
 #include "scheduler/shard/admin/shard_admin.h"
 
 #include "common/base/alloc.h"
 #include "common/mail/routing_key.h"
 #include "common/wire/version.h"
+#include "scheduler/shard/admin/shard_actions.h"
 #include "scheduler/shard/cluster/shard_cluster.h"
 #include "scheduler/shard/limits/shard_blocked.h"
 #include "scheduler/shard/limits/shard_quota.h"
 #include "scheduler/shard/limits/shard_silence.h"
 #include "scheduler/shard/limits/shard_sites.h"
 #include "scheduler/shard/limits/shard_suspend.h"
-#include "scheduler/shard/reports/shard_history.h"
-#include "scheduler/shard/reports/shard_reports.h"
 #include "scheduler/shard/reports/shard_tls_reports.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_notes.h"
-#include "scheduler/shard/shard_timing.h"
 #include "scheduler/shard/shard_writes.h"
-
-enum { OPEN_MAX = 512, BOUNCES_OPEN_MAX = 32 };
-
-struct way {
-    const struct shard *s;
-    bool under;
-};
-
-static bool on_group(void *data, const struct pr_qread_group *g)
-{
-    struct way *w = data;
-    enum sched_where at = sched_where(w->s->sched, g->msg_id, g->group);
-    /* The message has just been issued or given to a deliverer, so its server may have accepted it already. */
-    w->under = g->leased || at == SCHED_ISSUING || at == SCHED_INFLIGHT || at == SCHED_HELD || at == SCHED_COMMITTING;
-    return !w->under;
-}
-
-static bool is_under_way(struct shard *s, uint64_t msg_id)
-{
-    struct way w = {.s = s};
-    return pr_qread_groups(s->stage, msg_id, on_group, &w) != 0 || w.under; /* unreadable: it may be */
-}
-
-struct admin_wait {
-    struct admin_request *request; /* a reference */
-    uint64_t msg_id;
-    enum sm_end end; /* how the message ends, if this ends it */
-    bool more;       /* it has more recipients than fit in one command */
-};
-
-static int propose(struct shard *s, struct admin_request *r, uint64_t msg_id);
-
-static void go_on(struct shard *s, struct admin_request *r)
-{
-    /* The limit for bounces is lower, because each contains a copy of its message. */
-    size_t open_max = r->action == ADMIN_BOUNCE ? BOUNCES_OPEN_MAX : OPEN_MAX;
-    while (r->next < r->n_ids && r->open < open_max) {
-        int rc = propose(s, r, r->ids[r->next++]); /* after an error the message stays unchanged */
-        r->open += rc == 0;
-        r->busy += rc == PR_EAGAIN;
-    }
-    if (r->open == 0)
-        sched_shard_admin_finish(r, 0);
-}
-
-static void applied(struct shard *s, void *data, const struct fsm_effect *f)
-{
-    const struct admin_wait *w = data;
-    struct admin_request *r = w->request;
-    if (f->status == FSM_OK)
-        sched_shard_note_act(s, r, w->msg_id);
-    if (f->status == FSM_OK && w->more && propose(s, r, w->msg_id) == 0)
-        return;
-    r->open--;
-    r->changed += f->status == FSM_OK;
-    r->busy += f->status == FSM_LEASED;
-    if (!r->done)
-        go_on(s, r);
-}
-
-static void caused(struct shard *s, void *data, const struct fsm_effect *f)
-{
-    const struct admin_wait *w = data;
-    sched_shard_note_effect(s, f, w->msg_id, w->end, true);
-}
-
-static void ended(struct shard *s, void *data, int error)
-{
-    const struct admin_wait *w = data;
-    (void)s;
-    if (error != 0)
-        sched_shard_admin_finish(w->request, error);
-    sched_admin_request_unref(w->request);
-}
-
-static const struct waiter_ops ops = {.size = sizeof(struct admin_wait), .applied = applied, .caused = caused, .ended = ended};
-
-static int propose_return(struct shard *s, struct admin_wait *w)
-{
-    struct shard_return x;
-    PR_TRY(sched_shard_return(s, w->msg_id, pr_slice_str(w->request->reason), &x));
-    w->end = x.unreported ? SM_END_DISCARDED : SM_END_BOUNCED;
-    w->more = x.more;
-    PR_TRY(sched_shard_propose(s, &x.command, &ops, w));
-    if (x.command.report.dsn != NULL)
-        pr_metric_inc1(s->o.metrics, SM_DSN, 0);
-    return 0;
-}
-
-static int propose_change(struct shard *s, const struct admin_wait *w)
-{
-    static const enum cmd_type commands[] = {
-        [ADMIN_RETRY] = CMD_RETRY,
-        [ADMIN_HOLD] = CMD_HOLD,
-        [ADMIN_RELEASE] = CMD_UNHOLD,
-        [ADMIN_DELETE] = CMD_DELETE,
-    };
-    enum admin_action action = w->request->action;
-    if (action == ADMIN_DELETE && is_under_way(s, w->msg_id))
-        return PR_EAGAIN;
-    if (action == ADMIN_RELEASE)
-        sched_shard_grant_try(s, w->msg_id);
-    bool files = action == ADMIN_RETRY || action == ADMIN_RELEASE;
-    struct cmd c = {.type = commands[action],
-                    .admin = {.msg_id = w->msg_id, .due_ms = files ? sched_shard_earliest(s, w->msg_id) : sched_shard_now(s).wall.ms}};
-    return sched_shard_propose(s, &c, &ops, w);
-}
-
-static int propose(struct shard *s, struct admin_request *r, uint64_t msg_id)
-{
-    struct admin_wait w = {.request = r, .msg_id = msg_id, .end = SM_END_DELETED};
-    bool replaces = r->action == ADMIN_REDIRECT || r->action == ADMIN_REQUEUE;
-    PR_TRY(replaces ? sched_shard_replace(s, r, msg_id, &ops, &w) : r->action == ADMIN_BOUNCE ? propose_return(s, &w) : propose_change(s, &w));
-    (void)sched_admin_request_ref(r);
-    return 0;
-}
 
 static void on_hashed(void *data, int status, uint64_t applied, uint64_t hash)
 {
@@ -225,13 +104,13 @@ static const struct {
     uint32_t level;                                          /* that all members must have; 0: none */
     bool on_followers;
 } actions[ADMIN_ACTION_NR] = {
-    [ADMIN_RETRY] = {.start = go_on},
-    [ADMIN_HOLD] = {.start = go_on},
-    [ADMIN_RELEASE] = {.start = go_on},
-    [ADMIN_DELETE] = {.start = go_on},
-    [ADMIN_BOUNCE] = {.start = go_on, .level = WIRE_LEVEL_REPLACE},
-    [ADMIN_REDIRECT] = {.start = go_on, .level = WIRE_LEVEL_REPLACE},
-    [ADMIN_REQUEUE] = {.start = go_on, .level = WIRE_LEVEL_REPLACE},
+    [ADMIN_RETRY] = {.start = sched_shard_act},
+    [ADMIN_HOLD] = {.start = sched_shard_act},
+    [ADMIN_RELEASE] = {.start = sched_shard_act},
+    [ADMIN_DELETE] = {.start = sched_shard_act},
+    [ADMIN_BOUNCE] = {.start = sched_shard_act, .level = WIRE_LEVEL_REPLACE},
+    [ADMIN_REDIRECT] = {.start = sched_shard_act, .level = WIRE_LEVEL_REPLACE},
+    [ADMIN_REQUEUE] = {.start = sched_shard_act, .level = WIRE_LEVEL_REPLACE},
     [ADMIN_FLUSH] = {.start = flush},
     [ADMIN_SUSPEND] = {.start = sched_shard_suspend_edit},
     [ADMIN_RESUME] = {.start = sched_shard_suspend_edit},

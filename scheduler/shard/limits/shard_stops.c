@@ -5,6 +5,7 @@
 #include "common/conf/delivery/site.h"
 #include "scheduler/shard/limits/shard_sites.h"
 #include "scheduler/shard/limits/shard_zero.h"
+#include "scheduler/shard/reports/shard_take_back.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_parts.h"
@@ -51,6 +52,7 @@ void sched_shard_stops_follow(struct shard *s)
         sched_shard_sites_rearrange(s);
     x->book = book;
     sched_suspensions_changed(s->sched, sched_shard_now(s));
+    sched_take_back_stopped(s);
 }
 
 static void take_over(struct shard *s)

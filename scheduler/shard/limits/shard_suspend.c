@@ -13,6 +13,7 @@
 #include "scheduler/shard/limits/shard_copies.h"
 #include "scheduler/shard/limits/shard_publish.h"
 #include "scheduler/shard/limits/shard_stops.h"
+#include "scheduler/shard/reports/shard_take_back.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_flows.h"
@@ -76,6 +77,7 @@ static void stop_tenant(struct shard *s, struct pr_slice tenant, uint64_t until_
         sched_resume_tenant(s->sched, now, tenant);
     else
         sched_restrain_tenant(s->sched, now, tenant, end_of(s, until_ms), (struct sched_leeway){l.transactional, l.rate.count, l.rate.per_ms});
+    sched_take_back_stopped(s);
 }
 
 static bool tell_core(void *data, const struct suspension *x)

@@ -43,12 +43,17 @@ static struct pr_slice campaign_of(struct shard *s, const struct pr_fsm_flow *fl
     return name_of(s, pr_mail_turns_of(flow->tenant), e.campaign);
 }
 
+bool sched_shard_campaign_restrains(struct shard *s, uint32_t flow_id, const struct sched_ref *ref)
+{
+    const struct pr_fsm_flow *flow = pr_fsm_flow(s->fsm, flow_id);
+    return flow != NULL && pr_slice_eq_str(pr_mail_campaign_of(flow->tenant), FLOW_MIXED_CAMPAIGNS) &&
+           sched_has_tenant_stops(s->sched) &&
+           sched_campaign_is_restrained(s->sched, campaign_of(s, flow, ref), flow_id);
+}
+
 bool sched_shard_campaign_withholds(struct shard *s, const struct sched_issue *issue)
 {
-    const struct pr_fsm_flow *flow = pr_fsm_flow(s->fsm, issue->row.flow);
-    if (flow == NULL || !pr_slice_eq_str(pr_mail_campaign_of(flow->tenant), FLOW_MIXED_CAMPAIGNS) ||
-        !sched_has_tenant_stops(s->sched) ||
-        !sched_campaign_is_restrained(s->sched, campaign_of(s, flow, &issue->ref), flow->flow_id))
+    if (!sched_shard_campaign_restrains(s, issue->row.flow, &issue->ref))
         return false;
     *SHARD_APPEND(s->campaigns->withheld) = *issue;
     return true;

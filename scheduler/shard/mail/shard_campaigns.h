@@ -10,6 +10,8 @@
 /* The tenant of the flows for a message with so many recipient groups; in s->turn or borrowed. */
 struct pr_slice sched_shard_flow_tenant(struct shard *s, struct pr_slice tenant, struct pr_slice campaign,
                                         size_t groups);
+/* True: the flow is mixed, and the campaign of this job is suspended or slowed. */
+bool sched_shard_campaign_restrains(struct shard *s, uint32_t flow_id, const struct sched_ref *ref);
 /* True: the job must not be sent, and is taken care of. */
 bool sched_shard_campaign_withholds(struct shard *s, const struct sched_issue *issue);
 

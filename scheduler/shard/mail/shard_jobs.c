@@ -12,6 +12,7 @@
 #include "common/conf/delivery/policy.h"
 #include "common/mail/routing_key.h"
 #include "common/wire/version.h"
+#include "scheduler/shard/admin/shard_actions.h"
 #include "scheduler/shard/limits/shard_sites.h"
 #include "scheduler/shard/mail/shard_admission.h"
 #include "scheduler/shard/mail/shard_campaigns.h"
@@ -20,6 +21,7 @@
 #include "scheduler/shard/mail/shard_unread.h"
 #include "scheduler/shard/reports/shard_history.h"
 #include "scheduler/shard/reports/shard_suppress.h"
+#include "scheduler/shard/reports/shard_take_back.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_damage.h"
@@ -84,7 +86,7 @@ void sched_shard_issue(void *data, const struct sched_issue *issue)
     struct shard *s = data;
     struct lane_facts *lane = pr_map_get(&s->lanes, issue->lane);
     pr_assert(lane != NULL);
-    if (!sched_shard_can_issue(s, issue))
+    if (!sched_shard_can_issue(s, issue) || sched_shard_action_withholds(s, &issue->ref))
         return;
     struct cmd c = {.type = CMD_ISSUE,
                     .issue = {.msg_id = issue->ref.msg_id,
@@ -106,6 +108,8 @@ void sched_shard_send_job(void *data, const struct sched_issue *issue)
     uint64_t now = sched_shard_now(s).wall.ms;
     if (sched_shard_campaign_withholds(s, issue) || sched_shard_suppress_withholds(s, issue))
         return;
+    if (sched_shard_action_stops(s, issue->ref.msg_id)) /* it began while the ISSUE was committed */
+        sched_take_back_stopped(s);
     struct sched_issue *job = SHARD_APPEND(s->jobs->list);
     *job = *issue;
     job->pool = issue->pool.len == 0 ? PR_SLICE_LIT("") : pr_arena_dup(&s->jobs->pools, issue->pool);

@@ -53,7 +53,7 @@ static void flush_acks(struct shard *s)
         for (size_t at = 0; at < l->refs.n; at += WIRE_BATCH_MAX) {
             struct wire_msg m = {
                 .type = WIRE_RESULT_ACK,
-                .refs = {s->o.id, s->term, l->refs.items + at, PR_MIN(l->refs.n - at, (size_t)WIRE_BATCH_MAX)}};
+                .refs = {s->o.id, s->term, l->refs.items + at, PR_MIN(l->refs.n - at, (size_t)WIRE_BATCH_MAX), false}};
             sched_bus_post_add(sched_shard_out(s), &l->peer, &m);
         }
         pr_free(l->refs.items);

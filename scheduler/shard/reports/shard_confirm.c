@@ -106,7 +106,7 @@ static bool put_in_force(struct shard *s, const struct wire_in_force *q)
         return false;
     sched_shard_stops_follow(s);
     sched_shard_blocked_follow(s);
-    return true;
+    return !sched_take_back_awaits(s, TAKE_BACK_STOPPED);
 }
 
 static void answer_questions(struct shard *s)
@@ -118,7 +118,7 @@ static void answer_questions(struct shard *s)
         struct question *q = &x->questions.items[i];
         bool of_list = q->row.kind == ROW_CONFIRMED;
         uint64_t waited_ms = pr_mono_since(pr_clock_now().mono, q->asked);
-        bool recalled = !sched_shard_suppress_awaits_jobs(s) || waited_ms >= TAKE_BACK_WAIT_MS;
+        bool recalled = !sched_take_back_awaits(s, TAKE_BACK_LISTED) || waited_ms >= TAKE_BACK_WAIT_MS;
         if (of_list && recalled && q->row.number <= honoured)
             confirm_list(s, q, honoured);
         else if (!of_list && put_in_force(s, &q->row.in_force))

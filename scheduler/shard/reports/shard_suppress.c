@@ -31,7 +31,7 @@ struct shard_suppress {
     bool blind;        /* that list cannot be trusted */
     pr_mono saw;       /* when it last could */
     uint64_t honoured; /* see sched_shard_suppress_honoured */
-    struct take_back *take_back; /* NULL while the lists are empty */
+    bool has_entries;  /* or had some */
     SHARD_ARRAY(struct sched_issue) withheld;
 };
 
@@ -51,6 +51,13 @@ bool sched_shard_suppress_is_shared(struct shard *s)
     return is_shared(s, &node);
 }
 
+/* At first all jobs are checked, because an earlier leader may have failed before it could. */
+static void pass_news(struct shard *s, const struct suppress_news *news, uint64_t *seen)
+{
+    sched_take_back_listed(s, news, seen, !s->suppress->has_entries);
+    s->suppress->has_entries = true;
+}
+
 static void look_at_own(struct shard *s, struct shard_suppress *x)
 {
     const struct suppress_news *news = pr_fsm_suppress_news(s->fsm);
@@ -59,10 +66,8 @@ static void look_at_own(struct shard *s, struct shard_suppress *x)
     x->version = news->version;
     if (pr_suppress_read_counts(s->stage, &x->counts) != 0)
         sched_shard_fatal(s, "the counts of the suppression list cannot be read");
-    if (x->counts.rows > 0 && x->take_back == NULL)
-        x->take_back = sched_take_back_new(s);
-    if (x->take_back != NULL)
-        sched_take_back_listed(x->take_back, news, &x->seen);
+    if (x->counts.rows > 0 || x->has_entries)
+        pass_news(s, news, &x->seen);
 }
 
 static void look_at_node(struct shard *s, struct shard_suppress *x)
@@ -76,10 +81,8 @@ static void look_at_node(struct shard *s, struct shard_suppress *x)
                                                        pr_mono_since(pr_clock_now().mono, s->led_since));
     if (!x->borrows || !changed || node.counts.rows == 0)
         return;
-    if (x->take_back == NULL)
-        x->take_back = sched_take_back_new(s);
     sched_list_news(s->o.replicas, &news);
-    sched_take_back_listed(x->take_back, &news, &x->node_seen);
+    pass_news(s, &news, &x->node_seen);
 }
 
 /* NULL: there is nothing to look for. */
@@ -104,7 +107,6 @@ static void end(struct shard *s)
     struct shard_suppress *x = s->suppress;
     if (x == NULL)
         return;
-    sched_take_back_free(x->take_back);
     pr_free(x->withheld.items);
     pr_free(x);
     s->suppress = NULL;
@@ -125,10 +127,7 @@ uint64_t sched_shard_suppress_honoured(const struct shard *s)
     return !pr_conf_suppression_on(s->config) ? UINT64_MAX : s->suppress == NULL ? 0 : s->suppress->honoured;
 }
 
-bool sched_shard_suppress_awaits_jobs(const struct shard *s)
-{
-    return s->suppress != NULL && s->suppress->take_back != NULL && sched_take_back_awaits(s->suppress->take_back);
-}
+bool sched_shard_suppress_is_readable(const struct shard *s) { return s->suppress != NULL && !s->suppress->blind; }
 
 /* ---- questions ---- */
 
@@ -254,14 +253,12 @@ static void drop_listed(struct shard *s, const struct sched_issue *issue)
     sched_shard_propose_withheld(s, issue, &c);
 }
 
-static void take_back(struct shard *s, struct shard_suppress *x)
+static void note_honoured(struct shard *s, struct shard_suppress *x)
 {
     if (x->blind)
         return;
     x->saw = pr_clock_now().mono;
-    if (x->take_back != NULL)
-        sched_take_back_turn(x->take_back);
-    if (x->take_back == NULL || sched_take_back_searched(x->take_back))
+    if (sched_take_back_searched(s))
         x->honoured = s->o.id == 0 ? pr_fsm_applied(s->fsm) : x->borrows ? x->node.applied : 0;
 }
 
@@ -278,7 +275,7 @@ static void turn(struct shard *s)
     if (!pr_conf_suppression_on(s->config) || memcmp(&rules, &x->rules, sizeof rules) != 0)
         end(s); /* the next turn begins like a new leader */
     else
-        take_back(s, x);
+        note_honoured(s, x);
 }
 
 static void tell_operator(struct shard *s)
@@ -293,10 +290,4 @@ static void tell_operator(struct shard *s)
                    "This node cannot reach a leader of shard 0, which has the suppression list. Mail is checked against the last known list.");
 }
 
-static pr_mono deadline(const struct shard *s)
-{
-    return s->suppress == NULL || s->suppress->take_back == NULL || s->suppress->blind ? PR_MONO_NEVER
-                                                                                       : sched_take_back_deadline(s->suppress->take_back);
-}
-
-const struct shard_part sched_shard_suppress_part = {.fini = end, .step_down = end, .second = tell_operator, .turn = turn, .deadline = deadline};
+const struct shard_part sched_shard_suppress_part = {.fini = end, .step_down = end, .second = tell_operator, .turn = turn};

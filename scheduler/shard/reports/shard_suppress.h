@@ -15,8 +15,8 @@ void sched_shard_suppress_prepare(struct shard *s, struct mail_heard *h);
 bool sched_shard_suppress_is_shared(struct shard *s);
 /* An index of the log of shard 0. This leader sends to nobody who was listed up to there, and has recalled their jobs. */
 uint64_t sched_shard_suppress_honoured(const struct shard *s);
-/* See sched_take_back_awaits. */
-bool sched_shard_suppress_awaits_jobs(const struct shard *s);
+/* The list is on, and can be trusted. */
+bool sched_shard_suppress_is_readable(const struct shard *s);
 
 /* For an action of the core. True: the job must not be sent; its listed recipients end with this turn. */
 bool sched_shard_suppress_withholds(struct shard *s, const struct sched_issue *issue);

@@ -99,7 +99,10 @@ static void on_refs(struct lane *l, const struct wire_msg *m)
             continue;
         }
         struct dlv_job *j = dlv_lane_find(l->core, m->refs.shard, &ref);
-        if (j == NULL || !dlv_lane_cancel(l->core, j) || j->conn == NULL || j->conn->dot)
+        if (j != NULL && m->refs.unless_begun && j->phase != DLV_PHASE_READY)
+            lane_shard_send(l, j->shard, &(struct wire_msg){.type = WIRE_RETURN,
+                                               .return_ = {j->shard, j->term, WIRE_RETURN_BEGUN, &m->refs.items[i], 1}});
+        if (j == NULL || !dlv_lane_cancel(l->core, j) || m->refs.unless_begun || j->conn == NULL || j->conn->dot)
             continue;
         lane_conn_abort(l, pr_container_of(j->conn, struct conn, core));
     }
@@ -211,15 +214,14 @@ static void flush_returns(struct lane *l)
 {
     static const enum wire_return_reason reasons[] = {[DLV_RETURN_NO_SLOT] = WIRE_RETURN_NO_SLOT,
                                                       [DLV_RETURN_DRAINING] = WIRE_RETURN_DRAINING,
-                                                      [DLV_RETURN_STALE_TERM] = WIRE_RETURN_STALE_TERM};
+                                                      [DLV_RETURN_STALE_TERM] = WIRE_RETURN_STALE_TERM,
+                                                      [DLV_RETURN_CANCELLED] = WIRE_RETURN_NO_SLOT};
     struct dlv_job *j;
     while ((j = dlv_lane_next_return(l->core)) != NULL) {
         struct wire_attempt_ref ref = ref_of(j);
-        if (j->reason != DLV_RETURN_CANCELLED) {
-            struct wire_msg m = {.type = WIRE_RETURN, .return_ = {j->shard, j->term, reasons[j->reason], &ref, 1}};
-            trace("job %" PRIx64 " of shard %u goes back", j->ref.attempt_id, j->shard);
-            lane_shard_send(l, j->shard, &m);
-        }
+        struct wire_msg m = {.type = WIRE_RETURN, .return_ = {j->shard, j->term, reasons[j->reason], &ref, 1}};
+        trace("job %" PRIx64 " of shard %u goes back", j->ref.attempt_id, j->shard);
+        lane_shard_send(l, j->shard, &m);
         lane_job_free(l, job_of(j));
     }
 }

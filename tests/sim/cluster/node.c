@@ -61,6 +61,13 @@ static void on_fatal(void *data, const char *text)
     broken("node %u stops: %s", n->index, text);
 }
 
+static bool read_books(void *data, uint32_t home, uint64_t index)
+{
+    const struct node *n = data;
+    node_read_stops(n->w, n->index);
+    return pr_fsm_applied(n->shards[home]->fsm) >= index;
+}
+
 static void start_shard(struct node *n, uint32_t s)
 {
     struct pr_buf text = {0};
@@ -75,6 +82,7 @@ static void start_shard(struct node *n, uint32_t s)
                               .node_id = pr_slice_str(n->proc->name),
                               .dir = dir,
                               .stops = n->stops,
+                              .read_books = read_books,
                               .to_bus = to_bus,
                               .on_fatal = on_fatal,
                               .data = n};
