@@ -19,6 +19,7 @@
 #define OF_STATS LISTING, CLI_TENANT, CLI_PROVIDER, CLI_CAMPAIGN, CLI_SOURCE, CLI_SINCE, CLI_UNTIL
 #define ANY_ARGS 100000
 
+#define RECALLS "Deliverers give back the messages that they have not begun to send.\n"
 #define SELECTOR "Select messages by id, by filters or with --all, as in `msg retry`.\n"
 
 const char *const cli_group_titles[CLI_UNLISTED] = {
@@ -161,11 +162,11 @@ const struct cli_command cli_commands[] = {
     {"msg", "retry", "[ID...]", 0, ANY_ARGS, TAKES(CHANGE), CLI_QUEUE, cli_cmd_msg_retry, "retry messages now (postqueue -i)",
      "Select messages by id, by any combination of --state, --domain, --sender, --recipient, --tenant, --campaign and\n"
      "--older-than, or with --all. --dry-run changes nothing and prints the number of matches and some of their ids.\n"},
-    {"msg", "hold", "[ID...]", 0, ANY_ARGS, TAKES(CHANGE), CLI_QUEUE, cli_cmd_msg_hold, "put messages on hold (postsuper -h)", SELECTOR},
+    {"msg", "hold", "[ID...]", 0, ANY_ARGS, TAKES(CHANGE), CLI_QUEUE, cli_cmd_msg_hold, "put messages on hold (postsuper -h)", RECALLS SELECTOR},
     {"msg", "release", "[ID...]", 0, ANY_ARGS, TAKES(CHANGE), CLI_QUEUE, cli_cmd_msg_release, "release messages from hold (postsuper -H)",
      SELECTOR},
     {"msg", "delete", "[ID...]", 0, ANY_ARGS, TAKES(CHANGE), CLI_QUEUE, cli_cmd_msg_delete,
-     "delete messages without notifying the sender (postsuper -d)", SELECTOR},
+     "delete messages without notifying the sender (postsuper -d)", RECALLS SELECTOR},
     {"msg", "bounce", "[ID...]", 0, ANY_ARGS, TAKES(CHANGE), CLI_QUEUE, cli_cmd_msg_bounce, "bounce messages now",
      "The bounce contains the text of --reason. No bounce is sent to the null sender or if the sender asked for none\n"
      "(NOTIFY=NEVER). Messages in delivery are skipped: try again when the attempt has finished.\n"

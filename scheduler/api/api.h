@@ -165,7 +165,7 @@ struct api_row {
     uint32_t attempts;
 };
 /* PR_ENOTFOUND, PR_ECORRUPT, ... */
-PR_MUST_USE int sched_api_read_row(struct node *n, uint32_t shard, const struct qread_msg *msg, struct pr_arena *arena,
+PR_MUST_USE int sched_api_read_row(struct shard *s, const struct qread_msg *msg, struct pr_arena *arena,
                                    struct api_row *ret);
 
 /* Selects messages, by query parameters or the "filter" object of an action. Empty fields match everything. */
@@ -177,7 +177,14 @@ struct api_filter {
     bool by_state;
     enum api_state state;
     uint64_t older_than_ms;
+    uint64_t at_ms; /* ages and due times count at this time, so that a long action selects no more than at its start */
 };
+/* A message that matches has a routing key, and a group of recipients, for which these are true. */
+bool sched_api_domain_matches(const struct api_filter *f, struct pr_slice key);
+bool sched_api_group_matches(const struct api_filter *f, const struct pr_qread_group *g);
+/* As sched_api_read_row, but reads only as much as it takes to find that the message does not match. */
+bool sched_api_read_match(struct shard *s, const struct api_filter *f, const struct qread_msg *msg,
+                          struct pr_arena *arena, struct api_row *ret);
 /* True if both are the same mailbox, whatever the spelling of the domain; "<>" is the null sender. */
 bool sched_api_same_address(struct pr_slice have, struct pr_slice asked);
 /* The destination of mail for a domain, as in the list of destinations. *scratch is used for domains that an earlier version

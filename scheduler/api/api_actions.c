@@ -1,21 +1,19 @@
 /* POST /api/v1/actions and /api/v1/flush: operators' actions on messages. */
 #include <jansson.h>
 
-#include "common/base/array.h"
+#include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/base/scan.h"
 #include "common/json/tree.h"
 #include "common/mail/address.h"
-#include "common/mail/routing_key.h"
 #include "common/net/problems.h"
-#include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/destinations/backoffs.h"
-#include "scheduler/api/shares.h"
+#include "scheduler/api/queue/action.h"
 #include "scheduler/api/tenant_access.h"
 #include "scheduler/state/readdress.h"
 
-enum { SAMPLE = 5, SCAN_ALL = UINT32_MAX, REDIRECT_MAX = 100, REQUEUE_PIECE = 1000 };
+enum { REDIRECT_MAX = 100 };
 
 static const char *const actions[] = {
     [ADMIN_RETRY] = "retry",
@@ -26,77 +24,6 @@ static const char *const actions[] = {
     [ADMIN_REDIRECT] = "redirect",
     [ADMIN_REQUEUE] = "requeue",
 };
-
-/* The messages of an action: ids by shard. */
-struct selection {
-    uint64_t *ids[WIRE_SHARDS_MAX];
-    size_t n[WIRE_SHARDS_MAX], cap[WIRE_SHARDS_MAX];
-    size_t total;
-    char sample[SAMPLE][WIRE_QUEUE_ID_LEN + 1];
-    bool ends_backoffs;      /* an operator who asks for another try wants it now */
-    struct name_set domains; /* with ends_backoffs: of the recipients that still wait */
-    const struct api_filter *filter; /* NULL: ids were named */
-    struct pr_slice tenant;          /* the caller, if it is one */
-    size_t others; /* recipients that still wait, but do not match the filter */
-    struct pr_config *retries; /* set for a tenant's retry, which leaves these two out of `ids`: */
-    size_t too_soon, due;
-};
-
-static void selection_fini(struct selection *x)
-{
-    for (size_t i = 0; i < WIRE_SHARDS_MAX; i++)
-        pr_free(x->ids[i]);
-    sched_name_set_fini(&x->domains);
-    pr_config_unref(x->retries);
-}
-
-static void note_domain(struct selection *x, const struct mail_group *g)
-{
-    for (size_t i = 0; i < g->n_rcpts; i++)
-        if (g->rcpts[i].status == MAIL_RCPT_PENDING)
-            sched_name_set_add(&x->domains, g->domain);
-}
-
-static void select_row(struct selection *x, const struct api_row *row)
-{
-    uint32_t shard = row->shard;
-    if (x->retries != NULL && row->n_groups == 1 && (row->state == API_READY || row->state == API_INFLIGHT)) {
-        x->due++;
-    } else if (x->retries != NULL && !sched_shares_admit_retry(x->retries, row, pr_clock_now().wall)) {
-        x->too_soon++;
-    } else {
-        PR_ARRAY_GROW(x->ids[shard], x->n[shard], x->cap[shard], 64);
-        x->ids[shard][x->n[shard]++] = row->msg.msg_id;
-    }
-    if (x->total < SAMPLE)
-        pr_wire_queue_id_format(shard, row->msg.msg_id, x->sample[x->total]);
-    x->total++;
-}
-
-/* Counts waiting recipients that do not match the filter. The action concerns them too, which users may not expect. */
-static void count_others(struct selection *x, const struct api_row *row)
-{
-    const struct api_filter *f = x->filter;
-    for (size_t g = 0; f != NULL && f->recipient.len + f->domain.len > 0 && g < row->n_groups; g++)
-        for (size_t i = 0; i < row->groups[g].n_rcpts; i++) {
-            const struct mail_rcpt *r = &row->groups[g].rcpts[i];
-            bool named = (f->recipient.len == 0 || sched_api_same_address(r->address, f->recipient)) &&
-                         (f->domain.len == 0 || pr_mail_domain_eq(pr_mail_key_domain(row->groups[g].domain), f->domain));
-            x->others += r->status == MAIL_RCPT_PENDING && !named;
-        }
-}
-
-static bool on_row(void *data, const struct api_row *row)
-{
-    const struct selection *x = data;
-    if (x->tenant.len > 0 && !pr_slice_eq(row->envelope.tenant, x->tenant))
-        return true;
-    select_row(data, row);
-    count_others(data, row);
-    for (size_t g = 0; x->ends_backoffs && g < row->n_groups; g++)
-        note_domain(data, &row->groups[g]);
-    return true;
-}
 
 static struct pr_slice text_of(json_t *object, const char *key)
 {
@@ -134,7 +61,7 @@ static int read_filter(json_t *object, struct api_filter *f)
 }
 
 /* Selects the listed ids that exist, each once. */
-static int select_listed(struct node *n, json_t *ids, struct selection *x, struct pr_http_response *out)
+static int select_listed(struct node *n, json_t *ids, struct action *x, struct pr_http_response *out)
 {
     size_t i;
     int rc = 0;
@@ -154,8 +81,8 @@ static int select_listed(struct node *n, json_t *ids, struct selection *x, struc
         (void)json_object_set_new(seen, text, json_true());
         struct api_row row;
         int read = sched_api_holds(n, shard) ? pr_qread_message(sched_shard_stage(n->replicas.of[shard]), id, &arena, &msg) : PR_ENOTFOUND;
-        if (read == 0 && (read = sched_api_read_row(n, shard, &msg, &arena, &row)) == 0)
-            (void)on_row(x, &row);
+        if (read == 0 && (read = sched_api_read_row(n->replicas.of[shard], &msg, &arena, &row)) == 0)
+            sched_action_add(x, &row);
         pr_arena_fini(&arena);
         if (read == PR_ECORRUPT || read == PR_EIO) {
             sched_api_error_reply(out, rc = read);
@@ -166,11 +93,10 @@ static int select_listed(struct node *n, json_t *ids, struct selection *x, struc
     return rc;
 }
 
-static int select_messages(struct node *n, json_t *body, struct selection *x, struct pr_http_response *out)
+static int select_messages(struct node *n, json_t *body, struct action *x, struct pr_http_response *out)
 {
     json_t *ids = json_object_get(body, "ids"), *filter = json_object_get(body, "filter");
     struct api_filter f = {.by_state = false};
-    struct api_cursor at = {0};
     int ways = (ids != NULL) + (filter != NULL) + json_is_true(json_object_get(body, "all"));
     if (ways == 1 && json_is_array(ids))
         return select_listed(n, ids, x, out);
@@ -182,122 +108,23 @@ static int select_messages(struct node *n, json_t *body, struct selection *x, st
     }
     if (x->tenant.len > 0)
         f.tenant = x->tenant;
-    x->filter = &f;
-    int rc = sched_api_scan(n, &at, &f, SCAN_ALL, on_row, x);
-    x->filter = NULL;
+    int rc = sched_action_select(x, &f, json_object_get(body, "cursor"));
     if (rc != 0)
-        sched_api_error_reply(out, rc);
+        pr_http_error(out, 400, "bad_cursor", "cursor must be {} at first, and is then updated with each answer's cursor");
     return rc;
 }
 
-/* The action, who requested it, and why: this goes into the history of each message. */
-struct act {
-    enum admin_action action;
-    const char *who, *reason;
-    json_t *to; /* REDIRECT: addresses, already checked */
-};
-struct outcome {
-    size_t changed, busy;
-    struct pr_buf problem; /* the first reason why a message was not changed */
-};
-
-/* Looks up the tables on this thread, which may wait, for all addresses that the shard's thread will need. */
-static struct readdress *readdress_of(struct node *n, uint32_t shard, const uint64_t *ids, size_t count)
+static void write_outcome(struct pr_buf *b, const struct action *x)
 {
-    struct pr_config *config = sched_node_config(n);
-    struct readdress *r = sched_readdress_new(config);
-    pr_config_unref(config);
-    for (size_t i = 0; i < count; i++) {
-        struct pr_arena arena = {0};
-        struct qread_msg msg;
-        struct api_row row;
-        if (pr_qread_message(sched_shard_stage(n->replicas.of[shard]), ids[i], &arena, &msg) == 0 &&
-            sched_api_read_row(n, shard, &msg, &arena, &row) == 0) {
-            sched_readdress_add(r, MAIL_REWRITE_SENDER, row.envelope.sender);
-            for (size_t g = 0; g < row.n_groups; g++)
-                for (size_t k = 0; k < row.groups[g].n_rcpts; k++)
-                    if (row.groups[g].rcpts[k].status == MAIL_RCPT_PENDING)
-                        sched_readdress_add(r, MAIL_REWRITE_RECIPIENT, row.groups[g].rcpts[k].address);
-        }
-        pr_arena_fini(&arena);
-    }
-    return r;
-}
-
-static void set_recipients(struct node *n, struct admin_request *r, json_t *to)
-{
-    size_t i;
-    json_t *address;
-    struct pr_config *config = sched_node_config(n);
-    r->readdress = sched_readdress_new(config);
-    pr_config_unref(config);
-    r->to = pr_arena_alloc(&r->edit_arena, json_array_size(to) * sizeof *r->to);
-    json_array_foreach(to, i, address) {
-        r->to[r->n_to] = pr_arena_dup(&r->edit_arena, pr_slice_str(json_string_value(address)));
-        sched_readdress_add_hosted(r->readdress, r->to[r->n_to]);
-        sched_readdress_add_transport(r->readdress, r->to[r->n_to++]);
-    }
-}
-
-static int act_piece(struct node *n, uint32_t shard, const struct act *a, const uint64_t *ids, size_t count, struct outcome *o)
-{
-    struct admin_request *r = sched_admin_request_new(a->action);
-    r->by = pr_strdup(a->who);
-    r->reason = pr_strdup(a->reason);
-    r->ids = pr_memdup(ids, count * sizeof *ids);
-    r->n_ids = count;
-    if (a->action == ADMIN_REDIRECT)
-        set_recipients(n, r, a->to);
-    if (a->action == ADMIN_REQUEUE)
-        r->readdress = readdress_of(n, shard, ids, count);
-    int rc = sched_admin_request_run(n->replicas.of[shard], r, API_TIMEOUT_MS + count / 100);
-    if (rc == 0) {
-        o->changed += r->changed;
-        o->busy += r->busy;
-        if (r->readdress != NULL && o->problem.len == 0)
-            pr_buf_add(&o->problem, sched_readdress_problem(r->readdress));
-    }
-    sched_admin_request_unref(r);
-    return rc;
-}
-
-static int api_actions_act(struct node *n, const struct act *a, const struct selection *x, struct outcome *o)
-{
-    for (uint32_t s = 0; s < n->replicas.end; s++) {
-        size_t piece = a->action == ADMIN_REQUEUE ? REQUEUE_PIECE : x->n[s];
-        for (size_t at = 0; at < x->n[s]; at += piece) {
-            int rc = act_piece(n, s, a, x->ids[s] + at, PR_MIN(piece, x->n[s] - at), o);
-            /* The shard has a new leader meanwhile: its messages count as matched, not as changed. */
-            if (rc != 0 && (rc != PR_ENOTLEADER || n->join == NULL))
-                return rc;
-        }
-    }
-    return 0;
-}
-
-static void write_outcome(struct pr_buf *b, const struct selection *x, const struct outcome *o)
-{
-    pr_json(b, J_OPEN_OBJECT(NULL), J_UINT("matched", x->total), J_UINT("changed", o->changed), J_UINT("busy", o->busy),
+    pr_json(b, J_OPEN_OBJECT(NULL), J_UINT("matched", x->matched), J_UINT("changed", x->changed), J_UINT("busy", x->busy),
             J_UINT("others", x->others), J_IF(x->too_soon > 0, J_UINT("too_soon", x->too_soon)),
-            J_SLICE_IF("problem", pr_buf_slice(&o->problem)), J_OPEN_ARRAY("sample"));
-    for (size_t i = 0; i < PR_MIN(x->total, (size_t)SAMPLE); i++)
+            J_SLICE_IF("problem", pr_buf_slice(&x->problem)), J_OPEN_ARRAY("sample"));
+    for (size_t i = 0; i < x->n_sample; i++)
         pr_json(b, J_STR(NULL, x->sample[i]));
-    pr_json(b, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
-}
-
-/* A deliverer's back-off would defer the messages again, so it ends first. The gates open last, or messages would leave
- * before the action reaches them. */
-static int act_and_end_backoffs(struct node *n, const struct pr_http_request *req, const struct act *a,
-                                const struct selection *x, struct outcome *o)
-{
-    struct name_set destinations = {0};
-    sched_backoffs_add_domains(n, &x->domains, &destinations);
-    sched_backoffs_end_at_deliverers(n, req, &destinations);
-    int rc = api_actions_act(n, a, x, o);
-    if (rc == 0)
-        sched_backoffs_end(n, req, &destinations);
-    sched_name_set_fini(&destinations);
-    return rc;
+    pr_json(b, J_CLOSE_ARRAY);
+    if (x->in_steps)
+        sched_action_write_cursor(x, b);
+    pr_json(b, J_CLOSE_OBJECT, J_END_LINE);
 }
 
 /* Writes " of domain held.example, state held", because a few sample ids do not show what else was selected. */
@@ -317,8 +144,8 @@ static void say_selection(const json_t *body, struct pr_buf *out)
     }
 }
 
-static void audit_action(struct node *n, const struct pr_http_request *req, json_t *body, const struct selection *x,
-                         size_t changed, unsigned status)
+static void audit_action(struct node *n, const struct pr_http_request *req, json_t *body, const struct action *x,
+                         unsigned status)
 {
     struct pr_buf act = {0}, target = {0};
     size_t i;
@@ -326,10 +153,10 @@ static void audit_action(struct node *n, const struct pr_http_request *req, json
     pr_buf_printf(&act, "message %s", pr_tree_text(body, "action"));
     json_array_foreach(json_object_get(body, "to"), i, address)
         pr_buf_printf(&act, "%s%s", i == 0 ? " to " : ",", json_string_value(address));
-    pr_buf_printf(&target, "%zu of %zu", changed, x->total);
+    pr_buf_printf(&target, "%zu of %zu", x->changed, x->matched);
     say_selection(body, &target);
     pr_buf_char(&target, ':');
-    for (i = 0; i < PR_MIN(x->total, (size_t)SAMPLE); i++)
+    for (i = 0; i < x->n_sample; i++)
         pr_buf_printf(&target, " %s", x->sample[i]);
     sched_api_audit(n, req, pr_buf_cstr(&act), pr_buf_slice(&target), text_of(body, "reason"), status);
     pr_buf_fini(&act);
@@ -339,33 +166,25 @@ static void audit_action(struct node *n, const struct pr_http_request *req, json
 static void run_action(struct node *n, const struct pr_http_request *req, json_t *body, enum admin_action action,
                        struct pr_http_response *out)
 {
-    struct selection x = {.tenant = sched_api_tenant(req)};
-    struct outcome o = {.changed = 0};
-    if (x.tenant.len > 0 && action == ADMIN_RETRY)
-        x.retries = sched_node_config(n);
-    x.ends_backoffs = x.tenant.len == 0 && (action == ADMIN_RETRY || action == ADMIN_REQUEUE);
-    int rc = select_messages(n, body, &x, out);
-    if (rc == 0 && !json_is_true(json_object_get(body, "dry_run"))) {
-        struct sched_api_caller caller;
-        sched_api_caller(n, req, &caller);
-        const struct act a = {action, pr_buf_cstr(&caller.who), pr_tree_text(body, "reason"),
-                              json_object_get(body, "to")};
-        o.changed = x.due;
-        rc = act_and_end_backoffs(n, req, &a, &x, &o);
-        sched_shares_charge_commits(req, x.total - x.due - x.too_soon);
-        if (x.too_soon > 0)
-            pr_problem_over_share(n->log, x.tenant, "retries");
-        sched_api_caller_fini(&caller);
-        if (rc != 0)
+    struct sched_api_caller caller;
+    sched_api_caller(n, req, &caller);
+    struct action x = {.node = n, .req = req, .action = action, .tenant = sched_api_tenant(req), .who = pr_buf_cstr(&caller.who),
+                       .reason = pr_tree_text(body, "reason"), .to = json_object_get(body, "to"), .dry_run = pr_tree_flag(body, "dry_run")};
+    sched_action_init(&x);
+    if (select_messages(n, body, &x, out) == 0) {
+        int rc = sched_action_run(&x);
+        if (rc == 0)
+            write_outcome(&out->body, &x);
+        else
             sched_api_error_reply(out, rc);
+        if (!x.dry_run && x.too_soon > 0)
+            pr_problem_over_share(n->log, x.tenant, "retries");
         /* Clients ask all nodes, and most of them have no matching message, so do not log those. */
-        if (x.total > 0)
-            audit_action(n, req, body, &x, o.changed, rc == 0 ? 200 : out->status);
+        if (x.changed > 0 || (!x.dry_run && x.matched > 0))
+            audit_action(n, req, body, &x, rc == 0 ? 200 : out->status);
     }
-    if (rc == 0)
-        write_outcome(&out->body, &x, &o);
-    pr_buf_fini(&o.problem);
-    selection_fini(&x);
+    sched_action_fini(&x);
+    sched_api_caller_fini(&caller);
 }
 
 /* "to" is required for a redirect, and not allowed otherwise. */
@@ -476,7 +295,7 @@ static bool refuse_tenant(const struct pr_http_request *req, json_t *body, enum 
 
 void sched_api_actions(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
-    json_t *body = sched_api_read_json(req, "action ids filter all to dry_run reason", out);
+    json_t *body = sched_api_read_json(req, "action ids filter all to dry_run reason cursor", out);
     if (body == NULL)
         return;
     enum admin_action action = (enum admin_action)pr_name_index(text_of(body, "action"), actions, PR_ARRAY_LEN(actions));

@@ -3,6 +3,7 @@
 #include "common/base/json.h"
 #include "common/mail/sender_data.h"
 #include "common/mail/routing_key.h"
+#include "common/sys/clock.h"
 #include "scheduler/api/customers/life.h"
 #include "scheduler/state/stop_book.h"
 #include "scheduler/shard/shard_quarantine.h"
@@ -151,6 +152,7 @@ static int read_query(const struct pr_http_request *req, struct api_filter *f, s
         .tenant = sched_tenant_asked(req),
         .campaign = pr_slice_str(pr_http_query(req, "campaign")),
         .by_state = state != NULL,
+        .at_ms = pr_clock_now().wall.ms,
     };
     if (number(pr_http_query(req, "limit"), LIMIT_DEFAULT, LIMIT_MAX, ret_limit) != 0 || *ret_limit == 0 ||
         number(pr_http_query(req, "older_than_s"), 0, UINT32_MAX, &older_s) != 0 ||
@@ -274,7 +276,7 @@ void sched_api_message(void *data, const struct pr_http_request *req, struct pr_
         return;
     int rc = pr_qread_message(sched_shard_stage(n->replicas.of[shard]), id, &arena, &msg);
     if (rc == 0)
-        rc = sched_api_read_row(n, shard, &msg, &arena, &row);
+        rc = sched_api_read_row(n->replicas.of[shard], &msg, &arena, &row);
     if (rc == 0) {
         write_row(&out->body, n, &row);
         if (sched_api_tenant(req).len == 0) /* the replies there may be about others' mail */

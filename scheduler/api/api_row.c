@@ -5,9 +5,7 @@
 #include "common/mail/site.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
-#include "scheduler/storage/queue/tenant_mail.h"
-
-enum { PAGE = 256 };
+#include "scheduler/shard/shard_internal.h"
 
 const char *const sched_api_state_names[API_STATE_NR] = {"ready", "scheduled", "inflight", "held"};
 
@@ -68,29 +66,38 @@ static bool on_group(void *data, const struct pr_qread_group *found)
     return true;
 }
 
-int sched_api_read_row(struct node *n, uint32_t shard, const struct qread_msg *msg, struct pr_arena *arena,
-                       struct api_row *ret)
+static int read_envelope(struct shard *s, const struct qread_msg *msg, struct pr_arena *arena, struct api_row *ret)
 {
-    struct groups x = {.row = ret, .arena = arena};
-    *ret = (struct api_row){.shard = shard, .msg = *msg, .due_ms = UINT64_MAX};
+    uint64_t ahead = (uint64_t)sched_shard_ahead_ms(s);
+    *ret = (struct api_row){.shard = s->o.id, .msg = *msg, .arrival_ms = msg->received_ms, .due_ms = UINT64_MAX};
     ret->msg.envelope = pr_arena_dup(arena, msg->envelope);
-    int rc = pr_wire_envelope_decode(ret->msg.envelope, arena, &ret->envelope);
-    if (rc == 0)
-        rc = pr_qread_groups(sched_shard_stage(n->replicas.of[shard]), msg->msg_id, on_group, &x);
-    if (rc == 0)
-        rc = x.rc;
-    uint64_t ahead = (uint64_t)sched_shard_ahead_ms(n->replicas.of[shard]);
     ret->msg.received_ms += ahead;
-    ret->arrival_ms = msg->received_ms;
-    ret->msg.expiry_ms = sched_shard_expiry_ms(n->replicas.of[shard], msg->received_ms, msg->expiry_ms) + ahead;
-    if (ret->due_ms != UINT64_MAX)
-        ret->due_ms += ahead;
-    ret->leased = x.leased;
-    ret->state = msg->held                                       ? API_HELD
-                 : x.leased                                      ? API_INFLIGHT
-                 : ret->due_ms <= pr_clock_now().wall.ms         ? API_READY
-                                                                 : API_SCHEDULED;
-    return rc;
+    ret->msg.expiry_ms = sched_shard_expiry_ms(s, msg->received_ms, msg->expiry_ms) + ahead;
+    return pr_wire_envelope_decode(ret->msg.envelope, arena, &ret->envelope);
+}
+
+/* A look-up costs a fraction of a scan. */
+static int read_groups(struct shard *s, uint64_t now_ms, struct pr_arena *arena, struct api_row *row)
+{
+    struct groups x = {.row = row, .arena = arena};
+    struct pr_qread_group only;
+    if (row->msg.n_groups == 1) {
+        PR_TRY(pr_qread_group(s->stage, row->msg.msg_id, 0, arena, &only));
+        (void)on_group(&x, &only);
+    } else {
+        PR_TRY(pr_qread_groups(s->stage, row->msg.msg_id, on_group, &x));
+    }
+    if (row->due_ms != UINT64_MAX)
+        row->due_ms += (uint64_t)sched_shard_ahead_ms(s);
+    row->leased = x.leased;
+    row->state = row->msg.held ? API_HELD : x.leased ? API_INFLIGHT : row->due_ms <= now_ms ? API_READY : API_SCHEDULED;
+    return x.rc;
+}
+
+int sched_api_read_row(struct shard *s, const struct qread_msg *msg, struct pr_arena *arena, struct api_row *ret)
+{
+    PR_TRY(read_envelope(s, msg, arena, ret));
+    return read_groups(s, pr_clock_now().wall.ms, arena, ret);
 }
 
 bool sched_api_same_address(struct pr_slice have, struct pr_slice asked)
@@ -102,23 +109,6 @@ bool sched_api_same_address(struct pr_slice have, struct pr_slice asked)
         return pr_slice_ieq(have, asked) || (have.len == 0 && pr_slice_eq_str(asked, "<>"));
     return pr_slice_ieq(pr_slice_head(have, a), pr_slice_head(asked, b)) &&
            pr_mail_domain_eq(pr_slice_from(have, a + 1), pr_slice_from(asked, b + 1));
-}
-
-static bool any_recipient(const struct api_row *row, struct pr_slice address)
-{
-    for (size_t g = 0; g < row->n_groups; g++)
-        for (size_t i = 0; i < row->groups[g].n_rcpts; i++)
-            if (sched_api_same_address(row->groups[g].rcpts[i].address, address))
-                return true;
-    return false;
-}
-
-static bool any_domain(const struct api_row *row, struct pr_slice domain)
-{
-    for (size_t g = 0; g < row->n_groups; g++)
-        if (pr_mail_domain_eq(pr_mail_key_domain(row->groups[g].domain), domain))
-            return true;
-    return false;
 }
 
 struct pr_slice sched_api_destination_of(const struct pr_config *config, struct pr_slice domain, struct pr_buf *scratch)
@@ -146,98 +136,61 @@ struct pr_slice sched_api_destination_plain(const struct pr_config *config, stru
     return pr_buf_slice(scratch);
 }
 
-static bool any_destination(const struct api_filter *f, const struct api_row *row)
+static bool has_recipient(const struct mail_group *g, struct pr_slice address)
 {
+    for (size_t i = 0; i < g->n_rcpts; i++)
+        if (sched_api_same_address(g->rcpts[i].address, address))
+            return true;
+    return false;
+}
+
+static bool has_destination(const struct api_filter *f, struct pr_slice key)
+{
+    if (f->destination.len == 0)
+        return true;
     struct pr_buf scratch = {0};
-    bool found = false;
-    for (size_t g = 0; g < row->n_groups && !found; g++)
-        found = pr_slice_ieq(sched_site_names_of(f->sites, sched_api_destination_of(f->config, row->groups[g].domain, &scratch)), f->destination);
+    bool found = pr_slice_ieq(sched_site_names_of(f->sites, sched_api_destination_of(f->config, key, &scratch)), f->destination);
     pr_buf_fini(&scratch);
     return found;
 }
 
-static bool sched_api_filter_matches(const struct api_filter *f, const struct api_row *row, uint64_t now_ms)
+bool sched_api_domain_matches(const struct api_filter *f, struct pr_slice key)
 {
-    return (!f->by_state || f->state == row->state) &&
-           (f->older_than_ms == 0 || row->msg.received_ms + f->older_than_ms <= now_ms) &&
+    return f->domain.len > 0 ? pr_mail_domain_eq(pr_mail_key_domain(key), f->domain) : has_destination(f, key);
+}
+
+bool sched_api_group_matches(const struct api_filter *f, const struct pr_qread_group *g)
+{
+    if (f->recipient.len == 0)
+        return sched_api_domain_matches(f, g->domain);
+    struct pr_arena arena = {0};
+    struct mail_group decoded;
+    bool found = pr_qread_group_decode(g, &arena, &decoded) == 0 && has_recipient(&decoded, f->recipient);
+    pr_arena_fini(&arena);
+    return found;
+}
+
+static bool envelope_matches(const struct api_filter *f, const struct api_row *row)
+{
+    return (f->older_than_ms == 0 || row->msg.received_ms + f->older_than_ms <= f->at_ms) &&
            (f->tenant.len == 0 || pr_slice_eq(row->envelope.tenant, f->tenant)) &&
            (f->campaign.len == 0 || pr_slice_eq(row->envelope.campaign, f->campaign)) &&
-           (f->sender.len == 0 || sched_api_same_address(row->envelope.sender, f->sender)) &&
-           (f->domain.len == 0 || any_domain(row, f->domain)) && (f->destination.len == 0 || any_destination(f, row)) &&
-           (f->recipient.len == 0 || any_recipient(row, f->recipient));
+           (f->sender.len == 0 || sched_api_same_address(row->envelope.sender, f->sender));
 }
 
-struct ids {
-    struct qread_msg msgs[PAGE];
-    size_t n;
-    struct pr_arena arena;
-};
-
-static bool on_msg(void *data, const struct qread_msg *m)
+bool sched_api_read_match(struct shard *s, const struct api_filter *f, const struct qread_msg *msg,
+                          struct pr_arena *arena, struct api_row *ret)
 {
-    struct ids *page = data;
-    struct qread_msg *c = &page->msgs[page->n++];
-    *c = *m;
-    c->tenant = pr_arena_dup(&page->arena, m->tenant);
-    c->pool = pr_arena_dup(&page->arena, m->pool);
-    c->envelope = pr_arena_dup(&page->arena, m->envelope);
-    return page->n < PAGE;
-}
-
-static void next_shard(const struct node *n, struct api_cursor *at)
-{
-    at->shard++;
-    at->msg_id = 0;
-    at->end = at->shard >= n->replicas.end;
-}
-
-/* Reads one page of one shard. */
-static int scan_page(struct node *n, struct api_cursor *at, const struct api_filter *f, struct ids *page, uint32_t *looked,
-                     api_row_fn fn, void *data, bool *ret_go_on)
-{
-    bool more = false;
-    uint64_t next = at->msg_id, now = pr_clock_now().wall.ms;
-    struct stage *stage = sched_shard_stage(n->replicas.of[at->shard]);
-    int rc = f->tenant.len > 0 ? pr_qread_tenant_messages(stage, f->tenant, &next, PAGE, on_msg, page, &more)
-                               : pr_qread_messages(stage, &next, PAGE, on_msg, page, &more);
-    for (size_t i = 0; i < page->n && rc == 0 && *ret_go_on; i++) {
-        struct api_row row;
-        at->msg_id = page->msgs[i].msg_id;
-        (*looked)++;
-        if (sched_api_read_row(n, at->shard, &page->msgs[i], &page->arena, &row) != 0)
-            continue; /* the message has left the queue meanwhile */
-        if (sched_api_filter_matches(f, &row, now))
-            *ret_go_on = fn(data, &row);
+    bool domain = false, destination = false, recipient = f->recipient.len == 0;
+    if ((f->by_state && msg->held != (f->state == API_HELD)) || read_envelope(s, msg, arena, ret) != 0 ||
+        !envelope_matches(f, ret) || read_groups(s, f->at_ms, arena, ret) != 0)
+        return false;
+    for (size_t g = 0; g < ret->n_groups; g++) {
+        domain = domain || sched_api_domain_matches(f, ret->groups[g].domain);
+        destination = destination || has_destination(f, ret->groups[g].domain);
+        recipient = recipient || has_recipient(&ret->groups[g], f->recipient);
     }
-    if (rc == 0 && *ret_go_on && more) { /* the page may have passed over other tenants' messages */
-        at->msg_id = next;
-        *looked += (uint32_t)(PAGE - page->n);
-    }
-    if (rc == 0 && *ret_go_on && !more) {
-        next_shard(n, at);
-    }
-    return rc;
-}
-
-int sched_api_scan(struct node *n, struct api_cursor *at, const struct api_filter *f, uint32_t scan_max, api_row_fn fn,
-                   void *data)
-{
-    struct ids *page = pr_new(struct ids);
-    uint32_t looked = 0;
-    bool go_on = true;
-    int rc = 0;
-    at->end = at->end || at->shard >= n->replicas.end; /* a node that waits for its place in the cluster has none */
-    while (rc == 0 && go_on && !at->end && looked < scan_max) {
-        if (!sched_api_holds(n, at->shard)) {
-            next_shard(n, at);
-            continue;
-        }
-        page->n = 0;
-        rc = scan_page(n, at, f, page, &looked, fn, data, &go_on);
-        pr_arena_fini(&page->arena);
-    }
-    pr_free(page);
-    return rc;
+    return domain && destination && recipient && (!f->by_state || f->state == ret->state);
 }
 
 void sched_api_error_reply(struct pr_http_response *out, int rc)

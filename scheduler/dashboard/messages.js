@@ -1,5 +1,6 @@
 /* Messages: found, shown with all that has happened to them, acted on; events as they come. */
 import { $, ago, attempt, bytes, call, clock, facts, h, moment, open, plural, replaceTable, span, state, table } from './base.js';
+import { bulkForm } from './bulk.js';
 
 const whom = e => e.recipient_count > 1 ? `${e.recipients[0] || 'a recipient'} and ${e.recipient_count - 1} more` : e.recipients && e.recipients[0] || plural(e.recipient_count || 0, 'recipient');
 const remote = e => e.remote ? ` (${e.remote})` : '';
@@ -162,7 +163,7 @@ async function search(params, before) {
     h('td', { class: 'full' }, `${m.sender || '<>'} → ${m.recipients[0] ? m.recipients[0].address : ''}${m.recipients.length > 1 ? ` and ${m.recipients.length - 1} more` : ''}`, h('p', { class: 'why' }, m.recipients[0] ? m.recipients[0].diagnostic : '')),
     h('td', { 'data-head': 'State' }, h('span', { class: `tag ${{ held: 'in', scheduled: 'late', inflight: 'ok' }[m.state] || ''}` }, m.state)),
     h('td', { class: 'n', 'data-head': 'Attempts' }, m.attempts), h('td', { class: 'n short', 'data-head': 'Age' }, span(Date.now() - m.arrival_ms))))),
-  page.next ? h('p', { class: 'why' }, 'There are more messages. Narrow the search to see others.') : '', left.length ? goneTable(left) : null, searched));
+  page.next ? h('p', { class: 'why' }, 'There are more messages. Narrow the search to see others.') : '', bulkForm(params), left.length ? goneTable(left) : null, searched));
 }
 
 let shown = null;

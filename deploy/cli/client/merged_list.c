@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "deploy/cli/client/action.h"
 #include "deploy/cli/client/pace.h"
 
 uint32_t cli_top(const struct cli *c, uint32_t usual)
@@ -102,7 +103,7 @@ int cli_post(const struct cli *c, const char *path, json_t *body, int (*report)(
     int code = body == NULL ? cli_fail(CLI_USAGE, "the name is not valid UTF-8") : cli_api_init(&a, c);
     cli_api_add_wishes(c, body);
     if (code == CLI_OK)
-        code = cli_api_one(&a, "POST", path, body, &answer);
+        code = strcmp(path, CLI_ACTIONS) == 0 ? cli_act(&a, body, &answer) : cli_api_one(&a, "POST", path, body, &answer);
     if (code == CLI_OK)
         code = cli_api_end(&a, report(c, &a, answer));
     json_decref(body);

@@ -5,6 +5,7 @@
 #include "common/mail/address.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/duration.h"
+#include "deploy/cli/client/action.h"
 #include "deploy/cli/client/api.h"
 #include "deploy/cli/client/request.h"
 #include "deploy/cli/client/message_filter.h"
@@ -198,7 +199,7 @@ static int cmd_msg_act(struct api *a, json_t *body, bool dry_run, json_t **ret)
 {
     (void)json_object_set_new(body, "dry_run", json_boolean(dry_run));
     a->missing = 0;
-    return cli_api_one(a, "POST", "/api/v2/actions", body, ret);
+    return cli_act(a, body, ret);
 }
 
 /* An action concerns whole messages, even if the filter matches only one of their recipients. */

@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/wire/messages.h"
 #include "deploy/cli/base/maildrop.h"
+#include "deploy/cli/client/action.h"
 #include "deploy/cli/client/request.h"
 #include "deploy/cli/sendmail/sendmail.h"
 
@@ -36,7 +37,7 @@ struct job {
 static void call(struct job *j, const struct action *a, const char *key, json_t *value)
 {
     json_t *body = json_pack("{s:s, s:b, s:o}", "action", a->name, "dry_run", 0, key, value), *answer = NULL;
-    int code = cli_api_one(&j->api, "POST", "/api/v2/actions", body, &answer);
+    int code = cli_act(&j->api, body, &answer);
     if (code != CLI_OK && code != CLI_NOTHING)
         j->code = code == CLI_AUTH ? EX_NOPERM : code == CLI_USAGE ? EX_DATAERR : EX_UNAVAILABLE;
     j->changed += cli_api_num(answer, "changed");

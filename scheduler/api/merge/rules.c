@@ -19,8 +19,15 @@ const struct merge sched_merge_audit = {.rows = "audit", .order = "-at_ms"};
 
 static void cut_sample(json_t *whole) { pr_tree_cut(json_object_get(whole, "sample"), 5); }
 
-const struct merge sched_merge_actions = {
-    .sum = "matched changed busy others too_soon", .rows = "sample", .finish = cut_sample};
+static void join_cursors(json_t *into, const json_t *part)
+{
+    (void)json_object_update(json_object_get(into, "cursor"), json_object_get(part, "cursor"));
+}
+
+const struct merge sched_merge_actions = {.sum = "matched changed busy others too_soon remaining",
+                                          .more = join_cursors,
+                                          .rows = "sample",
+                                          .finish = cut_sample};
 
 /* Only nodes with mail for a domain know whose limits it shares; the others guess. */
 static void prefer_known_limits(json_t *into, const json_t *part)

@@ -45,6 +45,7 @@ struct api_operation {
     bool content;                   /* it shows the content of messages */
     bool early;                     /* it can be answered before the queue is open */
     bool lax;                       /* version 1 ignores unknown parameters */
+    bool steps;                     /* a change that goes to all nodes at once if its body has a cursor */
     bool complete;                  /* the answer of version 1 is not limited to the node's shards */
     bool one_node;                  /* in version 1, and with ?node=, its scope is API_NODE */
     const struct api_param *params; /* ended by one without a name; may be NULL */

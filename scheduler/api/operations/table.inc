@@ -61,7 +61,7 @@ OP("searchHistory", "GET", "history", sched_api_history, VIEWER, SHARDS, "Find r
    .tenants = true, .merge = &sched_merge_history, .walk = sched_walk_history, .gives = "History",
    PARAMS(OF_MAIL, TEXT("message_id", "Message-ID header field"), ROWS("limit", 1000, 50), TEXT("all", "Any value: up to 100,000 results")))
 OP("actOnMessages", "POST", "actions", sched_api_actions, OPERATOR, SHARDS, "Retry, hold, release, delete, bounce, redirect or requeue messages",
-   .tenants = true, .lax = true, .merge = &sched_merge_actions, .takes = "Action", .gives = "Outcome")
+   .tenants = true, .lax = true, .steps = true, .merge = &sched_merge_actions, .takes = "Action", .gives = "Outcome")
 OP("flushQueue", "POST", "flush", sched_api_flush, OPERATOR, SHARDS, "Retry deferred mail now",
    .lax = true, .merge = &sched_merge_counts, .takes = "Flush", .gives = "Flushed")
 OP("getShape", "GET", "shape", sched_api_shape, VIEWER, SHARDS, "Count messages by destination and age",

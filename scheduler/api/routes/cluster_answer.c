@@ -105,6 +105,9 @@ static struct survey *prepare(struct asking *a)
     struct pr_slice target = a->target.len > 0 ? a->target : pr_http_target(a->req);
     sched_survey_init(s, sched_operation_of(a->route), target, members + listed + 1);
     s->ask = ask;
+    json_t *body = s->op->steps ? pr_tree_parse(pr_http_body(a->req)) : NULL;
+    s->urgent = json_is_object(json_object_get(body, "cursor"));
+    json_decref(body);
     s->end = n->replicas.end;
     s->covered = sched_api_retired(n);
     for (uint32_t i = 0; i < s->end; i++)

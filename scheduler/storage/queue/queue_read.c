@@ -351,9 +351,12 @@ static int on_group(void *ctx, const struct qread_row *row, struct pr_arena *are
     PR_TRY(pr_key_group_parse(row->key, &msg_id, &group));
     struct key k = pr_key_lease(msg_id, group);
     struct pr_slice lease;
-    pr_stage_lock(c->stage);
-    int leased = pr_stage_peek(c->stage, KV_LEASE, key_slice(&k), &lease);
-    pr_stage_unlock(c->stage);
+    int leased = PR_ENOTFOUND;
+    if (c->stage != NULL) {
+        pr_stage_lock(c->stage);
+        leased = pr_stage_peek(c->stage, KV_LEASE, key_slice(&k), &lease);
+        pr_stage_unlock(c->stage);
+    }
     if (leased != 0 && leased != PR_ENOTFOUND)
         return leased;
     int err = to_group(msg_id, group, leased == 0, row->value, arena, &g);
@@ -369,6 +372,14 @@ int pr_qread_groups(struct stage *s, uint64_t msg_id, qread_group_fn on_row, voi
     bool more;
     return scan(s, KV_RCPT, &from, msg_id == UINT64_MAX ? PR_SLICE_LIT("") : key_slice(&upper), CMD_GROUPS_MAX,
                 on_group, &ctx, &more);
+}
+
+int pr_qread_groups_after(struct stage *s, uint64_t msg_id, qread_group_fn on_row, void *data)
+{
+    struct groups_ctx ctx = {.fn = on_row, .data = data};
+    struct key from = pr_key_rcpt(msg_id + 1, 0);
+    bool more;
+    return msg_id == UINT64_MAX ? 0 : scan(s, KV_RCPT, &from, PR_SLICE_LIT(""), UINT32_MAX, on_group, &ctx, &more);
 }
 
 /* -------------------------------------------------------------------------------------------------------- schedule */

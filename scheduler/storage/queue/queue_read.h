@@ -121,6 +121,8 @@ PR_MUST_USE int pr_qread_messages(struct stage *s, uint64_t *cursor, uint32_t ma
 /* All groups of a message that still have a record. */
 typedef bool (*qread_group_fn)(void *data, const struct pr_qread_group *g);
 PR_MUST_USE int pr_qread_groups(struct stage *s, uint64_t msg_id, qread_group_fn on_row, void *data);
+/* Those of all messages with a higher id, until on_row returns false. It leaves `leased` false. */
+PR_MUST_USE int pr_qread_groups_after(struct stage *s, uint64_t msg_id, qread_group_fn on_row, void *data);
 
 /* Rows of one flow in due order, including leased ones (a row stays until its result). To refill a list, keep the
  * cursor; set it to {0} or to a lower position if a row is filed below it. */

@@ -196,6 +196,17 @@ def test_find_a_message(overview, busy):
     overview.wait("document.querySelectorAll('#found tbody tr').length === 4")
 
 
+def test_act_on_all_that_were_found(overview, shared):
+    for _ in range(2):
+        shared.submit("all@partner.example")
+    overview.js("location.hash = '#/messages?recipient=all@partner.example'")
+    overview.wait("document.querySelector('#bulk')")
+    overview.js("window.confirm = () => true; document.querySelector('#bulk input').value = 'typo'")
+    overview.js("document.querySelector('#bulk [value=delete]').click()")
+    overview.wait("document.querySelector('#bulk .said').textContent === '2 messages deleted.'")
+    assert not shared.messages(recipient="all@partner.example") and len(shared.messages(domain="partner.example")) == 4
+
+
 @pytest.mark.parametrize("width,dark", [(320, False), (390, False), (390, True), (1280, True)])
 def test_every_page_fits(overview, width, dark):
     overview.size(width, 844, dark)
