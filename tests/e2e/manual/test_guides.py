@@ -62,8 +62,8 @@ def first(tmp_path_factory):
     with contextlib.closing(netns.Network([])):
         for network in ("192.0.2.1/24", "10.0.0.1/24", "192.0.2.11", "192.0.2.12", "192.0.2.13"):
             netns.ip("address", "add", network, "dev", "lo")
-        argv = [program("postrider"), "init", etc / "postrider.yaml", "--hostname=mail.example.com", "--selector=2026-11"]
-        yield etc, json.loads(subprocess.check_output([*argv, "--yes", "-o", "json"]))["records"]
+        argv = [program("postrider"), "init", etc / "postrider.yaml", "--hostname=mail.example.com"]
+        yield etc, json.loads(subprocess.check_output([*argv, "--selector=2026-11", "--yes", "-o", "json"]))["records"]
 
 
 def make_file(path, etc):
