@@ -30,6 +30,7 @@ struct pr_conf_customers {
     char *master_key_file; /* NULL: the schedulers make and keep the master keys */
     bool self_service;
     struct pr_conf_sending_domains domains;
+    struct pr_conf_names own_tenants;
     struct pr_conf_webhooks webhooks;
     bool narrow_credentials, domain_claims, refuse_ambiguous_delete;
     enum { PR_PURGE_NEVER, PR_PURGE_ON_REUSE, PR_PURGE_AT_ONCE } purge_deleted;

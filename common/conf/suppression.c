@@ -6,10 +6,19 @@ bool pr_conf_suppression_on(const struct pr_config *c) { return c->suppression.e
 
 bool pr_conf_suppression_refuses(const struct pr_config *c) { return c->suppression.enabled && c->suppression.at_injection == PR_SUPPRESSED_REFUSE; }
 
+struct pr_conf_suppress_cause pr_conf_suppression_of(const struct pr_config *c, enum mail_cause cause)
+{
+    const struct pr_conf_suppress_cause table[MAIL_CAUSE_NR] = {[MAIL_CAUSE_MANUAL] = {PR_STOPS_ALL, 0},
+                                                                [MAIL_CAUSE_BOUNCE] = c->suppression.bounce,
+                                                                [MAIL_CAUSE_COMPLAINT] = c->suppression.complaint,
+                                                                [MAIL_CAUSE_UNSUBSCRIBE] = c->suppression.unsubscribe};
+    return table[cause];
+}
+
 struct mail_suppress_rules pr_conf_suppression_rules(const struct pr_config *c)
 {
-    return (struct mail_suppress_rules){{[MAIL_CAUSE_MANUAL] = MAIL_CLASS_TRANSACTIONAL,
-                                         [MAIL_CAUSE_BOUNCE] = (enum mail_class)c->suppression.bounce.stops,
-                                         [MAIL_CAUSE_COMPLAINT] = (enum mail_class)c->suppression.complaint.stops,
-                                         [MAIL_CAUSE_UNSUBSCRIBE] = (enum mail_class)c->suppression.unsubscribe.stops}};
+    struct mail_suppress_rules rules;
+    for (enum mail_cause cause = 0; cause < MAIL_CAUSE_NR; cause++)
+        rules.stops[cause] = (enum mail_class)pr_conf_suppression_of(c, cause).stops;
+    return rules;
 }

@@ -74,6 +74,25 @@ void pr_mail_suppression_encode(const struct mail_suppression *e, struct pr_buf 
     pr_mail_heard_encode(&h, out);
 }
 
+struct mail_suppress_query pr_mail_suppress_query_of(const struct mail_envelope *e)
+{
+    return (struct mail_suppress_query){
+        .tenant = e->tenant, .list = e->list, .tags = e->data.tags, .class_ = e->class_};
+}
+
+static bool names_a_tag(struct pr_slice list, struct pr_slice tags)
+{
+    if (!pr_slice_istarts(list, PR_SLICE_LIT(MAIL_TAG_LIST)))
+        return false;
+    for (list = pr_slice_from(list, strlen(MAIL_TAG_LIST)); list.len > 0;) {
+        struct pr_slice left = pr_slice_trim(pr_slice_cut(list, ',', &list));
+        for (struct pr_slice rest = tags; rest.len > 0;)
+            if (pr_slice_ieq(left, pr_slice_cut(rest, ',', &rest)))
+                return true;
+    }
+    return false;
+}
+
 bool pr_mail_suppression_stops(const struct mail_suppression *e, const struct mail_suppress_query *q,
                                const struct mail_suppress_rules *rules, uint64_t now_ms)
 {
@@ -82,7 +101,8 @@ bool pr_mail_suppression_stops(const struct mail_suppression *e, const struct ma
     if (q->tenant_open && e->tenant.len > 0 && e->cause != MAIL_CAUSE_BOUNCE)
         return false;
     return q->class_ >= rules->stops[e->cause] &&
-           (e->list.len == 0 || pr_slice_ieq(e->list, pr_slice_head(q->list, MAIL_SUPPRESS_NAME_MAX)));
+           (e->list.len == 0 || pr_slice_ieq(e->list, pr_slice_head(q->list, MAIL_SUPPRESS_NAME_MAX)) ||
+            names_a_tag(e->list, q->tags));
 }
 
 bool pr_mail_suppression_applies(const struct mail_envelope *e, bool to_null_sender)

@@ -8,6 +8,12 @@
 
 enum { MAIL_SUPPRESS_NAME_MAX = 255 /* address, tenant, list */, MAIL_SUPPRESS_REASON_MAX = 200 };
 
+/* An entry for the list "tag:a,b" stops mail with either tag. */
+#define MAIL_TAG_LIST "tag:"
+/* An unsubscribe link makes such an entry if it has this query. Mailgun's placeholder stands for such a link. */
+#define MAIL_TAG_QUERY "?tags"
+#define MAIL_TAG_PLACEHOLDER "%tag_unsubscribe_url%"
+
 /* MAIL_CAUSE_NR: there is none of this name. */
 enum mail_cause pr_mail_cause_named(struct pr_slice name);
 /* The enhanced status, and a sentence for the sender. */
@@ -40,8 +46,12 @@ void pr_mail_suppression_encode(const struct mail_suppression *e, struct pr_buf 
 struct mail_suppress_query {
     struct pr_slice address, tenant, list;
     enum mail_class class_;
+    struct pr_slice tags; /* with commas between them */
     bool tenant_open; /* the message may still name another tenant: of this tenant's entries only dead addresses count */
 };
+
+/* All but the address. */
+struct mail_suppress_query pr_mail_suppress_query_of(const struct mail_envelope *e);
 
 /* For each cause the most urgent class that it stops; MAIL_CLASS_NR: none. */
 struct mail_suppress_rules {

@@ -256,15 +256,17 @@ const struct cli_command cli_commands[] = {
      "add addresses to the suppression list",
      "Without --tenant the entry applies to all tenants, and without --list to all their mail. Queued mail is dropped when\n"
      "it becomes due. The default cause is manual, which blocks all classes of mail, permanently unless you give --for.\n"},
-    {"suppress", "rm", "ADDRESS...", 1, ANY_ARGS, TAKES(WISHES, OF_ENTRY), CLI_SUPPRESSION, cli_cmd_suppress_rm,
+    {"suppress", "rm", "ADDRESS...", 1, ANY_ARGS, TAKES(WISHES, OF_ENTRY, CLI_CAUSE), CLI_SUPPRESSION,
+     cli_cmd_suppress_rm,
      "remove addresses from the suppression list",
-     "Removes all entries for the address, or only those that match --tenant and --list.\n"
+     "Removes all entries for the address, or only those that match --cause, --tenant and --list.\n"
      "Exit code 3: there was no such entry.\n"},
-    {"suppress", "import", "FILE", 1, 1, TAKES(NEW_ENTRY), CLI_SUPPRESSION, cli_cmd_suppress_import,
+    {"suppress", "import", "FILE", 1, 1, TAKES(NEW_ENTRY, CLI_REPLACE), CLI_SUPPRESSION, cli_cmd_suppress_import,
      "import addresses from a file into the suppression list",
      "FILE has one address per line, or is a CSV or JSON export from a mail service; - is standard input. Columns may be\n"
      "named address (or email, recipient), tenant, list, cause and reason. The options supply values that a line lacks, as\n"
-     "in `suppress add`.\n"
+     "in `suppress add`. Exports of Mailchimp, Mailgun, SendGrid, Postmark and Amazon SES give their own causes;\n"
+     "soft bounces and blocks are left out, unless --cause is manual. Prints the number of entries for each cause.\n"
      "Exit code 7: invalid or ambiguous lines were reported and skipped.\n"},
     {"erase", NULL, "ADDRESS", 1, 1, TAKES(WISHES, CLI_TENANT, CLI_YES, CLI_NO_WAIT), CLI_SUPPRESSION, cli_cmd_erase,
      "erase a person from waiting mail, events and history",

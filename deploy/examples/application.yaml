@@ -45,6 +45,7 @@ ingress:
     max_connections: 256
     # Tags appear only in events, and are not sent to the recipient.
     tags_in_header: false
+    # deduplicate_batches: false
   # For applications that were written for these services.
   # dialects: [mailgun, sendgrid]
   # hosted_fields: dialects

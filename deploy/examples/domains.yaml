@@ -16,6 +16,7 @@ customers:
   narrow_credentials: true
   domain_claims: true
   refuse_ambiguous_delete: true
+  # own_tenants: [ghost]
   purge_deleted: at_once
   domains:
     mx: mail.example.net              # takes the bounces of all return paths

@@ -5,7 +5,8 @@ written_for: 0.5.0
 
 suppression:
   enabled: true
-  at_injection: refuse      # or drop: accept the mail, and do not send it
+  at_injection: drop        # or refuse: 550 at RCPT, and an error by HTTP
+  import_needs_cause: true  # an import never guesses why an address is listed
   null_sender: true         # also stop a tenant's mail that looks like a bounce
   bounce:
     stops: all

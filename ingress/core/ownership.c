@@ -18,6 +18,7 @@ void ing_ownership_begin(struct ing_ownership *o, const struct ing_ownership_cas
     o->of.tenant = pr_arena_dup(&o->arena, of->tenant);
     o->of.credential = pr_arena_dup(&o->arena, of->credential);
     o->of.hash = pr_arena_dup(&o->arena, of->hash);
+    o->of.granted = pr_arena_dup(&o->arena, of->granted);
 }
 
 void ing_ownership_fini(struct ing_ownership *o) { pr_arena_fini(&o->arena); }
@@ -107,8 +108,18 @@ static void refuse_claim(struct ing_ownership *o)
     refuse(o, &text);
 }
 
+static bool is_granted(const struct ing_ownership *o, struct pr_slice domain)
+{
+    for (struct pr_slice rest = o->of.granted; rest.len > 0;)
+        if (pr_slice_ieq(pr_slice_cut(rest, ' ', &rest), domain))
+            return true;
+    return false;
+}
+
 static void begin_claim(struct ing_ownership *o, size_t at)
 {
+    while (at < o->n_claims && is_granted(o, o->claims[at].domain))
+        at++;
     o->at = at;
     o->pending = pr_slice("", 0);
     if (at == o->n_claims || (at > 0 && !o->confined))

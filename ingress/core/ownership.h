@@ -28,6 +28,7 @@ struct ing_ownership_case {
     struct pr_slice tenant;
     struct pr_slice credential; /* its ID; empty: none */
     struct pr_slice hash;       /* of the secret that the client has shown */
+    struct pr_slice granted;    /* domains of the configuration that it may use too, with blanks between them */
     enum mail_class class_;
     bool in_file;  /* the configuration has this tenant */
     bool returned; /* it comes back from a content filter, and was signed for a sending domain before */
@@ -36,7 +37,7 @@ struct ing_ownership_case {
 struct ing_ownership {
     enum ing_owned verdict;
     bool confined;
-    struct pr_slice signer; /* YES, with a header: the sending domain of the first address in From */
+    struct pr_slice signer; /* YES, with a header: the sending domain of the first From address, unless granted */
     struct pr_slice pool;   /* the tenant's for the class; empty: none */
     struct pr_slice why;    /* NO and REVOKED: for the client, with a NUL behind it */
     /* By the credential as it is now, which may be narrower than when the session began. */

@@ -28,7 +28,7 @@ struct ing_translation {
     json_t *request;         /* with a complete message: the parameters of its query, as strings */
     struct pr_buf message;   /* a complete one; empty: none */
     bool test;               /* nothing is to be sent */
-    bool batch;              /* the same request again is a repeat */
+    bool batch;              /* it has several messages */
     struct pr_slice mailing; /* a client's name for a mailing in which nobody is meant to get two messages; or empty */
     struct pr_buf error;
 };

@@ -3,6 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/json/tree.h"
 #include "common/mail/mime/compose.h"
+#include "common/mail/suppression.h"
 
 enum { EFFORT_FREE = 16 << 20, EFFORT_PER_OCTET = 16, GROWTH_FREE = 1 << 20 };
 
@@ -21,6 +22,11 @@ void ing_literals_fini(struct ing_literals *l)
 {
     json_decref(l->names);
     json_decref(l->links);
+}
+
+static const char *query_of(struct pr_slice key, struct pr_slice name)
+{
+    return pr_slice_eq_str(key, MAIL_TAG_PLACEHOLDER) && pr_slice_eq_str(name, "unsubscribe_url") ? MAIL_TAG_QUERY : "";
 }
 
 static bool add_key(struct ing_literals *l, struct pr_slice key, struct pr_slice name)
@@ -47,6 +53,7 @@ static bool rewrite_links(struct ing_literals *l, json_t *value)
         for (size_t at; l->room > 0 && (at = pr_slice_find_slice(rest, key)) != SIZE_MAX;) {
             pr_buf_add(&text, pr_slice_head(rest, at));
             pr_buf_add(&text, ours);
+            pr_buf_str(&text, query_of(key, name_of(l, key)));
             rest = pr_slice_from(rest, at + key.len);
             l->room -= PR_MIN(l->room, ours.len);
         }
@@ -112,7 +119,7 @@ bool ing_literals_rewrite(struct ing_literals *l, struct pr_slice text, struct p
         }
         struct pr_slice name = brace ? PR_SLICE_LIT(BRACE) : name_of(l, pr_slice(text.ptr + at, n));
         pr_buf_append(out, text.ptr + copied, at - copied);
-        pr_buf_printf(out, "{{{%.*s}}}", PR_SLICE_ARG(name));
+        pr_buf_printf(out, "{{{%.*s}}}%s", PR_SLICE_ARG(name), query_of(pr_slice(text.ptr + at, n), name));
         l->room -= PR_MIN(l->room, name.len + strlen("{{{}}}"));
         copied = at += brace ? 1 : n;
     }

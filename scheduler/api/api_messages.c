@@ -1,6 +1,7 @@
 /* GET /api/v1/messages, /api/v1/messages/ID, /api/v1/messages/ID/content. */
 #include "common/base/alloc.h"
 #include "common/base/json.h"
+#include "common/conf/suppression.h"
 #include "common/mail/sender_data.h"
 #include "common/mail/routing_key.h"
 #include "common/sys/clock.h"
@@ -11,16 +12,40 @@
 #include "scheduler/api/gather.h"
 #include "scheduler/api/tenant_access.h"
 #include "scheduler/storage/queue/content_read.h"
+#include "scheduler/storage/queue/suppress_read.h"
+#include "scheduler/shard/reports/shard_list.h"
 
 enum { LIMIT_DEFAULT = 50, LIMIT_MAX = 1000, SCAN_MAX = 100000 };
 
 static const char *const status_names[MAIL_RCPT_STATUS_NR] = {"pending", "delivered", "failed", "expired"};
 static const char *const notify_names[] = {"never", "success", "failure", "delay"};
 
-static void write_recipient(struct pr_buf *b, const struct mail_rcpt *r, struct pr_slice transport)
+/* The cause for which the next attempt would drop the recipient; NULL: it would not. */
+static const char *why_suppressed(struct node *n, const struct api_row *row, const struct mail_rcpt *r)
+{
+    struct pr_config *c = sched_node_config(n);
+    const struct mail_suppress_rules rules = pr_conf_suppression_rules(c);
+    bool applies = pr_conf_suppression_on(c) && pr_mail_suppression_applies(&row->envelope, c->suppression.null_sender);
+    pr_config_unref(c);
+    if (!applies || r->status != MAIL_RCPT_PENDING)
+        return NULL;
+    const struct list_facts list = sched_list_facts(&n->replicas);
+    if (!sched_list_usable(&list) || !sched_replicas_has(&n->replicas, 0))
+        return "unknown";
+    struct shard *zero = n->replicas.of[0];
+    const struct suppress_source in = {sched_shard_stage(zero), NULL, true, sched_shard_stored_now_ms(zero)};
+    struct mail_suppress_query q = pr_mail_suppress_query_of(&row->envelope);
+    enum mail_cause cause;
+    q.address = r->address;
+    int rc = pr_suppress_find(&in, &q, &rules, &cause);
+    return rc == 0 ? pr_mail_cause_names[cause] : rc == PR_ENOTFOUND ? NULL : "unknown";
+}
+
+static void write_recipient(struct pr_buf *b, const struct mail_rcpt *r, struct pr_slice transport,
+                            const char *suppressed)
 {
     pr_json(b, J_OPEN_OBJECT(NULL), J_SLICE("address", r->address), J_STR("status", status_names[r->status]), J_SLICE_IF("orcpt", r->orcpt),
-            J_SLICE_IF("transport", transport));
+            J_SLICE_IF("transport", transport), J_SLICE_IF("suppressed", pr_slice_str(suppressed)));
     if (r->notify != 0) {
         pr_json(b, J_OPEN_ARRAY("notify"));
         for (size_t i = 0; i < PR_ARRAY_LEN(notify_names); i++)
@@ -94,7 +119,7 @@ static bool waits_at_suspended(const struct node *n, const struct api_row *row)
 }
 
 /* The caller closes the object. */
-static void write_row(struct pr_buf *b, const struct node *n, const struct api_row *row)
+static void write_row(struct pr_buf *b, struct node *n, const struct api_row *row, bool asks_list)
 {
     const struct mail_envelope *e = &row->envelope;
     char id[WIRE_QUEUE_ID_LEN + 1];
@@ -116,12 +141,13 @@ static void write_row(struct pr_buf *b, const struct node *n, const struct api_r
     pr_json(b, J_OPEN_ARRAY("recipients"));
     for (size_t g = 0; g < row->n_groups; g++)
         for (size_t i = 0; i < row->groups[g].n_rcpts; i++)
-            write_recipient(b, &row->groups[g].rcpts[i], pr_mail_key_transport(row->groups[g].domain));
+            write_recipient(b, &row->groups[g].rcpts[i], pr_mail_key_transport(row->groups[g].domain),
+                            asks_list ? why_suppressed(n, row, &row->groups[g].rcpts[i]) : NULL);
     pr_json(b, J_CLOSE_ARRAY);
 }
 
 struct listing {
-    const struct node *node;
+    struct node *node;
     struct pr_buf *out;
     size_t n, limit;
 };
@@ -129,7 +155,7 @@ struct listing {
 static bool on_row(void *data, const struct api_row *row)
 {
     struct listing *l = data;
-    write_row(l->out, l->node, row);
+    write_row(l->out, l->node, row, false);
     pr_json(l->out, J_CLOSE_OBJECT);
     return ++l->n < l->limit;
 }
@@ -278,7 +304,7 @@ void sched_api_message(void *data, const struct pr_http_request *req, struct pr_
     if (rc == 0)
         rc = sched_api_read_row(n->replicas.of[shard], &msg, &arena, &row);
     if (rc == 0) {
-        write_row(&out->body, n, &row);
+        write_row(&out->body, n, &row, true);
         if (sched_api_tenant(req).len == 0) /* the replies there may be about others' mail */
             write_ways(&out->body, n, &row);
         pr_json(&out->body, J_CLOSE_OBJECT, J_END_LINE);

@@ -190,7 +190,8 @@ struct change {
     enum mail_authority authority;
     json_t *body, *seen;
     bool removes, dry_run;
-    json_t *marks; /* while it removes one cause: the time of each removal, by tenant and list; else NULL */
+    bool has_cause, by_operator; /* they limit a removal */
+    json_t *marks;               /* the time of each removal of the present address, by tenant and list */
     struct mail_suppression wish; /* of the present address; until_ms is the time that it lasts */
     struct pr_buf items, refused;
     size_t n_changed, n_left, n_refused;
@@ -209,14 +210,6 @@ static bool read_name(const json_t *value, struct pr_slice *ret)
     return value == NULL || (ret->len > 0 && ret->len <= MAIL_SUPPRESS_NAME_MAX && pr_no_controls(*ret));
 }
 
-static uint64_t usual_ms(const struct pr_conf_suppression *c, enum mail_cause cause)
-{
-    return cause == MAIL_CAUSE_BOUNCE        ? c->bounce.keep_ms
-           : cause == MAIL_CAUSE_COMPLAINT   ? c->complaint.keep_ms
-           : cause == MAIL_CAUSE_UNSUBSCRIBE ? c->unsubscribe.keep_ms
-                                             : 0;
-}
-
 static bool has_other_members(const json_t *one)
 {
     static const char *const known[] = {"address", "tenant", "list", "cause", "for_s", "reason"};
@@ -233,6 +226,7 @@ static const char *read_wish(struct change *c, const json_t *one)
     const json_t *cause = member(c, one, "cause"), *seconds = member(c, one, "for_s");
     *e = (struct mail_suppression){.cause = cause == NULL ? MAIL_CAUSE_MANUAL : pr_mail_cause_named(pr_slice_str(json_string_value(cause))),
                                    .reason = pr_slice_head(pr_slice_str(json_string_value(member(c, one, "reason"))), MAIL_SUPPRESS_REASON_MAX)};
+    c->has_cause = cause != NULL;
     if (has_other_members(one))
         return "known fields are: address tenant list cause for_s reason";
     if (!read_name(json_is_object(one) ? json_object_get(one, "address") : one, &e->address) || !pr_mail_suppression_address_valid(e->address))
@@ -249,7 +243,8 @@ static const char *read_wish(struct change *c, const json_t *one)
         return "cause must be bounce, complaint, unsubscribe or manual";
     if (seconds != NULL && (!json_is_integer(seconds) || json_integer_value(seconds) < 0 || json_integer_value(seconds) > FOR_MAX_S))
         return "for_s must be a number of seconds up to ten years, or 0 for ever";
-    e->until_ms = seconds == NULL ? usual_ms(&c->config->suppression, e->cause) : (uint64_t)json_integer_value(seconds) * 1000;
+    e->until_ms = seconds == NULL ? pr_conf_suppression_of(c->config, e->cause).keep_ms
+                                  : (uint64_t)json_integer_value(seconds) * 1000;
     return NULL;
 }
 
@@ -270,11 +265,26 @@ static json_t *mark_of(struct change *c, const struct mail_suppression *e, bool 
 {
     struct pr_buf key = {0};
     pr_buf_printf(&key, "%.*s\n%.*s", PR_SLICE_ARG(e->tenant), PR_SLICE_ARG(e->list));
+    for (size_t i = e->tenant.len; i < key.len; i++)
+        key.ptr[i] = pr_lower(key.ptr[i]);
     if (set)
         (void)json_object_set_new_nocheck(c->marks, pr_buf_cstr(&key), json_integer((json_int_t)e->at_ms));
     json_t *mark = json_object_get(c->marks, pr_buf_cstr(&key));
     pr_buf_fini(&key);
     return mark;
+}
+
+/* Only operators add entries for all tenants, even those from before authors were stored. */
+static bool is_spared(const struct change *c, const struct mail_suppression *e)
+{
+    bool operators = e->tenant.len == 0 || e->authority == MAIL_AUTHORITY_OPERATOR;
+    return (c->has_cause && e->cause != c->wish.cause) || (c->by_operator && !operators);
+}
+
+static bool covers(const struct mail_suppression *wide, const struct mail_suppression *e)
+{
+    return (wide->tenant.len == 0 || pr_slice_eq(wide->tenant, e->tenant)) &&
+           (wide->list.len == 0 || pr_slice_ieq(wide->list, e->list));
 }
 
 /* A removal overrules all causes of its tenant and list, so the others are added again after it. */
@@ -283,7 +293,7 @@ static bool on_other_cause(void *data, const struct mail_suppression *found)
     struct change *c = data;
     struct mail_suppression e = *found;
     const json_t *mark = mark_of(c, &e, false);
-    if (mark != NULL && e.cause != c->wish.cause && pr_mail_suppression_yields(&e, c->authority)) {
+    if (mark != NULL && is_spared(c, &e) && pr_mail_suppression_yields(&e, c->authority)) {
         e.at_ms = PR_MAX(e.at_ms, (uint64_t)json_integer_value(mark) + 1);
         pr_mail_suppression_encode(&e, &c->items);
     }
@@ -294,10 +304,11 @@ static bool on_removable(void *data, const struct mail_suppression *found)
 {
     struct change *c = data;
     struct mail_suppression e = *found;
-    if (c->marks != NULL && e.cause != c->wish.cause)
+    if (is_spared(c, &e))
         return true;
     bool of_tenant = c->wish.tenant.len == 0 || pr_slice_eq(e.tenant, c->wish.tenant);
-    if (!of_tenant || !pr_mail_suppression_yields(&e, c->authority) || (c->wish.list.len > 0 && !pr_slice_ieq(e.list, c->wish.list))) {
+    bool meant = c->by_operator ? covers(&e, &c->wish) : covers(&c->wish, &e);
+    if (!meant || !pr_mail_suppression_yields(&e, c->authority)) {
         c->n_left += (of_tenant || e.tenant.len == 0) && (c->wish.list.len == 0 || e.list.len == 0 || pr_slice_ieq(e.list, c->wish.list));
         return true;
     }
@@ -307,8 +318,7 @@ static bool on_removable(void *data, const struct mail_suppression *found)
     e.at_ms = PR_MAX(e.at_ms, sched_shard_stored_now_ms(c->shard));
     e.until_ms = 0;
     pr_mail_suppression_encode(&e, &c->items);
-    if (c->marks != NULL)
-        (void)mark_of(c, &e, true);
+    (void)mark_of(c, &e, true);
     c->n_changed++;
     return true;
 }
@@ -317,7 +327,7 @@ static int remove_all(struct change *c)
 {
     struct pr_buf cursor = {0};
     uint64_t now_ms = sched_shard_stored_now_ms(c->shard);
-    c->marks = json_is_string(json_object_get(c->body, "cause")) ? json_object() : NULL;
+    c->marks = json_object();
     int rc = pr_suppress_scan(sched_shard_stage(c->shard), c->wish.address, &cursor, SIZE_MAX, now_ms, on_removable, c);
     pr_buf_clear(&cursor);
     if (rc == 0 && json_object_size(c->marks) > 0)
@@ -472,7 +482,7 @@ static void pass_on(struct node *n, const struct pr_http_request *req, struct pr
 void sched_api_suppress(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct node *n = data;
-    json_t *body = sched_api_read_json(req, "action addresses tenant list cause for_s dry_run reason", out);
+    json_t *body = sched_api_read_json(req, "action addresses tenant list cause for_s dry_run reason by_operator", out);
     if (body == NULL)
         return;
     struct pr_config *config = sched_node_config(n);
@@ -483,6 +493,7 @@ void sched_api_suppress(void *data, const struct pr_http_request *req, struct pr
                        .body = body,
                        .seen = json_object(),
                        .removes = strcmp(pr_tree_text(body, "action"), "remove") == 0,
+                       .by_operator = json_is_true(json_object_get(body, "by_operator")),
                        .dry_run = json_is_true(json_object_get(body, "dry_run"))};
     size_t count = json_array_size(json_object_get(body, "addresses"));
     uint32_t shard = c.facts.shared && c.facts.state != FRESHNESS_UNLED ? 0 : led_shard(n);
@@ -492,6 +503,8 @@ void sched_api_suppress(void *data, const struct pr_http_request *req, struct pr
         pr_http_error(out, 400, "bad_addresses", "addresses must be a list of 1 to %d addresses", ADDRESSES_MAX);
     else if (c.removes && json_object_get(body, "for_s") != NULL)
         pr_http_error(out, 400, "invalid", "for_s is for add only");
+    else if (c.by_operator && (!c.removes || c.caller.len > 0))
+        pr_http_error(out, 400, "invalid", "by_operator is for an operator's removals only");
     else if (!pr_conf_suppression_on(config))
         pr_http_error(out, 409, "not_enabled", "there is no suppression list: set suppression.enabled to true and reload");
     else if (shard == UINT32_MAX)

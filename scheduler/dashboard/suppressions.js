@@ -18,8 +18,8 @@ const askRemoval = s =>
   show(
     s.address,
     form(
-      () => send('remove', s.address, { tenant: s.tenant, list: s.list }),
-      h('p', { class: 'whole' }, 'Mail will be sent to this address again. Remove the entry only if its owner wants that.'),
+      () => send('remove', s.address, { tenant: s.tenant, list: s.list, cause: s.cause }),
+      h('p', { class: 'whole' }, 'Mail will be sent to this address again, unless it has another entry. Remove the entry only if its owner wants that.'),
       buttons(['Remove', 'danger']),
     ),
   );

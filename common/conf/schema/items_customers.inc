@@ -8,6 +8,10 @@
      .help = "A credential with may_manage can manage its tenant's sending domains and credentials, by API and in the dashboard."},
     {.path = "customers.narrow_credentials", .type = CONF_BOOL, FIELD(customers.narrow_credentials), .def = "false",
      .help = "By default a new credential has all protections, and may use only its own class and bulk. Existing ones keep their rights."},
+    {.path = "customers.own_tenants", .type = CONF_STRING, .flags = CONF_F_LIST,
+     FIELDS(customers.own_tenants.names, customers.own_tenants.n), .max = 64, .def_help = "none",
+     .help = "Stored tenants that are your own applications. They may also send as the domains that dkim.keys names "
+             "exactly. Remove a name when you delete its tenant."},
     {.path = "customers.purge_deleted", .type = CONF_ENUM, FIELD(customers.purge_deleted),
      .def = "never", .choices = "never|on_reuse|at_once",
      .help = "When a deleted tenant's queued mail bounces and its data is removed. on_reuse: when its name is "

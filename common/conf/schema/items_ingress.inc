@@ -490,6 +490,10 @@
     {.path = "ingress.http.tags_in_header", .type = CONF_BOOL, FIELD(ingress.http.tags_in_header), .def = "true",
      .help = "The tags of a request without metadata are also sent to the recipient, in the field X-Postrider-Tags, as 0.2.0 did. "
              "false: tags appear only in events."},
+    {.path = "ingress.http.deduplicate_batches", .type = CONF_BOOL, FIELD(ingress.http.deduplicate_batches),
+     .def = "false",
+     .help = "A Mailgun or SendGrid batch that equals one accepted in the last ten minutes is answered with success, "
+             "and not sent. false: only an Idempotency-Key, or an error the first time, makes it a repeat."},
     {.path = "ingress.http.max_connections", .type = CONF_UINT, FIELD(ingress.http.max_connections), .def = "256",
      .min = 1, .max = 4096, .reload = PR_CONF_RESTART, .help = "Each open connection uses a thread; further ones wait."},
     {.path = "ingress.http.max_connections_per_client", .type = CONF_UINT, FIELD(ingress.http.max_connections_per_client), .def = "0",

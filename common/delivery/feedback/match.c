@@ -40,7 +40,8 @@ static void name_by_link(const struct verp_rules *rules, const struct pr_report 
     struct pr_slice rest, link = pr_slice_cut(pr_report_original_field(r, "List-Unsubscribe"), '>', &rest);
     size_t slash = pr_slice_rfind(link, '/');
     struct unsubscribe_wish w;
-    if (slash == SIZE_MAX || !pr_unsubscribe_read(&rules->keys, pr_slice_from(link, slash + 1), room, &w) ||
+    if (slash == SIZE_MAX ||
+        !pr_unsubscribe_read(&rules->keys, pr_slice_cut(pr_slice_from(link, slash + 1), '?', &rest), room, &w) ||
         w.shard != name->shard || w.msg_id != name->msg_id || w.group != name->group)
         return;
     e->recipient = w.address;

@@ -68,6 +68,8 @@ bool pr_unsubscribe_token(const struct feedback_keys *keys, const struct unsubsc
     pr_buf_len16(&plain, w->list);
     pr_buf_len16(&plain, w->address);
     pr_buf_len16(&plain, plain.len + 2 + w->campaign.len <= PLAIN_MAX ? w->campaign : PR_SLICE_LIT(""));
+    if (w->tags.len > 0 && plain.len + 2 + w->tags.len <= PLAIN_MAX)
+        pr_buf_len16(&plain, w->tags);
     bool ok = keys->n > 0 && w->shard <= UINT8_MAX && plain.len <= PLAIN_MAX &&
               run_cipher(keys->secrets[0], true, pr_buf_slice(&plain), raw, raw + TAG_LEN);
     if (ok)
@@ -100,7 +102,8 @@ static bool parse(struct pr_slice plain, struct unsubscribe_wish *ret)
               pr_get_len16(&plain, &ret->list) == 0 && pr_get_len16(&plain, &ret->address) == 0 && pr_get_len16(&plain, &ret->campaign) == 0;
     ret->shard = shard;
     ret->class_ = (enum mail_class)class_;
-    return ok;
+    ret->tags = PR_SLICE_LIT("");
+    return ok && (plain.len == 0 || pr_get_len16(&plain, &ret->tags) == 0);
 }
 
 bool pr_unsubscribe_read(const struct feedback_keys *keys, struct pr_slice token, struct pr_buf *room, struct unsubscribe_wish *ret)

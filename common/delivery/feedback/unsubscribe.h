@@ -19,9 +19,10 @@ struct unsubscribe_wish {
     uint32_t group;
     enum mail_class class_;
     struct pr_slice tenant, list, campaign, address;
+    struct pr_slice tags; /* what the link leaves if it has MAIL_TAG_QUERY; empty: the list */
 };
 
-/* Appends the token; it leaves out the campaign if there is no room for it. False: there is no key, or no room even so. */
+/* Appends the token, without campaign and tags if there is no room. False: there is no key, or no room even so. */
 PR_MUST_USE bool pr_unsubscribe_token(const struct feedback_keys *keys, const struct unsubscribe_wish *w, struct pr_buf *out);
 /* Appends URL/TOKEN. False: as above; nothing is appended. */
 PR_MUST_USE bool pr_unsubscribe_link(const struct feedback_keys *keys, const struct unsubscribe_wish *w, struct pr_slice url,

@@ -4,6 +4,7 @@
 #include "common/delivery/feedback/unsubscribe.h"
 #include "common/mail/protections.h"
 #include "deliverer/shell/connect/conn.h"
+#include "common/mail/suppression.h"
 #include "deliverer/shell/message/domain_keys.h"
 #include "common/mail/mime/filler.h"
 
@@ -20,18 +21,25 @@ void dlv_job_own_fields(const struct dlv_worker *w, struct job *job)
     if (!(e->verp || e->unsubscribe || in_body) || job->group.n_rcpts != 1 || made)
         return;
     const struct verp_name name = name_of(job);
-    struct pr_slice list = (e->protections & MAIL_PROTECT_ALL_LISTS) != 0 ? PR_SLICE_LIT("") : e->list;
-    const struct unsubscribe_wish wish = {name.shard, name.msg_id, name.group, e->class_, e->tenant, list, e->campaign, job->group.rcpts[0].address};
+    bool all_lists = (e->protections & MAIL_PROTECT_ALL_LISTS) != 0;
+    struct pr_slice list = all_lists ? PR_SLICE_LIT("") : e->list;
+    struct pr_slice tags = all_lists || !in_body ? PR_SLICE_LIT("") : e->data.tags;
+    const struct unsubscribe_wish wish = {name.shard, name.msg_id, name.group, e->class_, e->tenant, list, e->campaign,
+                                          job->group.rcpts[0].address, tags};
     struct verp_rules rules;
     struct pr_buf fields = {0}, link = {0};
     pr_config_verp_rules(w->set->config, &rules);
     /* Mail goes without what cannot be made: the keys are gone, or the address is longer than RFC 5321 allows. */
     if ((e->unsubscribe || in_body) && f->unsubscribe.url != NULL)
         (void)!pr_unsubscribe_link(&rules.keys, &wish, pr_slice_str(f->unsubscribe.url), &link);
+    size_t plain_len = link.len;
+    if (tags.len > 0 && link.len > 0 && link.len < UNSUBSCRIBE_TOKEN_MAX)
+        pr_buf_str(&link, MAIL_TAG_QUERY);
+    struct pr_slice for_tags = pr_buf_slice(&link), plain = pr_slice_head(for_tags, plain_len);
     if (e->unsubscribe && link.len > 0)
-        pr_unsubscribe_fields(pr_buf_slice(&link), &fields);
+        pr_unsubscribe_fields((e->protections & MAIL_LINK_FOR_TAGS) != 0 ? for_tags : plain, &fields);
     if (in_body)
-        job->link = pr_arena_dup(&job->arena, pr_buf_slice(&link));
+        job->link = pr_arena_dup(&job->arena, pr_slice_eq_str(e->placeholder, MAIL_TAG_PLACEHOLDER) ? for_tags : plain);
     pr_buf_fini(&link);
     if (f->n_complaint_addresses > 0)
         (void)!pr_verp_field(&rules, &name, sent_at(e), &fields);

@@ -69,6 +69,9 @@ int cli_cmd_dkim_new(struct cli *c);
 int cli_cmd_dkim_dns(struct cli *c);
 int cli_cmd_dkim_rotate(struct cli *c);
 int cli_cmd_dkim_check(struct cli *c);
+/* As `config set`, for keys and values up to a NULL that belong into one file. Prints only notes. */
+int cli_config_set_together(const struct cli *c, const char *const *pairs);
+int cli_cmd_app_add(struct cli *c);
 int cli_cmd_suppress_list(struct cli *c);
 int cli_cmd_suppress_show(struct cli *c);
 int cli_cmd_suppress_add(struct cli *c);

@@ -11,7 +11,7 @@ OPTION(CLI_OFFLINE, "offline", 0, NULL, "open no socket: do not try databases or
 OPTION(CLI_INTO, "into", 0, "DIR", "directory for the new files (default /etc/postrider)")
 OPTION(CLI_NON_DEFAULT, "non-default", 0, NULL, "only values that differ from the defaults")
 OPTION(CLI_STATE, "state", 0, "STATE", "ready, scheduled, inflight or held; for tenants active, suspended or deleted")
-OPTION(CLI_DOMAIN, "domain", 0, "DOMAIN", "recipient domain; for init, dkim, doctor, stats and tenant add, the signing or sending domain")
+OPTION(CLI_DOMAIN, "domain", 0, "DOMAIN", "recipient domain; for init, dkim, doctor, stats, app add and tenant add, the signing or sending domain")
 OPTION(CLI_SENDER, "sender", 0, "ADDRESS", "envelope sender; \"\" for bounces")
 OPTION(CLI_RECIPIENT, "recipient", 0, "ADDRESS", "envelope recipient")
 OPTION(CLI_OLDER_THAN, "older-than", 0, "TIME", "in the queue longer than this, like 2h")
@@ -96,6 +96,7 @@ OPTION(CLI_SINK_PORT, "sink-port", 0, "PORT", "port of the sandbox's sink, which
 OPTION(CLI_DASHBOARD_PORT, "dashboard-port", 0, "PORT", "port of the dashboard (default 8080, or another free one); further schedulers "
        "use the next ports")
 OPTION(CLI_LIST, "list", 0, "LIST", "mailing list that the recipient unsubscribed from")
+OPTION(CLI_REPLACE, "replace", 0, "CAUSE", "remove the entries that an earlier import of the file gave this cause")
 OPTION(CLI_CAUSE, "cause", 0, "CAUSE", "bounce, complaint, unsubscribe or manual")
 OPTION(CLI_EVENT, "event", 0, "KINDS", "event types, separated by commas, like bounced,complained")
 OPTION(CLI_POSITION, "position", 0, "POSITION", "position in the event log: oldest, now, or the next number in each shard, like 17.1.204.9")

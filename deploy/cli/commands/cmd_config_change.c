@@ -361,6 +361,35 @@ int cli_cmd_config_set(struct cli *c)
     return code;
 }
 
+int cli_config_set_together(const struct cli *c, const char *const *pairs)
+{
+    struct pr_buf scratch = {0}, why = {0}, part = {0};
+    struct pr_config *after = NULL;
+    struct edit e;
+    const char *file = cli_config_path(c, true, &scratch);
+    bool one = pr_config_file_for(file, pairs[0], &part) == 0;
+    int code = edit_open(&e, pr_buf_cstr(&part));
+    for (const char *const *p = pairs; code == CLI_OK && *p != NULL; p += 2) {
+        pr_buf_clear(&e.now);
+        if (!one || pr_config_edit(pr_buf_slice(&e.old), p[0], pr_slice_str(p[1]), &e.now, &why) != 0)
+            code = cli_fail(CLI_FAILED, "set %s to %s with an editor. %s", p[0], p[1], pr_buf_cstr(&why));
+        pr_buf_clear(&e.old);
+        pr_buf_add(&e.old, pr_buf_slice(&e.now));
+    }
+    if (code == CLI_OK)
+        code = parse(file, &(struct pr_conf_draft){e.file, pr_buf_slice(&e.now)}, true, &after);
+    if (code == CLI_OK)
+        code = edit_write(&e);
+    for (; code == CLI_OK && *pairs != NULL; pairs += 2)
+        cli_note("%s now has %s: %s", e.file, pairs[0], pairs[1]);
+    pr_config_unref(after);
+    edit_close(&e);
+    pr_buf_fini(&scratch);
+    pr_buf_fini(&why);
+    pr_buf_fini(&part);
+    return code;
+}
+
 /* ---- apply ---- */
 
 enum { APPLY_MS = 30000 };

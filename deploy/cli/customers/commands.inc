@@ -11,6 +11,15 @@
     "The fields are url=URL, kinds=bounced,complained, paused=true, format=postrider|mailgun|sendgrid|listmonk,\n" \
     "batch_events=100, and basic_auth=@FILE (with USER:PASSWORD) or token=@FILE. An empty value resets a field. --file\n" \
     "supplies your own secret; - is standard input.\n"
+    {"app", "add", "KIND [NAME]", 1, 2,
+     TAKES(CLI_DOMAIN, CLI_HOSTNAME, CLI_TLS_CERT, CLI_TLS_KEY, CLI_HTTP_API, CLI_SUBMISSION, CLI_UNSUBSCRIBE,
+           CLI_LISTEN, CLI_DATA_DIR, CLI_USER),
+     CLI_CUSTOMERS, cli_cmd_app_add, "set up your own application, and print the lines for its configuration",
+     "KIND is ghost, listmonk, discourse, django, symfony, laravel or rails; or mailgun or sendgrid for other clients.\n"
+     "Enables its dialect, and adds the tenant NAME (default KIND) with --domain, a transactional credential and a\n"
+     "bulk one. Both have full rights, so the application keeps its own unsubscribe links. Customers need `tenant add`.\n"
+     "If there is no configuration yet, it first runs `init --service --yes` with the other options. Otherwise\n"
+     "Postrider must be running, and only --tls-cert, --tls-key and --http-api count, if the HTTP API is off.\n"},
     {"tenant", "list", "[PREFIX]", 0, 1, TAKES(LISTING, CLI_STATE), CLI_CUSTOMERS, cli_cmd_customer_list, "list tenants",
      "Configured tenants come first and are read-only. --state deleted shows the progress of removals.\n"},
     {"tenant", "show", "TENANT", 1, 1, NULL, CLI_CUSTOMERS, cli_cmd_customer_show, "show a tenant's ID, state, limits, lifetimes and pools", NULL},

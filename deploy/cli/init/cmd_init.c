@@ -239,7 +239,7 @@ static int print_records(struct init *i)
         cli_note("%s also needs an address record, and that address a PTR record with this name.\n"
                  "Start Postrider, then check all of it: postrider doctor --domain %s",
                  a->hostname, a->domain);
-    if (!json && i->start.service != NULL)
+    if (!json && i->start.service != NULL && i->c->command->run == cli_cmd_init)
         cli_service_explain(a);
     return code;
 }

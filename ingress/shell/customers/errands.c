@@ -3,6 +3,7 @@
 #include <pthread.h>
 
 #include "common/link/customers.h"
+#include "common/link/notes.h"
 #include "ingress/shell/customers/inquiry.h"
 #include "ingress/shell/worker_internal.h"
 
@@ -147,4 +148,48 @@ void ing_errand_intake(struct intake *in, struct pr_slice tenant)
 {
     struct intake_errand i = {.errand.begin = ask_intake, .tenant = tenant, .intake = in};
     run(in->worker, &i.errand);
+}
+
+/* ---- a note ---- */
+
+struct note_errand {
+    struct errand errand;
+    struct pr_note_item note;
+    struct pr_note_ask ask;
+    struct pr_buf *out;
+};
+
+static void on_note(struct pr_note_ask *ask)
+{
+    struct note_errand *n = ask->owner;
+    if (ask->state == PR_NOTE_FOUND)
+        pr_buf_add(n->out, ask->value);
+    finish(&n->errand);
+}
+
+static void ask_note(struct errand *e)
+{
+    struct note_errand *n = pr_container_of(e, struct note_errand, errand);
+    n->ask = (struct pr_note_ask){.answered = on_note, .owner = n, .fresh = true};
+    if (pr_notes_ask(e->worker->notes, n->note.key, &n->ask) != PR_NOTE_WAIT)
+        on_note(&n->ask);
+}
+
+void ing_errand_ask_note(struct worker *w, struct pr_slice key, struct pr_buf *out)
+{
+    struct note_errand n = {.errand.begin = ask_note, .note.key = key, .out = out};
+    run(w, &n.errand);
+}
+
+static void learn_note(struct errand *e)
+{
+    const struct note_errand *n = pr_container_of(e, struct note_errand, errand);
+    pr_notes_learn(e->worker->notes, n->note.key, n->note.value, n->note.left_ms);
+    finish(e);
+}
+
+void ing_errand_learn_note(struct worker *w, struct pr_slice key, struct pr_slice value, uint64_t lifetime_ms)
+{
+    struct note_errand n = {.errand.begin = learn_note, .note = {.key = key, .value = value, .left_ms = lifetime_ms}};
+    run(w, &n.errand);
 }

@@ -7,6 +7,7 @@
 #include "ingress/dialects/gzip.h"
 #include "ingress/dialects/mailgun/form.h"
 #include "ingress/inject/marks.h"
+#include "ingress/shell/http/failed_batches.h"
 #include "ingress/shell/http/inject_internal.h"
 
 enum { ID_BYTES = 11 }; /* SendGrid's ids have 22 characters */
@@ -20,6 +21,7 @@ struct sending {
     struct pr_buf unzipped, key, answer;
     size_t held; /* of the memory budget */
     char id[2 * ID_BYTES + 1];
+    struct batch_key batch; /* zero: the request needs none */
 };
 
 enum ing_dialect_name ing_dialect_asked(const struct pr_http_request *req)
@@ -126,7 +128,7 @@ static bool derive(const struct sending *s, struct pr_slice text, uint64_t n, vo
     return ok;
 }
 
-/* A batch is its own Idempotency-Key. Its id is the same for a repeat, but not for the same batch on another day:
+/* The id is the same for a repeat, but not for the same key on another day:
  * mailbox providers drop a message whose Message-ID they have seen. */
 static void choose_key(struct sending *s, struct inject_manner *m)
 {
@@ -142,9 +144,14 @@ static void choose_key(struct sending *s, struct inject_manner *m)
         memcpy(&m->fingerprint, hash, sizeof m->fingerprint);
         m->fingerprint |= 1;
         pr_hex_encode(pr_slice(hash, sizeof hash), &s->key);
+        if (d->key.len == 0 && !m->by_address && !d->policy->config->ingress.http.deduplicate_batches) {
+            s->batch = ing_batch_key(d->in, m->fingerprint);
+            d->key = pr_slice_str(s->batch.text);
+        }
         d->key = d->key.len > 0 && !m->by_address ? d->key : pr_buf_slice(&s->key);
         uint64_t first_ms = pr_clock_now().wall.ms - ing_inject_key_age(d);
-        (void)derive(s, d->key, UINT64_MAX - 1 - (m->by_address ? 0 : first_ms / INJECT_KEY_MS), id, sizeof id);
+        bool unique = m->by_address || s->batch.request != 0;
+        (void)derive(s, d->key, UINT64_MAX - 1 - (unique ? 0 : first_ms / INJECT_KEY_MS), id, sizeof id);
     }
     pr_hex_write(id, sizeof id, s->id);
     pr_buf_fini(&text);
@@ -187,6 +194,8 @@ void ing_dialect_send(struct delivery *d, const struct pr_http_request *req, str
         else if (ing_inject_open(d, out))
             ing_inject_deliver(d, out);
         answer(&s, out);
+        if (s.batch.request != 0 && d->results.stored)
+            ing_batch_ended(d->in, &s.batch, out->status >= 400);
     }
     ing_inject_close(d);
     ing_inject_request_fini(&d->request);

@@ -457,6 +457,7 @@ int ing_inject_start(const struct shared *shared, struct policy *policy, struct 
     in->per_token = PR_MAX(c->ingress.http.max_connections / 2, 1U);
     pthread_mutex_init(&in->lock, NULL);
     pr_map_init(&in->busy, pr_random_seed());
+    pr_lru_init(&in->failed_batches, pr_random_seed(), NULL);
     pr_lru_init(&in->origins, pr_random_seed(), NULL);
     ing_inject_keys_init(&in->keys, pr_random_seed());
     int rc = start_server(in, c);
@@ -494,6 +495,7 @@ void ing_inject_stop(struct inject *in)
     ing_http_door_fini(&in->door);
     ing_policy_unref(in->policy);
     pr_map_fini(&in->busy);
+    pr_lru_clear(&in->failed_batches);
     pr_lru_clear(&in->origins);
     ing_inject_keys_fini(&in->keys);
     pthread_mutex_destroy(&in->lock);

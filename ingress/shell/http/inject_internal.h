@@ -32,6 +32,7 @@ struct inject {
     struct pr_map busy; /* name of a token -> number of its requests under way */
     struct inject_keys keys;
     struct pr_lru origins; /* struct origin, by client address */
+    struct pr_lru failed_batches;
 };
 
 /* inject_results.c: what has become of the messages of a request so far. */

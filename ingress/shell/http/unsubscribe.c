@@ -6,6 +6,7 @@
 #include "common/conf/feedback.h"
 #include "common/delivery/feedback/unsubscribe.h"
 #include "common/http/route.h"
+#include "common/mail/suppression.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/http/http_door.h"
 #include "ingress/shell/spool/telling.h"
@@ -178,13 +179,20 @@ static void on_link(void *data, const struct pr_http_request *req, struct pr_htt
     struct pr_config *c = take_config(s);
     struct verp_rules rules;
     struct unsubscribe_wish wish;
-    struct pr_buf room = {0};
+    struct pr_buf room = {0}, list = {0};
     pr_config_verp_rules(c, &rules);
-    if (!pr_unsubscribe_read(&rules.keys, pr_http_tail(req), &room, &wish))
+    bool valid = pr_unsubscribe_read(&rules.keys, pr_http_tail(req), &room, &wish);
+    if (valid && wish.tags.len > 0 &&
+        pr_slice_find_slice(pr_http_target(req), PR_SLICE_LIT(MAIL_TAG_QUERY)) != SIZE_MAX) {
+        pr_buf_printf(&list, MAIL_TAG_LIST "%.*s", PR_SLICE_ARG(wish.tags));
+        wish.list = list.len <= MAIL_SUPPRESS_NAME_MAX ? pr_buf_slice(&list) : wish.list;
+    }
+    if (!valid)
         answer(s, IM_UNSUBSCRIBE_BAD_TOKEN, out);
     else
         answer(s, pr_slice_eq_str(pr_http_method(req), "POST") ? on_post(s, c, req, &wish) : IM_UNSUBSCRIBE_PAGE, out);
     pr_buf_fini(&room);
+    pr_buf_fini(&list);
     pr_config_unref(c);
 }
 

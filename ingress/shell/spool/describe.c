@@ -6,6 +6,7 @@
 #include "common/mail/gather.h"
 #include "common/mail/mime/header_words.h"
 #include "common/mail/protections.h"
+#include "common/mail/suppression.h"
 #include "ingress/shell/spool/spool_internal.h"
 
 _Static_assert((int)MAIL_BODY_HASH_LEN == (int)DKIM_HASH_LEN, "the envelope carries what DKIM needs");
@@ -92,6 +93,12 @@ static struct pr_slice lowered(struct pr_slice s, struct pr_arena *arena)
     return s.len == 0 ? s : pr_slice(pr_arena_lower(arena, s), s.len);
 }
 
+static bool is_for_tags(struct pr_slice link)
+{
+    return pr_slice_find_slice(link, PR_SLICE_LIT(MAIL_TAG_QUERY ">")) != SIZE_MAX ||
+           pr_slice_find_slice(link, PR_SLICE_LIT(MAIL_TAG_PLACEHOLDER)) != SIZE_MAX;
+}
+
 static void describe_events(struct upload *u, struct pr_slice last, struct mail_envelope *e, struct pr_arena *arena)
 {
     const struct pr_config *c = u->spool->config;
@@ -118,7 +125,7 @@ static void describe_events(struct upload *u, struct pr_slice last, struct mail_
         return;
     e->protections |= facts.protections;
     if (in_body && pr_slice_find_slice(facts.unsubscribe, e->placeholder) != SIZE_MAX) /* only the body gets the link */
-        e->protections |= MAIL_PROTECT_LINK;
+        e->protections |= MAIL_PROTECT_LINK | (is_for_tags(facts.unsubscribe) ? MAIL_LINK_FOR_TAGS : 0);
     bool keeps_own = facts.unsubscribe_taken && (e->protections & MAIL_PROTECT_LINK) == 0;
     e->verp = !pr_mail_is_bounce(e) && pr_config_wants_verp(c, e->tenant, e->class_);
     e->unsubscribe = !keeps_own && (in_body || pr_config_wants_unsubscribe(c, e->tenant, e->class_));

@@ -142,7 +142,8 @@ static void conclude(void *data)
         return;
     }
     if (verdict == ING_OWNED_YES) {
-        set_signer(o);
+        if (o->inquiry.core.signer.len > 0)
+            set_signer(o);
         set_pool(o);
     }
     struct pr_buf last = o->last;

@@ -182,7 +182,7 @@ void sched_shard_suppress_group(struct shard *s, uint64_t msg_id, uint32_t group
         ret->group.n_rcpts = 0;
         return;
     }
-    ret->like = (struct mail_suppress_query){.tenant = e.tenant, .list = e.list, .class_ = e.class_};
+    ret->like = pr_mail_suppress_query_of(&e);
 }
 
 /* PR_ENOTFOUND also for a recipient that is not pending. */

@@ -145,7 +145,8 @@ def test_from_init_to_an_unsubscribe(site):
     assert got.sender.endswith("@bounces.shop.example")
     unsubscribe(site, got)
     assert "unsubscribe" in site.cli.ok("suppress", "show", "ann@example.org")
-    wait_until(lambda: b"422" in subprocess.run(curl, capture_output=True, check=False, timeout=60).stderr)
+    subprocess.run(curl, check=True, timeout=60)
+    wait_until(lambda: site.customers.do("GET", "log", recipient="ann@example.org", event="deleted")["events"])
     assert post(site, site.codes, "ann@example.org")[0] == 200
     wait_until(lambda: "transactional" in map(class_of, site.sink.all("ann@example.org")))
 

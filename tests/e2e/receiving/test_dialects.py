@@ -22,8 +22,8 @@ from harness.wait import wait_until
 def site():
     with contextlib.closing(Box("dialects")) as box:
         site = Hosted(box)
-        limits = {"message_size": "2MiB"}
-        box.start(config=site.config({"ingress": {"limits": limits, "header_fields": {"into_metadata": ["X-Listmonk-Campaign"]}}}))
+        limits, fields = {"message_size": "2MiB"}, {"into_metadata": ["X-Listmonk-Campaign"]}
+        box.start(config=site.config({"ingress": {"limits": limits, "header_fields": fields, "http": {"deduplicate_batches": True}}}))
         yield site.sign_up()
 
 

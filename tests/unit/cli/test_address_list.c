@@ -8,26 +8,29 @@
 #include "deploy/cli/commands/suppress/address_list.h"
 
 /* Each record as its fields with bars between them, or the number of a bad line. */
-static void check(struct pr_slice text, const char *expected)
+static void check(const char *file, struct pr_slice text, const char *expected)
 {
     struct cli_address_list l;
     struct pr_buf got = {0};
     cli_address_list_init(&l, text);
+    l.file = file;
     while (cli_address_list_next(&l)) {
         if (l.fault != NULL)
             pr_buf_printf(&got, "!%zu", l.line);
         for (unsigned k = 0; l.fault == NULL && k < CLI_COLUMN_NR; k++)
             if (l.of[k].len > 0)
                 pr_buf_printf(&got, "%s%.*s", k == 0 ? "" : "|", PR_SLICE_ARG(l.of[k]));
-        if (l.fault == NULL && l.implied != MAIL_CAUSE_NR)
-            pr_buf_printf(&got, "~%s", pr_mail_cause_names[l.implied]);
+        if (l.fault == NULL && (l.says.harmless || l.says.cause != MAIL_CAUSE_NR))
+            pr_buf_printf(&got, "~%s", l.says.harmless ? "harmless" : pr_mail_cause_names[l.says.cause]);
+        if (l.says.tags.len > 0)
+            pr_buf_printf(&got, ":%.*s", PR_SLICE_ARG(l.says.tags));
         pr_buf_char(&got, ' ');
     }
     assert_string_equal(pr_buf_cstr(&got), expected);
     pr_buf_fini(&got);
     cli_address_list_fini(&l);
 }
-#define CHECK(text, expected) check(PR_SLICE_LIT(text), expected)
+#define CHECK(text, expected) check("", PR_SLICE_LIT(text), expected)
 
 static void test_plain_lines(void **state)
 {
@@ -95,6 +98,34 @@ static void test_json(void **state)
     CHECK("{\n  \"items\": [\n    {\"email\": \"a@x.example\"},\n", "!1 ");
 }
 
+static void test_exports(void **state)
+{
+    static const char *const rows[][3] = {
+        {"", "Email Address,UNSUB_TIME,TAGS\na@x.example,2026-05-01,vip", "a@x.example~unsubscribe "},
+        {"", "Email Address,CLEAN_TIME\na@x.example,2026-05-01\nb@x.example,", "a@x.example~bounce b@x.example "},
+        {"", "address,tags,created_at\na@x.example,*,1\nb@x.example,offers,1",
+         "a@x.example~unsubscribe b@x.example~unsubscribe:offers "},
+        {"", "[{\"address\":\"a@x.example\",\"tags\":[\"x\",\"y\"],\"created_at\":1}]", "a@x.example~unsubscribe:x,y "},
+        {"", "email,address,tags,created_at\na@x.example,High St,vip,1", "a@x.example "},
+        {"", "address,code,error\na@x.example,550,no such user\nb@x.example,552,mailbox full",
+         "a@x.example|no such user~bounce b@x.example|mailbox full~harmless "},
+        {"bounces.csv", "status,email,created\n5.1.1,a@x.example,1\n4.0.0,b@x.example,1\n5.7.1,c@x.example,1",
+         "a@x.example~bounce b@x.example~harmless c@x.example~harmless "},
+        {"suppression_blocks.csv", "email,created\na@x.example,1", "a@x.example~harmless "},
+        {"bounces/spam_reports.json", "[{\"email\":\"a@x.example\",\"created\":1}]", "a@x.example~complaint "},
+        {"bounces_and_unsubscribes.csv", "email,created\na@x.example,1", "a@x.example "},
+        {"bounces.txt", "a@x.example", "a@x.example "},
+        {"", "email,event,type\na@x.example,bounce,blocked", "a@x.example~harmless "},
+        {"", "email,status\na@x.example,blocked\nb@x.example,subscribed", "a@x.example b@x.example~harmless "},
+        {"", "[{\"Email\":\"a@x.example\",\"Type\":\"HardBounce\",\"Inactive\":false}]", "a@x.example~harmless "},
+        {"", "EmailAddress,SuppressionReason,Origin\na@x.example,ManualSuppression,Recipient",
+         "a@x.example|ManualSuppression~unsubscribe "},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
+        check(rows[i][0], pr_slice_str(rows[i][1]), rows[i][2]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -104,6 +135,7 @@ int main(void)
         cmocka_unit_test(test_fields_of_several_lines),
         cmocka_unit_test(test_only_the_recipient_is_taken),
         cmocka_unit_test(test_json),
+        cmocka_unit_test(test_exports),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -43,7 +43,7 @@ static enum mail_cause ask(struct world *w, struct mail_suppress_query q)
 
 static enum mail_cause why(struct world *w, const char *address, const char *tenant, const char *list, enum mail_class class_)
 {
-    return ask(w, (struct mail_suppress_query){pr_slice_str(address), pr_slice_str(tenant), pr_slice_str(list), class_, false});
+    return ask(w, (struct mail_suppress_query){pr_slice_str(address), pr_slice_str(tenant), pr_slice_str(list), .class_ = class_});
 }
 
 static void test_whom_an_entry_stops(void **state)
@@ -300,7 +300,7 @@ static void test_a_slow_reader_misses_no_news(void **state)
 
 static void test_question_of_an_ingress(void **state)
 {
-    const struct mail_suppress_query q = {S("a@x.example"), S("shop"), S("news.shop.example"), MAIL_CLASS_BULK, true};
+    const struct mail_suppress_query q = {S("a@x.example"), S("shop"), S("news.shop.example"), MAIL_CLASS_BULK, .tenant_open = true};
     struct mail_suppress_query got;
     struct pr_buf key = {0};
     (void)state;

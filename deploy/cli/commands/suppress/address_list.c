@@ -85,9 +85,15 @@ static struct pr_slice as_reason(struct pr_slice s, struct pr_buf *room)
     return pr_slice_head(pr_buf_slice(room), len);
 }
 
+/* Of two columns of one kind, such as "bounce" and "soft", the more specific one counts. */
+static int weight_of(struct pr_slice word)
+{
+    return cli_column_harmless(word, true) ? 2 : cli_column_cause(word) != MAIL_CAUSE_NR;
+}
+
 static void read_record(struct cli_address_list *l)
 {
-    struct pr_slice *of = l->of;
+    struct pr_slice *of = l->of, cells[CLI_HOLDS_NR] = {{NULL, 0}};
     for (size_t i = 0; i < PR_MIN(l->record.n, l->n_columns); i++) {
         struct pr_slice value = l->record.fields[i];
         enum cli_holds h = l->holds[i];
@@ -95,9 +101,10 @@ static void read_record(struct cli_address_list *l)
             of[h == CLI_HOLDS_TENANT ? CLI_COLUMN_TENANT : h == CLI_HOLDS_LIST ? CLI_COLUMN_LIST : CLI_COLUMN_CAUSE] = value;
         if ((h == CLI_HOLDS_REASON && value.len > 0) || (h == CLI_HOLDS_DETAIL && of[CLI_COLUMN_REASON].len == 0))
             of[CLI_COLUMN_REASON] = as_reason(value, &l->reason);
-        if ((h == CLI_HOLDS_REASON || h == CLI_HOLDS_TYPE) && l->implied == MAIL_CAUSE_NR)
-            l->implied = cli_column_cause(value);
+        if (cells[h].len == 0 || weight_of(value) > weight_of(cells[h]))
+            cells[h] = value.len > 0 ? value : PR_SLICE_LIT("");
     }
+    l->says = cli_export_judge(cells, l->file);
     l->fault = find_address(&l->record, l->holds, l->n_columns, &of[CLI_COLUMN_ADDRESS]);
     if (l->fault == NULL && (!is_name(of[CLI_COLUMN_TENANT]) || !is_name(of[CLI_COLUMN_LIST])))
         l->fault = "tenant and list are names in UTF-8 of at most 255 octets, or empty";
@@ -116,10 +123,17 @@ static void skip_to(struct cli_address_list *l, struct pr_slice rest)
 
 static void add_field(struct cli_address_list *l, enum cli_holds holds, const json_t *value)
 {
-    if (!json_is_string(value) || l->n_columns == CLI_CSV_FIELDS_MAX)
+    const char *text = json_is_false(value) && holds == CLI_HOLDS_INACTIVE ? "false" : json_string_value(value);
+    if (holds == CLI_HOLDS_TAGS && json_is_array(value) && l->tags.len == 0) {
+        for (size_t i = 0; i < json_array_size(value); i++)
+            pr_buf_printf(&l->tags, "%s%.*s", i > 0 ? "," : "",
+                          PR_SLICE_ARG(pr_slice_str(json_string_value(json_array_get(value, i)))));
+        text = l->tags.len > 0 ? pr_buf_cstr(&l->tags) : "";
+    }
+    if ((text == NULL && holds != CLI_HOLDS_CREATED) || l->n_columns == CLI_CSV_FIELDS_MAX)
         return;
     l->holds[l->n_columns] = holds;
-    l->record.fields[l->n_columns++] = pr_text_trim(pr_slice_str(json_string_value(value)));
+    l->record.fields[l->n_columns++] = pr_text_trim(pr_slice_str(text));
     l->record.n = l->n_columns;
 }
 
@@ -321,7 +335,7 @@ static bool next_csv(struct cli_address_list *l)
 
 void cli_address_list_init(struct cli_address_list *l, struct pr_slice text)
 {
-    *l = (struct cli_address_list){.rest = text};
+    *l = (struct cli_address_list){.rest = text, .file = ""};
     struct pr_slice start = past_remarks(text);
     l->form = cli_json_begins(start) ? CLI_LIST_JSON : is_one_line(start) ? CLI_LIST_ONE_LINE : CLI_LIST_CSV;
     if (l->form == CLI_LIST_CSV)
@@ -336,13 +350,15 @@ void cli_address_list_fini(struct cli_address_list *l)
     json_decref(l->entries);
     pr_buf_fini(&l->reason);
     pr_buf_fini(&l->message);
+    pr_buf_fini(&l->tags);
 }
 
 bool cli_address_list_next(struct cli_address_list *l)
 {
     for (unsigned k = 0; k < CLI_COLUMN_NR; k++)
         l->of[k] = PR_SLICE_LIT("");
-    l->implied = MAIL_CAUSE_NR;
+    l->says = (struct cli_export_verdict){.cause = MAIL_CAUSE_NR};
+    pr_buf_clear(&l->tags);
     l->fault = NULL;
     pr_buf_clear(&l->message);
     if (l->form != CLI_LIST_ONE_LINE)

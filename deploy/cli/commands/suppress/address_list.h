@@ -5,8 +5,8 @@
 #ifndef PR_DEPLOY_CLI_COMMANDS_SUPPRESS_ADDRESS_LIST_H
 #define PR_DEPLOY_CLI_COMMANDS_SUPPRESS_ADDRESS_LIST_H
 
-#include "deploy/cli/commands/suppress/column_names.h"
 #include "deploy/cli/commands/suppress/csv.h"
+#include "deploy/cli/commands/suppress/exports.h"
 
 enum cli_column { CLI_COLUMN_ADDRESS, CLI_COLUMN_TENANT, CLI_COLUMN_LIST, CLI_COLUMN_CAUSE, CLI_COLUMN_REASON, CLI_COLUMN_NR };
 extern const char *const cli_column_names[CLI_COLUMN_NR];
@@ -14,7 +14,8 @@ extern const char *const cli_column_names[CLI_COLUMN_NR];
 struct cli_address_list {
     size_t line;                       /* the number of the line on which the last record begins */
     struct pr_slice of[CLI_COLUMN_NR]; /* its fields, until the next call; empty: none */
-    enum mail_cause implied;           /* what a service's own word for it suggests; MAIL_CAUSE_NR: nothing */
+    struct cli_export_verdict says;    /* by a service's own columns and words */
+    const char *file;                  /* the caller may set the name */
     const char *fault;                 /* why it cannot be used; NULL: it can */
     /* private */
     struct pr_slice rest, header;
@@ -29,7 +30,7 @@ struct cli_address_list {
     struct cli_csv record;
     struct json_t *entries;
     size_t entry;
-    struct pr_buf reason, message;
+    struct pr_buf reason, message, tags;
 };
 
 void cli_address_list_init(struct cli_address_list *l, struct pr_slice text);

@@ -4,7 +4,7 @@
 #include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/base/text.h"
-#include "common/mail/suppression.h"
+#include "common/conf/suppression.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/file.h"
@@ -15,6 +15,7 @@
 #define PATH "/api/v1/suppressions"
 
 enum { PAGE = 5000, BATCH = 5000, BATCH_BYTES = 400 * 1024, BAD_LINES_SHOWN = 20, FILE_MAX = 1 << 30 };
+enum { ROWS_LOOKED_AT = 1000 }; /* for the traces of a wrong import */
 
 /* ---- list, show ---- */
 
@@ -125,7 +126,7 @@ int cli_cmd_suppress_show(struct cli *c)
     return code == CLI_OK && l.n == 0 ? cli_fail(CLI_NOTHING, "%s is not on the suppression list", c->args[0]) : code;
 }
 
-/* ---- add, rm, import ---- */
+/* ---- add, rm ---- */
 
 struct changing {
     struct api api;
@@ -236,32 +237,159 @@ int cli_cmd_suppress_add(struct cli *c) { return change(c, "add", "added"); }
 
 int cli_cmd_suppress_rm(struct cli *c) { return change(c, "remove", "removed"); }
 
+/* ---- import ---- */
+
+struct import {
+    const struct cli *c;
+    struct pr_slice text;
+    bool quiet;
+    uint64_t causes[MAIL_CAUSE_NR], harmless, unexplained, assumed;
+};
+
+/* MAIL_CAUSE_NR: the row is not imported. */
+static enum mail_cause cause_of(struct import *i, const struct cli_address_list *l, bool may_assume)
+{
+    enum mail_cause given = pr_mail_cause_named(pr_slice_str(i->c->values[CLI_CAUSE]));
+    if (l->of[CLI_COLUMN_CAUSE].len > 0)
+        return pr_mail_cause_named(l->of[CLI_COLUMN_CAUSE]);
+    if (l->says.harmless && given != MAIL_CAUSE_MANUAL) {
+        i->harmless++;
+        return MAIL_CAUSE_NR;
+    }
+    if (given != MAIL_CAUSE_NR || l->says.cause != MAIL_CAUSE_NR)
+        return given != MAIL_CAUSE_NR ? given : l->says.cause;
+    if (may_assume && !l->says.unclear) {
+        i->assumed++;
+        return MAIL_CAUSE_MANUAL;
+    }
+    if (i->unexplained++ == 0 && !i->quiet)
+        cli_note("%s:%zu: %s", l->file, l->line,
+                 l->says.unclear ? "the reply does not show whether the address is dead. If it is, add --cause bounce"
+                                 : "the file does not say why this address is listed: add --cause unsubscribe, "
+                                   "complaint, bounce or manual. The last two also stop password resets");
+    return MAIL_CAUSE_NR;
+}
+
+/* A removal has the cause of its request, and includes the harmless rows. */
+static int send_rows(struct import *i, struct changing *x, bool removes, size_t most)
+{
+    struct cli_address_list l;
+    struct pr_buf tags = {0};
+    int code = CLI_OK;
+    cli_address_list_init(&l, i->text);
+    l.file = i->c->args[0];
+    while (code == CLI_OK && most-- > 0 && cli_address_list_next(&l)) {
+        if (l.fault != NULL) {
+            if (x->bad++ < BAD_LINES_SHOWN && !i->quiet)
+                cli_note("%s:%zu: %s", l.file, l.line, l.fault);
+            continue;
+        }
+        enum mail_cause cause = cause_of(i, &l, !x->api.config->suppression.import_needs_cause);
+        if (cause != MAIL_CAUSE_NR)
+            i->causes[cause]++;
+        else if (!removes || !l.says.harmless)
+            continue;
+        pr_buf_clear(&tags);
+        if (l.says.tags.len > 0 && cause == MAIL_CAUSE_UNSUBSCRIBE && !cli_has(i->c, CLI_LIST)) {
+            pr_buf_printf(&tags, MAIL_TAG_LIST "%.*s", PR_SLICE_ARG(l.says.tags));
+            l.of[CLI_COLUMN_LIST] = pr_buf_slice(&tags);
+        }
+        l.of[CLI_COLUMN_CAUSE] = pr_slice_str(removes ? "" : pr_mail_cause_names[cause]);
+        code = add_record(x, l.of);
+    }
+    cli_address_list_fini(&l);
+    pr_buf_fini(&tags);
+    return code == CLI_OK ? send_batch(x) : code;
+}
+
+enum pass { PASS_LOOK, PASS_REMOVE, PASS_ADD };
+
+/* Goes through the file once more. The first two are about the operator's entries with that cause. */
+static int read_again(const struct import *first, enum pass pass, enum mail_cause cause, uint64_t *ret_changed)
+{
+    struct import i = {.c = first->c, .text = first->text, .quiet = true};
+    struct changing x;
+    int code = begin(i.c, pass == PASS_ADD ? "add" : "remove", &x);
+    x.api.quiet = pass == PASS_LOOK;
+    if (pass != PASS_ADD) {
+        (void)json_object_del(x.body, "for_s");
+        (void)json_object_update_new(x.body, json_pack("{s:s, s:b, s:b}", "cause", pr_mail_cause_names[cause],
+                                                       "by_operator", true, "dry_run",
+                                                       pass == PASS_LOOK || cli_has(i.c, CLI_DRY_RUN)));
+    }
+    if (code == CLI_OK)
+        code = send_rows(&i, &x, pass != PASS_ADD, pass == PASS_LOOK ? ROWS_LOOKED_AT : SIZE_MAX);
+    *ret_changed = x.changed;
+    json_decref(x.body);
+    cli_api_fini(&x.api);
+    return code;
+}
+
+/* The new entries are there before the old ones go, unless both have the same cause. */
+static int replace_earlier(const struct import *i, uint64_t *ret_removed)
+{
+    enum mail_cause wrong = pr_mail_cause_named(pr_slice_str(i->c->values[CLI_REPLACE]));
+    uint64_t n = 0;
+    if (wrong == MAIL_CAUSE_NR) {
+        for (enum mail_cause k = MAIL_CAUSE_MANUAL; k <= MAIL_CAUSE_BOUNCE; k++)
+            if (i->causes[k] == 0 && read_again(i, PASS_LOOK, k, &n) == CLI_OK && n > 0)
+                cli_note("some of these addresses also have a %s entry. "
+                         "If an earlier import was wrong, add --replace %s",
+                         pr_mail_cause_names[k], pr_mail_cause_names[k]);
+        return CLI_OK;
+    }
+    int code = read_again(i, PASS_REMOVE, wrong, ret_removed);
+    if (code == CLI_OK && i->causes[wrong] > 0)
+        code = read_again(i, PASS_ADD, wrong, &n);
+    n = cli_has(i->c, CLI_DRY_RUN) ? 0 : PR_MIN(*ret_removed, i->causes[wrong]);
+    if (code == CLI_OK)
+        cli_note("earlier %s entries %sremoved: %llu", pr_mail_cause_names[wrong],
+                 cli_has(i->c, CLI_DRY_RUN) ? "that would be " : "", (unsigned long long)(*ret_removed - n));
+    return code;
+}
+
+static void tell_counts(const struct import *i, const struct changing *x)
+{
+    static const char *const stops[] = {"all", "normal and bulk", "bulk", "no"};
+    for (enum mail_cause k = 0; k < MAIL_CAUSE_NR; k++)
+        if (i->causes[k] > 0)
+            cli_note("%s: %llu (stops %s mail)", pr_mail_cause_names[k], (unsigned long long)i->causes[k],
+                     stops[pr_conf_suppression_of(x->api.config, k).stops]);
+    if (i->harmless > 0)
+        cli_note("left out: %llu (soft bounces, blocks and the like)", (unsigned long long)i->harmless);
+    if (x->bad > 0)
+        cli_note("skipped: %llu (invalid or ambiguous)", (unsigned long long)x->bad);
+    if (i->assumed > 0)
+        cli_note("rows without a cause count as manual. To correct that, add --cause CAUSE --replace manual");
+    if (x->bad + x->changed + i->harmless == 0)
+        cli_note("%s has no addresses", i->c->args[0]);
+}
+
 int cli_cmd_suppress_import(struct cli *c)
 {
+    static const enum cli_option causes[] = {CLI_CAUSE, CLI_REPLACE};
     struct pr_buf text = {0};
-    struct cli_address_list l;
     struct changing x;
     struct pr_text_fault fault;
+    uint64_t removed = 0;
+    for (size_t k = 0; k < PR_ARRAY_LEN(causes); k++)
+        if (cli_has(c, causes[k]) && pr_mail_cause_named(pr_slice_str(c->values[causes[k]])) == MAIL_CAUSE_NR)
+            return cli_fail(CLI_USAGE, "--%s must be %s", cli_options[causes[k]].name, cli_options[CLI_CAUSE].help);
     int error = cli_read_file(c->args[0], FILE_MAX, &text, NULL);
     if (error != 0 || pr_text_open_buf(&text, &fault) != 0) {
         pr_buf_fini(&text);
         return cli_fail(CLI_FAILED, "cannot read %s: %s", c->args[0], error != 0 ? strerror(error) : fault.text);
     }
+    struct import i = {.c = c, .text = pr_buf_slice(&text)};
     int code = begin(c, "add", &x);
-    cli_address_list_init(&l, pr_buf_slice(&text));
-    while (code == CLI_OK && cli_address_list_next(&l)) {
-        if (l.of[CLI_COLUMN_CAUSE].len == 0 && l.implied != MAIL_CAUSE_NR && !cli_has(c, CLI_CAUSE))
-            l.of[CLI_COLUMN_CAUSE] = pr_slice_str(pr_mail_cause_names[l.implied]);
-        if (l.fault == NULL)
-            code = add_record(&x, l.of);
-        else if (x.bad++ < BAD_LINES_SHOWN)
-            cli_note("%s:%zu: %s", c->args[0], l.line, l.fault);
+    if (code == CLI_OK)
+        code = send_rows(&i, &x, false, SIZE_MAX);
+    x.bad += i.unexplained;
+    if (code == CLI_OK) {
+        tell_counts(&i, &x);
+        code = replace_earlier(&i, &removed);
     }
-    if (code == CLI_OK && x.bad + x.changed + json_array_size(x.addresses) == 0)
-        cli_note("%s has no addresses", c->args[0]);
-    if (x.bad > BAD_LINES_SHOWN)
-        cli_note("%llu lines were skipped in total", (unsigned long long)x.bad);
-    cli_address_list_fini(&l);
     pr_buf_fini(&text);
-    return end(c, &x, code, "added");
+    code = end(c, &x, code, "added");
+    return code == CLI_NOTHING && removed + i.harmless > 0 ? CLI_OK : code;
 }

@@ -62,18 +62,24 @@ enum cli_holds cli_column_holds(struct pr_slice name)
 {
     char room[NAME_OCTETS];
     struct pr_slice s = squeezed(name, room);
-    if (pr_slice_eq_str(s, "tenant"))
-        return CLI_HOLDS_TENANT;
-    if (pr_slice_eq_str(s, "list"))
-        return CLI_HOLDS_LIST;
-    if (pr_slice_eq_str(s, "cause"))
-        return CLI_HOLDS_CAUSE;
-    if (is_one_of(s, WORDS("reason", "suppressionreason")))
-        return CLI_HOLDS_REASON;
-    if (is_one_of(s, WORDS("error", "description", "detail", "details", "diagnostic")))
-        return CLI_HOLDS_DETAIL;
-    if (is_one_of(s, WORDS("type", "bouncetype", "suppressiontype", "event", "status")))
-        return CLI_HOLDS_TYPE;
+    const char *const *const names[CLI_HOLDS_ADDRESS] = {
+        [CLI_HOLDS_TENANT] = WORDS("tenant"),
+        [CLI_HOLDS_LIST] = WORDS("list"),
+        [CLI_HOLDS_CAUSE] = WORDS("cause"),
+        [CLI_HOLDS_TYPE] = WORDS("type", "bouncetype", "suppressiontype", "event"),
+        [CLI_HOLDS_STATUS] = WORDS("status", "code"),
+        [CLI_HOLDS_CREATED] = WORDS("created", "createdat"),
+        [CLI_HOLDS_TAGS] = WORDS("tag", "tags"),
+        [CLI_HOLDS_UNSUBSCRIBED] = WORDS("unsubtime"),
+        [CLI_HOLDS_CLEANED] = WORDS("cleantime"),
+        [CLI_HOLDS_INACTIVE] = WORDS("inactive"),
+        [CLI_HOLDS_ORIGIN] = WORDS("origin"),
+        [CLI_HOLDS_DETAIL] = WORDS("error", "description", "detail", "details", "diagnostic"),
+        [CLI_HOLDS_REASON] = WORDS("reason", "suppressionreason"),
+    };
+    for (enum cli_holds h = CLI_HOLDS_TENANT; h < CLI_HOLDS_ADDRESS; h++)
+        if (is_one_of(s, names[h]))
+            return h;
     return address_kind(s);
 }
 
@@ -81,11 +87,22 @@ enum mail_cause cli_column_cause(struct pr_slice word)
 {
     char room[NAME_OCTETS];
     struct pr_slice s = squeezed(word, room);
-    if (is_one_of(s, WORDS("bounce", "bounced", "hard", "hardbounce", "hardbounced", "cleaned")))
+    if (is_one_of(s, WORDS("bounce", "bounced", "hard", "hardbounce", "hardbounced", "cleaned", "bademailaddress")))
         return MAIL_CAUSE_BOUNCE;
     if (is_one_of(s, WORDS("complaint", "complained", "spamcomplaint", "spamreport")))
         return MAIL_CAUSE_COMPLAINT;
     if (is_one_of(s, WORDS("unsubscribe", "unsubscribed", "unsub", "optout")))
         return MAIL_CAUSE_UNSUBSCRIBE;
-    return is_one_of(s, WORDS("manual", "manualsuppression")) ? MAIL_CAUSE_MANUAL : MAIL_CAUSE_NR;
+    return is_one_of(s, WORDS("manual", "manualsuppression", "manuallydeactivated")) ? MAIL_CAUSE_MANUAL
+                                                                                     : MAIL_CAUSE_NR;
+}
+
+bool cli_column_harmless(struct pr_slice word, bool is_type)
+{
+    char room[NAME_OCTETS];
+    struct pr_slice s = squeezed(word, room);
+    return (is_type && is_one_of(s, WORDS("block", "blocked"))) ||
+           is_one_of(s, WORDS("soft", "softbounce", "softbounced", "transient", "deferred", "delivered", "subscribe",
+                              "subscribed", "autoresponder", "addresschange", "dnserror", "spamnotification",
+                              "virusnotification", "challengeverification", "dmarcpolicy"));
 }

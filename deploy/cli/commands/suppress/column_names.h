@@ -13,7 +13,14 @@ enum cli_holds {
     CLI_HOLDS_TENANT,
     CLI_HOLDS_LIST,
     CLI_HOLDS_CAUSE,
-    CLI_HOLDS_TYPE, /* perhaps a service's word for the cause */
+    CLI_HOLDS_TYPE,   /* perhaps a service's word for the cause */
+    CLI_HOLDS_STATUS, /* that, or the code of a reply */
+    CLI_HOLDS_CREATED,
+    CLI_HOLDS_TAGS,
+    CLI_HOLDS_UNSUBSCRIBED, /* Mailchimp's two times */
+    CLI_HOLDS_CLEANED,
+    CLI_HOLDS_INACTIVE, /* whether Postmark stops mail, and who has asked for that */
+    CLI_HOLDS_ORIGIN,
     CLI_HOLDS_DETAIL,
     CLI_HOLDS_REASON,
     /* The address; of two such columns the later kind counts. */
@@ -21,10 +28,13 @@ enum cli_holds {
     CLI_HOLDS_SOME_EMAIL,
     CLI_HOLDS_EMAIL,
     CLI_HOLDS_RECIPIENT,
+    CLI_HOLDS_NR,
 };
 
 enum cli_holds cli_column_holds(struct pr_slice name);
 /* For words like HardBounce; MAIL_CAUSE_NR: it is none of them. */
 enum mail_cause cli_column_cause(struct pr_slice word);
+/* For words like SoftBounce. "Blocked" counts only as a type of bounce: elsewhere a person may have done that. */
+bool cli_column_harmless(struct pr_slice word, bool is_type);
 
 #endif

@@ -30,7 +30,7 @@ struct exporter {
     struct postfix_spool spool;
     int dir;
     struct stat owner; /* of Postfix's queues */
-    size_t messages, held;
+    size_t messages, held, suppressed;
     json_t *left;
 };
 
@@ -71,7 +71,27 @@ static const char *obstacle(const json_t *m)
 {
     if (json_object_get(m, "submitted") == NULL)
         return "its scheduler is of an older version";
+    const json_t *rcpts = json_object_get(m, "recipients");
+    for (size_t i = 0; i < json_array_size(rcpts); i++)
+        if (strcmp(cli_api_str(json_array_get(rcpts, i), "suppressed"), "unknown") == 0)
+            return "the suppression list cannot be read now";
     return json_string_value(json_object_get(m, "not_exportable"));
+}
+
+/* The other server has no suppression list, so it gets these recipients as finished. False: no other is left. */
+static bool drop_suppressed(struct exporter *x, json_t *m)
+{
+    bool wanted = false;
+    size_t i;
+    json_t *r;
+    json_array_foreach (json_object_get(m, "recipients"), i, r) {
+        if (json_object_get(r, "suppressed") != NULL) {
+            (void)json_object_set_new(r, "status", json_string("failed"));
+            x->suppressed++;
+        }
+        wanted |= strcmp(cli_api_str(r, "status"), "pending") == 0;
+    }
+    return wanted;
 }
 
 static int only_count(void *data, const json_t *m)
@@ -134,7 +154,7 @@ static int fill(struct exporter *x, const struct spool_entry *e, json_t *written
     if (code != CLI_OK || m == NULL)
         return code;
     const char *why = strcmp(cli_stored_queue(m), "hold") == 0 ? obstacle(m) : "it could not be put on hold";
-    if (why == NULL && cli_stored_format(&x->api, m, &bytes) != CLI_OK)
+    if (why == NULL && drop_suppressed(x, m) && cli_stored_format(&x->api, m, &bytes) != CLI_OK)
         why = "its content cannot be read";
     if (why == NULL) {
         code = write_file(x, e, pr_buf_slice(&bytes), PR_MAX(cli_api_num(m, "due_ms"), cli_wall_ms()));
@@ -171,7 +191,7 @@ static int move_to_queue(const struct exporter *x, const struct spool_entry *e, 
     return err;
 }
 
-/* Step 4. The file is still empty if the message was delivered before its hold. */
+/* Step 4. The file is still empty if the message was delivered before its hold, or is for nobody any more. */
 static int publish(struct exporter *x, const struct spool_entry *e)
 {
     struct stat st;
@@ -265,7 +285,9 @@ int cli_cmd_queue_export(struct cli *c)
     if (code == CLI_OK)
         code = cli_has(c, CLI_DRY_RUN) ? cli_listing_each(&x.api, pr_buf_cstr(&query), only_count, &x)
                                        : export_to(&x, c->args[0], pr_buf_cstr(&query));
-    const struct summary_row rows[] = {{"messages", "Messages exported:", x.messages}, {"held", "  on hold:", x.held}};
+    const struct summary_row rows[] = {{"messages", "Messages exported:", x.messages},
+                                       {"held", "  on hold:", x.held},
+                                       {"suppressed", "Suppressed recipients:", x.suppressed}};
     if (code == CLI_OK || x.messages > 0)
         code = cli_summary_print(c, rows, PR_ARRAY_LEN(rows), x.left, cli_api_end(&x.api, code));
     json_decref(x.left);

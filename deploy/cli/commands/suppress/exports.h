@@ -1,0 +1,19 @@
+/* exports.h - what a row in the export of Mailchimp, Mailgun, SendGrid, Postmark or Amazon SES says about its address.
+ *
+ * Thread: any. Pure. */
+#ifndef PR_DEPLOY_CLI_COMMANDS_SUPPRESS_EXPORTS_H
+#define PR_DEPLOY_CLI_COMMANDS_SUPPRESS_EXPORTS_H
+
+#include "deploy/cli/commands/suppress/column_names.h"
+
+struct cli_export_verdict {
+    enum mail_cause cause; /* MAIL_CAUSE_NR: the row does not say */
+    bool harmless;         /* it is no reason to stop mail, like a full mailbox */
+    bool unclear;          /* mail has failed, but the row does not say why */
+    struct pr_slice tags;  /* the recipient has left only these */
+};
+
+/* of: a value for each kind of column, with a NULL pointer if there is no such column. */
+struct cli_export_verdict cli_export_judge(const struct pr_slice of[CLI_HOLDS_NR], const char *file);
+
+#endif

@@ -1,0 +1,136 @@
+"""With the defaults of 0.5.0, suppressions and the detection of repeats stop no mail that somebody wants."""
+
+import contextlib
+import json
+import re
+from pathlib import Path
+
+import pytest
+from harness import manual
+from harness.box import Box
+from harness.cli import Cli
+from harness.feedback import CLICK, web
+from harness.hosted import SENDER, Hosted, body_of, parsed
+from harness.smtp import mail
+from harness.wait import wait_until
+
+PAGE, CLASSES = "suppression.md", ["transactional", "normal", "bulk"]
+
+
+@pytest.fixture(scope="module")
+def site():
+    with contextlib.closing(Box("wanted")) as box:
+        site = Hosted(box)
+        site.cli = Cli(box)
+        box.start(config=site.config({"written_for": "0.5.0", "customers": {"narrow_credentials": False}}))
+        yield site.sign_up()
+
+
+def entries(site, address):
+    return site.api.do("GET", "suppressions", address=address)["suppressions"]
+
+
+def causes(site, address):
+    return sorted((e["cause"], e["tenant"] or "") for e in entries(site, address))
+
+
+def events(site, to, kind):
+    return site.box.api.get("/api/v1/log", recipient=to, event=kind)["events"]
+
+
+def subjects(site, to):
+    site.box.queue_empty()
+    return sorted(parsed(t)["Subject"] for t in site.box.sink.all(to))
+
+
+def test_the_table_of_causes(site, fresh):
+    rows = re.findall(r"(?m)^\| `(\w+)` \|.*?\| (.*bulk) \|.*\| (?:(\d+) days|forever) \|", manual.text_of(PAGE))
+    assert len(rows) == 4
+    for cause, _, _ in rows:
+        site.cli.ok("suppress", "add", f"{cause}.{fresh}", "--cause", cause)
+    for class_ in CLASSES:
+        assert site.mailgun([f"{row[0]}.{fresh}" for row in rows], ("h:X-Class", class_), ("subject", class_))[0] == 200
+    for cause, stopped, days in rows:
+        assert subjects(site, f"{cause}.{fresh}") == sorted(set(CLASSES) - set(stopped.split(", ")))
+        (e,) = entries(site, f"{cause}.{fresh}")
+        assert days == (str(round((e["until_ms"] - e["since_ms"]) / 86400e3)) if e["until_ms"] else "")
+
+
+def test_a_suppressed_copy_stops_nobody_else(site, fresh):
+    for cause in ("complaint", "bounce"):
+        site.cli.ok("suppress", "add", "left." + fresh, "--cause", cause)
+    with site.box.smtp() as c:
+        c.message("s@src.example", ["left." + fresh, fresh], mail())
+    assert site.box.sink.one(fresh).rcpts == [fresh]
+    wait_until(lambda: events(site, "left." + fresh, "deleted"))
+    site.cli.ok("suppress", "rm", "left." + fresh, "--cause", "bounce")
+    site.api.do("POST", "suppressions", {"action": "remove", "addresses": [{"address": "left." + fresh, "cause": "bounce"}]})
+    assert causes(site, "left." + fresh) == [("complaint", "")]
+
+
+@pytest.mark.parametrize("way", ["body", "header", "value", "mime", "whole", "narrow"])
+def test_leaving_a_tag(site, fresh, way):
+    link, how = "%unsubscribe_url%" if way == "whole" else "%tag_unsubscribe_url%", {}
+    fields = {
+        "header": [("h:List-Unsubscribe", f"<{link}>")],
+        "value": [("text", "%recipient.footer%"), ("recipient-variables", json.dumps({fresh: {"footer": link}}))],
+        "mime": [("message", f"From: {SENDER}\nSubject: Hello\n\n{link}\n", "m.eml", "message/rfc822")],
+    }.get(way, [("text", link)])
+    if way == "narrow":
+        how["secret"] = site.api.add_credential("shop", "narrow", protections=["all_lists"])["secret"]
+    path = "messages.mime" if way == "mime" else "messages"
+    assert site.mailgun(fresh, *fields, ("o:tag", "offers"), ("o:tag", "may"), path=path, **how)[0] == 200
+    got = parsed(site.box.sink.one(fresh))
+    url = got["List-Unsubscribe"].strip("<> ") if way == "header" else body_of(got)
+    assert web(site.web, "POST", "/" + url.rsplit("/", 1)[1], CLICK)[0] == 200
+    for tag in ("Offers", "security"):
+        assert site.mailgun(fresh, ("o:tag", "june"), ("o:tag", tag), ("subject", tag))[0] == 200
+    assert subjects(site, fresh) == (["Hello"] if way in ("whole", "narrow") else ["Hello", "security"])
+
+
+def test_an_import_and_its_correction(site, fresh):
+    def run(*options):
+        return site.cli.run("suppress", "import", "list", *options)
+
+    kinds, file = ("HardBounce", "SpamComplaint", "SoftBounce"), Path(site.box.dir, "list")
+    people = [f"{kind}.{fresh}" for kind in kinds]
+    file.write_text("\n".join(people))
+    assert run().returncode == 1 and "list:1: the file does not say why" in run().stderr
+    file.write_text(json.dumps({"Bounces": [{"Type": kind, "Email": f"{kind}.{fresh}"} for kind in kinds]}))
+    r = run("--tenant", "shop")
+    assert r.stderr + r.stdout == manual.block(PAGE, "import FILE").split("\n", 1)[1]
+    own = {"action": "add", "addresses": people[2:], "cause": "complaint"}
+    assert site.api.call("POST", "suppressions", own, {"Authorization": "Bearer " + site.secret})[0] == 200
+    right = [[("bounce", "shop")], [("complaint", "shop")], [("complaint", "shop")]]
+    for cause, scope in (("manual", []), ("manual", ["--tenant", "shop"]), ("complaint", [])):
+        assert run("--cause", cause, *scope).returncode == 0
+        assert ("--replace manual" in run("--tenant", "shop").stderr) == (cause == "manual")
+        assert run("--tenant", "shop", "--replace", cause).returncode == 0
+        assert [causes(site, to) for to in people] == right
+
+
+def test_an_export_leaves_out_who_has_left(site, fresh):
+    left, stays = "later.left." + fresh, "later.stays." + fresh
+    assert site.mailgun([left, stays])[0] == site.mailgun(left)[0] == 200
+    wait_until(lambda: [m["state"] for m in site.box.messages()] == ["scheduled"] * 2)
+    site.cli.ok("suppress", "add", left, "--tenant", "shop", "--cause", "unsubscribe")
+    done = site.cli.json("queue", "export", "spool", "--yes")
+    assert (done["messages"], done["suppressed"], site.box.messages()) == (1, 2, [])
+    (file,) = Path(site.box.dir).glob("spool/deferred/*/*")
+    assert [b"R%c%s" % (len(to), to.encode()) in file.read_bytes() for to in (left, stays)] == [False, True]
+
+
+def test_only_a_failed_batch_is_a_repeat(site, fresh):
+    def send():
+        return site.mailgun([fresh, "odd." + fresh], ("recipient-variables", "{}"))[0], len(events(site, fresh, "accepted"))
+
+    assert [send(), send()] == [(200, 1), (200, 2)]
+    rules = Path(site.box.dir, "rules")
+    rules.write_text("/^To:.*odd/ REJECT\n")
+    site.box.write_config({"ingress": {"checks": {"header": [str(rules)]}}})
+    site.cli.ok("config", "apply")
+    assert [send(), send()] == [(400, 3), (400, 3)]
+    site.box.write_config()
+    site.box.restart("ingress")  # like another ingress, it knows of the failure only from the cluster
+    assert [send(), send()] == [(200, 3), (200, 4)]
+    assert len(events(site, "odd." + fresh, "accepted")) == 4
