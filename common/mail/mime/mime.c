@@ -286,6 +286,15 @@ static size_t line_end(struct pr_slice s, size_t i)
     return i + 1 < s.len && s.ptr[i + 1] == '\n' ? 2 : 1;
 }
 
+/* How many octets stand for themselves wherever they are, except at the beginning of a line. */
+static size_t literal_run(struct pr_slice s)
+{
+    size_t n = 0;
+    while (n < s.len && s.ptr[n] >= ' ' && s.ptr[n] <= '~' && s.ptr[n] != '=')
+        n++;
+    return n > 0 && s.ptr[n - 1] == ' ' ? n - 1 : n;
+}
+
 void pr_mail_quoted_printable(struct pr_slice text, struct pr_buf *out)
 {
     size_t column = 0;
@@ -314,6 +323,10 @@ void pr_mail_quoted_printable(struct pr_slice text, struct pr_buf *out)
             pr_hex_escape('=', c, out);
         }
         column += needs;
+        size_t run = literal_run(pr_slice_head(pr_slice_from(text, i), LINE - 1 - column));
+        pr_buf_append(out, text.ptr + i, run);
+        column += run;
+        i += run;
     }
     if (column > 0)
         pr_buf_str(out, "\r\n");
