@@ -19,7 +19,7 @@
 #include "ingress/shell/checks/rates.h"
 #include "ingress/shell/stages/signers.h"
 
-enum { WINDOW_BYTES = 4 << 20, WINDOW_MESSAGES = 256, KEY_MAX = 255, ID_LEN = 32 };
+enum { WINDOW_BYTES = 4 << 20, WINDOW_MESSAGES = 256, YIELD_MESSAGES = 50, KEY_MAX = 255, ID_LEN = 32 };
 
 /* Runs on the worker's thread. */
 static void on_done(struct injection *i)
@@ -478,6 +478,8 @@ bool ing_inject_send(struct delivery *d, struct pr_http_response *out)
     d->list = pr_calloc(r->n_messages, sizeof *d->list);
     d->sizes = pr_calloc(r->n_messages, sizeof *d->sizes);
     d->n_given = 0;
+    bool yields = d->marked.class_ == MAIL_CLASS_BULK && r->n_messages >= YIELD_MESSAGES;
+    const struct inject_work before = yields ? ing_inject_work() : (struct inject_work){0};
     bool ok = send_all(d, d->worker, &key);
     wait_for(d, 0, 0);
     if (ok && d->manner != NULL)
@@ -493,6 +495,8 @@ bool ing_inject_send(struct delivery *d, struct pr_http_response *out)
         pr_buf_fini(&d->list[i].suppressed);
     pr_free(d->sizes);
     pr_free(d->list);
+    if (yields)
+        ing_inject_yield(before);
     return ok;
 }
 

@@ -125,6 +125,13 @@ bool ing_inject_take_turn(const struct inject *in, struct share_use *use, struct
 bool ing_inject_take_room(const struct inject *in, struct share_use *use, uint64_t bytes, struct pr_http_response *out);
 /* Call this often in long work. Waits while the tenant has used its processor time. */
 void ing_inject_pace(struct share_use *use);
+/* Processor time of this thread so far. */
+struct inject_work {
+    uint64_t worked_us, waited_us;
+};
+struct inject_work ing_inject_work(void);
+/* Pauses if the thread has mostly waited for a processor since then, which leaves them to delivery. */
+void ing_inject_yield(struct inject_work since);
 /* For each piece of a refused body. False: the connection is needed, and must be closed. */
 bool ing_inject_skip(struct share_use *use);
 void ing_inject_delay_refusal(const struct share_use *use, const struct pr_http_response *out);

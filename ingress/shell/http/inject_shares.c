@@ -12,6 +12,7 @@ enum {
     PAUSES_MAX = 20, /* for one slice of processor time */
     REFUSAL_MS = 20, /* short, because the connection is occupied meanwhile */
     SKIP_MS = 250,
+    YIELD_MAX_MS = 900,
     SKIP_WEIGHT = 8, /* time spent on refused bodies is wasted, so it counts more */
 };
 
@@ -75,6 +76,18 @@ void ing_inject_pace(struct share_use *use)
 {
     if (ing_share_applies(use) && use->held[SHARE_REQUESTS] > 0 && !has_time(use, 1))
         await_time(use);
+}
+
+struct inject_work ing_inject_work(void) { return (struct inject_work){pr_thread_time_us(), pr_thread_waited_us()}; }
+
+/* The pause grows with the square of the crowding, so that many mailings take little more than a few. */
+void ing_inject_yield(struct inject_work since)
+{
+    const struct inject_work now = ing_inject_work();
+    uint64_t worked_us = now.worked_us - since.worked_us + 1;
+    uint64_t waited_us = now.waited_us - PR_MIN(since.waited_us, now.waited_us);
+    if (waited_us > 2 * worked_us)
+        pause_for((long)PR_MIN(waited_us / 1000 * (waited_us - 2 * worked_us) / worked_us, (uint64_t)YIELD_MAX_MS));
 }
 
 bool ing_inject_skip(struct share_use *use)
