@@ -353,6 +353,7 @@ struct pr_config {
         struct pr_conf_names status_filter;
         char *credentials_table; /* next hop or host -> login:password; NULL: none */
         bool credentials_by_sender, credentials_any_spelling, tls_required_header;
+        bool source_by_domain;
         enum { PR_CREDENTIALS_VERIFIED, PR_CREDENTIALS_REQUIRED, PR_CREDENTIALS_OPTIONAL } credentials_tls;
         struct pr_conf_names credentials_mechanisms;
         struct pr_conf_credentials *credentials;
@@ -483,6 +484,7 @@ struct pr_pool_ask {
     const struct pr_slice *domains; /* domains of the recipients */
     size_t n_domains;
     uint64_t random;
+    bool undivided; /* if its source cannot be used, all such mail for a domain moves to the same other one */
 };
 void pr_config_draw(const struct pr_config *c, const struct pr_pool_ask *ask, struct pr_buf *out);
 /* The source drawn for mail to this domain; NULL: no pool, so the system chooses. has: tells whether a source can be

@@ -54,6 +54,8 @@ pools:
 # When a host refuses a source, transactional mail leaves from another one of its pool. When it has refused all of them for a while,
 # such mail goes to these relays, if there are any; otherwise it waits. A route can have a when_blocked of its own.
 delivery:
+  # A domain that gets little mail gets it from one source, over fewer connections.
+  source_by_domain: true
   # when_blocked: ["[smtp.provider.example]:587"]
   when_blocked_after: 10m
   when_blocked_classes: [transactional]

@@ -53,6 +53,7 @@ struct shard {
     struct shard_batch *batch;
     struct shard_blocked *blocked;
     struct shard_campaigns *campaigns;
+    struct shard_pools *pools;
     struct shard_clock *clock;
     struct shard_admit *admit;
     struct shard_cluster *cluster;

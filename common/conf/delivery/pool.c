@@ -235,7 +235,7 @@ void pr_config_draw(const struct pr_config *c, const struct pr_pool_ask *ask, st
         add_drawn(c, out, start, ",", p, random);
         lots = lots || p->n_members > 2;
     }
-    if (lots && out->len - start + strlen("," LOT_POOL "/0") <= DRAWN_MAX)
+    if (lots && !ask->undivided && out->len - start + strlen("," LOT_POOL "/0") <= DRAWN_MAX)
         pr_buf_printf(out, "," LOT_POOL "/%u", (unsigned)(pr_hash_u64(random) % LOTS));
 }
 

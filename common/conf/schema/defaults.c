@@ -57,6 +57,8 @@ const struct pr_conf_default pr_conf_defaults[] = {
      "suppress import skips rows without a cause unless it has --cause, instead of stopping all their mail forever"},
     {"ingress.http.deduplicate_batches", PR_RELEASE_0_5, "false",
      "a Mailgun or SendGrid batch that equals an accepted one is sent again, unless it has the same Idempotency-Key"},
+    {"delivery.source_by_domain", PR_RELEASE_0_5, "true",
+     "a domain that gets little mail gets it from one source of a pool, and from another ten minutes later"},
     {"ingress.hosted_fields", PR_RELEASE_0_5, "dialects",
      "Mailgun's and SendGrid's header fields reach the recipient, unless ingress.dialects lists the service"},
 };

@@ -92,6 +92,8 @@
     {.path = "delivery.credentials_table", .type = CONF_STRING, FIELD(delivery.credentials_table), .max = 64,
      .help = "Table of logins for next hops not in credentials. Keys: the next hop as written in routes, then the host alone. Value: "
              "login:password. Its entries are secrets, like tokens."},
+    {.path = "delivery.source_by_domain", .type = CONF_BOOL, FIELD(delivery.source_by_domain), .def = "false",
+     .help = "The first messages for a domain in ten minutes leave from the same source of their pool, so they can share a connection."},
     {.path = "delivery.credentials_any_spelling", .type = CONF_BOOL, FIELD(delivery.credentials_any_spelling),
      .def = "false",
      .help = "A key of credentials_table also matches if it adds :25, or has an IP address without brackets, :ssmtp "

@@ -82,6 +82,20 @@ def test_mail_is_spread_by_weight(pooled):
     assert out1 + out2 == 60 and out1 > out2 > 0, n
 
 
+def test_a_small_domain_gets_one_source_and_the_weights_hold(box):
+    box.start(config={"queue": {"shards": 2}, "delivery": {"source_by_domain": True}, "sources": sources(**ADDRESSES),
+                      "pools": [{"name": "default", "sources": ["out1:3", "out2"]}],
+                      "routes": [{"domain": "*", "via": f"[{box.sink.host}]:{box.sink.port}"}]})
+    with box.smtp() as c:
+        for domain in [f"d{i // 3}.example" for i in range(240)] + ["large.example"] * 140:
+            c.message("s@src.example", f"u@{domain}", b"Subject: x\r\n\r\nx\r\n")
+    wait_until(lambda: len(box.sink.all()) == 380, 60, "all messages")
+    small = {(t.rcpts[0], t.session.peer[0]) for t in box.sink.all() if t.rcpts[0] != "u@large.example"}
+    assert len(small) <= 81  # the ten minutes may end meanwhile
+    for used in (Counter(source for _, source in small), Counter(t.session.peer[0] for t in box.sink.all("u@large.example"))):
+        assert used[ADDRESSES["out1"]] > used[ADDRESSES["out2"]] > 0, used
+
+
 def test_pool_by_sender_and_by_route(pooled):
     b = pooled
     b.submit(["both@dest.example", "both@partner.example"])
