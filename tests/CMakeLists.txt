@@ -193,7 +193,7 @@ add_test(NAME sim_cluster_crowd COMMAND sim_cluster --crowd)
 add_test(NAME sim_cluster_strict COMMAND sim_cluster --strict --seed 13) # a host refuses mail during an election
 add_test(NAME sim_cluster_bystander COMMAND sim_cluster --bystander)
 add_test(NAME sim_cluster_paces COMMAND sim_cluster --paces --seeds 12)
-add_test(NAME sim_cluster_overload COMMAND sim_cluster --overload --seeds 14)
+add_test(NAME sim_cluster_overload COMMAND sim_cluster --overload --seeds 18)
 set_tests_properties(sim_cluster_crowd sim_cluster_strict sim_cluster_bystander sim_cluster_paces sim_cluster_overload
     PROPERTIES LABELS sim COST 100 TIMEOUT 600 ENVIRONMENT "${ubsan_env}")
 set_property(TEST ${long_sims} sim_cluster_crowd sim_cluster_bystander APPEND PROPERTY LABELS long)

@@ -21,6 +21,7 @@ static void demand_encode(struct wire_encoder *e, const struct wire_msg *m, Post
         p->items[i]->weight = it->weight;
         p->items[i]->urgent = it->urgent;
         p->items[i]->asks_why = it->asks_why;
+        p->items[i]->mailing = it->mailing;
     }
     p->n_find = m->demand.n_find;
     p->find = pr_arena_alloc(e->arena, (m->demand.n_find + 1) * sizeof *p->find);
@@ -44,7 +45,7 @@ static int demand_decode(struct wire_decoder *d, const Postrider__Frame *frame, 
         const Postrider__DemandItem *it = p->items[i];
         WIRE_CHECK(it->destination.len >= 1 && it->destination.len <= DESTINATION_MAX, PR_EPARSE);
         items[i] = (struct wire_demand_item){pb_slice(it->destination), pb_slice(it->pool), it->backlog, it->weight,
-                                             it->urgent, it->asks_why};
+                                             it->urgent, it->asks_why, it->mailing};
     }
     m->demand = (struct wire_demand){.shard = p->shard, .term = p->term, .items = items, .n = p->n_items, .find = find, .n_find = p->n_find};
     return pr_wire_get_silences(d->arena, p->silences, p->n_silences, &m->demand.silences, &m->demand.n_silences);

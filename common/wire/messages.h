@@ -250,6 +250,7 @@ struct wire_demand_item {
     uint32_t weight;  /* share of this shard in the deliverer's credit */
     bool urgent;      /* transactional mail is among them */
     bool asks_why;    /* the mail has not moved for a while: a lane that knows a reason answers with `explained` */
+    uint32_t mailing; /* a hash of tenant, campaign and class of the mail that came last */
 };
 /* A remote host has asked for silence. Lanes report it to the shard whose gate keeps the destination (CREDIT), and repeat that until
  * the shard has stored it and tells it to all lanes (DEMAND). Older members ignore both. */

@@ -143,6 +143,7 @@ struct queue *sched_queue_get(struct sched *s, struct dest *d, enum mail_class c
         q->class_ = (uint8_t)class_;
         q->counted = counted;
         pr_list_init(&q->link);
+        pr_list_init(&q->campaigns);
         pr_list_init(&q->of_tenant);
         pr_list_push_back(&t->whole->queues, &q->of_tenant);
         (void)pr_map_put(&s->queues, key, q);
@@ -172,7 +173,17 @@ static bool is_urgent(const struct dest *d) { return !pr_list_empty(&d->classes[
 struct sched_demand_marks sched_demand_marks(const struct sched *s, const struct sched_dest_ref *dest)
 {
     const struct dest *d = s->dests[dest->id];
-    return (struct sched_demand_marks){d->reported_urgent, d->watch.asked.ms != 0};
+    return (struct sched_demand_marks){d->reported_urgent, d->watch.asked.ms != 0, d->mailing};
+}
+
+void sched_demand_joined(const struct flow *f)
+{
+    struct dest *d = f->queue->dest;
+    uint32_t mailing = (uint32_t)pr_hash(pr_slice(f->tenant->name, f->tenant->name_len), f->class_);
+    /* The destination may wait in a lane, behind many others of the mailing that the lane knows. */
+    if (mailing != d->mailing && d->demand != NULL && d->demand->at_least > 0 && d->avail + d->active == 0)
+        d->reported = 0;
+    d->mailing = mailing;
 }
 
 void sched_demand_report(struct sched *s, struct dest *d)

@@ -59,6 +59,7 @@ void sched_flow_free(struct sched *s, struct flow *f)
 void sched_flow_attach(struct sched *s, struct flow *f, struct queue *q)
 {
     f->queue = q;
+    sched_campaign_join(s, f);
     q->n_flows++;
     q->dest->n_flows++;
     q->dest->rows += f->rows;
@@ -72,10 +73,12 @@ void sched_flow_attach(struct sched *s, struct flow *f, struct queue *q)
 static void heap_leave(struct sched *s, struct flow *f)
 {
     struct queue *q = f->queue;
-    sched_heap_remove(q, f);
+    sched_heap_remove(f->campaign, f);
+    if (f->campaign->root == NULL)
+        pr_list_remove(&f->campaign->link);
     f->in_heap = false;
     q->dest->weight -= s->cfg.class_weight[f->class_];
-    if (q->root == NULL) {
+    if (pr_list_empty(&q->campaigns)) {
         sched_quota_unpark(s, q);
         pr_list_remove(&q->link);
         q->deficit = 0; /* an idle tenant must not accumulate deficit */
@@ -95,9 +98,11 @@ static void heap_enter(struct sched *s, struct flow *f, uint64_t due)
 {
     struct queue *q = f->queue;
     struct dest *d = q->dest;
-    if (q->root == NULL)
+    if (pr_list_empty(&q->campaigns))
         sched_queue_join(q);
-    sched_heap_insert(q, f, due);
+    if (f->campaign->root == NULL)
+        pr_list_push_back(&q->campaigns, &f->campaign->link);
+    sched_heap_insert(f->campaign, f, due);
     f->in_heap = true;
     d->weight += s->cfg.class_weight[f->class_];
 }
@@ -117,6 +122,7 @@ void sched_flow_detach(struct sched *s, struct flow *f)
     q->backlog -= f->backlog;
     f->backlog = 0;
     sched_queue_tell(s, q);
+    sched_campaign_leave(s, f);
     f->queue = NULL;
     d->n_flows--;
     q->n_flows--;
@@ -176,6 +182,8 @@ void sched_flow_update(struct sched *s, struct flow *f)
         sched_flow_unload(s, f);
     uint64_t due = work_due(s, f);
     bool work = due != UINT64_MAX;
+    if (work && !f->in_heap)
+        sched_demand_joined(f);
     if (f->in_heap && (!work || due != f->heap_due))
         heap_leave(s, f);
     if (work && !f->in_heap)

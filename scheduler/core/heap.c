@@ -22,11 +22,11 @@ static struct flow *meld(struct flow *a, struct flow *b)
     return a;
 }
 
-void sched_heap_insert(struct queue *q, struct flow *f, uint64_t due)
+void sched_heap_insert(struct campaign *c, struct flow *f, uint64_t due)
 {
     f->heap_due = due;
     f->child = f->next = f->prev = NULL;
-    q->root = meld(q->root, f);
+    c->root = meld(c->root, f);
 }
 
 /* Two passes: merges pairs from left to right, then the results from right to left (linked by `prev`). */
@@ -52,11 +52,11 @@ static struct flow *merge_siblings(struct flow *f)
     return root;
 }
 
-void sched_heap_remove(struct queue *q, struct flow *f)
+void sched_heap_remove(struct campaign *c, struct flow *f)
 {
     struct flow *children = merge_siblings(f->child);
-    if (f == q->root) {
-        q->root = children;
+    if (f == c->root) {
+        c->root = children;
     } else {
         if (f->prev->child == f)
             f->prev->child = f->next;
@@ -64,7 +64,7 @@ void sched_heap_remove(struct queue *q, struct flow *f)
             f->prev->next = f->next;
         if (f->next != NULL)
             f->next->prev = f->prev;
-        q->root = meld(q->root, children);
+        c->root = meld(c->root, children);
     }
     f->child = f->next = f->prev = NULL;
 }

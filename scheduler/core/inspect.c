@@ -48,7 +48,7 @@ static uint64_t first_due(const struct dest *d)
     uint64_t due = UINT64_MAX;
     for (int c = 0; c < MAIL_CLASS_NR; c++)
         for (const struct pr_list *it = d->classes[c].queues.next; it != &d->classes[c].queues; it = it->next)
-            due = PR_MIN(due, pr_list_entry(it, const struct queue, link)->root->heap_due);
+            due = PR_MIN(due, sched_campaigns_due(pr_list_entry(it, const struct queue, link)));
     return due;
 }
 

@@ -4,10 +4,10 @@
  *   - a row is on disk only, or it has exactly one job; a job is in exactly one list, named by its state;
  *   - rows of a flow before its cursor all have a job; rows from the cursor on may have one;
  *   - head_due is a lower bound of the due times of the rows of a flow that have no job; if it lies in the future the
- *     flow's timer is armed for it, else the flow is in the heap of its queue;
+ *     flow's timer is armed for it, else the flow is in the heap of its campaign;
  *   - a flow is in the heap iff it has ready jobs, unread due rows or an unfinished flush pass;
  *   - a flow whose tenant or campaign is suspended has no ready jobs, no timer and no backlog, and is in no heap;
- *   - a queue is in the ring of its class, or parked at a quota or at its tenant's share, iff its heap is not empty;
+ *   - a queue is in the ring of its class, or parked at a quota or at its tenant's share, iff a campaign of it has a flow in its heap;
  *   - sums (available credit, active jobs, backlog) equal what the lists say. */
 #ifndef PR_SCHEDULER_CORE_INTERNAL_H
 #define PR_SCHEDULER_CORE_INTERNAL_H
@@ -84,6 +84,7 @@ struct flow {
     uint64_t rows;
     struct dues dues;     /* of rows: those that are not due yet */
     struct queue *queue;
+    struct campaign *campaign;
     struct tenant *tenant;
     struct pr_list ring;  /* ready jobs in key order */
     struct sched_key cursor;
@@ -114,12 +115,20 @@ struct tenant {
     char name[];
 };
 
+/* The flows of a queue that have the same campaign, or none. */
+struct campaign {
+    struct pr_list link; /* ring of the queue */
+    struct flow *root;   /* heap by due time */
+    uint32_t n_flows;
+};
+
 /* All flows of one tenant and class toward one destination. */
 struct queue {
     struct pr_list link; /* ring of the class */
     struct dest *dest;
     struct tenant *tenant;
-    struct flow *root;   /* heap by due time */
+    struct pr_list campaigns; /* those with work; the first is served next */
+    struct campaign unnamed;
     int64_t deficit;
     uint32_t weight;
     uint32_t n_flows;
@@ -183,6 +192,7 @@ struct dest {
     uint32_t weight;         /* total weight of the flows in heaps */
     uint32_t reported;       /* backlog that was last reported to the lanes */
     struct dest_demand *demand;
+    uint32_t mailing;        /* see sched_demand_marks */
     struct dest_watch watch;
     pr_mono quiet_since;     /* since when the backlog has been lower than reported */
     struct pr_list dirty, quiet, waiting; /* waiting: for capacity, or for its next turn */
@@ -246,6 +256,7 @@ struct sched {
     uint64_t ready_bytes, active_bytes;
     struct pr_map flows;  /* id -> flow */
     struct pr_map queues; /* destination, class, tenant -> queue */
+    struct pr_map campaigns; /* queue, the flows' tenant -> campaign */
     struct pr_map tenants; /* name -> struct tenant */
     uint64_t tenant_ids;
     struct pr_map stops;   /* name -> struct tenant_stop */
@@ -315,8 +326,16 @@ static inline bool job_active(enum sched_where state)
 }
 
 /* heap.c: pairing heap of flows by heap_due */
-void sched_heap_insert(struct queue *q, struct flow *f, uint64_t due);
-void sched_heap_remove(struct queue *q, struct flow *f);
+void sched_heap_insert(struct campaign *c, struct flow *f, uint64_t due);
+void sched_heap_remove(struct campaign *c, struct flow *f);
+
+/* campaign.c; the flow has its queue. */
+void sched_campaign_join(struct sched *s, struct flow *f);
+void sched_campaign_leave(struct sched *s, struct flow *f);
+/* The flow whose turn it is; NULL: none has work. */
+struct flow *sched_campaign_next(const struct queue *q);
+void sched_campaign_served(const struct flow *f);
+uint64_t sched_campaigns_due(const struct queue *q);
 
 /* flow.c */
 struct flow *sched_flow_find(const struct sched *s, uint32_t id);
@@ -354,6 +373,8 @@ struct queue *sched_queue_get(struct sched *s, struct dest *d, enum mail_class c
 void sched_queue_release(struct sched *s, struct queue *q);
 void sched_dest_touch(struct sched *s, struct dest *d);
 void sched_demand_report(struct sched *s, struct dest *d);
+/* The flow had no work, and has some now. */
+void sched_demand_joined(const struct flow *f);
 void sched_demand_flush(struct sched *s);
 void sched_demand_quiet(struct sched *s);
 /* Reports all demand again. */

@@ -1,4 +1,4 @@
-/* pick.c - chooses the next job of a destination: class by stride, tenant by deficit round robin, flow by due time.
+/* pick.c - chooses the next job of a destination: class by stride, tenant by deficit round robin, campaign in turn, flow by due time.
  *
  *   - Stride: each class has a pass that grows by 1/weight per job; the class with the lowest pass is served. A class
  *     that was idle starts at the present pass.
@@ -48,7 +48,7 @@ static int64_t cost_of(const struct job *j)
 static struct flow *queue_front(struct sched *s, struct queue *q, bool *ret_later)
 {
     struct flow *f;
-    while ((f = q->root) != NULL && f->ring_n == 0) {
+    while ((f = sched_campaign_next(q)) != NULL && f->ring_n == 0) {
         bool complete = sched_flow_load(s, f);
         sched_flow_update(s, f);
         if (!complete && f->ring_n == 0) {
@@ -123,6 +123,7 @@ static void issue(struct sched *s, struct job *j, struct credit *c)
     struct sched_issue out;
     sched_issue_prepare(s, j, c, SCHED_ISSUING);
     sched_flow_drained(s, f);
+    sched_campaign_served(f);
     pr_list_remove(&f->loaded); /* it goes to the end */
     sched_flow_update(s, f);
     sched_job_to_issue(s, j, &out);

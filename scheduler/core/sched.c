@@ -45,6 +45,7 @@ static void state_init(struct sched *s)
     sched_jobs_init(&s->jobs, s->cfg.jobs_max);
     pr_map_init(&s->flows, 0);
     pr_map_init(&s->queues, 0);
+    pr_map_init(&s->campaigns, 0);
     pr_map_init(&s->tenants, s->cfg.seed);
     pr_map_init(&s->stops, s->cfg.seed);
     s->stops_next = PR_MONO_NEVER;
@@ -101,6 +102,7 @@ static void state_fini(struct sched *s)
         sched_dues_fini(&s->group_dues[i]);
     pr_map_fini(&s->flows);
     pr_map_fini_all(&s->queues);
+    pr_map_fini_all(&s->campaigns);
     pr_map_fini_all(&s->credits);
     it = 0;
     for (struct lane *l; (l = pr_map_next(&s->lanes_by_holder, &it, NULL)) != NULL;)

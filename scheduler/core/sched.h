@@ -172,6 +172,7 @@ void sched_suspensions_changed(struct sched *s, struct pr_now now);
 /* What a demand says besides its numbers; the action `demand` may call this. See wire_demand_item. */
 struct sched_demand_marks {
     bool urgent, asks_why;
+    uint32_t mailing;
 };
 struct sched_demand_marks sched_demand_marks(const struct sched *s, const struct sched_dest_ref *dest);
 /* True if the flow has no rows and has sent nothing for this time. */

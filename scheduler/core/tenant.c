@@ -1,5 +1,5 @@
 /* tenant.c - whose mail flows have. The text of a flow names a tenant, perhaps a part of it (a login or sender of those without a
- * tenant), and perhaps a campaign (pr_mail_flow_tenant). Tenants and parts take turns; campaigns use the turns of what they belong to.
+ * tenant), and perhaps a campaign (pr_mail_flow_tenant). Tenants and parts take turns; campaigns divide the turns of what they belong to.
  * Names are known while flows have them, because campaigns come and go. */
 #include <string.h>
 

@@ -42,6 +42,7 @@ void sched_shard_demand(void *data, const struct sched_dest_ref *dest, uint32_t 
     item.weight = weight;
     item.urgent = marks.urgent;
     item.asks_why = marks.asks_why;
+    item.mailing = marks.mailing;
     add(s, to.told, to.n_told, &item);
 }
 

@@ -58,6 +58,17 @@ static size_t check_heap(const struct queue *q, const struct flow *f, uint64_t d
     return n;
 }
 
+static size_t check_campaigns(const struct queue *q)
+{
+    size_t n = 0;
+    for (const struct pr_list *it = q->campaigns.next; it != &q->campaigns; it = it->next) {
+        const struct campaign *c = pr_list_entry(it, const struct campaign, link);
+        pr_assert(c->root != NULL && c->root->next == NULL && c->root->campaign == c);
+        n += check_heap(q, c->root, 0);
+    }
+    return n;
+}
+
 static void check_dest(const struct dest *d)
 {
     struct pr_list *it, *tmp;
@@ -79,8 +90,8 @@ static void check_dest(const struct dest *d)
     for (int c = 0; c < MAIL_CLASS_NR; c++) {
         pr_list_foreach (it, tmp, (struct pr_list *)(uintptr_t)&d->classes[c].queues) {
             const struct queue *q = pr_list_entry(it, struct queue, link);
-            pr_assert(q->dest == d && q->class_ == c && q->root != NULL && q->root->next == NULL);
-            heaps += check_heap(q, q->root, 0);
+            pr_assert(q->dest == d && q->class_ == c && !pr_list_empty(&q->campaigns));
+            heaps += check_campaigns(q);
         }
     }
     pr_assert(avail == d->avail && rows == d->rows);
@@ -128,7 +139,7 @@ static void check_purses(const struct sched *s)
         uint64_t want = 0;
         for (const struct pr_list *n = p->parked.next; n != &p->parked; n = n->next) {
             const struct queue *q = pr_list_entry(n, const struct queue, link);
-            pr_assert(q->parked_at == p && q->root != NULL &&
+            pr_assert(q->parked_at == p && !pr_list_empty(&q->campaigns) &&
                       (q->told == 0 || p->limit.connections != 0 || p->limit.calendar));
             want += q->want;
         }

@@ -10,7 +10,7 @@ enum {
     SINK_OTHERS = 1,
     STALL_MS = 1500,
     AWAKE_MS = 100,
-    LIMIT_MS = 60000
+    LIMIT_MS = 300000
 };
 
 static const struct stop {
@@ -163,6 +163,21 @@ static void stop_means_stop(struct world *w, const struct stop *stop)
     check_rows(w);
 }
 
+/* Each shard has its own turns, and the lanes hold some jobs of the mailing already. */
+static void campaigns_take_turns(struct world *w)
+{
+    submit(w, "shop", "summer", SINK_MAILING, OTHERS);
+    await_begun(w, SINK_MAILING, MAILING * 2 / 3);
+    for (uint32_t shard = 0; shard < w->plan.shards; shard++) {
+        const struct shard *s = node_shard(w, leader_of(w, shard), shard);
+        size_t it = 0;
+        for (const struct pr_fsm_flow *f; (f = pr_fsm_flow_next(s->fsm, &it)) != NULL;)
+            if (pr_slice_eq_str(pr_mail_campaign_of(f->tenant), "summer") &&
+                sched_flow_waiting(s->sched, f->flow_id) > 0)
+                broken("a small campaign waits for the end of a large one");
+    }
+}
+
 void overload_run(struct world *w)
 {
     pass(w, 5000);
@@ -171,5 +186,9 @@ void overload_run(struct world *w)
     for (unsigned lane = 0; lane < w->plan.lanes; lane++)
         after(w, NULL, between(w, 0, AWAKE_MS) * 1000, stall, NULL, lane);
     pass(w, between(w, 2000, 4000));
-    stop_means_stop(w, &stops[w->seed % PR_ARRAY_LEN(stops)]);
+    size_t story = w->seed % (PR_ARRAY_LEN(stops) + 2); /* odd, so that each comes with one machine and with three */
+    if (story < PR_ARRAY_LEN(stops))
+        stop_means_stop(w, &stops[story]);
+    else
+        campaigns_take_turns(w);
 }

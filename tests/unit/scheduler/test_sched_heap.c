@@ -15,7 +15,7 @@ enum { FLOWS = 500 };
 static void test_order(void **state)
 {
     struct flow *flows = pr_calloc(FLOWS, sizeof *flows);
-    struct queue q = {0};
+    struct campaign q = {0};
     struct pr_rng rng;
     size_t in = 0;
     (void)state;
@@ -46,7 +46,7 @@ static void test_order(void **state)
 static void test_drains_in_order(void **state)
 {
     struct flow *flows = pr_calloc(FLOWS, sizeof *flows);
-    struct queue q = {0};
+    struct campaign q = {0};
     struct pr_rng rng;
     uint64_t last = 0;
     (void)state;
