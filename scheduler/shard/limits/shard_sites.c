@@ -83,10 +83,15 @@ char *sched_shard_destination(struct shard *s, struct flow_entry *f)
     return copy;
 }
 
+/* A tenant's transactional mail has a turn of its own: after a restart, all domains of its mailing are asked for. */
 void sched_shard_site_use(struct shard *s, const struct flow_entry *f)
 {
-    if (f != NULL && f->home != NULL)
-        sched_sites_use(&s->sites->book, f->home, pr_mail_tenant_of(f->tenant), sched_shard_now(s).mono);
+    if (f == NULL || f->home == NULL)
+        return;
+    struct pr_slice turn = pr_mail_tenant_of(f->tenant);
+    if (f->class_ == MAIL_CLASS_TRANSACTIONAL && !f->home->known)
+        turn = pr_slice_str(pr_arena_printf(&s->turn, "%.*s\n", PR_SLICE_ARG(turn)));
+    sched_sites_use(&s->sites->book, f->home, turn, sched_shard_now(s).mono);
 }
 
 struct pr_slice sched_shard_site_of(const struct flow_entry *f)
