@@ -130,7 +130,10 @@ void dlv_jobs_cancelled(struct dlv_worker *w, const struct wire_refs *refs)
         struct dlv_job *job = dlv_lane_find(w->lane, refs->shard, &ref);
         if (job != NULL && refs->unless_begun && job->phase != DLV_PHASE_READY)
             begun[n_begun++] = refs->items[i];
-        if (job == NULL || !dlv_lane_cancel(w->lane, job) || refs->unless_begun)
+        if (job == NULL || !dlv_lane_cancel(w->lane, job))
+            continue;
+        bool behind_another = job->conn != NULL && job->conn->dot; /* only its envelope was sent ahead */
+        if (refs->unless_begun && !behind_another)
             continue;
         job_of(job)->mail.cancelled = true;
         if (job_of(job)->conn != NULL && !job_of(job)->conn->core.dot)

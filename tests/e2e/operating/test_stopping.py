@@ -73,6 +73,21 @@ def test_jobs_come_back(b, mx, i, stop):
         b.cli.ok(*stop.replace("suspend", "resume").split())
 
 
+def test_a_message_behind_one_that_awaits_its_reply_stays(b, mx):
+    greet, reply = threading.Event(), threading.Event()
+    sink = mx(b, rules={"connect": [Hold(greet)], "eod": [Hold(reply)]})
+    b.dns.mx("ahead.example", (10, "mx.ahead.example", sink.host))
+    send(b, "ahead", "ahead.example", 8)
+    wait_until(lambda: len(b.messages(state="inflight")) > 1, 30, "jobs wait for the greeting")
+    greet.set()
+    wait_until(lambda: not sink.rules["eod"], 30, "the first message")
+    b.cli.ok("campaign", "suspend", "ahead")
+    reply.set()
+    wait_until(lambda: not b.messages(state="inflight"), 30, "the deliverer has no job")
+    assert len(sink.all()) == 1
+    b.cli.delete("--all")
+
+
 def test_a_long_queue(b):
     """Long enough for several pieces, and for a search to turn to the schedule, which lacks held mail."""
 
