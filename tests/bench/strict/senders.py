@@ -21,14 +21,13 @@ def run(*words: str | Path) -> None:
         raise RuntimeError(f"{words}: {done.stdout}{done.stderr}")
 
 
-@contextmanager
-def postrider(folder: Path, nodes: int) -> Iterator[None]:
+def configure(folder: Path, nodes: int, addresses: list[str]) -> Path:
     file = folder / "postrider.yaml"
     run(PROGRAMS / "postrider", "init", "--yes", "--hostname", "relay.bench.example", "--domain", "bench.example", "--user", "nobody",
         "--listen", "127.0.0.1:2500", file)
     config = yaml.safe_load(file.read_text())
     del config["admin"]["dashboard"]  # three nodes cannot share its port
-    sources = [{"name": f"ip{n}", "ipv4": address} for n, address in enumerate(SOURCES)]
+    sources = [{"name": f"ip{n}", "ipv4": address} for n, address in enumerate(addresses)]
     config.update(data_dir=f"{folder}/${{env:NODE:-n1}}", runtime_dir=f"{folder}/run", sendmail={"enabled": False},
                   delivery={"refused_networks": []}, sources=sources, pools=[{"name": "default", "sources": [s["name"] for s in sources]}])
     names = [f"n{n + 1}" for n in range(nodes)]
@@ -39,14 +38,26 @@ def postrider(folder: Path, nodes: int) -> Iterator[None]:
     file.write_text(yaml.safe_dump(config))
     for name in [*names, "run"]:
         (folder / name).mkdir()
-    processes = []
-    with open(folder / "log", "ab") as log, ExitStack() as running:
-        for role, node in [(role, node) for role in ("scheduler", "deliverer") for node in names] + [("ingress", "n1")]:
-            process = subprocess.Popen([PROGRAMS / f"postrider-{role}", "--allow-root", "-c", file], stdout=log, stderr=log,
-                                       env={**os.environ, "NODE": node})
+    return file
+
+
+def start_daemons(folder: Path, nodes: int) -> list[subprocess.Popen[bytes]]:
+    file = folder / "postrider.yaml"
+    daemons = [(role, f"n{n + 1}") for role in ("scheduler", "deliverer") for n in range(nodes)] + [("ingress", "n1")]
+    with open(folder / "log", "ab") as log:
+        processes = [subprocess.Popen([PROGRAMS / f"postrider-{role}", "--allow-root", "-c", file], stdout=log, stderr=log,
+                                      env={**os.environ, "NODE": node}) for role, node in daemons]
+    run(PROGRAMS / "postrider", "wait", "ready", "--timeout", "300s", "-c", file)
+    return processes
+
+
+@contextmanager
+def postrider(folder: Path, nodes: int) -> Iterator[None]:
+    configure(folder, nodes, SOURCES)
+    processes = start_daemons(folder, nodes)
+    with ExitStack() as running:
+        for process in processes:
             running.callback(running.enter_context(process).kill)
-            processes.append(process)
-        run(PROGRAMS / "postrider", "wait", "ready", "--timeout", "60s", "-c", file)
         yield
         if any(p.poll() is not None for p in processes):
             raise RuntimeError("a daemon has ended; see --logs")
