@@ -5,7 +5,7 @@
  * ask, by weight. Seats left over go to the shards served least so far, so with one slot and many shards they take turns. A shard may send
  * in all, since its term began:
  *   allowed = received + max(0, share - in hand)
- * The number is absolute, so a lost or repeated message does no harm. It never decreases: when a share moves to another
+ * The number is absolute, so a lost or repeated message does no harm. While there are slots it never decreases: when a share moves to another
  * shard, that takes effect as the first one uses up its credit. A demand stays valid until the next one from that
  * shard. */
 #include "common/base/assert.h"
@@ -111,7 +111,7 @@ void dlv_credit_explain(struct dlv_lane *l, struct dlv_dest *d)
 static bool knows_reason(const struct dlv_lane *l, const struct dlv_dest *d, pr_mono now)
 {
     return d->opening + d->busy > 0 || now.ms < d->silent_until.ms || pr_fair_claim_waits(&d->crowd) || l->n_jobs >= l->o.jobs_max ||
-           (d->slots > 0 && (dlv_gcra_next(&d->rate).ms > now.ms || dlv_openings_wait(&d->openings)));
+           dlv_admission_waits(d) || (d->slots > 0 && (dlv_gcra_next(&d->rate).ms > now.ms || dlv_openings_wait(&d->openings)));
 }
 
 void dlv_lane_demand_marks(struct dlv_lane *l, uint32_t shard, struct pr_slice destination, struct pr_slice pool, bool urgent,
@@ -163,7 +163,7 @@ static void count_pace(struct dlv_dest *d, pr_mono now)
 
 static uint32_t capacity(const struct dlv_lane *l, const struct dlv_dest *d, pr_mono now)
 {
-    if (l->drained || l->full || !dest_fresh(d, now) || l->n_jobs >= l->o.jobs_max)
+    if (l->drained || l->full || !dest_fresh(d, now) || l->n_jobs >= l->o.jobs_max || dlv_admission_waits(d))
         return 0;
     uint64_t slots = PR_MIN(d->slots, l->o.connections_max);
     if (dlv_reach_holds_back(l, d))
@@ -226,8 +226,10 @@ static bool worth_telling(const struct dlv_account *a, uint64_t allowed)
 static void tell(struct dlv_lane *l, struct dlv_account *a)
 {
     uint64_t allowed = a->received + (a->share > a->in_hand ? a->share - a->in_hand : 0);
-    a->next_allowed = PR_MAX(allowed, a->allowed);
-    if (!a->shard->led || a->term != a->shard->term || !worth_telling(a, allowed))
+    /* Otherwise the next message would be committed as a job, only to be given back. */
+    bool revoked = a->dest->slots == 0 && allowed < a->allowed && l->admission.jobs_per_connection > 1;
+    a->next_allowed = revoked ? allowed : PR_MAX(allowed, a->allowed);
+    if (!a->shard->led || a->term != a->shard->term || !(revoked || worth_telling(a, allowed)))
         return;
     a->force = false;
     if (!pr_list_linked(&a->changed))

@@ -92,6 +92,7 @@ void dlv_dest_free(struct dlv_lane *l, struct dlv_dest *d)
         dlv_account_free(pr_list_entry(node, struct dlv_account, of_dest));
     (void)pr_map_del_str(&l->dests, pr_buf_slice(&d->key));
     dlv_reach_dest_free(l, d);
+    dlv_admission_leave(l, d);
     pr_timerq_cancel(&l->timers, &d->timer);
     pr_list_remove(&d->all);
     pr_list_remove(&d->dirty);
@@ -483,22 +484,15 @@ void dlv_lane_resolver_busy(struct dlv_lane *l, bool busy)
 }
 
 /* False when too many connections are being made, wait for the caller, or are ready and wait for a place. */
-static bool may_open(struct dlv_lane *l, struct dlv_dest *d, const struct dlv_way *w, struct pr_slice tenant, pr_mono now)
+static bool may_open(struct dlv_lane *l, struct dlv_dest *d, const struct dlv_way *w, struct pr_slice tenant)
 {
     size_t limit = dlv_shares_of_openings(l);
-    /* Jobs that wait for the rate must not fill the lane. */
-    bool paced = l->congestion.openings.count != 0 && l->n_jobs < l->o.jobs_max / 2;
     if (l->open - l->places.held >= l->o.openings_max || pr_fair_queue_held(&l->openings, tenant) >= limit || turn_is_full(l) || l->behind)
         return false;
-    if (pr_list_entry(w->ready.next, const struct dlv_job, link)->urgent || (paced && dlv_credit_backlog(d) >= LARGE_BACKLOG))
+    if (pr_list_entry(w->ready.next, const struct dlv_job, link)->urgent)
         return true;
     const struct pr_fair_claim *next = pr_fair_queue_next(&l->openings, limit);
-    if (next != NULL && next != &d->crowd)
-        return false;
-    if (!paced || dlv_gcra_take(&l->congestion.openings, now))
-        return true;
-    pr_timerq_set(&l->timers, &d->timer, dlv_gcra_next(&l->congestion.openings).ms);
-    return false;
+    return next == NULL || next == &d->crowd;
 }
 
 static bool plan_probe(const struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_action *ret, pr_mono now)
@@ -524,7 +518,7 @@ static bool plan_open(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_ac
     if ((d->streak >= FAILURES_IN_A_ROW && d->failures > 0) || now.ms < d->pushback.paused_until.ms)
         return false;
     struct pr_slice tenant = dlv_shares_tenant(&l->openings, w);
-    if (!may_open(l, d, w, tenant, now)) {
+    if (!may_open(l, d, w, tenant)) {
         d->needs_room = true;
         pr_fair_queue_wait(&l->openings, &d->crowd, tenant);
         return false;

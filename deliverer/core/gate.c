@@ -75,7 +75,7 @@ uint32_t dlv_gate_wants(const struct dlv_lane *l, const struct dlv_dest *d)
     uint64_t need = (uint64_t)d->n_ready + d->n_running + (lane_clogged(l) ? 0 : dlv_credit_backlog(d));
     if (d->held_up)
         need *= 2; /* the gate lends one connection for two jobs */
-    need = dlv_reach_wants(l, d, need);
+    need = dlv_reach_wants(l, d, dlv_admission_wants(l, d, need));
     /* An idle connection keeps its slot until it is closed. */
     need = PR_MAX(need, (uint64_t)dest_staying(d));
     return (uint32_t)PR_MIN(need, (uint64_t)l->o.connections_max);
@@ -353,6 +353,7 @@ static void apply(struct dlv_lane *l, const struct dlv_gate *from, const struct 
     d->seq = g->seq;
     d->growing = d->growing || g->slots > d->slots;
     dlv_pushback_granted(d, g);
+    dlv_admission_granted(l, d, g);
     d->slots = g->slots;
     if (g->slots > 0 && !d->silence_new)
         d->silent_until = (pr_mono){0}; /* the gate knew of the silence and has ended it */

@@ -230,6 +230,7 @@ void dlv_lane_done(struct dlv_lane *l, struct dlv_job *job, enum dlv_site site, 
     if (job->phase == DLV_PHASE_DOT && job->conn != NULL)
         job->conn->dot = false;
     leave_running(l, job);
+    dlv_admission_started(l, d);
     if (site == DLV_SITE_OK) {
         d->ok++;
         d->taken++;

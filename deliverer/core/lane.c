@@ -33,6 +33,7 @@ struct dlv_lane *dlv_lane_new(const struct dlv_lane_options *o, pr_mono now)
     pr_list_init(&l->credits);
     pr_list_init(&l->returns);
     dlv_reach_init(l);
+    dlv_admission_init(&l->admission, now);
     pr_timerq_init(&l->timers, now.ms);
     l->next_tick = pr_mono_add(now, DLV_TICK_MS);
     return l;
@@ -56,6 +57,7 @@ void dlv_lane_free(struct dlv_lane *l)
     for (unsigned i = 0; i < DLV_GATES_MAX; i++)
         pr_free(l->gates[i]);
     dlv_reach_fini(l);
+    pr_fair_queue_fini(&l->admission.line);
     pr_fair_queue_fini(&l->openings);
     pr_fair_queue_fini(&l->places);
     pr_map_fini(&l->index);
@@ -75,6 +77,8 @@ void dlv_lane_full(struct dlv_lane *l, bool full)
 {
     l->full = full;
 }
+
+struct dlv_lag *dlv_lane_lag(struct dlv_lane *l) { return &l->lag; }
 
 void dlv_lane_drain(struct dlv_lane *l)
 {
@@ -106,11 +110,12 @@ bool dlv_lane_next(struct dlv_lane *l, struct dlv_lane_action *ret, pr_mono now)
             struct dlv_dest *d = pr_list_entry(node, struct dlv_dest, dirty);
             if (dlv_dest_plan(l, d, ret, now))
                 return true;
+            dlv_admission_settle(l, d);
             dlv_credit_settle(l, d, now);
             dlv_gate_settle(l, d, now);
             pr_list_remove(&d->dirty);
         }
-    } while (dlv_places_give(l, now));
+    } while (dlv_places_give(l, now) || dlv_admission_next(l));
     if (dlv_places_free(l, ret, now) || dlv_making_free(l, ret, now))
         return true;
     dlv_dests_end_turn(l);
@@ -128,6 +133,7 @@ void dlv_lane_tick(struct dlv_lane *l, pr_mono now)
     struct pr_timer *t;
     while ((t = pr_timerq_pop(&l->timers, now.ms)) != NULL)
         dlv_dest_touch(l, pr_container_of(t, struct dlv_dest, timer));
+    dlv_admission_tick(l, now);
     if (now.ms < l->next_tick.ms)
         return;
     l->next_tick = pr_mono_add(now, DLV_TICK_MS);
@@ -135,11 +141,12 @@ void dlv_lane_tick(struct dlv_lane *l, pr_mono now)
         l->jobless_ticks++;
     dlv_shards_tick(l, now);
     dlv_reach_tick(l, now);
-    dlv_congestion_tick(&l->congestion, l->openings.waiting > 1, now);
     struct pr_list *it, *tmp;
     pr_list_foreach(it, tmp, &l->all)
     {
         struct dlv_dest *d = pr_list_entry(it, struct dlv_dest, all);
+        if (dlv_admission_waits(d))
+            continue;
         if (dlv_dest_unused(d, now))
             dlv_dest_free(l, d);
         else if (!only_lingers(l, d))
@@ -152,6 +159,7 @@ pr_mono dlv_lane_deadline(const struct dlv_lane *l)
     if (l->o.opens_per_turn > 0 && l->openings.waiting > 0 && !pr_list_empty(&l->dirty))
         return (pr_mono){0};
     uint64_t due = PR_MIN(pr_timerq_next(&l->timers), l->next_tick.ms);
+    due = PR_MIN(due, dlv_admission_deadline(&l->admission).ms);
     return (pr_mono){PR_MIN(due, dlv_gate_next(l).ms)};
 }
 
@@ -164,6 +172,7 @@ void dlv_lane_count(const struct dlv_lane *l, struct dlv_lane_counts *ret)
         .done = l->n_done,
         .connections = l->open,
         .destinations = l->n_dests,
+        .waiting = l->admission.line.waiting,
     };
     const struct pr_list *it;
     for (it = l->all.next; it != &l->all; it = it->next) {

@@ -31,6 +31,7 @@
 #include "common/mail/smtp/reach.h"
 #include "deliverer/core/gcra.h"
 #include "deliverer/core/journal.h"
+#include "deliverer/core/lag.h"
 #include "deliverer/core/route.h"
 
 struct dlv_lane_options {
@@ -138,6 +139,10 @@ void dlv_lane_configure(struct dlv_lane *l, const struct dlv_lane_options *o);
 void dlv_lane_full(struct dlv_lane *l, bool full);
 /* Sets whether the caller is behind with the connections that it has: then no more are opened. */
 void dlv_lane_behind(struct dlv_lane *l, bool behind);
+/* The caller keeps it up to date. */
+struct dlv_lag *dlv_lane_lag(struct dlv_lane *l);
+/* For a while now, mail has waited because the lane lacks processor time. */
+bool dlv_lane_is_bottleneck(const struct dlv_lane *l, pr_mono now);
 /* Sets whether look-ups pile up: then only tenants that make few connections get more. */
 void dlv_lane_resolver_busy(struct dlv_lane *l, bool busy);
 /* The largest tenant that waits because it has its share of the connections, or an empty name. */
@@ -246,6 +251,8 @@ void dlv_lane_demand(struct dlv_lane *l, uint32_t shard, uint64_t term, struct p
  * lane or its gate knows a reason, a credit says `explained`. */
 void dlv_lane_demand_marks(struct dlv_lane *l, uint32_t shard, struct pr_slice destination, struct pr_slice pool, bool urgent,
                            bool asks_why, pr_mono now);
+/* Likewise. Mailings take turns while the lane cannot serve all destinations (admission.h). */
+void dlv_lane_demand_mailing(struct dlv_lane *l, struct pr_slice destination, struct pr_slice pool, uint32_t mailing);
 
 /* --- sources --- */
 /* Sets the function that tells whether mail can leave from a source (the pool of a destination). It is called for each

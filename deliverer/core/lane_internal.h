@@ -8,7 +8,7 @@
 #include "common/base/buf.h"
 #include "common/base/map.h"
 #include "common/base/timerq.h"
-#include "deliverer/core/congestion.h"
+#include "deliverer/core/admission.h"
 #include "deliverer/core/lane.h"
 #include "deliverer/core/openings.h"
 #include "deliverer/core/pushback_internal.h"
@@ -19,7 +19,6 @@ enum {
     DLV_GATES_MAX = 64,
     DLV_TICK_MS = 1000,
     DLV_SPARED_MAX = 4,    /* sessions of a job that do not count */
-    LARGE_BACKLOG = 8,     /* a destination with so much waiting mail keeps its connections busy */
     URGENT_JOBS = 2,       /* beyond its share, for a shard where transactional mail waits */
     FAILURES_IN_A_ROW = 3, /* failures in a row after which nothing is opened until the gate knows of them */
     GATE_GAP_MS = 3,      /* shortest time between two requests */
@@ -152,6 +151,7 @@ struct dlv_dest {
     struct dest_pushback pushback;
     /* lane */
     struct pr_timer timer; /* rate */
+    struct dest_admission admission;
     struct pr_list all, dirty, news;
     struct pr_fair_claim crowd; /* waits in lane->openings */
     bool needs_room;      /* as found when it was last looked at */
@@ -189,7 +189,8 @@ struct dlv_lane {
     dlv_has_source_fn has_source;           /* NULL: all sources can be used */
     void *has_source_data;
     struct lane_reach reach;
-    struct dlv_congestion congestion;
+    struct dlv_lag lag;
+    struct lane_admission admission;
     unsigned result_turn;        /* the next shard to look at for results */
 };
 

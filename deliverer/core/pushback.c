@@ -152,9 +152,9 @@ static void note_time(struct dlv_dest *d, uint32_t ms, pr_mono now)
     struct dest_pushback *p = &d->pushback;
     average(&p->message_ms, ms);
     p->is_quick = p->is_quick || p->message_ms < SLOW_HOST_MS;
-    if (!p->is_quick && dlv_credit_backlog(d) >= LARGE_BACKLOG)
-        dlv_congestion_note(&d->lane->congestion, pr_mail_delay(ms));
-    p->news.busy = dlv_congestion_is_near(&d->lane->congestion, now);
+    if (dlv_lag_has_stalled(&d->lane->lag, (pr_mono){now.ms - ms}, now))
+        return;
+    p->news.busy = dlv_lag_was_high(&d->lane->lag, now);
     p->news.timed++;
     p->news.delays += pr_mail_delay(p->is_quick && ms < OWN_DELAY_MAX_MS ? 0 : ms);
 }

@@ -6,6 +6,8 @@
 #include "deliverer/nexthop/published.h"
 #include "deliverer/shell/report.h"
 
+enum { BOTTLENECK_PROBLEM_MS = 15000 };
+
 static const char *const statuses[MAIL_OUTCOME_NR] = {
     [MAIL_OUTCOME_DELIVERED] = "delivered", [MAIL_OUTCOME_TEMP] = "deferred",   [MAIL_OUTCOME_PERM] = "bounced",
     [MAIL_OUTCOME_ABORTED] = "aborted",     [MAIL_OUTCOME_UNKNOWN] = "unknown",
@@ -202,6 +204,10 @@ void dlv_report_gauges(struct dlv_worker *w)
     move_gauge(w, DM_WAITING, 0, 0, (int64_t)c.waiting, &w->gauges->waiting);
     count_connections(w);
     count_capacity(w);
+    if (dlv_lane_is_bottleneck(w->lane, pr_clock_now().mono))
+        pr_problem(w->node->log, PR_PROBLEM_PROCESSOR_LOW, PR_SLICE_LIT("delivery"), BOTTLENECK_PROBLEM_MS,
+                   "This machine is the bottleneck: mail waits for processor time, not for its receivers. Transactional mail and open "
+                   "connections go first. Add processors, or a deliverer on another machine.");
     struct pr_slice tenant = dlv_lane_over_share(w->lane);
     if (tenant.len > 0)
         pr_problem_over_share(w->node->log, tenant, "outgoing connections");

@@ -111,6 +111,7 @@ static void set_timer(struct dlv_worker *w, pr_mono now)
     if (uv_is_active((uv_handle_t *)&own(w)->timer) && own(w)->timer_due.ms <= due && own(w)->timer_due.ms > now.ms)
         return;
     own(w)->timer_due.ms = due;
+    dlv_lag_sleep(dlv_lane_lag(w->lane), own(w)->timer_due, now);
     (void)uv_timer_start(&own(w)->timer, on_timer, due > now.ms ? due - now.ms : 1, 0);
 }
 
@@ -209,6 +210,7 @@ static void on_turn(uv_prepare_t *p)
         return;
     }
     (void)uv_idle_stop(&w->idle);
+    dlv_lag_wake(dlv_lane_lag(w->lane), now);
     run_timers(w, now);
     dlv_conns_bury(w);
     dlv_lane_behind(w->lane, pr_stream_handshakes_waiting(w->loop) >= HANDSHAKES_BEHIND);

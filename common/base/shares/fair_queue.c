@@ -73,6 +73,12 @@ size_t pr_fair_queue_held(const struct pr_fair_queue *q, struct pr_slice tenant)
     return t == NULL ? 0 : t->held.n;
 }
 
+size_t pr_fair_queue_waiting(const struct pr_fair_queue *q, struct pr_slice tenant)
+{
+    const struct claimant *t = pr_lru_peek(&q->tenants, tenant);
+    return t == NULL ? 0 : t->waiting.n;
+}
+
 size_t pr_fair_queue_limit(const struct pr_fair_queue *q, size_t places, bool shared)
 {
     if (q->held >= places)

@@ -31,6 +31,7 @@ bool pr_fair_claim_waits(const struct pr_fair_claim *c);
 struct pr_slice pr_fair_claim_tenant(const struct pr_fair_claim *c);
 
 size_t pr_fair_queue_held(const struct pr_fair_queue *q, struct pr_slice tenant);
+size_t pr_fair_queue_waiting(const struct pr_fair_queue *q, struct pr_slice tenant);
 /* A tenant gets another place if it holds fewer than this. shared false: it is the only tenant. */
 size_t pr_fair_queue_limit(const struct pr_fair_queue *q, size_t places, bool shared);
 /* The next claim of a tenant below the limit, or NULL. */

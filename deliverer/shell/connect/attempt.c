@@ -394,6 +394,7 @@ void dlv_attempt_timeout(struct conn *c)
 void dlv_attempt_connected(struct conn *c)
 {
     c->attempt->sessions++;
+    c->attempt->connected = pr_clock_now().mono;
     dlv_lane_answered(&c->core);
     dlv_conn_talk(c);
 }
@@ -465,7 +466,13 @@ void dlv_attempt_session_failed(struct conn *c, enum dlv_close_reason reason, co
         return;
     }
     struct dlv_verdict heard = reason == DLV_CLOSE_TLS ? dlv_hop_tls_ended(c, v) : *v;
-    if (reason == DLV_CLOSE_TLS && tls_mode(c) == DLV_TLS_OPPORTUNISTIC && !c->core.aborted) {
+    bool our_delay = reason == DLV_CLOSE_TLS && v->code == 0 && tls_mode(c) == DLV_TLS_OPPORTUNISTIC &&
+                     dlv_lag_has_stalled(dlv_lane_lag(c->w->lane), a->connected, pr_clock_now().mono);
+    if (our_delay && a->sessions < DLV_HOSTS_MAX && !c->core.aborted) { /* the host may have lost patience with us */
+        (c->has_target ? connect_target : dlv_attempt_connect_unix)(c);
+        return;
+    }
+    if (reason == DLV_CLOSE_TLS && !our_delay && tls_mode(c) == DLV_TLS_OPPORTUNISTIC && !c->core.aborted) {
         /* RFC 7435: mail without TLS is better than none, but it needs a new connection. */
         downgrade(c, v->text);
         (c->has_target ? connect_target : dlv_attempt_connect_unix)(c);

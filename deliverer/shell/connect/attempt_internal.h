@@ -19,6 +19,7 @@ struct attempt {
     struct pr_tables *table; /* the tables that table_query was sent to */
     size_t next; /* the next target to try */
     unsigned sessions;
+    pr_mono connected; /* the latest of them */
     bool by_fallback;
     bool lacks_means; /* a socket could not be made for lack of files or memory */
     bool probes; /* the target said nothing the last time */

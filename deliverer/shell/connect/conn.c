@@ -142,7 +142,9 @@ static void on_client_closed(struct conn *c)
     c->client = NULL;
     dlv_fetch_stop(c);
     learn(c, dlv_client_without(client));
-    if (c->has_target && c->tls[0] != '\0' && (c->proven || (c->for_retry && (reason == DLV_CLOSE_LOST || reason == DLV_CLOSE_TIMEOUT))))
+    bool broke = (reason == DLV_CLOSE_LOST || reason == DLV_CLOSE_TIMEOUT) &&
+                 !dlv_lag_has_stalled(dlv_lane_lag(c->w->lane), c->core.since, pr_clock_now().mono);
+    if (c->has_target && c->tls[0] != '\0' && (c->proven || (c->for_retry && broke)))
         dlv_habits_note_tls(&c->w->habits, &c->target.addr, c->target.port, !c->proven);
     if (s != NULL)
         pr_stream_close(s, 0);

@@ -70,6 +70,7 @@ static void on_demand(struct dlv_worker *w, const struct wire_demand *d, pr_mono
         const struct wire_demand_item *it = &d->items[i];
         dlv_lane_demand(w->lane, d->shard, d->term, it->destination, it->pool, it->backlog, it->weight, now);
         dlv_lane_demand_marks(w->lane, d->shard, it->destination, it->pool, it->urgent, it->asks_why, now);
+        dlv_lane_demand_mailing(w->lane, it->destination, it->pool, it->mailing);
     }
     dlv_sites_find(w, d);
     dlv_silences_told(w, d);

@@ -1,8 +1,11 @@
 """TLS for outgoing mail: a policy's requirements are always kept, and sessions resume."""
+import signal
+import threading
+
 import pytest
 
 from harness import tls
-from harness.sink import DEFAULT_EXTENSIONS, Drop, Raw
+from harness.sink import DEFAULT_EXTENSIONS, Close, Drop, Raw
 from harness.wait import wait_until
 
 CONFIG = {"queue": {"retry": ["1s"] * 20, "retry_jitter": "0%", "delay_warning": "0s"},
@@ -77,6 +80,20 @@ def test_only_opportunistic_tls_is_given_up_after_the_handshake(shared, mx, cont
     shared.submit("u@late.example")
     s.one("u@late.example")
     assert not s.all("u@late.enc.example")
+
+
+def test_our_own_delay_is_no_reason_to_give_up_tls(box, mx, context):
+    """The host hangs up during the handshake because the deliverer stands still."""
+    box.start()
+    deliverer = box.processes["deliverer"]
+
+    def stall(*_):
+        deliverer.signal(signal.SIGSTOP)
+        threading.Timer(2, deliverer.signal, [signal.SIGCONT]).start()
+        return Close("220 2.0.0 go ahead")
+    s = site(box, mx, "impatient.example", tls=context, rules={"starttls": [stall]})
+    box.submit("u@impatient.example")
+    assert s.one("u@impatient.example").session.tls
 
 
 def test_policy_of_one_domain_does_not_stop_its_site(box):

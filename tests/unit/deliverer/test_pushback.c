@@ -1,6 +1,5 @@
 /* Which refusals the lane takes for a limit of the host, and which for the fault of the mail. Also: who goes first. */
 #include "common/base/rng.h"
-#include "deliverer/core/congestion.h"
 #include "deliverer/core/extent.h"
 #include "deliverer/core/pushback.h"
 #include "tests/unit/deliverer/lane_world.h"
@@ -271,20 +270,6 @@ static void test_silence_beside_other_lanes_is_a_refusal_once(void **state)
     }
 }
 
-static void test_openings_settle_where_they_slow_other_mail(void **state)
-{
-    struct dlv_congestion c = {0};
-    (void)state;
-    for (uint64_t second = 1; second < 300; second++) {
-        for (int i = 0; i < 100; i++)
-            dlv_congestion_note(&c, pr_mail_delay(c.openings.count > 200 ? 900 : 500));
-        dlv_congestion_tick(&c, true, (pr_mono){second * 1000});
-        assert_in_range(c.openings.count, second < 20 ? 32 : 130, 225);
-    }
-    dlv_congestion_tick(&c, true, (pr_mono){300000});
-    assert_int_equal(c.openings.count, 0); /* no such mail is left */
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -298,7 +283,6 @@ int main(void)
         cmocka_unit_test(test_login_codes_overtake_but_not_for_ever),
         cmocka_unit_test(test_silence_beside_other_lanes_is_a_refusal_once),
         cmocka_unit_test(test_only_a_silent_host_is_given_up_early),
-        cmocka_unit_test(test_openings_settle_where_they_slow_other_mail),
         cmocka_unit_test(test_one_crowded_domain_closes_no_working_connection),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

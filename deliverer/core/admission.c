@@ -1,0 +1,149 @@
+#include "deliverer/core/lane_internal.h"
+
+enum {
+    FEW = 64,              /* jobs or connections that overload no lane */
+    FEW_DESTINATIONS = 16, /* who has fewer in progress may pass a full window */
+    WINDOW_FIRST = 32,
+    WINDOW_MAX = 1024,
+    WINDOW_FOR_FEW = 4,
+    JOBS_PER_CONNECTION_MAX = 16,
+    SIZE_STEP = 8,
+    SIZES = 4,
+    BOTTLENECK_MS = 30000,
+};
+
+struct turn {
+    uint32_t mailing, size;
+};
+
+static struct turn turn_of(uint32_t mailing, uint64_t backlog)
+{
+    struct turn t = {mailing, 0};
+    for (; backlog >= SIZE_STEP && t.size + 1 < SIZES; backlog /= SIZE_STEP)
+        t.size++;
+    return t;
+}
+
+static struct pr_slice name_of(const struct turn *t) { return pr_slice((const char *)t, sizeof *t); }
+
+void dlv_admission_init(struct lane_admission *a, pr_mono now)
+{
+    *a = (struct lane_admission){.window = WINDOW_FIRST, .jobs_per_connection = 1, .period = 1, .kept_up = now};
+    pr_fair_queue_init(&a->line);
+}
+
+bool dlv_admission_waits(const struct dlv_dest *d) { return pr_fair_claim_waits(&d->admission.claim); }
+
+void dlv_lane_demand_mailing(struct dlv_lane *l, struct pr_slice destination, struct pr_slice pool, uint32_t mailing)
+{
+    struct dlv_dest *d = dlv_dest_find(l, destination, pool);
+    if (d == NULL || d->admission.mailing == mailing)
+        return;
+    const struct pr_fair_queue *line = &l->admission.line;
+    const struct turn other = turn_of(mailing, dlv_credit_backlog(d));
+    if (!dlv_admission_waits(d) || pr_fair_queue_waiting(line, name_of(&other)) <
+                                       pr_fair_queue_waiting(line, pr_fair_claim_tenant(&d->admission.claim)) / 2)
+        d->admission.mailing = mailing;
+}
+
+static void admit(struct lane_admission *a, struct dlv_dest *d)
+{
+    pr_fair_queue_hold(&a->line, &d->admission.claim);
+    d->admission.period = a->period;
+    a->starting++;
+}
+
+void dlv_admission_started(struct dlv_lane *l, struct dlv_dest *d)
+{
+    l->admission.starting -= d->admission.period == l->admission.period;
+    d->admission.period = 0;
+}
+
+void dlv_admission_leave(struct dlv_lane *l, struct dlv_dest *d)
+{
+    dlv_admission_started(l, d);
+    pr_fair_queue_leave(&l->admission.line, &d->admission.claim);
+}
+
+static size_t window_of(const struct dlv_lane *l)
+{
+    return l->admission.window + FEW - PR_MIN(l->n_running, (size_t)FEW);
+}
+
+void dlv_admission_settle(struct dlv_lane *l, struct dlv_dest *d)
+{
+    struct lane_admission *a = &l->admission;
+    if (d->n_ready + d->n_running > 0 && !dlv_admission_waits(d))
+        return;
+    uint64_t backlog = dlv_credit_backlog(d);
+    if (backlog == 0 || d->barred) {
+        dlv_admission_leave(l, d);
+    } else if (d->admission.claim.in == NULL || dlv_admission_waits(d)) {
+        const struct turn t = turn_of(d->admission.mailing, backlog);
+        pr_fair_queue_wait(&a->line, &d->admission.claim, name_of(&t));
+        if (dlv_credit_urgent(d) || dest_open(d) > 0 || (a->line.waiting == 1 && a->starting < window_of(l)))
+            admit(a, d);
+    }
+}
+
+bool dlv_admission_next(struct dlv_lane *l)
+{
+    struct lane_admission *a = &l->admission;
+    uint32_t before = a->starting;
+    while (a->starting < window_of(l) + WINDOW_FOR_FEW) {
+        struct pr_fair_claim *next =
+            pr_fair_queue_next(&a->line, a->starting < window_of(l) ? SIZE_MAX : FEW_DESTINATIONS);
+        if (next == NULL)
+            break;
+        struct dlv_dest *d = pr_container_of(next, struct dlv_dest, admission.claim);
+        admit(a, d);
+        dlv_dest_touch(l, d);
+    }
+    return a->starting > before;
+}
+
+/* The end of a suspension may release thousands at once. */
+void dlv_admission_granted(struct dlv_lane *l, struct dlv_dest *d, const struct dlv_grant *g)
+{
+    if (d->admission.withheld && g->slots > 0 && dest_open(d) == 0)
+        dlv_admission_leave(l, d);
+    d->admission.withheld = g->withheld;
+}
+
+uint64_t dlv_admission_wants(const struct dlv_lane *l, const struct dlv_dest *d, uint64_t jobs)
+{
+    uint32_t each = l->admission.jobs_per_connection;
+    if (dlv_admission_waits(d))
+        return 0;
+    return each == 1 || dlv_credit_urgent(d) ? jobs : (jobs + each - 1) / each;
+}
+
+void dlv_admission_tick(struct dlv_lane *l, pr_mono now)
+{
+    struct lane_admission *a = &l->admission;
+    if (now.ms < a->period_end.ms)
+        return;
+    bool crowded = a->line.waiting > 0, lagged = dlv_lag_was_high(&l->lag, now);
+    if (dlv_lag_is_high(&l->lag) || l->behind || (!l->shared && l->places.waiting > FEW))
+        a->window = (a->window + 1) / 2;
+    else if (crowded || a->window < WINDOW_FIRST)
+        a->window = PR_MIN(a->window + 1 + (lagged ? 0 : a->window / 8), (uint32_t)WINDOW_MAX);
+    else if (a->starting < a->window / 2)
+        a->window -= a->window / 8;
+    a->jobs_per_connection = crowded ? JOBS_PER_CONNECTION_MAX : PR_MAX(a->jobs_per_connection - 1, 1U);
+    if (!lagged || (!crowded && l->n_jobs < FEW))
+        a->kept_up = now;
+    a->starting = 0;
+    a->period++;
+    a->period_end = pr_mono_add(now, DLV_LAG_PERIOD_MS);
+}
+
+pr_mono dlv_admission_deadline(const struct lane_admission *a)
+{
+    return a->line.waiting > 0 || a->jobs_per_connection > 1 ? a->period_end : PR_MONO_NEVER;
+}
+
+bool dlv_lane_is_bottleneck(const struct dlv_lane *l, pr_mono now)
+{
+    return pr_mono_since(now, l->admission.kept_up) >= BOTTLENECK_MS;
+}
