@@ -11,6 +11,8 @@
 
 const char *const pr_problem_kinds[PR_PROBLEM_KIND_NR + 1] = {
     [PR_PROBLEM_MAIL_STUCK] = "mail_stuck",
+    [PR_PROBLEM_NO_DELIVERY] = "no_delivery",
+    [PR_PROBLEM_DELIVERY_PAUSED] = "delivery_paused",
     [PR_PROBLEM_REPLICA_DAMAGED] = "replica_damaged",
     [PR_PROBLEM_MESSAGE_DAMAGED] = "message_damaged",
     [PR_PROBLEM_DELIVERER_FAILING] = "deliverer_failing",
@@ -42,6 +44,8 @@ const char *const pr_problem_kinds[PR_PROBLEM_KIND_NR + 1] = {
 
 static const char *const runbooks[PR_PROBLEM_KIND_NR] = {
     [PR_PROBLEM_MAIL_STUCK] = "docs/runbooks.md#mail-is-stuck",
+    [PR_PROBLEM_NO_DELIVERY] = "docs/runbooks.md#nothing-is-delivered",
+    [PR_PROBLEM_DELIVERY_PAUSED] = "docs/runbooks.md#delivery-is-paused",
     [PR_PROBLEM_REPLICA_DAMAGED] = "docs/runbooks.md#stored-mail-is-damaged",
     [PR_PROBLEM_MESSAGE_DAMAGED] = "docs/runbooks.md#stored-mail-is-damaged",
     [PR_PROBLEM_DELIVERER_FAILING] = "docs/runbooks.md#a-deliverer-fails-where-others-succeed",

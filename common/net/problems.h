@@ -15,6 +15,8 @@
 /* Each has a section in docs/runbooks.md. The names travel on the bus, the numbers do not. */
 enum pr_problem_kind {
     PR_PROBLEM_MAIL_STUCK,
+    PR_PROBLEM_NO_DELIVERY,
+    PR_PROBLEM_DELIVERY_PAUSED,
     PR_PROBLEM_REPLICA_DAMAGED,
     PR_PROBLEM_MESSAGE_DAMAGED,
     PR_PROBLEM_DELIVERER_FAILING,

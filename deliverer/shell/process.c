@@ -3,6 +3,7 @@
  * journals are removed; when all have ended, the process ends. */
 #include "deliverer/core/charges.h"
 #include "deliverer/core/quiet.h"
+#include "deliverer/shell/link/outages.h"
 #include "deliverer/shell/message/rules.h"
 #include "deliverer/shell/process.h"
 
@@ -166,6 +167,7 @@ static void clear(struct process *p)
     pr_dialogues_free(p->node.dialogues);
     (void)pthread_mutex_destroy(&p->node.quiet_lock);
     pr_free(p->node.quiet);
+    dlv_outages_free(p->node.outages);
     dlv_charges_free(p->node.charges);
     dlv_signing_unref(p->node.signing);
     dlv_rules_unref(p->node.rules);
@@ -258,6 +260,7 @@ static int on_start(struct pr_daemon *d, void *data)
     (void)pthread_mutex_init(&p->node.quiet_lock, NULL);
     p->node.quiet = pr_new(struct dlv_quiet);
     p->node.charges = dlv_charges_new();
+    p->node.outages = dlv_outages_new();
     p->node.dialogues = pr_dialogues_new();
     p->node.signing = dlv_signing_new(p->node.config, NULL, p->node.log);
     p->watch = pr_filewatch_new(pr_daemon_loop(d), FILES_POLL_MS, on_rules_changed, p);

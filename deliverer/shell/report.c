@@ -5,6 +5,7 @@
 #include "common/net/problems.h"
 #include "deliverer/nexthop/published.h"
 #include "deliverer/shell/report.h"
+#include "deliverer/shell/link/outages.h"
 
 enum { BOTTLENECK_PROBLEM_MS = 15000 };
 
@@ -208,6 +209,7 @@ void dlv_report_gauges(struct dlv_worker *w)
         pr_problem(w->node->log, PR_PROBLEM_PROCESSOR_LOW, PR_SLICE_LIT("delivery"), BOTTLENECK_PROBLEM_MS,
                    "This machine is the bottleneck: mail waits for processor time, not for its receivers. Transactional mail and open "
                    "connections go first. Add processors, or a deliverer on another machine.");
+    dlv_outages_tell(w);
     struct pr_slice tenant = dlv_lane_over_share(w->lane);
     if (tenant.len > 0)
         pr_problem_over_share(w->node->log, tenant, "outgoing connections");

@@ -155,6 +155,10 @@ tests:
   - name: PostriderReadyOldest
     interval: 1m
     input_series:
+      - series: 'postrider_queue_oldest_message_age_seconds{namespace="paced",state="ready"}'
+        values: 0+60x15
+      - series: 'postrider_scheduler_throttled{namespace="paced",limit="rate"}'
+        values: 1x15
       - series: 'postrider_queue_oldest_message_age_seconds{namespace="mail",state="ready",pod="a"}'
         values: 0+60x15
       - series: 'postrider_queue_oldest_message_age_seconds{namespace="well",state="ready",pod="a"}'
@@ -169,16 +173,29 @@ tests:
         exp_samples:
           - labels: 'ALERTS{namespace="mail", severity="warning", alertname="PostriderReadyOldest", alertstate="firing"}'
             value: 1
+  - name: PostriderDeliveryPaused
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",kind="delivery_paused"}'
+        values: 1x30
+      - series: 'postrider_problems{namespace="well",kind="delivery_paused"}'
+        values: 0x20 1x10
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderDeliveryPaused", alertstate="firing"}
+        eval_time: 25m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", severity="warning", alertname="PostriderDeliveryPaused", alertstate="firing"}'
+            value: 1
   - name: PostriderNoDelivery
     interval: 1m
     input_series:
-      - series: 'postrider_queue_messages{namespace="mail",state="ready"}'
-        values: 7x30
-      - series: 'postrider_queue_dequeued_total{namespace="mail",reason="delivered"}'
-        values: 100x30
-      - series: 'postrider_queue_messages{namespace="well",state="ready"}'
-        values: 7x30
-      - series: 'postrider_queue_dequeued_total{namespace="well",reason="delivered"}'
+      - series: 'postrider_problems{namespace="mail",instance="a",kind="no_delivery"}'
+        values: 1x30
+      - series: 'postrider_deliveries_total{namespace="mail",instance="a",result="delivered"}' # to its own mailboxes
+        values: 0+9x30
+      - series: 'postrider_problems{namespace="well",instance="a",kind="no_delivery"}'
+        values: 1x30
+      - series: 'postrider_deliveries_total{namespace="well",instance="b",result="delivered"}'
         values: 0+9x30
     promql_expr_test:
       - expr: ALERTS{alertname="PostriderNoDelivery", alertstate="firing"}
@@ -675,6 +692,12 @@ tests:
   - name: PostriderShardDown
     interval: 1m
     input_series:
+      - series: 'postrider_problems{namespace="walled",instance="a",kind="shard_down"}'
+        values: 1x30
+      - series: 'postrider_cluster_shards_leaderless{namespace="walled",instance="a"}'
+        values: 2x30
+      - series: 'postrider_cluster_shards_leaderless{namespace="walled",instance="b"}'
+        values: 0x30
       - series: 'postrider_problems{namespace="mail",instance="a",kind="shard_down"}'
         values: 0x2 1x8
     promql_expr_test:

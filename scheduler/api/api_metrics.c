@@ -1,6 +1,7 @@
 /* GET /metrics; /metrics/detailed, for names that would be too many labels there; /api/v1/sd, which lists the targets
  * for Prometheus. */
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "common/base/array.h"
@@ -8,6 +9,7 @@
 #include "common/conf/member_admin.h"
 #include "common/http/exposition.h"
 #include "common/net/problems.h"
+#include "common/sys/ip_text.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/destinations/path_metrics.h"
 #include "scheduler/events/webhooks/webhooks.h"
@@ -231,6 +233,30 @@ static bool told_before(const struct bus_lane_view *lanes, size_t i)
     return false;
 }
 
+/* A process that listens on all addresses gives its hostname. Where machines share that, their addresses are listed. */
+static void tell_apart(struct bus_lane_view *lanes, size_t n)
+{
+    bool *shared = pr_calloc(n + 1, sizeof *shared);
+    struct in6_addr literal;
+    for (size_t i = 0; i < n; i++)
+        for (size_t k = 0; k < n && !shared[i]; k++)
+            shared[i] = !IN6_ARE_ADDR_EQUAL(&lanes[i].facts.ip, &lanes[k].facts.ip) &&
+                        lanes[i].facts.boot_id != lanes[k].facts.boot_id &&
+                        strcmp(lanes[i].facts.http, lanes[k].facts.http) == 0;
+    for (size_t i = 0; i < n; i++) {
+        struct lane_facts *f = &lanes[i].facts;
+        const struct lane_facts given = *f;
+        struct pr_slice port, host = pr_slice_cut(pr_slice_str(given.http), ':', &port);
+        char ip[INET6_ADDRSTRLEN];
+        bool v6 = !IN6_IS_ADDR_V4MAPPED(&f->ip);
+        if (shared[i] && port.len > 0 && host.ptr[0] != '[' && !pr_ip_parse(host, &literal) &&
+            !IN6_IS_ADDR_UNSPECIFIED(&f->ip))
+            (void)snprintf(f->http, sizeof f->http, "%s%s%s:%.5s", v6 ? "[" : "", pr_ip_text(&f->ip, ip), v6 ? "]" : "",
+                           port.ptr);
+    }
+    pr_free(shared);
+}
+
 void sched_api_targets(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct node *n = data;
@@ -240,6 +266,7 @@ void sched_api_targets(void *data, const struct pr_http_request *req, struct pr_
     (void)req;
     pr_json(&out->body, J_OPEN_ARRAY(NULL));
     write_schedulers(n, c, &out->body);
+    tell_apart(lanes, count);
     for (size_t i = 0; i < count; i++)
         if (!told_before(lanes, i))
             write_target(lanes[i].facts.role == WIRE_ROLE_INGRESS ? "ingress" : "deliverer",

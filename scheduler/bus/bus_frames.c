@@ -100,7 +100,7 @@ static bool on_frame(struct bus_server *b, struct sched_shard_post *item)
     if (is_spoofed(b, item, l))
         return false;
     if (item->msg.type == WIRE_HELLO) {
-        sched_bus_on_hello(b, &item->from, &item->msg.hello);
+        sched_bus_on_hello(b, &item->from, &item->msg.hello, pr_bus_msg_address(item->bus_msg));
         return false;
     }
     if (l == NULL) {

@@ -3,6 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "common/net/bus/bus_roster.h"
+#include "common/sys/ip_text.h"
 #include "common/wire/version.h"
 #include "scheduler/bus/bus_server_internal.h"
 
@@ -130,7 +131,7 @@ static void drop_older(struct bus_server *b, const struct wire_hello *h)
             lane_down(b, l, l->facts.boot_id != h->boot_id ? "restarted" : "new session");
 }
 
-static void lane_up(struct bus_server *b, const struct peer *from, const struct wire_hello *h)
+static void lane_up(struct bus_server *b, const struct peer *from, const struct wire_hello *h, const char *ip)
 {
     drop_older(b, h);
     if (pr_map_count(&b->by_routing) >= LANES_MAX) {
@@ -151,6 +152,8 @@ static void lane_up(struct bus_server *b, const struct peer *from, const struct 
     l->facts.control.lane_id = l->facts.lane_id;
     memcpy(l->facts.node, h->node_id.ptr, h->node_id.len);
     (void)snprintf(l->facts.http, sizeof l->facts.http, "%.*s", PR_SLICE_ARG(h->http));
+    if (ip == NULL || !pr_ip_parse(pr_slice_str(ip), &l->facts.ip))
+        l->facts.ip = in6addr_any;
     l->last_seen = pr_clock_now().mono;
     l->confirm.able = h->confirms;
     if (h->lane == 0)
@@ -195,7 +198,7 @@ static void refuse_version(struct bus_server *b, const struct peer *from, const 
     sched_bus_hello_ok(b, from);
 }
 
-void sched_bus_on_hello(struct bus_server *b, const struct peer *from, const struct wire_hello *h)
+void sched_bus_on_hello(struct bus_server *b, const struct peer *from, const struct wire_hello *h, const char *ip)
 {
     if (!pr_wire_version_supported(h->version)) {
         refuse_version(b, from, h);
@@ -214,7 +217,7 @@ void sched_bus_on_hello(struct bus_server *b, const struct peer *from, const str
         l = NULL;
     }
     if (l == NULL)
-        lane_up(b, from, h);
+        lane_up(b, from, h, ip);
     else {
         l->received = 0;
         l->idle = false;

@@ -115,7 +115,7 @@ void sched_bus_tell_shard(struct bus_server *b, uint32_t shard, const struct lan
 void sched_bus_tell_shards(struct bus_server *b, const struct lane *l, enum shard_post_kind kind);
 
 /* bus_lanes.c */
-void sched_bus_on_hello(struct bus_server *b, const struct peer *from, const struct wire_hello *h);
+void sched_bus_on_hello(struct bus_server *b, const struct peer *from, const struct wire_hello *h, const char *ip);
 void sched_bus_hello_ok(struct bus_server *b, const struct peer *to);
 /* Finds that out by sending HELLO_OK. */
 bool sched_bus_is_connected(struct bus_server *b, const struct lane *l);

@@ -270,7 +270,7 @@ static enum sm_limit limit_of(const struct gate_path_info *p)
         return SM_LIMIT_NR;
     if (p->wants > p->window && p->window < p->limit && p->state != GATE_NORMAL)
         return SM_LIMIT_BACKOFF;
-    if (p->rated && p->wants > p->open && (p->wants <= p->limit || p->window < p->limit))
+    if (p->rated && p->wants > p->open && (p->wants <= p->limit || PR_MIN(p->window, p->open) < p->limit))
         return SM_LIMIT_RATE;
     return p->wants > p->window ? SM_LIMIT_CONNECTIONS : SM_LIMIT_NR;
 }

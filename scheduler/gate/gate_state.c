@@ -127,7 +127,8 @@ bool sched_path_at_rate(const struct path *p, pr_mono now)
     uint64_t ms = pr_mono_since(now, p->pace.since) + p->pace.before_ms, went = (uint64_t)p->pace.went + p->pace.went_before;
     if (p->limit.rate_count == 0)
         return false;
-    return p->rate_part == 0 || (went > 0 && went * p->limit.rate_per_ms * 4 >= p->rate_part * ms * 3);
+    bool too_low_to_measure = (uint64_t)p->rate_part * 10000 < p->limit.rate_per_ms;
+    return too_low_to_measure || (went > 0 && went * p->limit.rate_per_ms * 4 >= p->rate_part * ms * 3);
 }
 
 bool sched_path_works(const struct path *p, pr_mono now)

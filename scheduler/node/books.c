@@ -1,4 +1,6 @@
+#include "common/net/problems.h"
 #include "common/sys/clock.h"
+#include "scheduler/api/api.h"
 #include "scheduler/api/limit_rows.h"
 #include "scheduler/reputation/reputation.h"
 #include "scheduler/state/silence_book.h"
@@ -12,6 +14,28 @@ static void note_stops(struct node *n, enum suspension_of of)
     sched_stop_book_set(n->stops, &stops, unread);
 }
 
+/* Suspending the relay, or every source, stops as much as suspending "*". */
+static void tell_of_pause(struct node *n, const struct pr_config *c)
+{
+    struct pr_slice anywhere = pr_config_destination(c, PR_SLICE_LIT("elsewhere.invalid")),
+                    subject = PR_SLICE_LIT("all mail");
+    bool all = sched_stop_book_has(n->stops, c, anywhere, PR_SLICE_LIT("")), sources = c->n_sources > 0;
+    for (size_t i = 0; sources && i < c->n_sources; i++)
+        sources = sched_stop_book_names(n->stops, SUSPENSION_SOURCE, pr_slice_str(c->sources[i].name));
+    if (sched_stop_book_names(n->stops, SUSPENSION_DESTINATION, PR_SLICE_LIT("*")))
+        anywhere = PR_SLICE_LIT("*");
+    if (!(all || sources) || !sched_api_holds(n, 0))
+        pr_problem_end(n->log, PR_PROBLEM_DELIVERY_PAUSED, subject);
+    else if (all)
+        pr_problem(n->log, PR_PROBLEM_DELIVERY_PAUSED, subject, 0,
+                   "Delivery is paused, and new mail waits. To end that, run `postrider dest resume '%.*s'`.",
+                   PR_SLICE_ARG(anywhere));
+    else
+        pr_problem(
+            n->log, PR_PROBLEM_DELIVERY_PAUSED, subject, 0,
+            "Every source is suspended, and their mail waits. To end that, run `postrider sources resume NAME`.");
+}
+
 /* The caller frees the silences. */
 static struct silences update(struct node *n)
 {
@@ -20,6 +44,7 @@ static struct silences update(struct node *n)
     (void)pthread_mutex_lock(&n->books_lock);
     for (unsigned of = 0; of < SUSPENSION_OF_NR; of++)
         note_stops(n, (enum suspension_of)of);
+    tell_of_pause(n, c);
     sched_api_known_silences(n, &l);
     sched_silence_book_set(n->silences, &l, pr_clock_now().wall.ms, c->delivery.blocked_after_ms);
     (void)pthread_mutex_unlock(&n->books_lock);

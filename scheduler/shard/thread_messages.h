@@ -35,6 +35,7 @@ struct lane_facts {
     bool explains; /* it answers asks_why of a demand */
     struct peer control;
     uint8_t node_len;
+    struct in6_addr ip; /* that it connects from; zero: unknown */
     char http[WIRE_ADDRESS_MAX + 1]; /* address of its metrics; empty: unknown */
     char node[255];
 };

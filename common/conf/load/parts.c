@@ -32,6 +32,20 @@ static void mark_all(struct conf_node *n, const struct conf_part *part)
         mark_all(below, part);
 }
 
+/* The machines of a cluster share their settings, except for the name, address and zone of each. */
+static uint64_t hash_of(const struct conf_node *n, uint64_t path)
+{
+    static const char *const own[] = {"node", "address", "zone"};
+    bool cluster = pr_slice_eq_str(n->key, "cluster");
+    uint64_t sum =
+                 n->kind == CONF_NODE_MAP ? 0 : pr_hash(n->kind == CONF_NODE_SCALAR ? n->text : PR_SLICE_LIT(""), path),
+             i = 0;
+    for (const struct conf_node *below = n->first; below != NULL; below = below->next)
+        if (!cluster || !PR_IS_ONE_OF(below->key, own))
+            sum += hash_of(below, n->kind == CONF_NODE_MAP ? pr_hash(below->key, path) : pr_hash_u64(path + ++i));
+    return sum;
+}
+
 /* part: NULL for the main file. */
 static struct conf_node *parse(struct conf_parts *p, const struct conf_part *part, struct pr_slice text)
 {
@@ -41,7 +55,7 @@ static struct conf_node *parse(struct conf_parts *p, const struct conf_part *par
     own.text = text;
     struct conf_node *tree = pr_conf_node_parse(text, p->nodes, &own);
     p->incomplete |= tree == NULL && p->report->errors->n_errors > errors;
-    p->hash = text.len == 0 ? p->hash : pr_hash(text, p->hash);
+    p->hash += tree == NULL ? 0 : hash_of(tree, p->hash);
     p->names_logins |= pr_slice_find_slice(text, PR_SLICE_LIT("credentials_table")) != SIZE_MAX;
     p->first = p->first == NULL ? own.file : p->first;
     if (tree != NULL && part != NULL)

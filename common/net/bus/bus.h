@@ -74,6 +74,7 @@ uint64_t pr_bus_ctx_denied(const struct pr_bus_ctx *c);
 /* A received message with both frames. Borrowed slices live until pr_bus_msg_free (any thread). */
 struct pr_bus_msg;
 struct pr_slice pr_bus_msg_peer(const struct pr_bus_msg *m); /* routing id; ROUTER only */
+const char *pr_bus_msg_address(const struct pr_bus_msg *m); /* the IP address that it came from; NULL: unknown */
 struct pr_slice pr_bus_msg_header(const struct pr_bus_msg *m);
 struct pr_slice pr_bus_msg_payload(const struct pr_bus_msg *m); /* empty if there was none */
 /* A reference to the payload, which outlives the message. */

@@ -275,6 +275,11 @@ static bool split_user(const struct pr_bus_msg *m, struct pr_slice *ret_key, enu
     return ret_key->len == PR_KEY_TEXT && pr_role_parse(role, ret_role);
 }
 
+const char *pr_bus_msg_address(const struct pr_bus_msg *m)
+{
+    return m->on_behalf != NULL ? NULL : zmq_msg_gets((zmq_msg_t *)(uintptr_t)&m->frames[0], "Peer-Address");
+}
+
 bool pr_bus_msg_sender(const struct pr_bus_msg *m, enum pr_role *ret_role, struct pr_slice *ret_node)
 {
     struct pr_slice key;

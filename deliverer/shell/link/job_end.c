@@ -6,6 +6,7 @@
 #include "deliverer/shell/connect/charging.h"
 #include "deliverer/shell/connect/proxy.h"
 #include "deliverer/shell/link/jobs.h"
+#include "deliverer/shell/link/outages.h"
 #include "deliverer/shell/link/silences.h"
 #include "deliverer/shell/message/contents.h"
 #include "deliverer/shell/message/parsed_keys.h"
@@ -110,6 +111,8 @@ void dlv_job_report(struct dlv_worker *w, struct job *job, struct conn *conn)
     if (job->journal_slot != DLV_JOURNAL_NO_SLOT)
         journal(w, job);
     dlv_report_delivery(w, job);
+    if (conn != NULL && pr_mail_kind(job->envelope.kind)->counted)
+        dlv_outages_note(w, job);
     if (conn != NULL)
         dlv_charge(w, job);
     enum dlv_site site = dlv_result_site(&job->mail, &error);

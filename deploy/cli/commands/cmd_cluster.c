@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/conf/roster.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/daemons.h"
 #include "deploy/cli/client/cluster_view.h"
@@ -74,11 +75,20 @@ static int check_node(struct api *a, const char *name)
     return cli_api_node_named(a, name) != NULL ? CLI_OK : cli_fail(CLI_USAGE, "the cluster has no node %s", name);
 }
 
+/* A scheduler that has just started may have an old record, while the stored roster has all nodes. */
+static size_t roster_size(const struct api *a)
+{
+    struct pr_roster *roster = NULL;
+    size_t n = pr_roster_parse(pr_slice_str(a->config->cluster.roster), &roster) == 0 ? roster->n : 0;
+    pr_roster_unref(roster);
+    return n;
+}
+
 /* A file with one node may name a seed of a larger cluster, which does not answer yet. */
 static bool is_single(struct api *a)
 {
     const struct cli_nodes *nodes = cli_api_nodes(a);
-    return nodes->n == 1 && (nodes->sure || !a->config->cluster.on);
+    return nodes->n == 1 && roster_size(a) <= 1 && (nodes->sure || !a->config->cluster.on);
 }
 
 /* Waits for a single node without a cluster. Once it is ready, the conditions for a cluster are met too. */
@@ -133,7 +143,7 @@ static int say_late(struct api *a, const char *word)
 {
     struct cluster_view v;
     const char *absent = cli_cluster_view_get(a, false, true, &v) == CLI_OK ? cli_cluster_view_absent(&v) : NULL;
-    bool small = strcmp(word, "quorum-plus-one") == 0 && count_voters(&v) < 3;
+    bool small = strcmp(word, "quorum-plus-one") == 0 && count_voters(&v) < 3 && roster_size(a) < 3;
     int code =
         small ? cli_fail(CLI_TIMEOUT, "%zu voters cannot tolerate a failure: add more nodes", count_voters(&v))
         : absent != NULL && cli_cluster_view_led(&v)

@@ -116,6 +116,19 @@ static void upgrade_line(const json_t *nodes, struct pr_buf *out)
         pr_buf_printf(out, "upgrade: rollback_to has no effect, because the data is already too new for %s\n", cli_api_str(rollback, "to"));
 }
 
+static void pause_line(const json_t *list, struct pr_buf *out)
+{
+    enum { NAMED_MAX = 5 };
+    size_t n = json_array_size(list);
+    for (size_t i = 0; i < n && i < NAMED_MAX; i++) {
+        const char *scope = cli_api_str(json_array_get(list, i), "scope");
+        pr_buf_printf(out, "%s%s ", i == 0 ? "suspended: " : ", ", scope);
+        cli_clean(pr_slice_str(cli_api_str(json_array_get(list, i), scope)), out);
+    }
+    if (n > 0)
+        pr_buf_printf(out, "%s (postrider suspensions)\n", n > NAMED_MAX ? " and more" : "");
+}
+
 static void print_health(const json_t *o, struct pr_buf *out)
 {
     const json_t *health = json_object_get(o, "health"), *p;
@@ -160,6 +173,7 @@ static void print_status(const struct cli *c, const json_t *o, struct pr_buf *ou
     cli_table_end(&t, out);
     queue_line(o, reports.n, reports.led, out);
     upgrade_line(nodes, out);
+    pause_line(json_object_get(o, "suspensions"), out);
     print_health(o, out);
 }
 
@@ -172,8 +186,15 @@ static int cmd_status_verdict(const struct cli *c, const json_t *o)
 /* Scripts find the members of a single node at the top. */
 static int fetch_status(struct api *a, const struct cli *c, json_t **ret)
 {
-    (void)c;
     PR_TRY(cli_api_one(a, "GET", "/api/v2/status", NULL, ret));
+    if (c->output == CLI_TABLE && a->missing == 0 &&
+        cli_api_bool(*ret, "ready")) { /* a silent node would be waited for twice */
+        struct api aside = {.config = a->config, .timeout_ms = a->timeout_ms, .quiet = true};
+        json_t *pauses = NULL;
+        if (cli_api_one(&aside, "GET", "/api/v2/suspensions", NULL, &pauses) == CLI_OK)
+            (void)json_object_update_missing(*ret, pauses);
+        json_decref(pauses);
+    }
     if (json_array_size(json_object_get(*ret, "nodes")) == 1)
         (void)json_object_update_missing(*ret, json_array_get(json_object_get(*ret, "nodes"), 0));
     return CLI_OK;

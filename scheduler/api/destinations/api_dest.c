@@ -372,8 +372,8 @@ static uint32_t allowed(const struct view *v, const struct destination *d)
     return now.connections;
 }
 
-static void write_why(const struct view *v, const struct destination *d, const struct suspension *s, struct pr_slice error,
-                      struct pr_buf *b)
+static void write_why(const struct view *v, const struct destination *d, const struct suspension *s,
+                      const struct replies *r, struct pr_buf *b)
 {
     struct pr_buf text = {0};
     bool others = d->n_apart > 0 && d->n_apart < d->paths.n;
@@ -407,11 +407,14 @@ static void write_why(const struct view *v, const struct destination *d, const s
         .limited_everywhere = d->limited_everywhere,
         .limited_unanswered = d->limited_unanswered,
         .asked = d->asked,
-        .last_error = error,
+        .last_error = last_failure(d, r, true),
+        .unproven = d->per_hour == 0,
         .no_deliverer = v->no_deliverer,
         .lost = d->n_lost == d->ready ? d->lost : NULL,
         .source = d->n_apart == 1 && !others ? d->apart->pool.ptr : NULL,
     };
+    for (size_t i = 0; i < r->n; i++)
+        w.unproven = w.unproven && r->seen[i].outcome != MAIL_OUTCOME_DELIVERED;
     w.path = sched_dest_paths_typical(&d->paths, &w.n_alike);
     if (others) {
         w.apart = d->apart->pool.ptr;
@@ -477,7 +480,7 @@ static void write_destination(const struct view *v, const struct destination *d,
     sched_dest_replies_write(r, all, b);
     if (all)
         write_silences(v, pr_slice_str(d->name), b);
-    write_why(v, d, s, last_failure(d, r, true), b);
+    write_why(v, d, s, r, b);
     pr_json(b, J_CLOSE_OBJECT);
     pr_free(r);
 }

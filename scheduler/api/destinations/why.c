@@ -234,17 +234,25 @@ static void say_network(const struct why *w, struct pr_buf *out)
     pr_buf_str(out, " from all sources together is reached");
 }
 
+static const char *moving(const struct why *w)
+{
+    return w->unproven ? "Delivery is being attempted" : "Mail is being delivered";
+}
+
 static void say_learning(const struct why *w, struct pr_buf *out)
 {
-    put_count("Mail is being delivered, over ", w->connections, "connection", out);
+    pr_buf_str(out, moving(w));
+    put_count(", over ", w->connections, "connection", out);
     pr_buf_str(out, "; more are added step by step while the destination accepts them");
 }
 
 static void say_moving(const struct why *w, struct pr_buf *out)
 {
-    pr_buf_str(out, "Mail is being delivered");
+    pr_buf_str(out, moving(w));
     if (w->connections > 0) /* otherwise only another node knows */
         pr_buf_printf(out, ", over %u of %u connections", w->connections, w->limit);
+    if (w->unproven)
+        put_error(w, out);
     const struct pr_rate *opening = &pr_config_limit(w->config, w->destination)->connection_rate;
     if (opening->count == 0)
         return;

@@ -36,6 +36,7 @@ struct why {
     const struct silence *asked;               /* of what the host has asked for and the state does not show, what ends last; or NULL */
     struct pr_slice last_error;
     bool no_deliverer;
+    bool unproven; /* none of its latest attempts has delivered */
     /* A source suspended after failures at this destination; `state` is that of the other sources. NULL: none. */
     const char *apart;
     uint64_t apart_ready, apart_until_ms; /* mail waiting for it, not included in `ready`; its end, 0: unknown */

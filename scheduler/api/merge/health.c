@@ -95,6 +95,26 @@ static void add_node(json_t *whole, const json_t *node)
     json_decref(part);
 }
 
+/* A scheduler that the others cannot reach misses their shards, but the leaders have just answered. */
+static void correct_lost_shards(json_t *whole)
+{
+    size_t i;
+    json_t *p;
+    if (json_array_size(json_object_get(whole, "missing_shards")) > 0)
+        return;
+    json_array_foreach (json_object_get(whole, "problems"), i, p) {
+        const char *shard = strstr(pr_tree_text(p, "subject"), "shard ");
+        if (shard == NULL || strcmp(pr_tree_text(p, "kind"), "shard_down") != 0)
+            continue;
+        pr_tree_put(p, "text",
+                    json_sprintf("This scheduler does not hear the leader of %s, which works. Check that the other "
+                                 "schedulers can connect to its cluster ports.",
+                                 shard));
+        pr_tree_put(p, "kind", json_string("link_down"));
+        pr_tree_put(p, "runbook", json_string("docs/runbooks.md#a-link-between-two-nodes-is-down"));
+    }
+}
+
 static void finish_status(json_t *whole)
 {
     size_t i;
@@ -102,6 +122,7 @@ static void finish_status(json_t *whole)
     (void)json_object_update_new(whole, json_pack("{s:{}, s:[], s:[]}", "queue", "problems", "peers"));
     json_array_foreach (json_object_get(whole, "nodes"), i, node)
         add_node(whole, node);
+    correct_lost_shards(whole);
     json_t *trouble = trouble_of(whole);
     pr_tree_put(whole, "health",
                 json_pack("{s:s, s:o?}", "state", trouble == NULL ? "good" : "degraded", "reason", trouble));

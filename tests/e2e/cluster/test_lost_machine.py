@@ -246,6 +246,19 @@ def test_the_last_copy_of_mail_is_not_overwritten():
         assert c.is_signed(c.sink.one("kept@dest.example").content)
 
 
+def test_the_first_scheduler_to_return_is_not_a_single_node():
+    with joined() as c:
+        for m in c.machines:
+            m.kill("scheduler")
+        first, *others = c.machines
+        first.process("scheduler").start()
+        wait_until(lambda: first.admin().status_of("/api/v1/cluster") == 200)
+        assert "in time" in first.cli.run("wait", "quorum-plus-one", "--timeout", "1s").stderr
+        for m in others:
+            m.start("scheduler")
+        first.cli.ok("wait", "quorum-plus-one")
+
+
 def test_a_missing_zone_and_a_missing_copy_of_the_keys_are_named():
     with joined(1) as c:
         first = c.machines[0]

@@ -67,6 +67,12 @@ struct pr_slice pr_bus_msg_peer(const struct pr_bus_msg *m)
     return pr_slice(m->peer, m->peer_len);
 }
 
+const char *pr_bus_msg_address(const struct pr_bus_msg *m)
+{
+    (void)m;
+    return NULL;
+}
+
 struct pr_slice pr_bus_msg_header(const struct pr_bus_msg *m)
 {
     return pr_buf_slice(&m->header);

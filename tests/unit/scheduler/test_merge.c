@@ -104,6 +104,8 @@ static void test_status(void **state)
            "{'ready':true,'queue':{'messages':6,'due_ms':9},'health':{'state':'good','reason':null}}");
     expect(m, "{'ready':true,'admission':0}", "{'ready':false,'admission':4}",
            "{'ready':false,'health':{'state':'degraded','reason':'disk nearly full'}}");
+    expect(m, "{" PEERS "}", "{'problems':[{'kind':'shard_down','subject':'shard 1'}]}",
+           "{'health':{'state':'degraded','reason':'link down'}}");
     expect(m, sick, sick,
            "{" PEERS
            ",'problems':[{'kind':'dns_failing','node':'d'}],'health':{'state':'degraded','reason':'dns failing'}}");

@@ -59,6 +59,7 @@ static const struct {
      "Only 30 messages may be sent in 60 s (limits[].rate, t.yaml:8)."},
     {{.state = "normal", .ready = 9, .connections = 2, .limit = 7, .window = 7}, "Mail is being delivered, over 2 of 7 connections."},
     {{.state = "normal", .ready = 9, .limit = 7, .window = 7}, "Mail is being delivered."},
+    {{.state = "normal", .inflight = 1, .unproven = true, .last_error = PR_SLICE_LIT("timed out")}, "Delivery is being attempted; last reply: timed out."},
     /* What lanes know of other nodes' mail. */
     {{.state = "normal", .more = 9, .connections = 7, .limit = 7, .window = 7},
      "All 7 allowed connections (limits[].connections, t.yaml:6) are in use."},

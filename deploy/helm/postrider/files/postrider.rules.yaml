@@ -100,6 +100,7 @@ groups:
       - alert: PostriderDispatchLate
         expr: >-
           histogram_quantile(0.99, sum by (namespace, le) (rate(postrider_scheduler_lateness_seconds_bucket[5m]))) > 30
+          unless on (namespace) max_over_time(postrider_scheduler_throttled{limit="rate"}[10m]) > 0
         for: 10m
         labels:
           severity: warning
@@ -110,23 +111,37 @@ groups:
       - alert: PostriderReadyOldest
         expr: >-
           max by (namespace) (max_over_time(postrider_queue_oldest_message_age_seconds{state="ready"}[2m])) > 300
+          unless on (namespace) max_over_time(postrider_scheduler_throttled{limit="rate"}[10m]) > 0
         for: 1m
         labels:
           severity: warning
         annotations:
           summary: "The oldest mail that could be sent has been due for {{ $value | humanizeDuration }}"
-          description: "A limit delays it, or all deliverers are busy. Mail for failing hosts and suspended destinations does not count here."
+          description: "A connection limit delays it, or all deliverers are busy. Failing hosts, suspensions and rate limits do not count here."
           runbook_url: docs/runbooks.md#mail-that-is-due-waits
+      # Waiting mail proves nothing: a warm-up, a limit or a suspension may hold it as configured.
       - alert: PostriderNoDelivery
         expr: >-
-          sum by (namespace) (max_over_time(postrider_queue_messages{state="ready"}[2m])) > 0 and on (namespace) sum by (namespace) (rate(postrider_queue_dequeued_total[10m])) == 0
+          sum by (namespace) (postrider_problems{kind="no_delivery"}) > 0
+          unless on (namespace) (rate(postrider_deliveries_total{result="delivered"}[10m]) > 0
+          unless on (namespace, instance) postrider_problems{kind="no_delivery"} > 0)
         for: 10m
         labels:
           severity: critical
         annotations:
-          summary: "Mail is ready to be sent, but none leaves the queue"
-          description: "Nothing was delivered or bounced for ten minutes."
+          summary: "No mail leaves"
+          description: "Every attempt fails. `postrider status` has the last failure, and `postrider doctor` looks for its cause."
           runbook_url: docs/runbooks.md#nothing-is-delivered
+      - alert: PostriderDeliveryPaused
+        expr: >-
+          sum by (namespace) (max_over_time(postrider_problems{kind="delivery_paused"}[2m])) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "All delivery is paused"
+          description: "An operator or a restore has suspended it. New mail is accepted, and waits."
+          runbook_url: docs/runbooks.md#delivery-is-paused
       - alert: PostriderNoDeliverer
         expr: >-
           sum by (namespace, source_pool) (postrider_scheduler_wanted_connections) > 0 unless on (namespace, source_pool) sum by (namespace, source_pool) (postrider_delivery_connections_capacity) > 0
@@ -317,9 +332,11 @@ groups:
           summary: "Another host has given a reply that you want to hear of"
           description: "A rule with `then: alert` has matched. `postrider backoff list` lists it with the reply, `postrider backoff clear` ends the alert."
           runbook_url: docs/runbooks.md#blocked-by-policy
+      # Versions may compute the hash differently.
       - alert: PostriderConfigSkew
         expr: >-
           count by (namespace) (count by (namespace, hash) (postrider_config_info)) > 1
+          unless on (namespace) count by (namespace) (count by (namespace, version) (postrider_build_info)) > 1
         for: 10m
         labels:
           severity: warning
@@ -537,9 +554,11 @@ groups:
           summary: "A scheduler has no zone, but others have"
           description: "Losing one zone may stop a shard. `postrider cluster status` shows the zones."
           runbook_url: docs/runbooks.md#a-scheduler-has-no-zone
+      # Not if another scheduler hears all leaders: then this one is only cut off.
       - alert: PostriderShardDown
         expr: >-
           sum by (namespace, instance) (postrider_problems{kind="shard_down"}) > 0
+          unless on (namespace, instance) (postrider_cluster_shards_leaderless > 0 and on (namespace) postrider_cluster_shards_leaderless == 0)
         for: 2m
         labels:
           severity: critical

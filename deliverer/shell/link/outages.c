@@ -1,0 +1,61 @@
+#include "deliverer/shell/link/outages.h"
+
+#include "common/base/alloc.h"
+#include "common/net/problems.h"
+#include "deliverer/core/outage.h"
+
+/* Apart, so that deliveries to our own mailboxes do not hide a blocked port 25. */
+static const char *const routes[] = {"the default route", "the routes of single domains"};
+
+struct dlv_outages {
+    pthread_mutex_t lock;
+    struct dlv_outage of[PR_ARRAY_LEN(routes)];
+};
+
+struct dlv_outages *dlv_outages_new(void)
+{
+    struct dlv_outages *o = pr_new(struct dlv_outages);
+    (void)pthread_mutex_init(&o->lock, NULL);
+    o->of[0].since = o->of[1].since = pr_clock_now().wall;
+    return o;
+}
+
+void dlv_outages_free(struct dlv_outages *o)
+{
+    (void)pthread_mutex_destroy(&o->lock);
+    pr_free(o);
+}
+
+void dlv_outages_note(const struct dlv_worker *w, const struct job *job)
+{
+    struct dlv_outages *o = w->node->outages;
+    const struct pr_conf_route *route = pr_config_route(w->set->config, job->key);
+    struct pr_slice destination = dlv_dest_name(job->core.dest);
+    struct outage_mail m = {OUTAGE_OWN_HOP, pr_hash(destination, 0),
+                            pr_hash_u64(job->core.ref.msg_id) + job->core.shard, job->envelope.arrival};
+    if (route->kind == PR_ROUTE_MX)
+        m.to = pr_config_provider(w->set->config, destination) != NULL ? OUTAGE_PROVIDER : OUTAGE_ANY_DOMAIN;
+    bool single = route->kind != PR_ROUTE_MX && !pr_slice_eq_str(pr_slice_str(route->domain), "*");
+    pr_wall now = pr_clock_now().wall;
+    (void)pthread_mutex_lock(&o->lock);
+    for (const struct dlv_result *r = job->mail.results; r < job->mail.results + job->group.n_rcpts; r++)
+        if (r->decided && (!single || r->stage < MAIL_STAGE_MAIL || r->outcome == MAIL_OUTCOME_DELIVERED))
+            dlv_outage_note(&o->of[single], &m, r, now);
+    (void)pthread_mutex_unlock(&o->lock);
+}
+
+void dlv_outages_tell(const struct dlv_worker *w)
+{
+    struct dlv_outages *o = w->node->outages;
+    for (size_t i = 0; i < PR_ARRAY_LEN(routes) && w->index == 0; i++) {
+        (void)pthread_mutex_lock(&o->lock);
+        const struct dlv_outage now = o->of[i];
+        (void)pthread_mutex_unlock(&o->lock);
+        if (dlv_outage_lasts(&now, pr_clock_now().wall))
+            pr_problem(w->node->log, PR_PROBLEM_NO_DELIVERY, pr_slice_str(routes[i]), 0,
+                       "No mail leaves by %s. `postrider doctor --to ADDRESS` looks for the cause. Last failure: %s",
+                       routes[i], now.reply);
+        else
+            pr_problem_end(w->node->log, PR_PROBLEM_NO_DELIVERY, pr_slice_str(routes[i]));
+    }
+}
