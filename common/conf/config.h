@@ -225,7 +225,7 @@ enum pr_release { PR_RELEASE_0_1, PR_RELEASE_0_2, PR_RELEASE_0_3, PR_RELEASE_0_4
 struct pr_config {
     enum pr_release written_for; /* only chooses defaults and notes: see schema/defaults.h */
     char *rollback_to; /* the release whose feature level is kept; NULL: none */
-    uint64_t text_hash; /* hash of the files' text; 0: there is no file */
+    uint64_t text_hash; /* of the settings as written, without this node's own; 0: there is no file */
     char **include;     /* further files, and directories of them: see files.h */
     size_t n_include;
     char *hostname; /* name of this server in banner, EHLO, Received, DSN; default: the machine's name */
@@ -326,6 +326,7 @@ struct pr_config {
     struct {
         unsigned threads; /* 0: as many as useful */
         char *ehlo;       /* NULL: hostname */
+        char *rehearse_to; /* an address, or "none" */
         char **dns_servers; /* "127.0.0.1:5353"; none: /etc/resolv.conf */
         size_t n_dns_servers;
         bool dns_trusted; /* the servers validate DNSSEC, and their AD bit is believed */

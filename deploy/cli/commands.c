@@ -105,14 +105,17 @@ const struct cli_command cli_commands[] = {
     {"top", NULL, "", 0, 0, TAKES(CLI_ONCE, CLI_TOP), CLI_MONITOR, cli_cmd_top,
      "show live rates, queue size and the busiest destinations",
      "Refreshes every two seconds until Ctrl-C. With --once it prints once and exits.\n"},
-    {"doctor", NULL, "[DIR]", 0, 1, TAKES(CLI_DOMAIN, CLI_DNS, CLI_NO_HEADERS), CLI_MONITOR, cli_cmd_doctor,
+    {"doctor", NULL, "[DIR]", 0, 1, TAKES(CLI_DOMAIN, CLI_TO, CLI_FROM, CLI_SOURCE, CLI_DNS, CLI_NO_HEADERS), CLI_MONITOR, cli_cmd_doctor,
      "diagnose this machine or a sending domain; create a support bundle",
      "Checks this machine and prints advice on the configuration, schedulers, ports, disk, clock, DNS, reverse DNS of source\n"
      "IPs, limits and keys. Exit code 1: it found a problem.\n"
+     "It rehearses a delivery to --to, or to delivery.rehearse_to, through the real route: from each source and address\n"
+     "family, or only from --source. It stops after RCPT, so no message is sent. The sender is --from, or else an address in\n"
+     "the domain that dkim.keys signs for; that domain is checked as with --domain. Run it where a deliverer runs.\n"
      "With DIR it also writes a support bundle to DIR and DIR.tar.gz: versions, settings without secrets, status, cluster,\n"
      "destinations, metrics, recent events and log lines. The bundle contains addresses but no message content; review it\n"
      "before you share it.\n"
-     "With --domain it checks instead whether mail from that domain, sent with this configuration, meets the sender\n"
+     "With --domain it checks only whether mail from that domain, sent with this configuration, meets the sender\n"
      "requirements of Gmail, Yahoo, Microsoft and Apple: SPF, DKIM, DMARC, reverse DNS, and a working return path. For each\n"
      "problem it prints the fix and the DNS record to publish. Exit code 5: DNS is unavailable.\n"},
     {"explain", NULL, "", 0, 0, TAKES(CLI_CLIENT, CLI_HELO, CLI_FROM, CLI_TO, CLI_LOGIN,
@@ -515,7 +518,8 @@ const struct cli_command cli_commands[] = {
     {"send", "test", "", 0, 0, TAKES(CLI_TO, CLI_FROM, CLI_SUBJECT, CLI_LISTEN, CLI_NO_WAIT),
      CLI_TESTING, cli_cmd_send_test, "send a test message and follow its delivery",
      "Prints the SMTP transcript and each step with its timing. Use --listen if the ingress is not the first listener in the\n"
-     "configuration.\n"},
+     "configuration. The default sender is postmaster@HOSTNAME. If the message is not delivered, the diagnosis of `doctor`\n"
+     "follows on standard error, unless delivery.rehearse_to is none.\n"},
     {"bench", NULL, "", 0, 0, TAKES(CLI_MESSAGES, CLI_CONNECTIONS, CLI_SIZE, CLI_TO,
      CLI_LISTEN, CLI_NO_WAIT, CLI_YES), CLI_TESTING, cli_cmd_bench,
      "load-test the sandbox and account for every message",

@@ -206,6 +206,8 @@ delivery:
   # threads: 0
   # Name of this server in EHLO, if it differs from hostname.
   # ehlo: mail.example.com
+  # `postrider doctor` rehearses a delivery to this address, without sending a message.
+  # rehearse_to: postmaster@gmail.com
   dns:
     # Name servers; by default those in /etc/resolv.conf.
     # servers: ["127.0.0.1:5353"]

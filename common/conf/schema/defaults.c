@@ -59,6 +59,8 @@ const struct pr_conf_default pr_conf_defaults[] = {
      "a Mailgun or SendGrid batch that equals an accepted one is sent again, unless it has the same Idempotency-Key"},
     {"delivery.source_by_domain", PR_RELEASE_0_5, "true",
      "a domain that gets little mail gets it from one source of a pool, and from another ten minutes later"},
+    {"delivery.rehearse_to", PR_RELEASE_0_5, "postmaster@gmail.com",
+     "postrider doctor connects to Gmail or to your relay, sends no message, and fails if mail would not arrive"},
     {"ingress.hosted_fields", PR_RELEASE_0_5, "dialects",
      "Mailgun's and SendGrid's header fields reach the recipient, unless ingress.dialects lists the service"},
 };

@@ -4,6 +4,8 @@
      .reload = PR_CONF_RESTART, .help = "Number of worker threads; 0: one for each core, up to 32, as far as the memory allows."},
     {.path = "delivery.ehlo", .type = CONF_FQDN, FIELD(delivery.ehlo), .def_help = "hostname",
      .help = "EHLO name, if it differs from hostname."},
+    {.path = "delivery.rehearse_to", .type = CONF_STRING, FIELD(delivery.rehearse_to), .def = "none", .max = 254,
+     .help = "`postrider doctor` rehearses a delivery to this address, without sending a message. none: only with --to."},
     {.path = "delivery.smtp_port", .type = CONF_UINT, FIELD(delivery.smtp_port), .def = "25", .min = 1, .max = 65535,
      .help = "Port of mail exchangers."},
     {.path = "delivery.ipv4", .type = CONF_BOOL, FIELD(delivery.ipv4), .def = "true", .help = "Connect over IPv4."},

@@ -2,6 +2,8 @@
 
 #include "common/customers/domain/keys.h"
 
+enum { PROPOSAL_MAX = 2048 };
+
 struct inspection {
     const struct domain_question *q;
     struct pr_arena *arena;
@@ -54,6 +56,8 @@ static struct domain_seen inspect_key(struct inspection *x, const struct cust_ke
                                     .record = pr_arena_cstr(x->arena, key->record),
                                     .rsa = pr_slice_find_slice(key->record, PR_SLICE_LIT("k=rsa;")) != SIZE_MAX};
     const char *wrong = pr_sender_key_fault(&ours, txt);
+    if (wrong == NULL && !ours.rsa)
+        return fault(x, CUST_GOOD, name, "large providers do not verify Ed25519 signatures: use an RSA key");
     return wrong == NULL ? good : fault(x, txt->n == 0 ? CUST_MISSING : CUST_WRONG, name, wrong);
 }
 
@@ -62,6 +66,7 @@ static struct domain_seen inspect_record(struct inspection *x, struct pr_slice n
 {
     const struct domain_wanted *w = x->q->wanted;
     const struct sender_facts facts = {.domain = name,
+                                       .hostname = w->mx,
                                        .sources = w->sources,
                                        .n_sources = w->n_sources,
                                        .spf_terms = w->spf_terms,
@@ -76,7 +81,10 @@ static struct domain_seen inspect_record(struct inspection *x, struct pr_slice n
             worst = &report.findings[i];
     if (check == SENDER_DMARC)
         name = pr_arena_format(x->arena, "_dmarc.%.*s", PR_SLICE_ARG(name));
-    if (worst->verdict == SENDER_BAD)
+    if (worst->verdict == SENDER_BAD && !worst->absent && worst->spf != NULL && strlen(worst->spf) <= PROPOSAL_MAX)
+        seen =
+            fault(x, CUST_WRONG, name, pr_arena_printf(x->arena, "%s" DOMAIN_PROPOSAL "%s", worst->text, worst->spf));
+    else if (worst->verdict == SENDER_BAD)
         seen = fault(x, worst->absent ? CUST_MISSING : CUST_WRONG, name, worst->text);
     else if (report.silent > 0)
         seen = unanswered(x);
@@ -89,17 +97,8 @@ static struct domain_seen inspect_record(struct inspection *x, struct pr_slice n
 static struct domain_seen inspect_return_path(struct inspection *x)
 {
     struct pr_slice name = x->q->domain->as_domain.return_path;
-    const char *ours = x->q->wanted->mx;
-    const struct policy_answer *mx = ask(x, POLICY_MX, name);
-    struct domain_seen spf = inspect_record(x, name, SENDER_SPF);
-    if (mx->status == POLICY_FAILED)
-        return unanswered(x);
-    if (mx->n == 0)
-        return fault(x, CUST_MISSING, name, "no MX record");
-    for (size_t i = 0; i < mx->n; i++)
-        if (pr_slice_ieq_str(mx->texts[i], ours))
-            return spf;
-    return fault(x, CUST_WRONG, name, pr_arena_printf(x->arena, "no MX record names %s", ours));
+    struct domain_seen mx = inspect_record(x, name, SENDER_REPLIES), spf = inspect_record(x, name, SENDER_SPF);
+    return mx.finding == CUST_GOOD ? spf : mx;
 }
 
 void pr_domain_inspect(const struct domain_question *q, struct pr_arena *arena, struct domain_sight *ret)

@@ -4,6 +4,7 @@
 #include "common/conf/tenant_terms.h"
 #include "common/customers/domain/keys.h"
 #include "common/delivery/sender/facts.h"
+#include "common/delivery/sender/record_list.h"
 
 enum { RECORDS_MAX = CUST_KEYS_MAX + 6 };
 
@@ -39,7 +40,7 @@ void pr_domain_wanted(const struct pr_config *c, const struct cust_object *domai
     const struct pr_conf_sending_domains *how = &c->customers.domains;
     const char *include = how->spf_include != NULL ? how->spf_include : c->feedback.verp.domain;
     struct pr_buf terms = {0};
-    *ret = (struct domain_wanted){.mx = how->mx != NULL ? how->mx : c->hostname, .dmarc = how->dmarc};
+    *ret = (struct domain_wanted){.mx = pr_sender_mx(c)};
     find_sources(c, domain, tenant, arena, ret);
     if (include != NULL || ret->n_sources > DOMAIN_ADDRESSES_MAX)
         pr_buf_printf(&terms, "include:%s", include != NULL ? include : ret->mx);
@@ -93,11 +94,14 @@ static size_t list_keys(const struct cust_object *domain, struct pr_arena *arena
     return n;
 }
 
-static struct domain_record record(const struct cust_domain *d, enum cust_record purpose, const char *type,
-                                   struct pr_slice name, struct pr_slice value)
+static struct domain_record record(const struct cust_domain *d, enum cust_record purpose, const struct sender_record *r)
 {
-    return (struct domain_record){
-        purpose, type, name, value, false, d->checks[purpose].finding, d->checks[purpose].text};
+    const struct cust_check *check = &d->checks[purpose];
+    size_t at =
+        strcmp(r->type, "TXT") == 0 ? pr_slice_find_slice(check->text, PR_SLICE_LIT(DOMAIN_PROPOSAL)) : SIZE_MAX;
+    struct pr_slice value =
+        at == SIZE_MAX ? pr_slice_str(r->value) : pr_slice_from(check->text, at + strlen(DOMAIN_PROPOSAL));
+    return (struct domain_record){purpose, r->type, pr_slice_str(r->name), value, false, check->finding, check->text};
 }
 
 size_t pr_domain_records(const struct pr_config *c, const struct cust_object *domain, const struct cust_tenant *tenant,
@@ -107,13 +111,16 @@ size_t pr_domain_records(const struct pr_config *c, const struct cust_object *do
     struct domain_record *out = pr_arena_alloc(arena, RECORDS_MAX * sizeof *out);
     struct domain_wanted w;
     pr_domain_wanted(c, domain, tenant, arena, &w);
-    struct pr_slice spf = pr_arena_format(arena, "v=spf1 %.*s ~all", PR_SLICE_ARG(w.spf_terms));
+    static const enum cust_record purposes[SENDER_RECORD_NR] = {CUST_RECORD_RETURN_PATH, CUST_RECORD_RETURN_PATH,
+                                                                CUST_RECORD_SPF, CUST_RECORD_DMARC};
+    const struct sender_plan plan = {.domain = pr_arena_cstr(arena, domain->name),
+                                     .return_path = pr_arena_cstr(arena, d->return_path),
+                                     .spf_terms = pr_arena_cstr(arena, w.spf_terms)};
+    struct sender_record list[SENDER_RECORD_NR];
+    pr_sender_records(c, &plan, arena, list);
     size_t n = list_keys(domain, arena, out);
-    out[n++] = record(d, CUST_RECORD_RETURN_PATH, "MX", d->return_path, pr_arena_format(arena, "10 %s.", w.mx));
-    out[n++] = record(d, CUST_RECORD_RETURN_PATH, "TXT", d->return_path, spf);
-    out[n++] = record(d, CUST_RECORD_SPF, "TXT", domain->name, spf);
-    out[n++] = record(d, CUST_RECORD_DMARC, "TXT", pr_arena_format(arena, "_dmarc.%.*s", PR_SLICE_ARG(domain->name)),
-                      pr_arena_format(arena, "%s", w.dmarc));
+    for (size_t i = 0; i < SENDER_RECORD_NR; i++)
+        out[n++] = record(d, purposes[i], &list[i]);
     *ret = out;
     return n;
 }

@@ -7,12 +7,14 @@
 
 enum { DOMAIN_ADDRESSES_MAX = 20 }; /* in a proposed SPF record */
 
+/* In the text of a finding, before the value that extends the SPF record that was found. */
+#define DOMAIN_PROPOSAL "; replace it with: "
+
 struct domain_wanted {
     const char *mx;
     struct pr_slice spf_terms;           /* with blanks between them */
     const struct sender_source *sources; /* of its mail, with public addresses; if there are many, only the first */
     size_t n_sources;
-    const char *dmarc;
 };
 
 /* Borrows from the configuration. tenant may be NULL. */

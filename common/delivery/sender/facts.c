@@ -157,7 +157,7 @@ void pr_sender_sources(const struct pr_config *c, const struct sender_mail *mail
     *ret = (struct sender_facts){.domain = mail->domain,
                                  .hostname = c->hostname,
                                  .ehlo = c->delivery.ehlo == NULL ? c->hostname : c->delivery.ehlo,
-                                 .relay = pr_sender_relay(c)};
+                                 .relay = mail->direct ? NULL : pr_sender_relay(c)};
     if (ret->relay == NULL)
         find_sources(&g);
     ret->sources = g.sources;

@@ -10,6 +10,7 @@ struct sender_mail {
     struct pr_slice domain;       /* as struct sender_facts has it */
     struct pr_slice tenant, pool; /* empty: any */
     bool all_pools;               /* it may leave from any of them */
+    bool direct;                  /* it goes to mail exchangers, whatever the default route is */
     bool keys_elsewhere;          /* keys that cannot be read are on other machines, and no fault */
     size_t sources_max;           /* about so many addresses are enough; 0: all */
 };

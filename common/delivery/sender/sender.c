@@ -140,6 +140,28 @@ static void check_way_back(struct sender_run *r)
     pr_buf_fini(&line);
 }
 
+static void check_return_path(struct sender_run *r)
+{
+    const struct policy_answer *mx = pr_sender_ask(r, POLICY_MX, r->f->domain);
+    const char *ours = r->f->hostname;
+    const char *line = pr_arena_printf(&r->out->arena, "%.*s. IN MX 10 %s.", PR_SLICE_ARG(r->f->domain), ours);
+    bool named = false;
+    for (size_t i = 0; i < mx->n; i++)
+        named = named || pr_slice_ieq_str(mx->texts[i], ours);
+    if (mx->status == POLICY_FAILED)
+        pr_sender_silent(r, SENDER_REPLIES, r->f->domain);
+    else if (named)
+        pr_sender_find(r, SENDER_REPLIES, SENDER_GOOD, NULL, NULL, "bounces come to %s", ours);
+    else if (mx->n == 0)
+        pr_sender_find(r, SENDER_REPLIES, SENDER_BAD, "publish it", line, "no MX record");
+    else
+        pr_sender_find(r, SENDER_REPLIES, SENDER_BAD,
+                       "publish this one instead, or name the host in customers.domains.mx if it is this server", line,
+                       "no MX record names %s", ours);
+    r->out->findings->absent = mx->n == 0;
+    r->out->findings->mild = !named && mx->n > 0 && mx->texts[0].len > 1 && has_address(r, mx->texts[0]) != 0;
+}
+
 /* --- sources --- */
 
 static void check_sources(struct sender_run *r)
@@ -163,8 +185,7 @@ static void check_sources(struct sender_run *r)
                        "the configuration does not say which address this mail leaves from, so no address is checked");
 }
 
-/* Does the name lead back to the address? -1: no answer. */
-static int leads_back(struct sender_run *r, struct pr_slice name, const struct in6_addr *addr)
+int pr_sender_leads_back(struct sender_run *r, struct pr_slice name, const struct in6_addr *addr)
 {
     const struct policy_answer *a = pr_sender_ask(r, IN6_IS_ADDR_V4MAPPED(addr) ? POLICY_A : POLICY_AAAA, name);
     for (size_t i = 0; i < a->n; i++)
@@ -180,7 +201,7 @@ static void report_name(struct sender_run *r, const struct sender_source *s, str
     struct pr_slice good = {0};
     bool silent = false, same = false, listed = false;
     for (size_t i = 0; i < names->n && !same; i++) {
-        int back = leads_back(r, names->texts[i], &s->addr);
+        int back = pr_sender_leads_back(r, names->texts[i], &s->addr);
         silent = silent || back < 0;
         good = back > 0 ? names->texts[i] : good;
         listed = listed || pr_slice_ieq_str(names->texts[i], s->ehlo);
@@ -192,10 +213,18 @@ static void report_name(struct sender_run *r, const struct sender_source *s, str
         pr_sender_silent(r, SENDER_NAME, names->texts[0]);
     } else if (names->n == 0) {
         pr_buf_printf(&line, "%.*s. IN PTR %s.", PR_SLICE_ARG(reverse), s->ehlo);
-        pr_sender_find(r, SENDER_NAME, SENDER_BAD, "ask whoever gave you the address for a PTR record", pr_buf_cstr(&line),
-                       "%s has no name (PTR)", s->address);
-    } else if (good.len == 0 || listed) {
-        struct pr_slice name = listed ? pr_slice_str(s->ehlo) : names->texts[0];
+        pr_sender_find(r, SENDER_NAME, SENDER_BAD,
+                       IN6_IS_ADDR_V4MAPPED(&s->addr)
+                           ? "ask whoever gave you the address for a PTR record"
+                           : "ask whoever gave you the address for a PTR record, or set delivery.ipv6: false",
+                       pr_buf_cstr(&line), "%s has no name (PTR)", s->address);
+    } else if (good.len == 0 && !listed) { /* that name is usually the hosting provider's, and not ours to publish */
+        pr_buf_printf(&line, "%.*s. IN PTR %s.", PR_SLICE_ARG(reverse), s->ehlo);
+        pr_sender_find(r, SENDER_NAME, SENDER_BAD, "ask whoever gave you the address for another PTR record",
+                       pr_buf_cstr(&line), "%s is called %.*s, which does not resolve back to it", s->address,
+                       PR_SLICE_ARG(names->texts[0]));
+    } else if (listed) {
+        struct pr_slice name = pr_slice_str(s->ehlo);
         pr_buf_printf(&line, "%.*s. IN %s %s", PR_SLICE_ARG(name), IN6_IS_ADDR_V4MAPPED(&s->addr) ? "A" : "AAAA", s->address);
         pr_sender_find(r, SENDER_NAME, SENDER_BAD, "publish the matching address record", pr_buf_cstr(&line),
                        "%s is called %.*s, which does not resolve back to it", s->address, PR_SLICE_ARG(name));
@@ -204,6 +233,7 @@ static void report_name(struct sender_run *r, const struct sender_source *s, str
         pr_sender_find(r, SENDER_NAME, SENDER_BAD,
                        "set ehlo of the source to that name, or ask whoever gave you the address for another PTR record",
                        pr_buf_cstr(&line), "%s is called %.*s, but we say %s in EHLO", s->address, PR_SLICE_ARG(good), s->ehlo);
+        r->out->findings[r->out->n - 1].mild = true;
     }
     pr_buf_fini(&line);
 }
@@ -256,6 +286,16 @@ void pr_sender_check(const struct sender_facts *f, struct sender_report *ret)
     pr_sender_check_spf(&r);
     pr_sender_check_dkim_dmarc(&r);
     check_names(&r);
+}
+
+void pr_sender_check_record(const struct sender_facts *f, enum sender_check check, struct sender_report *ret)
+{
+    static void (*const checks[SENDER_CHECK_NR])(struct sender_run * r) = {[SENDER_REPLIES] = check_return_path,
+                                                                           [SENDER_SPF] = pr_sender_check_spf,
+                                                                           [SENDER_DMARC] = pr_sender_check_dmarc,
+                                                                           [SENDER_NAME] = check_names};
+    *ret = (struct sender_report){.n = 0};
+    checks[check](&(struct sender_run){.f = f, .out = ret});
 }
 
 void pr_sender_report_fini(struct sender_report *r)

@@ -30,7 +30,9 @@ struct sender_finding {
     enum sender_check check;
     enum sender_verdict verdict;
     bool absent; /* of SPF and DMARC: there is no such record */
+    bool mild;   /* a PTR or MX record works, but has another name than ours */
     const char *text;
+    const char *spf; /* the value of the SPF record in `publish`; or NULL */
     const char *advice, *publish; /* what to do; a line for the zone file. NULL: nothing */
 };
 
@@ -58,6 +60,7 @@ struct sender_facts {
     const struct sender_key *keys;
     size_t n_keys;
     struct pr_slice spf_terms; /* only for a stored sending domain: what its owner is asked to put into the SPF record */
+    const char *first_spf;     /* proposed if there is no record, and `hostname` has all sources; or NULL */
     policy_ask_fn ask;
     void *data;
 };
@@ -70,7 +73,7 @@ struct sender_report {
     bool pending;       /* an answer is still to come: ask again from the start. The findings mean nothing */
 };
 void pr_sender_check(const struct sender_facts *f, struct sender_report *ret);
-/* Only SENDER_SPF, with SENDER_COVERED, or SENDER_DMARC. */
+/* Only SENDER_SPF with SENDER_COVERED, SENDER_DMARC, SENDER_NAME, or SENDER_REPLIES: an MX record names `hostname`. */
 void pr_sender_check_record(const struct sender_facts *f, enum sender_check check, struct sender_report *ret);
 void pr_sender_report_fini(struct sender_report *r);
 

@@ -20,6 +20,9 @@ void pr_sender_find(struct sender_run *r, enum sender_check check, enum sender_v
 /* The same for a check that had no answer; about: the name asked for. */
 void pr_sender_silent(struct sender_run *r, enum sender_check check, struct pr_slice about);
 
+/* Does the name lead to the address? -1: no answer. */
+int pr_sender_leads_back(struct sender_run *r, struct pr_slice name, const struct in6_addr *addr);
+void pr_sender_check_dmarc(struct sender_run *r);
 void pr_sender_check_spf(struct sender_run *r);
 void pr_sender_check_dkim_dmarc(struct sender_run *r);
 

@@ -1,5 +1,6 @@
 /* sender_records.c - SPF, DKIM and DMARC. */
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/mailauth/dkim/tags.h"
 #include "common/mailauth/dkim/verify.h"
 #include "common/mailauth/policy/dmarc.h"
@@ -13,13 +14,14 @@ static struct sender_finding *latest(const struct sender_run *r) { return &r->ou
 /* --- SPF --- */
 
 struct spf_check {
-    struct pr_slice records[3]; /* two published ones, as a third changes nothing, and ours */
+    struct pr_slice records[3]; /* ours or nothing, and two published ones, as a third changes nothing */
     size_t n;
     struct in6_addr *missing; /* sources that do not pass */
     size_t n_missing, n_covered;
     const char *covered;
     struct pr_buf text; /* names them */
     struct pr_buf line; /* the record that would be right */
+    const char *value;  /* of that record */
     bool silent;
     bool has_ours; /* it leads to the terms that we ask for */
     bool loop; /* it includes itself, perhaps by way of others */
@@ -79,14 +81,25 @@ static void propose(struct sender_run *r, struct spf_check *s, const char *witho
     struct pr_buf record = {0}, name = {0};
     for (size_t i = 0; i < txt->n; i++)
         if (pr_spf_is_record(txt->texts[i]) && s->n < PR_ARRAY_LEN(s->records) - 1)
-            s->records[s->n++] = txt->texts[i];
-    bool stored = r->f->spf_terms.len > 0;
+            s->records[++s->n] = txt->texts[i];
+    const struct sender_facts *f = r->f;
+    bool stored = f->spf_terms.len > 0, first = s->n == 0 && !stored && f->first_spf != NULL;
+    bool by_name = !stored && f->relay == NULL && s->n_missing + s->n_covered == 0; /* no address is known */
+    for (size_t i = 0; first && i < s->n_missing; i++)
+        first = pr_sender_leads_back(r, pr_slice_str(f->hostname), &s->missing[i]) > 0;
+    s->records[0] = pr_slice_str(first ? f->first_spf : "");
     if (stored)
-        s->records[s->n] = pr_arena_format(&r->out->arena, "v=spf1 %.*s", PR_SLICE_ARG(r->f->spf_terms));
-    (void)pr_spf_mend(s->records, s->n + stored, s->missing, stored ? 0 : s->n_missing, pr_slice_str(without), &record);
-    pr_buf_add(&name, r->f->domain);
-    pr_sender_txt_line(pr_buf_cstr(&name), pr_buf_slice(&record), &s->line);
-    (void)pr_buf_cstr(&s->line);
+        s->records[0] = pr_arena_format(&r->out->arena, "v=spf1 %.*s", PR_SLICE_ARG(f->spf_terms));
+    else if (by_name && !first)
+        s->records[0] = pr_arena_format(&r->out->arena, "v=spf1 a:%s", f->ehlo);
+    (void)pr_spf_mend(s->records, s->n + 1, s->missing, first || stored ? 0 : s->n_missing, pr_slice_str(without),
+                      &record);
+    pr_buf_add(&name, f->domain);
+    if (record.len > strlen("v=spf1 ~all")) { /* which would allow nobody */
+        s->value = pr_arena_cstr(&r->out->arena, pr_buf_slice(&record));
+        pr_sender_txt_line(pr_buf_cstr(&name), pr_buf_slice(&record), &s->line);
+        (void)pr_buf_cstr(&s->line);
+    }
     pr_buf_fini(&record);
     pr_buf_fini(&name);
 }
@@ -97,7 +110,10 @@ static bool report_invalid(struct sender_run *r, const struct spf_check *s, cons
     if (whole->result == SPF_TEMPERROR)
         pr_sender_silent(r, SENDER_SPF, r->f->domain);
     else if (whole->result == SPF_NONE)
-        pr_sender_find(r, SENDER_SPF, SENDER_BAD, "publish one; add what else sends for you", s->line.ptr, "no SPF record");
+        pr_sender_find(r, SENDER_SPF, SENDER_BAD,
+                       s->value == NULL ? "publish the one that the operator of your relay names"
+                                        : "publish one; add what else sends for you",
+                       s->line.ptr, "no SPF record");
     else if (s->n > 1)
         pr_sender_find(r, SENDER_SPF, SENDER_BAD, "publish one instead of them", s->line.ptr, "several SPF records, so all are ignored");
     else if (whole->result == SPF_PERMERROR && s->loop)
@@ -148,6 +164,7 @@ void pr_sender_check_spf(struct sender_run *r)
 {
     struct spf_check s = {0};
     struct spf_answer whole;
+    size_t before = r->out->n;
     ask_spf(r, NULL, &whole);
     s.loop = r->own_txt > 1;
     find_missing(r, &s);
@@ -164,6 +181,8 @@ void pr_sender_check_spf(struct sender_run *r)
     r->out->silent -= passes && whole.result == SPF_TEMPERROR;
     if (valid)
         report_coverage(r, &s);
+    for (size_t i = before; i < r->out->n; i++)
+        r->out->findings[i].spf = r->out->findings[i].publish == NULL ? NULL : s.value;
     pr_free(s.missing);
     pr_buf_fini(&s.text);
     pr_buf_fini(&s.line);
@@ -267,8 +286,10 @@ static void check_keys(struct sender_run *r, const struct dmarc_found *policy, s
         else
             pr_sender_find(r, SENDER_DKIM, SENDER_BAD, "see postrider config check", NULL, "the key %s cannot be read", f->keys[i].file);
     }
-    pr_buf_printf(&advice, "make an RSA key and publish its record: postrider dkim new --domain %.*s --selector NAME",
-                  PR_SLICE_ARG(f->domain));
+    pr_buf_printf(
+        &advice,
+        "make an RSA key, add it to dkim.keys and publish its record: postrider dkim new --domain %.*s --selector NAME",
+        PR_SLICE_ARG(f->domain));
     if (f->n_keys == 0)
         pr_sender_find(r, SENDER_DKIM, SENDER_BAD, pr_buf_cstr(&advice), NULL, "no key of the configuration signs this domain's mail");
     else if (s->n_rsa == 0)
@@ -278,20 +299,50 @@ static void check_keys(struct sender_run *r, const struct dmarc_found *policy, s
 
 /* --- DMARC --- */
 
+/* Keeps what is valid in the records that are there, such as a policy and the addresses for reports. */
+static void propose_policy(struct sender_run *r, struct pr_slice domain, struct pr_buf *out)
+{
+    struct pr_slice name = pr_arena_format(&r->out->arena, "_dmarc.%.*s", PR_SLICE_ARG(domain)),
+                    policy = PR_SLICE_LIT("none");
+    const struct policy_answer *txt = pr_sender_ask(r, POLICY_TXT, name);
+    struct pr_buf tags = {0}, seen = {0};
+    for (size_t i = 0; i < txt->n; i++)
+        for (struct pr_slice rest = txt->texts[i], value; rest.len > 0;) {
+            struct pr_slice tag = pr_slice_trim(pr_slice_cut(pr_slice_cut(rest, ';', &rest), '=', &value));
+            value = pr_slice_trim(value);
+            bool valid = pr_has_iword(PR_SLICE_LIT("p sp np"), tag)
+                             ? pr_has_iword(PR_SLICE_LIT("none quarantine reject"), value)
+                             : pr_has_iword(PR_SLICE_LIT("rua ruf adkim aspf fo pct psd t"), tag);
+            if (!valid || value.len == 0 || pr_has_iword(pr_buf_slice(&seen), tag))
+                continue;
+            pr_buf_printf(&seen, "%.*s ", PR_SLICE_ARG(tag));
+            if (pr_slice_ieq_str(tag, "p"))
+                policy = value;
+            else
+                pr_buf_printf(&tags, "; %.*s=%.*s", PR_SLICE_ARG(tag), PR_SLICE_ARG(value));
+        }
+    pr_sender_txt_line(
+        name.ptr, pr_arena_format(&r->out->arena, "v=DMARC1; p=%.*s%s", PR_SLICE_ARG(policy), pr_buf_cstr(&tags)), out);
+    pr_buf_fini(&tags);
+    pr_buf_fini(&seen);
+}
+
 static void report_policy(struct sender_run *r, const struct dmarc_found *f)
 {
     struct pr_slice domain = r->f->domain;
     struct pr_buf line = {0};
     bool found = f->status == DMARC_FOUND;
-    pr_buf_printf(&line, "_dmarc.%.*s. IN TXT \"v=DMARC1; p=none\"", PR_SLICE_ARG(found ? f->at : domain));
+    propose_policy(r, found ? f->at : domain, &line);
     if (f->status == DMARC_FAILED)
         pr_sender_silent(r, SENDER_DMARC, domain);
     else if (!found)
-        pr_sender_find(r, SENDER_DMARC, SENDER_BAD, "publish it", pr_buf_cstr(&line), "%s",
+        pr_sender_find(r, SENDER_DMARC, SENDER_BAD,
+                       f->status == DMARC_SEVERAL ? "publish this one alone" : "publish it", pr_buf_cstr(&line), "%s",
                        f->status == DMARC_SEVERAL ? "several DMARC records, so all are ignored" : "no DMARC record");
     else if (f->record.faulty)
-        pr_sender_find(r, SENDER_DMARC, SENDER_BAD, "publish one, and add the other tags of the present record", pr_buf_cstr(&line),
-                       "the record at _dmarc.%.*s has no valid policy (p=, sp=, np=)", PR_SLICE_ARG(f->at));
+        pr_sender_find(r, SENDER_DMARC, SENDER_BAD, "publish a new record instead of the present one",
+                       pr_buf_cstr(&line), "the record at _dmarc.%.*s has no valid policy (p=, sp=, np=)",
+                       PR_SLICE_ARG(f->at));
     else
         pr_sender_find(r, SENDER_DMARC, SENDER_GOOD, NULL, NULL, "the policy at _dmarc.%.*s is %s%s", PR_SLICE_ARG(f->at),
                        pr_dmarc_policy_names[pr_dmarc_policy(f, domain)],
@@ -305,17 +356,11 @@ static void report_policy(struct sender_run *r, const struct dmarc_found *f)
     pr_buf_fini(&line);
 }
 
-void pr_sender_check_record(const struct sender_facts *f, enum sender_check check, struct sender_report *ret)
+void pr_sender_check_dmarc(struct sender_run *r)
 {
-    struct sender_run r = {.f = f, .out = ret};
     struct dmarc_found policy;
-    *ret = (struct sender_report){.n = 0};
-    if (check == SENDER_SPF) {
-        pr_sender_check_spf(&r);
-        return;
-    }
-    pr_dmarc_walk(f->domain, pr_sender_ask, &r, &policy);
-    report_policy(&r, &policy);
+    pr_dmarc_walk(r->f->domain, pr_sender_ask, r, &policy);
+    report_policy(r, &policy);
 }
 
 void pr_sender_check_dkim_dmarc(struct sender_run *r)

@@ -492,17 +492,14 @@ void dlv_conn_talk(struct conn *c)
     struct dlv_client_options o = dlv_settings_client(c->set, timeouts);
     struct dlv_client_event ev = {.type = DLV_EV_CONNECTED};
     o.lmtp = c->lmtp;
-    if (c->source != NULL && c->source->conf->ehlo != NULL)
-        o.name = pr_slice_str(c->source->conf->ehlo);
-    if (c->attempt->conf->own.ehlo != NULL)
-        o.name = pr_slice_str(c->attempt->conf->own.ehlo);
+    o.name = pr_slice_str(dlv_hop_ehlo(c->set->config, c->attempt->conf, c->source == NULL ? NULL : c->source->conf));
     const struct pr_conf_route_options *own = &c->attempt->conf->own;
     if (!pr_route_kind(c->attempt->conf)->agent)
         o.prepend = (struct dlv_prepend){own->prepend.return_path, own->prepend.original_to, own->prepend.delivered_to};
     o.requiretls = c->wish == DLV_WISH_REQUIRETLS && !c->lmtp;
     if (c->attempt->probes)
         o.greeting_ms = PR_MIN(o.greeting_ms, (uint64_t)PROBE_GREETING_MS);
-    o.auth = dlv_conn_login(c);
+    o.auth = dlv_hop_login(&c->security, &c->exchange, &c->auth);
     o.mails_max = dlv_dest_mails_max(c->core.dest);
     if (c->for_retry && o.auth == NULL && tls_mode(c) == DLV_TLS_OPPORTUNISTIC &&
         dlv_habits_take_broken_tls(&c->w->habits, &c->target.addr, c->target.port)) {

@@ -329,30 +329,38 @@ static const enum pr_sasl_mechanism mechanisms[DLV_MECHANISM_NR] = {
 
 static bool on_respond(void *data, enum dlv_mechanism m, struct pr_slice challenge, struct pr_buf *out)
 {
-    struct conn *c = data;
-    return pr_exchange_respond(c->exchange, mechanisms[m], challenge, out);
+    return pr_exchange_respond(data, mechanisms[m], challenge, out);
 }
 
 static bool on_accept(void *data, enum dlv_mechanism m)
 {
-    struct conn *c = data;
-    return pr_exchange_accept(c->exchange, mechanisms[m]);
+    return pr_exchange_accept(data, mechanisms[m]);
 }
 
-const struct dlv_auth *dlv_conn_login(struct conn *c)
+const struct dlv_auth *dlv_hop_login(const struct security *s, struct pr_exchange **exchange, struct dlv_auth *ret)
 {
-    const struct pr_conf_credentials *conf = c->security.credentials;
-    pr_exchange_free(c->exchange);
-    c->exchange = NULL;
+    const struct pr_conf_credentials *conf = s->credentials;
+    pr_exchange_free(*exchange);
+    *exchange = NULL;
     if (conf == NULL)
         return NULL;
-    c->exchange = pr_exchange_new(c->security.login);
-    c->auth = (struct dlv_auth){.in_clear = conf->in_clear, .data = c, .respond = on_respond, .accept = on_accept};
+    *exchange = pr_exchange_new(s->login);
+    *ret = (struct dlv_auth){.in_clear = conf->in_clear, .data = *exchange, .respond = on_respond, .accept = on_accept};
     if (conf->n_mechanisms == 0)
-        c->auth.mechanisms = (1u << DLV_MECHANISM_NR) - 1;
+        ret->mechanisms = (1u << DLV_MECHANISM_NR) - 1;
     for (size_t i = 0; i < conf->n_mechanisms; i++)
         for (unsigned m = 0; m < DLV_MECHANISM_NR; m++)
             if (strcmp(conf->mechanisms[i], dlv_mechanism_names[m]) == 0)
-                c->auth.mechanisms |= 1u << m;
-    return &c->auth;
+                ret->mechanisms |= 1u << m;
+    return ret;
+}
+
+const char *dlv_hop_ehlo(const struct pr_config *c, const struct pr_conf_route *hop,
+                         const struct pr_conf_source *source)
+{
+    if (hop->own.ehlo != NULL)
+        return hop->own.ehlo;
+    return source != NULL && source->ehlo != NULL ? source->ehlo
+           : c->delivery.ehlo != NULL             ? c->delivery.ehlo
+                                                  : c->hostname;
 }

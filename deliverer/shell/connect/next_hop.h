@@ -27,7 +27,10 @@ void dlv_hop_security_free(struct settings *s);
 /* Opens the tables of logins and TLS policies of the present settings; closes the previous ones. */
 void dlv_tables_open(struct dlv_worker *w);
 void dlv_tables_close(struct dlv_worker *w);
-/* The login for the connection's next client; NULL: none. */
-const struct dlv_auth *dlv_conn_login(struct conn *c);
+/* The login for the next client, in *ret; NULL: none. Replaces *exchange, which the caller frees. */
+const struct dlv_auth *dlv_hop_login(const struct security *s, struct pr_exchange **exchange, struct dlv_auth *ret);
+/* source may be NULL. */
+const char *dlv_hop_ehlo(const struct pr_config *c, const struct pr_conf_route *hop,
+                         const struct pr_conf_source *source);
 
 #endif

@@ -303,14 +303,19 @@ static enum dlv_tunnel_status go_on(struct conn *c, enum dlv_tunnel_status statu
     return status;
 }
 
+struct dlv_tunnel_options dlv_proxy_tunnel(const struct proxy *p, const struct dlv_target *to)
+{
+    struct dlv_tunnel_options o = options_of(p);
+    o.to = to->addr;
+    o.port = to->port;
+    o.from = dlv_addr_is_v4(&o.to) ? p->source->v4 : p->source->v6;
+    return o;
+}
+
 enum dlv_tunnel_status dlv_tunnel_begin(struct conn *c)
 {
-    struct proxy *p = dlv_conn_proxy(c);
     struct pr_buf send = {0};
-    struct dlv_tunnel_options o = options_of(p);
-    o.to = c->target.addr;
-    o.port = c->target.port;
-    o.from = dlv_addr_is_v4(&o.to) ? p->source->v4 : p->source->v6;
+    const struct dlv_tunnel_options o = dlv_proxy_tunnel(dlv_conn_proxy(c), &c->target);
     c->tunnel = pr_new(struct dlv_tunnel);
     enum dlv_tunnel_status status = dlv_tunnel_start(c->tunnel, &o, &send);
     say(c->stream, &send);

@@ -25,6 +25,7 @@ void dlv_proxy_hung_up(struct conn *c);
 void dlv_proxy_spoke(struct conn *c);
 /* The hosts that did not answer lately, as seen from the source of this connection. */
 struct dlv_deadlist *dlv_conn_dead(const struct conn *c);
+struct dlv_tunnel_options dlv_proxy_tunnel(const struct proxy *p, const struct dlv_target *to);
 /* The connection to the proxy is up: requests the destination. */
 enum dlv_tunnel_status dlv_tunnel_begin(struct conn *c);
 /* Takes the proxy's answers, and leaves in *data what comes from the remote host. */

@@ -83,6 +83,12 @@ static bool has_addresses(const struct source *s)
     return (s->conf->ipv4 == NULL || can_bind(&s->v4)) && (s->conf->ipv6 == NULL || can_bind(&s->v6));
 }
 
+bool dlv_source_is_here(const struct settings *set, const struct source *s)
+{
+    return !pr_config_lacks(set->config, s->conf) && is_allowed(s->conf, pr_slice_str(set->config->hostname)) &&
+           (s->proxy != NULL || has_addresses(s));
+}
+
 static void set_usable(struct settings *set, struct source *s, bool has)
 {
     if (has != s->has) {
@@ -95,12 +101,12 @@ static void set_usable(struct settings *set, struct source *s, bool has)
 static void sources_look(struct dlv_worker *w, struct source *s, pr_mono now)
 {
     bool had = s->has;
-    bool allowed = !pr_config_lacks(w->set->config, s->conf) && is_allowed(s->conf, pr_slice_str(w->set->config->hostname));
+    bool allowed = dlv_source_is_here(w->set, s);
     if (s->proxy != NULL) {
         set_usable(w->set, s, allowed && !w->closing && dlv_proxy_check(s->proxy, w, now));
         return;
     }
-    set_usable(w->set, s, allowed && has_addresses(s));
+    set_usable(w->set, s, allowed);
     if (s->has && !had && w->index == 0)
         pr_problem_end(w->node->log, PR_PROBLEM_DELIVERER_FAILING, pr_slice_str(s->conf->name));
     if (had && !s->has && w->index == 0) /* only for a while: the address may have moved on purpose */

@@ -18,6 +18,8 @@ void dlv_sources_check(struct dlv_worker *w, pr_mono now);
 /* The same for the next few hundred, so that thousands do not hold up the lane; and for one. */
 void dlv_sources_check_some(struct dlv_worker *w, pr_mono now);
 void dlv_source_check(struct dlv_worker *w, const char *name);
+/* This machine may use it, and has its addresses or a proxy for them. */
+bool dlv_source_is_here(const struct settings *set, const struct source *s);
 /* NULL: no such source. */
 const struct source *dlv_source_find(const struct settings *s, struct pr_slice name);
 /* IPv4 is given v4-mapped. Returns out. */

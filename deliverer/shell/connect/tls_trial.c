@@ -6,11 +6,13 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/conf/delivery/route_options.h"
+#include "common/conf/feedback.h"
 #include "common/conf/load.h"
 #include "deliverer/nexthop/published.h"
 #include "deliverer/nexthop/tls_table.h"
 #include "deliverer/shell/connect/hop_tls.h"
 #include "deliverer/shell/connect/next_hop.h"
+#include "deliverer/shell/connect/proxy.h"
 #include "deliverer/shell/connect/sources.h"
 #include "deliverer/shell/connect/ways.h"
 #include "deliverer/shell/worker_state.h"
@@ -42,6 +44,14 @@ struct trial {
     enum dlv_close_reason reason;
     const char *flaw; /* of the certificate */
     struct pr_buf tls, failure;
+    /* Of a rehearsal. */
+    const struct source *source;
+    struct dlv_tunnel tunnel;
+    struct mail_rcpt rcpt;
+    struct mail_group group;
+    struct mail_envelope envelope;
+    struct dlv_mail mail;
+    struct dlv_trial_end end;
 };
 
 static void fact(struct trial *t, const char *what, const char *fmt, ...) PR_PRINTF(3, 4);
@@ -52,7 +62,8 @@ static void fact(struct trial *t, const char *what, const char *fmt, ...)
     va_start(ap, fmt);
     pr_buf_vprintf(&value, fmt, ap);
     va_end(ap);
-    t->o->fact(t->o->data, what, pr_buf_cstr(&value));
+    if (t->o->fact != NULL)
+        t->o->fact(t->o->data, what, pr_buf_cstr(&value));
     pr_buf_fini(&value);
 }
 
@@ -65,46 +76,114 @@ static void await(struct trial *t)
     t->done = false;
 }
 
+static void report_end(struct trial *t, enum dlv_trial_step step, struct pr_slice text)
+{
+    t->end.hop = t->hop;
+    if (t->base.credentials != NULL)
+        t->end.login = t->login != NULL ? "the table of logins" : t->base.credentials->password_file;
+    t->end.step = step;
+    t->end.text = pr_arena_cstr(&t->set->arena, text);
+    if (t->o->rehearsal != NULL)
+        t->o->rehearsal->ended(t->o->data, &t->end);
+}
+
 /* --- a session --- */
 
 static void tell(struct trial *t, enum dlv_client_event_type type, struct pr_slice bytes)
 {
     struct pr_buf send = {0};
     struct dlv_client_out out = {.send = &send};
-    bool quit = false;
+    bool quit = false, offer = false;
     if (dlv_client_closed(t->client))
         return;
-    dlv_client_step(t->client, &(struct dlv_client_event){.type = type, .now = pr_clock_now().mono, .bytes = bytes}, &out);
+    dlv_client_step(
+        t->client,
+        &(struct dlv_client_event){.type = type, .now = pr_clock_now().mono, .bytes = bytes, .mail = &t->mail}, &out);
     if (send.len > 0 && t->stream != NULL)
         pr_stream_write(t->stream, pr_buf_slice(&send));
     pr_buf_fini(&send);
     for (size_t i = 0; i < out.n; i++) {
         if (out.actions[i].type == DLV_DO_START_TLS)
             pr_stream_start_tls_to(t->stream, t->security.ctx, &t->expect.to);
-        if (out.actions[i].type == DLV_DO_READY)
+        if (out.actions[i].type == DLV_DO_READY) {
+            offer = t->mail.group != NULL;
+            t->ready = quit = !offer;
+            t->end.step = offer ? DLV_TRIAL_ENVELOPE : DLV_TRIAL_DONE;
+        }
+        if (out.actions[i].type == DLV_DO_REPORT) {
+            t->end.code = t->mail.results->code;
+            t->end.step = t->mail.results->outcome == MAIL_OUTCOME_DELIVERED ? DLV_TRIAL_DONE : DLV_TRIAL_ENVELOPE;
             t->ready = quit = true;
+            if (t->failure.len == 0)
+                pr_buf_add(&t->failure, t->mail.results->diagnostic);
+        }
         if (out.actions[i].type != DLV_DO_CLOSE)
             continue;
         t->reason = dlv_client_close_reason(t->client);
+        if (t->reason == DLV_CLOSE_TLS || t->reason == DLV_CLOSE_AUTH)
+            t->end.step = t->reason == DLV_CLOSE_TLS ? DLV_TRIAL_TLS : DLV_TRIAL_LOGIN;
+        if (t->o->rehearsal != NULL && !t->ready && t->failure.len == 0) {
+            t->end.code = dlv_client_verdict(t->client)->code;
+            pr_buf_add(&t->failure, dlv_verdict_diagnostic(dlv_client_verdict(t->client), &t->set->arena));
+        }
         if (!t->ready && t->failure.len == 0)
             pr_buf_add(&t->failure, dlv_client_verdict(t->client)->text);
         if (t->stream != NULL)
             pr_stream_close(t->stream, 0);
     }
-    if (quit)
-        tell(t, DLV_EV_QUIT, PR_SLICE_LIT(""));
+    if (quit || offer)
+        tell(t, offer ? DLV_EV_MAIL : DLV_EV_QUIT, PR_SLICE_LIT(""));
+}
+
+static void on_timeout(uv_timer_t *timer);
+
+static void begin_dialogue(struct trial *t)
+{
+    t->end.step = DLV_TRIAL_GREETING;
+    if (t->o->rehearsal != NULL)
+        (void)uv_timer_start(&t->timer, on_timeout, t->o->timeout_ms, 0);
+    tell(t, DLV_EV_CONNECTED, PR_SLICE_LIT(""));
+}
+
+/* data NULL: the proxy has just taken the connection. */
+static void talk_to_proxy(struct trial *t, struct pr_slice *data)
+{
+    struct pr_buf send = {0};
+    const struct dlv_tunnel_options o = t->tunnel.o;
+    enum dlv_tunnel_status status =
+        data == NULL ? dlv_tunnel_start(&t->tunnel, &o, &send) : dlv_tunnel_take(&t->tunnel, data, &send);
+    if (send.len > 0)
+        pr_stream_write(t->stream, pr_buf_slice(&send));
+    pr_buf_wipe(&send);
+    t->end.step = t->tunnel.asked ? DLV_TRIAL_CONNECT : DLV_TRIAL_PROXY;
+    if (status == DLV_TUNNEL_OPEN) {
+        begin_dialogue(t);
+    } else if (status == DLV_TUNNEL_FAILED) {
+        pr_buf_str(&t->failure, t->tunnel.error);
+        pr_stream_close(t->stream, 0);
+    }
 }
 
 static void on_connect(struct pr_stream *s, int status)
 {
     struct trial *t = pr_stream_data(s);
-    if (status == 0)
-        tell(t, DLV_EV_CONNECTED, PR_SLICE_LIT(""));
+    if (status == 0 && t->end.step == DLV_TRIAL_PROXY)
+        talk_to_proxy(t, NULL);
+    else if (status == 0)
+        begin_dialogue(t);
     else
         pr_buf_str(&t->failure, pr_stream_error_text(s)[0] == '\0' ? pr_strerror(status) : pr_stream_error_text(s));
 }
 
-static void on_data(struct pr_stream *s, struct pr_slice data) { tell(pr_stream_data(s), DLV_EV_BYTES, data); }
+static void on_data(struct pr_stream *s, struct pr_slice data)
+{
+    struct trial *t = pr_stream_data(s);
+    if (t->end.step < DLV_TRIAL_GREETING)
+        talk_to_proxy(t, &data);
+    if (t->end.step >= DLV_TRIAL_GREETING && data.len > 0)
+        tell(t, DLV_EV_BYTES, data);
+}
+
 static void on_eof(struct pr_stream *s) { tell(pr_stream_data(s), DLV_EV_EOF, PR_SLICE_LIT("")); }
 
 static void on_tls(struct pr_stream *s, const struct pr_tls_info *info, const char *error_text)
@@ -135,11 +214,63 @@ static void on_timeout(uv_timer_t *timer)
         pr_stream_close(t->stream, 0);
 }
 
+static bool find_proxy(struct trial *t, struct dlv_target *ret)
+{
+    const struct pr_hostport *at = &t->source->conf->proxy.address;
+    const struct dlv_route_options any = {.ipv4 = true, .ipv6 = true};
+    struct dlv_lookup l = {.resolver = t->resolver, .rng = &t->rng, .options = &any, .done = on_done, .data = t};
+    dlv_lookup_start(&l, pr_slice_str(at->host), false, at->port);
+    await(t);
+    *ret = l.route.targets[0];
+    if (l.route.failed)
+        pr_buf_add(&t->failure, l.route.verdict.text);
+    dlv_lookup_cancel(&l);
+    return !l.route.failed;
+}
+
+static void run_session(struct trial *t, struct dlv_target target, const struct pr_stream_ops *ops)
+{
+    enum { CONNECT_MS = 7000 };
+    struct sockaddr_storage to, from;
+    const struct sockaddr *own = NULL;
+    uint64_t connect_ms =
+        PR_MIN(pr_config_limit(t->set->config, PR_SLICE_LIT("*"))->timeouts.connect_ms, (uint64_t)CONNECT_MS);
+    uint16_t port;
+    t->end = (struct dlv_trial_end){.step = DLV_TRIAL_CONNECT, .host = t->end.host, .remote = target.addr};
+    if (t->source != NULL && t->source->proxy != NULL) {
+        t->end.step = DLV_TRIAL_PROXY;
+        t->tunnel.o = dlv_proxy_tunnel(t->source->proxy, &target);
+        if (!find_proxy(t, &target))
+            return;
+    } else if (t->source != NULL) {
+        own = dlv_socket_address(dlv_addr_is_v4(&target.addr) ? &t->source->v4 : &t->source->v6, 0, &from);
+    }
+    t->stream = pr_stream_connect(&t->loop, dlv_socket_address(&target.addr, target.port, &to), own, ops, t);
+    (void)pr_stream_local(t->stream, &t->end.local, &port);
+    (void)uv_timer_start(&t->timer, on_timeout,
+                         t->o->rehearsal == NULL ? t->o->timeout_ms : PR_MIN(t->o->timeout_ms, connect_ms), 0);
+    await(t);
+    (void)uv_timer_stop(&t->timer);
+}
+
 static bool try_session(struct trial *t, const struct dlv_target *target, enum dlv_tls_mode mode)
 {
     static const struct pr_stream_ops ops = {.on_connect = on_connect, .on_data = on_data, .on_eof = on_eof, .on_tls = on_tls, .on_close = on_close};
     struct dlv_client_options o = dlv_settings_client(t->set, &pr_config_limit(t->set->config, PR_SLICE_LIT("*"))->timeouts);
-    struct sockaddr_storage to;
+    const struct dlv_rehearsal *r = t->o->rehearsal;
+    struct pr_exchange *exchange = NULL;
+    struct dlv_auth auth;
+    if (r != NULL) {
+        o.name = pr_slice_str(dlv_hop_ehlo(t->set->config, t->hop, t->source == NULL ? NULL : t->source->conf));
+        o.auth = dlv_hop_login(&t->security, &exchange, &auth);
+    }
+    if (r != NULL && r->recipient.len > 0) {
+        t->rcpt.address = r->recipient;
+        t->group = (struct mail_group){t->o->domain, &t->rcpt, 1};
+        t->envelope = (struct mail_envelope){.kind = MAIL_KIND_CALLOUT, .sender = r->sender};
+        dlv_mail_init(&t->mail, &t->envelope, &t->group, &t->set->arena);
+        t->mail.return_path = pr_config_verp_via(t->set->config, t->hop) ? r->return_path : PR_SLICE_LIT("");
+    }
     o.lmtp = pr_route_kind(t->hop)->final;
     o.tls = mode;
     t->ready = false;
@@ -147,11 +278,9 @@ static bool try_session(struct trial *t, const struct dlv_target *target, enum d
     pr_buf_clear(&t->tls);
     pr_buf_clear(&t->failure);
     t->client = dlv_client_new(&o);
-    t->stream = pr_stream_connect(&t->loop, dlv_socket_address(&target->addr, target->port, &to), NULL, &ops, t);
-    (void)uv_timer_start(&t->timer, on_timeout, t->o->timeout_ms, 0);
-    await(t);
-    (void)uv_timer_stop(&t->timer);
+    run_session(t, *target, &ops);
     dlv_client_free(t->client);
+    pr_exchange_free(exchange);
     return t->ready;
 }
 
@@ -191,11 +320,16 @@ static bool try_host(struct trial *t, const struct dlv_target *target)
     struct dlv_tls_choice c = dlv_published_choose(&t->published, target->host);
     char ip[INET6_ADDRSTRLEN];
     pr_addr_plain(&target->addr, ip);
-    fact(t, "host", "%s%s[%s]:%u", name == NULL ? "" : name, name == NULL ? "" : " ", ip, target->port);
+    t->end.host = pr_arena_printf(&t->set->arena, "%s%s[%s]:%u", name == NULL ? "" : name, name == NULL ? "" : " ", ip,
+                                  target->port);
+    fact(t, "host", "%s", t->end.host);
     if (t->base.dane)
         say_tlsa(t, target->host);
     if (c.left_out) {
         fact(t, "result", "not used: %s", c.why);
+        t->end.step = DLV_TRIAL_TLS;
+        pr_buf_clear(&t->failure);
+        pr_buf_str(&t->failure, c.why);
         return false;
     }
     say_demand(t, &c);
@@ -270,7 +404,10 @@ static void find_login(struct trial *t)
     struct pr_buf keys = {0};
     pr_login_unref(t->login);
     t->login = NULL;
-    pr_route_login_keys(c, t->hop, PR_SLICE_LIT(""), &keys);
+    pr_route_login_keys(c, t->hop,
+                        t->o->rehearsal != NULL && c->delivery.credentials_by_sender ? t->o->rehearsal->sender
+                                                                                     : PR_SLICE_LIT(""),
+                        &keys);
     for (struct pr_slice rest = pr_buf_slice(&keys); rest.len > 0 && t->login == NULL;) {
         (void)pr_table_find(t->tables, pr_slice_str(pr_route_login_table(c, t->hop)), pr_slice_cut(rest, '\0', &rest), on_login, t);
         await(t);
@@ -312,8 +449,30 @@ static bool settle(struct trial *t)
         say_mode(t, table.found);
     else
         fact(t, "fault", "%s", table.failure);
+    if (!ok)
+        report_end(t, DLV_TRIAL_TLS, pr_slice_str(table.failure));
     dlv_tls_table_fini(&table);
     return ok;
+}
+
+static bool rehearse_hosts(struct trial *t)
+{
+    const struct dlv_route *r = &t->lookup.route;
+    unsigned tried = 0;
+    bool used = false;
+    if (r->failed)
+        report_end(t, DLV_TRIAL_DNS, r->verdict.text);
+    else if (t->base.credentials != NULL && t->base.login == NULL)
+        report_end(t, DLV_TRIAL_LOGIN, PR_SLICE_LIT("the login cannot be read from its file"));
+    for (size_t i = 0; i < r->n_targets && tried < DLV_SESSIONS_MAX && t->end.step < DLV_TRIAL_LOGIN; i++) {
+        if (dlv_addr_is_v4(&r->targets[i].addr) == t->o->rehearsal->ipv6)
+            continue;
+        used = try_host(t, &r->targets[i]);
+        tried++;
+    }
+    if (tried > 0)
+        report_end(t, t->end.step, pr_buf_slice(&t->failure));
+    return used || t->end.hop == NULL; /* the other family serves this next hop, so no fallback is due */
 }
 
 static enum mail_outcome try_hosts(struct trial *t)
@@ -336,7 +495,8 @@ static enum mail_outcome try_hosts(struct trial *t)
     if (!r->failed)
         say_dnssec(t);
     say_policy(t);
-    for (size_t i = 0; i < r->n_targets; i++)
+    used = t->o->rehearsal != NULL && rehearse_hosts(t);
+    for (size_t i = 0; i < r->n_targets && t->o->rehearsal == NULL; i++)
         used = try_host(t, &r->targets[i]) || used;
     t->proven_only = t->proven_only || (mx && (maybe_bogus || dlv_published_binds(&t->published)));
     dlv_published_fini(&t->published);
@@ -363,10 +523,19 @@ static enum mail_outcome try_url(struct trial *t)
 static enum mail_outcome try_hops(struct trial *t)
 {
     size_t n;
-    const struct pr_conf_route *route = pr_config_route(t->o->config, t->o->domain), *others = pr_config_fallback(t->o->config, route, &n);
+    const struct pr_conf_route *route =
+        pr_config_route(t->o->config, t->o->rehearsal == NULL ? t->o->domain : t->o->rehearsal->key);
+    const struct pr_conf_route *others = pr_config_fallback(t->o->config, route, &n);
     enum mail_outcome outcome = MAIL_OUTCOME_PERM;
     for (size_t i = 0; i <= n; i++) {
         t->hop = i == 0 ? route : &others[i - 1];
+        t->end = (struct dlv_trial_end){
+            .host = t->hop->kind == PR_ROUTE_MX ? pr_arena_cstr(&t->set->arena, t->o->domain) : t->hop->text};
+        if (t->source != NULL && !dlv_source_is_here(t->set, t->source)) {
+            report_end(t, DLV_TRIAL_SOURCE,
+                       PR_SLICE_LIT("this machine lacks the address of the source, or may not use it"));
+            return MAIL_OUTCOME_TEMP;
+        }
         if (t->hop->kind == PR_ROUTE_MX)
             fact(t, i == 0 ? "next_hop" : "fallback", "mail exchangers of %.*s", PR_SLICE_ARG(t->o->domain));
         else
@@ -395,9 +564,18 @@ static void keep_nothing(void *data, const struct wire_note *note)
     (void)note;
 }
 
+static void know_nothing(void *data, struct pr_slice key, dlv_note_fn fn, void *fn_data)
+{
+    (void)data;
+    fn(fn_data, &(struct wire_note){.key = key});
+}
+
 enum mail_outcome dlv_tls_trial(const struct dlv_trial_options *o)
 {
-    const struct pr_resolver_options dns = {.servers = (const char *const *)o->config->delivery.dns_servers, .n_servers = o->config->delivery.n_dns_servers};
+    struct pr_resolver_options dns = {.servers = (const char *const *)o->config->delivery.dns_servers,
+                                      .n_servers = o->config->delivery.n_dns_servers};
+    if (o->rehearsal != NULL && o->rehearsal->name_server != NULL)
+        dns = (struct pr_resolver_options){.servers = &o->rehearsal->name_server, .n_servers = 1};
     struct trial *t = pr_new(struct trial);
     enum mail_outcome outcome = MAIL_OUTCOME_TEMP;
     char *text = NULL;
@@ -413,7 +591,11 @@ enum mail_outcome dlv_tls_trial(const struct dlv_trial_options *o)
         t->timer.data = t;
         t->tables = pr_tables_new(&t->loop, o->config);
         t->https = dlv_https_new(&t->loop, t->resolver);
-        t->sts = dlv_sts_new(&(struct dlv_sts_options){t->resolver, t->https, NULL, o->ask_cluster, keep_nothing, o->data}, o->config);
+        t->sts = dlv_sts_new(&(struct dlv_sts_options){t->resolver, t->https, NULL,
+                                                       o->ask_cluster != NULL ? o->ask_cluster : know_nothing,
+                                                       keep_nothing, o->data},
+                             o->config);
+        t->source = o->rehearsal == NULL ? NULL : dlv_source_find(t->set, o->rehearsal->source);
         outcome = try_hops(t);
         dlv_https_stop(t->https);
         pr_tables_close(t->tables, NULL, NULL);

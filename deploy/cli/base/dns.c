@@ -2,7 +2,6 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/sys/ip_text.h"
 
 static void on_deadline(uv_timer_t *t) { pr_answers_give_up(t->data); }
 
@@ -47,20 +46,13 @@ const struct policy_answer *cli_dns_ask(void *dns, enum policy_type type, struct
     return a->status == POLICY_FAILED && a->why == NULL ? &d->failed : a;
 }
 
-static void add_addresses(const struct policy_answer *answer, struct pr_buf *out)
-{
-    char text[INET6_ADDRSTRLEN];
-    for (size_t i = 0; i < answer->n; i++)
-        pr_buf_printf(out, "%s%s", i == 0 ? "" : " ", pr_ip_text(&answer->addrs[i], text));
-}
-
-static int look_up(const char *servers, enum policy_type type, const char *name, uint64_t timeout_ms,
-                   struct pr_buf *out, const char **reterr_text)
+int cli_dns_txt(const char *servers, const char *name, uint64_t timeout_ms, struct pr_buf *out,
+                const char **reterr_text)
 {
     struct cli_dns d;
     int rc = 0;
     cli_dns_init(&d, servers, timeout_ms);
-    const struct policy_answer *a = cli_dns_ask(&d, type, pr_slice_str(name));
+    const struct policy_answer *a = cli_dns_ask(&d, POLICY_TXT, pr_slice_str(name));
     *reterr_text = "";
     if (a->status == POLICY_FAILED) {
         *reterr_text = a->why;
@@ -68,40 +60,12 @@ static int look_up(const char *servers, enum policy_type type, const char *name,
     } else if (a->n == 0) {
         *reterr_text = a->status == POLICY_NO_NAME ? "no such name" : "no such record";
         rc = PR_ENOTFOUND;
-    } else if (type == POLICY_TXT && a->n > 1) {
+    } else if (a->n > 1) {
         *reterr_text = "several TXT records";
         rc = PR_ECONFLICT;
-    } else if (a->addrs != NULL) {
-        add_addresses(a, out);
     } else {
         pr_buf_add(out, a->texts[0]);
     }
     cli_dns_fini(&d);
     return rc;
-}
-
-int cli_dns_txt(const char *servers, const char *name, uint64_t timeout_ms, struct pr_buf *out,
-                const char **reterr_text)
-{
-    return look_up(servers, POLICY_TXT, name, timeout_ms, out, reterr_text);
-}
-
-int cli_dns_name_of(const char *servers, const char *address, uint64_t timeout_ms, struct pr_buf *out,
-                    const char **reterr_text)
-{
-    struct in6_addr a;
-    struct pr_buf name = {0};
-    *reterr_text = "no address";
-    if (!pr_ip_parse(pr_slice_str(address), &a))
-        return PR_EPARSE;
-    pr_policy_reverse(&a, &name);
-    int rc = look_up(servers, POLICY_PTR, pr_buf_cstr(&name), timeout_ms, out, reterr_text);
-    pr_buf_fini(&name);
-    return rc;
-}
-
-int cli_dns_addresses_of(const char *servers, const char *name, const char *like, uint64_t timeout_ms,
-                         struct pr_buf *out, const char **reterr_text)
-{
-    return look_up(servers, strchr(like, ':') != NULL ? POLICY_AAAA : POLICY_A, name, timeout_ms, out, reterr_text);
 }

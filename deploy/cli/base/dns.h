@@ -26,11 +26,5 @@ const struct policy_answer *cli_dns_ask(void *dns, enum policy_type type, struct
 /* The only TXT record at name, its strings joined. PR_ECONFLICT: there are several. */
 PR_MUST_USE int cli_dns_txt(const char *servers, const char *name, uint64_t timeout_ms, struct pr_buf *out,
                             const char **reterr_text);
-/* The first name in the reverse DNS for an address (text of either family). */
-PR_MUST_USE int cli_dns_name_of(const char *servers, const char *address, uint64_t timeout_ms, struct pr_buf *out,
-                                const char **reterr_text);
-/* The addresses of the name, in the family of `like`, separated by blanks. */
-PR_MUST_USE int cli_dns_addresses_of(const char *servers, const char *name, const char *like, uint64_t timeout_ms,
-                                     struct pr_buf *out, const char **reterr_text);
 
 #endif

@@ -1,13 +1,16 @@
 /* check_logins.c - checks the files of users and tokens, and the settings for single logins. */
 #include <unistd.h>
 
+#include "common/auth/jwks.h"
 #include "common/auth/tokens.h"
 #include "common/auth/users.h"
 #include "common/base/alloc.h"
 #include "common/base/arena.h"
 #include "common/base/map.h"
 #include "common/base/text.h"
+#include "common/conf/upgrade.h"
 #include "common/mail/address.h"
+#include "common/sys/file.h"
 #include "deploy/cli/check/check_files.h"
 
 /* Files that cannot be read are reported by pr_config_load. */
@@ -204,6 +207,22 @@ static void check_tenants(const struct pr_config *c, const struct pr_tokens *tok
     pr_arena_fini(&arena);
 }
 
+static void check_oidc_keys(const struct pr_config *c, struct pr_conf_errors *e)
+{
+    enum { FILE_MAX = 1 << 20 };
+    const char *file = c->admin.oidc.keys_file, *why;
+    struct pr_buf text = {0};
+    struct pr_jwks *keys = NULL;
+    if (is_there(file) && pr_file_read(file, FILE_MAX, &text) == 0 &&
+        pr_jwks_parse(pr_buf_slice(&text), &keys, &why) != 0) {
+        cli_finding_at(c, "admin.oidc.keys_file", NULL, PR_CONF_WARNING, e, "%s: %s, so every OIDC token is refused",
+                       file, why);
+        pr_conf_warned_since(c, PR_RELEASE_0_5, 1, e);
+    }
+    pr_jwks_free(keys);
+    pr_buf_fini(&text);
+}
+
 void cli_check_logins(const struct pr_config *c, struct pr_conf_errors *e)
 {
     struct pr_users *users = check_users(c, e);
@@ -213,6 +232,7 @@ void cli_check_logins(const struct pr_config *c, struct pr_conf_errors *e)
     if (!elsewhere && !unread)
         check_rates(c, users, tokens, e);
     check_tenants(c, tokens, e);
+    check_oidc_keys(c, e);
     pr_users_unref(users);
     pr_tokens_unref(tokens);
 }

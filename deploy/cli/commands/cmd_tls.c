@@ -62,7 +62,9 @@ static int try_domain(const struct cli *c, struct pr_config *config, const char 
     struct findings f = {.config = config, .facts = json_array()};
     struct pr_buf out = {0};
     struct pr_log log = {.level = PR_LOG_ERROR, .emit = on_log};
-    const struct dlv_trial_options o = {config, &log, pr_slice_str(domain), c->timeout_ms > 0 ? c->timeout_ms : HOST_MS, on_fact, ask_cluster, &f};
+    const struct dlv_trial_options o = {
+        config, &log, pr_slice_str(domain), c->timeout_ms > 0 ? c->timeout_ms : HOST_MS, on_fact, ask_cluster,
+        &f,     NULL};
     cli_table_init(&f.table, headers, !cli_has(c, CLI_NO_HEADERS));
     enum mail_outcome outcome = dlv_tls_trial(&o);
     const char *mail = outcome == MAIL_OUTCOME_DELIVERED ? "sent" : outcome == MAIL_OUTCOME_TEMP ? "waits" : "returned";

@@ -8,7 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/conf/load.h"
-#include "common/delivery/sender/sender.h"
+#include "common/delivery/sender/record_list.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/check/check_files.h"
 #include "deploy/cli/init/answers.h"
@@ -24,10 +24,6 @@ struct init {
     struct safe_start start;
     struct cli_node_user user;
     const char *file, *data_dir; /* absolute; data_dir NULL: the default */
-};
-
-struct record {
-    const char *name, *type, *value, *purpose;
 };
 
 static const char *joined(struct init *i, const char *a, const char *b, const char *c)
@@ -195,7 +191,7 @@ static const char *key_record(struct init *i)
     return record;
 }
 
-static void add_record(const struct init *i, const struct record *r, struct pr_buf *out)
+static void add_record(const struct init *i, const struct sender_record *r, struct pr_buf *out)
 {
     if (i->c->output == CLI_JSON || i->c->output == CLI_JSONL) {
         pr_json(out, J_OBJECT(NULL, J_STR("name", r->name), J_STR("type", r->type), J_STR("value", r->value),
@@ -203,27 +199,21 @@ static void add_record(const struct init *i, const struct record *r, struct pr_b
         return;
     }
     pr_buf_printf(out, "; %s\n", r->purpose);
-    if (strcmp(r->type, "TXT") == 0)
-        pr_sender_txt_line(r->name, pr_slice_str(r->value), out);
-    else
-        pr_buf_printf(out, "%s. IN %s %s", r->name, r->type, r->value);
+    pr_sender_record_line(r, out);
     pr_buf_char(out, '\n');
 }
 
 static int print_records(struct init *i)
 {
     const struct init_answers *a = &i->answers;
-    const char *path = joined(i, SAFE_START_RETURN_PATH, ".", a->domain), *key = key_record(i);
-    if (key == NULL)
+    struct sender_record records[1 + SENDER_RECORD_NR] = {
+        {joined(i, a->selector, "._domainkey.", a->domain), "TXT", key_record(i), "DKIM"}};
+    struct pr_config *config = NULL;
+    if (records[0].value == NULL ||
+        cli_load_config(&(struct cli){.values[CLI_CONFIG] = i->file}, false, &config) != CLI_OK)
         return CLI_FAILED;
-    const struct record records[] = {
-        {joined(i, a->selector, "._domainkey.", a->domain), "TXT", key, "DKIM"},
-        {path, "MX", joined(i, "10 ", a->hostname, "."), "Bounces come to this server"},
-        {path, "TXT", joined(i, "v=spf1 a:", a->hostname, " ~all"), "SPF of the return paths"},
-        {a->domain, "TXT", joined(i, "v=spf1 include:", path, " ~all"),
-         "SPF. If the domain has such a record, add the include to it"},
-        {joined(i, "_dmarc", ".", a->domain), "TXT", "v=DMARC1; p=none", "DMARC, unless the domain has it"},
-    };
+    const struct sender_plan plan = pr_sender_own_plan(config, a->domain, i->start.relayed);
+    pr_sender_records(config, &plan, &i->arena, records + 1);
     struct pr_buf out = {0};
     bool json = i->c->output == CLI_JSON || i->c->output == CLI_JSONL;
     if (json)
@@ -231,11 +221,17 @@ static int print_records(struct init *i)
     else
         cli_note("wrote %s. Publish these records:", i->file);
     for (size_t k = 0; k < PR_ARRAY_LEN(records); k++)
-        add_record(i, &records[k], &out);
+        if (records[k].name != NULL)
+            add_record(i, &records[k], &out);
+    pr_config_unref(config);
     if (json)
         pr_json(&out, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
     int code = cli_print(&out);
-    if (!json)
+    if (!json && plan.relayed)
+        cli_note("Also publish the SPF record that the operator of the relay names.\n"
+                 "Start Postrider, then check all of it: postrider doctor --domain %s",
+                 a->domain);
+    else if (!json)
         cli_note("%s also needs an address record, and that address a PTR record with this name.\n"
                  "Start Postrider, then check all of it: postrider doctor --domain %s",
                  a->hostname, a->domain);

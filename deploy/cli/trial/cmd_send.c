@@ -60,7 +60,7 @@ static bool find_sink(const struct pr_config *config, struct pr_buf *path, struc
     return there;
 }
 
-static int send_test(struct cli *c, const struct api *a, const struct pr_hostport *smtp)
+static int send_test(struct cli *c, const struct api *a, const struct pr_hostport *smtp, cli_diagnose_fn diagnose)
 {
     struct pr_buf from = {0}, sink_path = {0};
     struct pr_hostport sink;
@@ -87,6 +87,8 @@ static int send_test(struct cli *c, const struct api *a, const struct pr_hostpor
         code = cli_trial_follow(&t);
         if (code == CLI_TIMEOUT)
             code = cli_fail(CLI_TIMEOUT, "still in the queue: see postrider msg get %s", pr_buf_cstr(&t.id));
+        if (code != CLI_OK && t.sink == NULL && !t.unreachable)
+            diagnose(c, a->config, t.sender);
     }
     if (c->output == CLI_NAME) {
         if (t.id.len > 0)
@@ -101,7 +103,7 @@ static int send_test(struct cli *c, const struct api *a, const struct pr_hostpor
     return code;
 }
 
-int cli_cmd_send_test(struct cli *c)
+int cli_send_test(struct cli *c, cli_diagnose_fn diagnose)
 {
     if (!cli_has(c, CLI_TO) || !address_ok(c->values[CLI_TO], 0))
         return cli_fail(CLI_USAGE, "--to names the recipient: --to you@example.com");
@@ -118,7 +120,7 @@ int cli_cmd_send_test(struct cli *c)
     else if (code == CLI_OK)
         smtp = a.config->ingress.listeners[0].address;
     if (code == CLI_OK)
-        code = send_test(c, &a, &smtp);
+        code = send_test(c, &a, &smtp, diagnose);
     cli_api_fini(&a);
     pr_arena_fini(&arena);
     return code;

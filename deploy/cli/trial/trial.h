@@ -40,4 +40,8 @@ int cli_trial_follow(struct trial *t);
 void cli_trial_step(struct trial *t, uint64_t at_ms, const char *step, const char *fmt, ...) PR_PRINTF(4, 5);
 void cli_trial_fini(struct trial *t);
 
+/* `send test`. diagnose is called if the message was accepted, but not delivered. */
+typedef void (*cli_diagnose_fn)(const struct cli *c, struct pr_config *config, const char *sender);
+int cli_send_test(struct cli *c, cli_diagnose_fn diagnose);
+
 #endif

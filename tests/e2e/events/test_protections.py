@@ -255,6 +255,13 @@ def openssl(*words, given=None):
     return subprocess.run(["openssl", *words], input=given, capture_output=True, check=True, timeout=60).stdout
 
 
+def test_an_ed25519_key_alone_is_pointed_out(site):
+    key = openssl("genpkey", "-algorithm", "ed25519").decode()
+    publish(site.dns, site.customers.add_domain("shop", "curve.example", selector="s1", private_key=key)["records"])
+    domain = site.customers.do("POST", "domains/curve.example/verify")
+    assert domain["state"] == "verified" and "RSA" in domain["records"][0]["problem"]
+
+
 def test_a_domain_moves_in_with_its_records(site):
     def doctor(domain):
         return site.cli.run("doctor", "--domain", domain).stdout

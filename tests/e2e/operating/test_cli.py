@@ -453,7 +453,7 @@ def test_doctor_certificates(shared, cli):
     certificates = [{"name": "a", "certificate": good, "key": key}, {"name": "b", "certificate": old, "key": old_key},
                     {"name": "c", "certificate": good, "key": old_key}]
     with open(path, "w", encoding="utf-8") as f:
-        json.dump({"ingress": {"certificates": certificates}}, f)
+        json.dump({"ingress": {"certificates": certificates}, "delivery": {"dns": {"servers": [shared.dns.address]}}}, f)
     found = json.loads(cli.run("doctor", "-c", path, "-o", "json", config=False).stdout)
     found = [(f["verdict"], f["text"]) for f in found if f["check"] == "certificate"]
     assert [v for v, _ in found] == ["good", "warning", "bad"] and "more days" in found[1][1], found

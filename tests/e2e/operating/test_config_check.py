@@ -384,3 +384,9 @@ def test_templates_that_are_never_used(folder):
 def test_a_table_may_name_the_server_of_an_own_domain(folder):
     found = check(folder, OWN + routing("ours.example lmtp:inet:192.0.2.1:24") + "reports: {notify: [bounce], postmaster: pm@far.example}\n")
     assert not [m for _, _, m in found if "come back" in m or "notices" in m or "451" in m]
+
+
+def test_an_empty_key_set_for_oidc(folder):
+    keys = write(folder, "jwks.json", '{"keys": []}')
+    oidc = {"issuer": "https://id.example", "audience": "mail", "keys_file": keys, "groups": [{"name": "ops", "role": "admin"}]}
+    assert any("every OIDC token is refused" in m for _, _, m in check(folder, yaml.safe_dump({"admin": {"oidc": oidc}})))

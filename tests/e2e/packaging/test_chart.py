@@ -462,6 +462,9 @@ def test_configuration_and_keys_work(release):
     assert status.returncode == 0, status.stdout + status.stderr
     send(release)
     assert "good     listener" in release.postrider("doctor", "--dns", "127.0.0.1:1").stdout
+    rehearsal = ("doctor", "--dns", "127.0.0.1:1", "--to", "ann@dest.example")
+    assert f"exec deploy/{release.FULL}-deliverer -- postrider doctor" in release.postrider(*rehearsal).stderr
+    assert release.postrider(*rehearsal, "-o", "name", pod="deliverer").stdout.split()[0] == "delivery"
     # `helm test`, with a mail to the sink and without.
     assert release.helm_test() == (0, ANY)
     release.apply({**VALUES, "test": {"enabled": False}})

@@ -216,6 +216,19 @@ static void test_odd_records(void **state)
     end(w);
 }
 
+static void test_a_proposal_extends_the_record(void **state)
+{
+    struct world *w = begin(SETTINGS);
+    (void)state;
+    add(w, "shop.test TXT v=spf1 ip4:198.51.100.1 -all");
+    (void)check(w, 1);
+    publish(w);
+    assert_string_equal(w->lines[2], "shop.test TXT v=spf1 a:mx.service.test ip4:198.51.100.1 -all");
+    (void)check(w, 1);
+    assert_int_equal(w->d->checks[CUST_RECORD_SPF].finding, CUST_GOOD);
+    end(w);
+}
+
 #define INCLUDED SETTINGS "customers: {domains: {spf_include: spf.service.test}}\n"
 #define FROM(address) INCLUDED "sources: [{name: a, ipv4: " address "}]\npools: [{name: default, sources: [a]}]\n"
 
@@ -354,9 +367,13 @@ static void test_bad_wishes(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_verified_broken_repaired),       cmocka_unit_test(test_odd_records),
-        cmocka_unit_test(test_another_key_proves_nothing),     cmocka_unit_test(test_rotation_waits_for_the_owner),
-        cmocka_unit_test(test_delegated_selectors_take_turns), cmocka_unit_test(test_bad_wishes),
+        cmocka_unit_test(test_verified_broken_repaired),
+        cmocka_unit_test(test_odd_records),
+        cmocka_unit_test(test_a_proposal_extends_the_record),
+        cmocka_unit_test(test_another_key_proves_nothing),
+        cmocka_unit_test(test_rotation_waits_for_the_owner),
+        cmocka_unit_test(test_delegated_selectors_take_turns),
+        cmocka_unit_test(test_bad_wishes),
         cmocka_unit_test(test_spf_as_a_receiver_judges),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -14,8 +14,10 @@ struct doctor {
     const struct cli *cli;
     struct api api;        /* config is NULL if it has errors */
     struct pr_buf servers; /* name servers in the form of dns.h; empty: those of this machine */
-    json_t *findings;      /* array of {"check", "verdict", "text", "advice"} */
+    json_t *findings;      /* array of {"check", "verdict", "text", "advice", "publish"} */
     unsigned bad;
+    size_t silent;      /* checks that the name servers left unanswered */
+    const char *domain; /* whose mail is checked; NULL: the one that the configuration signs for */
 };
 
 /* advice may be NULL. */
@@ -27,7 +29,9 @@ void cli_doctor_check(struct doctor *d);
 void cli_doctor_print(const struct cli *c, const json_t *list, struct pr_buf *out);
 /* Writes the report into a new directory, and as one archive beside it. CLI_OK, or an exit code after printing why. */
 int cli_doctor_report(struct doctor *d, const char *dir);
-/* doctor --domain (doctor_domain.c). Returns the exit code. */
-int cli_doctor_domain(struct cli *c);
+void cli_doctor_problems(struct doctor *d, const json_t *status);
+/* Rehearses a delivery, and checks what receivers look up (doctor_domain.c). machine: for all sources, not only the
+ * domain's. */
+void cli_doctor_mail(struct doctor *d, bool machine);
 
 #endif

@@ -1,6 +1,5 @@
 /* doctor_checks.c - each function checks one thing and adds advice. The checks change nothing, and wait at most a few
  * seconds for an answer. */
-#include <arpa/inet.h>
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
@@ -14,7 +13,6 @@
 #include "common/net/bus/keys.h"
 #include "common/net/tls.h"
 #include "common/sys/file.h"
-#include "deploy/cli/base/dns.h"
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/file.h"
 #include "deploy/cli/base/net.h"
@@ -24,7 +22,7 @@
 
 enum { WAIT_MS = 3000, FILES_WANTED = 16384, STATUS_MAX = 65536, PEM_MAX = 1 << 20, RENEW_DAYS = 14 };
 
-static void check_problems(struct doctor *d, const json_t *status)
+void cli_doctor_problems(struct doctor *d, const json_t *status)
 {
     json_t *list = json_object_get(status, "problems"), *p;
     size_t i;
@@ -46,12 +44,7 @@ static bool is_pod(const struct doctor *d) { return d->api.config->cluster.state
 
 static void check_ingress_pods(struct doctor *d, const json_t *status)
 {
-    json_t *peer;
-    size_t i;
-    bool connected = false;
-    json_array_foreach(json_object_get(status, "peers"), i, peer)
-        connected = connected || strcmp(cli_api_str(peer, "role"), "ingress") == 0;
-    if (connected)
+    if (cli_api_find(json_object_get(status, "peers"), "role", "ingress") != NULL)
         cli_doctor_find(d, "listener", DOCTOR_GOOD, NULL, "an ingress pod is connected");
     else
         cli_doctor_find(d, "listener", DOCTOR_BAD, "kubectl get pods -l app.kubernetes.io/component=ingress, and read their logs",
@@ -89,7 +82,10 @@ static void check_schedulers(struct doctor *d)
                 "%llu messages on %s are held because a process crashed each time it handled them",
                 (unsigned long long)cli_api_num(node, "quarantined"), cli_api_str(node, "node"));
     }
-    check_problems(d, o);
+    cli_doctor_problems(d, o);
+    if (cli_api_find(json_object_get(o, "peers"), "role", "deliverer") == NULL)
+        cli_doctor_find(d, "deliverer", DOCTOR_BAD, "start one, and read its log if it exits",
+                        "no deliverer is connected, so no mail leaves");
     check_copies(d, o);
     if (is_pod(d))
         check_ingress_pods(d, o);
@@ -162,85 +158,6 @@ static void check_clock(struct doctor *d)
                         "nothing keeps it synchronised");
     else
         cli_doctor_find(d, "clock", DOCTOR_GOOD, NULL, "synchronised, off by at most %ld ms", t.maxerror / 1000);
-}
-
-/* Is the address in the list? Compares addresses and not texts, because IPv6 addresses can be written in many ways. */
-static bool has_address(struct pr_slice list, const char *address)
-{
-    int family = strchr(address, ':') == NULL ? AF_INET : AF_INET6;
-    unsigned char wanted[16] = {0}, b[16] = {0};
-    bool found = false;
-    if (inet_pton(family, address, wanted) != 1)
-        return false;
-    while (list.len > 0 && !found) {
-        struct pr_slice word = pr_slice_cut(list, ' ', &list);
-        char *text = pr_strndup(word.ptr, word.len);
-        found = inet_pton(family, text, b) == 1 && memcmp(b, wanted, sizeof b) == 0;
-        pr_free(text);
-    }
-    return found;
-}
-
-/* Checks the name of an address that mail leaves from. Receivers expect that it has one, and that the name resolves
- * back to the address (RFC 1912 2.1). */
-static void check_address(struct doctor *d, const char *address, const char *ehlo)
-{
-    const char *servers = pr_buf_cstr(&d->servers), *why;
-    struct pr_buf name = {0}, back = {0};
-    int rc = cli_dns_name_of(servers, address, WAIT_MS, &name, &why);
-    if (rc == PR_ENOTFOUND)
-        cli_doctor_find(d, "reverse dns", DOCTOR_BAD,
-                        "ask your hosting provider or ISP for a PTR record: many servers refuse mail without one",
-                        "%s has no name", address);
-    else if (rc != 0)
-        cli_doctor_find(d, "reverse dns", DOCTOR_WARNING, "see delivery.dns.servers, or /etc/resolv.conf", "%s: %s",
-                        address, why);
-    else if (cli_dns_addresses_of(servers, pr_buf_cstr(&name), address, WAIT_MS, &back, &why) != 0 ||
-             !has_address(pr_buf_slice(&back), address))
-        cli_doctor_find(d, "reverse dns", DOCTOR_BAD, "add an A or AAAA record that points that name to this address",
-                        "%s has the PTR name %s, which resolves to %s", address, pr_buf_cstr(&name),
-                        back.len == 0 ? "no address" : pr_buf_cstr(&back));
-    else if (!pr_slice_ieq_str(pr_buf_slice(&name), ehlo))
-        cli_doctor_find(d, "reverse dns", DOCTOR_WARNING,
-                        "use the same name in both places (hostname, delivery.ehlo or sources[].ehlo)",
-                        "%s has the PTR name %s, but the EHLO name is %s", address, pr_buf_cstr(&name), ehlo);
-    else
-        cli_doctor_find(d, "reverse dns", DOCTOR_GOOD, NULL, "%s is %s", address, ehlo);
-    pr_buf_fini(&name);
-    pr_buf_fini(&back);
-}
-
-/* Without configured sources the system chooses the address; the one of our host name is the most likely. */
-static void check_names(struct doctor *d)
-{
-    const struct pr_config *c = d->api.config;
-    const char *servers = pr_buf_cstr(&d->servers), *why, *ehlo = c->delivery.ehlo == NULL ? c->hostname : c->delivery.ehlo;
-    struct pr_buf address = {0};
-    int rc = cli_dns_addresses_of(servers, ehlo, "", WAIT_MS, &address, &why);
-    if (rc == 0)
-        cli_doctor_find(d, "dns", DOCTOR_GOOD, NULL, "%s is %s", ehlo, pr_buf_cstr(&address));
-    else if (rc == PR_ENOTFOUND)
-        cli_doctor_find(d, "dns", DOCTOR_BAD,
-                        "set hostname (or delivery.ehlo) to a name that resolves: some servers refuse others",
-                        "%s has no address", ehlo);
-    else
-        cli_doctor_find(d, "dns", DOCTOR_BAD,
-                        "no mail can be sent without it: see delivery.dns.servers, or /etc/resolv.conf",
-                        "no answer for %s: %s", ehlo, why);
-    for (size_t i = 0; i < c->n_sources; i++) {
-        const struct pr_conf_source *s = &c->sources[i];
-        if (s->ipv4 != NULL)
-            check_address(d, s->ipv4, s->ehlo == NULL ? ehlo : s->ehlo);
-        if (s->ipv6 != NULL)
-            check_address(d, s->ipv6, s->ehlo == NULL ? ehlo : s->ehlo);
-    }
-    if (rc == 0 && c->n_sources == 0) {
-        struct pr_slice rest, first = pr_slice_cut(pr_buf_slice(&address), ' ', &rest);
-        char *one = pr_strndup(first.ptr, first.len);
-        check_address(d, one, ehlo);
-        pr_free(one);
-    }
-    pr_buf_fini(&address);
 }
 
 /* Reads the first number of "Max open files  1024  524288  files". */
@@ -426,7 +343,7 @@ void cli_doctor_check(struct doctor *d)
     check_senders(d);
     check_disk(d);
     check_clock(d);
-    check_names(d);
+    cli_doctor_mail(d, true);
     check_descriptors(d);
     check_keys(d);
     cli_doctor_spf_include(d);

@@ -1,114 +1,183 @@
-/* doctor_domain.c - doctor --domain: asks the DNS what receivers ask it, compares that with the configuration
- * (common/delivery/sender), and prints what to publish. */
-#include "common/mail/address.h"
+/* doctor_domain.c - asks the DNS what receivers ask it about the mail that leaves, compares that with the configuration
+ * (common/delivery/sender), and says what to publish. */
+#include "common/conf/parse/value.h"
 #include "common/delivery/sender/facts.h"
+#include "common/delivery/sender/record_list.h"
+#include "common/sys/ip_text.h"
 #include "deploy/cli/base/dns.h"
-#include "deploy/cli/base/table.h"
-#include "deploy/cli/client/output.h"
-#include "deploy/cli/commands/dkim_records.h"
-#include "deploy/cli/commands/doctor/doctor.h"
+#include "deploy/cli/commands/doctor/rehearsal.h"
 #include "deploy/cli/commands/doctor/stored_domain.h"
 
 enum { TIMEOUT_MS = 30000, SOURCE_MS = 1000, API_MS = 3000 };
 
-/* Below the table, because there they are whole and can be copied into a zone file. */
-static void add_lines(const json_t *findings, struct pr_buf *out)
-{
-    size_t i, n = 0;
-    json_t *f;
-    json_array_foreach(findings, i, f)
-    {
-        const char *line = cli_api_str(f, "publish");
-        if (line[0] == '\0')
-            continue;
-        if (n++ == 0)
-            pr_buf_str(out, "\n; to publish in the DNS:\n");
-        cli_clean(pr_slice_str(line), out);
-        pr_buf_char(out, '\n');
-    }
-}
-
-static void result_cell(const json_t *f, struct pr_buf *out)
-{
-    pr_buf_printf(out, "%s: %s", cli_api_str(f, "verdict"), cli_api_str(f, "text"));
-}
-
-static const struct cli_column columns[] = {
-    {"CHECK", "check", cli_as_text},
-    {"RESULT", NULL, result_cell},
-    {"WHAT TO DO", "advice", cli_as_text},
-    {0},
+struct exam {
+    struct doctor *d;
+    const struct pr_config *config;
+    bool machine, rehearsed;
+    struct rehearsal seen;
+    struct cli_dns dns;
+    struct pr_arena arena;
 };
 
-static int print(const struct doctor *d)
-{
-    const struct cli *c = d->cli;
-    struct pr_buf out = {0};
-    if (c->output != CLI_TABLE) {
-        cli_doctor_print(c, d->findings, &out);
-    } else {
-        cli_columns_print(c, columns, d->findings, &out);
-        add_lines(d->findings, &out);
-    }
-    return cli_print(&out);
-}
-
-static void take(struct doctor *d, const struct sender_finding *f)
+static void take(struct doctor *d, const char *label, const char *about, const struct sender_finding *f)
 {
     static const enum doctor_verdict verdicts[] = {
         [SENDER_GOOD] = DOCTOR_GOOD, [SENDER_WARNING] = DOCTOR_WARNING, [SENDER_BAD] = DOCTOR_BAD};
-    cli_doctor_find(d, pr_sender_check_names[f->check], verdicts[f->verdict], f->advice, "%s", f->text);
-    json_t *last = json_array_get(d->findings, json_array_size(d->findings) - 1);
-    (void)json_object_set_new(last, "publish", f->publish == NULL ? json_null() : json_string(f->publish));
+    cli_doctor_find(d, label, verdicts[f->verdict], f->advice, "%s%s%s", about, about[0] == '\0' ? "" : ": ", f->text);
+    if (f->publish != NULL)
+        (void)json_object_set_new(json_array_get(d->findings, json_array_size(d->findings) - 1), "publish",
+                                  json_string(f->publish));
 }
 
-static int check_all(struct doctor *d, struct pr_slice domain)
+static void check_one(struct doctor *d, const char *label, const struct sender_facts *facts, enum sender_check check)
 {
-    const struct cli *c = d->cli;
-    const struct pr_config *config = d->api.config;
-    struct cli_dns dns;
-    struct pr_arena arena = {0};
-    struct sender_facts facts;
     struct sender_report report;
-    pr_sender_facts(config, &(struct sender_mail){.domain = domain}, &arena, &facts);
-    uint64_t timeout_ms = c->timeout_ms != 0 ? c->timeout_ms : TIMEOUT_MS + SOURCE_MS * (uint64_t)config->n_sources;
-    cli_dns_init(&dns, pr_buf_cstr(&d->servers), timeout_ms);
-    facts.ask = cli_dns_ask;
-    facts.data = &dns;
-    cli_doctor_stored_domain(d, &arena, &facts);
-    for (size_t i = 0; i < json_array_size(d->findings); i++)
-        (void)json_object_set_new(json_array_get(d->findings, i), "publish", json_null());
-    pr_sender_check(&facts, &report);
-    for (size_t i = 0; i < report.n; i++)
-        take(d, &report.findings[i]);
-    int code = print(d);
-    if (code == CLI_OK)
-        code = d->bad > 0 ? CLI_FAILED : report.silent > 0 ? CLI_UNAVAILABLE : CLI_OK;
+    pr_sender_check_record(facts, check, &report);
+    for (size_t i = 0; i < report.n; i++) {
+        if (report.findings[i].mild)
+            report.findings[i].verdict = SENDER_WARNING;
+        take(d, label, check == SENDER_NAME ? "" : facts->domain.ptr, &report.findings[i]);
+    }
+    d->silent += report.silent;
     pr_sender_report_fini(&report);
-    cli_dns_fini(&dns);
-    pr_arena_fini(&arena);
-    return code;
 }
 
-int cli_doctor_domain(struct cli *c)
+/* Adds what the rehearsal has shown to what the configuration says. */
+static void complete(struct exam *x, struct sender_facts *facts)
 {
-    struct doctor d = {.cli = c, .api = {.timeout_ms = API_MS, .quiet = true, .may_lack = true}, .findings = json_array()};
-    struct pr_buf domain = {0};
-    pr_mail_domain_normalize(pr_slice_str(c->values[CLI_DOMAIN]), &domain);
-    int code = CLI_OK;
-    if (c->n_args > 0)
-        code = cli_fail(CLI_USAGE, "--domain writes no support bundle: omit %s", c->args[0]);
-    else if (!pr_mail_domain_valid(pr_buf_slice(&domain), false) || pr_slice_find(pr_buf_slice(&domain), '.') == SIZE_MAX)
-        code = cli_fail(CLI_USAGE, "\"%s\" is not a domain", c->values[CLI_DOMAIN]);
-    if (code == CLI_OK)
-        code = cli_load_config(c, false, &d.api.config);
-    if (code == CLI_OK)
-        code = cli_dkim_servers(c, &d.servers);
-    if (code == CLI_OK)
-        code = check_all(&d, pr_buf_slice(&domain));
-    json_decref(d.findings);
-    cli_api_fini(&d.api);
-    pr_buf_fini(&d.servers);
-    pr_buf_fini(&domain);
-    return code;
+    struct sender_source *all = pr_arena_alloc(&x->arena, (facts->n_sources + REHEARSAL_ADDRESSES_MAX) * sizeof *all);
+    const char *ehlo = x->rehearsed ? x->seen.route->own.ehlo : NULL;
+    size_t n = 0;
+    facts->ehlo = ehlo != NULL ? ehlo : facts->ehlo;
+    for (; n < facts->n_sources; n++) {
+        all[n] = facts->sources[n];
+        all[n].ehlo = ehlo != NULL ? ehlo : all[n].ehlo;
+    }
+    for (size_t i = 0; i < x->seen.n; i++)
+        all[n++] =
+            (struct sender_source){"", pr_ip_text(&x->seen.chosen[i], pr_arena_alloc(&x->arena, INET6_ADDRSTRLEN)),
+                                   facts->ehlo, x->seen.chosen[i], false};
+    facts->sources = all;
+    facts->n_sources = n;
+    if (x->rehearsed)
+        facts->relay = x->seen.route->kind == PR_ROUTE_MX ? NULL : x->seen.route->text;
+    facts->ask = cli_dns_ask;
+    facts->data = &x->dns;
+}
+
+/* Where the address that receivers see is unknown, the one of our name is the most likely. */
+static void check_own_name(struct exam *x)
+{
+    const char *ehlo = x->config->delivery.ehlo == NULL ? x->config->hostname : x->config->delivery.ehlo;
+    const struct policy_answer *a = cli_dns_ask(&x->dns, POLICY_A, pr_slice_str(ehlo));
+    char text[INET6_ADDRSTRLEN];
+    if (a->n == 0 && a->status != POLICY_FAILED)
+        a = cli_dns_ask(&x->dns, POLICY_AAAA, pr_slice_str(ehlo));
+    if (a->n > 0)
+        cli_doctor_find(x->d, "dns", DOCTOR_GOOD, NULL, "%s is %s", ehlo, pr_ip_text(a->addrs, text));
+    else if (a->status != POLICY_FAILED)
+        cli_doctor_find(x->d, "dns", DOCTOR_BAD,
+                        "publish its address, or set hostname (or delivery.ehlo) to a name that resolves",
+                        "%s has no address", ehlo);
+    else
+        cli_doctor_find(x->d, "dns", DOCTOR_BAD,
+                        "no mail can be sent without it: see delivery.dns.servers, or /etc/resolv.conf",
+                        "no answer for %s: %s", ehlo, a->why);
+    if (a->n == 0 || (x->rehearsed && pr_conf_is_private(&(struct pr_cidr){.net = a->addrs[0], .prefix = 128})))
+        return;
+    if ((x->seen.nat || x->seen.n + x->config->n_sources == 0) && x->seen.n < REHEARSAL_ADDRESSES_MAX)
+        x->seen.chosen[x->seen.n++] = a->addrs[0];
+}
+
+static void check_return_path(struct exam *x, struct sender_facts facts, const struct sender_record *list)
+{
+    facts.domain = pr_slice_str(list[SENDER_PATH_MX].name);
+    facts.first_spf = list[SENDER_PATH_SPF].name == NULL ? NULL : list[SENDER_PATH_SPF].value;
+    check_one(x->d, "return path", &facts, SENDER_SPF);
+    facts.hostname = pr_sender_mx(x->config);
+    check_one(x->d, "return path", &facts, SENDER_REPLIES);
+}
+
+static void check_domain(struct exam *x, struct sender_facts *facts)
+{
+    struct sender_record list[SENDER_RECORD_NR];
+    struct sender_report report;
+    complete(x, facts);
+    const struct sender_plan plan = pr_sender_own_plan(x->config, facts->domain.ptr, facts->relay != NULL);
+    pr_sender_records(x->config, &plan, &x->arena, list);
+    facts->first_spf = plan.relayed ? NULL : list[SENDER_DOMAIN_SPF].value;
+    pr_sender_check(facts, &report);
+    unsigned bad = x->d->bad;
+    if (plan.return_path != NULL && facts->spf_terms.len == 0 && report.n > 1)
+        check_return_path(x, *facts, list);
+    const char *broken =
+        x->d->bad > bad ? plan.return_path : NULL; /* once that is mended, so is a record that includes it */
+    for (const struct sender_finding *f = report.findings; f < report.findings + report.n; f++) {
+        bool told = f->check == SENDER_NAME ? x->machine
+                    : f->check == SENDER_SOURCE
+                        ? x->seen.nat || (x->rehearsed && plan.relayed)
+                        : f->check == SENDER_SPF && broken != NULL && strstr(f->text, broken) != NULL;
+        if (!told)
+            take(x->d, pr_sender_check_names[f->check],
+                 x->machine && strstr(f->text, plan.domain) == NULL ? plan.domain : "", f);
+    }
+    x->d->silent += report.silent;
+    pr_sender_report_fini(&report);
+}
+
+static const char *own_domain(const struct pr_config *c)
+{
+    const char *domain = c->dkim.also_sign_as;
+    for (size_t i = 0; domain == NULL && i < c->dkim.n_keys; i++)
+        domain = c->dkim.keys[i].domain[0] == '.' ? NULL : pr_sender_signing_domain(&c->dkim.keys[i], NULL);
+    return domain;
+}
+
+static void open_dns(struct exam *x)
+{
+    uint64_t timeout_ms = x->d->cli->timeout_ms;
+    cli_dns_init(&x->dns, pr_buf_cstr(&x->d->servers),
+                 timeout_ms != 0 ? timeout_ms : TIMEOUT_MS + SOURCE_MS * (uint64_t)x->config->n_sources);
+}
+
+static void gather(struct exam *x, const char *domain, bool direct, struct sender_facts *ret)
+{
+    struct api *api = &x->d->api;
+    uint64_t timeout_ms = api->timeout_ms;
+    pr_sender_facts(x->config, &(struct sender_mail){.domain = pr_slice_str(domain), .direct = direct}, &x->arena, ret);
+    ret->ask = cli_dns_ask;
+    ret->data = &x->dns;
+    api->quiet = api->may_lack = true;
+    api->timeout_ms = API_MS;
+    cli_doctor_stored_domain(x->d, &x->arena, ret, &x->seen);
+    api->quiet = api->may_lack = false;
+    api->timeout_ms = timeout_ms;
+}
+
+void cli_doctor_mail(struct doctor *d, bool machine)
+{
+    struct exam x = {.d = d, .config = d->api.config, .machine = machine};
+    const char *to = cli_doctor_recipient(d),
+               *domain = d->domain != NULL || to == NULL ? d->domain : own_domain(x.config);
+    struct sender_facts facts, all;
+    open_dns(&x);
+    if (domain != NULL)
+        gather(&x, domain, to != NULL, &facts);
+    x.rehearsed = to != NULL && cli_doctor_rehearse(d, to, domain, machine, &x.seen);
+    cli_dns_fini(&x.dns); /* the rehearsal may have used up its time */
+    open_dns(&x);
+    bool direct = x.rehearsed ? x.seen.route->kind == PR_ROUTE_MX : pr_sender_relay(x.config) == NULL;
+    if (direct ? machine || x.seen.nat : machine && !x.rehearsed)
+        check_own_name(&x);
+    pr_sender_sources(x.config, &(struct sender_mail){.all_pools = true, .direct = direct}, &x.arena, &all);
+    complete(&x, &all);
+    if ((machine || domain == NULL) && all.n_sources > 0)
+        check_one(d, "reverse dns", &all, SENDER_NAME);
+    if (domain != NULL)
+        check_domain(&x, &facts);
+    else if (x.rehearsed && direct)
+        cli_doctor_find(d, "dkim", DOCTOR_WARNING, "postrider doctor --domain DOMAIN checks one that you send from",
+                        "dkim.keys names no domain, so SPF, DKIM and DMARC are not checked");
+    cli_dns_fini(&x.dns);
+    pr_arena_fini(&x.arena);
 }

@@ -70,15 +70,19 @@ static void take_domain(struct doctor *d, const json_t *domain, struct pr_arena 
         cli_doctor_find(d, "return path", DOCTOR_GOOD, NULL, "%s leads to us", o.as_domain.return_path.ptr);
 }
 
-void cli_doctor_stored_domain(struct doctor *d, struct pr_arena *arena, struct sender_facts *facts)
+void cli_doctor_stored_domain(struct doctor *d, struct pr_arena *arena, struct sender_facts *facts,
+                              struct rehearsal *mail)
 {
     bool found = false;
     for (struct pr_slice name = facts->domain; !found && pr_domain_labels(name) >= 2;
          (void)pr_slice_cut(name, '.', &name)) {
         json_t *domain = stored(d, "domains", name, arena);
         found = domain != NULL && (!is_pending(domain) || (name.len == facts->domain.len && facts->n_keys == 0));
-        if (found)
+        if (found) {
             take_domain(d, domain, arena, facts);
+            mail->tenant = text_of(domain, "tenant", arena).ptr;
+            mail->path_domain = text_of(domain, "return_path", arena).ptr;
+        }
         json_decref(domain);
     }
 }

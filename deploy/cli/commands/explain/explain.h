@@ -29,6 +29,10 @@ void cli_explain_limits(const struct pr_config *config, struct pr_slice domain, 
 void cli_explain_tenant(struct pr_config *config, struct pr_slice tenant, struct pr_slice destination, cli_explain_fact_fn fact, void *data);
 /* Appends the destination that a normalised domain has by its mail exchangers; nothing if the DNS does not name them. */
 void cli_explain_site(struct pr_config *config, struct pr_slice domain, struct pr_buf *out);
+/* Appends the routing key of mail with --to and --from. *ret_pool NULL: the system chooses. False: no address, or a
+ * table fails. */
+bool cli_explain_route(const struct cli *c, struct pr_config *config, struct pr_buf *key,
+                       const struct pr_conf_pool **ret_pool);
 /* Prints the result for --to, --from and --login; returns the exit code. */
 int cli_explain_way(const struct cli *c, struct pr_config *config);
 

@@ -688,14 +688,9 @@ static int print(struct way *w)
     return cli_print(&out);
 }
 
-int cli_explain_way(const struct cli *c, struct pr_config *config)
+static struct way *way_new(const struct cli *c, struct pr_config *config)
 {
     static const char *const headers[] = {"WHAT", "VALUE", "SET BY", NULL};
-    struct pr_buf domain = {0};
-    bool good = domain_of(pr_slice_str(c->values[CLI_TO]), &domain);
-    pr_buf_fini(&domain);
-    if (!good)
-        return cli_fail(CLI_USAGE, "--to: %s is not an address", c->values[CLI_TO]);
     struct way *w = pr_new(struct way);
     w->cli = c;
     w->config = config;
@@ -704,12 +699,11 @@ int cli_explain_way(const struct cli *c, struct pr_config *config)
     w->tables = pr_table_reader_new(config);
     cli_explain_marks(c, config, &w->marks, w->marked_by);
     cli_table_init(&w->table, headers, !cli_has(c, CLI_NO_HEADERS));
-    int code = open_resolver(w);
-    if (code == CLI_OK)
-        code = rewrite_and_explain(w);
-    if (code == CLI_OK)
-        code = print(w) != CLI_OK ? CLI_FAILED : w->code;
-    close_resolver(w);
+    return w;
+}
+
+static void way_free(struct way *w)
+{
     cli_table_fini(&w->table);
     for (unsigned i = 0; i < MAIL_MARK_NR; i++)
         pr_buf_fini(&w->marked_by[i]);
@@ -717,5 +711,37 @@ int cli_explain_way(const struct cli *c, struct pr_config *config)
     pr_arena_fini(&w->arena);
     json_decref(w->list);
     pr_free(w);
+}
+
+bool cli_explain_route(const struct cli *c, struct pr_config *config, struct pr_buf *key,
+                       const struct pr_conf_pool **ret_pool)
+{
+    struct way *w = way_new(c, config);
+    struct pr_buf own = {0};
+    w->facts = w->list;
+    bool found = sort_key_of(w, pr_slice_str(c->values[CLI_TO]), &own) &&
+                 pr_slice_find(pr_buf_slice(&own), '\t') == SIZE_MAX &&
+                 find_key(w, pr_mail_key_domain(pr_buf_slice(&own)), pr_mail_key_transport(pr_buf_slice(&own)), key);
+    *ret_pool = found ? find_pool(w, pr_buf_slice(key)) : NULL;
+    pr_buf_fini(&own);
+    way_free(w);
+    return found;
+}
+
+int cli_explain_way(const struct cli *c, struct pr_config *config)
+{
+    struct pr_buf domain = {0};
+    bool good = domain_of(pr_slice_str(c->values[CLI_TO]), &domain);
+    pr_buf_fini(&domain);
+    if (!good)
+        return cli_fail(CLI_USAGE, "--to: %s is not an address", c->values[CLI_TO]);
+    struct way *w = way_new(c, config);
+    int code = open_resolver(w);
+    if (code == CLI_OK)
+        code = rewrite_and_explain(w);
+    if (code == CLI_OK)
+        code = print(w) != CLI_OK ? CLI_FAILED : w->code;
+    close_resolver(w);
+    way_free(w);
     return code;
 }
