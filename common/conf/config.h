@@ -136,6 +136,7 @@ struct pr_conf_timeouts {
 struct pr_conf_limit {
     char *destination; /* exact, ".example.com", or "*" for the default */
     unsigned connections; /* may be PR_CONF_AUTO until pr_config_limit_resolve */
+    bool learning;
     bool was_auto;        /* then mail without a source counts as one source */
     unsigned messages_per_connection;
     unsigned recipients_per_message; /* RCPTs in one transaction, <= 100 */

@@ -16,6 +16,7 @@ struct pr_conf_reply {
     struct pr_rate rate; /* for PR_REPLY_SLOW */
     uint32_t threshold;  /* refused messages before a back-off begins */
     uint32_t domains;    /* refused recipient domains before it applies to a destination that has many */
+    bool adaptive;
     char *sample, *seen; /* seen: NULL or text for people */
 };
 

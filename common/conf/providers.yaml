@@ -15,12 +15,12 @@ limits:
   - {destination: "mx:*"}
   # Yahoo closes the connection after that, without a reply. help.yahoo.com/kb/SLN3433.html, 2026-12
   - {destination: yahoo, messages_per_connection: 20}
-  # Orange's postmaster page, as KumoMTA's shaping.toml quotes it, 2026-12
-  - {destination: orange, connections: 3}
+  # Orange's postmaster page, as KumoMTA's shaping.toml quotes it, 2026-12. Senders report that it counts for each address.
+  - {destination: orange, connections: auto, connections_per_source: 3}
 
 # The first rule that matches decides; those of the configuration come before these. Each is tried on its sample when it is loaded.
 # Samples keep the code and the words that the rule looks for; the rest is shortened. `domains: 1` marks replies that only the provider
-# itself gives, never one of its customers.
+# itself gives, never one of its customers. `adaptive` marks replies about volume for which no waiting time is published.
 replies:
   # Google: "Gmail SMTP errors and codes", support.google.com/a/answer/3726730
   - name: gmail-recipient-rate
@@ -95,6 +95,7 @@ replies:
     then: wait
     for: 10m
     domains: 1
+    adaptive: true
     sample: "421 RP-001 (BAY004-MC1F59) Unfortunately, some messages from 192.0.2.1 weren't sent"
     seen: "2025-12-03, Microsoft"
   - name: microsoft-throttled
@@ -102,6 +103,7 @@ replies:
     about: source
     then: wait
     for: 10m
+    adaptive: true
     sample: "451 4.7.650 The mail server [192.0.2.1] has been temporarily rate limited due to IP reputation"
     seen: "2025-12-03, in logs"
   - name: microsoft-customer-list
@@ -155,6 +157,7 @@ replies:
     about: site
     then: wait
     for: 1m
+    adaptive: true
     sample: "451 Resources temporarily unavailable. Please try again later [#4.16.1]."
     seen: "2026-02-15, Yahoo"
 
@@ -171,6 +174,7 @@ replies:
     about: site
     then: wait
     for: 2m
+    adaptive: true
     sample: "451 4.7.1 Service unavailable - try again later"
     seen: "2025, in logs"
   - name: apple-policy
@@ -223,6 +227,7 @@ replies:
     about: source
     then: wait
     for: 1m # the span that Postfix counts in
+    adaptive: true
     sample: "450 4.7.1 Error: too much mail from 192.0.2.1"
     seen: "2026, Postfix"
   - name: connection-rate # a temporary one only means fewer connections
@@ -230,6 +235,7 @@ replies:
     about: source
     then: wait
     for: 5m
+    adaptive: true
     sample: "550 5.7.1 Too many connections from your host"
     seen: "2024-10-09, sisimai/p5-sisimai"
   # Lists of domains in links are about the message.

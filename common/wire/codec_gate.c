@@ -40,6 +40,9 @@ static void req_encode(struct wire_encoder *e, const struct wire_msg *m, Postrid
         p->items[i]->accepted = w->accepted.known ? w->accepted.n + 1 : 0;
         p->items[i]->refused = w->pushback.refused;
         p->items[i]->throttled = w->pushback.throttled;
+        p->items[i]->deferred = w->pushback.deferred;
+        p->items[i]->exempt = w->pushback.exempt;
+        p->items[i]->message_ms = w->pushback.message_ms;
         p->items[i]->cuts = w->pushback.cuts;
         p->items[i]->cut_after = w->pushback.cut_after;
         p->items[i]->timed = w->pushback.timed;
@@ -73,7 +76,8 @@ static int req_decode(struct wire_decoder *d, const Postrider__Frame *frame, str
             .urgent = w->urgent,
             .openings = w->openings,
             .accepted = {w->accepted > 0, w->accepted - (w->accepted > 0)},
-            .pushback = {w->refused, w->throttled, w->cuts, w->cut_after, w->timed, w->delays, w->busy},
+            .pushback = {w->refused, w->throttled, w->deferred, w->exempt, w->message_ms,
+                         w->cuts, w->cut_after, w->timed, w->delays, w->busy},
         };
     }
     m->gate_req = (struct wire_gate_req){p->shard, p->gate_epoch, p->t_seq, p->full, items, p->n_items};

@@ -100,6 +100,7 @@ void dlv_dest_free(struct dlv_lane *l, struct dlv_dest *d)
     dlv_gate_leave(d);
     pr_buf_fini(&d->key);
     pr_buf_fini(&d->last_error);
+    pr_free(d->pushback.extent.groups);
     pr_free(d);
     l->n_dests--;
 }
@@ -515,6 +516,9 @@ static bool plan_open(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_ac
     }
     if (now.ms + l->o.grant_margin_ms >= d->gate->lease.ms || dlv_gcra_next(&d->rate).ms > now.ms)
         return false;
+    uint64_t ready_in_ms = d->pushback.setup_ms + pr_mono_since(now, w->opened) / 2; /* the last one may hang */
+    if (w->n_opening + w->n_idle >= dlv_gcra_within(&d->rate, now, ready_in_ms))
+        return false; /* the rate has no message for another one */
     if ((d->streak >= FAILURES_IN_A_ROW && d->failures > 0) || now.ms < d->pushback.paused_until.ms)
         return false;
     struct pr_slice tenant = dlv_shares_tenant(&l->openings, w);

@@ -1,34 +1,37 @@
-/* extent.h - tells whether a host's refusals concern all mail, or only that of some domains or senders.
+/* extent.h - tells whether a host's deferrals concern all mail, or only some domains, senders or tenants, and slows
+ * those down. A limit on the source hits each of them in proportion to its share of the mail. So if a few get nearly
+ * all deferrals while much other mail passes, the limit is theirs.
  *
- * A limit on the source hits each of them in proportion to its share of the mail. So if the same few are refused again
- * and again while others pass, the limit is theirs. Each is known by a hash.
- *
- * Owns: nothing; all zero is the start. Thread: any one. */
+ * Owns: `groups`; all zero is the start. Thread: any one. */
 #ifndef PR_DELIVERER_CORE_EXTENT_H
 #define PR_DELIVERER_CORE_EXTENT_H
 
-#include <stdbool.h>
-
 #include "common/base/clock.h"
+#include "common/mail/smtp/throttle.h"
 
-enum { DLV_EXTENT_KEPT = 16 };
-
-struct dlv_recent {
-    uint16_t hashes[DLV_EXTENT_KEPT];
-    uint8_t n, next;
+/* From narrow to wide; each is known by a hash. */
+enum dlv_trait { DLV_TRAIT_RECIPIENT, DLV_TRAIT_DOMAIN, DLV_TRAIT_SENDER, DLV_TRAIT_TENANT, DLV_TRAIT_NR };
+struct dlv_traits {
+    uint16_t of[DLV_TRAIT_NR];
 };
 
+enum { DLV_EXTENT_KEPT = 24 };
 struct dlv_extent {
-    struct dlv_recent passed, refused; /* the latter has each only once */
-    uint16_t missed;                   /* refusals that the others should have had, times DLV_EXTENT_KEPT */
-    bool moved;                        /* mail has passed since the last refusal */
-    pr_mono refused_at;
+    struct dlv_recent {
+        struct dlv_traits mail[DLV_EXTENT_KEPT];
+        uint8_t n, next;
+    } passed, deferred;
+    pr_mono shared_until[DLV_TRAIT_NR]; /* several were deferred alike, so a newcomer will be too */
+    struct dlv_group *groups;
 };
 
-/* True: it may concern all mail. */
-bool dlv_extent_refused(struct dlv_extent *x, uint32_t hash, pr_mono now);
-void dlv_extent_passed(struct dlv_extent *x, uint32_t hash);
-/* The refusals have been widespread, and were for mail like this. */
-bool dlv_extent_covers(const struct dlv_extent *x, uint32_t hash);
+/* Both return true if the source's throttle should count it: a deferral of a new recipient that no group explains; a
+ * success of mail that the deferrals have spared, while the source is `paced`. */
+bool dlv_extent_deferred(struct dlv_extent *x, const struct dlv_traits *m, const struct mail_pushback *p, pr_mono now);
+bool dlv_extent_passed(struct dlv_extent *x, const struct dlv_traits *m, uint32_t message_ms, bool paced, pr_mono now);
+/* Mail of this domain, sender and tenant has passed lately. */
+bool dlv_extent_is_usual(const struct dlv_extent *x, const struct dlv_traits *m);
+/* 0: the message may go, and is counted. Otherwise its group is slowed, and it should come again after this time. */
+uint64_t dlv_extent_wait_ms(struct dlv_extent *x, const struct dlv_traits *m, pr_mono now, enum dlv_trait *ret_trait);
 
 #endif

@@ -23,10 +23,8 @@ void dlv_gcra_set(struct dlv_gcra *g, uint64_t count, uint64_t per_ms, pr_mono n
 
 bool dlv_gcra_take(struct dlv_gcra *g, pr_mono now)
 {
-    if (g->count == 0)
-        return true;
     uint64_t t = now_us(now);
-    if (g->tat_us > t + g->tolerance_us)
+    if (g->count != 0 && g->tat_us > t + g->tolerance_us)
         return false;
     g->tat_us = (g->tat_us > t ? g->tat_us : t) + g->interval_us;
     g->last_us = t;

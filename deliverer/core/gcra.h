@@ -16,7 +16,7 @@ struct dlv_gcra {
     uint64_t interval_us;   /* time between two events */
     uint64_t tolerance_us;  /* how far ahead of the rate an event may come: makes up for late timers, bounds the burst */
     uint64_t tat_us;        /* theoretical arrival time of the next event */
-    uint64_t last_us;       /* time of the last event under any rate; 0: none */
+    uint64_t last_us;       /* time of the last event; 0: none */
 };
 
 enum { DLV_GCRA_BURST_US = 20000 };

@@ -53,7 +53,7 @@ enum dlv_admit dlv_lane_add(struct dlv_lane *l, struct dlv_job *job, struct pr_s
         return DLV_ADMIT_REFUSED;
     job->phase = DLV_PHASE_READY;
     job->sessions = job->spared = job->refusals.n = job->overtaken = 0;
-    job->refusals.unexplained = job->refusals.on_trial = false;
+    job->refusals.unexplained = job->refusals.counted = false;
     if (job->urgent)
         l->urgent_until = pr_mono_add(now, URGENT_LATELY_MS);
     l->shared = job->shared;

@@ -76,7 +76,7 @@ struct dlv_job {
     struct {
         unsigned n;       /* connections that were refused while it was next */
         bool unexplained; /* a new connection has refused it */
-        bool on_trial;    /* it is tried again to find out what a deferral means */
+        bool counted;     /* its deferral has counted for the source */
     } refusals;
     uint64_t way; /* jobs with the same number may share a connection: see way.c */
     enum dlv_phase phase;

@@ -18,7 +18,6 @@ enum {
     DLV_SHARDS_MAX = 256,
     DLV_GATES_MAX = 64,
     DLV_TICK_MS = 1000,
-    DLV_SPARED_MAX = 4,    /* sessions of a job that do not count */
     URGENT_JOBS = 2,       /* beyond its share, for a shard where transactional mail waits */
     FAILURES_IN_A_ROW = 3, /* failures in a row after which nothing is opened until the gate knows of them */
     GATE_GAP_MS = 3,      /* shortest time between two requests */

@@ -11,15 +11,6 @@ enum {
     IGNORED_TIMES = 4,        /* the usual time until a connection is ready */
     EXCUSES_MAX = 4,          /* for a job that has no connection to wait for */
     CLEAN_RUN = 16,           /* after that, a deferral on a new connection is suspicious by itself */
-    PAUSE_FIRST_MS = 125,
-    PAUSE_DOUBLINGS = 3,
-    DEFERRAL_WEIGHT = 32, /* against a success at a slow host; a quick one loses more by a pause */
-    QUICK_SUCCESS_WEIGHT = 8,
-    SUSPICION_MAX = 8 * DEFERRAL_WEIGHT,
-    TRIAL_PAUSE_MS = 500,
-    TRIAL_AGAIN_MS = 1000, /* other lanes may have taken what the pause saved */
-    TRIAL_DOUBLINGS = 8,
-    REPLY_HEAD = 16, /* what follows may name the recipient or the session */
     WEIGHT = 8,
 };
 
@@ -65,8 +56,6 @@ void dlv_pushback_granted(struct dlv_dest *d, const struct dlv_grant *g)
 {
     struct dest_pushback *p = &d->pushback;
     p->others_work = g->others_work;
-    if (d->slots == 0 && g->others_work)
-        p->throttled = 0; /* another lane has seen the end of it */
     p->accepted = PR_MIN(
         PR_MAX(p->accepted, g->slots > d->slots && p->resting == 0 ? d->idle + d->busy - d->draining : 0), g->slots);
     if (g->slots < d->slots)
@@ -151,6 +140,7 @@ static void note_time(struct dlv_dest *d, uint32_t ms, pr_mono now)
 {
     struct dest_pushback *p = &d->pushback;
     average(&p->message_ms, ms);
+    p->news.message_ms = p->message_ms;
     p->is_quick = p->is_quick || p->message_ms < SLOW_HOST_MS;
     if (dlv_lag_has_stalled(&d->lane->lag, (pr_mono){now.ms - ms}, now))
         return;
@@ -163,85 +153,62 @@ static void note_decided(struct dlv_job *job, const struct dlv_reply *r, pr_mono
 {
     struct dest_pushback *p = &job->dest->pushback;
     struct dlv_conn_use *use = &job->conn->use;
-    /* Mail that was on its way at the refusal says nothing about its end. */
-    bool ends_throttling = p->throttled > 0 && use->began.ms > p->throttled_at.ms;
     if (r->sign == DLV_SIGN_DELIVERED) /* a rejection comes sooner */
         note_time(job->dest, since_ms(now, use->began), now);
     p->news.refused += job->refusals.unexplained;
-    p->wordless.suspicion -= PR_MIN(p->wordless.suspicion, p->is_quick ? (uint32_t)QUICK_SUCCESS_WEIGHT : 1U);
-    if (job->refusals.on_trial)
-        p->wordless.about_rate = p->wordless.on_trial;
     use->carried++;
     p->longest = PR_MAX(p->longest, use->carried + use->deferred);
     p->clean++;
     p->hoped = false;
     p->shut_out = 0;
     p->worked_at = now;
-    for (size_t i = 0; i < DLV_KINDS; i++) {
-        ends_throttling = ends_throttling && dlv_extent_covers(&p->kinds[i], r->kinds[i]);
-        dlv_extent_passed(&p->kinds[i], r->kinds[i]);
-    }
-    if (ends_throttling) {
-        p->news.throttled += p->throttled;
-        p->throttled = 0;
-    }
+    p->deferring = false;
+    p->retry_passed = r->retried;
+    p->news.exempt +=
+        dlv_extent_passed(&p->extent, &r->traits, since_ms(now, job->received), job->dest->rate.count != 0, now);
 }
 
-static bool concerns_all(struct dest_pushback *p, const struct dlv_reply *r, pr_mono now)
-{
-    bool all = true;
-    for (size_t i = 0; i < DLV_KINDS; i++)
-        all = dlv_extent_refused(&p->kinds[i], r->kinds[i], now) && all;
-    return all;
-}
-
-static bool note_rate(struct dlv_job *job, const struct dlv_reply *r, pr_mono now)
+/* True: the message was only too early, and takes a later turn. */
+static bool note_deferral(struct dlv_job *job, const struct dlv_reply *r, pr_mono now)
 {
     struct dest_pushback *p = &job->dest->pushback;
-    if (p->worked_at.ms == 0 || !concerns_all(p, r, now))
-        return false;
-    p->paused_until = pr_mono_add(now, (uint64_t)PAUSE_FIRST_MS << PR_MIN(p->throttled, (uint32_t)PAUSE_DOUBLINGS));
-    if (p->throttled++ == 0)
-        p->throttled_at = now;
+    bool volume = r->cause == REFUSAL_VOLUME, repeated = job->refusals.counted, in_a_row = p->deferring;
+    const struct mail_pushback one = {
+        .throttled = volume, .deferred = !volume, .message_ms = since_ms(now, job->received)};
+    /* Busy mailboxes defer retries while new mail passes, and greylisting does the opposite. */
+    bool comparable = r->retried == p->retry_passed || (volume && (r->before_rcpt || !r->retried));
+    if (repeated || r->cause == REFUSAL_MESSAGE || !comparable ||
+        !dlv_extent_deferred(&p->extent, &r->traits, &one, now))
+        return repeated && job->urgent && job->dest->rate.count != 0;
+    job->refusals.counted = p->deferring = true;
+    p->news.throttled += one.throttled;
+    p->news.deferred += one.deferred;
     dlv_dest_error(job->dest, r->text);
-    return has_worked(p, now);
+    if (in_a_row && volume) /* until the gate has answered */
+        p->paused_until = pr_mono_add(now, GATE_FEEDBACK_MS);
+    return (volume || job->urgent) && p->worked_at.ms != 0 && (job->dest->rate.count != 0 || (in_a_row && volume));
 }
 
-static uint64_t head_of(const struct dlv_reply *r) { return pr_hash(pr_slice_head(r->text, REPLY_HEAD), 0) | 1; }
-
-/* Working connections defer much mail and do not say why. Unlike greylisting, a rate lets the same message pass after a
- * pause. */
-static bool begins_trial(struct dlv_job *job, const struct dlv_reply *r, pr_mono now)
+uint64_t dlv_lane_wait_ms(struct dlv_job *job, const struct dlv_traits *m, pr_mono now, enum dlv_trait *ret_trait)
 {
-    struct dest_pushback *p = &job->dest->pushback;
-    p->wordless.suspicion = PR_MIN(p->wordless.suspicion + DEFERRAL_WEIGHT, (uint32_t)SUSPICION_MAX);
-    if (p->wordless.suspicion < SUSPICION_MAX || now.ms < p->wordless.next_trial.ms || !has_worked(p, now) ||
-        !concerns_all(p, r, now))
-        return false;
-    p->wordless.on_trial = head_of(r);
-    p->wordless.next_trial = pr_mono_add(now, (uint64_t)TRIAL_AGAIN_MS << p->wordless.trials);
-    p->wordless.trials += p->wordless.trials < TRIAL_DOUBLINGS;
-    p->paused_until = pr_mono_add(now, TRIAL_PAUSE_MS);
-    job->refusals.on_trial = true;
-    return true;
+    return job->urgent ? 0 : dlv_extent_wait_ms(&job->dest->pushback.extent, m, now, ret_trait);
+}
+
+bool dlv_dest_is_stalled(const struct dlv_dest *d, pr_mono now)
+{
+    return d->pushback.worked_at.ms == 0 || pr_mono_since(now, d->pushback.worked_at) / 2 > THROTTLE_PAUSE_MAX_MS;
 }
 
 enum surplus { SURPLUS_NO, SURPLUS_PERHAPS, SURPLUS_YES };
 
-/* Only other lanes have working connections, so no message can pass here to explain a refusal. A second one must do. */
-static bool is_shut_out(struct dlv_job *job, const struct dlv_reply *r, pr_mono now)
-{
-    struct dest_pushback *p = &job->dest->pushback;
-    return p->shut_out++ > 0 && (p->worked_at.ms == 0 || concerns_all(p, r, now));
-}
-
 static enum surplus surplus_of(struct dlv_job *job, const struct dlv_reply *r, pr_mono now)
 {
-    const struct dest_pushback *p = &job->dest->pushback;
+    struct dest_pushback *p = &job->dest->pushback;
     const struct dlv_conn_use *use = &job->conn->use;
-    if (r->sign == DLV_SIGN_CONNECTIONS && use->carried > 0 && !concerns_all(&job->dest->pushback, r, now))
+    bool usual = dlv_extent_is_usual(&p->extent, &r->traits);
+    if (r->cause == REFUSAL_VOLUME || (use->carried > 0 && !usual))
         return SURPLUS_NO;
-    if (r->sign == DLV_SIGN_CONNECTIONS)
+    if (r->cause == REFUSAL_CONNECTIONS)
         return p->others_work || company_of(job->conn).ready ? SURPLUS_YES : SURPLUS_NO;
     bool odd =
         r->sign == DLV_SIGN_CLOSED || p->clean >= CLEAN_RUN || (use->deferred > 0 && (p->clean > 0 || p->others_work));
@@ -249,7 +216,8 @@ static enum surplus surplus_of(struct dlv_job *job, const struct dlv_reply *r, p
         return SURPLUS_NO;
     bool works_here = company_of(job->conn).working;
     unsigned tries = job->sessions + job->spared;
-    if (!works_here && p->others_work && tries <= 2 && is_shut_out(job, r, now))
+    /* If only other lanes work, no message can pass here to explain a refusal. A second one must do. */
+    if (!works_here && p->others_work && tries <= 2 && p->shut_out++ > 0 && usual)
         return SURPLUS_YES;
     bool works = works_here || p->others_work || (p->accepted > 1 && has_worked(p, now));
     return tries == 1 && works ? SURPLUS_PERHAPS : SURPLUS_NO;
@@ -261,8 +229,6 @@ static bool note_refusal(struct dlv_job *job, const struct dlv_reply *r, pr_mono
     struct dlv_conn_use *use = &job->conn->use;
     if (use->refused)
         return true; /* it was behind the refused one */
-    if (r->sign == DLV_SIGN_RATE || head_of(r) == p->wordless.about_rate)
-        return note_rate(job, r, now);
     enum surplus surplus = surplus_of(job, r, now);
     if (surplus != SURPLUS_NO) {
         lose(job->conn);
@@ -279,7 +245,7 @@ static bool note_refusal(struct dlv_job *job, const struct dlv_reply *r, pr_mono
         p->clean = 0;
     }
     use->deferred++;
-    return r->sign != DLV_SIGN_CONNECTIONS && !cut && use->carried > 0 && begins_trial(job, r, now);
+    return !cut && note_deferral(job, r, now);
 }
 
 bool dlv_lane_replied(struct dlv_lane *l, struct dlv_job *job, const struct dlv_reply *r, pr_mono now)
@@ -296,12 +262,17 @@ bool dlv_lane_replied(struct dlv_lane *l, struct dlv_job *job, const struct dlv_
 
 /* --- the gate, and time --- */
 
-bool dlv_pushback_is_urgent(const struct dest_pushback *p) { return p->news.refused + p->news.throttled > 0; }
+bool dlv_pushback_is_urgent(const struct dest_pushback *p)
+{
+    return p->news.refused + p->news.throttled + p->news.deferred > 0;
+}
 
 void dlv_pushback_arrived(struct dest_pushback *p)
 {
     p->news.refused -= p->told.refused;
     p->news.throttled -= p->told.throttled;
+    p->news.deferred -= p->told.deferred;
+    p->news.exempt -= p->told.exempt;
     p->news.cuts -= p->told.cuts;
     p->news.timed -= p->told.timed;
     p->news.delays -= p->told.delays;

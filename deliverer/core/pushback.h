@@ -2,14 +2,16 @@
  *
  * A connection that is refused while others work costs no message an attempt. Within a transaction the mail may be the
  * cause instead, and one bad domain must not slow the others. So unless its words are clear, such a refusal is reported
- * only when the same message has passed over another connection; one that is about the rate, when similar mail has
- * passed after it.
+ * only when the same message has passed over another connection. Other deferrals count towards a rate (extent.h).
  *
  * Part of the lane (lane.h), and pure like it. */
 #ifndef PR_DELIVERER_CORE_PUSHBACK_H
 #define PR_DELIVERER_CORE_PUSHBACK_H
 
+#include "deliverer/core/extent.h"
 #include "deliverer/core/lane.h"
+
+enum { DLV_SPARED_MAX = 4 }; /* sessions of a job that do not count */
 
 /* From now on the usual time-outs apply. An early one during the TLS handshake would lead to cleartext. */
 static inline void dlv_lane_heard(struct dlv_conn *conn) { conn->use.heard = true; }
@@ -18,19 +20,23 @@ bool dlv_lane_refused(struct dlv_lane *l, struct dlv_conn *conn, struct pr_slice
 
 enum dlv_sign {
     DLV_SIGN_DELIVERED,
-    DLV_SIGN_REJECTED,    /* permanently */
-    DLV_SIGN_DEFERRED,    /* and the connection stays */
-    DLV_SIGN_CLOSED,      /* by the host, with 421 or without a word */
-    DLV_SIGN_CONNECTIONS, /* the reply says that there are too many */
-    DLV_SIGN_RATE,        /* the reply says that mail comes too fast */
+    DLV_SIGN_REJECTED, /* permanently */
+    DLV_SIGN_DEFERRED, /* and the connection stays */
+    DLV_SIGN_CLOSED,   /* by the host, with 421 or without a word */
 };
-enum { DLV_KINDS = 2 };
 struct dlv_reply {
     enum dlv_sign sign;
+    enum refusal_cause cause;
     struct pr_slice text;
-    uint32_t kinds[DLV_KINDS]; /* hashes of the recipient's domain and of the sender */
+    struct dlv_traits traits;
+    bool retried;     /* the message has been deferred in an earlier attempt */
+    bool before_rcpt; /* so the recipient is not the cause */
 };
 /* A transaction of the job has ended. True: the job should go over another connection, which is no attempt. */
 bool dlv_lane_replied(struct dlv_lane *l, struct dlv_job *job, const struct dlv_reply *r, pr_mono now);
+/* As dlv_extent_wait_ms, for a job that has just arrived. */
+uint64_t dlv_lane_wait_ms(struct dlv_job *job, const struct dlv_traits *m, pr_mono now, enum dlv_trait *ret_trait);
+/* The host has taken no mail for longer than a limit by the minute would explain. */
+bool dlv_dest_is_stalled(const struct dlv_dest *d, pr_mono now);
 
 #endif

@@ -2,7 +2,6 @@
 #ifndef PR_DELIVERER_CORE_PUSHBACK_INTERNAL_H
 #define PR_DELIVERER_CORE_PUSHBACK_INTERNAL_H
 
-#include "deliverer/core/extent.h"
 #include "deliverer/core/pushback.h"
 
 struct dest_pushback {
@@ -13,19 +12,15 @@ struct dest_pushback {
     uint32_t setup_ms, message_ms;    /* the usual times */
     uint32_t longest;                 /* most messages over one connection */
     uint32_t clean;                   /* messages in a row that working connections have not deferred */
-    uint32_t throttled;               /* refusals because of the rate, since such mail has passed */
     uint32_t shut_out;                /* unexplained refusals since the last success, while only other lanes worked */
     bool others_work;                 /* in other lanes, as the gate says */
     bool is_quick;                    /* if it is slow now, that is probably our own load */
     bool hoped;                       /* a refusal was excused by a connection that was not ready yet */
-    struct dlv_extent kinds[DLV_KINDS];
-    struct {
-        uint32_t suspicion, trials;
-        uint64_t on_trial, about_rate; /* hashes of replies */
-        pr_mono next_trial;
-    } wordless;
+    bool deferring;                   /* the last result was a deferral that counts for the source */
+    bool retry_passed;                /* the last message that passed had been deferred before */
+    struct dlv_extent extent;
     uint64_t refused_way;
-    pr_mono rests_until, paused_until, throttled_at, worked_at;
+    pr_mono rests_until, paused_until, worked_at;
 };
 
 void dlv_pushback_opened(struct dlv_conn *conn);

@@ -182,6 +182,8 @@ queue:
   # Pauses between the attempts for a message; the last one repeats. Each is lengthened at random by up to retry_jitter.
   retry: [5m, 10m, 20m, 40m, 1h, 1h, 2h, 4h]
   # retry_jitter: 25%
+  # An extra, early retry for transactional mail; 0: none.
+  # retry_transactional: 1m
   # When a deliverer stops responding, its messages are given to another one after this time.
   # hold_time: 15m
   # Free space on the volume of data_dir. Below low, new mail is refused (452); below floor, the scheduler stops.

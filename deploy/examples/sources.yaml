@@ -88,6 +88,7 @@ replies:
     match: 'closed until \d+:00'
     about: site # or source, sender, message, recipient
     then: wait # or retry, bounce
+    adaptive: false # true for a reply about volume: the rate is then learned
     threshold: 1 # refused messages before the back-off begins
     for: 1h
     sample: "550 5.3.2 Mail is closed until 06:00"

@@ -61,6 +61,7 @@ limits:
   - {destination: "*", connections: auto, connections_per_tenant: 5, rate_per_tenant: 60/min}
   - destination: bigmail.example
     connection_rate: 30/min
+    learning: true # false: only these limits apply
     retry: [15m, 30m, 1h]
     lifetime: 12h
     timeouts: {connect: 10s, greeting: 1m, command: 1m, data: 1m, block: 1m, dot: 10m, idle: 30s, quit: 5s}

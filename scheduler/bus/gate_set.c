@@ -101,6 +101,7 @@ static void on_limit(void *data, struct pr_slice destination, struct pr_slice po
         .rate_count = l.rate.count,
         .all_rate_count = l.rate.count,
         .rate_per_ms = l.rate.per_ms,
+        .fixed = !l.learning,
         .provider = pr_slice_str(provider == NULL ? NULL : provider->name),
     };
     if (l.connection_rate.count != 0)
@@ -177,6 +178,14 @@ static void on_moved(void *data, struct pr_slice destination, struct pr_slice po
     }
 }
 
+static void on_changed(void *data, struct pr_slice destination, struct pr_slice pool, enum gate_lesson what,
+                       uint32_t from, uint32_t to, const char *reason)
+{
+    const struct gate_server *g = data;
+    pr_info(g->set->log, "learned_limit", PR_SL("dest", destination), PR_SL("pool", pool),
+            PR_S("limit", sched_lesson_names[what]), PR_U("from", from), PR_U("to", to), PR_S("reason", reason));
+}
+
 static bool on_record(void *data, const struct gate_record *items, size_t n, bool covered)
 {
     const struct gate_server *g = data;
@@ -207,7 +216,8 @@ static void on_learned(void *data, struct learned_rows *rows)
 static struct gate_server *server_new(const struct gate_set *s, const struct bus_post *lead, struct pr_now now)
 {
     static const struct gate_actions actions = {
-        .limit = on_limit, .grant = on_grant, .moved = on_moved, .silence = on_silence, .record = on_record, .learned = on_learned};
+        .limit = on_limit, .grant = on_grant, .moved = on_moved, .silence = on_silence, .record = on_record,
+        .learned = on_learned, .changed = on_changed};
     struct gate_server *g = pr_new(struct gate_server);
     g->set = s;
     g->shard = lead->shard;
@@ -291,8 +301,9 @@ static void count_path(void *data, const struct gate_path_info *p)
     enum sm_limit limit = limit_of(p);
     if (limit != SM_LIMIT_NR)
         c->throttled[limit][pr_provider_label(s->config, s->metrics, p->destination)]++;
-    if (p->learned.connections > 0)
-        c->learned[pr_provider_label(s->config, s->metrics, p->destination)] += p->learned.connections;
+    if (p->learned[GATE_LESSON_CONNECTIONS].level > 0)
+        c->learned[pr_provider_label(s->config, s->metrics, p->destination)] +=
+            p->learned[GATE_LESSON_CONNECTIONS].level;
 }
 
 /* A domain whose own limits end returns to its site. Without slots, lanes give back its jobs, and do not send them beside the site's. */

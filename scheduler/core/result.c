@@ -11,7 +11,11 @@ uint64_t sched_retry_delay(const struct sched *s, const struct flow *f, uint64_t
     const uint64_t *own = NULL;
     size_t n_own = f == NULL || f->queue == NULL || s->act->retry == NULL ? 0 : s->act->retry(s->data, f->queue->dest->ref.destination, &own);
     size_t step = attempts_made == 0 ? 0 : attempts_made - 1;
-    uint64_t base = n_own > 0 ? own[PR_MIN(step, n_own - 1)] : s->cfg.retry_ms[PR_MIN(step, s->cfg.n_retry - 1)];
+    uint64_t early = f != NULL && f->class_ == MAIL_CLASS_TRANSACTIONAL ? s->cfg.retry_transactional_ms : 0;
+    size_t extra = early != 0 && early < s->cfg.retry_ms[0];
+    uint64_t base = n_own > 0      ? own[PR_MIN(step, n_own - 1)]
+                    : step < extra ? early
+                                   : s->cfg.retry_ms[PR_MIN(step - extra, s->cfg.n_retry - 1)];
     uint64_t span = base * s->cfg.retry_jitter_percent / 100;
     uint64_t luck = pr_hash_u64(pr_hash_u64(msg_id) ^ ((uint64_t)group << 32 | attempts_made));
     return base + luck % (span + 1);

@@ -27,6 +27,7 @@ enum { SCHED_RETRY_MAX = 64, SCHED_SCAN_MAX = 512, SCHED_BACKLOG_MAX = 65535, SC
 struct sched_config {
     uint64_t retry_ms[SCHED_RETRY_MAX]; /* delay after the 1st, 2nd ... attempt; the last one repeats */
     size_t n_retry;
+    uint64_t retry_transactional_ms; /* a step before those; 0: none */
     unsigned retry_jitter_percent;
     uint64_t hold_time_ms;    /* how long leases of a silent lane are held */
     uint64_t flush_time_ms;   /* a flush pass that takes longer is dropped */

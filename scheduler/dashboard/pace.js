@@ -37,7 +37,7 @@ function sourceRow(s) {
       { class: 'full' },
       h('b', {}, s.source || '(default)'),
       `: ${learned || 'no limit found'}`,
-      learned && s.evidence && h('p', { class: 'why' }, `${ago(s.evidence.at_ms)}: ${s.evidence.text}`),
+      Object.values(s.evidence_by_limit ?? {}).map(e => h('p', { class: 'why' }, `${ago(e.at_ms)}: ${e.text}`)),
     ),
     h('td', { class: 'n short', 'data-head': 'Connections' }, `${s.connections} of ${s.window}`),
     h('td', { class: 'n short', 'data-head': 'Messages/h' }, number(s.per_hour)),

@@ -7,66 +7,74 @@
 #define PR_SCHEDULER_GATE_CONTROL_H
 
 #include "common/base/clock.h"
-#include "common/mail/smtp/pushback.h"
+#include "common/mail/smtp/throttle.h"
 
 struct control_report {
     uint32_t ok;
     struct mail_pushback pushback;
     /* Connections, of all lanes: */
     uint32_t ceiling, lent, accepted;
-    bool hungry;       /* mail waits that the window has no room for */
+    bool has_backlog;  /* mail waits that the window has no room for */
+    bool worked;       /* the host has taken mail */
+    bool careful;      /* after a back-off: one connection more for a message over each */
     bool others_probe; /* another source tries whether a confirmed limit still holds */
 };
 
 /* A number that the receiver would not let us pass, and when to try that again. */
 struct control_mark {
-    uint32_t level; /* 0: none */
-    uint16_t owed;  /* messages to deliver first */
-    uint8_t tries;  /* that have failed */
+    uint32_t level;    /* 0: none */
+    uint32_t tries;    /* that have failed */
+    uint64_t known_ms; /* from the first of them to the last */
     pr_mono at, until;
 };
-enum {
-    CONTROL_CONFIRMED = 2,        /* after so many tries the next one makes probes rare */
-    CONTROL_MS_PER_OWED = 7200,   /* time pays too, so that a small sender also probes */
-    CONTROL_COSTLY_PROBE = 30000, /* messages owed for a probe that costs many refusals */
-};
+/* A limit that has held for so long is no accident, and a receiver's reaction to a probe has shown by then. */
+enum { CONTROL_CONFIRMED_MS = 240 * 1000 };
+/* The next try is as far away as the first one. */
+void sched_mark_failed(struct control_mark *m, uint64_t least_ms, pr_mono now);
 
 /* ---- connections (control_window.c) ---- */
 
-enum delay_stage { DELAY_WATCHING, DELAY_BACK, DELAY_BELOW, DELAY_LOWEST };
+enum window_state {
+    WINDOW_RAISED,
+    WINDOW_HOLDING, /* at what the host has allowed */
+    WINDOW_TESTING, /* control_delay.c tries fewer connections */
+    WINDOW_STATE_NR
+};
 
 struct control_window {
+    enum window_state state;
     uint32_t size;
+    const char *reason; /* of the last change */
     uint32_t proven;    /* so many have worked together for a round */
     uint32_t candidate; /* is proven at the end of this round */
     uint32_t turned_at; /* where a refusal last ended the way back from a loss */
     uint32_t round_ok;
     uint32_t ok;   /* since `changed` */
-    bool raised;   /* since the last refusal */
-    bool worked;   /* ever */
-    bool careful;  /* it grows by one, after a message for each connection */
     bool by_delay; /* more connections have made the replies slower */
     bool punished; /* it has not recovered from a loss that followed a probe */
     bool punished_before;
-    bool fell;                  /* far, since `turned_at` */
-    enum delay_stage trial : 8; /* control_delay.c has chosen the size; a refusal ends that */
+    bool dropped_sharply; /* since `turned_at` */
     pr_mono changed, round_since;
     struct control_mark limit;
     struct control_mark dip; /* below what was proven; it becomes the limit if it lasts */
 };
 void sched_window_init(struct control_window *w, uint32_t size, pr_mono now);
+/* The only writer of `state` and `size`. */
+void sched_window_move(struct control_window *w, enum window_state to, uint32_t size, const char *reason, pr_mono now);
 /* The receiver takes no more than `level` connections now. */
 void sched_window_refused(struct control_window *w, uint32_t level, pr_mono now);
 /* For a report without refusals. may_rise: nothing else speaks against more connections. */
 void sched_window_step(struct control_window *w, const struct control_report *r, bool may_rise, pr_mono now);
 /* The receiver takes nothing. The window starts again with one connection. */
-void sched_window_away(struct control_window *w, pr_mono now);
-
-void sched_mark_failed(struct control_mark *m, uint64_t least_ms, pr_mono now);
-void sched_mark_pay(struct control_mark *m, uint32_t ok);
-bool sched_mark_due(const struct control_mark *m, pr_mono now);
+void sched_window_away(struct control_window *w, bool worked, pr_mono now);
+static inline const struct control_mark *sched_window_mark(const struct control_window *w)
+{
+    return w->dip.level != 0 ? &w->dip : &w->limit;
+}
 
 /* ---- replies that get slower (control_delay.c) ---- */
+
+enum delay_stage { DELAY_BACK, DELAY_BELOW, DELAY_LOWEST };
 
 /* Times are pr_mail_delay. */
 struct control_delay {
@@ -82,6 +90,7 @@ struct control_delay {
         int32_t excess;
     } sample;
     struct delay_search {
+        enum delay_stage stage;
         uint32_t from; /* the window */
         uint32_t skip; /* messages that began under another one */
         int32_t slow_mean;
@@ -92,39 +101,26 @@ void sched_delay_recall(struct control_delay *d, uint64_t usual);
 /* False: the window must not rise now. */
 bool sched_delay_step(struct control_delay *d, struct control_window *w, const struct control_report *r, pr_mono now);
 
-/* ---- messages in an hour (control_rate.c) ---- */
-
-struct control_rate {
-    uint32_t per_hour; /* 0: unlimited */
-    uint32_t settled;  /* before the last rises */
-    uint32_t ok;       /* since `since` */
-    uint32_t span_ms;  /* how long the receiver takes to object to a rate */
-    uint8_t rises;     /* in a row */
-    uint8_t futile;    /* reductions in a row that have not ended the refusals */
-    bool measuring;    /* `since` was a refusal, and mail has waited ever since */
-    pr_mono since;
-    struct control_mark limit;
-};
-void sched_rate_step(struct control_rate *c, const struct control_report *r, pr_mono now);
-
 /* ---- all of them (control.c) ---- */
 
-enum { CONTROL_CUTS_ALIKE = 3 }; /* connections that ended after the same number of messages prove a limit */
+enum {
+    CONTROL_WITNESSES = 3,                 /* connections that end alike, or sources that are refused, prove a limit */
+    CONTROL_CUT_KEPT_MS = 6 * 3600 * 1000, /* nothing shows that a host would now take more over a connection */
+};
 
 struct control {
     struct control_window window;
     struct control_delay delay;
-    struct control_rate rate;
+    struct mail_throttle rate;
     struct control_mark cut; /* messages over one connection */
 };
 void sched_control_step(struct control *c, const struct control_report *r, pr_mono now);
 /* The limits may have changed. */
 void sched_control_doubt(struct control *c);
 
-/* What has been learned; 0: no such limit was met. */
-struct control_limits {
-    uint32_t connections, per_connection, per_hour;
-};
-struct control_limits sched_control_limits(const struct control *c);
+static inline uint32_t sched_control_per_connection(const struct control *c)
+{
+    return c->cut.tries == CONTROL_WITNESSES ? c->cut.level : 0;
+}
 
 #endif

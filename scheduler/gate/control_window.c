@@ -1,71 +1,67 @@
 /* The number of connections. It rises when the host has accepted all that it allows, and each refusal takes one away.
  *
- * A refusal above what was proven marks the limit, which is probed rarely. A refusal below that marks a dip, which may
- * be an accident, an outage or a punishment. It is probed in proportion to its age, and leaves the limit as it is. */
+ * A refusal above what was proven marks the limit. A refusal below that marks a dip, which may
+ * be an accident, an outage or a punishment. It leaves the limit as it is. Both are probed less often as they age. */
 #include "common/base/alloc.h"
+#include "common/base/assert.h"
+#include "common/base/sm.h"
 #include "scheduler/gate/control.h"
 
 enum {
-    SECOND_MS = 1000,
-    HOUR_MS = 3600 * SECOND_MS,
-    ROUND_MS = 3 * SECOND_MS,
-    PROBE_MS = 8 * SECOND_MS, /* a lane needs some time to notice a refusal by silence */
-    HUNG_MS = SECOND_MS,      /* mail does not wait longer behind transactions that do not end */
-    FIRST_MESSAGE_MS = 2500,
-    MESSAGES_PER_PROBE = 1500,
-    LONG_KNOWN = 10, /* tries */
-    MESSAGES_PER_CONNECTION = 100,
-    STRAYS_MAX = 2, /* refusals in a row that may be accidents */
-    DIP_FIRST_MS = 2 * SECOND_MS,
-    DIP_LASTS_MS = 10 * 60 * SECOND_MS,
-    DIP_UNTRIED_MS = 60 * SECOND_MS,
-    AFTER_PROBE_MS = 60 * SECOND_MS,
-    PUNISHED_FROM_MS = 10 * SECOND_MS,
-    PUNISHED_TIMES = 50, /* so punishments take a fiftieth of the time */
-    PUNISHED_MAX_MS = 24 * HOUR_MS,
-    PUNISHED_AGAIN_MS = 7 * 24 * HOUR_MS,
+    ROUND_MS = 3000,
+    PROBE_MS = 8000, /* a lane needs some time to notice a refusal by silence */
+    HUNG_MS = 1000,  /* mail does not wait longer behind transactions that do not end */
+    AFTER_PROBE_MS = 60 * 1000,
+    HOLD_MAX_MS = 30 * 60 * 1000,
+    PUNISHED_TIMES = 500, /* so punishments take that share of the time */
+    PUNISHED_AGAIN_MS = 7 * 24 * 3600 * 1000,
     STEP_SHARE = 8, /* before the first refusal a large window grows by this share */
-    WARY_STEP_SHARE = 32,
 };
 
-/* The first refusal may be an accident. */
-static const uint32_t holds_ms[CONTROL_CONFIRMED + 1] = {4 * SECOND_MS, 40 * SECOND_MS, 300 * SECOND_MS};
+#define TO(s) PR_SM_TO(WINDOW_##s)
+static const struct pr_sm_state states[WINDOW_STATE_NR] = {
+    [WINDOW_RAISED] = {"raised", TO(RAISED) | TO(HOLDING) | TO(TESTING), PR_SM_INITIAL},
+    [WINDOW_HOLDING] = {"holding", TO(RAISED) | TO(HOLDING) | TO(TESTING), PR_SM_INITIAL},
+    [WINDOW_TESTING] = {"testing", TO(HOLDING) | TO(TESTING), PR_SM_INITIAL},
+};
 
 void sched_mark_failed(struct control_mark *m, uint64_t least_ms, pr_mono now)
 {
-    size_t last = PR_ARRAY_LEN(holds_ms) - 1;
-    m->until = pr_mono_add(now, PR_MAX((uint64_t)holds_ms[PR_MIN((size_t)m->tries, last)], least_ms));
-    m->owed = m->tries >= LONG_KNOWN ? 2 * MESSAGES_PER_PROBE : m->tries >= last ? MESSAGES_PER_PROBE : 0;
+    m->known_ms += m->at.ms == 0 ? 0 : pr_mono_since(now, m->at);
+    m->until =
+        pr_mono_add(now, PR_MIN(PR_MAX(PR_MAX(m->known_ms, (uint64_t)ROUND_MS), least_ms), (uint64_t)HOLD_MAX_MS));
     m->at = now;
-    if (m->tries < UINT8_MAX)
-        m->tries++;
+    m->tries++;
 }
 
-void sched_mark_pay(struct control_mark *m, uint32_t ok) { m->owed = ok < m->owed ? (uint16_t)(m->owed - ok) : 0; }
-
-bool sched_mark_due(const struct control_mark *m, pr_mono now)
+void sched_window_move(struct control_window *w, enum window_state to, uint32_t size, const char *reason, pr_mono now)
 {
-    return now.ms >= m->until.ms + (uint64_t)m->owed * CONTROL_MS_PER_OWED;
-}
-
-static void resize(struct control_window *w, uint32_t size, pr_mono now)
-{
-    w->raised = size > w->size;
-    w->candidate = PR_MIN(w->candidate, size);
+    struct pr_sm sm;
+    pr_assert(size >= 1);
+    pr_sm_init(&sm, states, WINDOW_STATE_NR, w->state, 0);
+    pr_sm_move(&sm, to, reason);
+    w->state = to;
     w->size = size;
+    w->reason = reason;
+    w->candidate = PR_MIN(w->candidate, size);
     w->ok = 0;
-    w->trial = DELAY_WATCHING;
     w->changed = now;
 }
 
 void sched_window_init(struct control_window *w, uint32_t size, pr_mono now)
 {
-    *w = (struct control_window){.size = size, .raised = true, .changed = now, .round_since = now};
+    *w = (struct control_window){.round_since = now};
+    sched_window_move(w, WINDOW_RAISED, size, "nothing is known", now);
+}
+
+static bool has_just_risen(const struct control_window *w, pr_mono now)
+{
+    return w->state == WINDOW_RAISED && pr_mono_since(now, w->changed) < AFTER_PROBE_MS;
 }
 
 static void meet_limit(struct control_window *w, uint32_t level, pr_mono now)
 {
-    if (w->raised || w->limit.level == 0)
+    if (w->state == WINDOW_RAISED || w->limit.level == 0)
         sched_mark_failed(&w->limit, 0, now);
     w->limit.level = level;
     w->by_delay = false;
@@ -74,29 +70,22 @@ static void meet_limit(struct control_window *w, uint32_t level, pr_mono now)
 static void note_loss(struct control_window *w, pr_mono now)
 {
     /* A block of new connections shows only when the open ones have ended. */
-    uint64_t within_ms = w->ok / w->size <= MESSAGES_PER_CONNECTION ? 4 * AFTER_PROBE_MS : AFTER_PROBE_MS;
-    w->punished = w->punished || (w->limit.level != 0 && pr_mono_since(now, w->limit.at) < within_ms);
-    w->fell = true;
+    w->punished = w->punished || (w->limit.level != 0 && pr_mono_since(now, w->limit.at) < CONTROL_CONFIRMED_MS);
+    w->dropped_sharply = true;
 }
 
 static void meet_dip(struct control_window *w, uint32_t level, pr_mono now)
 {
     struct control_mark *dip = &w->dip;
-    bool deep = level <= w->proven / 2 || level + STRAYS_MAX < w->proven;
-    if (dip->tries > STRAYS_MAX || (level < dip->level && deep))
+    bool deep = level <= w->proven / 2 || level + CONTROL_WITNESSES <= w->proven;
+    if (dip->tries >= CONTROL_WITNESSES || (level < dip->level && deep))
         note_loss(w, now);
-    if (dip->level == 0)
-        *dip = (struct control_mark){.at = now};
-    uint64_t age_ms = pr_mono_since(now, dip->at);
-    if (dip->level == 0 || w->raised) {
-        dip->tries++;
-        dip->until = pr_mono_add(now, PR_MAX(w->punished ? age_ms / 2 : 2 * age_ms, (uint64_t)DIP_FIRST_MS));
-    }
+    if (dip->level == 0 || w->state == WINDOW_RAISED)
+        sched_mark_failed(dip, 0, now);
     dip->level = level;
-    if (age_ms < (w->punished ? HOUR_MS : DIP_LASTS_MS))
+    if (dip->known_ms < (w->punished ? HOLD_MAX_MS : 2 * CONTROL_CONFIRMED_MS))
         return;
     w->limit = *dip;
-    sched_mark_failed(&w->limit, 0, now);
     w->proven = level;
     w->punished = w->by_delay = false;
     *dip = (struct control_mark){0};
@@ -106,12 +95,11 @@ static void meet_dip(struct control_window *w, uint32_t level, pr_mono now)
  * and goes also refuses the second connection, so that says little. */
 static bool turns_again(struct control_window *w, uint32_t level, pr_mono now)
 {
-    if (!w->raised || level <= w->dip.level || pr_mono_since(now, w->changed) >= AFTER_PROBE_MS ||
-        (level == 1 && w->proven > 3))
+    if (!has_just_risen(w, now) || level <= w->dip.level || (level == 1 && w->proven > 3))
         return false;
-    bool again = w->fell && level == w->turned_at;
+    bool again = w->dropped_sharply && level == w->turned_at;
     w->turned_at = level;
-    w->fell = false;
+    w->dropped_sharply = false;
     return again;
 }
 
@@ -126,16 +114,16 @@ void sched_window_refused(struct control_window *w, uint32_t level, pr_mono now)
         meet_limit(w, PR_MAX(level, w->proven), now);
     if (level < w->proven)
         meet_dip(w, level, now);
-    resize(w, level, now);
+    sched_window_move(w, WINDOW_HOLDING, level, "a connection was refused", now);
 }
 
-void sched_window_away(struct control_window *w, pr_mono now)
+void sched_window_away(struct control_window *w, bool worked, pr_mono now)
 {
-    if (w->worked && w->raised && w->size > PR_MAX(w->proven, 2U) && pr_mono_since(now, w->changed) < AFTER_PROBE_MS)
+    if (worked && has_just_risen(w, now) && w->size > PR_MAX(w->proven, 2U))
         meet_limit(w, w->size - 1, now);
     note_loss(w, now);
     w->dip = (struct control_mark){0};
-    resize(w, 1, now);
+    sched_window_move(w, WINDOW_HOLDING, 1, "the host takes no mail", now);
 }
 
 static void end_round(struct control_window *w, uint32_t accepted, pr_mono now)
@@ -164,48 +152,44 @@ static void recover(struct control_window *w, pr_mono now)
     if (!w->punished || w->dip.level != 0 || w->size < w->limit.level)
         return;
     w->punished = false;
-    if (lost_ms < PUNISHED_FROM_MS || w->limit.tries < 2)
+    if (lost_ms < PROBE_MS || w->limit.tries < 2)
         return;
-    w->limit.owed = CONTROL_COSTLY_PROBE;
-    uint64_t ms = w->punished_before ? PUNISHED_AGAIN_MS : PR_MIN(lost_ms * PUNISHED_TIMES, (uint64_t)PUNISHED_MAX_MS);
-    w->limit.until.ms = PR_MAX(w->limit.until.ms, now.ms + ms);
+    lost_ms = PR_MIN(lost_ms, (uint64_t)CONTROL_CONFIRMED_MS);
+    w->limit.until = pr_mono_add(now, w->punished_before ? PUNISHED_AGAIN_MS : lost_ms * PUNISHED_TIMES);
     w->punished_before = true;
 }
 
 /* A probe is one connection more, until that is proven. */
 static uint32_t allowed_by(const struct control_mark *m, uint32_t size, pr_mono now)
 {
-    return m->level == 0 ? UINT32_MAX : m->level + (size == m->level && sched_mark_due(m, now));
+    return m->level == 0 ? UINT32_MAX : m->level + (size == m->level && now.ms >= m->until.ms);
 }
 
-static bool has_earned_more(const struct control_window *w, pr_mono now)
+static bool has_earned_more(const struct control_window *w, const struct control_report *r, pr_mono now)
 {
-    if (w->careful)
+    if (r->careful)
         return w->ok >= w->size;
     return w->ok > w->size / 2 || pr_mono_since(now, w->changed) >= HUNG_MS ||
-           (!w->worked && pr_mono_since(now, w->round_since) >= FIRST_MESSAGE_MS);
+           (!r->worked && pr_mono_since(now, w->round_since) >= ROUND_MS);
 }
 
 void sched_window_step(struct control_window *w, const struct control_report *r, bool may_rise, pr_mono now)
 {
     w->ok += r->ok;
     w->round_ok += r->ok;
-    w->worked = w->worked || r->ok > 0;
-    sched_mark_pay(&w->limit, r->ok);
-    if (!r->hungry && pr_mono_since(now, w->dip.until) >= DIP_UNTRIED_MS)
+    if (!r->has_backlog && pr_mono_since(now, w->dip.until) >= AFTER_PROBE_MS)
         w->dip = (struct control_mark){0};
     recover(w, now);
     if (!may_rise)
         return;
-    if (w->worked)
+    if (r->worked)
         end_round(w, r->accepted, now);
     uint32_t most = PR_MIN(r->ceiling, PR_MIN(allowed_by(&w->limit, w->size, now), allowed_by(&w->dip, w->size, now)));
-    if (!r->hungry || r->accepted < w->size || w->size >= most || !has_earned_more(w, now))
+    if (!r->has_backlog || r->accepted < w->size || w->size >= most || !has_earned_more(w, r, now))
         return;
-    uint32_t step =
-        w->careful || w->limit.tries > 0 ? 1 : PR_MAX(w->size / (w->by_delay ? WARY_STEP_SHARE : STEP_SHARE), 1U);
-    resize(w, PR_MIN(w->size + step, most), now);
-    if (w->worked && (w->size == w->limit.level + 1 || w->size == w->dip.level + 1)) {
+    uint32_t step = r->careful || w->by_delay || w->limit.tries > 0 ? 1 : PR_MAX(w->size / STEP_SHARE, 1U);
+    sched_window_move(w, WINDOW_RAISED, PR_MIN(w->size + step, most), "all connections are accepted", now);
+    if (r->worked && (w->size == w->limit.level + 1 || w->size == w->dip.level + 1)) {
         w->candidate = w->size;
         w->round_ok = 0;
         w->round_since = now;

@@ -211,6 +211,24 @@ void sched_gate_free(struct gate *g)
 
 /* ---- end of a step: allocate, grant ---- */
 
+/* A learned rate is an estimate, so it needs none of the leases of a configured one. It goes with the slots. */
+static void lower_to_learned(const struct entry *e, struct gate_slot *s)
+{
+    const uint64_t hour_ms = 3600 * 1000;
+    uint64_t slots = 0;
+    if (e->path->per_hour == 0 || e->slots == 0)
+        return;
+    for (const struct pr_list *it = e->path->entries.next; it != &e->path->entries; it = it->next) {
+        const struct entry *x = pr_list_entry(it, const struct entry, of_path);
+        slots += x->lane->silent ? 0 : x->slots;
+    }
+    uint64_t share = PR_MAX((uint64_t)e->path->per_hour * e->slots / PR_MAX(slots, (uint64_t)e->slots), (uint64_t)1);
+    if (s->rate_count == 0 || share * s->rate_per_ms < s->rate_count * hour_ms) {
+        s->rate_count = share;
+        s->rate_per_ms = hour_ms;
+    }
+}
+
 static void grant_lane(struct gate *g, struct glane *l)
 {
     struct gate_slot items[GATE_GRANT_BATCH];
@@ -239,6 +257,7 @@ static void grant_lane(struct gate *g, struct glane *l)
             .idle_ms = e->path->site->idle_ms, .withheld = e->slots == 0 && e->wants > 0 && sched_path_withheld(g, e->path),
             .openings = sched_openings_take(e),
         };
+        lower_to_learned(e, &items[k - 1]);
     }
     if (k > 0 || l->answer)
         g->act->grant(g->data, l->holder, l->t_seq, items, k);
@@ -369,8 +388,10 @@ static void learn(struct gate *g, struct entry *e, uint32_t open)
     if (p->limit.rate_count != 0 && e->rate == 0 && rates >= p->limit.rate_count)
         return;
     sched_entry_set(g, e, open < p->limit.connections ? open : p->limit.connections, p->limit.rate_count != 0);
-    if (p->state == GATE_NORMAL && p->control.window.limit.level == 0)
-        p->control.window.size = (uint32_t)PR_MIN(PR_MAX(p->charged, (uint64_t)p->control.window.size), (uint64_t)p->limit.connections);
+    struct control_window *w = &p->control.window;
+    uint32_t size = (uint32_t)PR_MIN(p->charged, (uint64_t)p->limit.connections);
+    if (p->state == GATE_NORMAL && w->limit.level == 0 && size > w->size)
+        sched_window_move(w, w->state, size, "so many were open under the last leader", g->now.mono);
 }
 
 static void request_item(struct gate *g, struct glane *l, const struct gate_want *w)
@@ -438,7 +459,7 @@ static bool same_limit(const struct gate_limit *a, const struct gate_limit *b)
     return a->connections == b->connections && a->messages_per_connection == b->messages_per_connection &&
            a->recipients_per_message == b->recipients_per_message && a->rate_count == b->rate_count &&
            a->rate_per_ms == b->rate_per_ms && a->all_connections == b->all_connections &&
-           a->all_rate_count == b->all_rate_count && a->open_every_us == b->open_every_us;
+           a->all_rate_count == b->all_rate_count && a->open_every_us == b->open_every_us && a->fixed == b->fixed;
 }
 
 /* Converts shares granted under the earlier limit to the units of the present one. They count in full until the lane
@@ -476,9 +497,13 @@ void sched_path_relimit(struct gate *g, struct path *p)
     bool stopped = p->stopped;
     sched_path_limit(g, p);
     if (p->limit.connections > before.connections && !p->control.window.by_delay) {
-        p->control.window.trial = DELAY_WATCHING;
+        if (p->control.window.state == WINDOW_TESTING)
+            sched_window_move(&p->control.window, WINDOW_HOLDING, p->control.window.size,
+                              "the ceiling has changed", g->now.mono);
         p->control.delay = (struct control_delay){0}; /* a mere suspicion must not keep a higher ceiling unused */
     }
+    if (p->limit.fixed)
+        sched_learned_note(g, p, NULL);
     if (!same_limit(&before, &p->limit))
         grant_anew(g, p, &before);
     else if (p->stopped == stopped)
@@ -533,7 +558,7 @@ void sched_gate_relearn(struct gate *g, struct pr_now now, struct pr_slice desti
         struct path *p = pr_list_entry(it, struct path, of_site);
         sched_control_doubt(&p->control);
         sched_path_relimit(g, p);
-        sched_learned_note(g, p, PR_SLICE_LIT(""));
+        sched_learned_note(g, p, NULL);
         sched_path_flag(g, p);
     }
     step_end(g);

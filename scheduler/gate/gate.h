@@ -70,6 +70,7 @@ struct gate_limit {
     uint32_t all_connections;
     uint64_t all_rate_count; /* in the same rate_per_ms */
     uint64_t open_every_us;  /* from one new connection to the next; 0: unlimited */
+    bool fixed;              /* nothing is learned */
     /* Who runs the destination's mailboxes, if known; copied, at most GATE_PROVIDER_MAX octets. */
     struct pr_slice provider;
 };
@@ -109,6 +110,11 @@ struct learned_rows {
 void sched_learned_rows_add(struct learned_rows *rows, struct learned_row row); /* copies its texts */
 void sched_learned_rows_fini(struct learned_rows *rows);
 
+enum gate_lesson {
+    GATE_LESSON_CONNECTIONS, GATE_LESSON_NETWORK, GATE_LESSON_PER_CONNECTION, GATE_LESSON_RATE, GATE_LESSON_NR
+};
+extern const char *const sched_lesson_names[GATE_LESSON_NR];
+
 struct gate_actions {
     void (*limit)(void *data, struct pr_slice destination, struct pr_slice pool, struct gate_limit *ret);
     /* Sends a grant. It is either the answer to request t_seq, or unasked; then t_seq is that of the lane's last request, and the
@@ -124,6 +130,9 @@ struct gate_actions {
     bool (*record)(void *data, const struct gate_record *items, size_t n, bool covered);
     /* Stores learned limits for sched_gate_recall; may be NULL. It may take the rows, and leave them zeroed. */
     void (*learned)(void *data, struct learned_rows *rows);
+    /* For the log: a learned limit has changed; 0: none. May be NULL. */
+    void (*changed)(void *data, struct pr_slice destination, struct pr_slice pool, enum gate_lesson what, uint32_t from,
+                    uint32_t to, const char *reason);
 };
 
 struct gate;
@@ -197,12 +206,10 @@ enum gate_bound {
     GATE_BOUND_NR,
 };
 
-/* The receiver's limits for a path; 0: none was met. */
 struct gate_learned {
-    uint32_t connections, per_connection, per_hour;
-    uint32_t network;     /* connections from all sources together */
-    uint32_t refusals;    /* how often one more connection was tried in vain */
-    uint64_t evidence_ms; /* wall time of the evidence */
+    uint32_t level;           /* 0: no such limit was met */
+    struct pr_slice evidence; /* borrowed until the next event */
+    uint64_t evidence_ms, probe_ms; /* wall times; the probe needs waiting mail */
 };
 
 struct gate_path_info {
@@ -218,8 +225,9 @@ struct gate_path_info {
     uint64_t left_ms; /* rest of the suspension or hold, 0: no end */
     enum gate_bound bound;
     uint64_t per_hour, all_per_hour; /* messages that leave, from this source and from all, measured over the last 10 to 20 s */
-    struct gate_learned learned;
-    struct pr_slice evidence, last_error; /* borrowed until the next event */
+    struct gate_learned learned[GATE_LESSON_NR];
+    uint32_t refusals; /* how often one more connection was tried in vain */
+    struct pr_slice last_error; /* borrowed until the next event */
 };
 /* Works like sched_dest_list. */
 size_t sched_gate_path_list(const struct gate *g, struct pr_now now, uint32_t *cursor, struct gate_path_info *out, size_t cap);

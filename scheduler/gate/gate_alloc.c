@@ -16,6 +16,8 @@
 #include "scheduler/gate/gate_internal.h"
 #include "scheduler/gate/path_key.h"
 
+enum { LANE_PER_SECOND = 10 };
+
 void sched_entry_charge(struct entry *e, uint32_t connections)
 {
     e->path->charged = e->path->charged - e->charged + connections;
@@ -152,6 +154,8 @@ static size_t choose(struct gate *g, const struct path *p, size_t n, uint32_t go
     size_t few = (goal + g->cfg.holder_slots - 1) / g->cfg.holder_slots, chosen = 0;
     uint64_t most = p->limit.rate_count != 0 && p->rate_part < goal ? p->rate_part : goal;
     uint64_t wanted = 0;
+    if (p->per_hour != 0) /* each lane keeps its own spacing, so a low rate stays with one */
+        few = PR_MIN(few, (size_t)p->per_hour / 3600 / LANE_PER_SECOND + 1);
     for (size_t i = 0; i < n && chosen < most; i++) {
         struct entry *e = g->scratch[i];
         if (sched_entry_wants(e) == 0 || (chosen >= few && wanted >= goal))
@@ -206,7 +210,8 @@ static void lower(struct gate *g, const struct path *p, size_t n, size_t holders
             continue; /* what it had counts until its lease has ended, or it comes back to it */
         uint64_t rate = holder ? rate_share(p, holders, i) : 0;
         uint32_t slots = e->slots;
-        if (slots > e->target && (scarce || e->wants == 0 || e->reach.aside || (!holder && p->limit.rate_count != 0)))
+        bool rated = p->limit.rate_count != 0 || p->per_hour != 0;
+        if (slots > e->target && (scarce || e->wants == 0 || e->reach.aside || (!holder && rated)))
             slots = e->target;
         /* A rate of 0 would mean unlimited, which is more than any share. */
         if (slots == 0)

@@ -47,9 +47,11 @@ struct path_learned {
     struct path *path;
     struct pr_list by_use, changed;
     uint64_t digest;
-    pr_mono written;
-    struct pr_buf evidence;
-    pr_wall evidence_at;
+    uint32_t levels[GATE_LESSON_NR]; /* as last logged */
+    struct path_evidence {
+        struct pr_buf text;
+        pr_wall at;
+    } of_connections, of_rate;
 };
 struct learned_paths {
     struct pr_list by_use, changed;
@@ -102,9 +104,9 @@ struct path {
     struct gate_limit limit;  /* its provider is unset, see below */
     char provider[GATE_PROVIDER_MAX + 1];
     bool witnessed;           /* its refusals have been counted for the network */
-    bool rate_is_learned;     /* the one in `limit` */
     bool stopped;             /* suspended by the operator, whatever the state */
     bool asked;               /* the remote host asked for silence */
+    uint32_t per_hour;        /* the learned rate, as the lanes have it; 0: none */
     struct control control;
     struct path_learned *learned; /* NULL: nothing */
     uint32_t in_windows, working; /* its parts of the site's sums */
@@ -126,7 +128,7 @@ struct path {
     char *error; /* text of the last failure; NULL: none */
 };
 /* Those that failed stay for a day, and a mailing may leave a million of them. */
-static_assert(sizeof(struct path) <= 640, "without its texts a path is small");
+static_assert(sizeof(struct path) <= 768, "without its texts a path is small");
 static inline struct pr_slice path_key_of(const struct path *p) { return pr_slice(p->pool.ptr, p->pool.len + 1 + p->destination.len); }
 
 /* Whether a lane reaches a path's destination (gate_reach.c). */
@@ -267,6 +269,7 @@ uint32_t sched_network_limit(const struct site *s); /* 0: none */
 /* If the probe of this path is due and no other runs, it takes the turn. */
 bool sched_network_others_probe(struct path *p, pr_mono now);
 void sched_network_compare(struct path *p, const struct control_mark *before, pr_mono now);
+void sched_network_drop(struct site_network *n);
 void sched_network_count(struct path *p, pr_mono now);
 void sched_network_before_probe(struct path *p, pr_mono now);
 void sched_network_after_probe(struct path *p, bool passed, pr_mono now);
@@ -276,8 +279,9 @@ void sched_network_report(struct path *p, uint32_t ok, bool refused, pr_mono now
 
 /* gate_learned.c */
 void sched_learned_init(struct learned_paths *all);
-/* Call it after each step of the path's controller. evidence: empty if there is no new one. */
-void sched_learned_note(struct gate *g, struct path *p, struct pr_slice evidence);
+/* Call it after each step of the path's controller. w: the report, or NULL. */
+void sched_learned_note(struct gate *g, struct path *p, const struct gate_want *w);
+void sched_learned_describe(const struct path *p, struct pr_now now, struct gate_learned ret[GATE_LESSON_NR]);
 void sched_learned_drop(struct gate *g, struct path *p);
 void sched_learned_read(struct gate *g, const struct learned_rows *rows);
 void sched_learned_flush(struct gate *g);

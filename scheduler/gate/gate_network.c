@@ -5,8 +5,7 @@
  * A source that gets no connection at all may be blocked instead. To find out, the others make room for one probe. */
 #include "scheduler/gate/gate_internal.h"
 
-enum { WITNESSES = 3, WITNESSES_WITHIN_MS = 30 * 60 * 1000, TRIAL_MS = 90 * 1000 };
-enum { MESSAGES_PER_PROBE = 6000 }; /* a source without a connection needs several refusals to notice */
+enum { LATELY_MS = 30 * 60 * 1000 };
 
 uint32_t sched_site_allows(const struct site *s)
 {
@@ -16,7 +15,7 @@ uint32_t sched_site_allows(const struct site *s)
 uint32_t sched_network_limit(const struct site *s)
 {
     const struct control_window *w = s->network.window;
-    return w == NULL ? 0 : w->dip.level != 0 ? w->dip.level : w->limit.level;
+    return w == NULL ? 0 : sched_window_mark(w)->level;
 }
 
 void sched_network_set(struct site *s, uint32_t connections, pr_mono now)
@@ -30,8 +29,6 @@ void sched_network_set(struct site *s, uint32_t connections, pr_mono now)
         sched_window_init(w, w->size, now);
     sched_window_refused(w, connections, now);
     s->network.refused_at = w->size;
-    if (w->limit.owed != 0)
-        w->limit.owed = MESSAGES_PER_PROBE;
 }
 
 /* A host may greet a connection and refuse it later. */
@@ -53,7 +50,7 @@ static uint32_t accepted_at(const struct site *s)
     return n;
 }
 
-static void drop(struct site_network *n)
+void sched_network_drop(struct site_network *n)
 {
     pr_free(n->window);
     n->window = NULL;
@@ -72,7 +69,7 @@ void sched_network_before_probe(struct path *p, pr_mono now)
         return;
     p->trial = TRIAL_RUNS;
     sched_network_set(s, s->working, now);
-    s->network.window->limit.until = pr_mono_add(now, TRIAL_MS); /* it may have to wait for its turn */
+    s->network.window->limit.until = pr_mono_add(now, CONTROL_CONFIRMED_MS); /* it may have to wait for its turn */
 }
 
 void sched_network_after_probe(struct path *p, bool passed, pr_mono now)
@@ -83,7 +80,7 @@ void sched_network_after_probe(struct path *p, bool passed, pr_mono now)
             n->window->limit.until = now;
         p->trial = TRIAL_NONE;
     } else if (p->trial == TRIAL_RUNS) {
-        drop(n);
+        sched_network_drop(n);
         p->trial = TRIAL_FAILED;
     } else if (p->trial == TRIAL_NONE && works(p->site, now)) {
         p->trial = TRIAL_DUE;
@@ -96,10 +93,10 @@ static bool completes_evidence(struct site_network *n, struct path *p, pr_mono n
     if (p->site->n_paths < 2 || p->witnessed || (p->working > 0 && p->control.window.dip.tries < 2))
         return false;
     p->witnessed = true;
-    if (pr_mono_since(now, n->witnessed_at) >= WITNESSES_WITHIN_MS)
+    if (pr_mono_since(now, n->witnessed_at) >= LATELY_MS)
         n->witnesses = 0;
     n->witnessed_at = now;
-    n->witnesses = (n->witnesses + 1) % PR_MIN(p->site->n_paths, (uint32_t)WITNESSES);
+    n->witnesses = (n->witnesses + 1) % PR_MIN(p->site->n_paths, (uint32_t)CONTROL_WITNESSES);
     return n->witnesses == 0;
 }
 
@@ -112,12 +109,13 @@ static void grow(struct site *s, uint32_t ok, pr_mono now)
     uint32_t before = w->size, step = (before - s->network.refused_at) / STEP_SHARE, limit = sched_network_limit(s);
     uint32_t changing_hands = limit == 0 || before < limit ? step / 2 : 0;
     const struct control_report r = {
-        .ok = ok, .ceiling = UINT32_MAX, .accepted = s->working + changing_hands, .hungry = true};
+        .ok = ok, .ceiling = UINT32_MAX, .accepted = s->working + changing_hands, .has_backlog = true, .worked = true};
     sched_window_step(w, &r, true, now);
     if (w->size > before)
-        w->size = PR_MAX(w->size, PR_MIN(before + step, limit == 0 ? UINT32_MAX : limit));
+        sched_window_move(w, WINDOW_RAISED, PR_MAX(w->size, PR_MIN(before + step, limit == 0 ? UINT32_MAX : limit)),
+                          w->reason, now);
     if (sched_network_limit(s) == 0 && w->size > PR_MIN(s->windows, (uint64_t)s->connections))
-        drop(&s->network);
+        sched_network_drop(&s->network);
 }
 
 void sched_network_report(struct path *p, uint32_t ok, bool refused, pr_mono now)
@@ -132,7 +130,7 @@ void sched_network_report(struct path *p, uint32_t ok, bool refused, pr_mono now
         p->witnessed = p->witnessed && !at_own_limit;
     }
     if (refused) {
-        bool probed = w != NULL && w->raised && s->charged >= w->size && !p->witnessed;
+        bool probed = w != NULL && w->state == WINDOW_RAISED && s->charged >= w->size && !p->witnessed;
         if (works(s, now) && (probed || (!at_own_limit && completes_evidence(n, p, now))))
             sched_network_set(s, probed ? w->size - 1 : accepted_at(s), now);
     } else if (w != NULL) {
@@ -145,12 +143,12 @@ void sched_network_report(struct path *p, uint32_t ok, bool refused, pr_mono now
 /* A success may be an accident too. If it is not, these pass it on. */
 static void probe_more_at(struct site *s, uint32_t level)
 {
-    unsigned left = WITNESSES;
+    unsigned left = CONTROL_WITNESSES;
     for (struct pr_list *it = s->paths.next; left > 0 && it != &s->paths; it = it->next) {
         struct control_window *w = &pr_list_entry(it, struct path, of_site)->control.window;
         if (w->limit.level != level || w->limit.until.ms == 0 || w->punished_before)
             continue;
-        w->limit = (struct control_mark){.level = level, .tries = w->limit.tries};
+        w->limit.until = (pr_mono){0};
         left--;
     }
 }
@@ -158,21 +156,20 @@ static void probe_more_at(struct site *s, uint32_t level)
 /* Sources take turns, because a receiver may block each one that probes. That shows only when connections end. */
 bool sched_network_others_probe(struct path *p, pr_mono now)
 {
-    enum { TURN_MS = 240 * 1000, UNUSED_MS = 3600 * 1000 };
     struct site_network *n = &p->site->network;
     const struct control_window *w = &p->control.window;
     const struct control_mark *m = &w->limit;
-    if (m->tries <= CONTROL_CONFIRMED || m->until.ms == 0 || w->by_delay)
+    if (m->known_ms < CONTROL_CONFIRMED_MS || m->until.ms == 0 || w->by_delay)
         return false;
-    if (n->shared_limit == 0 || pr_mono_since(now, n->turn_until) >= UNUSED_MS)
+    if (n->shared_limit == 0 || pr_mono_since(now, n->turn_until) >= LATELY_MS)
         n->shared_limit = m->level;
     if (m->level != n->shared_limit)
         return false;
     if (w->punished || w->punished_before)
-        n->turn_until.ms = PR_MAX(n->turn_until.ms, w->punished ? now.ms + TURN_MS : m->until.ms);
-    if (now.ms >= n->turn_until.ms && w->size == m->level && sched_mark_due(m, now)) {
+        n->turn_until.ms = PR_MAX(n->turn_until.ms, w->punished ? now.ms + CONTROL_CONFIRMED_MS : m->until.ms);
+    if (now.ms >= n->turn_until.ms && w->size == m->level && now.ms >= m->until.ms) {
         n->scout = p->id;
-        n->turn_until = pr_mono_add(now, TURN_MS);
+        n->turn_until = pr_mono_add(now, CONTROL_CONFIRMED_MS);
     }
     return p->id != n->scout;
 }
@@ -184,13 +181,13 @@ void sched_network_compare(struct path *p, const struct control_mark *before, pr
     struct control_mark *m = &p->control.window.limit;
     if (before->level != 0 && m->level == 0 && (before->level == n->shared_limit || before->until.ms == 0)) {
         probe_more_at(p->site, before->level);
-    } else if (m->level == 0 || m->at.ms == before->at.ms || m->tries > CONTROL_CONFIRMED) {
+    } else if (m->level == 0 || m->at.ms == before->at.ms || m->known_ms >= CONTROL_CONFIRMED_MS) {
         return;
     } else if (n->shared_limit == 0 || p->id == n->scout) {
         n->shared_limit = m->level;
         n->scout = p->id;
     } else if (m->level == n->shared_limit) {
-        m->tries = CONTROL_CONFIRMED;
+        m->known_ms = CONTROL_CONFIRMED_MS;
         sched_mark_failed(m, 0, now);
     }
 }

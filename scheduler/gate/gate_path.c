@@ -23,28 +23,25 @@ static uint32_t id_alloc(struct gate *g)
     return (uint32_t)g->n_ids++;
 }
 
-/* A configured rate keeps its period, which all paths of the site share. */
-static void lower_to_learned(struct path *p)
+static void lower_to_learned(struct path *p, uint32_t least, pr_mono now)
 {
-    const uint64_t hour_ms = 3600 * 1000;
     struct gate_limit *l = &p->limit;
-    uint32_t per_connection = sched_control_limits(&p->control).per_connection;
-    uint64_t per_ms = l->rate_count == 0 ? hour_ms : l->rate_per_ms;
-    uint64_t count = PR_MAX(p->control.rate.per_hour * per_ms / hour_ms, (uint64_t)1);
-    p->control.window.size = PR_MIN(p->control.window.size, l->connections);
+    struct control_window *w = &p->control.window;
+    if (l->fixed) {
+        p->control = (struct control){0};
+        sched_window_init(w, p->state == GATE_NORMAL ? l->connections : 1, now);
+    }
+    uint32_t per_connection = sched_control_per_connection(&p->control);
+    uint32_t size = PR_MIN(PR_MAX(w->size, least), l->connections);
+    if (size != w->size)
+        sched_window_move(w, w->state, size, "the ceiling has changed", now);
     if (per_connection != 0 && (l->messages_per_connection == 0 || per_connection < l->messages_per_connection))
         l->messages_per_connection = per_connection;
-    p->rate_is_learned = p->control.rate.per_hour != 0 && (l->rate_count == 0 || count < l->rate_count);
-    if (p->rate_is_learned) {
-        l->rate_count = count;
-        l->rate_per_ms = per_ms;
-    }
 }
 
 void sched_path_limit(struct gate *g, struct path *p)
 {
-    if (p->control.window.size == p->limit.connections && p->state == GATE_NORMAL) /* the ceiling may rise */
-        p->control.window.size = PR_MAX(p->control.window.size, g->cfg.first_window);
+    bool at_ceiling = p->control.window.size == p->limit.connections && p->state == GATE_NORMAL;
     p->limit = (struct gate_limit){.connections = 1};
     g->act->limit(g->data, p->destination, p->pool, &p->limit);
     pr_assert(p->limit.connections >= 1 && p->limit.provider.len <= GATE_PROVIDER_MAX);
@@ -55,7 +52,9 @@ void sched_path_limit(struct gate *g, struct path *p)
     sched_path_stop(g, p);
     p->site->connections = p->limit.all_connections == 0 ? p->limit.connections : p->limit.all_connections;
     p->site->rate = p->limit.all_rate_count;
-    lower_to_learned(p);
+    lower_to_learned(p, at_ceiling ? g->cfg.first_window : 1, g->now.mono);
+    if (p->limit.fixed)
+        sched_network_drop(&p->site->network);
 }
 
 /* A returned share of a rate rests for the time of one message before it is given out again, because the lane may have used it just now, and

@@ -22,7 +22,7 @@ static bool fails(const struct entry *e) { return e->reach.state != MAIL_REACH_F
 /* A window that is small only for lack of mail does not count. */
 static uint32_t limit_of(const struct path *p)
 {
-    bool may_grow = p->state == GATE_NORMAL && sched_control_limits(&p->control).connections == 0;
+    bool may_grow = p->state == GATE_NORMAL && sched_window_mark(&p->control.window)->level == 0;
     return may_grow ? p->limit.connections : sched_path_allows(p);
 }
 

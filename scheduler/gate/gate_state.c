@@ -13,7 +13,6 @@
 #include <string.h>
 
 #include "common/base/sm.h"
-#include "common/mail/smtp/classify.h"
 #include "scheduler/gate/gate_internal.h"
 
 const char *const sched_gate_state_names[GATE_STATE_NR] = {
@@ -41,14 +40,13 @@ static void sched_path_move(struct gate *g, struct path *p, enum gate_state to, 
     p->state = to;
     p->recovered = 0;
     if (to == GATE_SUSPENDED)
-        sched_window_away(&p->control.window, g->now.mono);
+        sched_window_away(&p->control.window, p->worked_at.ms != 0 && !p->limit.fixed, g->now.mono);
     if (from == GATE_PROBE)
         sched_network_after_probe(p, to != GATE_SUSPENDED, g->now.mono);
-    if (to == GATE_PROBE && (!p->asked || pr_mail_excess(pr_slice(p->error, p->error_len)) == MAIL_EXCESS_CONNECTIONS))
+    if (to == GATE_PROBE && !p->limit.fixed)
         sched_network_before_probe(p, g->now.mono);
     if (to == GATE_NORMAL)
         p->asked = false;
-    p->control.window.careful = p->asked;
     pr_timerq_cancel(&g->timers, &p->timer);
     if (for_ms != 0)
         pr_timerq_set(&g->timers, &p->timer, pr_mono_add(g->now.mono, for_ms).ms);
@@ -78,6 +76,8 @@ static void silence(struct gate *g, struct path *p, uint64_t for_ms, struct pr_s
     pr_mono until = pr_mono_add(g->now.mono, for_ms);
     remember_error(p, error);
     p->asked = true;
+    pr_throttle_back_off(&p->control.rate, for_ms, (int64_t)g->now.mono.ms);
+    sched_learned_note(g, p, &(struct gate_want){.last_error = error, .pushback.throttled = 1});
     if (p->streak++ == 0)
         p->streak_since = g->now.mono;
     if (p->state != GATE_SUSPENDED || p->timer.due_ms < until.ms)
@@ -143,7 +143,8 @@ static struct control_report report_of(const struct path *p, const struct gate_w
 {
     struct control_report r = {.ok = bounded(w->ok), .pushback = w->pushback, .ceiling = p->limit.connections,
                                .lent = sched_path_lent(p), .accepted = p->accepted,
-                               .hungry = sched_path_wants(p) > p->control.window.size};
+                               .worked = p->worked_at.ms != 0, .careful = p->asked,
+                               .has_backlog = sched_path_wants(p) > p->control.window.size};
     r.pushback.refused = p->accepted == 0 ? 0 : bounded(r.pushback.refused);
     if (!w->accepted.known && w->ok > 0) /* an older deliverer reports a refusal as a failure */
         r.pushback.refused = w->site_failures > 0;
@@ -154,25 +155,20 @@ static void control(struct gate *g, struct path *p, const struct gate_want *w)
 {
     struct control *c = &p->control;
     struct control_report r = report_of(p, w);
-    r.others_probe = r.hungry && sched_network_others_probe(p, g->now.mono);
-    const struct control_limits before = sched_control_limits(c);
-    uint32_t per_hour = c->rate.per_hour;
+    if (p->limit.fixed) {
+        sched_window_step(&c->window, &r, true, g->now.mono);
+        return;
+    }
+    r.others_probe = r.has_backlog && sched_network_others_probe(p, g->now.mono);
+    uint32_t per_connection = sched_control_per_connection(c);
     const struct control_mark limit = c->window.limit;
     sched_control_step(c, &r, g->now.mono);
     sched_network_compare(p, &limit, g->now.mono);
     bool shut_out = p->accepted == 0 || (p->accepted == 1 && p->streak > 1) || !sched_path_works(p, g->now.mono);
     sched_network_report(p, r.ok, w->pushback.refused > 0 || (w->site_failures > 0 && shut_out), g->now.mono);
-    const struct control_limits after = sched_control_limits(c);
-    if (c->rate.per_hour != per_hour || after.per_connection != before.per_connection)
+    if (sched_control_per_connection(c) != per_connection)
         sched_path_relimit(g, p);
-    struct pr_slice evidence = {NULL, 0};
-    if (r.pushback.refused > 0 || r.pushback.throttled > 0)
-        evidence = w->last_error;
-    else if (c->window.by_delay && after.connections != before.connections)
-        evidence = PR_SLICE_LIT("replies got slower with one more connection");
-    else if (after.per_connection != 0 && p->learned == NULL)
-        evidence = PR_SLICE_LIT("the host closed connections after the same number of messages");
-    sched_learned_note(g, p, evidence);
+    sched_learned_note(g, p, w);
 }
 
 static void follow_window(struct gate *g, struct path *p, uint32_t ok)
@@ -189,7 +185,8 @@ static void follow_window(struct gate *g, struct path *p, uint32_t ok)
 void sched_path_feedback(struct gate *g, struct path *p, const struct gate_want *w)
 {
     uint32_t ok = bounded(w->ok), failures = bounded(w->site_failures);
-    if (failures > 0 || p->control.window.size <= p->control.window.proven) /* a refused probe is no error */
+    if (failures + w->pushback.throttled + w->pushback.deferred > 0 ||
+        p->control.window.size <= p->control.window.proven) /* a refused probe is no error */
         remember_error(p, w->last_error);
     count_pace(g, &p->pace, pace_span_ms(p), ok + failures);
     count_pace(g, &p->site->pace, pace_span_ms(p), ok);
@@ -209,10 +206,6 @@ void sched_path_feedback(struct gate *g, struct path *p, const struct gate_want 
         sched_path_move(g, p, p->limit.connections == 1 ? GATE_NORMAL : GATE_SLOW, "probe succeeded", 0);
         struct gate_want passed = *w;
         passed.ok -= p->asked; /* then the probe earns no second connection */
-        if (!p->asked && pr_mail_excess(pr_slice(p->error, p->error_len)) == MAIL_EXCESS_RATE) {
-            passed.pushback.throttled = 1; /* a quota was used up, which the lane that probes may not know */
-            passed.last_error = pr_slice(p->error, p->error_len);
-        }
         control(g, p, &passed);
     } else if (failures > 0) {
         sched_path_suspend(g, p, "probe failed");
@@ -232,7 +225,9 @@ bool sched_path_flush(struct gate *g, struct path *p)
     if (p->state != GATE_SUSPENDED && p->state != GATE_THROTTLED)
         return false;
     p->control.window.dip = (struct control_mark){0};
-    sched_learned_note(g, p, PR_SLICE_LIT(""));
+    if (p->state == GATE_SUSPENDED)
+        p->control.rate = (struct mail_throttle){0};
+    sched_learned_note(g, p, NULL);
     sched_path_move(g, p, p->state == GATE_SUSPENDED ? GATE_PROBE : GATE_NORMAL, "flush", 0);
     return true;
 }

@@ -8,33 +8,22 @@ static enum gate_bound bound_of(const struct path *p, const struct gate_path_inf
     if (p->state == GATE_SUSPENDED || p->state == GATE_PROBE)
         return GATE_BOUND_BACKOFF;
     if (i->rated && i->wants > i->open)
-        return p->rate_is_learned ? GATE_BOUND_LEARNED_RATE : GATE_BOUND_RATE;
+        return GATE_BOUND_RATE;
+    if (p->per_hour != 0 && i->wants > i->open && (i->per_hour >= p->per_hour / 2 || i->open <= 1))
+        return GATE_BOUND_LEARNED_RATE;
     if (i->wants <= PR_MIN(i->window, p->part))
         return GATE_BOUND_NONE;
     if (p->part < i->window)
         return sched_site_allows(p->site) < p->site->connections ? GATE_BOUND_LEARNED_NETWORK : GATE_BOUND_CONNECTIONS;
     if (i->window == i->limit)
         return GATE_BOUND_CONNECTIONS;
-    return i->learned.connections != 0 && i->window >= i->learned.connections ? GATE_BOUND_LEARNED_CONNECTIONS : GATE_BOUND_LEARNING;
+    uint32_t learned = i->learned[GATE_LESSON_CONNECTIONS].level;
+    return learned != 0 && i->window >= learned ? GATE_BOUND_LEARNED_CONNECTIONS : GATE_BOUND_LEARNING;
 }
 
 static uint64_t per_hour(const struct pace *p, pr_mono now)
 {
     return ((uint64_t)p->went + p->went_before) * 3600 * 1000 / PR_MAX(pr_mono_since(now, p->since) + p->before_ms, (uint64_t)1000);
-}
-
-static void describe_learned(const struct path *p, struct gate_path_info *ret)
-{
-    const struct control_limits l = sched_control_limits(&p->control);
-    const struct control_window *w = &p->control.window;
-    ret->learned = (struct gate_learned){.connections = l.connections, .per_connection = l.per_connection, .per_hour = l.per_hour,
-                                         .network = sched_network_limit(p->site)};
-    if (l.connections != 0)
-        ret->learned.refusals = w->dip.level != 0 ? w->dip.tries : w->limit.tries;
-    if (p->learned != NULL) {
-        ret->learned.evidence_ms = p->learned->evidence_at.ms;
-        ret->evidence = pr_buf_slice(&p->learned->evidence);
-    }
 }
 
 static void describe(const struct path *p, struct pr_now now, struct gate_path_info *ret)
@@ -56,8 +45,10 @@ static void describe(const struct path *p, struct pr_now now, struct gate_path_i
     bool sends = p->n_entries > 0 && p->streak == 0 && !p->stopped;
     ret->per_hour = sends ? per_hour(&p->pace, now.mono) : 0;
     ret->all_per_hour = sends ? per_hour(&p->site->pace, now.mono) : 0;
-    describe_learned(p, ret);
+    sched_learned_describe(p, now, ret->learned);
+    ret->refusals = ret->learned[GATE_LESSON_CONNECTIONS].level == 0 ? 0 : sched_window_mark(&p->control.window)->tries;
     ret->bound = bound_of(p, ret);
+    ret->rated = ret->rated || ret->bound == GATE_BOUND_LEARNED_RATE;
 }
 
 size_t sched_gate_path_list(const struct gate *g, struct pr_now now, uint32_t *cursor, struct gate_path_info *out, size_t cap)

@@ -152,6 +152,7 @@ static void core_config(struct shard *s, struct sched_config *ret)
     ret->n_retry = PR_MIN(c->queue.n_retry, (size_t)SCHED_RETRY_MAX);
     for (size_t i = 0; i < ret->n_retry; i++)
         ret->retry_ms[i] = c->queue.retry_ms[i];
+    ret->retry_transactional_ms = c->queue.retry_transactional_ms;
     ret->retry_jitter_percent = c->queue.retry_jitter_percent;
     ret->hold_time_ms = c->queue.hold_time_ms;
     ret->seed = pr_rng_next(&s->rng);

@@ -174,6 +174,8 @@ bool sched_stats_backoff_scope(const struct silence *x, struct stats_names *name
 {
     if (x->about == MAIL_SILENCE_SOURCE)
         names->of[STATS_SOURCE] = x->name;
+    else if (x->about == MAIL_SILENCE_DOMAIN) /* one customer of a provider does not speak for it */
+        return pr_provider_owns(pr_slice_cut(x->name, '/', &names->of[STATS_SOURCE]));
     else if (x->about == MAIL_SILENCE_TENANT || x->about == MAIL_SILENCE_CAMPAIGN)
         names->of[STATS_TENANT] = pr_slice_cut(x->name, '/', &names->of[STATS_CAMPAIGN]);
     else if (x->about == MAIL_SILENCE_SENDER || x->about == MAIL_SILENCE_DKIM)

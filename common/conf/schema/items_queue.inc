@@ -29,6 +29,8 @@
     {.path = "queue.retry", .type = CONF_DURATION, .flags = CONF_F_LIST, FIELDS(queue.retry_ms, queue.n_retry),
      .def = "5m, 10m, 20m, 40m, 1h, 1h, 2h, 4h", MS, .min = 100, .max = 30 * DAY,
      .help = "Intervals between delivery attempts; the last one repeats."},
+    {.path = "queue.retry_transactional", .type = CONF_DURATION, FIELD(queue.retry_transactional_ms), .def = "0", MS,
+     .max = DAY, .help = "Transactional mail gets an extra retry after this time, if queue.retry is slower; 0: none."},
     {.path = "queue.retry_jitter", .type = CONF_PERCENT, FIELD(queue.retry_jitter_percent), .def = "25%", .max = 90,
      .help = "Each interval is lengthened at random by up to this share, to spread out retries."},
     {.path = "queue.hold_time", .type = CONF_DURATION, FIELD(queue.hold_time_ms), .def = "15m", MS, .min = SECOND,

@@ -31,6 +31,9 @@
     {.path = "replies[].domains", .type = CONF_UINT, REPLY(domains), .def = "3", .min = 1, .max = 20,
      .help = "For source and site, where many domains share a destination: how many recipient domains must refuse in a row before the "
              "back-off applies to all of them. Until then it applies to each of those domains alone. A refusal before RCPT applies to all at once."},
+    {.path = "replies[].adaptive", .type = CONF_BOOL, REPLY(adaptive), .def = "false",
+     .help = "The reply is about volume: the message is deferred, and adaptive throttling finds the rate. `then` "
+             "applies only if the host refuses every connection, or if limits[].learning is off."},
     {.path = "replies[].sample", .type = CONF_STRING, .flags = CONF_F_REQUIRED, REPLY(sample), .max = 1000,
      .help = "A reply, as logged, that the rule must match."},
     {.path = "replies[].seen", .type = CONF_STRING, REPLY(seen), .max = 200,

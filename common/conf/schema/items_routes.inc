@@ -192,6 +192,8 @@
      .help = "Message rate to all destinations of this entry together, such as those of a transport."},
     {.path = "limits[].connection_rate", .type = CONF_RATE, LIMIT(connection_rate), .def = "unlimited", .flags = CONF_F_RARE,
      .help = "Rate of new connections from all sources. They are spaced evenly."},
+    {.path = "limits[].learning", .type = CONF_BOOL, LIMIT(learning), .def = "true",
+     .help = "Learn the receiver's connection and rate limits. false: only configured limits and reply rules apply."},
     {.path = "limits[].retry", .type = CONF_DURATION, .flags = CONF_F_LIST, LIST_IN(pr_conf_limit, retry_ms, n_retry), MS, .min = 100,
      .max = 30 * DAY, .def_help = "queue.retry", .help = "Intervals between delivery attempts; the last one repeats."},
     {.path = "limits[].lifetime", .type = CONF_DURATION, LIMIT(lifetime_ms), MS, .def = "0", .max = 100 * DAY,

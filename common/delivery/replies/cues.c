@@ -243,6 +243,8 @@ static const char *const *const phrases[CUE_NR] = {
     [CUE_HERE] = PHRASES("at this ", "on this ", "in this ", "at our ", "on our ", "in our "),
     [CUE_CONNECTION] = PHRASES("connect", "socket", "verbindung", "connexion", "conexion", "connessione", "conexao", "verbinding",
         "соединени"),
+    [CUE_CONCURRENCY] = PHRASES("concurren", "simultaneous", "parallel", "connections", "sessions", "connection limit",
+        "connection count"),
     [CUE_BROKEN] = PHRASES("dropped", "closed", "lost", "reset", "fail", "abort", "broken", "interrupt", "terminated", "error",
         "could not", "couldnt", "cannot", "unable", "fehlgeschlagen", "abgebrochen", "echou", "perdu", "не удалось"),
     [CUE_COUNTED] = PHRASES("too many", "too much", "excessive", "high number", "high rate", "high ratio", "high percentage",

@@ -1,4 +1,4 @@
-/* cues.h - which kinds of words a refusal contains, and where. Private to failure.c.
+/* cues.h - which kinds of words a refusal contains, and where. Private to this folder.
  *
  * Addresses, host names and links are left out, so that dkim@example.com says nothing about signatures.
  * Owns: nothing. Thread: any. Errors: none. */
@@ -22,7 +22,7 @@ enum pr_cue {
     CUE_BY_OPERATOR, CUE_GREYLIST, CUE_VIRUS, CUE_MALFORMED, CUE_PROOF, CUE_QUOTA, CUE_RATE, CUE_SIZE, CUE_LIST, CUE_SPAM, CUE_NO_RELAY,
     CUE_BAD_SENDER, CUE_TLS, CUE_LOOP, CUE_EXPIRED, CUE_NO_USER, CUE_NO_DOMAIN, CUE_POLICY, CUE_NETWORK, CUE_SYSTEM, CUE_PROTOCOL,
     CUE_CONTENT, CUE_UNAVAILABLE, CUE_FOR_SPAM, CUE_NULL_MX, CUE_NOT_STORED, CUE_USING, CUE_OWN_LIST, CUE_TURNED_AWAY, CUE_HELD,
-    CUE_FAULT, CUE_DNSSEC, CUE_NOBODY_LEFT, CUE_BARE_UNKNOWN, CUE_OWN_QUOTA,
+    CUE_FAULT, CUE_DNSSEC, CUE_NOBODY_LEFT, CUE_BARE_UNKNOWN, CUE_OWN_QUOTA, CUE_CONCURRENCY,
     /* What was refused, as a report tells it. */
     CUE_AT_HELO, CUE_AT_MAIL, CUE_AT_CONTENT,
     CUE_NO_SUBJECT, /* it has no phrases: the text is a few words, none of them about a mailbox, sender or message */

@@ -33,6 +33,8 @@ static struct pr_slice exchanger_of(struct pr_slice domain)
     return PR_SLICE_LIT("");
 }
 
+bool pr_provider_owns(struct pr_slice domain) { return exchanger_of(domain).len > 0; }
+
 static const struct pr_conf_provider *of_host(const struct pr_config *c, struct pr_slice remote)
 {
     struct in6_addr address = {0};

@@ -11,5 +11,7 @@
 struct pr_slice pr_provider_of(const struct pr_replies *rules, struct pr_slice domain, struct pr_slice remote);
 /* For a domain, a site or a provider's own name. */
 struct pr_slice pr_provider_of_destination(const struct pr_replies *rules, struct pr_slice destination);
+/* True for a large provider's own domains, such as hotmail.com. */
+bool pr_provider_owns(struct pr_slice domain);
 
 #endif

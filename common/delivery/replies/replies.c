@@ -116,7 +116,8 @@ static const char *fault_of(const struct pr_replies *r, const struct rule *rule)
 
 static uint64_t mark_with(uint64_t h, const struct pr_conf_reply *c)
 {
-    const uint64_t numbers[] = {c->about, c->then, c->for_ms, c->rate.count, c->rate.per_ms, c->threshold, c->domains};
+    const uint64_t numbers[] = {c->about, c->then, c->for_ms, c->rate.count, c->rate.per_ms, c->threshold, c->domains,
+                                c->adaptive};
     h = pr_hash(pr_slice_str(c->name), pr_hash(pr_slice_str(c->host), pr_hash(pr_slice_str(c->match), h)));
     return pr_hash(pr_slice(numbers, sizeof numbers), h);
 }

@@ -1,6 +1,7 @@
 #include "common/delivery/replies/treatment.h"
 
 #include "common/conf/parse/value.h"
+#include "common/delivery/replies/cues.h"
 #include "common/delivery/replies/replies.h"
 #include "common/mail/evidence.h"
 
@@ -11,10 +12,49 @@ enum pr_failure pr_refusal_class(const struct pr_replies *rules, const struct pr
     return dead && !pr_mail_refusal_is_about(r->reply, r->recipient) ? PR_FAILURE_OTHER : failure;
 }
 
+static const struct pr_conf_reply *rule_of(const struct pr_replies *rules, const struct pr_refusal *r,
+                                           struct pr_slice *ret_text, const char **ret_where)
+{
+    struct pr_slice address, host = pr_slice_trim(pr_slice_cut(r->remote, '[', &address));
+    uint16_t quoted;
+    *ret_text = r->reply;
+    (void)pr_reply_parse(r->reply, &quoted, ret_text);
+    return pr_replies_find(rules, host, r->code, *ret_text, ret_where);
+}
+
+enum refusal_cause pr_refusal_cause(const struct pr_replies *rules, const struct pr_refusal *r)
+{
+    struct pr_slice text;
+    struct pr_cues cues;
+    const char *where;
+    if (r->code < 400)
+        return REFUSAL_MESSAGE;
+    const struct pr_conf_reply *rule = rule_of(rules, r, &text, &where);
+    enum pr_failure f = pr_failure_at(NULL, r->stage, r->remote, r->code, PR_SLICE_LIT(""), text);
+    pr_cues_find(pr_slice_head(text, PR_CUES_TEXT_MAX), &cues);
+    bool blocks = (cues.at[CUE_LIST] | cues.at[CUE_BARRED] | cues.at[CUE_SPAM]) != 0;
+    bool binds = rule != NULL && !rule->adaptive;
+    if (pr_cues_near(&cues, CUE_CONCURRENCY, CUE_EXCESS, 0) && !blocks && !(binds && where != NULL))
+        return REFUSAL_CONNECTIONS;
+    if (binds) {
+        bool defers = rule->then == PR_REPLY_RETRY || rule->then == PR_REPLY_WAIT;
+        return defers && rule->about == PR_ABOUT_SOURCE ? REFUSAL_ADDRESS : REFUSAL_RULE;
+    }
+    if (rule != NULL)
+        return REFUSAL_VOLUME;
+    if (f == PR_FAILURE_BLOCKED && r->code >= 500 && r->stage >= MAIL_STAGE_MAIL)
+        return REFUSAL_ADDRESS;
+    bool of_mailbox = pr_slice_starts(text, PR_SLICE_LIT("4.2.1")) || pr_slice_starts(text, PR_SLICE_LIT("4.1."));
+    if (of_mailbox || f == PR_FAILURE_FULL || f == PR_FAILURE_GREYLISTED ||
+        pr_mail_fault(r->stage, r->code, text) == MAIL_FAULT_CONNECTION)
+        return REFUSAL_MESSAGE;
+    return f == PR_FAILURE_RATE ? REFUSAL_VOLUME : REFUSAL_UNKNOWN;
+}
+
 static void describe(const struct pr_conf_reply *rule, struct pr_buf *out)
 {
     bool lasts = pr_conf_reply_lasts(rule), all_mail = rule->about == PR_ABOUT_SOURCE || rule->about == PR_ABOUT_SITE;
-    pr_buf_str(out, pr_reply_thens[rule->then]);
+    pr_buf_printf(out, "%s%s", rule->adaptive ? "adaptive, or " : "", pr_reply_thens[rule->then]);
     if (rule->then == PR_REPLY_SLOW) {
         pr_buf_str(out, " to ");
         pr_conf_rate_text(&rule->rate, out);
@@ -36,16 +76,14 @@ static void describe(const struct pr_conf_reply *rule, struct pr_buf *out)
 
 const char *pr_refusal_action(const struct pr_replies *rules, const struct pr_refusal *r, struct pr_buf *out)
 {
-    struct pr_slice text = r->reply, address, host = pr_slice_trim(pr_slice_cut(r->remote, '[', &address));
-    uint16_t quoted;
-    (void)pr_reply_parse(r->reply, &quoted, &text);
-    const struct pr_conf_reply *rule = pr_replies_find(rules, host, r->code, text, NULL);
+    struct pr_slice text;
+    const struct pr_conf_reply *rule = rule_of(rules, r, &text, NULL);
     if (rule != NULL) {
         describe(rule, out);
         return rule->name;
     }
     bool final = pr_mail_classify(r->stage, r->code, text).outcome == MAIL_OUTCOME_PERM &&
-                 !pr_failure_defers(pr_failure_at(rules, r->stage, host, r->code, PR_SLICE_LIT(""), text));
+                 !pr_failure_defers(pr_failure_at(rules, r->stage, r->remote, r->code, PR_SLICE_LIT(""), text));
     pr_buf_str(out, pr_reply_thens[final ? PR_REPLY_BOUNCE : PR_REPLY_RETRY]);
     return "";
 }

@@ -4,6 +4,7 @@
 
 #include "common/base/buf.h"
 #include "common/delivery/replies/failure.h"
+#include "common/mail/smtp/pushback.h"
 
 struct pr_refusal {
     enum mail_stage stage; /* of the attempt as a whole */
@@ -13,6 +14,8 @@ struct pr_refusal {
 
 /* As pr_failure_at; but a reply about another address does not make the recipient's a dead one. */
 enum pr_failure pr_refusal_class(const struct pr_replies *rules, const struct pr_refusal *r);
+/* What the refusal means for other mail. */
+enum refusal_cause pr_refusal_cause(const struct pr_replies *rules, const struct pr_refusal *r);
 /* Appends the action with all that belongs to it: "bounce", "retry", "wait 10m (source)". Returns the name of the rule,
  * or "". */
 const char *pr_refusal_action(const struct pr_replies *rules, const struct pr_refusal *r, struct pr_buf *out);

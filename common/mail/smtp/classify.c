@@ -174,17 +174,3 @@ enum pr_mail_fault pr_mail_fault(enum mail_stage stage, uint16_t code, struct pr
         return MAIL_FAULT_MAIL;
     }
 }
-
-enum pr_mail_excess pr_mail_excess(struct pr_slice text)
-{
-    static const char *const of_others[] = {WORDS_GREYLIST_RAW, "reputation", "spam", "block", "blacklist", "not be accepted", "mailbox", "4.2.1 ", NULL};
-    static const char *const connections[] = {WORDS_CONNECTIONS, NULL};
-    static const char *const session[] = {WORDS_SESSION, NULL};
-    static const char *const pace[] = {WORDS_PACE, NULL};
-    static const char *const excess[] = {"too many", "limit", "exceed", "maximum", NULL};
-    if (says(text, of_others))
-        return MAIL_EXCESS_NONE;
-    if (says(text, connections) && says(text, excess))
-        return MAIL_EXCESS_CONNECTIONS;
-    return says(text, pace) && !says(text, session) ? MAIL_EXCESS_RATE : MAIL_EXCESS_NONE;
-}

@@ -61,8 +61,4 @@ enum pr_mail_fault pr_mail_fault(enum mail_stage stage, uint16_t code, struct pr
 /* True if a refusal says that the host takes mail only over TLS (RFC 3207 4, RFC 5248). */
 bool pr_mail_demands_tls(uint16_t code, struct pr_slice text);
 
-/* What the words of a refusal say that we have too much of. */
-enum pr_mail_excess { MAIL_EXCESS_NONE, MAIL_EXCESS_CONNECTIONS, MAIL_EXCESS_RATE };
-enum pr_mail_excess pr_mail_excess(struct pr_slice text);
-
 #endif

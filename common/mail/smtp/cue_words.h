@@ -16,11 +16,5 @@
         "service is currently unavailable", "service currently unavailable"
 #define WORDS_TOO_MANY_RECIPIENTS "too many", "recipients"
 #define WORDS_SESSION "session", "this connection", "per connection", "same connection", "one connection"
-#define WORDS_CONNECTIONS                                                                                              \
-    "concurren", "simultaneous", "parallel", "connections", "sessions", "connection limit", "connection count"
-#define WORDS_PACE                                                                                                     \
-    " rate", "rate limit", "rate-limit", "ratelimit", "throttl", "too fast", "too quickly", "slow down",               \
-        "too many messages", "too much mail", "too many mails", "too many emails", "per second", "per minute",         \
-        "per hour", "hourly", "sending limit", "sending quota"
 
 #endif

@@ -7,15 +7,28 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* The verdict on a refusal (pr_refusal_cause). */
+enum refusal_cause {
+    REFUSAL_UNKNOWN,
+    REFUSAL_MESSAGE, /* it says nothing about other mail: a full mailbox, greylisting */
+    REFUSAL_VOLUME,
+    REFUSAL_CONNECTIONS,
+    REFUSAL_ADDRESS, /* our IP address is refused */
+    REFUSAL_RULE,    /* a reply rule decides what follows */
+};
+
 /* Since the last report that the gate has acknowledged. */
 struct mail_pushback {
-    uint32_t refused;   /* connections, while others worked */
-    uint32_t throttled; /* messages that were refused because of their rate */
-    uint32_t cuts;      /* connections that the host has ended, */
-    uint32_t cut_after; /* the last one after so many messages */
-    uint32_t timed;     /* messages, */
-    uint32_t delays;    /* and the sum of their pr_mail_delay */
-    bool busy;          /* the deliverer may have added to that */
+    uint32_t refused;    /* connections, while others worked */
+    uint32_t throttled;  /* recipients that were deferred with REFUSAL_VOLUME */
+    uint32_t deferred;   /* with REFUSAL_UNKNOWN */
+    uint32_t exempt;     /* delivered messages of domains, senders or tenants that the deferrals have spared */
+    uint32_t message_ms; /* the usual time for one */
+    uint32_t cuts;       /* connections that the host has ended, */
+    uint32_t cut_after;  /* the last one after so many messages */
+    uint32_t timed;      /* messages, */
+    uint32_t delays;     /* and the sum of their pr_mail_delay */
+    bool busy;           /* the deliverer may have added to that */
 };
 
 /* How many of a lane's connections the host has accepted at the same time. Older deliverers do not tell. */

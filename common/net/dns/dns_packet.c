@@ -323,7 +323,7 @@ static int read_authority(const struct packet *p, struct authority *a)
     return 0;
 }
 
-static void negative(const struct packet *p, struct pr_dns_reply *r, bool chained)
+static void negative(const struct packet *p, struct pr_dns_reply *r, bool chained, bool root)
 {
     enum { AA = 0x0400, RA = 0x0080 };
     struct authority a;
@@ -336,7 +336,8 @@ static void negative(const struct packet *p, struct pr_dns_reply *r, bool chaine
         dns_packet_refuse(r, "server does not look names up for us (referral)");
         return;
     }
-    r->status = nxdomain ? PR_DNS_NXDOMAIN : PR_DNS_NODATA;
+    /* A server that knows the root has an SOA record for it. */
+    r->status = nxdomain || (root && !a.soa) ? PR_DNS_NXDOMAIN : PR_DNS_NODATA;
     r->n = 0;
     r->ttl_s = !a.soa ? 0 : chained ? PR_MIN(r->ttl_s, a.ttl_s) : a.ttl_s;
 }
@@ -368,7 +369,7 @@ void pr_dns_parse(struct pr_slice packet, struct pr_slice name, enum pr_dns_type
         if (found == SCAN_RECORDS)
             return;
         if (found == SCAN_NONE) {
-            negative(&p, ret, links > 0);
+            negative(&p, ret, links > 0, name.len == 0);
             return;
         }
         target->odd = target->odd || memchr(target->text, ' ', target->len) != NULL;

@@ -20,6 +20,7 @@
 #include "deliverer/core/tunnel.h"
 #include "deliverer/shell/connect/agents.h"
 #include "deliverer/shell/connect/attempt_internal.h"
+#include "deliverer/shell/connect/family.h"
 #include "deliverer/shell/connect/hop_tls.h"
 #include "deliverer/shell/connect/other_host.h"
 #include "deliverer/shell/connect/proxy.h"
@@ -396,6 +397,7 @@ void dlv_attempt_connected(struct conn *c)
     c->attempt->sessions++;
     c->attempt->connected = pr_clock_now().mono;
     dlv_lane_answered(&c->core);
+    dlv_family_connected(c, &c->attempt->lookup.route);
     dlv_conn_talk(c);
 }
 
@@ -434,6 +436,21 @@ static void downgrade(struct conn *c, struct pr_slice reason)
     pr_warn(c->w->node->log, EV_TLS_FALLBACK, PR_SL("dest", dlv_dest_name(c->core.dest)), PR_S("remote", c->remote),
             PR_SL("reason", reason));
     c->downgraded = true;
+}
+
+static bool changes_family(struct conn *c, const struct dlv_verdict *v)
+{
+    struct attempt *a = c->attempt;
+    struct pr_arena arena = {0};
+    bool changes = dlv_cause_of(c, v->stage, v->code, v->text) == REFUSAL_ADDRESS &&
+                   dlv_family_refused(c, v->rule, v->wait_ms, dlv_verdict_diagnostic(v, &arena));
+    pr_arena_fini(&arena);
+    if (changes) {
+        dlv_family_choose(c, &a->lookup.route, a->next);
+        a->verdict.wait_ms = 0;
+        a->sessions--;
+    }
+    return changes;
 }
 
 void dlv_attempt_session_failed(struct conn *c, enum dlv_close_reason reason, const struct dlv_verdict *v)
@@ -479,9 +496,9 @@ void dlv_attempt_session_failed(struct conn *c, enum dlv_close_reason reason, co
         return;
     }
     dlv_attempt_keep_verdict(a, &heard);
-    if (v->rule.len > 0)
+    if (v->rule.len > 0 && !changes_family(c, v))
         a->next = a->lookup.route.n_targets; /* the domain's other hosts would say the same */
-    else if (heard.scope == v->scope) /* otherwise only this message's wish has failed */
+    else if (v->rule.len == 0 && heard.scope == v->scope) /* otherwise only this message's wish has failed */
         mark_dead(c, reason == DLV_CLOSE_TIMEOUT);
     dlv_attempt_next_target(c);
 }

@@ -4,6 +4,7 @@
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
 #include "deliverer/shell/connect/attempt_internal.h"
+#include "deliverer/shell/connect/family.h"
 #include "deliverer/shell/connect/hop_tls.h"
 #include "deliverer/shell/connect/proxy.h"
 #include "deliverer/shell/link/own_faults.h"
@@ -27,6 +28,7 @@ static void targets_known(void *data)
         else
             dlv_attempt_give_up(c);
     } else {
+        dlv_family_choose(c, &a->lookup.route, 0);
         dlv_hop_tls_discover(c, &a->lookup, dlv_attempt_next_target);
     }
 }

@@ -48,6 +48,7 @@ struct conn {
     bool has_target;
     struct dlv_visit visit; /* of a target that was silent lately */
     bool others;            /* the domain has other hosts */
+    bool other_family;      /* and an address of the other family that is worth trying */
     struct pr_buf named;    /* the domain that the last refusal names */
     const struct pr_conf_route *hop;
     struct other_host *other_host; /* set while the connection carries a mail from one host of the domain to another */
@@ -60,6 +61,11 @@ struct conn {
     bool verified, resumed;
     struct fetch fetch;
 };
+
+static inline bool dlv_conn_learns(const struct conn *c)
+{
+    return !c->lmtp && pr_config_limit(c->set->config, dlv_dest_name(c->core.dest))->learning;
+}
 
 extern const struct pr_stream_ops dlv_conn_stream_ops;
 void dlv_conn_talk(struct conn *c);

@@ -1,30 +1,21 @@
 #include "deliverer/shell/connect/surplus.h"
 
-#include "common/delivery/replies/replies.h"
+#include "common/base/scan.h"
+#include "common/delivery/replies/treatment.h"
+#include "deliverer/core/evidence.h"
 #include "deliverer/core/pushback.h"
+#include "deliverer/shell/connect/family.h"
 #include "deliverer/shell/link/jobs.h"
 
-enum { RATE_RULE_MAX_MS = 5 * 60 * 1000 }; /* a shipped rule that waits longer is about reputation */
-
-static bool is_shipped(const struct pr_replies *rules, struct pr_slice name)
+enum refusal_cause dlv_cause_of(const struct conn *c, enum mail_stage stage, uint16_t code, struct pr_slice reply)
 {
-    const char *where;
-    return pr_replies_named(rules, name, &where) != NULL && where == NULL;
-}
-
-static bool rule_decides(const struct conn *c, struct pr_slice rule, uint64_t wait_ms, struct pr_slice text)
-{
-    if (rule.len == 0)
-        return false;
-    enum pr_mail_excess excess = pr_mail_excess(text);
-    return excess == MAIL_EXCESS_NONE || (excess == MAIL_EXCESS_RATE && wait_ms > RATE_RULE_MAX_MS) ||
-           !is_shipped(c->set->replies, rule);
+    return pr_refusal_cause(c->set->replies, &(struct pr_refusal){stage, code, pr_slice_str(c->host), .reply = reply});
 }
 
 bool dlv_surplus_connection(struct conn *c, const struct dlv_verdict *v)
 {
     if (!c->has_target || v->scope != MAIL_SCOPE_SITE || v->outcome != MAIL_OUTCOME_TEMP ||
-        rule_decides(c, v->rule, v->wait_ms, v->text))
+        (v->rule.len > 0 && dlv_cause_of(c, v->stage, v->code, v->text) >= REFUSAL_ADDRESS))
         return false;
     struct pr_arena arena = {0};
     bool surplus = dlv_lane_refused(c->w->lane, &c->core, dlv_verdict_diagnostic(v, &arena), pr_clock_now().mono);
@@ -32,17 +23,34 @@ bool dlv_surplus_connection(struct conn *c, const struct dlv_verdict *v)
     return surplus;
 }
 
-static bool tell(struct conn *c, struct job *job, enum dlv_sign sign, struct pr_slice text)
+static struct dlv_traits traits_of(const struct job *job)
 {
-    struct pr_slice sender = job->envelope.sender;
-    enum pr_mail_excess excess = text.len == 0 ? MAIL_EXCESS_NONE : pr_mail_excess(text);
-    const struct dlv_reply r = {excess == MAIL_EXCESS_NONE   ? sign
-                                : excess == MAIL_EXCESS_RATE ? DLV_SIGN_RATE
-                                                             : DLV_SIGN_CONNECTIONS,
-                                text,
-                                {(uint32_t)pr_hash(job->group.domain, 0),
-                                 (uint32_t)pr_hash(pr_slice_from(sender, pr_slice_rfind(sender, '@') + 1), 0)}};
+    return (struct dlv_traits){
+        {(uint16_t)pr_hash(job->group.rcpts[0].address, 0), (uint16_t)pr_hash(job->group.domain, 0),
+         (uint16_t)pr_hash(pr_domain_of(job->envelope.sender), 0), (uint16_t)pr_hash(job->envelope.tenant, 0)}};
+}
+
+static bool tell(struct conn *c, struct job *job, struct dlv_reply r)
+{
+    r.traits = traits_of(job);
+    r.retried = job->attempt > 1;
+    if (r.sign >= DLV_SIGN_DEFERRED && r.cause != REFUSAL_CONNECTIONS &&
+        (!dlv_conn_learns(c) || job->envelope.kind == MAIL_KIND_CALLOUT))
+        r.cause = REFUSAL_MESSAGE;
     return dlv_lane_replied(c->w->lane, &job->core, &r, pr_clock_now().mono);
+}
+
+bool dlv_surplus_must_wait(struct job *job, struct dlv_verdict *ret)
+{
+    static const char *const whose[] = {"", "for this domain", "from this sender's domain", "from this tenant"};
+    const struct dlv_traits traits = traits_of(job);
+    enum dlv_trait trait = DLV_TRAIT_RECIPIENT;
+    job->again_ms = dlv_lane_wait_ms(&job->core, &traits, pr_clock_now().mono, &trait);
+    if (job->again_ms == 0)
+        return false;
+    *ret = dlv_verdict_own(MAIL_OUTCOME_TEMP, MAIL_SCOPE_MESSAGE, MAIL_STAGE_CONNECT, "4.7.0", "");
+    ret->text = pr_arena_format(&job->arena, MAIL_NOT_TRIED "the host wants less mail %s (learned)", whose[trait]);
+    return true;
 }
 
 /* The replies of mailboxes and programs are about their users. */
@@ -53,26 +61,56 @@ bool dlv_surplus_session(struct conn *c, struct job *job)
     const struct dlv_verdict *v = dlv_client_verdict(c->client);
     if (!is_judged(c) || dlv_client_close_reason(c->client) == DLV_CLOSE_PROTOCOL || v->stage == MAIL_STAGE_BODY)
         return c->core.use.refused;
-    return tell(c, job, DLV_SIGN_CLOSED, dlv_verdict_diagnostic(v, &job->arena));
+    return tell(c, job,
+                (struct dlv_reply){DLV_SIGN_CLOSED, dlv_cause_of(c, v->stage, v->code, v->text),
+                                   dlv_verdict_diagnostic(v, &job->arena), .before_rcpt = v->stage < MAIL_STAGE_RCPT});
+}
+
+static bool goes_again(struct conn *c, struct job *job, const struct dlv_result *r)
+{
+    struct dlv_mail *m = &job->mail;
+    enum refusal_cause cause = dlv_cause_of(c, r->stage, r->code, r->diagnostic);
+    if (cause >= REFUSAL_ADDRESS || m->hold || (m->wait_ms > 0 && cause != REFUSAL_CONNECTIONS))
+        return false;
+    /* In a long pause such mail steps aside (charges.h), or other senders would wait behind it. */
+    if (cause == REFUSAL_VOLUME && dlv_conn_learns(c))
+        m->scope = dlv_dest_is_stalled(c->core.dest, pr_clock_now().mono) ? MAIL_SCOPE_SITE : MAIL_SCOPE_MESSAGE;
+    return tell(c, job,
+                (struct dlv_reply){r->code == 421 ? DLV_SIGN_CLOSED : DLV_SIGN_DEFERRED, cause, r->diagnostic,
+                                   .before_rcpt = r->stage < MAIL_STAGE_RCPT});
+}
+
+static bool changes_family(struct conn *c, struct dlv_mail *m)
+{
+    size_t i = c->other_family ? dlv_evidence_deferred(m) : m->group->n_rcpts;
+    const struct dlv_result *r = &m->results[i];
+    if (i == m->group->n_rcpts || dlv_cause_of(c, r->stage, r->code, r->diagnostic) != REFUSAL_ADDRESS ||
+        !dlv_family_refused(c, m->rule, m->wait_ms, r->diagnostic))
+        return false;
+    c->core.use.refused = true;
+    m->scope = MAIL_SCOPE_MESSAGE;
+    m->wait_ms = 0;
+    return true;
 }
 
 bool dlv_surplus_job(struct conn *c, struct job *job)
 {
     struct dlv_mail *m = &job->mail;
     const struct dlv_result *deferred = NULL;
+    bool moves = changes_family(c, m) && job->core.spared < DLV_SPARED_MAX;
     for (size_t i = 0; is_judged(c) && i < m->group->n_rcpts; i++) {
         const struct dlv_result *r = &m->results[i];
         if (!r->decided)
             continue;
         if (r->outcome == MAIL_OUTCOME_DELIVERED || r->outcome == MAIL_OUTCOME_PERM)
-            return tell(c, job, r->outcome == MAIL_OUTCOME_PERM ? DLV_SIGN_REJECTED : DLV_SIGN_DELIVERED,
-                        PR_SLICE_LIT(""));
+            return tell(
+                c, job,
+                (struct dlv_reply){.sign = r->outcome == MAIL_OUTCOME_PERM ? DLV_SIGN_REJECTED : DLV_SIGN_DELIVERED});
         if (r->outcome != MAIL_OUTCOME_TEMP || r->code == 0)
             return false;
         deferred = r;
     }
-    if (deferred == NULL || rule_decides(c, m->rule, m->wait_ms, deferred->diagnostic) ||
-        !tell(c, job, deferred->code == 421 ? DLV_SIGN_CLOSED : DLV_SIGN_DEFERRED, deferred->diagnostic) ||
+    if (deferred == NULL || !(moves || goes_again(c, job, deferred)) ||
         (m->stage == MAIL_STAGE_BODY && !m->complete)) /* a large content is not sent twice in a row */
         return false;
     dlv_mail_reopen(m);

@@ -1,10 +1,13 @@
 /* surplus.h - tells the lane how connections and transactions have ended, so that it recognises a host that only wants
- * less (core/pushback.h). Reply rules of the operator, and shipped ones about reputation, come first. */
+ * less (core/pushback.h). Reply rules come first, unless they are adaptive. */
 #ifndef PR_DELIVERER_SHELL_SURPLUS_H
 #define PR_DELIVERER_SHELL_SURPLUS_H
 
 #include "deliverer/shell/connect/conn.h"
 
+enum refusal_cause dlv_cause_of(const struct conn *c, enum mail_stage stage, uint16_t code, struct pr_slice reply);
+/* A job has arrived. True: its domain, sender or tenant is slowed, and it is not its turn. */
+bool dlv_surplus_must_wait(struct job *job, struct dlv_verdict *ret);
 /* The connection did not become ready. True: no job fails with it. */
 bool dlv_surplus_connection(struct conn *c, const struct dlv_verdict *v);
 /* The session has ended with the job undecided. True: that session does not count. */

@@ -13,7 +13,12 @@ void dlv_hear(void *conn, struct dlv_verdict *v)
         enum pr_failure f = pr_failure_at(c->set->replies, v->stage, pr_slice_str(c->host), v->code, PR_SLICE_LIT(""), v->text);
         dlv_refusal_class(v, pr_failure_is_dead_address(f), pr_failure_defers(f));
     }
-    if (r == NULL || !dlv_refusal_rule(v, &(struct dlv_rule){pr_slice_str(r->name), r->about, r->then, r->for_ms, r->rate.count, r->rate.per_ms}))
+    if (r == NULL)
+        return;
+    struct dlv_rule rule = {pr_slice_str(r->name), r->about, r->then, r->for_ms, r->rate.count, r->rate.per_ms};
+    if (r->adaptive && v->stage >= MAIL_STAGE_MAIL && dlv_conn_learns(c))
+        rule.then = PR_REPLY_RETRY;
+    if (!dlv_refusal_rule(v, &rule))
         return;
     pr_buf_clear(&c->named);
     pr_replies_domain(c->set->replies, r, v->code, v->text, &c->named);

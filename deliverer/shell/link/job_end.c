@@ -48,8 +48,7 @@ void dlv_job_dot(struct dlv_worker *w, struct job *job)
     dlv_lane_dot(w->lane, &job->core);
 }
 
-/* Empty if no connection came about, or it is none of TCP. */
-static const char *left_from(struct conn *c)
+const char *dlv_conn_left_from(struct conn *c)
 {
     struct in6_addr addr;
     uint16_t port;
@@ -99,7 +98,7 @@ void dlv_job_report(struct dlv_worker *w, struct job *job, struct conn *conn)
             &job->arena, pr_slice_str(dlv_conn_proxy(conn) == NULL ? "" : dlv_proxy_name(dlv_conn_proxy(conn))));
         job->local = pr_arena_dup(&job->arena, pr_slice_str(conn->local));
         if (job->for_events)
-            job->left_from = pr_arena_dup(&job->arena, pr_slice_str(left_from(conn)));
+            job->left_from = pr_arena_dup(&job->arena, pr_slice_str(dlv_conn_left_from(conn)));
     }
     uint64_t took = pr_mono_since(now, job->started.ms == 0 ? now : job->started);
     job->duration_ms = took > UINT32_MAX ? UINT32_MAX : (uint32_t)took;

@@ -23,5 +23,7 @@ void dlv_job_dot(struct dlv_worker *w, struct job *job);
 void dlv_job_report(struct dlv_worker *w, struct job *job, struct conn *conn);
 /* The job is undecided: it gets another connection, or is decided by the client's verdict. */
 void dlv_job_requeue(struct dlv_worker *w, struct job *job, struct conn *conn, bool free);
+/* Our address. Empty if there is no TCP connection. */
+const char *dlv_conn_left_from(struct conn *c);
 
 #endif

@@ -33,21 +33,6 @@ static void report_free(struct report *r)
 
 /* ---- what a host has asked for ---- */
 
-static void tell(struct dlv_worker *w, const struct dlv_quiet_of *of, const struct job *job, pr_mono until)
-{
-    const struct dlv_mail *m = &job->mail;
-    struct report *r = pr_new(struct report);
-    r->shard = dlv_dest_gate(job->core.dest);
-    r->about = of->about;
-    r->heed = m->heed;
-    r->name = pr_arena_dup(&r->arena, of->name);
-    r->destination = pr_arena_dup(&r->arena, of->destination);
-    r->rule = pr_arena_dup(&r->arena, m->rule);
-    r->reply = pr_arena_dup(&r->arena, pr_slice_head(m->refusal, REPLY_MAX));
-    r->until = until;
-    pr_list_push_back(&w->silences, &r->link);
-}
-
 /* True: others do not know of it yet. */
 static bool note(struct dlv_node *node, const struct dlv_backoff *b)
 {
@@ -58,6 +43,22 @@ static bool note(struct dlv_node *node, const struct dlv_backoff *b)
         __atomic_store_n(&node->quiet_until_ms, until.ms, __ATOMIC_RELAXED);
     (void)pthread_mutex_unlock(&node->quiet_lock);
     return news;
+}
+
+void dlv_back_off(struct dlv_worker *w, const struct dlv_dest *d, const struct dlv_backoff *b, struct pr_slice reply)
+{
+    if (!note(w->node, b))
+        return;
+    struct report *r = pr_new(struct report);
+    r->shard = dlv_dest_gate(d);
+    r->about = b->of.about;
+    r->heed = b->heed;
+    r->name = pr_arena_dup(&r->arena, b->of.name);
+    r->destination = pr_arena_dup(&r->arena, b->of.destination);
+    r->rule = pr_arena_dup(&r->arena, b->rule);
+    r->reply = pr_arena_dup(&r->arena, pr_slice_head(reply, REPLY_MAX));
+    r->until = pr_mono_add(pr_clock_now().mono, b->for_ms);
+    pr_list_push_back(&w->silences, &r->link);
 }
 
 void dlv_wait(struct dlv_worker *w, const struct job *job)
@@ -71,8 +72,8 @@ void dlv_wait(struct dlv_worker *w, const struct job *job)
     if (of_gate && m->heed.how != MAIL_HEED_SLOW)
         dlv_lane_silence(w->lane, job->core.dest, m->wait_ms, m->about == MAIL_SILENCE_SITE, now);
     bool named = of_gate || of.name.len > 0; /* a report of a failure has no sender, and always goes */
-    if (named && note(w->node, &(struct dlv_backoff){of, m->heed, m->rule, m->wait_ms, false}))
-        tell(w, &of, job, pr_mono_add(now, m->wait_ms));
+    if (named)
+        dlv_back_off(w, job->core.dest, &(struct dlv_backoff){of, m->heed, m->rule, m->wait_ms, false}, m->refusal);
 }
 
 /* ---- mail that must wait ---- */

@@ -2,6 +2,7 @@
 #ifndef PR_DELIVERER_SHELL_SILENCES_H
 #define PR_DELIVERER_SHELL_SILENCES_H
 
+#include "deliverer/core/backoff.h"
 #include "deliverer/shell/job.h"
 #include "deliverer/shell/worker_state.h"
 
@@ -17,5 +18,7 @@ void dlv_silences_told(struct dlv_worker *w, const struct wire_demand *d);
 /* Reports what shards do not know yet. */
 void dlv_silences_flush(struct dlv_worker *w, pr_mono now);
 void dlv_silences_free(struct dlv_worker *w);
+/* Starts a back-off in this process, and reports it to the queue. */
+void dlv_back_off(struct dlv_worker *w, const struct dlv_dest *d, const struct dlv_backoff *b, struct pr_slice reply);
 
 #endif

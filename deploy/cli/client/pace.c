@@ -34,24 +34,26 @@ static const char *name_of(const json_t *source)
     return name[0] == '\0' ? "(default)" : name;
 }
 
-/* "7 connections, 600 messages/h (5s ago: 421 too many connections)" */
+/* "7 connections (5s ago: 421 too many connections; next probe in 3s), 600 messages/h (...)" */
 static void put_learned(const json_t *source, struct pr_buf *out)
 {
     static const char *const kinds[][3] = {{"connections", "connection", ""},
                                            {"network_connections", "connection", " from all sources"},
                                            {"messages_per_connection", "message", " per connection"},
                                            {"per_hour", "message", "/h"}};
-    const json_t *evidence = json_object_get(source, "evidence");
+    uint64_t now = cli_wall_ms();
     size_t start = out->len;
     for (size_t i = 0; i < PR_ARRAY_LEN(kinds); i++) {
         uint64_t n = cli_api_num(json_object_get(source, "learned"), kinds[i][0]);
         if (n > 0)
             pr_buf_printf(out, "%s%" PRIu64 " %s%s%s", out->len > start ? ", " : "", n, kinds[i][1], n == 1 ? "" : "s",
                           kinds[i][2]);
+        const json_t *e = json_object_get(json_object_get(source, "evidence_by_limit"), kinds[i][0]);
+        if (e != NULL)
+            pr_buf_printf(out, " (%s ago: %s; next probe in %s)",
+                          cli_duration(now - PR_MIN(now, cli_api_num(e, "at_ms"))).text, cli_api_str(e, "text"),
+                          cli_duration(PR_MAX(now, cli_api_num(e, "next_probe_ms")) - now).text);
     }
-    uint64_t now = cli_wall_ms(), age = now - PR_MIN(now, cli_api_num(evidence, "at_ms"));
-    if (evidence != NULL && out->len > start)
-        pr_buf_printf(out, " (%s ago: %s)", cli_duration(age).text, cli_api_str(evidence, "text"));
 }
 
 void cli_pace_facts(const json_t *d, size_t sources, void (*say)(void *data, const char *what, const char *value),

@@ -37,6 +37,7 @@ static void add_rule(const struct pr_conf_reply *r, const char *where, enum pr_f
     pr_json_spaced(out, J_OBJECT(NULL, J_STR("name", r->name), J_STR("host", r->host), J_STR("match", r->match),
                                  J_STR("about", pr_reply_abouts[r->about]), J_STR("then", pr_reply_thens[r->then]),
                                  J_IF(pr_conf_reply_lasts(r), J_UINT("for_s", r->for_ms / 1000)), J_SLICE_IF("rate", pr_buf_slice(&rate)),
+                                 J_IF(r->adaptive, J_BOOL("adaptive", true)),
                                  J_STR("seen", r->seen), J_STR("sample", r->sample), J_STR("from", where == NULL ? "shipped" : where),
                                  J_STR("failure", pr_failure_names[failure])));
     pr_buf_fini(&rate);
@@ -90,7 +91,7 @@ int cli_cmd_reply_list(struct cli *c)
             cli_table_row(&t);
             cli_table_cell(&t, "%s", r->name);
             cli_table_cell(&t, "%s", pr_reply_abouts[r->about]);
-            cli_table_cell(&t, "%s", pr_reply_thens[r->then]);
+            cli_table_cell(&t, "%s", r->adaptive ? "adaptive" : pr_reply_thens[r->then]);
             cli_table_cell(&t, "%s", time.len == 0 ? "" : pr_buf_cstr(&time));
             cli_table_cell(&t, "%s", r->host);
             cli_table_cell(&t, "%s", where == NULL ? "shipped" : where);
@@ -135,6 +136,8 @@ static void say_rule(const struct pr_conf_reply *r, const char *where, struct pr
     }
     bool by_code = r->then == PR_REPLY_ALERT && r->about <= PR_ABOUT_MESSAGE;
     pr_buf_str(out, by_code ? "The code of the reply decides about the message." : "The message is tried again later.");
+    if (r->adaptive)
+        pr_buf_str(out, " If many recipients are deferred, such mail slows down.\nIf every connection is refused:");
     if (r->then == PR_REPLY_SLOW) {
         pr_buf_str(out, " The destination gets at most ");
         pr_conf_rate_text(&r->rate, out);

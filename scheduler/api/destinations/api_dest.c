@@ -11,6 +11,7 @@
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/destinations/dest_paths.h"
+#include "scheduler/api/gather.h"
 #include "scheduler/api/limit_rows.h"
 #include "scheduler/api/destinations/largest.h"
 #include "scheduler/shard/customers_node.h"
@@ -50,7 +51,7 @@ struct view {
     struct silences silences;
     struct suspensions suspensions, limits;
     uint64_t now_ms;
-    bool no_deliverer;
+    bool no_deliverer, v2;
     bool on_hold; /* operators hold messages, which no destination counts */
     const char *asked; /* the destination that is wanted; NULL: all */
     char *site;        /* the destination to which the domain `asked` belongs; NULL: none */
@@ -139,7 +140,7 @@ static void add_path(void *data, const struct gate_path_info *g)
     d->window += g->window;
     d->wants += g->wants;
     d->per_hour = v->only == NULL ? PR_MAX(d->per_hour, g->all_per_hour) : d->per_hour + g->per_hour;
-    d->rated = d->rated || g->bound == GATE_BOUND_RATE || (g->rated && g->learned.per_hour == 0);
+    d->rated = d->rated || g->bound == GATE_BOUND_RATE || (g->rated && g->bound != GATE_BOUND_LEARNED_RATE);
     if (g->pool.len > 0 && (g->state == GATE_SUSPENDED || g->state == GATE_PROBE)) {
         struct pr_buf key = {0};
         pr_buf_printf(&key, "%s %s", d->name, g->pool.ptr);
@@ -476,7 +477,7 @@ static void write_destination(const struct view *v, const struct destination *d,
     const struct pr_conf_provider *provider = pr_config_provider(v->config, pr_slice_str(d->name));
     if (provider != NULL)
         pr_json(b, J_STR("provider", provider->name));
-    sched_dest_paths_write(&v->sources, b);
+    sched_dest_paths_write(&v->sources, v->v2, b);
     sched_dest_replies_write(r, all, b);
     if (all)
         write_silences(v, pr_slice_str(d->name), b);
@@ -599,6 +600,8 @@ void sched_api_destination(void *data, const struct pr_http_request *req, struct
     sched_largest_add(&chosen, name); /* with sites only the shards know which one the domain belongs to */
     pr_mail_domain_normalize(pr_http_tail(req), &domain);
     int rc = view_open(&v, data, pr_buf_cstr(&domain), pr_http_query(req, "sources"), pr_config_has_sites(c) ? NULL : &chosen);
+    /* Members ask each other in version 1. */
+    v.v2 = pr_slice_starts(pr_http_path(req), PR_SLICE_LIT(API_V2)) || sched_forward_hop(req) != PR_HTTP_DIRECT;
     struct replies *r = pr_new(struct replies);
     if (v.site != NULL)
         name = pr_slice_str(v.site);

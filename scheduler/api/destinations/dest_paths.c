@@ -30,7 +30,8 @@ const struct gate_path_info *sched_dest_paths_add(struct dest_paths *l, struct p
     *copy = (struct dest_path){*p, l->first};
     copy->info.destination = PR_SLICE_LIT("");
     copy->info.pool.ptr = pr_arena_cstr(arena, p->pool);
-    copy->info.evidence.ptr = pr_arena_cstr(arena, p->evidence);
+    for (size_t i = 0; i < GATE_LESSON_NR; i++)
+        copy->info.learned[i].evidence.ptr = pr_arena_cstr(arena, p->learned[i].evidence);
     copy->info.last_error.ptr = pr_arena_cstr(arena, p->last_error);
     l->first = copy;
     l->n++;
@@ -63,11 +64,21 @@ const struct gate_path_info *sched_dest_paths_typical(const struct dest_paths *l
     return best;
 }
 
+/* NULL: nothing is learned. */
+static const struct gate_learned *main_limit(const struct gate_path_info *p)
+{
+    for (size_t i = p->bound == GATE_BOUND_LEARNED_RATE ? GATE_LESSON_RATE : 0; i < GATE_LESSON_NR; i++)
+        if (p->learned[i].level != 0)
+            return &p->learned[i];
+    return NULL;
+}
+
 static uint32_t rank_of(const struct gate_path_info *p)
 {
     if (p->bound == GATE_BOUND_BACKOFF)
         return 0;
-    return p->learned.connections != 0 ? p->learned.connections : UINT32_MAX - (p->evidence.len > 0);
+    uint32_t connections = p->learned[GATE_LESSON_CONNECTIONS].level;
+    return connections != 0 ? connections : UINT32_MAX - (main_limit(p) != NULL);
 }
 
 static int by_rank(const void *a, const void *b)
@@ -78,23 +89,31 @@ static int by_rank(const void *a, const void *b)
     return strcmp(x->pool.ptr, y->pool.ptr);
 }
 
-static void write_path(const struct gate_path_info *p, struct pr_buf *out)
+static void write_path(const struct gate_path_info *p, bool v2, struct pr_buf *out)
 {
-    const struct gate_learned *l = &p->learned;
+    const struct gate_learned *l = p->learned, *first = main_limit(p);
     pr_json(out, J_OPEN_OBJECT(NULL), J_SLICE("source", p->pool), J_UINT("connections", p->open),
             J_UINT("window", p->window), J_UINT("limit", p->limit), J_UINT("per_hour", p->per_hour),
             J_STR("bound", sched_bound_names[p->bound]));
-    pr_json(out, J_OPEN_OBJECT("learned"), J_IF(l->connections != 0, J_UINT("connections", l->connections)),
-            J_IF(l->network != 0, J_UINT("network_connections", l->network)),
-            J_IF(l->per_connection != 0, J_UINT("messages_per_connection", l->per_connection)),
-            J_IF(l->per_hour != 0, J_UINT("per_hour", l->per_hour)), J_CLOSE_OBJECT);
-    if (p->evidence.len > 0)
-        pr_json(out, J_OPEN_OBJECT("evidence"), J_SLICE("text", p->evidence), J_UINT("at_ms", l->evidence_ms),
-                J_UINT("refusals", l->refusals), J_CLOSE_OBJECT);
+    pr_json(out, J_OPEN_OBJECT("learned"));
+    for (size_t i = 0; i < GATE_LESSON_NR; i++)
+        pr_json(out, J_IF(l[i].level != 0, J_UINT(sched_lesson_names[i], l[i].level)));
+    pr_json(out, J_CLOSE_OBJECT);
+    if (first != NULL)
+        pr_json(out, J_OBJECT("evidence", J_SLICE("text", first->evidence), J_UINT("at_ms", first->evidence_ms),
+                              J_UINT("refusals", p->refusals)));
+    if (v2) {
+        pr_json(out, J_OPEN_OBJECT("evidence_by_limit"));
+        for (size_t i = 0; i < GATE_LESSON_NR; i++)
+            if (l[i].level != 0)
+                pr_json(out, J_OBJECT(sched_lesson_names[i], J_SLICE("text", l[i].evidence),
+                                      J_UINT("at_ms", l[i].evidence_ms), J_UINT("next_probe_ms", l[i].probe_ms)));
+        pr_json(out, J_CLOSE_OBJECT);
+    }
     pr_json(out, J_CLOSE_OBJECT);
 }
 
-void sched_dest_paths_write(const struct dest_paths *l, struct pr_buf *out)
+void sched_dest_paths_write(const struct dest_paths *l, bool v2, struct pr_buf *out)
 {
     if (l->n == 0)
         return;
@@ -105,7 +124,7 @@ void sched_dest_paths_write(const struct dest_paths *l, struct pr_buf *out)
     qsort(all, n, sizeof *all, by_rank);
     pr_json(out, J_OPEN_ARRAY("sources"));
     for (size_t i = 0; i < n; i++)
-        write_path(&all[i], out);
+        write_path(&all[i], v2, out);
     pr_json(out, J_CLOSE_ARRAY);
     pr_free(all);
 }

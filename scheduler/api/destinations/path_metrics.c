@@ -30,14 +30,13 @@ static void consider(void *data, const struct gate_path_info *p)
 {
     struct busiest *b = data;
     struct row *r = b->least;
-    const struct gate_learned *l = &p->learned;
+    const struct gate_learned *l = p->learned;
     if (sched_bus_path_is_idle(p) || p->wants < r->weight)
         return;
     pr_buf_fini(&r->labels);
-    *r =
-        (struct row){.weight = (uint64_t)p->wants + 1,
-                     .bound = p->bound,
-                     .values = {1, p->window, p->per_hour, l->connections, l->network, l->per_connection, l->per_hour}};
+    *r = (struct row){.weight = (uint64_t)p->wants + 1,
+                      .bound = p->bound,
+                      .values = {1, p->window, p->per_hour, l[0].level, l[1].level, l[2].level, l[3].level}};
     pr_buf_str(&r->labels, "destination=");
     pr_buf_json(&r->labels, p->destination);
     pr_buf_str(&r->labels, ",source=");

@@ -219,18 +219,19 @@ static void say_learned(const struct why *w, struct pr_buf *out)
 {
     const struct gate_path_info *p = w->path;
     bool rate = p->bound == GATE_BOUND_LEARNED_RATE;
-    put_count("The learned limit of ", rate ? p->learned.per_hour : p->learned.connections, rate ? "message" : "connection", out);
+    const struct gate_learned *l = &p->learned[rate ? GATE_LESSON_RATE : GATE_LESSON_CONNECTIONS];
+    put_count("The learned limit of ", l->level, rate ? "message" : "connection", out);
     pr_buf_str(out, rate ? " per hour" : "");
     put_source(w, out);
     pr_buf_str(out, " is reached");
     put_alike(w, "at such a limit", out);
-    if (p->evidence.len > 0)
-        pr_buf_printf(out, "; evidence: %.*s", PR_SLICE_ARG(p->evidence));
+    if (l->evidence.len > 0)
+        pr_buf_printf(out, "; evidence: %.*s", PR_SLICE_ARG(l->evidence));
 }
 
 static void say_network(const struct why *w, struct pr_buf *out)
 {
-    put_count("The learned limit of ", w->path->learned.network, "connection", out);
+    put_count("The learned limit of ", w->path->learned[GATE_LESSON_NETWORK].level, "connection", out);
     pr_buf_str(out, " from all sources together is reached");
 }
 
@@ -387,10 +388,14 @@ static bool is_slowed(const struct why *w) { return strcmp(w->state, "normal") !
 static bool is_full(const struct why *w) { return is_due(w) && w->limit > 0 && w->connections >= w->limit; }
 static bool is_rated(const struct why *w) { return is_due(w) && w->rated && rate_of(w).count != 0 && (w->asked == NULL || w->asked->about > MAIL_SILENCE_SITE); }
 static bool is_bound(const struct why *w, enum gate_bound bound) { return is_due(w) && w->path != NULL && w->path->bound == bound; }
-static bool is_network(const struct why *w) { return is_bound(w, GATE_BOUND_LEARNED_NETWORK) && w->path->learned.network != 0; }
+static bool is_network(const struct why *w)
+{
+    return is_bound(w, GATE_BOUND_LEARNED_NETWORK) && w->path->learned[GATE_LESSON_NETWORK].level != 0;
+}
 static bool is_learned(const struct why *w)
 {
-    return is_bound(w, GATE_BOUND_LEARNED_CONNECTIONS) || (is_bound(w, GATE_BOUND_LEARNED_RATE) && w->path->learned.per_hour != 0);
+    return is_bound(w, GATE_BOUND_LEARNED_CONNECTIONS) ||
+           (is_bound(w, GATE_BOUND_LEARNED_RATE) && w->path->learned[GATE_LESSON_RATE].level != 0);
 }
 static bool is_source_full(const struct why *w)
 {

@@ -11,6 +11,8 @@ void sched_shard_learned_put(struct shard *s, const struct sched_shard_post *p)
         struct pr_row row = {ROW_LEARNED, r->key, r->gone, .learned = r->limits};
         row.learned.evidence = pr_arena_dup(&s->turn, r->limits.evidence);
         (void)pr_mail_mask(&(struct mail_mentions){0}, row.learned.evidence);
+        row.learned.rate_evidence = pr_arena_dup(&s->turn, r->limits.rate_evidence);
+        (void)pr_mail_mask(&(struct mail_mentions){0}, row.learned.rate_evidence);
         (void)!sched_shard_put(s, &row, NULL, NULL);
     }
 }

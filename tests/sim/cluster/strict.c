@@ -2,7 +2,7 @@
  * silence. They refuse what exceeds a quota of our address, of a sender's domain or of all, and expect silence. The rules that come with
  * Postrider say from their replies whose mail must wait; lanes keep that as deliverer/shell/link/silences.c does. Counted here, by what hosts see:
  *   after a refusal at most one attempt comes within the silence, besides what was on its way;
- *   nine tenths of a quota are used again soon after the silence. */
+ *   nine tenths of a quota are used again within one span after the silence, at a lower rate. */
 #include "common/delivery/replies/replies.h"
 #include "deliverer.h"
 #include "deploy/cli/trial/sink_provider.h"

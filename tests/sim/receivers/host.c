@@ -30,6 +30,24 @@ void host_init(struct host *h, uint64_t seed, uint32_t sources)
         h->network = sources * h->per_source * percent / 100 + 1;
     if (h->kind == HOST_RATE || h->kind == HOST_QUOTA)
         h->per_hour = (uint32_t)(host_capacity(h) * (double)HOUR_MS * percent / 100 / sources);
+    h->counting = (enum host_counting)(seed / HOST_KIND_NR % COUNTING_NR);
+    h->wording = between(h, 0, 1000);
+    h->background_permille = between(h, 0, 2) * 10;
+    h->busy_permille = between(h, 0, 1) * 20;
+    h->tenants = between(h, 1, 4);
+    h->limits_tenant = h->kind == HOST_PLAIN && h->tenants > 1;
+    if (h->limits_tenant)
+        h->per_hour = (uint32_t)(host_capacity(h) * (double)HOUR_MS / 10 / sources);
+}
+
+void host_init_small(struct host *h, uint64_t seed, uint32_t sources)
+{
+    host_init(h, seed * HOST_KIND_NR + HOST_RATE, sources);
+    h->per_source = 50;
+    h->per_connection = OUR_PER_CONNECTION;
+    h->rtt_ms = 100;
+    h->message_ms = between(h, 150, 400);
+    h->per_hour = 100 * 60;
 }
 
 void host_change(struct host *h)
@@ -55,8 +73,8 @@ double host_capacity(const struct host *h)
 {
     double each_ms =
         mean_ms(h) + (double)(host_setup_ms(h) + h->rtt_ms) / PR_MIN(h->per_connection, (uint32_t)OUR_PER_CONNECTION);
-    return h->per_hour != 0 ? (double)h->per_hour * h->sources / (double)HOUR_MS
-                            : PR_MIN(h->sources * h->per_source, h->network) / each_ms;
+    return h->per_hour != 0 && !h->limits_tenant ? (double)h->per_hour * h->sources / (double)HOUR_MS
+                                                 : PR_MIN(h->sources * h->per_source, h->network) / each_ms;
 }
 
 bool host_connect(struct host *h, uint32_t source, uint64_t now_ms)
@@ -87,40 +105,69 @@ static bool take_token(struct host *h, uint32_t source, uint64_t now_ms)
 {
     double *tokens = &h->of[source].tokens;
     uint64_t before_ms = h->of[source].counted_ms;
-    h->of[source].counted_ms = now_ms;
-    if (h->kind == HOST_RATE)
-        *tokens = PR_MIN(*tokens + (double)(now_ms - before_ms) * h->per_hour / (double)HOUR_MS, (double)h->burst);
-    else if (now_ms / HOUR_MS != before_ms / HOUR_MS)
-        *tokens = h->per_hour;
-    if (*tokens < 1)
-        return false;
-    --*tokens;
-    return true;
+    double per_minute = h->per_hour / 60.0, minutes = (double)(now_ms - before_ms) / MINUTE_MS;
+    bool by_window = h->kind == HOST_QUOTA || h->counting == BY_MINUTE;
+    if (h->kind == HOST_QUOTA ? now_ms / HOUR_MS != before_ms / HOUR_MS : minutes >= 1 || !by_window) {
+        h->of[source].counted_ms = now_ms;
+        *tokens = h->kind == HOST_QUOTA ? h->per_hour
+                  : by_window           ? per_minute
+                  : h->counting == BY_BUCKET
+                      ? PR_MIN(*tokens + minutes * per_minute, (double)h->burst)
+                      : per_minute - (per_minute - *tokens) / (1 + minutes + minutes * minutes / 2);
+    }
+    bool taken = *tokens >= 1;
+    *tokens -= taken || h->counting == BY_STRICT_MEAN;
+    return taken;
 }
 
-enum dlv_sign host_message(struct host *h, uint32_t source, bool accepted, uint32_t carried, uint64_t now_ms,
-                           uint64_t *ret_ms)
+static struct host_reply refusal_of(struct host *h, uint32_t source, const struct host_mail *m, bool accepted,
+                                    uint32_t carried, uint64_t now_ms)
+{
+    static const struct host_reply volume[] = {
+        {"450 4.7.1 Error: too much mail from 192.0.2.1", MAIL_STAGE_MAIL, 0},
+        {"450 4.7.1 Error: too many recipients from 192.0.2.1", MAIL_STAGE_RCPT, 0},
+        {"451 Sending rate exceeds the limit", MAIL_STAGE_RCPT, 0},
+        {"451 4.2.0 Throttled - see RL000001", MAIL_STAGE_MAIL, 0},
+        {"451 4.7.500 Server busy. Please try again later from [192.0.2.1]", MAIL_STAGE_RCPT, 0},
+        {"451 Temporary local problem - please try later", MAIL_STAGE_RCPT, 0},
+    };
+    if (!accepted)
+        return (struct host_reply){h->manner == CLOSES_AT_MAIL    ? "421 Not now"
+                                   : h->manner == DEFERS_IN_WORDS ? "451 4.7.0 Too many concurrent connections"
+                                                                  : "451 Not now",
+                                   MAIL_STAGE_MAIL, 0};
+    if (carried >= h->per_connection) {
+        h->refusals++;
+        return (struct host_reply){"421 too many messages in this connection", MAIL_STAGE_MAIL, 0};
+    }
+    if (m->recipient < BUSY_MAILBOXES)
+        return (struct host_reply){"450 User is receiving mail too quickly", MAIL_STAGE_RCPT, 0};
+    if (between(h, 1, 1000) <= h->background_permille)
+        return volume[between(h, 0, PR_ARRAY_LEN(volume) - 1)];
+    if (h->per_hour == 0 || (h->limits_tenant && m->tenant != 0) || take_token(h, source, now_ms))
+        return (struct host_reply){0};
+    h->refusals++;
+    return volume[h->wording % PR_ARRAY_LEN(volume)];
+}
+
+struct host_reply host_message(struct host *h, uint32_t source, const struct host_mail *m, bool accepted,
+                               uint32_t carried, uint64_t now_ms)
 {
     uint64_t open = h->of[source].open, limit = h->per_source;
-    *ret_ms = h->rtt_ms;
-    if (!accepted)
-        return h->manner == CLOSES_AT_MAIL    ? DLV_SIGN_CLOSED
-               : h->manner == DEFERS_IN_WORDS ? DLV_SIGN_CONNECTIONS
-                                              : DLV_SIGN_DEFERRED;
-    if (carried >= h->per_connection || (h->per_hour != 0 && !take_token(h, source, now_ms))) {
-        h->refusals++;
-        return carried >= h->per_connection ? DLV_SIGN_CLOSED : DLV_SIGN_RATE;
-    }
-    *ret_ms = pr_rng_jitter(&h->rng, mean_ms(h), 50);
+    struct host_reply r = refusal_of(h, source, m, accepted, carried, now_ms);
+    r.ms = h->rtt_ms;
+    if (r.text != NULL)
+        return r;
+    r.ms = pr_rng_jitter(&h->rng, mean_ms(h), 50);
     if (h->kind == HOST_STRAY && h->manner % 2 == 1) /* a long tail with the same mean */
-        *ret_ms = between(h, 1, 21) == 1 ? *ret_ms * 6 : *ret_ms * 3 / 4;
+        r.ms = between(h, 1, 21) == 1 ? r.ms * 6 : r.ms * 3 / 4;
     /* It shares its time, or loses some to each further connection, or has a tarpit. */
     if (h->kind == HOST_SLOWING && open > limit)
-        *ret_ms = h->manner == AT_GREETING      ? *ret_ms * open / limit
-                  : h->manner == BY_SILENCE     ? *ret_ms * open * open / limit / limit
-                  : h->manner == CLOSES_AT_MAIL ? *ret_ms + 5000 * open / limit
-                                                : *ret_ms * 3 * open / limit;
+        r.ms = h->manner == AT_GREETING      ? r.ms * open / limit
+               : h->manner == BY_SILENCE     ? r.ms * open * open / limit / limit
+               : h->manner == CLOSES_AT_MAIL ? r.ms + 5000 * open / limit
+                                             : r.ms * 3 * open / limit;
     h->delivered++;
     h->of[source].delivered++;
-    return DLV_SIGN_DELIVERED;
+    return (struct host_reply){"250 2.0.0 Ok", MAIL_STAGE_BODY, r.ms};
 }

@@ -5,6 +5,7 @@
 #include "common/base/rng.h"
 #include "deliverer/core/pushback.h"
 
+enum { BUSY_MAILBOXES = 3 };
 enum { SOURCES_MAX = 1000, MINUTE_MS = 60 * 1000, HOUR_MS = 60 * MINUTE_MS, OUR_PER_CONNECTION = 100 };
 
 enum host_kind {
@@ -23,13 +24,31 @@ extern const char *const host_kind_names[HOST_KIND_NR];
 /* How it refuses a connection. */
 enum host_manner { AT_GREETING, BY_SILENCE, CLOSES_AT_MAIL, DEFERS_IN_WORDS, DEFERS_PLAINLY, MANNER_NR };
 
+/* How HOST_RATE counts: a token bucket, by the minute as Postfix does, or Exim's two moving averages. */
+enum host_counting { BY_BUCKET, BY_MINUTE, BY_LEAKY_MEAN, BY_STRICT_MEAN, COUNTING_NR };
+
+struct host_mail {
+    uint64_t recipient;
+    uint32_t tenant;
+};
+struct host_reply {
+    const char *text;
+    enum mail_stage stage;
+    uint64_t ms;
+};
+
 struct host {
     struct pr_rng rng;
     enum host_kind kind;
     bool outage; /* it takes no new connection; those that are open go on */
     enum host_manner manner;
     uint32_t sources, per_source, network, per_connection, per_hour, burst;
-    uint32_t later[2]; /* values of per_source, drawn first so that they do not depend on the sender */
+    enum host_counting counting;
+    uint32_t wording;
+    uint32_t background_permille, busy_permille; /* deferrals at random; mail for mailboxes that always defer it */
+    uint32_t tenants;
+    bool limits_tenant; /* per_hour applies to tenant 0 alone */
+    uint32_t later[2];  /* values of per_source, drawn first so that they do not depend on the sender */
     uint32_t rtt_ms, message_ms, punish_ms;
     uint32_t open, load_percent; /* other senders make its replies so much slower */
     uint64_t delivered, refusals;
@@ -41,6 +60,8 @@ struct host {
 };
 
 void host_init(struct host *h, uint64_t seed, uint32_t sources);
+/* A quick server that takes 100 messages a minute from each source. */
+void host_init_small(struct host *h, uint64_t seed, uint32_t sources);
 /* HOST_CHANGING gets another limit. */
 void host_change(struct host *h);
 /* Once a second: the load of HOST_STRAY changes now and then. */
@@ -51,8 +72,7 @@ uint64_t host_setup_ms(const struct host *h);
 /* True: the connection is accepted, and counts until host_close. */
 bool host_connect(struct host *h, uint32_t source, uint64_t now_ms);
 void host_close(struct host *h, uint32_t source);
-/* The reply to a message, and how long it takes. */
-enum dlv_sign host_message(struct host *h, uint32_t source, bool accepted, uint32_t carried, uint64_t now_ms,
-                           uint64_t *ret_ms);
+struct host_reply host_message(struct host *h, uint32_t source, const struct host_mail *m, bool accepted,
+                               uint32_t carried, uint64_t now_ms);
 
 #endif

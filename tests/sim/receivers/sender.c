@@ -6,6 +6,9 @@
 #include "common/base/assert.h"
 #include "common/base/map.h"
 #include "common/base/timerq.h"
+#include "common/conf/load.h"
+#include "common/delivery/replies/replies.h"
+#include "common/delivery/replies/treatment.h"
 #include "deliverer/core/reach.h"
 #include "scheduler/gate/gate.h"
 
@@ -27,13 +30,18 @@ struct lane {
     uint64_t sent[SOURCES_MAX];
 };
 
+struct job {
+    struct dlv_job core;
+    struct host_mail mail;
+};
+
 struct conn {
     struct dlv_conn core;
     struct pr_list link;
     struct pr_timer timer;
     struct lane *lane;
     struct dlv_job *job;
-    enum dlv_sign reply;
+    struct host_reply reply;
     uint32_t source, carried, mails, mails_max;
     bool accepted;
 };
@@ -41,6 +49,9 @@ struct conn {
 struct sender {
     struct host *host;
     struct gate *gate;
+    struct pr_replies *rules;
+    struct pr_map causes; /* by the address of the text: classifying takes longer than all the rest */
+    bool traces;
     struct pr_now now;
     uint64_t epoch, ids, gate_due_ms;
     struct pr_timerq of_lanes, of_conns;
@@ -104,6 +115,16 @@ static void on_learned(void *data, struct learned_rows *rows)
     }
 }
 
+static void on_changed(void *data, struct pr_slice destination, struct pr_slice pool, enum gate_lesson what,
+                       uint32_t from, uint32_t to, const char *reason)
+{
+    const struct sender *s = data;
+    (void)destination;
+    if (s->traces && source_of(pool) == 0)
+        printf("  %.1f %s from %u to %u: %s\n", (double)(s->now.mono.ms % (UINT64_C(24) * HOUR_MS)) / 1000,
+               sched_lesson_names[what], from, to, reason);
+}
+
 static void ask_gate(struct sender *s, struct lane *l)
 {
     uint64_t epoch, t_seq;
@@ -127,7 +148,8 @@ static void ask_gate(struct sender *s, struct lane *l)
 
 void sender_kill_gate(struct sender *s)
 {
-    static const struct gate_actions actions = {.limit = on_limit, .grant = on_grant, .learned = on_learned};
+    static const struct gate_actions actions = {
+        .limit = on_limit, .grant = on_grant, .learned = on_learned, .changed = on_changed};
     struct gate_config config;
     uint64_t members[DELIVERERS_MAX] = {0};
     sched_gate_config_default(&config);
@@ -200,17 +222,39 @@ static void conn_fail(struct sender *s, struct conn *c)
     conn_free(s, c);
 }
 
+static struct dlv_traits traits_of(const struct dlv_job *job)
+{
+    const struct host_mail *m = &((const struct job *)job)->mail;
+    return (struct dlv_traits){{(uint16_t)m->recipient, 0, (uint16_t)m->tenant, (uint16_t)m->tenant}};
+}
+
+static struct dlv_reply classify(struct sender *s, const struct conn *c)
+{
+    struct pr_refusal r = {c->reply.stage, .remote = SITE, .reply = pr_slice_str(c->reply.text)};
+    struct pr_slice text;
+    pr_assert(pr_reply_parse(r.reply, &r.code, &text));
+    uintptr_t key = (uintptr_t)c->reply.text;
+    if (pr_map_get(&s->causes, key) == NULL)
+        (void)pr_map_put(&s->causes, key, (void *)((uintptr_t)pr_refusal_cause(s->rules, &r) + 1));
+    enum refusal_cause cause = (enum refusal_cause)((uintptr_t)pr_map_get(&s->causes, key) - 1);
+    pr_assert(cause < REFUSAL_ADDRESS); /* none of these replies may stop the source */
+    return (struct dlv_reply){r.code == 250   ? DLV_SIGN_DELIVERED
+                              : r.code == 421 ? DLV_SIGN_CLOSED
+                                              : DLV_SIGN_DEFERRED,
+                              cause, r.reply, traits_of(c->job), .before_rcpt = r.stage < MAIL_STAGE_RCPT};
+}
+
 static void conn_replied(struct sender *s, struct conn *c)
 {
     struct dlv_lane *l = c->lane->core;
-    struct pr_slice text = c->reply == DLV_SIGN_RATE ? PR_SLICE_LIT("451 too fast") : REPLY;
-    bool spared = dlv_lane_replied(l, c->job, &(struct dlv_reply){c->reply, text, {1, 1}}, s->now.mono);
-    bool again = spared || c->reply == DLV_SIGN_CLOSED;
+    const struct dlv_reply r = classify(s, c);
+    bool spared = dlv_lane_replied(l, c->job, &r, s->now.mono), delivered = r.sign == DLV_SIGN_DELIVERED;
+    bool again = spared || r.sign == DLV_SIGN_CLOSED;
     if (!again || !dlv_lane_requeue(l, c->job, spared || c->carried > 0, s->now.mono))
-        dlv_lane_done(l, c->job, c->reply == DLV_SIGN_DELIVERED ? DLV_SITE_OK : DLV_SITE_FAILED, text);
+        dlv_lane_done(l, c->job, delivered ? DLV_SITE_OK : c->accepted ? DLV_SITE_UNTOUCHED : DLV_SITE_FAILED, r.text);
     c->job = NULL;
-    c->carried += c->reply == DLV_SIGN_DELIVERED;
-    if (c->reply == DLV_SIGN_CLOSED)
+    c->carried += delivered;
+    if (r.sign == DLV_SIGN_CLOSED)
         conn_free(s, c);
     else if (++c->mails >= c->mails_max || c->core.draining)
         conn_quit(s, c);
@@ -236,13 +280,13 @@ static void conn_due(struct sender *s, struct conn *c)
 static void perform(struct sender *s, struct lane *l, const struct dlv_lane_action *a)
 {
     struct conn *c = (struct conn *)a->conn;
-    uint64_t ms;
     if (a->type == DLV_LANE_OPEN) {
         conn_open(s, l, a->dest);
     } else if (a->type == DLV_LANE_GIVE) {
         c->job = a->job;
-        c->reply = host_message(s->host, c->source, c->accepted, c->carried, s->now.mono.ms, &ms);
-        after(s, c, ms);
+        c->reply =
+            host_message(s->host, c->source, &((struct job *)c->job)->mail, c->accepted, c->mails, s->now.mono.ms);
+        after(s, c, c->reply.ms);
     } else if (a->type == DLV_LANE_ABORT) {
         (c->core.aborted ? conn_free : conn_fail)(s, c);
     } else if (c->job == NULL) {
@@ -259,14 +303,37 @@ static void take_back_jobs(struct sender *s, struct lane *l)
         pr_free(dlv_lane_ack(l->core, 0, &job->ref));
 }
 
+/* Tenant 0 always has mail, and the others send in bursts. While it is limited, so does tenant 1. */
+static struct dlv_job *job_new(struct sender *s)
+{
+    struct host *h = s->host;
+    struct job *job = pr_new(struct job);
+    uint32_t tenant = (uint32_t)pr_rng_below(&h->rng, h->tenants);
+    bool sends =
+        pr_hash_u64(s->now.mono.ms / MINUTE_MS / 2 * h->tenants + tenant) % 2 == 0 || (h->limits_tenant && tenant == 1);
+    job->mail.tenant = sends ? tenant : 0;
+    job->mail.recipient =
+        pr_rng_below(&h->rng, 1000) < h->busy_permille ? s->ids % BUSY_MAILBOXES : s->ids + BUSY_MAILBOXES;
+    return &job->core;
+}
+
 static void send_jobs(struct sender *s, struct lane *l, const struct dlv_credit *credit)
 {
     for (uint64_t *sent = &l->sent[source_of(credit->pool)]; *sent < credit->jobs_allowed; ++*sent) {
-        struct dlv_job *job = pr_new(struct dlv_job);
+        struct dlv_job *job = job_new(s);
+        const struct dlv_traits traits = traits_of(job);
+        enum dlv_trait trait;
         job->ref.msg_id = job->ref.attempt_id = ++s->ids;
         job->term = 1;
         pr_assert(dlv_lane_add(l->core, job, SITE, credit->pool, s->now.mono) == DLV_ADMIT_OK);
-        wake(s, l);
+        if (dlv_lane_wait_ms(job, &traits, s->now.mono, &trait) > 0) {
+            dlv_lane_begin(l->core, job);
+            dlv_lane_done(l->core, job, DLV_SITE_UNTOUCHED, REPLY);
+            if (!pr_timer_armed(&l->timer)) /* the queue has no end, so time must pass */
+                pr_timerq_set(&s->of_lanes, &l->timer, s->now.mono.ms + 100);
+        } else {
+            wake(s, l);
+        }
     }
 }
 
@@ -322,11 +389,18 @@ void sender_kill_deliverer(struct sender *s, uint32_t number)
 
 /* ---- all of it ---- */
 
-struct sender *sender_new(struct host *h, uint32_t deliverers, uint64_t now_ms)
+struct sender *sender_new(struct host *h, uint32_t deliverers, bool traces, uint64_t now_ms)
 {
     struct sender *s = pr_new(struct sender);
+    struct pr_config *config = NULL;
+    struct pr_conf_errors *errors = NULL;
+    pr_assert(pr_config_parse(PR_SLICE_LIT("hostname: mail.example"), "sim", &config, &errors) == 0);
+    s->rules = pr_replies_new(config, NULL, NULL);
+    pr_config_unref(config);
+    pr_conf_errors_free(errors);
     s->host = h;
     s->n_lanes = deliverers;
+    s->traces = traces;
     pr_timerq_init(&s->of_lanes, now_ms);
     pr_timerq_init(&s->of_conns, now_ms);
     for (uint32_t i = 0; i < h->sources; i++)
@@ -339,6 +413,8 @@ void sender_free(struct sender *s)
     for (uint32_t i = 0; i < SOURCES_MAX; i++)
         sched_learned_rows_fini(&s->rows[i]);
     sched_gate_free(s->gate);
+    pr_replies_free(s->rules);
+    pr_map_fini(&s->causes);
     pr_free(s);
 }
 
@@ -380,7 +456,8 @@ void sender_trace(const struct sender *s)
     struct gate_path_info p;
     if (sched_gate_path_get(s->gate, s->now, SITE, PR_SLICE_LIT("0"), &p) == 0)
         printf("%s, window %u, open %u of %u; learned %u (%u tries), %u each, %u/h, network %u; %llu refusals\n",
-               sched_gate_state_names[p.state], p.window, p.open, s->host->open, p.learned.connections,
-               p.learned.refusals, p.learned.per_connection, p.learned.per_hour, p.learned.network,
+               sched_gate_state_names[p.state], p.window, p.open, s->host->open,
+               p.learned[GATE_LESSON_CONNECTIONS].level, p.refusals, p.learned[GATE_LESSON_PER_CONNECTION].level,
+               p.learned[GATE_LESSON_RATE].level, p.learned[GATE_LESSON_NETWORK].level,
                (unsigned long long)s->host->refusals);
 }

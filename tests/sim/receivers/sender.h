@@ -7,7 +7,7 @@
 enum { DELIVERERS_MAX = 30 };
 
 struct sender;
-struct sender *sender_new(struct host *h, uint32_t deliverers, uint64_t now_ms);
+struct sender *sender_new(struct host *h, uint32_t deliverers, bool traces, uint64_t now_ms);
 void sender_free(struct sender *s);
 /* Starts the gate from its stored rows, and all deliverers. */
 void sender_start(struct sender *s, uint64_t now_ms);

@@ -24,7 +24,8 @@ static const struct {
     {AUTO, "google", 201, 10000, 50},
     {AUTO, "yahoo", 8, 400, 50},
     {AUTO, "outlook", 12, 500, 50},
-    {AUTO, "orange", 8, 3, 0},
+    {"", "orange", 0, 3, 3},
+    {AUTO, "orange", 8, 24, 3},
     {AUTO, "mx:mail.a.example", 8, 160, 20},
     {AUTO, "a.example transport:slow", 8, 160, 20},
     {AUTO, "[192.0.2.1]", 8, 20, 0},
@@ -34,7 +35,7 @@ static const struct {
     {AUTO "limits: [{destination: '*', connections: 20}]", "yahoo", 8, 20, 0},
     {AUTO "limits: [{destination: '*', connections_per_source: 70}]", "yahoo", 8, 560, 70},
     {AUTO "limits: [{destination: '*', connections_per_source: 7}]", "google", 0, 7, 7},
-    {"limits: [{destination: '*', connections: auto}]", "orange", 8, 3, 0},
+    {"limits: [{destination: '*', connections: auto}]", "orange", 8, 24, 3},
     {"limits: [{destination: '*', connections: 5}, {destination: google, connections: auto}]", "google", 2, 100, 50},
 };
 

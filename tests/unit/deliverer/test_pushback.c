@@ -1,5 +1,4 @@
 /* Which refusals the lane takes for a limit of the host, and which for the fault of the mail. Also: who goes first. */
-#include "common/base/rng.h"
 #include "deliverer/core/extent.h"
 #include "deliverer/core/pushback.h"
 #include "tests/unit/deliverer/lane_world.h"
@@ -16,17 +15,27 @@ static struct dlv_job *started(struct world *w)
 }
 
 /* True: the job is tried again. */
-static bool reply(struct world *w, struct dlv_job *job, enum dlv_sign sign, uint32_t domain)
+static bool answer(struct world *w, struct dlv_job *job, struct dlv_reply r)
 {
     struct dlv_conn *conn = job->conn;
-    bool again = dlv_lane_replied(w->lane, job, &(struct dlv_reply){sign, TEXT, {domain, USUAL}}, w->now);
+    bool again = dlv_lane_replied(w->lane, job, &r, w->now);
     if (again)
         assert_true(dlv_lane_requeue(w->lane, job, true, w->now));
     else
-        dlv_lane_done(w->lane, job, sign == DLV_SIGN_DELIVERED ? DLV_SITE_OK : DLV_SITE_UNTOUCHED, TEXT);
+        dlv_lane_done(w->lane, job, r.sign == DLV_SIGN_DELIVERED ? DLV_SITE_OK : DLV_SITE_UNTOUCHED, TEXT);
     dlv_lane_idle(w->lane, conn, w->now);
     turn(w);
     return again;
+}
+
+static bool reply(struct world *w, struct dlv_job *job, enum dlv_sign sign, uint16_t domain)
+{
+    return answer(w, job, (struct dlv_reply){sign, REFUSAL_UNKNOWN, TEXT, .traits = {{0, domain}}});
+}
+
+static bool crowded(struct world *w, struct dlv_job *job, uint16_t domain)
+{
+    return answer(w, job, (struct dlv_reply){DLV_SIGN_DEFERRED, REFUSAL_CONNECTIONS, TEXT, .traits = {{0, domain}}});
 }
 
 static void begin_working(struct world *w, uint32_t slots)
@@ -86,67 +95,81 @@ static void test_a_deferral_counts_if_the_message_passes_elsewhere(void **state)
     }
 }
 
-static void test_one_throttled_domain_slows_no_other(void **state)
+static bool too_fast(struct world *w, struct dlv_traits traits, bool retried)
+{
+    return answer(w, started(w), (struct dlv_reply){DLV_SIGN_DEFERRED, REFUSAL_VOLUME, TEXT, traits, retried, false});
+}
+
+static void test_a_busy_mailbox_counts_once_and_its_retries_never(void **state)
 {
     struct world w;
     (void)state;
     begin_working(&w, 1);
-    for (int i = 0; i < 20; i++) {
-        assert_false(reply(&w, started(&w), DLV_SIGN_RATE, RARE));
-        assert_false(reply(&w, started(&w), DLV_SIGN_DELIVERED, USUAL));
+    for (uint16_t i = 0; i < 20; i++) {
+        assert_false(too_fast(&w, (struct dlv_traits){{100, USUAL}}, false));
+        assert_false(too_fast(&w, (struct dlv_traits){{i, USUAL}}, true));
     }
-    assert_int_equal(told(&w).throttled, 0);
+    assert_int_equal(told(&w).throttled, 1);
     world_end(&w);
 }
 
-static void test_a_few_throttled_domains_slow_no_other(void **state)
+static void test_a_throttled_group_is_slowed_alone(void **state)
 {
-    struct world w;
     (void)state;
-    begin_working(&w, 1);
-    for (uint32_t i = 0; i < 30; i++) {
-        struct dlv_job *job = started(&w);
-        if (reply(&w, job, DLV_SIGN_RATE, RARE + i % 3)) {
-            assert_true(i < 10);
-            pass(&w, 1000);
-            assert_false(reply(&w, job, DLV_SIGN_DELIVERED, RARE + i % 3));
-        }
-        for (int k = 0; k < 4; k++)
-            assert_false(reply(&w, started(&w), DLV_SIGN_DELIVERED, USUAL));
-    }
-    assert_int_equal(told(&w).throttled, 0);
-    world_end(&w);
-}
-
-/* Sender 0 has a drawn share of the mail, and the others divide the rest. The limit is on all, on sender 0, or on a few
- * others. */
-static void test_whose_limit_it_is(void **state)
-{
-    unsigned misjudged = 0;
-    (void)state;
-    for (uint64_t seed = 0; seed < 600; seed++) {
-        struct pr_rng rng;
+    for (enum dlv_trait t = DLV_TRAIT_DOMAIN, found; t < DLV_TRAIT_NR; t++) {
         struct dlv_extent x = {0};
-        unsigned refusals = 0, of_all = 0;
-        pr_rng_init(&rng, seed);
-        uint64_t percent = 10 + pr_rng_below(&rng, 81), others = 1ULL << pr_rng_below(&rng, 9),
-                 few = 1 + pr_rng_below(&rng, DLV_EXTENT_KEPT);
-        for (pr_mono now = {1}; refusals < 1000; now.ms += 10) {
-            uint32_t who = pr_rng_below(&rng, 100) < percent ? 0 : 1 + (uint32_t)pr_rng_below(&rng, others);
-            const bool limited[] = {true, who == 0, who > 0 && who <= few};
-            if (!limited[seed % 3] || pr_rng_below(&rng, 4) > 0) {
-                dlv_extent_passed(&x, who);
+        struct dlv_traits loud = {0}, clean = {0};
+        unsigned tried = 0, for_source = 0;
+        loud.of[t] = 1;
+        for (pr_mono now = {1000}; now.ms < 61000; now.ms += 100) {
+            loud.of[DLV_TRAIT_RECIPIENT]++;
+            assert_int_equal(dlv_extent_wait_ms(&x, &clean, now, &found), 0);
+            (void)dlv_extent_passed(&x, &clean, 0, false, now);
+            if (dlv_extent_wait_ms(&x, &loud, now, &found) > 0) {
+                assert_int_equal(found, t);
                 continue;
             }
-            bool all = dlv_extent_refused(&x, who, now);
-            of_all += ++refusals > 500 && all;
+            tried++;
+            for_source += dlv_extent_deferred(&x, &loud, &(struct mail_pushback){.throttled = 1}, now);
         }
-        if (seed % 3 == 0)
-            misjudged += 500 - of_all;
-        else if (of_all > 0)
-            fail_msg("seed %u: %u of 500 refusals concerned all", (unsigned)seed, of_all);
+        assert_int_equal(for_source, 2);
+        assert_in_range(tried, 10, 20);
+        pr_free(x.groups);
     }
-    assert_in_range(misjudged, 0, 200 * 500 / 150); /* the chance that extent.c accepts */
+}
+
+static void test_a_newcomer_is_exempt_unless_the_limit_is_shared(void **state)
+{
+    (void)state;
+    for (uint16_t tenants = 1; tenants <= 2; tenants++) {
+        struct dlv_extent x = {0};
+        bool exempt = false;
+        for (uint16_t i = 0; i < 30; i++) {
+            const struct dlv_traits m = {{i, 0, 0, i % tenants}};
+            assert_false(dlv_extent_passed(&x, &m, 0, true, (pr_mono){1}));
+            assert_true(dlv_extent_deferred(&x, &m, &(struct mail_pushback){.throttled = 1}, (pr_mono){1}));
+        }
+        for (int i = 0; i < 6; i++)
+            exempt = dlv_extent_passed(&x, &(struct dlv_traits){{0, 0, 0, 9}}, 0, true, (pr_mono){1});
+        assert_int_equal(exempt, tenants == 1);
+    }
+}
+
+static void test_a_low_rate_opens_one_connection(void **state)
+{
+    struct world w;
+    struct dlv_lane_action a;
+    struct dlv_conn conn;
+    (void)state;
+    world_open(&w, 10);
+    grant_limited(&w, 10, 600, UINT64_C(3600000));
+    for (int i = 0; i < 10; i++)
+        (void)job_send(&w, 0, 5);
+    assert_true(dlv_lane_next(w.lane, &a, w.now) && a.type == DLV_LANE_OPEN);
+    dlv_lane_open(w.lane, &conn, a.dest, w.now);
+    assert_false(dlv_lane_next(w.lane, &a, w.now));
+    dlv_lane_closed(w.lane, &conn, w.now);
+    world_end(&w);
 }
 
 static void test_one_crowded_domain_closes_no_working_connection(void **state)
@@ -156,45 +179,10 @@ static void test_one_crowded_domain_closes_no_working_connection(void **state)
     begin_working(&w, 2);
     struct dlv_job *first = started(&w);
     (void)started(&w);
-    assert_false(reply(&w, first, DLV_SIGN_CONNECTIONS, RARE));
+    assert_false(crowded(&w, first, RARE));
     assert_int_equal(told(&w).refused, 0);
-    assert_true(reply(&w, started(&w), DLV_SIGN_CONNECTIONS, USUAL));
+    assert_true(crowded(&w, started(&w), USUAL));
     world_end(&w);
-}
-
-static void test_a_rate_without_words_is_told_from_greylisting(void **state)
-{
-    (void)state;
-    for (unsigned is_rate = 0; is_rate < 2; is_rate++) {
-        struct world w;
-        begin_working(&w, 1);
-        for (int i = 0; i < 7; i++)
-            assert_false(reply(&w, started(&w), DLV_SIGN_DEFERRED, USUAL));
-        struct dlv_job *job = started(&w);
-        assert_true(reply(&w, job, DLV_SIGN_DEFERRED, USUAL));
-        assert_int_equal(job->phase, DLV_PHASE_READY);
-        pass(&w, 500);
-        assert_false(reply(&w, job, is_rate ? DLV_SIGN_DELIVERED : DLV_SIGN_DEFERRED, USUAL));
-        job = started(&w);
-        assert_int_equal(reply(&w, job, DLV_SIGN_DEFERRED, USUAL), is_rate);
-        pass(&w, 500);
-        assert_false(reply(&w, is_rate ? job : started(&w), DLV_SIGN_DELIVERED, USUAL));
-        assert_int_equal(told(&w).throttled, is_rate);
-        world_end(&w);
-    }
-}
-
-static void test_closed_connections_may_mean_a_rate(void **state)
-{
-    (void)state;
-    for (unsigned early = 0; early < 2; early++) { /* otherwise it is a limit for each connection */
-        struct world w;
-        begin_working(&w, 1);
-        w.conns[0]->use.carried = early ? 1 : 20;
-        for (int i = 1; i <= 8; i++)
-            assert_int_equal(reply(&w, started(&w), DLV_SIGN_CLOSED, USUAL), early && i == 8);
-        world_end(&w);
-    }
 }
 
 static void test_login_codes_overtake_but_not_for_ever(void **state)
@@ -275,11 +263,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_refused_connection),
         cmocka_unit_test(test_a_deferral_counts_if_the_message_passes_elsewhere),
-        cmocka_unit_test(test_one_throttled_domain_slows_no_other),
-        cmocka_unit_test(test_a_few_throttled_domains_slow_no_other),
-        cmocka_unit_test(test_whose_limit_it_is),
-        cmocka_unit_test(test_a_rate_without_words_is_told_from_greylisting),
-        cmocka_unit_test(test_closed_connections_may_mean_a_rate),
+        cmocka_unit_test(test_a_busy_mailbox_counts_once_and_its_retries_never),
+        cmocka_unit_test(test_a_throttled_group_is_slowed_alone),
+        cmocka_unit_test(test_a_newcomer_is_exempt_unless_the_limit_is_shared),
+        cmocka_unit_test(test_a_low_rate_opens_one_connection),
         cmocka_unit_test(test_login_codes_overtake_but_not_for_ever),
         cmocka_unit_test(test_silence_beside_other_lanes_is_a_refusal_once),
         cmocka_unit_test(test_only_a_silent_host_is_given_up_early),

@@ -210,6 +210,8 @@ static void test_negative(void **state)
         {0x8180, false, 0, 0, PR_DNS_NODATA, 0},
         {0x8180, true, 900, 0xffffffff, PR_DNS_NODATA, 0},
     };
+    dns_begin(&b, 7, 0x8180, "", PR_DNS_SOA); /* a server that answers everything with nothing */
+    assert_int_equal(reply_of(&b, "", PR_DNS_SOA).status, PR_DNS_NXDOMAIN);
     for (size_t i = 0; i < PR_ARRAY_LEN(cases); i++) {
         dns_begin(&b, 7, cases[i].flags, "no.example", T_MX);
         if (cases[i].soa)

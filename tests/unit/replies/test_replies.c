@@ -12,6 +12,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
 #include "common/delivery/replies/replies.h"
+#include "common/delivery/replies/treatment.h"
 
 struct faults {
     unsigned n;
@@ -199,9 +200,43 @@ static void test_named_domain(void **state)
     pr_replies_free(r);
 }
 
+static void test_causes(void **state)
+{
+    static const struct {
+        const char *reply;
+        enum refusal_cause cause;
+    } rows[] = {
+        {"451 Temporary local problem - please try later", REFUSAL_UNKNOWN},
+        {"452 4.2.2 Mailbox full", REFUSAL_MESSAGE},
+        {"450 4.2.1 mailbox busy", REFUSAL_MESSAGE},
+        {"450 4.2.0 Greylisted, slow down", REFUSAL_MESSAGE},
+        {"421 too many messages in this connection", REFUSAL_MESSAGE},
+        {"450 4.7.1 Error: too many recipients from 192.0.2.1", REFUSAL_VOLUME},
+        {"451 4.7.500 Server busy", REFUSAL_VOLUME},
+        {"451 4.2.0 Throttled", REFUSAL_VOLUME},
+        {"421 4.7.0 mx Error: too many connections from 192.0.2.1", REFUSAL_CONNECTIONS},
+        {"554 5.7.1 Too many connections from your host", REFUSAL_CONNECTIONS},
+        {"550 5.7.25 The IP address does not have a PTR record", REFUSAL_ADDRESS},
+        {"421 4.7.28 an unusual rate of mail from your DKIM domain", REFUSAL_RULE},
+        {"421 too many connections tonight", REFUSAL_RULE},
+    };
+    struct faults f = {0};
+    struct pr_replies *r =
+        rules_of("replies: [{name: late, match: tonight, about: site, then: wait, sample: '421 tonight'}]", &f);
+    (void)state;
+    for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++) {
+        struct pr_refusal x = {MAIL_STAGE_RCPT, .remote = PR_SLICE_LIT("mx"), .reply = pr_slice_str(rows[i].reply)};
+        struct pr_slice text;
+        if (!pr_reply_parse(x.reply, &x.code, &text) || pr_refusal_cause(r, &x) != rows[i].cause)
+            fail_msg("%s: %d", rows[i].reply, (int)pr_refusal_cause(r, &x));
+    }
+    pr_replies_free(r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_causes),
         cmocka_unit_test(test_shipped),
         cmocka_unit_test(test_own_rules_come_first),
         cmocka_unit_test(test_other_file),

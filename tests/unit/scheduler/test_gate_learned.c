@@ -16,6 +16,7 @@ struct fixture {
     struct pr_now now;
     uint64_t epoch, t_seq, seq;
     uint32_t ceiling, slots, most, refusals, deleted, message_ms;
+    bool fixed;
     uint32_t tarpit_from; /* connections; 0: none */
     const char *pool;
     struct learned_rows row; /* the last one */
@@ -25,7 +26,8 @@ static void on_limit(void *data, struct pr_slice destination, struct pr_slice po
 {
     (void)destination;
     (void)pool;
-    *ret = (struct gate_limit){.connections = ((struct fixture *)data)->ceiling};
+    *ret =
+        (struct gate_limit){.connections = ((struct fixture *)data)->ceiling, .fixed = ((struct fixture *)data)->fixed};
 }
 
 static void on_grant(void *data, uint64_t holder, uint64_t t_seq, const struct gate_slot *items, size_t n)
@@ -116,23 +118,24 @@ static int end(void **state)
 static void test_it_probes_rarely_and_by_one(void **state)
 {
     struct fixture *f = *state;
-    assert_int_equal(f->refusals, 3);
+    assert_int_equal(f->refusals, 6);
     struct gate_path_info p = send_to(f, "a", 7, 3600);
-    assert_true(p.state == GATE_NORMAL && p.bound == GATE_BOUND_LEARNED_CONNECTIONS && p.learned.connections == 7);
+    assert_true(p.state == GATE_NORMAL && p.bound == GATE_BOUND_LEARNED_CONNECTIONS &&
+                p.learned[GATE_LESSON_CONNECTIONS].level == 7);
     assert_int_equal(f->most, 8);
-    assert_int_equal(f->refusals, 3 + 12);
-    p = send_to(f, "a", 100, 400);
-    assert_true(p.bound == GATE_BOUND_CONNECTIONS && p.learned.connections == 0 && f->most == f->ceiling &&
-                f->deleted == 1);
+    assert_int_equal(f->refusals, 6 + 5);
+    p = send_to(f, "a", 100, 1900);
+    assert_true(p.bound == GATE_BOUND_CONNECTIONS && p.learned[GATE_LESSON_CONNECTIONS].level == 0 &&
+                f->most == f->ceiling && f->deleted == 1);
 }
 
 static void test_a_stray_refusal_costs_seconds(void **state)
 {
     struct fixture *f = *state;
     assert_int_equal(send_to(f, "a", 6, 1).state, GATE_THROTTLED);
-    assert_int_equal(send_to(f, "a", 7, 3).window, 7);
+    assert_int_equal(send_to(f, "a", 7, 4).window, 7);
     assert_int_equal(send_to(f, "a", 7, 10).state, GATE_NORMAL);
-    assert_int_equal(f->refusals, 4);
+    assert_int_equal(f->refusals, 7);
 }
 
 static void test_slowness_that_is_not_ours_is_no_limit(void **state)
@@ -149,9 +152,9 @@ static void test_a_tarpit_is_found_and_remembered(void **state)
     f->slots = 0;
     f->tarpit_from = 13;
     struct gate_path_info p = send_to(f, "b", 100, 120);
-    assert_true(p.window == 12 && p.learned.connections == 12 && f->most == 13);
+    assert_true(p.window == 12 && p.learned[GATE_LESSON_CONNECTIONS].level == 12 && f->most == 13);
     new_gate(f);
-    assert_int_equal(send_to(f, "b", 100, 3600).learned.connections, 12);
+    assert_int_equal(send_to(f, "b", 100, 3600).learned[GATE_LESSON_CONNECTIONS].level, 12);
     assert_int_equal(f->most, 13);
     f->tarpit_from = 0;
     assert_int_equal(send_to(f, "b", 100, 3700).window, f->ceiling);
@@ -162,7 +165,7 @@ static void test_one_source_confirms_the_limit_of_all(void **state)
     struct fixture *f = *state;
     f->pool = "q";
     f->slots = f->refusals = 0;
-    assert_int_equal(send_to(f, "a", 7, 120).learned.connections, 7);
+    assert_int_equal(send_to(f, "a", 7, 120).learned[GATE_LESSON_CONNECTIONS].level, 7);
     assert_int_equal(f->refusals, 1);
 }
 
@@ -170,10 +173,10 @@ static void test_the_next_gate_knows_it(void **state)
 {
     struct fixture *f = *state;
     new_gate(f);
-    assert_true(pr_slice_eq_str(send_to(f, "a", 7, 1).evidence, "421 no more"));
+    assert_true(pr_slice_eq_str(send_to(f, "a", 7, 1).learned[GATE_LESSON_CONNECTIONS].evidence, "421 no more"));
     assert_int_equal(f->slots, 7);
     (void)send_to(f, "a", 7, 120);
-    assert_int_equal(f->refusals, 0);
+    assert_int_equal(f->refusals, 1); /* as without the change */
     f->ceiling = 3;
     new_gate(f);
     (void)send_to(f, "a", 7, 600);
@@ -187,7 +190,7 @@ static void test_a_dip_does_not_replace_the_stored_limit(void **state)
     new_gate(f);
     assert_int_equal(send_to(f, "a", 7, 1).window, 6);
     assert_int_equal(send_to(f, "a", 7, 120).window, 7);
-    assert_int_equal(f->refusals, 0);
+    assert_int_equal(f->refusals, 1);
 }
 
 static void test_a_lower_limit_with_punishment_is_learned(void **state)
@@ -203,6 +206,20 @@ static void test_a_lower_limit_with_punishment_is_learned(void **state)
     }
     assert_in_range(blocks, 1, 4);
     assert_int_equal(f->slots, 4);
+}
+
+static void test_a_young_limit_is_probed_within_its_age(void **state)
+{
+    assert_true(send_to(*state, "a", 100, 120).window > 8);
+}
+
+static void test_learning_can_be_switched_off(void **state)
+{
+    struct fixture *f = *state;
+    f->fixed = true;
+    sched_gate_limits_changed(f->gate, f->now);
+    assert_int_equal(send_to(f, "a", 7, 10).window, f->ceiling);
+    assert_int_equal(f->deleted, 1);
 }
 
 static void test_the_operator_ends_the_wait(void **state)
@@ -242,6 +259,8 @@ static void test_memory_is_bounded_and_ages(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_a_young_limit_is_probed_within_its_age, begin, end),
+        cmocka_unit_test_setup_teardown(test_learning_can_be_switched_off, begin, end),
         cmocka_unit_test_setup_teardown(test_it_probes_rarely_and_by_one, begin, end),
         cmocka_unit_test_setup_teardown(test_a_stray_refusal_costs_seconds, begin, end),
         cmocka_unit_test_setup_teardown(test_slowness_that_is_not_ours_is_no_limit, begin, end),

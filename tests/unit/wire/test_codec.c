@@ -215,7 +215,7 @@ static void test_session_and_gate(void **state)
     assert_int_equal(round_trip(&w, &in, &out), PR_EPARSE);
 
     struct wire_gate_want want = {PR_SLICE_LIT("d"), PR_SLICE_LIT("p"), 3, 20, 11, 5, 1, PR_SLICE_LIT("refused"), 90000, true, true, MAIL_REACH_PROBING, 2,
-                                  {true, 0}, {1, 2, 3, 4, 5, 6, true}};
+                                  {true, 0}, {1, 2, 3, 4, 5, 6, 7, 8, 9, true}};
     in = (struct wire_msg){.type = WIRE_GATE_REQ, .gate_req = {11, 1ULL << 40, 6, true, &want, 1}};
     assert_int_equal(round_trip(&w, &in, &out), 0);
     assert_int_equal(out.gate_req.shard, 11);

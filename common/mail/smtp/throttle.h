@@ -1,0 +1,48 @@
+/* throttle.h - finds the message rate that a receiver accepts, from the share of recipients that it defers. The gate
+ * has one for each source, and a lane has one for each domain, sender or tenant that is deferred alone.
+ *
+ * Between reports the rate depends only on the clock, so there are no timers, and a stored copy never goes stale.
+ * Times are monotonic milliseconds; they are signed because a stored one may lie before the clock's start.
+ *
+ * Owns: nothing; all zero is the start. Thread: any one. Errors: none. */
+#ifndef PR_MAIL_SMTP_THROTTLE_H
+#define PR_MAIL_SMTP_THROTTLE_H
+
+#include "common/mail/smtp/learned.h"
+#include "common/mail/smtp/pushback.h"
+
+enum throttle_state {
+    THROTTLE_OPEN,
+    THROTTLE_PACED,    /* `level` until `rises_at`, then more with each step */
+    THROTTLE_PAUSED,   /* everything is deferred, so single messages probe */
+    THROTTLE_TOLERANT, /* slowing down has not helped, so it takes many more deferrals */
+    THROTTLE_STATE_NR
+};
+enum { THROTTLE_SAMPLES = 5, THROTTLE_PAUSE_MAX_MS = 64 * 1000 };
+
+struct mail_throttle {
+    enum throttle_state state;
+    uint32_t level;                 /* messages in an hour */
+    uint32_t step_ms, confirmed_ms; /* the latter: so long the receiver has kept to this level */
+    uint32_t excess;                /* deferrals above the tolerated share */
+    bool credible; /* deferrals without a reason count: the host has taken such mail, so it does not greylist all */
+    uint16_t in_a_row, futile_cuts;
+    int64_t since, rises_at, sampled_at, deferred_at, calm_at /* the last time without enough excess */;
+    struct throttle_sample {
+        float taken, ms;
+    } samples[THROTTLE_SAMPLES]; /* each remembers four times as long as the one before */
+    const char *reason;          /* of the last change */
+};
+
+void pr_throttle_step(struct mail_throttle *t, uint32_t ok, const struct mail_pushback *p, int64_t now);
+/* A rule stops the mail for so long. It resumes below the rate that it had. */
+void pr_throttle_back_off(struct mail_throttle *t, uint64_t for_ms, int64_t now);
+/* 0: unlimited. */
+uint32_t pr_throttle_per_hour(const struct mail_throttle *t, int64_t now);
+/* The time until it tries more; only while there is a rate. */
+uint64_t pr_throttle_probe_in_ms(const struct mail_throttle *t, int64_t now);
+/* to_wall: what to add to a monotonic time. */
+void pr_throttle_save(const struct mail_throttle *t, int64_t to_wall, struct mail_learned *row);
+void pr_throttle_load(struct mail_throttle *t, int64_t to_wall, const struct mail_learned *row);
+
+#endif

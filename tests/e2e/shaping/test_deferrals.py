@@ -1,0 +1,70 @@
+"""What one refusal holds back, and what many do. Retries take an hour here."""
+import itertools
+
+import pytest
+
+from harness.cli import Cli
+from harness.many import submit_many
+from harness.wait import wait_until
+
+CONFIG = {
+    "queue": {"retry": ["1h"], "retry_transactional": "200ms"},
+    "limits": [{"destination": "fixed.example", "learning": False}, {"destination": "mx:*"}],
+    "statistics": {"enabled": True},
+}
+NO_PTR = "550 5.7.25 The IP address sending this message does not have a PTR record"
+BUSY = "451 4.7.500 Server busy"
+
+
+def site(box, mx, domain, *others, **rules):
+    sink = mx(box, rules=rules)
+    box.dns.mx(domain, (10, f"mx.{domain}", *others, sink.host))
+    return sink
+
+
+def backoffs(box, domain):
+    return {b["name"]: b["reply"] for b in box.api.get("/api/v2/silences")["silences"] if domain in b["destination"]}
+
+
+@pytest.mark.parametrize("stage", ["connect", "rcpt", "eod"])
+def test_ipv4_follows_a_refusal_over_ipv6(shared, mx, domain, stage):
+    mx(shared, "::1", rules={stage: NO_PTR})
+    four = site(shared, mx, domain, "::1")
+    submit_many(shared, domain, 5)
+    four.wait(n=5)
+    assert wait_until(lambda: backoffs(shared, domain), 20, "it is listed") == {"ipv6": f"{NO_PTR} (our address: ::1)"}
+
+
+def test_the_source_waits_when_both_addresses_are_refused(shared, mx, domain):
+    mx(shared, "::1", rules={"mail": NO_PTR})
+    site(shared, mx, domain, "::1", mail=NO_PTR)
+    shared.submit(f"u@{domain}")
+    wait_until(lambda: set(backoffs(shared, domain)) == {"", "ipv6"}, 20, "both are listed")
+
+
+def test_one_busy_reply_delays_one_login_code_briefly(shared, mx, domain):
+    replies = iter([BUSY])
+    sink = site(shared, mx, domain, mail=lambda *_: next(replies, None))
+    shared.submit(f"u@{domain}", b"X-Class: transactional\r\nSubject: Code\r\n\r\n123456\r\n")
+    sink.wait(n=1)
+
+
+def test_without_learning_the_rule_applies(shared, mx):
+    site(shared, mx, "fixed.example", mail=BUSY)
+    shared.submit("u@fixed.example")
+    wait_until(lambda: backoffs(shared, "fixed.example") == {"": BUSY}, 20, "a back-off")
+
+
+def test_a_used_up_quota_pauses_with_its_reason(shared, mx, domain):
+    count = itertools.count()
+    site(shared, mx, domain, mail=lambda *_: BUSY if next(count) >= 10 else None)
+    submit_many(shared, domain, 40)
+    assert shared.log("scheduler").wait("learned_limit", limit="per_hour", reason="all recipients are deferred")
+    wait_until(lambda: f"{BUSY}; next probe in" in Cli(shared).ok("dest", "show", domain), 20, "it is shown")
+
+
+def test_a_block_at_rcpt_is_in_the_providers_history(shared, mx):
+    sink = mx(shared, rules={"rcpt": "550 5.7.1 Part of your network is on our block list (S3150)"})
+    shared.dns.mx("hotmail.com", (10, "a.olc.protection.outlook.com", sink.host))
+    shared.submit("u@hotmail.com")
+    wait_until(lambda: shared.api.get("/api/v2/stats/backoffs", provider="outlook")["backoffs"], 60, "the history")
