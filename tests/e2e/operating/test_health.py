@@ -95,6 +95,7 @@ def test_a_cluster():
     with contextlib.closing(Cluster("health", {"written_for": "0.5.0"})) as c:
         c.start()
         wait_until(lambda: c.api.get("/api/v2/status")["health"]["state"] == "good")
+        wait_until(lambda: not any(c.admin(n).metrics().sum("postrider_cluster_shards_short_of_copies") for n in c.nodes))
         assert alerts(c.dir, map(c.admin, [*c.nodes, "ingress", "deliverer"])) == {"ConfigSkew"}  # each has its own data_dir
         Cli(c).ok("dest", "suspend", "*")
         assert {c.admin(node).get("/api/v2/status")["health"]["reason"] for node in c.nodes} == {"delivery paused"}
