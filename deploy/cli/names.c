@@ -34,6 +34,7 @@ static const struct {
     {"overrides", "list", "overrides", NULL},
     {"passwd", "add", "passwd", "set"},
     {"queue", "delete", "msg", "delete"},
+    {"app", "list", "tenant", "list"},
     {"queue", "show", "msg", "get"},
     {"rates", "delete", "rates", "reset"},
     {"rates", "list", "rates", NULL},
