@@ -149,10 +149,11 @@ static void on_demand(struct lane *l, const struct wire_demand *d)
     for (size_t i = 0; i < d->n; i++)
         dlv_lane_demand(l->core, d->shard, d->term, d->items[i].destination, d->items[i].pool, d->items[i].backlog,
                         d->items[i].weight, now_of(l));
-    for (size_t i = 0; i < d->n; i++)
+    for (size_t i = 0; i < d->n; i++) {
         dlv_lane_demand_marks(l->core, d->shard, d->items[i].destination, d->items[i].pool, d->items[i].urgent,
                               d->items[i].asks_why, now_of(l));
         dlv_lane_demand_mailing(l->core, d->items[i].destination, d->items[i].pool, d->items[i].mailing);
+    }
     lane_told_silences(l, d);
     for (size_t i = 0; i < d->n_find && l->ill != ILL_RESOLVER_SILENT; i++)
         if (!l->w->faults || !chance(l->w, 50000)) /* a lost answer is asked for again */

@@ -23,6 +23,7 @@ static void to_peer(void *data, uint64_t to, enum pr_peer_channel channel, uint3
 static int answer(struct shard *s, enum admin_action action)
 {
     struct admin_request *r = sched_admin_request_new(action);
+    r->selection.end = UINT64_MAX; /* this shard has no clock */
     sched_shard_on_admin(s, r);
     assert_true(r->done);
     int status = r->status;
