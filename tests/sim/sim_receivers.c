@@ -81,9 +81,11 @@ static struct outcome run_world(const struct options *o, uint64_t seed)
         }
         sender_stop(s);
     }
+    /* The limit of messages over a connection has faded overnight. */
+    double cuts = h->per_connection < OUR_PER_CONNECTION ? (3 + h->per_source) * h->sources : 0;
     const struct outcome x = {(double)h->delivered / capacity,
                               1000 * (double)h->refusals / (double)(h->delivered - before + 1), count_starved(h),
-                              h->per_hour != 0 ? 30 : 2};
+                              (h->per_hour != 0 ? 30 : 2) + 1000 * cuts / (double)(h->delivered - before + 1)};
     printf("seed %3llu %-9s %3.0f %% %5.2f refusals, %u starved; manner %d, %u sources, %u deliverers, limits %u, "
            "%u/h (counting %d), %d; %u tenants, %u + %u in 1,000 deferred anyway\n",
            (unsigned long long)seed, host_kind_names[h->kind], 100 * x.share, x.refusals, x.starved, (int)h->manner,
