@@ -29,7 +29,7 @@ struct control_mark {
 };
 /* A limit that has held for so long is no accident, and a receiver's reaction to a probe has shown by then. */
 enum { CONTROL_CONFIRMED_MS = 240 * 1000 };
-/* The next try is as far away as the first one. */
+/* The wait for the next try grows with known_ms. */
 void sched_mark_failed(struct control_mark *m, uint64_t least_ms, pr_mono now);
 
 /* ---- connections (control_window.c) ---- */

@@ -13,7 +13,6 @@ enum {
     HUNG_MS = 1000,  /* mail does not wait longer behind transactions that do not end */
     AFTER_PROBE_MS = 60 * 1000,
     HOLD_MAX_MS = 30 * 60 * 1000,
-    PUNISHED_TIMES = 500, /* so punishments take that share of the time */
     PUNISHED_AGAIN_MS = 7 * 24 * 3600 * 1000,
     STEP_SHARE = 8, /* before the first refusal a large window grows by this share */
 };
@@ -28,8 +27,8 @@ static const struct pr_sm_state states[WINDOW_STATE_NR] = {
 void sched_mark_failed(struct control_mark *m, uint64_t least_ms, pr_mono now)
 {
     m->known_ms += m->at.ms == 0 ? 0 : pr_mono_since(now, m->at);
-    m->until =
-        pr_mono_add(now, PR_MIN(PR_MAX(PR_MAX(m->known_ms, (uint64_t)ROUND_MS), least_ms), (uint64_t)HOLD_MAX_MS));
+    m->until = pr_mono_add(
+        now, PR_MIN(PR_MAX(PR_MAX(m->known_ms / 3 * 2, (uint64_t)ROUND_MS), least_ms), (uint64_t)HOLD_MAX_MS));
     m->at = now;
     m->tries++;
 }
@@ -154,8 +153,7 @@ static void recover(struct control_window *w, pr_mono now)
     w->punished = false;
     if (lost_ms < PROBE_MS || w->limit.tries < 2)
         return;
-    lost_ms = PR_MIN(lost_ms, (uint64_t)CONTROL_CONFIRMED_MS);
-    w->limit.until = pr_mono_add(now, w->punished_before ? PUNISHED_AGAIN_MS : lost_ms * PUNISHED_TIMES);
+    w->limit.until = pr_mono_add(now, w->punished_before ? PUNISHED_AGAIN_MS : PUNISHED_AGAIN_MS / 3);
     w->punished_before = true;
 }
 

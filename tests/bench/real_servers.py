@@ -52,7 +52,7 @@ def exim(folder: Path, site: Site, settings: list[str]) -> Iterator[None]:
         try:
             yield
         finally:
-            daemon.terminate()
+            daemon.kill()
 
 
 SERVERS = {

@@ -118,12 +118,12 @@ static int end(void **state)
 static void test_it_probes_rarely_and_by_one(void **state)
 {
     struct fixture *f = *state;
-    assert_int_equal(f->refusals, 6);
+    assert_int_equal(f->refusals, 7);
     struct gate_path_info p = send_to(f, "a", 7, 3600);
     assert_true(p.state == GATE_NORMAL && p.bound == GATE_BOUND_LEARNED_CONNECTIONS &&
                 p.learned[GATE_LESSON_CONNECTIONS].level == 7);
     assert_int_equal(f->most, 8);
-    assert_int_equal(f->refusals, 6 + 5);
+    assert_int_equal(f->refusals, 7 + 7);
     p = send_to(f, "a", 100, 1900);
     assert_true(p.bound == GATE_BOUND_CONNECTIONS && p.learned[GATE_LESSON_CONNECTIONS].level == 0 &&
                 f->most == f->ceiling && f->deleted == 1);
@@ -135,7 +135,7 @@ static void test_a_stray_refusal_costs_seconds(void **state)
     assert_int_equal(send_to(f, "a", 6, 1).state, GATE_THROTTLED);
     assert_int_equal(send_to(f, "a", 7, 4).window, 7);
     assert_int_equal(send_to(f, "a", 7, 10).state, GATE_NORMAL);
-    assert_int_equal(f->refusals, 7);
+    assert_int_equal(f->refusals, 8);
 }
 
 static void test_slowness_that_is_not_ours_is_no_limit(void **state)
@@ -176,7 +176,7 @@ static void test_the_next_gate_knows_it(void **state)
     assert_true(pr_slice_eq_str(send_to(f, "a", 7, 1).learned[GATE_LESSON_CONNECTIONS].evidence, "421 no more"));
     assert_int_equal(f->slots, 7);
     (void)send_to(f, "a", 7, 120);
-    assert_int_equal(f->refusals, 1); /* as without the change */
+    assert_int_equal(f->refusals, 2); /* as without the change */
     f->ceiling = 3;
     new_gate(f);
     (void)send_to(f, "a", 7, 600);
@@ -190,7 +190,7 @@ static void test_a_dip_does_not_replace_the_stored_limit(void **state)
     new_gate(f);
     assert_int_equal(send_to(f, "a", 7, 1).window, 6);
     assert_int_equal(send_to(f, "a", 7, 120).window, 7);
-    assert_int_equal(f->refusals, 1);
+    assert_int_equal(f->refusals, 2);
 }
 
 static void test_a_lower_limit_with_punishment_is_learned(void **state)
@@ -225,6 +225,7 @@ static void test_learning_can_be_switched_off(void **state)
 static void test_the_operator_ends_the_wait(void **state)
 {
     struct fixture *f = *state;
+    (void)send_to(f, "a", 7, 150);
     assert_int_equal(send_to(f, "a", 100, 30).window, 7);
     sched_gate_relearn(f->gate, f->now, PR_SLICE_LIT("a"));
     assert_int_equal(send_to(f, "a", 100, 30).window, f->ceiling);
