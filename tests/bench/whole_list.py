@@ -39,8 +39,8 @@ class Sender:
         self.token = re.findall(r"prt_\S+", self.command("token new shop").stdout)[0]
         self.draw = random.Random(1)
         self.words = ["".join(self.draw.choices(string.ascii_lowercase, k=n % 8 + 2)) for n in range(1000)]
-        self.html = "<h1>Hello {{name}}</h1>\n" + "".join(
-            f"<p>{' '.join(self.draw.sample(self.words, 150))}</p><a href='https://bench.example/{n}/{{{{key}}}}'>Read</a>\n" for n in range(20))
+        articles = [" ".join(self.draw.sample(self.words, 150)) for _ in range(20)]
+        self.html = "Hello {{name}}\n" + "".join(f"{text}<a href='https://bench.example/{{{{key}}}}'>Read</a>\n" for text in articles)
         self.daemons = start_daemons(folder, nodes)
 
     def command(self, words: str) -> subprocess.CompletedProcess[str]:
@@ -61,11 +61,14 @@ class Sender:
     def memory_mib(self) -> int:
         return sum(int(Path(f"/proc/{d.pid}/status").read_text().partition("RssAnon:")[2].split()[0]) for d in self.daemons) // 1024
 
+    def line(self, n: int) -> str:
+        values = {"name": self.words[n % len(self.words)], "key": self.draw.randbytes(8).hex()}
+        return json.dumps({"to": f"r{n}@{draw_domain(self.draw)}", "substitutions": values})
+
     def hand_over(self, campaign: str, first: int, end: int) -> None:
-        head = json.dumps({"from": "news@bench.example", "subject": "For {{name}}", "html": self.html, "campaign": campaign, "class": "bulk"})
+        head = json.dumps({"from": "news@bench.example", "subject": "{{name}}", "html": self.html, "campaign": campaign, "class": "bulk"})
         for begin in range(first, end, BATCH):
-            lines = [f'{{"to":"r{n}@{draw_domain(self.draw)}","substitutions":{{"name":"{self.words[n % 1000]}","key":"{self.draw.getrandbits(64):x}"}}}}'
-                     for n in range(begin, min(begin + BATCH, end))]
+            lines = [self.line(n) for n in range(begin, min(begin + BATCH, end))]
             request = urllib.request.Request("http://127.0.0.1:8025/api/v1/messages", "\n".join([head, *lines]).encode(),
                                              {"Content-Type": "application/x-ndjson", "Authorization": f"Bearer {self.token}"})
             with urllib.request.urlopen(request) as answer:

@@ -1,6 +1,5 @@
 /* A real lane on a simulated processor that is too slow for its mail: one provider, and thousands of small hosts. */
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "common/base/timerq.h"
 #include "lane_world.h"
@@ -30,7 +29,9 @@ struct machine {
 
 static struct host *host_named(struct machine *m, struct pr_slice name)
 {
-    return &m->hosts[strtol(name.ptr, NULL, 10)];
+    uint32_t i = 0;
+    assert_int_equal(pr_parse_u32(name, HOSTS - 1, &i), 0);
+    return &m->hosts[i];
 }
 
 static void demand(struct machine *m, unsigned host, uint32_t backlog, uint32_t mailing)
