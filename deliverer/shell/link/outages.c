@@ -5,7 +5,8 @@
 #include "deliverer/core/outage.h"
 
 /* Apart, so that deliveries to our own mailboxes do not hide a blocked port 25. */
-static const char *const routes[] = {"the default route", "the routes of single domains"};
+enum { DEFAULT_ROUTE, MAILBOXES, SINGLE_DOMAINS };
+static const char *const routes[] = {"the default route", "the routes to mailboxes", "the routes of single domains"};
 
 struct dlv_outages {
     pthread_mutex_t lock;
@@ -16,7 +17,8 @@ struct dlv_outages *dlv_outages_new(void)
 {
     struct dlv_outages *o = pr_new(struct dlv_outages);
     (void)pthread_mutex_init(&o->lock, NULL);
-    o->of[0].since = o->of[1].since = pr_clock_now().wall;
+    for (size_t i = 0; i < PR_ARRAY_LEN(routes); i++)
+        o->of[i].since = pr_clock_now().wall;
     return o;
 }
 
@@ -36,11 +38,12 @@ void dlv_outages_note(const struct dlv_worker *w, const struct job *job)
     if (route->kind == PR_ROUTE_MX)
         m.to = pr_config_provider(w->set->config, destination) != NULL ? OUTAGE_PROVIDER : OUTAGE_ANY_DOMAIN;
     bool single = route->kind != PR_ROUTE_MX && !pr_slice_eq_str(pr_slice_str(route->domain), "*");
+    size_t kind = !single ? DEFAULT_ROUTE : pr_route_kind(route)->final ? MAILBOXES : SINGLE_DOMAINS;
     pr_wall now = pr_clock_now().wall;
     (void)pthread_mutex_lock(&o->lock);
     for (const struct dlv_result *r = job->mail.results; r < job->mail.results + job->group.n_rcpts; r++)
         if (r->decided && (!single || r->stage < MAIL_STAGE_MAIL || r->outcome == MAIL_OUTCOME_DELIVERED))
-            dlv_outage_note(&o->of[single], &m, r, now);
+            dlv_outage_note(&o->of[kind], &m, r, now);
     (void)pthread_mutex_unlock(&o->lock);
 }
 
@@ -50,8 +53,10 @@ void dlv_outages_tell(const struct dlv_worker *w)
     for (size_t i = 0; i < PR_ARRAY_LEN(routes) && w->index == 0; i++) {
         (void)pthread_mutex_lock(&o->lock);
         const struct dlv_outage now = o->of[i];
+        /* Beside a default route that is in use, a partner's dead host is like any dead domain. */
+        bool matters = i != SINGLE_DOMAINS || !o->of[DEFAULT_ROUTE].delivered;
         (void)pthread_mutex_unlock(&o->lock);
-        if (dlv_outage_lasts(&now, pr_clock_now().wall))
+        if (matters && dlv_outage_lasts(&now, pr_clock_now().wall))
             pr_problem(w->node->log, PR_PROBLEM_NO_DELIVERY, pr_slice_str(routes[i]), 0,
                        "No mail leaves by %s. `postrider doctor --to ADDRESS` looks for the cause. Last failure: %s",
                        routes[i], now.reply);

@@ -57,8 +57,8 @@ def shot(page, name):
 
 
 def test_overview(overview, shared):
+    overview.wait("document.querySelector('#strip').innerText.includes('Good')")  # from the first delivery on
     text = overview.text("main")
-    assert "Good" in overview.text("#strip")
     assert f"limits[].connections, {shared.config_path}:" in text and "moves house" in text
     assert "<img src=x" in text and overview.js("document.querySelectorAll('main img').length") == 0
     overview.wait("document.querySelector('#faults').textContent.includes('Subject occurs more than once')")
