@@ -1,4 +1,4 @@
-"""Each guide's settings, added to the file of `postrider init`, still deliver a signed message.
+"""Each guide's settings, added to the file of `postrider init`, still deliver a signed message, and raise no alert.
 
 They run as printed, with their addresses and ports, in a network namespace that leads nowhere. Only paths change."""
 
@@ -12,7 +12,8 @@ import dkim
 import pytest
 import yaml
 from harness import netns, tls
-from harness.box import ROOT, Box, program
+from harness.alerts import alerts
+from harness.box import ROLES, ROOT, Box, program
 from harness.content_filter import Filter
 from harness.manual import PAGES, blocks_of
 from harness.milter import Milter
@@ -119,3 +120,6 @@ def test_a_guide_adds_to_the_first_configuration(first, page):
         published = {r["name"]: r["value"].encode() for r in records}
         assert dkim.verify(got.content, dnsfunc=lambda name, **_: published[name.decode().rstrip(".")])
         assert got.sender.endswith("app@example.com" if relayed else "@bounces.example.com")
+        if "tokens" not in config["admin"]:
+            box.queue_empty()
+            assert alerts(box.dir, map(box.admin, ROLES)) == set()
