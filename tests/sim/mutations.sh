@@ -66,7 +66,7 @@ for m in ack-before-sync applied-apart stale-jobs early-250 no-inventory; do
 done
 
 change "a suspension does not wait for its recalls" scheduler/shard/reports/shard_confirm.c \
-    '!sched_take_back_awaits(s, TAKE_BACK_STOPPED)' 'true' sim_cluster --overload --seeds 14
+    '!sched_take_back_awaits(s, TAKE_BACK_STOPPED)' 'true' sim_cluster --overload --seeds 18
 change "entries are acknowledged before they are written" scheduler/storage/raftlog/disk_writer.c \
     '    if (!put_on_disk(d, &s, buffer, n, w->at))
         return 0;

@@ -50,7 +50,9 @@ static enum whereabouts whereabouts_of_group(struct shard *s, uint64_t msg_id, u
     enum sched_where at = sched_where(s->sched, msg_id, group);
     if (pr_qread_lease(s->stage, msg_id, group, &s->turn, &l) != 0)
         return at == SCHED_ISSUING || at == SCHED_COMMITTING ? MAY_COME_BACK : IN_QUEUE;
-    if (at == SCHED_HELD)
+    /* A job that came back and was withheld is held too, and its lease ends with a later entry of the log. */
+    const struct sched_ref leased = {msg_id, group, l.attempt_id};
+    if (at == SCHED_HELD && sched_flow_at_lane(s->sched, &leased, &(bool){false}) != 0)
         return OUT_OF_REACH;
     return at == SCHED_INFLIGHT && sched_take_back_has_begun(s, l.attempt_id) ? BEGUN : MAY_COME_BACK;
 }
