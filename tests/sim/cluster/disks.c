@@ -225,7 +225,9 @@ void replica_need_image(void *data, unsigned to)
     struct raft_host *h = data;
     struct world *w = h->r->w;
     struct replica *r = &w->raft->replicas[to][h->r->shard];
-    if (r->host == NULL || r->image_coming || h->calls || pr_fsm_applied(h->fsm) != h->applied)
+    /* After a restart the store is ahead of what the log has applied. The real host serves it all the same. */
+    const uint64_t index = pr_fsm_applied(h->fsm);
+    if (r->host == NULL || r->image_coming || h->calls || index < h->applied || index > rm_disk_last(h->rm.disk))
         return;
     pr_stage_set_log(pr_fsm_stage(h->fsm), &(struct stage_log){.from = UINT64_MAX});
     if (pr_fsm_spill(h->fsm) != 0)
@@ -235,7 +237,7 @@ void replica_need_image(void *data, unsigned to)
     s->to = r;
     struct kv *copy = pr_kv_mem_new();
     pr_kv_mem_copy(copy, h->r->kv);
-    s->image = (struct image){copy, h->applied, rm_disk_term(h->rm.disk, h->applied)};
+    s->image = (struct image){copy, index, rm_disk_term(h->rm.disk, index)};
     r->image_coming = true;
     after(w, NULL, between(w, 200, 3000) * 1000, image_arrive, s, 0);
 }
