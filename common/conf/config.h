@@ -389,6 +389,7 @@ struct pr_config {
     struct pr_conf_reply *replies;
     size_t n_replies;
     char *reply_file; /* NULL: the shipped rules */
+    bool adaptive_replies;
     char *provider_file; /* NULL, "shipped" or a path: its entries are in providers and limits */
 
     struct pr_conf_route *routes;

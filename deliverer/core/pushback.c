@@ -162,7 +162,7 @@ static void note_decided(struct dlv_job *job, const struct dlv_reply *r, pr_mono
     p->hoped = false;
     p->shut_out = 0;
     p->worked_at = now;
-    p->deferring = false;
+    p->deferring_since.ms = 0;
     p->retry_passed = r->retried;
     p->news.exempt +=
         dlv_extent_passed(&p->extent, &r->traits, since_ms(now, job->received), job->dest->rate.count != 0, now);
@@ -172,7 +172,7 @@ static void note_decided(struct dlv_job *job, const struct dlv_reply *r, pr_mono
 static bool note_deferral(struct dlv_job *job, const struct dlv_reply *r, pr_mono now)
 {
     struct dest_pushback *p = &job->dest->pushback;
-    bool volume = r->cause == REFUSAL_VOLUME, repeated = job->refusals.counted, in_a_row = p->deferring;
+    bool volume = r->cause == REFUSAL_VOLUME, repeated = job->refusals.counted, in_a_row = p->deferring_since.ms != 0;
     const struct mail_pushback one = {
         .throttled = volume, .deferred = !volume, .message_ms = since_ms(now, job->received)};
     /* Busy mailboxes defer retries while new mail passes, and greylisting does the opposite. */
@@ -180,7 +180,9 @@ static bool note_deferral(struct dlv_job *job, const struct dlv_reply *r, pr_mon
     if (repeated || r->cause == REFUSAL_MESSAGE || !comparable ||
         !dlv_extent_deferred(&p->extent, &r->traits, &one, now))
         return repeated && job->urgent && job->dest->rate.count != 0;
-    job->refusals.counted = p->deferring = true;
+    job->refusals.counted = true;
+    if (!in_a_row)
+        p->deferring_since = now;
     p->news.throttled += one.throttled;
     p->news.deferred += one.deferred;
     dlv_dest_error(job->dest, r->text);
@@ -197,6 +199,12 @@ uint64_t dlv_lane_wait_ms(struct dlv_job *job, const struct dlv_traits *m, pr_mo
 bool dlv_dest_is_stalled(const struct dlv_dest *d, pr_mono now)
 {
     return d->pushback.worked_at.ms == 0 || pr_mono_since(now, d->pushback.worked_at) / 2 > THROTTLE_PAUSE_MAX_MS;
+}
+
+bool dlv_dest_is_shut_out(const struct dlv_dest *d, pr_mono now)
+{
+    pr_mono since = d->pushback.deferring_since;
+    return d->rate.count != 0 && since.ms != 0 && pr_mono_since(now, since) / 2 > THROTTLE_PAUSE_MAX_MS;
 }
 
 enum surplus { SURPLUS_NO, SURPLUS_PERHAPS, SURPLUS_YES };

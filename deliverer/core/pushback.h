@@ -38,5 +38,7 @@ bool dlv_lane_replied(struct dlv_lane *l, struct dlv_job *job, const struct dlv_
 uint64_t dlv_lane_wait_ms(struct dlv_job *job, const struct dlv_traits *m, pr_mono now, enum dlv_trait *ret_trait);
 /* The host has taken no mail for longer than a limit by the minute would explain. */
 bool dlv_dest_is_stalled(const struct dlv_dest *d, pr_mono now);
+/* It has deferred all probes for as long, so slowing down is not enough. */
+bool dlv_dest_is_shut_out(const struct dlv_dest *d, pr_mono now);
 
 #endif

@@ -16,7 +16,7 @@ struct dest_pushback {
     bool others_work;                 /* in other lanes, as the gate says */
     bool is_quick;                    /* if it is slow now, that is probably our own load */
     bool hoped;                       /* a refusal was excused by a connection that was not ready yet */
-    bool deferring;                   /* the last result was a deferral that counts for the source */
+    pr_mono deferring_since;          /* the first deferral for the source since the last success; 0: none */
     bool retry_passed;                /* the last message that passed had been deferred before */
     struct dlv_extent extent;
     uint64_t refused_way;

@@ -95,3 +95,5 @@ replies:
     seen: "2026-11, in our log"
 # All rules from a file of your own, instead of the shipped ones.
 # reply_file: /etc/postrider/replies.yaml
+# With the built-in rules, replies about volume slow mail down instead of starting a back-off.
+# adaptive_replies: true

@@ -61,6 +61,7 @@ const struct pr_conf_default pr_conf_defaults[] = {
      "a domain that gets little mail gets it from one source of a pool, and from another ten minutes later"},
     {"delivery.rehearse_to", PR_RELEASE_0_5, "postmaster@gmail.com",
      "postrider doctor connects to Gmail or to your relay, sends no message, and fails if mail would not arrive"},
+    {"adaptive_replies", PR_RELEASE_0_5, "true", "replies about volume slow mail down instead of starting a back-off"},
     {"queue.retry_transactional", PR_RELEASE_0_5, "1m", "deferred transactional mail is first retried after a minute"},
     {"ingress.hosted_fields", PR_RELEASE_0_5, "dialects",
      "Mailgun's and SendGrid's header fields reach the recipient, unless ingress.dialects lists the service"},

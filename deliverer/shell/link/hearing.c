@@ -1,6 +1,7 @@
 /* hearing.c - looks up the class of a refusal and its rule; core/refusal.h says what they mean. */
 #include "common/delivery/replies/failure.h"
 #include "common/delivery/replies/replies.h"
+#include "deliverer/core/pushback.h"
 #include "deliverer/core/refusal.h"
 #include "deliverer/shell/connect/conn.h"
 #include "deliverer/shell/link/hearing.h"
@@ -16,7 +17,8 @@ void dlv_hear(void *conn, struct dlv_verdict *v)
     if (r == NULL)
         return;
     struct dlv_rule rule = {pr_slice_str(r->name), r->about, r->then, r->for_ms, r->rate.count, r->rate.per_ms};
-    if (r->adaptive && v->stage >= MAIL_STAGE_MAIL && dlv_conn_learns(c))
+    if (r->adaptive && v->stage >= MAIL_STAGE_MAIL && dlv_conn_learns(c) &&
+        !dlv_dest_is_shut_out(c->core.dest, pr_clock_now().mono))
         rule.then = PR_REPLY_RETRY;
     if (!dlv_refusal_rule(v, &rule))
         return;

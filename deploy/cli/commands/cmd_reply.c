@@ -137,7 +137,7 @@ static void say_rule(const struct pr_conf_reply *r, const char *where, struct pr
     bool by_code = r->then == PR_REPLY_ALERT && r->about <= PR_ABOUT_MESSAGE;
     pr_buf_str(out, by_code ? "The code of the reply decides about the message." : "The message is tried again later.");
     if (r->adaptive)
-        pr_buf_str(out, " If many recipients are deferred, such mail slows down.\nIf every connection is refused:");
+        pr_buf_str(out, " If many recipients are deferred, such mail slows down.\nIf nothing gets through:");
     if (r->then == PR_REPLY_SLOW) {
         pr_buf_str(out, " The destination gets at most ");
         pr_conf_rate_text(&r->rate, out);

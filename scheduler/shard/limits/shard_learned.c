@@ -1,6 +1,7 @@
 #include "scheduler/shard/limits/shard_learned.h"
 
 #include "common/mail/mentions.h"
+#include "scheduler/shard/limits/shard_warmup.h"
 #include "scheduler/shard/shard_batch.h"
 
 /* The gate writes its evidence again and again, so an erasure could not remove an address from it. */
@@ -14,6 +15,7 @@ void sched_shard_learned_put(struct shard *s, const struct sched_shard_post *p)
         row.learned.rate_evidence = pr_arena_dup(&s->turn, r->limits.rate_evidence);
         (void)pr_mail_mask(&(struct mail_mentions){0}, row.learned.rate_evidence);
         (void)!sched_shard_put(s, &row, NULL, NULL);
+        sched_shard_warmup_slowed(s, r->key, &row.learned);
     }
 }
 

@@ -168,6 +168,15 @@ void sched_shard_warmup_heard(struct shard *s, const struct silence *x)
         complain(s, x->name, w.budget, x->reply.len > 0 ? x->reply : x->rule);
 }
 
+void sched_shard_warmup_slowed(struct shard *s, struct pr_slice path, const struct mail_learned *l)
+{
+    struct pr_warmup w;
+    struct pr_slice destination, source = pr_slice_cut(path, '\0', &destination);
+    bool slowed = (l->per_hour != 0 || l->paused_ms != 0) && l->rate_evidence_ms / warmup_day_ms == today(s);
+    if (s->warmup != NULL && slowed && s->config->adaptive_replies && pr_config_warmup(s->config, source, destination, &w))
+        complain(s, source, w.budget, l->rate_evidence);
+}
+
 static void remind(struct shard *s)
 {
     size_t it = 0;

@@ -12,6 +12,8 @@ bool sched_shard_warmup_of(void *data, const struct sched_dest_ref *dest, struct
 
 /* A remote host refuses one of our sources. */
 void sched_shard_warmup_heard(struct shard *s, const struct silence *x);
+/* It defers so much that the gate has learned a rate. */
+void sched_shard_warmup_slowed(struct shard *s, struct pr_slice path, const struct mail_learned *l);
 /* No more of the flow's mail may leave from the source for this destination today. */
 bool sched_shard_warmup_spent(struct shard *s, const struct flow_entry *f, const struct pr_conf_source *source,
                               const char *destination);

@@ -1,4 +1,5 @@
 """What one refusal holds back, and what many do. Retries take an hour here."""
+import datetime
 import itertools
 
 import pytest
@@ -8,6 +9,7 @@ from harness.many import submit_many
 from harness.wait import wait_until
 
 CONFIG = {
+    "adaptive_replies": True,
     "queue": {"retry": ["1h"], "retry_transactional": "200ms"},
     "limits": [{"destination": "fixed.example", "learning": False}, {"destination": "mx:*"}],
     "statistics": {"enabled": True},
@@ -68,3 +70,13 @@ def test_a_block_at_rcpt_is_in_the_providers_history(shared, mx):
     shared.dns.mx("hotmail.com", (10, "a.olc.protection.outlook.com", sink.host))
     shared.submit("u@hotmail.com")
     wait_until(lambda: shared.api.get("/api/v2/stats/backoffs", provider="outlook")["backoffs"], 60, "the history")
+
+
+def test_a_learned_rate_repeats_the_day_of_a_warm_up(box):
+    today = datetime.datetime.now(datetime.UTC).date()
+    source = {"name": "new", "ipv4": "127.0.0.9", "ehlo": "new.example", "warmup": {"start": str(today)}}
+    box.sink.rules["mail"] = BUSY
+    box.start(config={**CONFIG, "sources": [source], "pools": [{"name": "default", "sources": ["new"]}]})
+    submit_many(box, "dest.example", 10)
+    assert box.log("scheduler").wait("warmup_paused", source="new", reason=BUSY)
+    assert not backoffs(box, "dest.example")
