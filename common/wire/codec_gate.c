@@ -12,6 +12,32 @@ uint32_t pr_wire_gate_shard(struct pr_slice destination, uint32_t n_shards)
     return n_shards == 0 ? 0 : h % n_shards;
 }
 
+static Postrider__GateGroup **groups_encode(struct wire_encoder *e, struct gate_groups groups, size_t *ret_n)
+{
+    Postrider__GateGroup **p = PB_ARRAY(e->arena, Postrider__GateGroup, postrider__gate_group__init, groups.n);
+    for (size_t i = 0; i < groups.n; i++) {
+        p[i]->name = pb_from(pr_slice_str(groups.items[i].name));
+        p[i]->ok = groups.items[i].ok;
+        p[i]->throttled = groups.items[i].throttled;
+        p[i]->deferred = groups.items[i].deferred;
+        p[i]->per_hour = groups.items[i].per_hour;
+    }
+    *ret_n = groups.n;
+    return p;
+}
+
+static struct gate_groups groups_decode(struct wire_decoder *d, Postrider__GateGroup **p, size_t n)
+{
+    struct gate_groups groups = {.n = PR_MIN(n, (size_t)GATE_GROUPS_MAX)};
+    groups.items = pr_arena_alloc(d->arena, groups.n * sizeof *groups.items);
+    for (size_t i = 0; i < groups.n; i++) {
+        groups.items[i] = (struct gate_group){"", p[i]->ok, p[i]->throttled, p[i]->deferred, p[i]->per_hour};
+        if (p[i]->name.len > 0)
+            memcpy(groups.items[i].name, p[i]->name.data, PR_MIN(p[i]->name.len, (size_t)GATE_GROUP_NAME_SIZE - 1));
+    }
+    return groups;
+}
+
 static void req_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
     const struct wire_gate_req *r = &m->gate_req;
@@ -23,7 +49,7 @@ static void req_encode(struct wire_encoder *e, const struct wire_msg *m, Postrid
     p->n_items = r->n;
     p->items = PB_ARRAY(e->arena, Postrider__GateWant, postrider__gate_want__init, r->n);
     for (size_t i = 0; i < r->n; i++) {
-        const struct wire_gate_want *w = &r->items[i];
+        const struct gate_want *w = &r->items[i];
         p->items[i]->destination = pb_from(w->destination);
         p->items[i]->pool = pb_from(w->pool);
         p->items[i]->open = w->open;
@@ -48,6 +74,7 @@ static void req_encode(struct wire_encoder *e, const struct wire_msg *m, Postrid
         p->items[i]->timed = w->pushback.timed;
         p->items[i]->delays = w->pushback.delays;
         p->items[i]->busy = w->pushback.busy;
+        p->items[i]->groups = groups_encode(e, w->pushback.groups, &p->items[i]->n_groups);
     }
 }
 
@@ -56,12 +83,12 @@ static int req_decode(struct wire_decoder *d, const Postrider__Frame *frame, str
     const Postrider__GateReq *p = frame->gate_req;
     WIRE_CHECK(p->n_items <= WIRE_BATCH_MAX, PR_ETOOBIG);
     WIRE_CHECK(p->shard < WIRE_HOMES_MAX, PR_EPARSE);
-    struct wire_gate_want *items = pr_arena_alloc(d->arena, p->n_items * sizeof *items);
+    struct gate_want *items = pr_arena_alloc(d->arena, p->n_items * sizeof *items);
     for (size_t i = 0; i < p->n_items; i++) {
         const Postrider__GateWant *w = p->items[i];
         WIRE_CHECK(w->destination.len >= 1 && w->destination.len <= DESTINATION_MAX && w->last_error.len <= ERROR_MAX,
                    PR_EPARSE);
-        items[i] = (struct wire_gate_want){
+        items[i] = (struct gate_want){
             .destination = pb_slice(w->destination),
             .pool = pb_slice(w->pool),
             .open = w->open,
@@ -77,7 +104,7 @@ static int req_decode(struct wire_decoder *d, const Postrider__Frame *frame, str
             .openings = w->openings,
             .accepted = {w->accepted > 0, w->accepted - (w->accepted > 0)},
             .pushback = {w->refused, w->throttled, w->deferred, w->exempt, w->message_ms,
-                         w->cuts, w->cut_after, w->timed, w->delays, w->busy},
+                         w->cuts, w->cut_after, w->timed, w->delays, w->busy, groups_decode(d, w->groups, w->n_groups)},
         };
     }
     m->gate_req = (struct wire_gate_req){p->shard, p->gate_epoch, p->t_seq, p->full, items, p->n_items};
@@ -95,7 +122,7 @@ static void grant_encode(struct wire_encoder *e, const struct wire_msg *m, Postr
     p->n_items = g->n;
     p->items = PB_ARRAY(e->arena, Postrider__GateSlot, postrider__gate_slot__init, g->n);
     for (size_t i = 0; i < g->n; i++) {
-        const struct wire_gate_slot *s = &g->items[i];
+        const struct gate_slot *s = &g->items[i];
         p->items[i]->destination = pb_from(s->destination);
         p->items[i]->pool = pb_from(s->pool);
         p->items[i]->seq = s->seq;
@@ -111,6 +138,7 @@ static void grant_encode(struct wire_encoder *e, const struct wire_msg *m, Postr
         p->items[i]->open_every_us = s->openings.every_us;
         p->items[i]->openings = s->openings.turns;
         p->items[i]->open_in_ms = s->openings.first_in_ms;
+        p->items[i]->groups = groups_encode(e, s->groups, &p->items[i]->n_groups);
     }
 }
 
@@ -119,11 +147,11 @@ static int grant_decode(struct wire_decoder *d, const Postrider__Frame *frame, s
     const Postrider__GateGrant *p = frame->gate_grant;
     WIRE_CHECK(p->n_items <= WIRE_BATCH_MAX, PR_ETOOBIG);
     WIRE_CHECK(p->shard < WIRE_HOMES_MAX, PR_EPARSE);
-    struct wire_gate_slot *items = pr_arena_alloc(d->arena, p->n_items * sizeof *items);
+    struct gate_slot *items = pr_arena_alloc(d->arena, p->n_items * sizeof *items);
     for (size_t i = 0; i < p->n_items; i++) {
         const Postrider__GateSlot *s = p->items[i];
         WIRE_CHECK(s->destination.len >= 1 && s->destination.len <= DESTINATION_MAX, PR_EPARSE);
-        items[i] = (struct wire_gate_slot){
+        items[i] = (struct gate_slot){
             .destination = pb_slice(s->destination),
             .pool = pb_slice(s->pool),
             .seq = s->seq,
@@ -137,6 +165,7 @@ static int grant_decode(struct wire_decoder *d, const Postrider__Frame *frame, s
             .withheld = s->withheld,
             .others_work = s->others_work,
             .openings = {s->open_every_us, s->openings, s->open_in_ms},
+            .groups = groups_decode(d, s->groups, s->n_groups),
         };
     }
     m->gate_grant = (struct wire_gate_grant){p->shard, p->gate_epoch, p->t_seq, p->ttl_ms, items, p->n_items};

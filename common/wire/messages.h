@@ -20,9 +20,7 @@
 #include "common/base/slice.h"
 #include "common/mail/smtp/classify.h"
 #include "common/mail/envelope.h"
-#include "common/mail/smtp/openings.h"
-#include "common/mail/smtp/pushback.h"
-#include "common/mail/smtp/reach.h"
+#include "common/mail/smtp/slots.h"
 #include "common/mail/silence.h"
 
 /* WIRE_DESCRIBED_MIN: the envelope says what a content above this size contains, because schedulers of earlier versions do not send it along
@@ -432,50 +430,20 @@ uint32_t pr_wire_gate_shard(struct pr_slice destination, uint32_t n_shards);
 
 /* Slots are leased: a deliverer may open a connection while open < slots and its grant is still valid. It counts ttl_ms
  * from the time at which it sent the request. */
-struct wire_gate_want {
-    struct pr_slice destination;
-    struct pr_slice pool;
-    uint32_t open;      /* connections open now */
-    uint32_t wants;     /* connections it could use */
-    uint64_t acked_seq; /* last grant that the lane applied: since then open <= its slots */
-    uint32_t ok, site_failures; /* attempts since the last acknowledged request */
-    struct pr_slice last_error; /* text of the last site failure */
-    uint32_t silence_ms; /* the remote host asked for silence, and so much of it is left */
-    bool silence_all;    /* from all pools, not only from this one */
-    bool urgent;         /* transactional mail waits */
-    enum mail_reach reach;
-    uint32_t openings; /* connections that wait for a turn of the connection rate */
-    struct mail_accepted accepted;
-    struct mail_pushback pushback;
-};
 struct wire_gate_req {
     uint32_t shard;      /* shard whose gate is asked; it lists only that gate's destinations */
     uint64_t gate_epoch; /* last one seen: the term of the shard's leader */
     uint64_t t_seq;      /* returned in the grant */
     bool full;           /* the table is complete: the lane has no slots for other destinations */
-    struct wire_gate_want *items;
+    struct gate_want *items;
     size_t n;
-};
-struct wire_gate_slot {
-    struct pr_slice destination;
-    struct pr_slice pool;
-    uint64_t seq;
-    uint32_t slots;
-    uint32_t messages_per_connection;
-    uint32_t recipients_per_message;
-    uint64_t rate_count, rate_per_ms; /* this lane's share; 0: unlimited */
-    uint32_t idle_ms; /* other sources wait for connections: idle ones close after this time at the latest; 0: nobody waits */
-    bool withheld;    /* a limit, suspension or back-off keeps the path from getting connections */
-    bool others_work; /* other lanes deliver mail on this path */
-    enum mail_standing standing;
-    struct mail_openings openings;
 };
 struct wire_gate_grant {
     uint32_t shard;
     uint64_t gate_epoch;
     uint64_t t_seq;
     uint32_t ttl_ms;
-    struct wire_gate_slot *items;
+    struct gate_slot *items;
     size_t n;
 };
 

@@ -168,9 +168,9 @@ static void fill(const struct dlv_lane *l, struct dlv_dest *d, struct dlv_want *
         d->growing = d->growing && d->ok <= d->slots / 2;
         w->ok = d->told_ok = d->ok;
         w->site_failures = d->told_failures = d->failures;
-        w->pushback = d->pushback.told = d->pushback.news;
         if (has_bad_news(d))
             w->last_error = pr_buf_slice(&d->last_error);
+        w->pushback = dlv_pushback_report(&d->pushback); /* only once: if it is lost, more refusals follow */
         if (d->silence_new && now.ms < d->silent_until.ms) {
             w->silence_ms = (uint32_t)PR_MIN(d->silent_until.ms - now.ms, (uint64_t)UINT32_MAX);
             w->silence_all = d->silent_all;
@@ -336,7 +336,6 @@ static void feedback_arrived(struct dlv_dest *d, uint64_t t_seq)
     d->ok -= d->told_ok;
     d->failures -= d->told_failures;
     d->told_ok = d->told_failures = 0;
-    dlv_pushback_arrived(&d->pushback);
     d->told_seq = 0;
     d->silence_new = false;
 }

@@ -292,6 +292,7 @@ struct dlv_grant {
     bool others_work; /* other lanes deliver mail on this path */
     enum mail_standing standing;
     struct mail_openings openings;
+    struct gate_groups groups;
 };
 /* True when a request should be sent now: something has changed, or the period is over. */
 bool dlv_lane_gate_due(const struct dlv_lane *l, uint32_t shard, pr_mono now);

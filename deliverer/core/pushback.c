@@ -56,6 +56,8 @@ void dlv_pushback_granted(struct dlv_dest *d, const struct dlv_grant *g)
 {
     struct dest_pushback *p = &d->pushback;
     p->others_work = g->others_work;
+    if (g->slots > 0)
+        dlv_extent_granted(&p->extent, g->groups);
     p->accepted = PR_MIN(
         PR_MAX(p->accepted, g->slots > d->slots && p->resting == 0 ? d->idle + d->busy - d->draining : 0), g->slots);
     if (g->slots < d->slots)
@@ -140,7 +142,6 @@ static void note_time(struct dlv_dest *d, uint32_t ms, pr_mono now)
 {
     struct dest_pushback *p = &d->pushback;
     average(&p->message_ms, ms);
-    p->news.message_ms = p->message_ms;
     p->is_quick = p->is_quick || p->message_ms < SLOW_HOST_MS;
     if (dlv_lag_has_stalled(&d->lane->lag, (pr_mono){now.ms - ms}, now))
         return;
@@ -162,38 +163,34 @@ static void note_decided(struct dlv_job *job, const struct dlv_reply *r, pr_mono
     p->hoped = false;
     p->shut_out = 0;
     p->worked_at = now;
-    p->deferring_since.ms = 0;
+    p->deferring = false;
     p->retry_passed = r->retried;
-    p->news.exempt +=
-        dlv_extent_passed(&p->extent, &r->traits, since_ms(now, job->received), job->dest->rate.count != 0, now);
+    p->news.exempt += dlv_extent_passed(&p->extent, &r->traits, job->dest->rate.count != 0, now);
 }
 
 /* True: the message was only too early, and takes a later turn. */
 static bool note_deferral(struct dlv_job *job, const struct dlv_reply *r, pr_mono now)
 {
     struct dest_pushback *p = &job->dest->pushback;
-    bool volume = r->cause == REFUSAL_VOLUME, repeated = job->refusals.counted, in_a_row = p->deferring_since.ms != 0;
-    const struct mail_pushback one = {
-        .throttled = volume, .deferred = !volume, .message_ms = since_ms(now, job->received)};
+    bool volume = r->cause == REFUSAL_VOLUME, repeated = job->refusals.counted, in_a_row = p->deferring;
     /* Busy mailboxes defer retries while new mail passes, and greylisting does the opposite. */
     bool comparable = r->retried == p->retry_passed || (volume && (r->before_rcpt || !r->retried));
-    if (repeated || r->cause == REFUSAL_MESSAGE || !comparable ||
-        !dlv_extent_deferred(&p->extent, &r->traits, &one, now))
+    bool counts = !repeated && r->cause != REFUSAL_MESSAGE && comparable;
+    if (counts)
+        dlv_dest_error(job->dest, r->text);
+    if (!counts || !dlv_extent_deferred(&p->extent, &r->traits, volume, now))
         return repeated && job->urgent && job->dest->rate.count != 0;
-    job->refusals.counted = true;
-    if (!in_a_row)
-        p->deferring_since = now;
-    p->news.throttled += one.throttled;
-    p->news.deferred += one.deferred;
-    dlv_dest_error(job->dest, r->text);
+    job->refusals.counted = p->deferring = true;
+    p->news.throttled += volume;
+    p->news.deferred += !volume;
     if (in_a_row && volume) /* until the gate has answered */
         p->paused_until = pr_mono_add(now, GATE_FEEDBACK_MS);
     return (volume || job->urgent) && p->worked_at.ms != 0 && (job->dest->rate.count != 0 || (in_a_row && volume));
 }
 
-uint64_t dlv_lane_wait_ms(struct dlv_job *job, const struct dlv_traits *m, pr_mono now, enum dlv_trait *ret_trait)
+uint64_t dlv_lane_wait_ms(struct dlv_job *job, const struct dlv_traits *m, pr_mono now, const char **ret_group)
 {
-    return job->urgent ? 0 : dlv_extent_wait_ms(&job->dest->pushback.extent, m, now, ret_trait);
+    return job->urgent ? 0 : dlv_extent_wait_ms(&job->dest->pushback.extent, m, now, ret_group);
 }
 
 bool dlv_dest_is_stalled(const struct dlv_dest *d, pr_mono now)
@@ -201,10 +198,9 @@ bool dlv_dest_is_stalled(const struct dlv_dest *d, pr_mono now)
     return d->pushback.worked_at.ms == 0 || pr_mono_since(now, d->pushback.worked_at) / 2 > THROTTLE_PAUSE_MAX_MS;
 }
 
-bool dlv_dest_is_shut_out(const struct dlv_dest *d, pr_mono now)
+bool dlv_dest_is_shut_out(const struct dlv_dest *d)
 {
-    pr_mono since = d->pushback.deferring_since;
-    return d->rate.count != 0 && since.ms != 0 && pr_mono_since(now, since) / 2 > THROTTLE_PAUSE_MAX_MS;
+    return d->pushback.deferring && d->rate.interval_us / 1000 >= THROTTLE_PAUSE_MAX_MS;
 }
 
 enum surplus { SURPLUS_NO, SURPLUS_PERHAPS, SURPLUS_YES };
@@ -272,19 +268,16 @@ bool dlv_lane_replied(struct dlv_lane *l, struct dlv_job *job, const struct dlv_
 
 bool dlv_pushback_is_urgent(const struct dest_pushback *p)
 {
-    return p->news.refused + p->news.throttled + p->news.deferred > 0;
+    return p->news.refused + p->news.throttled + p->news.deferred > 0 || p->extent.has_news;
 }
 
-void dlv_pushback_arrived(struct dest_pushback *p)
+struct mail_pushback dlv_pushback_report(struct dest_pushback *p)
 {
-    p->news.refused -= p->told.refused;
-    p->news.throttled -= p->told.throttled;
-    p->news.deferred -= p->told.deferred;
-    p->news.exempt -= p->told.exempt;
-    p->news.cuts -= p->told.cuts;
-    p->news.timed -= p->told.timed;
-    p->news.delays -= p->told.delays;
-    p->told = (struct mail_pushback){0};
+    struct mail_pushback news = p->news;
+    news.message_ms = p->message_ms;
+    news.groups = dlv_extent_report(&p->extent);
+    p->news = (struct mail_pushback){0};
+    return news;
 }
 
 /* The silent hosts of one way must not keep the window from growing for the others. */

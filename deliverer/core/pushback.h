@@ -35,10 +35,10 @@ struct dlv_reply {
 /* A transaction of the job has ended. True: the job should go over another connection, which is no attempt. */
 bool dlv_lane_replied(struct dlv_lane *l, struct dlv_job *job, const struct dlv_reply *r, pr_mono now);
 /* As dlv_extent_wait_ms, for a job that has just arrived. */
-uint64_t dlv_lane_wait_ms(struct dlv_job *job, const struct dlv_traits *m, pr_mono now, enum dlv_trait *ret_trait);
+uint64_t dlv_lane_wait_ms(struct dlv_job *job, const struct dlv_traits *m, pr_mono now, const char **ret_group);
 /* The host has taken no mail for longer than a limit by the minute would explain. */
 bool dlv_dest_is_stalled(const struct dlv_dest *d, pr_mono now);
-/* It has deferred all probes for as long, so slowing down is not enough. */
-bool dlv_dest_is_shut_out(const struct dlv_dest *d, pr_mono now);
+/* It still defers the probes of the longest pause, so slowing down is not enough. */
+bool dlv_dest_is_shut_out(const struct dlv_dest *d);
 
 #endif

@@ -5,7 +5,7 @@
 #include "deliverer/core/pushback.h"
 
 struct dest_pushback {
-    struct mail_pushback news, told;  /* not yet acknowledged by the gate; the part of it that is on its way */
+    struct mail_pushback news;
     uint32_t accepted, told_accepted; /* connections that the host has accepted at the same time */
     uint32_t extra;                   /* connections that are being made beyond those */
     uint32_t resting;                 /* slots that were refused, until rests_until */
@@ -16,7 +16,7 @@ struct dest_pushback {
     bool others_work;                 /* in other lanes, as the gate says */
     bool is_quick;                    /* if it is slow now, that is probably our own load */
     bool hoped;                       /* a refusal was excused by a connection that was not ready yet */
-    pr_mono deferring_since;          /* the first deferral for the source since the last success; 0: none */
+    bool deferring;                   /* the last result was a deferral that counts for the source */
     bool retry_passed;                /* the last message that passed had been deferred before */
     struct dlv_extent extent;
     uint64_t refused_way;
@@ -30,7 +30,7 @@ void dlv_pushback_closed(struct dlv_conn *conn);
 void dlv_pushback_granted(struct dlv_dest *d, const struct dlv_grant *g);
 /* The gate should hear of it at once. */
 bool dlv_pushback_is_urgent(const struct dest_pushback *p);
-void dlv_pushback_arrived(struct dest_pushback *p);
+struct mail_pushback dlv_pushback_report(struct dest_pushback *p);
 /* True: *ret is an action. */
 bool dlv_pushback_plan(struct dlv_dest *d, struct dlv_lane_action *ret, pr_mono now);
 pr_mono dlv_pushback_deadline(const struct dlv_dest *d, pr_mono now);

@@ -122,25 +122,10 @@ static void on_grant(void *data, uint64_t holder, uint64_t t_seq, const struct g
 {
     struct gate_server *g = data;
     const struct lane_facts *lane = pr_map_get(&g->lanes, holder);
-    struct wire_gate_slot slots[GATE_GRANT_BATCH];
+    struct gate_slot slots[GATE_GRANT_BATCH];
     if (lane == NULL || g->out == NULL || is_mute(g))
         return;
-    for (size_t i = 0; i < n; i++)
-        slots[i] = (struct wire_gate_slot){
-            .destination = items[i].destination,
-            .pool = items[i].pool,
-            .seq = items[i].seq,
-            .slots = items[i].slots,
-            .messages_per_connection = items[i].messages_per_connection,
-            .recipients_per_message = items[i].recipients_per_message,
-            .standing = items[i].standing,
-            .rate_count = items[i].rate_count,
-            .rate_per_ms = items[i].rate_per_ms,
-            .idle_ms = items[i].idle_ms,
-            .withheld = items[i].withheld,
-            .others_work = items[i].others_work,
-            .openings = items[i].openings,
-        };
+    memcpy(slots, items, n * sizeof *items);
     struct wire_msg m = {.type = WIRE_GATE_GRANT,
                          .gate_grant = {g->shard, sched_gate_epoch(g->gate), t_seq, g->drains ? 0 : (uint32_t)g->gate_config.lease_ms, slots, n}};
     sched_bus_post_add(g->out, &lane->control, &m);
@@ -178,12 +163,13 @@ static void on_moved(void *data, struct pr_slice destination, struct pr_slice po
     }
 }
 
-static void on_changed(void *data, struct pr_slice destination, struct pr_slice pool, enum gate_lesson what,
-                       uint32_t from, uint32_t to, const char *reason)
+static void on_changed(void *data, struct pr_slice destination, struct pr_slice pool, const char *limit,
+                       const char *group, uint32_t from, uint32_t to, const char *reason)
 {
     const struct gate_server *g = data;
     pr_info(g->set->log, "learned_limit", PR_SL("dest", destination), PR_SL("pool", pool),
-            PR_S("limit", sched_lesson_names[what]), PR_U("from", from), PR_U("to", to), PR_S("reason", reason));
+            PR_S("limit", limit), PR_SL_IF("group", pr_slice_str(group)), PR_U("from", from),
+            PR_U("to", to), PR_S("reason", reason));
 }
 
 static bool on_record(void *data, const struct gate_record *items, size_t n, bool covered)
@@ -246,27 +232,9 @@ static void server_request(struct gate_server *g, const struct lane_facts *lane,
 {
     struct gate_want *wants = pr_calloc(req->n, sizeof *wants);
     size_t n = 0;
-    for (size_t i = 0; i < req->n; i++) {
-        if (pr_wire_gate_shard(req->items[i].destination, g->set->n_shards) != g->shard)
-            continue;
-        wants[n++] = (struct gate_want){
-            .destination = req->items[i].destination,
-            .pool = req->items[i].pool,
-            .open = req->items[i].open,
-            .wants = req->items[i].wants,
-            .acked_seq = req->items[i].acked_seq,
-            .ok = req->items[i].ok,
-            .site_failures = req->items[i].site_failures,
-            .last_error = req->items[i].last_error,
-            .silence_ms = req->items[i].silence_ms,
-            .reach = req->items[i].reach,
-            .silence_all = req->items[i].silence_all,
-            .urgent = req->items[i].urgent,
-            .openings = req->items[i].openings,
-            .accepted = req->items[i].accepted,
-            .pushback = req->items[i].pushback,
-        };
-    }
+    for (size_t i = 0; i < req->n; i++)
+        if (pr_wire_gate_shard(req->items[i].destination, g->set->n_shards) == g->shard)
+            wants[n++] = req->items[i];
     g->out = out;
     sched_gate_request(g->gate, now, holder_of(lane), lane->boot_id, req->gate_epoch, req->t_seq, req->full, wants, n);
     g->out = NULL;

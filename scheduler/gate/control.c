@@ -6,7 +6,7 @@ static void count_cuts(struct control_mark *cut, const struct mail_pushback *p, 
 {
     if (now.ms >= cut->until.ms)
         *cut = (struct control_mark){0};
-    if (p->cuts == 0 || (p->cut_after == cut->level && cut->tries == CONTROL_WITNESSES))
+    if (p->cuts == 0 || (p->cut_after == cut->level && cut->tries == CONTROL_CUTS))
         return;
     uint32_t alike = p->cut_after == cut->level ? cut->tries + 1 : 1;
     *cut = (struct control_mark){
@@ -23,15 +23,5 @@ void sched_control_step(struct control *c, const struct control_report *r, pr_mo
         return;
     }
     bool may_rise = sched_delay_step(&c->delay, &c->window, r, now) && r->pushback.throttled == 0;
-    struct control_report within = *r;
-    if (r->others_probe)
-        within.ceiling = PR_MIN(r->ceiling, c->window.limit.level);
-    sched_window_step(&c->window, &within, may_rise, now);
-}
-
-void sched_control_doubt(struct control *c)
-{
-    c->rate = (struct mail_throttle){0};
-    c->cut = (struct control_mark){0};
-    c->window.limit.until = (pr_mono){0};
+    sched_window_step(&c->window, r, may_rise, now);
 }

@@ -14,10 +14,9 @@ struct control_report {
     struct mail_pushback pushback;
     /* Connections, of all lanes: */
     uint32_t ceiling, lent, accepted;
-    bool has_backlog;  /* mail waits that the window has no room for */
-    bool worked;       /* the host has taken mail */
-    bool careful;      /* after a back-off: one connection more for a message over each */
-    bool others_probe; /* another source tries whether a confirmed limit still holds */
+    bool has_backlog; /* mail waits that the window has no room for */
+    bool worked;      /* the host has taken mail */
+    bool careful;     /* after a back-off or slow replies: one connection more for a message over each */
 };
 
 /* A number that the receiver would not let us pass, and when to try that again. */
@@ -27,10 +26,6 @@ struct control_mark {
     uint64_t known_ms; /* from the first of them to the last */
     pr_mono at, until;
 };
-/* A limit that has held for so long is no accident, and a receiver's reaction to a probe has shown by then. */
-enum { CONTROL_CONFIRMED_MS = 240 * 1000 };
-/* The wait for the next try grows with known_ms. */
-void sched_mark_failed(struct control_mark *m, uint64_t least_ms, pr_mono now);
 
 /* ---- connections (control_window.c) ---- */
 
@@ -44,17 +39,13 @@ enum window_state {
 struct control_window {
     enum window_state state;
     uint32_t size;
-    const char *reason; /* of the last change */
-    uint32_t proven;    /* so many have worked together for a round */
-    uint32_t candidate; /* is proven at the end of this round */
-    uint32_t turned_at; /* where a refusal last ended the way back from a loss */
-    uint32_t round_ok;
-    uint32_t ok;   /* since `changed` */
-    bool by_delay; /* more connections have made the replies slower */
-    bool punished; /* it has not recovered from a loss that followed a probe */
-    bool punished_before;
-    bool dropped_sharply; /* since `turned_at` */
-    pr_mono changed, round_since;
+    const char *reason;   /* of the last change */
+    uint32_t proven;      /* so many have worked together for a round */
+    uint32_t ok;          /* since `changed` */
+    uint32_t refused_at;  /* the size after the last refusal */
+    uint32_t punished_at; /* a block has followed one connection more than this */
+    pr_mono changed, began;
+    struct control_mark turn; /* where a refusal has last ended a rise */
     struct control_mark limit;
     struct control_mark dip; /* below what was proven; it becomes the limit if it lasts */
 };
@@ -63,6 +54,8 @@ void sched_window_init(struct control_window *w, uint32_t size, pr_mono now);
 void sched_window_move(struct control_window *w, enum window_state to, uint32_t size, const char *reason, pr_mono now);
 /* The receiver takes no more than `level` connections now. */
 void sched_window_refused(struct control_window *w, uint32_t level, pr_mono now);
+/* Ends a test: replies are quick again. at_limit: with one connection more they were slow. */
+void sched_window_slowed(struct control_window *w, bool at_limit, pr_mono now);
 /* For a report without refusals. may_rise: nothing else speaks against more connections. */
 void sched_window_step(struct control_window *w, const struct control_report *r, bool may_rise, pr_mono now);
 /* The receiver takes nothing. The window starts again with one connection. */
@@ -74,37 +67,23 @@ static inline const struct control_mark *sched_window_mark(const struct control_
 
 /* ---- replies that get slower (control_delay.c) ---- */
 
-enum delay_stage { DELAY_BACK, DELAY_BELOW, DELAY_LOWEST };
-
-/* Times are pr_mail_delay. */
+enum { CONTROL_DELAY_SAMPLE = 48 /* messages */ };
 struct control_delay {
-    int32_t usual;
-    int32_t recent, weight; /* a mean of so many messages */
-    int32_t noise, last;    /* the variance, from the jumps between reports */
-    uint32_t quick_at;      /* the last window with usual times */
-    struct {
-        uint32_t size, n;
-    } next; /* the one that follows it, and the usual messages since */
+    int32_t usual, weight;      /* the mean pr_mail_delay of so many messages */
+    uint32_t quick_at, slow_at; /* sizes of the window */
+    bool is_limit;              /* fewer connections have been quicker */
     struct delay_sample {
-        uint32_t sum, n;
-        int32_t excess;
+        uint32_t size, skip; /* the window at its start; messages that began earlier */
+        int32_t n, sum, excess;
     } sample;
-    struct delay_search {
-        enum delay_stage stage;
-        uint32_t from; /* the window */
-        uint32_t skip; /* messages that began under another one */
-        int32_t slow_mean;
-        pr_mono began;
-    } search;
 };
-void sched_delay_recall(struct control_delay *d, uint64_t usual);
 /* False: the window must not rise now. */
 bool sched_delay_step(struct control_delay *d, struct control_window *w, const struct control_report *r, pr_mono now);
 
 /* ---- all of them (control.c) ---- */
 
 enum {
-    CONTROL_WITNESSES = 3,                 /* connections that end alike, or sources that are refused, prove a limit */
+    CONTROL_CUTS = 3,                      /* connections that end alike prove a limit */
     CONTROL_CUT_KEPT_MS = 6 * 3600 * 1000, /* nothing shows that a host would now take more over a connection */
 };
 
@@ -115,12 +94,10 @@ struct control {
     struct control_mark cut; /* messages over one connection */
 };
 void sched_control_step(struct control *c, const struct control_report *r, pr_mono now);
-/* The limits may have changed. */
-void sched_control_doubt(struct control *c);
 
 static inline uint32_t sched_control_per_connection(const struct control *c)
 {
-    return c->cut.tries == CONTROL_WITNESSES ? c->cut.level : 0;
+    return c->cut.tries == CONTROL_CUTS ? c->cut.level : 0;
 }
 
 #endif

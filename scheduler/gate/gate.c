@@ -49,7 +49,6 @@ struct gate *sched_gate_new(const struct gate_config *config, const struct gate_
     pr_map_init(&g->members, 0);
     sched_stops_init(g);
     sched_held_init(g);
-    sched_learned_init(&g->learned);
     g->openings = sched_openings_new(now.mono, config->seed);
     pr_list_init(&g->all_lanes);
     pr_list_init(&g->flagged);
@@ -212,20 +211,30 @@ void sched_gate_free(struct gate *g)
 /* ---- end of a step: allocate, grant ---- */
 
 /* A learned rate is an estimate, so it needs none of the leases of a configured one. It goes with the slots. */
-static void lower_to_learned(const struct entry *e, struct gate_slot *s)
+static uint32_t share_of(const struct entry *e, uint64_t per_hour)
 {
-    const uint64_t hour_ms = 3600 * 1000;
     uint64_t slots = 0;
-    if (e->path->per_hour == 0 || e->slots == 0)
-        return;
     for (const struct pr_list *it = e->path->entries.next; it != &e->path->entries; it = it->next) {
         const struct entry *x = pr_list_entry(it, const struct entry, of_path);
-        slots += x->lane->silent ? 0 : x->slots;
+        slots += x->lane->silent && x != e ? 0 : x->slots;
     }
-    uint64_t share = PR_MAX((uint64_t)e->path->per_hour * e->slots / PR_MAX(slots, (uint64_t)e->slots), (uint64_t)1);
-    if (s->rate_count == 0 || share * s->rate_per_ms < s->rate_count * hour_ms) {
+    return (uint32_t)((per_hour * e->slots + slots - 1) / slots);
+}
+
+static void lower_to_learned(const struct entry *e, struct gate_slot *s, struct pr_arena *arena)
+{
+    const uint64_t hour_ms = 3600 * 1000, share = e->path->per_hour == 0 ? 0 : share_of(e, e->path->per_hour);
+    const struct path_learned *l = e->path->learned;
+    if (share != 0 && (s->rate_count == 0 || share * s->rate_per_ms < s->rate_count * hour_ms)) {
         s->rate_count = share;
         s->rate_per_ms = hour_ms;
+    }
+    for (size_t i = 0; l != NULL && i < GATE_GROUPS_MAX && l->lessons[GATE_LESSON_NR + i].group[0] != '\0'; i++) {
+        if (i == 0)
+            s->groups.items = pr_arena_zalloc(arena, GATE_GROUPS_MAX * sizeof *s->groups.items);
+        memcpy(s->groups.items[i].name, l->lessons[GATE_LESSON_NR + i].group, GATE_GROUP_NAME_SIZE);
+        s->groups.items[i].per_hour = share_of(e, l->lessons[GATE_LESSON_NR + i].level);
+        s->groups.n++;
     }
 }
 
@@ -233,6 +242,7 @@ static void grant_lane(struct gate *g, struct glane *l)
 {
     struct gate_slot items[GATE_GRANT_BATCH];
     struct pr_list *n;
+    struct pr_arena arena = {0};
     size_t k = 0;
     while ((n = pr_list_pop_front(&l->out)) != NULL) {
         struct entry *e = pr_list_entry(n, struct entry, out);
@@ -257,16 +267,22 @@ static void grant_lane(struct gate *g, struct glane *l)
             .idle_ms = e->path->site->idle_ms, .withheld = e->slots == 0 && e->wants > 0 && sched_path_withheld(g, e->path),
             .openings = sched_openings_take(e),
         };
-        lower_to_learned(e, &items[k - 1]);
+        if (e->slots > 0)
+            lower_to_learned(e, &items[k - 1], &arena);
     }
     if (k > 0 || l->answer)
         g->act->grant(g->data, l->holder, l->t_seq, items, k);
     l->answer = false;
+    pr_arena_fini(&arena);
 }
 
 static void settle(struct gate *g, struct path *p)
 {
     struct pr_list *it, *tmp;
+    const struct control_window *w = &p->control.window;
+    if (w->size != p->logged_window && g->act->changed != NULL)
+        g->act->changed(g->data, p->destination, p->pool, "window", NULL, p->logged_window, w->size, w->reason);
+    p->logged_window = w->size;
     sched_site_share(g, p);
     sched_path_allocate(g, p);
     pr_list_foreach(it, tmp, &p->entries) {
@@ -278,10 +294,11 @@ static void settle(struct gate *g, struct path *p)
         return;
     if (p->state == GATE_THROTTLED) /* nothing waits that could show its end */
         (void)sched_path_flush(g, p);
+    bool lasts = p->state == GATE_NORMAL && g->learned.n <= g->cfg.learned_max / 2;
     if (p->state == GATE_NORMAL && p->learned == NULL)
         sched_path_destroy(g, p);
     else if (p->state != GATE_SUSPENDED && !pr_timer_armed(&p->timer))
-        pr_timerq_set(&g->timers, &p->timer, g->now.mono.ms + (p->state == GATE_NORMAL ? g->cfg.learned_ms : g->cfg.forget_ms));
+        pr_timerq_set(&g->timers, &p->timer, g->now.mono.ms + (lasts ? g->cfg.learned_ms : g->cfg.forget_ms));
 }
 
 static void step_begin(struct gate *g, struct pr_now now)
@@ -496,14 +513,14 @@ void sched_path_relimit(struct gate *g, struct path *p)
     struct gate_limit before = p->limit;
     bool stopped = p->stopped;
     sched_path_limit(g, p);
-    if (p->limit.connections > before.connections && !p->control.window.by_delay) {
+    if (p->limit.connections > before.connections && !p->control.delay.is_limit) {
         if (p->control.window.state == WINDOW_TESTING)
             sched_window_move(&p->control.window, WINDOW_HOLDING, p->control.window.size,
                               "the ceiling has changed", g->now.mono);
         p->control.delay = (struct control_delay){0}; /* a mere suspicion must not keep a higher ceiling unused */
     }
     if (p->limit.fixed)
-        sched_learned_note(g, p, NULL);
+        sched_learned_doubt(g, p);
     if (!same_limit(&before, &p->limit))
         grant_anew(g, p, &before);
     else if (p->stopped == stopped)
@@ -556,9 +573,8 @@ void sched_gate_relearn(struct gate *g, struct pr_now now, struct pr_slice desti
     step_begin(g, now);
     pr_list_foreach(it, tmp, &s->paths) {
         struct path *p = pr_list_entry(it, struct path, of_site);
-        sched_control_doubt(&p->control);
+        sched_learned_doubt(g, p);
         sched_path_relimit(g, p);
-        sched_learned_note(g, p, NULL);
         sched_path_flag(g, p);
     }
     step_end(g);
@@ -643,7 +659,7 @@ void sched_gate_recorded(struct gate *g, struct pr_now now, bool ok)
 pr_mono sched_gate_deadline(const struct gate *g)
 {
     uint64_t t = PR_MIN(PR_MIN(pr_timerq_next(&g->timers), pr_timerq_next(&g->rests)), sched_stops_next(g));
-    t = PR_MIN(t, PR_MIN(sched_held_next(g), sched_learned_next(g)));
+    t = PR_MIN(t, sched_held_next(g));
     t = PR_MIN(t, pr_timerq_next(&g->overdue_sites));
     struct pr_list *it, *tmp;
     pr_list_foreach(it, tmp, (struct pr_list *)(uintptr_t)&g->all_lanes) {

@@ -36,9 +36,7 @@
 #include "common/base/err.h"
 #include "common/base/slice.h"
 #include "common/mail/smtp/learned.h"
-#include "common/mail/smtp/openings.h"
-#include "common/mail/smtp/pushback.h"
-#include "common/mail/smtp/reach.h"
+#include "common/mail/smtp/slots.h"
 
 enum { GATE_GRANT_BATCH = 64, GATE_ERROR_MAX = 200, GATE_PROVIDER_MAX = 40 };
 
@@ -56,7 +54,7 @@ struct gate_config {
     uint64_t suspend_first_ms, suspend_last_ms; /* in between, half as long as the host has been away; each x U(0.75, 1.25) */
     uint64_t forget_ms; /* when an unused path is forgotten */
     uint64_t learned_ms; /* the same for one with learned limits, */
-    size_t learned_max;  /* of which so many are kept */
+    size_t learned_max;  /* of which so many are kept; beyond half of them, forget_ms applies */
     uint64_t seed;
 };
 void sched_gate_config_default(struct gate_config *c);
@@ -73,20 +71,6 @@ struct gate_limit {
     bool fixed;              /* nothing is learned */
     /* Who runs the destination's mailboxes, if known; copied, at most GATE_PROVIDER_MAX octets. */
     struct pr_slice provider;
-};
-
-/* What a lane may use of a path from now on. */
-struct gate_slot {
-    struct pr_slice destination, pool;
-    uint64_t seq;
-    uint32_t slots;
-    uint32_t messages_per_connection, recipients_per_message;
-    uint64_t rate_count, rate_per_ms; /* share of this lane; 0: unlimited */
-    uint32_t idle_ms; /* other sources wait for connections: idle ones close after this time at the latest; 0: nobody waits */
-    bool withheld;    /* a limit, suspension or back-off keeps the path from getting connections */
-    bool others_work; /* other lanes deliver mail on this path */
-    enum mail_standing standing;
-    struct mail_openings openings;
 };
 
 /* A part of what one lane may hold at most, for the next gate. */
@@ -113,6 +97,7 @@ void sched_learned_rows_fini(struct learned_rows *rows);
 enum gate_lesson {
     GATE_LESSON_CONNECTIONS, GATE_LESSON_NETWORK, GATE_LESSON_PER_CONNECTION, GATE_LESSON_RATE, GATE_LESSON_NR
 };
+enum { GATE_LESSONS = GATE_LESSON_NR + GATE_GROUPS_MAX }; /* the rates of groups follow */
 extern const char *const sched_lesson_names[GATE_LESSON_NR];
 
 struct gate_actions {
@@ -130,9 +115,9 @@ struct gate_actions {
     bool (*record)(void *data, const struct gate_record *items, size_t n, bool covered);
     /* Stores learned limits for sched_gate_recall; may be NULL. It may take the rows, and leave them zeroed. */
     void (*learned)(void *data, struct learned_rows *rows);
-    /* For the log: a learned limit has changed; 0: none. May be NULL. */
-    void (*changed)(void *data, struct pr_slice destination, struct pr_slice pool, enum gate_lesson what, uint32_t from,
-                    uint32_t to, const char *reason);
+    /* For the log: the window or a learned limit has changed; 0: none. May be NULL. */
+    void (*changed)(void *data, struct pr_slice destination, struct pr_slice pool, const char *limit, const char *group,
+                    uint32_t from, uint32_t to, const char *reason);
 };
 
 struct gate;
@@ -156,20 +141,6 @@ bool sched_gate_has_lent(const struct gate *g);
 /* A lane says HELLO. If its boot id has changed, the old process and its sockets are gone, so its slots are free at once. */
 void sched_gate_lane_up(struct gate *g, struct pr_now now, uint64_t holder, uint64_t boot_id);
 
-struct gate_want {
-    struct pr_slice destination, pool;
-    uint32_t open, wants;
-    uint64_t acked_seq;
-    uint32_t ok, site_failures;
-    struct pr_slice last_error;
-    uint32_t silence_ms; /* 0: none */
-    bool silence_all;    /* for all pools of the destination */
-    bool urgent;         /* transactional mail waits */
-    enum mail_reach reach;
-    uint32_t openings; /* connections that wait for a turn of the connection rate */
-    struct mail_accepted accepted;
-    struct mail_pushback pushback;
-};
 /* Handles GATE_REQ. The answer renews the paths in the request. Ignored if epoch or boot id are not current. */
 void sched_gate_request(struct gate *g, struct pr_now now, uint64_t holder, uint64_t boot_id, uint64_t epoch_seen, uint64_t t_seq,
                   bool full, const struct gate_want *items, size_t n);
@@ -210,6 +181,7 @@ struct gate_learned {
     uint32_t level;           /* 0: no such limit was met */
     struct pr_slice evidence; /* borrowed until the next event */
     uint64_t evidence_ms, probe_ms; /* wall times; the probe needs waiting mail */
+    const char *group; /* borrowed likewise; NULL: it applies to all mail */
 };
 
 struct gate_path_info {
@@ -225,7 +197,7 @@ struct gate_path_info {
     uint64_t left_ms; /* rest of the suspension or hold, 0: no end */
     enum gate_bound bound;
     uint64_t per_hour, all_per_hour; /* messages that leave, from this source and from all, measured over the last 10 to 20 s */
-    struct gate_learned learned[GATE_LESSON_NR];
+    struct gate_learned learned[GATE_LESSONS];
     uint32_t refusals; /* how often one more connection was tried in vain */
     struct pr_slice last_error; /* borrowed until the next event */
 };

@@ -37,27 +37,23 @@ struct pace {
 /* A receiver's limit for all sources together (gate_network.c). */
 struct site_network {
     struct control_window *window; /* NULL: there is no sign of one */
-    uint32_t witnesses, refused_at; /* connections at the last refusal */
-    uint32_t shared_limit, scout; /* that several sources have met, and the id of the path that probes it */
-    pr_mono witnessed_at, worked_at, turn_until;
+    uint32_t witnesses;
+    pr_mono worked_at;
 };
 
 /* Paths whose controllers have found a limit (gate_learned.c). */
 struct path_learned {
-    struct path *path;
-    struct pr_list by_use, changed;
-    uint64_t digest;
-    uint32_t levels[GATE_LESSON_NR]; /* as last logged */
-    struct path_evidence {
-        struct pr_buf text;
-        pr_wall at;
-    } of_connections, of_rate;
+    struct path_lesson {
+        uint32_t level; /* as last logged */
+        struct pr_buf evidence;
+        uint64_t evidence_ms;
+        char group[GATE_GROUP_NAME_SIZE]; /* this and the next: from GATE_LESSON_NR on */
+        struct mail_throttle rate;
+    } lessons[GATE_LESSONS];
 };
 struct learned_paths {
-    struct pr_list by_use, changed;
     size_t n;
     struct learned_rows rows; /* to be stored */
-    pr_mono next;
 };
 
 /* The paths of one destination, which share its limits (gate_site.c). */
@@ -107,6 +103,7 @@ struct path {
     bool stopped;             /* suspended by the operator, whatever the state */
     bool asked;               /* the remote host asked for silence */
     uint32_t per_hour;        /* the learned rate, as the lanes have it; 0: none */
+    uint32_t logged_window;
     struct control control;
     struct path_learned *learned; /* NULL: nothing */
     uint32_t in_windows, working; /* its parts of the site's sums */
@@ -118,7 +115,8 @@ struct path {
     uint64_t resting;         /* part of the rate that was given back, and is not granted again until `rested` fires */
     struct pr_timer rested;
     pr_mono worked_at;
-    enum { TRIAL_NONE, TRIAL_DUE, TRIAL_RUNS, TRIAL_FAILED } trial; /* gate_network.c */
+    uint32_t lone_failures; /* of probes in a row, while other sources worked */
+    bool in_trial; /* gate_network.c */
     uint32_t streak;          /* site failures without a success */
     pr_mono streak_since;
     struct pace pace;
@@ -265,10 +263,6 @@ bool sched_path_at_rate(const struct path *p, pr_mono now);
 /* gate_network.c */
 uint32_t sched_site_allows(const struct site *s);
 uint32_t sched_network_limit(const struct site *s); /* 0: none */
-/* The path's limit may have changed; `before` is what it was. */
-/* If the probe of this path is due and no other runs, it takes the turn. */
-bool sched_network_others_probe(struct path *p, pr_mono now);
-void sched_network_compare(struct path *p, const struct control_mark *before, pr_mono now);
 void sched_network_drop(struct site_network *n);
 void sched_network_count(struct path *p, pr_mono now);
 void sched_network_before_probe(struct path *p, pr_mono now);
@@ -278,14 +272,14 @@ void sched_network_set(struct site *s, uint32_t connections, pr_mono now);
 void sched_network_report(struct path *p, uint32_t ok, bool refused, pr_mono now);
 
 /* gate_learned.c */
-void sched_learned_init(struct learned_paths *all);
 /* Call it after each step of the path's controller. w: the report, or NULL. */
 void sched_learned_note(struct gate *g, struct path *p, const struct gate_want *w);
-void sched_learned_describe(const struct path *p, struct pr_now now, struct gate_learned ret[GATE_LESSON_NR]);
+void sched_learned_describe(const struct path *p, struct pr_now now, struct gate_learned ret[GATE_LESSONS]);
+/* Forgets the rates, and lets the connection limit be probed. */
+void sched_learned_doubt(struct gate *g, struct path *p);
 void sched_learned_drop(struct gate *g, struct path *p);
 void sched_learned_read(struct gate *g, const struct learned_rows *rows);
 void sched_learned_flush(struct gate *g);
-uint64_t sched_learned_next(const struct gate *g);
 
 /* gate_stop.c */
 void sched_path_stop(const struct gate *g, struct path *p); /* call it for a new path, or when its provider has changed */

@@ -94,6 +94,7 @@ struct path *sched_path_get(struct gate *g, struct pr_slice destination, struct 
     sched_site_join(g, p);
     p->place = pool.len == 0 ? p->site->place : sched_held_place(key);
     sched_path_limit(g, p);
+    p->logged_window = p->control.window.size;
     sched_path_recall(g, p);
     return p;
 }

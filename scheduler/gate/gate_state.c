@@ -143,7 +143,7 @@ static struct control_report report_of(const struct path *p, const struct gate_w
 {
     struct control_report r = {.ok = bounded(w->ok), .pushback = w->pushback, .ceiling = p->limit.connections,
                                .lent = sched_path_lent(p), .accepted = p->accepted,
-                               .worked = p->worked_at.ms != 0, .careful = p->asked,
+                               .worked = p->worked_at.ms != 0, .careful = p->asked || p->control.delay.is_limit,
                                .has_backlog = sched_path_wants(p) > p->control.window.size};
     r.pushback.refused = p->accepted == 0 ? 0 : bounded(r.pushback.refused);
     if (!w->accepted.known && w->ok > 0) /* an older deliverer reports a refusal as a failure */
@@ -159,11 +159,8 @@ static void control(struct gate *g, struct path *p, const struct gate_want *w)
         sched_window_step(&c->window, &r, true, g->now.mono);
         return;
     }
-    r.others_probe = r.has_backlog && sched_network_others_probe(p, g->now.mono);
     uint32_t per_connection = sched_control_per_connection(c);
-    const struct control_mark limit = c->window.limit;
     sched_control_step(c, &r, g->now.mono);
-    sched_network_compare(p, &limit, g->now.mono);
     bool shut_out = p->accepted == 0 || (p->accepted == 1 && p->streak > 1) || !sched_path_works(p, g->now.mono);
     sched_network_report(p, r.ok, w->pushback.refused > 0 || (w->site_failures > 0 && shut_out), g->now.mono);
     if (sched_control_per_connection(c) != per_connection)

@@ -83,9 +83,10 @@ static struct outcome run_world(const struct options *o, uint64_t seed)
     }
     /* The limit of messages over a connection has faded overnight. */
     double cuts = h->per_connection < OUR_PER_CONNECTION ? (3 + h->per_source) * h->sources : 0;
+    double allowed = o->small > 0 ? 100 : h->kind == HOST_QUOTA ? 3 : h->per_hour != 0 ? 20 : 1;
     const struct outcome x = {(double)h->delivered / capacity,
                               1000 * (double)h->refusals / (double)(h->delivered - before + 1), count_starved(h),
-                              (h->per_hour != 0 ? 30 : 2) + 1000 * cuts / (double)(h->delivered - before + 1)};
+                              allowed + 1000 * cuts / (double)(h->delivered - before + 1)};
     printf("seed %3llu %-9s %3.0f %% %5.2f refusals, %u starved; manner %d, %u sources, %u deliverers, limits %u, "
            "%u/h (counting %d), %d; %u tenants, %u + %u in 1,000 deferred anyway\n",
            (unsigned long long)seed, host_kind_names[h->kind], 100 * x.share, x.refusals, x.starved, (int)h->manner,
@@ -139,7 +140,8 @@ int main(int argc, char **argv)
     printf("share of the capacity: median %.0f %%, worst %.0f %%; refusals in 1,000 messages: mean %.2f, worst %.2f, "
            "too many in %u worlds\n",
            100 * shares[o.seeds / 2], 100 * shares[0], refusals, most, above);
-    bool good = shares[o.seeds / 2] >= 0.9 && shares[0] >= 0.7 && (o.first > 0 || above + starved == 0);
+    bool good =
+        shares[o.seeds / 2] >= 0.9 && shares[0] >= 0.7 && ((o.first > 0 && o.small == 0) || above + starved == 0);
     pr_free(shares);
     return good ? 0 : 1;
 }

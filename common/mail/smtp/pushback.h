@@ -5,6 +5,7 @@
 #define PR_MAIL_SMTP_PUSHBACK_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 /* The verdict on a refusal (pr_refusal_cause). */
@@ -17,7 +18,18 @@ enum refusal_cause {
     REFUSAL_RULE,    /* a reply rule decides what follows */
 };
 
-/* Since the last report that the gate has acknowledged. */
+/* Mail that is deferred more than the rest. Lanes report its counts, and the gate answers with their share of its rate.
+ */
+enum { GATE_GROUPS_MAX = 8, GATE_GROUP_NAME_SIZE = 64 };
+struct gate_groups {
+    struct gate_group {
+        char name[GATE_GROUP_NAME_SIZE]; /* such as "tenant shop" */
+        uint32_t ok, throttled, deferred, per_hour /* 0: unlimited */;
+    } * items; /* borrowed */
+    size_t n;
+};
+
+/* Since the last report. */
 struct mail_pushback {
     uint32_t refused;    /* connections, while others worked */
     uint32_t throttled;  /* recipients that were deferred with REFUSAL_VOLUME */
@@ -29,6 +41,7 @@ struct mail_pushback {
     uint32_t timed;      /* messages, */
     uint32_t delays;     /* and the sum of their pr_mail_delay */
     bool busy;           /* the deliverer may have added to that */
+    struct gate_groups groups;
 };
 
 /* How many of a lane's connections the host has accepted at the same time. Older deliverers do not tell. */

@@ -7,14 +7,17 @@
 #include "common/base/sm.h"
 
 enum {
-    SECOND_MS = 1000,
-    HOUR_MS = 3600 * SECOND_MS,
+    HOUR_MS = 3600 * 1000,
     TOLERATED = 20, /* deliveries that make up for one deferral */
-    EVIDENCE = 4,   /* so many of anything are no accident */
-    SAMPLE = 16,    /* messages, or seconds */
-    STEP_MIN_MS = 5 * SECOND_MS,
-    RISES = 12, /* then the limit is gone */
-    PATIENCE_MS = 300 * SECOND_MS,
+    MARGIN = 20,    /* it stays below the measured rate by this share */
+    EVIDENCE = 4,   /* so many messages are no accident */
+    SAMPLE = 16,    /* messages that show a rate */
+    MEMORY_S = 16,  /* of the shortest sample */
+    FUTILE_CUTS = 8,
+    STEP_MIN_MS = 5 * 1000,
+    RISES = 12,               /* then the limit is gone */
+    PATIENCE_MS = 300 * 1000, /* mail is held back no longer without clear, fresh evidence */
+    TOLERANT_MS = HOUR_MS / 4,
 };
 
 #define TO(s) PR_SM_TO(THROTTLE_##s)
@@ -35,14 +38,12 @@ static void move(struct mail_throttle *t, enum throttle_state to, const char *re
     t->reason = reason;
     t->since = now;
     t->excess = t->in_a_row = 0;
-    if (to == THROTTLE_OPEN || to == THROTTLE_TOLERANT)
-        t->futile_cuts = 0;
 }
 
 /* It doubles after every second probe. */
 static uint32_t pause_ms(const struct mail_throttle *t, int64_t now)
 {
-    uint32_t ms = 2 * SECOND_MS;
+    uint32_t ms = 2 * 1000;
     while (ms < THROTTLE_PAUSE_MAX_MS && 4 * (int64_t)ms <= now - t->since)
         ms *= 2;
     return ms;
@@ -77,7 +78,7 @@ uint64_t pr_throttle_probe_in_ms(const struct mail_throttle *t, int64_t now)
 /* Nothing is forgotten during a pause, which is the price of the mail before it. */
 static void sample(struct mail_throttle *t, uint32_t ok, int64_t now)
 {
-    float ms = (float)(now - t->sampled_at), memory = SAMPLE * SECOND_MS;
+    float ms = (float)(now - t->sampled_at), memory = MEMORY_S * 1000;
     bool stale = t->sampled_at == 0 || (t->state == THROTTLE_OPEN && ms > THROTTLE_PAUSE_MAX_MS);
     for (struct throttle_sample *s = t->samples; s < t->samples + THROTTLE_SAMPLES; s++) {
         float kept = stale ? 0 : t->state == THROTTLE_PAUSED ? 1 : memory / (memory + ms);
@@ -95,7 +96,7 @@ static uint32_t measured(const struct mail_throttle *t, float unused_ms)
 {
     float best = (float)HOUR_MS / THROTTLE_PAUSE_MAX_MS;
     for (const struct throttle_sample *s = t->samples; s < t->samples + THROTTLE_SAMPLES; s++)
-        best = PR_MAX(best, s->taken * HOUR_MS / PR_MAX(s->ms - unused_ms, (float)SECOND_MS));
+        best = PR_MAX(best, s->taken * HOUR_MS / PR_MAX(s->ms - unused_ms, 1000.0F));
     return (uint32_t)PR_MIN(best, (float)INT32_MAX);
 }
 
@@ -107,17 +108,17 @@ static void slow_down(struct mail_throttle *t, int64_t now)
     uint32_t paused_ms = paused ? (uint32_t)PR_MIN(now - t->since, (int64_t)HOUR_MS) : 0;
     if (before != 0) /* some hosts count refused mail too, so a small sample may be far too low */
         rate = PR_MIN(enough ? rate : PR_MAX(rate, before / 3), before);
-    rate -= rate / TOLERATED;
+    rate -= rate / MARGIN;
     bool confirms = rate > t->level - t->level / 4 && rate < t->level + t->level / 3;
     if (confirms) /* one long pause may be an outage, but two are a quota */
         step_max_ms = PR_MAX(PR_MAX(step_max_ms, t->step_ms), PR_MAX(paused_ms / 2, EVIDENCE * HOUR_MS / rate));
-    bool helped = longest(t).taken >= 2 * SAMPLE && rate >= t->level - t->level / TOLERATED;
+    bool helped = longest(t).taken >= 2 * SAMPLE && rate >= t->level - t->level / MARGIN;
     t->futile_cuts =
         before == 0 || helped || paused_ms > THROTTLE_PAUSE_MAX_MS / 2 ? 0 : (uint16_t)(t->futile_cuts + 1);
     t->confirmed_ms = confirms ? PR_MIN(t->confirmed_ms + cycle_ms, (uint32_t)HOUR_MS) : 0;
     t->step_ms = PR_MIN(PR_MAX(cycle_ms / 2, before != 0 ? t->step_ms : (uint32_t)STEP_MIN_MS), step_max_ms);
     t->rises_at = now + STEP_MIN_MS + t->step_ms + t->confirmed_ms / 2;
-    t->level = t->futile_cuts < 2 * EVIDENCE ? PR_MAX(rate, (uint32_t)(HOUR_MS / THROTTLE_PAUSE_MAX_MS)) : 0;
+    t->level = t->futile_cuts < FUTILE_CUTS ? PR_MAX(rate, (uint32_t)(HOUR_MS / THROTTLE_PAUSE_MAX_MS)) : 0;
     if (enough || paused_ms >= STEP_MIN_MS)
         memset(t->samples, 0, sizeof t->samples);
     if (t->level == 0)
@@ -132,7 +133,7 @@ static void count(struct mail_throttle *t, uint32_t ok, const struct mail_pushba
     t->credible = t->credible || longest(t).taken >= 2 * SAMPLE;
     uint32_t n = PR_MIN(p->throttled + (t->credible ? p->deferred : 0), (uint32_t)UINT16_MAX);
     /* Much mail has more accidents, so a quarter of a second of it is added. */
-    uint32_t enough = (EVIDENCE + (uint32_t)(t->samples[0].taken / SAMPLE / 4)) * TOLERATED;
+    uint32_t enough = (EVIDENCE + (uint32_t)(t->samples[0].taken / MEMORY_S / 4)) * TOLERATED;
     if (t->excess < enough)
         t->calm_at = now;
     t->excess += n * (tolerant ? 1 : TOLERATED);
@@ -152,7 +153,7 @@ void pr_throttle_step(struct mail_throttle *t, uint32_t ok, const struct mail_pu
     if (p->exempt > 0 && t->state == THROTTLE_PACED)
         t->rises_at = PR_MIN(t->rises_at, now) - (int64_t)PR_MIN(p->exempt, (uint32_t)RISES) * t->step_ms;
     if (t->state != THROTTLE_OPEN && pr_throttle_per_hour(t, now) == 0 &&
-        (t->state != THROTTLE_TOLERANT || now - t->since >= HOUR_MS / 4))
+        (t->state != THROTTLE_TOLERANT || now - t->since >= TOLERANT_MS))
         move(t, THROTTLE_OPEN, t->reason, now);
     sample(t, ok, now);
     if (p->throttled > 0 || p->deferred > 0)
@@ -207,6 +208,6 @@ void pr_throttle_load(struct mail_throttle *t, int64_t to_wall, const struct mai
         t->sampled_at = t->deferred_at = written;
         move(t, THROTTLE_PAUSED, "stored", (int64_t)row->paused_ms - to_wall);
     } else if (t->level != 0) {
-        move(t, THROTTLE_PACED, "stored", written);
+        move(t, THROTTLE_PACED, "time has passed", written);
     }
 }

@@ -1,5 +1,5 @@
 /* throttle.h - finds the message rate that a receiver accepts, from the share of recipients that it defers. The gate
- * has one for each source, and a lane has one for each domain, sender or tenant that is deferred alone.
+ * has one for each source, and one for each domain, sender or tenant that is deferred alone.
  *
  * Between reports the rate depends only on the clock, so there are no timers, and a stored copy never goes stale.
  * Times are monotonic milliseconds; they are signed because a stored one may lie before the clock's start.

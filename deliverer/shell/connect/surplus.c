@@ -26,8 +26,7 @@ bool dlv_surplus_connection(struct conn *c, const struct dlv_verdict *v)
 static struct dlv_traits traits_of(const struct job *job)
 {
     return (struct dlv_traits){
-        {(uint16_t)pr_hash(job->group.rcpts[0].address, 0), (uint16_t)pr_hash(job->group.domain, 0),
-         (uint16_t)pr_hash(pr_domain_of(job->envelope.sender), 0), (uint16_t)pr_hash(job->envelope.tenant, 0)}};
+        {job->group.rcpts[0].address, job->group.domain, pr_domain_of(job->envelope.sender), job->envelope.tenant}};
 }
 
 static bool tell(struct conn *c, struct job *job, struct dlv_reply r)
@@ -42,14 +41,13 @@ static bool tell(struct conn *c, struct job *job, struct dlv_reply r)
 
 bool dlv_surplus_must_wait(struct job *job, struct dlv_verdict *ret)
 {
-    static const char *const whose[] = {"", "for this domain", "from this sender's domain", "from this tenant"};
     const struct dlv_traits traits = traits_of(job);
-    enum dlv_trait trait = DLV_TRAIT_RECIPIENT;
-    job->again_ms = dlv_lane_wait_ms(&job->core, &traits, pr_clock_now().mono, &trait);
+    const char *group = "";
+    job->again_ms = dlv_lane_wait_ms(&job->core, &traits, pr_clock_now().mono, &group);
     if (job->again_ms == 0)
         return false;
     *ret = dlv_verdict_own(MAIL_OUTCOME_TEMP, MAIL_SCOPE_MESSAGE, MAIL_STAGE_CONNECT, "4.7.0", "");
-    ret->text = pr_arena_format(&job->arena, MAIL_NOT_TRIED "the host wants less mail %s (learned)", whose[trait]);
+    ret->text = pr_arena_format(&job->arena, MAIL_NOT_TRIED "the host wants less mail (learned for %s)", group);
     return true;
 }
 

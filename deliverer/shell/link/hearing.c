@@ -18,7 +18,7 @@ void dlv_hear(void *conn, struct dlv_verdict *v)
         return;
     struct dlv_rule rule = {pr_slice_str(r->name), r->about, r->then, r->for_ms, r->rate.count, r->rate.per_ms};
     if (r->adaptive && v->stage >= MAIL_STAGE_MAIL && dlv_conn_learns(c) &&
-        !dlv_dest_is_shut_out(c->core.dest, pr_clock_now().mono))
+        !dlv_dest_is_shut_out(c->core.dest))
         rule.then = PR_REPLY_RETRY;
     if (!dlv_refusal_rule(v, &rule))
         return;

@@ -83,7 +83,7 @@ static void on_grant(struct dlv_worker *w, const struct wire_gate_grant *g, pr_m
     do {
         size_t n = PR_MIN(g->n - at, PR_ARRAY_LEN(items));
         for (size_t i = 0; i < n; i++) {
-            const struct wire_gate_slot *s = &g->items[at + i];
+            const struct gate_slot *s = &g->items[at + i];
             items[i] = (struct dlv_grant){
                 .destination = s->destination,
                 .pool = s->pool,
@@ -98,6 +98,7 @@ static void on_grant(struct dlv_worker *w, const struct wire_gate_grant *g, pr_m
                 .withheld = s->withheld,
                 .others_work = s->others_work,
                 .openings = s->openings,
+                .groups = s->groups,
             };
         }
         (void)dlv_lane_gate_grant(w->lane, g->shard, g->gate_epoch, g->t_seq, g->ttl_ms, items, n, now);

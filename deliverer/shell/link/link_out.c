@@ -183,10 +183,10 @@ static void ask_gate(struct dlv_worker *w, uint32_t shard, pr_mono now)
     struct wire_msg m = {.type = WIRE_GATE_REQ, .gate_req = {.shard = shard}};
     struct wire_gate_req *r = &m.gate_req;
     r->n = dlv_lane_gate_request(w->lane, shard, wants, GATE_ITEMS, &r->gate_epoch, &r->t_seq, &r->full, now);
-    struct wire_gate_want *items = pr_calloc(r->n, sizeof *items);
+    struct gate_want *items = pr_calloc(r->n, sizeof *items);
     r->items = items;
     for (size_t i = 0; i < r->n; i++)
-        items[i] = (struct wire_gate_want){
+        items[i] = (struct gate_want){
             .destination = wants[i].destination,
             .pool = wants[i].pool,
             .open = wants[i].open,

@@ -34,6 +34,15 @@ static const char *name_of(const json_t *source)
     return name[0] == '\0' ? "(default)" : name;
 }
 
+static void put_evidence(const json_t *e, struct pr_buf *out)
+{
+    uint64_t now = cli_wall_ms();
+    if (e != NULL)
+        pr_buf_printf(out, " (%s ago: %s; next probe in %s)",
+                      cli_duration(now - PR_MIN(now, cli_api_num(e, "at_ms"))).text, cli_api_str(e, "text"),
+                      cli_duration(PR_MAX(now, cli_api_num(e, "next_probe_ms")) - now).text);
+}
+
 /* "7 connections (5s ago: 421 too many connections; next probe in 3s), 600 messages/h (...)" */
 static void put_learned(const json_t *source, struct pr_buf *out)
 {
@@ -41,18 +50,19 @@ static void put_learned(const json_t *source, struct pr_buf *out)
                                            {"network_connections", "connection", " from all sources"},
                                            {"messages_per_connection", "message", " per connection"},
                                            {"per_hour", "message", "/h"}};
-    uint64_t now = cli_wall_ms();
     size_t start = out->len;
     for (size_t i = 0; i < PR_ARRAY_LEN(kinds); i++) {
         uint64_t n = cli_api_num(json_object_get(source, "learned"), kinds[i][0]);
         if (n > 0)
             pr_buf_printf(out, "%s%" PRIu64 " %s%s%s", out->len > start ? ", " : "", n, kinds[i][1], n == 1 ? "" : "s",
                           kinds[i][2]);
-        const json_t *e = json_object_get(json_object_get(source, "evidence_by_limit"), kinds[i][0]);
-        if (e != NULL)
-            pr_buf_printf(out, " (%s ago: %s; next probe in %s)",
-                          cli_duration(now - PR_MIN(now, cli_api_num(e, "at_ms"))).text, cli_api_str(e, "text"),
-                          cli_duration(PR_MAX(now, cli_api_num(e, "next_probe_ms")) - now).text);
+        put_evidence(json_object_get(json_object_get(source, "evidence_by_limit"), kinds[i][0]), out);
+    }
+    const json_t *groups = json_object_get(source, "group_rates"), *g;
+    for (size_t i = 0; (g = json_array_get(groups, i)) != NULL; i++) {
+        pr_buf_printf(out, "%s%" PRIu64 " messages/h for %s", out->len > start ? ", " : "", cli_api_num(g, "per_hour"),
+                      cli_api_str(g, "group"));
+        put_evidence(g, out);
     }
 }
 

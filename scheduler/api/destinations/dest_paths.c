@@ -30,8 +30,10 @@ const struct gate_path_info *sched_dest_paths_add(struct dest_paths *l, struct p
     *copy = (struct dest_path){*p, l->first};
     copy->info.destination = PR_SLICE_LIT("");
     copy->info.pool.ptr = pr_arena_cstr(arena, p->pool);
-    for (size_t i = 0; i < GATE_LESSON_NR; i++)
-        copy->info.learned[i].evidence.ptr = pr_arena_cstr(arena, p->learned[i].evidence);
+    for (struct gate_learned *x = copy->info.learned; x < copy->info.learned + GATE_LESSONS; x++) {
+        x->evidence.ptr = pr_arena_cstr(arena, x->evidence);
+        x->group = x->group == NULL ? NULL : pr_arena_cstr(arena, pr_slice_str(x->group));
+    }
     copy->info.last_error.ptr = pr_arena_cstr(arena, p->last_error);
     l->first = copy;
     l->n++;
@@ -108,7 +110,13 @@ static void write_path(const struct gate_path_info *p, bool v2, struct pr_buf *o
             if (l[i].level != 0)
                 pr_json(out, J_OBJECT(sched_lesson_names[i], J_SLICE("text", l[i].evidence),
                                       J_UINT("at_ms", l[i].evidence_ms), J_UINT("next_probe_ms", l[i].probe_ms)));
-        pr_json(out, J_CLOSE_OBJECT);
+        pr_json(out, J_CLOSE_OBJECT, J_OPEN_ARRAY("group_rates"));
+        for (size_t i = GATE_LESSON_NR; i < GATE_LESSONS; i++)
+            if (l[i].level != 0)
+                pr_json(out, J_OBJECT(NULL, J_STR("group", l[i].group), J_UINT("per_hour", l[i].level),
+                                      J_SLICE("text", l[i].evidence), J_UINT("at_ms", l[i].evidence_ms),
+                                      J_UINT("next_probe_ms", l[i].probe_ms)));
+        pr_json(out, J_CLOSE_ARRAY);
     }
     pr_json(out, J_CLOSE_OBJECT);
 }

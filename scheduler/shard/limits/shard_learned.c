@@ -15,7 +15,8 @@ void sched_shard_learned_put(struct shard *s, const struct sched_shard_post *p)
         row.learned.rate_evidence = pr_arena_dup(&s->turn, r->limits.rate_evidence);
         (void)pr_mail_mask(&(struct mail_mentions){0}, row.learned.rate_evidence);
         (void)!sched_shard_put(s, &row, NULL, NULL);
-        sched_shard_warmup_slowed(s, r->key, &row.learned);
+        if (!r->gone)
+            sched_shard_warmup_slowed(s, r->key, &row.learned);
     }
 }
 

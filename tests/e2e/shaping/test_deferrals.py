@@ -1,17 +1,18 @@
 """What one refusal holds back, and what many do. Retries take an hour here."""
-import datetime
 import itertools
 
 import pytest
 
 from harness.cli import Cli
+from harness.clock import today
 from harness.many import submit_many
 from harness.wait import wait_until
 
 CONFIG = {
     "adaptive_replies": True,
     "queue": {"retry": ["1h"], "retry_transactional": "200ms"},
-    "limits": [{"destination": "fixed.example", "learning": False}, {"destination": "mx:*"}],
+    "limits": [{"destination": "fixed.example", "learning": False}, {"destination": "rated.example", "rate": "1/s"},
+               {"destination": "mx:*"}],
     "statistics": {"enabled": True},
 }
 NO_PTR = "550 5.7.25 The IP address sending this message does not have a PTR record"
@@ -73,10 +74,45 @@ def test_a_block_at_rcpt_is_in_the_providers_history(shared, mx):
 
 
 def test_a_learned_rate_repeats_the_day_of_a_warm_up(box):
-    today = datetime.datetime.now(datetime.UTC).date()
-    source = {"name": "new", "ipv4": "127.0.0.9", "ehlo": "new.example", "warmup": {"start": str(today)}}
+    source = {"name": "new", "ipv4": "127.0.0.9", "ehlo": "new.example", "warmup": {"start": str(today())}}
     box.sink.rules["mail"] = BUSY
     box.start(config={**CONFIG, "sources": [source], "pools": [{"name": "default", "sources": ["new"]}]})
     submit_many(box, "dest.example", 10)
     assert box.log("scheduler").wait("warmup_paused", source="new", reason=BUSY)
     assert not backoffs(box, "dest.example")
+
+
+def test_a_tenants_rate_is_shown_and_survives_a_restart(box):
+    box.sink.rules["rcpt"] = lambda _, to: BUSY if "loud" in str(to) else None
+    box.start(config={"adaptive_replies": True, "queue": {"retry": ["1h"]}})
+    numbers = itertools.count()
+
+    def send(tenant, kind="bulk"):
+        head = f"X-Tenant: {tenant}\r\nX-Class: {kind}\r\nSubject: News\r\n\r\n"
+        queued = box.submit(f"{tenant}{next(numbers)}@dest.example", head.encode())
+        return str(box.log("deliverer").wait("delivery", id=queued))
+
+    def shown():
+        return "messages/h for tenant loud (" in Cli(box).run("dest", "show", "dest.example").stdout
+
+    wait_until(lambda: send("clean") and "learned for tenant loud" in send("loud"), 30, "it is slowed")
+    assert box.log("scheduler").wait("learned_limit", group="tenant loud", reason="all recipients are deferred")
+    assert "learned" not in send("clean") + send("loud", "transactional")
+    wait_until(lambda: BUSY in send("loud"), 30, "a probe")
+    wait_until(lambda: BUSY in send("loud"), 30, "another one; by then the row is stored")
+    for role in "deliverer", "scheduler":
+        box.processes[role].kill()
+    box.processes["scheduler"].start()
+    box.wait_ready(["scheduler"])
+    wait_until(shown, 30, "the next gate has it")
+    box.api.post("/api/v1/flush", {"destination": "dest.example"})
+    wait_until(lambda: not shown(), 30, "the operator has made it forget")
+
+
+def test_a_rate_has_room_for_a_login_code(shared, mx):
+    sink = site(shared, mx, "rated.example")
+    submit_many(shared, "rated.example", 100)
+    sink.wait(n=2)
+    shared.submit("code@rated.example", b"X-Class: transactional\r\nSubject: Code\r\n\r\n123456\r\n")
+    before = len(sink.all())
+    assert ["code@rated.example"] in [m.rcpts for m in sink.wait(n=before + 3)[:before + 3]]

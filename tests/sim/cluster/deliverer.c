@@ -113,7 +113,7 @@ static void on_grant(struct lane *l, const struct wire_gate_grant *g)
     struct dlv_grant items[64];
     pr_assert(g->n <= PR_ARRAY_LEN(items));
     for (size_t i = 0; i < g->n; i++) {
-        const struct wire_gate_slot *s = &g->items[i];
+        const struct gate_slot *s = &g->items[i];
         items[i] = (struct dlv_grant){.destination = s->destination,
                                       .pool = s->pool,
                                       .seq = s->seq,
@@ -291,7 +291,7 @@ static void flush_credits(struct lane *l)
 static void flush_gate(struct lane *l, uint32_t shard)
 {
     struct dlv_want wants[64];
-    struct wire_gate_want items[64];
+    struct gate_want items[64];
     struct wire_msg m = {.type = WIRE_GATE_REQ, .gate_req = {.shard = shard, .items = items}};
     if (lane_link_to(l, shard) == NULL || !dlv_lane_gate_due(l->core, shard, now_of(l)))
         return;
@@ -302,7 +302,7 @@ static void flush_gate(struct lane *l, uint32_t shard)
               r->t_seq, r->full ? ", all" : "", PR_SLICE_ARG(wants[i].destination), wants[i].open, wants[i].wants,
               wants[i].acked_seq);
     for (size_t i = 0; i < r->n; i++)
-        items[i] = (struct wire_gate_want){.destination = wants[i].destination,
+        items[i] = (struct gate_want){.destination = wants[i].destination,
                                            .pool = wants[i].pool,
                                            .open = wants[i].open,
                                            .accepted = wants[i].accepted,

@@ -58,7 +58,7 @@ struct sender {
     uint32_t n_lanes, open[SOURCES_MAX];
     struct lane lanes[DELIVERERS_MAX];
     char names[SOURCES_MAX][12];
-    struct learned_rows rows[SOURCES_MAX];
+    struct pr_map rows; /* key -> struct learned_rows with that one row */
     struct dlv_want told[SOURCES_MAX];
     struct gate_want wants[SOURCES_MAX];
 };
@@ -97,6 +97,7 @@ static void on_grant(void *data, uint64_t holder, uint64_t t_seq, const struct g
                                        .rate_count = items[i].rate_count,
                                        .rate_per_ms = items[i].rate_per_ms,
                                        .others_work = items[i].others_work,
+                                       .groups = items[i].groups,
                                        .standing = items[i].standing};
     (void)dlv_lane_gate_grant(s->lanes[holder - 1].core, 0, s->epoch, t_seq, LEASE_MS, n == 0 ? NULL : grants, n,
                               s->now.mono);
@@ -106,23 +107,26 @@ static void on_grant(void *data, uint64_t holder, uint64_t t_seq, const struct g
 static void on_learned(void *data, struct learned_rows *rows)
 {
     struct sender *s = data;
-    struct pr_slice rest;
     for (size_t i = 0; i < rows->n; i++) {
-        struct learned_rows *row = &s->rows[source_of(pr_slice_cut(rows->items[i].key, '\0', &rest))];
+        struct learned_rows *row = pr_map_get_str(&s->rows, rows->items[i].key);
+        if (row == NULL) {
+            row = pr_new(struct learned_rows);
+            (void)pr_map_put_str(&s->rows, rows->items[i].key, row);
+        }
         sched_learned_rows_fini(row);
         if (!rows->items[i].gone)
             sched_learned_rows_add(row, rows->items[i]);
     }
 }
 
-static void on_changed(void *data, struct pr_slice destination, struct pr_slice pool, enum gate_lesson what,
-                       uint32_t from, uint32_t to, const char *reason)
+static void on_changed(void *data, struct pr_slice destination, struct pr_slice pool, const char *limit,
+                       const char *group, uint32_t from, uint32_t to, const char *reason)
 {
     const struct sender *s = data;
     (void)destination;
     if (s->traces && source_of(pool) == 0)
         printf("  %.1f %s from %u to %u: %s\n", (double)(s->now.mono.ms % (UINT64_C(24) * HOUR_MS)) / 1000,
-               sched_lesson_names[what], from, to, reason);
+               group != NULL ? group : limit, from, to, reason);
 }
 
 static void ask_gate(struct sender *s, struct lane *l)
@@ -161,8 +165,13 @@ void sender_kill_gate(struct sender *s)
         wake(s, &s->lanes[i]);
     }
     s->gate = sched_gate_new(&config, &actions, s, s->now, s->epoch, members, s->n_lanes, true);
-    for (uint32_t i = 0; i < s->host->sources; i++)
-        sched_gate_recall(s->gate, s->now, &s->rows[i]);
+    struct learned_rows all = {0};
+    size_t it = 0;
+    for (const struct learned_rows *row; (row = pr_map_next(&s->rows, &it, NULL)) != NULL;)
+        if (row->n > 0)
+            sched_learned_rows_add(&all, row->items[0]);
+    sched_gate_recall(s->gate, s->now, &all);
+    sched_learned_rows_fini(&all);
 }
 
 /* ---- connections ---- */
@@ -225,7 +234,8 @@ static void conn_fail(struct sender *s, struct conn *c)
 static struct dlv_traits traits_of(const struct dlv_job *job)
 {
     const struct host_mail *m = &((const struct job *)job)->mail;
-    return (struct dlv_traits){{(uint16_t)m->recipient, 0, (uint16_t)m->tenant, (uint16_t)m->tenant}};
+    const struct pr_slice tenant = pr_slice(&"abcd"[m->tenant], 1);
+    return (struct dlv_traits){{pr_slice(&m->recipient, sizeof m->recipient), SITE, tenant, tenant}};
 }
 
 static struct dlv_reply classify(struct sender *s, const struct conn *c)
@@ -322,11 +332,11 @@ static void send_jobs(struct sender *s, struct lane *l, const struct dlv_credit 
     for (uint64_t *sent = &l->sent[source_of(credit->pool)]; *sent < credit->jobs_allowed; ++*sent) {
         struct dlv_job *job = job_new(s);
         const struct dlv_traits traits = traits_of(job);
-        enum dlv_trait trait;
+        const char *group;
         job->ref.msg_id = job->ref.attempt_id = ++s->ids;
         job->term = 1;
         pr_assert(dlv_lane_add(l->core, job, SITE, credit->pool, s->now.mono) == DLV_ADMIT_OK);
-        if (dlv_lane_wait_ms(job, &traits, s->now.mono, &trait) > 0) {
+        if (dlv_lane_wait_ms(job, &traits, s->now.mono, &group) > 0) {
             dlv_lane_begin(l->core, job);
             dlv_lane_done(l->core, job, DLV_SITE_UNTOUCHED, REPLY);
             if (!pr_timer_armed(&l->timer)) /* the queue has no end, so time must pass */
@@ -410,8 +420,10 @@ struct sender *sender_new(struct host *h, uint32_t deliverers, bool traces, uint
 
 void sender_free(struct sender *s)
 {
-    for (uint32_t i = 0; i < SOURCES_MAX; i++)
-        sched_learned_rows_fini(&s->rows[i]);
+    size_t it = 0;
+    for (struct learned_rows *row; (row = pr_map_next(&s->rows, &it, NULL)) != NULL;)
+        sched_learned_rows_fini(row);
+    pr_map_fini_all(&s->rows);
     sched_gate_free(s->gate);
     pr_replies_free(s->rules);
     pr_map_fini(&s->causes);

@@ -178,7 +178,8 @@ static void test_gates_of_shards(void **state)
         assert_true(pr_slice_eq(w.wants[0].destination, names[i]));
     }
     for (uint32_t i = 0; i < 2; i++) {
-        struct dlv_grant g[2] = {{names[0], POOL, 100, 2, 10, 10, 0, 0, 0, false, false, MAIL_STANDING_ALONE, {0}}, {names[1], POOL, 100, 2, 10, 10, 0, 0, 0, false, false, MAIL_STANDING_ALONE, {0}}};
+        struct dlv_grant g[2] = {{names[0], POOL, 100, 2, 10, 10, 0, 0, 0, false, false, MAIL_STANDING_ALONE, {0}, {0}},
+                                 {names[1], POOL, 100, 2, 10, 10, 0, 0, 0, false, false, MAIL_STANDING_ALONE, {0}, {0}}};
         assert_true(dlv_lane_gate_grant(w.lane, i, i == 0 ? 5 : 9, t_seq[i], 30000, g, 2, w.now));
         dlv_lane_count(w.lane, &c);
         assert_int_equal(c.slots, 2 * (i + 1));

@@ -6,6 +6,13 @@
 #define TEXT PR_SLICE_LIT("451 4.7.0 not now")
 enum { USUAL = 1, RARE = 2 };
 
+/* Names of different lengths. */
+static struct dlv_traits mail(size_t recipient, size_t domain, size_t tenant)
+{
+    static const char text[] = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa";
+    return (struct dlv_traits){{{text, recipient}, {text, domain}, {text, 0}, {text, tenant}}};
+}
+
 static struct dlv_job *started(struct world *w)
 {
     struct dlv_job *job = job_send(w, 0, 5);
@@ -30,12 +37,13 @@ static bool answer(struct world *w, struct dlv_job *job, struct dlv_reply r)
 
 static bool reply(struct world *w, struct dlv_job *job, enum dlv_sign sign, uint16_t domain)
 {
-    return answer(w, job, (struct dlv_reply){sign, REFUSAL_UNKNOWN, TEXT, .traits = {{0, domain}}});
+    return answer(w, job, (struct dlv_reply){sign, REFUSAL_UNKNOWN, TEXT, .traits = mail(0, domain, 0)});
 }
 
 static bool crowded(struct world *w, struct dlv_job *job, uint16_t domain)
 {
-    return answer(w, job, (struct dlv_reply){DLV_SIGN_DEFERRED, REFUSAL_CONNECTIONS, TEXT, .traits = {{0, domain}}});
+    return answer(w, job,
+                  (struct dlv_reply){DLV_SIGN_DEFERRED, REFUSAL_CONNECTIONS, TEXT, .traits = mail(0, domain, 0)});
 }
 
 static void begin_working(struct world *w, uint32_t slots)
@@ -106,8 +114,8 @@ static void test_a_busy_mailbox_counts_once_and_its_retries_never(void **state)
     (void)state;
     begin_working(&w, 1);
     for (uint16_t i = 0; i < 20; i++) {
-        assert_false(too_fast(&w, (struct dlv_traits){{100, USUAL}}, false));
-        assert_false(too_fast(&w, (struct dlv_traits){{i, USUAL}}, true));
+        assert_false(too_fast(&w, mail(30, USUAL, 0), false));
+        assert_false(too_fast(&w, mail(i, USUAL, 0), true));
     }
     assert_int_equal(told(&w).throttled, 1);
     world_end(&w);
@@ -116,24 +124,28 @@ static void test_a_busy_mailbox_counts_once_and_its_retries_never(void **state)
 static void test_a_throttled_group_is_slowed_alone(void **state)
 {
     (void)state;
-    for (enum dlv_trait t = DLV_TRAIT_DOMAIN, found; t < DLV_TRAIT_NR; t++) {
+    static const char *const names[] = {"", "domain loud", "sender loud", "tenant loud"};
+    for (enum dlv_trait t = DLV_TRAIT_DOMAIN; t < DLV_TRAIT_NR; t++) {
         struct dlv_extent x = {0};
-        struct dlv_traits loud = {0}, clean = {0};
-        unsigned tried = 0, for_source = 0;
-        loud.of[t] = 1;
-        for (pr_mono now = {1000}; now.ms < 61000; now.ms += 100) {
-            loud.of[DLV_TRAIT_RECIPIENT]++;
-            assert_int_equal(dlv_extent_wait_ms(&x, &clean, now, &found), 0);
-            (void)dlv_extent_passed(&x, &clean, 0, false, now);
-            if (dlv_extent_wait_ms(&x, &loud, now, &found) > 0) {
-                assert_int_equal(found, t);
-                continue;
-            }
-            tried++;
-            for_source += dlv_extent_deferred(&x, &loud, &(struct mail_pushback){.throttled = 1}, now);
+        struct dlv_traits loud, clean = mail(0, 0, 0);
+        unsigned tried = 0;
+        const char *found = "";
+        for (size_t i = 0; i < 10; i++) {
+            loud = mail(i, 0, 0);
+            loud.of[t] = PR_SLICE_LIT("loud");
+            (void)dlv_extent_passed(&x, &clean, false, (pr_mono){1});
+            assert_int_equal(dlv_extent_deferred(&x, &loud, true, (pr_mono){1}), i < 2);
         }
-        assert_int_equal(for_source, 2);
-        assert_in_range(tried, 10, 20);
+        const struct gate_groups told = dlv_extent_report(&x);
+        assert_true(told.n == 1 && told.items[0].throttled == 8);
+        told.items[0].per_hour = 3600;
+        dlv_extent_granted(&x, told);
+        for (pr_mono now = {1000}; now.ms < 61000; now.ms += 100) {
+            assert_int_equal(dlv_extent_wait_ms(&x, &clean, now, &found), 0);
+            tried += dlv_extent_wait_ms(&x, &loud, now, &found) == 0;
+        }
+        assert_string_equal(found, names[t]);
+        assert_in_range(tried, 60, 63);
         pr_free(x.groups);
     }
 }
@@ -143,14 +155,15 @@ static void test_a_newcomer_is_exempt_unless_the_limit_is_shared(void **state)
     (void)state;
     for (uint16_t tenants = 1; tenants <= 2; tenants++) {
         struct dlv_extent x = {0};
+        const struct dlv_traits newcomer = mail(0, 0, 9);
         bool exempt = false;
         for (uint16_t i = 0; i < 30; i++) {
-            const struct dlv_traits m = {{i, 0, 0, i % tenants}};
-            assert_false(dlv_extent_passed(&x, &m, 0, true, (pr_mono){1}));
-            assert_true(dlv_extent_deferred(&x, &m, &(struct mail_pushback){.throttled = 1}, (pr_mono){1}));
+            const struct dlv_traits m = mail(i, 0, i % tenants);
+            assert_false(dlv_extent_passed(&x, &m, true, (pr_mono){1}));
+            assert_true(dlv_extent_deferred(&x, &m, true, (pr_mono){1}));
         }
         for (int i = 0; i < 6; i++)
-            exempt = dlv_extent_passed(&x, &(struct dlv_traits){{0, 0, 0, 9}}, 0, true, (pr_mono){1});
+            exempt = dlv_extent_passed(&x, &newcomer, true, (pr_mono){1});
         assert_int_equal(exempt, tenants == 1);
     }
 }

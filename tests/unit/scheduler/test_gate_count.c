@@ -17,11 +17,11 @@ enum { DESTS = 40000, TERM = 5 };
 static void want(struct gate_set *gates, const struct lane_facts *lane, struct pr_now now)
 {
     struct bus_post *out = sched_bus_post_new(BUS_POST_SEND);
-    struct wire_gate_want *items = pr_calloc(DESTS, sizeof *items);
+    struct gate_want *items = pr_calloc(DESTS, sizeof *items);
     char (*names)[16] = pr_calloc(DESTS, sizeof *names);
     for (size_t i = 0; i < DESTS; i++) {
         (void)snprintf(names[i], sizeof names[i], "d%zu.example", i);
-        items[i] = (struct wire_gate_want){.destination = pr_slice_str(names[i]), .wants = 1};
+        items[i] = (struct gate_want){.destination = pr_slice_str(names[i]), .wants = 1};
     }
     const struct wire_gate_req req = {.gate_epoch = TERM, .t_seq = 1, .full = true, .items = items, .n = DESTS};
     assert_int_equal(sched_gate_set_request(gates, lane, &req, now, out), 0);

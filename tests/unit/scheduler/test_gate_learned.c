@@ -15,7 +15,7 @@ struct fixture {
     struct gate *gate;
     struct pr_now now;
     uint64_t epoch, t_seq, seq;
-    uint32_t ceiling, slots, most, refusals, deleted, message_ms;
+    uint32_t ceiling, slots, most, refusals, deleted, logged, message_ms;
     bool fixed;
     uint32_t tarpit_from; /* connections; 0: none */
     const char *pool;
@@ -52,9 +52,19 @@ static void on_learned(void *data, struct learned_rows *rows)
     }
 }
 
+static void on_changed(void *data, struct pr_slice destination, struct pr_slice pool, const char *limit,
+                       const char *group, uint32_t from, uint32_t to, const char *reason)
+{
+    (void)destination;
+    (void)pool;
+    assert_true(from != to && reason != NULL && group == NULL);
+    ((struct fixture *)data)->logged += strcmp(limit, "window") == 0;
+}
+
 static void new_gate(struct fixture *f)
 {
-    static const struct gate_actions actions = {.limit = on_limit, .grant = on_grant, .learned = on_learned};
+    static const struct gate_actions actions = {
+        .limit = on_limit, .grant = on_grant, .learned = on_learned, .changed = on_changed};
     struct gate_config c;
     sched_gate_config_default(&c);
     c.learned_max = 2;
@@ -142,8 +152,8 @@ static void test_slowness_that_is_not_ours_is_no_limit(void **state)
 {
     struct fixture *f = *state;
     f->message_ms = 2000;
-    assert_int_equal(send_to(f, "a", 7, 9).window, 2);
-    assert_int_equal(send_to(f, "a", 7, 10).window, 7);
+    for (int i = 0; i < 20; i++)
+        assert_in_range(send_to(f, "a", 7, 1).window, 7, 8);
 }
 
 static void test_a_tarpit_is_found_and_remembered(void **state)
@@ -160,13 +170,12 @@ static void test_a_tarpit_is_found_and_remembered(void **state)
     assert_int_equal(send_to(f, "b", 100, 3700).window, f->ceiling);
 }
 
-static void test_one_source_confirms_the_limit_of_all(void **state)
+static void test_each_step_of_a_ramp_up_is_logged(void **state)
 {
     struct fixture *f = *state;
-    f->pool = "q";
-    f->slots = f->refusals = 0;
-    assert_int_equal(send_to(f, "a", 7, 120).learned[GATE_LESSON_CONNECTIONS].level, 7);
-    assert_int_equal(f->refusals, 1);
+    f->slots = f->logged = 0;
+    assert_int_equal(send_to(f, "b", 10, 8).window, 9);
+    assert_int_equal(f->logged, 7);
 }
 
 static void test_the_next_gate_knows_it(void **state)
@@ -250,11 +259,12 @@ static void test_memory_is_bounded_and_ages(void **state)
     (void)send_to(f, "b", 3, 20);
     f->slots = 0;
     (void)send_to(f, "c", 3, 20);
-    assert_int_equal(sched_gate_path_get(f->gate, f->now, PR_SLICE_LIT("a"), pr_slice_str(f->pool), &p), PR_ENOTFOUND);
+    sched_gate_request(f->gate, f->now, 1, 1, f->epoch, ++f->t_seq, true, NULL, 0);
+    assert_int_equal(sched_gate_path_get(f->gate, f->now, PR_SLICE_LIT("c"), pr_slice_str(f->pool), &p), PR_ENOTFOUND);
     pass(f, 7 * DAY_MS);
     assert_int_equal(f->deleted, 1);
     pass(f, 9 * DAY_MS);
-    assert_int_equal(f->deleted, 3);
+    assert_int_equal(f->deleted, 2);
 }
 
 int main(void)
@@ -266,7 +276,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_stray_refusal_costs_seconds, begin, end),
         cmocka_unit_test_setup_teardown(test_slowness_that_is_not_ours_is_no_limit, begin, end),
         cmocka_unit_test_setup_teardown(test_a_tarpit_is_found_and_remembered, begin, end),
-        cmocka_unit_test_setup_teardown(test_one_source_confirms_the_limit_of_all, begin, end),
+        cmocka_unit_test_setup_teardown(test_each_step_of_a_ramp_up_is_logged, begin, end),
         cmocka_unit_test_setup_teardown(test_the_next_gate_knows_it, begin, end),
         cmocka_unit_test_setup_teardown(test_a_dip_does_not_replace_the_stored_limit, begin, end),
         cmocka_unit_test_setup_teardown(test_a_lower_limit_with_punishment_is_learned, begin, end),
