@@ -10,7 +10,7 @@ enum {
     DOUBLE = MAIL_DELAY_DOUBLE,
     SLOWER = DOUBLE * 45 / 100, /* by a third */
     ENOUGH = 4 * DOUBLE,
-    DOUBT_MAX_MS = 120 * 1000,
+    DOUBT_MAX_MS = 240 * 1000,
 };
 
 static void give_up(struct control_delay *d, struct control_window *w, uint32_t ceiling, pr_mono now)
@@ -24,9 +24,9 @@ static void on_slow(struct control_delay *d, struct control_window *w, const str
 {
     bool testing = w->state == WINDOW_TESTING;
     if (!testing && r->has_backlog && w->size > 1 && (w->size > d->quick_at || d->is_limit)) {
-        uint32_t size = d->weight < CONTROL_DELAY_SAMPLE / 2 && !d->is_limit ? 1 : PR_MIN(d->quick_at, w->size);
+        bool unsure = !d->is_limit && d->weight < CONTROL_DELAY_SAMPLE / 2 + (int32_t)w->size; /* of the usual time */
         d->slow_at = w->size;
-        sched_window_move(w, WINDOW_TESTING, size, "replies have become slower", now);
+        sched_window_move(w, WINDOW_TESTING, unsure ? 1 : PR_MIN(d->quick_at, w->size), "replies are slower", now);
     } else if (testing && w->size > (d->slow_at + 2) / 3) {
         sched_window_move(w, WINDOW_TESTING, w->size * 2 / 3, "replies are still slow", now);
     } else {

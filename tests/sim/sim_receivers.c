@@ -84,6 +84,7 @@ static struct outcome run_world(const struct options *o, uint64_t seed)
     /* The limit of messages over a connection has faded overnight. */
     double cuts = h->per_connection < OUR_PER_CONNECTION ? (3 + h->per_source) * h->sources : 0;
     double allowed = o->small > 0 ? 100 : h->kind == HOST_QUOTA ? 3 : h->per_hour != 0 ? 20 : 1;
+    allowed += h->sources >= 100; /* the mailing is shorter, with the same probes */
     const struct outcome x = {(double)h->delivered / capacity,
                               1000 * (double)h->refusals / (double)(h->delivered - before + 1), count_starved(h),
                               allowed + 1000 * cuts / (double)(h->delivered - before + 1)};
