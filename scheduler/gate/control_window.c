@@ -9,6 +9,7 @@
 
 enum {
     ROUND_MS = 3000,
+    PROBE_MS = 8000, /* a lane needs some time to be sure of a refusal without clear words */
     HUNG_MS = 1000,           /* mail does not wait longer behind transactions that do not end */
     REACTION_MS = 240 * 1000, /* a block of new connections shows only when the open ones have ended */
     AFTER_PROBE_MS = 60 * 1000,
@@ -88,7 +89,7 @@ void sched_window_refused(struct control_window *w, uint32_t level, pr_mono now)
         mark(&w->limit, PR_MAX(level, w->proven), probed, now);
     if (level < w->proven)
         mark(&w->dip, level, probed, now);
-    if (level + 2 < w->turn.level)
+    if (level + 2 < w->turn.level || 2 * level < w->turn.level || w->dip.tries > 2)
         collapse(w, now);
     if (w->dip.known_ms >= HOLD_MAX_MS) {
         w->limit = w->dip;
@@ -118,12 +119,13 @@ void sched_window_away(struct control_window *w, bool worked, pr_mono now)
 
 static void prove(struct control_window *w, uint32_t worked, pr_mono now)
 {
-    if (w->ok < 2 * w->size || pr_mono_since(now, w->changed) < ROUND_MS)
+    bool probes = w->limit.level != 0 && worked > w->limit.level;
+    if (w->ok < 2 * w->size || pr_mono_since(now, w->changed) < (probes ? PROBE_MS : ROUND_MS))
         return;
     w->proven = PR_MAX(w->proven, worked);
     if (worked > w->dip.level)
         w->dip = (struct control_mark){0};
-    if (worked > w->limit.level)
+    if (probes)
         w->limit = (struct control_mark){0};
 }
 
