@@ -9,7 +9,7 @@
 
 enum {
     ROUND_MS = 3000,
-    PROBE_MS = 8000, /* a lane needs some time to be sure of a refusal without clear words */
+    PROBE_MS = 8000,          /* a lane needs some time to be sure of a refusal without clear words */
     HUNG_MS = 1000,           /* mail does not wait longer behind transactions that do not end */
     REACTION_MS = 240 * 1000, /* a block of new connections shows only when the open ones have ended */
     AFTER_PROBE_MS = 60 * 1000,

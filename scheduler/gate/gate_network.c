@@ -5,7 +5,7 @@
  * A source that gets no connection at all may be blocked instead. To find out, the others make room for one probe. */
 #include "scheduler/gate/gate_internal.h"
 
-enum { WITNESSES = 3 /* sources */ };
+enum { WITNESSES = 3 /* sources */, TURN_MS = 10 * 1000, TURNS = 12 };
 
 uint32_t sched_site_allows(const struct site *s)
 {
@@ -75,12 +75,28 @@ static bool completes_evidence(struct site_network *n, struct path *p)
     return n->witnesses == 0;
 }
 
+/* A receiver may block each source that probes, so a failed probe delays the others with that limit, one after another.
+ */
+static void share_probe(struct site *s, const struct control_mark *failed)
+{
+    uint64_t turn = 0;
+    for (struct pr_list *it = s->paths.next; it != &s->paths; it = it->next) {
+        struct control_mark *m = &pr_list_entry(it, struct path, of_site)->control.window.limit;
+        if (m == failed || m->level != failed->level)
+            continue;
+        turn += turn < TURNS;
+        m->until.ms = PR_MAX(m->until.ms, failed->until.ms + turn * TURN_MS);
+    }
+}
+
 void sched_network_report(struct path *p, uint32_t ok, bool refused, pr_mono now)
 {
     struct site *s = p->site;
     struct site_network *n = &s->network;
     struct control_window *w = n->window;
     sched_network_count(p, now);
+    if (refused && p->control.window.limit.level != 0)
+        share_probe(s, &p->control.window.limit);
     bool at_own_limit = p->working > 0 && p->control.window.dip.level == 0;
     if (ok > 0) {
         n->worked_at = now;
