@@ -65,9 +65,12 @@ void dlv_admission_leave(struct dlv_lane *l, struct dlv_dest *d)
     pr_fair_queue_leave(&l->admission.line, &d->admission.claim);
 }
 
+/* Slow hosts use up the connections without using the processor. */
+static bool lacks_connections(const struct dlv_lane *l) { return !l->shared && l->places.waiting > FEW; }
+
 static size_t window_of(const struct dlv_lane *l)
 {
-    return l->admission.window + FEW - PR_MIN(l->n_running, (size_t)FEW);
+    return lacks_connections(l) ? 0 : l->admission.window + FEW - PR_MIN(l->n_running, (size_t)FEW);
 }
 
 void dlv_admission_settle(struct dlv_lane *l, struct dlv_dest *d)
@@ -110,6 +113,14 @@ void dlv_admission_granted(struct dlv_lane *l, struct dlv_dest *d, const struct 
     d->admission.withheld = g->withheld;
 }
 
+bool dlv_admission_has_priority(const struct dlv_lane *l, const struct dlv_dest *d, const struct dlv_way *w)
+{
+    const struct turn t = turn_of(d->admission.mailing, dlv_credit_backlog(d));
+    if (w->n_ready > 0 && pr_list_entry(w->ready.next, const struct dlv_job, link)->urgent)
+        return true;
+    return t.size == SIZES - 1 && pr_fair_queue_held(&l->admission.line, name_of(&t)) < l->admission.line.held / SIZES;
+}
+
 uint64_t dlv_admission_wants(const struct dlv_lane *l, const struct dlv_dest *d, uint64_t jobs)
 {
     uint32_t each = l->admission.jobs_per_connection;
@@ -124,7 +135,7 @@ void dlv_admission_tick(struct dlv_lane *l, pr_mono now)
     if (now.ms < a->period_end.ms)
         return;
     bool crowded = a->line.waiting > 0, lagged = dlv_lag_was_high(&l->lag, now);
-    if (dlv_lag_is_high(&l->lag) || l->behind || (!l->shared && l->places.waiting > FEW))
+    if (dlv_lag_is_high(&l->lag) || l->behind || lacks_connections(l))
         a->window = (a->window + 1) / 2;
     else if (crowded || a->window < WINDOW_FIRST)
         a->window = PR_MIN(a->window + 1 + (lagged ? 0 : a->window / 8), (uint32_t)WINDOW_MAX);

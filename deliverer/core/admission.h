@@ -11,6 +11,8 @@
 
 #include "deliverer/core/lane.h"
 
+struct dlv_way;
+
 struct dest_admission {
     struct pr_fair_claim claim; /* it waits, or is admitted */
     uint32_t mailing;
@@ -40,6 +42,8 @@ void dlv_admission_leave(struct dlv_lane *l, struct dlv_dest *d);
 /* An attempt has ended. */
 void dlv_admission_started(struct dlv_lane *l, struct dlv_dest *d);
 void dlv_admission_granted(struct dlv_lane *l, struct dlv_dest *d, const struct dlv_grant *g);
+/* Its new connections overtake the long tail's: it has transactional mail, or is one of few with a large backlog. */
+bool dlv_admission_has_priority(const struct dlv_lane *l, const struct dlv_dest *d, const struct dlv_way *w);
 /* What to ask of the gate for so many jobs. */
 uint64_t dlv_admission_wants(const struct dlv_lane *l, const struct dlv_dest *d, uint64_t jobs);
 

@@ -250,6 +250,8 @@ void dlv_lane_ready(struct dlv_lane *l, struct dlv_conn *conn, pr_mono now)
     dlv_pushback_ready(conn, now);
     if (conn->state == DLV_CONN_OPENING && !pr_fair_claim_waits(&conn->place)) {
         pr_fair_queue_wait(&l->places, &conn->place, dlv_shares_tenant(&l->places, conn->way));
+        if (l->places.waiting > 1 && dlv_admission_has_priority(l, conn->dest, conn->way))
+            pr_fair_claim_overtake(&conn->place);
         pr_list_remove(&conn->of_age); /* it waits no longer for its host */
         if (!dlv_places_give(l, now))
             crowd_look(l);
@@ -487,10 +489,11 @@ void dlv_lane_resolver_busy(struct dlv_lane *l, bool busy)
 /* False when too many connections are being made, wait for the caller, or are ready and wait for a place. */
 static bool may_open(struct dlv_lane *l, struct dlv_dest *d, const struct dlv_way *w, struct pr_slice tenant)
 {
-    size_t limit = dlv_shares_of_openings(l);
+    bool first = dlv_admission_has_priority(l, d, w);
+    size_t limit = first && !l->shared ? SIZE_MAX : dlv_shares_of_openings(l);
     if (l->open - l->places.held >= l->o.openings_max || pr_fair_queue_held(&l->openings, tenant) >= limit || turn_is_full(l) || l->behind)
         return false;
-    if (pr_list_entry(w->ready.next, const struct dlv_job, link)->urgent)
+    if (first)
         return true;
     const struct pr_fair_claim *next = pr_fair_queue_next(&l->openings, limit);
     return next == NULL || next == &d->crowd;

@@ -9,7 +9,7 @@ struct pr_fair_count {
 
 struct claimant {
     struct pr_fair_count waiting, held;
-    struct pr_list claims; /* that wait */
+    struct pr_list ahead, claims; /* that wait */
 };
 
 void pr_fair_queue_init(struct pr_fair_queue *q)
@@ -45,6 +45,7 @@ void pr_fair_queue_wait(struct pr_fair_queue *q, struct pr_fair_claim *c, struct
     if (t == NULL) {
         t = pr_lru_add(&q->tenants, tenant, sizeof *t);
         t->waiting.of = t->held.of = t;
+        pr_list_init(&t->ahead);
         pr_list_init(&t->claims);
     }
     if (c->in == &t->waiting)
@@ -55,6 +56,12 @@ void pr_fair_queue_wait(struct pr_fair_queue *q, struct pr_fair_claim *c, struct
     pr_fair_queue_leave(q, c);
     c->in = &t->waiting;
     pr_list_push_back(&t->claims, &c->link);
+}
+
+void pr_fair_claim_overtake(struct pr_fair_claim *c)
+{
+    pr_list_remove(&c->link);
+    pr_list_push_back(&c->in->of->ahead, &c->link);
 }
 
 void pr_fair_queue_hold(struct pr_fair_queue *q, struct pr_fair_claim *c)
@@ -90,7 +97,7 @@ struct pr_fair_claim *pr_fair_queue_next(const struct pr_fair_queue *q, size_t l
 {
     for (struct claimant *t = NULL; limit > 0 && (t = pr_lru_newer(&q->tenants, t)) != NULL;)
         if (t->held.n < limit)
-            return pr_list_entry(t->claims.next, struct pr_fair_claim, link);
+            return pr_list_entry((pr_list_empty(&t->ahead) ? t->claims : t->ahead).next, struct pr_fair_claim, link);
     return NULL;
 }
 

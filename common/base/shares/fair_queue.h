@@ -23,6 +23,8 @@ void pr_fair_queue_fini(struct pr_fair_queue *q);
 
 /* A claim that already waits for this tenant keeps its position. */
 void pr_fair_queue_wait(struct pr_fair_queue *q, struct pr_fair_claim *c, struct pr_slice tenant);
+/* A waiting claim passes those of its tenant that have not done so. */
+void pr_fair_claim_overtake(struct pr_fair_claim *c);
 /* A waiting claim gets its place, which ends the tenant's turn. */
 void pr_fair_queue_hold(struct pr_fair_queue *q, struct pr_fair_claim *c);
 /* From any state. */

@@ -5,7 +5,7 @@
 #include "lane_world.h"
 
 enum { TERM = 5, PROVIDER = 0, TAIL = 4000, SECOND_CAMPAIGN = 50, LOGIN = TAIL + SECOND_CAMPAIGN, HOSTS };
-enum { PROVIDER_SLOTS = 40, MESSAGE_MS = 500, GREETING_MS = 600, HANDSHAKE_COST = 2 };
+enum { PROVIDER_SLOTS = 40, MESSAGE_MS = 500, GREETING_MS = 600, HANDSHAKE_COST = 2, SESSION_MESSAGES = 30 };
 
 struct host {
     char name[12];
@@ -24,6 +24,7 @@ struct machine {
     struct host hosts[HOSTS];
     struct pr_timerq replies;
     uint64_t cost_ms; /* of a message */
+    uint64_t tail_ms; /* a small host takes up to so much longer for one */
     size_t most_jobs;
 };
 
@@ -61,7 +62,9 @@ static void play_scheduler(struct machine *m)
     for (struct dlv_credit c; dlv_lane_next_credit(w->lane, &c);) {
         struct host *h = host_named(m, c.destination);
         for (; h->issued < c.jobs_allowed && h->backlog > 0; h->issued++) {
-            assert_int_equal(dlv_lane_add(w->lane, job_make(w, 0, TERM), c.destination, POOL, w->now), DLV_ADMIT_OK);
+            struct dlv_job *job = job_make(w, 0, TERM);
+            job->urgent = h == &m->hosts[LOGIN];
+            assert_int_equal(dlv_lane_add(w->lane, job, c.destination, POOL, w->now), DLV_ADMIT_OK);
             if (--h->backlog == 0)
                 dlv_lane_demand(w->lane, 0, TERM, c.destination, POOL, 0, 1, w->now);
         }
@@ -87,7 +90,7 @@ static void hear(struct machine *m, struct session *s)
     host_named(m, dlv_dest_name(s->conn.dest))->delivered++;
     dlv_lane_done(m->w.lane, s->job, DLV_SITE_OK, PR_SLICE_LIT(""));
     dlv_lane_idle(m->w.lane, &s->conn, m->w.now);
-    if (s->conn.state == DLV_CONN_CLOSING)
+    if (s->conn.state == DLV_CONN_CLOSING || (m->tail_ms > 0 && pr_hash_u64(++m->w.next_seq) % SESSION_MESSAGES == 0))
         hang_up(m, s);
 }
 
@@ -102,6 +105,8 @@ static void perform(struct machine *m, const struct dlv_lane_action *a)
     } else if (a->type == DLV_LANE_GIVE) {
         s->job = a->job;
         m->w.now.ms += m->cost_ms;
+        const struct host *h = host_named(m, dlv_dest_name(s->conn.dest));
+        spread += h > &m->hosts[PROVIDER] && h < &m->hosts[TAIL] ? m->tail_ms * spread / MESSAGE_MS : 0;
         pr_timerq_set(&m->replies, &s->reply, m->w.now.ms + MESSAGE_MS / 2 + spread);
     } else if (s->conn.jobs == 0) {
         hang_up(m, s);
@@ -153,7 +158,7 @@ static struct machine *begin(uint64_t cost_ms)
 static void end(struct machine *m)
 {
     dlv_lane_drain(m->w.lane);
-    run(m, 10000);
+    run(m, 10000 + m->tail_ms);
     world_end(&m->w);
     pr_free(m);
 }
@@ -194,11 +199,33 @@ static void test_a_quick_machine_holds_nothing_back(void **state)
     end(m);
 }
 
+static void test_slow_hosts_with_much_mail_do_not_fill_the_lane(void **state)
+{
+    (void)state;
+    struct machine *m = begin(0);
+    m->tail_ms = 8000;
+    m->w.o.jobs_max = 32768; /* as in the deliverer */
+    dlv_lane_configure(m->w.lane, &m->w.o);
+    for (unsigned i = 1; i < TAIL; i++)
+        demand(m, i, 20 + i % 40, 1);
+    run(m, 40000);
+    uint32_t provider = m->hosts[PROVIDER].delivered, tail = delivered(m, 1, TAIL);
+    demand(m, LOGIN, 1, 1);
+    run(m, 3000);
+    assert_int_equal(m->hosts[LOGIN].delivered, 1);
+    run(m, 17000);
+    assert_in_range(m->hosts[PROVIDER].delivered - provider, PROVIDER_SLOTS * 20000 / MESSAGE_MS * 85 / 100,
+                    UINT32_MAX);
+    assert_in_range(delivered(m, 1, TAIL) - tail, 1000, UINT32_MAX);
+    end(m);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_overload_delays_only_the_long_tail),
         cmocka_unit_test(test_a_quick_machine_holds_nothing_back),
+        cmocka_unit_test(test_slow_hosts_with_much_mail_do_not_fill_the_lane),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
