@@ -134,8 +134,9 @@ static void quoted(const char *s, struct pr_buf *out)
     pr_buf_char(out, '\'');
 }
 
-static void fish_option(const struct cli_option_info *o, const char *when, struct pr_buf *out)
+static void fish_option(const struct cli_command *c, size_t option, const char *when, struct pr_buf *out)
 {
+    const struct cli_option_info *o = &cli_options[option];
     const char *source = o->metavar == NULL ? NULL : source_of(o->metavar);
     pr_buf_printf(out, "complete -c postrider %s -l %s", when, o->name);
     if (o->letter != 0)
@@ -145,7 +146,7 @@ static void fish_option(const struct cli_option_info *o, const char *when, struc
     else if (o->metavar != NULL)
         pr_buf_str(out, " -r");
     pr_buf_str(out, " -d ");
-    quoted(o->help, out);
+    quoted(cli_option_help(c, option), out);
     pr_buf_char(out, '\n');
 }
 
@@ -153,7 +154,7 @@ static void make_fish(struct pr_buf *out)
 {
     pr_buf_str(out, "# postrider completion fish\n");
     for (unsigned o = 0; o <= CLI_TIMEOUT_OPT; o++)
-        fish_option(&cli_options[o], "", out);
+        fish_option(NULL, o, "", out);
     for (size_t i = 0; i < cli_n_names(); i++) {
         struct cli_name n = cli_name_at(i);
         const struct cli_command *c = n.command;
@@ -178,7 +179,7 @@ static void make_fish(struct pr_buf *out)
             pr_buf_printf(out, "complete -c postrider -f %s -a '(%s | string split \" \")'\n", pr_buf_cstr(&when), source);
         for (unsigned o = CLI_TIMEOUT_OPT + 1; o < CLI_OPTION_NR; o++)
             if (has_option(c, o))
-                fish_option(&cli_options[o], pr_buf_cstr(&when), out);
+                fish_option(c, o, pr_buf_cstr(&when), out);
         pr_buf_fini(&when);
     }
 }

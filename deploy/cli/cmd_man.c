@@ -58,8 +58,9 @@ static void head(const char *name, unsigned section, const char *summary, struct
     pr_buf_str(out, "\n.SH SYNOPSIS\n");
 }
 
-static void option(const struct cli_option_info *o, struct pr_buf *out)
+static void option(const struct cli_command *c, size_t i, struct pr_buf *out)
 {
+    const struct cli_option_info *o = &cli_options[i];
     pr_buf_str(out, ".TP\n");
     if (o->letter != 0)
         pr_buf_printf(out, "\\fB\\-%c\\fR, ", o->letter);
@@ -69,7 +70,7 @@ static void option(const struct cli_option_info *o, struct pr_buf *out)
     if (o->metavar != NULL)
         pr_buf_printf(out, " \\fI%s\\fR", o->metavar);
     pr_buf_char(out, '\n');
-    words(o->help, out);
+    words(cli_option_help(c, i), out);
     pr_buf_char(out, '\n');
 }
 
@@ -95,6 +96,12 @@ static void command(const struct cli_command *c, struct pr_buf *out)
         paragraph(c->details, out);
     }
     cli_help_aliases(c, out);
+    for (unsigned i = 0; i < CLI_OPTION_NR; i++)
+        if (cli_has_own_help(c, i)) {
+            pr_buf_str(out, ".RS\n");
+            option(c, i, out);
+            pr_buf_str(out, ".RE\n");
+        }
 }
 
 static void files(struct pr_buf *out)
@@ -127,7 +134,7 @@ static void command_page(const char *name, struct pr_buf *out)
     }
     pr_buf_str(out, ".SH OPTIONS\n");
     for (unsigned i = 0; i < CLI_OPTION_NR; i++)
-        option(&cli_options[i], out);
+        option(NULL, i, out);
     pr_buf_str(out, ".SH EXIT STATUS\n0 ok, 1 failed, 2 usage, 3 nothing matched, 4 refused, 5 unavailable (try again), 6\n"
                     "authentication, 7 partly done, 124 timeout.\n");
     files(out);

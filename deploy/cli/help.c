@@ -10,6 +10,37 @@
 
 enum { NAME_WIDTH = 26 };
 
+static const struct {
+    size_t option;
+    const char *commands, *help;
+} own_help[] = {
+#include "deploy/cli/option_help.inc"
+};
+
+static bool is_among(const struct cli_command *cmd, const char *commands)
+{
+    for (struct pr_slice rest = pr_slice_str(commands); rest.len > 0;) {
+        struct pr_slice verb, noun = pr_slice_cut(pr_slice_cut(rest, ',', &rest), ' ', &verb);
+        bool verb_fits = verb.len == 0 || (cmd->verb != NULL && pr_slice_eq_str(verb, cmd->verb));
+        if (verb_fits && pr_slice_eq_str(noun, cmd->noun))
+            return true;
+    }
+    return false;
+}
+
+const char *cli_option_help(const struct cli_command *cmd, size_t option)
+{
+    for (size_t i = 0; cmd != NULL && i < PR_ARRAY_LEN(own_help); i++)
+        if (own_help[i].option == option && is_among(cmd, own_help[i].commands))
+            return own_help[i].help;
+    return cli_options[option].help;
+}
+
+bool cli_has_own_help(const struct cli_command *cmd, size_t option)
+{
+    return cli_takes(cmd, option) && cli_option_help(cmd, option) != cli_options[option].help;
+}
+
 /* Empties `name`. One that is too long gets a line of its own. */
 static void two_columns(struct pr_buf *name, const char *text, struct pr_buf *out)
 {
@@ -41,11 +72,11 @@ static void option_name(const struct cli_option_info *o, struct pr_buf *out)
     pr_buf_printf(out, "--%s%s%s", o->name, o->metavar == NULL ? "" : " ", o->metavar == NULL ? "" : o->metavar);
 }
 
-static void option_line(const struct cli_option_info *o, struct pr_buf *out)
+static void option_line(const struct cli_command *cmd, size_t option, struct pr_buf *out)
 {
     struct pr_buf name = {0};
-    option_name(o, &name);
-    two_columns(&name, o->help, out);
+    option_name(&cli_options[option], &name);
+    two_columns(&name, cli_option_help(cmd, option), out);
 }
 
 void cli_help_aliases(const struct cli_command *cmd, struct pr_buf *out)
@@ -68,9 +99,9 @@ static void command_help(const struct cli_command *cmd, struct pr_buf *out)
     pr_buf_str(out, "\noptions:\n");
     for (unsigned i = 0; i < CLI_OPTION_NR; i++)
         if (cli_takes(cmd, i))
-            option_line(&cli_options[i], out);
+            option_line(cmd, i, out);
     for (unsigned i = CLI_HELP; i <= CLI_TIMEOUT_OPT; i++)
-        option_line(&cli_options[i], out);
+        option_line(cmd, i, out);
 }
 
 static bool noun_help(const char *noun, struct pr_buf *out)
@@ -104,7 +135,7 @@ static void overview(struct pr_buf *out)
             summary_line(i, out);
     pr_buf_str(out, "\nOptions of all commands:\n");
     for (unsigned i = CLI_HELP; i <= CLI_TIMEOUT_OPT; i++)
-        option_line(&cli_options[i], out);
+        option_line(NULL, i, out);
     pr_buf_printf(out, "\nExit codes: %s\n", exit_codes);
 }
 
@@ -157,6 +188,9 @@ static void reference_entry(const struct cli_command *cmd, struct pr_buf *out)
             before = ", ";
         }
     pr_buf_str(out, has_args || cmd->options != NULL ? ".\n" : "");
+    for (unsigned i = 0; i < CLI_OPTION_NR; i++)
+        if (cli_has_own_help(cmd, i))
+            pr_buf_printf(out, "\n`--%s`: %s.\n", cli_options[i].name, cli_option_help(cmd, i));
 }
 
 int cli_cmd_help_reference(struct cli *c)
@@ -175,7 +209,8 @@ int cli_cmd_help_reference(struct cli *c)
             if (cli_commands[i].group == g)
                 reference_entry(&cli_commands[i], &b);
     }
-    pr_buf_str(&b, "\n## Options\n\n| option | meaning |\n|---|---|\n");
+    pr_buf_str(&b, "\n## Options\n\nThese meanings apply unless the entry of a command gives another.\n\n"
+                   "| option | meaning |\n|---|---|\n");
     for (unsigned i = 0; i < CLI_OPTION_NR; i++) {
         pr_buf_str(&b, "| `");
         option_name(&cli_options[i], &b);

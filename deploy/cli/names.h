@@ -29,6 +29,10 @@ int cli_parse(struct cli *c, int argc, char **argv);
 bool cli_help(const char *noun, const char *verb, struct pr_buf *out);
 /* Appends the commands that most people need. */
 void cli_help_common(struct pr_buf *out);
+/* What the option means for this command, or with NULL in general. */
+const char *cli_option_help(const struct cli_command *cmd, size_t option);
+/* Whether the command takes the option, with another meaning than the general one. */
+bool cli_has_own_help(const struct cli_command *cmd, size_t option);
 /* Appends a line for each alias of the command. */
 void cli_help_aliases(const struct cli_command *cmd, struct pr_buf *out);
 
