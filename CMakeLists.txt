@@ -120,7 +120,8 @@ file(GLOB scripts CONFIGURE_DEPENDS ${page}/*.js)
 pr_embed(pr_scheduler_api sched_page ${page}/index.html ${page}/app.css ${page}/icon.svg ${scripts})
 file(GLOB parts CONFIGURE_DEPENDS ${page}/deliverability/*.js ${page}/deliverability/*.css)
 pr_embed(pr_scheduler_api sched_deliverability ${parts} ${POSTRIDER_CHART_JS})
-pr_embed(pr_scheduler_api sched_api ${CMAKE_SOURCE_DIR}/scheduler/api/operations/schemas.json)
+pr_embed(pr_scheduler_api sched_api ${CMAKE_SOURCE_DIR}/scheduler/api/operations/schemas.json
+         ${CMAKE_SOURCE_DIR}/scheduler/api/operations/examples.json)
 
 foreach(source ingress/shell/metrics.c scheduler/state/metrics.c deliverer/shell/metrics.c)
     pr_names_commit(${CMAKE_SOURCE_DIR}/${source})

@@ -1,14 +1,14 @@
-/* The OpenAPI documents, made from table.inc and schemas.json. */
+/* The OpenAPI documents, made from table.inc, schemas.json and examples.json. */
 #include "common/base/alloc.h"
 #include "common/net/client/call.h"
 #include "scheduler/api/page.h"
 #include "scheduler/api/routes/routes.h"
 
-extern const struct pr_embedded sched_api_schemas_json;
+extern const struct pr_embedded sched_api_schemas_json, sched_api_examples_json;
 
 struct document {
     bool v2;
-    json_t *root, *schemas;
+    json_t *root, *schemas, *examples;
 };
 
 /* The member, which is created if it is missing. */
@@ -83,6 +83,18 @@ static json_t *responses(const struct document *d, const struct api_operation *o
     return all;
 }
 
+/* `examples` has a body for "request", and for the status of each response. */
+static void add_examples(json_t *operation, json_t *examples)
+{
+    const char *key = NULL;
+    json_t *body = NULL;
+    json_object_foreach (examples, key, body) {
+        json_t *of = strcmp(key, "request") == 0 ? json_object_get(operation, "requestBody")
+                                                 : json_object_get(json_object_get(operation, "responses"), key);
+        (void)json_object_set(json_object_get(json_object_get(of, "content"), "application/json"), "example", body);
+    }
+}
+
 static json_t *operation(const struct document *d, const struct api_operation *op, bool has_body)
 {
     static const char *const roles[] = {NULL, "viewer", "operator", "admin"};
@@ -105,6 +117,8 @@ static json_t *operation(const struct document *d, const struct api_operation *o
     if (has_body)
         pr_tree_put(o, "requestBody",
                     json_pack("{s:b, s:{s:{s:O}}}", "required", true, "content", "application/json", "schema", takes));
+    if (d->v2)
+        add_examples(o, json_object_get(d->examples, op->id));
     return o;
 }
 
@@ -142,6 +156,7 @@ void sched_openapi_write(bool v2, struct pr_buf *out)
     struct document d = {
         .v2 = v2,
         .root = pr_tree_parse(pr_slice((const char *)sched_api_schemas_json.bytes, sched_api_schemas_json.len))};
+    d.examples = pr_tree_parse(pr_slice((const char *)sched_api_examples_json.bytes, sched_api_examples_json.len));
     d.schemas = json_object_get(json_object_get(d.root, "components"), "schemas");
     pr_tree_put(json_object_get(d.root, "info"), "version", json_string(v2 ? "2" : "1"));
     if (!v2) /* releases have listed them */
@@ -152,6 +167,7 @@ void sched_openapi_write(bool v2, struct pr_buf *out)
             add(&d, r, sched_operation_of(r));
     pr_tree_write(d.root, out);
     json_decref(d.root);
+    json_decref(d.examples);
 }
 
 void sched_api_openapi(void *data, const struct pr_http_request *req, struct pr_http_response *out)
