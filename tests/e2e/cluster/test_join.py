@@ -48,7 +48,7 @@ def first():
     assert box.api.status_of("/api/v1/cluster") == 404
     assert "--address" in box.cli.run("join-token", "create").stderr
     assert all(usable(box.port + i) for i in range(5))
-    box.cli.ok(*lines("scaling.md", "--address HOST")[0].replace("HOST", box.seed).split()[1:])
+    box.cli.ok(*lines("scaling.md", "join-token create")[0].replace("10.0.0.1", box.seed).split()[1:])
     yield box
     box.close()
 

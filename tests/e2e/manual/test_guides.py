@@ -15,7 +15,7 @@ from harness import netns, tls
 from harness.alerts import alerts
 from harness.box import ROLES, ROOT, Box, program
 from harness.content_filter import Filter
-from harness.manual import PAGES, blocks_of
+from harness.manual import PAGES, added, blocks_of
 from harness.milter import Milter
 from harness.sink import DEFAULT_EXTENSIONS
 from harness.smtp import Smtp, mail
@@ -28,24 +28,10 @@ LEFT_OUT = {  # words of a block, and why
     "proxy_v2": "needs the proxies",
     "type: mysql": "needs the database",
     "route: mailboxes.internal": "needs the database",
+    "203.0.113.7, ehlo": "its warm-up has to begin today, as in test_examples.py",
     "rollback_to:": "only during an upgrade",
 }
 THE_READERS_OWN = {"filters.md": {"tables": [{"name": "copies", "entries": ["a@example.com b@example.com"]}]}}
-
-
-def added(base, more):
-    """As install.md says: into the same sections, and an entry of the same name is changed."""
-    if isinstance(base, dict) and isinstance(more, dict):
-        return {**base, **{key: added(base.get(key), value) for key, value in more.items()}}
-    if isinstance(base, list):
-        more = [entry for entry in more if entry not in base]
-        return [entry for entry in base if not any(is_same(entry, new) for new in more)] + more
-    return more
-
-
-def is_same(a, b):
-    keys = ("name", "address", "domain", "destination")
-    return isinstance(a, dict) and any(key in a and a[key] == b.get(key) for key in keys)
 
 
 def settings_of(page):

@@ -17,6 +17,7 @@ from harness.box import ROOT, die_with_parent, program, sanitizer_env
 from harness.cli import Cli
 from harness.manual import PAGES, block, blocks_of, typed
 from harness.ports import free_port
+from harness.scenes import ALONE, FOLLOWED, SHARED
 from harness.smtp import mail
 from harness.inject import Api
 
@@ -34,8 +35,13 @@ CONFIG = {"providers": [{"name": "google", "domains": ["gmail.com", "googlemail.
           "tables": [{"name": "aliases", "type": "inline", "entries": ["info@example.com anna@campus.example"]}]}
 
 
+def own_blocks(page):
+    """Without those that test_examples.py follows."""
+    return [(language, text) for language, text in blocks_of(page) if language not in FOLLOWED or page not in {**ALONE, **SHARED}]
+
+
 def blocks(kind):
-    return [(page, text) for page in WITH_EXAMPLES for language, text in blocks_of(page) if language in kind]
+    return [(page, text) for page in WITH_EXAMPLES for language, text in own_blocks(page) if language in kind]
 
 
 def settings_in(text):
@@ -82,7 +88,7 @@ def test_settings(tmp_path):
 
 
 def runs_here(line):
-    return line.startswith(("curl ", "mkdir -p /etc/postrider")) or line.startswith("postrider ") and line.split()[1] not in OF_THEIR_OWN and \
+    return line.startswith("curl ") or line.startswith("postrider ") and line.split()[1] not in OF_THEIR_OWN and \
         not re.search(r"(?<![-\w./<@])[A-Z]{2,}[A-Z-]*\b(?!=)|\.\.\.", line)
 
 
@@ -90,12 +96,8 @@ def commands():
     for page, text in blocks(SHELL):
         if page in STORIES:
             continue
-        cd = ""
         for line in filter(runs_here, (line.removeprefix("sudo ") for line in typed(text))):
-            if line.startswith("mkdir "):
-                cd = line + " && "
-            else:
-                yield page, cd + line.replace("&& sudo ", "&& ")
+            yield page, line.replace("&& sudo ", "&& ")
 
 
 def test_each_block_is_run_or_named():
@@ -104,7 +106,7 @@ def test_each_block_is_run_or_named():
         return language == "json" or language == "yaml" and settings_in(text) or \
             language in SHELL and page not in STORIES and all(runs_here(line.removeprefix("sudo ")) for line in typed(text))
 
-    left = [(page, text) for page in WITH_EXAMPLES for language, text in blocks_of(page) if not is_run(page, language, text)]
+    left = [(page, text) for page in WITH_EXAMPLES for language, text in own_blocks(page) if not is_run(page, language, text)]
     with open(f"{ROOT}/tests/e2e/BLOCKS.md", encoding="utf-8") as f:
         rows = re.findall(r"^\| (\S+\.md) \| `([^`]+)` \| (\S.*) \|$", f.read(), re.M)
     for page, words, how in rows:

@@ -15,7 +15,7 @@ from harness import tls
 from harness.box import merge, program, sanitizer_env
 from harness.cli import Cli
 from harness.databases import MariaDb, Saslauthd, Slapd
-from harness.manual import PAGES, BLOCK
+from harness.manual import PAGES, BLOCK, shows, steps
 from harness.ports import free_port
 from harness.smtp import Smtp, mail
 from harness.users import b64, plain
@@ -76,9 +76,10 @@ def test_filters(box):
     with Filter(back) as f:
         page = Page("filters.md", box, {"127.0.0.1]:10024": f"127.0.0.1]:{f.port}", "127.0.0.1:10025": f"127.0.0.1:{back}",
                                         "0.0.0.0:25": f"127.0.0.1:{box.listen_port}"})
-        page.save("cheap pills", "header_checks", "body_checks")
+        for line, text in steps(page.block("cheap pills"))[:2]:
+            write(box, line.split()[1], text)
         box.dns.mx("example.com", (10, "mx.dest.example"))
-        box.start(config={**page.settings("header_checks", "always_bcc", "filter:amavis"),
+        box.start(config={**page.settings("header: [", "always_bcc", "filter:amavis"),
                           "tables": [{"name": "copies", "entries": ["ann@example.com  boss@example.com"]}]})
         with box.smtp() as c:
             c.envelope("a@src.example", "refused@dest.example")
@@ -143,9 +144,9 @@ def test_databases(box, database):
                          {**aliases, "name": "mailboxes", "query": "SELECT 1 FROM mailbox WHERE username = '%s'", "tls": "required"},
                          {**of_postfix, "name": "of-postfix"}]
     box.start(config={**config, "rewrite": {"virtual_aliases": ["aliases"]}})
-    check, query = page.block("postrider table check").splitlines()
-    assert "aliases: good" in page.type(check)
-    assert page.type(query) == page.type(query.replace("aliases", "of-postfix")) == "anna@example.com\n"
+    (check, checked), (query, found) = steps(page.block("postrider table check"))
+    assert shows(checked, page.type(check))
+    assert page.type(query) == page.type(query.replace("aliases", "of-postfix")) == found
     box.submit("info@example.com", source=STRANGER)
     mailboxes.one("anna@example.com")
     with box.smtp(source=STRANGER) as c:
@@ -159,7 +160,7 @@ def submission(box, page, *words):
         for made, end in zip(tls.make(box.dir, f"{name}.example"), ("crt", "key")):
             shutil.move(made, f"{box.dir}/tls/{name}/tls.{end}")
     listener = {"name": "main", "address": f"127.0.0.1:{box.listen_port}", "kind": "submission"}
-    box.start(["scheduler", "ingress"], config=merge(page.settings("certificates:", *words), {"ingress": {"listeners": [listener], "auth": {"failure_delay": "0s"}}}))
+    box.start(["scheduler", "ingress"], config=merge(page.settings("name: shop, certificate", *words), {"ingress": {"listeners": [listener], "auth": {"failure_delay": "0s"}}}))
 
     def session():
         c = box.smtp()
@@ -172,7 +173,7 @@ def submission(box, page, *words):
 def test_users_in_a_file(box):
     page = Page("submission.md", box)
     box.overrides = {"ingress": {"auth": {"users": box.dir + "/users"}}}
-    add, verify, delete = page.block("passwd set").splitlines()
+    add, verify, delete = page.block("passwd verify").splitlines()
     page.type(add, input="words\n"), page.type(verify, input="words\n")
     session = submission(box, page, "sender_login:")
     with session() as c:

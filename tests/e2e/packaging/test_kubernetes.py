@@ -22,7 +22,7 @@ from harness.admin import Admin
 from harness.box import ROOT, VERSION, program
 from harness.chart import HELMS
 from harness.kubernetes import ADDRESS, KEPT, REGISTRY, ZONE, Node, debian, lacks
-from harness.manual import block, lines, text_of
+from harness.manual import block, blocks_of, lines, shows, steps, text_of
 from harness.sink import Sink
 from harness.smtp import Smtp, mail
 from harness.wait import wait_until
@@ -228,6 +228,16 @@ def reader(story, request):
 @pytest.fixture
 def installed(reader):
     reader.install()
+
+
+def test_first_cluster(reader):
+    page = "first-cluster.md"
+    assert lines(page, "podman push") == lines(PAGE, "podman push")
+    small = "".join(f",{role}.resources.requests.cpu=100m" for role in ("scheduler", "ingress", "deliverer"))
+    for line, shown in (step for _, text in blocks_of(page) for step in steps(text)):
+        said = reader.run(line.replace("REGISTRY", REGISTRY).replace("replicas=3", "replicas=3" + small) + " 2>&1").stdout
+        assert shows(shown, said), f"{line}\n{said}"
+    reader.run("kubectl delete namespace mail")
 
 
 def test_begin(reader, installed):

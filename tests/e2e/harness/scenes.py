@@ -1,0 +1,121 @@
+"""The pages whose examples test_examples.py follows, each with what has happened before its reader begins."""
+
+import re
+
+from .manual import block
+from .milter import Milter
+from .smtp import mail
+
+SHOP, ANN, OUTSIDE = "shop@example.com", "ann@example.net", "192.0.2.20"
+
+
+def nothing(_):
+    pass
+
+
+def a_list_of_readers(s):
+    s.write("readers.txt", "".join(f"r{n}@{'gmail.com' if n % 3 else 'example.net'}\n" for n in range(300)))
+
+
+def a_saved_message(s):
+    s.write("message.eml", mail(sender="news@office.example").decode())
+    s.dns.zone('_dmarc.office.example TXT "v=DMARC1; p=reject"')
+
+
+def a_listed_client(s):
+    s.dns.zone("20.2.0.192.zen.spamhaus.org A 127.0.0.2")
+
+
+def a_newsletter(s):
+    s.submit("bob@example.net", mail(sender=SHOP, extra="X-Class: bulk\r\n"), SHOP)
+    s.env["LINK"] = re.search(rb"unsubscribe.example.com/([\w-]+)", s.sink.one("bob@example.net").header)[1].decode()
+
+
+def a_busy_office(s):
+    s.configure("ingress: {own_domains: [example.net]}")
+    s.cli.ok("config", "apply")
+    for _ in range(3):
+        s.submit(ANN, source="192.168.1.7")
+
+
+def mail_from_outside(s):
+    s.submit("ann@example.com", mail(sender="joe@office.example"), "joe@office.example", source=OUTSIDE)
+
+
+def a_waiting_mailing(s):
+    s.cli.ok("dest", "suspend", "archive.example")
+    text = "".join(f"Offer {n * 7919}: see https://example.com/{n**5:x}\r\n" for n in range(1200))
+    with s.smtp() as c:
+        for n in range(50):
+            c.message(SHOP, f"r{n}@archive.example", mail(body=f"Dear reader {n},\r\n{text}", sender=SHOP))
+
+
+def a_waiting_message(s):
+    s.cli.ok("dest", "suspend", "archive.example")
+    s.submit("ann@archive.example", mail(sender=SHOP), SHOP)
+
+
+def a_queue_of_postfix(s):
+    a_waiting_message(s)
+    s.type("postrider queue export /var/spool/postfix --yes")
+
+
+def a_postfix(s):
+    s.write("/etc/postfix/main.cf", block("from-postfix.md", "myhostname = "))
+    services = "".join(f"{name} unix - - n - - {name}\n" for name in ("smtp", "lmtp", "local"))
+    s.write("/etc/postfix/master.cf", "smtp inet n - y - - smtpd\n" + services)
+    s.write("/etc/postfix/virtual", "info@example.com anna@example.com\n")
+    s.write("/etc/postfix/users", "anna@example.com ok\n")
+
+
+# These start or restart the daemons, or change them for good.
+ALONE = {
+    "first-mailing.md": a_list_of_readers,
+    "first-metrics.md": nothing,
+    "trial.md": nothing,
+    "postfix-log.md": nothing,
+    "memory.md": nothing,
+    "scaling.md": lambda s: s.start(),
+    "install.md": lambda s: s.start(),
+}
+SHARED = {
+    "consumers.md": nothing,  # these two come first, because they count events and secrets
+    "secrets.md": nothing,
+    "acting.md": nothing,
+    "cluster.md": nothing,
+    "compression.md": a_waiting_mailing,
+    "config-files.md": nothing,
+    "dkim.md": lambda s: s.type("rm -rf /etc/postrider/dkim"),
+    "domains.md": nothing,
+    "events.md": nothing,
+    "failures.md": nothing,
+    "feedback.md": a_newsletter,
+    "filters.md": nothing,
+    "forwarding.md": mail_from_outside,
+    "from-postfix.md": a_postfix,
+    "from-powermta.md": lambda s: s.write("/etc/pmta/config", block("from-powermta.md", "<virtual-mta mta1>")),
+    "inject.md": nothing,
+    "local.md": nothing,
+    "mailauth.md": a_saved_message,
+    "metadata.md": nothing,
+    "milters.md": lambda s: s.walls.enter_context(Milter(port=11332)),
+    "monitoring.md": nothing,
+    "moving-the-queue.md": a_queue_of_postfix,
+    "postfix-commands.md": a_waiting_message,
+    "rates.md": a_busy_office,
+    "reports.md": nothing,
+    "restrictions.md": a_listed_client,
+    "routes.md": nothing,
+    "screen.md": a_listed_client,
+    "sender-faults.md": nothing,
+    "sendmail.md": nothing,
+    "smarthost.md": lambda s: s.dns.zone("smtp.provider.example A 198.51.100.87"),
+    "sources.md": nothing,
+    "statistics.md": nothing,
+    "submission.md": nothing,
+    "suppression.md": nothing,
+    "tables.md": nothing,
+    "timing.md": nothing,
+    "webhooks.md": nothing,
+}
+FOLLOWED = ("console", "email", "http")
