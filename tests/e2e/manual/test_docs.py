@@ -114,7 +114,7 @@ def test_commands_exist():
     known, wrong = {}, []
     for page in PAGES:
         for text in said(page):
-            if text.startswith(("helm ", "docker ", "podman ")):
+            if text.removeprefix("$ ").startswith(("helm ", "docker ", "podman ")):
                 continue
             for call in re.findall(r"(?:^|[ /(])postrider ([a-z][^|;&]*)", text.replace("\n", " ").split(" #")[0]):
                 words = tuple(w for w in call.split() if not w.startswith("-"))[:2]

@@ -29,6 +29,7 @@ LEFT_OUT = {  # words of a block, and why
     "type: mysql": "needs the database",
     "route: mailboxes.internal": "needs the database",
     "203.0.113.7, ehlo": "its warm-up has to begin today, as in test_examples.py",
+    "users: /etc/postrider/users": "excludes the tables of users on its page; test_examples.py runs it",
     "rollback_to:": "only during an upgrade",
 }
 THE_READERS_OWN = {"filters.md": {"tables": [{"name": "copies", "entries": ["a@example.com b@example.com"]}]}}

@@ -62,10 +62,10 @@ def merged(a, b):
 
 
 def check(path, text):
-    """Errors; what it says about files, tables, pools, users and certificates that only the reader has does not count."""
+    """Errors; what it says about files, tables, pools, users, keys and certificates that only the reader has does not count."""
     path.write_text(text + ("" if re.search("^hostname:", text, re.M) else "\nhostname: mail.example.com\n"), encoding="utf-8")
     r = subprocess.run([program("postrider"), "config", "check", str(path)], capture_output=True, text=True, timeout=60)
-    theirs = "no such file|cannot (be )?read|there is no (table|pool)|TLS needs a certificate"
+    theirs = "no such file|cannot (be )?read|there is no (table|pool)|TLS needs a certificate|needs feedback.keys"
     return [line for line in (r.stdout + r.stderr).splitlines() if " error: " in line and not re.search(theirs, line, re.I)]
 
 

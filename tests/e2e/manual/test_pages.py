@@ -102,7 +102,7 @@ def test_screen(box):
     box.start(["scheduler", "ingress"], config=merge(page.settings("dnsbl_score", "type: cidr"), {"ingress": {"screen": {"greet_wait": "1s"}}}))
     for client, greeting, code in (("127.0.7.1", 220, 250), ("127.0.8.7", 521, None), ("127.0.9.1", 220, 550), ("127.0.9.2", 220, 250), ("127.0.9.10", 220, 250)):
         with box.smtp(source=client) as c:
-            assert c.greeting == greeting and (code is None or rcpt(c, "user@ours.example") == code), client
+            assert c.greeting == greeting and (code is None or rcpt(c, "user@example.com") == code), client
     show, heads, row, forget = page.block("postrider notes").splitlines()
     wait_until(lambda: " ".join(row.split()[:3]) in " ".join(page.type(show).split()), 20, "it is remembered")
     assert page.type(show).split()[:4] == heads.split()
@@ -226,7 +226,7 @@ def test_tokens(box, request):
 def test_from_powermta(box):
     page = Page("from-powermta.md", box, {"0.0.0.0:25": f"127.0.0.1:{box.listen_port}", "10.0.0.0/24": "127.0.0.1/32", "192.0.2.1": "127.0.0.1"})
     box.dns.mx("bigmail.example", (10, "mx.dest.example"))
-    box.start(config=page.settings("connections_per_source"))
+    box.start(config=page.settings("connections_per_source:"))
     for n in "12":
         box.submit(f"user{n}@bigmail.example", mail(extra=f"x-virtual-mta: mta{n}\r\nx-job: spring\r\n"))
         t = box.sink.one(f"user{n}@bigmail.example")
