@@ -84,7 +84,7 @@ def printed(heading):
 def test_manual_rspamd(box):
     """As it is printed, but for the address."""
     needed(Rspamd)
-    (_, settings), = printed("rspamd")
+    _, settings = printed("rspamd")[0]
     with Rspamd() as r:
         box.start(config=yaml.safe_load(settings.replace("inet:127.0.0.1:11332", r.address)))
         assert str(send(box, content=MAIL % Rspamd.REJECT.encode())).startswith("554 5.7.1 Gtube pattern")
