@@ -62,6 +62,7 @@ VARIES = re.compile("|".join((
     r"\b\d{4}-\d\d-\d\dT?|(?<![\d.:])\d\d:\d\d(:\d\d(\.\d+)?)?|\b1\d{9}\b",  # dates and times
     r"\b(\w{3} )?(Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec) +\d+",
     r"\b(\d+(\.\d+)? ?(ms|[dhms]))+\b",  # a duration
+    r"[·▁-█]{10,}",  # a chart by the hour
     r"(?<=compressed: to )\d\d\.\d(?=K)",
     r"(?<=\.yaml:)\d+|(?<=\"number\": )\d+|(?<=\"size\": )\d+|(?<=Content-Length: )\d+",
 )))
