@@ -486,11 +486,13 @@ void dlv_lane_resolver_busy(struct dlv_lane *l, bool busy)
     crowd_look(l);
 }
 
+enum { OPENINGS_AHEAD = 4 }; /* more would keep the line for places full, and so shut out the long tail */
+
 /* False when too many connections are being made, wait for the caller, or are ready and wait for a place. */
 static bool may_open(struct dlv_lane *l, struct dlv_dest *d, const struct dlv_way *w, struct pr_slice tenant)
 {
     bool first = dlv_admission_has_priority(l, d, w);
-    size_t limit = first && !l->shared ? SIZE_MAX : dlv_shares_of_openings(l);
+    size_t limit = first && !l->shared && d->opening < OPENINGS_AHEAD ? SIZE_MAX : dlv_shares_of_openings(l);
     if (l->open - l->places.held >= l->o.openings_max || pr_fair_queue_held(&l->openings, tenant) >= limit || turn_is_full(l) || l->behind)
         return false;
     if (first)

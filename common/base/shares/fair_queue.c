@@ -2,6 +2,8 @@
 
 #include "common/base/shares/fair.h"
 
+enum { ROUND = 4 }; /* one of so many turns goes to a claim that was overtaken, so that none starves */
+
 struct pr_fair_count {
     struct claimant *of;
     size_t n;
@@ -10,6 +12,7 @@ struct pr_fair_count {
 struct claimant {
     struct pr_fair_count waiting, held;
     struct pr_list ahead, claims; /* that wait */
+    unsigned turns;
 };
 
 void pr_fair_queue_init(struct pr_fair_queue *q)
@@ -68,6 +71,7 @@ void pr_fair_queue_hold(struct pr_fair_queue *q, struct pr_fair_claim *c)
 {
     struct claimant *t = c->in->of;
     t->held.n++;
+    t->turns++;
     q->held++;
     pr_lru_touch(&q->tenants, t);
     pr_fair_queue_leave(q, c);
@@ -93,11 +97,17 @@ size_t pr_fair_queue_limit(const struct pr_fair_queue *q, size_t places, bool sh
     return shared ? (size_t)pr_fair_limit(places - q->held - 1, places) : places;
 }
 
+static struct pr_fair_claim *next_of(const struct claimant *t)
+{
+    bool in_order = pr_list_empty(&t->ahead) || (t->turns % ROUND == 0 && !pr_list_empty(&t->claims));
+    return pr_list_entry(in_order ? t->claims.next : t->ahead.next, struct pr_fair_claim, link);
+}
+
 struct pr_fair_claim *pr_fair_queue_next(const struct pr_fair_queue *q, size_t limit)
 {
     for (struct claimant *t = NULL; limit > 0 && (t = pr_lru_newer(&q->tenants, t)) != NULL;)
         if (t->held.n < limit)
-            return pr_list_entry((pr_list_empty(&t->ahead) ? t->claims : t->ahead).next, struct pr_fair_claim, link);
+            return next_of(t);
     return NULL;
 }
 

@@ -220,12 +220,29 @@ static void test_slow_hosts_with_much_mail_do_not_fill_the_lane(void **state)
     end(m);
 }
 
+static void test_a_provider_that_wants_all_connections_leaves_the_tail_some(void **state)
+{
+    (void)state;
+    struct machine *m = begin(0);
+    m->tail_ms = 1;
+    m->w.o.connections_max = PROVIDER_SLOTS / 2;
+    dlv_lane_configure(m->w.lane, &m->w.o);
+    for (unsigned i = 1; i < 8; i++)
+        demand(m, i, 1000000, 1);
+    run(m, 30000);
+    uint32_t tail = delivered(m, 8, TAIL);
+    run(m, 30000);
+    assert_in_range(delivered(m, 8, TAIL) - tail, 20, UINT32_MAX);
+    end(m);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_overload_delays_only_the_long_tail),
         cmocka_unit_test(test_a_quick_machine_holds_nothing_back),
         cmocka_unit_test(test_slow_hosts_with_much_mail_do_not_fill_the_lane),
+        cmocka_unit_test(test_a_provider_that_wants_all_connections_leaves_the_tail_some),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
