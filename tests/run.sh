@@ -1,5 +1,5 @@
 #!/bin/bash
-# run.sh [--all] [--lint] [--unit] [--e2e] [--threads] [--soak] [--pauses] [--no-install]
+# run.sh [--all] [--lint] [--unit] [--e2e] [--threads] [--soak] [--pauses] [--search MINUTES] [--no-install]
 # Installs the packages, builds what the quick start has not built, and runs the tests. A compiler's warning fails.
 #   (no option)   the release build, without slow tests and third-party servers: at most 10 minutes on two cores
 #   --all         adds those, the linters, the sanitizers and an upgrade from the previous release: at most 45 minutes
@@ -11,12 +11,13 @@
 #   --unit        unit tests, scenarios, simulations, fuzz corpora
 #   --e2e         real processes on loopback
 #   --threads     the threaded paths under ThreadSanitizer (part of --all)
+#   --search N    simulates clusters with fresh seeds for N minutes; all other runs use fixed seeds
 # Ends with the line 'N passed, N failed, N skipped'; exit 0 when nothing failed.
 # JOBS (default: processors) and E2E_WORKERS (at most 8) bound the parallelism.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 2
 
-want_lint="" want_unit="" want_e2e="" want_threads="" all="" linters="" soak="" install=1 pauses=""
+want_lint="" want_unit="" want_e2e="" want_threads="" all="" linters="" soak="" install=1 pauses="" minutes=""
 while [ $# -gt 0 ]; do
     case $1 in
     --all) all=1 linters=1 ;;
@@ -27,12 +28,17 @@ while [ $# -gt 0 ]; do
     --soak) soak=1 all=1 linters=1 ;;
     --no-install) install="" ;;
     --pauses) pauses=1 ;;
-    -h | --help) sed -n '2,15s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    --search)
+        [[ ${2:-} =~ ^[1-9][0-9]*$ ]] || { echo "run.sh: --search needs a number of minutes" >&2; exit 2; }
+        minutes=$2
+        shift
+        ;;
+    -h | --help) sed -n '2,16s/^# \{0,1\}//p' "$0"; exit 0 ;;
     *) echo "run.sh: unknown option $1 (--help)" >&2; exit 2 ;;
     esac
     shift
 done
-[ -n "$want_lint$want_unit$want_e2e$want_threads" ] || want_lint=1 want_unit=1 want_e2e=1 want_threads=$all
+[ -n "$want_lint$want_unit$want_e2e$want_threads$minutes" ] || want_lint=1 want_unit=1 want_e2e=1 want_threads=$all
 
 python=/usr/bin/python3 # the one Debian's packages serve, whatever comes first on PATH
 export PYTHONDONTWRITEBYTECODE=1
@@ -176,6 +182,38 @@ threads() {
     e2e_listed tsan threads
 }
 
+# search_until SECONDS: prints a line for each seed, and keeps the output of those that fail.
+search_until() {
+    local seed
+    while [ "$SECONDS" -lt "$1" ]; do
+        seed=$SRANDOM
+        if build/release/tests/sim_cluster --seed "$seed" >"$results/seed-$seed.log" 2>&1; then
+            rm "$results/seed-$seed.log"
+            echo "ok $seed"
+        else
+            echo "failed $seed"
+        fi
+    done
+}
+
+search() {
+    local i verdict seed
+    build release sim_cluster || return
+    stage "fresh seeds for $minutes min"
+    for ((i = 0; i < jobs; i++)); do
+        search_until $((SECONDS + minutes * 60)) >>"$results/seeds.txt" &
+    done
+    wait
+    while read -r verdict seed; do
+        if [ "$verdict" = ok ]; then
+            passed=$((passed + 1))
+        else
+            fail "sim_cluster --seed $seed"
+            tail -3 "$results/seed-$seed.log" | cut -c1-240 >>"$results/why.txt"
+        fi
+    done <"$results/seeds.txt"
+}
+
 # In one piece, since bash reads a script while it runs: somebody may edit it meanwhile.
 {
     if [ -n "$install" ]; then
@@ -220,11 +258,12 @@ threads() {
         fi
     fi
     threads
+    [ -z "$minutes" ] || search
 
     stage "summary"
     [ ${#notes[@]} = 0 ] || printf '%s\n' "${notes[@]}" | sort -r
     [ ! -e "$results/why.txt" ] || head -60 "$results/why.txt"
-    [ -n "$all" ] || echo "slow tests, third-party servers, linters and sanitizers were left out: tests/run.sh --all"
+    [ -n "$all$minutes" ] || echo "slow tests, third-party servers, linters and sanitizers were left out: tests/run.sh --all"
     echo "$(((SECONDS - installed) / 60)) min $(((SECONDS - installed) % 60)) s, after $installed s for the packages"
     echo "$passed passed, $failed failed, $skipped skipped"
     [ "$failed" = 0 ]
