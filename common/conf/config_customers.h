@@ -32,7 +32,8 @@ struct pr_conf_customers {
     struct pr_conf_sending_domains domains;
     struct pr_conf_names own_tenants;
     struct pr_conf_webhooks webhooks;
-    bool narrow_credentials, domain_claims, refuse_ambiguous_delete;
+    bool narrow_credentials, domain_claims, refuse_ambiguous_delete, protect_domains, hide_client;
+    unsigned deletion_notices; /* 0: no limit */
     enum { PR_PURGE_NEVER, PR_PURGE_ON_REUSE, PR_PURGE_AT_ONCE } purge_deleted;
 };
 

@@ -335,6 +335,7 @@ struct pr_conf_ingress {
     size_t n_rates;
     unsigned rates_of; /* bits 1 << enum pr_rate_of: everything that some entry limits */
     bool rates_by_credential;
+    unsigned transactional_reserve; /* percent */
     bool rates_refuse; /* refuse if no queue node answers */
     struct {
         struct pr_hostport address; /* neither host nor path: off */
@@ -344,7 +345,7 @@ struct pr_conf_ingress {
         struct pr_cidr *proxy_networks;
         size_t n_proxy_networks;
         bool tags_in_header; /* as in 0.2.0 */
-        bool deduplicate_batches;
+        bool deduplicate_batches, whole_batches;
     } http; /* messages over HTTP */
     struct pr_conf_listener *local; /* unix socket for the sendmail command; NULL: off */
     struct pr_conf_listener *forward; /* unix socket for mail that postrider-local forwards; NULL: no route needs it */

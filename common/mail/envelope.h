@@ -125,6 +125,7 @@ struct mail_envelope {
     struct pr_slice verified; /* the value of our Authentication-Results field, if the message is to be sealed (RFC 8617) */
     /* Only while the event log is on. */
     struct pr_slice message_id; /* without <> */
+    struct pr_slice subject;    /* decoded; with events.subjects */
     struct pr_slice list;       /* what its recipients can leave; empty: all mail of the tenant */
     bool verp;        /* each recipient, alone in its group, gets a return path of its own */
     bool unsubscribe; /* likewise the fields of RFC 8058 */
@@ -132,6 +133,7 @@ struct mail_envelope {
     struct pr_slice placeholder; /* the text in its body that each recipient's unsubscribe link replaces; empty: none */
     struct mail_sender_data data;
     uint32_t lifetime_s; /* the sender's; it can only shorten that of the queue. 0: none */
+    bool requeued;       /* its recipients replace earlier ones, which have been billed */
     struct mail_group *groups;
     size_t n_groups;
 };

@@ -32,6 +32,9 @@ const char *const pr_mail_event_names[MAIL_EVENT_NR] = {
     [MAIL_EVENT_TENANT_SUSPENDED] = "tenant_suspended",
     [MAIL_EVENT_TENANT_RESUMED] = "tenant_resumed",
     [MAIL_EVENT_TENANT_DELETED] = "tenant_deleted",
+    [MAIL_EVENT_REFUSED] = "refused",
+    [MAIL_EVENT_LIMIT_NEAR] = "limit_near",
+    [MAIL_EVENT_LIMIT_REACHED] = "limit_reached",
 };
 
 const char *const pr_mail_cause_names[MAIL_CAUSE_NR] = {"manual", "bounce", "complaint", "unsubscribe"};
@@ -66,7 +69,7 @@ void pr_mail_heard_encode(const struct mail_heard *h, struct pr_buf *out)
     size_t data_len = h->data.metadata.len + h->data.tags.len;
     bool has_data = data_len > 0 && data_len <= DATA_MAX; /* JSON cannot be cut */
     const struct pr_slice delivery[] = {h->source, h->delivered_to, h->signers};
-    bool has_delivery = h->source.len + h->delivered_to.len + h->signers.len > 0 || h->link_msg_id != 0;
+    bool has_delivery = h->source.len + h->delivered_to.len + h->signers.len + h->subject.len > 0 || h->link_msg_id != 0;
     if (h->orcpt.len > 0 || h->former_shard != 0 || has_data || has_delivery)
         pr_buf_len16(out, pr_slice_head(h->orcpt, MAIL_HEARD_TEXT_MAX));
     if (h->former_shard != 0 || has_data || has_delivery)
@@ -77,8 +80,10 @@ void pr_mail_heard_encode(const struct mail_heard *h, struct pr_buf *out)
     }
     for (size_t i = 0; has_delivery && i < PR_ARRAY_LEN(delivery); i++)
         pr_buf_len16(out, pr_slice_head(delivery[i], MAIL_HEARD_TEXT_MAX));
-    if (h->link_msg_id != 0)
+    if (h->link_msg_id != 0 || h->subject.len > 0)
         pr_buf_le64(out, h->link_msg_id);
+    if (h->subject.len > 0)
+        pr_buf_len16(out, pr_slice_head(h->subject, MAIL_HEARD_TEXT_MAX));
     size_t len = out->len - at - 2;
     out->ptr[at] = (char)(len & 0xff);
     out->ptr[at + 1] = (char)(len >> 8);
@@ -116,6 +121,9 @@ int pr_mail_heard_next(struct pr_slice *in, struct mail_heard *ret)
         ret->source = ret->delivered_to = ret->signers = pr_slice(NULL, 0);
     if (pr_get_le64(&item, &ret->link_msg_id) != 0)
         ret->link_msg_id = 0;
+    if (pr_get_len16(&item, &ret->subject) != 0)
+        ret->subject = pr_slice(NULL, 0);
+    ret->subject = pr_slice_head(ret->subject, MAIL_HEARD_TEXT_MAX);
     return ret->orcpt.len > MAIL_HEARD_TEXT_MAX ? PR_EPARSE : 0;
 }
 

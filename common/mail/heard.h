@@ -42,8 +42,14 @@ enum mail_event {
     MAIL_EVENT_TENANT_RESUMED,
     MAIL_EVENT_TENANT_DELETED, /* quiet: it closes the tenant's balance */
     MAIL_EVENT_DOMAIN_MOVED, /* to another tenant; from WIRE_LEVEL_SERVICE on */
+    /* From WIRE_LEVEL_REFUSALS on. `reason` names the rule or limit. */
+    MAIL_EVENT_REFUSED,
+    MAIL_EVENT_LIMIT_NEAR,
+    MAIL_EVENT_LIMIT_REACHED,
     MAIL_EVENT_NR,
 };
+/* Bits of the kinds that a reader gets without asking for them. */
+enum { MAIL_EVENTS_USUAL = (1 << MAIL_EVENT_REFUSED) - 1 };
 extern const char *const pr_mail_event_names[MAIL_EVENT_NR];
 /* MAIL_EVENT_NR: there is none of this name. */
 enum mail_event pr_mail_event_named(struct pr_slice name);
@@ -94,6 +100,7 @@ struct mail_heard {
     /* From the event `delivered`, from WIRE_LEVEL_STATISTICS on. signers: only if it names a stored sending domain. */
     struct pr_slice source, delivered_to, signers;
     uint64_t link_msg_id; /* the message of an unsubscribe link, in whichever shard; only on the bus */
+    struct pr_slice subject; /* refused */
 };
 
 /* Appends one item. */

@@ -33,6 +33,8 @@ static void put_item(struct wire_encoder *e, const struct wire_enqueue_item *it,
     p->heard = pb_from(it->heard);
     p->only_asks = it->only_asks;
     p->exempt = it->exempt;
+    p->followers = it->followers;
+    p->admitted = it->admitted;
     p->owners_since = it->owners_since;
     p->packed_with = pb_from(it->packing.with);
     p->dictionary = pb_from(it->packing.dictionary);
@@ -101,6 +103,8 @@ static int get_item(struct wire_decoder *d, const Postrider__EnqueueItem *p, str
     it->heard = pb_slice(p->heard);
     it->only_asks = p->only_asks;
     it->exempt = p->exempt;
+    it->followers = p->followers;
+    it->admitted = p->admitted;
     it->owners_since = p->owners_since;
     WIRE_CHECK(it->heard.len == 0 || pr_mail_heard_valid(it->heard), PR_EPARSE);
     return 0;

@@ -87,6 +87,8 @@ void pr_wire_envelope_encode(const struct mail_envelope *e, struct pr_buf *out)
     p.metadata = pb_from(e->data.metadata);
     p.tags = pb_from(e->data.tags);
     p.lifetime_s = e->lifetime_s;
+    p.subject = pb_from(e->subject);
+    p.requeued = e->requeued;
     Postrider__Timing timing = POSTRIDER__TIMING__INIT;
     if (pr_mail_is_timed(&e->timing) || e->timing.priority != 0 || e->lifetime_s != 0 || e->imported.at.ms != 0) { /* see pr_wire_envelope_may_be_timed */
         put_timing(&e->timing, &timing);
@@ -142,6 +144,8 @@ int pr_wire_envelope_decode(struct pr_slice in, struct pr_arena *arena, struct m
         .placeholder = pb_slice(p->placeholder),
         .data = {pb_slice(p->metadata), pb_slice(p->tags)},
         .lifetime_s = p->lifetime_s,
+        .subject = pb_slice(p->subject),
+        .requeued = p->requeued,
     };
     return p->timing == NULL || (get_timing(p->timing, &ret->timing) && get_imported(p->timing, &ret->imported)) ? 0 : PR_EPARSE;
 }

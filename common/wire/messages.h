@@ -183,6 +183,8 @@ struct wire_enqueue_item {
     struct pr_slice heard;         /* items of common/mail/heard.h, in place of a message: there are no groups then */
     bool only_asks;                /* in place of a message: is one stored under this token? No groups either */
     bool exempt;                   /* from its tenant's share and limits: it returns from a filter, or is imported */
+    uint32_t followers;            /* it begins a batch, and is taken only if so many more like it fit too */
+    bool admitted;                 /* with the first message of its batch */
     uint64_t owners_since;         /* by the key owners of this revision the shard may take it; 0: not stated */
 };
 struct wire_enqueue {

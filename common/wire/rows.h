@@ -78,6 +78,17 @@ struct wire_mark {
     uint64_t value;
 };
 
+/* The former tenants of a sending domain, latest first. */
+struct wire_holders {
+    struct pr_slice tenants; /* a blank follows each */
+    struct wire_numbers left_ms;
+};
+
+struct wire_audit {
+    uint64_t at_ms, status;
+    struct pr_slice tenant, who, act, target, reason;
+};
+
 struct wire_outages {
     struct wire_numbers from_ms, to_ms; /* oldest first */
 };
@@ -98,6 +109,8 @@ struct wire_waiting {
     X(queued, wire_queued)                                                                                             \
     X(queued_page, wire_queued_page)                                                                                   \
     X(tombstone, wire_tombstone)                                                                                       \
+    X(holders, wire_holders)                                                                                           \
+    X(audit, wire_audit)                                                                                               \
     X(mark, wire_mark)                                                                                                 \
     X(outages, wire_outages)                                                                                           \
     X(waiting, wire_waiting)

@@ -121,6 +121,7 @@ struct admin_request {
     size_t n_ids;
     char *destination;   /* FLUSH: NULL for all; DESTINATIONS: a domain whose site is wanted, or NULL; owned */
     char *by, *reason;   /* SUSPEND, RETRY to REQUEUE: owned */
+    bool no_notice;      /* BOUNCE: the sender gets no bounce message */
     char *silence;       /* FORGET: key of one; NULL: all of `destination`; owned */
     struct pr_slice *to; /* REDIRECT: addresses; in edit_arena */
     size_t n_to;
