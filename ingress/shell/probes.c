@@ -11,7 +11,7 @@
 #include "ingress/shell/node_internal.h"
 #include "ingress/shell/deliverability/senders.h"
 
-enum { ALIVE_MS = 10000, RELOAD_MS = 20000, COMMIT_MAX_US = 5000000 };
+enum { ALIVE_MS = 10000, RELOAD_MS = 20000, SLOW_COMMIT_US = 1000000, COMMIT_MAX_US = 5000000 };
 
 static bool threads_alive(const struct node *n)
 {
@@ -90,6 +90,27 @@ static void on_readyz(void *data, const struct pr_http_request *req, struct pr_h
     pr_buf_fini(&silent);
 }
 
+static void pressure_metrics(const struct node *n, struct pr_metrics *m)
+{
+    bool no_leader = false, refused = false, disk = false, slow = false;
+    int64_t pending = 0;
+    for (unsigned i = 0; i < n->n_workers; i++) {
+        const struct worker_state *s = ing_worker_state(n->workers[i]);
+        int intake = atomic_load(&s->intake);
+        no_leader |= intake == ING_INTAKE_NO_LEADER;
+        refused |= intake == ING_INTAKE_REFUSED;
+        disk |= intake == ING_INTAKE_DISK_FULL;
+        slow |= atomic_load_explicit(&s->oldest_us, memory_order_relaxed) > SLOW_COMMIT_US;
+        pending += (int64_t)atomic_load_explicit(&s->pending, memory_order_relaxed);
+    }
+    pr_metric_set(m, IM_BACKPRESSURE, IM_PRESSURE_NO_LEADER, 0, 0, no_leader);
+    pr_metric_set(m, IM_BACKPRESSURE, IM_PRESSURE_QUEUE_LIMIT, 0, 0, refused);
+    pr_metric_set(m, IM_BACKPRESSURE, IM_PRESSURE_DISK, 0, 0, disk);
+    pr_metric_set(m, IM_BACKPRESSURE, IM_PRESSURE_SLOW, 0, 0, slow);
+    pr_metric_set(m, IM_BACKPRESSURE, IM_PRESSURE_MEMORY, 0, 0, budget_full(&n->shared.budget));
+    pr_metric_set(m, IM_PENDING, 0, 0, 0, pending);
+}
+
 static void on_metrics(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     const struct node *n = data;
@@ -103,6 +124,7 @@ static void on_metrics(void *data, const struct pr_http_request *req, struct pr_
     size_t shards, can = writable(n, &shards);
     pr_metric_set(m, IM_SHARDS, 0, 0, 0, (int64_t)can);
     pr_metric_set(m, IM_SHARDS, 1, 0, 0, (int64_t)(shards - can));
+    pressure_metrics(n, m);
     pr_metric_set(m, IM_MEMORY, 0, 0, 0, (int64_t)budget_used(&n->shared.budget));
     pr_metric_set(m, IM_CONFIG_RELOADS, 0, 0, 0, (int64_t)pr_daemon_reloads(n->daemon));
     pr_metric_set(m, IM_CONFIG_RELOADS, 1, 0, 0, (int64_t)pr_daemon_reload_failures(n->daemon) + atomic_load(&n->policy_failures));

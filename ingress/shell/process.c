@@ -20,41 +20,15 @@
 #include "ingress/shell/deliverability/senders.h"
 #include "ingress/shell/shares/shares.h"
 
-enum { DRAIN_MS = 30000, SECOND_MS = 1000, WORKERS_DEFAULT_MAX = 4, SLOW_COMMIT_US = 1000000, FILES_POLL_MS = 60000 };
+enum { DRAIN_MS = 30000, SECOND_MS = 1000, WORKERS_DEFAULT_MAX = 4, FILES_POLL_MS = 60000 };
 
 /* ---- watching ---- */
-
-static void set_pressure(struct node *n, enum im_pressure reason, bool on)
-{
-    pr_metric_set(n->shared.metrics, IM_BACKPRESSURE, reason, 0, 0, on);
-}
 
 /* When the process is short of memory, mail goes on with less. */
 static void limit_content(struct node *n)
 {
     uint64_t share = pr_share_of_ingress(n->policy->config);
     budget_set_limit(&n->shared.budget, pr_daemon_memory_low(n->daemon) ? share / 2 : share);
-}
-
-static void watch_pressure(struct node *n)
-{
-    bool no_leader = false, refused = false, disk = false, slow = false;
-    int64_t pending = 0;
-    for (unsigned i = 0; i < n->n_workers; i++) {
-        const struct worker_state *s = ing_worker_state(n->workers[i]);
-        int intake = atomic_load(&s->intake);
-        no_leader |= intake == ING_INTAKE_NO_LEADER;
-        refused |= intake == ING_INTAKE_REFUSED;
-        disk |= intake == ING_INTAKE_DISK_FULL;
-        slow |= atomic_load_explicit(&s->oldest_us, memory_order_relaxed) > SLOW_COMMIT_US;
-        pending += (int64_t)atomic_load_explicit(&s->pending, memory_order_relaxed);
-    }
-    set_pressure(n, IM_PRESSURE_NO_LEADER, no_leader);
-    set_pressure(n, IM_PRESSURE_QUEUE_LIMIT, refused);
-    set_pressure(n, IM_PRESSURE_DISK, disk);
-    set_pressure(n, IM_PRESSURE_SLOW, slow);
-    set_pressure(n, IM_PRESSURE_MEMORY, budget_full(&n->shared.budget));
-    pr_metric_set(n->shared.metrics, IM_PENDING, 0, 0, 0, pending);
 }
 
 /* ---- stop ---- */
@@ -134,7 +108,6 @@ static void on_second(uv_timer_t *t)
 {
     struct node *n = t->data;
     limit_content(n);
-    watch_pressure(n);
     ing_expiry_look(n);
     if (atomic_load(&n->stopping) && pr_clock_now().mono.ms >= n->drain_at.ms)
         begin_drain(n);

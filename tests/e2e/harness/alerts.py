@@ -6,6 +6,7 @@ import re
 import subprocess
 
 from .box import ROOT
+from .wait import holds
 
 RULES = f"{ROOT}/deploy/prometheus/postrider.rules.yaml"
 MINUTES = 40
@@ -28,3 +29,12 @@ def alerts(folder, daemons):
     firing = set(re.findall(r"alertname=\W+Postrider(\w+)", r.stdout + r.stderr))
     assert firing or r.returncode == 0, r.stdout + r.stderr
     return firing
+
+
+def alerts_settle_on(expected, folder, daemons):
+    """An alert needs minutes to fire, so what passes after a start, such as an election, is none."""
+
+    @holds
+    def only_those_last():
+        firing = alerts(folder, daemons)
+        assert firing == expected, firing

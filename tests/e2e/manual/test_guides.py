@@ -12,7 +12,7 @@ import dkim
 import pytest
 import yaml
 from harness import netns, tls
-from harness.alerts import alerts
+from harness.alerts import alerts_settle_on
 from harness.box import ROLES, ROOT, Box, program
 from harness.content_filter import Filter
 from harness.manual import PAGES, added, blocks_of
@@ -109,4 +109,4 @@ def test_a_guide_adds_to_the_first_configuration(first, page):
         assert got.sender.endswith("app@example.com" if relayed else "@bounces.example.com")
         if "tokens" not in config["admin"]:
             box.queue_empty()
-            assert alerts(box.dir, map(box.admin, ROLES)) == set()
+            alerts_settle_on(set(), box.dir, [box.admin(role) for role in ROLES])

@@ -5,7 +5,7 @@ import time
 
 import pytest
 from harness import clock, netns
-from harness.alerts import alerts
+from harness.alerts import alerts, alerts_settle_on
 from harness.box import MX, ROLES
 from harness.cli import Cli
 from harness.cluster import Cluster
@@ -70,10 +70,17 @@ def test_a_cluster():
     with contextlib.closing(Cluster("health", {"written_for": "0.5.0"})) as c:
         c.start()
         wait_until(lambda: c.api.get("/api/v2/status")["health"]["state"] == "good")
-        wait_until(lambda: not any(c.admin(n).metrics().sum("postrider_cluster_shards_short_of_copies") for n in c.nodes))
-        assert alerts(c.dir, map(c.admin, [*c.nodes, "ingress", "deliverer"])) == {"ConfigSkew"}  # each has its own data_dir
+        daemons = [c.admin(name) for name in [*c.nodes, "ingress", "deliverer"]]
+        alerts_settle_on({"ConfigSkew"}, c.dir, daemons)  # each has its own data_dir
         Cli(c).ok("dest", "suspend", "*")
         assert {c.admin(node).get("/api/v2/status")["health"]["reason"] for node in c.nodes} == {"delivery paused"}
+
+
+def test_backpressure_agrees_with_readiness(box):
+    box.start([]).processes["ingress"].start()
+    wait_until(lambda: box.admin("ingress").metrics().sum("postrider_ingress_backpressure") == 1)
+    box.start(["scheduler"]).wait_ready(["ingress"])
+    assert box.admin("ingress").metrics().sum("postrider_ingress_backpressure") == 0
 
 
 def test_only_shared_settings_count_as_skew(box):
