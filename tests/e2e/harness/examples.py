@@ -21,7 +21,7 @@ from .wait import wait_until
 # These commands change nothing, and what they show may still be on its way.
 LOOKS = re.compile(
     r"(sudo )?(journalctl|promtool|mailq|curl [^|]*/metrics"
-    r"|postrider (stats|status|rates|audit|consumers|sources|msg find|\w+ (list|show|status)))\b"
+    r"|postrider (stats|status|rates|audit|consumers|sources|suspensions|msg find|\w+ (list|show|status)))\b"
 )
 
 

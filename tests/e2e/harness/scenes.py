@@ -4,6 +4,7 @@ import re
 
 from .manual import block
 from .milter import Milter
+from .sink import Close, Slow
 from .smtp import mail
 
 SHOP, ANN, OUTSIDE = "shop@example.com", "ann@example.net", "192.0.2.20"
@@ -68,10 +69,32 @@ def a_postfix(s):
     s.write("/etc/postfix/users", "anna@example.com ok\n")
 
 
+def a_receiver_with_two_connections(s):
+    s.start()
+    s.dns.mx("campus.example", (10, "mx.campus.example", s.sink.host))
+    refusal = Close("421 4.7.0 Too many connections")
+    s.sink.rules["connect"] = lambda *_: refusal if s.sink.open > 2 else None
+    s.sink.rules["eod"] = Slow(0.5)
+    with s.smtp() as c:
+        for n in range(100):
+            c.message(SHOP, f"r{n}@campus.example", mail(sender=SHOP))
+
+
+def a_bad_list(s):
+    s.start()
+    dead = [f"gone{n}@example.net" for n in range(20)]
+    s.sink.rules["rcpt"] = lambda _, to: "550 5.1.1 No such user" if to in dead else None
+    s.submit(dead, mail(sender=SHOP, extra="X-Campaign: old-list\r\n"), SHOP)
+
+
 # These start or restart the daemons, or change them for good.
 ALONE = {
     "first-mailing.md": a_list_of_readers,
     "first-metrics.md": nothing,
+    "learned-limits.md": a_receiver_with_two_connections,
+    "reputation.md": a_bad_list,
+    "observing.md": lambda s: s.start(),
+    "deliverability.md": nothing,
     "trial.md": nothing,
     "postfix-log.md": nothing,
     "memory.md": nothing,
@@ -109,6 +132,7 @@ SHARED = {
     "screen.md": a_listed_client,
     "sender-faults.md": nothing,
     "sendmail.md": nothing,
+    "sites.md": lambda s: s.dns.mx("bigmail.example", (10, "a.mx.bigmail.example", s.sink.host)),
     "smarthost.md": lambda s: s.dns.zone("smtp.provider.example A 198.51.100.87"),
     "sources.md": nothing,
     "statistics.md": nothing,
