@@ -147,7 +147,7 @@ static void recover_shard(struct recovering *x, uint32_t shard, const json_t *bo
     if (why != NULL)
         refuse_recovery(x, why, out);
     else if (owner != 0 && owner != n->identity.id)
-        pr_http_error(out, 421, "not_leader", "%.*s", PR_SLICE_ARG(member_name(x, owner)));
+        sched_api_not_leader(member_name(x, owner), out);
     else if (x->dry_run)
         write_recovery(x, &out->body);
     else if (owner == 0)

@@ -1,4 +1,5 @@
 /* Which node answers for a shard. This node may have no replica of it. */
+#include "common/base/json.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 
@@ -47,6 +48,18 @@ bool sched_api_can_read(struct node *n, uint32_t shard)
     return votes || !sched_node_has_places(n);
 }
 
+/* Release 0.4 takes the name from the message. */
+void sched_api_not_leader(struct pr_slice leader, struct pr_http_response *out)
+{
+    out->status = 421;
+    out->content_type = "application/json";
+    pr_buf_clear(&out->body);
+    pr_json(&out->body,
+            J_OBJECT(NULL, J_OBJECT("error", J_STR("code", "not_leader"), J_SLICE("message", leader),
+                                    J_SLICE("leader", leader))),
+            J_END_LINE);
+}
+
 void sched_api_say_leader(struct node *n, uint32_t shard, struct pr_http_response *out)
 {
     struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
@@ -57,6 +70,6 @@ void sched_api_say_leader(struct node *n, uint32_t shard, struct pr_http_respons
     else if (m == NULL || pr_slice_eq_str(m->name, n->node_id))
         pr_http_error(out, 503, "no_leader", "shard %u has no leader at present", shard);
     else
-        pr_http_error(out, 421, "not_leader", "%.*s", PR_SLICE_ARG(m->name));
+        sched_api_not_leader(m->name, out);
     sched_cluster_map_unref(map);
 }

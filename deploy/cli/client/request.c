@@ -46,7 +46,7 @@ static enum weight weight_of(const struct outcome *o)
     if (status == 0)
         return o->node.through || o->q.pending.rc == PR_ETIMEOUT || o->q.pending.rc == PR_ECLOSED ? UNAVAILABLE
                                                                                                   : UNTOUCHED;
-    if (strcmp(cli_api_str(error, "message"), "no such path") == 0)
+    if (strcmp(cli_api_str(error, "message"), "no such path") == 0) /* old releases have no code for this */
         return TOO_OLD;
     if (status == CLI_API_NOT_HERE || cli_api_exit_code(status) == CLI_AUTH)
         return UNTOUCHED;

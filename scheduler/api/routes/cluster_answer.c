@@ -129,13 +129,11 @@ static void ask_owner(struct node *n, const struct pr_http_request *req, const s
     if (sched_api_begin(n, route, out))
         route->handler(n, req, out);
     for (unsigned i = 0; i < HOPS && out->status == 421 && n->replicas.end > 0; i++) {
-        json_t *error = pr_tree_parse(pr_buf_slice(&out->body));
-        sched_forward_answer(
-            n,
-            &(struct forward_wish){.node = pr_slice_str(pr_tree_text(json_object_get(error, "error"), "message")),
-                                   .last = true},
-            req, out);
-        json_decref(error);
+        json_t *answer = pr_tree_parse(pr_buf_slice(&out->body)), *error = json_object_get(answer, "error");
+        const char *field = json_object_get(error, "leader") != NULL ? "leader" : "message"; /* from release 0.4 */
+        const struct forward_wish wish = {.node = pr_slice_str(pr_tree_text(error, field)), .last = true};
+        sched_forward_answer(n, &wish, req, out);
+        json_decref(answer);
     }
     if (out->status == 421 && n->replicas.end == 0)
         sched_survey_refuse_unplaced(out);
