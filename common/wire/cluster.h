@@ -73,6 +73,7 @@ struct wire_recovery {
     uint64_t spent_ms; /* its quotas count as used up in the period that has this time; 0: in none */
     bool abandoned;    /* it begins empty */
     bool stale;        /* its state may lack more than the last moments of the old group */
+    bool minority;     /* most members are lost, so the others need no leases from them */
 };
 
 /* With it machines may join: common/join/token.h. */
@@ -134,5 +135,13 @@ static inline uint32_t pr_wire_heir(uint32_t shard, uint32_t n_homes) { return s
 
 void pr_wire_cluster_encode(const struct wire_cluster *c, struct pr_buf *out);
 PR_MUST_USE int pr_wire_cluster_decode(struct pr_slice in, struct pr_arena *arena, struct wire_cluster *ret);
+
+static inline bool pr_wire_is_minority(const struct wire_cluster *c)
+{
+    for (size_t i = 0; i < c->n_recoveries; i++)
+        if (c->recoveries[i].minority)
+            return true;
+    return false;
+}
 
 #endif

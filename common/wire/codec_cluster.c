@@ -120,6 +120,7 @@ static void recoveries_encode(struct pr_arena *arena, const struct wire_cluster 
         p->recoveries[i]->term = r->term;
         p->recoveries[i]->at_ms = r->at_ms;
         p->recoveries[i]->spent_ms = r->spent_ms;
+        p->recoveries[i]->minority = r->minority;
         p->recoveries[i]->abandoned = r->abandoned;
         p->recoveries[i]->stale = r->stale;
     }
@@ -134,7 +135,8 @@ static int recoveries_decode(struct pr_arena *arena, const Postrider__ClusterRec
         WIRE_CHECK(r->shard < pr_wire_shards_end(c) && pr_wire_recovery_of(c, r->shard) == NULL, PR_EPARSE);
         WIRE_CHECK(r->generation != 0 && r->generation <= UINT32_MAX && r->member != 0 && r->member <= UINT32_MAX, PR_EPARSE);
         c->recoveries[c->n_recoveries++] =
-            (struct wire_recovery){r->shard, r->generation, r->member, r->term, r->at_ms, r->spent_ms, r->abandoned, r->stale};
+            (struct wire_recovery){r->shard, r->generation, r->member, r->term, r->at_ms, r->spent_ms, r->abandoned,
+                                   r->stale, r->minority};
     }
     return 0;
 }

@@ -155,6 +155,27 @@ static uint64_t choose_host(struct directory *d, const struct wire_cluster *c, u
     return 0;
 }
 
+static bool is_minority(struct directory *d, const struct wire_cluster *c, pr_mono now)
+{
+    size_t staying = 0, heard = 0;
+    for (const struct wire_member *m = c->members; m < c->members + c->n; m++) {
+        staying += !m->leaving;
+        heard += !m->leaving && is_heard(d, m->id, now);
+    }
+    return 2 * heard < staying;
+}
+
+bool sched_recovery_end_minority(struct directory *d, struct wire_cluster *c, pr_mono now, struct pr_arena *arena)
+{
+    if (!pr_wire_is_minority(c) || is_minority(d, c, now))
+        return false;
+    struct wire_recovery *all = pr_arena_alloc(arena, c->n_recoveries * sizeof *all);
+    c->recoveries = memcpy(all, c->recoveries, c->n_recoveries * sizeof *all);
+    for (size_t i = 0; i < c->n_recoveries; i++)
+        all[i].minority = false;
+    return true;
+}
+
 const char *sched_recovery_order(struct directory *d, const struct wire_cluster *c, const struct remains *r,
                                  const struct recovery_wish *w, pr_mono now, struct wire_recovery *ret)
 {
@@ -175,7 +196,8 @@ const char *sched_recovery_order(struct directory *d, const struct wire_cluster 
                                   .term = term,
                                   .at_ms = w->now.ms,
                                   .abandoned = w->abandon,
-                                  .stale = w->abandon || !r->current};
+                                  .stale = w->abandon || !r->current,
+                                  .minority = is_minority(d, c, now)};
     if (!w->reset_quotas && r->shard < c->n_homes)
         ret->spent_ms = ret->stale ? w->now.ms : last == NULL ? 0 : last->spent_ms;
     return NULL;

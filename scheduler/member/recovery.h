@@ -51,6 +51,9 @@ PR_MUST_USE int sched_recovery_of_zero(const struct wire_recovery *order, const 
                                        const struct remains *r, struct pr_arena *arena, struct wire_cluster *ret,
                                        const char **ret_refusal);
 
+/* Once half of the members run again, leases are needed again. True: the record has changed. */
+bool sched_recovery_end_minority(struct directory *d, struct wire_cluster *c, pr_mono now, struct pr_arena *arena);
+
 /* The order, if it names that member and its replica is not the new one yet; otherwise NULL. held: a Raft id, or 0. */
 const struct wire_recovery *sched_recovery_due(const struct wire_cluster *c, uint32_t shard, uint64_t member,
                                                uint64_t held);

@@ -167,8 +167,8 @@ bool sched_lease_watch_look(struct node *n, pr_mono now, bool second)
     if (second && sched_leases_lacking_ms(n->leases, now) >= LEASES_LAST_MS)
         pr_problem(n->log, PR_PROBLEM_LINK_DOWN, PR_SLICE_LIT("most schedulers"), PROBLEM_MS,
                    "This scheduler reaches fewer than half of the schedulers, so the others may have taken over. It "
-                   "%srefuses idempotency keys. Bring them back, or recover their shards and remove them with "
-                   "`postrider member remove`.",
+                   "%srefuses idempotency keys. Bring them back, or recover their shards with "
+                   "`postrider shard recover all`, or remove them with `postrider member remove`.",
                    map->c.stand_ins ? "lends no connections and " : "");
     for (uint32_t h = 0; second && map->c.n_places > 0 && h < map->c.n_homes; h++) {
         struct leases_view v = sched_leases_view(n->leases, h, now);

@@ -317,7 +317,8 @@ bool sched_leases_step(struct leases *l, uint64_t self, const struct wire_cluste
     l->self = self;
     l->n_homes = c->n_homes;
     note_members(l, c);
-    l->needs_leases = c->feature_level >= WIRE_LEVEL_RECOVERY && c->n_places > 0 && l->staying >= LEASES_MEMBERS_MIN;
+    l->needs_leases = c->feature_level >= WIRE_LEVEL_RECOVERY && c->n_places > 0 && l->staying >= LEASES_MEMBERS_MIN &&
+                      !pr_wire_is_minority(c);
     l->limits_too = l->needs_leases && c->stand_ins;
     for (uint32_t s = 0; s < pr_wire_shards_end(c); s++) {
         if (pr_bits_has(led, s))

@@ -5,6 +5,7 @@
 #include "common/wire/version.h"
 #include "scheduler/member/key_moves.h"
 #include "scheduler/member/planner.h"
+#include "scheduler/member/recovery.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/state/leases.h"
@@ -168,6 +169,7 @@ const struct wire_cluster *sched_shard_planner_next(struct shard *s)
         p->heal_after_ms = 0;
     sched_planner_step(p, s->config->queue.copies);
     allow_stand_ins(s, p);
+    p->changed |= sched_recovery_end_minority(s->o.directory, &p->c, pr_clock_now().mono, p->arena);
     log_old_lanes(s, p);
     if (!p->changed && sched_placement_is_balanced(p))
         s->planner->balanced = s->map->c.revision;
