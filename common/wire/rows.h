@@ -89,6 +89,30 @@ struct wire_audit {
     struct pr_slice tenant, who, act, target, reason;
 };
 
+/* These four: scheduler/journal/timeline.h. */
+struct wire_runs {
+    uint64_t count, term;            /* of all runs; of the last */
+    struct wire_numbers ids, starts; /* of the latest, oldest first; a start is the number of a journal row */
+};
+
+struct wire_fence {
+    uint64_t scope; /* the cluster and the storage that it is about */
+    uint64_t cause; /* enum standing */
+    uint64_t claimed_ms;
+};
+
+struct wire_writer {
+    uint64_t epoch, run, run_number, term, written_ms;
+    uint64_t clone;   /* a run that began while this one went on; 0: none */
+    uint64_t stopped; /* 1: this is its last object */
+};
+
+struct wire_backup {
+    uint64_t run;                       /* of shard 0 */
+    struct wire_numbers since_ms, next; /* by shard: where its stored journal ended at the start; 0: it had none */
+    struct pr_slice master_keys;
+};
+
 struct wire_outages {
     struct wire_numbers from_ms, to_ms; /* oldest first */
 };
@@ -112,6 +136,10 @@ struct wire_waiting {
     X(holders, wire_holders)                                                                                           \
     X(audit, wire_audit)                                                                                               \
     X(mark, wire_mark)                                                                                                 \
+    X(runs, wire_runs)                                                                                                 \
+    X(fence, wire_fence)                                                                                               \
+    X(writer, wire_writer)                                                                                             \
+    X(backup, wire_backup)                                                                                             \
     X(outages, wire_outages)                                                                                           \
     X(waiting, wire_waiting)
 

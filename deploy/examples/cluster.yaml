@@ -95,10 +95,13 @@ admin:
 #   key_file: /etc/postrider/recovery-key
 #   every: 6h
 #   keep: 7
+#   fencing: true
 #   s3:
 #     endpoint: https://s3.example.com
 #     region: us-east-1
 #     credentials_file: /etc/postrider/s3-credentials
+#     path_style: true
+#     delete_versions: true
 
 # Set this before an upgrade from that release, to keep the way back open. Removing it makes the upgrade final.
 # rollback_to: 0.4.0

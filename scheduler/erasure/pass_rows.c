@@ -54,10 +54,10 @@ static int on_reply(struct pass *p, struct pr_slice key, struct pr_slice value)
 
 int sched_pass_replies(struct pass *p)
 {
-    static const enum pr_row_kind kinds[] = {ROW_SILENCE, ROW_LEARNED, ROW_WARMUP, ROW_PUBLISHED};
     (void)sched_match_begin(&p->match, (struct match_record){.owner = OF_NOBODY});
-    for (; !p->dry_run && p->end < PR_ARRAY_LEN(kinds); p->end++)
-        PR_TRY(sched_pass_walk_kind(p, kinds[p->end], on_reply));
+    for (; !p->dry_run && p->end < ROW_UNKNOWN; p->end++)
+        if (pr_row_holds_addresses((enum pr_row_kind)p->end))
+            PR_TRY(sched_pass_walk_kind(p, (enum pr_row_kind)p->end, on_reply));
     return 0;
 }
 

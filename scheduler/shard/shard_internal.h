@@ -36,6 +36,7 @@ struct shard {
     struct pr_map flow_ids;  /* flow id -> struct flow_entry */
     bool failed;
     uint64_t term;
+    uint64_t run_term; /* in which shard_journal.c has begun a run */
     pr_mono led_since;
 
     /* Other threads use these too. */

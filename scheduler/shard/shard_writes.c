@@ -81,7 +81,7 @@ static struct sender *sender_of(struct shard *s, const struct wire_peer_write *m
 
 /* True: the hook has taken the request, and finishes it. Otherwise the row is committed as it is. */
 static bool (*const hooks[ROW_UNKNOWN + 1])(struct shard *s, struct admin_request *r, const struct pr_row *row) = {
-#define ROW(kind, family, key, codec, placement, time, hook) hook,
+#define ROW(kind, family, key, codec, placement, time, journalled, addresses, hook) hook,
 #include "scheduler/storage/queue/rows.inc"
 };
 

@@ -213,6 +213,9 @@ static const struct pr_metric_def defs[SM_METRIC_NR] = {
                              "When the newest complete backup began; 0 unless this node leads shard 0.", NONE),
     [SM_BACKUP_BYTES] = GAUGE("postrider_backup_size_bytes", "Size of that backup.", NONE),
     [SM_BACKUP_RUNNING] = GAUGE("postrider_backup_running", "1 while this node runs a backup.", NONE),
+    [SM_BACKUP_RESTORABLE] =
+        GAUGE("postrider_backup_restorable_timestamp_seconds",
+              "Up to when the stored backup and journal are complete; 0 unless this node leads shard 0.", NONE),
     [SM_CONFIG_RELOADS] = COUNTER("postrider_config_reloads_total", "Configuration reloads.", LABEL("result", results)),
     [SM_CONFIG_TIME] =
         GAUGE("postrider_config_last_success_timestamp_seconds", "When the configuration was last loaded.", NONE),

@@ -80,6 +80,7 @@ enum sm_metric {
     SM_BACKUP_TIME,
     SM_BACKUP_BYTES,
     SM_BACKUP_RUNNING,
+    SM_BACKUP_RESTORABLE,
     SM_CONFIG_RELOADS, /* ok, failed */
     SM_CONFIG_TIME,
     SM_CONFIG_INFO,    /* names: hash */

@@ -9,6 +9,9 @@
      .help = "Time from the start of one backup to the next."},
     {.path = "backup.keep", .type = CONF_UINT, FIELD(backup.keep), .def = "7", .min = 1, .max = 10000,
      .help = "Number of complete backups that are kept."},
+    {.path = "backup.fencing", .type = CONF_BOOL, FIELD(backup.fencing), .def = "false",
+     .help = "Pause delivery when the storage shows that this machine or cluster was replaced, reverted or cloned. "
+             "`postrider restore` then also needs --take-over while another cluster writes there."},
     SECTION("backup.s3", "For a backup.to that begins with s3://."),
     {.path = "backup.s3.endpoint", .type = CONF_STRING, FIELD(backup.s3.endpoint), .max = 512, .def_help = "Amazon's for the region",
      .help = "URL of the server, without the bucket, like https://s3.example.com."},
@@ -17,3 +20,7 @@
     {.path = "backup.s3.credentials_file", .type = CONF_PATH, FIELD(backup.s3.credentials_file),
      .help = "File with the lines `aws_access_key_id = ID` and `aws_secret_access_key = SECRET`, and optionally aws_session_token. It is "
              "read for each request."},
+    {.path = "backup.s3.path_style", .type = CONF_BOOL, FIELD(backup.s3.path_style), .def = "true",
+     .help = "Address the bucket as https://SERVER/BUCKET. With false, it is https://BUCKET.SERVER."},
+    {.path = "backup.s3.delete_versions", .type = CONF_BOOL, FIELD(backup.s3.delete_versions), .def = "false",
+     .help = "In a bucket with versioning, delete the noncurrent versions that are older than every kept backup."},

@@ -11,14 +11,16 @@ static const struct row_type {
     size_t le64_bytes;
     enum { ANY, HOMES, ZERO, COPIED } placement;
     enum { TIMED, TIMELESS } time;
+    enum { NO, YES, OWN } journalled, addresses;
     enum kv_cf family;
 } types[] = {
 #define PROTO(member) &pr_wire_row_##member, 0
 #define LE64(member) NULL, sizeof((struct pr_row *)0)->member
 #define BYTES NULL, 0
-#define ROW(kind, family, key, codec, placement, time, hook) {key, codec, placement, time, KV_##family},
+#define ROW(kind, family, key, codec, placement, time, journalled, addresses, hook)                                    \
+    {key, codec, placement, time, journalled, addresses, KV_##family},
 #include "scheduler/storage/queue/rows.inc"
-    [ROW_UNKNOWN] = {"*", BYTES, ANY, TIMED, KV_GATE},
+    [ROW_UNKNOWN] = {"*", BYTES, ANY, TIMED, NO, NO, KV_GATE},
 };
 
 enum { VALUE_AT = offsetof(struct pr_row, bytes) };
@@ -76,6 +78,10 @@ bool pr_row_belongs(enum pr_row_kind kind, uint32_t shard, uint32_t n_homes)
 }
 
 bool pr_row_is_copied(enum pr_row_kind kind) { return types[kind].placement == COPIED; }
+
+bool pr_row_is_journalled(enum pr_row_kind kind) { return types[kind].journalled == YES; }
+
+bool pr_row_holds_addresses(enum pr_row_kind kind) { return types[kind].addresses == YES; }
 
 /* ---- values ---- */
 

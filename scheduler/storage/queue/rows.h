@@ -48,6 +48,8 @@ struct pr_slice pr_row_keys_end(enum pr_row_kind kind, struct pr_buf *out);
 struct pr_slice pr_row_name(enum pr_row_kind kind, struct pr_slice key);
 bool pr_row_belongs(enum pr_row_kind kind, uint32_t shard, uint32_t n_homes);
 bool pr_row_is_copied(enum pr_row_kind kind);
+bool pr_row_is_journalled(enum pr_row_kind kind);
+bool pr_row_holds_addresses(enum pr_row_kind kind);
 
 /* ---- only for the family GATE ---- */
 

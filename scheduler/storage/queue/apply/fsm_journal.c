@@ -64,17 +64,6 @@ void pr_fsm_journal_event(struct fsm *f, const struct fsm_msg *m, const struct f
         record(f, (struct journal_record){JOURNAL_FINISHED, m->id, g->index, (uint16_t)e->index, .event = e->kind});
 }
 
-/* Suspensions and overrides, with what their copies and announcements depend on; and deleted tenants. */
-static bool is_recorded_row(struct pr_slice key)
-{
-    static const enum pr_row_kind kinds[] = {ROW_SUSPENSION, ROW_OVERRIDE,  ROW_STOPS_TAG, ROW_COPY_HASH, ROW_ANNOUNCED,
-                                             ROW_GUARD,      ROW_TOMBSTONE, ROW_STEP_DONE, ROW_FORMER};
-    for (size_t i = 0; i < PR_ARRAY_LEN(kinds); i++)
-        if (pr_slice_starts(key, pr_row_prefix(kinds[i])))
-            return true;
-    return false;
-}
-
 /* The items that change more than the event log. */
 static struct pr_slice lasting_items(struct fsm *f, struct pr_slice items)
 {
@@ -90,7 +79,8 @@ static struct pr_slice lasting_items(struct fsm *f, struct pr_slice items)
 
 void pr_fsm_journal_command(struct fsm *f, const struct cmd *c)
 {
-    if (!f->journal.head.on || ((c->type == CMD_GATE_PUT || c->type == CMD_GATE_DEL) && !is_recorded_row(c->gate.key)))
+    const bool is_row = c->type == CMD_GATE_PUT || c->type == CMD_GATE_DEL;
+    if (!f->journal.head.on || (is_row && !pr_row_is_journalled(pr_row_at(c->gate.key, PR_SLICE_LIT("")).kind)))
         return;
     struct cmd kept = *c;
     if (c->type == CMD_HEARD)
