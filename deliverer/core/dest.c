@@ -125,6 +125,7 @@ bool dlv_dest_unused(const struct dlv_dest *d, pr_mono now)
 
 void dlv_dest_error(struct dlv_dest *d, struct pr_slice error)
 {
+    d->error_new = true;
     pr_buf_clear(&d->last_error);
     pr_buf_add(&d->last_error, pr_slice_head(error, ERROR_TEXT_MAX));
 }

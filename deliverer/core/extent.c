@@ -100,7 +100,6 @@ bool dlv_extent_deferred(struct dlv_extent *x, const struct dlv_traits *m, bool 
     g = g != NULL ? g : group_of(x, m, t, true);
     g->news.throttled += volume;
     g->news.deferred += !volume;
-    x->has_news = true;
     return false;
 }
 
@@ -151,7 +150,6 @@ struct gate_groups dlv_extent_report(struct dlv_extent *x)
             out.items[out.n++] = *news;
         news->ok = news->throttled = news->deferred = 0;
     }
-    x->has_news = false;
     return out;
 }
 

@@ -23,7 +23,6 @@ struct dlv_extent {
     } passed, deferred;
     pr_mono shared_until[DLV_TRAIT_NR]; /* several were deferred alike, so a newcomer will be too */
     struct dlv_groups *groups;
-    bool has_news; /* a group was deferred since the last report */
 };
 
 /* Both return true if the source's throttle should count it: a deferral of a new recipient that no group explains; a

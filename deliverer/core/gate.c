@@ -92,7 +92,10 @@ static void note(struct dlv_dest *d, bool soon)
 
 void dlv_gate_ask(struct dlv_dest *d) { note(d, true); }
 
-static bool has_bad_news(const struct dlv_dest *d) { return d->failures > 0 || d->silence_new || dlv_pushback_is_urgent(&d->pushback); }
+static bool has_bad_news(const struct dlv_dest *d)
+{
+    return d->failures > 0 || d->silence_new || d->error_new || d->pushback.news.refused > 0;
+}
 
 void dlv_gate_settle(struct dlv_lane *l, struct dlv_dest *d, pr_mono now)
 {
@@ -170,6 +173,7 @@ static void fill(const struct dlv_lane *l, struct dlv_dest *d, struct dlv_want *
         w->site_failures = d->told_failures = d->failures;
         if (has_bad_news(d))
             w->last_error = pr_buf_slice(&d->last_error);
+        d->error_new = false;
         w->pushback = dlv_pushback_report(&d->pushback); /* only once: if it is lost, more refusals follow */
         if (d->silence_new && now.ms < d->silent_until.ms) {
             w->silence_ms = (uint32_t)PR_MIN(d->silent_until.ms - now.ms, (uint64_t)UINT32_MAX);

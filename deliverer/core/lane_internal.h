@@ -144,6 +144,7 @@ struct dlv_dest {
     uint64_t told_seq;               /* 0: no request under way */
     pr_mono told_at;
     struct pr_buf last_error;
+    bool error_new; /* the gate has not been told */
     pr_mono silent_until; /* the remote host asked for silence */
     bool silent_all, silence_new; /* new: the gate has not acknowledged it */
     struct dest_reach reach;

@@ -11,15 +11,9 @@ enum {
     IGNORED_TIMES = 4,        /* the usual time until a connection is ready */
     EXCUSES_MAX = 4,          /* for a job that has no connection to wait for */
     CLEAN_RUN = 16,           /* after that, a deferral on a new connection is suspicious by itself */
-    WEIGHT = 8,
 };
 
-static uint32_t since_ms(pr_mono now, pr_mono then)
-{
-    return (uint32_t)PR_MIN(pr_mono_since(now, then), (uint64_t)INT32_MAX / WEIGHT);
-}
-
-static void average(uint32_t *mean, uint32_t ms) { *mean = *mean == 0 ? ms : (*mean * (WEIGHT - 1) + ms) / WEIGHT; }
+static uint32_t average(uint64_t mean, uint64_t ms) { return (uint32_t)(mean == 0 ? ms : (7 * mean + ms) / 8); }
 
 static bool has_worked(const struct dest_pushback *p, pr_mono now)
 {
@@ -47,7 +41,7 @@ void dlv_pushback_ready(struct dlv_conn *conn, pr_mono now)
     if (conn->state != DLV_CONN_OPENING)
         return;
     conn->use.heard = true;
-    average(&p->setup_ms, since_ms(now, conn->since));
+    p->setup_ms = average(p->setup_ms, pr_mono_since(now, conn->since));
     dlv_pushback_closed(conn);
     p->accepted = PR_MIN(PR_MAX(p->accepted, dest_open(conn->dest) - p->extra), conn->dest->slots);
 }
@@ -141,7 +135,7 @@ bool dlv_lane_refused(struct dlv_lane *l, struct dlv_conn *conn, struct pr_slice
 static void note_time(struct dlv_dest *d, uint32_t ms, pr_mono now)
 {
     struct dest_pushback *p = &d->pushback;
-    average(&p->message_ms, ms);
+    p->message_ms = average(p->message_ms, ms);
     p->is_quick = p->is_quick || p->message_ms < SLOW_HOST_MS;
     if (dlv_lag_has_stalled(&d->lane->lag, (pr_mono){now.ms - ms}, now))
         return;
@@ -155,7 +149,7 @@ static void note_decided(struct dlv_job *job, const struct dlv_reply *r, pr_mono
     struct dest_pushback *p = &job->dest->pushback;
     struct dlv_conn_use *use = &job->conn->use;
     if (r->sign == DLV_SIGN_DELIVERED) /* a rejection comes sooner */
-        note_time(job->dest, since_ms(now, use->began), now);
+        note_time(job->dest, (uint32_t)pr_mono_since(now, use->began), now);
     p->news.refused += job->refusals.unexplained;
     use->carried++;
     p->longest = PR_MAX(p->longest, use->carried + use->deferred);
@@ -265,11 +259,6 @@ bool dlv_lane_replied(struct dlv_lane *l, struct dlv_job *job, const struct dlv_
 }
 
 /* --- the gate, and time --- */
-
-bool dlv_pushback_is_urgent(const struct dest_pushback *p)
-{
-    return p->news.refused + p->news.throttled + p->news.deferred > 0 || p->extent.has_news;
-}
 
 struct mail_pushback dlv_pushback_report(struct dest_pushback *p)
 {

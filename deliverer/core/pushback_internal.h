@@ -28,8 +28,6 @@ void dlv_pushback_ready(struct dlv_conn *conn, pr_mono now);
 void dlv_pushback_closed(struct dlv_conn *conn);
 /* Call it before d->slots changes. */
 void dlv_pushback_granted(struct dlv_dest *d, const struct dlv_grant *g);
-/* The gate should hear of it at once. */
-bool dlv_pushback_is_urgent(const struct dest_pushback *p);
 struct mail_pushback dlv_pushback_report(struct dest_pushback *p);
 /* True: *ret is an action. */
 bool dlv_pushback_plan(struct dlv_dest *d, struct dlv_lane_action *ret, pr_mono now);

@@ -22,8 +22,8 @@ enum {
 #define TO(s) PR_SM_TO(WINDOW_##s)
 static const struct pr_sm_state states[WINDOW_STATE_NR] = {
     [WINDOW_RAISED] = {"raised", TO(RAISED) | TO(HOLDING) | TO(TESTING), PR_SM_INITIAL},
-    [WINDOW_HOLDING] = {"holding", TO(RAISED) | TO(HOLDING) | TO(TESTING), PR_SM_INITIAL},
-    [WINDOW_TESTING] = {"testing", TO(HOLDING) | TO(TESTING), PR_SM_INITIAL},
+    [WINDOW_HOLDING] = {"holding", TO(RAISED) | TO(HOLDING) | TO(TESTING), 0},
+    [WINDOW_TESTING] = {"testing", TO(HOLDING) | TO(TESTING), 0},
 };
 
 static void mark(struct control_mark *m, uint32_t level, bool probed, pr_mono now)
@@ -40,10 +40,8 @@ static void mark(struct control_mark *m, uint32_t level, bool probed, pr_mono no
 
 void sched_window_move(struct control_window *w, enum window_state to, uint32_t size, const char *reason, pr_mono now)
 {
-    struct pr_sm sm;
     pr_assert(size >= 1);
-    pr_sm_init(&sm, states, WINDOW_STATE_NR, w->state, 0);
-    pr_sm_move(&sm, to, reason);
+    pr_assert((states[w->state].next & PR_SM_TO(to)) != 0);
     w->state = to;
     w->size = size;
     w->reason = reason;
@@ -120,13 +118,14 @@ void sched_window_away(struct control_window *w, bool worked, pr_mono now)
 static void prove(struct control_window *w, uint32_t worked, pr_mono now)
 {
     bool probes = w->limit.level != 0 && worked > w->limit.level;
+    uint64_t held_ms = w->limit.known_ms + pr_mono_since(now, w->limit.at);
     if (w->ok < 2 * w->size || pr_mono_since(now, w->changed) < (probes ? PROBE_MS : ROUND_MS))
         return;
     w->proven = PR_MAX(w->proven, worked);
     if (worked > w->dip.level)
         w->dip = (struct control_mark){0};
-    if (probes)
-        w->limit = (struct control_mark){0};
+    if (probes) /* the next limit is hardly an accident, and a host may count our probes against a connection rate */
+        w->limit = (struct control_mark){.known_ms = PR_MIN(held_ms, (uint64_t)REACTION_MS / 2)};
 }
 
 /* A probe is one connection more, until that is proven. */

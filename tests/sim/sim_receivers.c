@@ -3,9 +3,10 @@
  * on the last day.
  *
  *   sim_receivers [--from SEED] [--seeds N] [--sources MOST] [--least SOURCES]
- *                 [--first SECONDS] [--outage SECONDS] [--trace SECONDS] [--small 1] [--every STEP]
+ *                 [--first SECONDS] [--outage SECONDS] [--trace SECONDS] [--small 1|2] [--every STEP]
  *
- * --small has only quick servers that take 100 messages a minute. --every 8 stays with one kind of receiver.
+ * --small 1 has only quick servers that take 100 messages a minute, and 2 those with a connection rate.
+ * --every 8 stays with one kind of receiver.
  * --first ends each world so soon, to show how quickly it is learned. With --outage the receiver takes no new
  * connection for so long in each mailing; its capacity meanwhile is what the open ones deliver. */
 #include <string.h>
@@ -49,8 +50,10 @@ static struct outcome run_world(const struct options *o, uint64_t seed)
     struct host *h = pr_new(struct host);
     uint64_t sources = draw_sources(seed, &rng);
     uint32_t deliverers = seed % LARGE_EVERY == 0 ? DELIVERERS_MAX : fleets[pr_rng_below(&rng, PR_ARRAY_LEN(fleets))];
-    (o->small > 0 ? host_init_small : host_init)(
-        h, seed, (uint32_t)PR_MIN(PR_MAX(sources, o->least), PR_MIN(o->sources, (uint64_t)SOURCES_MAX)));
+    (o->small > 1 ? host_init_connection_rate
+     : o->small > 0
+         ? host_init_small
+         : host_init)(h, seed, (uint32_t)PR_MIN(PR_MAX(sources, o->least), PR_MIN(o->sources, (uint64_t)SOURCES_MAX)));
     struct sender *s = sender_new(h, deliverers, o->trace > 0, DAY_MS);
     uint64_t seconds = (h->kind == HOST_QUOTA ? 6 * HOUR_MS
                         : h->sources >= 100   ? HOUR_MS / 3
@@ -121,7 +124,7 @@ int main(int argc, char **argv)
                                                            : NULL;
         if (to == NULL || seeds_number(argv[i + 1]) == 0) {
             (void)fputs("usage: sim_receivers [--from SEED] [--seeds N] [--sources MOST] [--least SOURCES] [--first "
-                        "SECONDS] [--outage SECONDS] [--trace SECONDS] [--small 1] [--every STEP]\n",
+                        "SECONDS] [--outage SECONDS] [--trace SECONDS] [--small 1|2] [--every STEP]\n",
                         stderr);
             return 2;
         }

@@ -23,16 +23,14 @@ enum {
 #define TO(s) PR_SM_TO(THROTTLE_##s)
 static const struct pr_sm_state states[THROTTLE_STATE_NR] = {
     [THROTTLE_OPEN] = {"open", TO(PACED) | TO(PAUSED), PR_SM_INITIAL},
-    [THROTTLE_PACED] = {"paced", TO(OPEN) | TO(PACED) | TO(PAUSED) | TO(TOLERANT), PR_SM_INITIAL},
-    [THROTTLE_PAUSED] = {"paused", TO(OPEN) | TO(PACED) | TO(TOLERANT), PR_SM_INITIAL},
-    [THROTTLE_TOLERANT] = {"tolerant", TO(OPEN) | TO(PACED) | TO(PAUSED), PR_SM_INITIAL},
+    [THROTTLE_PACED] = {"paced", TO(OPEN) | TO(PACED) | TO(PAUSED) | TO(TOLERANT), 0},
+    [THROTTLE_PAUSED] = {"paused", TO(OPEN) | TO(PACED) | TO(TOLERANT), 0},
+    [THROTTLE_TOLERANT] = {"tolerant", TO(OPEN) | TO(PACED) | TO(PAUSED), 0},
 };
 
 static void move(struct mail_throttle *t, enum throttle_state to, const char *reason, int64_t now)
 {
-    struct pr_sm sm;
-    pr_sm_init(&sm, states, THROTTLE_STATE_NR, t->state, 0);
-    pr_sm_move(&sm, to, reason);
+    pr_assert((states[t->state].next & PR_SM_TO(to)) != 0);
     pr_assert(to != THROTTLE_PACED || (t->level > 0 && t->step_ms > 0));
     t->state = to;
     t->reason = reason;

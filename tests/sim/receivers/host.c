@@ -50,6 +50,16 @@ void host_init_small(struct host *h, uint64_t seed, uint32_t sources)
     h->per_hour = 100 * 60;
 }
 
+void host_init_connection_rate(struct host *h, uint64_t seed, uint32_t sources)
+{
+    *h = (struct host){.sources = sources, .per_source = 4, .connects_per_minute = 3, .network = UINT32_MAX};
+    pr_rng_init(&h->rng, seed);
+    h->per_connection = OUR_PER_CONNECTION;
+    h->tenants = 1;
+    h->rtt_ms = 100;
+    h->message_ms = between(h, 1000, 1400);
+}
+
 void host_change(struct host *h)
 {
     if (h->kind != HOST_CHANGING)
@@ -73,8 +83,21 @@ double host_capacity(const struct host *h)
 {
     double each_ms =
         mean_ms(h) + (double)(host_setup_ms(h) + h->rtt_ms) / PR_MIN(h->per_connection, (uint32_t)OUR_PER_CONNECTION);
+    if (h->connects_per_minute != 0)
+        return h->sources * h->connects_per_minute / each_ms;
     return h->per_hour != 0 && !h->limits_tenant ? (double)h->per_hour * h->sources / (double)HOUR_MS
                                                  : PR_MIN(h->sources * h->per_source, h->network) / each_ms;
+}
+
+static bool connects_too_often(struct host *h, uint32_t source, uint64_t now_ms)
+{
+    if (h->connects_per_minute == 0)
+        return false;
+    if (now_ms - h->of[source].counted_ms >= MINUTE_MS) {
+        h->of[source].counted_ms = now_ms;
+        h->of[source].tokens = h->connects_per_minute;
+    }
+    return --h->of[source].tokens < 0;
 }
 
 bool host_connect(struct host *h, uint32_t source, uint64_t now_ms)
@@ -84,7 +107,7 @@ bool host_connect(struct host *h, uint32_t source, uint64_t now_ms)
     bool excess = h->kind != HOST_SLOWING && (h->of[source].open >= h->per_source || h->open >= h->network);
     if (excess && h->kind == HOST_PUNISHING)
         h->of[source].punished_until_ms = now_ms + h->punish_ms;
-    if (excess || now_ms < h->of[source].punished_until_ms) {
+    if (connects_too_often(h, source, now_ms) || excess || now_ms < h->of[source].punished_until_ms) {
         h->refusals++;
         return false;
     }

@@ -43,6 +43,7 @@ struct host {
     bool outage; /* it takes no new connection; those that are open go on */
     enum host_manner manner;
     uint32_t sources, per_source, network, per_connection, per_hour, burst;
+    uint32_t connects_per_minute; /* from each source, refused ones too; 0: any number */
     enum host_counting counting;
     uint32_t wording;
     uint32_t background_permille, busy_permille; /* deferrals at random; mail for mailboxes that always defer it */
@@ -62,6 +63,9 @@ struct host {
 void host_init(struct host *h, uint64_t seed, uint32_t sources);
 /* A quick server that takes 100 messages a minute from each source. */
 void host_init_small(struct host *h, uint64_t seed, uint32_t sources);
+/* A Postfix that allows each source four connections, but only three new ones a minute. Its capacity counts as three
+ * connections, which a sender gets that never probes. */
+void host_init_connection_rate(struct host *h, uint64_t seed, uint32_t sources);
 /* HOST_CHANGING gets another limit. */
 void host_change(struct host *h);
 /* Once a second: the load of HOST_STRAY changes now and then. */

@@ -222,6 +222,14 @@ static void test_a_young_limit_is_probed_within_its_age(void **state)
     assert_true(send_to(*state, "a", 100, 120).window > 8);
 }
 
+static void test_a_limit_that_has_moved_is_not_probed_like_a_new_one(void **state)
+{
+    struct fixture *f = *state;
+    f->refusals = 0;
+    assert_int_equal(send_to(f, "a", 8, 150).learned[GATE_LESSON_CONNECTIONS].level, 8);
+    assert_in_range(f->refusals, 1, 2);
+}
+
 static void test_learning_can_be_switched_off(void **state)
 {
     struct fixture *f = *state;
@@ -271,6 +279,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_young_limit_is_probed_within_its_age, begin, end),
+        cmocka_unit_test_setup_teardown(test_a_limit_that_has_moved_is_not_probed_like_a_new_one, begin, end),
         cmocka_unit_test_setup_teardown(test_learning_can_be_switched_off, begin, end),
         cmocka_unit_test_setup_teardown(test_it_probes_rarely_and_by_one, begin, end),
         cmocka_unit_test_setup_teardown(test_a_stray_refusal_costs_seconds, begin, end),
