@@ -21,6 +21,9 @@ def why(case):
     text = "\n".join(part.text or "" for part in case if part.tag in ("failure", "error", "system-out"))
     lines = [line.rstrip() for line in text.splitlines() if line.strip()]
     marked = [line for line in lines if re.search(r"^E  +\S|ERROR|\[ +LINE +]|runtime error:|SUMMARY:|Assertion `", line)] or lines[-4:]
+    report = [line for line in lines if re.search(r"Sanitizer: |\bby (main )?thread|\s#[0-3] ", line)]
+    if any("SUMMARY:" in line for line in report):
+        return "\n".join("    " + " ".join(line.split())[:200] for line in report[:14])
     places = [line for line in lines if re.match(r"\S*test_\w+\.py:\d+:", line)]
     return "\n".join("    " + line[:240] for line in places[-1:] + (marked if len(marked) <= 5 else marked[:3] + marked[-2:]))
 
