@@ -91,7 +91,8 @@ pr_layer(scheduler_shard scheduler/shard base event_index customers sys mail mim
 pr_layer(scheduler_events scheduler/events base event_index customers sys mail mime conf dns client net wire queue replies formats scheduler_state scheduler_shard
          dep_uv dep_zlib dep_openssl dep_curl dep_rdkafka)
 pr_layer(scheduler_erasure scheduler/erasure base sys mail conf net pack wire store queue scheduler_state scheduler_member scheduler_shard scheduler_events)
-pr_layer(scheduler_journal scheduler/journal base backup sys mail net wire store queue scheduler_state scheduler_events scheduler_erasure dep_zlib)
+pr_layer(scheduler_journal scheduler/journal base backup customers sys mail conf net wire store queue scheduler_state
+         scheduler_shard scheduler_events scheduler_erasure dep_zlib)
 pr_layer(scheduler_stats_core scheduler/stats/core base replies)
 pr_layer(scheduler_stats scheduler/stats base event_index sys mail conf net wire store queue replies scheduler_state scheduler_shard scheduler_events
          scheduler_stats_core)
@@ -100,12 +101,13 @@ pr_layer(scheduler_reputation scheduler/reputation base sys mail conf net queue 
          scheduler_events scheduler_reputation_core)
 pr_layer(scheduler_removal scheduler/removal base customers sys mail mime conf net wire queue scheduler_core scheduler_state scheduler_member scheduler_shard
          scheduler_events scheduler_erasure scheduler_stats)
-pr_layer(scheduler_backup scheduler/backup base backup master sys conf net queue scheduler_state scheduler_shard scheduler_events scheduler_journal)
+pr_layer(scheduler_backup scheduler/backup base backup master sys conf net wire queue scheduler_state scheduler_member
+         scheduler_shard scheduler_events scheduler_journal)
 pr_layer(scheduler_domains scheduler/domains base customers domain sys mail conf dns net sender scheduler_state scheduler_shard scheduler_events dep_uv)
 pr_layer(scheduler_bus scheduler/bus base sys conf net bus daemon wire scheduler_gate scheduler_state scheduler_shard)
 pr_layer(scheduler_merge scheduler/api/merge base json dep_jansson)
 pr_layer(scheduler_operations scheduler/api/operations base json client http wire scheduler_merge dep_jansson)
-pr_layer(scheduler_api scheduler/api base formats scheduler_backup json scheduler_merge scheduler_operations event_index scheduler_reputation scheduler_domains domain master customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_gate scheduler_core scheduler_state scheduler_member
+pr_layer(scheduler_api scheduler/api base backup formats scheduler_backup json scheduler_merge scheduler_operations event_index scheduler_reputation scheduler_domains domain master customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_gate scheduler_core scheduler_state scheduler_member
          pack scheduler_shard scheduler_events scheduler_erasure scheduler_stats_core scheduler_stats scheduler_bus auth dep_curl dep_jansson)
 pr_layer(scheduler_node scheduler/node base backup scheduler_backup scheduler_removal scheduler_reputation master queue http scheduler_domains customers sys bus join conf client net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
          scheduler_erasure scheduler_journal scheduler_stats scheduler_bus scheduler_api dep_curl dep_jansson)

@@ -13,8 +13,6 @@
 
 #define OWNER "owner"
 #define KEYS "master-keys/"
-#define MANIFESTS "backups/"
-#define DATA "data/"
 
 struct object_name {
     char text[STORAGE_NAME_MAX + 1];
@@ -30,7 +28,7 @@ static struct object_name name_in(const char *folder, const char *name, const ch
 static struct object_name piece_name(const char *backup, const struct backup_file *f, uint64_t offset)
 {
     struct object_name n;
-    (void)snprintf(n.text, sizeof n.text, DATA "%s/shard-%02u/%s/%" PRIu64, backup, f->shard, f->name, offset);
+    (void)snprintf(n.text, sizeof n.text, BACKUP_DATA "%s/shard-%02u/%s/%" PRIu64, backup, f->shard, f->name, offset);
     return n;
 }
 
@@ -45,10 +43,10 @@ static bool is_listed(const struct storage_names *l, const char *name)
 
 int pr_catalog_list(struct pr_storage *s, struct storage_names *ret, struct pr_buf *reterr)
 {
-    int rc = pr_storage_list(s, MANIFESTS, ret, reterr);
+    int rc = pr_storage_list(s, BACKUP_MANIFESTS, ret, reterr);
     size_t n = 0;
     for (size_t i = 0; i < ret->n; i++) {
-        const char *name = ret->names[i] + strlen(MANIFESTS);
+        const char *name = ret->names[i] + strlen(BACKUP_MANIFESTS);
         if (pr_backup_stamp_time(pr_slice_str(name)) != 0)
             ret->names[n++] = name;
     }
@@ -56,12 +54,15 @@ int pr_catalog_list(struct pr_storage *s, struct storage_names *ret, struct pr_b
     return rc;
 }
 
-static int find_newest(struct pr_storage *s, char ret[BACKUP_STAMP_LEN + 1], struct pr_buf *reterr)
+int pr_catalog_find(struct pr_storage *s, uint64_t until_s, char ret[BACKUP_STAMP_LEN + 1], struct pr_buf *reterr)
 {
     struct storage_names l = {0};
     int rc = pr_catalog_list(s, &l, reterr);
+    while (l.n > 0 && pr_backup_stamp_time(pr_slice_str(l.names[l.n - 1])) > until_s)
+        l.n--;
     if (rc == 0 && l.n == 0) {
-        pr_buf_printf(reterr, "there is no backup in %s", pr_storage_place(s));
+        pr_buf_printf(reterr, "there is no backup in %s%s", pr_storage_place(s),
+                      until_s == UINT64_MAX ? "" : " from before that time");
         rc = PR_ENOTFOUND;
     }
     if (rc == 0)
@@ -75,8 +76,8 @@ int pr_catalog_read(struct pr_storage *s, char name[BACKUP_STAMP_LEN + 1], struc
     struct pr_buf text = {0};
     *ret = (struct backup){0};
     if (name[0] == '\0')
-        PR_TRY(find_newest(s, name, reterr));
-    int rc = pr_storage_get(s, name_in(MANIFESTS, name, "").text, &text, reterr);
+        PR_TRY(pr_catalog_find(s, UINT64_MAX, name, reterr));
+    int rc = pr_storage_get(s, name_in(BACKUP_MANIFESTS, name, "").text, &text, reterr);
     if (rc == 0) {
         rc = pr_backup_parse(pr_buf_slice(&text), ret);
         if (rc != 0)
@@ -96,6 +97,11 @@ int pr_catalog_pick(struct pr_storage *s, const char *wanted, char ret_name[BACK
     }
     (void)snprintf(ret_name, BACKUP_STAMP_LEN + 1, "%s", wanted == NULL ? "" : wanted);
     return pr_catalog_read(s, ret_name, ret, reterr);
+}
+
+int pr_catalog_read_record(struct pr_storage *s, const char *name, struct pr_buf *ret, struct pr_buf *reterr)
+{
+    return pr_storage_get(s, name_in(BACKUP_DATA, name, "/begun").text, ret, reterr);
 }
 
 static int cannot_write(const char *path, struct pr_buf *reterr)
@@ -158,17 +164,18 @@ static int put_checked(struct pr_storage *s, const char *name, struct pr_slice c
     return rc;
 }
 
-int pr_catalog_begin(struct pr_storage *s, uint64_t from_s, char ret_name[BACKUP_STAMP_LEN + 1], struct pr_buf *reterr)
+int pr_catalog_begin(struct pr_storage *s, uint64_t from_s, struct pr_slice record, char ret_name[BACKUP_STAMP_LEN + 1],
+                     struct pr_buf *reterr)
 {
     int rc = 0;
     for (bool taken = true; rc == 0 && taken; from_s++) {
         struct storage_names l = {0};
         pr_backup_stamp(from_s, ret_name);
-        rc = pr_storage_list(s, name_in(DATA, ret_name, "/").text, &l, reterr);
+        rc = pr_storage_list(s, name_in(BACKUP_DATA, ret_name, "/").text, &l, reterr);
         taken = l.n > 0;
         pr_storage_names_fini(&l);
     }
-    return rc != 0 ? rc : pr_storage_put(s, name_in(DATA, ret_name, "/begun").text, PR_SLICE_LIT(""), reterr);
+    return rc != 0 ? rc : put_checked(s, name_in(BACKUP_DATA, ret_name, "/begun").text, record, reterr);
 }
 
 int pr_catalog_put_piece(struct pr_storage *s, const char *name, const struct backup_file *f, uint64_t offset,
@@ -177,17 +184,29 @@ int pr_catalog_put_piece(struct pr_storage *s, const char *name, const struct ba
     return put_checked(s, piece_name(name, f, offset).text, bytes, reterr);
 }
 
-/* A new leader may have taken them for remains. It deletes in order, so a file's first piece goes first. */
-static int check_files(struct pr_storage *s, const char *name, const struct backup *b, struct pr_buf *reterr)
+int pr_catalog_copy_file(struct pr_storage *s, const char *from, const char *name, const struct backup_file *f,
+                         struct pr_buf *reterr)
+{
+    struct pr_buf piece = {0};
+    int rc = 0;
+    for (uint64_t at = 0; rc == 0 && at < f->size; at += BACKUP_PIECE_BYTES) {
+        rc = pr_storage_get(s, piece_name(from, f, at).text, &piece, reterr);
+        if (rc == 0)
+            rc = pr_catalog_put_piece(s, name, f, at, pr_buf_slice(&piece), reterr);
+    }
+    pr_buf_fini(&piece);
+    return rc;
+}
+
+int pr_catalog_check_pieces(struct pr_storage *s, const char *name, const struct backup *b, struct pr_buf *reterr)
 {
     struct storage_names l = {0};
-    int rc = pr_storage_list(s, name_in(DATA, name, "/").text, &l, reterr);
-    for (size_t i = 0; rc == 0 && i < b->n; i++) {
-        if (b->files[i].size == 0 || is_listed(&l, piece_name(name, &b->files[i], 0).text))
-            continue;
+    int rc = pr_storage_list(s, name_in(BACKUP_DATA, name, "/").text, &l, reterr);
+    for (size_t i = 0; i < b->n; i++)
+        for (uint64_t at = 0; rc == 0 && at < b->files[i].size; at += BACKUP_PIECE_BYTES)
+            rc = is_listed(&l, piece_name(name, &b->files[i], at).text) ? 0 : PR_ENOTFOUND;
+    if (rc == PR_ENOTFOUND)
         pr_buf_printf(reterr, "a part of the backup has vanished from %s", pr_storage_place(s));
-        rc = PR_EIO;
-    }
     pr_storage_names_fini(&l);
     return rc;
 }
@@ -198,17 +217,17 @@ int pr_catalog_complete(struct pr_storage *s, const char *name, const struct bac
     uint64_t cluster_id = 0;
     (void)!pr_parse_hex64(pr_slice_str(b->cluster), &cluster_id);
     PR_TRY(pr_catalog_check_owner(s, cluster_id, reterr));
-    PR_TRY(check_files(s, name, b, reterr));
+    PR_TRY(pr_catalog_check_pieces(s, name, b, reterr)); /* a new leader may have taken them for remains */
     pr_backup_format(b, &text);
-    int rc = put_checked(s, name_in(MANIFESTS, name, "").text, pr_buf_slice(&text), reterr);
+    int rc = put_checked(s, name_in(BACKUP_MANIFESTS, name, "").text, pr_buf_slice(&text), reterr);
     pr_buf_fini(&text);
     return rc;
 }
 
 int pr_catalog_delete(struct pr_storage *s, const char *name, struct pr_buf *reterr)
 {
-    PR_TRY(pr_storage_delete(s, name_in(MANIFESTS, name, "").text, reterr));
-    return pr_storage_delete_folder(s, name_in(DATA, name, "/").text, reterr);
+    PR_TRY(pr_storage_delete(s, name_in(BACKUP_MANIFESTS, name, "").text, reterr));
+    return pr_storage_delete_folder(s, name_in(BACKUP_DATA, name, "/").text, reterr);
 }
 
 int pr_catalog_prune(struct pr_storage *s, size_t keep, char ret_oldest[BACKUP_STAMP_LEN + 1], struct pr_buf *reterr)
@@ -220,12 +239,12 @@ int pr_catalog_prune(struct pr_storage *s, size_t keep, char ret_oldest[BACKUP_S
                                        .n = backups.n - surplus};
     (void)snprintf(ret_oldest, BACKUP_STAMP_LEN + 1, "%s", kept.n == 0 ? "" : kept.names[0]);
     for (size_t i = 0; rc == 0 && i < surplus; i++)
-        rc = pr_storage_delete(s, name_in(MANIFESTS, backups.names[i], "").text, reterr);
+        rc = pr_storage_delete(s, name_in(BACKUP_MANIFESTS, backups.names[i], "").text, reterr);
     if (rc == 0 && kept.n > 0)
-        rc = pr_storage_list(s, DATA, &pieces, reterr);
+        rc = pr_storage_list(s, BACKUP_DATA, &pieces, reterr);
     for (size_t i = 0; rc == 0 && i < pieces.n; i++) {
         char of[BACKUP_STAMP_LEN + 1];
-        struct pr_slice rest, name = pr_slice_cut(pr_slice_str(pieces.names[i] + strlen(DATA)), '/', &rest);
+        struct pr_slice rest, name = pr_slice_cut(pr_slice_str(pieces.names[i] + strlen(BACKUP_DATA)), '/', &rest);
         (void)snprintf(of, sizeof of, "%.*s", PR_SLICE_ARG(name));
         if (pr_backup_stamp_time(name) != 0 && !is_listed(&kept, of) && strcmp(of, kept.names[kept.n - 1]) < 0)
             rc = pr_storage_delete(s, pieces.names[i], reterr);
@@ -237,19 +256,27 @@ int pr_catalog_prune(struct pr_storage *s, size_t keep, char ret_oldest[BACKUP_S
 
 /* ---- the owner ---- */
 
-int pr_catalog_check_owner(struct pr_storage *s, uint64_t cluster_id, struct pr_buf *reterr)
+int pr_catalog_read_owner(struct pr_storage *s, uint64_t *ret, struct pr_buf *reterr)
 {
     struct pr_buf text = {0};
-    uint64_t owner = 0;
     int rc = pr_storage_get(s, OWNER, &text, reterr);
-    if (rc == 0 && (pr_parse_hex64(pr_buf_slice(&text), &owner) != 0 || owner != cluster_id)) {
+    if (pr_parse_hex64(pr_buf_slice(&text), ret) != 0)
+        *ret = 0;
+    pr_buf_fini(&text);
+    return rc;
+}
+
+int pr_catalog_check_owner(struct pr_storage *s, uint64_t cluster_id, struct pr_buf *reterr)
+{
+    uint64_t owner;
+    int rc = pr_catalog_read_owner(s, &owner, reterr);
+    if (rc == 0 && owner != cluster_id) {
         pr_buf_printf(reterr,
                       "%s belongs to the cluster %016" PRIx64 ", and this is %016" PRIx64
                       ": restore from it, choose another backup.to, or take it over with postrider backup now --claim",
                       pr_storage_place(s), owner, cluster_id);
         rc = PR_ECONFLICT;
     }
-    pr_buf_fini(&text);
     return rc;
 }
 
@@ -285,7 +312,6 @@ int pr_catalog_read_keys(struct pr_storage *s, struct master_list *ret, struct p
     struct storage_names l = {0};
     struct master_list *one = pr_new(struct master_list);
     struct pr_buf text = {0}, why = {0};
-    ret->n = 0;
     int rc = pr_storage_list(s, KEYS, &l, &why);
     for (size_t i = 0; (rc == 0 || rc == PR_ECORRUPT) && i < l.n; i++) {
         struct pr_buf fault = {0};

@@ -215,5 +215,5 @@ static int list_files(void *self, const char *folder, struct storage_names *out,
     return rc;
 }
 
-const struct medium pr_medium_directory = {open_directory, close_directory, put_file,
-                                           get_file,       remove_file,     list_files};
+const struct medium pr_medium_directory = {open_directory, close_directory, put_file, get_file,
+                                           remove_file,    list_files,      NULL,     NULL};

@@ -4,18 +4,19 @@
 #include "common/base/array.h"
 #include "common/base/scan.h"
 #include "common/sys/file.h"
+#include "common/sys/thread.h"
 
-enum { KEY_FILE_MAX = 4096 };
+enum { KEY_FILE_MAX = 4096, FURTHER_CONNECTIONS = 15 };
 
 struct pr_storage {
     const struct medium *medium;
-    void *self;
+    void *self, *further[FURTHER_CONNECTIONS];
     char *place;
-    struct recovery_key key;
+    struct recovery_key key, other_key;
     struct pr_buf why; /* of the call under way */
 };
 
-static bool is_name(struct pr_slice name)
+bool pr_storage_is_name(struct pr_slice name)
 {
     bool ok = name.len <= STORAGE_NAME_MAX && pr_all_alnum(name, "-_./");
     do {
@@ -27,14 +28,30 @@ static bool is_name(struct pr_slice name)
 
 static bool is_folder(struct pr_slice s)
 {
-    return s.len > 1 && s.ptr[s.len - 1] == '/' && is_name(pr_slice_head(s, s.len - 1));
+    return s.len > 1 && s.ptr[s.len - 1] == '/' && pr_storage_is_name(pr_slice_head(s, s.len - 1));
 }
 
-static int read_key(const char *path, struct recovery_key *ret, struct pr_buf *reterr)
+/* 0.4.0 took a byte-order mark or UTF-16 as part of the key. The other key reads what it wrote then. */
+static bool derive_keys(struct pr_slice saved, struct pr_storage *s)
+{
+    struct pr_buf room = {0}, marked = {0};
+    struct pr_text_fault fault;
+    struct pr_slice text;
+    if (pr_text_open(saved, &room, &text, &fault) != 0 || pr_slice_strip(text).len < RECOVERY_TEXT_MIN)
+        text = saved;
+    pr_buf_str(&marked, pr_slice_eq(text, saved) ? "\xef\xbb\xbf" : "");
+    pr_buf_add(&marked, saved);
+    bool ok = pr_recovery_key_derive(text, &s->key) && pr_recovery_key_derive(pr_buf_slice(&marked), &s->other_key);
+    pr_buf_wipe(&room);
+    pr_buf_wipe(&marked);
+    return ok;
+}
+
+static int read_key(const char *path, struct pr_storage *s, struct pr_buf *reterr)
 {
     struct pr_buf text = {0};
     int err = pr_file_read(path, KEY_FILE_MAX, &text);
-    bool ok = err == 0 && pr_recovery_key_derive(pr_buf_slice(&text), ret);
+    bool ok = err == 0 && derive_keys(pr_buf_slice(&text), s);
     pr_buf_wipe(&text);
     if (err != 0)
         pr_buf_printf(reterr, "cannot read the recovery key %s: %s", path, strerrordesc_np(err));
@@ -54,7 +71,7 @@ int pr_storage_open(const struct pr_conf_backup *c, const _Atomic bool *stop, st
     struct pr_storage *s = pr_new(struct pr_storage);
     s->medium = c->to[0] == '/' ? &pr_medium_directory : &pr_medium_s3;
     s->place = pr_strdup(c->to);
-    int rc = read_key(c->key_file, &s->key, reterr);
+    int rc = read_key(c->key_file, s, reterr);
     if (rc == 0)
         rc = s->medium->open(c, stop, &s->self, reterr);
     if (rc == 0)
@@ -79,9 +96,12 @@ void pr_storage_close(struct pr_storage *s)
 {
     if (s == NULL)
         return;
+    for (size_t i = 0; i < FURTHER_CONNECTIONS && s->further[i] != NULL; i++)
+        s->medium->close(s->further[i]);
     if (s->self != NULL)
         s->medium->close(s->self);
     pr_wipe(&s->key, sizeof s->key);
+    pr_wipe(&s->other_key, sizeof s->other_key);
     pr_buf_fini(&s->why);
     pr_free(s->place);
     pr_free(s);
@@ -102,7 +122,7 @@ int pr_storage_put(struct pr_storage *s, const char *name, struct pr_slice conte
 {
     struct pr_buf stored = {0};
     int rc = content.len > STORAGE_OBJECT_MAX ? PR_ETOOBIG : 0;
-    if (!is_name(pr_slice_str(name)))
+    if (!pr_storage_is_name(pr_slice_str(name)))
         rc = PR_EINVAL;
     if (rc == 0) {
         pr_object_encrypt(&s->key, name, content, &stored);
@@ -112,22 +132,83 @@ int pr_storage_put(struct pr_storage *s, const char *name, struct pr_slice conte
     return conclude(s, rc, "write", name, reterr);
 }
 
+/* Replaces the stored form, or the medium's reason, by the result. */
+static void decrypt(struct pr_storage *s, struct storage_object *o)
+{
+    struct pr_buf stored = o->content;
+    o->content = (struct pr_buf){0};
+    if (o->rc == 0)
+        o->rc = pr_object_decrypt(&s->key, o->name, pr_buf_slice(&stored), &o->content);
+    if (o->rc == PR_EDENIED)
+        o->rc = pr_object_decrypt(&s->other_key, o->name, pr_buf_slice(&stored), &o->content);
+    pr_buf_str(&s->why, o->rc == PR_EDENIED ? "it is encrypted with another recovery key than that in backup.key_file"
+                                            : pr_buf_cstr(&o->error));
+    pr_buf_clear(&o->error);
+    (void)conclude(s, o->rc, "read", o->name, &o->error);
+    pr_buf_fini(&stored);
+}
+
+struct downloads {
+    struct pr_storage *s;
+    struct storage_object *objects;
+    size_t n;
+    _Atomic size_t next, connections;
+};
+
+static void *download(void *data)
+{
+    struct downloads *d = data;
+    const size_t mine = d->connections++;
+    void *connection = mine == 0 ? d->s->self : d->s->further[mine - 1];
+    for (size_t i; (i = d->next++) < d->n;) {
+        struct storage_object *o = &d->objects[i];
+        o->rc = pr_storage_is_name(pr_slice_str(o->name))
+                    ? d->s->medium->get(connection, o->name, &o->content, &o->error)
+                    : PR_EINVAL;
+        if (o->rc == PR_EIO)
+            d->next = d->n;
+    }
+    return NULL;
+}
+
+void pr_storage_get_many(struct pr_storage *s, struct storage_object *objects, size_t n)
+{
+    struct downloads d = {.s = s, .objects = objects, .n = n};
+    pthread_t threads[FURTHER_CONNECTIONS];
+    size_t started = 0;
+    for (size_t i = 0; i < n; i++)
+        objects[i] = (struct storage_object){.name = objects[i].name, .rc = PR_ECLOSED};
+    for (; s->medium->duplicate != NULL && started < FURTHER_CONNECTIONS && started + 1 < n; started++)
+        if ((s->further[started] == NULL && s->medium->duplicate(s->self, &s->further[started], &s->why) != 0) ||
+            pr_thread_start(&threads[started], NULL, download, &d) != 0)
+            break;
+    (void)download(&d);
+    while (started > 0)
+        (void)pthread_join(threads[--started], NULL);
+    for (size_t i = 0; i < n; i++)
+        decrypt(s, &objects[i]);
+}
+
 int pr_storage_get(struct pr_storage *s, const char *name, struct pr_buf *ret, struct pr_buf *reterr)
 {
-    struct pr_buf stored = {0};
-    pr_buf_clear(ret);
-    int rc = is_name(pr_slice_str(name)) ? s->medium->get(s->self, name, &stored, &s->why) : PR_EINVAL;
-    if (rc == 0)
-        rc = pr_object_decrypt(&s->key, name, pr_buf_slice(&stored), ret);
-    if (rc == PR_EDENIED)
-        pr_buf_str(&s->why, "it is encrypted with another recovery key than that in backup.key_file");
-    pr_buf_fini(&stored);
-    return conclude(s, rc, "read", name, reterr);
+    struct storage_object o = {.name = name};
+    pr_buf_fini(ret);
+    pr_storage_get_many(s, &o, 1);
+    *ret = o.content;
+    pr_buf_add(reterr, pr_buf_slice(&o.error));
+    pr_buf_fini(&o.error);
+    return o.rc;
+}
+
+int pr_storage_delete_versions(struct pr_storage *s, const char *folder, uint64_t until_s, struct pr_buf *reterr)
+{
+    int rc = s->medium->delete_versions == NULL ? 0 : s->medium->delete_versions(s->self, folder, until_s, &s->why);
+    return conclude(s, rc, "delete the old versions of", folder, reterr);
 }
 
 int pr_storage_delete(struct pr_storage *s, const char *name, struct pr_buf *reterr)
 {
-    int rc = is_name(pr_slice_str(name)) ? s->medium->remove(s->self, name, &s->why) : PR_EINVAL;
+    int rc = pr_storage_is_name(pr_slice_str(name)) ? s->medium->remove(s->self, name, &s->why) : PR_EINVAL;
     return conclude(s, rc, "delete", name, reterr);
 }
 
@@ -153,7 +234,7 @@ int pr_storage_list(struct pr_storage *s, const char *folder, struct storage_nam
 
 void pr_storage_names_add(struct storage_names *l, struct pr_slice name)
 {
-    if (!is_name(name))
+    if (!pr_storage_is_name(name))
         return;
     PR_ARRAY_GROW(l->names, l->n, l->cap, 64);
     l->names[l->n++] = pr_arena_cstr(&l->arena, name);

@@ -4,7 +4,7 @@
  * A name has parts of letters, digits and "-_.", with "/" between them. No part begins with a dot, and no name is the
  * folder of another. A folder is a name with "/" at its end.
  *
- * Owns: copies of the settings, the key and one connection. Thread: one at a time, which may block for minutes, and
+ * Owns: copies of the settings, the key and the connections. Thread: one at a time, which may block for minutes, and
  * without limit on a network file system. Errors: PR_EIO or as said, with a sentence appended to reterr. */
 #ifndef PR_BACKUP_STORAGE_H
 #define PR_BACKUP_STORAGE_H
@@ -32,10 +32,22 @@ const char *pr_storage_place(const struct pr_storage *s);
 PR_MUST_USE int pr_storage_put(struct pr_storage *s, const char *name, struct pr_slice content, struct pr_buf *reterr);
 /* Replaces the content of *ret. PR_ENOTFOUND; PR_EDENIED: it has another key; PR_ECORRUPT. */
 PR_MUST_USE int pr_storage_get(struct pr_storage *s, const char *name, struct pr_buf *ret, struct pr_buf *reterr);
+struct storage_object {
+    const char *name;
+    int rc;
+    struct pr_buf content, error;
+};
+/* pr_storage_get for each, several at a time. After PR_EIO, later ones may be left out with PR_ECLOSED. */
+void pr_storage_get_many(struct pr_storage *s, struct storage_object *objects, size_t n);
+/* The storage has answered, but the object is missing or unusable. */
+static inline bool pr_storage_lacks(int rc) { return rc == PR_ENOTFOUND || rc == PR_ECORRUPT || rc == PR_EDENIED; }
 /* It is no error if there is no such object. */
 PR_MUST_USE int pr_storage_delete(struct pr_storage *s, const char *name, struct pr_buf *reterr);
 /* Everything in the folder, at any depth. */
 PR_MUST_USE int pr_storage_delete_folder(struct pr_storage *s, const char *folder, struct pr_buf *reterr);
+/* What a bucket with versioning has kept of deleted and replaced objects that were written up to that time. */
+PR_MUST_USE int pr_storage_delete_versions(struct pr_storage *s, const char *folder, uint64_t until_s,
+                                           struct pr_buf *reterr);
 
 struct storage_names {
     const char **names; /* whole names, in the order of strcmp */

@@ -476,7 +476,11 @@ const struct cli_command cli_commands[] = {
      "make an encrypted backup in backup.to, outside the schedule", "With --rescue, run it on a scheduler that still has its data.\n"},
     {"backup", "list", "", 0, 0, TAKES(CLI_SOURCE_PLACE, CLI_NO_HEADERS), CLI_BACKUP, cli_cmd_backup_list, "list the complete backups in backup.to", NULL},
     {"backup", "verify", "[NAME]", 0, 1, TAKES(CLI_SOURCE_PLACE), CLI_BACKUP, cli_cmd_backup_verify,
-     "download a backup, by default the newest, and read all of it", "It needs room for one shard in $TMPDIR, and no running cluster.\n"},
+     "try to restore a backup, by default the newest, with its journal and keys",
+     "It changes nothing. It needs room for one shard in $TMPDIR, and no running cluster. Exit code 1: a restore would\n"
+     "fail, lack a master key, or have a gap in its journal.\n"},
+    {"backup", "lost", "", 0, 0, NULL, CLI_BACKUP, cli_cmd_backup_lost, "list the mail that the last restore has lost",
+     "Prints a line of JSON for each recipient. Run it on the scheduler that was restored.\n"},
     {"snapshot", "save", "DIR", 1, 1, TAKES(CLI_NODE, CLI_RESCUE, CLI_ROTATE, CLI_DAMAGED), CLI_BACKUP, cli_cmd_snapshot_save,
      "back up the running queue into a new directory",
      "Saves a consistent state of each shard, including all mail accepted before the command started. In a cluster each\n"
@@ -486,12 +490,14 @@ const struct cli_command cli_commands[] = {
      "Every message in the copy is verified. If one is damaged, the command fails and --rotate keeps the older backups.\n"},
     {"snapshot", "check", "DIR", 1, 1, NULL, CLI_BACKUP, cli_cmd_snapshot_check, "check that a backup is complete and undamaged", NULL},
     {"restore", NULL, "[DIR]", 0, 1,
-     TAKES(CLI_NEW_CLUSTER, CLI_BACKUP_NAME, CLI_SOURCE_PLACE, CLI_ADDRESS, CLI_ZONE, CLI_IF_EMPTY, CLI_TOGETHER, CLI_DAMAGED, CLI_USER),
+     TAKES(CLI_NEW_CLUSTER, CLI_BACKUP_NAME, CLI_SOURCE_PLACE, CLI_ADDRESS, CLI_ZONE, CLI_IF_EMPTY, CLI_TOGETHER, CLI_DAMAGED, CLI_USER,
+           CLI_UNTIL, CLI_DRY_RUN, CLI_TAKE_OVER),
      CLI_BACKUP, cli_cmd_restore, "start a new cluster from a backup in backup.to, or from DIR",
      "The daemons must be stopped, and data_dir must not contain a queue (exit code 4 if it does). This node becomes the\n"
      "only member. The others start empty, and come by `join` or `member add`; nodes of the old cluster cannot join.\n"
      "If the old cluster had spread its shards, no node needs room for all: run the command with --together on every node,\n"
      "with the same backup, cluster.nodes and NAME. Never reuse a NAME, even for one node that lost its disk.\n"
+     "With --until, later deliveries, suppressions, erasures and revoked credentials still count.\n"
      "If DIR holds several backups (`snapshot save --rotate`), the newest is used. It may also be the `queue` directory of a\n"
      "stopped scheduler, which is only read. When run as root, the files are owned by --user, by default postrider (or nobody).\n"},
     {"secrets", "status", "", 0, 0, TAKES(CLI_NO_HEADERS), CLI_BACKUP, cli_cmd_secrets_status,

@@ -15,13 +15,14 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "common/backup/catalog.h"
 #include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 #include "scheduler/member/level.h"
 
-enum { PIECE_BYTES = 4 << 20, IDLE_S = 600, LOOK_MS = 60 * 1000, ID_LEN = 16, NAME_MAX_LEN = 64 };
+enum { PIECE_BYTES = BACKUP_PIECE_BYTES, IDLE_S = 600, LOOK_MS = 60 * 1000, ID_LEN = 16 };
 
 static void dir_of(const struct node *n, uint32_t shard, const char *id, struct pr_buf *out)
 {
@@ -35,14 +36,6 @@ static bool id_ok(const char *id)
     return id != NULL && strlen(id) == ID_LEN && strspn(id, "0123456789abcdef") == ID_LEN;
 }
 
-/* The names that RocksDB uses: 000012.sst, MANIFEST-000005, CURRENT. */
-static bool name_ok(const char *name)
-{
-    static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789.-_";
-    size_t len = name == NULL ? 0 : strlen(name);
-    return len > 0 && len <= NAME_MAX_LEN && name[0] != '.' && strspn(name, letters) == len;
-}
-
 /* ---- making ---- */
 
 static int list_files(const char *path, struct pr_buf *b)
@@ -53,7 +46,8 @@ static int list_files(const char *path, struct pr_buf *b)
     for (struct dirent *e; rc == 0 && (e = readdir(d)) != NULL;) {
         if (e->d_name[0] == '.')
             continue;
-        if (!name_ok(e->d_name) || fstatat(dirfd(d), e->d_name, &st, AT_SYMLINK_NOFOLLOW) != 0 || !S_ISREG(st.st_mode))
+        if (!pr_backup_name_ok(e->d_name) ||
+            fstatat(dirfd(d), e->d_name, &st, AT_SYMLINK_NOFOLLOW) != 0 || !S_ISREG(st.st_mode))
             rc = PR_EIO;
         else
             pr_json(b, J_OBJECT(NULL, J_STR("name", e->d_name), J_UINT("size", st.st_size)));
@@ -170,7 +164,8 @@ void sched_api_backup_read(void *data, const struct pr_http_request *req, struct
     struct pr_buf id = {0}, path = {0};
     const char *file = pr_http_query(req, "file");
     pr_buf_add(&id, pr_http_tail(req));
-    if (!id_ok(pr_buf_cstr(&id)) || !name_ok(file) || pr_parse_u64(pr_slice_str(pr_http_query(req, "shard")), WIRE_SHARDS_MAX - 1, &shard) != 0 ||
+    if (!id_ok(pr_buf_cstr(&id)) || file == NULL || !pr_backup_name_ok(file) ||
+        pr_parse_u64(pr_slice_str(pr_http_query(req, "shard")), WIRE_SHARDS_MAX - 1, &shard) != 0 ||
         pr_parse_u64(pr_slice_str(pr_http_query(req, "offset")), INT64_MAX, &offset) != 0) {
         pr_http_error(out, 400, "bad_query", "expected /api/v1/backup/ID?shard=N&file=NAME&offset=N");
     } else {

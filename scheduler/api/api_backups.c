@@ -30,6 +30,8 @@ void sched_api_backups(void *data, const struct pr_http_request *req, struct pr_
             J_UINT("shards_done", s.progress.shards_done), J_UINT("shards", s.progress.shards),
             J_UINT("bytes", s.progress.bytes), J_OR_NULL(s.newest_s != 0, J_UINT("newest_ms", s.newest_s * 1000)),
             J_UINT("requests", s.requests));
+    if (pr_slice_starts(pr_http_path(req), PR_SLICE_LIT(API_V2)) || sched_forward_hop(req) != PR_HTTP_DIRECT)
+        pr_json(&out->body, J_OR_NULL(s.restorable_ms != 0, J_UINT("restorable_ms", s.restorable_ms)));
     if (elsewhere)
         pr_json(&out->body, J_ARRAY("missing_shards", J_UINT(NULL, 0)));
     if (last->request != 0)
@@ -46,7 +48,7 @@ void sched_api_backups_start(void *data, const struct pr_http_request *req, stru
     json_t *body = sched_api_read_json(req, "rescue claim reason", out);
     if (body == NULL)
         return;
-    const struct backup_wish wish = {pr_tree_flag(body, "rescue"), pr_tree_flag(body, "claim")};
+    const struct backup_options options = {pr_tree_flag(body, "rescue"), pr_tree_flag(body, "claim")};
     struct pr_config *config = sched_node_config(n);
     struct backups *x = n->backups;
     if (!is_switch(json_object_get(body, "rescue")) || !is_switch(json_object_get(body, "claim"))) {
@@ -55,14 +57,14 @@ void sched_api_backups_start(void *data, const struct pr_http_request *req, stru
         pr_http_error(out, 409, "no_storage", "set backup.to and backup.key_file in the configuration");
     } else if (x == NULL) {
         pr_http_error(out, 503, "no_queue", "this node is starting, or has no place in a cluster yet");
-    } else if (!wish.rescue && !sched_replicas_leads(&n->replicas, 0)) {
+    } else if (!options.rescue && !sched_replicas_leads(&n->replicas, 0)) {
         sched_api_say_leader(n, 0, out);
     } else {
         pr_json(&out->body,
-                J_OBJECT(NULL, J_STR("node", n->node_id), J_UINT("request", sched_backups_request(x, wish))),
+                J_OBJECT(NULL, J_STR("node", n->node_id), J_UINT("request", sched_backups_request(x, options))),
                 J_END_LINE);
-        sched_api_audit(n, req, wish.claim ? "claim storage and back up" : "back up", pr_slice_str(config->backup.to),
-                        pr_slice_str(pr_tree_text(body, "reason")), out->status);
+        sched_api_audit(n, req, options.claim ? "claim storage and back up" : "back up",
+                        pr_slice_str(config->backup.to), pr_slice_str(pr_tree_text(body, "reason")), out->status);
     }
     pr_config_unref(config);
     json_decref(body);

@@ -35,6 +35,9 @@ static void write_consequences(const struct recovering *x, struct pr_buf *b)
 {
     const struct wire_recovery *o = &x->order;
     bool home = o->shard < x->c->n_homes;
+    struct pr_config *config = sched_node_config(x->n);
+    const bool journalled = config->backup.to != NULL;
+    pr_config_unref(config);
     const struct {
         bool applies;
         const char *text;
@@ -49,6 +52,8 @@ static void write_consequences(const struct recovering *x, struct pr_buf *b)
         {!o->abandoned, "Mail that was delivered in that time, or was being delivered, may be sent twice."},
         {o->shard == 0, "Changes of that time to members, tenants, credentials, suspensions and the suppression list "
                         "may be undone. Erasures of that time must be ordered again."},
+        {!o->abandoned && journalled, "Deliveries and changes that the backups' journal has are kept, and `postrider "
+                                      "backup lost` on that node lists the lost mail."},
         {o->stale, "A request that is repeated with its idempotency key may be accepted twice."},
         {o->abandoned && home, "Suspensions and learned limits of the destinations that it keeps are forgotten."},
         {o->stale && home, "Mail under the limits that it keeps may wait for up to 90 seconds."},

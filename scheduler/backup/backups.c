@@ -7,19 +7,25 @@
 
 #include "common/backup/catalog.h"
 #include "common/sys/clock.h"
+#include "scheduler/backup/audit.h"
 #include "scheduler/backup/saved_keys.h"
 #include "scheduler/backup/schedule.h"
 #include "scheduler/events/follower.h"
 #include "scheduler/journal/prune.h"
+#include "scheduler/journal/stored.h"
+#include "scheduler/journal/timeline.h"
 #include "scheduler/shard/replicas.h"
+#include "scheduler/shard/writes.h"
 #include "scheduler/state/keyring.h"
 #include "scheduler/state/metrics.h"
 
 #define SUBJECT PR_SLICE_LIT("backup.to")
 
-enum { TURN_MS = 1000, POLL_MS = 200, STOP_MS = 2000, LOOK_MS = 60000, LOOK_AGAIN_MS = 10000 };
+enum { TURN_MS = 1000, POLL_MS = 200, STOP_MS = 2000, COMMIT_MS = 5000, ROUND_MS = 15000, ROUND_POLL_MS = 20 };
+/* Each refresh lists the journal, and requests cost money. */
+enum { REFRESH_MS = 15000, REFRESH_MS_PER_OBJECT = 5, REFRESH_MAX_MS = 300000, REFRESH_AGAIN_MS = 10000 };
 enum { SETTLE_MS = 10000 }; /* by then all shards have leaders, and their journals have begun */
-enum { FAULT_OF_LOOK, FAULT_OF_RUN, FAULT_NR };
+enum { FAULT_OF_STORAGE, FAULT_OF_RUN, FAULT_OF_AUDIT, FAULT_NR };
 
 struct backups {
     struct follower follower;
@@ -28,10 +34,12 @@ struct backups {
 
     /* Of the thread. */
     bool leads, on_duty;
-    struct pr_config *looked_with; /* a reference; NULL: it has not looked on this duty */
-    struct pr_storage *storage;    /* NULL: the last look has failed */
-    pr_mono next_look, not_before;
-    unsigned failures;
+    struct pr_config *opened_with; /* a reference; NULL: the storage was never opened */
+    struct pr_storage *storage;    /* NULL: the last refresh has failed */
+    pr_mono next_refresh, not_before;
+    unsigned failures, repairs;
+    struct backup_audit *audit;
+    struct audit_result audited;
     char newest[BACKUP_STAMP_LEN + 1]; /* of any cluster */
     struct saved_keys keys;
     struct backup_upload upload;
@@ -39,7 +47,7 @@ struct backups {
 
     pthread_mutex_t lock; /* for the rest */
     struct backup_state state;
-    struct backup_wish wish;
+    struct backup_options options;
     uint64_t taken; /* requests */
     char faults[FAULT_NR][PR_PROBLEM_TEXT_MAX];
 };
@@ -56,27 +64,69 @@ static void set_newest(struct backups *x, uint64_t taken_s, uint64_t bytes)
     pthread_mutex_lock(&x->lock);
     x->state.newest_s = taken_s;
     x->state.newest_bytes = bytes;
+    x->state.restorable_ms = taken_s == 0 ? 0 : x->audited.restorable_ms;
     pthread_mutex_unlock(&x->lock);
 }
 
 /* ---- the storage ---- */
 
-/* Backups without an owner may be a copy of another cluster's. */
+/* Notes that the cluster has owned the storage; a claim also lifts its fence. PR_EAGAIN: it is fenced. */
+static int update_fence(struct backups *x, bool claim, struct pr_buf *why)
+{
+    struct replicas *shards = x->n.node.shards;
+    struct pr_row row = {ROW_FENCE, .fence = {0}};
+    int rc = 0;
+    if (!sched_follower_enter(&x->follower))
+        return PR_ECLOSED;
+    if (sched_replicas_has(shards, 0) &&
+        (!sched_fence_read(sched_shard_stage(shards->of[0]), x->n.cluster_id, &x->follower.config->backup, &row) ||
+         claim) &&
+        x->leads) {
+        row.fence = (struct wire_fence){row.fence.scope, STANDING_GOOD, claim ? pr_clock_now().wall.ms : 0};
+        rc = sched_write_row(x->n.node.writes, 0, &row, COMMIT_MS);
+    }
+    sched_follower_leave(&x->follower);
+    if (rc != 0 && claim)
+        pr_buf_printf(why, "the claim cannot be stored: %s", pr_strerror(rc));
+    else if (row.fence.cause != STANDING_GOOD)
+        pr_buf_printf(why, "the storage %s: see postrider status", sched_standing_text(row.fence.cause));
+    else
+        return 0;
+    return PR_EAGAIN;
+}
+
+/* Without an owner, which a lifecycle rule may have removed, the storage belongs to the newest backup's cluster. */
 static int take_storage(struct backups *x, bool claim, struct pr_buf *why)
 {
+    const bool own = sched_backups_state(x).newest_s != 0;
     int rc = pr_catalog_check_owner(x->storage, x->n.cluster_id, why);
-    if (rc == PR_ENOTFOUND && x->newest[0] != '\0' && !claim)
+    if (rc == PR_ENOTFOUND && x->newest[0] != '\0' && !claim && !own)
         pr_buf_str(why, ", although there are backups: take them over with postrider backup now --claim");
-    else if (rc == PR_ENOTFOUND || (claim && (rc == PR_ECONFLICT || rc == PR_ECORRUPT))) {
+    else if (rc == PR_ENOTFOUND || (claim && rc == PR_ECONFLICT) || ((claim || own) && rc == PR_ECORRUPT)) {
         pr_buf_clear(why);
         rc = pr_catalog_set_owner(x->storage, x->n.cluster_id, why);
     }
-    return rc;
+    return rc != 0 ? rc : update_fence(x, claim, why);
+}
+
+static struct pr_bits present_shards(struct backups *x)
+{
+    struct pr_bits shards = {0};
+    if (!sched_follower_enter(&x->follower))
+        return shards;
+    struct cluster_map *map = x->n.cluster(x->n.node.data);
+    for (uint32_t i = 0; i < x->n.node.shards->end; i++)
+        if (map == NULL || i >= map->c.n_places || map->c.places[i].life != WIRE_SHARD_RETIRED)
+            pr_bits_add(&shards, i);
+    sched_cluster_map_unref(map);
+    sched_follower_leave(&x->follower);
+    return shards;
 }
 
 /* A backup that is damaged, or of the cluster that this one was restored from, does not count. */
-static int read_newest(struct backups *x, struct pr_buf *why)
+static int read_newest(struct backups *x, bool audits, struct pr_buf *why)
 {
+    struct audit_result result;
     struct backup b;
     uint64_t of = 0;
     x->newest[0] = '\0';
@@ -84,6 +134,15 @@ static int read_newest(struct backups *x, struct pr_buf *why)
     if (rc == PR_EIO || rc == PR_ECLOSED)
         return rc;
     bool own = rc == 0 && pr_parse_hex64(pr_slice_str(b.cluster), &of) == 0 && of == x->n.cluster_id;
+    const struct audit_subject subject = {x->storage, of, x->newest, &b, present_shards(x)};
+    if (own && audits) { /* backups go on if the journal cannot be read */
+        rc = sched_backup_audit(&x->audit, &subject, &result, why);
+        x->audited = rc == 0 ? result : (struct audit_result){0};
+        set_fault(x, FAULT_OF_AUDIT,
+                  rc != 0      ? pr_buf_cstr(why)
+                  : result.gap ? "the newest one or its journal is incomplete, until the next"
+                               : "");
+    }
     set_newest(x, own ? b.taken_s : 0, own ? b.bytes : 0);
     pr_buf_clear(why);
     pr_backup_fini(&b);
@@ -96,29 +155,45 @@ static void close_storage(struct backups *x)
     x->storage = NULL;
 }
 
-static int look(struct backups *x, bool claim, struct pr_buf *why)
+/* keys: not NULL before a backup, and gets the master keys. */
+static int refresh_storage(struct backups *x, bool claim, struct pr_buf *keys, struct pr_buf *why)
 {
     close_storage(x);
-    pr_config_unref(x->looked_with);
-    x->looked_with = pr_config_ref(x->follower.config);
-    int rc = pr_storage_open(&x->looked_with->backup, &x->follower.stopping, &x->storage, why);
+    pr_config_unref(x->opened_with);
+    x->opened_with = pr_config_ref(x->follower.config);
+    int rc = pr_storage_open(&x->opened_with->backup, &x->follower.stopping, &x->storage, why);
     if (rc == 0)
-        rc = read_newest(x, why);
+        rc = read_newest(x, keys == NULL, why);
     if (rc == 0)
         rc = take_storage(x, claim, why);
     if (rc == 0)
-        rc = x->follower.stopping ? PR_ECLOSED : sched_saved_keys_store(&x->keys, x->n.node.keyring, x->storage, why);
+        rc = x->follower.stopping ? PR_ECLOSED
+                                  : sched_saved_keys_store(&x->keys, x->n.node.keyring, x->storage, keys, why);
     if (rc != 0)
         close_storage(x);
-    set_fault(x, FAULT_OF_LOOK, rc == 0 ? "" : pr_buf_cstr(why));
-    x->next_look = pr_mono_add(pr_clock_now().mono, rc == 0 ? LOOK_MS : LOOK_AGAIN_MS);
+    set_fault(x, FAULT_OF_STORAGE,
+              rc == 0 || rc == PR_EAGAIN ? "" : pr_buf_cstr(why)); /* a fence has its own problem */
+    const size_t pause_ms = PR_MIN(REFRESH_MS + REFRESH_MS_PER_OBJECT * x->audited.objects, (size_t)REFRESH_MAX_MS);
+    x->next_refresh = pr_mono_add(pr_clock_now().mono, rc == 0 ? pause_ms : REFRESH_AGAIN_MS);
     return rc;
 }
 
-static bool must_look(struct backups *x)
+static bool must_refresh(struct backups *x)
 {
-    return x->looked_with != x->follower.config || pr_clock_now().mono.ms >= x->next_look.ms ||
+    return x->opened_with != x->follower.config || pr_clock_now().mono.ms >= x->next_refresh.ms ||
            (x->storage != NULL && sched_saved_keys_lack(&x->keys, x->n.node.keyring));
+}
+
+/* Object Lock refuses that for as long as it was set up to, so it is no failure. */
+static void delete_versions(struct backups *x, uint64_t until_s)
+{
+    static const char *const folders[] = {BACKUP_MANIFESTS, BACKUP_DATA, JOURNAL_FOLDER};
+    struct pr_buf why = {0};
+    for (size_t i = 0; i < PR_ARRAY_LEN(folders); i++) {
+        if (pr_storage_delete_versions(x->storage, folders[i], until_s, &why) != 0 && !x->follower.stopping)
+            pr_warn(x->n.node.log, "backup_versions_kept", PR_S("error", pr_buf_cstr(&why)));
+        pr_buf_fini(&why);
+    }
 }
 
 static int prune(struct backups *x, struct pr_buf *why)
@@ -128,6 +203,8 @@ static int prune(struct backups *x, struct pr_buf *why)
     PR_TRY(pr_catalog_prune(x->storage, x->follower.config->backup.keep, oldest, why));
     PR_TRY(pr_catalog_read(x->storage, oldest, &b, why));
     int rc = sched_journal_prune(x->storage, b.taken_s * 1000, why);
+    if (rc == 0)
+        delete_versions(x, b.taken_s);
     pr_backup_fini(&b);
     return rc;
 }
@@ -165,30 +242,67 @@ static void end_run(struct backups *x, const char *error)
 static void finish(struct backups *x, int rc, struct pr_buf *why)
 {
     struct pr_buf later = {0};
-    int tidied = look(x, false, &later);
+    int tidied = refresh_storage(x, false, NULL, &later);
     if (tidied == 0 && rc != 0)
         tidied = pr_catalog_delete(x->storage, x->run.name, &later);
     else if (tidied == 0 && x->leads)
         tidied = prune(x, &later);
     if (rc != 0)
-        x->next_look = pr_clock_now().mono; /* it may have seen the manifest that is deleted now */
+        x->next_refresh = pr_clock_now().mono; /* it may have seen the manifest that is deleted now */
     set_fault(x, FAULT_OF_RUN, pr_buf_cstr(rc != 0 || tidied == 0 || x->storage == NULL ? why : &later));
     end_run(x, pr_buf_cstr(why));
     pr_buf_fini(&later);
 }
 
-static void begin(struct backups *x, uint64_t request, struct backup_wish wish)
+/* So the queue has been compared with the storage, and the journal has begun there. */
+static void await_journal(struct backups *x)
+{
+    const pr_mono began = pr_clock_now().mono;
+    uint64_t round = 0;
+    while (x->leads && !x->follower.stopping && pr_mono_since(pr_clock_now().mono, began) < ROUND_MS &&
+           sched_follower_enter(&x->follower)) {
+        round = round != 0 ? round : sched_uploader_hurry(x->n.uploader);
+        const bool ended = sched_uploader_has_ended(x->n.uploader, round);
+        sched_follower_leave(&x->follower);
+        if (ended)
+            return;
+        sched_follower_pause(&x->follower, ROUND_POLL_MS);
+    }
+}
+
+static int write_record(struct backups *x, struct pr_slice keys, struct pr_buf *why)
+{
+    struct stored_journal j = {x->storage, x->n.cluster_id, .n_shards = 1};
+    struct pr_arena arena = {0};
+    uint64_t since_ms[WIRE_SHARDS_MAX], next[WIRE_SHARDS_MAX];
+    await_journal(x);
+    const uint64_t now_s = pr_clock_now().wall.ms / 1000, after_s = pr_backup_stamp_time(pr_slice_str(x->newest)) + 1;
+    PR_TRY(update_fence(x, false, why));
+    PR_TRY(sched_stored_heads(&j, why));
+    for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++) {
+        since_ms[i] = j.heads[i].segment.since_ms;
+        next[i] = j.heads[i].segment.first;
+    }
+    const struct wire_backup b = {j.heads[0].segment.writer.run, {j.n_shards, since_ms}, {j.n_shards, next}, keys};
+    const struct pr_slice record = pr_wire_row_encode(&pr_wire_row_backup, &b, &arena);
+    int rc = pr_catalog_begin(x->storage, PR_MAX(now_s, after_s), record, x->run.name, why);
+    pr_wipe((void *)(uintptr_t)record.ptr, record.len);
+    pr_arena_fini(&arena);
+    return rc;
+}
+
+static void begin(struct backups *x, uint64_t request, struct backup_options options)
 {
     const struct pr_config *c = x->follower.config;
-    struct pr_buf why = {0};
+    struct pr_buf why = {0}, keys = {0};
     x->run = (struct backup_result){.request = request};
     x->upload.progress = (struct upload_progress){0};
-    int rc = look(x, wish.claim, &why);
-    if (rc == 0) {
-        uint64_t after_s = pr_backup_stamp_time(pr_slice_str(x->newest)) + 1;
-        rc = pr_catalog_begin(x->storage, PR_MAX(pr_clock_now().wall.ms / 1000, after_s), x->run.name, &why);
-    }
-    const struct upload_wish w = {x->n.config_file, c->data_dir, c->backup.to, x->run.name, wish.rescue, x->n.node.log};
+    (void)pr_buf_reserve(&keys, MASTER_TEXT_MAX);
+    int rc = refresh_storage(x, options.claim, &keys, &why);
+    if (rc == 0)
+        rc = write_record(x, pr_buf_slice(&keys), &why);
+    pr_buf_wipe(&keys);
+    const struct upload_options w = {c, x->run.name, options.rescue, x->n.node.log};
     if (rc == 0 && !x->follower.stopping)
         rc = sched_upload_start(&x->upload, &w, &why);
     if (rc != 0 && x->storage != NULL)
@@ -202,7 +316,7 @@ static void begin(struct backups *x, uint64_t request, struct backup_wish wish)
     pr_buf_fini(&why);
 }
 
-static void go_on(struct backups *x)
+static void poll_upload(struct backups *x)
 {
     struct pr_buf why = {0};
     int rc = PR_ENOTLEADER;
@@ -226,7 +340,7 @@ static void change_duty(struct backups *x, bool on_duty)
     x->on_duty = on_duty;
     x->failures = 0;
     x->not_before = pr_mono_add(pr_clock_now().mono, SETTLE_MS);
-    x->next_look = pr_clock_now().mono;
+    x->next_refresh = pr_clock_now().mono;
     x->keys.n = 0;
     close_storage(x);
     set_newest(x, 0, 0);
@@ -234,24 +348,32 @@ static void change_duty(struct backups *x, bool on_duty)
         set_fault(x, of, "");
 }
 
-static uint64_t take_request(struct backups *x, struct backup_wish *ret)
+static uint64_t take_request(struct backups *x, struct backup_options *ret)
 {
     pthread_mutex_lock(&x->lock);
     uint64_t request = x->state.requests > x->taken ? x->state.requests : 0;
     x->taken = x->state.requests;
-    *ret = x->wish;
-    x->wish = (struct backup_wish){0};
+    *ret = x->options;
+    x->options = (struct backup_options){0};
     pthread_mutex_unlock(&x->lock);
     return request;
 }
 
-static bool is_due(struct backups *x)
+static bool take_due(struct backups *x)
 {
     struct pr_now now = pr_clock_now();
     uint64_t newest_s = sched_backups_state(x).newest_s;
-    return x->on_duty && x->storage != NULL && now.mono.ms >= x->not_before.ms &&
-           (x->failures > 0 ||
-            sched_backup_is_due(newest_s, x->follower.config->backup.every_ms / 1000, now.wall.ms / 1000));
+    if (!x->on_duty || x->storage == NULL || now.mono.ms < x->not_before.ms)
+        return false;
+    if (x->failures > 0)
+        return true;
+    if (sched_backup_is_due(newest_s, x->follower.config->backup.every_ms / 1000, now.wall.ms / 1000))
+        x->repairs = 0;
+    else if (x->audited.gap && sched_backup_may_repair(newest_s, x->repairs, now.wall.ms / 1000))
+        x->repairs++;
+    else
+        return false;
+    return true;
 }
 
 static uint64_t watch_node(void *data)
@@ -268,23 +390,23 @@ static uint64_t watch_node(void *data)
 static uint64_t work(void *data, uint64_t pause_ms)
 {
     struct backups *x = data;
-    struct backup_wish wish;
+    struct backup_options options;
     struct pr_buf ignored = {0};
     bool on_duty = x->leads && x->follower.config->backup.to != NULL;
     if (on_duty != x->on_duty)
         change_duty(x, on_duty);
-    if (on_duty && must_look(x))
-        (void)look(x, false, &ignored);
+    if (on_duty && must_refresh(x))
+        (void)refresh_storage(x, false, NULL, &ignored);
     pr_buf_fini(&ignored);
     if (x->follower.stopping)
         return 0;
     if (x->upload.pid != 0) {
-        go_on(x);
+        poll_upload(x);
         return 0;
     }
-    uint64_t request = take_request(x, &wish);
-    if (request != 0 || is_due(x))
-        begin(x, request, wish);
+    uint64_t request = take_request(x, &options);
+    if (request != 0 || take_due(x))
+        begin(x, request, options);
     return x->upload.pid != 0 ? 0 : pause_ms;
 }
 
@@ -293,16 +415,17 @@ static void end_thread(void *data)
     struct backups *x = data;
     sched_upload_kill(&x->upload);
     close_storage(x);
-    pr_config_unref(x->looked_with);
+    sched_backup_audit_free(x->audit);
+    pr_config_unref(x->opened_with);
 }
 
 /* ---- other threads ---- */
 
-uint64_t sched_backups_request(struct backups *x, struct backup_wish wish)
+uint64_t sched_backups_request(struct backups *x, struct backup_options options)
 {
     pthread_mutex_lock(&x->lock);
     uint64_t request = ++x->state.requests;
-    x->wish = (struct backup_wish){x->wish.rescue || wish.rescue, x->wish.claim || wish.claim};
+    x->options = (struct backup_options){x->options.rescue || options.rescue, x->options.claim || options.claim};
     pthread_mutex_unlock(&x->lock);
     sched_follower_wake(&x->follower);
     return request;
@@ -321,15 +444,17 @@ static void report(struct backups *x, const struct pr_config *c, bool on_duty)
     const struct backup_state state = sched_backups_state(x);
     const uint64_t now_s = pr_clock_now().wall.ms / 1000;
     struct pr_log *log = x->n.node.log;
-    char fault[PR_PROBLEM_TEXT_MAX];
+    char fault[PR_PROBLEM_TEXT_MAX] = "";
     pthread_mutex_lock(&x->lock);
-    memcpy(fault, x->faults[x->faults[FAULT_OF_LOOK][0] != '\0' ? FAULT_OF_LOOK : FAULT_OF_RUN], sizeof fault);
+    for (int of = 0; of < FAULT_NR && fault[0] == '\0'; of++)
+        memcpy(fault, x->faults[of], sizeof fault);
     pthread_mutex_unlock(&x->lock);
     if (!on_duty || x->on_duty_since_s == 0)
         x->on_duty_since_s = on_duty ? now_s : 0;
     const uint64_t since_s = state.newest_s != 0 ? state.newest_s : x->on_duty_since_s;
     pr_metric_set(x->n.metrics, SM_BACKUP_TIME, 0, 0, 0, on_duty ? (int64_t)state.newest_s : 0);
     pr_metric_set(x->n.metrics, SM_BACKUP_BYTES, 0, 0, 0, on_duty ? (int64_t)state.newest_bytes : 0);
+    pr_metric_set(x->n.metrics, SM_BACKUP_RESTORABLE, 0, 0, 0, on_duty ? (int64_t)(state.restorable_ms / 1000) : 0);
     pr_metric_set(x->n.metrics, SM_BACKUP_RUNNING, 0, 0, 0, state.running);
     if (on_duty && fault[0] != '\0')
         pr_problem(log, PR_PROBLEM_BACKUP_FAILING, SUBJECT, 0, "Backups fail, while mail moves: %s.", fault);

@@ -8,13 +8,15 @@
 #include "common/net/problems.h"
 #include "scheduler/backup/upload.h"
 #include "scheduler/events/event_node.h"
+#include "scheduler/journal/uploader.h"
 
 struct backups;
 
 struct backup_node {
     struct event_node node;
     struct pr_metrics *metrics;
-    const char *config_file; /* borrowed until stop */
+    struct uploader *uploader; /* borrowed until stop */
+    struct cluster_map *(*cluster)(void *data);
     uint64_t cluster_id;
 };
 /* Call it once a second. Sets *x once the node has its shards. */
@@ -22,17 +24,18 @@ void sched_backups_tend(struct backups *_Atomic *x, const struct backup_node *n,
 /* Does not wait for storage that hangs. NULL is a no-op. */
 void sched_backups_stop(struct backups *x);
 
-struct backup_wish {
+struct backup_options {
     bool rescue; /* on this node, even if no shard has a leader */
     bool claim;  /* the storage becomes this cluster's */
 };
 /* Any thread. A backup begins after the one that may be running. Returns the number of the request. */
-uint64_t sched_backups_request(struct backups *x, struct backup_wish wish);
+uint64_t sched_backups_request(struct backups *x, struct backup_options options);
 
 struct backup_state {
     bool running;
     struct upload_progress progress;
     uint64_t newest_s, newest_bytes; /* 0: this node knows of none */
+    uint64_t restorable_ms;          /* audit.h; 0: not known */
     uint64_t requests;
     struct backup_result {
         uint64_t request, bytes; /* it answers all requests up to this one */

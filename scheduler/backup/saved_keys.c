@@ -40,7 +40,8 @@ bool sched_saved_keys_lack(const struct saved_keys *k, struct keyring *ring)
     return false;
 }
 
-int sched_saved_keys_store(struct saved_keys *k, struct keyring *ring, struct pr_storage *s, struct pr_buf *reterr)
+int sched_saved_keys_store(struct saved_keys *k, struct keyring *ring, struct pr_storage *s, struct pr_buf *text,
+                           struct pr_buf *reterr)
 {
     struct master_list *l = pr_calloc(2, sizeof *l), *there = &l[1];
     const size_t said = reterr->len;
@@ -59,7 +60,10 @@ int sched_saved_keys_store(struct saved_keys *k, struct keyring *ring, struct pr
         rc = pr_catalog_put_key(s, &l->keys[i], reterr);
         if (rc == 0)
             add_stored(k, l->keys[i].id);
+        (void)pr_masters_merge(there, &l->keys[i]);
     }
+    for (size_t i = 0; text != NULL && i < there->n; i++)
+        pr_master_write(&there->keys[i], true, text);
     pr_wipe(l, 2 * sizeof *l);
     pr_free(l);
     return rc;

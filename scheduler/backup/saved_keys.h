@@ -18,9 +18,10 @@ struct saved_keys {
 
 /* Is there a key that the storage lacks? */
 bool sched_saved_keys_lack(const struct saved_keys *k, struct keyring *ring);
-/* Reads which keys the storage has, and writes the others. Errors: those of storage.h. */
+/* Reads which keys the storage has, and writes the others. Appends all to `text`, unless that is NULL.
+ * Errors: those of storage.h. */
 PR_MUST_USE int sched_saved_keys_store(struct saved_keys *k, struct keyring *ring, struct pr_storage *s,
-                                       struct pr_buf *reterr);
+                                       struct pr_buf *text, struct pr_buf *reterr);
 /* Between enter and leave: notes the stored keys in their rows, and reports the problem if this node leads shard 0. */
 void sched_saved_keys_watch(struct saved_keys *k, const struct event_node *n);
 /* Any thread. Errors: those of writes.h. */

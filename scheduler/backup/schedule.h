@@ -21,6 +21,12 @@ static inline bool sched_backup_is_overdue(uint64_t since_s, uint64_t every_s, u
     return now_s > since_s + PR_MAX(2 * every_s, (uint64_t)BACKUP_OVERDUE_MIN_S);
 }
 
+/* Gaps that keep coming must not push out the older backups. repairs: since the last backup on schedule. */
+static inline bool sched_backup_may_repair(uint64_t newest_s, unsigned repairs, uint64_t now_s)
+{
+    return now_s >= newest_s + (UINT64_C(1) << PR_MIN(4 * repairs + 4, 32U));
+}
+
 /* failures: in a row, at least 1. */
 static inline uint64_t sched_backup_retry_ms(unsigned failures)
 {

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "common/backup/catalog.h"
+#include "common/backup/upload_settings.h"
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
 #include "common/sys/clock.h"
@@ -25,25 +26,25 @@ void sched_upload_clean(const char *data_dir)
     pr_free(scratch);
 }
 
-static int spawn_upload(struct backup_upload *u, const struct upload_wish *w, const char *path)
+static int spawn_upload(struct backup_upload *u, const struct upload_options *w, const char *path)
 {
     struct pr_arena arena = {0};
-    const char *const words[] = {PROGRAM, "-c",       w->config_file, "backup", "upload",
-                                 w->name, u->scratch, "--storage",    w->place, w->rescue ? "--rescue" : NULL};
+    const char *const words[] = {PROGRAM, "backup", "upload", w->name, u->scratch, w->rescue ? "--rescue" : NULL};
     char *arguments[PR_ARRAY_LEN(words) + 1] = {0};
     for (size_t i = 0; i < PR_ARRAY_LEN(words) && words[i] != NULL; i++)
         arguments[i] = pr_arena_cstr(&arena, pr_slice_str(words[i]));
-    int err = pr_spawn(&(struct pr_spawn){path, arguments, environ, true}, &u->fd, &u->pid);
+    int err =
+        pr_spawn(&(struct pr_spawn){path, arguments, pr_upload_environment(w->config, &arena), true}, &u->fd, &u->pid);
     pr_arena_fini(&arena);
     return err;
 }
 
-int sched_upload_start(struct backup_upload *u, const struct upload_wish *w, struct pr_buf *reterr)
+int sched_upload_start(struct backup_upload *u, const struct upload_options *w, struct pr_buf *reterr)
 {
     struct pr_buf path = {0};
     *u = (struct backup_upload){
-        .scratch = pr_strdup_printf(SCRATCH, w->data_dir), .log = w->log, .heard = pr_clock_now().mono};
-    sched_upload_clean(w->data_dir);
+        .scratch = pr_strdup_printf(SCRATCH, w->config->data_dir), .log = w->log, .heard = pr_clock_now().mono};
+    sched_upload_clean(w->config->data_dir);
     int err = pr_program_dir(&path) ? 0 : errno;
     pr_buf_str(&path, "/" PROGRAM);
     if (err == 0)

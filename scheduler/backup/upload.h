@@ -10,8 +10,11 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 
-struct upload_wish {
-    const char *config_file, *data_dir, *place, *name;
+struct pr_config;
+
+struct upload_options {
+    const struct pr_config *config;
+    const char *name;
     bool rescue;
     struct pr_log *log;
 };
@@ -33,7 +36,7 @@ struct backup_upload {
 };
 
 /* PR_EIO, with a sentence. */
-PR_MUST_USE int sched_upload_start(struct backup_upload *u, const struct upload_wish *w, struct pr_buf *reterr);
+PR_MUST_USE int sched_upload_start(struct backup_upload *u, const struct upload_options *w, struct pr_buf *reterr);
 /* Waits for news up to that long. PR_EAGAIN: it goes on; otherwise it has ended, and PR_EIO comes with its words. */
 PR_MUST_USE int sched_upload_poll(struct backup_upload *u, int wait_ms, struct pr_buf *reterr);
 /* A no-op if none runs. */

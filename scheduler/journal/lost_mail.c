@@ -75,6 +75,12 @@ void sched_lost_finished(struct lost_mail *l, const struct journal_record *r)
         forget(l, g);
 }
 
+struct pr_slice sched_lost_group(const struct lost_mail *l, const struct journal_record *r)
+{
+    const struct lost_group *g = pr_map_get_str(&l->by_place, key_of(r->msg_id, r->group, &(struct place){0}));
+    return g == NULL ? PR_SLICE_LIT("") : g->encoded;
+}
+
 static void write_line(uint32_t shard, uint64_t msg_id, const struct mail_envelope *v, struct pr_slice recipient,
                        struct pr_buf *out)
 {

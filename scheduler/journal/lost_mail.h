@@ -17,6 +17,8 @@ void sched_lost_fini(struct lost_mail *l);
 
 void sched_lost_accepted(struct lost_mail *l, const struct journal_record *r);
 void sched_lost_finished(struct lost_mail *l, const struct journal_record *r);
+/* The encoded group that the record is about; empty: it is not here. */
+struct pr_slice sched_lost_group(const struct lost_mail *l, const struct journal_record *r);
 
 /* Takes out the oldest group, and appends a line of JSON for each of its recipients that no erasure concerns. *count
  * grows by their number. False: none is left. */

@@ -1,6 +1,6 @@
 #include "scheduler/journal/prune.h"
 
-#include "scheduler/journal/segment.h"
+#include "scheduler/journal/stored.h"
 
 enum { MARGIN_MS = 3600 * 1000 }; /* the clocks of nodes differ */
 
@@ -12,13 +12,11 @@ static uint64_t written_ms(struct pr_storage *s, const char *name)
         return UINT64_MAX;
     if (!n.idle)
         return n.written_ms;
-    struct pr_buf bytes = {0}, why = {0};
-    struct segment idle = {0};
-    bool read = pr_storage_get(s, name, &bytes, &why) == 0 && sched_segment_decode(pr_buf_slice(&bytes), &idle) == 0;
-    pr_buf_fini(&bytes);
+    struct pr_buf why = {0};
+    struct stored_head head;
+    (void)!sched_stored_head(s, n.cluster_id, (uint32_t)n.shard, &head, &why);
     pr_buf_fini(&why);
-    pr_buf_fini(&idle.rows);
-    return read ? idle.until_ms : UINT64_MAX;
+    return head.rc == 0 ? head.segment.until_ms : UINT64_MAX;
 }
 
 int sched_journal_prune(struct pr_storage *s, uint64_t oldest_ms, struct pr_buf *reterr)

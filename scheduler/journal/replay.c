@@ -3,6 +3,8 @@
 #include "scheduler/journal/replay.h"
 
 #include "common/base/array.h"
+#include "common/wire/messages.h"
+#include "scheduler/journal/undo.h"
 #include "scheduler/storage/queue/queue_read.h"
 
 enum { LEASES = 256 /* in one entry */ };
@@ -85,6 +87,50 @@ static int apply_recipients(struct replay *r, const struct journal_record *x, ui
     return 0;
 }
 
+static struct pr_slice address_in(struct pr_slice group, size_t index, struct pr_arena *arena)
+{
+    struct mail_group g;
+    return pr_wire_group_decode(group, arena, &g) == 0 && index < g.n_rcpts ? g.rcpts[index].address : PR_SLICE_LIT("");
+}
+
+/* A delivery after a requeue counts for the same address in an earlier group. One after a redirection does not. */
+static int finish_requeued(struct replay *r, struct journal_record x, uint64_t time_ms)
+{
+    struct pr_arena arena = {0};
+    struct pr_qread_group g;
+    struct mail_group to;
+    const struct pr_slice address = address_in(sched_lost_group(&r->requeued, &x), x.index, &arena);
+    int rc = 0;
+    while (x.group-- > 0) {
+        if (pr_qread_group(pr_fsm_stage(r->fsm), x.msg_id, x.group, &arena, &g) != 0 ||
+            pr_wire_group_decode(g.encoded, &arena, &to) != 0)
+            continue;
+        for (x.index = 0; rc == 0 && x.index < to.n_rcpts; x.index++)
+            rc = pr_slice_eq(to.rcpts[x.index].address, address) ? finish(r, &x, time_ms) : 0;
+    }
+    pr_arena_fini(&arena);
+    return rc;
+}
+
+static int undo(struct replay *r, const struct journal_record *x, uint64_t time_ms)
+{
+    if (x->type == JOURNAL_COMMAND) {
+        if (r->fsm != NULL)
+            PR_TRY(sched_undo_filter(pr_fsm_stage(r->fsm), x->bytes, &r->undeleted, &r->batch));
+        r->changes += r->batch.count;
+        r->undone += r->batch.count == 0;
+        return apply_batch(r, time_ms);
+    }
+    if (x->type == JOURNAL_FINISHED && x->event != MAIL_EVENT_DELIVERED)
+        r->undone++;
+    else if (x->type == JOURNAL_ACCEPTED && r->fsm != NULL && x->msg_id <= r->last_id)
+        sched_lost_accepted(&r->requeued, x);
+    else
+        return sched_lost_group(&r->requeued, x).len > 0 ? finish_requeued(r, *x, time_ms)
+                                                         : apply_recipients(r, x, time_ms);
+    return 0;
+}
+
 static int apply_row(struct replay *r, struct journal_row row)
 {
     struct pr_slice envelope = {0};
@@ -97,7 +143,9 @@ static int apply_row(struct replay *r, struct journal_row row)
         if (x.type == JOURNAL_LOSS) {
             r->loss = x.loss;
             go_on(r, row.time_ms);
-        } else if (x.type != JOURNAL_COMMAND) {
+        } else if (r->undo_ms != 0 && row.time_ms > r->undo_ms) {
+            PR_TRY(undo(r, &x, row.time_ms));
+        } else if (x.type != JOURNAL_COMMAND && !r->only_gaps) {
             PR_TRY(apply_recipients(r, &x, row.time_ms));
         } else if (r->fsm != NULL) {
             PR_TRY(pr_fsm_replay(r->fsm, x.bytes));
@@ -141,7 +189,7 @@ static void start_anew(struct replay *r, const struct segment *s)
     r->next = s->start;
 }
 
-static void note_missing(struct replay *r)
+void sched_replay_missing(struct replay *r)
 {
     if (!r->in_gap || r->gaps->of[r->gaps->n - 1].cause != GAP_DAMAGED)
         open_gap(r, GAP_MISSING);
@@ -159,7 +207,7 @@ int sched_replay_segment(struct replay *r, const struct segment *s)
         return 0;
     r->n_shards = PR_MAX(r->n_shards, s->n_shards);
     if (s->first > r->next) {
-        note_missing(r);
+        sched_replay_missing(r);
         r->next = s->first;
     }
     uint64_t number = s->first;
@@ -199,6 +247,8 @@ int sched_replay_begin(struct replay *r)
 {
     struct journal_head head;
     sched_lost_init(&r->lost);
+    sched_lost_init(&r->requeued);
+    pr_map_init(&r->undeleted, 0);
     r->until_ms = r->began_ms;
     r->unborn = r->fsm == NULL;
     if (r->unborn)
@@ -217,6 +267,15 @@ int sched_replay_begin(struct replay *r)
     return release_leases(r);
 }
 
+void sched_replay_seek(struct replay *r, const struct segment_name *end)
+{
+    r->on = true;
+    r->unborn = false;
+    r->since_ms = end->since_ms;
+    r->term = end->term;
+    r->next = end->end;
+}
+
 void sched_replay_end(struct replay *r)
 {
     if (!r->on && !r->in_gap)
@@ -226,5 +285,7 @@ void sched_replay_end(struct replay *r)
 void sched_replay_fini(struct replay *r)
 {
     sched_lost_fini(&r->lost);
+    sched_lost_fini(&r->requeued);
+    pr_map_fini(&r->undeleted);
     pr_buf_fini(&r->batch.buf);
 }

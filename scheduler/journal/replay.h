@@ -26,11 +26,14 @@ struct replay {
     uint32_t shard;
     uint64_t began_ms;         /* when the backup began */
     struct journal_gaps *gaps; /* grows */
+    uint64_t undo_ms;          /* not 0: of what came later, only deliveries and what undo.h keeps are applied */
+    bool only_gaps;            /* without fsm: it does not list the lost mail either */
 
     /* Results. */
     uint64_t until_ms; /* what happened later is not known */
     uint64_t finished; /* recipients of the backup's mail */
     uint64_t changes;  /* other commands */
+    uint64_t undone;   /* recipients and commands */
     uint32_t n_shards; /* the most that the cluster had */
     struct lost_mail lost;
 
@@ -41,15 +44,20 @@ struct replay {
     uint64_t since_ms, term, next;
     uint64_t last_id; /* of the backup */
     struct cmd_batch batch;
+    struct lost_mail requeued; /* after undo_ms, so the state has these recipients in their earlier groups */
+    struct pr_map undeleted;
 };
 
 /* Call fini also if this fails. */
 PR_MUST_USE int sched_replay_begin(struct replay *r);
+/* After begin, without fsm: the backup has the rows before that one. */
+void sched_replay_seek(struct replay *r, const struct segment_name *end);
 /* False: it has nothing new, so it need not be read. */
 bool sched_replay_wants(const struct replay *r, const struct segment_name *name);
 PR_MUST_USE int sched_replay_segment(struct replay *r, const struct segment *s);
 /* Instead of a segment that cannot be read. */
 void sched_replay_damaged(struct replay *r);
+void sched_replay_missing(struct replay *r);
 void sched_replay_end(struct replay *r);
 void sched_replay_fini(struct replay *r);
 

@@ -6,19 +6,21 @@
 #include "common/sys/file.h"
 #include "common/wire/cluster.h"
 #include "scheduler/events/event_json.h"
-#include "scheduler/journal/replay.h"
+#include "scheduler/journal/stored.h"
 #include "scheduler/state/suspension.h"
+#include "scheduler/storage/queue/erasure_rows.h"
 #include "scheduler/storage/store/kv_rocks.h"
 
 enum { WRITE_BYTES = 1 << 20, SHOWN_GAPS = 20, EARLY_MS = 60000 };
 
 struct journal_restore {
     struct journal_source source;
-    struct storage_names names;
+    struct stored_journal stored;
     struct match erased;
     struct journal_gaps gaps;
     uint64_t until_ms[WIRE_SHARDS_MAX]; /* 0: the shard is not reported */
-    uint64_t finished, changes, lost;
+    uint64_t finished, changes, lost, undone;
+    bool too_late; /* the backup has entries from after undo_ms */
     uint32_t n_shards;
     uint64_t other_id, other_ms; /* the cluster that wrote here last, apart from the backup's */
 };
@@ -28,9 +30,12 @@ int sched_journal_restore_open(const struct journal_source *source, struct journ
     struct journal_restore *r = pr_new(struct journal_restore);
     struct segment_name n;
     r->source = *source;
-    int rc = pr_storage_list(source->storage, JOURNAL_FOLDER, &r->names, reterr);
-    for (size_t i = 0; rc == 0 && i < r->names.n; i++) {
-        if (!sched_segment_name_parse(r->names.names[i], &n) || n.written_ms < source->began_ms)
+    r->stored.storage = source->storage;
+    r->stored.cluster_id = source->cluster_id;
+    r->stored.n_shards = source->n_shards;
+    int rc = sched_stored_read(&r->stored, reterr);
+    for (size_t i = 0; rc == 0 && i < r->stored.names.n; i++) {
+        if (!sched_segment_name_parse(r->stored.names.names[i], &n) || n.written_ms < source->began_ms)
             continue;
         if (n.cluster_id == source->cluster_id) {
             r->n_shards = PR_MAX(r->n_shards, (uint32_t)n.shard + 1);
@@ -49,7 +54,7 @@ void sched_journal_restore_free(struct journal_restore *r)
 {
     if (r == NULL)
         return;
-    pr_storage_names_fini(&r->names);
+    pr_storage_names_fini(&r->stored.names);
     sched_match_fini(&r->erased);
     pr_free(r->gaps.of);
     pr_free(r);
@@ -57,38 +62,19 @@ void sched_journal_restore_free(struct journal_restore *r)
 
 /* ---- one shard ---- */
 
-static int replay_object(struct journal_restore *r, struct replay *p, const char *name, struct pr_buf *reterr)
-{
-    struct pr_buf bytes = {0}, why = {0};
-    struct segment s = {0};
-    int rc = pr_storage_get(r->source.storage, name, &bytes, &why);
-    if (rc == 0 && (rc = sched_segment_decode(pr_buf_slice(&bytes), &s)) == PR_EVERSION)
-        pr_buf_printf(&why, "%s was written by a later version: restore with that version", name);
-    if (rc == PR_ENOTFOUND || rc == PR_ECORRUPT || rc == PR_EDENIED) {
-        sched_replay_damaged(p);
-        rc = 0;
-    } else if (rc != 0) {
-        pr_buf_add(reterr, pr_buf_slice(&why));
-    } else if ((rc = sched_replay_segment(p, &s)) != 0) {
-        pr_buf_printf(reterr, "%s cannot be applied: %s %s", name, pr_strerror(rc),
-                      p->fsm == NULL ? "" : pr_fsm_error(p->fsm));
-    }
-    pr_buf_fini(&bytes);
-    pr_buf_fini(&why);
-    pr_buf_fini(&s.rows);
-    return rc;
-}
-
 static int replay_all(struct journal_restore *r, struct replay *p, struct pr_buf *reterr)
 {
-    struct segment_name n;
+    const int head = r->stored.heads[p->shard].rc;
     int rc = sched_replay_begin(p);
     if (rc != 0)
         pr_buf_printf(reterr, "shard %u cannot be read: %s", p->shard, pr_strerror(rc));
-    for (size_t i = 0; rc == 0 && i < r->names.n; i++)
-        if (sched_segment_name_parse(r->names.names[i], &n) && n.cluster_id == r->source.cluster_id &&
-            n.shard == p->shard && sched_replay_wants(p, &n))
-            rc = replay_object(r, p, r->names.names[i], reterr);
+    else
+        rc = sched_stored_replay(&r->stored, p, reterr);
+    /* Without the head, the last segments may be missing too. */
+    if (head != 0 && head != PR_ENOTFOUND)
+        sched_replay_damaged(p);
+    else if (head != 0 && pr_erasure_number(r->source.journalled, p->shard) != 0)
+        sched_replay_missing(p);
     sched_replay_end(p);
     if (rc == 0 && p->fsm != NULL && (rc = pr_fsm_spill(p->fsm)) != 0)
         pr_buf_str(reterr, pr_fsm_error(p->fsm));
@@ -103,7 +89,7 @@ static bool add_order(void *erased, const struct pr_row *row)
 }
 
 /* The journal has no progress of erasures, so all that were ordered since the backup are open. */
-static int read_erasures(struct journal_restore *r, struct stage *zero, struct pr_buf *reterr)
+int sched_journal_read_erasures(struct journal_restore *r, struct stage *zero, struct pr_buf *reterr)
 {
     struct pr_row key = {.kind = ROW_HASH_KEY};
     int rc = pr_rows_each(zero, ROW_ERASURE, "", add_order, &r->erased);
@@ -132,11 +118,13 @@ static int list_lost(struct journal_restore *r, struct replay *p, struct pr_buf 
 
 static int restore_state(struct journal_restore *r, uint32_t shard, struct fsm *f, bool mine, struct pr_buf *reterr)
 {
-    struct replay p = {.fsm = f, .shard = shard, .began_ms = r->source.began_ms, .gaps = &r->gaps};
+    struct replay p = {
+        .fsm = f, .shard = shard, .began_ms = r->source.began_ms, .gaps = &r->gaps, .undo_ms = r->source.undo_ms};
     size_t gaps_before = r->gaps.n;
+    r->too_late |= p.undo_ms != 0 && f != NULL && pr_fsm_time(f) > p.undo_ms;
     int rc = replay_all(r, &p, reterr);
     if (rc == 0 && shard == 0 && f != NULL)
-        rc = read_erasures(r, pr_fsm_stage(f), reterr);
+        rc = sched_journal_read_erasures(r, pr_fsm_stage(f), reterr);
     if (rc == 0 && mine)
         rc = list_lost(r, &p, reterr);
     r->n_shards = PR_MAX(r->n_shards, p.n_shards);
@@ -144,6 +132,7 @@ static int restore_state(struct journal_restore *r, uint32_t shard, struct fsm *
         r->until_ms[shard] = PR_MAX(p.until_ms, UINT64_C(1));
         r->finished += p.finished;
         r->changes += p.changes;
+        r->undone += p.undone;
     } else {
         r->gaps.n = gaps_before;
     }
@@ -173,6 +162,18 @@ int sched_journal_restore_added(struct journal_restore *r, uint32_t first, struc
     for (uint32_t i = first; i < r->n_shards; i++)
         PR_TRY(restore_state(r, i, NULL, true, reterr));
     return 0;
+}
+
+int sched_journal_catch_up(struct journal_restore *r, uint32_t shard, struct fsm *f, struct pr_buf *reterr)
+{
+    struct journal_head head;
+    struct segment_name n;
+    PR_TRY(pr_journal_head(pr_fsm_stage(f), &head));
+    for (size_t i = 0; head.on && i < r->stored.names.n; i++)
+        if (sched_stored_is_of(&r->stored, i, shard, &n) && n.since_ms >= head.since_ms && n.end > head.next &&
+            n.term >= pr_fsm_applied_term(f))
+            return restore_state(r, shard, f, true, reterr);
+    return PR_ENOTFOUND;
 }
 
 /* ---- the report ---- */
@@ -224,6 +225,12 @@ bool sched_journal_restore_report(const struct journal_restore *r, struct pr_buf
                   "journal: %" PRIu64
                   " recipients were accepted after the backup and not delivered; their mail is lost\n",
                   r->finished, r->changes, r->lost);
+    if (r->source.undo_ms != 0)
+        pr_buf_printf(out, "journal: %" PRIu64 " deletions, bounces and other changes after --until were undone\n",
+                      r->undone);
+    if (r->too_late)
+        pr_buf_str(out,
+                   "journal: the backup itself reaches beyond --until; to undo all, name an older one with --backup\n");
     say_ends(r, out);
     for (size_t i = 0; i < r->gaps.n && i < SHOWN_GAPS; i++)
         say_gap(&r->gaps.of[i], out);

@@ -7,7 +7,8 @@
 #define PR_SCHEDULER_JOURNAL_RESTORE_H
 
 #include "common/backup/storage.h"
-#include "scheduler/storage/queue/command.h"
+#include "scheduler/storage/queue/fsm.h"
+#include "scheduler/storage/queue/rows.h"
 #include "scheduler/storage/store/stage.h"
 
 struct journal_restore;
@@ -16,6 +17,9 @@ struct journal_source {
     struct pr_storage *storage;
     uint64_t cluster_id, began_ms; /* of the backup; the time is before its first checkpoint */
     int lost_fd;                   /* gets a line of JSON for each lost recipient */
+    uint32_t n_shards;
+    uint64_t undo_ms;               /* as in struct replay */
+    struct wire_numbers journalled; /* by shard: not 0 if it had a head when the backup began */
 };
 PR_MUST_USE int sched_journal_restore_open(const struct journal_source *source, struct journal_restore **ret,
                                            struct pr_buf *reterr);
@@ -27,6 +31,10 @@ PR_MUST_USE int sched_journal_restore_shard(struct journal_restore *r, uint32_t 
                                             struct pr_buf *reterr);
 /* Last, on one node: the shards that were added after the backup. They have the numbers from `first` on. */
 PR_MUST_USE int sched_journal_restore_added(struct journal_restore *r, uint32_t first, struct pr_buf *reterr);
+/* In place of these two, for a replica that `shard recover` starts from: applies what only the storage has. Unless it
+ * is shard 0, read the erasures first. PR_ENOTFOUND: there is nothing. */
+PR_MUST_USE int sched_journal_catch_up(struct journal_restore *r, uint32_t shard, struct fsm *f, struct pr_buf *reterr);
+PR_MUST_USE int sched_journal_read_erasures(struct journal_restore *r, struct stage *zero, struct pr_buf *reterr);
 /* Appends lines for the operator. False: the journal has a gap. */
 bool sched_journal_restore_report(const struct journal_restore *r, struct pr_buf *out);
 

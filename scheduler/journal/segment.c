@@ -9,7 +9,8 @@
 #include "scheduler/storage/queue/queue_read_internal.h"
 
 enum {
-    VERSION = 1,
+    VERSION_OF_0_4 = 1,
+    VERSION = 2,
     ROWS_BYTES = 4 << 20, /* it takes no further rows */
     ROWS_BYTES_MAX = ROWS_BYTES + 2 * CMD_ENTRY_HARD_MAX,
     STEP = 16, /* rows under the stage's lock at a time */
@@ -68,8 +69,12 @@ struct cmd sched_segment_drop(const struct segment *s)
 
 void sched_segment_encode(const struct segment *s, struct pr_buf *out)
 {
+    struct pr_arena arena = {0};
     pr_buf_clear(out);
-    pr_buf_u8(out, VERSION);
+    pr_buf_u8(out, s->writer.run == 0 ? VERSION_OF_0_4 : VERSION);
+    if (s->writer.run != 0)
+        pr_buf_len32(out, pr_wire_row_encode(&pr_wire_row_writer, &s->writer, &arena));
+    pr_arena_fini(&arena);
     pr_buf_u8(out, s->fresh);
     pr_buf_le32(out, s->n_shards);
     pr_buf_le64(out, s->since_ms);
@@ -99,6 +104,15 @@ static int check_rows(struct pr_slice rest)
     return 0;
 }
 
+static int take_writer(struct pr_slice *in, struct wire_writer *ret)
+{
+    struct pr_arena arena = {0};
+    struct pr_slice bytes;
+    bool ok = pr_get_len32(in, &bytes) == 0 && pr_wire_row_decode(&pr_wire_row_writer, bytes, &arena, ret) == 0;
+    pr_arena_fini(&arena);
+    return ok ? 0 : PR_ECORRUPT;
+}
+
 int sched_segment_decode(struct pr_slice in, struct segment *ret)
 {
     uint8_t version, fresh;
@@ -107,7 +121,9 @@ int sched_segment_decode(struct pr_slice in, struct segment *ret)
     pr_buf_clear(&ret->rows);
     if (pr_get_u8(&in, &version) != 0)
         return PR_ECORRUPT;
-    if (version != VERSION)
+    if (version == VERSION)
+        PR_TRY(take_writer(&in, &ret->writer));
+    else if (version != VERSION_OF_0_4)
         return PR_EVERSION;
     if (pr_get_u8(&in, &fresh) != 0 || pr_get_le32(&in, &ret->n_shards) != 0 || pr_get_le64(&in, &ret->since_ms) != 0 ||
         pr_get_le64(&in, &ret->start) != 0 || pr_get_le64(&in, &ret->first) != 0 ||

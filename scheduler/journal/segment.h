@@ -1,26 +1,28 @@
 /* segment.h - consecutive rows of one shard's journal (journal_rows.h) as an object in the backups' storage.
  *
  *   journal/CLUSTER/SHARD-SINCE-TERM-END-TIME   hexadecimal, so that a shard's names sort in the order of replay
- *   journal/CLUSTER/SHARD-idle                  has no rows, and is replaced while nothing happens
+ *   journal/CLUSTER/SHARD-idle                  the shard's head: has no rows, and is replaced after each upload
  *
- * Content: version u8, fresh u8, shards u32, since u64, start u64, first u64, until u64, size u32, and then, compressed
- * with zlib, the rows, each after a length u32. The storage authenticates name and content together.
+ * Content: version u8, from version 2 on its writer after a length u32, fresh u8, shards u32, since u64, start u64,
+ * first u64, until u64, size u32, and then, compressed with zlib, the rows, each after a length u32. The storage
+ * authenticates name and content together.
  *
  * Owns: its rows. Thread: one at a time. Errors: see each. */
 #ifndef PR_SCHEDULER_JOURNAL_SEGMENT_H
 #define PR_SCHEDULER_JOURNAL_SEGMENT_H
 
-#include "scheduler/storage/queue/command.h"
 #include "scheduler/storage/queue/journal_rows.h"
+#include "scheduler/storage/queue/rows.h"
 
 #define JOURNAL_FOLDER "journal/"
 
 struct segment {
-    bool fresh;               /* as in journal_head */
-    uint64_t since_ms, start; /* likewise */
-    uint32_t n_shards;        /* the numbers of the cluster's shards were below this */
-    uint64_t first;           /* the number of its first row */
-    uint64_t until_ms;        /* nothing else happened before this time; 0: further rows were waiting */
+    struct wire_writer writer; /* timeline.h; without a run, it has the form of 0.4.0 */
+    bool fresh;                /* as in journal_head */
+    uint64_t since_ms, start;  /* likewise */
+    uint32_t n_shards;         /* the numbers of the cluster's shards were below this */
+    uint64_t first;            /* the number of its first row */
+    uint64_t until_ms;         /* nothing else happened before this time; 0: further rows were waiting */
     struct pr_buf rows;
 
     /* Only after sched_segment_take. */

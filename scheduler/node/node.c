@@ -152,9 +152,9 @@ static void tend_jobs(struct node *n)
     sched_remover_tend(&n->remover, sched_node_events(n), sched_node_cluster, n->config, sched_node_may_use(n, WIRE_LEVEL_SERVICE));
     sched_node_tend_eraser(n);
     if (n->serving) { /* until then the identity belongs to the thread that joins */
-        sched_backups_tend(&n->backups, &(struct backup_node){sched_node_events(n), n->metrics, pr_daemon_config_file(n->daemon),
-                                                              n->identity.cluster_id}, n->config);
         sched_uploader_tend(&n->uploader, sched_node_events(n), n->identity.cluster_id, n->config);
+        sched_backups_tend(&n->backups, &(struct backup_node){sched_node_events(n), n->metrics, n->uploader,
+                                                              sched_node_cluster, n->identity.cluster_id}, n->config);
     }
     sched_indexer_tend(&n->indexer, sched_node_events(n));
     sched_events_retain(sched_node_events(n), n->config);
@@ -290,11 +290,11 @@ static void release(struct node *n)
     sched_remover_stop(n->remover);
     sched_statistics_stop(n->statistics);
     sched_eraser_stop(n->eraser);
-    sched_uploader_stop(n->uploader);
     sched_indexer_stop(n->indexer);
     sched_suppressor_stop(n->suppressor);
     sched_verifier_stop(n->verifier);
     sched_reputation_free(n->reputation);
+    sched_uploader_stop(n->uploader);
     sched_node_group_stop(n);
     if (bus != NULL) {
         sched_bus_server_stop(bus);

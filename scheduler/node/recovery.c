@@ -8,6 +8,7 @@
 #include "common/sys/clock.h"
 #include "common/sys/file.h"
 #include "scheduler/member/recovery.h"
+#include "scheduler/node/recovery_journal.h"
 #include "scheduler/node/replica_start.h"
 #include "scheduler/storage/queue/event_jump.h"
 #include "scheduler/storage/queue/rows.h"
@@ -97,9 +98,16 @@ static int amend(void *data, struct stage *state, struct cmd_batch *batch)
     struct beginning *b = data;
     struct pr_buf record = {0};
     PR_TRY(pr_events_jump(state, pr_clock_now().wall.ms, batch));
+    PR_TRY(add_row(b, &(struct pr_row){ROW_EPOCH, .mark = {pr_clock_now().wall.ms}}, batch));
     pr_wire_cluster_encode(b->c, &record);
     PR_TRY(add_row(b, &(struct pr_row){ROW_CLUSTER, .bytes = pr_arena_take(&b->arena, &record)}, batch));
     return b->order->stale && b->order->shard < b->c->n_homes ? forget_loans(b, batch) : 0;
+}
+
+static void catch_up(void *data, struct fsm *f)
+{
+    const struct beginning *b = data;
+    sched_recovery_catch_up(b->n, b->order->shard, f);
 }
 
 static void report_failure(struct node *n, uint32_t shard, const char *why)
@@ -124,6 +132,7 @@ int sched_node_recover(struct node *n, const struct wire_cluster *c, const struc
                                    .node = pr_wire_replica_id(order->member, order->generation),
                                    .now_ms = pr_clock_now().wall.ms,
                                    .amend = amend,
+                                   .catch_up = order->abandoned ? NULL : catch_up,
                                    .data = &b};
     int rc = order->abandoned || sched_replica_is_on_disk(n->dir, order->shard) ? 0 : PR_ENOTFOUND;
     pr_info(n->log, "shard_recovering", PR_U("shard", order->shard), PR_U("abandoned", order->abandoned));

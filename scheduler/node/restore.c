@@ -35,7 +35,7 @@
 #include "scheduler/node/restore_secrets.h"
 #include "scheduler/node/restore_source.h"
 
-#define LOST_FILE "lost-mail.jsonl"
+#define LOST_FILE BACKUP_LOST_FILE
 
 enum { EXIT_FAILED = 1, EXIT_USAGE = 2, EXIT_REFUSED = 4, RESERVE_BYTES = 64 << 20 };
 
@@ -67,6 +67,8 @@ struct restoring {
     const struct pr_config *config;
     struct restore_source from;
     const char *together; /* NULL: this node restores all */
+    const char *take_over, *until;
+    const char *scratch; /* not NULL: a rehearsal, with this as data_dir */
     struct restore_machine machine;
     bool joins; /* the machine gets the files of one that has joined */
     uint32_t old_level;
@@ -154,7 +156,9 @@ static int restore_shard(struct restoring *r, uint32_t shard)
 /* The list goes into the new queue's folder, which gets its owner and is there whole or not at all. */
 static int open_journal(struct restoring *r)
 {
-    struct journal_source source = {.storage = r->from.storage, .began_ms = r->from.manifest.taken_s * 1000};
+    struct journal_source source = {.storage = r->from.storage, .began_ms = r->from.manifest.taken_s * 1000,
+                                    .n_shards = r->end.n, .undo_ms = r->from.until_ms,
+                                    .journalled = r->from.record.since_ms};
     if (source.storage == NULL)
         return 0;
     char *path = sched_path_in(r->temp, LOST_FILE);
@@ -186,15 +190,17 @@ static int close_journal(struct restoring *r)
     return fsync(r->lost_fd) == 0 ? 0 : restore_fail(EXIT_FAILED, LOST_FILE, strerror(errno));
 }
 
-static void report_journal(const struct restoring *r, const char *queue)
+/* False: something is missing. */
+static bool report(struct restoring *r, const char *queue)
 {
     struct pr_buf text = {0};
-    if (r->journal == NULL)
-        return;
-    (void)sched_journal_restore_report(r->journal, &text);
-    (void)fprintf(stderr, "%sThe lost mail is listed in %s/" LOST_FILE "\nDelivery is paused until you run: postrider dest resume '*'\n",
-                  pr_buf_cstr(&text), queue);
+    bool whole = r->journal == NULL || sched_journal_restore_report(r->journal, &text);
+    if (r->journal != NULL && r->scratch == NULL)
+        pr_buf_printf(&text, "The lost mail is listed in %s/" LOST_FILE "\n"
+                             "Delivery is paused until you run: postrider dest resume '*'\n", queue);
+    (void)fprintf(stderr, "%s%s", pr_buf_cstr(&text), pr_buf_cstr(&r->missing_keys));
     pr_buf_fini(&text);
+    return whole && r->missing_keys.len == 0 && !r->from.lacks_record;
 }
 
 /* ---- the node ---- */
@@ -214,6 +220,8 @@ static int read_old_record(struct restoring *r, struct wire_cluster *ret)
         ret->n_homes++;
     if (r->together != NULL && ret->n_places == 0)
         return restore_fail(EXIT_USAGE, r->from.title, "each node of its cluster had all shards: restore it on one node, without --together");
+    if (r->scratch != NULL)
+        return 0;
     /* Only a cluster can run shards that were added. */
     r->joins = !is_configured(r->config) && (r->config->cluster.on || r->machine.address != NULL || ret->n_places > ret->n_homes);
     if (r->config->cluster.on || r->joins)
@@ -246,7 +254,7 @@ static int plan(struct restoring *r)
     w.n = r->together == NULL ? 1 : c->cluster.n_listed;
     r->self = w.members = pr_arena_alloc(&r->arena, w.n * sizeof *w.members);
     w.members[0] = (struct wire_member){.id = 1, .name = pr_slice_str(c->hostname), .incarnation = pr_random_seed() | 1};
-    for (size_t i = 0; is_configured(c) && i < w.n; i++) {
+    for (size_t i = 0; r->scratch == NULL && is_configured(c) && i < w.n; i++) {
         struct pr_conf_node node = c->cluster.nodes[r->together == NULL ? c->cluster.self : i];
         if (node.unlisted && c->cluster.keys == NULL) /* those that come by the seeds need its key in the first roster */
             PR_TRY(checked(r, sched_machine_key(c->cluster.dir, PR_ROLE_SCHEDULER, node.name, &r->arena, &node.key, &r->why)));
@@ -323,10 +331,31 @@ static int restore_own_shards(struct restoring *r)
     return rc;
 }
 
+/* One at a time, so that it needs little room. */
+static int rehearse_shards(struct restoring *r)
+{
+    for (uint32_t i = 0; i < r->end.n; i++) {
+        if (!is_mine(r, i))
+            continue;
+        PR_TRY(i == 0 ? 0 : adopt_shard(r, i));
+        PR_TRY(replay_shard(r, i));
+        PR_TRY(restore_shard(r, i));
+        char *dir = shard_dir(r->temp, i);
+        (void)pr_file_remove_tree(dir);
+        pr_free(dir);
+    }
+    return close_journal(r);
+}
+
+static bool takes_storage(const struct restoring *r)
+{
+    return r->from.storage != NULL && r->from.place == NULL && r->scratch == NULL;
+}
+
 /* From then on the old cluster, if a part of it still runs, makes no backups there. */
 static void take_storage(struct restoring *r)
 {
-    if (r->from.storage == NULL || r->from.place != NULL || pr_catalog_set_owner(r->from.storage, r->record.cluster_id, &r->why) == 0)
+    if (!takes_storage(r) || pr_catalog_set_owner(r->from.storage, r->record.cluster_id, &r->why) == 0)
         return;
     (void)fprintf(stderr, "postrider: warning: %s. Backups of the new cluster begin after `postrider backup now --claim`\n",
                   pr_buf_cstr(&r->why));
@@ -338,13 +367,20 @@ static int build_queue(struct restoring *r)
     const struct pr_config *c = r->config;
     (void)pr_file_remove_tree(r->temp); /* left by an interrupted restore */
     PR_TRY(checked(r, sched_restore_source_open(&r->from, c, &r->why)));
-    PR_TRY(check_room(c->data_dir, r->from.bytes[0]));
+    PR_TRY(r->scratch != NULL ? 0 : check_room(c->data_dir, r->from.bytes[0]));
     if (r->from.storage != NULL)
-        PR_TRY(checked(r, sched_restore_master_keys(c, r->from.storage, &r->why)));
+        PR_TRY(checked(r, sched_restore_master_keys(c, r->from.storage, r->from.record.master_keys, &r->why)));
     PR_TRY(make_dir(r->temp));
     PR_TRY(adopt_shard(r, 0));
     PR_TRY(plan(r));
+    if (takes_storage(r) && c->backup.fencing && r->take_over == NULL) {
+        int rc = sched_restore_source_check_unused(&r->from, r->record.cluster_id, &r->why);
+        if (checked(r, rc) != 0)
+            return rc == PR_ECONFLICT ? EXIT_REFUSED : EXIT_FAILED;
+    }
     PR_TRY(open_journal(r));
+    if (r->scratch != NULL)
+        return rehearse_shards(r);
     PR_TRY(restore_own_shards(r));
     PR_TRY(close_journal(r));
     PR_TRY(write_identity(r));
@@ -368,8 +404,8 @@ static int restore(struct restoring *r)
         (void)pr_file_remove_tree(r->temp);
     if (rc == 0) {
         take_storage(r);
-        report_journal(r, queue);
-        (void)fputs(pr_buf_cstr(&r->missing_keys), stderr);
+        if (!report(r, queue) && r->scratch != NULL)
+            rc = restore_fail(EXIT_FAILED, r->from.title, "a restore would be incomplete: make a new backup");
     }
     sched_journal_restore_free(r->journal);
     if (r->lost_fd >= 0)
@@ -396,9 +432,11 @@ int sched_verify_run(const char *path)
 
 static bool read_arguments(int argc, char **argv, const char **ret_file, struct restoring *r)
 {
-    static const char *const names[] = {"config", "dir", "storage", "backup", "damaged", "together", "address", "zone"};
+    static const char *const names[] = {"config", "dir", "storage", "backup", "damaged", "together", "address", "zone",
+                                        "scratch", "until", "take-over"};
     const char **values[] = {ret_file,         &r->from.dir, &r->from.place,      &r->from.wanted,
-                             &r->from.damaged, &r->together, &r->machine.address, &r->machine.zone};
+                             &r->from.damaged, &r->together, &r->machine.address, &r->machine.zone,
+                             &r->scratch,      &r->until,    &r->take_over};
     for (int i = 1; i < argc; i++) {
         struct pr_slice value, name = pr_slice_cut(pr_slice_str(argv[i]), '=', &value);
         size_t at = pr_name_index(name, names, PR_ARRAY_LEN(names));
@@ -406,7 +444,8 @@ static bool read_arguments(int argc, char **argv, const char **ret_file, struct 
             return false;
         *values[at] = value.ptr;
     }
-    return true;
+    r->together = r->scratch == NULL ? r->together : NULL;
+    return r->until == NULL || pr_parse_u64(pr_slice_str(r->until), UINT64_MAX, &r->from.until_ms) == 0;
 }
 
 static int check_node(const struct restoring *r)
@@ -432,13 +471,16 @@ int sched_restore_run(int argc, char **argv)
     const char *file = NULL;
     if (!read_arguments(argc, argv, &file, &r))
         return restore_fail(EXIT_USAGE, "restore", "this is called by `postrider restore`");
-    int rc = pr_config_load(file, &config, &errors) == 0 ? 0 : EXIT_FAILED;
+    unsigned readers = r.scratch != NULL ? PR_CONF_BY_COMMAND | PR_CONF_AT_START : PR_CONF_BY_ALL | PR_CONF_WITH_KEYS;
+    int rc = pr_config_load_by(readers, file, &config, &errors) == 0 ? 0 : EXIT_FAILED;
     r.config = config;
     if (rc != 0) {
         pr_conf_errors_render(errors, &text);
         (void)fputs(pr_buf_cstr(&text), stderr);
     }
-    if (rc == 0)
+    if (rc == 0 && r.scratch != NULL)
+        config->data_dir = pr_arena_cstr(&r.arena, pr_slice_str(r.scratch));
+    else if (rc == 0)
         rc = check_node(&r);
     if (rc == 0)
         rc = restore(&r);

@@ -33,10 +33,12 @@ static int import_keys(void *data, struct master_list *l)
 }
 
 /* A damaged key may be one that nothing needs. If it is needed, it is named as missing. */
-int sched_restore_master_keys(const struct pr_config *c, struct pr_storage *s, struct pr_buf *reterr)
+int sched_restore_master_keys(const struct pr_config *c, struct pr_storage *s, struct pr_slice of_backup,
+                              struct pr_buf *reterr)
 {
     struct master_list *lists = pr_calloc(2, sizeof *lists), *found = &lists[0];
     const char *supplied = c->customers.master_key_file;
+    (void)pr_masters_parse(of_backup, found);
     int rc = pr_catalog_read_keys(s, found, reterr);
     if (rc == PR_ECORRUPT) {
         pr_buf_clear(reterr);

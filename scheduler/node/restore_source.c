@@ -9,13 +9,15 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/sys/clock.h"
 #include "common/sys/file.h"
+#include "scheduler/journal/stored.h"
 #include "scheduler/member/identity.h"
 #include "scheduler/storage/queue/rows.h"
 #include "scheduler/storage/raft/raft_seed.h"
 #include "scheduler/storage/store/kv_rocks.h"
 
-enum { COPY_BYTES = 1 << 20 };
+enum { COPY_BYTES = 1 << 20, SILENT_S = 35 /* more than two uploads of the journal */ };
 
 /* ---- a directory ---- */
 
@@ -189,15 +191,23 @@ int sched_restore_source_replica(const struct restore_source *s, uint32_t shard,
 static int survey_storage(struct restore_source *s, const struct pr_config *c, struct pr_buf *reterr)
 {
     const struct backup *b = &s->manifest;
+    char found[BACKUP_STAMP_LEN + 1];
     PR_TRY(pr_storage_open_at(&c->backup, s->place, &s->storage, reterr));
-    PR_TRY(pr_catalog_pick(s->storage, s->wanted, s->name, &s->manifest, reterr));
+    if (s->wanted == NULL)
+        PR_TRY(pr_catalog_find(s->storage, s->until_ms == 0 ? UINT64_MAX : s->until_ms / 1000, found, reterr));
+    PR_TRY(pr_catalog_pick(s->storage, s->wanted == NULL ? found : s->wanted, s->name, &s->manifest, reterr));
+    int rc = sched_stored_backup(s->storage, s->name, &s->arena, &s->record, reterr);
+    s->lacks_record = pr_storage_lacks(rc);
+    if (s->lacks_record)
+        (void)fprintf(stderr, "postrider: warning: %s\n", pr_buf_cstr(reterr));
+    PR_TRY(s->lacks_record ? 0 : rc);
     s->title = s->name;
     for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++)
         s->saved[i] = pr_bits_has(&b->saved, i);
     for (size_t i = 0; i < b->n; i++)
         s->bytes[b->files[i].shard % WIRE_SHARDS_MAX] += b->files[i].size;
-    (void)fprintf(stderr, "restoring %s from %s: %u shards, %llu MB\n", s->name, pr_storage_place(s->storage),
-                  b->shards, (unsigned long long)(b->bytes >> 20));
+    (void)fprintf(stderr, "reading %s from %s: %u shards, %llu MB\n", s->name, pr_storage_place(s->storage), b->shards,
+                  (unsigned long long)(b->bytes >> 20));
     return 0;
 }
 
@@ -216,6 +226,36 @@ static int download(struct restore_source *s, uint32_t shard, const char *to, st
     }
     pr_buf_fini(&why);
     return rc;
+}
+
+int sched_restore_source_check_unused(struct restore_source *s, uint64_t self, struct pr_buf *reterr)
+{
+    struct stored_journal j = {.storage = s->storage};
+    uint64_t first_ms = 0;
+    int rc = pr_catalog_read_owner(s->storage, &j.cluster_id, reterr);
+    PR_TRY(pr_storage_lacks(rc) ? pr_parse_hex64(pr_slice_str(s->manifest.cluster), &j.cluster_id) : rc);
+    pr_buf_clear(reterr);
+    for (unsigned waited_s = 0; j.cluster_id != self && waited_s < SILENT_S; waited_s++) {
+        uint64_t last_ms = 0;
+        PR_TRY(sched_stored_heads(&j, reterr));
+        for (uint32_t i = 0; i < j.n_shards; i++)
+            if (!j.heads[i].segment.writer.stopped)
+                last_ms = PR_MAX(last_ms, j.heads[i].segment.until_ms);
+        if (waited_s > 0 && last_ms > first_ms) {
+            pr_buf_printf(reterr,
+                          "the cluster %016llx still writes to %s: stop it, or replace it with --take-over. To "
+                          "rehearse, use --dry-run or --storage",
+                          (unsigned long long)j.cluster_id, pr_storage_place(s->storage));
+            return PR_ECONFLICT;
+        }
+        if (last_ms / 1000 + SILENT_S < pr_clock_now().wall.ms / 1000)
+            break;
+        if (waited_s == 0)
+            (void)fprintf(stderr, "waiting up to %d s to see whether the old cluster still runs\n", SILENT_S);
+        first_ms = last_ms;
+        (void)sleep(1);
+    }
+    return 0;
 }
 
 /* ---- either ---- */
@@ -242,4 +282,5 @@ void sched_restore_source_fini(struct restore_source *s)
 {
     pr_storage_close(s->storage);
     pr_backup_fini(&s->manifest);
+    pr_arena_fini(&s->arena);
 }

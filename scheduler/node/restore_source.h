@@ -8,10 +8,12 @@
 #include "common/backup/catalog.h"
 #include "common/conf/config.h"
 #include "common/wire/cluster.h"
+#include "common/wire/rows.h"
 
 struct restore_source {
     /* From the operator; NULL: not given. */
     const char *dir, *place, *wanted, *damaged;
+    uint64_t until_ms;
 
     const char *title; /* for messages */
     bool replicas;     /* dir is a queue directory */
@@ -19,6 +21,9 @@ struct restore_source {
     uint64_t bytes[WIRE_SHARDS_MAX];
     struct pr_storage *storage; /* NULL: a directory */
     struct backup manifest;
+    struct wire_backup record;
+    bool lacks_record;
+    struct pr_arena arena;
     char name[BACKUP_STAMP_LEN + 1];
 };
 
@@ -30,6 +35,8 @@ PR_MUST_USE int sched_restore_source_copy(struct restore_source *s, uint32_t sha
 /* In its place, for `replicas`: makes TO/db, with all entries of the replica's log applied. */
 PR_MUST_USE int sched_restore_source_replica(const struct restore_source *s, uint32_t shard, const char *to,
                                              struct pr_buf *reterr);
+/* PR_ECONFLICT: a cluster other than `self` still writes to the storage. It may take half a minute to find out. */
+PR_MUST_USE int sched_restore_source_check_unused(struct restore_source *s, uint64_t self, struct pr_buf *reterr);
 void sched_restore_source_fini(struct restore_source *s);
 
 #endif

@@ -95,6 +95,7 @@ int cli_cmd_snapshot_save(struct cli *c);
 int cli_cmd_snapshot_check(struct cli *c);
 int cli_cmd_backup_now(struct cli *c);
 int cli_cmd_backup_list(struct cli *c);
+int cli_cmd_backup_lost(struct cli *c);
 int cli_cmd_backup_verify(struct cli *c);
 int cli_cmd_backup_upload(struct cli *c);
 int cli_cmd_restore(struct cli *c);

@@ -173,6 +173,10 @@ static void print_status(const struct cli *c, const json_t *o, struct pr_buf *ou
     cli_table_end(&t, out);
     queue_line(o, reports.n, reports.led, out);
     upgrade_line(nodes, out);
+    if (cli_api_num(o, "restorable_ms") != 0)
+        pr_buf_printf(out, "backup: restorable up to %s UTC\n", cli_time(cli_api_num(o, "restorable_ms")).text);
+    else if (json_object_get(o, "restorable_ms") != NULL)
+        pr_buf_str(out, "backup: none is known to be restorable\n");
     pause_line(json_object_get(o, "suspensions"), out);
     print_health(o, out);
 }
@@ -183,17 +187,24 @@ static int cmd_status_verdict(const struct cli *c, const json_t *o)
     return cli_api_bool(o, "ready") ? CLI_OK : cli_fail(CLI_UNAVAILABLE, "not ready");
 }
 
+static void fetch_field(const struct api *a, const char *path, const char *field, json_t *status)
+{
+    struct api aside = {.config = a->config, .timeout_ms = a->timeout_ms, .quiet = true};
+    json_t *answer = NULL;
+    if (cli_api_one(&aside, "GET", path, NULL, &answer) == CLI_OK)
+        (void)json_object_set(status, field, json_object_get(answer, field));
+    json_decref(answer);
+}
+
 /* Scripts find the members of a single node at the top. */
 static int fetch_status(struct api *a, const struct cli *c, json_t **ret)
 {
     PR_TRY(cli_api_one(a, "GET", "/api/v2/status", NULL, ret));
-    if (c->output == CLI_TABLE && a->missing == 0 &&
-        cli_api_bool(*ret, "ready")) { /* a silent node would be waited for twice */
-        struct api aside = {.config = a->config, .timeout_ms = a->timeout_ms, .quiet = true};
-        json_t *pauses = NULL;
-        if (cli_api_one(&aside, "GET", "/api/v2/suspensions", NULL, &pauses) == CLI_OK)
-            (void)json_object_update_missing(*ret, pauses);
-        json_decref(pauses);
+    if (a->missing == 0 && cli_api_bool(*ret, "ready")) { /* a silent node would be waited for twice */
+        if (c->output == CLI_TABLE)
+            fetch_field(a, "/api/v2/suspensions", "suspensions", *ret);
+        if (a->config->backup.to != NULL)
+            fetch_field(a, "/api/v2/backups", "restorable_ms", *ret);
     }
     if (json_array_size(json_object_get(*ret, "nodes")) == 1)
         (void)json_object_update_missing(*ret, json_array_get(json_object_get(*ret, "nodes"), 0));

@@ -5,23 +5,27 @@
 #include "common/conf/delivery/site.h"
 #include "scheduler/shard/limits/shard_sites.h"
 #include "scheduler/shard/limits/shard_zero.h"
+#include "scheduler/shard/replicas.h"
 #include "scheduler/shard/reports/shard_take_back.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/state/stop_book.h"
 
+enum { HELD_POLL_MS = 100 };
+
 struct shard_stops {
     struct suspensions own; /* in monotonic time */
     pr_mono valid_until;
     uint64_t book; /* as last seen */
     bool outdated; /* shard 0 has no leader, so the book may not learn of a resume */
+    bool held;     /* the node has not yet compared its queue with the backups' storage */
 };
 
 bool sched_shard_is_suspended(void *data, const struct sched_dest_ref *dest)
 {
     const struct shard *s = data;
-    if (sched_suspensions_stop(&s->stops->own, s->config, dest->destination, dest->pool))
+    if (s->stops->held || sched_suspensions_stop(&s->stops->own, s->config, dest->destination, dest->pool))
         return true;
     return sched_stop_book_names(s->o.stops, SUSPENSION_DESTINATION, dest->destination) &&
            (!s->stops->outdated || pr_config_lacks_site(s->config, dest->destination));
@@ -39,6 +43,10 @@ static void read_own(struct shard *s)
     if (sched_suspensions_read(&s->stops->own, s->stage, now.wall.ms) != 0)
         sched_shard_read_failed(s);
     s->stops->valid_until.ms = sched_suspensions_next(&s->stops->own);
+    s->stops->held =
+        s->config->backup.fencing && s->config->backup.to != NULL && s->o.replicas != NULL && !s->o.replicas->cleared;
+    if (s->stops->held)
+        s->stops->valid_until = pr_mono_add(now.mono, HELD_POLL_MS);
 }
 
 void sched_shard_stops_follow(struct shard *s)

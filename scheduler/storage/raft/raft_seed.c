@@ -245,6 +245,8 @@ static int recover_state(struct seeding *x, struct old_log *l)
     int err = open_state(x->seed, &kv, &f, x->error);
     if (err == 0)
         err = apply_log(f, l);
+    if (err == 0 && x->seed->catch_up != NULL)
+        x->seed->catch_up(x->seed->data, f);
     if (err == 0) {
         x->at->index = pr_fsm_applied(f) + lost_indexes;
         err = begin_group(f, x->seed, &(struct cmd_batch){0}, x->at);

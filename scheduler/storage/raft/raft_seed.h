@@ -16,6 +16,8 @@ enum {
     RAFT_SEED_TERMS = 1 << 16,
 };
 
+struct fsm;
+
 struct raft_seed {
     const char *db;         /* directory of the new database; created */
     const char *log;        /* directory of the new log; created */
@@ -24,6 +26,7 @@ struct raft_seed {
     uint64_t now_ms;        /* wall clock */
     /* Adds commands of the caller's to the first entry of the new group. */
     int (*amend)(void *data, struct stage *state, struct cmd_batch *batch);
+    void (*catch_up)(void *data, struct fsm *f); /* in a recovery, after the log; may be NULL */
     void *data;
 };
 struct raft_seed_result {

@@ -82,7 +82,7 @@ def test_all_machines_are_destroyed(c):
     first.cli.ok("dest", "suspend", "slow.example")
     waiting = {name: queue(c, f"{name}@slow.example") for name in ("leaver", "kept", "early")}
     c.start_load()
-    follow(c.machines[-1], "backup verify")
+    follow(c.machines[-1], "backup list")
 
     assert web(c.links, "POST", link, CLICK)[0] == 200
     Customers(c).delete("credentials", revoked["id"])

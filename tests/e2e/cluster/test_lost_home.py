@@ -3,6 +3,7 @@
 import contextlib
 import itertools
 import os
+import re
 
 import pytest
 
@@ -164,3 +165,24 @@ def test_shard_0_without_a_majority(request, end):
             "recovered": lambda: Cli(c).ok("shard", "recover", "0", "--yes", timeout=200),
         }
         there_and_back(w, ends[end])
+
+
+@pytest.mark.soak
+def test_two_of_six_deliver_once_the_shards_are_recovered(request):
+    with cluster(request.node.name, 6) as c:
+        cli = Cli(c)
+        cli.ok("wait", "quorum-plus-one", timeout=200)
+        for name in list(c.nodes)[2:]:
+            c.kill(name)
+
+        def recovered():
+            for shard in re.findall(r"shard (\d+): no node", cli.run("shard", "recover", "all", "--yes").stderr):
+                cli.run("shard", "recover", shard, "--abandon", "--yes")
+            return "every shard has a leader" in cli.run("shard", "recover", "all", "--dry-run").stderr
+
+        wait_until(lambda: "shard_down" in str(c.admin("queue-1").get("/api/v1/status")["problems"]), 120, advance=True)
+        wait_until(recovered, 200, poll=2)
+        c.kill("queue-2")
+        c.run("queue-2")
+        wait_until(lambda: c.client.post(simple("ann@dest.example"), Idempotency_Key="k")[0] == 200, 120, poll=1)
+        wait_until(lambda: c.sink.all("ann@dest.example"), 240, advance=True)

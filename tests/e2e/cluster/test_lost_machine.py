@@ -11,7 +11,7 @@ import yaml
 from harness.box import SIGHUP
 from harness.joined import SUPPRESSED, joined
 from harness.machines import five_ports
-from harness.manual import block, lines
+from harness.manual import block, lines, shows, steps
 from harness.wait import wait_until
 
 PAGE = "lost-machine.md"
@@ -177,6 +177,8 @@ def test_a_machine_is_lost(c):
     c.crash(old)
     c.machines.remove(old)
     wait_until(lambda: any(p["subject"] == old.node for p in c.problems("link_down")), 60)
+    ((line, printed),) = steps(block(PAGE, "$ postrider"))
+    wait_until(lambda: shows(printed, c.scheduler().cli.run(*line.split()[1:]).stdout), 60, line)
     printed = follow(c.scheduler(), "keys revoke", NAME=old.node, ROLES=",".join(old.roles))
     _, _, address, _, token = printed[-1].split()
     new = c.new_machine(old.node)

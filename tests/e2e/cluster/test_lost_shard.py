@@ -91,6 +91,8 @@ def test_two_old_members_that_return_together_are_rebuilt():
         refuses(cli, USAGE, "--yes", "0")
         refuses(cli, REFUSED, "cannot start empty", "0", "--abandon", "--yes")
         refuses(cli, REFUSED, "must come first", "1", "--yes")
+        ((line, printed),) = manual.steps(manual.block(PAGE, "$ postrider"))
+        assert manual.shows(printed, cli.ok(*line.split()[1:]))
         plans = cli.json("shard", "recover", "all", "--dry-run")
         assert {p["shard"]: p["messages"] for p in plans} == waiting
         assert all(p["node"] == "queue-3" and p["silent"] == list(old) for p in plans)

@@ -10,6 +10,7 @@ import select
 import socket
 import subprocess
 import threading
+import time
 
 import pytest
 
@@ -120,3 +121,9 @@ class Stall:
     def close(self):
         self.listener.shutdown(socket.SHUT_RDWR)
         self.listener.close()
+
+
+def wait_restorable(box):
+    """Until the cluster says that a restore would know all that has happened so far."""
+    now_ms = time.time() * 1000
+    wait_until(lambda: (box.api.get("/api/v2/backups")["restorable_ms"] or 0) > now_ms, 200, "restorable", advance=True)

@@ -52,6 +52,7 @@ class Server(FirstDay):
             "https://shop.example.com/mail-events": self.hook.url.replace("/events", "/mail-events"),
             "/usr/share/doc/postrider/deploy": f"{ROOT}/deploy",
             "/var/lib/postrider/run": f"{self.dir}/run",
+            "/mnt/backups/mail": f"{self.dir}/storage",
             "/var/spool/postfix": f"{self.dir}/spool",
             **{f"/etc/{name}": f"{self.dir}/{name}" for name in ("postfix", "pmta", "prometheus")},
             "/etc/postrider": self.dir,
@@ -120,7 +121,7 @@ class Server(FirstDay):
 
     def type(self, line):
         """Returns what the terminal shows."""
-        line = self.here(line).replace("sudo ", "")
+        line = self.here(line).replace("sudo ", "").replace(" -o postrider ", " ")
         if line.startswith("systemctl "):
             self.systemctl(line.split()[-1])
             return ""

@@ -1,7 +1,9 @@
 """The pages whose examples test_examples.py follows, each with what has happened before its reader begins."""
 
 import re
+import time
 
+from . import clock
 from .manual import block
 from .milter import Milter
 from .sink import Close, Slow
@@ -87,8 +89,27 @@ def a_bad_list(s):
     s.submit(dead, mail(sender=SHOP, extra="X-Campaign: old-list\r\n"), SHOP)
 
 
+def a_mounted_directory(s):
+    s.type("mkdir /mnt/backups/mail")
+    s.start()
+
+
+def a_deleted_queue(s):
+    s.configure(block("backup.md", "to: /mnt"))
+    s.write("recovery.key", "k" * 32)
+    a_mounted_directory(s)
+    a_waiting_message(s)
+    s.cli.ok("backup", "now")
+    clock.advance(3)
+    s.env["BEFORE"] = time.strftime("%FT%TZ", time.gmtime(time.time() - 1))
+    s.cli.delete("--all")
+    s.stop()
+
+
 # These start or restart the daemons, or change them for good.
 ALONE = {
+    "backup.md": a_mounted_directory,
+    "backup-journal.md": a_deleted_queue,
     "first-mailing.md": a_list_of_readers,
     "first-metrics.md": nothing,
     "learned-limits.md": a_receiver_with_two_connections,

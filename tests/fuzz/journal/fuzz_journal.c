@@ -9,7 +9,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static void replay(const struct segment *s)
 {
     struct journal_gaps gaps = {0};
-    struct replay r = {.gaps = &gaps};
+    struct replay r = {.gaps = &gaps, .undo_ms = s->rows.len % 2};
     struct match nobody = {0};
     struct pr_buf lines = {0};
     uint64_t n = 0;
@@ -40,7 +40,7 @@ static void try_name(struct pr_slice in)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct pr_slice in = pr_slice((const char *)data, size);
-    struct segment made = {.since_ms = 1}, read = {0};
+    struct segment made = {.writer = {.run = size % 3}, .since_ms = 1}, read = {0};
     struct pr_buf object = {0};
     try_name(in);
     if (sched_segment_decode(in, &read) == 0)

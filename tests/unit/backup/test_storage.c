@@ -137,6 +137,18 @@ static void only_the_key_and_the_name_open_an_object(void **state)
     assert_int_equal(reopen(p, &KEY[1]), PR_EIO);
 }
 
+static void a_byte_order_mark_makes_no_other_key(void **state)
+{
+    struct place *p = *state;
+    struct recovery_key of_0_4;
+    assert_true(pr_recovery_key_derive(PR_SLICE_LIT("\xef\xbb\xbf" KEY), &of_0_4));
+    pr_object_encrypt(&of_0_4, "old", PR_SLICE_LIT("x"), &p->got);
+    assert_int_equal(pr_file_replace(p->conf.to, "old", 0600, pr_buf_slice(&p->got)), 0);
+    assert_int_equal(put(p, "new", "x") + get(p, "old"), 0);
+    assert_int_equal(reopen(p, "\xef\xbb\xbf" KEY), 0);
+    assert_int_equal(get(p, "old") + get(p, "new"), 0);
+}
+
 static void every_changed_or_missing_octet_is_noticed(void **state)
 {
     struct recovery_key key;
@@ -208,6 +220,9 @@ static void credentials_are_read_in_both_forms(void **state)
     assert_true(pr_s3_credentials_parse(
         PR_SLICE_LIT("AWS_ACCESS_KEY_ID=I\nAWS_SECRET_ACCESS_KEY=S\nAWS_SESSION_TOKEN=T\n"), &c));
     assert_true(pr_slice_eq_str(c.token, "T"));
+    assert_true(
+        pr_s3_credentials_parse(PR_SLICE_LIT("export AWS_ACCESS_KEY_ID='I'\nAWS_SECRET_ACCESS_KEY=S # ours"), &c));
+    assert_true(pr_slice_eq_str(c.id, "I") && pr_slice_eq_str(c.secret, "S"));
     assert_false(pr_s3_credentials_parse(PR_SLICE_LIT("AWS_ACCESS_KEY_ID=I\n"), &c));
 }
 
@@ -219,6 +234,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_missing_directory_is_not_an_empty_one, set_up, tear_down),
         cmocka_unit_test_setup_teardown(abandoned_files_are_removed, set_up, tear_down),
         cmocka_unit_test_setup_teardown(only_the_key_and_the_name_open_an_object, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_byte_order_mark_makes_no_other_key, set_up, tear_down),
         cmocka_unit_test(every_changed_or_missing_octet_is_noticed),
         cmocka_unit_test(a_page_is_whole_or_refused),
         cmocka_unit_test(no_page_names_anything_outside_its_folder),

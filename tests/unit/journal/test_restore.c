@@ -111,7 +111,8 @@ static void accept_mail(struct rig *r, struct world *w, const char *tenant, cons
 static bool restore(struct rig *r)
 {
     const char *path = pr_arena_printf(&r->arena, "%s/lost", r->dir);
-    const struct journal_source source = {r->storage, CLUSTER, NOW0, open(path, O_WRONLY | O_CREAT | O_TRUNC, 0600)};
+    const struct journal_source source = {r->storage, CLUSTER, NOW0,
+                                          .lost_fd = open(path, O_WRONLY | O_CREAT | O_TRUNC, 0600)};
     struct journal_restore *j = NULL;
     struct pr_buf text = {0};
     save(r);

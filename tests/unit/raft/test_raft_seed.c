@@ -95,7 +95,8 @@ static void test_backup_and_restore(void **state)
 
     pr_buf_printf(&db, "%s/db", new.dir);
     pr_buf_printf(&log, "%s/raft", new.dir);
-    const struct raft_seed seed = {pr_buf_cstr(&db), pr_buf_cstr(&log), pr_buf_cstr(&backup), 1, 5000, amend_nothing, NULL};
+    const struct raft_seed seed = {pr_buf_cstr(&db), pr_buf_cstr(&log), pr_buf_cstr(&backup), 1, 5000,
+                                   .amend = amend_nothing};
     adopt(&seed);
     if (pr_raft_seed_restore(&seed, &r, &error) != 0)
         fail_msg("%s", pr_buf_cstr(&error));
@@ -141,7 +142,8 @@ static void test_failing_disk(void **state)
     assert_int_equal(setrlimit(RLIMIT_FSIZE, &limit), 0);
     pr_buf_printf(&db, "%s/db2", s.dir);
     pr_buf_printf(&log, "%s/raft2", s.dir);
-    const struct raft_seed seed = {pr_buf_cstr(&db), pr_buf_cstr(&log), pr_buf_cstr(&backup), 1, 5000, amend_nothing, NULL};
+    const struct raft_seed seed = {pr_buf_cstr(&db), pr_buf_cstr(&log), pr_buf_cstr(&backup), 1, 5000,
+                                   .amend = amend_nothing};
     adopt(&seed);
     int rc = pr_raft_seed_restore(&seed, &r, &error);
     assert_int_equal(setrlimit(RLIMIT_FSIZE, &before), 0);

@@ -130,6 +130,20 @@ static void test_the_later_term_wins_over_the_longer_log(void **state)
     assert_int_equal(w->remains.n_silent, 3);
 }
 
+static void test_a_minority_is_one_until_half_of_the_members_run(void **state)
+{
+    struct world *w = *state;
+    const char *why;
+    w->now.ms += RECOVERY_SILENT_MS;
+    says(w, 4, TERM, 50, false);
+    assert_string_equal(order(w, 1, (struct recovery_wish){0}), "");
+    assert_int_equal(sched_recovery_enter(&w->order, &w->c, &w->arena, &why), 0);
+    says(w, 5, TERM, 50, false);
+    assert_true(!sched_recovery_end_minority(w->d, &w->c, w->now, &w->arena) && pr_wire_is_minority(&w->c));
+    says(w, 3, TERM, 50, false);
+    assert_true(sched_recovery_end_minority(w->d, &w->c, w->now, &w->arena) && !pr_wire_is_minority(&w->c));
+}
+
 static void test_a_recovery_that_fails_is_repeated_from_another_replica(void **state)
 {
     struct world *w = *state;
@@ -224,6 +238,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_refusals, begin, end),
+        cmocka_unit_test_setup_teardown(test_a_minority_is_one_until_half_of_the_members_run, begin, end),
         cmocka_unit_test_setup_teardown(test_the_later_term_wins_over_the_longer_log, begin, end),
         cmocka_unit_test_setup_teardown(test_a_recovery_that_fails_is_repeated_from_another_replica, begin, end),
         cmocka_unit_test_setup_teardown(test_generations_outlast_the_first_places, begin, end),

@@ -12,6 +12,13 @@
 
 enum { PIECE = 1 << 20, MANIFEST_MAX = 64 << 20 };
 
+int cli_backup_code(int rc, struct pr_buf *why)
+{
+    int code = rc == 0 ? CLI_OK : cli_fail(CLI_FAILED, "%s", pr_buf_cstr(why));
+    pr_buf_fini(why);
+    return code;
+}
+
 int cli_backup_write(const char *dir, const struct backup *b)
 {
     struct pr_buf text = {0};

@@ -7,6 +7,8 @@
 #include "common/backup/manifest.h"
 #include "deploy/cli/base/cli.h"
 
+/* The exit code for an error of the storage. Frees the text. */
+int cli_backup_code(int rc, struct pr_buf *why);
 int cli_backup_write(const char *dir, const struct backup *b);
 int cli_backup_read(const char *dir, struct backup *ret);
 /* Checks that every file exists, with its size and hash. */
@@ -18,5 +20,7 @@ int cli_backup_verify_content(const char *dir, const struct backup *b);
 int cli_backup_print(const char *name, const char *what, const struct backup *b);
 /* Only the scheduler can open a queue's database. This fills in arguments[0]; the last one is NULL. */
 int cli_backup_run_scheduler(char **arguments);
+/* Restores a backup in a temporary directory, which it removes. name NULL: as the options say. */
+int cli_restore_rehearse(const struct cli *c, const char *name);
 
 #endif

@@ -1,12 +1,13 @@
 /* postrider backup: the encrypted backups in backup.to. `list` and `verify` read the storage, and need no cluster. */
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
-#include <stdlib.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/backup/catalog.h"
+#include "common/backup/upload_settings.h"
 #include "common/base/alloc.h"
 #include "common/sys/file.h"
 #include "deploy/cli/base/commands.h"
@@ -18,20 +19,12 @@
 
 enum { LOOK_MS = 200, SHOW_MS = 5000, SILENCE_MS = 30000 };
 
-/* Frees the text. */
-static int code_of(int rc, struct pr_buf *why)
-{
-    int code = rc == 0 ? CLI_OK : cli_fail(CLI_FAILED, "%s", pr_buf_cstr(why));
-    pr_buf_fini(why);
-    return code;
-}
-
 static int open_storage(const struct cli *c, const struct pr_config *config, struct pr_storage **ret)
 {
     struct pr_buf why = {0};
     if (config->backup.to == NULL && !cli_has(c, CLI_SOURCE_PLACE))
         return cli_fail(CLI_REFUSED, "there are no backups: set backup.to and backup.key_file in the configuration");
-    return code_of(pr_storage_open_at(&config->backup, c->values[CLI_SOURCE_PLACE], ret, &why), &why);
+    return cli_backup_code(pr_storage_open_at(&config->backup, c->values[CLI_SOURCE_PLACE], ret, &why), &why);
 }
 
 static int load_storage(const struct cli *c, struct pr_storage **ret)
@@ -127,7 +120,7 @@ static int add_row(struct pr_storage *storage, const char *wanted, json_t *rows)
                                                     (json_int_t)b.taken_s * 1000, "shards", (int)b.shards, "bytes",
                                                     (json_int_t)b.bytes, "cluster", b.cluster));
     pr_backup_fini(&b);
-    return code_of(rc == PR_ENOTFOUND ? 0 : rc, &why); /* retention may have removed it just now */
+    return cli_backup_code(rc == PR_ENOTFOUND ? 0 : rc, &why); /* retention may have removed it just now */
 }
 
 int cli_cmd_backup_list(struct cli *c)
@@ -137,7 +130,7 @@ int cli_cmd_backup_list(struct cli *c)
     struct pr_buf why = {0}, out = {0};
     PR_TRY(load_storage(c, &storage));
     json_t *rows = json_array();
-    int listed = code_of(pr_catalog_list(storage, &l, &why), &why), code = listed;
+    int listed = cli_backup_code(pr_catalog_list(storage, &l, &why), &why), code = listed;
     for (size_t i = 0; listed == CLI_OK && i < l.n; i++)
         code = add_row(storage, l.names[i], rows) == CLI_OK ? code : CLI_FAILED;
     if (listed == CLI_OK && c->output != CLI_TABLE)
@@ -155,41 +148,6 @@ int cli_cmd_backup_list(struct cli *c)
 
 /* ---- verify ---- */
 
-static int verify_keys(struct pr_storage *storage)
-{
-    struct master_list *keys = pr_new(struct master_list);
-    struct pr_buf why = {0};
-    int rc = pr_catalog_read_keys(storage, keys, &why);
-    pr_wipe(keys, sizeof *keys);
-    pr_free(keys);
-    return code_of(rc, &why);
-}
-
-static int verify_shards(struct pr_storage *storage, const char *name, const struct backup *b)
-{
-    const char *tmp = getenv("TMPDIR");
-    char *dir = pr_strdup_printf("%s/postrider-verify-XXXXXX", tmp == NULL || tmp[0] == '\0' ? "/tmp" : tmp);
-    struct pr_buf path = {0}, why = {0};
-    bool made = mkdtemp(dir) != NULL;
-    int code = made ? CLI_OK : cli_fail(CLI_FAILED, "cannot make %s: %s. Set TMPDIR", dir, strerrordesc_np(errno));
-    for (uint32_t i = 0, done = 0; code == CLI_OK && i < BACKUP_SHARDS_MAX; i++) {
-        if (!pr_bits_has(&b->saved, i))
-            continue;
-        pr_backup_path(dir, i, NULL, &path);
-        code = code_of(pr_catalog_fetch(storage, name, b, i, pr_buf_cstr(&path), &why), &why);
-        if (code == CLI_OK)
-            code = cli_backup_verify_shard(dir, i);
-        (void)pr_file_remove_tree(pr_buf_cstr(&path));
-        if (code == CLI_OK && cli_interactive())
-            cli_note("%u of %u shards", ++done, b->shards);
-    }
-    if (made)
-        (void)pr_file_remove_tree(dir);
-    pr_buf_fini(&path);
-    pr_free(dir);
-    return code;
-}
-
 int cli_cmd_backup_verify(struct cli *c)
 {
     struct pr_storage *storage = NULL;
@@ -197,15 +155,35 @@ int cli_cmd_backup_verify(struct cli *c)
     struct pr_buf why = {0};
     struct backup b;
     PR_TRY(load_storage(c, &storage));
-    int code = code_of(pr_catalog_pick(storage, c->n_args > 0 ? c->args[0] : NULL, name, &b, &why), &why);
+    int code = cli_backup_code(pr_catalog_pick(storage, c->n_args > 0 ? c->args[0] : NULL, name, &b, &why), &why);
     if (code == CLI_OK)
-        code = verify_keys(storage);
-    if (code == CLI_OK)
-        code = verify_shards(storage, name, &b);
+        code = cli_restore_rehearse(c, name);
     if (code == CLI_OK)
         code = cli_backup_print(name, "is good", &b);
     pr_backup_fini(&b);
     pr_storage_close(storage);
+    return code;
+}
+
+/* ---- lost ---- */
+
+int cli_cmd_backup_lost(struct cli *c)
+{
+    struct pr_config *config = NULL;
+    char piece[BUFSIZ];
+    PR_TRY(cli_load_config(c, false, &config));
+    char *path = pr_strdup_printf("%s/queue/" BACKUP_LOST_FILE, config->data_dir);
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW), err = fd < 0 ? errno : 0;
+    for (ssize_t n; err == 0 && (n = read(fd, piece, sizeof piece)) != 0;)
+        err = n < 0 ? errno : pr_file_write(STDOUT_FILENO, pr_slice(piece, (size_t)n));
+    int code = err == 0
+                   ? CLI_OK
+                   : cli_fail(err == ENOENT ? CLI_NOTHING : CLI_FAILED,
+                              "%s: %s. The list is on the scheduler that was restored", path, strerrordesc_np(err));
+    if (fd >= 0)
+        (void)close(fd);
+    pr_free(path);
+    pr_config_unref(config);
     return code;
 }
 
@@ -219,15 +197,18 @@ int cli_cmd_backup_upload(struct cli *c)
     (void)dup2(STDOUT_FILENO, STDERR_FILENO);
     if (pr_backup_stamp_time(pr_slice_str(s.name)) == 0)
         return cli_fail(CLI_USAGE, "the scheduler runs this: use postrider backup now");
-    int code = cli_save_begin(&s, c);
+    s.api = (struct api){.config = pr_upload_config(), .timeout_ms = SILENCE_MS};
+    int code = s.api.config != NULL ? CLI_OK : cli_api_init(&s.api, c);
     if (code == CLI_OK)
         code = open_storage(c, s.api.config, &s.storage);
+    if (code == CLI_OK)
+        code = cli_save_begin(&s, c);
     if (code == CLI_OK && mkdir(s.dir, 0700) != 0)
         code = cli_fail(CLI_FAILED, "cannot make %s: %s", s.dir, strerrordesc_np(errno));
     if (code == CLI_OK)
         code = cli_save_shards(&s);
     if (code == CLI_OK)
-        code = code_of(pr_catalog_complete(s.storage, s.name, &s.b, &why), &why);
+        code = cli_backup_code(pr_catalog_complete(s.storage, s.name, &s.b, &why), &why);
     pr_storage_close(s.storage);
     cli_save_fini(&s);
     return code;

@@ -3,14 +3,17 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/base/alloc.h"
 #include "common/conf/joined.h"
+#include "common/mail/timing.h"
 #include "common/sys/file.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/daemons.h"
+#include "deploy/cli/base/duration.h"
 #include "deploy/cli/client/api.h"
 #include "deploy/cli/commands/backup/backup.h"
 #include "deploy/cli/commands/backup/rotate.h"
@@ -63,15 +66,32 @@ static void prepare_copy(const struct pr_config *config, const struct cli_node_u
     pr_arena_fini(&arena);
 }
 
-static int run_restore(const struct cli *c, const char *dir)
+/* 0: it is not a time in the past. */
+static uint64_t until_ms(const char *text)
+{
+    const uint64_t now_ms = cli_wall_ms();
+    uint64_t ago_ms;
+    pr_wall at;
+    if (cli_parse_duration(text, &ago_ms))
+        return now_ms - PR_MIN(ago_ms, now_ms);
+    return pr_mail_time_parse(pr_slice_str(text), &at) && at.ms <= now_ms ? at.ms : 0;
+}
+
+static int run_restore(const struct cli *c, const char *dir, const char *name, const char *scratch)
 {
     struct pr_arena arena = {0};
     struct pr_buf path = {0};
-    const char *const given[][2] = {{"config", cli_config_path(c, false, &path)},
+    const char *until = cli_has(c, CLI_UNTIL)
+                            ? pr_arena_printf(&arena, "%llu", (unsigned long long)until_ms(c->values[CLI_UNTIL]))
+                            : NULL;
+    const char *const given[][2] = {{"config", cli_config_path(c, scratch != NULL, &path)},
                                     {"dir", dir},
                                     {"together", c->values[CLI_TOGETHER]},
                                     {"storage", c->values[CLI_SOURCE_PLACE]},
-                                    {"backup", c->values[CLI_BACKUP_NAME]},
+                                    {"backup", name != NULL ? name : c->values[CLI_BACKUP_NAME]},
+                                    {"scratch", scratch},
+                                    {"until", until},
+                                    {"take-over", c->values[CLI_TAKE_OVER]},
                                     {"address", c->values[CLI_ADDRESS]},
                                     {"zone", c->values[CLI_ZONE]},
                                     {"damaged", c->values[CLI_DAMAGED]}};
@@ -82,6 +102,19 @@ static int run_restore(const struct cli *c, const char *dir)
     int code = cli_backup_run_scheduler(arguments);
     pr_arena_fini(&arena);
     pr_buf_fini(&path);
+    return code;
+}
+
+int cli_restore_rehearse(const struct cli *c, const char *name)
+{
+    const char *tmp = getenv("TMPDIR");
+    char *dir = pr_strdup_printf("%s/postrider-verify-XXXXXX", tmp == NULL || tmp[0] == '\0' ? "/tmp" : tmp);
+    const bool made = mkdtemp(dir) != NULL;
+    int code = made ? run_restore(c, NULL, name, dir)
+                    : cli_fail(CLI_FAILED, "cannot make %s: %s. Set TMPDIR", dir, strerrordesc_np(errno));
+    if (made)
+        (void)pr_file_remove_tree(dir);
+    pr_free(dir);
     return code;
 }
 
@@ -102,7 +135,7 @@ static int restore(const struct cli *c, const struct pr_config *config, const ch
     if (code == CLI_OK && !cli_node_make_dir(config->data_dir, &user))
         code = cli_fail(CLI_FAILED, "cannot use the folder %s: %s", config->data_dir, strerrordesc_np(errno));
     if (code == CLI_OK)
-        code = run_restore(c, dir);
+        code = run_restore(c, dir, NULL, NULL);
     if (code == CLI_OK)
         code = give_folder(config, "queue", &user);
     if (code == CLI_OK)
@@ -187,7 +220,9 @@ static bool joins_instead(const struct cli *c, const struct pr_config *config)
 
 static int check_usage(const struct cli *c)
 {
-    if (!cli_has(c, CLI_NEW_CLUSTER))
+    if (cli_has(c, CLI_UNTIL) && until_ms(c->values[CLI_UNTIL]) == 0)
+        return cli_fail(CLI_USAGE, "--until takes a past time like 2027-01-04T09:00:00Z, or an age like 20m");
+    if (!cli_has(c, CLI_NEW_CLUSTER) && !cli_has(c, CLI_DRY_RUN))
         return cli_fail(CLI_USAGE,
                         "a backup can only begin a new cluster: confirm with --new-cluster. A node that lost its disk "
                         "is given a copy by the others: postrider member replace");
@@ -195,8 +230,11 @@ static int check_usage(const struct cli *c)
         return cli_fail(
             CLI_USAGE,
             "--together must not run again on a node that has lost its disk, so it cannot be combined with --if-empty");
-    if (c->n_args > 0 && (cli_has(c, CLI_BACKUP_NAME) || cli_has(c, CLI_SOURCE_PLACE)))
-        return cli_fail(CLI_USAGE, "DIR is a copy from `snapshot save`: leave it out with --backup and --storage");
+    if (c->n_args > 0 && (cli_has(c, CLI_BACKUP_NAME) || cli_has(c, CLI_SOURCE_PLACE) || cli_has(c, CLI_UNTIL) ||
+                          cli_has(c, CLI_DRY_RUN)))
+        return cli_fail(
+            CLI_USAGE,
+            "DIR is a copy from `snapshot save`: leave it out with --backup, --storage, --until and --dry-run");
     return CLI_OK;
 }
 
@@ -204,6 +242,8 @@ int cli_cmd_restore(struct cli *c)
 {
     struct pr_config *config = NULL;
     PR_TRY(check_usage(c));
+    if (cli_has(c, CLI_DRY_RUN))
+        return cli_restore_rehearse(c, NULL);
     int code = cli_load_config(c, false, &config);
     if (code == CLI_OK &&
         !(cli_has(c, CLI_IF_EMPTY) && (has_queue(config) || (c->n_args == 0 && joins_instead(c, config)))))

@@ -52,6 +52,26 @@ static int survey_single(struct save *s)
     return code;
 }
 
+/* Copies are ranked by their position in the log: a node that was off has less than the last backup. */
+static bool stored_is_ahead(const struct save *s, uint32_t shard)
+{
+    return pr_bits_has(&s->stored.saved, shard) && cli_cluster_view_shard(&s->view, shard) == NULL &&
+           s->stored.applied[shard] > cli_suppliers_position(&s->view, shard);
+}
+
+static int survey_stored(struct save *s)
+{
+    struct pr_buf why = {0};
+    int rc = pr_catalog_read(s->storage, s->stored_name, &s->stored, &why);
+    if (strcmp(s->stored.cluster, cli_api_str(s->view.newest, "cluster")) != 0)
+        pr_backup_fini(&s->stored);
+    if (stored_is_ahead(s, 0)) { /* it may know of more shards */
+        s->end = PR_MAX(s->end, s->stored.last + 1);
+        s->b.placed = s->stored.placed;
+    }
+    return cli_backup_code(pr_storage_lacks(rc) ? 0 : rc, &why);
+}
+
 /* Names all shards that cannot be saved, before any is copied. A node named by the user may be the last one left of its
  * cluster. */
 static int survey(struct save *s)
@@ -65,7 +85,11 @@ static int survey(struct save *s)
         return cli_fail(CLI_UNAVAILABLE, "%s does not answer, or is not a node of this cluster", s->wanted);
     if (code != CLI_OK || s->end == 0)
         return cli_fail(CLI_UNAVAILABLE, "no node that has a queue answers: see postrider cluster status");
+    if (s->rescue && s->storage != NULL)
+        PR_TRY(survey_stored(s));
     for (uint32_t i = 0; i < s->end; i++) {
+        if (stored_is_ahead(s, i))
+            continue;
         const struct supplier_wish w = {.shard = i, .wanted = s->wanted, .rescue = s->rescue};
         if (exists(s, i) && cli_supplier_of(&s->view, &w) == NULL) {
             cli_supplier_say_none(&s->view, &w);
@@ -159,10 +183,9 @@ struct part {
 static int upload(struct save *s, const struct backup_file *f, uint64_t offset, struct pr_slice bytes)
 {
     struct pr_buf why = {0};
-    s->storage_failed = pr_catalog_put_piece(s->storage, s->name, f, offset, bytes, &why) != 0;
+    int code = cli_backup_code(pr_catalog_put_piece(s->storage, s->name, f, offset, bytes, &why), &why);
+    s->storage_failed = code != CLI_OK;
     s->under_way = offset + bytes.len;
-    int code = s->storage_failed ? cli_fail(CLI_FAILED, "%s", pr_buf_cstr(&why)) : CLI_OK;
-    pr_buf_fini(&why);
     return code;
 }
 
@@ -291,6 +314,24 @@ static int copy_from_any(struct save *s, uint32_t shard)
     return code;
 }
 
+static int copy_stored(struct save *s, uint32_t shard)
+{
+    struct pr_buf why = {0};
+    cli_note("warning: shard %u is taken from the backup %s, which is ahead of its replicas", shard, s->stored_name);
+    for (size_t i = 0; i < s->stored.n; i++) {
+        const struct backup_file *f = &s->stored.files[i];
+        if (f->shard != shard)
+            continue;
+        PR_TRY(cli_backup_code(pr_catalog_copy_file(s->storage, s->stored_name, s->name, f, &why), &why));
+        pr_backup_add(&s->b, f);
+        show(s, shard, s->end, 0, 0);
+    }
+    memcpy(s->b.cluster, s->stored.cluster, sizeof s->b.cluster);
+    s->b.taken_s = PR_MIN(s->b.taken_s, s->stored.taken_s); /* it needs the journal from then on */
+    pr_backup_add_shard(&s->b, shard, s->stored.applied[shard]);
+    return CLI_OK;
+}
+
 /* Shard 0 must have what the others have handed over while they were saved. */
 static void look_again(struct save *s)
 {
@@ -307,6 +348,10 @@ int cli_save_shards(struct save *s)
 {
     int code = CLI_OK;
     for (uint32_t i = s->end; code == CLI_OK && i-- > 0;) {
+        if (stored_is_ahead(s, i)) {
+            code = copy_stored(s, i);
+            continue;
+        }
         if (!exists(s, i) || pr_bits_has(&s->b.missing, i))
             continue;
         if (i == 0 && has_cluster(s))
@@ -322,7 +367,8 @@ int cli_save_begin(struct save *s, const struct cli *c)
     s->wanted = c->values[CLI_NODE];
     s->rescue = s->wanted != NULL || cli_has(c, CLI_RESCUE);
     s->b.taken_s = cli_wall_ms() / 1000;
-    PR_TRY(cli_api_init(&s->api, c));
+    if (s->api.config == NULL)
+        PR_TRY(cli_api_init(&s->api, c));
     return survey(s);
 }
 
@@ -331,4 +377,5 @@ void cli_save_fini(struct save *s)
     cli_cluster_view_fini(&s->view);
     cli_api_fini(&s->api);
     pr_backup_fini(&s->b);
+    pr_backup_fini(&s->stored);
 }

@@ -14,9 +14,11 @@ struct save {
     const char *dir;            /* with storage it holds one shard at a time, while that is checked */
     struct pr_storage *storage; /* or NULL */
     const char *name;           /* of the backup in the storage */
+    struct api api;             /* if it has no configuration, that is loaded */
 
     struct backup b;
-    struct api api;
+    struct backup stored; /* in a rescue: the newest in the storage, if it is of this cluster */
+    char stored_name[BACKUP_STAMP_LEN + 1];
     struct cluster_view view; /* empty without a cluster */
     const char *wanted;       /* --node */
     bool rescue, storage_failed;

@@ -56,6 +56,12 @@ const char *cli_supplier_of(const struct cluster_view *v, const struct supplier_
     return best;
 }
 
+uint64_t cli_suppliers_position(const struct cluster_view *v, uint32_t shard)
+{
+    const char *best = cli_supplier_of(v, &(struct supplier_wish){.shard = shard, .rescue = true});
+    return best == NULL ? 0 : cli_api_num(replica_in(cli_api_find(v->answers, "node", best), shard), "applied");
+}
+
 void cli_supplier_say_none(const struct cluster_view *v, const struct supplier_wish *w)
 {
     struct pr_buf names = {0};

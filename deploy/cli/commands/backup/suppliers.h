@@ -12,6 +12,8 @@ struct supplier_wish {
 };
 /* The name of a node that has answered and has a replica; borrowed from the view. NULL: there is none. */
 const char *cli_supplier_of(const struct cluster_view *v, const struct supplier_wish *w);
+/* The last log entry that any replica has applied; 0: there is none. */
+uint64_t cli_suppliers_position(const struct cluster_view *v, uint32_t shard);
 /* Says why there is none, and where the replicas are. */
 void cli_supplier_say_none(const struct cluster_view *v, const struct supplier_wish *w);
 

@@ -1,0 +1,15 @@
+/* undo.h - what `restore --until` keeps of the commands after its time: suppressions, erasures of people, and changes
+ * to existing credentials. What followed from the deletion of a tenant is undone with it.
+ *
+ * Owns: nothing. Thread: one at a time. Errors: those of the decoders. */
+#ifndef PR_SCHEDULER_JOURNAL_UNDO_H
+#define PR_SCHEDULER_JOURNAL_UNDO_H
+
+#include "common/base/map.h"
+#include "scheduler/storage/queue/rows.h"
+
+/* Adds that part of a recorded entry to `out`. `tenants` collects those whose deletion is undone. */
+PR_MUST_USE int sched_undo_filter(struct stage *state, struct pr_slice entry, struct pr_map *tenants,
+                                  struct cmd_batch *out);
+
+#endif
