@@ -1,5 +1,6 @@
 /* tenants.c - what is set for tenants: their limits and quotas, and lifetimes by tenant and class. */
 #include "common/base/alloc.h"
+#include "common/base/shares/fair.h"
 #include "common/conf/config.h"
 #include "common/conf/impl.h"
 #include "common/mail/envelope.h"
@@ -51,7 +52,7 @@ const struct pr_conf_tenant *pr_config_tenant(const struct pr_config *c, struct 
 
 uint64_t pr_config_tenant_reserve(const struct pr_conf_tenant *t)
 {
-    return t->quota.count == 0 ? 0 : PR_MIN(((uint64_t)t->quota.count * t->quota_reserve_percent + 99) / 100, (uint64_t)t->quota.count - 1);
+    return t->quota.count - pr_fair_unreserved(t->quota.count, t->quota_reserve_percent);
 }
 
 uint64_t pr_config_lifetime(const struct pr_config *c, struct pr_slice tenant, unsigned class_)

@@ -1,4 +1,4 @@
-/* plan.h - the names under which a stored tenant's submissions are counted (ingress/cluster/rate_book.h). */
+/* plan.h - a stored tenant's limits, and the names under which they are counted (ingress/cluster/rate_book.h). */
 #ifndef PR_COMMON_CUSTOMERS_PLAN_H
 #define PR_COMMON_CUSTOMERS_PLAN_H
 
@@ -15,6 +15,14 @@ static inline struct pr_slice plan_counter(const char *limit, const struct cust_
     pr_buf_clear(out);
     pr_buf_printf(out, "%s%s %.*s", limit, id.text, PR_SLICE_ARG(tenant->name));
     return pr_buf_slice(out);
+}
+
+/* The percentage of each limit that mail of this class must leave unused. usual: ingress.transactional_reserve. */
+static inline unsigned plan_reserve(const struct cust_tenant *t, enum mail_class class_, unsigned usual)
+{
+    if (class_ == MAIL_CLASS_TRANSACTIONAL || usual == 0)
+        return 0;
+    return t->has_reserve ? t->reserve_percent : usual;
 }
 
 static inline bool plan_is_set(const struct cust_tenant *t)

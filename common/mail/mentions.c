@@ -130,6 +130,13 @@ size_t pr_mail_mentions(const struct mail_mentions *m, struct pr_slice text) { r
 
 size_t pr_mail_mask(const struct mail_mentions *m, struct pr_slice text) { return search(m, text, true); }
 
+void pr_mail_mask_text(struct pr_slice text, struct pr_slice part)
+{
+    for (size_t at = 0; part.len > 0 && at < text.len; at++)
+        if (pr_slice_istarts(pr_slice_from(text, at), part))
+            memset((char *)(uintptr_t)text.ptr + at, MASK, part.len);
+}
+
 bool pr_mail_is_masked(struct pr_slice address)
 {
     size_t n = 0;

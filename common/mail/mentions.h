@@ -15,6 +15,8 @@ struct mail_mentions {
 /* Both return the number of wanted addresses. The second overwrites the text, which must be writable. */
 size_t pr_mail_mentions(const struct mail_mentions *m, struct pr_slice text);
 size_t pr_mail_mask(const struct mail_mentions *m, struct pr_slice text);
+/* Overwrites each occurrence of `part`, in any case. */
+void pr_mail_mask_text(struct pr_slice text, struct pr_slice part);
 bool pr_mail_is_masked(struct pr_slice address);
 
 #endif

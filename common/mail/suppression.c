@@ -98,6 +98,8 @@ bool pr_mail_suppression_stops(const struct mail_suppression *e, const struct ma
 {
     if (e->removed || (e->until_ms != 0 && e->until_ms <= now_ms))
         return false;
+    if (q->former_until_ms != 0 && (e->at_ms > q->former_until_ms || !pr_mail_cause_is_opt_out(e->cause)))
+        return false;
     if (q->tenant_open && e->tenant.len > 0 && e->cause != MAIL_CAUSE_BOUNCE)
         return false;
     return q->class_ >= rules->stops[e->cause] &&

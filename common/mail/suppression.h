@@ -14,6 +14,14 @@ enum { MAIL_SUPPRESS_NAME_MAX = 255 /* address, tenant, list */, MAIL_SUPPRESS_R
 #define MAIL_TAG_QUERY "?tags"
 #define MAIL_TAG_PLACEHOLDER "%tag_unsubscribe_url%"
 
+/* Follows the name of a deleted tenant in the entries that go on protecting the recipients of its domains. */
+#define MAIL_DELETED_TENANT " (deleted)"
+
+static inline bool pr_mail_cause_is_opt_out(enum mail_cause cause)
+{
+    return cause == MAIL_CAUSE_COMPLAINT || cause == MAIL_CAUSE_UNSUBSCRIBE;
+}
+
 /* MAIL_CAUSE_NR: there is none of this name. */
 enum mail_cause pr_mail_cause_named(struct pr_slice name);
 /* The enhanced status, and a sentence for the sender. */
@@ -48,6 +56,8 @@ struct mail_suppress_query {
     enum mail_class class_;
     struct pr_slice tags; /* with commas between them */
     bool tenant_open; /* the message may still name another tenant: of this tenant's entries only dead addresses count */
+    struct pr_slice domain; /* the stored sending domain; empty: none, or not known yet */
+    uint64_t former_until_ms; /* not 0: a former tenant of the domain; only opt-outs up to then count */
 };
 
 /* All but the address. */

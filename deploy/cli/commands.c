@@ -148,11 +148,13 @@ const struct cli_command cli_commands[] = {
      "retry deferred mail and suspended destinations now (postqueue -f, -s)",
      "A suspended destination is probed with a single message first. Without DESTINATION, all destinations are flushed. With\n"
      "--campaign or --tenant, only that mail is retried, and DESTINATION must be a domain.\n"},
-    {"msg", "find", "", 0, 0, TAKES(LISTING, CLI_SORT_BY, CLI_RECIPIENT, CLI_DOMAIN, CLI_SENDER,
-     CLI_MESSAGE_ID, CLI_TENANT, CLI_CAMPAIGN, CLI_SINCE), CLI_QUEUE, cli_cmd_msg_find,
+    {"msg", "find", "[ADDRESS]", 0, 1, TAKES(LISTING, CLI_SORT_BY, CLI_RECIPIENT, CLI_DOMAIN, CLI_SENDER,
+     CLI_MESSAGE_ID, CLI_TENANT, CLI_CAMPAIGN, CLI_SINCE, CLI_UNTIL, CLI_OUTCOME), CLI_QUEUE, cli_cmd_msg_find,
      "search queued and delivered mail by address, Message-ID or campaign",
-     "Searches the event log, if it is enabled, and the in-memory history (admin.history), newest first.\n"
-     "All options must match. A search for an alias also finds mail to its members.\n"
+     "With ADDRESS, lists the queued, finished and refused mail to that recipient, and its suppressions. That needs\n"
+     "events.enabled; events.refusals adds refused mail, and events.subjects the subjects.\n"
+     "Otherwise, searches the event log, if it is enabled, and the in-memory history (admin.history).\n"
+     "The newest mail comes first. All options must match. A search for an alias also finds mail to its members.\n"
      "`msg trace` shows a message's full history.\n"
      "Exit code 3: nothing was found.\n"},
     {"msg", "get", "ID", 1, 1, TAKES(CLI_WATCH), CLI_QUEUE, cli_cmd_msg_get,

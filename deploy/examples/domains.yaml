@@ -9,6 +9,13 @@ written_for: 0.5.0
 #   feedback_id: examplemail
 #   keys:
 #     - {domain: example.net, selector: 2026-11, key_file: /etc/postrider/2026-11.example.net.pem}
+# See docs/service/plans.md and docs/service/support.md.
+# ingress:
+#   transactional_reserve: 10%
+#   http: {whole_batches: true}
+events:
+  refusals: true
+  subjects: true
 
 customers:
   # See docs/service/self-service.md and docs/service/protections.md.
@@ -18,6 +25,9 @@ customers:
   refuse_ambiguous_delete: true
   # own_tenants: [ghost]
   purge_deleted: at_once
+  deletion_notices: 2
+  protect_domains: true
+  hide_client: true
   domains:
     mx: mail.example.net              # takes the bounces of all return paths
     spf_include: spf.example.net      # its SPF record lists your source IPs

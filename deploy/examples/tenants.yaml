@@ -80,6 +80,7 @@ reputation:
   guard:
     enabled: false                 # needs statistics.enabled
     window: 1d
+    by_class: true
     min_recipients: 500
     min_complaints: 3
     slow: {bounces: 5%, complaints: 0.1%, rate: 10/min}

@@ -9,6 +9,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/lru.h"
+#include "common/base/shares/fair.h"
 #include "ingress/cluster/rate_key.h"
 
 enum {
@@ -131,6 +132,10 @@ static void decide(struct ing_rate_book *b, struct ing_rate_ask *ask, enum ing_r
         pr_list_remove(&need->link);
         if (verdict != ING_RATE_OK && need->taken)
             key_unspend(b, need->key, need->amount);
+        if (verdict != ING_RATE_OK && need->taken && need->amount > 1) { /* other lanes would miss so much */
+            ing_rate_key_return(need->key);
+            key_news(b, need->key);
+        }
         need->key->refs--;
     }
     b->counts.refused += verdict == ING_RATE_REFUSED;
@@ -213,22 +218,50 @@ static void need_alone(struct ing_rate_book *b, struct ing_rate_need *need, bool
 void ing_rate_ask_init(struct ing_rate_ask *ask)
 {
     ask->n = 0;
+    ask->reserve_percent = 0;
     ask->verdict = ING_RATE_WAIT;
     ask->by = ask->warned = NULL;
     pr_list_init(&ask->link);
 }
 
+static struct ing_rate_key *add_need(struct ing_rate_book *b, struct ing_rate_ask *ask, struct ing_rate_match match,
+                                     uint64_t amount, bool look, pr_mono now)
+{
+    pr_assert(ask->n < ING_RATE_NEEDS_MAX && amount > 0);
+    struct ing_rate_need *need = &ask->needs[ask->n++];
+    *need = (struct ing_rate_need){.ask = ask, .rule = match.rule, .amount = amount, .look = look};
+    pr_list_init(&need->link);
+    need->key = key_get(b, match.name, now);
+    need->key->limit = need->rule->limit;
+    need->key->refs++;
+    return need->key;
+}
+
+/* Mail that must leave a reserve is also counted against a smaller limit. Returns the burst of that limit. */
+static uint64_t add_unreserved(struct ing_rate_book *b, struct ing_rate_ask *ask, struct ing_rate_match match,
+                               uint64_t amount, bool look, pr_mono now)
+{
+    struct pr_buf name = {0};
+    size_t last_word = pr_slice_rfind(match.name, ' ') + 1;
+    pr_buf_add(&name, pr_slice_head(match.name, last_word));
+    pr_buf_str(&name, "non-transactional ");
+    pr_buf_add(&name, pr_slice_from(match.name, last_word));
+    match.name = pr_buf_slice(&name);
+    struct pr_bucket_limit *limit = &add_need(b, ask, match, amount, look, now)->limit;
+    limit->count = pr_fair_unreserved(limit->count, ask->reserve_percent);
+    limit->burst = pr_fair_unreserved(limit->burst, ask->reserve_percent);
+    pr_buf_fini(&name);
+    return limit->burst;
+}
+
+/* An oversized request passes an empty bucket. It overdraws only the smaller one, so the reserve remains. */
 void ing_rate_need(struct ing_rate_book *b, struct ing_rate_ask *ask, const struct ing_rate_match *matches, size_t n,
                    uint64_t amount, bool look, pr_mono now)
 {
-    pr_assert(ask->n + n <= ING_RATE_NEEDS_MAX && amount > 0);
     for (size_t i = 0; i < n; i++) {
-        struct ing_rate_need *need = &ask->needs[ask->n++];
-        *need = (struct ing_rate_need){.ask = ask, .rule = matches[i].rule, .amount = amount, .look = look};
-        pr_list_init(&need->link);
-        need->key = key_get(b, matches[i].name, now);
-        need->key->limit = need->rule->limit;
-        need->key->refs++;
+        uint64_t most = ask->reserve_percent == 0 ? amount : add_unreserved(b, ask, matches[i], amount, look, now);
+        (void)add_need(b, ask, matches[i], PR_MIN(amount, most), look, now);
+        ask->needs[ask->n - 1].follows = ask->reserve_percent > 0; /* or refused mail would lease the reserve */
     }
 }
 
@@ -236,6 +269,7 @@ static void need_begin(struct ing_rate_book *b, struct ing_rate_need *need, pr_m
 {
     struct ing_rate_key *k = need->key;
     uint64_t term;
+    need->begun = true;
     ing_rate_key_expire(k, now);
     if (pr_list_empty(&k->waiters) && k->tokens >= need->amount) {
         need_take(b, need, now);
@@ -256,11 +290,18 @@ static void need_begin(struct ing_rate_book *b, struct ing_rate_need *need, pr_m
     }
 }
 
+static void begin_needs(struct ing_rate_book *b, struct ing_rate_ask *ask, pr_mono now)
+{
+    for (size_t i = 0; i < ask->n && ask->verdict == ING_RATE_WAIT; i++)
+        if (!ask->needs[i].begun && (!ask->needs[i].follows || ask->needs[i - 1].done))
+            need_begin(b, &ask->needs[i], now);
+}
+
+
 enum ing_rate_verdict ing_rate_take(struct ing_rate_book *b, struct ing_rate_ask *ask, pr_mono now)
 {
     pr_assert(!pr_list_linked(&ask->link));
-    for (size_t i = 0; i < ask->n && ask->verdict == ING_RATE_WAIT; i++)
-        need_begin(b, &ask->needs[i], now);
+    begin_needs(b, ask, now);
     if (ask->verdict != ING_RATE_WAIT)
         return ask->verdict;
     if (all_done(ask)) {
@@ -352,6 +393,9 @@ void ing_rate_answered(struct ing_rate_book *b, uint32_t shard, uint64_t term, p
         if (k != NULL && k->shard == shard)
             take_answer(b, k, term, asked, &answers[i], now);
     }
+    struct pr_list *it, *tmp;
+    pr_list_foreach(it, tmp, &b->waiting)
+        begin_needs(b, pr_list_entry(it, struct ing_rate_ask, link), now);
     tell(b);
 }
 
@@ -450,7 +494,8 @@ static void give_up(struct ing_rate_book *b, pr_mono now)
         for (size_t i = 0; i < ask->n && ask->verdict == ING_RATE_WAIT; i++) {
             if (ask->needs[i].done)
                 continue;
-            b->shards[ask->needs[i].key->shard].silent = true;
+            if (ask->needs[i].begun)
+                b->shards[ask->needs[i].key->shard].silent = true;
             need_alone(b, &ask->needs[i], b->refuse, now);
         }
     }

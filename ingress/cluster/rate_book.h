@@ -31,7 +31,7 @@ enum {
     ING_RATE_RETRY_MS = 250,
     ING_RATE_REFUSED_MS = 1000, /* longest time that a refusal is remembered */
     ING_RATE_BATCH = 256,
-    ING_RATE_NEEDS_MAX = 3 * ING_RATE_BY_NR,
+    ING_RATE_NEEDS_MAX = 2 * (3 * ING_RATE_BY_NR + 2), /* with those of a plan, and each with a reserve */
 };
 
 enum ing_rate_verdict {
@@ -50,6 +50,7 @@ struct ing_rate_need {
     uint64_t amount;
     bool look;        /* only check that it is there; nothing is taken */
     bool done, taken; /* taken: to be returned if another need is refused */
+    bool begun, follows; /* follows: it begins when the need before it is done */
 };
 struct ing_rate_ask {
     struct pr_list link;
@@ -59,6 +60,7 @@ struct ing_rate_ask {
     enum ing_rate_verdict verdict;
     const struct ing_rate_rule *by;     /* REFUSED: the rule */
     const struct ing_rate_rule *warned; /* a rule in warning mode that would have refused; or NULL */
+    unsigned reserve_percent;           /* the needs that are added next leave so much to transactional mail */
     size_t n;
     struct ing_rate_need needs[ING_RATE_NEEDS_MAX];
 };

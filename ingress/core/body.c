@@ -131,7 +131,8 @@ static void add_trace(struct ing_session *s, struct pr_slice id)
         .with = ing_protocol(s),
         .tls = s->o->received.hides_tls ? pr_slice("", 0) : s->tls,
         .login = s->o->received.shows_login ? s->login : pr_slice("", 0),
-        .hides_client = s->o->received.hides_client,
+        .hides_client =
+            s->o->received.hides_client || (s->o->received.hides_customer && ing_session_credential(s) != NULL),
         .software = s->o->received.software,
         .id = id,
         .for_ = tx->n_given == 1 ? tx->given : pr_slice("", 0),
@@ -313,6 +314,7 @@ static void finish(struct ing_session *s)
     ing_tx_decide_marks(s);
     q.author = tx->author;
     q.tenant = tx->marked.marks.of[MAIL_MARK_TENANT];
+    q.class_ = tx->marked.class_;
     q.rest = pr_buf_slice(&tx->chunk);
     ing_ask(s, &q);
 }

@@ -12,6 +12,9 @@ static void note(struct ing_session *s, struct ing_note *n)
         n->sender = s->tx->sender;
         n->has_sender = true;
         n->n_rcpts = s->tx->n_rcpts;
+        n->rcpts = s->tx->rcpts;
+        n->marked = s->tx->marked.marks.of[MAIL_MARK_TENANT].len > 0 ? &s->tx->marked : NULL;
+        n->header = s->tx->cut ? PR_SLICE_LIT("") : pr_buf_slice(&s->tx->chunk);
     }
     s->ops->note(s->data, n);
 }

@@ -99,7 +99,7 @@ struct ing_options {
     void (*filter_command)(const void *patterns, struct pr_slice line, struct pr_buf *out);
     const void *command_patterns;
     struct {
-        bool hides_client, hides_tls, shows_login;
+        bool hides_client, hides_customer, hides_tls, shows_login;
         struct pr_slice software;
     } received;
     bool complete;           /* add Date, Message-ID and From to messages that lack them (RFC 6409 8) */
@@ -212,6 +212,7 @@ struct ing_question {
     struct pr_slice command;      /* an unknown one, which is refused in any case: only the verdict's reply counts. Else empty */
     struct pr_slice rest;         /* end of data: what the spool will get with the commit */
     struct pr_slice tenant;       /* end of data */
+    enum mail_class class_;       /* end of data */
     const struct ing_author *author; /* end of data; NULL: not wanted, or the header is too long to keep */
 };
 
@@ -290,7 +291,8 @@ struct ing_note {
     struct pr_slice mechanism; /* as the client wrote it, one that was offered */
     enum ing_auth_status auth; /* never CHALLENGE */
     bool cancelled;            /* by the client, with "*"; auth is MALFORMED */
-    const struct ing_marked *marked; /* ACCEPTED */
+    const struct ing_marked *marked; /* ACCEPTED; REJECTED, once the header is known */
+    struct pr_slice header;          /* REJECTED: if the session still has it */
     enum mail_mark mark;
 };
 

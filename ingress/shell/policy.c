@@ -91,6 +91,7 @@ static void set_names(struct ing_options *o, const struct pr_config *c, const st
     o->literal_domain = pr_conf_owns(c, pr_slice_str(c->hostname)) ? pr_slice_str(c->hostname) : o->postmaster_domain;
     o->received.software = pr_slice_str(c->ingress.mail_name);
     o->received.hides_client = !l->received_client;
+    o->received.hides_customer = c->customers.hide_client;
     o->received.hides_tls = !l->received_tls;
     o->received.shows_login = l->received_login;
 }

@@ -96,6 +96,10 @@ void sched_api_events(void *data, const struct pr_http_request *req, struct pr_h
 void sched_api_event_stream(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_log(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_log_search(void *data, const struct pr_http_request *req, struct pr_http_response *out);
+void sched_api_mail(void *data, const struct pr_http_request *req, struct pr_http_response *out);
+/* Appends the member "suppressions": the entries that the caller may see, and how to lift each. */
+PR_MUST_USE int sched_api_suppressions_of(struct node *n, const struct pr_http_request *req, struct pr_slice address,
+                                          struct pr_buf *out);
 void sched_api_balance(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_usage(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 /* False after an error reply: the event log is off and empty, or the shards do not run yet. */

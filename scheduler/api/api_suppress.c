@@ -66,6 +66,21 @@ static bool ask_leader_instead(struct node *n, const struct list_facts *f, const
     return true;
 }
 
+/* With self-service a tenant may lift a bounce whatever its protections: the next one would list the address again. */
+static enum mail_authority authority_over(const struct mail_suppression *e, enum mail_authority own, bool self_service)
+{
+    bool bounced = e->cause == MAIL_CAUSE_BOUNCE && e->authority == MAIL_AUTHORITY_USUAL;
+    return self_service && bounced && own == MAIL_AUTHORITY_TENANT ? MAIL_AUTHORITY_USUAL : own;
+}
+
+static bool has_self_service(struct node *n)
+{
+    struct pr_config *c = sched_node_config(n);
+    bool has = c->customers.self_service;
+    pr_config_unref(c);
+    return has;
+}
+
 /* ---- listing ---- */
 
 struct listing {
@@ -74,6 +89,7 @@ struct listing {
     enum mail_cause cause; /* MAIL_CAUSE_NR: any */
     enum mail_authority authority;
     uint32_t limit, n;
+    bool self_service, explains;
     int64_t ahead_ms;
     struct pr_buf *out;
 };
@@ -85,6 +101,17 @@ static struct pr_slice list_name(struct pr_slice text)
     return open != SIZE_MAX && open + 2 < text.len && text.ptr[text.len - 1] == '>' ? pr_slice(text.ptr + open + 1, text.len - open - 2) : text;
 }
 
+static void explain(const struct mail_suppression *e, bool removable, struct pr_buf *out)
+{
+    const char *origin = e->cause == MAIL_CAUSE_BOUNCE ? "receiver" : "recipient";
+    if (e->authority == MAIL_AUTHORITY_OPERATOR || e->tenant.len == 0)
+        origin = "operator";
+    else if (e->authority == MAIL_AUTHORITY_TENANT || e->cause == MAIL_CAUSE_MANUAL)
+        origin = "tenant";
+    pr_json(out, J_STR("origin", origin),
+            J_STR("lift", removable ? "POST /api/v2/suppressions with the action remove" : "ask the operator"));
+}
+
 static bool on_entry(void *data, const struct mail_suppression *e)
 {
     struct listing *l = data;
@@ -92,11 +119,18 @@ static bool on_entry(void *data, const struct mail_suppression *e)
         (l->tenant.len > 0 && e->tenant.len + l->caller.len > 0 && !pr_slice_eq(e->tenant, l->tenant)) ||
         (l->list.len > 0 && !pr_slice_ieq(e->list, l->list)) || (l->cause != MAIL_CAUSE_NR && e->cause != l->cause))
         return true;
-    pr_json(l->out, J_OBJECT(NULL, J_SLICE("address", e->address), J_OR_NULL(e->tenant.len > 0, J_SLICE("tenant", e->tenant)),
-                             J_OR_NULL(e->list.len > 0, J_SLICE("list", e->list)), J_STR("cause", pr_mail_cause_names[e->cause]),
-                             J_SLICE("reason", e->reason), J_UINT("since_ms", e->at_ms),
-                             J_BOOL("removable", pr_mail_suppression_yields(e, l->authority)),
-                             J_OR_NULL(e->until_ms != 0, J_INT("until_ms", (int64_t)e->until_ms + l->ahead_ms))));
+    bool removable = pr_mail_suppression_yields(e, authority_over(e, l->authority, l->self_service));
+    struct pr_slice reason =
+        l->caller.len > 0 && e->authority == MAIL_AUTHORITY_OPERATOR ? PR_SLICE_LIT("") : e->reason;
+    pr_json(l->out, J_OPEN_OBJECT(NULL), J_SLICE("address", e->address),
+            J_OR_NULL(e->tenant.len > 0, J_SLICE("tenant", e->tenant)),
+            J_OR_NULL(e->list.len > 0, J_SLICE("list", e->list)), J_STR("cause", pr_mail_cause_names[e->cause]),
+            J_SLICE("reason", reason), J_UINT("since_ms", e->at_ms),
+            J_BOOL("removable", removable),
+            J_OR_NULL(e->until_ms != 0, J_INT("until_ms", (int64_t)e->until_ms + l->ahead_ms)));
+    if (l->explains)
+        explain(e, removable, l->out);
+    pr_json(l->out, J_CLOSE_OBJECT);
     return ++l->n < l->limit;
 }
 
@@ -157,6 +191,7 @@ void sched_api_suppressions(void *data, const struct pr_http_request *req, struc
                         .list = list_name(pr_slice_str(pr_http_query(req, "list"))),
                         .cause = pr_mail_cause_named(pr_slice_str(cause)),
                         .authority = sched_tenant_authority(data, req),
+                        .self_service = has_self_service(data),
                         .limit = LIMIT,
                         .out = &out->body};
     const struct list_facts facts = await_list(data);
@@ -179,6 +214,24 @@ void sched_api_suppressions(void *data, const struct pr_http_request *req, struc
     pr_buf_fini(&contains);
 }
 
+int sched_api_suppressions_of(struct node *n, const struct pr_http_request *req, struct pr_slice address,
+                              struct pr_buf *out)
+{
+    if (!sched_replicas_has(&n->replicas, 0))
+        return PR_EUNAVAIL;
+    struct shard *s = n->replicas.of[0];
+    struct pr_buf cursor = {0};
+    struct listing l = {.tenant = sched_tenant_asked(req), .caller = sched_api_tenant(req), .cause = MAIL_CAUSE_NR,
+                        .authority = sched_tenant_authority(n, req), .self_service = has_self_service(n),
+                        .explains = true, .limit = LIMIT_MAX, .ahead_ms = sched_shard_ahead_ms(s), .out = out};
+    uint64_t now_ms = sched_shard_stored_now_ms(s);
+    pr_json(out, J_OPEN_ARRAY("suppressions"));
+    int rc = pr_suppress_scan(sched_shard_stage(s), address, &cursor, SCAN_ROWS, now_ms, on_entry, &l);
+    pr_json(out, J_CLOSE_ARRAY);
+    pr_buf_fini(&cursor);
+    return rc;
+}
+
 /* ---- changes ---- */
 
 struct change {
@@ -191,6 +244,7 @@ struct change {
     json_t *body, *seen;
     bool removes, dry_run;
     bool has_cause, by_operator; /* they limit a removal */
+    bool lifts_bounce;           /* of the present address, with more than its own authority */
     json_t *marks;               /* the time of each removal of the present address, by tenant and list */
     struct mail_suppression wish; /* of the present address; until_ms is the time that it lasts */
     struct pr_buf items, refused;
@@ -293,7 +347,10 @@ static bool on_other_cause(void *data, const struct mail_suppression *found)
     struct change *c = data;
     struct mail_suppression e = *found;
     const json_t *mark = mark_of(c, &e, false);
-    if (mark != NULL && is_spared(c, &e) && pr_mail_suppression_yields(&e, c->authority)) {
+    enum mail_authority over = authority_over(&e, c->authority, c->config->customers.self_service);
+    bool stays = is_spared(c, &e) || !pr_mail_suppression_yields(&e, over);
+    if (mark != NULL && stays &&
+        pr_mail_suppression_yields(&e, c->lifts_bounce ? MAIL_AUTHORITY_USUAL : c->authority)) {
         e.at_ms = PR_MAX(e.at_ms, (uint64_t)json_integer_value(mark) + 1);
         pr_mail_suppression_encode(&e, &c->items);
     }
@@ -308,12 +365,14 @@ static bool on_removable(void *data, const struct mail_suppression *found)
         return true;
     bool of_tenant = c->wish.tenant.len == 0 || pr_slice_eq(e.tenant, c->wish.tenant);
     bool meant = c->by_operator ? covers(&e, &c->wish) : covers(&c->wish, &e);
-    if (!meant || !pr_mail_suppression_yields(&e, c->authority)) {
+    enum mail_authority over = authority_over(&e, c->authority, c->config->customers.self_service);
+    if (!meant || !pr_mail_suppression_yields(&e, over)) {
         c->n_left += (of_tenant || e.tenant.len == 0) && (c->wish.list.len == 0 || e.list.len == 0 || pr_slice_ieq(e.list, c->wish.list));
         return true;
     }
+    c->lifts_bounce |= over != c->authority;
     e.removed = true;
-    e.authority = c->authority;
+    e.authority = over;
     e.reason = c->wish.reason;
     e.at_ms = PR_MAX(e.at_ms, sched_shard_stored_now_ms(c->shard));
     e.until_ms = 0;
@@ -328,6 +387,7 @@ static int remove_all(struct change *c)
     struct pr_buf cursor = {0};
     uint64_t now_ms = sched_shard_stored_now_ms(c->shard);
     c->marks = json_object();
+    c->lifts_bounce = false;
     int rc = pr_suppress_scan(sched_shard_stage(c->shard), c->wish.address, &cursor, SIZE_MAX, now_ms, on_removable, c);
     pr_buf_clear(&cursor);
     if (rc == 0 && json_object_size(c->marks) > 0)

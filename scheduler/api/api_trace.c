@@ -86,7 +86,8 @@ static void put_reply(struct pr_buf *b, const struct about *a, const struct hist
         pr_json(b, J_UINT("next_ms", e->number));
 }
 
-static void put_event(struct pr_buf *b, uint32_t shard, const struct about *a, const struct history_event *e)
+static void put_event(struct pr_buf *b, uint32_t shard, const struct about *a, const struct history_event *e,
+                      bool for_tenant)
 {
     char id[WIRE_QUEUE_ID_LEN + 1];
     pr_wire_queue_id_format(shard, e->msg_id, id);
@@ -108,8 +109,11 @@ static void put_event(struct pr_buf *b, uint32_t shard, const struct about *a, c
         pr_json(b, J_STR("report", id));
         break;
     case HISTORY_ACT:
-        pr_json(b, J_STR("act", sched_history_act_names[e->code % HISTORY_ACT_NR]), J_SLICE_IF("by", e->text[0]),
-                J_SLICE_IF("reason", e->text[1]));
+        pr_json(b, J_STR("act", sched_history_act_names[e->code % HISTORY_ACT_NR]));
+        if (for_tenant && !pr_slice_starts(e->text[0], PR_SLICE_LIT("tenant ")))
+            pr_json(b, J_STR("by", "operator"));
+        else
+            pr_json(b, J_SLICE_IF("by", e->text[0]), J_SLICE_IF("reason", e->text[1]));
         break;
     case HISTORY_GONE:
         pr_json(b, J_STR("how", sched_history_end_names[e->code % HISTORY_END_NR]));
@@ -297,7 +301,7 @@ void sched_api_trace(void *data, const struct pr_http_request *req, struct pr_ht
         if (e.kind == HISTORY_GROUP || e.kind == HISTORY_UPLOAD || e.kind == HISTORY_RETURNED ||
             sched_history_came_back(&e, in))
             continue;
-        put_event(b, shard, &a, &e);
+        put_event(b, shard, &a, &e, sched_api_tenant(req).len > 0);
     }
     /* begins: no event before the first one is missing. */
     pr_json(b, J_CLOSE_ARRAY, J_BOOL("begins", begins), J_CLOSE_OBJECT, J_END_LINE);
@@ -456,7 +460,7 @@ static void read_events(struct node *n, struct pr_slice tenant, struct place *p,
                 continue;
             about_find(&a, h, e.msg_id);
             pr_buf_clear(&json);
-            put_event(&json, s, &a, &e);
+            put_event(&json, s, &a, &e, tenant.len > 0);
             fn(data, pr_buf_slice(&json));
             pr_arena_fini(&a.arena);
         }

@@ -1,11 +1,15 @@
 #include "scheduler/api/audit.h"
 
+#include <fcntl.h>
 #include <pthread.h>
+#include <unistd.h>
 
 #include "common/base/alloc.h"
 #include "common/base/shares/fair.h"
 #include "common/base/json.h"
+#include "common/mail/mentions.h"
 #include "common/sys/clock.h"
+#include "common/sys/file.h"
 #include "scheduler/erasure/match.h"
 
 enum { WHO, ACT, TARGET, REASON, TEXTS };
@@ -25,6 +29,8 @@ struct audit {
     struct pr_log *log;
     struct pr_list entries; /* oldest first */
     struct pr_fair counts;
+    char *dir, *path; /* of its file, which has each RowAudit behind its length; NULL: none */
+    size_t appended;  /* SIZE_MAX: the file must be written anew */
 };
 
 struct audit *sched_audit_new(struct pr_log *log)
@@ -67,30 +73,97 @@ void sched_audit_free(struct audit *a)
     pr_list_foreach(at, next, &a->entries)
         drop_entry(a, pr_list_entry(at, struct entry, link));
     pr_fair_fini(&a->counts);
+    pr_free(a->dir);
+    pr_free(a->path);
     (void)pthread_mutex_destroy(&a->lock);
     pr_free(a);
 }
 
-void sched_audit_add(struct audit *a, struct pr_slice tenant, struct pr_slice who, const char *act, struct pr_slice target,
-                     struct pr_slice reason, unsigned status)
+static const struct entry *insert(struct audit *a, const struct wire_audit *w)
 {
-    const struct pr_slice texts[TEXTS] = {who, pr_slice_str(act), target, reason};
-    pr_info(a->log, "audit", PR_SL("who", who), PR_S("act", act), PR_SL("target", target), PR_SL("reason", reason),
-            PR_U("status", status));
-    (void)pthread_mutex_lock(&a->lock);
-    make_room(a, tenant);
+    const struct pr_slice texts[TEXTS] = {w->who, w->act, w->target, w->reason};
     struct entry *e = pr_new(struct entry);
+    e->tenant = w->tenant.len == 0 ? pr_strdup("") : pr_strndup(w->tenant.ptr, w->tenant.len);
+    make_room(a, pr_slice_str(e->tenant));
     pr_list_push_back(&a->entries, &e->link);
-    pr_fair_take(&a->counts, tenant, 1);
-    e->tenant = pr_strndup(tenant.ptr, tenant.len);
-    e->at_ms = pr_clock_now().wall.ms;
-    e->status = status;
+    pr_fair_take(&a->counts, pr_slice_str(e->tenant), 1);
+    e->at_ms = w->at_ms;
+    e->status = (unsigned)w->status;
     for (size_t i = 0; i < TEXTS; i++) {
         struct pr_slice t = pr_slice_head(texts[i], AUDIT_TEXT_MAX);
         e->len[i] = (uint16_t)t.len;
         if (t.len > 0)
             memcpy(e->text[i], t.ptr, t.len);
     }
+    return e;
+}
+
+/* The file has no recipients, so that erasures and deletions need not reach it. */
+static struct pr_slice masked(const struct entry *e, size_t which, struct pr_arena *arena)
+{
+    struct pr_slice copy = pr_arena_dup(arena, pr_slice(e->text[which], e->len[which]));
+    (void)pr_mail_mask(&(struct mail_mentions){.verp = true}, copy);
+    return copy;
+}
+
+
+static void encode(const struct entry *e, struct pr_buf *out)
+{
+    struct pr_arena arena = {0};
+    const struct wire_audit w = {e->at_ms, e->status, pr_slice_str(e->tenant),
+                                 {e->text[WHO], e->len[WHO]}, {e->text[ACT], e->len[ACT]},
+                                 masked(e, TARGET, &arena), masked(e, REASON, &arena)};
+    pr_buf_len32(out, pr_wire_row_encode(&pr_wire_row_audit, &w, &arena));
+    pr_arena_fini(&arena);
+}
+
+static void rewrite(struct audit *a)
+{
+    struct pr_buf all = {0};
+    for (struct pr_list *at = a->entries.next; at != &a->entries; at = at->next)
+        encode(pr_list_entry(at, struct entry, link), &all);
+    a->appended = pr_file_replace(a->dir, "audit", 0600, pr_buf_slice(&all)) == 0 ? 0 : SIZE_MAX;
+    pr_buf_fini(&all);
+}
+
+static void append(struct audit *a, const struct entry *e)
+{
+    struct pr_buf record = {0};
+    int fd = open(a->path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+    encode(e, &record);
+    if (fd < 0 || a->appended++ >= AUDIT_MAX || pr_file_write(fd, pr_buf_slice(&record)) != 0)
+        rewrite(a);
+    if (fd >= 0)
+        (void)close(fd);
+    pr_buf_fini(&record);
+}
+
+void sched_audit_keep_in(struct audit *a, const char *dir)
+{
+    struct pr_buf file = {0};
+    struct pr_arena arena = {0};
+    struct wire_audit w;
+    a->dir = pr_strdup(dir);
+    a->path = pr_strdup_printf("%s/audit", dir);
+    if (pr_file_read(a->path, 64 << 20, &file) == 0)
+        a->appended = SIZE_MAX; /* its end may be torn */
+    for (struct pr_slice rest = pr_buf_slice(&file), record; pr_get_len32(&rest, &record) == 0;)
+        if (pr_wire_row_decode(&pr_wire_row_audit, record, &arena, &w) == 0 && w.act.len > 0)
+            (void)insert(a, &w);
+    pr_arena_fini(&arena);
+    pr_buf_fini(&file);
+}
+
+void sched_audit_add(struct audit *a, struct pr_slice tenant, struct pr_slice who, const char *act,
+                     struct pr_slice target, struct pr_slice reason, unsigned status)
+{
+    pr_info(a->log, "audit", PR_SL("who", who), PR_S("act", act), PR_SL("target", target), PR_SL("reason", reason),
+            PR_U("status", status));
+    (void)pthread_mutex_lock(&a->lock);
+    const struct wire_audit w = {pr_clock_now().wall.ms, status, tenant, who, pr_slice_str(act), target, reason};
+    const struct entry *e = insert(a, &w);
+    if (a->dir != NULL)
+        append(a, e);
     (void)pthread_mutex_unlock(&a->lock);
 }
 

@@ -11,6 +11,9 @@ enum { AUDIT_MAX = 500, AUDIT_OF_TENANTS_MAX = 1000, AUDIT_TEXT_MAX = 200 };
 
 struct audit;
 struct audit *sched_audit_new(struct pr_log *log);
+/* Reads the entries that the file in this folder has, and keeps it up to date. If the disk is full, entries are lost
+ * with the next restart; the log has them too. */
+void sched_audit_keep_in(struct audit *a, const char *dir);
 void sched_audit_free(struct audit *a);
 /* tenant: the caller, or empty for an operator. status: the HTTP status of the answer. */
 void sched_audit_add(struct audit *a, struct pr_slice tenant, struct pr_slice who, const char *act, struct pr_slice target,

@@ -78,8 +78,11 @@ static struct forward *ask_for(const struct gathering *g, const struct wire_memb
     pr_bits_format(shards, text);
     pr_buf_printf(&target, "%.*s%cshards=%s", PR_SLICE_ARG(path), pr_slice_find(path, '?') == SIZE_MAX ? '?' : '&',
                   text);
-    const struct forward_wish wish = {
-        .node = m->name, .method = PR_SLICE_LIT("GET"), .target = pr_buf_slice(&target), .last = true};
+    const struct forward_wish wish = {.node = m->name,
+                                      .method = PR_SLICE_LIT("GET"),
+                                      .target = pr_buf_slice(&target),
+                                      .last = true,
+                                      .same_version = g->wish->same_version};
     sched_forward_start(f, g->node, g->req, &wish);
     pr_buf_fini(&target);
     return f;

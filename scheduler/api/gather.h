@@ -48,6 +48,7 @@ struct gather_wish {
     struct pr_bits shards;
     struct pr_slice target; /* of a GET, to which shards=BITS is added */
     bool any_replica;       /* if the leader does not answer, other replicas are asked */
+    bool same_version;      /* as in forward_wish */
 };
 struct gathered {
     struct forward **parts; /* the answers with status 200; pending.answer.shards says what each covers */

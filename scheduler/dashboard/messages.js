@@ -1,7 +1,7 @@
 /* Messages: found, shown with all that has happened to them, acted on; events as they come. */
 import { $, ago, attempt, bytes, call, clock, facts, h, moment, open, plural, replaceTable, span, state, table } from './base.js';
 import { bulkForm } from './bulk.js';
-
+import { findMail, mailList } from './mail.js';
 const whom = e => e.recipient_count > 1 ? `${e.recipients[0] || 'a recipient'} and ${e.recipient_count - 1} more` : e.recipients && e.recipients[0] || plural(e.recipient_count || 0, 'recipient');
 const remote = e => e.remote ? ` (${e.remote})` : '';
 
@@ -79,6 +79,14 @@ function coverage(log, further) {
     h('button', { type: 'button', class: 'further', onclick: e => { e.target.disabled = true; further(); } }, 'Search further back'));
 }
 
+/* What became of a message that has left the queue: the latest event of each final kind. */
+function outcome(events) {
+  const final = ['Complaint', 'Bounced later', 'Bounced', 'Expired', 'Deleted', 'Delivered'], told = events.map(tell);
+  const ends = final.map(word => told.findLast(t => t[1] === word)).filter(Boolean);
+  return ends.map(([, word, text]) => `${word} ${text}`).join('; ') || 'Finished; the outcome is no longer recorded.';
+}
+
+
 export async function showMessage(id, logged = [], cursor = '') {
   let trace, m = null;
   try { trace = await call(`/api/v2/messages/${encodeURIComponent(id)}/trace`); } catch (e) { open(id, h('p', {}, e.message)); return; }
@@ -89,7 +97,7 @@ export async function showMessage(id, logged = [], cursor = '') {
     m = await call(`/api/v2/messages/${encodeURIComponent(id)}`).catch(() => null);
   const whole = events.some(e => e.event === 'received'), first = events[0];
   const words = { ready: 'due now', scheduled: `waiting for the next attempt${m && m.due_ms ? `, in ${span(m.due_ms - Date.now())}` : ''}`, inflight: 'in delivery', held: 'held by an operator' };
-  open(id, h('p', { class: 'fact' }, m ? `In the queue: ${words[m.state]}.` : events.length ? 'No longer in the queue.' : log.next ? 'Not in the queue.' : 'There is no record of this message.'),
+  open(id, h('p', { class: 'fact' }, m ? `In the queue: ${words[m.state]}.` : events.length ? outcome(events) : log.next ? 'Not in the queue.' : 'There is no record of this message.'),
     m && facts([['From', m.sender || '<> (a bounce)'], ['To', m.recipients.map(r => r.address).slice(0, 20).join(', ')], ['Size', bytes(m.size)], ['Received', `${moment(m.arrival_ms)}, ${ago(m.arrival_ms)}`], ['Expires', `in ${span(m.expiry_ms - Date.now())}`], ['Metadata', JSON.stringify(m.metadata)], ['Tags', m.tags?.join(', ')], ['In quarantine', m.quarantine], ['On hold', m.hold], ['Suspended by', m.suspended_by?.map(who => `the ${who}`).join(' and ')]]),
     m && messageForm(id, m),
     events.length ? h('h3', {}, 'History') : null,
@@ -108,7 +116,7 @@ const FATES = ['delivered', 'deleted', 'expired', 'bounced', 'bounced_later', 'c
 function fold(events) {
   const rows = new Map(), seen = new Set();
   for (const e of events) {
-    if (/^(replied|unsubscribed|(un)?suppressed|(domain|guard|tenant)_.*)$/.test(e.event) || seen.has(`${e.id} ${e.place}`)) continue;
+    if (/^(refused|replied|unsubscribed|(un)?suppressed|(domain|guard|tenant)_.*)$/.test(e.event) || seen.has(`${e.id} ${e.place}`)) continue;
     seen.add(`${e.id} ${e.place}`);
     if (!rows.has(e.id)) rows.set(e.id, { id: e.id, sender: e.sender, at_ms: e.received_ms, recipient_count: 0, rank: -1 });
     const m = rows.get(e.id), rank = FATES.includes(e.event) ? FATES.indexOf(e.event) : FATES.length;
@@ -166,19 +174,28 @@ async function search(params, before) {
   page.next ? h('p', { class: 'why' }, 'There are more messages. Narrow the search to see others.') : '', bulkForm(params), left.length ? goneTable(left) : null, searched));
 }
 
+async function searchMail(params, before) {
+  const page = await findMail(params, before);
+  if (params.toString() !== shown) return;
+  if (!page) return search(params);
+  const searched = page.on && coverage(page, () => searchMail(params, page));
+  replaceTable($('found'), h('div', {}, mailList(page, idCell), searched));
+}
+
+
 let shown = null;
 
 export function messages(params) {
   const fields = $('filter').elements, asked = params.toString();
   /* Asked again by itself, the page leaves alone what somebody types meanwhile. */
   if (asked !== shown) {
-    for (const name of [...FOUND_BY, 'destination', 'state']) fields[name].value = params.get(name) || '';
+    for (const name of [...FOUND_BY, 'destination', 'state', 'outcome', 'first', 'last']) fields[name].value = params.get(name) || '';
     $('found').replaceChildren(h('p', { class: 'empty asking' }, 'Loading…'));
   }
   fields.destination.parentElement.hidden = !fields.destination.value;
   fields.tenant.parentElement.hidden = state.tenantOnly;
   shown = asked;
-  return search(params);
+  return searchMail(params);
 }
 
 export async function events() {

@@ -18,6 +18,16 @@ const TONES = {
   wrong: 'bad',
   missing: 'late',
   no_event_log: 'bad',
+  delivered: 'ok',
+  queued: 'late',
+  transactional_only: 'late',
+  near_a_limit: 'late',
+  blocked: 'bad',
+  refused: 'bad',
+  suppressed: 'bad',
+  bounced: 'bad',
+  expired: 'bad',
+  complained: 'bad',
 };
 const PURPOSES = { dkim: 'DKIM key', return_path: 'Return path', spf: 'SPF', dmarc: 'DMARC' };
 const DOMAIN_STATES = {

@@ -1,5 +1,5 @@
 /* How a tenant stands: its suspensions, its usage, and the back-offs that delay its mail. */
-import { bytes, call, h, mini, number, plural, Refused, span, table } from './base.js';
+import { bytes, call, facts, h, mini, number, plural, Refused, span, table } from './base.js';
 
 const PERIODS = { 1000: 'second', 60000: 'minute', 3600000: 'hour', 86400000: 'day' };
 const per = ms => `per ${PERIODS[ms] || span(ms)}`;
@@ -23,13 +23,15 @@ export const suspensions = t =>
     ),
   );
 
+const frame = (id, title, content) => h('div', { class: 'panel', id }, h('div', { class: 'head' }, h('h2', {}, title)), content);
+
 /* A refused query costs its own panel only. */
 async function panel(id, title, path, draw) {
   const content = await call(path).then(draw, e => {
     if (!(e instanceof Refused)) throw e;
     return h('p', { class: 'empty' }, e.message);
   });
-  return content && h('div', { class: 'panel', id }, h('div', { class: 'head' }, h('h2', {}, title)), content);
+  return content && frame(id, title, content);
 }
 
 function meter([name, l]) {
@@ -46,17 +48,59 @@ function meter([name, l]) {
   );
 }
 
-export const usagePanel = tenant =>
-  panel('tenant-usage', 'Usage', `/api/v2/usage?${new URLSearchParams({ tenant })}`, answer => {
-    const u = answer.usage.find(row => !row.deleted);
-    if (!u) return null;
-    const limits = Object.entries(u.limits || {}).filter(([name, l]) => LIMITS[name] && (l?.limit || name.startsWith('queue')));
-    return [
-      h('dl', { class: 'meters' }, limits.map(meter)),
-      h('p', {}, `In ${answer.month} (${answer.time_zone}): ${plural(u.accepted, 'recipient')} accepted, ${number(u.delivered)} delivered, ${number(u.bounced)} bounced.`),
-      answer.incomplete && h('p', { class: 'why' }, answer.incomplete),
-    ];
-  });
+const PLAN = ['monthly_quota', 'intake_rate', 'queue_messages', 'queue_size'];
+const NEAR = 0.8;
+
+/* The worst that a limit of the plan does to new mail, if anything. u: a row of the usage. */
+export function planState(u) {
+  const states = [
+    ['blocked', 'New mail is refused', limit => limit],
+    ['transactional_only', 'Only transactional mail is accepted', limit => Math.max(1, limit - Math.ceil((limit * (u.reserve_percent || 0)) / 100))],
+    ['near_a_limit', 'A limit is near', limit => limit * NEAR],
+  ];
+  for (const [word, text, from] of states) {
+    const name = PLAN.find(n => u?.limits?.[n]?.limit && u.limits[n].used >= from(u.limits[n].limit));
+    if (name) return { word, text: `${text}: see “${LIMITS[name](u.limits[name])}”.` };
+  }
+  return null;
+}
+
+/* Never fails: a page is of use without it. */
+export const usageOf = values =>
+  call(`/api/v2/usage?${new URLSearchParams(values)}`).then(
+    answer => ({ ...answer, usage: answer.usage.filter(row => !row.deleted) }),
+    e => ({ usage: [], incomplete: e.message }),
+  );
+
+const totals = ({ month, time_zone, usage: [u] }) =>
+  u && h('p', {}, `In ${month} (${time_zone}): ${plural(u.accepted, 'recipient')} accepted, ${number(u.delivered)} delivered, ${number(u.bounced)} bounced.`);
+
+export function usagePanel(now, last) {
+  const u = now.usage[0],
+    trouble = planState(u);
+  const limits = Object.entries(u?.limits || {}).filter(([name, l]) => LIMITS[name] && (l?.limit || name.startsWith('queue')));
+  return frame('tenant-usage', 'Usage', [
+    trouble && h('p', { class: 'trouble' }, trouble.text),
+    h('dl', { class: 'meters' }, limits.map(meter)),
+    totals(now),
+    totals(last) || (u && h('p', {}, 'Last month: no mail.')),
+    u?.reserve_percent && h('p', { class: 'why' }, `The last ${u.reserve_percent} % of each limit on new mail is kept for transactional mail.`),
+    now.incomplete && h('p', { class: 'why' }, now.incomplete),
+  ]);
+}
+
+export const sendingPanel = ({ smtp, api }, tenant) =>
+  (smtp || api) &&
+  frame(
+    'tenant-sending',
+    'How to send',
+    facts([
+      ['SMTP host', smtp],
+      ['SMTP user', smtp && tenant],
+      ['HTTP API', api],
+      ['Password or token', 'the secret of a credential'],
+    ]),
+  );
 
 const backoffRow = b =>
   h(

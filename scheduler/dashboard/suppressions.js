@@ -14,7 +14,7 @@ async function send(action, address, more) {
   $('drawer').close();
 }
 
-const askRemoval = s =>
+export const askRemoval = s =>
   show(
     s.address,
     form(

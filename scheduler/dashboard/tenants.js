@@ -1,5 +1,5 @@
 /* Tenants: the list, one tenant with all that it has, a new one. */
-import { $, call, facts, h, moment, plural, replaceTable, span, state, table } from './base.js';
+import { $, call, facts, h, moment, number, plural, replaceTable, span, state, table } from './base.js';
 import { buttons, choice, field, form, group } from './forms.js';
 import {
   addCredential,
@@ -25,7 +25,7 @@ import {
   tag,
   webhookSecret,
 } from './objects.js';
-import { backoffPanel, suspensions, usagePanel } from './standing.js';
+import { backoffPanel, planState, sendingPanel, suspensions, usageOf, usagePanel } from './standing.js';
 
 const PAGE = 50;
 const UNSET = 'default'; /* not "no limit": the entry "*" of the configuration may set one */
@@ -53,7 +53,7 @@ const limitFields = t => [
   group(
     'Plan',
     field('Intake rate', 'intake_rate', t.intake_rate, { placeholder: 'e.g. 100/min' }),
-    field('Monthly quota', 'monthly_quota', t.monthly_quota, { inputmode: 'numeric', placeholder: 'e.g. 100000' }),
+    field('Monthly quota', 'monthly_quota', t.monthly_quota, { inputmode: 'numeric', placeholder: '0: no limit' }),
     field('Queued messages', 'queue_messages', t.queue_messages, { inputmode: 'numeric', placeholder: 'e.g. 10000' }),
     field('Queue size', 'queue_size', t.queue_size, { placeholder: 'e.g. 1GiB' }),
   ),
@@ -143,6 +143,22 @@ const newTenant = () =>
 const removalRow = t =>
   h('tr', {}, h('td', { class: 'full' }, t.name, ' ', tag(t.state)), cell('Deleted', moment(t.removal.deleted_ms)), cell('Still queued', plural(t.removal.messages ?? 0, 'message')));
 
+const stateOf = (t, u) => (t.state === 'active' && planState(u)?.word) || t.state;
+const quotaOf = (t, u) => [t.monthly_quota && `${u ? `${number(u.accepted)} of ` : ''}${number(t.monthly_quota)} this month`, t.quota].filter(Boolean).join(', ');
+
+/* By name. Both lists are in the order of names, so one round usually covers a page. */
+async function usageByName(shown) {
+  const names = shown.filter(t => t.monthly_quota || t.intake_rate || t.queue_messages || t.queue_size).map(t => t.name);
+  const found = new Map();
+  for (const name of names) {
+    if (found.has(name)) continue;
+    const answers = await Promise.all([usageOf({ tenant: name }), usageOf({ cursor: name, limit: PAGE })]);
+    if (!answers[0].month) break;
+    for (const u of answers.flatMap(a => a.usage)) found.set(u.tenant, u);
+  }
+  return found;
+}
+
 async function tenantList(params) {
   const prefix = params.get('q'),
     cursor = params.get('cursor');
@@ -151,13 +167,15 @@ async function tenantList(params) {
     prefix && !cursor && list('domains', { prefix: prefix.toLowerCase(), limit: 10 }),
     list('tenants', { state: 'deleted' }),
   ]);
+  const usage = await usageByName(page.tenants);
+  const unusual = word => word && word !== 'active' && [' ', tag(word)];
   const rows = page.tenants.map(t =>
     h(
       'tr',
       {},
-      h('td', { class: 'full' }, tenantLink(t.name, `tenant ${t.name}`), fromFile(t), t.state === 'suspended' && [' ', tag(t.state)]),
+      h('td', { class: 'full' }, tenantLink(t.name, `tenant ${t.name}`), fromFile(t), unusual(stateOf(t, usage.get(t.name)))),
       cell('Rate', t.rate || '–'),
-      cell('Quota', t.quota || '–'),
+      cell('Quota', quotaOf(t, usage.get(t.name)) || '–'),
       cell('Connections', t.connections || '–'),
     ),
   );
@@ -196,7 +214,7 @@ const byClass = values =>
     .map(c => `${c} ${values[c]}`)
     .join(', ') || UNSET;
 
-const limitPanel = t =>
+const limitPanel = (t, u) =>
   h(
     'div',
     { class: 'panel' },
@@ -204,7 +222,7 @@ const limitPanel = t =>
       'div',
       { class: 'head' },
       h('h2', {}, state.customer || `Tenant ${t.name}`),
-      t.state && tag(t.state),
+      t.state && tag(stateOf(t, u)),
       !state.customer && (t.read_only ? tag('read-only') : action('Edit…', 'edit', () => editTenant(t.name))),
     ),
     suspensions(t),
@@ -214,7 +232,7 @@ const limitPanel = t =>
         ['ID', t.id && h('code', {}, t.id)],
         ['Connections', t.connections || UNSET],
         ['Rate', t.rate || UNSET],
-        ['Quota', t.quota || UNSET],
+        ['Quota', quotaOf(t, u) || UNSET],
         ['Reserve', t.quota_reserve],
         ['Lifetimes', byClass(t.lifetimes)],
         ['Pools', byClass(t.pools)],
@@ -321,7 +339,8 @@ async function oneTenant(name, params) {
   /* Not by its path: a name in the configuration may have a slash. A stored tenant is listed after one of the configuration. */
   const t = (await list('tenants', { tenant: name })).tenants.at(-1);
   if (!t) return [back, h('div', { class: 'panel' }, h('p', { class: 'empty' }, `There is no tenant ${name}.`))];
-  return [back, limitPanel(t), ...(await Promise.all([usagePanel(name), backoffPanel(name), ...PARTS.map(part => partPanel(part, name, params))]))];
+  const [now, last, ...panels] = await Promise.all([usageOf({ tenant: name }), usageOf({ tenant: name, month: 'last' }), backoffPanel(name), ...PARTS.map(part => partPanel(part, name, params))]);
+  return [back, limitPanel(t, now.usage[0]), usagePanel(now, last), sendingPanel(now, name), ...panels];
 }
 
 export async function account(params) {

@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/customers/claim.h"
 #include "common/sys/clock.h"
+#include "scheduler/domains/claims.h"
 #include "scheduler/shard/customers.h"
 #include "scheduler/state/metrics.h"
 
@@ -21,11 +22,36 @@ int sched_domain_resolver_new(uv_loop_t *loop, const struct pr_config *c, struct
     return rc;
 }
 
+/* Only a claimant who controls the DNS learns of the holder. */
+static void heed_holder(struct domain_check *check)
+{
+    struct domain_seen *proof = &check->sight.records[CUST_RECORD_DKIM];
+    struct domain_wanted wanted;
+    struct domain_sight theirs;
+    const struct cust_key *key = pr_domain_key(&check->holder.as_domain, CUST_KEY_SIGNING);
+    if (key == NULL || check->holder.as_domain.state == CUST_DOMAIN_PENDING || check->sight.pending)
+        return;
+    pr_domain_wanted(check->config, &check->holder, NULL, &check->arena, &wanted);
+    pr_domain_inspect(&(struct domain_question){&check->holder, &wanted, pr_answers_ask, check->answers}, &check->arena,
+                      &theirs);
+    check->sight.pending = theirs.pending;
+    if (!theirs.key_silent && theirs.records[CUST_RECORD_DKIM].finding != CUST_GOOD)
+        return;
+    memset(check->sight.keys, 0, sizeof check->sight.keys); /* a rotation would prove it too */
+    if (proof->finding == CUST_GOOD)
+        *proof = (struct domain_seen){
+            CUST_WRONG,
+            pr_arena_format(&check->arena,
+                            "another account sends as this domain: to take it over, remove the record %.*s._domainkey",
+                            PR_SLICE_ARG(key->selector))};
+}
+
 static void inspect(struct domain_check *check)
 {
     const struct cust_object domain = pr_cust_plain(&check->domain);
     const struct domain_question question = {&domain, &check->wanted, pr_answers_ask, check->answers};
     pr_domain_inspect(&question, &check->arena, &check->sight);
+    heed_holder(check);
 }
 
 static void on_answers(void *data)
@@ -39,7 +65,11 @@ static void on_answers(void *data)
     const struct domain_rules rules = pr_domain_rules(check->config);
     struct domain_step step = {.domain = &check->domain, .now = pr_clock_now().wall, .arena = &check->arena};
     pr_domain_judge(&rules, &check->sight, &step);
-    check->rc = sched_domain_store(check->node, &step);
+    bool proved = check->domain.as_domain.state == CUST_DOMAIN_VERIFIED;
+    check->rc = proved ? sched_domain_note_holder(check->node->customers, check->config, &check->holder) : 0;
+    if (check->rc == 0)
+        check->rc = sched_domain_store(check->node, &step);
+    pr_buf_fini(&step.events);
     pr_metric_inc1(check->node->metrics, SM_DOMAIN_CHECKS, check->sight.silent);
     check->done(check);
 }
@@ -57,6 +87,10 @@ int sched_domain_check_start(struct domain_check *check, struct pr_config *c, st
     check->began = pr_clock_now().mono;
     check->answers = pr_answers_new(resolver, QUESTIONS_MAX);
     const struct cust_object domain = pr_cust_plain(&check->domain);
+    if (c->customers.protect_domains && pr_cust_is_claim(&check->domain)) {
+        int found = sched_customers_get(customers, CUST_DOMAIN, domain.name, &check->arena, &check->holder);
+        PR_TRY(found == PR_ENOTFOUND ? 0 : found);
+    }
     pr_domain_wanted(c, &domain, rc == 0 ? &tenant.as_tenant : NULL, &check->arena, &check->wanted);
     inspect(check);
     pr_assert(check->sight.pending);

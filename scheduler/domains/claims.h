@@ -4,6 +4,7 @@
 #ifndef PR_SCHEDULER_DOMAINS_CLAIMS_H
 #define PR_SCHEDULER_DOMAINS_CLAIMS_H
 
+#include "common/conf/config.h"
 #include "common/customers/claim.h"
 #include "scheduler/shard/customers.h"
 
@@ -13,5 +14,9 @@ PR_MUST_USE int sched_domain_find(struct customers *c, struct pr_slice domain, s
 /* The first few. */
 PR_MUST_USE int sched_domain_claims(struct customers *c, struct pr_slice domain, struct pr_arena *arena,
                                     struct cust_page *ret);
+
+/* Call before an object leaves its tenant. Of a proved domain, it records whose suppressions go on applying. */
+PR_MUST_USE int sched_domain_note_holder(struct customers *c, const struct pr_config *config,
+                                         const struct cust_object *o);
 
 #endif

@@ -1,12 +1,34 @@
 #include "scheduler/erasure/memory.h"
 
+#include "common/mail/mentions.h"
 #include "common/wire/texts.h"
+#include "scheduler/erasure/free_text.h"
 
 struct clearing {
     struct match *match;
     struct pr_map tenants; /* by message; only its first event has the tenant */
+    struct pr_map erased;  /* the messages that have a masked recipient */
     struct pr_arena arena;
 };
+
+static void find_masked(void *found, const char *field, struct pr_slice text)
+{
+    *(bool *)found |= strcmp(field, "address") == 0 && pr_mail_is_masked(text);
+}
+
+static void clear_free_text(struct clearing *c, const struct history_event *e)
+{
+    bool masked = false;
+    if (e->kind == HISTORY_RECEIVED || e->kind == HISTORY_GROUP)
+        pr_wire_group_texts(e->text[1], find_masked, &masked);
+    if (masked) {
+        (void)pr_map_put(&c->erased, e->msg_id, c);
+        pr_wire_envelope_texts(e->text[0], sched_clear_field, NULL);
+        sched_clear_field(NULL, "message_id", e->text[3]);
+    } else if (e->kind == HISTORY_REPLY && pr_map_get(&c->erased, e->msg_id) != NULL) {
+        sched_clear_reply(e->text[0], e->code, e->text[1]);
+    }
+}
 
 static bool on_event(void *data, const struct history_event *e)
 {
@@ -26,6 +48,8 @@ static bool on_event(void *data, const struct history_event *e)
         else
             (void)sched_match_mask(c->match, e->text[i]);
     }
+    if (searched)
+        clear_free_text(c, e);
     return !sched_match_is_deleted(c->match);
 }
 
@@ -34,5 +58,6 @@ void sched_erase_history(struct match *m, struct history *h)
     struct clearing c = {.match = m};
     sched_history_edit(h, on_event, &c);
     pr_map_fini(&c.tenants);
+    pr_map_fini(&c.erased);
     pr_arena_fini(&c.arena);
 }

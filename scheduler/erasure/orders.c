@@ -121,7 +121,9 @@ int sched_erase_tenant(const struct event_node *n, struct pr_slice name, uint64_
         return PR_EAGAIN;
     row.name = name_of(&row.erasure, pr_hash(name, 0), &arena);
     row.erasure.until_ms = row.erasure.ordered_ms;
-    int rc = place(n, &row, &arena, timeout_ms);
+    int rc = read_key(n, &(struct pr_row){.kind = ROW_HASH_KEY}, &arena, timeout_ms);
+    if (rc == 0)
+        rc = place(n, &row, &arena, timeout_ms);
     pr_arena_fini(&arena);
     return rc;
 }

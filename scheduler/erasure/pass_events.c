@@ -1,19 +1,26 @@
 /* Rows of the event log (event_rows.h) keep their length, so numbers, offsets and the positions of readers stay valid.
  */
+#include "common/base/bits.h"
 #include "common/conf/suppression.h"
+#include "common/mail/mentions.h"
 #include "common/wire/texts.h"
+#include "scheduler/erasure/free_text.h"
 #include "scheduler/erasure/pass.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/storage/queue/event_rows.h"
 
 /* The numbers before the first text. */
-enum { GROUP_NUMBERS = 8 + 2 + 4 + 8, ITEM_NUMBERS = 1 + 2 + 2, FORM_AND_KINDS = 1 + 2 };
+enum { GROUP_NUMBERS = 8 + 2 + 4 + 8, FORM_AND_KINDS = 1 + 2 };
 
 struct row {
     struct pass *p;
     uint64_t wall_ms;
     uint64_t unfed;         /* the first event that the suppression list has not had */
     bool deleted, searched; /* the last envelope's tenant */
+    struct pr_slice envelope;
+    bool has_erased, has_others; /* among the recipients that share it */
+    struct pr_bits erased;       /* of the last group */
+    uint32_t n_rcpts;
 };
 
 static void begin(struct row *r, struct pr_slice tenant)
@@ -27,33 +34,75 @@ static int mask_heard(struct row *r, struct pr_slice in)
 {
     struct mail_heard h;
     PR_TRY(pr_mail_heard_next(&in, &h));
-    const struct pr_slice texts[] = {h.recipient,  h.orcpt,  h.sender, h.campaign,      h.list,     h.message_id,
-                                     h.diagnostic, h.remote, h.reason, h.data.metadata, h.data.tags};
+    const struct pr_slice texts[] = {h.recipient,  h.orcpt,  h.sender, h.campaign,      h.list,      h.message_id,
+                                     h.diagnostic, h.remote, h.reason, h.data.metadata, h.data.tags, h.subject};
     begin(r, h.tenant);
     r->deleted = r->deleted && h.kind != MAIL_EVENT_TENANT_DELETED;
     for (size_t i = 0; r->searched && i < PR_ARRAY_LEN(texts); i++)
         (void)sched_match_mask(&r->p->match, texts[i]);
+    if (!r->searched || !pr_mail_is_masked(h.recipient))
+        return 0;
+    sched_clear_field(NULL, "subject", h.subject);
+    sched_clear_field(NULL, "message_id", h.message_id);
+    sched_clear_field(NULL, "campaign", h.campaign);
+    sched_clear_field(NULL, "metadata", h.data.metadata);
+    sched_clear_field(NULL, "tags", h.data.tags);
+    bool of_list = h.kind == MAIL_EVENT_SUPPRESSED || h.kind == MAIL_EVENT_UNSUPPRESSED;
+    sched_clear_reply(of_list ? h.reason : h.diagnostic, h.code, h.enhanced);
     return 0;
 }
 
-static int mask_three(struct match *m, struct pr_slice *in)
+static int mask_three(struct match *m, struct pr_slice *in, struct pr_slice ret[3])
 {
     for (unsigned i = 0; i < 3; i++) {
-        struct pr_slice text;
-        PR_TRY(pr_get_len16(in, &text));
-        (void)sched_match_mask(m, text);
+        PR_TRY(pr_get_len16(in, &ret[i]));
+        (void)sched_match_mask(m, ret[i]);
     }
     return 0;
 }
 
-static int mask_replies(struct match *m, struct pr_slice in)
+static int mask_replies(struct row *r, struct pr_slice in)
 {
-    struct pr_slice skipped;
-    PR_TRY(mask_three(m, &in));
-    PR_TRY(pr_get_bytes(&in, 1, &skipped));
-    while (pr_get_bytes(&in, ITEM_NUMBERS, &skipped) == 0)
-        PR_TRY(mask_three(m, &in));
+    struct pr_slice texts[3];
+    uint8_t stage, kind;
+    uint16_t index, code;
+    PR_TRY(mask_three(&r->p->match, &in, texts));
+    PR_TRY(pr_get_u8(&in, &stage));
+    while (pr_get_u8(&in, &kind) == 0 && pr_get_le16(&in, &index) == 0 && pr_get_le16(&in, &code) == 0) {
+        PR_TRY(mask_three(&r->p->match, &in, texts));
+        if (kind != MAIL_EVENT_DELETED && index < MAIL_GROUP_RCPTS_MAX && pr_bits_has(&r->erased, index))
+            sched_clear_reply(texts[1], code, texts[0]);
+    }
     return 0;
+}
+
+/* A recipient who was still waiting has been masked before its last event. */
+static void mask_recipient(void *row, const char *field, struct pr_slice text)
+{
+    struct row *r = row;
+    sched_match_mask_field(&r->p->match, field, text);
+    if (strcmp(field, "address") != 0)
+        return;
+    bool erased = pr_mail_is_masked(text);
+    r->has_erased |= erased;
+    r->has_others |= !erased;
+    if (erased && r->n_rcpts < MAIL_GROUP_RCPTS_MAX)
+        pr_bits_add(&r->erased, r->n_rcpts);
+    r->n_rcpts++;
+}
+
+/* The events of other recipients keep what the sender needs to match them. */
+static void clear_field(void *row, const char *field, struct pr_slice text)
+{
+    if (!((const struct row *)row)->has_others || strcmp(field, "subject") == 0)
+        sched_clear_field(NULL, field, text);
+}
+
+static void end_envelope(struct row *r)
+{
+    if (r->has_erased)
+        pr_wire_envelope_texts(r->envelope, clear_field, r);
+    r->has_erased = r->has_others = false;
 }
 
 static int mask_group(struct row *r, struct pr_slice in, bool has_envelope)
@@ -62,14 +111,18 @@ static int mask_group(struct row *r, struct pr_slice in, bool has_envelope)
     PR_TRY(pr_get_bytes(&in, GROUP_NUMBERS, &skipped));
     if (has_envelope) {
         PR_TRY(pr_get_len32(&in, &envelope));
+        end_envelope(r);
+        r->envelope = envelope;
         begin(r, sched_envelope_tenant(envelope));
     }
     if (!r->searched)
         return 0;
     PR_TRY(pr_get_len32(&in, &group));
     pr_wire_envelope_texts(envelope, sched_match_mask_field, &r->p->match);
-    pr_wire_group_texts(group, sched_match_mask_field, &r->p->match);
-    return mask_replies(&r->p->match, in);
+    r->erased = (struct pr_bits){0};
+    r->n_rcpts = 0;
+    pr_wire_group_texts(group, mask_recipient, r);
+    return mask_replies(r, in);
 }
 
 static int edit_block(struct row *r, struct pr_slice *rest)
@@ -123,6 +176,7 @@ static int on_row(struct pass *p, struct pr_slice key, struct pr_slice value)
     struct row r = {.p = p, .wall_ms = sched_pass_wall_ms(p, at.time_ms)};
     while (value.len > 0)
         PR_TRY(edit_block(&r, &value));
+    end_envelope(&r);
     if (pr_hash(e.value, 0) == e.seen)
         return 0;
     r.unfed = first_unfed(p);

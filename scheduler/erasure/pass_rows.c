@@ -85,10 +85,14 @@ static bool edit_entry(struct pass *p, struct mail_suppression e, struct pr_buf 
     (void)sched_match_count(m, ERASED_SUPPRESSIONS, !e.removed);
     e.reason.len = 0;
     add_item(&e, true, items);
-    e.address = pr_buf_slice(&m->subject);
-    if (!deleted)
-        add_item(&e, false, items);
-    return !deleted;
+    if (deleted && !(p->config->customers.protect_domains && m->key.len > 0 && pr_mail_cause_is_opt_out(e.cause)))
+        return false;
+    if (deleted)
+        e.tenant = pr_arena_format(&p->arena, "%.*s" MAIL_DELETED_TENANT, PR_SLICE_ARG(e.tenant));
+    if (pr_slice_find(e.address, '@') != SIZE_MAX)
+        e.address = pr_erasure_subject(m->key, e.address, &m->subject);
+    add_item(&e, false, items);
+    return true;
 }
 
 static int on_suppression(struct pass *p, struct pr_slice key, struct pr_slice value)

@@ -20,7 +20,9 @@ void sched_batch_init(struct event_batch *b, const struct pr_conf_consumer *conf
         bytes = PR_MIN(bytes, conf->file.rotate_bytes);
     *b = (struct event_batch){.conf = conf,
                               .keyed = keyed,
-                              .kinds = conf->n_kinds != 0 ? 0 : webhook ? pr_format_usual_kinds(conf->webhook.format) : ~0U,
+                              .kinds = conf->n_kinds != 0 ? 0
+                                       : webhook          ? pr_format_usual_kinds(conf->webhook.format)
+                                                          : MAIL_EVENTS_USUAL,
                               .events_max = conf->batch_events != 0 ? conf->batch_events : webhook ? 1000 : 10000,
                               .bytes_max = (size_t)(bytes - PR_MIN(bytes, (uint64_t)AROUND_BYTES))};
     if (webhook && pr_format_is_single(conf->webhook.format))

@@ -104,11 +104,24 @@ static void put_sending_domain(const struct event *e, struct pr_buf *out)
             J_CLOSE_OBJECT);
 }
 
+static void put_refused(const struct event *e, struct pr_buf *out)
+{
+    const struct mail_envelope *v = e->envelope;
+    pr_json(out, J_SLICE_IF("recipient", e->recipient), J_SLICE("tenant", v->tenant), J_SLICE_IF("sender", v->sender),
+            J_STR("class", pr_mail_class_names[v->class_]), J_SLICE_IF("campaign", v->campaign),
+            J_SLICE("reason", e->reason), NUMBER_IF("code", e->code), J_SLICE_IF("enhanced", e->enhanced),
+            J_SLICE("reply", e->diagnostic), J_CLOSE_OBJECT);
+}
+
 void sched_event_json(const struct pr_replies *rules, uint32_t shard, const struct event *e, struct pr_buf *out)
 {
     enum pr_failure failure = sched_event_failure(rules, e);
     pr_json(out, J_OPEN_OBJECT(NULL), J_UINT("shard", shard), NUMBER_IF("number", e->number), J_STR("event", pr_mail_event_names[e->kind]));
     put_time(out, "time", e->time_ms);
+    if (e->kind == MAIL_EVENT_REFUSED) {
+        put_refused(e, out);
+        return;
+    }
     if (e->kind >= MAIL_EVENT_GUARD_SLOWED && e->kind != MAIL_EVENT_DOMAIN_MOVED) {
         pr_json(out, J_SLICE("tenant", e->envelope->tenant), J_SLICE_IF("tenant_id", e->remote), J_SLICE_IF("campaign", e->envelope->campaign),
                 J_SLICE_IF("reason", e->reason));

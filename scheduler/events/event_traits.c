@@ -1,7 +1,9 @@
 #include "scheduler/events/event_traits.h"
 
 #include "common/base/scan.h"
+#include "common/delivery/replies/pattern.h"
 #include "common/mail/address.h"
+#include "common/mail/mentions.h"
 #include "common/mail/mime/signers.h"
 
 /* Nobody was asked. */
@@ -49,4 +51,55 @@ bool sched_event_counts_as_accepted(const struct event *e)
 {
     return pr_conf_is_filter(e->way) ? pr_mail_event_is_final(e->kind) && e->kind != MAIL_EVENT_DELIVERED
                                      : e->kind == MAIL_EVENT_ACCEPTED;
+}
+
+struct event sched_event_for_tenant(const struct event *e)
+{
+    struct event shown = *e;
+    if (e->authority == MAIL_AUTHORITY_OPERATOR)
+        shown.reason.len = 0;
+    return shown;
+}
+
+/* A name like "full" or "user" is also a word of many replies. */
+static bool is_name_at(struct pr_slice reply, size_t at, struct pr_slice name)
+{
+    struct pr_slice before = pr_slice_head(reply, at), after = pr_slice_from(reply, at + name.len);
+    bool is_word = true, has_letter = false;
+    if (!pr_slice_istarts(pr_slice_from(reply, at), name) || pr_is_alnum(reply.ptr[at - 1]) ||
+        (after.len > 0 && pr_is_alnum(after.ptr[0])))
+        return false;
+    for (size_t i = 0; i < name.len; i++) {
+        is_word = is_word && pr_is_alpha(name.ptr[i]);
+        has_letter = has_letter || pr_is_alpha(name.ptr[i]);
+    }
+    if (!is_word)
+        return has_letter;
+    return strchr("\"'<([", reply.ptr[at - 1]) != NULL || pr_slice_starts(after, PR_SLICE_LIT("...")) ||
+           (after.len <= 1 && pr_slice_iends(before, PR_SLICE_LIT(": "))) ||
+           (pr_slice_iends(before, PR_SLICE_LIT("user ")) && !pr_slice_ieq_str(name, "unknown"));
+}
+
+struct pr_slice sched_event_pattern(const struct event *e, struct pr_buf *room)
+{
+    struct pr_slice name = pr_slice_head(e->recipient, pr_slice_rfind(e->recipient, '@'));
+    struct pr_buf reply = {0};
+    pr_buf_add(&reply, e->diagnostic);
+    for (size_t at = 1; name.len > 0 && at + name.len <= reply.len; at++)
+        if (is_name_at(e->diagnostic, at, name))
+            memset(reply.ptr + at, '@', name.len);
+    pr_buf_clear(room);
+    pr_reply_pattern(pr_buf_slice(&reply), room);
+    pr_buf_fini(&reply);
+    return pr_buf_slice(room);
+}
+
+struct pr_slice sched_event_campaign(const struct event *e, struct pr_buf *room)
+{
+    if (pr_slice_find(e->envelope->campaign, '@') == SIZE_MAX)
+        return e->envelope->campaign;
+    pr_buf_clear(room);
+    pr_buf_add(room, e->envelope->campaign);
+    pr_mail_mask_text(pr_buf_slice(room), e->recipient);
+    return pr_buf_slice(room);
 }

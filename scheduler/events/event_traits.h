@@ -19,6 +19,12 @@ struct pr_slice sched_event_content_filter(const struct event *e);
 bool sched_event_counts(const struct event *e);
 /* True once for each recipient. One that fails on the way into a content filter is counted when it does. */
 bool sched_event_counts_as_accepted(const struct event *e);
+/* As its tenant sees it: without an operator's reason. */
+struct event sched_event_for_tenant(const struct event *e);
+/* Replaces `room` by the pattern of its reply, which lacks the recipient's name too. */
+struct pr_slice sched_event_pattern(const struct event *e, struct pr_buf *room);
+/* Its campaign, with the recipient's address masked. The statistics outlast an erasure. */
+struct pr_slice sched_event_campaign(const struct event *e, struct pr_buf *room);
 /* Such as a bounce message. */
 bool sched_is_our_own_mail(const struct mail_envelope *v);
 

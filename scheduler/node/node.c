@@ -223,6 +223,7 @@ static int start_parts(struct node *n)
     n->silences = sched_silence_book_new();
     n->shares = sched_shares_new(n->log);
     n->audit = sched_audit_new(n->log);
+    sched_audit_keep_in(n->audit, n->dir);
     n->overdue = pr_new(struct overdue);
     n->oidc = sched_oidc_new(n->log);
     n->traffic = sched_traffic_new();

@@ -16,6 +16,7 @@ struct visit {
     struct removal *r;
     struct shard *shard;
     uint64_t ids[PAGE]; /* to end */
+    bool is_ours[PAGE];
     size_t n;
     bool awaits; /* a message that is to be delivered */
     int rc;
@@ -35,7 +36,10 @@ static bool on_message(void *data, const struct qread_msg *m)
     bool is_bounce = sched_is_our_own_mail(&e), is_older = t->created_ms != 0 && received_ms <= t->deleted_ms;
     if (!is_older && !is_bounce && pr_mail_signers_stored(e.signers).len == 0)
         return true;
-    if (is_bounce && t->mail != REMOVAL_DELETE)
+    /* Delay warnings may have piled up behind a suspension. */
+    bool is_stale = is_older && t->mail == REMOVAL_BOUNCE && v->r->config->customers.deletion_notices > 0;
+    v->is_ours[v->n] = is_bounce;
+    if (is_bounce && t->mail != REMOVAL_DELETE && !is_stale)
         v->awaits = t->step == REMOVAL_BOUNCES;
     else if (t->mail == REMOVAL_DELIVER)
         v->awaits = true;
@@ -44,17 +48,28 @@ static bool on_message(void *data, const struct qread_msg *m)
     return !v->awaits;
 }
 
-static int end_messages(const struct visit *v)
+static int end_some(const struct visit *v, const uint64_t *ids, size_t n, bool no_notice)
 {
     struct admin_request *a =
         sched_admin_request_new(v->r->tombstone.mail == REMOVAL_BOUNCE ? ADMIN_BOUNCE : ADMIN_DELETE);
-    a->ids = pr_memdup(v->ids, v->n * sizeof *v->ids);
-    a->n_ids = v->n;
+    a->ids = pr_memdup(ids, n * sizeof *ids);
+    a->n_ids = n;
+    a->no_notice = no_notice;
     a->by = pr_strdup("postrider");
     a->reason = pr_strdup("the sender's account has been deleted");
     int rc = sched_admin_request_run(v->shard, a, REMOVAL_COMMIT_MS);
     sched_admin_request_unref(a);
     return rc;
+}
+
+static int end_messages(const struct visit *v, struct removal_progress *p)
+{
+    unsigned most = v->r->tombstone.mail == REMOVAL_BOUNCE ? v->r->config->customers.deletion_notices : 0;
+    for (size_t i = 0; i < v->n && p->notices < most; i++) {
+        p->notices += !v->is_ours[i];
+        PR_TRY(v->is_ours[i] ? 0 : end_some(v, &v->ids[i], 1, false));
+    }
+    return end_some(v, v->ids, v->n, most > 0);
 }
 
 /* It is done after a whole pass that has found nothing. */
@@ -67,7 +82,7 @@ static int end_mail(struct visit *v, struct removal_progress *p)
         pr_qread_tenant_messages(sched_shard_stage(v->shard), v->r->tenant, &p->cursor, PAGE, on_message, v, &more);
     p->pass_again = p->pass_again || rc != 0 || v->awaits || v->n > 0;
     if (v->n > 0)
-        PR_TRY(end_messages(v));
+        PR_TRY(end_messages(v, p));
     if (rc == 0 && more && !v->awaits) {
         v->r->more = true;
         return PR_EAGAIN;

@@ -27,6 +27,7 @@ struct removal_progress {
     bool done;
     uint64_t cursor;  /* in the tenant's messages */
     bool pass_again;  /* this pass over them cannot be the last */
+    size_t notices;   /* messages that have been returned with a bounce message */
     uint64_t log_end; /* when the step began */
     pr_mono began;
     struct stats_removal stats;

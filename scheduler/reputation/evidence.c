@@ -143,6 +143,7 @@ static uint64_t look_up(const struct gathering *g, struct guard_subject *s, uint
     if (e == NULL)
         return from_s;
     s->in_force = e->in_force;
+    s->spares_transactional = e->spares_transactional;
     s->resumed = e->resumed_s >= from_s;
     enum stats_tier tier = sched_stats_finest_tier(e->resumed_s, g->now_s);
     return s->resumed ? sched_stats_period_start(tier, e->resumed_s) + sched_stats_period_s(tier) : from_s;

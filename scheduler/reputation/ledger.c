@@ -39,6 +39,7 @@ static bool on_suspension(void *data, const struct suspension *x)
         return true;
     struct ledger_entry *e = entry_named(l, sched_suspension_subject(x->name));
     e->in_force = sched_suspension_leeway(x->limits).rate.count != 0 ? GUARD_SLOW : GUARD_SUSPEND;
+    e->spares_transactional = sched_suspension_leeway(x->limits).transactional;
     e->since_ms = x->since_ms;
     e->reason = pr_arena_dup(&l->arena, x->reason);
     l->made[e->in_force]++;
@@ -160,7 +161,7 @@ static int commit_suspension(struct ledger *l, struct suspension x)
 
 static int suspend(struct ledger *l, const struct pr_conf_guard *g, struct pr_slice name, const struct guard_verdict *v)
 {
-    struct suspension_leeway leeway = {.transactional = g->exempt_transactional};
+    struct suspension_leeway leeway = {.transactional = g->exempt_transactional || v->spares_transactional};
     struct pr_buf reason = {0}, limits = {0};
     sched_guard_explain(v, &reason);
     if (v->action == GUARD_SLOW) {

@@ -15,6 +15,7 @@ struct ledger_entry {
     struct pr_slice name;
     uint64_t told_ms, resumed_s; /* the row; told_ms is the beginning of the suspension. 0: none */
     enum guard_action in_force;
+    bool spares_transactional;
     uint64_t since_ms; /* of the suspension in force */
     struct pr_slice reason;
 };

@@ -10,7 +10,7 @@
 #include "scheduler/storage/queue/customer_read.h"
 #include "scheduler/storage/queue/customer_rows.h"
 
-enum { LOOK_AGAIN_MS = 100, LED_WITHIN_MS = 1900, LEVEL_WAIT_MS = 5000 };
+enum { LOOK_AGAIN_MS = 100, LED_WITHIN_MS = 1900, LEVEL_WAIT_MS = 5000, HOLDERS_MAX = 8 };
 
 struct customers {
     struct replicas *replicas;
@@ -253,4 +253,34 @@ int sched_customers_commit(struct customers *c, const struct cust_change *change
                            struct cust_outcome *ret)
 {
     return sched_customers_commit_heard(c, changes, n, PR_SLICE_LIT(""), timeout_ms, ret);
+}
+
+/* The latest first. Where there are too many, the earliest is forgotten. */
+static int write_holders(struct customers *c, struct pr_row old, struct pr_slice tenant, struct pr_arena *arena)
+{
+    uint64_t left_ms[HOLDERS_MAX] = {pr_clock_now().wall.ms};
+    struct pr_row row = {ROW_HOLDERS, old.name, .holders = {.tenants = tenant, .left_ms = {.of = left_ms, .n = 1}}};
+    for (size_t i = 0; i < old.holders.left_ms.n && row.holders.left_ms.n < HOLDERS_MAX; i++) {
+        struct pr_slice former = pr_slice_cut(old.holders.tenants, ' ', &old.holders.tenants);
+        if (pr_slice_eq(former, tenant))
+            continue;
+        left_ms[row.holders.left_ms.n++] = old.holders.left_ms.of[i];
+        row.holders.tenants =
+            pr_arena_format(arena, "%.*s %.*s", PR_SLICE_ARG(row.holders.tenants), PR_SLICE_ARG(former));
+    }
+    struct writes *writes = *c->writes;
+    return writes == NULL ? PR_EAGAIN : sched_write_row(writes, 0, &row, LEVEL_WAIT_MS);
+}
+
+int sched_customers_note_holder(struct customers *c, const struct cust_object *domain)
+{
+    struct pr_arena arena = {0};
+    struct pr_row old = {ROW_HOLDERS, .name = domain->name};
+    struct reading r;
+    PR_TRY(enter(c, &r));
+    int rc = leave(&r, pr_row_read(r.stage, &old, &arena));
+    if (rc == 0 || rc == PR_ENOTFOUND)
+        rc = write_holders(c, old, domain->tenant, &arena);
+    pr_arena_fini(&arena);
+    return rc;
 }

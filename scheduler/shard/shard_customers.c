@@ -59,6 +59,7 @@ static void publish(struct shard *s)
                                 .led = last_led(s),
                                 .has_level = sched_shard_may_use(s, WIRE_LEVEL_CUSTOMERS),
                                 .has_service = sched_shard_may_use(s, WIRE_LEVEL_SERVICE),
+                                .has_refunds = sched_shard_may_use(s, WIRE_LEVEL_REFUSALS),
                                 .gone = s->o.to_peer == NULL && sched_shard_is_lost(s)};
     if (f.applied == c->facts.applied && f.state == c->facts.state && f.gone == c->facts.gone &&
         f.has_level == c->facts.has_level && f.has_service == c->facts.has_service && f.led.ms <= c->facts.led.ms)

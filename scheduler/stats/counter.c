@@ -24,7 +24,7 @@ struct counting {
     struct event_index *index;
     unsigned reports;
     struct stats_tally tally;
-    struct pr_buf pattern, domain;
+    struct pr_buf pattern, domain, campaign;
 };
 
 static bool was_suppressed(const struct event *e) { return pr_mail_cause_of_text(e->reason) != MAIL_CAUSE_NR; }
@@ -130,8 +130,9 @@ static enum log_verdict on_event(void *data, const struct shard_log *log, const 
                               .failure = sched_event_failure(k->c->rules, e)};
     pr_buf_clear(&k->pattern);
     if (o.failure != PR_FAILURE_NONE)
-        pr_reply_pattern(e->diagnostic, &k->pattern);
+        sched_event_pattern(e, &k->pattern);
     o.pattern = pr_buf_slice(&k->pattern);
+    o.names.of[STATS_CAMPAIGN] = sched_event_campaign(e, &k->campaign);
     o.counts[STATS_ACCEPTED] = sched_event_counts_as_accepted(e);
     o.counts[figure] = !mail.before;
     sched_stats_tally_outcome(&k->tally, &o);
@@ -150,6 +151,7 @@ static struct pr_slice finish(struct counting *k, struct pr_buf *out)
     sched_stats_tally_fini(&k->tally);
     pr_buf_fini(&k->pattern);
     pr_buf_fini(&k->domain);
+    pr_buf_fini(&k->campaign);
     return pr_buf_slice(out);
 }
 

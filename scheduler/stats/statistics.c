@@ -50,6 +50,7 @@ static int count_events(struct statistics *x, uint32_t shard, uint64_t from)
     struct cmd_stats c;
     bool more = false;
     sched_usage_init(&x->counter.usage, x->follower.config);
+    x->counter.usage.refunds = facts.has_refunds;
     int rc = sched_stats_count_events(&x->counter, shards, shard, from, &c, &more);
     if (rc == 0 && facts.has_service)
         rc = sched_usage_attach(&x->counter.usage, sched_shard_stage(shards->of[0]), sched_shard_log(shards, shard),

@@ -1,6 +1,8 @@
 #include "scheduler/stats/usage.h"
 
 #include "common/base/alloc.h"
+#include "common/conf/suppression.h"
+#include "common/mail/suppression.h"
 #include "scheduler/events/event_traits.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/storage/queue/usage_rows.h"
@@ -20,19 +22,29 @@ void sched_usage_fini(struct usage_count *u)
     pr_buf_fini(&u->edits);
 }
 
+/* Where suppressed recipients are refused, they are free also by the routes that accept them and then drop them. */
+static bool is_refunded(struct usage_count *u, const struct shard_log *log, const struct event *e)
+{
+    return u->refunds && e->kind == MAIL_EVENT_DELETED && e->attempt <= 1 && pr_conf_suppression_refuses(u->config) &&
+           pr_mail_cause_of_text(e->reason) != MAIL_CAUSE_NR &&
+           sched_month_at(u->config, e->received_ms + (uint64_t)log->ahead_ms, &u->month) ==
+               sched_month_at(u->config, u->last_ms, &u->month);
+}
+
 bool sched_usage_take(struct usage_count *u, const struct shard_log *log, const struct event *e)
 {
-    bool accepted = sched_event_counts_as_accepted(e);
+    bool accepted = sched_event_counts_as_accepted(e) && !(e->kind == MAIL_EVENT_ACCEPTED && e->envelope->requeued);
     u->last_ms = e->time_ms + (uint64_t)log->ahead_ms;
     u->first_ms = u->first_ms == 0 ? u->last_ms : u->first_ms;
-    if (!accepted && e->kind != MAIL_EVENT_DELIVERED && e->kind != MAIL_EVENT_BOUNCED)
+    uint64_t billed = (uint64_t)accepted - is_refunded(u, log, e); /* the sums wrap around */
+    if (billed == 0 && e->kind != MAIL_EVENT_DELIVERED && e->kind != MAIL_EVENT_BOUNCED)
         return true;
     struct pr_slice key = pr_usage_key(sched_month_at(u->config, u->last_ms, &u->month), e->envelope->tenant, &u->key);
     struct wire_usage *sum = pr_lru_peek(&u->sums, key);
     if (sum == NULL)
         sum = pr_lru_add(&u->sums, key, sizeof *sum);
-    sum->accepted += accepted;
-    sum->bytes += accepted ? e->envelope->size_bytes : 0;
+    sum->accepted += billed;
+    sum->bytes += billed * e->envelope->size_bytes;
     sum->delivered += e->kind == MAIL_EVENT_DELIVERED;
     sum->bounced += e->kind == MAIL_EVENT_BOUNCED;
     return pr_lru_count(&u->sums) < TENANTS_MAX;

@@ -13,6 +13,12 @@ uint64_t pr_fair_limit(uint64_t left, uint64_t capacity)
     return left > reserve ? PR_MAX((left - reserve) * RESERVE, small) : small;
 }
 
+uint64_t pr_fair_unreserved(uint64_t limit, unsigned reserve_percent)
+{
+    uint64_t reserve = limit / 100 * reserve_percent + (limit % 100 * reserve_percent + 99) / 100;
+    return limit == 0 ? 0 : limit - PR_MIN(reserve, limit - 1);
+}
+
 void pr_fair_init(struct pr_fair *f, uint64_t half_life_ms)
 {
     *f = (struct pr_fair){.half_life_ms = half_life_ms};
@@ -61,12 +67,17 @@ uint64_t pr_fair_used(const struct pr_fair *f, struct pr_slice tenant)
     return user == NULL ? 0 : *user;
 }
 
+uint64_t pr_fair_floor(const struct pr_fair *f, uint64_t capacity)
+{
+    return capacity / (2 * pr_lru_count(&f->users) + RESERVE);
+}
+
 /* What is spent is often known only afterwards, so the total can pass the capacity. Modest users still get through. */
 bool pr_fair_admits(const struct pr_fair *f, struct pr_slice tenant, uint64_t amount, uint64_t capacity)
 {
     uint64_t used = pr_fair_used(f, tenant) + amount, total = pr_fair_total(f) + amount;
     return tenant.len == 0 || used <= pr_fair_limit(capacity - PR_MIN(capacity, total), capacity) ||
-           (f->half_life_ms != 0 && used <= capacity / (2 * pr_lru_count(&f->users) + RESERVE));
+           (f->half_life_ms != 0 && used <= pr_fair_floor(f, capacity));
 }
 
 struct pr_slice pr_fair_largest(const struct pr_fair *f)

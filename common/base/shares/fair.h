@@ -13,6 +13,9 @@
 /* The most that a tenant may have if so much is left for the others. At least 1. */
 uint64_t pr_fair_limit(uint64_t left, uint64_t capacity);
 
+/* What is left of a limit beside the reserve for transactional mail. At least 1, unless the limit is 0. */
+uint64_t pr_fair_unreserved(uint64_t limit, unsigned reserve_percent);
+
 /* Who uses how much. A tenant that uses nothing takes no memory. */
 struct pr_fair {
     struct pr_lru users; /* weighed by their use */
@@ -30,6 +33,8 @@ void pr_fair_return(struct pr_fair *f, struct pr_slice tenant, uint64_t amount);
 uint64_t pr_fair_used(const struct pr_fair *f, struct pr_slice tenant);
 static inline uint64_t pr_fair_total(const struct pr_fair *f) { return f->users.weight; }
 
+/* What a tenant that needs little may have even when nothing is left: an equal part of half the capacity. */
+uint64_t pr_fair_floor(const struct pr_fair *f, uint64_t capacity);
 /* May it take so much more? */
 bool pr_fair_admits(const struct pr_fair *f, struct pr_slice tenant, uint64_t amount, uint64_t capacity);
 /* The tenant to take something away from; empty if there is none. Visits all. Valid until the next change. */

@@ -9,10 +9,12 @@
      .help = "Where the events go. The section of this name has the details."},
     {.path = "events.consumers[].tenants", .type = CONF_STRING, .flags = CONF_F_LIST, LIST_IN(pr_conf_consumer, tenants, n_tenants), .max = 64,
      .def_help = "all", .help = "Only events of these tenants."},
-    {.path = "events.consumers[].kinds", .type = CONF_CHOICE, .flags = CONF_F_LIST, LIST_IN(pr_conf_consumer, kinds, n_kinds), .def_help = "all",
+    {.path = "events.consumers[].kinds", .type = CONF_CHOICE, .flags = CONF_F_LIST, LIST_IN(pr_conf_consumer, kinds, n_kinds),
+     .def_help = "all but refused, limit_near and limit_reached",
      .choices = "accepted|deferred|delivered|bounced|expired|held|released|deleted|bounced_later|complained|unsubscribed|replied|suppressed|unsuppressed|"
                 "domain_verified|domain_broken|domain_repaired|domain_key_pending|domain_key_rotated|domain_key_removed|"
-                "guard_slowed|guard_suspended|guard_lifted|tenant_suspended|tenant_resumed|tenant_deleted|domain_moved",
+                "guard_slowed|guard_suspended|guard_lifted|tenant_suspended|tenant_resumed|tenant_deleted|domain_moved|"
+                "refused|limit_near|limit_reached",
      .help = "Only events of these kinds."},
     {.path = "events.consumers[].start", .type = CONF_ENUM, CONSUMER(start), .def = "oldest", .choices = "oldest|now",
      .help = "Where a new consumer starts: at the oldest event of the log, or at its end."},

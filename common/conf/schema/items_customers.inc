@@ -23,6 +23,15 @@
      .def = "false",
      .help = "Deleting a domain that several tenants have added gets 409 unless the request names one. Otherwise it "
              "deletes the holder's."},
+    {.path = "customers.protect_domains", .type = CONF_BOOL, FIELD(customers.protect_domains), .def = "false",
+     .help = "A claim takes a domain only once the holder's DKIM record is gone, and unsubscribes and complaints go on "
+             "stopping a domain's mail after it has changed hands."},
+    {.path = "customers.deletion_notices", .type = CONF_UINT, FIELD(customers.deletion_notices), .def = "0",
+     .max = 1000,
+     .help = "When a deleted tenant's mail bounces, each shard sends this many bounce messages; the other mail only "
+             "gets its events. 0: no limit."},
+    {.path = "customers.hide_client", .type = CONF_BOOL, FIELD(customers.hide_client), .def = "false",
+     .help = "The Received field of mail sent with a credential omits the client's address and the credential's ID."},
     SECTION("customers.domains", "The DNS records of sending domains, how they are checked, and when their keys are replaced."),
     {.path = "customers.domains.key_bits", .type = CONF_UINT, FIELD(customers.domains.key_bits), .def = "2048", .min = 2048, .max = 4096,
      .help = "Length of new RSA keys."},

@@ -2,6 +2,12 @@
     SECTION("events", "The event log: what has happened to each recipient, in the replicated queue."),
     {.path = "events.enabled", .type = CONF_BOOL, FIELD(events.enabled), .def = "false",
      .help = "Keep the log. Consumers, statistics, suppression and feedback need it and turn it on."},
+    {.path = "events.refusals", .type = CONF_BOOL, FIELD(events.refusals), .def = "false",
+     .help = "Record refused submissions, and limits that are near or reached. Consumers and webhooks get these events "
+             "only if they list their kinds. SMTP logins are then refused at RCPT rather than at MAIL."},
+    {.path = "events.subjects", .type = CONF_BOOL, FIELD(events.subjects), .def = "false",
+     .help = "Store the first 120 bytes of the subject of submitted mail. `postrider msg find ADDRESS` shows them to "
+             "the tenant, and to those who may read content."},
     {.path = "events.keep", .type = CONF_DURATION, FIELD(events.keep_ms), .def = "7d", MS, .min = SECOND, .max = 3660 * DAY,
      .help = "Older events are dropped, once all consumers have read them."},
     {.path = "events.size", .type = CONF_SIZE, FIELD(events.size_bytes), .def = "16GiB", .min = MIB(1), .max = GIB(102400),

@@ -469,6 +469,10 @@
     {.path = "ingress.rates_by_credential", .type = CONF_BOOL, FIELD(ingress.rates_by_credential), .def = "false",
      .help = "SMTP mail with a stored credential counts for the credential's tenant in ingress.rates, as HTTP mail "
              "does. Otherwise it counts for the listener's."},
+    {.path = "ingress.transactional_reserve", .type = CONF_PERCENT, FIELD(ingress.transactional_reserve),
+     .def = "0%", .max = 90,
+     .help = "Share of each limit of a plan, and of ingress.rates for logins and tokens, that only transactional mail "
+             "may use. Unless this is 0%, a stored tenant's quota_reserve replaces it for that tenant's plan."},
     {.path = "ingress.rates_unanswered", .type = CONF_ENUM, FIELD(ingress.rates_refuse), .def = "accept",
      .choices = "accept|refuse",
      .help = "What to do if no scheduler reports the remaining allowance within 2 s. accept: each ingress thread applies the limits "
@@ -490,6 +494,9 @@
     {.path = "ingress.http.tags_in_header", .type = CONF_BOOL, FIELD(ingress.http.tags_in_header), .def = "true",
      .help = "The tags of a request without metadata are also sent to the recipient, in the field X-Postrider-Tags, as 0.2.0 did. "
              "false: tags appear only in events."},
+    {.path = "ingress.http.whole_batches", .type = CONF_BOOL, FIELD(ingress.http.whole_batches), .def = "false",
+     .help = "A tenant's request for several messages is refused unless all of them fit into the queue. false: those "
+             "that fit are sent, although the answer is an error."},
     {.path = "ingress.http.deduplicate_batches", .type = CONF_BOOL, FIELD(ingress.http.deduplicate_batches),
      .def = "false",
      .help = "A Mailgun or SendGrid batch that equals one accepted in the last ten minutes is answered with success, "

@@ -1,8 +1,10 @@
 #include "common/delivery/feedback/facts.h"
 
+#include "common/base/arena.h"
 #include "common/base/text.h"
 #include "common/delivery/feedback/report_internal.h"
 #include "common/mail/mime/header_rewrite.h"
+#include "common/mail/mime/word_decode.h"
 #include "common/mail/protections.h"
 
 static bool is_word(struct pr_slice s)
@@ -34,6 +36,8 @@ void pr_feedback_facts(struct pr_slice content, struct feedback_facts *ret)
             ret->unsubscribe = value;
         if (ret->message_id.len == 0 && pr_slice_ieq_str(name, "Message-ID"))
             ret->message_id = identifier(value, FEEDBACK_MESSAGE_ID_MAX);
+        else if (ret->subject.len == 0 && pr_slice_ieq_str(name, "Subject"))
+            ret->subject = value;
         else if (ret->list.len == 0 && pr_slice_ieq_str(name, "List-Id"))
             ret->list = identifier(value, FEEDBACK_LIST_MAX);
         else if (pr_slice_ieq_str(name, "List-Unsubscribe") || pr_slice_ieq_str(name, "List-Unsubscribe-Post") ||
@@ -42,4 +46,18 @@ void pr_feedback_facts(struct pr_slice content, struct feedback_facts *ret)
         else if (pr_slice_ieq_str(name, MAIL_PROTECTIONS_FIELD))
             ret->protections |= pr_mail_protections_read(value);
     }
+}
+
+struct pr_slice pr_feedback_subject(struct pr_slice written, struct pr_arena *arena)
+{
+    enum { KEPT_MAX = 120, READ_MAX = 1000 };
+    struct pr_buf text = {0};
+    if (written.len == 0)
+        return written;
+    pr_mail_words_decode(pr_slice_head(written, READ_MAX), &text);
+    size_t len = text.len < KEPT_MAX ? text.len : KEPT_MAX;
+    while (len < text.len && (text.ptr[len] & 0xc0) == 0x80) /* not within a character */
+        len--;
+    text.len = len;
+    return pr_arena_take(arena, &text);
 }

@@ -209,5 +209,5 @@ bool pr_format_line(enum cust_format format, struct pr_slice event, struct pr_bu
 /* Discourse counts each of Mailgun's temporary failures against the address. */
 unsigned pr_format_usual_kinds(enum cust_format format)
 {
-    return format == CUST_FORMAT_MAILGUN ? ~(1U << MAIL_EVENT_DEFERRED) : ~0U;
+    return MAIL_EVENTS_USUAL & (format == CUST_FORMAT_MAILGUN ? ~(1U << MAIL_EVENT_DEFERRED) : ~0U);
 }

@@ -24,6 +24,7 @@ int cli_cmd_set_limits(struct cli *c);
 int cli_cmd_unset_limits(struct cli *c);
 int cli_cmd_overrides(struct cli *c);
 int cli_cmd_msg_find(struct cli *c);
+int cli_cmd_msg_find_mail(struct cli *c);
 int cli_cmd_msg_trace(struct cli *c);
 int cli_cmd_events_tail(struct cli *c);
 int cli_cmd_trace_ingress(struct cli *c);

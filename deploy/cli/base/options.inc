@@ -102,6 +102,7 @@ OPTION(CLI_EVENT, "event", 0, "KINDS", "event types, separated by commas, like b
 OPTION(CLI_POSITION, "position", 0, "POSITION", "position in the event log: oldest, now, or the next number in each shard, like 17.1.204.9")
 OPTION(CLI_SINCE, "since", 0, "TIME", "start this long ago, like 2h")
 OPTION(CLI_MONTH, "month", 0, "MONTH", "YYYY-MM, or last; the default is this month")
+OPTION(CLI_OUTCOME, "outcome", 0, "NAME", "only mail with this outcome, like refused, queued, delivered or bounced")
 OPTION(CLI_UNTIL, "until", 0, "TIME", "end this long ago, like 1h")
 OPTION(CLI_PROVIDER, "provider", 0, "NAME", "mailbox provider, like google (Gmail) or outlook")
 OPTION(CLI_SOURCE, "source", 0, "NAME", "source that the mail leaves from")

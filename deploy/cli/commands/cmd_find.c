@@ -98,7 +98,7 @@ struct logged {
     json_t *places; /* the recipients whose latest event has been seen */
     size_t most;
     size_t to_filters; /* rows that will probably be left out */
-    bool more;
+    bool more, refused;
 };
 
 /* Of the states of a message's recipients, the one with the highest rank is shown. */
@@ -144,6 +144,10 @@ static bool on_logged(void *data, json_t *e)
     struct logged *l = data;
     const char *id = cli_api_str(e, "id"), *kind = cli_api_str(e, "event");
     char place[64];
+    if (strcmp(kind, "refused") == 0) {
+        l->refused = true;
+        return true;
+    }
     if (strcmp(kind, "replied") == 0 || strcmp(kind, "unsubscribed") == 0 || strstr(kind, "suppressed") != NULL ||
         json_object_get(e, "domain") != NULL)
         return true; /* they do not change what became of the mail */
@@ -229,6 +233,8 @@ static int cmd_find_fetch(struct api *a, const struct cli *c, json_t **ret)
         join(*ret, &l, &s, ago_ms == 0 ? 0 : now_ms - PR_MIN(now_ms, ago_ms));
         cli_search_end(&s, a);
     }
+    if (l.refused)
+        cli_note("mail to this recipient was also refused: `postrider msg find ADDRESS` lists it");
     json_decref(l.rows);
     json_decref(l.places);
     pr_buf_fini(&query);
@@ -238,6 +244,8 @@ static int cmd_find_fetch(struct api *a, const struct cli *c, json_t **ret)
 
 int cli_cmd_msg_find(struct cli *c)
 {
+    if (c->n_args > 0 || cli_has(c, CLI_OUTCOME) || cli_has(c, CLI_UNTIL))
+        return cli_cmd_msg_find_mail(c);
     const struct cli_view v = {
         .fetch = cmd_find_fetch, .rows = "messages", .name = "id", .prepare = prepare, .print = print, .verdict = cmd_find_verdict};
     struct pr_buf query = {0};

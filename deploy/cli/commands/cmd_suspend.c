@@ -220,6 +220,26 @@ static void say_transports(const struct cli *c, const struct pr_config *config, 
              act->limits ? "limit" : "stop", c->args[0]);
 }
 
+/* Any name may be suspended, since mail can name a tenant that nobody has declared. */
+static void warn_of_unknown_tenant(const struct api *a, const char *name)
+{
+    struct api quiet = *a;
+    struct pr_buf path = {0};
+    json_t *any = NULL, *named = NULL;
+    quiet.quiet = true;
+    pr_buf_str(&path, "/api/v2/tenants?limit=1");
+    (void)cli_api_one(&quiet, "GET", pr_buf_cstr(&path), NULL, &any);
+    cli_http_parameter("tenant", name, &path);
+    if (json_array_size(json_object_get(any, "tenants")) > 0 &&
+        cli_api_one(&quiet, "GET", pr_buf_cstr(&path), NULL, &named) == CLI_OK &&
+        json_array_size(json_object_get(named, "tenants")) == 0)
+        cli_note("warning: `postrider tenant list` has no tenant \"%s\": check the spelling", name);
+    json_decref(any);
+    json_decref(named);
+    pr_buf_fini(&path);
+}
+
+
 static int change(struct cli *c, const struct act *act)
 {
     struct api a = {0};
@@ -243,6 +263,8 @@ static int change(struct cli *c, const struct act *act)
         code = cli_api_end(&a, report(c, &a, o, act));
     if (code == CLI_OK && act->begins)
         say_transports(c, a.config, act);
+    if (code == CLI_OK && act == &suspend && json_object_get(body, "tenant") != NULL)
+        warn_of_unknown_tenant(&a, cli_api_str(body, "tenant"));
     if (code == CLI_OK && act == &resume && strcmp(c->args[0], "*") == 0 && !cli_has(c, CLI_DRY_RUN))
         cli_say_suspensions(&a, false); /* followers may still list that of all mail */
     json_decref(o);

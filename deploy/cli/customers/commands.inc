@@ -3,7 +3,7 @@
 #define TENANT_FIELDS \
     "The fields are connections=5, rate=100/min, quota=50000/d, quota_reserve=10%, lifetimes.CLASS=2h and pools.CLASS=NAME,\n" \
     "where CLASS is transactional, normal or bulk. Submission is limited by intake_rate=1000/h, monthly_quota=100000,\n" \
-    "queue_messages=50000 and queue_size=1GiB. An empty value resets a field.\n"
+    "queue_messages=50000 and queue_size=1GiB, where 0 means no limit. An empty value resets a field.\n"
 #define CREDENTIAL_FIELDS \
     "The fields are may_send=false, may_manage=false, class=bulk, classes=normal,bulk, may_set=class,campaign and\n" \
     "protections=unsubscribe_link,all_lists,bounces,suppressions. The last two may be none. An empty value resets a field.\n"

@@ -39,6 +39,7 @@ int cli_customer_setting(const char *word, json_t *body)
 {
     static const char *const secrets[] = {"secret", "previous_secret", "private_key"};
     static const char *const rights[] = {"may_set", "classes", "protections"};
+    static const char *const caps[] = {"monthly_quota", "queue_messages", "queue_size"};
     struct pr_slice text;
     struct pr_slice member;
     struct pr_slice name = pr_slice_cut(pr_slice_str(word), '=', &text);
@@ -61,6 +62,8 @@ int cli_customer_setting(const char *word, json_t *body)
         value = pr_slice_eq_str(text, "none") ? json_array() : cli_customer_words(text);
     else if (text.len > 0)
         value = pr_slice_eq_str(field, "kinds") ? cli_customer_words(text) : cli_customer_value(field, text);
+    if (PR_IS_ONE_OF(field, caps) && pr_slice_eq_str(text, "0"))
+        cli_note("%s means no limit; to stop a tenant's mail, use `postrider tenant suspend`", word);
     (void)json_object_setn_new(into, field.ptr, field.len, value);
     return CLI_OK;
 }

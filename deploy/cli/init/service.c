@@ -66,11 +66,11 @@ void cli_service_feedback(const struct init_answers *a, struct pr_buf *out)
 void cli_service_customers(struct pr_buf *out)
 {
     pr_buf_str(out, "\ncustomers:\n  self_service: true # customers add domains and rotate credentials themselves\n"
-                    "\n# Slows or suspends a customer with too many bounces or complaints, whatever the class.\n"
+                    "\n# Slows or suspends a customer with too many bounces or complaints.\n"
                     "reputation:\n"
                     "  guard:\n"
                     "    enabled: true\n"
-                    "    exempt_transactional: false\n");
+                    "    exempt_transactional: false # it is stopped too, if it causes them\n");
 }
 
 void cli_service_explain(const struct init_answers *a)

@@ -1,6 +1,7 @@
 #include "ingress/shell/checks/checks.h"
 
 #include "common/base/alloc.h"
+#include "common/mail/suppression.h"
 #include "ingress/shell/policy.h"
 
 static const struct check *const checks[ING_CHECK_NR] = {
@@ -19,6 +20,20 @@ unsigned ing_checks_stages(const struct pr_config *config, const struct pr_conf_
         all |= ret_each[i];
     }
     return all;
+}
+
+enum mail_class ing_check_top_class(const struct check_context *x)
+{
+    struct mail_suppress_query mail;
+    ing_session_foresee(x->session, &mail);
+    return mail.class_;
+}
+
+bool ing_check_begins_message(const struct check_context *x)
+{
+    if (x->policy->config->events.refusals && ing_session_login(x->session).len > 0)
+        return x->question->stage == ING_AT_RCPT && x->question->n_rcpts == 0;
+    return x->question->stage == ING_AT_MAIL;
 }
 
 static unsigned stages_of(const struct checks *all, size_t i) { return all->context.listener->check_stages[i]; }

@@ -16,5 +16,5 @@ CHECK(recipients)
 CHECK(sender_faults)
 CHECK(suppressed)
 CHECK(recipient_rates) /* after these, so that refused recipients do not count */
-CHECK(plan)
+CHECK(admission)
 CHECK(milters)         /* they hear only of what all others accept */

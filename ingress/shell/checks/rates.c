@@ -97,24 +97,12 @@ static void release(struct rates *r, struct ing_rate_ask *ask)
     r->spare = ask;
 }
 
-static void bulk_decided(struct ing_rate_ask *ask)
+void ing_rates_log_bulk(const struct worker *w, const struct rates_bulk *b, const struct ing_rate_ask *ask)
 {
-    const struct rates *r = ask->owner;
-    struct rates_bulk *b = pr_container_of(ask, struct rates_bulk, ask);
-    const struct shared *sh = r->worker->shared;
-    const struct ing_rate_rule *w = b->ask.warned, *by = b->ask.by;
-    if (w != NULL) {
-        pr_metric_add(sh->metrics, IM_RATE_LIMITED, w->of, w->by, 1, 1);
-        pr_info(sh->log, "rate_warning", PR_SL("login", b->login), PR_S("rule", w->label));
-    }
-    if (b->ask.verdict == ING_RATE_REFUSED) {
-        pr_metric_add(sh->metrics, IM_RATE_LIMITED, by->of, by->by, 0, 1);
-        pr_info(sh->log, "inject_refused", PR_SL("login", b->login), PR_S("reason", "rate"), PR_S("rule", by->label));
-        b->refusal = by->refusal.text;
-    } else if (b->ask.verdict == ING_RATE_UNANSWERED) {
-        b->refusal = "limits cannot be checked now";
-    }
-    b->done(b);
+    if (ask->warned == NULL)
+        return;
+    pr_metric_add(w->shared->metrics, IM_RATE_LIMITED, ask->warned->of, ask->warned->by, 1, 1);
+    pr_info(w->shared->log, "rate_warning", PR_SL("login", b->login), PR_S("rule", ask->warned->label));
 }
 
 static void on_decided(void *data, struct ing_rate_ask *ask)
@@ -136,7 +124,8 @@ static void check_decided(struct ing_rate_ask *ask)
 static unsigned recipient_stages(const struct pr_config *config, const struct pr_conf_listener *listener)
 {
     (void)listener;
-    return (config->ingress.rates_of >> PR_RATE_RECIPIENTS & 1) != 0 ? 1u << ING_AT_RCPT : 0;
+    unsigned rates = config->ingress.rates_of;
+    return (rates >> PR_RATE_RECIPIENTS & 1) != 0 || (rates != 0 && config->events.refusals) ? 1u << ING_AT_RCPT : 0;
 }
 
 static unsigned other_stages(const struct pr_config *config, const struct pr_conf_listener *listener)
@@ -187,11 +176,14 @@ static bool ask_limits(struct check_context *x)
     ing_rate_ask_init(ask);
     ask->owner = x;
     ask->decided = check_decided;
-    if (q->stage == ING_AT_CONNECT) {
-        need(r, x->policy, ask, ING_RATE_CONNECTIONS, &s, 1, false);
-    } else if (q->stage == ING_AT_MAIL) {
+    if (s.login.len > 0 && ing_check_top_class(x) != MAIL_CLASS_TRANSACTIONAL)
+        ask->reserve_percent = x->policy->config->ingress.transactional_reserve;
+    if (ing_check_begins_message(x)) {
         need(r, x->policy, ask, ING_RATE_MESSAGES, &s, 1, false);
         need(r, x->policy, ask, ING_RATE_BYTES, &s, q->size_bytes, true);
+    }
+    if (q->stage == ING_AT_CONNECT) {
+        need(r, x->policy, ask, ING_RATE_CONNECTIONS, &s, 1, false);
     } else if (q->stage == ING_AT_RCPT) {
         need(r, x->policy, ask, ING_RATE_RECIPIENTS, &s, 1, false);
     } else if (q->stage == ING_AT_EOD) {
@@ -217,22 +209,13 @@ static void stop(struct check_context *x)
 const struct check ing_check_rates = {.state_size = sizeof(struct rate_wait), .stages = other_stages, .ask = ask_limits, .abort = stop};
 const struct check ing_check_recipient_rates = {.shares = &ing_check_rates, .stages = recipient_stages, .ask = ask_limits, .abort = stop};
 
-static void take_bulk(struct worker *w, void *data)
+void ing_rates_need_bulk(struct rates *r, const struct rates_bulk *b, struct ing_rate_ask *ask)
 {
-    struct rates *r = w->rates;
-    struct rates_bulk *b = data;
     const struct ing_rate_subject s = {.sender = b->sender, .login = b->login, .tenant = b->tenant};
-    ing_rate_ask_init(&b->ask);
-    b->ask.owner = r;
-    b->ask.decided = bulk_decided;
-    need(r, b->policy, &b->ask, ING_RATE_MESSAGES, &s, b->messages, false);
-    need(r, b->policy, &b->ask, ING_RATE_RECIPIENTS, &s, b->recipients, false);
-    need(r, b->policy, &b->ask, ING_RATE_BYTES, &s, b->bytes, false);
-    if (ing_rate_take(r->book, &b->ask, pr_clock_now().mono) != ING_RATE_WAIT)
-        bulk_decided(&b->ask);
+    need(r, b->policy, ask, ING_RATE_MESSAGES, &s, b->messages, false);
+    need(r, b->policy, ask, ING_RATE_RECIPIENTS, &s, b->recipients, false);
+    need(r, b->policy, ask, ING_RATE_BYTES, &s, b->bytes, false);
 }
-
-bool ing_worker_take_rates(struct worker *w, struct rates_bulk *b) { return ing_worker_call(w, take_bulk, b); }
 
 /* ---- life ---- */
 

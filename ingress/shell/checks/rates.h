@@ -24,17 +24,14 @@ void ing_rates_granted(struct rates *r, const struct wire_rate_grant *grant);
 
 /* The needs of an HTTP request, granted as a whole or not at all, so that when a client repeats a refused request its
  * first messages have not used up the limit. Counted by sender, login (the token's name) and tenant, not by client,
- * because HTTP clients are servers. All borrowed until done. */
+ * because HTTP clients are servers. */
 struct rates_bulk {
     const struct policy *policy;
     struct pr_slice sender, login, tenant;
     uint64_t messages, recipients, bytes;
-    void (*done)(struct rates_bulk *b); /* called last, on the thread of the worker */
-    void *data;
-    struct ing_rate_ask ask;
-    const char *refusal; /* result: NULL, or a text that lives as long as the policy */
 };
-/* Call from any thread. False: the worker is stopping, and done is not called. */
-PR_MUST_USE bool ing_worker_take_rates(struct worker *w, struct rates_bulk *b);
+void ing_rates_need_bulk(struct rates *r, const struct rates_bulk *b, struct ing_rate_ask *ask);
+/* When the ask is decided. */
+void ing_rates_log_bulk(const struct worker *w, const struct rates_bulk *b, const struct ing_rate_ask *ask);
 
 #endif

@@ -5,6 +5,7 @@
 #include "common/link/customers.h"
 #include "common/link/notes.h"
 #include "ingress/shell/customers/inquiry.h"
+#include "ingress/shell/spool/refused.h"
 #include "ingress/shell/worker_internal.h"
 
 struct errand {
@@ -125,29 +126,61 @@ bool ing_errand_is_stored(struct worker *w, struct pr_slice tenant, struct pr_sl
     return d.stored;
 }
 
-/* ---- a plan ---- */
+/* ---- admission ---- */
 
 struct intake_errand {
     struct errand errand;
-    struct pr_slice tenant;
     struct intake *intake;
+    struct pr_buf *room;
 };
 
-static void on_intake(void *errand) { finish(errand); }
+static void on_intake(void *data)
+{
+    struct intake_errand *i = data;
+    struct mail_reply *reply = &i->intake->denial.reply;
+    if (reply->text != NULL) {
+        pr_buf_clear(i->room);
+        pr_buf_str(i->room, reply->text);
+        reply->text = pr_buf_cstr(i->room);
+    }
+    ing_intake_fini(i->intake);
+    finish(&i->errand);
+}
 
 static void ask_intake(struct errand *e)
 {
-    const struct intake_errand *i = pr_container_of(e, struct intake_errand, errand);
+    struct intake_errand *i = pr_container_of(e, struct intake_errand, errand);
+    struct mail_rewrite_rules rules;
+    ing_lookups_rules(e->worker->lookups, &rules);
+    if (pr_mail_rewrite_needed(&rules, MAIL_REWRITE_SENDER)) /* the sender is not final yet */
+        i->intake->credential = NULL;
     i->intake->done = on_intake;
-    i->intake->data = e;
-    if (ing_intake_take(i->intake, i->tenant))
-        finish(e);
+    i->intake->data = i;
+    if (ing_intake_take(i->intake))
+        on_intake(i);
 }
 
-void ing_errand_intake(struct intake *in, struct pr_slice tenant)
+void ing_errand_intake(struct intake *in, struct pr_buf *room)
 {
-    struct intake_errand i = {.errand.begin = ask_intake, .tenant = tenant, .intake = in};
+    struct intake_errand i = {.errand.begin = ask_intake, .intake = in, .room = room};
     run(in->worker, &i.errand);
+}
+
+struct refused_errand {
+    struct errand errand;
+    struct pr_slice events;
+};
+
+static void record_refused(struct errand *e)
+{
+    ing_refused_record(e->worker->spool, pr_container_of(e, struct refused_errand, errand)->events);
+    finish(e);
+}
+
+void ing_errand_refused(struct worker *w, struct pr_slice events)
+{
+    struct refused_errand r = {.errand.begin = record_refused, .events = events};
+    run(w, &r.errand);
 }
 
 /* ---- a note ---- */

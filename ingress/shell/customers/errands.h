@@ -11,8 +11,10 @@
 void ing_errand_holder(struct worker *w, struct pr_slice secret, struct holder *ret);
 /* Is mail of this tenant with that domain in From signed for a sending domain, or else not accepted? */
 bool ing_errand_is_stored(struct worker *w, struct pr_slice tenant, struct pr_slice author);
-/* The caller sets `worker` and `recipients`, and zeroes the rest. */
-void ing_errand_intake(struct intake *in, struct pr_slice tenant);
+/* The text of a denial is copied to `room`. */
+void ing_errand_intake(struct intake *in, struct pr_buf *room);
+/* As ing_refused_record. */
+void ing_errand_refused(struct worker *w, struct pr_slice events);
 /* The cluster's notes (common/link/notes.h). The first appends nothing if there is none, or nobody answers. */
 void ing_errand_ask_note(struct worker *w, struct pr_slice key, struct pr_buf *out);
 void ing_errand_learn_note(struct worker *w, struct pr_slice key, struct pr_slice value, uint64_t lifetime_ms);

@@ -65,13 +65,9 @@ void ing_inquiry_fini(struct inquiry *q)
 
 void ing_inquiry_refusal(const struct inquiry *q, struct mail_reply *reply, struct ing_verdict *ret)
 {
-    *reply = (struct mail_reply){550, "5.7.1", q->core.why.ptr};
-    *ret = (struct ing_verdict){.reply = reply, .reason = ING_WHY_POLICY, .rule = PR_SLICE_LIT(ING_RULE_OWN_DOMAINS)};
-    if (q->core.verdict == ING_OWNED_REVOKED) {
-        *reply = (struct mail_reply){530, "5.7.0", q->core.why.ptr};
-        ret->rule = PR_SLICE_LIT(ING_RULE_CREDENTIAL);
-    } else if (q->core.verdict == ING_OWNED_UNKNOWN) {
-        *reply = (struct mail_reply){451, "4.3.0", "Your sending domains cannot be looked up now, try again later"};
-        ret->reason = ING_WHY_UNAVAILABLE;
-    }
+    const struct ing_denial no = ing_admit(&(struct ing_admission){.owned = q->core.verdict, .text = q->core.why.ptr});
+    *reply = no.reply;
+    *ret = (struct ing_verdict){.reply = reply,
+                                .reason = reply->code < 500 ? ING_WHY_UNAVAILABLE : ING_WHY_POLICY,
+                                .rule = pr_slice_str(no.rule)};
 }

@@ -5,7 +5,7 @@
 #define PR_INGRESS_SHELL_INQUIRY_H
 
 #include "common/conf/config.h"
-#include "ingress/core/ownership.h"
+#include "ingress/core/admission.h"
 
 struct worker;
 
@@ -26,8 +26,6 @@ bool ing_inquiry_run(struct inquiry *q, void (*done)(void *data), void *data);
 /* At any time, also for a zeroed one. */
 void ing_inquiry_fini(struct inquiry *q);
 
-#define ING_RULE_OWN_DOMAINS "sending_domains"
-#define ING_RULE_CREDENTIAL "credential"
 /* For NO, REVOKED and UNKNOWN. It borrows *reply, whose text is the inquiry's. */
 struct ing_verdict;
 struct mail_reply;

@@ -5,33 +5,34 @@
 #include "common/link/customers.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/checks/rates.h"
+#include "ingress/shell/customers/holder.h"
 #include "ingress/shell/worker_internal.h"
 
 static const uint64_t month_ms = UINT64_C(31) * 24 * 3600 * 1000;
 
-static const struct intake_refusal too_fast = {
-    "intake_rate",
-    {452, "4.7.1", "This account has reached its intake rate, try again later"},
-    429,
-    "rate_limited",
-    30};
-static const struct intake_refusal over_quota = {
-    "monthly_quota", {452, "4.7.1", "This would exceed the monthly quota of this account"}, 429, "monthly_quota", 3600};
-static const struct intake_refusal unanswered = {
-    "rates_unanswered",
-    {451, "4.3.0", "The limits of this account cannot be checked now, try again later"},
-    503,
-    "unavailable",
-    5};
+static bool is_denied(struct intake *in)
+{
+    in->denial = ing_admit(&in->facts);
+    return in->denial.rule != NULL;
+}
 
 static void conclude(struct intake *in)
 {
-    if (in->ask.verdict == ING_RATE_UNANSWERED)
-        in->refusal = &unanswered;
-    if (in->ask.verdict != ING_RATE_REFUSED)
-        return;
-    in->refusal = in->ask.by == &in->quota ? &over_quota : &too_fast;
-    pr_metric_add(in->worker->shared->metrics, IM_RATE_LIMITED, ING_RATE_RECIPIENTS, ING_RATE_TENANT, 0, 1);
+    const struct ing_rate_rule *by = in->ask.by;
+    struct ing_admission *facts = &in->facts;
+    if (in->rates != NULL)
+        ing_rates_log_bulk(in->worker, in->rates, &in->ask);
+    if (in->ask.verdict == ING_RATE_UNANSWERED) {
+        facts->exceeded = in->has_rates ? ING_LIMIT_RATE : ING_LIMIT_UNKNOWN;
+        facts->text = "limits cannot be checked now";
+    } else if (in->ask.verdict == ING_RATE_REFUSED) {
+        facts->exceeded = by == &in->quota  ? ING_LIMIT_MONTHLY_QUOTA
+                          : by == &in->rate ? ING_LIMIT_INTAKE_RATE
+                                            : ING_LIMIT_RATE;
+        facts->text = by->refusal.text;
+        pr_metric_add(in->worker->shared->metrics, IM_RATE_LIMITED, by->of, by->by, 0, 1);
+    }
+    in->denial = ing_admit(facts);
 }
 
 static void on_decided(struct ing_rate_ask *ask)
@@ -46,7 +47,8 @@ static void need(struct intake *in, const char *limit, struct cust_rate rate, st
     struct pr_buf name = {0};
     if (rate.count == 0)
         return;
-    *rule = (struct ing_rate_rule){.limit = {rate.count, rate.per_ms, rate.count}, .resumes = true};
+    *rule = (struct ing_rate_rule){ING_RATE_RECIPIENTS, ING_RATE_TENANT, .limit = {rate.count, rate.per_ms, rate.count},
+                                   .resumes = true};
     const struct ing_rate_match match = {rule, plan_counter(limit, in->lookup.object, &name)};
     ing_rate_need(ing_rates_book(in->worker->rates), &in->ask, &match, 1, PR_MAX(in->recipients, UINT64_C(1)),
                   in->recipients == 0, pr_clock_now().mono);
@@ -56,13 +58,24 @@ static void need(struct intake *in, const char *limit, struct cust_rate rate, st
 
 static bool take(struct intake *in)
 {
-    in->refusal = in->lookup.state == CUST_UNKNOWN ? &unanswered : NULL;
-    if (in->lookup.state != CUST_FOUND)
+    static const struct cust_tenant no_plan;
+    const struct cust_tenant *plan = in->lookup.state == CUST_FOUND ? &in->lookup.object->as_tenant : &no_plan;
+    unsigned reserve = in->config->ingress.transactional_reserve;
+    in->facts.exceeded = in->lookup.state == CUST_UNKNOWN ? ING_LIMIT_UNKNOWN : ING_LIMIT_NONE;
+    in->facts.queue_messages = plan->queue_messages;
+    in->facts.queue_bytes = plan->queue_bytes;
+    in->facts.reserve_percent = plan_reserve(plan, in->facts.class_, reserve);
+    if (is_denied(in))
         return true;
-    const struct cust_tenant *plan = &in->lookup.object->as_tenant;
+    in->ask.reserve_percent = plan_reserve(&no_plan, in->facts.class_, reserve);
+    if (in->rates != NULL)
+        ing_rates_need_bulk(in->worker->rates, in->rates, &in->ask);
+    in->has_rates = in->ask.n > 0;
+    in->ask.reserve_percent = in->facts.reserve_percent;
     need(in, PLAN_MONTHLY, (struct cust_rate){plan->monthly_quota, month_ms}, &in->quota);
     need(in, PLAN_INTAKE, plan->intake_rate, &in->rate);
-    if (in->limited && ing_rate_take(ing_rates_book(in->worker->rates), &in->ask, pr_clock_now().mono) == ING_RATE_WAIT)
+    if (in->ask.n > 0 &&
+        ing_rate_take(ing_rates_book(in->worker->rates), &in->ask, pr_clock_now().mono) == ING_RATE_WAIT)
         return false;
     conclude(in);
     return true;
@@ -75,19 +88,41 @@ static void on_tenant(struct cust_ask *ask)
         in->done(in->data);
 }
 
-bool ing_intake_take(struct intake *in, struct pr_slice tenant)
+static bool ask_plan(struct intake *in)
 {
-    in->refusal = NULL;
-    in->limited = false;
+    in->facts.owned = in->inquiry.core.verdict;
+    in->facts.text = in->inquiry.core.why.ptr;
+    if (is_denied(in))
+        return true;
+    if (in->tenant.len > 0 &&
+        pr_customers_ask(in->worker->customers, CUST_TENANT, in->tenant, &in->lookup) == CUST_WAIT)
+        return false;
+    return take(in);
+}
+
+static void on_owner(void *data)
+{
+    struct intake *in = data;
+    if (ask_plan(in))
+        in->done(in->data);
+}
+
+bool ing_intake_take(struct intake *in)
+{
     in->lookup = (struct cust_ask){.answered = on_tenant, .owner = in};
     ing_rate_ask_init(&in->ask);
     in->ask.owner = in;
     in->ask.decided = on_decided;
-    return pr_customers_ask(in->worker->customers, CUST_TENANT, tenant, &in->lookup) != CUST_WAIT && take(in);
+    if (in->credential == NULL)
+        return ask_plan(in);
+    ing_inquiry_begin(&in->inquiry, in->worker, in->config, ing_holder_case(in->credential));
+    ing_ownership_sender(&in->inquiry.core, in->sender);
+    return ing_inquiry_run(&in->inquiry, on_owner, in) && ask_plan(in);
 }
 
-void ing_intake_cancel(struct intake *in)
+void ing_intake_fini(struct intake *in)
 {
+    ing_inquiry_fini(&in->inquiry);
     pr_customers_cancel(in->worker->customers, &in->lookup);
     ing_rate_cancel(ing_rates_book(in->worker->rates), &in->ask);
 }

@@ -164,7 +164,7 @@ static void answer(struct sending *s, struct pr_http_response *out)
     const struct inject_results *all = &s->d->results;
     if (out->status >= 400)
         return;
-    if (all->refused > 0) {
+    if (all->refused > 0 && !(s->d->admitted && s->d->policy->config->events.refusals)) { /* or events tell of them */
         pr_http_error(out, 400, "partial", "%zu of %zu messages were refused, and the others are queued: %.*s",
                       all->refused, all->refused + all->accepted, PR_SLICE_ARG(pr_buf_slice(&all->text)));
         return;
@@ -197,6 +197,7 @@ void ing_dialect_send(struct delivery *d, const struct pr_http_request *req, str
         if (s.batch.request != 0 && d->results.stored)
             ing_batch_ended(d->in, &s.batch, out->status >= 400);
     }
+    ing_inject_record_refused(d, out);
     ing_inject_close(d);
     ing_inject_request_fini(&d->request);
     d->manner = NULL;

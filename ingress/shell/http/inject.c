@@ -10,7 +10,6 @@
 
 enum { TOKENS_RETRY_S = 30 }; /* while the file of tokens cannot be read */
 enum { STREAMS_PER_TOKEN = 4, CALLS_PER_CREDENTIAL = 4 };
-enum { DIALECT_WAIT_MS = 20000 }; /* Anymail waits 30 s */
 
 /* ---- limit per token ---- */
 
@@ -330,8 +329,12 @@ static bool admit(void *data, const struct pr_http_request *req)
 static void on_messages(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct reading *x = pr_http_reader_data(req);
-    if (x->stream != NULL)
+    if (x->stream != NULL) {
         ing_inject_stream_end(x->stream);
+    } else if (x->out.status != 0) {
+        x->d.policy = take_policy(data);
+        ing_inject_record_refused(&x->d, &x->out);
+    }
     if (x->stream != NULL || x->out.status != 0) {
         *out = x->out;
         pr_buf_init(&x->out.body);
@@ -339,12 +342,14 @@ static void on_messages(void *data, const struct pr_http_request *req, struct pr
         struct delivery d = {.use = &x->use};
         struct pr_slice body = x->collects ? pr_buf_slice(&x->body) : pr_http_body(req);
         bool native = ing_dialect_asked(req) == ING_DIALECT_NR;
-        pr_mono until = native ? (pr_mono){0} : pr_mono_add(pr_clock_now().mono, DIALECT_WAIT_MS);
+        pr_mono until = native ? (pr_mono){0} : pr_mono_add(pr_clock_now().mono, INJECT_WAIT_MS);
         bool begun = begin_request(data, req, x->bearer, &d, until, out);
         if (begun && native)
             ing_inject_handle(&d, req, body, out);
         else if (begun)
             ing_dialect_send(&d, req, body, until, out);
+        else
+            ing_inject_record_refused(&d, out);
         end_request(&d);
     }
     ing_inject_delay_refusal(&x->use, out);
@@ -459,6 +464,7 @@ int ing_inject_start(const struct shared *shared, struct policy *policy, struct 
     pr_map_init(&in->busy, pr_random_seed());
     pr_lru_init(&in->failed_batches, pr_random_seed(), NULL);
     pr_lru_init(&in->origins, pr_random_seed(), NULL);
+    pr_fair_init(&in->batches, 0);
     ing_inject_keys_init(&in->keys, pr_random_seed());
     int rc = start_server(in, c);
     if (rc != 0) {
@@ -497,6 +503,7 @@ void ing_inject_stop(struct inject *in)
     pr_map_fini(&in->busy);
     pr_lru_clear(&in->failed_batches);
     pr_lru_clear(&in->origins);
+    pr_fair_fini(&in->batches);
     ing_inject_keys_fini(&in->keys);
     pthread_mutex_destroy(&in->lock);
     pr_free(in);

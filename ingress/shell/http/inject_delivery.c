@@ -6,7 +6,8 @@
  *
  * With an Idempotency-Key the token of each message in the queue is derived from the key, so the same request sent
  * again finds the messages that the first one stored. The queue also has a fingerprint of the request, and refuses the
- * messages of another one. So that nothing of that is sent, messages go one by one until one is stored. */
+ * messages of another one. So that nothing of that is sent, messages go one by one until one is stored. So do
+ * those of a whole batch: the queue admits all of it with its first message. */
 
 #include "common/base/array.h"
 #include "common/base/hex.h"
@@ -78,8 +79,10 @@ static bool make_content(struct delivery *d, size_t i, struct pr_slice id, struc
     const struct inject_message *m = &d->request.messages[i];
     pr_wall now = pr_clock_now().wall;
     struct pr_slice hostname = pr_slice_str(d->policy->config->hostname);
+    bool is_customer = d->token->source == PRINCIPAL_CREDENTIAL;
     struct mail_received trace = {.helo = d->token->name,
                                   .client_name = pr_slice("", 0),
+                                  .hides_client = is_customer && d->policy->config->customers.hide_client,
                                   .client_address = pr_slice_str(d->client),
                                   .by = hostname,
                                   .with = d->in->tls ? PR_SLICE_LIT("HTTPS") : PR_SLICE_LIT("HTTP"),
@@ -177,6 +180,8 @@ static bool send_one(struct delivery *d, size_t i, struct worker *w)
 {
     struct injection *one = &d->list[i];
     char id[ID_LEN + 1];
+    size_t followers = d->whole && !d->admitted ? d->request.n_messages - i - 1 + d->beside : 0;
+    pr_buf_fini(&one->suppressed); /* of an earlier try */
     *one = (struct injection){.has_token = d->key.len > 0,
                               .composed = d->request.raw.ptr == NULL,
                               .dialect = d->manner != NULL,
@@ -184,6 +189,8 @@ static bool send_one(struct delivery *d, size_t i, struct worker *w)
                               .request = d->fingerprint,
                               .lasting = d->manner != NULL && d->manner->by_address,
                               .keeps_suppressed = d->manner != NULL,
+                              .followers = (uint32_t)followers,
+                              .admitted = d->admitted,
                               .timeout_ms = d->policy->config->ingress.commit_timeout_ms,
                               .done = on_done,
                               .data = d,
@@ -229,55 +236,45 @@ static bool send_one(struct delivery *d, size_t i, struct worker *w)
     return true;
 }
 
-/* Runs on the worker's thread. */
-static void on_limits(struct rates_bulk *b)
+static size_t first_size(struct delivery *d)
 {
-    struct delivery *d = b->data;
-    pthread_mutex_lock(&d->lock);
-    d->under_way--;
-    pthread_cond_signal(&d->changed);
-    pthread_mutex_unlock(&d->lock);
+    static const char id[ID_LEN + 1] = "00000000000000000000000000000000";
+    struct pr_buf content = {0};
+    size_t size =
+        d->request.messages[0].fault.status == 0 && make_content(d, 0, pr_slice_str(id), &content) ? content.len : 0;
+    pr_buf_fini(&content);
+    pr_buf_clear(&d->request.error); /* sending finds it again */
+    return size;
 }
 
-/* Counts each message as large as the request that describes it. */
-static const char *take_rates(struct delivery *d, size_t n, size_t n_rcpts)
+/* For ingress.rates each message counts as large as the request that describes it. */
+struct ing_denial ing_inject_admit(struct delivery *d, size_t n, size_t n_rcpts)
 {
-    const struct inject_request *r = &d->request;
-    struct rates_bulk b = {.policy = d->latest,
-                           .sender = r->sender,
-                           .login = d->token->name,
-                           .tenant = d->token->marks.of[MAIL_MARK_TENANT],
-                           .messages = n,
-                           .recipients = n_rcpts,
-                           .bytes = d->octets * n,
-                           .done = on_limits,
-                           .data = d};
-    if (d->latest->config->ingress.rates_of == 0 || n == 0)
-        return NULL;
-    d->under_way = 1;
-    if (!ing_worker_take_rates(d->worker, &b))
-        d->under_way = 0; /* the worker is stopping: it refuses the messages too, and the answer reports that */
-    wait_for(d, 0, 0);
-    return b.refusal;
-}
-
-struct intake_refusal ing_inject_take_rates(struct delivery *d, size_t n, size_t n_rcpts)
-{
+    const struct pr_config *c = d->latest->config;
     struct pr_slice tenant = d->marked.marks.of[MAIL_MARK_TENANT];
-    const char *beyond = take_rates(d, n, n_rcpts);
-    if (beyond != NULL)
-        return (struct intake_refusal){.reply.text = beyond, .status = 429, .code = "rate_limited", .retry_after_s = INJECT_RATE_RETRY_S};
-    bool may_be_stored = d->token->source == PRINCIPAL_CREDENTIAL ||
-                         (!pr_slice_eq_str(tenant, "default") && atomic_load(&ing_worker_state(d->worker)->has_domains));
-    if (n == 0 || d->no_plan || !may_be_stored)
-        return (struct intake_refusal){0};
-    struct intake plan = {.worker = d->worker, .recipients = n_rcpts};
-    ing_errand_intake(&plan, tenant);
-    d->no_plan = !plan.limited;
-    if (plan.refusal == NULL)
-        return (struct intake_refusal){0};
-    pr_info(d->in->shared->log, "inject_refused", PR_SL("login", d->token->name), PR_S("reason", "rate"), PR_S("rule", plan.refusal->rule));
-    return *plan.refusal;
+    bool is_customer = d->token->source == PRINCIPAL_CREDENTIAL;
+    bool may_be_stored =
+        is_customer || (!pr_slice_eq_str(tenant, "default") && atomic_load(&ing_worker_state(d->worker)->has_domains));
+    bool may_have_plan = may_be_stored && !d->no_plan;
+    if (n == 0 || (!may_have_plan && c->ingress.rates_of == 0))
+        return (struct ing_denial){0};
+    const struct rates_bulk rates = {
+        d->latest, d->request.sender, d->token->name, d->token->marks.of[MAIL_MARK_TENANT], n, n_rcpts, d->octets * n};
+    struct intake in = {.worker = d->worker,
+                        .config = c,
+                        .tenant = may_have_plan ? tenant : PR_SLICE_LIT(""),
+                        .credential = is_customer && c->ingress.http.whole_batches ? d->token : NULL,
+                        .sender = d->request.sender,
+                        .rates = c->ingress.rates_of != 0 ? &rates : NULL,
+                        .recipients = n_rcpts,
+                        .facts = {d->marked.class_, d->whole ? n : 0, .message_bytes = d->whole ? first_size(d) : 0}};
+    ing_errand_intake(&in, &d->denial);
+    d->no_plan = !in.limited;
+    const char *rule = in.ask.by != NULL && in.ask.by->label != NULL ? in.ask.by->label : in.denial.rule;
+    if (in.facts.exceeded != ING_LIMIT_NONE)
+        pr_info(d->in->shared->log, "inject_refused", PR_SL("login", d->token->name), PR_S("reason", "rate"),
+                PR_S("rule", rule));
+    return in.denial;
 }
 
 /* All messages of a request go to one worker, because what arrives in one turn of its loop goes to the queue together.
@@ -413,28 +410,64 @@ static void postpone_rest(struct delivery *d, size_t i)
 /* What the answer about a message under a key says of the key. */
 enum key_state { KEY_OPEN, KEY_OURS, KEY_TAKEN, KEY_LATER };
 
-static enum key_state key_after(const struct injection *one)
+static enum key_state key_after(const struct delivery *d, const struct injection *one)
 {
     if (one->status == ING_SPOOL_TAKEN)
         return KEY_TAKEN;
-    if (one->status == ING_SPOOL_OK || one->trouble == INJECTION_LOOKUP) /* look-ups one by one would take too long */
+    /* Look-ups one by one would take too long. */
+    if (one->status == ING_SPOOL_OK || (one->trouble == INJECTION_LOOKUP && !d->whole))
         return KEY_OURS;
     return ing_inject_may_retry(one) ? KEY_LATER : KEY_OPEN;
+}
+
+/* Without a key, a message that the queue may have must not be sent again. */
+static bool is_worth_waiting(const struct delivery *d, const struct injection *one)
+{
+    if (one->status == ING_SPOOL_UNKNOWN && d->key.len == 0)
+        return false;
+    if (d->admitted)
+        return ing_inject_may_retry(one);
+    bool no_leader = one->status == ING_SPOOL_UNAVAILABLE || one->status == ING_SPOOL_UNKNOWN;
+    return d->manner != NULL && (one->trouble == INJECTION_IN_PROGRESS || (one->trouble == INJECTION_OK && no_leader));
+}
+
+/* Waits for the answers. It sees a batch that is admitted, and clients that try only once, through the change of a
+ * leader or a filter's restart. Only one message probes meanwhile. */
+static void settle(struct delivery *d, pr_mono until)
+{
+    wait_for(d, 0, 0);
+    for (size_t i = 0, n = d->n_given; i < n;) {
+        if (!is_worth_waiting(d, &d->list[i])) {
+            i++;
+            continue;
+        }
+        if (!ing_inject_wait(d->in, until))
+            return;
+        (void)send_one(d, i, d->worker);
+        wait_for(d, 0, 0);
+        for (size_t k = i + 1; k < n && !is_worth_waiting(d, &d->list[i]); k++)
+            if (is_worth_waiting(d, &d->list[k]))
+                (void)send_one(d, k, d->worker);
+        wait_for(d, 0, 0);
+        d->n_given = n;
+    }
 }
 
 /* False: the first message could not be made, or (KEY_TAKEN) the queue has another request's messages under this key. */
 static bool send_all(struct delivery *d, struct worker *w, enum key_state *ret_key)
 {
+    pr_mono until = d->manner != NULL ? d->manner->until : pr_mono_add(pr_clock_now().mono, INJECT_WAIT_MS);
     /* The lines of a stream stand alone: the queue refuses each one that another message has used the key for. */
-    *ret_key = d->key.len > 0 && !d->request.streamed && d->manner == NULL ? KEY_OPEN : KEY_OURS;
+    *ret_key = d->whole || (d->key.len > 0 && !d->request.streamed && d->manner == NULL) ? KEY_OPEN : KEY_OURS;
     for (size_t i = 0; i < d->request.n_messages; i++) {
         ing_inject_pace(d->use);
         if (!send_one(d, i, w) && i == 0 && !d->request.lenient)
             return false;
         if (*ret_key == KEY_OURS)
             continue;
-        wait_for(d, 0, 0);
-        *ret_key = key_after(&d->list[i]);
+        settle(d, until);
+        *ret_key = key_after(d, &d->list[i]);
+        d->admitted = d->whole && *ret_key == KEY_OURS;
         if (*ret_key == KEY_TAKEN)
             return false;
         if (*ret_key == KEY_LATER) {
@@ -442,32 +475,18 @@ static bool send_all(struct delivery *d, struct worker *w, enum key_state *ret_k
             return true;
         }
     }
+    settle(d, until);
     return true;
 }
 
-/* Without a key, a message that the queue may have must not be sent again. */
-static bool is_worth_waiting(const struct delivery *d, const struct injection *one)
+static void count_batch(struct delivery *d, void (*count)(struct pr_fair *, struct pr_slice, uint64_t))
 {
-    return one->trouble == INJECTION_IN_PROGRESS ||
-           (one->trouble == INJECTION_OK && (one->status == ING_SPOOL_UNAVAILABLE || (one->status == ING_SPOOL_UNKNOWN && d->key.len > 0)));
-}
-
-/* For clients that try only once: sees them through the change of a leader. */
-static void send_rest_again(struct delivery *d)
-{
-    for (size_t i = 0, n = d->n_given; i < n;) {
-        if (!is_worth_waiting(d, &d->list[i])) {
-            i++;
-            continue;
-        }
-        if (!ing_inject_wait(d->in, d->manner->until))
-            return;
-        for (size_t k = i; k < n; k++)
-            if (is_worth_waiting(d, &d->list[k]))
-                (void)send_one(d, k, d->worker);
-        wait_for(d, 0, 0);
-        d->n_given = n;
-    }
+    if (!d->whole)
+        return;
+    pthread_mutex_lock(&d->in->lock);
+    d->beside = pr_fair_used(&d->in->batches, d->marked.marks.of[MAIL_MARK_TENANT]);
+    count(&d->in->batches, d->marked.marks.of[MAIL_MARK_TENANT], d->request.n_messages);
+    pthread_mutex_unlock(&d->in->lock);
 }
 
 bool ing_inject_send(struct delivery *d, struct pr_http_response *out)
@@ -480,10 +499,9 @@ bool ing_inject_send(struct delivery *d, struct pr_http_response *out)
     d->n_given = 0;
     bool yields = d->marked.class_ == MAIL_CLASS_BULK && r->n_messages >= YIELD_MESSAGES;
     const struct inject_work before = yields ? ing_inject_work() : (struct inject_work){0};
+    count_batch(d, pr_fair_take);
     bool ok = send_all(d, d->worker, &key);
-    wait_for(d, 0, 0);
-    if (ok && d->manner != NULL)
-        send_rest_again(d);
+    count_batch(d, pr_fair_return);
     (void)ing_share_slots(d->use, 0, 0);
     note(d, since);
     ing_inject_results_add(d);
@@ -519,7 +537,9 @@ void ing_inject_deliver(struct delivery *d, struct pr_http_response *out)
     }
     if (d->manner != NULL && d->manner->test)
         return;
-    struct intake_refusal refusal = ing_inject_take_rates(d, n, n_rcpts);
+    d->whole = d->policy->config->ingress.http.whole_batches && n > 1 &&
+               !pr_slice_eq_str(d->marked.marks.of[MAIL_MARK_TENANT], "default");
+    struct ing_denial refusal = ing_inject_admit(d, n, n_rcpts);
     if (refusal.status != 0) {
         pr_http_error(out, refusal.status, refusal.code, "%s", refusal.reply.text);
         out->retry_after_s = refusal.retry_after_s;
@@ -581,6 +601,7 @@ bool ing_inject_read_key(struct delivery *d, const struct pr_http_request *req, 
 
 bool ing_inject_open(struct delivery *d, struct pr_http_response *out)
 {
+    d->parsed = true;
     if (!ing_inject_decide_marks(&d->request, d->token, d->policy->config, &d->marked)) {
         ing_inject_say_error(&d->request, out);
         return false;
@@ -603,6 +624,7 @@ void ing_inject_close(struct delivery *d)
     }
     d->worker = NULL;
     pr_buf_fini(&d->fault);
+    pr_buf_fini(&d->denial);
     pr_buf_fini(&d->signers);
     pr_buf_fini(&d->results.list);
     pr_buf_fini(&d->results.text);
@@ -618,6 +640,7 @@ void ing_inject_handle(struct delivery *d, const struct pr_http_request *req, st
         ing_inject_say_error(&d->request, out);
     else if (ing_inject_open(d, out))
         ing_inject_deliver(d, out);
+    ing_inject_record_refused(d, out);
     ing_inject_close(d);
     ing_inject_request_fini(&d->request);
 }

@@ -6,6 +6,7 @@
 
 #include "common/base/map.h"
 #include "common/base/lru.h"
+#include "common/base/shares/fair.h"
 #include "common/http/http.h"
 #include "ingress/dialects/options.h"
 #include "ingress/shell/customers/intake.h"
@@ -16,7 +17,7 @@
 #include "ingress/shell/http/injection.h"
 #include "ingress/shell/shares/shares.h"
 
-enum { INJECT_RATE_RETRY_S = 30 };
+enum { INJECT_RATE_RETRY_S = 30, INJECT_WAIT_MS = 20000 /* for the queue; Anymail waits 30 s */ };
 
 struct inject {
     const struct shared *shared;
@@ -33,6 +34,7 @@ struct inject {
     struct inject_keys keys;
     struct pr_lru origins; /* struct origin, by client address */
     struct pr_lru failed_batches;
+    struct pr_fair batches; /* messages of the whole batches under way, by tenant */
 };
 
 /* inject_results.c: what has become of the messages of a request so far. */
@@ -69,6 +71,11 @@ struct delivery {
     struct share_use *use; /* of the token's tenant */
     size_t kept;           /* memory of the request besides its messages */
     bool no_plan;          /* found out for the present batch */
+    bool parsed;           /* the request's messages are complete */
+    bool whole, admitted;  /* see ingress.http.whole_batches; the queue has taken its first message */
+    uint64_t beside;       /* messages of the tenant's other batches, which the queue may not have counted yet */
+    struct pr_buf denial;  /* the text of the last one */
+    struct pr_buf refused; /* events that have yet to be recorded */
     struct pr_slice key; /* Idempotency-Key, or empty */
     uint64_t key_id;     /* the key as inject_keys knows it */
     uint64_t fingerprint; /* of the request, if there is a key */
@@ -110,8 +117,8 @@ bool ing_inject_open(struct delivery *d, struct pr_http_response *out);
 void ing_inject_deliver(struct delivery *d, struct pr_http_response *out);
 /* How long ago this ingress first saw the delivery's key; 0: it has not. */
 uint64_t ing_inject_key_age(const struct delivery *d);
-/* Counts n messages against ingress.rates and the tenant's plan. The result has a status if they are refused. */
-struct intake_refusal ing_inject_take_rates(struct delivery *d, size_t n, size_t n_rcpts);
+/* Asks for the admission of n messages. The result has a status if they are refused. */
+struct ing_denial ing_inject_admit(struct delivery *d, size_t n, size_t n_rcpts);
 /* Gives the messages that the request has now to the queue, waits for them, and adds them to the results. */
 bool ing_inject_send(struct delivery *d, struct pr_http_response *out);
 /* Frees what the delivery has, open or not, but for its request. */
@@ -154,6 +161,11 @@ void ing_inject_results_add(struct delivery *d);
 /* A stream ends before this line, for a reason that is not the line's. */
 void ing_inject_results_stop(struct inject_results *all, size_t line, unsigned status, const char *code, const char *text);
 void ing_inject_results_answer(struct delivery *d, struct pr_http_response *out);
+
+/* inject_refused.c: events about refused mail. The first notes the messages from `first` to before `end`. */
+void ing_inject_note_refused(struct delivery *d, size_t first, size_t end, const char *code, struct pr_slice text);
+/* Records what is noted. If `out` is not NULL and refuses the request as a whole, that too. */
+void ing_inject_record_refused(struct delivery *d, const struct pr_http_response *out);
 
 /* inject_stream.c: a request in lines. It borrows the delivery, and *out for the answer; with a status there, it only skips the body. */
 struct inject_stream;

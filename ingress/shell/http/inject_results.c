@@ -67,6 +67,8 @@ static void add_failure(struct delivery *d, size_t i)
     struct inject_outcome is = explain(d, i, &text);
     bool later = is_temporary(is.status), lenient = d->request.lenient;
     all->refused++;
+    if (d->list[i].trouble != INJECTION_SUPPRESSED) /* injection_names.c has recorded those */
+        ing_inject_note_refused(d, i, i + 1, is.code, pr_buf_slice(&text));
     all->stalled |= later && d->list[i].trouble == INJECTION_OK;
     pr_json(&all->list, J_STR("error", is.code), J_IF(lenient && later, J_BOOL("retry", true)));
     if (lenient && all->list.len < EXPLAINED_BYTES)
@@ -110,6 +112,7 @@ void ing_inject_results_add(struct delivery *d)
 {
     for (size_t i = 0; i < d->n_given; i++)
         add_message(d, i);
+    ing_inject_record_refused(d, NULL);
 }
 
 void ing_inject_results_stop(struct inject_results *all, size_t line, unsigned status, const char *code,

@@ -107,14 +107,14 @@ static enum ing_spool_status wait_for_room(const struct inject_stream *s)
 }
 
 /* Returns how many of the batch may go. *ret_rate has a status if the next one exceeds a rate. */
-static size_t count_allowed(struct delivery *d, struct intake_refusal *ret_rate)
+static size_t count_allowed(struct delivery *d, struct ing_denial *ret_rate)
 {
     size_t n = PR_MIN(d->request.n_messages, STREAM_RECIPIENTS_MAX - d->results.accepted - d->results.refused);
     d->no_plan = false;
     for (size_t i = 0; i < n; i++) {
         ing_inject_pace(d->use);
         if (ing_inject_check(&d->request, i))
-            *ret_rate = ing_inject_take_rates(d, 1, 1);
+            *ret_rate = ing_inject_admit(d, 1, 1);
         if (ret_rate->status != 0)
             return i;
     }
@@ -125,7 +125,7 @@ static void send_batch(struct inject_stream *s)
 {
     struct delivery *d = s->d;
     struct inject_request *r = &d->request;
-    struct intake_refusal rate = {0};
+    struct ing_denial rate = {0};
     enum ing_spool_status room = wait_for_room(s);
     if (room != ING_SPOOL_OK) {
         stop(s, first_unsent(s), room);
@@ -144,6 +144,9 @@ static void send_batch(struct inject_stream *s)
                                 "too many recipients for one request");
     else if (d->results.stalled)
         d->results.next_line = r->messages[all - 1].line + 1;
+    if (r->n_messages < all)
+        ing_inject_note_refused(d, r->n_messages, all, d->results.code, pr_buf_slice(&d->results.text));
+    ing_inject_record_refused(d, NULL);
     ing_inject_lines_clear(&s->lines);
     s->sent_ms = pr_clock_now().mono.ms;
 }
@@ -193,6 +196,7 @@ void ing_inject_stream_end(struct inject_stream *s)
     if (!is_stopped(s) && results->accepted + results->refused == 0)
         pr_http_error(s->out, 422, "invalid",
                       "no recipient: the first line is the message, and each further line one recipient");
+    ing_inject_record_refused(s->d, s->out);
     if (s->out->status == 0)
         ing_inject_results_answer(s->d, s->out);
     ing_inject_close(s->d);

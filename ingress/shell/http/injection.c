@@ -122,8 +122,8 @@ static void on_posted(struct worker *w, void *data)
     pr_list_push_back(&w->injections, &in->link);
     w->n_injections++;
     enum ing_spool_status status = intake(w);
-    if (status == ING_SPOOL_OK && !in->has_token) /* only the queue can recognise a repeat */
-        status = ing_spool_refuses(w->spool, in->envelope.tenant);
+    if (status == ING_SPOOL_OK && !in->has_token && !in->admitted) /* only the queue can recognise a repeat */
+        status = ing_spool_refuses(w->spool, in->envelope.tenant, in->envelope.class_);
     if (status == ING_SPOOL_OK && w->policy->checks.unknown)
         status = ING_SPOOL_UNAVAILABLE;
     if (status == ING_SPOOL_OK && in->envelope.hold.len > 0 && !ing_spool_can_hold(w->spool))
@@ -173,6 +173,7 @@ void ing_injection_named(struct injection *in)
         in->envelope.signers = pr_mail_signers_with(in->envelope.signers, in->envelope.sender, &in->arena);
     in->upload = ing_upload_open(w->spool, in, in->body.len);
     ing_upload_own(in->upload, &owner_ops);
+    ing_upload_in_batch(in->upload, in->followers, in->admitted);
     struct pr_buf *scope = ing_upload_scope(in->upload, in->body.len);
     if (scope != NULL)
         ing_scope_write(in->envelope.tenant, ING_SENDER_TOKEN, in->envelope.sharer, scope);

@@ -39,6 +39,8 @@ struct injection {
     uint64_t request;
     bool lasting;          /* the queue keeps the token like the key of imported mail */
     bool keeps_suppressed; /* the queue drops them later, with an event */
+    uint32_t followers;    /* these two: see wire_enqueue_item */
+    bool admitted;
     const struct principal *holder; /* as in struct stage_origin */
     bool composed, dialect;         /* likewise */
     uint64_t timeout_ms;

@@ -4,8 +4,10 @@
 #include "common/base/json.h"
 #include "common/conf/suppression.h"
 #include "common/delivery/feedback/facts.h"
+#include "common/mail/mime/header.h"
 #include "ingress/shell/http/injection.h"
 #include "ingress/shell/checks/suppressed.h"
+#include "ingress/shell/spool/refused.h"
 #include "ingress/shell/worker_internal.h"
 
 enum { RCPTS_MAX = 100000, ASKED_MAX = 10000 /* the queue checks the others */ };
@@ -165,6 +167,19 @@ static bool find_ways(struct injection *in, void (*done)(void *data))
     return true;
 }
 
+static void record_listed(const struct injection *in, const struct mail_rcpt *to, enum mail_cause cause)
+{
+    const struct mail_envelope *e = &in->envelope;
+    const struct mail_heard h = {.tenant = e->tenant, .sender = e->sender, .campaign = e->campaign, .class_ = e->class_,
+                                 .subject = pr_mail_header_value(pr_buf_slice(&in->body), "Subject"),
+                                 .reason = PR_SLICE_LIT("suppressed"),
+                                 .diagnostic = pr_slice_str(pr_mail_cause_text(cause))};
+    struct pr_buf event = {0};
+    ing_refused_encode(in->names.lookups->config, h, to, 1, &event);
+    ing_refused_record(in->worker->spool, pr_buf_slice(&event));
+    pr_buf_fini(&event);
+}
+
 /* Leaves out the recipients that are on the suppression list. False: the queue nodes will answer later. */
 static bool leave_out_listed(struct injection *in, void (*done)(void *data))
 {
@@ -190,6 +205,7 @@ static bool leave_out_listed(struct injection *in, void (*done)(void *data))
             n->list[kept++] = n->list[i];
             continue;
         }
+        record_listed(in, &n->list[i], cause);
         pr_json(&in->suppressed, J_OBJECT(NULL, J_SLICE("address", n->list[i].address), J_STR("cause", pr_mail_cause_names[cause])));
     }
     if (kept == 0 && n->n > 0)

@@ -100,7 +100,7 @@ static bool admits(const struct share_use *u, enum share_resource resource, uint
     if (resource != SHARE_MEMORY)
         return false;
     /* Small messages have a further quarter in equal parts. The largest message allowed must fit when all is quiet. */
-    return amount <= SMALL_BYTES ? pr_fair_used(f, u->tenant) + more <= capacity / (4 * pr_lru_count(&f->users) + 8)
+    return amount <= SMALL_BYTES ? pr_fair_used(f, u->tenant) + more <= pr_fair_floor(f, capacity / 2)
                                  : pr_fair_total(f) - u->held[resource] <= capacity / 8;
 }
 
@@ -145,7 +145,7 @@ bool ing_share_connection(struct share_use *u, uint64_t left, uint64_t capacity,
         return true;
     struct pr_fair *f = &s->of[SHARE_CONNECTIONS];
     pthread_mutex_lock(&s->lock);
-    uint64_t used = pr_fair_used(f, u->tenant) + 1, small = capacity / (2 * pr_lru_count(&f->users) + 8) + 1;
+    uint64_t used = pr_fair_used(f, u->tenant) + 1, small = pr_fair_floor(f, capacity) + 1;
     bool is_short = ing_share_applies(u) && left <= capacity / 4;
     bool admitted = !is_short || used <= small || used <= pr_fair_limit(left, capacity);
     struct pr_slice largest = admitted && is_short && left <= capacity / 8 ? pr_fair_largest(f) : u->tenant;

@@ -10,12 +10,17 @@
 #include "common/base/alloc.h"
 #include "common/base/plant.h"
 #include "common/base/assert.h"
+#include "common/mail/mime/header.h"
+#include "common/mail/suppression.h"
 #include "common/sys/clock.h"
+#include "ingress/core/admission.h"
 #include "ingress/core/import.h"
+#include "ingress/core/refusals.h"
 #include "ingress/core/scope.h"
 #include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/inject/marks.h"
 #include "ingress/shell/smtp/screen.h"
+#include "ingress/shell/spool/refused.h"
 #include "ingress/shell/spool/shares.h"
 #include "ingress/shell/stages/signers.h"
 #include "ingress/shell/stages/stages.h"
@@ -129,11 +134,20 @@ static bool do_reserve(void *data, size_t bytes)
     return true;
 }
 
+static enum ing_spool_status recent_refusal(const struct connection *c)
+{
+    const struct principal *holder = ing_session_credential(c->session);
+    if (holder == NULL)
+        return ING_SPOOL_OK;
+    enum mail_class class_ = ing_check_top_class(&c->checks.context);
+    return ing_spool_refuses(c->worker->spool, holder->marks.of[MAIL_MARK_TENANT], class_);
+}
+
+/* A refusal that is to be recorded waits until the recipients are known. */
 static enum ing_spool_status do_check(void *data, uint64_t size_bytes)
 {
     struct connection *c = data;
-    const struct principal *holder = ing_session_credential(c->session);
-    enum ing_spool_status refused = holder == NULL ? ING_SPOOL_OK : ing_spool_refuses(c->worker->spool, holder->marks.of[MAIL_MARK_TENANT]);
+    enum ing_spool_status refused = c->policy->config->events.refusals ? ING_SPOOL_OK : recent_refusal(c);
     (void)size_bytes;
     if (refused != ING_SPOOL_OK)
         return refused;
@@ -187,6 +201,8 @@ static enum ing_spool_status do_open(void *data, uint64_t size_bytes, struct pr_
     struct connection *c = data;
     pr_assert(c->upload == NULL);
     enum ing_spool_status status = do_check(data, size_bytes);
+    if (status == ING_SPOOL_OK && c->policy->config->events.refusals)
+        status = recent_refusal(c);
     if (status == ING_SPOOL_OK && c->listener->checks.unknown)
         status = ING_SPOOL_UNAVAILABLE;
     if (status == ING_SPOOL_MEMORY)
@@ -278,6 +294,43 @@ static void note_rejected(struct connection *c, const struct ing_note *n)
             PR_SL_IF("rule", n->rule), PR_SL_IF("after", last_command(c)));
 }
 
+/* The same word as by HTTP, where both have the refusal. */
+static struct pr_slice reason_of(const struct ing_note *n)
+{
+    if (n->text == ing_refusals[ING_R_QUEUE_LIMIT].reply.text)
+        return PR_SLICE_LIT("queue_limit");
+    if (n->text == ing_refusals[ING_R_OVER_SHARE].reply.text)
+        return PR_SLICE_LIT("over_share");
+    if (pr_slice_eq_str(n->rule, ING_RULE_OWN_DOMAINS))
+        return PR_SLICE_LIT("sender_refused");
+    if (n->reason == ING_WHY_RATE)
+        return pr_slice_eq_str(n->rule, "monthly_quota") ? n->rule : PR_SLICE_LIT("rate_limited");
+    return pr_slice_str(ing_reason_names[n->reason]);
+}
+
+static void record_refusal(struct connection *c, const struct ing_note *n)
+{
+    struct mail_suppress_query mail;
+    struct pr_buf events = {0};
+    bool at_rcpt = n->verb == MAIL_VERB_RCPT, at_mail = n->verb == MAIL_VERB_MAIL;
+    bool has_content = n->stage >= ING_AT_DATA && n->n_rcpts > 0;
+    if (ing_session_login(c->session).len == 0 || !(at_mail || (at_rcpt && n->has_sender) || has_content))
+        return;
+    ing_session_foresee(c->session, &mail);
+    const struct mail_heard h = {.tenant = n->marked != NULL ? n->marked->marks.of[MAIL_MARK_TENANT] : mail.tenant,
+                                 .class_ = n->marked != NULL ? n->marked->class_ : mail.class_,
+                                 .recipient = at_rcpt ? n->subject : PR_SLICE_LIT(""),
+                                 .sender = at_mail ? n->subject : n->sender,
+                                 .subject = n->header.len > 0 ? pr_mail_header_value(n->header, "Subject") : n->header,
+                                 .code = n->code,
+                                 .enhanced = pr_slice_str(n->enhanced),
+                                 .diagnostic = pr_slice_str(n->text),
+                                 .reason = reason_of(n)};
+    ing_refused_encode(c->policy->config, h, n->rcpts, has_content ? n->n_rcpts : 0, &events);
+    ing_refused_record(c->worker->spool, pr_buf_slice(&events));
+    pr_buf_fini(&events);
+}
+
 static void note_accepted(struct connection *c, const struct ing_note *n)
 {
     const struct shared *sh = c->worker->shared;
@@ -307,6 +360,7 @@ static void on_note(void *data, const struct ing_note *n)
         break;
     case ING_NOTE_REJECTED:
         note_rejected(c, n);
+        record_refusal(c, n);
         break;
     case ING_NOTE_ACCEPTED:
         note_accepted(c, n);

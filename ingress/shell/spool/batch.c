@@ -47,6 +47,8 @@ static void fill_item(struct upload *u, struct pr_arena *arena, struct wire_enqu
         .api = u->meta.api,
         .hold = u->meta.hold,
         .exempt = u->share.exempt,
+        .followers = u->share.followers,
+        .admitted = u->share.admitted,
         .envelope = pr_slice(meta, u->meta.envelope_len),
         .groups = pr_arena_alloc(arena, u->meta.n_groups * sizeof *it->groups),
         .n_groups = u->meta.n_groups,

@@ -117,6 +117,8 @@ static void describe_events(struct upload *u, struct pr_slice last, struct mail_
         keep_header(u, last);
     pr_feedback_facts(u->parts.next_seq > 0 ? pr_buf_slice(&u->facts.top) : last, &facts);
     e->message_id = facts.message_id;
+    if (c->events.subjects && e->submitted)
+        e->subject = pr_feedback_subject(facts.subject, arena);
     e->list = lowered(e->list.len > 0 ? e->list : facts.list, arena);
     /* Mail for a content filter gets both when it comes back. A report that we forward must not cause another one. */
     bool in_body = e->placeholder.len > 0;

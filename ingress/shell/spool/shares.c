@@ -7,6 +7,7 @@ enum { REFUSED_MS = 1000, REFUSALS_MAX = 4096, LITTLE_BYTES = 64 * 1024, LAG_MS 
 
 struct refusal {
     enum ing_spool_status status;
+    enum mail_class from_class;
     pr_mono until;
 };
 
@@ -29,6 +30,12 @@ void ing_upload_charge(struct upload *u, struct pr_slice tenant)
 }
 
 void ing_upload_exempt(struct upload *u, bool exempt) { u->share.exempt = exempt; }
+
+void ing_upload_in_batch(struct upload *u, uint32_t followers, bool admitted)
+{
+    u->share.followers = followers;
+    u->share.admitted = admitted;
+}
 
 static struct pr_slice tenant_of(const struct upload *u)
 {
@@ -59,17 +66,20 @@ void ing_shares_hear(const struct upload *u, enum ing_spool_status status)
     struct pr_lru *refusals = &u->spool->shares.refusals;
     if (u->share.late_at.ms != 0 && pr_clock_now().mono.ms > u->share.late_at.ms)
         u->spool->shares.lags_until = pr_mono_add(pr_clock_now().mono, LAG_LASTS_MS);
-    if (status != ING_SPOOL_OVER_SHARE && status != ING_SPOOL_QUEUE_LIMIT)
+    if ((status != ING_SPOOL_OVER_SHARE && status != ING_SPOOL_QUEUE_LIMIT) || u->share.followers > 0)
         return;
     struct refusal *r = pr_lru_add(refusals, tenant_of(u), sizeof *r);
-    *r = (struct refusal){status, pr_mono_add(pr_clock_now().mono, REFUSED_MS)};
+    bool spares = u->spool->config->ingress.transactional_reserve > 0 &&
+                  (u->state == UPLOAD_OPEN || u->meta.class_ != MAIL_CLASS_TRANSACTIONAL);
+    *r = (struct refusal){status, spares ? MAIL_CLASS_NORMAL : MAIL_CLASS_TRANSACTIONAL,
+                          pr_mono_add(pr_clock_now().mono, REFUSED_MS)};
     pr_lru_trim(refusals, REFUSALS_MAX, NULL);
 }
 
-enum ing_spool_status ing_spool_refuses(const struct spool *sp, struct pr_slice tenant)
+enum ing_spool_status ing_spool_refuses(const struct spool *sp, struct pr_slice tenant, enum mail_class class_)
 {
     const struct refusal *r = pr_lru_peek(&sp->shares.refusals, tenant);
-    return r != NULL && pr_clock_now().mono.ms < r->until.ms ? r->status : ING_SPOOL_OK;
+    return r != NULL && class_ >= r->from_class && pr_clock_now().mono.ms < r->until.ms ? r->status : ING_SPOOL_OK;
 }
 
 pr_mono ing_spool_lags_until(const struct spool *sp) { return sp->shares.lags_until; }

@@ -9,13 +9,15 @@
 #include "ingress/shell/spool/spool.h"
 
 /* What the queue has just answered to this tenant, so that a client in a loop is refused before its content moves. */
-enum ing_spool_status ing_spool_refuses(const struct spool *sp, struct pr_slice tenant);
+enum ing_spool_status ing_spool_refuses(const struct spool *sp, struct pr_slice tenant, enum mail_class class_);
 /* Until then the queue counts as overloaded, because a tenant with little under way has had to wait for it. */
 pr_mono ing_spool_lags_until(const struct spool *sp);
 /* Call before a piece is appended: it leaves before the envelope does. */
 void ing_upload_charge(struct upload *u, struct pr_slice tenant);
 /* Likewise: see wire_enqueue_item.exempt. */
 void ing_upload_exempt(struct upload *u, bool exempt);
+/* See wire_enqueue_item.followers. */
+void ing_upload_in_batch(struct upload *u, uint32_t followers, bool admitted);
 
 /* ---- for the spool ---- */
 
@@ -27,7 +29,8 @@ struct spool_shares {
 
 struct upload_share {
     struct pr_buf tenant; /* of its parts */
-    bool exempt;
+    bool exempt, admitted;
+    uint32_t followers;
     pr_mono late_at; /* 0: it may take long */
 };
 

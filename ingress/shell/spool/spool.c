@@ -143,6 +143,7 @@ bool ing_spool_keeps_times(const struct spool *sp) { return all_have_level(sp, W
 bool ing_spool_keeps_data(const struct spool *sp) { return all_have_level(sp, WIRE_LEVEL_CUSTOMERS); }
 
 bool ing_spool_imports(const struct spool *sp) { return all_have_level(sp, WIRE_LEVEL_STATISTICS); }
+bool ing_spool_logs_refusals(const struct spool *sp) { return all_have_level(sp, WIRE_LEVEL_REFUSALS); }
 
 size_t ing_spool_pending(const struct spool *sp)
 {
@@ -178,6 +179,7 @@ void ing_spool_tick(struct spool *sp)
     ing_parts_tick(sp, now);
     ing_book_tick(&sp->book, now);
     ing_batch_give_up(sp, now);
+    ing_refused_tick(&sp->refused, now);
     ing_packing_tick(&sp->packing, now);
     update_intake(sp);
     count_resent(sp);
@@ -239,6 +241,7 @@ int ing_spool_new(uv_loop_t *loop, const struct spool_options *o, struct spool *
     sp->book.key_route = ing_spool_key_route;
     sp->packing.metrics = o->metrics;
     ing_shares_init(&sp->shares);
+    ing_refused_init(&sp->refused);
     pr_list_init(&sp->with_parts);
     pr_list_init(&sp->later);
     sp->links = (struct pr_links){.role = &ing_spool_role, .ctx = o->ctx, .loop = loop, .log = o->log, .metrics = o->metrics,
@@ -262,6 +265,7 @@ void ing_spool_set_config(struct spool *sp, const struct pr_config *config)
 
 void ing_spool_close(struct spool *sp, void (*on_closed)(void *data), void *data)
 {
+    ing_refused_fini(&sp->refused);
     pr_assert(pr_map_count(&sp->uploads) == 0 && !sp->closing);
     sp->closing = true;
     sp->on_closed = on_closed;

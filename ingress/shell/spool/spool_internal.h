@@ -13,6 +13,7 @@
 #include "common/mail/heard.h"
 #include "common/wire/messages.h"
 #include "ingress/shell/spool/packing.h"
+#include "ingress/shell/spool/refused.h"
 #include "ingress/shell/spool/shares.h"
 #include "ingress/shell/stages/stage.h"
 
@@ -134,6 +135,7 @@ struct spool {
     struct ing_book book;
     struct packing packing;
     struct spool_shares shares;
+    struct spool_refused refused;
     uint32_t n_homes;          /* the divisor for names; 0: not known yet */
     struct wire_layout layout; /* the newest that a node has told */
     uint64_t resent; /* already added to the metrics */
@@ -149,6 +151,7 @@ struct spool {
 };
 
 /* spool.c */
+bool ing_spool_logs_refusals(const struct spool *sp);
 struct upload *ing_spool_find(struct spool *sp, const struct wire_token *token);
 /* The link to the leader of a shard, or NULL. */
 struct pr_link *ing_spool_leader(struct spool *sp, uint32_t shard);
@@ -194,8 +197,8 @@ bool ing_upload_store(struct upload *u, struct pr_buf *chunk);
 void ing_upload_store_last(struct upload *u, const struct mail_envelope *envelope, struct pr_buf *last);
 /* Call before an inline content is sent: unpacks it if it cannot go packed to that shard. */
 void ing_upload_fit(struct upload *u, uint32_t shard);
-/* In place of content and commit: the shard gets only this event (telling.h). */
-void ing_upload_tell(struct upload *u, uint32_t shard, const struct mail_heard *h);
+/* In place of content and commit: the shard gets only the events in meta.bytes (telling.h). ING_NO_SHARD: any. */
+void ing_upload_tell(struct upload *u, uint32_t shard);
 /* Tells the owner the result and frees the upload. */
 void ing_upload_finish(struct upload *u, enum ing_spool_status status, uint64_t msg_id);
 

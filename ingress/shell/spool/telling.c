@@ -60,7 +60,8 @@ bool ing_telling_add(struct telling *t, uint32_t shard, const struct mail_heard 
     pr_list_push_back(&t->parts, &p->link);
     p->upload = ing_upload_open(t->spool, p, 0);
     ing_upload_own(p->upload, &ops);
-    ing_upload_tell(p->upload, shard, h);
+    pr_mail_heard_encode(h, &p->upload->meta.bytes);
+    ing_upload_tell(p->upload, shard);
     return true;
 }
 

@@ -252,12 +252,12 @@ void ing_upload_store_last(struct upload *u, const struct mail_envelope *envelop
         ing_batch_add(u);
 }
 
-void ing_upload_tell(struct upload *u, uint32_t shard, const struct mail_heard *h)
+void ing_upload_tell(struct upload *u, uint32_t shard)
 {
     pr_assert(u->state == UPLOAD_OPEN && u->parts.next_seq == 0);
-    pr_mail_heard_encode(h, &u->meta.bytes);
     ing_upload_hold(u, u->meta.bytes.cap);
-    u->meta.tells = u->bound = true;
+    u->meta.tells = true;
+    u->bound = shard != ING_NO_SHARD;
     u->item.shard = shard;
     u->committed_us = pr_clock_us();
     ing_batch_add(u);

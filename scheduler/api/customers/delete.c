@@ -116,7 +116,8 @@ static bool plan(struct deletion *d)
     if (of_any_tenant && (claims.n > 0 || d->object.as_domain.taken_over))
         return sched_customer_refuse(&d->fault, (struct customer_blame){409, "other_tenant", "", "tenant"},
                                      "several tenants have added this domain: name one with ?tenant= (--tenant)");
-    if (rc == 0 && d->call.kind == CUST_CREDENTIAL && d->call.caller.len > 0 &&
+    /* Revoking a leaked secret gains no rights, but it must not lock out a manager with more of them. */
+    if (rc == 0 && d->call.kind == CUST_CREDENTIAL && d->call.caller.len > 0 && d->object.as_credential.may_manage &&
         !sched_request_rights_hold(&d->call.own, &d->object.as_credential, &d->fault))
         return false;
     if (rc == 0 && d->call.kind == CUST_TENANT)
@@ -165,6 +166,8 @@ static void note_remains(struct deletion *d)
 static int commit(struct deletion *d)
 {
     struct pr_slice event = d->ends ? event_of(d) : PR_SLICE_LIT("");
+    for (size_t i = 0; i < d->n; i++)
+        PR_TRY(sched_domain_note_holder(d->call.node->customers, d->call.config, &d->changes[i].object));
     if (d->removes)
         prepare_removal(d);
     else if (d->ends)

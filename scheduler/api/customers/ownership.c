@@ -2,6 +2,7 @@
 
 #include "common/customers/claim.h"
 #include "common/customers/domain/life.h"
+#include "scheduler/domains/claims.h"
 #include "scheduler/shard/customers_node.h"
 #include "scheduler/state/seal.h"
 
@@ -43,6 +44,8 @@ int sched_ownership_commit(struct node *n, struct customer_request *q, const str
     struct cust_change *all = pr_arena_alloc(&q->arena, 2 * q->n * sizeof *all);
     struct pr_buf events = {0};
     size_t more = 0;
+    for (size_t i = 0; i < q->n; i++)
+        PR_TRY(q->items[i].moves ? sched_domain_note_holder(n->customers, q->config, &q->items[i].before) : 0);
     for (const struct request_item *item = q->items; item < q->items + q->n; item++) {
         if (!item->moves)
             continue;

@@ -8,6 +8,7 @@
 #include "scheduler/api/customers/reply.h"
 #include "scheduler/api/log/log_parts.h"
 #include "scheduler/events/event_json.h"
+#include "scheduler/events/event_traits.h"
 #include "scheduler/events/follower.h"
 #include "scheduler/events/webhooks/webhooks.h"
 
@@ -28,7 +29,8 @@ static enum log_verdict on_event(void *data, const struct shard_log *log, const 
 {
     const struct listing *l = data;
     struct pr_buf event = {0};
-    sched_event_json(l->rules, log->shard, e, &event);
+    const struct event shown = sched_event_for_tenant(e);
+    sched_event_json(l->rules, log->shard, &shown, &event);
     pr_json(l->out, J_OBJECT(NULL, J_UINT("refused_ms", l->one->refused.ms), J_RAW("event", pr_buf_slice(&event))));
     pr_buf_fini(&event);
     return LOG_FULL;

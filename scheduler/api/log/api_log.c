@@ -1,6 +1,7 @@
 /* GET /api/v1/log: the events of all shards from a position on, oldest first. Any node answers. */
 #include "common/base/alloc.h"
 #include "common/base/json.h"
+#include "scheduler/events/event_traits.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/log/log_filter.h"
@@ -37,10 +38,11 @@ static bool on_event(void *data, const struct event *e)
 {
     struct offering *o = data;
     const struct wish *w = o->wish;
-    if (!sched_log_filter_matches(&w->filter, o->rules, e))
+    if ((w->filter.kinds == 0 && e->kind >= MAIL_EVENT_REFUSED) || !sched_log_filter_matches(&w->filter, o->rules, e))
         return true;
     pr_buf_clear(&o->json);
-    sched_event_json(o->rules, o->shard, e, &o->json);
+    const struct event shown = w->filter.by_tenant ? sched_event_for_tenant(e) : *e;
+    sched_event_json(o->rules, o->shard, &shown, &o->json);
     if (w->explain)
         sched_event_json_treatment(o->rules, e, &o->json);
     sched_log_item_add(&(struct log_item){e->number, e->time_ms, pr_buf_slice(&o->json)}, &o->items);

@@ -1,9 +1,11 @@
-/* GET /api/v1/log/search: the events of the mail that matches, newest first. A request reads a bounded part of
+/* GET /api/v1/log/search: the events of the mail that matches, newest first; GET /api/v2/mail has rows in their place.
+ * A request reads a bounded part of
  * the logs and says where to go on. Numbers are the same in all replicas: any node can continue what another has begun. */
 
 #include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/sys/clock.h"
+#include "scheduler/api/log/mail_rows.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/log/log_filter.h"
@@ -15,6 +17,7 @@ enum {
     LIMIT = 200, LIMIT_MAX = 1000,
     WINDOW = 2048,      /* events of one shard that are read together */
     SCAN_MAX = 200000,  /* and in one request */
+    ROW_COST = 200,     /* as so many counts the search for an outcome */
 };
 
 struct wanted {
@@ -23,6 +26,7 @@ struct wanted {
     struct log_filter filter;
     uint32_t shard; /* of filter.msg_id */
     uint32_t limit, scan, since_s;
+    const struct mail_search *mail; /* NULL: events are wanted */
 };
 
 /* One shard's log, read backwards. */
@@ -56,7 +60,9 @@ static bool on_candidate(void *data, const struct event *e)
 {
     struct track *t = data;
     const struct log_filter *f = &t->wanted->filter;
-    if (e->msg_id != 0 && sched_log_filter_matches(f, t->rules, e) && (f->msg_id == 0 || pr_event_message_shard(e, t->shard) == t->wanted->shard))
+    bool of_mail = e->msg_id != 0 || (e->kind == MAIL_EVENT_REFUSED && (f->kinds != 0 || f->recipient.len > 0));
+    if (of_mail && sched_log_filter_matches(f, t->rules, e) &&
+        (f->msg_id == 0 || pr_event_message_shard(e, t->shard) == t->wanted->shard))
         t->hits[t->n++] = (struct hit){e->number, e->time_ms};
     return true;
 }
@@ -85,10 +91,16 @@ static bool on_hit(void *data, const struct event *e)
     struct writer *w = data;
     uint64_t at_ms = e->time_ms;
     pr_buf_clear(&w->json);
-    sched_event_json(w->track->rules, w->track->shard, e, &w->json);
-    w->json.len--; /* the object goes on */
-    pr_json(&w->json, J_UINT("at_ms", at_ms),
-            J_UINT("received_ms", e->received_ms != 0 ? e->received_ms : e->msg_id >> CMD_ID_TIME_SHIFT), J_CLOSE_OBJECT);
+    const struct track *t = w->track;
+    if (t->wanted->mail == NULL) {
+        uint64_t made_ms = e->msg_id != 0 ? e->msg_id >> CMD_ID_TIME_SHIFT : at_ms;
+        sched_event_json(t->rules, t->shard, e, &w->json);
+        w->json.len--; /* the object goes on */
+        pr_json(&w->json, J_UINT("at_ms", at_ms), J_UINT("received_ms", e->received_ms != 0 ? e->received_ms : made_ms),
+                J_CLOSE_OBJECT);
+    } else if (!sched_mail_row(t->wanted->mail, t->wanted->node->replicas.of[t->shard], t->shard, e, &w->json)) {
+        return false;
+    }
     sched_log_item_add(&(struct log_item){e->number, at_ms, pr_buf_slice(&w->json)}, &w->track->items);
     w->n++;
     return false;
@@ -114,6 +126,7 @@ static int write_events(const struct wanted *wanted, struct track *tracks, uint3
             uint64_t number = t->hits[--t->n].number;
             struct event_query q = {.from = number, .until = number + 1, .max_bytes = 1};
             w->track = t;
+            left -= wanted->mail == NULL ? 0 : PR_MIN(left, (uint64_t)ROW_COST);
             PR_TRY(pr_events_read(t->stage, &q, on_hit, w));
         } else if (left > 0) {
             uint64_t size = PR_MIN(PR_MIN(left, (uint64_t)WINDOW), t->until - t->low);
@@ -231,7 +244,7 @@ static void write_page(const struct wanted *w, const struct log_parts *parts, st
         behind = behind || all[i].numbers[FOUND_BEHIND] != 0 || pr_bits_has(&parts->missing, i);
         since_ms = PR_MAX(since_ms, all[i].numbers[FOUND_SINCE_MS]);
     }
-    pr_json(out, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("events"));
+    pr_json(out, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY(w->mail != NULL ? "mail" : "events"));
     for (uint32_t i = 0; (f = newest_found(all, at.n)) != NULL && f->next.number != 0 && i < w->limit; i++) {
         pr_json(out, J_IF(i > 0, J_BREAK), J_RAW(NULL, f->next.json));
         f->next = sched_log_item_next(&f->rest);
@@ -246,8 +259,15 @@ static void write_page(const struct wanted *w, const struct log_parts *parts, st
     if (f != NULL)
         sched_position_format(&at, out);
     pr_json_end_string(out, begin);
-    pr_json(out, J_CLOSE_OBJECT, J_END_LINE);
     pr_free(all);
+}
+
+static int add_context(const struct wanted *w, const struct pr_http_request *req, struct pr_buf *out)
+{
+    struct pr_config *c = sched_node_config(w->node);
+    pr_json(out, J_BOOL("refusals", c->events.refusals));
+    pr_config_unref(c);
+    return sched_api_suppressions_of(w->node, req, w->filter.recipient, out);
 }
 
 static void answer(struct wanted *w, const struct pr_http_request *req, struct pr_http_response *out)
@@ -262,23 +282,29 @@ static void answer(struct wanted *w, const struct pr_http_request *req, struct p
         pr_bits_add(&own, pr_wire_heir(w->shard, w->node->replicas.homes));
         pr_bits_keep(&shards, &own);
     }
-    int rc = sched_log_parts_read(w->node, req, (struct pr_slice){0}, reader, shards, &parts);
+    struct pr_slice target = w->mail != NULL ? pr_http_target(req) : (struct pr_slice){0};
+    int rc = sched_log_parts_read(w->node, req, target, reader, shards, &parts);
     if (rc == 0)
         write_page(w, &parts, &out->body);
+    if (rc == 0 && w->mail != NULL)
+        rc = add_context(w, req, &out->body);
+    if (rc == 0)
+        pr_json(&out->body, J_CLOSE_OBJECT, J_END_LINE);
     else
         sched_api_error_reply(out, rc);
     sched_log_parts_fini(&parts);
 }
 
-void sched_api_log_search(void *data, const struct pr_http_request *req, struct pr_http_response *out)
+static void serve(struct node *n, const struct mail_search *mail, const struct pr_http_request *req,
+                  struct pr_http_response *out)
 {
-    struct node *n = data;
     struct pr_slice id = pr_slice_str(pr_http_query(req, "id")), cursor = pr_slice_str(pr_http_query(req, "cursor"));
     struct wanted w = {
         .node = n,
         .from = {.n = n->replicas.end},
         .limit = LIMIT,
         .scan = SCAN_MAX,
+        .mail = mail,
     };
     if (w.from.n == 0) {
         sched_api_error_reply(out, PR_EUNAVAIL);
@@ -297,5 +323,19 @@ void sched_api_log_search(void *data, const struct pr_http_request *req, struct 
         pr_http_error(out, 400, "bad_query", "cursor is the \"next\" of an earlier answer");
         return;
     }
+    if (mail != NULL)
+        w.filter.kinds = 1U << MAIL_EVENT_ACCEPTED | 1U << MAIL_EVENT_REFUSED;
     answer(&w, req, out);
+}
+
+void sched_api_log_search(void *data, const struct pr_http_request *req, struct pr_http_response *out)
+{
+    serve(data, NULL, req, out);
+}
+
+void sched_api_mail(void *data, const struct pr_http_request *req, struct pr_http_response *out)
+{
+    struct mail_search mail;
+    if (sched_mail_search_read(data, req, &mail, out))
+        serve(data, &mail, req, out);
 }

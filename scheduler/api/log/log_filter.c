@@ -2,7 +2,6 @@
 
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
-#include "common/delivery/replies/pattern.h"
 #include "common/mail/address.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/tenant_access.h"
@@ -92,6 +91,7 @@ bool sched_log_filter_read(const struct replicas *shards, const struct pr_http_r
         pr_tombstone_read(sched_shard_stage(shards->of[0]), ROW_FORMER, ret->tenant, &former))
         ret->from_ms = PR_MAX(ret->from_ms, former.step_ms);
     ret->counted = counted == 1;
+    ret->by_tenant = sched_api_tenant(req).len > 0;
     ret->any = r.any;
     return good;
 }
@@ -180,19 +180,13 @@ static bool stored_matches(const struct log_filter *f, const struct event *e)
     return (f->tenant.len == 0 || pr_slice_eq(v->tenant, f->tenant)) && has_tags(v->data.tags, f->tags) &&
            (!asks(f, f->campaign, NO_CAMPAIGN) || pr_slice_eq(v->campaign, f->campaign)) &&
            (!asks(f, f->source, NO_SOURCE) || pr_slice_eq(e->source, f->source)) &&
-           (f->classes == 0 || (e->msg_id != 0 && (f->classes >> v->class_ & 1) != 0)) &&
+           (f->classes == 0 ||
+            ((e->msg_id != 0 || e->kind == MAIL_EVENT_REFUSED) && (f->classes >> v->class_ & 1) != 0)) &&
            (f->recipient.len == 0 || sched_api_same_address(e->recipient, f->recipient) ||
             sched_api_same_address(original, f->recipient)) &&
            (f->domain.len == 0 || pr_mail_domain_eq(pr_domain_of(e->recipient), f->domain)) &&
            (f->sender.len == 0 || sched_api_same_address(v->sender, f->sender)) &&
            (f->message_id.len == 0 || pr_slice_ieq(v->message_id, f->message_id));
-}
-
-static bool has_pattern(const struct event *e, struct pr_slice pattern, struct pr_buf *room)
-{
-    pr_buf_clear(room);
-    pr_reply_pattern(e->diagnostic, room);
-    return pr_slice_eq(pr_buf_slice(room), pattern);
 }
 
 bool sched_log_filter_matches(const struct log_filter *f, const struct pr_replies *rules, const struct event *e)
@@ -204,7 +198,7 @@ bool sched_log_filter_matches(const struct log_filter *f, const struct pr_replie
         (!asks(f, f->provider, NO_PROVIDER) || pr_slice_ieq(sched_event_provider(rules, e), f->provider)) &&
         (!asks(f, f->sending_domain, NO_SENDING_DOMAIN) ||
          pr_mail_domain_eq(sched_event_sending_domain(e, &room), f->sending_domain)) &&
-        (f->pattern.len == 0 || has_pattern(e, f->pattern, &room)) &&
+        (f->pattern.len == 0 || pr_slice_eq(sched_event_pattern(e, &room), f->pattern)) &&
         (f->failures == 0 || (f->failures >> sched_event_failure(rules, e) & 1) != 0);
     pr_buf_fini(&room);
     return matches;

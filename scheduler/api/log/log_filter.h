@@ -17,7 +17,7 @@ struct log_filter {
     unsigned kinds, classes, failures, without; /* bits */
     uint64_t from_ms, to_ms;                    /* wall times */
     uint64_t msg_id;                            /* set by the caller */
-    bool counted;
+    bool counted, by_tenant;
 };
 
 /* False after an error reply with this code. */

@@ -111,8 +111,10 @@ static int read_here(struct log_reader reader, struct pr_bits shards, struct pr_
 static void ask_others(struct node *n, const struct pr_http_request *req, struct pr_slice target, struct pr_bits shards,
                        struct log_parts *p)
 {
-    const struct gather_wish wish = {
-        .shards = shards, .target = target.len > 0 ? target : pr_http_target(req), .any_replica = true};
+    const struct gather_wish wish = {.shards = shards,
+                                     .target = target.len > 0 ? target : pr_http_target(req),
+                                     .any_replica = true,
+                                     .same_version = target.len > 0};
     sched_gather_shards(n, req, &wish, &p->others);
     for (size_t i = 0; i < p->others.n; i++)
         take(pr_buf_slice(&p->others.parts[i]->pending.answer.body), p);

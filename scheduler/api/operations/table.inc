@@ -122,6 +122,11 @@ OP("readLog", "GET", "log", sched_api_log, VIEWER, ANY, "Read the event log, old
 OP("searchLog", "GET", "log/search", sched_api_log_search, VIEWER, ANY, "Search the event log, newest first",
    .tenants = true, .early = true, .gives = "LogSearch",
    PARAMS(OF_EVENTS, TEXT("id", "Queue ID"), ROWS("limit", 1000, 200), NUMBER("scan", 1, 200000, "Events to examine", .usual = 200000), CURSOR))
+PLAIN("findMail", API_V2 "mail", sched_api_mail, VIEWER, ANY, "Queued, finished and refused mail to an address, and its suppressions",
+      .tenants = true, .early = true, .gives = "FoundMail",
+      PARAMS(TEXT("recipient", "Recipient address", .required = true), TEXT("tenant", "Tenant name"), TIMES,
+             TEXT("outcome", "Outcome", .words = "queued held refused suppressed deleted expired filtered delivered bounced complained"),
+             ROWS("limit", 1000, 200), CURSOR, INTERNAL("shards")))
 OP("getBalance", "GET", "balance", sched_api_balance, VIEWER, ANY, "Outcomes of all accepted recipients, by tenant",
    .tenants = true, .early = true, .gives = "Balance", PARAMS(TEXT("tenant", "Tenant name"), INTERNAL("shards"), INTERNAL("retired")))
 OP("listConsumers", "GET", "consumers", sched_api_consumers, VIEWER, SHARDS, "List event consumers and their lag",

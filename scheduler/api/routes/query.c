@@ -7,6 +7,7 @@ struct check {
     const struct api_operation *op;
     bool v2;
     struct pr_http_response *out;
+    bool forwarded;
 };
 
 static void check_value(const struct api_param *p, const char *value, struct pr_http_response *out)
@@ -28,7 +29,7 @@ static void check_param(void *data, const char *name, const char *value)
     if (c->out->status == 400 || strcmp(name, "node") == 0)
         return;
     API_PARAMS_EACH (p, c->op) {
-        if (p->type == API_PATH || p->type == API_HEADER || (p->type == API_INTERNAL && c->v2))
+        if (p->type == API_PATH || p->type == API_HEADER || (p->type == API_INTERNAL && c->v2 && !c->forwarded))
             continue;
         pr_buf_printf(&known, "%s ", p->name);
         found = strcmp(p->name, name) == 0 ? p : found;
@@ -44,7 +45,8 @@ static void check_param(void *data, const char *name, const char *value)
 bool sched_operation_refuse_query(const struct pr_http_request *req, const struct pr_http_route *route,
                                   struct pr_http_response *out)
 {
-    struct check c = {sched_operation_of(route), sched_operation_is_v2(route), out};
+    struct check c = {sched_operation_of(route), sched_operation_is_v2(route), out,
+                      pr_http_header(req, PR_HTTP_FOR_NODE) != NULL};
     if (c.v2 || !c.op->lax)
         pr_http_params(req, check_param, &c);
     return out->status == 400;

@@ -2,6 +2,7 @@
 
 #include "common/base/json.h"
 #include "common/base/scan.h"
+#include "common/customers/plan.h"
 #include "common/json/tree.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/customers/reply.h"
@@ -19,7 +20,7 @@ struct answer {
     struct usage_query q;
     uint32_t this_month;
     char month[16];
-    bool csv, final;
+    bool csv, final, v2;
     const char *incomplete; /* why; NULL: no mail is missing */
     json_t *leaders;
     struct pr_bits missing;
@@ -52,6 +53,7 @@ static const char *read_query(struct answer *a, const struct pr_http_request *re
     struct usage_query *q = &a->q;
     const char *format = pr_http_query(req, "format"), *limit = pr_http_query(req, "limit");
     a->csv = format != NULL && strcmp(format, "csv") == 0;
+    a->v2 = pr_slice_starts(pr_http_path(req), PR_SLICE_LIT(API_V2));
     q->tenant = sched_tenant_asked(req);
     q->own = sched_api_tenant(req).len > 0;
     q->after = pr_slice_str(q->tenant.len > 0 ? "" : pr_http_query(req, "cursor"));
@@ -107,7 +109,8 @@ static void write_limits(const struct answer *a, const struct usage_item *it, st
 {
     const struct cust_tenant plan = it->stored == NULL ? (struct cust_tenant){0} : it->stored->as_tenant;
     const struct wire_queued queued = sched_queued_in_cluster(&a->q.node->replicas, it->row.tenant);
-    pr_json(out, J_OPEN_OBJECT("limits"));
+    unsigned reserve = plan_reserve(&plan, MAIL_CLASS_NORMAL, a->q.config->ingress.transactional_reserve);
+    pr_json(out, J_IF(a->v2 && reserve > 0, J_UINT("reserve_percent", reserve)), J_OPEN_OBJECT("limits"));
     write_limit("monthly_quota", plan.monthly_quota, it->row.totals.accepted, out);
     write_rate(a, "quota", it->row.tenant, sched_usage_quota(&a->q, it), out);
     write_rate(a, "intake_rate", it->row.tenant, plan.intake_rate, out);
@@ -131,6 +134,20 @@ static void write_item(const struct answer *a, const struct usage_item *it, stru
     pr_json(out, J_CLOSE_OBJECT);
 }
 
+static void write_endpoints(const struct pr_config *c, struct pr_buf *out)
+{
+    for (size_t i = 0; i < c->ingress.n_listeners; i++) {
+        const struct pr_conf_listener *l = &c->ingress.listeners[i];
+        if (l->address.host != NULL && pr_conf_listener_auth(l) != PR_LISTENER_AUTH_OFF) {
+            pr_json_printf(out, "smtp", "%s:%u", l->hostname != NULL ? l->hostname : c->hostname, l->address.port);
+            break;
+        }
+    }
+    if (c->ingress.http.address.host != NULL)
+        pr_json_printf(out, "api", "http%s://%s:%u/api/v1/messages", c->ingress.http.certificate != NULL ? "s" : "",
+                       c->hostname, c->ingress.http.address.port);
+}
+
 static void write_json(const struct answer *a, const struct usage_page *p, struct pr_buf *out)
 {
     const char *zone = a->q.config->statistics.time_zone;
@@ -141,6 +158,8 @@ static void write_json(const struct answer *a, const struct usage_page *p, struc
         write_item(a, &p->items[i], out);
     pr_json(out, J_CLOSE_ARRAY, J_OR_NULL(p->next.len > 0, J_SLICE("next", p->next)),
             J_BOOL("behind", !sched_customers_are_fresh(a->q.node->customers)));
+    if (a->v2 && a->q.own)
+        write_endpoints(a->q.config, out);
     sched_gather_write_shards("missing_shards", &a->missing, out);
     pr_json(out, J_CLOSE_OBJECT, J_END_LINE);
 }

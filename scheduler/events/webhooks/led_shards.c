@@ -3,6 +3,7 @@
 #include "common/base/array.h"
 #include "common/sys/clock.h"
 #include "scheduler/events/event_json.h"
+#include "scheduler/events/event_traits.h"
 #include "scheduler/events/follower.h"
 #include "scheduler/events/retention.h"
 #include "scheduler/shard/customers.h"
@@ -20,7 +21,8 @@ struct reading {
 static void write_event(const void *data, struct pr_buf *out)
 {
     const struct reading *r = data;
-    sched_event_json(r->l->rules, r->scan->shard, r->event, out);
+    const struct event shown = sched_event_for_tenant(r->event);
+    sched_event_json(r->l->rules, r->scan->shard, &shown, out);
 }
 
 static enum log_verdict on_event(void *data, const struct shard_log *log, const struct event *e)

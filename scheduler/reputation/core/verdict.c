@@ -14,8 +14,8 @@ static struct guard_verdict against(const struct pr_conf_guard *g, enum guard_ac
     const struct pr_conf_thresholds *t = action == GUARD_SLOW ? &g->slow : &g->suspend;
     uint64_t finished = c->of[GUARD_FINISHED], complained = c->of[GUARD_COMPLAINED];
     const struct guard_verdict rates[] = {
-        {action, false, c->of[GUARD_BOUNCED], finished, t->bounces},
-        {action, true, complained < g->min_complaints ? 0 : complained, c->of[GUARD_DELIVERED], t->complaints},
+        {action, false, c->of[GUARD_BOUNCED], finished, t->bounces, false},
+        {action, true, complained < g->min_complaints ? 0 : complained, c->of[GUARD_DELIVERED], t->complaints, false},
     };
     for (size_t i = 0; finished >= g->min_recipients && i < PR_ARRAY_LEN(rates); i++)
         if (rates[i].threshold != 0 && sched_health_share(rates[i].part, rates[i].whole) >= rates[i].threshold)
@@ -76,6 +76,16 @@ static void judge_campaign(const struct pr_conf_guard *g, const struct guard_cou
 
 static enum guard_action outcome_of(const struct guard_subject *s) { return PR_MAX(s->in_force, s->verdict.action); }
 
+/* It shares its tenant's fate only once its own rates are as bad. */
+static void judge_transactional(const struct pr_conf_guard *g, struct guard_case *c)
+{
+    const struct guard_verdict own = verdict_on(g, &c->transactional);
+    if (c->tenant.verdict.action != GUARD_NONE)
+        c->tenant.verdict.spares_transactional = own.action < c->tenant.verdict.action;
+    else if (c->tenant.spares_transactional && own.action >= c->tenant.in_force)
+        c->tenant.verdict = own;
+}
+
 void sched_guard_judge(const struct pr_conf_guard *g, struct guard_case *c)
 {
     struct guard_counts rest = c->tenant.counts;
@@ -94,6 +104,8 @@ void sched_guard_judge(const struct pr_conf_guard *g, struct guard_case *c)
     /* Mail without a tenant includes incoming mail. */
     if (c->tenant.verdict.action <= c->tenant.in_force || pr_slice_eq_str(c->tenant.name, "default"))
         c->tenant.verdict.action = GUARD_NONE;
+    if (g->by_class && !g->exempt_transactional)
+        judge_transactional(g, c);
     for (size_t i = 0; i < c->n_campaigns; i++) {
         struct guard_subject *s = c->campaigns[i];
         if (s->verdict.action <= s->in_force || s->verdict.action <= outcome_of(&c->tenant))

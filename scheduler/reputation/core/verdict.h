@@ -24,6 +24,7 @@ struct guard_verdict {
     bool for_complaints;
     uint64_t part, whole;
     unsigned threshold;
+    bool spares_transactional;
 };
 
 /* A tenant or one of its campaigns. */
@@ -32,7 +33,7 @@ struct guard_subject {
     struct guard_counts counts; /* in the window, but not before the tenant was last resumed */
     struct guard_counts fresh;  /* of a campaign: not before it was resumed itself, either */
     enum guard_action in_force;
-    bool resumed;
+    bool resumed, spares_transactional;
     struct guard_verdict verdict;
 };
 

@@ -215,7 +215,7 @@ static const struct waiter_ops ops = {
 static int propose_return(struct shard *s, struct admin_wait *w)
 {
     struct shard_return x;
-    PR_TRY(sched_shard_return(s, w->msg_id, pr_slice_str(w->request->reason), &x));
+    PR_TRY(sched_shard_return(s, w->msg_id, pr_slice_str(w->request->reason), w->request->no_notice, &x));
     w->end = x.unreported ? SM_END_DISCARDED : SM_END_BOUNCED;
     w->more = x.more;
     PR_TRY(sched_shard_propose(s, &x.command, &ops, w));

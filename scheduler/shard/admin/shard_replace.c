@@ -219,6 +219,7 @@ int sched_shard_replace(struct shard *s, const struct admin_request *r, uint64_t
         return PR_ECONFLICT;
     for (size_t i = 0; i < to.n; i++)
         e->smtputf8 = e->smtputf8 || !pr_is_ascii(to.rcpts[i].address);
+    e->requeued = true;
     pr_config_separate_local(s->config, to.rcpts, to.n, &s->turn);
     pr_mail_envelope_group(e, to.rcpts, to.n, pr_slice_str(s->config->hostname), &s->turn);
     if (from.filter.len > 0)

@@ -83,7 +83,7 @@ void sched_shard_room_for_events(struct shard *s, uint64_t size, uint64_t unread
 static const char event_log[] = "the event log";
 
 /* Only stored tenants read their own events. */
-static bool events_fit(struct shard *s, struct pr_slice tenant)
+bool sched_shard_events_fit(struct shard *s, struct pr_slice tenant)
 {
     return !s->config->fair_shares.event_log || s->room->stored_tenants <= 1 || !pr_fsm_events(s->fsm)->on ||
            pr_slice_eq_str(tenant, "default") || pr_event_writers_admit(pr_fsm_event_writers(s->fsm), tenant);
@@ -91,7 +91,7 @@ static bool events_fit(struct shard *s, struct pr_slice tenant)
 
 uint64_t sched_shard_room_for_retry(struct shard *s, struct pr_slice tenant, uint64_t due_ms)
 {
-    if (events_fit(s, tenant))
+    if (sched_shard_events_fit(s, tenant))
         return due_ms;
     pr_problem_over_share(s->o.log, tenant, event_log);
     uint64_t earliest_ms = sched_shard_now(s).wall.ms + EVENTS_RECENT_MINUTES * 60000;
@@ -103,7 +103,7 @@ const char *sched_shard_room_lacks(struct shard *s, const struct wire_enqueue_it
     struct pr_slice tenant = pr_mail_tenant_of(it->tenant);
     if (s->config->fair_shares.mail && !flows_fit(s, tenant, it->n_groups) && !flows_fit(s, tenant, new_flows(s, it)))
         return "flows in memory";
-    return events_fit(s, tenant) ? NULL : event_log;
+    return sched_shard_events_fit(s, tenant) ? NULL : event_log;
 }
 
 static void review_events(struct shard *s)

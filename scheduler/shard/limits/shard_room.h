@@ -20,4 +20,7 @@ void sched_shard_room_expect(struct shard *s, int64_t groups);
 /* Any thread. See struct event_bounds. */
 void sched_shard_room_for_events(struct shard *s, uint64_t size, uint64_t unread);
 
+/* Is the tenant within its share of the event log? */
+bool sched_shard_events_fit(struct shard *s, struct pr_slice tenant);
+
 #endif

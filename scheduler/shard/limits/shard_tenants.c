@@ -5,6 +5,8 @@
  * says whether the cluster has stored tenants at all: without them, no mail depends on shard 0. */
 #include "scheduler/shard/limits/shard_tenants.h"
 
+#include "common/base/shares/fair.h"
+#include "common/customers/plan.h"
 #include "common/net/problems.h"
 #include "scheduler/shard/customers_node.h"
 #include "scheduler/shard/shard_batch.h"
@@ -76,10 +78,12 @@ uint64_t sched_shard_tenant_lifetime(struct shard *s, struct pr_slice tenant, en
     return pr_config_tenant_lifetime(s->config, tenant, class_, look_up(s, tenant).limits.lifetime_ms[class_]);
 }
 
-struct wire_queued sched_shard_tenant_queue_limits(struct shard *s, struct pr_slice tenant)
+struct wire_queued sched_shard_tenant_queue_limits(struct shard *s, struct pr_slice tenant, enum mail_class class_)
 {
     const struct stored_tenant stored = look_up(s, tenant);
-    return (struct wire_queued){.messages = stored.limits.queue_messages, .bytes = stored.limits.queue_bytes};
+    unsigned reserve = plan_reserve(&stored.limits, class_, s->config->ingress.transactional_reserve);
+    return (struct wire_queued){.messages = pr_fair_unreserved(stored.limits.queue_messages, reserve),
+                                .bytes = pr_fair_unreserved(stored.limits.queue_bytes, reserve)};
 }
 
 bool sched_shard_tenant_is_stored(struct shard *s, struct pr_slice tenant)

@@ -17,12 +17,14 @@ enum {
     COPIES = 2,               /* new mail is in the log and in the store */
     LITTLE_BYTES = 32 * 1024, /* so much is never the reason for a full disk */
     PARTS_WINDOW = 8 << 20,   /* all that Raft lets travel */
+    URGENT_PER_SECOND = 2,    /* transactional messages beyond a share of the flows or the event log */
 };
 
 /* What the state machine does not count for a tenant. */
 struct intake_account {
     uint64_t log_bytes, messages, size_bytes; /* proposed */
     uint64_t upload_bytes;
+    unsigned urgent; /* in this second */
 };
 
 struct open_upload {
@@ -93,14 +95,16 @@ bool sched_shard_is_shared(const struct shard *s) { return s->intake->shared; }
 /* ---- decisions ---- */
 
 /* The message that crosses a limit is taken, so none is too large for ever. */
-static bool is_at_limit(struct shard *s, struct pr_slice tenant, const struct intake_account *a)
+static bool is_at_limit(struct shard *s, struct pr_slice tenant, const struct intake_account *a,
+                        const struct wire_enqueue_item *it)
 {
-    struct wire_queued most = sched_shard_tenant_queue_limits(s, tenant);
+    struct wire_queued most = sched_shard_tenant_queue_limits(s, tenant, it->class_);
     if (most.messages == 0 && most.bytes == 0)
         return false;
     struct wire_queued has = sched_shard_queued(s, tenant);
-    return (most.messages > 0 && has.messages + a->messages >= most.messages) ||
-           (most.bytes > 0 && has.bytes + a->size_bytes >= most.bytes);
+    return !it->admitted &&
+           ((most.messages > 0 && has.messages + a->messages + it->followers >= most.messages) ||
+            (most.bytes > 0 && has.bytes + a->size_bytes + it->followers * it->size_bytes >= most.bytes));
 }
 
 static bool exceeds(uint64_t used, uint64_t left, uint64_t capacity)
@@ -108,13 +112,15 @@ static bool exceeds(uint64_t used, uint64_t left, uint64_t capacity)
     return PR_MIN(used, capacity) > pr_fair_limit(left, capacity);
 }
 
-static bool lacks_space(struct shard *s, struct pr_slice tenant, const struct intake_account *a, uint64_t bytes)
+static bool lacks_space(struct shard *s, struct pr_slice tenant, const struct intake_account *a, uint64_t bytes,
+                        unsigned reserve)
 {
     const struct shard_admission *x = s->intake;
     uint64_t left = x->left_bytes, unseen = COPIES * (x->recent_bytes[0] + x->recent_bytes[1] + bytes);
     uint64_t used = pr_fsm_queued(s->fsm, tenant).space_bytes + a->upload_bytes + a->log_bytes + bytes;
     /* Recent mail may count twice, so it leaves something for the small. */
-    return used > LITTLE_BYTES && exceeds(used, left - PR_MIN(unseen, left - left / 8), x->capacity_bytes);
+    return used > LITTLE_BYTES &&
+           exceeds(pr_fair_unreserved(used, reserve), left - PR_MIN(unseen, left - left / 8), x->capacity_bytes);
 }
 
 static bool lacks_window(const struct shard *s, const struct intake_account *a, uint64_t bytes)
@@ -138,18 +144,22 @@ static enum wire_ack_status judge(struct shard *s, struct pr_slice tenant, uint6
     if (is_operator(tenant))
         return WIRE_ACK_OK;
     sched_shard_index_tenants(s);
-    const struct intake_account *a = account_of(s, tenant);
-    if ((begins || it != NULL) && is_at_limit(s, tenant, a))
+    static const struct wire_enqueue_item unknown = {.class_ = MAIL_CLASS_TRANSACTIONAL};
+    const struct wire_enqueue_item *of = it != NULL ? it : &unknown;
+    struct intake_account *a = account_of(s, tenant);
+    if ((begins || it != NULL) && is_at_limit(s, tenant, a, of))
         return WIRE_ACK_QUEUE_LIMIT;
     if (!s->intake->shared)
         return WIRE_ACK_OK;
-    const char *lacking = it == NULL ? NULL : sched_shard_room_lacks(s, it);
-    if (lacking != NULL)
+    bool urgent = it != NULL && it->class_ == MAIL_CLASS_TRANSACTIONAL && it->followers == 0 && it->n_groups == 1;
+    unsigned reserve = urgent ? s->config->ingress.transactional_reserve : 0;
+    const char *lacking = it == NULL || it->admitted ? NULL : sched_shard_room_lacks(s, it);
+    if (lacking != NULL && (reserve == 0 || a->urgent++ >= URGENT_PER_SECOND))
         return refuse(s, tenant, lacking, WIRE_ACK_OVER_SHARE);
     bool is_stored = it != NULL && !begins;
     if (is_stored || !s->config->fair_shares.mail)
         return WIRE_ACK_OK;
-    if (lacks_space(s, tenant, a, bytes))
+    if (!of->admitted && lacks_space(s, tenant, a, bytes + bytes * of->followers, reserve))
         return refuse(s, tenant, "queue space", WIRE_ACK_OVER_SHARE);
     if (lacks_window(s, a, bytes))
         return refuse(s, tenant, "the intake window", WIRE_ACK_SLOW_DOWN);
@@ -269,6 +279,8 @@ static void second(struct shard *s)
     for (void *u; (u = pr_lru_oldest(&x->uploads)) != NULL && !is_open(u);)
         pr_lru_remove(&x->uploads, u);
     pr_lru_trim(&x->accounts, 0, is_in_use);
+    for (struct intake_account *a = NULL; (a = pr_lru_newer(&x->accounts, a)) != NULL;)
+        a->urgent = 0;
     notice_declared(s);
 }
 

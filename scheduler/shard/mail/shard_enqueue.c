@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/wire/version.h"
+#include "scheduler/shard/limits/shard_notices.h"
 #include "scheduler/shard/limits/shard_room.h"
 #include "scheduler/shard/limits/shard_tenants.h"
 #include "scheduler/shard/mail/shard_acks.h"
@@ -243,6 +244,7 @@ static bool has_import_key(struct shard *s, const struct wire_enqueue_item *it)
 static void admit_item(struct shard *s, const struct shard_asker *asker, const struct wire_enqueue_item *it, struct pr_shared *large)
 {
     uint64_t first_id = 0;
+    sched_shard_notice_queue(s, it->tenant);
     enum wire_ack_status status = sched_shard_judge_item(s, &asker->peer, it);
     if (status != WIRE_ACK_OK || it->body_id != 0)
         status = sched_shard_answer_for_token(s, &it->token, it->request, status, &first_id);

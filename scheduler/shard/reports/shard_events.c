@@ -3,9 +3,12 @@
 #include "scheduler/shard/reports/shard_events.h"
 
 #include "common/mail/evidence.h"
+#include "common/mail/mentions.h"
 #include "common/mail/mime/signers.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/cluster/shard_life.h"
+#include "scheduler/shard/limits/shard_notices.h"
+#include "scheduler/shard/limits/shard_room.h"
 #include "scheduler/shard/limits/shard_zero.h"
 #include "scheduler/shard/mail/shard_acks.h"
 #include "scheduler/shard/reports/shard_confirm.h"
@@ -64,7 +67,8 @@ static bool on_origin_data(void *data, const struct event *e)
 static bool on_origin(void *data, const struct event *e)
 {
     struct filling *f = data;
-    f->h->recipient = pr_arena_dup(f->arena, e->recipient);
+    if (f->h->recipient.len == 0 || !pr_mail_is_masked(e->recipient)) /* after an erasure, only our link names it */
+        f->h->recipient = pr_arena_dup(f->arena, e->recipient);
     f->h->orcpt = pr_arena_dup(f->arena, e->orcpt);
     f->h->tenant = pr_arena_dup(f->arena, e->envelope->tenant);
     f->h->campaign = pr_arena_dup(f->arena, e->envelope->campaign);
@@ -184,12 +188,26 @@ static int propose_heard(struct shard *s, const struct cmd_token *token, struct 
     return rc;
 }
 
+static bool wants_refusals(struct shard *s, const struct mail_heard *first)
+{
+    if (pr_slice_eq_str(first->reason, "rate_limited") || pr_slice_eq_str(first->reason, "queue_limit") ||
+        pr_slice_eq_str(first->reason, "over_share"))
+        sched_shard_notice_hourly(s, MAIL_EVENT_LIMIT_REACHED, first->tenant, first->reason);
+    return sched_shard_may_use(s, WIRE_LEVEL_REFUSALS) && sched_shard_events_fit(s, first->tenant);
+}
+
 /* While new settings spread, an ingress may take reports before the log is on. They would leave no event, so their senders must come again. */
 void sched_shard_take_heard(struct shard *s, const struct shard_asker *asker, struct pr_slice items)
 {
     struct heard_wait w = {.asker = *asker};
     struct cmd_token token;
     bool logs = pr_fsm_events(s->fsm)->on != s->events->switching;
+    struct mail_heard first;
+    struct pr_slice rest = items;
+    if (pr_mail_heard_next(&rest, &first) == 0 && first.kind == MAIL_EVENT_REFUSED && !wants_refusals(s, &first)) {
+        sched_shard_acknowledge(s, asker, WIRE_ACK_OK, 0);
+        return;
+    }
     memcpy(token.bytes, asker->token.bytes, sizeof token.bytes);
     int rc = logs ? propose_heard(s, &token, items, &w) : PR_EAGAIN;
     if (rc != 0)

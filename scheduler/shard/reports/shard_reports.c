@@ -252,7 +252,8 @@ static void report_rest(struct shard *s, const struct check_wait *w)
         report_from(s, &msg, w->kind, w->kind == CMD_REPORT_DELAY ? w->next : 0, 0, false);
 }
 
-int sched_shard_return(struct shard *s, uint64_t msg_id, struct pr_slice reason, struct shard_return *ret)
+int sched_shard_return(struct shard *s, uint64_t msg_id, struct pr_slice reason, bool no_notice,
+                       struct shard_return *ret)
 {
     struct gather g = {.s = s, .kind = CMD_REPORT_RETURN, .reason = reason};
     struct qread_msg msg;
@@ -260,6 +261,7 @@ int sched_shard_return(struct shard *s, uint64_t msg_id, struct pr_slice reason,
     PR_TRY(gather(&g, &msg));
     if (g.leased || g.n_items == 0)
         return g.leased ? PR_EAGAIN : PR_ENOTFOUND;
+    g.n_wanted = no_notice ? 0 : g.n_wanted;
     struct cmd c = {.type = CMD_REPORT,
                     .report = {.msg_id = msg_id,
                                .kind = CMD_REPORT_RETURN,

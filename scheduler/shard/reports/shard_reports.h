@@ -19,6 +19,7 @@ struct shard_return {
     bool more;          /* the message has more recipients than fit in one command */
 };
 /* Makes the command that returns a message to its sender. PR_EAGAIN: the message is being delivered. */
-PR_MUST_USE int sched_shard_return(struct shard *s, uint64_t msg_id, struct pr_slice reason, struct shard_return *ret);
+PR_MUST_USE int sched_shard_return(struct shard *s, uint64_t msg_id, struct pr_slice reason, bool no_notice,
+                                   struct shard_return *ret);
 
 #endif

@@ -7,6 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/suppression.h"
+#include "common/mail/mime/signers.h"
 #include "common/net/problems.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/mail/shard_results.h"
@@ -183,6 +184,8 @@ void sched_shard_suppress_group(struct shard *s, uint64_t msg_id, uint32_t group
         return;
     }
     ret->like = pr_mail_suppress_query_of(&e);
+    if (s->config->customers.protect_domains)
+        ret->like.domain = pr_mail_signers_stored(e.signers);
 }
 
 /* PR_ENOTFOUND also for a recipient that is not pending. */

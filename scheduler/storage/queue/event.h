@@ -15,7 +15,8 @@ struct event {
     uint32_t group, index;
     uint32_t attempt; /* attempts so far */
     uint64_t received_ms; /* 0 for one that was heard */
-    /* Never NULL. For one that was heard it has only sender, tenant, class, campaign, list, message_id, data and signers. */
+    /* Never NULL. For one that was heard it has only sender, tenant, class, campaign, list, message_id, subject,
+     * data and signers. */
     const struct mail_envelope *envelope;
     struct pr_slice recipient, orcpt;
     struct pr_slice way; /* the routing key of its group; empty for one that was heard */

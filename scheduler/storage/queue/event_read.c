@@ -98,7 +98,7 @@ static int read_heard(struct reader *r, struct pr_slice in, struct event *e)
         return PR_ECORRUPT;
     const struct mail_envelope envelope = {
         .sender = h.sender, .tenant = h.tenant, .class_ = h.class_, .campaign = h.campaign, .list = h.list, .message_id = h.message_id,
-        .data = h.data, .signers = h.signers};
+        .data = h.data, .signers = h.signers, .subject = h.subject};
     *e = (struct event){.number = e->number, .time_ms = e->time_ms, .kind = h.kind, .msg_id = h.msg_id, .group = h.group, .index = h.index,
                         .envelope = &envelope, .recipient = h.recipient, .orcpt = h.orcpt, .code = h.code, .enhanced = h.enhanced,
                         .diagnostic = h.diagnostic, .remote = h.remote, .reason = h.reason, .until_ms = h.until_ms, .cause = h.cause,

@@ -32,6 +32,7 @@ ROW(TOMBSTONE,  GATE, "deleting/*",            PROTO(tombstone), ZERO, TIMELESS,
 ROW(STEP_DONE,  GATE, "deleting-done/*",       PROTO(mark),     ZERO,  TIMELESS, YES, NO,  NULL)
 ROW(FORMER,     GATE, "former/*",              PROTO(tombstone), ZERO, TIMELESS, YES, NO,  NULL)
 ROW(FORMER_ALL, GATE, "former-all",            PROTO(mark),     ZERO,  TIMELESS, NO,  NO,  NULL)
+ROW(HOLDERS,    GATE, "holders/*",             PROTO(holders),  ZERO,  TIMELESS, YES, NO,  NULL) /* by sending domain */
 ROW(KEY_SAVED,  GATE, "master-key-saved/*",    PROTO(mark),     ZERO,  TIMELESS, NO,  NO,  NULL) /* saved_keys.h */
 /* these three: timeline.h */
 ROW(RUNS,       GATE, "journal-runs",          PROTO(runs),     ANY,   TIMELESS, NO,  NO,  NULL)

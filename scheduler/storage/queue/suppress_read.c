@@ -91,8 +91,8 @@ static int find_under(const struct suppress_source *in, struct pr_slice name, co
 }
 
 /* In this order an entry is found even while an erasure moves it. */
-int pr_suppress_find(const struct suppress_source *in, const struct mail_suppress_query *q, const struct mail_suppress_rules *rules,
-                     enum mail_cause *ret)
+static int find_of_tenant(const struct suppress_source *in, const struct mail_suppress_query *q,
+                          const struct mail_suppress_rules *rules, enum mail_cause *ret)
 {
     struct pr_buf subject = {0};
     int err = find_under(in, q->address, q, rules, ret);
@@ -100,6 +100,35 @@ int pr_suppress_find(const struct suppress_source *in, const struct mail_suppres
         err = find_under(in, pr_buf_slice(&subject), q, rules, ret);
     pr_buf_fini(&subject);
     return err;
+}
+
+/* Recipients go on answering a former tenant's mail for a while. What it hears later is about its other domains. */
+static int find_inherited(const struct suppress_source *in, const struct mail_suppress_query *q,
+                          const struct mail_suppress_rules *rules, enum mail_cause *ret)
+{
+    const uint64_t late_ms = UINT64_C(60) * 24 * 3600 * 1000;
+    struct pr_arena arena = {0};
+    struct pr_row row = {ROW_HOLDERS, .name = q->domain};
+    struct mail_suppress_query former = *q;
+    int err = pr_row_read(in->stage, &row, &arena);
+    size_t n = err == 0 ? row.holders.left_ms.n : 0;
+    err = PR_ENOTFOUND;
+    for (size_t i = 0; i < n && err == PR_ENOTFOUND; i++) {
+        former.tenant = pr_slice_cut(row.holders.tenants, ' ', &row.holders.tenants);
+        former.former_until_ms = row.holders.left_ms.of[i] + late_ms;
+        err = find_of_tenant(in, &former, rules, ret);
+        former.tenant = pr_arena_format(&arena, "%.*s" MAIL_DELETED_TENANT, PR_SLICE_ARG(former.tenant));
+        err = err == PR_ENOTFOUND ? find_of_tenant(in, &former, rules, ret) : err;
+    }
+    pr_arena_fini(&arena);
+    return err;
+}
+
+int pr_suppress_find(const struct suppress_source *in, const struct mail_suppress_query *q,
+                     const struct mail_suppress_rules *rules, enum mail_cause *ret)
+{
+    int err = find_of_tenant(in, q, rules, ret);
+    return err == PR_ENOTFOUND && q->domain.len > 0 ? find_inherited(in, q, rules, ret) : err;
 }
 
 int pr_suppress_latest(struct stage *s, struct pr_slice address, struct pr_slice tenant, uint64_t *ret_ms)

@@ -69,6 +69,9 @@ static int find_holder(struct stage *s, struct pr_slice tenant, pr_wall *ret_cre
     return rc;
 }
 
+/* A refund is negative, and its mail may have come before counting began. */
+static uint64_t plus(uint64_t sum, uint64_t more) { return (int64_t)(sum + more) < 0 ? 0 : sum + more; }
+
 int pr_usage_add(struct stage *s, struct pr_slice key, struct pr_slice value)
 {
     struct pr_slice name = pr_row_name(ROW_STATS, key);
@@ -82,8 +85,8 @@ int pr_usage_add(struct stage *s, struct pr_slice key, struct pr_slice value)
     PR_TRY(find_holder(s, pr_slice_from(name, MONTH_BYTES), &created));
     pr_buf_add(&whole, key);
     int rc = peek(s, STATS_FAMILY, end_key(created, &whole), &pr_wire_row_usage, &sum);
-    sum.accepted += more.accepted;
-    sum.bytes += more.bytes;
+    sum.accepted = plus(sum.accepted, more.accepted);
+    sum.bytes = plus(sum.bytes, more.bytes);
     sum.delivered += more.delivered;
     sum.bounced += more.bounced;
     if (rc == 0)

@@ -127,6 +127,7 @@ def requests_about(t):
         "GET events/stream": [],  # it has a test of its own
         "GET log": ["log", f"log?tenant={t.name}", f"log?tenant=&tenant={t.name}", "log?shards=3"],
         "GET log/search": [f"log/search?id={t.delivered}", "log/search?domain=dest.example&shards=3"],
+        "GET mail": [f"mail?recipient={t.word}@dest.example", f"mail?recipient={address}&tenant={t.name}"],
         "GET balance": ["balance", f"balance?tenant={t.name}"],
         "GET usage": ["usage", f"usage?tenant={t.name}", "usage?cursor=a&month=last"],
         "GET stats": ["stats?group=tenant", f"stats?group=tenant&tenant={t.name}", "stats?group=source,tenant&top=5&tenant="],
@@ -201,7 +202,7 @@ def test_not_even_an_operator_gets_a_secret(c):
     t = c.acme
     targets = [target for name, requests in requests_about(t).items() if re.match("GET (?!messages/)", name) for target in requests]
     for target in (*targets, "credentials", "credentials/acme/default", "audit?node=*", "config", "master-keys?count", "status"):
-        status, said = t.call("GET", "/api/v1/" + target, secret=TOKEN)
+        status, said = t.call("GET", f"/api/v{2 if target.startswith('mail') else 1}/{target}", secret=TOKEN)
         assert not any(text in said for text in (t.secret[-40:], t.hook_secret[-40:], "PRIVATE KEY", TOKEN)), target
         assert status == 200, (target, said)
 

@@ -43,6 +43,7 @@ HOOK = {"url": f"https://127.0.0.1:{free_port()}/", "paused": True}
 READS = {
     "searchHistory": "campaign=c1",
     "searchLog": "campaign=c1",
+    "findMail": "recipient=u0@d1.example",
     "pollEvents": "after=0",
     "listMessages": "campaign=c1",
     "listDestinations": "top=3",
@@ -437,7 +438,7 @@ def test_a_shard_is_gone(sites):
         cluster.kill(name)
     turn = list(cluster.nodes).index(cluster.running()[0])
     bodies = {**creations(turn), **changes(turn), "actOnMessages": {"action": "delete", "all": True, "dry_run": True}}
-    of_log = ("readLog", "searchLog", "getBalance")
+    of_log = ("readLog", "searchLog", "findMail", "getBalance")
     for name, (_, _, operation) in five.table.items():
 
         @holds

@@ -4,6 +4,7 @@ import re
 import time
 
 from . import clock
+from .inject import Api, simple
 from .manual import block
 from .milter import Milter
 from .sink import Close, Slow
@@ -106,6 +107,21 @@ def a_deleted_queue(s):
     s.stop()
 
 
+def tenants(*arguments):
+    return lambda s: [s.cli.ok("tenant", "add", *words.split()) for words in arguments]
+
+
+def a_customer(s):
+    s.env["SECRET"] = s.cli.json("credential", "add", "shop/portal")["secret"]
+
+
+def a_refused_message(s):
+    api = Api(8025, s.cli.json("credential", "add", "shop/orders")["secret"])
+    api.ok(simple("lena@example.net", subject="Your order", **{"from": "orders@shop.example"}))
+    s.queue_empty()
+    api.post(simple("lena@example.net", subject="Your invoice", **{"from": "orders@shop.test"}))
+
+
 # These start or restart the daemons, or change them for good.
 ALONE = {
     "backup.md": a_mounted_directory,
@@ -162,5 +178,17 @@ SHARED = {
     "tables.md": nothing,
     "timing.md": nothing,
     "webhooks.md": nothing,
+    "service/README.md": tenants("bakery monthly_quota=10000"),  # these come last, because they add tenants
+    "busy-tenants.md": nothing,
+    "life-cycle.md": nothing,
+    "ownership.md": tenants("florist --domain florist.example", "garden"),
+    "plans.md": tenants("cafe"),
+    "protections.md": nothing,
+    "queue.md": tenants("trial"),
+    "self-service.md": a_customer,
+    "shares.md": nothing,
+    "support.md": a_refused_message,
+    "tenants.md": nothing,
+    "erasure.md": nothing,
 }
 FOLLOWED = ("console", "email", "http")

@@ -4,6 +4,7 @@ import os
 
 import pytest
 
+from harness import accounts
 from harness.box import MX
 from harness.browser import Browser, chromium
 from harness.cli import Cli
@@ -236,3 +237,45 @@ def test_self_service(page, box):
     page.key("Enter", "\r")
     page.shows("#drawer .facts", "other")
     assert all("status of 40" in line for line in page.said), page.said
+
+
+def test_a_blocked_plan_and_the_search_for_an_address(page, box):
+    web, token, ann = f"127.0.0.1:{free_port()}", "the-token-of-an-operator", "ann@dest.example"
+    admin = {"dashboard": web, "tokens": [{"name": "operator", "role": "admin", "token": token}]}
+    shop = accounts.Account(accounts.start(box, {"admin": admin}), "shop", monthly_quota=10)
+    assert shop.send("batch", [ann, *(f"r{i}@dest.example" for i in range(8))], MARKUP) == "ok"
+    assert shop.send("json", [ann], "Spring sale") == "later"
+    shop.shows(ann, "refused", "delivered")
+    shop.call("POST", "suppressions", {"action": "add", "addresses": [ann]})
+
+    page.go(f"http://{web}/")
+    page.fill("token", shop.secret)
+    page.key("Enter", "\r")
+    page.shows("#tenant-usage", "Only transactional mail is accepted")
+    page.shows("#tenant-sending", f":{box.listen_port}")
+    page.shows("#tenant-sending", f":{shop.service.port}/api/v1/messages")
+    page.fits("plan-account")
+    page.go(f"http://{web}/#/messages?recipient={ann}")
+    for text in ("Spring sale", "monthly quota", MARKUP, "from the tenant"):
+        page.shows("#mail", text)
+    page.fits("plan-search")
+    page.press("#mail .id")
+    page.shows("#drawer .fact", f"Delivered to {ann}")
+    page.fits("plan-message")
+    page.key("Escape")
+    page.press("[data-dest='lift manual']")
+    page.press("#drawer .danger")
+    page.wait("!document.querySelector('#mail .trouble')")
+    page.go(f"http://{web}/#/messages?recipient={ann}&outcome=refused&first=2020-01-01")
+    page.wait("document.querySelectorAll('#mail tbody tr').length === 1")
+    page.go(f"http://{web}/#/messages?recipient={ann}&last=2020-01-01")
+    page.shows("#mail", "No mail matches")
+
+    assert shop.send("json", [ann], urgent=True) == "ok"
+    page.js("sessionStorage.clear()")
+    page.go(f"http://{web}/?again#/tenants")
+    page.fill("token", token)
+    page.key("Enter", "\r")
+    page.shows("#tenant-view", "shop blocked")
+    page.shows("#tenant-view", "10 of 10 this month")
+    page.fits("plan-tenants")

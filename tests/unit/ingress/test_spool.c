@@ -377,7 +377,7 @@ static void one_tenant_is_refused(void **state)
     submit(b, 0);
     WAIT(b, answered(b) == 1);
     assert_true(b->clients[0].status == ING_SPOOL_OVER_SHARE && b->intake == ING_INTAKE_OPEN);
-    assert_int_equal(ing_spool_refuses(b->spool, PR_SLICE_LIT("bank")), ING_SPOOL_OK);
+    assert_int_equal(ing_spool_refuses(b->spool, PR_SLICE_LIT("bank"), MAIL_CLASS_NORMAL), ING_SPOOL_OK);
     b->node->answers_left = 3;
     submit(b, 1);
     WAIT(b, answered(b) == 2);

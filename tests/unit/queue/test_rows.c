@@ -26,6 +26,7 @@ static void test_keys(void **state)
                                                       "deleting-done/t/1",
                                                       "former/t",
                                                       "former-all",
+                                                      "holders/x",
                                                       "master-key-saved/1",
                                                       "journal-runs",
                                                       "journal-epoch",

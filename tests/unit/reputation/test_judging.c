@@ -139,10 +139,27 @@ static void test_campaigns(void **state)
     assert_int_equal(a.verdict.action, GUARD_NONE);
 }
 
+static void test_transactional_mail_is_stopped_only_for_its_own_rates(void **state)
+{
+    struct pr_conf_guard g = rules;
+    struct guard_case c = {.tenant = sent(1000, 0, 3), .transactional = sent(500, 0, 0).counts};
+    (void)state;
+    g.exempt_transactional = false;
+    g.by_class = true;
+    sched_guard_judge(&g, &c);
+    assert_true(c.tenant.verdict.action == GUARD_SUSPEND && c.tenant.verdict.spares_transactional);
+    c.tenant.in_force = GUARD_SUSPEND;
+    c.tenant.spares_transactional = true;
+    c.transactional = sent(500, 0, 3).counts;
+    sched_guard_judge(&g, &c);
+    assert_true(c.tenant.verdict.action == GUARD_SUSPEND && !c.tenant.verdict.spares_transactional);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_blocks), cmocka_unit_test(test_rates), cmocka_unit_test(test_thresholds),
-        cmocka_unit_test(test_our_bounce_messages_do_not_count), cmocka_unit_test(test_campaigns)};
+        cmocka_unit_test(test_blocks),     cmocka_unit_test(test_rates),
+        cmocka_unit_test(test_thresholds), cmocka_unit_test(test_our_bounce_messages_do_not_count),
+        cmocka_unit_test(test_campaigns),  cmocka_unit_test(test_transactional_mail_is_stopped_only_for_its_own_rates)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

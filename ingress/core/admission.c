@@ -1,0 +1,51 @@
+#include "ingress/core/admission.h"
+
+#include "common/base/shares/fair.h"
+
+static struct ing_denial later(const char *rule, const char *text)
+{
+    return (struct ing_denial){rule, {451, "4.3.0", text}, 503, "unavailable", 5};
+}
+
+static struct ing_denial limited(const char *rule, const char *code, unsigned retry_after_s, const char *text)
+{
+    return (struct ing_denial){rule, {452, "4.7.1", text}, 429, code, retry_after_s};
+}
+
+/* The message that crosses a limit is taken. */
+static bool fits_empty_queue(const struct ing_admission *a)
+{
+    uint64_t before_last = a->batch_messages == 0 ? 0 : a->batch_messages - 1;
+    uint64_t messages = pr_fair_unreserved(a->queue_messages, a->reserve_percent);
+    uint64_t bytes = pr_fair_unreserved(a->queue_bytes, a->reserve_percent);
+    return (messages == 0 || before_last < messages) && (bytes == 0 || before_last * a->message_bytes < bytes);
+}
+
+struct ing_denial ing_admit(const struct ing_admission *a)
+{
+    static const char too_large[] = "This batch is larger than the queue limit of this account: send smaller ones";
+    if (a->owned == ING_OWNED_REVOKED)
+        return (struct ing_denial){ING_RULE_CREDENTIAL, {530, "5.7.0", a->text}, 401, "unauthorized", 0};
+    if (a->owned == ING_OWNED_NO)
+        return (struct ing_denial){ING_RULE_OWN_DOMAINS, {550, "5.7.1", a->text}, 403, "sender_refused", 0};
+    if (a->owned == ING_OWNED_UNKNOWN)
+        return later(ING_RULE_OWN_DOMAINS, "Your sending domains cannot be looked up now, try again later");
+    if (!fits_empty_queue(a))
+        return (struct ing_denial){"too_large", {552, "5.3.4", too_large}, 413, "too_large", 0};
+    switch (a->exceeded) {
+    case ING_LIMIT_UNKNOWN:
+        return later("rates_unanswered", "The limits of this account cannot be checked now, try again later");
+    case ING_LIMIT_RATE:
+        return limited("rate", "rate_limited", 30, a->text);
+    case ING_LIMIT_INTAKE_RATE:
+        return limited("intake_rate", "rate_limited", 30, "This account has reached its intake rate, try again later");
+    case ING_LIMIT_MONTHLY_QUOTA:
+        return limited("monthly_quota", "monthly_quota", 3600,
+                       a->reserve_percent == 0
+                           ? "This would exceed the monthly quota of this account"
+                           : "This would exceed the monthly quota of this account for mail that is not transactional");
+    case ING_LIMIT_NONE:
+        break;
+    }
+    return (struct ing_denial){0};
+}

@@ -1,0 +1,50 @@
+/* All mail to one address in one list, and the suppressions that stop more. */
+import { call, h, moment, state, table } from './base.js';
+import { query, tag } from './objects.js';
+import { askRemoval } from './suppressions.js';
+
+const PAGE = 50;
+const OWN_FILTERS = ['outcome', 'first', 'last'];
+const second = (day, time) => day && String(Math.round(new Date(`${day}T${time}`) / 1000));
+
+const suppression = s =>
+  h(
+    'p',
+    { class: 'trouble' },
+    h('b', {}, `Suppressed: ${s.cause}`),
+    `, from the ${s.origin}, since ${moment(s.since_ms)}, for ${s.tenant || 'all tenants'}${s.list ? `, list ${s.list}` : ''}. ${s.reason} `,
+    s.removable ? h('button', { type: 'button', 'data-dest': `lift ${s.cause}`, onclick: () => askRemoval(s) }, 'Lift…') : 'Only the operator can lift it.',
+  );
+
+const row = (m, idCell) =>
+  h(
+    'tr',
+    {},
+    h('td', { 'data-head': 'Time' }, moment(m.at_ms)),
+    h('td', { 'data-head': 'Tenant' }, m.tenant || '–'),
+    h('td', { class: 'full' }, m.subject, h('p', { class: 'why' }, `from ${m.sender || '<>'}`)),
+    h('td', { class: 'full' }, tag(m.outcome), h('p', { class: 'why' }, m.detail)),
+    m.id ? idCell(m.id) : h('td', { class: 'full' }, 'not accepted'),
+  );
+
+/* The last page, with the rows of all so far. null: this is a search of the queue. */
+export async function findMail(params, before) {
+  const { first, last, ...asked } = Object.fromEntries(params);
+  const filtered = OWN_FILTERS.some(name => params.get(name));
+  if (!filtered && (!/.@./.test(asked.recipient) || Object.keys(asked).some(name => !['recipient', 'tenant'].includes(name)))) return null;
+  const path = `/api/v2/mail?${query({ ...asked, from: second(first, '00:00'), to: second(last, '23:59:59.999'), cursor: before?.next, limit: PAGE })}`;
+  const page = await call(path).catch(e => ({ mail: [], failed: e.message }));
+  return filtered || before || page.refusals ? { ...page, mail: [...(before?.mail || []), ...page.mail] } : null;
+}
+
+export function mailList(page, idCell) {
+  if (!page.on) return h('p', { class: 'empty' }, page.failed || 'This search needs the event log (events.enabled).');
+  const rows = page.mail.map(m => row(m, idCell));
+  return h(
+    'div',
+    { id: 'mail' },
+    page.suppressions.map(suppression),
+    rows.length ? table('cards', [['Time'], ['Tenant'], ['Subject'], ['Outcome'], ['Message']], rows) : h('p', { class: 'empty' }, 'No mail matches.'),
+    !page.refusals && h('p', { class: 'why' }, `Refused mail is not recorded${state.customer ? '' : ' (events.refusals)'}.`),
+  );
+}
