@@ -12,6 +12,7 @@
 #include "common/sys/file.h"
 
 #define OWNER "owner"
+#define NEWEST "newest"
 #define KEYS "master-keys/"
 
 struct object_name {
@@ -97,6 +98,20 @@ int pr_catalog_pick(struct pr_storage *s, const char *wanted, char ret_name[BACK
     }
     (void)snprintf(ret_name, BACKUP_STAMP_LEN + 1, "%s", wanted == NULL ? "" : wanted);
     return pr_catalog_read(s, ret_name, ret, reterr);
+}
+
+int pr_catalog_check_newest(struct pr_storage *s, const char *name, struct pr_buf *reterr)
+{
+    struct pr_buf newest = {0}, ignored = {0};
+    struct backup b = {0};
+    const bool gone = pr_storage_get(s, NEWEST, &newest, &ignored) == 0 && strcmp(pr_buf_cstr(&newest), name) > 0 &&
+                      pr_catalog_read(s, newest.ptr, &b, &ignored) == PR_ENOTFOUND;
+    if (gone)
+        pr_buf_printf(reterr, "the newest backup, %s, has vanished from %s", newest.ptr, pr_storage_place(s));
+    pr_backup_fini(&b);
+    pr_buf_fini(&newest);
+    pr_buf_fini(&ignored);
+    return gone ? PR_ENOTFOUND : 0;
 }
 
 int pr_catalog_read_record(struct pr_storage *s, const char *name, struct pr_buf *ret, struct pr_buf *reterr)
@@ -238,6 +253,8 @@ int pr_catalog_prune(struct pr_storage *s, size_t keep, char ret_oldest[BACKUP_S
     const struct storage_names kept = {.names = backups.n == 0 ? NULL : backups.names + surplus,
                                        .n = backups.n - surplus};
     (void)snprintf(ret_oldest, BACKUP_STAMP_LEN + 1, "%s", kept.n == 0 ? "" : kept.names[0]);
+    if (rc == 0 && kept.n > 0)
+        rc = pr_storage_put(s, NEWEST, pr_slice_str(kept.names[kept.n - 1]), reterr);
     for (size_t i = 0; rc == 0 && i < surplus; i++)
         rc = pr_storage_delete(s, name_in(BACKUP_MANIFESTS, backups.names[i], "").text, reterr);
     if (rc == 0 && kept.n > 0)

@@ -1,6 +1,7 @@
 /* catalog.h - the backups in a storage:
  *
  *   owner                              the id of the one cluster that may write here
+ *   newest                             the name of the last complete backup, so that its loss is noticed
  *   master-keys/ID                     every master key that it has had
  *   backups/NAME                       a manifest; NAME is a time (manifest.h)
  *   data/NAME/begun                    the name is taken; it has the master keys of that time (struct wire_backup)
@@ -35,6 +36,8 @@ PR_MUST_USE int pr_catalog_pick(struct pr_storage *s, const char *wanted, char r
 /* The newest that began up to that time. PR_ENOTFOUND. */
 PR_MUST_USE int pr_catalog_find(struct pr_storage *s, uint64_t until_s, char ret[BACKUP_STAMP_LEN + 1],
                                 struct pr_buf *reterr);
+/* PR_ENOTFOUND: a later backup than that one has vanished. */
+PR_MUST_USE int pr_catalog_check_newest(struct pr_storage *s, const char *name, struct pr_buf *reterr);
 /* What pr_catalog_begin was given; empty in a backup of 0.4.0. */
 PR_MUST_USE int pr_catalog_read_record(struct pr_storage *s, const char *name, struct pr_buf *ret,
                                        struct pr_buf *reterr);

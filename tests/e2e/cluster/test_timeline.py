@@ -7,6 +7,7 @@ import json
 import os
 import random
 import shutil
+import signal
 import time
 from pathlib import Path
 
@@ -30,6 +31,7 @@ CONFIG = {
     "customers": {"purge_deleted": "at_once"},
     "suppression": {"enabled": True},
 }
+OBJECTS = ["journal/*/*", "journal/*/*-*-*", "data/**/*", "data/*/begun", "backups/*", "master-keys/*", "owner"]
 SEEDS = range(int(SEED), int(SEED) + (20 if os.environ.get("POSTRIDER_SOAK") else 3))
 
 
@@ -151,11 +153,14 @@ class Site:
 
     def clone(self):
         with contextlib.closing(Box("clone", self.config, sink=False)) as clone:
-            self.snapshot(f"{clone.dir}/data")
             self.back_up()
+            self.box.processes["scheduler"].signal(signal.SIGSTOP)
+            wait_until(lambda: shutil.copytree(f"{self.data}/queue", f"{clone.dir}/data/queue", dirs_exist_ok=True))
+            self.box.processes["scheduler"].signal(signal.SIGCONT)
             clone.start(["scheduler"])
             skip_until(lambda: "cloned" in problems(clone, "node_fenced"), "the clone is fenced")
             assert is_paused(clone) and Cli(clone).run("backup", "now").returncode == 1
+        self.back_up()
 
     def start_fenced(self, disk, why):
         shutil.rmtree(self.data)
@@ -190,9 +195,7 @@ class Site:
         self.change()
         self.wait_promise()
         self.kill()
-        kind = self.rng.choice(
-            ["journal/*/*", "journal/*/*-*-*", "data/**/*", "data/*/begun", "master-keys/*", "owner"]
-        )
+        kind = self.rng.choice(OBJECTS)
         files = sorted((p for p in self.storage.glob(kind) if p.is_file()), key=os.path.getmtime)
         for path in files[-self.rng.randint(1, 3) :]:
             if self.rng.random() < 0.5:
@@ -221,9 +224,9 @@ def test_random_histories(box, seed):
         print(f"seed {seed}: {step.__name__}")
         step()
         assert not is_paused(box)
-    s.wait_promise()
-    assert not is_paused(box) and not problems(box, "node_fenced")
-    s.kill()
+    s.back_up()  # which compares the queue with the storage
+    s.deliver()
+    box.stop()
     s.cli.ok("backup", "verify")
     s.restore()
     delivered = [to for t in box.sink.all() for to in t.rcpts]
@@ -246,9 +249,12 @@ def test_a_gap_starts_a_backup_and_a_claim_lifts_the_fence(box):
     assert r.returncode == 1 and "GAP" in r.stderr
     box.start()
     s.wait_promise()
+    wait_until(lambda: not box.api.get("/api/v2/backups")["running"], 60)
     box.stop()
     shutil.rmtree(s.storage / "master-keys")
     s.cli.ok("backup", "verify")
+    max(s.storage.glob("backups/*")).unlink()
+    assert "has vanished" in s.cli.run("backup", "verify").stderr
 
     s.start_fenced(s.data + ".old", "reverted")
     s.cli.ok("backup", "now", "--claim")

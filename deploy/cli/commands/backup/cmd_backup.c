@@ -156,6 +156,8 @@ int cli_cmd_backup_verify(struct cli *c)
     struct backup b;
     PR_TRY(load_storage(c, &storage));
     int code = cli_backup_code(pr_catalog_pick(storage, c->n_args > 0 ? c->args[0] : NULL, name, &b, &why), &why);
+    if (code == CLI_OK && c->n_args == 0)
+        code = cli_backup_code(pr_catalog_check_newest(storage, name, &why), &why);
     if (code == CLI_OK)
         code = cli_restore_rehearse(c, name);
     if (code == CLI_OK)
