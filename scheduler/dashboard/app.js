@@ -7,10 +7,11 @@ import { askStop } from './destination.js';
 import { events, messages, showMessage } from './messages.js';
 import { drawSilence, overview } from './overview.js';
 import { suppressions } from './suppressions.js';
-import { account, tenants } from './tenants.js';
 
 /* Loaded when it is first shown. */
 const deliverability = async params => (await import('./deliverability/page.js')).deliverability(params);
+const tenants = async params => (await import('./tenants.js')).tenants(params);
+const account = async params => (await import('./tenants.js')).account(params);
 const pages = { overview: [overview, 2500], deliverability: [deliverability, 30000], messages: [messages, 0], tenants: [tenants, 5000], account: [account, 10000], suppressions: [suppressions, 0], events: [events, 1000], cluster: [cluster, 4000], inbox: [inbox, 2000] };
 const CUSTOMER_TABS = ['account', 'deliverability', 'messages', 'suppressions'];
 const OPERATOR_TABS = [...document.querySelectorAll('.tabs a:not([hidden])')].map(a => a.dataset.page);

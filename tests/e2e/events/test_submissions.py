@@ -3,7 +3,7 @@
 import contextlib
 import json
 import time
-
+from pathlib import Path
 import pytest
 
 from harness import accounts
@@ -60,6 +60,16 @@ def test_a_batch_that_does_not_fit_sends_nothing(service):
         assert [t.send(route, people(f"{route}{n}", n)) for n in (6, 20)] == ["later", "never"]
         for to in people(f"{route}6", 6):
             t.shows(to, "refused")
+
+
+def test_a_batch_with_a_filtered_message_is_not_called_refused(box):
+    rules = Path(box.dir, "rules")
+    rules.write_text("/^To:.*odd/ REJECT\n")
+    t = Account(accounts.start(box, {"ingress": {"checks": {"header": [str(rules)]}}}), "shop")
+    assert t.send("mailgun", ["odd@dest.example", "even@dest.example"]) == "ok"
+    t.shows("odd@dest.example", "refused")
+    t.shows("even@dest.example", "delivered")
+
 
 
 def test_one_search(service):

@@ -127,7 +127,7 @@ def test_only_a_failed_batch_is_a_repeat(site, fresh):
     assert [send(), send()] == [(200, 1), (200, 2)]
     rules = Path(site.box.dir, "rules")
     rules.write_text("/^To:.*odd/ REJECT\n")
-    site.box.write_config({"ingress": {"checks": {"header": [str(rules)]}}})
+    site.box.write_config({"ingress": {"checks": {"header": [str(rules)]}, "http": {"whole_batches": False}}})
     site.cli.ok("config", "apply")
     assert [send(), send()] == [(400, 3), (400, 3)]
     site.box.write_config()
