@@ -9,6 +9,7 @@ written_for: 0.5.0
 #   feedback_id: examplemail
 #   keys:
 #     - {domain: example.net, selector: 2026-11, key_file: /etc/postrider/2026-11.example.net.pem}
+
 # See docs/service/plans.md and docs/service/support.md.
 # ingress:
 #   transactional_reserve: 10%

@@ -46,9 +46,8 @@ PR_MUST_USE int sched_customers_commit(struct customers *c, const struct cust_ch
                                        uint64_t timeout_ms, struct cust_outcome *ret);
 /* The same with events (items of common/mail/heard.h), which shard 0 logs if and only if the changes are made. */
 PR_MUST_USE int sched_customers_commit_heard(struct customers *c, const struct cust_change *changes, size_t n,
-                                             struct pr_slice heard, uint64_t timeout_ms,
-                                             struct cust_outcome *ret); /* Records that the domain leaves its tenant now
-                                                                           (ROW_HOLDERS). Errors: those of a commit. */
+                                             struct pr_slice heard, uint64_t timeout_ms, struct cust_outcome *ret);
+/* Records that the domain leaves its tenant now (ROW_HOLDERS). Errors: those of a commit. */
 PR_MUST_USE int sched_customers_note_holder(struct customers *c, const struct cust_object *domain);
 
 #endif

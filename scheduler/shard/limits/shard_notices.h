@@ -13,8 +13,8 @@ static inline bool limit_is_near(uint64_t used, uint64_t limit) { return limit >
 /* The event is not logged again within quiet_ms, unless `occasion` differs. */
 void sched_shard_notice(struct shard *s, const struct mail_heard *event, uint64_t occasion, uint64_t quiet_ms);
 /* For what every shard may find. Only one of them tells the tenant. */
-void sched_shard_notice_hourly(struct shard *s, enum mail_event kind, struct pr_slice tenant,
-                               struct pr_slice limit); /* Call it for new mail. */
+void sched_shard_notice_hourly(struct shard *s, enum mail_event kind, struct pr_slice tenant, struct pr_slice limit);
+/* Call it for new mail. */
 void sched_shard_notice_queue(struct shard *s, struct pr_slice tenant);
 
 #endif
