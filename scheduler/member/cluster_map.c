@@ -247,9 +247,10 @@ struct cluster_step sched_cluster_next_step(const struct wire_cluster *c, const 
         return (struct cluster_step){0};
     for (size_t i = 0; i < c->n; i++) {
         const struct raft_member *m = in_group(group, c->members[i].id);
-        if (m == NULL && c->members[i].leaving)
+        bool absent = m == NULL || m->role == RAFT_MEMBER_SPARE; /* an ADD has two steps, and may end after the first */
+        if (absent && c->members[i].leaving)
             continue;
-        if (m == NULL)
+        if (absent)
             return change(RAFT_CHANGE_ADD, c->members[i].id);
         bool missing = m->role != RAFT_MEMBER_VOTER && c->members[i].voter;
         waiting = waiting || (missing && !is_heard(m));

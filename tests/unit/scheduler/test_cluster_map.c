@@ -173,6 +173,8 @@ static void test_add_a_voter(void **state)
     begin(&w, 1);
     assert_int_equal(add_voter(&w, "b"), 0);
     assert_step(&w, CLUSTER_STEP_CHANGE, RAFT_CHANGE_ADD, 2);
+    put(&w, 2, RAFT_MEMBER_SPARE); /* the leader has changed half way */
+    assert_step(&w, CLUSTER_STEP_CHANGE, RAFT_CHANGE_ADD, 2);
     put(&w, 2, RAFT_MEMBER_LEARNER);
     silence(&w, 2);
     assert_step(&w, CLUSTER_STEP_NONE, 0, 0); /* it gets no vote while it is not there */
