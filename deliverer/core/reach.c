@@ -89,6 +89,7 @@ static void witness(struct dlv_lane *l, struct dlv_dest *d, pr_mono now)
     if (l->reach.ailing || d->reach.witnessed || !is_known_to_work(l, d, now))
         return;
     d->reach.witnessed = true;
+    l->reach.doubts_resolver |= d->reach.one_domain;
     if (pr_blame_failure(&l->reach.evidence, &host, &question, now) == BLAME_PLACE)
         ail(l);
 }
@@ -143,8 +144,6 @@ static void fail(struct dlv_lane *l, struct dlv_dest *d, pr_mono now)
     r->stalls_at = (pr_mono){0};
     r->witnessed = false;
     witness(l, d, now);
-    if (r->one_domain && !l->reach.ailing && is_known_to_work(l, d, now))
-        l->reach.doubts_resolver = true;
     dlv_dest_touch(l, d);
     if (is_alone(d) && !is_failing(l, d))
         return;

@@ -182,7 +182,6 @@ void sched_source_book_hear(struct source_book *b, const struct wire_hello *hell
 {
     if (b == NULL || hello->role != WIRE_ROLE_DELIVERER)
         return;
-    struct pr_slice id, host = pr_slice_cut(hello->node_id, '/', &id); /* id distinguishes deliverers with the same name */
     pthread_mutex_lock(&b->lock);
     hear_lane(b, hello, now);
     if (now.ms >= b->next_sweep.ms) {
@@ -191,9 +190,9 @@ void sched_source_book_hear(struct source_book *b, const struct wire_hello *hell
     }
     for (size_t i = 0; i < hello->n_sources; i++)
         if (pr_slice_starts(hello->sources[i], PR_SLICE_LIT("!")))
-            withdraw(b, pr_slice_from(hello->sources[i], 1), host, now);
+            withdraw(b, pr_slice_from(hello->sources[i], 1), hello->node_id, now);
         else
-            offer(b, hello->sources[i], host, now);
+            offer(b, hello->sources[i], hello->node_id, now);
     pthread_mutex_unlock(&b->lock);
 }
 
@@ -213,12 +212,26 @@ bool sched_source_book_has(struct source_book *b, struct pr_slice source, pr_mon
     return found;
 }
 
+/* What follows the slash distinguishes deliverers with the same name. */
+static struct pr_slice host_of(const struct pair *p)
+{
+    return pr_slice_cut(pr_slice(p->node, p->len), '/', &(struct pr_slice){0});
+}
+
+static bool is_last_of_host(const struct pair *p, pr_mono now)
+{
+    for (const struct pair *q = p->next; q != NULL; q = q->next)
+        if (is_fresh(q, now) && pr_slice_eq(host_of(q), host_of(p)))
+            return false;
+    return true;
+}
+
 void sched_source_book_deliverers(struct source_book *b, struct pr_slice source, pr_mono now,
                                   void (*fn)(void *data, struct pr_slice deliverer), void *data)
 {
     pthread_mutex_lock(&b->lock);
     for (const struct pair *p = first_pair(b, source); p != NULL; p = p->next)
-        if (is_fresh(p, now))
-            fn(data, pr_slice(p->node, p->len));
+        if (is_fresh(p, now) && is_last_of_host(p, now))
+            fn(data, host_of(p));
     pthread_mutex_unlock(&b->lock);
 }

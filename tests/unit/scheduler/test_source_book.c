@@ -82,6 +82,7 @@ static void test_withdrawn_at_once(void **state)
     hear(b, "a.example/1", "s1", t);
     hear(b, "b.example/1", "s1", t);
     hear(b, "b.example/1", "!s1", t);
+    hear(b, "a.example/2", "!s1", t); /* another machine with the same hostname */
     assert_true(sched_source_book_has(b, PR_SLICE_LIT("s1"), t));
     hear(b, "a.example/1", "!s1", t);
     assert_false(sched_source_book_has(b, PR_SLICE_LIT("s1"), t));
