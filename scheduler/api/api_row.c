@@ -202,7 +202,7 @@ void sched_api_error_reply(struct pr_http_response *out, int rc)
     } table[] = {
         {PR_ENOTFOUND, 404, "not_found"},     {PR_ENOTLEADER, 503, "no_leader"}, {PR_ECLOSED, 503, "stopping"},
         {PR_ETIMEOUT, 504, "timeout"},        {PR_EPARSE, 400, "bad_request"},   {PR_ECONFLICT, 409, "conflict"},
-        {PR_EUNKNOWN, 503, "outcome_unknown"}, {PR_EAGAIN, 503, "busy"},
+        {PR_EUNKNOWN, 503, "outcome_unknown"}, {PR_EAGAIN, 503, "busy"}, {PR_EUNAVAIL, 503, "unavailable"},
     };
     if (rc == PR_EVERSION) {
         pr_http_error(out, 409, "not_yet", "this needs a finished upgrade: upgrade all schedulers, and remove rollback_to");

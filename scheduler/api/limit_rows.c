@@ -1,6 +1,7 @@
 #include "scheduler/api/limit_rows.h"
 
 #include "scheduler/api/api.h"
+#include "scheduler/shard/customers.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/state/published.h"
 
@@ -47,6 +48,14 @@ bool sched_api_rows_lag(struct node *n, uint32_t home, uint64_t index)
         return false;
     sched_shard_view(n->replicas.of[home], &view);
     return view.applied < index;
+}
+
+bool sched_api_rows_in_doubt(struct node *n, uint32_t home)
+{
+    if (sched_api_holds(n, home))
+        return false;
+    return !sched_customers_are_fresh(n->customers) ||
+           (origin_of(n, home) == FROM_REPLICA && sched_api_leader_of(n, home) == 0);
 }
 
 int sched_api_known_suspensions(struct node *n, struct suspensions *l, uint64_t *ret_unread)

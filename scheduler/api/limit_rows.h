@@ -14,5 +14,7 @@ PR_MUST_USE int sched_api_known_suspensions(struct node *n, struct suspensions *
 void sched_api_known_silences(struct node *n, struct silences *l);
 /* True if the home's rows are read from its replica here, which has not applied this index yet. */
 bool sched_api_rows_lag(struct node *n, uint32_t home, uint64_t index);
+/* True if they are read from a replica that has just started or hears no leader. */
+bool sched_api_rows_in_doubt(struct node *n, uint32_t home);
 
 #endif

@@ -208,7 +208,7 @@ static int send_request(struct api *a, const struct request *r, struct outcome *
         ask(a, a->one, r, o);
     }
     note_missing(a, o->json);
-    cli_api_note_unconfirmed(a, answer->unconfirmed);
+    cli_api_note_unconfirmed(a, strcmp(r->method, "GET") != 0 ? answer->unconfirmed : "");
     if (json_is_false(json_object_get(o->json, "everywhere"))) /* all that older schedulers say */
         cli_api_note_unconfirmed(a, "all shards");
     int rc = o->q.pending.rc;

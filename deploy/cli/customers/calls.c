@@ -46,7 +46,7 @@ int cli_customers_send(struct customer_api *a, const char *method, const char *p
     int code = cli_api_try(&a->api, &a->node, method, path, pr_slice_str(text), &r);
     pr_free(text);
     *ret = NULL;
-    cli_api_note_unconfirmed(&a->api, code == CLI_OK ? r.unconfirmed : "");
+    cli_api_note_unconfirmed(&a->api, code == CLI_OK && strcmp(method, "GET") != 0 ? r.unconfirmed : "");
     if (code == CLI_OK && r.status / 100 != 2)
         code = take_error(&r, reterr) ? cli_api_exit_code(r.status) : cli_api_report_error(&r);
     else if (code == CLI_OK && r.status != 204)

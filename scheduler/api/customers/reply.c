@@ -10,6 +10,7 @@
 #include "scheduler/api/customers/life.h"
 #include "scheduler/api/customers/names.h"
 #include "scheduler/api/customers/view.h"
+#include "scheduler/api/in_force.h"
 #include "scheduler/api/tenant_access.h"
 #include "scheduler/domains/claims.h"
 #include "scheduler/domains/key_maker.h"
@@ -128,6 +129,8 @@ void sched_api_customers_get(void *data, const struct pr_http_request *req, stru
     int rc = sched_customer_named(&c, &o, &place);
     const char *deleted =
         rc != 0 && c.kind == CUST_TENANT && c.caller.len == 0 ? sched_tenant_say_deleted(&c, c.name) : NULL;
+    if (rc == 0 && !sched_customers_are_fresh(c.node->customers))
+        sched_api_name_unconfirmed(req, 0);
     if (rc == 0 || place != NULL)
         answer(&c, &o, place, out);
     else if (rc != PR_ENOTFOUND)

@@ -65,10 +65,13 @@ int sched_api_suspensions_read(struct node *n, enum suspension_of of, struct sus
     return sched_api_known_suspensions(n, ret, &unread);
 }
 
-static void list(struct node *n, enum suspension_of of, const char *name, struct pr_http_response *out)
+static void list(struct node *n, enum suspension_of of, const char *name, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct suspensions l;
     int rc = sched_api_suspensions_read(n, of, &l);
+    for (uint32_t s = 0; l.n > 0 && s < n->replicas.homes; s++) /* what it lacks, the leaders add */
+        if (sched_api_rows_in_doubt(n, s))
+            sched_api_name_unconfirmed(req, s);
     pr_json(&out->body, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY(name));
     for (size_t i = 0; i < l.n; i++)
         sched_api_write_suspension(l.items[i], &out->body);
@@ -80,14 +83,12 @@ static void list(struct node *n, enum suspension_of of, const char *name, struct
 
 void sched_api_suspensions(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
-    (void)req;
-    list(data, SUSPENSION_OF_MAIL, "suspensions", out);
+    list(data, SUSPENSION_OF_MAIL, "suspensions", req, out);
 }
 
 void sched_api_overrides(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
-    (void)req;
-    list(data, SUSPENSION_OF_LIMITS, "overrides", out);
+    list(data, SUSPENSION_OF_LIMITS, "overrides", req, out);
 }
 
 /* ---- changes ---- */
