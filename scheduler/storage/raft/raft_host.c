@@ -384,8 +384,8 @@ static int start_raft(struct raft_host *h, const struct raft_host_config *c, boo
         return 0;
     }
     if (reterr->len == 0)
-        pr_buf_printf(reterr, "cannot start the log in %s: %s", h->dir, raft_errmsg(&h->raft));
-    return PR_ECORRUPT;
+        pr_buf_printf(reterr, "cannot start the log in %s: %s", h->dir, h->raft.errmsg[0] != '\0' ? h->raft.errmsg : h->io.errmsg);
+    return rv == RAFT_NOSPACE ? PR_ENOSPC : PR_ECORRUPT;
 }
 
 static void on_aborted(void *data) { *(bool *)data = true; }
