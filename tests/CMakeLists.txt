@@ -175,6 +175,11 @@ foreach(source ${sims})
         set(arguments --from 46 --seeds 7 --first 600)
     elseif(name STREQUAL sim_receivers) # one world of each kind
         set(arguments --from 41 --seeds 8 --sources 3)
+    elseif(name STREQUAL sim_cluster AND POSTRIDER_SANITIZE) # one run of each kind
+        set(arguments --from 1001 --seeds 4)
+    elseif(name STREQUAL sim_cluster)
+        math(EXPR seeds "(${POSTRIDER_SIM_SEEDS} * 2 + 4) / 5")
+        set(arguments --seeds ${seeds})
     endif()
     add_test(NAME ${name} COMMAND ${name} ${arguments})
     set_tests_properties(${name} PROPERTIES LABELS sim COST 50 TIMEOUT 300 ENVIRONMENT "${ubsan_env}")
@@ -187,20 +192,33 @@ pr_link_area(sim_rates ingress_cores)
 target_link_libraries(sim_keys PRIVATE pr_scheduler_shard pr_ingress_cluster)
 target_link_libraries(sim_placement PRIVATE pr_scheduler_member)
 target_link_libraries(sim_frames PRIVATE pr_scheduler_member pr_ingress_cluster pr_raft)
-target_sources(sim_raft PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/sim/cluster/raft_model.c)
-# All daemons in one program. What the simulation defines itself (clock, loops, bus, Raft, RocksDB) is not taken from the libraries.
-target_link_libraries(sim_cluster PRIVATE pr_scheduler_node pr_deliverer_core pr_ingress_shell pr_replies)
-target_sources(sim_cluster PRIVATE ${CMAKE_SOURCE_DIR}/deploy/cli/trial/sink_provider.c)
+# All daemons in one program, on a simulated system (sim/cluster/system.h).
+target_link_libraries(sim_cluster PRIVATE pr_scheduler_node pr_deliverer_shell pr_deliverer_agent pr_ingress_shell pr_cli)
+target_compile_options(sim_cluster PRIVATE -Wno-unused-parameter) # the libraries fix the signatures
 target_link_options(sim_cluster PRIVATE -Wl,--allow-multiple-definition) # the first one counts: its own
+get_target_property(parts sim_cluster SOURCES)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${parts})
+foreach(part ${parts})
+    file(READ ${part} code)
+    string(REGEX MATCHALL "\nWRAP\\([^,]+, [A-Za-z_0-9]+" wrapped "${code}")
+    list(TRANSFORM wrapped REPLACE ".*, " "-Wl,--wrap=")
+    target_link_options(sim_cluster PRIVATE ${wrapped})
+endforeach()
+set(POSTRIDER_SIM_COVERAGE "" CACHE STRING "Layers whose functions sim/shares.sh counts")
+foreach(layer ${POSTRIDER_SIM_COVERAGE})
+    target_compile_options(pr_${layer} PRIVATE --coverage)
+    target_link_options(pr_${layer} INTERFACE --coverage)
+endforeach()
+add_test(NAME sim_cluster_stories COMMAND sim_cluster --stories)
 add_test(NAME sim_cluster_crowd COMMAND sim_cluster --crowd)
-add_test(NAME sim_cluster_strict COMMAND sim_cluster --strict --seed 13) # a host refuses mail during an election
+add_test(NAME sim_cluster_strict COMMAND sim_cluster --strict --seed 13)
 add_test(NAME sim_cluster_bystander COMMAND sim_cluster --bystander)
 add_test(NAME sim_cluster_paces COMMAND sim_cluster --paces --seeds 12)
 add_test(NAME sim_cluster_overload COMMAND sim_cluster --overload --seeds 18)
-set_tests_properties(sim_cluster_crowd sim_cluster_strict sim_cluster_bystander sim_cluster_paces sim_cluster_overload
+set_tests_properties(sim_cluster_stories sim_cluster_crowd sim_cluster_strict sim_cluster_bystander sim_cluster_paces sim_cluster_overload
     PROPERTIES LABELS sim COST 100 TIMEOUT 600 ENVIRONMENT "${ubsan_env}")
-set_property(TEST ${long_sims} sim_cluster_crowd sim_cluster_bystander APPEND PROPERTY LABELS long)
-set_property(TEST sim_cluster_crowd sim_cluster_bystander APPEND PROPERTY LABELS slow)
+set_property(TEST ${long_sims} sim_cluster_crowd sim_cluster_strict sim_cluster_bystander APPEND PROPERTY LABELS long)
+set_property(TEST sim_cluster_crowd sim_cluster_strict sim_cluster_bystander APPEND PROPERTY LABELS slow)
 if(NOT POSTRIDER_SANITIZE) # many sources: a receiver that punishes, one that slows down, and a limit for all
     foreach(seed 125 22 58)
         add_test(NAME sim_receivers_large_${seed} COMMAND sim_receivers --from ${seed} --seeds 1 --least 100)

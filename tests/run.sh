@@ -250,7 +250,7 @@ search() {
         fi
         [ -z "$want_lint" ] || lint
         if [ -n "$want_unit" ] && [ -n "$all" ]; then
-            # The long simulations take minutes under ASan. There they run fewer seeds, and the two largest not at all.
+            # The long simulations take minutes under ASan. There they run fewer seeds, and the largest not at all.
             build release long_tests && unit release -L long
             build asan && unit asan -E 'sim_cluster_(crowd|bystander)'
         elif [ -n "$want_unit" ]; then

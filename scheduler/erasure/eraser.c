@@ -1,6 +1,7 @@
 #include "scheduler/erasure/eraser.h"
 
 #include "common/base/alloc.h"
+#include "common/base/assert.h"
 #include "common/sys/clock.h"
 #include "scheduler/erasure/pass.h"
 #include "scheduler/erasure/progress.h"
@@ -124,6 +125,7 @@ static void look(struct eraser *x, pr_mono now)
 static uint64_t step(struct eraser *x, struct slot *s)
 {
     struct pass *p = s->pass;
+    pr_assert(!p->done);
     uint64_t before_us = p->searched_us;
     int rc = sched_replicas_leads(p->node->shards, p->shard) ? sched_pass_step(p, x->follower.config) : PR_ENOTLEADER;
     uint64_t spent_us = p->searched_us - before_us, pause_ms = p->waits ? WAIT_MS : 0;

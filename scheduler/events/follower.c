@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "common/base/assert.h"
 #include "common/delivery/replies/replies.h"
 #include "common/sys/clock.h"
 #include "common/sys/thread.h"
@@ -126,6 +127,7 @@ bool sched_follower_enter(struct follower *f)
 
 void sched_follower_leave(struct follower *f)
 {
+    pr_assert(f->shards != NULL); /* it is abandoned only between two visits */
     sched_replicas_leave(f->shards, f->ticket);
     pthread_mutex_unlock(&f->node_lock);
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/assert.h"
 #include "common/sys/clock.h"
 #include "common/wire/version.h"
 #include "scheduler/member/access.h"
@@ -36,6 +37,7 @@ static void save_and_go(struct join *j, uint64_t cluster_id, uint64_t id, bool a
     struct pr_buf error = {0};
     struct identity *me = j->o.identity;
     pthread_mutex_lock(&j->lock);
+    pr_assert(me->id == 0); /* a directory gets one place in its life */
     me->cluster_id = cluster_id;
     me->added = added;
     pr_free(me->name);

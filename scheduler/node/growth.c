@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/base/assert.h"
 #include "common/base/hex.h"
 #include "common/conf/joined.h"
 #include "common/net/bus/bus_roster.h"
@@ -181,6 +182,7 @@ static int ask(struct node *n, const char *address, struct pr_buf *reterr)
 {
     struct growth *g = n->growth;
     pthread_mutex_lock(&g->asking);
+    pr_assert(g->state != ASKED);
     g->address = address;
     g->why = reterr;
     g->state = ASKED;

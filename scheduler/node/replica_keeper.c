@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/assert.h"
 #include "common/net/problems.h"
 #include "common/sys/clock.h"
 #include "common/sys/file.h"
@@ -44,6 +45,7 @@ static bool save(struct replica_keeper *k)
 
 static bool remove_directory(struct replica_keeper *k, uint32_t shard)
 {
+    pr_assert(!k->running[shard] && k->held.ids[shard] == 0);
     char *path = sched_replica_path(k->n->dir, shard);
     int err = pr_file_remove_tree(path);
     bool empty = err == 0 || err == ENOENT || pr_file_dir_empty(path, true) == 0; /* a mount point stays */
@@ -166,6 +168,7 @@ static void give_up(struct replica_keeper *k)
 
 static void stop_unused(struct replica_keeper *k)
 {
+    pr_assert(!k->dirty);
     for (uint32_t s = 0; s < WIRE_SHARDS_MAX; s++) {
         if (!k->running[s] || sched_replicas_has(&k->n->replicas, s) ||
             !sched_replicas_unused(&k->n->replicas, &k->waits[s]))

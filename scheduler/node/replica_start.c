@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include "common/base/alloc.h"
+#include "common/base/assert.h"
 #include "common/sys/clock.h"
 #include "common/sys/in_hand.h"
 #include "common/wire/peer.h"
@@ -226,6 +227,7 @@ static void *start_one(void *data)
     };
     if (n->join != NULL)
         connect_to_cluster(s, &o, voters);
+    pr_assert(!sched_replicas_has(&n->replicas, s->shard));
     (void)mkdir(dir, 0750);
     o.in_hand = pr_in_hand_open(in_hand);
     n->replicas.generation[s->shard] = (uint32_t)pr_wire_generation_of(s->id);

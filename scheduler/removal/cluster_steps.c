@@ -1,3 +1,4 @@
+#include "common/base/assert.h"
 #include "common/sys/clock.h"
 #include "scheduler/erasure/orders.h"
 #include "scheduler/removal/steps.h"
@@ -137,6 +138,7 @@ static int finish(struct removal *r)
     if (awaits_erasure(r) || sched_stats_shows_waiting(sched_shard_stage(r->zero), r->tenant,
                                                        r->tombstone.step_ms / 1000, pr_clock_now().wall.ms / 1000))
         return PR_EAGAIN;
+    pr_assert(r->tombstone.step == REMOVAL_RECORDS);
     PR_TRY(delete_rows(r, ROW_STEP_DONE, "/"));
     PR_TRY(removal_put(r, r->zero, (struct pr_row){ROW_TOMBSTONE, r->tenant, .gone = true}));
     pr_info(r->node->log, "tenant_removed", PR_SL("tenant", r->tenant));

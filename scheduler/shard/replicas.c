@@ -2,6 +2,8 @@
  * before it have left, so two periods later nobody is left from now. */
 #include "scheduler/shard/replicas.h"
 
+#include "common/base/assert.h"
+
 unsigned sched_replicas_enter(struct replicas *r)
 {
     for (;;) {
@@ -13,7 +15,11 @@ unsigned sched_replicas_enter(struct replicas *r)
     }
 }
 
-void sched_replicas_leave(struct replicas *r, unsigned ticket) { r->readers[ticket]--; }
+void sched_replicas_leave(struct replicas *r, unsigned ticket)
+{
+    unsigned before = r->readers[ticket]--;
+    pr_assert(before > 0);
+}
 
 uint32_t sched_replicas_next(const struct replicas *r, uint32_t from)
 {
@@ -47,4 +53,8 @@ bool sched_replicas_unused(struct replicas *r, unsigned *wait)
     return r->period >= *wait;
 }
 
-struct shard *sched_replicas_take(struct replicas *r, uint32_t shard) { return atomic_exchange(&r->of[shard], NULL); }
+struct shard *sched_replicas_take(struct replicas *r, uint32_t shard)
+{
+    pr_assert(!r->present[shard]);
+    return atomic_exchange(&r->of[shard], NULL);
+}

@@ -1,9 +1,8 @@
 #!/bin/bash
 # mutations.sh [SEEDS]: do the tests notice when a rule is left out?
 #
-# First with the rules that its models can leave out (entries acknowledged before they are on the disk, and so on). Then
-# with rules of the program itself: in a copy of the tree one line is changed, the simulation built and run; it must fail.
-# What the simulation replaces, the log's disk, has its rules broken under its own tests.
+# In a copy of the tree one line of the program is changed, and a simulation or unit test is built and run: it must fail.
+# ONLY=PATTERN in the environment chooses the changes by their names.
 # A line that is not found is an error, so that the list keeps up with the code. Exit code 0: all were noticed.
 set -eu
 seeds=${1:-800}
@@ -31,7 +30,7 @@ verdict() { # NAME COMMAND...: the command must fail, by what it found
     if [ $rc = 0 ]; then
         echo "NOT NOTICED: $name"
         bad=1
-    elif [ $rc = 139 ]; then
+    elif [ $rc = 139 ] || grep -q 'ends with signal 11' "$work/run.log"; then
         echo "CRASHED, which proves nothing: $name"
         bad=1
     else
@@ -42,6 +41,7 @@ verdict() { # NAME COMMAND...: the command must fail, by what it found
 # change NAME FILE FROM TO [TEST [ARGUMENT...]]: FROM is a fixed string. TEST: a test program, else the simulation
 change() {
     local name=$1 file=$work/tree/$2
+    [[ $name =~ ${ONLY:-.} ]] || return 0
     cp "$file" "$work/saved"
     FROM=$3 TO=$4 perl -0pi -e 's/\Q$ENV{FROM}\E/$ENV{TO}/ or die "not found\n"' "$file" || {
         echo "$name: the line is not in $2 any more"
@@ -56,15 +56,25 @@ change() {
     cp "$work/saved" "$file"
 }
 
-build sim_cluster sim_raft unit_raftlog_test_disk
+build sim_cluster unit_raftlog_test_disk
 "$work/build/tests/unit_raftlog_test_disk"
 # The same seeds without any change: what fails here would be taken for a mutation that was noticed.
 "$work/build/tests/sim_cluster" --seeds "$seeds"
-"$work/build/tests/sim_raft" # with its own rules left out
-for m in ack-before-sync applied-apart stale-jobs early-250 no-inventory; do
-    verdict "model: $m" "$work/build/tests/sim_cluster" --seeds "$seeds" --mutate "$m"
-done
+"$work/build/tests/sim_cluster" --stories --seeds 50
 
+change "undrain returns before the leaders have moved" deploy/cli/commands/cmd_cluster.c \
+    ' && !cli_api_bool(zero, "leaders_moving")' '' \
+    sim_cluster --stories --story drain --seeds 5
+change "a leader that Raft has replaced reports that it leads" scheduler/shard/shard_stats.c 'v.leader = v.leader && v.term == s->term;' '' \
+    sim_cluster --stories --story stalled-leader --seeds 5
+change "two links of a lane have one name" common/link/link.c 's->lane, l->node, l->session' 's->lane, l->node * 0, l->session' \
+    sim_cluster --stories --story first-join-token --seeds 5
+change "a node that no longer asks is replaced" scheduler/member/join_answer.c 'pr_mono_since(p->asked, p->since)' \
+    'pr_mono_since(pr_clock_now().mono, p->since)' sim_cluster --stories --story replace-after --seeds 5
+change "a new leader hears of a back-off only with the next repeat" deliverer/shell/link/silences.c \
+    ' || r->term != dlv_lane_term(w->lane, r->shard)' '' sim_cluster --stories --story back-off --seeds 5
+change "a new leader gets an empty inventory" deliverer/shell/link/link_out.c 'm.inventory.last = true;' 'm.inventory.last = true, m.inventory.n = 0;'
+change "a member that was half added is left so" scheduler/member/cluster_map.c ' || m->role == RAFT_MEMBER_SPARE' '' unit_scheduler_test_cluster_map
 change "a suspension does not wait for its recalls" scheduler/shard/reports/shard_confirm.c \
     '!sched_take_back_awaits(s, TAKE_BACK_STOPPED)' 'true' sim_cluster --overload --seeds 18
 change "entries are acknowledged before they are written" scheduler/storage/raftlog/disk_writer.c \
@@ -244,5 +254,6 @@ change "an old deliverer gets packed mail" scheduler/shard/mail/shard_jobs.c 'un
 change "tenants share dictionaries" ingress/core/scope.c 'pr_buf_len32(out, tenant);' ''
 change "a reverted node is not fenced" scheduler/member/witness.c 'w->count : w->start' 'w->count : UINT64_MAX'
 change "a node votes before any witness has answered" scheduler/member/witness.c 'answered > 0 && ' ''
-change "each scheduler keeps the deliverer that came first" scheduler/bus/bus_clones.c 'boot_id < h->boot_id' 'boot_id != h->boot_id'
+change "each scheduler keeps the deliverer that came first" scheduler/bus/bus_clones.c 'boot_id < h->boot_id' 'boot_id != h->boot_id' \
+    sim_cluster --stories --story cloned-deliverer --seeds 10
 exit $bad

@@ -1,443 +1,330 @@
-/* bus.c - the bus between processes, with ZeroMQ's behaviour. Each connection keeps the order and never repeats a
- * message, but messages may be lost with their connection although the send succeeded. A DEALER reconnects by itself
- * under the same identity, and may not notice that it lost its connection. A cut network holds frames back until it is
- * healed or the connection is given up. These definitions replace common/net/bus/bus.c when the program is linked. */
-#include "common/net/bus/bus.h"
-
+/* bus.c - ZeroMQ's sockets. Each connection keeps the order and never repeats a message, but messages may be lost with
+ * their connection although the send succeeded. A DEALER reconnects by itself under the same identity, and may not
+ * notice that it lost its connection. A cut network holds frames back until it is healed or the connection is given up.
+ * Frames between schedulers are also lost singly, as when their queue is full. Keys are not checked. */
+#include "common/base/shared.h"
+#include "common/net/bus/bus_internal.h"
 #include "common/net/bus/bus_roster.h"
-#include "common/net/bus/peers.h"
+#include "system.h"
 
-#include "world.h"
+enum { GIVE_UP_US = 15 * SECOND_US, PUMP_AGAIN_US = 50 * 1000 };
+enum direction { TO_ROUTER, TO_DEALER };
 
-enum { NAME_MAX_ = 64 };
-static const uint64_t GIVE_UP_US = 15 * 1000 * 1000, PUMP_AGAIN_US = 50 * 1000;
-
-struct pr_bus_ctx {
-    int unused;
+struct pipe {
+    struct pr_list frames;
+    bool pumping;
+    uint64_t last_us;
 };
 
-/* A ROUTER, or the DEALER of a session. */
-struct pr_bus {
-    uv_loop_t *loop;
+struct socket {
+    struct pr_bus bus; /* first */
+    struct pr_list link;
     struct proc *proc;
-    bool bulk;
-    pr_bus_recv_fn on_msg;
-    void *data;
-    struct session *session; /* NULL: a ROUTER */
-};
-
-struct pr_bus_msg {
-    char peer[NAME_MAX_];
-    size_t peer_len;
-    struct pr_buf header, payload;
+    struct sim_loop *loop;
+    struct pr_map dealers; /* of a ROUTER, by identity */
+    /* Of a DEALER. */
+    struct pr_buf identity;
+    struct socket *router; /* NULL: not connected */
+    struct pipe pipes[2];
+    uint64_t blocked_us, give_up_us;
+    bool of_peers;
 };
 
 struct frame {
     struct pr_list link;
     uint64_t at_us;
-    struct pr_buf header, payload;
+    struct socket *dealer, *to;
+    struct pr_slice header, payload;
 };
 
-enum direction { TO_NODE, TO_CLIENT };
-struct session {
-    struct pr_list link; /* in world->sessions */
-    struct proc *client, *server;
-    bool bulk;
-    char identity[NAME_MAX_];
-    size_t identity_len;
-    struct pr_bus *dealer; /* NULL: closed */
-    bool connected, closed;
-    unsigned refs; /* its events that are still queued */
-    struct pr_list pipes[2];
-    bool pumping[2];
-    uint64_t last_at[2];
-    uint64_t blocked_since;
-};
+static struct pr_list sockets = {&sockets, &sockets};
+static struct pr_map routers; /* by address */
 
-/* The ROUTERs of the nodes, by process. */
-struct routers {
-    struct pr_bus *of[PROC_NR][2];
-};
-static struct routers routers;
+/* --- messages --- */
 
-/* --- messages and sockets --- */
+static const struct frame *frame_of(const void *m) { return m; }
 
-struct pr_slice pr_bus_msg_peer(const struct pr_bus_msg *m)
-{
-    return pr_slice(m->peer, m->peer_len);
-}
-
-const char *pr_bus_msg_address(const struct pr_bus_msg *m)
-{
-    (void)m;
-    return NULL;
-}
-
-struct pr_slice pr_bus_msg_header(const struct pr_bus_msg *m)
-{
-    return pr_buf_slice(&m->header);
-}
-
-struct pr_slice pr_bus_msg_payload(const struct pr_bus_msg *m)
-{
-    return pr_buf_slice(&m->payload);
-}
-
-bool pr_bus_msg_is_from(const struct pr_bus_msg *m, enum pr_role role, struct pr_slice node_id)
-{
-    (void)m;
-    (void)role;
-    (void)node_id;
-    return true; /* not secured */
-}
+struct pr_slice pr_bus_msg_peer(const struct pr_bus_msg *m) { return pr_buf_slice(&frame_of(m)->dealer->identity); }
+struct pr_slice pr_bus_msg_header(const struct pr_bus_msg *m) { return frame_of(m)->header; }
+struct pr_slice pr_bus_msg_payload(const struct pr_bus_msg *m) { return frame_of(m)->payload; }
+const char *pr_bus_msg_address(const struct pr_bus_msg *m) { return NULL; }
+bool pr_bus_msg_is_from(const struct pr_bus_msg *m, enum pr_role role, struct pr_slice node_id) { return true; }
+bool pr_bus_msg_sender(const struct pr_bus_msg *m, enum pr_role *ret_role, struct pr_slice *ret_node) { return false; }
+void pr_bus_spoofed(struct pr_bus *b, const struct pr_bus_msg *m) { broken("a frame is taken for spoofed"); }
+void pr_bus_msg_free(struct pr_bus_msg *m) { pr_free(m); }
+int pr_zap_start(struct pr_bus_ctx *c, struct zap **ret) { return 0; }
 
 void pr_bus_msg_stand_in(const struct pr_bus_msg *m, uint64_t number, struct pr_buf *out)
 {
-    (void)m;
     pr_buf_printf(out, "for:%016" PRIx64, number);
-}
-
-/* Frames between nodes do not come this way: raft_host.c, members.c. */
-void pr_peer_frame_free(struct pr_peer_frame *f)
-{
-    pr_free(f);
-}
-
-struct pr_roster *pr_bus_roster(struct pr_bus_ctx *c)
-{
-    (void)c;
-    return NULL;
-}
-
-unsigned pr_bus_roster_changes(struct pr_bus_ctx *c)
-{
-    (void)c;
-    return 0;
-}
-
-const char *pr_bus_local_scheduler(const struct pr_bus_ctx *c)
-{
-    (void)c;
-    return NULL;
-}
-
-void pr_bus_spoofed(struct pr_bus *b, const struct pr_bus_msg *m)
-{
-    (void)b;
-    (void)m;
 }
 
 struct pr_shared *pr_bus_msg_share(struct pr_bus_msg *m)
 {
     struct pr_buf copy = {0};
-    pr_buf_add(&copy, pr_buf_slice(&m->payload));
+    pr_buf_add(&copy, frame_of(m)->payload);
     return pr_shared_of_buf(&copy);
 }
 
-void pr_bus_msg_free(struct pr_bus_msg *m)
+/* --- connections --- */
+
+static void tell_lost(void *data)
 {
-    if (m == NULL)
+    struct pr_bus *b = data;
+    if (!b->closing && b->ctx->on_lost != NULL)
+        b->ctx->on_lost(b->data, b);
+}
+
+static void try_connect(struct world *w, void *dealer, uint64_t value)
+{
+    struct socket *d = dealer, *r = pr_map_get_str(&routers, pr_slice_str(d->bus.address));
+    if (d->bus.closing)
         return;
-    pr_buf_fini(&m->header);
-    pr_buf_fini(&m->payload);
-    pr_free(m);
-}
-
-static bool is_bulk(const char *address)
-{
-    return pr_slice_find_slice(pr_slice_str(address), PR_SLICE_LIT("bulk")) != SIZE_MAX;
-}
-
-static void session_close(struct session *s);
-
-int pr_bus_bind(struct pr_bus_ctx *c, uv_loop_t *loop, const char *address, pr_bus_recv_fn on_msg, void *data,
-                struct pr_bus **ret, char **reterr_text)
-{
-    struct pr_bus *b = pr_new(struct pr_bus);
-    (void)c;
-    (void)reterr_text;
-    b->loop = loop;
-    b->proc = the_world()->running;
-    b->bulk = is_bulk(address);
-    b->on_msg = on_msg;
-    b->data = data;
-    routers.of[b->proc->id][b->bulk] = b;
-    *ret = b;
-    return 0;
-}
-
-void pr_bus_close(struct pr_bus *b, void (*on_closed)(void *data), void *data)
-{
-    if (b->session != NULL)
-        session_close(b->session);
-    else if (routers.of[b->proc->id][b->bulk] == b)
-        routers.of[b->proc->id][b->bulk] = NULL;
-    if (on_closed != NULL)
-        loop_closed(b->loop, on_closed, data);
-    pr_free(b);
-}
-
-/* --- pipes --- */
-
-static void frame_free(struct frame *f)
-{
-    pr_list_remove(&f->link);
-    pr_buf_fini(&f->header);
-    pr_buf_fini(&f->payload);
-    pr_free(f);
-}
-
-static void unref(struct session *s)
-{
-    if (--s->refs > 0)
+    if (r == NULL || r->bus.closing || is_cut(w, d->proc, r->proc)) {
+        after(w, d->proc, between(w, 50, 500) * 1000, try_connect, d, 0);
         return;
-    pr_list_remove(&s->link);
-    pr_free(s);
+    }
+    d->router = r;
+    (void)pr_map_put_str(&r->dealers, pr_buf_slice(&d->identity), d);
 }
 
-static void drop_frames(struct session *s)
+static void reset(struct world *w, struct socket *d)
 {
-    for (int d = 0; d < 2; d++)
-        while (!pr_list_empty(&s->pipes[d]))
-            frame_free(pr_list_entry(s->pipes[d].next, struct frame, link));
-}
-
-static void try_connect(struct world *w, void *ptr, uint64_t value);
-
-static void reset(struct session *s)
-{
-    struct world *w = the_world();
-    drop_frames(s);
-    s->blocked_since = 0;
-    if (!s->connected)
-        return;
-    s->connected = false;
+    for (struct pipe *p = d->pipes; p < d->pipes + 2; p++)
+        while (!pr_list_empty(&p->frames))
+            pr_free(pr_list_pop_front(&p->frames));
+    d->blocked_us = 0;
+    d->router = NULL;
     w->n.resets++;
-    s->refs++;
-    after(w, NULL, between(w, 20, 600) * 1000, try_connect, s, 0);
+    if (!w->faults || chance(w, 700000))
+        loop_post(d->loop, tell_lost, d);
+    after(w, d->proc, between(w, 20, 600) * 1000, try_connect, d, 0);
 }
 
-static void try_connect(struct world *w, void *ptr, uint64_t value)
+void bus_reset(struct world *w, struct proc *from, struct proc *to)
 {
-    struct session *s = ptr;
-    (void)value;
-    bool free_way = !w->cut[s->client->id][s->server->id] && !w->cut[s->server->id][s->client->id];
-    if (s->closed || s->connected) {
-        unref(s);
-        return;
+    struct pr_list *it, *tmp;
+    pr_list_foreach (it, tmp, &sockets) {
+        struct socket *d = pr_list_entry(it, struct socket, link);
+        if (d->router != NULL && (d->proc == from || d->router->proc == from) &&
+            (to == NULL || d->proc == to || d->router->proc == to))
+            reset(w, d);
     }
-    if (free_way && s->server->up && routers.of[s->server->id][s->bulk] != NULL) {
-        s->connected = true;
-        unref(s);
-        return;
-    }
-    after(w, NULL, between(w, 50, 500) * 1000, try_connect, s, 0);
 }
 
-static void trace_frame(const struct session *s, const struct frame *f)
+void bus_forget(struct world *w, struct proc *p)
+{
+    struct pr_list *it, *tmp;
+    bus_reset(w, p, NULL);
+    pr_list_foreach (it, tmp, &sockets) {
+        struct socket *s = pr_list_entry(it, struct socket, link);
+        if (s->proc == p)
+            pr_bus_close(&s->bus, NULL, NULL);
+    }
+}
+
+/* --- frames on their way --- */
+
+static void describe(const struct wire_msg *m, struct pr_buf *out)
+{
+    char id[WIRE_QUEUE_ID_LEN + 1];
+    for (size_t i = 0; m->type == WIRE_JOB && i < m->jobs.n; i++) {
+        pr_wire_queue_id_format(m->jobs.shard, m->jobs.items[i].msg_id, id);
+        pr_buf_printf(out, " %s", id);
+    }
+    for (size_t i = 0; m->type == WIRE_GATE_REQ && i < m->gate_req.n; i++) {
+        const struct gate_want *g = &m->gate_req.items[i];
+        pr_buf_printf(out, " %.*s/%.*s: %u open, wants %u;", PR_SLICE_ARG(g->destination), PR_SLICE_ARG(g->pool),
+                      g->open, g->wants);
+    }
+    for (size_t i = 0; m->type == WIRE_GATE_GRANT && i < m->gate_grant.n; i++) {
+        const struct gate_slot *g = &m->gate_grant.items[i];
+        pr_buf_printf(out, " %.*s/%.*s: %u;", PR_SLICE_ARG(g->destination), PR_SLICE_ARG(g->pool), g->slots);
+    }
+}
+
+static void trace_frame(const struct frame *f)
 {
     struct pr_arena arena = {0};
+    struct pr_buf details = {0};
     struct wire_msg m;
-    if (pr_wire_decode(pr_buf_slice(&f->header), pr_buf_slice(&f->payload), &arena, &m) == 0 &&
-        m.type != WIRE_HEARTBEAT && m.type != WIRE_HELLO && m.type != WIRE_HELLO_OK && m.type != WIRE_GATE_REQ &&
-        m.type != WIRE_GATE_GRANT)
-        trace("gets %s on %.*s", pr_wire_type_names[m.type], (int)s->identity_len, s->identity);
+    if (pr_wire_decode(f->header, f->payload, &arena, &m) == 0 && m.type != WIRE_HEARTBEAT && m.type != WIRE_HELLO &&
+        m.type != WIRE_HELLO_OK && m.type != WIRE_JOIN && m.type != WIRE_JOIN_OK) {
+        describe(&m, &details);
+        trace("gets %s from %s%s", pr_wire_type_names[m.type],
+              f->to == f->dealer ? f->to->bus.address : f->dealer->proc->name, pr_buf_cstr(&details));
+    }
+    pr_buf_fini(&details);
     pr_arena_fini(&arena);
 }
 
-static void hand_over(struct session *s, enum direction d, struct frame *f)
+static void receive(void *data)
 {
-    struct pr_bus *b = d == TO_NODE ? routers.of[s->server->id][s->bulk] : s->dealer;
-    struct pr_bus_msg *m = pr_new(struct pr_bus_msg);
-    if (the_world()->tracing)
-        trace_frame(s, f);
-    memcpy(m->peer, s->identity, s->identity_len);
-    m->peer_len = s->identity_len;
-    m->header = f->header;
-    m->payload = f->payload;
-    pr_buf_init(&f->header);
-    pr_buf_init(&f->payload);
-    frame_free(f);
-    uv_loop_t *loop = b->loop;
-    b->on_msg(b->data, b, m);
-    if (loop != NULL)
-        loop_kick(loop);
+    const struct frame *f = data;
+    struct pr_bus *b = &f->to->bus;
+    if (the_world()->tracing && !f->dealer->of_peers)
+        trace_frame(f);
+    if (b->closing)
+        pr_free(data);
+    else
+        b->on_msg(b->data, b, data);
 }
 
-static void pump(struct world *w, void *ptr, uint64_t value)
+/* A cut in one direction stops TCP's acknowledgements, so in the other only those arrive that were on their way. */
+static bool is_blocked(struct world *w, struct socket *d, const struct frame *f)
 {
-    struct session *s = ptr;
-    enum direction d = (enum direction)value;
-    s->pumping[d] = false;
-    unsigned from = d == TO_NODE ? s->client->id : s->server->id, to = d == TO_NODE ? s->server->id : s->client->id;
-    struct proc *receiver = d == TO_NODE ? s->server : s->client;
-    uint64_t wait = PUMP_AGAIN_US;
-    while (!s->closed && s->connected && !pr_list_empty(&s->pipes[d])) {
-        struct frame *f = pr_list_entry(s->pipes[d].next, struct frame, link);
-        if (w->cut[from][to] || w->cut[to][from]) { /* TCP's acknowledgements do not pass either, so both directions stop */
-            if (s->blocked_since == 0)
-                s->blocked_since = w->us;
-            /* If only one direction is cut, frames that were already on their way in the other still arrive. */
-            if (w->cut[from][to] || f->at_us > s->blocked_since) {
-                if (w->us > s->blocked_since + GIVE_UP_US)
-                    reset(s);
-                break;
-            }
+    const struct proc *from = f->to == d ? d->router->proc : d->proc;
+    if (!is_cut(w, from, f->to->proc))
+        d->blocked_us = 0;
+    else if (d->blocked_us == 0)
+        d->blocked_us = w->us;
+    return d->blocked_us != 0 && (w->cut[from->id][f->to->proc->id] || f->at_us > d->blocked_us);
+}
+
+static void pump(struct world *w, void *dealer, uint64_t direction)
+{
+    struct socket *d = dealer;
+    struct pipe *p = &d->pipes[direction];
+    while (!pr_list_empty(&p->frames)) {
+        struct frame *f = pr_list_entry(p->frames.next, struct frame, link);
+        bool blocked = is_blocked(w, d, f);
+        if (blocked && w->us > d->blocked_us + d->give_up_us) {
+            reset(w, d);
+        } else if (blocked || f->at_us > w->us) {
+            after(w, NULL, blocked ? PUMP_AGAIN_US : f->at_us - w->us, pump, d, direction);
+            return;
         } else {
-            s->blocked_since = 0;
+            pr_list_remove(&f->link);
+            loop_post(f->to->loop, receive, f);
         }
-        uint64_t at = PR_MAX(f->at_us, receiver->paused_us);
-        if (at > w->us) {
-            wait = at - w->us;
-            break;
-        }
-        pr_list_remove(&f->link);
-        struct proc *before = dlv_client_enter(receiver);
-        hand_over(s, d, f);
-        leave(before);
     }
-    if (!s->closed && s->connected && !pr_list_empty(&s->pipes[d]) && !s->pumping[d]) {
-        s->pumping[d] = true;
-        s->refs++;
-        after(w, NULL, wait, pump, s, value);
-    }
-    unref(s);
+    p->pumping = false;
 }
 
-/* Takes both. */
-static void put_on(struct session *s, enum direction d, struct pr_buf *header, struct pr_buf *payload)
+static uint64_t delay_us(struct world *w, const struct socket *d)
 {
-    struct world *w = the_world();
-    struct frame *f = pr_new(struct frame);
-    pr_list_init(&f->link);
-    f->header = *header;
-    if (payload != NULL)
-        f->payload = *payload;
-    f->at_us = w->us + 100 + pr_rng_below(&w->rng, chance(w, 20000) ? 200000 : 2000);
-    f->at_us = PR_MAX(f->at_us, s->last_at[d]);
-    s->last_at[d] = f->at_us;
-    pr_list_push_back(&s->pipes[d], &f->link);
-    if (s->pumping[d])
-        return;
-    s->pumping[d] = true;
-    s->refs++;
-    after(w, NULL, f->at_us - w->us, pump, s, d);
+    if (w->loss_ppm > 0 && chance(w, 10000))
+        return between(w, 100, 2 * SECOND_US);
+    return between(w, 100, chance(w, !d->of_peers ? 20000 : w->faults ? 2000 : 0) ? 200000 : 2000);
 }
 
-/* --- the node's side --- */
-
-static struct session *session_of(const struct pr_bus *b, struct pr_slice peer)
+static int send_frame(struct pr_bus *b, struct pr_slice peer, struct pr_slice header, struct pr_slice payload)
 {
     struct world *w = the_world();
-    for (struct pr_list *it = w->sessions.next; it != &w->sessions; it = it->next) {
-        struct session *s = pr_list_entry(it, struct session, link);
-        if (s->server == b->proc && s->bulk == b->bulk && !s->closed && pr_slice_eq(peer, pr_slice(s->identity, s->identity_len)))
-            return s;
-    }
-    return NULL;
+    struct socket *s = (struct socket *)b, *d = b->router ? pr_map_get_str(&s->dealers, peer) : s;
+    if (d == NULL || d->router == NULL || d->bus.closing || d->router->bus.closing)
+        return PR_EUNAVAIL;
+    if (d->of_peers && w->loss_ppm > 0 && chance(w, w->loss_ppm))
+        return 0;
+    struct pipe *p = &d->pipes[b->router ? TO_DEALER : TO_ROUTER];
+    struct frame *f = pr_malloc(sizeof *f + header.len + payload.len);
+    char *bytes = memcpy(f + 1, header.ptr, header.len);
+    uint64_t at_us = w->us + delay_us(w, d);
+    if (payload.len > 0)
+        memcpy(bytes + header.len, payload.ptr, payload.len);
+    p->last_us = PR_MAX(p->last_us, at_us);
+    *f = (struct frame){.at_us = p->last_us,
+                        .dealer = d,
+                        .to = b->router ? d : d->router,
+                        .header = {bytes, header.len},
+                        .payload = {bytes + header.len, payload.len}};
+    pr_list_push_back(&p->frames, &f->link);
+    if (!p->pumping)
+        after(w, NULL, f->at_us - w->us, pump, d, (uint64_t)(p - d->pipes));
+    p->pumping = true;
+    return 0;
 }
 
 int pr_bus_send(struct pr_bus *b, struct pr_slice peer, struct pr_slice header, struct pr_buf *payload)
 {
-    struct session *s = b->session != NULL ? b->session : session_of(b, peer);
-    struct pr_buf head = {0}, body = {0};
-    if (payload != NULL) {
-        body = *payload;
-        pr_buf_init(payload);
-    }
-    if (s == NULL || !s->connected || !b->proc->up) {
-        pr_buf_fini(&body);
-        return PR_EUNAVAIL;
-    }
-    pr_buf_add(&head, header);
-    put_on(s, b->session != NULL ? TO_NODE : TO_CLIENT, &head, &body);
-    return 0;
+    int rc = send_frame(b, peer, header, payload == NULL ? PR_SLICE_LIT("") : pr_buf_slice(payload));
+    if (payload != NULL)
+        pr_buf_fini(payload);
+    return rc;
 }
 
 int pr_bus_send_shared(struct pr_bus *b, struct pr_slice peer, struct pr_slice header, struct pr_shared *payload)
 {
-    struct pr_buf copy = {0};
-    pr_buf_add(&copy, payload->bytes);
-    return pr_bus_send(b, peer, header, &copy);
+    return send_frame(b, peer, header, payload->bytes);
 }
 
-/* --- the client's side --- */
-
-/* "...NODE" or "...NODE-bulk": see bus_address. */
-static struct proc *server_at(const char *address)
+int pr_bus_send_given(struct pr_bus *b, struct pr_slice header, void *bytes, size_t len, pr_bus_free_fn *free_fn,
+                      void *hint)
 {
-    struct pr_slice a = pr_slice_str(address);
-    size_t at = pr_slice_rfind(a, '/');
-    uint32_t node;
-    struct pr_slice rest, name = pr_slice_cut(pr_slice_from(a, at + 1), '-', &rest);
-    int rc = pr_parse_u32(name, NODES_MAX - 1, &node);
-    pr_assert(at != SIZE_MAX && rc == 0);
-    return &the_world()->procs[PROC_NODE + node];
+    int rc = send_frame(b, PR_SLICE_LIT(""), header, pr_slice(bytes, len));
+    free_fn(bytes, hint);
+    return rc;
 }
 
-void bus_address(unsigned node, bool bulk, char *out, size_t size)
+/* --- sockets --- */
+
+/* Nobody reaches a clone, because the address is the original's. */
+int pr_bus_bind_secured(struct pr_bus *b, const char *address)
 {
-    (void)snprintf(out, size, "ipc:///nonexistent/%u%s", node, bulk ? "-bulk" : "");
+    if (the_world()->running->id != PROC_CLONE)
+        (void)pr_map_put_str(&routers, pr_slice_str(address), b);
+    return 0;
+}
+
+int pr_bus_open(struct pr_bus_ctx *c, uv_loop_t *loop, const struct bus_options *o, struct pr_bus **ret,
+                char **reterr_text)
+{
+    struct world *w = the_world();
+    struct socket *s = pr_new(struct socket);
+    s->bus = (struct pr_bus){.ctx = c,
+                             .router = o->identity.len == 0,
+                             .on_msg = o->on_msg,
+                             .data = o->data,
+                             .address = pr_strdup(o->address)};
+    s->proc = w->running;
+    s->loop = loop_of(loop);
+    s->of_peers = o->unacknowledged_ms > 0;
+    s->give_up_us = s->of_peers ? (uint64_t)o->unacknowledged_ms * 1000 : GIVE_UP_US;
+    pr_buf_add(&s->identity, o->identity);
+    pr_list_init(&s->pipes[TO_ROUTER].frames);
+    pr_list_init(&s->pipes[TO_DEALER].frames);
+    pr_list_push_back(&sockets, &s->link);
+    keep_reachable(s); /* frames outlive it */
+    loop_hold(s->loop, 1);
+    *ret = &s->bus;
+    if (s->bus.router)
+        return pr_bus_bind_secured(&s->bus, o->address);
+    after(w, s->proc, between(w, 1, 20) * 1000, try_connect, s, 0);
+    return 0;
 }
 
 int pr_bus_connect(struct pr_bus_ctx *c, uv_loop_t *loop, const char *address, struct pr_slice identity,
                    pr_bus_recv_fn on_msg, void *data, struct pr_bus **ret, char **reterr_text)
 {
-    struct world *w = the_world();
-    struct session *s = pr_new(struct session);
-    struct pr_bus *b = pr_new(struct pr_bus);
-    (void)c;
-    (void)reterr_text;
-    pr_assert(identity.len < sizeof s->identity);
-    *b = (struct pr_bus){.loop = loop, .proc = w->running, .bulk = is_bulk(address), .on_msg = on_msg, .data = data, .session = s};
-    s->client = w->running;
-    s->server = server_at(address);
-    s->bulk = b->bulk;
-    s->dealer = b;
-    memcpy(s->identity, identity.ptr, identity.len);
-    s->identity_len = identity.len;
-    s->refs = 2; /* one for the owner, one for the first attempt to connect */
-    pr_list_init(&s->link);
-    pr_list_push_back(&w->sessions, &s->link);
-    pr_list_init(&s->pipes[TO_NODE]);
-    pr_list_init(&s->pipes[TO_CLIENT]);
-    after(w, NULL, between(w, 1, 20) * 1000, try_connect, s, 0);
-    *ret = b;
-    return 0;
+    const struct bus_options o = {.address = address, .identity = identity, .on_msg = on_msg, .data = data};
+    pr_assert(identity.len <= PR_BUS_PEER_MAX);
+    return pr_bus_open(c, loop, &o, ret, reterr_text);
 }
 
-static void session_close(struct session *s)
+int pr_bus_bind(struct pr_bus_ctx *c, uv_loop_t *loop, const char *address, pr_bus_recv_fn on_msg, void *data,
+                struct pr_bus **ret, char **reterr_text)
 {
-    s->closed = true;
-    s->connected = false;
-    s->dealer = NULL;
-    drop_frames(s);
-    unref(s);
+    return pr_bus_connect(c, loop, address, PR_SLICE_LIT(""), on_msg, data, ret, reterr_text);
 }
 
-void bus_reset(struct world *w, struct proc *from, struct proc *to)
+static void tell_closed(void *data)
 {
-    for (struct pr_list *it = w->sessions.next; it != &w->sessions; it = it->next) {
-        struct session *s = pr_list_entry(it, struct session, link);
-        bool here = s->client == from || s->server == from, there = to == NULL || s->client == to || s->server == to;
-        if (here && there)
-            reset(s);
-    }
+    struct socket *s = data;
+    loop_hold(s->loop, -1);
+    if (s->bus.on_closed != NULL)
+        s->bus.on_closed(s->bus.on_closed_data);
 }
 
-void bus_close_all(struct world *w)
+/* What it has sent may still arrive. */
+void pr_bus_close(struct pr_bus *b, void (*on_closed)(void *data), void *data)
 {
-    while (!pr_list_empty(&w->sessions)) {
-        struct session *s = pr_list_entry(w->sessions.next, struct session, link);
-        drop_frames(s);
-        s->refs = 1;
-        unref(s);
-    }
-}
-
-/* Its ingresses have one lane. */
-void *pr_bus_ctx_attached(const struct pr_bus_ctx *c)
-{
-    (void)c;
-    return NULL;
+    struct socket *s = (struct socket *)b;
+    if (b->closing)
+        return;
+    b->closing = true;
+    b->on_closed = on_closed;
+    b->on_closed_data = data;
+    s->give_up_us = 2 * SECOND_US;
+    pr_list_remove(&s->link);
+    loop_post(s->loop, tell_closed, s);
 }

@@ -12,7 +12,6 @@
 #include <stdlib.h>
 
 enum {
-    SECOND_US = 1000000,
     WARM_S = 8,
     CALM_S = 12,
     BAD_S = 20,
@@ -24,7 +23,7 @@ enum {
     TICK_US = 100000,
 };
 
-void bystander_plan(struct world *w)
+static void plan(struct world *w)
 {
     w->plan = (struct plan){.nodes = 3,
                             .shards = 3,
@@ -36,54 +35,38 @@ void bystander_plan(struct world *w)
                             .crowd = true,
                             .bystander = true,
                             .fault_end_us = UINT64_MAX};
-    w->faults = false;
+
     w->bystander = pr_new(struct bystander);
 }
 
-void bystander_config(struct world *w, struct pr_buf *text)
+static void configure(struct world *w)
 {
-    pr_buf_clear(text);
-    pr_buf_printf(text,
-                  "hostname: sim.test\ndata_dir: /nonexistent\n"
-                  "bus: {address: \"ipc:///nonexistent/control\", bulk_address: \"ipc:///nonexistent/bulk\"}\n"
-                  "queue: {shards: %u, hold_time: 4m, retry: [1m]}\n"
-                  "events: {enabled: true}\nsuppression: {enabled: true}\n"
-                  "limits: [{destination: \"mx:*\", connections: %u}]\n"
-                  "fair_shares: {mail: true, event_log: true}\n"
-                  "tenants:\n"
-                  "  - {name: \"*\", connections: 4, quota: 100000/d}\n"
-                  "  - {name: news, connections: 20}\n"
-                  "  - {name: shop, connections: 4, rate: 50/s}\n"
-                  "sources:\n"
-                  "  - {name: out1, ipv4: 192.0.2.1}\n"
-                  "  - {name: out2, ipv4: 192.0.2.2, warmup: {start: 2023-11-14}}\n"
-                  "pools: [{name: default, sources: [out1, out2]}]\n",
-                  w->plan.shards, LIMIT);
+    pr_buf_printf(
+        &w->settings,
+        "queue: {shards: %u, hold_time: 4m, retry: [1m]}\n"
+        "replies: [{name: block, match: is blocked, about: source, then: wait, for: 1m, sample: " BYSTANDER_BLOCK "}]\n"
+        "events: {enabled: true}\nsuppression: {enabled: true}\n"
+        "limits: [{destination: \"mx:*\", connections: %u}]\n"
+        "fair_shares: {mail: true, event_log: true}\n"
+        "tenants:\n"
+        "  - {name: \"*\", connections: 4, quota: 100000/d}\n"
+        "  - {name: news, connections: 20}\n"
+        "  - {name: shop, connections: 4, rate: 50/s}\n"
+        "sources:\n"
+        "  - {name: out1, ipv4: 192.0.2.1}\n"
+        "  - {name: out2, ipv4: 192.0.2.2, warmup: {start: 2023-11-14}}\n"
+        "pools: [{name: default, sources: [out1, out2]}]\n",
+        w->plan.shards, LIMIT);
     for (unsigned i = 0; i < SINKS; i++)
         w->ledger->sinks[i].limit = LIMIT;
 }
 
-void bystander_free(struct world *w) { pr_free(w->bystander); }
-
-/* --- what the models ask --- */
+/* --- what the sinks ask --- */
 
 unsigned bystander_reply(struct world *w, const struct mail *m)
 {
     const struct bystander *b = w->bystander;
     return b != NULL && b->bad && m->related && b->trouble->reply != NULL ? b->trouble->reply(w, m) : 250;
-}
-
-void bystander_named(struct world *w, enum pr_problem_kind kind)
-{
-    if (w->bystander != NULL)
-        w->bystander->named |= NAMED(kind);
-}
-
-void bystander_logged(struct world *w, const char *event, struct pr_slice fields)
-{
-    for (unsigned k = 0; strcmp(event, "problem") == 0 && k < PR_PROBLEM_KIND_NR; k++)
-        if (pr_slice_find_slice(fields, pr_slice_str(pr_problem_kinds[k])) != SIZE_MAX)
-            bystander_named(w, (enum pr_problem_kind)k);
 }
 
 /* --- mail --- */
@@ -190,7 +173,7 @@ static uint64_t slowest_code_us(const struct world *w, uint64_t from_us, uint64_
     return slowest;
 }
 
-static void judge(struct world *w, bool verbose)
+static void judge(struct world *w)
 {
     const struct bystander *b = w->bystander;
     const struct trouble *t = b->trouble;
@@ -202,23 +185,18 @@ static void judge(struct world *w, bool verbose)
         struct tally x = tally(w, at, at + WINDOW_S * SECOND_US);
         least = PR_MIN(least, x.taken * 100 / x.given);
     }
-    if (verbose)
-        printf("seed %" PRIu64 ", %s: the busy site keeps %" PRIu64 " %% of %" PRIu64 "/s, other mail %" PRIu64
-               " %%; the slowest login code takes %" PRIu64 " ms\n",
-               w->seed, t->name, busy, calm / CALM_S, least, code_us / 1000);
+    if (w->verbose)
+        fprintf(w->out,
+                "seed %" PRIu64 ", %s: the busy site keeps %" PRIu64 " %% of %" PRIu64 "/s, other mail %" PRIu64
+                " %%; the slowest login code takes %" PRIu64 " ms\n",
+                w->seed, t->name, busy, calm / CALM_S, least, code_us / 1000);
     if (busy < 90 || least < 90)
         broken("%s: the busy site keeps %" PRIu64 " %% of its rate, other mail %" PRIu64 " %%", t->name, busy, least);
-    if ((b->named & t->problem) != t->problem)
+    if ((w->named & t->problem) != t->problem)
         broken("%s: the operator is not told", t->name);
     for (unsigned i = 0; i < w->plan.lanes; i++)
         if (lane_is_troubled(w, i) && i != b->who)
             broken("%s: %s is accused", t->name, w->procs[PROC_LANE + i].name);
-}
-
-static void run_for(struct world *w, uint64_t us)
-{
-    for (uint64_t until = w->us + us; world_step(w, until);)
-        continue;
 }
 
 static const struct trouble *choose(const struct world *w, const char *name)
@@ -226,8 +204,7 @@ static const struct trouble *choose(const struct world *w, const char *name)
     for (size_t i = 0; i < n_troubles; i++)
         if (name == NULL ? i == (w->seed - 1) % n_troubles : strcmp(name, troubles[i].name) == 0)
             return &troubles[i];
-    fprintf(stderr, "no such trouble\n");
-    exit(2);
+    broken("no such trouble");
 }
 
 static void wait_until_well(struct world *w)
@@ -235,33 +212,38 @@ static void wait_until_well(struct world *w)
     for (unsigned s = 0; lane_is_troubled(w, w->bystander->who % w->plan.lanes); s++) {
         if (s == WELL_S)
             broken("%s: the deliverer does not come back", w->bystander->trouble->name);
-        run_for(w, SECOND_US);
+        pass_us(SECOND_US);
     }
 }
 
-void bystander_run(struct world *w, const char *name, bool verbose)
+void bystander_run(struct world *w, const char *name)
 {
+    plan(w);
+    ledger_init(w);
+    configure(w);
+    machines_start(w);
     struct bystander *b = w->bystander;
     const struct trouble *t = b->trouble = choose(w, name);
     after(w, NULL, WARM_S * SECOND_US / 2, on_tick, NULL, 0);
-    run_for(w, (WARM_S + CALM_S) * SECOND_US + between(w, 0, SECOND_US));
-    if (b->named != 0)
+    pass_us((WARM_S + CALM_S) * SECOND_US + between(w, 0, SECOND_US));
+    if (w->named != 0)
         broken("a problem is named while all is well");
     trace("trouble: %s", t->name);
     b->bad = true;
     b->began_us = w->us;
     if (t->begin != NULL)
         t->begin(w, t->arg);
-    run_for(w, (uint64_t)(t->grace_s + BAD_S + CODE_S) * SECOND_US);
+    pass_us((uint64_t)(t->grace_s + BAD_S + CODE_S) * SECOND_US);
     if (t->excuse != NULL)
         t->excuse(w);
-    judge(w, verbose);
+    judge(w);
     b->bad = false;
     if (t->end != NULL)
         t->end(w, t->arg);
-    for (unsigned i = 0; i < w->plan.lanes; i++)
-        lane_set_ill(w, i, ILL_NONE);
+
     heal(w);
     w->plan.fault_end_us = w->us;
     wait_until_well(w);
+    settle(w, false);
+    check_end(w);
 }

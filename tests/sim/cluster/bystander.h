@@ -24,9 +24,8 @@ struct trouble {
     /* Called after the measurement: sets `related` of the ordinary mail that the trouble may delay. */
     void (*excuse)(struct world *w);
     unsigned grace_s; /* the promise begins so long after the trouble */
-    unsigned problem; /* NAMED(kind): the operator must be told of it */
+    uint64_t problem; /* NAMED(kind): the operator must be told of it */
 };
-#define NAMED(kind) (1U << (kind))
 extern const struct trouble troubles[];
 extern const size_t n_troubles;
 
@@ -35,27 +34,17 @@ struct bystander {
     bool bad;            /* now */
     unsigned who;        /* for the row's functions: the deliverer, machine or sink that the seed has chosen */
     unsigned no_ingress; /* one bit for each that clients cannot reach */
-    unsigned named;      /* problems that the operator has been told of */
-    const char *blocked; /* the source that one sink refuses; NULL: none */
+    unsigned blocked;    /* the last byte of the source that one sink refuses; 0: none */
     unsigned refusals;   /* of that source */
     uint64_t began_us;
 };
 
 /* For sim_cluster.c. The seed chooses the row, unless one is named. */
-void bystander_plan(struct world *w);
-void bystander_config(struct world *w, struct pr_buf *text);
-void bystander_run(struct world *w, const char *name, bool verbose);
-void bystander_free(struct world *w);
+void bystander_run(struct world *w, const char *name);
 
-/* For the models. They do nothing in other kinds of run. */
+/* For the sinks. They do nothing in other kinds of run. */
+#define BYSTANDER_BLOCK "450 4.7.1 your address is blocked"
 unsigned bystander_reply(struct world *w, const struct mail *m);
-bool bystander_blocks(struct world *w, unsigned sink, struct pr_slice source);
-void bystander_named(struct world *w, enum pr_problem_kind kind);
-void bystander_logged(struct world *w, const char *event, struct pr_slice fields);
-
-/* members.c: makes the shard a member of a cluster, whose leaders lend each other what tenants and new sources may use.
- * The caller releases o->founding. */
-struct shard_options;
-void members_join(struct world *w, unsigned node, struct shard_options *o);
+bool bystander_blocks(struct world *w, unsigned sink, unsigned source);
 
 #endif

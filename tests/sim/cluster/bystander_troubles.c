@@ -1,22 +1,20 @@
 /* What can go bad while bystanders watch (bystander.h). Each function hits where it hurts most. */
 #include "bystander.h"
-#include "replica.h"
 #include "scheduler/shard/shard_internal.h"
 
 static unsigned busiest_lane(const struct world *w)
 {
     unsigned best = 0;
     for (unsigned i = 1; i < w->plan.lanes; i++)
-        best = lane_begun(w, i) > lane_begun(w, best) ? i : best;
+        best = w->procs[PROC_LANE + i].begun > w->procs[PROC_LANE + best].begun ? i : best;
     return best;
 }
 
 static unsigned leader_of(struct world *w, uint32_t shard)
 {
-    for (unsigned n = 0; n < w->plan.nodes; n++)
-        if (node_shard(w, n, shard) != NULL && sched_shard_leads(node_shard(w, n, shard)))
-            return n;
-    broken("shard %u has no leader", shard);
+    if (shard_leader(w, shard) == NODES_MAX)
+        broken("shard %u has no leader", shard);
+    return shard_leader(w, shard);
 }
 
 static unsigned some_leader(struct world *w) { return leader_of(w, (uint32_t)pr_rng_below(&w->rng, w->plan.shards)); }
@@ -26,7 +24,7 @@ static unsigned some_leader(struct world *w) { return leader_of(w, (uint32_t)pr_
 static void sicken(struct world *w, int ill)
 {
     w->bystander->who = busiest_lane(w);
-    lane_set_ill(w, w->bystander->who, (enum lane_ill)ill);
+    w->procs[PROC_LANE + w->bystander->who].ill = (enum lane_ill)ill;
 }
 
 /* Its caches hide a dead resolver, and its connections a lack of files, until it is started again. */
@@ -34,7 +32,7 @@ static void sicken_at_once(struct world *w, int ill)
 {
     sicken(w, ill);
     lane_crash(w, w->bystander->who, false);
-    lane_start(w, w->bystander->who);
+    proc_start(w, &w->procs[PROC_LANE + w->bystander->who]);
 }
 
 /* --- links --- */
@@ -89,7 +87,7 @@ static bool excuse_lease(void *data, const struct pr_qread_lease *l)
     struct pr_arena arena = {0};
     struct pr_qread_group stored;
     struct mail_group group;
-    if (pr_slice_eq_str(l->node_id, w->procs[PROC_LANE + w->bystander->who].name) &&
+    if (pr_slice_eq_str(l->node_id, lane_node_id(w, w->bystander->who)) &&
         pr_qread_group(s->stage, l->msg_id, l->group, &arena, &stored) == 0 &&
         pr_qread_group_decode(&stored, &arena, &group) == 0)
         mail_for(w, group.rcpts[0].address)->related = true;
@@ -120,7 +118,11 @@ static void damage_file(struct world *w, int arg)
 {
     uint32_t shard = (uint32_t)pr_rng_below(&w->rng, w->plan.shards);
     (void)arg;
-    replica_damage(&w->raft->replicas[leader_of(w, shard)][shard]);
+    struct shard *s = node_shard(w, leader_of(w, shard), shard);
+    pr_stage_set_log(s->stage, &(struct stage_log){.from = UINT64_MAX});
+    if (pr_fsm_spill(s->fsm) != 0)
+        broken("spill: %s", pr_fsm_error(s->fsm));
+    store_damage(s->kv);
 }
 
 static void set_clock(struct world *w, int days)
@@ -136,7 +138,7 @@ static void greedy_tenant(struct world *w, struct mail *m)
     m->groups[0].rcpts[0].sink = BUSY_SINK + 1;
 }
 
-/* --- mail that a site with good mail refuses (charging.c) --- */
+/* --- mail that a site with good mail refuses --- */
 
 enum { SHARED_SINK = BUSY_SINK + 1, BAD_DOMAIN = 7 };
 
@@ -197,14 +199,13 @@ static unsigned blocks(struct world *w, const struct mail *m)
 static void block_source(struct world *w, int arg)
 {
     (void)arg;
-    w->bystander->blocked = "out1";
+    w->bystander->blocked = 1;
 }
 
-bool bystander_blocks(struct world *w, unsigned sink, struct pr_slice source)
+bool bystander_blocks(struct world *w, unsigned sink, unsigned source)
 {
     struct bystander *b = w->bystander;
-    bool refused =
-        b != NULL && b->bad && b->blocked != NULL && sink == SHARED_SINK && pr_slice_eq_str(source, b->blocked);
+    bool refused = b != NULL && b->bad && b->blocked != 0 && sink == SHARED_SINK && source == b->blocked;
     if (refused)
         b->refusals++;
     return refused;
@@ -229,9 +230,9 @@ static void excuse_source(struct world *w)
 const struct trouble troubles[] = {
     {.name = "port-drops", .begin = sicken, .arg = ILL_PORT_DROPS, .problem = FAILING},
     {.name = "port-rejects", .begin = sicken, .arg = ILL_PORT_REJECTS, .problem = FAILING},
-    /* The shell names a dead resolver, and is not simulated. */
-    {.name = "resolver-silent", .begin = sicken_at_once, .arg = ILL_RESOLVER_SILENT},
-    {.name = "resolver-refuses", .begin = sicken_at_once, .arg = ILL_RESOLVER_REFUSES},
+
+    {.name = "resolver-silent", .begin = sicken_at_once, .arg = ILL_RESOLVER_SILENT, .problem = FAILING},
+    {.name = "resolver-refuses", .begin = sicken_at_once, .arg = ILL_RESOLVER_REFUSES, .problem = FAILING},
     {.name = "no-files", .begin = sicken_at_once, .arg = ILL_NO_FILES, .problem = FAILING},
     {.name = "deliverer-link", .begin = cut_deliverer, .problem = LINK},
     {.name = "ingress-link", .begin = cut_ingress, .problem = LINK},

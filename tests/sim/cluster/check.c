@@ -1,9 +1,9 @@
-/* check.c - checks of the nodes, at any time and at the end. (sink.c checks each delivered copy, raft_host.c each log entry.) */
+/* check.c - checks of the nodes, at any time and at the end. (sink.c checks each delivered copy, node.c each log entry.) */
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/mail/shard_repeat.h"
 #include "tests/support/support.h"
-#include "world.h"
+#include "operator.h"
 
 struct tally {
     struct stage *stage;
@@ -106,22 +106,22 @@ static void check_shard(struct world *w, unsigned node, struct shard *s)
 void check_rows(struct world *w)
 {
     for (unsigned n = 0; n < w->plan.nodes; n++)
-        for (uint32_t s = 0; s < w->plan.shards; s++) {
+        for (uint32_t s = 0; s < shards_end(w); s++) {
             struct shard *shard = node_shard(w, n, s);
-            struct proc *before = dlv_client_enter(&w->procs[PROC_NODE + n]);
-            if (shard != NULL)
+            struct proc *before = enter(&w->procs[PROC_NODE + n]);
+            if (shard != NULL && shard_is_idle(shard))
                 check_shard(w, n, shard);
             leave(before);
         }
 }
 
-size_t queue_left(struct world *w)
+static size_t queue_left(struct world *w)
 {
     size_t n = 0;
     for (unsigned i = 0; i < w->plan.nodes; i++)
-        for (uint32_t s = 0; s < w->plan.shards; s++) {
+        for (uint32_t s = 0; s < shards_end(w); s++) {
             struct shard *shard = node_shard(w, i, s);
-            n += shard == NULL ? 1 : pr_fsm_counters(shard->fsm)->messages;
+            n += shard == NULL ? (size_t)(s == 0 || shard_leader(w, s) == NODES_MAX) : pr_fsm_counters(shard->fsm)->messages;
         }
     return n;
 }
@@ -130,71 +130,9 @@ size_t dictionaries_unused(struct world *w)
 {
     size_t n = 0;
     for (unsigned i = 0; i < w->plan.nodes; i++)
-        for (uint32_t s = 0; s < w->plan.shards; s++)
-            n += dictionaries_check(node_shard(w, i, s));
+        for (uint32_t s = 0; s < shards_end(w); s++)
+            n += node_shard(w, i, s) == NULL ? 0 : dictionaries_check(node_shard(w, i, s));
     return n;
-}
-
-/* --- the operator --- */
-
-struct held {
-    uint64_t ids[256];
-    size_t n;
-};
-
-static bool on_held(void *data, const struct qread_msg *m)
-{
-    struct held *h = data;
-    if (m->held && h->n < PR_ARRAY_LEN(h->ids))
-        h->ids[h->n++] = m->msg_id;
-    return true;
-}
-
-/* An operator releases the mail that is in quarantine because deliverers died with it too often. */
-void release_held(struct world *w)
-{
-    for (unsigned n = 0; n < w->plan.nodes; n++)
-        for (uint32_t i = 0; i < w->plan.shards; i++) {
-            struct shard *s = node_shard(w, n, i);
-            struct held h = {.n = 0};
-            uint64_t cursor = 0;
-            bool more;
-            if (s == NULL || !s->leading || pr_fsm_counters(s->fsm)->held == 0 ||
-                pr_qread_messages(s->stage, &cursor, 1000, on_held, &h, &more) != 0)
-                continue;
-            struct sched_shard_post *p = pr_new(struct sched_shard_post);
-            p->kind = SHARD_POST_ADMIN;
-            p->admin = sched_admin_request_new(ADMIN_RELEASE);
-            p->admin->ids = pr_memdup(h.ids, h.n * sizeof h.ids[0]);
-            p->admin->n_ids = h.n;
-            struct proc *before = dlv_client_enter(&w->procs[PROC_NODE + n]);
-            trace("shard %u: %zu messages are released from quarantine", i, h.n);
-            if (sched_shard_post(s, p) != 0) {
-                sched_admin_request_unref(p->admin);
-                sched_shard_post_free(p);
-            }
-            leave(before);
-        }
-}
-
-/* Does what `postrider queue flush` does: tries suspended destinations and all rows, whatever their due times. */
-void flush_all(struct world *w)
-{
-    for (unsigned n = 0; n < w->plan.nodes; n++)
-        for (uint32_t i = 0; i < w->plan.shards; i++) {
-            struct shard *s = node_shard(w, n, i);
-            struct proc *before = dlv_client_enter(&w->procs[PROC_NODE + n]);
-            struct sched_shard_post *p = pr_new(struct sched_shard_post);
-            p->kind = SHARD_POST_ADMIN;
-            p->admin = sched_admin_request_new(ADMIN_FLUSH);
-            if (s == NULL || sched_shard_post(s, p) != 0) {
-                sched_admin_request_unref(p->admin);
-                sched_shard_post_free(p);
-            }
-            if (s != NULL && i == 0)
-                s->o.to_bus(s->o.data, sched_bus_post_new(BUS_POST_FLUSH));
-            leave(before);
-        }
 }
 
 /* --- what is left, for whoever looks at a failure --- */
@@ -226,13 +164,15 @@ static void print_core(const struct shard *s)
               d[i].site_failures);
 }
 
-void print_left(struct world *w)
+static void print_left(struct world *w)
 {
     for (unsigned n = 0; n < w->plan.nodes; n++)
-        for (uint32_t i = 0; i < w->plan.shards; i++) {
+        for (uint32_t i = 0; i < shards_end(w); i++) {
             struct shard *s = node_shard(w, n, i);
             uint64_t cursor = 0;
-            struct proc *before = dlv_client_enter(&w->procs[PROC_NODE + n]);
+            if (s == NULL)
+                continue;
+            struct proc *before = enter(&w->procs[PROC_NODE + n]);
             trace("shard %u: %s in term %" PRIu64 ", %" PRIu64 " messages", i, s->leading ? "leads" : "follows",
                   s->term, pr_fsm_counters(s->fsm)->messages);
             if (s->leading)
@@ -242,23 +182,61 @@ void print_left(struct world *w)
                     more = false;
             leave(before);
         }
-    for (unsigned i = 0; i < w->plan.lanes; i++)
-        lane_print(w, i);
+}
+
+/* --- the end --- */
+
+/* The longest hold of a lease, plus the longest wait for a retry, plus a reserve. */
+enum { SETTLE_S = 900, FLUSH_S = 10 };
+
+void settle(struct world *w, bool flush)
+{
+    const uint64_t limit_us = w->us + (uint64_t)SETTLE_S * SECOND_US;
+    for (unsigned second = 1; ingress_pending(w) + queue_left(w) > 0; second++) {
+        if (w->us >= limit_us) {
+            print_left(w);
+            broken("the queue does not empty: %zu left on the nodes, %zu hand-overs, %zu mails unsettled", queue_left(w),
+                   ingress_pending(w), ledger_open(w));
+        }
+        pass_ms(1000);
+        if (flush && second % FLUSH_S == 0) {
+            check_rows(w);
+            operator_flush(w);
+        }
+    }
+}
+
+static bool is_replicated(struct world *w, uint32_t shard)
+{
+    unsigned leader = shard_leader(w, shard);
+    for (unsigned n = 0; n < w->plan.nodes && leader < NODES_MAX; n++) {
+        const struct shard *s = node_shard(w, n, shard);
+        if (s != NULL && (!shard_is_idle(s) || pr_fsm_spill_held(s->fsm) ||
+                          !pr_raft_host_reached(s->raft, pr_fsm_applied(node_shard(w, leader, shard)->fsm))))
+            return false;
+    }
+    return leader < NODES_MAX;
+}
+
+static void check_replicas(struct world *w, uint32_t shard)
+{
+    uint64_t first = 0, hash;
+    for (uint64_t limit_us = w->us + 120ULL * SECOND_US; !is_replicated(w, shard); pass_ms(37))
+        if (w->us >= limit_us)
+            broken("a replica of shard %u does not catch up", shard);
+    for (unsigned n = 0; n < w->plan.nodes; n++) {
+        if (node_shard(w, n, shard) == NULL)
+            continue;
+        if (pr_fsm_hash(node_shard(w, n, shard)->fsm, &hash) != 0 || (first != 0 && hash != first))
+            broken("shard %u: %s differs at the same index", shard, w->procs[PROC_NODE + n].name);
+        first = hash;
+    }
 }
 
 void check_end(struct world *w)
 {
     check_rows(w);
-    for (uint32_t s = 0; s < w->plan.shards; s++) {
-        uint64_t first = 0, hash;
-        for (unsigned n = 0; n < w->plan.nodes; n++) {
-            if (pr_fsm_hash(node_shard(w, n, s)->fsm, &hash) != 0)
-                broken("node %u, shard %u: no hash", n, s);
-            if (n == 0)
-                first = hash;
-            else if (hash != first)
-                broken("shard %u: nodes 0 and %u differ at the same index", s, n);
-        }
-    }
+    for (uint32_t s = 0; s < shards_end(w); s++)
+        check_replicas(w, s);
     ledger_settle(w);
 }

@@ -1,37 +1,18 @@
 /* faults.c - faults that the seed chooses, until plan.fault_end_us: one after the other or several at once, and none
  * for a quarter of the time. Each ends by itself. */
-#include "scheduler/shard/shard.h"
 #include "world.h"
 
-static void start_again(struct world *w, void *ptr, uint64_t value)
-{
-    unsigned proc = (unsigned)value;
-    (void)ptr;
-    if (w->procs[proc].up)
-        return;
-    w->n.restarts++;
-    /* A machine sets its clock when it starts. If no node ran for some time, only the wall clock shows how long that
-     * was (queue_clock.h), so it must be right then. */
-    w->procs[proc].clock.wall_ms = 0;
-    if (proc < PROC_LANE)
-        node_start(w, proc - PROC_NODE);
-    else if (proc < PROC_INGRESS)
-        lane_start(w, proc - PROC_LANE);
-    else
-        ingress_start(w, proc - PROC_INGRESS);
-}
+static void start_again(struct world *w, void *ptr, uint64_t proc) { proc_start(w, &w->procs[proc]); }
 
 static void crash(struct world *w, unsigned proc, uint64_t back_us)
 {
     if (!w->procs[proc].up)
         return;
     w->n.crashes++;
-    if (proc < PROC_LANE)
-        node_crash(w, proc - PROC_NODE);
-    else if (proc < PROC_INGRESS)
+    if (proc >= PROC_LANE && proc < PROC_INGRESS)
         lane_crash(w, proc - PROC_LANE, chance(w, 250000));
     else
-        ingress_crash(w, proc - PROC_INGRESS);
+        proc_kill(w, &w->procs[proc]);
     after(w, NULL, back_us, start_again, NULL, proc);
 }
 
@@ -51,8 +32,11 @@ static unsigned some_proc(struct world *w)
 
 static void crash_one(struct world *w)
 {
-    crash(w, some_proc(w), between(w, 50, 8000) * 1000);
+    unsigned proc = some_proc(w);
+    crash(w, proc, between(w, 50, 8000) * 1000);
 }
+
+static void restart_one(struct world *w) { proc_restart(&w->procs[some_proc(w)]); }
 
 /* The power of all nodes goes within five milliseconds. */
 static void power(struct world *w)
@@ -93,7 +77,7 @@ static void isolate(struct world *w)
     unsigned a = some_node(w);
     uint64_t us = between(w, 500, 30000) * 1000, kind = pr_rng_below(&w->rng, 3);
     bool out_only = chance(w, 200000);
-    for (unsigned p = 0; p < PROC_NR; p++) {
+    for (unsigned p = 0; p < PROC_OPERATOR; p++) {
         bool is_node = p < PROC_LANE;
         if (w->procs[p].name[0] == '\0' || (kind == 1 && !is_node) || (kind == 2 && is_node))
             continue;
@@ -109,7 +93,8 @@ static void lose_two(struct world *w)
 {
     unsigned lane = PROC_LANE + (unsigned)pr_rng_below(&w->rng, w->plan.lanes);
     uint64_t us = between(w, 5, 110) * 1000 * 1000;
-    crash(w, some_node(w), between(w, 50, 8000) * 1000);
+    unsigned node = some_node(w);
+    crash(w, node, between(w, 50, 8000) * 1000);
     for (unsigned n = 0; n < w->plan.nodes; n++) {
         cut(w, lane, PROC_NODE + n, us);
         cut(w, PROC_NODE + n, lane, us);
@@ -119,7 +104,7 @@ static void lose_two(struct world *w)
 static void fast_again(struct world *w, void *ptr, uint64_t value)
 {
     (void)ptr;
-    raft_slow(w, (unsigned)value, 0);
+    w->procs[value].slow_disk_us = 0;
 }
 
 /* Like SIGSTOP, and SIGCONT after other nodes may have taken over. */
@@ -138,30 +123,23 @@ static void pause_one(struct world *w)
 static void slow_disk(struct world *w)
 {
     unsigned n = some_node(w) - PROC_NODE;
-    raft_slow(w, n, between(w, 20, 2000) * 1000);
+    w->procs[n].slow_disk_us = between(w, 20, 2000) * 1000;
+    trace("the disk of %s is slow", w->procs[n].name);
     after(w, NULL, between(w, 500, 15000) * 1000, fast_again, NULL, n);
-}
-
-static void set_full(struct world *w, unsigned node, bool full, unsigned level)
-{
-    trace("the disk of node %u %s", node, full ? "is full" : "has room");
-    raft_full(w, node, full);
-    for (uint32_t s = 0; s < w->plan.shards; s++)
-        if (node_shard(w, node, s) != NULL)
-            sched_shard_set_admission(node_shard(w, node, s), level);
 }
 
 static void room_again(struct world *w, void *ptr, uint64_t value)
 {
     (void)ptr;
-    set_full(w, (unsigned)value, false, 0);
+    w->procs[value].disk = DISK_FREE;
+    proc_start(w, &w->procs[value]); /* if it could not */
 }
 
 static void disk_full(struct world *w)
 {
     unsigned n = some_node(w) - PROC_NODE;
-    /* Either the disk watch notices it first, or only the log does. */
-    set_full(w, n, true, chance(w, 500000) ? 4 : 0);
+    w->procs[n].disk = chance(w, 500000) ? DISK_LOW : DISK_FULL;
+    trace("the disk of %s is full", w->procs[n].name);
     after(w, NULL, between(w, 500, 10000) * 1000, room_again, NULL, n);
 }
 
@@ -207,7 +185,8 @@ static void one_fault(struct world *w)
         void (*run)(struct world *w);
     } faults[] = {{30, crash_one}, {4, power},    {20, cut_pair},   {12, isolate}, {8, slow_disk},
                   {5, disk_full},  {5, set_clock}, {15, reset_some}, {8, lossy},   {10, flap},     {15, pause_one},
-                  {8, lose_two}};
+                  {8, lose_two},
+                  {8, restart_one}};
     unsigned total = 0;
     for (size_t i = 0; i < PR_ARRAY_LEN(faults); i++)
         total += faults[i].weight;
@@ -242,15 +221,13 @@ void heal(struct world *w)
     w->faults = false;
     memset(w->cut, 0, sizeof w->cut);
     w->loss_ppm = 0;
-    for (unsigned n = 0; n < w->plan.nodes; n++) {
-        raft_slow(w, n, 0);
-        set_full(w, n, false, 0);
-    }
-    for (unsigned p = 0; p < PROC_NR; p++) {
-        w->procs[p].paused_us = 0;
-        w->procs[p].clock.wall_ms = 0;
-        if (w->procs[p].name[0] != '\0')
-            start_again(w, NULL, p);
+    for (struct proc *p = w->procs; p < w->procs + PROC_OPERATOR; p++) {
+        p->paused_us = p->slow_disk_us = 0;
+        p->clock.wall_ms = 0;
+        p->disk = DISK_FREE;
+        p->ill = ILL_NONE;
+        if (p->config_file != NULL && p->id != PROC_CLONE)
+            proc_start(w, p);
     }
     for (unsigned i = 0; i < SINKS; i++)
         w->ledger->sinks[i].up = true;

@@ -5,10 +5,13 @@
 #include "common/link/customers_lane.h"
 #include "ingress/shell/spool/spool.h"
 
-#include "common/daemon/daemon.h"
+#include "common/conf/parse/lost.h"
+#include "common/daemon/logfd.h"
+#include "common/link/link.h"
+#include "common/net/bus/bus_roster.h"
 #include "common/net/problems.h"
 #include "ingress/core/scope.h"
-#include "bystander.h"
+#include "system.h"
 
 enum { COMMIT_MS = 30000, TICK_MS = 100 };
 
@@ -23,33 +26,22 @@ struct sender {
 struct ingress {
     struct world *w;
     struct proc *proc;
-    struct pr_worker *worker;
-    uv_loop_t *loop;
+    uv_loop_t loop;
     uv_timer_t tick;
     uv_prepare_t prepare;
     struct spool *spool;
     struct budget budget;
     struct im_table *table;
-    struct pr_log log;
     enum ing_intake intake;
-    uint64_t boot;
     struct pr_list senders;
 };
-
-static void emit(struct pr_log *log, enum pr_log_level level, const char *event, struct pr_slice fields)
-{
-    (void)log;
-    (void)level;
-    bystander_logged(the_world(), event, fields);
-    trace("%s%.*s", event, PR_SLICE_ARG(fields));
-}
 
 /* The reply that the sender gets. */
 static void hears(struct sender *s, enum mail_fate fate)
 {
     struct world *w = s->in->w;
     struct mail *m = s->mail;
-    trace("mail %" PRIu64 ": %s", m->id, fate == FATE_ACCEPTED ? "250" : fate == FATE_REFUSED ? "refused" : "unknown");
+    trace("mail %" PRIu64 ": %s", m->id, fate == FATE_ACCEPTED ? m->queue_id : fate == FATE_REFUSED ? "refused" : "unknown");
     w->n.accepted += fate == FATE_ACCEPTED;
     w->n.refused += fate == FATE_REFUSED;
     w->n.unknown += fate == FATE_UNKNOWN;
@@ -76,7 +68,8 @@ static void on_lost(void *owner, enum ing_spool_status status)
 
 static void on_answer(void *owner, enum ing_spool_status status, struct pr_slice id)
 {
-    (void)id;
+    if (status == ING_SPOOL_OK)
+        ((struct sender *)owner)->mail->queue_id = format("%.*s", PR_SLICE_ARG(id));
     hears(owner, status == ING_SPOOL_OK        ? FATE_ACCEPTED
                  : status == ING_SPOOL_UNKNOWN ? FATE_UNKNOWN
                                                : FATE_REFUSED);
@@ -86,44 +79,34 @@ static const struct spool_owner owner_ops = {.space = on_space, .lost = on_lost,
 
 /* --- mail --- */
 
-static struct pr_slice keep(struct pr_arena *a, const char *text)
-{
-    return pr_arena_dup(a, pr_slice_str(text));
-}
+static struct pr_slice keep(struct pr_arena *a, const char *s) { return pr_arena_dup(a, pr_slice_str(s)); }
 
 static void make_envelope(struct ingress *in, const struct mail *m, struct pr_arena *a, struct mail_envelope *e)
 {
-    char text[96], tenant[8] = "default";
-    if (in->w->plan.strict)
-        (void)snprintf(tenant, sizeof tenant, "t%u", strict_tenant(m->id));
-    if (m->mailing != 0 && m->id % 4 < 2)
-        (void)snprintf(tenant, sizeof tenant, "shop%u", (unsigned)(m->id % 4));
-    (void)snprintf(text, sizeof text, "s.m%" PRIu64 "@%sbounce.test", m->id, m->sender_domain);
-    *e = (struct mail_envelope){.sender = keep(a, text),
+    char address[96];
+    const char *tenant = mail_tenant(in->w, m);
+    (void)snprintf(address, sizeof address, "s.m%" PRIu64 "@%s%sbounce.test", m->id, in->w->plan.strict ? tenant : "",
+                   in->w->plan.strict ? "." : m->sender_domain);
+    *e = (struct mail_envelope){.sender = keep(a, address),
                                 .tenant = keep(a, tenant),
                                 .pool = PR_SLICE_LIT("default"),
                                 .class_ = (enum mail_class)(m->id % MAIL_CLASS_NR),
+                                .submitted = true,
                                 .protocol = PR_SLICE_LIT("ESMTP"),
                                 .arrival = proc_now(in->proc).wall,
                                 .groups = pr_arena_zalloc(a, m->n_groups * sizeof *e->groups),
                                 .n_groups = m->n_groups};
     if (m->tenant != NULL) {
-        e->tenant = pr_slice_str(m->tenant);
         e->pool = pr_slice_str(m->pool);
         e->campaign = pr_slice_str(m->campaign);
         e->class_ = m->class_;
     }
     for (unsigned g = 0; g < m->n_groups; g++) {
-        unsigned number = m->groups[g].rcpts[0].sink;
-        char sink[64];
-        if (in->w->plan.sites)
-            domain_write(in->w, number, m->tenant != NULL ? m->domain : m->id, sink, sizeof sink);
-        else
-            (void)snprintf(sink, sizeof sink, "%s", in->w->ledger->sinks[number].name);
+        const char *sink = mail_domain(in->w, m, g);
         struct mail_rcpt *rcpts = pr_arena_zalloc(a, m->groups[g].n * sizeof *rcpts);
         for (unsigned r = 0; r < m->groups[g].n; r++) {
-            (void)snprintf(text, sizeof text, "r%u.g%u.m%" PRIu64 "@%s", r, g, m->id, sink);
-            rcpts[r] = (struct mail_rcpt){.address = keep(a, text), .notify = m->never ? MAIL_NOTIFY_NEVER : 0};
+            (void)snprintf(address, sizeof address, "r%u.g%u.m%" PRIu64 "@%s", r, g, m->id, sink);
+            rcpts[r] = (struct mail_rcpt){.address = keep(a, address), .notify = m->never ? MAIL_NOTIFY_NEVER : 0};
         }
         e->groups[g] = (struct mail_group){keep(a, sink), rcpts, m->groups[g].n};
     }
@@ -144,8 +127,6 @@ static void send_mail(struct ingress *in, struct mail *m)
     make_envelope(in, s->mail, &arena, &e);
     e.size_bytes = body.len;
     s->upload = ing_upload_open(in->spool, s, body.len);
-    if (in->w->mutation == MUT_EARLY_250)
-        s->mail->fate = FATE_ACCEPTED;
     struct pr_buf *scope = ing_upload_scope(s->upload, body.len);
     if (scope != NULL)
         ing_scope_write(e.tenant, ING_SENDER_NETWORK, PR_SLICE_LIT("bounce.test"), scope);
@@ -159,12 +140,12 @@ static void send_mail(struct ingress *in, struct mail *m)
     ing_upload_commit(s->upload, &e, &body);
     pr_buf_fini(&body);
     pr_arena_fini(&arena);
-    loop_kick(in->loop);
+    loop_kick(&in->loop);
 }
 
 void ingress_send(struct world *w, unsigned index, struct mail *m)
 {
-    struct proc *before = dlv_client_enter(w->ingresses[index]->proc);
+    struct proc *before = enter(w->ingresses[index]->proc);
     send_mail(w->ingresses[index], m);
     leave(before);
 }
@@ -209,115 +190,74 @@ static void on_tick(uv_timer_t *t)
     }
 }
 
-static int on_start(struct pr_worker *worker, uv_loop_t *loop, void *data)
+static void *run(void *data)
 {
-    struct ingress *in = data;
-    struct pr_conf_node nodes[NODES_MAX];
-    char addresses[NODES_MAX][2][48];
-    (void)worker;
-    in->loop = loop;
-    for (unsigned n = 0; n < in->w->plan.nodes; n++) {
-        bus_address(n, false, addresses[n][0], sizeof addresses[n][0]);
-        bus_address(n, true, addresses[n][1], sizeof addresses[n][1]);
-        nodes[n] = (struct pr_conf_node){.name = in->w->procs[PROC_NODE + n].name, .address = addresses[n][0], .bulk_address = addresses[n][1]};
-    }
-    struct spool_options o = {.nodes = nodes,
-                              .n_nodes = in->w->plan.nodes,
-                              .node_id = pr_slice_str(in->proc->name),
-                              .boot_id = in->boot,
-                              .budget = &in->budget,
-                              .metrics = ing_im_metrics(in->table),
-                              .log = &in->log,
-                              .owner = &owner_ops,
-                              .on_intake = on_intake,
-                              .data = in};
-    if (ing_spool_new(loop, &o, &in->spool) != 0)
-        broken("no spool");
-    if (in->w->plan.mailings)
-        ing_spool_set_config(in->spool, in->w->config);
-    (void)uv_timer_init(loop, &in->tick);
-    (void)uv_prepare_init(loop, &in->prepare);
-    in->tick.data = in->prepare.data = in;
-    (void)uv_timer_start(&in->tick, on_tick, TICK_MS, TICK_MS);
-    (void)uv_prepare_start(&in->prepare, on_prepare);
-    return 0;
-}
-
-static void on_post(struct pr_worker *worker, void *item, void *data)
-{
-    (void)worker;
-    (void)item;
-    (void)data;
-    broken("a post for an ingress");
-}
-
-static void free_customers(void *data) { pr_customers_free(data); }
-
-static void on_stop(struct pr_worker *worker, void *data)
-{
-    struct ingress *in = data;
-    (void)worker;
-    uv_close((uv_handle_t *)&in->tick, NULL);
-    uv_close((uv_handle_t *)&in->prepare, NULL);
-    ing_spool_close(in->spool, free_customers, ing_spool_customers(in->spool));
+    (void)uv_run(&((struct ingress *)data)->loop, UV_RUN_DEFAULT);
+    return NULL;
 }
 
 /* --- life --- */
 
-void ingress_new(struct world *w, unsigned index)
+static void open_spool(struct ingress *in)
 {
-    struct ingress *in = w->ingresses[index] = pr_new(struct ingress);
-    in->w = w;
-    in->proc = &w->procs[PROC_INGRESS + index];
-    in->table = ing_im_table_new(w->config);
-    in->log = (struct pr_log){.level = w->tracing ? PR_LOG_DEBUG : PR_LOG_WARN, .emit = emit, .problems = pr_problems_new()};
-    budget_set_limit(&in->budget, 64 * 1024 * 1024);
-    pr_list_init(&in->senders);
+    struct pr_config *c;
+    struct pr_conf_errors *errors = NULL;
+    if (pr_config_load_by(PR_CONF_BY_INGRESS, in->proc->config_file, &c, &errors) != 0)
+        broken("the configuration, line %u: %s", errors->items[0].line, errors->items[0].message);
+    pr_conf_errors_free(errors);
+    in->table = ing_im_table_new(c);
+    struct spool_options o = {.ctx = pr_bus_ctx_new(1),
+                              .nodes = c->cluster.nodes,
+                              .n_nodes = c->cluster.n_nodes,
+                              .node_id = pr_slice_str(in->proc->name),
+                              .boot_id = pr_rng_next(&in->w->rng) | 1,
+                              .budget = &in->budget,
+                              .metrics = ing_im_metrics(in->table),
+                              .log = pr_logfd_new(NULL),
+                              .owner = &owner_ops,
+                              .on_intake = on_intake,
+                              .data = in};
+    o.log->problems = pr_problems_new();
+    pr_bus_ctx_configure(o.ctx, c, PR_ROLE_INGRESS, o.log);
+    pr_links_prepare(o.ctx);
+    if (ing_spool_new(&in->loop, &o, &in->spool) != 0)
+        broken("no spool");
+    if (in->w->plan.mailings)
+        ing_spool_set_config(in->spool, c);
 }
 
 void ingress_start(struct world *w, unsigned index)
 {
-    static const struct pr_worker_ops ops = {on_start, on_post, on_stop};
-    struct ingress *in = w->ingresses[index];
+    struct ingress *in = w->ingresses[index] = pr_new(struct ingress);
+    keep_reachable(in);
+    in->w = w;
+    in->proc = &w->procs[PROC_INGRESS + index];
     in->proc->up = true;
-    in->proc->life++;
-    struct proc *before = dlv_client_enter(in->proc);
-    in->boot = pr_rng_next(&w->rng) | 1;
     in->intake = ING_INTAKE_NO_LEADER;
-    if (pr_worker_start(&ops, in, in->proc->name, &in->worker) != 0)
-        broken("%s does not start", in->proc->name);
-    if (!w->plan.bystander)
+    budget_set_limit(&in->budget, 64 * 1024 * 1024);
+    pr_list_init(&in->senders);
+    struct proc *before = enter(in->proc);
+    (void)uv_loop_init(&in->loop);
+    open_spool(in);
+    (void)uv_timer_init(&in->loop, &in->tick);
+    (void)uv_prepare_init(&in->loop, &in->prepare);
+    in->tick.data = in->prepare.data = in;
+    (void)uv_timer_start(&in->tick, on_tick, TICK_MS, TICK_MS);
+    (void)uv_prepare_start(&in->prepare, on_prepare);
+    (void)thread_start(in->proc, run, in);
+    if (w->plan.mail_gap_us > 0)
         after(w, in->proc, between(w, 1, 2000000), on_mail, in, 0);
     leave(before);
 }
 
-void ingress_crash(struct world *w, unsigned index)
+void ingress_forget(struct world *w, unsigned index)
 {
     struct ingress *in = w->ingresses[index];
-    struct proc *before = dlv_client_enter(in->proc);
-    (void)w;
-    trace("dies");
     while (!pr_list_empty(&in->senders)) {
         struct sender *s = pr_list_entry(in->senders.next, struct sender, link);
-        ing_upload_abort(s->upload);
+        keep_reachable(s->upload);
         hears(s, FATE_UNKNOWN);
     }
-    in->proc->up = false;
-    in->proc->paused_us = 0;
-    in->proc->life++;
-    pr_worker_stop(in->worker);
-    pr_worker_join(in->worker);
-    leave(before);
-}
-
-void ingress_free(struct world *w, unsigned index)
-{
-    struct ingress *in = w->ingresses[index];
-    if (in->proc->up)
-        ingress_crash(w, index);
-    pr_problems_free(in->log.problems);
-    ing_im_table_free(in->table);
-    pr_free(in);
 }
 
 size_t ingress_pending(struct world *w)

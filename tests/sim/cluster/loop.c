@@ -1,347 +1,335 @@
-/* loop.c - virtual loops: the handles of libuv that our shells use, and the workers of common/net, driven by one event queue.
- *
- * A turn of a loop runs due timers, posted items, the hook (Raft), check handles, timers that have become due
- * meanwhile, and prepare handles. It starts some microseconds after a post or kick, or when a timer is due, so the seed
- * decides the order in which threads run. These definitions replace those in libuv and common/daemon/worker.c when the
- * program is linked. */
-#include "common/daemon/daemon.h"
-#include "world.h"
+/* libuv's loop and handles, in its order: timers, idle, prepare, input, check, close. */
+#include "common/base/array.h"
+#include "system.h"
 
-enum { HANDLES_MAX = 16 };
-/* Time until a running thread handles a posted item. */
-static const uint64_t TURN_US = 120;
+enum { ACTIVE = 1, CLOSING = 2, UNREFERENCED = 4, PENDING = 8 };
+enum { FREE_TURNS = 4, TURN_US = 50 }; /* a loop that never sleeps must let time pass */
+
+struct input {
+    void (*fn)(void *data);
+    void *data;
+};
 
 struct sim_loop {
-    uv_loop_t uv; /* first */
     struct proc *proc;
-    struct handle {
-        uv_handle_t *handle;
-        uv_handle_type type;
-        void (*cb)(void);
-        bool active;
-        uint64_t due_ms, repeat_ms;
-    } handles[HANDLES_MAX];
-    size_t n_handles;
-    bool turn_set;
-    uint64_t wake_us; /* time of the earliest timer that has an event; UINT64_MAX: none */
-    void (*hook)(void *data);
-    void *hook_data;
-    struct pr_worker *worker;
-    struct closing { /* Closed handles, whose callbacks run at the end of the turn, as in libuv. */
-        void (*fn)(void *data);
-        void *data;
-    } closing[2 * HANDLES_MAX];
-    size_t n_closing;
+    struct thread *sleeper; /* while it waits for input */
+    uv_handle_t **handles;
+    size_t n_handles, cap_handles;
+    struct input *inputs;
+    size_t n_inputs, cap_inputs;
+    int active[UV_HANDLE_TYPE_MAX], holds, closing;
+    unsigned busy_turns;
+    uint64_t due_ms; /* no timer is earlier */
+    bool kicked, stopped;
 };
 
-struct item {
-    struct pr_list link;
-    void *ptr;
-};
+struct sim_loop *loop_of(const uv_loop_t *loop) { return loop->internal_fields; }
 
-struct pr_worker {
-    struct sim_loop loop;
-    const struct pr_worker_ops *ops;
-    void *data;
-    struct pr_list items;
-    bool stopping;
-};
-
-static struct sim_loop *of(uv_loop_t *loop)
+static void kick(struct sim_loop *l)
 {
-    return (struct sim_loop *)loop;
+    l->kicked = true;
+    if (l->sleeper != NULL)
+        thread_wake(l->sleeper);
 }
 
-static uint64_t now_ms(const struct sim_loop *l)
+void loop_kick(uv_loop_t *loop) { kick(loop_of(loop)); }
+
+void loop_hold(struct sim_loop *l, int change) { l->holds += change; }
+
+void loop_post(struct sim_loop *l, void (*fn)(void *data), void *data)
 {
-    return proc_now(l->proc).mono.ms;
+    PR_ARRAY_GROW(l->inputs, l->n_inputs, l->cap_inputs, 16);
+    l->inputs[l->n_inputs++] = (struct input){fn, data};
+    kick(l);
 }
+
+/* --- handles --- */
+
+static int init(uv_loop_t *loop, void *handle, uv_handle_type type)
+{
+    struct sim_loop *l = loop_of(loop);
+    uv_handle_t *h = handle;
+    h->loop = loop;
+    h->type = type;
+    h->flags = 0;
+    PR_ARRAY_GROW(l->handles, l->n_handles, l->cap_handles, 16);
+    l->handles[l->n_handles++] = h;
+    return 0;
+}
+
+static int set_active(void *handle, bool active)
+{
+    uv_handle_t *h = handle;
+    if ((h->flags & CLOSING) != 0 || active == ((h->flags & ACTIVE) != 0))
+        return 0;
+    struct sim_loop *l = h->loop->internal_fields;
+    h->flags ^= ACTIVE;
+    l->active[h->type] += active ? 1 : -1;
+    if ((h->flags & UNREFERENCED) == 0)
+        l->holds += active ? 1 : -1;
+    return 0;
+}
+
+#define WATCHER(name, type)                                                                                            \
+    int uv_##name##_init(uv_loop_t *loop, uv_##name##_t *h) { return init(loop, h, type); }                            \
+    int uv_##name##_stop(uv_##name##_t *h) { return set_active(h, false); }                                            \
+    int uv_##name##_start(uv_##name##_t *h, uv_##name##_cb cb)                                                         \
+    {                                                                                                                  \
+        h->name##_cb = cb;                                                                                             \
+        return set_active(h, true);                                                                                    \
+    }                                                                                                                  \
+    static void run_##name(struct sim_loop *l)                                                                         \
+    {                                                                                                                  \
+        for (size_t i = l->n_handles; i-- > 0 && l->active[type] > 0;)                                                 \
+            if (IS(l->handles[i], type, ACTIVE))                                                                       \
+                ((uv_##name##_t *)l->handles[i])->name##_cb((uv_##name##_t *)l->handles[i]);                           \
+    }
+#define IS(h, kind, flag) ((h)->type == (kind) && ((h)->flags & (flag)) != 0)
+
+WATCHER(idle, UV_IDLE)
+WATCHER(prepare, UV_PREPARE)
+WATCHER(check, UV_CHECK)
+
+int uv_timer_init(uv_loop_t *loop, uv_timer_t *t) { return init(loop, t, UV_TIMER); }
+int uv_timer_stop(uv_timer_t *t) { return set_active(t, false); }
+uint64_t uv_timer_get_due_in(const uv_timer_t *t) { return t->timeout - PR_MIN(t->timeout, uv_now(t->loop)); }
+
+int uv_timer_start(uv_timer_t *t, uv_timer_cb cb, uint64_t timeout, uint64_t repeat)
+{
+    struct sim_loop *l = loop_of(t->loop);
+    t->timer_cb = cb;
+    t->timeout = uv_now(t->loop) + PR_MIN(timeout, (uint64_t)UINT32_MAX);
+    t->repeat = repeat;
+    l->due_ms = PR_MIN(l->due_ms, t->timeout);
+    return set_active(t, true);
+}
+
+int uv_async_init(uv_loop_t *loop, uv_async_t *a, uv_async_cb cb)
+{
+    (void)init(loop, a, UV_ASYNC);
+    a->async_cb = cb;
+    return set_active(a, true);
+}
+
+int uv_async_send(uv_async_t *a)
+{
+    ((uv_handle_t *)a)->flags |= PENDING;
+    loop_kick(a->loop);
+    return 0;
+}
+
+int uv_signal_init(uv_loop_t *loop, uv_signal_t *s) { return init(loop, s, UV_SIGNAL); }
+
+int uv_signal_start(uv_signal_t *s, uv_signal_cb cb, int number)
+{
+    s->signal_cb = cb;
+    s->signum = number;
+    the_world()->running->main_loop = loop_of(s->loop);
+    return set_active(s, true);
+}
+
+void loop_signal(struct proc *p, int number)
+{
+    struct sim_loop *l = p->main_loop;
+    for (size_t i = 0; i < l->n_handles; i++)
+        if (IS(l->handles[i], UV_SIGNAL, ACTIVE) && ((uv_signal_t *)l->handles[i])->signum == number)
+            l->handles[i]->flags |= PENDING;
+    kick(l);
+}
+
+void uv_unref(uv_handle_t *h)
+{
+    loop_of(h->loop)->holds -= (h->flags & (ACTIVE | UNREFERENCED)) == ACTIVE;
+    h->flags |= UNREFERENCED;
+}
+
+void uv_close(uv_handle_t *h, uv_close_cb cb)
+{
+    pr_assert(!uv_is_closing(h));
+    (void)set_active(h, false);
+    h->flags |= CLOSING;
+    h->close_cb = cb;
+    loop_of(h->loop)->closing++;
+}
+
+int uv_is_closing(const uv_handle_t *h) { return (h->flags & CLOSING) != 0; }
+int uv_is_active(const uv_handle_t *h) { return (h->flags & ACTIVE) != 0; }
 
 /* --- turns --- */
 
 static void run_timers(struct sim_loop *l)
 {
+    const uint64_t now = proc_now(l->proc).mono.ms;
+    if (now < l->due_ms)
+        return;
+    l->due_ms = NEVER;
     for (size_t i = 0; i < l->n_handles; i++) {
-        struct handle *h = &l->handles[i];
-        if (h->type != UV_TIMER || !h->active || h->due_ms > now_ms(l))
+        uv_timer_t *t = (uv_timer_t *)l->handles[i];
+        if (!IS(l->handles[i], UV_TIMER, ACTIVE))
             continue;
-        h->active = h->repeat_ms > 0;
-        h->due_ms = now_ms(l) + h->repeat_ms;
-        ((uv_timer_cb)h->cb)((uv_timer_t *)h->handle);
-    }
-}
-
-static void run_posts(struct pr_worker *w)
-{
-    /* Those posted meanwhile wait for the next turn. */
-    struct pr_list now, *n;
-    pr_list_init(&now);
-    while ((n = pr_list_pop_front(&w->items)) != NULL)
-        pr_list_push_back(&now, n);
-    while ((n = pr_list_pop_front(&now)) != NULL) {
-        struct item *it = pr_list_entry(n, struct item, link);
-        void *ptr = it->ptr;
-        pr_free(it);
-        w->ops->post(w, ptr, w->data);
-    }
-}
-
-static void run_handles(struct sim_loop *l, uv_handle_type type)
-{
-    for (size_t i = 0; i < l->n_handles; i++) {
-        struct handle *h = &l->handles[i];
-        if (h->type != type || !h->active)
+        if (t->timeout > now) {
+            l->due_ms = PR_MIN(l->due_ms, t->timeout);
             continue;
-        if (type == UV_PREPARE)
-            ((uv_prepare_cb)h->cb)((uv_prepare_t *)h->handle);
-        else
-            ((uv_check_cb)h->cb)((uv_check_t *)h->handle);
+        }
+        (void)(t->repeat > 0 ? uv_timer_start(t, t->timer_cb, t->repeat, t->repeat) : uv_timer_stop(t));
+        t->timer_cb(t);
     }
 }
 
-static void on_wake(struct world *w, void *ptr, uint64_t value);
-
-static void set_wake(struct sim_loop *l)
+static void await_input(struct sim_loop *l, bool may_sleep)
 {
-    uint64_t due = UINT64_MAX;
-    struct world *w = the_world();
+    if (!may_sleep || l->kicked || l->stopped || l->closing > 0 || l->holds == 0 || l->active[UV_IDLE] > 0) {
+        if (++l->busy_turns > FREE_TURNS)
+            pass_us(TURN_US);
+        return;
+    }
+    l->due_ms = NEVER;
     for (size_t i = 0; i < l->n_handles; i++)
-        if (l->handles[i].type == UV_TIMER && l->handles[i].active)
-            due = PR_MIN(due, l->handles[i].due_ms);
-    if (due == UINT64_MAX)
-        return;
-    uint64_t at = proc_when(l->proc, due);
-    if (at >= l->wake_us && l->wake_us > w->us)
-        return;
-    l->wake_us = at;
-    after(w, l->proc, at - w->us, on_wake, l, at);
+        if (IS(l->handles[i], UV_TIMER, ACTIVE))
+            l->due_ms = PR_MIN(l->due_ms, ((uv_timer_t *)l->handles[i])->timeout);
+    l->busy_turns = 0;
+    l->sleeper = thread_self();
+    (void)thread_wait(l->due_ms == NEVER ? NEVER : proc_when(l->proc, l->due_ms));
+    l->sleeper = NULL;
+}
+
+static void run_input(struct sim_loop *l)
+{
+    const size_t n = l->n_inputs;
+    l->kicked = false;
+    for (size_t i = 0; i < n; i++)
+        l->inputs[i].fn(l->inputs[i].data);
+    l->n_inputs -= n;
+    if (l->n_inputs > 0)
+        memmove(l->inputs, l->inputs + n, l->n_inputs * sizeof *l->inputs);
+    for (size_t i = 0; i < l->n_handles; i++) {
+        uv_handle_t *h = l->handles[i];
+        if ((h->flags & (PENDING | CLOSING)) != PENDING)
+            continue;
+        h->flags ^= PENDING;
+        if (h->type == UV_ASYNC)
+            ((uv_async_t *)h)->async_cb((uv_async_t *)h);
+        else if (h->type == UV_POLL)
+            ((uv_poll_t *)h)->poll_cb((uv_poll_t *)h, 0, UV_READABLE);
+        else
+            ((uv_signal_t *)h)->signal_cb((uv_signal_t *)h, ((uv_signal_t *)h)->signum);
+    }
 }
 
 static void run_closing(struct sim_loop *l)
 {
-    while (l->n_closing > 0) {
-        struct closing c = l->closing[0];
-        memmove(l->closing, l->closing + 1, --l->n_closing * sizeof c);
-        c.fn(c.data);
+    for (size_t i = l->n_handles; i-- > 0 && l->closing > 0;) {
+        uv_handle_t *h = l->handles[i];
+        if (!uv_is_closing(h))
+            continue;
+        memmove(l->handles + i, l->handles + i + 1, (--l->n_handles - i) * sizeof h);
+        l->closing--;
+        if (h->close_cb != NULL)
+            h->close_cb(h);
     }
 }
 
-void loop_closed(uv_loop_t *loop, void (*fn)(void *data), void *data)
+int uv_run(uv_loop_t *loop, uv_run_mode mode)
 {
-    struct sim_loop *l = of(loop);
-    pr_assert(l->n_closing < PR_ARRAY_LEN(l->closing));
-    l->closing[l->n_closing++] = (struct closing){fn, data};
-    loop_kick(loop);
+    struct sim_loop *l = loop_of(loop);
+    while (!l->stopped && l->holds + l->closing > 0) {
+        run_timers(l);
+        run_idle(l);
+        run_prepare(l);
+        await_input(l, mode != UV_RUN_NOWAIT);
+        if (l->kicked)
+            run_input(l);
+        run_check(l);
+        run_closing(l);
+        l->stopped |= mode != UV_RUN_DEFAULT;
+    }
+    l->stopped = false;
+    return l->holds + l->closing > 0;
 }
 
-static void turn(struct sim_loop *l)
+int uv_loop_init(uv_loop_t *loop)
 {
-    run_timers(l);
-    if (l->worker != NULL)
-        run_posts(l->worker);
-    if (l->hook != NULL)
-        l->hook(l->hook_data);
-    run_handles(l, UV_CHECK);
-    run_timers(l);
-    run_handles(l, UV_PREPARE);
-    run_closing(l);
-    if (l->worker != NULL && !pr_list_empty(&l->worker->items))
-        loop_kick(&l->uv);
-    set_wake(l);
+    struct sim_loop *l = loop->internal_fields = pr_new(struct sim_loop);
+    l->proc = the_world()->running;
+    keep_reachable(l); /* input may still be on its way */
+    return 0;
 }
 
-static void on_wake(struct world *w, void *ptr, uint64_t value)
+int uv_loop_close(uv_loop_t *loop) { return loop_of(loop)->n_handles == 0 ? 0 : UV_EBUSY; }
+void uv_stop(uv_loop_t *loop) { loop_of(loop)->stopped = true; }
+uint64_t uv_now(const uv_loop_t *loop) { return proc_now(loop_of(loop)->proc).mono.ms; }
+void uv_update_time(uv_loop_t *loop) {}
+
+/* --- the thread pool --- */
+
+static void end_work(void *data)
 {
-    struct sim_loop *l = ptr;
-    (void)w;
-    if (l->wake_us != value)
-        return; /* an earlier timer was set meanwhile */
-    l->wake_us = UINT64_MAX;
-    turn(l);
+    uv_work_t *work = data;
+    loop_of(work->loop)->holds--;
+    work->after_work_cb(work, 0);
 }
 
-static void on_turn(struct world *w, void *ptr, uint64_t value)
+static void *run_work(void *data)
 {
-    struct sim_loop *l = ptr;
-    (void)w;
-    (void)value;
-    l->turn_set = false;
-    turn(l);
-}
-
-void loop_kick(uv_loop_t *loop)
-{
-    struct sim_loop *l = of(loop);
-    struct world *w = the_world();
-    if (l->turn_set)
-        return;
-    l->turn_set = true;
-    after(w, l->proc, 1 + pr_rng_below(&w->rng, TURN_US), on_turn, l, 0);
-}
-
-void loop_hook(uv_loop_t *loop, void (*fn)(void *data), void *data)
-{
-    of(loop)->hook = fn;
-    of(loop)->hook_data = data;
-}
-
-/* --- handles --- */
-
-static struct handle *find(const void *handle, uv_loop_t *loop)
-{
-    struct sim_loop *l = of(loop);
-    for (size_t i = 0; i < l->n_handles; i++)
-        if (l->handles[i].handle == handle)
-            return &l->handles[i];
+    uv_work_t *work = data;
+    work->work_cb(work);
+    loop_post(loop_of(work->loop), end_work, work);
     return NULL;
 }
 
-static int init(uv_loop_t *loop, void *handle, uv_handle_type type)
+int uv_queue_work(uv_loop_t *loop, uv_work_t *work, uv_work_cb run, uv_after_work_cb done)
 {
-    struct sim_loop *l = of(loop);
-    pr_assert(l->n_handles < HANDLES_MAX);
-    ((uv_handle_t *)handle)->loop = loop;
-    l->handles[l->n_handles++] = (struct handle){.handle = handle, .type = type};
+    work->loop = loop;
+    work->work_cb = run;
+    work->after_work_cb = done;
+    loop_of(loop)->holds++;
+    (void)thread_start(the_world()->running, run_work, work);
     return 0;
 }
 
-static int start(void *handle, void (*cb)(void))
+int uv_cancel(uv_req_t *request) { return UV_EBUSY; }
+
+/* --- the eventfd that wakes a worker --- */
+
+enum { FIRST_EVENTFD = 1 << 24 };
+
+static struct {
+    uv_poll_t **of;
+    size_t n, cap;
+} eventfds;
+
+WRAP(int, eventfd, unsigned count, int flags)
 {
-    struct handle *h = find(handle, ((uv_handle_t *)handle)->loop);
-    pr_assert(h != NULL);
-    h->cb = cb;
-    h->active = true;
-    return 0;
+    PR_ARRAY_GROW(eventfds.of, eventfds.n, eventfds.cap, 64);
+    return FIRST_EVENTFD + (int)eventfds.n++;
 }
 
-int uv_timer_init(uv_loop_t *loop, uv_timer_t *t)
+int uv_poll_init(uv_loop_t *loop, uv_poll_t *p, int fd)
 {
-    return init(loop, t, UV_TIMER);
+    pr_assert(fd >= FIRST_EVENTFD);
+    eventfds.of[fd - FIRST_EVENTFD] = p;
+    return init(loop, p, UV_POLL);
 }
 
-int uv_timer_start(uv_timer_t *t, uv_timer_cb cb, uint64_t timeout, uint64_t repeat)
+int uv_poll_start(uv_poll_t *p, int events, uv_poll_cb cb)
 {
-    struct handle *h = find(t, t->loop);
-    (void)start(t, (void (*)(void))cb);
-    h->due_ms = now_ms(of(t->loop)) + timeout;
-    h->repeat_ms = repeat;
-    set_wake(of(t->loop));
-    return 0;
+    p->poll_cb = cb;
+    return set_active(p, true);
 }
 
-int uv_timer_stop(uv_timer_t *t)
+WRAP(ssize_t, write, int fd, const void *bytes, size_t n)
 {
-    find(t, t->loop)->active = false;
-    return 0;
+    if (fd < FIRST_EVENTFD)
+        return REAL(write)(fd, bytes, n);
+    uv_handle_t *h = (uv_handle_t *)eventfds.of[fd - FIRST_EVENTFD];
+    h->flags |= PENDING;
+    loop_kick(h->loop);
+    return (ssize_t)n;
 }
 
-int uv_prepare_init(uv_loop_t *loop, uv_prepare_t *p)
+WRAP(ssize_t, read, int fd, void *bytes, size_t n)
 {
-    return init(loop, p, UV_PREPARE);
+    return fd < FIRST_EVENTFD ? REAL(read)(fd, bytes, n) : (ssize_t)n;
 }
 
-int uv_prepare_start(uv_prepare_t *p, uv_prepare_cb cb)
-{
-    return start(p, (void (*)(void))cb);
-}
-
-int uv_prepare_stop(uv_prepare_t *p)
-{
-    find(p, p->loop)->active = false;
-    return 0;
-}
-
-int uv_check_init(uv_loop_t *loop, uv_check_t *c)
-{
-    return init(loop, c, UV_CHECK);
-}
-
-int uv_check_start(uv_check_t *c, uv_check_cb cb)
-{
-    return start(c, (void (*)(void))cb);
-}
-
-int uv_check_stop(uv_check_t *c)
-{
-    find(c, c->loop)->active = false;
-    return 0;
-}
-
-void uv_close(uv_handle_t *handle, uv_close_cb cb)
-{
-    struct sim_loop *l = of(handle->loop);
-    struct handle *h = find(handle, handle->loop);
-    pr_assert(h != NULL);
-    *h = l->handles[--l->n_handles];
-    if (cb != NULL)
-        loop_closed(handle->loop, (void (*)(void *))cb, handle);
-}
-
-int uv_is_closing(const uv_handle_t *handle)
-{
-    return find(handle, handle->loop) == NULL;
-}
-
-uint64_t uv_now(const uv_loop_t *loop)
-{
-    return now_ms((const struct sim_loop *)loop);
-}
-
-/* --- workers --- */
-
-int pr_worker_start(const struct pr_worker_ops *ops, void *data, const char *name, struct pr_worker **ret)
-{
-    struct pr_worker *w = pr_new(struct pr_worker);
-    (void)name;
-    w->ops = ops;
-    w->data = data;
-    w->loop.worker = w;
-    w->loop.proc = the_world()->running;
-    w->loop.wake_us = UINT64_MAX;
-    pr_assert(w->loop.proc != NULL);
-    pr_list_init(&w->items);
-    *ret = w;
-    int rc = ops->start(w, &w->loop.uv, data);
-    if (rc != 0) {
-        *ret = NULL;
-        pr_free(w);
-        return rc;
-    }
-    loop_kick(&w->loop.uv);
-    return 0;
-}
-
-int pr_worker_post(struct pr_worker *w, void *ptr)
-{
-    if (w->stopping)
-        return PR_ECLOSED;
-    struct item *it = pr_new(struct item);
-    it->ptr = ptr;
-    pr_list_init(&it->link);
-    pr_list_push_back(&w->items, &it->link);
-    loop_kick(&w->loop.uv);
-    return 0;
-}
-
-bool pr_worker_alive(const struct pr_worker *w, uint64_t max_age_ms)
-{
-    (void)max_age_ms;
-    return !w->stopping;
-}
-
-void pr_worker_stop(struct pr_worker *w)
-{
-    if (w->stopping)
-        return;
-    while (!pr_list_empty(&w->items))
-        run_posts(w);
-    w->stopping = true;
-    w->ops->stop(w, w->data);
-}
-
-void pr_worker_join(struct pr_worker *w)
-{
-    run_closing(&w->loop);
-    pr_assert(w->loop.n_handles == 0 && pr_list_empty(&w->items));
-    pr_free(w);
-}
+bool loop_is_idle(const uv_loop_t *loop) { return loop_of(loop)->sleeper != NULL; }

@@ -21,7 +21,8 @@ void mailing_write(const struct mail *m, struct pr_buf *out)
     size_t end = out->len + (m->mailing == IN_PARTS ? 2 * PART_BYTES + 500 : PART_BYTES - 500);
     pr_rng_init(&rng, (uint64_t)m->mailing << 32);
     while (out->len + LINE_BYTES < end)
-        pr_buf_printf(out, "%016" PRIx64 "%016" PRIx64 "\r\n", pr_rng_next(&rng), pr_rng_next(&rng));
+        for (int half = 0; half < 2; half++)
+            pr_buf_printf(out, "%016" PRIx64 "%s", pr_rng_next(&rng), half == 0 ? "" : "\r\n");
 }
 
 struct census {
@@ -67,12 +68,22 @@ static bool on_message(void *data, const struct qread_msg *m)
     return true;
 }
 
+/* An erasure removes dictionaries before their time. */
+static bool is_erased(struct stage *s, struct pr_slice id)
+{
+    struct pr_slice row;
+    pr_stage_lock(s);
+    bool gone = pr_dictionary_read(s, id, 0, &row) == PR_ENOTFOUND;
+    pr_stage_unlock(s);
+    return gone && the_world()->plan.features;
+}
+
 static bool on_expiry(void *data, const struct pr_key_expq *row)
 {
     struct census *c = data;
     struct pr_arena arena = {0};
     struct pr_slice packed_with = {0};
-    if (row->kind == EXPQ_DICTIONARY)
+    if (row->kind == EXPQ_DICTIONARY && !is_erased(c->stage, pr_slice(row->dictionary, PACK_ID_LEN)))
         (void)used_of(c, pr_slice(row->dictionary, PACK_ID_LEN));
     if (row->kind == EXPQ_BODY && pr_qread_upload(c->stage, row->id, &arena, &packed_with) != 0)
         broken("upload %" PRIx64 " cannot be read", row->id);

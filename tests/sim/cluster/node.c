@@ -1,237 +1,195 @@
-/* node.c - a scheduler process: the real shards and the real bus server, started and stopped as in
- * scheduler/node/node.c. It always ends suddenly: first its messages stop, then its memory is freed, then its disks
- * lose what was not synced. */
-#include "scheduler/bus/bus_server.h"
+/* node.c - the machines and their configuration, and what is watched in the schedulers. */
+#include <sys/stat.h>
+
+#include "scheduler/api/context.h"
 #include "scheduler/shard/shard_internal.h"
-#include "scheduler/state/stop_book.h"
-#include "common/net/problems.h"
-#include "accidents.h"
-#include "bystander.h"
+#include "scheduler/storage/raft/raft_internal.h"
+#include "system.h"
 
-struct node {
-    struct world *w;
-    unsigned index;
-    struct proc *proc;
-    struct shard *shards[SHARDS_MAX];
-    struct bus_server *_Atomic bus;
-    struct pr_log log;
-    struct stop_book *stops;
-    bool ending;
-};
+enum { SITE_LIMIT = 3, CROWD_LIMIT = 10 };
 
-static void emit(struct pr_log *log, enum pr_log_level level, const char *event, struct pr_slice fields)
+static const char features[] =
+    "written_for: " POSTRIDER_VERSION "\n"
+    "backup: {to: " ROOT "/backups, key_file: " ROOT "/recovery.key, keep: 1}\n"
+    "customers: {self_service: true, webhooks: {allowed_networks: [198.51.100.0/24], retry_max: 5s}}\n"
+    "reputation: {guard: {enabled: true}}\n"
+    "events:\n  consumers:\n"
+    "    - {name: archive, type: file, file: {format: csv}}\n"
+    "    - name: operator\n      type: webhook\n      kinds: [delivered]\n      retry_max: 5s\n"
+    "      webhook: {url: \"" OPERATORS_WEBHOOK "\", secret: only-for-the-simulation}\n";
+
+void configure_queue(struct world *w)
 {
-    (void)log;
-    (void)level;
-    the_world()->n.conflicts += pr_slice_find_slice(fields, pr_slice_str(pr_problem_kinds[PR_PROBLEM_IDENTITY_CONFLICT])) != SIZE_MAX;
-    bystander_logged(the_world(), event, fields);
-    trace("%s%.*s", event, PR_SLICE_ARG(fields));
+    const struct plan *p = &w->plan;
+    uint32_t limit = p->crowd ? CROWD_LIMIT : SITE_LIMIT;
+    pr_buf_printf(
+        &w->settings,
+        "%squeue:\n  shards: %u\n  hold_time: 4m\n  lifetime: 3h\n  bounce_lifetime: 3h\n  delay_warning: 5m\n"
+        "  retry: [2s, 5s, 10s, 20s]\n  commit_in_flight: %u\nlimits:\n",
+        p->features ? features : "", p->shards, (unsigned)between(w, 1, 4));
+    if (p->sites)
+        pr_buf_printf(
+            &w->settings, "  - {destination: \"mx:*\", connections: %u, messages_per_connection: %u, rate: %s}\n",
+            limit, p->crowd ? 100 : (unsigned)between(w, 1, 20), p->rate == 0 ? "unlimited" : format("%u/s", p->rate));
+    for (struct sink *s = w->ledger->sinks; s < w->ledger->sinks + SINKS; s++)
+        if (p->sites)
+            s->limit = limit;
+        else
+            pr_buf_printf(&w->settings, "  - {destination: %s, connections: %u, messages_per_connection: %u}\n",
+                          s->name, s->limit, (unsigned)between(w, 1, 20));
 }
 
-/* A process may stop for a while at any moment. The moment between a commit and its answers would be hit too rarely by
- * chance, so it is chosen here. The pause is long enough for another leader, but too short for lanes to give this node
- * up, so its late answers belong to an old term. */
-static void maybe_pause(struct node *n)
+static void write_config(struct world *w, struct proc *p)
 {
-    if (n->w->faults && chance(n->w, 1000))
-        pause_proc(n->w, n->proc, between(n->w, 1000, 2900) * 1000);
-}
+    struct pr_buf c = {0};
 
-static void to_bus(void *data, struct bus_post *post)
-{
-    struct node *n = data;
-    struct bus_server *bus = atomic_load(&n->bus);
-    if (post->kind == BUS_POST_SEND)
-        maybe_pause(n);
-    if (bus == NULL || n->ending)
-        sched_bus_post_free(post);
+    pr_buf_printf(&c,
+                  "hostname: sim.test\ndata_dir: %s\ndelivery: {threads: 1, dns: {servers: [127.0.0.1]}, timeouts: "
+                  "{dot: 1m%s}}\n%s",
+                  p->dir, w->plan.no_idling ? ", idle: 0s" : "", pr_buf_cstr(&w->settings));
+    if (w->plan.nodes == 1)
+        pr_buf_str(&c, "bus: {address: \"ipc://" ROOT "/bus\", bulk_address: \"ipc://" ROOT "/bulk\"}\n"
+                       "admin: {scheduler: \"unix:" ROOT "/queue-1.http\"}\n");
     else
-        sched_bus_server_post(bus, post);
+        pr_buf_printf(&c, "cluster:\n  %s\n  %s\n  nodes:\n", p->id < PROC_LANE ? format("node: %s", p->name) : "",
+                      w->plan.cluster != NULL ? w->plan.cluster : "");
+    for (unsigned n = 1; n <= w->plan.nodes && w->plan.nodes > 1; n++)
+        pr_buf_printf(
+            &c, "    - {name: queue-%u, address: \"ipc://" ROOT "/%u\", admin: \"unix:" ROOT "/queue-%u.http\"}\n", n,
+            n, n);
+    p->config_file = format(ROOT "/%u.yaml", p->id);
+    file_write(p->config_file, pr_buf_slice(&c));
+    pr_buf_fini(&c);
 }
 
-static int to_shard(void *data, uint32_t shard, struct sched_shard_post *item)
+static void start_machine(struct world *w, unsigned id, const char *program, const char *name)
 {
-    struct node *n = data;
-    return shard >= PR_ARRAY_LEN(n->shards) || n->shards[shard] == NULL || n->ending ? PR_ECLOSED : sched_shard_post(n->shards[shard], item);
+    struct proc *p = &w->procs[id];
+    (void)snprintf(p->name, sizeof p->name, "%s", name);
+    p->program = program;
+    p->dir = format(ROOT "/%s", w->plan.one_directory ? "machine" : name);
+    (void)mkdir(p->dir, 0700);
+    write_config(w, p);
+    proc_start(w, p);
 }
 
-static void on_fatal(void *data, const char *text)
+static void init_procs(struct world *w)
 {
-    struct node *n = data;
-    broken("node %u stops: %s", n->index, text);
-}
-
-static bool read_books(void *data, uint32_t home, uint64_t index)
-{
-    const struct node *n = data;
-    node_read_stops(n->w, n->index);
-    return pr_fsm_applied(n->shards[home]->fsm) >= index;
-}
-
-static void start_shard(struct node *n, uint32_t s)
-{
-    struct pr_buf text = {0};
-    char dir[32];
-    (void)snprintf(dir, sizeof dir, "sim/%u/%u", n->index, s);
-    struct shard_options o = {.id = s,
-                              .n_homes = n->w->plan.shards,
-                              .n_local = n->w->plan.shards,
-                              .config = n->w->config,
-                              .log = &n->log,
-                              .metrics = n->w->metrics,
-                              .node_id = pr_slice_str(n->proc->name),
-                              .dir = dir,
-                              .stops = n->stops,
-                              .read_books = read_books,
-                              .to_bus = to_bus,
-                              .on_fatal = on_fatal,
-                              .data = n};
-    if (n->w->plan.bystander || n->w->plan.strict) {
-        o.to_shard = to_shard;
-        members_join(n->w, n->index, &o);
+    for (unsigned id = 0; id < PROC_NR; id++) {
+        struct proc *p = &w->procs[id];
+        *p = (struct proc){.id = id, .life = 1, .clock.base_us = between(w, 0, 1000000) * 1000};
+        p->clock.ppm = (int64_t)between(w, 0, 2000) - 1000;
+        pr_list_init(&p->threads);
+        if (id >= PROC_OPERATOR)
+            (void)snprintf(p->name, sizeof p->name, "%s", id < PROC_CHILD ? "operator" : "upload");
     }
-    if (sched_shard_start(&o, &n->shards[s], &text) != 0)
-        broken("node %u, shard %u does not start: %s", n->index, s, pr_buf_cstr(&text));
-    sched_cluster_map_unref(o.founding);
-    pr_buf_fini(&text);
+    w->running = &w->procs[PROC_OPERATOR];
+    w->running->up = true;
+    file_write("recovery.key", PR_SLICE_LIT("5f0c9e1b7a3d48e2b6c41f9a0d7e3852c1a94b6e8f2d7035a9c3e61b4d80f7e2"));
+    (void)mkdir("backups", 0700);
 }
 
-static void start_bus(struct node *n)
+void machines_start(struct world *w)
 {
-    struct bus_server_options o = {.config = n->w->config,
-                                   .log = &n->log,
-                                   .metrics = n->w->metrics,
-                                   .node_id = pr_slice_str(n->proc->name),
-                                   .boot_id = pr_rng_next(&n->w->rng) | 1,
-                                   .to_shard = to_shard,
-                                   .data = n};
-    if (sched_bus_server_start(&o, &n->bus) != 0)
-        broken("node %u: its bus does not start", n->index);
+    if (w->running == NULL)
+        init_procs(w);
+    for (unsigned i = 0; i < w->plan.nodes; i++)
+        start_machine(w, PROC_NODE + i, "scheduler", format("queue-%u", i + 1));
+    for (unsigned i = 0; i < w->plan.lanes; i++)
+        start_machine(w, PROC_LANE + i, "deliverer", format("out-%u", i + 1));
+    for (unsigned i = 0; i < w->plan.ingresses; i++)
+        start_machine(w, PROC_INGRESS + i, NULL, format("in-%u", i + 1));
 }
 
-static void tell_bus(struct node *n, enum bus_post_kind kind)
+void machine_clone(struct world *w, struct proc *copy, const struct proc *of, const char *dir)
 {
-    struct bus_post *p = sched_bus_post_new(kind);
-    p->shard = n->w->plan.shards;
-    sched_bus_server_post(n->bus, p);
+    memcpy(copy->name, of->name, sizeof copy->name);
+    copy->program = of->program;
+    copy->dir = dir;
+    write_config(w, copy);
+    (void)snprintf(copy->name, sizeof copy->name, "clone");
+    proc_start(w, copy);
 }
 
-void node_new(struct world *w, unsigned index)
-{
-    struct node *n = w->nodes[index] = pr_new(struct node);
-    n->w = w;
-    n->index = index;
-    n->stops = sched_stop_book_new();
-    n->proc = &w->procs[PROC_NODE + index];
-    n->log = (struct pr_log){.level = w->tracing ? PR_LOG_DEBUG : PR_LOG_WARN, .emit = emit, .problems = pr_problems_new()};
-}
-
-void node_free(struct world *w, unsigned index)
-{
-    if (w->procs[PROC_NODE + index].up)
-        node_crash(w, index);
-    pr_problems_free(w->nodes[index]->log.problems);
-    sched_stop_book_free(w->nodes[index]->stops);
-    pr_free(w->nodes[index]);
-}
-
-void node_start(struct world *w, unsigned index)
-{
-    struct node *n = w->nodes[index];
-    pr_assert(!n->proc->up);
-    n->proc->up = true;
-    n->proc->life++;
-    struct proc *before = dlv_client_enter(n->proc);
-    trace("starts");
-    n->ending = false;
-    accidents_node_starts(w, index);
-    start_bus(n);
-    tell_bus(n, BUS_POST_SHARDS);
-    for (uint32_t s = 0; s < w->plan.shards; s++)
-        start_shard(n, s);
-    tell_bus(n, BUS_POST_OPEN);
-    leave(before);
-}
-
-void node_crash(struct world *w, unsigned index)
-{
-    struct node *n = w->nodes[index];
-    struct proc *before = dlv_client_enter(n->proc);
-    pr_assert(n->proc->up);
-    trace("dies");
-    n->proc->up = false;
-    n->proc->paused_us = 0;
-    n->proc->life++;
-    n->ending = true;
-    for (uint32_t s = 0; s < w->plan.shards; s++)
-        n->shards[s]->failed = true; /* it must write nothing while it stops */
-    for (uint32_t s = 0; s < w->plan.shards; s++) {
-        sched_shard_stop(n->shards[s]);
-        sched_shard_join(n->shards[s]);
-        n->shards[s] = NULL;
-    }
-    struct bus_server *bus = atomic_load(&n->bus);
-    sched_bus_server_stop(bus);
-    sched_bus_server_join(bus);
-    atomic_store(&n->bus, NULL);
-    bus_reset(w, n->proc, NULL);
-    raft_crash(w, index);
-    leave(before);
-}
-
-void node_read_stops(struct world *w, unsigned index)
-{
-    struct node *n = w->nodes[index];
-    struct suspensions l = {0};
-    for (uint32_t s = 0; s < w->plan.shards; s++)
-        if (sched_suspensions_read(&l, n->shards[s]->stage, 0) != 0)
-            broken("node %u cannot read the suspensions of shard %u", index, s);
-    sched_stop_book_set(n->stops, &l, 0);
-}
-
-static void ask_home(struct world *w, enum admin_action action, const char *destination, const char *limits,
-                     uint64_t for_ms)
-{
-    uint32_t home = pr_wire_gate_shard(pr_slice_str(destination), w->plan.shards);
-    for (unsigned i = 0; i < w->plan.nodes; i++) {
-        struct proc *before = dlv_client_enter(w->nodes[i]->proc);
-        struct admin_request *r = sched_admin_request_new(action);
-        r->destination = pr_strdup(destination);
-        r->suspension = (struct admin_suspension){.scope = SUSPENSION_DESTINATION, .for_ms = for_ms};
-        if (limits != NULL) {
-            r->suspension.of = SUSPENSION_OF_LIMITS;
-            r->suspension.limits = pr_strdup(limits);
-        }
-        if (sched_admin_request_start(w->nodes[i]->shards[home], r) != 0)
-            broken("node %u takes no request", i);
-        sched_admin_request_unref(r);
-        leave(before);
-    }
-}
-
-void nodes_suspend(struct world *w, const char *destination, bool suspend)
-{
-    ask_home(w, suspend ? ADMIN_SUSPEND : ADMIN_RESUME, destination, NULL, UINT64_MAX);
-}
-
-void nodes_override(struct world *w, const char *destination, const char *limits, uint64_t for_ms)
-{
-    ask_home(w, ADMIN_SUSPEND, destination, limits, for_ms);
-}
-
-void nodes_list(struct world *w)
-{
-    for (unsigned n = 0; n < w->plan.nodes; n++) {
-        bus_address(n, false, w->addresses[n][0], sizeof w->addresses[n][0]);
-        bus_address(n, true, w->addresses[n][1], sizeof w->addresses[n][1]);
-        w->listed[n] = (struct pr_conf_node){
-            .name = w->procs[PROC_NODE + n].name, .address = w->addresses[n][0], .bulk_address = w->addresses[n][1]};
-    }
-    w->config->cluster.nodes = w->config->cluster.listed = w->listed;
-    w->config->cluster.n_nodes = w->config->cluster.n_listed = w->plan.nodes;
-}
+/* --- shards --- */
 
 struct shard *node_shard(struct world *w, unsigned node, uint32_t shard)
 {
-    return w->nodes[node]->proc->up ? w->nodes[node]->shards[shard] : NULL;
+    const struct node *n = w->procs[PROC_NODE + node].daemon;
+    return n != NULL && sched_replicas_has(&n->replicas, shard) ? n->replicas.of[shard] : NULL;
+}
+
+uint32_t shards_end(struct world *w)
+{
+    uint32_t end = w->plan.shards;
+    for (unsigned i = 0; i < w->plan.nodes; i++) {
+        const struct node *n = w->procs[PROC_NODE + i].daemon;
+        end = n != NULL && n->replicas.end > end ? n->replicas.end : end;
+    }
+    return end;
+}
+
+unsigned shard_leader(struct world *w, uint32_t shard)
+{
+    for (unsigned n = 0; n < w->plan.nodes; n++)
+        if (node_shard(w, n, shard) != NULL && sched_shard_leads(node_shard(w, n, shard)))
+            return n;
+    return NODES_MAX;
+}
+
+bool shard_is_idle(const struct shard *s) { return s->raft != NULL && loop_is_idle(s->raft->loop); }
+
+/* --- Raft --- */
+
+static struct pr_map hosted;                                             /* the shard of each thread */
+static struct pr_map leaders[WIRE_SHARDS_MAX], entries[WIRE_SHARDS_MAX]; /* by term; by index */
+
+void logs_forget(void)
+{
+    for (size_t s = 0; s < WIRE_SHARDS_MAX; s++) {
+        pr_map_fini(&leaders[s]);
+        pr_map_fini(&entries[s]);
+    }
+}
+
+/* With a log so short, a little mail is enough for followers to need a checkpoint. */
+WRAP(int, pr_raft_host_start, const struct raft_host_config *config, struct raft_host **ret, struct pr_buf *reterr)
+{
+    struct world *w = the_world();
+    struct raft_host_config c = *config;
+    c.settings.segment_bytes = 2 << 20;
+    if (w->plan.domains >= 1000) /* or most of the time goes into reading the log at each start */
+        c.settings.flush_bytes = c.settings.trailing_bytes = 512 << 10;
+    if (w->plan.mailings) {
+        c.settings.flush_bytes = between(w, 20, 200) << 10;
+        c.settings.trailing_bytes = between(w, 1, 50) << 10;
+        c.settings.left_least = 1000;
+        pr_fsm_set_spill(c.fsm, 64 << 10, (size_t)between(w, 50, 2000));
+    }
+    (void)pr_map_put(&hosted, (uintptr_t)thread_self(), c.callbacks.data);
+    return REAL(pr_raft_host_start)(&c, ret, reterr);
+}
+
+WRAP(int, pr_fsm_apply, struct fsm *f, uint64_t index, uint64_t term, struct pr_slice entry,
+     struct fsm_effects *effects)
+{
+    const struct shard *s = pr_map_get(&hosted, (uintptr_t)thread_self());
+    void *hash = (void *)(uintptr_t)(pr_hash(pr_slice_head(entry, 128), term << 32 | entry.len) | 1);
+    void *before = s == NULL ? NULL : pr_map_put(&entries[s->o.id], index, hash);
+    if (before != NULL && before != hash)
+        broken("shard %u: entry %" PRIu64 " was committed, and is another on %s", s->o.id, index,
+               the_world()->running->name);
+    return REAL(pr_fsm_apply)(f, index, term, entry, effects);
+}
+
+/* The view is what the API shows. */
+WRAP(void, sched_shard_update_view, struct shard *s)
+{
+    struct world *w = the_world();
+    REAL(sched_shard_update_view)(s);
+    const struct proc *before = s->view.leader ? pr_map_put(&leaders[s->o.id], s->view.term, w->running) : w->running;
+    w->n.leaders += before == NULL;
+    if (before != NULL && before != w->running)
+        broken("%s and %s both claim to lead shard %u in term %" PRIu64, before->name, w->running->name, s->o.id,
+               s->view.term);
 }

@@ -5,7 +5,6 @@
 
 #include "world.h"
 
-void overload_plan(struct world *w);
 void overload_run(struct world *w);
 
 #endif

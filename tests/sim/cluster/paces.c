@@ -1,5 +1,7 @@
 #include "paces.h"
 
+#include "operator.h"
+
 #include <inttypes.h>
 
 #include "common/base/alloc.h"
@@ -21,7 +23,7 @@ static const struct pace {
     /* The only slot is given back before each message. Lanes that share a rate would each keep their own spacing. */
     {.rate = "12/min", .mails = 4, .pause_ms = 1500, .window_ms = 4800, .most = 1, .most_ms = 40000},
     {.rate = "unlimited",
-     .override = "rate=60/min",
+     .override = "60/min",
      .mails = 60,
      .window_ms = 4000,
      .least = 3,
@@ -29,7 +31,7 @@ static const struct pace {
      .most_ms = 30000},
 };
 
-void paces_plan(struct world *w)
+static void plan(struct world *w)
 {
     unsigned machines = w->seed % 2 == 0 ? 1 : 3;
     w->plan = (struct plan){.nodes = machines,
@@ -43,21 +45,11 @@ void paces_plan(struct world *w)
                             .fault_end_us = UINT64_MAX,
                             .mail_gap_us = 10000,
                             .pace = &paces[w->seed % PR_ARRAY_LEN(paces)]};
-    w->faults = false;
-}
-
-void paces_config(const struct world *w, struct pr_buf *text)
-{
-    pr_buf_printf(text, "  - {destination: " DOMAIN ", connections: %d, rate: %s}\n",
+    ledger_init(w);
+    configure_queue(w);
+    pr_buf_printf(&w->settings, "  - {destination: " DOMAIN ", connections: %d, rate: %s}\n",
                   w->plan.pace->pause_ms > 0 ? 1 : 10, w->plan.pace->rate);
-    if (w->plan.pace->pause_ms > 0)
-        pr_buf_str(text, "delivery: {timeouts: {idle: 0s}}\n");
-}
-
-static void pass(struct world *w, uint64_t ms)
-{
-    for (uint64_t until_us = w->us + ms * 1000; world_step(w, until_us);)
-        continue;
+    w->plan.no_idling = w->plan.pace->pause_ms > 0;
 }
 
 static void check_windows(const struct pace *p, const uint64_t *at_ms)
@@ -74,12 +66,16 @@ static void check_windows(const struct pace *p, const uint64_t *at_ms)
 
 void paces_run(struct world *w)
 {
+    plan(w);
+    machines_start(w);
     const struct pace *p = w->plan.pace;
     uint64_t at_ms[MAILS_MAX] = {0};
-    pass(w, START_MS);
+    pass_ms(START_MS);
     if (p->override != NULL)
-        nodes_override(w, DOMAIN, p->override, OVERRIDE_MS);
-    pass(w, 1000);
+        (void)api_confirmed(w, "POST overrides",
+                            format("{'action':'set','destination':'" DOMAIN "','limits':{'rate':'%s'},'for_s':%d}",
+                                   p->override, OVERRIDE_MS / 1000));
+    pass_ms(1000);
     const uint64_t deadline_us = w->us + p->most_ms * 1000;
     for (size_t i = 0; i < p->mails; i++) {
         w->plan.mails = p->pause_ms == 0 ? p->mails : i + 1;
@@ -87,7 +83,7 @@ void paces_run(struct world *w)
             if (!world_step(w, deadline_us))
                 broken("only %zu of %zu messages in %" PRIu64 " ms", i, p->mails, p->most_ms);
         at_ms[i] = w->us / 1000;
-        pass(w, p->pause_ms);
+        pass_ms(p->pause_ms);
     }
     check_windows(p, at_ms);
 }

@@ -4,9 +4,7 @@
 
 #include "world.h"
 
-void paces_plan(struct world *w);
 /* Continues the list `limits`. */
-void paces_config(const struct world *w, struct pr_buf *text);
 void paces_run(struct world *w);
 
 #endif

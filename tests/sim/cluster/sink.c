@@ -6,6 +6,7 @@
  *   duplicates      only as often as a reply, or our record of one, was lost with a connection or a machine;
  *   connections     never more than the destination's limit. */
 #include "bystander.h"
+#include "common/json/tree.h"
 
 static const struct {
     const char *name;
@@ -29,17 +30,16 @@ void ledger_init(struct world *w)
             s->kind = SINK_FAST;
         s->up = s->kind != SINK_SILENT;
     }
-    pr_map_init(&l->running, 1);
     w->ledger = l;
 }
 
-void ledger_fini(struct world *w)
+const char *mail_tenant(const struct world *w, const struct mail *m)
 {
-    for (size_t i = 0; i < w->ledger->n_mails; i++)
-        pr_free(w->ledger->mails[i]);
-    pr_free(w->ledger->mails);
-    pr_map_fini(&w->ledger->running);
-    pr_free(w->ledger);
+    if (m->tenant != NULL)
+        return m->tenant;
+    if (w->plan.strict)
+        return format("t%u", strict_tenant(m->id));
+    return m->mailing == 0 || m->id % 4 >= 2 ? "default" : m->id % 4 == 0 ? "shop0" : "shop1";
 }
 
 void mail_content(const struct mail *m, struct pr_buf *out)
@@ -50,7 +50,8 @@ void mail_content(const struct mail *m, struct pr_buf *out)
     if (m->mailing != 0)
         mailing_write(m, out);
     for (uint64_t n = pr_rng_below(&rng, m->mailing != 0 ? 4 : 60); n > 0; n--)
-        pr_buf_printf(out, "%016" PRIx64 "%016" PRIx64 "\r\n", pr_rng_next(&rng), pr_rng_next(&rng));
+        for (int half = 0; half < 2; half++)
+            pr_buf_printf(out, "%016" PRIx64 "%s", pr_rng_next(&rng), half == 0 ? "" : "\r\n");
 }
 
 struct mail *mail_new(struct world *w)
@@ -94,9 +95,10 @@ unsigned sink_named(struct world *w, struct pr_slice name)
     broken("a job for the destination %.*s, which nobody has named", PR_SLICE_ARG(name));
 }
 
-void domain_write(const struct world *w, unsigned sink, uint64_t mail, char *out, size_t size)
+const char *mail_domain(const struct world *w, const struct mail *m, size_t group)
 {
-    (void)snprintf(out, size, "d%" PRIu64 ".%s", mail % w->plan.domains, w->ledger->sinks[sink].name);
+    const char *sink = w->ledger->sinks[m->groups[group].rcpts[0].sink].name;
+    return w->plan.sites ? format("d%" PRIu64 ".%s", (m->tenant != NULL ? m->domain : m->id) % w->plan.domains, sink) : sink;
 }
 
 /* Some domains of the fast sink use the slow one every other quarter of a minute, and the other way round. */
@@ -148,8 +150,13 @@ static void count_use(struct world *w, struct sink *s)
 }
 
 /* Each second's worth may come at once. */
-void sink_begun(struct world *w, unsigned sink)
+void sink_begun(struct world *w, unsigned sink, struct pr_slice sender)
 {
+    const struct mail *m = mail_for(w, sender);
+    if (m != NULL && m->stopped_by != NULL)
+        broken("mail %" PRIu64 " is sent after `%s` has returned", m->id, m->stopped_by);
+    if (m != NULL && w->ledger->stopped_tenant != NULL && strcmp(mail_tenant(w, m), w->ledger->stopped_tenant) == 0)
+        broken("mail %" PRIu64 " is sent after the suspension of its tenant has returned", m->id);
     struct sink *s = &w->ledger->sinks[sink];
     uint64_t passed = w->us - s->begun_us;
     s->begun++;
@@ -187,25 +194,26 @@ void sink_closed(struct world *w, unsigned sink)
     w->ledger->sinks[sink].open--;
 }
 
-static uint64_t attempt_key(uint32_t shard, uint64_t msg_id, uint32_t group)
+void attempt_began(struct world *w, struct pr_slice address)
 {
-    return pr_hash_u64(msg_id ^ pr_hash_u64((uint64_t)shard << 32 | group)) | 1;
+    struct mail *m;
+    struct copy_state *c;
+    if (!parse(w, address, &m, &c) || c == NULL)
+        return;
+    if (c->in_transaction)
+        broken("%.*s is in two transactions at the same time", PR_SLICE_ARG(address));
+    c->in_transaction = true;
 }
 
-void attempt_began(struct world *w, uint32_t shard, uint64_t msg_id, uint32_t group, unsigned lane)
+void attempt_ended(struct world *w, struct pr_slice address)
 {
-    void *before = pr_map_put(&w->ledger->running, attempt_key(shard, msg_id, group), (void *)(uintptr_t)(lane + 1));
-    if (before != NULL)
-        broken("message %" PRIx64 " of shard %u, group %u: lanes %u and %u send it at the same time", msg_id, shard, group,
-               (unsigned)(uintptr_t)before - 1, lane);
+    struct mail *m;
+    struct copy_state *c;
+    if (parse(w, address, &m, &c) && c != NULL)
+        c->in_transaction = false;
 }
 
-void attempt_ended(struct world *w, uint32_t shard, uint64_t msg_id, uint32_t group)
-{
-    (void)pr_map_del(&w->ledger->running, attempt_key(shard, msg_id, group));
-}
-
-unsigned sink_answers(struct world *w, unsigned sink, struct pr_slice address, uint32_t attempt)
+unsigned sink_answers(struct world *w, unsigned sink, struct pr_slice address)
 {
     struct sink *s = &w->ledger->sinks[sink];
     struct mail *m;
@@ -226,7 +234,10 @@ unsigned sink_answers(struct world *w, unsigned sink, struct pr_slice address, u
         return 250;
     case SINK_GREY:
         /* At first half of the recipients are deferred, so that some transactions deliver to some recipients and defer others. */
-        return attempt <= 1 && (pr_hash(address, 3) & 1) != 0 ? 450 : 250;
+        if (c == NULL || c->tried)
+            return 250;
+        c->tried = true;
+        return (pr_hash(address, 3) & 1) != 0 ? 450 : 250;
     case SINK_FLAPPING:
         return chance(w, w->faults ? 100000 : 0) ? 451 : 250;
     case SINK_FAST:
@@ -307,11 +318,41 @@ void sink_excuse(struct world *w, struct pr_slice address)
     trace("a reply for %.*s is lost", PR_SLICE_ARG(address));
 }
 
+/* --- events --- */
+
+void ledger_events(struct world *w, struct pr_slice body)
+{
+    json_t *batch = pr_tree_parse(body), *event;
+    size_t i;
+    json_array_foreach(json_object_get(batch, "events"), i, event) {
+        struct mail *m;
+        struct copy_state *c;
+        if (!parse(w, pr_slice_str(pr_tree_text(event, "recipient")), &m, &c) || c == NULL)
+            continue;
+        if (c->copies == 0)
+            broken("an event says that %s is delivered", pr_tree_text(event, "recipient"));
+        c->announced = true;
+    }
+    json_decref(batch);
+}
+
+const struct mail *ledger_unannounced(const struct world *w)
+{
+    for (size_t i = 0; i < w->ledger->n_mails; i++) {
+        const struct mail *m = w->ledger->mails[i];
+        for (size_t g = 0; g < m->n_groups; g++)
+            for (const struct copy_state *c = m->groups[g].rcpts; c < m->groups[g].rcpts + m->groups[g].n; c++)
+                if (c->copies > 0 && !c->announced && !c->withdrawn)
+                    return m;
+    }
+    return NULL;
+}
+
 /* --- the end --- */
 
 static bool settled(const struct mail *m, const struct copy_state *c)
 {
-    return c->copies > 0 || (c->refused && (m->never || c->bounced > 0));
+    return c->copies > 0 || c->withdrawn || (c->refused && (m->never || c->bounced > 0));
 }
 
 size_t ledger_open(const struct world *w)

@@ -8,18 +8,6 @@
 /* Start of the wall clock and of the monotonic clocks: far from zero, like real ones. */
 static const uint64_t WALL0_MS = 1700000000000, MONO0_US = 5000000000;
 
-const char *const mutation_names[MUT_NR] = {
-    [MUT_NONE] = "none",
-    [MUT_ACK_BEFORE_SYNC] = "ack-before-sync",
-    [MUT_OLD_TERMS] = "old-terms",
-    [MUT_FORGET_VOTE] = "forget-vote",
-    [MUT_APPLIED_APART] = "applied-apart",
-    [MUT_STALE_JOBS] = "stale-jobs",
-    [MUT_EARLY_250] = "early-250",
-    [MUT_NO_INVENTORY] = "no-inventory",
-    [MUT_NO_SITE_CHECK] = "no-site-check",
-};
-
 /* Functions for clocks and seeds in common/net have no argument for the world, so they find it here. */
 static struct world *world_of_process;
 
@@ -38,14 +26,13 @@ void broken(const char *fmt, ...)
     const struct world *w = the_world();
     va_list ap;
     va_start(ap, fmt);
-    fflush(stdout);
-    fprintf(stderr, "seed %" PRIu64 " at %" PRIu64 ".%06" PRIu64 " s: ", w->seed, w->us / 1000000, w->us % 1000000);
-    vfprintf(stderr, fmt, ap);
-    va_end(ap);
-    fprintf(stderr, "\nreplay: sim_cluster %s--seed %" PRIu64 "%s%s --trace\n", w->options, w->seed,
-            w->mutation == MUT_NONE ? "" : " --mutate ", w->mutation == MUT_NONE ? "" : mutation_names[w->mutation]);
     fflush(NULL);
-    _Exit(1);
+    fprintf(w->out, "seed %" PRIu64 " at %" PRIu64 ".%06" PRIu64 " s: ", w->seed, w->us / 1000000, w->us % 1000000);
+    vfprintf(w->out, fmt, ap);
+    va_end(ap);
+    fprintf(w->out, "\n");
+    fflush(NULL);
+    _Exit(EXIT_BROKEN);
 }
 
 void trace(const char *fmt, ...)
@@ -59,6 +46,23 @@ void trace(const char *fmt, ...)
     vprintf(fmt, ap);
     va_end(ap);
     printf("\n");
+}
+
+const char *format(const char *fmt, ...)
+{
+    struct pr_buf b = {0};
+    va_list ap;
+    va_start(ap, fmt);
+    pr_buf_vprintf(&b, fmt, ap);
+    va_end(ap);
+    const char *kept = pr_arena_cstr(&the_world()->texts, pr_buf_slice(&b));
+    pr_buf_fini(&b);
+    return kept;
+}
+
+bool is_cut(const struct world *w, const struct proc *a, const struct proc *b)
+{
+    return w->cut[a->id][b->id] || w->cut[b->id][a->id];
 }
 
 bool chance(struct world *w, uint64_t ppm)
@@ -139,7 +143,7 @@ bool world_step(struct world *w, uint64_t until_us)
             push(w, &e);
             continue;
         }
-        struct proc *before = dlv_client_enter(p);
+        struct proc *before = enter(p);
         w->steps++;
         e.run(w, e.ptr, e.value);
         leave(before);
@@ -176,7 +180,7 @@ uint64_t proc_when(const struct proc *p, uint64_t ms)
     return w->us + (uint64_t)((int64_t)left - (int64_t)left * p->clock.ppm / 1000000) + 1;
 }
 
-struct proc *dlv_client_enter(struct proc *p)
+struct proc *enter(struct proc *p)
 {
     struct world *w = the_world();
     struct proc *before = w->running;
@@ -203,7 +207,8 @@ pr_mono pr_clock_boot(void)
 
 uint64_t pr_clock_us(void)
 {
-    return proc_now(the_world()->running).mono.ms * 1000;
+    const struct world *w = the_world();
+    return MONO0_US + mono_us(&w->running->clock, w->us);
 }
 
 uint64_t pr_random_seed(void)
@@ -216,7 +221,4 @@ void pr_random_bytes(void *out, size_t n)
     pr_rng_fill(&the_world()->rng, out, n);
 }
 
-uint64_t uv_hrtime(void)
-{
-    return proc_now(the_world()->running).mono.ms * 1000000;
-}
+uint64_t uv_hrtime(void) { return pr_clock_us() * 1000; }

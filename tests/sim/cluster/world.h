@@ -1,11 +1,6 @@
 /* world.h - the simulated world: virtual time, one queue of events, processes with clocks of their own, and a network.
  * One seed, one history.
- *
- * What is real: all of the scheduler's shell (shards, bus server, gate), state machine, scheduler and gate cores, the
- * wire's codecs, the deliverer's lane core and journal records, ingress' choice of a shard. What is replaced, at the
- * library's edge: libuv's handles and our worker threads (loop.c), ZeroMQ (bus.c), Raft (raft_host.c over raft_model.c),
- * RocksDB (its memory twin), the clock. What is modelled: connections of deliverers and their destinations
- * (deliverer.c, sink.c), senders and the ingress' link (ingress.c). */
+ * ../README.md says what is real. Each run has a process of its own, and frees nothing. */
 #ifndef SIM_WORLD_H
 #define SIM_WORLD_H
 
@@ -22,27 +17,32 @@
 #include "common/base/metrics.h"
 #include "common/base/rng.h"
 #include "common/conf/config.h"
+#include "common/net/problems.h"
 #include "common/wire/messages.h"
-#include "raft_model.h"
 
-enum { NODES_MAX = 5, SHARDS_MAX = 3, LANES_MAX = 4, INGRESS_MAX = 2 };
-/* Processes: nodes, deliverers, ingresses. */
-enum { PROC_NODE = 0, PROC_LANE = NODES_MAX, PROC_INGRESS = PROC_LANE + LANES_MAX, PROC_NR = PROC_INGRESS + INGRESS_MAX };
 
-enum mutation {
-    MUT_NONE,
-    MUT_ACK_BEFORE_SYNC, /* entries count before they are on the disk */
-    MUT_OLD_TERMS,       /* Raft 5.4.2 left out: entries of old terms are committed by counting */
-    MUT_FORGET_VOTE,     /* a vote is not stored */
-    MUT_APPLIED_APART,   /* the applied index is not written in the same batch as the data */
-    MUT_STALE_JOBS,      /* lanes take jobs of deposed leaders */
-    
-    MUT_EARLY_250,       /* the sender gets its 250 when the message was sent to the queue, before it is committed */
-    MUT_NO_INVENTORY,    /* lanes do not list the jobs that they have */
-    MUT_NO_SITE_CHECK,   /* lanes connect although the domain has other mail exchangers now */
-    MUT_NR,
+#define NEVER UINT64_MAX
+#define NAMED(problem) (UINT64_C(1) << (problem))
+#define ROOT "/proc/self/cwd" /* the run's directory, under a name that is the same in every run */
+#define OPERATORS_WEBHOOK "https://operator.example/events"
+#define SINK_NETWORK 0xc6336401U /* 198.51.100.1 */
+
+enum { SECOND_US = 1000000, NODES_MAX = 5, SHARDS_MAX = 3, LANES_MAX = 4, INGRESS_MAX = 2 };
+/* Processes: schedulers, deliverers, ingresses; the operator and the command; the schedulers' uploads of backups. */
+enum {
+    PROC_NODE = 0,
+    PROC_CLONE = NODES_MAX,
+    PROC_LANE,
+    PROC_INGRESS = PROC_LANE + LANES_MAX,
+    PROC_OPERATOR = PROC_INGRESS + INGRESS_MAX,
+    PROC_COMMAND,
+    PROC_CHILD,
+    PROC_NR = PROC_CHILD + PROC_LANE,
 };
-extern const char *const mutation_names[MUT_NR];
+
+/* What is wrong on a deliverer's machine. */
+enum lane_ill { ILL_NONE, ILL_PORT_DROPS, ILL_PORT_REJECTS, ILL_RESOLVER_SILENT, ILL_RESOLVER_REFUSES, ILL_NO_FILES };
+enum disk_space { DISK_FREE, DISK_LOW /* the node sees it coming */, DISK_FULL /* only the log notices */ };
 
 /* A process's clock: it runs `ppm` millionths too fast, and its wall time may be set. */
 struct clock_of {
@@ -59,10 +59,22 @@ struct proc {
     uint64_t life; /* increases with each start; events for an earlier run are dropped */
     struct clock_of clock;
     char name[16];
+    const char *program, *config_file, *dir, *last_error;
+    struct pr_list threads;
+    struct sim_loop *main_loop;
+    struct pr_log *log;
+    void *daemon;            /* struct node, or struct dlv_node */
+    bool stopping, may_fail; /* it is started again when it has stopped; it may exit by itself */
+    int exit_code, output;
+    enum disk_space disk;
+    uint64_t slow_disk_us; /* longest time of one write; 0: as usual */
+    enum lane_ill ill;
+    uint64_t begun; /* transactions */
 };
 
 struct node;
-struct lane;
+struct shard;
+struct kv;
 struct ingress;
 
 /* A destination and what happened there: sink.c. */
@@ -70,7 +82,7 @@ struct sink;
 struct ledger;
 struct strict;
 struct bystander;
-struct accidents;
+
 
 struct happening {
     uint64_t at_us, seq;
@@ -87,7 +99,11 @@ struct plan {
     uint64_t fault_end_us, end_us;
     uint64_t mail_gap_us;
     size_t mails;
-    bool slow_disks, lossy;
+    bool features;        /* all are on */
+    bool one_directory;   /* the daemons of a single machine share it */
+    bool old_deliverer;   /* the first is of the version before packing */
+    bool no_idling;       /* connections close at once */
+    const char *cluster;  /* more settings of that section; or NULL */
     bool mailings; /* most mail is similar to other mail, so that ingresses pack it: mailings.c */
     bool sites; /* mail is for many domains, whose exchangers are the sinks, and which sometimes move */
     bool moves;
@@ -102,38 +118,28 @@ struct plan {
 
 struct world {
     uint64_t seed;
-    enum mutation mutation;
-    const char *options; /* of the command line, for a replay */
-    bool tracing, faults;
+    FILE *out; /* stdout and stderr are the programs' */
+    struct pr_arena texts;
+    bool tracing, verbose, faults;
     struct pr_rng rng; /* of the world; processes have their own, made from it */
     uint64_t us, seq, steps;
     struct happening *heap;
     size_t n_heap, cap_heap;
     struct plan plan;
 
-    struct pr_config *config;
-    struct pr_metrics *metrics;
+    struct pr_buf settings; /* that all daemons share */
     struct proc procs[PROC_NR];
     struct proc *running; /* the process whose code runs now: its clock is used */
-    struct node *nodes[NODES_MAX];
-    struct lane *lanes[LANES_MAX];
     struct ingress *ingresses[INGRESS_MAX];
     struct ledger *ledger;
-    struct raft_world *raft;
     struct strict *strict;
     struct bystander *bystander;
-    struct accidents *accidents;
-    struct pr_conf_node listed[NODES_MAX]; /* cluster.nodes of the configuration */
-    char addresses[NODES_MAX][2][48];
-
+    uint64_t named; /* problems that the operator has been told of */
     bool cut[PROC_NR][PROC_NR]; /* nothing passes from, to */
-    uint64_t loss_ppm;          /* of Raft frames */
-    struct pr_list sessions;    /* bus.c */
-
+    uint64_t loss_ppm;          /* of frames between schedulers */
     /* for the summary */
     struct {
-        uint64_t accepted, unknown, refused, delivered, duplicates, bounced, crashes, cuts, elections, leaders, installs,
-            restarts, resets, unpacked, conflicts;
+        uint64_t accepted, unknown, refused, delivered, duplicates, bounced, crashes, cuts, leaders, installs, resets, unpacked, operations;
     } n;
 };
 
@@ -142,8 +148,12 @@ struct world {
 struct world *the_world(void);
 void world_set(struct world *w);
 
+enum { EXIT_BROKEN = 3 };
 void broken(const char *fmt, ...) PR_PRINTF(1, 2) __attribute__((noreturn));
 void trace(const char *fmt, ...) PR_PRINTF(1, 2);
+/* It lasts as long as the world. */
+const char *format(const char *fmt, ...) PR_PRINTF(1, 2);
+bool is_cut(const struct world *w, const struct proc *a, const struct proc *b);
 bool chance(struct world *w, uint64_t ppm);
 uint64_t between(struct world *w, uint64_t low, uint64_t high);
 
@@ -156,25 +166,32 @@ bool world_step(struct world *w, uint64_t until_us);
 struct pr_now proc_now(const struct proc *p);
 /* World time at which the monotonic clock of p shows ms, but not before now. */
 uint64_t proc_when(const struct proc *p, uint64_t ms);
-struct proc *dlv_client_enter(struct proc *p); /* From here to `leave`, the code of this process runs. */
+struct proc *enter(struct proc *p); /* From here to `leave`, the code of this process runs. */
 void leave(struct proc *before);
 
-/* --- loop.c: libuv's handles and the workers of common/net on virtual loops --- */
-struct sim_loop;
-/* The loop gets a turn soon. */
-void loop_kick(uv_loop_t *loop);
-/* Called in each turn of the loop, after the posts; at most one per loop. */
-void loop_hook(uv_loop_t *loop, void (*fn)(void *data), void *data);
+/* The calling thread sleeps. If that is the story, the world runs meanwhile. */
+void pass_us(uint64_t us);
+static inline void pass_ms(uint64_t ms) { pass_us(ms * 1000); }
 
-/* Calls fn at the end of the turn, as libuv does for closed handles. */
-void loop_closed(uv_loop_t *loop, void (*fn)(void *data), void *data);
+/* --- process.c --- */
 
-/* --- bus.c: ZeroMQ --- */
-/* The address to pass to pr_bus_connect. */
-void bus_address(unsigned node, bool bulk, char *out, size_t size);
+void proc_start(struct world *w, struct proc *p);
+void proc_kill(struct world *w, struct proc *p);
+/* SIGTERM, and a new start once it has ended. */
+void proc_restart(struct proc *p);
+bool proc_has_problem(struct proc *p, enum pr_problem_kind kind);
+/* Runs `postrider` on that node's machine. It must succeed. */
+void command(struct world *w, unsigned node, const char *line);
+
+/* --- disks.c, store.c, bus.c --- */
+
+void file_write(const char *path, struct pr_slice bytes);
+void files_copy(const char *from, const char *to);
+/* No body can be read until the store is replaced. */
+void store_damage(struct kv *kv);
 /* Connections between the two processes break; what was on its way is lost. to NULL: all of `from`. */
 void bus_reset(struct world *w, struct proc *from, struct proc *to);
-void bus_close_all(struct world *w);
+
 
 /* --- sink.c: destinations, and the books of who was promised what --- */
 enum sink_kind { SINK_FAST, SINK_SLOW, SINK_REFUSING, SINK_SILENT, SINK_FLAPPING, SINK_GREY, SINK_NR };
@@ -196,6 +213,9 @@ struct copy_state {
     unsigned excused; /* copies that may be repeated, because a reply or the record of it was lost */
     unsigned bounced; /* reports that name it */
     bool refused;     /* the sink has refused it permanently */
+    bool tried, in_transaction;
+    bool withdrawn; /* the operator may have removed it from the queue */
+    bool announced; /* the operator's webhook has an event about it */
 };
 enum { MAIL_GROUPS_MAX = 3, MAIL_RCPTS_MAX = 3 };
 struct mail {
@@ -203,6 +223,8 @@ struct mail {
     enum mail_fate fate;
     bool never;       /* NOTIFY=NEVER: failures are not reported */
     uint64_t body_hash;
+    const char *queue_id;
+    const char *stopped_by; /* an action that has returned: no transaction may begin */
     unsigned mailing; /* 0: it is unique */
     unsigned reports, reports_excused; /* reports_excused: those that may be repeated */
     /* bystander.c */
@@ -222,11 +244,11 @@ struct ledger {
     struct sink sinks[SINKS];
     struct mail **mails;
     size_t n_mails, cap_mails;
-    /* running transactions by shard, message and group: two at a time are an error */
-    struct pr_map running;
+    const char *stopped_tenant; /* its suspension has returned */
 };
 void ledger_init(struct world *w);
-void ledger_fini(struct world *w);
+const char *mail_tenant(const struct world *w, const struct mail *m);
+const char *mail_domain(const struct world *w, const struct mail *m, size_t group);
 struct mail *mail_new(struct world *w);
 struct mail *mail_of(struct world *w, uint64_t id);
 /* The mail that a recipient's address belongs to. */
@@ -234,18 +256,17 @@ struct mail *mail_for(struct world *w, struct pr_slice address);
 /* Writes the mail's content, which is the same every time. */
 void mail_content(const struct mail *m, struct pr_buf *out);
 unsigned sink_named(struct world *w, struct pr_slice name);
-/* With sites: a domain of that sink for each mail, and the sink that is the domain's exchanger now. */
-void domain_write(const struct world *w, unsigned sink, uint64_t mail, char *out, size_t size);
+/* The sink that is the domain's exchanger now. */
 unsigned domain_sink(struct world *w, struct pr_slice domain);
 /* What the sink says to RCPT: 250, 4xx or 5xx. */
-unsigned sink_answers(struct world *w, unsigned sink, struct pr_slice address, uint32_t attempt);
+unsigned sink_answers(struct world *w, unsigned sink, struct pr_slice address);
 /* A transaction begins or ends. Two at a time for the same recipients are an error. */
-void attempt_began(struct world *w, uint32_t shard, uint64_t msg_id, uint32_t group, unsigned lane);
-void attempt_ended(struct world *w, uint32_t shard, uint64_t msg_id, uint32_t group);
+void attempt_began(struct world *w, struct pr_slice address);
+void attempt_ended(struct world *w, struct pr_slice address);
 void sink_opened(struct world *w, unsigned sink);
 void sink_closed(struct world *w, unsigned sink);
 /* A lane begins a transaction. */
-void sink_begun(struct world *w, unsigned sink);
+void sink_begun(struct world *w, unsigned sink, struct pr_slice sender);
 /* The share of its connections that was in use since the last call, in thousandths. */
 uint64_t sink_use(struct world *w, unsigned sink, uint64_t span_us);
 /* The sink has accepted a copy for these recipients. */
@@ -255,13 +276,16 @@ void sink_excuse(struct world *w, struct pr_slice address);
 /* At the end: checks that every promised recipient has the mail. */
 void ledger_settle(struct world *w);
 size_t ledger_open(const struct world *w);
+/* The operator's webhook has taken this request. */
+void ledger_events(struct world *w, struct pr_slice body);
+/* A mail with a delivered recipient of whom it has not heard; or NULL. */
+const struct mail *ledger_unannounced(const struct world *w);
 
 /* --- mailings.c: mail that is packed, and the dictionaries of the shards --- */
 enum { PART_BYTES = 9000 };
 unsigned mailing_pick(struct world *w);
 void mailing_write(const struct mail *m, struct pr_buf *out);
 /* Checks the dictionaries of a replica against its chunks; returns the number of those that no chunk needs. */
-struct shard;
 size_t dictionaries_check(struct shard *s);
 
 /* --- strict.c: hosts with quotas that they do not announce, which are the first sinks --- */
@@ -274,52 +298,40 @@ struct strict_counts {
     bool first_refused_all; /* the first host's quota for our address was exceeded too */
 };
 void strict_new(struct world *w);
-void strict_free(struct world *w);
+/* The reply to MAIL; NULL: 250. */
+const char *strict_refusal(struct world *w, unsigned sink, struct pr_slice sender);
 const struct strict_counts *strict_counts(const struct world *w);
 /* The first tenant sends most. */
 unsigned strict_tenant(uint64_t mail);
 
-/* --- raft_host.c: scheduler/storage/raft/raft_host.h over raft_model.h, and the disks of the replicas --- */
-void raft_init_world(struct world *w);
-void raft_fini_world(struct world *w);
-/* The process has ended, or its machine has lost power; then everything that was not synced is lost. */
-void raft_crash(struct world *w, unsigned node);
-void raft_slow(struct world *w, unsigned node, uint64_t max_us); /* longest time of one write; 0: as usual */
-void raft_full(struct world *w, unsigned node, bool full);
-/* True if all replicas of all shards have reached their leader's state. */
-bool raft_settled(struct world *w);
+/* --- node.c: the machines --- */
 
-/* --- node.c: a scheduler process --- */
-void node_new(struct world *w, unsigned index);
-void node_free(struct world *w, unsigned index);
-void node_start(struct world *w, unsigned index);
-void node_read_stops(struct world *w, unsigned index); /* what a real node does once a second */
-void nodes_suspend(struct world *w, const char *destination, bool suspend);
-void nodes_override(struct world *w, const char *destination, const char *limits, uint64_t for_ms);
-void node_crash(struct world *w, unsigned index);
-struct shard *node_shard(struct world *w, unsigned node, uint32_t shard); /* NULL when down */
-
-/* Gives the nodes a list of each other, so that they pass on frames of lanes. */
-void nodes_list(struct world *w);
+/* Adds the usual settings of the queue; more entries of `limits` may follow. */
+void configure_queue(struct world *w);
+/* Writes the configuration files for the plan, and starts the daemons that do not run. */
+void machines_start(struct world *w);
+/* Makes `copy` a machine with the name and configuration of another, and with the files in `dir`. */
+void machine_clone(struct world *w, struct proc *copy, const struct proc *of, const char *dir);
+/* NULL: the node is down, or has no such replica. */
+struct shard *node_shard(struct world *w, unsigned node, uint32_t shard);
+uint32_t shards_end(struct world *w);
+/* NODES_MAX: there is none. */
+unsigned shard_leader(struct world *w, uint32_t shard);
+/* Its thread is between two turns. */
+bool shard_is_idle(const struct shard *s);
+/* The operator has given up entries that were committed. */
+void logs_forget(void);
 
 /* --- deliverer.c, ingress.c --- */
-/* What is wrong on a deliverer's machine. */
-enum lane_ill { ILL_NONE, ILL_PORT_DROPS, ILL_PORT_REJECTS, ILL_RESOLVER_SILENT, ILL_RESOLVER_REFUSES, ILL_NO_FILES };
-void lane_set_ill(struct world *w, unsigned index, enum lane_ill ill);
+
 /* It tells the operator that it fails where others succeed. */
-bool lane_is_troubled(const struct world *w, unsigned index);
-/* Transactions that it has begun. */
-uint64_t lane_begun(const struct world *w, unsigned index);
-void lane_new(struct world *w, unsigned index);
-void lane_free(struct world *w, unsigned index);
-void lane_print(struct world *w, unsigned index);
-void lane_start(struct world *w, unsigned index);
+bool lane_is_troubled(struct world *w, unsigned index);
+const char *lane_node_id(const struct world *w, unsigned index);
 /* with_host: the journal is lost too. */
 void lane_crash(struct world *w, unsigned index, bool with_host);
-void ingress_new(struct world *w, unsigned index);
-void ingress_free(struct world *w, unsigned index);
+
 void ingress_start(struct world *w, unsigned index);
-void ingress_crash(struct world *w, unsigned index);
+void ingress_forget(struct world *w, unsigned index);
 void ingress_send(struct world *w, unsigned index, struct mail *m);
 size_t ingress_pending(struct world *w);
 
@@ -330,13 +342,15 @@ void pause_proc(struct world *w, struct proc *p, uint64_t us);
 void heal(struct world *w);
 /* Compares rows with counters, and leases with the leaders' cores. */
 void check_rows(struct world *w);
-/* Messages in the queues of all nodes; each node that is down counts as one. */
-size_t queue_left(struct world *w);
+/* Waits until the queue is empty and all nodes serve. With `flush`, an operator ends back-offs and quarantines. */
+void settle(struct world *w, bool flush);
 size_t dictionaries_unused(struct world *w);
 void check_end(struct world *w);
-void release_held(struct world *w);
-void flush_all(struct world *w);
-/* Prints to the trace what keeps the run from ending. */
-void print_left(struct world *w);
+
+/* --- stories.c --- */
+
+extern const size_t n_stories;
+/* The seed chooses one, unless it is named. */
+void story_run(struct world *w, const char *name);
 
 #endif

@@ -1,0 +1,257 @@
+/* What operators do to a cluster with the command, while mail flows. The seed gives the timing. */
+#include "common/sys/file.h"
+#include "operator.h"
+#include "scheduler/api/context.h"
+#include "scheduler/shard/shard_internal.h"
+
+enum { REPLACE_AFTER_MS = 10000 };
+
+static void send_for(struct world *w, uint64_t ms)
+{
+    for (uint64_t end_us = w->us + ms * 1000; w->us < end_us; pass_ms(between(w, 20, 200)))
+        ingress_send(w, 0, mail_new(w));
+}
+
+static struct proc *some_node(struct world *w) { return &w->procs[between(w, 0, w->plan.nodes - 1)]; }
+
+static uint64_t member_id(const struct proc *p) { return ((const struct node *)p->daemon)->identity.id; }
+
+static void destroy(struct world *w, struct proc *p)
+{
+    proc_kill(w, p);
+    (void)pr_file_remove_tree(p->dir);
+}
+
+static void expect_leaders(struct world *w, const struct proc *p, unsigned wanted, const char *after_what)
+{
+    unsigned n = 0;
+    for (uint32_t s = 0; s < shards_end(w); s++) {
+        uint64_t newest = 0, leader = 0, term;
+        for (unsigned i = 0; i < w->plan.nodes; i++) {
+            uint64_t id = pr_raft_host_leader(node_shard(w, i, s)->raft, &term);
+            leader = id != 0 && term > newest ? id : leader;
+            newest = id != 0 && term > newest ? term : newest;
+        }
+        n += pr_wire_member_of(leader) == member_id(p);
+    }
+    if (n != wanted)
+        broken("%s leads %u shards when %s has returned", p->name, n, after_what);
+}
+
+/* With a short timeout the command waits by itself; otherwise the API does. */
+static void drain(struct world *w)
+{
+    for (unsigned i = 0; i < 4; i++) {
+        const struct proc *p = some_node(w);
+        command(w, some_node(w)->id, format("drain %s", p->name));
+        expect_leaders(w, p, 0, "drain");
+        send_for(w, between(w, 100, 1500));
+        if (i % 2 == 0)
+            command(w, some_node(w)->id, format("undrain %s --timeout 9s", p->name));
+        else
+            (void)api_insist(w, "POST cluster", format("{'op':'undrain','name':'%s'}", p->name));
+        expect_leaders(w, p, 1, "undrain");
+    }
+}
+
+/* The running deliverer and ingress move from the local socket to the network. */
+static void first_join_token(struct world *w)
+{
+    command(w, 0, "join-token create --address 192.0.2.1");
+    send_for(w, 10000);
+    pass_ms(5000);
+    if (ledger_open(w) > 0)
+        broken("%zu mails stand still after the first join token", ledger_open(w));
+    proc_restart(&w->procs[PROC_NODE]);
+}
+
+/* A node that finds its disk again just in time stays a member. One that does not is replaced. */
+static void replace_after(struct world *w)
+{
+    struct proc *p = &w->procs[(shard_leader(w, 0) + 1) % w->plan.nodes];
+    const uint64_t id = member_id(p);
+    proc_kill(w, p);
+    (void)rename(p->dir, "unmounted");
+    proc_start(w, p);
+    send_for(w, REPLACE_AFTER_MS - 500);
+    destroy(w, p);
+    send_for(w, 4000);
+    if (sched_cluster_by_name(&node_shard(w, shard_leader(w, 0), 0)->map->c, pr_slice_str(p->name))->id != id)
+        broken("%s is replaced, though it has not asked for all of replace_after", p->name);
+    (void)rename("unmounted", p->dir);
+    proc_start(w, p);
+    command(w, 0, "wait quorum-plus-one");
+    destroy(w, p);
+    proc_start(w, p);
+    send_for(w, REPLACE_AFTER_MS + 4000);
+    if (member_id(p) == 0)
+        broken("%s is not replaced", p->name);
+}
+
+static void grow_and_shrink(struct world *w)
+{
+    struct proc *p = &w->procs[w->plan.nodes++];
+    machines_start(w);
+    send_for(w, 2000);
+    command(w, 0, format("member add %s", p->name));
+    send_for(w, 10000);
+    p->may_fail = true;
+    command(w, 0, format("member remove %s", p->name));
+    destroy(w, p);
+    w->plan.nodes--;
+}
+
+static void queue_some_mail(struct world *w)
+{
+    command(w, 0, "dest suspend fast.test");
+    send_for(w, 3000);
+    pass_ms(3000);
+}
+
+/* The survivor has all that was committed, so nothing may be lost. */
+static void lost_majority(struct world *w)
+{
+    queue_some_mail(w);
+    destroy(w, &w->procs[1]);
+    destroy(w, &w->procs[2]);
+    w->plan.nodes = 1;
+    pass_ms(15000);
+    logs_forget();
+    command(w, 0, "shard recover all --yes");
+    command(w, 0, "dest resume fast.test");
+}
+
+/* The backup has mail that the journal knows to be delivered, and mail that is still to be sent. */
+static void restore(struct world *w)
+{
+    command(w, 0, "dest suspend slow.test");
+    queue_some_mail(w);
+    command(w, 0, "backup now");
+    command(w, 0, "dest resume fast.test");
+    (void)facts_change(w, "replaceTenant");
+    (void)facts_change(w, "changeSuppressions");
+    w->plan.sinks = 1;
+    send_for(w, 2000);
+    pass_ms(20000);
+    for (unsigned p = 0; p < PROC_OPERATOR; p++)
+        if (w->procs[p].up)
+            destroy(w, &w->procs[p]);
+    logs_forget();
+    command(w, 0, "restore --new-cluster");
+    heal(w);
+    command(w, 0, "wait ready");
+    facts_check_all(w);
+    command(w, 0, "dest resume *");
+    command(w, 0, "dest resume slow.test");
+}
+
+static void cloned_deliverer(struct world *w)
+{
+    struct proc *original = &w->procs[PROC_LANE], *clone = &w->procs[PROC_LANE + w->plan.lanes];
+    files_copy(original->dir, "clone");
+    machine_clone(w, clone, original, ROOT "/clone");
+    for (unsigned n = 0; n < w->plan.nodes; n++) {
+        send_for(w, 6000);
+        proc_kill(w, &w->procs[n]); /* afterwards the clone may be the first to reach it */
+        proc_start(w, &w->procs[n]);
+    }
+    send_for(w, 6000);
+    settle(w, false);
+    if (clone->begun > 0 || (w->named & NAMED(PR_PROBLEM_IDENTITY_CONFLICT)) == 0)
+        broken("a cloned deliverer has got mail, or nobody was told of it");
+}
+
+static void rolling_restart(struct world *w)
+{
+    for (struct proc *p = w->procs; p < w->procs + PROC_INGRESS; p++) {
+        for (proc_restart(p); p->stopping;)
+            send_for(w, 500);
+        command(w, 0, "wait quorum-plus-one");
+    }
+    settle(w, false);
+    if (w->n.accepted < w->ledger->n_mails || w->n.duplicates > 0 ||
+        (w->named & NAMED(PR_PROBLEM_IDENTITY_CONFLICT)) != 0)
+        broken("a rolling restart was noticed");
+}
+
+/* The leader dies between a host's refusal and the report of it. Other deliverers go on until its successor knows. */
+static void back_off(struct world *w)
+{
+    const uint32_t gate = pr_wire_gate_shard(PR_SLICE_LIT("fast.test"), w->plan.shards);
+    for (uint64_t i = 0; strict_counts(w)->refusals == 0; i++, pass_us(100))
+        if (i % 500 == 0)
+            ingress_send(w, 0, mail_new(w));
+    proc_kill(w, &w->procs[shard_leader(w, gate)]);
+    while (shard_leader(w, gate) == NODES_MAX)
+        pass_ms(10);
+    pass_ms(200);
+    struct answer a = api_ask(w, shard_leader(w, gate), "GET silences", NULL);
+    if (!answer_has(&a, "'fast.test'"))
+        broken("the new leader has not heard of the back-off: %s", a.body);
+    heal(w);
+}
+
+/* It learns in one turn of its loop that its last entries are committed, and that it has a successor. */
+static void stalled_leader(struct world *w)
+{
+    for (uint32_t i = 0; i < 6; i++) {
+        command(w, 0, "wait quorum-plus-one");
+        const unsigned leader = shard_leader(w, i % w->plan.shards) % NODES_MAX;
+        for (uint64_t n = between(w, 3, 10); n > 0; n--, pass_us(between(w, 0, 1000)))
+            ingress_send(w, 0, mail_new(w));
+        w->procs[leader].paused_us = w->us + between(w, 2000, 3000) * 1000;
+        send_for(w, 3500);
+    }
+}
+
+static const struct story {
+    const char *name;
+    void (*run)(struct world *w);
+    unsigned nodes;
+    const char *cluster;
+} stories[] = {
+    {"drain", drain, 3, NULL},
+    {"first-join-token", first_join_token, 1, NULL},
+    {"replace-after", replace_after, 3, "replace_after: 10s"},
+    {"grow-and-shrink", grow_and_shrink, 3, NULL},
+    {"lost-majority", lost_majority, 3, NULL},
+    {"restore", restore, 1, NULL},
+    {"cloned-deliverer", cloned_deliverer, 3, NULL},
+    {"rolling-restart", rolling_restart, 3, NULL},
+    {"back-off", back_off, 3, NULL},
+    {"stalled-leader", stalled_leader, 3, NULL},
+};
+const size_t n_stories = PR_ARRAY_LEN(stories);
+
+void story_run(struct world *w, const char *name)
+{
+    const struct story *s = name == NULL ? &stories[(w->seed - 1) % n_stories] : stories;
+    while (name != NULL && strcmp(s->name, name) != 0)
+        if (++s == stories + n_stories)
+            broken("no such story");
+    const bool strict = s->run == back_off;
+    w->plan = (struct plan){.nodes = s->nodes,
+                            .shards = 3,
+                            .lanes = 1,
+                            .ingresses = 1,
+                            .sinks = strict ? 1 : 2,
+                            .strict = strict,
+                            .crowd = true,
+                            .mailings = !strict,
+                            .features = !strict,
+                            .one_directory = s->nodes == 1,
+                            .cluster = s->cluster};
+    ledger_init(w);
+    configure_queue(w);
+    if (strict)
+        strict_new(w);
+    machines_start(w);
+    command(w, 0, "wait ready");
+    send_for(w, between(w, 4000, 5000));
+    s->run(w);
+    send_for(w, 2000);
+    settle(w, false);
+    check_end(w);
+    if (w->plan.mailings && w->n.unpacked == 0)
+        broken("no mail was packed");
+}
