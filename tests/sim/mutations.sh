@@ -75,6 +75,8 @@ change "a new leader hears of a back-off only with the next repeat" deliverer/sh
     ' || r->term != dlv_lane_term(w->lane, r->shard)' '' sim_cluster --stories --story back-off --seeds 5
 change "a new leader gets an empty inventory" deliverer/shell/link/link_out.c 'm.inventory.last = true;' 'm.inventory.last = true, m.inventory.n = 0;'
 change "a member that was half added is left so" scheduler/member/cluster_map.c ' || m->role == RAFT_MEMBER_SPARE' '' unit_scheduler_test_cluster_map
+change "a snapshot is stored before its entries" scheduler/storage/raftlog/disk_keeper.c 'has_written(d, d->put->index)' 'has_written(d, 0)' \
+    unit_raftlog_test_disk
 change "a suspension does not wait for its recalls" scheduler/shard/reports/shard_confirm.c \
     '!sched_take_back_awaits(s, TAKE_BACK_STOPPED)' 'true' sim_cluster --overload --seeds 18
 change "entries are acknowledged before they are written" scheduler/storage/raftlog/disk_writer.c \

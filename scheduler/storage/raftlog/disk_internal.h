@@ -118,6 +118,7 @@ struct disk {
     bool stop;
     unsigned threads;
     struct pr_list ops;       /* requests for the writer */
+    unsigned unwritten[DISK_OP_INSTALL + 1]; /* how many of each kind are not on the disk yet */
     struct pr_list done_ops;  /* completed requests for the loop */
     struct pr_list done_puts; /* stored snapshots for the loop */
     struct disk_put *put;     /* a snapshot for the keeper */

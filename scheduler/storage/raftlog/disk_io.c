@@ -222,6 +222,7 @@ static void push_op(struct disk *d, struct disk_op *op)
     uv_mutex_lock(&d->lock);
     bool idle = pr_list_empty(&d->ops);
     pr_list_push_back(&d->ops, &op->link);
+    d->unwritten[op->kind]++;
     uv_mutex_unlock(&d->lock);
     if (idle) /* not under the lock, or the writer would wake only to wait for it */
         uv_cond_signal(&d->wake_writer);

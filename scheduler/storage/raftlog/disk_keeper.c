@@ -133,6 +133,12 @@ static bool let_go(struct disk *d)
 
 /* ---------------------------------------------------------------------------------------------------------- the thread */
 
+/* An entry may be applied before it is on this disk, but the next start refuses a log that ends before its snapshot. */
+static bool has_written(const struct disk *d, uint64_t index)
+{
+    return d->unwritten[DISK_OP_TRUNCATE] == 0 && (d->unwritten[DISK_OP_APPEND] == 0 || d->live[d->n_live - 1].last >= index);
+}
+
 /* Does one job. False: there is nothing to do. *ret_failed: there was no space, try again later. Manifests come early,
  * because they are rare and small and free segments; reusing a spare file comes before freeing another segment. */
 static bool work(struct disk *d, bool *ret_failed)
@@ -140,7 +146,7 @@ static bool work(struct disk *d, bool *ret_failed)
     *ret_failed = false;
     if (d->n_spares > spares_max(d) || (d->n_spares > 0 && d->spares[0].seq < d->clean_seq))
         *ret_failed = !drop_spare(d);
-    else if (d->put != NULL)
+    else if (d->put != NULL && has_written(d, d->put->index))
         *ret_failed = !store_manifest(d);
     else if (may_go(d) && (d->n_ready == DISK_READY || d->n_spares == 0))
         *ret_failed = !let_go(d);

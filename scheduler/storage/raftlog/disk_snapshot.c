@@ -124,6 +124,7 @@ int pr_disk_snapshot_put(struct raft_io *io, unsigned trailing, struct raft_io_s
         op->put = p;
         d->next_index = op->index;
         pr_list_push_back(&d->ops, &op->link);
+        d->unwritten[op->kind]++;
         uv_cond_signal(&d->wake_writer);
     } else {
         pr_assert(d->put == NULL); /* libraft stores one snapshot at a time */

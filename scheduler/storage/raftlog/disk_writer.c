@@ -267,8 +267,11 @@ static void account(struct disk *d, struct disk_flight *w)
             d->keep_from = op->index;
             uv_cond_signal(&d->wake_keeper);
         }
+        d->unwritten[op->kind]--;
         pr_list_push_back(&d->done_ops, link);
     }
+    if (d->put != NULL)
+        uv_cond_signal(&d->wake_keeper);
 }
 
 /* Accounts for all writes before which none is missing. Lock held. True: there are answers for the loop. */

@@ -212,6 +212,20 @@ static void test_snapshot_get(void **state)
     assert_true(got);
 }
 
+static void test_a_snapshot_waits_for_its_entries(void **state)
+{
+    enum { ENTRIES = 50, BYTES = 200000 }; /* more than the segments that are ready */
+    struct rig *r = *state;
+    struct pr_disk_stats stats;
+    rig_append(r, ENTRIES, BYTES);
+    rig_put(r, ENTRIES, 1, 2);
+    for (int ms = 0; ms < 30000 && count_files(r, "snapshot") == 0; ms++)
+        uv_sleep(1);
+    pr_disk_stats(r->d, &stats);
+    rig_wait(r);
+    assert_int_equal(stats.entry_bytes, ENTRIES * BYTES);
+}
+
 /* Answered RAFT_CANCELED or done: what is done is there. */
 static void test_close_with_appends_open(void **state)
 {
@@ -353,6 +367,7 @@ int main(void)
         CASE(test_several_writes),
         CASE(test_bootstrap_and_recover),
         CASE(test_snapshot_get),
+        CASE(test_a_snapshot_waits_for_its_entries),
         CASE(test_close_with_appends_open),
         CASE(test_full_disk),
         CASE(test_writes_are_synced),
