@@ -7,6 +7,7 @@
 
 #include "scheduler/api/context.h"
 #include "scheduler/api/operations/operation.h"
+#include "scheduler/shard/shard_internal.h"
 #include "system.h"
 
 enum { BACKGROUND_S = 900 };
@@ -55,6 +56,25 @@ static void act(struct world *w)
         m->stopped_by = actions[action];
 }
 
+/* A deliverer that has lost its connection is not named as unconfirmed, and sends what it has (docs/reference/api.md).
+ */
+static bool deliverers_are_connected(struct world *w)
+{
+    unsigned running = 0;
+    for (unsigned i = 0; i < w->plan.lanes; i++)
+        running += w->procs[PROC_LANE + i].up;
+    for (uint32_t s = 0; s < shards_end(w); s++) {
+        unsigned leader = shard_leader(w, s), connected = 0;
+        size_t it = 0;
+        for (const struct lane_facts *l;
+             leader < NODES_MAX && (l = pr_map_next(&node_shard(w, leader, s)->lanes, &it, NULL)) != NULL;)
+            connected += l->role == WIRE_ROLE_DELIVERER;
+        if (connected < running)
+            return false;
+    }
+    return true;
+}
+
 static void suspend_or_resume(struct world *w)
 {
     state.suspends = !state.suspends;
@@ -62,7 +82,7 @@ static void suspend_or_resume(struct world *w)
     struct answer a = api_ask_any(w, "POST suspensions",
                                   format("{'action':'%s','tenant':'shop0'}", state.suspends ? "suspend" : "resume"));
     state.resume_in_doubt |= !state.suspends && !a.confirmed;
-    if (state.suspends && a.confirmed && !state.resume_in_doubt)
+    if (state.suspends && a.confirmed && !state.resume_in_doubt && deliverers_are_connected(w))
         w->ledger->stopped_tenant = "shop0";
 }
 
