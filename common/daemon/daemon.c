@@ -331,8 +331,6 @@ uint64_t pr_daemon_reload_failures(const struct pr_daemon *d)
     return __atomic_load_n(&d->reload_failures, __ATOMIC_RELAXED);
 }
 
-const char *pr_daemon_config_file(const struct pr_daemon *d) { return d->options.config; }
-
 struct pr_log *pr_daemon_log(struct pr_daemon *d)
 {
     return d->log;

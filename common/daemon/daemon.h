@@ -42,8 +42,6 @@ int pr_daemon_main(int argc, char **argv, const char *program, const struct pr_d
 struct pr_bus_hub *pr_daemon_hub(const struct pr_daemon *d);
 uv_loop_t *pr_daemon_loop(struct pr_daemon *d);
 struct pr_config *pr_daemon_config(struct pr_daemon *d);
-/* NULL: it runs with the defaults. */
-const char *pr_daemon_config_file(const struct pr_daemon *d);
 struct pr_log *pr_daemon_log(struct pr_daemon *d);
 /* True while the process has nearly reached its memory budget. */
 bool pr_daemon_memory_low(const struct pr_daemon *d);
