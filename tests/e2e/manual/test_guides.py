@@ -32,7 +32,10 @@ LEFT_OUT = {  # words of a block, and why
     "users: /etc/postrider/users": "excludes the tables of users on its page; test_examples.py runs it",
     "rollback_to:": "only during an upgrade",
 }
-THE_READERS_OWN = {"filters.md": {"tables": [{"name": "copies", "entries": ["a@example.com b@example.com"]}]}}
+THE_READERS_OWN = {
+    "filters.md": {"tables": [{"name": "copies", "entries": ["a@example.com b@example.com"]}]},
+    "backup.md": {"backup": {"to": "/etc/postrider/backups.d"}},
+}
 
 
 def settings_of(page):
