@@ -1,6 +1,7 @@
 #include "common/delivery/feedback/facts.h"
 
 #include "common/base/arena.h"
+#include "common/base/scan.h"
 #include "common/base/text.h"
 #include "common/delivery/feedback/report_internal.h"
 #include "common/mail/mime/header_rewrite.h"
@@ -55,9 +56,5 @@ struct pr_slice pr_feedback_subject(struct pr_slice written, struct pr_arena *ar
     if (written.len == 0)
         return written;
     pr_mail_words_decode(pr_slice_head(written, READ_MAX), &text);
-    size_t len = text.len < KEPT_MAX ? text.len : KEPT_MAX;
-    while (len < text.len && (text.ptr[len] & 0xc0) == 0x80) /* not within a character */
-        len--;
-    text.len = len;
-    return pr_arena_take(arena, &text);
+    return pr_utf8_head(pr_arena_take(arena, &text), KEPT_MAX);
 }
