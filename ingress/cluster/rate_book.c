@@ -136,6 +136,7 @@ static void decide(struct ing_rate_book *b, struct ing_rate_ask *ask, enum ing_r
             ing_rate_key_return(need->key);
             key_news(b, need->key);
         }
+        need->near = need->key->level >= need->key->tokens + need->key->limit.burst - need->key->limit.burst / 5;
         need->key->refs--;
     }
     b->counts.refused += verdict == ING_RATE_REFUSED;

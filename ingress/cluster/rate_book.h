@@ -50,6 +50,7 @@ struct ing_rate_need {
     uint64_t amount;
     bool look;        /* only check that it is there; nothing is taken */
     bool done, taken; /* taken: to be returned if another need is refused */
+    bool near;        /* when it was decided, four fifths of the limit were in use */
     bool begun, follows; /* follows: it begins when the need before it is done */
 };
 struct ing_rate_ask {

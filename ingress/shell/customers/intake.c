@@ -6,6 +6,7 @@
 #include "common/sys/clock.h"
 #include "ingress/shell/checks/rates.h"
 #include "ingress/shell/customers/holder.h"
+#include "ingress/shell/spool/refused.h"
 #include "ingress/shell/worker_internal.h"
 
 static const uint64_t month_ms = UINT64_C(31) * 24 * 3600 * 1000;
@@ -14,6 +15,17 @@ static bool is_denied(struct intake *in)
 {
     in->denial = ing_admit(&in->facts);
     return in->denial.rule != NULL;
+}
+
+static void warn_of_rate(const struct intake *in)
+{
+    const struct mail_heard h = {MAIL_EVENT_LIMIT_NEAR, .tenant = in->tenant, .reason = PR_SLICE_LIT("rate_limited")};
+    struct pr_buf event = {0};
+    for (size_t i = 0; i < in->ask.n && event.len == 0; i++)
+        if (in->ask.needs[i].near && in->ask.needs[i].rule == &in->rate)
+            pr_mail_heard_encode(&h, &event);
+    ing_refused_record(in->worker->spool, pr_buf_slice(&event));
+    pr_buf_fini(&event);
 }
 
 static void conclude(struct intake *in)
@@ -31,6 +43,8 @@ static void conclude(struct intake *in)
                                             : ING_LIMIT_RATE;
         facts->text = by->refusal.text;
         pr_metric_add(in->worker->shared->metrics, IM_RATE_LIMITED, by->of, by->by, 0, 1);
+    } else if (in->config->events.refusals && pr_config_events_on(in->config)) {
+        warn_of_rate(in);
     }
     in->denial = ing_admit(facts);
 }

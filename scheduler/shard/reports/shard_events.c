@@ -190,6 +190,10 @@ static int propose_heard(struct shard *s, const struct cmd_token *token, struct 
 
 static bool wants_refusals(struct shard *s, const struct mail_heard *first)
 {
+    if (first->kind == MAIL_EVENT_LIMIT_NEAR) {
+        sched_shard_notice_hourly(s, first->kind, first->tenant, first->reason);
+        return false;
+    }
     if (pr_slice_eq_str(first->reason, "rate_limited") || pr_slice_eq_str(first->reason, "queue_limit") ||
         pr_slice_eq_str(first->reason, "over_share"))
         sched_shard_notice_hourly(s, MAIL_EVENT_LIMIT_REACHED, first->tenant, first->reason);
@@ -204,7 +208,7 @@ void sched_shard_take_heard(struct shard *s, const struct shard_asker *asker, st
     bool logs = pr_fsm_events(s->fsm)->on != s->events->switching;
     struct mail_heard first;
     struct pr_slice rest = items;
-    if (pr_mail_heard_next(&rest, &first) == 0 && first.kind == MAIL_EVENT_REFUSED && !wants_refusals(s, &first)) {
+    if (pr_mail_heard_next(&rest, &first) == 0 && first.kind >= MAIL_EVENT_REFUSED && !wants_refusals(s, &first)) {
         sched_shard_acknowledge(s, asker, WIRE_ACK_OK, 0);
         return;
     }

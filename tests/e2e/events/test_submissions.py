@@ -28,7 +28,7 @@ def people(name, n):
 def test_each_limit_keeps_room_for_transactional_mail(service, limit):
     t = Account(service, next(iter(limit)).replace("_", "-"), **limit)
     assert t.send("batch", people("later", 8)) == "ok"
-    if "monthly_quota" in limit:
+    if "queue_messages" not in limit:
         wait_until(lambda: t.call("GET", "log", event="limit_near")["events"], 30, "a warning")
     assert t.send("json", people("later", 1)) == "ok"
     wait_until(lambda: t.billed() == 9, 30, t.billed)
