@@ -16,13 +16,18 @@ enum { WORDS_MAX = 32 };
 
 /* --- the log --- */
 
+static bool lacks_room(const struct proc *p)
+{
+    return p->disk == DISK_FULL && strstr(p->last_error, "no space left") != NULL;
+}
+
 static void emit(struct pr_log *log, enum pr_log_level level, const char *event, struct pr_slice fields)
 {
     struct world *w = the_world();
     for (unsigned k = 0; strcmp(event, "problem") == 0 && k < PR_PROBLEM_KIND_NR; k++)
         if (pr_slice_find_slice(fields, pr_slice_str(pr_problem_kinds[k])) != SIZE_MAX)
             w->named |= NAMED(k);
-    if (level == PR_LOG_ERROR)
+    if (level == PR_LOG_ERROR && !lacks_room(w->running)) /* further errors only follow from that */
         w->running->last_error = format("%s%.*s", event, PR_SLICE_ARG(fields));
     trace("%s%.*s", event, PR_SLICE_ARG(fields));
 }
@@ -89,8 +94,7 @@ static void on_exit_of(struct world *w, void *proc, uint64_t code)
 {
     struct proc *p = proc;
     bool restarts = p->stopping;
-    bool lacks_room = p->disk == DISK_FULL && strstr(p->last_error, "no space left") != NULL;
-    if (p->id < PROC_COMMAND && !p->may_fail && !lacks_room && (code != 0 || !p->stopping))
+    if (p->id < PROC_COMMAND && !p->may_fail && !lacks_room(p) && (code != 0 || !p->stopping))
         broken("%s exits with %" PRIu64 ": %s", p->name, code, p->last_error);
     p->exit_code = (int)code;
     proc_kill(w, p);
