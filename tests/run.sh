@@ -252,7 +252,7 @@ search() {
         if [ -n "$want_unit" ] && [ -n "$all" ]; then
             # The long simulations take minutes under ASan. There they run fewer seeds, and the largest not at all.
             build release long_tests && unit release -L long
-            build asan && unit asan -E 'sim_cluster_(crowd|bystander)'
+            build asan && unit asan -E 'sim_cluster_(crowd|strict|bystander)'
         elif [ -n "$want_unit" ]; then
             build release && unit release -LE slow
         fi
