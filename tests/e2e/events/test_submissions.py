@@ -6,8 +6,8 @@ import time
 from pathlib import Path
 import pytest
 
-from harness import accounts
-from harness.accounts import ROUTES, Account
+from harness import customer_account
+from harness.customer_account import ROUTES, Account
 from harness.box import MX, Box
 from harness.cli import Cli
 from harness.customers import publish
@@ -17,7 +17,7 @@ from harness.wait import wait_until
 @pytest.fixture(scope="module")
 def service():
     with contextlib.closing(Box("submissions")) as box:
-        yield accounts.start(box)
+        yield customer_account.start(box)
 
 
 def people(name, n):
@@ -46,7 +46,7 @@ def test_each_limit_keeps_room_for_transactional_mail(service, limit):
 
 def test_a_rate_of_the_ingress_keeps_room_too(box):
     rule = {"limit": "recipients", "by": "tenant", "rate": "10/day"}
-    t = Account(accounts.start(box, {"ingress": {"rates": [rule], "rates_by_credential": True}}), "shop")
+    t = Account(customer_account.start(box, {"ingress": {"rates": [rule], "rates_by_credential": True}}), "shop")
     assert [t.send("json", people("a", 9)), t.send("json", people("b", 1))] == ["ok", "later"]
     assert t.send("smtp", people("b", 1)) == "later"
     assert [t.send("json", people("c", 1), urgent=True) for _ in range(2)] == ["ok", "later"]
@@ -65,7 +65,7 @@ def test_a_batch_that_does_not_fit_sends_nothing(service):
 def test_a_batch_with_a_filtered_message_is_not_called_refused(box):
     rules = Path(box.dir, "rules")
     rules.write_text("/^To:.*odd/ REJECT\n")
-    t = Account(accounts.start(box, {"ingress": {"checks": {"header": [str(rules)]}}}), "shop")
+    t = Account(customer_account.start(box, {"ingress": {"checks": {"header": [str(rules)]}}}), "shop")
     assert t.send("mailgun", ["odd@dest.example", "even@dest.example"]) == "ok"
     t.shows("odd@dest.example", "refused")
     t.shows("even@dest.example", "delivered")

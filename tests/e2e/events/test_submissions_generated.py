@@ -11,8 +11,8 @@ from dataclasses import dataclass
 
 import pytest
 
-from harness import accounts
-from harness.accounts import ROUTES, Account
+from harness import customer_account
+from harness.customer_account import ROUTES, Account
 from harness.cluster import Cluster
 from harness.wait import wait_until
 
@@ -72,8 +72,8 @@ def settle(requests, bills):
 @pytest.mark.parametrize("seed", os.environ.get("POSTRIDER_SUBMISSION_SEEDS", "1").split(","))
 def test_every_recipient_is_accounted_for(seed):
     rng = random.Random(seed)
-    with contextlib.closing(Cluster("submissions", {"queue": accounts.SETTINGS["queue"]})) as c:
-        service = accounts.start(c)
+    with contextlib.closing(Cluster("submissions", {"queue": customer_account.SETTINGS["queue"]})) as c:
+        service = customer_account.start(c)
         plans = [{}, {"monthly_quota": rng.randint(8, 25)}, {"intake_rate": f"{rng.randint(8, 25)}/d"},
                  {"queue_messages": rng.randint(3, 8)}]
         tenants = [Account(service, f"t{i}", **plan) for i, plan in enumerate(plans)]

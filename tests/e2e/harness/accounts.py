@@ -1,95 +1,108 @@
-"""A service that accounts for every submission, and a customer of it who sends by every route."""
+"""Unix users that exist only for some processes, which see another /etc/passwd; and a Postrider that delivers to them."""
+import glob
+import os
+import pathlib
+import shlex
+import shutil
+import subprocess
 
-import base64
-import json
-from urllib.parse import urlencode
+import pytest
 
-from .box import merge
-from .hosted import Hosted
-from .inject import Api
-from .smtp import mail
+from .box import BIN, ROLES, ROOT, Box, Process
 from .wait import wait_until
 
-ROUTES = ("smtp", "json", "batch", "mime", "stream", "mailgun", "sendgrid")
-SETTINGS = {
-    "queue": {"shards": 2, "retry": ["1h"]},
-    "events": {"refusals": True, "subjects": True},
-    "statistics": {"enabled": True},
-    "suppression": {"at_injection": "refuse"},
-    "ingress": {"transactional_reserve": "10%", "http": {"whole_batches": True}},
-    "customers": {"self_service": True, "protect_domains": True, "deletion_notices": 1, "hide_client": True},
-}
+DAEMONS = "postrider"
+needs_accounts = pytest.mark.skipif(
+    os.geteuid() != 0 or subprocess.run(["unshare", "-m", "true"], capture_output=True, check=False).returncode != 0,
+    reason="needs root and mount namespaces")
 
 
-def start(box, more=None):
-    service = Hosted(box)
-    listener = {"name": "main", "address": f"127.0.0.1:{box.listen_port}", "auth": "optional", "auth_in_clear": True}
-    box.start(config=service.config(merge(merge(SETTINGS, {"ingress": {"listeners": [listener]}}), more)))
-    return service
+class Accounts:
+    def __init__(self, directory, names):
+        self.dir = pathlib.Path(directory)
+        self.uid = {name: 41000 + i for i, name in enumerate([DAEMONS, *names])}
+        self.mounts = {}
+        for file, line in (("passwd", "{0}:x:{1}:{1}::{2}:/bin/sh"), ("group", "{0}:x:{1}:")):
+            system = pathlib.Path("/etc", file).read_text().splitlines()
+            lines = [x for x in system if x.split(":")[0] not in self.uid]
+            lines += [line.format(name, uid, self.home(name)) for name, uid in self.uid.items()]
+            self.mounts["/etc/" + file] = self.write(file, "\n".join(lines) + "\n")
+        self.folder("home")
+        for name in self.uid:
+            self.folder(f"home/{name}", name, 0o700)
+        self.spool = self.mounts["/var/mail"] = self.folder("mail")
+        shutil.chown(self.spool, group="mail")
+        self.spool.chmod(0o2775)
+
+    def home(self, name):
+        return self.dir / "home" / name
+
+    def give(self, path, owner, mode):
+        os.chown(path, self.uid.get(owner, 0), self.uid.get(owner, 0))
+        path.chmod(mode)
+        return path
+
+    def folder(self, name, owner="root", mode=0o755):
+        (self.dir / name).mkdir(exist_ok=True)
+        return self.give(self.dir / name, owner, mode)
+
+    def write(self, name, text, owner="root", mode=0o644):
+        (self.dir / name).write_bytes(text.encode())
+        return self.give(self.dir / name, owner, mode)
+
+    def command(self, argv, user=None):
+        """The command line that runs argv where these users exist."""
+        script = "".join(f"mount --bind {shlex.quote(str(what))} {where} && " for where, what in self.mounts.items())
+        change = ["setpriv", "--reuid", user, "--regid", user, "--init-groups", "--pdeathsig", "KILL"] if user else []
+        return ["unshare", "-m", "sh", "-c", script + 'exec "$@"', "sh", *change, *map(str, argv)]
 
 
-class Account:
-    def __init__(self, service, name, **plan):
-        self.service, self.box, self.name, self.domain = service, service.box, name, f"{name}.example"
-        credentials = [{"classes": ["normal", "bulk"]}, {"label": "codes", "class": "transactional"}]
-        made = service.api.add_tenant(name, credentials=credentials, **plan)
-        self.secret, self.codes = (c["secret"] for c in made["credentials"])
-        service.api.verified_domain(name, self.domain)
+def maildir(path):
+    return [pathlib.Path(p).read_text() for p in sorted(glob.glob(f"{path}/new/*"))]
 
-    def call(self, method, path, body=None, **query):
-        headers = {"Authorization": f"Bearer {self.secret}", "Content-Type": "application/json"}
-        target = f"/api/v2/{path}?{urlencode(query)}"
-        status, text, _ = self.box.admin().request(method, target, body and json.dumps(body), headers)
-        assert status < 300, text
-        return json.loads(text or "null")
 
-    def find(self, recipient, **query):
-        return self.call("GET", "mail", recipient=recipient, **query)
+def unit_capabilities():
+    unit = pathlib.Path(ROOT, "deploy/systemd/postrider-local.service.in").read_text()
+    names = unit.split("CapabilityBoundingSet=")[1].splitlines()[0].split()
+    return ",".join(["-all", *("+" + name[4:].lower() for name in names)])
 
-    def shows(self, recipient, *outcomes):
-        """Waits until the search has exactly these, newest first, and returns its rows."""
 
-        def rows():
-            found = self.find(recipient)["mail"]
-            assert tuple(m["outcome"] for m in found) == outcomes, found
-            return found
+class LocalBox(Box):
+    """The daemons run as their own user, and postrider-local with the capabilities of its systemd unit."""
 
-        return wait_until(rows, 40, recipient, poll=0.1)
+    def __init__(self, name, users):
+        super().__init__(name)
+        os.chmod(self.dir, 0o1777)
+        a = self.accounts = Accounts(self.dir, users)
+        a.mounts[a.folder("bin")] = BIN  # the checkout may be closed to other users
+        for folder in ("data", "run"):
+            a.folder(folder, DAEMONS, 0o700)
+        self.socket = f"{self.dir}/agent/socket"
+        self.enclose()
 
-    def billed(self):
-        return self.call("GET", "usage")["usage"][0]["accepted"]
+    def enclose(self):
+        """Call it again after a change of accounts.mounts."""
+        a = self.accounts
+        leaks = a.write("lsan.supp", pathlib.Path(ROOT, "tests/e2e/lsan.supp").read_text())
+        env = ["env", f"LSAN_OPTIONS=suppressions={leaks}:print_suppressions=0"]
+        for role in ROLES:
+            self.processes[role].argv = a.command([*env, f"{self.dir}/bin/postrider-{role}", "-c", self.config_path], DAEMONS)
+        agent = ["setpriv", "--bounding-set", unit_capabilities(), f"{self.dir}/bin/postrider-local", "-c", self.config_path]
+        self.agent = self.processes["local"] = Process("local", a.command([*env, *agent]), self.dir)
 
-    def send(self, route, to, subject="Hello", urgent=False, domain=None, key=None):
-        """Returns "ok", "later" or "never". self.answer has the rest."""
-        secret, domain = self.codes if urgent else self.secret, domain or self.domain
-        sender = f"app@{domain}"
-        if route == "smtp":
-            self.answer = self._by_smtp(secret, sender, to, subject)
-            return {2: "ok", 4: "later", 5: "never"}[self.answer.code // 100]
-        api, headers = Api(self.service.port, secret), {"Idempotency_Key": key} if key else {}
-        head, each = {"from": sender, "subject": subject, "text": "Hi"}, [{"to": one} for one in to]
-        if route in ("json", "batch"):
-            said = api.post({**head, **({"to": to} if route == "json" else {"recipients": each})}, **headers)
-        elif route == "stream":
-            said = api.stream([head, *each], **headers)
-        elif route == "mime":
-            query = "?" + urlencode({"from": sender, "to": to}, doseq=True)
-            said = api.post(mail(subject, sender=sender), "message/rfc822", query, **headers)
-        elif route == "mailgun":
-            form = {**head, "to": to, "recipient-variables": json.dumps({one: {} for one in to})}
-            headers["Content_Type"] = "application/x-www-form-urlencoded"
-            said = self.service.request("POST", f"/v3/{domain}/messages", urlencode(form, True), secret, **headers)
-        else:
-            body = {"from": {"email": sender}, "subject": subject, "content": [{"type": "text/plain", "value": "Hi"}]}
-            body["personalizations"] = [{"to": [{"email": one}]} for one in to]
-            said = self.service.request("POST", "/v3/mail/send", json.dumps(body), secret, **headers)
-        self.status, self.answer, _ = said
-        return "ok" if self.status < 300 else "later" if self.status in (409, 429, 503) else "never"
+    def base(self):
+        return {**super().base(), "local": {"socket": self.socket}}
 
-    def _by_smtp(self, secret, sender, to, subject):
-        with self.box.smtp() as s:
-            reply = s.cmd("AUTH PLAIN " + base64.b64encode(f"\0{self.name}\0{secret}".encode()).decode())
-            if reply.code != 235 or (reply := s.cmd(f"MAIL FROM:<{sender}>")).code != 250:
-                return reply
-            best = min((s.cmd(f"RCPT TO:<{one}>") for one in to), key=lambda r: r.code)
-            return s.data(mail(subject, sender=sender)) if best.code == 250 else best
+    def write_config(self, extra=None):
+        config = super().write_config(extra)
+        os.chmod(self.config_path, 0o644)
+        return config
+
+    def start_agent(self):
+        before = self.agent.log.text().count("local_ready")
+        self.agent.start()
+        wait_until(lambda: self.agent.log.text().count("local_ready") > before, 30, self.agent.log.tail)
+
+    def stop(self):
+        super().stop()
+        assert self.agent.stop() == 0, self.agent.log.tail()

@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from harness import accounts
+from harness import customer_account
 from harness.box import MX
 from harness.browser import Browser, chromium
 from harness.cli import Cli
@@ -242,7 +242,7 @@ def test_self_service(page, box):
 def test_a_blocked_plan_and_the_search_for_an_address(page, box):
     web, token, ann = f"127.0.0.1:{free_port()}", "the-token-of-an-operator", "ann@dest.example"
     admin = {"dashboard": web, "tokens": [{"name": "operator", "role": "admin", "token": token}]}
-    shop = accounts.Account(accounts.start(box, {"admin": admin}), "shop", monthly_quota=10)
+    shop = customer_account.Account(customer_account.start(box, {"admin": admin}), "shop", monthly_quota=10)
     assert shop.send("batch", [ann, *(f"r{i}@dest.example" for i in range(8))], MARKUP) == "ok"
     assert shop.send("json", [ann], "Spring sale") == "later"
     shop.shows(ann, "refused", "delivered")
