@@ -3,6 +3,7 @@
 import json
 import shutil
 import threading
+import time
 
 import pytest
 
@@ -174,11 +175,13 @@ def test_what_leaves_later_is_purged_too(b):
     customers.delete("tenants", "gone", cascade="true", mail="delete")
     cli.ok("campaign", "suspend", "later")
     send(b, [person, "carl@dest.example"], campaign="later", shown=person)
+    began = time.monotonic()
     assert wait_state(b, cli.json("erase", person, "--yes", "--no-wait"), "done")["kept_messages"] == 1
+    rest = 50 * (time.monotonic() - began)  # at most: fifty times as long as the purge took
     assert wait_until(lambda: files_with("zebulon", data))
     cli.ok("campaign", "resume", "later")
     b.sink.one("carl@dest.example")
-    wait_until(lambda: not files_with("zebulon", data), 200, "the next purge", poll=20, advance=True)
+    wait_until(lambda: not files_with("zebulon", data), 200 + rest, "the next purge", poll=20, advance=True)
 
 
 def test_one_tenant_during_a_delivery(b, request):

@@ -31,7 +31,7 @@ CONFIG = {
     "replies": REPLIES,
     "sources": [{"name": "out", "ipv4": "127.0.9.1"}],
     "delivery": {"tls_reports": {"from": "tls@src.example"}},
-    "ingress": {"rates": [{"limit": "messages", "by": "sender", "rate": "1000/d"}]},
+    "ingress": {"rates": [{"limit": "messages", "by": "sender", "rate": "10/d burst 1000"}]},
 }
 # Times, random values, and where things are.
 VARIES = re.compile(

@@ -94,6 +94,8 @@ def test_results_agree_with_postfix(box, request):
              for to, r in receivers.items() if got[to] != exceptions.get((r.stage, r.way), postfix_got[to])]
     box.stop()
     log = ours()
+    # The stop may have cut a retry short, which is then not logged.
+    unlogged = {to: CONNECTIONS_PER_ATTEMPT - 1 if log[to][-1] == "deferred" else 0 for to in receivers}
     wrong += [f"{to}: {r.connections[OURS]} connections for {log[to]}" for to, r in receivers.items()
-              if r.connections[OURS] > CONNECTIONS_PER_ATTEMPT * len(log[to])]
+              if r.connections[OURS] > CONNECTIONS_PER_ATTEMPT * len(log[to]) + unlogged[to]]
     assert not wrong, "\n".join([f"seed {SEED}", *wrong])

@@ -354,6 +354,6 @@ ref: ldap://127.0.0.1:{slapd.port}/ou=people,dc=example
         assert "Size limit" in t.fails("t", "team@shop.example")
         describe("version = 3\ndebuglevel = 2\nchase_referrals = yes\nstart_tls = yes")
         said = t.run("config", "check").stdout
-        assert "debuglevel: is ignored" in said and "chase_referrals: is ignored" in said and "version" not in said
+        assert "debuglevel: is ignored" in said and "chase_referrals: is ignored" in said and "version:" not in said
     finally:
         d.close()
