@@ -69,7 +69,8 @@ void ing_shares_hear(const struct upload *u, enum ing_spool_status status)
     if ((status != ING_SPOOL_OVER_SHARE && status != ING_SPOOL_QUEUE_LIMIT) || u->share.followers > 0)
         return;
     struct refusal *r = pr_lru_add(refusals, tenant_of(u), sizeof *r);
-    bool spares = u->spool->config->ingress.transactional_reserve > 0 &&
+    const struct pr_config *config = u->spool->config;
+    bool spares = config != NULL && config->ingress.transactional_reserve > 0 &&
                   (u->state == UPLOAD_OPEN || u->meta.class_ != MAIL_CLASS_TRANSACTIONAL);
     *r = (struct refusal){status, spares ? MAIL_CLASS_NORMAL : MAIL_CLASS_TRANSACTIONAL,
                           pr_mono_add(pr_clock_now().mono, REFUSED_MS)};
