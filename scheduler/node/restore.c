@@ -35,8 +35,6 @@
 #include "scheduler/node/restore_secrets.h"
 #include "scheduler/node/restore_source.h"
 
-#define LOST_FILE BACKUP_LOST_FILE
-
 enum { EXIT_FAILED = 1, EXIT_USAGE = 2, EXIT_REFUSED = 4, RESERVE_BYTES = 64 << 20 };
 
 static int restore_fail(int code, const char *what, const char *why)
@@ -161,7 +159,7 @@ static int open_journal(struct restoring *r)
                                     .journalled = r->from.record.since_ms};
     if (source.storage == NULL)
         return 0;
-    char *path = sched_path_in(r->temp, LOST_FILE);
+    char *path = sched_path_in(r->temp, BACKUP_LOST_FILE);
     source.lost_fd = r->lost_fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     (void)!pr_parse_hex64(pr_slice_str(r->from.manifest.cluster), &source.cluster_id);
     int rc = r->lost_fd < 0 ? restore_fail(EXIT_FAILED, path, strerror(errno))
@@ -187,7 +185,7 @@ static int close_journal(struct restoring *r)
         return 0;
     if (r->self->founder)
         PR_TRY(checked(r, sched_journal_restore_added(r->journal, r->end.n, &r->why)));
-    return fsync(r->lost_fd) == 0 ? 0 : restore_fail(EXIT_FAILED, LOST_FILE, strerror(errno));
+    return fsync(r->lost_fd) == 0 ? 0 : restore_fail(EXIT_FAILED, BACKUP_LOST_FILE, strerror(errno));
 }
 
 /* False: something is missing. */
@@ -196,7 +194,7 @@ static bool report(struct restoring *r, const char *queue)
     struct pr_buf text = {0};
     bool whole = r->journal == NULL || sched_journal_restore_report(r->journal, &text);
     if (r->journal != NULL && r->scratch == NULL)
-        pr_buf_printf(&text, "The lost mail is listed in %s/" LOST_FILE "\n"
+        pr_buf_printf(&text, "The lost mail is listed in %s/" BACKUP_LOST_FILE "\n"
                              "Delivery is paused until you run: postrider dest resume '*'\n", queue);
     (void)fprintf(stderr, "%s%s", pr_buf_cstr(&text), pr_buf_cstr(&r->missing_keys));
     pr_buf_fini(&text);
