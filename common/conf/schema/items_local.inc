@@ -4,7 +4,8 @@
     SECTION("local", "Delivery to Unix users, virtual mailboxes and commands, for routes with via: local, virtual or "
                      "pipe:NAME. It needs the service postrider-local."),
     {.path = "local.aliases", .type = CONF_STRING, LOCAL_LIST(aliases), .max = 64, .def_help = "none",
-     .help = "Tables like /etc/aliases, which apply on delivery, and only to mail with via: local (Postfix: alias_maps)."},
+     .help = "Tables like /etc/aliases, which apply on delivery, and only to mail with via: local (Postfix: "
+             "alias_maps)."},
     {.path = "local.spool_directory", .type = CONF_STRING, FIELD(local.spool_directory), .def = "/var/mail",
      .max = 1000,
      .help = "Directory with an mbox file for each user; if it ends with /, a Maildir (Postfix: "
@@ -19,8 +20,8 @@
      .help = "Tables with such a command for individual users (Postfix: mailbox_command_maps)."},
     {.path = "local.mailbox_transport", .type = CONF_STRING, FIELD(local.mailbox_transport), .max = 200,
      .def_help = "none",
-     .help = "Next hop that replaces all mailboxes, after aliases and .forward files: lmtp:..., [host]:port, pipe:NAME, virtual, "
-             "discard or error:TEXT (Postfix: mailbox_transport)."},
+     .help = "Next hop that replaces all mailboxes, after aliases and .forward files: lmtp:..., [host]:port, "
+             "pipe:NAME, virtual, discard or error:TEXT (Postfix: mailbox_transport)."},
     {.path = "local.fallback_transport", .type = CONF_STRING, FIELD(local.fallback_transport), .max = 200,
      .def_help = "none", .help = "The same for names that are not Unix users (Postfix: fallback_transport)."},
     {.path = "local.luser_relay", .type = CONF_STRING, FIELD(local.luser_relay), .max = 320, .def_help = "none",
@@ -41,7 +42,8 @@
      .choices = "fcntl|flock|dotlock", .help = "How mbox files are locked (Postfix: mailbox_delivery_lock)."},
     {.path = "local.timeout", .type = CONF_DURATION, FIELD(local.timeout_ms), .def = "9m", MS, .min = 100,
      .max = 9 * MINUTE,
-     .help = "Time limit per recipient, after which the command is killed, and the mail waits (Postfix: command_time_limit)."},
+     .help = "Time limit per recipient, after which the command is killed, and the mail waits (Postfix: "
+             "command_time_limit)."},
     {.path = "local.destination_per_user", .type = CONF_BOOL, FIELD(local.destination_per_user), .def = "false",
      .help = "Each Unix user is a destination, such as local:alice, so a slow command delays only that user's mail."},
     {.path = "local.concurrency", .type = CONF_UINT, FIELD(local.concurrency), .def = "2", .min = 1, .max = 64,
@@ -89,7 +91,8 @@
      .def = "MAILER-DAEMON", .max = 320, .help = "The sender of bounces, in $sender and Return-Path."},
     {.path = "local.pipes[].eol", .type = CONF_ENUM, IN(pr_conf_pipe, crlf), .def = "lf", .choices = "lf|crlf",
      .help = "Line ends of the message."},
-    {.path = "local.pipes[].timeout", .type = CONF_DURATION, IN(pr_conf_pipe, timeout_ms), .def = "0", MS, .max = 9 * MINUTE,
+    {.path = "local.pipes[].timeout", .type = CONF_DURATION, IN(pr_conf_pipe, timeout_ms), .def = "0", MS,
+     .max = 9 * MINUTE,
      .help = "Replaces local.timeout; 0: that applies (Postfix: TRANSPORT_time_limit)."},
     {.path = "local.pipes[].size", .type = CONF_SIZE, IN(pr_conf_pipe, size_bytes), .def = "0",
      .help = "Larger messages bounce; 0: no limit."},

@@ -9,7 +9,8 @@
 #define PLAIN(id, path, ...) ROW(id, "GET", path, __VA_ARGS__)
 #define OP(id, method, path, ...) ROW(id, method, API_V1 path, __VA_ARGS__) ROW(id, method, API_V2 path, __VA_ARGS__)
 #define ROW(name, verb, pattern, handler, least_role, its_scope, ...) \
-    {.id = name, .method = verb, .path = pattern, .role = API_##least_role, .scope = API_##its_scope, .summary = __VA_ARGS__},
+    {.id = name, .method = verb, .path = pattern, .role = API_##least_role, .scope = API_##its_scope, \
+     .summary = __VA_ARGS__},
 const struct api_operation sched_operations[] = {
 #include "scheduler/api/operations/table.inc"
 };

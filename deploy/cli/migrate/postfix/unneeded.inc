@@ -1,20 +1,26 @@
-/* unneeded.inc - {parameters, their values or NULL for any, why Postrider needs no setting}, for report.c. A row counts only
- * for what no part of the converter has taken. */
-{"command_directory config_directory daemon_directory data_directory html_directory manpage_directory meta_directory queue_directory "
- "readme_directory sample_directory shlib_directory process_id_directory mailq_path newaliases_path sendmail_path openssl_path mail_owner "
- "setgid_group mail_version mail_release_date alternate_config_directories multi_instance_name multi_instance_group postmulti_*", NULL,
+/* unneeded.inc - {parameters, their values or NULL for any, why Postrider needs no setting}, for report.c. A row counts
+ * only for what no part of the converter has taken. */
+{"command_directory config_directory daemon_directory data_directory html_directory manpage_directory meta_directory "
+ "queue_directory readme_directory sample_directory shlib_directory process_id_directory mailq_path newaliases_path "
+ "sendmail_path openssl_path mail_owner setgid_group mail_version mail_release_date alternate_config_directories "
+ "multi_instance_name multi_instance_group postmulti_*", NULL,
  "It describes Postfix's own installation."},
-{"max_use max_idle default_process_limit daemon_* ipc_* fork_* trigger_timeout service_* process_* *_watchdog_timeout in_flow_delay "
- "application_event_drain_time import_environment proxy_*_maps tlsproxy_* anvil_* connection_cache_* postscreen_*_queue_limit", NULL,
+{"max_use max_idle default_process_limit daemon_* ipc_* fork_* trigger_timeout service_* process_* *_watchdog_timeout "
+ "in_flow_delay application_event_drain_time import_environment proxy_*_maps tlsproxy_* anvil_* connection_cache_* "
+ "postscreen_*_queue_limit", NULL,
  "It manages Postfix's processes."},
-{"qmgr_* queue_run_delay hash_queue_* fast_flush_* enable_long_queue_ids *_delivery_slot_* *_minimum_delivery_slots *_recipient_refill_* "
- "default_recipient_limit [sl]mtp_recipient_limit relay_recipient_limit local_recipient_limit virtual_recipient_limit "
- "error_recipient_limit retry_recipient_limit *_extra_recipient_limit transport_retry_time backwards_bounce_logfile_compatibility queue_file_*", NULL,
+{"qmgr_* queue_run_delay hash_queue_* fast_flush_* enable_long_queue_ids *_delivery_slot_* *_minimum_delivery_slots "
+ "*_recipient_refill_* default_recipient_limit [sl]mtp_recipient_limit relay_recipient_limit local_recipient_limit "
+ "virtual_recipient_limit error_recipient_limit retry_recipient_limit *_extra_recipient_limit transport_retry_time "
+ "backwards_bounce_logfile_compatibility queue_file_*", NULL,
  "It tunes Postfix's queue. Ours is a database, and each message has its own time."},
-{"*initial_destination_concurrency *destination_concurrency_*feedback* *_failed_cohort_limit", NULL, "The scheduler adjusts concurrency itself."},
-{"[sl]mtp_connection_cache_* [sl]mtp_connection_reuse_time_limit [sl]mtp_tls_connection_reuse", NULL, "Connections are always reused."},
-{"syslog_* maillog_file* *_loglevel *_tls_note_starttls_offer respectful_logging helpful_warnings smtpd_log_access_permit_actions "
- "smtpd_client_port_logging delay_logging_resolution_limit info_log_address_format error_notice_recipient", NULL,
+{"*initial_destination_concurrency *destination_concurrency_*feedback* *_failed_cohort_limit", NULL,
+ "The scheduler adjusts concurrency itself."},
+{"[sl]mtp_connection_cache_* [sl]mtp_connection_reuse_time_limit [sl]mtp_tls_connection_reuse", NULL,
+ "Connections are always reused."},
+{"syslog_* maillog_file* *_loglevel *_tls_note_starttls_offer respectful_logging helpful_warnings "
+ "smtpd_log_access_permit_actions smtpd_client_port_logging delay_logging_resolution_limit info_log_address_format "
+ "error_notice_recipient", NULL,
  "Postrider logs to the journal: see postfix-log.md in the manual."},
 {"debug_peer_* debugger_command", NULL, "Use `postrider trace`."},
 {"compatibility_level", NULL, "The defaults that depend on it are written out."},
@@ -22,22 +28,27 @@
 {"mynetworks_style", NULL, "mynetworks replaces it."},
 {"inet_interfaces", NULL, "No service listens there."},
 {"alias_database default_*_type berkeley_db_* lmdb_map_size", NULL, "Text files are read directly."},
-{"*_tls_session_cache_* smtpd_tls_always_issue_session_ids tls_random_* tls_daemon_random_bytes tls_session_ticket_cipher", NULL,
+{"*_tls_session_cache_* smtpd_tls_always_issue_session_ids tls_random_* tls_daemon_random_bytes "
+ "tls_session_ticket_cipher", NULL,
  "TLS sessions are kept in memory, and OpenSSL supplies random numbers."},
-{"smtpd_tls_dh*_param_file smtpd_tls_eecdh_grade tls_eecdh_*_curve", NULL, "OpenSSL negotiates the group for the key exchange."},
+{"smtpd_tls_dh*_param_file smtpd_tls_eecdh_grade tls_eecdh_*_curve", NULL,
+ "OpenSSL negotiates the group for the key exchange."},
 {"tls_*_cipherlist", NULL, "Nothing uses it."},
 {"tls_ssl_options", NULL, "TLS compression and renegotiation are always off."},
 {"smtp_tls_servername", "hostname", "The name of the host is always sent (SNI)."},
 {"[sl]mtp_tls_fingerprint_digest", NULL, "Servers are not identified by fingerprints."},
-{"postscreen_cache_* postscreen_dnsbl_min_ttl address_verify_map address_verify_cache_cleanup_interval address_verify_poll_*", NULL,
+{"postscreen_cache_* postscreen_dnsbl_min_ttl address_verify_map address_verify_cache_cleanup_interval "
+ "address_verify_poll_*", NULL,
  "The schedulers keep this cache."},
 {"postscreen_discard_ehlo_keywords postscreen_*tls* postscreen_helo_required postscreen_disable_vrfy_command", NULL,
  "The settings of the listener apply to its screen."},
 {"postscreen_dnsbl_reply_map", NULL, "The reply names no list."},
 {"milter_*_macros milter_macro_v", NULL, "Milters get all macros."},
 {"smtpd_proxy_options smtpd_proxy_ehlo", NULL, "A filter gets a message when it is complete."},
-{"smtpd_policy_service_max_* smtpd_policy_service_try_limit smtpd_policy_service_retry_delay", NULL, "A lost connection is replaced."},
-{"smtpd_policy_service_timeout smtpd_policy_service_default_action unverified_*_reject_reason", NULL, "No restriction uses it."},
+{"smtpd_policy_service_max_* smtpd_policy_service_try_limit smtpd_policy_service_retry_delay", NULL,
+ "A lost connection is replaced."},
+{"smtpd_policy_service_timeout smtpd_policy_service_default_action unverified_*_reject_reason", NULL,
+ "No restriction uses it."},
 {"smtpd_client_*_limit_exceptions", NULL, "There are no rates to be spared from."},
 {"[sl]mtp_send_xforward_command", NULL, "Content filters always get XFORWARD."},
 {"smtp_pix_*", NULL, "It works around firewalls that are no longer in use."},
@@ -59,5 +70,6 @@
 {"ignore_mx_lookup_error", NULL, "After a failed MX lookup the mail waits, and the lookup is repeated."},
 {"proxy_interfaces", NULL, "Loops are recognized by Received fields."},
 {"authorized_flush_users", NULL, "Access to the admin socket decides this."},
-{"deliver_lock_* stale_lock_time virtual_mailbox_lock", NULL, "local.locks applies, and mail for a locked mailbox waits."},
+{"deliver_lock_* stale_lock_time virtual_mailbox_lock", NULL,
+ "local.locks applies, and mail for a locked mailbox waits."},
 {"local_destination_recipient_limit", NULL, "Each recipient is delivered separately."},
