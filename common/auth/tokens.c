@@ -35,20 +35,13 @@ static bool word_valid(struct pr_slice s)
     return pr_all_alnum(s, "-_.") && s.len > 0 && s.len <= WORD_MAX;
 }
 
-static bool separates(char c) { return c == ' ' || c == '\t' || c == ','; }
-
 /* Returns an empty word at the end of the line, or where a remark begins. */
 static struct pr_slice take_word(struct pr_slice *s)
 {
-    size_t from = 0;
-    while (from < s->len && separates(s->ptr[from]))
-        from++;
-    size_t to = from;
-    while (to < s->len && !separates(s->ptr[to]))
-        to++;
-    struct pr_slice word = pr_slice(s->ptr + from, to - from);
+    struct pr_slice word = pr_take_word(s, " \t,");
     bool remark = word.len > 0 && word.ptr[0] == '#';
-    *s = remark ? pr_slice("", 0) : pr_slice_from(*s, to);
+    if (remark)
+        *s = pr_slice("", 0);
     return remark ? *s : word;
 }
 

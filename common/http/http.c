@@ -20,6 +20,7 @@
 #include "common/http/streams.h"
 #include "common/http/workers.h"
 #include "common/net/problems.h"
+#include "common/sys/ip_text.h"
 #include "common/sys/thread.h"
 
 enum { PROGRESS_BYTES = 4096 }; /* a body that only trickles counts as idle */
@@ -188,11 +189,8 @@ static void address_text(const struct sockaddr *a, char ret[PR_HTTP_CLIENT_LEN])
     ret[0] = '\0';
     if (a->sa_family == AF_INET)
         (void)inet_ntop(AF_INET, &((const struct sockaddr_in *)(const void *)a)->sin_addr, ret, PR_HTTP_CLIENT_LEN);
-    if (a->sa_family != AF_INET6)
-        return;
-    const struct in6_addr *v6 = &((const struct sockaddr_in6 *)(const void *)a)->sin6_addr;
-    bool mapped = IN6_IS_ADDR_V4MAPPED(v6);
-    (void)inet_ntop(mapped ? AF_INET : AF_INET6, &v6->s6_addr[mapped ? 12 : 0], ret, PR_HTTP_CLIENT_LEN);
+    else if (a->sa_family == AF_INET6)
+        (void)pr_ip_text(&((const struct sockaddr_in6 *)(const void *)a)->sin6_addr, ret);
 }
 
 void pr_http_client(const struct pr_http_request *r, char ret[PR_HTTP_CLIENT_LEN])

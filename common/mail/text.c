@@ -1,5 +1,7 @@
 #include "common/mail/text.h"
 
+#include "common/base/scan.h"
+
 size_t pr_mail_text_sequence(struct pr_slice s)
 {
     const unsigned char *p = (const unsigned char *)s.ptr;
@@ -55,20 +57,6 @@ void pr_mail_text_clean(struct pr_slice s, bool utf8, struct pr_buf *out)
     }
 }
 
-/* Takes the next word from *s; empty at the end. */
-static struct pr_slice take_word(struct pr_slice *s)
-{
-    size_t start = 0;
-    while (start < s->len && pr_is_space(s->ptr[start]))
-        start++;
-    size_t end = start;
-    while (end < s->len && !pr_is_space(s->ptr[end]))
-        end++;
-    struct pr_slice word = start == end ? pr_slice("", 0) : pr_slice(s->ptr + start, end - start);
-    *s = pr_slice(end == 0 ? s->ptr : s->ptr + end, s->len - end);
-    return word;
-}
-
 /* The longest prefix of at most max octets that ends between characters. */
 static size_t whole_characters(struct pr_slice s, size_t max)
 {
@@ -84,7 +72,7 @@ void pr_mail_text_fold(struct pr_slice s, bool utf8, size_t column, const char *
     size_t indent_len = strlen(indent), room = MAIL_TEXT_COLUMNS - indent_len;
     struct pr_buf cleaned = {NULL, 0, 0};
     bool first = true;
-    for (struct pr_slice word = take_word(&s); word.len > 0; word = take_word(&s)) {
+    for (struct pr_slice word; (word = pr_take_word(&s, " \t\r\n")).len > 0;) {
         pr_buf_clear(&cleaned);
         pr_mail_text_clean(word, utf8, &cleaned);
         struct pr_slice left = pr_buf_slice(&cleaned);

@@ -76,10 +76,7 @@ bool pr_conf_hop_read(const char *text, struct pr_arena *arena, struct pr_conf_r
 
 bool pr_conf_names_have(const struct pr_conf_names *list, const char *name)
 {
-    for (size_t i = 0; i < list->n; i++)
-        if (strcmp(list->names[i], name) == 0)
-            return true;
-    return false;
+    return pr_name_listed(pr_slice_str(name), list->names, list->n);
 }
 
 bool pr_config_all_included(const struct pr_config *c, bool (*holds)(const void *data, const char *file),

@@ -1,6 +1,7 @@
 #include "common/conf/parse/postfix_hop.h"
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/conf/parse/value.h"
 
 static const struct {
@@ -50,20 +51,6 @@ void pr_postfix_hop_spellings(const struct pr_conf_route *hop, struct pr_buf *ou
     pr_buf_fini(&all);
 }
 
-static bool is_separator(char c) { return c == ',' || pr_is_space(c); }
-
-static struct pr_slice next_word(struct pr_slice *list)
-{
-    size_t n = 0;
-    while (list->len > 0 && is_separator(list->ptr[0]))
-        *list = pr_slice_from(*list, 1);
-    while (n < list->len && !is_separator(list->ptr[n]))
-        n++;
-    struct pr_slice word = pr_slice_head(*list, n);
-    *list = pr_slice_from(*list, n);
-    return word;
-}
-
 static bool skip(struct pr_slice *text, const char *prefix)
 {
     bool has = pr_slice_istarts(*text, pr_slice_str(prefix));
@@ -92,7 +79,7 @@ static void add_host(struct pr_slice hop, struct pr_postfix_client client, struc
 
 bool pr_postfix_hop_next(struct pr_slice *list, struct pr_postfix_client client, struct pr_buf *out)
 {
-    struct pr_slice hop = next_word(list);
+    struct pr_slice hop = pr_take_word(list, ", \t\r\n");
     if (hop.len == 0)
         return false;
     pr_buf_str(out, client.lmtp ? "lmtp:" : "");

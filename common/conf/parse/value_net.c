@@ -1,30 +1,13 @@
 /* value_net.c - addresses, networks, host names, next hops. */
-#include <arpa/inet.h>
-
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
 #include "common/conf/parse/value.h"
 #include "common/mail/address.h"
+#include "common/sys/ip_text.h"
 
 enum { SUN_PATH_MAX = 107 };
 
-bool pr_conf_parse_address(struct pr_slice s, struct in6_addr *ret)
-{
-    char text[INET6_ADDRSTRLEN];
-    struct in_addr v4;
-    if (s.len == 0 || s.len >= sizeof text || pr_slice_find(s, '\0') != SIZE_MAX)
-        return false;
-    memcpy(text, s.ptr, s.len);
-    text[s.len] = '\0';
-    if (inet_pton(AF_INET6, text, ret) == 1)
-        return true;
-    if (inet_pton(AF_INET, text, &v4) != 1)
-        return false;
-    memset(ret, 0, sizeof *ret);
-    ret->s6_addr[10] = ret->s6_addr[11] = 0xff;
-    memcpy(&ret->s6_addr[12], &v4, 4);
-    return true;
-}
+bool pr_conf_parse_address(struct pr_slice s, struct in6_addr *ret) { return pr_ip_parse(s, ret); }
 
 bool pr_conf_host_is_loopback(struct pr_slice host)
 {
@@ -60,11 +43,7 @@ static bool is_v4(const struct in6_addr *a) { return IN6_IS_ADDR_V4MAPPED(a); }
 static void address_text(const struct in6_addr *a, struct pr_buf *out)
 {
     char text[INET6_ADDRSTRLEN];
-    if (is_v4(a))
-        (void)inet_ntop(AF_INET, &a->s6_addr[12], text, sizeof text);
-    else
-        (void)inet_ntop(AF_INET6, a, text, sizeof text);
-    pr_buf_str(out, text);
+    pr_buf_str(out, pr_ip_text(a, text));
 }
 
 bool pr_cidr_contains(const struct pr_cidr *c, const struct in6_addr *addr)

@@ -7,6 +7,7 @@
 
 #include "common/auth/tokens.h"
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/base/text.h"
 #include "common/conf/parse/value.h"
 #include "common/conf/receiving/virtual.h"
@@ -111,12 +112,8 @@ static void proxied_requests(struct search *s)
 
 static struct pr_slice next_word(struct pr_slice *rest)
 {
-    size_t n = 0;
+    struct pr_slice word = pr_take_word(rest, " \t");
     *rest = pr_slice_trim(*rest);
-    while (n < rest->len && rest->ptr[n] != ' ' && rest->ptr[n] != '\t')
-        n++;
-    struct pr_slice word = pr_slice_head(*rest, n);
-    *rest = pr_slice_trim(pr_slice_from(*rest, n));
     return word;
 }
 

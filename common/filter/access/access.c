@@ -9,8 +9,6 @@
  *
  * A rule, or the value of a table, may name a class. Then the rules of that class come next, and after them the rule behind
  * the one that named it. The condition `list` does the same, but a permit inside ends only that class. */
-#include <arpa/inet.h>
-
 #include "common/conf/delivery/local.h"
 #include "common/filter/access/access.h"
 
@@ -20,6 +18,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/mail/reply.h"
+#include "common/sys/ip_text.h"
 
 static enum answer (*const evaluate[PR_IF_NR])(struct pr_access_run *r, const struct pr_conf_rule *rule) = {
 #define CONDITION(id, name, ...) pr_condition_##name,
@@ -104,10 +103,8 @@ static void listed_reply(struct pr_access_run *r, uint16_t code, const char *enh
     char address[INET6_ADDRSTRLEN] = "";
     const struct pr_access_facts *f = &r->facts;
     struct pr_buf b = {0};
-    if (f->address != NULL && IN6_IS_ADDR_V4MAPPED(f->address))
-        (void)inet_ntop(AF_INET, &f->address->s6_addr[12], address, sizeof address);
-    else if (f->address != NULL)
-        (void)inet_ntop(AF_INET6, f->address, address, sizeof address);
+    if (f->address != NULL)
+        (void)pr_ip_text(f->address, address);
     const struct pr_macros m = {.of = {[PR_MACRO_CLIENT_ADDRESS] = pr_slice_str(address),
                                        [PR_MACRO_CLIENT_HELO] = f->helo,
                                        [PR_MACRO_SENDER] = f->sender != NULL ? f->sender->text : PR_SLICE_LIT(""),

@@ -1,15 +1,13 @@
 /* Conditions about results of SPF, DKIM, ARC and DMARC. SPF needs only the envelope, so it is evaluated here when a
  * rule asks for it; the others are known at the end of the message, when the host has checked it. */
+#include "common/base/scan.h"
 #include "common/filter/access/access_internal.h"
 #include "common/sys/clock.h"
 
 static enum answer one_of(struct pr_access_run *r, const struct pr_conf_rule *rule, const char *result, const char *why)
 {
     pr_buf_printf(&r->detail, "%s%s%s", result, why[0] == '\0' ? "" : ": ", why);
-    for (size_t i = 0; i < rule->n_results; i++)
-        if (strcmp(rule->results[i], result) == 0)
-            return ANSWER_YES;
-    return ANSWER_NO;
+    return pr_name_listed(pr_slice_str(result), rule->results, rule->n_results) ? ANSWER_YES : ANSWER_NO;
 }
 
 /* In `postrider explain`, and for clients whose mail is not checked. */

@@ -1,24 +1,16 @@
 /* The value of an access table as a list of classes and of Postfix's restrictions: "permit_mynetworks, reject". As in
  * Postfix, a restriction that needs a table or a policy server has to be in a class. */
+#include "common/base/scan.h"
 #include "common/filter/access/access_internal.h"
 
 enum { VALUE_WORDS_MAX = 100 };
 
-static bool separates(char c) { return c == ',' || c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
-
 bool pr_access_word(struct pr_slice *rest, struct pr_slice *ret)
 {
-    size_t from = 0;
-    while (from < rest->len && separates(rest->ptr[from]))
-        from++;
-    size_t to = from;
-    while (to < rest->len && !separates(rest->ptr[to]))
-        to++;
-    if (to == from)
-        return false;
-    *ret = pr_slice(rest->ptr + from, to - from);
-    *rest = pr_slice_from(*rest, to);
-    return true;
+    struct pr_slice word = pr_take_word(rest, ", \t\r\n");
+    if (word.len > 0)
+        *ret = word;
+    return word.len > 0;
 }
 
 /* list.example or list.example=127.0.0.[2..11] */

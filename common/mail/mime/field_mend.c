@@ -35,10 +35,7 @@ static enum kind kind_of(struct pr_slice name)
         return PARAMETERS;
     if (pr_slice_istarts(name, PR_SLICE_LIT("List-")))
         return LINKS;
-    for (size_t i = 0; i < sizeof software / sizeof software[0]; i++)
-        if (pr_slice_ieq_str(name, software[i]))
-            return SOFTWARE;
-    return TEXT;
+    return PR_IS_ONE_OF(name, software) ? SOFTWARE : TEXT;
 }
 
 /* ---- writing a field again ---- */

@@ -30,11 +30,7 @@ static bool has_role(const struct joiner *j, unsigned role) { return (j->joined.
 
 static const char *path_in(struct joiner *j, const char *dir, const char *name, const char *suffix)
 {
-    struct pr_buf b = {0};
-    pr_buf_printf(&b, "%s/%s%s", dir, name, suffix);
-    const char *path = pr_arena_cstr(&j->arena, pr_buf_slice(&b));
-    pr_buf_fini(&b);
-    return path;
+    return pr_arena_printf(&j->arena, "%s/%s%s", dir, name, suffix);
 }
 
 static int read_token(struct joiner *j)

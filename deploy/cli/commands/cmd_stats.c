@@ -167,9 +167,7 @@ static const char *header_of(struct pr_arena *arena, const char *word, const cha
     for (; word != NULL && *word != '\0'; word++)
         pr_buf_char(&b, pr_upper(*word));
     pr_buf_str(&b, suffix);
-    const char *header = pr_arena_cstr(arena, pr_buf_slice(&b));
-    pr_buf_fini(&b);
-    return header;
+    return pr_arena_take_cstr(arena, &b);
 }
 
 static void print_figures(const struct cli *c, const json_t *answer, struct pr_buf *out)

@@ -26,19 +26,10 @@ struct init {
     const char *file, *data_dir; /* absolute; data_dir NULL: the default */
 };
 
-static const char *joined(struct init *i, const char *a, const char *b, const char *c)
-{
-    struct pr_buf text = {0};
-    pr_buf_printf(&text, "%s%s%s", a, b, c);
-    const char *kept = pr_arena_cstr(&i->arena, pr_buf_slice(&text));
-    pr_buf_fini(&text);
-    return kept;
-}
-
 static const char *absolute(struct init *i, const char *path)
 {
     char *here = path[0] == '/' ? NULL : getcwd(NULL, 0);
-    const char *whole = here == NULL ? path : joined(i, here, "/", path);
+    const char *whole = here == NULL ? path : pr_arena_printf(&i->arena, "%s/%s", here, path);
     pr_free(here);
     return whole;
 }
@@ -207,7 +198,7 @@ static int print_records(struct init *i)
 {
     const struct init_answers *a = &i->answers;
     struct sender_record records[1 + SENDER_RECORD_NR] = {
-        {joined(i, a->selector, "._domainkey.", a->domain), "TXT", key_record(i), "DKIM"}};
+        {pr_arena_printf(&i->arena, "%s._domainkey.%s", a->selector, a->domain), "TXT", key_record(i), "DKIM"}};
     struct pr_config *config = NULL;
     if (records[0].value == NULL ||
         cli_load_config(&(struct cli){.values[CLI_CONFIG] = i->file}, false, &config) != CLI_OK)

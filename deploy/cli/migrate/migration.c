@@ -18,9 +18,7 @@ PR_PRINTF(2, 0) static const char *vformat(struct migration *m, const char *fmt,
 {
     struct pr_buf b = {0};
     pr_buf_vprintf(&b, fmt, ap);
-    const char *text = pr_arena_cstr(&m->arena, pr_buf_slice(&b));
-    pr_buf_fini(&b);
-    return text;
+    return pr_arena_take_cstr(&m->arena, &b);
 }
 
 const char *cli_migration_format(struct migration *m, const char *fmt, ...)

@@ -38,13 +38,9 @@ struct map {
 static const char *absolute(struct postmap *p, const char *name)
 {
     char dir[PATH_MAX];
-    struct pr_buf path = {0};
     if (name[0] == '/' || getcwd(dir, sizeof dir) == NULL)
         return name;
-    pr_buf_printf(&path, "%s/%s", dir, name);
-    name = pr_arena_cstr(&p->arena, pr_buf_slice(&path));
-    pr_buf_fini(&path);
-    return name;
+    return pr_arena_printf(&p->arena, "%s/%s", dir, name);
 }
 
 static void split_name(struct postmap *p, const char *spec, struct map *m)
@@ -56,12 +52,8 @@ static void split_name(struct postmap *p, const char *spec, struct map *m)
     m->name = colon == NULL ? spec : colon + 1;
     if (PR_IS_ONE_OF(pr_slice_str(m->type), text_types) || PR_IS_ONE_OF(pr_slice_str(m->type), file_types))
         m->name = absolute(p, m->name);
-    if (strcmp(m->type, "cdb") == 0 || strcmp(m->type, "lmdb") == 0) {
-        struct pr_buf path = {0};
-        pr_buf_printf(&path, "%s.%s", m->name, m->type);
-        m->index = pr_arena_cstr(&p->arena, pr_buf_slice(&path));
-        pr_buf_fini(&path);
-    }
+    if (strcmp(m->type, "cdb") == 0 || strcmp(m->type, "lmdb") == 0)
+        m->index = pr_arena_printf(&p->arena, "%s.%s", m->name, m->type);
 }
 
 /* Its entry of `tables`; NULL: we have no such type. */

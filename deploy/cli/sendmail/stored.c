@@ -33,9 +33,7 @@ static struct pr_slice unquoted(struct pr_slice mailbox, struct pr_arena *arena)
 {
     struct pr_buf b = {0};
     pr_mail_lex_unquote(mailbox, &b);
-    mailbox = pr_arena_dup(arena, pr_buf_slice(&b));
-    pr_buf_fini(&b);
-    return mailbox;
+    return pr_arena_take(arena, &b);
 }
 
 static struct queue_rcpt recipient_of(const json_t *o, struct pr_arena *arena)

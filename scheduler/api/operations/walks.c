@@ -205,9 +205,7 @@ static const char *unpack_position(struct pr_slice packed, struct pr_arena *aren
             pr_buf_add(&text, zeros ? PR_SLICE_LIT("0") : number);
         }
     }
-    const char *position = pr_arena_cstr(arena, pr_buf_slice(&text));
-    pr_buf_fini(&text);
-    return position;
+    return pr_arena_take_cstr(arena, &text);
 }
 
 /* A node that the position does not name is followed from now on. */

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "scheduler/reputation/core/health.h"
 
 /* With so many bad campaigns the tenant is at fault; otherwise a new name would be enough to go on sending. */
@@ -36,10 +37,7 @@ bool sched_guard_suspects(const struct pr_conf_guard *g, struct pr_slice tenant,
     worst.of[GUARD_DELIVERED] = 1;
     if (tenant.len == 0 || verdict_on(g, &worst).action == GUARD_NONE)
         return false;
-    for (size_t i = 0; i < g->n_exempt_tenants; i++)
-        if (pr_slice_eq_str(tenant, g->exempt_tenants[i]))
-            return false;
-    return true;
+    return !pr_name_listed(tenant, g->exempt_tenants, g->n_exempt_tenants);
 }
 
 static void subtract(struct guard_counts *c, const struct guard_counts *part)

@@ -1,6 +1,7 @@
 /* explain_refused.c - sources that a destination refuses, and what becomes of mail there (scheduler/shard/limits/shard_blocked.c). */
 #include <string.h>
 
+#include "common/base/scan.h"
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/client/api.h"
 #include "deploy/cli/commands/explain/explain.h"
@@ -20,10 +21,7 @@ static bool is_relayed(const struct pr_config *c, struct pr_slice class_, struct
 {
     size_t n;
     (void)pr_config_when_blocked(c, pr_config_route(c, domain), &n);
-    for (size_t i = 0; n > 0 && i < c->delivery.n_blocked_classes; i++)
-        if (pr_slice_eq_str(class_, c->delivery.blocked_classes[i]))
-            return true;
-    return false;
+    return n > 0 && pr_name_listed(class_, c->delivery.blocked_classes, c->delivery.n_blocked_classes);
 }
 
 void cli_explain_refused(const struct pr_config *c, const json_t *destination, const struct pr_conf_pool *pool, struct pr_slice domain,

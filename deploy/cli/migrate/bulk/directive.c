@@ -60,8 +60,7 @@ void cli_directive_settle(struct migration *m, struct directive *d, enum migrati
     pr_buf_vprintf(&text, fmt, ap);
     va_end(ap);
     d->result = result;
-    d->text = pr_arena_cstr(&m->arena, pr_buf_slice(&text));
-    pr_buf_fini(&text);
+    d->text = pr_arena_take_cstr(&m->arena, &text);
 }
 
 void cli_directive_fault(struct migration *m, struct directive *parent, const char *where, const char *text)

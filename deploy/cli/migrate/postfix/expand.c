@@ -14,12 +14,8 @@ static bool expand(struct expansion *x, struct pr_slice text, struct pr_buf *out
 
 static const char *default_hostname(struct pf_config *cf)
 {
-    struct pr_buf b = {0};
     const char *domain = cli_pf_entry(cf, NULL, "mydomain") != NULL ? ".$mydomain" : ".localdomain";
-    pr_buf_printf(&b, "%s%s", cf->machine, strchr(cf->machine, '.') != NULL ? "" : domain);
-    const char *name = pr_arena_cstr(&cf->arena, pr_buf_slice(&b));
-    pr_buf_fini(&b);
-    return name;
+    return pr_arena_printf(&cf->arena, "%s%s", cf->machine, strchr(cf->machine, '.') != NULL ? "" : domain);
 }
 
 static const char *raw_value(struct expansion *x, const char *name)

@@ -91,7 +91,6 @@ int cli_spool_list(struct postfix_spool *s, const char *dir, struct spool_list *
     int code = CLI_OK;
     for (const struct dirent *e; code == CLI_OK && (e = readdir(d)) != NULL;) {
         struct stat st;
-        struct pr_buf below = {0};
         if (e->d_name[0] == '.')
             continue;
         if (e->d_type == DT_REG || strlen(dir) > HASHED_PATH_MAX ||
@@ -99,9 +98,7 @@ int cli_spool_list(struct postfix_spool *s, const char *dir, struct spool_list *
             add_entry(s, dir, e->d_name, list);
             continue;
         }
-        pr_buf_printf(&below, "%s/%s", dir, e->d_name);
-        code = cli_spool_list(s, pr_arena_cstr(&s->arena, pr_buf_slice(&below)), list);
-        pr_buf_fini(&below);
+        code = cli_spool_list(s, pr_arena_printf(&s->arena, "%s/%s", dir, e->d_name), list);
     }
     (void)closedir(d);
     return code;
