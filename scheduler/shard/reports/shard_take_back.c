@@ -82,6 +82,7 @@ static void cancel(struct shard *s, const struct pr_qread_lease *l, struct held_
         struct wire_refs *refs = recall_for(s, lane, j->cause == TAKE_BACK_STOPPED);
         refs->items[refs->n++] = (struct wire_attempt_ref){l->msg_id, l->group, l->attempt_id};
         j->ask_at = pr_mono_add(now, j->cause == TAKE_BACK_STOPPED ? REPEAT_MS : 0);
+        j->asked = true;
     }
 }
 
@@ -92,10 +93,7 @@ static void want_back(struct shard *s, const struct pr_qread_lease *l, struct he
     pr_mono now = pr_clock_now().mono;
     bool fresh = cause != j->cause;
     if (fresh) {
-        /* A stop that a connected deliverer ignores is answered as not confirmed. */
-        bool insists = cause == TAKE_BACK_STOPPED && where == SCHED_INFLIGHT;
-        j->awaited_until = pr_mono_add(now, TAKE_BACK_WAIT_MS + (insists ? CONFIRM_MS : 0));
-        j->ask_at = now;
+        j->wanted_at = j->ask_at = now;
         j->cause = cause;
     }
     t->n_wanted++;
@@ -103,7 +101,9 @@ static void want_back(struct shard *s, const struct pr_qread_lease *l, struct he
         return;
     if (now.ms >= j->ask_at.ms)
         cancel(s, l, j, now);
-    t->awaits[cause] |= now.ms < j->awaited_until.ms;
+    /* A stop that a connected deliverer ignores is answered as not confirmed. */
+    uint64_t wait_ms = TAKE_BACK_WAIT_MS + (cause == TAKE_BACK_STOPPED && j->asked ? CONFIRM_MS : 0);
+    t->awaits[cause] |= pr_mono_since(now, j->wanted_at) < wait_ms;
     pr_metric_add(s->o.metrics, SM_TAKEN_BACK, 0, 0, 0, fresh && cause == TAKE_BACK_LISTED);
 }
 

@@ -6,9 +6,9 @@
 #include "scheduler/shard/shard_internal.h"
 
 struct held_job {
-    pr_mono awaited_until, ask_at;
+    pr_mono wanted_at, ask_at;
     enum take_back_cause cause;
-    bool begun, has_slots;
+    bool asked, begun, has_slots;
     uint16_t n_slots;
     uint16_t slots[];
 };
