@@ -37,7 +37,7 @@ struct choice {
     uint64_t unread_ms;
 };
 
-/* The wall time of the first event that a consumer, the statistics or the suppression list still need. */
+/* Shard 0's time of the first event that a consumer, the statistics or the suppression list still need. */
 static uint64_t unread_ms(const struct eraser *x, uint32_t shard)
 {
     struct shard_log log = sched_shard_log(x->node.events.shards, shard);
@@ -45,7 +45,8 @@ static uint64_t unread_ms(const struct eraser *x, uint32_t shard)
     if (pr_events_mark(log.stage, EVENT_BY_NUMBER, sched_events_unread(&x->node.events, x->follower.config, shard),
                        &at) != 0)
         return 0;
-    return at.time_ms == 0 ? UINT64_MAX : at.time_ms + (uint64_t)log.ahead_ms;
+    int64_t behind_ms = log.ahead_ms - sched_shard_ahead_ms(x->node.events.shards->of[0]);
+    return at.time_ms == 0 ? UINT64_MAX : at.time_ms + (uint64_t)behind_ms;
 }
 
 static bool is_due(const struct choice *c, const struct wire_erasure *e)

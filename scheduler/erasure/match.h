@@ -28,7 +28,7 @@ struct match_record {
         OF_DICTIONARY /* its id and content tell the tenant */
     } owner;
     struct pr_slice tenant, id, content;
-    uint64_t at_ms;  /* wall clock; 0: its age does not matter */
+    uint64_t at_ms;  /* by the clock of until_ms; 0: its age does not matter */
     bool is_waiting; /* mail still depends on its addresses, so nothing that only resembles one is masked */
 };
 

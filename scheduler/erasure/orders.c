@@ -104,7 +104,8 @@ int sched_erase_person(const struct event_node *n, struct pr_slice address, stru
     PR_TRY(read_key(n, &key, arena, timeout_ms));
     pr_erasure_subject(key.bytes, address, &subject);
     e->subject = pr_arena_take(arena, &subject);
-    e->ordered_ms = e->until_ms = pr_clock_now().wall.ms;
+    e->ordered_ms = pr_clock_now().wall.ms;
+    e->until_ms = sched_shard_stored_now_ms(n->shards->of[0]);
     row->name = name_of(e, pr_random_seed(), arena);
     return place(n, row, arena, timeout_ms);
 }
@@ -120,7 +121,7 @@ int sched_erase_tenant(const struct event_node *n, struct pr_slice name, uint64_
         count(n, ROW_ERASURE, "") >= UNFINISHED_MAX)
         return PR_EAGAIN;
     row.name = name_of(&row.erasure, pr_hash(name, 0), &arena);
-    row.erasure.until_ms = row.erasure.ordered_ms;
+    row.erasure.until_ms = sched_shard_stored_now_ms(n->shards->of[0]);
     int rc = read_key(n, &(struct pr_row){.kind = ROW_HASH_KEY}, &arena, timeout_ms);
     if (rc == 0)
         rc = place(n, &row, &arena, timeout_ms);

@@ -20,9 +20,9 @@ void sched_pass_free(struct pass *p)
     pr_free(p);
 }
 
-uint64_t sched_pass_wall_ms(const struct pass *p, uint64_t stored_ms)
+uint64_t sched_pass_time_ms(const struct pass *p, uint64_t stored_ms)
 {
-    return stored_ms + (uint64_t)sched_shard_ahead_ms(p->replica);
+    return stored_ms + (uint64_t)(sched_shard_ahead_ms(p->replica) - sched_shard_ahead_ms(p->node->shards->of[0]));
 }
 
 /* ---- writing ---- */

@@ -59,7 +59,8 @@ void sched_pass_write(struct pass *p, const struct cmd *c);
 void sched_pass_edit(struct pass *p, const struct wire_edit *e);
 PR_MUST_USE int sched_pass_commit(struct pass *p);
 bool sched_pass_is_full(const struct pass *p);
-uint64_t sched_pass_wall_ms(const struct pass *p, uint64_t stored_ms);
+/* A time of this shard by the clock of shard 0, which orders use. */
+uint64_t sched_pass_time_ms(const struct pass *p, uint64_t stored_ms);
 
 /* The value is a writable copy. PR_EAGAIN: the next step comes back to this row. */
 typedef int (*pass_row_fn)(struct pass *p, struct pr_slice key, struct pr_slice value);

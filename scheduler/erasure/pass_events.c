@@ -14,7 +14,7 @@ enum { GROUP_NUMBERS = 8 + 2 + 4 + 8, FORM_AND_KINDS = 1 + 2 };
 
 struct row {
     struct pass *p;
-    uint64_t wall_ms;
+    uint64_t at_ms;
     uint64_t unfed;         /* the first event that the suppression list has not had */
     bool deleted, searched; /* the last envelope's tenant */
     struct pr_slice envelope;
@@ -25,7 +25,7 @@ struct row {
 
 static void begin(struct row *r, struct pr_slice tenant)
 {
-    (void)sched_match_begin(&r->p->match, (struct match_record){.tenant = tenant, .at_ms = r->wall_ms});
+    (void)sched_match_begin(&r->p->match, (struct match_record){.tenant = tenant, .at_ms = r->at_ms});
     r->deleted = sched_match_is_deleted(&r->p->match);
     r->searched = !r->deleted && sched_match_begin(&r->p->match, (struct match_record){.tenant = tenant});
 }
@@ -173,7 +173,7 @@ static int on_row(struct pass *p, struct pr_slice key, struct pr_slice value)
     uint64_t last;
     PR_TRY(pr_key_event_parse(key, &last));
     PR_TRY(pr_events_row_start(&value, &at));
-    struct row r = {.p = p, .wall_ms = sched_pass_wall_ms(p, at.time_ms)};
+    struct row r = {.p = p, .at_ms = sched_pass_time_ms(p, at.time_ms)};
     while (value.len > 0)
         PR_TRY(edit_block(&r, &value));
     end_envelope(&r);

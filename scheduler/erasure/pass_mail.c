@@ -64,7 +64,7 @@ static struct pr_slice reported_person(struct match *m, struct pr_slice content)
 /* False: no order concerns it. */
 static bool begin(const struct mail *x)
 {
-    uint64_t at_ms = x->is_report ? 0 : sched_pass_wall_ms(x->p, x->msg.msg_id >> CMD_ID_TIME_SHIFT);
+    uint64_t at_ms = x->is_report ? 0 : sched_pass_time_ms(x->p, x->msg.msg_id >> CMD_ID_TIME_SHIFT);
     return sched_match_begin(&x->p->match,
                              (struct match_record){.tenant = x->envelope.tenant, .at_ms = at_ms, .is_waiting = true});
 }

@@ -73,7 +73,7 @@ static void add_item(const struct mail_suppression *e, bool drops, struct pr_buf
 static bool edit_entry(struct pass *p, struct mail_suppression e, struct pr_buf *items)
 {
     struct match *m = &p->match;
-    (void)sched_match_begin(m, (struct match_record){.tenant = e.tenant, .at_ms = sched_pass_wall_ms(p, e.at_ms)});
+    (void)sched_match_begin(m, (struct match_record){.tenant = e.tenant, .at_ms = sched_pass_time_ms(p, e.at_ms)});
     bool deleted = sched_match_is_deleted(m);
     if (!deleted && !sched_match_begin(m, (struct match_record){.tenant = e.tenant}))
         return false;

@@ -73,8 +73,10 @@ static bool gather(void *data, const struct pr_row *row)
     if (row->malformed || (e->flags & ERASURE_DRY_RUN) != 0 || pr_erasure_has_member(e, t->node->member))
         return true;
     struct order *o = sched_match_add(&t->match, row);
+    int64_t ahead_ms = sched_shard_ahead_ms(t->node->events.shards->of[0]); /* the history has this node's wall times */
+    o->until_ms += ahead_ms > 0 ? (uint64_t)ahead_ms : 0;
     if ((e->flags & ERASURE_OF_TENANT) == 0)
-        o->until_ms = PR_MAX(e->until_ms, e->erased_ms);
+        o->until_ms = PR_MAX(o->until_ms, e->erased_ms);
     o->purged_here = e->erased_ms != 0;
     for (size_t i = 0; i < e->marks.n && i < WIRE_SHARDS_MAX; i++)
         o->purged_here = o->purged_here && t->clean[i] >= e->marks.of[i];

@@ -112,7 +112,7 @@ static int await_shards(struct removal *r)
 static int advance(struct removal *r)
 {
     struct wire_tombstone t = r->tombstone;
-    uint64_t now_ms = pr_clock_now().wall.ms;
+    uint64_t now_ms = sched_shard_stored_now_ms(r->zero);
     t.step++;
     t.step_ms = PR_MAX(t.step_ms + 1, now_ms);
     if (t.step == REMOVAL_EVENTS)
@@ -129,14 +129,15 @@ static bool awaits_erasure(const struct removal *r)
     struct stage *zero = sched_shard_stage(r->zero);
     uint64_t bytes = 0;
     return sched_erases_tenant(r->node, r->tenant) &&
-           (pr_clock_now().wall.ms < r->tombstone.step_ms + HISTORY_MS || pr_row_number(zero, ROW_INDEXED) == 0 ||
-            pr_suppress_space(zero, r->tenant, &bytes) != 0 || bytes > 0);
+           (sched_shard_stored_now_ms(r->zero) < r->tombstone.step_ms + HISTORY_MS ||
+            pr_row_number(zero, ROW_INDEXED) == 0 || pr_suppress_space(zero, r->tenant, &bytes) != 0 || bytes > 0);
 }
 
 static int finish(struct removal *r)
 {
-    if (awaits_erasure(r) || sched_stats_shows_waiting(sched_shard_stage(r->zero), r->tenant,
-                                                       r->tombstone.step_ms / 1000, pr_clock_now().wall.ms / 1000))
+    uint64_t step_wall_ms = r->tombstone.step_ms + (uint64_t)sched_shard_ahead_ms(r->zero);
+    if (awaits_erasure(r) || sched_stats_shows_waiting(sched_shard_stage(r->zero), r->tenant, step_wall_ms / 1000,
+                                                       pr_clock_now().wall.ms / 1000))
         return PR_EAGAIN;
     pr_assert(r->tombstone.step == REMOVAL_RECORDS);
     PR_TRY(delete_rows(r, ROW_STEP_DONE, "/"));

@@ -5,7 +5,6 @@
 #include "common/base/alloc.h"
 #include "common/conf/tenant_terms.h"
 #include "common/net/problems.h"
-#include "common/sys/clock.h"
 #include "common/wire/version.h"
 #include "scheduler/events/follower.h"
 #include "scheduler/removal/steps.h"
@@ -48,7 +47,7 @@ static void report_if_overdue(struct removal *r)
         due_ms += r->config->queue.lifetime_ms;
     else if (t->step == REMOVAL_BOUNCES && t->mail != REMOVAL_DELETE)
         due_ms += r->config->queue.bounce_lifetime_ms;
-    if (pr_clock_now().wall.ms > due_ms)
+    if (sched_shard_stored_now_ms(r->zero) > due_ms)
         pr_problem(r->node->log, PR_PROBLEM_ERASURE_OVERDUE,
                    pr_arena_format(&r->arena, "tenant %.*s", PR_SLICE_ARG(r->tenant)), PROBLEM_MS,
                    "The removal of the deleted tenant %.*s is stuck at the step `%s`, so its data is still stored; see "
@@ -85,7 +84,7 @@ static bool on_tombstone(void *data, const struct pr_row *row)
         (void)run_steps(t, &r);
     if (r.more)
         t->pause_ms = BUSY_PAUSE_MS;
-    else if (pr_clock_now().wall.ms < r.tombstone.step_ms + SLOW_AFTER_MS)
+    else if (sched_shard_stored_now_ms(r.zero) < r.tombstone.step_ms + SLOW_AFTER_MS)
         t->pause_ms = PR_MIN(t->pause_ms, (uint64_t)PAUSE_MS);
     pr_arena_fini(&r.arena);
     return true;

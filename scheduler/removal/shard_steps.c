@@ -32,7 +32,8 @@ static bool on_message(void *data, const struct qread_msg *m)
     struct mail_envelope e;
     if (pr_wire_envelope_decode(m->envelope, &v->r->arena, &e) != 0)
         e = (struct mail_envelope){0};
-    uint64_t received_ms = m->received_ms + (uint64_t)sched_shard_ahead_ms(v->shard);
+    uint64_t received_ms =
+        m->received_ms + (uint64_t)(sched_shard_ahead_ms(v->shard) - sched_shard_ahead_ms(v->r->zero));
     bool is_bounce = sched_is_our_own_mail(&e), is_older = t->created_ms != 0 && received_ms <= t->deleted_ms;
     if (!is_older && !is_bounce && pr_mail_signers_stored(e.signers).len == 0)
         return true;
@@ -77,7 +78,7 @@ static int end_mail(struct visit *v, struct removal_progress *p)
 {
     bool more = false;
     if (p->cursor == 0)
-        p->pass_again = pr_clock_now().wall.ms < v->r->tombstone.deleted_ms + REMOVAL_SETTLE_MS;
+        p->pass_again = sched_shard_stored_now_ms(v->r->zero) < v->r->tombstone.deleted_ms + REMOVAL_SETTLE_MS;
     int rc =
         pr_qread_tenant_messages(sched_shard_stage(v->shard), v->r->tenant, &p->cursor, PAGE, on_message, v, &more);
     p->pass_again = p->pass_again || rc != 0 || v->awaits || v->n > 0;

@@ -140,7 +140,7 @@ static void prepare_removal(struct deletion *d)
     for (struct cust_change *x = d->changes; x < d->changes + d->n; x++)
         if (x->object.kind == CUST_WEBHOOK || (x->object.kind == CUST_DOMAIN && d->mail == REMOVAL_DELIVER))
             x->op = CUST_EXPECT;
-    d->changes[d->n - 1].tombstone = sched_tenant_new_tombstone(d->object.created, d->mail, &d->call.arena);
+    d->changes[d->n - 1].tombstone = sched_tenant_new_tombstone(&d->call, d->object.created, d->mail);
 }
 
 static struct pr_slice event_of(struct deletion *d)

@@ -109,11 +109,12 @@ bool sched_tenant_tombstone(struct customer_call *c, enum pr_row_kind kind, stru
     return zero != NULL && pr_tombstone_read(sched_shard_stage(zero), kind, name, ret);
 }
 
-struct pr_slice sched_tenant_new_tombstone(pr_wall created, enum removal_mail mail, struct pr_arena *arena)
+struct pr_slice sched_tenant_new_tombstone(struct customer_call *c, pr_wall created, enum removal_mail mail)
 {
-    uint64_t now_ms = pr_clock_now().wall.ms;
+    const struct shard *zero = zero_of(c);
+    uint64_t now_ms = zero != NULL ? sched_shard_stored_now_ms(zero) : pr_clock_now().wall.ms;
     const struct wire_tombstone t = {created.ms, now_ms, mail, REMOVAL_MAIL, .step_ms = now_ms};
-    return pr_wire_row_encode(&pr_wire_row_tombstone, &t, arena);
+    return pr_wire_row_encode(&pr_wire_row_tombstone, &t, &c->arena);
 }
 
 bool sched_customer_is_left_over(struct customer_call *c, const struct cust_object *o)
@@ -163,9 +164,9 @@ static int remove_remains(struct customer_call *c, struct pr_slice name)
     for (enum cust_kind kind = CUST_TENANT; kind < CUST_KIND_NR && page.n == 0; kind++)
         PR_TRY(
             sched_customers_list(c->node->customers, &(struct cust_query){kind, name, .limit = 1}, &c->arena, &page));
-    const struct cust_change change = {
-        CUST_DELETE, CUST_ABSENT, .object = {.kind = CUST_TENANT, .name = name},
-        .tombstone = sched_tenant_new_tombstone((pr_wall){t.created_ms}, REMOVAL_BOUNCE, &c->arena)};
+    const struct cust_change change = {CUST_DELETE, CUST_ABSENT, .object = {.kind = CUST_TENANT, .name = name},
+                                       .tombstone =
+                                           sched_tenant_new_tombstone(c, (pr_wall){t.created_ms}, REMOVAL_BOUNCE)};
     return page.n > 0 ? 0 : sched_customers_commit(c->node->customers, &change, 1, CUSTOMER_COMMIT_MS, &outcome);
 }
 

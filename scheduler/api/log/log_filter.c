@@ -89,7 +89,7 @@ bool sched_log_filter_read(const struct replicas *shards, const struct pr_http_r
     struct wire_tombstone former; /* earlier events are those of another tenant of this name */
     if (sched_api_tenant(req).len > 0 && sched_replicas_has(shards, 0) &&
         pr_tombstone_read(sched_shard_stage(shards->of[0]), ROW_FORMER, ret->tenant, &former))
-        ret->from_ms = PR_MAX(ret->from_ms, former.step_ms);
+        ret->from_ms = PR_MAX(ret->from_ms, former.step_ms + (uint64_t)sched_shard_ahead_ms(shards->of[0]));
     ret->counted = counted == 1;
     ret->by_tenant = sched_api_tenant(req).len > 0;
     ret->any = r.any;

@@ -204,6 +204,60 @@ static void stalled_leader(struct world *w)
     }
 }
 
+/* A new leader has no inventory from a deliverer that is stalled, but still connected. */
+static void stalled_deliverer(struct world *w)
+{
+    for (unsigned i = 0; i < 20; i++)
+        ingress_send(w, 0, mail_new(w));
+    while (pr_fsm_counters(node_shard(w, shard_leader(w, 0), 0)->fsm)->leases < 5)
+        pass_ms(1);
+    pause_proc(w, &w->procs[PROC_LANE], 12ULL * SECOND_US);
+    (void)api_confirmed(w, "POST cluster", format("{'op':'drain','name':'%s'}", w->procs[shard_leader(w, 0)].name));
+    if (api_ask_any(w, "POST suspensions", "{'action':'suspend','destination':'*'}").confirmed)
+        broken("a suspension is confirmed, though a connected deliverer has not heard of it");
+    (void)api_insist(w, "POST suspensions", "{'action':'resume','destination':'*'}");
+}
+
+static void await_end(struct world *w, const char *request, const char *unfinished)
+{
+    for (unsigned s = 0;; s++, pass_ms(1000)) {
+        struct answer a = api_insist(w, request, NULL);
+        if (!answer_has(&a, unfinished))
+            return;
+        if (s == 90)
+            broken("background work does not end: %s", a.body);
+    }
+}
+
+/* Tenants are deleted and people are erased on nodes whose clocks are a day wrong. */
+static void wrong_clock(struct world *w)
+{
+    enum { AHEAD, BEHIND, DAY_MS = 86400000 };
+    (void)api_insist(w, "PUT tenants/shop0", "{}");
+    (void)api_insist(w, "PUT tenants/shop1", "{}");
+    command(w, 0, "dest suspend *");
+    const uint64_t first = w->ledger->n_mails + 1;
+    send_for(w, 3000);
+    w->procs[AHEAD].clock.wall_ms = DAY_MS;
+    w->procs[BEHIND].clock.wall_ms = -DAY_MS;
+    pass_ms(2000);
+    (void)api_ask(w, AHEAD, "DELETE tenants/shop0?mail=delete", NULL);
+    (void)api_ask(w, BEHIND, "DELETE tenants/shop1?mail=delete", NULL);
+    for (struct mail *m = mail_of(w, 1); m != NULL; m = mail_of(w, m->id + 1)) {
+        const bool erased = m->id >= first && m->id % 4 == 2;
+        if (erased)
+            (void)api_ask(w, BEHIND, "POST erasures",
+                          format("{'address':'r0.g0.m%" PRIu64 "@%s'}", m->id, mail_domain(w, m, 0)));
+        if (erased || strcmp(mail_tenant(w, m), "default") != 0)
+            m->stopped_by = erased ? "erase" : "tenant delete";
+        m->groups[0].rcpts[0].withdrawn = m->stopped_by != NULL;
+    }
+    await_end(w, "GET tenants?state=deleted", "'removal'");
+    await_end(w, "GET erasures", "'erasing'");
+    heal(w);
+    command(w, 0, "dest resume *");
+}
+
 static const struct story {
     const char *name;
     void (*run)(struct world *w);
@@ -220,6 +274,8 @@ static const struct story {
     {"rolling-restart", rolling_restart, 3, NULL},
     {"back-off", back_off, 3, NULL},
     {"stalled-leader", stalled_leader, 3, NULL},
+    {"stalled-deliverer", stalled_deliverer, 3, NULL},
+    {"wrong-clock", wrong_clock, 3, NULL},
 };
 const size_t n_stories = PR_ARRAY_LEN(stories);
 
@@ -231,7 +287,7 @@ void story_run(struct world *w, const char *name)
             broken("no such story");
     const bool strict = s->run == back_off;
     w->plan = (struct plan){.nodes = s->nodes,
-                            .shards = 3,
+                            .shards = s->run == stalled_deliverer ? 1 : 3,
                             .lanes = 1,
                             .ingresses = 1,
                             .sinks = strict ? 1 : 2,
