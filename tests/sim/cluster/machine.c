@@ -86,6 +86,19 @@ WRAP(int, pr_config_parse, struct pr_slice text, const char *name, struct pr_con
     return 0;
 }
 
+/* Compiling their patterns would be another tenth. */
+WRAP(void *, pcre2_compile_8, const char *pattern, size_t n, uint32_t options, int *error, size_t *at, void *context)
+{
+    static struct pr_map compiled;
+    const uint64_t key = pr_hash(n == SIZE_MAX ? pr_slice_str(pattern) : pr_slice(pattern, n), options);
+    void *code = pr_map_get(&compiled, key);
+    if (code == NULL && (code = REAL(pcre2_compile_8)(pattern, n, options, error, at, context)) != NULL)
+        (void)pr_map_put(&compiled, key, code);
+    return code;
+}
+
+WRAP(void, pcre2_code_free_8, void *code) {}
+
 unsigned uv_available_parallelism(void) { return 2; }
 void pr_thread_lower_priority(void) {}
 uint64_t pr_thread_waited_us(void) { return 0; }

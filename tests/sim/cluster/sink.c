@@ -7,6 +7,8 @@
  *   connections     never more than the destination's limit. */
 #include "bystander.h"
 #include "common/json/tree.h"
+#include "scheduler/core/site_book.h"
+#include "system.h"
 
 static const struct {
     const char *name;
@@ -177,13 +179,27 @@ uint64_t sink_use(struct world *w, unsigned sink, uint64_t span_us)
     return used * 1000 / (s->limit * span_us);
 }
 
+/* A domain that has moved too often stays with its last site (scheduler/DESIGN.md, 10), and uses that one's slots. */
+static bool sites_are_mixed;
+
+WRAP(bool, sched_sites_answer, struct site_book *b, struct site_domain *d, struct pr_slice *hosts, size_t n,
+     uint64_t ttl_ms, pr_mono now)
+{
+    bool news = REAL(sched_sites_answer)(b, d, hosts, n, ttl_ms, now);
+    if (n > 0 && (news || d->unsteady))
+        trace("%.*s is at %.*s%s", PR_SLICE_ARG(d->name), PR_SLICE_ARG(hosts[0]), d->unsteady ? ", unsteadily" : "");
+    sites_are_mixed |= d->unsteady;
+    return news;
+}
+
 void sink_opened(struct world *w, unsigned sink)
 {
     struct sink *s = &w->ledger->sinks[sink];
     count_use(w, s);
     s->open++;
     s->most = PR_MAX(s->most, s->open);
-    if (s->open > s->limit)
+    const struct sink *other = &w->ledger->sinks[sink == SINK_FAST ? SINK_SLOW : SINK_FAST];
+    if (sites_are_mixed && may_move(sink) ? s->open + other->open > s->limit + other->limit : s->open > s->limit)
         broken("%s has %u connections, its limit is %u", s->name, s->open, s->limit);
 }
 
@@ -252,7 +268,7 @@ unsigned sink_answers(struct world *w, unsigned sink, struct pr_slice address)
 /* --- copies --- */
 
 /* Each block of the second part of a report (RFC 3464). */
-static void read_report(struct world *w, struct pr_slice content)
+static void read_report(struct world *w, const struct mail *about, struct pr_slice content)
 {
     struct pr_slice who = {0};
     bool mine = false;
@@ -264,7 +280,8 @@ static void read_report(struct world *w, struct pr_slice content)
             who = pr_slice_trim(pr_slice_from(line, 24));
             if (who.len > 0 && who.ptr[who.len - 1] == '\r')
                 who.len--;
-            mine = true;
+            bool erased = about->groups[0].rcpts[0].withdrawn && pr_slice_starts(who, PR_SLICE_LIT("***"));
+            mine = !erased;
         } else if (mine && pr_slice_istarts(line, PR_SLICE_LIT("Action: failed"))) {
             mine = false;
             if (!parse(w, who, &m, &c) || c == NULL)
@@ -287,7 +304,7 @@ void sink_took(struct world *w, unsigned sink, struct pr_slice address, struct p
         int len = snprintf(field, sizeof field, "Message-ID: <m%" PRIu64 "@sim.test>", m->id);
         if (memmem(content.ptr, content.len, field, (size_t)len) == NULL)
             broken("the report about mail %" PRIu64 " does not return its header", m->id);
-        read_report(w, content);
+        read_report(w, m, content);
         if (++m->reports > 1 + (unsigned)m->n_groups * 2 + m->reports_excused)
             broken("mail %" PRIu64 ": its sender gets report after report", m->id);
         return;
