@@ -2,25 +2,29 @@
 # mutations.sh [SEEDS]: do the tests notice when a rule is left out?
 #
 # In a copy of the tree one line of the program is changed, and a simulation or unit test is built and run: it must fail.
-# ONLY=PATTERN in the environment chooses the changes by their names.
+# In the environment, ONLY=PATTERN chooses the changes by their names, and JOBS bounds the compilers.
 # A line that is not found is an error, so that the list keeps up with the code. Exit code 0: all were noticed.
 set -eu
 seeds=${1:-800}
 root=$(cd "$(dirname "$0")/../.." && pwd)
 work=${MUTATIONS_DIR:-$(mktemp -d)}
 trap '[ -n "${MUTATIONS_DIR:-}" ] || rm -rf "$work"' EXIT
+programs=$work/tree/build/release/tests
 bad=0
-
-mkdir -p "$work/tree"
-# With new times, so that nothing of an earlier run is taken for built.
-(cd "$root" && git ls-files -z | tar --null -T - -cf -) | tar -xmf - -C "$work/tree"
-cmake -S "$work/tree" -B "$work/build" -DCMAKE_BUILD_TYPE=RelWithDebInfo >/dev/null
+export CMOCKA_TEST_ABORT=1 # the tests after a failed one may crash on what it has left
 
 build() {
-    cmake --build "$work/build" -j"$(nproc)" --target "$@" >"$work/build.log" 2>&1 || {
+    cmake --build "$work/tree/build/release" -j"${JOBS:-$(nproc)}" --target "$@" >"$work/build.log" 2>&1 || {
         tail -20 "$work/build.log"
         exit 2
     }
+}
+
+# A seed that fails without the change too would be taken for a mutation that was noticed.
+fails_unchanged() {
+    local replay
+    read -ra replay < <(sed -n 's/^replay: sim_cluster\(.*\)--trace/\1/p' "$work/run.log") &&
+        ! "$work/unchanged" "${replay[@]}" >/dev/null 2>&1
 }
 
 verdict() { # NAME COMMAND...: the command must fail, by what it found
@@ -33,34 +37,40 @@ verdict() { # NAME COMMAND...: the command must fail, by what it found
     elif [ $rc = 139 ] || grep -q 'ends with signal 11' "$work/run.log"; then
         echo "CRASHED, which proves nothing: $name"
         bad=1
+    elif fails_unchanged; then
+        echo "FAILS WITHOUT THE CHANGE: $name ($(tail -1 "$work/run.log"))"
+        bad=1
     else
         echo "noticed: $name ($(grep -m1 -oE 'seed [0-9]+.*|.*Assertion.*|.*error: .*' "$work/run.log" | cut -c1-100))"
     fi
 }
 
-# change NAME FILE FROM TO [TEST [ARGUMENT...]]: FROM is a fixed string. TEST: a test program, else the simulation
+# [first=SEED] change NAME FILE FROM TO [TEST [ARGUMENT...]]: FROM is a fixed string. Without a TEST, sim_cluster searches
+# from the seed that noticed the change last time.
 change() {
     local name=$1 file=$work/tree/$2
     [[ $name =~ ${ONLY:-.} ]] || return 0
+    [ $# -ge 5 ] || set -- "$@" sim_cluster --from "${first:-1}" --seeds "$seeds"
     cp "$file" "$work/saved"
     FROM=$3 TO=$4 perl -0pi -e 's/\Q$ENV{FROM}\E/$ENV{TO}/ or die "not found\n"' "$file" || {
         echo "$name: the line is not in $2 any more"
         exit 2
     }
-    build "${5:-sim_cluster}"
-    if [ $# -ge 5 ]; then
-        verdict "$name" "$work/build/tests/$5" "${@:6}"
-    else
-        verdict "$name" "$work/build/tests/sim_cluster" --seeds "$seeds"
-    fi
+    build "$5"
+    verdict "$name" "$programs/$5" "${@:6}"
     cp "$work/saved" "$file"
 }
 
+mkdir -p "$work/tree"
+# With new times, so that nothing of an earlier run is taken for built.
+(cd "$root" && git ls-files -z | tar --null -T - -cf -) | tar -xmf - -C "$work/tree"
+if command -v ccache >/dev/null; then # the copy has the flags and layout of a release build, and shares its objects
+    export CMAKE_C_COMPILER_LAUNCHER=ccache CCACHE_BASEDIR=$work/tree CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1
+fi
+cmake -S "$work/tree" --preset release >/dev/null
 build sim_cluster unit_raftlog_test_disk
-"$work/build/tests/unit_raftlog_test_disk"
-# The same seeds without any change: what fails here would be taken for a mutation that was noticed.
-"$work/build/tests/sim_cluster" --seeds "$seeds"
-"$work/build/tests/sim_cluster" --stories --seeds 50
+"$programs/unit_raftlog_test_disk" # it depends on the file system
+cp "$programs/sim_cluster" "$work/unchanged"
 
 change "undrain returns before the leaders have moved" deploy/cli/commands/cmd_cluster.c \
     ' && !cli_api_bool(zero, "leaders_moving")' '' \
@@ -73,12 +83,18 @@ change "a node that no longer asks is replaced" scheduler/member/join_answer.c '
     'pr_mono_since(pr_clock_now().mono, p->since)' sim_cluster --stories --story replace-after --seeds 5
 change "a new leader hears of a back-off only with the next repeat" deliverer/shell/link/silences.c \
     ' || r->term != dlv_lane_term(w->lane, r->shard)' '' sim_cluster --stories --story back-off --seeds 5
+change "a new leader does not wait for a stalled deliverer" scheduler/shard/reports/shard_take_back.c '&& j->asked' \
+    '&& where == SCHED_INFLIGHT' sim_cluster --stories --story stalled-deliverer --seeds 5
+change "a tombstone has the time of a wrong clock" scheduler/api/customers/life.c 'sched_shard_stored_now_ms(zero) :' \
+    'pr_clock_now().wall.ms :' sim_cluster --stories --story wrong-clock
+change "an erasure has the time of a wrong clock" scheduler/erasure/orders.c 'sched_shard_stored_now_ms(n->shards->of[0])' \
+    'e->ordered_ms' sim_cluster --stories --story wrong-clock
 change "a new leader gets an empty inventory" deliverer/shell/link/link_out.c 'm.inventory.last = true;' 'm.inventory.last = true, m.inventory.n = 0;'
 change "a member that was half added is left so" scheduler/member/cluster_map.c ' || m->role == RAFT_MEMBER_SPARE' '' unit_scheduler_test_cluster_map
 change "a snapshot is stored before its entries" scheduler/storage/raftlog/disk_keeper.c 'has_written(d, d->put->index)' 'has_written(d, 0)' \
     unit_raftlog_test_disk
 change "a suspension does not wait for its recalls" scheduler/shard/reports/shard_confirm.c \
-    '!sched_take_back_awaits(s, TAKE_BACK_STOPPED)' 'true' sim_cluster --overload --seeds 18
+    '!sched_take_back_awaits(s, TAKE_BACK_STOPPED)' 'true' sim_cluster --stories --story stalled-deliverer --seeds 5
 change "entries are acknowledged before they are written" scheduler/storage/raftlog/disk_writer.c \
     '    if (!put_on_disk(d, &s, buffer, n, w->at))
         return 0;
@@ -103,11 +119,11 @@ change "writes of the log are not synced" scheduler/storage/raftlog/disk_segment
     'open_named(d, name, 0, &ret->fd);
     if (err == 0)
         return finish' unit_raftlog_test_disk
-change "250 before the commit" scheduler/shard/mail/shard_enqueue.c \
+first=4 change "250 before the commit" scheduler/shard/mail/shard_enqueue.c \
     '    if (sched_shard_propose(s, &c, &enqueue_ops, &w) != 0) {' \
     '    sched_shard_acknowledge(s, &(struct shard_asker){asker->peer, asker->token, 0}, WIRE_ACK_OK, c.enqueue.msg_id);
     if (sched_shard_propose(s, &c, &enqueue_ops, &w) != 0) {'
-change "no check of the term of a job" deliverer/core/job.c 'job->term < s->term' 'false'
+change "no check of the term of a job" deliverer/core/job.c 'job->term < s->term' 'false' unit_deliverer_test_lane
 change "the applied index written after the data" scheduler/storage/queue/fsm.c \
     '    stamp(f);
     int err = pr_stage_spill(f->stage);' \
@@ -133,19 +149,23 @@ change "a move of keys ends before all shards know of it" scheduler/member/key_m
 change "a shard disowns a key that it still takes" scheduler/shard/mail/shard_elsewhere.c 'return may_take ||' 'return (may_take && s == NULL) ||' sim_keys
 change "a key is taken from an outdated ingress" scheduler/shard/mail/shard_elsewhere.c 'it->owners_since == owners_of(s)->since' 'true' sim_keys
 change "tokens are not looked up" scheduler/storage/queue/apply/fsm_enqueue.c 'token ? pr_dedup_find(&f->dedup, &e->token) : NULL' 'NULL'
-change "jobs leave before their ISSUE is committed" scheduler/shard/mail/shard_jobs.c \
+first=7 change "jobs leave before their ISSUE is committed" scheduler/shard/mail/shard_jobs.c \
     '        pr_unreachable();' \
     '        pr_unreachable();
     sched_shard_send_job(s, issue);'
 change "a result that was partly delivered counts as none" scheduler/shard/mail/shard_results.c \
-    'w.n_open == w.n_aborted' 'w.n_pending == w.n_aborted'
-change "a lease that could not be released is forgotten" scheduler/shard/mail/shard_repeat.c '.failed = failed}' '.failed = false ? failed : NULL}'
+    'w.n_open == w.n_aborted' 'w.n_pending == w.n_aborted' \
+    sim_cluster --stories --story killed-deliverer --seeds 5
+change "a lease that could not be released is forgotten" scheduler/shard/mail/shard_repeat.c '.failed = failed}' '.failed = false ? failed : NULL}' \
+    sim_cluster --stories --story full-log --seeds 5
 change "members of the gate overwrite each other" scheduler/shard/limits/shard_members.c \
     '        add_member(out, sched_shard_holder(' \
     '        if (out->len == 0 && n == 0)
-            add_member(out, sched_shard_holder('
+            add_member(out, sched_shard_holder(' \
+    sim_cluster --stories --story silent-deliverer --seeds 5
 change "the next gate does not know what lanes may hold" scheduler/shard/limits/shard_held.c \
-    'memcpy(r.steps, value.ptr, value.len);' ''
+    'memcpy(r.steps, value.ptr, value.len);' '' \
+    sim_cluster --stories --story silent-deliverer --seeds 5
 change "all connections try a host that was silent" deliverer/core/dead.c 'if (item->visitor == NULL) {' 'if (item->at.port != 0) {' unit_deliverer_test_dead
 change "a surplus reply leaves its decisions standing" common/mail/client/in_step.c '(code < 400 || t->accepted > 0)' '(code == 0)' unit_deliverer_test_in_step
 change "the replies to BDAT need no proof" common/mail/client/in_step.c 't->plan.bdat || (c->o.lmtp' '(c->o.lmtp' unit_deliverer_test_in_step
@@ -197,9 +217,9 @@ change "mail waits for the majority of shard 0" scheduler/state/freshness.c 'ret
 change "a moved entry takes a newer one along" scheduler/storage/queue/suppress_row.c '!(overrules(gone, &e) && overrules(&e, gone))' '!overrules(&e, gone)' unit_queue_test_suppress
 change "one node restores everything" scheduler/member/restored.c 'load[i] < load[at] ? i : at' 'load[i] < load[at] ? 0 : at' unit_scheduler_test_restored
 change "a wrong clock is not outvoted" scheduler/core/queue_clock.c '{agree(own, median) ? own : median,' '{own,' unit_scheduler_test_queue_clock
-change "an unreadable body is taken for deleted" scheduler/shard/mail/shard_unread.c 'if (records == PR_ENOTFOUND)' 'if (records == PR_ENOTFOUND || records == 0)' sim_cluster --bystander --trouble disk-file
-change "each failure of a bad sender is the site's" deliverer/core/charges.c '{0, BLAME_ALL, BLAME_ALL, DLV_CHARGES_INDEPENDENT,' '{0, 0, 0, 1,' sim_cluster --bystander --trouble sender
-change "each failure of a bad domain is the site's" deliverer/core/charges.c '{0, BLAME_ALL, BLAME_ALL, DLV_CHARGES_INDEPENDENT,' '{0, 0, 0, 1,' sim_cluster --bystander --trouble domain
+change "an unreadable body is taken for deleted" scheduler/shard/mail/shard_unread.c 'if (records == PR_ENOTFOUND)' 'if (records == PR_ENOTFOUND || records == 0)' sim_cluster --stories --story damaged-bodies
+change "each failure of a bad sender or domain is the site's" deliverer/core/charges.c '{0, BLAME_ALL, BLAME_ALL, DLV_CHARGES_INDEPENDENT,' '{0, 0, 0, 1,' \
+    unit_deliverer_test_charges
 change "one customer's block stops the site" deliverer/core/charges.c 'claim->wide && claim->domains > 1' 'false' sim_cluster --bystander --trouble customer-block
 change "a block by all customers does not stop the source" deliverer/core/charges.c 'by_domain ? claim->domains : 1' 'by_domain ? 99 : 1' sim_cluster --bystander --trouble source
 change "the cause of a back-off renews it" common/mail/smtp/blame.c 'q->threshold + known' 'q->threshold + (known && false)' unit_mail_test_blame
@@ -208,11 +228,12 @@ change "a shard closes before another has opened" scheduler/member/shard_count.c
 change "a shard is sealed while bounces need its log" scheduler/shard/cluster/shard_life.c '&& !may_have_origins(s)' '&& (may_have_origins(s) || true)' unit_scheduler_test_shard_life
 
 # bystander TROUBLE NAME FILE FROM TO: unrelated mail must suffer from that trouble, or the operator not be told of it
-bystander() { change "$2" "$3" "$4" "$5" sim_cluster --bystander --trouble "$1" --seeds 3; }
+bystander() { change "$2" "$3" "$4" "$5" sim_cluster --bystander --trouble "$1" --from "${first:-1}" --seeds 3; }
 bystander port-drops "a connection without an answer keeps its jobs" deliverer/core/reach.c 'STALL_MS = 700,' 'STALL_MS = 70000,'
-bystander port-rejects "a deliverer's failure is the destination's" scheduler/gate/gate_reach.c 'bool lone = !knows_others(g, e->lane);' 'bool lone = !knows_others(g, e->lane) || true;'
-bystander port-drops "a deliverer that fails keeps its slots" scheduler/gate/gate_reach.c 'e->reach.aside && !e->reach.probes ?' 'false ?'
-bystander port-rejects "a deliverer that has failed never probes" deliverer/core/dest.c 'dlv_reach_wants_probe(l, d) && lent' 'dlv_reach_wants_probe(l, d) && !lent && lent'
+first=2 bystander port-rejects "a deliverer's failure is the destination's" scheduler/gate/gate_reach.c 'bool lone = !knows_others(g, e->lane);' 'bool lone = !knows_others(g, e->lane) || true;'
+change "a deliverer that fails keeps its slots" scheduler/gate/gate_reach.c 'e->reach.aside && !e->reach.probes ?' 'false ?' \
+    unit_scheduler_test_gate_reach
+first=2 bystander port-rejects "a deliverer that has failed never probes" deliverer/core/dest.c 'dlv_reach_wants_probe(l, d) && lent' 'dlv_reach_wants_probe(l, d) && !lent && lent'
 bystander resolver-silent "mail waits for one deliverer's resolver" scheduler/core/site_book.c '->asked, SITE_LATE_MS)' '->asked, SITE_AGAIN_MS)'
 bystander deliverer-link "no node passes frames on" scheduler/bus/relay.c 'address == NULL || pr_map' 'address != NULL || pr_map'
 bystander ingress-link "an ingress takes no detour" common/link/link.c 'while (detour_step(l, now))' 'while (role->renews && detour_step(l, now))'
@@ -247,15 +268,15 @@ place "nodes take any partners" placement.c '(UINT32_MAX - shared)' 'shared'
 place "leaders are not evened out" placement_leaders.c 'while (even_out(l))' 'while (false && even_out(l))'
 place "all replicas are rebuilt at once" placement.c 'if (copies && v->incoming[to] >= PLAN_INCOMING_MAX)' 'if (false)'
 change "a member without a pod does not stop evictions" scheduler/member/eviction.c '>= pods)' '>= UINT32_MAX)' unit_scheduler_test_eviction
-dictionary() { change "$1" scheduler/storage/queue/apply/fsm_dictionary.c "$2" "$3"; }
-dictionary "a chunk is stored without its dictionary" '*status = FSM_NO_DICTIONARY;' '*status = FSM_OK;'
-dictionary "a dictionary in use is removed" 'u->chunks > 0 || u->keep_ms' 'u->keep_ms'
+dictionary() { change "$1" scheduler/storage/queue/apply/fsm_dictionary.c "${@:2}"; }
+first=2 dictionary "a chunk is stored without its dictionary" '*status = FSM_NO_DICTIONARY;' '*status = FSM_OK;'
+dictionary "a dictionary in use is removed" 'u->chunks > 0 || u->keep_ms' 'u->keep_ms' unit_queue_test_dictionaries
 dictionary "a message that has gone still counts" 'u.chunks--;' ''
 dictionary "an unused dictionary stays" 'u->reap_minute >= key_minute(pr_fsm_time(f))' 'u->reap_minute >= 2'
-change "an old deliverer gets packed mail" scheduler/shard/mail/shard_jobs.c 'unpacks = lane->level >= WIRE_LEVEL_PACKING' 'unpacks = lane->level > 0'
+first=5 change "an old deliverer gets packed mail" scheduler/shard/mail/shard_jobs.c 'unpacks = lane->level >= WIRE_LEVEL_PACKING' 'unpacks = lane->level > 0'
 change "tenants share dictionaries" ingress/core/scope.c 'pr_buf_len32(out, tenant);' ''
-change "a reverted node is not fenced" scheduler/member/witness.c 'w->count : w->start' 'w->count : UINT64_MAX'
-change "a node votes before any witness has answered" scheduler/member/witness.c 'answered > 0 && ' ''
+first=6 change "a reverted node is not fenced" scheduler/member/witness.c 'w->count : w->start' 'w->count : UINT64_MAX'
+change "a node votes before any witness has answered" scheduler/member/witness.c 'answered > 0 && ' '' unit_scheduler_test_witness
 change "each scheduler keeps the deliverer that came first" scheduler/bus/bus_clones.c 'boot_id < h->boot_id' 'boot_id != h->boot_id' \
     sim_cluster --stories --story cloned-deliverer --seeds 10
 exit $bad

@@ -118,11 +118,7 @@ static void damage_file(struct world *w, int arg)
 {
     uint32_t shard = (uint32_t)pr_rng_below(&w->rng, w->plan.shards);
     (void)arg;
-    struct shard *s = node_shard(w, leader_of(w, shard), shard);
-    pr_stage_set_log(s->stage, &(struct stage_log){.from = UINT64_MAX});
-    if (pr_fsm_spill(s->fsm) != 0)
-        broken("spill: %s", pr_fsm_error(s->fsm));
-    store_damage(s->kv);
+    store_damage(node_shard(w, leader_of(w, shard), shard));
 }
 
 static void set_clock(struct world *w, int days)
@@ -186,8 +182,17 @@ static void bad_message(struct world *w, struct mail *m)
 
 static unsigned fails(struct world *w, const struct mail *m)
 {
-    (void)w, (void)m;
+    w->bystander->refusals++;
     return 451;
+}
+
+static void expect_pause(struct world *w, int arg)
+{
+    unsigned bad = 0;
+    for (size_t i = 0; i < w->ledger->n_mails; i++)
+        bad += w->ledger->mails[i]->related;
+    if (w->bystander->refusals > bad / 2)
+        broken("mail that keeps failing does not pause: %u attempts for %u messages", w->bystander->refusals, bad);
 }
 
 static unsigned blocks(struct world *w, const struct mail *m)
@@ -241,10 +246,10 @@ const struct trouble troubles[] = {
        the code itself. */
     {.name = "machine", .begin = lose_machine, .excuse = excuse_lost, .grace_s = 2 + 91 + 1 + 2, .problem = LINK},
     {.name = "tenant", .bad_mail = greedy_tenant},
-    {.name = "domain", .bad_mail = bad_busy_domain, .reply = fails, .excuse = excuse_busy_domain},
+    {.name = "domain", .bad_mail = bad_busy_domain, .reply = fails, .end = expect_pause, .excuse = excuse_busy_domain},
     {.name = "customer-block", .bad_mail = bad_domain, .reply = blocks, .excuse = excuse_domain},
-    {.name = "sender", .bad_mail = bad_sender, .reply = fails},
-    {.name = "message", .bad_mail = bad_message, .reply = fails},
+    {.name = "sender", .bad_mail = bad_sender, .reply = fails, .end = expect_pause},
+    {.name = "message", .bad_mail = bad_message, .reply = fails, .end = expect_pause},
     {.name = "source", .begin = block_source, .excuse = excuse_source},
     {.name = "disk-file", .begin = damage_file, .problem = NAMED(PR_PROBLEM_REPLICA_DAMAGED)},
     {.name = "clock-ahead", .begin = set_clock, .arg = 8, .problem = NAMED(PR_PROBLEM_CLOCK_WRONG)},

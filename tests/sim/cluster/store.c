@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "common/sys/file.h"
+#include "scheduler/shard/shard_internal.h"
 #include "scheduler/storage/store/kv_rocks.h"
 #include "system.h"
 #include "tests/support/kv_mem.h"
@@ -110,7 +111,13 @@ static void close_store(struct kv *kv)
     pr_free(s);
 }
 
-void store_damage(struct kv *kv) { store_of(kv)->damaged = true; }
+void store_damage(struct shard *s)
+{
+    pr_stage_set_log(s->stage, &(struct stage_log){.from = UINT64_MAX});
+    if (pr_fsm_spill(s->fsm) != 0)
+        broken("spill: %s", pr_fsm_error(s->fsm));
+    store_of(s->kv)->damaged = true;
+}
 
 int pr_kv_rocks_open(const char *dir, const struct kv_rocks_settings *settings, struct kv **ret_kv,
                      struct pr_buf *reterr_text)

@@ -3,6 +3,7 @@
 #include "operator.h"
 #include "scheduler/api/context.h"
 #include "scheduler/shard/shard_internal.h"
+#include "system.h"
 
 enum { REPLACE_AFTER_MS = 10000 };
 
@@ -152,7 +153,8 @@ static void cloned_deliverer(struct world *w)
     machine_clone(w, clone, original, ROOT "/clone");
     for (unsigned n = 0; n < w->plan.nodes; n++) {
         send_for(w, 6000);
-        proc_kill(w, &w->procs[n]); /* afterwards the clone may be the first to reach it */
+        proc_kill(w, &w->procs[n]);
+        pause_proc(w, original, 800000); /* the clone is the first to reach it again */
         proc_start(w, &w->procs[n]);
     }
     send_for(w, 6000);
@@ -204,18 +206,110 @@ static void stalled_leader(struct world *w)
     }
 }
 
+static unsigned await_leader(struct world *w)
+{
+    for (unsigned ms = 0; shard_leader(w, 0) == NODES_MAX; ms++, pass_ms(1))
+        if (ms == 10000)
+            broken("no leader is elected");
+    return shard_leader(w, 0);
+}
+
+static void await_leases(struct world *w, uint64_t n)
+{
+    for (unsigned ms = 0; pr_fsm_counters(node_shard(w, await_leader(w), 0)->fsm)->leases < n; ms++, pass_ms(1))
+        if (ms == 10000)
+            broken("no jobs are issued");
+}
+
+static void send_burst(struct world *w, unsigned n)
+{
+    while (n-- > 0)
+        ingress_send(w, 0, mail_new(w));
+    await_leases(w, 5);
+}
+
 /* A new leader has no inventory from a deliverer that is stalled, but still connected. */
 static void stalled_deliverer(struct world *w)
 {
-    for (unsigned i = 0; i < 20; i++)
-        ingress_send(w, 0, mail_new(w));
-    while (pr_fsm_counters(node_shard(w, shard_leader(w, 0), 0)->fsm)->leases < 5)
-        pass_ms(1);
+    send_burst(w, 20);
     pause_proc(w, &w->procs[PROC_LANE], 12ULL * SECOND_US);
-    (void)api_confirmed(w, "POST cluster", format("{'op':'drain','name':'%s'}", w->procs[shard_leader(w, 0)].name));
+    (void)api_confirmed(w, "POST cluster", format("{'op':'drain','name':'%s'}", w->procs[await_leader(w)].name));
     if (api_ask_any(w, "POST suspensions", "{'action':'suspend','destination':'*'}").confirmed)
         broken("a suspension is confirmed, though a connected deliverer has not heard of it");
     (void)api_insist(w, "POST suspensions", "{'action':'resume','destination':'*'}");
+}
+
+/* The new leader must leave room for the connections of a deliverer that it has never heard. */
+static void silent_deliverer(struct world *w)
+{
+    w->plan.sinks = 1;
+    w->plan.lanes = 2;
+    machines_start(w);
+    pass_ms(10000);
+    lane_crash(w, 0, false); /* so that the second one gets the connections */
+    pass_ms(6000);
+    send_burst(w, 150);
+    pass_ms(1500);
+    pause_proc(w, &w->procs[PROC_LANE + 1], 10ULL * SECOND_US);
+    proc_kill(w, &w->procs[await_leader(w)]);
+    proc_start(w, &w->procs[PROC_LANE]);
+    pass_ms(10000);
+    heal(w);
+}
+
+/* Only its journal knows that some recipients of each message have their copy, while the others were deferred. */
+static void killed_deliverer(struct world *w)
+{
+    w->plan.sinks = 1;
+    w->ledger->sinks[0].kind = SINK_GREY;
+    for (unsigned i = 0; i < 10; i++) {
+        struct mail *m = mail_new(w);
+        m->groups[0].n = MAIL_RCPTS_MAX;
+        ingress_send(w, 0, m);
+    }
+    await_leases(w, 5);
+    pass_ms(20);
+    for (unsigned n = 0; n < w->plan.nodes; n++)
+        w->cut[PROC_LANE][n] = true;
+    pass_ms(2000);
+    lane_crash(w, 0, false);
+    heal(w);
+}
+
+static bool log_is_full;
+
+WRAP(int, pr_raft_host_propose, struct raft_host *h, struct pr_buf *entry, raft_host_done_fn on_done, void *data)
+{
+    if (!log_is_full)
+        return REAL(pr_raft_host_propose)(h, entry, on_done, data);
+    pr_buf_fini(entry);
+    return PR_ENOSPC;
+}
+
+/* A deliverer returns its jobs while the leader can commit nothing. */
+static void full_log(struct world *w)
+{
+    send_burst(w, 100);
+    pass_ms(500);
+    log_is_full = true;
+    proc_restart(&w->procs[PROC_LANE]);
+    pass_ms(3000);
+    log_is_full = false;
+    pass_ms(3000);
+    check_rows(w);
+}
+
+/* A single node holds the mail that it cannot read, and sends it once its store is sound again. */
+static void damaged_bodies(struct world *w)
+{
+    queue_some_mail(w);
+    store_damage(node_shard(w, 0, 0));
+    command(w, 0, "dest resume fast.test");
+    pass_ms(5000);
+    const struct pr_fsm_counters *n = pr_fsm_counters(node_shard(w, 0, 0)->fsm);
+    if (n->held < n->messages || (w->named & NAMED(PR_PROBLEM_MESSAGE_DAMAGED)) == 0)
+        broken("unreadable mail is not held, or the operator is not told");
+    proc_restart(&w->procs[PROC_NODE]);
 }
 
 static void await_end(struct world *w, const char *request, const char *unfinished)
@@ -261,21 +355,25 @@ static void wrong_clock(struct world *w)
 static const struct story {
     const char *name;
     void (*run)(struct world *w);
-    unsigned nodes;
+    unsigned nodes, shards;
     const char *cluster;
 } stories[] = {
-    {"drain", drain, 3, NULL},
-    {"first-join-token", first_join_token, 1, NULL},
-    {"replace-after", replace_after, 3, "replace_after: 10s"},
-    {"grow-and-shrink", grow_and_shrink, 3, NULL},
-    {"lost-majority", lost_majority, 3, NULL},
-    {"restore", restore, 1, NULL},
-    {"cloned-deliverer", cloned_deliverer, 3, NULL},
-    {"rolling-restart", rolling_restart, 3, NULL},
-    {"back-off", back_off, 3, NULL},
-    {"stalled-leader", stalled_leader, 3, NULL},
-    {"stalled-deliverer", stalled_deliverer, 3, NULL},
-    {"wrong-clock", wrong_clock, 3, NULL},
+    {"drain", drain, 3, 3, NULL},
+    {"first-join-token", first_join_token, 1, 3, NULL},
+    {"replace-after", replace_after, 3, 3, "replace_after: 10s"},
+    {"grow-and-shrink", grow_and_shrink, 3, 3, NULL},
+    {"lost-majority", lost_majority, 3, 3, NULL},
+    {"restore", restore, 1, 3, NULL},
+    {"cloned-deliverer", cloned_deliverer, 3, 3, NULL},
+    {"rolling-restart", rolling_restart, 3, 3, NULL},
+    {"back-off", back_off, 3, 3, NULL},
+    {"stalled-leader", stalled_leader, 3, 3, NULL},
+    {"stalled-deliverer", stalled_deliverer, 3, 1, NULL},
+    {"wrong-clock", wrong_clock, 3, 3, NULL},
+    {"silent-deliverer", silent_deliverer, 3, 1, NULL},
+    {"killed-deliverer", killed_deliverer, 3, 1, NULL},
+    {"full-log", full_log, 3, 1, NULL},
+    {"damaged-bodies", damaged_bodies, 1, 1, NULL},
 };
 const size_t n_stories = PR_ARRAY_LEN(stories);
 
@@ -287,7 +385,7 @@ void story_run(struct world *w, const char *name)
             broken("no such story");
     const bool strict = s->run == back_off;
     w->plan = (struct plan){.nodes = s->nodes,
-                            .shards = s->run == stalled_deliverer ? 1 : 3,
+                            .shards = s->shards,
                             .lanes = 1,
                             .ingresses = 1,
                             .sinks = strict ? 1 : 2,

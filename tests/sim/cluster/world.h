@@ -74,7 +74,6 @@ struct proc {
 
 struct node;
 struct shard;
-struct kv;
 struct ingress;
 
 /* A destination and what happened there: sink.c. */
@@ -188,7 +187,7 @@ void command(struct world *w, unsigned node, const char *line);
 void file_write(const char *path, struct pr_slice bytes);
 void files_copy(const char *from, const char *to);
 /* No body can be read until the store is replaced. */
-void store_damage(struct kv *kv);
+void store_damage(struct shard *s);
 /* Connections between the two processes break; what was on its way is lost. to NULL: all of `from`. */
 void bus_reset(struct world *w, struct proc *from, struct proc *to);
 

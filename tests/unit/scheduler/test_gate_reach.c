@@ -99,6 +99,18 @@ static void test_the_next_deliverer_tries_until_none_is_left(void **state)
     sched_gate_free(b.gate);
 }
 
+static void test_a_failing_deliverer_gets_no_spare_slots(void **state)
+{
+    struct bench b;
+    (void)state;
+    begin(&b, B);
+    wants(&b, A, 100, MAIL_REACH_FINE);
+    wants(&b, B, 1, MAIL_REACH_FINE);
+    wants(&b, A, 100, MAIL_REACH_FAILING);
+    assert_true(b.given[A].slots == 0 && b.given[B].slots == 1);
+    sched_gate_free(b.gate);
+}
+
 static void test_a_lone_deliverer_keeps_its_slots(void **state)
 {
     struct bench b;
@@ -212,6 +224,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_next_deliverer_tries_until_none_is_left),
+        cmocka_unit_test(test_a_failing_deliverer_gets_no_spare_slots),
         cmocka_unit_test(test_a_lone_deliverer_keeps_its_slots),
         cmocka_unit_test(test_a_probe_gets_a_slot_of_a_busy_destination),
         cmocka_unit_test(test_a_probe_from_any_source_gets_its_slot_at_the_first_request),

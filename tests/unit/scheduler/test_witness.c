@@ -29,6 +29,18 @@ static struct witness running(void)
     return w;
 }
 
+static void a_node_waits_for_its_first_witness(void **state)
+{
+    struct witness w = {.count = 50};
+    const pr_mono later = pr_mono_add(now, WITNESS_WAIT_MS);
+    (void)state;
+    sched_witness_begin(&w, BOOT, now);
+    sched_witness_answered(&w, 0, 2, later);
+    assert_false(sched_witness_may_vote(&w));
+    sched_witness_answered(&w, 1, 2, later);
+    assert_true(sched_witness_may_vote(&w));
+}
+
 static void a_snapshot_with_memory_is_fenced(void **state)
 {
     struct witness w = running();
@@ -107,6 +119,7 @@ static void the_file_is_read_whole_or_not_at_all(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_node_waits_for_its_first_witness),
         cmocka_unit_test(a_snapshot_with_memory_is_fenced),
         cmocka_unit_test(a_reverted_run_cannot_catch_up_by_counting),
         cmocka_unit_test(a_node_that_returns_keeps_what_a_reverted_one_has_lost),
