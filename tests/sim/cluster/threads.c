@@ -311,6 +311,12 @@ WRAP(int, nanosleep, const struct timespec *t, struct timespec *left)
     return 0;
 }
 
+WRAP(unsigned, sleep, unsigned seconds)
+{
+    pass_us((uint64_t)seconds * SECOND_US);
+    return 0;
+}
+
 WRAP(int, usleep, unsigned us)
 {
     pass_us(us);
