@@ -206,6 +206,8 @@ void sched_api_suppressions(void *data, const struct pr_http_request *req, struc
         pr_http_error(out, 400, "bad_cursor", "cursor is the \"next\" of an earlier answer");
     else if (!ask_leader_instead(data, &facts, req, out))
         rc = write_list(data, facts.shared, pr_slice_str(address), &l, &cursor);
+    if (facts.shared && facts.state == FRESHNESS_UNLED)
+        sched_api_name_unconfirmed(req, 0);
     if (rc != 0) {
         pr_buf_clear(&out->body);
         sched_api_error_reply(out, rc);

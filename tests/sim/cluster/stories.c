@@ -312,6 +312,23 @@ static void damaged_bodies(struct world *w)
     proc_restart(&w->procs[PROC_NODE]);
 }
 
+/* A node that hears no leader may lack changes, and must say so. */
+static void isolated_node(struct world *w)
+{
+    static const char *const reads[] = {"GET tenants",     "GET tenants/blog", "GET tenants/wiki", "GET domains",
+                                        "GET suspensions", "GET overrides",    "GET suppressions"};
+    (void)api_insist(w, "PUT tenants/blog", "{}");
+    for (unsigned n = 1; n < w->plan.nodes; n++)
+        w->cut[0][n] = w->cut[n][0] = true;
+    pass_ms(10000);
+    for (size_t i = 0; i < PR_ARRAY_LEN(reads); i++) {
+        struct answer a = api_ask(w, 0, reads[i], NULL);
+        if (a.confirmed || a.status == 404)
+            broken("%s does not say that the node may be behind: %s", reads[i], a.body);
+    }
+    heal(w);
+}
+
 static void await_end(struct world *w, const char *request, const char *unfinished)
 {
     for (unsigned s = 0;; s++, pass_ms(1000)) {
@@ -374,6 +391,7 @@ static const struct story {
     {"killed-deliverer", killed_deliverer, 3, 1, NULL},
     {"full-log", full_log, 3, 1, NULL},
     {"damaged-bodies", damaged_bodies, 1, 1, NULL},
+    {"isolated-node", isolated_node, 3, 1, NULL},
 };
 const size_t n_stories = PR_ARRAY_LEN(stories);
 
