@@ -89,6 +89,8 @@ change "a tombstone has the time of a wrong clock" scheduler/api/customers/life.
     'pr_clock_now().wall.ms :' sim_cluster --stories --story wrong-clock
 change "an erasure has the time of a wrong clock" scheduler/erasure/orders.c 'sched_shard_stored_now_ms(n->shards->of[0])' \
     'e->ordered_ms' sim_cluster --stories --story wrong-clock
+change "a follower lists suspensions that have ended" scheduler/api/operations/walks.c 'if (complete)' 'if (false)' \
+    sim_cluster --stories --story slow-follower
 change "a new leader gets an empty inventory" deliverer/shell/link/link_out.c 'm.inventory.last = true;' 'm.inventory.last = true, m.inventory.n = 0;'
 change "a member that was half added is left so" scheduler/member/cluster_map.c ' || m->role == RAFT_MEMBER_SPARE' '' unit_scheduler_test_cluster_map
 change "a snapshot is stored before its entries" scheduler/storage/raftlog/disk_keeper.c 'has_written(d, d->put->index)' 'has_written(d, 0)' \

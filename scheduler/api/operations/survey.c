@@ -40,6 +40,7 @@ void sched_survey_add(struct survey *s, struct pr_slice name, uint64_t id, bool 
 void sched_survey_fini(struct survey *s)
 {
     json_decref(s->whole);
+    json_decref(s->of_followers);
     json_decref(s->errors);
     pr_buf_fini(&s->refusal.body);
     pr_arena_fini(&s->arena);
@@ -89,7 +90,10 @@ void sched_survey_take(struct survey *s, struct survey_node *node, const struct 
         node->rows = json_array_size(rows);
         node->last_key = pr_arena_cstr(
             &s->arena, pr_slice_str(pr_tree_text(json_array_get(rows, node->rows - 1), s->op->merge->key)));
-        sched_merge_add(s->op->merge, &s->whole, node->name, json_incref(part));
+        if (s->of_followers != NULL && pr_bits_empty(&node->shards))
+            pr_tree_put(s->of_followers, node->name, json_incref(part));
+        else
+            sched_merge_add(s->op->merge, &s->whole, node->name, json_incref(part));
     } else if (part != NULL && a->status != 421 &&
                (!is_final(s->refusal.status) || (node->self && is_final(a->status)))) {
         s->refusal.status = a->status;

@@ -36,6 +36,7 @@ struct survey {
     uint32_t begin, end; /* the shards that the answer should cover */
     struct pr_bits covered;
     json_t *whole;                   /* NULL: no node has given a part, and `refusal` is the answer */
+    json_t *of_followers;            /* if not NULL, it gets the parts of nodes that lead nothing, by node */
     json_t *errors;                  /* by node */
     struct pr_http_response refusal; /* the most telling one */
 };
@@ -65,6 +66,7 @@ void sched_walk_destinations(struct survey *s);
 void sched_walk_notes(struct survey *s);
 void sched_walk_history(struct survey *s);
 void sched_walk_events(struct survey *s);
+void sched_walk_limits(struct survey *s);
 void sched_walk_change(struct survey *s);
 
 #endif

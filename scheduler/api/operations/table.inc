@@ -103,13 +103,13 @@ OP("listSources", "GET", "sources", sched_api_sources, VIEWER, SHARDS,
    "List source addresses, their deliverers and warm-up budgets",
    .merge = &sched_merge_sources, .gives = "SourceList", .merged = "Sources")
 OP("listSuspensions", "GET", "suspensions", sched_api_suspensions, VIEWER, SHARDS, "List suspensions",
-   .complete = true, .merge = &sched_merge_suspensions, .gives = "Suspensions")
+   .complete = true, .merge = &sched_merge_suspensions, .walk = sched_walk_limits, .gives = "Suspensions")
 OP("changeSuspension", "POST", "suspensions", sched_api_suspend, OPERATOR, SHARDS,
    "Suspend or resume a destination, source, tenant, provider or campaign",
    .lax = true, .complete = true, .merge = &sched_merge_change, .walk = sched_walk_change, .takes = "SuspensionChange",
    .gives = "Changed")
 OP("listOverrides", "GET", "overrides", sched_api_overrides, VIEWER, SHARDS, "List temporary limits",
-   .complete = true, .merge = &sched_merge_overrides, .gives = "Overrides")
+   .complete = true, .merge = &sched_merge_overrides, .walk = sched_walk_limits, .gives = "Overrides")
 OP("changeOverride", "POST", "overrides", sched_api_override, OPERATOR, SHARDS,
    "Set or unset temporary limits of a destination or provider",
    .lax = true, .complete = true, .merge = &sched_merge_change, .walk = sched_walk_change, .takes = "OverrideChange",

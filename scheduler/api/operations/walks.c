@@ -249,3 +249,21 @@ void sched_walk_change(struct survey *s)
     if (s->refusal.status != 409 && s->refusal.status != 504)
         pr_http_error(&s->refusal, 503, "no_leader", "no affected shard has a leader at present: try again");
 }
+
+/* ---- suspensions and overrides ---- */
+
+/* Every node lists all that it knows, but only leaders have confirmed that one has ended. */
+void sched_walk_limits(struct survey *s)
+{
+    const char *node;
+    json_t *part;
+    s->of_followers = json_object();
+    sched_survey_ask(s, NULL);
+    bool complete = s->whole != NULL;
+    for (uint32_t i = 0; i < s->end; i++)
+        complete = complete && pr_bits_has(&s->covered, i);
+    if (complete)
+        return;
+    json_object_foreach (s->of_followers, node, part)
+        sched_merge_add(s->op->merge, &s->whole, node, json_incref(part));
+}

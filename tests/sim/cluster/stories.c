@@ -3,6 +3,7 @@
 #include "operator.h"
 #include "scheduler/api/context.h"
 #include "scheduler/shard/shard_internal.h"
+#include "scheduler/storage/raft/raft_internal.h"
 #include "system.h"
 
 enum { REPLACE_AFTER_MS = 10000 };
@@ -329,6 +330,25 @@ static void isolated_node(struct world *w)
     heal(w);
 }
 
+static void stall_thread(void *data) { pass_ms(3000); }
+
+/* It confirms changes by its replica of shard 0, while its other replicas still have what was ended. */
+static void slow_follower(struct world *w)
+{
+    enum { NAMES = 6 };
+    command(w, 0, "drain queue-3");
+    for (unsigned i = 0; i < NAMES; i++)
+        command(w, 0, format("dest suspend n%u.example", i));
+    pass_ms(1000);
+    for (uint32_t s = 1; s < w->plan.shards; s++)
+        loop_post(loop_of(node_shard(w, 2, s)->raft->loop), stall_thread, NULL);
+    for (unsigned i = 0; i < NAMES; i++)
+        command(w, 0, format("dest resume n%u.example", i));
+    struct answer a = api_insist(w, "GET suspensions", NULL);
+    if (answer_has(&a, ".example"))
+        broken("a suspension is listed after its end: %s", a.body);
+}
+
 static void await_end(struct world *w, const char *request, const char *unfinished)
 {
     for (unsigned s = 0;; s++, pass_ms(1000)) {
@@ -392,6 +412,7 @@ static const struct story {
     {"full-log", full_log, 3, 1, NULL},
     {"damaged-bodies", damaged_bodies, 1, 1, NULL},
     {"isolated-node", isolated_node, 3, 1, NULL},
+    {"slow-follower", slow_follower, 3, 3, NULL},
 };
 const size_t n_stories = PR_ARRAY_LEN(stories);
 
