@@ -1,5 +1,11 @@
 #include "deploy/cli/trial/dev_ports.h"
 
+#include <errno.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
 #include "common/base/slice.h"
 #include "deploy/cli/base/net.h"
 
@@ -12,23 +18,27 @@ struct wish {
     uint16_t *ret;
 };
 
-static bool is_used(const struct wish *wishes, size_t n, uint16_t port)
+/* A port looks free while its daemon starts or restarts, and two ingresses would then share it and each other's mail.
+ * So this process holds an abstract socket for each of its ports until it ends. */
+static bool reserve(uint16_t port)
 {
-    for (size_t i = 0; i < n; i++)
-        if (*wishes[i].ret == port)
-            return true;
+    struct sockaddr_un name = {.sun_family = AF_UNIX};
+    (void)snprintf(name.sun_path + 1, sizeof name.sun_path - 1, "postrider-dev-%u", (unsigned)port);
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd < 0 || bind(fd, (const struct sockaddr *)&name, sizeof name) == 0 || errno != EADDRINUSE)
+        return true;
+    (void)close(fd);
     return false;
 }
 
-static int dev_ports_take(const struct cli *c, const struct wish *w, const struct wish *all, size_t n)
+static int dev_ports_take(const struct cli *c, const struct wish *w)
 {
-    bool named = cli_has(c, w->option);
     uint16_t port = cli_free_port((uint16_t)w->port);
-    if (named && (port != w->port || is_used(all, n, port)))
+    while (port != 0 && !reserve(port))
+        port = cli_free_port(0);
+    if (cli_has(c, w->option) && port != w->port)
         return cli_fail(CLI_FAILED, "port %u of 127.0.0.1 is taken: choose another one with --%s", w->port,
                         cli_options[w->option].name);
-    while (port != 0 && is_used(all, n, port))
-        port = cli_free_port(0);
     *w->ret = port;
     return port != 0 ? CLI_OK : cli_fail(CLI_FAILED, "no free port on 127.0.0.1");
 }
@@ -59,6 +69,6 @@ int cli_dev_ports_choose(const struct cli *c, unsigned nodes, struct dev_ports *
     for (int named = 1; named >= 0; named--)
         for (size_t i = 0; code == CLI_OK && i < 2 + nodes; i++)
             if (cli_has(c, all[i].option) == (named == 1))
-                code = dev_ports_take(c, &all[i], all, 2 + nodes);
+                code = dev_ports_take(c, &all[i]);
     return code;
 }

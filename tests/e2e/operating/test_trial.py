@@ -4,6 +4,7 @@ import re
 import signal
 import socket
 import threading
+from pathlib import Path
 
 import pytest
 import yaml
@@ -191,6 +192,23 @@ def test_a_second_trial(box):
     assert first.json("config", "show")["ingress"]["listeners"][0]["address"] == port and first.json("status")["ready"]
     first.stop()
     assert not [n for n in os.listdir(box.dir) if n.startswith("postrider-dev")]
+
+
+def test_a_trial_keeps_its_port_while_its_ingress_is_down(box):
+    port = free_port()
+    first = Trial(box, "--smtp-port", str(port))
+    pid = first.popen.pid
+    children = Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
+    ingress, = (int(p) for p in children if "ingress" in Path(f"/proc/{p}/cmdline").read_text().split("\0")[0])
+    first.popen.send_signal(signal.SIGSTOP)
+    try:
+        os.kill(ingress, signal.SIGKILL)
+        wait_until(lambda: usable(port))
+        second = first.run("dev", "--once", "--smtp-port", str(port), timeout=100)
+    finally:
+        first.popen.send_signal(signal.SIGCONT)
+        first.stop()
+    assert second.returncode == 1 and "is taken" in second.stderr, second.stderr
 
 
 def test_dev_begins_with_a_manner(box):
