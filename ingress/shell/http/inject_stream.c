@@ -9,6 +9,7 @@
 #include "ingress/shell/http/inject_internal.h"
 
 enum { STREAM_RECIPIENTS_MAX = 250000, SKIPPED_MAX = 1 << 30, LINGER_MS = 200, PAUSE_MS = 20 };
+enum { RECORDED_MAX = 4 << 20 }; /* of the skipped lines: more would not fit on the way to the event log */
 
 struct inject_stream {
     struct delivery *d;
@@ -121,6 +122,26 @@ static size_t count_allowed(struct delivery *d, struct ing_denial *ret_rate)
     return n;
 }
 
+static void record_batch(struct inject_stream *s)
+{
+    struct delivery *d = s->d;
+    if (d->request.n_messages == 0)
+        return;
+    if (s->out->status == 0)
+        ing_inject_note_refused(d, 0, d->request.n_messages, d->results.code, pr_buf_slice(&d->results.text));
+    ing_inject_record_refused(d, s->out);
+    ing_inject_lines_clear(&s->lines);
+}
+
+/* Those who follow a refusal get no mail either, and a search must be able to say so. */
+static void record_skipped(struct inject_stream *s, struct pr_slice piece)
+{
+    if (!s->d->parsed || !s->d->policy->config->events.refusals || s->skipped > RECORDED_MAX)
+        return;
+    for (record_batch(s); piece.len > 0; record_batch(s))
+        (void)ing_inject_lines_read(&s->lines, &piece);
+}
+
 static void send_batch(struct inject_stream *s)
 {
     struct delivery *d = s->d;
@@ -129,6 +150,7 @@ static void send_batch(struct inject_stream *s)
     enum ing_spool_status room = wait_for_room(s);
     if (room != ING_SPOOL_OK) {
         stop(s, first_unsent(s), room);
+        record_batch(s);
         return;
     }
     size_t all = r->n_messages;
@@ -168,6 +190,8 @@ static void read_piece(struct inject_stream *s, struct pr_slice piece)
             break;
         }
     }
+    if (is_stopped(s))
+        record_skipped(s, piece);
 }
 
 bool ing_inject_stream_take(struct inject_stream *s, struct pr_slice piece)
@@ -175,6 +199,7 @@ bool ing_inject_stream_take(struct inject_stream *s, struct pr_slice piece)
     const struct inject_request *r = &s->d->request;
     if (is_stopped(s)) {
         s->skipped += piece.len;
+        record_skipped(s, piece);
         return s->skipped <= (s->d->token != NULL ? SKIPPED_MAX : 2 * s->lines.head_max) && ing_inject_skip(s->d->use);
     }
     ing_inject_pace(s->d->use);

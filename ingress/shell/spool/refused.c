@@ -2,6 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/delivery/feedback/facts.h"
+#include "common/net/problems.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/spool/spool_internal.h"
 
@@ -41,13 +42,17 @@ static void on_answer(void *owner, enum ing_spool_status status, struct pr_slice
     pr_free(p);
 }
 
-static bool is_wanted(struct spool_refused *r, struct pr_slice tenant, struct pr_slice events, pr_mono now)
+static bool is_wanted(struct spool *sp, struct pr_slice tenant, struct pr_slice events, pr_mono now)
 {
+    struct spool_refused *r = &sp->refused;
     const uint64_t hash = pr_hash(events, now.ms / MINUTE_MS);
     pr_fair_age(&r->bytes, now.ms);
-    if (pr_lru_peek(&r->recent, pr_slice(&hash, sizeof hash)) != NULL ||
-        !pr_fair_admits(&r->bytes, tenant, events.len, CAPACITY_BYTES))
+    if (pr_lru_peek(&r->recent, pr_slice(&hash, sizeof hash)) != NULL)
         return false;
+    if (!pr_fair_admits(&r->bytes, tenant, events.len, CAPACITY_BYTES)) {
+        pr_problem_over_share(sp->o.log, tenant, "the records of refused mail");
+        return false;
+    }
     pr_lru_trim(&r->recent, RECENT_MAX, NULL);
     (void)pr_lru_add(&r->recent, pr_slice(&hash, sizeof hash), 1);
     pr_fair_take(&r->bytes, tenant, events.len);
@@ -79,7 +84,7 @@ void ing_refused_record(struct spool *sp, struct pr_slice events)
                 return;
         } while (events.len > 0 && part.len - events.len < PART_BYTES);
         part.len -= events.len;
-        if (is_wanted(&sp->refused, h.tenant, part, now))
+        if (is_wanted(sp, h.tenant, part, now))
             hand_over(sp, h.tenant, part, now);
     }
 }

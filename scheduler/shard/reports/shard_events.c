@@ -5,6 +5,7 @@
 #include "common/mail/evidence.h"
 #include "common/mail/mentions.h"
 #include "common/mail/mime/signers.h"
+#include "common/net/problems.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/cluster/shard_life.h"
 #include "scheduler/shard/limits/shard_notices.h"
@@ -197,7 +198,10 @@ static bool wants_refusals(struct shard *s, const struct mail_heard *first)
     if (pr_slice_eq_str(first->reason, "rate_limited") || pr_slice_eq_str(first->reason, "queue_limit") ||
         pr_slice_eq_str(first->reason, "over_share"))
         sched_shard_notice_hourly(s, MAIL_EVENT_LIMIT_REACHED, first->tenant, first->reason);
-    return sched_shard_may_use(s, WIRE_LEVEL_REFUSALS) && sched_shard_events_fit(s, first->tenant);
+    bool fit = sched_shard_events_fit(s, first->tenant);
+    if (!fit)
+        pr_problem_over_share(s->o.log, first->tenant, "the event log");
+    return fit && sched_shard_may_use(s, WIRE_LEVEL_REFUSALS);
 }
 
 /* While new settings spread, an ingress may take reports before the log is on. They would leave no event, so their senders must come again. */

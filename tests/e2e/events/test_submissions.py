@@ -71,6 +71,22 @@ def test_a_batch_with_a_filtered_message_is_not_called_refused(box):
     t.shows("even@dest.example", "delivered")
 
 
+@pytest.mark.parametrize("domain, reason", [(None, "monthly_quota"), ("not.example", "sender_refused")])
+def test_the_end_of_a_stopped_stream_is_found(service, domain, reason):
+    t, to = Account(service, f"stream-{len(reason)}", monthly_quota=10), people(reason, 2500)
+    assert t.send("stream", to, domain=domain) != "ok"
+    for one in (to[20], to[1200], to[-1]):
+        assert t.shows(one, "refused")[0]["reason"] == reason
+
+
+def test_the_operator_hears_of_refusals_that_are_not_recorded(box):
+    service = customer_account.start(box)
+    loud, quiet = Account(service, "loud"), Account(service, "quiet")
+    assert loud.send("stream", people("x" * 50, 30000), domain="not.example") == "never"
+    wait_until(lambda: "loud has used its share of the records" in Cli(box).run("status").stdout, 30, poll=0.3)
+    quiet.send("json", ["ann@dest.example"], domain="not.example")
+    quiet.shows("ann@dest.example", "refused")
+
 
 def test_one_search(service):
     t, other, ann = Account(service, "shop"), Account(service, "other"), "ann@dest.example"

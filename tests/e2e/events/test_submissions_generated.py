@@ -17,7 +17,7 @@ from harness.cluster import Cluster
 from harness.wait import wait_until
 
 pytestmark = pytest.mark.deadline(400)
-REPEATABLE = ("json", "batch", "mime")  # the client may repeat these with a key if it does not know what happened
+KEYED = ("json", "batch", "mime", "stream")  # the others have no idempotency key
 
 
 @dataclass
@@ -31,9 +31,11 @@ class Request:
     verdict: str = ""
 
     def send(self):
-        key = self.to[0] if self.route in REPEATABLE else None
+        key = self.to[0] if self.route in KEYED else None
         self.verdict = self.account.send(self.route, self.to, urgent=self.urgent, domain=self.domain, key=key)
-        return self.route == "smtp" or self.account.status not in (409, 503)
+        if self.route == "smtp":
+            return self.account.answer.code not in (421, 451)
+        return self.account.status not in (409, 503)
 
 
 def generate(rng, account, route, name):
@@ -51,7 +53,7 @@ def accepted_of(r):
         outcomes = [m["outcome"] for m in r.account.find(to)["mail"]]
         taken = [o for o in outcomes if o not in ("refused", "suppressed")]
         is_whole = r.route not in ("smtp", "stream")  # these two answer for each recipient
-        assert outcomes or (r.route == "stream" and r.verdict != "ok"), (to, r)  # it is not read beyond a refusal
+        assert outcomes, (to, r)
         assert taken in ([], ["queued" if to.startswith("later") else "delivered"]), (to, outcomes, r)
         assert len(r.account.box.sink.all(to)) == taken.count("delivered"), (to, outcomes, r)
         if to in r.suppressed or r.domain or (r.verdict != "ok" and r.route != "stream"):
@@ -87,7 +89,9 @@ def test_every_recipient_is_accounted_for(seed):
             assert {"ok", "later"} <= {r.verdict for r in requests} or turn == 0
             settle(requests, bills)
 
-            requests = [generate(rng, tenants[0], rng.choice(REPEATABLE), f"kill{turn}.{i}") for i in range(8)]
+            routes = rng.sample(ROUTES * 2, 2 * len(ROUTES))
+            requests = [generate(rng, rng.choice(tenants[:1] * 2 + tenants), route, f"kill{turn}.{i}")
+                        for i, route in enumerate(routes)]
             victim = c.wait_leaders()[rng.randrange(2)]
             killer = threading.Timer(rng.random() / 20, c.kill, [victim])
             killer.start()

@@ -92,4 +92,6 @@ class Account:
             if reply.code != 235 or (reply := s.cmd(f"MAIL FROM:<{sender}>")).code != 250:
                 return reply
             best = min((s.cmd(f"RCPT TO:<{one}>") for one in to), key=lambda r: r.code)
-            return s.data(mail(subject, sender=sender)) if best.code == 250 else best
+            if best.code != 250 or (best := s.cmd("DATA")).code != 354:
+                return best
+            return s.cmd(mail(subject, sender=sender).decode() + ".")
