@@ -25,6 +25,10 @@ static inline unsigned plan_reserve(const struct cust_tenant *t, enum mail_class
     return t->has_reserve ? t->reserve_percent : usual;
 }
 
+/* Is there room for a request, with so much ahead of its last message? That one may cross the limit, so that none is
+ * too large for ever. */
+static inline bool plan_has_room(uint64_t limit, uint64_t ahead) { return limit == 0 || ahead < limit; }
+
 static inline bool plan_is_set(const struct cust_tenant *t)
 {
     return t->intake_rate.count != 0 || t->monthly_quota != 0 || t->queue_messages != 0 || t->queue_bytes != 0;

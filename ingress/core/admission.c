@@ -1,6 +1,7 @@
 #include "ingress/core/admission.h"
 
 #include "common/base/shares/fair.h"
+#include "common/customers/plan.h"
 
 static struct ing_denial later(const char *rule, const char *text)
 {
@@ -12,13 +13,13 @@ static struct ing_denial limited(const char *rule, const char *code, unsigned re
     return (struct ing_denial){rule, {452, "4.7.1", text}, 429, code, retry_after_s};
 }
 
-/* The message that crosses a limit is taken. */
+/* The shard applies the same rule to what is queued, which only it knows. */
 static bool fits_empty_queue(const struct ing_admission *a)
 {
     uint64_t before_last = a->batch_messages == 0 ? 0 : a->batch_messages - 1;
     uint64_t messages = pr_fair_unreserved(a->queue_messages, a->reserve_percent);
     uint64_t bytes = pr_fair_unreserved(a->queue_bytes, a->reserve_percent);
-    return (messages == 0 || before_last < messages) && (bytes == 0 || before_last * a->message_bytes < bytes);
+    return plan_has_room(messages, before_last) && plan_has_room(bytes, before_last * a->message_bytes);
 }
 
 struct ing_denial ing_admit(const struct ing_admission *a)
@@ -30,6 +31,10 @@ struct ing_denial ing_admit(const struct ing_admission *a)
         return (struct ing_denial){ING_RULE_OWN_DOMAINS, {550, "5.7.1", a->text}, 403, "sender_refused", 0};
     if (a->owned == ING_OWNED_UNKNOWN)
         return later(ING_RULE_OWN_DOMAINS, "Your sending domains cannot be looked up now, try again later");
+    if (a->suppressed) {
+        const struct mail_reply reply = {550, pr_mail_cause_status(a->cause), pr_mail_cause_text(a->cause)};
+        return (struct ing_denial){"suppression", reply, 422, "suppressed", 0};
+    }
     if (!fits_empty_queue(a))
         return (struct ing_denial){"too_large", {552, "5.3.4", too_large}, 413, "too_large", 0};
     switch (a->exceeded) {

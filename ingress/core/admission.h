@@ -4,6 +4,7 @@
 #define PR_INGRESS_CORE_ADMISSION_H
 
 #include "common/mail/reply.h"
+#include "common/mail/suppression.h"
 #include "ingress/core/ownership.h"
 
 #define ING_RULE_OWN_DOMAINS "sending_domains"
@@ -16,6 +17,8 @@ struct ing_admission {
     enum mail_class class_;
     uint64_t batch_messages, message_bytes; /* of a request that is queued whole or not at all */
     enum ing_owned owned;
+    bool suppressed; /* of one recipient, whose refusal leaves the others alone */
+    enum mail_cause cause;
     uint64_t queue_messages, queue_bytes; /* of the plan */
     unsigned reserve_percent;             /* see plan_reserve */
     enum ing_limit exceeded;

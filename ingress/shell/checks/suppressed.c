@@ -56,7 +56,11 @@ struct suppressed *ing_suppressed_ask(struct worker *w, const struct mail_suppre
 
 bool ing_suppressed_waits(const struct suppressed *x) { return x->n_waiting > 0; }
 
-enum mail_cause ing_suppressed_cause(const struct suppressed *x, size_t i) { return i < x->n ? x->questions[i].cause : MAIL_CAUSE_NR; }
+struct ing_admission ing_suppressed_facts(const struct suppressed *x, size_t i)
+{
+    enum mail_cause cause = i < x->n ? x->questions[i].cause : MAIL_CAUSE_NR;
+    return (struct ing_admission){.suppressed = cause != MAIL_CAUSE_NR, .cause = cause};
+}
 
 void ing_suppressed_free(struct suppressed *x)
 {

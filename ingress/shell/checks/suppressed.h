@@ -6,7 +6,7 @@
 #define PR_INGRESS_SHELL_SUPPRESSED_H
 
 #include "common/conf/config.h"
-#include "common/mail/suppression.h"
+#include "ingress/core/admission.h"
 
 struct worker;
 struct suppressed;
@@ -16,8 +16,8 @@ struct suppressed;
 struct suppressed *ing_suppressed_ask(struct worker *w, const struct mail_suppress_query *like, const struct pr_slice *addresses, size_t n,
                                       void (*done)(void *data), void *data);
 bool ing_suppressed_waits(const struct suppressed *x);
-/* MAIL_CAUSE_NR: address i is not listed. */
-enum mail_cause ing_suppressed_cause(const struct suppressed *x, size_t i);
+/* About address i. */
+struct ing_admission ing_suppressed_facts(const struct suppressed *x, size_t i);
 /* NULL is a no-op. */
 void ing_suppressed_free(struct suppressed *x);
 

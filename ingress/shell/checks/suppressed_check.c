@@ -31,11 +31,12 @@ static void forget(struct check_context *x)
 
 static void judge(struct suppressed_rcpts *r, struct ing_verdict *verdict)
 {
-    enum mail_cause cause = ing_suppressed_cause(r->answers, r->at);
-    if (cause == MAIL_CAUSE_NR)
+    const struct ing_admission facts = ing_suppressed_facts(r->answers, r->at);
+    const struct ing_denial no = ing_admit(&facts);
+    if (no.rule == NULL)
         return;
-    r->reply = (struct mail_reply){550, pr_mail_cause_status(cause), pr_mail_cause_text(cause)};
-    *verdict = (struct ing_verdict){.reply = &r->reply, .reason = ING_WHY_SUPPRESSED, .rule = PR_SLICE_LIT("suppression")};
+    r->reply = no.reply;
+    *verdict = (struct ing_verdict){.reply = &r->reply, .reason = ING_WHY_SUPPRESSED, .rule = pr_slice_str(no.rule)};
 }
 
 static void on_answers(void *data)

@@ -167,13 +167,13 @@ static bool find_ways(struct injection *in, void (*done)(void *data))
     return true;
 }
 
-static void record_listed(const struct injection *in, const struct mail_rcpt *to, enum mail_cause cause)
+static void record_listed(const struct injection *in, const struct mail_rcpt *to, const struct ing_denial *no)
 {
     const struct mail_envelope *e = &in->envelope;
     const struct mail_heard h = {.tenant = e->tenant, .sender = e->sender, .campaign = e->campaign, .class_ = e->class_,
                                  .subject = pr_mail_header_value(pr_buf_slice(&in->body), "Subject"),
-                                 .reason = PR_SLICE_LIT("suppressed"),
-                                 .diagnostic = pr_slice_str(pr_mail_cause_text(cause))};
+                                 .reason = pr_slice_str(no->code),
+                                 .diagnostic = pr_slice_str(no->reply.text)};
     struct pr_buf event = {0};
     ing_refused_encode(in->names.lookups->config, h, to, 1, &event);
     ing_refused_record(in->worker->spool, pr_buf_slice(&event));
@@ -200,13 +200,15 @@ static bool leave_out_listed(struct injection *in, void (*done)(void *data))
     if (ing_suppressed_waits(n->listed))
         return false;
     for (size_t i = 0; i < n->n; i++) {
-        enum mail_cause cause = ing_suppressed_cause(n->listed, i);
-        if (cause == MAIL_CAUSE_NR) {
+        const struct ing_admission facts = ing_suppressed_facts(n->listed, i);
+        const struct ing_denial no = ing_admit(&facts);
+        if (no.rule == NULL) {
             n->list[kept++] = n->list[i];
             continue;
         }
-        record_listed(in, &n->list[i], cause);
-        pr_json(&in->suppressed, J_OBJECT(NULL, J_SLICE("address", n->list[i].address), J_STR("cause", pr_mail_cause_names[cause])));
+        record_listed(in, &n->list[i], &no);
+        pr_json(&in->suppressed, J_OBJECT(NULL, J_SLICE("address", n->list[i].address),
+                                          J_STR("cause", pr_mail_cause_names[facts.cause])));
     }
     if (kept == 0 && n->n > 0)
         in->trouble = INJECTION_SUPPRESSED;

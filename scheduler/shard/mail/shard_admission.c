@@ -2,6 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/shares/fair.h"
+#include "common/customers/plan.h"
 #include "common/net/problems.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/customers_node.h"
@@ -94,17 +95,15 @@ bool sched_shard_is_shared(const struct shard *s) { return s->intake->shared; }
 
 /* ---- decisions ---- */
 
-/* The message that crosses a limit is taken, so none is too large for ever. */
 static bool is_at_limit(struct shard *s, struct pr_slice tenant, const struct intake_account *a,
                         const struct wire_enqueue_item *it)
 {
     struct wire_queued most = sched_shard_tenant_queue_limits(s, tenant, it->class_);
-    if (most.messages == 0 && most.bytes == 0)
+    if (it->admitted || (most.messages == 0 && most.bytes == 0))
         return false;
     struct wire_queued has = sched_shard_queued(s, tenant);
-    return !it->admitted &&
-           ((most.messages > 0 && has.messages + a->messages + it->followers >= most.messages) ||
-            (most.bytes > 0 && has.bytes + a->size_bytes + it->followers * it->size_bytes >= most.bytes));
+    return !plan_has_room(most.messages, has.messages + a->messages + it->followers) ||
+           !plan_has_room(most.bytes, has.bytes + a->size_bytes + it->followers * it->size_bytes);
 }
 
 static bool exceeds(uint64_t used, uint64_t left, uint64_t capacity)
