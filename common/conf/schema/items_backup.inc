@@ -14,7 +14,8 @@
      .help = "Number of complete backups that are kept."},
     {.path = "backup.fencing", .type = CONF_BOOL, FIELD(backup.fencing), .def = "false",
      .help = "Pause delivery when the storage shows that this machine or cluster was replaced, reverted or cloned. "
-             "`postrider restore` then also needs --take-over while another cluster writes there."},
+             "`postrider restore` then also needs --take-over while another cluster writes there, "
+             "and a gap in the journal starts a backup at once."},
     SECTION("backup.s3", "For a backup.to that begins with s3://."),
     {.path = "backup.s3.endpoint", .type = CONF_STRING, FIELD(backup.s3.endpoint), .max = 512,
      .def_help = "Amazon's for the region",
