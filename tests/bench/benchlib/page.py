@@ -43,7 +43,7 @@ CLOSING = """{conditions}
 Postrider's figures for the mailing are medians of {runs} runs; each other rate is {others}.
 The machine's speed drifts by up to a quarter within minutes.
 
-The [appendix](APPENDIX.md) has the details, and more workloads: failover, latency, filters, silent hosts and queues of millions.
+The [appendix](APPENDIX.md) has the details, and more workloads: failover, latency and a queue of a million.
 `tests/bench/run.sh` measures everything on this page and writes it.
 """
 

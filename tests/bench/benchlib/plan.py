@@ -17,7 +17,7 @@ PAGE = {
     "a": ["postrider", "postfix-tuned", THREE], "b": BOTH, "b1m": BOTH, "d": BOTH, "n10k": BOTH, "e": BOTH,
 }
 PAGE_MINUTES = 11
-#: What APPENDIX.md shows; the rest is for a closer look.
+#: What `--works all` measures; the rest is for a closer look.
 WHOLE = ["mailing", "waiting", "small", "random",
          "a", "b40", "b", "b150", "b1m", "b25m", "c", "d", "s", "x", "y", "r", "sig", "e", "g200", "n100", "n10k", "n100k", "n10ky", "n100s", "n10ks",
          "n100ks", "n100b", "n100bs", "n10kb", "k", "t", "m", "m10"]
