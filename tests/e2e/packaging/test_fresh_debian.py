@@ -13,8 +13,10 @@ import pytest
 from harness import tls
 from harness.box import ROOT
 from harness.by_hand import FOUNDERS, Reader
+from harness.first_paths import Sender
 from harness.machine import HOME, KEPT, RELEASE, Machine, lacks
 from harness.manual import block, lines, text_of
+from harness.scenes import a_list_of_readers
 from harness.wait import wait_until
 
 pytestmark = [pytest.mark.soak, pytest.mark.deadline(3600), pytest.mark.skipif(bool(lacks()), reason=str(lacks()))]
@@ -196,6 +198,24 @@ def test_roles_as_services_and_removal(server):
 
 
 @pytest.mark.skipif(RELEASE != "bookworm", reason="edge.md has the settings of Dovecot 2.3")
+def test_first_mailing_and_first_metrics(package):
+    with contextlib.ExitStack() as stack:
+        m = stack.enter_context(contextlib.closing(Machine("mail")))
+        os.makedirs(f"{m.root}{HOME}/build/release")
+        shutil.copy(package, f"{m.root}{HOME}/build/release")
+        add_sources(m)
+        m.install(lines("install.md", "systemctl enable")[0])
+        m.install("sudo apt install curl jq")
+        m.install(inline("first-metrics.md", "sudo apt install"))
+        sender = Sender(m, stack)
+        a_list_of_readers(sender)
+        sender.follow("first-mailing.md")
+        assert len(sender.sink.all()) == 100
+        m.run("sudo sed -i '/warmup:/,+1d' /etc/postrider/postrider.yaml")  # today's budget is used up
+        sender.follow("first-metrics.md")
+        m.run("jq -e .panels " + inline("first-metrics.md", "/usr/share/doc/postrider/deploy/grafana"))
+
+
 def test_edge(package, tmp_path):
     """edge.md from top to bottom, with each neighbour as Debian installs and starts it. What the Internet would give comes from the test: a
     virus signature, and a zone for unbound."""
