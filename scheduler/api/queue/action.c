@@ -10,6 +10,7 @@
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
 #include "common/sys/clock.h"
+#include "scheduler/api/in_force.h"
 #include "scheduler/api/queue/search.h"
 #include "scheduler/api/shares.h"
 #include "scheduler/state/readdress.h"
@@ -294,6 +295,10 @@ static int end_piece(struct action *x, struct action_shard *s)
     struct admin_request *r = s->open;
     int rc = sched_admin_request_wait(r, API_TIMEOUT_MS + r->n_ids / 100);
     if (rc == 0) {
+        if (x->action == ADMIN_HOLD && r->busy > 0) { /* they are held, but a deliverer has kept their jobs */
+            sched_api_name_unconfirmed(x->req, (uint32_t)(s - x->shards));
+            r->busy = 0;
+        }
         count_piece(x, r);
         s->after = s->search.after;
         s->search.end = r->selection.end;

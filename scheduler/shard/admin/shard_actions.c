@@ -68,7 +68,8 @@ static enum whereabouts whereabouts_of(struct shard *s, const struct admin_wait 
     for (uint32_t i = 0; i < m.n_groups && (rc == 0 || rc == PR_ENOTFOUND); i++) {
         bool withheld = w->job.msg_id != 0 && w->job.group == i;
         enum whereabouts one = withheld ? IN_QUEUE : whereabouts_of_group(s, w->msg_id, (uint16_t)i);
-        all = PR_MAX(all, one);
+        bool too_late = one == BEGUN && w->request->action == ADMIN_HOLD && w->job.msg_id == 0;
+        all = too_late ? all : PR_MAX(all, one);
         rc = pr_qread_group(s->stage, w->msg_id, (uint16_t)i, &s->turn, &g);
     }
     return rc == 0 || rc == PR_ENOTFOUND ? all : OUT_OF_REACH;
@@ -278,7 +279,7 @@ static bool end_wait(struct shard *s, struct admin_wait w)
     r->awaited--;
     if (r->action == ADMIN_DELETE && at == IN_QUEUE)
         r->open += propose(s, w) == 0;
-    else if (r->action == ADMIN_DELETE)
+    else if (at != IN_QUEUE)
         r->busy++;
     go_on(s, r);
     sched_admin_request_unref(r);

@@ -237,6 +237,9 @@ static void stalled_deliverer(struct world *w)
     (void)api_confirmed(w, "POST cluster", format("{'op':'drain','name':'%s'}", w->procs[await_leader(w)].name));
     if (api_ask_any(w, "POST suspensions", "{'action':'suspend','destination':'*'}").confirmed)
         broken("a suspension is confirmed, though a connected deliverer has not heard of it");
+    if (api_ask_any(w, "POST actions", "{'action':'hold','all':true}").confirmed)
+        broken("a hold is confirmed, though a deliverer has kept its jobs");
+    operator_flush(w);
     (void)api_insist(w, "POST suspensions", "{'action':'resume','destination':'*'}");
 }
 
