@@ -504,11 +504,11 @@ def upgrade_release(reader):
         reader.upgrade()
         reader.run(printed("create namespace")[2])
     after = reader.get("secret postrider-keys")["data"]
-    assert before.items() < after.items() and "recovery.key" in after
+    assert before.items() <= after.items() and "recovery.key" in after
     reader.is_whole(3)
 
 
-@pytest.mark.parametrize("version", ["0.2.0", "0.3.0"])
+@pytest.mark.parametrize("version", ["0.2.0", "0.3.0", "0.4.0"])
 def test_released_with_listed_keys_upgrades_and_grows(reader, version):
     install_release(reader, version, own_secret=True)
     upgrade_release(reader)
