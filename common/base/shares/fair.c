@@ -3,7 +3,7 @@
 #include "common/base/alloc.h"
 
 /* Each latecomer may take one part in SMALL_USERS of what is left, so hundreds of greedy ones do not use it up. */
-enum { RESERVE = 8, SMALL_USERS = 128, MODEST_PART = 256 };
+enum { RESERVE = 8, SMALL_USERS = 128 };
 
 uint64_t pr_fair_limit(uint64_t left, uint64_t capacity)
 {
@@ -69,12 +69,7 @@ uint64_t pr_fair_used(const struct pr_fair *f, struct pr_slice tenant)
 
 uint64_t pr_fair_floor(const struct pr_fair *f, uint64_t capacity)
 {
-    uint64_t users = pr_lru_count(&f->users), part = capacity / (2 * users + RESERVE);
-    if (f->half_life_ms == 0)
-        return part;
-    /* What is spent has no hard limit to stay under, so use that is small, or far below the average, passes. */
-    uint64_t average = pr_fair_total(f) / (users + 1);
-    return PR_MAX(part, PR_MAX(average / 2, capacity / MODEST_PART));
+    return capacity / (2 * pr_lru_count(&f->users) + RESERVE);
 }
 
 /* What is spent is often known only afterwards, so the total can pass the capacity. Modest users still get through. */

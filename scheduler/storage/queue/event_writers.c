@@ -1,6 +1,6 @@
 #include "scheduler/storage/queue/event_writers.h"
 
-enum { MINUTE_MS = 60000 };
+enum { MINUTE_MS = 60000, MODEST_PART = 256 };
 
 void pr_event_writers_init(struct event_writers *w)
 {
@@ -50,5 +50,6 @@ bool pr_event_writers_admit(const struct event_writers *w, struct pr_slice tenan
     uint64_t limit = pr_fair_limit(left, w->capacity);
     if (limit >= w->capacity)
         return true;
-    return pr_fair_used(&w->bytes, tenant) <= PR_MAX(limit, pr_fair_floor(&w->bytes, w->capacity));
+    uint64_t average = pr_fair_total(&w->bytes) / (pr_lru_count(&w->bytes.users) + 1);
+    return pr_fair_used(&w->bytes, tenant) <= PR_MAX(limit, PR_MAX(average / 2, w->capacity / MODEST_PART));
 }
