@@ -197,7 +197,6 @@ def test_roles_as_services_and_removal(server):
     assert "users:" not in server.run(inline("install.md", "sudo ss")).stdout and os.listdir(server.root + "/var/lib/postrider/queue")
 
 
-@pytest.mark.skipif(RELEASE != "bookworm", reason="edge.md has the settings of Dovecot 2.3")
 def test_first_mailing_and_first_metrics(package):
     with contextlib.ExitStack() as stack:
         m = stack.enter_context(contextlib.closing(Machine("mail")))
@@ -209,6 +208,7 @@ def test_first_mailing_and_first_metrics(package):
         m.install(inline("first-metrics.md", "sudo apt install"))
         sender = Sender(m, stack)
         a_list_of_readers(sender)
+        wait_until(lambda: m.run("date -u +%H%M").stdout < "2355", 400, "a day with time for one warm-up budget", poll=5)
         sender.follow("first-mailing.md")
         assert len(sender.sink.all()) == 100
         m.run("sudo sed -i '/warmup:/,+1d' /etc/postrider/postrider.yaml")  # today's budget is used up
@@ -216,6 +216,7 @@ def test_first_mailing_and_first_metrics(package):
         m.run("jq -e .panels " + inline("first-metrics.md", "/usr/share/doc/postrider/deploy/grafana"))
 
 
+@pytest.mark.skipif(RELEASE != "bookworm", reason="edge.md has the settings of Dovecot 2.3")
 def test_edge(package, tmp_path):
     """edge.md from top to bottom, with each neighbour as Debian installs and starts it. What the Internet would give comes from the test: a
     virus signature, and a zone for unbound."""

@@ -498,20 +498,21 @@ def install_release(reader, version, own_secret):
     reader.send()
 
 
-def upgrade_release(reader):
+def upgrade_release(reader, adds_keys=True):
     before = reader.get("secret postrider-keys")["data"]
     with reader.sending():
         reader.upgrade()
         reader.run(printed("create namespace")[2])
     after = reader.get("secret postrider-keys")["data"]
     assert before.items() <= after.items() and "recovery.key" in after
+    assert before != after or not adds_keys
     reader.is_whole(3)
 
 
 @pytest.mark.parametrize("version", ["0.2.0", "0.3.0", "0.4.0"])
 def test_released_with_listed_keys_upgrades_and_grows(reader, version):
     install_release(reader, version, own_secret=True)
-    upgrade_release(reader)
+    upgrade_release(reader, adds_keys=version != "0.4.0")
     with reader.sending():
         for line in printed("scale statefulset"):
             reader.run(line)
