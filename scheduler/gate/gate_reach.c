@@ -84,6 +84,10 @@ void sched_reach_report(struct gate *g, struct entry *e, const struct gate_want 
         r->blamed = false;
         (void)sched_path_flush(g, p);
     }
+    /* While its last connections still worked, its failures looked like a limit of the destination. */
+    const struct control_mark *dip = &p->control.window.dip;
+    if (begins && p->state == GATE_THROTTLED && dip->tries == 1 && pr_mono_since(g->now.mono, dip->at) < REPORT_AGE_MS)
+        (void)sched_path_flush(g, p);
     if (begins || (succeeds && p->site->has_failing))
         tell_others(g, e, succeeds);
     /* The rival cannot prove itself while this lane's jobs hold all that their tenant may have on the way. */
