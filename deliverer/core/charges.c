@@ -72,6 +72,12 @@ enum blame_trait dlv_charges_failed(struct dlv_charges *c, uint64_t place, const
     return pr_blame_failure(&open_place(c, place)->failures, m, &q, now);
 }
 
+bool dlv_charges_suspects(const struct dlv_charges *c, uint64_t place, const struct blame_mail *m)
+{
+    const struct place *p = pr_lru_peek(&c->places, pr_slice(&place, sizeof place));
+    return p != NULL && pr_blame_is_suspect(&p->failures, m);
+}
+
 enum blame_trait dlv_charges_refused(struct dlv_charges *c, uint64_t place, const struct blame_mail *m,
                                      const struct dlv_claim *claim, pr_mono now)
 {

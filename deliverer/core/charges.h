@@ -26,6 +26,7 @@ void dlv_charges_answered(struct dlv_charges *c, uint64_t place, const struct bl
                           pr_mono started, pr_mono now);
 /* A failure that may be the host's own: 421, a lost connection, a status 4.3.x. Mail that keeps failing pauses. */
 enum blame_trait dlv_charges_failed(struct dlv_charges *c, uint64_t place, const struct blame_mail *m, pr_mono now);
+bool dlv_charges_suspects(const struct dlv_charges *c, uint64_t place, const struct blame_mail *m);
 
 /* A rule for replies asks for a back-off. */
 struct dlv_claim {

@@ -232,10 +232,13 @@ change "a shard is sealed while bounces need its log" scheduler/shard/cluster/sh
 # bystander TROUBLE NAME FILE FROM TO: unrelated mail must suffer from that trouble, or the operator not be told of it
 bystander() { change "$2" "$3" "$4" "$5" sim_cluster --bystander --trouble "$1" --from "${first:-1}" --seeds 3; }
 bystander port-drops "a connection without an answer keeps its jobs" deliverer/core/reach.c 'STALL_MS = 700,' 'STALL_MS = 70000,'
-first=2 bystander port-rejects "a deliverer's failure is the destination's" scheduler/gate/gate_reach.c 'bool lone = !knows_others(g, e->lane);' 'bool lone = !knows_others(g, e->lane) || true;'
+bystander port-rejects "a deliverer's failure is the destination's" scheduler/gate/gate_reach.c 'bool lone = !knows_others(g, e->lane);' 'bool lone = !knows_others(g, e->lane) || true;'
 change "a deliverer that fails keeps its slots" scheduler/gate/gate_reach.c 'e->reach.aside && !e->reach.probes ?' 'false ?' \
     unit_scheduler_test_gate_reach
-first=2 bystander port-rejects "a deliverer that has failed never probes" deliverer/core/dest.c 'dlv_reach_wants_probe(l, d) && lent' 'dlv_reach_wants_probe(l, d) && !lent && lent'
+bystander port-rejects "a deliverer that has failed never probes" deliverer/core/dest.c 'dlv_reach_wants_probe(l, d) && lent' 'dlv_reach_wants_probe(l, d) && !lent && lent'
+bystander port-rejects "a failing deliverer lowers the limit" scheduler/gate/gate_reach.c 'dip->tries == 1' 'false'
+bystander domain-421 "bad mail ends one connection after another" deliverer/shell/connect/charging.c \
+    'return suspect;' 'return suspect && false;'
 bystander resolver-silent "mail waits for one deliverer's resolver" scheduler/core/site_book.c '->asked, SITE_LATE_MS)' '->asked, SITE_AGAIN_MS)'
 bystander deliverer-link "no node passes frames on" scheduler/bus/relay.c 'address == NULL || pr_map' 'address != NULL || pr_map'
 bystander ingress-link "an ingress takes no detour" common/link/link.c 'while (detour_step(l, now))' 'while (role->renews && detour_step(l, now))'

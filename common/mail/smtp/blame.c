@@ -162,6 +162,14 @@ void pr_blame_success(struct blame *b, const struct blame_mail *m, pr_mono now)
     b->resumes = b->gives_way = (pr_mono){0};
 }
 
+bool pr_blame_is_suspect(const struct blame *b, const struct blame_mail *m)
+{
+    for (unsigned i = 0; i < b->n; i++)
+        if (b->failures[i].isolated && (explains(&b->failures[i], m) & ~SINGLE) != 0)
+            return true;
+    return false;
+}
+
 unsigned pr_blame_others(const struct blame *b, const struct blame_mail *m, uint64_t complaint, uint64_t within_ms,
                          pr_mono now)
 {

@@ -70,6 +70,8 @@ struct blame_question {
 enum blame_trait pr_blame_failure(struct blame *b, const struct blame_mail *m, const struct blame_question *q,
                                   pr_mono now);
 void pr_blame_success(struct blame *b, const struct blame_mail *m, pr_mono now);
+/* Mail of its domain, campaign, sender or tenant has failed, and only other mail has succeeded since. */
+bool pr_blame_is_suspect(const struct blame *b, const struct blame_mail *m);
 /* The number of other messages with this complaint in the last within_ms. */
 unsigned pr_blame_others(const struct blame *b, const struct blame_mail *m, uint64_t complaint, uint64_t within_ms,
                          pr_mono now);

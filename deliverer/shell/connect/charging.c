@@ -163,6 +163,17 @@ void dlv_charge(struct dlv_worker *w, struct job *job)
         heed_retry_after(w, job, deferred, false);
 }
 
+bool dlv_ends_sessions(struct dlv_worker *w, const struct job *job, const struct dlv_verdict *v)
+{
+    if (v->code != 421 || v->stage == MAIL_STAGE_BODY || job->attempt > 1 || !knows(w->node, place_of(job)))
+        return false;
+    struct blame_mail traits = traits_of(w, job, 0);
+    (void)pthread_mutex_lock(&w->node->quiet_lock);
+    bool suspect = dlv_charges_suspects(w->node->charges, place_of(job), &traits);
+    (void)pthread_mutex_unlock(&w->node->quiet_lock);
+    return suspect;
+}
+
 bool dlv_pauses(struct dlv_worker *w, struct job *job, struct pr_buf *why)
 {
     size_t rcpt = 0;

@@ -12,5 +12,8 @@
 void dlv_charge(struct dlv_worker *w, struct job *job);
 /* Mail like this keeps failing, or gives way to a probe: sets job->again_ms and appends the reason. */
 bool dlv_pauses(struct dlv_worker *w, struct job *job, struct pr_buf *why);
+/* The host has ended the session, as it did for mail of this kind before. Another try would only end a connection that
+ * other mail needs. Never true after the first attempt, so that the mail still reaches the other mail exchangers. */
+bool dlv_ends_sessions(struct dlv_worker *w, const struct job *job, const struct dlv_verdict *v);
 
 #endif

@@ -10,6 +10,7 @@
 #include "common/mail/client/deadline.h"
 #include "deliverer/core/pushback.h"
 #include "deliverer/core/tls_choice.h"
+#include "deliverer/shell/connect/charging.h"
 #include "deliverer/shell/connect/attempt.h"
 #include "deliverer/shell/connect/hop_tls.h"
 #include "deliverer/shell/connect/other_host.h"
@@ -172,6 +173,18 @@ static void on_report(struct conn *c, struct job *job)
         dlv_job_report(c->w, job, c);
 }
 
+static void on_requeue(struct conn *c, struct job *job, bool free)
+{
+    if (c->other_host != NULL) {
+        dlv_other_host_return(c, job);
+    } else if (dlv_ends_sessions(c->w, job, dlv_client_verdict(c->client))) {
+        dlv_mail_decide_rest(&job->mail, dlv_client_verdict(c->client));
+        dlv_job_report(c->w, job, c);
+    } else {
+        requeue(c, job, dlv_surplus_session(c, job) || free);
+    }
+}
+
 static void perform_one(struct conn *c, const struct dlv_client_action *a)
 {
     switch (a->type) {
@@ -192,11 +205,7 @@ static void perform_one(struct conn *c, const struct dlv_client_action *a)
     case DLV_DO_REQUEUE:
         if (c->fetch.job == job_of_mail(a->mail))
             dlv_fetch_stop(c);
-        if (c->other_host != NULL) {
-            dlv_other_host_return(c, job_of_mail(a->mail));
-            break;
-        }
-        requeue(c, job_of_mail(a->mail), dlv_surplus_session(c, job_of_mail(a->mail)) || a->free);
+        on_requeue(c, job_of_mail(a->mail), a->free);
         break;
     case DLV_DO_READY:
         on_ready(c);

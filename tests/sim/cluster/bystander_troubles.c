@@ -186,6 +186,12 @@ static unsigned fails(struct world *w, const struct mail *m)
     return 451;
 }
 
+static unsigned closes(struct world *w, const struct mail *m)
+{
+    w->bystander->refusals++;
+    return 421;
+}
+
 static void expect_pause(struct world *w, int arg)
 {
     unsigned bad = 0;
@@ -198,7 +204,7 @@ static void expect_pause(struct world *w, int arg)
 static unsigned blocks(struct world *w, const struct mail *m)
 {
     (void)w, (void)m;
-    return 421;
+    return REPLY_BLOCK;
 }
 
 static void block_source(struct world *w, int arg)
@@ -254,5 +260,7 @@ const struct trouble troubles[] = {
     {.name = "disk-file", .begin = damage_file, .problem = NAMED(PR_PROBLEM_REPLICA_DAMAGED)},
     {.name = "clock-ahead", .begin = set_clock, .arg = 8, .problem = NAMED(PR_PROBLEM_CLOCK_WRONG)},
     {.name = "clock-behind", .begin = set_clock, .arg = -8, .problem = NAMED(PR_PROBLEM_CLOCK_WRONG)},
+    {.name = "domain-421", .bad_mail = bad_busy_domain, .reply = closes, .excuse = excuse_busy_domain},
+    {.name = "sender-421", .bad_mail = bad_sender, .reply = closes, .end = expect_pause},
 };
 const size_t n_troubles = PR_ARRAY_LEN(troubles);

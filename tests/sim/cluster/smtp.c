@@ -57,9 +57,12 @@ static struct pr_slice address_in(struct pr_slice line)
 
 static const char *answer_rcpt(struct world *w, struct pr_stream *s, struct pr_slice address)
 {
-    unsigned code = bystander_blocks(w, s->sink, s->source) ? 421 : sink_answers(w, s->sink, address);
+    unsigned code = bystander_blocks(w, s->sink, s->source) ? REPLY_BLOCK : sink_answers(w, s->sink, address);
+    if (code == 421)
+        hang_up(w, s);
     if (code != 250)
         return code == 550   ? "550 5.1.1 no such user"
+               : code == 421 ? "421 4.3.0 local error, closing the connection"
                : code == 450 ? "450 4.2.0 try again later"
                : code == 451 ? "451 4.3.0 local error"
                              : BYSTANDER_BLOCK;
