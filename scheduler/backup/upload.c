@@ -9,6 +9,7 @@
 #include "common/backup/catalog.h"
 #include "common/backup/upload_settings.h"
 #include "common/base/alloc.h"
+#include "common/base/assert.h"
 #include "common/base/scan.h"
 #include "common/sys/clock.h"
 #include "common/sys/file.h"
@@ -95,6 +96,7 @@ static bool listen_to_child(struct backup_upload *u)
 static int reap(struct backup_upload *u, struct pr_buf *reterr)
 {
     int status = -1;
+    pr_assert(u->pid > 0);
     while (waitpid(u->pid, &status, 0) < 0 && errno == EINTR)
         continue;
     if (status != 0 && reterr != NULL) {

@@ -1,6 +1,7 @@
 #include "scheduler/erasure/pass.h"
 
 #include "common/base/alloc.h"
+#include "common/base/assert.h"
 #include "common/sys/clock.h"
 #include "scheduler/erasure/orders.h"
 #include "scheduler/shard/writes.h"
@@ -44,6 +45,7 @@ int sched_pass_commit(struct pass *p)
 
 static void write_to(struct pass *p, uint32_t shard, const struct cmd *c)
 {
+    pr_assert(shard == 0 || (shard == p->shard && !p->dry_run));
     if (p->error == 0 && (p->n_writes < PASS_WRITES || sched_pass_commit(p) == 0))
         p->writes[p->n_writes++] = sched_write_start(
             p->node->writes, &(struct write_wish){.shard = shard, .command = c, .timeout_ms = PASS_COMMIT_MS});
@@ -125,6 +127,7 @@ static int ask_for_purge(struct pass *p)
 
 static int report(struct pass *p)
 {
+    pr_assert(p->n_writes == 0); /* nothing counts as erased before its edits are committed */
     uint64_t marks[WIRE_SHARDS_MAX] = {0}, mark = pr_erasure_mark(p->stage, ERASURE_PURGE);
     struct wire_erasure news = {.marks = {p->shard + 1, marks}, .erased_ms = p->is_last ? pr_clock_now().wall.ms : 0};
     marks[p->shard] = PR_MAX(mark, UINT64_C(1));

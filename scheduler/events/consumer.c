@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
+#include "common/base/assert.h"
 #include "common/conf/consumers.h"
 #include "common/conf/parse/lost.h"
 #include "common/sys/clock.h"
@@ -119,6 +120,7 @@ static bool same(const struct event_position *a, const struct event_position *b)
 static void commit(struct run *r)
 {
     struct consumer *k = r->k;
+    pr_assert(k->home != NULL && !r->by_shard);
     if (r->missed > 0) {
         int rc = sched_consumer_add_missed(k->home, k->conf->name, r->missed, COMMIT_TIMEOUT_MS);
         r->missed = rc == 0 || rc == PR_ETIMEOUT ? 0 : r->missed;
@@ -297,6 +299,7 @@ static void pass_batch(struct run *r)
 static void fill(struct run *r)
 {
     struct consumer *k = r->k;
+    pr_assert(r->running && r->batch.out.n == 0); /* a batch is repeated until it has passed */
     int rc = sched_batch_fill(&r->batch, k->node.shards, k->follower.rules, &r->at, r->most);
     if (rc != 0)
         fail_with(r, "the log cannot be read", rc);

@@ -6,6 +6,7 @@
 
 #include "common/backup/catalog.h"
 #include "common/base/alloc.h"
+#include "common/base/assert.h"
 #include "common/net/problems.h"
 #include "common/sys/clock.h"
 #include "scheduler/events/follower.h"
@@ -205,6 +206,7 @@ static bool take(struct uploader *u, struct round *r, uint32_t shard, struct seg
 
 static bool put(struct uploader *u, struct round *r, uint32_t shard, const struct segment *s)
 {
+    pr_assert(r->fence.fence.cause == STANDING_GOOD && pr_bits_has(&r->shards, shard)); /* fenced: nothing is stored */
     const struct segment_name n = sched_segment_name(s, u->cluster_id, shard, pr_clock_now().wall.ms);
     struct pr_buf name = {0}, bytes = {0};
     sched_segment_encode(s, &bytes);

@@ -3,6 +3,7 @@
 #include "scheduler/member/shard_count.h"
 
 #include "common/base/alloc.h"
+#include "common/base/assert.h"
 #include "common/wire/key_owners.h"
 #include "scheduler/member/directory.h"
 
@@ -115,6 +116,7 @@ static void close_further(struct plan *p, size_t wanted, uint32_t staying)
 static void retire(struct plan *p, uint32_t shard)
 {
     struct wire_place *place = &p->c.places[shard];
+    pr_assert(shard >= p->c.n_homes && place->life == WIRE_SHARD_CLOSED && place->sealed);
     set_life(p, shard, WIRE_SHARD_RETIRED, true);
     place->since = p->c.revision;
     place->leader = 0;

@@ -203,6 +203,7 @@ static bool start_new(struct replica_keeper *k)
     }
     if (!any || !save(k))
         return all && !any;
+    pr_assert(k->stored && !k->dirty);
     all = sched_replicas_start(k->n, ids, k->map) == 0 && all;
     for (uint32_t s = 0; s < WIRE_SHARDS_MAX; s++) {
         if (ids[s] == 0 || !sched_replicas_has(&k->n->replicas, s))

@@ -87,6 +87,7 @@ static int remove_statistics(struct removal *r, struct stats_removal *progress)
 
 static int remove_data(struct removal *r, struct removal_progress *p)
 {
+    pr_assert(r->tombstone.step > REMOVAL_EVENTS); /* mail and bounces need the keys, and events the webhooks */
     for (enum cust_kind kind = CUST_DOMAIN; kind < CUST_KIND_NR; kind++)
         PR_TRY(delete_objects(r, kind));
     PR_TRY(remove_statistics(r, &p->stats));
