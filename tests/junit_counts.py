@@ -1,5 +1,5 @@
-"""junit_counts.py NAME FILE: prints 'passed failed skipped' for a JUnit file of ctest or pytest, then lines for the summary.
-junit_counts.py --why FILE: prints a few lines about each failure."""
+"""junit_counts.py NAME FILE: prints 'passed failed skipped' for a JUnit file of ctest or pytest, then lines for the
+summary. junit_counts.py --why FILE: prints a few lines about each failure."""
 import collections
 import re
 import sys
@@ -20,20 +20,29 @@ def why(case):
     Of a C program's output, the lines of cmocka and the sanitizers, or else the last."""
     text = "\n".join(part.text or "" for part in case if part.tag in ("failure", "error", "system-out"))
     lines = [line.rstrip() for line in text.splitlines() if line.strip()]
-    marked = [line for line in lines if re.search(r"^E  +\S|ERROR|\[ +LINE +]|runtime error:|SUMMARY:|Assertion `", line)] or lines[-4:]
+    marked = [
+        line for line in lines if re.search(r"^E  +\S|ERROR|\[ +LINE +]|runtime error:|SUMMARY:|Assertion `", line)
+    ] or lines[-4:]
     report = [line for line in lines if re.search(r"Sanitizer: |\bby (main )?thread|\s#[0-3] ", line)]
     if any("SUMMARY:" in line for line in report):
         return "\n".join("    " + " ".join(line.split())[:200] for line in report[:14])
     places = [line for line in lines if re.match(r"\S*test_\w+\.py:\d+:", line)]
-    return "\n".join("    " + line[:240] for line in places[-1:] + (marked if len(marked) <= 5 else marked[:3] + marked[-2:]))
+    return "\n".join(
+        "    " + line[:240] for line in places[-1:] + (marked if len(marked) <= 5 else marked[:3] + marked[-2:])
+    )
 
 
 def outcomes(path):
-    """Test -> None if it passed, else ("failed" or "skipped", why). pytest reports an error in a fixture as a second case."""
+    """Test -> None if it passed, else ("failed" or "skipped", why). pytest reports an error in a fixture as a second
+    case."""
     out = {}
     for case in ET.parse(path).getroot().iter("testcase"):
         skip = case.find("skipped")
-        if case.find("failure") is not None or case.find("error") is not None or case.get("status") in ("fail", "notrun"):
+        if (
+            case.find("failure") is not None
+            or case.find("error") is not None
+            or case.get("status") in ("fail", "notrun")
+        ):
             out[pytest_id(case)] = ("failed", why(case))
         else:
             out.setdefault(pytest_id(case), None if skip is None else ("skipped", skip.get("message", "")))

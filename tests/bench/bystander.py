@@ -1,9 +1,9 @@
 #!/usr/bin/python3
 """bystander.py [--seconds N] [--rate N] [FAULT...]: what unrelated mail suffers while one thing is bad (root).
 
-Uses the cluster of tests/e2e/cluster/test_bystander.py and the programs in POSTRIDER_BIN. For each fault it prints the share of the offered
-mail that arrived while the fault lasted, the slowest login code, and what the operator was told. Exit 1 if the share is below 90 %,
-or a code takes more than 2 s (91 s after a machine is lost)."""
+Uses the cluster of tests/e2e/cluster/test_bystander.py and the programs in POSTRIDER_BIN. For each fault it prints the
+share of the offered mail that arrived while the fault lasted, the slowest login code, and what the operator was told.
+Exit 1 if the share is below 90 %, or a code takes more than 2 s (91 s after a machine is lost)."""
 import argparse
 import math
 import os
@@ -28,7 +28,9 @@ def measure(w, name, seconds, rate):
     share = len((t.bulk.keys() | t.codes.keys()) & arrived.keys()) / (seconds * rate)
     delays = [arrived.get(rcpt, math.inf) - at for rcpt, at in t.codes.items()]
     late = sum(d > (91 if name == "machine" else 2) for d in delays)
-    print(f"{name:20} {share:6.1%} {max(delays):9.2f} s {late:4} of {len(delays):<4} {', '.join(told) or '-'}", flush=True)
+    print(
+        f"{name:20} {share:6.1%} {max(delays):9.2f} s {late:4} of {len(delays):<4} {', '.join(told) or '-'}", flush=True
+    )
     return share >= 0.9 and late == 0
 
 

@@ -1,8 +1,9 @@
 #!/usr/bin/python3
-"""What a modest tenant and the operator suffer beside careless tenants, on three nodes with capped memory and disks (root).
+"""What a modest tenant and the operator suffer beside careless tenants, on three nodes with capped memory and disks
+(root).
 
-Uses the programs in POSTRIDER_BIN. Exit 1 if the modest tenant is refused, less than 90 % of its mail arrives in time, a login code takes
-more than 2 s from the start of its submission, or a suspension more than 1 s."""
+Uses the programs in POSTRIDER_BIN. Exit 1 if the modest tenant is refused, less than 90 % of its mail arrives in time,
+a login code takes more than 2 s from the start of its submission, or a suspension more than 1 s."""
 
 import argparse
 import collections
@@ -44,14 +45,20 @@ def measure(s, args):
         arrived, told = s.arrived(), s.problems()
         suspensions = sorted(suspension_s(s, node, tenants[0]) for node in list(s.nodes) * 6)
         had = replies()
-    share = sum(arrived.get(rcpt, math.inf) <= t.ended + GRACE_S for rcpt in [*t.bulk, *t.codes]) / (args.seconds * args.rate)
+    share = sum(arrived.get(rcpt, math.inf) <= t.ended + GRACE_S for rcpt in [*t.bulk, *t.codes]) / (
+        args.seconds * args.rate
+    )
     delays = sorted(arrived.get(rcpt, math.inf) - at for rcpt, at in t.codes.items())
     for name, counts in had.items() if args.verbose else ():
         print(f"  {name:24} {counts}")
     print("careless tenants got:", dict(sum(map(collections.Counter, had.values()), collections.Counter())))
     print("problems:", dict(collections.Counter(f"{p['kind']} {p['subject'].rpartition(': ')[2]}" for p in told)))
     print("peak memory, MiB:", {name: p.memory() >> 20 for name, p in s.processes.items()})
-    print(f"modest tenant: {len(s.refusals)} refusals, {share:.1%} arrived", *collections.Counter(s.refusals).most_common(5), sep="\n  ")
+    print(
+        f"modest tenant: {len(s.refusals)} refusals, {share:.1%} arrived",
+        *collections.Counter(s.refusals).most_common(5),
+        sep="\n  ",
+    )
     if args.verbose:
         print("each login code, s:", *(f"{arrived.get(rcpt, math.inf) - at:.1f}" for rcpt, at in t.codes.items()))
     print(f"login codes: median {delays[len(delays) // 2]:.2f} s, slowest {delays[-1]:.2f} s")
@@ -66,7 +73,9 @@ def main():
     parser.add_argument("--seconds", type=int, default=60, help="length of the run")
     parser.add_argument("--rate", type=int, default=10, help="the modest tenant's messages a second")
     parser.add_argument("--seed", type=int, default=1, help="of the loops")
-    parser.add_argument("--favour-schedulers", action="store_true", help="nice -10, so that they wait less for the other processes")
+    parser.add_argument(
+        "--favour-schedulers", action="store_true", help="nice -10, so that they wait less for the other processes"
+    )
     parser.add_argument("--verbose", action="store_true", help="print the replies to each kind of request")
     args = parser.parse_args()
     with service() as s:

@@ -40,7 +40,11 @@ class Meter:
     def note(self, name, by_thread, count):
         self.found[name] = sum(by_thread.values()) / count
         most = ", ".join(f"{thread} {ms / count:.3f}" for thread, ms in by_thread.most_common(7))
-        print(f"{len(self.c.nodes)} nodes, {name}: {self.found[name]:.3f}" + (f" ({most})" if self.options.threads else ""), flush=True)
+        print(
+            f"{len(self.c.nodes)} nodes, {name}: {self.found[name]:.3f}"
+            + (f" ({most})" if self.options.threads else ""),
+            flush=True,
+        )
 
     def rest(self, seconds, tell=True):
         groups = self.c.nodes.values(), [self.c.processes["deliverer"]]
@@ -95,7 +99,9 @@ def cluster(size, traffic, options):
 def mailing(c, domain, count, **more):
     text = "Dear {{name}},\n" + "This is what is new in the shop.\n" * 150
     recipients = [{"to": f"u{i}@{domain(i)}", "substitutions": {"name": f"reader {i}"}} for i in range(count)]
-    status, answer, _ = c.client.stream([{"from": "news@src.example", "subject": "News", "text": text, **more}, *recipients])
+    status, answer, _ = c.client.stream(
+        [{"from": "news@src.example", "subject": "News", "text": text, **more}, *recipients]
+    )
     assert status == 200, answer
 
 
@@ -103,7 +109,15 @@ def measure_smtp(meter, traffic):
     c, options = meter.c, meter.options
     for name, tenants in ("a message", {}), ("a message with limits", {"BENCH_TENANTS": "1"}):
         with meter.each(name, options.messages):
-            traffic.deliver(c.listen_port, options.messages, size=5000, sessions=40, rate=options.rate, domain="d*50.example", env=tenants)
+            traffic.deliver(
+                c.listen_port,
+                options.messages,
+                size=5000,
+                sessions=40,
+                rate=options.rate,
+                domain="d*50.example",
+                env=tenants,
+            )
 
 
 def measure_mailing(meter, traffic):
@@ -156,16 +170,26 @@ def main():
     parser.add_argument("--works", nargs="*", choices=WORKS, default=WORKS, help="after the idle time (default: all)")
     parser.add_argument("--messages", type=int, default=6000, help="by SMTP (default: %(default)s)")
     parser.add_argument("--rate", type=int, default=300, help="messages a second by SMTP (default: %(default)s)")
-    parser.add_argument("--lanes", type=int, default=2, help="threads of the ingress and the deliverer (default: %(default)s)")
-    parser.add_argument("--settle", type=int, default=10, help="seconds before and for the idle time (default: %(default)s)")
+    parser.add_argument(
+        "--lanes", type=int, default=2, help="threads of the ingress and the deliverer (default: %(default)s)"
+    )
+    parser.add_argument(
+        "--settle", type=int, default=10, help="seconds before and for the idle time (default: %(default)s)"
+    )
     parser.add_argument("--threads", action="store_true", help="also show the busiest kinds of threads")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as directory, Traffic(directory) as traffic:
         rows = [measure(size, traffic, options) for size in options.sizes]
     for name in rows[0] if len(rows) > 1 else ():
-        print(f"{name}: {rows[-1][name] / rows[0][name]:.2f} times as much on {options.sizes[-1]} nodes as on {options.sizes[0]}")
+        print(
+            f"{name}: {rows[-1][name] / rows[0][name]:.2f} times as much on {options.sizes[-1]} nodes as on "
+            f"{options.sizes[0]}"
+        )
     if "smtp" in options.works:
-        print("limits against none:", ", ".join(f"{r['ms for a message with limits'] / r['ms for a message']:.2f}" for r in rows))
+        print(
+            "limits against none:",
+            ", ".join(f"{r['ms for a message with limits'] / r['ms for a message']:.2f}" for r in rows),
+        )
 
 
 if __name__ == "__main__":

@@ -130,7 +130,9 @@ class Rig:
         env = {**os.environ, "BENCH_SENDER": ZONE, "BENCH_TENANTS": str(tenants), "BENCH_FIRST": str(first)}
         numbers = map(str, (self.c.listen_port, SESSIONS, messages, SIZE, 1, 0, 0))
         began = time.monotonic()
-        load = subprocess.run([self.load, "127.0.0.1", *numbers, "dest.example"], check=True, capture_output=True, env=env)
+        load = subprocess.run(
+            [self.load, "127.0.0.1", *numbers, "dest.example"], check=True, capture_output=True, env=env
+        )
         assert json.loads(load.stdout)["accepted"] == messages, load.stdout
         self.sent += messages
         wait_until(lambda: self.delivered() >= self.sent, 300, "all mail has arrived", poll=0.01)
@@ -172,7 +174,10 @@ def compare_costs(few, many, tenants):
     for name in few:
         print(f"{name:34}" + "".join(f"{c[name][0]:11.2f} ({c[name][1]:6.2f})" for c in (few, many)))
     change = max(many[name][0] / few[name][0] for name in ("change a tenant", "add and delete a customer"))
-    return {"a change takes at most 1.5 times as long": change <= 1.5, "status takes under 0.1 s": many["postrider status"][0] < 100}
+    return {
+        "a change takes at most 1.5 times as long": change <= 1.5,
+        "status takes under 0.1 s": many["postrider status"][0] < 100,
+    }
 
 
 def compare_rates(rig, senders):
@@ -247,7 +252,9 @@ def measure(rig, names):
     in_parallel("tenants added", rig.add, range(FEW, options.tenants))
     in_parallel("domains verified", rig.verify, range(FEW, verified))
     targets = compare_costs(few, rig.costs(), options.tenants)
-    print("a customer whose key the cluster makes: {:.0f} ms ({:.0f})".format(*rig.cost(lambda _: rig.add_extra(True), 9)))
+    print(
+        "a customer whose key the cluster makes: {:.0f} ms ({:.0f})".format(*rig.cost(lambda _: rig.add_extra(True), 9))
+    )
     rates.append(rig.mail(options.messages, FEW))
     print(f"signed messages a second from {FEW} tenants: {rates[0]:.0f} among {FEW}, {rates[1]:.0f} among all")
     targets |= compare_rates(rig, min(options.senders, verified))

@@ -1,9 +1,10 @@
 #!/usr/bin/python3
-"""deliverers.py [--deliverers N,N...] [--domains N] [--messages N] [--rate N]: does a message cost more with more deliverers?
+"""deliverers.py [--deliverers N,N...] [--domains N] [--messages N] [--rate N]: does a message cost more with more
+deliverers?
 
-Sends the same mail to many domains through one scheduler and each number of deliverers. Prints for a message the frames to and from all
-deliverers and their processor time, without what the processes use when they have no mail. Exit 1 if either is more than doubled.
-POSTRIDER_BIN: the daemons to measure."""
+Sends the same mail to many domains through one scheduler and each number of deliverers. Prints for a message the frames
+to and from all deliverers and their processor time, without what the processes use when they have no mail. Exit 1 if
+either is more than doubled. POSTRIDER_BIN: the daemons to measure."""
 import argparse
 import glob
 import json
@@ -48,8 +49,23 @@ def growth(c, work):
 
 def send(c, sink, program, messages, options):
     before = len(sink.all())
-    load = subprocess.run([program, "127.0.0.1", str(c.listen_port), str(SESSIONS), str(messages), str(SIZE), "1",
-                           str(options.rate), "0", f"d*{options.domains}.example"], check=True, capture_output=True, text=True)
+    load = subprocess.run(
+        [
+            program,
+            "127.0.0.1",
+            str(c.listen_port),
+            str(SESSIONS),
+            str(messages),
+            str(SIZE),
+            "1",
+            str(options.rate),
+            "0",
+            f"d*{options.domains}.example",
+        ],
+        check=True,
+        capture_output=True,
+        text=True,
+    )
     assert json.loads(load.stdout)["accepted"] == messages, load.stdout
     sink.wait(n=before + messages, timeout=300)
     time.sleep(AFTER_S)
@@ -58,10 +74,17 @@ def send(c, sink, program, messages, options):
 def measure(deliverers, options):
     c = Cluster("deliverers", {"log": {"level": "warning"}, "queue": {"shards": 4}}, size=1, deliverers=deliverers)
     try:
-        # Routes, because the harness' name server would be the first to fall behind, and then every deliverer tries every domain.
+        # Routes, because the harness' name server would be the first to fall behind, and then every deliverer tries
+        # every domain.
         hosts = [c.host() for _ in range(options.domains)]
         sink = c.new_sink(host=hosts, keep_content=False)
-        c.start(config={"routes": [{"domain": f"d{i}.example", "via": f"[{host}]:{c.smtp_port}"} for i, host in enumerate(hosts)]})
+        c.start(
+            config={
+                "routes": [
+                    {"domain": f"d{i}.example", "via": f"[{host}]:{c.smtp_port}"} for i, host in enumerate(hosts)
+                ]
+            }
+        )
         wait_until(lambda: c.api.metrics().sum("postrider_bus_peers", role="deliverer") == deliverers, 60)
         program = build(c.dir, "bench_load")
         send(c, sink, program, options.domains, options)  # what a process does only once is no cost of a message
@@ -69,7 +92,10 @@ def measure(deliverers, options):
         busy = growth(c, lambda: send(c, sink, program, options.messages, options))
     finally:
         c.close()
-    cost = {name: (busy[name] - idle[name] * busy["s"] / idle["s"]) / options.messages for name in ("frames", "requests", "ms")}
+    cost = {
+        name: (busy[name] - idle[name] * busy["s"] / idle["s"]) / options.messages
+        for name in ("frames", "requests", "ms")
+    }
     print(f"{deliverers:10} {cost['frames']:7.1f} {cost['requests']:13.1f} {cost['ms']:13.3f} "
           f"{idle['frames'] / idle['s']:14.0f} {idle['ms'] / idle['s']:10.1f}", flush=True)
     return cost

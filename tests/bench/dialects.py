@@ -30,17 +30,28 @@ def request(api, number):
     draw = random.Random(number)
     key = {"native": "{{%s}}", "mailgun": "%%recipient.%s%%", "sendgrid": "-%s-"}[api]
     lines = [f'<p style="width:100%">{" ".join(draw.choices(WORDS, k=12))}</p>\n' for _ in range(270)]
-    html = f"Dear {key % 'name'},\n{''.join(lines[:100])}{key % 'code'}\n{''.join(lines[100:])}https://shop.example/u/{key % 'link'}\n"
-    people = {f"u{i}@d{i % 50}.example": {"name": f"reader {i}", "code": str(i), "link": draw.randbytes(16).hex()} for i in range(BATCH)}
+    html = (f"Dear {key % 'name'},\n{''.join(lines[:100])}{key % 'code'}\n"
+            f"{''.join(lines[100:])}https://shop.example/u/{key % 'link'}\n")
+    people = {
+        f"u{i}@d{i % 50}.example": {"name": f"reader {i}", "code": str(i), "link": draw.randbytes(16).hex()}
+        for i in range(BATCH)
+    }
     if api == "mailgun":
         fields = [("from", SENDER), ("subject", "News"), ("html", html), ("recipient-variables", json.dumps(people))]
         return f"/v3/{DOMAIN}/messages", *multipart([*fields, *(("to", to) for to in people)])
     if api == "sendgrid":
-        entries = [{"to": [{"email": to}], "substitutions": {key % k: v for k, v in values.items()}} for to, values in people.items()]
+        entries = [
+            {"to": [{"email": to}], "substitutions": {key % k: v for k, v in values.items()}}
+            for to, values in people.items()
+        ]
         body = {"from": {"email": SENDER}, "subject": "News", "content": [{"type": "text/html", "value": html}]}
         return "/v3/mail/send", json.dumps({**body, "personalizations": entries}), "application/json"
     entries = [{"to": to, "substitutions": values} for to, values in people.items()]
-    return "/api/v1/messages", json.dumps({"from": SENDER, "subject": "News", "html": html, "recipients": entries}), "application/json"
+    return (
+        "/api/v1/messages",
+        json.dumps({"from": SENDER, "subject": "News", "html": html, "recipients": entries}),
+        "application/json",
+    )
 
 
 def sizes(box):
@@ -66,9 +77,17 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=7)
     rounds, results = parser.parse_args().rounds, {"native": [], "mailgun": [], "sendgrid": []}
-    with tempfile.TemporaryDirectory() as folder, Traffic(folder) as traffic, contextlib.closing(Box("dialects")) as box:
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        Traffic(folder) as traffic,
+        contextlib.closing(Box("dialects")) as box,
+    ):
         site = Hosted(box)
-        box.start(config=site.config({"log": {"level": "warn"}, "routes": [{"domain": "*", "via": f"[127.0.0.1]:{traffic.port}"}]}))
+        box.start(
+            config=site.config(
+                {"log": {"level": "warn"}, "routes": [{"domain": "*", "via": f"[127.0.0.1]:{traffic.port}"}]}
+            )
+        )
         site.sign_up()
         for number in range(len(results) * (rounds + 1)):
             api = list(results)[number % len(results)]
@@ -76,7 +95,10 @@ def main():
     rates = {api: statistics.median(rate for rate, _ in runs[1:]) for api, runs in results.items()}
     for api, runs in results.items():
         stored = statistics.median(part for _, part in runs[1:])
-        print(f"{api:9}{rates[api]:6.0f} messages/s, {rates[api] / rates['native']:4.0%} of native; stored in {stored:.1%} of their size")
+        print(
+            f"{api:9}{rates[api]:6.0f} messages/s, {rates[api] / rates['native']:4.0%} of native; stored in "
+            f"{stored:.1%} of their size"
+        )
 
 
 if __name__ == "__main__":

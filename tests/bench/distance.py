@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""distance.py: the rate of a tenant with ten connections to a receiver that takes 30 ms for a message, on three schedulers
-that are near each other, and then 30 to 70 ms apart (round trip). The deliverer and the receiver are beside the first.
-Needs root. POSTRIDER_BIN: the daemons to measure."""
+"""distance.py: the rate of a tenant with ten connections to a receiver that takes 30 ms for a message, on three
+schedulers that are near each other, and then 30 to 70 ms apart (round trip). The deliverer and the receiver are beside
+the first. Needs root. POSTRIDER_BIN: the daemons to measure."""
 
 import argparse
 import contextlib
@@ -35,7 +35,9 @@ def delay_packets(tun, far):
         if select.select([tun], [], [], max(0, waiting[0][0] - time.monotonic()) if waiting else None)[0]:
             packet = os.read(tun, 65536)
             sites = tuple(sorted((packet[14], packet[18])))
-            heapq.heappush(waiting, (time.monotonic() + far.value * ROUND_TRIP_MS.get(sites, 0) / 2000, next(numbers), packet))
+            heapq.heappush(
+                waiting, (time.monotonic() + far.value * ROUND_TRIP_MS.get(sites, 0) / 2000, next(numbers), packet)
+            )
         while waiting and waiting[0][0] <= time.monotonic():
             os.write(tun, heapq.heappop(waiting)[2])
 

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """How long does it take to find mail in a large event log? Exit 1 if the median of a search is 0.2 s or more.
 
-The log is filled while the scheduler is stopped, so it is indexed like one of an earlier version. The files are in the page cache.
-POSTRIDER_BIN: the programs to measure, with event_fill."""
+The log is filled while the scheduler is stopped, so it is indexed like one of an earlier version. The files are in the
+page cache. POSTRIDER_BIN: the programs to measure, with event_fill."""
 
 import argparse
 import glob
@@ -37,13 +37,24 @@ def fill(box, events):
     box.stop()
     shards = sorted(glob.glob(box.config["data_dir"] + "/queue/shard-*"))
     each, began = events // 2 // len(shards), time.monotonic()
-    loaders = [subprocess.Popen([program("event_fill"), s + "/db", str(i * each), str(each)]) for i, s in enumerate(shards)]
+    loaders = [
+        subprocess.Popen([program("event_fill"), s + "/db", str(i * each), str(each)]) for i, s in enumerate(shards)
+    ]
     assert [p.wait() for p in loaders] == [0] * len(shards)
     print(f"{events:,} events in {len(shards)} shards, loaded in {time.monotonic() - began:.0f} s", flush=True)
     box.start(["scheduler"])
-    wait_until(lambda: not box.api.get("/api/v1/log/search", campaign="none", scan=256 * len(shards))["next"] or time.sleep(0.5), 600)
+    wait_until(
+        lambda: (
+            not box.api.get("/api/v1/log/search", campaign="none", scan=256 * len(shards))["next"] or time.sleep(0.5)
+        ),
+        600,
+    )
     size = sum(os.path.getsize(f) for s in shards for f in glob.glob(s + "/event-index/*"))
-    print(f"index: {indexer_seconds(box) / events * 1e6:.2f} µs of processor time and {size / events:.1f} bytes per event", flush=True)
+    print(
+        f"index: {indexer_seconds(box) / events * 1e6:.2f} µs of processor time and {size / events:.1f} "
+        "bytes per event",
+        flush=True,
+    )
     return each * len(shards)
 
 
@@ -88,7 +99,9 @@ def main():
     parser.add_argument("--events", type=int, default=10_000_000, help="at least 100000")
     parser.add_argument("--shards", type=int, default=4)
     options = parser.parse_args()
-    box = Box("event_search", {"events": {"enabled": True}, "queue": {"shards": options.shards}, "log": {"level": "info"}})
+    box = Box(
+        "event_search", {"events": {"enabled": True}, "queue": {"shards": options.shards}, "log": {"level": "info"}}
+    )
     try:
         return int(measure(box, fill(box, options.events)) >= TARGET_S)
     finally:

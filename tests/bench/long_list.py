@@ -42,12 +42,17 @@ def scheduler_with(millions, traffic):
     with contextlib.closing(Box("list", config)) as box:
         port = free_port()
         box.client = Api(port, new_token(box, "shop"))
-        box.start(config={"ingress": {"http": {"address": f"127.0.0.1:{port}", "tokens": os.path.join(box.dir, "tokens")}}})
+        box.start(
+            config={"ingress": {"http": {"address": f"127.0.0.1:{port}", "tokens": os.path.join(box.dir, "tokens")}}}
+        )
         box.stop()
         listed = 0
         for permille in 900, 90, 9, 1:
             count = millions * 1000 * permille
-            subprocess.run([program("list_fill"), box.config["data_dir"] + "/queue/shard-00/db", str(listed), str(count)], check=True)
+            subprocess.run(
+                [program("list_fill"), box.config["data_dir"] + "/queue/shard-00/db", str(listed), str(count)],
+                check=True,
+            )
             listed += count
         box.start()
         assert "suppressed" in str(send(box, ["u000000000.0"]))
@@ -77,7 +82,10 @@ def main():
     for i, millions in enumerate(sizes):
         us, octets = (statistics.median(r[i][k] for r in rounds) for k in (0, 1))
         ratio = statistics.median(r[i][0] / r[0][0] for r in rounds)
-        print(f"{millions} million: {us:.0f} µs and {octets:.0f} bytes read; {ratio:.2f} times the time with {sizes[0]} million")
+        print(
+            f"{millions} million: {us:.0f} µs and {octets:.0f} bytes read; {ratio:.2f} times the time with "
+            f"{sizes[0]} million"
+        )
 
 
 if __name__ == "__main__":

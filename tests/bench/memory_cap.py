@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """memory_cap.py [--size BYTES] [--total MB] [--limit SIZE]: a large backlog under the memory limits of the Helm chart.
 
-Runs each daemon in a cgroup with the chart's limit, queues mail for a suspended destination, kills and starts the scheduler,
-delivers the mail, and prints the highest anonymous memory of each daemon. It fails if the kernel ended one, or if mail is missing.
-Needs root. POSTRIDER_BIN: the daemons to measure."""
+Runs each daemon in a cgroup with the chart's limit, queues mail for a suspended destination, kills and starts the
+scheduler, delivers the mail, and prints the highest anonymous memory of each daemon. It fails if the kernel ended one,
+or if mail is missing. Needs root. POSTRIDER_BIN: the daemons to measure."""
 import argparse
 import json
 import os
@@ -47,17 +47,37 @@ def measure(box, groups, options, directory, port):
         return True
 
     status, count = os.path.join(directory, "status"), options.total * 1000000 // options.size
-    with subprocess.Popen([build(directory, "bench_sink"), status, os.path.join(directory, "result"), f"127.0.0.1:{port}"]) as sink:
+    with subprocess.Popen(
+        [build(directory, "bench_sink"), status, os.path.join(directory, "result"), f"127.0.0.1:{port}"]
+    ) as sink:
         try:
             Cli(box).ok("dest", "suspend", "*")
             load, batch = build(directory, "bench_load"), max(1, BATCH_BYTES // options.size)
             queued = deferred = 0
             while queued < count:
                 n = min(batch, count - queued)
-                out = subprocess.run([load, "127.0.0.1", str(box.listen_port), str(options.sessions), str(n), str(options.size),
-                                      "1", "0", "0", "dest.example"], check=False, capture_output=True, text=True).stdout
+                out = subprocess.run(
+                    [
+                        load,
+                        "127.0.0.1",
+                        str(box.listen_port),
+                        str(options.sessions),
+                        str(n),
+                        str(options.size),
+                        "1",
+                        "0",
+                        "0",
+                        "dest.example",
+                    ],
+                    check=False,
+                    capture_output=True,
+                    text=True,
+                ).stdout
                 queued, deferred = queued + json.loads(out)["accepted"], deferred + json.loads(out)["failed"]
-                print(f"{queued} queued, scheduler at most {groups['scheduler'].peak >> 20} MiB: {out.strip()}", flush=True)
+                print(
+                    f"{queued} queued, scheduler at most {groups['scheduler'].peak >> 20} MiB: {out.strip()}",
+                    flush=True,
+                )
                 assert alive() and json.loads(out)["accepted"] > 0
             box.processes["scheduler"].kill()
             box.processes["scheduler"].start()
@@ -65,8 +85,15 @@ def measure(box, groups, options, directory, port):
             began = time.time()
             Cli(box).ok("dest", "resume", "*")
             with open(status, "rb") as f:
-                wait_until(lambda: alive() and struct.unpack("Q", os.pread(f.fileno(), 8, 0))[0] >= count, 3600, "all mail")
-            return {"messages": count, "bytes": options.size, "deferred": deferred, "delivery_s": round(time.time() - began)}
+                wait_until(
+                    lambda: alive() and struct.unpack("Q", os.pread(f.fileno(), 8, 0))[0] >= count, 3600, "all mail"
+                )
+            return {
+                "messages": count,
+                "bytes": options.size,
+                "deferred": deferred,
+                "delivery_s": round(time.time() - began),
+            }
         finally:
             sink.terminate()
 

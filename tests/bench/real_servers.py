@@ -27,7 +27,13 @@ def postfix(folder: Path, site: Site, settings: list[str]) -> Iterator[None]:
     conf = folder / "conf"
     shutil.copytree(BENCH / "conf/postfix-default", conf)
     (folder / "spool").mkdir()
-    run("postconf", "-c", conf, "-MX", *re.findall(r"(?m)^\S+/inet", re.sub(r" +inet", "/inet", (conf / "master.cf").read_text())))
+    run(
+        "postconf",
+        "-c",
+        conf,
+        "-MX",
+        *re.findall(r"(?m)^\S+/inet", re.sub(r" +inet", "/inet", (conf / "master.cf").read_text())),
+    )
     run("postconf", "-c", conf, "-M", f"{site.address}:25/inet={site.address}:25 inet n - n - - smtpd")
     run("postconf", "-c", conf, "-e", f"queue_directory={folder}/spool", f"data_directory={folder}/data",
         f"maillog_file={folder}/mainlog", f"maillog_file_prefixes={folder}", f"myhostname={site.exchanger}",
@@ -43,11 +49,29 @@ def postfix(folder: Path, site: Site, settings: list[str]) -> Iterator[None]:
 @contextlib.contextmanager
 def exim(folder: Path, site: Site, settings: list[str]) -> Iterator[None]:
     shutil.chown(folder, "Debian-exim")
-    (folder / "conf").write_text("\n".join([
-        f"primary_hostname = {site.exchanger}", f"local_interfaces = {site.address}", f"spool_directory = {folder}",
-        f"log_file_path = {folder}/%slog", f"pid_file_path = {folder}/pid", "keep_environment =", "smtp_accept_max = 100",
-        "tls_advertise_hosts =", "acl_smtp_rcpt = recipient", "acl_smtp_data = content", "begin acl",
-        "recipient:", *settings, "accept", "content:", "discard logwrite = discard: to=<$recipients>", ""]))
+    (folder / "conf").write_text(
+        "\n".join(
+            [
+                f"primary_hostname = {site.exchanger}",
+                f"local_interfaces = {site.address}",
+                f"spool_directory = {folder}",
+                f"log_file_path = {folder}/%slog",
+                f"pid_file_path = {folder}/pid",
+                "keep_environment =",
+                "smtp_accept_max = 100",
+                "tls_advertise_hosts =",
+                "acl_smtp_rcpt = recipient",
+                "acl_smtp_data = content",
+                "begin acl",
+                "recipient:",
+                *settings,
+                "accept",
+                "content:",
+                "discard logwrite = discard: to=<$recipients>",
+                "",
+            ]
+        )
+    )
     with subprocess.Popen([EXIM, "-bdf", "-C", folder / "conf"]) as daemon:
         try:
             yield
@@ -56,10 +80,16 @@ def exim(folder: Path, site: Site, settings: list[str]) -> Iterator[None]:
 
 
 SERVERS = {
-    "Postfix, connections": (postfix, [f"smtpd_client_connection_count_limit={CONNECTIONS}", "smtpd_data_restrictions=sleep 1"]),
+    "Postfix, connections": (
+        postfix,
+        [f"smtpd_client_connection_count_limit={CONNECTIONS}", "smtpd_data_restrictions=sleep 1"],
+    ),
     "Postfix, rate": (postfix, [f"smtpd_client_recipient_rate_limit={PER_MINUTE}"]),
     "Exim, leaky rate": (exim, [f"defer ratelimit = {PER_MINUTE} / 1m / per_rcpt / leaky"]),
-    "Exim, strict rate": (exim, [f"defer ratelimit = {PER_MINUTE} / 1m / per_rcpt / strict", "message = Rate limit exceeded"]),
+    "Exim, strict rate": (
+        exim,
+        [f"defer ratelimit = {PER_MINUTE} / 1m / per_rcpt / strict", "message = Rate limit exceeded"],
+    ),
 }
 
 

@@ -24,7 +24,9 @@ def used_ms(processes, numbered=False):
     for task in (t for p in processes for t in glob.glob(f"/proc/{p.pid}/task/*")):
         with contextlib.suppress(OSError):
             name = read(f"{task}/comm").strip()
-            used[name if numbered else re.sub(r"[-/: ]?\d+$", "", name)] += int(read(f"{task}/schedstat").split()[0]) / 1e6
+            used[name if numbered else re.sub(r"[-/: ]?\d+$", "", name)] += (
+                int(read(f"{task}/schedstat").split()[0]) / 1e6
+            )
     return used
 
 
@@ -35,7 +37,9 @@ class Cgroup:
         lines = (line.split(":", 2)[1:] for line in read("/proc/self/cgroup").splitlines())
         own = {one: path for controllers, path in lines for one in controllers.split(",")}
         self.v1 = controller in own
-        parent = os.environ.get("BENCH_CGROUP") or (f"/sys/fs/cgroup/{controller}{own[controller]}" if self.v1 else "/sys/fs/cgroup")
+        parent = os.environ.get("BENCH_CGROUP") or (
+            f"/sys/fs/cgroup/{controller}{own[controller]}" if self.v1 else "/sys/fs/cgroup"
+        )
         self.path = os.path.join(parent, f"postrider-{os.getpid()}-{name}")
         os.mkdir(self.path)
 
@@ -44,7 +48,10 @@ class Cgroup:
             f.write(str(value))
 
     def stat(self, name):
-        return {key: int(value) for key, value in (line.split() for line in read(os.path.join(self.path, name)).splitlines())}
+        return {
+            key: int(value)
+            for key, value in (line.split() for line in read(os.path.join(self.path, name)).splitlines())
+        }
 
     def hold(self, process):
         prepare = process.prepare
@@ -55,8 +62,25 @@ def build(directory, name):
     path = os.path.join(directory, name)
     base = [os.path.join(ROOT, "common", "base", f"{f}.c") for f in ("alloc", "buf", "err", "slice", "hex")]
     base.append(os.path.join(ROOT, "tests", "bench", "bench_mail.c"))
-    subprocess.run(["gcc", "-std=c17", "-D_GNU_SOURCE", "-O2", "-I", ROOT, "-o", path, os.path.join(ROOT, "tests", "bench", name + ".c"),
-                    *base, "-lssl", "-lcrypto", "-lxxhash", "-lm"], check=True)
+    subprocess.run(
+        [
+            "gcc",
+            "-std=c17",
+            "-D_GNU_SOURCE",
+            "-O2",
+            "-I",
+            ROOT,
+            "-o",
+            path,
+            os.path.join(ROOT, "tests", "bench", name + ".c"),
+            *base,
+            "-lssl",
+            "-lcrypto",
+            "-lxxhash",
+            "-lm",
+        ],
+        check=True,
+    )
     return path
 
 
@@ -93,7 +117,9 @@ class Traffic:
 
     def send(self, port, count, *, size, sessions=40, rate=0, domain="dest.example", env=None):
         argv = [self.load_program, "127.0.0.1", *map(str, (port, sessions, count, size, 1, rate, 0, domain))]
-        out = subprocess.run(argv, check=False, capture_output=True, text=True, env={**os.environ, **(env or {})}).stdout
+        out = subprocess.run(
+            argv, check=False, capture_output=True, text=True, env={**os.environ, **(env or {})}
+        ).stdout
         assert json.loads(out)["accepted"] == count, out
 
     def deliver(self, port, count, **how):

@@ -63,13 +63,22 @@ class Run:
 
 
 def written(c):
-    """At the block layer, and of that the entries of the logs. Files of a log are filled with zeros once, before their first use."""
-    return {"written": [int(re.search(r"^write_bytes: (\d+)", read(f"/proc/{p.pid}/io"), re.M)[1]) for p in c.nodes.values()],
-            "written as log entries": [c.admin(n).metrics().sum("postrider_raft_log_written_bytes_total", kind="entries") for n in c.nodes]}
+    """At the block layer, and of that the entries of the logs. Files of a log are filled with zeros once, before their
+    first use."""
+    return {
+        "written": [
+            int(re.search(r"^write_bytes: (\d+)", read(f"/proc/{p.pid}/io"), re.M)[1]) for p in c.nodes.values()
+        ],
+        "written as log entries": [
+            c.admin(n).metrics().sum("postrider_raft_log_written_bytes_total", kind="entries") for n in c.nodes
+        ],
+    }
 
 
 def stored(c, name):
-    return sum(os.path.getsize(os.path.join(d, f)) for d, _, files in os.walk(c.data_of(name)) for f in files if "/db" in d)
+    return sum(
+        os.path.getsize(os.path.join(d, f)) for d, _, files in os.walk(c.data_of(name)) for f in files if "/db" in d
+    )
 
 
 def measure_bytes(run):
@@ -81,14 +90,19 @@ def measure_bytes(run):
             before = written(c)
             run.send(c, count)
             c.wait_equal()
-            found[size] = {kind: [a - b for a, b in zip(now, before[kind], strict=True)] for kind, now in written(c).items()}
+            found[size] = {
+                kind: [a - b for a, b in zip(now, before[kind], strict=True)] for kind, now in written(c).items()
+            }
             c.stop()  # writes everything to the database
             found[size]["stored"] = [stored(c, n) for n in c.nodes]
     for size, kinds in found.items():
         for kind, values in kinds.items():
             base = statistics.mean(found[3][kind])
-            print(f"{size} nodes, {kind}: {statistics.mean(values) / count / 1000:.1f} KB a message and node; "
-                  f"{min(values) / base:.2f} to {max(values) / base:.2f} of that with 3, wanted {3 / size:.2f}", flush=True)
+            print(
+                f"{size} nodes, {kind}: {statistics.mean(values) / count / 1000:.1f} KB a message and node; "
+                f"{min(values) / base:.2f} to {max(values) / base:.2f} of that with 3, wanted {3 / size:.2f}",
+                flush=True,
+            )
 
 
 class Capped:
@@ -121,7 +135,10 @@ class Capped:
             bound = [(a - a0) / (b - b0) for (a, b), (a0, b0) in zip(self.periods(), before, strict=True)]
         finally:
             self.cap(None)
-        print(f"{self.size} nodes: {rate:.0f}/s; the quota bound in {min(bound):.0%} to {max(bound):.0%} of periods", flush=True)
+        print(
+            f"{self.size} nodes: {rate:.0f}/s; the quota bound in {min(bound):.0%} to {max(bound):.0%} of periods",
+            flush=True,
+        )
         return rate
 
 
@@ -132,7 +149,10 @@ def measure_rate(run):
         rounds = [{c.size: c.rate() for c in clusters} for _ in range(run.options.reps)]
     for size in SIZES[1:]:
         ratios = [rates[size] / rates[3] for rates in rounds]
-        print(f"{size} nodes: {statistics.median(ratios):.2f} times the rate of 3 ({min(ratios):.2f} to {max(ratios):.2f})")
+        print(
+            f"{size} nodes: {statistics.median(ratios):.2f} times the rate of 3 ({min(ratios):.2f} to "
+            f"{max(ratios):.2f})"
+        )
 
 
 def measure_against(run):
@@ -157,8 +177,12 @@ def main():
     parser.add_argument("--messages", type=int, default=9000, help="for bytes (default: %(default)s)")
     parser.add_argument("--sessions", type=int, default=200, help="for each three nodes (default: %(default)s)")
     parser.add_argument("--connections", type=int, default=300, help="to the sink (default: %(default)s)")
-    parser.add_argument("--shards", type=int, default=6, help="queue.shards; larger clusters get two a node (default: %(default)s)")
-    parser.add_argument("--quota", type=int, default=5, help="percent of a processor for each scheduler (default: %(default)s)")
+    parser.add_argument(
+        "--shards", type=int, default=6, help="queue.shards; larger clusters get two a node (default: %(default)s)"
+    )
+    parser.add_argument(
+        "--quota", type=int, default=5, help="percent of a processor for each scheduler (default: %(default)s)"
+    )
     parser.add_argument("--reps", type=int, default=3)
     parser.add_argument("--old", help="a folder with other programs")
     options = parser.parse_args()

@@ -27,7 +27,15 @@ from rig import build  # noqa: E402
 DAY, ON = 86400, {"enabled": True}
 RANGES = {"1h": 3600, "24h": DAY, "7d": 7 * DAY, "30d": 30 * DAY, "13mo": 395 * DAY}
 PAGES = {
-    "": ["provider", "tenant", "source", "tenant,campaign", "class", "tenant,provider&top=100", "source,provider&top=100"],
+    "": [
+        "provider",
+        "tenant",
+        "source",
+        "tenant,campaign",
+        "class",
+        "tenant,provider&top=100",
+        "source,provider&top=100",
+    ],
     "provider=google": ["tenant", "source", "tenant,campaign"],
     "source=ip3": ["provider", "tenant", "tenant,provider&top=100"],
     "campaign=news-7-0": ["provider", "tenant", "tenant,provider&top=100"],
@@ -88,7 +96,9 @@ def measure_queries(options, stack):
 def measure_rate(options, stack):
     directory, port = stack.enter_context(tempfile.TemporaryDirectory()), free_port()
     status, load = os.path.join(directory, "status"), build(directory, "bench_load")
-    sink = stack.enter_context(subprocess.Popen([build(directory, "bench_sink"), status, status + ".json", f"127.0.0.1:{port}"]))
+    sink = stack.enter_context(
+        subprocess.Popen([build(directory, "bench_sink"), status, status + ".json", f"127.0.0.1:{port}"])
+    )
     stack.callback(sink.terminate)
     common = {
         "log": {"level": "warn"},
@@ -107,8 +117,14 @@ def measure_rate(options, stack):
 
     def turn(box):
         numbers = map(str, (box.listen_port, 50, options.messages, options.bytes, 1, 0, 0))
-        env, goal, began = {**os.environ, "BENCH_TENANTS": str(options.tenants)}, delivered() + options.messages, time.monotonic()
-        said = subprocess.run([load, "127.0.0.1", *numbers, "dest.example"], check=True, capture_output=True, env=env).stdout
+        env, goal, began = (
+            {**os.environ, "BENCH_TENANTS": str(options.tenants)},
+            delivered() + options.messages,
+            time.monotonic(),
+        )
+        said = subprocess.run(
+            [load, "127.0.0.1", *numbers, "dest.example"], check=True, capture_output=True, env=env
+        ).stdout
         assert json.loads(said)["accepted"] == options.messages, said
         wait_until(lambda: delivered() >= goal, 300, "all mail has arrived", poll=0.01)
         rate = options.messages / (time.monotonic() - began)
@@ -116,12 +132,19 @@ def measure_rate(options, stack):
         return rate
 
     names = list(boxes)
-    rounds = [{name: turn(boxes[name]) for name in names[i % 3 :] + names[: i % 3]} for i in range(options.turns + 1)][1:]
+    rounds = [{name: turn(boxes[name]) for name in names[i % 3 :] + names[: i % 3]} for i in range(options.turns + 1)][
+        1:
+    ]
     sent = options.messages * (options.turns + 1)
     for name, box in boxes.items():
-        print(f"{name:11} {statistics.median(r[name] for r in rounds):6.0f}/s, processor {processor_s(box) / sent * 1e6:.0f} µs a message")
+        print(
+            f"{name:11} {statistics.median(r[name] for r in rounds):6.0f}/s, processor "
+            f"{processor_s(box) / sent * 1e6:.0f} µs a message"
+        )
     counted = boxes["statistics"].api.get("/api/v1/stats", group="tenant")
-    assert (counted["total"]["delivered"], counted["groups"]) == (sent, min(options.tenants, options.messages)), counted["groups"]
+    assert (counted["total"]["delivered"], counted["groups"]) == (sent, min(options.tenants, options.messages)), (
+        counted["groups"]
+    )
     for name in names[:2]:
         ratios = sorted(r["statistics"] / r[name] for r in rounds)
         print(f"statistics against {name}: {statistics.median(ratios):.2f} ({ratios[0]:.2f} to {ratios[-1]:.2f})")

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""How much of the capacity of slow, strict model receivers does a mailing use? Needs root; RECEIVERS.md has the method."""
+"""How much of the capacity of slow, strict model receivers does a mailing use? Needs root; RECEIVERS.md has the
+method."""
 import argparse
 import asyncio
 import contextlib
@@ -54,7 +55,9 @@ async def submit(messages: Schedule, mail_class: str, accepted: list[str]) -> No
         for due, to in messages:
             await asyncio.sleep(due - time.monotonic())
             await exchange(f"MAIL FROM:<shop@bench.example>\r\nRCPT TO:<{to}>\r\nDATA\r\n", 3)
-            await exchange(f"From: shop@bench.example\r\nTo: {to}\r\nSubject: Hello\r\nX-Class: {mail_class}\r\n\r\n{BODY}.\r\n")
+            await exchange(
+                f"From: shop@bench.example\r\nTo: {to}\r\nSubject: Hello\r\nX-Class: {mail_class}\r\n\r\n{BODY}.\r\n"
+            )
             accepted.append(to)
 
 
@@ -63,24 +66,37 @@ async def measure(refusal: str, seconds: float) -> list[str | int]:
     accepted: list[str] = []
     server = await asyncio.start_server(receivers.serve, [site.address for site in SITES], 25, backlog=1024)
     start = time.monotonic()
-    mailing = schedule("reader", [site for site in SITES for _ in range(site.limit)], OFFERED * CAPACITY, start, seconds)
+    mailing = schedule(
+        "reader", [site for site in SITES for _ in range(site.limit)], OFFERED * CAPACITY, start, seconds
+    )
     codes = list(schedule("login", SITES, CODES_A_SECOND, start, seconds - LAST_CODE_S))
-    clients = [submit(iter(codes), "transactional", accepted), *(submit(mailing, "bulk", accepted) for _ in range(SESSIONS))]
+    clients = [
+        submit(iter(codes), "transactional", accepted),
+        *(submit(mailing, "bulk", accepted) for _ in range(SESSIONS)),
+    ]
     with contextlib.closing(server), contextlib.suppress(TimeoutError):
         await asyncio.wait_for(asyncio.gather(*clients, asyncio.sleep(seconds)), seconds)
     arrived = [times[0] - start for times in receivers.arrivals.values()]
     waits = sorted(receivers.arrivals.get(to, [math.inf])[0] - due for due, to in codes)
     p95 = waits[math.ceil(0.95 * len(waits)) - 1]
     counts = len(accepted), sum(at <= seconds for at in arrived), 2 * sum(seconds / 2 < at <= seconds for at in arrived)
-    return [*(f"{n / (CAPACITY * seconds):.0%}" for n in counts), len(receivers.refusals), receivers.refusals.total(),
-            sum(len(times) - 1 for times in receivers.arrivals.values()), f"{p95:.1f} s" if p95 < math.inf else "not delivered"]
+    return [
+        *(f"{n / (CAPACITY * seconds):.0%}" for n in counts),
+        len(receivers.refusals),
+        receivers.refusals.total(),
+        sum(len(times) - 1 for times in receivers.arrivals.values()),
+        f"{p95:.1f} s" if p95 < math.inf else "not delivered",
+    ]
 
 
 def isolate() -> None:
     """No mail can leave these namespaces, and no process outlives them."""
     if not os.environ.get("BENCH_ISOLATED"):
-        os.execvpe("unshare", ["unshare", "--net", "--pid", "--kill-child", "--mount-proc", sys.executable, "-B", *sys.argv],
-                   {**os.environ, "BENCH_ISOLATED": "1", "OPENSSL_CONF": "/dev/null"})
+        os.execvpe(
+            "unshare",
+            ["unshare", "--net", "--pid", "--kill-child", "--mount-proc", sys.executable, "-B", *sys.argv],
+            {**os.environ, "BENCH_ISOLATED": "1", "OPENSSL_CONF": "/dev/null"},
+        )
     run("ip", "link", "set", "lo", "up")
     with tempfile.NamedTemporaryFile(buffering=0) as file:
         file.write(b"nameserver 127.0.0.1\n")
@@ -113,8 +129,22 @@ def main() -> None:
     for site in SITES:
         dns.mx(site.domain, (10, site.exchanger, site.address))
     for refusal in options.refusals:
-        print(f"\nModel receivers ({refusal}) with a capacity of {CAPACITY:.0f} messages a second, for {options.seconds} s")
-        print(ROW.format("", "offered", "capacity used", "second half", "refused connections", "refusals", "duplicates", "login code p95"))
+        print(
+            f"\nModel receivers ({refusal}) with a capacity of {CAPACITY:.0f} messages a second, for "
+            f"{options.seconds} s"
+        )
+        print(
+            ROW.format(
+                "",
+                "offered",
+                "capacity used",
+                "second half",
+                "refused connections",
+                "refusals",
+                "duplicates",
+                "login code p95",
+            )
+        )
         for name in options.peers:
             with memory_folder() as folder, PEERS[name](folder):
                 print(ROW.format(name, *asyncio.run(measure(refusal, options.seconds))), flush=True)

@@ -78,20 +78,30 @@ class Trial:
         return 0
 
     def round(self, title):
-        """An entry on the suppression list is the cheapest event. The delay counts from before the call that makes it."""
+        """An entry on the suppression list is the cheapest event. The delay counts from before the call that makes
+        it."""
         address, start, processor_s = f"{len(self.sent)}@dest.example", time.monotonic(), self.processor_s()
         step = max(1, self.rate // CALLS_A_SECOND)
         for i in range(0, len(self.tenants), step):
             time.sleep(max(0, start + i / self.rate - time.monotonic()))
             some = self.tenants[i : i + step]
             self.sent |= {(tenant, address): time.monotonic() for tenant in some}
-            self.api.do("POST", "suppressions", {"action": "add", "addresses": [{"address": address, "tenant": t} for t in some]})
+            self.api.do(
+                "POST",
+                "suppressions",
+                {"action": "add", "addresses": [{"address": address, "tenant": t} for t in some]},
+            )
         alive = [(tenant, address) for tenant in self.tenants if tenant not in self.receiver.dead]
         self.wait_for(alive)
         delays = sorted(self.receiver.arrived[key] - self.sent[key] for key in alive)
-        print(f"{title:<28} delay: median {delays[len(delays) // 2]:.2f} s, 99 % {delays[len(delays) * 99 // 100]:.2f} s, "
-              f"longest {delays[-1]:.2f} s; {self.processor_s() - processor_s:.1f} s of processor in {time.monotonic() - start:.0f} s; "
-              f"scheduler's memory {self.box.processes['scheduler'].memory('VmRSS') >> 20} MiB", flush=True)
+        print(
+            f"{title:<28} delay: median {delays[len(delays) // 2]:.2f} s, 99 % "
+            f"{delays[len(delays) * 99 // 100]:.2f} s, "
+            f"longest {delays[-1]:.2f} s; {self.processor_s() - processor_s:.1f} s of processor in "
+            f"{time.monotonic() - start:.0f} s; "
+            f"scheduler's memory {self.box.processes['scheduler'].memory('VmRSS') >> 20} MiB",
+            flush=True,
+        )
 
     def wait_for(self, keys):
         wait_until(lambda: all(key in self.receiver.arrived for key in keys), 300, "all events", poll=0.2)

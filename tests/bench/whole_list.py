@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""A sender hands over a whole list at once, looks at the backlog, restarts, and cancels it. Needs root; RECEIVERS.md has the method."""
+"""A sender hands over a whole list at once, looks at the backlog, restarts, and cancels it. Needs root; RECEIVERS.md
+has the method."""
 import argparse
 import contextlib
 import json
@@ -40,11 +41,15 @@ class Sender:
         self.draw = random.Random(1)
         self.words = ["".join(self.draw.choices(string.ascii_lowercase, k=n % 8 + 2)) for n in range(1000)]
         articles = [" ".join(self.draw.sample(self.words, 150)) for _ in range(20)]
-        self.html = "Hello {{name}}\n" + "".join(f"{text}<a href='https://bench.example/{{{{key}}}}'>Read</a>\n" for text in articles)
+        self.html = "Hello {{name}}\n" + "".join(
+            f"{text}<a href='https://bench.example/{{{{key}}}}'>Read</a>\n" for text in articles
+        )
         self.daemons = start_daemons(folder, nodes)
 
     def command(self, words: str) -> subprocess.CompletedProcess[str]:
-        done = subprocess.run([PROGRAMS / "postrider", *words.split(), "-c", self.file], capture_output=True, text=True, check=False)
+        done = subprocess.run(
+            [PROGRAMS / "postrider", *words.split(), "-c", self.file], capture_output=True, text=True, check=False
+        )
         if done.returncode != 0 or words == "status":
             print(f"{words}: exit {done.returncode}\n{done.stdout}{done.stderr[-500:]}", file=sys.stderr)
         return done
@@ -59,18 +64,34 @@ class Sender:
         return sum(ticks) / os.sysconf("SC_CLK_TCK")
 
     def memory_mib(self) -> int:
-        return sum(int(Path(f"/proc/{d.pid}/status").read_text().partition("RssAnon:")[2].split()[0]) for d in self.daemons) // 1024
+        return (
+            sum(
+                int(Path(f"/proc/{d.pid}/status").read_text().partition("RssAnon:")[2].split()[0]) for d in self.daemons
+            )
+            // 1024
+        )
 
     def line(self, n: int) -> str:
         values = {"name": self.words[n % len(self.words)], "key": self.draw.randbytes(8).hex()}
         return json.dumps({"to": f"r{n}@{draw_domain(self.draw)}", "substitutions": values})
 
     def hand_over(self, campaign: str, first: int, end: int) -> None:
-        head = json.dumps({"from": "news@bench.example", "subject": "{{name}}", "html": self.html, "campaign": campaign, "class": "bulk"})
+        head = json.dumps(
+            {
+                "from": "news@bench.example",
+                "subject": "{{name}}",
+                "html": self.html,
+                "campaign": campaign,
+                "class": "bulk",
+            }
+        )
         for begin in range(first, end, BATCH):
             lines = [self.line(n) for n in range(begin, min(begin + BATCH, end))]
-            request = urllib.request.Request("http://127.0.0.1:8025/api/v1/messages", "\n".join([head, *lines]).encode(),
-                                             {"Content-Type": "application/x-ndjson", "Authorization": f"Bearer {self.token}"})
+            request = urllib.request.Request(
+                "http://127.0.0.1:8025/api/v1/messages",
+                "\n".join([head, *lines]).encode(),
+                {"Content-Type": "application/x-ndjson", "Authorization": f"Bearer {self.token}"},
+            )
             with urllib.request.urlopen(request) as answer:
                 assert json.load(answer)["accepted"] == len(lines)
 
@@ -88,8 +109,11 @@ class Observer:
         while not self.ended.wait(0.25):
             n, now = n + 1, time.monotonic()
             with contextlib.suppress(OSError), smtplib.SMTP("127.0.0.1", 2500, "app.bench.example") as client:
-                client.sendmail("app@bench.example", f"r{n}@d0.h{n % len(PROVIDERS)}.example",
-                                "From: app@bench.example\r\nSubject: Your code\r\nX-Class: transactional\r\n\r\n482913\r\n")
+                client.sendmail(
+                    "app@bench.example",
+                    f"r{n}@d0.h{n % len(PROVIDERS)}.example",
+                    "From: app@bench.example\r\nSubject: Your code\r\nX-Class: transactional\r\n\r\n482913\r\n",
+                )
                 self.codes[n] = now
 
     @contextlib.contextmanager
@@ -109,9 +133,14 @@ class Observer:
         time.sleep(STOP_S)
         print(f"{'':36} seconds processor s    MiB providers small/s codes p95")
         for begin, end, row in self.rows:
-            waits = sorted((self.hosts.arrivals[n] or math.inf) - at for n, at in list(self.codes.items()) if begin <= at < end)
+            waits = sorted(
+                (self.hosts.arrivals[n] or math.inf) - at for n, at in list(self.codes.items()) if begin <= at < end
+            )
             print(row, f"{waits[len(waits) * 95 // 100]:7.1f} s" if waits and end - begin > STOP_S else "")
-        print(f"{sum(self.hosts.messages)} messages over {sum(self.hosts.connections)} connections, {sum(self.hosts.duplicates)} twice")
+        print(
+            f"{sum(self.hosts.messages)} messages over {sum(self.hosts.connections)} connections, "
+            f"{sum(self.hosts.duplicates)} twice"
+        )
 
 
 def interrupt(sender: Sender, hosts: Hosts, observer: Observer, total: int) -> None:
@@ -123,7 +152,10 @@ def interrupt(sender: Sender, hosts: Hosts, observer: Observer, total: int) -> N
     with observer.step("a second campaign"):
         sender.hand_over("second", total, total + SECOND_CAMPAIGN)
         time.sleep(30)
-    print(f"{sum(map(bool, hosts.arrivals[total:total + SECOND_CAMPAIGN]))} of {SECOND_CAMPAIGN} of the second campaign within 30 s")
+    print(
+        f"{sum(map(bool, hosts.arrivals[total : total + SECOND_CAMPAIGN]))} of {SECOND_CAMPAIGN} of the second "
+        "campaign within 30 s"
+    )
     with observer.step("restart"):
         sender.stop()
         sender.daemons = start_daemons(sender.folder, sender.nodes)
@@ -139,7 +171,10 @@ def interrupt(sender: Sender, hosts: Hosts, observer: Observer, total: int) -> N
     with observer.step("deleted and resumed"):
         sender.command("campaign resume first")
         time.sleep(5)
-    print(f"{sum(at > suspended + STOP_S for at in hosts.arrivals[:total])} arrived later than {STOP_S} s after the suspension")
+    print(
+        f"{sum(at > suspended + STOP_S for at in hosts.arrivals[:total])} arrived later than {STOP_S} s after "
+        "the suspension"
+    )
 
 
 def main() -> None:
@@ -153,8 +188,20 @@ def main() -> None:
     isolate()
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
-        run("openssl", "req", "-x509", "-nodes", "-newkey", "rsa:2048", "-subj", "/CN=host.example", "-keyout", folder / "host.pem",
-            "-out", folder / "host.pem")
+        run(
+            "openssl",
+            "req",
+            "-x509",
+            "-nodes",
+            "-newkey",
+            "rsa:2048",
+            "-subj",
+            "/CN=host.example",
+            "-keyout",
+            folder / "host.pem",
+            "-out",
+            folder / "host.pem",
+        )
         hosts = Hosts(folder, total + SECOND_CAMPAIGN + CODES_MAX, options.speed)
         for small in (False, True):
             multiprocessing.get_context("fork").Process(target=hosts.run, args=(small,), daemon=True).start()

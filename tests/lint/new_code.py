@@ -1,9 +1,10 @@
 #!/usr/bin/python3
-"""new_code.py [--fix] [--build DIR] [--only LINTER] [FILE...]: runs the usual linters on files that old_files.txt does not name.
+"""new_code.py [--fix] [--build DIR] [--only LINTER] [FILE...]: runs the usual linters on files that old_files.txt does
+not name.
 
-C: clang-format and clang-tidy. Python: ruff, and mypy outside tests/. Shell: shellcheck. JavaScript: ESLint and Prettier.
-`list` checks old_files.txt itself.
-Exit 0: no findings; 1: findings; 3: none, but a linter is not installed."""
+C: clang-format and clang-tidy. Python: ruff, and mypy outside tests/. Shell: shellcheck. JavaScript: ESLint and
+Prettier. `list` checks old_files.txt itself. Exit 0: no findings; 1: findings; 3: none, but a linter is not
+installed."""
 import argparse
 import json
 import os
@@ -15,10 +16,19 @@ from concurrent.futures import ThreadPoolExecutor
 
 LIST = "tests/lint/old_files.txt"
 # These existed in 0.2.0 too. The list was made without JavaScript, and it may not grow.
-OLD_SCRIPTS = ["tests/chart/types.mjs",
-               *(f"scheduler/dashboard/{name}.js" for name in ("app", "base", "cluster", "destination", "messages", "overview"))]
-SUFFIXES = {"clang-format": (".c", ".h"), "clang-tidy": (".c", ".h"), "ruff": (".py",), "mypy": (".py",), "shellcheck": (".sh",),
-            "eslint": (".js", ".mjs"), "prettier": (".js", ".mjs")}
+OLD_SCRIPTS = [
+    "tests/chart/types.mjs",
+    *(f"scheduler/dashboard/{name}.js" for name in ("app", "base", "cluster", "destination", "messages", "overview")),
+]
+SUFFIXES = {
+    "clang-format": (".c", ".h"),
+    "clang-tidy": (".c", ".h"),
+    "ruff": (".py",),
+    "mypy": (".py",),
+    "shellcheck": (".sh",),
+    "eslint": (".js", ".mjs"),
+    "prettier": (".js", ".mjs"),
+}
 LINTERS = ["list", *SUFFIXES]
 HERE = os.path.dirname(os.path.abspath(__file__))
 MYPY = ["--disallow-untyped-defs", "--ignore-missing-imports", "--follow-imports=silent", "--cache-dir=/dev/null"]
@@ -42,8 +52,14 @@ def new_files() -> list[str]:
 
 
 def list_is_sound() -> bool:
-    faults = [f"{name} is gone: change the line if it has moved, else delete it" for name in old_files() if not os.path.exists(name)]
-    changes = git("diff", "--numstat", "HEAD", "--", LIST) + git("log", "--numstat", "--format=", "--diff-filter=M", "--", LIST)
+    faults = [
+        f"{name} is gone: change the line if it has moved, else delete it"
+        for name in old_files()
+        if not os.path.exists(name)
+    ]
+    changes = git("diff", "--numstat", "HEAD", "--", LIST) + git(
+        "log", "--numstat", "--format=", "--diff-filter=M", "--", LIST
+    )
     if any(int(added) > int(deleted) for added, deleted in re.findall(r"^(\d+)\t(\d+)", changes, re.M)):
         faults.append("it has grown: new files pass the linters")
     for fault in faults:
@@ -95,9 +111,13 @@ def lint(linter: str, files: list[str], args: argparse.Namespace) -> bool | None
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--fix", action="store_true", help="format the C and JavaScript files")
-    parser.add_argument("--build", default="build/dev", help="a build with its generated headers, for clang-tidy (default: %(default)s)")
+    parser.add_argument(
+        "--build", default="build/dev", help="a build with its generated headers, for clang-tidy (default: %(default)s)"
+    )
     parser.add_argument("--only", choices=LINTERS, help="one linter")
-    parser.add_argument("--root", default=os.path.join(os.path.dirname(__file__), "..", ".."), help="the top of the tree")
+    parser.add_argument(
+        "--root", default=os.path.join(os.path.dirname(__file__), "..", ".."), help="the top of the tree"
+    )
     parser.add_argument("files", nargs="*", help="only these, as paths from the top of the tree")
     args = parser.parse_args()
     os.chdir(args.root)

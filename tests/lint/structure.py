@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""structure.py BUILD_DIR [--root DIR]: fails if too many files of the shard call each other in a cycle, or a folder has too many files.
+"""structure.py BUILD_DIR [--root DIR]: fails if too many files of the shard call each other in a cycle, or a folder has
+too many files.
 
 A file calls another if its object needs a symbol that the other defines. layers.py rules out cycles between layers."""
 import argparse
@@ -49,9 +50,13 @@ def main() -> int:
     for layer, most in CYCLE_MAX.items():
         cycle = largest_cycle(calls(args.build / f"libpr_{layer}.a"))
         if len(cycle) > most:
-            findings.append(f"{layer}: {len(cycle)} files call each other in a cycle, more than {most}: {' '.join(cycle)}")
+            findings.append(
+                f"{layer}: {len(cycle)} files call each other in a cycle, more than {most}: {' '.join(cycle)}"
+            )
     sizes = Counter(path.parent.relative_to(args.root) for top in PRODUCT for path in (args.root / top).rglob("*.[ch]"))
-    findings += [f"{folder}: {n} source files, more than {FOLDER_MAX}" for folder, n in sorted(sizes.items()) if n > FOLDER_MAX]
+    findings += [
+        f"{folder}: {n} source files, more than {FOLDER_MAX}" for folder, n in sorted(sizes.items()) if n > FOLDER_MAX
+    ]
     for line in [*findings, f"{len(findings)} findings"]:
         print(f"structure: {line}")
     return 1 if findings else 0

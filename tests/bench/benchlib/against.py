@@ -1,4 +1,5 @@
-"""What compression costs mail that gains nothing from it: Postrider beside other programs, or beside itself with compression off.
+"""What compression costs mail that gains nothing from it: Postrider beside other programs, or beside itself with
+compression off.
 
 A difference of 5 % is less than a machine drifts within a minute. So both run at once, and get short loads in turn."""
 import time
@@ -26,7 +27,8 @@ def turn(c, peer):
 
 
 def pair(c, peers, order):
-    """(seconds, processor seconds) of each. What one does in the background during the other's turn counts as its own."""
+    """(seconds, processor seconds) of each. What one does in the background during the other's turn counts as its
+    own."""
     used = [p.cgroup.cpu_seconds()[0] for p in peers]
     seconds = {i: turn(c, peers[i]) for i in order}
     return [(seconds[i], p.cgroup.cpu_seconds()[0] - used[i]) for i, p in enumerate(peers)]

@@ -1,4 +1,5 @@
-"""A mailing as senders have it: personalised newsletters, signed, delivered with STARTTLS to a few providers and a long tail."""
+"""A mailing as senders have it: personalised newsletters, signed, delivered with STARTTLS to a few providers and a long
+tail."""
 import contextlib
 import glob
 import os
@@ -87,7 +88,8 @@ def kilobytes(directory):
 
 
 def waiting(c, settle):
-    """Nobody listens at the exchanges. The MTA's whole directory counts, after a clean stop: logs, their reserve, and events."""
+    """Nobody listens at the exchanges. The MTA's whole directory counts, after a clean stop: logs, their reserve, and
+    events."""
     first, sizes, logs = int(c.n * FIRST_PART), [], []
     for begin, end in ((0, first), (first, c.n)):
         if begin:

@@ -26,7 +26,7 @@ message to disk before its `250`. Client, MTA and receiver share one machine, an
 the rates.
 
 ![{CHART}](results.svg)
-"""
+"""  # noqa: E501
 WORKLOADS = """**The mailing** is {n:,} personalised newsletters in quoted-printable, each with a name and 40 tracking links of its
 own, over 50 SMTP sessions. They are signed with RSA-2048 (Postfix: opendkim) and delivered with STARTTLS (X25519, one RSA-2048
 certificate). 60 % go to three providers, 15 % to 1,000 domains that those host, and 25 % to a long tail of small hosts. Postrider
@@ -38,7 +38,7 @@ random text, so compression gains nothing. The backlog is timed from the flush.
 
 One node runs with `one_process: true`. Three nodes are three schedulers, an ingress and a deliverer, connected by Unix sockets without
 encryption.
-"""
+"""  # noqa: E501
 CLOSING = """{conditions}
 Postrider's figures for the mailing are medians of {runs} runs; each other rate is {others}.
 The machine's speed drifts by up to a quarter within minutes.
@@ -75,19 +75,51 @@ def costs(groups):
     voters = statistics.median(a["cpu_s"] / b["cpu_s"] for a, b in neighbours(three, groups["mailing", ONE]))
     (first, _), (last, _) = waiting[0]["sizes"]
     rows = [
-        row("Processor time per newsletter, in RSA-2048 signatures of `openssl speed`", f"{postfix:.1f}", signatures, "{:.2f}",
-            "at most 2.0", lambda x: x <= 2),
-        row(f"Disk space for each further waiting newsletter, from {first:,} to {last:,}",
-            f"{median(groups['waiting', POSTFIX], 'further_kb'):.0f} KB", median(waiting, "further_kb"), "{:.1f} KB",
-            "at most 6 KB", lambda x: x <= 6),
-        row("Traffic between schedulers per newsletter, against no compression", "", traffic, "1/{:.1f}", "at most 1/8", lambda x: x >= 8),
-        row("Processor time of three schedulers against one, each role in its own process", "", voters, "{:.2f}", "at most 1.25",
-            lambda x: x <= 1.25),
+        row(
+            "Processor time per newsletter, in RSA-2048 signatures of `openssl speed`",
+            f"{postfix:.1f}",
+            signatures,
+            "{:.2f}",
+            "at most 2.0",
+            lambda x: x <= 2,
+        ),
+        row(
+            f"Disk space for each further waiting newsletter, from {first:,} to {last:,}",
+            f"{median(groups['waiting', POSTFIX], 'further_kb'):.0f} KB",
+            median(waiting, "further_kb"),
+            "{:.1f} KB",
+            "at most 6 KB",
+            lambda x: x <= 6,
+        ),
+        row(
+            "Traffic between schedulers per newsletter, against no compression",
+            "",
+            traffic,
+            "1/{:.1f}",
+            "at most 1/8",
+            lambda x: x >= 8,
+        ),
+        row(
+            "Processor time of three schedulers against one, each role in its own process",
+            "",
+            voters,
+            "{:.2f}",
+            "at most 1.25",
+            lambda x: x <= 1.25,
+        ),
     ]
     for work, what in (("small", "Small mail (2 KB)"), ("random", "Incompressible mail (60 KB)")):
         both = [statistics.median(v) for v in against.ratios(groups[work, "postrider"])]
-        rows.append(row(f"{what}, against no compression", "", both, "rate {0[0]:.2f}, processor time {0[1]:.2f}", "at most 5 % worse",
-                        lambda x: x[0] >= 0.95 and x[1] <= 1.05))
+        rows.append(
+            row(
+                f"{what}, against no compression",
+                "",
+                both,
+                "rate {0[0]:.2f}, processor time {0[1]:.2f}",
+                "at most 5 % worse",
+                lambda x: x[0] >= 0.95 and x[1] <= 1.05,
+            )
+        )
     return rows
 
 
@@ -101,14 +133,24 @@ def write(directory, groups):
     rows, bars = rates(groups)
     mailing, others = groups["mailing", "postrider"], len(groups["a", "postrider"])
     lines = [INTRODUCTION]
-    table(lines, ["workload", "conditions", "Postrider, messages/s", "Postfix", "ratio", "Postrider is limited by"], rows)
+    table(
+        lines, ["workload", "conditions", "Postrider, messages/s", "Postfix", "ratio", "Postrider is limited by"], rows
+    )
     lines += [WORKLOADS.format(n=mailing[0]["n"]), "## What a mailing costs", ""]
     table(lines, ["", "Postrider", "Postfix", "goal"], costs(groups))
-    lines += [f'"No compression" is {groups["small", "postrider"][0]["before"]}. The last two rows are medians of '
-              f"{len(against.ratios(groups['small', 'postrider'])[0])} pairs of short, alternating runs.\n"
-              "Postfix's disk space, a file for each message, is measured with a shorter queue.", "", "## Conditions", "",
-              CLOSING.format(conditions=conditions_of([r for key in needed for r in groups[key]]), runs=len(mailing),
-                             others="from one run" if others == 1 else f"the median of up to {others}")]
+    lines += [
+        f'"No compression" is {groups["small", "postrider"][0]["before"]}. The last two rows are medians of '
+        f"{len(against.ratios(groups['small', 'postrider'])[0])} pairs of short, alternating runs.\n"
+        "Postfix's disk space, a file for each message, is measured with a shorter queue.",
+        "",
+        "## Conditions",
+        "",
+        CLOSING.format(
+            conditions=conditions_of([r for key in needed for r in groups[key]]),
+            runs=len(mailing),
+            others="from one run" if others == 1 else f"the median of up to {others}",
+        ),
+    ]
     for name, text in (("RESULTS.md", "\n".join(lines)), ("results.svg", chart.bars(CHART, bars))):
         with open(f"{directory}/{name}", "w", encoding="utf-8") as f:
             f.write(text)

@@ -1,4 +1,5 @@
-"""The receivers of a large list: four slow providers, and a long tail of small hosts. The figures are plausible, not measured."""
+"""The receivers of a large list: four slow providers, and a long tail of small hosts. The figures are plausible, not
+measured."""
 import asyncio
 import collections
 import contextlib
@@ -29,8 +30,12 @@ class Host:
     banner_s: float = 0
 
 
-PROVIDERS = [Host("aspmx.l.google.com", 0.03, 0.45, 10, 100, 0.45), Host("m.olc.protection.outlook.com", 0.06, 0.6, 6, 50, 0.2),
-             Host("mta6.am0.yahoodns.net", 0.09, 0.7, 4, 20, 0.1), Host("mx02.mail.icloud.com", 0.09, 0.8, 2, 50, 0.05)]
+PROVIDERS = [
+    Host("aspmx.l.google.com", 0.03, 0.45, 10, 100, 0.45),
+    Host("m.olc.protection.outlook.com", 0.06, 0.6, 6, 50, 0.2),
+    Host("mta6.am0.yahoodns.net", 0.09, 0.7, 4, 20, 0.1),
+    Host("mx02.mail.icloud.com", 0.09, 0.8, 2, 50, 0.05),
+]
 #: Messages a second. Each takes two round trips, and a new connection six.
 CAPACITY = len(SOURCES) * sum(p.connections / (p.message_s + p.round_trip_s * (2 + 6 / p.messages)) for p in PROVIDERS)
 
@@ -40,7 +45,9 @@ def host_of(number: int) -> Host:
     if number < len(PROVIDERS):
         return PROVIDERS[number]
     draw = random.Random(number)
-    return Host(f"mx.h{number}.example", draw.uniform(0.01, 0.2), draw.uniform(0.1, 2), banner_s=6 * (draw.random() < 0.15))
+    return Host(
+        f"mx.h{number}.example", draw.uniform(0.01, 0.2), draw.uniform(0.1, 2), banner_s=6 * (draw.random() < 0.15)
+    )
 
 
 def address_of(number: int) -> str:
@@ -81,7 +88,8 @@ class NameServer(asyncio.DatagramProtocol):
 
 
 class Hosts:
-    """What they see is in shared memory. Recipient N is rN@DOMAIN; the counts are for providers, then for small hosts."""
+    """What they see is in shared memory. Recipient N is rN@DOMAIN; the counts are for providers, then for small
+    hosts."""
 
     def __init__(self, folder: Path, recipients: int, speed: float) -> None:
         self.arrivals = memoryview(mmap.mmap(-1, 8 * recipients)).cast("d")

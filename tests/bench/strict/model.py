@@ -10,8 +10,20 @@ from dataclasses import dataclass
 SOURCES = [f"127.0.5.{n}" for n in range(1, 4)]
 GREETING_S, MESSAGE_S = 0.1, 0.5
 #: How a receiver treats what is beyond its limit. CODE-STAGE is a reply.
-REFUSALS = ["421-greeting", "554-greeting", "close", "reset", "silence", "421-ehlo", "421-mail", "451-mail", "450-rcpt", "451-dot",
-            "slower", "rate"]
+REFUSALS = [
+    "421-greeting",
+    "554-greeting",
+    "close",
+    "reset",
+    "silence",
+    "421-ehlo",
+    "421-mail",
+    "451-mail",
+    "450-rcpt",
+    "451-dot",
+    "slower",
+    "rate",
+]
 
 
 @dataclass(frozen=True)
@@ -26,8 +38,12 @@ class Site:
         return f"{self.name}.example"
 
 
-SITES = [Site("large", "model.google.com", "127.0.6.1", 24), Site("medium", "model.olc.protection.outlook.com", "127.0.6.2", 8),
-         Site("small", "model.mail.icloud.com", "127.0.6.3", 5), Site("hoster", "mx.hoster.example", "127.0.6.4", 3)]
+SITES = [
+    Site("large", "model.google.com", "127.0.6.1", 24),
+    Site("medium", "model.olc.protection.outlook.com", "127.0.6.2", 8),
+    Site("small", "model.mail.icloud.com", "127.0.6.3", 5),
+    Site("hoster", "mx.hoster.example", "127.0.6.4", 3),
+]
 CAPACITY = len(SOURCES) * sum(site.limit for site in SITES) / MESSAGE_S  # messages a second
 
 
@@ -64,7 +80,10 @@ class Receivers:
     async def serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         allowance = self.allowances[writer.get_extra_info("sockname")[0], writer.get_extra_info("peername")[0]]
         session = Session(self, allowance, reader, writer)
-        with contextlib.closing(writer), contextlib.suppress(ConnectionError, asyncio.IncompleteReadError, asyncio.CancelledError):
+        with (
+            contextlib.closing(writer),
+            contextlib.suppress(ConnectionError, asyncio.IncompleteReadError, asyncio.CancelledError),
+        ):
             await session.run()
         allowance.admitted.discard(session)
 
@@ -102,7 +121,9 @@ class Session:
             return
         self.receivers.refusals[self] += 1
         if refusal == "reset":
-            self.writer.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            self.writer.get_extra_info("socket").setsockopt(
+                socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0)
+            )
         elif refusal == "silence":
             await self.reader.read()
 

@@ -23,16 +23,36 @@ def run(*words: str | Path) -> None:
 
 def configure(folder: Path, nodes: int, addresses: list[str]) -> Path:
     file = folder / "postrider.yaml"
-    run(PROGRAMS / "postrider", "init", "--yes", "--hostname", "relay.bench.example", "--domain", "bench.example", "--user", "nobody",
-        "--listen", "127.0.0.1:2500", file)
+    run(
+        PROGRAMS / "postrider",
+        "init",
+        "--yes",
+        "--hostname",
+        "relay.bench.example",
+        "--domain",
+        "bench.example",
+        "--user",
+        "nobody",
+        "--listen",
+        "127.0.0.1:2500",
+        file,
+    )
     config = yaml.safe_load(file.read_text())
     del config["admin"]["dashboard"]  # three nodes cannot share its port
     sources = [{"name": f"ip{n}", "ipv4": address} for n, address in enumerate(addresses)]
-    config.update(data_dir=f"{folder}/${{env:NODE:-n1}}", runtime_dir=f"{folder}/run", sendmail={"enabled": False},
-                  delivery={"refused_networks": []}, sources=sources, pools=[{"name": "default", "sources": [s["name"] for s in sources]}])
+    config.update(
+        data_dir=f"{folder}/${{env:NODE:-n1}}",
+        runtime_dir=f"{folder}/run",
+        sendmail={"enabled": False},
+        delivery={"refused_networks": []},
+        sources=sources,
+        pools=[{"name": "default", "sources": [s["name"] for s in sources]}],
+    )
     names = [f"n{n + 1}" for n in range(nodes)]
     if nodes > 1:
-        members = [{"name": n, "address": f"ipc://{folder}/run/{n}", "admin": f"unix:{folder}/run/{n}.http"} for n in names]
+        members = [
+            {"name": n, "address": f"ipc://{folder}/run/{n}", "admin": f"unix:{folder}/run/{n}.http"} for n in names
+        ]
         config["cluster"] = {"node": "${env:NODE:-n1}", "nodes": members}
         config["admin"]["deliverer"] = f"unix:{folder}/run/deliverer-${{env:NODE:-n1}}.http"
     file.write_text(yaml.safe_dump(config))
@@ -45,8 +65,15 @@ def start_daemons(folder: Path, nodes: int) -> list[subprocess.Popen[bytes]]:
     file = folder / "postrider.yaml"
     daemons = [(role, f"n{n + 1}") for role in ("scheduler", "deliverer") for n in range(nodes)] + [("ingress", "n1")]
     with open(folder / "log", "ab") as log:
-        processes = [subprocess.Popen([PROGRAMS / f"postrider-{role}", "--allow-root", "-c", file], stdout=log, stderr=log,
-                                      env={**os.environ, "NODE": node}) for role, node in daemons]
+        processes = [
+            subprocess.Popen(
+                [PROGRAMS / f"postrider-{role}", "--allow-root", "-c", file],
+                stdout=log,
+                stderr=log,
+                env={**os.environ, "NODE": node},
+            )
+            for role, node in daemons
+        ]
     run(PROGRAMS / "postrider", "wait", "ready", "--timeout", "300s", "-c", file)
     return processes
 
@@ -71,10 +98,23 @@ def postfix(folder: Path, true_limits: bool) -> Iterator[None]:
     for name in ("spool", "data"):
         (folder / name).mkdir()
     shutil.chown(folder / "data", "postfix")
-    settings = [f"queue_directory={folder}/spool", f"data_directory={folder}/data", f"maillog_file={folder}/log",
-                f"maillog_file_prefixes={folder}", "relayhost=", f"transport_maps=regexp:{conf}/transports", "in_flow_delay=0",
-                "qmgr_message_active_limit=200000", "qmgr_message_recipient_limit=200000", "smtpd_peername_lookup=no", "max_use=2000"]
-    with open(conf / "master.cf", "a", encoding="ascii") as master, open(conf / "transports", "w", encoding="ascii") as table:
+    settings = [
+        f"queue_directory={folder}/spool",
+        f"data_directory={folder}/data",
+        f"maillog_file={folder}/log",
+        f"maillog_file_prefixes={folder}",
+        "relayhost=",
+        f"transport_maps=regexp:{conf}/transports",
+        "in_flow_delay=0",
+        "qmgr_message_active_limit=200000",
+        "qmgr_message_recipient_limit=200000",
+        "smtpd_peername_lookup=no",
+        "max_use=2000",
+    ]
+    with (
+        open(conf / "master.cf", "a", encoding="ascii") as master,
+        open(conf / "transports", "w", encoding="ascii") as table,
+    ):
         for site in SITES:
             for n, address in enumerate(SOURCES):
                 name = f"{site.name}{n}"

@@ -23,7 +23,9 @@ from harness.wait import holds, wait_until
 
 NAME = "admin.test.example"
 TOKEN = "the-token-of-an-operator"
-ANYBODY = re.compile(r"/((deliverability/)?[\w.]+\.(js|css|svg))?|/(metrics|livez|readyz|startupz|schema\.json|api/v[12]/openapi\.json)")
+ANYBODY = re.compile(
+    r"/((deliverability/)?[\w.]+\.(js|css|svg))?|/(metrics|livez|readyz|startupz|schema\.json|api/v[12]/openapi\.json)"
+)
 
 
 def trusting(*certificates):
@@ -56,13 +58,24 @@ class Tenant:
         self.waiting, self.delivered = self.send("down.example"), self.send("dest.example")
         customers.do("POST", "suppressions", {"action": "add", "addresses": [f"{word}@gone.example"], "tenant": name})
         wait_until(lambda: customers.do("GET", "log", tenant=name, event="delivered")["events"], 30, "a delivery")
-        self.erasure = customers.do("POST", "erasures", {"address": "a@gone.example", "tenant": name, "dry_run": True})["id"]
+        self.erasure = customers.do("POST", "erasures", {"address": "a@gone.example", "tenant": name, "dry_run": True})[
+            "id"
+        ]
         now, mine = int(time.time()), {"tenant": name, "provider": "big"}
         backoffs = [{**mine, "from": now - 9, "to": now, "reason": word, "tenant": whose} for whose in (name, "")]
-        customers.do("POST", "stats/samples", {"samples": [{**mine, "time": now, "deferred": 1, "reply": word}], "backoffs": backoffs})
+        customers.do(
+            "POST",
+            "stats/samples",
+            {"samples": [{**mine, "time": now, "deferred": 1, "reply": word}], "backoffs": backoffs},
+        )
 
     def message(self, domain):
-        return {"from": f"shop@{self.name}.example", "to": [f"{self.word}@{domain}"], "subject": self.word, "text": "Hi"}
+        return {
+            "from": f"shop@{self.name}.example",
+            "to": [f"{self.word}@{domain}"],
+            "subject": self.word,
+            "text": "Hi",
+        }
 
     def send(self, domain):
         api = inject.Api(self.c.http_port, self.secret)
@@ -114,11 +127,16 @@ def c():
 
 
 def requests_about(t):
-    """For each route that a tenant may use, requests that aim at t. With t's own credential each GET shows something of t."""
+    """For each route that a tenant may use, requests that aim at t. With t's own credential each GET shows something of
+    t."""
     address, hook = f"{t.word}@gone.example", {"url": f"{t.c.hooks}/taken", "paused": True}
     filters = [{"tenant": t.name}, {"recipient": f"{t.word}@down.example"}]
     return {
-        "GET messages": ["messages?node=*", f"messages?node=*&tenant={t.name}", "messages?node=*&tenant=&domain=down.example"],
+        "GET messages": [
+            "messages?node=*",
+            f"messages?node=*&tenant={t.name}",
+            "messages?node=*&tenant=&domain=down.example",
+        ],
         "GET messages/{}": [f"messages/{t.waiting}"],
         "GET messages/{}/content": [f"messages/{t.waiting}/content"],
         "GET messages/{}/trace": [f"messages/{t.waiting}/trace?node=*", f"messages/{t.delivered}/trace?node=*"],
@@ -130,7 +148,11 @@ def requests_about(t):
         "GET mail": [f"mail?recipient={t.word}@dest.example", f"mail?recipient={address}&tenant={t.name}"],
         "GET balance": ["balance", f"balance?tenant={t.name}"],
         "GET usage": ["usage", f"usage?tenant={t.name}", "usage?cursor=a&month=last"],
-        "GET stats": ["stats?group=tenant", f"stats?group=tenant&tenant={t.name}", "stats?group=source,tenant&top=5&tenant="],
+        "GET stats": [
+            "stats?group=tenant",
+            f"stats?group=tenant&tenant={t.name}",
+            "stats?group=source,tenant&top=5&tenant=",
+        ],
         "GET stats/refusals": ["stats/refusals", f"stats/refusals?tenant={t.name}"],
         "GET stats/backoffs": ["stats/backoffs", f"stats/backoffs?tenant={t.name}"],
         "GET suppressions": ["suppressions", f"suppressions?address={address}", f"suppressions?tenant={t.name}"],
@@ -143,7 +165,10 @@ def requests_about(t):
         "GET webhooks": ["webhooks", f"webhooks?tenant={t.name}", f"webhooks?prefix={t.name}"],
         "GET webhooks/{}/{}": [f"webhooks/{t.name}/default"],
         "GET webhooks/{}/{}/status": [f"webhooks/{t.name}/default/status"],
-        "POST actions": [("actions?node=*", {"action": "delete", **x}) for x in ({"ids": [t.waiting]}, *({"filter": f} for f in filters))],
+        "POST actions": [
+            ("actions?node=*", {"action": "delete", **x})
+            for x in ({"ids": [t.waiting]}, *({"filter": f} for f in filters))
+        ],
         "POST suppressions": [
             ("suppressions", {"action": "remove", "addresses": [address]}),
             ("suppressions", {"action": "remove", "addresses": [address], "tenant": t.name}),
@@ -173,7 +198,8 @@ def belongings(c, t):
 
 @pytest.mark.parametrize("api", ["/api/v1/", "/api/v2/"])
 def test_every_route_with_the_credential_of_another_tenant(c, api):
-    """A route is for anybody, or refused, or has requests above. Of the three nodes at least one leads no shard, and passes on."""
+    """A route is for anybody, or refused, or has requests above. Of the three nodes at least one leads no shard, and
+    passes on."""
     acme, other = c.acme, c.other
     known, before = requests_about(acme), belongings(c, acme)
     for method, path, operation in routes_of(c.api.get(api + "openapi.json")):
@@ -183,7 +209,9 @@ def test_every_route_with_the_credential_of_another_tenant(c, api):
             assert not acme.shows_in(other.call(method, path)[1]), name
         elif name not in known:
             for query in ("", "?node=queue-2", "?node=*"):
-                status, said = other.call(method, re.sub(r"{[^}]*}", "other", path) + query, None if method == "GET" else {})
+                status, said = other.call(
+                    method, re.sub(r"{[^}]*}", "other", path) + query, None if method == "GET" else {}
+                )
                 assert (status, json.loads(said)["error"]["code"]) == (403, "operators_only"), name
         for request in known.get(name, []):
             target, body = (request, None) if method == "GET" else request
@@ -193,15 +221,30 @@ def test_every_route_with_the_credential_of_another_tenant(c, api):
                 status, said = other.call(method, api + target, body, node)
                 assert status in (200, 400, 403, 404) and not acme.shows_in(said), (name, target, status, said)
                 if method == "GET":
-                    wait_until(lambda t=target, n=node: acme.shows_in(acme.call("GET", api + t, None, n)[1]), 10, target)
+                    wait_until(
+                        lambda t=target, n=node: acme.shows_in(acme.call("GET", api + t, None, n)[1]), 10, target
+                    )
     assert belongings(c, acme) == before
     assert other.call("GET", f"{api}messages/{acme.delivered}") == other.call("GET", f"{api}messages/{acme.waiting}")
 
 
 def test_not_even_an_operator_gets_a_secret(c):
     t = c.acme
-    targets = [target for name, requests in requests_about(t).items() if re.match("GET (?!messages/)", name) for target in requests]
-    for target in (*targets, "credentials", "credentials/acme/default", "audit?node=*", "config", "master-keys?count", "status"):
+    targets = [
+        target
+        for name, requests in requests_about(t).items()
+        if re.match("GET (?!messages/)", name)
+        for target in requests
+    ]
+    for target in (
+        *targets,
+        "credentials",
+        "credentials/acme/default",
+        "audit?node=*",
+        "config",
+        "master-keys?count",
+        "status",
+    ):
         status, said = t.call("GET", f"/api/v{2 if target.startswith('mail') else 1}/{target}", secret=TOKEN)
         assert not any(text in said for text in (t.secret[-40:], t.hook_secret[-40:], "PRIVATE KEY", TOKEN)), target
         assert status == 200, (target, said)
@@ -228,7 +271,9 @@ def test_a_tenant_changes_what_is_its_own(c):
 
     @holds
     def selected():
-        answers = json.loads(t.call("POST", "/api/v1/actions?node=*", {"action": "delete", "all": True, "dry_run": True})[1])["answers"]
+        answers = json.loads(
+            t.call("POST", "/api/v1/actions?node=*", {"action": "delete", "all": True, "dry_run": True})[1]
+        )["answers"]
         assert [i for a in answers for i in a["body"].get("sample", [])] == [t.waiting]
 
     @holds
@@ -257,7 +302,9 @@ def test_a_tenant_changes_what_is_its_own(c):
 def open_stream(c, node, secret):
     connection = c.admin(node).connection()
     version = 1 if node == "queue-1" else 2
-    connection.request("GET", f"/api/v{version}/events/stream", headers={"Authorization": f"Bearer {secret}", "Last-Event-ID": "0"})
+    connection.request(
+        "GET", f"/api/v{version}/events/stream", headers={"Authorization": f"Bearer {secret}", "Last-Event-ID": "0"}
+    )
     return connection, connection.getresponse()
 
 
@@ -291,7 +338,11 @@ def test_streams_and_revocation(c):
     customers.change("credentials", "other/reader", new_secret=True)
     text += "".join(answer.read().decode() for _, answer in streams[:3])  # to their end
     assert t.shows_in(text) and not c.acme.shows_in(text)
-    wait_until(lambda: all(t.call("GET", "/api/v1/balance", None, node, secret)[0] == 401 for node in c.nodes), 10, "the revocation")
+    wait_until(
+        lambda: all(t.call("GET", "/api/v1/balance", None, node, secret)[0] == 401 for node in c.nodes),
+        10,
+        "the revocation",
+    )
     for connection, _ in streams:
         connection.close()
 
@@ -316,7 +367,11 @@ def test_the_command_verifies_the_certificate(c):
         assert r.returncode != 0 and "no TLS with" in r.stderr and why in r.stderr, r.stderr
     with pytest.raises((OSError, http.client.HTTPException)):
         Admin(c.api.address).status_of("/livez")
-    assert {t["labels"]["__scheme__"] for t in c.api.get("/api/v1/sd") if t["labels"]["__meta_postrider_role"] == "scheduler"} == {"https"}
+    assert {
+        t["labels"]["__scheme__"]
+        for t in c.api.get("/api/v1/sd")
+        if t["labels"]["__meta_postrider_role"] == "scheduler"
+    } == {"https"}
 
 
 def served(c, node):
@@ -344,7 +399,9 @@ def test_a_certificate_is_renewed_without_a_reload(c):
 
 def test_warnings_where_tokens_travel_in_clear(box):
     """The address exists only in a network namespace of this test."""
-    box.write_config({"admin": {"scheduler": "192.0.2.1:7104", "tokens": [{"name": "a", "role": "admin", "token": TOKEN}]}})
+    box.write_config(
+        {"admin": {"scheduler": "192.0.2.1:7104", "tokens": [{"name": "a", "role": "admin", "token": TOKEN}]}}
+    )
     script = """ip link set lo up && ip address add 192.0.2.1/32 dev lo && "$0" config check "$1" 2>&1 || exit
         "$0-scheduler" -c "$1" --allow-root & trap "kill $!; wait" EXIT
         for i in $(seq 600); do "$0" -c "$1" secrets status 2>said && break; sleep 0.1; done; cat said"""

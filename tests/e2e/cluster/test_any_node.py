@@ -77,7 +77,9 @@ def test_the_whole_queue_through_one_node(cluster, cli, ids):
         assert whole["missing_nodes"] == whole["missing_shards"] == []
         for word in ("Node", "%6Eode"):
             answers = cluster.admin(SEED).get(f"/api/v1/status?{word}=*")["answers"]
-            assert sorted(a["body"]["node"] for a in answers) == sorted(cluster.nodes), "each node answers only for itself"
+            assert sorted(a["body"]["node"] for a in answers) == sorted(cluster.nodes), (
+                "each node answers only for itself"
+            )
 
     cli.ok("dest", "suspend", "dest.example")
     assert cli.json("dest", "show", "dest.example")["state"] == "suspended"

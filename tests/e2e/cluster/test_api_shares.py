@@ -25,7 +25,9 @@ class Service(Cluster):
         text = None if body is None else json.dumps(body) + " " * padding
 
         def answer():
-            status, said, headers = self.admin(self.running()[0]).request(method, f"/api/v2/{path}", text, self.headers(by))
+            status, said, headers = self.admin(self.running()[0]).request(
+                method, f"/api/v2/{path}", text, self.headers(by)
+            )
             assert status not in (401, 503, 504), said
             return status, json.loads(said), headers
 
@@ -34,7 +36,11 @@ class Service(Cluster):
         return status, said
 
     def names(self, resource):
-        return any(p["subject"] == f"loop: {resource}" for n in self.running() for p in self.admin(n).get("/api/v1/status")["problems"])
+        return any(
+            p["subject"] == f"loop: {resource}"
+            for n in self.running()
+            for p in self.admin(n).get("/api/v1/status")["problems"]
+        )
 
 
 @pytest.fixture(scope="module")
@@ -51,7 +57,9 @@ def c():
     }
     try:
         cluster.start(config=cluster.settings)
-        cluster.secrets = {name: Customers(cluster).add_tenant(name)["credentials"][0]["secret"] for name in ("loop", "calm")}
+        cluster.secrets = {
+            name: Customers(cluster).add_tenant(name)["credentials"][0]["secret"] for name in ("loop", "calm")
+        }
         cluster.secrets["operator"] = TOKEN
         yield cluster
     finally:
@@ -66,7 +74,9 @@ def test_the_refusal_of_one_node_is_the_answer(c):
         def is_refused_after(uploads):
             for _ in range(uploads):
                 upload = stack.enter_context(contextlib.closing(c.admin("queue-2").connection()))
-                upload.request("POST", "/api/v1/actions", b" " * size, {**c.headers("loop"), "Content-Length": size + 1})
+                upload.request(
+                    "POST", "/api/v1/actions", b" " * size, {**c.headers("loop"), "Content-Length": size + 1}
+                )
             return c.call("loop", "POST", "actions", nothing, size)[0] == 429
 
         if not is_refused_after(64):  # it has overtaken the last uploads, and then left room for one like itself
@@ -115,7 +125,9 @@ def test_retries_are_counted_across_leaders(c):
 
 def test_suppressions(c):
     def change(by, action, n):
-        return c.call(by, "POST", "suppressions", {"action": action, "addresses": [f"{by}{i}@gone.example" for i in range(n)]})[0]
+        return c.call(
+            by, "POST", "suppressions", {"action": action, "addresses": [f"{by}{i}@gone.example" for i in range(n)]}
+        )[0]
 
     assert change("loop", "add", 600) == 200
     c.write_config({**c.settings, "queue": {"retry": ["1h"], "free_space": {"low": "10TiB"}}})

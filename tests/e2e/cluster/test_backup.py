@@ -62,7 +62,9 @@ def test_a_directory(box):
     wait_until(lambda: "secrets export" in problem(box, "master_key_unsaved"), 60)
     assert "exists only on the schedulers" in cli.ok("status")
     assert box.api.get("/api/v2/status")["health"] == before
-    assert [f["verdict"] for f in json.loads(cli.run("doctor", "-o", "json").stdout) if f["check"] == "master_key_unsaved"] == ["warning"]
+    assert [
+        f["verdict"] for f in json.loads(cli.run("doctor", "-o", "json").stdout) if f["check"] == "master_key_unsaved"
+    ] == ["warning"]
     master = cli.ok("secrets", "export").split()[0]
     wait_until(lambda: not problem(box, "master_key_unsaved"), 60)
     cli.ok("secrets", "rotate")
@@ -72,7 +74,10 @@ def test_a_directory(box):
     kept = {box.submit("large@dest.example", large), box.submit("kept@dest.example")}
     reload(box, {**WAITS, "backup": backup})
     wait_until(
-        lambda: box.api.metrics().sum(LAST) and not problem(box, "master_key_unsaved"), 90, "the first backup comes by itself", poll=0.2
+        lambda: box.api.metrics().sum(LAST) and not problem(box, "master_key_unsaved"),
+        90,
+        "the first backup comes by itself",
+        poll=0.2,
     )
     remains = storage / "data/20200101T000000Z/shard-00/CURRENT/0"
     remains.parent.mkdir(parents=True)
@@ -82,7 +87,11 @@ def test_a_directory(box):
     assert names(cli) == made == sorted(os.listdir(storage / "data"))
     assert "is good" in cli.ok("backup", "verify")
     files = [p for p in storage.rglob("*") if p.is_file()]
-    assert not [p for p in files if any(text in p.read_bytes() for text in (master.encode(), b"kept@", b"rocksdb", b"postrider-backup"))]
+    assert not [
+        p
+        for p in files
+        if any(text in p.read_bytes() for text in (master.encode(), b"kept@", b"rocksdb", b"postrider-backup"))
+    ]
     assert not os.path.exists(box.config["data_dir"] + "/backup.tmp")
 
     storage.rename(f"{storage}-away")
@@ -96,7 +105,9 @@ def test_a_directory(box):
 
     lose_disk(box)
     box.start(config={**WAITS, "backup": backup})
-    assert "belongs to the cluster" in fails(cli, "backup", "now"), "an empty cluster must not push the good backups out"
+    assert "belongs to the cluster" in fails(cli, "backup", "now"), (
+        "an empty cluster must not push the good backups out"
+    )
     lose_disk(box)
     assert names(cli) == made
     piece = max((storage / "data" / made[1]).rglob("[1-9]*[0-9]"), key=lambda p: p.stat().st_size)
@@ -163,7 +174,9 @@ def test_s3(box, weed):
         assert stall.hangs.wait(60)
         box.submit("meanwhile@dest.example")
         box.sink.one("meanwhile@dest.example")
-        wait_until(lambda: box.api.metrics().sum("postrider_backup_running") and box.api.get("/api/v1/backups")["bytes"], 60)
+        wait_until(
+            lambda: box.api.metrics().sum("postrider_backup_running") and box.api.get("/api/v1/backups")["bytes"], 60
+        )
         assert len({name.split("/")[3] for name in weed.names("one/two/data/")}) == 2 and names(cli) == good
         assert not problem(box)
         clock.set(time.time() + 13 * 3600)
@@ -191,7 +204,8 @@ def test_s3(box, weed):
         stall.at = None
 
         lose_disk(box)
-        assert weed.curl("/one/two/backups/0[0001-1001]", "-X", "PUT", "-d", "").returncode == 0  # the manifest is on the second page
+        # the manifest is on the second page
+        assert weed.curl("/one/two/backups/0[0001-1001]", "-X", "PUT", "-d", "").returncode == 0
         assert "is good" in cli.ok("backup", "verify")
         cli.ok("restore", "--new-cluster")
         box.start()

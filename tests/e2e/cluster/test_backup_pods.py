@@ -34,7 +34,10 @@ def pods():
             {"admin": {"scheduler": f"{h}:{admin}"}, "cluster": {"node": f"queue-{n}", "address": f"tcp://{h}:{port}"}}
             for n, h in enumerate(HOSTS)
         ]
-        save_yaml(f"{box.dir}/job.yaml", merge(merge(box.base(), box.overrides), {"admin": {"scheduler": f"queue.test:{admin}"}}))
+        save_yaml(
+            f"{box.dir}/job.yaml",
+            merge(merge(box.base(), box.overrides), {"admin": {"scheduler": f"queue.test:{admin}"}}),
+        )
         yield [Machine(box, f"queue-{n}", config) for n, config in enumerate(own)]
 
 
@@ -59,7 +62,9 @@ def job(folder, *words):
     if subprocess.run([*own_hosts, "true"], capture_output=True, check=False).returncode != 0:
         pytest.skip("no mount namespace")
     argv = [*own_hosts, program("postrider"), "-c", f"{folder}/job.yaml", *words]
-    return subprocess.run(argv, capture_output=True, text=True, timeout=120, env=sanitizer_env(folder, "job"), check=False)
+    return subprocess.run(
+        argv, capture_output=True, text=True, timeout=120, env=sanitizer_env(folder, "job"), check=False
+    )
 
 
 def test_the_init_container_and_a_rescue(pods):

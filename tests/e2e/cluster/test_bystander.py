@@ -1,6 +1,7 @@
 """With every feature on and one thing bad, unrelated mail and login codes still arrive, and the operator is told.
 
-A deferred message would come back only after five minutes, far beyond any deadline here. tests/bench/bystander.py measures the times."""
+A deferred message would come back only after five minutes, far beyond any deadline here. tests/bench/bystander.py
+measures the times."""
 import contextlib
 import os
 import random
@@ -13,7 +14,9 @@ from harness.wait import wait_until
 SEED = int(os.environ.get("POSTRIDER_SEED", "20261226"))
 LINKS = [name for name in bystander.FAULTS if "-to-" in name]
 OTHERS = [name for name in bystander.FAULTS if name not in LINKS]
-DRAWN = OTHERS[:-1] + (LINKS if os.environ.get("POSTRIDER_SOAK") else random.Random(SEED).sample(LINKS, 2)) + OTHERS[-1:]
+DRAWN = (
+    OTHERS[:-1] + (LINKS if os.environ.get("POSTRIDER_SOAK") else random.Random(SEED).sample(LINKS, 2)) + OTHERS[-1:]
+)
 MESSAGES, RATE = 100, 15
 
 
@@ -46,9 +49,15 @@ def test_unrelated_mail_keeps_moving(shared_world, fault):
         late = missing()
         return len(t.bulk) + len(t.codes) - len(late) >= 0.9 * MESSAGES and not t.codes.keys() & late
 
-    wait_until(enough, 100 if fault == "machine" else 20, lambda: f"accepted {len(t.bulk)} and codes {list(t.codes)}; missing {missing()}")
+    wait_until(
+        enough,
+        100 if fault == "machine" else 20,
+        lambda: f"accepted {len(t.bulk)} and codes {list(t.codes)}; missing {missing()}",
+    )
     assert all(b"DKIM-Signature" in x.header for site in w.sites for x in site.all() if x.rcpts[0] in t.bulk)
     if problem:
-        wait_until(lambda: w.traffic(5, RATE) and problem in [p["kind"] for p in w.problems()], 60, f"the problem {problem}")
+        wait_until(
+            lambda: w.traffic(5, RATE) and problem in [p["kind"] for p in w.problems()], 60, f"the problem {problem}"
+        )
     next(steps, None)
     shared_world.world = w

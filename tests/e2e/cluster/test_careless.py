@@ -43,7 +43,9 @@ def test_everything_once(s):
             return replies().keys() == {*operations, *careless.SENDING}
 
         wait_until(has_tried_all, 300, replies)
-        assert not {"401", "500", "429 without Retry-After"} & {reply for counts in replies().values() for reply in counts}
+        assert not {"401", "500", "429 without Retry-After"} & {
+            reply for counts in replies().values() for reply in counts
+        }
     assert_unharmed(s, sent)
 
 

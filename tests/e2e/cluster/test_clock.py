@@ -23,7 +23,11 @@ def prepare(box):
 
     def nothing_has_ended(admin):
         events = [e["event"] for e in admin.get("/api/v1/log")["events"]]
-        return "delivered" in events and admin.get("/api/v1/suspensions")["suspensions"] and not box.sink.all("waits@dest.example")
+        return (
+            "delivered" in events
+            and admin.get("/api/v1/suspensions")["suspensions"]
+            and not box.sink.all("waits@dest.example")
+        )
     return nothing_has_ended
 
 
@@ -60,13 +64,19 @@ def switch_off(box, hours):
 @pytest.mark.parametrize("kind", [Box, Cluster])
 def test_time_without_power(kind):
     """Nobody can tell it from clocks that are ahead, so mail and events keep the time that they had left."""
-    config = {**CONFIG, "queue": {"shards": 1, "lifetime": "20h", "retry": ["10m"], "delay_warning": "0"}, "suppression": {"enabled": True}}
+    config = {
+        **CONFIG,
+        "queue": {"shards": 1, "lifetime": "20h", "retry": ["10m"], "delay_warning": "0"},
+        "suppression": {"enabled": True},
+    }
     with contextlib.closing(kind("outage", config)) as box:
         box.sink.rules["rcpt"] = lambda _, to: "450 4.2.0 later" if to.startswith("waits") else None
         box.start()
         facts = record(box)
         for attempts, hours in enumerate((57, 31 * 24), 1):
-            wait_until(lambda: [m for m in box.messages() if (m["state"], m["attempts"]) == ("scheduled", attempts)], 120)
+            wait_until(
+                lambda: [m for m in box.messages() if (m["state"], m["attempts"]) == ("scheduled", attempts)], 120
+            )
             switch_off(box, hours)
             stays(lambda: not wrong_clock(box.api), 2)
             assert recorded(box) == facts
@@ -80,7 +90,9 @@ def test_time_without_power(kind):
             assert box.nodes[box.wait_leaders()[0]].stop() == 0
             m, = wait_until(lambda: [m for m in box.messages() if m["state"] == "scheduled"], 120)
             box.admin(box.wait_leaders()[0]).post("/api/v1/actions", {"action": "retry", "all": True})
-            wait_until(lambda: [x for x in box.messages() if x["state"] == "scheduled" and x["attempts"] > m["attempts"]], 120)
+            wait_until(
+                lambda: [x for x in box.messages() if x["state"] == "scheduled" and x["attempts"] > m["attempts"]], 120
+            )
 
 
 def test_a_wrong_clock_changes_no_recorded_time(box):

@@ -50,7 +50,9 @@ def lives(c):
 
 
 def wait_open(c, shards):
-    wait_until(lambda: {s for s, life in lives(c).items() if life == "open"} == shards, 90, lambda: f"open: {lives(c)}", POLL)
+    wait_until(
+        lambda: {s for s, life in lives(c).items() if life == "open"} == shards, 90, lambda: f"open: {lives(c)}", POLL
+    )
 
 
 def reload(c, config):
@@ -117,7 +119,9 @@ def check_heir(c, queue_id, sent):
 
 def test_grow_shrink_and_retire(c):
     def keyed():
-        return wait_until(lambda: [send(c, f"keyed{i}@dest.example", Idempotency_Key=f"key-{i}") for i in range(8)], 60, "an answer")
+        return wait_until(
+            lambda: [send(c, f"keyed{i}@dest.example", Idempotency_Key=f"key-{i}") for i in range(8)], 60, "an answer"
+        )
 
     first = keyed()
     trial = Trial(c, 1, sessions=1, pause=0.1, attachments=False)
@@ -142,6 +146,10 @@ def test_grow_shrink_and_retire(c):
         wait_until(lambda name=name: c.admin(name).get("/api/v1/balance")["delivered"] == delivered, 30, "the balance")
         balance = c.admin(name).get("/api/v1/balance")
         assert (balance["accepted"], balance["difference"], balance["missing_shards"]) == (delivered, 0, [])
-        wait_until(lambda name=name: c.admin(name).get("/api/v1/stats")["total"]["delivered"] == delivered, 30, "the statistics")
+        wait_until(
+            lambda name=name: c.admin(name).get("/api/v1/stats")["total"]["delivered"] == delivered,
+            30,
+            "the statistics",
+        )
     check_heir(c, queue_id, sent)
     c.wait_equal()

@@ -57,7 +57,9 @@ def wait_for_the_quota(c):
 
 def test_a_lifetime(c):
     id_ = send(c, "kept@dest.example")
-    message = wait_until(lambda: [m for m in c.messages() if m["id"] == id_ and m["state"] == "scheduled"], 60, c.messages)[0]
+    message = wait_until(
+        lambda: [m for m in c.messages() if m["id"] == id_ and m["state"] == "scheduled"], 60, c.messages
+    )[0]
     assert message["expiry_ms"] - message["arrival_ms"] == 7 * 3600 * 1000
 
 

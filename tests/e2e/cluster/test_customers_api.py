@@ -1,4 +1,5 @@
-"""Tenants, sending domains, credentials and webhooks by API, by command and by `postrider apply`, on three schedulers."""
+"""Tenants, sending domains, credentials and webhooks by API, by command and by `postrider apply`, on three
+schedulers."""
 import json
 import os
 import subprocess
@@ -30,10 +31,18 @@ def c():
         c.start(roles=list(c.nodes))
         c.on = [Customers(c.admin(name)) for name in c.nodes]
         c.one, c.cli, c.url = c.on[0], Cli(c), f"http://127.0.0.1:{free_port()}/events"
-        c.key = subprocess.run(["openssl", "genpkey", "-algorithm", "ed25519"], capture_output=True, text=True, check=True).stdout
-        c.one.do("PUT", "tenants/first", {"webhooks": [{"url": c.url}]})  # waits for the feature level and the master key
+        c.key = subprocess.run(
+            ["openssl", "genpkey", "-algorithm", "ed25519"], capture_output=True, text=True, check=True
+        ).stdout
+        # waits for the feature level and the master key
+        c.one.do("PUT", "tenants/first", {"webhooks": [{"url": c.url}]})
         for node in c.on:
-            wait_until(lambda node=node: node.call("PUT", "webhooks/first/default", {"url": c.url, "new_secret": True})[0] == 200, 60)
+            wait_until(
+                lambda node=node: (
+                    node.call("PUT", "webhooks/first/default", {"url": c.url, "new_secret": True})[0] == 200
+                ),
+                60,
+            )
         yield c
     finally:
         c.close()
@@ -46,16 +55,23 @@ def brought(c, name):
 
 def state(c):
     """Without the domains' revisions, which their checks change."""
-    return [(o.get("name") or o["id"], kinds == "domains" or o["revision"]) for kinds in KINDS for o in c.one.list(kinds)]
+    return [
+        (o.get("name") or o["id"], kinds == "domains" or o["revision"]) for kinds in KINDS for o in c.one.list(kinds)
+    ]
 
 
 def described(c, schema, value):
     def closed(s):
         if isinstance(s, dict):
-            return {**{k: closed(v) for k, v in s.items()}, **({"additionalProperties": False} if "properties" in s else {})}
+            return {
+                **{k: closed(v) for k, v in s.items()},
+                **({"additionalProperties": False} if "properties" in s else {}),
+            }
         return [closed(v) for v in s] if isinstance(s, list) else s
     components = closed(c.api.get("/api/v1/openapi.json")["components"])
-    jsonschema.validate(value, {"$ref": f"#/components/schemas/{schema}", "components": components}, cls=jsonschema.Draft202012Validator)
+    jsonschema.validate(
+        value, {"$ref": f"#/components/schemas/{schema}", "components": components}, cls=jsonschema.Draft202012Validator
+    )
 
 
 def test_one_call_on_any_node(c):
@@ -82,18 +98,26 @@ def test_bad_input_changes_nothing(c):
     c.one.add_tenant("owner", [brought(c, "taken.example")])
     before = state(c)
     for more, status, field in (
-            ({"name": "a b"}, 400, "name"), ({"name": "default"}, 400, "name"), ({"name": "owner"}, 409, "name"),
-            ({"name": "filed"}, 409, "name"), ({"rte": "1/s"}, 400, "rte"), ({"rate": "fast"}, 400, "rate"),
-            ({"quota": "5/s"}, 400, "quota"), ({"connections": -1}, 400, "connections"),
-            ({"pools": {"bulk": "none"}}, 400, "pools.bulk"), ({"lifetimes": {"slow": "1h"}}, 400, "lifetimes.slow"),
-            ({"domains": ["good.example", "bad..example"]}, 400, "domains[1]"),
-            ({"domains": ["a.example", "A.example"]}, 400, "domains[1]"),
-            ({"domains": ["taken.example"]}, 409, "domains[0]"), ({"domains": [f"d{i}.example" for i in range(101)]}, 400, "domains"),
-            ({"domains": [{"name": "a.example", "selector": "s", "private_key": GIVEN}]}, 400, "domains[0].private_key"),
-            ({"credentials": [{"class": "fast"}]}, 400, "credentials[0].class"),
-            ({"webhooks": [{"url": "no url"}]}, 400, "webhooks[0].url"),
-            ({"webhooks": [{"url": c.url, "kinds": ["opened?"]}]}, 400, "webhooks[0].kinds"),
-            ({"webhooks": [{"url": c.url, "label": f"w{i}"} for i in range(17)]}, 409, "webhooks[16]")):
+        ({"name": "a b"}, 400, "name"),
+        ({"name": "default"}, 400, "name"),
+        ({"name": "owner"}, 409, "name"),
+        ({"name": "filed"}, 409, "name"),
+        ({"rte": "1/s"}, 400, "rte"),
+        ({"rate": "fast"}, 400, "rate"),
+        ({"quota": "5/s"}, 400, "quota"),
+        ({"connections": -1}, 400, "connections"),
+        ({"pools": {"bulk": "none"}}, 400, "pools.bulk"),
+        ({"lifetimes": {"slow": "1h"}}, 400, "lifetimes.slow"),
+        ({"domains": ["good.example", "bad..example"]}, 400, "domains[1]"),
+        ({"domains": ["a.example", "A.example"]}, 400, "domains[1]"),
+        ({"domains": ["taken.example"]}, 409, "domains[0]"),
+        ({"domains": [f"d{i}.example" for i in range(101)]}, 400, "domains"),
+        ({"domains": [{"name": "a.example", "selector": "s", "private_key": GIVEN}]}, 400, "domains[0].private_key"),
+        ({"credentials": [{"class": "fast"}]}, 400, "credentials[0].class"),
+        ({"webhooks": [{"url": "no url"}]}, 400, "webhooks[0].url"),
+        ({"webhooks": [{"url": c.url, "kinds": ["opened?"]}]}, 400, "webhooks[0].kinds"),
+        ({"webhooks": [{"url": c.url, "label": f"w{i}"} for i in range(17)]}, 409, "webhooks[16]"),
+    ):
         got, answer = c.one.call("POST", "tenants", {"name": "new", "credentials": [{}], **more})
         assert (got, answer["error"].get("field")) == (status, field) and GIVEN not in json.dumps(answer), answer
     assert c.one.call("POST", "domains", {"tenant": "nobody", "name": "a.example"})[1]["error"]["field"] == "tenant"
@@ -106,7 +130,9 @@ def test_bad_input_changes_nothing(c):
 
 
 def test_changing_and_deleting(c):
-    made = c.one.add_tenant("moved", [brought(c, "moved.example")], webhooks=[{"url": c.url}], rate="1/s", connections=2)
+    made = c.one.add_tenant(
+        "moved", [brought(c, "moved.example")], webhooks=[{"url": c.url}], rate="1/s", connections=2
+    )
     tag = {"If-Match": f'"{made["revision"]}"'}
     status, changed = c.on[1].call("PATCH", "tenants/moved", {"rate": None}, tag)
     assert (status, changed["rate"], changed["connections"]) == (200, None, 2)
@@ -125,12 +151,21 @@ def test_a_tenant_sees_only_its_own(c):
     me = Customers(Admin(c.nodes["queue-1"].node["admin"], token=secret))
     before = state(c)
     assert [[o["name"] for o in me.list(kinds)] for kinds in ("tenants", "domains", "webhooks")] == [["mine"], [], []]
-    for method, path, body in (("GET", "tenants/theirs", None), ("GET", "tenants/filed", None), ("GET", "domains/theirs.example", None),
-                               ("GET", "webhooks/theirs/default", None), ("DELETE", "webhooks/theirs/default", None),
-                               ("PATCH", "webhooks/theirs/default", {"paused": True}),
-                               ("POST", "webhooks", {"tenant": "theirs", "url": c.url})):
+    for method, path, body in (
+        ("GET", "tenants/theirs", None),
+        ("GET", "tenants/filed", None),
+        ("GET", "domains/theirs.example", None),
+        ("GET", "webhooks/theirs/default", None),
+        ("DELETE", "webhooks/theirs/default", None),
+        ("PATCH", "webhooks/theirs/default", {"paused": True}),
+        ("POST", "webhooks", {"tenant": "theirs", "url": c.url}),
+    ):
         assert me.call(method, path, body)[0] == 404, path
-    assert me.call("PATCH", "tenants/mine", {"rate": None})[0] == me.call("POST", "credentials", {"label": "more"})[0] == 403
+    assert (
+        me.call("PATCH", "tenants/mine", {"rate": None})[0]
+        == me.call("POST", "credentials", {"label": "more"})[0]
+        == 403
+    )
     assert state(c) == before and me.do("POST", "webhooks", {"url": c.url})["name"] == "mine/default"
     assert c.cli.ok("credential", "delete", secret) == "deleted credential mine/default\n"
     wait_until(lambda: me.call("GET", "tenants")[0] == 401)
@@ -146,10 +181,24 @@ def test_apply(c):
         return r.stderr if code else [line for line in r.stdout.splitlines() if line.startswith(begins)]
 
     c.one.add_tenant("byhand", credentials=[{"label": "old"}])
-    shop = {"name": "007", "rate": "1/s", "domains": [brought(c, "git.example")], "credentials": [{"label": f"c{i}"} for i in range(12)]}
-    file = [shop, {"name": "byhand", "connections": 4}, {"name": "filed", "webhooks": [{"url": c.url, "secret": GIVEN}]}]
+    shop = {
+        "name": "007",
+        "rate": "1/s",
+        "domains": [brought(c, "git.example")],
+        "credentials": [{"label": f"c{i}"} for i in range(12)],
+    }
+    file = [
+        shop,
+        {"name": "byhand", "connections": 4},
+        {"name": "filed", "webhooks": [{"url": c.url, "secret": GIVEN}]},
+    ]
     before = state(c)
-    wrong = {**shop, "name": "wrong", "domains": [], "credentials": [*shop["credentials"], {"label": "x", "class": "fast"}]}
+    wrong = {
+        **shop,
+        "name": "wrong",
+        "domains": [],
+        "credentials": [*shop["credentials"], {"label": "x", "class": "fast"}],
+    }
     error = apply([*file, wrong], code=2)
     with open(c.dir + "/file.yaml", encoding="utf-8") as f:
         assert f"file.yaml:{len(f.readlines())}:5: error: class: " in error
@@ -166,8 +215,11 @@ def test_apply(c):
     assert "--yes" in apply(file, code=2) and c.one.get("tenants", "007")["rate"] == "1/s"
     assert apply(file, "--yes") == ["changed tenant 007", "  rate: 1/s -> 2/s", "deleted credential 007/c0"]
     assert "007/extra" in apply([], "--yes", code=4)
-    assert apply(file[:2], "--prune", "--dry-run") == ["would delete credential 007/extra", "would delete credential byhand/old",
-                                                       "would delete webhook filed/default"]
+    assert apply(file[:2], "--prune", "--dry-run") == [
+        "would delete credential 007/extra",
+        "would delete credential byhand/old",
+        "would delete webhook filed/default",
+    ]
     assert apply([], "--prune", "--yes")[-1] == "deleted tenant 007"
     assert c.one.get("tenants", "byhand")["connections"] == 4 and c.one.get("credentials", "byhand/old")
 
@@ -175,10 +227,21 @@ def test_apply(c):
 def test_the_manual(c):
     def run(words):
         text = block("tenants.md", words).replace("127.0.0.1:8080", c.nodes["queue-2"].node["admin"])
-        env = {**sanitizer_env(c.dir, "postrider"), "TOKEN": TOKEN, "POSTRIDER_CONFIG": c.config_path, "WIKI_WEBHOOK_SECRET": GIVEN,
-               "PATH": os.path.dirname(program("postrider")) + ":/usr/bin:/bin"}
-        r = subprocess.run(["bash", "-ec", text.replace("https://app.shop.example/events", c.url)], capture_output=True, text=True, env=env,
-                           cwd=c.dir, timeout=100)
+        env = {
+            **sanitizer_env(c.dir, "postrider"),
+            "TOKEN": TOKEN,
+            "POSTRIDER_CONFIG": c.config_path,
+            "WIKI_WEBHOOK_SECRET": GIVEN,
+            "PATH": os.path.dirname(program("postrider")) + ":/usr/bin:/bin",
+        }
+        r = subprocess.run(
+            ["bash", "-ec", text.replace("https://app.shop.example/events", c.url)],
+            capture_output=True,
+            text=True,
+            env=env,
+            cwd=c.dir,
+            timeout=100,
+        )
         assert r.returncode == 0, r.stdout + r.stderr
         return r.stdout
 

@@ -1,4 +1,5 @@
-"""Damaged queue files: a replica is rebuilt from the others, a single node sends what it can read, and no backup hides the damage."""
+"""Damaged queue files: a replica is rebuilt from the others, a single node sends what it can read, and no backup hides
+the damage."""
 import glob
 import os
 import shutil
@@ -30,7 +31,9 @@ def flip(path):
 
 
 def largest(data_dir, pattern, shard=0):
-    return max(glob.glob(os.path.join(data_dir, "queue", f"shard-{shard:02}", "db", "db-*", pattern)), key=os.path.getsize)
+    return max(
+        glob.glob(os.path.join(data_dir, "queue", f"shard-{shard:02}", "db", "db-*", pattern)), key=os.path.getsize
+    )
 
 
 def table_of(data_dir, family):
@@ -38,13 +41,19 @@ def table_of(data_dir, family):
     def matches(path):
         with open(path, "rb") as f:
             return b"name" + family.encode() in f.read()
-    return max(filter(matches, glob.glob(os.path.join(data_dir, "queue", "shard-00", "db", "db-*", "*.sst"))), key=os.path.getsize)
+    return max(
+        filter(matches, glob.glob(os.path.join(data_dir, "queue", "shard-00", "db", "db-*", "*.sst"))),
+        key=os.path.getsize,
+    )
 
 
 def submit(box, name, count, size):
     """Recipient -> queue id."""
     with box.smtp() as c:
-        return {r: c.message("sender@src.example", r, mail(body=noise(r, size))) for r in (f"{name}{i}@dest.example" for i in range(count))}
+        return {
+            r: c.message("sender@src.example", r, mail(body=noise(r, size)))
+            for r in (f"{name}{i}@dest.example" for i in range(count))
+        }
 
 
 def problems(admin):
@@ -135,7 +144,13 @@ def test_leader_with_a_damaged_dictionary(cluster):
 
 
 AT_START = [("*.sst", cut), ("MANIFEST-*", os.remove)]
-AT_START += [("*.sst", os.remove), ("MANIFEST-*", flip), ("MANIFEST-*", cut), ("CURRENT", os.remove), ("../current", cut)] * SOAK
+AT_START += [
+    ("*.sst", os.remove),
+    ("MANIFEST-*", flip),
+    ("MANIFEST-*", cut),
+    ("CURRENT", os.remove),
+    ("../current", cut),
+] * SOAK
 
 
 @pytest.mark.parametrize("pattern, harm", AT_START)
@@ -176,7 +191,10 @@ def allow_rebuild(obstacle):
 def test_suspension_holds_while_its_shard_is_rebuilt(mx):
     """The domains share a site. Shard 0 has the rows about `stopped` and `neighbour`, shard 1 those about `other`."""
     stopped, neighbour, other = "a.example", "c.example", "b.example"
-    c = Cluster("rebuild", {"queue": {"shards": 2}, "limits": [{"destination": "mx:*", "connections": 3}], "log": {"level": "info"}})
+    c = Cluster(
+        "rebuild",
+        {"queue": {"shards": 2}, "limits": [{"destination": "mx:*", "connections": 3}], "log": {"level": "info"}},
+    )
 
     def send(domain):
         with c.smtp() as client:
@@ -216,7 +234,12 @@ def test_suspension_holds_while_its_shard_is_rebuilt(mx):
 
 
 ALONE = [(LARGE, "*.blob", cut), (CHUNKED, "*.blob", flip), (SMALL, "*.sst", flip)]
-ALONE += [(LARGE, "*.blob", flip), (LARGE, "*.blob", os.remove), (SMALL, "*.sst", cut), (SMALL, "*.sst", os.remove)] * SOAK
+ALONE += [
+    (LARGE, "*.blob", flip),
+    (LARGE, "*.blob", os.remove),
+    (SMALL, "*.sst", cut),
+    (SMALL, "*.sst", os.remove),
+] * SOAK
 
 
 @pytest.mark.parametrize("size, pattern, harm", ALONE)
@@ -237,7 +260,11 @@ def test_single_node_sends_the_rest(box, size, pattern, harm):
     def held():
         return {m["id"] for m in box.messages() if m["state"] == "held"}
 
-    wait_until(lambda: arrived(box) >= set(new) and {id_ for r, id_ in old.items() if r not in arrived(box)} == held(), 60, box.messages)
+    wait_until(
+        lambda: arrived(box) >= set(new) and {id_ for r, id_ in old.items() if r not in arrived(box)} == held(),
+        60,
+        box.messages,
+    )
     assert len(held()) in (range(1, 4) if harm is flip else [len(old)])
     wait_until(lambda: problems(box.api) == {"replica_damaged", "message_damaged"})
     assert "damaged" in box.api.get(f"/api/v1/messages/{held().pop()}")["quarantine"]
@@ -245,7 +272,9 @@ def test_single_node_sends_the_rest(box, size, pattern, harm):
         check_backups(box, os.path.basename(path))
         with open(path, "wb") as f:
             f.write(whole)
-        wait_until(lambda: arrived(box) >= set(old) and not problems(box.api), 60, "the held mail leaves once it can be read")
+        wait_until(
+            lambda: arrived(box) >= set(old) and not problems(box.api), 60, "the held mail leaves once it can be read"
+        )
 
 
 def check_backups(box, file):
@@ -276,7 +305,8 @@ def test_single_node_with_a_damaged_dictionary(box, copies):
         mailing.assert_arrives(box.sink)
     wait_until(lambda: problems(box.api) == {"replica_damaged"} | ({"message_damaged"} if copies == 2 else set()), 60)
     mailing.assert_arrives(box.sink, mailing.send(box, 3))
-    if copies == 2:  # the second one shares its block with records of recipients, which are read again at the next start
+    # the second one shares its block with records of recipients, which are read again at the next start
+    if copies == 2:
         assert box.processes["scheduler"].stop() == 0
         for path, octets in whole.items():
             with open(path, "wb") as f:

@@ -1,4 +1,5 @@
-"""The runbook of backup.md as it is printed: all machines of a joined cluster are destroyed, and three others take over."""
+"""The runbook of backup.md as it is printed: all machines of a joined cluster are destroyed, and three others take
+over."""
 
 import collections
 import contextlib
@@ -76,7 +77,9 @@ def c():
 def test_all_machines_are_destroyed(c):
     storage, first = pathlib.Path(c.overrides["backup"]["to"]), c.scheduler()
     c.send(first, "leaver@slow.example")
-    link = re.search(rb"List-Unsubscribe:\s*<https://u.example(/.*?)>", c.sink.one("leaver@slow.example").content)[1].decode()
+    link = re.search(rb"List-Unsubscribe:\s*<https://u.example(/.*?)>", c.sink.one("leaver@slow.example").content)[
+        1
+    ].decode()
     revoked = Customers(c).add_credential(TENANT, "leaked")
     wait_until(lambda: not c.messages(), 60)
     first.cli.ok("dest", "suspend", "slow.example")
@@ -92,7 +95,11 @@ def test_all_machines_are_destroyed(c):
     c.sink.one("early@slow.example")
     c.flows()
     c.load.stop(120)
-    wait_until(lambda: len(c.messages()) == 3 and "leaver@" in first.cli.run("suppress", "list").stdout, 120, "only the held mail waits")
+    wait_until(
+        lambda: len(c.messages()) == 3 and "leaver@" in first.cli.run("suppress", "list").stdout,
+        120,
+        "only the held mail waits",
+    )
     finished = {r.id for r in c.load.books.records if r.outcome == ACCEPTED}
     wait_for_journal(c, storage)
     c.start_load().flows()
@@ -110,7 +117,10 @@ def test_all_machines_are_destroyed(c):
     c.wait_whole()
     c.send(new, "new@dest.example")
     assert len(c.sink.all()) == before, "delivery is paused"
-    lost = {json.loads(line)["recipient"] for line in pathlib.Path(new.data, "queue/lost-mail.jsonl").read_text().splitlines()}
+    lost = {
+        json.loads(line)["recipient"]
+        for line in pathlib.Path(new.data, "queue/lost-mail.jsonl").read_text().splitlines()
+    }
     assert "lost@slow.example" in lost and not lost & {to for r in books.records if r.id in finished for to in r.rcpts}
     follow(new, "dest resume")
 
@@ -131,7 +141,10 @@ def test_all_machines_are_destroyed(c):
     wait_until(lambda: new.cli.run("wait", "quorum-plus-one").returncode == 0, 120)
     survivor = c.machines[-1]
     held = {s["shard"]: s["commit"] for s in c.api.get("/api/v2/cluster")["shards"]}
-    wait_until(lambda: all(s["applied"] >= held.get(s["shard"], 0) for s in survivor.admin().get("/api/v1/cluster")["shards"]), 60)
+    wait_until(
+        lambda: all(s["applied"] >= held.get(s["shard"], 0) for s in survivor.admin().get("/api/v1/cluster")["shards"]),
+        60,
+    )
     destroy(c, c.machines[:-1])
     follow(survivor, "--rescue")
     survivor.halt()

@@ -21,16 +21,36 @@ from harness.wait import wait_until
 pytestmark = pytest.mark.deadline(300)
 WORD = "quixotic"
 PERSON = f"{WORD}@dest.example"
-READS = ("log?limit=1000", "messages", "events?after=0", "audit", "suppressions", "destinations/dest.example", "stats/refusals")
+READS = (
+    "log?limit=1000",
+    "messages",
+    "events?after=0",
+    "audit",
+    "suppressions",
+    "destinations/dest.example",
+    "stats/refusals",
+)
 CONFIG = {
     "customers": {"self_service": True},
     "queue": {"shards": 2, "retry": ["1h"]},
     "ingress": {"threads": 1},
-    "admin": {"loopback": "admin", "tokens": [{"name": "operator", "role": "admin", "token": "the-token-of-an-operator", "content": True}]},
+    "admin": {
+        "loopback": "admin",
+        "tokens": [{"name": "operator", "role": "admin", "token": "the-token-of-an-operator", "content": True}],
+    },
     "events": {"enabled": True},
     "statistics": {"enabled": True},
     "suppression": {"enabled": True},
-    "replies": [{"name": "full", "match": "mailbox of", "about": "recipient", "then": "wait", "for": "1h", "sample": "452 mailbox of"}],
+    "replies": [
+        {
+            "name": "full",
+            "match": "mailbox of",
+            "about": "recipient",
+            "then": "wait",
+            "for": "1h",
+            "sample": "452 mailbox of",
+        }
+    ],
 }
 
 
@@ -49,7 +69,9 @@ def numbered(box):
 
 
 def wait_events(box, event, count):
-    wait_until(lambda: len(events(box, event=event)) == count, 60, lambda: [(e["event"], e["recipient"]) for e in events(box)])
+    wait_until(
+        lambda: len(events(box, event=event)) == count, 60, lambda: [(e["event"], e["recipient"]) for e in events(box)]
+    )
 
 
 def wait_state(box, order, state, **more):
@@ -65,7 +87,9 @@ def deliver_the_rest(box, *suspended):
     box.sink.rules.clear()
     for destination in suspended:
         Cli(box).ok("dest", "resume", destination)
-    wait_until(lambda: Cli(box).run("msg", "retry", "--all", "--yes") and not box.messages(), 60, box.messages, poll=0.5)
+    wait_until(
+        lambda: Cli(box).run("msg", "retry", "--all", "--yes") and not box.messages(), 60, box.messages, poll=0.5
+    )
 
 
 def assert_suppressed(box):
@@ -119,7 +143,11 @@ def leave_traces(c):
 def test_nothing_remains_on_three_nodes(c):
     cli, others = Cli(c), leave_traces(c)
     cli.ok("snapshot", "save", f"{c.dir}/backup")  # it makes the leaders write their tables
-    wait_until(lambda: {".sst", ".blob", ""} <= {f.suffix for n in c.nodes for f in files_with(WORD, c.data_of(n))}, 30, "traces")
+    wait_until(
+        lambda: {".sst", ".blob", ""} <= {f.suffix for n in c.nodes for f in files_with(WORD, c.data_of(n))},
+        30,
+        "traces",
+    )
     before = numbered(c)
     plan = cli.json("erase", PERSON, "--dry-run")
     assert (plan["recipients"], plan["kept_messages"], plan["suppressions"]) == (7, 0, 3) and plan["dictionaries"] >= 2
@@ -219,7 +247,9 @@ def test_one_tenant_during_a_delivery(b, request):
     assert person.encode() in b.sink.one("bob@dest.example").content
 
 
-@pytest.mark.parametrize("more", [{"address": "ann"}, {"address": 5}, {"address": "**@a.example"}, {"tenant": ""}, {"tenant": 5}, {"x": 1}])
+@pytest.mark.parametrize(
+    "more", [{"address": "ann"}, {"address": 5}, {"address": "**@a.example"}, {"tenant": ""}, {"tenant": 5}, {"x": 1}]
+)
 def test_bad_requests(b, more):
     assert Customers(b).call("POST", "erasures", {"address": PERSON, **more})[0] == 400
 

@@ -1,4 +1,5 @@
-"""Clients generated from the OpenAPI documents work through a round-robin HAProxy. It all runs in a network namespace."""
+"""Clients generated from the OpenAPI documents work through a round-robin HAProxy. It all runs in a network
+namespace."""
 
 import json
 import shutil
@@ -53,10 +54,15 @@ def test_adds_a_customer_sends_lists_and_cancels(tmp_path):
         assert {Admin(admin, token=TOKEN).get("/api/v1/cluster")["node"] for _ in range(3)} == set(cluster.nodes)
 
         (tmp_path / "package.json").write_text('{"type": "module"}')
-        for name, url in (("admin", f"http://{admin}/api/v2/openapi.json"), ("inject", f"http://{inject}/api/v1/openapi.json")):
+        for name, url in (
+            ("admin", f"http://{admin}/api/v2/openapi.json"),
+            ("inject", f"http://{inject}/api/v1/openapi.json"),
+        ):
             subprocess.run([GENERATOR, "--js", "-p", url, "-o", tmp_path, "-n", f"{name}.ts"], cwd=tmp_path, check=True)
         script = shutil.copy(Path(__file__).with_name("generated_client.mjs"), tmp_path)
-        key = subprocess.run(["openssl", "genpkey", "-algorithm", "ed25519"], capture_output=True, text=True, check=True).stdout
+        key = subprocess.run(
+            ["openssl", "genpkey", "-algorithm", "ed25519"], capture_output=True, text=True, check=True
+        ).stdout
         argv = ["node", script, f"http://{admin}", f"http://{inject}", TOKEN, key]
         with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as application:
             publish(cluster.dns, json.loads(application.stdout.readline()))

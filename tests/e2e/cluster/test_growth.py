@@ -1,4 +1,5 @@
-"""One machine grows to three and nine and shrinks to three, under load, with every feature on and a kill in each step."""
+"""One machine grows to three and nine and shrinks to three, under load, with every feature on and a kill in each
+step."""
 
 import datetime
 import itertools
@@ -52,13 +53,19 @@ class Growth:
 
     @staticmethod
     def rcpts_of(n):
-        return ["listed@a.example" if n % 50 == 7 else f"u{n}@{'stopped' if n % 10 == 0 and n > 40 else 'ab'[n % 2]}.example"]
+        return [
+            "listed@a.example"
+            if n % 50 == 7
+            else f"u{n}@{'stopped' if n % 10 == 0 and n > 40 else 'ab'[n % 2]}.example"
+        ]
 
     def view(self):
         return self.box.api.get("/api/v1/cluster")
 
     def join(self, numbers, *first):
-        token = self.cli.ok("join-token", "create", "--role", "scheduler", "--uses", str(len(numbers)), "-o", "name", *first).strip()
+        token = self.cli.ok(
+            "join-token", "create", "--role", "scheduler", "--uses", str(len(numbers)), "-o", "name", *first
+        ).strip()
         for i in numbers:
             machine = self.machines[i] = Machine(self.box, f"queue-{i}", {"cluster": {"zone": "abc"[i % 3]}})
             done = machine.join(self.seed, token)
@@ -104,7 +111,8 @@ def most_at_a_time(transactions):
 
 
 def test_the_first_token_stops_no_delivery(growth):
-    """The deliverer moves to the scheduler's network socket. No shard gets a new leader, which would mend the session."""
+    """The deliverer moves to the scheduler's network socket. No shard gets a new leader, which would mend the
+    session."""
     g, box = growth, growth.box
     wait_until(lambda: len(box.sink.all()) >= 20, 60, "mail is delivered")
     g.cli.ok("join-token", "create", "--address", g.seed)
@@ -129,7 +137,12 @@ def test_one_three_nine_three(growth):
     assert sum(s["local"] for s in view["shards"]) <= len(view["shards"]) // 2
 
     for i in range(9, 3, -1):
-        wait_until(lambda i=i: box.api.post("/api/v1/cluster", {"op": "remove", "name": f"queue-{i}"}), 60, "it is removed", POLL)
+        wait_until(
+            lambda i=i: box.api.post("/api/v1/cluster", {"op": "remove", "name": f"queue-{i}"}),
+            60,
+            "it is removed",
+            POLL,
+        )
     g.crash(2)
     g.settle(3, 2)
     for i in range(4, 10):

@@ -59,7 +59,11 @@ def token(box, *more):
 
 def test_only_a_valid_token_lets_a_machine_in(first):
     edge = Machine(first, "edge")
-    good, short, revoked = token(first, "--role", "ingress"), token(first, "--for", "1s"), first.cli.json("join-token", "create")
+    good, short, revoked = (
+        token(first, "--role", "ingress"),
+        token(first, "--for", "1s"),
+        first.cli.json("join-token", "create"),
+    )
     first.cli.ok("join-token", "revoke", revoked["id"])
     wait_until(lambda: len(first.cli.json("join-token", "list")) == 2, 30, "the short token expires")
 
@@ -67,7 +71,9 @@ def test_only_a_valid_token_lets_a_machine_in(first):
         r = edge.join(first.seed, *words)
         assert r.returncode == 6 and text in r.stderr, r.stderr
         log = first.log("scheduler")
-        wait_until(lambda: any(text in e["reason"] for e in log.events("audit", act="join", status="403")), 30, log.tail)
+        wait_until(
+            lambda: any(text in e["reason"] for e in log.events("audit", act="join", status="403")), 30, log.tail
+        )
 
     refused("does not know this token", good[:-1] + ("0" if good[-1] != "0" else "1"))
     refused("does not know this token", revoked["token"])
@@ -133,12 +139,20 @@ def test_daemons_found_and_join_a_cluster_from_settings_alone(box):
     box.overrides = {**QUIET, "admin": {"tokens": [{"name": "ops", "role": "admin", "token": "t" * 24}]}}
     pods = [Machine(box, f"pod-{i}") for i in range(3)]
     lanes = Machine(box, "lanes")
-    secrets = [{"name": role, "role": role, "secret": role.ljust(32, "x")} for role in ("scheduler", "ingress", "deliverer")]
-    cluster = {"seeds": [f"tcp://localhost:{p.port}" for p in pods[:2]], "founders": ["pod-0", "pod-1"], "join_secrets": secrets}
+    secrets = [
+        {"name": role, "role": role, "secret": role.ljust(32, "x")} for role in ("scheduler", "ingress", "deliverer")
+    ]
+    cluster = {
+        "seeds": [f"tcp://localhost:{p.port}" for p in pods[:2]],
+        "founders": ["pod-0", "pod-1"],
+        "join_secrets": secrets,
+    }
     lanes.write_config({"cluster": {**cluster, "join_secrets": secrets[1:]}})
     lanes.start("ingress", "deliverer")
     for pod in pods:
-        pod.write_config({"cluster": {**cluster, "node": pod.name, "address": f"tcp://{pod.address}", "zone": pod.name}})
+        pod.write_config(
+            {"cluster": {**cluster, "node": pod.name, "address": f"tcp://{pod.address}", "zone": pod.name}}
+        )
         pod.start("scheduler")
     last = pods[2].process("scheduler").log
     wait_until(lambda: len(members(pods[0].admin())) == 3 and votes_everywhere(pods[0].admin(), 3), 90, last.tail)
@@ -192,12 +206,19 @@ def test_a_scheduler_joins_a_listed_cluster_and_accepts_its_keys(request):
     c = Cluster(request.node.name, QUIET, size=1, keys=True)
     try:
         port = five_ports()
-        c.listed[0].update({name: f"tcp://127.0.0.1:{port + i}" for i, name in enumerate(("address", "bulk_address", "peer_address"))})
+        c.listed[0].update(
+            {name: f"tcp://127.0.0.1:{port + i}" for i, name in enumerate(("address", "bulk_address", "peer_address"))}
+        )
         c.allow(c.new_key("ingress", "edge-1", "roles"))
         c.allow(c.new_key("deliverer", "out-1", "roles"))
         c.start()
         two = Machine(c, "two")
-        assert two.join(f"127.0.0.1:{port}", Cli(c).ok("join-token", "create", "--role", "scheduler", "-o", "name").strip()).returncode == 0
+        assert (
+            two.join(
+                f"127.0.0.1:{port}", Cli(c).ok("join-token", "create", "--role", "scheduler", "-o", "name").strip()
+            ).returncode
+            == 0
+        )
         two.start("scheduler")
         wait_until(lambda: votes_everywhere(c.api, 2), 90, two.process("scheduler").log.tail)
         for role in ("ingress", "deliverer"):

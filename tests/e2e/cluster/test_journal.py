@@ -77,7 +77,12 @@ def test_absent_storage_and_new_leaders_leave_no_gap(boxes):
     refused.remove("done")
     lost, fast = send(c, "lost"), send(c, "fast")
     send(c, "gone", 1)
-    wait_until(lambda: cli.run("msg", "retry", *done.values()) and all(c.sink.all(r) for r in done | fast), 60, "mail moves", poll=0.5)
+    wait_until(
+        lambda: cli.run("msg", "retry", *done.values()) and all(c.sink.all(r) for r in done | fast),
+        60,
+        "mail moves",
+        poll=0.5,
+    )
     customers.delete("credentials", revoked)
     cli.ok("dest", "resume", "before.example")
     cli.ok("dest", "suspend", "after.example")
@@ -115,7 +120,9 @@ def test_absent_storage_and_new_leaders_leave_no_gap(boxes):
         assert customers.call("GET", f"credentials/{revoked}")[0] == 404
         assert {s["destination"] for s in new.api.get("/api/v1/suspensions")["suspensions"]} == {"*", "after.example"}
 
-    wait_until(lambda: customers.get("erasures", order["id"])["state"] == "done", 200, "erased again", poll=1, advance=True)
+    wait_until(
+        lambda: customers.get("erasures", order["id"])["state"] == "done", 200, "erased again", poll=1, advance=True
+    )
     Cli(new).ok("msg", "retry", "--all", "--yes")
     stays(lambda: not new.sink.all(), 3, "delivery is paused")
     Cli(new).ok("dest", "resume", "*")

@@ -51,7 +51,12 @@ def test_keys_leave_a_closed_shard_and_are_still_recognised(request):
         wait_until(moved, 60, "new keys avoid shard 0", poll=0.5)
 
         c.restart("ingress")  # it remembers keys too
-        assert api.post({"from": "shop@src.example", "text": "y", "recipients": ["other@dest.example"]}, Idempotency_Key="early")[0] == 422
+        assert (
+            api.post(
+                {"from": "shop@src.example", "text": "y", "recipients": ["other@dest.example"]}, Idempotency_Key="early"
+            )[0]
+            == 422
+        )
         assert send(api, "large", 4, large) == sent["large"]
         for key in sent.keys() - {"large"}:
             assert send(api, key) == sent[key]

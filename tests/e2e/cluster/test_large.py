@@ -57,7 +57,11 @@ def test_idle_links_are_silent_and_still_notice_what_happens():
         wait_until_only_lane_0_beats(c)
         c.kill("deliverer")
         for name in c.nodes:
-            wait_until(lambda name=name: len(c.admin(name).get("/api/v1/status")["peers"]) == LANES, 60, "all its lanes are gone")
+            wait_until(
+                lambda name=name: len(c.admin(name).get("/api/v1/status")["peers"]) == LANES,
+                60,
+                "all its lanes are gone",
+            )
 
 
 class Sender(threading.Thread):
@@ -66,7 +70,9 @@ class Sender(threading.Thread):
     def __init__(self, c, port, name, key):
         super().__init__(daemon=True)
         self.domain, self.accepted, self.stopping = f"{name}.example", [], False
-        made = Customers(c).add_tenant(name, [{"name": self.domain, "selector": "s", "private_key": key}], connections=10)
+        made = Customers(c).add_tenant(
+            name, [{"name": self.domain, "selector": "s", "private_key": key}], connections=10
+        )
         Customers(c).verified_domain(name, self.domain)
         self.api = Api(port, made["credentials"][0]["secret"])
 
@@ -91,7 +97,9 @@ def test_48_schedulers():
         "statistics": {"enabled": True},
         "log": {"level": "warn"},
     }
-    key = subprocess.run(["openssl", "genpkey", "-algorithm", "ed25519"], capture_output=True, text=True, check=True).stdout
+    key = subprocess.run(
+        ["openssl", "genpkey", "-algorithm", "ed25519"], capture_output=True, text=True, check=True
+    ).stdout
     rng, port = random.Random(1), free_port()
     with contextlib.closing(Cluster("large", config, size=48)) as c:
         c.start(list(c.processes), config={"ingress": {"http": {"address": f"127.0.0.1:{port}"}}})

@@ -41,7 +41,9 @@ def c():
                         "feedback": {"keys": [{"secret": "what nobody can guess"}],
                                      "unsubscribe": {"url": "https://u.example", "address": f"127.0.0.1:{c.web}"}}})
         c.customers, c.cli = Customers(c), Cli(c)
-        c.key = subprocess.run(["openssl", "genpkey", "-algorithm", "ed25519"], capture_output=True, text=True, check=True).stdout
+        c.key = subprocess.run(
+            ["openssl", "genpkey", "-algorithm", "ed25519"], capture_output=True, text=True, check=True
+        ).stdout
         yield c
 
 
@@ -71,7 +73,10 @@ def origins(b, name):
 
 
 def trip_guard(b, name):
-    b.api.post("/api/v1/stats/samples", {"samples": [{"time": int(time.time()), "class": "bulk", "tenant": name, "bounced": 100}]})
+    b.api.post(
+        "/api/v1/stats/samples",
+        {"samples": [{"time": int(time.time()), "class": "bulk", "tenant": name, "bounced": 100}]},
+    )
     wait_until(lambda: any(s["tenant"] == name for s in b.api.get("/api/v1/suspensions")["suspensions"]), 60, poll=0.2)
 
 
@@ -113,17 +118,25 @@ def test_a_reused_name_starts_empty(c):
         c.cli.ok("tenant", "suspend", name, "--for", "ever")
     assert c.customers.call("DELETE", "tenants/acme", cascade="true") == (204, None)
     assert not c.customers.list("tenants", state="deleted")
-    assert later in [m["id"] for m in c.api.get("/api/v2/messages", tenant="acme")["messages"]]  # a bounce may wait beside it
+    # a bounce may wait beside it
+    assert later in [m["id"] for m in c.api.get("/api/v2/messages", tenant="acme")["messages"]]
     new = Tenant(c, "acme", quota="2/d")
     assert new.id != old.id and not origins(c, "acme")
     assert web(c.web, "POST", link, "List-Unsubscribe=One-Click")[0] == 200
-    for path, rows in (("messages", "messages"), ("history", "messages"), ("suppressions", "suppressions"), ("balance", "tenants")):
+    for path, rows in (
+        ("messages", "messages"),
+        ("history", "messages"),
+        ("suppressions", "suppressions"),
+        ("balance", "tenants"),
+    ):
         assert new.get(path)[rows] == []
     assert {e["event"] for e in new.get("log")["events"]} <= {"domain_verified"}
     assert "lab-results" not in str(new.get("stats", group="campaign")) and new.get("stats")["total"]["bounced"] == 0
     new.send("reader", "first", text="another request")
     c.sink.wait("reader@dest.example", 2)
-    assert [e["tenant_id"] for e in c.api.get("/api/v2/log", event="tenant_deleted", tenant="acme")["events"]] == [old.id]
+    assert [e["tenant_id"] for e in c.api.get("/api/v2/log", event="tenant_deleted", tenant="acme")["events"]] == [
+        old.id
+    ]
     assert kept.get("stats", campaign="own")["total"]["bounced"] == 1 and kept.get("suppressions")["suppressions"]
     assert origins(c, "acme2") == ["operator"] and c.api.get("/api/v2/balance")["difference"] == 0
     c.customers.delete("tenants", "acme", cascade="true")
@@ -154,9 +167,16 @@ def test_queued_mail_ends_as_asked_through_a_change_of_leader(c):
             t.send(f"{action}{i}")
     c.dns.mx("bounce.example", (10, "mx.bounce.example", c.sink.host))
     assert c.customers.call("DELETE", "tenants/delete", cascade="true", mail="burn")[0] == 400
-    wait_until(lambda: "to deliver: 4" in c.cli.ok("tenant", "delete", "deliver", "--cascade", "--mail", "deliver", "--dry-run"))
+    wait_until(
+        lambda: (
+            "to deliver: 4" in c.cli.ok("tenant", "delete", "deliver", "--cascade", "--mail", "deliver", "--dry-run")
+        )
+    )
     for action in ends:
-        assert c.customers.do("DELETE", f"tenants/{action}", cascade="true", mail=action)["mail"] == {"messages": 4, "action": action}
+        assert c.customers.do("DELETE", f"tenants/{action}", cascade="true", mail=action)["mail"] == {
+            "messages": 4,
+            "action": action,
+        }
     c.kill(c.wait_leaders()[0])
     c.wait_leaders()
     assert re.search(rf"deliver +{t.id} +mail +deliver +4", c.cli.ok("tenant", "list", "--state", "deleted"))
@@ -168,12 +188,18 @@ def test_queued_mail_ends_as_asked_through_a_change_of_leader(c):
         assert sorted(events) == ["accepted"] * 4 + [end] * 4
         assert not c.customers.list("domains", tenant=action) + c.customers.list("webhooks", tenant=action)
     assert "tenant_deleted" in t.told()
-    assert len(c.sink.all("a@bounce.example")) == 4 and b"d=deliver.example" in c.sink.one("deliver0@dest.example").content
+    assert (
+        len(c.sink.all("a@bounce.example")) == 4 and b"d=deliver.example" in c.sink.one("deliver0@dest.example").content
+    )
 
 
 def test_events_that_are_not_erased_yet_stay_hidden(box):
     address, api = f"127.0.0.1:{free_port()}", Customers(box)
-    stalled = {"name": "down", "type": "webhook", "webhook": {"url": f"http://127.0.0.1:{free_port()}/", "secret": SECRET}}
+    stalled = {
+        "name": "down",
+        "type": "webhook",
+        "webhook": {"url": f"http://127.0.0.1:{free_port()}/", "secret": SECRET},
+    }
     box.start(config={"admin": {"dashboard": address}, "events": {"enabled": True, "consumers": [stalled]}})
     box.submit(content=mail(extra="X-Tenant: acme\r\n"))
     box.queue_empty()

@@ -22,7 +22,10 @@ CONFIG = {
     "written_for": "0.4.0",
     "queue": {"shards": HOMES, "delay_warning": "0s"},
     "cluster": {"heal_after": "10s", "retire_after": "2s"},
-    "limits": [{"destination": "*", "connections": 3}, *({"destination": d, "connections_per_tenant": 1} for d in SHARED)],
+    "limits": [
+        {"destination": "*", "connections": 3},
+        *({"destination": d, "connections_per_tenant": 1} for d in SHARED),
+    ],
     "ingress": {"threads": 1},
     "log": {"level": "info"},
 }
@@ -48,7 +51,10 @@ class World:
         self.sinks = {n: c.new_sink(host=c.host(), rules={"eod": lambda *_: Slow(0.2)}) for n in own + SHARED}
         for name, sink in self.sinks.items():
             c.dns.mx(name, (10, "mx." + name, sink.host))
-        for words in (("set", self.narrow, "--connections", "1", "--rate", "2/s", "--for", "1d"), ("suspend", self.stopped)):
+        for words in (
+            ("set", self.narrow, "--connections", "1", "--rate", "2/s", "--for", "1d"),
+            ("suspend", self.stopped),
+        ):
             wait_until(lambda words=words: Cli(c).run("dest", *words).returncode == 0, 60, str(words))
         self.send(8)
         self.wait_delivered(60)
@@ -71,7 +77,8 @@ class World:
             dots = sorted(t.dot for t in self.sinks[name].all())
             assert all(b - a >= 0.2 for a, b in itertools.pairwise(dots)), f"two messages at a time to {name}"
         times = [t.started for t in self.sinks[self.narrow].all()]
-        assert all(b - a > 3 for a, b in zip(times, times[10:], strict=False))  # five seconds, less the receiver's delays
+        # five seconds, less the receiver's delays
+        assert all(b - a > 3 for a, b in zip(times, times[10:], strict=False))
 
     def said(self, event):
         return [name for name in self.c.running() if self.c.nodes[name].log.events(event, shard=self.home)]
@@ -106,7 +113,9 @@ def test_keys_leave_a_shard_that_is_cut_off(request):
     with cluster(request.node.name, 6) as c:
 
         def post(key):
-            status, answer, _ = c.client.post({"from": "a@src.example", "text": key, "recipients": recipients}, Idempotency_Key=key)
+            status, answer, _ = c.client.post(
+                {"from": "a@src.example", "text": key, "recipients": recipients}, Idempotency_Key=key
+            )
             assert status in (200, 503), answer
             return {shard_of(m["id"]) for m in answer["messages"] if "id" in m}, status == 200
 

@@ -153,7 +153,11 @@ def test_a_machine_is_cloned(c):
     clone.write_config({"cluster": {"address": f"tcp://{clone.address}"}})
     snapshot(original, clone.data, [first, second])
     clone.start()
-    wait_until(lambda: len({p["subject"] for p in c.problems("identity_conflict")}) == 2, 60, "scheduler and deliverer are named")
+    wait_until(
+        lambda: len({p["subject"] for p in c.problems("identity_conflict")}) == 2,
+        60,
+        "scheduler and deliverer are named",
+    )
     assert own_fence(clone)
     assert not own_fence(original)
     wait_until(lambda: clone.is_ready("ingress"), 60)

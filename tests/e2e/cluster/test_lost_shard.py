@@ -39,7 +39,9 @@ def events_of(api):
 
 def old_terms(*processes):
     """The leaderships that these schedulers have had in groups from before a recovery."""
-    return [(e["shard"], e["term"]) for p in processes for e in p.log.events("shard_leading") if int(e["term"]) < SEED_TERMS]
+    return [
+        (e["shard"], e["term"]) for p in processes for e in p.log.events("shard_leading") if int(e["term"]) < SEED_TERMS
+    ]
 
 
 def answer(machine, line, reply):
@@ -49,7 +51,9 @@ def answer(machine, line, reply):
         os.write(ours, reply + b"\n")
         argv = [program("postrider"), "-c", machine.config_path, *line.split()[1:]]
         env = sanitizer_env(machine.dir, "postrider")
-        return subprocess.run(argv, stdin=theirs, stderr=theirs, stdout=subprocess.PIPE, text=True, env=env, timeout=180)
+        return subprocess.run(
+            argv, stdin=theirs, stderr=theirs, stdout=subprocess.PIPE, text=True, env=env, timeout=180
+        )
     finally:
         os.close(ours)
         os.close(theirs)
@@ -62,7 +66,10 @@ def refuses(cli, code, part, *words):
 
 def submit(c, tenant, names):
     with c.smtp() as client:
-        return [client.message("s@src.example", f"{name}@dest.example", f"X-Tenant: {tenant}\r\n\r\nx\r\n".encode()) for name in names]
+        return [
+            client.message("s@src.example", f"{name}@dest.example", f"X-Tenant: {tenant}\r\n\r\nx\r\n".encode())
+            for name in names
+        ]
 
 
 @pytest.mark.deadline(300)
@@ -145,12 +152,16 @@ def test_the_runbook_after_two_of_four_machines_are_lost():
         removed.kill("ingress", "scheduler")
         led = old_terms(replaced.process("scheduler"), removed.process("scheduler"))
         here = c.scheduler()
-        down = wait_until(lambda: (d := lost_shards(c.api)) and 0 in d and len(d) > 1 and d, 60, "lost shards are reported")
+        down = wait_until(
+            lambda: (d := lost_shards(c.api)) and 0 in d and len(d) > 1 and d, 60, "lost shards are reported"
+        )
         assert "postrider shard recover 0" in down[0] and replaced.node in down[0]
 
         look, recover = manual.lines(PAGE, "recover all --dry-run")
         # The node with the best replica counts its own ten seconds.
-        wait_until(lambda: "10 seconds" not in here.cli.run(*look.split()[1:]).stderr, 30, "no shard is refused for now")
+        wait_until(
+            lambda: "10 seconds" not in here.cli.run(*look.split()[1:]).stderr, 30, "no shard is refused for now"
+        )
         said = here.type(look)
         assert "Shard 0: rebuild" in said and "may be sent twice" in said
         assert answer(here, recover, b"n").returncode == REFUSED
@@ -164,7 +175,12 @@ def test_the_runbook_after_two_of_four_machines_are_lost():
         printed = here.type(token, ROLES=",".join(replaced.roles)).split()
         new = c.new_machine(replaced.node)
         join, start = manual.lines(PAGE, "postrider join ADDRESS")
-        new.type(f"{join} --address {new.address}", ADDRESS=printed[2], TOKEN=printed[printed.index("--token") + 1], NAME=new.node)
+        new.type(
+            f"{join} --address {new.address}",
+            ADDRESS=printed[2],
+            TOKEN=printed[printed.index("--token") + 1],
+            NAME=new.node,
+        )
         new.type(start)
         wait_until(lambda: new.is_ready("scheduler"), 90, new.process("scheduler").log.tail)
         here.type(*manual.lines(PAGE, "member remove"), NAME=removed.node)

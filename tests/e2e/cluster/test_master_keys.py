@@ -51,7 +51,9 @@ def keys(cli):
 
 
 def send(b, to):
-    wait_until(lambda: b.http.ok({"from": "shop@acme.example", "to": [to], "subject": "Hello", "text": "Hi"}), 30, "accepted")
+    wait_until(
+        lambda: b.http.ok({"from": "shop@acme.example", "to": [to], "subject": "Hello", "text": "Hi"}), 30, "accepted"
+    )
 
 
 def arrives_signed(b, to):
@@ -100,7 +102,9 @@ def test_a_restore_without_the_key(b):
     b.stop()
     shutil.rmtree(f"{b.dir}/data")
     said = b.cli.run("restore", "--new-cluster", f"{b.dir}/last").stderr
-    assert f"the master key {key} is missing" in said and "2 of the DKIM keys" in said and "secrets import" in said, said
+    assert f"the master key {key} is missing" in said and "2 of the DKIM keys" in said and "secrets import" in said, (
+        said
+    )
     b.start()
     b.log("scheduler").wait("problem", kind="master_key_missing")
     status = b.cli.run("secrets", "status")
@@ -123,12 +127,16 @@ def test_a_machine_that_joins_gets_the_key_and_its_successor(b):
     seed, two = f"127.0.0.1:{five_ports()}", Machine(b, "two")
     assert two.join(seed, b.cli.ok("join-token", "create", "--address", seed, "-o", "name").strip()).returncode == 0
     two.start("scheduler")
-    wait_until(lambda: two.cli.run("secrets", "export").stdout == b.cli.ok("secrets", "export"), 60, "the key", poll=0.5)
+    wait_until(
+        lambda: two.cli.run("secrets", "export").stdout == b.cli.ok("secrets", "export"), 60, "the key", poll=0.5
+    )
     wait_until(lambda: two.is_ready("scheduler"), 60, "the new member")
     assert b.cli.run("secrets", "remove", old).returncode == 4
 
     new = two.cli.ok("secrets", "rotate").split()[-1]
-    wait_until(lambda: keys(b.cli) == keys(two.cli) == {old: ("old", 0), new: ("current", 2)}, 30, "both nodes", poll=0.5)
+    wait_until(
+        lambda: keys(b.cli) == keys(two.cli) == {old: ("old", 0), new: ("current", 2)}, 30, "both nodes", poll=0.5
+    )
     assert "try again in a minute" in b.cli.run("secrets", "remove", old).stderr
     two.stop("scheduler")
     two.start("scheduler")  # which ends that minute there

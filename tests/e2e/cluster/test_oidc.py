@@ -52,7 +52,8 @@ class Answer(BaseHTTPRequestHandler):
         }
         body = json.dumps(pages[self.path]).encode()
         self.send_response(200)
-        self.send_header("Content-Length", str(len(body)))  # Python sends no close_notify, and newer libcurl needs one of them
+        # Python sends no close_notify, and newer libcurl needs one of them
+        self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)
 
@@ -64,7 +65,12 @@ class Answer(BaseHTTPRequestHandler):
 def b(request):
     box = Box(request.node.name)
     box.provider, box.web = Provider(box.dir), f"127.0.0.1:{free_port()}"
-    box.oidc = {"issuer": box.provider.issuer, "audience": "postrider", "ca_file": box.provider.certificate, "groups": GROUPS}
+    box.oidc = {
+        "issuer": box.provider.issuer,
+        "audience": "postrider",
+        "ca_file": box.provider.certificate,
+        "groups": GROUPS,
+    }
     box.start(config={"admin": {"dashboard": box.web, "oidc": box.oidc}})
     yield box
     box.provider.awake.set()

@@ -1,4 +1,5 @@
-"""Walks the table of operations: version 2 has the same result and effect on one node and through each of five, or says what is missing."""
+"""Walks the table of operations: version 2 has the same result and effect on one node and through each of five, or says
+what is missing."""
 
 import itertools
 import json
@@ -23,7 +24,10 @@ pytestmark = pytest.mark.deadline(400)
 TURNS = range(5)
 CONFIG = {
     "queue": {"shards": 4, "copies": 3, "retry": ["1h"]},
-    "admin": {"loopback": "admin", "tokens": [{"name": "operator", "role": "admin", "token": "the-token-of-an-operator", "content": True}]},
+    "admin": {
+        "loopback": "admin",
+        "tokens": [{"name": "operator", "role": "admin", "token": "the-token-of-an-operator", "content": True}],
+    },
     "events": {"enabled": True, "consumers": [{"name": "all", "type": "file"}]},
     "statistics": {"enabled": True, "sample_data": True},
     "suppression": {"enabled": True},
@@ -35,8 +39,10 @@ CONFIG = {
 }
 # Times, random values, and where things are.
 VARIES = re.compile(
-    r".*_(ms|us)|.*bytes|id|size|next|node|nodes|shards?|cluster_shards|of|number|position|before|revision|sample|secret|by|time|received|from|to"
-    r"|first|last|message_id|remote|why|peers|selector|records|target|used|taken|not_on|dictionaries|rates|samples|per_hour|sent|client"
+    r".*_(ms|us)|.*bytes|id|size|next|node|nodes|shards?|cluster_shards|of|number|position|before|revision|sample|"
+    r"secret|by|time|received|from|to"
+    r"|first|last|message_id|remote|why|peers|selector|records|target|used|taken|not_on|dictionaries|rates|samples|"
+    r"per_hour|sent|client"
 )
 HOOK = {"url": f"https://127.0.0.1:{free_port()}/", "paused": True}
 # The query of each read. {name} and {id} in a path are a destination and a message that waits.
@@ -87,7 +93,9 @@ CLUSTER_ONLY = {
 
 
 def creations(i):
-    key = subprocess.run(["openssl", "genpkey", "-algorithm", "ed25519"], capture_output=True, text=True, check=True).stdout
+    key = subprocess.run(
+        ["openssl", "genpkey", "-algorithm", "ed25519"], capture_output=True, text=True, check=True
+    ).stdout
     tenant = f"t{i}"
     return {
         "createTenant": {"name": tenant},
@@ -107,7 +115,9 @@ def creations(i):
         "createErasure": {"address": "nobody@gone.example", "tenant": tenant, "dry_run": True},
         "changeSuspension": {"action": "suspend", "destination": f"d{i}.example", "for_s": 3600},
         "changeOverride": {"action": "set", "destination": f"d{i}.example", "limits": {"connections": 2}},
-        "addSampleStats": {"samples": [{"time": int(time.time()), "provider": "big", "deferred": 1, "reply": "450 later"}]},
+        "addSampleStats": {
+            "samples": [{"time": int(time.time()), "provider": "big", "deferred": 1, "reply": "450 later"}]
+        },
     }
 
 
@@ -149,12 +159,19 @@ def comparable(value):
         return re.sub(r"master key \w{16}", "master key", value)
     if isinstance(value, dict):
         return {k: comparable(v) for k, v in value.items() if not VARIES.fullmatch(k)}
-    return sorted(map(comparable, value), key=lambda v: json.dumps(v, sort_keys=True)) if isinstance(value, list) else value
+    return (
+        sorted(map(comparable, value), key=lambda v: json.dumps(v, sort_keys=True))
+        if isinstance(value, list)
+        else value
+    )
 
 
 def closed(schema):
     if isinstance(schema, dict):
-        return {**({"additionalProperties": False} if "properties" in schema else {}), **{k: closed(v) for k, v in schema.items()}}
+        return {
+            **({"additionalProperties": False} if "properties" in schema else {}),
+            **{k: closed(v) for k, v in schema.items()},
+        }
     return [closed(v) for v in schema] if isinstance(schema, list) else schema
 
 
@@ -163,8 +180,11 @@ class Site:
         self.box, self.admins, self.ids = box, admins, []
         document = admins[0].get("/api/v2/openapi.json")
         self.components = closed(document["components"])
-        self.components["schemas"]["Cluster"] = document["components"]["schemas"]["Cluster"]  # it describes only the most useful fields
-        self.table = {o["operationId"]: (m.upper(), p, o) for p, item in document["paths"].items() for m, o in item.items()}
+        # it describes only the most useful fields
+        self.components["schemas"]["Cluster"] = document["components"]["schemas"]["Cluster"]
+        self.table = {
+            o["operationId"]: (m.upper(), p, o) for p, item in document["paths"].items() for m, o in item.items()
+        }
 
     def call(self, turn, name, body=None):
         method, path, operation = self.table[name]
@@ -172,19 +192,26 @@ class Site:
         if name == "getErasure":
             path = path.format(erasure=self.admins[turn].get("/api/v2/erasures", tenant=t)["erasures"][-1]["id"])
         path = path.format(
-            id=self.ids and self.ids[-1], name="d4.example", tenant=t, label="default", domain=f"{t}.example", credential=f"{t}/default"
+            id=self.ids and self.ids[-1],
+            name="d4.example",
+            tenant=t,
+            label="default",
+            domain=f"{t}.example",
+            credential=f"{t}/default",
         )
         admin = self.admins[turn % 5]
         admin.timeout = 90  # keys are generated at low priority
         text = None if body is None else json.dumps(body)
-        status, said, headers = admin.request(method, f"{path}?{READS.get(name, '')}", text, {"Content-Type": "application/json"})
+        status, said, headers = admin.request(
+            method, f"{path}?{READS.get(name, '')}", text, {"Content-Type": "application/json"}
+        )
         if not said or headers["Content-Type"] != "application/json":
             return status, said.decode()
         answer = json.loads(said)
         response = operation["responses"].get(str(status), self.components["responses"]["Error"])
-        jsonschema.Draft202012Validator({**response["content"]["application/json"]["schema"], "components": self.components}).validate(
-            answer
-        )
+        jsonschema.Draft202012Validator(
+            {**response["content"]["application/json"]["schema"], "components": self.components}
+        ).validate(answer)
         return status, answer
 
     def result(self, turn, name, body=None):
@@ -196,7 +223,10 @@ class Site:
         return wait_until(answered, 30, name, poll=0.2)
 
     def state(self, turn):
-        lists = {what: self.admins[turn % 5].get(f"/api/v2/{what}", limit=1000 if what == "messages" else None)[what] for what in STATE}
+        lists = {
+            what: self.admins[turn % 5].get(f"/api/v2/{what}", limit=1000 if what == "messages" else None)[what]
+            for what in STATE
+        }
         lists["rates"] = [r["who"] for r in lists["rates"]]
         return {what: comparable(rows) for what, rows in lists.items()}
 
@@ -238,7 +268,11 @@ def sites():
 
 def reads(site):
     apart = {*CLUSTER_ONLY, "streamEvents"}  # test_owners.py follows the stream
-    return [name for name, (method, _, o) in site.table.items() if method == "GET" and o["x-scope"] != "node" and name not in apart]
+    return [
+        name
+        for name, (method, _, o) in site.table.items()
+        if method == "GET" and o["x-scope"] != "node" and name not in apart
+    ]
 
 
 def test_no_operation_is_left_out(sites):
@@ -279,7 +313,11 @@ def test_pages(sites):
     for site, size in itertools.product(sites, (1, 2, 7, 35, 36)):
         found = [[m["id"] for m in page["messages"]] for page in pages(site.admins, "messages", limit=size)]
         assert [i for page in found for i in page] == sorted(site.ids) and all(len(page) == size for page in found[:-1])
-        found = [(d["destination"], d["ready"]) for page in pages(site.admins, "destinations", top=size) for d in page["destinations"]]
+        found = [
+            (d["destination"], d["ready"])
+            for page in pages(site.admins, "destinations", top=size)
+            for d in page["destinations"]
+        ]
         assert sorted(found) == [(f"d{d}.example", 5 + d) for d in TURNS]
 
 
@@ -372,7 +410,9 @@ class Walk:
     def change(self, turn, name, body, ends=(), arrives=()):
         one, five = self.sites
         expected = one.result(turn, name, body)
-        assert (expected[0] < 300 or name in ("changeMasterKeys", "startBackup")) and five.result(turn, name, body) == expected, name
+        assert (expected[0] < 300 or name in ("changeMasterKeys", "startBackup")) and five.result(
+            turn, name, body
+        ) == expected, name
         self.backoffs -= set(ends)
         self.arrived = sorted([*self.arrived, *arrives])
         for site in self.sites:
@@ -423,7 +463,9 @@ def test_the_largest_destination_is_small_on_most_nodes(sites):
     @holds
     def counted_everywhere():
         answer = admin.get("/api/v2/destinations", top=1)
-        assert answer["more"] and [(d["destination"], d["ready"]) for d in answer["destinations"]] == [("z.example", 6 + len(kept))]
+        assert answer["more"] and [(d["destination"], d["ready"]) for d in answer["destinations"]] == [
+            ("z.example", 6 + len(kept))
+        ]
 
     admin.post("/api/v2/actions", {"action": "delete", "all": True})
 
@@ -432,7 +474,9 @@ def test_a_shard_is_gone(sites):
     five = sites[1]
     cluster, five.ids = five.box, []
     five.send()
-    shard, holders = next((s, names) for s, names in cluster.places().items() if len(names) == 3 and s in map(shard_of, five.ids))
+    shard, holders = next(
+        (s, names) for s, names in cluster.places().items() if len(names) == 3 and s in map(shard_of, five.ids)
+    )
     five.ids.sort(key=lambda i: shard_of(i) == shard)
     for name in holders:
         cluster.kill(name)
@@ -455,4 +499,6 @@ def test_a_shard_is_gone(sites):
     def the_rest_is_listed():
         found = list(pages([five.admins[turn]], "messages", limit=2))
         lacking = {s for page in found for s in page["missing_shards"]}
-        assert [m["id"] for page in found for m in page["messages"]] == sorted(i for i in five.ids if shard_of(i) not in lacking)
+        assert [m["id"] for page in found for m in page["messages"]] == sorted(
+            i for i in five.ids if shard_of(i) not in lacking
+        )

@@ -1,4 +1,5 @@
-"""What fails on our side is not held against a destination: a deliverer that cannot connect, a dead resolver, a link that is cut."""
+"""What fails on our side is not held against a destination: a deliverer that cannot connect, a dead resolver, a link
+that is cut."""
 import itertools
 import signal
 
@@ -121,7 +122,10 @@ def test_ingress_and_deliverer_reach_the_only_leader_through_another_node():
             assert c.sink.one("large@dest.example").body.count(b"x") == 98 * 6000
 
             netns.ip("rule", "del", *rule)
-            send_until(c, lambda: all(c.log(role).events("problem_ended", kind="link_down") for role in ("ingress", "deliverer")))
+            send_until(
+                c,
+                lambda: all(c.log(role).events("problem_ended", kind="link_down") for role in ("ingress", "deliverer")),
+            )
         finally:
             c.close()
     finally:

@@ -13,7 +13,11 @@ from harness.cluster import Cluster
 from harness.queue_ids import shard_of
 from harness.wait import stays
 
-CONFIG = {"queue": {"shards": 3, "retry": ["1h"]}, "replies": REPLIES, "limits": [{"destination": "mx:*", "connections": 5}]}
+CONFIG = {
+    "queue": {"shards": 3, "retry": ["1h"]},
+    "replies": REPLIES,
+    "limits": [{"destination": "mx:*", "connections": 5}],
+}
 
 
 @pytest.fixture(scope="module")
@@ -30,7 +34,9 @@ def test_a_backoff_ends_at_its_gate(c, verb):
     ids = block(c, {f"{kind}@{verb}-{kind}{i}.example": verb for kind in KINDS for i in range(3)})
     for (rcpt, id_), node in zip(ids.items(), itertools.cycle(c.nodes)):
         before, domain = backoffs(c.api), rcpt.partition("@")[2]
-        path, body = ("flush", {"destination": domain}) if verb == "flush" else ("actions", {"action": verb, "ids": [id_]})
+        path, body = (
+            ("flush", {"destination": domain}) if verb == "flush" else ("actions", {"action": verb, "ids": [id_]})
+        )
         c.admin(node).post(f"/api/v2/{path}", body)
         (ended,) = before - backoffs(c.api)
         assert ended.endswith(domain)
@@ -60,7 +66,9 @@ def stream(admin, position=""):
     with contextlib.closing(admin.connection()) as connection:
         connection.request("GET", "/api/v2/events/stream", headers={"Last-Event-ID": position})
         lines = (line.decode().rstrip("\n") for line in connection.getresponse())
-        yield (dict(line.split(": ", 1) for line in event) for filled, event in itertools.groupby(lines, bool) if filled)
+        yield (
+            dict(line.split(": ", 1) for line in event) for filled, event in itertools.groupby(lines, bool) if filled
+        )
 
 
 def received(events, count):

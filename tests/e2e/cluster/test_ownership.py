@@ -17,7 +17,9 @@ TOKEN = "the-token-of-an-operator"
 
 
 def new_key(selector):
-    pem = subprocess.run(["openssl", "genpkey", "-algorithm", "ed25519"], capture_output=True, text=True, check=True).stdout
+    pem = subprocess.run(
+        ["openssl", "genpkey", "-algorithm", "ed25519"], capture_output=True, text=True, check=True
+    ).stdout
     return {"selector": selector, "private_key": pem}
 
 

@@ -18,8 +18,12 @@ from harness.wait import holds, wait_until
 
 PATH = "/api/v1/suppressions"
 USER = ["--user", "root" if os.geteuid() else "nobody"]
-COMMON = {"queue": {"shards": 4, "retry": ["1h"]}, "log": {"level": "info"}, "suppression": {"enabled": True, "at_injection": "drop"},
-          "admin": {"tokens": [{"name": "backup", "role": "admin", "content": True, "token": "b" * 30}]}}
+COMMON = {
+    "queue": {"shards": 4, "retry": ["1h"]},
+    "log": {"level": "info"},
+    "suppression": {"enabled": True, "at_injection": "drop"},
+    "admin": {"tokens": [{"name": "backup", "role": "admin", "content": True, "token": "b" * 30}]},
+}
 pytestmark = pytest.mark.deadline(300)
 
 
@@ -43,14 +47,18 @@ def listed(c, node):
 
 
 def add(c, node, addresses):
-    wait_until(lambda: c.admin(node).post(PATH, {"action": "add", "addresses": addresses})["everywhere"], 60, "confirmations")
+    wait_until(
+        lambda: c.admin(node).post(PATH, {"action": "add", "addresses": addresses})["everywhere"], 60, "confirmations"
+    )
 
 
 def unsubscribe(c, delivered):
     token = re.search(rb"List-Unsubscribe:\s*<https://u\.ours\.example/([^>]+)>", delivered.header)[1].decode()
     h = http.client.HTTPConnection("127.0.0.1", c.web, timeout=60)
     try:
-        h.request("POST", "/" + token, "List-Unsubscribe=One-Click", {"Content-Type": "application/x-www-form-urlencoded"})
+        h.request(
+            "POST", "/" + token, "List-Unsubscribe=One-Click", {"Content-Type": "application/x-www-form-urlencoded"}
+        )
         return h.getresponse().status == 200
     finally:
         h.close()
@@ -103,7 +111,11 @@ def test_a_shard_without_a_leader(c):
     wait_until(lambda: "eve@dest.example" in listed(c, replicas[2]), 60, "the third node has the entry")
     wait_until(lambda: shard not in c.leaders(), 60, "the last replica does not lead")
     r = Cli(c).run("snapshot", "save", os.path.join(c.dir, "failed"))
-    assert r.returncode != 0 and f"shard {shard} has no leader" in r.stderr and not os.path.exists(os.path.join(c.dir, "failed")), r
+    assert (
+        r.returncode != 0
+        and f"shard {shard} has no leader" in r.stderr
+        and not os.path.exists(os.path.join(c.dir, "failed"))
+    ), r
     c.kill(replicas[2])
     rest = ["snapshot", "save", os.path.join(c.dir, "rest"), "--node", c.running()[0]]
     assert f"shard {shard} cannot be read" in Cli(c).run(*rest).stderr
@@ -138,7 +150,11 @@ def test_mail_moves_while_shard_0_has_no_majority(c):
         wait_until(lambda: not c.cluster(name)["shards"][0]["leads"], 60, "shard 0 has no leader")
     wait_until(lambda: told() > before, 60, "the operator is told")
     # A message that has gone to a shard as it lost its majority would wait for it.
-    wait_until(lambda: all(s["leader"] not in victims for n in c.running() for s in c.cluster(n)["shards"][1:]), 60, "no victim leads")
+    wait_until(
+        lambda: all(s["leader"] not in victims for n in c.running() for s in c.cluster(n)["shards"][1:]),
+        60,
+        "no victim leads",
+    )
     ids = {d: c.submit(f"no@{d}") for d in domains}
     for domain in domains:
         c.submit(f"free@{domain}")
@@ -184,7 +200,8 @@ def test_restore(c, new, together):
     if together:
         def short():
             return [(s["shard"], s["replicas"]) for s in new.newest()["shards"] if s["current"] != 3]
-        for left in reversed(range(c.saved_shards)):  # the copies are made a few at a time, so each has its own deadline
+        # the copies are made a few at a time, so each has its own deadline
+        for left in reversed(range(c.saved_shards)):
             wait_until(lambda left=left: len(short()) <= left, 180, lambda: str(short()), poll=0.5)
         new.kill("queue-1")
         wait_until(lambda: {m["id"] for m in new.messages()} == c.kept, 60, "the others have the mail of queue-1")

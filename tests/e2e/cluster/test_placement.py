@@ -9,7 +9,10 @@ from harness.cluster import Cluster
 from harness.faults import Trial
 from harness.wait import holds, wait_until
 
-CONFIG = {"queue": {"shards": 3, "retry": ["1s"], "delay_warning": "0s", "hold_time": "5s"}, "cluster": {"heal_after": "1h"}}
+CONFIG = {
+    "queue": {"shards": 3, "retry": ["1s"], "delay_warning": "0s", "hold_time": "5s"},
+    "cluster": {"heal_after": "1h"},
+}
 
 
 def on_disk(c, name):
@@ -20,8 +23,11 @@ def at_rest(c, nodes):
     """Waits until only these nodes have replicas, all are current, and the disks have just what the record says."""
     def rests():
         view, places = c.newest(), c.places()
-        return all(r["state"] == "current" and r["name"] in nodes for s in view["shards"][1:] for r in s["replicas"]) and all(
-            on_disk(c, name) == {s for s, names in places.items() if name in names} for name in nodes) and places
+        return (
+            all(r["state"] == "current" and r["name"] in nodes for s in view["shards"][1:] for r in s["replicas"])
+            and all(on_disk(c, name) == {s for s, names in places.items() if name in names} for name in nodes)
+            and places
+        )
     return wait_until(rests, 60, lambda: f"replicas on {nodes}: {c.newest()['shards']}", poll=0.5)
 
 
@@ -56,7 +62,9 @@ def test_heal_and_remove(c):
     c.reload_nodes()
 
     wait_until(lambda: c.edit("remove", "queue-5"), 30, "it is removed")
-    wait_until(lambda: "queue-5" not in {m["name"] for m in c.newest()["members"]}, 120, "its replicas have moved", poll=0.5)
+    wait_until(
+        lambda: "queue-5" not in {m["name"] for m in c.newest()["members"]}, 120, "its replicas have moved", poll=0.5
+    )
     c.kill("queue-5")
     c.run("queue-1")  # with replicas that the others have dropped
     wait_until(lambda: c.nodes["queue-1"].log.text().count("replica_started") > 0, 60, "it gets new replicas")

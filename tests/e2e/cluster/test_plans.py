@@ -1,4 +1,5 @@
-"""Plans and monthly totals on three nodes. The tests share the cluster, and the last one moves it into the next month."""
+"""Plans and monthly totals on three nodes. The tests share the cluster, and the last one moves it into the next
+month."""
 
 import base64
 import csv
@@ -27,8 +28,12 @@ def c():
     try:
         c.http_port = free_port()
         listener = {"name": "main", "address": f"127.0.0.1:{c.listen_port}", "auth": "optional", "auth_in_clear": True}
-        c.start(config={"ingress": {"threads": 2, "listeners": [listener], "http": {"address": f"127.0.0.1:{c.http_port}"}},
-                        "customers": {"purge_deleted": "on_reuse"}})
+        c.start(
+            config={
+                "ingress": {"threads": 2, "listeners": [listener], "http": {"address": f"127.0.0.1:{c.http_port}"}},
+                "customers": {"purge_deleted": "on_reuse"},
+            }
+        )
         c.sink.rules["rcpt"] = lambda _, to: "450 4.2.2 full" if to.startswith("kept") else None
         c.customers = Customers(c)
         yield c
@@ -43,11 +48,15 @@ class Tenant:
         self.id, self.api = made["id"], Api(c.http_port, made["credentials"][0]["secret"])
         c.customers.verified_domain(name, f"{name}.example")
         for node in c.running():  # mail that is refused for its domain would occupy the plan
-            wait_until(lambda n=node: Customers(c.admin(n)).get("domains", f"{name}.example")["state"] == "verified", 30, node)
+            wait_until(
+                lambda n=node: Customers(c.admin(n)).get("domains", f"{name}.example")["state"] == "verified", 30, node
+            )
         wait_until(lambda: self.api.post({})[0] == 422, 30, "the credential")
 
     def send(self, n=1, to="user"):
-        status, answer, headers = self.api.post(simple([f"{to}{i}@dest.example" for i in range(n)], **{"from": self.sender}))
+        status, answer, headers = self.api.post(
+            simple([f"{to}{i}@dest.example" for i in range(n)], **{"from": self.sender})
+        )
         assert status != 429 or int(headers["Retry-After"]) > 0
         return "ok" if status == 200 else answer["error"]["code"]
 
@@ -69,15 +78,30 @@ def test_the_intake_rate_and_the_usage_of_each_limit(c):
         wait_until(lambda n=node: expected.items() <= t.limits(n).items(), 30, t.usage)
     assert "3 of 5/d" in Cli(c).ok("tenant", "usage", "blog")
     assert "1MiB" in Cli(c).ok("tenant", "show", "blog")
-    status, answer, _ = t.api.stream([{"from": t.sender, "subject": "s", "text": "x"}, *({"to": f"s{i}@dest.example"} for i in range(4))])
+    status, answer, _ = t.api.stream(
+        [{"from": t.sender, "subject": "s", "text": "x"}, *({"to": f"s{i}@dest.example"} for i in range(4))]
+    )
     assert (status, answer["error"]["code"], answer["accepted"], answer["next_line"]) == (429, "rate_limited", 2, 4)
 
 
 def test_bad_input(c):
-    for field, value in (("intake_rate", 5), ("monthly_quota", -1), ("monthly_quota", "9"), ("queue_messages", 1.5), ("queue_size", "big")):
+    for field, value in (
+        ("intake_rate", 5),
+        ("monthly_quota", -1),
+        ("monthly_quota", "9"),
+        ("queue_messages", 1.5),
+        ("queue_size", "big"),
+    ):
         status, answer = c.customers.call("POST", "tenants", {"name": "bad", field: value})
         assert status == 400 and field in str(answer)
-    for query in ({"month": "2026-13"}, {"month": "9999-01"}, {"month": "2001-01"}, {"tenant": ""}, {"limit": 0}, {"format": "xml"}):
+    for query in (
+        {"month": "2026-13"},
+        {"month": "9999-01"},
+        {"month": "2001-01"},
+        {"tenant": ""},
+        {"limit": 0},
+        {"format": "xml"},
+    ):
         assert c.customers.call("GET", "usage", **query)[0] == 400, query
     assert c.customers.call("GET", "usage", tenant="nobody")[0] == 404
 
@@ -90,7 +114,9 @@ def test_the_monthly_quota_and_the_bill(c):
     c.wait_leaders()
     assert wait_until(lambda: {t.send(3)} - {"unavailable"}, 60, "an answer") == {"monthly_quota"}
     content = mail(sender=t.sender, extra="X-Tenant: shop\r\n")
-    wait_until(lambda: c.submit(["a@dest.example", "b@dest.example"], content, t.sender), 90, "the rest of the quota", poll=0.5)
+    wait_until(
+        lambda: c.submit(["a@dest.example", "b@dest.example"], content, t.sender), 90, "the rest of the quota", poll=0.5
+    )
     with c.smtp() as s:
         assert s.cmd("AUTH PLAIN " + base64.b64encode(f"\0shop\0{t.api.token}".encode()).decode()).code == 235
         reply = s.cmd(f"MAIL FROM:<{t.sender}>")
@@ -104,13 +130,18 @@ def test_the_monthly_quota_and_the_bill(c):
     assert heir.send() == "monthly_quota"
     wait_until(lambda: heir.usage()["accepted"] == 1, 30, heir.usage)
     for query in ("format=csv", "shards=3"):
-        status, text, _ = c.admin().request("GET", f"/api/v1/usage?{query}", None, {"Authorization": f"Bearer {heir.api.token}"})
+        status, text, _ = c.admin().request(
+            "GET", f"/api/v1/usage?{query}", None, {"Authorization": f"Bearer {heir.api.token}"}
+        )
         assert status == 200 and b"blog" not in text and t.id.encode() not in text
     c.customers.add_tenant("idle")
     month = c.customers.do("GET", "usage")
     assert (month["final"], month["incomplete"]) == (False, None)
     assert [u["id"] for u in c.customers.list("usage", limit=1)] == [u["id"] for u in month["usage"]]
-    assert datetime.datetime.fromtimestamp(month["to_ms"] / 1000, zoneinfo.ZoneInfo(ZONE)).strftime("%d %T") == "01 00:00:00"
+    assert (
+        datetime.datetime.fromtimestamp(month["to_ms"] / 1000, zoneinfo.ZoneInfo(ZONE)).strftime("%d %T")
+        == "01 00:00:00"
+    )
 
     for name in [*c.running(), "ingress"]:
         c.kill(name)
@@ -120,8 +151,13 @@ def test_the_monthly_quota_and_the_bill(c):
     wait_until(lambda: heir.send() == "ok", 90, "the next month's quota", poll=0.2)
     wait_until(lambda: heir.usage()["accepted"] == 1, 30, heir.usage)
     for node in c.nodes:
-        wait_until(lambda n=node: Customers(c.admin(n)).do("GET", "usage", month="last")["final"], 60, "the month is final")
+        wait_until(
+            lambda n=node: Customers(c.admin(n)).do("GET", "usage", month="last")["final"], 60, "the month is final"
+        )
     bill = list(csv.DictReader(Cli(c).ok("tenant", "usage", "--month", "last", "-o", "csv").splitlines()))
     assert {(r["month"], r["status"]) for r in bill} == {(month["month"], "final")}
-    assert [(r["id"], r["deleted"], r["accepted"]) for r in bill if r["tenant"] == "shop"] == [(t.id, "true", "7"), (heir.id, "false", "1")]
+    assert [(r["id"], r["deleted"], r["accepted"]) for r in bill if r["tenant"] == "shop"] == [
+        (t.id, "true", "7"),
+        (heir.id, "false", "1"),
+    ]
     assert [r["accepted"] for r in bill if r["tenant"] == "idle"] == ["0"]

@@ -16,7 +16,9 @@ def test_rules_conversion_and_signature(box):
     with open(rules, "w") as f:
         f.write("/^X-Internal:/ IGNORE\n")
     box.sink.extensions.remove("8BITMIME")
-    box.start(config={**keys.config(), "ingress": {"threads": 1}, "delivery": {"threads": 1, "checks": {"header": [rules]}}})
+    box.start(
+        config={**keys.config(), "ingress": {"threads": 1}, "delivery": {"threads": 1, "checks": {"header": [rules]}}}
+    )
 
     def count(result):
         return box.admin("deliverer").metrics().sum("postrider_delivery_decompressions_total", result=result)

@@ -42,32 +42,89 @@ owner-team: lists
     a.home("lists").chmod(0o755)
     return {
         "queue": {"retry": ["1h"]},
-        "ingress": {"own_domains": ["ours.example", "virtual.example"],
-                    "listeners": [*b.base()["ingress"]["listeners"],
-                                  {"name": "scanned", "address": f"127.0.0.1:{b.filtered[1]}", "content_filter": "scan"}]},
+        "ingress": {
+            "own_domains": ["ours.example", "virtual.example"],
+            "listeners": [
+                *b.base()["ingress"]["listeners"],
+                {"name": "scanned", "address": f"127.0.0.1:{b.filtered[1]}", "content_filter": "scan"},
+            ],
+        },
         "sendmail": {"spool": str(a.folder("maildrop", DAEMONS, 0o3733))},
-        "tables": [{"name": "aliases", "type": "text", "file": str(aliases)},
-                   {"name": "lists", "type": "text", "file": str(own)},
-                   {"name": "open", "type": "text", "file": str(a.write("open", "open: |true\n", mode=0o666))},
-                   {"name": "patterns", "type": "pcre", "entries": ['/^run-(.*)/ "|echo $1"']},
-                   {"name": "users", "type": "passwd"},
-                   {"name": "commands", "entries": [f"special {d}/record {d}/out/special"]},
-                   {"name": "boxes", "entries": ["ann@virtual.example v/ann/", "bob@virtual.example bob",
-                                                 "up@virtual.example ../out/up", "low@virtual.example low/"]},
-                   {"name": "uids", "entries": ["low@virtual.example 0"]}],
+        "tables": [
+            {"name": "aliases", "type": "text", "file": str(aliases)},
+            {"name": "lists", "type": "text", "file": str(own)},
+            {"name": "open", "type": "text", "file": str(a.write("open", "open: |true\n", mode=0o666))},
+            {"name": "patterns", "type": "pcre", "entries": ['/^run-(.*)/ "|echo $1"']},
+            {"name": "users", "type": "passwd"},
+            {"name": "commands", "entries": [f"special {d}/record {d}/out/special"]},
+            {
+                "name": "boxes",
+                "entries": [
+                    "ann@virtual.example v/ann/",
+                    "bob@virtual.example bob",
+                    "up@virtual.example ../out/up",
+                    "low@virtual.example low/",
+                ],
+            },
+            {"name": "uids", "entries": ["low@virtual.example 0"]},
+        ],
         "rewrite": {"aliases": ["aliases", "lists", "open", "patterns"]},
-        "routes": [{"domain": "ours.example", "via": "local"}, {"domain": "virtual.example", "via": "virtual"},
-                   {"domain": "pipe.example", "via": "pipe:record"}, {"domain": "filter:scan", "via": "pipe:scan"}],
-        "local": {"mailbox_size": "200KiB",
-                  "virtual": {"base": str(a.folder("vmail", "vmail", 0o700)), "mailboxes": ["boxes"], "uids": ["uids"],
-                              "uid": a.uid["vmail"], "gid": a.uid["vmail"]},
-                  "pipes": [{"name": "record", "user": "vmail:lists", "flags": "FDRhu.>B", "size": "10KiB",
-                             "directory": f"{d}/out", "null_sender": "",
-                             "argv": [f"{d}/record", "pipe-$user", "$sender", "$(user)@$(nexthop)", "$extension",
-                                      "$(extension?with)$(extension:without)", "$$"]},
-                            {"name": "scan", "user": "vmail", "flags": "q",
-                             "argv": ["sh", "-c", 'sed s/hello/scanned/ | "$$@"', "sh", f"{d}/bin/postrider", "sendmail",
-                                      "-C", f"{d}/maildrop/sendmail.yaml", "-i", "-f", "$sender", "--", "$recipient"]}]}}
+        "routes": [
+            {"domain": "ours.example", "via": "local"},
+            {"domain": "virtual.example", "via": "virtual"},
+            {"domain": "pipe.example", "via": "pipe:record"},
+            {"domain": "filter:scan", "via": "pipe:scan"},
+        ],
+        "local": {
+            "mailbox_size": "200KiB",
+            "virtual": {
+                "base": str(a.folder("vmail", "vmail", 0o700)),
+                "mailboxes": ["boxes"],
+                "uids": ["uids"],
+                "uid": a.uid["vmail"],
+                "gid": a.uid["vmail"],
+            },
+            "pipes": [
+                {
+                    "name": "record",
+                    "user": "vmail:lists",
+                    "flags": "FDRhu.>B",
+                    "size": "10KiB",
+                    "directory": f"{d}/out",
+                    "null_sender": "",
+                    "argv": [
+                        f"{d}/record",
+                        "pipe-$user",
+                        "$sender",
+                        "$(user)@$(nexthop)",
+                        "$extension",
+                        "$(extension?with)$(extension:without)",
+                        "$$",
+                    ],
+                },
+                {
+                    "name": "scan",
+                    "user": "vmail",
+                    "flags": "q",
+                    "argv": [
+                        "sh",
+                        "-c",
+                        'sed s/hello/scanned/ | "$$@"',
+                        "sh",
+                        f"{d}/bin/postrider",
+                        "sendmail",
+                        "-C",
+                        f"{d}/maildrop/sendmail.yaml",
+                        "-i",
+                        "-f",
+                        "$sender",
+                        "--",
+                        "$recipient",
+                    ],
+                },
+            ],
+        },
+    }
 
 
 @pytest.fixture(scope="module")
@@ -376,7 +433,9 @@ def test_a_hanging_user_stops_nobody_else(site):
         first = site.submit([f"{slow}@ours.example", f"{beside}@ours.example"])
         wait_until(lambda: mbox(site, beside))
         ids = [send(site, slow, sender=f"a@sender{i}.example") for i in range(30)]
-        wait_until(lambda: str(site.messages()).count("earlier local deliveries") >= len(ids) - 1, 30, "all but one wait")
+        wait_until(
+            lambda: str(site.messages()).count("earlier local deliveries") >= len(ids) - 1, 30, "all but one wait"
+        )
         for _ in range(10):
             send(site, later)
         wait_until(lambda: len(mbox(site, later)) == 10)

@@ -29,7 +29,9 @@ def site():
     with contextlib.closing(LocalBox("local_users", ["ann", "bob", "eve", "own", *HANGING])) as b:
         a = b.accounts
         source = a.write("away.c", DIRECTORY)
-        subprocess.run(["cc", "-shared", "-fPIC", f'-DFLAG="{b.dir}/down"', "-o", f"{b.dir}/libnss_away.so.2", source], check=True)
+        subprocess.run(
+            ["cc", "-shared", "-fPIC", f'-DFLAG="{b.dir}/down"', "-o", f"{b.dir}/libnss_away.so.2", source], check=True
+        )
         a.mounts["/etc/nsswitch.conf"] = a.write("nsswitch.conf", "passwd: files away\ngroup: files\nhosts: files\n")
         b.enclose()
         b.agent.argv = ["env", f"LD_LIBRARY_PATH={b.dir}", *b.agent.argv]
@@ -58,14 +60,20 @@ def copies(site, name):
 
 
 def diagnostic(site, address):
-    return wait_until(lambda: "".join(r["diagnostic"] for m in site.messages(recipient=address) for r in m["recipients"]))
+    return wait_until(
+        lambda: "".join(r["diagnostic"] for m in site.messages(recipient=address) for r in m["recipients"])
+    )
 
 
 def test_aliases_apply_once_and_only_to_local_mail(site):
     site.submit(["sales@ours.example", "moved@ours.example", "sales@dest.example"])
     site.queue_empty()
     assert [copies(site, name) for name in ("ann", "bob")] == [1, 1]
-    assert sorted(to for t in site.sink.all() for to in t.rcpts) == ["far@dest.example", "moved@ours.example", "sales@dest.example"]
+    assert sorted(to for t in site.sink.all() for to in t.rcpts) == [
+        "far@dest.example",
+        "moved@ours.example",
+        "sales@dest.example",
+    ]
 
 
 def test_a_list_with_an_owner_expands_a_members_alias_once(site):
@@ -87,7 +95,9 @@ def test_a_loop_of_aliases_waits(site):
 
 
 def test_the_check_reads_the_aliases(site):
-    path = site.accounts.write("wrong.yaml", "tables: [{name: a, entries: ['x: a@b@', 'y: |true']}]\nlocal: {aliases: [a]}\n")
+    path = site.accounts.write(
+        "wrong.yaml", "tables: [{name: a, entries: ['x: a@b@', 'y: |true']}]\nlocal: {aliases: [a]}\n"
+    )
     r = Cli(site).run("config", "check", str(path), config=False)
     assert r.returncode == 1 and "entries:1" in r.stdout + r.stderr and "entries:2" not in r.stdout + r.stderr
 

@@ -57,28 +57,44 @@ class Reader:
     def printed(self, words):
         text = block("tenants.md", words)
         for theirs, ours in (
-                ("127.0.0.1:8080", self.admin),
-                ("127.0.0.1:8025", f"127.0.0.1:{self.http}"),
-                ("0.0.0.0:587", f"127.0.0.1:{self.submission}"),
-                ('host: "mail.example.net", port: 587', f'host: "127.0.0.1", servername: "mail.example.net", port: {self.submission}'),
-                ("app.shop.example/", f"app.shop.example:{self.hook.server.server_port}/"),
-                ("/etc/postrider/tls/tls", f"{self.box.dir}/mail.example.net"),
-                ("/etc/postrider/dkim", self.box.dir),
-                ("/etc/postrider", self.box.dir)):
+            ("127.0.0.1:8080", self.admin),
+            ("127.0.0.1:8025", f"127.0.0.1:{self.http}"),
+            ("0.0.0.0:587", f"127.0.0.1:{self.submission}"),
+            (
+                'host: "mail.example.net", port: 587',
+                f'host: "127.0.0.1", servername: "mail.example.net", port: {self.submission}',
+            ),
+            ("app.shop.example/", f"app.shop.example:{self.hook.server.server_port}/"),
+            ("/etc/postrider/tls/tls", f"{self.box.dir}/mail.example.net"),
+            ("/etc/postrider/dkim", self.box.dir),
+            ("/etc/postrider", self.box.dir),
+        ):
             text = text.replace(theirs, ours)
         return text
 
     def settings(self):
         made = Keys(self.box).new("service", "example.net", publish=False)
-        self.knot.add([f"{made['name']}. TXT " + " ".join(map(json.dumps, made["strings"])), "app.shop.example. A 127.0.0.1",
-                       "example.org. MX 10 mx.example.org.", f"mx.example.org. A {MX}", "mail.example.net. A 127.0.0.1"])
+        self.knot.add(
+            [
+                f"{made['name']}. TXT " + " ".join(map(json.dumps, made["strings"])),
+                "app.shop.example. A 127.0.0.1",
+                "example.org. MX 10 mx.example.org.",
+                f"mx.example.org. A {MX}",
+                "mail.example.net. A 127.0.0.1",
+            ]
+        )
         token = Path(self.box.dir, "signup.token")
         token.touch(0o600)
         token.write_text(TOKEN)
         config = yaml.safe_load(self.printed("also_sign_as"))
         config["admin"]["tokens"].insert(0, {"name": "harness", "role": "admin", "token": TOKEN[::-1]})
-        return merge(config, {"delivery": {"dns": {"servers": [self.knot.address]}},
-                              "customers": {"webhooks": {"allowed_networks": ["127.0.0.1/32"], "ca_file": self.hook_certificate[0]}}})
+        return merge(
+            config,
+            {
+                "delivery": {"dns": {"servers": [self.knot.address]}},
+                "customers": {"webhooks": {"allowed_networks": ["127.0.0.1/32"], "ca_file": self.hook_certificate[0]}},
+            },
+        )
 
     def run(self, text, program=("bash", "-eo", "pipefail", "-c")):
         return subprocess.run([*program, text], capture_output=True, text=True, env=self.env, cwd=self.box.dir,
@@ -119,9 +135,13 @@ class Reader:
                 assert signers(self.knot, message) == [("shop.example", selector), ("example.net", "service")]
 
         def told():
-            return {(e["event"], e.get("recipient")) for p in list(self.hook.posts) if p.signed_by(key) for e in p.events}
+            return {
+                (e["event"], e.get("recipient")) for p in list(self.hook.posts) if p.signed_by(key) for e in p.events
+            }
         wait_until(lambda: told() >= {("domain_verified", None), *(("delivered", r) for r in RECIPIENTS)}, 60, told)
-        assert {r["finding"] for r in Customers(self.box).do("POST", "domains/shop.example/verify")["records"]} == {"good"}
+        assert {r["finding"] for r in Customers(self.box).do("POST", "domains/shop.example/verify")["records"]} == {
+            "good"
+        }
 
 
 def test_as_printed(box, knot, nodemailer, request):
@@ -163,7 +183,9 @@ def test_rotation_without_the_customer(box, knot):
     records = [r for r in shop["domains"][0]["records"] if r["purpose"] == "dkim"]
     assert [r["type"] for r in records] == ["CNAME", "CNAME"]
     knot.add(f"{r['name']}. CNAME {r['value']}" for r in records)
-    wait_until(lambda: [k["state"] for k in c.get("domains", "shop.example")["keys"]] == ["retired", "signing"], 60, poll=0.2)
+    wait_until(
+        lambda: [k["state"] for k in c.get("domains", "shop.example")["keys"]] == ["retired", "signing"], 60, poll=0.2
+    )
     api = Api(port, shop["credentials"][0]["secret"])
 
     def next_signers():

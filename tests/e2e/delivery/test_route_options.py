@@ -79,7 +79,7 @@ routes:
 sources: [{name: own, ipv4: 127.0.0.77}]
 pools: [{name: own, sources: [own]}]
 limits: [{destination: "transport:slow", connections: 1, timeouts: {command: 3s}}]
-"""
+"""  # noqa: E501
 
 
 @pytest.fixture(scope="module")
@@ -108,9 +108,24 @@ def b(request):
     request.addfinalizer(relay.close)
     request.addfinalizer(b.close)
     b.relay = relay
-    b.start(config=yaml.safe_load(CONFIG % {
-        "dir": b.dir, "cert": cert, "key": key, "main": b.listen_port, "tuned": b.tuned, "auth": auth, "mx": b.smtp_port,
-        "relay": relay.port, "wrapped": relay.tls_port, "clear": relay.plain_port, "lmtp": b.named.port}))
+    b.start(
+        config=yaml.safe_load(
+            CONFIG
+            % {
+                "dir": b.dir,
+                "cert": cert,
+                "key": key,
+                "main": b.listen_port,
+                "tuned": b.tuned,
+                "auth": auth,
+                "mx": b.smtp_port,
+                "relay": relay.port,
+                "wrapped": relay.tls_port,
+                "clear": relay.plain_port,
+                "lmtp": b.named.port,
+            }
+        )
+    )
     return b
 
 
@@ -119,15 +134,25 @@ def attempt(b, rcpt, **kw):
 
 
 def test_name_address_and_checks(b):
-    b.submit([f"{u}@dest.example" for u in ("own", "hop", "plain")], content=mail(extra="X-Inside: 1\r\n"), sender="ann@one.example")
+    b.submit(
+        [f"{u}@dest.example" for u in ("own", "hop", "plain")],
+        content=mail(extra="X-Inside: 1\r\n"),
+        sender="ann@one.example",
+    )
     for user, own in ("own", True), ("hop", True), ("plain", False):
         t = b.sink.one(f"{user}@dest.example")
-        assert [t.session.helo == "own.test.example", t.session.peer[0] == "127.0.0.77", b"X-Inside" not in t.content] == [own] * 3, user
+        assert [
+            t.session.helo == "own.test.example",
+            t.session.peer[0] == "127.0.0.77",
+            b"X-Inside" not in t.content,
+        ] == [own] * 3, user
 
 
 @pytest.mark.parametrize("lines", [1, 30000])
 def test_a_transport_for_some_domains_prepends_fields_for_each_recipient(b, lines):
-    *taken, other = [f"{user}{lines}@{domain}.example" for user, domain in zip("wxyz", ("relayed", "relayed", "a.b", "dest"))]
+    *taken, other = [
+        f"{user}{lines}@{domain}.example" for user, domain in zip("wxyz", ("relayed", "relayed", "a.b", "dest"))
+    ]
     body = ("x" * 70 + "\r\n") * lines
     b.submit([*taken, other], mail(body=body), sender="ann@narrow.example")
     for rcpt in taken:
@@ -137,7 +162,9 @@ def test_a_transport_for_some_domains_prepends_fields_for_each_recipient(b, line
         assert t.body == body.encode()
     assert b"Delivered-To" not in b.sink.one(other).content
     for sender, rcpt, takes in ("narrow", taken[0], True), ("narrow", other, False), ("one", taken[0], False):
-        assert ("transport:narrow" in str(Cli(b).json("explain", "--from", f"ann@{sender}.example", "--to", rcpt))) == takes
+        assert (
+            "transport:narrow" in str(Cli(b).json("explain", "--from", f"ann@{sender}.example", "--to", rcpt))
+        ) == takes
 
 
 def test_a_status_filter_bounces_only_the_mail_of_its_transport(b, fresh):
@@ -264,9 +291,21 @@ def test_a_slow_status_filter_is_skipped_and_logged(box):
 
 
 def test_recipient_domains_apply_to_requeued_mail_and_bounces(box):
-    relay = box.new_sink(host=box.host(), rules={"rcpt": lambda _, to: "550 5.1.1 unknown" if to.startswith("gone") else None})
-    box.start(config={"routes": [{"domain": "transport:some", "via": f"[{relay.host}]:{relay.port}", "senders": ["src.example", "<>"],
-                                  "recipient_domains": ["a.example", "src.example"]}]})
+    relay = box.new_sink(
+        host=box.host(), rules={"rcpt": lambda _, to: "550 5.1.1 unknown" if to.startswith("gone") else None}
+    )
+    box.start(
+        config={
+            "routes": [
+                {
+                    "domain": "transport:some",
+                    "via": f"[{relay.host}]:{relay.port}",
+                    "senders": ["src.example", "<>"],
+                    "recipient_domains": ["a.example", "src.example"],
+                }
+            ]
+        }
+    )
     Cli(box).json("dest", "suspend", f"[{relay.host}]:{relay.port}")
     Cli(box).json("msg", "requeue", box.submit("gone@a.example"))
     Cli(box).json("dest", "resume", f"[{relay.host}]:{relay.port}")

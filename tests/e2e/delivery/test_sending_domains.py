@@ -91,7 +91,9 @@ def test_return_path(shared):
     publish(shared.dns, of(made, "return_path"))
     c.do("POST", f"domains/{name}/verify")
     addresses = (f"after{i}@dest.example" for i in itertools.count())
-    t = wait_until(lambda: (t := sent(shared, name, next(addresses))).sender.endswith(f"@bounces.{name}") and t, poll=0.3)
+    t = wait_until(
+        lambda: (t := sent(shared, name, next(addresses))).sender.endswith(f"@bounces.{name}") and t, poll=0.3
+    )
     shared.submit(t.sender, status("somebody@else.example", "failed", "5.1.1"), sender="", source=STRANGER)
     (bounce,) = events(shared, "bounced_later")
     assert (bounce["tenant"], bounce["recipient"], bounce["sender"]) == (name, t.rcpts[0], f"ann@{name}")
@@ -115,7 +117,9 @@ def test_rotation_waits_for_the_record(shared):
 
     def is_signed_with(record):
         content = sent(shared, name, next(addresses)).content
-        return dkim.verify(content, dnsfunc=lambda n, timeout: record["value"].encode() if n.decode() == record["name"] + "." else None)
+        return dkim.verify(
+            content, dnsfunc=lambda n, timeout: record["value"].encode() if n.decode() == record["name"] + "." else None
+        )
 
     assert c.do("POST", f"domains/{name}/verify")["keys"] == rotating["keys"] and is_signed_with(old)
     publish(shared.dns, [new])

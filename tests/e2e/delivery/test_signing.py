@@ -1,4 +1,5 @@
-"""What is signed is what is sent, and only its owner's key signs it. One box has tenants, a milter and a content filter."""
+"""What is signed is what is sent, and only its owner's key signs it. One box has tenants, a milter and a content
+filter."""
 import os
 
 import pytest
@@ -33,21 +34,45 @@ def start(box, sender_login, milter, scanner):
     box.other = box.new_sink(host=box.host(), extensions=["PIPELINING"])
     other = f"[{box.other.host}]:{box.other.port}"
     aliases = ["info@src.example ann@src.example, bob@branch.example", "pm@ours.example chief@src.example"]
-    box.start(config={
-        **box.keys.config(),
-        "routes": [{"domain": "filter:scan", "via": f"[127.0.0.1]:{scanner.port}"}, {"domain": "old.example", "via": other}],
-        "tables": [{"name": "aliases", "entries": aliases}, {"name": "ways", "entries": [f"branch.example smtp:{other}"]}],
-        "rewrite": {"virtual_aliases": ["aliases"]}, "routing": {"recipient_tables": ["ways"]},
-        "reports": {"notify": ["2bounce"], "postmaster": "pm@ours.example"},
-        "ingress": {
-            "listeners": [{"name": "main", "address": f"127.0.0.1:{box.listen_port}", "auth": "optional", "auth_in_clear": True},
-                          {"name": "shop", "address": f"127.0.0.1:{box.shop_port}", "tenant": "shop", "may_set": ["class"]},
-                          {"name": "back", "kind": "private", "address": f"127.0.0.1:{scanner.back}", "filtered": True,
-                           "xforward_networks": ["127.0.0.1"], "trusted_networks": ["127.0.0.1"]}],
-            "auth": {"users": os.path.join(box.dir, "users"), "sender_login": sender_login, "logins": logins},
-            "http": {"address": f"127.0.0.1:{box.http_port}", "tokens": os.path.join(box.dir, "tokens")},
-            "checks": {"header": [rules]},
-            "milters": [{"name": "m", "address": milter.address}]}})
+    box.start(
+        config={
+            **box.keys.config(),
+            "routes": [
+                {"domain": "filter:scan", "via": f"[127.0.0.1]:{scanner.port}"},
+                {"domain": "old.example", "via": other},
+            ],
+            "tables": [
+                {"name": "aliases", "entries": aliases},
+                {"name": "ways", "entries": [f"branch.example smtp:{other}"]},
+            ],
+            "rewrite": {"virtual_aliases": ["aliases"]},
+            "routing": {"recipient_tables": ["ways"]},
+            "reports": {"notify": ["2bounce"], "postmaster": "pm@ours.example"},
+            "ingress": {
+                "listeners": [
+                    {
+                        "name": "main",
+                        "address": f"127.0.0.1:{box.listen_port}",
+                        "auth": "optional",
+                        "auth_in_clear": True,
+                    },
+                    {"name": "shop", "address": f"127.0.0.1:{box.shop_port}", "tenant": "shop", "may_set": ["class"]},
+                    {
+                        "name": "back",
+                        "kind": "private",
+                        "address": f"127.0.0.1:{scanner.back}",
+                        "filtered": True,
+                        "xforward_networks": ["127.0.0.1"],
+                        "trusted_networks": ["127.0.0.1"],
+                    },
+                ],
+                "auth": {"users": os.path.join(box.dir, "users"), "sender_login": sender_login, "logins": logins},
+                "http": {"address": f"127.0.0.1:{box.http_port}", "tokens": os.path.join(box.dir, "tokens")},
+                "checks": {"header": [rules]},
+                "milters": [{"name": "m", "address": milter.address}],
+            },
+        }
+    )
 
 
 @pytest.fixture(scope="module")
@@ -134,7 +159,9 @@ def test_a_tenants_listener_and_its_token_without_senders(site, domain, expected
     with Smtp(("127.0.0.1", site.shop_port)) as c:
         c.envelope("a@" + domain, f"listener.{domain}@dest.example")
         assert c.data(mail(sender="a@" + domain)) == 250
-    Api(site.http_port, site.open_token).ok({"from": "a@" + domain, "to": [f"token.{domain}@dest.example"], "subject": "hi", "text": "x"})
+    Api(site.http_port, site.open_token).ok(
+        {"from": "a@" + domain, "to": [f"token.{domain}@dest.example"], "subject": "hi", "text": "x"}
+    )
     for door in ("listener", "token"):
         assert signers(site, site.sink.one(f"{door}.{domain}@dest.example").content) == expected
 
@@ -144,7 +171,10 @@ def test_without_a_limit_on_senders(box):
     with Milter() as milter, Filter(free_port()) as scanner:
         start(box, "warn", milter, scanner)
         for domain, expected in (("bank.example", []), ("mail.bank.example", []), ("test.example", ["test.example"])):
-            assert signers(box, as_shop(box, f"{domain}@dest.example", mail(sender="a@" + domain), "a@" + domain)) == expected
+            assert (
+                signers(box, as_shop(box, f"{domain}@dest.example", mail(sender="a@" + domain), "a@" + domain))
+                == expected
+            )
 
 
 @pytest.mark.parametrize("lines", [1, 3000, 15000])
@@ -168,12 +198,29 @@ def test_a_report_that_is_led_through_a_listener_passes_no_filter(box):
     port, keys = free_port(), Keys(box)
     keys.new("e1", "test.example", "ed25519")
     with Milter() as milter, Filter(free_port(), eod="554 5.7.0 spam") as scanner:
-        box.start(config={**keys.config(by="sender"), "routes": [
-            {"domain": "filter:scan", "via": f"[127.0.0.1]:{scanner.port}"}, {"domain": "filter:reports", "via": f"[127.0.0.1]:{port}"}],
-            "ingress": {"content_filter": "scan", "milters": [{"name": "m", "address": milter.address}], "listeners": [
-                {"name": "main", "address": f"127.0.0.1:{box.listen_port}"},
-                {"name": "reports", "kind": "private", "address": f"127.0.0.1:{port}", "trusted_networks": ["127.0.0.1"]},
-                {"name": "back", "kind": "private", "address": f"127.0.0.1:{scanner.back}", "filtered": True}]}})
+        box.start(
+            config={
+                **keys.config(by="sender"),
+                "routes": [
+                    {"domain": "filter:scan", "via": f"[127.0.0.1]:{scanner.port}"},
+                    {"domain": "filter:reports", "via": f"[127.0.0.1]:{port}"},
+                ],
+                "ingress": {
+                    "content_filter": "scan",
+                    "milters": [{"name": "m", "address": milter.address}],
+                    "listeners": [
+                        {"name": "main", "address": f"127.0.0.1:{box.listen_port}"},
+                        {
+                            "name": "reports",
+                            "kind": "private",
+                            "address": f"127.0.0.1:{port}",
+                            "trusted_networks": ["127.0.0.1"],
+                        },
+                        {"name": "back", "kind": "private", "address": f"127.0.0.1:{scanner.back}", "filtered": True},
+                    ],
+                },
+            }
+        )
         for sender in ("ann@src.example", "bob@src.example"):
             box.submit(sender=sender)
             report = box.sink.one(sender).content
@@ -187,11 +234,17 @@ MBOX = b"From news@shop.example Sat Nov 21 10:00:00 2026\r\n"
 
 
 def test_lines_that_are_no_fields(site):
-    for i, (sent, expected) in enumerate([
+    for i, (sent, expected) in enumerate(
+        [
             (HEAD + b"The backup has failed: look.\r\n", HEAD + b"\r\nThe backup has failed: look.\r\n"),
-            (HEAD + b"broken\r\nTo: a@dest.example\r\n\r\nx\r\n", HEAD + b"\r\nbroken\r\nTo: a@dest.example\r\n\r\nx\r\n"),
+            (
+                HEAD + b"broken\r\nTo: a@dest.example\r\n\r\nx\r\n",
+                HEAD + b"\r\nbroken\r\nTo: a@dest.example\r\n\r\nx\r\n",
+            ),
             (HEAD + b"text\r\n" * 60000, HEAD + b"\r\n" + b"text\r\n" * 60000),
-            (MBOX + HEAD + b"text\r\n", b"X-Mailbox-Line: " + MBOX + HEAD + b"\r\ntext\r\n")]):
+            (MBOX + HEAD + b"text\r\n", b"X-Mailbox-Line: " + MBOX + HEAD + b"\r\ntext\r\n"),
+        ]
+    ):
         content = as_shop(site, f"junk{i}@dest.example", sent)
         assert content.endswith(expected) and signers(site, content) == ["shop.example"]
     Api(site.http_port, site.token).ok(HEAD + b"broken\r\n\r\nx\r\n", kind="message/rfc822",
@@ -204,7 +257,11 @@ def test_lines_that_are_no_fields(site):
 def test_a_milters_body_with_line_feeds(site, lines):
     site.milter.answers = {"E": [*body(b"one\r"), *body(b"\ntwo\r"), *body(b"line \n" * lines + b"end"), CONTINUE]}
     content = as_shop(site, f"footer{lines}@dest.example", HEAD + b"\r\nx\r\n")
-    assert b"\r\n\r\none\r\ntwo\r\n" in content and content.endswith(b"end\r\n") and signers(site, content) == ["shop.example"]
+    assert (
+        b"\r\n\r\none\r\ntwo\r\n" in content
+        and content.endswith(b"end\r\n")
+        and signers(site, content) == ["shop.example"]
+    )
 
 
 def test_a_milter_removes_only_the_recipient_that_it_names(site):
@@ -235,6 +292,10 @@ def test_a_field_that_is_too_long_for_libmilter(site):
 @pytest.mark.parametrize("lines", [1, 30000])
 def test_an_address_in_the_header_is_never_garbled(site, lines):
     sender = f"umlaut{lines}@src.example"
-    site.submit(f"u{lines}@old.example", mail(extra="Reply-To: jörg@src.example\r\n", body="0123456789\r\n" * lines), sender=sender)
+    site.submit(
+        f"u{lines}@old.example",
+        mail(extra="Reply-To: jörg@src.example\r\n", body="0123456789\r\n" * lines),
+        sender=sender,
+    )
     wait_until(lambda: site.sink.all(sender) or site.other.all(f"u{lines}@old.example"), 30, "returned or delivered")
     assert not site.other.all(f"u{lines}@old.example") and b"Status: 5.6.7" in site.sink.one(sender).content

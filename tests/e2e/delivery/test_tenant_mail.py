@@ -46,22 +46,47 @@ def start(box):
     for login in ("clerk", "guest"):
         users.add(box, f"{box.dir}/users", login, "a password")
     rules = write(f"{box.dir}/header_checks", f"/^Subject: scan/ FILTER smtp:[127.0.0.1]:{box.scanner.port}\n")
-    box.start(config={
-        **box.keys.config(also_sign_as=SERVICE, feedback_id="examplemail", on_error="send_unsigned"),
-        "customers": {"master_key_file": write(f"{box.dir}/master", box.master_key)},
-        "sources": [{"name": "slow", "ipv4": "127.0.0.7"}, {"name": "fast", "ipv4": "127.0.0.8"}],
-        "pools": [{"name": "slow", "sources": ["slow"]}, {"name": "fast", "sources": ["fast"]}],
-        "routes": [{"domain": "filter:scan", "via": f"[127.0.0.1]:{box.scanner.port}"}],
-        "ingress": {
-            "listeners": [{"name": "main", "address": f"127.0.0.1:{box.listen_port}", "auth": "optional", "auth_in_clear": True},
-                          {"name": "shop", "address": f"127.0.0.1:{box.shop_port}", "tenant": "shop"},
-                          {"name": "proxy", "address": f"127.0.0.1:{box.proxy_port}", "tenant": "shop", "proxy_filter": "scan"},
-                          {"name": "back", "kind": "private", "address": f"127.0.0.1:{box.scanner.back}", "filtered": True,
-                           "xforward_networks": ["127.0.0.1"], "trusted_networks": ["127.0.0.1"]}],
-            "auth": {"users": f"{box.dir}/users", "logins": [{"login": "clerk", "tenant": "shop"}, {"login": "guest", "may_set": []}]},
-            "http": {"address": f"127.0.0.1:{box.http_port}", "tokens": f"{box.dir}/tokens"},
-            "checks": {"header": [rules]},
-            "milters": [{"name": "m", "address": box.milter.address}]}})
+    box.start(
+        config={
+            **box.keys.config(also_sign_as=SERVICE, feedback_id="examplemail", on_error="send_unsigned"),
+            "customers": {"master_key_file": write(f"{box.dir}/master", box.master_key)},
+            "sources": [{"name": "slow", "ipv4": "127.0.0.7"}, {"name": "fast", "ipv4": "127.0.0.8"}],
+            "pools": [{"name": "slow", "sources": ["slow"]}, {"name": "fast", "sources": ["fast"]}],
+            "routes": [{"domain": "filter:scan", "via": f"[127.0.0.1]:{box.scanner.port}"}],
+            "ingress": {
+                "listeners": [
+                    {
+                        "name": "main",
+                        "address": f"127.0.0.1:{box.listen_port}",
+                        "auth": "optional",
+                        "auth_in_clear": True,
+                    },
+                    {"name": "shop", "address": f"127.0.0.1:{box.shop_port}", "tenant": "shop"},
+                    {
+                        "name": "proxy",
+                        "address": f"127.0.0.1:{box.proxy_port}",
+                        "tenant": "shop",
+                        "proxy_filter": "scan",
+                    },
+                    {
+                        "name": "back",
+                        "kind": "private",
+                        "address": f"127.0.0.1:{box.scanner.back}",
+                        "filtered": True,
+                        "xforward_networks": ["127.0.0.1"],
+                        "trusted_networks": ["127.0.0.1"],
+                    },
+                ],
+                "auth": {
+                    "users": f"{box.dir}/users",
+                    "logins": [{"login": "clerk", "tenant": "shop"}, {"login": "guest", "may_set": []}],
+                },
+                "http": {"address": f"127.0.0.1:{box.http_port}", "tokens": f"{box.dir}/tokens"},
+                "checks": {"header": [rules]},
+                "milters": [{"name": "m", "address": box.milter.address}],
+            },
+        }
+    )
 
 
 def add_domain(box, tenant, name):
@@ -85,7 +110,9 @@ def served():
             box.customers = Customers(box)
             box.customers.add_tenant("bank")
             add_domain(box, "bank", "bank.example")
-            box.shop = box.customers.add_tenant("shop", domains=["new.example"], pools={"bulk": "slow"})["credentials"][0]
+            box.shop = box.customers.add_tenant("shop", domains=["new.example"], pools={"bulk": "slow"})["credentials"][
+                0
+            ]
             for domain in ("both.example", "shop.example"):
                 add_domain(box, "shop", domain)
             knows(box, box.shop["secret"], "shop.example")
@@ -122,7 +149,9 @@ def signers(box, rcpt):
 @pytest.mark.parametrize("body", ["hello\r\n", LARGE], ids=["small", "large"])
 def test_second_signature_and_feedback_id(site, body):
     rcpt = f"second{len(body)}@dest.example"
-    site.submit(rcpt, mail(body=body, extra="X-Tenant: file\r\nX-Campaign: may: sale\r\nFeedback-ID: a:b:c:\r\n other\r\n"))
+    site.submit(
+        rcpt, mail(body=body, extra="X-Tenant: file\r\nX-Campaign: may: sale\r\nFeedback-ID: a:b:c:\r\n other\r\n")
+    )
     assert signers(site, rcpt) == ["src.example", SERVICE]
     content = site.sink.one(rcpt).content
     assert re.findall(rb"(?im)^Feedback-ID: (.*)\r$", content) == [b"may__sale-b7e45e00:file:normal:examplemail"]
@@ -160,13 +189,26 @@ def test_a_credential_is_a_password(site):
     assert all(secret[-40:-1] not in site.log(role).text() for role in ("ingress", "scheduler", "deliverer"))
 
 
-FOREIGN = ["a@bank.example", "a@new.example", "a@src.example", "a@" + SERVICE, "a@shop.example, b@bank.example",
-           "a@shop.example\r\nFrom: b@bank.example", "a@shop.example\r\nSender: b@bank.example", "b@bank.example <a@shop.example>"]
+FOREIGN = [
+    "a@bank.example",
+    "a@new.example",
+    "a@src.example",
+    "a@" + SERVICE,
+    "a@shop.example, b@bank.example",
+    "a@shop.example\r\nFrom: b@bank.example",
+    "a@shop.example\r\nSender: b@bank.example",
+    "b@bank.example <a@shop.example>",
+]
 
 
 @pytest.mark.parametrize("door", ["credential", "login", "listener", "field"])
 def test_own_domains_by_smtp(site, door):
-    how = {"credential": ("shop",), "login": ("clerk", "a password"), "listener": (None, None, site.shop_port), "field": ()}[door]
+    how = {
+        "credential": ("shop",),
+        "login": ("clerk", "a password"),
+        "listener": (None, None, site.shop_port),
+        "field": (),
+    }[door]
     extra = "X-Tenant: shop\r\n" * (door == "field")
     with session(site, *how) as c:
         for i, author in enumerate(FOREIGN):
@@ -191,13 +233,19 @@ def test_own_domains_by_http(site):
             api.post({**note, "to": "no@dest.example", "envelope_from": "a@bank.example"}),
             api.post(b"From: a@shop.example\r\nFrom: b@bank.example\r\n\r\nx\r\n", **raw),
             api.stream([{**note, "from": "a@bank.example"}, {"to": "no@dest.example"}])):
-        assert (status, answer["error"]["code"]) == (403, "sender_refused") and "bank.example" in answer["error"]["message"], answer
+        assert (status, answer["error"]["code"]) == (403, "sender_refused") and "bank.example" in answer["error"][
+            "message"
+        ], answer
     assert api.post({**note, "to": "no@dest.example", "tenant": "bank", "from": "a@bank.example"})[0] in (403, 422)
     api.ok(mail(sender="a@shop.example"), **raw)
     body = "".join(f"line {i} of a mailing that is worth packing\n" for i in range(300)) + "{{name}}"
     names = ['x" <b@bank.example>, "', *(f"Name {i}" for i in range(20))]
-    status, answer, _ = api.stream([{**note, "from": {"name": "{{name}}", "address": "a@shop.example"}, "text": body},
-                                    *({"to": f"list{i}@dest.example", "substitutions": {"name": n}} for i, n in enumerate(names))])
+    status, answer, _ = api.stream(
+        [
+            {**note, "from": {"name": "{{name}}", "address": "a@shop.example"}, "text": body},
+            *({"to": f"list{i}@dest.example", "substitutions": {"name": n}} for i, n in enumerate(names)),
+        ]
+    )
     assert (status, answer["accepted"]) == (200, len(names)), answer
     for rcpt in ("raw", "list0", "list1", "list20"):
         assert signers(site, rcpt + "@dest.example") == SHOP
@@ -209,13 +257,17 @@ def test_own_domains_by_sendmail(site):
     family = Family(site)
 
     def sendmail(domain, rcpt, *options):
-        return family.run("sendmail", *options, "-f", "drop@shop.example", rcpt, text=f"From: a@{domain}\nX-Tenant: shop\n\nx\n")
+        return family.run(
+            "sendmail", *options, "-f", "drop@shop.example", rcpt, text=f"From: a@{domain}\nX-Tenant: shop\n\nx\n"
+        )
 
     refused = sendmail("bank.example", "no@dest.example")
     assert refused.returncode == 69 and "bank.example (in From)" in refused.err
     assert sendmail("shop.example", "local@dest.example").returncode == 0
     site.dns.mx("shop.example", (10, "mx.shop.example", site.sink.host))
-    nobody = write(f"{site.dir}/no-ingress.yaml", json.dumps({**site.config, "sendmail": {"address": f"unix:{site.dir}/nobody"}}))
+    nobody = write(
+        f"{site.dir}/no-ingress.yaml", json.dumps({**site.config, "sendmail": {"address": f"unix:{site.dir}/nobody"}})
+    )
     for domain, rcpt in (("bank.example", "no@dest.example"), ("shop.example", "dropped@dest.example")):
         assert sendmail(domain, rcpt, "-C", nobody).returncode == 0
     family.run("sendmail", "-q")
@@ -228,7 +280,9 @@ def test_a_filter_before_the_queue(site):
         seen = len(site.scanner.seen)
         assert send(c, "no@dest.example", "a@bank.example") == 550 and len(site.scanner.seen) == seen
         assert send(c, "proxied@dest.example", body=LARGE) == 250
-    assert signers(site, "proxied@dest.example") == SHOP and b"X-Filtered" in site.sink.one("proxied@dest.example").header
+    assert (
+        signers(site, "proxied@dest.example") == SHOP and b"X-Filtered" in site.sink.one("proxied@dest.example").header
+    )
 
 
 def test_queue_limits_hold_behind_a_filter_before_the_queue(site):
@@ -295,7 +349,11 @@ def test_a_pool_for_each_class(site):
 
 def test_the_file_conflicts_with_a_stored_tenant(site):
     def warnings(**changes):
-        return Cli(site).run("config", "diff", write(f"{site.dir}/next.yaml", json.dumps({**site.config, **changes}))).stderr
+        return (
+            Cli(site)
+            .run("config", "diff", write(f"{site.dir}/next.yaml", json.dumps({**site.config, **changes})))
+            .stderr
+        )
 
     slow, fast = pools = site.config["pools"]
     assert "stored tenant" not in warnings()
@@ -309,7 +367,9 @@ def test_the_file_conflicts_with_a_stored_tenant(site):
             assert send(c, "replaced@dest.example") == 250
         site.log("scheduler").wait("stored_tenant_replaced", tenant="shop")
         site.write_config({"tenants": [], "pools": [{**slow, "name": "renamed"}, fast]})
-        assert "pool slow of the stored tenant shop is not in the configuration" in Cli(site).run("config", "apply").stderr
+        assert (
+            "pool slow of the stored tenant shop is not in the configuration" in Cli(site).run("config", "apply").stderr
+        )
         with session(site, "shop") as c:
             assert send(c, "renamed@dest.example", extra="X-Class: bulk\r\n") == 250
         site.log("ingress").wait("problem", kind="pool_missing", subject="slow")
@@ -318,7 +378,10 @@ def test_the_file_conflicts_with_a_stored_tenant(site):
 
 
 def test_a_credential_counts_for_the_rates_of_its_tenant(site):
-    reload(site, {"ingress": {"rates_by_credential": True, "rates": [{"limit": "messages", "by": "tenant", "rate": "1000/d"}]}})
+    reload(
+        site,
+        {"ingress": {"rates_by_credential": True, "rates": [{"limit": "messages", "by": "tenant", "rate": "1000/d"}]}},
+    )
     try:
         with session(site, "shop") as c:
             assert send(c, "counted@dest.example") == 250
@@ -339,7 +402,12 @@ def test_revocation_reaches_open_sessions(site):
 
     def stream():
         h = http.client.HTTPConnection("127.0.0.1", site.http_port, timeout=60)
-        h.request("POST", "/api/v1/messages", lines(), {"Authorization": "Bearer " + secret, "Content-Type": "application/x-ndjson"})
+        h.request(
+            "POST",
+            "/api/v1/messages",
+            lines(),
+            {"Authorization": "Bearer " + secret, "Content-Type": "application/x-ndjson"},
+        )
         return h.getresponse().status
 
     def refused(c):
@@ -352,7 +420,8 @@ def test_revocation_reaches_open_sessions(site):
         wait_until(lambda: refused(c), 20, "530", poll=0.2)
     note = simple("no@dest.example")
     wait_until(lambda: all(Api(site.http_port, secret).post(note)[0] == 401 for _ in range(2)), 20, "401")
-    stays(lambda: Api(site.http_port, secret).post(note)[0] == 401, 0.5)  # a stream's credential is checked no more often
+    # a stream's credential is checked no more often
+    stays(lambda: Api(site.http_port, secret).post(note)[0] == 401, 0.5)
     revoked.set()
     assert streaming.result() == 401
     barred = Api(site.http_port, site.customers.add_credential("shop", "reader", may_send=False)["secret"])

@@ -36,7 +36,13 @@ def test_no_number_is_used_twice():
     box = Box("after-restore")
     folder = Path(box.dir, "events")
     folder.mkdir()
-    consumer = {"name": "files", "type": "file", "start": "oldest", "batch": {"wait": "20ms"}, "file": {"directory": str(folder)}}
+    consumer = {
+        "name": "files",
+        "type": "file",
+        "start": "oldest",
+        "batch": {"wait": "20ms"},
+        "file": {"directory": str(folder)},
+    }
     try:
         box.start(config={"events": {"consumers": [consumer]}, "statistics": {"enabled": True}})
         send(box, "saved")
@@ -55,7 +61,13 @@ def test_no_number_is_used_twice():
             assert polled["missed"] == 0 and [e["recipient"][:-14] for e in polled["events"]] == [name] * 2 * MESSAGES
             assert len(box.api.get("/api/v1/log/search", domain="dest.example")["events"]) == 4 * MESSAGES
         box.stop()
-        written = [json.loads(line) for path in folder.rglob("*") if path.is_file() for line in path.read_text().splitlines()]
-        assert len({(e["shard"], e["number"]) for e in written}) == len({(e["recipient"], e["event"]) for e in written}) == 8 * MESSAGES
+        written = [
+            json.loads(line) for path in folder.rglob("*") if path.is_file() for line in path.read_text().splitlines()
+        ]
+        assert (
+            len({(e["shard"], e["number"]) for e in written})
+            == len({(e["recipient"], e["event"]) for e in written})
+            == 8 * MESSAGES
+        )
     finally:
         box.close()

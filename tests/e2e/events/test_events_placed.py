@@ -1,4 +1,5 @@
-"""Consumers and the log API in a cluster that grows until no node has all shards. The tests are the steps of one story."""
+"""Consumers and the log API in a cluster that grows until no node has all shards. The tests are the steps of one
+story."""
 
 import json
 import os
@@ -135,7 +136,10 @@ def at_rest(cluster):
 def test_consumers_keep_their_positions(world):
     before = world.settled()
     world.reload("steady", "paused", "late")
-    wait_until(lambda: "0" not in world.consumers()["late"]["position"].split(".") and world.consumers()["late"]["position"], 60)
+    wait_until(
+        lambda: "0" not in world.consumers()["late"]["position"].split(".") and world.consumers()["late"]["position"],
+        60,
+    )
     world.send(12)
     events = world.settled()
     assert max(e["shard"] for e in events) >= CONFIG["queue"]["shards"]
@@ -210,7 +214,9 @@ def test_old_events_go_once_they_are_read(world):
     world.reload("steady", "paused", "late")
     world.send(12)
     new = {(id_, kind) for id_ in world.ids[n_old:] for kind in ("accepted", "delivered")}
-    wait_until(lambda: (left := read_log(api)[0]) and not set(once(left)) & set(old) and len(left) == len(new), 60, poll=0.2)
+    wait_until(
+        lambda: (left := read_log(api)[0]) and not set(once(left)) & set(old) and len(left) == len(new), 60, poll=0.2
+    )
 
     @holds
     def the_late_one_fails():

@@ -15,9 +15,20 @@ from harness.smtp import mail
 from harness.wait import wait_until
 
 SEARCH, FBL = "/api/v1/log/search", "fbl@loops.example"
-REFUSALS = {"odd": "550 5.7.1 <{}> house rule seven", "gon": "550 5.1.1 <{}> no such user", "ful": "452 4.2.2 <{}> mailbox full"}
+REFUSALS = {
+    "odd": "550 5.7.1 <{}> house rule seven",
+    "gon": "550 5.1.1 <{}> no such user",
+    "ful": "452 4.2.2 <{}> mailbox full",
+}
 ODD = ["odd1@firm.example", "odd2@firm.example"]
-RULE = {"name": "seven", "match": "rule seven", "sample": "550 rule seven", "about": "sender", "then": "wait", "for": "10m"}
+RULE = {
+    "name": "seven",
+    "match": "rule seven",
+    "sample": "550 rule seven",
+    "about": "sender",
+    "then": "wait",
+    "for": "10m",
+}
 
 
 @pytest.fixture(scope="module")
@@ -34,9 +45,16 @@ def b():
     b.sink.rules["rcpt"] = lambda session, to: REFUSALS.get(to[:3], "").format(to) or None
     try:
         b.start()
-        b.submit("Ann@firm.example", mail("first", extra="X-Class: bulk\r\nX-Campaign: may\r\n"), sender="news@shop.example")
+        b.submit(
+            "Ann@firm.example", mail("first", extra="X-Class: bulk\r\nX-Campaign: may\r\n"), sender="news@shop.example"
+        )
         b.submit([*ODD, "gone@dest.example", "full@gmail.com"])
-        wait_until(lambda: [len(events(b, kind)) for kind in ("bounced", "deferred")] == [3, 1] and events(b, "delivered", campaign="may"))
+        wait_until(
+            lambda: (
+                [len(events(b, kind)) for kind in ("bounced", "deferred")] == [3, 1]
+                and events(b, "delivered", campaign="may")
+            )
+        )
         for i in range(6):
             b.submit([f"r{i}.{k}@dest.example" for k in range(100)])
         wait_until(lambda: b.api.get("/api/v1/balance")["waiting"] == 1, 60)
@@ -46,7 +64,9 @@ def b():
         b.close()
 
 
-@pytest.mark.parametrize("query", [{"recipient": "<ann@FIRM.example>"}, {"message_id": "<first@src.example>"}, {"campaign": "may"}])
+@pytest.mark.parametrize(
+    "query", [{"recipient": "<ann@FIRM.example>"}, {"message_id": "<first@src.example>"}, {"campaign": "may"}]
+)
 def test_most_of_the_log_is_not_read(b, query):
     page = b.api.get(SEARCH, scan=512, event="accepted,delivered", **query)
     assert [e["event"] for e in page["events"]] == ["delivered", "accepted"] and not page["next"]

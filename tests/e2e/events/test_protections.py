@@ -1,4 +1,5 @@
-"""A service as `postrider init --service` sets it up, and what its customers cannot switch off. The tests share one box."""
+"""A service as `postrider init --service` sets it up, and what its customers cannot switch off. The tests share one
+box."""
 
 import base64
 import os
@@ -50,7 +51,9 @@ def printed(page, words):
 def start(box):
     box.ports = {name: free_port() for name in ("submission", "http-api", "unsubscribe")}
     box.cert, key = tls.make(box.dir, "mail.example.net")
-    words = [{"tls.crt": box.cert, "tls.key": key}.get(os.path.basename(w), w) for w in printed(PAGE, "init --service")[0]]
+    words = [
+        {"tls.crt": box.cert, "tls.key": key}.get(os.path.basename(w), w) for w in printed(PAGE, "init --service")[0]
+    ]
     ports = [f"--{name}=127.0.0.1:{port}" for name, port in {**box.ports, "listen": box.listen_port}.items()]
     path = f"{box.dir}/first.yaml"
     publish(box.dns, box.cli.json(*words, *ports, path, config=False)["records"])
@@ -98,7 +101,9 @@ def site():
 
 
 def post(box, secret, to, **fields):
-    return Api(box.ports["http-api"], secret, insecure()).post({"from": NEWS, "to": to, "subject": "hi", "text": "x", **fields})[:2]
+    return Api(box.ports["http-api"], secret, insecure()).post(
+        {"from": NEWS, "to": to, "subject": "hi", "text": "x", **fields}
+    )[:2]
 
 
 def session(box, secret):
@@ -174,7 +179,11 @@ def test_no_field_reaches_those_who_have_left(site):
         new = f"reader{i}@dest.example"
         send_somehow(site, rng, [rng.choice([to, to.upper()]) for to in gone] + [new, "fan@dest.example"])
         got = site.sink.one(new)
-        assert got.rcpts == [new] and got.sender.startswith("bounce-") and "FAILURE" in got.rcpt_params[0].get("NOTIFY", "FAILURE")
+        assert (
+            got.rcpts == [new]
+            and got.sender.startswith("bounce-")
+            and "FAILURE" in got.rcpt_params[0].get("NOTIFY", "FAILURE")
+        )
         assert class_of(got) != "transactional" and "mail.example.net" in field(got, "List-Unsubscribe")
         assert b"own.example" not in got.header and b"Protections" not in got.header
         rng.choice([unsubscribe, unsubscribe, complain])(site, got)
@@ -217,7 +226,10 @@ def test_who_may_change_an_entry(site):
     for secret, to in ((site.full, blocked), (site.app, blocked), (site.app, left)):
         (before,) = entries(site, to)
         change(secret, "add", to, cause=before["cause"], for_s=600)
-        assert [e["removable"] for e in as_tenant(site, secret, "suppressions", address=to)[1]["suppressions"]] == [False, True]
+        assert [e["removable"] for e in as_tenant(site, secret, "suppressions", address=to)[1]["suppressions"]] == [
+            False,
+            True,
+        ]
         change(secret, "remove", to)
         assert entries(site, to) == [before]
     change(site.full, "remove", left)
@@ -241,7 +253,13 @@ def test_released_rights_last_until_they_are_narrowed(site):
     now = site.cli.json("credential", "set", "shop/old", "class=bulk", "may_set=none")
     assert (now["classes"], now["may_set"], now["protections"]) == (["bulk"], [], ALL)
     wait_until(lambda: post(site, secret, "any@dest.example", campaign="new")[0] == 422, poll=0.2)
-    for bad in ({"classes": []}, {"classes": ["normal"]}, {"may_set": ["pool"]}, {"protections": "all"}, {"protections": [1]}):
+    for bad in (
+        {"classes": []},
+        {"classes": ["normal"]},
+        {"may_set": ["pool"]},
+        {"protections": "all"},
+        {"protections": [1]},
+    ):
         assert site.customers.call("PATCH", "credentials/shop/old", bad)[0] == 400, bad
 
 
@@ -268,17 +286,26 @@ def test_a_domain_moves_in_with_its_records(site):
 
     key = openssl("genrsa", "1024")
     records = site.customers.add_domain("shop", "old.example", selector="s1", private_key=key.decode())["records"]
-    records[0]["value"] = "v=DKIM1; p=" + base64.b64encode(openssl("rsa", "-RSAPublicKey_out", "-outform", "DER", given=key)).decode()
+    records[0]["value"] = (
+        "v=DKIM1; p=" + base64.b64encode(openssl("rsa", "-RSAPublicKey_out", "-outform", "DER", given=key)).decode()
+    )
     records[-1]["value"] = "v=DMARC1; p=reject; adkim=s; aspf=s"
     publish(site.dns, [*records, {"name": "news.old.example", "type": "A", "value": "192.0.2.7"}])
     records = site.customers.do("POST", "domains/old.example/verify")["records"]
     assert {r["finding"] for r in records} == {"good"} and "subdomain" in records[-1]["problem"]
     wait_until(lambda: post(site, site.app, "moved@dest.example", **{"from": "a@old.example"})[0] == 200)
     assert b"d=old.example" in site.sink.one("moved@dest.example").header
-    assert {"tenant", "return path", "dkim", "spf", "alignment"} <= set(re.findall(r"(?m)^(.*?) +good:", doctor("old.example")))
+    assert {"tenant", "return path", "dkim", "spf", "alignment"} <= set(
+        re.findall(r"(?m)^(.*?) +good:", doctor("old.example"))
+    )
     assert re.search(r"alignment +bad.*add it as a sending domain", doctor("news.old.example"))
 
     damaged = bytearray(openssl("rsa", "-traditional", "-outform", "DER", given=key))
     damaged[50] ^= 1  # in the modulus
     pem = openssl("rsa", "-inform", "DER", given=bytes(damaged)).decode()
-    assert site.customers.call("POST", "domains", {"tenant": "shop", "name": "odd.example", "selector": "s1", "private_key": pem})[0] == 400
+    assert (
+        site.customers.call(
+            "POST", "domains", {"tenant": "shop", "name": "odd.example", "selector": "s1", "private_key": pem}
+        )[0]
+        == 400
+    )

@@ -34,7 +34,9 @@ def b():
     b.keys, b.app, b.web, b.hook = Keys(b), Api(http, new_token(b, "app")), free_port(), receivers.Webhook()
     b.keys.new("s", type_="ed25519")
     b.dns.mx("ours.example", (10, "mx.dest.example", MX))
-    b.sink.rules["rcpt"] = lambda _, to: {"gone": "550 5.1.1 no such user", "later": "450 4.2.1 try again"}.get(to.split(".")[0])
+    b.sink.rules["rcpt"] = lambda _, to: {"gone": "550 5.1.1 no such user", "later": "450 4.2.1 try again"}.get(
+        to.split(".")[0]
+    )
     b.old = b.new_sink(host=b.host(), extensions=["PIPELINING"])
     b.folder = pathlib.Path(b.dir, "accounts")
     b.folder.mkdir()
@@ -54,7 +56,11 @@ def b():
         },
         "events": {
             "consumers": [
-                {"name": "books", "type": "file", "file": {"directory": str(b.folder), "format": "csv", "compress": False}},
+                {
+                    "name": "books",
+                    "type": "file",
+                    "file": {"directory": str(b.folder), "format": "csv", "compress": False},
+                },
                 {"name": "hook", "type": "webhook", "webhook": {"url": b.hook.url, "secret": receivers.SECRET}},
             ]
         },
@@ -86,7 +92,13 @@ def texts_of(b, t):
 def test_every_event_has_the_data(b, fresh):
     to, gone, later = fresh, "gone." + fresh, "later." + fresh
     recipients = [{"to": a, "metadata": {"user": a}, "tags": ["own"]} for a in (to, gone, later)]
-    request = {"metadata": {**DATA, "user": "replaced"}, "tags": ["hidden"], "class": "bulk", "lifetime": "2s", "notify": "never"}
+    request = {
+        "metadata": {**DATA, "user": "replaced"},
+        "tags": ["hidden"],
+        "class": "bulk",
+        "lifetime": "2s",
+        "notify": "never",
+    }
     b.app.ok(simple(None, recipients=recipients, **request))
     t = b.sink.one(to)
     assert b"hidden" not in t.content
@@ -103,7 +115,9 @@ def test_every_event_has_the_data(b, fresh):
     for kind, address in kinds.items():
         want = ({**DATA, "user": address}, ["hidden", "own"])
         assert data_in(b, kind, address) == want, kind
-        e = wait_until(lambda k=kind, a=address: [e for e in b.hook.events() if (e["event"], e.get("recipient")) == (k, a)], 60)[0]
+        e = wait_until(
+            lambda k=kind, a=address: [e for e in b.hook.events() if (e["event"], e.get("recipient")) == (k, a)], 60
+        )[0]
         assert (e["metadata"], e["tags"]) == want
         row = wait_until(lambda k=kind, a=address: [r for r in rows() if (r["event"], r["rcpt"]) == (k, a)], 60)[0]
         assert (json.loads(row["metadata"]), row["tags"].split(",")) == want
@@ -112,7 +126,11 @@ def test_every_event_has_the_data(b, fresh):
 
 def test_a_stream(b, fresh):
     head = simple(None, metadata={"mailing": "x" * 11000})
-    lines = [{"to": fresh, "metadata": {"n": 1}}, {"to": fresh, "metadata": {"n": "x" * 2000}}, {"to": fresh, "tags": "one"}]
+    lines = [
+        {"to": fresh, "metadata": {"n": 1}},
+        {"to": fresh, "metadata": {"n": "x" * 2000}},
+        {"to": fresh, "tags": "one"},
+    ]
     code, answer, _ = b.app.stream([head, *lines])
     assert (code, [m.get("field") for m in answer["messages"]]) == (200, [None, "metadata", "tags"])
     assert data_in(b, "delivered", fresh) == ({"mailing": "x" * 11000, "n": 1}, None)
@@ -134,17 +152,24 @@ def test_header_fields(b, fresh):
     assert data_in(b, "delivered", fresh) == ({"by": "query"}, ["a", "b"])
 
     b.submit("ann@ours.example", content, source=STRANGER)
-    assert b.sink.one("ann@ours.example").content.endswith(content) and data_in(b, "delivered", "ann@ours.example") == (None, None)
+    assert b.sink.one("ann@ours.example").content.endswith(content) and data_in(b, "delivered", "ann@ours.example") == (
+        None,
+        None,
+    )
     with b.smtp() as c:
         c.envelope("s@src.example", [fresh])
-        assert c.data(mail(extra="X-Postrider-Metadata: {order=1\r\n")).text.startswith("5.6.0 Metadata must be a JSON object")
+        assert c.data(mail(extra="X-Postrider-Metadata: {order=1\r\n")).text.startswith(
+            "5.6.0 Metadata must be a JSON object"
+        )
     b.submit("own-" + fresh, mail(extra="X-Postrider-Metadata: order=17\r\n"))
     assert b"X-Postrider-Metadata: order=17\r\n" in b.sink.one("own-" + fresh).content
 
 
 def test_queued_mail_shows_its_data(b, fresh):
     def lifetime_ms(lifetime):
-        id_ = b.app.ok(simple("later." + fresh, metadata={"order": 7}, tags=["a"], lifetime=lifetime))["messages"][0]["id"]
+        id_ = b.app.ok(simple("later." + fresh, metadata={"order": 7}, tags=["a"], lifetime=lifetime))["messages"][0][
+            "id"
+        ]
         assert '{"order": 7}' in Cli(b).ok("msg", "show", id_)
         m = b.api.get(f"/api/v1/messages/{id_}")
         assert (m["metadata"], m["tags"]) == ({"order": 7}, ["a"])
@@ -164,7 +189,8 @@ def test_link_in_each_encoding(b, fresh, lines):
         ("application/pdf", "7bit", b"%leave% stays in a file\r\n" * lines),
     ]
     body = "".join(
-        f"--b\r\nContent-Type: {t}; charset=utf-8\r\nContent-Transfer-Encoding: {e}\r\n\r\n{p.decode()}\r\n" for t, e, p in parts
+        f"--b\r\nContent-Type: {t}; charset=utf-8\r\nContent-Transfer-Encoding: {e}\r\n\r\n{p.decode()}\r\n"
+        for t, e, p in parts
     )
     fields = "X-Postrider-Unsubscribe: %leave%\r\nMIME-Version: 1.0\r\nContent-Type: multipart/mixed; boundary=b\r\n"
     old = fresh.replace("@dest", "@old")
@@ -180,12 +206,16 @@ def test_a_mailing_with_links_is_stored_as_differences(b):
         return b.admin("ingress").metrics().sum("postrider_ingress_compression_chunks_total", result="difference")
 
     text = newsletter("links", 0, 9000).replace("\r\n", "\n")
-    head = simple(None, text=text + "{{name}}: {{unsubscribe_url}}", html='<a href="{{ unsubscribe_url }}">{{name}}</a>')
+    head = simple(
+        None, text=text + "{{name}}: {{unsubscribe_url}}", html='<a href="{{ unsubscribe_url }}">{{name}}</a>'
+    )
     before, sent = differences(), []
 
     def send_more():
         names = [f"reader{len(sent) + i}" for i in range(5)]
-        assert b.app.stream([head, *({"to": n + "@dest.example", "substitutions": {"name": n}} for n in names)])[0] == 200
+        assert (
+            b.app.stream([head, *({"to": n + "@dest.example", "substitutions": {"name": n}} for n in names)])[0] == 200
+        )
         sent.extend(names)
         return differences() > before
 
@@ -193,4 +223,6 @@ def test_a_mailing_with_links_is_stored_as_differences(b):
     for name in sent[-5:]:
         t = b.sink.one(name + "@dest.example")
         plain, html = texts_of(b, t)
-        assert plain.rstrip().endswith(f"{name}: {link_of(t)}") and html.rstrip() == f'<a href="{link_of(t)}">{name}</a>'
+        assert (
+            plain.rstrip().endswith(f"{name}: {link_of(t)}") and html.rstrip() == f'<a href="{link_of(t)}">{name}</a>'
+        )

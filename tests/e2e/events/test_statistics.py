@@ -42,7 +42,13 @@ def test_figures_refusals_and_the_command(box):
 
     def counted():
         total = box.api.get(STATS, provider="big")["total"]
-        assert [total[k] for k in ("accepted", "delivered", "bounced", "deferred", "bounces")] == [6, 3, 2, 1, {"bad_mailbox": 2}]
+        assert [total[k] for k in ("accepted", "delivered", "bounced", "deferred", "bounces")] == [
+            6,
+            3,
+            2,
+            1,
+            {"bad_mailbox": 2},
+        ]
         assert 0 <= total["p50_ms"] <= total["p99_ms"] < 600_000
 
     holds(counted, 30)
@@ -65,7 +71,9 @@ def test_a_submitted_recipient_counts_once_at_its_provider(box):
 
     def counted():
         rows = box.api.get(STATS, tenant="firm", group="provider")["rows"]
-        assert {r["key"]["provider"]: [r["total"][k] for k in ("accepted", "delivered", "bounced")] for r in rows} == {"google": [2, 1, 1]}
+        assert {r["key"]["provider"]: [r["total"][k] for k in ("accepted", "delivered", "bounced")] for r in rows} == {
+            "google": [2, 1, 1]
+        }
 
     holds(counted, 30)
 
@@ -94,13 +102,26 @@ def test_a_year_by_day_and_names_stay_text(box):
     box.api.post(STATS + "/samples", {"samples": samples})
     query = {"tenant": "old", "group": "campaign", "since_s": 396 * DAY, "limit": 2}
     answer = box.api.get(STATS, step="auto", **query)
-    assert (answer["step"], answer["groups"], answer["sample_data"], answer["total"]["delivered"]) == ("day", 3, True, 81)
-    assert [(r["key"]["campaign"], r["other"]) for r in answer["rows"]] == [(names[0], False), (names[1], False), ("(other)", True)]
+    assert (answer["step"], answer["groups"], answer["sample_data"], answer["total"]["delivered"]) == (
+        "day",
+        3,
+        True,
+        81,
+    )
+    assert [(r["key"]["campaign"], r["other"]) for r in answer["rows"]] == [
+        (names[0], False),
+        (names[1], False),
+        ("(other)", True),
+    ]
     days = {t: n for t, n in zip(answer["times"], answer["rows"][0]["series"]["delivered"], strict=True) if n}
     assert days == {(now // DAY - ago) * DAY: 10 for ago in (2, 40, 390)}
     words = ("stats", "--tenant", "old", "--by", "campaign", "--since", "396d")
     rows = list(csv.DictReader(io.StringIO(Cli(box).ok(*words, "-o", "csv"))))
-    assert [(r["campaign"], r["delivered"]) for r in rows] == [("'" + names[0], "30"), ('a,"b"   [2J', "27"), ("small", "24")]
+    assert [(r["campaign"], r["delivered"]) for r in rows] == [
+        ("'" + names[0], "30"),
+        ('a,"b"   [2J', "27"),
+        ("small", "24"),
+    ]
     table = Cli(box).ok(*words, "-o", "wide")
     assert "\x1b" not in table and table.splitlines()[-1].split()[:3] == ["(all)", "0", "81"]
     assert Cli(box).json(*words, "--until", "30d")["total"]["delivered"] == 54
@@ -109,16 +130,27 @@ def test_a_year_by_day_and_names_stay_text(box):
 @pytest.mark.parametrize("east_s", [3600, -8 * 3600, 19800])
 def test_local_days_count_nothing_twice(box, east_s):
     today, tenant = int(time.time()) // DAY * DAY, f"zone{east_s}"
-    box.api.post(STATS + "/samples", {"samples": [{"time": today - 3600 * h, "tenant": tenant, "delivered": 1} for h in range(50 * 24)]})
+    box.api.post(
+        STATS + "/samples",
+        {"samples": [{"time": today - 3600 * h, "tenant": tenant, "delivered": 1} for h in range(50 * 24)]},
+    )
 
     def days(ago, n, step):
         start = today - ago * DAY - east_s
         return box.api.get(STATS, tenant=tenant, step=step, **{"from": start, "to": start + n * DAY})
 
     week = days(10, 7, "day")
-    assert week["rows"][0]["series"]["delivered"] == [24] * 7 and week["times"][0] == today - 10 * DAY - east_s // 3600 * 3600
-    assert [days(ago, 1, step)["total"]["delivered"] for ago, step in ((5, "hour"), (5, "all"), (40, "day"), (40, "all"))] == [24] * 4
-    assert sum(days(ago, 10, "day")["total"]["delivered"] for ago in (45, 35, 25)) == days(45, 30, "all")["total"]["delivered"]
+    assert (
+        week["rows"][0]["series"]["delivered"] == [24] * 7
+        and week["times"][0] == today - 10 * DAY - east_s // 3600 * 3600
+    )
+    assert [
+        days(ago, 1, step)["total"]["delivered"] for ago, step in ((5, "hour"), (5, "all"), (40, "day"), (40, "all"))
+    ] == [24] * 4
+    assert (
+        sum(days(ago, 10, "day")["total"]["delivered"] for ago in (45, 35, 25))
+        == days(45, 30, "all")["total"]["delivered"]
+    )
 
 
 @pytest.mark.parametrize(
@@ -139,7 +171,9 @@ def test_wrong_words(box, words, said):
 
 def test_back_offs_are_remembered(box):
     box.sink.rules["mail"] = "421 4.7.28 Our system has detected an unusual rate of mail from your IP address 192.0.2.7"
-    box.write_config({"replies": [{"name": "unusual", "match": "unusual rate", "about": "site", "then": "wait", "for": "1h"}]})
+    box.write_config(
+        {"replies": [{"name": "unusual", "match": "unusual rate", "about": "site", "then": "wait", "for": "1h"}]}
+    )
     for role in ("scheduler", "deliverer"):
         box.restart(role)
     began = int(time.time())
@@ -154,16 +188,26 @@ def test_a_tenant_sees_the_back_offs_of_its_mail(box):
     Customers(box).add_domain("shop", "shop.example")
     seen = {"ip1": "", "shop.example": "why", "bounces.shop.example": "why", "bounces.example": ""}
     backoffs = [
-        {"provider": "strict", "domain" if "." in name else "source": name, "from": now - 60, "to": now, "reason": "why"}
+        {
+            "provider": "strict",
+            "domain" if "." in name else "source": name,
+            "from": now - 60,
+            "to": now,
+            "reason": "why",
+        }
         for name in (*seen, "ip2", "rival.example")
     ]
     sample = {"time": now, "tenant": "shop", "source": "ip1", "domain": "shop.example", "deferred": 1}
     box.api.post(STATS + "/samples", {"samples": [sample], "backoffs": backoffs})
-    answer = box.api.request("GET", STATS + "/backoffs?provider=strict", headers={"Authorization": f"Bearer {secret}"})[1]
+    answer = box.api.request("GET", STATS + "/backoffs?provider=strict", headers={"Authorization": f"Bearer {secret}"})[
+        1
+    ]
     assert {b["source"] or b["domain"]: b["reason"] for b in json.loads(answer)["backoffs"]} == seen
 
 
-@pytest.mark.parametrize("path, query", [("", {"group": "tenant", "step": "auto"}), ("/refusals", {}), ("/backoffs", {})])
+@pytest.mark.parametrize(
+    "path, query", [("", {"group": "tenant", "step": "auto"}), ("/refusals", {}), ("/backoffs", {})]
+)
 def test_answers_are_as_documented(box, path, query):
     doc = box.api.get("/api/v1/openapi.json")
     schema = doc["paths"][STATS + path]["get"]["responses"]["200"]["content"]["application/json"]["schema"]

@@ -1,4 +1,5 @@
-"""Schedulers are killed while mail meets every fate. Each figure equals what the sink has seen, and the sum of the events."""
+"""Schedulers are killed while mail meets every fate. Each figure equals what the sink has seen, and the sum of the
+events."""
 
 import datetime
 import os
@@ -18,7 +19,13 @@ KILLS = 200 if os.environ.get("POSTRIDER_SOAK") else 6
 SEED = int(os.environ.get("POSTRIDER_SEED", "1"))
 PROVIDERS = {"dest.example": "big", "second.example": "second"}
 FATES = {"good": "delivered", "late": "delivered", "gone": "bounced", "full": "expired", "shut": "suppressed"}
-GROUPS = ["tenant,provider,campaign", "tenant,provider,source", "tenant,provider,class", "provider,source,class", "tenant"]
+GROUPS = [
+    "tenant,provider,campaign",
+    "tenant,provider,source",
+    "tenant,provider,class",
+    "provider,source,class",
+    "tenant",
+]
 
 
 class Books(Counter):
@@ -44,7 +51,15 @@ class Site(Cluster):
             "statistics": {"enabled": True},
             "queue": {"retry": ["1s"], "delay_warning": "0s"},
             # Without a rule, a deferral may be taken for a limit on connections, and be repeated within its attempt.
-            "replies": [{"name": "busy", "match": "mailbox busy", "about": "recipient", "then": "retry", "sample": "450 mailbox busy"}],
+            "replies": [
+                {
+                    "name": "busy",
+                    "match": "mailbox busy",
+                    "about": "recipient",
+                    "then": "retry",
+                    "sample": "450 mailbox busy",
+                }
+            ],
             "providers": [{"name": name, "domains": [domain]} for domain, name in PROVIDERS.items()],
             "sources": [{"name": f"ip{i}", "ipv4": f"127.0.7.{i}"} for i in (1, 2)],
             "pools": [{"name": "default", "sources": ["ip1", "ip2"]}],
@@ -83,7 +98,11 @@ class Site(Cluster):
     def give_feedback(self, sent):
         link = re.search(rb"List-Unsubscribe:\s*<https://u\.ours\.example(/[^>]+)>", sent.header)[1].decode()
         wait_until(lambda: web(self.web, "POST", link, CLICK)[0] == 200, 60, "the unsubscribe")
-        holds(lambda: self.submit("fbl@loops.example", complaint(sent.content), sender="loop@dest.example", source=STRANGER))
+        holds(
+            lambda: self.submit(
+                "fbl@loops.example", complaint(sent.content), sender="loop@dest.example", source=STRANGER
+            )
+        )
         holds(lambda: self.submit(sent.sender, status(sent.rcpts[0], "failed", "5.1.1"), sender="", source=STRANGER))
         for figure in ("unsubscribed", "complained", "bounced_later"):
             self.books.note(sent.rcpts[0], figure)
@@ -155,7 +174,9 @@ def test_every_figure_is_exact_after_kills():
         for e in c.events():
             if e["event"] == "expired" and "local" in e:  # the refusal of its last attempt defers nothing
                 c.refused.remove(e["recipient"])
-        assert Counter(c.refused) == Counter(e["recipient"] for e in c.events() if e["event"] in ("deferred", "bounced"))
+        assert Counter(c.refused) == Counter(
+            e["recipient"] for e in c.events() if e["event"] in ("deferred", "bounced")
+        )
         for address in c.refused:
             c.books.note(address, "bounced" if address.startswith("gone") else "deferred")
 

@@ -64,7 +64,9 @@ def test_a_suppressed_copy_stops_nobody_else(site, fresh):
     assert site.box.sink.one(fresh).rcpts == [fresh]
     wait_until(lambda: events(site, "left." + fresh, "deleted"))
     site.cli.ok("suppress", "rm", "left." + fresh, "--cause", "bounce")
-    site.api.do("POST", "suppressions", {"action": "remove", "addresses": [{"address": "left." + fresh, "cause": "bounce"}]})
+    site.api.do(
+        "POST", "suppressions", {"action": "remove", "addresses": [{"address": "left." + fresh, "cause": "bounce"}]}
+    )
     assert causes(site, "left." + fresh) == [("complaint", "")]
 
 
@@ -122,7 +124,9 @@ def test_an_export_leaves_out_who_has_left(site, fresh):
 
 def test_only_a_failed_batch_is_a_repeat(site, fresh):
     def send():
-        return site.mailgun([fresh, "odd." + fresh], ("recipient-variables", "{}"))[0], len(events(site, fresh, "accepted"))
+        return site.mailgun([fresh, "odd." + fresh], ("recipient-variables", "{}"))[0], len(
+            events(site, fresh, "accepted")
+        )
 
     assert [send(), send()] == [(200, 1), (200, 2)]
     rules = Path(site.box.dir, "rules")

@@ -1,4 +1,5 @@
-"""Formats and authentication of webhooks, and events that a receiver refuses. receiving/test_hosted_clients.py has real receivers."""
+"""Formats and authentication of webhooks, and events that a receiver refuses. receiving/test_hosted_clients.py has real
+receivers."""
 
 import base64
 import contextlib
@@ -51,7 +52,9 @@ def send_to_all_kinds(site, fresh):
     to = [f"{kind}.{fresh}" for kind in ("later", "blocked", "good", "gone")]
     assert site.mailgun(to, ("recipient-variables", "{}"), ("h:X-Listmonk-Campaign", "c-1"), ("v:order", "7"))[0] == 200
     for one, kind in zip(to, ("deferred", "bounced", "delivered", "bounced")):
-        wait_until(lambda one=one, kind=kind: site.box.api.get("/api/v1/log", recipient=one, event=kind)["events"], 30, one)
+        wait_until(
+            lambda one=one, kind=kind: site.box.api.get("/api/v1/log", recipient=one, event=kind)["events"], 30, one
+        )
 
 
 def kind_of(address):
@@ -64,7 +67,10 @@ def test_mailgun(site, receiver, fresh):
     wait_until(lambda: len(bodies(hook)) >= 7, 30, "seven events")
     for signature in (b["signature"] for b in bodies(hook)):
         text = (signature["timestamp"] + signature["token"]).encode()
-        assert len(signature["token"]) == 50 and signature["signature"] == hmac.new(SECRET.encode(), text, "sha256").hexdigest()
+        assert (
+            len(signature["token"]) == 50
+            and signature["signature"] == hmac.new(SECRET.encode(), text, "sha256").hexdigest()
+        )
     told = {(kind_of(e["recipient"]), e["event"], e.get("severity")) for e in (b["event-data"] for b in bodies(hook))}
     failed = {("blocked", "failed", "temporary"), ("gone", "failed", "permanent")}
     assert {t for t in told if t[1] != "accepted"} == {("good", "delivered", None), *failed}
@@ -77,16 +83,20 @@ def test_sendgrid(site, receiver, fresh):
     for one in (hook, site.consumer):
 
         def told(one=one):
-            events = [e for body in bodies(one) for e in body if e["email"].endswith(fresh) and e["event"] != "processed"]
+            events = [
+                e for body in bodies(one) for e in body if e["email"].endswith(fresh) and e["event"] != "processed"
+            ]
             found = {kind_of(e["email"]): e for e in events}
             return len(found) == 4 and found
 
         found = wait_until(told, 30, "four events")
-        assert [found[kind]["event"] for kind in ("later", "good")] == ["deferred", "delivered"] and found["good"]["order"] == "7"
-        assert [[found[kind][key] for key in ("event", "type", "status", "bounce_classification")] for kind in ("blocked", "gone")] == [
-            ["bounce", "blocked", "4.7.1", "content"],
-            ["bounce", "bounce", "5.1.1", "Invalid Address"],
-        ]
+        assert [found[kind]["event"] for kind in ("later", "good")] == ["deferred", "delivered"] and found["good"][
+            "order"
+        ] == "7"
+        assert [
+            [found[kind][key] for key in ("event", "type", "status", "bounce_classification")]
+            for kind in ("blocked", "gone")
+        ] == [["bounce", "blocked", "4.7.1", "content"], ["bounce", "bounce", "5.1.1", "Invalid Address"]]
     assert max(map(len, bodies(hook))) <= 2
     assert site.consumer.posts[0].headers["Authorization"] == "Basic " + base64.b64encode(b"ann:pw").decode()
     assert site.api.get("webhooks", hook.name)["public_key"] == site.api.get("webhooks", "all")["public_key"]
@@ -99,15 +109,21 @@ def test_listmonk(site, receiver, fresh):
     shown = Cli(site.box).json("webhook", "set", hook.name, "format=listmonk", f"basic_auth=@{login}")
     assert shown["has_authorization"] and "s3cret" not in json.dumps(shown)
     dead = (f"gone.{i}-{fresh}" for i in itertools.count())  # each bounces only once
-    wait_until(lambda: site.mailgun(next(dead)) and any("email" in b for b in bodies(hook)), 30, "the change holds", poll=0.5)
+    wait_until(
+        lambda: site.mailgun(next(dead)) and any("email" in b for b in bodies(hook)), 30, "the change holds", poll=0.5
+    )
     send_to_all_kinds(site, fresh)
-    (told,) = wait_until(lambda: [b for b in bodies(hook) if b.get("email", "").endswith("." + fresh)], 30, "the bounce")
+    (told,) = wait_until(
+        lambda: [b for b in bodies(hook) if b.get("email", "").endswith("." + fresh)], 30, "the bounce"
+    )
     assert (told["email"], told["type"], told["campaign_uuid"]) == ("gone." + fresh, "hard", "c-1")
     assert hook.posts[-1].headers["Authorization"] == "Basic " + base64.b64encode(b"api_user:s3cret").decode()
     assert not site.api.change("webhooks", hook.name, basic_auth=None)["has_authorization"]
 
 
-@pytest.mark.parametrize("wrong", [{"format": "ses"}, {"basic_auth": "nocolon"}, {"token": "a\r\nb"}, {"token": "t", "basic_auth": "a:b"}])
+@pytest.mark.parametrize(
+    "wrong", [{"format": "ses"}, {"basic_auth": "nocolon"}, {"token": "a\r\nb"}, {"token": "t", "basic_auth": "a:b"}]
+)
 def test_wrong_fields(site, wrong):
     status, answer = site.api.call("POST", "webhooks", {"tenant": "shop", "url": "http://127.0.0.1:9/", **wrong})
     assert status == 400 and answer["error"]["field"] in wrong

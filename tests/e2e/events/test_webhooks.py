@@ -1,4 +1,5 @@
-"""Tenants' webhooks. All servers are the test's own, on loopback; tests/unit/scheduler/test_webhook_guard.c has the other addresses."""
+"""Tenants' webhooks. All servers are the test's own, on loopback; tests/unit/scheduler/test_webhook_guard.c has the
+other addresses."""
 import base64
 import os
 import threading
@@ -65,17 +66,27 @@ def status(api, name, state, error=""):
 
 def happen(api, tenant):
     """An event without mail."""
-    api.do("POST", "suppressions", {"action": "add", "addresses": [f"{os.urandom(4).hex()}@dest.example"], "tenant": tenant})
+    api.do(
+        "POST",
+        "suppressions",
+        {"action": "add", "addresses": [f"{os.urandom(4).hex()}@dest.example"], "tenant": tenant},
+    )
 
 
 def test_each_gets_its_own_events_while_another_hangs(site, servers):
     api, mended = Customers(site), threading.Event()
-    shop, blog, dead = servers(), servers(tls=tls.server_context(*site.certificate)), servers(lambda post: mended.wait() and 200)
+    shop, blog, dead = (
+        servers(),
+        servers(tls=tls.server_context(*site.certificate)),
+        servers(lambda post: mended.wait() and 200),
+    )
     send(site, "shop")
     site.queue_empty()
     api.add_webhook("shop", shop.url, secret=SECRET)
     api.add_webhook("dead", dead.url, secret=SECRET)
-    made = api.add_webhook("blog", blog.url.replace("localhost", "hooks.example"), kinds=["delivered"], previous_secret=SECRET)
+    made = api.add_webhook(
+        "blog", blog.url.replace("localhost", "hooks.example"), kinds=["delivered"], previous_secret=SECRET
+    )
     try:
         ids = {"dead": send(site, "dead", 3)}
         wait_until(lambda: dead.posts, 60)
@@ -87,7 +98,9 @@ def test_each_gets_its_own_events_while_another_hangs(site, servers):
     wait_until(lambda: delivered(dead) == ids["dead"], 60)
     expected = sorted((kind, i) for kind in ("accepted", "delivered") for i in ids["shop"])
     assert sorted((e["event"], e["id"]) for e in shop.events()) == expected
-    assert len(blog.events()) == 3 and all(p.signed_by(base64.b64decode(made["secret"].removeprefix("whsec_"))) for p in blog.posts)
+    assert len(blog.events()) == 3 and all(
+        p.signed_by(base64.b64decode(made["secret"].removeprefix("whsec_"))) for p in blog.posts
+    )
     wait_until(lambda: status(api, "shop/default", "ok")["success_ms"], 60)
     wait_until(lambda: site.api.metrics().sum("postrider_webhook_sent_events_total") >= 15, 60)
     assert SECRET not in site.log("scheduler").tail(100000)

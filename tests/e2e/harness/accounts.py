@@ -1,4 +1,5 @@
-"""Unix users that exist only for some processes, which see another /etc/passwd; and a Postrider that delivers to them."""
+"""Unix users that exist only for some processes, which see another /etc/passwd; and a Postrider that delivers to
+them."""
 import glob
 import os
 import pathlib
@@ -86,8 +87,17 @@ class LocalBox(Box):
         leaks = a.write("lsan.supp", pathlib.Path(ROOT, "tests/e2e/lsan.supp").read_text())
         env = ["env", f"LSAN_OPTIONS=suppressions={leaks}:print_suppressions=0"]
         for role in ROLES:
-            self.processes[role].argv = a.command([*env, f"{self.dir}/bin/postrider-{role}", "-c", self.config_path], DAEMONS)
-        agent = ["setpriv", "--bounding-set", unit_capabilities(), f"{self.dir}/bin/postrider-local", "-c", self.config_path]
+            self.processes[role].argv = a.command(
+                [*env, f"{self.dir}/bin/postrider-{role}", "-c", self.config_path], DAEMONS
+            )
+        agent = [
+            "setpriv",
+            "--bounding-set",
+            unit_capabilities(),
+            f"{self.dir}/bin/postrider-local",
+            "-c",
+            self.config_path,
+        ]
         self.agent = self.processes["local"] = Process("local", a.command([*env, *agent]), self.dir)
 
     def base(self):

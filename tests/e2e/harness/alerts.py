@@ -20,7 +20,9 @@ def alerts(folder, daemons):
             written = "".join(f',{k}="{v}"' for k, v in labels.items())
             step = 60 if name.endswith("_age_seconds") and value > 0 else 0
             if name in used:
-                series.append({"series": f'{name}{{instance="{instance}"{written}}}', "values": f"{value:f}+{step}x{MINUTES}"})
+                series.append(
+                    {"series": f'{name}{{instance="{instance}"{written}}}', "values": f"{value:f}+{step}x{MINUTES}"}
+                )
     question = {"expr": 'ALERTS{alertstate="firing"}', "eval_time": f"{MINUTES}m", "exp_samples": []}
     test = {"interval": "1m", "input_series": series, "promql_expr_test": [question]}
     path = pathlib.Path(folder, "alerts.json")

@@ -5,7 +5,14 @@ from .wait import wait_until
 
 KINDS = ("source", "sender")  # the gate enforces the first, and deliverers the second
 REPLIES = [
-    {"name": f"bad-{kind}", "match": f"bad {kind}", "about": kind, "then": "wait", "for": "2h", "sample": f"550 5.7.1 bad {kind}"}
+    {
+        "name": f"bad-{kind}",
+        "match": f"bad {kind}",
+        "about": kind,
+        "then": "wait",
+        "for": "2h",
+        "sample": f"550 5.7.1 bad {kind}",
+    }
     for kind in KINDS
 ]
 
@@ -15,9 +22,12 @@ def backoffs(admin):
 
 
 def block(box, campaigns):
-    """campaigns: by recipient, such as source@a.example. Returns the queue ids, once each has caused a back-off and is delisted."""
+    """campaigns: by recipient, such as source@a.example. Returns the queue ids, once each has caused a back-off and is
+    delisted."""
     before = len(backoffs(box.api))
-    box.sink.rules["rcpt"] = lambda _, rcpt: next((f"550 5.7.1 bad {kind}" for kind in KINDS if f"{kind}@" in rcpt), None)
+    box.sink.rules["rcpt"] = lambda _, rcpt: next(
+        (f"550 5.7.1 bad {kind}" for kind in KINDS if f"{kind}@" in rcpt), None
+    )
     ids = {}
     with box.smtp() as client:
         for rcpt, campaign in campaigns.items():

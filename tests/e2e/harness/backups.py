@@ -47,8 +47,18 @@ class Seaweed:
         }
         (self.dir / "s3.json").write_text(json.dumps({"identities": [user]}), encoding="ascii")
         self.credentials = self.dir / "credentials"
-        self.credentials.write_text(f"aws_access_key_id = {self.id}\naws_secret_access_key = {self.secret}\n", encoding="ascii")
-        argv = [WEED, "server", f"-dir={self.dir}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false", "-master.peers=none"]
+        self.credentials.write_text(
+            f"aws_access_key_id = {self.id}\naws_secret_access_key = {self.secret}\n", encoding="ascii"
+        )
+        argv = [
+            WEED,
+            "server",
+            f"-dir={self.dir}",
+            "-ip=127.0.0.1",
+            "-ip.bind=127.0.0.1",
+            "-master.telemetry=false",
+            "-master.peers=none",
+        ]
         argv += [
             "-master.volumeSizeLimitMB=64",
             "-volume.max=50",
@@ -56,13 +66,25 @@ class Seaweed:
             "-filer",
             f"-filer.localSocket={self.dir}/filer",
         ]
-        argv += ["-s3", f"-s3.config={self.dir}/s3.json", f"-s3.port={self.port}", "-s3.port.iceberg=0", f"-s3.localSocket={self.dir}/s3"]
+        argv += [
+            "-s3",
+            f"-s3.config={self.dir}/s3.json",
+            f"-s3.port={self.port}",
+            "-s3.port.iceberg=0",
+            f"-s3.localSocket={self.dir}/s3",
+        ]
         argv += [f"-{part}.port={free_port()}" for part in ("master", "volume", "filer")]
         argv += [f"-{part}.port.grpc={free_port()}" for part in ("master", "volume", "filer", "s3")]
         with open(self.dir / "log", "wb") as log:
             env = {"HOME": str(self.dir), "TMPDIR": str(self.dir)}
             self.process = subprocess.Popen(
-                argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.dir, env=env, preexec_fn=die_with_parent
+                argv,
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                cwd=self.dir,
+                env=env,
+                preexec_fn=die_with_parent,
             )
 
     def wait_ready(self):
@@ -73,7 +95,14 @@ class Seaweed:
         wait_until(takes_objects, 120, lambda: (self.dir / "log").read_text(errors="replace")[-2000:], poll=0.3)
 
     def curl(self, path, *options):
-        signed = ["--aws-sigv4", "aws:amz:us-east-1:s3", "-u", f"{self.id}:{self.secret}", "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD"]
+        signed = [
+            "--aws-sigv4",
+            "aws:amz:us-east-1:s3",
+            "-u",
+            f"{self.id}:{self.secret}",
+            "-H",
+            "x-amz-content-sha256: UNSIGNED-PAYLOAD",
+        ]
         argv = ["curl", "-sf", "--noproxy", "*", *signed, *options, f"http://127.0.0.1:{self.port}/mail{path}"]
         return subprocess.run(argv, capture_output=True, text=True, timeout=300, check=False)
 

@@ -101,8 +101,8 @@ def ask_all(end):
 
 
 def flush(timeout=60):
-    """Afterwards all threads have the last reload and their scheduler's revision, notes, results and events are committed,
-    the suppression list has read them, and log lines are in their files.
+    """Afterwards all threads have the last reload and their scheduler's revision, notes, results and events are
+    committed, the suppression list has read them, and log lines are in their files.
 
     A round takes each piece of work at least one daemon further. So it ends after two without a new line or commit."""
     end, seen = monotonic() + timeout, []

@@ -1,7 +1,8 @@
 """A cluster with every feature on, steady unrelated mail, and one thing after the other that goes bad.
 
-Three schedulers and two deliverers run in network namespaces of their own; the ingress, the name server and two sites are in
-the hub. Each fault is a generator: it breaks its part, yields what the operator must be told (or None), and repairs it."""
+Three schedulers and two deliverers run in network namespaces of their own; the ingress, the name server and two sites
+are in the hub. Each fault is a generator: it breaks its part, yields what the operator must be told (or None), and
+repairs it."""
 import contextlib
 import datetime
 import glob
@@ -124,7 +125,12 @@ class World(Cluster):
             peers = {x.session.peer[0].split(".")[2] for site in self.sites for x in site.all() if x.rcpts[0] in t.bulk}
             return len(peers) == len(OUTS)
         # The back-off of the risky source outlasts its test.
-        wait_until(lambda: all(p["subject"].startswith("risky") for p in self.problems()) and both_send(), 60, self.problems, poll=0.5)
+        wait_until(
+            lambda: all(p["subject"].startswith("risky") for p in self.problems()) and both_send(),
+            60,
+            self.problems,
+            poll=0.5,
+        )
 
 
 @contextlib.contextmanager
@@ -181,8 +187,12 @@ def tenant(w):
 
 def source(w):
     bad = {w.source("risky", out) for out in OUTS}
-    yield from hosts_say(w, lambda c, n: w.send(c, f"x{n}@{GOOD[n % 6]}", "other", "bulk", pool="risky"), "source_blocked",
-                         connect=lambda session, _: "554 5.7.1 your IP is listed at a block list" if session.peer[0] in bad else None)
+    yield from hosts_say(
+        w,
+        lambda c, n: w.send(c, f"x{n}@{GOOD[n % 6]}", "other", "bulk", pool="risky"),
+        "source_blocked",
+        connect=lambda session, _: "554 5.7.1 your IP is listed at a block list" if session.peer[0] in bad else None,
+    )
 
 
 def no_answers(w, from_):
@@ -245,8 +255,8 @@ def link(sender_, receiver):
 
 
 def machine(w):
-    """A scheduler and a deliverer lose power and network together. Mail that the deliverer is given before that is noticed waits
-    for queue.hold_time, because it may have been sent; so the measurement begins afterwards."""
+    """A scheduler and a deliverer lose power and network together. Mail that the deliverer is given before that is
+    noticed waits for queue.hold_time, because it may have been sent; so the measurement begins afterwards."""
     lost = (QUEUES[0], OUTS[0])
     for name in lost:
         w.network.unplug(name)

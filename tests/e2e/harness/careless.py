@@ -1,7 +1,8 @@
 """Careless tenants: loops that use everything open to a credential, at the largest sizes, and ignore every refusal.
 
-They run in a process of their own, so as not to slow the measured clients. It reads its orders as a line of JSON, answers each
-further line with the replies that it has counted, and ends with its input. Given a port, it is their slow and strict receiver instead."""
+They run in a process of their own, so as not to slow the measured clients. It reads its orders as a line of JSON,
+answers each further line with the replies that it has counted, and ends with its input. Given a port, it is their slow
+and strict receiver instead."""
 
 import base64
 import collections
@@ -63,7 +64,10 @@ class Loop:
         """Whole lines from a random place, which do not compress."""
         size //= self.orders["part"]
         start = self.rng.randrange((len(noise()) - size) // 78) * 78
-        return f"From: {self.sender}\r\nX-Campaign: {self.word()}\r\n\r\n".encode() + noise()[start : start + size // 78 * 78]
+        return (
+            f"From: {self.sender}\r\nX-Campaign: {self.word()}\r\n\r\n".encode()
+            + noise()[start : start + size // 78 * 78]
+        )
 
     def call(self, address, method, target, body=None, kind="application/json", **headers):
         with contextlib.closing(http.client.HTTPConnection(address, timeout=20)) as c:
@@ -78,7 +82,9 @@ class Loop:
     # ---- mail by HTTP
 
     def inject(self, body, query="", **more):
-        return self.call(self.orders["http"], "POST", "/api/v1/messages" + query, body, **{"Idempotency-Key": self.word()}, **more)
+        return self.call(
+            self.orders["http"], "POST", "/api/v1/messages" + query, body, **{"Idempotency-Key": self.word()}, **more
+        )
 
     def fields(self, **more):
         return {
@@ -90,7 +96,14 @@ class Loop:
             "class": self.pick("transactional", "normal", "bulk"),
             "metadata": {"note": self.word() * self.pick(1, 250)},
             "tags": [self.word() for _ in range(20)],
-            **self.pick({}, {}, {"release_in": 3600}, {"envelope_from": ""}, {"lifetime": 60}, {"notify": "success,failure,delay"}),
+            **self.pick(
+                {},
+                {},
+                {"release_in": 3600},
+                {"envelope_from": ""},
+                {"lifetime": 60},
+                {"notify": "success,failure,delay"},
+            ),
             **more,
         }
 
@@ -109,11 +122,16 @@ class Loop:
         return self.inject(lines.encode(), kind="application/x-ndjson")
 
     def attachments(self):
-        part = {"filename": "report.pdf", "content": base64.b64encode(self.rng.randbytes(170000 // self.orders["part"])).decode()}
+        part = {
+            "filename": "report.pdf",
+            "content": base64.b64encode(self.rng.randbytes(170000 // self.orders["part"])).decode(),
+        }
         return self.inject(self.fields(to=self.people(1), attachments=[part] * 100))
 
     def raw(self):
-        return self.inject(self.content(LARGEST), f"?from={self.sender}&to={self.people(1)[0]}&release_in=3600", kind="message/rfc822")
+        return self.inject(
+            self.content(LARGEST), f"?from={self.sender}&to={self.people(1)[0]}&release_in=3600", kind="message/rfc822"
+        )
 
     # ---- mail by SMTP
 
@@ -124,9 +142,17 @@ class Loop:
             yield c
 
     def data(self):
-        options = self.pick("BODY=8BITMIME", "SMTPUTF8", "RET=FULL", "ENVID=x", "HOLDFOR=3600", "BY=60;R", "MT-PRIORITY=9", "REQUIRETLS")
+        options = self.pick(
+            "BODY=8BITMIME", "SMTPUTF8", "RET=FULL", "ENVID=x", "HOLDFOR=3600", "BY=60;R", "MT-PRIORITY=9", "REQUIRETLS"
+        )
         with self.session() as c:
-            c.sendmail(self.pick(self.sender, "<>"), self.people(self.pick(1, 1000)), self.content(400000), [options], ["NOTIFY=SUCCESS"])
+            c.sendmail(
+                self.pick(self.sender, "<>"),
+                self.people(self.pick(1, 1000)),
+                self.content(400000),
+                [options],
+                ["NOTIFY=SUCCESS"],
+            )
         return 250
 
     def chunks(self, last=" LAST"):
@@ -155,15 +181,24 @@ class Loop:
 
     def operation(self, name):
         method, path, query = self.orders["operations"][name]
-        names = {"id": self.id, "tenant": self.tenant, "domain": f"spare.{self.tenant}.example", "credential": f"{self.tenant}/spare"}
-        target = path.format_map(collections.defaultdict(lambda: "spare", names)).replace("v2", self.pick("v1", "v2"), 1)
+        names = {
+            "id": self.id,
+            "tenant": self.tenant,
+            "domain": f"spare.{self.tenant}.example",
+            "credential": f"{self.tenant}/spare",
+        }
+        target = path.format_map(collections.defaultdict(lambda: "spare", names)).replace(
+            "v2", self.pick("v1", "v2"), 1
+        )
         body = BODIES[name](self) if method in ("POST", "PUT", "PATCH") else None
         return self.call(self.pick(*self.orders["admins"]), method, target + query, body)
 
     def run(self, untried):
         while len(self.replies) < len(SENDING) + len(self.orders["operations"]) or self.orders["part"] == 1:
             name = next(untried, None) or self.pick(*self.pick(SENDING, list(self.orders["operations"])))
-            for _ in range(self.pick(1, 3, 30) if len(self.replies) == len(SENDING) + len(self.orders["operations"]) else 1):
+            for _ in range(
+                self.pick(1, 3, 30) if len(self.replies) == len(SENDING) + len(self.orders["operations"]) else 1
+            ):
                 try:
                     reply = getattr(self, name)() if name in SENDING else self.operation(name)
                 except (OSError, http.client.HTTPException) as e:
@@ -185,7 +220,9 @@ def run_loops():
     orders, replies = json.loads(input()), collections.defaultdict(collections.Counter)
     tenants, untried = list(orders["secrets"]), iter([*SENDING, *orders["operations"]])
     for number in range(orders["loops"]):
-        threading.Thread(target=Loop(orders, tenants[number % len(tenants)], number, replies).run, args=[untried]).start()
+        threading.Thread(
+            target=Loop(orders, tenants[number % len(tenants)], number, replies).run, args=[untried]
+        ).start()
     for _ in sys.stdin:
         print(json.dumps({name: dict(counts) for name, counts in dict(replies).items()}), flush=True)
 

@@ -46,12 +46,28 @@ def install():
     atexit.register(shutil.rmtree, folder, ignore_errors=True)
     with open(f"{folder}/versions", "w", encoding="ascii") as f:  # ThreadSanitizer asks for this version by name
         f.write("GLIBC_2.3.2 { pthread_cond_timedwait; };" if platform.machine() == "x86_64" else "{ *; };")
-    subprocess.run(["cc", "-shared", "-fPIC", "-O1", "-D_GNU_SOURCE", "-ftls-model=initial-exec", "-Wl,-Bsymbolic",
-                    f"-Wl,--version-script={folder}/versions", __file__.removesuffix("py") + "c", "-o", f"{folder}/clock.so"], check=True)
+    subprocess.run(
+        [
+            "cc",
+            "-shared",
+            "-fPIC",
+            "-O1",
+            "-D_GNU_SOURCE",
+            "-ftls-model=initial-exec",
+            "-Wl,-Bsymbolic",
+            f"-Wl,--version-script={folder}/versions",
+            __file__.removesuffix("py") + "c",
+            "-o",
+            f"{folder}/clock.so",
+        ],
+        check=True,
+    )
     for path in (folder, f"{folder}/clock.so"):
         os.chmod(path, 0o755)
     offsets = Offsets.in_file(f"{folder}/offsets")
-    os.environ.update(LD_PRELOAD=f"{folder}/clock.so {os.environ.get('LD_PRELOAD', '')}".strip(), TEST_CLOCK=f"{folder}/offsets")
+    os.environ.update(
+        LD_PRELOAD=f"{folder}/clock.so {os.environ.get('LD_PRELOAD', '')}".strip(), TEST_CLOCK=f"{folder}/offsets"
+    )
     barrier.listen(f"{folder}/flush")
     time.time = lambda: machine_time() + (offsets.wall_ns + offsets.skipped_ns) / 1e9
     time.monotonic = lambda: machine_monotonic() + offsets.skipped_ns / 1e9

@@ -38,7 +38,9 @@ def check(folder, text, *args):
 
 def check_all(folder, text, *args):
     path = write(folder, "postrider.yaml", f"hostname: mx.test.example\ndata_dir: {folder}/data\n{text}")
-    r = subprocess.run([program("postrider"), "config", "check", path, "-o", "json", *args], capture_output=True, text=True, timeout=60)
+    r = subprocess.run(
+        [program("postrider"), "config", "check", path, "-o", "json", *args], capture_output=True, text=True, timeout=60
+    )
     found = json.loads(r.stdout)
     assert r.returncode == (found["errors"] > 0), r.stderr
     return [(m["severity"], m["line"], m["message"]) for m in found["messages"]]

@@ -14,7 +14,10 @@ class Filter:
             host="127.0.0.1",
             port=port,
             name="filter.example",
-            extensions=[*(e for e in DEFAULT_EXTENSIONS if e != "CHUNKING"), "XFORWARD NAME ADDR PROTO HELO IDENT SOURCE"],
+            extensions=[
+                *(e for e in DEFAULT_EXTENSIONS if e != "CHUNKING"),
+                "XFORWARD NAME ADDR PROTO HELO IDENT SOURCE",
+            ],
             rules={"eod": self.give_back, **rules},
         )
         self.port = self.sink.port

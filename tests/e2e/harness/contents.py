@@ -1,5 +1,5 @@
-"""Bodies for tests to which it matters whether the queue compresses them. Similar mail is stored as its difference, so a test that needs
-bytes on the disk sends noise with a seed for each message."""
+"""Bodies for tests to which it matters whether the queue compresses them. Similar mail is stored as its difference, so
+a test that needs bytes on the disk sends noise with a seed for each message."""
 import base64
 import functools
 import random
@@ -22,7 +22,8 @@ def newsletter(mailing, reader, size=9000):
     """The text of a mailing, with a greeting and a link for this reader. Mail below 8 KiB is not compressed."""
     text = common(mailing, size)
     half = text.index("\n", len(text) // 2) + 1
-    return f"Dear reader {reader},\r\n{text[:half]}https://click.src.example/{noise(reader, 20 + reader % 20)}{text[half:]}"
+    return ("Dear reader "
+            f"{reader},\r\n{text[:half]}https://click.src.example/{noise(reader, 20 + reader % 20)}{text[half:]}")
 
 
 def attachment(mailing):
@@ -38,7 +39,9 @@ class Mailing:
         self.ids, self.contents = {}, {}
 
     def content(self, n):
-        return mail(f"{self.name} {n}", newsletter(self.name, n, self.size) + (attachment(self.name) if self.attached else ""))
+        return mail(
+            f"{self.name} {n}", newsletter(self.name, n, self.size) + (attachment(self.name) if self.attached else "")
+        )
 
     def send(self, box, count, domain="dest.example", sender="sender@src.example", params="", field=b"", **session):
         """Returns the recipients. field: one that the ingress removes."""

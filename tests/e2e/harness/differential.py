@@ -23,7 +23,8 @@ from .wait import Deadline, wait_until
 SETUPS = pathlib.Path(ROOT, "tests/e2e/migrating/setups")
 INSIDE, OUTSIDE = "127.0.0.1", "127.0.0.9"
 REJECTED, DEFERRED = "5", "4"
-REFUSALS = ("550 5.1.1 unknown", "450 4.2.2 full", "550 5.2.1 locked")  # of the world, for a user named as the last word
+# of the world, for a user named as the last word
+REFUSALS = ("550 5.1.1 unknown", "450 4.2.2 full", "550 5.2.1 locked")
 NAMES = ("X-Original-To", "Delivered-To")
 FIELDS = ("Return-Path", "X-Seen", "X-Spam", "X-Virus-Scanned", "X-Call")
 
@@ -96,7 +97,12 @@ class Site(LocalBox):
             "rcpt": lambda _, to: next((r for r in REFUSALS if f"{r.split()[-1]}@" in to.split()[0]), None)})
         cert, key = tls.make(self.dir)
         a.give(pathlib.Path(key), DAEMONS, 0o600)
-        self.values = {"DIR": self.dir, "CERT": cert, "KEY": key, **{n: free_port() for n in ("SMTP", "SUBMISSION", "BACK")}}
+        self.values = {
+            "DIR": self.dir,
+            "CERT": cert,
+            "KEY": key,
+            **{n: free_port() for n in ("SMTP", "SUBMISSION", "BACK")},
+        }
         self.conf, self.spool = a.folder("conf"), a.folder("spool")
         self.mailboxes = [a.dir / "home", a.spool, a.folder("kept", mode=0o1777)]
         self.private = {}  # sockets of neighbours in Postfix's queue directory
@@ -116,7 +122,10 @@ class Site(LocalBox):
 
     def install(self):
         texts = collections.defaultdict(str)
-        for name, text in [*((path.name, path.read_text()) for path in (SETUPS / "common").iterdir()), *self.files().items()]:
+        for name, text in [
+            *((path.name, path.read_text()) for path in (SETUPS / "common").iterdir()),
+            *self.files().items(),
+        ]:
             texts[name] += re.sub("@([A-Z]+)@", lambda m: str(self.values.get(m[1], m[0])), text)
         for name, text in texts.items():
             os.utime(self.accounts.write(f"conf/{name}", text), (1, 1))  # Postfix waits while a file is new
@@ -143,8 +152,10 @@ class Site(LocalBox):
             for path in pathlib.Path(top).rglob("*"):
                 if path.parent.name != "tmp" and not path.name.startswith("dovecot") and path.is_file():
                     place = path.parent.parent if path.parent.name == "new" else path
-                    found += [(f"{place.relative_to(top)} of {path.stat().st_uid}", text)
-                              for text in re.split(r"(?m)^From \S+ +\w{3} \w{3} .*\n", path.read_text(errors="replace"))]
+                    found += [
+                        (f"{place.relative_to(top)} of {path.stat().st_uid}", text)
+                        for text in re.split(r"(?m)^From \S+ +\w{3} \w{3} .*\n", path.read_text(errors="replace"))
+                    ]
         result = collections.defaultdict(list)
         for place, text in found:
             if number := re.search(rf"Subject: .*{server}-(\d+)", text):
@@ -171,9 +182,13 @@ class Site(LocalBox):
 
     def in_postfix(self, probes):
         def is_busy():
-            return any(files for queue in ("maildrop", "incoming", "active") for _, _, files in os.walk(self.spool / queue))
+            return any(
+                files for queue in ("maildrop", "incoming", "active") for _, _, files in os.walk(self.spool / queue)
+            )
         self.install()
-        master = Process("postfix", self.accounts.command(["/usr/lib/postfix/sbin/master", "-c", self.conf, "-s"]), self.dir)
+        master = Process(
+            "postfix", self.accounts.command(["/usr/lib/postfix/sbin/master", "-c", self.conf, "-s"]), self.dir
+        )
         master.start()
         try:
             wait_until(lambda: Smtp(("127.0.0.1", self.values["SMTP"])).close() is None, 30, master.log.tail)

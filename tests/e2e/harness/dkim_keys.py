@@ -20,8 +20,22 @@ class Keys:
 
     def new(self, selector, domain=DOMAIN, type_="rsa", publish=True, **entry):
         path = os.path.join(self.box.dir, f"{selector}.{domain}.pem")
-        made = json.loads(self.cli.ok("dkim", "new", path, "--domain", domain, "--selector", selector, "--type", type_, "-o",
-                                      "json", config=False))
+        made = json.loads(
+            self.cli.ok(
+                "dkim",
+                "new",
+                path,
+                "--domain",
+                domain,
+                "--selector",
+                selector,
+                "--type",
+                type_,
+                "-o",
+                "json",
+                config=False,
+            )
+        )
         if os.geteuid() == 0:  # here the daemons are root's too
             os.chown(path, 0, 0)
         assert stat.S_IMODE(os.stat(path).st_mode) == 0o600

@@ -12,7 +12,15 @@ DOMAINS = ("ours.example", "club.example", "shop.example", "branch.example")
 USERS = ("ann", "bob", "cem")
 ALIASES = ("root", "sales", "staff", "team")  # each may name those before it
 FAR = ("far@dest.example", "phone@dest.example", "unknown@dest.example")
-NEXT_HOPS = ("[@NEAR@]", "[@NEAR@]:25", "@NEAR@", "[@PLAIN@]:smtp", "[@DOWN@], [@NEAR@]", "hub.example", "[mx.hub.example]")
+NEXT_HOPS = (
+    "[@NEAR@]",
+    "[@NEAR@]:25",
+    "@NEAR@",
+    "[@PLAIN@]:smtp",
+    "[@DOWN@], [@NEAR@]",
+    "hub.example",
+    "[mx.hub.example]",
+)
 
 
 @dataclasses.dataclass
@@ -27,7 +35,16 @@ class Drawn:
         self.random = random.Random(self.seed)
         self.mentioned = []
         self.classes()
-        for part in (self.aliases, self.virtual, self.canonical, self.copies, self.transports, self.filters, self.rules, self.tls):
+        for part in (
+            self.aliases,
+            self.virtual,
+            self.canonical,
+            self.copies,
+            self.transports,
+            self.filters,
+            self.rules,
+            self.tls,
+        ):
             if self.chance(0.55):
                 part()
         self.probes = [self.probe() for _ in range(24)]
@@ -78,7 +95,9 @@ class Drawn:
             self.main.update(virtual_mailbox_domains=" ".join(of("mailbox")), virtual_mailbox_base="@DIR@/kept")
             self.main.update(virtual_uid_maps="static:@VMAIL@", virtual_gid_maps="static:@VMAIL@")
         if of("relay") and self.chance(0.4):
-            self.table("relay_recipient_maps", ((f"{n}@{d}", "OK") for d in of("relay") for n in self.some(USERS + ALIASES, 5)))
+            self.table(
+                "relay_recipient_maps", ((f"{n}@{d}", "OK") for d in of("relay") for n in self.some(USERS + ALIASES, 5))
+            )
         if self.chance(0.3):
             self.main["home_mailbox"] = "Maildir/"
         if self.chance(0.2):
@@ -98,8 +117,14 @@ class Drawn:
             lines.append("owner-team: cem")
         self.tables["aliases"] = "\n".join(lines) + "\n"
         if self.chance(0.3):
-            own = "\\cem" if self.kind.get(self.main["myorigin"].replace("$myhostname", HOST)) == "local" else "phone@dest.example"
-            self.forwards["cem"] = self.one(f"{own}, far@dest.example", "far@dest.example; phone@dest.example", "ann", '"~/saved"')
+            own = (
+                "\\cem"
+                if self.kind.get(self.main["myorigin"].replace("$myhostname", HOST)) == "local"
+                else "phone@dest.example"
+            )
+            self.forwards["cem"] = self.one(
+                f"{own}, far@dest.example", "far@dest.example; phone@dest.example", "ann", '"~/saved"'
+            )
 
     def virtual(self):
         keys = [*(self.address(ALIASES) for _ in range(5)), f"@{self.one(*DOMAINS)}", "sales"]
@@ -110,9 +135,13 @@ class Drawn:
         self.table("virtual_alias_maps", entries)
 
     def canonical(self):
-        for parameter in self.some(("canonical_maps", "sender_canonical_maps", "recipient_canonical_maps", "smtp_generic_maps"), 2):
+        for parameter in self.some(
+            ("canonical_maps", "sender_canonical_maps", "recipient_canonical_maps", "smtp_generic_maps"), 2
+        ):
             keys = [self.address(), self.address(), self.one(*USERS), f"@{self.one(*DOMAINS)}"]
-            self.table(parameter, ((key, self.one(self.address(USERS), "new@dest.example")) for key in self.some(keys, 3)))
+            self.table(
+                parameter, ((key, self.one(self.address(USERS), "new@dest.example")) for key in self.some(keys, 3))
+            )
         if self.chance(0.3):
             self.main["masquerade_domains"] = "ours.example"
 
@@ -139,7 +168,9 @@ class Drawn:
         by_sender = self.one("sender_dependent_default_transport_maps", "sender_dependent_relayhost_maps", None)
         if by_sender:
             keys = self.some([f"@{self.one(*DOMAINS)}", self.address(USERS), "@src.example"], 3)
-            self.table(by_sender, ((key, self.one(*NEXT_HOPS) if "relayhost" in by_sender else transport()) for key in keys))
+            self.table(
+                by_sender, ((key, self.one(*NEXT_HOPS) if "relayhost" in by_sender else transport()) for key in keys)
+            )
 
     def filters(self):
         if self.chance(0.4) and not any("bcc" in name for name in self.main):  # a pipe would multiply the copies
@@ -156,20 +187,38 @@ class Drawn:
             "  -o smtp_generic_maps=\n127.0.0.1:@BACK@ inet n - n - - smtpd\n  -o content_filter=\n"
             "  -o myhostname=back.ours.example\n  -o smtpd_authorized_xforward_hosts=127.0.0.1\n"
             "  -o smtpd_client_restrictions=\n  -o smtpd_sender_restrictions=\n  -o smtpd_recipient_restrictions=\n"
-            f"  -o receive_override_options=no_unknown_recipient_checks,no_header_body_checks{',no_address_mappings' * before}\n"
+            "  -o "
+            "receive_override_options=no_unknown_recipient_checks,"
+            f"no_header_body_checks{',no_address_mappings' * before}\n"
         )
 
     def rules(self):
-        actions = ("OK", "REJECT", "DUNNO", "DISCARD", "HOLD", "450 later", "REDIRECT boss@dest.example", "BCC audit@dest.example")
+        actions = (
+            "OK",
+            "REJECT",
+            "DUNNO",
+            "DISCARD",
+            "HOLD",
+            "450 later",
+            "REDIRECT boss@dest.example",
+            "BCC audit@dest.example",
+        )
         if self.main.get("receive_override_options"):  # Postfix would skip the filter, and so the rewriting behind it
             actions = actions[:6]
         for side in self.some(("sender", "recipient"), 2):
             keys = self.some([self.address(), self.address(), self.one(*DOMAINS), "ann@", "src.example"], 3)
             access = self.table("", ((key, self.one(*actions)) for key in keys), f"{side}_access")
-            rules = [f"check_{side}_access {access}", "permit_mynetworks", f"reject_unlisted_{side}", f"reject_non_fqdn_{side}"]
+            rules = [
+                f"check_{side}_access {access}",
+                "permit_mynetworks",
+                f"reject_unlisted_{side}",
+                f"reject_non_fqdn_{side}",
+            ]
             self.main[f"smtpd_{side}_restrictions"] = ", ".join(self.some(rules, 3))
         if self.chance(0.3):
-            self.main["header_checks"] = f"regexp:{{{{/^X-Topic: offer/ {self.one(*actions[1:5], 'IGNORE', 'PREPEND X-Seen: yes')}}}}}"
+            self.main["header_checks"] = (
+                f"regexp:{{{{/^X-Topic: offer/ {self.one(*actions[1:5], 'IGNORE', 'PREPEND X-Seen: yes')}}}}}"
+            )
         if self.chance(0.3):
             self.main["strict_smtputf8"] = "yes"
 
@@ -179,7 +228,11 @@ class Drawn:
             keys = self.some(["dest.example", "hub.example", "[@NEAR@]", "[@PLAIN@]:smtp", "branch.example"], 2)
             levels = {key: self.one("none", "may", "encrypt") for key in keys}
             if any("relayhost" in name or "transport_maps" in name for name in self.main):
-                levels = {key: level for key, level in levels.items() if key[0] == "[" or key == "hub.example" or level != "encrypt"}
+                levels = {
+                    key: level
+                    for key, level in levels.items()
+                    if key[0] == "[" or key == "hub.example" or level != "encrypt"
+                }
             if "[@NEAR@]" in levels:
                 levels["[@NEAR@]:25"] = levels["@NEAR@"] = levels["[@NEAR@]"]
             self.table("smtp_tls_policy_maps", levels)
@@ -191,7 +244,9 @@ class Drawn:
             return f"{self.one(user, user, user, user, user.title(), user + '+x', 'ghost')}@{domain}"
 
         inside = self.chance(0.5)
-        sender = self.one(party(), party(), "") if inside else self.one("joe@src.example", "joe@src.example", "", party())
+        sender = (
+            self.one(party(), party(), "") if inside else self.one("joe@src.example", "joe@src.example", "", party())
+        )
         to = " ".join({a.lower(): a for a in [party() for _ in range(self.one(1, 1, 1, 2))]}.values())
         field = self.one("", "", f"Cc: {party()}", "Bcc: secret@dest.example", "X-Topic: offer", "TLS-Required: No")
         if inside and self.chance(0.25):

@@ -10,7 +10,11 @@ def read(content):
     """The parts of the message that a person sees."""
     m = email.message_from_bytes(content, policy=email.policy.default)
     parts = [
-        (p.get_content_type(), p.get_filename(), p.get_content() if p.get_content_maintype() == "text" else p.get_payload(decode=True))
+        (
+            p.get_content_type(),
+            p.get_filename(),
+            p.get_content() if p.get_content_maintype() == "text" else p.get_payload(decode=True),
+        )
         for p in m.walk()
         if not p.is_multipart()
     ]
@@ -22,7 +26,9 @@ def parts_of(boundary, *parts):
 
 
 UTF8 = "Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: 8bit\r\n\r\n"
-HEAD = 'From: "Jörg, der" <s@src.example>\r\nTo: Bär <r@x.example>\r\nSubject: Re: Grüße an alle\r\nMIME-Version: 1.0\r\n'
+HEAD = (
+    'From: "Jörg, der" <s@src.example>\r\nTo: Bär <r@x.example>\r\nSubject: Re: Grüße an alle\r\nMIME-Version: 1.0\r\n'
+)
 INNER = 'Content-Type: multipart/alternative; boundary="a b"\r\n\r\n' + parts_of(
     "a b", UTF8 + "Schön", "Content-Type: text/html; charset=utf-8\r\n\r\n<p>" + "Schön " * 900 + "</p>"
 )

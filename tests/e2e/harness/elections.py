@@ -1,4 +1,5 @@
-"""Keeps a stall of the machine from causing elections (elections.c), until the test itself ends or freezes a scheduler."""
+"""Keeps a stall of the machine from causing elections (elections.c), until the test itself ends or freezes a
+scheduler."""
 
 import atexit
 import functools
@@ -16,7 +17,9 @@ def library():
     folder = tempfile.mkdtemp(prefix="pr-elections-", dir="/var/tmp")
     atexit.register(shutil.rmtree, folder, ignore_errors=True)
     path = f"{folder}/elections.so"
-    subprocess.run(["cc", "-shared", "-fPIC", "-D_GNU_SOURCE", __file__.removesuffix("py") + "c", "-o", path], check=True)
+    subprocess.run(
+        ["cc", "-shared", "-fPIC", "-D_GNU_SOURCE", __file__.removesuffix("py") + "c", "-o", path], check=True
+    )
     for name in (folder, path):
         os.chmod(name, 0o755)
     return path
@@ -27,7 +30,10 @@ class Elections:
         self.flag = pathlib.Path(directory, "no-elections")
 
     def environment(self):
-        return {"LD_PRELOAD": f"{os.environ.get('LD_PRELOAD', '')} {library()}".strip(), "TEST_NO_ELECTIONS": str(self.flag)}
+        return {
+            "LD_PRELOAD": f"{os.environ.get('LD_PRELOAD', '')} {library()}".strip(),
+            "TEST_NO_ELECTIONS": str(self.flag),
+        }
 
     def prevent(self):
         self.flag.touch()

@@ -60,7 +60,9 @@ class FirstDay(Box):
         self.ca, key = tls.make(self.dir, "relay.example")
         self.initial = {name: written[name] for name in written.keys() - {"admin", "ingress"}}
         self.initial["delivery"] = {"smtp_port": 25, "tls_ca_file": self.ca, "timeouts": {"connect": "1s"}}
-        self.receivers = {host: self.new_sink(host=host, port=25, rules={"eod": self.judge}) for host in (THEIRS, THEIRS6)}
+        self.receivers = {
+            host: self.new_sink(host=host, port=25, rules={"eod": self.judge}) for host in (THEIRS, THEIRS6)
+        }
         self.relay = self.new_sink(
             host=RELAY,
             port=587,
@@ -86,7 +88,9 @@ class FirstDay(Box):
         """A socket with a full backlog drops packets as a firewall does."""
         for host in hosts:
             self.receivers[host].down()
-            self.walls.enter_context(socket.create_server((host, 25), family=socket.AF_INET6 if ":" in host else socket.AF_INET, backlog=0))
+            self.walls.enter_context(
+                socket.create_server((host, 25), family=socket.AF_INET6 if ":" in host else socket.AF_INET, backlog=0)
+            )
             self.walls.enter_context(socket.create_connection((host, 25)))
 
     def unblock(self):
@@ -118,16 +122,24 @@ class FirstDay(Box):
                 "ptr": session.helo in self.values(reverse(client), "PTR"),
                 "ehlo": client in self.values(session.helo, "A") + self.values(session.helo, "AAAA"),
                 "spf": spf.check2(client, mail.sender, session.helo)[0] == "pass",
-                "dkim": dkim.verify(mail.content, dnsfunc=lambda name, **_: "|".join(self.values(name.decode(), "TXT")).encode()),
+                "dkim": dkim.verify(
+                    mail.content, dnsfunc=lambda name, **_: "|".join(self.values(name.decode(), "TXT")).encode()
+                ),
                 "dmarc": b"d=example.com" in mail.header
-                and re.fullmatch(r"v=DMARC1; p=(none|reject)(;[^|]*)?", "|".join(self.values("_dmarc.example.com", "TXT"))),
+                and re.fullmatch(
+                    r"v=DMARC1; p=(none|reject)(;[^|]*)?", "|".join(self.values("_dmarc.example.com", "TXT"))
+                ),
                 "bounces": self.values(mail.sender.partition("@")[2], "MX") == ["10 mail.example.com"],
             }
         return None if all(passed.values()) else f"550 5.7.26 fails {[name for name in passed if not passed[name]]}"
 
     @staticmethod
     def log_in(_, argument):
-        return None if base64.b64decode(argument.split()[1]).decode() == f"\0{LOGIN}\0{PASSWORD}" else "535 5.7.8 wrong password"
+        return (
+            None
+            if base64.b64decode(argument.split()[1]).decode() == f"\0{LOGIN}\0{PASSWORD}"
+            else "535 5.7.8 wrong password"
+        )
 
     @staticmethod
     def check_sender(session, argument):
@@ -140,5 +152,7 @@ class FirstDay(Box):
         self.write_config()
         r = self.cli.run("doctor", "-o", "json", *options)
         return r.returncode, [
-            f for f in json.loads(r.stdout) if f["verdict"] != "good" and f["check"] not in ("clock", "open files", "disk")
+            f
+            for f in json.loads(r.stdout)
+            if f["verdict"] != "good" and f["check"] not in ("clock", "open files", "disk")
         ]

@@ -64,8 +64,12 @@ class Hosted:
         return merge(ours, more)
 
     def sign_up(self):
-        key = subprocess.run(["openssl", "genpkey", "-algorithm", "rsa"], capture_output=True, text=True, check=True).stdout
-        self.secret = self.api.add_tenant("shop", [{"name": DOMAIN, "selector": "s1", "private_key": key}])["credentials"][0]["secret"]
+        key = subprocess.run(
+            ["openssl", "genpkey", "-algorithm", "rsa"], capture_output=True, text=True, check=True
+        ).stdout
+        self.secret = self.api.add_tenant("shop", [{"name": DOMAIN, "selector": "s1", "private_key": key}])[
+            "credentials"
+        ][0]["secret"]
         records = self.api.verified_domain("shop", DOMAIN)["records"]
         self.record = next(r["value"] for r in records if r["name"].startswith("s1._domainkey."))
         return self
@@ -76,10 +80,16 @@ class Hosted:
     def request(self, method, path, body=None, secret=None, **headers):
         """Status, JSON or None, header fields."""
         secret = secret or self.secret
-        login = f"Bearer {secret}" if path.startswith("/v3/mail/") else "Basic " + base64.b64encode(f"api:{secret}".encode()).decode()
+        login = (
+            f"Bearer {secret}"
+            if path.startswith("/v3/mail/")
+            else "Basic " + base64.b64encode(f"api:{secret}".encode()).decode()
+        )
         c = http.client.HTTPConnection("127.0.0.1", self.port, timeout=90)
         try:
-            c.request(method, path, body, {"Authorization": login, **{k.replace("_", "-"): v for k, v in headers.items()}})
+            c.request(
+                method, path, body, {"Authorization": login, **{k.replace("_", "-"): v for k, v in headers.items()}}
+            )
             r = c.getresponse()
             text = r.read()
             return r.status, json.loads(text) if text else None, r.headers
@@ -89,7 +99,11 @@ class Hosted:
     def mailgun(self, to, *more, path="messages", plain=False, **how):
         given = {field[0] for field in more}
         usual = [("from", SENDER), ("subject", "Hello"), ("text", "Hi")] if path == "messages" else []
-        fields = [*(f for f in usual if f[0] not in given), *(("to", one) for one in ([to] if isinstance(to, str) else to)), *more]
+        fields = [
+            *(f for f in usual if f[0] not in given),
+            *(("to", one) for one in ([to] if isinstance(to, str) else to)),
+            *more,
+        ]
         body, kind = (urlencode(fields), "application/x-www-form-urlencoded") if plain else multipart(fields)
         return self.request("POST", f"/v3/{DOMAIN}/{path}", body, Content_Type=kind, **how)[:2]
 

@@ -1,4 +1,5 @@
-"""Finds the moments in which the clock may skip. It only saves time: to know that something is done, use the barrier."""
+"""Finds the moments in which the clock may skip. It only saves time: to know that something is done, use the
+barrier."""
 import ctypes
 import os
 import threading
@@ -34,7 +35,11 @@ def programs():
     found = [int(pid) for tid in threads_of(me) for pid in read(f"/proc/{me}/task/{tid}/children").split()]
     for pid in found:
         found += map(int, read(f"/proc/{pid}/task/{pid}/children").split())
-    return [pid for pid in found if os.path.basename(read(f"/proc/{pid}/cmdline").partition(b"\0")[0]).startswith(b"postrider")]
+    return [
+        pid
+        for pid in found
+        if os.path.basename(read(f"/proc/{pid}/cmdline").partition(b"\0")[0]).startswith(b"postrider")
+    ]
 
 
 def works(stat):
@@ -45,9 +50,12 @@ def works(stat):
 def settle():
     """Waits until they, and the test's servers, have done what can be done without time passing. False: they stay busy.
 
-    A thread that hands work on wakes the next one before it sleeps itself. So work gets at least one hop further in each round."""
+    A thread that hands work on wakes the next one before it sleeps itself. So work gets at least one hop further in
+    each round."""
     me, end, quiet = threading.get_native_id(), monotonic() + BUSY, 0
-    stats = [f"/proc/{pid}/task/{tid}/stat" for pid in (os.getpid(), *programs()) for tid in threads_of(pid) if tid != me]
+    stats = [
+        f"/proc/{pid}/task/{tid}/stat" for pid in (os.getpid(), *programs()) for tid in threads_of(pid) if tid != me
+    ]
     for _ in range(HOPS):
         working = list(filter(works, stats))
         quiet = 0 if working else quiet + 1

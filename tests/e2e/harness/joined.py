@@ -1,4 +1,5 @@
-"""A cluster as the manual builds it: one machine, and others by `postrider join`. A stored tenant sends signed and compressed mail."""
+"""A cluster as the manual builds it: one machine, and others by `postrider join`. A stored tenant sends signed and
+compressed mail."""
 
 import base64
 import contextlib
@@ -102,7 +103,8 @@ class Joined(Box):
         return self.having(role)[0].admin(role)
 
     def crash(self, m):
-        """Its deliverer's journal may not come back, so the oracle excuses a second copy of the mail that was being sent."""
+        """Its deliverer's journal may not come back, so the oracle excuses a second copy of the mail that was being
+        sent."""
         m.kill()
         self.leased += wait_until(lambda: [in_flight(self)], 60, "the other machines answer")[0]
 
@@ -119,7 +121,9 @@ class Joined(Box):
             view = self.api.get("/api/v1/cluster")
             assert {m["name"] for m in view["members"]} == names, view["members"]
             assert not view["pending"], view["pending"]
-            return all(s["leader"] and not s.get("moving") and s.get("current") == s.get("wanted") for s in view["shards"])
+            return all(
+                s["leader"] and not s.get("moving") and s.get("current") == s.get("wanted") for s in view["shards"]
+            )
 
         wait_until(whole, 120, "the cluster is whole")
         self.wait_ready()
@@ -147,7 +151,9 @@ class Joined(Box):
     def sign_up(self):
         """The tenant with its domain, key and credential; a second tenant; and a suppressed address."""
         api = Customers(self)
-        key = subprocess.run(["openssl", "genpkey", "-algorithm", "rsa"], capture_output=True, text=True, check=True).stdout
+        key = subprocess.run(
+            ["openssl", "genpkey", "-algorithm", "rsa"], capture_output=True, text=True, check=True
+        ).stdout
         made = api.add_tenant(TENANT, [{"name": DOMAIN, "selector": "s1", "private_key": key}])
         self.secret = made["credentials"][0]["secret"]
         records = api.verified_domain(TENANT, DOMAIN)["records"]
@@ -178,13 +184,21 @@ class Joined(Box):
             load.books, load.next = self.load.stop(), self.load.next
         self.load = load.start()
         dictionaries = "postrider_queue_dictionaries"
-        wait_until(lambda: any(m.admin().metrics().sum(dictionaries) for m in self.having("scheduler")), 90, "mail is compressed")
+        wait_until(
+            lambda: any(m.admin().metrics().sum(dictionaries) for m in self.having("scheduler")),
+            90,
+            "mail is compressed",
+        )
         return self
 
     def flows(self, n=10):
         """Waits until that many more messages were accepted, and as many delivered."""
         accepted, delivered = self.load.books.count(ACCEPTED), len(self.sink.all())
-        wait_until(lambda: self.load.books.count(ACCEPTED) >= accepted + n and len(self.sink.all()) >= delivered + n, 90, "mail flows")
+        wait_until(
+            lambda: self.load.books.count(ACCEPTED) >= accepted + n and len(self.sink.all()) >= delivered + n,
+            90,
+            "mail flows",
+        )
 
     def judge(self):
         """Ends the load. Nothing with a 250 is lost, nothing comes twice without a reason, and all is signed."""

@@ -11,7 +11,9 @@ from .logins import ALICE
 
 
 def url64(data):
-    return base64.urlsafe_b64encode(data if isinstance(data, bytes) else json.dumps(data).encode()).rstrip(b"=").decode()
+    return (
+        base64.urlsafe_b64encode(data if isinstance(data, bytes) else json.dumps(data).encode()).rstrip(b"=").decode()
+    )
 
 
 def number(n):
@@ -23,10 +25,19 @@ class Keys:
         self.rsa = rsa.generate_private_key(65537, 2048)
         self.ec = ec.generate_private_key(ec.SECP256R1())
         r, e = self.rsa.public_key().public_numbers(), self.ec.public_key().public_numbers()
-        self.jwks = {"keys": [
-            {"kty": "RSA", "kid": "r", "use": "sig", "n": number(r.n), "e": number(r.e)},
-            {"kty": "EC", "kid": "e", "crv": "P-256", "x": url64(e.x.to_bytes(32, "big")), "y": url64(e.y.to_bytes(32, "big"))},
-            {"kty": "oct", "kid": "o", "k": "c2VjcmV0"}]}
+        self.jwks = {
+            "keys": [
+                {"kty": "RSA", "kid": "r", "use": "sig", "n": number(r.n), "e": number(r.e)},
+                {
+                    "kty": "EC",
+                    "kid": "e",
+                    "crv": "P-256",
+                    "x": url64(e.x.to_bytes(32, "big")),
+                    "y": url64(e.y.to_bytes(32, "big")),
+                },
+                {"kty": "oct", "kid": "o", "k": "c2VjcmV0"},
+            ]
+        }
 
     def token(self, algorithm="RS256", kid="r", **claims):
         now = int(time.time())

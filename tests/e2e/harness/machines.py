@@ -1,4 +1,5 @@
-"""Further machines for a Box: each has its own configuration file, data directory and ports, and no key to begin with."""
+"""Further machines for a Box: each has its own configuration file, data directory and ports, and no key to begin
+with."""
 
 import os
 import shlex
@@ -73,11 +74,16 @@ class Machine:
 
     def copy_disk(self, to):
         """Stop or pause the daemons first."""
-        shutil.copytree(self.data, to, ignore=shutil.ignore_patterns("maildrop"), dirs_exist_ok=True)  # a socket is there
+        # a socket is there
+        shutil.copytree(self.data, to, ignore=shutil.ignore_patterns("maildrop"), dirs_exist_ok=True)
 
     def type(self, line, **names):
         """A line of the manual, which must succeed; returns its output. names: for the words in capitals."""
-        for word, value in {**names, "/var/lib/postrider": self.data, "/etc/postrider/postrider.yaml": self.config_path}.items():
+        for word, value in {
+            **names,
+            "/var/lib/postrider": self.data,
+            "/etc/postrider/postrider.yaml": self.config_path,
+        }.items():
             line = line.replace(word, value)
         words = shlex.split(line)
         if words[0] == "postrider":
@@ -94,7 +100,11 @@ class Machine:
     def halt(self):
         """Stops the daemons that run."""
         for role in filter(self.runs, reversed(self.roles)):
-            wait_until(lambda role=role: self.process(role).handles(signal.SIGTERM), 30, f"{self.name} has started far enough to stop")
+            wait_until(
+                lambda role=role: self.process(role).handles(signal.SIGTERM),
+                30,
+                f"{self.name} has started far enough to stop",
+            )
             self.stop(role)
 
     def admin(self, role="scheduler"):

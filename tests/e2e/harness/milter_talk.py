@@ -5,7 +5,9 @@ MAIL = b"Subject: one\r\nSubject: two\r\nX-Long: a\r\n\tb\r\n\r\nhello\r\nworld\
 
 
 def start(box, *milters, config=None, **settings):
-    entries = [{"name": f"m{i}", "address": m if isinstance(m, str) else m.address, **settings} for i, m in enumerate(milters)]
+    entries = [
+        {"name": f"m{i}", "address": m if isinstance(m, str) else m.address, **settings} for i, m in enumerate(milters)
+    ]
     main = {"name": "main", "address": f"127.0.0.1:{box.listen_port}", "complete_headers": "never"}
     box.start(config={"ingress": {"milters": entries, "listeners": [main], **(config or {})}})
 

@@ -44,7 +44,9 @@ class Server:
                     name, value = line.decode().rstrip("\n").split("=", 1)
                     q[name] = value
                 self.asked.append(q)
-                action = self.answers.get(q["protocol_state"], "DUNNO") if isinstance(self.answers, dict) else self.answers
+                action = (
+                    self.answers.get(q["protocol_state"], "DUNNO") if isinstance(self.answers, dict) else self.answers
+                )
                 if action is None:
                     continue
                 s.sendall(action if isinstance(action, bytes) else f"action={action}\n\n".encode())

@@ -80,5 +80,7 @@ class OldServer(Postfix):
 
     def start(self):
         with open(os.path.join(self.dir, "start.log"), "ab") as out:
-            self.popen = subprocess.Popen(self.popen.args, stdin=subprocess.DEVNULL, stdout=out, stderr=out, preexec_fn=die_with_parent)
+            self.popen = subprocess.Popen(
+                self.popen.args, stdin=subprocess.DEVNULL, stdout=out, stderr=out, preexec_fn=die_with_parent
+            )
         wait_until(self.answers, 60, self.log)

@@ -1,4 +1,5 @@
-"""Searches the files of a data directory as somebody would who has the disk: also deleted rows, and whatever is compressed."""
+"""Searches the files of a data directory as somebody would who has the disk: also deleted rows, and whatever is
+compressed."""
 
 import ctypes
 import pathlib
@@ -45,7 +46,8 @@ def handles(index):
 
 def rows(table):
     places = list(handles(block(table, *varints(table, len(table) - 52, 4)[2:4])))
-    if b"-level.index.size" in table[-4096:]:  # the index has partitions; how the name begins depends on the one before it
+    # the index has partitions; how the name begins depends on the one before it
+    if b"-level.index.size" in table[-4096:]:
         places = [place for partition in places for place in handles(block(table, *partition))]
     for place in places:
         data, i, key = block(table, *place), 0, b""
@@ -71,7 +73,9 @@ def unpacked(data, dictionary=b""):
     for found in re.finditer(b"\\(\xb5/\xfd", data):
         frame = data[found.start() : found.start() + CHUNK]
         size = max(ZSTD.ZSTD_findFrameCompressedSize(frame, len(frame)), 0)
-        if (length := ZSTD.ZSTD_decompress_usingDict(CONTEXT, out, CHUNK, frame, size, dictionary, len(dictionary))) > 0:
+        if (
+            length := ZSTD.ZSTD_decompress_usingDict(CONTEXT, out, CHUNK, frame, size, dictionary, len(dictionary))
+        ) > 0:
             yield out[:length]
 
 

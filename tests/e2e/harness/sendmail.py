@@ -12,7 +12,18 @@ class Family:
         self.box = box
         self.dir = os.path.join(box.dir, "links")
         os.makedirs(self.dir, exist_ok=True)
-        for name in ("sendmail", "mailq", "newaliases", "postqueue", "postsuper", "postmap", "postalias", "postcat", "qshape", "postfix"):
+        for name in (
+            "sendmail",
+            "mailq",
+            "newaliases",
+            "postqueue",
+            "postsuper",
+            "postmap",
+            "postalias",
+            "postcat",
+            "qshape",
+            "postfix",
+        ):
             if not os.path.lexists(os.path.join(self.dir, name)):
                 os.symlink(program("postrider"), os.path.join(self.dir, name))
 

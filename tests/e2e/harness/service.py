@@ -1,4 +1,5 @@
-"""An email service on three nodes with little memory and small disks: careless tenants (careless.py), and a bank that sends modestly."""
+"""An email service on three nodes with little memory and small disks: careless tenants (careless.py), and a bank that
+sends modestly."""
 
 import contextlib
 import itertools
@@ -49,14 +50,23 @@ class Service(Cluster):
         self.dns.zone(f"mx.hoster.example A {careless.HOSTER}")
         for domain in careless.DOMAINS:
             self.dns.mx(domain, (10, "mx.hoster.example"))
-        listener = {"name": "main", "address": f"127.0.0.1:{self.listen_port}", "auth": "required", "auth_in_clear": True}
+        listener = {
+            "name": "main",
+            "address": f"127.0.0.1:{self.listen_port}",
+            "auth": "required",
+            "auth_in_clear": True,
+        }
         self.overrides = {
             "written_for": "0.4.0",
             "log": {"level": "warn"},
             "memory": memory,
             "queue": {"shards": 3, "free_space": {"low": "200MiB", "floor": "20MiB"}},
             "admin": {"tokens": [{"name": "operator", "role": "admin", "token": "the-token-of-the-operator"}]},
-            "ingress": {"listeners": [listener], "trusted_networks": [], "http": {"address": f"127.0.0.1:{self.http_port}"}},
+            "ingress": {
+                "listeners": [listener],
+                "trusted_networks": [],
+                "http": {"address": f"127.0.0.1:{self.http_port}"},
+            },
             "customers": {"self_service": True, "webhooks": {"allowed_networks": ["127.0.0.0/8"]}},
             "timing": {"future_release": True, "deliver_by": True, "priority": True},
             "events": {"enabled": True, "size": "512MiB"},
@@ -68,7 +78,9 @@ class Service(Cluster):
         """Returns their secrets. Every second one has a trial's quota."""
         api, secrets = Customers(self), {}
         for i, name in enumerate(names):
-            key = subprocess.run(["openssl", "genpkey", "-algorithm", "ed25519"], capture_output=True, text=True, check=True).stdout
+            key = subprocess.run(
+                ["openssl", "genpkey", "-algorithm", "ed25519"], capture_output=True, text=True, check=True
+            ).stdout
             domain = {"name": f"{name}.example", "selector": "s1", "private_key": key}
             made = api.add_tenant(name, [domain], [{}, {"label": "spare"}], **({"quota": "10/d"} if i % 2 else {}))
             api.verified_domain(name, domain["name"])
@@ -77,19 +89,24 @@ class Service(Cluster):
         return secrets
 
     def as_bank(self, i, t):
-        """One message, by HTTP and SMTP in turn, and after a login code one query. Times count from the start of the request."""
+        """One message, by HTTP and SMTP in turn, and after a login code one query. Times count from the start of the
+        request."""
         rcpt, is_code, began = f"r{next(self.numbers)}@good.example", i % CODE_EVERY == CODE_EVERY - 1, time.time()
         class_, turn = "transactional" if is_code else "bulk", i // CODE_EVERY
         (t.codes if is_code else t.bulk)[rcpt] = began
         try:
             if (i + turn) % 2:
-                Api(self.http_port, self.bank).ok({"from": SENDER, "to": rcpt, "subject": "Hello", "text": "123456", "class": class_})
+                Api(self.http_port, self.bank).ok(
+                    {"from": SENDER, "to": rcpt, "subject": "Hello", "text": "123456", "class": class_}
+                )
             else:
                 with smtplib.SMTP("127.0.0.1", self.listen_port, "bank.example", 60) as c:
                     c.login("bank", self.bank)
                     c.sendmail(SENDER, rcpt, mail(sender=SENDER, to=rcpt, extra=f"X-Class: {class_}\r\n"))
             if is_code:
-                Admin(self.listed[turn % 3]["admin"], 60, self.bank).get("/api/v2/" + BANKS_READS[turn % len(BANKS_READS)])
+                Admin(self.listed[turn % 3]["admin"], 60, self.bank).get(
+                    "/api/v2/" + BANKS_READS[turn % len(BANKS_READS)]
+                )
         except (AssertionError, OSError) as e:
             self.refusals.append(repr(e)[:300])
 

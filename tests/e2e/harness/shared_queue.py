@@ -1,4 +1,5 @@
-"""A box whose scheduler and deliverer serve all tests of a file. Each test starts an ingress with settings of its own."""
+"""A box whose scheduler and deliverer serve all tests of a file. Each test starts an ingress with settings of its
+own."""
 import os
 import shutil
 

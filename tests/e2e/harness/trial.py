@@ -17,8 +17,14 @@ class Trial:
         self.env = {"TMPDIR": box.dir}
         os.chmod(box.dir, 0o1777)  # as /tmp: started by root, the daemons are somebody else
         with open(self.out, "wb") as out:
-            self.popen = subprocess.Popen([program("postrider"), "dev", *options], stdout=out, stderr=out, stdin=subprocess.DEVNULL,
-                                          env={**sanitizer_env(box.dir, "dev"), **self.env}, cwd=box.dir)
+            self.popen = subprocess.Popen(
+                [program("postrider"), "dev", *options],
+                stdout=out,
+                stderr=out,
+                stdin=subprocess.DEVNULL,
+                env={**sanitizer_env(box.dir, "dev"), **self.env},
+                cwd=box.dir,
+            )
         wait_until(lambda: "Ctrl-C ends it" in self.said() or self.popen.poll() is not None, 90, self.said)
         assert self.popen.poll() is None, self.said()
 

@@ -44,7 +44,9 @@ def curl(site, secret, *fields):
     words = [word.replace("$SECRET", secret) for word in printed("curl")]
     here = ["--cacert", site.cert, "--noproxy", "*", "--connect-to", "mail.example.com::127.0.0.1:"]
     more = [word for field in fields for word in ("--form-string", field)]
-    return subprocess.run(["curl", *here, *words, *more], capture_output=True, text=True, check=False, timeout=60).stdout
+    return subprocess.run(
+        ["curl", *here, *words, *more], capture_output=True, text=True, check=False, timeout=60
+    ).stdout
 
 
 def test_the_page(site):
@@ -53,7 +55,9 @@ def test_the_page(site):
     codes, news = pasted["mail"]["options"]["auth"]["api_key"], pasted["bulkEmail"]["mailgun"]["apiKey"]
     assert "Queued" in curl(site, news, "h:List-Unsubscribe=<https://example.com/leave>")
     got = parsed(site.sink.one(ANN))
-    assert got.get_all("List-Unsubscribe") == ["<https://example.com/leave>"] and "d=example.com" in got["DKIM-Signature"]
+    assert (
+        got.get_all("List-Unsubscribe") == ["<https://example.com/leave>"] and "d=example.com" in got["DKIM-Signature"]
+    )
     assert "pool" in curl(site, news, "o:sending-ip-pool=other")
     assert "not a verified domain" in curl(site, news, "h:Sender=ceo@bank.example")
 
@@ -76,7 +80,9 @@ def test_a_running_server_gets_more_applications(site):
     for words, code in (("sendgrid ghost --domain example.com", 4), ("sendgrid", 2), ("other --domain example.com", 2)):
         assert site.cli.run("app", "add", *words.split()).returncode == code
     assert Path(site.config_path).read_text() == before
-    for kind in set(re.findall(r"`(\w+)`", " ".join(re.findall(r"(?m)^\| (.*?) \|.*format=mailgun", manual.text_of(PAGE))))):
+    for kind in set(
+        re.findall(r"`(\w+)`", " ".join(re.findall(r"(?m)^\| (.*?) \|.*format=mailgun", manual.text_of(PAGE))))
+    ):
         made = site.cli.json("app", "add", kind, "--domain", "example.com")
         assert made["credentials"][0]["secret"] in made["lines"] and made["lines"].endswith("\n")
 

@@ -22,6 +22,12 @@ def test_failures_errors_and_skips_are_counted(tmp_path):
              ("test_left_out", '<skipped message="no helm"/>')]
     text = "".join(f'<testcase classname="a.test_b" name="{test}">{inside}</testcase>' for test, inside in cases)
     (tmp_path / "results").write_text(f"<testsuite>{text}</testsuite>")
-    counted = subprocess.check_output([sys.executable, f"{ROOT}/tests/junit_counts.py", "e2e", tmp_path / "results"], text=True)
-    assert counted.splitlines() == ["1 2 1", "FAILED e2e: a/test_b.py::test_bad[1]", "FAILED e2e: a/test_b.py::test_teardown",
-                                    "SKIPPED e2e: 1: no helm"]
+    counted = subprocess.check_output(
+        [sys.executable, f"{ROOT}/tests/junit_counts.py", "e2e", tmp_path / "results"], text=True
+    )
+    assert counted.splitlines() == [
+        "1 2 1",
+        "FAILED e2e: a/test_b.py::test_bad[1]",
+        "FAILED e2e: a/test_b.py::test_teardown",
+        "SKIPPED e2e: 1: no helm",
+    ]

@@ -20,7 +20,10 @@ def test_lines_and_events_are_there_without_a_wait(shared, fresh):
         id_ = shared.submit(f"{i}{fresh}")
         assert shared.log("ingress").events("accepted", id=id_)
         shared.sink.one(f"{i}{fresh}")
-        assert [e["event"] for e in shared.api.get("/api/v1/log", recipient=f"{i}{fresh}")["events"]] == ["accepted", "delivered"]
+        assert [e["event"] for e in shared.api.get("/api/v1/log", recipient=f"{i}{fresh}")["events"]] == [
+            "accepted",
+            "delivered",
+        ]
 
 
 def test_a_note_is_on_the_disk_behind_the_barrier(shared):

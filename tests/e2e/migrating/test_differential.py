@@ -1,4 +1,5 @@
-"""Postfix, and Postrider with the untouched output of `migrate postfix`, give the same replies, mailboxes and envelopes."""
+"""Postfix, and Postrider with the untouched output of `migrate postfix`, give the same replies, mailboxes and
+envelopes."""
 import contextlib
 import functools
 import pathlib
@@ -24,7 +25,7 @@ as_ann = functools.partial(Probe, port="SUBMISSION", login=ANN, sender=ANN)
 # Keeps a message, with the arguments that it came with.
 KEEP = """#!/bin/sh
 { echo "From keep Sat Nov 21 10:00:00 2026"; printf 'X-Call:'; printf ' [%s]' "$@"; echo; sed '1{/^From /d}'; } >>"${0%/*}/kept/$1-$2"
-"""
+"""  # noqa: E501
 PROCMAILRC = "FOLDER=$1\nDEFAULT=$HOME/Maildir/\n:0\n* FOLDER ?? lists\n$HOME/Lists/\n"
 
 
@@ -112,25 +113,56 @@ def test_a_relay_with_a_smarthost(own):
                                            extra="smtpd_sasl_authenticated_header = yes\n")).port
     site.dns.zone("67.0.0.127.list.example A 127.0.0.2\n68.0.0.127.list.example A 127.0.0.3\n"
                   "listed.example.names.example A 127.0.0.2")
-    topics = {"a casino here": REJECTED, "casinos": 1, "offer": 0, "offer, welcome": 1, "review": 0, "abuse": 1, "note it": 1}
+    topics = {
+        "a casino here": REJECTED,
+        "casinos": 1,
+        "offer": 0,
+        "offer, welcome": 1,
+        "review": 0,
+        "abuse": 1,
+        "note it": 1,
+    }
     senders = {"x@bad.example": REJECTED, "x@sub.bad.example": REJECTED, "friend@bad.example": 1,
                "later@src.example": DEFERRED, "noise@src.example": 0, "x@listed.example": REJECTED, "x@old.example": 1}
-    compare(site, [
-        *everywhere(), *(Probe(ANN, n, field=f"X-Topic: {topic}") for topic, n in topics.items()),
-        *(Probe(ANN, n, sender) for sender, n in senders.items()), Probe(FAR, DEFERRED, "friend@bad.example"),
-        Probe("any@open.example"), Probe("far%dest.example@open.example", DEFERRED),
-        Probe("dest.example!far@open.example", DEFERRED), Probe("unknown@open.example"),
-        Probe("ann+x@ours.example", REJECTED), Probe("all@open.example", REJECTED), inside("all@open.example"),
-        Probe(ANN, REJECTED, client="127.0.0.66"), Probe(ANN, REJECTED, client="127.0.0.67"), Probe(ANN, client="127.0.0.68"),
-        Probe(ANN, helo="pc7"), Probe(ANN, REJECTED, helo="pc..7"), Probe(ANN, REJECTED, helo=None),
-        Probe(ANN, mail_from="MAIL FROM: <{}>"), Probe(ANN, REJECTED, mail_from="MAIL FROM:{}"),
-        Probe(ANN, field="X-Seen: internal"), Probe(ANN, REJECTED, body="wire 100 dollars"),
-        inside(FAR, sender="billing@ours.example"), inside(FAR, 2, sender="boss@ours.example"),
-        inside(FAR, sender="cron@pc.internal.example"), inside(FAR, sender="x@old.example"), inside(FAR, sender="root"),
-        inside("x@direct.example"), inside("x@closed.example", REJECTED), inside("x@void.example", 0),
-        inside("x@secure.example"), inside("full@direct.example x@direct.example", 2), inside("locked@direct.example", 0),
-        inside("desk@store.example bob@store.example", 2), inside("full@store.example", 0),
-    ])
+    compare(
+        site,
+        [
+            *everywhere(),
+            *(Probe(ANN, n, field=f"X-Topic: {topic}") for topic, n in topics.items()),
+            *(Probe(ANN, n, sender) for sender, n in senders.items()),
+            Probe(FAR, DEFERRED, "friend@bad.example"),
+            Probe("any@open.example"),
+            Probe("far%dest.example@open.example", DEFERRED),
+            Probe("dest.example!far@open.example", DEFERRED),
+            Probe("unknown@open.example"),
+            Probe("ann+x@ours.example", REJECTED),
+            Probe("all@open.example", REJECTED),
+            inside("all@open.example"),
+            Probe(ANN, REJECTED, client="127.0.0.66"),
+            Probe(ANN, REJECTED, client="127.0.0.67"),
+            Probe(ANN, client="127.0.0.68"),
+            Probe(ANN, helo="pc7"),
+            Probe(ANN, REJECTED, helo="pc..7"),
+            Probe(ANN, REJECTED, helo=None),
+            Probe(ANN, mail_from="MAIL FROM: <{}>"),
+            Probe(ANN, REJECTED, mail_from="MAIL FROM:{}"),
+            Probe(ANN, field="X-Seen: internal"),
+            Probe(ANN, REJECTED, body="wire 100 dollars"),
+            inside(FAR, sender="billing@ours.example"),
+            inside(FAR, 2, sender="boss@ours.example"),
+            inside(FAR, sender="cron@pc.internal.example"),
+            inside(FAR, sender="x@old.example"),
+            inside(FAR, sender="root"),
+            inside("x@direct.example"),
+            inside("x@closed.example", REJECTED),
+            inside("x@void.example", 0),
+            inside("x@secure.example"),
+            inside("full@direct.example x@direct.example", 2),
+            inside("locked@direct.example", 0),
+            inside("desk@store.example bob@store.example", 2),
+            inside("full@store.example", 0),
+        ],
+    )
 
 
 def test_mysql_with_dovecot_and_amavis(own):
@@ -145,29 +177,58 @@ def test_mysql_with_dovecot_and_amavis(own):
         CREATE TABLE aliases (address TEXT, target TEXT);
         INSERT INTO aliases VALUES ('info@ours.example', '{ANN}'), ('info@ours.example', '{FAR}'),
             ('{BOB}', '{BOB},phone@dest.example'), ('@all.example', '{ANN}'), ('sales@ours.example', 'info@ours.example'),
-            ('brand.example', 'ok'), ('hello@brand.example', '{ANN}');""")
+            ('brand.example', 'ok'), ('hello@brand.example', '{ANN}');""")  # noqa: E501
     add_dovecot(site, own)
     # Amavis must not keep its connection to Postfix for Postrider's first message.
-    amavis = own(Amavis(("127.0.0.1", site.values["BACK"]), "$smtp_connection_cache_enable = $smtp_connection_cache_on_demand = 0;"))
+    amavis = own(
+        Amavis(
+            ("127.0.0.1", site.values["BACK"]), "$smtp_connection_cache_enable = $smtp_connection_cache_on_demand = 0;"
+        )
+    )
     site.values.update(MYSQL=database.port, AMAVIS=amavis.port)
-    compare(site, [
-        *everywhere(REJECTED), Probe(BOB, 2), Probe("ann+x@ours.example"), Probe("info@ours.example", 2),
-        Probe("sales@ours.example", 2), Probe("any@all.example"), Probe("left@ours.example", REJECTED),
-        Probe("hello@brand.example"), Probe("ghost@brand.example", REJECTED),
-        Probe("lost@ours.example"), Probe("o'hara@ours.example", REJECTED), Probe("root@ours.example", REJECTED),
-        Probe(ANN, REJECTED, BOB), Probe(ANN, REJECTED, "Bob+x@OURS.example"), Probe(ANN, REJECTED, "info@ours.example"),
-        Probe(ANN, REJECTED, "ghost@ours.example"), Probe(ANN, DEFERRED, "x@nowhere.example"), Probe(ANN, REJECTED, "x@pc"),
-        Probe(ANN, body=Amavis.VIRUS.decode()), Probe(ANN, body=Amavis.SPAM.decode()), Probe(ANN, field="X-Seen: outside"),
-        as_ann(FAR, field="X-Seen: inside"), as_ann(BOB, 2), as_ann(FAR, sender="info@ours.example"),
-        as_ann(FAR, REJECTED, sender=BOB), as_ann(FAR, REJECTED, sender="x@src.example"), as_ann(FAR, port="SMTP"),
-        as_ann("unknown@dest.example"), as_ann(ANN, REJECTED, login=""), as_ann(FAR, REJECTED, password="wrong"),
-    ])
+    compare(
+        site,
+        [
+            *everywhere(REJECTED),
+            Probe(BOB, 2),
+            Probe("ann+x@ours.example"),
+            Probe("info@ours.example", 2),
+            Probe("sales@ours.example", 2),
+            Probe("any@all.example"),
+            Probe("left@ours.example", REJECTED),
+            Probe("hello@brand.example"),
+            Probe("ghost@brand.example", REJECTED),
+            Probe("lost@ours.example"),
+            Probe("o'hara@ours.example", REJECTED),
+            Probe("root@ours.example", REJECTED),
+            Probe(ANN, REJECTED, BOB),
+            Probe(ANN, REJECTED, "Bob+x@OURS.example"),
+            Probe(ANN, REJECTED, "info@ours.example"),
+            Probe(ANN, REJECTED, "ghost@ours.example"),
+            Probe(ANN, DEFERRED, "x@nowhere.example"),
+            Probe(ANN, REJECTED, "x@pc"),
+            Probe(ANN, body=Amavis.VIRUS.decode()),
+            Probe(ANN, body=Amavis.SPAM.decode()),
+            Probe(ANN, field="X-Seen: outside"),
+            as_ann(FAR, field="X-Seen: inside"),
+            as_ann(BOB, 2),
+            as_ann(FAR, sender="info@ours.example"),
+            as_ann(FAR, REJECTED, sender=BOB),
+            as_ann(FAR, REJECTED, sender="x@src.example"),
+            as_ann(FAR, port="SMTP"),
+            as_ann("unknown@dest.example"),
+            as_ann(ANN, REJECTED, login=""),
+            as_ann(FAR, REJECTED, password="wrong"),
+        ],
+    )
 
 
 def test_rspamd_with_ldap(own):
     def person(name, more=""):
-        return (f"dn: uid={name},dc=example\nobjectClass: inetOrgPerson\nobjectClass: mailUser\nuid: {name}\ncn: {name}\n"
-                f"sn: {name}\nmail: {name}@ours.example\n{more}\n")
+        return (
+            f"dn: uid={name},dc=example\nobjectClass: inetOrgPerson\nobjectClass: mailUser\nuid: {name}\ncn: {name}\n"
+            f"sn: {name}\nmail: {name}@ours.example\n{more}\n"
+        )
 
     def group(name, *members):
         return f"dn: cn={name},dc=example\nobjectClass: groupOfNames\ncn: {name}\n" + "".join(
@@ -181,15 +242,36 @@ def test_rspamd_with_ldap(own):
     site.values.update(LDAP=directory.port, RSPAMD=own(Rspamd()).address)
     site.dns.mx("shady.example", (10, "mx.shady.example", "127.0.0.77"))
     site.dns.zone("11.0.0.127.in-addr.arpa PTR client.src.example")
-    compare(site, [
-        *everywhere(), Probe(BOB, 2), Probe("ANN@Ours.Example"), Probe("ann+x@ours.example", REJECTED),
-        Probe("away@ours.example"), Probe("team@ours.example", 2), Probe("all@ours.example", 3),
-        Probe("lost@ours.example"), Probe("a*@ours.example", REJECTED), Probe("ann@sub.ours.example", DEFERRED),
-        Probe(ANN, REJECTED, body=Rspamd.REJECT), Probe(ANN, body=Rspamd.MARK), inside(FAR, REJECTED, body=Rspamd.REJECT),
-        Probe(ANN, DEFERRED, client="127.0.0.10"), Probe(ANN, DEFERRED, client="127.0.0.11"),
-        Probe(ANN, REJECTED, helo="pc7"), Probe(ANN, DEFERRED, helo="nowhere.example"), inside(ANN, helo="pc7"),
-        Probe(ANN, REJECTED, "x@shady.example"), Probe(ANN, sender=BOB),
-        as_ann(FAR), as_ann(FAR, body=Rspamd.REJECT), as_ann(FAR, REJECTED, sender=BOB), as_ann(FAR, sender=""),
-        as_ann(FAR, client="127.0.0.10", helo="pc7"), as_ann(FAR, REJECTED, port="SMTP"),
-        as_ann("ghost@ours.example", REJECTED), inside(FAR, REJECTED, port="SUBMISSION"),
-    ])
+    compare(
+        site,
+        [
+            *everywhere(),
+            Probe(BOB, 2),
+            Probe("ANN@Ours.Example"),
+            Probe("ann+x@ours.example", REJECTED),
+            Probe("away@ours.example"),
+            Probe("team@ours.example", 2),
+            Probe("all@ours.example", 3),
+            Probe("lost@ours.example"),
+            Probe("a*@ours.example", REJECTED),
+            Probe("ann@sub.ours.example", DEFERRED),
+            Probe(ANN, REJECTED, body=Rspamd.REJECT),
+            Probe(ANN, body=Rspamd.MARK),
+            inside(FAR, REJECTED, body=Rspamd.REJECT),
+            Probe(ANN, DEFERRED, client="127.0.0.10"),
+            Probe(ANN, DEFERRED, client="127.0.0.11"),
+            Probe(ANN, REJECTED, helo="pc7"),
+            Probe(ANN, DEFERRED, helo="nowhere.example"),
+            inside(ANN, helo="pc7"),
+            Probe(ANN, REJECTED, "x@shady.example"),
+            Probe(ANN, sender=BOB),
+            as_ann(FAR),
+            as_ann(FAR, body=Rspamd.REJECT),
+            as_ann(FAR, REJECTED, sender=BOB),
+            as_ann(FAR, sender=""),
+            as_ann(FAR, client="127.0.0.10", helo="pc7"),
+            as_ann(FAR, REJECTED, port="SMTP"),
+            as_ann("ghost@ours.example", REJECTED),
+            inside(FAR, REJECTED, port="SUBMISSION"),
+        ],
+    )

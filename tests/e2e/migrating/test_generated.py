@@ -26,7 +26,9 @@ pytestmark = [
     pytest.mark.deadline(200),
     pytest.mark.skipif(not shutil.which("postmap"), reason="Postfix is not installed"),
 ]
-FIRST, LAST = map(int, os.environ.get("POSTRIDER_SEEDS", "1-300" if os.environ.get("POSTRIDER_SOAK") else "1-4").split("-"))
+FIRST, LAST = map(
+    int, os.environ.get("POSTRIDER_SEEDS", "1-300" if os.environ.get("POSTRIDER_SOAK") else "1-4").split("-")
+)
 FOUND = [] if "POSTRIDER_SEEDS" in os.environ else [442, 502, 675]  # each found a fault
 FIELDS = ("Return-Path", "From", "Cc", "Bcc", "X-Topic", "X-Seen")
 
@@ -44,7 +46,9 @@ class DrawnSite(Site):
         self.world.tls = tls.server_context(self.values["CERT"], self.values["KEY"])
         self.servers = {"world": self.world}
         for name, context in (("NEAR", self.world.tls), ("PLAIN", None)):
-            self.servers[name] = self.new_sink(host=hosts[name], port=25, strict=False, rules=self.world.rules, tls=context)
+            self.servers[name] = self.new_sink(
+                host=hosts[name], port=25, strict=False, rules=self.world.rules, tls=context
+            )
         self.dns.mx("hub.example", (10, "mx.hub.example", hosts["NEAR"]))
         for domain in (*DOMAINS, HOST):
             self.dns.mx(domain, (10, "mx." + domain, self.world.host))
@@ -73,7 +77,8 @@ class DrawnSite(Site):
         return [Reply(250 if done.returncode == 0 else 550, [""])]
 
     def bounced_in_postfix(self):
-        """The probes by number, each with "once", "unknown" for a virtual alias, or "twice" if the bounce has no alias to go to."""
+        """The probes by number, each with "once", "unknown" for a virtual alias, or "twice" if the bounce has no alias
+        to go to."""
         log = pathlib.Path(self.dir, "maillog").read_text()
         failed = dict.fromkeys(re.findall(r"(\w+): to=.* status=bounced", log), "once")
         lost = re.findall(r"(\w+): to=.* status=bounced \(User unknown in virtual alias", log)
@@ -86,7 +91,10 @@ class DrawnSite(Site):
 
     def sent(self):
         return [
-            (f"<{t.sender}> to <{to}> at {name}, TLS {bool(t.session.tls)}, by {t.session.helo}", t.content.decode().replace("\r\n", "\n"))
+            (
+                f"<{t.sender}> to <{to}> at {name}, TLS {bool(t.session.tls)}, by {t.session.helo}",
+                t.content.decode().replace("\r\n", "\n"),
+            )
             for name, sink in self.servers.items()
             for t in sink.all()
             for to in t.rcpts
@@ -106,7 +114,11 @@ def agree(drawn, probe, theirs, ours, bounced):
     tables = "".join(drawn.files().values())
     diverted = "DISCARD" in tables and not got or "REDIRECT" in tables and got and all("<boss@" in c for c in got)
     for a, b in zip(said, we_said):
-        if a.code == 250 and b.code >= 500 and (bounced or said[-1].code >= 500 or diverted and (not got or "unknown" in str(b))):
+        if (
+            a.code == 250
+            and b.code >= 500
+            and (bounced or said[-1].code >= 500 or diverted and (not got or "unknown" in str(b)))
+        ):
             return True
     unknown = [to.lower() for to, b in zip(probe.to.split(), we_said) if "User unknown" in str(b)]
     orders = re.findall(r"^(\S+) (?:HOLD|DISCARD|REDIRECT|BCC)", drawn.tables.get("recipient_access", ""), re.M)

@@ -29,7 +29,14 @@ def split(request):
     b.folder = pathlib.Path(b.dir, "conf.d")
     b.folder.mkdir()
     publish(b.folder, "..1", {"queue.yaml": "queue:\n  lifetime: 3d  # ours\n"})
-    b.start(config={"include": ["conf.d"], "reload_on_change": True, "log": {"level": "info"}, "dkim": {"rotation": {"settle": "1ms"}}})
+    b.start(
+        config={
+            "include": ["conf.d"],
+            "reload_on_change": True,
+            "log": {"level": "info"},
+            "dkim": {"rotation": {"settle": "1ms"}},
+        }
+    )
     yield b
     b.close()
 
@@ -48,14 +55,21 @@ def test_a_new_file_with_many_sources(split):
     pools = f"- {{name: rest, sources: [{', '.join(f's{i}' for i in range(SOURCES - 1))}]}}\n"
     pools += f"- {{name: default, sources: [s{SOURCES - 1}]}}\n"
     publish(split.folder, "..2", {"queue.yaml": "{}", "sources.yaml": f"sources:\n{sources}pools:\n{pools}"})
-    wait_until(lambda: [s["state"] for s in split.api.get("/api/v1/sources")] == ["ok"] * SOURCES, 60, "a deliverer for each source")
+    wait_until(
+        lambda: [s["state"] for s in split.api.get("/api/v1/sources")] == ["ok"] * SOURCES,
+        60,
+        "a deliverer for each source",
+    )
     split.submit("last@dest.example")
     assert split.sink.one("last@dest.example").session.peer[0] == "127.9.5.200"
 
 
 def test_a_key_rotates_in_its_own_file(split):
     cli = Cli(split)
-    keys = [cli.json("dkim", "new", "--domain", f"{name}.example", "--selector", "old", "--type", "ed25519") for name in "ab"]
+    keys = [
+        cli.json("dkim", "new", "--domain", f"{name}.example", "--selector", "old", "--type", "ed25519")
+        for name in "ab"
+    ]
     for name, key in zip("ab", keys, strict=True):
         text = f"dkim:\n  keys:\n    - {{domain: {name}.example, selector: old, key_file: {key['file']}}}\n"
         (split.folder / f"{name}.yaml").write_text(text)
@@ -63,7 +77,10 @@ def test_a_key_rotates_in_its_own_file(split):
     new = json.loads(cli.run(*rotate, "--selector", "new", "--timeout", "1ms").stdout)
     split.dns.zone(f'{new["name"]} TXT "{new["record"]}"')
     cli.ok(*rotate)
-    assert "selector: old" in (split.folder / "a.yaml").read_text() and new["file"] in (split.folder / "b.yaml").read_text()
+    assert (
+        "selector: old" in (split.folder / "a.yaml").read_text()
+        and new["file"] in (split.folder / "b.yaml").read_text()
+    )
 
 
 def test_apply_puts_a_file_into_the_directory(box):

@@ -46,7 +46,9 @@ class Page(Browser):
         return dict(parse_qsl(self.js("location.hash").partition("?")[2], keep_blank_values=True))
 
     def rows(self, panel):
-        rows = self.js(f"[...document.querySelectorAll('{panel} tbody tr')].map(r => [...r.cells].map(c => c.innerText))")
+        rows = self.js(
+            f"[...document.querySelectorAll('{panel} tbody tr')].map(r => [...r.cells].map(c => c.innerText))"
+        )
         return [[" ".join(cell.split()) for cell in row] for row in rows]
 
     def sign_in(self, token, path="#/deliverability"):
@@ -108,7 +110,11 @@ def test_who_hurts_us_at_gmail_in_three_clicks(page, sandbox):
     assert page.text(".sample").startswith("Sample data.")
     worst, *others = page.rows("#heat")
     assert page.text("#heat thead th:nth-child(2)") == "Gmail"
-    assert worst[0] == "dealblast" and re.match(r"▲[\d,]+ held back", worst[1]) and not any("▲" in row[1] for row in others)
+    assert (
+        worst[0] == "dealblast"
+        and re.match(r"▲[\d,]+ held back", worst[1])
+        and not any("▲" in row[1] for row in others)
+    )
     page.picture("deliverability", 1280, "#heat")
 
     page.after(page.click, "#heat td.high .share")
@@ -133,11 +139,14 @@ def test_the_url_holds_the_view(sample):
     sample.show()
     for choice in ("by=source", "rate=complained", "range=30d"):
         sample.after(sample.click, f"[data-dest='{choice}']")
-    url, sources = sample.js("location.href"), [row[0] for row in sample.rows("#heat")]  # their order depends on the time of day
+    # their order depends on the time of day
+    url, sources = sample.js("location.href"), [row[0] for row in sample.rows("#heat")]
     assert {"ip-1", "ip-2", "ip-3"} <= set(sources)
     sample.go("about:blank")
     sample.after(sample.go, url)
-    assert sample.text("#heat h2") == "Complaint rate by provider" and [row[0] for row in sample.rows("#heat")] == sources
+    assert (
+        sample.text("#heat h2") == "Complaint rate by provider" and [row[0] for row in sample.rows("#heat")] == sources
+    )
     assert "Attempts per day" in sample.text("#curves")
     sample.show(by="source", rate="complained", range="7d")  # the complaints fill half of this period at any hour
     assert sample.rows("#heat")[0][:2] == ["ip-3", "not reported"]
@@ -175,7 +184,9 @@ def test_figures_lead_to_their_messages(sample):
 def test_warm_up_against_plan(sample):
     sample.show(source="ip-new", range="30d")
     assert re.fullmatch(r"Gmail 1[23] of 20 [\d,]+ of [\d,]+ on plan", " ".join(sample.rows("#warm-up")[0]))
-    delivered, _, plan = sample.js("Chart.getChart(document.querySelector('#warm-up canvas')).data.datasets.map(d => d.data.map(p => p.y))")
+    delivered, _, plan = sample.js(
+        "Chart.getChart(document.querySelector('#warm-up canvas')).data.datasets.map(d => d.data.map(p => p.y))"
+    )
     assert plan[:3] == [50, 75, 110] and all(0.6 * plan[day] < delivered[day] <= 1.1 * plan[day] for day in range(10))
     sample.picture("deliverability-warm-up", 1280, "#warm-up")
 
@@ -209,7 +220,10 @@ def add(box, *samples, backoffs=()):
 def test_a_small_harmful_tenant_is_first_among_many(page, shared):
     many = 10000 if os.environ.get("POSTRIDER_SOAK") else 500
     for first in range(0, many, 500):
-        add(shared, *({"source": "crowd", "tenant": f"t{first + i}", "delivered": 999, "deferred": 1} for i in range(500)))
+        add(
+            shared,
+            *({"source": "crowd", "tenant": f"t{first + i}", "delivered": 999, "deferred": 1} for i in range(500)),
+        )
     add(shared, *({"source": "crowd", "tenant": f"large{i}", "delivered": 99000, "deferred": 1000} for i in range(30)))
     add(shared, {"source": "crowd", "tenant": "small", "delivered": 300, "deferred": 200})
     page.sign_in(TOKEN, "#/deliverability?source=crowd")
@@ -227,7 +241,9 @@ def test_markup_stays_text(page, shared, tmp_path):
     assert page.rows("#heat")[0][0] == MARKUP and not page.js("document.querySelectorAll('main img, main i').length")
     page.after(page.click, "#heat td.high .share")
     assert page.text("#figures h1") == f"{MARKUP} at {MARKUP}" and page.rows("#backoffs")[0][0].endswith(MARKUP)
-    assert "<i>slow</i>" in page.text("#refusals") and not page.js("document.querySelectorAll('main img, main i').length")
+    assert "<i>slow</i>" in page.text("#refusals") and not page.js(
+        "document.querySelectorAll('main img, main i').length"
+    )
 
     page.call("Page.setDownloadBehavior", behavior="allow", downloadPath=str(tmp_path))
     page.click("#by-campaign .csv")
@@ -239,7 +255,13 @@ def test_markup_stays_text(page, shared, tmp_path):
 def test_expected_end_and_back_offs_of_a_campaign(page, shared):
     page.sign_in(TOKEN)
     now, mine = int(time.time()), {"tenant": "news", "source": "mine", "domain": "news.example"}
-    scopes = [("source", "mine"), ("source", "theirs"), ("domain", "news.example"), ("domain", "their.example"), ("tenant", "they")]
+    scopes = [
+        ("source", "mine"),
+        ("source", "theirs"),
+        ("domain", "news.example"),
+        ("domain", "their.example"),
+        ("tenant", "they"),
+    ]
     add(shared, {**mine, "campaign": "moves", "time": now - 1200, "accepted": 4000, "delivered": 900, "bounced": 100},
         {**mine, "campaign": "stuck", "accepted": 10, "delivered": 5},
         backoffs=[{"provider": "google", d: name, "from": now - HOUR, "to": now, "reason": name} for d, name in scopes])
@@ -291,7 +313,9 @@ def test_nothing_to_show(page, shared):
     page.click("[data-dest=go]")
     page.js("for (const day of document.querySelectorAll('#drawer [type=date]')) day.value = '2001-01-01'")
     page.after(page.js, "document.querySelector('#drawer form:last-child').requestSubmit()")
-    assert (page.view()["from"], page.view()["to"]) == ("978307200", "978393600") and "No such mail" in page.text("#figures")
+    assert (page.view()["from"], page.view()["to"]) == ("978307200", "978393600") and "No such mail" in page.text(
+        "#figures"
+    )
     page.show(campaign="a", source="b")
     assert "campaign" in page.text("#figures .empty") and not page.text("#trouble")
     shared.write_config({"statistics": {"enabled": False}})

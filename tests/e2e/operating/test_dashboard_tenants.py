@@ -19,12 +19,18 @@ LONG, MARKUP = "w" * 64, "<img/src=x>"
 CONFIG = {"admin": {"dashboard": WEB, "loopback": "admin"}, "events": {"enabled": True},
           "tenants": [{"name": name, "rate": "5/s"} for name in (MARKUP, *(f"file{i}" for i in range(49)))]}
 
-pytestmark = [pytest.mark.skipif(chromium() is None, reason="no chromium: deploy/install-deps.sh test-all"), pytest.mark.deadline(300)]
+pytestmark = [
+    pytest.mark.skipif(chromium() is None, reason="no chromium: deploy/install-deps.sh test-all"),
+    pytest.mark.deadline(300),
+]
 
 
 class Page(Browser):
     def focus(self, selector):
-        self.wait(f"(e => e && (e.focus(), document.activeElement === e))(document.querySelector({json.dumps(selector)}))", selector)
+        self.wait(
+            f"(e => e && (e.focus(), document.activeElement === e))(document.querySelector({json.dumps(selector)}))",
+            selector,
+        )
 
     def press(self, selector):
         self.focus(selector)
@@ -42,7 +48,10 @@ class Page(Browser):
         assert self.js("document.querySelectorAll('main img, #drawer img').length") == 0, "a name has become markup"
         for width, dark in ((320, True), (1280, False)):
             self.size(width, 900, dark)
-            assert self.js("Math.max(document.documentElement.scrollWidth, document.querySelector('#drawer').scrollWidth)") <= width, name
+            assert (
+                self.js("Math.max(document.documentElement.scrollWidth, document.querySelector('#drawer').scrollWidth)")
+                <= width
+            ), name
             if os.environ.get("POSTRIDER_SHOTS"):
                 self.shot(os.path.join(os.environ["POSTRIDER_SHOTS"], f"{name}-{width}.png"))
 
@@ -79,7 +88,9 @@ def test_a_customer_from_start_to_end(page, shared):
     page.shows("#drawer", "v=DKIM1")
     page.fits("tenant-made")
     secret = page.text("#drawer .copy code")
-    assert [t["name"] for t in api.call("GET", "tenants", headers={"Authorization": "Bearer " + secret})[1]["tenants"]] == ["shop"]
+    assert [
+        t["name"] for t in api.call("GET", "tenants", headers={"Authorization": "Bearer " + secret})[1]["tenants"]
+    ] == ["shop"]
 
     page.press("#drawer .pager a")
     page.shows("#tenant-webhooks", URL)
@@ -138,12 +149,23 @@ def test_a_customer_from_start_to_end(page, shared):
 
 def test_self_service(page, box):
     web, port, token = f"127.0.0.1:{free_port()}", free_port(), "the-token-of-an-operator"
-    box.start(config={"admin": {"dashboard": web, "tokens": [{"name": "operator", "role": "admin", "token": token}]},
-                      **{part: {"enabled": True} for part in ("events", "statistics", "suppression")},
-                      "customers": {"self_service": True}, "ingress": {"http": {"address": f"127.0.0.1:{port}"}},
-                      "replies": [{"name": about, "about": about, "match": text, "sample": f"450 {text}", "then": "wait", "for": "1h"}
-                                  for about, text in (("tenant", "take a break"), ("site", "closed"))]})
-    refusals = {"late@dest.example": "450 4.7.0 take a break", "a@gmail.com": "450 4.7.0 closed", "a@small.example": "450 4.7.0 closed"}
+    box.start(
+        config={
+            "admin": {"dashboard": web, "tokens": [{"name": "operator", "role": "admin", "token": token}]},
+            **{part: {"enabled": True} for part in ("events", "statistics", "suppression")},
+            "customers": {"self_service": True},
+            "ingress": {"http": {"address": f"127.0.0.1:{port}"}},
+            "replies": [
+                {"name": about, "about": about, "match": text, "sample": f"450 {text}", "then": "wait", "for": "1h"}
+                for about, text in (("tenant", "take a break"), ("site", "closed"))
+            ],
+        }
+    )
+    refusals = {
+        "late@dest.example": "450 4.7.0 take a break",
+        "a@gmail.com": "450 4.7.0 closed",
+        "a@small.example": "450 4.7.0 closed",
+    }
     box.sink.rules["rcpt"] = lambda _, to: refusals.get(to)
     for domain in ("gmail.com", "small.example"):
         box.dns.mx(domain, (10, f"mx.{domain}", MX))

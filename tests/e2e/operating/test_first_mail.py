@@ -93,23 +93,37 @@ class Mistake:
 
 NO_IPV6 = ("delivery.ipv6: false", settings(delivery={"ipv6": False}))
 MISTAKES = {
-    "port 25 is blocked": Mistake(lambda w: w.block(THEIRS, THEIRS6), "cannot connect", "open outgoing port 25", lambda w, _: w.unblock()),
-    "port 25 stays blocked": Mistake(lambda w: w.receivers[THEIRS].down(), "cannot connect", "send through a relay", relay()),
+    "port 25 is blocked": Mistake(
+        lambda w: w.block(THEIRS, THEIRS6), "cannot connect", "open outgoing port 25", lambda w, _: w.unblock()
+    ),
+    "port 25 stays blocked": Mistake(
+        lambda w: w.receivers[THEIRS].down(), "cannot connect", "send through a relay", relay()
+    ),
     "IPv6 leads nowhere": Mistake(lambda w: w.block(THEIRS6), "cannot connect", *NO_IPV6, code=0),
     "IPv6 without PTR": Mistake(without(reverse(OURS6), "PTR"), f"{OURS6} has no name", *NO_IPV6),
     "IPv6 without AAAA": Mistake(without("mail.example.com", "AAAA"), "does not resolve back"),
     "no PTR": Mistake(without(reverse(OURS), "PTR"), f"{OURS} has no name"),
-    "the provider's PTR": Mistake(records(reverse(OURS), "PTR", "vps7.hoster.example."), "is called vps7.hoster.example"),
-    "the host name leads to a web proxy": Mistake(records("mail.example.com", "A", "192.0.2.80"), "does not resolve back"),
+    "the provider's PTR": Mistake(
+        records(reverse(OURS), "PTR", "vps7.hoster.example."), "is called vps7.hoster.example"
+    ),
+    "the host name leads to a web proxy": Mistake(
+        records("mail.example.com", "A", "192.0.2.80"), "does not resolve back"
+    ),
     "the system takes another address": Mistake(lambda w: w.leave_from(SECOND), f"does not cover {SECOND}"),
     "NAT": Mistake(lambda w: w.leave_from(PRIVATE), "behind NAT", "gateway: true", name_the_nat, code=0),
-    "a mistyped source": Mistake(source(ipv4="203.0.113.70"), "lacks the address", "correct its address", source(ipv4=OURS)),
+    "a mistyped source": Mistake(
+        source(ipv4="203.0.113.70"), "lacks the address", "correct its address", source(ipv4=OURS)
+    ),
     "no SPF": Mistake(without("example.com", "TXT"), "no SPF record", kept=f"include:{PATH}"),
     "SPF of the mailbox provider": Mistake(
-        records("example.com", "TXT", "v=spf1 include:office.example -all"), "does not cover", kept="include:office.example -all"
+        records("example.com", "TXT", "v=spf1 include:office.example -all"),
+        "does not cover",
+        kept="include:office.example -all",
     ),
     "two SPF records": Mistake(
-        records(PATH, "TXT", "v=spf1 ip4:192.0.2.1 ~all", "v=spf1 a:mail.example.com ~all"), "several SPF", kept="192.0.2.1"
+        records(PATH, "TXT", "v=spf1 ip4:192.0.2.1 ~all", "v=spf1 a:mail.example.com ~all"),
+        "several SPF",
+        kept="192.0.2.1",
     ),
     "a typo in SPF": Mistake(records(PATH, "TXT", f"v=spf1 ipv4:{OURS} ~all"), "ipv4:"),
     "SPF lacks IPv6": Mistake(records(PATH, "TXT", f"v=spf1 ip4:{OURS} -all"), f"does not cover {OURS6}"),
@@ -120,16 +134,26 @@ MISTAKES = {
     "DKIM cut at 255 characters": Mistake(cut_key, KEY),
     "no key": Mistake(settings(dkim=None), "no key", "postrider dkim new", make_key, options=("--from", LOGIN)),
     "no DMARC": Mistake(without(DMARC, "TXT"), "no DMARC record"),
-    "two DMARC records": Mistake(records(DMARC, "TXT", "v=DMARC1; p=reject", "v=DMARC1; p=none"), "several DMARC", kept="p=reject"),
-    "a typo in DMARC": Mistake(records(DMARC, "TXT", "v=DMARC1; p=non; rua=mailto:d@example.com"), "no valid policy", kept="rua=mailto:d@"),
-    "a wrong relay password": Mistake(relay(password="guess"), "wrong password", "correct the login, or the password in", relay()),
+    "two DMARC records": Mistake(
+        records(DMARC, "TXT", "v=DMARC1; p=reject", "v=DMARC1; p=none"), "several DMARC", kept="p=reject"
+    ),
+    "a typo in DMARC": Mistake(
+        records(DMARC, "TXT", "v=DMARC1; p=non; rua=mailto:d@example.com"), "no valid policy", kept="rua=mailto:d@"
+    ),
+    "a wrong relay password": Mistake(
+        relay(password="guess"), "wrong password", "correct the login, or the password in", relay()
+    ),
     "no relay login": Mistake(relay(password=None), "Authentication required", "delivery.credentials", relay()),
     "a wrong relay port": Mistake(relay("[relay.example]:25"), "cannot connect", "587", relay()),
     "a mistyped relay": Mistake(relay("[rely.example]:587"), "rely.example", "correct the host name", relay()),
     "smtps on port 587": Mistake(relay("smtps:[relay.example]:587"), "TLS", "smtps: only for", relay()),
-    "another name of the relay": Mistake(relay("[alias.example]:587"), "hostname mismatch", "the name on the relay's certificate", relay()),
+    "another name of the relay": Mistake(
+        relay("[alias.example]:587"), "hostname mismatch", "the name on the relay's certificate", relay()
+    ),
     "a relay with a private CA": Mistake(relay(trusted=False), "certificate", "delivery.tls_ca_file", relay()),
-    "the relay refuses return paths": Mistake(relay(paths=True), "not owned", "feedback.verp.via_relay: false", relay()),
+    "the relay refuses return paths": Mistake(
+        relay(paths=True), "not owned", "feedback.verp.via_relay: false", relay()
+    ),
     "delivery is paused": Mistake(
         lambda w: w.cli.ok("dest", "suspend", "*"), "dest resume '*'", "", lambda w, _: w.cli.ok("dest", "resume", "*")
     ),
@@ -145,7 +169,9 @@ def send(w):
     return w.cli.run("send", "test", "--from", LOGIN, "--to", "ann@gmail.com")
 
 
-@pytest.mark.parametrize("setup", [settings(), source(ipv4=OURS, ipv6=OURS6), relay()], ids=["direct", "source", "relay"])
+@pytest.mark.parametrize(
+    "setup", [settings(), source(ipv4=OURS, ipv6=OURS6), relay()], ids=["direct", "source", "relay"]
+)
 def test_a_correct_setup_gets_no_warning_and_no_message(w, setup):
     setup(w)
     before = [len(sink.sessions) for sink in w.sinks]
@@ -179,11 +205,15 @@ def test_mistake(w, name):
 def test_what_the_manual_shows(w):
     without(reverse(OURS), "PTR")(w)
     w.write_config()
-    assert set(manual.block("doctor.md", "has no name").splitlines()[1:]) <= set(w.cli.run("doctor").stdout.splitlines())
+    assert set(manual.block("doctor.md", "has no name").splitlines()[1:]) <= set(
+        w.cli.run("doctor").stdout.splitlines()
+    )
 
 
 def test_a_source_behind_a_proxy(w):
-    with contextlib.closing(Talker([b"\x05\xff"], [b"\x05\x00", b"\x05\x00\x00\x01" + bytes(6)], then=(THEIRS, 25))) as proxy:
+    with contextlib.closing(
+        Talker([b"\x05\xff"], [b"\x05\x00", b"\x05\x00\x00\x01" + bytes(6)], then=(THEIRS, 25))
+    ) as proxy:
         source(ipv4=OURS, proxy={"address": f"127.0.0.1:{proxy.address[1]}"})(w)
         assert "the proxy fails" in w.doctor()[1][0]["text"]
         assert w.doctor() == (0, [])
@@ -194,11 +224,17 @@ def test_an_older_configuration_connects_only_on_request(w):
     w.receivers[THEIRS].down()
     assert w.doctor()[0] == 0 and w.doctor("--to", "ann@gmail.com")[0] == 1
     without("example.com", "TXT")(w)
-    assert f'example.com. IN TXT "v=spf1 include:{PATH} ~all"' in [f["publish"] for f in w.doctor("--domain", "example.com")[1]]
+    assert f'example.com. IN TXT "v=spf1 include:{PATH} ~all"' in [
+        f["publish"] for f in w.doctor("--domain", "example.com")[1]
+    ]
 
 
 def test_a_failed_test_message_gets_the_diagnosis(w):
     without(DMARC, "TXT")(w)
     w.write_config()
     sent = send(w)
-    assert sent.returncode != 0 and "fails ['dmarc']" in sent.stdout and f'{DMARC}. IN TXT "v=DMARC1; p=none"' in sent.stderr
+    assert (
+        sent.returncode != 0
+        and "fails ['dmarc']" in sent.stdout
+        and f'{DMARC}. IN TXT "v=DMARC1; p=none"' in sent.stderr
+    )

@@ -23,7 +23,11 @@ def send_five(box, domain="dest.example"):
 
 
 def test_mail_that_waits_as_configured(box):
-    warming = {"name": "new", "ipv4": "127.0.8.1", "warmup": {"start": time.strftime("%F", time.gmtime(time.time())), "days": [2]}}
+    warming = {
+        "name": "new",
+        "ipv4": "127.0.8.1",
+        "warmup": {"start": time.strftime("%F", time.gmtime(time.time())), "days": [2]},
+    }
     box.start(
         config={
             "written_for": "0.5.0",
@@ -54,7 +58,11 @@ def test_mail_that_waits_as_configured(box):
 def test_five_messages_cannot_leave(box, route):
     sink = box.new_sink(host=box.host(), lmtp=True) if route == "mailboxes" else box.sink
     hop = f"[{sink.host}]:{sink.port}"
-    routes = {"direct": [], "relay": [{"domain": "*", "via": hop}], "mailboxes": [{"domain": "dest.example", "via": f"lmtp:{hop}"}]}
+    routes = {
+        "direct": [],
+        "relay": [{"domain": "*", "via": hop}],
+        "mailboxes": [{"domain": "dest.example", "via": f"lmtp:{hop}"}],
+    }
     sink.down()
     send_five(box.start(config={"routes": routes[route]}))
     box.log("deliverer").wait("problem", kind="no_delivery")
@@ -100,7 +108,9 @@ def test_discovery_tells_machines_with_one_hostname_apart():
     with (
         contextlib.closing(netns.Network(["queue-1", "deliverer", "deliverer-2"])) as network,
         contextlib.closing(
-            Cluster("discovery", {"admin": {"deliverer": "0.0.0.0:7106"}}, size=1, deliverers=2, keys=True, network=network)
+            Cluster(
+                "discovery", {"admin": {"deliverer": "0.0.0.0:7106"}}, size=1, deliverers=2, keys=True, network=network
+            )
         ) as c,
     ):
         c.allow(c.new_key("deliverer", "out", "roles"))

@@ -178,8 +178,10 @@ def test_a_stream_of_messages_is_not_idle(listener, server):
     to = message.pop("to")
     body = f"{json.dumps(message)}\n{json.dumps({'to': to})}\n"
     s = listener.connect()
-    s.sendall(f"POST /api/v1/messages HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer {server.token}\r\n"
-              f"Content-Type: application/x-ndjson\r\nContent-Length: {len(body)}\r\nExpect: 100-continue\r\n\r\n".encode())
+    s.sendall(
+        f"POST /api/v1/messages HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer {server.token}\r\n"
+        f"Content-Type: application/x-ndjson\r\nContent-Length: {len(body)}\r\nExpect: 100-continue\r\n\r\n".encode()
+    )
     assert s.recv(100).startswith(b"HTTP/1.1 100")
     for _ in range(LIMIT):
         listener.ask()

@@ -1,4 +1,5 @@
-"""`postrider init` writes a configuration that is safe for a first campaign, and `config check` warns of one that is not."""
+"""`postrider init` writes a configuration that is safe for a first campaign, and `config check` warns of one that is
+not."""
 
 import json
 import os

@@ -1,4 +1,5 @@
-"""migrate powermta and migrate kumomta: the result passes the check, sends as the original would, and the report lacks no line."""
+"""migrate powermta and migrate kumomta: the result passes the check, sends as the original would, and the report lacks
+no line."""
 
 import base64
 import json
@@ -94,12 +95,18 @@ def migrate(box, product, files, code, encoding="utf-8", newline="\n"):
     os.rename(key, Path(box.dir, "dkim.pem"))
     for name, text in files.items():
         Path(box.dir, name).write_text(text, encoding=encoding, newline=newline)
-    r = Cli(box).run("migrate", product, ".", "--into", "new", "--data-dir", box.config["data_dir"], "-o", "json", config=False)
+    r = Cli(box).run(
+        "migrate", product, ".", "--into", "new", "--data-dir", box.config["data_dir"], "-o", "json", config=False
+    )
     assert r.returncode == code, r.stdout + r.stderr
     text, items = Path(box.dir, "new/postrider.yaml").read_text(), json.loads(r.stdout)["items"]
     assert "s3cret" not in text + r.stdout
     for name, content in files.items():
-        lines = {f"{name}:{n}" for n, line in enumerate(content.splitlines(), 1) if line.strip()[0] not in "<[" and " " in line.strip()}
+        lines = {
+            f"{name}:{n}"
+            for n, line in enumerate(content.splitlines(), 1)
+            if line.strip()[0] not in "<[" and " " in line.strip()
+        }
         assert lines <= {item["where"] for item in items}
     return items, yaml.safe_load(text)
 
@@ -123,7 +130,10 @@ def test_powermta(box):
         "[relay.example]:587": {"messages_per_connection": 5},
     }
     assert config["providers"] == [{"name": "hotmail-queue", "domains": ["hotmail.com", "hotmail.fr"]}]
-    assert {(r["host"], r["then"]) for r in config["replies"]} == {(".olc.protection.outlook.com", "wait"), (".dest.example", "slow")}
+    assert {(r["host"], r["then"]) for r in config["replies"]} == {
+        (".olc.protection.outlook.com", "wait"),
+        (".dest.example", "slow"),
+    }
     assert Path(config["delivery"]["credentials"][0]["password_file"]).read_text() == "s3cret # word\n"
     assert "ingress" not in config
 
@@ -182,7 +192,9 @@ def test_powermta_clients_and_black_holes(box):
 
 
 def test_kumomta(box):
-    _, config = migrate(box, "kumomta", {"a.toml": KUMOMTA, "b.toml": "[default]\nconnection_limit = 30\n"}, 0, "utf-16", "\r\n")
+    _, config = migrate(
+        box, "kumomta", {"a.toml": KUMOMTA, "b.toml": "[default]\nconnection_limit = 30\n"}, 0, "utf-16", "\r\n"
+    )
     assert limits(config)["*"] == {"connections_per_source": 30, "rate_per_source": "1000/h", "connections": 30}
     assert limits(config)["big-mail"]["connections_per_source"] == 10
     assert config["pools"] == [{"name": "main", "sources": ["ip-1:2"], "tenants": ["shop", "default"]}]
@@ -195,10 +207,33 @@ def test_kumomta(box):
 
 
 BAD = {
-    "powermta": ("config", ["include config.d/none", "<domain *>", "max-smtp-out 0", "max-msg-rate fast", "max-msg-per-connection 7",
-                            "route pipe:/bin/true", "password s3cret", "</domain>", "</source>"], [1, 3, 4, 6, 7, 9]),
-    "kumomta": ("a.toml", ["[default]", "idle_timeout = 'open", "x = [1,", "max_deliveries_per_connection = 7", "[broken",
-                           "connection_limit = 1"], [2, 3, 5, 6]),
+    "powermta": (
+        "config",
+        [
+            "include config.d/none",
+            "<domain *>",
+            "max-smtp-out 0",
+            "max-msg-rate fast",
+            "max-msg-per-connection 7",
+            "route pipe:/bin/true",
+            "password s3cret",
+            "</domain>",
+            "</source>",
+        ],
+        [1, 3, 4, 6, 7, 9],
+    ),
+    "kumomta": (
+        "a.toml",
+        [
+            "[default]",
+            "idle_timeout = 'open",
+            "x = [1,",
+            "max_deliveries_per_connection = 7",
+            "[broken",
+            "connection_limit = 1",
+        ],
+        [2, 3, 5, 6],
+    ),
 }
 
 
@@ -212,7 +247,11 @@ def test_a_bad_line_costs_that_line(box, product):
 
 
 def domains(*blocks):
-    return {"config": "".join(f"<domain {name}>\n" + "".join(f"{line}\n" for line in lines) + "</domain>\n" for name, *lines in blocks)}
+    return {
+        "config": "".join(
+            f"<domain {name}>\n" + "".join(f"{line}\n" for line in lines) + "</domain>\n" for name, *lines in blocks
+        )
+    }
 
 
 def tls_mode(box, config, domain):
@@ -249,17 +288,23 @@ def test_a_provider_keeps_required_tls_before_a_wider_one(box):
 
 
 def test_blocks_that_disagree_keep_required_tls(box):
-    items, config = migrate(box, "powermta", domains(("a.example", "require-starttls yes"), ("a.example", "require-starttls no")), 7)
+    items, config = migrate(
+        box, "powermta", domains(("a.example", "require-starttls yes"), ("a.example", "require-starttls no")), 7
+    )
     assert impossible(items) == [5] and tls_mode(box, config, "a.example") == "required"
 
 
 def test_a_domain_can_bypass_the_smarthost(box):
-    _, config = migrate(box, "powermta", domains(("a.example", "route a.example"), ("*", "smtp-hosts relay.example")), 0)
+    _, config = migrate(
+        box, "powermta", domains(("a.example", "route a.example"), ("*", "smtp-hosts relay.example")), 0
+    )
     assert {r["domain"]: r["via"] for r in config["routes"]} == {"*": "[relay.example]:25", "a.example": "mx"}
 
 
 def test_a_second_password_for_a_login_is_reported(box):
-    blocks = [(f"{n}.example", "smtp-hosts relay.example", "auth-username apikey", f"auth-password s3cret-{n}") for n in "ab"]
+    blocks = [
+        (f"{n}.example", "smtp-hosts relay.example", "auth-username apikey", f"auth-password s3cret-{n}") for n in "ab"
+    ]
     items, config = migrate(box, "powermta", domains(*blocks), 7)
     assert impossible(items) == [8, 9]
     assert Path(config["delivery"]["credentials"][0]["password_file"]).read_text() == "s3cret-a\n"
@@ -274,5 +319,7 @@ def test_a_mistyped_line_names_its_cause_and_not_its_value(box, product, line, w
 
 
 def test_loops_end(box):
-    items, _ = migrate(box, "powermta", {"config": "domain-macro a $a\n<domain $a>\nmax-smtp-out 1\n</domain>\ninclude config\n"}, 7)
+    items, _ = migrate(
+        box, "powermta", {"config": "domain-macro a $a\n<domain $a>\nmax-smtp-out 1\n</domain>\ninclude config\n"}, 7
+    )
     assert impossible(items) == [2, 3, 5]

@@ -1,4 +1,5 @@
-"""`postrider migrate postfix` and `postconf`: how the files are read, the report, and that nothing becomes more permissive."""
+"""`postrider migrate postfix` and `postconf`: how the files are read, the report, and that nothing becomes more
+permissive."""
 
 import configparser
 import contextlib
@@ -18,7 +19,9 @@ from harness.dns import Dns
 from harness.smtp import Smtp, mail
 from harness.wait import wait_until
 
-MAIN = "compatibility_level = 3.6\nmyhostname = mx.test.example\nmydestination =\nmynetworks = 127.0.0.1\nalias_maps =\n"
+MAIN = (
+    "compatibility_level = 3.6\nmyhostname = mx.test.example\nmydestination =\nmynetworks = 127.0.0.1\nalias_maps =\n"
+)
 MASTER = """\
 127.0.0.1:2525 inet n - n - - smtpd
 pickup unix n - n 60 1 pickup
@@ -43,7 +46,7 @@ indirect = $empty
 smtpd_banner = ${own?a}${empty?b}${own:c}${empty:d} ${indirect?e} $$own ${ own ? {f} : {g} } ${empty?{h}:{${own?{i}}}}
 mail_name = ${{9} < {10}?{a}:{b}} ${{9x} < {10x}?{a}:{b}} ${{$own} == {example.comx}?c} ${{a} != {a}:d} ${{2} >= {2}?{e}}
 relayhost = ${{$compatibility_level} <level {3.6}?{old}:{new}} ${{3} >=level {3.0.0}?{same}} ${empty?{a}:b} = c
-"""
+"""  # noqa: E501
 
 
 def postrider(*args):
@@ -72,7 +75,16 @@ def etc(folder):  # noqa: F811
 
 
 def test_main_cf_reads_as_in_postconf(etc):
-    names = ["myhostname", "mydomain", "myorigin", "mydestination", "smtpd_banner", "mail_name", "relayhost", "smtpd_relay_restrictions"]
+    names = [
+        "myhostname",
+        "mydomain",
+        "myorigin",
+        "mydestination",
+        "smtpd_banner",
+        "mail_name",
+        "relayhost",
+        "smtpd_relay_restrictions",
+    ]
     os.utime(write(etc, "main.cf", AS_SAVED), (0, 0))  # Postfix waits for a new file to settle
     write(etc, "master.cf", "")
     expected = {option: postfix_says("-c", etc, option, *names) for option in ("-x", "-h", "-n")}
@@ -90,7 +102,11 @@ def test_defaults_are_those_of_postfix():
 def test_the_report_has_all_that_postconf_lists(etc):
     master = MASTER + "127.0.0.1:2587 inet n - y - - smtpd -v\n -o { smtpd_helo_restrictions = $mua, reject }\n"
     master += " -o syslog_name=x -o smtpd_timeout=9\n"
-    c = Converted(etc, "mua = permit_mynetworks\nbiff = no\nconfirm_delay_cleared = yes\nsmtp_tls_CApath = /etc/ssl/certs\n", master)
+    c = Converted(
+        etc,
+        "mua = permit_mynetworks\nbiff = no\nconfirm_delay_cleared = yes\nsmtp_tls_CApath = /etc/ssl/certs\n",
+        master,
+    )
     os.utime(f"{etc}/main.cf", (0, 0))
     listed = [line.split()[0] for option in ("-n", "-P") for line in postfix_says("-c", etc, option).splitlines()]
     listed += ["/".join(line.split()[:2]) for line in postfix_says("-c", etc, "-M").splitlines()]
@@ -104,7 +120,11 @@ def test_the_report_has_all_that_postconf_lists(etc):
 
 def test_secrets_files_and_databases(etc):
     with socket.create_server(("127.0.0.1", 0)) as server:
-        write(etc, "db.cf", f"hosts = 127.0.0.1:{server.getsockname()[1]}\ndbname = mail\nquery = SELECT a FROM b WHERE c = '%s'\n")
+        write(
+            etc,
+            "db.cf",
+            f"hosts = 127.0.0.1:{server.getsockname()[1]}\ndbname = mail\nquery = SELECT a FROM b WHERE c = '%s'\n",
+        )
         c = Converted(etc, "virtual_alias_maps = inline:{a@b.example=c@d.example} proxy:pgsql:$config_directory/db.cf\n"
                            "relayhost = [127.0.0.1]:submission\nsmtp_sasl_auth_enable = yes\n"
                            "smtp_sasl_password_maps = static:ann:s3cret$$1\n"
@@ -113,17 +133,28 @@ def test_secrets_files_and_databases(etc):
     file = c.out / "postrider.yaml"
     assert c.code == 0 and "s3cret" not in json.dumps(c.report)
     assert [f.stat().st_mode & 0o777 for f in c.out.iterdir() if "s3cret" in f.read_text()] == [0o600]
-    assert postrider("postconf", "-c", file, "-h", "smtpd_banner", "relayhost", "message_size_limit", "mydomain").stdout.splitlines() == [
-        'mx.test.example ${env:HOME} "a" # b', "[127.0.0.1]:587", "10240000", "test.example"]
+    assert postrider(
+        "postconf", "-c", file, "-h", "smtpd_banner", "relayhost", "message_size_limit", "mydomain"
+    ).stdout.splitlines() == ['mx.test.example ${env:HOME} "a" # b', "[127.0.0.1]:587", "10240000", "test.example"]
     assert postrider("postconf", "-c", file, "-e", "relayhost=").returncode == 1
     file.write_text("mine")
     assert postrider("migrate", "postfix", etc, "--into", c.out).returncode == 4 and file.read_text() == "mine"
-    assert "hostname:" in postrider("migrate", "postfix", etc, "--into", f"{etc}/dry", "-n").stdout and not os.path.exists(f"{etc}/dry")
+    assert "hostname:" in postrider(
+        "migrate", "postfix", etc, "--into", f"{etc}/dry", "-n"
+    ).stdout and not os.path.exists(f"{etc}/dry")
     assert "cannot read" in postrider("migrate", "postfix", f"{etc}/data", "-n").stderr
 
 
-@pytest.mark.parametrize("line", ["strict_8bitmime = yes", "reject_rbl_client list.example", "header_checks = hash:/x",
-                                  "smtpd_sender_restrictions = $smtpd_sender_restrictions", "relay_domains = !a.b.example, b.example"])
+@pytest.mark.parametrize(
+    "line",
+    [
+        "strict_8bitmime = yes",
+        "reject_rbl_client list.example",
+        "header_checks = hash:/x",
+        "smtpd_sender_restrictions = $smtpd_sender_restrictions",
+        "relay_domains = !a.b.example, b.example",
+    ],
+)
 def test_a_lost_refusal_defers_all_mail(etc, line):
     c = Converted(etc, line + "\n")
     assert (c.code, c.results[line.split()[0]]) == (7, "not_possible")
@@ -138,7 +169,10 @@ def test_no_listener_and_a_chroot(etc):
 
 
 def test_an_undefined_name_and_who_sees_the_queue(etc):
-    c = Converted(etc, "virtual_alias_maps = inline:{{postmaster = $undefined}}\nauthorized_mailq_users = ann, !bob, static:anyone\n")
+    c = Converted(
+        etc,
+        "virtual_alias_maps = inline:{{postmaster = $undefined}}\nauthorized_mailq_users = ann, !bob, static:anyone\n",
+    )
     assert any("postmaster has no address" in step for step in c.report["steps"])
     assert (c.config["sendmail"]["mailq_users"], c.results["authorized_mailq_users"]) == (["ann"], "not_possible")
 
@@ -155,7 +189,10 @@ def start(box, etc, main, options=(), services=""):
 def test_who_may_send_where(box, etc):
     write(etc, "hosted", "hosted.example\n")
     write(etc, "relayed", "relayed.example OK\n")
-    start(box, etc, """\
+    start(
+        box,
+        etc,
+        """\
 mynetworks = !127.0.0.9, 127.0.0.8/29 [::ffff:127.0.0.0]/104
 default_transport = $sink
 virtual_transport = $sink
@@ -168,14 +205,23 @@ smtpd_client_restrictions = inline:{127.0.0.21=OK}
 smtpd_relay_restrictions = permit_mynetworks check_client_access inline:{127.0.0.20=OK} permit_mx_backup reject_unauth_destination
 smtpd_client_message_rate_limit = 100
 smtpd_client_event_limit_exceptions = 127.0.0.8
-""", ["-o mynetworks=", "-o smtpd_helo_restrictions=permit_mynetworks,reject_something_new"])
+""",  # noqa: E501
+        ["-o mynetworks=", "-o smtpd_helo_restrictions=permit_mynetworks,reject_something_new"],
+    )
 
     def reply(listener, client, rcpt):
         with Smtp((f"127.0.0.{listener}", box.listen_port), source=f"127.0.0.{client}") as s:
             s.expect("MAIL FROM:<a@src.example>", 250)
             return s.cmd(f"RCPT TO:<{rcpt}>")
 
-    assert [reply(1, client, "a@else.example").code for client in (8, 9, 15, 16, 20, 21)] == [250, 554, 250, 554, 250, 554]
+    assert [reply(1, client, "a@else.example").code for client in (8, 9, 15, 16, 20, 21)] == [
+        250,
+        554,
+        250,
+        554,
+        250,
+        554,
+    ]
     assert reply(2, 8, "a@else.example") == 554
     assert [reply(3, client, "a@hosted.example").code for client in (8, 16)] == [250, 450]
     assert "moved to new@else.example" in str(reply(1, 16, "old@hosted.example"))
@@ -185,9 +231,14 @@ smtpd_client_event_limit_exceptions = 127.0.0.8
 
 
 def test_bounces_pass_the_checks_if_they_did(box, etc):
-    start(box, etc, "default_transport = $sink\ninternal_mail_filter_classes = bounce\n"
-                    "header_checks = pcre:{{/^Auto-/ PREPEND X-Seen: 1}}\n"
-                    "virtual_alias_maps = inline:{a@else.example=b@gone.example}\ntransport_maps = inline:{gone.example=error:gone}\n")
+    start(
+        box,
+        etc,
+        "default_transport = $sink\ninternal_mail_filter_classes = bounce\n"
+        "header_checks = pcre:{{/^Auto-/ PREPEND X-Seen: 1}}\n"
+        "virtual_alias_maps = inline:{a@else.example=b@gone.example}\n"
+        "transport_maps = inline:{gone.example=error:gone}\n",
+    )
     box.submit("a@else.example")
     assert b"X-Seen" in box.sink.one("sender@src.example").content
 
@@ -200,13 +251,19 @@ def test_a_lost_tls_policy_keeps_mail_waiting(box, etc):
 
 
 def test_a_listener_with_its_own_local_transport(box, etc):
-    start(box, etc, "mydestination = own.example\nlocal_recipient_maps =\nlocal_transport = $sink\nmynetworks = 127.0.0.0/8\n"
-                    "sender_dependent_default_transport_maps = static:$sink\n", ["-o cleanup_service_name=side"], """\
+    start(
+        box,
+        etc,
+        "mydestination = own.example\nlocal_recipient_maps =\nlocal_transport = $sink\nmynetworks = 127.0.0.0/8\n"
+        "sender_dependent_default_transport_maps = static:$sink\n",
+        ["-o cleanup_service_name=side"],
+        """\
 side unix n - n - 0 cleanup -o queue_service_name=manager
 manager unix n - n 300 1 qmgr -o rewrite_service_name=resolver
 resolver unix - - n - - trivial-rewrite -o local_transport=drop
 drop unix - - n - - discard
-""")
+""",
+    )
     with Smtp(("127.0.0.2", box.listen_port)) as s:
         for command in "MAIL FROM:<a@src.example>", "RCPT TO:<probe@own.example>", "RCPT TO:<a@else.example>":
             s.expect(command, 250)
@@ -219,24 +276,39 @@ drop unix - - n - - discard
 
 @pytest.mark.parametrize("more", ["inet_protocols = ipv4", "inet_protocols = ipv4\ninet_interfaces = 127.0.0.1"])
 def test_no_more_subnets_are_trusted_than_by_postfix(etc, more):
-    os.utime(write(etc, "main.cf", f"myhostname = mx.test.example\nmynetworks_style = subnet\nmydestination =\n{more}\n"), (0, 0))
+    os.utime(
+        write(etc, "main.cf", f"myhostname = mx.test.example\nmynetworks_style = subnet\nmydestination =\n{more}\n"),
+        (0, 0),
+    )
     write(etc, "master.cf", MASTER)
     assert postrider("migrate", "postfix", etc, "--into", f"{etc}/out").returncode == 0
     ours = yaml.safe_load(Path(etc, "out/postrider.yaml").read_text())["ingress"]["trusted_networks"]
     assert "127.0.0.0/8" in ours
-    assert set(map(ipaddress.ip_network, ours)) <= set(map(ipaddress.ip_network, postfix_says("-c", etc, "-h", "mynetworks").split()))
+    assert set(map(ipaddress.ip_network, ours)) <= set(
+        map(ipaddress.ip_network, postfix_says("-c", etc, "-h", "mynetworks").split())
+    )
 
 
 def test_spawn_services_become_units(etc):
-    c = Converted(etc, "", MASTER + '127.0.0.1:10027 inet n n n - 5 spawn user=nobody argv=/bin/echo { 5% of "$HOME" } ;\n'
-                                    "127.0.0.1:10028 inet n n n - 5 spawn user=nobody argv=+/bin/id\n"
-                                    "127.0.0.1:10026 inet n n n - 5 spawn user=nobody:root argv=/bin/id\n"
-                                    "127.0.0.1:10029 inet n n n - 5 spawn argv=/bin/id\n")
+    c = Converted(
+        etc,
+        "",
+        MASTER + '127.0.0.1:10027 inet n n n - 5 spawn user=nobody argv=/bin/echo { 5% of "$HOME" } ;\n'
+        "127.0.0.1:10028 inet n n n - 5 spawn user=nobody argv=+/bin/id\n"
+        "127.0.0.1:10026 inet n n n - 5 spawn user=nobody:root argv=/bin/id\n"
+        "127.0.0.1:10029 inet n n n - 5 spawn argv=/bin/id\n",
+    )
     assert [c.results[f"127.0.0.1:1002{n}/inet"] for n in "7689"] == ["carried_over"] + ["not_possible"] * 3
     units = configparser.RawConfigParser()
-    assert sorted(map(os.path.basename, units.read(c.out.glob("*spawn*")))) == ["postrider-spawn-8.socket", "postrider-spawn-8@.service"]
+    assert sorted(map(os.path.basename, units.read(c.out.glob("*spawn*")))) == [
+        "postrider-spawn-8.socket",
+        "postrider-spawn-8@.service",
+    ]
     assert (units["Socket"]["ListenStream"], units["Socket"]["MaxConnections"]) == ("127.0.0.1:10027", "5")
-    assert (units["Service"]["User"], units["Service"]["ExecStart"]) == ("nobody", r'"/bin/echo" "5%% of \x22$$HOME\x22" ";"')
+    assert (units["Service"]["User"], units["Service"]["ExecStart"]) == (
+        "nobody",
+        r'"/bin/echo" "5%% of \x22$$HOME\x22" ";"',
+    )
 
 
 LOGINS = "relayhost = [relay.example]\nsmtp_sasl_auth_enable = yes\nsmtp_sasl_password_maps = static:a:b\n"
@@ -259,11 +331,29 @@ def test_a_limit_on_tls_sessions_limits_connections(etc):
 
 
 def test_postscreen_tls_and_milters(etc):
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=mx.test.example", "-keyout", f"{etc}/a.pem",
-                    "-out", f"{etc}/b.pem"], check=True, capture_output=True)
+    subprocess.run(
+        [
+            "openssl",
+            "req",
+            "-x509",
+            "-newkey",
+            "ed25519",
+            "-nodes",
+            "-subj",
+            "/CN=mx.test.example",
+            "-keyout",
+            f"{etc}/a.pem",
+            "-out",
+            f"{etc}/b.pem",
+        ],
+        check=True,
+        capture_output=True,
+    )
     os.chmod(f"{etc}/a.pem", 0o644)
     master = MASTER.replace("- - smtpd", "- 1 postscreen\nsmtpd pass - - n - - smtpd")
-    master += "127.0.0.1:smtps inet n - y - - smtpd -o smtpd_tls_wrappermode=yes -o smtpd_milters=unix:/b,inet:127.0.0.1:1\n"
+    master += (
+        "127.0.0.1:smtps inet n - y - - smtpd -o smtpd_tls_wrappermode=yes -o smtpd_milters=unix:/b,inet:127.0.0.1:1\n"
+    )
     c = Converted(etc, """\
 smtpd_tls_chain_files = $config_directory/a.pem $config_directory/b.pem
 smtpd_use_tls = yes
@@ -273,23 +363,35 @@ smtpd_milters = inet:127.0.0.1:1 { unix:/b, default_action=accept }
 postscreen_dnsbl_sites = list.example=127.0.0.[2..4]*3, list.example=127.0.0.9*-2
 """, master)
     ingress = c.config["ingress"]
-    assert c.code == 0 and ingress["certificates"] == [{"name": "b", "certificate": f"{etc}/b.pem", "key": f"{etc}/a.pem"}]
-    assert [(x.get("screen"), x["tls"]["mode"], x["tls"].get("min_version"), x["tls"]["ciphers"][-6:]) for x in ingress["listeners"]] == [
-        (True, "offered", None, ":!SHA1"), (None, "implicit", "TLSv1.3", ":!SHA1")]
-    assert ingress["screen"]["dnsbl"] == "ignore" and [(x["weight"], x.get("lists")) for x in ingress["dnsbl"]] == [(3, None), (2, "good")]
-    assert [[m["address"] for m in ingress["milters"] if name in m["listeners"]] for name in ("port-2525", "smtps")] == [
-        ["inet:127.0.0.1:1", "unix:/b"], ["unix:/var/spool/postfix/b", "inet:127.0.0.1:1"]]
+    assert c.code == 0 and ingress["certificates"] == [
+        {"name": "b", "certificate": f"{etc}/b.pem", "key": f"{etc}/a.pem"}
+    ]
+    assert [
+        (x.get("screen"), x["tls"]["mode"], x["tls"].get("min_version"), x["tls"]["ciphers"][-6:])
+        for x in ingress["listeners"]
+    ] == [(True, "offered", None, ":!SHA1"), (None, "implicit", "TLSv1.3", ":!SHA1")]
+    assert ingress["screen"]["dnsbl"] == "ignore" and [(x["weight"], x.get("lists")) for x in ingress["dnsbl"]] == [
+        (3, None),
+        (2, "good"),
+    ]
+    assert [
+        [m["address"] for m in ingress["milters"] if name in m["listeners"]] for name in ("port-2525", "smtps")
+    ] == [["inet:127.0.0.1:1", "unix:/b"], ["unix:/var/spool/postfix/b", "inet:127.0.0.1:1"]]
 
 
 def test_a_rate_delay_slows_only_its_transport(etc):
-    converted = Converted(etc, "mydestination = test.example\nsmtp_transport_rate_delay = 5s\n", MASTER + "local unix - n n - - local\n")
+    converted = Converted(
+        etc, "mydestination = test.example\nsmtp_transport_rate_delay = 5s\n", MASTER + "local unix - n n - - local\n"
+    )
     limits = {entry["destination"]: (entry["total_rate"], entry["connections"]) for entry in converted.config["limits"]}
     assert (converted.code, limits) == (0, {"*": ("12/min", 1)})  # Unix users have limits of their own
     assert "12/min" in postrider("-c", converted.out / "postrider.yaml", "config", "show").stdout
 
 
 def test_the_report_begins_with_what_changes_mail(etc):
-    master = MASTER + "".join(f"127.0.0.1:{port} inet n - n - - smtpd -o strict_8bitmime=yes\n" for port in range(2530, 2540))
+    master = MASTER + "".join(
+        f"127.0.0.1:{port} inet n - n - - smtpd -o strict_8bitmime=yes\n" for port in range(2530, 2540)
+    )
     c = Converted(etc, "default_destination_concurrency_failed_cohort_limit = 3\n", master)
     lost = [item for item in c.report["items"] if item["result"] == "not_possible"]
     assert sum(item["changes_mail"] for item in lost) == 10
@@ -309,7 +411,11 @@ def test_a_text_that_differs_from_its_index(etc):
 def test_aliases_as_0_3_0_converted_them_get_a_warning(etc):
     write(etc, "aliases", "sales: root\n")
     master = MASTER + "local unix - n n - - local\n"
-    c = Converted(etc, "mydestination = $myhostname\nmyorigin = ours.example\nalias_maps = hash:$config_directory/aliases\n", master)
+    c = Converted(
+        etc,
+        "mydestination = $myhostname\nmyorigin = ours.example\nalias_maps = hash:$config_directory/aliases\n",
+        master,
+    )
     file = c.out / "postrider.yaml"
     assert "local.aliases" not in postrider("config", "check", file).stdout
     c.config["rewrite"]["aliases"] = c.config["local"].pop("aliases")
@@ -321,8 +427,14 @@ def test_aliases_as_0_3_0_converted_them_get_a_warning(etc):
 def test_replies_of_blocklists_and_strict_smtputf8(box, etc):
     box.dns.zone("20.0.0.127.list.example A 127.0.0.2")
     write(etc, "replies", "list.example 550 5.7.1 $rbl_class $rbl_what is in $rbl_domain${rbl_reason?; $rbl_reason}\n")
-    start(box, etc, "default_transport = $sink\nmynetworks = 127.0.0.0/8\nsmtpd_client_restrictions = reject_rbl_client list.example\n"
-                    "rbl_reply_maps = hash:$config_directory/replies\n", ["-o strict_smtputf8=yes"])
+    start(
+        box,
+        etc,
+        "default_transport = $sink\nmynetworks = 127.0.0.0/8\n"
+        "smtpd_client_restrictions = reject_rbl_client list.example\n"
+        "rbl_reply_maps = hash:$config_directory/replies\n",
+        ["-o strict_smtputf8=yes"],
+    )
 
     def reply(listener, client, rcpt):
         with Smtp((f"127.0.0.{listener}", box.listen_port), source=f"127.0.0.{client}") as s:

@@ -44,7 +44,12 @@ def new():
     b = Box("move_queue")
     b.filter, b.drain = b.new_sink(host=b.host()), ("127.0.0.1", free_port())
     b.dns.mx("busy.example", (10, "mx.busy.example", b.new_sink(host=b.host(), rules={"rcpt": by_name}).host))
-    drain = {"name": "drain", "kind": "import", "address": f"127.0.0.1:{b.drain[1]}", "trusted_networks": ["127.0.0.9/32"]}
+    drain = {
+        "name": "drain",
+        "kind": "import",
+        "address": f"127.0.0.1:{b.drain[1]}",
+        "trusted_networks": ["127.0.0.9/32"],
+    }
     virtual = ["self@dest.example self@dest.example, again@dest.example", "boss@dest.example chief@dest.example"]
     b.overrides = {
         "queue": {"retry": ["1h"], "delay_warning": "1h", "lifetime": "5d"},
@@ -65,7 +70,11 @@ def new():
 
 
 def fill(old, new):
-    old.send("done@dest.example", ("dsn@dest.example", "NOTIFY=SUCCESS,DELAY ORCPT=rfc822;first@x.example"), params="RET=HDRS ENVID=a+2Bb")
+    old.send(
+        "done@dest.example",
+        ("dsn@dest.example", "NOTIFY=SUCCESS,DELAY ORCPT=rfc822;first@x.example"),
+        params="RET=HDRS ENVID=a+2Bb",
+    )
     old.send("large@dest.example", '"a b"@dest.example', body=BODY)
     old.send("held@dest.example", subject="hold")
     old.send("r1@dest.example", "r2@dest.example", subject="REDIRECT target@dest.example")
@@ -94,10 +103,15 @@ def moved(new):
     """One of each kind of message, imported; `queued` is the queue before its flush."""
     cli, sink = Cli(new), new.new_sink(host=new.host(), rules={"rcpt": by_name})
     slow = new.new_sink(host=new.host(), rules={"rcpt": Hang()})
-    milter = Milter(answers={"E": [add_header("X-Milter", "seen"), b"m\0\0\0\1" + z("To", "changed@dest.example"), ACCEPT]})
-    extra = (f"transport_maps = inline:{{slow.example=smtp:[{slow.host}]:{slow.port}}}\n"
-             f"smtpd_milters = inet:{milter.address.removeprefix('inet:')}\n"
-             "delay_warning_time = 1s\nvirtual_alias_maps = inline:{{self@dest.example=self@dest.example, again@dest.example}}\n")
+    milter = Milter(
+        answers={"E": [add_header("X-Milter", "seen"), b"m\0\0\0\1" + z("To", "changed@dest.example"), ACCEPT]}
+    )
+    extra = (
+        f"transport_maps = inline:{{slow.example=smtp:[{slow.host}]:{slow.port}}}\n"
+        f"smtpd_milters = inet:{milter.address.removeprefix('inet:')}\n"
+        "delay_warning_time = 1s\nvirtual_alias_maps = inline:{{self@dest.example=self@dest.example, "
+        "again@dest.example}}\n"
+    )
     with OldServer(sink, extra) as old:
         m = SimpleNamespace(old=old, began=time.time(), ids=fill(old, new))
         m.running = cli.run("migrate", "queue", old.spool)
@@ -165,7 +179,11 @@ def test_redirect_filter_and_aliases(new, moved):
     assert new.sink.one("target@dest.example").rcpts == ["target@dest.example"]
     new.filter.one("scanned@dest.example")
     assert not new.sink.all("scanned@dest.example")
-    assert sorted(new.sink.one("again@dest.example").rcpts) == ["again@dest.example", "chief@dest.example", "self@dest.example"]
+    assert sorted(new.sink.one("again@dest.example").rcpts) == [
+        "again@dest.example",
+        "chief@dest.example",
+        "self@dest.example",
+    ]
 
 
 def test_maildrop(new, moved):
@@ -193,9 +211,15 @@ def test_the_listener_is_closed_to_others(new):
         for value in ("key:12", "arrival:x", "hold:%0A", "what"):
             c.expect(f"MAIL FROM:<s@src.example> XIMPORT={value}", 501)
     os.chmod(new.dir, 0o755)
-    connect = f"import os, socket; os.stat('{new.dir}/import'); print(socket.socket(socket.AF_UNIX).connect_ex('{new.dir}/import'))"
-    assert int(subprocess.check_output([sys.executable, "-c", connect], user="games", group="games", extra_groups=[])) == errno.EACCES
-    Path(new.dir, "open.yaml").write_text("ingress:\n  listeners: [{name: x, kind: import, address: '127.0.0.1:2526'}]\n")
+    connect = (f"import os, socket; os.stat('{new.dir}/import'); "
+               f"print(socket.socket(socket.AF_UNIX).connect_ex('{new.dir}/import'))")
+    assert (
+        int(subprocess.check_output([sys.executable, "-c", connect], user="games", group="games", extra_groups=[]))
+        == errno.EACCES
+    )
+    Path(new.dir, "open.yaml").write_text(
+        "ingress:\n  listeners: [{name: x, kind: import, address: '127.0.0.1:2526'}]\n"
+    )
     r = Cli(new).run("config", "check", "open.yaml", config=False)
     assert r.returncode == 1 and "must name the hosts" in r.stdout + r.stderr
     Cli(new).ok("config", "check")
@@ -217,7 +241,9 @@ def test_drain_by_smtp(new):
 def test_a_key_outlasts_its_message_and_a_restart(new):
     def hand_over():
         with Smtp(new.drain, source="127.0.0.9") as c:
-            return c.message("s@src.example", ["once@dest.example"], mail(body=BODY), params=f" XIMPORT=key:{'ab' * 16}")
+            return c.message(
+                "s@src.example", ["once@dest.example"], mail(body=BODY), params=f" XIMPORT=key:{'ab' * 16}"
+            )
 
     first = hand_over()
     wait_until(lambda: not new.messages(recipient="once@dest.example"))
@@ -243,8 +269,11 @@ def test_suppressions_and_tenants_rules_apply(new):
 
 
 def start(box, *words):
-    return subprocess.Popen([program("postrider"), "-c", box.config_path, *words], env=sanitizer_env(box.dir, "postrider"),
-                            stdout=subprocess.DEVNULL)
+    return subprocess.Popen(
+        [program("postrider"), "-c", box.config_path, *words],
+        env=sanitizer_env(box.dir, "postrider"),
+        stdout=subprocess.DEVNULL,
+    )
 
 
 def kill_when(p, condition, poll=0.002):
@@ -265,7 +294,9 @@ def test_export_and_round_trip(new):
     cli, out, ours = Cli(new), os.path.join(new.dir, "exported"), ("--sender", "out@src.example")
     with Smtp(new.drain, source="127.0.0.9") as c:
         for i in range(30):
-            params = f" RET=HDRS ENVID=e{i} XIMPORT=arrival:{int(time.time() - DAY) * 1000},submitted,warned,tenant:shop"
+            params = (
+                f" RET=HDRS ENVID=e{i} XIMPORT=arrival:{int(time.time() - DAY) * 1000},submitted,warned,tenant:shop"
+            )
             rcpts = [f"out{i}@busy.example", f"done{i}@busy.example"]
             last = c.message("out@src.example", rcpts, mail(body=BODY if i == 0 else "x\r\n"), params=params)
     wait_until(lambda: len(queue()) == 30)
@@ -308,14 +339,18 @@ def test_suspended_mail_leaves_on_hold_and_known_mail_is_named(new):
     cli.ok("msg", "delete", "--sender", "abuser@src.example", "--yes")
     counts = cli.json("migrate", "queue", real)
     assert (counts["messages"], counts["known"]) == (0, 1) and not new.messages(sender="abuser@src.example")
-    assert cli.json("migrate", "queue", real, "--again")["messages"] == len(new.messages(sender="abuser@src.example")) == 1
+    assert (
+        cli.json("migrate", "queue", real, "--again")["messages"] == len(new.messages(sender="abuser@src.example")) == 1
+    )
 
 
 def test_requiretls_is_imported(new):
     def record(kind, text):
         return kind + bytes([len(text)]) + text.encode()
 
-    envelope = record(b"T", f"{int(time.time())} 0") + record(b"S", "boss@src.example") + record(b"R", "secret@dest.example")
+    envelope = (
+        record(b"T", f"{int(time.time())} 0") + record(b"S", "boss@src.example") + record(b"R", "secret@dest.example")
+    )
     content = record(b"N", "Subject: secret") + record(b"N", "")
     size = record(b"C", " ".join(f"{n:15}" for n in (len(content), 97 + len(envelope) + 2, 1, 0, len(content), 1 << 5)))
     file = Path(new.dir, "strict/incoming/A1B2C3D4E2")
@@ -335,7 +370,11 @@ def fill_many(old, n):
         with old.smtp() as c:
             for i in numbers:
                 rcpts = [f"open{i}@dest.example"] + [f"done{i}@dest.example"] * (i % 3 == 1)
-                c.message("s@src.example", rcpts, mail(subject="hold" if i % 3 == 2 else "wait", body=BODY if i < 6 else "x\r\n"))
+                c.message(
+                    "s@src.example",
+                    rcpts,
+                    mail(subject="hold" if i % 3 == 2 else "wait", body=BODY if i < 6 else "x\r\n"),
+                )
 
     with ThreadPoolExecutor(8) as pool:
         list(pool.map(send, (range(k, n, 8) for k in range(8))))
@@ -349,7 +388,10 @@ def test_killed_ten_times():
     n = 50000 if os.environ.get("POSTRIDER_SOAK") else 450
     seed = int(os.environ.get("POSTRIDER_SEED", random.randrange(1 << 30)))
     print("seed", seed)
-    rng, c = random.Random(seed), Cluster("move_queue_kill", {"queue": {"shards": 3, "copies": 3}, "log": {"level": "warn"}}, size=5)
+    rng, c = (
+        random.Random(seed),
+        Cluster("move_queue_kill", {"queue": {"shards": 3, "copies": 3}, "log": {"level": "warn"}}, size=5),
+    )
     c.overrides["ingress"] = import_listener(c)
     try:
         cli, first = Cli(c), c.new_sink(host=c.host(), rules={"rcpt": by_name})
@@ -372,7 +414,13 @@ def test_killed_ten_times():
                     c.run(leader)
             assert kills >= 5
             began = time.monotonic()
-            print(cli.ok("migrate", "queue", old.spool, timeout=60 + n // 20), time.monotonic() - began, "s after", kills, "kills")
+            print(
+                cli.ok("migrate", "queue", old.spool, timeout=60 + n // 20),
+                time.monotonic() - began,
+                "s after",
+                kills,
+                "kills",
+            )
             assert len(os.listdir(done)) == n and not old.files("deferred", "hold", "postrider/importing")
             c.wait_spread()
             cli.ok("queue", "flush")

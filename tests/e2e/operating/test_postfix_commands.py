@@ -46,7 +46,9 @@ def ours():
 @pytest.fixture(scope="module")
 def old(ours):
     with OldServer(ours.box.new_sink(host=ours.box.host(), rules={"rcpt": by_name})) as p:
-        p.id = p.send("done@dest.example", ("open@dest.example", "NOTIFY=DELAY"), body="x" * 5000 + "\r\nName: value\r\n")
+        p.id = p.send(
+            "done@dest.example", ("open@dest.example", "NOTIFY=DELAY"), body="x" * 5000 + "\r\nName: value\r\n"
+        )
         p.settle()
         p.stop()
         yield p
@@ -57,20 +59,31 @@ def test_postmap_and_postalias(ours, old, tmp_path):
         (tmp_path / name).write_text(text)
     keys = "long\nnone\nANN@example.com\nroot\n"
     for line in (
-        "postmap btree:~table", "postmap ~table", "postmap ~missing", "postmap", "postmap what:~table", "postmap regexp:~patterns",
+        "postmap btree:~table", "postmap ~table", "postmap ~missing", "postmap", "postmap what:~table",
+        "postmap regexp:~patterns",
         "postmap -q ANN@example.com hash:~table", "postmap -q none ~table", "postmap -q - ~table", "postmap -s ~table",
         "postmap -q x ~missing", "postmap -q 192.0.2.7 ~table cidr:~networks", "postmap -q Joe@old regexp:~patterns",
         "postmap -q x static:y",
-        "postalias ~aliases", "postalias -q postmaster hash:~aliases", "postalias -q - ~aliases", "postalias -q none ~aliases",
+        "postalias ~aliases", "postalias -q postmaster hash:~aliases", "postalias -q - ~aliases",
+        "postalias -q none ~aliases",
     ):  # fmt: skip
         name, *args = line.replace("~", f"{tmp_path}/").split()
-        real = subprocess.run([f"/usr/sbin/{name}", "-c", old.conf, *args], input=keys, capture_output=True, text=True, check=False)
+        real = subprocess.run(
+            [f"/usr/sbin/{name}", "-c", old.conf, *args], input=keys, capture_output=True, text=True, check=False
+        )
         r = ours.run(name, "-c", old.conf, *args, text=keys)
-        assert (r.returncode, sorted(r.out.splitlines())) == (real.returncode, sorted(real.stdout.splitlines())), (line, r.err)
+        assert (r.returncode, sorted(r.out.splitlines())) == (real.returncode, sorted(real.stdout.splitlines())), (
+            line,
+            r.err,
+        )
     for kind in ("cdb", "lmdb"):
         table = f"{kind}:{tmp_path}/table"
         assert "table:5" in ours.run("postmap", table).err
-        assert old.run("postmap", "-q", "ann@example.com", table) == ours.ok("postmap", "-q", "ann@example.com", table) == "Value One\n"
+        assert (
+            old.run("postmap", "-q", "ann@example.com", table)
+            == ours.ok("postmap", "-q", "ann@example.com", table)
+            == "Value One\n"
+        )
     assert ours.ok("postalias", "-q", "root", "aliases") == "a@dest.example\n"  # in the working directory
     r = ours.run("newaliases")
     assert r.returncode == 0 and "aliases:2" in r.err
@@ -83,7 +96,9 @@ def test_postcat(ours, old):
     Cli(ours.box).ok("migrate", "queue", old.spool)
     (m,) = ours.box.messages(recipient="open@dest.example")
     assert ours.ok("postcat", "-bhq", m["id"]).endswith(content)
-    assert {"sender: s@src.example", "recipient: open@dest.example"} <= set(ours.ok("postcat", "-q", m["id"]).splitlines())
+    assert {"sender: s@src.example", "recipient: open@dest.example"} <= set(
+        ours.ok("postcat", "-q", m["id"]).splitlines()
+    )
     ours.ok("postfix", "flush")
     ours.box.queue_empty()
     assert ours.run("postcat", "-q", m["id"]).returncode == ours.run("postcat", ours.box.config_path).returncode == 1
@@ -111,7 +126,13 @@ def test_postfix(ours, old, tmp_path):
         assert "reloaded" in c.greeting.text
     (tmp_path / "stopped").write_text(f"data_dir: {ours.box.dir}/other\n")
     (tmp_path / "wrong").write_text("queue: {lifetime: soon}\n")
-    for file, verb in (("stopped", "status"), ("stopped", "reload"), ("stopped", "flush"), ("wrong", "check"), ("stopped", "start")):
+    for file, verb in (
+        ("stopped", "status"),
+        ("stopped", "reload"),
+        ("stopped", "flush"),
+        ("wrong", "check"),
+        ("stopped", "start"),
+    ):
         assert ours.run("postfix", "-c", tmp_path / file, verb).returncode == 1
 
 
@@ -137,7 +158,9 @@ def test_check_mailq_as_its_own_user(box):
     os.chmod(box.dir, 0o755)
     run = supervised(box)
     try:
-        wait_until(lambda: "queue is empty" in run_as("games", check).stdout, 60, lambda: run_as("games", check), poll=0.5)
+        wait_until(
+            lambda: "queue is empty" in run_as("games", check).stdout, 60, lambda: run_as("games", check), poll=0.5
+        )
         wait_until(lambda: Cli(box).run("status").returncode == 0, 60, poll=0.5)
         for _ in range(3):
             box.submit("private@dest.example")

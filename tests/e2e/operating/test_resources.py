@@ -1,4 +1,5 @@
-"""A daemon that is short of memory or files, or has an expired certificate, says so and goes on; a stop waits for no neighbour."""
+"""A daemon that is short of memory or files, or has an expired certificate, says so and goes on; a stop waits for no
+neighbour."""
 import os
 import resource
 import socket
@@ -75,7 +76,9 @@ def test_reload_leaves_what_needs_a_restart(box):
 def test_expired_certificate(box):
     expired, key = Authority(box.dir).issue("mx.test.example", days=-3)  # by both clocks
     files = {"certificate": expired, "key": key}
-    box.start(config={"ingress": {"listeners": [{"name": "main", "address": f"127.0.0.1:{box.listen_port}", "tls": files}]}})
+    box.start(
+        config={"ingress": {"listeners": [{"name": "main", "address": f"127.0.0.1:{box.listen_port}", "tls": files}]}}
+    )
     box.log("ingress").wait("problem", kind="certificate_expired", subject=files["certificate"])
     check = Cli(box).run("config", "check")
     assert check.returncode == 0 and "has expired" in check.stdout + check.stderr
@@ -88,16 +91,36 @@ def test_stop_while_neighbours_are_silent(box):
     with Server(None) as policy, Milter(answers={"E": hang}) as milter, socket.create_server(("127.0.0.1", 0)) as mute:
         silent = mute.getsockname()[1]
         extra = {"filter": {"proxy_filter": "f"}, "back": {"kind": "private", "filtered": True}}
-        box.start(config={
-            "tables": [{"name": "t", "type": "socketmap", "servers": [f"127.0.0.1:{silent}"], "query": "map", "timeout": "1m"}],
-            "routes": [{"domain": "filter:f", "via": f"[127.0.0.1]:{silent}"}],
-            "ingress": {
-                "listeners": [{"name": n, "address": f"127.0.0.1:{p}", **extra.get(n, {})} for n, p in ports.items()],
-                "policy_services": [{"name": "p", "address": policy.address}],
-                "milters": [{"name": "m", "address": milter.address, "listeners": ["milter"]}],
-                "restrictions": {"rcpt": [{"if": "policy_service", "service": "p", "listeners": ["policy"]},
-                                          {"if": "recipient_table", "table": "t", "listeners": ["table"]}]}}})
-        clients = {name: Smtp(("127.0.0.1", ports[name]), timeout=60) for name in ("policy", "table", "milter", "filter")}
+        box.start(
+            config={
+                "tables": [
+                    {
+                        "name": "t",
+                        "type": "socketmap",
+                        "servers": [f"127.0.0.1:{silent}"],
+                        "query": "map",
+                        "timeout": "1m",
+                    }
+                ],
+                "routes": [{"domain": "filter:f", "via": f"[127.0.0.1]:{silent}"}],
+                "ingress": {
+                    "listeners": [
+                        {"name": n, "address": f"127.0.0.1:{p}", **extra.get(n, {})} for n, p in ports.items()
+                    ],
+                    "policy_services": [{"name": "p", "address": policy.address}],
+                    "milters": [{"name": "m", "address": milter.address, "listeners": ["milter"]}],
+                    "restrictions": {
+                        "rcpt": [
+                            {"if": "policy_service", "service": "p", "listeners": ["policy"]},
+                            {"if": "recipient_table", "table": "t", "listeners": ["table"]},
+                        ]
+                    },
+                },
+            }
+        )
+        clients = {
+            name: Smtp(("127.0.0.1", ports[name]), timeout=60) for name in ("policy", "table", "milter", "filter")
+        }
         for name, c in clients.items():
             if name in ("policy", "table"):
                 c.expect("MAIL FROM:<s@src.example>", 250)

@@ -41,7 +41,8 @@ CHANGES = [
     ("cannot remove a suppression", "suppression: {enabled: %s}", "true", "false"),
     ("TLS-Required", "tables: [{name: t, entries: [a b:c]}]\ndelivery: {%s}", "credentials_table: t", ""),
     ("delivery.tls_table", "tables: [{name: t, entries: [a may]}]\ndelivery: {%s}", "tls_table: t", ""),
-    ("stored procedure", "tables: [{name: t, type: %s, servers: [127.0.0.1], query: \"SELECT '%%s'\"}]", "mysql", "pgsql"),
+    ("stored procedure", "tables: [{name: t, type: %s, servers: [127.0.0.1], query: "
+                         "\"SELECT '%%s'\"}]", "mysql", "pgsql"),
     ("is fenced", "%s", nodes(3), "queue: {copies: 3}"),
     ("ingress.http.certificate: since 0.4.0", "ingress: {http: {address: '127.0.0.1:8025', tokens: DIR/wide, %s}}",
      "certificate: /nonexistent, key: /nonexistent", ""),

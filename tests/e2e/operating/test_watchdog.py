@@ -12,11 +12,28 @@ CONFIG = {
     "queue": {"shards": 1, "retry": ["1h"]},
     "admin": {"dashboard": WEB, "loopback": "admin"},
     "limits": [{"destination": "rated.example", "rate": "1/h"}],
-    "replies": [{"name": "enough", "match": "enough", "about": "source", "then": "wait", "for": "1h", "sample": "421 4.7.0 enough"}],
+    "replies": [
+        {
+            "name": "enough",
+            "match": "enough",
+            "about": "source",
+            "then": "wait",
+            "for": "1h",
+            "sample": "421 4.7.0 enough",
+        }
+    ],
     "sources": [{"name": "here", "ipv4": "127.0.0.1"}, {"name": "elsewhere", "ipv4": "192.0.2.7"}],
-    "pools": [{"name": "default", "sources": ["here"]}, {"name": "lost", "sources": ["elsewhere"], "senders": ["lost.example"]}],
+    "pools": [
+        {"name": "default", "sources": ["here"]},
+        {"name": "lost", "sources": ["elsewhere"], "senders": ["lost.example"]},
+    ],
 }
-WITH_REASON = {"rated.example": {}, "suspended.example": {}, "slow.example": {"eod": Hang()}, "angry.example": {"mail": "421 4.7.0 enough"}}
+WITH_REASON = {
+    "rated.example": {},
+    "suspended.example": {},
+    "slow.example": {"eod": Hang()},
+    "angry.example": {"mail": "421 4.7.0 enough"},
+}
 
 
 @pytest.mark.deadline(240)

@@ -23,8 +23,17 @@ def running():
         b.http_port, b.dashboard, b.customers = free_port(), f"127.0.0.1:{free_port()}", Customers(b)
         listener = {"name": "main", "address": f"127.0.0.1:{b.listen_port}", "auth": "optional", "auth_in_clear": True}
         ingress = {"listeners": [listener], "http": {"address": f"127.0.0.1:{b.http_port}"}}
-        b.start(config={"admin": {"dashboard": b.dashboard}, "suppression": {"enabled": True}, "ingress": ingress, "rollback_to": "0.4.0"})
-        pem = subprocess.run(["openssl", "genpkey", "-algorithm", "ed25519"], capture_output=True, text=True, check=True).stdout
+        b.start(
+            config={
+                "admin": {"dashboard": b.dashboard},
+                "suppression": {"enabled": True},
+                "ingress": ingress,
+                "rollback_to": "0.4.0",
+            }
+        )
+        pem = subprocess.run(
+            ["openssl", "genpkey", "-algorithm", "ed25519"], capture_output=True, text=True, check=True
+        ).stdout
         b.key = {"selector": "s", "private_key": pem}
         b.secret = b.customers.add_tenant("shop", [{"name": "shop.example", **b.key}])["credentials"][0]["secret"]
         b.customers.verified_domain("shop", "shop.example")
@@ -110,7 +119,9 @@ def test_a_second_customer_cannot_delete_the_domain_of_the_first(b):
 def test_a_domain_that_was_taken_over_is_deleted_by_its_tenant(b, tmp_path):
     def apply_file(*domains):
         file = tmp_path / "tenants.yaml"
-        file.write_text(json.dumps({"set": "heirs", "tenants": [{"name": "heir", "domains": [{"name": d} for d in domains]}]}))
+        file.write_text(
+            json.dumps({"set": "heirs", "tenants": [{"name": "heir", "domains": [{"name": d} for d in domains]}]})
+        )
         Cli(b).ok("apply", "-f", str(file), "--yes")
 
     api, name = b.customers, "moved.example"

@@ -62,7 +62,9 @@ def test_labels_annotations_environment_and_user():
     for name, labels, spec, _ in pods(docs):
         is_ingress = name.endswith("-ingress")
         assert labels["team"] == ("edge" if is_ingress else "mail")
-        assert not {"runAsUser", "runAsGroup"} & set(spec["securityContext"]) and spec["securityContext"]["fsGroup"] == 7
+        assert (
+            not {"runAsUser", "runAsGroup"} & set(spec["securityContext"]) and spec["securityContext"]["fsGroup"] == 7
+        )
         for c in spec["containers"] + spec.get("initContainers", []):
             if c["name"] not in ("keys", "claim"):
                 assert [e["value"] for e in c["env"] if e["name"] == "A"] == ["own" if is_ingress else "all"]
@@ -74,8 +76,12 @@ def test_labels_annotations_environment_and_user():
 
 def test_a_pod_binds_the_backup_claim_at_once():
     def job(values):
-        ((name, d),) = ((n, d) for n, d in named(render({**BUSY, **values}), "Job").items() if "annotations" not in d["metadata"])
-        assert d["spec"]["template"]["spec"]["volumes"][0]["persistentVolumeClaim"]["claimName"] == "mail-postrider-backup"
+        ((name, d),) = (
+            (n, d) for n, d in named(render({**BUSY, **values}), "Job").items() if "annotations" not in d["metadata"]
+        )
+        assert (
+            d["spec"]["template"]["spec"]["volumes"][0]["persistentVolumeClaim"]["claimName"] == "mail-postrider-backup"
+        )
         return name
 
     assert job({}) == job({"hostname": "other.example"}) != job({"image": {"tag": "next"}})
@@ -105,7 +111,11 @@ def test_https_and_public_names(kind):
     volumes = named(docs, "Deployment")["ingress"]["spec"]["template"]["spec"]["volumes"]
     assert set(names) <= {v.get("secret", {}).get("secretName") for v in volumes}
     config = settings(docs)
-    assert config["ingress"]["http"]["key"] == config["feedback"]["unsubscribe"]["key"] == "/etc/postrider/http-tls/tls.key"
+    assert (
+        config["ingress"]["http"]["key"]
+        == config["feedback"]["unsubscribe"]["key"]
+        == "/etc/postrider/http-tls/tls.key"
+    )
     for api in hosts:
         assert [p["port"] for p in named(docs, "Service")[api]["spec"]["ports"]] == [443]
         text = yaml.safe_dump(named(docs, kind)[api]["spec"])

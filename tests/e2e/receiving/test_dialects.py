@@ -23,7 +23,11 @@ def site():
     with contextlib.closing(Box("dialects")) as box:
         site = Hosted(box)
         limits, fields = {"message_size": "2MiB"}, {"into_metadata": ["X-Listmonk-Campaign"]}
-        box.start(config=site.config({"ingress": {"limits": limits, "header_fields": fields, "http": {"deduplicate_batches": True}}}))
+        box.start(
+            config=site.config(
+                {"ingress": {"limits": limits, "header_fields": fields, "http": {"deduplicate_batches": True}}}
+            )
+        )
         yield site.sign_up()
 
 
@@ -32,7 +36,9 @@ def arrived(site, to):
 
 
 def logged(site, to, kind="delivered"):
-    return wait_until(lambda: site.box.api.get("/api/v1/log", recipient=to, event=kind)["events"], 30, f"{kind} of {to}")[0]
+    return wait_until(
+        lambda: site.box.api.get("/api/v1/log", recipient=to, event=kind)["events"], 30, f"{kind} of {to}"
+    )[0]
 
 
 def variables(values):
@@ -44,9 +50,21 @@ def variables(values):
 
 @pytest.mark.parametrize("plain", [False, True], ids=["multipart", "urlencoded"])
 def test_a_message(site, fresh, plain):
-    fields = [("from", f"Dr. Jörg @ Shop <{SENDER}>"), ("cc", f'"Doe, J." <cc.{fresh}>'), ("bcc", "bcc." + fresh), ("html", "")]
-    fields += [("text", "100% {{x}} {{{y}}} %recipient.z%"), ("h:Reply-To", "help@shop.example"), ("h:X-Order", "7"), ("v:order", "7")]
-    status, answer = site.mailgun(f"=?utf-8?q?Z=C3=B6e?= <{fresh}>", *fields, ("o:tag", "a"), ("o:tracking", "yes"), plain=plain)
+    fields = [
+        ("from", f"Dr. Jörg @ Shop <{SENDER}>"),
+        ("cc", f'"Doe, J." <cc.{fresh}>'),
+        ("bcc", "bcc." + fresh),
+        ("html", ""),
+    ]
+    fields += [
+        ("text", "100% {{x}} {{{y}}} %recipient.z%"),
+        ("h:Reply-To", "help@shop.example"),
+        ("h:X-Order", "7"),
+        ("v:order", "7"),
+    ]
+    status, answer = site.mailgun(
+        f"=?utf-8?q?Z=C3=B6e?= <{fresh}>", *fields, ("o:tag", "a"), ("o:tracking", "yes"), plain=plain
+    )
     assert (status, answer["message"]) == (200, "Queued. Thank you.")
     m = arrived(site, fresh)
     assert [m[f].addresses[0].display_name for f in ("From", "To", "Cc")] == ["Dr. Jörg @ Shop", "Zöe", "Doe, J."]
@@ -60,19 +78,30 @@ def test_a_message(site, fresh, plain):
 def test_a_batch(site, fresh):
     a, b = "a." + fresh, "b." + fresh
     values = {a.upper(): {"name": "<b>Ann</b> {{x}}", "n": 19.99, "v:id": 1}, b: {"v:id": 2}}
-    fields = [("subject", "For %recipient_fname%"), ("html", "{%recipient.name%} %recipient.n%"), ("text", "%unsubscribe_url%")]
+    fields = [
+        ("subject", "For %recipient_fname%"),
+        ("html", "{%recipient.name%} %recipient.n%"),
+        ("text", "%unsubscribe_url%"),
+    ]
     fields += [("v:id", "%recipient.v:id%"), ("h:X-For", "%recipient%"), ("h:List-Unsubscribe", "<%unsubscribe_url%>")]
     assert site.mailgun([f"Ann Lee <{a}>, {b}", a], variables(values), *fields)[0] == 200
     first, second = arrived(site, a), arrived(site, b)
     assert (first["To"], first["Subject"], first["X-For"], second["To"]) == (f"Ann Lee <{a}>", "For Ann", a, b)
-    assert (body_of(first, "html"), body_of(second, "html")) == ("{<b>Ann</b> {{x}}} 19.99", "{%recipient.name%} %recipient.n%")
-    assert first.get_all("List-Unsubscribe") == [f"<{body_of(first)}>"] and body_of(first).startswith("https://u.ours.example/")
+    assert (body_of(first, "html"), body_of(second, "html")) == (
+        "{<b>Ann</b> {{x}}} 19.99",
+        "{%recipient.name%} %recipient.n%",
+    )
+    assert first.get_all("List-Unsubscribe") == [f"<{body_of(first)}>"] and body_of(first).startswith(
+        "https://u.ours.example/"
+    )
     assert [logged(site, to)["metadata"] for to in (a, b)] == [{"id": "1"}, {"id": "2"}]
 
 
 def test_a_complete_message(site, fresh):
     raw = f"From: Shop <{SENDER}>\nTo: list@shop.example\nBcc: {fresh}\nX-Mailgun-Tag: b\nSubject: raw\n\nhello\n"
-    status, answer = site.mailgun(fresh, ("message", raw, "m.eml", "message/rfc822"), ("o:tag", "a"), ("v:k", "v"), path="messages.mime")
+    status, answer = site.mailgun(
+        fresh, ("message", raw, "m.eml", "message/rfc822"), ("o:tag", "a"), ("v:k", "v"), path="messages.mime"
+    )
     m = arrived(site, fresh)
     assert (status, m["Message-ID"], m["Bcc"], m["X-Mailgun-Tag"]) == (200, answer["id"], None, None)
     assert (logged(site, fresh)["tags"], logged(site, fresh)["metadata"]) == (["a", "b"], {"k": "v"})
@@ -104,21 +133,34 @@ def test_mailgun_sends_nothing(site, fresh, field, status, words):
 def test_fields_in_the_query(site, fresh):
     path, kind = f"/v3/{DOMAIN}/messages?", "application/x-www-form-urlencoded"
     form = urlencode({"from": SENDER, "to": fresh, "text": "Hi"})
-    for query, status, sent in (("o:testmode=yes", 200, 0), ("template=a", 400, 0), ("o:surprise=1", 400, 0), ("proxy=1&" + form, 200, 1)):
-        assert (site.request("POST", path + query, form + "&o:testmode=no", Content_Type=kind)[0], copies(site, fresh)) == (status, sent)
+    for query, status, sent in (
+        ("o:testmode=yes", 200, 0),
+        ("template=a", 400, 0),
+        ("o:surprise=1", 400, 0),
+        ("proxy=1&" + form, 200, 1),
+    ):
+        assert (
+            site.request("POST", path + query, form + "&o:testmode=no", Content_Type=kind)[0],
+            copies(site, fresh),
+        ) == (status, sent)
     assert (site.request("POST", path + form)[0], copies(site, fresh)) == (200, 2)
 
 
 @pytest.mark.parametrize("charset", ["utf-8", "koi8-r"])
 def test_fields_that_are_encoded_already(site, fresh, charset):
-    words = "\r\n ".join(f"=?{charset}?B?{base64.b64encode(text.encode(charset)).decode()}?=" for text in ("Ваш ", "заказ"))
+    words = "\r\n ".join(
+        f"=?{charset}?B?{base64.b64encode(text.encode(charset)).decode()}?=" for text in ("Ваш ", "заказ")
+    )
     assert site.mailgun("a." + fresh, ("subject", words), ("h:X-Topic", words))[0] == 200
     assert site.sendgrid("b." + fresh, subject=words, headers={"X-Topic": words})[0] == 202
-    assert {str(arrived(site, to + fresh)[name]) for to in ("a.", "b.") for name in ("Subject", "X-Topic")} == {"Ваш заказ"}
+    assert {str(arrived(site, to + fresh)[name]) for to in ("a.", "b.") for name in ("Subject", "X-Topic")} == {
+        "Ваш заказ"
+    }
 
 
 def raw_mail(text, encoding="7bit"):
-    return f"From: {SENDER}\r\nSubject: News\r\nMIME-Version: 1.0\r\nContent-Transfer-Encoding: {encoding}\r\n\r\n{text}\r\n"
+    return (f"From: {SENDER}\r\nSubject: News\r\nMIME-Version: 1.0\r\nContent-Transfer-Encoding: {encoding}\r\n"
+            f"\r\n{text}\r\n")
 
 
 def has_link(site, to):
@@ -140,7 +182,10 @@ def test_the_link_in_a_complete_message(site, fresh, message):
 
 
 def test_the_link_in_a_variable(site, fresh):
-    assert site.mailgun(fresh, ("text", "%recipient.end%"), variables({fresh: {"end": "Leave: %unsubscribe_url%"}}))[0] == 200
+    assert (
+        site.mailgun(fresh, ("text", "%recipient.end%"), variables({fresh: {"end": "Leave: %unsubscribe_url%"}}))[0]
+        == 200
+    )
     assert has_link(site, fresh)
 
 
@@ -149,7 +194,9 @@ def test_a_placeholder_is_replaced_or_refused(box):
 
     def post(**fields):
         body = json.dumps({"from": SENDER, "to": "x@dest.example", **fields})
-        return site.request("POST", "/api/v1/messages", body, Authorization="Bearer " + site.secret, Content_Type="application/json")[0]
+        return site.request(
+            "POST", "/api/v1/messages", body, Authorization="Bearer " + site.secret, Content_Type="application/json"
+        )[0]
 
     def statuses():
         mime = site.mailgun("x@dest.example", ("message", message), path="messages.mime")[0]
@@ -186,7 +233,11 @@ def test_all_errors_have_the_shape_of_the_dialect(site):
         (400, "GET", "events/nonsense", None, {}),
     ]:
         got, answer, _ = site.request(method, f"/v3/{DOMAIN}/{path}", body, **headers)
-        assert (got, list(answer)) == (status, ["message"]) and "ndjson" not in answer["message"], (path, headers, answer)
+        assert (got, list(answer)) == (status, ["message"]) and "ndjson" not in answer["message"], (
+            path,
+            headers,
+            answer,
+        )
     bomb = gzip.compress(bytes(50 << 20))
     for status, body, headers in [
         (401, "{}", {"secret": "wrong"}),
@@ -227,7 +278,11 @@ def test_a_repeated_batch_sends_no_second_copy(site, fresh):
 
 def test_equal_single_messages_are_all_sent(site, fresh):
     for _ in range(2):
-        assert (site.mailgun(fresh)[0], site.mailgun(fresh, variables({}))[0], site.sendgrid(fresh)[0]) == (200, 200, 202)
+        assert (site.mailgun(fresh)[0], site.mailgun(fresh, variables({}))[0], site.sendgrid(fresh)[0]) == (
+            200,
+            200,
+            202,
+        )
         assert site.mailgun(fresh, Idempotency_Key=fresh)[0] == 200
     assert copies(site, fresh) == 7
 
@@ -258,7 +313,14 @@ def test_personalizations(site, fresh):
         {"to": [{"email": b}], "dynamic_template_data": {}},
         {"to": [{"email": "c." + fresh}], "send_at": soon},
     ]
-    files = [{"content": base64.b64encode(b"\x89PNG").decode(), "filename": "é.png", "disposition": "inline", "content_id": "logo"}]
+    files = [
+        {
+            "content": base64.b64encode(b"\x89PNG").decode(),
+            "filename": "é.png",
+            "disposition": "inline",
+            "content_id": "logo",
+        }
+    ]
     request = {
         "personalizations": people,
         "from": {"email": SENDER, "name": "Shop"},
@@ -271,14 +333,16 @@ def test_personalizations(site, fresh):
         "mail_settings": {"footer": {"enable": False}},
         "tracking_settings": {"click_tracking": {"enable": True}},
     }
-    status, answer, fields = site.request("POST", "/v3/mail/send", gzip.compress(json.dumps(request).encode()), Content_Encoding="gzip")
+    status, answer, fields = site.request(
+        "POST", "/v3/mail/send", gzip.compress(json.dumps(request).encode()), Content_Encoding="gzip"
+    )
     assert (status, answer) == (202, None)
     first, second = arrived(site, "cc." + fresh), arrived(site, b)
     assert [one.display_name for one in first["To"].addresses] == ['Doe, "J"', ""] and second["Cc"] is None
-    assert [(m["From"].addresses[0].display_name, m["Subject"], m.get_all("X-Kind"), body_of(m, "html")) for m in (first, second)] == [
-        ("Zoë", "Only <Ann>", ["own"], "<Ann> longer {{name}}"),
-        ("Shop", "All", ["all"], "-name- -name-x {{name}}"),
-    ]
+    assert [
+        (m["From"].addresses[0].display_name, m["Subject"], m.get_all("X-Kind"), body_of(m, "html"))
+        for m in (first, second)
+    ] == [("Zoë", "Only <Ann>", ["own"], "<Ann> longer {{name}}"), ("Shop", "All", ["all"], "-name- -name-x {{name}}")]
     assert [(p["Content-ID"], p.get_filename()) for p in first.walk() if p.get_filename()] == [("<logo>", "é.png")]
     assert logged(site, a)["metadata"] == {"k": "a", "long": "x" * 9900, "sg_message_id": fields["X-Message-Id"]}
     assert copies(site, "c." + fresh) == 1 and not site.box.sink.all("c." + fresh)
@@ -327,14 +391,20 @@ def test_events_and_suppressions(site, fresh):
     found = wait_until(complete, 30, "all events")
     assert [e["timestamp"] for e in found] == sorted(e["timestamp"] for e in found)
     assert {f"<{e['message']['headers']['message-id']}>" for e in found[:-1]} == {first}
-    failed = sorted((e["recipient"], e["severity"], e["delivery-status"]["code"]) for e in found if e["event"] == "failed")
+    failed = sorted(
+        (e["recipient"], e["severity"], e["delivery-status"]["code"]) for e in found if e["event"] == "failed"
+    )
     assert failed == [(to[1], "temporary", 554), (gone, "permanent", 550), (gone, "permanent", 605)]
     assert found[-1] in site.events(begin=found[-1]["timestamp"], end=found[-1]["timestamp"])
     assert not site.events(tags=fresh, begin=found[-1]["timestamp"] + 0.000999, event="failed", severity="permanent")
 
     complaint = {"action": "add", "addresses": [gone], "cause": "complaint"}
     assert site.api.call("POST", "suppressions", complaint, {"Authorization": "Bearer " + site.secret})[0] == 200
-    for kind, status, left in (("unsubscribes", 404, ["bounce", "complaint"]), ("complaints", 200, ["bounce"]), ("bounces", 200, [])):
+    for kind, status, left in (
+        ("unsubscribes", 404, ["bounce", "complaint"]),
+        ("complaints", 200, ["bounce"]),
+        ("bounces", 200, []),
+    ):
         assert site.request("DELETE", f"/v3/{DOMAIN}/{kind}/{quote(gone)}")[0] == status
         assert causes(site, gone) == left
 
@@ -356,8 +426,10 @@ def test_a_tenant_sees_and_changes_only_its_own(site, fresh):
 
 def test_control_fields_are_honoured_and_removed(site, fresh):
     extra = (
-        'X-SMTPAPI: {"category": ["a", "b"],\r\n "unique_args": {"k": "1"}, "filters": {"footer": {"settings": {"enable": 0}}}}\r\n'
-        'X-Mailgun-Tag: c\r\nx-mailgun-tag: d\r\nX-Mailgun-Variables: {"m": 2}\r\nX-Mailgun-Track: yes\r\nX-Listmonk-Campaign: 77\r\n'
+        'X-SMTPAPI: {"category": ["a", "b"],\r\n'
+        ' "unique_args": {"k": "1"}, "filters": {"footer": {"settings": {"enable": 0}}}}\r\n'
+        'X-Mailgun-Tag: c\r\nx-mailgun-tag: d\r\nX-Mailgun-Variables: {"m": 2}\r\nX-Mailgun-Track: yes\r\n'
+        'X-Listmonk-Campaign: 77\r\n'
     )
     site.box.submit(fresh, mail(extra=extra))
     assert [name for name in arrived(site, fresh) if name.lower().startswith("x-")] == ["X-Listmonk-Campaign"]
@@ -367,7 +439,12 @@ def test_control_fields_are_honoured_and_removed(site, fresh):
 
 @pytest.mark.parametrize(
     "field",
-    ['X-SMTPAPI: {"to": ["bob@dest.example"]}', "X-SMTPAPI: {", "X-Mailgun-Recipient-Variables: {}", "X-Mailgun-Drop-Message: yes"],
+    [
+        'X-SMTPAPI: {"to": ["bob@dest.example"]}',
+        "X-SMTPAPI: {",
+        "X-Mailgun-Recipient-Variables: {}",
+        "X-Mailgun-Drop-Message: yes",
+    ],
 )
 def test_control_fields_that_cannot_be_honoured(site, fresh, field):
     with pytest.raises(AssertionError, match="550 5.6.0 " + field.split(":")[0]):
@@ -375,7 +452,10 @@ def test_control_fields_that_cannot_be_honoured(site, fresh, field):
 
 
 def test_the_login_may_be_apikey(box):
-    site, listener = Hosted(box), {"name": "main", "address": f"127.0.0.1:{box.listen_port}", "auth": "required", "auth_in_clear": True}
+    site, listener = (
+        Hosted(box),
+        {"name": "main", "address": f"127.0.0.1:{box.listen_port}", "auth": "required", "auth_in_clear": True},
+    )
     box.start(config=site.config({"ingress": {"listeners": [listener]}}))
     site.sign_up()
     with box.smtp() as c:

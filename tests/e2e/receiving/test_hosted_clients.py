@@ -1,5 +1,5 @@
-"""The unmodified clients of Mailgun and SendGrid (clients/), on three nodes. The test lives in a network of its own, so that a client
-which ignores our address reaches nobody."""
+"""The unmodified clients of Mailgun and SendGrid (clients/), on three nodes. The test lives in a network of its own, so
+that a client which ignores our address reaches nobody."""
 
 import base64
 import contextlib
@@ -28,10 +28,16 @@ pytestmark = [
     pytest.mark.deadline(600),
     pytest.mark.machine_time,
     pytest.mark.skipif(bool(netns.why_not()), reason=netns.why_not()),
-    pytest.mark.skipif(not shutil.which("php") or not importlib.util.find_spec("anymail"), reason="needs php and Anymail"),
+    pytest.mark.skipif(
+        not shutil.which("php") or not importlib.util.find_spec("anymail"), reason="needs php and Anymail"
+    ),
 ]
 HERE = pathlib.Path(__file__).parent / "clients"
-NODE, DJANGO, SYMFONY = ["node", HERE / "node.cjs"], [sys.executable, "-B", HERE / "django_app.py"], ["php", HERE / "symfony.php"]
+NODE, DJANGO, SYMFONY = (
+    ["node", HERE / "node.cjs"],
+    [sys.executable, "-B", HERE / "django_app.py"],
+    ["php", HERE / "symfony.php"],
+)
 PACKAGES = "mailgun.js@14.0.1 form-data@4 @sendgrid/mail@8.1.6 @sendgrid/eventwebhook@8.0.0"
 GHOST, GHOST_NEEDS = "ghost@6.65.0", "mailgun.js@10.4.0 form-data@4 lodash@4"
 GHOST_OWN = "@tryghost/debug@2.3.14 @tryghost/errors@3.3.14 @tryghost/logging@5.4.5 @tryghost/metrics@3.6.0"
@@ -40,7 +46,10 @@ AUTHOR, FILENAME, FILE = "Dr. Jörg Müller", "Übersicht 2027.pdf", bytes(range
 
 @pytest.fixture(scope="module")
 def site(npm):
-    folders = {"node": npm("install", *PACKAGES.split()), "ghost": npm("install", *GHOST_NEEDS.split(), *GHOST_OWN.split())}
+    folders = {
+        "node": npm("install", *PACKAGES.split()),
+        "ghost": npm("install", *GHOST_NEEDS.split(), *GHOST_OWN.split()),
+    }
     (archive,) = pathlib.Path(npm("pack", GHOST)).glob("*.tgz")
     subprocess.run(["tar", "-xf", archive, "-C", folders["ghost"], "package/core/server/services"], check=True)
     with contextlib.closing(netns.Network([])), contextlib.closing(Cluster("clients", {"log": {"level": "warn"}})) as c:
@@ -48,16 +57,35 @@ def site(npm):
         site.folders, (site.ca, key) = folders, tls.make(c.dir, "localhost")
         c.start(config=site.config({"ingress": {"http": {"certificate": site.ca, "key": key}}}))
         app = Api(site.port, site.sign_up().secret, ssl._create_unverified_context())
-        wait_until(lambda: app.ok({"from": SENDER, "to": "first@dest.example", "text": "x"}), 30, "the ingress knows the domain", poll=0.2)
+        wait_until(
+            lambda: app.ok({"from": SENDER, "to": "first@dest.example", "text": "x"}),
+            30,
+            "the ingress knows the domain",
+            poll=0.2,
+        )
         yield site
 
 
 def run(site, argv, **more):
-    order = {"url": f"https://localhost:{site.port}", "secret": site.secret, "ca": site.ca, "ghost": site.folders["ghost"] + "/package"}
+    order = {
+        "url": f"https://localhost:{site.port}",
+        "secret": site.secret,
+        "ca": site.ca,
+        "ghost": site.folders["ghost"] + "/package",
+    }
     order.update(author=AUTHOR, filename=FILENAME, file=base64.b64encode(FILE).decode(), **more)
     env = {"PATH": os.environ["PATH"], "NODE_PATH": site.folders["node"] + "/node_modules"}
     env.update(NODE_EXTRA_CA_CERTS=site.ca, REQUESTS_CA_BUNDLE=site.ca)
-    r = subprocess.run(argv, input=json.dumps(order), capture_output=True, text=True, env=env, cwd=site.box.dir, timeout=300, check=False)
+    r = subprocess.run(
+        argv,
+        input=json.dumps(order),
+        capture_output=True,
+        text=True,
+        env=env,
+        cwd=site.box.dir,
+        timeout=300,
+        check=False,
+    )
     assert r.returncode == 0, (r.stdout + r.stderr)[-3000:]
     return json.loads(r.stdout.splitlines()[-1])
 
@@ -72,7 +100,12 @@ def mail_of(site, fresh):
 
 def all_mail(site, fresh, n):
     """By recipient, once the queue is empty."""
-    wait_until(lambda: len(mail_of(site, fresh)) >= n and not site.box.messages(), 240, lambda: len(mail_of(site, fresh)), poll=0.5)
+    wait_until(
+        lambda: len(mail_of(site, fresh)) >= n and not site.box.messages(),
+        240,
+        lambda: len(mail_of(site, fresh)),
+        poll=0.5,
+    )
     found = mail_of(site, fresh)
     assert len(found) == n and all(len(t.rcpts) == 1 for t in found)
     assert all(t.content.startswith(b"DKIM-Signature:") for t in found) and all(map(site.is_signed, found[::50]))
@@ -105,7 +138,10 @@ def test_sends_while_a_leader_is_killed(site, fresh, client):
     arrived = all_mail(site, fresh, len(wanted))
     for person in wanted[:: len(wanted) // 30]:
         m = parsed(arrived[person["address"]])
-        assert [[a.display_name for a in m[field].addresses] for field in ("From", "To")] == [[AUTHOR], [person["name"]]]
+        assert [[a.display_name for a in m[field].addresses] for field in ("From", "To")] == [
+            [AUTHOR],
+            [person["name"]],
+        ]
         assert (m["Subject"], body_of(m)) == ("Für " + person["name"], "Code " + person["code"])
         assert [(p.get_filename(), p.get_content()) for p in m.walk() if p.is_attachment()] == [(FILENAME, FILE)]
         if client[0] == "php":
@@ -120,13 +156,17 @@ def test_anymail_classifies_the_events(site, fresh, service, request):
     request.addfinalizer(hook.close)
     made = site.api.add_webhook("shop", hook.url, secret=SECRET, format=service, basic_auth="django:password")
     request.addfinalizer(lambda: site.api.delete("webhooks", made["name"]))
-    wanted = [{"address": f"{kind}.{fresh}", "name": kind, "code": kind} for kind in ("gone", "angry", "tired", "blocked")]
+    wanted = [
+        {"address": f"{kind}.{fresh}", "name": kind, "code": kind} for kind in ("gone", "angry", "tired", "blocked")
+    ]
     gone, angry, tired, blocked = (p["address"] for p in wanted)
     bulk = site.api.add_credential("shop", service, **{"class": "bulk"})["secret"]
     ids = run(site, [*DJANGO, "send", service], people=wanted, secret=bulk)
     site.complain(site.box.sink.one(angry))
     site.unsubscribe(site.box.sink.one(tired))
-    wait_until(lambda: len(site.api.do("GET", "suppressions", contains=fresh)["suppressions"]) == 3, 60, "three are suppressed")
+    wait_until(
+        lambda: len(site.api.do("GET", "suppressions", contains=fresh)["suppressions"]) == 3, 60, "three are suppressed"
+    )
     run(site, [*DJANGO, "send", service], people=wanted[:3], secret=bulk)
 
     def posts():
@@ -142,28 +182,45 @@ def test_anymail_classifies_the_events(site, fresh, service, request):
     events = wait_until(classified, 90, posts, poll=1)
     dropped = "bounced" if service == "mailgun" else "rejected"
     assert {(e[0], e[1]) for e in events} == {
-        *((gone, "bounced"), (angry, "complained"), (tired, "unsubscribed"), (blocked, "deferred" if service == "mailgun" else "bounced")),
+        *(
+            (gone, "bounced"),
+            (angry, "complained"),
+            (tired, "unsubscribed"),
+            (blocked, "deferred" if service == "mailgun" else "bounced"),
+        ),
         *((one, dropped) for one in (gone, angry, tired)),
     }
     for to, kind in ((gone, "bounced"), (angry, "complained"), (tired, "unsubscribed")):
-        assert [to, kind, ids[to], ["welcome"], to.split(".")[0]] in [[*e[:2], *e[3:5], e[5].get("user")] for e in events], events
+        assert [to, kind, ids[to], ["welcome"], to.split(".")[0]] in [
+            [*e[:2], *e[3:5], e[5].get("user")] for e in events
+        ], events
     if service == "sendgrid":
         names = {word: "X-Twilio-Email-Event-Webhook-" + word for word in ("signature", "timestamp")}
         fields = [{word: p.headers[name] for word, name in names.items()} for p in hook.posts]
         signed = [{**post, **more} for post, more in zip(posts(), fields)]
         forged = {**signed[0], "body": signed[0]["body"] + " "}
-        assert run(site, [*NODE, "verify"], key=made["public_key"], posts=[*signed, forged]) == [True] * len(signed) + [False]
+        assert run(site, [*NODE, "verify"], key=made["public_key"], posts=[*signed, forged]) == [True] * len(signed) + [
+            False
+        ]
 
 
 def test_ghost_sends_a_newsletter_and_reads_its_events(site, fresh):
-    members = [{"address": f"r{i}.{fresh}", "code": f"c{i}"} for i in range(699)] + [{"address": "gone." + fresh, "code": "x"}]
+    members = [{"address": f"r{i}.{fresh}", "code": f"c{i}"} for i in range(699)] + [
+        {"address": "gone." + fresh, "code": "x"}
+    ]
     gone, begin, first, second = members[-1], time.time() * 1000, "65a1" * 6, "65a2" * 6
     for _ in range(2):  # as after a lost answer
         assert run(site, [*NODE, "newsletter"], id=first, people=members)["id"]
     m = parsed(all_mail(site, fresh, 699)[members[7]["address"]])
-    assert (m["To"], m["Sender"], body_of(m, "html")) == (members[7]["address"], m["From"], '<p style="width:100%">c7</p>')
+    assert (m["To"], m["Sender"], body_of(m, "html")) == (
+        members[7]["address"],
+        m["From"],
+        '<p style="width:100%">c7</p>',
+    )
     assert m.get_all("List-Unsubscribe") == ["<https://shop.example/u/c7>"]
-    wait_until(lambda: site.api.do("GET", "suppressions", address=gone["address"])["suppressions"], 60, "it is suppressed")
+    wait_until(
+        lambda: site.api.do("GET", "suppressions", address=gone["address"])["suppressions"], 60, "it is suppressed"
+    )
     run(site, [*NODE, "newsletter"], id=second, people=[gone, members[0]], own_ids=True)
     assert parsed(site.box.sink.wait(members[0]["address"], n=2)[1])["Message-ID"].startswith(f"<{second}.")
 

@@ -21,7 +21,12 @@ def site():
     box = Box("ingress-shares", {"fair_shares": {"mail": True}})
     try:
         box.http_port = free_port()
-        listener = {"name": "main", "address": f"127.0.0.1:{box.listen_port}", "auth": "optional", "auth_in_clear": True}
+        listener = {
+            "name": "main",
+            "address": f"127.0.0.1:{box.listen_port}",
+            "auth": "optional",
+            "auth_in_clear": True,
+        }
         listener["max_connections"] = 128
         limits = {"memory": "8MiB", "message_size": "2MiB"}
         door = {"address": f"127.0.0.1:{box.http_port}", "max_connections": 32}
@@ -98,7 +103,9 @@ def test_long_requests(site, held):
 
 def test_idle_http_connections(site, held):
     def connect():
-        return held.enter_context(contextlib.closing(http.client.HTTPConnection("127.0.0.1", site.http_port, timeout=60)))
+        return held.enter_context(
+            contextlib.closing(http.client.HTTPConnection("127.0.0.1", site.http_port, timeout=60))
+        )
 
     def post_on(c, tenant):
         headers = {"Authorization": f"Bearer {site.secrets[tenant]}", "Content-Type": "application/json"}
@@ -114,7 +121,10 @@ def test_memory_by_smtp(site, held):
     codes = []
     while 452 not in codes:
         s, _ = login(site, held, "greedy")
-        codes = [s.cmd(line).code for line in ("MAIL FROM:<a@greedy.example> SIZE=1000000", "RCPT TO:<user@dest.example>", "DATA")]
+        codes = [
+            s.cmd(line).code
+            for line in ("MAIL FROM:<a@greedy.example> SIZE=1000000", "RCPT TO:<user@dest.example>", "DATA")
+        ]
     assert post(site, "modest", 200000)[0] == 200
 
 

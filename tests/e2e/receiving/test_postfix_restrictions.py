@@ -119,7 +119,17 @@ RESTRICTIONS = {
     "reject_unknown_helo_hostname": by("helo", {"good.example": 250, "none.example": 450}),
     "reject_invalid_helo_hostname": by(
         "helo",
-        {"pc7": 250, "my_pc.": 250, "127.0.5.1": 250, "[127.0.5.1]": 250, "a..b": 501, "-a": 501, "a*b": 501, "[x]": 501, "12345": 501},
+        {
+            "pc7": 250,
+            "my_pc.": 250,
+            "127.0.5.1": 250,
+            "[127.0.5.1]": 250,
+            "a..b": 501,
+            "-a": 501,
+            "a*b": 501,
+            "[x]": 501,
+            "12345": 501,
+        },
     ),
     "reject_non_fqdn_sender": [({"client": TRUSTED, "sender": "root"}, 504)],
     "reject_multi_recipient_bounce": [({"sender": ""}, 250)],
@@ -129,7 +139,9 @@ RESTRICTIONS = {
     "reject_rhsbl_client dbl.example": by("client", {GOOD: 250, SPAMMER: 554, LIAR: 250}),
     "reject_rhsbl_reverse_client dbl.example": by("client", {NAMELESS: 250, LIAR: 554}),
     "reject_rhsbl_helo dbl.example": by("helo", {"Spam.Example": 554, "127.0.5.1": 250, "[127.0.5.1]": 250}),
-    "reject_rhsbl_sender dbl.example=127.0.1.[2..99]": by("sender", {"a@spam.example": 554, "a@good.example": 250, "": 250}),
+    "reject_rhsbl_sender dbl.example=127.0.1.[2..99]": by(
+        "sender", {"a@spam.example": 554, "a@good.example": 250, "": 250}
+    ),
     "reject_rhsbl_recipient dbl.example": [({"client": TRUSTED, "to": "{}@spam.example"}, 554), ({}, 250)],
     "check_sender_mx_access hosts": by(
         "sender",
@@ -237,12 +249,17 @@ def server():
         },
     }
     tables = [slow, *({"name": name, "entries": entries} for name, entries in TABLES.items())]
-    b.start(["scheduler", "ingress"], config={"tables": tables, "ingress": ingress, "rewrite": {"virtual_aliases": ["aliases"]}})
+    b.start(
+        ["scheduler", "ingress"],
+        config={"tables": tables, "ingress": ingress, "rewrite": {"virtual_aliases": ["aliases"]}},
+    )
     yield b
     b.close()
 
 
-def probe(address, restriction, client=GOOD, helo="mx.good.example", login="", sender="a@good.example", to="{}@probe.example"):
+def probe(
+    address, restriction, client=GOOD, helo="mx.good.example", login="", sender="a@good.example", to="{}@probe.example"
+):
     with Smtp(address, source=client, helo=helo) as c:
         if login:
             c.expect(f"XCLIENT LOGIN={login}", 220)
@@ -312,7 +329,11 @@ def test_one_zone_with_a_weight_for_each_reply(server):
 
 
 def test_unlisted_recipients_before_other_rules(server):
-    rules = {"restrictions": {"rcpt": [{"if": "unlisted_recipient"}, {"if": "auth_destination"}, {"if": "any", "then": "defer"}]}}
+    rules = {
+        "restrictions": {
+            "rcpt": [{"if": "unlisted_recipient"}, {"if": "auth_destination"}, {"if": "any", "then": "defer"}]
+        }
+    }
     assert "550 5.1.1" in explain(server, rules, "no@ours.example")[1]
     assert explain(server, rules, "info@ours.example")[0] == 0
     assert "450 4.7.1" in explain(server, rules, "x@good.example", TRUSTED)[1]
@@ -328,7 +349,10 @@ def test_config_check_names_mistakes(server):
         "it needs ingress.trusted_certificates": {"if": "trusted_certificate"},
         "open relay: what sender_table permits": {"if": "list", "class": "outer", "then": "relay"},
     }
-    classes = [{"name": "outer", "if": "class", "class": "inner"}, {"name": "inner", "if": "sender_table", "table": "values"}]
+    classes = [
+        {"name": "outer", "if": "class", "class": "inner"},
+        {"name": "inner", "if": "sender_table", "table": "values"},
+    ]
     ingress = {
         "auth": {},
         "relay_domain_tables": ["nothing"],

@@ -42,7 +42,13 @@ def compare(t, name, theirs, keys):
         f.write("compatibility_level = 3.6\n")
     os.utime(f.name, (1, 1))  # Postfix waits for a new file to settle
     lines = "".join(f"{k}\n" for k in keys)
-    r = subprocess.run(["/usr/sbin/postmap", "-c", folder, "-fq", "-", theirs], input=lines, capture_output=True, text=True, check=False)
+    r = subprocess.run(
+        ["/usr/sbin/postmap", "-c", folder, "-fq", "-", theirs],
+        input=lines,
+        capture_output=True,
+        text=True,
+        check=False,
+    )
     assert r.stdout and not r.stderr, (keys, r.stderr)
     assert t.run("table", "query", name, *keys).stdout == r.stdout, keys
 
@@ -109,10 +115,15 @@ def test_sqlite_file(tmp_path):
     (tmp_path / "t.cf").write_text(query + "result_format = %s@%D\r\ndomain = x.example\r\n")
     said = t.run("table", "query", "t", "O'Neil@x.example", "o'neil@y.example", "none@x.example").stdout
     assert said == "O'Neil@x.example\ta@x.example, b@x.example\n"
-    (tmp_path / "t.cf").write_text(head + "table = alias\nselect_field = goto\nwhere_field = name\nadditional_conditions = AND goto > 'a'")
+    (tmp_path / "t.cf").write_text(
+        head + "table = alias\nselect_field = goto\nwhere_field = name\nadditional_conditions = AND goto > 'a'"
+    )
     assert t.get("t", "o'neil") == "b"
-    for text, words in ((query + "expansion_limit = 1", "expansion_limit"), (query.replace("alias", "x"), "no such table"),
-                        ("query = SELECT '%s'", "no dbpath")):
+    for text, words in (
+        (query + "expansion_limit = 1", "expansion_limit"),
+        (query.replace("alias", "x"), "no such table"),
+        ("query = SELECT '%s'", "no dbpath"),
+    ):
         (tmp_path / "t.cf").write_text(text)
         assert words in t.fails("t", "o'neil")
 
@@ -140,7 +151,11 @@ def test_in_the_ingress(box, tmp_path):
                    {"name": "db", "type": "sqlite", "file": f"{tmp_path}/t.cf", "cache": {"ttl": "0s"}},
                    {"name": "outside", "type": "regexp", "entries": ["/^(.*)@src/ $1@outside.example"]},
                    {"name": "both", "type": "union", "tables": ["db"]}]})
-    assert [send(box, content=b"Subject: %s\r\n\r\nx\r\n" % s).code for s in (b"a bet", b"alphabet", b"fair bet")] == [550, 250, 250]
+    assert [send(box, content=b"Subject: %s\r\n\r\nx\r\n" % s).code for s in (b"a bet", b"alphabet", b"fair bet")] == [
+        550,
+        250,
+        250,
+    ]
     box.sink.wait("old@dest.example", 2)
     database(tmp_path / "db", ("a@dest.example", "new@dest.example"))
     assert send(box) == 250

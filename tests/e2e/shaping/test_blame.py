@@ -1,4 +1,5 @@
-"""One bad domain, sender, campaign or message at a shared destination holds back no other mail; a real block still stops all of it."""
+"""One bad domain, sender, campaign or message at a shared destination holds back no other mail; a real block still
+stops all of it."""
 import pytest
 
 from harness.box import Box
@@ -19,21 +20,34 @@ RULES = [{"name": "third", "match": "three strikes", "about": "domain", "then": 
 def box(request):
     b = Box(request.module.__name__)
     b.outside = free_port()
-    b.start(config={
-        "queue": {"retry": ["5m"], "delay_warning": "0s"},
-        "ingress": {"own_domains": ["service.example"], "relay_domains": [".forwarded.example"], "callouts": {"recipients": "off"},
-                    "listeners": [{"name": "main", "address": f"127.0.0.1:{b.listen_port}"},
-                                  {"name": "outside", "address": f"127.0.0.1:{b.outside}", "trusted_networks": []}]},
-        "delivery": {"ipv6": False},
-        "events": {"enabled": True},
-        "feedback": {"keys": [{"secret": "a secret for this test only"}],
-                     "verp": {"classes": ["bulk"], "domain": "bounces.service.example"}},
-        "sources": [{"name": "out1", "ipv4": OUT1, "ehlo": "out1.test.example"},
-                    {"name": "out2", "ipv4": OUT2, "ehlo": "out2.test.example"}],
-        "pools": [{"name": "default", "sources": ["out1"]}, {"name": "both", "sources": ["out1:1000", "out2"]}],
-        "limits": [{"destination": "mx:*", "connections": 2}],
-        "routes": [{"domain": ".relayed.example", "via": f"[{RELAY}]:{b.smtp_port}"}],
-        "replies": RULES})
+    b.start(
+        config={
+            "queue": {"retry": ["5m"], "delay_warning": "0s"},
+            "ingress": {
+                "own_domains": ["service.example"],
+                "relay_domains": [".forwarded.example"],
+                "callouts": {"recipients": "off"},
+                "listeners": [
+                    {"name": "main", "address": f"127.0.0.1:{b.listen_port}"},
+                    {"name": "outside", "address": f"127.0.0.1:{b.outside}", "trusted_networks": []},
+                ],
+            },
+            "delivery": {"ipv6": False},
+            "events": {"enabled": True},
+            "feedback": {
+                "keys": [{"secret": "a secret for this test only"}],
+                "verp": {"classes": ["bulk"], "domain": "bounces.service.example"},
+            },
+            "sources": [
+                {"name": "out1", "ipv4": OUT1, "ehlo": "out1.test.example"},
+                {"name": "out2", "ipv4": OUT2, "ehlo": "out2.test.example"},
+            ],
+            "pools": [{"name": "default", "sources": ["out1"]}, {"name": "both", "sources": ["out1:1000", "out2"]}],
+            "limits": [{"destination": "mx:*", "connections": 2}],
+            "routes": [{"domain": ".relayed.example", "via": f"[{RELAY}]:{b.smtp_port}"}],
+            "replies": RULES,
+        }
+    )
     yield b
     b.close()
 
@@ -43,7 +57,8 @@ def message(author="a@shop.example", fields="", body="x\r\n"):
 
 
 class Hoster:
-    """One exchanger for the domains c0 to c9 below `domain`. `refusal` gets the session and the argument of the command."""
+    """One exchanger for the domains c0 to c9 below `domain`. `refusal` gets the session and the argument of the
+    command."""
 
     def __init__(self, box, domain, stage, refusal, host=None):
         self.box, self.domain, self.refused = box, domain, []
@@ -66,11 +81,17 @@ class Hoster:
         """Waits until each has a reply, or a reason why it was not tried; returns how many were tried."""
         def shown():
             ms = [self.box.api.get(f"/api/v1/messages/{i}") for i in ids]
-            return ms if all(m["state"] == "scheduled" and (m["attempts"] or "not tried" in str(m)) for m in ms) else None
+            return (
+                ms if all(m["state"] == "scheduled" and (m["attempts"] or "not tried" in str(m)) for m in ms) else None
+            )
         return sum(m["attempts"] for m in wait_until(shown, 30, "deferred"))
 
     def heard(self):
-        return sorted((s["about"], s["name"]) for s in self.box.api.get("/api/v1/silences")["silences"] if self.domain in s["destination"])
+        return sorted(
+            (s["about"], s["name"])
+            for s in self.box.api.get("/api/v1/silences")["silences"]
+            if self.domain in s["destination"]
+        )
 
     def hears(self, *expected):
         wait_until(lambda: self.heard() == sorted(expected), 20, self.heard)
@@ -153,13 +174,29 @@ def test_forged_forwarded_mail_does_not_stop_its_authors_own(box, domain):
     h.delivers("own")
 
 
-@pytest.mark.parametrize("reply, heard, such, other", [
-    ("your SPF domain [bounces.service.example 35]", ("sender", "bounces.service.example"), {"fields": "X-Class: bulk\r\n"}, {}),
-    ("one of your URL domains", ("campaign", "default/spring"), {"fields": "X-Campaign: spring\r\n"}, {"fields": "X-Campaign: fall\r\n"}),
-    ("your DKIM domain [unrelated.example 35]", ("sender", "shop.example"), {}, {"sender": "a@calm.example"}),
-], ids=["return path", "campaign", "unrelated name"])
+@pytest.mark.parametrize(
+    "reply, heard, such, other",
+    [
+        (
+            "your SPF domain [bounces.service.example 35]",
+            ("sender", "bounces.service.example"),
+            {"fields": "X-Class: bulk\r\n"},
+            {},
+        ),
+        (
+            "one of your URL domains",
+            ("campaign", "default/spring"),
+            {"fields": "X-Campaign: spring\r\n"},
+            {"fields": "X-Campaign: fall\r\n"},
+        ),
+        ("your DKIM domain [unrelated.example 35]", ("sender", "shop.example"), {}, {"sender": "a@calm.example"}),
+    ],
+    ids=["return path", "campaign", "unrelated name"],
+)
 def test_a_listed_back_off_stops_the_mail_that_it_names(box, domain, reply, heard, such, other):
-    h = Hoster(box, domain, "rcpt", lambda _, arg: "such" in str(arg) and f"421 4.7.28 an unusual rate of mail with {reply}")
+    h = Hoster(
+        box, domain, "rcpt", lambda _, arg: "such" in str(arg) and f"421 4.7.28 an unusual rate of mail with {reply}"
+    )
     h.deferred(h.send("such", **such))
     h.hears(heard)
     assert h.deferred(h.send("such2", 1, **such)) == 0 and len(h.refused) == 1
@@ -167,7 +204,9 @@ def test_a_listed_back_off_stops_the_mail_that_it_names(box, domain, reply, hear
 
 
 def test_a_large_message_waits_for_its_author_too(box, domain):
-    h = Hoster(box, domain, "rcpt", lambda _, arg: "first" in str(arg) and "550 5.7.26 Unauthenticated email from bank.example")
+    h = Hoster(
+        box, domain, "rcpt", lambda _, arg: "first" in str(arg) and "550 5.7.26 Unauthenticated email from bank.example"
+    )
     h.deferred(h.send("first", author="a@bank.example"))
     h.hears(("sender", "bank.example"))
     assert h.deferred(h.send("large", author="a@bank.example", body=("x" * 70 + "\r\n") * 5000)) == 0

@@ -72,7 +72,9 @@ def test_lifetime_ends_only_the_recipients_there(box):
     with box.smtp() as c:
         c.message("me@writer.example", ["a@brief.example", "b@patient.example"], mail())
     report = back.wait(timeout=120)[0].content.decode()
-    assert "rfc822; a@brief.example" in report and "Action: failed" in report and "rfc822; b@patient.example" not in report
+    assert (
+        "rfc822; a@brief.example" in report and "Action: failed" in report and "rfc822; b@patient.example" not in report
+    )
     Cli(box).ok("queue", "flush", "patient.example")
     other.one("b@patient.example")
 

@@ -1,4 +1,5 @@
-"""Receivers with a limit that they do not publish. Retries take an hour here, so a message that lost an attempt would not arrive."""
+"""Receivers with a limit that they do not publish. Retries take an hour here, so a message that lost an attempt would
+not arrive."""
 import threading
 
 import pytest
@@ -66,7 +67,9 @@ def send_until_learned(box, sinks, wanted):
 @pytest.mark.deadline(240)
 def test_refusals_at_any_stage_cost_no_attempt(box, mx):
     box.start(config=CONFIG)
-    send_until_learned(box, {name: strict_site(box, mx, name, *how) for name, how in REFUSALS.items()}, {"connections": LIMIT})
+    send_until_learned(
+        box, {name: strict_site(box, mx, name, *how) for name, how in REFUSALS.items()}, {"connections": LIMIT}
+    )
     assert Cli(box).json("backoff", "list") == []
 
     box.processes["scheduler"].kill()
@@ -86,7 +89,9 @@ def test_messages_per_connection(box, mx):
 
 def test_a_rule_about_reputation_wins(box, mx):
     box.start(config=CONFIG)
-    strict_site(box, mx, "wary", "connect", Close("421 4.7.0 [TSS04] Messages temporarily deferred due to user complaints"))
+    strict_site(
+        box, mx, "wary", "connect", Close("421 4.7.0 [TSS04] Messages temporarily deferred due to user complaints")
+    )
     submit_many(box, "wary.example", 200)
     wait_until(lambda: [b["rule"] for b in Cli(box).json("backoff", "list")] == ["yahoo-deferred"], 60, "a back-off")
 
@@ -100,7 +105,9 @@ def test_a_login_code_overtakes_what_the_deliverer_holds(box):
     def held():
         return box.admin("deliverer").metrics().sum("postrider_delivery_jobs")
 
-    wait_until(lambda: held() == 3 and any("RCPT" in str(s.commands) for s in box.sink.sessions), 30, "the deliverer is full")
+    wait_until(
+        lambda: held() == 3 and any("RCPT" in str(s.commands) for s in box.sink.sessions), 30, "the deliverer is full"
+    )
     box.submit("code@dest.example", b"X-Class: transactional\r\nSubject: Code\r\n\r\n123456\r\n")
     wait_until(lambda: held() > 3, 30, "it takes the code as well")
     release.set()

@@ -1,11 +1,16 @@
-"""More sources than a destination allows connections: an idle connection gives way, and a login code does not wait for a turn."""
+"""More sources than a destination allows connections: an idle connection gives way, and a login code does not wait for
+a turn."""
 from harness.sink import Slow
 from harness.smtp import mail
 
 SOURCES = [f"s{i}" for i in range(30)]
-CONFIG = {"delivery": {"timeouts": {"idle": "10m"}}, "limits": [{"destination": "*", "connections": 2}], "log": {"level": "info"},
-          "sources": [{"name": name, "ipv4": f"127.0.7.{i + 1}"} for i, name in enumerate([*SOURCES, "codes"])],
-          "pools": [{"name": "default", "sources": SOURCES}, {"name": "codes", "sources": ["codes"]}]}
+CONFIG = {
+    "delivery": {"timeouts": {"idle": "10m"}},
+    "limits": [{"destination": "*", "connections": 2}],
+    "log": {"level": "info"},
+    "sources": [{"name": name, "ipv4": f"127.0.7.{i + 1}"} for i, name in enumerate([*SOURCES, "codes"])],
+    "pools": [{"name": "default", "sources": SOURCES}, {"name": "codes", "sources": ["codes"]}],
+}
 
 
 def submit(box, count, domain):

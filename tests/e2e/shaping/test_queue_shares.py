@@ -88,7 +88,10 @@ def test_limits_hold_over_all_shards_and_leaders(cluster):
 
     def all_refuse():
         """Keys lead to all shards. What gets through before they know is taken out again."""
-        codes = {refusal(shop, note | {"to": "late@dest.example"}, Idempotency_Key=f"late{os.urandom(8).hex()}") for _ in range(20)}
+        codes = {
+            refusal(shop, note | {"to": "late@dest.example"}, Idempotency_Key=f"late{os.urandom(8).hex()}")
+            for _ in range(20)
+        }
         delete(recipient="late@dest.example")
         return codes == {"queue_limit"}
 

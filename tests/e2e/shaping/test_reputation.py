@@ -17,10 +17,15 @@ from harness.wait import wait_until
 SOAK = os.environ.get("POSTRIDER_SOAK")
 CONFIG = {
     "statistics": {"enabled": True, "sample_data": True},
-    "reputation": {"interval": "300ms",
-                   "guard": {"enabled": True, "min_recipients": 20, "slow": {"rate": "1/h"}, "exempt_tenants": ["boss"]}},
-    "feedback": {"keys": [{"secret": "what nobody can guess"}], "verp": {"classes": ["bulk"], "domain": "bounces.example"},
-                 "complaint_addresses": ["fbl@loops.example"]},
+    "reputation": {
+        "interval": "300ms",
+        "guard": {"enabled": True, "min_recipients": 20, "slow": {"rate": "1/h"}, "exempt_tenants": ["boss"]},
+    },
+    "feedback": {
+        "keys": [{"secret": "what nobody can guess"}],
+        "verp": {"classes": ["bulk"], "domain": "bounces.example"},
+        "complaint_addresses": ["fbl@loops.example"],
+    },
     "providers": [{"name": "big", "domains": ["dest.example"]}],
 }
 
@@ -34,14 +39,21 @@ def start(b, more=None):
 def b():
     b = Box("reputation")
     b.hook = Webhook()
-    hook = {"name": "hook", "type": "webhook", "kinds": ["guard_suspended"], "webhook": {"url": b.hook.url, "secret": SECRET}}
+    hook = {
+        "name": "hook",
+        "type": "webhook",
+        "kinds": ["guard_suspended"],
+        "webhook": {"url": b.hook.url, "secret": SECRET},
+    }
     yield start(b, {"events": {"consumers": [hook]}})
     b.close()
     b.hook.close()
 
 
 def send(b, names, tenant, campaign=None, class_=None):
-    marks = "".join(f"{k}: {v}\r\n" for k, v in (("X-Tenant", tenant), ("X-Campaign", campaign), ("X-Class", class_)) if v)
+    marks = "".join(
+        f"{k}: {v}\r\n" for k, v in (("X-Tenant", tenant), ("X-Campaign", campaign), ("X-Class", class_)) if v
+    )
     b.submit([f"{name}@dest.example" for name in names], mail(extra=marks))
 
 
@@ -56,7 +68,9 @@ def passes(b, *marks):
 
 
 def samples(b, *rows):
-    b.api.post("/api/v1/stats/samples", {"samples": [{"time": int(time.time()), "class": "bulk", **row} for row in rows]})
+    b.api.post(
+        "/api/v1/stats/samples", {"samples": [{"time": int(time.time()), "class": "bulk", **row} for row in rows]}
+    )
 
 
 def rounds(b, n=2, node="scheduler"):
@@ -64,7 +78,11 @@ def rounds(b, n=2, node="scheduler"):
 
 
 def told(b, tenant):
-    return [e["event"] for e in b.api.get("/api/v1/log", tenant=tenant, limit=1000)["events"] if e["event"].startswith("guard_")]
+    return [
+        e["event"]
+        for e in b.api.get("/api/v1/log", tenant=tenant, limit=1000)["events"]
+        if e["event"].startswith("guard_")
+    ]
 
 
 def suspensions(b, tenant):
@@ -100,8 +118,12 @@ def problems(b, kind):
 
 
 def test_a_blocked_source_without_statistics(box):
-    box.sink.rules["mail"] = "554 5.7.1 Service unavailable; client host [127.0.8.1] blocked using the list of this test"
-    box.start(config={"sources": [{"name": "out1", "ipv4": "127.0.8.1"}], "pools": [{"name": "default", "sources": ["out1"]}]})
+    box.sink.rules["mail"] = (
+        "554 5.7.1 Service unavailable; client host [127.0.8.1] blocked using the list of this test"
+    )
+    box.start(
+        config={"sources": [{"name": "out1", "ipv4": "127.0.8.1"}], "pools": [{"name": "default", "sources": ["out1"]}]}
+    )
     box.submit()
     assert "the list of this test" in wait_until(lambda: problems(box, "source_blocked"))["out1"]
     cli = Cli(box)
@@ -113,7 +135,8 @@ def test_a_blocked_source_without_statistics(box):
     wait_until(lambda: not problems(box, "source_blocked"))
 
 
-@pytest.mark.parametrize("about", ["site", "sender"])  # the gate keeps the first from being tried, and a deliverer the second
+# the gate keeps the first from being tried, and a deliverer the second
+@pytest.mark.parametrize("about", ["site", "sender"])
 def test_mail_that_is_not_tried_is_a_figure_and_a_problem(box, about):
     box.sink.rules["mail"] = "421 4.7.28 An unusual rate"
     rule = {"name": "unusual", "match": "unusual rate", "about": about, "then": "wait", "for": "1h", "threshold": 1}
@@ -154,7 +177,9 @@ def test_deferrals_and_complaints_begin_and_end(b):
     wait_until(lambda: problems(b, "complaint_rate").keys() == {"provider annoyed", "tenant boss"})
     rounds(b)
     assert problems(b, "provider_deferring") == {
-        "calm": "The provider calm has deferred 40% of 1000 attempts in the last 15 minutes, against 2% in the week before."}
+        "calm": "The provider calm has deferred 40% of 1000 attempts in the last 15 minutes, against 2% in the "
+                "week before."
+    }
     m = b.api.metrics()
     assert m.sum("postrider_provider_deferral_ratio", provider="calm") == pytest.approx(0.4)
     assert m.sum("postrider_tenant_complaint_ratio", tenant="boss") == pytest.approx(0.0009) and b.ready("scheduler")
@@ -167,7 +192,9 @@ def test_a_tenant_is_suspended_and_resumed(b):
     mailing(b, 10, "codes", None, "transactional")
     mailing(b, 5, "shop")
     s = tripped(b, "shop", "guard_suspended")
-    assert s["reason"].startswith("bounce rate 25% (5 of 20 recipients), threshold 10%") and s["except"] == "transactional"
+    assert (
+        s["reason"].startswith("bounce rate 25% (5 of 20 recipients), threshold 10%") and s["except"] == "transactional"
+    )
     wait_until(lambda: ("shop", s["reason"]) in [(e["tenant"], e["reason"]) for e in b.hook.events()])
     sent = waiting(b, "offer", "shop")
     passes(b, "shop", None, "transactional")
@@ -213,7 +240,9 @@ def test_complaints_from_a_feedback_loop(b):
         send(b, [f"angry{i}"], "pushy", None, "bulk")
     for i in (0, 0, 0, 1, 0, 1, 2):  # a repeat does not count
         t = b.sink.one(f"angry{i}@dest.example")
-        b.submit("fbl@loops.example", complaint(f"Return-Path: <{t.sender}>\r\n".encode() + t.content), source="127.0.0.9")
+        b.submit(
+            "fbl@loops.example", complaint(f"Return-Path: <{t.sender}>\r\n".encode() + t.content), source="127.0.0.9"
+        )
     assert tripped(b, "pushy", "guard_suspended")["reason"].startswith("complaint rate 15% (3 of 20")
     passes(b, "pushy", None, "transactional")
     wait_until(lambda: b.api.get("/api/v1/stats", tenant="pushy")["total"]["delivered"] == 21, poll=0.2)
@@ -224,7 +253,10 @@ def test_an_operators_suspension_stays_and_blocks_do_not_count(b):
     Cli(b).ok("tenant", "suspend", "unpaid", "--reason", "the bill")
     samples(b, {"tenant": "unpaid", "bounced": 100}, {"tenant": "victim", "bounced": 100, "failure": "blocked"})
     rounds(b)
-    assert [s.get("origin", s["reason"]) for s in suspensions(b, "unpaid") + suspensions(b, "victim")] == ["guard", "the bill"]
+    assert [s.get("origin", s["reason"]) for s in suspensions(b, "unpaid") + suspensions(b, "victim")] == [
+        "guard",
+        "the bill",
+    ]
     Cli(b).ok("tenant", "resume", "unpaid", "--origin", "guard")
     assert [s["reason"] for s in suspensions(b, "unpaid")] == ["the bill"]
 
@@ -266,11 +298,17 @@ def test_a_new_leader_goes_on():
         c.close()
 
 
-@pytest.mark.parametrize("guard, error", [
-    *(({"slow": {"bounces": text}}, "is not a percentage") for text in ("5", "0.125%", "100.01%", "1.%", "-1%", "0,3%", "%")),
-    ({"enabled": True}, "needs the statistics"),
-    ({"enabled": True, "slow": {"rate": "unlimited"}}, "slows nothing"),
-])
+@pytest.mark.parametrize(
+    "guard, error",
+    [
+        *(
+            ({"slow": {"bounces": text}}, "is not a percentage")
+            for text in ("5", "0.125%", "100.01%", "1.%", "-1%", "0,3%", "%")
+        ),
+        ({"enabled": True}, "needs the statistics"),
+        ({"enabled": True, "slow": {"rate": "unlimited"}}, "slows nothing"),
+    ],
+)
 def test_wrong_settings(box, guard, error):
     box.write_config({"reputation": {"guard": guard}})
     r = Cli(box).run("config", "check")

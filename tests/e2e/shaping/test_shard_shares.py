@@ -96,7 +96,9 @@ def test_deferrals_leave_the_events_of_others(small):
         Customers(small).add_tenant(name)
     small.as_tenant["quiet"].ok(simple("first@d0.example"))
     small.as_tenant["loud"].ok(simple("full@d0.example", bcc=[f"full{i}@d0.example" for i in range(89)]))
-    wait_until(lambda: (small.messages(tenant="loud")[0].get("due_ms") or 0) > (time.time() + 600) * 1000, 60, small.messages)
+    wait_until(
+        lambda: (small.messages(tenant="loud")[0].get("due_ms") or 0) > (time.time() + 600) * 1000, 60, small.messages
+    )
     is_named(small, "loud has used its share of the event log")
     assert Customers(small).do("GET", "log", tenant="quiet")["events"][0]["recipient"] == "first@d0.example"
     small.sink.rules["rcpt"] = None

@@ -21,7 +21,12 @@ def test_destinations_of_a_transport_share_it():
             box.submit(f"a@d{i}.example", f"X-Tenant: t{i}\r\n\r\nx\r\n".encode(), sender="s@slow.example")
         box.submit("bystander@d3.example")
         box.sink.one("bystander@d3.example")
-        wait_until(lambda: Cli(box).ok("dest", "list", "-o", "json").count("shares 1/h with others") >= 3, 30, "the reason", 0.5)
+        wait_until(
+            lambda: Cli(box).ok("dest", "list", "-o", "json").count("shares 1/h with others") >= 3,
+            30,
+            "the reason",
+            0.5,
+        )
         stays(lambda: len(box.sink.all()) <= 2, 1, "the others wait")
         box.write_config(limited("100/s"))
         box.processes["scheduler"].signal(SIGHUP)

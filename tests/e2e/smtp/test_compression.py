@@ -32,8 +32,18 @@ def box():
     }
     routes = [{"domain": domain, "via": f"[{s.host}]:{s.port}"} for domain, s in hosts.items()]
     try:
-        b.start(config={**b.keys.config(), "ingress": ingress, "routes": routes, "queue": {"shards": 1}, "events": {"enabled": True}})
-        wait_until(lambda: Mailing("ready").send(b, WARM) and dictionaries(b) > 0, 20, "the queue takes compressed mail")
+        b.start(
+            config={
+                **b.keys.config(),
+                "ingress": ingress,
+                "routes": routes,
+                "queue": {"shards": 1},
+                "events": {"enabled": True},
+            }
+        )
+        wait_until(
+            lambda: Mailing("ready").send(b, WARM) and dictionaries(b) > 0, 20, "the queue takes compressed mail"
+        )
         yield b
     finally:
         b.close()
@@ -84,14 +94,19 @@ def test_by_smtp(box, attached):
     verified_by_dkimpy(box.keys, t.content, 1)
     box.queue_empty()
     events = box.api.get("/api/v1/log", position="oldest", limit=1000)["events"]
-    assert [(e["event"], e["size"]) for e in events if e["id"] == id_] == [("accepted", len(content)), ("delivered", len(content))]
+    assert [(e["event"], e["size"]) for e in events if e["id"] == id_] == [
+        ("accepted", len(content)),
+        ("delivered", len(content)),
+    ]
 
 
 def test_by_http(box):
     text = common("http", SIZE).replace("\r\n", "\n")
     recipients = [{"to": f"http{n}@dest.example", "substitutions": {"name": f"reader {n}"}} for n in range(12)]
     suspend(box)
-    box.app.ok({"from": "shop@src.example", "subject": "News", "text": "Dear {{name}},\n" + text, "recipients": recipients})
+    box.app.ok(
+        {"from": "shop@src.example", "subject": "News", "text": "Dear {{name}},\n" + text, "recipients": recipients}
+    )
     assert_stored_small(box)
     suspend(box, "resume")
     for n in range(12):
@@ -123,7 +138,9 @@ def test_redirect(box):
 
 
 def test_conversion_to_seven_bits(box):
-    contents = {f"eight{n}@old.example": f"{HEAD}{UTF8}Grüße\r\n{newsletter('eight', n, SIZE)}".encode() for n in range(WARM)}
+    contents = {
+        f"eight{n}@old.example": f"{HEAD}{UTF8}Grüße\r\n{newsletter('eight', n, SIZE)}".encode() for n in range(WARM)
+    }
     before = chunks(box, "difference")
     for to, content in contents.items():
         box.submit(to, content, params=" BODY=8BITMIME")

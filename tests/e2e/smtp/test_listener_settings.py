@@ -19,7 +19,9 @@ NAMED, FORGED, SLOW = "127.0.5.1", "127.0.5.2", "127.0.5.3"
 
 
 def fingerprint(pem):
-    der = subprocess.run(["openssl", "base64", "-d"], input=pem.split(b"-----")[2].lstrip(), capture_output=True, check=True).stdout
+    der = subprocess.run(
+        ["openssl", "base64", "-d"], input=pem.split(b"-----")[2].lstrip(), capture_output=True, check=True
+    ).stdout
     return hashlib.sha256(der).digest().hex(":").upper()
 
 
@@ -41,7 +43,10 @@ def tables_of(b):
 @pytest.fixture(scope="module")
 def server():
     b = Box("listeners")
-    b.dns.zone(f"1.5.0.127.in-addr.arpa PTR out.far.example\n2.5.0.127.in-addr.arpa PTR out.far.example\nout.far.example A {NAMED}")
+    b.dns.zone(
+        "1.5.0.127.in-addr.arpa PTR out.far.example\n2.5.0.127.in-addr.arpa PTR out.far.example\n"
+        f"out.far.example A {NAMED}"
+    )
     b.dns.rules["3.5.0.127.in-addr.arpa"] = Rule(silent=True)
     tables, (certificate, key) = tables_of(b), tls.make(b.dir)
     users.add(b, f"{b.dir}/users", "ann", "secret")
@@ -71,7 +76,9 @@ def server():
     }
     b.ports = {name: free_port() for name in listeners}
     ingress = {
-        "listeners": [{"name": name, "address": f"127.0.0.1:{b.ports[name]}", **more} for name, more in listeners.items()],
+        "listeners": [
+            {"name": name, "address": f"127.0.0.1:{b.ports[name]}", **more} for name, more in listeners.items()
+        ],
         "certificates": [{"name": "main", "certificate": certificate, "key": key}],
         "auth": {"users": f"{b.dir}/users", "sender_login": "reject", "sender_owners": ["owners"]},
         "own_recipients": ["users"],
@@ -94,7 +101,14 @@ def server():
             {"domain": "filter:scan", "via": f"[127.0.0.1]:{b.filter.port}"},
             {"domain": "ours.example", "via": f"[{MX}]:{b.smtp_port}"},
         ]
-        b.start(config={"tables": tables, "ingress": ingress, "routes": routes, "routing": {"recipient_tables": ["transports"]}})
+        b.start(
+            config={
+                "tables": tables,
+                "ingress": ingress,
+                "routes": routes,
+                "routing": {"recipient_tables": ["transports"]},
+            }
+        )
         yield b
         b.close()
 
@@ -153,7 +167,9 @@ def test_checks_of_a_listener_replace_the_general_ones(server):
             return c.data(mail("pills")).code
 
     assert [reply(listener) for listener in ("main", "hidden", "checked", "back")] == [550, 250, 250, 250]
-    assert header(server, secure(server, "checked"), "private").startswith("Received: from hidden\r\n\tby mx.test.example")
+    assert header(server, secure(server, "checked"), "private").startswith(
+        "Received: from hidden\r\n\tby mx.test.example"
+    )
     Path(server.dir, "own").write_text("/^Subject: pills/ REJECT\n")
     wait_until(lambda: reply("checked") == 550, 20, "the changed file")
 

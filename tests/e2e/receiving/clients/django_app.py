@@ -29,7 +29,9 @@ def send():
     field = "%recipient.{}%" if service == "mailgun" else "-{}-"
     people = order["people"]
     to = [f'"{p["name"]}" <{p["address"]}>' for p in people]
-    m = AnymailMessage("Für " + field.format("name"), "Code " + field.format("code"), f"{order['author']} <news@shop.example>", to)
+    m = AnymailMessage(
+        "Für " + field.format("name"), "Code " + field.format("code"), f"{order['author']} <news@shop.example>", to
+    )
     m.reply_to, m.tags = ["help@shop.example"], ["welcome"]
     m.merge_data = {p["address"]: p for p in people}
     m.merge_metadata = {p["address"]: {"user": p["code"]} for p in people}
@@ -52,7 +54,9 @@ def receive():
 
     tracking.connect(note)
     for post in order["posts"]:
-        answer = Client().post(f"/{service}/tracking/", post["body"], "application/json", HTTP_AUTHORIZATION=post["authorization"])
+        answer = Client().post(
+            f"/{service}/tracking/", post["body"], "application/json", HTTP_AUTHORIZATION=post["authorization"]
+        )
         assert answer.status_code == 200, answer
     return events
 
