@@ -38,13 +38,15 @@ if [ -z "$build" ]; then
     build=$top/build/release
     cmake -S "$top" --preset release >/dev/null
 fi
-cmake --build "$build" --target postrider postrider-ingress postrider-scheduler postrider-deliverer postrider-node postrider-local
+cmake --build "$build" --target postrider \
+    postrider-ingress postrider-scheduler postrider-deliverer postrider-node postrider-local
 cpack --config "$build/CPackConfig.cmake" -B "$work/package"
 mv "$work"/package/*.deb "$work/out/"
 
 echo "== the image, with the programs of the package"
 dpkg-deb -x "$work"/out/*.deb "$work/unpacked"
-"$top/deploy/container/build.sh" --programs "$work/unpacked/usr/bin" --archive "$work/out/postrider-$version-image.tar" \
+"$top/deploy/container/build.sh" --programs "$work/unpacked/usr/bin" \
+    --archive "$work/out/postrider-$version-image.tar" \
     --inventory "$work/out/postrider-$version-image.packages"
 
 echo "== the chart"

@@ -13,7 +13,8 @@ case ${1:-} in
 esac
 
 number='[0-9]+\.[0-9]+\.[0-9]+'
-script="s#(^version: |^appVersion: \"|newTag: |io/version: \"?|This is version |postrider[:_])$number#\1$version#g; s#^Postrider $number  dev#Postrider $version  dev#"
+script="s#(^version: |^appVersion: \"|newTag: |io/version: \"?|This is version |postrider[:_])$number#\1$version#g"
+script="$script; s#^Postrider $number  dev#Postrider $version  dev#"
 status=0
 for file in deploy/helm/postrider/Chart.yaml deploy/kustomize/*/*.yaml README.md docs/start/*.md; do
     sed -E "$script" "$file" | cmp -s - "$file" && continue

@@ -1,7 +1,8 @@
 #!/bin/bash
 # arm64.sh [--install]
 # Cross-builds for arm64, then runs one delivery and the unit tests, except the slow ones, under qemu-user.
-# --install adds the packages first. Use it as root in a Debian 13 that you throw away: some conflict with those of amd64.
+# --install adds the packages first. Use it as root in a Debian 13 that you throw away: some conflict with those of
+# amd64.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -16,9 +17,11 @@ fi
 build=build/arm64
 mapfile -t units < <(printf '%s\n' tests/unit/*/test_*.c | sed 's,^tests/,,; s,\.c$,,; s,/,_,g')
 cmake -G Ninja -B "$build" --toolchain cmake/arm64.cmake -DPOSTRIDER_WERROR=ON
-cmake --build "$build" -j "$(nproc)" --target postrider postrider-{ingress,scheduler,deliverer,node,local} "${units[@]}" -- -k 0
+cmake --build "$build" -j "$(nproc)" \
+    --target postrider postrider-{ingress,scheduler,deliverer,node,local} "${units[@]}" -- -k 0
 
-# The programs start each other, so the kernel must hand them to qemu. That rule exists only in this user namespace (Linux 6.7).
+# The programs start each other, so the kernel must hand them to qemu. That rule exists only in this user namespace
+# (Linux 6.7).
 # qemu's default processor has pointer authentication, which is slow to emulate.
 QEMU_CPU=neoverse-n1 unshare --map-root-user --mount bash -ec "
     mount -t binfmt_misc none /proc/sys/fs/binfmt_misc

@@ -63,7 +63,8 @@ shown() {
     shift
     "$@" 2>&1 | tee "$results/last.log"
     code=$?
-    [ $code = 0 ] || [ $code = 3 ] || { echo "--- $name" && tail -6 "$results/last.log" | cut -c1-240 | sed 's/^/    /'; } >>"$results/why.txt"
+    [ $code = 0 ] || [ $code = 3 ] ||
+        { echo "--- $name" && tail -6 "$results/last.log" | cut -c1-240 | sed 's/^/    /'; } >>"$results/why.txt"
     return $code
 }
 
@@ -105,13 +106,15 @@ build() {
 unit() {
     local out=$PWD/$results/ctest-$1
     stage "ctest $1"
-    ctest --test-dir "build/$1" -j $((jobs + 2)) --output-on-failure --no-tests=error --output-junit "$out.xml" "${@:2}" >"$out.log" 2>&1 ||
+    ctest --test-dir "build/$1" -j $((jobs + 2)) --output-on-failure --no-tests=error \
+        --output-junit "$out.xml" "${@:2}" >"$out.log" 2>&1 ||
         grep -v ' Passed \| Start ' "$out.log" | tail -300
     grep 'tests passed' "$out.log"
     tally "ctest $1" "$out.xml"
 }
 
-# Recording a deep stack for each of RocksDB's allocations takes a sixth of the time under ASan. A test run by hand has the full depth.
+# Recording a deep stack for each of RocksDB's allocations takes a sixth of the time under ASan. A test run by hand has
+# the full depth.
 run_pytest() {
     POSTRIDER_STACK_DEPTH=4 POSTRIDER_BIN=$PWD/build/$1/bin POSTRIDER_SOAK=$soak POSTRIDER_PAUSES=$pauses \
         "$python" -m pytest -q -p no:cacheprovider -rfE "${@:2}"
@@ -164,7 +167,8 @@ lint() {
     done
 }
 
-# Uses the processor time that the end-to-end tests leave idle. Whatever fails here is done again, and reported, by its own stage.
+# Uses the processor time that the end-to-end tests leave idle. Whatever fails here is done again, and reported, by its
+# own stage.
 work_ahead() {
     renice -n 19 $BASHPID && chrt --idle -p 0 $BASHPID
     [ -z "$want_threads" ] || compile tsan "${programs[@]}" threaded_tests
@@ -263,7 +267,8 @@ search() {
     stage "summary"
     [ ${#notes[@]} = 0 ] || printf '%s\n' "${notes[@]}" | sort -r
     [ ! -e "$results/why.txt" ] || head -60 "$results/why.txt"
-    [ -n "$all$minutes" ] || echo "slow tests, third-party servers, linters and sanitizers were left out: tests/run.sh --all"
+    [ -n "$all$minutes" ] ||
+        echo "slow tests, third-party servers, linters and sanitizers were left out: tests/run.sh --all"
     echo "$(((SECONDS - installed) / 60)) min $(((SECONDS - installed) % 60)) s, after $installed s for the packages"
     echo "$passed passed, $failed failed, $skipped skipped"
     [ "$failed" = 0 ]

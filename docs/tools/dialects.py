@@ -5,7 +5,7 @@ import re
 from pathlib import Path
 
 TABLE = Path(__file__).resolve().parents[2] / "ingress/dialects/options.inc"
-ROW = re.compile(r'^OPTION\((\w+), "([^"]+)", (\w+), "([^"]*)"\)$', re.MULTILINE)
+ROW = re.compile(r'^OPTION\((\w+), "([^"]+)", (\w+),\s+"([^"]*)"\)$', re.MULTILINE)
 HEAD = """# Options of Mailgun and SendGrid
 
 <!-- made by generate.sh -->

@@ -1,4 +1,5 @@
-/* Actions on all messages that a search finds. They run in steps, and go on while other tabs of the dashboard are shown. */
+/* Actions on all messages that a search finds. They run in steps, and go on while other tabs of the dashboard are
+ * shown. */
 import { attempt, call, h, plural, state } from './base.js';
 
 const FILTERS = ['domain', 'recipient', 'sender', 'campaign', 'tenant', 'state'];
@@ -46,7 +47,11 @@ export function bulkForm(params) {
   const onsubmit = async e => {
     e.preventDefault();
     if (!window.confirm(`${e.submitter.textContent} queued messages with ${which}?`)) return;
-    const body = { action: e.submitter.value, filter: Object.fromEntries(conditions), reason: new FormData(e.target).get('reason') };
+    const body = {
+      action: e.submitter.value,
+      filter: Object.fromEntries(conditions),
+      reason: new FormData(e.target).get('reason'),
+    };
     running = e.target;
     await attempt(e.target, said, () => inSteps(body, said));
     running = null;
@@ -54,7 +59,12 @@ export function bulkForm(params) {
   return h(
     'form',
     { class: 'act', id: 'bulk', onsubmit },
-    h('label', { class: 'wide' }, `Reason to change all messages with ${which}`, h('input', { name: 'reason', required: true, maxlength: 200 })),
+    h(
+      'label',
+      { class: 'wide' },
+      `Reason to change all messages with ${which}`,
+      h('input', { name: 'reason', required: true, maxlength: 200 }),
+    ),
     !state.tenantOnly && [button('hold', 'Hold all'), button('release', 'Release all')],
     button('delete', 'Delete all', 'danger'),
     said,

@@ -4,8 +4,14 @@ import { attempt, h } from './base.js';
 let made = 0;
 
 export const field = (label, name, value, props) =>
-  h('label', { class: props?.wide ? 'wide' : null }, label, h('input', { name, value, autocomplete: 'off', autocapitalize: 'none', spellcheck: 'false', ...props, wide: null }));
-export const check = (label, name, checked) => h('label', { class: 'check' }, h('input', { type: 'checkbox', name, checked }), label);
+  h(
+    'label',
+    { class: props?.wide ? 'wide' : null },
+    label,
+    h('input', { name, value, autocomplete: 'off', autocapitalize: 'none', spellcheck: 'false', ...props, wide: null }),
+  );
+export const check = (label, name, checked) =>
+  h('label', { class: 'check' }, h('input', { type: 'checkbox', name, checked }), label);
 export const choice = (label, name, value, options) =>
   h(
     'label',
@@ -21,7 +27,8 @@ export const group = (title, ...fields) => h('fieldset', {}, h('legend', {}, tit
 
 /* The field `domains[0].name` belongs to the input `domains[0]`. */
 function blame(form, e) {
-  const input = e.field && [...form.querySelectorAll('[name]')].find(i => e.field === i.name || e.field.startsWith(`${i.name}.`));
+  const input =
+    e.field && [...form.querySelectorAll('[name]')].find(i => e.field === i.name || e.field.startsWith(`${i.name}.`));
   if (!input) return e.message;
   const id = `wrong-${++made}`,
     text = e.message.startsWith(`${e.field}: `) ? e.message.slice(e.field.length + 2) : e.message;
@@ -33,7 +40,8 @@ function blame(form, e) {
   return 'Nothing was changed.';
 }
 
-/* work(value, button) gets a function from a field's name to its value, and the value of the button that was pressed. */
+/* work(value, button) gets a function from a field's name to its value, and the value of the button that was
+ * pressed. */
 export function form(work, ...content) {
   const said = h('p', { class: 'said', role: 'status' });
   const value = name => {
@@ -48,7 +56,8 @@ export function form(work, ...content) {
         const focused = document.activeElement;
         event.preventDefault();
         for (const old of f.querySelectorAll('.wrong')) old.remove();
-        for (const input of f.querySelectorAll('[aria-invalid]')) ['aria-invalid', 'aria-describedby'].forEach(a => input.removeAttribute(a));
+        for (const input of f.querySelectorAll('[aria-invalid]'))
+          ['aria-invalid', 'aria-describedby'].forEach(a => input.removeAttribute(a));
         await attempt(f, said, () =>
           work(value, event.submitter?.value).then(
             text => text || '',

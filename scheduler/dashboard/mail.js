@@ -12,8 +12,11 @@ const suppression = s =>
     'p',
     { class: 'trouble' },
     h('b', {}, `Suppressed: ${s.cause}`),
-    `, from the ${s.origin}, since ${moment(s.since_ms)}, for ${s.tenant || 'all tenants'}${s.list ? `, list ${s.list}` : ''}. ${s.reason} `,
-    s.removable ? h('button', { type: 'button', 'data-dest': `lift ${s.cause}`, onclick: () => askRemoval(s) }, 'Lift…') : 'Only the operator can lift it.',
+    `, from the ${s.origin}, since ${moment(s.since_ms)}, ` +
+      `for ${s.tenant || 'all tenants'}${s.list ? `, list ${s.list}` : ''}. ${s.reason} `,
+    s.removable
+      ? h('button', { type: 'button', 'data-dest': `lift ${s.cause}`, onclick: () => askRemoval(s) }, 'Lift…')
+      : 'Only the operator can lift it.',
   );
 
 const row = (m, idCell) =>
@@ -31,8 +34,13 @@ const row = (m, idCell) =>
 export async function findMail(params, before) {
   const { first, last, ...asked } = Object.fromEntries(params);
   const filtered = OWN_FILTERS.some(name => params.get(name));
-  if (!filtered && (!/.@./.test(asked.recipient) || Object.keys(asked).some(name => !['recipient', 'tenant'].includes(name)))) return null;
-  const path = `/api/v2/mail?${query({ ...asked, from: second(first, '00:00'), to: second(last, '23:59:59.999'), cursor: before?.next, limit: PAGE })}`;
+  if (
+    !filtered &&
+    (!/.@./.test(asked.recipient) || Object.keys(asked).some(name => !['recipient', 'tenant'].includes(name)))
+  )
+    return null;
+  const period = { from: second(first, '00:00'), to: second(last, '23:59:59.999') };
+  const path = `/api/v2/mail?${query({ ...asked, ...period, cursor: before?.next, limit: PAGE })}`;
   const page = await call(path).catch(e => ({ mail: [], failed: e.message }));
   return filtered || before || page.refusals ? { ...page, mail: [...(before?.mail || []), ...page.mail] } : null;
 }
@@ -44,7 +52,10 @@ export function mailList(page, idCell) {
     'div',
     { id: 'mail' },
     page.suppressions.map(suppression),
-    rows.length ? table('cards', [['Time'], ['Tenant'], ['Subject'], ['Outcome'], ['Message']], rows) : h('p', { class: 'empty' }, 'No mail matches.'),
-    !page.refusals && h('p', { class: 'why' }, `Refused mail is not recorded${state.customer ? '' : ' (events.refusals)'}.`),
+    rows.length
+      ? table('cards', [['Time'], ['Tenant'], ['Subject'], ['Outcome'], ['Message']], rows)
+      : h('p', { class: 'empty' }, 'No mail matches.'),
+    !page.refusals &&
+      h('p', { class: 'why' }, `Refused mail is not recorded${state.customer ? '' : ' (events.refusals)'}.`),
   );
 }

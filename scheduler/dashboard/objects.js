@@ -76,7 +76,12 @@ export const drawer = (kinds, draw) => (name, tenant) =>
 
 /* For what cannot be undone. */
 export const careful = (title, warning, work, ...fields) =>
-  h('details', { class: 'limits' }, h('summary', {}, title), form(work, h('p', { class: 'whole' }, warning), fields, buttons([title, 'danger'])));
+  h(
+    'details',
+    { class: 'limits' },
+    h('summary', {}, title),
+    form(work, h('p', { class: 'whole' }, warning), fields, buttons([title, 'danger'])),
+  );
 
 const deletion = (kinds, o, title, warning) =>
   careful(title, warning, async () => {
@@ -122,7 +127,10 @@ const moving = d =>
   careful(
     'Move to another tenant',
     'Its keys and DNS records stay, and queued mail is still signed.',
-    async value => drawDomain(await change('PATCH', pathOf('domains', d.name), { tenant: value('tenant'), move: true, revision: d.revision })),
+    async value =>
+      drawDomain(
+        await change('PATCH', pathOf('domains', d.name), { tenant: value('tenant'), move: true, revision: d.revision }),
+      ),
     field('Tenant', 'tenant', null, { wide: true, required: true }),
   );
 
@@ -130,7 +138,10 @@ function drawDomain(d, news) {
   const act = form(
     async (value, action) => {
       const after = await change('POST', `${pathOf('domains', d.name)}/${action}${whose('domains', d.tenant)}`, {});
-      drawDomain(after, action === 'verify' ? `Checked at ${moment(Date.now())}.` : 'The next key signs once its record is published.');
+      drawDomain(
+        after,
+        action === 'verify' ? `Checked at ${moment(Date.now())}.` : 'The next key signs once its record is published.',
+      );
     },
     buttons(['Verify now', 'main', 'verify'], ['Rotate the key', '', 'rotate']),
   );
@@ -154,7 +165,12 @@ function drawDomain(d, news) {
           h('h3', {}, 'DNS records'),
           records(d),
           !state.tenantOnly && !d.claim && moving(d),
-          deletion('domains', d, 'Delete the domain', 'Its keys are lost, and mail from this domain is no longer sent, even if it is queued.'),
+          deletion(
+            'domains',
+            d,
+            'Delete the domain',
+            'Its keys are lost, and mail from this domain is no longer sent, even if it is queued.',
+          ),
         ]),
   );
   if (news) act.querySelector('button').focus();
@@ -178,7 +194,10 @@ const RIGHTS = {
   may_set: ['A message may set its', ['class', 'campaign']],
   protections: ['Protections', ['unsubscribe_link', 'all_lists', 'bounces', 'suppressions']],
 };
-const rightFields = c => Object.entries(RIGHTS).map(([name, [title, words]]) => group(title, ...words.map(w => check(w.replace('_', ' '), `${name}.${w}`, c[name].includes(w)))));
+const rightFields = c =>
+  Object.entries(RIGHTS).map(([name, [title, words]]) =>
+    group(title, ...words.map(w => check(w.replace('_', ' '), `${name}.${w}`, c[name].includes(w)))),
+  );
 /* Only those that differ: the others follow a new class by themselves. */
 const rightBody = (c, value) =>
   Object.fromEntries(
@@ -188,12 +207,21 @@ const rightBody = (c, value) =>
   );
 
 const credentialFields = c => [
-  choice('Mail class', 'class', c.class || '', [['', state.tenantOnly ? 'like your credential' : 'set by the sender'], ...CLASSES.map(k => [k, k])]),
+  choice('Mail class', 'class', c.class || '', [
+    ['', state.tenantOnly ? 'like your credential' : 'set by the sender'],
+    ...CLASSES.map(k => [k, k]),
+  ]),
   check('May send mail', 'may_send', c.may_send),
   check('May use the admin API for its tenant', 'may_manage', c.may_manage),
 ];
-const credentialBody = value => ({ class: value('class') ?? (state.tenantOnly ? undefined : null), may_send: value('may_send'), may_manage: value('may_manage') });
-export const rights = c => [c.may_send && `sends${c.class ? ` ${c.class} mail` : ''}`, c.may_manage && 'manages'].filter(Boolean).join(', ') || 'none';
+const credentialBody = value => ({
+  class: value('class') ?? (state.tenantOnly ? undefined : null),
+  may_send: value('may_send'),
+  may_manage: value('may_manage'),
+});
+export const rights = c =>
+  [c.may_send && `sends${c.class ? ` ${c.class} mail` : ''}`, c.may_manage && 'manages'].filter(Boolean).join(', ') ||
+  'none';
 
 export const showCredential = drawer('credentials', c => {
   const patch = body => change('PATCH', pathOf('credentials', c.id), { ...body, revision: c.revision }),
@@ -201,7 +229,13 @@ export const showCredential = drawer('credentials', c => {
   show(
     title,
     originNote(c),
-    facts([['ID', c.id], ['Tenant', c.tenant], ['Permissions', rights(c)], state.tenantOnly && ['Classes', c.classes.join(', ')], ['Created', c.created_ms && moment(c.created_ms)]]),
+    facts([
+      ['ID', c.id],
+      ['Tenant', c.tenant],
+      ['Permissions', rights(c)],
+      state.tenantOnly && ['Classes', c.classes.join(', ')],
+      ['Created', c.created_ms && moment(c.created_ms)],
+    ]),
     ...(c.read_only
       ? []
       : [
@@ -215,8 +249,15 @@ export const showCredential = drawer('credentials', c => {
               rightFields(c),
               buttons(['Save', 'main']),
             ),
-          careful('Replace the secret', 'The current secret stops working at once.', async () => showSecret(title, credentialSecret(await patch({ new_secret: true })))),
-          deletion('credentials', c, 'Delete the credential', `Its secret stops working at once.${isInUse(c) ? ' You are signed in with it.' : ''}`),
+          careful('Replace the secret', 'The current secret stops working at once.', async () =>
+            showSecret(title, credentialSecret(await patch({ new_secret: true }))),
+          ),
+          deletion(
+            'credentials',
+            c,
+            'Delete the credential',
+            `Its secret stops working at once.${isInUse(c) ? ' You are signed in with it.' : ''}`,
+          ),
         ]),
   );
 });
@@ -226,7 +267,11 @@ export const addCredential = tenant =>
     'New credential',
     form(
       async value => {
-        const c = await change('POST', '/api/v2/credentials', { tenant, label: value('label'), ...credentialBody(value) });
+        const c = await change('POST', '/api/v2/credentials', {
+          tenant,
+          label: value('label'),
+          ...credentialBody(value),
+        });
         showSecret(`Credential ${c.label}`, credentialSecret(c));
       },
       field('Label', 'label', null, { required: true, placeholder: 'e.g. newsletter' }),
@@ -238,7 +283,12 @@ export const addCredential = tenant =>
 /* ---- webhooks ---- */
 
 const webhookFields = w => [
-  field('URL', 'url', w.url, { wide: true, required: true, inputmode: 'url', placeholder: 'e.g. https://app.example.com/events' }),
+  field('URL', 'url', w.url, {
+    wide: true,
+    required: true,
+    inputmode: 'url',
+    placeholder: 'e.g. https://app.example.com/events',
+  }),
   field('Event types', 'kinds', w.kinds.join(', '), { wide: true, placeholder: 'all, or e.g. bounced, complained' }),
   choice('Format', 'format', w.format, [
     ['postrider', 'Postrider'],
@@ -247,10 +297,15 @@ const webhookFields = w => [
     ['listmonk', 'listmonk'],
   ]),
 ];
-const webhookBody = value => ({ url: value('url'), format: value('format'), kinds: (value('kinds') || '').split(/[\s,]+/).filter(Boolean) });
+const webhookBody = value => ({
+  url: value('url'),
+  format: value('format'),
+  kinds: (value('kinds') || '').split(/[\s,]+/).filter(Boolean),
+});
 
 /* null: it is a consumer of the configuration. */
-export const statusOf = async w => (w.read_only ? null : call(`${pathOf('webhooks', w.name)}/status`).catch(() => ({ state: 'unknown' })));
+export const statusOf = async w =>
+  w.read_only ? null : call(`${pathOf('webhooks', w.name)}/status`).catch(() => ({ state: 'unknown' }));
 
 export const showWebhook = drawer('webhooks', async w => {
   const s = await statusOf(w),
@@ -279,7 +334,11 @@ export const showWebhook = drawer('webhooks', async w => {
             : [],
           form(
             async value => {
-              await patch({ ...webhookBody(value), paused: value('paused'), ...(w.has_previous_secret && !value('previous_secret') && { previous_secret: null }) });
+              await patch({
+                ...webhookBody(value),
+                paused: value('paused'),
+                ...(w.has_previous_secret && !value('previous_secret') && { previous_secret: null }),
+              });
               $('drawer').close();
             },
             webhookFields(w),
@@ -287,8 +346,10 @@ export const showWebhook = drawer('webhooks', async w => {
             w.has_previous_secret ? check('Also sign with the previous secret', 'previous_secret', true) : [],
             buttons(['Save', 'main']),
           ),
-          careful('Replace the secret', 'Requests are then signed with both secrets, until you turn the previous one off here.', async () =>
-            showSecret(title, webhookSecret(await patch({ new_secret: true }))),
+          careful(
+            'Replace the secret',
+            'Requests are then signed with both secrets, until you turn the previous one off here.',
+            async () => showSecret(title, webhookSecret(await patch({ new_secret: true }))),
           ),
           deletion('webhooks', w, 'Delete the webhook', 'Pending events will not be sent.'),
         ]),

@@ -22,7 +22,13 @@ const boundOf = o => BOUNDS[o.bound] ?? o.bound;
 export const FIRST_SOURCES = 8;
 
 export function paceFacts(d) {
-  return [d.done_in_ms && ['Throughput', `${plural(d.per_hour, 'message')}/h; at this rate the due mail is done in ${span(d.done_in_ms)}`], ['Bottleneck', boundOf(d)]];
+  return [
+    d.done_in_ms && [
+      'Throughput',
+      `${plural(d.per_hour, 'message')}/h; at this rate the due mail is done in ${span(d.done_in_ms)}`,
+    ],
+    ['Bottleneck', boundOf(d)],
+  ];
 }
 
 function sourceRow(s) {
@@ -45,7 +51,12 @@ function sourceRow(s) {
   );
 }
 
-export const sourceTable = sources => table('cards', [['Source and learned limits'], ['Connections', 'n'], ['Messages/h', 'n'], ['Bottleneck', 'n']], sources.map(sourceRow));
+export const sourceTable = sources =>
+  table(
+    'cards',
+    [['Source and learned limits'], ['Connections', 'n'], ['Messages/h', 'n'], ['Bottleneck', 'n']],
+    sources.map(sourceRow),
+  );
 
 export function sourcesOf({ sources = [] }) {
   const rest = sources.slice(FIRST_SOURCES);

@@ -17,13 +17,20 @@ export const suspensions = t =>
     h(
       'p',
       { class: 'trouble' },
-      h('b', {}, `${s.rate ? `Slowed to ${s.rate}` : 'Suspended'} by the ${s.origin === 'guard' ? 'reputation guard' : 'operator'}`),
-      ` since ${date(s.since_ms)}${s.until_ms ? `, until ${date(s.until_ms)}` : ''}. Mail waits in the queue${s.except ? `, except ${s.except} mail` : ''}.`,
+      h(
+        'b',
+        {},
+        `${s.rate ? `Slowed to ${s.rate}` : 'Suspended'} ` +
+          `by the ${s.origin === 'guard' ? 'reputation guard' : 'operator'}`,
+      ),
+      ` since ${date(s.since_ms)}${s.until_ms ? `, until ${date(s.until_ms)}` : ''}. ` +
+        `Mail waits in the queue${s.except ? `, except ${s.except} mail` : ''}.`,
       s.reason ? ` Reason: ${s.reason}` : null,
     ),
   );
 
-const frame = (id, title, content) => h('div', { class: 'panel', id }, h('div', { class: 'head' }, h('h2', {}, title)), content);
+const frame = (id, title, content) =>
+  h('div', { class: 'panel', id }, h('div', { class: 'head' }, h('h2', {}, title)), content);
 
 /* A refused query costs its own panel only. */
 async function panel(id, title, path, draw) {
@@ -44,7 +51,14 @@ function meter([name, l]) {
     'div',
     {},
     h('dt', {}, LIMITS[name](l)),
-    h('dd', {}, h('b', {}, format(l.used)), l.limit ? [` of ${format(l.limit)}`, mini(parts, l.limit, `${number((100 * l.used) / l.limit)} % used`)] : ', no limit'),
+    h(
+      'dd',
+      {},
+      h('b', {}, format(l.used)),
+      l.limit
+        ? [` of ${format(l.limit)}`, mini(parts, l.limit, `${number((100 * l.used) / l.limit)} % used`)]
+        : ', no limit',
+    ),
   );
 }
 
@@ -55,7 +69,11 @@ const NEAR = 0.8;
 export function planState(u) {
   const states = [
     ['blocked', 'New mail is refused', limit => limit],
-    ['transactional_only', 'Only transactional mail is accepted', limit => Math.max(1, limit - Math.ceil((limit * (u.reserve_percent || 0)) / 100))],
+    [
+      'transactional_only',
+      'Only transactional mail is accepted',
+      limit => Math.max(1, limit - Math.ceil((limit * (u.reserve_percent || 0)) / 100)),
+    ],
     ['near_a_limit', 'A limit is near', limit => limit * NEAR],
   ];
   for (const [word, text, from] of states) {
@@ -73,18 +91,31 @@ export const usageOf = values =>
   );
 
 const totals = ({ month, time_zone, usage: [u] }) =>
-  u && h('p', {}, `In ${month} (${time_zone}): ${plural(u.accepted, 'recipient')} accepted, ${number(u.delivered)} delivered, ${number(u.bounced)} bounced.`);
+  u &&
+  h(
+    'p',
+    {},
+    `In ${month} (${time_zone}): ${plural(u.accepted, 'recipient')} accepted, ${number(u.delivered)} delivered, ` +
+      `${number(u.bounced)} bounced.`,
+  );
 
 export function usagePanel(now, last) {
   const u = now.usage[0],
     trouble = planState(u);
-  const limits = Object.entries(u?.limits || {}).filter(([name, l]) => LIMITS[name] && (l?.limit || name.startsWith('queue')));
+  const limits = Object.entries(u?.limits || {}).filter(
+    ([name, l]) => LIMITS[name] && (l?.limit || name.startsWith('queue')),
+  );
   return frame('tenant-usage', 'Usage', [
     trouble && h('p', { class: 'trouble' }, trouble.text),
     h('dl', { class: 'meters' }, limits.map(meter)),
     totals(now),
     totals(last) || (u && h('p', {}, 'Last month: no mail.')),
-    u?.reserve_percent && h('p', { class: 'why' }, `The last ${u.reserve_percent} % of each limit on new mail is kept for transactional mail.`),
+    u?.reserve_percent &&
+      h(
+        'p',
+        { class: 'why' },
+        `The last ${u.reserve_percent} % of each limit on new mail is kept for transactional mail.`,
+      ),
     now.incomplete && h('p', { class: 'why' }, now.incomplete),
   ]);
 }
@@ -107,13 +138,31 @@ const backoffRow = b =>
     'tr',
     {},
     h('td', { class: 'full' }, b.destination, h('p', { class: 'why' }, b.reason)),
-    h('td', { 'data-head': 'Applies to' }, b.campaign ? `campaign ${b.campaign}` : b.domain ? `mail from ${b.domain}` : b.source ? `mail from the source ${b.source}` : 'all mail'),
+    h(
+      'td',
+      { 'data-head': 'Applies to' },
+      b.campaign
+        ? `campaign ${b.campaign}`
+        : b.domain
+          ? `mail from ${b.domain}`
+          : b.source
+            ? `mail from the source ${b.source}`
+            : 'all mail',
+    ),
     h('td', { 'data-head': 'Until' }, date(b.to * 1000)),
   );
 
 export const backoffPanel = tenant =>
-  panel('tenant-backoffs', 'Back-offs', `/api/v2/stats/backoffs?${new URLSearchParams({ tenant, current: true })}`, ({ backoffs }) =>
-    backoffs.length
-      ? table('cards parts', [['Destination'], ['Applies to'], ['Until']], backoffs.sort((a, b) => a.from - b.from).map(backoffRow))
-      : h('p', { class: 'empty' }, 'None. A back-off begins when a receiver asks to wait or slow down.'),
+  panel(
+    'tenant-backoffs',
+    'Back-offs',
+    `/api/v2/stats/backoffs?${new URLSearchParams({ tenant, current: true })}`,
+    ({ backoffs }) =>
+      backoffs.length
+        ? table(
+            'cards parts',
+            [['Destination'], ['Applies to'], ['Until']],
+            backoffs.sort((a, b) => a.from - b.from).map(backoffRow),
+          )
+        : h('p', { class: 'empty' }, 'None. A back-off begins when a receiver asks to wait or slow down.'),
   );

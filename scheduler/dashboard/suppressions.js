@@ -8,7 +8,11 @@ let asked = {};
 const place = values => `#/suppressions?${query({ ...asked, cursor: null, ...values })}`;
 
 async function send(action, address, more) {
-  await change('POST', '/api/v2/suppressions', { action, addresses: [address], ...Object.fromEntries(query(more)) }).catch(e => {
+  await change('POST', '/api/v2/suppressions', {
+    action,
+    addresses: [address],
+    ...Object.fromEntries(query(more)),
+  }).catch(e => {
     throw e.status === 400 ? Object.assign(e, { field: 'address' }) : e;
   });
   $('drawer').close();
@@ -19,7 +23,12 @@ export const askRemoval = s =>
     s.address,
     form(
       () => send('remove', s.address, { tenant: s.tenant, list: s.list, cause: s.cause }),
-      h('p', { class: 'whole' }, 'Mail will be sent to this address again, unless it has another entry. Remove the entry only if its owner wants that.'),
+      h(
+        'p',
+        { class: 'whole' },
+        'Mail will be sent to this address again, unless it has another entry. ' +
+          'Remove the entry only if its owner wants that.',
+      ),
       buttons(['Remove', 'danger']),
     ),
   );
@@ -29,14 +38,32 @@ function row(s) {
   return h(
     'tr',
     {},
-    h('td', { class: 'full' }, erased ? 'An erased address' : s.address, h('p', { class: 'why' }, [!s.tenant && 'all tenants', s.list && `list ${s.list}`, s.reason].filter(Boolean).join('; '))),
+    h(
+      'td',
+      { class: 'full' },
+      erased ? 'An erased address' : s.address,
+      h(
+        'p',
+        { class: 'why' },
+        [!s.tenant && 'all tenants', s.list && `list ${s.list}`, s.reason].filter(Boolean).join('; '),
+      ),
+    ),
     h('td', { 'data-head': 'Cause' }, tag(s.cause)),
     h('td', { 'data-head': 'Since' }, moment(s.since_ms)),
     h(
       'td',
       { class: 'full' },
       s.removable && !erased
-        ? h('button', { type: 'button', 'data-dest': `remove ${s.address}`, 'aria-label': `Remove ${s.address}`, onclick: () => askRemoval(s) }, 'Remove…')
+        ? h(
+            'button',
+            {
+              type: 'button',
+              'data-dest': `remove ${s.address}`,
+              'aria-label': `Remove ${s.address}`,
+              onclick: () => askRemoval(s),
+            },
+            'Remove…',
+          )
         : h('p', { class: 'why' }, 'Protected'),
     ),
   );
@@ -46,11 +73,18 @@ export async function suppressions(params) {
   const hash = location.hash;
   asked = Object.fromEntries(params);
   const { tenant, q, cursor } = asked;
-  const page = await call(`/api/v2/suppressions?${query({ tenant, [/.@.+\../.test(q) ? 'address' : 'contains']: q, cursor, limit: PAGE })}`);
+  const page = await call(
+    `/api/v2/suppressions?${query({ tenant, [/.@.+\../.test(q) ? 'address' : 'contains']: q, cursor, limit: PAGE })}`,
+  );
   if (hash !== location.hash) return;
   if (document.activeElement !== $('suppression-q')) $('suppression-q').value = q || '';
   const link = (text, to) => h('a', { href: place({ cursor: to }), 'data-dest': text }, text);
-  const none = page.next || cursor ? 'No entry in this part of the list.' : q ? 'No suppressed address matches.' : 'No address is suppressed. Hard bounces, complaints and unsubscribes appear here.';
+  const none =
+    page.next || cursor
+      ? 'No entry in this part of the list.'
+      : q
+        ? 'No suppressed address matches.'
+        : 'No address is suppressed. Hard bounces, complaints and unsubscribes appear here.';
   replaceTable(
     $('suppression-list'),
     h(
@@ -58,8 +92,11 @@ export async function suppressions(params) {
       {},
       tenant && h('div', { class: 'head' }, h('h2', {}, `Suppressions of ${tenant}`)),
       !page.enabled && h('p', { class: 'why origin' }, 'Suppression is off: this list stops no mail.'),
-      page.suppressions.length ? table('cards', [['Address'], ['Cause'], ['Since'], ['Action']], page.suppressions.map(row)) : h('p', { class: 'empty' }, none),
-      (page.next || cursor) && h('p', { class: 'pager' }, cursor && link('First page', null), page.next && link('Next page', page.next)),
+      page.suppressions.length
+        ? table('cards', [['Address'], ['Cause'], ['Since'], ['Action']], page.suppressions.map(row))
+        : h('p', { class: 'empty' }, none),
+      (page.next || cursor) &&
+        h('p', { class: 'pager' }, cursor && link('First page', null), page.next && link('Next page', page.next)),
     ),
   );
 }

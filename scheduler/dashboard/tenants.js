@@ -32,15 +32,20 @@ const UNSET = 'default'; /* not "no limit": the entry "*" of the configuration m
 const place = values => `#/${state.customer ? 'account' : 'tenants'}?${query(values)}`;
 const list = (kinds, values) => call(`/api/v2/${kinds}?${query({ limit: PAGE, ...values })}`);
 const cell = (head, text) => h('td', { 'data-head': head }, text);
-const action = (text, key, onclick, props) => h('button', { type: 'button', class: 'end', 'data-dest': key, onclick, ...props }, text);
+const action = (text, key, onclick, props) =>
+  h('button', { type: 'button', class: 'end', 'data-dest': key, onclick, ...props }, text);
 const LINK = { class: 'link' };
 const fromFile = o => o.read_only && [' ', tag('read-only')];
 const tenantLink = (name, key) => h('a', { href: place({ name }), 'data-dest': key }, name);
 
 /* `key` is the parameter that has this list's cursor. */
 function pager(params, key, next) {
-  const link = (text, cursor) => h('a', { href: place({ ...Object.fromEntries(params), [key]: cursor }), 'data-dest': `${key} ${text}` }, text);
-  return (next || params.get(key)) && h('p', { class: 'pager' }, params.get(key) && link('First page', null), next && link('Next page', next));
+  const link = (text, cursor) =>
+    h('a', { href: place({ ...Object.fromEntries(params), [key]: cursor }), 'data-dest': `${key} ${text}` }, text);
+  return (
+    (next || params.get(key)) &&
+    h('p', { class: 'pager' }, params.get(key) && link('First page', null), next && link('Next page', next))
+  );
 }
 
 /* ---- limits ---- */
@@ -92,9 +97,11 @@ const editTenant = drawer('tenants', t =>
     ),
     careful(
       'Delete the tenant',
-      'Its domains with their keys, its credentials and its webhooks are deleted too. Its events, statistics and suppressions are removed in the background.',
+      'Its domains with their keys, its credentials and its webhooks are deleted too. Its events, ' +
+        'statistics and suppressions are removed in the background.',
       async value => {
-        if (value('confirm') !== t.name) throw Object.assign(new Error('the name does not match'), { field: 'confirm' });
+        if (value('confirm') !== t.name)
+          throw Object.assign(new Error('the name does not match'), { field: 'confirm' });
         await call(`${pathOf('tenants', t.name)}?cascade=true&mail=${value('mail')}`, null, 'DELETE');
         location.hash = '#/tenants';
       },
@@ -128,11 +135,23 @@ const newTenant = () =>
       async value => {
         const domain = value('domains[0]'),
           url = value('webhooks[0]');
-        showNew(await change('POST', '/api/v2/tenants', { name: value('name'), ...limitBody(value), credentials: [{}], domains: domain ? [domain] : [], webhooks: url ? [{ url }] : [] }));
+        showNew(
+          await change('POST', '/api/v2/tenants', {
+            name: value('name'),
+            ...limitBody(value),
+            credentials: [{}],
+            domains: domain ? [domain] : [],
+            webhooks: url ? [{ url }] : [],
+          }),
+        );
       },
       field('Name', 'name', null, { wide: true, required: true }),
       field('Sending domain (optional)', 'domains[0]', null, { wide: true, placeholder: 'e.g. shop.example' }),
-      field('URL of a webhook (optional)', 'webhooks[0]', null, { wide: true, inputmode: 'url', placeholder: 'e.g. https://app.example.com/events' }),
+      field('URL of a webhook (optional)', 'webhooks[0]', null, {
+        wide: true,
+        inputmode: 'url',
+        placeholder: 'e.g. https://app.example.com/events',
+      }),
       h('details', { class: 'whole' }, h('summary', {}, 'Limits'), h('div', { class: 'more' }, limitFields({}))),
       buttons(['Create', 'main']),
     ),
@@ -141,14 +160,25 @@ const newTenant = () =>
 /* ---- the list ---- */
 
 const removalRow = t =>
-  h('tr', {}, h('td', { class: 'full' }, t.name, ' ', tag(t.state)), cell('Deleted', moment(t.removal.deleted_ms)), cell('Still queued', plural(t.removal.messages ?? 0, 'message')));
+  h(
+    'tr',
+    {},
+    h('td', { class: 'full' }, t.name, ' ', tag(t.state)),
+    cell('Deleted', moment(t.removal.deleted_ms)),
+    cell('Still queued', plural(t.removal.messages ?? 0, 'message')),
+  );
 
 const stateOf = (t, u) => (t.state === 'active' && planState(u)?.word) || t.state;
-const quotaOf = (t, u) => [t.monthly_quota && `${u ? `${number(u.accepted)} of ` : ''}${number(t.monthly_quota)} this month`, t.quota].filter(Boolean).join(', ');
+const quotaOf = (t, u) =>
+  [t.monthly_quota && `${u ? `${number(u.accepted)} of ` : ''}${number(t.monthly_quota)} this month`, t.quota]
+    .filter(Boolean)
+    .join(', ');
 
 /* By name. Both lists are in the order of names, so one round usually covers a page. */
 async function usageByName(shown) {
-  const names = shown.filter(t => t.monthly_quota || t.intake_rate || t.queue_messages || t.queue_size).map(t => t.name);
+  const names = shown
+    .filter(t => t.monthly_quota || t.intake_rate || t.queue_messages || t.queue_size)
+    .map(t => t.name);
   const found = new Map();
   for (const name of names) {
     if (found.has(name)) continue;
@@ -173,7 +203,13 @@ async function tenantList(params) {
     h(
       'tr',
       {},
-      h('td', { class: 'full' }, tenantLink(t.name, `tenant ${t.name}`), fromFile(t), unusual(stateOf(t, usage.get(t.name)))),
+      h(
+        'td',
+        { class: 'full' },
+        tenantLink(t.name, `tenant ${t.name}`),
+        fromFile(t),
+        unusual(stateOf(t, usage.get(t.name))),
+      ),
       cell('Rate', t.rate || '–'),
       cell('Quota', quotaOf(t, usage.get(t.name)) || '–'),
       cell('Connections', t.connections || '–'),
@@ -199,11 +235,33 @@ async function tenantList(params) {
       { class: 'panel' },
       rows.length
         ? table('cards three', [['Tenant'], ['Rate'], ['Quota'], ['Connections']], rows)
-        : h('p', { class: 'empty' }, cursor ? 'There are no more tenants.' : prefix ? `No tenant's name begins with ${prefix}.` : 'There are no tenants yet.'),
+        : h(
+            'p',
+            { class: 'empty' },
+            cursor
+              ? 'There are no more tenants.'
+              : prefix
+                ? `No tenant's name begins with ${prefix}.`
+                : 'There are no tenants yet.',
+          ),
       pager(params, 'cursor', page.next),
     ),
-    deleted.tenants.length > 0 && h('div', { class: 'panel' }, table('cards', [['Being removed'], ['Deleted'], ['Still queued']], deleted.tenants.map(removalRow))),
-    domains.length > 0 && h('div', { class: 'panel' }, table('cards', [[found.next ? 'Sending domain (the first ten)' : 'Sending domain'], ['Tenant'], ['State']], domains)),
+    deleted.tenants.length > 0 &&
+      h(
+        'div',
+        { class: 'panel' },
+        table('cards', [['Being removed'], ['Deleted'], ['Still queued']], deleted.tenants.map(removalRow)),
+      ),
+    domains.length > 0 &&
+      h(
+        'div',
+        { class: 'panel' },
+        table(
+          'cards',
+          [[found.next ? 'Sending domain (the first ten)' : 'Sending domain'], ['Tenant'], ['State']],
+          domains,
+        ),
+      ),
   ];
 }
 
@@ -243,7 +301,11 @@ const limitPanel = (t, u) =>
         'p',
         { class: 'pager' },
         h('a', { href: `#/messages?${query({ tenant: t.name })}`, 'data-dest': 'messages' }, 'Messages'),
-        h('a', { href: `#/deliverability?${query({ tenant: t.name })}`, 'data-dest': 'deliverability' }, 'Deliverability'),
+        h(
+          'a',
+          { href: `#/deliverability?${query({ tenant: t.name })}`, 'data-dest': 'deliverability' },
+          'Deliverability',
+        ),
         h('a', { href: `#/suppressions?${query({ tenant: t.name })}`, 'data-dest': 'suppressions' }, 'Suppressions'),
       ),
   );
@@ -255,13 +317,19 @@ function domainRow(d) {
     .map(finding => `${finding}: ${found(finding)}`)
     .join('; ');
   const otherwise = d.read_only ? '–' : d.records.every(r => r.finding === 'good') ? 'all good' : 'not all checked yet';
-  return [cell('State', d.state ? tag(d.state) : '–'), h('td', { class: 'full', 'data-head': 'DNS records' }, faults || otherwise)];
+  return [
+    cell('State', d.state ? tag(d.state) : '–'),
+    h('td', { class: 'full', 'data-head': 'DNS records' }, faults || otherwise),
+  ];
 }
 
 async function webhookRow(w) {
   const s = await statusOf(w),
     why = s && [s.lag_ms && `${span(s.lag_ms)} behind`, s.state === 'failing' && s.error].filter(Boolean).join(': ');
-  return [h('td', { 'data-head': 'State' }, s ? tag(s.state) : '–', why && h('p', { class: 'why' }, why)), h('td', { class: 'full', 'data-head': 'URL' }, w.url)];
+  return [
+    h('td', { 'data-head': 'State' }, s ? tag(s.state) : '–', why && h('p', { class: 'why' }, why)),
+    h('td', { class: 'full', 'data-head': 'URL' }, w.url),
+  ];
 }
 
 const PARTS = [
@@ -335,11 +403,18 @@ async function partPanel({ kinds, title, heads, row, open, add, word, none }, te
 }
 
 async function oneTenant(name, params) {
-  const back = !state.customer && h('p', { class: 'back' }, h('a', { href: '#/tenants', 'data-dest': 'back' }, 'All tenants'));
-  /* Not by its path: a name in the configuration may have a slash. A stored tenant is listed after one of the configuration. */
+  const back =
+    !state.customer && h('p', { class: 'back' }, h('a', { href: '#/tenants', 'data-dest': 'back' }, 'All tenants'));
+  /* Not by its path: a name in the configuration may have a slash. A stored tenant is listed after one of the
+   * configuration. */
   const t = (await list('tenants', { tenant: name })).tenants.at(-1);
   if (!t) return [back, h('div', { class: 'panel' }, h('p', { class: 'empty' }, `There is no tenant ${name}.`))];
-  const [now, last, ...panels] = await Promise.all([usageOf({ tenant: name }), usageOf({ tenant: name, month: 'last' }), backoffPanel(name), ...PARTS.map(part => partPanel(part, name, params))]);
+  const [now, last, ...panels] = await Promise.all([
+    usageOf({ tenant: name }),
+    usageOf({ tenant: name, month: 'last' }),
+    backoffPanel(name),
+    ...PARTS.map(part => partPanel(part, name, params)),
+  ]);
   return [back, limitPanel(t, now.usage[0]), usagePanel(now, last), sendingPanel(now, name), ...panels];
 }
 
@@ -359,7 +434,8 @@ export async function tenants(params) {
   $('tenant-tools').hidden = !!name;
   if (hash !== drawn && document.activeElement !== $('tenant-q')) $('tenant-q').value = params.get('q') || '';
   if (!view.isEqualNode(box.firstElementChild)) replaceTable(box, view); /* an equal one would only end a selection */
-  if (hash !== drawn && drawn !== null && document.activeElement === document.body) $('main').focus({ preventScroll: true });
+  if (hash !== drawn && drawn !== null && document.activeElement === document.body)
+    $('main').focus({ preventScroll: true });
   if (name && params.size === 1 && hash !== drawn) scrollTo(0, 0);
   drawn = hash;
 }

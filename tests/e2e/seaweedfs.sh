@@ -7,7 +7,8 @@ mkdir -p "$1"
 tools=$(cd "$1" && pwd)
 [ ! -x "$tools/weed" ] || exit 0
 
-if command -v micromamba >/dev/null && micromamba create -y -q -p "$tools/seaweedfs-env" -c conda-forge --override-channels seaweedfs >&2; then
+if command -v micromamba >/dev/null &&
+    micromamba create -y -q -p "$tools/seaweedfs-env" -c conda-forge --override-channels seaweedfs >&2; then
     ln -sf seaweedfs-env/bin/weed "$tools/weed"
 elif command -v weed >/dev/null; then
     ln -sf "$(command -v weed)" "$tools/weed"

@@ -7,7 +7,8 @@ mkdir -p "$1"
 tools=$(cd "$1" && pwd)
 [ ! -x "$tools/ruff" ] || exit 0
 
-if command -v micromamba >/dev/null && micromamba create -y -q -p "$tools/ruff-env" -c conda-forge --override-channels ruff >&2; then
+if command -v micromamba >/dev/null &&
+    micromamba create -y -q -p "$tools/ruff-env" -c conda-forge --override-channels ruff >&2; then
     ln -sf ruff-env/bin/ruff "$tools/ruff"
 elif command -v ruff >/dev/null; then
     ln -sf "$(command -v ruff)" "$tools/ruff"

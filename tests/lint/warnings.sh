@@ -1,5 +1,6 @@
 #!/bin/bash
-# warnings.sh BUILD [TARGET...]: fails if the compiler warned about an object of those targets, whenever it was compiled.
+# warnings.sh BUILD [TARGET...]: fails if the compiler warned about an object of those targets, whenever it was
+# compiled.
 set -euo pipefail
 cd "${1:?which build}"
 shift

@@ -1,7 +1,9 @@
 #!/bin/bash
-# build.sh VERSION DIR: builds the daemons and the command of a release from this repository's history, into DIR/bin, unless they are there.
+# build.sh VERSION DIR: builds the daemons and the command of a release from this repository's history, into DIR/bin,
+# unless they are there.
 #
-# VERSION is a folder beside this file, `previous` for the newest of them, or a git revision. Exit code 3: this clone lacks the commit.
+# VERSION is a folder beside this file, `previous` for the newest of them, or a git revision. Exit code 3: this clone
+# lacks the commit.
 set -euo pipefail
 version=${1:?which release}
 dir=${2:?which directory}

@@ -21,6 +21,7 @@ for layer in $layers; do
         awk -v layer="$layer" '
             /0:Source:/ { own = /\.c$/ }
             own && $1 == "function" { all++; ran += $4 > 0 }
-            END { printf "%-20s %4d of %4d functions, %3d %%\n", layer, ran, all, 100 * ran / all; exit all == 0 || 2 * ran < all }' || bad=1
+            END { printf "%-20s %4d of %4d functions, %3d %%\n", layer, ran, all, 100 * ran / all
+                  exit all == 0 || 2 * ran < all }' || bad=1
 done
 exit $bad

@@ -1,8 +1,11 @@
-/* options.inc - OPTION(id, name, letter, name of its value, help), in the order of help. Every command takes the first four;
- * its row in commands.c lists the others that it takes. A meaning for only some commands goes into option_help.inc. */
+/* options.inc - OPTION(id, name, letter, name of its value, help), in the order of help. Every command takes the first
+ * four; its row in commands.c lists the others that it takes. A meaning for only some commands goes into
+ * option_help.inc. */
 OPTION(CLI_HELP, "help", 'h', NULL, "print help for the command")
-OPTION(CLI_CONFIG, "config", 'c', "FILE", "configuration file or directory; default: $POSTRIDER_CONFIG, or else /etc/postrider/postrider.yaml")
-OPTION(CLI_OUTPUT, "output", 'o', "FORM", "table, wide (more columns), json, jsonl (one object per line), yaml or name (only ids)")
+OPTION(CLI_CONFIG, "config", 'c', "FILE",
+       "configuration file or directory; default: $POSTRIDER_CONFIG, or else /etc/postrider/postrider.yaml")
+OPTION(CLI_OUTPUT, "output", 'o', "FORM",
+       "table, wide (more columns), json, jsonl (one object per line), yaml or name (only ids)")
 OPTION(CLI_TIMEOUT_OPT, "timeout", 0, "TIME", "give up after this time, like 30s")
 OPTION(CLI_NO_HEADERS, "no-headers", 0, NULL, "omit the header line of tables")
 OPTION(CLI_LIMIT, "limit", 0, "N", "maximum number of lines, 0 for all (default 50, with a count of the rest)")
@@ -35,12 +38,14 @@ OPTION(CLI_KEEP, "keep", 0, NULL, "keep the data on exit")
 OPTION(CLI_SAMPLE_DATA, "sample-data", 0, NULL, "fill the statistics with a month of invented figures")
 OPTION(CLI_USER, "user", 0, "NAME", "user that runs the daemons (only as root)")
 OPTION(CLI_HOSTNAME, "hostname", 0, "NAME", "name of this server in the DNS")
-OPTION(CLI_TRUST, "trust", 0, "NETWORKS", "networks that may send without a login, separated by commas (default: this machine)")
+OPTION(CLI_TRUST, "trust", 0, "NETWORKS",
+       "networks that may send without a login, separated by commas (default: this machine)")
 OPTION(CLI_DATA_DIR, "data-dir", 0, "DIR", "directory of the queue (default /var/lib/postrider)")
 OPTION(CLI_LISTEN, "listen", 0, "ADDRESS", "address:port of the SMTP server")
 OPTION(CLI_RELAY, "relay", 0, "HOST[:PORT]", "send all mail through this relay (default port 587); none: directly")
 OPTION(CLI_RELAY_LOGIN, "relay-login", 0, "LOGIN", "login at the relay; the password is read from standard input")
-OPTION(CLI_SERVICE, "service", 0, NULL, "set up a service for customers: submission, the HTTP API, unsubscribe links and complaints")
+OPTION(CLI_SERVICE, "service", 0, NULL,
+       "set up a service for customers: submission, the HTTP API, unsubscribe links and complaints")
 OPTION(CLI_TLS_CERT, "tls-cert", 0, "FILE", "PEM file with the certificate chain for the host name")
 OPTION(CLI_TLS_KEY, "tls-key", 0, "FILE", "PEM file with the private key of the certificate")
 OPTION(CLI_SUBMISSION, "submission", 0, "ADDRESS", "where customers submit mail by SMTP (default 0.0.0.0:587)")
@@ -53,7 +58,8 @@ OPTION(CLI_DIR, "dir", 0, "DIR", "directory of keys (default cluster.keys, or /e
 OPTION(CLI_SELECTOR, "selector", 0, "NAME", "selector of a DKIM key: its record is at NAME._domainkey.DOMAIN")
 OPTION(CLI_TYPE, "type", 0, "TYPE", "type of the key: rsa (default) or ed25519")
 OPTION(CLI_BITS, "bits", 0, "N", "length of an RSA key, 2048 (default) to 4096")
-OPTION(CLI_RECORDS, "records", 0, "FILE", "read key records from a file with lines NAME TEXT (as printed by dkim dns), not from DNS")
+OPTION(CLI_RECORDS, "records", 0, "FILE",
+       "read key records from a file with lines NAME TEXT (as printed by dkim dns), not from DNS")
 OPTION(CLI_DNS, "dns", 0, "SERVERS", "name servers: address or address:port, separated by commas")
 OPTION(CLI_FILE, "file", 'f', "FILE", "file to read")
 OPTION(CLI_CREDENTIAL, "credential", 0, "LABEL", "also create a credential with this label, like default")
@@ -61,22 +67,29 @@ OPTION(CLI_WEBHOOK, "webhook", 0, "URL", "also create a webhook that sends the t
 OPTION(CLI_CASCADE, "cascade", 0, NULL, "also delete the tenant's domains, credentials and webhooks")
 OPTION(CLI_MAIL, "mail", 0, "ACTION", "what to do with the tenant's queued mail: bounce, delete or deliver")
 OPTION(CLI_ORIGIN, "origin", 0, "ORIGIN", "whose suspension to end: operator or guard")
-OPTION(CLI_PRUNE, "prune", 0, NULL, "also delete objects of the file's tenants that are neither in the file nor in a set")
-OPTION(CLI_TAKE_OVER, "take-over", 0, NULL, "move objects that exist already, even those of another set, into the file's set")
+OPTION(CLI_PRUNE, "prune", 0, NULL,
+       "also delete objects of the file's tenants that are neither in the file nor in a set")
+OPTION(CLI_TAKE_OVER, "take-over", 0, NULL,
+       "move objects that exist already, even those of another set, into the file's set")
 OPTION(CLI_NO_SCRAM, "no-scram", 0, NULL, "store only the hash; SCRAM is then not offered to any user")
 OPTION(CLI_PUBLISHED, "published", 0, NULL, "check that each record is published in DNS")
-OPTION(CLI_NEW_CLUSTER, "new-cluster", 0, NULL, "confirm that the backup starts a new cluster, with this node as its only member")
+OPTION(CLI_NEW_CLUSTER, "new-cluster", 0, NULL,
+       "confirm that the backup starts a new cluster, with this node as its only member")
 OPTION(CLI_IF_EMPTY, "if-empty", 0, NULL, "succeed without doing anything if a queue already exists")
 OPTION(CLI_DAMAGED, "allow-damage", 0, NULL, "continue even if part of the queue is unreadable")
 OPTION(CLI_RESCUE, "rescue", 0, NULL, "shards need no leader: take the newest replica of each that any node has")
-OPTION(CLI_CLAIM, "claim", 0, NULL, "use backup.to although another cluster has backed up there; its backups then count as this one's")
+OPTION(CLI_CLAIM, "claim", 0, NULL,
+       "use backup.to although another cluster has backed up there; its backups then count as this one's")
 OPTION(CLI_BACKUP_NAME, "backup", 0, "NAME", "one of those in `backup list` (default: the newest)")
-OPTION(CLI_SOURCE_PLACE, "storage", 0, "PLACE", "read this directory or s3://BUCKET/PREFIX instead of backup.to, and change nothing there")
-OPTION(CLI_TOGETHER, "together", 0, "NAME", "all nodes in cluster.nodes restore a part each; NAME is a new word, the same on all")
+OPTION(CLI_SOURCE_PLACE, "storage", 0, "PLACE",
+       "read this directory or s3://BUCKET/PREFIX instead of backup.to, and change nothing there")
+OPTION(CLI_TOGETHER, "together", 0, "NAME",
+       "all nodes in cluster.nodes restore a part each; NAME is a new word, the same on all")
 OPTION(CLI_CLIENT, "client", 0, "ADDRESS", "IP address of the client")
 OPTION(CLI_HELO, "helo", 0, "NAME", "name that the client gives in EHLO")
 OPTION(CLI_LOGIN, "login", 0, "LOGIN", "login of the client (default none)")
-OPTION(CLI_LISTENER, "listener", 0, "NAME", "name of the listener (default: the first one; with --login the first one with AUTH)")
+OPTION(CLI_LISTENER, "listener", 0, "NAME",
+       "name of the listener (default: the first one; with --login the first one with AUTH)")
 OPTION(CLI_WATCH, "watch", 'w', NULL, "repeat every two seconds, until Ctrl-C or --timeout")
 OPTION(CLI_SORT_BY, "sort-by", 0, "KEY", "sort by a field of the JSON output, like ready; largest numbers first")
 OPTION(CLI_HEADER, "header", 0, NULL, "for an address in a header field instead of the envelope")
@@ -87,19 +100,24 @@ OPTION(CLI_LEARNER, "learner", 0, NULL, "the node gets a copy of the queue, but 
 OPTION(CLI_MESSAGES, "messages", 0, "N", "number of messages (default 10000)")
 OPTION(CLI_CONNECTIONS, "connections", 0, "N", "number of simultaneous connections")
 OPTION(CLI_SIZE, "size", 0, "SIZE", "size of each message (default 4KiB)")
-OPTION(CLI_BEHAVE, "behave", 0, "MODE", "mode of the sink: good (default), throttle, greylist, bounce, full, slow, strict, busy, "
+OPTION(CLI_BEHAVE, "behave", 0, "MODE",
+       "mode of the sink: good (default), throttle, greylist, bounce, full, slow, strict, busy, "
        "broken-tls, gmail, outlook, yahoo, apple, blocked")
 OPTION(CLI_RATE, "rate", 0, "RATE", "messages per period, like 10/min or unlimited; replaces limits[].rate")
 OPTION(CLI_MESSAGE_ID, "message-id", 0, "ID", "Message-ID field of the message")
-OPTION(CLI_SMTP_PORT, "smtp-port", 0, "PORT", "port on 127.0.0.1 where the sandbox accepts mail (default 2525, or another free one)")
-OPTION(CLI_SINK_PORT, "sink-port", 0, "PORT", "port of the sandbox's sink, which receives all mail (default 2500, or another free one)")
-OPTION(CLI_DASHBOARD_PORT, "dashboard-port", 0, "PORT", "port of the dashboard (default 8080, or another free one); further schedulers "
+OPTION(CLI_SMTP_PORT, "smtp-port", 0, "PORT",
+       "port on 127.0.0.1 where the sandbox accepts mail (default 2525, or another free one)")
+OPTION(CLI_SINK_PORT, "sink-port", 0, "PORT",
+       "port of the sandbox's sink, which receives all mail (default 2500, or another free one)")
+OPTION(CLI_DASHBOARD_PORT, "dashboard-port", 0, "PORT",
+       "port of the dashboard (default 8080, or another free one); further schedulers "
        "use the next ports")
 OPTION(CLI_LIST, "list", 0, "LIST", "mailing list that the recipient unsubscribed from")
 OPTION(CLI_REPLACE, "replace", 0, "CAUSE", "remove the entries that an earlier import of the file gave this cause")
 OPTION(CLI_CAUSE, "cause", 0, "CAUSE", "bounce, complaint, unsubscribe or manual")
 OPTION(CLI_EVENT, "event", 0, "KINDS", "event types, separated by commas, like bounced,complained")
-OPTION(CLI_POSITION, "position", 0, "POSITION", "position in the event log: oldest, now, or the next number in each shard, like 17.1.204.9")
+OPTION(CLI_POSITION, "position", 0, "POSITION",
+       "position in the event log: oldest, now, or the next number in each shard, like 17.1.204.9")
 OPTION(CLI_SINCE, "since", 0, "TIME", "start this long ago, like 2h")
 OPTION(CLI_MONTH, "month", 0, "MONTH", "YYYY-MM, or last; the default is this month")
 OPTION(CLI_OUTCOME, "outcome", 0, "NAME", "only mail with this outcome, like refused, queued, delivered or bounced")
@@ -107,7 +125,8 @@ OPTION(CLI_UNTIL, "until", 0, "TIME", "end this long ago, like 1h")
 OPTION(CLI_PROVIDER, "provider", 0, "NAME", "mailbox provider, like google (Gmail) or outlook")
 OPTION(CLI_SOURCE, "source", 0, "NAME", "source that the mail leaves from")
 OPTION(CLI_CLASS, "class", 0, "CLASS", "transactional, normal or bulk")
-OPTION(CLI_BY, "by", 0, "LIST", "group by tenant, provider (the default), campaign, source, domain, class, or none; separate several by commas")
+OPTION(CLI_BY, "by", 0, "LIST",
+       "group by tenant, provider (the default), campaign, source, domain, class, or none; separate several by commas")
 OPTION(CLI_STEP, "step", 0, "STEP", "one line for each minute, hour or day")
 OPTION(CLI_FOLLOW, "follow", 'f', NULL, "wait for new events, until Ctrl-C or --timeout")
 OPTION(CLI_SENDING_DOMAIN, "sending-domain", 0, "DOMAIN", "only mail sent from this domain")
@@ -115,6 +134,7 @@ OPTION(CLI_FAILURE, "failure", 0, "CLASSES", "only these classes of failures, li
 OPTION(CLI_PATTERN, "pattern", 0, "TEXT", "only this refusal, as the statistics show it")
 OPTION(CLI_NEWEST_FIRST, "newest-first", 0, NULL, "search backwards from the latest event")
 OPTION(CLI_TOKEN, "token", 0, "TOKEN", "join token; - reads it from standard input (default $POSTRIDER_JOIN_TOKEN)")
-OPTION(CLI_ADDRESS, "address", 0, "HOST[:PORT]", "where other machines reach this one's scheduler; it uses five ports, by default starting at 7101")
+OPTION(CLI_ADDRESS, "address", 0, "HOST[:PORT]",
+       "where other machines reach this one's scheduler; it uses five ports, by default starting at 7101")
 OPTION(CLI_ZONE, "zone", 0, "NAME", "availability zone, room or rack of this machine")
 OPTION(CLI_USES, "uses", 0, "N", "number of machines that may join with the token (default 1)")

@@ -1,23 +1,29 @@
 /* commands.inc - the rows of commands.c for tenants, sending domains, credentials and webhooks. */
 #define OF_TENANT LISTING, CLI_TENANT
 #define TENANT_FIELDS \
-    "The fields are connections=5, rate=100/min, quota=50000/d, quota_reserve=10%, lifetimes.CLASS=2h and pools.CLASS=NAME,\n" \
-    "where CLASS is transactional, normal or bulk. Submission is limited by intake_rate=1000/h, monthly_quota=100000,\n" \
+    "The fields are connections=5, rate=100/min, quota=50000/d, quota_reserve=10%, " \
+    "lifetimes.CLASS=2h and pools.CLASS=NAME,\n" \
+    "where CLASS is transactional, normal or bulk. Submission is limited by intake_rate=1000/h, " \
+    "monthly_quota=100000,\n" \
     "queue_messages=50000 and queue_size=1GiB, where 0 means no limit. An empty value resets a field.\n"
 #define CREDENTIAL_FIELDS \
     "The fields are may_send=false, may_manage=false, class=bulk, classes=normal,bulk, may_set=class,campaign and\n" \
-    "protections=unsubscribe_link,all_lists,bounces,suppressions. The last two may be none. An empty value resets a field.\n"
+    "protections=unsubscribe_link,all_lists,bounces,suppressions. The last two may be none. An " \
+    "empty value resets a field.\n"
 #define WEBHOOK_FIELDS \
     "The fields are url=URL, kinds=bounced,complained, paused=true, format=postrider|mailgun|sendgrid|listmonk,\n" \
-    "batch_events=100, and basic_auth=@FILE (with USER:PASSWORD) or token=@FILE. An empty value resets a field. --file\n" \
+    "batch_events=100, and basic_auth=@FILE (with USER:PASSWORD) or token=@FILE. An empty value " \
+    "resets a field. --file\n" \
     "supplies your own secret; - is standard input.\n"
     {"app", "add", "KIND [NAME]", 1, 2,
      TAKES(CLI_DOMAIN, CLI_HOSTNAME, CLI_TLS_CERT, CLI_TLS_KEY, CLI_HTTP_API, CLI_SUBMISSION, CLI_UNSUBSCRIBE,
            CLI_LISTEN, CLI_DATA_DIR, CLI_USER),
      CLI_CUSTOMERS, cli_cmd_app_add, "set up your own application, and print the lines for its configuration",
-     "KIND is ghost, listmonk, discourse, django, symfony, laravel or rails; or mailgun or sendgrid for other clients.\n"
+     "KIND is ghost, listmonk, discourse, django, symfony, laravel or rails; or mailgun or sendgrid "
+     "for other clients.\n"
      "Enables its dialect, and adds the tenant NAME (default KIND) with --domain, a transactional credential and a\n"
-     "bulk one. Both have full rights, so the application keeps its own unsubscribe links. Customers need `tenant add`.\n"
+     "bulk one. Both have full rights, so the application keeps its own unsubscribe links. "
+     "Customers need `tenant add`.\n"
      "If there is no configuration yet, it first runs `init --service --yes` with the other options. Otherwise\n"
      "Postrider must be running, and only --tls-cert, --tls-key and --http-api count, if the HTTP API is off.\n"},
     {"tenant", "list", "[PREFIX]", 0, 1, TAKES(LISTING, CLI_STATE), CLI_CUSTOMERS, cli_cmd_customer_list,
@@ -37,7 +43,8 @@
     {"tenant", "delete", "TENANT", 1, 1, TAKES(WISHES, CLI_CASCADE, CLI_MAIL, CLI_YES), CLI_CUSTOMERS,
      cli_cmd_customer_delete,
      "delete a tenant and its data",
-     "Its queued mail, events, statistics and suppressions are removed in the background; then the name can be used again.\n"
+     "Its queued mail, events, statistics and suppressions are removed in the background; then the "
+     "name can be used again.\n"
      "Without --mail the mail bounces if customers.purge_deleted is at_once; otherwise mail and data stay.\n"
      "--dry-run counts the mail. A tenant that is also in the configuration keeps its mail and data.\n"
      "Exit code 4: it still has domains, credentials or webhooks, and --cascade is not given.\n"},
@@ -50,7 +57,8 @@
      CLI_CUSTOMERS,
      cli_cmd_customer_add, "give a tenant a sending domain, and print its DNS records",
      "Generates a DKIM key, unless --file supplies a private key (PEM) published under --selector.\n"
-     "If another tenant has verified the domain, claim=true adds a claim, which takes the domain over once it is proved.\n"},
+     "If another tenant has verified the domain, claim=true adds a claim, which takes the domain "
+     "over once it is proved.\n"},
     {"domain", "move", "SENDING-DOMAIN TENANT", 2, 2, TAKES(WISHES), CLI_CUSTOMERS, cli_cmd_customer_move,
      "move a sending domain to another tenant",
      "Its keys and DNS records stay. The former tenant's queued mail is still signed and sent.\n"},
@@ -102,7 +110,9 @@
      NULL},
     {"apply", NULL, "", 0, 0, TAKES(WISHES, CLI_FILE, CLI_YES, CLI_PRUNE, CLI_TAKE_OVER), CLI_CUSTOMERS,
      cli_cmd_apply, "make tenants and their objects match a file (-f FILE)",
-     "The file is YAML or JSON with `set` (a unique name) and `tenants`, each with its fields, domains, credentials and\n"
-     "webhooks; - is standard input. The whole file is checked before anything changes. Objects that this set created and the\n"
+     "The file is YAML or JSON with `set` (a unique name) and `tenants`, each with its fields, "
+     "domains, credentials and\n"
+     "webhooks; - is standard input. The whole file is checked before anything changes. Objects "
+     "that this set created and the\n"
      "file no longer names are deleted, after confirmation or with --yes. --dry-run shows the difference.\n"
      "Exit code 2: errors in the file, 4: it conflicts with the cluster, 7: it stopped midway, so run it again.\n"},

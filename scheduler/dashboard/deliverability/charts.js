@@ -4,7 +4,16 @@ import { h } from '../base.js';
 import { date, DAY, HOUR, month, time, when } from './view.js';
 
 const AXIS_WIDTH = 54; /* the same for all, so that their time axes line up */
-const TICK_STEPS = [300, 900, 1800, HOUR, 3 * HOUR, 6 * HOUR, 12 * HOUR, ...[1, 2, 4, 7, 14, 31, 61, 122, 366].map(days => days * DAY)];
+const TICK_STEPS = [
+  300,
+  900,
+  1800,
+  HOUR,
+  3 * HOUR,
+  6 * HOUR,
+  12 * HOUR,
+  ...[1, 2, 4, 7, 14, 31, 61, 122, 366].map(days => days * DAY),
+];
 const specs = new WeakMap();
 let drawn = [];
 
@@ -29,12 +38,16 @@ function timeAxis({ times, step }) {
     afterBuildTicks(axis) {
       every = TICK_STEPS.find(s => s >= step && (max - min) / s <= axis.chart.width / 80) ?? max - min;
       axis.ticks = [];
-      for (let value = Math.ceil(min / every) * every; value < max; value += every) axis.ticks.push({ value: step < DAY ? value : value + DAY / 2 });
+      for (let value = Math.ceil(min / every) * every; value < max; value += every)
+        axis.ticks.push({ value: step < DAY ? value : value + DAY / 2 });
     },
     afterFit(axis) {
       axis.paddingRight = 18;
     },
-    ticks: { maxRotation: 0, callback: s => (every > 30 * DAY ? month(s) : every >= DAY || s % DAY === 0 ? date(s) : time(s)) },
+    ticks: {
+      maxRotation: 0,
+      callback: s => (every > 30 * DAY ? month(s) : every >= DAY || s % DAY === 0 ? date(s) : time(s)),
+    },
   };
 }
 
@@ -42,7 +55,9 @@ const annotations = ({ bands = [], limits = [], format }) => ({
   beforeDatasetsDraw({ ctx, chartArea: area, scales: { x, y } }) {
     ctx.save();
     for (const band of bands) {
-      const [left, right] = [band.from, band.to].map(s => Math.max(area.left, Math.min(area.right, x.getPixelForValue(s))));
+      const [left, right] = [band.from, band.to].map(s =>
+        Math.max(area.left, Math.min(area.right, x.getPixelForValue(s))),
+      );
       for (const [fill, height] of [
         ['backoff-wash', area.height],
         ['backoff', 4],
@@ -71,14 +86,22 @@ function dataset({ times, step }, s) {
     backgroundColor: colour(s.colour),
     ...(s.bar
       ? { type: 'bar', stack: 'bars', order: 1, categoryPercentage: 1, barPercentage: 0.85, maxBarThickness: 80 }
-      : { type: 'line', stack: s.label, borderWidth: 2, borderJoinStyle: 'round', pointRadius: c => (alone(c) ? 2.5 : 0), borderDash: { dashed: [6, 3], dotted: [2, 2] }[s.dash] ?? [] }),
+      : {
+          type: 'line',
+          stack: s.label,
+          borderWidth: 2,
+          borderJoinStyle: 'round',
+          pointRadius: c => (alone(c) ? 2.5 : 0),
+          borderDash: { dashed: [6, 3], dotted: [2, 2] }[s.dash] ?? [],
+        }),
   };
 }
 
 function draw(canvas) {
   const spec = specs.get(canvas),
     { times, step, format } = spec;
-  const backoffs = i => ((spec.bands || []).some(b => b.from < times[i] + step && b.to > times[i]) ? 'Back-off in force' : '');
+  const backoffs = i =>
+    (spec.bands || []).some(b => b.from < times[i] + step && b.to > times[i]) ? 'Back-off in force' : '';
   return new Chart(canvas, {
     data: { datasets: spec.series.map(s => dataset(spec, s)) },
     plugins: [annotations(spec)],
@@ -120,7 +143,8 @@ export function drawCharts() {
 }
 matchMedia('(prefers-color-scheme: dark)').addEventListener('change', drawCharts);
 
-/* spec: {title, times, step, series: [{label, values, colour, events, bar, dash}], format, tick, least, axis, bands, limits, scope} */
+/* spec: {title, times, step, series: [{label, values, colour, events, bar, dash}], format, tick, least, axis, bands,
+ * limits, scope} */
 export function chart(view, spec) {
   const { times, step, series } = spec,
     said = h('p', { class: 'hidden', role: 'status' });
@@ -151,7 +175,9 @@ export function chart(view, spec) {
     c.setActiveElements(active);
     c.tooltip.setActiveElements(active, { x: 0, y: 0 });
     c.update();
-    said.textContent = `${when(times[picked], step)}: ${known.map(s => `${s.label} ${spec.format(s.values[picked])}`).join(', ') || 'no mail'}`;
+    said.textContent =
+      `${when(times[picked], step)}: ` +
+      `${known.map(s => `${s.label} ${spec.format(s.values[picked])}`).join(', ') || 'no mail'}`;
   };
   const canvas = h('canvas', {
     tabindex: 0,

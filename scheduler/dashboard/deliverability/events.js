@@ -14,7 +14,12 @@ const row = e =>
     'tr',
     {},
     idCell(e.id),
-    h('td', { class: 'full' }, 'sender' in e ? `${e.sender || '<>'} → ${e.recipient}` : e.recipient || 'Unknown recipient', note(e.reply || e.reason)),
+    h(
+      'td',
+      { class: 'full' },
+      'sender' in e ? `${e.sender || '<>'} → ${e.recipient}` : e.recipient || 'Unknown recipient',
+      note(e.reply || e.reason),
+    ),
     h('td', { 'data-head': 'Event' }, h('span', { class: `tag ${KINDS[e.event] ?? 'bad'}` }, words(e.event))),
     cell('Time', when(e.at_ms / 1000)),
   );
@@ -31,7 +36,17 @@ export async function messagesBehind(view, covered) {
         .join() || null;
   /* A report counts at the time of its mail, and the log has it at the time of its arrival. */
   const reports = events.split(',').every(e => REPORTS.includes(e));
-  const filter = { ...names, without, counted: true, event: events, pattern, failure, from, to: reports ? null : to, limit: PAGE };
+  const filter = {
+    ...names,
+    without,
+    counted: true,
+    event: events,
+    pattern,
+    failure,
+    from,
+    to: reports ? null : to,
+    limit: PAGE,
+  };
   const list = table('cards', [['Message'], ['From, to'], ['Event'], ['Time', 'n']], []),
     rows = list.tBodies[0],
     said = h('p', { class: 'empty', role: 'status' });
@@ -68,7 +83,9 @@ export async function messagesBehind(view, covered) {
       list.hidden && (page.next ? 'None found so far.' : 'The event log has no such message.'),
       page.next
         ? `Searched back to ${when(page.searched_ms / 1000)}.`
-        : page.since_ms > from * 1000 && `The log begins on ${when(page.since_ms / 1000)}, so the statistics may count older mail that is not listed here.`,
+        : page.since_ms > from * 1000 &&
+          `The log begins on ${when(page.since_ms / 1000)}, ` +
+            `so the statistics may count older mail that is not listed here.`,
     ]
       .filter(Boolean)
       .join(' ');
@@ -78,7 +95,13 @@ export async function messagesBehind(view, covered) {
   return panel(
     'behind',
     `Messages: ${words(events).replaceAll(',', ', ')}${failure ? ` (${words(failure)})` : ''}`,
-    h('p', { class: 'read' }, reports ? `all reports received since ${when(from)}, including repeats` : `${when(from)} to ${when(to)}, newest first`),
+    h(
+      'p',
+      { class: 'read' },
+      reports
+        ? `all reports received since ${when(from)}, including repeats`
+        : `${when(from)} to ${when(to)}, newest first`,
+    ),
     pattern && h('p', { class: 'fact reply' }, pattern),
     list,
     said,

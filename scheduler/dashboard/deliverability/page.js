@@ -1,4 +1,5 @@
-/* The deliverability page. The overview, and the page of a provider, tenant, campaign or source, differ only in their filters. */
+/* The deliverability page. The overview, and the page of a provider, tenant, campaign or source, differ only in their
+ * filters. */
 import { $, h, open, plural, Refused, replaceTable, state } from '../base.js';
 import { drawCharts } from './charts.js';
 import { messagesBehind } from './events.js';
@@ -19,7 +20,9 @@ function titleOf({ scope }) {
       .filter(([d]) => d !== 'provider')
       .map(entry => nameOf(...entry))
       .join(' · ') || 'All mail';
-  return 'provider' in scope ? `${mail} ${scope.provider ? `at ${nameOf('provider', scope.provider)}` : 'elsewhere'}` : mail;
+  return 'provider' in scope
+    ? `${mail} ${scope.provider ? `at ${nameOf('provider', scope.provider)}` : 'elsewhere'}`
+    : mail;
 }
 
 function askWhere(view) {
@@ -37,8 +40,10 @@ function askWhere(view) {
       fields,
       h('button', { class: 'main' }, 'Show'),
     );
-  const input = (label, name, props) => h('label', { class: 'wide' }, label, h('input', { name, required: true, ...props }));
-  const day = (label, name) => input(label, name, { type: 'date', min: '2000-01-01', max: new Date().toISOString().slice(0, 10) });
+  const input = (label, name, props) =>
+    h('label', { class: 'wide' }, label, h('input', { name, required: true, ...props }));
+  const day = (label, name) =>
+    input(label, name, { type: 'date', min: '2000-01-01', max: new Date().toISOString().slice(0, 10) });
   const kinds = Object.entries(DIMENSIONS).filter(([d]) => d !== 'tenant' || !state.tenantOnly);
   open(
     'Go to',
@@ -69,10 +74,22 @@ function askWhere(view) {
 
 function heading(view, answer) {
   const chips = Object.entries(view.scope).map(([d, name]) =>
-    h('li', { class: 'chip' }, `${DIMENSIONS[d]} `, h('b', {}, nameOf(d, name)), view.link({ [d]: null }, '×', { 'data-dest': `without ${d}`, 'aria-label': `Remove the filter ${d}` })),
+    h(
+      'li',
+      { class: 'chip' },
+      `${DIMENSIONS[d]} `,
+      h('b', {}, nameOf(d, name)),
+      view.link({ [d]: null }, '×', { 'data-dest': `without ${d}`, 'aria-label': `Remove the filter ${d}` }),
+    ),
   );
   return [
-    answer?.sample_data && h('p', { class: 'sample' }, h('b', {}, 'Sample data.'), ' These figures are simulated. Only a few of them have messages behind them.'),
+    answer?.sample_data &&
+      h(
+        'p',
+        { class: 'sample' },
+        h('b', {}, 'Sample data.'),
+        ' These figures are simulated. Only a few of them have messages behind them.',
+      ),
     h(
       'div',
       { class: 'head title' },
@@ -83,7 +100,13 @@ function heading(view, answer) {
         'range',
         Object.entries(RANGES).map(([name, [text]]) => [name, text]),
         view.range,
-        { from: null, to: null, events: view.params.events, pattern: view.params.pattern, failure: view.params.failure },
+        {
+          from: null,
+          to: null,
+          events: view.params.events,
+          pattern: view.params.pattern,
+          failure: view.params.failure,
+        },
       ),
       h('button', { type: 'button', class: 'small', 'data-dest': 'go', onclick: () => askWhere(view) }, 'Go to…'),
     ),
@@ -108,15 +131,27 @@ async function figures(view, answer) {
   if (!Object.values(answer.total).some(n => Number.isInteger(n) && n > 0)) {
     return [
       ...(await Promise.all([campaignProgress(view), warmUp(view), learnedLimits(view)].map(guarded))),
-      empty(h('p', {}, 'No such mail was counted in this period. New mail appears here within a minute.'), answer.bounded && h('p', {}, `The mail of a small sender may be summed as ${OTHER}.`)),
+      empty(
+        h('p', {}, 'No such mail was counted in this period. New mail appears here within a minute.'),
+        answer.bounded && h('p', {}, `The mail of a small sender may be summed as ${OTHER}.`),
+      ),
     ];
   }
   const filtered = Object.keys(view.scope).length > 0 || state.tenantOnly;
-  const tables = ['provider', 'tenant', 'campaign', 'source', 'domain', 'class'].filter(d => view.splitsBy(d) && (d !== 'domain' || view.has('tenant')));
+  const tables = ['provider', 'tenant', 'campaign', 'source', 'domain', 'class'].filter(
+    d => view.splitsBy(d) && (d !== 'domain' || view.has('tenant')),
+  );
   const leading = view.has('provider') && tables[0] === 'tenant';
   const [backoffs, progress, plan, limits, heat, replies, ...lists] = await Promise.all([
     backoffsOf(view),
-    ...[campaignProgress(view), warmUp(view), learnedLimits(view), heatMap(view), refusals(view), ...tables.map((d, i) => breakdown(view, d, leading && i === 0))].map(guarded),
+    ...[
+      campaignProgress(view),
+      warmUp(view),
+      learnedLimits(view),
+      heatMap(view),
+      refusals(view),
+      ...tables.map((d, i) => breakdown(view, d, leading && i === 0)),
+    ].map(guarded),
   ]);
   /* Somewhere a back-off is nearly always in force: on the overview they would cover the charts. */
   const plots = curves(view, answer, filtered ? backoffs : []);
@@ -131,15 +166,26 @@ async function figures(view, answer) {
     limits,
     replies,
     h('div', { class: 'columns' }, lists, bounceClasses(view, answer.total), backoffList(view, backoffs)),
-    answer.missed_events > 0 && note(`${plural(answer.missed_events, 'event')} left the event log uncounted, so figures may be too low. Raise events.size.`),
-    answer.bounded && note(`The statistics have a size limit. In this period, the mail of some small senders is summed as ${OTHER}: "all others" includes it, and their own pages do not.`),
+    answer.missed_events > 0 &&
+      note(
+        `${plural(answer.missed_events, 'event')} left the event log uncounted, so figures may be too low. ` +
+          `Raise events.size.`,
+      ),
+    answer.bounded &&
+      note(
+        `The statistics have a size limit. In this period, ` +
+          `the mail of some small senders is summed as ${OTHER}: "all others" includes it, and their own pages do not.`,
+      ),
   ];
 }
 
 async function content(view) {
   try {
     const answer = await view.ask('stats', { step: view.step, ...(view.params.events && NO_FILTERS) });
-    return [...heading(view, answer), ...(view.params.events ? [await messagesBehind(view, answer)] : await figures(view, answer))];
+    return [
+      ...heading(view, answer),
+      ...(view.params.events ? [await messagesBehind(view, answer)] : await figures(view, answer)),
+    ];
   } catch (e) {
     if (e.status === 409 && state.tenantOnly) return [empty(h('h1', { tabindex: -1 }, 'Statistics are off'))];
     if (e.status === 409)
@@ -168,7 +214,8 @@ export async function deliverability(params) {
   if (hash !== location.hash) return;
   const sideways = box.querySelector('.sideways')?.scrollLeft ?? 0,
     top = scrollY;
-  const moved = shown.hash !== null && (titleOf(view) !== titleOf(shown.view) || view.params.events !== shown.view.params.events);
+  const moved =
+    shown.hash !== null && (titleOf(view) !== titleOf(shown.view) || view.params.events !== shown.view.params.events);
   replaceTable(box, page);
   box.removeAttribute('aria-busy');
   drawCharts();

@@ -1,10 +1,24 @@
 /* What every deliverability page shows: totals, curves, refusals and back-offs. */
 import { amount, call, h, mini, number, span, table } from '../base.js';
 import { chart, compact } from './charts.js';
-import { count, headline, heldBack, level, marked, percent, periods, RATES, rise, share, standing, unreported } from './rates.js';
+import {
+  count,
+  headline,
+  heldBack,
+  level,
+  marked,
+  percent,
+  periods,
+  RATES,
+  rise,
+  share,
+  standing,
+  unreported,
+} from './rates.js';
 import { DAY, DIMENSIONS, HOUR, nameOf, now, OTHER, when } from './view.js';
 
-export const panel = (id, title, tools, ...content) => h('div', { class: 'panel', id }, h('div', { class: 'head' }, h('h2', {}, title), tools), ...content);
+export const panel = (id, title, tools, ...content) =>
+  h('div', { class: 'panel', id }, h('div', { class: 'head' }, h('h2', {}, title), tools), ...content);
 export const note = (...text) => h('p', { class: 'why' }, ...text);
 export const cell = (head, content) => h('td', { class: 'n short', 'data-head': head }, content);
 export const words = name => name.replaceAll('_', ' ');
@@ -16,7 +30,9 @@ const delay = ms => (ms === null ? '–' : amount(ms).join('\u00a0'));
 export function csvButton(view, name, more) {
   const onclick = async ({ target }) => {
     try {
-      const href = URL.createObjectURL(new Blob([await call(view.path('stats', { ...more, format: 'csv' }))], { type: 'text/csv' }));
+      const href = URL.createObjectURL(
+        new Blob([await call(view.path('stats', { ...more, format: 'csv' }))], { type: 'text/csv' }),
+      );
       h('a', { href, download: `postrider-${name}.csv` }).click();
       setTimeout(() => URL.revokeObjectURL(href), 60000);
       target.textContent = 'CSV';
@@ -24,12 +40,22 @@ export function csvButton(view, name, more) {
       target.textContent = `CSV: ${e.message}`;
     }
   };
-  return h('button', { type: 'button', class: 'small csv', 'data-dest': `csv ${name}`, title: 'Download these figures', onclick }, 'CSV');
+  return h(
+    'button',
+    { type: 'button', class: 'small csv', 'data-dest': `csv ${name}`, title: 'Download these figures', onclick },
+    'CSV',
+  );
 }
 
 export function totals(view, f) {
   const tile = (name, events, figure, below, kind) =>
-    h('div', { class: kind }, h('dt', {}, name), h('dd', {}, view.link({ events }, figure, { 'data-dest': name })), h('dd', { class: 'note' }, h('small', {}, below)));
+    h(
+      'div',
+      { class: kind },
+      h('dt', {}, name),
+      h('dd', {}, view.link({ events }, figure, { 'data-dest': name })),
+      h('dd', { class: 'note' }, h('small', {}, below)),
+    );
   const also = event => view.link({ events: event }, `${number(f[event])} ${event}`);
   return h(
     'dl',
@@ -38,7 +64,9 @@ export function totals(view, f) {
     view.has('source')
       ? tile('Attempts', 'delivered,deferred,bounced', large(RATES.deferred.whole(f)), also('expired'))
       : tile('Accepted', 'accepted', large(f.accepted), [
-          view.link({ events: 'deleted' }, `${number(f.suppressed + f.deleted)} dropped`, { title: `${number(f.suppressed)} suppressed, ${number(f.deleted)} deleted` }),
+          view.link({ events: 'deleted' }, `${number(f.suppressed + f.deleted)} dropped`, {
+            title: `${number(f.suppressed)} suppressed, ${number(f.deleted)} deleted`,
+          }),
           ', ',
           also('expired'),
         ]),
@@ -49,10 +77,29 @@ export function totals(view, f) {
         { id: 'waiting', class: heldBack(RATES.deferred, f) > 0 && standing(RATES.deferred, f) },
         h('dt', {}, 'Waiting now'),
         h('dd', {}, large(f.waiting)),
-        h('dd', { class: 'note' }, h('small', {}, heldBack(RATES.deferred, f) ? headline(RATES.deferred, f) : `${f.held_back} held back`)),
+        h(
+          'dd',
+          { class: 'note' },
+          h('small', {}, heldBack(RATES.deferred, f) ? headline(RATES.deferred, f) : `${f.held_back} held back`),
+        ),
       ),
-    Object.values(RATES).map(r => tile(r.name, r.events, marked(r, f), unreported(r, f) ? 'not reported by this provider' : `${number(count(r, f))} of ${compact(r.whole(f))} ${r.unit}`, level(r, f))),
-    tile('Time to delivery', 'delivered', [delay(f.p50_ms), h('small', {}, ' median')], `p95 ${delay(f.p95_ms)}, p99 ${delay(f.p99_ms)}`),
+    Object.values(RATES).map(r =>
+      tile(
+        r.name,
+        r.events,
+        marked(r, f),
+        unreported(r, f)
+          ? 'not reported by this provider'
+          : `${number(count(r, f))} of ${compact(r.whole(f))} ${r.unit}`,
+        level(r, f),
+      ),
+    ),
+    tile(
+      'Time to delivery',
+      'delivered',
+      [delay(f.p50_ms), h('small', {}, ' median')],
+      `p95 ${delay(f.p95_ms)}, p99 ${delay(f.p99_ms)}`,
+    ),
   );
 }
 
@@ -101,8 +148,20 @@ export function curves(view, answer, bands) {
     points = periods(answer);
   const plot = (title, spec) => chart(view, { title, times: answer.times, step: answer.step_s, bands, ...spec });
   const bar = (events, colour) => ({ label: events, events, colour, values: series[events], bar: true });
-  const line = (rate, colour, dash) => ({ label: rate.title.toLowerCase(), events: rate.events, colour, dash, values: points.map(p => share(rate, p)) });
-  const percentile = (label, dash) => ({ label, events: 'delivered', colour: 'in', dash, values: series[`${label}_ms`] });
+  const line = (rate, colour, dash) => ({
+    label: rate.title.toLowerCase(),
+    events: rate.events,
+    colour,
+    dash,
+    values: points.map(p => share(rate, p)),
+  });
+  const percentile = (label, dash) => ({
+    label,
+    events: 'delivered',
+    colour: 'in',
+    dash,
+    values: series[`${label}_ms`],
+  });
   const format = value => `${Number((100 * value).toPrecision(2))}%`,
     complaints = RATES.complained;
   return panel(
@@ -112,10 +171,29 @@ export function curves(view, answer, bands) {
     h(
       'div',
       { class: 'plots' },
-      plot(`Attempts per ${answer.step}`, { series: [bar('delivered', 'ok'), bar('deferred', 'late'), bar('bounced', 'bad')], format: number, tick: compact, least: 4 }),
-      plot('Deferral and bounce rate', { series: [line(RATES.deferred, 'late'), line(RATES.bounced, 'bad', 'dashed')], format, least: 0.04 }),
-      plot('Time to delivery', { series: [percentile('p50'), percentile('p95', 'dashed'), percentile('p99', 'dotted')], format: delay, axis: delayAxis(series) }),
-      !unreported(complaints, answer.total) && plot('Complaint rate', { series: [line(complaints, 'bad')], format, least: 0.004, limits: [complaints.raised, complaints.high] }),
+      plot(`Attempts per ${answer.step}`, {
+        series: [bar('delivered', 'ok'), bar('deferred', 'late'), bar('bounced', 'bad')],
+        format: number,
+        tick: compact,
+        least: 4,
+      }),
+      plot('Deferral and bounce rate', {
+        series: [line(RATES.deferred, 'late'), line(RATES.bounced, 'bad', 'dashed')],
+        format,
+        least: 0.04,
+      }),
+      plot('Time to delivery', {
+        series: [percentile('p50'), percentile('p95', 'dashed'), percentile('p99', 'dotted')],
+        format: delay,
+        axis: delayAxis(series),
+      }),
+      !unreported(complaints, answer.total) &&
+        plot('Complaint rate', {
+          series: [line(complaints, 'bad')],
+          format,
+          least: 0.004,
+          limits: [complaints.raised, complaints.high],
+        }),
     ),
   );
 }
@@ -124,14 +202,17 @@ export async function refusals(view) {
   if (view.has('domain') || view.has('class')) return null;
   const list = (await view.ask('stats/refusals', { limit: 8 })).refusals;
   const rows = list.map(r => {
-    const link = (events, content, props) => view.link({ provider: r.provider, pattern: r.text, events }, content, props);
+    const link = (events, content, props) =>
+      view.link({ provider: r.provider, pattern: r.text, events }, content, props);
     return h(
       'tr',
       {},
       h(
         'td',
         { class: 'full' },
-        link('deferred,bounced,bounced_later', r.text === OTHER ? 'Rarer replies' : r.text || '(no reply)', { class: 'reply' }),
+        link('deferred,bounced,bounced_later', r.text === OTHER ? 'Rarer replies' : r.text || '(no reply)', {
+          class: 'reply',
+        }),
         !view.has('provider') && [' ', h('span', { class: 'tag in' }, nameOf('provider', r.provider))],
         ' ',
         h('span', { class: 'tag' }, words(r.failure)),
@@ -147,7 +228,11 @@ export async function refusals(view) {
     view.scope.provider ? `What ${nameOf('provider', view.scope.provider)} says` : 'Most frequent refusals',
     null,
     rows.length
-      ? table('cards', [['Reply, without addresses and IDs'], ...['Deferred', 'Bounced', 'First', 'Last'].map(head => [head, 'n'])], rows)
+      ? table(
+          'cards',
+          [['Reply, without addresses and IDs'], ...['Deferred', 'Bounced', 'First', 'Last'].map(head => [head, 'n'])],
+          rows,
+        )
       : h('p', { class: 'empty' }, 'No mail was refused in this period.'),
   );
 }
@@ -188,7 +273,8 @@ export function backoffList(view, backoffs) {
     panel(
       'backoffs',
       'Back-offs',
-      backoffs.length > latest.length && h('p', { class: 'read' }, `the latest ${latest.length} of ${number(backoffs.length)}`),
+      backoffs.length > latest.length &&
+        h('p', { class: 'read' }, `the latest ${latest.length} of ${number(backoffs.length)}`),
       table(
         'cards',
         [['Scope and reason'], ['Started', 'n']],
@@ -196,12 +282,23 @@ export function backoffList(view, backoffs) {
           const scope = Object.keys(DIMENSIONS)
             .filter(d => b[d])
             .map(d => [d, b[d]]);
-          const refused = { ...Object.fromEntries(scope), events: 'deferred,bounced', during: `${b.from - 60}-${b.to}` };
+          const refused = {
+            ...Object.fromEntries(scope),
+            events: 'deferred,bounced',
+            during: `${b.from - 60}-${b.to}`,
+          };
           return h(
             'tr',
             {},
             h('td', { class: 'full' }, scope.map(([d, name]) => `${d} ${nameOf(d, name)}`).join(', '), note(b.reason)),
-            cell('Started', [view.link(refused, when(b.from)), note(b.to > now() - COUNTED_WITHIN_S ? h('span', { class: 'tag late' }, 'in force') : `for ${span((b.to - b.from) * 1000)}`)]),
+            cell('Started', [
+              view.link(refused, when(b.from)),
+              note(
+                b.to > now() - COUNTED_WITHIN_S
+                  ? h('span', { class: 'tag late' }, 'in force')
+                  : `for ${span((b.to - b.from) * 1000)}`,
+              ),
+            ]),
           );
         }),
       ),

@@ -1,4 +1,5 @@
-/* How far things have come: a campaign, and the warm-up of a source. Neither depends on the period that the page shows. */
+/* How far things have come: a campaign, and the warm-up of a source. Neither depends on the period that the page
+ * shows. */
 import { call, h, mini, number, plural, rate, span, state, table } from '../base.js';
 import { chart, compact } from './charts.js';
 import { cell, note, panel } from './panels.js';
@@ -15,16 +16,24 @@ function forecast(waiting, recent) {
   if (!waiting) return ['No recipient is waiting.'];
   const began = periods(recent).find(p => finished(p) || p.accepted),
     done = finished(recent.total);
-  if (!done) return [`The end cannot be estimated: no recipient has left the queue in the last ${span(PACE_S * 1000)}.`];
+  if (!done)
+    return [`The end cannot be estimated: no recipient has left the queue in the last ${span(PACE_S * 1000)}.`];
   const perSecond = done / Math.max(10, Math.min(now(), recent.to) - began.time),
     left = waiting / perSecond;
-  return ['Expected end: ', h('b', {}, `${when(now() + left)} UTC`), `, in ${span(left * 1000)} at ${rate(60 * perSecond)} recipients a minute.`];
+  return [
+    'Expected end: ',
+    h('b', {}, `${when(now() + left)} UTC`),
+    `, in ${span(left * 1000)} at ${rate(60 * perSecond)} recipients a minute.`,
+  ];
 }
 
 /* Not for one provider: it may be unknown when the mail is accepted. */
 export async function campaignProgress(view) {
   if (!view.scope.campaign || view.has('provider')) return null;
-  const [{ total: f }, recent] = await Promise.all([view.ask('stats', since(KEPT_S)), view.ask('stats', { ...since(PACE_S), step: 'minute' })]);
+  const [{ total: f }, recent] = await Promise.all([
+    view.ask('stats', since(KEPT_S)),
+    view.ask('stats', { ...since(PACE_S), step: 'minute' }),
+  ]);
   if (!f.accepted) return null;
   const whole = Math.max(f.accepted, finished(f)),
     waiting = whole - finished(f),
@@ -32,7 +41,8 @@ export async function campaignProgress(view) {
   const failed = f.bounced + f.expired,
     unsent = f.deleted + f.suppressed,
     queued = `${number(waiting)} waiting`;
-  const part = (kind, events, text) => h('li', { class: kind }, view.link({ events, range: '13m', from: null, to: null }, text));
+  const part = (kind, events, text) =>
+    h('li', { class: kind }, view.link({ events, range: '13m', from: null, to: null }, text));
   return panel(
     'progress',
     'Progress',
@@ -54,7 +64,11 @@ export async function campaignProgress(view) {
       part('ok', 'delivered', `${number(f.delivered)} delivered`),
       part('bad', 'bounced,expired', `${number(failed)} failed`),
       part(null, 'deleted', `${number(unsent)} suppressed or deleted`),
-      h('li', { class: 'rest' }, state.tenantOnly && !state.customer ? queued : h('a', { href: `#/messages?${query(view.scope)}` }, queued)),
+      h(
+        'li',
+        { class: 'rest' },
+        state.tenantOnly && !state.customer ? queued : h('a', { href: `#/messages?${query(view.scope)}` }, queued),
+      ),
     ),
   );
 }
@@ -68,7 +82,13 @@ function planChart(view, budget, sent) {
     provider = providerOf(budget),
     series = seriesOf(budget, sent);
   const times = Array.from({ length: Math.max(0, today) + 1 + DAYS_AHEAD }, (_, i) => budget.start + i * DAY);
-  const bar = (events, colour) => ({ label: events, events, colour, bar: true, values: times.map(t => series?.[events][sent.times.indexOf(t)] ?? null) });
+  const bar = (events, colour) => ({
+    label: events,
+    events,
+    colour,
+    bar: true,
+    values: times.map(t => series?.[events][sent.times.indexOf(t)] ?? null),
+  });
   return chart(view, {
     title: `Per day, ${nameOf('provider', provider)}`,
     times,
@@ -76,7 +96,11 @@ function planChart(view, budget, sent) {
     format: number,
     tick: compact,
     scope: { provider },
-    series: [bar('delivered', 'ok'), bar('bounced', 'bad'), { label: 'plan', colour: 'in', dash: 'dashed', values: times.map((_, i) => budget.plan[i] ?? null) }],
+    series: [
+      bar('delivered', 'ok'),
+      bar('bounced', 'bad'),
+      { label: 'plan', colour: 'in', dash: 'dashed', values: times.map((_, i) => budget.plan[i] ?? null) },
+    ],
   });
 }
 
@@ -86,13 +110,27 @@ function budgetRow(view, b, sent) {
     midnight = sent.times.at(-1);
   const behind = Math.floor((now() - b.start) / DAY) + 1 - b.day,
     provider = providerOf(b);
-  const [kind, word] = !b.day ? ['', 'not started'] : b.paused ? ['bad', 'paused'] : behind > 0 ? ['late', `${plural(behind, 'day')} behind`] : ['ok', 'on plan'];
+  const [kind, word] = !b.day
+    ? ['', 'not started']
+    : b.paused
+      ? ['bad', 'paused']
+      : behind > 0
+        ? ['late', `${plural(behind, 'day')} behind`]
+        : ['ok', 'on plan'];
   return h(
     'tr',
     {},
-    h('td', { class: 'full' }, view.link({ provider }, nameOf('provider', provider), { class: 'name' }), b.paused && note(b.paused)),
+    h(
+      'td',
+      { class: 'full' },
+      view.link({ provider }, nameOf('provider', provider), { class: 'name' }),
+      b.paused && note(b.paused),
+    ),
     cell('Day', `${b.day} of ${b.plan.length}`),
-    cell('Sent today', [view.link({ provider, events: 'delivered,bounced', during: `${midnight}-${midnight + DAY}` }, number(today)), ` of ${number(b.budget)}`]),
+    cell('Sent today', [
+      view.link({ provider, events: 'delivered,bounced', during: `${midnight}-${midnight + DAY}` }, number(today)),
+      ` of ${number(b.budget)}`,
+    ]),
     cell('State', h('span', { class: `tag ${kind}` }, word)),
   );
 }
@@ -104,7 +142,11 @@ export async function warmUp(view) {
     .flatMap(s => s.warmup)
     .filter(b => b.plan && b.budget !== null && (!view.has('provider') || providerOf(b) === view.scope.provider));
   if (!budgets.length) return null;
-  const sent = await view.ask('stats', { ...since(Math.min(KEPT_S, Math.max(DAY, now() - budgets[0].start))), group: 'provider', step: 'day' });
+  const sent = await view.ask('stats', {
+    ...since(Math.min(KEPT_S, Math.max(DAY, now() - budgets[0].start))),
+    group: 'provider',
+    step: 'day',
+  });
   const busiest = sent.rows.map(r => budgets.find(b => providerOf(b) === r.key.provider)).filter(Boolean);
   const shown = busiest.length ? [...new Set([...busiest, ...budgets.filter(b => b.used || b.paused)])] : budgets;
   return panel(

@@ -1,9 +1,22 @@
-/* Who does the harm: the heat map and the tables by tenant, source and so on. The server picks those with the most failures, and the
- * page ranks them by how far they are above the normal rate. */
+/* Who does the harm: the heat map and the tables by tenant, source and so on. The server picks those with the most
+ * failures, and the page ranks them by how far they are above the normal rate. */
 import { h, number, table } from '../base.js';
 import { compact } from './charts.js';
 import { cell, csvButton, note, panel } from './panels.js';
-import { attempts, count, excess, FEW, headline, MARKS, RATES, share, standing, sum, unreported, worstFirst } from './rates.js';
+import {
+  attempts,
+  count,
+  excess,
+  FEW,
+  headline,
+  MARKS,
+  RATES,
+  share,
+  standing,
+  sum,
+  unreported,
+  worstFirst,
+} from './rates.js';
 import { DIMENSIONS, nameOf, OTHER } from './view.js';
 
 const CANDIDATES = 100,
@@ -39,7 +52,8 @@ function lines(cells, dimension, rate, most) {
     [...byName].map(entry => line(...entry)),
     most,
   );
-  if (dimension === 'provider') shown.sort((a, b) => !a.key.provider - !b.key.provider || attempts(b.total) - attempts(a.total));
+  if (dimension === 'provider')
+    shown.sort((a, b) => !a.key.provider - !b.key.provider || attempts(b.total) - attempts(a.total));
   return rest.length
     ? [
         ...shown,
@@ -63,8 +77,14 @@ function heatCell(view, rate, row, column) {
     'td',
     { class: unsure ? 'few' : kind },
     view.link(key, headline(rate, f), { class: 'share', title: `${row.title} at ${column.title}` }),
-    view.link({ ...key, events: rate.events }, [compact(count(rate, f)), h('span', {}, ` of ${compact(rate.whole(f))}`)], { class: 'count', title: 'Show these messages' }),
-    waiting && f.waiting - f.held_back >= FEW && h('div', {}, h('span', { class: 'count' }, `${compact(f.waiting)} waiting`)),
+    view.link(
+      { ...key, events: rate.events },
+      [compact(count(rate, f)), h('span', {}, ` of ${compact(rate.whole(f))}`)],
+      { class: 'count', title: 'Show these messages' },
+    ),
+    waiting &&
+      f.waiting - f.held_back >= FEW &&
+      h('div', {}, h('span', { class: 'count' }, `${compact(f.waiting)} waiting`)),
   );
 }
 
@@ -79,7 +99,9 @@ function moveByArrows(e) {
 }
 
 export async function heatMap(view) {
-  const choices = ['tenant', 'campaign', 'source', 'domain'].filter(d => view.splitsBy(d) && (view.has('tenant') || d === 'tenant' || d === 'source'));
+  const choices = ['tenant', 'campaign', 'source', 'domain'].filter(
+    d => view.splitsBy(d) && (view.has('tenant') || d === 'tenant' || d === 'source'),
+  );
   if (view.has('provider') || !choices.length) return null;
   const by = view.choice('by', choices),
     rate = RATES[chosenRate(view)],
@@ -88,7 +110,8 @@ export async function heatMap(view) {
     rows = lines(cells, by, rate, ROWS),
     columns = lines(cells, 'provider', rate, COLUMNS);
   if (!rows.length) return null;
-  const head = (line, scope) => h('th', { scope }, view.link(line.key, line.title, { class: 'name', title: line.title }));
+  const head = (line, scope) =>
+    h('th', { scope }, view.link(line.key, line.title, { class: 'name', title: line.title }));
   const from = l => h('li', { class: l }, `${MARKS[l]} ${l}: from ${100 * rate[l]}%`);
   return panel(
     'heat',
@@ -175,8 +198,18 @@ export async function breakdown(view, by, leading) {
       'cards four',
       [[`Worst first, by ${rate.title.toLowerCase()}`], ['Delivered', 'n'], ...rates.map(r => [r.title, 'n'])],
       [
-        ...shown.map(r => row(r.key, r.total, [view.link(r.key, nameOf(by, r.key[by]), { class: 'name', 'data-dest': JSON.stringify(r.key) }), group !== by && note(r.key.tenant)])),
-        rest.length > 0 && row(null, sum(rest.map(r => r.total)), view.link(more && { all: by }, 'all others', { class: more && 'name' })),
+        ...shown.map(r =>
+          row(r.key, r.total, [
+            view.link(r.key, nameOf(by, r.key[by]), { class: 'name', 'data-dest': JSON.stringify(r.key) }),
+            group !== by && note(r.key.tenant),
+          ]),
+        ),
+        rest.length > 0 &&
+          row(
+            null,
+            sum(rest.map(r => r.total)),
+            view.link(more && { all: by }, 'all others', { class: more && 'name' }),
+          ),
       ],
     ),
   );

@@ -1,10 +1,18 @@
-/* A view is what the URL says: which mail, which time, which rate. It makes the queries and the links. Times are in seconds. */
+/* A view is what the URL says: which mail, which time, which rate. It makes the queries and the links. Times are in
+ * seconds. */
 import { call, h, state } from '../base.js';
 
 export const HOUR = 3600,
   DAY = 86400,
   OTHER = '(other)';
-export const DIMENSIONS = { tenant: 'Tenant', campaign: 'Campaign', domain: 'Sending domain', class: 'Class', source: 'Source', provider: 'Provider' };
+export const DIMENSIONS = {
+  tenant: 'Tenant',
+  campaign: 'Campaign',
+  domain: 'Sending domain',
+  class: 'Class',
+  source: 'Source',
+  provider: 'Provider',
+};
 /* The combinations that the statistics store, each with the provider. */
 const STORED = [
   ['source', 'class'],
@@ -13,10 +21,17 @@ const STORED = [
   ['tenant', 'campaign'],
   ['tenant', 'domain'],
 ];
-export const RANGES = { '1h': ['Hour', HOUR], '24h': ['Day', DAY], '7d': ['Week', 7 * DAY], '30d': ['Month', 30 * DAY], '13m': ['13 months', 395 * DAY] };
+export const RANGES = {
+  '1h': ['Hour', HOUR],
+  '24h': ['Day', DAY],
+  '7d': ['Week', 7 * DAY],
+  '30d': ['Month', 30 * DAY],
+  '13m': ['13 months', 395 * DAY],
+};
 
 export const now = () => Math.floor(Date.now() / 1000);
-export const query = values => new URLSearchParams(Object.entries(values).filter(([, v]) => v !== null && v !== undefined));
+export const query = values =>
+  new URLSearchParams(Object.entries(values).filter(([, v]) => v !== null && v !== undefined));
 
 const PROVIDERS = new Map([
   ['google', 'Gmail'],
@@ -39,7 +54,8 @@ export const date = inUtc({ day: 'numeric', month: 'short' }),
   time = inUtc({ hour: '2-digit', minute: '2-digit' });
 export const month = inUtc({ month: 'short', year: 'numeric' }),
   fullDate = inUtc({ day: 'numeric', month: 'short', year: 'numeric' });
-export const when = (s, step = 0) => (step >= DAY ? fullDate(s) : `${now() - s > 300 * DAY ? fullDate(s) : date(s)}, ${time(s)}`);
+export const when = (s, step = 0) =>
+  step >= DAY ? fullDate(s) : `${now() - s > 300 * DAY ? fullDate(s) : date(s)}, ${time(s)}`;
 
 export class View {
   constructor(params) {
@@ -49,7 +65,9 @@ export class View {
         .filter(d => params.has(d))
         .map(d => [d, params.get(d)]),
     );
-    const [from, to] = ['from', 'to'].map(name => (/^\d{1,10}$/.test(params.get(name)) ? Number(params.get(name)) : NaN));
+    const [from, to] = ['from', 'to'].map(name =>
+      /^\d{1,10}$/.test(params.get(name)) ? Number(params.get(name)) : NaN,
+    );
     this.range = from < to ? null : this.choice('range', Object.keys(RANGES), '7d');
     this.period = this.range ? { since_s: RANGES[this.range][1] } : { from, to };
     const length = this.period.since_s ?? to - from,
@@ -83,7 +101,8 @@ export class View {
   }
 
   url(changes) {
-    return `#/deliverability?${query({ ...this.params, events: null, pattern: null, failure: null, during: null, ...changes })}`;
+    const params = { ...this.params, events: null, pattern: null, failure: null, during: null, ...changes };
+    return `#/deliverability?${query(params)}`;
   }
 
   /* What is summed as "(other)" has no page, and no filter finds its messages. */
@@ -97,7 +116,9 @@ export class View {
     return h(
       'nav',
       { class: 'switch', 'aria-label': label },
-      options.map(([value, text]) => this.link({ ...more, [name]: value }, text, { 'aria-current': value === chosen && 'true' })),
+      options.map(([value, text]) =>
+        this.link({ ...more, [name]: value }, text, { 'aria-current': value === chosen && 'true' }),
+      ),
     );
   }
 }
