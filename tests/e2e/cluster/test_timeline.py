@@ -55,9 +55,9 @@ def skip_until(condition, what):
 class Site:
     """One machine, and what it must remember."""
 
-    def __init__(self, box, seed=0):
+    def __init__(self, box, seed=0, fencing=True):
         self.box, self.cli, self.rng, self.numbers = box, Cli(box), random.Random(seed), itertools.count()
-        self.config = {**CONFIG, "backup": {**in_directory(box.dir), "fencing": True, "keep": 3}}
+        self.config = {**CONFIG, "backup": {**in_directory(box.dir), "fencing": fencing, "keep": 3}}
         self.storage, self.data = Path(self.config["backup"]["to"]), f"{box.dir}/data"
         self.waiting, self.saved, self.suppressed, self.tenants = {}, set(), set(), set()
         box.sink.rules["rcpt"] = lambda _, to: "450 4.2.2 full" if to in self.waiting else None
@@ -265,6 +265,19 @@ def test_a_gap_starts_a_backup_and_a_claim_lifts_the_fence(box):
     s.change()
     box.stop()
     s.restore()
+
+
+def test_without_fencing_a_gap_is_only_reported(box):
+    s = Site(box, fencing=False)
+    s.change()
+    box.stop()
+    for path in s.storage.glob("journal/*/*-*-*"):
+        path.unlink()
+    begun = set(s.storage.glob("data/*"))
+    box.start()
+    skip_until(lambda: "incomplete" in s.cli.run("status").stdout, "the gap is reported")
+    skip(60)
+    assert set(s.storage.glob("data/*")) == begun
 
 
 def test_until_undoes_an_accident(box):
