@@ -66,6 +66,7 @@ def kill_and_restart(c, role):
     return excuse
 
 
+@pytest.mark.deadline(ROUNDS * 50)
 def test_kill_lanes_and_leaders(cluster):
     """kill -9 of the ingress, the deliverer and a node in turn, each at a random moment under load."""
     rng = random.Random(SEED)
