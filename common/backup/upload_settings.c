@@ -13,7 +13,7 @@
     X(backup.to) X(backup.key_file) X(backup.s3.endpoint) X(backup.s3.region) X(backup.s3.credentials_file) \
     X(admin.scheduler.host) X(admin.scheduler.unix_path) \
     X(admin.tls.certificate) X(admin.tls.ca_file) X(admin.tls.server_name)
-#define NUMBERS(X) X(backup.s3.path_style) X(admin.scheduler.port) X(queue.free_space_low) X(cluster.on)
+#define NUMBERS(X) X(backup.s3.path_style) X(admin.scheduler.port) X(queue.free_space_low)
 /* clang-format on */
 
 enum { SETTINGS_MAX = 32 };
@@ -25,13 +25,14 @@ static char **add(char **at, const char *name, const char *value, struct pr_aren
     return at;
 }
 
-char **pr_upload_environment(const struct pr_config *c, struct pr_arena *arena)
+char **pr_upload_environment(const struct pr_config *c, bool in_cluster, struct pr_arena *arena)
 {
     size_t n = 0;
     while (environ[n] != NULL)
         n++;
     char **all = pr_arena_zalloc(arena, (SETTINGS_MAX + n) * sizeof *all);
     char **at = add(all, "token", pr_config_admin_token(c), arena);
+    at = add(at, "cluster.on", in_cluster ? "1" : NULL, arena);
 #define WRITE_TEXT(field) at = add(at, #field, c->field, arena);
 #define WRITE_NUMBER(field) at = add(at, #field, pr_arena_printf(arena, "%" PRIu64, (uint64_t)c->field), arena);
     TEXTS(WRITE_TEXT)
@@ -57,6 +58,7 @@ struct pr_config *pr_upload_config(void)
 #define READ_NUMBER(field) c->field = (__typeof__(c->field))number_in(PREFIX #field);
     TEXTS(READ_TEXT)
     NUMBERS(READ_NUMBER)
+    c->cluster.on = number_in(PREFIX "cluster.on") != 0;
     c->cluster.token = getenv(PREFIX "token");
     return c;
 }

@@ -33,7 +33,7 @@ struct backups {
     uint64_t on_duty_since_s; /* of the main thread; 0: it is not */
 
     /* Of the thread. */
-    bool leads, on_duty;
+    bool leads, on_duty, in_cluster;
     struct pr_config *opened_with; /* a reference; NULL: the storage was never opened */
     struct pr_storage *storage;    /* NULL: the last refresh has failed */
     pr_mono next_refresh, not_before;
@@ -302,7 +302,7 @@ static void begin(struct backups *x, uint64_t request, struct backup_options opt
     if (rc == 0)
         rc = write_record(x, pr_buf_slice(&keys), &why);
     pr_buf_wipe(&keys);
-    const struct upload_options w = {c, x->run.name, options.rescue, x->n.node.log};
+    const struct upload_options w = {c, x->run.name, options.rescue, x->in_cluster, x->n.node.log};
     if (rc == 0 && !x->follower.stopping)
         rc = sched_upload_start(&x->upload, &w, &why);
     if (rc != 0 && x->storage != NULL)
@@ -380,6 +380,9 @@ static bool take_due(struct backups *x)
 static uint64_t watch_node(void *data)
 {
     struct backups *x = data;
+    struct cluster_map *map = x->n.cluster(x->n.node.data);
+    x->in_cluster = map != NULL || x->follower.config->cluster.on;
+    sched_cluster_map_unref(map);
     x->leads = sched_replicas_leads(x->n.node.shards, 0);
     const bool will_store = x->leads && x->follower.config->backup.to != NULL &&
                             (!x->on_duty || (x->storage != NULL && sched_saved_keys_lack(&x->keys, x->n.node.keyring)));

@@ -34,8 +34,8 @@ static int spawn_upload(struct backup_upload *u, const struct upload_options *w,
     char *arguments[PR_ARRAY_LEN(words) + 1] = {0};
     for (size_t i = 0; i < PR_ARRAY_LEN(words) && words[i] != NULL; i++)
         arguments[i] = pr_arena_cstr(&arena, pr_slice_str(words[i]));
-    int err =
-        pr_spawn(&(struct pr_spawn){path, arguments, pr_upload_environment(w->config, &arena), true}, &u->fd, &u->pid);
+    char **environment = pr_upload_environment(w->config, w->in_cluster, &arena);
+    int err = pr_spawn(&(struct pr_spawn){path, arguments, environment, true}, &u->fd, &u->pid);
     pr_arena_fini(&arena);
     return err;
 }

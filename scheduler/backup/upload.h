@@ -15,7 +15,7 @@ struct pr_config;
 struct upload_options {
     const struct pr_config *config;
     const char *name;
-    bool rescue;
+    bool rescue, in_cluster;
     struct pr_log *log;
 };
 

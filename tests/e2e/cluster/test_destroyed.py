@@ -21,7 +21,7 @@ from harness.oracle import Oracle
 from harness.ports import free_port
 from harness.wait import wait_until
 
-SIZE = 6 if os.environ.get("POSTRIDER_SOAK") else 4  # more than there are copies, so that shards are added
+SIZE = 6 if os.environ.get("POSTRIDER_SOAK") else 5  # two more than there are copies, so that shards are added
 LINKS = {"keys": [{"secret": SECRET}], "unsubscribe": {"url": "https://u.example", "classes": ["normal"]}}
 pytestmark = pytest.mark.deadline(900)
 
@@ -84,6 +84,7 @@ def test_all_machines_are_destroyed(c):
     wait_until(lambda: not c.messages(), 60)
     first.cli.ok("dest", "suspend", "slow.example")
     waiting = {name: queue(c, f"{name}@slow.example") for name in ("leaver", "kept", "early")}
+    first.cli.ok("backup", "now", "--rescue")  # runs on this machine, which has started alone
     c.start_load()
     follow(c.machines[-1], "backup list")
 
