@@ -196,6 +196,7 @@ def belongings(c, t):
     )
 
 
+@pytest.mark.deadline(400)  # thousands of requests, each of which --pauses may stall
 @pytest.mark.parametrize("api", ["/api/v1/", "/api/v2/"])
 def test_every_route_with_the_credential_of_another_tenant(c, api):
     """A route is for anybody, or refused, or has requests above. Of the three nodes at least one leads no shard, and
