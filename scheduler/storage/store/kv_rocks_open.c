@@ -97,7 +97,8 @@ static rocksdb_options_t *base_options(const struct kv_rocks_settings *s, const 
     rocksdb_options_set_max_open_files(o, s->max_open_files);
     rocksdb_options_set_table_cache_numshardbits(o, 2); /* each part keeps a file open, whatever the limit */
     rocksdb_options_set_stats_dump_period_sec(o, 0);
-    rocksdb_options_set_info_log_level(o, 2 /* warnings */);
+    /* Debian's RocksDB 7.8 aborts if it cannot add a warning to its own log. Errors reach ours by its results. */
+    rocksdb_options_set_info_log_level(o, 5 /* only the header */);
     rocksdb_options_set_max_log_file_size(o, 4 * MB);
     rocksdb_options_set_max_manifest_file_size(o, 1); /* or it keeps the first and last keys of deleted tables, which may be addresses */
     rocksdb_options_set_keep_log_file_num(o, 2);

@@ -8,6 +8,8 @@
 
 #include <cmocka.h>
 #include <glob.h>
+#include <signal.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -494,6 +496,23 @@ static void test_rocks_locked(void **state)
     assert_int_equal(open_again(t, "lock"), PR_EIO);
 }
 
+static void test_rocks_survives_a_disk_that_takes_nothing(void **state)
+{
+    struct twin *t = *state;
+    struct rlimit usual;
+    char path[128];
+    (void)snprintf(path, sizeof path, "%s/db-000002", t->dir);
+    put_one(t->kv, KV_MSG, "a", "1");
+    (void)signal(SIGXFSZ, SIG_IGN);
+    assert_int_equal(getrlimit(RLIMIT_FSIZE, &usual), 0);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &(struct rlimit){0, usual.rlim_max}), 0);
+    int rc = t->kv->ops->checkpoint(t->kv, path);
+    kv_close(t->kv);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &usual), 0);
+    open_twin(t);
+    assert_int_equal(rc, PR_EIO);
+}
+
 static void test_memory_sees_rule_breaches(void **state)
 {
     struct kv *kv = ((struct twin *)*state)->kv;
@@ -550,6 +569,7 @@ int main(void)
         CASE(test_rocks_dead_bodies_leave_the_disk, &rocks),
         CASE(test_rocks_writes_the_formats_of_7_8, &rocks),
         CASE(test_rocks_locked, &rocks),
+        CASE(test_rocks_survives_a_disk_that_takes_nothing, &rocks),
         CASE(test_memory_sees_rule_breaches, &memory),
         CASE(test_memory_crash, &memory),
     };
