@@ -19,6 +19,7 @@ KILLS = 200 if os.environ.get("POSTRIDER_SOAK") else 6
 SEED = int(os.environ.get("POSTRIDER_SEED", "1"))
 PROVIDERS = {"dest.example": "big", "second.example": "second"}
 FATES = {"good": "delivered", "late": "delivered", "gone": "bounced", "full": "expired", "shut": "suppressed"}
+FEEDBACK = ("unsubscribed", "complained", "bounced_later")
 GROUPS = [
     "tenant,provider,campaign",
     "tenant,provider,source",
@@ -96,6 +97,7 @@ class Site(Cluster):
         return recipients
 
     def give_feedback(self, sent):
+        wait_until(lambda: self.api.get("/api/v1/log/search", recipient=sent.rcpts[0], event="delivered")["events"], 60)
         link = re.search(rb"List-Unsubscribe:\s*<https://u\.ours\.example(/[^>]+)>", sent.header)[1].decode()
         wait_until(lambda: web(self.web, "POST", link, CLICK)[0] == 200, 60, "the unsubscribe")
         holds(
@@ -104,7 +106,7 @@ class Site(Cluster):
             )
         )
         holds(lambda: self.submit(sent.sender, status(sent.rcpts[0], "failed", "5.1.1"), sender="", source=STRANGER))
-        for figure in ("unsubscribed", "complained", "bounced_later"):
+        for figure in FEEDBACK:
             self.books.note(sent.rcpts[0], figure)
 
     def has_expired(self, address):
@@ -130,8 +132,12 @@ def by_minute(api, group):
 
 
 def sums_of(events, group):
+    """Feedback counts in the minute of the delivery that it is about."""
+    delivered = {e["recipient"]: e["time"] for e in events if e["event"] == "delivered"}
+
     def key(e):
-        minute = int(datetime.datetime.fromisoformat(e["time"]).timestamp()) // 60 * 60
+        time = delivered[e["recipient"]] if e["event"] in FEEDBACK else e["time"]
+        minute = int(datetime.datetime.fromisoformat(time).timestamp()) // 60 * 60
         return (*(e.get(name, "") for name in group.split(",")), e["event"].replace("deleted", "suppressed"), minute)
 
     return dict(Counter(key(e) for e in events if e["event"] != "suppressed"))
