@@ -35,13 +35,17 @@ class Log:
         except FileNotFoundError:
             return ""
 
-    def records(self, word=""):
-        """Of the lines that contain the word: parsing a whole log in each round of a wait would take the daemons' processor time."""
-        return [r for line in self.text().splitlines() if word in line and (r := parse(line))]
+    def records(self, *words):
+        """Of the lines that contain the words: parsing a whole log in each round of a wait would take the daemons' processor time."""
+        lines = self.text().splitlines()
+        for word in words:
+            lines = [line for line in lines if word in line]
+        return [r for line in lines if (r := parse(line))]
 
     def events(self, event=None, **fields):
         """Records of that event whose fields have these values (compared as text)."""
-        return [r for r in self.records(event or "") if (event is None or r["event"] == event)
+        unquoted = [v for v in map(str, fields.values()) if re.fullmatch(r"[\w.@-]+", v, re.ASCII)]
+        return [r for r in self.records(event or "", *unquoted) if (event is None or r["event"] == event)
                 and all(r.get(k) == str(v) for k, v in fields.items())]
 
     def wait(self, event, n=1, timeout=30, **fields):
