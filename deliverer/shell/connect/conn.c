@@ -10,8 +10,8 @@
 #include "common/mail/client/deadline.h"
 #include "deliverer/core/pushback.h"
 #include "deliverer/core/tls_choice.h"
-#include "deliverer/shell/connect/charging.h"
 #include "deliverer/shell/connect/attempt.h"
+#include "deliverer/shell/connect/charging.h"
 #include "deliverer/shell/connect/hop_tls.h"
 #include "deliverer/shell/connect/other_host.h"
 #include "deliverer/shell/connect/proxy.h"
@@ -175,10 +175,12 @@ static void on_report(struct conn *c, struct job *job)
 
 static void on_requeue(struct conn *c, struct job *job, bool free)
 {
+    const struct dlv_verdict *v = dlv_client_verdict(c->client);
     if (c->other_host != NULL) {
         dlv_other_host_return(c, job);
-    } else if (dlv_ends_sessions(c->w, job, dlv_client_verdict(c->client))) {
-        dlv_mail_decide_rest(&job->mail, dlv_client_verdict(c->client));
+    } else if (!job->core.urgent && dlv_ends_sessions(c->w, job, v) &&
+               dlv_cause_of(c, v->stage, v->code, v->text) == REFUSAL_UNKNOWN) {
+        dlv_mail_decide_rest(&job->mail, v);
         dlv_job_report(c->w, job, c);
     } else {
         requeue(c, job, dlv_surplus_session(c, job) || free);
