@@ -421,8 +421,6 @@ def test_killed_ten_times():
                 kills,
                 "kills",
             )
-            for file in Path(old.spool).glob("postrider/known/*"):  # the ingress has repeated it to a new leader
-                file.rename(f"{done}/{file.name}")
             assert len(os.listdir(done)) == n and not old.files("deferred", "hold", "postrider/importing")
             c.wait_spread()
             cli.ok("queue", "flush")
