@@ -169,7 +169,7 @@ static bool note_deferral(struct dlv_job *job, const struct dlv_reply *r, pr_mon
     bool volume = r->cause == REFUSAL_VOLUME, repeated = job->refusals.counted, in_a_row = p->deferring;
     /* Busy mailboxes defer retries while new mail passes, and greylisting does the opposite. */
     bool comparable = r->retried == p->retry_passed || (volume && (r->before_rcpt || !r->retried));
-    bool counts = !repeated && r->cause != REFUSAL_MESSAGE && comparable;
+    bool counts = !repeated && !r->uncounted && r->cause != REFUSAL_MESSAGE && comparable;
     if (counts)
         dlv_dest_error(job->dest, r->text);
     if (!counts || !dlv_extent_deferred(&p->extent, &r->traits, volume, now))
@@ -204,7 +204,8 @@ static enum surplus surplus_of(struct dlv_job *job, const struct dlv_reply *r, p
     struct dest_pushback *p = &job->dest->pushback;
     const struct dlv_conn_use *use = &job->conn->use;
     bool usual = dlv_extent_is_usual(&p->extent, &r->traits);
-    if (r->cause == REFUSAL_VOLUME || (use->carried > 0 && !usual))
+    bool of_mailbox = r->cause == REFUSAL_MESSAGE && r->sign == DLV_SIGN_DEFERRED && !r->before_rcpt;
+    if (of_mailbox || (r->cause == REFUSAL_VOLUME && !r->uncounted) || (use->carried > 0 && !usual))
         return SURPLUS_NO;
     if (r->cause == REFUSAL_CONNECTIONS)
         return p->others_work || company_of(job->conn).ready ? SURPLUS_YES : SURPLUS_NO;

@@ -31,6 +31,7 @@ struct dlv_reply {
     struct dlv_traits traits;
     bool retried;     /* the message has been deferred in an earlier attempt */
     bool before_rcpt; /* so the recipient is not the cause */
+    bool uncounted;   /* no rate is learned from it */
 };
 /* A transaction of the job has ended. True: the job should go over another connection, which is no attempt. */
 bool dlv_lane_replied(struct dlv_lane *l, struct dlv_job *job, const struct dlv_reply *r, pr_mono now);

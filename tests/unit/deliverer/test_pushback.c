@@ -103,9 +103,25 @@ static void test_a_deferral_counts_if_the_message_passes_elsewhere(void **state)
     }
 }
 
+static void test_greylisting_refuses_no_connection(void **state)
+{
+    struct world w;
+    (void)state;
+    begin_working(&w, 2);
+    (void)started(&w);
+    for (size_t i = 0; i < 20; i++) {
+        const struct dlv_reply greylisted = {DLV_SIGN_DEFERRED, REFUSAL_MESSAGE, TEXT, .traits = mail(i, USUAL, 0)};
+        assert_false(answer(&w, started(&w), greylisted));
+        assert_int_equal(w.n_conns, 2);
+    }
+    assert_int_equal(told(&w).refused, 0);
+    world_end(&w);
+}
+
 static bool too_fast(struct world *w, struct dlv_traits traits, bool retried)
 {
-    return answer(w, started(w), (struct dlv_reply){DLV_SIGN_DEFERRED, REFUSAL_VOLUME, TEXT, traits, retried, false});
+    return answer(w, started(w),
+                  (struct dlv_reply){DLV_SIGN_DEFERRED, REFUSAL_VOLUME, TEXT, traits, .retried = retried});
 }
 
 static void test_a_busy_mailbox_counts_once_and_its_retries_never(void **state)
@@ -276,6 +292,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_refused_connection),
         cmocka_unit_test(test_a_deferral_counts_if_the_message_passes_elsewhere),
+        cmocka_unit_test(test_greylisting_refuses_no_connection),
         cmocka_unit_test(test_a_busy_mailbox_counts_once_and_its_retries_never),
         cmocka_unit_test(test_a_throttled_group_is_slowed_alone),
         cmocka_unit_test(test_a_newcomer_is_exempt_unless_the_limit_is_shared),
