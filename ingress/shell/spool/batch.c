@@ -153,6 +153,16 @@ static void finish(struct upload *u, enum ing_fate verdict, uint64_t msg_id, boo
         ing_upload_finish(u, known && verdict == ING_FATE_STORED ? ING_SPOOL_KNOWN : statuses[verdict], msg_id);
 }
 
+/* If an answer was lost, the queue may know the message from this very upload. Its id begins with the time of storing. */
+static bool was_imported_before(const struct upload *u, const struct wire_enqueue_ack_item *a)
+{
+    enum { ID_TIME_SHIFT = 22, CLOCKS_DIFFER_MS = 5000 };
+    if (!a->repeated || !u->meta.imported)
+        return false;
+    uint64_t began_ms = pr_clock_now().wall.ms - (pr_clock_us() - u->committed_us) / 1000;
+    return !u->item.maybe_stored || (a->msg_id >> ID_TIME_SHIFT) + CLOCKS_DIFFER_MS < began_ms;
+}
+
 void ing_batch_on_ack(struct spool *sp, const struct pr_link *from, const struct wire_enqueue_ack *ack)
 {
     pr_mono now = pr_clock_now().mono;
@@ -163,7 +173,7 @@ void ing_batch_on_ack(struct spool *sp, const struct pr_link *from, const struct
             u->packing.body.missed++;
         if (u != NULL)
             finish(u, ing_book_answer(&sp->book, &u->item, from->node, ack->shard, answers[a->status], now), a->msg_id,
-                   a->repeated && u->meta.imported);
+                   was_imported_before(u, a));
     }
     sp->dirty = true;
 }

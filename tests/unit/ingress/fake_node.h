@@ -166,10 +166,11 @@ static inline void fake_on_enqueue(struct fake_node *f, struct pr_bus *bus, stru
         if (!fake_unpack(f, q->shard, it.packing, it.body, &plain))
             s = WIRE_ACK_NO_DICTIONARY;
         it.body = plain.len > 0 ? pr_buf_slice(&plain) : it.body;
+        bool repeated = fake_find(f, &it.token) != NULL;
         if (s == WIRE_ACK_OK || s == WIRE_ACK_UNKNOWN || f->hold)
             fake_store(f, q->shard, &it);
         pr_buf_fini(&plain);
-        items[i] = (struct wire_enqueue_ack_item){q->items[i].token, s, s == WIRE_ACK_OK ? ++f->next_id : 0, false};
+        items[i] = (struct wire_enqueue_ack_item){q->items[i].token, s, s == WIRE_ACK_OK ? ++f->next_id : 0, repeated};
     }
     struct wire_msg m = {.type = WIRE_ENQUEUE_ACK, .enqueue_ack = {.shard = q->shard, .items = items, .n = q->n}};
     if (!f->hold)

@@ -22,6 +22,7 @@ enum { MESSAGES_MAX = 200, DEADLINE_MS = 20000, NODES = 2 };
 
 struct client {
     const char *tenant; /* NULL: default */
+    struct pr_slice import_key;
     struct upload *upload;
     unsigned committed, spaces, losts;
     enum ing_spool_status status;
@@ -232,6 +233,7 @@ static void commit(struct bench *b, size_t i, struct pr_buf *last)
                               .class_ = MAIL_CLASS_NORMAL,
                               .pool = PR_SLICE_LIT("default"),
                               .protocol = PR_SLICE_LIT("ESMTP"),
+                              .imported = {.key = c->import_key},
                               .size_bytes = last->len,
                               .groups = &group,
                               .n_groups = 1};
@@ -341,6 +343,22 @@ static void repeats_the_token(enum wire_ack_status answer, void **state)
 static void repeats_after_unknown(void **state)
 {
     repeats_the_token(WIRE_ACK_UNKNOWN, state);
+}
+
+static void an_import_is_not_known_from_its_own_first_try(void **state)
+{
+    struct bench *b = *state;
+    start_node(b, 1);
+    WAIT(b, b->intake == ING_INTAKE_OPEN);
+    for (uint64_t hours_ago = 0; hours_ago < 2; hours_ago++) {
+        b->node->answer = WIRE_ACK_UNKNOWN;
+        b->node->answers_left = 1;
+        b->node->next_id = (pr_clock_now().wall.ms - hours_ago * 3600 * 1000) << 22;
+        b->clients[hours_ago].import_key = PR_SLICE_LIT("a key");
+        submit(b, hours_ago);
+        WAIT(b, answered(b) == hours_ago + 1);
+        assert_int_equal(b->clients[hours_ago].status, hours_ago == 0 ? ING_SPOOL_OK : ING_SPOOL_KNOWN);
+    }
 }
 
 static void repeats_after_not_leader(void **state)
@@ -914,6 +932,7 @@ int main(void)
         T(one_tenant_is_refused),
         T(a_small_tenant_overtakes),
         T(repeats_after_unknown),
+        T(an_import_is_not_known_from_its_own_first_try),
         T(repeats_after_not_leader),
         T(refusals_reach_the_owner),
         T(another_shard_when_busy),
