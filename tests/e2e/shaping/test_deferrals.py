@@ -3,6 +3,7 @@ import itertools
 
 import pytest
 
+from harness import barrier
 from harness.cli import Cli
 from harness.clock import today
 from harness.many import submit_many
@@ -82,8 +83,10 @@ def test_a_learned_rate_repeats_the_day_of_a_warm_up(box):
     assert not backoffs(box, "dest.example")
 
 
+@pytest.mark.deadline(240)
 def test_a_tenants_rate_is_shown_and_survives_a_restart(box):
-    box.sink.rules["rcpt"] = lambda _, to: BUSY if "loud" in str(to) else None
+    refused = []
+    box.sink.rules["rcpt"] = lambda _, to: (refused.append(to) or BUSY) if "loud" in str(to) else None
     box.start(config={"adaptive_replies": True, "queue": {"retry": ["1h"]}})
     numbers = itertools.count()
 
@@ -95,11 +98,12 @@ def test_a_tenants_rate_is_shown_and_survives_a_restart(box):
     def shown():
         return "messages/h for tenant loud (" in Cli(box).run("dest", "show", "dest.example").stdout
 
-    wait_until(lambda: send("clean") and "learned for tenant loud" in send("loud"), 30, "it is slowed")
+    wait_until(lambda: send("clean") and "learned for tenant loud" in send("loud"), 60, "it is slowed")
     assert box.log("scheduler").wait("learned_limit", group="tenant loud", reason="all recipients are deferred")
     assert "learned" not in send("clean") + send("loud", "transactional")
-    wait_until(lambda: BUSY in send("loud"), 30, "a probe")
-    wait_until(lambda: BUSY in send("loud"), 30, "another one; by then the row is stored")
+    before = len(refused)
+    wait_until(lambda: send("loud") and len(refused) > before, 80, "any of its messages probes, after at most 64 s")
+    barrier.flush()
     for role in "deliverer", "scheduler":
         box.processes[role].kill()
     box.processes["scheduler"].start()
