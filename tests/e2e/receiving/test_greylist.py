@@ -2,6 +2,7 @@
 through the PROXY protocol, so they can have any address."""
 import pytest
 
+from harness import barrier, clock
 from harness.box import Box
 from harness.cli import Cli
 from harness.cluster import Cluster
@@ -45,8 +46,10 @@ def test_waits_and_passes(grey):
     assert reply_to(port, "192.0.2.1") == 450
     assert reply_to(port, "10.1.1.1") == 250  # trusted
     assert reply_to(port, "192.0.2.1", to="other@ours.example") == 450
+    barrier.flush()
+    clock.advance(2)  # for both threads: each counts from when it heard of the first try
     # Another machine of the same network tries again.
-    wait_until(lambda: reply_to(port, "192.0.2.99") == 250, 20, "it passes")
+    assert reply_to(port, "192.0.2.99") == 250
     assert reply_to(port, "192.0.2.1") == 250
     assert reply_to(port, "198.51.100.1") == 450
     grey.log("ingress").wait("greylist_passed")

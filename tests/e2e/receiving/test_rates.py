@@ -134,7 +134,7 @@ def test_stress():
     try:
         b.start(("scheduler", "ingress"))
         with b.smtp() as trusted:
-            idle = [Smtp(b.address, source=f"127.9.0.{i}") for i in range(1, 4)]
+            idle = [Smtp(b.address, source=f"127.9.0.{i}", helo=None) for i in range(1, 4)]
             for c in idle:  # without stress they would have five minutes
                 r = c.reply()
                 assert r == 421 and r.enhanced == "4.4.2", str(r)

@@ -1,5 +1,6 @@
 """The screen: what becomes of strangers before they may speak SMTP, and that who has passed is known. Clients come through the PROXY
 protocol, so they can have any address; the DNS lists are the test's own."""
+import contextlib
 import os
 import socket
 
@@ -8,6 +9,7 @@ import pytest
 from harness.box import Box
 from harness.cli import Cli
 from harness.postfix import Postfix
+from harness.reload import hup, reloads
 from harness.smtp import Closed, Smtp, mail
 from harness.wait import wait_until
 
@@ -34,6 +36,21 @@ class Screen(Box):
                 "dnsbl": [{"zone": "bl.example"}, {"zone": "wl.example", "lists": "good"}],
                 "screen": {"tables": ["clients"], "greet_wait": "1s", **settings},
             }})
+
+    def reload(self, extra=None):
+        before = reloads(self, "ingress", "ok")
+        self.write_config(extra)
+        hup(self, ["ingress"])
+        wait_until(lambda: reloads(self, "ingress", "ok") > before, 20, "reloaded")
+
+    @contextlib.contextmanager
+    def long_wait(self):
+        """For clients that must not pass because the test is late."""
+        self.reload({"ingress": {"screen": {"greet_wait": "50s"}}})
+        try:
+            yield
+        finally:
+            self.reload()
 
     def client(self, address):
         """A connection before the greeting."""
@@ -85,7 +102,7 @@ def test_listed(screen):
 
 def test_early_talker(screen):
     for waits in (False, True):
-        with screen.client("198.51.100.2") as c:
+        with screen.long_wait(), screen.client("198.51.100.2") as c:
             if waits:
                 assert c.line().startswith("220-")
             c.send("EHLO bot.example\r\nMAIL FROM:<a@src.example>\r\n")
@@ -99,15 +116,17 @@ def test_early_talker(screen):
 def test_client_leaves(screen):
     for _ in range(3):
         screen.client("198.51.100.3").close()
-    c = screen.client("198.51.100.3")
-    assert c.line().startswith("220-")
-    c.reset()
+    with screen.long_wait():
+        c = screen.client("198.51.100.3")
+        assert c.line().startswith("220-")
+        c.reset()
     assert len(screen.meet("198.51.100.3")[0].lines) == 2
 
 
 def test_few_at_a_time(screen):
-    crowd = [screen.client("198.51.100.4") for _ in range(12)]
-    replies = [c.line()[:4] for c in crowd]
+    with screen.long_wait():
+        crowd = [screen.client("198.51.100.4") for _ in range(12)]
+        replies = [c.line()[:4] for c in crowd]
     assert replies.count("421 ") == 2 and replies.count("220-") == 10
     for c in crowd:
         c.close()
