@@ -345,7 +345,8 @@ def test_a_retry_repeats_only_what_failed(site):
     site.accounts.write(f"home/{name}/ready", "")
     retry(site, id_)
     site.sink.one(name + "@dest.example")
-    assert len(mbox(site, name)) == 1 and not list(site.accounts.dir.glob(f"agent/progress/{id_}*"))
+    assert len(mbox(site, name)) == 1
+    wait_until(lambda: not list(site.accounts.dir.glob(f"agent/progress/{id_}*")))  # the agent answers first
 
 
 def test_forwarded_mail_waits_for_the_ingress(site):

@@ -94,8 +94,12 @@ def test_what_one_domain_demands_stops_no_other(relayed):
     """Failures that come from one domain's requirements do not count against the next hop."""
     b = relayed
     many = [b.submit(f"d{i}@xn--bcher-kva.example") for i in range(40)]
-    for id_ in many:
-        deferred(b, id_)
+
+    def first_attempts():
+        status = {line["id"]: line["status"] for line in reversed(b.log("deliverer").events("delivery"))}
+        return status.keys() >= set(many) and {status[id_] for id_ in many}
+
+    assert wait_until(first_attempts, 60) == {"deferred"}
     b.submit("after@plain.example")
     b.clear.one("after@plain.example", timeout=20)
     d = next(d for d in b.api.get("/api/v1/destinations") if d["destination"] == f"[{b.clear.host}]:{b.smtp_port}")

@@ -8,11 +8,12 @@ import json
 import pathlib
 import quopri
 import re
+import time
 import urllib.parse
 
 import pytest
 
-from harness import receivers
+from harness import clock, receivers
 from harness.box import MX, Box
 from harness.cli import Cli
 from harness.contents import newsletter
@@ -96,15 +97,18 @@ def test_every_event_has_the_data(b, fresh):
         "metadata": {**DATA, "user": "replaced"},
         "tags": ["hidden"],
         "class": "bulk",
-        "lifetime": "2s",
+        "lifetime": "6s",
         "notify": "never",
     }
     b.app.ok(simple(None, recipients=recipients, **request))
+    expiry = time.monotonic() + 6
     t = b.sink.one(to)
     assert b"hidden" not in t.content
     b.submit(t.sender, status(to, "failed", "5.1.1"), sender="", source=STRANGER)
     b.submit(t.sender, complaint(t.content), sender="", source=STRANGER)
     assert web(b.web, "POST", link_of(t).removeprefix("https://u.ours.example"), CLICK)[0] == 200
+    data_in(b, "deferred", later)  # an attempt that ends after the lifetime makes no such event
+    clock.advance(expiry - time.monotonic())
     kinds = {"bounced": gone, "deferred": later, "expired": later}
     kinds |= dict.fromkeys(("accepted", "delivered", "bounced_later", "complained", "unsubscribed"), to)
 
