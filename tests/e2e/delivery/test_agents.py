@@ -12,7 +12,7 @@ import types
 
 import pytest
 
-from harness import power, tls
+from harness import clock, power, tls
 from harness.box import SIGHUP, Box
 from harness.cli import Cli
 from harness.load import ACCEPTED, Load
@@ -99,7 +99,7 @@ def site():
         "unmounted": {"via": f"maildir:{b.dir}/unmounted/%u", "create": False},
         "run": {"via": f"program:{program}", "arguments": [f"{b.dir}/out", "%s", "%a", "--to=%u/%e/%d", "%i", "100%%", "", "a b; $(c)"],
                 "memory": "1GiB"},
-        "hasty": {"via": f"program:{program}", "arguments": [f"{b.dir}/out"], "timeout": "1s"},
+        "hasty": {"via": f"program:{program}", "arguments": [f"{b.dir}/out"], "timeout": "4s"},
         "gone": {"via": f"program:{b.dir}/none"},
         "procmail": {"via": "program:/usr/bin/procmail", "arguments": ["-m", procmailrc]},
         "maildrop": {"via": "program:/usr/bin/maildrop", "arguments": [mailfilter]},
@@ -297,8 +297,11 @@ def is_running(pid):
 
 
 def test_a_program_that_hangs_is_killed_with_its_children(site):
-    assert "did not end in time" in waits(site, site.submit("x+hang@hasty.example"))
-    wait_until(lambda: not is_running(int(read(f"{site.dir}/out/hang.pid"))))
+    id_ = site.submit("x+hang@hasty.example")
+    child = int(wait_until(lambda: read(f"{site.dir}/out/hang.pid"), 30, "the program has a child"))
+    clock.advance(4)
+    assert "did not end in time" in waits(site, id_)
+    wait_until(lambda: not is_running(child))
 
 
 def test_output_holds_nothing_up(site):

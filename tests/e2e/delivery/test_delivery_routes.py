@@ -79,10 +79,11 @@ def test_lmtp_socket_is_missing_then_comes(routed):
     assert not b.sink.all("late-back@src.example")
 
 
+@pytest.mark.advances_clock
 def test_a_silent_first_hop_is_not_asked_by_every_connection(box):
     """It takes connections and says nothing. Mail waits for it once; then the fallback has it, also over later connections."""
     first, spare = box.new_sink(host=box.host(), rules={"connect": Hang()}), box.new_sink(host=box.host())
-    box.start(config={"limits": [{"destination": "*", "connections": 1}], "delivery": {"timeouts": {"greeting": "1s"}},
+    box.start(config={"limits": [{"destination": "*", "connections": 1}], "delivery": {"timeouts": {"greeting": "4s"}},
                       "routes": [{"domain": "*", "via": f"[{first.host}]:{box.smtp_port}", "fallback": [f"[{spare.host}]:{box.smtp_port}"]}]})
     sent = iter(range(1000))
 

@@ -304,9 +304,10 @@ def strings(value):
     return [s for v in (value.values() if isinstance(value, dict) else value if isinstance(value, list) else []) for s in strings(v)]
 
 
-def test_remote_text_where_people_read_it(shared, dead):
+def test_remote_text_where_people_read_it(shared, dead, reload):
     """Text from a server cannot control a terminal or confuse a parser: in the log, the API, the commands and the report."""
     from harness.sink import Raw
+    reload({"queue": {"lifetime": "1h"}})  # the commands need the message, and its only report is the delay warning
     s = dead(rcpt=Raw(b'450-4.7.1 first\r\n450 4.7.1 \x1b]0;owned\x07 "quoted" \\n level=error <b>&amp; \x9b2J \xff\xfe end\r\n'))
     id_ = shared.submit(s.rcpt, sender=s.back)
     line = shared.log("deliverer").wait("delivery", id=id_)[0]
@@ -320,6 +321,7 @@ def test_remote_text_where_people_read_it(shared, dead):
     assert any("owned" in text for text in strings(values))
     raw = report(shared, s).raw
     assert not any(c < 32 and c not in b"\r\n\t" or c >= 0x7f for c in raw)
+    cli.delete(id_)
 
 
 def test_utf8_recipient(shared, dead):
