@@ -34,7 +34,7 @@ def used(shared):
         for _ in range(2):
             assert c.cmd("RCPT TO:<x@victim.example>") == 550
     shared.sink.wait("b@src.example", 3)
-    wait_until(lambda: len(shared.messages()) == 1, 30, "one left")
+    wait_until(lambda: [m["attempts"] > 0 for m in shared.messages()] == [True], 30, "one left, which was deferred")
     return shared
 
 
@@ -105,9 +105,12 @@ def test_queue_figures(used):
     age = m.sum("postrider_queue_oldest_message_age_seconds", state="any")
     assert 0 < age < 3600
     wait_until(lambda: used.admin("scheduler").metrics().sum("postrider_queue_oldest_message_age_seconds", state="any") > age, 10)
-    # Counted once a second.
-    wait_until(lambda: used.api.metrics().sum("postrider_queue_messages_by_age", age="lt_5m") == 1, 10, "one young message")
-    assert used.api.metrics().sum("postrider_queue_messages_by_age") == 1
+
+    def one_young_message():  # each shard counts once a second
+        now = used.api.metrics()
+        return now.sum("postrider_queue_messages_by_age", age="lt_5m") == now.sum("postrider_queue_messages_by_age") == 1
+
+    wait_until(one_young_message, 10)
     assert m.sum("postrider_raft_fsync_duration_seconds_count") > 0
     assert m.sum("postrider_raft_voters", state="up") == 2 and m.sum("postrider_raft_voters", state="down") == 0
     assert m.sum("postrider_storage_bytes", kind="wal") > 1e6

@@ -6,7 +6,7 @@ import subprocess
 import pytest
 import yaml
 
-from harness.box import ROOT, SIGHUP, Box
+from harness.box import ROOT, SIGHUP, Background, Box
 from harness.cli import Cli
 from harness.smtp import mail
 from harness.wait import wait_until
@@ -29,7 +29,7 @@ def box():
             {"name": "virtual", "entries": ["info@shop.example  anna@dest.example, bert@dest.example, team@ours.example",
                                             "loop1@shop.example loop2@shop.example", "loop2@shop.example loop1@shop.example",
                                             "@moved.example @dest.example", "bad@shop.example x@@y"]},
-            {"name": "customers", "type": "sqlite", "file": b.db, "timeout": "300ms", "cache": {"ttl": 0, "negative_ttl": 0},
+            {"name": "customers", "type": "sqlite", "file": b.db, "cache": {"ttl": 0, "negative_ttl": 0},
              "query": "SELECT target FROM aliases WHERE address = :key"},
             {"name": "lists", "type": "text", "file": os.path.join(b.dir, "lists")},
             {"name": "people", "type": "text", "file": b.people},
@@ -127,7 +127,9 @@ def test_a_locked_database_puts_off(box):
     db = sqlite3.connect(box.db, isolation_level=None)
     db.execute("BEGIN EXCLUSIVE")
     try:
-        r = rcpt(box, "carol@shop.example")
+        client = Background(rcpt, box, "carol@shop.example")
+        wait_until(lambda: not client.thread.is_alive(), 60, "the lookup times out", advance=True)
+        r = client.result()
         assert r == 451 and r.enhanced == "4.3.0"
     finally:
         db.execute("ROLLBACK")
@@ -144,9 +146,17 @@ def test_a_changed_file_counts_and_a_broken_line_costs_itself(box):
     write(box.people, before + "fresh\n\x01bad x\nother : Other <other@dest.example>\n")
     wait_until(lambda: [e for e in box.log("ingress").events("table_failed", table="people") if "people:6: " in e["error"]], 30,
                "the line is told")
-    # Each thread reads the file for itself. Nobody can tell what the address should have become.
-    wait_until(lambda: rcpt(box, "fresh@ours.example") == 451, 30, "the line is left out")
-    assert send(box, "other@ours.example", "m-other") == ["other@dest.example"]
+
+    def session_with_the_new_file():  # each thread reads the file for itself
+        c = box.smtp()
+        c.expect("MAIL FROM:<sender@src.example>", 250)
+        # Nobody can tell what the address should have become.
+        return c if c.cmd("RCPT TO:<fresh@ours.example>") == 451 else c.close()
+
+    with wait_until(session_with_the_new_file, 30, "the line is left out") as c:
+        c.expect("RCPT TO:<other@ours.example>", 250)
+        assert c.data(mail(subject="m-other")) == 250
+    assert wait_until(lambda: envelope(box, "m-other"), 30) == [("sender@src.example", "other@dest.example")]
     assert box.admin("ingress").metrics().sum("postrider_ingress_wrong_lines", file="tables") == 1
     write(box.people, before)
 
@@ -245,7 +255,7 @@ def test_requeue(box):
 
 def test_a_domain_that_is_added_to_a_table_or_removed():
     """virtual(5): a line `shop.example  anything` makes the domain ours, in a file without such lines too, as soon as the table is read again."""
-    b = Box("virtual")
+    b = Box("virtual", {"ingress": {"threads": 1}})  # each thread reads the file at its own time
     file = os.path.join(b.dir, "virtual")
     write(file, "info@ours.example a@dest.example\n")
     try:

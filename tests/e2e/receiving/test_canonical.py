@@ -4,7 +4,7 @@ import sqlite3
 
 import pytest
 
-from harness.box import Box
+from harness.box import Background, Box
 from harness.cli import Cli
 from harness.ports import free_port
 from harness.smtp import mail
@@ -32,7 +32,7 @@ def box():
         "ingress": {"http": {"address": f"127.0.0.1:{PORT}", "tokens": os.path.join(b.dir, "tokens")},
                     "relay_domains": ["dest.example"]},
         "tables": [{"name": "hosts", "type": "pcre", "entries": [r"/^(.*)@[a-z0-9]+\.src\.example$/ $1@src.example"]},
-                   {"name": "moved", "type": "sqlite", "file": b.db, "timeout": "300ms", "cache": {"ttl": 0, "negative_ttl": 0},
+                   {"name": "moved", "type": "sqlite", "file": b.db, "cache": {"ttl": 0, "negative_ttl": 0},
                     "query": "SELECT new FROM moved WHERE old = :key"}],
         "rewrite": {"masquerade_domains": ["lab.mask.example", "mask.example"], "masquerade_exceptions": ["root"], "sender_canonical": ["hosts"], "recipient_canonical": ["moved"],
                     "canonical_classes": ["envelope_sender", "header_sender", "header_recipient"]},
@@ -117,7 +117,9 @@ def test_a_table_that_is_down_puts_off(box, body):
     db = sqlite3.connect(box.db, isolation_level=None)
     db.execute("BEGIN EXCLUSIVE")
     try:
-        r = reply_to(box, mail("canonical-down", body))
+        client = Background(reply_to, box, mail("canonical-down", body))
+        wait_until(lambda: not client.thread.is_alive(), 60, "the lookup times out", advance=True)
+        r = client.result()
         assert r == 451 and r.enhanced == "4.3.0", r
     finally:
         db.execute("ROLLBACK")

@@ -1,6 +1,7 @@
 """Content filters after the queue and before it: who they hear of, what comes back, and what happens when they fail."""
 import pytest
 
+from harness.box import Background, Box
 from harness.cli import Cli
 from harness.filters import Amavis
 from harness.ports import free_port
@@ -74,7 +75,7 @@ def test_a_rule_chooses_the_filter(box):
 def test_before_the_queue(box):
     back = free_port()
     with Filter(back) as f:
-        start(box, f.port, back, main={"proxy_filter": "one"}, proxy_filter={"timeout": "2s"})
+        start(box, f.port, back, main={"proxy_filter": "one"})
         reply = send(box)
         assert reply == 250
         assert b"X-Filtered" in box.sink.one("a@dest.example").content
@@ -101,7 +102,9 @@ def test_before_the_queue(box):
 def test_a_filter_that_fails(filter_box, stage, rule):
     box, f = filter_box
     f.sink.rules = {"eod": f.give_back, stage: rule}
-    reply = send(box, content=MAIL * 1000)
+    client = Background(send, box, content=MAIL * 1000)
+    wait_until(lambda: not client.thread.is_alive(), 60, "the ingress gives up", advance=True)
+    reply = client.result()
     assert reply == 451 or (reply == 250 and stage == "eod" and isinstance(rule, Raw)), reply
     f.sink.rules = {"eod": f.give_back}
     assert send(box, (f"after{len(f.seen)}@dest.example",)) == 250
@@ -109,11 +112,10 @@ def test_a_filter_that_fails(filter_box, stage, rule):
 
 @pytest.fixture(scope="module")
 def filter_box():
-    from harness.box import Box
     box, back = Box("test_a_filter_that_fails"), free_port()
     with Filter(back) as f:
         try:
-            start(box, f.port, back, main={"proxy_filter": "one"}, proxy_filter={"timeout": "1s"})
+            start(box, f.port, back, main={"proxy_filter": "one"}, proxy_filter={"timeout": "4s"})
             yield box, f
         finally:
             box.close()
