@@ -153,6 +153,7 @@ def test_a_deletion_sends_few_notices(service):
     t = Account(service, "leaver")
     t.box.dns.mx(t.domain, (10, "mx.dest.example", MX))
     assert t.send("batch", people("later", 30)) == "ok"
+    wait_until(lambda: len(t.box.messages(tenant=t.name, state="scheduled")) == 30, 60, "no deliverer has one")
     Cli(t.box).ok("tenant", "delete", t.name, "--cascade", "--mail", "bounce", "--yes")
     wait_until(lambda: not t.box.messages(tenant=t.name), 60, "its queue is empty", poll=0.2)
     assert len(t.box.sink.wait(f"app@{t.domain}")) <= 2

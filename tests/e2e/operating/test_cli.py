@@ -221,6 +221,7 @@ def test_busy_mail_is_left_alone(shared, cli, queue):
     shared.dns.mx("slow.example", (10, "mx.slow.example", slow.host))
     id_ = shared.submit("u@slow.example", mail("slow"), "slow@src.example")
     wait_until(lambda: names(cli, "queue", "list", "--state", "inflight") == {id_}, 20, "on its way")
+    wait_until(lambda: any(c.startswith("RCPT") for s in slow.sessions for c in s.commands), 20, "too late to recall")
     for words in (["bounce"], ["delete"], ["hold"], ["redirect", "--to", "other@dest.example"], ["delete"]):
         r = cli.run("msg", *words, id_)
         assert r.returncode == (0 if words == ["hold"] else 7), (words, r)
