@@ -92,7 +92,9 @@ def test_a_rule_about_reputation_wins(box, mx):
     strict_site(
         box, mx, "wary", "connect", Close("421 4.7.0 [TSS04] Messages temporarily deferred due to user complaints")
     )
+    Cli(box).ok("dest", "suspend", "wary.example")  # only a backlog opens the connection that is refused
     submit_many(box, "wary.example", 200)
+    Cli(box).ok("dest", "resume", "wary.example")
     wait_until(lambda: [b["rule"] for b in Cli(box).json("backoff", "list")] == ["yahoo-deferred"], 60, "a back-off")
 
 

@@ -19,6 +19,13 @@ def submit(box, domains, each=1):
                 c.message("s@src.example", f"u{i}@{d}", b"Subject: x\r\n\r\nx\r\n")
 
 
+def submit_together(box, domains, each):
+    """Ten domains in a message, so that mail piles up also where submitting is slower than delivering."""
+    for first in range(0, len(domains), 10):
+        for i in range(each):
+            box.submit([f"u{i}@{d}" for d in domains[first:first + 10]])
+
+
 def recipients(sink):
     return {r for t in sink.all() for r in t.rcpts}
 
@@ -28,8 +35,9 @@ def test_domains_with_the_same_exchangers_share_limits(box, mx):
     s = mx(box, "127.0.0.3", rules={"eod": Slow(0.05)})
     for d in DOMAINS:
         box.dns.mx(d, (10, "mx1.big.example", "127.0.0.3"), (20, "mx2.big.example", "127.0.0.3"))
-    submit(box, DOMAINS, each=3)
+    submit_together(box, DOMAINS, each=3)
     wait_until(lambda: len(recipients(s)) == 120, 60, lambda: f"{len(recipients(s))} delivered")
+    assert len(s.all()) == 120
     assert s.max_open == 3, f"{s.max_open} connections at once"
     # Mail of different domains goes over one connection.
     carried = {}
@@ -135,7 +143,7 @@ def test_a_reload_makes_sites_of_domains_with_waiting_mail(box, mx):
     s = mx(box, "127.0.0.3", rules={"eod": Slow(0.3)})
     for d in DOMAINS[:10]:
         box.dns.mx(d, (10, "mx1.big.example", "127.0.0.3"))
-    submit(box, DOMAINS[:10], each=12)
+    submit_together(box, DOMAINS[:10], each=12)
     wait_until(lambda: s.open >= 8, 30, lambda: f"each domain has its connection, {s.open} are open")
     box.write_config({**CONFIG, "limits": [{"destination": "*", "connections": 1}, {"destination": "mx:*", "connections": 2}]})
     for role in ("scheduler", "deliverer"):

@@ -87,7 +87,7 @@ def test_both_slots_are_used(box, mx, domain):
 
 def test_slots_at_a_destination(box, mx, domain):
     go = threading.Event()
-    sink = mx(box, rules={"eod": lambda session, _: Slow(0.05) if go.is_set() else Hold(go)})
+    sink = mx(box, rules={"eod": lambda _, t: Slow(0.05) if go.is_set() or "other@" in t.sender else Hold(go)})
     box.dns.mx(domain, (10, f"m.{domain}", sink.host))
     send(box, "acme", 40, domain)
     wait_until(lambda: sink.open >= 1, 30, "a connection")
@@ -96,7 +96,6 @@ def test_slots_at_a_destination(box, mx, domain):
     assert re.search(r"the tenant acme may send 2 messages at a time here \(limits\[\]\.connections_per_tenant, \S+postrider\.yaml:\d+\)", d["why"])
     assert "the tenant acme may send 2" in Cli(box).ok("dest", "show", domain)
     # Mail of others goes on at once, over connections of its own.
-    sink.rules["eod"] = lambda session, _: Slow(0.05)
     send(box, "other", 10, domain)
     wait_until(lambda: len(of(sink, "other")) == 10, 30, "others pass")
     assert not of(sink, "acme")

@@ -168,6 +168,8 @@ def test_connections_per_client(box):
     open_ = [box.smtp() for _ in range(3)]
     with box.smtp(helo=None) as c:
         assert c.greeting == 421 and c.at_eof(), str(c.greeting)
+    metrics = box.admin("ingress").metrics
+    wait_until(lambda: metrics().sum("postrider_smtp_connections") == 3, 20, "the refused one has left its place")
     other = [box.smtp(source="127.0.0.7") for _ in range(3)]
     with box.smtp(helo=None, source="127.0.0.8") as c:
         assert c.greeting == 421, "the listener is full"

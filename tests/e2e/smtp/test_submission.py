@@ -9,7 +9,7 @@ import subprocess
 import pytest
 import yaml
 
-from harness import tls
+from harness import barrier, tls
 from harness.box import ROOT, Box
 from harness.ports import free_port
 from harness.postfix import Postfix
@@ -390,6 +390,7 @@ def test_users_change_while_it_runs(subm):
     wait_until(lambda: works("carol", SECRET), 20, "a new user")
     add(subm, subm.users, "carol", "another one")
     wait_until(lambda: works("carol", "another one"), 20, "a new password")
+    barrier.flush()  # the other thread has it too
     assert not works("carol", SECRET)
     # A broken file changes nothing, and says so.
     with open(subm.users, "rb") as f:
@@ -400,8 +401,7 @@ def test_users_change_while_it_runs(subm):
     broken = len(good.splitlines()) + 1
     assert f"line {broken}:" in subm.log("ingress").events("users_failed")[-1]["error"]
     assert works(ALICE, SECRET)
-    with open(subm.users, "wb") as f:
-        f.write(good)
+    os.truncate(subm.users, len(good))
     assert passwd(subm, "delete", "--file", subm.users, "carol").returncode == 0
     wait_until(lambda: not works("carol", "another one"), 20, "a user who is gone")
     assert works(ALICE, SECRET)
