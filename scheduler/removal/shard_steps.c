@@ -49,7 +49,7 @@ static bool on_message(void *data, const struct qread_msg *m)
     return !v->awaits;
 }
 
-static int end_some(const struct visit *v, const uint64_t *ids, size_t n, bool no_notice)
+static int end_some(const struct visit *v, const uint64_t *ids, size_t n, bool no_notice, struct removal_progress *p)
 {
     struct admin_request *a =
         sched_admin_request_new(v->r->tombstone.mail == REMOVAL_BOUNCE ? ADMIN_BOUNCE : ADMIN_DELETE);
@@ -59,6 +59,7 @@ static int end_some(const struct visit *v, const uint64_t *ids, size_t n, bool n
     a->by = pr_strdup("postrider");
     a->reason = pr_strdup("the sender's account has been deleted");
     int rc = sched_admin_request_run(v->shard, a, REMOVAL_COMMIT_MS);
+    p->notices += !no_notice && (rc != 0 || a->changed > 0); /* mail in flight is left for the next pass */
     sched_admin_request_unref(a);
     return rc;
 }
@@ -66,11 +67,15 @@ static int end_some(const struct visit *v, const uint64_t *ids, size_t n, bool n
 static int end_messages(const struct visit *v, struct removal_progress *p)
 {
     unsigned most = v->r->tombstone.mail == REMOVAL_BOUNCE ? v->r->config->customers.deletion_notices : 0;
-    for (size_t i = 0; i < v->n && p->notices < most; i++) {
-        p->notices += !v->is_ours[i];
-        PR_TRY(v->is_ours[i] ? 0 : end_some(v, &v->ids[i], 1, false));
+    uint64_t rest[PAGE];
+    size_t n = 0;
+    for (size_t i = 0; i < v->n; i++) {
+        if (p->notices < most && !v->is_ours[i])
+            PR_TRY(end_some(v, &v->ids[i], 1, false, p));
+        else
+            rest[n++] = v->ids[i];
     }
-    return end_some(v, v->ids, v->n, most > 0);
+    return n == 0 ? 0 : end_some(v, rest, n, most > 0, p);
 }
 
 /* It is done after a whole pass that has found nothing. */

@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import threading
 import time
 from pathlib import Path
 import pytest
@@ -11,7 +12,8 @@ from harness.customer_account import ROUTES, Account
 from harness.box import MX, Box
 from harness.cli import Cli
 from harness.customers import publish
-from harness.wait import wait_until
+from harness.sink import Hold
+from harness.wait import stays, wait_until
 
 
 @pytest.fixture(scope="module")
@@ -153,10 +155,22 @@ def test_a_deletion_sends_few_notices(service):
     t = Account(service, "leaver")
     t.box.dns.mx(t.domain, (10, "mx.dest.example", MX))
     assert t.send("batch", people("later", 30)) == "ok"
-    wait_until(lambda: len(t.box.messages(tenant=t.name, state="scheduled")) == 30, 60, "no deliverer has one")
     Cli(t.box).ok("tenant", "delete", t.name, "--cascade", "--mail", "bounce", "--yes")
     wait_until(lambda: not t.box.messages(tenant=t.name), 60, "its queue is empty", poll=0.2)
     assert len(t.box.sink.wait(f"app@{t.domain}")) <= 2
+
+
+def test_mail_in_flight_uses_up_no_notice(service, mx):
+    t, go = Account(service, "busy-leaver"), threading.Event()
+    sink = mx(t.box, rules={"rcpt": Hold(go, "450 4.2.0 later")})
+    t.box.dns.mx("held.example", (10, "mx.held.example", sink.host))
+    t.box.dns.mx(t.domain, (10, "mx.dest.example", MX))
+    assert t.send("json", ["ann@held.example"]) == "ok"
+    wait_until(lambda: any(c.startswith("RCPT") for s in sink.sessions for c in s.commands), 30, "it is in flight")
+    Cli(t.box).ok("tenant", "delete", t.name, "--cascade", "--mail", "bounce", "--yes")
+    stays(lambda: t.box.messages(tenant=t.name), 5, "the removal leaves it alone")
+    go.set()
+    t.box.sink.one(f"app@{t.domain}")
 
 
 def test_warnings_and_the_audit_list_after_a_restart(service):
