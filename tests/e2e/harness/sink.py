@@ -501,14 +501,14 @@ class _Connection:
                 if self.sink.lmtp and not reply.startswith("250"):
                     t.refused.append((rcpt, reply))
         t.rcpts = [r for r in t.rcpts if r not in [x for x, _ in t.refused]]
-        self.record(t)
-        t.ended = time.time()
         self.session.transactions += 1
+        self.record(t)
         if self.sink.close_after and self.session.transactions >= self.sink.close_after:
             await self.say("421 4.4.2 enough for one connection")
             raise _End
 
     def record(self, t):
+        t.ended = time.time()
         with self.sink.lock:
             if not any(x is t for x in self.sink.transactions[-200:]):
                 self.sink.transactions.append(t)

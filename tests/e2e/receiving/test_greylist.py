@@ -60,9 +60,9 @@ def test_client_that_passes_often(grey):
     for to in ("one@ours.example", "two@ours.example"):
         assert reply_to(port, "203.0.113.1", to=to) == 450
         wait_until(lambda: reply_to(port, "203.0.113.1", to=to) == 250, 20, "it passes")
-    # Each thread of the ingress may use an answer for some seconds more.
-    more = (f"more{c}@ours.example" for c in "abcdefghijklmnopqrstuvwxyz" * 100)
-    wait_until(lambda: reply_to(port, "203.0.113.1", to=next(more)) == 250, 20, "the client is known")
+        barrier.flush()
+        clock.advance(11)  # each thread of the ingress keeps the client's count for ten seconds
+    assert reply_to(port, "203.0.113.1", to="new@ours.example") == 250
 
 
 def test_command_shows_and_forgets(grey):

@@ -42,7 +42,7 @@ def site(box, domain, **rules):
 
 def test_connection_rate(box):
     paced, free = site(box, "paced.example"), site(box, "free.example")
-    began = time.monotonic()
+    began = time.time()
     submit_many(box, "paced.example", 12)
     submit_many(box, "free.example", 12)
     free.wait(n=12)
