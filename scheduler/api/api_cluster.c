@@ -124,7 +124,8 @@ static int spare(const struct sched_shard_view *v, uint64_t lag)
         if (m->role != RAFT_MEMBER_VOTER)
             continue;
         voters++;
-        there += m->is_self || (m->contact_ms <= HEARD_MS && m->match_index > 0 && m->match_index + lag >= v->raft.commit_index);
+        bool current = m->match_index >= v->members.changed_at && m->match_index + lag >= v->raft.commit_index;
+        there += m->is_self || (m->contact_ms <= HEARD_MS && m->match_index > 0 && current);
     }
     return (int)there - (int)(voters / 2 + 1);
 }
@@ -176,7 +177,7 @@ static void write_shard(struct node *n, const struct cluster_map *map, uint32_t 
         pr_json(b, J_HEX("hash", value), J_UINT("hash_applied", applied));
     pr_json(b, J_CLOSE_OBJECT);
     if (v.leader) /* of many busy shards, some always have entries on the way */
-        sum->plus_one = sum->plus_one && spare(&v, map->c.n_places > 0 && !s->moving ? ON_THE_WAY : 0) >= 1;
+        sum->plus_one = sum->plus_one && spare(&v, s->moving ? 0 : ON_THE_WAY) >= 1;
 }
 
 void sched_api_cluster(void *data, const struct pr_http_request *req, struct pr_http_response *out)

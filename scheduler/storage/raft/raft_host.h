@@ -164,6 +164,7 @@ struct raft_members {
     struct raft_member items[RAFT_MEMBERS_MAX];
     size_t n;      /* 0: this node was never added to a group */
     bool changing; /* the last change is not known to be committed yet */
+    uint64_t changed_at; /* its index: a new voter gives no vote before it has that entry */
 };
 /* The members in effect now. */
 void pr_raft_host_members(const struct raft_host *h, struct raft_members *ret);

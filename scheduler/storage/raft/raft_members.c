@@ -83,6 +83,7 @@ void pr_raft_host_members(const struct raft_host *h, struct raft_members *ret)
     uint64_t term, leader = pr_raft_host_leader(h, &term);
     bool leads = raft_state(&w->raft) == RAFT_LEADER;
     *ret = (struct raft_members){.changing = h->raft.configuration_uncommitted_index != 0};
+    ret->changed_at = PR_MAX(h->raft.configuration_uncommitted_index, h->raft.configuration_committed_index);
     for (unsigned i = 0; i < h->raft.configuration.n && ret->n < RAFT_MEMBERS_MAX; i++) {
         const struct raft_server *s = &h->raft.configuration.servers[i];
         struct raft_member *m = &ret->items[ret->n++];

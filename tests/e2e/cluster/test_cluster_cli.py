@@ -10,6 +10,7 @@ import pytest
 
 from harness.cli import Cli
 from harness.cluster import Cluster
+from harness.load import Load
 from harness.wait import wait_until
 
 pytestmark = pytest.mark.deadline(240)
@@ -94,6 +95,18 @@ def test_a_node_is_missing(cluster):
     cluster.run("queue-2")
     cluster.wait_ready(["queue-2", "queue-3"])
     cli.ok("wait", "quorum-plus-one")
+
+
+def test_a_busy_cluster_can_lose_a_node(cluster):
+    cluster.start(config={"queue": {"shards": 6}})
+    cluster.wait_leaders()
+    load = Load(cluster.address, sessions=4, pause=0.01).start()
+    try:
+        cluster.sink.wait(n=50)
+        for _ in range(3):
+            Cli(cluster).ok("wait", "quorum-plus-one", "--timeout", "20s")
+    finally:
+        load.stop()
 
 
 def test_before_the_cluster_begins(cluster):
