@@ -33,7 +33,8 @@ static bool tell(struct conn *c, struct job *job, struct dlv_reply r)
 {
     r.traits = traits_of(job);
     r.retried = job->attempt > 1;
-    r.uncounted = r.cause != REFUSAL_CONNECTIONS && (!dlv_conn_learns(c) || job->envelope.kind == MAIL_KIND_CALLOUT);
+    r.uncounted = r.sign >= DLV_SIGN_DEFERRED && r.cause != REFUSAL_CONNECTIONS &&
+                  (!dlv_conn_learns(c) || job->envelope.kind == MAIL_KIND_CALLOUT);
     return dlv_lane_replied(c->w->lane, &job->core, &r, pr_clock_now().mono);
 }
 
