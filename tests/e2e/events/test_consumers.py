@@ -166,11 +166,9 @@ def test_a_file_that_nobody_writes_any_more_is_closed(feed):
     feed.configure(feed.file())
     feed.send()
     feed.written(2)
-    feed.caught_up()  # a reload or a stop waits only two seconds for the commit, and then events are repeated
     feed.configure(feed.file(keep=5))  # the same file
     feed.send()
     feed.written(4)
-    feed.caught_up()
     feed.box.restart("scheduler")
     assert files() == [f"{feed.name}.jsonl"]
     feed.configure(feed.file(format="csv"))

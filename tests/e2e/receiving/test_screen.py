@@ -9,7 +9,7 @@ import pytest
 from harness.box import Box
 from harness.cli import Cli
 from harness.postfix import Postfix
-from harness.reload import hup, reloads
+from harness.reload import reload
 from harness.smtp import Closed, Smtp, mail
 from harness.wait import wait_until
 
@@ -37,20 +37,14 @@ class Screen(Box):
                 "screen": {"tables": ["clients"], "greet_wait": "1s", **settings},
             }})
 
-    def reload(self, extra=None):
-        before = reloads(self, "ingress", "ok")
-        self.write_config(extra)
-        hup(self, ["ingress"])
-        wait_until(lambda: reloads(self, "ingress", "ok") > before, 20, "reloaded")
-
     @contextlib.contextmanager
     def long_wait(self):
         """For clients that must not pass because the test is late."""
-        self.reload({"ingress": {"screen": {"greet_wait": "50s"}}})
+        reload(self, {"ingress": {"screen": {"greet_wait": "50s"}}}, ["ingress"])
         try:
             yield
         finally:
-            self.reload()
+            reload(self, None, ["ingress"])
 
     def client(self, address):
         """A connection before the greeting."""
