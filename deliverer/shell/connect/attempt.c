@@ -61,8 +61,8 @@ const char *dlv_attempt_host(const struct conn *c)
 {
     struct attempt *a = c->attempt;
     /* Mail may go to the hosts that DNS names; a password, or mail with REQUIRETLS, may not (RFC 8689 4.2.1). */
-    bool by_domain = a->conf->kind == PR_ROUTE_MX ? c->security.credentials != NULL || c->wish >= DLV_WISH_VERIFIED
-                                                  : a->conf->kind == PR_ROUTE_HOST && a->conf->mx_of_host;
+    bool by_domain = c->hop->kind == PR_ROUTE_MX ? c->security.credentials != NULL || c->wish >= DLV_WISH_VERIFIED
+                                                 : c->hop->kind == PR_ROUTE_HOST && c->hop->mx_of_host;
     return by_domain ? pr_buf_cstr(&a->domain) : NULL;
 }
 
@@ -84,17 +84,18 @@ void dlv_attempt_keep_verdict(struct attempt *a, const struct dlv_verdict *v)
 
 /* A fallback does not help if the recipient's own domain refuses for good: it takes no mail (null MX), or none from us.
  * It may help if the domain cannot be found, because other name servers may know it. */
-static bool fallback_helps(const struct attempt *a)
+static bool fallback_helps(const struct conn *c)
 {
+    const struct attempt *a = c->attempt;
     const struct dlv_verdict *v = &a->verdict;
-    return a->n_fallback > 0 && (v->outcome == MAIL_OUTCOME_TEMP || a->conf->kind != PR_ROUTE_MX ||
+    return a->n_fallback > 0 && (v->outcome == MAIL_OUTCOME_TEMP || c->hop->kind != PR_ROUTE_MX ||
                                  (v->stage == MAIL_STAGE_DNS && v->code == 0));
 }
 
 /* Other mail for the destination has another login or other options, and may get through. */
 static bool fails_by_options(const struct conn *c, const struct dlv_verdict *v)
 {
-    const struct pr_conf_route *hop = c->attempt->conf;
+    const struct pr_conf_route *hop = c->hop;
     struct pr_slice domain = pr_buf_slice(&c->attempt->recipient_domain);
     bool shared_mx = hop->kind == PR_ROUTE_MX && !pr_slice_ieq(pr_mail_key_domain(dlv_dest_name(c->core.dest)), domain);
     if (shared_mx && v->stage == MAIL_STAGE_STARTTLS &&
@@ -114,14 +115,14 @@ void dlv_attempt_give_up(struct conn *c)
         return;
     }
     bool own = dlv_hop_tls_leave(c, &v) || fails_by_options(c, &v);
-    if (fallback_helps(a) && !c->core.aborted) {
+    if (fallback_helps(c) && !c->core.aborted) {
         dlv_report_failed(c, &v);
         a->n_fallback--;
         a->by_fallback = true;
         dlv_attempt_try_hop(c, a->fallback++);
         return;
     }
-    if (a->conf->kind != PR_ROUTE_MX && v.outcome == MAIL_OUTCOME_PERM && v.stage == MAIL_STAGE_DNS) {
+    if (c->hop->kind != PR_ROUTE_MX && v.outcome == MAIL_OUTCOME_PERM && v.stage == MAIL_STAGE_DNS) {
         /* The operator configured a next hop that does not exist: defer the mail instead of bouncing it. */
         v.outcome = MAIL_OUTCOME_TEMP;
         v.scope = MAIL_SCOPE_SITE;
@@ -136,7 +137,7 @@ void dlv_attempt_give_up(struct conn *c)
     if (v.stage == MAIL_STAGE_DNS && a->lookup.route.n_hosts == 0 && pr_mail_is_site(pr_buf_slice(&a->site)))
         v.scope = MAIL_SCOPE_RCPT; /* the domain's name servers failed, not the exchangers that it shares with others */
     dlv_report_failed(c, &v);
-    if (own || fault == DLV_FAULT_OWN || dlv_ways_own_failure(c->w, pr_buf_slice(&a->recipient_domain), a->conf, v.stage == MAIL_STAGE_STARTTLS))
+    if (own || fault == DLV_FAULT_OWN || dlv_ways_own_failure(c->w, pr_buf_slice(&a->recipient_domain), c->hop, v.stage == MAIL_STAGE_STARTTLS))
         c->proxy_failed = true;
     struct dlv_job *core = fault == DLV_FAULT_UNKNOWN ? NULL : dlv_lane_failed(c->w->lane, &c->core, pr_clock_now().mono);
     if (core != NULL) {
@@ -204,7 +205,7 @@ static void connect_target(struct conn *c)
 
 void dlv_attempt_connect_unix(struct conn *c)
 {
-    const char *path = c->attempt->conf->next_hop.unix_path;
+    const char *path = c->hop->next_hop.unix_path;
     (void)snprintf(c->remote, sizeof c->remote, "unix:%s", path);
     c->phase = CONN_CONNECTING;
     c->streams++;
@@ -312,8 +313,8 @@ static void connect_failed(struct conn *c, const char *reason, bool silent)
 void dlv_attempt_start_agent(struct conn *c)
 {
     const char *why;
-    (void)snprintf(c->remote, sizeof c->remote, "%s", c->attempt->conf->text);
-    c->stream = dlv_agents_start(c, c->attempt->conf, pr_buf_slice(&c->attempt->recipient_domain), &why);
+    (void)snprintf(c->remote, sizeof c->remote, "%s", c->hop->text);
+    c->stream = dlv_agents_start(c, c->hop, pr_buf_slice(&c->attempt->recipient_domain), &why);
     if (c->stream == NULL) {
         connect_failed(c, why, false);
         return;
@@ -428,7 +429,7 @@ static enum dlv_tls_mode tls_mode(const struct conn *c)
 {
     if (c->downgraded || !c->has_target)
         return DLV_TLS_NEVER;
-    return dlv_hop_tls_mode(c, c->attempt->conf->implicit_tls);
+    return dlv_hop_tls_mode(c, c->hop->implicit_tls);
 }
 
 static void downgrade(struct conn *c, struct pr_slice reason)
@@ -509,9 +510,9 @@ void dlv_conn_talk(struct conn *c)
     struct dlv_client_options o = dlv_settings_client(c->set, timeouts);
     struct dlv_client_event ev = {.type = DLV_EV_CONNECTED};
     o.lmtp = c->lmtp;
-    o.name = pr_slice_str(dlv_hop_ehlo(c->set->config, c->attempt->conf, c->source == NULL ? NULL : c->source->conf));
-    const struct pr_conf_route_options *own = &c->attempt->conf->own;
-    if (!pr_route_kind(c->attempt->conf)->agent)
+    o.name = pr_slice_str(dlv_hop_ehlo(c->set->config, c->hop, c->source == NULL ? NULL : c->source->conf));
+    const struct pr_conf_route_options *own = &c->hop->own;
+    if (!pr_route_kind(c->hop)->agent)
         o.prepend = (struct dlv_prepend){own->prepend.return_path, own->prepend.original_to, own->prepend.delivered_to};
     o.requiretls = c->wish == DLV_WISH_REQUIRETLS && !c->lmtp;
     if (c->attempt->probes)
@@ -531,10 +532,10 @@ void dlv_conn_talk(struct conn *c)
     dlv_hop_tls_begin(c, c->downgraded);
     c->phase = CONN_TALKING;
     c->tls[0] = '\0';
-    if (!pr_route_kind(c->attempt->conf)->agent)
+    if (!pr_route_kind(c->hop)->agent)
         o.hear = dlv_hear;
     else /* the agent keeps the time itself, and says what took too long */
-        o.dot_ms += pr_route_kind(c->attempt->conf)->as_user ? pr_config_local_timeout_ms(c->set->config) : c->attempt->conf->timeout_ms;
+        o.dot_ms += pr_route_kind(c->hop)->as_user ? pr_config_local_timeout_ms(c->set->config) : c->hop->timeout_ms;
     o.hear_data = c;
     c->client = dlv_client_new(&o);
     dlv_conn_event(c, &ev);

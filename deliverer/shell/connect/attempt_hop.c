@@ -18,7 +18,7 @@ static void targets_known(void *data)
     struct attempt *a = c->attempt;
     if (a->lookup.route.mx_is_address)
         pr_warn(c->w->node->log, EV_MX_IS_ADDRESS, PR_SL("domain", pr_buf_slice(&a->domain)));
-    if (a->conf->kind == PR_ROUTE_MX && dlv_sites_moved(c, pr_buf_slice(&a->recipient_domain), pr_buf_slice(&a->site), &a->lookup.exchangers)) {
+    if (c->hop->kind == PR_ROUTE_MX && dlv_sites_moved(c, pr_buf_slice(&a->recipient_domain), pr_buf_slice(&a->site), &a->lookup.exchangers)) {
         dlv_conn_over(c);
     } else if (a->lookup.route.failed) {
         dlv_report_connect(c, DM_CONNECT_DNS);
@@ -52,7 +52,7 @@ static void not_in_clear(struct conn *c)
 static void login_unknown(struct conn *c)
 {
     struct pr_buf text = {0};
-    pr_buf_printf(&text, "the login at %s cannot be read from its file", c->attempt->conf->text);
+    pr_buf_printf(&text, "the login at %s cannot be read from its file", c->hop->text);
     struct dlv_verdict v = dlv_verdict_own(MAIL_OUTCOME_TEMP, MAIL_SCOPE_SITE, MAIL_STAGE_CONNECT, "4.3.5", "");
     v.text = pr_buf_slice(&text);
     dlv_attempt_keep_verdict(c->attempt, &v);
@@ -97,7 +97,7 @@ static void on_login(void *data, enum pr_table_status status, struct pr_slice va
 static void find_login(struct conn *c)
 {
     struct attempt *a = c->attempt;
-    const char *table = pr_route_login_table(c->w->set->config, a->conf);
+    const char *table = pr_route_login_table(c->w->set->config, c->hop);
     if (a->keys.len == 0 || table == NULL || c->w->tables == NULL) {
         enter_hop(c);
         return;
@@ -111,7 +111,7 @@ static void find_login(struct conn *c)
 void dlv_attempt_try_hop(struct conn *c, const struct pr_conf_route *hop)
 {
     struct attempt *a = c->attempt;
-    a->conf = hop;
+    c->hop = hop;
     a->next = 0;
     a->sessions = 0;
     c->downgraded = false;
@@ -149,7 +149,7 @@ void dlv_attempts_ask_again(struct dlv_worker *w)
 static void on_security(struct conn *c, const char *failure)
 {
     struct attempt *a = c->attempt;
-    const struct pr_conf_route *hop = a->conf;
+    const struct pr_conf_route *hop = c->hop;
     if (failure != NULL) {
         struct dlv_verdict v = dlv_verdict_own(MAIL_OUTCOME_TEMP, MAIL_SCOPE_MESSAGE, MAIL_STAGE_CONNECT, "4.3.5", failure);
         dlv_attempt_keep_verdict(a, &v);
@@ -187,7 +187,7 @@ static void on_security(struct conn *c, const char *failure)
 
 static void enter_hop(struct conn *c)
 {
-    dlv_hop_tls_enter(c, pr_buf_slice(&c->attempt->recipient_domain), c->attempt->conf, on_security);
+    dlv_hop_tls_enter(c, pr_buf_slice(&c->attempt->recipient_domain), c->hop, on_security);
 }
 
 static struct attempt *attempt_new(struct conn *c)
@@ -211,7 +211,6 @@ void dlv_attempt_done(struct conn *c)
 {
     const struct dlv_route *r = &c->attempt->lookup.route;
     (void)dlv_hop_tls_ended(c, NULL);
-    c->hop = c->attempt->conf;
     c->others = false;
     for (size_t i = 0; c->has_target && i < r->n_targets; i++)
         c->others = c->others || r->targets[i].host != c->target.host;

@@ -7,7 +7,6 @@
 struct attempt {
     struct dlv_lookup lookup;
     struct dlv_route_options options; /* of the source: a family for which it has no address is not used */
-    const struct pr_conf_route *conf; /* the next hop being tried */
     const struct pr_conf_route *fallback; /* the next hops to try after it */
     size_t n_fallback;
     struct pr_buf recipient_domain;

@@ -82,8 +82,7 @@ static bool knows(struct dlv_node *node, uint64_t place)
 static void heed_retry_after(struct dlv_worker *w, struct job *job, size_t rcpt, bool for_others)
 {
     struct dlv_mail *m = &job->mail;
-    if (rcpt == job->group.n_rcpts || job->conn == NULL || job->conn->hop == NULL ||
-        !pr_route_kind(job->conn->hop)->retry_after)
+    if (rcpt == job->group.n_rcpts || job->conn == NULL || !pr_route_kind(job->conn->hop)->retry_after)
         return;
     struct pr_slice text = m->results[rcpt].diagnostic, rest, words = PR_SLICE_LIT(DLV_AGENT_RETRY_AFTER);
     size_t at = pr_slice_find_slice(pr_slice_cut(text, ':', &rest), words);
@@ -151,7 +150,7 @@ void dlv_charge(struct dlv_worker *w, struct job *job)
     size_t deferred = dlv_evidence_deferred(&job->mail);
     /* A user's mailbox or command says nothing about those of other users. */
     if (deferred < job->group.n_rcpts && job->mail.results[deferred].code == 451 && job->conn != NULL &&
-        job->conn->hop != NULL && pr_route_kind(job->conn->hop)->as_user) {
+        job->conn->used && pr_route_kind(job->conn->hop)->as_user) {
         job->mail.scope = MAIL_SCOPE_RCPT;
         await_turn(job, &job->mail.results[deferred]);
         return;
