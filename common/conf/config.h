@@ -219,9 +219,9 @@ struct pr_conf_budget {
 };
 
 /* Values of written_for. */
-enum pr_release { PR_RELEASE_0_1, PR_RELEASE_0_2, PR_RELEASE_0_3, PR_RELEASE_0_4, PR_RELEASE_0_5 };
-#define PR_RELEASE_LATEST "0.5.0"
-#define PR_RELEASES "0.1.0|0.2.0|0.3.0|0.4.0|" PR_RELEASE_LATEST
+enum pr_release { PR_RELEASE_0_1, PR_RELEASE_0_2, PR_RELEASE_0_3, PR_RELEASE_0_4, PR_RELEASE_0_5, PR_RELEASE_0_6 };
+#define PR_RELEASE_LATEST "0.6.0"
+#define PR_RELEASES "0.1.0|0.2.0|0.3.0|0.4.0|0.5.0|" PR_RELEASE_LATEST
 
 struct pr_config {
     enum pr_release written_for; /* only chooses defaults and notes: see schema/defaults.h */

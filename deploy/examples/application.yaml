@@ -9,7 +9,7 @@
 #   postrider run -c application.yaml
 
 hostname: relay.example.com
-written_for: 0.5.0
+written_for: 0.6.0
 data_dir: /var/lib/postrider
 
 ingress:

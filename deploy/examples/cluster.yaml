@@ -8,7 +8,7 @@
 #   postrider config check -c cluster.yaml
 
 hostname: mail.example.com
-written_for: 0.5.0
+written_for: 0.6.0
 data_dir: /var/lib/postrider
 runtime_dir: /run/postrider
 

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=postrider.schema.json
 # The DNS records of customers' sending domains, how the cluster checks them, and their webhooks. See docs/send/domains.md.
 hostname: mail.example.net
-written_for: 0.5.0
+written_for: 0.6.0
 
 # Your own signature beside each customer's, and your name in Gmail's Feedback-ID field.
 # dkim:

@@ -1,6 +1,6 @@
 # A sender of newsletters that hears of later bounces, complaints and unsubscriptions. See docs/events/feedback.md.
 hostname: mail.example.com
-written_for: 0.5.0
+written_for: 0.6.0
 
 ingress:
   listeners:

@@ -3,7 +3,7 @@
 #
 #   systemctl enable --now postrider-local
 hostname: mail.example.com
-written_for: 0.5.0
+written_for: 0.6.0
 
 ingress:
   own_domains: [example.com, tickets.example.com]

@@ -4,7 +4,7 @@
 #   postrider config check rates.yaml
 #   postrider rates
 hostname: mx.example.com
-written_for: 0.5.0
+written_for: 0.6.0
 
 ingress:
   listeners:

@@ -18,7 +18,7 @@ hostname: mail.example.com
 
 # Turns on provider limits, suppression, events, statistics and other defaults of this release.
 # `postrider config check` says what a higher value would change.
-written_for: 0.5.0
+written_for: 0.6.0
 
 # Directory of the queue. It must be on a local disk that honours fsync, and only one scheduler may use it.
 data_dir: /var/lib/postrider

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=postrider.schema.json
 # No more mail to dead addresses, and to recipients who have complained or unsubscribed. See docs/events/suppression.md.
 hostname: mail.example.com
-written_for: 0.5.0
+written_for: 0.6.0
 
 suppression:
   enabled: true

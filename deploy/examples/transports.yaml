@@ -1,7 +1,7 @@
 # Options that Postfix sets for single services in master.cf, ciphers, and smarthost logins by sender.
 # See docs/send/routes.md and docs/send/smarthost.md. Lines in comments need files or programs of your own.
 hostname: mail.example.com
-written_for: 0.5.0
+written_for: 0.6.0
 
 ingress:
   trusted_networks: [127.0.0.0/8]

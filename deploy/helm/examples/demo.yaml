@@ -4,4 +4,4 @@ ingress: {replicas: 1, service: {type: ClusterIP}}
 deliverer: {replicas: 1}
 test: {enabled: true}
 config:
-  written_for: 0.5.0
+  written_for: 0.6.0

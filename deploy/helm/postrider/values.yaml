@@ -66,7 +66,7 @@ masterKeys:
 # Merged into postrider.yaml, where it replaces what the chart sets. docs/configuration.md has every setting. Pods notice a change within
 # about a minute, without a restart; only settings marked *Restart* there restart the pods of the roles that use them.
 config: {}
-#  written_for: 0.5.0         # begin with this: it turns on provider limits, suppression, events and statistics
+#  written_for: 0.6.0         # begin with this: it turns on provider limits, suppression, events and statistics
 #  routes:
 #    - {domain: example.com, via: "[10.0.0.20]:25"}
 

@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   podSelector:
     matchLabels:
@@ -70,7 +70,7 @@ metadata:
     app.kubernetes.io/component: ingress
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   podSelector:
     matchLabels:
@@ -98,7 +98,7 @@ metadata:
     app.kubernetes.io/component: deliverer
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   podSelector:
     matchLabels:
@@ -152,7 +152,7 @@ metadata:
     app.kubernetes.io/component: deliverer
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   maxUnavailable: 25%
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -170,7 +170,7 @@ metadata:
     app.kubernetes.io/component: ingress
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   maxUnavailable: 25%
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -188,7 +188,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   maxUnavailable: 1
   # A scheduler that is not ready may still vote, so it too may go only while all the others are ready.
@@ -206,7 +206,7 @@ metadata:
   labels:
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 automountServiceAccountToken: false
 ---
 apiVersion: v1
@@ -216,7 +216,7 @@ metadata:
   labels:
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 data:
   postrider.yaml: |
     admin:
@@ -300,7 +300,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 rules:
   - {apiGroups: [apps], resources: [statefulsets/scale], resourceNames: [postrider-scheduler], verbs: [get]}
 ---
@@ -313,7 +313,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: postrider-scheduler}
 subjects:
   - {kind: ServiceAccount, name: postrider, namespace: postrider}
@@ -326,7 +326,7 @@ metadata:
     app.kubernetes.io/component: ingress
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   externalTrafficPolicy: Local
   ports:
@@ -348,7 +348,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -372,7 +372,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   selector:
     app.kubernetes.io/name: postrider
@@ -389,7 +389,7 @@ metadata:
     app.kubernetes.io/component: deliverer
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   strategy: {rollingUpdate: {maxUnavailable: 0, maxSurge: 25%}}
   selector:
@@ -432,7 +432,7 @@ spec:
       containers:
         - name: deliverer
           command: [postrider-deliverer, -c, /etc/postrider/config/postrider.yaml]
-          image: postrider:0.5.0
+          image: postrider:0.6.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -504,7 +504,7 @@ metadata:
     app.kubernetes.io/component: ingress
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   strategy: {rollingUpdate: {maxUnavailable: 0, maxSurge: 25%}}
   selector:
@@ -547,7 +547,7 @@ spec:
       containers:
         - name: ingress
           command: [postrider-ingress, -c, /etc/postrider/config/postrider.yaml]
-          image: postrider:0.5.0
+          image: postrider:0.6.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -622,7 +622,7 @@ metadata:
     app.kubernetes.io/component: ingress
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: postrider-ingress}
   minReplicas: 2
@@ -639,7 +639,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   replicas: 3
   serviceName: postrider-scheduler
@@ -696,7 +696,7 @@ spec:
       initContainers:
         - name: check
           command: [postrider, config, check]
-          image: postrider:0.5.0
+          image: postrider:0.6.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -737,7 +737,7 @@ spec:
       containers:
         - name: scheduler
           command: [postrider-scheduler, -c, /etc/postrider/config/postrider.yaml]
-          image: postrider:0.5.0
+          image: postrider:0.6.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -937,7 +937,7 @@ metadata:
     app.kubernetes.io/component: deliverer
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   scaleTargetRef: {name: postrider-deliverer}
   minReplicaCount: 2
@@ -961,7 +961,7 @@ metadata:
     app.kubernetes.io/component: keys
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
   annotations:
     helm.sh/hook: pre-install,pre-upgrade
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -977,7 +977,7 @@ metadata:
     app.kubernetes.io/component: keys
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
   annotations:
     helm.sh/hook: pre-install,pre-upgrade
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -996,7 +996,7 @@ metadata:
     app.kubernetes.io/component: keys
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
   annotations:
     helm.sh/hook: pre-install,pre-upgrade
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -1014,7 +1014,7 @@ metadata:
     app.kubernetes.io/component: keys
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
   annotations:
     helm.sh/hook: pre-install,pre-upgrade
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -1047,7 +1047,7 @@ spec:
         - name: keys
           command: [postrider, keys, secret, "https://kubernetes.default.svc/api/v1/namespaces/postrider/secrets/postrider-keys",
                     admin.token, no.token, ingress.secret, deliverer.secret, no.secret, recovery.key]
-          image: postrider:0.5.0
+          image: postrider:0.6.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

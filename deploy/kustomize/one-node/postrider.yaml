@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   podSelector:
     matchLabels:
@@ -70,7 +70,7 @@ metadata:
     app.kubernetes.io/component: ingress
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   podSelector:
     matchLabels:
@@ -98,7 +98,7 @@ metadata:
     app.kubernetes.io/component: deliverer
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   podSelector:
     matchLabels:
@@ -152,7 +152,7 @@ metadata:
     app.kubernetes.io/component: deliverer
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   maxUnavailable: 25%
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -170,7 +170,7 @@ metadata:
     app.kubernetes.io/component: ingress
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   maxUnavailable: 25%
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -188,7 +188,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   maxUnavailable: 1
   # A scheduler that is not ready may still vote, so it too may go only while all the others are ready.
@@ -206,7 +206,7 @@ metadata:
   labels:
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 automountServiceAccountToken: false
 ---
 apiVersion: v1
@@ -216,7 +216,7 @@ metadata:
   labels:
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 data:
   postrider.yaml: |
     admin:
@@ -290,7 +290,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 rules:
   - {apiGroups: [apps], resources: [statefulsets/scale], resourceNames: [postrider-scheduler], verbs: [get]}
 ---
@@ -303,7 +303,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: postrider-scheduler}
 subjects:
   - {kind: ServiceAccount, name: postrider, namespace: postrider}
@@ -316,7 +316,7 @@ metadata:
     app.kubernetes.io/component: ingress
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   externalTrafficPolicy: Local
   ports:
@@ -338,7 +338,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -362,7 +362,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   selector:
     app.kubernetes.io/name: postrider
@@ -379,7 +379,7 @@ metadata:
     app.kubernetes.io/component: deliverer
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   replicas: 1
   strategy: {rollingUpdate: {maxUnavailable: 0, maxSurge: 25%}}
@@ -423,7 +423,7 @@ spec:
       containers:
         - name: deliverer
           command: [postrider-deliverer, -c, /etc/postrider/config/postrider.yaml]
-          image: postrider:0.5.0
+          image: postrider:0.6.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -495,7 +495,7 @@ metadata:
     app.kubernetes.io/component: ingress
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   replicas: 1
   strategy: {rollingUpdate: {maxUnavailable: 0, maxSurge: 25%}}
@@ -539,7 +539,7 @@ spec:
       containers:
         - name: ingress
           command: [postrider-ingress, -c, /etc/postrider/config/postrider.yaml]
-          image: postrider:0.5.0
+          image: postrider:0.6.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -614,7 +614,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
 spec:
   replicas: 1
   serviceName: postrider-scheduler
@@ -670,7 +670,7 @@ spec:
       initContainers:
         - name: check
           command: [postrider, config, check]
-          image: postrider:0.5.0
+          image: postrider:0.6.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -711,7 +711,7 @@ spec:
       containers:
         - name: scheduler
           command: [postrider-scheduler, -c, /etc/postrider/config/postrider.yaml]
-          image: postrider:0.5.0
+          image: postrider:0.6.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -911,7 +911,7 @@ metadata:
     app.kubernetes.io/component: keys
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
   annotations:
     helm.sh/hook: pre-install,pre-upgrade
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -927,7 +927,7 @@ metadata:
     app.kubernetes.io/component: keys
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
   annotations:
     helm.sh/hook: pre-install,pre-upgrade
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -946,7 +946,7 @@ metadata:
     app.kubernetes.io/component: keys
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
   annotations:
     helm.sh/hook: pre-install,pre-upgrade
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -964,7 +964,7 @@ metadata:
     app.kubernetes.io/component: keys
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
   annotations:
     helm.sh/hook: pre-install,pre-upgrade
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -997,7 +997,7 @@ spec:
         - name: keys
           command: [postrider, keys, secret, "https://kubernetes.default.svc/api/v1/namespaces/postrider/secrets/postrider-keys",
                     admin.token, no.token, ingress.secret, deliverer.secret, no.secret, recovery.key]
-          image: postrider:0.5.0
+          image: postrider:0.6.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
