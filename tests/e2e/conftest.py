@@ -41,6 +41,12 @@ def time_of_day(request):
     clock.set(clock.machine_time() if request.node.get_closest_marker("machine_time") else clock.START)
 
 
+@pytest.fixture(scope="module", autouse=True)
+def settings_of_init(request):
+    """Tests of delivery sign their mail and give it return paths, as a new installation does."""
+    Box.has_init_settings = request.path.parent.name in ("delivery", "shaping")
+
+
 @pytest.fixture(autouse=True)
 def clock_of_the_test(request):
     before, wait.advancing = clock.offsets.wall_ns, bool(request.node.get_closest_marker("advances_clock"))

@@ -78,6 +78,8 @@ class LocalBox(Box):
         a.mounts[a.folder("bin")] = BIN  # the checkout may be closed to other users
         for folder in ("data", "run"):
             a.folder(folder, DAEMONS, 0o700)
+        for secret in pathlib.Path(self.init_dir).glob("*"):
+            a.give(secret, DAEMONS, 0o600)
         self.socket = f"{self.dir}/agent/socket"
         self.enclose()
 

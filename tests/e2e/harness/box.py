@@ -13,6 +13,7 @@ import threading
 
 import yaml
 
+from . import init_settings
 from .admin import Admin
 from .dns import Dns
 from .logs import Log
@@ -165,6 +166,7 @@ class Process:
 
 class Box:
     live = []  # for reports of failures
+    has_init_settings = False  # conftest.py sets it for each file
 
     def __init__(self, name="box", config=None, sink=True, dns_port=None):
         # Short, since socket paths are at most 107 octets; on disk, since /tmp may be memory.
@@ -178,6 +180,8 @@ class Box:
         self.hosts = 0
         self.sinks = []
         self.sink = self.new_sink() if sink else None
+        self.init_dir = os.path.join(self.dir, "init")
+        self.from_init = init_settings.install(program("postrider"), self.init_dir) if self.has_init_settings else {}
         self.overrides = config or {}
         self.config_path = os.path.join(self.dir, "postrider.yaml")
         self.processes = {}
@@ -209,6 +213,7 @@ class Box:
                 "smtp_port": self.smtp_port,
                 "refused_networks": [],
             },
+            **copy.deepcopy(self.from_init),
         }
 
     def write_config(self, extra=None):
