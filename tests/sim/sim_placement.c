@@ -1,6 +1,6 @@
-/* sim_placement [--seeds N] [--seed N]: up to 100 nodes in three zones grow, shrink, fail and return. One step is a
- * second. The planner, the edits and the steps of each group are the program's own; a group is only its members, and
- * how much of the shard each has. */
+/* sim_placement [--seeds N] [--from N] [--seed N]: up to 100 nodes in three zones grow, shrink, fail and return.
+ * One step is a second. The planner, the edits and the steps of each group are the program's own; a group is only its
+ * members, and how much of the shard each has. */
 #include <stdarg.h>
 #include <string.h>
 
@@ -567,12 +567,16 @@ static void large_history(uint64_t seed)
 
 int main(int argc, char **argv)
 {
-    bool one = argc > 1 && strcmp(argv[1], "--seed") == 0;
-    uint64_t last = argc > 1 ? seeds_number(argv[2]) : 20;
-    for (uint64_t seed = one ? last : 1; seed <= last; seed++) {
+    uint64_t from = 1, seeds = 20;
+    for (int i = 1; i < argc; i += 2) {
+        *(strcmp(argv[i], "--seeds") == 0 ? &seeds : &from) = seeds_number(argv[i + 1]);
+        if (strcmp(argv[i], "--seed") == 0)
+            seeds = 1;
+    }
+    for (uint64_t seed = from; seed < from + seeds; seed++) {
         small_history(seed);
         nine_regroup(seed);
     }
-    large_history(last);
+    large_history(from + seeds - 1);
     return 0;
 }
