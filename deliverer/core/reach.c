@@ -166,6 +166,10 @@ bool dlv_lane_doubts_resolver(struct dlv_lane *l)
 
 void dlv_lane_lacks_resolver(struct dlv_lane *l, bool lacks)
 {
+    if (l->reach.lacks_resolver && !lacks) { /* the pause between probes has grown for a cause that is gone */
+        l->reach.probes = 0;
+        l->reach.next_probe = (pr_mono){0};
+    }
     l->reach.lacks_resolver = lacks;
     if (lacks)
         ail(l);

@@ -235,6 +235,28 @@ static void test_a_new_lane_is_patient_on_a_machine_that_has_been_up_for_days(vo
     world_end(&w);
 }
 
+static void test_a_lane_probes_as_soon_as_its_resolver_is_back(void **state)
+{
+    struct world w;
+    (void)state;
+    begin(&w);
+    (void)refuse(&w, send_to(&w, names[0], MAIL_STANDING_ONE_OF_MANY), false);
+    assert_int_equal(returned(&w), 1);
+    dlv_lane_lacks_resolver(w.lane, true);
+    for (int i = 0; i < 4; i++) {
+        lend(&w, names[0], 0, MAIL_STANDING_OUTDONE);
+        run(&w, 8000);
+        (void)refuse(&w, probe(&w, names[0]), true);
+    }
+    lend(&w, names[0], 0, MAIL_STANDING_OUTDONE);
+    dlv_lane_lacks_resolver(w.lane, false);
+    (void)refuse(&w, probe(&w, names[0]), false); /* as one does that began during the outage */
+    lend(&w, names[0], 0, MAIL_STANDING_OUTDONE);
+    dlv_lane_ready(w.lane, probe(&w, names[0]), w.now);
+    assert_int_equal(trouble(&w), DLV_TROUBLE_OVER);
+    world_end(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -245,6 +267,7 @@ int main(void)
         cmocka_unit_test(test_a_lone_lane_that_reaches_nothing_blames_nobody_and_goes_on),
         cmocka_unit_test(test_hosts_that_never_answered_prove_nothing_against_the_lane),
         cmocka_unit_test(test_a_new_lane_is_patient_on_a_machine_that_has_been_up_for_days),
+        cmocka_unit_test(test_a_lane_probes_as_soon_as_its_resolver_is_back),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
