@@ -280,8 +280,11 @@ enum dlv_fault dlv_lane_unreached(struct dlv_lane *l, struct dlv_conn *conn, boo
         return DLV_FAULT_UNKNOWN;
     }
     fail(l, d, now);
-    if (!is_alone(d))
+    if (!is_alone(d)) {
+        /* Refusals beside the lane's last connections showed no limit. The gate withdraws those that it has heard. */
+        d->pushback.news.refused = 0;
         return DLV_FAULT_UNKNOWN;
+    }
     if (!l->reach.ailing || (!local && pr_mono_since(now, l->reach.succeeded) >= PATIENT_MS))
         return DLV_FAULT_SITE;
     complain(l, d, error);

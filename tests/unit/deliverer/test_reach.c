@@ -1,5 +1,6 @@
 /* Whose fault it is when a new connection gets no answer, as the lane sees it. */
 #include "common/mail/smtp/blame.h"
+#include "deliverer/core/pushback.h"
 #include "deliverer/core/reach.h"
 #include "lane_world.h"
 
@@ -257,6 +258,38 @@ static void test_a_lane_probes_as_soon_as_its_resolver_is_back(void **state)
     world_end(&w);
 }
 
+/* One connection is refused beside another, which then ends. */
+static uint32_t refusals_reported(bool next_fails)
+{
+    struct world w;
+    begin(&w);
+    struct dlv_conn *first = send_to(&w, names[0], MAIL_STANDING_ONE_OF_MANY);
+    for (int i = 0; i < 9; i++)
+        assert_int_equal(dlv_lane_add(w.lane, job_make(&w, 0, 5), pr_slice_str(names[0]), POOL, w.now), DLV_ADMIT_OK);
+    lend(&w, names[0], 2, MAIL_STANDING_ONE_OF_MANY);
+    run(&w, 0);
+    assert_int_equal(w.n_conns, 2);
+    dlv_lane_ready(w.lane, first, w.now);
+    assert_true(dlv_lane_refused(w.lane, w.conns[1], PR_SLICE_LIT("refused"), w.now));
+    conn_gone(&w, w.conns[1]);
+    conn_gone(&w, first);
+    run(&w, 0);
+    assert_int_equal(w.n_conns, 1);
+    if (next_fails)
+        assert_int_equal(refuse(&w, w.conns[0], false), DLV_FAULT_UNKNOWN);
+    (void)returned(&w);
+    uint32_t refused = asks(&w, names[0]).pushback.refused;
+    world_end(&w);
+    return refused;
+}
+
+static void test_a_lane_that_steps_back_reports_no_limit(void **state)
+{
+    (void)state;
+    assert_int_equal(refusals_reported(false), 1);
+    assert_int_equal(refusals_reported(true), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -268,6 +301,7 @@ int main(void)
         cmocka_unit_test(test_hosts_that_never_answered_prove_nothing_against_the_lane),
         cmocka_unit_test(test_a_new_lane_is_patient_on_a_machine_that_has_been_up_for_days),
         cmocka_unit_test(test_a_lane_probes_as_soon_as_its_resolver_is_back),
+        cmocka_unit_test(test_a_lane_that_steps_back_reports_no_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
