@@ -58,7 +58,7 @@ def test_aliases_and_exchangers(shared, cli):
     assert one["connections"] == [("3", f"limits[].connections, {line_of(shared, 'connections: 3')}")]
     assert one["rate"] == [("60 messages in 60 s", f"limits[].rate, {line_of(shared, 'rate: 60/min')}")]
     assert one["tls"] == [("opportunistic", "delivery.tls, the default")]
-    assert two["connections"][0] == ("20", "limits[].connections, the default") and "rate" not in two
+    assert two["connections"][0] == ("40 (auto)", "limits[].connections, the default") and "rate" not in two
     assert one["now"] == [("Nothing waits, and none went there lately.", None)]
 
 
@@ -98,6 +98,22 @@ def test_what_holds_it_now(shared, cli, mx):
     wait_until(lambda: "they move" in cli.ok("explain", "--to", "a@strict.example"), 30, "the reason")
     [(_, way)] = told(cli, "a@strict.example")
     assert way["tls"] == [("verified", f"delivery.tls_policies[].mode, {line_of(shared, 'mode: verified')}")]
+
+
+@pytest.mark.parametrize("site, host", [("mx:mx.host.example", "mx.host.example"), ("google", "smtp.google.com")])
+@pytest.mark.parametrize("change, undo", [(["suspend"], "resume"), (["set", "--connections", "2"], "unset")])
+def test_a_changed_domain_leaves_its_site(shared, cli, site, host, change, undo):
+    domains = [f"{name}.{undo}.{host}.example" for name in ("changed", "other")]
+    for domain in domains:
+        shared.dns.mx(domain, (10, host, "127.0.0.3"))
+
+    def destinations():
+        return [cli.ok("explain", "--to", f"a@{domain}", "-o", "name").strip() for domain in domains]
+
+    for name, expected in ((domains[0], [domains[0], site]), (site, [site, site])):
+        cli.ok("dest", *change, name)
+        assert destinations() == expected
+        cli.ok("dest", undo, name)
 
 
 def test_what_would_hold_it(shared, cli):

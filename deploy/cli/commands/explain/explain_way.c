@@ -422,6 +422,26 @@ static void find_site(struct way *w, struct pr_slice domain, struct pr_buf *out)
     dlv_exchangers_fini(&a.found);
 }
 
+/* The scheduler separates a domain from its site while an operator's suspension or override names it. */
+static bool is_separated(const struct way *w, struct pr_slice domain)
+{
+    struct api a = {.config = w->config, .timeout_ms = API_MS, .may_lack = true, .quiet = true};
+    struct pr_buf path = {0};
+    json_t *o = NULL, *override;
+    size_t i;
+    bool named = false;
+    pr_buf_str(&path, "/api/v2/destinations/");
+    pr_percent_encode(domain, &path);
+    if (cli_api_one(&a, "GET", pr_buf_cstr(&path), NULL, &o) == CLI_OK) {
+        named = pr_slice_eq_str(domain, cli_api_str(json_object_get(o, "suspension"), "destination"));
+        json_array_foreach(json_object_get(o, "overrides"), i, override)
+            named = named || pr_slice_eq_str(domain, cli_api_str(override, "destination"));
+    }
+    json_decref(o);
+    pr_buf_fini(&path);
+    return named;
+}
+
 /* The setting that groups domains; NULL: the domain is not grouped. */
 static const struct pr_buf *site_place(const struct way *w, struct pr_slice destination, struct pr_buf *out)
 {
@@ -487,6 +507,8 @@ static void explain_key(struct way *w, struct pr_slice key)
         families(pool, &o);
     if (pr_config_by_site(w->config, key))
         find_site(w, domain, &site);
+    if (site.len > 0 && is_separated(w, domain))
+        pr_buf_clear(&site);
     if (site.len > 0)
         destination = pr_buf_slice(&site);
     fact(w, "destination", site.len == 0 ? NULL : site_place(w, destination, &by), "%.*s", PR_SLICE_ARG(destination));
