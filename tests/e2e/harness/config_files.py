@@ -7,7 +7,7 @@ import tempfile
 
 import pytest
 
-from .box import program
+from .box import VERSION, program
 
 NOBODY = pwd.getpwnam("nobody")
 
@@ -31,13 +31,19 @@ def write(folder, name, text, mode=0o644):
     return path
 
 
+def write_config(folder, text="", mode=0o644):
+    """The text begins in line 3."""
+    whole = f"hostname: mx.test.example\ndata_dir: {folder}/data\n{text}\nwritten_for: {VERSION}\n"
+    return write(folder, "postrider.yaml", whole, mode)
+
+
 def check(folder, text, *args):
     """Without the warnings about unsafe sending, which nearly every short configuration gets."""
     return [m for m in check_all(folder, text, *args) if not m[2].startswith("mail goes straight to mail exchangers")]
 
 
 def check_all(folder, text, *args):
-    path = write(folder, "postrider.yaml", f"hostname: mx.test.example\ndata_dir: {folder}/data\n{text}")
+    path = write_config(folder, text)
     r = subprocess.run(
         [program("postrider"), "config", "check", path, "-o", "json", *args], capture_output=True, text=True, timeout=60
     )

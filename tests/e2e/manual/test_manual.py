@@ -13,7 +13,7 @@ import subprocess
 import pytest
 import yaml
 
-from harness.box import ROOT, die_with_parent, program, sanitizer_env
+from harness.box import ROOT, VERSION, die_with_parent, program, sanitizer_env
 from harness.cli import Cli
 from harness.manual import PAGES, block, blocks_of, typed
 from harness.ports import free_port
@@ -63,7 +63,10 @@ def merged(a, b):
 
 def check(path, text):
     """Errors; what it says about files, tables, pools, users, keys and certificates that only the reader has does not count."""
-    path.write_text(text + ("" if re.search("^hostname:", text, re.M) else "\nhostname: mail.example.com\n"), encoding="utf-8")
+    for name, value in (("hostname", "mail.example.com"), ("written_for", VERSION)):
+        if not re.search(f"^{name}:", text, re.M):
+            text += f"\n{name}: {value}\n"
+    path.write_text(text, encoding="utf-8")
     r = subprocess.run([program("postrider"), "config", "check", str(path)], capture_output=True, text=True, timeout=60)
     theirs = "no such file|cannot (be )?read|there is no (table|pool)|TLS needs a certificate|needs feedback.keys"
     return [line for line in (r.stdout + r.stderr).splitlines() if " error: " in line and not re.search(theirs, line, re.I)]

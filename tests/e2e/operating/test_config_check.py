@@ -9,7 +9,7 @@ import yaml
 
 from harness import tls
 from harness.box import program
-from harness.config_files import NOBODY, check, errors, folder, write
+from harness.config_files import NOBODY, check, errors, folder, write, write_config
 
 
 AUTH = '  listeners: [{name: a, address: "127.0.0.1:2525", auth: optional, auth_in_clear: true}]\n'
@@ -109,7 +109,7 @@ def test_as_the_user_of_the_daemons(folder):
     os.chown(users, NOBODY.pw_uid, NOBODY.pw_gid)
     assert errors(folder, text) == []
     assert any("cannot write into data_dir" in e for e in errors(folder, text, "--user", "daemon"))
-    path = write(folder, "postrider.yaml", f"hostname: mx.test.example\ndata_dir: {folder}/data\n", 0o600)
+    path = write_config(folder, mode=0o600)
     r = subprocess.run([program("postrider"), "--config", path, "config", "check"], capture_output=True, text=True, timeout=60)
     assert r.returncode == 1 and "user nobody, who runs the daemons, cannot read this file" in r.stdout
     # Who may not read it is told so, and gets no defaults. The build may be in a private home.
@@ -121,7 +121,7 @@ def test_as_the_user_of_the_daemons(folder):
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root makes keys for somebody else")
 def test_new_keys_are_the_daemons(folder):
     """Also in a new folder, from where they are moved to the present ones."""
-    path = write(folder, "postrider.yaml", f"hostname: mx.test.example\ndata_dir: {folder}/data\n")
+    path = write_config(folder)
     os.makedirs(f"{folder}/data", exist_ok=True)
     os.chown(f"{folder}/data", NOBODY.pw_uid, NOBODY.pw_gid)
     subprocess.run([program("postrider"), "--config", path, "keys", "new", "--role", "ingress", "--node", "edge-1", "--dir", f"{folder}/keys.new"],
@@ -131,7 +131,7 @@ def test_new_keys_are_the_daemons(folder):
 
 
 def test_words_from_postconf(folder):
-    path = write(folder, "postrider.yaml", "hostname: mx.test.example\n")
+    path = write_config(folder)
     for words, line in ((["show", "hostname"], "postrider config explain hostname"), (["set", "hostname=b.example"], "config set hostname 'b.example'"),
                         (["set", "hostname", "=", "b.example"], "config set hostname 'b.example'"),
                         (["set", "mynetworks", "10.0.0.0/8"], "ingress.trusted_networks"),
@@ -150,7 +150,7 @@ def test_warnings_of_tables(folder):
 
 def test_forms_of_what_stands_in_files(folder):
     """Every form of -o, also where no daemon is asked."""
-    path = write(folder, "postrider.yaml", "hostname: mx.test.example\n")
+    path = write_config(folder)
 
     def run(*words, code=0):
         r = subprocess.run([program("postrider"), "--config", path, *words], capture_output=True, text=True, timeout=60, input="a password\n")
@@ -180,7 +180,8 @@ def test_what_has_no_effect(folder):
             (source + "pools: [{name: p, sources: [a], senders: [bücher.example]}, {name: q, sources: [a], senders: [XN--BCHER-kva.example]}]\n",
              "mail of xn--bcher-kva.example uses the pool p already"),
             (source + "pools: [{name: p, sources: [a], tenants: [t]}, {name: q, sources: [a], tenants: [t]}]\n", "mail of t uses the pool p already"),
-            ("limits: [{destination: big, connections: 4}]\nproviders: [{name: big, domains: [big.example]}]\n",
+            ("provider_file: none\n"
+             "limits: [{destination: big, connections: 4}]\nproviders: [{name: big, domains: [big.example]}]\n",
              "big is a provider, whose domains share no limits: this entry has no effect"),
             ('limits: [{destination: bgi, connections: 4}, {destination: "mx:*", connections: 9}]\nproviders: [{name: big, domains: [big.example]}]\n',
              "no provider has the name bgi: this entry is for a domain of that name"),
@@ -188,7 +189,10 @@ def test_what_has_no_effect(folder):
             (f'admin: {{tokens: [{{name: a, role: viewer, token: "{token}"}}, {{name: b, role: admin, token: "{token}"}}]}}\n',
              "it is the token of a too: whoever has it counts as b")):
         assert [(s, m) for s, _, m in check(folder, text)] == [("warning", said)], text
-    for text in ('limits: [{destination: big, connections: 4}, {destination: "mx:*", connections: 9}]\nproviders: [{name: big, domains: [big.example]}]\n',
+    for text in ("provider_file: none\n"
+                 'limits: [{destination: big, connections: 4}, {destination: "mx:*", connections: 9}]\nproviders: [{name: big, domains: [big.example]}]\n',
+                 "limits: [{destination: big, connections: 4}]\nproviders: [{name: big, domains: [big.example]}]\n",
+                 "provider_file: none\n"
                  "limits: [{destination: big.example, connections: 4}]\nproviders: [{name: big.example, domains: [big.example]}]\n"):
         assert check(folder, text) == []
 
@@ -331,7 +335,8 @@ def transports(*conditions):
     (transports('senders: ["<>"]', 'senders: ["<>"]'), "warning", "the sender <> has no effect"),
     (transports("tenants: [a, b]", "tenants: [b], logins: [ann]"), "warning", "the conditions of transport:t1 have no effect"),
     (transports("listeners: [http]", "listeners: [http], senders: [a.example]"), "warning", "the sender a.example has no effect"),
-    ("events: {keep: 1d}\n", "warning", "events.enabled is false"),
+    ("events: {enabled: false, keep: 1d}\nsuppression: {enabled: false}\nstatistics: {enabled: false}\n",
+     "warning", "events.enabled is false"),
     ("events: {consumers: [{name: a, type: file, kinds: [complained, replied]}]}\n", "warning", "feedback, which is off"),
     (WEBHOOK % "http", "warning", "the URL has no TLS"),
     (WEBHOOK % "https", "error", "there is no certificate in it"),

@@ -5,7 +5,7 @@ import subprocess
 import pytest
 
 from harness.box import program
-from harness.config_files import NOBODY, check, errors, folder, write  # noqa: F401 (folder is a fixture)
+from harness.config_files import NOBODY, check, errors, folder, write, write_config  # noqa: F401 (folder is a fixture)
 
 
 def test_files_of_tokens_and_passwords(folder):
@@ -32,6 +32,6 @@ def test_entries_that_cannot_work(folder):
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can look as somebody else")
 def test_apply_looks_as_the_user_of_the_daemons(folder):
     users = write(folder, "users", "", 0o600)
-    path = write(folder, "postrider.yaml", f"hostname: mx.test.example\ndata_dir: {folder}/data\ningress: {{auth: {{users: {users}}}}}\n")
+    path = write_config(folder, f"ingress: {{auth: {{users: {users}}}}}\n")
     r = subprocess.run([program("postrider"), "--config", path, "config", "apply"], capture_output=True, text=True, timeout=60)
     assert r.returncode == 1 and f"{users} cannot be read" in r.stderr and "as user nobody" in r.stderr, r.stderr

@@ -73,7 +73,7 @@ def test_overview(overview, shared):
 
 
 def test_suspend_by_keyboard(overview, shared):
-    overview.js("document.querySelector('[data-dest=\"campus.example\"]').focus()")
+    overview.js("document.querySelector('[data-dest=\"mx:mx.campus.example\"]').focus()")
     overview.key("Enter", "\r")
     overview.wait("document.querySelector('#drawer[open] input[name=reason]')")
     assert "450 <img" in overview.text("#drawer")
@@ -134,9 +134,9 @@ def test_what_a_host_has_asked_for(overview, shared):
     sink = shared.new_sink(host=shared.host(), rules={"mail": lambda *_: None if open_ else "550 5.7.1 part of your network is on our block list (S3150)"})
     shared.dns.mx("strict.example", (10, "mx.strict.example", sink.host))
     shared.submit("u@strict.example")
-    overview.wait("document.querySelector('[data-dest=\"strict.example\"]')")
+    overview.wait("document.querySelector('[data-dest=\"mx:mx.strict.example\"]')")
     wait_until(lambda: shared.api.get("/api/v1/silences", destination="strict.example")["silences"], 20, "heard")
-    overview.js("document.querySelector('[data-dest=\"strict.example\"]').focus()")
+    overview.js("document.querySelector('[data-dest=\"mx:mx.strict.example\"]').focus()")
     overview.key("Enter", "\r")
     overview.wait("document.querySelector('#drawer[open]').innerText.includes('microsoft-blocked')")
     shot(overview, "silence")

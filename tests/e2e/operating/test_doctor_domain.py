@@ -8,9 +8,9 @@ from harness.cli import Cli
 from harness.dns import Dns, Rule
 from harness.sending_domain import DOMAIN, publish
 
-SOURCES = {"sources": [{"name": "a", "ipv4": "192.0.2.10", "ipv6": "2001:db8::10", "ehlo": "a.shop.example"},
-                       {"name": "b", "ipv4": "192.0.2.11", "ehlo": "b.shop.example"},
-                       {"name": "other", "ipv4": "192.0.2.99"}],
+SOURCES = {"sources": [{"name": "a", "ipv4": "192.0.2.10", "ipv6": "2001:db8::10", "ehlo": "a.shop.example", "gateway": True},
+                       {"name": "b", "ipv4": "192.0.2.11", "ehlo": "b.shop.example", "gateway": True},
+                       {"name": "other", "ipv4": "192.0.2.99", "gateway": True}],
            "pools": [{"name": "default", "sources": ["other"]}, {"name": "shop", "sources": ["a", "b"], "senders": [DOMAIN]}]}
 
 
@@ -46,6 +46,7 @@ b.{DOMAIN}. IN A 192.0.2.11
 {DOMAIN}. IN TXT "v=spf1 ip4:192.0.2.0/28 ip6:2001:db8::/64 -all"
 _dmarc.{DOMAIN}. IN TXT "v=DMARC1; p=none"
 """)
+    box.dns.mx("gmail.com", (10, "mx.dest.example"))  # for the rehearsal
     box.cli = cli
     return box
 
@@ -53,7 +54,7 @@ _dmarc.{DOMAIN}. IN TXT "v=DMARC1; p=none"
 def test_all_right(shop):
     code, found = examine(shop.cli)
     assert code == 0 and {f["verdict"] for fs in found.values() for f in fs} == {"good"}, found
-    assert set(found) == {"domain", "replies", "spf", "spf source", "dkim", "dmarc", "alignment", "name"}
+    assert set(found) == {"delivery", "domain", "replies", "spf", "spf source", "dkim", "dmarc", "alignment", "name"}
     assert len(found["name"]) == 3  # and not the source of the other pool
     table = shop.cli.ok("doctor", "--domain", "SHOP.example.")
     assert table.split("\n")[0].split() == ["CHECK", "RESULT", "WHAT", "TO", "DO"] and "to publish" not in table
@@ -61,7 +62,7 @@ def test_all_right(shop):
 
 def test_published_as_told(shop):
     """Who publishes each line that the command prints has a domain without faults."""
-    keep = {("a.shop.example", "A"), ("b.shop.example", "A"), ("a.shop.example", "AAAA")}
+    keep = {("a.shop.example", "A"), ("b.shop.example", "A"), ("a.shop.example", "AAAA"), ("gmail.com", "MX")}
     for name, kind in list(shop.dns.records):
         if (name, kind) not in keep and not name.startswith("mx."):
             shop.dns.remove(name, kind)
@@ -128,7 +129,12 @@ def test_unknown_address_and_no_key(shop):
     assert found["source"][0]["verdict"] == "warning" and "spf source" not in found and "EHLO" in found["name"][0]["text"]
     shop.dns.zone("mx.test.example A 192.0.2.1")
     assert bad(examine(shop.cli)[1]) == {"dkim"}
-    shop.write_config({"routes": [{"domain": "*", "via": "[relay.example]:587"}]})
+    shop.dns.zone(f"relay.example A {shop.sink.host}")
+    routes = [{"domain": "*", "via": f"[relay.example]:{shop.sink.port}"}]
+    shop.write_config({"routes": routes})
+    found = examine(shop.cli)[1]
+    assert "relay.example" in found["delivery"][0]["text"] and "name" not in found and bad(found) == {"dkim"}
+    shop.write_config({"routes": routes, "delivery": {"rehearse_to": "none"}})
     found = examine(shop.cli)[1]
     assert "relay.example" in found["source"][0]["text"] and "name" not in found
 
@@ -159,6 +165,7 @@ def test_alignment(shop):
 
 def test_exit_codes(shop):
     empty = Dns()
+    empty.mx("gmail.com", (10, "mx.dest.example", shop.sink.host))
     try:
         code, found = examine(shop.cli, "--dns", empty.address)
         assert code == 1 and "does not exist" in found["domain"][0]["text"]

@@ -1,10 +1,11 @@
 """Delivered mail is found by what people know of it: recipient, sender, Message-ID; and in which forms listings come."""
+import contextlib
 import json
 import os
 
 import pytest
 
-from harness.box import Background
+from harness.box import VERSION, Background, Box
 from harness.cli import Cli
 from harness.smtp import mail
 from harness.wait import wait_until
@@ -13,6 +14,15 @@ from harness.many import submit_many
 CONFIG = {"queue": {"retry": ["1h"]}, "ingress": {"own_domains": ["ours.example"]},
           "tables": [{"name": "aliases", "type": "inline", "entries": ["info@ours.example ann@dest.example, ben@dest.example"]}],
           "rewrite": {"virtual_aliases": ["aliases"]}}
+OFF = {"enabled": False}
+WITHOUT_EVENT_LOG = {"events": OFF, "suppression": OFF, "statistics": OFF}
+
+
+@pytest.fixture(scope="module", params=[{}, WITHOUT_EVENT_LOG], ids=["event-log", "history"])
+def shared(request):
+    """Without the event log, the history in the scheduler's memory answers."""
+    with contextlib.closing(Box("test_find", {**CONFIG, **request.param})) as b:
+        yield b.start()
 
 
 @pytest.fixture(scope="module")
@@ -31,8 +41,9 @@ def ended(cli, *options):
 
 
 def test_by_what_people_know(shared, cli):
-    ids = [shared.submit("Anna@dest.example", mail("one.1"), "orders@shop.example"),
-           shared.submit("anna@dest.example", mail("two.2"), "news@shop.example")]
+    ids = [shared.submit("Anna@dest.example", mail("one.1"), "orders@shop.example")]
+    ended(cli, "--recipient", "anna@dest.example")  # --limit keeps the messages with the latest events
+    ids.append(shared.submit("anna@dest.example", mail("two.2"), "news@shop.example"))
     ended(cli, "--recipient", "anna@dest.example")
     assert found(cli, "--recipient", "anna@DEST.example") == ids[::-1]
     assert found(cli, "--recipient", "anna@dest.example", "--limit", "1") == ids[1:]
@@ -70,7 +81,7 @@ def test_forms(shared, cli):
     assert len(cli.lines("dest", "list", "--limit", "2")) == len(cli.lines("audit", "--limit", "2")) == 2
     assert len(cli.lines("dest", "list")) > 2 < len(cli.lines("audit"))
     assert cli.ok("dest", "show", "s1.example", "-o", "name") == "s1.example\n"
-    assert cli.ok("explain", "--to", "a@dest.example", "-o", "name") == "dest.example\n"
+    assert cli.ok("explain", "--to", "a@dest.example", "-o", "name") == "mx:mx.dest.example\n"
     assert cli.ok("status", "-o", "name").split() == [shared.api.get("/api/v1/status")["node"]]
     one, = cli.lines("explain", "--to", "a@dest.example")
     assert one["to"] == ["a@dest.example"] and one["facts"]
@@ -86,7 +97,12 @@ def test_acts_are_on_whole_messages(shared, cli):
     assert r.returncode == 0 and r.stdout.startswith("1 messages match") and "1 other recipient of" in r.stderr, r
     cli.ok("msg", "redirect", "--recipient", "old@two.example", "--to", "new@two.example", "--yes")
     old, = cli.lines("msg", "find", "--recipient", "old@two.example")
-    assert cli.lines("msg", "find", "--recipient", "new@two.example") == [old]  # it came in when it did
+    new, = cli.lines("msg", "find", "--recipient", "new@two.example")
+    if shared.config.get("events") == OFF:
+        assert new == old  # it came in when it did
+    else:
+        assert old["state"] == "deleted"
+        assert new == {**old, "recipients": ["new@two.example"], "state": "queued", "reply": ""}
     r = cli.run("msg", "hold", "--domain", "two.example", "--dry-run")
     assert r.returncode == 0 and "other recipient" not in r.stderr, r
 
@@ -95,7 +111,7 @@ def test_explain_says_what_a_broken_table_does(tmp_path, cli):
     (tmp_path / "t.sqlite").write_text("no database at all")
     (tmp_path / "c.yaml").write_text(json.dumps({
         "hostname": "mx.test.example", "tables": [{"name": "al", "type": "sqlite", "file": str(tmp_path / "t.sqlite"), "query": "SELECT 1"}],
-        "rewrite": {"virtual_aliases": ["al"]}}))
+        "rewrite": {"virtual_aliases": ["al"]}, "written_for": VERSION}))
     r = cli.run("-c", str(tmp_path / "c.yaml"), "explain", "--to", "old@alias.example", config=False)
     assert r.returncode == 5 and "al" in r.stderr, r  # the ingress answers 451
 

@@ -30,7 +30,6 @@ def test_mail_that_waits_as_configured(box):
     }
     box.start(
         config={
-            "written_for": "0.5.0",
             "sources": [warming],
             "pools": [{"name": "new", "sources": ["new"]}],
             "routes": [{"domain": "warm.example", "via": "mx", "pool": "new"}],
@@ -75,7 +74,7 @@ def test_five_messages_cannot_leave(box, route):
 
 
 def test_a_cluster():
-    with contextlib.closing(Cluster("health", {"written_for": "0.5.0"})) as c:
+    with contextlib.closing(Cluster("health")) as c:
         c.start()
         wait_until(lambda: c.api.get("/api/v2/status")["health"]["state"] == "good")
         daemons = [c.admin(name) for name in [*c.nodes, "ingress", "deliverer"]]

@@ -158,6 +158,8 @@ def test_the_check_warns_of_unsafe_sending(folder):  # noqa: F811
         return [word for word in ("provider_file", "dkim.keys") if word in found]
 
     senders = "ingress: {trusted_networks: [127.0.0.1/32]}\n"
+    assert warned(senders) == ["dkim.keys"]
+    senders += "provider_file: none\n"
     assert warned(senders) == ["provider_file", "dkim.keys"]
     assert warned(senders + 'limits: [{destination: "mx:*", connections: 5}]\n') == ["dkim.keys"]
     assert warned(senders + 'routes: [{domain: "*", via: "[192.0.2.1]:25"}]\n') == []

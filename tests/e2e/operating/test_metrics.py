@@ -140,7 +140,8 @@ def test_by_provider(used):
     wait_until(lambda: (waits("other"), waits("big")) == (1, 0), 10, "one waits for a host that is down")
     m = used.api.metrics()
     assert m.sum("postrider_queue_bytes") > 0 and m.sum("postrider_queue_bytes", state="held") == 0
-    assert {labels["provider"] for n, labels, _ in m.samples if n == "postrider_scheduler_throttled"} == {"big", "other"}
+    providers = {labels["provider"] for n, labels, _ in m.samples if n == "postrider_scheduler_throttled"}
+    assert providers == {"big", "other", "google", "outlook", "microsoft365", "yahoo", "apple", "orange"}
 
 
 def test_accounting(used):
@@ -167,7 +168,7 @@ def test_by_name(used):
         assert status == 200 and headers["Content-Type"].startswith("text/plain")
         return Metrics(body.decode())
 
-    assert samples("destination").sum("postrider_destination_messages", destination="down.example") == 1
+    assert samples("destination").sum("postrider_destination_messages", destination="mx:m.down.example") == 1
     assert samples("tenant").sum("postrider_tenant_messages", tenant="default") == 1
     assert samples("source").sum("postrider_source_messages") == 1
     both = samples("tenant&by=destination")  # as Prometheus sends `by: [tenant, destination]`

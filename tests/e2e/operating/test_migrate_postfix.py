@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 import yaml
-from harness.box import program
+from harness.box import VERSION, program
 from harness.config_files import folder, write  # noqa: F401
 from harness.dns import Dns
 from harness.smtp import Smtp, mail
@@ -461,7 +461,7 @@ def test_the_access_value_relay(etc):
         ingress = {"own_domains": ["a.example"], "restrictions": rules, "callouts": {"recipients": "off"}}
         config = {"ingress": ingress, "tables": [{"name": "t", "type": "cidr", "entries": ["127.0.0.9/32 relay"]}],
                   "routes": [{"domain": "*", "via": "discard"}], "delivery": {"dns": {"servers": [dns.address]}}}
-        file = write(etc, "relay.yaml", json.dumps(config))
+        file = write(etc, "relay.yaml", json.dumps({"written_for": VERSION, **config}))
         said = postrider("explain", "-c", file, "--client", "127.0.0.9", "--from", "s@c.example", "--to", to).stdout
         return "taken" in said and "5.7.1" not in said
 

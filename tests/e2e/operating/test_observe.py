@@ -289,10 +289,6 @@ def test_openapi(shared, mx, domain):
             needed = [f"domain={domain}"]  # one of several has to be there
         status, body, headers = shared.api.request(
             "GET", path.replace("{id}", id_).replace("{name}", domain) + ("?" + "&".join(needed) if needed else ""))
-        if status == 404 and b"no_event_log" in body:  # these need the event log: see test_find_log.py
-            continue
-        if status == 409 and b"no_statistics" in body:  # see test_statistics.py
-            continue
         assert status == 200, (path, status, body[:300])
         (type_, content), *_ = operation["responses"]["200"]["content"].items()
         assert headers["Content-Type"].startswith(type_), (path, headers["Content-Type"])

@@ -3,6 +3,7 @@ import pytest
 
 from harness.box import Box
 from harness.cli import Cli
+from harness.reload import reload
 from harness.wait import wait_until
 
 CONFIG = {
@@ -36,7 +37,14 @@ def deferred(box, rcpt, sender="anna@src.example"):
     return id_
 
 
-def test_names_that_are_no_destination(cli):
+@pytest.fixture
+def without_sites(box):
+    reload(box, {"provider_file": "none"})
+    yield
+    reload(box, {})
+
+
+def test_names_that_are_no_destination(cli, without_sites):
     """A provider is one only with settings about mail exchangers, and so is a site: to suspend them would stop nothing."""
     for words in (("dest", "suspend", "google"), ("dest", "set", "google", "--connections", "2"), ("queue", "flush", "google")):
         refused(cli.run(*words), 2, "google is a provider", "postrider provider")
@@ -126,8 +134,8 @@ def test_names_of_hosts(cli):
 def test_some_destinations(box, cli):
     """The API names those that it is asked for, in any spelling."""
     id_ = deferred(box, "u@busy.example")
-    got = box.api.get("/api/v1/destinations", names="Busy.EXAMPLE.,nobody.example")
-    assert [d["destination"] for d in got] == ["busy.example"] and got[0]["scheduled"] == 1
+    got = box.api.get("/api/v1/destinations", names="mx:MX.Busy.EXAMPLE.,nobody.example")
+    assert [d["destination"] for d in got] == ["mx:mx.busy.example"] and got[0]["scheduled"] == 1
     assert box.api.get("/api/v1/destinations", names="") == []
     cli.ok("msg", "delete", id_)
 

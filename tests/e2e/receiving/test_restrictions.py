@@ -2,7 +2,7 @@
 Clients come through the PROXY protocol, so they can have any address."""
 import pytest
 
-from harness.box import Box
+from harness.box import VERSION, Box
 from harness.cli import Cli
 from harness.dns import Rule
 from harness.ports import free_port
@@ -274,7 +274,7 @@ def test_config_check_names_an_open_relay(listed):
     path = listed.dir + "/open.yaml"
     with open(path, "w", encoding="ascii") as f:
         f.write("hostname: mx.test.example\ningress:\n  restrictions:\n    rcpt:\n      - if: dnsbl\n        then: relay\n"
-                "  dnsbl: [{zone: bl.example}]\n")
+                f"  dnsbl: [{{zone: bl.example}}]\nwritten_for: {VERSION}\n")
     r = Cli(listed).run("config", "check", path, config=False)
     assert r.returncode == 0
     assert "open.yaml:6:15: warning: open relay: dnsbl" in r.stderr + r.stdout and "hint: " in r.stderr + r.stdout

@@ -64,6 +64,7 @@ def forget(dns, domain=DOMAIN):
 def shop():
     b = Box("sender_faults")
     b.dns.zone(WORLD)
+    b.dns.mx("gmail.com", (10, "mx.dest.example"))  # for doctor's rehearsal
     b.write_config()
     path = os.path.join(b.dir, "k.pem")
     b.key = Cli(b).ok("dkim", "new", path, "--domain", DOMAIN, "--selector", "s1")
