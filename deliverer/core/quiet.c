@@ -6,7 +6,7 @@ enum { PLACES = 8 }; /* an item is in one of so many places behind its hash */
 
 static uint64_t key_of(const struct dlv_quiet_of *of, bool slow)
 {
-    uint64_t h = pr_hash(of->destination, of->about + 1 + (slow ? MAIL_SILENCE_NR : 0));
+    uint64_t h = pr_hash(of->destination, pr_hash_u64(of->about + (slow ? MAIL_SILENCE_NR : 0)));
     for (size_t i = 0; i < of->name.len; i++)
         h = pr_hash_u64(h ^ (unsigned char)pr_lower(of->name.ptr[i]));
     return h == 0 ? 1 : h;

@@ -117,7 +117,7 @@ bool sched_relay_take(struct relay *r, struct pr_bus *from, bool bulk, struct pr
     struct pr_buf identity = {0};
     if (!pr_wire_detour_is_wanted(lane))
         return false;
-    pr_bus_msg_stand_in(msg, pr_hash(lane, bulk), &identity);
+    pr_bus_msg_stand_in(msg, pr_hash(lane, pr_hash_u64(bulk)), &identity);
     struct pipe *p = pr_map_get_str(&r->pipes, pr_buf_slice(&identity));
     if (p == NULL) {
         struct pr_roster *roster = pr_bus_roster(r->ctx);

@@ -82,7 +82,7 @@ static int tell(const struct ledger *l, const struct ledger_entry *e, enum mail_
                                  .tenant = pr_mail_tenant_of(e->name),
                                  .campaign = pr_mail_campaign_of(e->name),
                                  .reason = e->reason};
-    const uint64_t token[] = {pr_hash(e->name, kind), e->told_ms};
+    const uint64_t token[] = {pr_hash(e->name, pr_hash_u64(kind)), e->told_ms};
     struct pr_buf items = {0};
     pr_mail_heard_encode(&h, &items);
     struct cmd c = {.type = CMD_HEARD, .heard.items = pr_buf_slice(&items)};

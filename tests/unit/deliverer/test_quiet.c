@@ -94,8 +94,28 @@ static void test_rate(void **state)
     (void)state;
 }
 
+static void test_destinations_with_similar_names(void **state)
+{
+    struct dlv_quiet *q = pr_new(struct dlv_quiet);
+    const struct dlv_quiet_of of = {MAIL_SILENCE_SENDER, S("shop.example"), S("[mailout1.example.net]:587")};
+    assert_true(dlv_quiet_put(q, &of, S("r"), (pr_mono){1000}, (pr_mono){2000}));
+    for (size_t at = 0; at < of.destination.len; at++) {
+        for (int bits = 1; bits < 32; bits++) {
+            char name[32];
+            memcpy(name, of.destination.ptr, of.destination.len);
+            name[at] = (char)(name[at] ^ bits);
+            struct dlv_quiet_of other = {0, of.name, pr_slice(name, of.destination.len)};
+            for (; other.about < MAIL_SILENCE_NR; other.about++)
+                assert_null(dlv_quiet_get(q, &other, (pr_mono){1000}));
+        }
+    }
+    pr_free(q);
+    (void)state;
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_quiet), cmocka_unit_test(test_burst), cmocka_unit_test(test_many), cmocka_unit_test(test_rate)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_quiet), cmocka_unit_test(test_burst), cmocka_unit_test(test_many), cmocka_unit_test(test_rate),
+                                       cmocka_unit_test(test_destinations_with_similar_names)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
