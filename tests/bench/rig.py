@@ -18,6 +18,12 @@ def read(path):
         return f.read()
 
 
+def written_for(postrider):
+    """The newest value that this build knows, which is its version. None: it is older than the setting."""
+    version = subprocess.check_output([postrider, "version"], text=True).split()[1]
+    return None if version.startswith(("0.1.", "0.2.", "0.3.")) else version
+
+
 def used_ms(processes, numbered=False):
     """Processor time by the name of the thread, by default without its number."""
     used = collections.Counter()

@@ -14,7 +14,7 @@ import sys
 import tempfile
 import time
 
-from rig import ROOT, Cgroup, Traffic, read
+from rig import ROOT, Cgroup, Traffic, read, written_for
 
 sys.path.insert(0, os.path.join(ROOT, "tests", "e2e"))
 
@@ -35,6 +35,8 @@ class Run:
         config = {"log": {"level": "warn"}, "queue": {"shards": self.options.shards},
                   "limits": [{"destination": "*", "connections": self.options.connections}],
                   "routes": [{"domain": "*", "via": f"[127.0.0.1]:{self.traffic.port}"}]}
+        if programs:
+            config["written_for"] = written_for(os.path.join(programs, "postrider"))
         c = Cluster("scale", config, size=size) if size > 1 else Box("scale", config)
         for p in c.processes.values():
             p.argv[0] = os.path.join(programs or os.path.dirname(p.argv[0]), os.path.basename(p.argv[0]))

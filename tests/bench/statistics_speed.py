@@ -24,7 +24,7 @@ from harness.ports import free_port  # noqa: E402
 from harness.wait import wait_until  # noqa: E402
 from rig import build  # noqa: E402
 
-DAY, ON = 86400, {"enabled": True}
+DAY, ON, OFF = 86400, {"enabled": True}, {"enabled": False}
 RANGES = {"1h": 3600, "24h": DAY, "7d": 7 * DAY, "30d": 30 * DAY, "13mo": 395 * DAY}
 PAGES = {
     "": [
@@ -71,7 +71,7 @@ def timed(box, query):
 
 
 def measure_queries(options, stack):
-    box = Box("statistics", {"log": {"level": "warn"}})
+    box = Box("statistics", {"log": {"level": "warn"}, "statistics": OFF})
     stack.callback(box.close)
     box.start(["scheduler"])
     box.processes["scheduler"].stop()
@@ -101,6 +101,7 @@ def measure_rate(options, stack):
     )
     stack.callback(sink.terminate)
     common = {
+        **dict.fromkeys(("events", "statistics", "suppression"), OFF),  # each of them turns the event log on
         "log": {"level": "warn"},
         "limits": [{"destination": "*", "connections": 50}],
         "routes": [{"domain": "*", "via": f"[127.0.0.1]:{port}"}],

@@ -11,6 +11,7 @@ import time
 import dkim
 import yaml
 from aiosmtpd.controller import Controller
+from rig import written_for
 
 from . import BENCH, HERE, MNT, RUN, SINK_PEM, SINK_PORT, SLOW_SINK
 from .domains import MANY
@@ -68,9 +69,11 @@ def configure(config, need):
     elif need == "domains":
         del config["routes"]
         config["delivery"].update(dns={"servers": ["127.0.0.1:53"]}, refused_networks=[])
+        config["provider_file"] = "none"  # or the domains, which share an exchanger, would be one destination
     elif need == "tls":
         del config["delivery"]["tls"]
     elif need == "mailing":
+        del config["provider_file"]
         config["events"] = {"enabled": True}
         config["limits"].append({**config["limits"][0], "destination": "mx:*"})
     elif need == "one_voter":
@@ -84,12 +87,12 @@ def configure(config, need):
         config["dkim"] = {"keys": [{"domain": DOMAIN, "selector": SELECTOR, "key_file": f"{DIR}/dkim.pem"}]}
 
 
-def postrider_config(path, needs):
+def postrider_config(path, needs, program):
     """The configuration with what the work needs; the path of the file to use."""
-    if not needs:
-        return path
     with open(path, encoding="utf-8") as f:
         config = yaml.safe_load(f)
+    if release := written_for(program):
+        config.setdefault("written_for", release)
     for need in needs:
         configure(config, need)
     out = f"{RUN}/{os.path.basename(path).removesuffix('.yaml')}-{'-'.join(needs)}.yaml"

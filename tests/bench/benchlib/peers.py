@@ -116,7 +116,7 @@ class Postrider(Peer):
     def wipe(self):
         super().wipe()
         off = ["no_compression"] if self.before and not self.options.before else []
-        self.config = extras.postrider_config(self.base_config(), [*self.needs, *self.changes, *off])
+        self.config = extras.postrider_config(self.base_config(), [*self.needs, *self.changes, *off], self.program)
 
     def command(self, *words):
         return " ".join([self.program, *words, "-c", self.config])
@@ -151,13 +151,13 @@ class PostriderBefore(Postrider):
 
 
 class PostriderEvents(Postrider):
-    """With the event log, and a consumer that writes all of it to a file."""
+    """With a consumer that writes the whole event log to a file."""
     name = "postrider-events"
 
     def wipe(self):
         self.directory = f"{MNT}/{Postrider.name}"
         Peer.wipe(self)
-        self.config = extras.postrider_config(self.options.config, ["events"])
+        self.config = extras.postrider_config(self.options.config, ["events"], self.program)
 
 
 class PostriderThree(Postrider):
