@@ -147,9 +147,6 @@ uint64_t sched_api_leader_of(struct node *n, uint32_t shard);
 struct pr_bits sched_api_retired(struct node *n);
 /* True if this node has a replica with the shard's data; one that is being added may still be empty. */
 bool sched_api_can_read(struct node *n, uint32_t shard);
-/* The destination that the domain's mail shares with others; the caller frees it. Only the shards with such mail know it. NULL:
- * none, or none of them is held here. */
-char *sched_api_site_of(struct node *n, const char *domain);
 void sched_api_not_leader(struct pr_slice leader, struct pr_http_response *out);
 /* Answers 421 with the name of the node that leads the shard, 503 if none does, and 404 if it is retired. */
 void sched_api_say_leader(struct node *n, uint32_t shard, struct pr_http_response *out);

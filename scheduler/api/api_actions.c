@@ -8,6 +8,7 @@
 #include "common/mail/address.h"
 #include "common/net/problems.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/destinations/resolve.h"
 #include "scheduler/api/destinations/backoffs.h"
 #include "scheduler/api/queue/action.h"
 #include "scheduler/api/tenant_access.h"
@@ -323,8 +324,6 @@ static int flush_shards(struct node *n, const char *destination, bool dry_run, s
         r->dry_run = dry_run;
         rc = sched_admin_request_run(n->replicas.of[s], r, API_TIMEOUT_MS);
         *ret_messages += rc == 0 ? r->changed : 0;
-        if (rc == 0)
-            sched_name_set_add(routed, pr_slice_str(r->site));
         for (size_t i = 0; rc == 0 && i < r->n_sites; i++)
             sched_name_set_add(routed, r->sites[i].destination);
         sched_admin_request_unref(r);
@@ -334,13 +333,15 @@ static int flush_shards(struct node *n, const char *destination, bool dry_run, s
 
 /* Back-offs end before the mail is tried, or deliverers would defer it again. */
 static int flush(struct node *n, const struct pr_http_request *req, const char *destination, bool dry_run,
-                 uint64_t *ret_messages)
+                 uint64_t *ret_messages, bool *ret_mx_unknown)
 {
-    struct pr_config *c = sched_node_config(n);
     struct name_set names = {0};
     if (destination != NULL) {
         sched_name_set_add(&names, pr_slice_str(destination));
-        sched_name_set_add(&names, pr_config_destination(c, pr_slice_str(destination)));
+        struct pr_buf resolved = {0};
+        *ret_mx_unknown = sched_api_resolve(n, req, pr_slice_str(destination), &resolved) == RESOLVED_UNKNOWN;
+        sched_name_set_add(&names, pr_buf_slice(&resolved));
+        pr_buf_fini(&resolved);
     }
     int rc = flush_shards(n, destination, true, &names, ret_messages);
     if (rc == 0 && !dry_run) {
@@ -351,7 +352,6 @@ static int flush(struct node *n, const struct pr_http_request *req, const char *
         rc = flush_shards(n, destination, false, &names, &(uint64_t){0});
     }
     sched_name_set_fini(&names);
-    pr_config_unref(c);
     return rc;
 }
 
@@ -360,9 +360,11 @@ static void run_flush(struct node *n, const struct pr_http_request *req, json_t 
 {
     bool dry_run = json_is_true(json_object_get(body, "dry_run"));
     uint64_t messages = 0;
-    int rc = flush(n, req, destination, dry_run, &messages);
+    bool mx_unknown = false;
+    int rc = flush(n, req, destination, dry_run, &messages, &mx_unknown);
     if (rc == 0)
-        pr_json(&out->body, J_OBJECT(NULL, J_UINT("messages", messages)), J_END_LINE);
+        pr_json(&out->body, J_OBJECT(NULL, J_UINT("messages", messages), J_IF(mx_unknown, J_BOOL("mx_unknown", true))),
+                J_END_LINE);
     else
         sched_api_error_reply(out, rc);
     if (!dry_run)

@@ -149,7 +149,8 @@ static bool has_destination(const struct api_filter *f, struct pr_slice key)
     if (f->destination.len == 0)
         return true;
     struct pr_buf scratch = {0};
-    bool found = pr_slice_ieq(sched_site_names_of(f->sites, sched_api_destination_of(f->config, key, &scratch)), f->destination);
+    struct pr_slice own = sched_api_destination_of(f->config, key, &scratch);
+    bool found = pr_slice_ieq(own, f->destination) || pr_slice_ieq(sched_site_names_of(f->sites, own), f->destination);
     pr_buf_fini(&scratch);
     return found;
 }

@@ -10,6 +10,7 @@ void sched_sites_init(struct site_book *b)
     pr_map_init(&b->domains, 0);
     pr_map_init(&b->sites, 0);
     pr_fair_queue_init(&b->questions);
+    pr_list_init(&b->unasked);
     pr_list_init(&b->asked);
     pr_list_init(&b->awaited);
 }
@@ -68,7 +69,7 @@ struct site_domain *sched_sites_join(struct site_book *b, struct pr_slice domain
     if (d == NULL) {
         d = pr_new(struct site_domain);
         d->name = pr_slice(pr_strndup(domain.ptr, domain.len), domain.len);
-        pr_list_init(&d->late);
+        pr_list_push_back(&b->unasked, &d->late);
         pr_list_init(&d->flows);
         (void)pr_map_put_str(&b->domains, domain, d);
     }
@@ -103,9 +104,20 @@ void sched_sites_use(struct site_book *b, struct site_domain *d, struct pr_slice
     struct pr_fair_queue *q = &b->questions;
     if ((d->known && now.ms < d->fresh_until.ms) || d->tries > 0)
         return;
+    pr_list_remove(&d->late);
     if (!pr_fair_claim_waits(&d->question) || pr_fair_queue_held(q, tenant) < pr_fair_queue_held(q, pr_fair_claim_tenant(&d->question)))
         pr_fair_queue_wait(q, &d->question, tenant);
 }
+
+void sched_sites_prefetch(struct site_book *b, pr_mono now)
+{
+    const struct pr_slice turn = PR_SLICE_LIT(SITE_TURN_PREFETCH);
+    while (!pr_list_empty(&b->unasked) &&
+           pr_fair_queue_held(&b->questions, turn) + pr_fair_queue_waiting(&b->questions, turn) < SITE_PREFETCH_MAX)
+        sched_sites_use(b, pr_list_entry(pr_list_pop_front(&b->unasked), struct site_domain, late), turn, now);
+}
+
+bool sched_sites_is_pending(const struct site_domain *d) { return d->tries > 0 || pr_fair_claim_waits(&d->question); }
 
 static struct site_domain *oldest_asked(struct site_book *b, pr_mono now)
 {
@@ -175,6 +187,7 @@ bool sched_sites_answer(struct site_book *b, struct site_domain *d, struct pr_sl
 {
     struct site *before = d->site, *site = n == 0 ? NULL : site_join(b, hosts, PR_MIN(n, (size_t)SITE_HOSTS_MAX));
     bool first = !d->known;
+    d->no_hosts = n == 0 && ttl_ms > 0;
     ttl_ms = PR_MAX(PR_MIN(ttl_ms, (uint64_t)SITE_FRESH_MAX_MS), (uint64_t)SITE_FRESH_MIN_MS);
     settle(b, d);
     d->known = true;

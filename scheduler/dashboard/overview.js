@@ -98,6 +98,7 @@ function outcomes(text) {
 }
 
 export const stateTag = d => {
+  if (d.mx_unknown && d.state === 'normal') return h('span', { class: 'tag late' }, 'unknown');
   const kind = { normal: 'ok', suspended: 'bad' }[d.state] || 'late';
   const word = d.suspension ? 'suspended' : { normal: 'open', suspended: 'backing off', throttled: 'throttled', probe: 'probing', slow: 'recovering' }[d.state] || d.state;
   return h('span', { class: `tag ${d.suspension ? 'in' : kind}` }, word);

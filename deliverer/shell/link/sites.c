@@ -73,6 +73,8 @@ static void on_mx(void *data, uint64_t query_id, const struct pr_dns_answer *a)
     if (pr_mail_domain_ascii(pr_slice_str(q->domain), &name) == 0)
         dlv_exchangers_read(&q->found, pr_buf_slice(&name), a);
     pr_buf_fini(&name);
+    /* The scheduler tells a failed lookup from a domain without exchangers by the TTL. */
+    q->found.ttl_s = a->status == PR_DNS_TEMP ? 0 : PR_MAX(q->found.ttl_s, 1u);
     find_provider(q);
 }
 

@@ -130,6 +130,8 @@ uint64_t cli_api_destination_limit(const json_t *d)
 
 const char *cli_api_destination_state(const json_t *d)
 {
+    if (json_object_get(d, "mx_unknown") != NULL && strcmp(cli_api_str(d, "state"), "normal") == 0)
+        return "unknown";
     bool by_itself =
         strcmp(cli_api_str(d, "state"), "suspended") == 0 && !json_is_object(json_object_get(d, "suspension"));
     return by_itself ? "backing off" : cli_api_str(d, "state");

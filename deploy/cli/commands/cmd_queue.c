@@ -233,6 +233,8 @@ static int report_flush(const struct cli *c, struct api *a, const json_t *o)
     const char *asked = c->n_args > 0 ? c->args[0] : cli_has(c, CLI_CAMPAIGN) ? c->values[CLI_CAMPAIGN] : c->values[CLI_TENANT];
     uint64_t n = cli_api_num(o, "messages");
     int code = cli_show(c, o, NULL, say_due);
+    if (json_object_get(o, "mx_unknown") != NULL)
+        cli_note("warning: the MX hosts of %s are unknown, so a back-off of their provider or site stays in force", asked);
     if (code == CLI_OK && n == 0 && asked != NULL)
         code = c->n_args > 0 ? cli_fail(CLI_NOTHING, "nothing waits for %s", asked)
                              : cli_fail(CLI_NOTHING, "nothing of %s waits", asked);

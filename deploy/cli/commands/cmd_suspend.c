@@ -188,7 +188,7 @@ static int limits_of(const struct cli *c, json_t *body)
     return none ? cli_fail(CLI_USAGE, "say --connections, --rate or both") : CLI_OK;
 }
 
-/* No scheduler knows the mail exchangers of a domain without mail. So look them up, and ask for the limits of their provider or site. */
+/* Without a deliverer, no scheduler knows the mail exchangers. So look them up, and ask for the limits of their provider or site. */
 static void correct_guess(const struct cli *c, struct api *a, json_t *body, json_t *answer)
 {
     struct pr_buf domain = {0}, site = {0};

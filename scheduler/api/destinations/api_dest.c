@@ -10,13 +10,17 @@
 #include "common/mail/smtp/classify.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/destinations/resolve.h"
 #include "scheduler/api/destinations/dest_paths.h"
 #include "scheduler/api/gather.h"
 #include "scheduler/api/limit_rows.h"
 #include "scheduler/api/destinations/largest.h"
 #include "scheduler/shard/customers_node.h"
+#include "scheduler/state/stop_book.h"
 #include "scheduler/state/suspension.h"
 #include "scheduler/api/destinations/why.h"
+
+#define MX_UNKNOWN "Its MX hosts are unknown, so back-offs and limits of their provider or site are not shown."
 
 struct destination {
     const struct silence *asked; /* as in struct why */
@@ -53,12 +57,11 @@ struct view {
     uint64_t now_ms;
     bool no_deliverer, v2;
     bool on_hold; /* operators hold messages, which no destination counts */
-    const char *asked; /* the destination that is wanted; NULL: all */
-    char *site;        /* the destination to which the domain `asked` belongs; NULL: none */
     const struct largest *chosen; /* only their mail is read; NULL: that of all */
     const char *only; /* sources, with commas between them: what waits for others is left out; NULL: all */
     struct pr_map in_only;
     struct pr_slice shown;     /* the destination whose sources are listed */
+    enum resolved_by shown_by;
     struct dest_paths sources; /* also idle ones */
 };
 
@@ -208,15 +211,12 @@ static int collect(struct view *v)
         if (!sched_api_holds(n, s))
             continue;
         struct admin_request *r = sched_admin_request_new(ADMIN_DESTINATIONS);
-        r->destination = v->asked == NULL ? NULL : pr_strdup(v->asked);
         if (v->chosen != NULL) {
             r->listing.only = pr_calloc(v->chosen->n + 1, sizeof *r->listing.only);
             for (; r->listing.n_only < v->chosen->n; r->listing.n_only++)
                 r->listing.only[r->listing.n_only] = v->chosen->hashes[r->listing.n_only];
         }
         int rc = sched_admin_request_run(n->replicas.of[s], r, API_TIMEOUT_MS);
-        if (rc == 0 && v->site == NULL && r->site != NULL)
-            v->site = pr_strdup(r->site);
         for (size_t i = 0; rc == 0 && i < r->listing.n_destinations; i++) {
             const struct admin_destination *a = &r->listing.destinations[i];
             if (!is_asked_for(v, pr_slice_str(a->source)))
@@ -300,14 +300,13 @@ static void add_asked(struct view *v)
     }
 }
 
-static int view_open(struct view *v, struct node *n, const char *asked, const char *only, const struct largest *chosen)
+static int view_open(struct view *v, struct node *n, const char *only, const struct largest *chosen)
 {
     *v = (struct view){.n = n,
                        .config = sched_node_config(n),
                        .now_ms = pr_clock_now().wall.ms,
                        .no_deliverer = !has_deliverer(n),
                        .on_hold = has_on_hold(n),
-                       .asked = asked,
                        .chosen = chosen,
                        .only = only};
     pr_map_init(&v->in_only, 0);
@@ -341,7 +340,6 @@ static void view_close(struct view *v)
     sched_suspensions_fini(&v->limits);
     sched_silences_fini(&v->silences);
     pr_map_fini(&v->in_only);
-    pr_free(v->site);
     pr_config_unref(v->config);
 }
 
@@ -371,6 +369,16 @@ static uint32_t allowed(const struct view *v, const struct destination *d)
     struct pr_conf_limit now;
     sched_suspensions_limits(&v->limits, v->config, pr_slice_str(d->name), &now);
     return now.connections;
+}
+
+/* Mail is listed under its domain until its site is known. */
+static bool is_mx_unknown(const struct view *v, const struct destination *d)
+{
+    struct pr_slice name = pr_slice_str(d->name);
+    if (v->shown.len > 0)
+        return v->shown_by == RESOLVED_UNKNOWN;
+    return d->rows > 0 && pr_mail_domain_valid(name, true) && pr_config_lacks_site(v->config, name) &&
+           !sched_stop_book_has_destination(v->n->stops, name);
 }
 
 static void write_why(const struct view *v, const struct destination *d, const struct suspension *s,
@@ -427,6 +435,10 @@ static void write_why(const struct view *v, const struct destination *d, const s
     if (d->limited > 0 && d->limited_tenant != NULL && sched_customers_limits(v->n->customers, pr_slice_str(d->limited_tenant), &stored) == 0)
         w.stored = &stored;
     bool idle = !sched_why_write(&w, &text);
+    if (is_mx_unknown(v, d)) {
+        pr_buf_str(&text, " " MX_UNKNOWN);
+        pr_json(b, J_BOOL("mx_unknown", true));
+    }
     pr_json(b, J_SLICE("why", pr_buf_slice(&text)), J_BOOL("idle", idle));
     if (w.path != NULL)
         pr_json(b, J_STR("bound", sched_bound_names[w.path->bound]), J_UINT("per_hour", d->per_hour));
@@ -536,7 +548,7 @@ void sched_api_destinations(void *data, const struct pr_http_request *req, struc
         choose_named(data, names, &chosen);
     else if (some)
         rc = sched_largest_choose(data, (size_t)top, &chosen);
-    int opened = view_open(&v, data, NULL, NULL, some ? &chosen : NULL);
+    int opened = view_open(&v, data, NULL, some ? &chosen : NULL);
     struct destination **list = sorted(&v, cursor);
     rc = rc != 0 ? rc : opened;
     pr_json(&out->body, J_OPEN_ARRAY(NULL));
@@ -579,10 +591,11 @@ static bool has_changes(const struct view *v, struct pr_slice name)
 }
 
 /* Mail for a domain waits under the name of the next hop that its route gives. */
-static void refuse_unknown(const struct view *v, struct pr_slice name, struct pr_http_response *out)
+static void refuse_unknown(const struct view *v, struct pr_slice name, struct pr_slice hop, struct pr_http_response *out)
 {
-    struct pr_slice hop = pr_config_destination(v->config, name);
-    if (pr_slice_eq(hop, name))
+    if (v->shown_by == RESOLVED_UNKNOWN)
+        pr_http_error(out, 404, "not_found", "no mail waits for this domain. " MX_UNKNOWN);
+    else if (pr_slice_eq(hop, name))
         pr_http_error(out, 404, "not_found", "no mail waits for this destination, and none went there lately%s",
                       v->on_hold ? "; mail on hold is in `postrider queue list --state held`" : "");
     else
@@ -590,22 +603,38 @@ static void refuse_unknown(const struct view *v, struct pr_slice name, struct pr
                       PR_SLICE_ARG(name), PR_SLICE_ARG(hop), PR_SLICE_ARG(hop));
 }
 
+/* A relay without brackets and port looks like a recipient domain, and a table may name any. */
+static bool is_relay_in_use(const struct view *v, struct pr_slice name, struct pr_slice site)
+{
+    if (!pr_config_has_next_hop(v->config, name))
+        return false;
+    const struct destination *d = pr_map_get_str(&v->map, name);
+    struct replies *r = pr_new(struct replies);
+    sched_dest_replies(v->n, name, r);
+    bool used = (d != NULL && d->rows > 0) || (r->n_strip > 0 && pr_map_get_str(&v->map, site) == NULL);
+    pr_free(r);
+    return used;
+}
+
 void sched_api_destination(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct view v;
     struct largest chosen = {.hashes = NULL};
-    struct pr_buf domain = {0}, scratch = {0};
+    struct pr_buf resolved = {0}, scratch = {0};
     struct pr_config *c = sched_node_config(data);
     struct pr_slice name = sched_api_destination_plain(c, pr_http_tail(req), &scratch);
-    sched_largest_add(&chosen, name); /* with sites only the shards know which one the domain belongs to */
-    pr_mail_domain_normalize(pr_http_tail(req), &domain);
-    int rc = view_open(&v, data, pr_buf_cstr(&domain), pr_http_query(req, "sources"), pr_config_has_sites(c) ? NULL : &chosen);
+    enum resolved_by by = sched_api_resolve(data, req, name, &resolved);
+    if (by == RESOLVED_SITE && !pr_slice_eq(name, pr_buf_slice(&resolved)))
+        sched_largest_add(&chosen, pr_buf_slice(&resolved));
+    sched_largest_add(&chosen, name);
+    int rc = view_open(&v, data, pr_http_query(req, "sources"), &chosen);
     /* Members ask each other in version 1. */
     v.v2 = pr_slice_starts(pr_http_path(req), PR_SLICE_LIT(API_V2)) || sched_forward_hop(req) != PR_HTTP_DIRECT;
     struct replies *r = pr_new(struct replies);
-    if (v.site != NULL)
-        name = pr_slice_str(v.site);
+    if (by == RESOLVED_SITE && !is_relay_in_use(&v, name, pr_buf_slice(&resolved)))
+        name = pr_buf_slice(&resolved);
     v.shown = name;
+    v.shown_by = by;
     sched_bus_server_gate(v.n->bus, add_source, &v);
     struct destination *d = pr_map_get_str(&v.map, name);
     /* Even if no mail waits, there may be replies from earlier mail, learned limits, or what operators have changed. */
@@ -619,12 +648,12 @@ void sched_api_destination(void *data, const struct pr_http_request *req, struct
         write_destination(&v, d, true, &out->body);
         pr_buf_char(&out->body, '\n');
     } else if (rc == 0) {
-        refuse_unknown(&v, name, out);
+        refuse_unknown(&v, name, pr_buf_slice(&resolved), out);
     } else {
         sched_api_error_reply(out, rc);
     }
     pr_free(r);
-    pr_buf_fini(&domain);
+    pr_buf_fini(&resolved);
     pr_buf_fini(&scratch);
     view_close(&v);
     sched_largest_fini(&chosen);

@@ -10,6 +10,7 @@
 #include "common/mail/address.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/destinations/resolve.h"
 #include "scheduler/api/in_force.h"
 #include "scheduler/api/limit_rows.h"
 #include "scheduler/state/silence.h"
@@ -27,12 +28,14 @@ static void write_one(const struct silence *x, struct pr_buf *b)
             J_SLICE("rule", x->rule), J_SLICE("reply", x->reply), J_CLOSE_OBJECT);
 }
 
-static bool wanted(const struct silence *x, struct pr_slice destination, uint64_t now_ms)
+static bool wanted(const struct silence *x, struct pr_slice name, struct pr_slice destination, uint64_t now_ms)
 {
-    return x->until_ms > now_ms && (destination.len == 0 || pr_slice_ieq(x->destination, destination));
+    return x->until_ms > now_ms &&
+           (name.len == 0 || pr_slice_ieq(x->destination, name) || pr_slice_ieq(x->destination, destination));
 }
 
-int sched_api_write_silences(struct node *n, struct pr_slice destination, bool led, struct pr_buf *b)
+/* A domain keeps the back-offs from a time in which it was a destination of its own, so both names count. */
+static int write_list(struct node *n, struct pr_slice name, struct pr_slice destination, bool led, struct pr_buf *b)
 {
     uint64_t now_ms = pr_clock_now().wall.ms;
     int rc = 0;
@@ -45,21 +48,28 @@ int sched_api_write_silences(struct node *n, struct pr_slice destination, bool l
             rc = sched_silences_read(&l, sched_shard_stage(n->replicas.of[s]), sched_shard_ahead_ms(n->replicas.of[s]));
     pr_json(b, J_OPEN_ARRAY(NULL));
     for (const struct silence *x; rc == 0 && (x = sched_silences_next(&l, &it)) != NULL;)
-        if (wanted(x, destination, now_ms))
+        if (wanted(x, name, destination, now_ms))
             write_one(x, b);
     pr_json(b, J_CLOSE_ARRAY);
     sched_silences_fini(&l);
     return rc;
 }
 
+int sched_api_write_silences(struct node *n, struct pr_slice destination, bool led, struct pr_buf *b)
+{
+    return write_list(n, destination, destination, led, b);
+}
+
 void sched_api_silences(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
-    struct pr_buf scratch = {0};
+    struct pr_buf scratch = {0}, destination = {0};
     struct pr_config *c = sched_node_config(data);
-    struct pr_slice destination = sched_api_destination_plain(c, pr_slice_str(pr_http_query(req, "destination")), &scratch);
+    struct pr_slice name = sched_api_destination_plain(c, pr_slice_str(pr_http_query(req, "destination")), &scratch);
+    bool mx_unknown = name.len > 0 && sched_api_resolve(data, req, name, &destination) == RESOLVED_UNKNOWN;
     pr_json(&out->body, J_OPEN_OBJECT(NULL), J_KEY(PR_SLICE_LIT("silences")));
-    int rc = sched_api_write_silences(data, destination, true, &out->body);
-    pr_json(&out->body, J_CLOSE_OBJECT, J_END_LINE);
+    int rc = write_list(data, name, pr_buf_slice(&destination), true, &out->body);
+    pr_json(&out->body, J_IF(mx_unknown, J_BOOL("mx_unknown", true)), J_CLOSE_OBJECT, J_END_LINE);
+    pr_buf_fini(&destination);
     pr_buf_fini(&scratch);
     pr_config_unref(c);
     if (rc != 0)
@@ -85,7 +95,7 @@ void sched_api_count_silences(struct node *n, int64_t counts[MAIL_SILENCE_NR])
 struct done {
     size_t shards;  /* those concerned that this node leads */
     size_t changed; /* silences that ended */
-    bool awaited, in_force;
+    bool awaited, in_force, mx_unknown;
 };
 
 static int forget(struct node *n, uint32_t shard, const char *destination, const char *key, bool dry_run, struct done *ret)
@@ -128,6 +138,35 @@ static int read_one(json_t *body, const char *destination, struct pr_buf *key, s
     return 0;
 }
 
+static bool has_backoff(struct node *n, struct pr_slice destination)
+{
+    struct silences l = {.map = {0}};
+    uint64_t now_ms = pr_clock_now().wall.ms;
+    size_t it = 0;
+    bool found = false;
+    sched_api_known_silences(n, &l);
+    for (const struct silence *x; !found && (x = sched_silences_next(&l, &it)) != NULL;)
+        found = wanted(x, destination, destination, now_ms);
+    sched_silences_fini(&l);
+    return found;
+}
+
+/* A name in the list of back-offs means itself, even if its mail belongs to another destination by now. */
+static int read_destination(struct node *n, const struct pr_http_request *req, const char *text, struct pr_buf *ret,
+                            bool *ret_mx_unknown, struct pr_http_response *out)
+{
+    struct pr_config *c = sched_node_config(n);
+    struct pr_buf name = {0};
+    int rc = sched_api_destination_named(c, text, true, &name, out);
+    if (rc == 0 && has_backoff(n, pr_buf_slice(&name)))
+        pr_buf_add(ret, pr_buf_slice(&name));
+    else if (rc == 0)
+        *ret_mx_unknown = sched_api_resolve(n, req, pr_buf_slice(&name), ret) == RESOLVED_UNKNOWN;
+    pr_buf_fini(&name);
+    pr_config_unref(c);
+    return rc;
+}
+
 void sched_api_silence_forget(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct node *n = data;
@@ -136,12 +175,11 @@ void sched_api_silence_forget(void *data, const struct pr_http_request *req, str
     json_t *body = sched_api_read_json(req, "action destination about name dry_run reason", out);
     if (body == NULL)
         return;
-    struct pr_config *c = sched_node_config(n);
     bool dry_run = json_is_true(json_object_get(body, "dry_run"));
     int rc = PR_EPARSE;
     if (strcmp(pr_tree_text(body, "action"), "forget") != 0)
         pr_http_error(out, 400, "bad_action", "action must be forget");
-    else if (sched_api_destination_named(c, pr_tree_text(body, "destination"), true, &name, out) == 0)
+    else if (read_destination(n, req, pr_tree_text(body, "destination"), &name, &done.mx_unknown, out) == 0)
         rc = read_one(body, pr_buf_cstr(&name), &key, out);
     if (rc == 0) {
         rc = forget(n, pr_wire_gate_shard(pr_buf_slice(&name), n->replicas.homes), pr_buf_cstr(&name), key.len == 0 ? NULL : pr_buf_cstr(&key), dry_run,
@@ -152,6 +190,7 @@ void sched_api_silence_forget(void *data, const struct pr_http_request *req, str
         if (rc == 0)
             pr_json(&out->body,
                     J_OBJECT(NULL, J_UINT("shards", done.shards), J_UINT("of", 1), J_UINT("changed", done.changed),
+                             J_IF(done.mx_unknown, J_BOOL("mx_unknown", true)),
                              J_IF(done.awaited, J_BOOL("everywhere", done.in_force))),
                     J_END_LINE);
         else
@@ -159,7 +198,6 @@ void sched_api_silence_forget(void *data, const struct pr_http_request *req, str
         if (!dry_run && (rc != 0 || done.changed > 0))
             sched_api_audit(n, req, "forget silence", pr_buf_slice(&name), pr_slice_str(pr_tree_text(body, "reason")), out->status);
     }
-    pr_config_unref(c);
     pr_buf_fini(&name);
     pr_buf_fini(&key);
     json_decref(body);

@@ -16,10 +16,10 @@
 #include "common/sys/clock.h"
 #include "common/conf/delivery/transport.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/destinations/resolve.h"
 #include "scheduler/api/in_force.h"
 #include "scheduler/api/limit_rows.h"
 #include "scheduler/api/routes/routes.h"
-#include "scheduler/state/readdress.h"
 
 enum { TENANT_MAX = 100, ELECTION_MS = 3000 };
 static const long long FOR_MAX_S = 10LL * 366 * 24 * 3600;
@@ -181,13 +181,10 @@ int sched_api_destination_named(const struct pr_config *c, const char *text, boo
 static int refuse_routed(struct node *n, const char *text, struct pr_slice name, struct pr_http_response *out)
 {
     struct pr_buf way = {0};
-    struct pr_slice hop;
     struct pr_config *c = sched_node_config(n);
-    bool domain = is_domain(name) && pr_config_next_hop(c, pr_slice_str(text), &hop) != 0;
-    pr_buf_add(&way, name);
-    bool hosted = domain && sched_readdress_hosted_name(c, &way);
-    struct pr_slice goes = domain ? pr_config_destination(c, pr_buf_slice(&way)) : name;
-    bool routed = !pr_slice_eq(goes, name);
+    enum resolved_by by = sched_api_resolve_route(n, name, &way);
+    struct pr_slice goes = pr_buf_slice(&way);
+    bool hosted = by == RESOLVED_HOSTED, routed = hosted || by == RESOLVED_ROUTE;
     if (routed)
         pr_http_error(out, 409, "routed", "mail for %s is sent through %.*s (%s)%s: use that name", text, PR_SLICE_ARG(goes),
                       hosted ? "ingress.hosted.route" : "routes", pr_config_has_transports(c) ? ", unless a transport takes it elsewhere" : "");
@@ -477,27 +474,24 @@ static int api_suspend_look(struct node *n, const struct wish *w, struct done *r
     return rc;
 }
 
-/* The destination whose limits count for the domain until it has its own. Before there is mail for it, only the most general
+/* The destination whose limits count for the domain until it has its own. Without its MX hosts, only the most general
  * ones are known, unless providers name the domain. True: it is such a guess. */
-static bool name_before(struct node *n, const struct pr_config *c, const char *name, struct pr_buf *out)
+static bool name_before(struct node *n, const struct pr_http_request *req, const struct pr_config *c, const char *name,
+                        struct pr_buf *out)
 {
     const struct pr_conf_provider *p = pr_config_provider(c, pr_slice_str(name));
-    char *site = sched_api_site_of(n, name);
-    bool guessed = site == NULL && pr_config_by_site(c, pr_slice_str(name)) && pr_config_provider_named(c, pr_slice_str(name)) == NULL;
-    if (site != NULL)
-        pr_buf_str(out, site);
-    else if (!guessed)
-        pr_buf_str(out, name);
-    else if (p != NULL)
+    if (sched_api_resolve(n, req, pr_slice_str(name), out) < RESOLVED_NO_HOSTS)
+        return false;
+    pr_buf_clear(out);
+    if (p != NULL)
         pr_mail_domain_normalize(pr_slice_str(p->name), out);
     else
         pr_buf_str(out, "mx:*");
-    pr_free(site);
-    return guessed;
+    return true;
 }
 
 /* Writes the present values of the limits to be changed, and who else they are for. */
-static int write_before(struct node *n, const struct wish *w, struct pr_buf *b)
+static int write_before(struct node *n, const struct pr_http_request *req, const struct wish *w, struct pr_buf *b)
 {
     struct pr_buf shared = {0};
     struct suspensions l;
@@ -509,7 +503,7 @@ static int write_before(struct node *n, const struct wish *w, struct pr_buf *b)
     bool own = sched_suspensions_find(&l, SUSPENSION_DESTINATION, pr_slice_str(w->name)) != NULL;
     if (own)
         pr_buf_str(&shared, w->name);
-    else if (name_before(n, c, w->name, &shared))
+    else if (name_before(n, req, c, w->name, &shared))
         pr_json(b, J_BOOL("guessed", true));
     sched_suspensions_limits(&l, c, pr_buf_slice(&shared), &now);
     while (sched_suspension_limit_next(&rest, &name, &value)) {
@@ -576,7 +570,7 @@ static void answer(struct node *n, const struct pr_http_request *req, const stru
     struct done done = {0};
     struct pr_buf before = {0};
     bool tell = w->limits != NULL && w->scope == SUSPENSION_DESTINATION;
-    int rc = tell ? write_before(n, w, &before) : 0;
+    int rc = tell ? write_before(n, req, w, &before) : 0;
     sched_api_caller(n, req, &c);
     if (rc == 0)
         rc = w->dry_run ? api_suspend_look(n, w, &done) : edit(n, req, w, pr_buf_cstr(&c.who), &done);

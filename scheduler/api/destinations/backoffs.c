@@ -2,10 +2,12 @@
 #include "scheduler/api/destinations/backoffs.h"
 
 #include "common/base/alloc.h"
+#include "common/conf/delivery/site.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/destinations/resolve.h"
 #include "scheduler/api/in_force.h"
 
-enum { WRITES_AT_ONCE = 128, WRITE_MS = 5000 };
+enum { WRITES_AT_ONCE = 128, WRITE_MS = 5000, LOOKUPS_MAX = 4 };
 
 void sched_name_set_add(struct name_set *set, struct pr_slice name)
 {
@@ -15,18 +17,28 @@ void sched_name_set_add(struct name_set *set, struct pr_slice name)
 
 void sched_name_set_fini(struct name_set *set) { pr_map_fini_all(&set->map); }
 
-void sched_backoffs_add_domains(struct node *n, const struct name_set *domains, struct name_set *destinations)
+/* An action on many domains waits for no MX lookups: it takes the sites that the shards have found by themselves. */
+void sched_backoffs_add_domains(struct node *n, const struct pr_http_request *req, const struct name_set *domains,
+                                struct name_set *destinations)
 {
     struct pr_config *c = sched_node_config(n);
     struct site_names sites = {0};
     size_t it = 0;
+    bool looks_up = pr_map_count(&domains->map) <= LOOKUPS_MAX;
     if (pr_map_count(&domains->map) > 0)
         sched_site_names_read(&sites, n);
     for (const char *domain; (domain = pr_map_next(&domains->map, &it, NULL)) != NULL;) {
         struct pr_slice hop = pr_config_destination(c, pr_slice_str(domain));
         sched_name_set_add(destinations, pr_slice_str(domain));
         sched_name_set_add(destinations, hop);
-        sched_name_set_add(destinations, sched_site_names_of(&sites, hop));
+        struct pr_slice site = sched_site_names_of(&sites, hop);
+        sched_name_set_add(destinations, site);
+        if (looks_up && pr_slice_eq_str(site, domain) && pr_config_by_site(c, site)) {
+            struct pr_buf resolved = {0};
+            looks_up = sched_api_resolve(n, req, site, &resolved) != RESOLVED_UNKNOWN;
+            sched_name_set_add(destinations, pr_buf_slice(&resolved));
+            pr_buf_fini(&resolved);
+        }
     }
     sched_site_names_fini(&sites);
     pr_config_unref(c);

@@ -15,7 +15,8 @@ void sched_name_set_add(struct name_set *set, struct pr_slice name);
 void sched_name_set_fini(struct name_set *set);
 
 /* Adds the domains, and the next hops and sites that they have in the shards that this node leads. */
-void sched_backoffs_add_domains(struct node *n, const struct name_set *domains, struct name_set *destinations);
+void sched_backoffs_add_domains(struct node *n, const struct pr_http_request *req, const struct name_set *domains,
+                                struct name_set *destinations);
 
 /* These wait, and name what is missing, as scheduler/api/in_force.h says. */
 

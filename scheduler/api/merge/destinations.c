@@ -39,7 +39,8 @@ static void add_destination(json_t *into, const json_t *part)
     if (pr_tree_text(part, "last_error")[0] != '\0' && (keeps_limits || pr_tree_text(into, "last_error")[0] == '\0'))
         sched_merge_take(into, part, "last_error");
     if (keeps_limits)
-        sched_merge_take(into, part, "connections limit state suspended_until_ms suspension overrides bound per_hour");
+        sched_merge_take(into, part,
+                         "destination connections limit state suspended_until_ms suspension overrides bound per_hour");
     pr_buf_printf(&outcomes, "%s%s", pr_tree_text(into, "outcomes"), pr_tree_text(part, "outcomes"));
     pr_tree_put(into, "outcomes",
                 json_string(pr_buf_cstr(&outcomes) + outcomes.len - PR_MIN(outcomes.len, (size_t)OUTCOMES)));

@@ -29,7 +29,7 @@ const struct merge sched_merge_actions = {.sum = "matched changed busy others to
                                           .rows = "sample",
                                           .finish = cut_sample};
 
-/* Only nodes with mail for a domain know whose limits it shares; the others guess. */
+/* Only nodes that have found a domain's MX hosts know whose limits it shares; the others guess. */
 static void prefer_known_limits(json_t *into, const json_t *part)
 {
     bool knows = json_object_get(part, "shared_with") != NULL && !pr_tree_flag(part, "guessed");

@@ -237,7 +237,7 @@ static void end_backoffs(const struct action *x, struct name_set *domains,
                          void (*end)(struct node *, const struct pr_http_request *, const struct name_set *))
 {
     struct name_set destinations = {0};
-    sched_backoffs_add_domains(x->node, domains, &destinations);
+    sched_backoffs_add_domains(x->node, x->req, domains, &destinations);
     end(x->node, x->req, &destinations);
     sched_name_set_fini(&destinations);
     sched_name_set_fini(domains);

@@ -135,10 +135,10 @@ struct admin_request {
     struct admin_snapshot snapshot;
     struct admin_selection selection;
     /* Results, valid after sched_admin_request_run returned 0. */
-    size_t changed; /* number of messages changed; with FLUSH of messages waiting */
-    size_t busy;    /* messages left alone because they are being delivered */
-    size_t gone;    /* messages that had left the queue */
-    char *site;     /* FLUSH, DESTINATIONS: the destination that the domain `destination` shares; NULL: none; owned */
+    size_t changed;         /* number of messages changed; with FLUSH of messages waiting */
+    size_t busy;            /* messages left alone because they are being delivered */
+    size_t gone;            /* messages that had left the queue */
+    char *site;             /* DESTINATIONS: the destination that the domain `destination` shares; NULL: none; owned */
     struct admin_way *ways; /* WAYS; in edit_arena */
     size_t n_ways;
     struct admin_site *sites; /* FLUSH, DESTINATIONS; in edit_arena */

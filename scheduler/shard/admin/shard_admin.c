@@ -72,7 +72,6 @@ static void flush(struct shard *s, struct admin_request *r)
     const struct site_domain *d = sched_shard_site_domain(s, pr_slice_str(r->destination));
     r->changed = flush_routed(s, r, d);
     if (d != NULL) {
-        r->site = sched_shard_site_shared(d);
         r->changed += sched_shard_site_flush(s, d, r->dry_run);
     } else {
         r->changed += sched_waiting(s->sched, pr_slice_str(r->destination));

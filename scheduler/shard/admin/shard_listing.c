@@ -214,8 +214,10 @@ void sched_shard_list(struct shard *s, struct admin_request *r)
         sched_shard_sites_list(s, r);
         return;
     }
-    if (r->site == NULL && r->destination != NULL)
-        r->site = sched_shard_site_shared(sched_shard_site_domain(s, pr_slice_str(r->destination)));
+    if (r->destination != NULL) {
+        sched_shard_site_find(s, r);
+        return;
+    }
     if (r->listing.sum_by == ADMIN_BY_TENANT)
         list_tenants(s, r);
     if (r->listing.sum_by == ADMIN_BY_TENANT || list_slice(s, r)) {

@@ -12,6 +12,7 @@
 #include "common/conf/delivery/site.h"
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
+#include "scheduler/shard/limits/site_requests.h"
 #include "scheduler/shard/mail/shard_admission.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_flows.h"
@@ -20,6 +21,7 @@
 
 struct shard_sites {
     struct site_book book;
+    struct site_requests requests;
     size_t turn; /* of the deliverer that gets the next question */
 };
 
@@ -63,8 +65,6 @@ char *sched_shard_destination(struct shard *s, struct flow_entry *f)
     struct pr_slice domain = normal(pr_mail_key_domain(f->domain), &scratch);
     settle(s, f, domain);
     const struct site *site = f->home == NULL ? NULL : f->home->site;
-    const struct pr_conf_provider *p =
-        site == NULL || f->home->provider == NULL ? NULL : pr_config_provider_named(s->config, pr_slice_str(f->home->provider));
     bool withheld = site != NULL && has_unread_rows(s, domain);
     f->by_site = site != NULL && !withheld && !sched_stop_book_has_destination(s->o.stops, domain);
     if (f->home != NULL)
@@ -73,10 +73,8 @@ char *sched_shard_destination(struct shard *s, struct flow_entry *f)
         pr_buf_str(&name, PR_LOCAL_HOP); /* the operator means all users */
     else if (!f->by_site)
         pr_buf_add(&name, pr_config_destination(s->config, pr_mail_key_transport(f->domain).len > 0 ? f->domain : domain));
-    else if (p != NULL && p->n_networks > 0)
-        pr_mail_domain_normalize(pr_slice_str(p->name), &name);
     else
-        pr_config_site(s->config, domain, pr_slice_str(site->name), site->hosts, site->n_hosts, &name);
+        sched_site_destination(s->config, f->home, &name);
     char *copy = pr_strndup(name.ptr, name.len);
     pr_buf_fini(&scratch);
     pr_buf_fini(&name);
@@ -106,7 +104,7 @@ struct pr_slice sched_shard_site_of(const struct flow_entry *f)
 bool sched_shard_site_awaited(struct shard *s, struct pr_slice destination)
 {
     struct site_domain *d = sched_sites_find(&s->sites->book, destination);
-    if (d == NULL || (d->known && !d->withheld))
+    if (d == NULL || pr_list_empty(&d->flows) || (d->known && !d->withheld))
         return false;
     for (const struct pr_list *it = d->flows.next; it != &d->flows; it = it->next)
         sched_shard_site_use(s, pr_list_entry(it, const struct flow_entry, of_home));
@@ -162,14 +160,8 @@ void sched_shard_sites_rearrange(struct shard *s)
 const struct site_domain *sched_shard_site_domain(struct shard *s, struct pr_slice domain)
 {
     const struct site_domain *d = sched_sites_find(&s->sites->book, domain);
-    const struct pr_list *first = d == NULL ? NULL : d->flows.next;
+    const struct pr_list *first = d == NULL || pr_list_empty(&d->flows) ? NULL : d->flows.next;
     return first != NULL && pr_list_entry(first, const struct flow_entry, of_home)->by_site ? d : NULL;
-}
-
-char *sched_shard_site_shared(const struct site_domain *d)
-{
-    const struct flow_entry *first = d == NULL ? NULL : pr_list_entry(d->flows.next, const struct flow_entry, of_home);
-    return first == NULL ? NULL : pr_strdup(first->refusing != NULL ? first->refusing : first->destination);
 }
 
 uint64_t sched_shard_site_flush(struct shard *s, const struct site_domain *d, bool dry_run)
@@ -189,11 +181,18 @@ void sched_shard_sites_list(struct shard *s, struct admin_request *r)
     size_t it = 0;
     r->sites = pr_arena_zalloc(&r->edit_arena, (pr_map_count(&s->sites->book.domains) + 1) * sizeof *r->sites);
     for (const struct site_domain *d; (d = pr_map_next(&s->sites->book.domains, &it, NULL)) != NULL;) {
+        if (pr_list_empty(&d->flows))
+            continue;
         const struct flow_entry *f = pr_list_entry(d->flows.next, const struct flow_entry, of_home);
         r->sites[r->n_sites++] = (struct admin_site){pr_arena_dup(&r->edit_arena, d->name),
                                                      pr_arena_dup(&r->edit_arena, pr_slice_str(f->refusing != NULL ? f->refusing : f->destination))};
     }
     sched_shard_admin_finish(r, 0);
+}
+
+void sched_shard_site_find(struct shard *s, struct admin_request *r)
+{
+    sched_site_requests_add(&s->sites->requests, r, sched_shard_now(s).mono);
 }
 
 /* Each question goes to one deliverer, in turn; NULL: there is none. */
@@ -237,6 +236,7 @@ static void send_questions(struct shard *s)
     struct pr_slice names[WIRE_BATCH_MAX];
     struct site_domain *d;
     pr_mono now = sched_shard_now(s).mono;
+    sched_sites_prefetch(&s->sites->book, now);
     if (s->sites->book.questions.waiting == 0 && pr_list_empty(&s->sites->book.asked))
         return;
     s->sites->book.shared = sched_shard_is_shared(s);
@@ -255,17 +255,41 @@ static void send_questions(struct shard *s)
         sched_bus_post_add(sched_shard_out(s), &lane->control, &m);
 }
 
-static void init(struct shard *s) { sched_sites_init(&s->sites->book); }
+static void end_turn(struct shard *s)
+{
+    send_questions(s);
+    if (pr_list_empty(&s->sites->requests.waiting))
+        return;
+    bool can_ask = sched_shard_next_deliverer(s, &(size_t){0}) != NULL;
+    sched_site_requests_answer(&s->sites->requests, s->config, can_ask, sched_shard_now(s).mono);
+}
 
-static void fini(struct shard *s) { sched_sites_fini(&s->sites->book); }
+static void init(struct shard *s)
+{
+    sched_sites_init(&s->sites->book);
+    sched_site_requests_init(&s->sites->requests, &s->sites->book);
+}
 
-static pr_mono deadline(const struct shard *s) { return sched_sites_deadline(&s->sites->book); }
+static void step_down(struct shard *s) { sched_site_requests_cancel(&s->sites->requests); }
+
+static void fini(struct shard *s)
+{
+    step_down(s);
+    sched_sites_fini(&s->sites->book);
+}
+
+static pr_mono deadline(const struct shard *s)
+{
+    pr_mono question = sched_sites_deadline(&s->sites->book), request = sched_site_requests_deadline(&s->sites->requests);
+    return question.ms < request.ms ? question : request;
+}
 
 const struct shard_part sched_shard_sites_part = {
     SHARD_STATE(sites),
     .init = init,
     .fini = fini,
-    .turn = send_questions,
+    .step_down = step_down,
+    .turn = end_turn,
     .deadline = deadline,
     .credit = on_credit,
 };

@@ -18,11 +18,11 @@ bool sched_shard_site_awaited(struct shard *s, struct pr_slice destination);
 void sched_shard_sites_rearrange(struct shard *s);
 /* For acts on a domain: NULL unless its mail belongs to a site. */
 const struct site_domain *sched_shard_site_domain(struct shard *s, struct pr_slice domain);
-/* The name of the destination that it shares with others; the caller frees it. NULL for NULL. */
-char *sched_shard_site_shared(const struct site_domain *d);
 /* Tries the domain's mail again now, not that of its whole site; returns the number of messages that wait. */
 uint64_t sched_shard_site_flush(struct shard *s, const struct site_domain *d, bool dry_run);
 /* ADMIN_DESTINATIONS with sites_only */
 void sched_shard_sites_list(struct shard *s, struct admin_request *r);
+/* ADMIN_DESTINATIONS with a destination: see site_requests.h */
+void sched_shard_site_find(struct shard *s, struct admin_request *r);
 
 #endif

@@ -46,6 +46,26 @@ static void test_domains_with_one_exchanger_share_a_site(void **state)
     sched_sites_leave(&book, c);
 }
 
+static void test_prefetch_asks_for_all_but_few_at_a_time(void **state)
+{
+    struct site_domain *all[3 * SITE_PREFETCH_MAX];
+    (void)state;
+    for (size_t i = 0; i < PR_ARRAY_LEN(all); i++) {
+        char name[32];
+        (void)snprintf(name, sizeof name, "d%zu.example", i);
+        all[i] = join(name);
+    }
+    for (size_t answered = 0, asked = 0; answered < PR_ARRAY_LEN(all); answered++) {
+        sched_sites_prefetch(&book, (pr_mono){0});
+        while (sched_sites_next(&book, (pr_mono){0}) != NULL)
+            asked++;
+        assert_int_equal(asked, PR_MIN(answered + SITE_PREFETCH_MAX, PR_ARRAY_LEN(all)));
+        assert_true(sched_sites_is_pending(all[answered]) && answer(all[answered], "", 0));
+    }
+    for (size_t i = 0; i < PR_ARRAY_LEN(all); i++)
+        sched_sites_leave(&book, all[i]);
+}
+
 static void test_asks_once_and_again_when_the_answer_is_old(void **state)
 {
     struct site_domain *a = join("a.example");
@@ -176,6 +196,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_domains_with_one_exchanger_share_a_site),
+        TEST(test_prefetch_asks_for_all_but_few_at_a_time),
         TEST(test_asks_once_and_again_when_the_answer_is_old),
         TEST(test_a_late_first_answer_is_asked_of_others_once),
         TEST(test_gives_up_when_nobody_answers),
