@@ -15,6 +15,7 @@ import pytest
 from harness import clock, power, tls
 from harness.box import SIGHUP, Box
 from harness.cli import Cli
+from harness.init_settings import NO_RETURN_PATHS
 from harness.load import ACCEPTED, Load
 from harness.oracle import Oracle
 from harness.smtp import mail
@@ -116,7 +117,9 @@ def site():
     }
     try:
         b.start(config={"rewrite": {"recipient_delimiter": "+", "virtual_aliases": ["aliases"], "aliases": ["lists"]}, "queue": {"retry": ["1h"]},
-                        "tables": [{"name": "aliases", "entries": ["old@ours.example x@closed.example", "saved@closed.example x@void.example"]},
+                        **NO_RETURN_PATHS,  # they would replace the sender that an agent is given
+                        "tables": [{"name": "aliases", "entries": ["old@ours.example x@closed.example", "older@ours.example y@closed.example",
+                                                                   "saved@closed.example x@void.example"]},
                                    {"name": "lists", "entries": ["team: member@dest.example, left@closed.example", "noreply: /dev/null",
                                                                  "owner-team: owner@dest.example", "info: carl@box.example"]},
                                    {"name": "tls", "entries": ["listed.example encrypt", "hook.example encrypt"]}],
@@ -163,7 +166,7 @@ def test_maildir(site):
     [path] = inbox(f"{site.dir}/mail/box.example/anna")
     text = read(path)
     assert text.startswith(b"Return-Path: <sender@src.example>\nX-Original-To: Anna+news@Box.example\n"
-                           b"Delivered-To: Anna+news@Box.example\nReceived: ")
+                           b"Delivered-To: Anna+news@Box.example\nDKIM-Signature: ")
     assert text.endswith((content if isinstance(content, bytes) else content.encode()).replace(b"\r\n", b"\n"))
     assert path.endswith(f",S={len(text)}") and stat.S_IMODE(os.stat(path).st_mode) == 0o660
     assert not os.listdir(f"{site.dir}/mail/box.example/anna/tmp")
@@ -330,7 +333,7 @@ def test_post(site):
     got = [r for r in site.hook.got if r.headers["Postrider-Queue-Id"] == id_]
     assert [r.headers["Postrider-Recipient"] for r in got] == ["<200a@hook.example>", "<202b@hook.example>"]
     for r in got:
-        assert r.path == "/in?x=1" and r.body.startswith(b"Received: ") and r.body.endswith(b"\r\n\r\n" + body.encode())
+        assert r.path == "/in?x=1" and r.body.startswith(b"DKIM-Signature: ") and r.body.endswith(b"\r\n\r\n" + body.encode())
         assert (r.headers["Content-Type"], r.headers["Postrider-Sender"], r.headers["Authorization"]) == \
             ("message/rfc822", "<sender@src.example>", "Bearer very-secret-token")
     assert "very-secret" not in site.log("deliverer").text() + Cli(site).ok("config", "show")
@@ -403,7 +406,7 @@ def test_error(site):
         c.expect("MAIL FROM:<a@src.example>", 250)
         assert str(c.cmd("RCPT TO:<x@closed.example>")) == "550 5.1.6 This company has closed"
         c.expect("RCPT TO:<saved@closed.example>", 250)
-    text = report(site, "old@ours.example")
+    text = report(site, "older@ours.example")
     assert "Status: 5.1.6" in text and "This company has closed" in text
     assert "We are moving" in waits(site, site.submit("x@moving.example"))
     assert [Cli(site).run("explain", "--to", f"x@{d}.example").returncode for d in ("closed", "moving", "box")] == [4, 5, 0]

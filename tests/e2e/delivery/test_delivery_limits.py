@@ -6,6 +6,7 @@ import time
 import pytest
 
 from harness import clock
+from harness.init_settings import NO_RETURN_PATHS
 from harness.sink import Hold, Slow
 from harness.wait import stays, wait_until
 from harness.many import submit_many
@@ -67,7 +68,7 @@ def test_messages_per_connection(box, mx):
 
 
 def test_recipients_per_message(box, mx):
-    box.start(config={**RETRY, "limits": [{"destination": "r.example", "recipients_per_message": 3}]})
+    box.start(config={**RETRY, **NO_RETURN_PATHS, "limits": [{"destination": "r.example", "recipients_per_message": 3}]})
     s = mx(box, "127.0.0.3")
     box.dns.mx("r.example", (10, "m.r.example", "127.0.0.3"))
     rcpts = [f"u{i}@r.example" for i in range(10)]

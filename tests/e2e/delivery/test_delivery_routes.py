@@ -1,6 +1,7 @@
 """Routes: smarthosts, next hops, LMTP over TCP and unix sockets."""
 import pytest
 
+from harness.init_settings import BULK, NO_RETURN_PATHS_FOR_BULK
 from harness.sink import Hang
 from harness.smtp import mail
 from harness.wait import wait_until
@@ -18,7 +19,7 @@ def routed(box, mx):
     box.lmtp_tcp = mx(box, "127.0.0.5", lmtp=True)
     box.lmtp_unix = box.new_sink(path=box.lmtp_path, lmtp=True)
     box.dns.mx("hub.example", (10, "m.hub.example", "127.0.0.4"))
-    box.start(config={"queue": QUEUE, "routes": [
+    box.start(config={"queue": QUEUE, **NO_RETURN_PATHS_FOR_BULK, "routes": [
         {"domain": "host.example", "via": f"[127.0.0.3]:{port}"},
         {"domain": "viamx.example", "via": f"hub.example:{port}"},
         {"domain": "tcp.example", "via": f"lmtp:[127.0.0.5]:{port}"},
@@ -52,7 +53,7 @@ def test_lmtp_answers_for_each_recipient(routed):
 
     b.lmtp_unix.rules["eod"] = rule
     back = "lmtp-back@src.example"
-    b.submit(["ok@ours.example", "full@ours.example", "busy@ours.example"], sender=back)
+    b.submit(["ok@ours.example", "full@ours.example", "busy@ours.example"], mail(extra=BULK), sender=back)
     assert b.lmtp_unix.wait("ok@ours.example")[0].rcpts == ["ok@ours.example"]
     dsn = b.sink.one(back).content
     assert b"full@ours.example" in dsn and b"5.2.2" in dsn and b"ok@ours.example" not in dsn.split(b"message/rfc822")[0].split(b"\r\n\r\n", 1)[1]
@@ -64,7 +65,7 @@ def test_lmtp_answers_for_each_recipient(routed):
 def test_lmtp_many_messages_over_one_connection(routed):
     b = routed
     for i in range(10):
-        b.submit([f"a{i}@ours.example", f"b{i}@ours.example"], content=mail(body=".\r\n"))
+        b.submit([f"a{i}@ours.example", f"b{i}@ours.example"], content=mail(body=".\r\n", extra=BULK))
     wait_until(lambda: len(b.lmtp_unix.all()) == 10, 30, "ten messages")
     assert sum(len(t.rcpts) for t in b.lmtp_unix.all()) == 20
 

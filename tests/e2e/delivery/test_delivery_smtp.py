@@ -5,11 +5,13 @@ import threading
 import pytest
 
 from harness import tls
+from harness.init_settings import BULK, NO_RETURN_PATHS_FOR_BULK, is_return_path
 from harness.sink import DEFAULT_EXTENSIONS, Close, Drop, Hold, Raw
 from harness.smtp import mail
 from harness.wait import wait_until
 
 CONFIG = {"queue": {"retry": ["1s", "1s", "2s"], "retry_jitter": "0%", "delay_warning": "0s"},
+          **NO_RETURN_PATHS_FOR_BULK,
           "limits": [{"destination": ".garbled.example", "timeouts": {"greeting": "2s", "command": "2s"}}]}
 STAGES = ["connect", "mail", "rcpt", "data", "eod"]
 NO_CHUNKING = [e for e in DEFAULT_EXTENSIONS if e != "CHUNKING"]
@@ -40,13 +42,17 @@ def send(shared, s, content=None, rcpts=None, params=""):
     return shared.submit(rcpts or s.rcpt, content, sender=s.back, params=params)
 
 
+def send_together(shared, s, rcpts):
+    return send(shared, s, mail(extra=BULK), rcpts)
+
+
 def test_full_dialogue(shared, site):
     s = site()
     text = mail(body="..dots\r\n.\r\n")
     send(shared, s, text)
     t = s.one(s.rcpt)
     assert t.session.helo == "mx.test.example" and t.session.protocol == "ehlo"
-    assert t.sender == s.back and t.content.endswith(text)
+    assert is_return_path(t.sender) and t.content.endswith(text)
     assert int(t.sender_params["SIZE"]) == len(t.content)
     assert not t.chunks, "BDAT is for binary content only"
     assert t.session.pipelined > 0, "PIPELINING was offered"
@@ -150,7 +156,7 @@ def test_mixed_recipients(shared, site):
 
     s = site(rules={"rcpt": rule})
     rcpts = [f"{n}@{s.domain}" for n in ("good1", "bad", "later", "good2")]
-    id_ = send(shared, s, rcpts=rcpts)
+    id_ = send_together(shared, s, rcpts)
     t = s.wait(f"good1@{s.domain}")[0]
     assert t.rcpts == [f"good1@{s.domain}", f"good2@{s.domain}"]
     dsn = shared.sink.one(s.back).content
@@ -167,7 +173,7 @@ def test_mixed_recipients(shared, site):
 def test_all_recipients_refused(shared, site):
     """With PIPELINING the DATA may already be under way: 503, or 354 that is ended at once with no message."""
     s = site(rules={"rcpt": "550 5.1.1 no such user"})
-    send(shared, s, rcpts=[f"a@{s.domain}", f"b@{s.domain}"])
+    send_together(shared, s, [f"a@{s.domain}", f"b@{s.domain}"])
     dsn = shared.sink.one(s.back).content
     assert dsn.count(b"Final-Recipient:") == 2
     assert not s.all(accepted=False)
@@ -175,7 +181,7 @@ def test_all_recipients_refused(shared, site):
 
 def test_partly_accepted_at_data(shared, site):
     s = site(rules={"data": ["451 4.3.0 not now"]}, extensions=NO_CHUNKING)
-    send(shared, s, rcpts=[f"a@{s.domain}", f"b@{s.domain}"])
+    send_together(shared, s, [f"a@{s.domain}", f"b@{s.domain}"])
     t = s.one(f"a@{s.domain}", timeout=60)
     assert len(t.rcpts) == 2
 
@@ -191,13 +197,20 @@ def test_no_reply_after_the_dot_defers(shared, site):
 def test_one_message_for_many_at_a_domain(shared, site):
     s = site()
     rcpts = [f"u{i}@{s.domain}" for i in range(30)]
-    send(shared, s, rcpts=rcpts)
+    send_together(shared, s, rcpts)
     assert sorted(s.one(rcpts[0]).rcpts) == sorted(rcpts)
+
+
+def test_each_return_path_has_its_transaction(shared, site):
+    s = site(rules={"rcpt": lambda _, rcpt: "550 5.1.1 no such user" if rcpt.startswith("bad") else None})
+    send(shared, s, rcpts=[f"{name}@{s.domain}" for name in ("good1", "bad1", "bad2", "good2")])
+    assert len({t.sender for t in s.wait(n=2)}) == 2
+    wait_until(lambda: sum(t.content.count(b"Final-Recipient:") for t in shared.sink.all(s.back)) == 2)
 
 
 def test_domains_are_sent_apart(shared, site):
     s = site()
-    send(shared, s, rcpts=[s.rcpt, f"x-{s.domain}@dest.example"])
+    send_together(shared, s, [s.rcpt, f"x-{s.domain}@dest.example"])
     assert s.one(s.rcpt).rcpts == [s.rcpt]
     assert shared.sink.one(f"x-{s.domain}@dest.example").rcpts == [f"x-{s.domain}@dest.example"]
 

@@ -13,6 +13,7 @@ import yaml
 
 from harness.box import program, sanitizer_env
 from harness.cli import Cli
+from harness.init_settings import NO_RETURN_PATHS, UNSIGNED
 from harness.smtp import mail
 from harness.wait import wait_until
 from harness.dkim_keys import DOMAIN, Keys, signatures, verified_by_dkimpy
@@ -363,7 +364,7 @@ def test_several_rounds(box):
     """A host that accepts few recipients at a time gets the same signed content each time, also in chunks."""
     keys = Keys(box)
     keys.new("e1", type_="ed25519")
-    box.start(config={**keys.config(), "limits": [{"destination": "*", "recipients_per_message": 2}]})
+    box.start(config={**keys.config(), **NO_RETURN_PATHS, "limits": [{"destination": "*", "recipients_per_message": 2}]})
     rcpts = [f"r{i}@dest.example" for i in range(5)]
     with box.smtp() as c:
         c.envelope("s@src.example", rcpts)
@@ -538,7 +539,7 @@ def test_keys_come_later(box):
     keys = Keys(box)
     keys.new("e1", type_="ed25519")
     box.sink.rules["mail"] = ["451 4.3.0 later"]
-    box.start(config={"queue": {"retry": ["1h"]}})
+    box.start(config={**UNSIGNED, "queue": {"retry": ["1h"]}})
     box.submit("before@dest.example", content=mail("x", "hello\r\n" * 50000))
     wait_until(lambda: box.log("deliverer").events("delivery", rcpt="before@dest.example", status="deferred"), 20, "deferred")
     box.write_config(keys.config())
@@ -555,6 +556,7 @@ def test_keys_come_later(box):
 # ---- the commands
 
 def test_commands(box, tmp_path):
+    box.overrides = UNSIGNED
     box.write_config()
     cli = Cli(box)
     path = str(tmp_path / "k.pem")
@@ -592,6 +594,7 @@ def test_commands(box, tmp_path):
 
 def test_records_in_use(box, tmp_path):
     """With --domain it shows the keys for that domain, in any spelling. A key that cannot be read does not hide the others."""
+    box.overrides = UNSIGNED
     box.write_config()
     cli = Cli(box)
     path = str(tmp_path / "k.pem")

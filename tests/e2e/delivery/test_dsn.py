@@ -461,7 +461,7 @@ def test_reports_pass_a_postfix_unchanged(shared, dead, mx):
             back = f'"odd \\"{name}"@src.example'
             with shared.smtp() as c:
                 c.expect(f"MAIL FROM:<{back}> BODY=8BITMIME{ret}", 250)
-                c.expect(f"RCPT TO:<{s.rcpt}>", 250)
+                c.expect(f"RCPT TO:<{name}.{s.rcpt}>", 250)  # an address that has bounced is suppressed
                 assert c.data(content) == 250, name
             t = shared.sink.one(back)
             r = Report(t)

@@ -8,6 +8,7 @@ import pytest
 
 from harness.box import Box
 from harness.cli import Cli
+from harness.init_settings import NO_RETURN_PATHS, is_return_path
 from harness.smtp import mail
 from harness.dsn import Report
 from harness.mailauth import DOMAIN, Keys, examine, seal
@@ -37,7 +38,7 @@ def forwarder():
         "routes": [{"domain": "ours.example", "via": f"lmtp:unix:{b.dir}/lmtp"}],
         "tables": [{"name": "aliases", "type": "pcre", "entries": [r"/^plain\.(.*)@fwd\.example$/ $1@plain.example", r"/^to\.(.*)@fwd\.example$/ $1@dest.example"]}],
         "rewrite": {"virtual_aliases": ["aliases"], "virtual_domains": ["fwd.example"]},
-        "dkim": {"keys": [{"domain": "ours.example", "selector": k["selector"], "key_file": k["file"]} for k in made]},
+        "dkim": {"also_sign_as": "ours.example", "keys": [{"domain": "ours.example", "selector": k["selector"], "key_file": k["file"]} for k in made]},
         "forwarding": {"seal_as": "ours.example",
                        "srs": {"domain": "fwd.example", "secret": SECRET, "old_secret": OLD_SECRET, "exempt": [".friend.example"]}}})
     yield b
@@ -106,14 +107,14 @@ def test_senders_that_stay(forwarder, fresh):
     for n, sender in enumerate(("", "ann@ours.example", "ann@Mail.Friend.Example")):
         assert forward(forwarder, f"{n}{fresh}", sender).sender == sender
     forwarder.submit(fresh, sender="app@src.example")
-    assert forwarder.sink.one(fresh).sender == "app@src.example" and b"ARC-" not in forwarder.sink.one(fresh).header
+    assert is_return_path(forwarder.sink.one(fresh).sender) and b"ARC-" not in forwarder.sink.one(fresh).header
     forwarder.submit(["ann@ours.example", "ann@relayed.example"], sender="joe@src.example", source=STRANGER)
     assert forwarder.sink.one("ann@relayed.example").sender == forwarder.lmtp.one("ann@ours.example").sender == "joe@src.example"
     assert b"ARC-" not in forwarder.lmtp.one("ann@ours.example").header
 
 
 def test_senders_of_clients_who_may_relay(box):
-    box.start(config={"forwarding": {"srs": {"domain": "ours.example", "secret": SECRET, "submitted": True}}})
+    box.start(config={**NO_RETURN_PATHS, "forwarding": {"srs": {"domain": "ours.example", "secret": SECRET, "submitted": True}}})
     box.submit("a@dest.example", sender="joe@src.example")
     box.submit("b@dest.example", sender="ann@ours.example")
     assert box.sink.one("b@dest.example").sender == "ann@ours.example"

@@ -6,6 +6,7 @@ import os
 import pytest
 
 from harness.box import Box
+from harness.init_settings import NO_RETURN_PATHS
 from harness.smtp import mail
 from harness.wait import wait_until
 from harness.dkim_keys import Keys, verified_by_dkimpy
@@ -19,6 +20,7 @@ def box():
     b.lmtp = b.new_sink(path=os.path.join(b.dir, "lmtp"), lmtp=True)
     b.start(config={
         **b.keys.config(),
+        **NO_RETURN_PATHS,
         "tables": [{"name": "public", "entries": ["@host1.internal.example @src.example", "secret@src.example info@src.example",
                                                   "bad@host1.internal.example x@@y",
                                                   "@old.example @a-much-longer-name.example"]}],

@@ -13,6 +13,7 @@ from harness.accounts import DAEMONS, LocalBox, maildir, needs_accounts
 from harness.box import SIGHUP, program
 from harness.cli import Cli
 from harness.dkim_keys import Keys, signatures
+from harness.init_settings import NO_RETURN_PATHS
 from harness.ports import free_port
 from harness.smtp import Smtp, mail
 from harness.wait import wait_until
@@ -41,6 +42,7 @@ owner-team: lists
     own = a.write("home/lists/aliases", f'announce: "|{d}/record {d}/out/announce"\n', "lists")
     a.home("lists").chmod(0o755)
     return {
+        **NO_RETURN_PATHS,  # they would replace the sender that mailboxes and commands are given
         "queue": {"retry": ["1h"]},
         "ingress": {
             "own_domains": ["ours.example", "virtual.example"],

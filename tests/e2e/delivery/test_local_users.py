@@ -9,6 +9,7 @@ import pytest
 
 from harness.accounts import DAEMONS, LocalBox, needs_accounts
 from harness.cli import Cli
+from harness.init_settings import NO_RETURN_PATHS
 from harness.wait import wait_until
 
 pytestmark = needs_accounts
@@ -38,7 +39,7 @@ def site():
         moved = f"moved@ours.example [{b.sink.host}]:{b.sink.port}"
         b.start(
             config={
-                "written_for": "0.4.0",
+                **NO_RETURN_PATHS,
                 "queue": {"retry": ["1h"]},
                 "limits": [{"destination": "*", "rate": "10/min"}],
                 "ingress": {"own_domains": ["ours.example", "also.example"]},

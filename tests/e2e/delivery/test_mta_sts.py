@@ -77,7 +77,7 @@ def test_mail_goes(w, name, result):
     """None of these hosts would pass an enforced policy."""
     assert w.send(f"user@{name}.example")["status"] == "delivered"
     assert bool(w.sinks[name].one().session.tls) == (name != "testing-plain")
-    w.box.log("deliverer").wait("delivery", dest=f"{name}.example")
+    w.box.log("deliverer").wait("delivery", rcpt=f"user@{name}.example")
     assert [r["result"] for r in w.box.log("deliverer").events("tls_policy_failed", domain=f"{name}.example")] == [result] * bool(result)
     if name == "private":
         assert "refused_networks" in w.box.log("deliverer").wait("mta_sts_failed", domain="private.example")[0]["reason"]

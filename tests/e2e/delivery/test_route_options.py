@@ -158,7 +158,7 @@ def test_a_transport_for_some_domains_prepends_fields_for_each_recipient(b, line
     for rcpt in taken:
         t = b.named.one(rcpt)
         assert t.content.decode().startswith(
-            f"Return-Path: <ann@narrow.example>\r\nX-Original-To: {rcpt}\r\nDelivered-To: {rcpt}\r\nReceived:")
+            f"Return-Path: <ann@narrow.example>\r\nX-Original-To: {rcpt}\r\nDelivered-To: {rcpt}\r\nDKIM-Signature:")
         assert t.body == body.encode()
     assert b"Delivered-To" not in b.sink.one(other).content
     for sender, rcpt, takes in ("narrow", taken[0], True), ("narrow", other, False), ("one", taken[0], False):

@@ -15,7 +15,7 @@ from harness.wait import wait_until
 CONFIG = {
     "customers": {"domains": {"check_new": "200ms", "check_every": "1s"}},
     "dkim": {"rotation": {"settle": "0", "keep": "0"}},
-    "feedback": {"keys": [{"secret": SECRET}], "verp": {"classes": ["normal"]}},
+    "feedback": {"keys": [{"secret": SECRET}], "verp": {"classes": ["normal"], "domain": None}},
 }
 
 

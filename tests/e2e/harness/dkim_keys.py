@@ -7,6 +7,7 @@ import stat
 import dkim
 import dnslib
 
+from .box import Box
 from .cli import Cli
 
 DOMAIN = "src.example"
@@ -49,7 +50,9 @@ class Keys:
         self.box.dns.add(name, "TXT", dnslib.RR(name + ".", dnslib.QTYPE.TXT, ttl=60, rdata=dnslib.TXT(list(strings))))
 
     def config(self, **settings):
-        return {"dkim": {"keys": self.entries, **settings}}
+        """These keys replace the one of init, and its signature on all mail."""
+        replaced = {"also_sign_as": None} if Box.has_init_settings else {}
+        return {"dkim": {"keys": self.entries, **replaced, **settings}}
 
     def txt(self, name, timeout=5):
         """For dkimpy."""

@@ -14,6 +14,13 @@ SELECTOR = "init"
 # For the configuration of a test that needs them off.
 UNSIGNED = {"dkim": {"also_sign_as": None, "keys": None}}
 NO_RETURN_PATHS = {"feedback": {"verp": None, "keys": None, "forward_to": None}}
+# For a shared box: a message with the field BULK keeps its envelope sender, and its recipients share a transaction.
+NO_RETURN_PATHS_FOR_BULK = {"feedback": {"verp": {"classes": ["transactional", "normal"]}}}
+BULK = "X-Class: bulk\r\n"
+
+
+def is_return_path(address):
+    return address.startswith("bounce-") and address.endswith(f"@bounces.{DOMAIN}")
 
 
 @functools.cache

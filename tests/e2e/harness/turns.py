@@ -8,6 +8,6 @@ AHEAD_AT_MOST = 3 + 8
 
 def ahead_of(sender, queued, sink):
     """How many messages of the same shard arrived before the sender's. queued: the queue before any had left."""
-    shard = next(shard_of(m["id"]) for m in queued if m["sender"] == sender)
-    rivals = {m["recipients"][0]["address"] for m in queued if shard_of(m["id"]) == shard}
-    return [t.sender for t in sink.all() if t.rcpts[0] in rivals].index(sender)
+    own = next(m for m in queued if m["sender"] == sender)
+    rivals = {m["recipients"][0]["address"] for m in queued if shard_of(m["id"]) == shard_of(own["id"])}
+    return [t.rcpts[0] for t in sink.all() if t.rcpts[0] in rivals].index(own["recipients"][0]["address"])

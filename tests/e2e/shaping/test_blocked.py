@@ -85,12 +85,12 @@ def test_codes_leave_from_another_source(box):
     assert len(rule.refused) <= 4, rule.refused
     assert not b.sink.all("sender@src.example")
     why, = refused(b, waiting[0])
-    assert why["waits"] and (why["source"], why["destination"]) == ("out1", name) and "blocked using" in why["reply"]
+    assert why["waits"] and (why["source"], why["destination"]) == ("out1", f"mx:mx.{name}") and "blocked using" in why["reply"]
     cli = Cli(b)
     assert f"{name} refuses our source out1 until" in cli.ok("msg", "get", waiting[0])
     assert "source out1 until" in cli.ok("explain", "--to", f"x@{name}")
     # One event for all of them.
-    assert len(b.log("scheduler").wait("silence", dest=name)) == 1
+    assert len(b.log("scheduler").wait("silence", dest=f"mx:mx.{name}")) == 1
     assert b.api.metrics().sum("postrider_silences", about="source") >= 1
 
 

@@ -69,10 +69,11 @@ def in_force(box, scope="destination"):
 
 def test_lower_and_back(shared, cli):
     s = busy_site(shared)
-    assert "connections 2 (before: 8)" in cli.ok("dest", "set", "slow.example", "--connections", "2", "--dry-run")
+    change = "connections 2 (before: 8, shared with the other mail of mx:mx.slow.example)"
+    assert change in cli.ok("dest", "set", "slow.example", "--connections", "2", "--dry-run")
     assert in_force(shared) == 0
     out = cli.ok("dest", "set", "slow.example", "--connections", "2", "--for", "2h", "--reason", "they complain")
-    assert "connections 2 (before: 8) for 2h" in out
+    assert f"{change} for 2h" in out
     from_now_on(s, 2)
     more(s, 20)
     assert s.max_open == 2
@@ -115,7 +116,7 @@ def test_provider(shared, cli):
     assert s.max_open == 1
     why = shared.api.get("/api/v1/destinations/big.example")["why"]
     assert "for the provider big until it is unset: warming up" in why, why
-    assert "connections 3 (before: 1)" in cli.ok("dest", "set", "big.example", "--connections", "3")
+    assert "connections 3 (before: 1, shared with the other mail of big)" in cli.ok("dest", "set", "big.example", "--connections", "3")
     wait_until(lambda: s.max_open == 3, 20, "its own goes before")
     more(s, 5)
     assert s.max_open == 3 and in_force(shared, "provider") == 1

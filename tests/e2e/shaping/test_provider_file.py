@@ -83,10 +83,11 @@ def test_provider_by_addresses(box, mx):
     wait_until(lambda: len(s.all()) == 20, 60, lambda: f"{len(s.all())} delivered")
     assert s.max_open <= 2
     assert re.match(r"hoster +providers\[\].networks", facts(box, "u@c1.example")["destination"])
-    assert facts(box, "u@apart.example")["destination"].startswith("apart.example")
+    apart = facts(box, "u@apart.example")["destination"].split()[0]
+    assert apart.startswith("mx:mail.apart.example~")
     box.submit("u@apart.example")
     s.one("u@apart.example")
-    assert {d["destination"] for d in box.api.get("/api/v1/destinations")} == {"hoster", "apart.example"}
+    assert {d["destination"] for d in box.api.get("/api/v1/destinations")} == {"hoster", apart}
 
 
 def test_auto_connections(box):

@@ -7,10 +7,13 @@ import pytest
 from harness import power
 from harness.cluster import Cluster
 from harness.customers import Customers
+from harness.init_settings import NO_RETURN_PATHS, UNSIGNED
 from harness.inject import Api, new_token, simple
 from harness.ports import free_port
 from harness.smtp import Smtp, mail
 from harness.wait import wait_until
+
+NO_EVENTS = {**NO_RETURN_PATHS, **{part: {"enabled": False} for part in ("events", "statistics", "suppression")}}
 
 
 def report(size):
@@ -68,7 +71,8 @@ def test_the_tenant_that_fills_the_disk_is_refused_alone(box, disk):
 
 @pytest.fixture
 def cluster():
-    c = Cluster("queue-limits", {"queue": {"shards": 4}}, size=4)
+    """src.example is a tenant's domain here, so the file has no key for it."""
+    c = Cluster("queue-limits", {"queue": {"shards": 4}, **UNSIGNED, **NO_EVENTS}, size=4)
     yield c
     c.close()
 

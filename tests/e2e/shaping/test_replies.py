@@ -2,10 +2,12 @@
 import pytest
 
 from harness.cli import Cli
+from harness.smtp import mail
 from harness.wait import wait_until
 
 CONFIG = {"queue": {"retry": ["1s"], "retry_jitter": "0%", "delay_warning": "0s"},
           "delivery": {"ipv6": False},
+          "limits": [{"destination": "alone.example"}],  # in a site, a block at RCPT may be about one domain
           "replies": [{"name": "closed", "match": "closed for good", "about": "recipient", "then": "bounce", "sample": "450 4.2.1 closed for good"},
                       {"name": "breathe", "match": "let me breathe", "about": "site", "then": "wait", "for": "2s", "sample": "550 5.7.1 let me breathe"},
                       {"name": "trap", "match": "spam trap", "about": "message", "then": "hold", "sample": "550 5.7.1 spam trap"}]}
@@ -16,10 +18,11 @@ def destination(box, name):
     return box.api.get(f"/api/v1/destinations/{name}")
 
 
-def test_a_block_is_no_bounce_and_brings_silence(shared, mx, domain):
+@pytest.mark.parametrize("stage, domain", [("mail", "in-a-site.example"), ("rcpt", "alone.example")])
+def test_a_block_is_no_bounce_and_brings_silence(shared, mx, stage, domain):
     """The mail stays; neither the domain's other host nor the same one hears more, until the operator asks for it."""
     asked, open_ = [], []
-    rules = {"rcpt": lambda _, arg: None if open_ else asked.append(arg) or BLOCK}
+    rules = {stage: lambda _, arg: None if open_ else asked.append(arg) or BLOCK}
     hosts = [mx(shared, rules=rules) for _ in range(2)]
     shared.dns.mx(domain, *[(10 * i, f"m{i}.{domain}", s.host) for i, s in enumerate(hosts)])
     back = f"back.{domain}@src.example"
@@ -91,12 +94,12 @@ def test_command(shared):
 def test_a_sender_that_is_not_wanted(shared, mx, domain):
     """Its mail waits without another attempt; the mail of others goes on."""
     asked = []
-    rules = {"mail": lambda _, arg: asked.append(arg) or "421 4.7.28 an unusual rate of unsolicited email from your DKIM domain [bad.example 35]" if "@bad.example" in str(arg) else None}
+    rules = {"eod": lambda _, t: asked.append(t) or "421 4.7.28 an unusual rate of unsolicited email from your DKIM domain [bad.example 35]" if b"From: <news@bad.example>" in t.header else None}
     s = mx(shared, rules=rules)
     shared.dns.mx(domain, (10, f"m.{domain}", s.host))
-    shared.submit(f"u0@{domain}", sender="news@bad.example")
+    shared.submit(f"u0@{domain}", mail(sender="news@bad.example"), "news@bad.example")
     wait_until(lambda: shared.log("deliverer").events("delivery", rule="gmail-domain-rate", status="deferred"), 20, "heard")
-    ids = [shared.submit(f"u{i}@{domain}", sender="news@bad.example") for i in range(1, 6)]
+    ids = [shared.submit(f"u{i}@{domain}", mail(sender="news@bad.example"), "news@bad.example") for i in range(1, 6)]
     shared.submit(f"other@{domain}", sender="someone@good.example")
     s.one(f"other@{domain}")
     wait_until(lambda: all("not tried" in str(shared.api.get(f"/api/v1/messages/{i}")) for i in ids), 20, "all put off")

@@ -122,13 +122,17 @@ def test_a_blocked_source_without_statistics(box):
         "554 5.7.1 Service unavailable; client host [127.0.8.1] blocked using the list of this test"
     )
     box.start(
-        config={"sources": [{"name": "out1", "ipv4": "127.0.8.1"}], "pools": [{"name": "default", "sources": ["out1"]}]}
+        config={
+            "statistics": {"enabled": False},
+            "sources": [{"name": "out1", "ipv4": "127.0.8.1"}],
+            "pools": [{"name": "default", "sources": ["out1"]}],
+        }
     )
     box.submit()
     assert "the list of this test" in wait_until(lambda: problems(box, "source_blocked"))["out1"]
     cli = Cli(box)
     for command in ("status", "doctor"):
-        assert "The source out1 is blocked at dest.example" in cli.run(command).stdout
+        assert "The source out1 is blocked at mx:mx.dest.example" in cli.run(command).stdout
     assert box.api.metrics().sum("postrider_problems", kind="source_blocked") == 1 and box.ready("scheduler")
     del box.sink.rules["mail"]
     cli.ok("backoff", "clear", "dest.example")
@@ -281,7 +285,7 @@ def test_many_tenants(b):
 def test_a_new_leader_goes_on():
     c = Cluster("reputation")
     try:
-        start(c, {"reputation": {"guard": {"exempt_transactional": False}}})
+        start(c, {"reputation": {"guard": {"exempt_transactional": False, "by_class": False}}})
         for tenant, dead, event in (("slow", 1, "guard_slowed"), ("forgiven", 9, "guard_suspended")):
             mailing(c, dead, tenant)
             tripped(c, tenant, event)
@@ -310,6 +314,6 @@ def test_a_new_leader_goes_on():
     ],
 )
 def test_wrong_settings(box, guard, error):
-    box.write_config({"reputation": {"guard": guard}})
+    box.write_config({"reputation": {"guard": guard}, "statistics": {"enabled": False}})
     r = Cli(box).run("config", "check")
     assert r.returncode != 0 and error in r.stdout + r.stderr

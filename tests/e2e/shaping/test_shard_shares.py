@@ -72,8 +72,8 @@ def test_a_flood_leaves_the_events_of_others(small):
     assert Customers(small).do("GET", "log", tenant="quiet")["events"][0]["recipient"] == "first@d0.example"
 
 
-def test_by_default_a_full_event_log_refuses_no_mail(box):
-    start(box, {"queue": {"shards": 1}, "events": {"enabled": True, "size": "1MiB"}})
+def test_without_shares_a_full_event_log_refuses_no_mail(box):
+    start(box, {"queue": {"shards": 1}, "events": {"size": "1MiB"}, "fair_shares": {"event_log": False}})
     for name in ("one", "two"):
         Customers(box).add_tenant(name)
     box.as_tenant["quiet"].ok(simple("first@d0.example"))

@@ -5,6 +5,7 @@ import pytest
 
 from harness.cli import Cli
 from harness.cluster import Cluster
+from harness.smtp import mail
 from harness.wait import wait_until
 
 CROSSING_S = 0.5  # what comes so soon after a refusal was on its way
@@ -53,10 +54,10 @@ def test_silence_outlives_who_heard_it():
         c.wait_spread()
         strict, asked = Strict(), []
         site = c.new_sink(host=c.host(), rules={"mail": strict})
-        picky = c.new_sink(host=c.host(), rules={"mail": lambda _, arg: asked.append(arg) or "550 5.7.1 nothing from bad.example" if "bad.example" in str(arg) else None})
+        picky = c.new_sink(host=c.host(), rules={"eod": lambda _, t: asked.append(t) or "550 5.7.1 nothing from bad.example" if b"bad.example" in t.header else None})
         for name, s in (("strict", site), ("picky", picky)):
             c.dns.mx(f"{name}.example", (10, f"mx.{name}.example", s.host))
-        c.submit("u@picky.example", sender="news@bad.example")
+        c.submit("u@picky.example", mail(sender="news@bad.example"), "news@bad.example")
         wait_until(lambda: heard(c, "picky.example"), 20, "the sender is known")
         for i in range(10):
             c.submit(f"u{i}@strict.example")
@@ -69,7 +70,7 @@ def test_silence_outlives_who_heard_it():
         for i in range(10, 20):
             c.submit(f"u{i}@strict.example")
             c.submit(f"other{i}@dest.example")
-            c.submit(f"u{i}@picky.example", sender="news@bad.example")
+            c.submit(f"u{i}@picky.example", mail(sender="news@bad.example"), "news@bad.example")
             c.submit(f"u{i}@picky.example")
         wait_until(lambda: len(c.sink.all()) >= 10, 20, "mail for others goes on")
         kept = wait_until(lambda: heard(c, "strict.example"), 20, "the next leader knows it")
@@ -89,8 +90,8 @@ def test_listed_and_forgotten(shared, mx, domain):
     shared.dns.mx(domain, (10, f"m.{domain}", s.host))
     shared.submit(f"u@{domain}")
     one, = wait_until(lambda: cli.json("reply", "heard", domain), 20, "known")
-    assert (one["about"], one["rule"], one["destination"]) == ("source", "enough", domain) and "enough from you" in one["reply"]
-    wait_until(lambda: shared.log("scheduler").events("silence", dest=domain, rule="enough"), 20, "it is logged")
+    assert (one["about"], one["rule"], one["destination"]) == ("source", "enough", f"mx:m.{domain}") and "enough from you" in one["reply"]
+    wait_until(lambda: shared.log("scheduler").events("silence", dest=f"mx:m.{domain}", rule="enough"), 20, "it is logged")
     assert shared.api.get(f"/api/v1/destinations/{domain}")["silences"] == [one] == cli.json("reply", "heard", domain.upper() + ".")
     assert cli.run("reply", "forget", domain, "tenant", "acme").returncode == 3
     assert "enough" in cli.ok("reply", "heard")

@@ -47,7 +47,7 @@ def test_domains_with_the_same_exchangers_share_limits(box, mx):
 
 
 def test_without_such_limits_each_domain_has_its_own(box, mx):
-    box.start(config={**CONFIG, "limits": [{"destination": "*", "connections": 1}]})
+    box.start(config={**CONFIG, "provider_file": "none", "limits": [{"destination": "*", "connections": 1}]})
     s = mx(box, "127.0.0.3", rules={"eod": Slow(0.3)})
     for d in DOMAINS[:8]:
         box.dns.mx(d, (10, "mx1.big.example", "127.0.0.3"))
@@ -139,7 +139,7 @@ def test_commands_take_a_domain_of_a_site(box, mx):
 
 @pytest.mark.advances_clock
 def test_a_reload_makes_sites_of_domains_with_waiting_mail(box, mx):
-    box.start(config={**CONFIG, "limits": [{"destination": "*", "connections": 1}]})
+    box.start(config={**CONFIG, "provider_file": "none", "limits": [{"destination": "*", "connections": 1}]})
     s = mx(box, "127.0.0.3", rules={"eod": Slow(0.3)})
     for d in DOMAINS[:10]:
         box.dns.mx(d, (10, "mx1.big.example", "127.0.0.3"))

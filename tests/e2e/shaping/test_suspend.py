@@ -57,7 +57,7 @@ def test_tenant(box, cli):
     barrier.flush()  # it is counted until its result is committed
     d = waits(box, "dest.example", 3)
     assert "tenant acme is suspended by" in d["why"] and "sends spam" in d["why"] and d["suspension"] is None, d
-    ready = [line.split()[1] for line in cli.ok("dest", "list").splitlines() if line.startswith("dest.example ")]
+    ready = [line.split()[1] for line in cli.ok("dest", "list").splitlines() if line.startswith("mx:mx.dest.example ")]
     assert ready == ["3"]  # a backlog that is stopped does not look empty
     cli.run("queue", "flush")
     listed = cli.ok("suspensions")
@@ -100,7 +100,7 @@ def test_provider(box, cli):
         box.dns.mx(name, (10, "mx.dest.example"))
     cli.ok("provider", "suspend", "big", "--for", "ever", "--reason", "they asked us")
     box.submit(["a@big.example", "b@mail.big.example"])
-    d = wait_until(lambda: (lambda d: d["ready"] == 1 and d)(box.api.get("/api/v1/destinations/mail.big.example")), 30, "waits")
+    d = wait_until(lambda: (lambda d: d["ready"] == 2 and d)(box.api.get("/api/v1/destinations/mail.big.example")), 30, "waits")
     assert d["why"].startswith("The provider big is suspended by") and d["suspension"]["provider"] == "big", d
     box.submit("free@dest.example")
     box.sink.one("free@dest.example")
@@ -116,7 +116,7 @@ def test_provider_in_either_spelling(box, cli):
     box.submit("a@xn--bcher-kva.example")
     box.submit("b@bücher.example", params=" SMTPUTF8")
     d = wait_until(lambda: (lambda d: d["ready"] == 2 and d)(box.api.get("/api/v1/destinations/xn--bcher-kva.example")), 30, "both wait")
-    assert d["suspension"]["provider"] == "big" and [n for n in cli.ok("dest", "list", "-o", "name").split() if "cher" in n] == [d["destination"]]
+    assert d["suspension"]["provider"] == "big" and [n for n in cli.ok("dest", "list", "-o", "name").split() if "cher" in n or n == "big"] == [d["destination"]]
     cli.ok("provider", "resume", "big")
     box.sink.one("a@xn--bcher-kva.example")
 

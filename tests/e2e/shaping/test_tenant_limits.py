@@ -71,7 +71,7 @@ def crowd(transactions, most):
 
 
 def of(sink, tenant):
-    return [t for t in sink.all() if t.sender.startswith(tenant)]
+    return [t for t in sink.all() if t.rcpts[0].startswith(tenant)]
 
 
 def test_both_slots_are_used(box, mx, domain):
@@ -87,7 +87,7 @@ def test_both_slots_are_used(box, mx, domain):
 
 def test_slots_at_a_destination(box, mx, domain):
     go = threading.Event()
-    sink = mx(box, rules={"eod": lambda _, t: Slow(0.05) if go.is_set() or "other@" in t.sender else Hold(go)})
+    sink = mx(box, rules={"eod": lambda _, t: Slow(0.05) if go.is_set() or t.rcpts[0].startswith("other") else Hold(go)})
     box.dns.mx(domain, (10, f"m.{domain}", sink.host))
     send(box, "acme", 40, domain)
     wait_until(lambda: sink.open >= 1, 30, "a connection")
@@ -107,7 +107,7 @@ def test_slots_at_a_destination(box, mx, domain):
 def test_slots_of_a_tenant_at_each_destination(box, mx, domain):
     sink = mx(box, rules={"eod": lambda session, _: Slow(0.2)})
     for i in range(4):
-        box.dns.mx(f"d{i}.{domain}", (10, f"m.{domain}", sink.host))
+        box.dns.mx(f"d{i}.{domain}", (10, f"m{i}.{domain}", sink.host))
         send(box, "many", 5, f"d{i}.{domain}")
     wait_until(lambda: len(of(sink, "many")) == 20, 60, lambda: len(of(sink, "many")))
     for i in range(4):

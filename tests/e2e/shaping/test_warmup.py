@@ -70,7 +70,7 @@ def test_mail_without_another_source_waits(warming):
     submit(b, 8, "other.example", "s@alone.example", "w")
     wait_until(lambda: len(sent(b, ALONE)) == 5, 60, "five messages")
     cli = Cli(b)
-    said = wait_until(lambda: [d["why"] for d in cli.json("dest", "list") if d["destination"] == "other.example" and "source alone has reached" in d["why"]], 30, "why it waits")
+    said = wait_until(lambda: [d["why"] for d in cli.json("dest", "list") if d["destination"] == "mx:mx.dest.example" and "source alone has reached" in d["why"]], 30, "why it waits")
     assert "The source alone has reached today's warm-up limit (sources[].warmup.start" in said[0]
     assert "source alone has reached" in cli.run("explain", "--to", "w7@other.example", "--from", "s@alone.example").stdout
     assert "alone" in cli.run("sources").stdout.split("NEW SOURCE")[1]
@@ -90,7 +90,7 @@ def test_a_complaint_stops_the_growth(warming):
     b.write_config({"providers": [{"name": "bigmail", "domains": ["bigmail.example"]}, {"name": "strict", "domains": ["strict.example"]}]})
     b.processes["scheduler"].signal(1)
     wait_until(lambda: b.log("scheduler").events("config_reloaded"), 30, "the provider is known")
-    submit(b, 20, "strict.example")  # some of them draw the new source
+    submit(b, 60, "strict.example")  # after the first eight of each shard, some draw the new source
     wait_until(lambda: b.log("scheduler").events("warmup_paused"), 60, "the complaint")
     said = wait_until(lambda: budget(b, "new", "strict")["paused"], 60, "the reason")
     assert REFUSAL in said and budget(b, "new")["paused"] is None
