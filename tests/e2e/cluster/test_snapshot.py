@@ -53,6 +53,9 @@ def test_lone_node(box):
     for _ in range(3):  # however many fit into a second
         cli.ok("snapshot", "save", quick, "--rotate", "3")
     assert len(os.listdir(quick)) == 3
+    os.rename(os.path.join(quick, max(os.listdir(quick))), os.path.join(quick, "20990101T000000Z"))
+    cli.ok("snapshot", "save", quick, "--rotate", "1")
+    assert len(os.listdir(quick)) == 2, "a copy from a wrong clock does not push the new one out"
     assert f"/{new} is good" in cli.ok("snapshot", "check", series, config=False)
     assert cli.run("snapshot", "save", series, "--rotate", "0").returncode == 2
     late = box.submit("late@dest.example")

@@ -58,7 +58,7 @@ int cli_cmd_snapshot_save(struct cli *c)
     if (code == CLI_OK)
         mention_master_key(&s);
     if (code == CLI_OK && rotate > 0)
-        code = cli_rotate_old(c->args[0], s.b.taken_s, rotate);
+        code = cli_rotate_old(c->args[0], s.dir, s.b.taken_s, rotate);
     cli_save_fini(&s);
     pr_buf_fini(&dir);
     return code;

@@ -63,7 +63,7 @@ void cli_rotate_pick(const char *path, struct pr_buf *out)
     free(list);
 }
 
-int cli_rotate_old(const char *folder, uint64_t now_s, unsigned keep)
+int cli_rotate_old(const char *folder, const char *made, uint64_t now_s, unsigned keep)
 {
     struct dirent **list = NULL;
     struct pr_buf path = {0};
@@ -75,6 +75,7 @@ int cli_rotate_old(const char *folder, uint64_t now_s, unsigned keep)
         pr_buf_printf(&path, "%s/%s", folder, list[i]->d_name);
         bool complete = is_complete(folder, list[i]->d_name);
         bool stays = complete ? keep > 0 : strcmp(list[i]->d_name, yesterday) > 0; /* a new incomplete one may still be in progress */
+        stays = stays || strcmp(pr_buf_cstr(&path), made) == 0; /* a wrong clock may have named the others */
         keep -= complete && keep > 0;
         int err = stays ? 0 : pr_file_remove_tree(pr_buf_cstr(&path));
         if (err != 0)
