@@ -82,11 +82,11 @@ scheduler:
     size: 20Gi
     className: ""             # default: the cluster's default class
   # Adds schedulers when their CPU use, in percent of the request, or one of further HPA metrics stays high. It never removes one.
-  # omitReplicas: true leaves `replicas` out of the StatefulSet, for Argo CD and the like: docs/start/kubernetes.md
+  # omitReplicas: true, the default in a new release, leaves `replicas` out of the StatefulSet: docs/start/kubernetes.md
   autoscaling: {enabled: false, maxReplicas: 9, cpu: 70, metrics: [], omitReplicas: null}
   terminationGracePeriodSeconds: 3600 # the time that a scheduler has to give its replicas away when there are to be fewer
   spreadNodes: true           # spreads schedulers evenly over at least three nodes; false for smaller clusters
-  onePerNode: null            # true: they never share a node. Default: spreadNodes, if Helm knows of join secrets
+  onePerNode: null            # true: they never share a node. Default in a new release: spreadNodes
   resources: {requests: {cpu: 500m, memory: 1Gi}, limits: {memory: 2Gi}}
   nodeSelector: {}
   tolerations: []

@@ -659,6 +659,16 @@ spec:
           type: RuntimeDefault
       # A pod that the StatefulSet no longer wants first gives its replicas to the others. Any other one ends within seconds.
       terminationGracePeriodSeconds: 3600
+      # Two schedulers on one node could have two of a shard's three replicas.
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: postrider
+                  app.kubernetes.io/instance: "postrider"
+                  app.kubernetes.io/component: scheduler
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname

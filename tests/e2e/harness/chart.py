@@ -8,7 +8,7 @@ import subprocess
 import yaml
 
 from .admin import Admin
-from .box import ROOT, Process, program, root_option, sanitizer_env
+from .box import ROOT, VERSION, Process, program, root_option, sanitizer_env
 from .kube_secrets import serve_secrets
 from .ports import free_port
 from .stateful_set import StatefulSet
@@ -92,7 +92,7 @@ class Release:
     # ---- what Helm and the API server do
 
     def render(self, values):
-        docs = render(values)
+        docs = render({**values, "config": {"written_for": VERSION, **values.get("config", {})}})
         maps = {d["metadata"]["name"]: d["data"] for d in docs if d["kind"] == "ConfigMap"}
         return maps, {name: spec for name, _, spec, _ in pods(docs)}
 

@@ -1,16 +1,19 @@
 """Values written for an earlier chart keep working, with Helm and with tools that only render the chart."""
 
 import json
+import shutil
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
-from harness.chart import HELMS, render
+from harness.box import VERSION
+from harness.chart import CHART, HELMS, helm, render
 
 pytestmark = pytest.mark.skipif(not HELMS, reason="no helm: tests/chart/tools.sh build/tools")
 SECRETS, SETS = "/api/v1/namespaces/post/secrets", "/apis/apps/v1/namespaces/post/statefulsets"
 OLD_IMAGE = {"image": {"tag": "0.3.0"}}
+AUTOSCALED = {"autoscaling": {"enabled": True}}
 JOINED = {"metadata": {"annotations": {"meta.helm.sh/release-name": "mail"}}, "data": {"admin.token": "eA=="}}
 LISTED = {"data": {"allowed": "eA=="}}
 
@@ -77,20 +80,70 @@ def test_an_image_of_0_3_0_gets_settings_and_a_secret_without_a_job(in_cluster):
     assert look(render({**OLD_IMAGE, "keys": {"joinSecrets": True}})) == ("joined", None)
 
 
-def test_no_upgrade_makes_schedulers_wait_for_more_nodes(in_cluster):
-    def required(docs):
-        return "affinity" in schedulers(docs)["template"]["spec"]
+def anti_affinity(docs):
+    rules = schedulers(docs)["template"]["spec"].get("affinity", {}).get("podAntiAffinity", {})
+    return " ".join(rule.partition("During")[0] for rule in rules)
 
-    assert not required(render()) and not required(in_cluster({}, LISTED))
-    assert required(in_cluster({})) and required(in_cluster({}, JOINED))
-    assert required(render({"keys": {"joinSecrets": True}})) and required(render({"scheduler": {"onePerNode": True}}))
+
+def test_no_upgrade_makes_schedulers_wait_for_more_nodes(in_cluster):
+    five = {"scheduler": {"replicas": 5}}
+    for scheduler in (five["scheduler"], AUTOSCALED, {"podSpec": {"topologySpreadConstraints": []}}):
+        assert anti_affinity(render({"scheduler": scheduler})) == "preferred"
+    assert anti_affinity(render({**five, "config": {"written_for": "0.5.0"}})) == "preferred"
+    assert not anti_affinity(in_cluster({}, LISTED))
+    assert not anti_affinity(render({"keys": {"joinSecrets": False}}))
     for value in ("onePerNode", "spreadNodes"):
-        assert not required(in_cluster({"scheduler": {value: False}}, JOINED))
+        assert not anti_affinity(in_cluster({"scheduler": {value: False}}, JOINED))
+
+
+def test_schedulers_keep_their_own_nodes(in_cluster):
+    five = {"scheduler": {"replicas": 5}}
+    assert anti_affinity(in_cluster(five, JOINED)) == "required"
+    for values in (
+        {},
+        {**five, "config": {"written_for": "0.4.0"}},
+        {**five, "keys": {"joinSecrets": True}},
+        {"scheduler": {"replicas": 5, "onePerNode": True}},
+    ):
+        assert anti_affinity(render(values)) == "required", values
+
+
+def test_a_new_release_has_own_nodes_and_leaves_replicas_to_the_autoscaler(in_cluster):
+    values, current = {"scheduler": AUTOSCALED}, {"written_for": VERSION}
+    for docs in (
+        in_cluster(values),
+        in_cluster({**values, "keys": {"existingSecret": "comes-later"}}),
+        render({**values, "config": current}),
+        render({**values, "configFiles": {"main": current}}),
+    ):
+        assert anti_affinity(docs) == "required" and "replicas" not in schedulers(docs)
+
+
+def test_the_notes_advise_the_current_defaults(tmp_path):
+    """`helm template` leaves the notes out, so they are made an object."""
+    chart = shutil.copytree(CHART, tmp_path / "chart")
+    notes = (chart / "templates/NOTES.txt").read_text()
+    (chart / "templates/notes.yaml").write_text(
+        '{{ define "notes" }}' + notes + '{{ end }}notes: {{ include "notes" . | quote }}'
+    )
+    for release in ("0.4.0", "0.5.0", VERSION):
+        r = helm("template", chart, "-s", "templates/notes.yaml", values={"config": {"written_for": release}})
+        assert r.returncode == 0, r.stderr
+        assert (f"written_for: {VERSION}" in r.stdout) == (release != VERSION)
+        assert ("statistics are off" in r.stdout) == (release == "0.4.0")
 
 
 @pytest.mark.parametrize(
     "omit, written_for, rendered",
-    [(None, "0.3.0", 3), (None, None, 3), (None, "0.4.0", None), (False, "0.4.0", 3), (True, None, None)],
+    [
+        (None, "0.3.0", 3),
+        (None, None, 3),
+        (None, "0.4.0", None),
+        (None, "0.5.0", 3),
+        (None, VERSION, None),
+        (False, "0.4.0", 3),
+        (True, None, None),
+    ],
 )
 def test_no_upgrade_takes_autoscaled_schedulers_away(in_cluster, omit, written_for, rendered):
     values = {"scheduler": {"autoscaling": {"enabled": True, "omitReplicas": omit}}}

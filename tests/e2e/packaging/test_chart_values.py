@@ -8,7 +8,7 @@ import subprocess
 import pytest
 import yaml
 
-from harness.box import ROOT
+from harness.box import ROOT, VERSION
 from harness.chart import CHART, HELMS, Release, helm, pods, render
 
 pytestmark = pytest.mark.skipif(not HELMS, reason="no helm: tests/chart/tools.sh build/tools")
@@ -39,7 +39,7 @@ def test_a_copy_renders_the_same_without_secrets(tmp_path):
             assert copy.read_bytes() == f.read(), "run docs/tools/generate.sh"
 
 
-@pytest.mark.parametrize("version", ["0.2.0", "0.3.0", "0.4.0"])
+@pytest.mark.parametrize("version", ["0.2.0", "0.3.0", "0.4.0", "0.5.0"])
 def test_released_values_alone_are_enough(version, tmp_path):
     """`helm upgrade --reuse-values` takes no defaults of the new chart."""
     shutil.copytree(CHART, tmp_path / "chart")
@@ -192,10 +192,11 @@ def test_a_version_with_a_revision(tmp_path):
     assert set(re.findall(r"helm.sh/chart: (.*)", r.stdout)) == {"postrider-1.0.0_".ljust(63, "a")}
 
 
-def test_a_file_that_no_pod_has():
+@pytest.mark.parametrize("written_for", ["0.5.0", VERSION])
+def test_a_file_that_no_pod_has(written_for):
     config = {"ingress": {"http": {"tokens": "/etc/postrider/apps/tokens"}}}
     render({"config": config})
-    config["written_for"] = "0.5.0"
+    config["written_for"] = written_for
     r = helm("template", CHART, values={"config": config, "secretMounts": {"app": "tokens"}})
     assert r.returncode != 0 and "No pod has /etc/postrider/apps/tokens" in r.stderr
     render({"config": config, "secretMounts": {"apps": "tokens"}})

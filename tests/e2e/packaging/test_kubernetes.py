@@ -509,10 +509,10 @@ def upgrade_release(reader, adds_keys=True):
     reader.is_whole(3)
 
 
-@pytest.mark.parametrize("version", ["0.2.0", "0.3.0", "0.4.0"])
+@pytest.mark.parametrize("version", ["0.2.0", "0.3.0", "0.4.0", "0.5.0"])
 def test_released_with_listed_keys_upgrades_and_grows(reader, version):
     install_release(reader, version, own_secret=True)
-    upgrade_release(reader, adds_keys=version != "0.4.0")
+    upgrade_release(reader, adds_keys=version in ("0.2.0", "0.3.0"))
     with reader.sending():
         for line in printed("scale statefulset"):
             reader.run(line)

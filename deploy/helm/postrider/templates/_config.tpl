@@ -142,12 +142,18 @@ configMap: {name: {{ $map }}{{ $optional }}}
 {{- toJson $all }}
 {{- end }}
 
+{{/* The release that the settings are written for. */}}
+{{- define "postrider.writtenFor" -}}
+{{- $release := "0.1.0" }}
+{{- range include "postrider.givenSettings" . | fromJsonArray }}
+{{- $release = regexFind `^\d+\.\d+\.\d+$` (toString .written_for) | default $release }}
+{{- end }}
+{{- $release }}
+{{- end }}
+
 {{/* Not empty if the settings ask for the defaults of 0.5.0 or later. */}}
 {{- define "postrider.safeDefaults" -}}
-{{- range include "postrider.givenSettings" . | fromJsonArray }}
-{{- $release := regexFind `^\d+\.\d+\.\d+$` (toString .written_for) }}
-{{- if semverCompare ">=0.5.0" ($release | default "0.1.0") }}true{{ end }}
-{{- end }}
+{{ if semverCompare ">=0.5.0" (include "postrider.writtenFor" .) }}true{{ end }}
 {{- end }}
 
 {{/* What to say if the settings name files in /etc/postrider that no pod has. `config check` only warns of them,

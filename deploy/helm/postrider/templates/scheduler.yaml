@@ -3,19 +3,24 @@
 {{ include "postrider.podSpec" (list . "scheduler" $v) | trim }}
 # A pod that the StatefulSet no longer wants first gives its replicas to the others. Any other one ends within seconds.
 terminationGracePeriodSeconds: {{ $v.terminationGracePeriodSeconds | default 3600 }}
-{{- /* Releases with a Secret of make-keys.sh have never had this rule, and may have fewer nodes than schedulers. */}}
-{{- $onePerNode := $v.onePerNode }}
-{{- if not (kindIs "bool" $onePerNode) }}
-{{- $onePerNode = and $v.spreadNodes (eq (include "postrider.likelyKeyLayout" .) "joined") }}
-{{- end }}
-{{- if $onePerNode }}
+{{- $antiAffinity := include "postrider.antiAffinity" . }}
+{{- if $antiAffinity }}
 # Two schedulers on one node could have two of a shard's three replicas.
 affinity:
   podAntiAffinity:
+    {{- if eq $antiAffinity "required" }}
     requiredDuringSchedulingIgnoredDuringExecution:
       - topologyKey: kubernetes.io/hostname
         labelSelector:
           matchLabels: {{- include "postrider.selector" (list . "scheduler") | nindent 12 }}
+    {{- else }}
+    preferredDuringSchedulingIgnoredDuringExecution:
+      - weight: 100
+        podAffinityTerm:
+          topologyKey: kubernetes.io/hostname
+          labelSelector:
+            matchLabels: {{- include "postrider.selector" (list . "scheduler") | nindent 14 }}
+    {{- end }}
 {{- end }}
 topologySpreadConstraints:
   - maxSkew: 1
@@ -107,7 +112,7 @@ metadata:
   {{- $wasOmitted := dig "metadata" "annotations" "postrider/replicas" "" $live }}
   {{- $omit := $v.autoscaling.omitReplicas }}
   {{- if not (kindIs "bool" $omit) }}
-  {{- $omit = or $wasOmitted (eq (toString (.Values.config).written_for) "0.4.0") }}
+  {{- $omit = or $wasOmitted (include "postrider.newSchedulerDefaults" .) }}
   {{- end }}
   {{- $replicas = max $v.replicas (dig "spec" "replicas" 0 $live) }}
   {{- if and $omit (or $wasOmitted (not $live)) }}{{ $replicas = 0 }}{{ end }}
