@@ -8,6 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/backup/lineage.h"
+#include "common/backup/retired.h"
 #include "common/base/alloc.h"
 #include "common/sys/file.h"
 
@@ -31,13 +33,6 @@ static struct object_name piece_name(const char *backup, const struct backup_fil
     struct object_name n;
     (void)snprintf(n.text, sizeof n.text, BACKUP_DATA "%s/shard-%02u/%s/%" PRIu64, backup, f->shard, f->name, offset);
     return n;
-}
-
-static int compare_name(const void *name, const void *item) { return strcmp(name, *(const char *const *)item); }
-
-static bool is_listed(const struct storage_names *l, const char *name)
-{
-    return l->n > 0 && bsearch(name, l->names, l->n, sizeof *l->names, compare_name) != NULL;
 }
 
 /* ---- reading ---- */
@@ -187,6 +182,8 @@ int pr_catalog_begin(struct pr_storage *s, uint64_t from_s, struct pr_slice reco
         struct storage_names l = {0};
         pr_backup_stamp(from_s, ret_name);
         rc = pr_storage_list(s, name_in(BACKUP_DATA, ret_name, "/").text, &l, reterr);
+        if (rc == 0) /* the record of a failed upload must not name the objects of this one */
+            rc = pr_storage_list(s, name_in(BACKUP_RETIRED, ret_name, "/").text, &l, reterr);
         taken = l.n > 0;
         pr_storage_names_fini(&l);
     }
@@ -213,13 +210,21 @@ int pr_catalog_copy_file(struct pr_storage *s, const char *from, const char *nam
     return rc;
 }
 
+bool pr_catalog_has_pieces(const struct storage_names *objects, const char *name, const struct backup *b)
+{
+    for (size_t i = 0; i < b->n; i++)
+        for (uint64_t at = 0; at < b->files[i].size; at += BACKUP_PIECE_BYTES)
+            if (pr_storage_names_find(objects, piece_name(name, &b->files[i], at).text) == SIZE_MAX)
+                return false;
+    return true;
+}
+
 int pr_catalog_check_pieces(struct pr_storage *s, const char *name, const struct backup *b, struct pr_buf *reterr)
 {
     struct storage_names l = {0};
     int rc = pr_storage_list(s, name_in(BACKUP_DATA, name, "/").text, &l, reterr);
-    for (size_t i = 0; i < b->n; i++)
-        for (uint64_t at = 0; rc == 0 && at < b->files[i].size; at += BACKUP_PIECE_BYTES)
-            rc = is_listed(&l, piece_name(name, &b->files[i], at).text) ? 0 : PR_ENOTFOUND;
+    if (rc == 0 && !pr_catalog_has_pieces(&l, name, b))
+        rc = PR_ENOTFOUND;
     if (rc == PR_ENOTFOUND)
         pr_buf_printf(reterr, "a part of the backup has vanished from %s", pr_storage_place(s));
     pr_storage_names_fini(&l);
@@ -239,36 +244,25 @@ int pr_catalog_complete(struct pr_storage *s, const char *name, const struct bac
     return rc;
 }
 
-int pr_catalog_delete(struct pr_storage *s, const char *name, struct pr_buf *reterr)
+int pr_catalog_discard(struct pr_storage *s, const char *name, struct pr_buf *reterr)
 {
-    PR_TRY(pr_storage_delete(s, name_in(BACKUP_MANIFESTS, name, "").text, reterr));
-    return pr_storage_delete_folder(s, name_in(BACKUP_DATA, name, "/").text, reterr);
+    struct storage_names l = {0};
+    pr_storage_names_add(&l, pr_slice_str(name_in(BACKUP_MANIFESTS, name, "").text));
+    int rc = pr_storage_list(s, name_in(BACKUP_DATA, name, "/").text, &l, reterr);
+    if (rc == 0)
+        rc = pr_retired_add(s, name, &l, reterr);
+    pr_storage_names_fini(&l);
+    return rc;
 }
 
-int pr_catalog_prune(struct pr_storage *s, size_t keep, char ret_oldest[BACKUP_STAMP_LEN + 1], struct pr_buf *reterr)
+int pr_catalog_set_newest(struct pr_storage *s, const char *name, char ret_previous[BACKUP_STAMP_LEN + 1],
+                          struct pr_buf *reterr)
 {
-    struct storage_names backups = {0}, pieces = {0};
-    int rc = pr_catalog_list(s, &backups, reterr);
-    size_t surplus = backups.n - PR_MIN(keep, backups.n);
-    const struct storage_names kept = {.names = backups.n == 0 ? NULL : backups.names + surplus,
-                                       .n = backups.n - surplus};
-    (void)snprintf(ret_oldest, BACKUP_STAMP_LEN + 1, "%s", kept.n == 0 ? "" : kept.names[0]);
-    if (rc == 0 && kept.n > 0)
-        rc = pr_storage_put(s, NEWEST, pr_slice_str(kept.names[kept.n - 1]), reterr);
-    for (size_t i = 0; rc == 0 && i < surplus; i++)
-        rc = pr_storage_delete(s, name_in(BACKUP_MANIFESTS, backups.names[i], "").text, reterr);
-    if (rc == 0 && kept.n > 0)
-        rc = pr_storage_list(s, BACKUP_DATA, &pieces, reterr);
-    for (size_t i = 0; rc == 0 && i < pieces.n; i++) {
-        char of[BACKUP_STAMP_LEN + 1];
-        struct pr_slice rest, name = pr_slice_cut(pr_slice_str(pieces.names[i] + strlen(BACKUP_DATA)), '/', &rest);
-        (void)snprintf(of, sizeof of, "%.*s", PR_SLICE_ARG(name));
-        if (pr_backup_stamp_time(name) != 0 && !is_listed(&kept, of) && strcmp(of, kept.names[kept.n - 1]) < 0)
-            rc = pr_storage_delete(s, pieces.names[i], reterr);
-    }
-    pr_storage_names_fini(&backups);
-    pr_storage_names_fini(&pieces);
-    return rc;
+    struct pr_buf previous = {0};
+    int rc = pr_storage_get_or_empty(s, NEWEST, &previous, reterr);
+    (void)snprintf(ret_previous, BACKUP_STAMP_LEN + 1, "%s", pr_buf_cstr(&previous));
+    pr_buf_fini(&previous);
+    return rc != 0 ? rc : pr_storage_put(s, NEWEST, pr_slice_str(name), reterr);
 }
 
 /* ---- the owner ---- */
@@ -288,18 +282,20 @@ int pr_catalog_check_owner(struct pr_storage *s, uint64_t cluster_id, struct pr_
     uint64_t owner;
     int rc = pr_catalog_read_owner(s, &owner, reterr);
     if (rc == 0 && owner != cluster_id) {
-        pr_buf_printf(reterr,
-                      "%s belongs to the cluster %016" PRIx64 ", and this is %016" PRIx64
-                      ": restore from it, choose another backup.to, or take it over with postrider backup now --claim",
-                      pr_storage_place(s), owner, cluster_id);
+        pr_buf_printf(reterr, "%s belongs to the cluster %016" PRIx64 ", and this is %016" PRIx64, pr_storage_place(s),
+                      owner, cluster_id);
         rc = PR_ECONFLICT;
     }
     return rc;
 }
 
-int pr_catalog_set_owner(struct pr_storage *s, uint64_t cluster_id, struct pr_buf *reterr)
+int pr_catalog_set_owner(struct pr_storage *s, uint64_t cluster_id, uint64_t source, struct pr_buf *reterr)
 {
     char text[17];
+    struct lineage lineage;
+    PR_TRY(pr_lineage_read(s, &lineage, reterr));
+    pr_lineage_add(&lineage, cluster_id, source);
+    PR_TRY(pr_lineage_write(s, &lineage, reterr));
     (void)snprintf(text, sizeof text, "%016" PRIx64, cluster_id);
     return put_checked(s, OWNER, pr_slice_str(text), reterr);
 }

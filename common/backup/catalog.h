@@ -1,13 +1,15 @@
 /* catalog.h - the backups in a storage:
  *
  *   owner                              the id of the one cluster that may write here
+ *   lineage                            all owners so far (lineage.h)
  *   newest                             the name of the last complete backup, so that its loss is noticed
  *   master-keys/ID                     every master key that it has had
  *   backups/NAME                       a manifest; NAME is a time (manifest.h)
  *   data/NAME/begun                    the name is taken; it has the master keys of that time (struct wire_backup)
  *   data/NAME/shard-NN/FILE/OFFSET     the files, in pieces
+ *   retired/NAME/ID                    deleted objects whose versions are still to be purged (retired.h)
  *
- * A manifest is written after its pieces and deleted before them. Pieces without one are the remains of an upload.
+ * A manifest is written after its pieces and deleted before them.
  *
  * Owns: nothing. Thread and errors: as in storage.h. */
 #ifndef PR_BACKUP_CATALOG_H
@@ -41,7 +43,8 @@ PR_MUST_USE int pr_catalog_check_newest(struct pr_storage *s, const char *name, 
 /* What pr_catalog_begin was given; empty in a backup of 0.4.0. */
 PR_MUST_USE int pr_catalog_read_record(struct pr_storage *s, const char *name, struct pr_buf *ret,
                                        struct pr_buf *reterr);
-/* Without reading them. PR_ENOTFOUND: one is missing. */
+bool pr_catalog_has_pieces(const struct storage_names *objects, const char *name, const struct backup *b);
+/* Checks that all pieces exist, without reading them. PR_ENOTFOUND: one is missing. */
 PR_MUST_USE int pr_catalog_check_pieces(struct pr_storage *s, const char *name, const struct backup *b,
                                         struct pr_buf *reterr);
 /* Writes the shard's files into a new directory, and checks their hashes. */
@@ -60,17 +63,17 @@ PR_MUST_USE int pr_catalog_copy_file(struct pr_storage *s, const char *from, con
 /* Writes the manifest, if the storage still belongs to the backup's cluster and has all its files. */
 PR_MUST_USE int pr_catalog_complete(struct pr_storage *s, const char *name, const struct backup *b,
                                     struct pr_buf *reterr);
-/* Deletes one backup, or its remains. */
-PR_MUST_USE int pr_catalog_delete(struct pr_storage *s, const char *name, struct pr_buf *reterr);
-/* Deletes all but the newest `keep` backups, and the remains of uploads that began before the newest. ret_oldest: the
- * name of the oldest that is kept, or empty. */
-PR_MUST_USE int pr_catalog_prune(struct pr_storage *s, size_t keep, char ret_oldest[BACKUP_STAMP_LEN + 1],
-                                 struct pr_buf *reterr);
+/* Deletes what a failed upload has written. */
+PR_MUST_USE int pr_catalog_discard(struct pr_storage *s, const char *name, struct pr_buf *reterr);
+/* ret_previous: the name that was noted before, or empty. */
+PR_MUST_USE int pr_catalog_set_newest(struct pr_storage *s, const char *name, char ret_previous[BACKUP_STAMP_LEN + 1],
+                                      struct pr_buf *reterr);
 
 PR_MUST_USE int pr_catalog_read_owner(struct pr_storage *s, uint64_t *ret, struct pr_buf *reterr);
 /* PR_ECONFLICT: it belongs to another cluster; PR_ENOTFOUND: to none. */
 PR_MUST_USE int pr_catalog_check_owner(struct pr_storage *s, uint64_t cluster_id, struct pr_buf *reterr);
-PR_MUST_USE int pr_catalog_set_owner(struct pr_storage *s, uint64_t cluster_id, struct pr_buf *reterr);
+/* source: as for pr_lineage_add. */
+PR_MUST_USE int pr_catalog_set_owner(struct pr_storage *s, uint64_t cluster_id, uint64_t source, struct pr_buf *reterr);
 
 PR_MUST_USE int pr_catalog_put_key(struct pr_storage *s, const struct master_key *key, struct pr_buf *reterr);
 /* Adds them to those in *ret, oldest last. PR_ECORRUPT: one is damaged, and *ret has the others. */

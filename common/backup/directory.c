@@ -215,5 +215,9 @@ static int list_files(void *self, const char *folder, struct storage_names *out,
     return rc;
 }
 
-const struct medium pr_medium_directory = {open_directory, close_directory, put_file, get_file,
-                                           remove_file,    list_files,      NULL,     NULL};
+const struct medium pr_medium_directory = {.open = open_directory,
+                                           .close = close_directory,
+                                           .put = put_file,
+                                           .get = get_file,
+                                           .remove = remove_file,
+                                           .list = list_files};

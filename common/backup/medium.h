@@ -17,12 +17,12 @@ struct medium {
     int (*list)(void *self, const char *folder, struct storage_names *out, struct pr_buf *why);
     /* These may be NULL. The first makes a further connection, which borrows from `self`. */
     int (*duplicate)(const void *self, void **ret, struct pr_buf *why);
-    int (*delete_versions)(void *self, const char *folder, uint64_t until_s, struct pr_buf *why);
+    bool (*has_versions)(const void *self);
+    int (*list_versions)(void *self, const char *folder, struct storage_versions *out, struct pr_buf *why);
+    int (*remove_version)(void *self, const struct storage_version *v, struct pr_buf *why);
 };
 extern const struct medium pr_medium_directory, pr_medium_s3;
 
 bool pr_storage_is_name(struct pr_slice name);
-/* Ignores a name that is not valid: it is not one of ours. */
-void pr_storage_names_add(struct storage_names *l, struct pr_slice name);
 
 #endif

@@ -4,7 +4,6 @@
 #include <openssl/sha.h>
 #include <poll.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "common/backup/medium.h"
 #include "common/backup/s3_text.h"
@@ -352,14 +351,15 @@ static int list_objects(void *self, const char *folder, struct storage_names *ou
 
 /* ---- versions ---- */
 
-struct versions {
-    struct s3_version *of;
-    size_t n, cap;
-    struct pr_arena arena;
-};
+static bool has_versions(const void *self) { return ((const struct s3 *)self)->versioned; }
 
-static int list_versions(struct s3 *s, const char *folder, uint64_t until_s, struct versions *out, struct pr_buf *why)
+static int list_versions(void *self, const char *folder, struct storage_versions *out, struct pr_buf *why)
 {
+    struct s3 *s = self;
+    if (!s->bucket.deletes_versions) {
+        pr_buf_str(why, "backup.s3.delete_versions is off");
+        return PR_EIO;
+    }
     const struct pr_slice under = pr_arena_format(&out->arena, "%s%s", s->bucket.prefix, folder);
     struct pr_slice page = {0};
     struct s3_version v;
@@ -373,49 +373,29 @@ static int list_versions(struct s3 *s, const char *folder, uint64_t until_s, str
         PR_TRY(request(s, "GET", pr_arena_take_cstr(&out->arena, &url), (struct pr_slice){0}, why));
         page = pr_buf_slice(&s->answer);
         for (struct pr_slice rest = page; pr_s3_version_next(&rest, &v);) {
-            if ((v.latest && !v.marker) || v.written_s == 0 || v.written_s > until_s || v.id.len == 0 ||
-                !pr_slice_starts(v.key, under) || !pr_storage_is_name(pr_slice_from(v.key, under.len)))
+            if (v.id.len == 0 || !pr_slice_starts(v.key, under) || !pr_storage_is_name(pr_slice_from(v.key, under.len)))
                 continue;
-            v.key = pr_arena_dup(&out->arena, pr_slice_from(v.key, strlen(s->bucket.prefix)));
-            v.id = pr_arena_dup(&out->arena, v.id);
             PR_ARRAY_GROW(out->of, out->n, out->cap, 64);
-            out->of[out->n++] = v;
+            out->of[out->n++] = (struct storage_version){
+                .name = pr_arena_cstr(&out->arena, pr_slice_from(v.key, strlen(s->bucket.prefix))),
+                .id = pr_arena_cstr(&out->arena, v.id),
+                .written_s = v.written_s,
+                .latest = v.latest,
+                .marker = v.marker};
         }
     }
     return 0;
 }
 
-/* So the first that is locked ends the work, and no marker goes before the versions that it hides. */
-static int oldest_first(const void *a, const void *b)
+static int remove_version(void *self, const struct storage_version *v, struct pr_buf *why)
 {
-    const struct s3_version *x = a, *y = b;
-    return x->written_s == y->written_s ? x->marker - y->marker : x->written_s < y->written_s ? -1 : 1;
-}
-
-static int delete_versions(void *self, const char *folder, uint64_t until_s, struct pr_buf *why)
-{
-    struct s3 *s = self;
-    struct versions l = {0};
-    if (!s->versioned)
-        return 0;
-    if (!s->bucket.deletes_versions) {
-        pr_buf_str(why, "backup.s3.delete_versions is off");
-        return PR_EIO;
-    }
-    int rc = list_versions(s, folder, until_s, &l, why);
-    if (l.n > 1)
-        qsort(l.of, l.n, sizeof *l.of, oldest_first);
-    for (size_t i = 0; rc == 0 && i < l.n; i++) {
-        struct pr_buf name = {0};
-        pr_buf_printf(&name, "%.*s?versionId=", PR_SLICE_ARG(l.of[i].key));
-        pr_percent_encode(l.of[i].id, &name);
-        rc = remove_object(s, pr_buf_cstr(&name), why);
-        pr_buf_fini(&name);
-    }
-    pr_free(l.of);
-    pr_arena_fini(&l.arena);
+    struct pr_buf name = {0};
+    pr_buf_printf(&name, "%s?versionId=", v->name);
+    pr_percent_encode(pr_slice_str(v->id), &name);
+    int rc = remove_object(self, pr_buf_cstr(&name), why);
+    pr_buf_fini(&name);
     return rc;
 }
 
-const struct medium pr_medium_s3 = {open_bucket,   close_bucket, put_object, get_object,
-                                    remove_object, list_objects, duplicate,  delete_versions};
+const struct medium pr_medium_s3 = {open_bucket,  close_bucket, put_object,   get_object,    remove_object,
+                                    list_objects, duplicate,    has_versions, list_versions, remove_version};

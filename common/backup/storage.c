@@ -200,10 +200,14 @@ int pr_storage_get(struct pr_storage *s, const char *name, struct pr_buf *ret, s
     return o.rc;
 }
 
-int pr_storage_delete_versions(struct pr_storage *s, const char *folder, uint64_t until_s, struct pr_buf *reterr)
+int pr_storage_get_or_empty(struct pr_storage *s, const char *name, struct pr_buf *ret, struct pr_buf *reterr)
 {
-    int rc = s->medium->delete_versions == NULL ? 0 : s->medium->delete_versions(s->self, folder, until_s, &s->why);
-    return conclude(s, rc, "delete the old versions of", folder, reterr);
+    const size_t said = reterr->len;
+    int rc = pr_storage_get(s, name, ret, reterr);
+    if (!pr_storage_lacks(rc))
+        return rc;
+    reterr->len = said;
+    return 0;
 }
 
 int pr_storage_delete(struct pr_storage *s, const char *name, struct pr_buf *reterr)
@@ -212,14 +216,11 @@ int pr_storage_delete(struct pr_storage *s, const char *name, struct pr_buf *ret
     return conclude(s, rc, "delete", name, reterr);
 }
 
-int pr_storage_delete_folder(struct pr_storage *s, const char *folder, struct pr_buf *reterr)
+int pr_storage_delete_all(struct pr_storage *s, const struct storage_names *l, struct pr_buf *reterr)
 {
-    struct storage_names l = {0};
-    int rc = pr_storage_list(s, folder, &l, reterr);
-    for (size_t i = 0; rc == 0 && i < l.n; i++)
-        rc = pr_storage_delete(s, l.names[i], reterr);
-    pr_storage_names_fini(&l);
-    return rc;
+    for (size_t i = 0; i < l->n; i++)
+        PR_TRY(pr_storage_delete(s, l->names[i], reterr));
+    return 0;
 }
 
 static int by_name(const void *a, const void *b) { return strcmp(*(const char *const *)a, *(const char *const *)b); }
@@ -240,9 +241,56 @@ void pr_storage_names_add(struct storage_names *l, struct pr_slice name)
     l->names[l->n++] = pr_arena_cstr(&l->arena, name);
 }
 
+size_t pr_storage_names_find(const struct storage_names *l, const char *name)
+{
+    const char **found = l->n == 0 ? NULL : bsearch(&name, l->names, l->n, sizeof *l->names, by_name);
+    return found == NULL ? SIZE_MAX : (size_t)(found - l->names);
+}
+
 void pr_storage_names_fini(struct storage_names *l)
 {
     pr_free(l->names);
     pr_arena_fini(&l->arena);
     *l = (struct storage_names){0};
+}
+
+/* ---- versions ---- */
+
+bool pr_storage_has_versions(const struct pr_storage *s)
+{
+    return s->medium->has_versions != NULL && s->medium->has_versions(s->self);
+}
+
+/* Deleting a marker before the versions that it hides would bring the object back. */
+static int in_order_of_deletion(const void *a, const void *b)
+{
+    const struct storage_version *x = a, *y = b;
+    const int names = strcmp(x->name, y->name);
+    if (names != 0)
+        return names;
+    if (x->marker != y->marker)
+        return x->marker - y->marker;
+    return (x->written_s > y->written_s) - (x->written_s < y->written_s);
+}
+
+int pr_storage_list_versions(struct pr_storage *s, const char *folder, struct storage_versions *out,
+                             struct pr_buf *reterr)
+{
+    int rc = s->medium->list_versions(s->self, folder, out, &s->why);
+    if (out->n > 1)
+        qsort(out->of, out->n, sizeof *out->of, in_order_of_deletion);
+    return conclude(s, rc, "list the versions of", folder, reterr);
+}
+
+int pr_storage_delete_version(struct pr_storage *s, struct storage_version *v, struct pr_buf *reterr)
+{
+    int rc = v->deleted ? 0 : s->medium->remove_version(s->self, v, &s->why);
+    v->deleted = rc == 0;
+    return conclude(s, rc, "delete an old version of", v->name, reterr);
+}
+
+void pr_storage_versions_fini(struct storage_versions *l)
+{
+    pr_free(l->of);
+    pr_arena_fini(&l->arena);
 }

@@ -41,22 +41,44 @@ struct storage_object {
 void pr_storage_get_many(struct pr_storage *s, struct storage_object *objects, size_t n);
 /* The storage has answered, but the object is missing or unusable. */
 static inline bool pr_storage_lacks(int rc) { return rc == PR_ENOTFOUND || rc == PR_ECORRUPT || rc == PR_EDENIED; }
+/* As pr_storage_get, but such an object counts as empty. */
+PR_MUST_USE int pr_storage_get_or_empty(struct pr_storage *s, const char *name, struct pr_buf *ret,
+                                        struct pr_buf *reterr);
 /* It is no error if there is no such object. */
 PR_MUST_USE int pr_storage_delete(struct pr_storage *s, const char *name, struct pr_buf *reterr);
-/* Everything in the folder, at any depth. */
-PR_MUST_USE int pr_storage_delete_folder(struct pr_storage *s, const char *folder, struct pr_buf *reterr);
-/* What a bucket with versioning has kept of deleted and replaced objects that were written up to that time. */
-PR_MUST_USE int pr_storage_delete_versions(struct pr_storage *s, const char *folder, uint64_t until_s,
-                                           struct pr_buf *reterr);
 
 struct storage_names {
     const char **names; /* whole names, in the order of strcmp */
     size_t n, cap;
     struct pr_arena arena;
 };
-/* Everything in the folder, at any depth. *ret is all zero before, and needs fini even after an error. */
+/* Adds everything in the folder, at any depth, to *ret, which needs fini even after an error. */
 PR_MUST_USE int pr_storage_list(struct pr_storage *s, const char *folder, struct storage_names *ret,
                                 struct pr_buf *reterr);
+/* Appends without sorting. Ignores a name that is not valid: it is not one of ours. */
+void pr_storage_names_add(struct storage_names *l, struct pr_slice name);
+/* The index in a sorted list, or SIZE_MAX. */
+size_t pr_storage_names_find(const struct storage_names *l, const char *name);
 void pr_storage_names_fini(struct storage_names *l);
+PR_MUST_USE int pr_storage_delete_all(struct pr_storage *s, const struct storage_names *l, struct pr_buf *reterr);
+
+/* True once an answer has shown that it is a bucket with versioning. The rest is only for those. */
+bool pr_storage_has_versions(const struct pr_storage *s);
+struct storage_version {
+    const char *name, *id;
+    uint64_t written_s; /* 0: not known */
+    bool latest, marker, deleted;
+};
+struct storage_versions {
+    struct storage_version *of; /* by name and then oldest first, but a name's delete markers come last */
+    size_t n, cap;
+    struct pr_arena arena;
+};
+/* Adds those in the folder. It fails unless backup.s3.delete_versions is on. */
+PR_MUST_USE int pr_storage_list_versions(struct pr_storage *s, const char *folder, struct storage_versions *out,
+                                         struct pr_buf *reterr);
+/* This cannot be undone, so only retired.c calls it. */
+PR_MUST_USE int pr_storage_delete_version(struct pr_storage *s, struct storage_version *v, struct pr_buf *reterr);
+void pr_storage_versions_fini(struct storage_versions *l);
 
 #endif

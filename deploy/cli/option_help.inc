@@ -5,7 +5,7 @@
 {CLI_UNTIL, "restore", "undo what was done after this time, like 2027-01-04T09:00:00Z, or 20m for so long ago"},
 {CLI_DRY_RUN, "restore", "only say what would come back; the daemons may be running"},
 {CLI_TAKE_OVER, "restore", "take backup.to even from a cluster that still writes there"},
-{CLI_CLAIM, "backup", "use backup.to although another cluster, or a copy of this one, has written there"},
+{CLI_CLAIM, "backup", "take backup.to over from another cluster, or a copy of this one, that no longer uses it"},
 {CLI_STATE, "tenant", "active, suspended or deleted"},
 {CLI_DOMAIN, "init,app", "domain that your mail is sent from"},
 {CLI_DOMAIN, "dkim", "domain that the key signs for"},

@@ -8,20 +8,19 @@
 #include "common/backup/catalog.h"
 #include "common/sys/clock.h"
 #include "scheduler/backup/audit.h"
+#include "scheduler/backup/ownership.h"
+#include "scheduler/backup/retention.h"
 #include "scheduler/backup/saved_keys.h"
 #include "scheduler/backup/schedule.h"
 #include "scheduler/events/follower.h"
-#include "scheduler/journal/prune.h"
 #include "scheduler/journal/stored.h"
-#include "scheduler/journal/timeline.h"
 #include "scheduler/shard/replicas.h"
-#include "scheduler/shard/writes.h"
 #include "scheduler/state/keyring.h"
 #include "scheduler/state/metrics.h"
 
 #define SUBJECT PR_SLICE_LIT("backup.to")
 
-enum { TURN_MS = 1000, POLL_MS = 200, STOP_MS = 2000, COMMIT_MS = 5000, ROUND_MS = 15000, ROUND_POLL_MS = 20 };
+enum { TURN_MS = 1000, POLL_MS = 200, STOP_MS = 2000, ROUND_MS = 15000, ROUND_POLL_MS = 20 };
 /* Each refresh lists the journal, and requests cost money. */
 enum { REFRESH_MS = 15000, REFRESH_MS_PER_OBJECT = 5, REFRESH_MAX_MS = 300000, REFRESH_AGAIN_MS = 10000 };
 enum { SETTLE_MS = 10000 }; /* by then all shards have leaders, and their journals have begun */
@@ -41,6 +40,7 @@ struct backups {
     struct backup_audit *audit;
     struct audit_result audited;
     char newest[BACKUP_STAMP_LEN + 1]; /* of any cluster */
+    uint64_t newest_of;                /* that cluster; 0: not known */
     struct saved_keys keys;
     struct backup_upload upload;
     struct backup_result run;
@@ -70,43 +70,9 @@ static void set_newest(struct backups *x, uint64_t taken_s, uint64_t bytes)
 
 /* ---- the storage ---- */
 
-/* Notes that the cluster has owned the storage; a claim also lifts its fence. PR_EAGAIN: it is fenced. */
-static int update_fence(struct backups *x, bool claim, struct pr_buf *why)
+static struct ownership ownership_of(struct backups *x)
 {
-    struct replicas *shards = x->n.node.shards;
-    struct pr_row row = {ROW_FENCE, .fence = {0}};
-    int rc = 0;
-    if (!sched_follower_enter(&x->follower))
-        return PR_ECLOSED;
-    if (sched_replicas_has(shards, 0) &&
-        (!sched_fence_read(sched_shard_stage(shards->of[0]), x->n.cluster_id, &x->follower.config->backup, &row) ||
-         claim) &&
-        x->leads) {
-        row.fence = (struct wire_fence){row.fence.scope, STANDING_GOOD, claim ? pr_clock_now().wall.ms : 0};
-        rc = sched_write_row(x->n.node.writes, 0, &row, COMMIT_MS);
-    }
-    sched_follower_leave(&x->follower);
-    if (rc != 0 && claim)
-        pr_buf_printf(why, "the claim cannot be stored: %s", pr_strerror(rc));
-    else if (row.fence.cause != STANDING_GOOD)
-        pr_buf_printf(why, "the storage %s: see postrider status", sched_standing_text(row.fence.cause));
-    else
-        return 0;
-    return PR_EAGAIN;
-}
-
-/* Without an owner, which a lifecycle rule may have removed, the storage belongs to the newest backup's cluster. */
-static int take_storage(struct backups *x, bool claim, struct pr_buf *why)
-{
-    const bool own = sched_backups_state(x).newest_s != 0;
-    int rc = pr_catalog_check_owner(x->storage, x->n.cluster_id, why);
-    if (rc == PR_ENOTFOUND && x->newest[0] != '\0' && !claim && !own)
-        pr_buf_str(why, ", although there are backups: take them over with postrider backup now --claim");
-    else if (rc == PR_ENOTFOUND || (claim && rc == PR_ECONFLICT) || ((claim || own) && rc == PR_ECORRUPT)) {
-        pr_buf_clear(why);
-        rc = pr_catalog_set_owner(x->storage, x->n.cluster_id, why);
-    }
-    return rc != 0 ? rc : update_fence(x, claim, why);
+    return (struct ownership){&x->follower, &x->n, x->storage, x->leads, x->newest[0] != '\0', x->newest_of};
 }
 
 static struct pr_bits present_shards(struct backups *x)
@@ -134,6 +100,7 @@ static int read_newest(struct backups *x, bool audits, struct pr_buf *why)
     if (rc == PR_EIO || rc == PR_ECLOSED)
         return rc;
     bool own = rc == 0 && pr_parse_hex64(pr_slice_str(b.cluster), &of) == 0 && of == x->n.cluster_id;
+    x->newest_of = of;
     const struct audit_subject subject = {x->storage, of, x->newest, &b, present_shards(x)};
     if (own && audits) { /* backups go on if the journal cannot be read */
         rc = sched_backup_audit(&x->audit, &subject, &result, why);
@@ -164,8 +131,9 @@ static int refresh_storage(struct backups *x, bool claim, struct pr_buf *keys, s
     int rc = pr_storage_open(&x->opened_with->backup, &x->follower.stopping, &x->storage, why);
     if (rc == 0)
         rc = read_newest(x, keys == NULL, why);
+    const struct ownership ownership = ownership_of(x);
     if (rc == 0)
-        rc = take_storage(x, claim, why);
+        rc = sched_ownership_take(&ownership, claim, why);
     if (rc == 0)
         rc = x->follower.stopping ? PR_ECLOSED
                                   : sched_saved_keys_store(&x->keys, x->n.node.keyring, x->storage, keys, why);
@@ -184,29 +152,18 @@ static bool must_refresh(struct backups *x)
            (x->storage != NULL && sched_saved_keys_lack(&x->keys, x->n.node.keyring));
 }
 
-/* Object Lock refuses that for as long as it was set up to, so it is no failure. */
-static void delete_versions(struct backups *x, uint64_t until_s)
-{
-    static const char *const folders[] = {BACKUP_MANIFESTS, BACKUP_DATA, JOURNAL_FOLDER};
-    struct pr_buf why = {0};
-    for (size_t i = 0; i < PR_ARRAY_LEN(folders); i++) {
-        if (pr_storage_delete_versions(x->storage, folders[i], until_s, &why) != 0 && !x->follower.stopping)
-            pr_warn(x->n.node.log, "backup_versions_kept", PR_S("error", pr_buf_cstr(&why)));
-        pr_buf_fini(&why);
-    }
-}
-
 static int prune(struct backups *x, struct pr_buf *why)
 {
-    char oldest[BACKUP_STAMP_LEN + 1];
-    struct backup b;
-    PR_TRY(pr_catalog_prune(x->storage, x->follower.config->backup.keep, oldest, why));
-    PR_TRY(pr_catalog_read(x->storage, oldest, &b, why));
-    int rc = sched_journal_prune(x->storage, b.taken_s * 1000, why);
-    if (rc == 0)
-        delete_versions(x, b.taken_s);
-    pr_backup_fini(&b);
-    return rc;
+    struct retention r = {x->storage, x->n.cluster_id, x->run.name, .keep = x->follower.config->backup.keep};
+    struct pr_buf refusal = {0};
+    PR_TRY(sched_retention_apply(&r, why));
+    if (r.spared[0] != '\0' && !x->follower.stopping)
+        pr_warn(x->n.node.log, "backup_of_other_cluster_kept", PR_S("name", r.spared));
+    /* Object Lock refuses this for as long as it was set up to, so the backup has not failed. */
+    if (sched_retention_purge(&r, &refusal) != 0 && !x->follower.stopping)
+        pr_warn(x->n.node.log, "backup_versions_kept", PR_S("error", pr_buf_cstr(&refusal)));
+    pr_buf_fini(&refusal);
+    return 0;
 }
 
 /* ---- one backup ---- */
@@ -244,7 +201,7 @@ static void finish(struct backups *x, int rc, struct pr_buf *why)
     struct pr_buf later = {0};
     int tidied = refresh_storage(x, false, NULL, &later);
     if (tidied == 0 && rc != 0)
-        tidied = pr_catalog_delete(x->storage, x->run.name, &later);
+        tidied = pr_catalog_discard(x->storage, x->run.name, &later);
     else if (tidied == 0 && x->leads)
         tidied = prune(x, &later);
     if (rc != 0)
@@ -277,7 +234,8 @@ static int write_record(struct backups *x, struct pr_slice keys, struct pr_buf *
     uint64_t since_ms[WIRE_SHARDS_MAX], next[WIRE_SHARDS_MAX];
     await_journal(x);
     const uint64_t now_s = pr_clock_now().wall.ms / 1000, after_s = pr_backup_stamp_time(pr_slice_str(x->newest)) + 1;
-    PR_TRY(update_fence(x, false, why));
+    const struct ownership ownership = ownership_of(x);
+    PR_TRY(sched_ownership_renew(&ownership, why));
     PR_TRY(sched_stored_heads(&j, why));
     for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++) {
         since_ms[i] = j.heads[i].segment.since_ms;
@@ -298,6 +256,8 @@ static void begin(struct backups *x, uint64_t request, struct backup_options opt
     x->run = (struct backup_result){.request = request};
     x->upload.progress = (struct upload_progress){0};
     (void)pr_buf_reserve(&keys, MASTER_TEXT_MAX);
+    if (options.claim) /* a fence that is due must be there to be lifted */
+        await_journal(x);
     int rc = refresh_storage(x, options.claim, &keys, &why);
     if (rc == 0)
         rc = write_record(x, pr_buf_slice(&keys), &why);

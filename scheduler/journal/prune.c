@@ -19,13 +19,16 @@ static uint64_t written_ms(struct pr_storage *s, const char *name)
     return head.rc == 0 ? head.segment.until_ms : UINT64_MAX;
 }
 
-int sched_journal_prune(struct pr_storage *s, uint64_t oldest_ms, struct pr_buf *reterr)
+int sched_journal_list_expired(struct pr_storage *s, uint64_t oldest_ms, struct storage_names *ret,
+                               struct pr_buf *reterr)
 {
-    struct storage_names all = {0};
-    int rc = pr_storage_list(s, JOURNAL_FOLDER, &all, reterr);
-    for (size_t i = 0; rc == 0 && i < all.n && oldest_ms > MARGIN_MS; i++)
-        if (written_ms(s, all.names[i]) < oldest_ms - MARGIN_MS)
-            rc = pr_storage_delete(s, all.names[i], reterr);
-    pr_storage_names_fini(&all);
+    if (oldest_ms <= MARGIN_MS)
+        return 0;
+    int rc = pr_storage_list(s, JOURNAL_FOLDER, ret, reterr);
+    size_t n = 0;
+    for (size_t i = 0; rc == 0 && i < ret->n; i++)
+        if (written_ms(s, ret->names[i]) < oldest_ms - MARGIN_MS)
+            ret->names[n++] = ret->names[i];
+    ret->n = n;
     return rc;
 }

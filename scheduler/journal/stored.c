@@ -90,6 +90,23 @@ int sched_stored_replay(const struct stored_journal *j, struct replay *p, struct
     return rc != 0 || j->heads[p->shard].rc != 0 ? rc : sched_replay_segment(p, &j->heads[p->shard].segment);
 }
 
+int sched_stored_watch(struct writer_watch *w, struct pr_now now, struct pr_buf *reterr)
+{
+    struct stored_journal j = {.storage = w->storage, .cluster_id = w->cluster_id};
+    uint64_t last_ms = 0;
+    PR_TRY(sched_stored_heads(&j, reterr));
+    for (uint32_t i = 0; i < j.n_shards; i++)
+        if (!j.heads[i].segment.writer.stopped)
+            last_ms = PR_MAX(last_ms, j.heads[i].segment.until_ms);
+    if (w->written_ms == 0)
+        w->began = now.mono;
+    else if (last_ms > w->written_ms)
+        return PR_ECONFLICT;
+    w->written_ms = last_ms;
+    const bool silent = last_ms / 1000 + JOURNAL_SILENT_S < now.wall.ms / 1000;
+    return silent || pr_mono_since(now.mono, w->began) / 1000 >= JOURNAL_SILENT_S ? 0 : PR_EAGAIN;
+}
+
 int sched_stored_backup(struct pr_storage *s, const char *name, struct pr_arena *arena, struct wire_backup *ret,
                         struct pr_buf *reterr)
 {

@@ -31,6 +31,17 @@ bool sched_stored_is_of(const struct stored_journal *j, size_t i, uint32_t shard
 /* Gives it the segments that it wants, and then the head, if that could be read. */
 PR_MUST_USE int sched_stored_replay(const struct stored_journal *j, struct replay *p, struct pr_buf *reterr);
 
+enum { JOURNAL_SILENT_S = 35 }; /* more than two uploads */
+struct writer_watch {
+    struct pr_storage *storage;
+    uint64_t cluster_id;
+    pr_mono began; /* this and the next are 0 at first */
+    uint64_t written_ms;
+};
+/* Finds out whether the cluster still writes its journal. 0: it does not; PR_ECONFLICT, without a sentence: it does;
+ * PR_EAGAIN: call again in a second, for JOURNAL_SILENT_S at most. */
+PR_MUST_USE int sched_stored_watch(struct writer_watch *w, struct pr_now now, struct pr_buf *reterr);
+
 /* Errors: those of pr_storage_get. */
 PR_MUST_USE int sched_stored_backup(struct pr_storage *s, const char *name, struct pr_arena *arena,
                                     struct wire_backup *ret, struct pr_buf *reterr);

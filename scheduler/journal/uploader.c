@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "common/backup/catalog.h"
+#include "common/backup/lineage.h"
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/net/problems.h"
@@ -169,11 +170,21 @@ static bool compare(struct uploader *u, struct round *r, uint32_t shard, const s
            commit(u, shard, pr_row_command(&(struct pr_row){ROW_EPOCH, .mark = {epoch}}, &r->arena));
 }
 
+/* An owner with a different queue sends none of this cluster's mail, so it stops only the backups. */
+static bool is_replaced(struct uploader *u)
+{
+    struct pr_buf ignored = {0};
+    struct lineage lineage;
+    const int rc = pr_lineage_read(u->storage, &lineage, &ignored);
+    pr_buf_fini(&ignored);
+    return rc == 0 && pr_lineage_is_replaced(&lineage, u->cluster_id);
+}
+
 static int compare_all(struct uploader *u, struct round *r)
 {
     struct stored_head head;
     int rc = open_storage(u, &r->error);
-    if (rc == PR_ECONFLICT && r->owned && u->opened->backup.fencing)
+    if (rc == PR_ECONFLICT && r->owned && u->opened->backup.fencing && is_replaced(u))
         r->fence.fence.cause = STANDING_REPLACED;
     for (uint32_t i = 0; rc == 0 && r->fence.fence.cause == STANDING_GOOD && i < WIRE_SHARDS_MAX; i++)
         if (pr_bits_has(&r->shards, i) &&
@@ -386,9 +397,9 @@ static bool report_fence(struct uploader *u, const struct pr_conf_backup *c)
     if (sched_replicas_leads(shards, 0))
         pr_problem(
             u->node.log, PR_PROBLEM_NODE_FENCED, SUBJECT, PROBLEM_MS,
-            "The backups' storage %s. Delivery and backups were paused, so that no mail is sent twice. Stop it, and "
-            "restore if no other runs. "
-            "To go on with this queue instead, run `postrider backup now --claim` and `postrider dest resume '*'`.",
+            "The backups' storage %s. Delivery and backups were paused, so that no mail is sent twice. If another copy "
+            "of this queue runs, stop this one. If none does, restore, or go on with this queue: "
+            "run `postrider backup now --claim` and `postrider dest resume '*'`.",
             sched_standing_text(row.fence.cause));
     return true;
 }

@@ -353,7 +353,9 @@ static bool takes_storage(const struct restoring *r)
 /* From then on the old cluster, if a part of it still runs, makes no backups there. */
 static void take_storage(struct restoring *r)
 {
-    if (!takes_storage(r) || pr_catalog_set_owner(r->from.storage, r->record.cluster_id, &r->why) == 0)
+    uint64_t source = 0;
+    (void)!pr_parse_hex64(pr_slice_str(r->from.manifest.cluster), &source);
+    if (!takes_storage(r) || pr_catalog_set_owner(r->from.storage, r->record.cluster_id, source, &r->why) == 0)
         return;
     (void)fprintf(stderr, "postrider: warning: %s. Backups of the new cluster begin after `postrider backup now --claim`\n",
                   pr_buf_cstr(&r->why));

@@ -17,7 +17,7 @@
 #include "scheduler/storage/raft/raft_seed.h"
 #include "scheduler/storage/store/kv_rocks.h"
 
-enum { COPY_BYTES = 1 << 20, SILENT_S = 35 /* more than two uploads of the journal */ };
+enum { COPY_BYTES = 1 << 20 };
 
 /* ---- a directory ---- */
 
@@ -230,32 +230,23 @@ static int download(struct restore_source *s, uint32_t shard, const char *to, st
 
 int sched_restore_source_check_unused(struct restore_source *s, uint64_t self, struct pr_buf *reterr)
 {
-    struct stored_journal j = {.storage = s->storage};
-    uint64_t first_ms = 0;
-    int rc = pr_catalog_read_owner(s->storage, &j.cluster_id, reterr);
-    PR_TRY(pr_storage_lacks(rc) ? pr_parse_hex64(pr_slice_str(s->manifest.cluster), &j.cluster_id) : rc);
+    struct writer_watch w = {.storage = s->storage};
+    int rc = pr_catalog_read_owner(s->storage, &w.cluster_id, reterr);
+    PR_TRY(pr_storage_lacks(rc) ? pr_parse_hex64(pr_slice_str(s->manifest.cluster), &w.cluster_id) : rc);
     pr_buf_clear(reterr);
-    for (unsigned waited_s = 0; j.cluster_id != self && waited_s < SILENT_S; waited_s++) {
-        uint64_t last_ms = 0;
-        PR_TRY(sched_stored_heads(&j, reterr));
-        for (uint32_t i = 0; i < j.n_shards; i++)
-            if (!j.heads[i].segment.writer.stopped)
-                last_ms = PR_MAX(last_ms, j.heads[i].segment.until_ms);
-        if (waited_s > 0 && last_ms > first_ms) {
-            pr_buf_printf(reterr,
-                          "the cluster %016llx still writes to %s: stop it, or replace it with --take-over. To "
-                          "rehearse, use --dry-run or --storage",
-                          (unsigned long long)j.cluster_id, pr_storage_place(s->storage));
-            return PR_ECONFLICT;
-        }
-        if (last_ms / 1000 + SILENT_S < pr_clock_now().wall.ms / 1000)
-            break;
-        if (waited_s == 0)
-            (void)fprintf(stderr, "waiting up to %d s to see whether the old cluster still runs\n", SILENT_S);
-        first_ms = last_ms;
+    rc = w.cluster_id == self ? 0 : sched_stored_watch(&w, pr_clock_now(), reterr);
+    if (rc == PR_EAGAIN)
+        (void)fprintf(stderr, "waiting up to %d s to see whether the old cluster still runs\n", JOURNAL_SILENT_S);
+    while (rc == PR_EAGAIN) {
         (void)sleep(1);
+        rc = sched_stored_watch(&w, pr_clock_now(), reterr);
     }
-    return 0;
+    if (rc == PR_ECONFLICT)
+        pr_buf_printf(reterr,
+                      "the cluster %016llx still writes to %s. To rehearse, use --dry-run or --storage. To replace "
+                      "that cluster, stop it, or use --take-over, which pauses all its delivery",
+                      (unsigned long long)w.cluster_id, pr_storage_place(s->storage));
+    return rc;
 }
 
 /* ---- either ---- */

@@ -14,8 +14,8 @@
      .help = "Number of complete backups that are kept."},
     {.path = "backup.fencing", .type = CONF_BOOL, FIELD(backup.fencing), .def = "false",
      .help = "Pause delivery when the storage shows that this machine or cluster was replaced, reverted or cloned. "
-             "`postrider restore` then also needs --take-over while another cluster writes there, "
-             "and a gap in the journal starts a backup at once."},
+             "While another cluster writes there, `postrider restore` then needs --take-over, and a claim is refused. "
+             "A gap in the journal starts a backup at once."},
     SECTION("backup.s3", "For a backup.to that begins with s3://."),
     {.path = "backup.s3.endpoint", .type = CONF_STRING, FIELD(backup.s3.endpoint), .max = 512,
      .def_help = "Amazon's for the region",
@@ -28,4 +28,4 @@
     {.path = "backup.s3.path_style", .type = CONF_BOOL, FIELD(backup.s3.path_style), .def = "true",
      .help = "Address the bucket as https://SERVER/BUCKET. With false, it is https://BUCKET.SERVER."},
     {.path = "backup.s3.delete_versions", .type = CONF_BOOL, FIELD(backup.s3.delete_versions), .def = "false",
-     .help = "In a bucket with versioning, delete the noncurrent versions that are older than every kept backup."},
+     .help = "In a bucket with versioning, purge the versions of what Postrider itself has deleted or overwritten."},

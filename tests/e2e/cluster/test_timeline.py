@@ -27,9 +27,6 @@ CONFIG = {
     "queue": {"retry": ["1h"]},
     "log": {"level": "info"},
     "ingress": {"threads": 1},
-    "events": {"enabled": True},
-    "customers": {"purge_deleted": "at_once"},
-    "suppression": {"enabled": True},
 }
 OBJECTS = ["journal/*/*", "journal/*/*-*-*", "data/**/*", "data/*/begun", "backups/*", "master-keys/*", "owner"]
 SEEDS = range(int(SEED), int(SEED) + (20 if os.environ.get("POSTRIDER_SOAK") else 3))
@@ -50,6 +47,12 @@ def skip(seconds):
 
 def skip_until(condition, what):
     wait_until(lambda: condition() or skip(2), 300, what)
+
+
+def claim(box):
+    command = Background(Cli(box).run, "backup", "now", "--claim", timeout=200)
+    skip_until(lambda: not command.thread.is_alive(), "the claim ends")
+    return command.result()
 
 
 class Site:
@@ -160,6 +163,7 @@ class Site:
             clone.start(["scheduler"])
             skip_until(lambda: "cloned" in problems(clone, "node_fenced"), "the clone is fenced")
             assert is_paused(clone) and Cli(clone).run("backup", "now").returncode == 1
+            assert "another copy of this queue still writes" in claim(clone).stderr
         self.back_up()
 
     def start_fenced(self, disk, why):
@@ -267,6 +271,54 @@ def test_a_gap_starts_a_backup_and_a_claim_lifts_the_fence(box):
     s.restore()
 
 
+def test_staging_with_a_copy_of_the_configuration_stops_no_mail(box):
+    s = Site(box)
+    s.change()
+    last = s.cli.json("backup", "now")["name"]
+    config = {**s.config, "backup": {**s.config["backup"], "keep": 1}}
+    with contextlib.closing(Box("staging", config, sink=False)) as staging:
+        staging.start(["scheduler"])
+        assert "give this cluster its own backup.to" in Cli(staging).run("backup", "now").stderr
+        refused = claim(staging)
+        assert refused.returncode == 1 and "still writes" in refused.stderr
+
+        s.change()
+        box.stop()
+        staging.stop()
+        clock.set(time.time() + 7200)  # production's journal is older than any that staging needs
+        staging.start(["scheduler"])
+        assert claim(staging).returncode == 0
+        assert staging.log("scheduler").events("backup_of_other_cluster_kept")[0]["name"] == last
+        assert len(s.cli.json("backup", "list")) == 2
+        said = s.cli.run("backup", "verify", last).stderr
+        assert "journal: it ends at" in said and "GAP in" not in said, said
+
+        box.start()
+        s.deliver()
+        skip_until(lambda: "keep this one running" in problems(box, "backup_failing"), "production is told")
+        assert not is_paused(box) and not problems(box, "node_fenced")
+        staging.processes["scheduler"].kill()
+    assert claim(box).returncode == 0
+    box.stop()
+    s.restore()
+
+
+def test_a_claim_by_a_restored_copy_replaces_the_cluster(box):
+    s = Site(box)
+    box.stop()
+    os.rename(s.data, s.data + ".old")
+    s.cli.ok("restore", "--new-cluster", "--storage", str(s.storage))
+    box.start()
+    assert claim(box).returncode == 0
+    box.stop()
+    s.start_fenced(s.data + ".old", "replaced")
+
+    shutil.rmtree(s.storage)
+    s.storage.mkdir()
+    assert s.cli.run("backup", "now").returncode == 1
+    assert not os.listdir(s.storage), "a replaced cluster must not take an emptied storage from its successor"
+
+
 def test_without_fencing_a_gap_is_only_reported(box):
     s = Site(box, fencing=False)
     s.change()
@@ -348,7 +400,7 @@ def test_a_bucket_like_amazon(box):
 def test_a_stale_survivor_gets_what_the_storage_has():
     token = {"name": "backup", "role": "admin", "content": True, "token": "b" * 30}
     with contextlib.closing(Cluster("stale", {**CONFIG, "queue": {"shards": 2}, "admin": {"tokens": [token]}})) as c:
-        c.start(config={"backup": {**in_directory(c.dir), "fencing": True}})
+        c.start(config={"backup": in_directory(c.dir)})
         cli = Cli(c)
         cli.ok("dest", "suspend", "dest.example")
         c.submit("sent@dest.example")

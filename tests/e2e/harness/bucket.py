@@ -59,7 +59,7 @@ class Bucket(http.server.ThreadingHTTPServer):
         lines = "[{}]\r\naws_access_key_id = \"{}\"\r\naws_secret_access_key = 'secret'\r\n"
         path.write_text(lines.format("other", "WRONG") + lines.format("default", "RIGHT"), encoding="utf-16")
         s3 = {"endpoint": f"http://localhost:{self.server_port}", "credentials_file": str(path)}
-        s3 |= {"path_style": False, "delete_versions": True}
+        s3 |= {"path_style": False}
         return {"to": "s3://mail", "key_file": recovery_key(directory), "s3": s3}
 
     def close(self):
@@ -68,6 +68,24 @@ class Bucket(http.server.ThreadingHTTPServer):
 
     def current(self, key):
         return self.versions[key][-1].body if self.versions.get(key) else None
+
+    def empty(self, prefixes):
+        """As `aws s3 rm --recursive` does. Returns the ids of the delete markers."""
+        with self.lock:
+            markers = {k: next(self.ids) for k in self.versions if k.startswith(prefixes) and self.current(k)}
+            for key, id_ in markers.items():
+                self.versions[key].append(Version(id_, time.time(), b""))
+        return set(markers.values())
+
+    def remove_versions(self, ids):
+        with self.lock:
+            for versions in self.versions.values():
+                versions[:] = [v for v in versions if v.id not in ids]
+
+    def version_ids(self, part):
+        """Of the keys that contain this text."""
+        with self.lock:
+            return {v.id for key, versions in self.versions.items() if part in key for v in versions}
 
     def list_objects(self, query):
         if "continuation-token" in query:

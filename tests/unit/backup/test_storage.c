@@ -85,7 +85,10 @@ static void objects_come_and_go(void **state)
     assert_int_equal(get(p, "a/b/c"), 0);
     assert_int_equal(p->got.len, 0);
     assert_string_equal(listed(p, "a/"), "a/b/c a/z ");
-    assert_int_equal(pr_storage_delete_folder(p->s, "a/", &p->why), 0);
+    struct storage_names l = {0};
+    assert_int_equal(pr_storage_list(p->s, "a/", &l, &p->why), 0);
+    assert_int_equal(pr_storage_delete_all(p->s, &l, &p->why), 0);
+    pr_storage_names_fini(&l);
     assert_int_equal(pr_storage_delete(p->s, "a/z", &p->why), 0);
     assert_int_equal(get(p, "a/z"), PR_ENOTFOUND);
     assert_int_not_equal(access(path_of(p, "to/a"), F_OK), 0);

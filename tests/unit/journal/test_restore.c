@@ -223,7 +223,10 @@ static void test_pruning(void **state)
         paths[i + 2] = upload(r, r->zero, CLUSTER + i, 0);
         r->zero->now += 2 * HOUR_MS;
     }
-    assert_int_equal(sched_journal_prune(r->storage, NOW0 + 2 * HOUR_MS + HOUR_MS / 2, &why), 0);
+    struct storage_names expired = {0};
+    assert_int_equal(sched_journal_list_expired(r->storage, NOW0 + 2 * HOUR_MS + HOUR_MS / 2, &expired, &why), 0);
+    assert_int_equal(pr_storage_delete_all(r->storage, &expired, &why), 0);
+    pr_storage_names_fini(&expired);
     for (unsigned i = 0; i < PR_ARRAY_LEN(paths); i++)
         assert_int_equal(access(paths[i], F_OK) == 0, i % 2 == 1);
 }
