@@ -92,7 +92,7 @@ pr_layer(scheduler_events scheduler/events base event_index customers sys mail m
          dep_uv dep_zlib dep_openssl dep_curl dep_rdkafka)
 pr_layer(scheduler_erasure scheduler/erasure base sys mail conf net pack wire store queue replies scheduler_state scheduler_member scheduler_shard scheduler_events)
 pr_layer(scheduler_journal scheduler/journal base backup customers sys mail conf net wire store queue scheduler_state
-         scheduler_shard scheduler_events scheduler_erasure dep_zlib)
+         scheduler_member scheduler_shard scheduler_events scheduler_erasure dep_zlib)
 pr_layer(scheduler_stats_core scheduler/stats/core base replies)
 pr_layer(scheduler_stats scheduler/stats base event_index sys mail conf net wire store queue replies scheduler_state scheduler_shard scheduler_events
          scheduler_stats_core)

@@ -104,7 +104,7 @@ admin:
 #     delete_versions: true
 
 # Set this before an upgrade from that release, to keep the way back open. Removing it makes the upgrade final.
-# rollback_to: 0.4.0
+# rollback_to: 0.5.0
 
 # The schedulers make and share the master key that encrypts stored DKIM keys and webhook secrets, unless you supply it:
 # customers:

@@ -13,6 +13,7 @@
 #include "scheduler/events/follower.h"
 #include "scheduler/journal/stored.h"
 #include "scheduler/journal/timeline.h"
+#include "scheduler/member/level.h"
 #include "scheduler/shard/writes.h"
 #include "scheduler/state/keyring.h"
 #include "scheduler/state/suspension.h"
@@ -209,7 +210,7 @@ static bool take(struct uploader *u, struct round *r, uint32_t shard, struct seg
     if (!sched_replicas_leads(shards, shard))
         ret->until_ms = 0;
     sched_follower_leave(&u->follower);
-    ret->writer = u->opened->rollback_to == NULL ? u->writers[shard] : (struct wire_writer){0};
+    ret->writer = sched_level_ceiling(u->opened) >= LEVEL_OF_0_5 ? u->writers[shard] : (struct wire_writer){0};
     ret->writer.written_ms = pr_clock_now().wall.ms;
     ret->writer.stopped = r->last;
     return taken && read_timeline(u, r, shard, &t) && t.self.run == u->writers[shard].run;

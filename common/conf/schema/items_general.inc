@@ -6,7 +6,7 @@
      .help = "The release that this configuration was written or last reviewed for. It chooses the defaults of "
              "some settings. `postrider config check` names those that a higher value would change, and the "
              "settings that later releases treat differently."},
-    {.path = "rollback_to", .type = CONF_CHOICE, FIELD(rollback_to), .choices = "0.3.0|0.4.0", .def_help = "none",
+    {.path = "rollback_to", .type = CONF_CHOICE, FIELD(rollback_to), .choices = "0.3.0|0.4.0|0.5.0", .def_help = "none",
      .reload = PR_CONF_RESTART,
      .help = "After an upgrade from this release, the queue stays readable for it, and features that store new kinds of data wait. "
              "The upgrade is final once all schedulers have started without the setting."},
