@@ -2,14 +2,16 @@
 """previous_tests.py [FILE...] [PYTEST OPTION...]
 Runs the quick end-to-end tests of the previous release, unchanged, against today's programs.
 
-  FILE           only these tests, such as smtp/test_ingress_verbs.py
-  POSTRIDER_BIN  the programs; default: build/release/bin
-  E2E_WORKERS    default: four for each processor, at most 8
+  FILE            only these tests, such as smtp/test_ingress_verbs.py
+  POSTRIDER_BIN   the programs; default: build/release/bin
+  POSTRIDER_PART  K/N: only every Nth file, from the Kth on
+  E2E_WORKERS     default: four for each processor, at most 8
 
 tests/released/VERSION/differences.txt lists the tests that may fail, each with its reason. They are reported as XFAIL,
 or as XPASS if they pass: remove those from the list. Any other failure gives exit code 1.
 Exit code 3: the programs are missing, or this clone lacks the release's commit."""
 
+import glob
 import json
 import os
 import subprocess
@@ -73,6 +75,9 @@ def main(arguments):
     env.pop("POSTRIDER_OLD_BIN", None)  # to those tests it means the release before theirs
     with tempfile.TemporaryDirectory(prefix="postrider-previous-", dir="/var/tmp") as tree:
         check_out(commit, Path(tree))
+        if part := env.pop("POSTRIDER_PART", None):
+            k, n = map(int, part.split("/"))
+            command += sorted(glob.glob("*/test_*.py", root_dir=f"{tree}/tests/e2e"))[k - 1 :: n]
         return subprocess.run(command, cwd=f"{tree}/tests/e2e", env=env, check=False).returncode
 
 

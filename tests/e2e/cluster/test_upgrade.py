@@ -14,7 +14,7 @@ import pytest
 
 from harness import clock
 from harness.admin import ApiError
-from harness.box import Box, program
+from harness.box import BIN, ROOT, Box, program
 from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.contents import wait_compressed
@@ -22,7 +22,7 @@ from harness.customers import Customers
 from harness.dkim_keys import signatures
 from harness.faults import Trial
 from harness.ports import free_port
-from harness.previous import OLD, old_has
+from harness.previous import OLD, old_file, old_has, old_version
 from harness.sink import Slow
 from harness.smtp import mail
 from harness.wait import holds, wait_until
@@ -42,7 +42,7 @@ def is_0_1_0():
 
 @pytest.fixture
 def cluster(request):
-    c = Cluster(request.node.name, {**CONFIG, "admin": None} if is_0_1_0() else CONFIG)
+    c = Cluster(request.node.name, {**CONFIG, **old_file(), **({"admin": None} if is_0_1_0() else {})})
     yield c
     c.close()
 
@@ -286,10 +286,10 @@ def test_an_upgrade_is_taken_back_until_it_is_finalized(request, single):
     """The old version gets back all that both have stored. Afterwards 0.3.0 says that the data is too new."""
     if not old_has("customers"):
         pytest.skip("rollback_to is for 0.3.0 and later")
-    release = "0.4.0" if old_has("backup") else "0.3.0"
-    same_level = release == "0.4.0"
+    release = old_version()
+    same_level = release != "0.3.0"
     config = {"queue": {"shards": 2}, "events": {"enabled": True}, "statistics": {"enabled": True}, "suppression": {"enabled": True},
-              "admin": {"loopback": "admin"}}
+              "admin": {"loopback": "admin"}, **old_file()}
     c = Box(request.node.name, config) if single else Cluster(request.node.name, config)
     request.addfinalizer(c.close)
     schedulers, keys, sent = ["scheduler"] if single else list(c.nodes), {}, []
@@ -364,3 +364,25 @@ def test_an_upgrade_is_taken_back_until_it_is_finalized(request, single):
     last.start()
     c.wait_ready(list(c.processes))
     assert "rollback_to has no effect" in command("status")
+
+
+@pytest.mark.advances_clock
+def test_mail_that_crashed_0_5_0_is_released_as_the_changelog_says(box):
+    if old_version() != "0.5.0":
+        pytest.skip("the earlier version does not have this crash")
+    deliverer, cli = box.processes["deliverer"], Cli(box)
+    deliverer.argv[0] = f"{OLD}/postrider-deliverer"
+    feedback = {"keys": [{"secret": "what nobody can guess"}], "verp": {"classes": ["normal"], "domain": "bounces.src.example"}}
+    box.start(["scheduler", "ingress"], {**old_file(), "feedback": feedback, "queue": {"retry": ["1s"], "hold_time": "20s"}})
+    own_hold = box.submit("kept@dest.example")
+    cli.ok("msg", "hold", own_hold)
+    box.sink.rules["connect"] = "554 5.7.1 127.0.0.1 is blocked using zen.spamhaus.org"
+    box.submit("ann@dest.example")
+    wait_until(lambda: len(box.messages(state="held")) == 2 if deliverer.running() else deliverer.start(), 900, "it is put on hold", poll=1)
+    box.sink.rules.clear()
+    deliverer.argv[0] = program("postrider-deliverer")
+    box.restart("deliverer", kill=True)
+    line = re.search(r"postrider queue list --state held.*", pathlib.Path(ROOT, "CHANGELOG.md").read_text())[0]
+    subprocess.run(line, shell=True, check=True, env={**os.environ, "PATH": f"{BIN}:{os.environ['PATH']}", "POSTRIDER_CONFIG": box.config_path})
+    box.sink.one("ann@dest.example", 200)
+    assert [m["id"] for m in box.messages(state="held")] == [own_hold]

@@ -19,3 +19,13 @@ def old_has(section):
         r = subprocess.run(command, capture_output=True, text=True, check=False)
     assert r.returncode == 0 or section in r.stderr, r
     return r.returncode == 0
+
+
+@functools.cache
+def old_version():
+    return subprocess.check_output([f"{OLD}/postrider-scheduler", "--version"], text=True).split()[-1]
+
+
+def old_file():
+    """What a user's file says during the upgrade. Most files before 0.5.0 had no written_for."""
+    return {"written_for": None if old_version() in ("0.1.0", "0.3.0", "0.4.0") else old_version()}

@@ -44,9 +44,10 @@ STATS = "stats --since 300d --by tenant"
 # Every other field is compared. as_of() has the two things that change in a known way.
 DEPEND_ON_NOW = {
     STATS: {"from", "to", "step_s", "waiting", "held_back"},  # the period that is asked for; samples of the present
-    "tenant usage --month 2027-01": {"final", "limits"},  # the month ends
+    "tenant usage --month 2027-01": {"final", "limits", "reserve_percent"},  # the month ends
     "domain list": {"finding", "problem", "revision", "changed_ms"},  # a DNS check is due, and stores what it finds
 }
+OF_THIS_MONTH = {"reserve_percent"}  # a past month lacks the field
 # The journal has no deferrals and no events.
 AS_IN_THE_BACKUP = {
     "queue list": {"state", "attempts", "due_ms", "enhanced", "diagnostic", "remote"},
@@ -78,7 +79,7 @@ def unpack(box, release, days):
     for route in config["routes"]:
         route["via"] = f"[{box.sink.host}]:{box.sink.port}"
     box.http = Admin(f"127.0.0.1:{http}")
-    box.overrides = merge(config, {"customers": {"webhooks": {"allowed_networks": ["127.0.0.1/32"]}}})
+    box.overrides = merge({"written_for": None, **config}, {"customers": {"webhooks": {"allowed_networks": ["127.0.0.1/32"]}}})
     clock.set(max(m["arrival_ms"] for m in box.answers["queue list"]) / 1000 + days * clock.DAY)
 
 
@@ -91,7 +92,7 @@ def as_of(now_ms, items):
 def differences(then, now, free, at):
     """Later versions may add fields."""
     if isinstance(then, dict) and isinstance(now, dict):
-        yield from (f"{at}.{key} is gone" for key in then.keys() - now.keys())
+        yield from (f"{at}.{key} is gone" for key in then.keys() - now.keys() - (free & OF_THIS_MONTH))
         for key in then.keys() & now.keys() - free:
             yield from differences(then[key], now[key], free, f"{at}.{key}")
     elif isinstance(then, list) and isinstance(now, list) and len(then) == len(now):
@@ -106,7 +107,10 @@ def check_answers(box, also_free=None):
     for command, then in box.answers.items():
         wanted, ask = (as_of(time.time() * 1000, then), cli.lines) if isinstance(then, list) else (then, cli.json)
         free = DEPEND_ON_NOW.get(command, set()) | (also_free or {}).get(command, set())
-        wrong += differences(wanted, ask(*command.split()), free, command)
+        now = ask(*command.split())
+        if command == "audit list":  # a backup is due, and adds its entries at the top
+            now = now[-len(then):]
+        wrong += differences(wanted, now, free, command)
     assert not wrong, "\n".join(wrong)
 
 
@@ -149,11 +153,15 @@ def check_logins(box):
 
 
 def check_suppressions(box):
-    """An erased address is listed by its hash."""
+    """An erased address is listed by its hash. The files with written_for accept such mail, and drop it."""
+    listed = [e["address"] if "@" in e["address"] else box.release["erased"] for e in box.answers["suppress list"] if not e["tenant"]]
     with box.smtp() as c:
         c.envelope("ann@shop.example", "other@one.example")
-        for address in (entry["address"] for entry in box.answers["suppress list"] if not entry["tenant"]):
-            assert c.cmd(f"RCPT TO:<{address if '@' in address else box.release['erased']}>") == 550
+        for address in listed:
+            assert c.cmd(f"RCPT TO:<{address}>") == (250 if "written_for" in box.config else 550)
+        assert c.data(mail(sender="ann@shop.example")) == 250
+    box.queue_empty()
+    assert box.sink.all("other@one.example") and not any(box.sink.all(address) for address in listed)
 
 
 def check_events(box):
@@ -219,6 +227,7 @@ def test_backup_and_journal_are_restored(box, release):
     assert box.release["erased"] not in str(events)
     held = [[m["id"] for m in ms if m["state"] == "held"] for ms in (box.answers["queue list"], cli.lines("queue", "list"))]
     assert held[0] == held[1]
+    box.answers.pop("audit list", None)  # each node keeps its own, outside the backups
     check_answers(box, AS_IN_THE_BACKUP)
     check_delivery(box)
     check_suppressions(box)
