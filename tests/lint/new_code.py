@@ -13,6 +13,7 @@ import shutil
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 LIST = "tests/lint/old_files.txt"
 # These existed in 0.2.0 too. The list was made without JavaScript, and it may not grow.
@@ -74,18 +75,30 @@ def passes(*command: str) -> bool:
     return done.returncode == 0
 
 
+def header_checked_with(source: str, files: set[str]) -> str | None:
+    """Its own header, if it includes that first. The analyzer would skip inline functions there."""
+    header = source.removesuffix(".c") + ".h"
+    if header not in files or "inline" in Path(header).read_text(encoding="utf-8"):
+        return None
+    first = re.search(r"^#include .(.*).$", Path(source).read_text(encoding="utf-8"), re.M)
+    return header if first and first[1] == header else None
+
+
 def tidy(program: str, build: str, files: list[str]) -> bool:
-    """A header is parsed by itself, with the flags of a neighbouring source file."""
+    """Any other header is parsed by itself, with the flags of a neighbouring source file."""
     with open(f"{build}/compile_commands.json", encoding="utf-8") as f:
         commands = {os.path.relpath(e["file"]): e["command"] for e in json.load(f)}
+    wanted = set(files)
+    headers = {name: header for name in files if (header := header_checked_with(name, wanted))}
 
     def one(name: str) -> bool:
-        nearest = max(commands, key=lambda other: (other == name, len(os.path.commonprefix([name, other]))))
+        nearest = name if name in commands else max(commands, key=lambda c: len(os.path.commonprefix([name, c])))
         flags = re.findall(r" (-[ID]\S+|-isystem \S+|-std=\S+|-m\S+)", commands[nearest].replace('\\"', '"'))
-        return passes(program, "--quiet", name, "--", "-xc", *" ".join(flags).split())
+        also = [f"--header-filter={re.escape(headers[name])}$"] if name in headers else []
+        return passes(program, "--quiet", *also, name, "--", "-xc", *" ".join(flags).split())
 
     with ThreadPoolExecutor(int(os.environ.get("JOBS", os.cpu_count() or 1))) as pool:
-        return all(list(pool.map(one, files)))
+        return all(list(pool.map(one, sorted(wanted - set(headers.values())))))
 
 
 def lint(linter: str, files: list[str], args: argparse.Namespace) -> bool | None:
