@@ -23,3 +23,6 @@ endif()
 if(POSTRIDER_FUZZ)
     add_compile_options(-fsanitize=fuzzer-no-link)
 endif()
+# ar writes the index itself. Where LLVM is installed, ranlib would spend a quarter of a second loading its plug-in.
+set(CMAKE_C_ARCHIVE_CREATE "<CMAKE_AR> qcs <TARGET> <LINK_FLAGS> <OBJECTS>")
+set(CMAKE_C_ARCHIVE_FINISH "")

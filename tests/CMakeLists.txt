@@ -9,7 +9,7 @@ if(MOLD)
     target_link_options(pr_testlib INTERFACE -fuse-ld=mold)
 endif()
 
-# Unit tests that take long; tests/run.sh runs them only with --all.
+# Unit tests that take long; the plain tests/run.sh leaves them out.
 set(slow_units conf_test_limits raft_test_bulk raft_test_raft_crash raft_test_raft_group raft_test_raft_install raft_test_raft_repair
     raftlog_test_disk scheduler_test_million)
 # Unit tests of code with threads; they run under ThreadSanitizer too.
@@ -101,12 +101,11 @@ target_link_libraries(unit_base_test_json PRIVATE dep_jansson)
 target_link_options(unit_net_test_logfd PRIVATE -Wl,--wrap=pr_cond_deadline)
 target_link_options(unit_net_test_resolver PRIVATE -Wl,--wrap=pr_resolver_ares_send,--wrap=pr_clock_now)
 
-# Optimizing a scenario runner or a fuzz target takes longer than it saves; under a sanitizer, these layers too.
+# Optimizing a scenario runner or a fuzz target takes longer than it saves. Under ASan it pays only for these layers.
 set(replay_options -O0 -U_FORTIFY_SOURCE)
-if(POSTRIDER_SANITIZE AND NOT POSTRIDER_FUZZ)
-    foreach(layer cli cli_base cli_client cli_check cli_init cli_sendmail cli_migrate cli_trial cli_customers cli_commands
-            ingress_shell deliverer_shell deliverer_local scheduler_api scheduler_events scheduler_node)
-        target_compile_options(pr_${layer} PRIVATE -O0)
+if(POSTRIDER_SANITIZE MATCHES address)
+    foreach(layer base sys mail mime dkim pack store raftlog replies scheduler_core scheduler_gate)
+        target_compile_options(pr_${layer} PRIVATE -O1)
     endforeach()
 endif()
 add_library(fuzz_replay OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/replay_main.c)
@@ -158,6 +157,7 @@ endforeach()
 set(POSTRIDER_SIM_SEEDS 60 CACHE STRING "Seeds that each simulation runs as a test")
 # Under a sanitizer these run a few other seeds, and none of their own mutations; tests/run.sh --all also runs them without one.
 set(long_sims sim_receivers sim_cluster sim_quotas sim_scheduler)
+add_custom_target(simulations)
 file(GLOB sims CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/sim/sim_*.c)
 foreach(source ${sims})
     get_filename_component(name ${source} NAME_WE)
@@ -167,6 +167,10 @@ foreach(source ${sims})
     set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
     target_link_libraries(${name} PRIVATE pr_testlib)
     pr_link_area(${name} sim)
+    add_dependencies(simulations ${name})
+    if(POSTRIDER_SANITIZE AND NOT name STREQUAL sim_cluster)
+        target_compile_options(${name} PRIVATE -O1)
+    endif()
     set(arguments --seeds ${POSTRIDER_SIM_SEEDS})
     if(POSTRIDER_SANITIZE AND name IN_LIST long_sims)
         set(arguments --from 1001 --seeds 12)

@@ -1,8 +1,10 @@
 #!/bin/bash
-# run.sh [--all] [--lint] [--unit] [--e2e] [--threads] [--soak] [--pauses] [--search MINUTES] [--no-install]
+# run.sh [--ci [PART] | --all | --soak] [--lint] [--unit] [--e2e] [--threads] [--pauses] [--search N] [--no-install]
 # Installs the packages, builds what the quick start has not built, and runs the tests. A compiler's warning fails.
-#   (no option)   the release build, without slow tests and third-party servers: at most 10 minutes on two cores
-#   --all         adds those, the linters, the sanitizers and an upgrade from the previous release: at most 45 minutes
+#   (no option)   the quick tests on the release build, without third-party servers: at most 8 minutes on two cores
+#   --ci [PART]   adds the linters, the quick tests under ASan and UBSan, and one part of the slow tests: at most 30
+#                 minutes. The commit chooses the part, unless PART does
+#   --all         the linters and every test, with the sanitizers and the previous release: about an hour
 #   --soak        --all, with longer kill and load tests, fresh Debian machines and Kubernetes
 #   --pauses      stalls the daemons' event loops at random, to find tests that race
 #   --no-install  the packages are there already
@@ -11,16 +13,27 @@
 #   --unit        unit tests, scenarios, simulations, fuzz corpora
 #   --e2e         real processes on loopback
 #   --threads     the threaded paths under ThreadSanitizer (part of --all)
-#   --search N    simulates clusters with fresh seeds for N minutes; all other runs use fixed seeds
+#   --search N    runs every kind of simulation with fresh seeds for N minutes; all other runs use fixed seeds
 # Ends with the line 'N passed, N failed, N skipped'; exit 0 when nothing failed.
 # JOBS (default: processors) and E2E_WORKERS (at most 8) bound the parallelism.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 2
 
 want_lint="" want_unit="" want_e2e="" want_threads="" all="" linters="" soak="" install=1 pauses="" minutes=""
+# The slow tests are dealt into so many parts. Two more parts follow, which each need a build of their own.
+dealt=14
+threads_part=$((dealt + 1)) upgrade_part=$((dealt + 2)) parts=$((dealt + 2)) part=""
 while [ $# -gt 0 ]; do
     case $1 in
     --all) all=1 linters=1 ;;
+    --ci)
+        linters=1 part=$((0x$(git rev-parse --short=8 HEAD 2>/dev/null || echo 0) % parts + 1))
+        if [[ ${2:--} != -* ]]; then
+            [[ $2 =~ ^[1-9][0-9]?$ && $2 -le $parts ]] || { echo "run.sh: PART is 1 to $parts" >&2; exit 2; }
+            part=$2
+            shift
+        fi
+        ;;
     --lint) want_lint=1 linters=1 ;;
     --unit) want_unit=1 ;;
     --e2e) want_e2e=1 ;;
@@ -33,18 +46,22 @@ while [ $# -gt 0 ]; do
         minutes=$2
         shift
         ;;
-    -h | --help) sed -n '2,16s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    -h | --help) sed -n '2,18s/^# \{0,1\}//p' "$0"; exit 0 ;;
     *) echo "run.sh: unknown option $1 (--help)" >&2; exit 2 ;;
     esac
     shift
 done
-[ -n "$want_lint$want_unit$want_e2e$want_threads$minutes" ] || want_lint=1 want_unit=1 want_e2e=1 want_threads=$all
+[ -z "$all" ] || part=""
+if [ -z "$want_lint$want_unit$want_e2e$want_threads$minutes" ]; then
+    want_lint=1 want_unit=1 want_e2e=1 want_threads=$all
+    [ "$part" != $threads_part ] || want_threads=1
+fi
+export POSTRIDER_PART=""
+[ -z "$part" ] || [ "$part" -gt $dealt ] || POSTRIDER_PART=$part/$dealt
 
 python=/usr/bin/python3 # the one Debian's packages serve, whatever comes first on PATH
 export PYTHONDONTWRITEBYTECODE=1
 jobs=${JOBS:-$(nproc)}
-workers=$((jobs * (all ? 3 : 4))) # they wait more than they work, less so under the sanitizers
-workers=${E2E_WORKERS:-$((workers > 8 ? 8 : workers))}
 results=build/test-results
 programs=(postrider postrider-ingress postrider-scheduler postrider-deliverer postrider-node postrider-local)
 passed=0 failed=0 skipped=0
@@ -122,7 +139,9 @@ run_pytest() {
 
 # e2e PRESET MARKERS PATH...
 e2e() {
-    local out=$results/e2e-$1
+    local out=$results/e2e-$1 workers=$((jobs * 4)) # they wait more than they work
+    [ "$1" = release ] && [ -z "$all" ] || workers=$((jobs * 3))
+    workers=${E2E_WORKERS:-$((workers > 8 ? 8 : workers))}
     stage "end to end, $1 build, $workers workers"
     run_pytest "$1" "${@:3}" --collect-only >/dev/null # compiles the tests once, not in each worker
     # One file stays on one worker, which lets its tests share daemons.
@@ -148,6 +167,11 @@ previous_release() {
     esac
 }
 
+previous_tests() {
+    stage "the previous release's tests"
+    check "the previous release's tests" tests/released/previous_tests.py
+}
+
 linter() {
     if [ -e "$results/$1.passed" ]; then return; fi
     "$python" tests/lint/new_code.py --build build/release --only "$1"
@@ -171,10 +195,11 @@ lint() {
 # own stage.
 work_ahead() {
     renice -n 19 $BASHPID && chrt --idle -p 0 $BASHPID
+    [ -z "$part" ] || compile asan "${programs[@]}"
     [ -z "$want_threads" ] || compile tsan "${programs[@]}" threaded_tests
     [ -z "$want_unit" ] || compile release ${all:+long_tests}
+    [ -z "$want_unit" ] || [ -z "$all$part" ] || compile asan
     [ -z "$want_lint" ] || [ -z "$linters" ] || { linter clang-tidy && touch "$results/clang-tidy.passed"; }
-    [ -z "$want_unit" ] || [ -z "$all" ] || compile asan
 }
 
 # At most once.
@@ -186,36 +211,67 @@ threads() {
     e2e_listed tsan threads
 }
 
-# search_until SECONDS: prints a line for each seed, and keeps the output of those that fail.
-search_until() {
-    local seed
-    while [ "$SECONDS" -lt "$1" ]; do
-        seed=$SRANDOM
-        if build/release/tests/sim_cluster --seed "$seed" >"$results/seed-$seed.log" 2>&1; then
-            rm "$results/seed-$seed.log"
-            echo "ok $seed"
-        else
-            echo "failed $seed"
-        fi
-    done
-}
-
 search() {
-    local i verdict seed
-    build release sim_cluster || return
+    local i verdict log command
+    build release simulations || return
     stage "fresh seeds for $minutes min"
     for ((i = 0; i < jobs; i++)); do
-        search_until $((SECONDS + minutes * 60)) >>"$results/seeds.txt" &
-    done
+        { tests/sim/search.py build/release $((minutes * 60)) "$results" || echo "failed /dev/null the search"; } &
+    done >>"$results/seeds.txt"
     wait
-    while read -r verdict seed; do
+    while read -r verdict log command; do
         if [ "$verdict" = ok ]; then
             passed=$((passed + 1))
         else
-            fail "sim_cluster --seed $seed"
-            tail -3 "$results/seed-$seed.log" | cut -c1-240 >>"$results/why.txt"
+            fail "$command"
+            tail -3 "$log" | cut -c1-240 >>"$results/why.txt"
         fi
     done <"$results/seeds.txt"
+}
+
+# What Debian does not supply.
+fetch_tools() {
+    [ -z "$linters" ] || tests/lint/ruff.sh build/tools
+    [ -z "$linters" ] || tests/lint/javascript.sh build/tools
+    [ -n "$want_e2e" ] && [ -n "$all$part" ] || return
+    tests/e2e/seaweedfs.sh build/tools || echo "the tests of backups to S3 are skipped"
+    tests/chart/tools.sh build/tools || echo "the tests that render the Helm chart are skipped"
+    tests/exim.sh build/tools || echo "the tests with Exim are skipped"
+}
+
+end_to_end() {
+    [ -z "$all" ] || build asan "${programs[@]}" || return
+    if [ -n "$all" ] || [ "$part" = $upgrade_part ]; then previous_release; fi
+    work_ahead >"$results/ahead.log" 2>&1 &
+    if [ -n "$soak" ]; then
+        e2e asan "" tests/e2e
+    elif [ -n "$all" ]; then
+        e2e asan "not release" tests/e2e
+        e2e_listed release release
+    else
+        e2e release "soak or not slow or (in_part and not asan)" tests/e2e
+    fi
+    [ -z "$all$POSTRIDER_PART" ] || previous_tests
+    if [ -n "$part" ] && build asan "${programs[@]}"; then
+        POSTRIDER_OLD_BIN="" e2e asan "asan or not (slow or soak or release)" tests/e2e
+    fi
+    threads
+}
+
+# The long simulations take minutes under ASan. There they run fewer seeds, and the largest not at all.
+units() {
+    if [ -n "$all" ]; then
+        build release long_tests && unit release -L long
+        build asan && unit asan -E 'sim_cluster_(crowd|strict|bystander)'
+    else
+        build release && unit release -E "^($(slow_units_left_out | paste -sd'|'))\$"
+        [ -z "$part" ] || { build asan && unit asan -LE slow; }
+    fi
+}
+
+slow_units_left_out() {
+    ctest --test-dir build/release -N -L slow | sed -n 's/^ *Test *#[0-9]*: //p' |
+        awk -v part="$part" -v dealt=$dealt '(NR - 1) % dealt + 1 != part'
 }
 
 # In one piece, since bash reads a script while it runs: somebody may edit it meanwhile.
@@ -224,42 +280,18 @@ search() {
         stage install
         if [ -n "$linters$want_threads" ]; then packages=test-all; else packages="test"; fi
         deploy/install-deps.sh $packages || { echo "0 passed, 1 failed, 0 skipped"; exit 1; }
-        [ -z "$linters" ] || tests/lint/ruff.sh build/tools
-        [ -z "$linters" ] || tests/lint/javascript.sh build/tools
-        if [ -n "$want_e2e" ] && [ -n "$all" ]; then
-            tests/e2e/seaweedfs.sh build/tools || echo "the tests of backups to S3 are skipped"
-            tests/chart/tools.sh build/tools || echo "the tests that render the Helm chart are skipped"
-            tests/exim.sh build/tools || echo "the tests with Exim are skipped"
-        fi
+        fetch_tools &
     fi
     installed=$SECONDS
     rm -rf "$results"
     mkdir -p "$results"
 
     if [ -n "$want_lint$want_unit$want_e2e" ] && build release "${programs[@]}"; then
-        if [ -n "$want_e2e" ] && { [ -z "$all" ] || build asan "${programs[@]}"; }; then
-            [ -z "$all" ] || previous_release
-            work_ahead >"$results/ahead.log" 2>&1 &
-            if [ -n "$soak" ]; then
-                e2e asan "" tests/e2e
-            elif [ -n "$all" ]; then
-                e2e asan "not release" tests/e2e
-                e2e_listed release release
-            else
-                e2e release "soak or not slow" tests/e2e
-            fi
-            threads
-            stage "the other builds"
-            wait
-        fi
+        wait
+        [ -z "$want_e2e" ] || end_to_end
+        [ -z "$want_unit" ] || units
+        wait
         [ -z "$want_lint" ] || lint
-        if [ -n "$want_unit" ] && [ -n "$all" ]; then
-            # The long simulations take minutes under ASan. There they run fewer seeds, and the largest not at all.
-            build release long_tests && unit release -L long
-            build asan && unit asan -E 'sim_cluster_(crowd|strict|bystander)'
-        elif [ -n "$want_unit" ]; then
-            build release && unit release -LE slow
-        fi
     fi
     threads
     [ -z "$minutes" ] || search
@@ -267,7 +299,8 @@ search() {
     stage "summary"
     [ ${#notes[@]} = 0 ] || printf '%s\n' "${notes[@]}" | sort -r
     [ ! -e "$results/why.txt" ] || head -60 "$results/why.txt"
-    [ -n "$all$minutes" ] ||
+    [ -z "$part" ] || echo "of the slow tests, this was part $part of $parts: tests/run.sh --ci $part"
+    [ -n "$all$part$minutes" ] ||
         echo "slow tests, third-party servers, linters and sanitizers were left out: tests/run.sh --all"
     echo "$(((SECONDS - installed) / 60)) min $(((SECONDS - installed) % 60)) s, after $installed s for the packages"
     echo "$passed passed, $failed failed, $skipped skipped"

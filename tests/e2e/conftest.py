@@ -63,10 +63,13 @@ def pytest_collection_modifyitems(config, items):
         return (long_files.index(file) if file in long_files else len(long_files), file)
 
     items.sort(key=weight)
+    in_part = lists.part_of(lists.slow_files(), part) if (part := os.environ.get("POSTRIDER_PART")) else []
     for item in items:
-        for name, marker in (("slow", "slow"), ("neighbours", "slow"), ("threads", "threads"), ("release", "release")):
+        for name in ("slow", "neighbours", "threads", "release", "asan"):
             if lists.names(name, item.nodeid):
-                item.add_marker(marker)
+                item.add_marker("slow" if name == "neighbours" else name)
+        if item.get_closest_marker("slow") and item.nodeid.partition("::")[0] in in_part:
+            item.add_marker("in_part")
         if item.get_closest_marker("soak") and not os.environ.get("POSTRIDER_SOAK"):
             item.add_marker(pytest.mark.skip("soak tests run with --soak"), append=False)
 

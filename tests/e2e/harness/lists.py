@@ -15,4 +15,15 @@ def entries(name):
 
 def names(name, test):
     """test: FOLDER/test_FILE.py::test_NAME[CASE]"""
-    return any(test == entry or test.startswith((entry + "::", entry + "[")) for entry in entries(name))
+    return not entries(name).keys().isdisjoint((test, test.partition("[")[0], test.partition("::")[0]))
+
+
+def slow_files():
+    """Roughly the longest first."""
+    return list(dict.fromkeys(entry.partition("::")[0] for name in ("slow", "neighbours") for entry in entries(name)))
+
+
+def part_of(files, part):
+    """part: K/N, with K from 1 to N. The files are dealt out in turn."""
+    k, n = map(int, part.split("/"))
+    return files[k - 1 :: n]

@@ -6,15 +6,21 @@ import sys
 import pytest
 
 from harness.box import ROOT
-from harness.lists import FOLDER, entries
+from harness.lists import FOLDER, entries, part_of, slow_files
 
 
-@pytest.mark.parametrize("name", ["slow", "neighbours", "threads", "release", "large", "full_segments"])
+@pytest.mark.parametrize("name", ["slow", "neighbours", "threads", "release", "asan", "large", "full_segments"])
 def test_each_line_names_a_test(name):
     for entry in entries(name):
         file, _, test = entry.partition("::")
         with open(f"{FOLDER}/{file}", encoding="utf-8") as f:
             assert not test or re.search(rf"^def {test.partition('[')[0]}\(", f.read(), re.M), entry
+
+
+def test_each_slow_test_is_in_one_part():
+    dealt = [file for k in range(1, 8) for file in part_of(slow_files(), f"{k}/7")]
+    for entry in [*entries("slow"), *entries("neighbours")]:
+        assert dealt.count(entry.partition("::")[0]) == 1, entry
 
 
 def test_failures_errors_and_skips_are_counted(tmp_path):
