@@ -271,7 +271,7 @@ const struct cli_command cli_commands[] = {
      "FILE has one address per line, or is a CSV or JSON export from a mail service; - is standard input. Columns may be\n"
      "named address (or email, recipient), tenant, list, cause and reason. The options supply values that a line lacks, as\n"
      "in `suppress add`. Exports of Mailchimp, Mailgun, SendGrid, Postmark and Amazon SES give their own causes;\n"
-     "soft bounces and blocks are left out, unless --cause is manual. Prints the number of entries for each cause.\n"
+     "soft bounces and blocks are left out. --cause overrides both. Prints the number of entries for each cause.\n"
      "Exit code 7: invalid or ambiguous lines were reported and skipped.\n"},
     {"erase", NULL, "ADDRESS", 1, 1, TAKES(WISHES, CLI_TENANT, CLI_YES, CLI_NO_WAIT), CLI_SUPPRESSION, cli_cmd_erase,
      "erase a person from waiting mail, events and history",

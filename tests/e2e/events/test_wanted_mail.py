@@ -1,4 +1,4 @@
-"""With the defaults of 0.5.0, suppressions and the detection of repeats stop no mail that somebody wants."""
+"""With today's defaults, suppressions and the detection of repeats stop no mail that somebody wants."""
 
 import contextlib
 import json
@@ -22,7 +22,7 @@ def site():
     with contextlib.closing(Box("wanted")) as box:
         site = Hosted(box)
         site.cli = Cli(box)
-        box.start(config=site.config({"written_for": "0.5.0", "customers": {"narrow_credentials": False}}))
+        box.start(config=site.config({"customers": {"narrow_credentials": False}}))
         yield site.sign_up()
 
 
@@ -109,6 +109,54 @@ def test_an_import_and_its_correction(site, fresh):
         assert ("--replace manual" in run("--tenant", "shop").stderr) == (cause == "manual")
         assert run("--tenant", "shop", "--replace", cause).returncode == 0
         assert [causes(site, to) for to in people] == right
+
+
+GUESSES = [
+    ("list", "email,status", ["subscribed", "delivered", "active", "unsubscribed", "4.2.2", "5.1.1"]),
+    ("list", "Email,Type,Inactive", ["SoftBounce,true", "Blocked,true", "HardBounce,false"]),
+    ("list", "email,reason", ["deferred", "552 mailbox full", "550 unknown"]),
+    ("suppression_blocks.csv", "email,created", ["1"]),
+]
+
+
+def imported(site, address, name, header, rows, *options):
+    """The command's result, and the causes that each row's address has afterwards."""
+    Path(site.box.dir, name).write_text("\n".join([header, *(f"{i}.{address},{row}" for i, row in enumerate(rows))]))
+    done = site.cli.run("suppress", "import", name, *options)
+    return done, [" ".join(cause for cause, _ in causes(site, f"{i}.{address}")) for i in range(len(rows))]
+
+
+@pytest.mark.parametrize("cause", ["unsubscribe", "complaint", "bounce"])
+def test_a_given_cause_beats_every_guess(site, fresh, cause):
+    for i, (name, header, rows) in enumerate(GUESSES):
+        done, found = imported(site, f"{i}.{fresh}", name, header, rows, "--cause", cause)
+        assert (done.returncode, found) == (0, [cause] * len(rows)), header
+        assert "included as you asked" in done.stderr
+
+
+@pytest.mark.parametrize(
+    ("header", "rows"),
+    [
+        ("Email Address,UNSUB_TIME", ["", "2026-01-02"]),
+        ("email,status", ["active", "unsubscribed"]),
+        ("email,status", ["subscribed", "unsubscribed"]),
+    ],
+)
+def test_an_export_with_active_readers_is_named(site, fresh, header, rows):
+    done, found = imported(site, fresh, "list", header, rows)
+    assert found == ["", "unsubscribe"]
+    assert "mixes active readers (1)" in done.stderr and "--cause" not in done.stderr
+
+
+def test_a_bounce_with_an_unclear_reply_is_imported(site, fresh):
+    done, found = imported(site, fresh, "list", "address,code,error,created_at", ["550,unknown,1"])
+    assert (done.returncode, found) == (0, ["bounce"])
+    own = ("own." + fresh, "list", "email,code,error", ["550,unknown"])
+    assert imported(site, *own)[1] == [""]
+    site.box.write_config({"suppression": {"import_needs_cause": False}})
+    done, found = imported(site, *own)
+    site.box.write_config()
+    assert (done.returncode, found) == (0, ["manual"])
 
 
 def test_an_export_leaves_out_who_has_left(site, fresh):

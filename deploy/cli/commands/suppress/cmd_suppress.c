@@ -244,6 +244,9 @@ struct import {
     struct pr_slice text;
     bool quiet;
     uint64_t causes[MAIL_CAUSE_NR], harmless, unexplained, assumed;
+    uint64_t active, explained, overruled; /* rows, by what the file says of them */
+    size_t first_unexplained;              /* its line */
+    bool first_is_unclear;
 };
 
 /* MAIL_CAUSE_NR: the row is not imported. */
@@ -252,25 +255,30 @@ static enum mail_cause cause_of(struct import *i, const struct cli_address_list 
     enum mail_cause given = pr_mail_cause_named(pr_slice_str(i->c->values[CLI_CAUSE]));
     if (l->of[CLI_COLUMN_CAUSE].len > 0)
         return pr_mail_cause_named(l->of[CLI_COLUMN_CAUSE]);
-    if (l->says.harmless && given != MAIL_CAUSE_MANUAL) {
+    i->active += l->says.active;
+    i->explained += l->says.cause != MAIL_CAUSE_NR;
+    if (given != MAIL_CAUSE_NR) {
+        i->overruled += l->says.harmless || l->says.active;
+        return given;
+    }
+    if (l->says.harmless) {
         i->harmless++;
         return MAIL_CAUSE_NR;
     }
-    if (given != MAIL_CAUSE_NR || l->says.cause != MAIL_CAUSE_NR)
-        return given != MAIL_CAUSE_NR ? given : l->says.cause;
-    if (may_assume && !l->says.unclear) {
+    if (l->says.cause != MAIL_CAUSE_NR)
+        return l->says.cause;
+    if (may_assume) {
         i->assumed++;
         return MAIL_CAUSE_MANUAL;
     }
-    if (i->unexplained++ == 0 && !i->quiet)
-        cli_note("%s:%zu: %s", l->file, l->line,
-                 l->says.unclear ? "the reply does not show whether the address is dead. If it is, add --cause bounce"
-                                 : "the file does not say why this address is listed: add --cause unsubscribe, "
-                                   "complaint, bounce or manual. The last two also stop password resets");
+    if (i->unexplained++ == 0) {
+        i->first_unexplained = l->line;
+        i->first_is_unclear = l->says.unclear;
+    }
     return MAIL_CAUSE_NR;
 }
 
-/* A removal has the cause of its request, and includes the harmless rows. */
+/* A removal has the cause of its request, and includes the harmless rows and the active readers. */
 static int send_rows(struct import *i, struct changing *x, bool removes, size_t most)
 {
     struct cli_address_list l;
@@ -287,10 +295,11 @@ static int send_rows(struct import *i, struct changing *x, bool removes, size_t 
         enum mail_cause cause = cause_of(i, &l, !x->api.config->suppression.import_needs_cause);
         if (cause != MAIL_CAUSE_NR)
             i->causes[cause]++;
-        else if (!removes || !l.says.harmless)
+        else if (!removes || !(l.says.harmless || l.says.active))
             continue;
         pr_buf_clear(&tags);
-        if (l.says.tags.len > 0 && cause == MAIL_CAUSE_UNSUBSCRIBE && !cli_has(i->c, CLI_LIST)) {
+        bool names_list = cli_has(i->c, CLI_LIST) || l.of[CLI_COLUMN_LIST].len > 0;
+        if (l.says.tags.len > 0 && cause == MAIL_CAUSE_UNSUBSCRIBE && !names_list) {
             pr_buf_printf(&tags, MAIL_TAG_LIST "%.*s", PR_SLICE_ARG(l.says.tags));
             l.of[CLI_COLUMN_LIST] = pr_buf_slice(&tags);
         }
@@ -348,6 +357,32 @@ static int replace_earlier(const struct import *i, uint64_t *ret_removed)
     return code;
 }
 
+/* --cause applies to every row, so it is bad advice for a file that has rows which must stay out. */
+static void advise(const struct import *i)
+{
+    const char *file = i->c->args[0];
+    if (i->overruled > 0) {
+        cli_note("included as you asked: %llu (they look like active readers, soft bounces or blocks)",
+                 (unsigned long long)i->overruled);
+    } else if (i->active > 0 && i->explained > 0) {
+        cli_note("%s mixes active readers (%llu) with people who have left. %s", file, (unsigned long long)i->active,
+                 i->assumed > 0 ? "Rows without a cause count as manual, which stops all their mail. To correct that, "
+                                  "set suppression.import_needs_cause: true and add --replace manual"
+                                : "Only those who have left are imported");
+    } else if (i->assumed + i->unexplained > 0) {
+        if (i->assumed > 0)
+            cli_note("rows without a cause count as manual. To correct that, add --cause CAUSE --replace manual");
+        else if (i->first_is_unclear)
+            cli_note("%s:%zu: the reply does not show whether the address is dead. If it is, add --cause bounce", file,
+                     i->first_unexplained);
+        else
+            cli_note("%s:%zu: the file does not say why this address is listed: add --cause unsubscribe, complaint, "
+                     "bounce or manual. The last two also stop password resets", file, i->first_unexplained);
+        if (i->harmless + i->explained > 0)
+            cli_note("that option applies to every row, so first move the rows without a cause to a file of their own");
+    }
+}
+
 static void tell_counts(const struct import *i, const struct changing *x)
 {
     static const char *const stops[] = {"all", "normal and bulk", "bulk", "no"};
@@ -359,8 +394,7 @@ static void tell_counts(const struct import *i, const struct changing *x)
         cli_note("left out: %llu (soft bounces, blocks and the like)", (unsigned long long)i->harmless);
     if (x->bad > 0)
         cli_note("skipped: %llu (invalid or ambiguous)", (unsigned long long)x->bad);
-    if (i->assumed > 0)
-        cli_note("rows without a cause count as manual. To correct that, add --cause CAUSE --replace manual");
+    advise(i);
     if (x->bad + x->changed + i->harmless == 0)
         cli_note("%s has no addresses", i->c->args[0]);
 }

@@ -106,3 +106,10 @@ bool cli_column_harmless(struct pr_slice word, bool is_type)
                               "subscribed", "autoresponder", "addresschange", "dnserror", "spamnotification",
                               "virusnotification", "challengeverification", "dmarcpolicy"));
 }
+
+bool cli_column_active(struct pr_slice word)
+{
+    char room[NAME_OCTETS];
+    return is_one_of(squeezed(word, room), WORDS("subscribe", "subscribed", "active", "enabled", "confirmed",
+                                                 "unconfirmed", "pending", "transactional", "nonsubscribed"));
+}

@@ -36,5 +36,7 @@ enum cli_holds cli_column_holds(struct pr_slice name);
 enum mail_cause cli_column_cause(struct pr_slice word);
 /* For words like SoftBounce. "Blocked" counts only as a type of bounce: elsewhere a person may have done that. */
 bool cli_column_harmless(struct pr_slice word, bool is_type);
+/* For words like Subscribed. */
+bool cli_column_active(struct pr_slice word);
 
 #endif

@@ -58,6 +58,13 @@ static enum pr_failure by_reply(const struct pr_slice *of)
     return pr_failure_of(NULL, none, code > 599 ? 550 : code, enhanced ? status : none, text.len > 0 ? text : none);
 }
 
+/* For a row without a cause. Mailchimp leaves both times empty for those who still read. */
+static bool seems_active(const struct pr_slice *of)
+{
+    return of[CLI_HOLDS_UNSUBSCRIBED].ptr != NULL || of[CLI_HOLDS_CLEANED].ptr != NULL ||
+           cli_column_active(of[CLI_HOLDS_STATUS]) || cli_column_active(of[CLI_HOLDS_TYPE]);
+}
+
 struct cli_export_verdict cli_export_judge(const struct pr_slice of[CLI_HOLDS_NR], const char *file)
 {
     struct cli_export_verdict v = {.cause = by_columns(of)};
@@ -73,11 +80,13 @@ struct cli_export_verdict cli_export_judge(const struct pr_slice of[CLI_HOLDS_NR
     if (v.cause != MAIL_CAUSE_NR && v.cause != MAIL_CAUSE_BOUNCE)
         return v;
     enum pr_failure failure = by_reply(of);
-    if (pr_failure_is_dead_address(failure))
+    /* Mailgun lists only the bounces for which it stops mail itself. */
+    if (pr_failure_is_dead_address(failure) || (failure == PR_FAILURE_OTHER && of_mailgun))
         v.cause = MAIL_CAUSE_BOUNCE;
     else if (failure != PR_FAILURE_NONE && failure != PR_FAILURE_OTHER)
         v.harmless = true;
     v.unclear = failure == PR_FAILURE_OTHER;
+    v.active = v.cause == MAIL_CAUSE_NR && failure == PR_FAILURE_NONE && seems_active(of);
     v.harmless |= pr_slice_ieq_str(of[CLI_HOLDS_INACTIVE], "false") || cli_column_harmless(of[CLI_HOLDS_TYPE], true) ||
                   cli_column_harmless(of[CLI_HOLDS_STATUS], false) || cli_column_harmless(of[CLI_HOLDS_REASON], false);
     return v;

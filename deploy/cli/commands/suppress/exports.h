@@ -10,6 +10,7 @@ struct cli_export_verdict {
     enum mail_cause cause; /* MAIL_CAUSE_NR: the row does not say */
     bool harmless;         /* it is no reason to stop mail, like a full mailbox */
     bool unclear;          /* mail has failed, but the row does not say why */
+    bool active;           /* it seems to be a reader who has not left */
     struct pr_slice tags;  /* the recipient has left only these */
 };
 
