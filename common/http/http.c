@@ -10,11 +10,13 @@
 #include <arpa/inet.h>
 #include <microhttpd.h>
 #include <netinet/in.h>
+#include <poll.h>
 #include <stdio.h>
 #include <sys/socket.h>
 
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
+#include "common/http/hangup.h"
 #include "common/http/route.h"
 #include "common/http/server.h"
 #include "common/http/streams.h"
@@ -226,6 +228,12 @@ enum pr_http_peer pr_http_peer(const struct pr_http_request *r, struct pr_buf *o
     address_text((const struct sockaddr *)&a, text);
     pr_buf_str(out, text);
     return is_loopback((const struct sockaddr *)&a) ? PR_HTTP_PEER_LOOPBACK : PR_HTTP_PEER_REMOTE;
+}
+
+bool pr_http_has_hung_up(const struct pr_http_request *r)
+{
+    const union MHD_ConnectionInfo *info = MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_CONNECTION_FD);
+    return info == NULL || poll(&(struct pollfd){.fd = info->connect_fd, .events = POLLRDHUP}, 1, 0) > 0;
 }
 
 /* --- responses --- */

@@ -21,7 +21,7 @@ struct sending {
     struct pr_buf unzipped, key, answer;
     size_t held; /* of the memory budget */
     char id[2 * ID_BYTES + 1];
-    struct batch_key batch; /* zero: the request needs none */
+    struct open_batch batch; /* its key is zero if the request needs none */
 };
 
 enum ing_dialect_name ing_dialect_asked(const struct pr_http_request *req)
@@ -145,12 +145,13 @@ static void choose_key(struct sending *s, struct inject_manner *m)
         m->fingerprint |= 1;
         pr_hex_encode(pr_slice(hash, sizeof hash), &s->key);
         if (d->key.len == 0 && !m->by_address && !d->policy->config->ingress.http.deduplicate_batches) {
-            s->batch = ing_batch_key(d->in, m->fingerprint);
-            d->key = pr_slice_str(s->batch.text);
+            s->batch.key.request = m->fingerprint;
+            ing_batch_begin(d->in, &s->batch);
+            d->key = pr_slice_str(s->batch.key.text);
         }
         d->key = d->key.len > 0 && !m->by_address ? d->key : pr_buf_slice(&s->key);
         uint64_t first_ms = pr_clock_now().wall.ms - ing_inject_key_age(d);
-        bool unique = m->by_address || s->batch.request != 0;
+        bool unique = m->by_address || s->batch.key.request != 0;
         (void)derive(s, d->key, UINT64_MAX - 1 - (unique ? 0 : first_ms / INJECT_KEY_MS), id, sizeof id);
     }
     pr_hex_write(id, sizeof id, s->id);
@@ -182,6 +183,7 @@ void ing_dialect_send(struct delivery *d, const struct pr_http_request *req, str
 {
     struct sending s = {.d = d, .dialect = ing_dialect(ing_dialect_asked(req))};
     struct inject_manner manner = {.until = until};
+    s.batch = (struct open_batch){.http = req, .arrived = {until.ms - INJECT_WAIT_MS}};
     ing_translation_init(&s.t);
     ing_inject_pace(d->use);
     if (ing_inject_read_key(d, req, out) && translate(&s, req, body, out)) {
@@ -194,8 +196,8 @@ void ing_dialect_send(struct delivery *d, const struct pr_http_request *req, str
         else if (ing_inject_open(d, out))
             ing_inject_deliver(d, out);
         answer(&s, out);
-        if (s.batch.request != 0 && d->results.stored)
-            ing_batch_ended(d->in, &s.batch, out->status >= 400);
+        if (s.batch.key.request != 0)
+            ing_batch_end(d->in, &s.batch, d->results.stored, out->status >= 400);
     }
     ing_inject_record_refused(d, out);
     ing_inject_close(d);

@@ -463,6 +463,7 @@ int ing_inject_start(const struct shared *shared, struct policy *policy, struct 
     pthread_mutex_init(&in->lock, NULL);
     pr_map_init(&in->busy, pr_random_seed());
     pr_lru_init(&in->failed_batches, pr_random_seed(), NULL);
+    pr_lru_init(&in->answered_batches, pr_random_seed(), NULL);
     pr_lru_init(&in->origins, pr_random_seed(), NULL);
     pr_fair_init(&in->batches, 0);
     ing_inject_keys_init(&in->keys, pr_random_seed());
@@ -502,6 +503,7 @@ void ing_inject_stop(struct inject *in)
     ing_policy_unref(in->policy);
     pr_map_fini(&in->busy);
     pr_lru_clear(&in->failed_batches);
+    pr_lru_clear(&in->answered_batches);
     pr_lru_clear(&in->origins);
     pr_fair_fini(&in->batches);
     ing_inject_keys_fini(&in->keys);

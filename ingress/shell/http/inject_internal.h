@@ -33,7 +33,8 @@ struct inject {
     struct pr_map busy; /* name of a token -> number of its requests under way */
     struct inject_keys keys;
     struct pr_lru origins; /* struct origin, by client address */
-    struct pr_lru failed_batches;
+    struct pr_lru failed_batches, answered_batches; /* these three: failed_batches.h */
+    struct open_batch *open_batches;
     struct pr_fair batches; /* messages of the whole batches under way, by tenant */
 };
 

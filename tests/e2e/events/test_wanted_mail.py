@@ -3,14 +3,17 @@
 import contextlib
 import json
 import re
+import signal
+import socket
 from pathlib import Path
+from urllib.parse import urlencode
 
 import pytest
 from harness import manual
 from harness.box import Box
 from harness.cli import Cli
 from harness.feedback import CLICK, web
-from harness.hosted import SENDER, Hosted, body_of, parsed
+from harness.hosted import DOMAIN, SENDER, Hosted, body_of, parsed
 from harness.smtp import mail
 from harness.wait import wait_until
 
@@ -168,6 +171,44 @@ def test_an_export_leaves_out_who_has_left(site, fresh):
     assert (done["messages"], done["suppressed"], site.box.messages()) == (1, 2, [])
     (file,) = Path(site.box.dir).glob("spool/deferred/*/*")
     assert [b"R%c%s" % (len(to), to.encode()) in file.read_bytes() for to in (left, stays)] == [False, True]
+
+
+def begin_batch(site, dialect, people):
+    if dialect == "mailgun":
+        form = {"from": SENDER, "to": ",".join(people), "text": "Hi", "recipient-variables": "{}"}
+        kind = "application/x-www-form-urlencoded"
+        return site.begin("POST", f"/v3/{DOMAIN}/messages", urlencode(form), Content_Type=kind)
+    body = {"from": {"email": SENDER}, "subject": "Hello", "content": [{"type": "text/plain", "value": "Hi"}]}
+    body["personalizations"] = [{"to": [{"email": to}]} for to in people]
+    return site.begin("POST", "/v3/mail/send", json.dumps(body))
+
+
+@pytest.mark.parametrize("dialect", ["mailgun", "sendgrid"])
+@pytest.mark.parametrize(("first_client", "copies"), [("gone", 1), ("overlaps", 1), ("waits", 2)])
+def test_a_batch_whose_client_hung_up_has_failed(site, fresh, dialect, first_client, copies):
+    def finish(*connections):
+        for c in connections:
+            with contextlib.closing(c):
+                assert c.getresponse().status // 100 == 2
+        return {len(events(site, to, "accepted")) for to in people}
+
+    people, scheduler = [fresh, "other." + fresh], site.box.processes["scheduler"]
+    scheduler.signal(signal.SIGSTOP)
+    try:
+        under_way = [begin_batch(site, dialect, people)]
+        if first_client == "overlaps":  # it can still learn when its request has ended
+            under_way[0].sock.shutdown(socket.SHUT_WR)
+        if first_client == "gone":
+            under_way.pop().close()
+        else:
+            under_way.append(begin_batch(site, dialect, people))
+    finally:
+        scheduler.signal(signal.SIGCONT)
+    if first_client == "gone":
+        site.box.sink.one(people[1])
+        under_way.append(begin_batch(site, dialect, people))
+    assert finish(*under_way) == {copies}
+    assert finish(begin_batch(site, dialect, people)) == {copies + 1}
 
 
 def test_only_a_failed_batch_is_a_repeat(site, fresh):

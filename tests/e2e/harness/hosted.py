@@ -77,8 +77,8 @@ class Hosted:
     def is_signed(self, transaction):
         return dkim.verify(transaction.content, dnsfunc=lambda *_, **__: self.record.encode())
 
-    def request(self, method, path, body=None, secret=None, **headers):
-        """Status, JSON or None, header fields."""
+    def begin(self, method, path, body=None, secret=None, **headers):
+        """Sends a request, and returns its connection."""
         secret = secret or self.secret
         login = (
             f"Bearer {secret}"
@@ -86,10 +86,13 @@ class Hosted:
             else "Basic " + base64.b64encode(f"api:{secret}".encode()).decode()
         )
         c = http.client.HTTPConnection("127.0.0.1", self.port, timeout=90)
+        c.request(method, path, body, {"Authorization": login, **{k.replace("_", "-"): v for k, v in headers.items()}})
+        return c
+
+    def request(self, method, path, body=None, secret=None, **headers):
+        """Status, JSON or None, header fields."""
+        c = self.begin(method, path, body, secret, **headers)
         try:
-            c.request(
-                method, path, body, {"Authorization": login, **{k.replace("_", "-"): v for k, v in headers.items()}}
-            )
             r = c.getresponse()
             text = r.read()
             return r.status, json.loads(text) if text else None, r.headers
