@@ -572,6 +572,12 @@ struct pr_conf_default *pr_conf_later_defaults(const struct pr_config *c)
     return later;
 }
 
+bool pr_conf_names_release(const struct pr_config *c)
+{
+    const struct conf_item *item = pr_conf_schema_find(&pr_conf_schema, "written_for");
+    return pr_conf_origin_find(&conf_impl(c)->origins, item, NULL) != NULL;
+}
+
 void pr_conf_warned_since(const struct pr_config *c, enum pr_release release, size_t n, struct pr_conf_errors *e)
 {
     if (c->written_for < release)

@@ -23,14 +23,16 @@ def running():
         b.http_port, b.dashboard, b.customers = free_port(), f"127.0.0.1:{free_port()}", Customers(b)
         listener = {"name": "main", "address": f"127.0.0.1:{b.listen_port}", "auth": "optional", "auth_in_clear": True}
         ingress = {"listeners": [listener], "http": {"address": f"127.0.0.1:{b.http_port}"}}
-        b.start(
-            config={
+        b.overrides = (
+            {
+                "written_for": None,
                 "admin": {"dashboard": b.dashboard},
                 "suppression": {"enabled": True},
                 "ingress": ingress,
                 "rollback_to": "0.4.0",
             }
         )
+        b.start()
         pem = subprocess.run(
             ["openssl", "genpkey", "-algorithm", "ed25519"], capture_output=True, text=True, check=True
         ).stdout
@@ -175,3 +177,17 @@ def test_a_credential_counts_for_its_tenant_only_on_request(b):
     for on, last in ((False, 2), (True, 4)):
         apply(b, {"ingress": {"rates": rates, "rates_by_credential": on}})
         assert [attempt(), attempt()] == [2, last]
+
+
+def test_status_names_the_line_that_keeps_the_defaults_of_0_4_0(b):
+    """With rollback_to, the data has stayed as that release writes it."""
+    line = "add `written_for: 0.4.0`"
+    assert line not in Cli(b).ok("status")
+    del b.overrides["rollback_to"]
+    b.write_config()
+    for _ in range(2):  # the first start makes the upgrade final
+        b.restart("scheduler")
+        assert line in Cli(b).ok("status")
+    for release in ("0.1.0", "0.4.0"):
+        apply(b, {"written_for": release})
+        assert line not in Cli(b).ok("status")
