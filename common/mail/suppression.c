@@ -100,6 +100,8 @@ bool pr_mail_suppression_stops(const struct mail_suppression *e, const struct ma
         return false;
     if (q->former_until_ms != 0 && (e->at_ms > q->former_until_ms || !pr_mail_cause_is_opt_out(e->cause)))
         return false;
+    if (q->reused_ms != 0 && e->at_ms >= q->reused_ms && e->tenant.len > 0 && e->authority != MAIL_AUTHORITY_OPERATOR)
+        return false;
     if (q->tenant_open && e->tenant.len > 0 && e->cause != MAIL_CAUSE_BOUNCE)
         return false;
     return q->class_ >= rules->stops[e->cause] &&

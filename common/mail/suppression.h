@@ -58,6 +58,7 @@ struct mail_suppress_query {
     bool tenant_open; /* the message may still name another tenant: of this tenant's entries only dead addresses count */
     struct pr_slice domain; /* the stored sending domain; empty: none, or not known yet */
     uint64_t former_until_ms; /* not 0: a former tenant of the domain; only opt-outs up to then count */
+    uint64_t reused_ms; /* not 0: another tenant has had the name since then, and its entries do not count */
 };
 
 /* All but the address. */

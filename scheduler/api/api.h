@@ -179,6 +179,7 @@ struct api_filter {
     bool by_state;
     enum api_state state;
     uint64_t older_than_ms;
+    uint64_t since_ms; /* as sched_tenant_since_ms */
     uint64_t at_ms; /* ages and due times count at this time, so that a long action selects no more than at its start */
 };
 /* A message that matches has a routing key, and a group of recipients, for which these are true. */

@@ -81,7 +81,8 @@ static int select_listed(struct node *n, json_t *ids, struct action *x, struct p
             continue;
         (void)json_object_set_new(seen, text, json_true());
         struct api_row row;
-        int read = sched_api_holds(n, shard) ? pr_qread_message(sched_shard_stage(n->replicas.of[shard]), id, &arena, &msg) : PR_ENOTFOUND;
+        bool visible = sched_api_holds(n, shard) && sched_tenant_owns(n, x->tenant, shard, id);
+        int read = visible ? pr_qread_message(sched_shard_stage(n->replicas.of[shard]), id, &arena, &msg) : PR_ENOTFOUND;
         if (read == 0 && (read = sched_api_read_row(n->replicas.of[shard], &msg, &arena, &row)) == 0)
             sched_action_add(x, &row);
         pr_arena_fini(&arena);
@@ -109,6 +110,7 @@ static int select_messages(struct node *n, json_t *body, struct action *x, struc
     }
     if (x->tenant.len > 0)
         f.tenant = x->tenant;
+    f.since_ms = sched_tenant_since_ms(n, x->req);
     int rc = sched_action_select(x, &f, json_object_get(body, "cursor"));
     if (rc != 0)
         pr_http_error(out, 400, "bad_cursor", "cursor must be {} at first, and is then updated with each answer's cursor");

@@ -214,6 +214,7 @@ void sched_api_messages(void *data, const struct pr_http_request *req, struct pr
     struct pr_config *config = sched_node_config(n);
     struct pr_buf name = {0};
     f.config = config;
+    f.since_ms = sched_tenant_since_ms(n, req);
     f.destination = sched_api_destination_plain(config, f.destination, &name);
     struct site_names sites = {.map = {0}};
     if (f.destination.len > 0)

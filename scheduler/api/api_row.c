@@ -6,6 +6,7 @@
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 #include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/tenure.h"
 
 const char *const sched_api_state_names[API_STATE_NR] = {"ready", "scheduled", "inflight", "held"};
 
@@ -174,6 +175,7 @@ bool sched_api_group_matches(const struct api_filter *f, const struct pr_qread_g
 static bool envelope_matches(const struct api_filter *f, const struct api_row *row)
 {
     return (f->older_than_ms == 0 || row->msg.received_ms + f->older_than_ms <= f->at_ms) &&
+           tenure_date_of_message(row->msg.msg_id) >= f->since_ms &&
            (f->tenant.len == 0 || pr_slice_eq(row->envelope.tenant, f->tenant)) &&
            (f->campaign.len == 0 || pr_slice_eq(row->envelope.campaign, f->campaign)) &&
            (f->sender.len == 0 || sched_api_same_address(row->envelope.sender, f->sender));

@@ -90,6 +90,7 @@ struct listing {
     enum mail_authority authority;
     uint32_t limit, n;
     bool self_service, explains;
+    uint64_t since_ms; /* as sched_tenant_since_ms */
     int64_t ahead_ms;
     struct pr_buf *out;
 };
@@ -115,7 +116,8 @@ static void explain(const struct mail_suppression *e, bool removable, struct pr_
 static bool on_entry(void *data, const struct mail_suppression *e)
 {
     struct listing *l = data;
-    if ((l->contains.len > 0 && pr_slice_find_slice(e->address, l->contains) == SIZE_MAX) ||
+    if (e->at_ms < l->since_ms ||
+        (l->contains.len > 0 && pr_slice_find_slice(e->address, l->contains) == SIZE_MAX) ||
         (l->tenant.len > 0 && e->tenant.len + l->caller.len > 0 && !pr_slice_eq(e->tenant, l->tenant)) ||
         (l->list.len > 0 && !pr_slice_ieq(e->list, l->list)) || (l->cause != MAIL_CAUSE_NR && e->cause != l->cause))
         return true;
@@ -192,6 +194,7 @@ void sched_api_suppressions(void *data, const struct pr_http_request *req, struc
                         .cause = pr_mail_cause_named(pr_slice_str(cause)),
                         .authority = sched_tenant_authority(data, req),
                         .self_service = has_self_service(data),
+                        .since_ms = sched_tenant_since_ms(data, req),
                         .limit = LIMIT,
                         .out = &out->body};
     const struct list_facts facts = await_list(data);
@@ -225,6 +228,7 @@ int sched_api_suppressions_of(struct node *n, const struct pr_http_request *req,
     struct pr_buf cursor = {0};
     struct listing l = {.tenant = sched_tenant_asked(req), .caller = sched_api_tenant(req), .cause = MAIL_CAUSE_NR,
                         .authority = sched_tenant_authority(n, req), .self_service = has_self_service(n),
+                        .since_ms = sched_tenant_since_ms(n, req),
                         .explains = true, .limit = LIMIT_MAX, .ahead_ms = sched_shard_ahead_ms(s), .out = out};
     uint64_t now_ms = sched_shard_stored_now_ms(s);
     pr_json(out, J_OPEN_ARRAY("suppressions"));
@@ -243,6 +247,7 @@ struct change {
     uint64_t index;      /* of the last commit */
     struct pr_slice caller; /* as sched_api_tenant */
     enum mail_authority authority;
+    struct tenure_cache tenures;
     json_t *body, *seen;
     bool removes, dry_run;
     bool has_cause, by_operator; /* they limit a removal */
@@ -304,6 +309,35 @@ static const char *read_wish(struct change *c, const json_t *one)
     return NULL;
 }
 
+static bool is_of_earlier_holder(struct change *c, const struct mail_suppression *e)
+{
+    return e->at_ms < sched_tenure_cached_ms(&c->tenures, e->tenant);
+}
+
+static bool on_inherited(void *data, const struct mail_suppression *e)
+{
+    struct change *c = data;
+    if (pr_slice_eq(e->tenant, c->caller) && is_of_earlier_holder(c, e) && e->authority != MAIL_AUTHORITY_OPERATOR) {
+        struct mail_heard h = pr_mail_suppression_item(e);
+        h.authority = MAIL_AUTHORITY_OPERATOR;
+        h.quiet = true;
+        pr_mail_heard_encode(&h, &c->items);
+    }
+    return true;
+}
+
+/* A tenant's change would replace what an earlier holder of its name has for the address, so that goes to the operator. */
+static int protect_inherited(struct change *c)
+{
+    struct pr_buf cursor = {0};
+    if (sched_tenure_cached_ms(&c->tenures, c->caller) == 0)
+        return 0;
+    uint64_t now_ms = sched_shard_stored_now_ms(c->shard);
+    int rc = pr_suppress_scan(sched_shard_stage(c->shard), c->wish.address, &cursor, SIZE_MAX, now_ms, on_inherited, c);
+    pr_buf_fini(&cursor);
+    return rc;
+}
+
 /* An operator's change must win over what the list has, even if that came from a leader whose clock is ahead. */
 static int add(struct change *c)
 {
@@ -311,6 +345,10 @@ static int add(struct change *c)
     e.authority = c->authority;
     PR_TRY(pr_suppress_latest(sched_shard_stage(c->shard), e.address, e.tenant, &e.at_ms));
     e.at_ms = PR_MAX(e.at_ms + 1, sched_shard_stored_now_ms(c->shard));
+    uint64_t start_ms = sched_tenure_cached_ms(&c->tenures, e.tenant);
+    if (start_ms == TENURE_UNKNOWN)
+        return PR_EIO;
+    e.at_ms = PR_MAX(e.at_ms, start_ms);
     e.until_ms = e.until_ms == 0 ? 0 : e.at_ms + e.until_ms;
     pr_mail_suppression_encode(&e, &c->items);
     c->n_changed++;
@@ -323,7 +361,7 @@ static json_t *mark_of(struct change *c, const struct mail_suppression *e, bool 
     pr_buf_printf(&key, "%.*s\n%.*s", PR_SLICE_ARG(e->tenant), PR_SLICE_ARG(e->list));
     for (size_t i = e->tenant.len; i < key.len; i++)
         key.ptr[i] = pr_lower(key.ptr[i]);
-    if (set)
+    if (set && (json_int_t)e->at_ms >= json_integer_value(json_object_get(c->marks, pr_buf_cstr(&key))))
         (void)json_object_set_new_nocheck(c->marks, pr_buf_cstr(&key), json_integer((json_int_t)e->at_ms));
     json_t *mark = json_object_get(c->marks, pr_buf_cstr(&key));
     pr_buf_fini(&key);
@@ -348,6 +386,8 @@ static bool on_other_cause(void *data, const struct mail_suppression *found)
 {
     struct change *c = data;
     struct mail_suppression e = *found;
+    if (c->caller.len > 0 && is_of_earlier_holder(c, &e))
+        return true;
     const json_t *mark = mark_of(c, &e, false);
     enum mail_authority over = authority_over(&e, c->authority, c->config->customers.self_service);
     bool stays = is_spared(c, &e) || !pr_mail_suppression_yields(&e, over);
@@ -363,7 +403,8 @@ static bool on_removable(void *data, const struct mail_suppression *found)
 {
     struct change *c = data;
     struct mail_suppression e = *found;
-    if (is_spared(c, &e))
+    bool inherited = is_of_earlier_holder(c, &e);
+    if (is_spared(c, &e) || (inherited && c->caller.len > 0))
         return true;
     bool of_tenant = c->wish.tenant.len == 0 || pr_slice_eq(e.tenant, c->wish.tenant);
     bool meant = c->by_operator ? covers(&e, &c->wish) : covers(&c->wish, &e);
@@ -376,7 +417,8 @@ static bool on_removable(void *data, const struct mail_suppression *found)
     e.removed = true;
     e.authority = over;
     e.reason = c->wish.reason;
-    e.at_ms = PR_MAX(e.at_ms, sched_shard_stored_now_ms(c->shard));
+    if (!inherited) /* or the present holder would get the event */
+        e.at_ms = PR_MAX(e.at_ms, sched_shard_stored_now_ms(c->shard));
     e.until_ms = 0;
     pr_mail_suppression_encode(&e, &c->items);
     (void)mark_of(c, &e, true);
@@ -466,6 +508,7 @@ static int gather(struct change *c, const json_t *addresses)
     json_array_foreach(addresses, i, one) {
         const char *fault = read_wish(c, one);
         if (fault == NULL) {
+            PR_TRY(protect_inherited(c));
             PR_TRY(is_repeated(c) ? 0 : c->removes ? remove_all(c) : add(c));
             continue;
         }
@@ -552,6 +595,7 @@ void sched_api_suppress(void *data, const struct pr_http_request *req, struct pr
                        .facts = await_list(n),
                        .caller = sched_api_tenant(req),
                        .authority = sched_tenant_authority(n, req),
+                       .tenures.replicas = &n->replicas,
                        .body = body,
                        .seen = json_object(),
                        .removes = strcmp(pr_tree_text(body, "action"), "remove") == 0,

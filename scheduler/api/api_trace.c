@@ -144,6 +144,7 @@ enum { FOUND_DEFAULT = 50, FOUND_MAX = 1000, FOUND_ALL = 100000 };
 
 struct search {
     struct pr_slice recipient, domain, sender, message_id, tenant, campaign; /* empty: any */
+    uint64_t since_ms; /* as sched_tenant_since_ms */
     size_t limit;
 };
 struct found {
@@ -206,7 +207,7 @@ static size_t search_shard(struct node *n, uint32_t shard, const struct search *
         pr_buf_clear(&events);
         (void)sched_history_after(h, q->tenant, &at, BATCH, &events);
         for (struct pr_slice in = pr_buf_slice(&events); sched_history_next(&in, &e);) {
-            if (!search_matches(h, q, &e))
+            if (tenure_date_of_message(e.msg_id) < q->since_ms || !search_matches(h, q, &e))
                 continue;
             uint64_t known = (uint64_t)(uintptr_t)pr_map_get(&last, e.msg_id);
             if (known > 0 && hits - known < q->limit)
@@ -368,6 +369,7 @@ void sched_api_history(void *data, const struct pr_http_request *req, struct pr_
         .sender = pr_slice_str(pr_http_query(req, "sender")),
         .message_id = without_brackets(pr_slice_str(pr_http_query(req, "message_id"))),
         .tenant = sched_tenant_asked(req),
+        .since_ms = sched_tenant_since_ms(n, req),
         .campaign = pr_slice_str(pr_http_query(req, "campaign")),
     };
     if ((limit != NULL && pr_parse_u64(pr_slice_str(limit), FOUND_MAX, &want) != 0) || want == 0 ||

@@ -66,6 +66,11 @@ enum mail_authority sched_tenant_authority(struct node *n, const struct pr_http_
     return full ? MAIL_AUTHORITY_USUAL : MAIL_AUTHORITY_TENANT;
 }
 
+uint64_t sched_tenant_since_ms(struct node *n, const struct pr_http_request *req)
+{
+    return sched_tenure_start_ms(&n->replicas, sched_api_tenant(req));
+}
+
 struct pr_slice sched_tenant_asked(const struct pr_http_request *req)
 {
     struct pr_slice caller = sched_api_tenant(req);
@@ -105,6 +110,8 @@ bool sched_tenant_owns(struct node *n, struct pr_slice tenant, uint32_t shard, u
     struct qread_msg msg;
     if (tenant.len == 0 || !sched_replicas_has(&n->replicas, shard))
         return tenant.len == 0;
+    if (tenure_date_of_message(msg_id) < sched_tenure_start_ms(&n->replicas, tenant))
+        return false;
     struct shard *s = n->replicas.of[shard];
     struct pr_slice encoded = pr_qread_message(sched_shard_stage(s), msg_id, &arena, &msg) == 0
                                   ? msg.envelope

@@ -8,6 +8,7 @@
 
 #include "common/mail/heard.h"
 #include "scheduler/api/api.h"
+#include "scheduler/shard/tenure.h"
 
 enum tenant_verdict {
     TENANT_WRONG,      /* there is no such credential */
@@ -26,6 +27,8 @@ struct cust_credential sched_tenant_credential(struct node *n, const struct pr_h
 /* Of the caller, over the suppression list. */
 enum mail_authority sched_tenant_authority(struct node *n, const struct pr_http_request *req);
 
+/* The caller sees nothing that dates from before this time (tenure.h). 0 for an operator. */
+uint64_t sched_tenant_since_ms(struct node *n, const struct pr_http_request *req);
 /* The tenant that a list is to be filtered by: the caller, or for an operator the one in the query. Empty: all. */
 struct pr_slice sched_tenant_asked(const struct pr_http_request *req);
 /* True after an error reply: the caller is a tenant, and `named` is another. */

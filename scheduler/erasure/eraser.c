@@ -8,6 +8,7 @@
 #include "scheduler/events/follower.h"
 #include "scheduler/events/retention.h"
 #include "scheduler/shard/reports/shard_list.h"
+#include "scheduler/shard/tenure.h"
 
 /* Steps take a quarter of the thread's time. After a pass its shard rests, so that orders gather for the next one. */
 enum { PAUSE_FACTOR = 3, REST_FACTOR = 20, REST_MAX_MS = 10 * 60 * 1000 };
@@ -66,7 +67,7 @@ static bool on_order(void *data, const struct pr_row *copy)
     struct pr_arena arena = {0};
     struct pr_row row = {ROW_ERASURE, .name = copy->name};
     if (pr_row_read(sched_shard_stage(c->pass->node->shards->of[0]), &row, &arena) == 0 && is_due(c, &row.erasure))
-        (void)sched_match_add(&c->pass->match, &row);
+        (void)sched_match_add(&c->pass->match, &row, sched_tenure_start_ms(c->pass->node->shards, row.erasure.tenant));
     pr_arena_fini(&arena);
     return true;
 }

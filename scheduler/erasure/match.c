@@ -16,7 +16,7 @@ void sched_match_fini(struct match *m)
     *m = (struct match){0};
 }
 
-struct order *sched_match_add(struct match *m, const struct pr_row *row)
+struct order *sched_match_add(struct match *m, const struct pr_row *row, uint64_t tenure_ms)
 {
     const struct wire_erasure *e = &row->erasure;
     struct order *o = pr_arena_alloc(&m->arena, sizeof *o);
@@ -26,6 +26,8 @@ struct order *sched_match_add(struct match *m, const struct pr_row *row)
                         .tenant = pr_arena_dup(&m->arena, e->tenant),
                         .flags = e->flags,
                         .until_ms = e->until_ms};
+    if ((o->flags & ERASURE_BY_TENANT) != 0 && tenure_ms <= o->until_ms)
+        o->since_ms = tenure_ms;
     m->orders = o;
     if ((o->flags & ERASURE_OF_TENANT) != 0) {
         o->same = pr_map_put_str(&m->tenants, o->tenant, o);
@@ -58,7 +60,7 @@ bool sched_match_begin(struct match *m, struct match_record record)
 
 static bool applies(const struct order *o, const struct match_record *r)
 {
-    if (r->at_ms > o->until_ms)
+    if (r->at_ms > o->until_ms || (r->date_ms != 0 && r->date_ms < o->since_ms))
         return false;
     switch (r->owner) {
     case OF_TENANT:

@@ -12,6 +12,7 @@ struct order {
     struct order *next;
     struct pr_slice name, subject, tenant;
     uint64_t flags, until_ms;
+    uint64_t since_ms; /* a tenant's order spares the records of earlier holders of its name */
     uint64_t counts[ERASED_NR];
     bool purged_here;
 
@@ -28,8 +29,9 @@ struct match_record {
         OF_DICTIONARY /* its id and content tell the tenant */
     } owner;
     struct pr_slice tenant, id, content;
-    uint64_t at_ms;  /* by the clock of until_ms; 0: its age does not matter */
-    bool is_waiting; /* mail still depends on its addresses, so nothing that only resembles one is masked */
+    uint64_t at_ms;   /* by the clock of until_ms; 0: its age does not matter */
+    uint64_t date_ms; /* as in tenure.h; 0: not known */
+    bool is_waiting;  /* mail still depends on its addresses, so nothing that only resembles one is masked */
 };
 
 struct match {
@@ -44,7 +46,8 @@ struct match {
     struct order *hits;
 };
 void sched_match_fini(struct match *m);
-struct order *sched_match_add(struct match *m, const struct pr_row *row);
+/* tenure_ms: sched_tenure_start_ms of the order's tenant. */
+struct order *sched_match_add(struct match *m, const struct pr_row *row, uint64_t tenure_ms);
 static inline bool sched_match_has_people(const struct match *m) { return pr_map_count(&m->people) > 0; }
 
 /* The other functions are about this record. False: no person is looked for in it. */

@@ -3,6 +3,7 @@
 #include "common/mail/mentions.h"
 #include "common/wire/texts.h"
 #include "scheduler/erasure/free_text.h"
+#include "scheduler/shard/tenure.h"
 
 struct clearing {
     struct match *match;
@@ -37,8 +38,8 @@ static bool on_event(void *data, const struct history_event *e)
     if (received)
         (void)pr_map_put(&c->tenants, e->msg_id, pr_arena_cstr(&c->arena, sched_envelope_tenant(e->text[0])));
     const char *tenant = pr_map_get(&c->tenants, e->msg_id);
-    const struct match_record record = {tenant == NULL ? OF_NOBODY : OF_TENANT, pr_slice_str(tenant),
-                                        .at_ms = e->at_ms};
+    const struct match_record record = {tenant == NULL ? OF_NOBODY : OF_TENANT, pr_slice_str(tenant), .at_ms = e->at_ms,
+                                        .date_ms = tenure_date_of_message(e->msg_id)};
     bool searched = sched_match_begin(c->match, record);
     for (size_t i = 0; searched && i < HISTORY_TEXTS; i++) {
         if (i == 0 && received)

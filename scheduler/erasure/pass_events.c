@@ -6,6 +6,7 @@
 #include "common/wire/texts.h"
 #include "scheduler/erasure/free_text.h"
 #include "scheduler/erasure/pass.h"
+#include "scheduler/shard/tenure.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/storage/queue/event_rows.h"
 
@@ -23,11 +24,12 @@ struct row {
     uint32_t n_rcpts;
 };
 
-static void begin(struct row *r, struct pr_slice tenant)
+static void begin(struct row *r, struct pr_slice tenant, uint64_t date_ms)
 {
     (void)sched_match_begin(&r->p->match, (struct match_record){.tenant = tenant, .at_ms = r->at_ms});
     r->deleted = sched_match_is_deleted(&r->p->match);
-    r->searched = !r->deleted && sched_match_begin(&r->p->match, (struct match_record){.tenant = tenant});
+    r->searched =
+        !r->deleted && sched_match_begin(&r->p->match, (struct match_record){.tenant = tenant, .date_ms = date_ms});
 }
 
 static int mask_heard(struct row *r, struct pr_slice in)
@@ -36,7 +38,7 @@ static int mask_heard(struct row *r, struct pr_slice in)
     PR_TRY(pr_mail_heard_next(&in, &h));
     const struct pr_slice texts[] = {h.recipient,  h.orcpt,  h.sender, h.campaign,      h.list,      h.message_id,
                                      h.diagnostic, h.remote, h.reason, h.data.metadata, h.data.tags, h.subject};
-    begin(r, h.tenant);
+    begin(r, h.tenant, h.msg_id != 0 ? tenure_date_of_message(h.msg_id) : h.time_ms);
     r->deleted = r->deleted && h.kind != MAIL_EVENT_TENANT_DELETED;
     for (size_t i = 0; r->searched && i < PR_ARRAY_LEN(texts); i++)
         (void)sched_match_mask(&r->p->match, texts[i]);
@@ -108,12 +110,14 @@ static void end_envelope(struct row *r)
 static int mask_group(struct row *r, struct pr_slice in, bool has_envelope)
 {
     struct pr_slice skipped, envelope = {0}, group;
-    PR_TRY(pr_get_bytes(&in, GROUP_NUMBERS, &skipped));
+    uint64_t msg_id;
+    PR_TRY(pr_get_le64(&in, &msg_id));
+    PR_TRY(pr_get_bytes(&in, GROUP_NUMBERS - sizeof msg_id, &skipped));
     if (has_envelope) {
         PR_TRY(pr_get_len32(&in, &envelope));
         end_envelope(r);
         r->envelope = envelope;
-        begin(r, sched_envelope_tenant(envelope));
+        begin(r, sched_envelope_tenant(envelope), tenure_date_of_message(msg_id));
     }
     if (!r->searched)
         return 0;
@@ -149,7 +153,7 @@ static bool on_stored(void *data, const struct event *e)
     struct row *r = data;
     struct pass *p = r->p;
     const struct pr_slice texts[] = {e->recipient, e->orcpt, e->envelope->sender, e->diagnostic, e->reason};
-    begin(r, e->envelope->tenant);
+    begin(r, e->envelope->tenant, tenure_date_of_event(e));
     for (size_t i = 0; r->searched && i < PR_ARRAY_LEN(texts); i++)
         (void)sched_match_mentions(&p->match, texts[i]);
     if (sched_match_count(&p->match, ERASED_EVENTS, p->fresh) && !p->dry_run && e->number >= r->unfed)

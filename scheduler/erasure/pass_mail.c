@@ -3,6 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/wire/texts.h"
 #include "scheduler/erasure/pass.h"
+#include "scheduler/shard/tenure.h"
 #include "scheduler/storage/queue/records.h"
 
 struct mail {
@@ -65,8 +66,10 @@ static struct pr_slice reported_person(struct match *m, struct pr_slice content)
 static bool begin(const struct mail *x)
 {
     uint64_t at_ms = x->is_report ? 0 : sched_pass_time_ms(x->p, x->msg.msg_id >> CMD_ID_TIME_SHIFT);
-    return sched_match_begin(&x->p->match,
-                             (struct match_record){.tenant = x->envelope.tenant, .at_ms = at_ms, .is_waiting = true});
+    return sched_match_begin(&x->p->match, (struct match_record){.tenant = x->envelope.tenant,
+                                                                 .at_ms = at_ms,
+                                                                 .date_ms = tenure_date_of_message(x->msg.msg_id),
+                                                                 .is_waiting = true});
 }
 
 static int find_person(struct mail *x)

@@ -75,7 +75,7 @@ static bool edit_entry(struct pass *p, struct mail_suppression e, struct pr_buf 
     struct match *m = &p->match;
     (void)sched_match_begin(m, (struct match_record){.tenant = e.tenant, .at_ms = sched_pass_time_ms(p, e.at_ms)});
     bool deleted = sched_match_is_deleted(m);
-    if (!deleted && !sched_match_begin(m, (struct match_record){.tenant = e.tenant}))
+    if (!deleted && !sched_match_begin(m, (struct match_record){.tenant = e.tenant, .date_ms = e.at_ms}))
         return false;
     if (!deleted && !sched_match_is(m, e.address)) {
         if (sched_match_mask(m, e.reason))

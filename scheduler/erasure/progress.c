@@ -5,6 +5,7 @@
 #include "common/sys/clock.h"
 #include "scheduler/erasure/memory.h"
 #include "scheduler/erasure/orders.h"
+#include "scheduler/shard/tenure.h"
 #include "scheduler/shard/writes.h"
 
 enum { FINISHED_MAX = 10000, FINISHED_DAYS = 30, EXPIRE_MS = 10000, WRITES_MAX = 256 /* in one turn */ };
@@ -72,7 +73,8 @@ static bool gather(void *data, const struct pr_row *row)
     const struct wire_erasure *e = &row->erasure;
     if (row->malformed || (e->flags & ERASURE_DRY_RUN) != 0 || pr_erasure_has_member(e, t->node->member))
         return true;
-    struct order *o = sched_match_add(&t->match, row);
+    struct order *o =
+        sched_match_add(&t->match, row, sched_tenure_start_ms(t->node->events.shards, row->erasure.tenant));
     int64_t ahead_ms = sched_shard_ahead_ms(t->node->events.shards->of[0]); /* the history has this node's wall times */
     o->until_ms += ahead_ms > 0 ? (uint64_t)ahead_ms : 0;
     if ((e->flags & ERASURE_OF_TENANT) == 0)

@@ -16,6 +16,7 @@
 #include "scheduler/events/list_mover.h"
 #include "scheduler/events/position.h"
 #include "scheduler/shard/reports/shard_list.h"
+#include "scheduler/shard/tenure.h"
 #include "scheduler/shard/writes.h"
 
 enum {
@@ -110,6 +111,9 @@ static enum log_verdict on_event(void *data, const struct shard_log *log, const 
         wanted = c->enabled && is_dead_address(x, e) && learn(&c->bounce, MAIL_CAUSE_BOUNCE, &h);
     else if (e->kind == MAIL_EVENT_COMPLAINED)
         wanted = c->enabled && pr_event_is_complaint(e) && learn(&c->complaint, MAIL_CAUSE_COMPLAINT, &h);
+    uint64_t start_ms = wanted ? sched_tenure_start_ms(x->shards, h.tenant) : 0;
+    if (tenure_date_of_event(e) < start_ms && h.time_ms >= start_ms)
+        h.time_ms = tenure_date_before(start_ms);
     if (wanted && h.recipient.len > 0 && !pr_mail_is_masked(h.recipient) && !is_listed(x, &h))
         pr_mail_heard_encode(&h, &x->items);
     return x->items.len < ITEMS_BYTES ? LOG_NEXT : LOG_FULL;

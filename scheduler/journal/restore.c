@@ -84,7 +84,7 @@ static int replay_all(struct journal_restore *r, struct replay *p, struct pr_buf
 static bool add_order(void *erased, const struct pr_row *row)
 {
     if (!row->malformed && (row->erasure.flags & ERASURE_DRY_RUN) == 0)
-        (void)sched_match_add(erased, row);
+        (void)sched_match_add(erased, row, 0);
     return true;
 }
 

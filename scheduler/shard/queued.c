@@ -11,11 +11,12 @@
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_parts.h"
+#include "scheduler/shard/tenure.h"
 #include "scheduler/shard/writes.h"
 #include "scheduler/storage/queue/suppress_index.h"
 #include "scheduler/storage/queue/tenant_mail.h"
 
-enum { INDEX_STEP = 1000, PAGE_TENANTS = 1000, MESSAGE_WEIGHT = 64 * 1024 };
+enum { INDEX_STEP = 1000, PAGE_TENANTS = 1000, INHERITED_MAX = 100000, MESSAGE_WEIGHT = 64 * 1024 };
 
 struct shard_queued {
     bool indexing, has_remote;
@@ -114,6 +115,37 @@ struct wire_queued sched_queued_in_cluster(struct replicas *r, struct pr_slice t
     struct wire_queued sum = add_local(r, &remote, tenant);
     pr_map_fini_all(&remote);
     return sum;
+}
+
+struct own_mail {
+    uint64_t start_ms;
+    struct wire_queued sum;
+};
+
+static bool subtract_inherited(void *data, const struct qread_msg *m)
+{
+    struct own_mail *own = data;
+    if (tenure_date_of_message(m->msg_id) >= own->start_ms)
+        return false;
+    own->sum.messages -= own->sum.messages > 0;
+    own->sum.bytes -= PR_MIN(own->sum.bytes, m->size_bytes);
+    return true;
+}
+
+struct wire_queued sched_queued_in_tenure(struct replicas *r, struct pr_slice tenant)
+{
+    struct own_mail own = {sched_tenure_start_ms(r, tenant), sched_queued_in_cluster(r, tenant)};
+    if (own.start_ms == 0)
+        return own.sum;
+    unsigned ticket = sched_replicas_enter(r);
+    REPLICAS_EACH (shard, r) {
+        uint64_t cursor = 0;
+        bool more = false;
+        (void)!pr_qread_tenant_messages(r->of[shard]->stage, tenant, &cursor, INHERITED_MAX, subtract_inherited, &own,
+                                        &more);
+    }
+    sched_replicas_leave(r, ticket);
+    return own.sum;
 }
 
 struct wire_queued sched_shard_queued(struct shard *s, struct pr_slice tenant)

@@ -7,6 +7,7 @@
 #include "scheduler/events/event_json.h"
 #include "scheduler/events/event_traits.h"
 #include "scheduler/events/follower.h"
+#include "scheduler/shard/tenure.h"
 #include "scheduler/stats/core/catalog.h"
 #include "scheduler/stats/core/tally.h"
 #include "scheduler/stats/reported.h"
@@ -24,7 +25,8 @@ struct counting {
     struct event_index *index;
     unsigned reports;
     struct stats_tally tally;
-    struct pr_buf pattern, domain, campaign;
+    struct tenure_cache tenures;
+    struct pr_buf pattern, domain, campaign, tenant;
 };
 
 static bool was_suppressed(const struct event *e) { return pr_mail_cause_of_text(e->reason) != MAIL_CAUSE_NR; }
@@ -71,9 +73,10 @@ static uint64_t counted_at_s(const struct shard_log *log, const struct event *e,
 
 /* The provider of a hosted domain is not known at acceptance. Only the final event is sure to come once. */
 static void move_accepted(struct counting *k, const struct shard_log *log, const struct event *e,
-                          const struct stats_names *names)
+                          const struct stats_names *names, uint64_t first_s)
 {
     struct stats_fact accepted = {counted_at_s(log, e, e->msg_id >> CMD_ID_TIME_SHIFT), STATS_OF_MAIL, *names};
+    accepted.time_s = PR_MAX(accepted.time_s, first_s);
     accepted.names.of[STATS_SOURCE] = PR_SLICE_LIT("");
     accepted.names.of[STATS_PROVIDER] =
         sched_event_provider(k->c->rules, &(struct event){.recipient = e->recipient, .way = e->way});
@@ -113,9 +116,10 @@ void sched_stats_counter_fini(struct stats_counter *c)
     pr_buf_fini(&c->cells);
 }
 
-static enum log_verdict on_event(void *data, const struct shard_log *log, const struct event *e)
+/* first_s: it is counted no earlier. former: its tenant has been renamed, so its acceptance is under another name. */
+static enum log_verdict count(struct counting *k, const struct shard_log *log, const struct event *e, uint64_t first_s,
+                              bool former)
 {
-    struct counting *k = data;
     enum stats_figure figure = figure_of(e);
     if (figure == STATS_COUNTS || !sched_event_counts(e))
         return LOG_NEXT;
@@ -128,6 +132,7 @@ static enum log_verdict on_event(void *data, const struct shard_log *log, const 
                               .names = sched_stats_names_of(k->c, e, &k->domain),
                               .delay_ms = delay_ms(e),
                               .failure = sched_event_failure(k->c->rules, e)};
+    o.time_s = PR_MAX(o.time_s, first_s);
     pr_buf_clear(&k->pattern);
     if (o.failure != PR_FAILURE_NONE)
         sched_event_pattern(e, &k->pattern);
@@ -136,12 +141,32 @@ static enum log_verdict on_event(void *data, const struct shard_log *log, const 
     o.counts[STATS_ACCEPTED] = sched_event_counts_as_accepted(e);
     o.counts[figure] = !mail.before;
     sched_stats_tally_outcome(&k->tally, &o);
-    if (pr_mail_event_is_final(e->kind))
-        move_accepted(k, log, e, &o.names);
+    if (pr_mail_event_is_final(e->kind) && !former)
+        move_accepted(k, log, e, &o.names, first_s);
     if ((STATS_ATTEMPTS >> figure & 1) != 0 && o.names.of[STATS_PROVIDER].len > 0)
         note_attempt(k->c, e, o.names.of[STATS_PROVIDER]);
     return sched_usage_take(&k->c->usage, log, e) && k->reports < REPORTS_MAX && has_room(&k->tally.cells) ? LOG_NEXT
                                                                                                            : LOG_FULL;
+}
+
+struct pr_slice sched_stats_former_name(struct pr_slice tenant, struct pr_buf *room)
+{
+    pr_buf_clear(room);
+    pr_buf_printf(room, "%.*s" MAIL_DELETED_TENANT, PR_SLICE_ARG(tenant));
+    return pr_buf_slice(room);
+}
+
+static enum log_verdict on_event(void *data, const struct shard_log *log, const struct event *e)
+{
+    struct counting *k = data;
+    uint64_t start_ms = sched_tenure_cached_ms(&k->tenures, e->envelope->tenant);
+    if (tenure_date_of_event(e) >= start_ms)
+        return count(k, log, e, tenure_first_minute_s(start_ms), false);
+    struct mail_envelope envelope = *e->envelope;
+    struct event renamed = *e;
+    envelope.tenant = sched_stats_former_name(envelope.tenant, &k->tenant);
+    renamed.envelope = &envelope;
+    return count(k, log, &renamed, 0, true);
 }
 
 static struct pr_slice finish(struct counting *k, struct pr_buf *out)
@@ -152,13 +177,14 @@ static struct pr_slice finish(struct counting *k, struct pr_buf *out)
     pr_buf_fini(&k->pattern);
     pr_buf_fini(&k->domain);
     pr_buf_fini(&k->campaign);
+    pr_buf_fini(&k->tenant);
     return pr_buf_slice(out);
 }
 
 int sched_stats_count_events(struct stats_counter *c, struct replicas *shards, uint32_t shard, uint64_t from,
                              struct cmd_stats *ret, bool *ret_more)
 {
-    struct counting k = {.c = c, .index = sched_shard_event_index(shards->of[shard])};
+    struct counting k = {.c = c, .index = sched_shard_event_index(shards->of[shard]), .tenures.replicas = shards};
     struct log_step step = {.take = on_event, .data = &k, .max_bytes = READ_BYTES};
     uint64_t to = from;
     int rc = sched_follow_log(&step, shards, shard, &to);
@@ -196,6 +222,8 @@ struct cmd_stats sched_stats_count_backoffs(struct stats_counter *c, const struc
         struct stats_names names = {.of[STATS_PROVIDER] = pr_provider_of_destination(c->rules, x->destination)};
         if (names.of[STATS_PROVIDER].len == 0 || !sched_stats_backoff_scope(x, &names))
             continue;
+        if (x->since_ms < sched_tenure_start_ms(c->shards, names.of[STATS_TENANT]))
+            names.of[STATS_TENANT] = sched_stats_former_name(names.of[STATS_TENANT], &k.tenant);
         pr_buf_clear(&k.pattern);
         pr_reply_pattern(x->reply, &k.pattern);
         names.of[STATS_TEXT] = pr_buf_slice(&k.pattern);

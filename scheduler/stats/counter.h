@@ -8,6 +8,7 @@
 #include "scheduler/stats/usage.h"
 
 struct stats_counter {
+    struct replicas *shards;
     const struct pr_replies *rules;
     struct pr_buf cells;      /* the command borrows them until the next call */
     struct usage_count usage; /* the caller initialises it for each count of events */
@@ -29,5 +30,7 @@ struct cmd_stats sched_stats_count_backoffs(struct stats_counter *c, const struc
 struct silence;
 struct stats_names;
 bool sched_stats_backoff_scope(const struct silence *x, struct stats_names *names);
+/* Once a name has a new holder, the earlier one's mail is counted under this name. It replaces `room`. */
+struct pr_slice sched_stats_former_name(struct pr_slice tenant, struct pr_buf *room);
 
 #endif

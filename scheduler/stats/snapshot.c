@@ -66,7 +66,7 @@ static bool keep_waiting_cell(void *data, struct stats_cell cell)
 static bool keep_waiting(void *data, const struct pr_row *row)
 {
     struct stats_snapshot *s = data;
-    if (row->waiting.counted_s + STATS_WAITING_VALID_S > s->of->now_s)
+    if (row->waiting.counted_s + STATS_WAITING_VALID_S > s->of->now_s && row->waiting.counted_s >= s->of->not_before_s)
         (void)!sched_stats_pages_read(row->waiting.page, PR_SLICE_LIT(""), keep_waiting_cell, s);
     return true;
 }
@@ -248,6 +248,7 @@ static int by_name(const void *a, const void *b)
 
 int sched_stats_snapshot_scan(struct stats_snapshot *s, const struct stats_scan *scan, uint64_t from_s, uint64_t to_s)
 {
+    from_s = PR_MAX(from_s, s->of->not_before_s);
     size_t i = sched_stats_catalog_seek(&s->catalog, from_s);
     if (scan->wanted != NULL)
         qsort(scan->wanted, scan->n_wanted, sizeof *scan->wanted, by_name);

@@ -22,6 +22,7 @@ struct stats_selection {
     struct stats_filter filter;
     uint64_t from_s, to_s; /* to_s is not included; 0: now */
     uint64_t now_s;        /* wall clock */
+    uint64_t not_before_s; /* a whole minute: periods that begin earlier are left out, however the range is widened */
     bool local_days;       /* it begins at midnight in some time zone: so do its days, and it is not widened */
 };
 

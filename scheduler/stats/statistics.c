@@ -194,6 +194,7 @@ static uint64_t work(void *data)
     pr_mono now = pr_clock_now().mono;
     if (!x->follower.config->statistics.enabled || !sched_replicas_has(shards, 0) || sched_shard_is_lost(shards->of[0]))
         return PAUSE_MS;
+    x->counter.shards = shards;
     x->counter.rules = x->follower.rules;
     if (x->has_backlog ||
         pr_mono_since(now, x->counted) >= PR_MAX(PAUSE_MS / 2, (uint64_t)shards->end * PAUSE_PER_SHARD_MS))

@@ -7,6 +7,7 @@
 #include "common/wire/messages.h"
 #include "scheduler/events/event_traits.h"
 #include "scheduler/shard/admin/admin_request.h"
+#include "scheduler/shard/tenure.h"
 #include "scheduler/stats/core/precedence.h"
 #include "scheduler/stats/core/tally.h"
 
@@ -18,6 +19,7 @@ struct census {
     struct stage *stage;
     uint64_t now_ms;
     struct stats_tally tally;
+    struct tenure_cache tenures;
     struct pr_buf domain, name;
     struct pr_slice destination, source; /* of the present flow */
 };
@@ -66,6 +68,8 @@ static void count_like(struct census *k, const struct fsm_row *row, uint64_t rec
     if (o.names.of[STATS_PROVIDER].len == 0)
         o.names.of[STATS_PROVIDER] = pr_provider_of_destination(k->c->rules, k->destination);
     o.counts[STATS_HELD_BACK] = is_held_back(k, &job.group, &e, o.names.of[STATS_PROVIDER]) ? recipients : 0;
+    if (tenure_date_of_message(row->msg_id) < sched_tenure_cached_ms(&k->tenures, envelope.tenant))
+        o.names.of[STATS_TENANT] = sched_stats_former_name(envelope.tenant, &k->name);
     sched_stats_tally_outcome(&k->tally, &o);
 }
 
@@ -136,8 +140,11 @@ static int count_flows(struct census *k, struct shard *s, const struct admin_lis
 int sched_stats_count_waiting(const struct stats_counter *c, struct shard *s, const struct silences *backoffs,
                               struct pr_buf *out)
 {
-    struct census k = {
-        .c = c, .backoffs = backoffs, .stage = sched_shard_stage(s), .now_ms = sched_shard_stored_now_ms(s)};
+    struct census k = {.c = c,
+                       .backoffs = backoffs,
+                       .stage = sched_shard_stage(s),
+                       .now_ms = sched_shard_stored_now_ms(s),
+                       .tenures.replicas = c->shards};
     struct admin_request *flows = sched_admin_request_new(ADMIN_DESTINATIONS);
     flows->listing.sizes_only = true;
     flows->listing.flows = ADMIN_FLOWS_BY_TENANT;

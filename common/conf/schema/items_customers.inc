@@ -19,7 +19,8 @@
     {.path = "customers.purge_deleted", .type = CONF_ENUM, FIELD(customers.purge_deleted),
      .def = "never", .choices = "never|on_reuse|at_once",
      .help = "When a deleted tenant's queued mail bounces and its data is removed. on_reuse: when its name is "
-             "created again; never: the new tenant inherits both. /api/v2 and `tenant delete --mail` always purge."},
+             "created again; never: both stay, hidden from the new tenant. /api/v2 and `tenant delete --mail` "
+             "always purge."},
     {.path = "customers.domain_claims", .type = CONF_BOOL, FIELD(customers.domain_claims), .def = "false",
      .help = "Adding a domain that another tenant has not verified makes a claim instead of getting 409. With "
              "/api/v2 or self_service it always does."},

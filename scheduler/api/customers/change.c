@@ -164,7 +164,7 @@ static int prepare(struct change *x, size_t i, struct cust_change *ret)
     struct wire_tombstone former;
     if (item->action == REQUEST_CREATE && item->after.kind == CUST_CREDENTIAL &&
         sched_tenant_tombstone(&x->call, ROW_FORMER, item->after.tenant, &former))
-        item->after.as_credential.generation = former.deleted_ms;
+        item->after.as_credential.generation = PR_MAX(former.deleted_ms, former.created_ms);
     const struct cust_limits *limits = &item->after.as_credential.limits;
     if (item->after.kind == CUST_CREDENTIAL &&
         (limits->denied_marks | limits->denied_classes | limits->protections) != 0 &&
@@ -192,6 +192,8 @@ static int commit(struct change *x)
     x->secrets = pr_arena_alloc(&x->q.arena, x->q.n * sizeof *x->secrets);
     for (size_t i = 0; i < x->q.n; i++)
         PR_TRY(prepare(x, i, &changes[i]));
+    if (x->q.tenant_in_file)
+        PR_TRY(sched_tenant_store_tenure(&x->call, sched_request_tenant(&x->q)));
     PR_TRY(sched_ownership_commit(x->call.node, &x->q, changes, &outcome));
     if (outcome.verdict != CUST_DONE)
         return PR_ECONFLICT;

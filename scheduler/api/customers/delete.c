@@ -153,12 +153,14 @@ static struct pr_slice event_of(struct deletion *d)
     return pr_arena_take(&d->call.arena, &event);
 }
 
-/* The row goes on hiding the events of the name's previous holder, and the feedback about its mail. */
+/* deleted_ms stays that of the last holder whose data was removed: only feedback about that one's mail is dropped. */
 static void note_remains(struct deletion *d)
 {
     struct wire_tombstone t = {0};
     (void)sched_tenant_tombstone(&d->call, ROW_FORMER, d->object.name, &t);
     t.created_ms = d->object.created.ms;
+    t.step = REMOVAL_MAIL;
+    t.step_ms = sched_tenant_now_ms(&d->call);
     t.data_left = 1;
     d->changes[d->n - 1].tombstone = pr_wire_row_encode(&pr_wire_row_tombstone, &t, &d->call.arena);
 }
@@ -172,6 +174,8 @@ static int commit(struct deletion *d)
         prepare_removal(d);
     else if (d->ends)
         note_remains(d);
+    else if (pr_config_tenant_entry(d->call.config, d->object.tenant) != NULL)
+        PR_TRY(sched_tenant_store_tenure(&d->call, d->object.tenant));
     d->changes[d->n - 1].tenant_in_file = d->moves;
     for (size_t done = 0; done < d->n; done += CUST_CHANGES_MAX) {
         struct cust_outcome outcome;

@@ -8,6 +8,8 @@
 #include "common/sys/clock.h"
 #include "scheduler/api/customers/view.h"
 #include "scheduler/shard/queued.h"
+#include "scheduler/shard/tenure.h"
+#include "scheduler/shard/writes.h"
 
 enum { NAME_WAIT_MS = 25000, LOOK_NS = 50 * 1000 * 1000 };
 
@@ -73,7 +75,8 @@ void sched_tenant_write_state(struct customer_call *c, const struct cust_object 
                 J_UINT("since_ms", x->since_ms),
                 J_OR_NULL(x->until_ms != UINT64_MAX,
                           J_UINT("until_ms", x->until_ms + (uint64_t)sched_shard_ahead_ms(zero))));
-        if (c->caller.len == 0 || origin == SUSPENSION_BY_GUARD)
+        if (c->caller.len == 0 ||
+            (origin == SUSPENSION_BY_GUARD && x->since_ms >= sched_tenure_start_ms(&c->node->replicas, c->caller)))
             pr_json(out, J_SLICE("by", x->by), J_SLICE("reason", x->reason));
         for (struct pr_slice rest = x->limits, key, value; sched_suspension_limit_next(&rest, &key, &value);)
             pr_json(out, J_KEY(key), J_SLICE(NULL, value));
@@ -109,10 +112,28 @@ bool sched_tenant_tombstone(struct customer_call *c, enum pr_row_kind kind, stru
     return zero != NULL && pr_tombstone_read(sched_shard_stage(zero), kind, name, ret);
 }
 
-struct pr_slice sched_tenant_new_tombstone(struct customer_call *c, pr_wall created, enum removal_mail mail)
+uint64_t sched_tenant_now_ms(const struct customer_call *c)
 {
     const struct shard *zero = zero_of(c);
-    uint64_t now_ms = zero != NULL ? sched_shard_stored_now_ms(zero) : pr_clock_now().wall.ms;
+    return zero != NULL ? sched_shard_stored_now_ms(zero) : pr_clock_now().wall.ms;
+}
+
+int sched_tenant_store_tenure(struct customer_call *c, struct pr_slice name)
+{
+    struct wire_tombstone t;
+    if (!sched_tenant_tombstone(c, ROW_FORMER, name, &t) || !t.data_left || sched_tenure_is_stored(&t))
+        return 0;
+    uint64_t start_ms = sched_tenure_start_ms(&c->node->replicas, name);
+    if (start_ms == TENURE_UNKNOWN)
+        return PR_EIO;
+    t.step = REMOVAL_RECORDS;
+    t.step_ms = start_ms != 0 ? start_ms : sched_tenant_now_ms(c);
+    return sched_write_row(c->node->writes, 0, &(struct pr_row){ROW_FORMER, name, .tombstone = t}, CUSTOMER_COMMIT_MS);
+}
+
+struct pr_slice sched_tenant_new_tombstone(struct customer_call *c, pr_wall created, enum removal_mail mail)
+{
+    uint64_t now_ms = sched_tenant_now_ms(c);
     const struct wire_tombstone t = {created.ms, now_ms, mail, REMOVAL_MAIL, .step_ms = now_ms};
     return pr_wire_row_encode(&pr_wire_row_tombstone, &t, &c->arena);
 }
@@ -173,8 +194,8 @@ static int remove_remains(struct customer_call *c, struct pr_slice name)
 bool sched_tenant_await_name(struct customer_call *c, struct pr_slice name, bool dry_run, pr_mono since,
                              struct customer_fault *f)
 {
-    bool inherits = !c->v2 && c->config->customers.purge_deleted == PR_PURGE_NEVER;
-    int rc = dry_run || inherits ? 0 : remove_remains(c, name);
+    bool keeps = !c->v2 && c->config->customers.purge_deleted == PR_PURGE_NEVER;
+    int rc = dry_run || keeps ? 0 : remove_remains(c, name);
     if (rc != 0)
         return sched_customer_fail(rc, f);
     for (struct wire_tombstone t; sched_tenant_tombstone(c, ROW_TOMBSTONE, name, &t);) {

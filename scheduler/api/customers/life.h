@@ -13,6 +13,10 @@ const char *sched_tenant_state(struct customer_call *c, struct pr_slice tenant);
 void sched_tenant_write_state(struct customer_call *c, const struct cust_object *tenant, struct pr_buf *out);
 void sched_tenant_write_message_state(struct shard *s, const struct mail_envelope *e, struct pr_buf *out);
 
+/* By the queue's clock. */
+uint64_t sched_tenant_now_ms(const struct customer_call *c);
+/* Before a change to a tenant of the configuration, which has no lasting object that dates its tenure (tenure.h). */
+PR_MUST_USE int sched_tenant_store_tenure(struct customer_call *c, struct pr_slice name);
 /* As pr_tombstone_read. */
 bool sched_tenant_tombstone(struct customer_call *c, enum pr_row_kind kind, struct pr_slice name,
                             struct wire_tombstone *ret);

@@ -173,6 +173,10 @@ void sched_api_balance(void *data, const struct pr_http_request *req, struct pr_
         ask_others(n, req, &others, &b);
     if (sched_api_tenant(req).len > 0) /* the size of the logs tells of all tenants */
         memset(b.shards, 0, sizeof b.shards);
+    if (sched_tenant_since_ms(n, req) != 0) { /* the name has one balance for all its holders */
+        b.n = 0;
+        b.on = false;
+    }
     if (rc == 0)
         write_books(&b, &out->body);
     else

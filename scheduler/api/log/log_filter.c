@@ -60,7 +60,7 @@ static bool read_time(struct reading *r, const char *name, uint64_t *ret_ms)
     return true;
 }
 
-bool sched_log_filter_read(const struct replicas *shards, const struct pr_http_request *req, const char *code,
+bool sched_log_filter_read(struct replicas *shards, const struct pr_http_request *req, const char *code,
                            struct log_filter *ret, struct pr_http_response *out)
 {
     static const char *const truths[] = {"true", "false"};
@@ -90,6 +90,7 @@ bool sched_log_filter_read(const struct replicas *shards, const struct pr_http_r
     if (sched_api_tenant(req).len > 0 && sched_replicas_has(shards, 0) &&
         pr_tombstone_read(sched_shard_stage(shards->of[0]), ROW_FORMER, ret->tenant, &former))
         ret->from_ms = PR_MAX(ret->from_ms, former.step_ms + (uint64_t)sched_shard_ahead_ms(shards->of[0]));
+    ret->since_ms = sched_tenure_start_ms(shards, sched_api_tenant(req));
     ret->counted = counted == 1;
     ret->by_tenant = sched_api_tenant(req).len > 0;
     ret->any = r.any;
@@ -193,7 +194,7 @@ bool sched_log_filter_matches(const struct log_filter *f, const struct pr_replie
 {
     struct pr_buf room = {0};
     bool matches =
-        stored_matches(f, e) &&
+        tenure_date_of_event(e) >= f->since_ms && stored_matches(f, e) &&
         (!f->counted || (e->kind == MAIL_EVENT_COMPLAINED ? pr_event_is_complaint(e) : sched_event_counts(e))) &&
         (!asks(f, f->provider, NO_PROVIDER) || pr_slice_ieq(sched_event_provider(rules, e), f->provider)) &&
         (!asks(f, f->sending_domain, NO_SENDING_DOMAIN) ||

@@ -17,11 +17,12 @@ struct log_filter {
     unsigned kinds, classes, failures, without; /* bits */
     uint64_t from_ms, to_ms;                    /* wall times */
     uint64_t msg_id;                            /* set by the caller */
+    uint64_t since_ms;                          /* as sched_tenant_since_ms */
     bool counted, by_tenant;
 };
 
 /* False after an error reply with this code. */
-bool sched_log_filter_read(const struct replicas *shards, const struct pr_http_request *req, const char *code,
+bool sched_log_filter_read(struct replicas *shards, const struct pr_http_request *req, const char *code,
                            struct log_filter *ret, struct pr_http_response *out);
 
 /* An event is wanted if it passes all of these four. */

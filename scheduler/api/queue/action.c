@@ -75,8 +75,6 @@ void sched_action_add(struct action *x, const struct api_row *row)
     bool limited = x->tenant.len > 0 && x->action == ADMIN_RETRY;
     /* An operator who asks for another try wants it now. */
     bool ends_backoffs = !x->dry_run && x->tenant.len == 0 && (x->action == ADMIN_RETRY || x->action == ADMIN_REQUEUE);
-    if (x->tenant.len > 0 && !pr_slice_eq(row->envelope.tenant, x->tenant))
-        return;
     if (!x->by_filter)
         x->shards[row->shard].search = (struct queue_search){x->node->replicas.of[row->shard], .done = true};
     if (limited && row->n_groups == 1 && (row->state == API_READY || row->state == API_INFLIGHT))

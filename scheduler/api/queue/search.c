@@ -169,6 +169,8 @@ static int read_page(struct queue_search *x)
 int sched_queue_search(struct queue_search *x, uint64_t most)
 {
     x->paused = false;
+    if (x->filter != NULL && x->filter->since_ms != 0) /* or a cursor could name an earlier message */
+        x->after = PR_MAX(x->after, (x->filter->since_ms << CMD_ID_TIME_SHIFT) - 1);
     for (uint64_t until = x->looked + most; !x->done && !x->paused && x->looked < until;) {
         if (!x->tried_flows && x->looked >= PAGE && x->matched * SPARSE < x->looked) {
             x->tried_flows = true;

@@ -6,6 +6,7 @@
 #include "common/delivery/replies/provider.h"
 #include "scheduler/api/limit_rows.h"
 #include "scheduler/api/stats/request.h"
+#include "scheduler/api/tenant_access.h"
 #include "scheduler/shard/customers.h"
 #include "scheduler/stats/core/ranking.h"
 #include "scheduler/stats/counter.h"
@@ -21,6 +22,7 @@ struct span {
 struct history {
     struct stats_filter asked;
     bool for_tenant, current;
+    uint64_t since_ms; /* as sched_tenant_since_ms */
     struct customers *customers;
     struct pr_map used[STATS_CLASS]; /* with a tenant: the sources and domains of its mail */
     uint64_t period_s;
@@ -153,6 +155,8 @@ static void add_current(struct history *h, const struct pr_replies *rules, const
     struct stats_names names = {.of[STATS_PROVIDER] = pr_provider_of_destination(rules, x->destination)};
     if (!sched_stats_backoff_scope(x, &names) || !applies(h, &names))
         return;
+    if (names.of[STATS_TENANT].len > 0 && x->since_ms < h->since_ms)
+        return;
     /* A small destination would reveal whom other tenants write to. */
     bool shared = is_shared(h, &names), by_provider = shared || h->asked.names.of[STATS_PROVIDER].len > 0;
     if (by_provider && names.of[STATS_PROVIDER].len == 0)
@@ -202,6 +206,7 @@ void sched_api_stats_backoffs(void *data, const struct pr_http_request *req, str
     struct history h = {.asked = of.filter,
                         .for_tenant = sched_api_tenant(req).len > 0,
                         .current = sched_stats_asks_current(req),
+                        .since_ms = sched_tenant_since_ms(n, req),
                         .customers = n->customers};
     int rc = (of.filter.dimensions >> STATS_TENANT & 1) != 0 ? find_all_used(&h, n, zero, of) : 0;
     h.spans = pr_arena_alloc(&h.arena, SPANS_MAX * sizeof *h.spans);

@@ -56,6 +56,7 @@ struct stage *sched_stats_request(struct node *n, const struct pr_http_request *
         return NULL;
     if (sched_api_tenant(req).len > 0)
         stats_filter_by(&ret->filter, STATS_TENANT, sched_api_tenant(req));
+    ret->not_before_s = tenure_first_minute_s(sched_tenant_since_ms(n, req));
     if (!enabled)
         pr_http_error(out, 409, "no_statistics", "statistics are off: set statistics.enabled: true and reload");
     else if (!sched_api_has_state(n, 0))

@@ -108,7 +108,9 @@ static void write_rate(const struct answer *a, const char *name, struct pr_slice
 static void write_limits(const struct answer *a, const struct usage_item *it, struct pr_buf *out)
 {
     const struct cust_tenant plan = it->stored == NULL ? (struct cust_tenant){0} : it->stored->as_tenant;
-    const struct wire_queued queued = sched_queued_in_cluster(&a->q.node->replicas, it->row.tenant);
+    struct replicas *shards = &a->q.node->replicas;
+    const struct wire_queued queued =
+        a->q.own ? sched_queued_in_tenure(shards, it->row.tenant) : sched_queued_in_cluster(shards, it->row.tenant);
     unsigned reserve = plan_reserve(&plan, MAIL_CLASS_NORMAL, a->q.config->ingress.transactional_reserve);
     pr_json(out, J_IF(a->v2 && reserve > 0, J_UINT("reserve_percent", reserve)), J_OPEN_OBJECT("limits"));
     write_limit("monthly_quota", plan.monthly_quota, it->row.totals.accepted, out);

@@ -7,6 +7,7 @@
 #include "scheduler/events/follower.h"
 #include "scheduler/events/retention.h"
 #include "scheduler/shard/customers.h"
+#include "scheduler/shard/tenure.h"
 
 enum { HORIZON_MS = 1000, WRITE_AGAIN_MS = 1000, STEP_BYTES = 128 << 10 };
 
@@ -16,6 +17,7 @@ struct reading {
     const struct led_shards *l;
     struct fanout_scan *scan;
     const struct event *event;
+    struct tenure_cache tenures;
 };
 
 static void write_event(const void *data, struct pr_buf *out)
@@ -28,6 +30,8 @@ static void write_event(const void *data, struct pr_buf *out)
 static enum log_verdict on_event(void *data, const struct shard_log *log, const struct event *e)
 {
     struct reading *r = data;
+    if (tenure_date_of_event(e) < sched_tenure_cached_ms(&r->tenures, e->envelope->tenant))
+        return LOG_NEXT;
     const struct fanout_event offered = {.number = e->number,
                                          .time = {e->time_ms + (uint64_t)log->ahead_ms},
                                          .kind = e->kind,
@@ -40,7 +44,7 @@ static enum log_verdict on_event(void *data, const struct shard_log *log, const 
 
 void sched_led_shards_read(const struct led_shards *l, struct fanout_scan *scan)
 {
-    struct reading r = {.l = l, .scan = scan};
+    struct reading r = {.l = l, .scan = scan, .tenures.replicas = l->node->shards};
     struct log_step step = {.take = on_event, .data = &r, .max_bytes = STEP_BYTES, .until = scan->until};
     scan->more = sched_follow_log(&step, l->node->shards, scan->shard, &scan->from) == 0 && step.more;
     scan->missed = step.missed;

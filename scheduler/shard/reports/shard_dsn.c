@@ -19,6 +19,8 @@
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_flows.h"
 #include "scheduler/shard/shard_timing.h"
+#include "scheduler/shard/tenure.h"
+#include "scheduler/storage/queue/balance_pages.h"
 
 #define DOUBLE_BOUNCE "double-bounce@"
 
@@ -126,8 +128,10 @@ static struct cmd_enqueue *dsn_command(struct shard *s, const struct qread_msg *
     struct pr_buf envelope = {0}, sender = {0};
     if (d->postmaster.len > 0)
         pr_buf_printf(&sender, DOUBLE_BOUNCE "%s", s->config->hostname);
+    /* A report quotes the message, which a later holder of the tenant's name must not read. */
+    bool former = tenure_date_of_message(msg->msg_id) < sched_tenure_start_ms(s->o.replicas, original->tenant);
     struct mail_envelope e = {.sender = pr_buf_slice(&sender),
-                              .tenant = original->tenant,
+                              .tenant = former ? PR_SLICE_LIT(BALANCE_OF_DELETED) : original->tenant,
                               .class_ = original->class_,
                               .pool = original->pool,
                               .smtputf8 = pr_mail_dsn_needs_utf8(d),
@@ -147,7 +151,7 @@ static struct cmd_enqueue *dsn_command(struct shard *s, const struct qread_msg *
                               .expiry_ms = now.wall.ms + s->config->queue.bounce_lifetime_ms,
                               .check_ms = now.wall.ms + s->config->queue.bounce_lifetime_ms,
                               .class_ = original->class_,
-                              .tenant = original->tenant,
+                              .tenant = e.tenant,
                               .envelope = pr_arena_take(&s->turn, &envelope),
                               .size_bytes = content.len,
                               .body = content,

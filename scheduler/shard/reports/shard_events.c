@@ -17,6 +17,7 @@
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_parts.h"
+#include "scheduler/shard/tenure.h"
 #include "scheduler/storage/event_index/walk.h"
 #include "scheduler/storage/queue/tombstone.h"
 
@@ -125,6 +126,17 @@ static bool is_about_deleted_tenant(struct shard *s, const struct mail_heard *h)
     return sched_shard_zero_leave(s, &z) && deleted && msg_id >> CMD_ID_TIME_SHIFT <= t.deleted_ms + REMOVAL_SETTLE_MS;
 }
 
+/* An unsubscribe from the mail of a name's earlier holder is that tenant's entry. */
+static void date_unsubscribe(struct shard *s, struct mail_heard *h)
+{
+    uint64_t msg_id = h->link_msg_id != 0 ? h->link_msg_id : h->msg_id;
+    if (h->kind != MAIL_EVENT_UNSUBSCRIBED || msg_id == 0)
+        return;
+    uint64_t start_ms = sched_tenure_start_ms(s->o.replicas, h->tenant);
+    if (tenure_date_of_message(msg_id) < start_ms && h->time_ms >= start_ms)
+        h->time_ms = tenure_date_before(start_ms);
+}
+
 static bool only_closes_balance(struct pr_slice items)
 {
     struct mail_heard h;
@@ -172,7 +184,6 @@ static int propose_heard(struct shard *s, const struct cmd_token *token, struct 
             fill_from_log(s, &h, on_origin_data);
         if (is_about_deleted_tenant(s, &h))
             h = (struct mail_heard){.kind = MAIL_EVENT_REPLIED, .quiet = true}; /* has no effect */
-        h.link_msg_id = 0;
         if (!sched_shard_may_use(s, WIRE_LEVEL_CUSTOMERS)) /* an older replica would store the event without it */
             h.data = (struct mail_sender_data){{NULL, 0}, {NULL, 0}};
         if (!sched_shard_may_use(s, WIRE_LEVEL_STATISTICS))
@@ -180,6 +191,8 @@ static int propose_heard(struct shard *s, const struct cmd_token *token, struct 
         if (h.time_ms == 0)
             h.time_ms = sched_shard_now(s).wall.ms;
         sched_shard_suppress_prepare(s, &h);
+        date_unsubscribe(s, &h);
+        h.link_msg_id = 0;
         pr_mail_heard_encode(&h, &prepared);
         w->unsubscribes = w->unsubscribes || h.kind == MAIL_EVENT_UNSUBSCRIBED;
     }

@@ -18,6 +18,7 @@
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_parts.h"
+#include "scheduler/shard/tenure.h"
 #include "scheduler/storage/queue/suppress_read.h"
 
 enum { AGAIN_MIN_MS = 200, AGAIN_MAX_MS = 5000, PROBLEM_MS = 3000 };
@@ -184,6 +185,8 @@ void sched_shard_suppress_group(struct shard *s, uint64_t msg_id, uint32_t group
         return;
     }
     ret->like = pr_mail_suppress_query_of(&e);
+    uint64_t start_ms = sched_tenure_start_ms(s->o.replicas, e.tenant);
+    ret->like.reused_ms = tenure_date_of_message(msg_id) < start_ms ? start_ms : 0;
     if (s->config->customers.protect_domains)
         ret->like.domain = pr_mail_signers_stored(e.signers);
 }

@@ -2,7 +2,8 @@
  *
  *   ROW_TOMBSTONE  name       -> its data is being removed, and nothing can be created under the name
  *   ROW_STEP_DONE  name/shard -> step_ms of the last step that this shard has done
- *   ROW_FORMER     name       -> the tombstone as of REMOVAL_EVENTS, for ever; or one with data_left
+ *   ROW_FORMER     name       -> the tombstone as of REMOVAL_EVENTS, for ever; or one with data_left, whose
+ *                                step_ms is the deletion or, at REMOVAL_RECORDS, when the next holder came
  *   ROW_FORMER_ALL            -> the names that 0.3.0 has deleted have their rows
  *
  * Thread: any. */
