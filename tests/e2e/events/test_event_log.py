@@ -118,7 +118,8 @@ def test_wrong_words(box, words, said):
 
 @pytest.mark.advances_clock
 def test_turned_on_later_and_kept_for_a_time():
-    box = Box("test_event_log_later", {"queue": {"shards": 1, "retry": ["1h"], "delay_warning": "0s"}})
+    no_log = {name: {"enabled": False} for name in ("events", "statistics", "suppression")}
+    box = Box("test_event_log_later", {**no_log, "queue": {"shards": 1, "retry": ["1h"], "delay_warning": "0s"}})
     box.sink.rules["rcpt"] = by_name
 
     def configure(**events):

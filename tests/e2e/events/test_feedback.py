@@ -51,7 +51,8 @@ def b():
             "rewrite": {"virtual_aliases": ["aliases"]},
             "routes": [{"domain": "far.example", "via": f"[127.0.0.1]:{b.postfix_port}"}],
             "dkim": {"headers": ["Message-ID"], "keys": [{"domain": "src.example", "selector": "s", "key_file": b.key["file"]}]},
-            "feedback": {"keys": [{"secret": SECRET}, {"secret": OLD_SECRET}], "verp": {"classes": ["bulk"], "domain": "bounces.example"},
+            "feedback": {"keys": [{"secret": SECRET}, {"secret": OLD_SECRET}],
+                         "verp": {"classes": ["bulk"], "domain": "bounces.example", "via_relay": True},
                          "complaint_addresses": [FBL], "unsubscribe": {"url": URL, "address": f"127.0.0.1:{b.web}"}}})
         yield b
     finally:
@@ -369,7 +370,7 @@ def test_nothing_is_promised_while_only_the_ingress_has_the_settings(box):
     box.overrides = plain
     box.submit("ann@dest.example")
     t = box.sink.one("ann@dest.example")
-    scheduler_has(None, False)
+    scheduler_has({name: {"enabled": False} for name in ("events", "statistics", "suppression")}, False)
     assert answers() == (451, 503)
     scheduler_has(settings, True)
     assert answers() == (250, 200)

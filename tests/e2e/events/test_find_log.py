@@ -136,7 +136,7 @@ def test_page(box):
         page.wait("document.querySelectorAll('#found tbody tr').length === 1 && document.querySelector('#found .tag').textContent === 'queued'")
         # As with a long log, where a few requests do not reach the beginning.
         page.js("{ const f = fetch; window.fetch = (u, o) => f(u.includes('log/search') ? u + '&scan=12' : u, o); }"
-                "location.hash = '#/messages?recipient=anna@dest.example'")
+                "location.hash = '#/messages?sender=one@src.example'")
         page.wait("document.querySelector('#found .further')")
         assert "No message matches" not in page.text("#found")
         shot("search-further")

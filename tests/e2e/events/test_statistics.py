@@ -217,7 +217,7 @@ def test_answers_are_as_documented(box, path, query):
 
 
 def test_turned_on_later_they_count_the_log_and_outlast_it():
-    box = Box("statistics_later", {"events": {"enabled": True}})
+    box = Box("statistics_later", {"statistics": {"enabled": False}})
     try:
         box.start()
         box.submit(["a@dest.example", "b@dest.example"])

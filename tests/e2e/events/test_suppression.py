@@ -37,6 +37,13 @@ def b():
         b.close()
 
 
+@pytest.fixture
+def refusing(b):
+    reload(b, at_injection="refuse")
+    yield
+    reload(b)
+
+
 def add(b, *addresses, **more):
     answer = b.api.post(PATH, {"action": "add", "addresses": addresses, **more})
     assert answer["changed"] == len(addresses) and not answer["refused"] and answer["everywhere"]
@@ -72,7 +79,7 @@ def rcpt(b, address, sender="s@src.example", **kw):
 @pytest.mark.parametrize("entry,stopped,refused", [
     (None, False, False), ({}, True, True), ({"cause": "bounce", "tenant": "default"}, True, True), ({"cause": "complaint"}, True, False),
     ({"tenant": "default"}, True, False), ({"tenant": "shop"}, False, False), ({"list": "news.example"}, False, False)])
-def test_explain_says_what_happens(b, fresh, entry, stopped, refused):
+def test_explain_says_what_happens(b, refusing, fresh, entry, stopped, refused):
     if entry is not None:
         add(b, fresh, **entry)
     way = b.cli.run("explain", "--to", fresh.upper())
@@ -95,7 +102,7 @@ def of(class_="normal", tenant=None, list_=None):
 
 # ---- what feeds it
 
-def test_only_a_dead_address_is_listed(b, fresh):
+def test_only_a_dead_address_is_listed(b, refusing, fresh):
     others = [f"{kind}.{fresh}" for kind in ("blocked", "full", "later")]
     b.submit(others, sender=f"first.{fresh}")
     b.submit(f"dead.report.{fresh}", sender="")
@@ -114,7 +121,7 @@ def test_only_a_dead_address_is_listed(b, fresh):
     wait_until(lambda: [e["tenant"] for e in entries(b, f"dead.{fresh}")] == ["default", "shop"], 30, "its own entry")
 
 
-def test_an_entry_ends(b, fresh):
+def test_an_entry_ends(b, refusing, fresh):
     before = b.api.get(PATH)["total"]
     add(b, fresh, for_s=1)
     wait_until(lambda: b.api.get(PATH)["total"] <= before, 30, "the row is dropped")
@@ -139,7 +146,7 @@ def test_whose_mail_an_entry_stops(b, fresh):
     assert b.api.metrics().sum("postrider_suppression_dropped_total", cause="complaint") >= 2
 
 
-def test_reports_and_mail_of_strangers_are_never_stopped(b, fresh):
+def test_reports_and_mail_of_strangers_are_never_stopped(b, refusing, fresh):
     ours = fresh.replace("dest.example", "ours.example")
     add(b, fresh, ours)
     assert rcpt(b, fresh) == 550 and rcpt(b, ours) == 550 and rcpt(b, ours, source="127.0.0.9") == 250
@@ -213,7 +220,7 @@ def asked(b):
     return b.api.metrics().sum("postrider_bus_messages_total", type="notes_req")
 
 
-def test_pipelined_recipients(b, fresh):
+def test_pipelined_recipients(b, refusing, fresh):
     """Refusals of this kind are no errors of the client, of which 20 would end the session."""
     everybody = [f"{i}.{fresh}" for i in range(100)]
     add(b, *everybody[::2])
@@ -227,7 +234,7 @@ def test_pipelined_recipients(b, fresh):
     assert b.admin("ingress").metrics().sum("postrider_smtp_rejections_total", reason="suppressed") >= 50
 
 
-def test_by_http(b, fresh):
+def test_by_http(b, refusing, fresh):
     add(b, fresh, tenant="shop", cause="unsubscribe", list="news")
     listed = [{"address": fresh, "cause": "unsubscribe"}]
     news = {"headers": {"List-Id": "<news>"}}
@@ -241,7 +248,7 @@ def test_by_http(b, fresh):
     b.sink.one(fresh)
 
 
-def test_many_by_http(b, fresh):
+def test_many_by_http(b, refusing, fresh):
     everybody = [f"{i}.{fresh}" for i in range(1000)]
     add(b, *everybody[1:], tenant="shop")
     before = asked(b)
@@ -250,7 +257,7 @@ def test_many_by_http(b, fresh):
     assert b.sink.one(everybody[0]).rcpts == everybody[:1]
 
 
-def test_without_an_answer_the_queue_decides(b, fresh):
+def test_without_an_answer_the_queue_decides(b, refusing, fresh):
     add(b, fresh)
     with b.smtp() as c:
         c.expect("MAIL FROM:<s@src.example>", 250)
@@ -285,7 +292,7 @@ def test_api(b, domain):
         assert b.api.status_of(f"{PATH}?{query}") == 400
 
 
-def test_the_command(b):
+def test_the_command(b, refusing):
     cli, ann = b.cli, "Ann@Bücher.example"
     assert cli.ok("suppress", "add", ann, "--dry-run") == "1 entry would be added\n"
     assert cli.run("suppress", "show", ann).returncode == 3
@@ -343,7 +350,7 @@ def test_import(b, domain):
     wait_until(lambda: b.api.metrics().sum("postrider_suppression_entries", cause="bounce") >= n, 30, "the metric")
     with open(path, "w", encoding="utf-16") as f:
         f.write(f"wide@{domain}\r\n")
-    assert b.cli.ok("suppress", "import", path) == "1 entry added\n"
+    assert b.cli.ok("suppress", "import", path, "--cause", "manual") == "1 entry added\n"
     with open(path, "w") as f:
         json.dump({"Entries": [{"EmailAddress": f"json@{domain}", "Reason": "COMPLAINT"}]}, f, indent=1)
     assert b.cli.ok("suppress", "import", path) == "1 entry added\n" and entries(b, f"json@{domain}")[0]["cause"] == "complaint"
@@ -360,10 +367,9 @@ def reload(b, **suppression):
 def test_settings_and_a_restart(b, fresh):
     add(b, fresh)
     b.restart("scheduler", kill=True)
-    reload(b, at_injection="drop")
     b.submit(fresh)
     assert fate(b, fresh) == ["accepted", "deleted"]
-    reload(b, enabled=False, at_injection="drop")
+    reload(b, enabled=False, at_injection="refuse")
     assert "suppression.enabled is false" in (lambda r: r.stdout + r.stderr)(b.cli.run("config", "check"))
     assert b.cli.run("suppress", "add", fresh).returncode == 4
     b.submit(fresh)

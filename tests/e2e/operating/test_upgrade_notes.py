@@ -8,7 +8,7 @@ import subprocess
 import pytest
 import yaml
 from harness import receivers, tls
-from harness.box import ROOT, merge, program
+from harness.box import ROOT, VERSION, merge, program
 from harness.config_files import folder, write  # noqa: F401
 
 PUBLIC = "ingress: {listeners: [{name: mx, address: '192.0.2.1:25', %s}]}"
@@ -127,7 +127,7 @@ def test_the_check_names_each_default_that_would_change(check):
     assert everything[0] == ("customers.purge_deleted", "0.4.0", "never", "at_once")
     assert named("customers: {purge_deleted: never}") == everything[1:]
     assert named("written_for: 0.4.0") == [row for row in everything if row[1] > "0.4.0"]
-    assert named("written_for: 0.5.0") == []
+    assert named(f"written_for: {VERSION}") == []
     assert check("", "--strict").returncode == 0
     guide = pathlib.Path(ROOT, "docs/operate/upgrading.md").read_text()
     assert [path for path, *_ in everything if f"| `{path}` |" not in guide] == []
