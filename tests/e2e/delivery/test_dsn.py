@@ -9,6 +9,7 @@ from harness import clock
 from harness.box import SIGHUP
 from harness.cli import Cli
 from harness import tls
+from harness.init_settings import BULK, NO_RETURN_PATHS_FOR_BULK
 from harness.postfix import Postfix
 from harness.sink import Hold
 from harness.smtp import Smtp, mail
@@ -16,6 +17,7 @@ from harness.wait import stays, wait_until
 from harness.dsn import Report
 
 CONFIG = {"queue": {"retry": ["1s", "1s"], "retry_jitter": "0%", "delay_warning": "3s", "lifetime": "8s", "bounce_lifetime": "9s"},
+          **NO_RETURN_PATHS_FOR_BULK,
           "tables": [{"name": "lists", "entries": ["all@lists.example a@members.example, b@members.example",
                                                                     "news@lists.example a@readers.example, b@readers.example",
                                                                     "one@lists.example c@members.example"]}],
@@ -139,7 +141,7 @@ def test_a_thousand_are_delayed(shared, dead, patient):
     """So are the warnings, and what is said when such a message is returned later."""
     s = dead(rcpt="450 4.2.0 " + LONG)
     rcpts = [f"subscriber-{i:04}@{s.domain}" for i in range(1000)]
-    id_ = shared.submit(rcpts, mail("mailing"), s.back)
+    id_ = shared.submit(rcpts, mail("mailing", extra=BULK), s.back)
     assert named(shared, s.back, "delayed") == rcpts
     cli = Cli(shared)
     wait_until(lambda: cli.run("msg", "bounce", "-y", id_).returncode == 0, 30, "no attempt is under way")
@@ -356,7 +358,7 @@ def test_success(shared, domain, mx, lmtp):
         c.expect(f"MAIL FROM:<{back}> RET=FULL ENVID=QQ1", 250)
         for rcpt, wish in zip(rcpts, wishes):
             c.expect(f"RCPT TO:<{rcpt}>{wish}", 250)
-        assert c.data(mail("told", body="secret words\r\n")) == 250
+        assert c.data(mail("told", body="secret words\r\n", extra=BULK)) == 250
     r = Report(shared.sink.one(back))
     assert r.fields["Original-Envelope-Id"] == "QQ1" and len(r.rcpts) == 2
     for rcpt in rcpts[:2]:

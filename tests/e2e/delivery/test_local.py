@@ -429,7 +429,17 @@ def test_a_command_is_killed_at_the_timeout(site):
         assert "time" in deferred(site, send(site, user(site, "|sleep 600")))
 
 
-def test_a_hanging_user_stops_nobody_else(site):
+@pytest.fixture
+def one_destination(site):
+    """For all users. test_local_users.py has a destination for each."""
+    site.write_config({"local": {"destination_per_user": False}})
+    Cli(site).ok("config", "apply")
+    yield
+    site.write_config()
+    Cli(site).ok("config", "apply")
+
+
+def test_a_hanging_user_stops_nobody_else(site, one_destination):
     slow, beside, later = user(site, "|flock -s gate true"), user(site), user(site)
     with open(site.accounts.write(f"home/{slow}/gate", "", slow), "rb") as gate:
         fcntl.flock(gate, fcntl.LOCK_EX)

@@ -118,7 +118,7 @@ def test_texts(told, fresh, domain, header, begins):
 @pytest.mark.skipif(not shutil.which("postconf"), reason="Postfix is not installed")
 def test_file_of_postfix_and_a_reload(box):
     theirs = subprocess.run(["postconf", "-t"], capture_output=True, text=True, check=True).stdout
-    box.sink.rules["rcpt"] = lambda _, to: "451 4.3.0 later" if to == "wait@dest.example" else "550 5.1.1 no" if to == "no@dest.example" else None
+    box.sink.rules["rcpt"] = lambda _, to: "451 4.3.0 later" if to == "wait@dest.example" else "550 5.1.1 no" if to.startswith("no") else None
     box.start(config={"queue": {"retry": ["500ms"], "delay_warning": "1s", "lifetime": "3d"},
                       "reports": {"templates": [{"file": write(box, "bounce.cf", theirs)}]}})
     assert "bounce.cf" not in Cli(box).run("config", "check").stderr
@@ -132,7 +132,7 @@ def test_file_of_postfix_and_a_reload(box):
     assert Report(box.sink.one("b@src.example")).text.startswith("The brand")
     write(box, "bounce.cf", "failure_template = <<EOF\nSubject: =?iso-8859-2?Q?Nedoru=E8eno?=\n\nSorry.\nEOF\n")
     Cli(box).ok("config", "apply")
-    box.submit("no@dest.example", sender="c@src.example")
+    box.submit("nobody@dest.example", sender="c@src.example")
     assert Report(box.sink.one("c@src.example")).message["Subject"] == "Nedoručeno"
 
 

@@ -15,6 +15,7 @@ from harness import tls
 from harness.box import Box
 from harness.cli import Cli
 from harness.dovecot import Dovecot
+from harness.init_settings import BULK, NO_RETURN_PATHS_FOR_BULK
 from harness.manual import block
 from harness.ports import free_port
 from harness.postfix import Postfix
@@ -84,7 +85,7 @@ limits: [{destination: "transport:slow", connections: 1, timeouts: {command: 3s}
 
 @pytest.fixture(scope="module")
 def b(request):
-    b = Box(request.module.__name__)
+    b = Box(request.module.__name__, NO_RETURN_PATHS_FOR_BULK)
     os.chmod(b.dir, 0o755)
     cert, key = b.identity = tls.make(b.dir, "mx.tls.example")
     for folder in "ca", "private":
@@ -154,7 +155,7 @@ def test_a_transport_for_some_domains_prepends_fields_for_each_recipient(b, line
         f"{user}{lines}@{domain}.example" for user, domain in zip("wxyz", ("relayed", "relayed", "a.b", "dest"))
     ]
     body = ("x" * 70 + "\r\n") * lines
-    b.submit([*taken, other], mail(body=body), sender="ann@narrow.example")
+    b.submit([*taken, other], mail(body=body, extra=BULK), sender="ann@narrow.example")
     for rcpt in taken:
         t = b.named.one(rcpt)
         assert t.content.decode().startswith(

@@ -24,7 +24,7 @@ def test_one_connection_tries_for_all_domains(one_thread, mx):
     host = mx(box, rules={"connect": Hang()})
     domains = [f"d{i}.silent.example" for i in range(DOMAINS)]
     for d in domains:
-        box.dns.mx(d, (10, "mx.silent.example", host.host))
+        box.dns.mx(d, (10, f"mx.{d}", host.host))  # with one name, they would be one destination
 
     def tried(id_):
         return box.api.get(f"/api/v1/messages/{id_}")["attempts"]

@@ -4,6 +4,7 @@ from collections import Counter
 
 import pytest
 import yaml
+import yaml
 
 from harness.box import ROOT, SIGHUP, Box
 from harness.cli import Cli
@@ -118,7 +119,9 @@ def test_a_source_needs_no_proxy(pooled):
     """What `config show` prints is a good configuration, and the same as the one that runs."""
     cli, shown = Cli(pooled), os.path.join(pooled.dir, "shown.yaml")
     with open(shown, "w", encoding="utf-8") as f:
-        f.write(cli.ok("config", "show"))
+        settings = yaml.safe_load(cli.ok("config", "show"))
+        settings["feedback"]["keys"][0].update(pooled.config["feedback"]["keys"][0])  # it hides secrets
+        yaml.safe_dump(settings, f, sort_keys=False)
     cli.ok("config", "check", shown)
     assert cli.ok("config", "diff", shown) == cli.ok("config", "diff") == cli.ok("config", "apply", "--dry-run") == ""
 

@@ -133,9 +133,10 @@ def test_notify_mode_ends_at_a_host_without_the_extension(timed, host):
         for rcpt in (f"<a{s.rcpt}>", f"<b{s.rcpt}> NOTIFY=SUCCESS", f"<c{s.rcpt}> NOTIFY=NEVER"):
             c.expect("RCPT TO:" + rcpt, 250)
         assert c.data(mail()) == 250
-    assert [p["NOTIFY"] for p in s.one().rcpt_params] == ["FAILURE,DELAY", "SUCCESS,DELAY", "NEVER"]
-    r = Report(timed.sink.one(s.back))
-    assert [(f["Final-Recipient"][8], f["Action"]) for f in r.rcpts] == [("a", "relayed"), ("b", "relayed")]
+    assert [p["NOTIFY"] for name in "abc" for p in s.one(name + s.rcpt).rcpt_params] == ["FAILURE,DELAY", "SUCCESS,DELAY", "NEVER"]
+    wait_until(lambda: not timed.messages(sender=s.back) and not timed.messages(recipient=s.back))
+    told = [f for t in timed.sink.wait(s.back, 2) for f in Report(t).rcpts]
+    assert sorted((f["Final-Recipient"][8], f["Action"]) for f in told) == [("a", "relayed"), ("b", "relayed")]
 
 
 def test_returned_at_the_deadline(timed, host):
