@@ -470,7 +470,7 @@ def test_reports_pass_a_postfix_unchanged(shared, dead, mx):
             assert r.raw.isascii() and max(map(len, r.raw.split(b"\r\n"))) <= 998, name
             with Smtp((postfix.host, postfix.plain_port)) as c:
                 c.message("", back, r.raw)
-            trace, sep, rest = behind.one(back).content.partition(b"\r\nFrom: Mail Delivery System")
+            trace, sep, rest = behind.one(back).content.partition(b"\r\nDKIM-Signature: ")
             assert trace.startswith(b"Received: ") and (sep + rest)[2:] == r.raw, name
     finally:
         postfix.close()

@@ -17,6 +17,7 @@ from harness.box import MX, merge
 from harness.cluster import Cluster
 from harness.customers import Customers
 from harness.dkim_keys import Keys, signatures
+from harness.init_settings import NO_RETURN_PATHS, UNSIGNED
 from harness.inject import Api
 from harness.knot import Knot
 from harness.manual import block
@@ -91,6 +92,7 @@ class Reader:
         return merge(
             config,
             {
+                **NO_RETURN_PATHS,  # the page has none, and publishes no SPF record for them
                 "delivery": {"dns": {"servers": [self.knot.address]}},
                 "customers": {"webhooks": {"allowed_networks": ["127.0.0.1/32"], "ca_file": self.hook_certificate[0]}},
             },
@@ -175,6 +177,7 @@ def test_rotation_without_the_customer(box, knot):
     """The owner publishes two CNAME records, once."""
     config, port = yaml.safe_load(block("domains.md", "delegation_zone")), free_port()
     config["dkim"]["rotation"] = {"program": [knot.updater], "preamble": knot.preamble, "settle": "0", "ttl": "1s"}
+    box.overrides = UNSIGNED  # only the customer's key is published
     box.start(config=merge(config, {"customers": {"domains": {"check_new": "200ms", "rotate_after": "1s"}},
                                     "delivery": {"dns": {"servers": [knot.address]}},
                                     "ingress": {"http": {"address": f"127.0.0.1:{port}"}}}))

@@ -180,7 +180,7 @@ def test_without_a_limit_on_senders(box):
 @pytest.mark.parametrize("lines", [1, 3000, 15000])
 def test_a_report_is_signed_for_the_domain_above_the_host(site, lines):
     sender = f"back{lines}@src.example"
-    site.submit("user@nowhere.example", mail(body="0123456789abcd\r\n" * lines), sender=sender, params=" RET=FULL")
+    site.submit(f"{lines}@nowhere.example", mail(body="0123456789abcd\r\n" * lines), sender=sender, params=" RET=FULL")
     content = site.sink.one(sender).content
     assert b"MAILER-DAEMON@mx.test.example" in content and signers(site, content) == ["test.example"]
 
@@ -190,7 +190,7 @@ def test_reports_pass_aliases_and_routing_tables(site):
     for report in (site.sink.one("ann@src.example"), site.other.one("bob@branch.example")):
         assert report.sender == "" and signers(site, report.content) == ["test.example"]
     assert not site.sink.all("info@src.example")
-    site.submit("user@nowhere.example", sender="gone@nowhere.example")
+    site.submit("other@nowhere.example", sender="gone@nowhere.example")
     assert site.sink.one("chief@src.example").sender == "double-bounce@mx.test.example"
 
 

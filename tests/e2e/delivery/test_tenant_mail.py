@@ -217,7 +217,8 @@ def test_own_domains_by_smtp(site, door):
             if i % 4 == 3:
                 assert send(c, f"{door}{i}@dest.example", extra=extra) == 250
         if door == "credential":
-            reply = c.cmd("MAIL FROM:<a@bank.example>")
+            c.expect("MAIL FROM:<a@bank.example>", 250)
+            reply = c.cmd("RCPT TO:<no@dest.example>")
         else:
             reply = send(c, "no@dest.example", envelope="a@bank.example", extra=extra)
         assert reply == 550 and "bank.example (in the envelope sender)" in reply.text
@@ -332,7 +333,7 @@ def test_nobody_else_gets_its_signature(site):
 
 def test_keys_of_the_file_win(site):
     site.keys.new("e1", "both.example", "ed25519")
-    reload(site, site.keys.config())
+    reload(site, site.keys.config(also_sign_as=SERVICE))
     with session(site, "shop") as c:
         assert send(c, "both@dest.example", "a@both.example") == 250
     assert signers(site, "both@dest.example") == ["both.example", SERVICE]
@@ -412,7 +413,8 @@ def test_revocation_reaches_open_sessions(site):
 
     def refused(c):
         c.expect("RSET", 250)
-        return c.cmd("MAIL FROM:<a@shop.example>") == 530
+        c.expect("MAIL FROM:<a@shop.example>", 250)
+        return c.cmd("RCPT TO:<no@dest.example>") == 530
 
     streaming = Background(stream)
     with session(site, "shop", secret) as c:
