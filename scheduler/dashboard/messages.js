@@ -179,7 +179,8 @@ async function searchMail(params, before) {
   if (params.toString() !== shown) return;
   if (!page) return search(params);
   const searched = page.on && coverage(page, () => searchMail(params, page));
-  replaceTable($('found'), h('div', {}, mailList(page, idCell), searched));
+  const mayBeQueued = page.next || page.mail.some(m => ['queued', 'held'].includes(m.outcome));
+  replaceTable($('found'), h('div', {}, mailList(page, idCell), mayBeQueued ? bulkForm(params) : null, searched));
 }
 
 

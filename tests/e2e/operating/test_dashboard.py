@@ -268,6 +268,10 @@ def test_delivered_mail_is_found(overview, shared, busy):
     overview.js("location.hash = '#/messages?recipient=u0%40bigmail.example'")
     overview.wait("document.querySelector('#found tbody tr')")
     text = overview.text("#found")
+    assert busy["bigmail.example"][0] in text and "delivered" in text and "Delete all" not in text
+    overview.js("location.hash += '&domain=bigmail.example'")  # this searches the queue first
+    overview.wait("document.querySelector('#found h3')")
+    text = overview.text("#found")
     assert busy["bigmail.example"][0] in text and "delivered" in text and "No message in the queue matches" in text
     shot(overview, "gone")
 
