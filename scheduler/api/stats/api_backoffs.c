@@ -153,7 +153,15 @@ static int read_history(struct history *h, struct stage *zero, const struct stat
 static void add_current(struct history *h, const struct pr_replies *rules, const struct silence *x)
 {
     struct stats_names names = {.of[STATS_PROVIDER] = pr_provider_of_destination(rules, x->destination)};
-    if (!sched_stats_backoff_scope(x, &names) || !applies(h, &names))
+    struct pr_slice destination = x->destination;
+    if (!sched_stats_backoff_scope(x, &names)) {
+        if (x->about != MAIL_SILENCE_DOMAIN)
+            return;
+        /* One domain of a site is listed as a small destination, because its provider still takes mail. */
+        destination = pr_slice_cut(x->name, '/', &names.of[STATS_SOURCE]);
+        names.of[STATS_PROVIDER] = PR_SLICE_LIT("");
+    }
+    if (!applies(h, &names))
         return;
     if (names.of[STATS_TENANT].len > 0 && x->since_ms < h->since_ms)
         return;
@@ -167,7 +175,7 @@ static void add_current(struct history *h, const struct pr_replies *rules, const
     names.of[STATS_TEXT] = pr_arena_dup(&h->arena, pr_buf_slice(&h->key));
     h->spans[h->n++] =
         (struct span){.key = pr_arena_dup(&h->arena, sched_stats_group_key(SCOPE, &names, &h->key)),
-                      .destination = pr_arena_dup(&h->arena, shared ? names.of[STATS_PROVIDER] : x->destination),
+                      .destination = pr_arena_dup(&h->arena, shared ? names.of[STATS_PROVIDER] : destination),
                       .from_s = x->since_ms / 1000,
                       .to_s = x->until_ms / 1000};
 }

@@ -167,8 +167,8 @@ def test_self_service(page, box):
         "a@small.example": "450 4.7.0 closed",
     }
     box.sink.rules["rcpt"] = lambda _, to: refusals.get(to)
-    for domain in ("gmail.com", "small.example"):
-        box.dns.mx(domain, (10, f"mx.{domain}", MX))
+    box.dns.mx("gmail.com", (10, "gmail-smtp-in.l.google.com", MX))
+    box.dns.mx("small.example", (10, "mx.small.example", MX))
     api = Customers(box)
     shop, other = api.add_tenant("shop", monthly_quota=10, queue_size="1MiB"), api.add_tenant("other")
 
@@ -206,7 +206,11 @@ def test_self_service(page, box):
     wait_until(lambda: sender.ok({**message, "to": "ann@dest.example"}))
     box.sink.one("ann@dest.example")
     sender.ok({**message, "to": list(refusals)})
-    wait_until(lambda: len(api.do("GET", "stats/backoffs", current="true")["backoffs"]) == 3)
+
+    def backing_off():
+        return sorted(b["destination"] for b in api.do("GET", "stats/backoffs", current="true")["backoffs"])
+
+    wait_until(lambda: backing_off() == ["google", "mx:mx.dest.example", "small.example"], 20, backing_off)
     as_other = {"Authorization": "Bearer " + other["credentials"][0]["secret"]}
     (seen,) = api.call("GET", "stats/backoffs", headers=as_other, current="true")[1]["backoffs"]
     assert (seen["destination"], seen["reason"]) == (seen["provider"], "")
