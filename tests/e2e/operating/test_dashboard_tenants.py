@@ -256,8 +256,9 @@ def test_self_service(page, box):
     page.focus("#drawer [name='classes.transactional']")
     page.key(" ")
     page.fits("credential")
+    assert "transactional" not in api.get("credentials", "shop/default")["classes"]
     page.press("#drawer .main")
-    wait_until(lambda: "transactional" not in api.get("credentials", "shop/default")["classes"])
+    wait_until(lambda: "transactional" in api.get("credentials", "shop/default")["classes"])
     page.press("[data-dest='domain shop.example']")
     page.press("#drawer summary")
     page.fill("tenant", "other")

@@ -494,9 +494,10 @@ def test_suspension_outlives_its_leader():
         other = c.running()[0]
         d = wait_until(lambda: (lambda d: d["suspension"] and d)(c.admin(other).get("/api/v1/destinations/dest.example")), 30, "known to all")
         assert d["suspension"]["reason"] == "replicated"
-        # The new leaders' cores know the tenant.
+        # The new leaders' cores know the tenant. They need not have looked up the domain's site.
+        free = ("free.example", "mx:mx.free.example")
         wait_until(lambda: sum(d["suspended"] for n in c.running() for d in c.admin(n).get("/api/v1/destinations")
-                               if d["destination"] == "free.example") == 6, 30, "all wait for the tenant")
+                               if d["destination"] in free) == 6, 30, "all wait for the tenant")
         assert c.sink.transactions == []
         cli.ok("tenant", "resume", "default")
         # Their gates heed the destination: nothing leaves in the time that a delivery to another place takes.
@@ -510,6 +511,7 @@ def test_suspension_outlives_its_leader():
         wait_until(lambda: len(c.sink.transactions) == 12, 60, lambda: f"{len(c.sink.transactions)} delivered")
         # The sink has it before the queue knows.
         wait_until(lambda: "gone" in cli.run("msg", "trace", ids[0]).stdout, 20, "the end of its history")
-        assert cli.run("msg", "trace", ids[0]).returncode == 7  # one node is missing, and that is said
+        r = cli.run("msg", "trace", ids[0])  # the event log has what the missing node remembered
+        assert r.returncode == 0 and "received" in r.stdout and f"node {name} is missing" in r.stderr, r
     finally:
         c.close()
