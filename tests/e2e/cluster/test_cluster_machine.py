@@ -25,7 +25,7 @@ def cluster(request):
 def test_mail_goes_on(cluster):
     c = cluster
     for i in range(5):
-        c.dns.mx(f"new{i}.example", (10, "mx.dest.example", MX))
+        c.dns.mx(f"new{i}.example", (10, f"mx.new{i}.example", MX))
     c.sink.rules["eod"] = Slow(0.2)
     c.start()
     c.wait_spread()
