@@ -7,6 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from harness.box import VERSION
 from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.wait import holds, wait_until
@@ -32,8 +33,9 @@ def cluster():
 @pytest.fixture(scope="module")
 def cli(cluster):
     path = os.path.join(cluster.dir, "seed.yaml")
+    config = {"written_for": VERSION, "hostname": "desk.example.com", "cluster": {"nodes": [cluster.nodes[SEED].node]}}
     with open(path, "w", encoding="utf-8") as f:
-        json.dump({"hostname": "desk.example.com", "cluster": {"nodes": [cluster.nodes[SEED].node]}}, f)
+        json.dump(config, f)
     return Cli(SimpleNamespace(dir=cluster.dir, config_path=path))
 
 

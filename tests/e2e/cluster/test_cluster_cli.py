@@ -8,6 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from harness.box import VERSION
 from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.load import Load
@@ -197,7 +198,8 @@ def imitated(handler, tmp_path, size=1):
         threading.Thread(target=s.serve_forever, daemon=True).start()
         nodes.append({"name": f"queue-{i + 1}", "address": f"ipc://{tmp_path}/bus{i}", "admin": f"127.0.0.1:{s.server_port}"})
     config = tmp_path / "postrider.yaml"
-    config.write_text(json.dumps({"hostname": "queue-1.example.com", "cluster": {"node": "queue-1", "nodes": nodes}}))
+    cluster = {"node": "queue-1", "nodes": nodes}
+    config.write_text(json.dumps({"written_for": VERSION, "hostname": "queue-1.example.com", "cluster": cluster}))
     try:
         yield Cli(SimpleNamespace(dir=str(tmp_path), config_path=str(config)))
     finally:
