@@ -45,9 +45,7 @@ static void configure(struct world *w)
         &w->settings,
         "queue: {shards: %u, hold_time: 4m, retry: [1m]}\n"
         "replies: [{name: block, match: is blocked, about: source, then: wait, for: 1m, sample: " BYSTANDER_BLOCK "}]\n"
-        "events: {enabled: true}\nsuppression: {enabled: true}\n"
         "limits: [{destination: \"mx:*\", connections: %u}]\n"
-        "fair_shares: {mail: true, event_log: true}\n"
         "tenants:\n"
         "  - {name: \"*\", connections: 4, quota: 100000/d}\n"
         "  - {name: news, connections: 20}\n"

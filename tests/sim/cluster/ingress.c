@@ -11,6 +11,7 @@
 #include "common/net/bus/bus_roster.h"
 #include "common/net/problems.h"
 #include "ingress/core/scope.h"
+#include "submission.h"
 #include "system.h"
 
 enum { COMMIT_MS = 30000, TICK_MS = 100 };
@@ -91,7 +92,7 @@ static void make_envelope(struct ingress *in, const struct mail *m, struct pr_ar
                                 .tenant = keep(a, tenant),
                                 .pool = PR_SLICE_LIT("default"),
                                 .class_ = (enum mail_class)(m->id % MAIL_CLASS_NR),
-                                .submitted = true,
+                                .submitted = mail_is_submitted(m),
                                 .protocol = PR_SLICE_LIT("ESMTP"),
                                 .arrival = proc_now(in->proc).wall,
                                 .groups = pr_arena_zalloc(a, m->n_groups * sizeof *e->groups),
@@ -123,10 +124,14 @@ static void send_mail(struct ingress *in, struct mail *m)
     s->begun = proc_now(in->proc).mono;
     pr_list_init(&s->link);
     pr_list_push_back(&in->senders, &s->link);
-    mail_content(s->mail, &body);
-    make_envelope(in, s->mail, &arena, &e);
+    make_envelope(in, m, &arena, &e);
+    pr_buf_printf(&body, "From: <%.*s>\r\n", PR_SLICE_ARG(e.sender));
+    mail_content(m, &body);
+    m->body_hash = pr_hash(pr_buf_slice(&body), 7);
     e.size_bytes = body.len;
     s->upload = ing_upload_open(in->spool, s, body.len);
+    if (e.submitted && body.len > PART_BYTES)
+        ing_upload_hash(s->upload, DKIM_RELAXED);
     struct pr_buf *scope = ing_upload_scope(s->upload, body.len);
     if (scope != NULL)
         ing_scope_write(e.tenant, ING_SENDER_NETWORK, PR_SLICE_LIT("bounce.test"), scope);
@@ -222,8 +227,7 @@ static void open_spool(struct ingress *in)
     pr_links_prepare(o.ctx);
     if (ing_spool_new(&in->loop, &o, &in->spool) != 0)
         broken("no spool");
-    if (in->w->plan.mailings)
-        ing_spool_set_config(in->spool, c);
+    ing_spool_set_config(in->spool, c);
 }
 
 void ingress_start(struct world *w, unsigned index)

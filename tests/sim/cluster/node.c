@@ -4,12 +4,12 @@
 #include "scheduler/api/context.h"
 #include "scheduler/shard/shard_internal.h"
 #include "scheduler/storage/raft/raft_internal.h"
+#include "submission.h"
 #include "system.h"
 
 enum { SITE_LIMIT = 3, CROWD_LIMIT = 10 };
 
 static const char features[] =
-    "written_for: " POSTRIDER_VERSION "\n"
     "backup: {to: " ROOT "/backups, key_file: " ROOT "/recovery.key, keep: 1}\n"
     "customers: {self_service: true, webhooks: {allowed_networks: [198.51.100.0/24], retry_max: 5s}}\n"
     "reputation: {guard: {enabled: true}}\n"
@@ -43,6 +43,7 @@ static void write_config(struct world *w, struct proc *p)
 {
     struct pr_buf c = {0};
 
+    pr_buf_printf(&c, "written_for: " POSTRIDER_VERSION "\n%s", submission_settings);
     pr_buf_printf(&c,
                   "hostname: sim.test\ndata_dir: %s\ndelivery: {threads: 1, dns: {servers: [127.0.0.1]}, timeouts: "
                   "{dot: 1m%s}}\n%s",
@@ -86,6 +87,7 @@ static void init_procs(struct world *w)
     w->running = &w->procs[PROC_OPERATOR];
     w->running->up = true;
     file_write("recovery.key", PR_SLICE_LIT("5f0c9e1b7a3d48e2b6c41f9a0d7e3852c1a94b6e8f2d7035a9c3e61b4d80f7e2"));
+    submission_write_key();
     (void)mkdir("backups", 0700);
 }
 

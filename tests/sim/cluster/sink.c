@@ -8,6 +8,7 @@
 #include "bystander.h"
 #include "common/json/tree.h"
 #include "scheduler/core/site_book.h"
+#include "submission.h"
 #include "system.h"
 
 static const struct {
@@ -74,10 +75,6 @@ struct mail *mail_new(struct world *w)
         for (size_t r = 0; r < m->groups[g].n; r++)
             m->groups[g].rcpts[r].sink = (first + (unsigned)g) % w->plan.sinks;
     }
-    struct pr_buf body = {0};
-    mail_content(m, &body);
-    m->body_hash = pr_hash(pr_buf_slice(&body), 7);
-    pr_buf_fini(&body);
     return m;
 }
 
@@ -152,9 +149,8 @@ static void count_use(struct world *w, struct sink *s)
 }
 
 /* Each second's worth may come at once. */
-void sink_begun(struct world *w, unsigned sink, struct pr_slice sender)
+void sink_begun(struct world *w, unsigned sink, const struct mail *m)
 {
-    const struct mail *m = mail_for(w, sender);
     if (m != NULL && m->stopped_by != NULL)
         broken("mail %" PRIu64 " is sent after `%s` has returned", m->id, m->stopped_by);
     if (m != NULL && w->ledger->stopped_tenant != NULL && strcmp(mail_tenant(w, m), w->ledger->stopped_tenant) == 0)
@@ -305,13 +301,13 @@ void sink_took(struct world *w, unsigned sink, struct pr_slice address, struct p
         if (memmem(content.ptr, content.len, field, (size_t)len) == NULL)
             broken("the report about mail %" PRIu64 " does not return its header", m->id);
         read_report(w, m, content);
-        if (++m->reports > 1 + (unsigned)m->n_groups * 2 + m->reports_excused)
+        if (++m->reports > 1 + mail_queued_groups(m) * 2 + m->reports_excused)
             broken("mail %" PRIu64 ": its sender gets report after report", m->id);
         return;
     }
     if (c->sink != sink && !(w->plan.moves && may_move(sink) && may_move(c->sink)))
         broken("%.*s was sent to %s", PR_SLICE_ARG(address), w->ledger->sinks[sink].name);
-    if (pr_hash(content, 7) != m->body_hash)
+    if (pr_hash(submission_strip_signature(m, content), 7) != m->body_hash)
         broken("%.*s: the content is not what was sent", PR_SLICE_ARG(address));
     if (m->fate == FATE_REFUSED)
         broken("%.*s is delivered, and was refused", PR_SLICE_ARG(address));

@@ -2,6 +2,7 @@
  * ended, so its counts are exact. */
 #include "bystander.h"
 #include "common/net/stream.h"
+#include "submission.h"
 #include "system.h"
 
 enum phase { CONNECTING, GREETING, COMMANDS, CONTENT, TAKEN, HUNG_UP, CLOSED };
@@ -55,6 +56,19 @@ static struct pr_slice address_in(struct pr_slice line)
     return pr_slice_head(line, pr_slice_find(line, '>'));
 }
 
+/* `commands` begins with MAIL. A return path does not name the mail, but the pipelined RCPT does. NULL: a report. */
+static const struct mail *mail_in(struct world *w, struct pr_slice commands)
+{
+    const struct pr_slice sender = address_in(pr_slice_cut(commands, '\n', &commands));
+    if (sender.len == 0)
+        return NULL;
+    const struct mail *m = mail_for(w, address_in(commands));
+    if (m == NULL)
+        broken("no known recipient follows MAIL FROM:<%.*s>", PR_SLICE_ARG(sender));
+    submission_check_sender(m, sender);
+    return m;
+}
+
 static const char *answer_rcpt(struct world *w, struct pr_stream *s, struct pr_slice address)
 {
     unsigned code = bystander_blocks(w, s->sink, s->source) ? REPLY_BLOCK : sink_answers(w, s->sink, address);
@@ -84,7 +98,8 @@ static const char *answer(struct world *w, struct pr_stream *s, struct pr_slice 
         return s->n_rcpts > 0 ? "354 go on" : "554 5.5.1 no valid recipients";
     }
     end_transaction(w, s);
-    const char *refusal = pr_slice_eq_str(verb, "MAIL") ? strict_refusal(w, s->sink, address_in(line)) : NULL;
+    const char *refusal =
+        pr_slice_eq_str(verb, "MAIL") ? strict_refusal(w, s->sink, mail_in(w, pr_buf_slice(&s->in))) : NULL;
     if (refusal != NULL)
         hang_up(w, s);
     return refusal != NULL ? refusal : pr_slice_eq_str(verb, "QUIT") ? "221 2.0.0 bye" : "250 2.0.0 ok";
@@ -208,7 +223,7 @@ void pr_stream_write(struct pr_stream *s, struct pr_slice bytes)
     const char *mail = memmem(bytes.ptr, bytes.len, "MAIL FROM:", 10);
     if (mail != NULL) {
         s->proc->begun++;
-        sink_begun(w, s->sink, address_in(pr_slice_from(bytes, (size_t)(mail - bytes.ptr))));
+        sink_begun(w, s->sink, mail_in(w, pr_slice_from(bytes, (size_t)(mail - bytes.ptr))));
     }
     pr_buf_add(&s->in, bytes);
     step_after(s, pace(w, s) / (pr_slice_starts(bytes, PR_SLICE_LIT("EHLO")) ? 2 : 1));

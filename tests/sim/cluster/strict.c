@@ -105,10 +105,10 @@ static const struct mail_reply *ask(struct world *w, unsigned host, unsigned ten
     return v->reply;
 }
 
-const char *strict_refusal(struct world *w, unsigned sink, struct pr_slice sender)
+const char *strict_refusal(struct world *w, unsigned sink, const struct mail *m)
 {
     if (w->strict == NULL || sink >= STRICT_HOSTS)
         return NULL;
-    const struct mail_reply *r = ask(w, sink, strict_tenant(mail_for(w, sender)->id));
+    const struct mail_reply *r = ask(w, sink, strict_tenant(m->id));
     return r == NULL ? NULL : format("%u %s %.*s", r->code, r->enhanced, (int)strcspn(r->text, "\n"), r->text);
 }

@@ -98,7 +98,7 @@ struct plan {
     uint64_t fault_end_us, end_us;
     uint64_t mail_gap_us;
     size_t mails;
-    bool features;        /* all are on */
+    bool features;        /* backups, webhooks, self-service and the guard are on too */
     bool one_directory;   /* the daemons of a single machine share it */
     bool old_deliverer;   /* the first is of the version before packing */
     bool no_idling;       /* connections close at once */
@@ -264,8 +264,8 @@ void attempt_began(struct world *w, struct pr_slice address);
 void attempt_ended(struct world *w, struct pr_slice address);
 void sink_opened(struct world *w, unsigned sink);
 void sink_closed(struct world *w, unsigned sink);
-/* A lane begins a transaction. */
-void sink_begun(struct world *w, unsigned sink, struct pr_slice sender);
+/* A lane begins a transaction. m NULL: for a report. */
+void sink_begun(struct world *w, unsigned sink, const struct mail *m);
 /* The share of its connections that was in use since the last call, in thousandths. */
 uint64_t sink_use(struct world *w, unsigned sink, uint64_t span_us);
 /* The sink has accepted a copy for these recipients. */
@@ -298,7 +298,7 @@ struct strict_counts {
 };
 void strict_new(struct world *w);
 /* The reply to MAIL; NULL: 250. */
-const char *strict_refusal(struct world *w, unsigned sink, struct pr_slice sender);
+const char *strict_refusal(struct world *w, unsigned sink, const struct mail *m);
 const struct strict_counts *strict_counts(const struct world *w);
 /* The first tenant sends most. */
 unsigned strict_tenant(uint64_t mail);
