@@ -3,6 +3,7 @@
 #include <zmq.h>
 
 #include "common/conf/load.h"
+#include "common/conf/schema/schema.h"
 #include "common/net/descriptors.h"
 #include "common/net/filewatch.h"
 #include "common/sys/clock.h"
@@ -98,6 +99,22 @@ WRAP(void *, pcre2_compile_8, const char *pattern, size_t n, uint32_t options, i
 }
 
 WRAP(void, pcre2_code_free_8, void *code) {}
+
+/* Each start searches the table of settings for the same items. */
+WRAP(const struct conf_item *, pr_conf_next_child, const struct pr_conf_schema *s, const struct conf_item *parent,
+     const struct conf_item *last)
+{
+    static struct pr_map found;
+    const void *const question[] = {s, parent, last};
+    const uint64_t key = pr_hash(pr_slice(question, sizeof question), 0);
+    const struct conf_item **next = pr_map_get(&found, key);
+    if (next == NULL) {
+        next = pr_new(const struct conf_item *);
+        *next = REAL(pr_conf_next_child)(s, parent, last);
+        (void)pr_map_put(&found, key, next);
+    }
+    return *next;
+}
 
 unsigned uv_available_parallelism(void) { return 2; }
 void pr_thread_lower_priority(void) {}

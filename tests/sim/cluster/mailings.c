@@ -3,7 +3,7 @@
 #include "scheduler/storage/queue/dictionary_rows.h"
 #include "world.h"
 
-enum { LASTING = 1, IN_PARTS = 2, CHANGING = 3, LINE_BYTES = 34, USED_MAX = 256 };
+enum { LASTING = 1, IN_PARTS = 2, CHANGING = 3, CHANGES = 6, LINE_BYTES = 34, USED_MAX = 256 };
 
 unsigned mailing_pick(struct world *w)
 {
@@ -12,17 +12,21 @@ unsigned mailing_pick(struct world *w)
         return 0;
     if (kind < 5)
         return kind == 2 ? IN_PARTS : LASTING;
-    return CHANGING + (unsigned)(w->ledger->n_mails / 32 % 6); /* some come back after their dictionary has gone */
+    /* Some come back after their dictionary has gone. */
+    return CHANGING + (unsigned)(w->ledger->n_mails / 32 % CHANGES);
 }
 
 void mailing_write(const struct mail *m, struct pr_buf *out)
 {
+    static struct pr_buf texts[CHANGING + CHANGES];
+    struct pr_buf *text = &texts[m->mailing];
     struct pr_rng rng;
-    size_t end = out->len + (m->mailing == IN_PARTS ? 2 * PART_BYTES + 500 : PART_BYTES - 500);
+    size_t end = m->mailing == IN_PARTS ? 2 * PART_BYTES + 500 : PART_BYTES - 500;
     pr_rng_init(&rng, (uint64_t)m->mailing << 32);
-    while (out->len + LINE_BYTES < end)
+    while (text->len + LINE_BYTES < end)
         for (int half = 0; half < 2; half++)
-            pr_buf_printf(out, "%016" PRIx64 "%s", pr_rng_next(&rng), half == 0 ? "" : "\r\n");
+            pr_buf_printf(text, "%016" PRIx64 "%s", pr_rng_next(&rng), half == 0 ? "" : "\r\n");
+    pr_buf_add(out, pr_buf_slice(text));
 }
 
 struct census {
