@@ -18,6 +18,7 @@
 #include "deliverer/shell/connect/surplus.h"
 #include "deliverer/shell/connect/visits.h"
 #include "deliverer/shell/link/jobs.h"
+#include "deliverer/shell/link/own_faults.h"
 #include "deliverer/shell/link/silences.h"
 #include "deliverer/shell/message/checking.h"
 #include "deliverer/shell/message/contents.h"
@@ -408,7 +409,7 @@ void dlv_conn_quit(struct conn *c)
 }
 
 /* The host has said nothing for long, and others wait for this place: acts as if the time for an answer were over. Name servers and
- * proxies keep their own times, and so does a host that had to wait for us. */
+ * proxies keep their own times, and so does a host that had to wait for us. Only a probe does not wait for name servers. */
 static void stop_waiting(struct conn *c)
 {
     enum { EXCUSED_MS = 1000 };
@@ -418,6 +419,8 @@ static void stop_waiting(struct conn *c)
         dlv_attempt_timeout(c);
     } else if (c->visit.host != NULL && c->client == NULL) {
         dlv_attempt_waited(c, false);
+    } else if (c->phase == CONN_RESOLVING && c->core.probe) {
+        dlv_probe_timeout(c);
     } else if (c->client != NULL) {
         struct dlv_client_event ev = {.type = DLV_EV_TIME, .now = dlv_client_deadline(c->client)};
         dlv_conn_event(c, &ev);

@@ -63,6 +63,13 @@ enum dlv_fault dlv_attempt_fault(struct conn *c, const struct dlv_verdict *v)
     return dlv_lane_unreached(c->w->lane, &c->core, local, v->text, pr_clock_now().mono);
 }
 
+void dlv_probe_timeout(struct conn *c)
+{
+    const struct pr_slice error = PR_SLICE_LIT("the name servers gave no answer in time");
+    (void)dlv_lane_unreached(c->w->lane, &c->core, c->w->resolver_watch.dead, error, pr_clock_now().mono);
+    dlv_conn_over(c);
+}
+
 static bool withdraws(const struct dlv_worker *w, pr_mono now)
 {
     return now.ms < __atomic_load_n(&w->node->withdrawn_until_ms, __ATOMIC_RELAXED);

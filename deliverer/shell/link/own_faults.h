@@ -13,6 +13,8 @@ void dlv_attempt_route(struct conn *c, const struct job *first, struct pr_slice 
 void dlv_attempt_tries(struct conn *c);
 /* The attempt has ended with this verdict. */
 enum dlv_fault dlv_attempt_fault(struct conn *c, const struct dlv_verdict *v);
+/* Fails a probe that still waits for name servers, because it holds a slot that other deliverers can use. */
+void dlv_probe_timeout(struct conn *c);
 /* At the beginning of each turn. */
 void dlv_own_faults_look(struct dlv_worker *w, pr_mono now);
 /* At the end of each turn. */
