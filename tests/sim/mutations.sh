@@ -237,6 +237,10 @@ change "a deliverer that fails keeps its slots" scheduler/gate/gate_reach.c 'e->
     unit_scheduler_test_gate_reach
 bystander port-rejects "a deliverer that has failed never probes" deliverer/core/dest.c 'dlv_reach_wants_probe(l, d) && lent' 'dlv_reach_wants_probe(l, d) && !lent && lent'
 bystander port-rejects "a failing deliverer lowers the limit" scheduler/gate/gate_reach.c 'dip->tries == 1' 'false'
+change "refusals are reported after the lane has failed" deliverer/core/reach.c 'd->pushback.news.refused = 0;' '' unit_deliverer_test_reach
+change "probes stay rare when the resolver is back" deliverer/core/reach.c 'l->reach.lacks_resolver && !lacks' 'false' unit_deliverer_test_reach
+change "a probe waits for silent name servers" deliverer/shell/connect/conn.c 'dlv_probe_timeout(c);' '' \
+    sim_cluster --bystander --trouble resolver-silent --seeds 20
 bystander domain-421 "bad mail ends one connection after another" deliverer/shell/connect/charging.c \
     'return suspect;' 'return suspect && false;'
 bystander resolver-silent "mail waits for one deliverer's resolver" scheduler/core/site_book.c '->asked, SITE_LATE_MS)' '->asked, SITE_AGAIN_MS)'
