@@ -2,7 +2,8 @@
 #include "common/net/dns/resolver_internal.h"
 #include "system.h"
 
-enum { HEADER_BYTES = 12, OPT_BYTES = 11, POINTER_TO_QUESTION = 0xc00c, TIMEOUT_US = 14 * SECOND_US };
+enum { HEADER_BYTES = 12, OPT_BYTES = 11, POINTER_TO_QUESTION = 0xc00c };
+enum { FIRST_TRY_US = 2 * SECOND_US, LAST_TRY_US = 8 * SECOND_US, TIMEOUT_US = 14 * SECOND_US };
 
 struct lookup {
     struct pr_list link;
@@ -63,20 +64,37 @@ static void arrive(struct world *w, void *lookup, uint64_t value)
     loop_post(((struct lookup *)lookup)->loop, receive, lookup);
 }
 
+/* c-ares asks three times, and doubles its wait. Name servers that are back by then answer. */
+static void ask_again(struct world *w, void *lookup, uint64_t waited_us)
+{
+    struct lookup *l = lookup;
+    if (waited_us == LAST_TRY_US) {
+        l->status = ARES_ETIMEOUT;
+        pr_buf_clear(&l->reply);
+    } else if (w->running->ill == ILL_RESOLVER_SILENT) {
+        after(w, w->running, 2 * waited_us, ask_again, l, 2 * waited_us);
+        return;
+    }
+    arrive(w, l, 0);
+}
+
 void pr_resolver_ares_send(struct question *q, struct pr_slice packet)
 {
     struct world *w = the_world();
     const enum lane_ill ill = w->running->ill;
     struct lookup *l = pr_new(struct lookup);
     *l = (struct lookup){.question = q, .channel = q->resolver->channel, .loop = loop_of(q->resolver->loop)};
-    if (ill == ILL_RESOLVER_SILENT || (w->faults && chance(w, 5000)))
+    if (w->faults && chance(w, 5000))
         l->status = ARES_ETIMEOUT;
     else if (ill == ILL_RESOLVER_REFUSES || ill == ILL_NO_FILES || (w->faults && chance(w, 20000)))
         l->status = ARES_ECONNREFUSED;
     else
         write_reply(w, q, packet, &l->reply);
     pr_list_push_back(&lookups, &l->link);
-    after(w, w->running, l->status == ARES_ETIMEOUT ? TIMEOUT_US : between(w, 100, 1000), arrive, l, 0);
+    if (ill == ILL_RESOLVER_SILENT)
+        after(w, w->running, FIRST_TRY_US, ask_again, l, FIRST_TRY_US);
+    else
+        after(w, w->running, l->status == ARES_ETIMEOUT ? TIMEOUT_US : between(w, 100, 1000), arrive, l, 0);
 }
 
 bool pr_resolver_direct_ask(struct question *q) { return false; }
