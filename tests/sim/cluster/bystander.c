@@ -190,7 +190,9 @@ static void judge(struct world *w)
                 w->seed, t->name, busy, calm / CALM_S, least, code_us / 1000);
     if (busy < 90 || least < 90)
         broken("%s: the busy site keeps %" PRIu64 " %% of its rate, other mail %" PRIu64 " %%", t->name, busy, least);
-    if ((w->named & t->problem) != t->problem)
+    /* After a restart the other deliverers may keep all the work, and then nothing fails. */
+    bool unused = t->problem == NAMED(PR_PROBLEM_DELIVERER_FAILING) && !w->procs[PROC_LANE + b->who].tried_while_ill;
+    if ((w->named & t->problem) != t->problem && !unused)
         broken("%s: the operator is not told", t->name);
     for (unsigned i = 0; i < w->plan.lanes; i++)
         if (lane_is_troubled(w, i) && i != b->who)

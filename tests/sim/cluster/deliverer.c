@@ -62,6 +62,13 @@ void lane_crash(struct world *w, unsigned index, bool with_host)
     }
 }
 
+WRAP(void, dlv_lane_open, struct dlv_lane *l, struct dlv_conn *conn, struct dlv_dest *dest, pr_mono now)
+{
+    struct proc *p = the_world()->running;
+    p->tried_while_ill |= p->ill != ILL_NONE;
+    REAL(dlv_lane_open)(l, conn, dest, now);
+}
+
 bool lane_is_troubled(struct world *w, unsigned index)
 {
     return proc_has_problem(&w->procs[PROC_LANE + index], PR_PROBLEM_DELIVERER_FAILING);

@@ -69,6 +69,7 @@ struct proc {
     enum disk_space disk;
     uint64_t slow_disk_us; /* longest time of one write; 0: as usual */
     enum lane_ill ill;
+    bool tried_while_ill; /* to open a connection */
     uint64_t begun; /* transactions */
 };
 
