@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from harness import clock
 from harness.box import Box
 from harness.cli import Cli
 from harness.cluster import Cluster
@@ -20,7 +21,10 @@ pytestmark = pytest.mark.deadline(400)
 SHARDS = 3
 KEY = "0123456789abcdefghijklmnopqrstuvwxyz"
 TOKEN = {"name": "backup", "role": "admin", "content": True, "token": "b" * 30}
-CONFIG = {"queue": {"shards": SHARDS, "retry": ["1h"]}, "log": {"level": "info"}, "admin": {"tokens": [TOKEN]}}
+CONFIG = {"queue": {"shards": SHARDS, "retry": ["1h"]}, "log": {"level": "info"}, "admin": {"tokens": [TOKEN]},
+"events": {"enabled": False},
+"statistics": {"enabled": False},
+"suppression": {"enabled": False}}
 USER = ["--user", "root" if os.geteuid() else "nobody"]
 
 
@@ -103,6 +107,7 @@ def test_absent_storage_and_new_leaders_leave_no_gap(boxes):
     c.wait_equal()
     for name in c.processes:
         c.kill(name)
+    clock.advance(40, step=40)  # or the restore would wait to see whether the cluster still runs
 
     new.overrides = {**CONFIG, "backup": backup}
     new.write_config()
