@@ -53,7 +53,7 @@ def list_kinds(build):
 def meets_untuned_bounds(kind, output):
     """The bounds of sim_receivers hold only for its fixed seeds. README.md explains these wider ones."""
     summary = RECEIVERS.search(output)
-    if not summary:
+    if not summary or re.search(r" [1-9]\d* starved", output):
         return False
     median, worst, refusals = map(float, summary.groups())
     return (median >= 85 or kind.seeds == "1") and worst >= 50 and refusals <= (100 if "--small" in kind.words else 20)
