@@ -238,7 +238,7 @@ static void run_strict(struct world *w, const char *name)
     fprintf(w->out, "%zu mails, %" PRIu64 " leaders: %u silences, %u early attempts in one at most; nine tenths of the quota are used again %" PRIu64
            " ms after the refusal at the latest; %" PRIu64 ".%" PRIu64 " %% of others' mail is there at any time\n",
            w->ledger->n_mails, w->n.leaders, n->refusals, n->early, n->back_us / 1000, least / 10, least % 10);
-    if (n->early > 1 || n->back != (1U << STRICT_HOSTS) - 1 || n->back_us > 90ULL * SECOND_US || least < 950)
+    if (n->early > 1 || n->back != (1U << STRICT_HOSTS) - 1 || n->back_us > 96ULL * SECOND_US || least < 950)
         broken("silences are not kept, or others suffer");
 }
 

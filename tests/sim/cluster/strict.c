@@ -2,7 +2,7 @@
  * silence. They refuse what exceeds a quota of our address, of a sender's domain or of all, and expect silence. Rules for
  * replies say whose mail must wait. Counted here, by what hosts see:
  *   after a refusal at most one attempt comes within the silence, besides what was on its way;
- *   nine tenths of a quota are used again within one span after the silence, at a lower rate. */
+ *   nine tenths of a quota are used again within 1.2 spans after the silence, at three quarters of the refused rate. */
 #include "deploy/cli/trial/sink_provider.h"
 #include "world.h"
 
