@@ -26,6 +26,8 @@ struct control_mark {
     uint64_t known_ms; /* from the first of them to the last */
     pr_mono at, until;
 };
+/* How long the level has held. The time for which a probe is overdue does not count: no mail was there to make it. */
+uint64_t sched_mark_held_ms(const struct control_mark *m, pr_mono now);
 
 /* ---- connections (control_window.c) ---- */
 

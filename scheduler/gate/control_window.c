@@ -26,13 +26,18 @@ static const struct pr_sm_state states[WINDOW_STATE_NR] = {
     [WINDOW_TESTING] = {"testing", TO(HOLDING) | TO(TESTING), 0},
 };
 
+uint64_t sched_mark_held_ms(const struct control_mark *m, pr_mono now)
+{
+    return m->known_ms + PR_MIN(pr_mono_since(now, m->at), pr_mono_since(m->until, m->at) + AFTER_PROBE_MS);
+}
+
 static void mark(struct control_mark *m, uint32_t level, bool probed, pr_mono now)
 {
     bool is_new = m->level == 0;
     m->level = level;
     if (!probed && !is_new)
         return;
-    m->known_ms += is_new ? 0 : pr_mono_since(now, m->at);
+    m->known_ms = is_new ? m->known_ms : sched_mark_held_ms(m, now);
     m->until = pr_mono_add(now, PR_MIN(PR_MAX(m->known_ms / 3 * 2, (uint64_t)ROUND_MS), (uint64_t)HOLD_MAX_MS));
     m->at = now;
     m->tries++;
@@ -118,7 +123,7 @@ void sched_window_away(struct control_window *w, bool worked, pr_mono now)
 static void prove(struct control_window *w, uint32_t worked, pr_mono now)
 {
     bool probes = w->limit.level != 0 && worked > w->limit.level;
-    uint64_t held_ms = w->limit.known_ms + pr_mono_since(now, w->limit.at);
+    uint64_t held_ms = sched_mark_held_ms(&w->limit, now);
     if (w->ok < 2 * w->size || pr_mono_since(now, w->changed) < (probes ? PROBE_MS : ROUND_MS))
         return;
     w->proven = PR_MAX(w->proven, worked);

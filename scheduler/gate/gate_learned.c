@@ -39,7 +39,7 @@ static void write_row(struct gate *g, const struct path *p, size_t rate, bool go
     const struct control_mark *m = c->window.limit.level == 0 ? &c->window.dip : &c->window.limit;
     struct mail_learned row = {.connections = m->level,
                                .tries = m->tries,
-                               .known_ms = m->known_ms + pr_mono_since(g->now.mono, m->at),
+                               .known_ms = sched_mark_held_ms(m, g->now.mono),
                                .hold_ms = pr_mono_since(m->until, g->now.mono),
                                .by_delay = c->delay.is_limit ? (uint64_t)c->delay.usual : 0,
                                .per_connection = sched_control_per_connection(c),
@@ -231,8 +231,9 @@ static void restore(struct path *p, const struct mail_learned *f, uint64_t age_m
     struct control *c = &p->control;
     struct control_window *w = &c->window;
     if ((uint32_t)f->connections != 0) {
-        w->limit = (struct control_mark){(uint32_t)f->connections, (uint32_t)f->tries, f->known_ms + age_ms, now,
-                                         pr_mono_add(now, f->hold_ms - PR_MIN(f->hold_ms, age_ms))};
+        uint64_t held_ms = PR_MIN(f->hold_ms, age_ms);
+        w->limit = (struct control_mark){(uint32_t)f->connections, (uint32_t)f->tries, f->known_ms + held_ms, now,
+                                         pr_mono_add(now, f->hold_ms - held_ms)};
         w->proven = w->refused_at = w->limit.level;
         w->punished_at = (uint32_t)f->punished;
         uint32_t size = f->dip != 0 && f->dip < w->proven ? (uint32_t)f->dip : w->proven;

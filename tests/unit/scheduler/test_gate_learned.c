@@ -222,6 +222,23 @@ static void test_a_young_limit_is_probed_within_its_age(void **state)
     assert_true(send_to(*state, "a", 100, 120).window > 8);
 }
 
+static void test_idle_time_does_not_age_a_limit(void **state)
+{
+    struct fixture *f = *state;
+    for (int restarts = 0; restarts < 2; restarts++) {
+        const char *name = restarts > 0 ? "c" : "b";
+        f->slots = 0;
+        (void)send_to(f, name, 3, 5);
+        pass(f, DAY_MS / 2);
+        if (restarts > 0)
+            new_gate(f);
+        f->slots = f->refusals = 0;
+        (void)send_to(f, name, 3, 5);
+        assert_true(f->refusals > 0);
+        assert_int_equal(send_to(f, name, 100, 120).window, f->ceiling);
+    }
+}
+
 static void test_a_limit_that_has_moved_is_not_probed_like_a_new_one(void **state)
 {
     struct fixture *f = *state;
@@ -278,6 +295,7 @@ static void test_memory_is_bounded_and_ages(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_idle_time_does_not_age_a_limit, begin, end),
         cmocka_unit_test_setup_teardown(test_a_young_limit_is_probed_within_its_age, begin, end),
         cmocka_unit_test_setup_teardown(test_a_limit_that_has_moved_is_not_probed_like_a_new_one, begin, end),
         cmocka_unit_test_setup_teardown(test_learning_can_be_switched_off, begin, end),
