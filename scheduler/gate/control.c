@@ -17,7 +17,7 @@ void sched_control_step(struct control *c, const struct control_report *r, pr_mo
 {
     uint32_t had = PR_MIN(c->window.size, PR_MAX(r->lent, r->accepted + r->pushback.refused));
     count_cuts(&c->cut, &r->pushback, now);
-    pr_throttle_step(&c->rate, r->ok, &r->pushback, (int64_t)now.ms);
+    pr_throttle_step(&c->rate, r->ok, &r->pushback, r->waits, (int64_t)now.ms);
     if (r->pushback.refused > 0) {
         sched_window_refused(&c->window, had - PR_MIN(had, r->pushback.refused), now);
         return;

@@ -15,6 +15,7 @@ struct control_report {
     /* Connections, of all lanes: */
     uint32_t ceiling, lent, accepted;
     bool has_backlog; /* mail waits that the window has no room for */
+    bool waits;       /* sched_path_mail_waits */
     bool worked;      /* the host has taken mail */
     bool careful;     /* after a back-off or slow replies: one connection more for a message over each */
 };

@@ -99,6 +99,7 @@ struct path {
     uint64_t charged;
     struct gate_limit limit;  /* its provider is unset, see below */
     char provider[GATE_PROVIDER_MAX + 1];
+    bool in_trial;            /* gate_network.c */
     bool witnessed;           /* its refusals have been counted for the network */
     bool stopped;             /* suspended by the operator, whatever the state */
     bool asked;               /* the remote host asked for silence */
@@ -116,7 +117,6 @@ struct path {
     struct pr_timer rested;
     pr_mono worked_at;
     uint32_t lone_failures; /* of probes in a row, while other sources worked */
-    bool in_trial; /* gate_network.c */
     uint32_t streak;          /* site failures without a success */
     pr_mono streak_since;
     struct pace pace;
@@ -226,6 +226,8 @@ void sched_path_limit(struct gate *g, struct path *p);
 /* A lane has given back its whole share of the rate, which was `rate`. */
 void sched_path_rest(struct gate *g, struct path *p, uint64_t rate);
 uint64_t sched_path_wants(const struct path *p);
+/* More mail is due than the open connections are carrying, and more than single messages that have just arrived. */
+bool sched_path_mail_waits(const struct path *p);
 /* What counts as held, without the lanes that have fallen silent. */
 uint32_t sched_path_lent(const struct path *p);
 /* Connections allowed now, for all lanes together. */

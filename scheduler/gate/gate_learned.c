@@ -147,7 +147,7 @@ static void step_group(struct gate *g, struct path *p, const struct gate_want *w
     struct path_lesson *l = kept ? group_named(p->learned, pr_slice_str(x->name), deferred) : NULL;
     if (l == NULL)
         return;
-    pr_throttle_step(&l->rate, x->ok, &news, (int64_t)g->now.mono.ms);
+    pr_throttle_step(&l->rate, x->ok, &news, sched_path_mail_waits(p), (int64_t)g->now.mono.ms);
     l->rate.credible = l->rate.credible || x->ok > 0;
     if (deferred)
         keep_evidence(l, w->last_error, g->now.wall.ms);

@@ -146,6 +146,17 @@ uint64_t sched_path_wants(const struct path *p)
     return n;
 }
 
+bool sched_path_mail_waits(const struct path *p)
+{
+    enum { JUST_ARRIVED = 3 };
+    for (const struct pr_list *it = p->entries.next; it != &p->entries; it = it->next) {
+        const struct entry *e = pr_list_entry(it, const struct entry, of_path);
+        if (sched_entry_wants(e) > (uint64_t)e->open + JUST_ARRIVED)
+            return true;
+    }
+    return false;
+}
+
 uint32_t sched_path_lent(const struct path *p)
 {
     uint32_t n = 0;

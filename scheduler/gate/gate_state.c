@@ -142,7 +142,7 @@ static uint32_t bounded(uint32_t n) { return PR_MIN(n, (uint32_t)GATE_WANTS_MAX)
 static struct control_report report_of(const struct path *p, const struct gate_want *w)
 {
     struct control_report r = {.ok = bounded(w->ok), .pushback = w->pushback, .ceiling = p->limit.connections,
-                               .lent = sched_path_lent(p), .accepted = p->accepted,
+                               .lent = sched_path_lent(p), .accepted = p->accepted, .waits = sched_path_mail_waits(p),
                                .worked = p->worked_at.ms != 0, .careful = p->asked || p->control.delay.is_limit,
                                .has_backlog = sched_path_wants(p) > p->control.window.size};
     r.pushback.refused = p->accepted == 0 ? 0 : bounded(r.pushback.refused);

@@ -3,22 +3,26 @@
  * on the last day.
  *
  *   sim_receivers [--from SEED] [--seeds N] [--sources MOST] [--least SOURCES]
- *                 [--first SECONDS] [--outage SECONDS] [--trace SECONDS] [--small 1|2] [--every STEP]
+ *                 [--first SECONDS] [--outage SECONDS] [--trace SECONDS] [--small 1|2] [--every STEP] [--steady N]
+ *   sim_receivers --recovery 1 [--from SEED] [--seeds N] [--every STEP] [--trace 1]
  *
+ * --recovery has the worlds of receivers/recovery.h instead.
  * --small 1 has only quick servers that take 100 messages a minute, and 2 those with a connection rate.
+ * --steady, with --sources 1, submits N messages a second. Without it, the queue is always full.
  * --every 8 stays with one kind of receiver.
  * --first ends each world so soon, to show how quickly it is learned. With --outage the receiver takes no new
  * connection for so long in each mailing; its capacity meanwhile is what the open ones deliver. */
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "tests/sim/receivers/recovery.h"
 #include "tests/sim/receivers/sender.h"
 #include "tests/sim/seeds.h"
 
 enum { DAYS = 3, DAY_MS = 24 * HOUR_MS, KILL_EVERY_S = 1200, LARGE_EVERY = 25 };
 
 struct options {
-    uint64_t from, seeds, sources, least, first, outage, trace, small, every;
+    uint64_t from, seeds, sources, least, first, outage, trace, small, every, steady, recovery;
 };
 
 struct outcome {
@@ -61,6 +65,8 @@ static struct outcome run_world(const struct options *o, uint64_t seed)
                        1000,
              before = 0;
     double capacity = 0;
+    if (o->steady > 0)
+        sender_empty_queue(s);
     for (uint64_t day = 1; day <= (o->first > 0 ? 1 : DAYS); day++) {
         before = h->delivered;
         h->refusals = 0;
@@ -68,6 +74,8 @@ static struct outcome run_world(const struct options *o, uint64_t seed)
         for (uint64_t t = 1; t <= (o->first > 0 ? o->first : seconds); t++) {
             uint64_t delivered = h->delivered;
             h->outage = t >= seconds / 6 && t < seconds / 6 + o->outage;
+            if (o->steady > 0)
+                sender_submit(s, (uint32_t)o->steady);
             sender_run(s, day * DAY_MS + t * 1000);
             capacity += h->outage ? (double)(h->delivered - delivered) : host_capacity(h) * 1000;
             host_tick(h);
@@ -108,28 +116,43 @@ static int ascending(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
+static int run_recoveries(const struct options *o)
+{
+    unsigned slow = 0;
+    for (uint64_t i = 0; i < o->seeds; i++)
+        slow += !recovery_run(o->from + i * o->every, o->trace > 0);
+    if (slow > 0)
+        printf("too slow in %u worlds; replay: sim_receivers --recovery 1 --seeds 1 --trace 1 --from SEED\n", slow);
+    return slow > 0;
+}
+
 int main(int argc, char **argv)
 {
     struct options o = {.from = 1, .every = 1, .seeds = HOST_KIND_NR, .sources = SOURCES_MAX};
     for (int i = 1; i < argc; i += 2) {
-        uint64_t *to = strcmp(argv[i], "--from") == 0      ? &o.from
-                       : strcmp(argv[i], "--seeds") == 0   ? &o.seeds
-                       : strcmp(argv[i], "--sources") == 0 ? &o.sources
-                       : strcmp(argv[i], "--first") == 0   ? &o.first
-                       : strcmp(argv[i], "--least") == 0   ? &o.least
-                       : strcmp(argv[i], "--outage") == 0  ? &o.outage
-                       : strcmp(argv[i], "--small") == 0   ? &o.small
-                       : strcmp(argv[i], "--every") == 0   ? &o.every
-                       : strcmp(argv[i], "--trace") == 0   ? &o.trace
-                                                           : NULL;
+        uint64_t *to = strcmp(argv[i], "--from") == 0       ? &o.from
+                       : strcmp(argv[i], "--seeds") == 0    ? &o.seeds
+                       : strcmp(argv[i], "--sources") == 0  ? &o.sources
+                       : strcmp(argv[i], "--first") == 0    ? &o.first
+                       : strcmp(argv[i], "--least") == 0    ? &o.least
+                       : strcmp(argv[i], "--outage") == 0   ? &o.outage
+                       : strcmp(argv[i], "--small") == 0    ? &o.small
+                       : strcmp(argv[i], "--every") == 0    ? &o.every
+                       : strcmp(argv[i], "--trace") == 0    ? &o.trace
+                       : strcmp(argv[i], "--steady") == 0   ? &o.steady
+                       : strcmp(argv[i], "--recovery") == 0 ? &o.recovery
+                                                            : NULL;
         if (to == NULL || seeds_number(argv[i + 1]) == 0) {
             (void)fputs("usage: sim_receivers [--from SEED] [--seeds N] [--sources MOST] [--least SOURCES] [--first "
-                        "SECONDS] [--outage SECONDS] [--trace SECONDS] [--small 1|2] [--every STEP]\n",
+                        "SECONDS] [--outage SECONDS] [--trace SECONDS] [--small 1|2] [--every STEP] [--steady N] "
+                        "[--recovery 1]\n",
                         stderr);
             return 2;
         }
         *to = seeds_number(argv[i + 1]);
     }
+    if (o.recovery > 0)
+        return run_recoveries(&o);
     double *shares = pr_calloc(o.seeds, sizeof *shares), refusals = 0, most = 0;
     unsigned above = 0, starved = 0;
     for (uint64_t i = 0; i < o.seeds; i++) {

@@ -1,5 +1,8 @@
 /* However a receiver counts, by a bucket or by the minute or hour, it has nothing left for us when it defers. So what
- * it has taken, over the time until it takes mail again, is its rate. */
+ * it has taken, over the time until it takes mail again, is its rate.
+ *
+ * That holds only while mail waits: otherwise we would measure our own traffic. And an outage looks like a used-up
+ * quota. So a rate doubles until the receiver defers again, and only a second measurement confirms it. */
 #include "common/mail/smtp/throttle.h"
 
 #include "common/base/alloc.h"
@@ -7,7 +10,8 @@
 #include "common/base/sm.h"
 
 enum {
-    HOUR_MS = 3600 * 1000,
+    MINUTE_MS = 60 * 1000,
+    HOUR_MS = 60 * MINUTE_MS,
     TOLERATED = 20, /* deliveries that make up for one deferral */
     MARGIN = 20,    /* it stays below the measured rate by this share */
     EVIDENCE = 4,   /* so many messages are no accident */
@@ -15,6 +19,9 @@ enum {
     MEMORY_S = 16,  /* of the shortest sample */
     FUTILE_CUTS = 8,
     STEP_MIN_MS = 5 * 1000,
+    STEP_MAX_MS = THROTTLE_PAUSE_MAX_MS / 2, /* of an unconfirmed rate */
+    REPORT_MS = 2 * 1000,                    /* lanes report their results within this time */
+    OUTGROWN = 4,             /* after so many rises, a rate is too far from its level to count as confirmed */
     RISES = 12,               /* then the limit is gone */
     PATIENCE_MS = 300 * 1000, /* mail is held back no longer without clear, fresh evidence */
     TOLERANT_MS = HOUR_MS / 4,
@@ -32,10 +39,14 @@ static void move(struct mail_throttle *t, enum throttle_state to, const char *re
 {
     pr_assert((states[t->state].next & PR_SM_TO(to)) != 0);
     pr_assert(to != THROTTLE_PACED || (t->level > 0 && t->step_ms > 0));
+    t->relapsed = t->since != 0 && now - t->since < MINUTE_MS;
     t->state = to;
     t->reason = reason;
     t->since = now;
     t->excess = t->in_a_row = 0;
+    t->passed = 0;
+    if (to != THROTTLE_PAUSED)
+        t->doublings = 0;
 }
 
 /* It doubles after every second probe. */
@@ -47,11 +58,21 @@ static uint32_t pause_ms(const struct mail_throttle *t, int64_t now)
     return ms;
 }
 
+static int64_t rises_by(const struct mail_throttle *t, int64_t now)
+{
+    return t->level == 0 ? RISES : now < t->rises_at ? 0 : (now - t->rises_at) / t->step_ms + 1;
+}
+
+static uint32_t doubled_level(const struct mail_throttle *t)
+{
+    return (uint32_t)PR_MIN((uint64_t)t->level << t->doublings, (uint64_t)INT32_MAX);
+}
+
 /* It rises by 3, 6 and 12 %, and then by a quarter. */
 static uint32_t paced(const struct mail_throttle *t, int64_t now)
 {
-    int64_t rises = t->level == 0 ? RISES : now < t->rises_at ? 0 : (now - t->rises_at) / t->step_ms + 1;
-    uint64_t rate = t->level;
+    int64_t rises = rises_by(t, now);
+    uint64_t rate = doubled_level(t);
     if (rises >= RISES)
         return 0;
     for (int i = 0; i < rises; i++)
@@ -73,41 +94,104 @@ uint64_t pr_throttle_probe_in_ms(const struct mail_throttle *t, int64_t now)
     return (uint64_t)(now < from ? from - now : every - (now - from) % every);
 }
 
+/* The path is busy while mail waits and gets replies, or while it uses most of its rate. */
+static void stay_busy(struct mail_throttle *t, uint32_t ok, const struct mail_pushback *p, bool waits, int64_t now)
+{
+    uint32_t rate = pr_throttle_per_hour(t, now);
+    int64_t replies = (int64_t)ok + p->throttled + p->deferred, gap_ms = rate == 0 ? 0 : HOUR_MS / rate;
+    int64_t next_reply = now + 2 * (REPORT_MS + gap_ms + p->message_ms);
+    bool begins = now >= t->busy_until && (waits || rate != 0);
+    bool paused = t->state == THROTTLE_PAUSED;
+    if (paused && waits) /* not every probe is reported */
+        t->busy_until = now + PATIENCE_MS;
+    else if (begins || (replies > 0 && (waits || paused)))
+        t->busy_until = next_reply;
+    else if (rate != 0)
+        t->busy_until = PR_MIN(t->busy_until + replies * HOUR_MS / rate * 4 / 3, next_reply);
+}
+
+static struct throttle_sample extended(struct throttle_sample s, uint32_t ok, float ms, float kept)
+{
+    return (struct throttle_sample){s.taken * kept + (float)ok, (s.ms + ms) * kept};
+}
+
 /* Nothing is forgotten during a pause, which is the price of the mail before it. */
 static void sample(struct mail_throttle *t, uint32_t ok, int64_t now)
 {
-    float ms = (float)(now - t->sampled_at), memory = MEMORY_S * 1000;
+    float ms = (float)(now - t->sampled_at), memory = MEMORY_S * 1000, kept = 0;
     bool stale = t->sampled_at == 0 || (t->state == THROTTLE_OPEN && ms > THROTTLE_PAUSE_MAX_MS);
     for (struct throttle_sample *s = t->samples; s < t->samples + THROTTLE_SAMPLES; s++) {
-        float kept = stale ? 0 : t->state == THROTTLE_PAUSED ? 1 : memory / (memory + ms);
-        *s = (struct throttle_sample){s->taken * kept + (float)ok, (s->ms + ms) * kept};
+        kept = stale ? 0 : t->state == THROTTLE_PAUSED ? 1 : memory / (memory + ms);
+        *s = extended(*s, ok, ms, kept);
         memory *= 4;
     }
+    t->busy = now < t->busy_until ? extended(t->busy, ok, ms, kept) : (struct throttle_sample){0};
+    t->relapsed = t->relapsed && now < t->busy_until;
     t->credible = t->state == THROTTLE_PACED || (t->credible && !stale);
     t->sampled_at = now;
 }
 
 static struct throttle_sample longest(const struct mail_throttle *t) { return t->samples[THROTTLE_SAMPLES - 1]; }
 
+static void forget_samples(struct mail_throttle *t)
+{
+    memset(t->samples, 0, sizeof t->samples);
+    t->busy = (struct throttle_sample){0};
+}
+
+/* False: the samples show how much mail we had, and the receiver may take far more. */
+static bool was_busy(const struct mail_throttle *t)
+{
+    return t->busy.taken >= 2 * SAMPLE || (2 * t->busy.taken >= longest(t).taken && 2 * t->busy.ms >= longest(t).ms);
+}
+
+static float rate_of(struct throttle_sample s, float unused_ms)
+{
+    return s.taken * HOUR_MS / PR_MAX(s.ms - unused_ms, 1000.0F);
+}
+
 /* The receiver's period is unknown. A shorter sample misses some of its mail, and a longer one has idle times. */
 static uint32_t measured(const struct mail_throttle *t, float unused_ms)
 {
-    float best = (float)HOUR_MS / THROTTLE_PAUSE_MAX_MS;
-    for (const struct throttle_sample *s = t->samples; s < t->samples + THROTTLE_SAMPLES; s++)
-        best = PR_MAX(best, s->taken * HOUR_MS / PR_MAX(s->ms - unused_ms, 1000.0F));
+    float best = PR_MAX((float)HOUR_MS / THROTTLE_PAUSE_MAX_MS, rate_of(t->busy, unused_ms));
+    for (size_t i = 0; i < THROTTLE_SAMPLES; i++)
+        best = PR_MAX(best, rate_of(t->samples[i], unused_ms));
     return (uint32_t)PR_MIN(best, (float)INT32_MAX);
 }
 
-static void slow_down(struct mail_throttle *t, int64_t now)
+static uint32_t paused_for_ms(const struct mail_throttle *t, int64_t now)
+{
+    return t->state == THROTTLE_PAUSED ? (uint32_t)PR_MIN(now - t->since, (int64_t)HOUR_MS) : 0;
+}
+
+/* The receiver has deferred near the last level again, or has ended a rise with too short a pause to distort `rate`. */
+static bool is_confirmed(const struct mail_throttle *t, uint32_t rate, uint32_t before, uint32_t paused_ms)
+{
+    bool telling = longest(t).taken >= 2 * SAMPLE || paused_ms >= STEP_MAX_MS / 2 || t->confirmed_ms != 0;
+    bool near = rate > t->level - t->level / 4 && rate < t->level + t->level / 3;
+    bool ends_rise = before != 0 && rate > PR_MAX(t->level, before / 3) && 4 * (float)paused_ms < t->busy.ms;
+    return was_busy(t) && telling && (near || ends_rise);
+}
+
+/* A doubling that fails costs another pause, so it waits for that long, and twice as long after each further cut.
+ * Waiting helps only with quotas by the minute, which cannot explain a much longer pause. */
+static uint32_t next_trial_ms(const struct mail_throttle *t, bool was_paced, uint32_t paused_ms)
+{
+    if (paused_ms > MINUTE_MS + STEP_MAX_MS)
+        return STEP_MIN_MS;
+    uint32_t ms = was_paced && paused_ms < 2 * STEP_MIN_MS ? 2 * t->trial_ms : STEP_MIN_MS;
+    return PR_MIN(PR_MAX(was_busy(t) ? ms : REPORT_MS / 4, paused_ms), (uint32_t)MINUTE_MS);
+}
+
+static void slow_down(struct mail_throttle *t, uint32_t rate, int64_t now)
 {
     bool paused = t->state == THROTTLE_PAUSED, enough = longest(t).taken >= SAMPLE;
-    uint32_t before = paced(t, paused ? t->since : now), rate = measured(t, paused ? (float)pause_ms(t, now) / 2 : 0);
-    uint32_t cycle_ms = (uint32_t)PR_MIN(longest(t).ms, (float)HOUR_MS), step_max_ms = THROTTLE_PAUSE_MAX_MS / 2;
-    uint32_t paused_ms = paused ? (uint32_t)PR_MIN(now - t->since, (int64_t)HOUR_MS) : 0;
+    uint32_t before = paced(t, paused ? t->since : now), paused_ms = paused_for_ms(t, now);
+    uint32_t cycle_ms = (uint32_t)PR_MIN(t->busy.ms, (float)HOUR_MS), step_max_ms = STEP_MAX_MS;
     if (before != 0) /* some hosts count refused mail too, so a small sample may be far too low */
         rate = PR_MIN(enough ? rate : PR_MAX(rate, before / 3), before);
     rate -= rate / MARGIN;
-    bool confirms = rate > t->level - t->level / 4 && rate < t->level + t->level / 3;
+    bool confirms = is_confirmed(t, rate, before, paused_ms);
     if (confirms) /* one long pause may be an outage, but two are a quota */
         step_max_ms = PR_MAX(PR_MAX(step_max_ms, t->step_ms), PR_MAX(paused_ms / 2, EVIDENCE * HOUR_MS / rate));
     bool helped = longest(t).taken >= 2 * SAMPLE && rate >= t->level - t->level / MARGIN;
@@ -115,14 +199,71 @@ static void slow_down(struct mail_throttle *t, int64_t now)
         before == 0 || helped || paused_ms > THROTTLE_PAUSE_MAX_MS / 2 ? 0 : (uint16_t)(t->futile_cuts + 1);
     t->confirmed_ms = confirms ? PR_MIN(t->confirmed_ms + cycle_ms, (uint32_t)HOUR_MS) : 0;
     t->step_ms = PR_MIN(PR_MAX(cycle_ms / 2, before != 0 ? t->step_ms : (uint32_t)STEP_MIN_MS), step_max_ms);
+    t->trial_ms = PR_MAX(next_trial_ms(t, before != 0, paused_ms), confirms ? t->step_ms : 0);
     t->rises_at = now + STEP_MIN_MS + t->step_ms + t->confirmed_ms / 2;
     t->level = t->futile_cuts < FUTILE_CUTS ? PR_MAX(rate, (uint32_t)(HOUR_MS / THROTTLE_PAUSE_MAX_MS)) : 0;
     if (enough || paused_ms >= STEP_MIN_MS)
-        memset(t->samples, 0, sizeof t->samples);
+        forget_samples(t);
     if (t->level == 0)
         move(t, THROTTLE_TOLERANT, "slowing down has not reduced the deferrals", now);
     else
         move(t, THROTTLE_PACED, paused ? "mail is accepted again" : "too many recipients are deferred", now);
+}
+
+/* The pause has measured nothing. */
+static void reopen(struct mail_throttle *t, int64_t now)
+{
+    t->level = t->confirmed_ms = 0;
+    t->busy = (struct throttle_sample){0};
+    move(t, THROTTLE_OPEN, "mail is accepted again", now);
+}
+
+/* After a rise we expect a pause, and allow for an inexact measurement. */
+static bool contradicts_level(const struct mail_throttle *t, uint32_t rate)
+{
+    uint32_t error = rises_by(t, t->since) > 0 ? t->level / 8 : 0;
+    return t->confirmed_ms != 0 && t->doublings == 0 && rate < t->level - error;
+}
+
+/* The pause was longer than the confirmed level explains. If that was no outage, the next one lowers the level. */
+static void resume(struct mail_throttle *t, int64_t now)
+{
+    t->confirmed_ms = 0;
+    t->trial_ms = STEP_MAX_MS;
+    t->rises_at = now + t->step_ms;
+    forget_samples(t);
+    move(t, THROTTLE_PACED, "mail is accepted again", now);
+}
+
+static void end_pause(struct mail_throttle *t, int64_t now)
+{
+    uint32_t rate = measured(t, (float)pause_ms(t, now) / 2), paused_ms = paused_for_ms(t, now);
+    bool was_paced = paced(t, t->since) != 0;
+    if (was_paced && (paused_ms >= STEP_MIN_MS || t->busy.ms >= STEP_MAX_MS) && contradicts_level(t, rate))
+        resume(t, now);
+    else if ((was_paced || longest(t).taken >= EVIDENCE) && (was_busy(t) || t->relapsed))
+        slow_down(t, rate, now);
+    else
+        reopen(t, now);
+}
+
+/* It counts messages, because a rate that is not used proves nothing. Each success makes a limit less likely, so the
+ * trials get shorter. */
+static void speed_up(struct mail_throttle *t, uint32_t ok, const struct mail_pushback *p, int64_t now)
+{
+    if (t->state != THROTTLE_PACED || (t->confirmed_ms != 0 && rises_by(t, now) < OUTGROWN))
+        return;
+    uint64_t trial_ms = PR_MAX((uint64_t)t->trial_ms >> t->doublings, REPORT_MS + 2 * (uint64_t)p->message_ms);
+    t->passed += ok;
+    t->passed -= (uint32_t)PR_MIN((uint64_t)t->passed, ((uint64_t)p->throttled + p->deferred) * TOLERATED);
+    uint64_t passed_ms = (uint64_t)t->passed * HOUR_MS / PR_MAX(paced(t, now), 1U);
+    if (passed_ms < trial_ms)
+        return;
+    t->samples[0] = (struct throttle_sample){(float)t->passed, (float)passed_ms}; /* before it, we were the limit */
+    if (doubled_level(t) < INT32_MAX)
+        t->doublings++;
+    t->passed = 0;
+    t->reason = "nothing is deferred";
 }
 
 static void count(struct mail_throttle *t, uint32_t ok, const struct mail_pushback *p, int64_t now)
@@ -138,14 +279,14 @@ static void count(struct mail_throttle *t, uint32_t ok, const struct mail_pushba
     t->excess -= PR_MIN(t->excess, ok);
     t->in_a_row = ok > 0 ? 0 : (uint16_t)(t->in_a_row + n);
     if (t->excess < enough)
-        return;
-    if (t->in_a_row >= EVIDENCE - 1)
+        speed_up(t, ok, p, now);
+    else if (t->in_a_row >= EVIDENCE - 1)
         move(t, THROTTLE_PAUSED, "all recipients are deferred", now);
     else if (ok > 0 && now - t->calm_at >= 2 * (int64_t)p->message_ms)
-        slow_down(t, now);
+        slow_down(t, measured(t, 0), now);
 }
 
-void pr_throttle_step(struct mail_throttle *t, uint32_t ok, const struct mail_pushback *p, int64_t now)
+void pr_throttle_step(struct mail_throttle *t, uint32_t ok, const struct mail_pushback *p, bool waits, int64_t now)
 {
     t->reason = p->exempt > 0 ? "other mail is not deferred" : "time has passed";
     if (p->exempt > 0 && t->state == THROTTLE_PACED)
@@ -160,37 +301,45 @@ void pr_throttle_step(struct mail_throttle *t, uint32_t ok, const struct mail_pu
         *t = (struct mail_throttle){.state = t->state};
         move(t, THROTTLE_TOLERANT, "the host may be greylisting", now);
     }
-    if (now - t->since < 2 * (int64_t)p->message_ms)
-        return; /* this mail began before the last change */
-    if (t->state != THROTTLE_PAUSED)
+    bool fresh = now - t->since >= 2 * (int64_t)p->message_ms; /* this mail began after the last change */
+    if (fresh && t->state != THROTTLE_PAUSED)
         count(t, ok, p, now);
-    else if (ok > 0 && longest(t).taken < EVIDENCE && paced(t, t->since) == 0)
-        move(t, THROTTLE_OPEN, "mail is accepted again", now);
-    else if (ok > 0)
-        slow_down(t, now);
+    else if (fresh && ok > 0)
+        end_pause(t, now);
+    stay_busy(t, ok, p, waits, now);
+}
+
+static uint32_t first_trial_ms(const struct mail_throttle *t)
+{
+    return t->confirmed_ms != 0 ? t->step_ms : PR_MIN(t->step_ms / 4, (uint32_t)STEP_MAX_MS);
 }
 
 void pr_throttle_back_off(struct mail_throttle *t, uint64_t for_ms, int64_t now)
 {
-    if (longest(t).taken >= 2 * SAMPLE)
+    if (longest(t).taken >= 2 * SAMPLE && (was_busy(t) || t->state != THROTTLE_PACED)) {
         t->level = measured(t, 0) / 4 * 3;
-    else if (t->state != THROTTLE_PACED)
+        /* Another back-off is too high a price for confirming a rate that has neither idle time nor a pause in it. */
+        t->confirmed_ms = was_busy(t) && t->state != THROTTLE_PAUSED ? STEP_MIN_MS : 0;
+    } else if (t->state != THROTTLE_PACED) {
         return;
+    }
     t->step_ms = (uint32_t)PR_MIN(for_ms / 2 + 1, (uint64_t)PATIENCE_MS);
     t->rises_at = now + (int64_t)for_ms + t->step_ms;
-    memset(t->samples, 0, sizeof t->samples);
+    t->trial_ms = first_trial_ms(t);
+    forget_samples(t);
     move(t, THROTTLE_PACED, "this rate has led to a back-off", now);
 }
 
 void pr_throttle_save(const struct mail_throttle *t, int64_t to_wall, struct mail_learned *row)
 {
-    row->per_hour = t->level;
+    const struct throttle_sample best = rate_of(t->busy, 0) > rate_of(longest(t), 0) ? t->busy : longest(t);
+    row->per_hour = t->state != THROTTLE_PAUSED ? doubled_level(t) : was_busy(t) ? t->level : 0;
     row->span_ms = t->step_ms;
-    row->confirmed_ms = t->confirmed_ms;
+    row->confirmed_ms = t->doublings == 0 ? t->confirmed_ms : 0;
     row->rises_ms = (uint64_t)(t->rises_at + to_wall);
     row->paused_ms = t->state == THROTTLE_PAUSED ? (uint64_t)(t->since + to_wall) : 0;
-    row->taken = (uint64_t)longest(t).taken;
-    row->taken_ms = (uint64_t)longest(t).ms;
+    row->taken = was_busy(t) ? (uint64_t)best.taken : 0;
+    row->taken_ms = (uint64_t)best.ms;
 }
 
 /* A rate from release 0.4 has no rises_ms. */
@@ -201,10 +350,12 @@ void pr_throttle_load(struct mail_throttle *t, int64_t to_wall, const struct mai
                                 .step_ms = PR_MAX((uint32_t)row->span_ms, 1U),
                                 .confirmed_ms = (uint32_t)row->confirmed_ms,
                                 .rises_at = row->rises_ms == 0 ? written + HOUR_MS : (int64_t)row->rises_ms - to_wall};
+    t->trial_ms = first_trial_ms(t);
     if (row->paused_ms != 0) {
-        t->samples[THROTTLE_SAMPLES - 1] = (struct throttle_sample){(float)row->taken, (float)row->taken_ms};
+        t->busy = t->samples[THROTTLE_SAMPLES - 1] = (struct throttle_sample){(float)row->taken, (float)row->taken_ms};
         t->sampled_at = t->deferred_at = written;
         move(t, THROTTLE_PAUSED, "stored", (int64_t)row->paused_ms - to_wall);
+        t->busy_until = written + 2 * (int64_t)pause_ms(t, written) + STEP_MAX_MS; /* an election takes time too */
     } else if (t->level != 0) {
         move(t, THROTTLE_PACED, "time has passed", written);
     }

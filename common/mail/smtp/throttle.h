@@ -23,18 +23,24 @@ enum { THROTTLE_SAMPLES = 5, THROTTLE_PAUSE_MAX_MS = 64 * 1000 };
 struct mail_throttle {
     enum throttle_state state;
     uint32_t level;                 /* messages in an hour */
-    uint32_t step_ms, confirmed_ms; /* the latter: so long the receiver has kept to this level */
+    uint32_t step_ms, confirmed_ms; /* the latter: how long the receiver has kept to this level; 0: unconfirmed */
+    uint32_t trial_ms, passed;      /* it doubles when the messages that have passed would fill this time */
     uint32_t excess;                /* deferrals above the tolerated share */
-    bool credible; /* deferrals without a reason count: the host has taken such mail, so it does not greylist all */
+    bool credible;     /* deferrals without a reason count: the host has taken such mail, so it does not greylist all */
+    bool relapsed;     /* the pause came soon after the last change, as with steady mail a little above a quota */
+    uint8_t doublings; /* of the rate, since the last change of state */
     uint16_t in_a_row, futile_cuts;
     int64_t since, rises_at, sampled_at, deferred_at, calm_at /* the last time without enough excess */;
     struct throttle_sample {
         float taken, ms;
     } samples[THROTTLE_SAMPLES]; /* each remembers four times as long as the one before */
+    struct throttle_sample busy; /* since the last idle time or outage */
+    int64_t busy_until;          /* without further results, an idle time begins then */
     const char *reason;          /* of the last change */
 };
 
-void pr_throttle_step(struct mail_throttle *t, uint32_t ok, const struct mail_pushback *p, int64_t now);
+/* waits: more mail is due than the open connections are carrying. */
+void pr_throttle_step(struct mail_throttle *t, uint32_t ok, const struct mail_pushback *p, bool waits, int64_t now);
 /* A rule stops the mail for so long. It resumes below the rate that it had. */
 void pr_throttle_back_off(struct mail_throttle *t, uint64_t for_ms, int64_t now);
 /* 0: unlimited. */

@@ -60,6 +60,18 @@ void host_init_connection_rate(struct host *h, uint64_t seed, uint32_t sources)
     h->message_ms = between(h, 1000, 1400);
 }
 
+void host_init_relay(struct host *h, uint64_t seed, bool has_rate)
+{
+    *h = (struct host){.sources = 1, .tenants = 1, .per_connection = OUR_PER_CONNECTION, .network = UINT32_MAX};
+    pr_rng_init(&h->rng, seed);
+    h->per_source = between(h, 6, 12);
+    h->rtt_ms = between(h, 5, 30);
+    h->message_ms = between(h, 60, 200);
+    h->wording = between(h, 0, 1000);
+    h->per_hour = has_rate ? between(h, 8, 20) * 3600 : 0;
+    h->burst = between(h, 1, 2) * h->per_hour / 3600;
+}
+
 void host_change(struct host *h)
 {
     if (h->kind != HOST_CHANGING)
@@ -102,7 +114,7 @@ static bool connects_too_often(struct host *h, uint32_t source, uint64_t now_ms)
 
 bool host_connect(struct host *h, uint32_t source, uint64_t now_ms)
 {
-    if (h->outage)
+    if (h->outage || h->down)
         return false;
     bool excess = h->kind != HOST_SLOWING && (h->of[source].open >= h->per_source || h->open >= h->network);
     if (excess && h->kind == HOST_PUNISHING)
@@ -159,6 +171,10 @@ static struct host_reply refusal_of(struct host *h, uint32_t source, const struc
                                    : h->manner == DEFERS_IN_WORDS ? "451 4.7.0 Too many concurrent connections"
                                                                   : "451 Not now",
                                    MAIL_STAGE_MAIL, 0};
+    if (h->down)
+        return (struct host_reply){"421 4.3.2 Shutting down", MAIL_STAGE_MAIL, 0};
+    if (h->failing_percent > 0 && between(h, 1, 100) <= h->failing_percent)
+        return volume[PR_ARRAY_LEN(volume) - 1 - h->wording % 2]; /* without a reason, or "busy" */
     if (carried >= h->per_connection) {
         h->refusals++;
         return (struct host_reply){"421 too many messages in this connection", MAIL_STAGE_MAIL, 0};

@@ -40,7 +40,9 @@ struct host_reply {
 struct host {
     struct pr_rng rng;
     enum host_kind kind;
-    bool outage; /* it takes no new connection; those that are open go on */
+    bool outage;              /* it takes no new connection; those that are open go on */
+    bool down;                /* it ends those too */
+    uint32_t failing_percent; /* of the mail is deferred, whatever its rate */
     enum host_manner manner;
     uint32_t sources, per_source, network, per_connection, per_hour, burst;
     uint32_t connects_per_minute; /* from each source, refused ones too; 0: any number */
@@ -66,6 +68,8 @@ void host_init_small(struct host *h, uint64_t seed, uint32_t sources);
 /* A Postfix that allows each source four connections, but only three new ones a minute. Its capacity counts as three
  * connections, which a sender gets that never probes. */
 void host_init_connection_rate(struct host *h, uint64_t seed, uint32_t sources);
+/* A quick server for one source. has_rate: it takes 8 to 20 messages a second, with a burst of one or two seconds. */
+void host_init_relay(struct host *h, uint64_t seed, bool has_rate);
 /* HOST_CHANGING gets another limit. */
 void host_change(struct host *h);
 /* Once a second: the load of HOST_STRAY changes now and then. */

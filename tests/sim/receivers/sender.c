@@ -28,6 +28,8 @@ struct lane {
     struct pr_list conns;
     uint64_t boot_id;
     uint64_t sent[SOURCES_MAX];
+    uint64_t allowed; /* by the last credit */
+    uint32_t backlog; /* as it was last told */
 };
 
 struct job {
@@ -52,6 +54,7 @@ struct sender {
     struct pr_replies *rules;
     struct pr_map causes; /* by the address of the text: classifying takes longer than all the rest */
     bool traces;
+    uint64_t queued;
     struct pr_now now;
     uint64_t epoch, ids, gate_due_ms;
     struct pr_timerq of_lanes, of_conns;
@@ -307,8 +310,10 @@ static void perform(struct sender *s, struct lane *l, const struct dlv_lane_acti
 static void take_back_jobs(struct sender *s, struct lane *l)
 {
     struct dlv_job *job;
-    while ((job = dlv_lane_next_return(l->core)) != NULL)
+    while ((job = dlv_lane_next_return(l->core)) != NULL) {
+        s->queued++;
         pr_free(job);
+    }
     while ((job = dlv_lane_next_result(l->core, s->now.mono)) != NULL)
         pr_free(dlv_lane_ack(l->core, 0, &job->ref));
 }
@@ -329,7 +334,9 @@ static struct dlv_job *job_new(struct sender *s)
 
 static void send_jobs(struct sender *s, struct lane *l, const struct dlv_credit *credit)
 {
-    for (uint64_t *sent = &l->sent[source_of(credit->pool)]; *sent < credit->jobs_allowed; ++*sent) {
+    l->allowed = credit->jobs_allowed;
+    for (uint64_t *sent = &l->sent[source_of(credit->pool)]; *sent < l->allowed && s->queued > 0; ++*sent) {
+        s->queued--;
         struct dlv_job *job = job_new(s);
         const struct dlv_traits traits = traits_of(job);
         const char *group;
@@ -347,6 +354,31 @@ static void send_jobs(struct sender *s, struct lane *l, const struct dlv_credit 
     }
 }
 
+static uint32_t backlog_of(const struct sender *s) { return (uint32_t)PR_MIN(s->queued, (uint64_t)BACKLOG); }
+
+/* Mail goes to lanes that have credit left, and all lanes hear of the rest. */
+static void offer_queue(struct sender *s)
+{
+    const struct pr_slice pool = pr_slice_str(s->names[0]);
+    for (struct lane *l = s->lanes; l < s->lanes + s->n_lanes; l++)
+        send_jobs(s, l, &(struct dlv_credit){.pool = pool, .jobs_allowed = l->allowed});
+    for (struct lane *l = s->lanes; l < s->lanes + s->n_lanes; l++) {
+        if (l->backlog == backlog_of(s))
+            continue;
+        l->backlog = backlog_of(s);
+        dlv_lane_demand(l->core, 0, 1, SITE, pool, l->backlog, 1, s->now.mono);
+        wake(s, l);
+    }
+}
+
+void sender_empty_queue(struct sender *s) { s->queued = 0; }
+
+void sender_submit(struct sender *s, uint32_t messages)
+{
+    s->queued += messages;
+    offer_queue(s);
+}
+
 static void lane_turn(struct sender *s, struct lane *l)
 {
     struct dlv_lane_action action;
@@ -358,6 +390,8 @@ static void lane_turn(struct sender *s, struct lane *l)
     take_back_jobs(s, l);
     while (dlv_lane_next_credit(l->core, &credit))
         send_jobs(s, l, &credit);
+    if (l->backlog != backlog_of(s))
+        offer_queue(s);
     if (dlv_lane_gate_due(l->core, 0, s->now.mono))
         ask_gate(s, l);
     if (!pr_timer_armed(&l->timer))
@@ -369,14 +403,14 @@ static void lane_start(struct sender *s, uint32_t number)
     struct lane *l = &s->lanes[number];
     struct dlv_lane_options o = dlv_lane_defaults;
     o.jobs_max = o.connections_max = BACKLOG;
-    *l = (struct lane){.core = dlv_lane_new(&o, s->now.mono), .boot_id = ++s->ids};
+    *l = (struct lane){.core = dlv_lane_new(&o, s->now.mono), .boot_id = ++s->ids, .backlog = backlog_of(s)};
     pr_timer_init(&l->timer);
     pr_list_init(&l->conns);
     (void)dlv_lane_hears(l->core, 0, 0, 1, true, s->now.mono);
     dlv_lane_gate_epoch(l->core, 0, s->epoch, s->now.mono);
     for (uint32_t i = 0; i < s->host->sources; i++)
         if (s->host->sources <= LANES_OF_MANY_SOURCES || (i + number) % s->n_lanes < LANES_OF_MANY_SOURCES)
-            dlv_lane_demand(l->core, 0, 1, SITE, pr_slice_str(s->names[i]), BACKLOG, 1, s->now.mono);
+            dlv_lane_demand(l->core, 0, 1, SITE, pr_slice_str(s->names[i]), l->backlog, 1, s->now.mono);
     wake(s, l);
 }
 
@@ -404,11 +438,12 @@ struct sender *sender_new(struct host *h, uint32_t deliverers, bool traces, uint
     struct sender *s = pr_new(struct sender);
     struct pr_config *config = NULL;
     struct pr_conf_errors *errors = NULL;
-    pr_assert(pr_config_parse(PR_SLICE_LIT("adaptive_replies: true"), "sim", &config, &errors) == 0);
+    pr_assert(pr_config_parse(PR_SLICE_LIT("written_for: " POSTRIDER_VERSION), "sim", &config, &errors) == 0);
     s->rules = pr_replies_new(config, NULL, NULL);
     pr_config_unref(config);
     pr_conf_errors_free(errors);
     s->host = h;
+    s->queued = INT64_MAX;
     s->n_lanes = deliverers;
     s->traces = traces;
     pr_timerq_init(&s->of_lanes, now_ms);
@@ -459,6 +494,8 @@ void sender_run(struct sender *s, uint64_t until_ms)
         while ((t = pr_timerq_pop(&s->of_lanes, now_ms)) != NULL)
             lane_turn(s, pr_container_of(t, struct lane, timer));
         now_ms = PR_MAX(PR_MIN(pr_timerq_next(&s->of_lanes), pr_timerq_next(&s->of_conns)), now_ms + 1);
+        if (s->queued < BACKLOG) /* idle lanes may have no timer, and more mail may come */
+            now_ms = PR_MIN(now_ms, until_ms);
         s->now = (struct pr_now){{now_ms}, {now_ms}};
     }
 }

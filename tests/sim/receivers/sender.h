@@ -1,4 +1,4 @@
-/* sender.h - the real gate and real lanes, with a queue that never runs out, on a virtual clock. */
+/* sender.h - the real gate and real lanes, on a virtual clock. The queue only counts messages, and retries none. */
 #ifndef TESTS_SIM_RECEIVERS_SENDER_H
 #define TESTS_SIM_RECEIVERS_SENDER_H
 
@@ -9,6 +9,9 @@ enum { DELIVERERS_MAX = 30 };
 struct sender;
 struct sender *sender_new(struct host *h, uint32_t deliverers, bool traces, uint64_t now_ms);
 void sender_free(struct sender *s);
+/* Before the start, and for one source: the queue has only what is submitted. Otherwise it never runs out. */
+void sender_empty_queue(struct sender *s);
+void sender_submit(struct sender *s, uint32_t messages);
 /* Starts the gate from its stored rows, and all deliverers. */
 void sender_start(struct sender *s, uint64_t now_ms);
 void sender_stop(struct sender *s);

@@ -30,9 +30,118 @@ static unsigned offer(struct run *r, int64_t seconds, unsigned deferred_percent)
         bool deferred = pr_rng_below(&rng, 100) < deferred_percent;
         const struct mail_pushback p = {.throttled = deferred && !r->wordless, .deferred = deferred && r->wordless};
         r->now += HOUR_MS / (rate(r) == 0 ? FULL_PER_HOUR : PR_MIN(rate(r), (uint32_t)FULL_PER_HOUR));
-        pr_throttle_step(&r->t, !deferred, &p, r->now);
+        pr_throttle_step(&r->t, !deferred, &p, true, r->now);
     }
     return n;
+}
+
+/* One message a second, so none waits. */
+static void trickle(struct run *r, int seconds, bool deferred)
+{
+    for (int i = 0; i < seconds; i++) {
+        r->now += 1000;
+        pr_throttle_step(&r->t, !deferred, &(struct mail_pushback){.throttled = deferred}, false, r->now);
+    }
+}
+
+static void restart(struct run *r)
+{
+    struct mail_learned row = {0};
+    pr_throttle_save(&r->t, HOUR_MS, &row);
+    pr_throttle_load(&r->t, HOUR_MS, &row);
+}
+
+/* The host takes 100 messages in each minute. Returns how many it has deferred. */
+static unsigned offer_to_quota(struct run *r, int minutes)
+{
+    unsigned deferred = 0;
+    for (int64_t last = r->now / 60000 + minutes, minute = 0, n = 0; r->now / 60000 < last;) {
+        r->now += HOUR_MS / (rate(r) == 0 ? FULL_PER_HOUR : PR_MIN(rate(r), (uint32_t)FULL_PER_HOUR));
+        n = r->now / 60000 == minute ? n + 1 : 1;
+        minute = r->now / 60000;
+        deferred += n > 100;
+        pr_throttle_step(&r->t, n <= 100, &(struct mail_pushback){.throttled = n > 100}, true, r->now);
+    }
+    return deferred;
+}
+
+static void test_hiccups_in_a_trickle_teach_no_rate(void **state)
+{
+    struct run r = {0};
+    (void)state;
+    for (int i = 0; i < 4; i++) {
+        trickle(&r, 90, false);
+        trickle(&r, 10, true);
+        assert_int_equal(r.t.state, THROTTLE_PAUSED);
+        if (i == 3)
+            restart(&r);
+        trickle(&r, 1, false);
+        assert_int_equal(rate(&r), 0);
+    }
+}
+
+static void test_a_trickle_does_not_dilute_the_rate_of_a_mailing(void **state)
+{
+    struct run r = {0};
+    (void)state;
+    trickle(&r, 300, false);
+    (void)offer(&r, 4, 0);
+    while (r.t.state == THROTTLE_OPEN) {
+        r.now += 200;
+        pr_throttle_step(&r.t, 2, &(struct mail_pushback){.throttled = 1}, true, r.now);
+    }
+    assert_in_range(rate(&r), FULL_PER_HOUR * 9 / 10, FULL_PER_HOUR);
+}
+
+static void test_quiet_minutes_are_no_part_of_a_pause(void **state)
+{
+    struct run r = {0};
+    (void)state;
+    (void)offer(&r, 10, 0);
+    trickle(&r, 8, true);
+    r.now += HOUR_MS / 60;
+    assert_in_range(offer(&r, 60, 0), 250, 600); /* the first message waits for its turn as a probe */
+    assert_int_equal(rate(&r), 0);
+}
+
+static void test_an_unconfirmed_rate_doubles(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 4; i++) {
+        struct run r = {0};
+        (void)offer(&r, 20, 0);
+        (void)offer(&r, 120, 100);
+        (void)offer(&r, 1, 0);
+        assert_in_range(rate(&r), 1, FULL_PER_HOUR / 4);
+        if (i % 2 == 1)
+            restart(&r);
+        (void)offer(&r, 40, i < 2 ? 0 : 2);
+        assert_int_equal(offer(&r, 10, 0), 100);
+    }
+}
+
+static void test_a_confirmed_rate_holds_and_outlasts_an_outage(void **state)
+{
+    struct run r = {0};
+    (void)state;
+    (void)offer_to_quota(&r, 60);
+    assert_in_range(offer_to_quota(&r, 60), 0, 30);
+    assert_in_range(rate(&r), 5400, 6600);
+    (void)offer(&r, 600, 100);
+    (void)offer(&r, 1, 0);
+    assert_in_range(rate(&r), 5400, 6600);
+}
+
+static void test_a_back_off_does_not_hold_a_mailing_to_a_trickle(void **state)
+{
+    struct run r = {0};
+    (void)state;
+    trickle(&r, 300, false);
+    pr_throttle_back_off(&r.t, HOUR_MS, r.now);
+    r.now += HOUR_MS;
+    assert_in_range(offer(&r, 20, 0), 10, 20);
+    (void)offer(&r, 60, 0);
+    assert_int_equal(offer(&r, 10, 0), 100);
 }
 
 static void test_deferrals_at_random_cost_little(void **state)
@@ -93,6 +202,12 @@ static void test_a_back_off_resumes_below_its_cause(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_hiccups_in_a_trickle_teach_no_rate),
+        cmocka_unit_test(test_a_trickle_does_not_dilute_the_rate_of_a_mailing),
+        cmocka_unit_test(test_quiet_minutes_are_no_part_of_a_pause),
+        cmocka_unit_test(test_an_unconfirmed_rate_doubles),
+        cmocka_unit_test(test_a_confirmed_rate_holds_and_outlasts_an_outage),
+        cmocka_unit_test(test_a_back_off_does_not_hold_a_mailing_to_a_trickle),
         cmocka_unit_test(test_deferrals_at_random_cost_little),
         cmocka_unit_test(test_a_used_up_quota_is_only_probed),
         cmocka_unit_test(test_greylisting_without_words_is_no_limit),
