@@ -10,11 +10,8 @@ from harness.many import submit_many
 from harness.wait import wait_until
 
 CONFIG = {
-    "adaptive_replies": True,
     "queue": {"retry": ["1h"], "retry_transactional": "200ms"},
-    "limits": [{"destination": "fixed.example", "learning": False}, {"destination": "rated.example", "rate": "1/s"},
-               {"destination": "mx:*"}],
-    "statistics": {"enabled": True},
+    "limits": [{"destination": "fixed.example", "learning": False}, {"destination": "rated.example", "rate": "1/s"}],
 }
 NO_PTR = "550 5.7.25 The IP address sending this message does not have a PTR record"
 BUSY = "451 4.7.500 Server busy"
@@ -87,7 +84,7 @@ def test_a_learned_rate_repeats_the_day_of_a_warm_up(box):
 def test_a_tenants_rate_is_shown_and_survives_a_restart(box):
     refused = []
     box.sink.rules["rcpt"] = lambda _, to: (refused.append(to) or BUSY) if "loud" in str(to) else None
-    box.start(config={"adaptive_replies": True, "queue": {"retry": ["1h"]}})
+    box.start(config={"queue": {"retry": ["1h"]}})
     numbers = itertools.count()
 
     def send(tenant, kind="bulk"):
@@ -95,8 +92,10 @@ def test_a_tenants_rate_is_shown_and_survives_a_restart(box):
         queued = box.submit(f"{tenant}{next(numbers)}@dest.example", head.encode())
         return str(box.log("deliverer").wait("delivery", id=queued))
 
+    site = "mx:mx.dest.example"  # without a deliverer, nobody can look up the domain's site
+
     def shown():
-        return "messages/h for tenant loud (" in Cli(box).run("dest", "show", "dest.example").stdout
+        return "messages/h for tenant loud (" in Cli(box).run("dest", "show", site).stdout
 
     wait_until(lambda: send("clean") and "learned for tenant loud" in send("loud"), 60, "it is slowed")
     assert box.log("scheduler").wait("learned_limit", group="tenant loud", reason="all recipients are deferred")
@@ -109,7 +108,7 @@ def test_a_tenants_rate_is_shown_and_survives_a_restart(box):
     box.processes["scheduler"].start()
     box.wait_ready(["scheduler"])
     wait_until(shown, 30, "the next gate has it")
-    box.api.post("/api/v1/flush", {"destination": "dest.example"})
+    box.api.post("/api/v1/flush", {"destination": site})
     wait_until(lambda: not shown(), 30, "the operator has made it forget")
 
 

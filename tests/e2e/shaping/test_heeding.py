@@ -10,12 +10,15 @@ OUT1, OUT2 = "127.0.8.1", "127.0.8.2"
 
 def rule(about, then, **more):
     words = more.pop("words", f"{then} {about}")
+    if about in ("site", "source"):
+        more["domains"] = 1  # each site here has one domain, and a refusal at RCPT would hold back only that
     return {"name": words.replace(" ", "-"), "match": words + r"\." + r"( (?<domain>\S+))?" * (about == "sender"), "about": about, "then": then,
             "for": "1h", "sample": f"450 4.7.0 {words}.", **more}
 
 
 CONFIG = {"queue": {"retry": ["1s"], "retry_jitter": "0%", "delay_warning": "0s"},
           "delivery": {"ipv6": False},
+          "dkim": {"also_sign_as": None},  # a reply that names no signer means the first
           "sources": [{"name": "out1", "ipv4": OUT1, "ehlo": "out1.test.example"}, {"name": "out2", "ipv4": OUT2, "ehlo": "out2.test.example"}],
           "pools": [{"name": "default", "sources": ["out1"]}, {"name": "other", "sources": ["out2"]}, {"name": "both", "sources": ["out1:1000", "out2"]}],
           "limits": [{"destination": "already-slow.example", "rate": "1/min"}],
@@ -33,7 +36,8 @@ def content(domain="shop.example", signer=None, fields=""):
 
 # What the refusal is about, its name in the list, and mail of that kind and of another.
 KINDS = {"source": ("out1", {}, {"content": content(fields="X-Pool: other\r\n")}),
-         "sender": ("shop.example", {"sender": "a@SHOP.example"}, {"sender": "a@calm.example"}),
+         "sender": ("shop.example", {"sender": "a@SHOP.example", "content": content("news.example")},
+                    {"sender": "a@calm.example", "content": content("news.example")}),
          "dkim": ("esp.example", {"content": content(signer="esp.example")}, {"sender": "a@esp.example", "content": content("esp.example")}),
          "tenant": ("acme", {"content": content(fields="X-Tenant: acme\r\n")}, {}),
          "site": ("", {}, None)}
@@ -103,8 +107,9 @@ def test_a_rate_is_doubled_before_it_ends(shared, mx, domain):
     h = Host(shared, mx, domain, "450 4.7.0 briefly.")
     h.send("first")
     h.heard()
-    wait_until(lambda: len(shared.log("scheduler").events("silence", dest=domain)) == 5 and not h.cli.json("reply", "heard", domain), 40, "over")
-    assert [e["rate"] for e in shared.log("scheduler").events("silence", dest=domain)] == ["1/s", "2/s", "4/s", "8/s", "16/s"]
+    site = f"mx:m.{domain}"
+    wait_until(lambda: len(shared.log("scheduler").events("silence", dest=site)) == 5 and not h.cli.json("reply", "heard", domain), 40, "over")
+    assert [e["rate"] for e in shared.log("scheduler").events("silence", dest=site)] == ["1/s", "2/s", "4/s", "8/s", "16/s"]
 
 
 def test_a_rule_never_raises_a_limit(shared, mx):

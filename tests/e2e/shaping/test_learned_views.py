@@ -20,8 +20,6 @@ LIMITS = {"127.0.8.1": 3, "127.0.8.2": 2}
 LEARNED = [("out2", 2), ("out1", 3)]
 CONFIG = {
     "queue": {"shards": 3, "retry": ["1s"]},
-    "statistics": {"enabled": True},
-    "limits": [{"destination": "*", "connections": "auto"}],
     "providers": [{"name": "big", "domains": [DOMAIN]}],
     "sources": [{"name": f"out{a[-1]}", "ipv4": a, "ehlo": "out.test.example"} for a in LIMITS],
     "pools": [{"name": "default", "sources": ["out1", "out2"]}],
