@@ -662,13 +662,15 @@ spec:
       # Two schedulers on one node could have two of a shard's three replicas.
       affinity:
         podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels:
-                  app.kubernetes.io/name: postrider
-                  app.kubernetes.io/instance: "postrider"
-                  app.kubernetes.io/component: scheduler
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: postrider
+                    app.kubernetes.io/instance: "postrider"
+                    app.kubernetes.io/component: scheduler
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname

@@ -87,7 +87,7 @@ def anti_affinity(docs):
 
 def test_no_upgrade_makes_schedulers_wait_for_more_nodes(in_cluster):
     five = {"scheduler": {"replicas": 5}}
-    for scheduler in (five["scheduler"], AUTOSCALED, {"podSpec": {"topologySpreadConstraints": []}}):
+    for scheduler in ({}, five["scheduler"], AUTOSCALED):
         assert anti_affinity(render({"scheduler": scheduler})) == "preferred"
     assert anti_affinity(render({**five, "config": {"written_for": "0.5.0"}})) == "preferred"
     assert not anti_affinity(in_cluster({}, LISTED))
@@ -100,7 +100,6 @@ def test_schedulers_keep_their_own_nodes(in_cluster):
     five = {"scheduler": {"replicas": 5}}
     assert anti_affinity(in_cluster(five, JOINED)) == "required"
     for values in (
-        {},
         {**five, "config": {"written_for": "0.4.0"}},
         {**five, "keys": {"joinSecrets": True}},
         {"scheduler": {"replicas": 5, "onePerNode": True}},

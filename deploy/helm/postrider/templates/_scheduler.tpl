@@ -7,16 +7,14 @@
 {{- end }}
 
 {{/* The schedulers' anti-affinity: "required", "preferred" or empty. Releases with a Secret of make-keys.sh have never
-     had one. Up to three schedulers need a node each anyway, because of the chart's spread constraint. */}}
+     had one. It must not depend on the number of schedulers, or growing would restart them. */}}
 {{- define "postrider.antiAffinity" -}}
 {{- $v := .Values.scheduler }}
-{{- $atMostThree := and (le (int $v.replicas) 3) (not ($v.autoscaling).enabled) }}
-{{- $alreadyApart := and $atMostThree (not (hasKey ($v.podSpec | default dict) "topologySpreadConstraints")) }}
 {{- if kindIs "bool" $v.onePerNode }}{{ $v.onePerNode | ternary "required" "" }}
 {{- else if $v.spreadNodes }}
 {{- if eq (include "postrider.likelyKeyLayout" .) "joined" }}required
 {{- else if not (or (include "postrider.keyLayout" .) (lookup "v1" "Secret" .Release.Namespace (include "postrider.keys" .))) }}
-{{- if or $alreadyApart (include "postrider.newSchedulerDefaults" .) }}required{{ else }}preferred{{ end }}
+{{- if include "postrider.newSchedulerDefaults" . }}required{{ else }}preferred{{ end }}
 {{- end }}
 {{- end }}
 {{- end }}
