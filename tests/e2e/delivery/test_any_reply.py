@@ -119,7 +119,8 @@ def give_all_answers(box, cases, rng):
         return all(case.given for case in cases)
 
     box.wait(all_given, lambda: f"not asked: {[(case.name, case.answer) for case in cases if not case.given]}")
-    box.wait(lambda: not any(sink.open for sink in box.sinks), "all sessions end")
+    sessions = [session for sink in box.sinks for session in sink.sessions]
+    box.wait(lambda: all(session.closed for session in sessions), "these sessions end")
     return sent
 
 
@@ -132,7 +133,8 @@ def check_nothing_is_lost(box, servers, sent):
         if outcomes.get(recipient) == "delivered":
             assert recipient in taken, case
         elif outcomes.get(recipient) == "bounced":
-            assert case.answers_with("5"), case
+            takes_content_for_commands = case.stage == "data" and case.answers_with("3")
+            assert case.answers_with("5") or takes_content_for_commands, case
         else:
             assert recipient in queued, case
 
