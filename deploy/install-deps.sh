@@ -4,7 +4,7 @@
 #   runtime   shared libraries of the programs
 #   build     compiler, CMake and the libraries' headers (dependencies.txt)
 #   test      build, and what tests/run.sh uses: no server among them
-#   test-all  test, and what tests/run.sh --all uses: Postfix, Dovecot, databases, filters, a browser, linters
+#   test-all  test, and what tests/run.sh --ci and --all use: Postfix, Dovecot, databases, filters, a browser, linters
 #   bench     test-all, and what tests/bench/run.sh uses
 #   all       everything
 # Starts no service and removes no package. Uses sudo when not run as root. Without apt, it lists what the build lacks.

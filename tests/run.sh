@@ -4,7 +4,7 @@
 #   (no option)   the quick tests on the release build, without third-party servers: at most 8 minutes on two cores
 #   --ci [PART]   adds the linters, the quick tests under ASan and UBSan, and one part of the slow tests: at most 30
 #                 minutes. The commit chooses the part, unless PART does
-#   --all         the linters and every test, with the sanitizers and the previous release: about an hour
+#   --all         the linters and every test, with the sanitizers and the previous release: over an hour
 #   --soak        --all, with longer kill and load tests, fresh Debian machines and Kubernetes
 #   --pauses      stalls the daemons' event loops at random, to find tests that race
 #   --no-install  the packages are there already
