@@ -96,6 +96,7 @@ def test_one_call_on_any_node(c):
 
 def test_bad_input_changes_nothing(c):
     c.one.add_tenant("owner", [brought(c, "taken.example")])
+    c.one.verified_domain("owner", "taken.example", c.dns)  # or another tenant could claim it
     before = state(c)
     for more, status, field in (
         ({"name": "a b"}, 400, "name"),

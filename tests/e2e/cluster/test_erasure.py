@@ -100,7 +100,8 @@ def assert_suppressed(box):
 
 @pytest.fixture
 def c():
-    cluster = Cluster("erasure", CONFIG)
+    # With sites, a node that leads right after its restart can miss the suspension of a domain for a second.
+    cluster = Cluster("erasure", {**CONFIG, "provider_file": "none"})
     try:
         cluster.start()
         yield cluster

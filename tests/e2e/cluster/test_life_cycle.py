@@ -37,7 +37,7 @@ def c():
         c.hook, c.http, c.web = hook, free_port(), free_port()
         c.sink.rules["rcpt"] = lambda _, to: "550 5.1.1 User unknown" if "dead" in to else None
         c.start(config={"queue": {"shards": 3}, "ingress": {"http": {"address": f"127.0.0.1:{c.http}"}},
-                        "customers": {"purge_deleted": "on_reuse"},
+                        "customers": {"purge_deleted": "on_reuse", "deletion_notices": 0},
                         "feedback": {"keys": [{"secret": "what nobody can guess"}],
                                      "unsubscribe": {"url": "https://u.example", "address": f"127.0.0.1:{c.web}"}}})
         c.customers, c.cli = Customers(c), Cli(c)
@@ -234,6 +234,7 @@ def test_a_stuck_removal_is_reported(box):
 def test_what_0_3_0_has_left(box):
     scheduler, api = box.processes["scheduler"], Customers(box)
     scheduler.argv[0] = os.path.join(OLD, "postrider-scheduler")
+    box.overrides["written_for"] = None
     # With rollback_to, a later release stores only what 0.3.0 did.
     box.start(config={**CONFIG, "rollback_to": "0.3.0"} if old_has("backup") else CONFIG)
     box.submit(content=mail(extra="X-Tenant: gone\r\n"))

@@ -83,7 +83,8 @@ def test_unverified_claims_block_nobody(c):
     for method, path in (("GET", ""), ("DELETE", ""), ("POST", "/verify"), ("POST", "/rotate")):
         assert early.refusal(method, f"domains/{name}{path}") == (404, "not_found")
 
-    assert [c.operator.call("DELETE", f"domains/{name}")[0] for _ in range(2)] == [204, 404]
+    deletions = ({}, {"tenant": "brand"}, {})
+    assert [c.operator.call("DELETE", f"domains/{name}", **whose)[0] for whose in deletions] == [409, 204, 404]
     assert c.operator.get("domains", name)["tenant"] == "late"
     Cli(c).ok("domain", "delete", name, "--tenant", "late", "--yes")
 
@@ -100,6 +101,8 @@ def test_a_new_proof_takes_a_domain_over(c):
     records = buyer.add_domain("buyer", name)["records"]
     assert buyer.verify(name) == "pending"
     publish(c.dns, records)
+    assert buyer.verify(name) == "pending"
+    c.dns.remove(f"old._domainkey.{name}", "TXT")
     assert buyer.verify(name) == "verified"
     buyer.sends(name)
     c.sink.one("buyer@dest.example")
@@ -187,7 +190,7 @@ def test_leftover_cname_records_prove_nothing(box):
     assert target() == published
     api.change("domains", name, tenant="next", move=True)
     assert target() != published
-    api.delete("domains", name)
+    api.delete("domains", name, tenant="next")
     api.delete("tenants", "shop", cascade="true")
     wait_until(lambda: not api.list("tenants", state="deleted"))
     api.add_tenant("shop")

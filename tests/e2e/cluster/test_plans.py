@@ -31,7 +31,6 @@ def c():
         c.start(
             config={
                 "ingress": {"threads": 2, "listeners": [listener], "http": {"address": f"127.0.0.1:{c.http_port}"}},
-                "customers": {"purge_deleted": "on_reuse"},
             }
         )
         c.sink.rules["rcpt"] = lambda _, to: "450 4.2.2 full" if to.startswith("kept") else None
@@ -44,6 +43,7 @@ def c():
 class Tenant:
     def __init__(self, c, name, **plan):
         self.c, self.name, self.sender = c, name, f"a@{name}.example"
+        plan["quota_reserve"] = "0%"  # the tests use up each limit with normal mail
         made = wait_until(lambda: c.customers.add_tenant(name, **plan), 60, "the name is free", poll=0.2)
         self.id, self.api = made["id"], Api(c.http_port, made["credentials"][0]["secret"])
         c.customers.verified_domain(name, f"{name}.example")
@@ -119,7 +119,8 @@ def test_the_monthly_quota_and_the_bill(c):
     )
     with c.smtp() as s:
         assert s.cmd("AUTH PLAIN " + base64.b64encode(f"\0shop\0{t.api.token}".encode()).decode()).code == 235
-        reply = s.cmd(f"MAIL FROM:<{t.sender}>")
+        s.expect(f"MAIL FROM:<{t.sender}>", 250)
+        reply = s.cmd("RCPT TO:<c@dest.example>")
         assert reply.code == 452 and "monthly quota" in str(reply)
     Cli(c).ok("tenant", "set", "shop", "monthly_quota=7")
     wait_until(lambda: t.send() == "ok", 30, "the larger plan", poll=0.1)

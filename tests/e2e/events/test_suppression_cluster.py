@@ -28,7 +28,7 @@ def c():
     c.app = Api(port, new_token(c, "app", "shop"))
     c.sink.extensions.remove("CHUNKING")  # with it the content would wait in the socket, and get a later time
     try:
-        c.start(config={"log": {"level": "info"}, "suppression": {"enabled": True}, "limits": [{"destination": "dest.example", "connections": 8}],
+        c.start(config={"log": {"level": "info"}, "suppression": {"at_injection": "refuse"}, "limits": [{"destination": "dest.example", "connections": 8}],
                         "ingress": {"http": {"address": f"127.0.0.1:{port}", "tokens": c.dir + "/tokens"}},
                         "feedback": {"keys": [{"secret": "what nobody can guess"}], "verp": {"classes": ["bulk"], "domain": "bounces.example"},
                                      "complaint_addresses": ["fbl@loops.example"],

@@ -400,12 +400,14 @@ def test_events_and_suppressions(site, fresh):
 
     complaint = {"action": "add", "addresses": [gone], "cause": "complaint"}
     assert site.api.call("POST", "suppressions", complaint, {"Authorization": "Bearer " + site.secret})[0] == 200
-    for kind, status, left in (
-        ("unsubscribes", 404, ["bounce", "complaint"]),
-        ("complaints", 200, ["bounce"]),
-        ("bounces", 200, []),
+    trusted = site.api.add_credential("shop", "trusted", protections=[])["secret"]
+    for kind, secret, status, left in (
+        ("unsubscribes", site.secret, 404, ["bounce", "complaint"]),
+        ("complaints", site.secret, 200, ["bounce"]),
+        ("bounces", site.secret, 403, ["bounce"]),
+        ("bounces", trusted, 200, []),
     ):
-        assert site.request("DELETE", f"/v3/{DOMAIN}/{kind}/{quote(gone)}")[0] == status
+        assert site.request("DELETE", f"/v3/{DOMAIN}/{kind}/{quote(gone)}", secret=secret)[0] == status
         assert causes(site, gone) == left
 
 

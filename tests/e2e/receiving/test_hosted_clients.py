@@ -234,5 +234,6 @@ def test_ghost_sends_a_newsletter_and_reads_its_events(site, fresh):
         (first, "permanent", 550),
         (second, "permanent", 605),
     ]
-    assert run(site, [*NODE, "unsuppress"], address=gone["address"])
+    trusted = site.api.add_credential("shop", "trusted", protections=[])["secret"]
+    assert run(site, [*NODE, "unsuppress"], address=gone["address"], secret=trusted)
     assert not site.api.do("GET", "suppressions", address=gone["address"])["suppressions"]

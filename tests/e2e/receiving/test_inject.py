@@ -28,8 +28,8 @@ CONFIG = {"ingress": {"own_recipients": ["users"],
                       "http": {"address": f"127.0.0.1:{PORT}", "tokens": "/nonexistent", "max_connections_per_client": 3,
                                "proxy_networks": ["127.0.0.1"]}, "timeouts": {"commit": "5s"},
                       "rates": [{"limit": "recipients", "by": "login", "match": "few", "rate": "5/hour"},
-                                {"limit": "recipients", "by": "login", "match": "two", "rate": "2/hour"},
-                                {"limit": "messages", "by": "tenant", "match": "small", "rate": "3/hour", "reply": "Three are enough"}]},
+                                {"limit": "recipients", "by": "login", "match": "two", "rate": "3/hour"},  # one is reserved
+                                {"limit": "messages", "by": "tenant", "match": "small", "rate": "4/hour", "reply": "Three are enough"}]},
           "tables": [{"name": "shop", "type": "inline", "entries": ["team@virtual.example a1@dest.example, a2@dest.example",
                                                                         "sales@ours.example a3@dest.example"]},
                      {"name": "users", "type": "pcre", "entries": ["/^(root|ann)@ours/ x"]}],
@@ -94,7 +94,7 @@ def test_parts(api, spec):
     assert m["From"].addresses[0].display_name == "Jörg \"J\" Groß" and m["Subject"] == request["subject"]
     assert [a.addr_spec for a in m["To"].addresses] == ["parts-a@dest.example", "parts-b@dest.example"]
     assert m["To"].addresses[0].display_name == "Ann, the first" and m["Date"] and m["Message-ID"]
-    assert m["List-Unsubscribe"] == request["headers"]["List-Unsubscribe"] and m["X-Postrider-Tags"] == "a, b"
+    assert m["List-Unsubscribe"] == request["headers"]["List-Unsubscribe"] and "X-Postrider-Tags" not in m
     assert m.get_body(("plain",)).get_content().splitlines() == request["text"].split("\n")
     assert m.get_body(("html",)).get_content().strip() == request["html"]
     (pdf,) = m.iter_attachments()
@@ -322,6 +322,15 @@ def test_other_refusals(api, spec):
     assert not api.box.sink.all("forbidden@dest.example")
 
 
+def test_tags_reach_the_recipient_on_request(api):
+    for extra, shown in (({"ingress": {"http": {"tags_in_header": True}}}, "a, b"), (None, None)):
+        api.box.write_config(extra)
+        Cli(api.box).ok("config", "apply")
+        to = f"tags-{bool(shown)}@dest.example"
+        api.ok(simple(to, tags=["a", "b"]))
+        assert read(api.box.sink.one(to))["X-Postrider-Tags"] == shown
+
+
 def test_limits(api, spec):
     """ingress.rates apply to tokens as to logins, and to a request as a whole, so that it can be repeated."""
     few, small = Api(PORT, new_token(api.box, "few")), Api(PORT, new_token(api.box, "any", "small"))
@@ -330,7 +339,8 @@ def test_limits(api, spec):
     status, answer, headers = few.post(simple(["few8@dest.example", "few9@dest.example"]))
     validator(spec, "Error").validate(answer)
     assert (status, answer["error"]["code"]) == (429, "rate_limited") and int(headers["Retry-After"]) > 0
-    assert few.ok(simple("few5@dest.example"))
+    assert few.post(simple("few8@dest.example"))[0] == 429  # the rest is reserved
+    assert few.ok(simple("few5@dest.example", **{"class": "transactional"}))
     many = {"from": "shop@src.example", "text": "x", "recipients": [f"small{i}@dest.example" for i in range(3)]}
     assert small.ok(many)["accepted"] == 3
     assert "Three are enough" in small.post(many)[1]["error"]["message"]
