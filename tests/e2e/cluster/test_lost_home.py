@@ -19,7 +19,6 @@ from harness.wait import wait_until
 HOMES = 2
 SHARED = [f"shared{i}.example" for i in range(6)]  # enough for each home to keep the tenant's limit of one
 CONFIG = {
-    "written_for": "0.4.0",
     "queue": {"shards": HOMES, "delay_warning": "0s"},
     "cluster": {"heal_after": "10s", "retire_after": "2s"},
     "limits": [
@@ -34,6 +33,7 @@ pytestmark = pytest.mark.deadline(600)
 
 
 def home_of(domain):
+    """With two homes, its site mx:mx.DOMAIN has the same one."""
     h = 2166136261
     for octet in domain.encode():
         h = (h ^ octet) * 16777619 % 2**32

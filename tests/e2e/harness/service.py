@@ -57,7 +57,6 @@ class Service(Cluster):
             "auth_in_clear": True,
         }
         self.overrides = {
-            "written_for": "0.4.0",
             "log": {"level": "warn"},
             "memory": memory,
             "queue": {"shards": 3, "free_space": {"low": "200MiB", "floor": "20MiB"}},
@@ -69,9 +68,7 @@ class Service(Cluster):
             },
             "customers": {"self_service": True, "webhooks": {"allowed_networks": ["127.0.0.0/8"]}},
             "timing": {"future_release": True, "deliver_by": True, "priority": True},
-            "events": {"enabled": True, "size": "512MiB"},
-            "statistics": {"enabled": True},
-            "suppression": {"enabled": True},
+            "events": {"size": "512MiB"},
         }
 
     def sign_up(self, names):
@@ -82,7 +79,8 @@ class Service(Cluster):
                 ["openssl", "genpkey", "-algorithm", "ed25519"], capture_output=True, text=True, check=True
             ).stdout
             domain = {"name": f"{name}.example", "selector": "s1", "private_key": key}
-            made = api.add_tenant(name, [domain], [{}, {"label": "spare"}], **({"quota": "10/d"} if i % 2 else {}))
+            credentials = [{"classes": ["transactional", "normal", "bulk"]}, {"label": "spare"}]
+            made = api.add_tenant(name, [domain], credentials, **({"quota": "10/d"} if i % 2 else {}))
             api.verified_domain(name, domain["name"])
             self.dns.mx(domain["name"], (10, "mx.hoster.example"))
             secrets[name] = made["credentials"][0]["secret"]
