@@ -6,6 +6,7 @@ from signal import SIGHUP
 
 import pytest
 
+from harness import barrier
 from harness.admin import ApiError
 from harness.box import merge
 from harness.cluster import Cluster
@@ -16,6 +17,7 @@ from harness.load import ACCEPTED
 from harness.oracle import Oracle
 from harness.ports import free_port
 from harness.queue_ids import shard_of
+from harness.suppressed import wait_dropped
 from harness.wait import wait_until
 
 HOMES, POLL = 2, 0.5
@@ -31,7 +33,7 @@ def c():
     c.app = Api(port, new_token(c, "app", "shop"))
     config = {
         "log": {"level": "info"},
-        "suppression": {"enabled": True},
+        "statistics": {"enabled": False},  # until the shards are about to retire
         "ingress": {"http": {"address": f"127.0.0.1:{port}", "tokens": c.dir + "/tokens"}},
         "feedback": {
             "keys": [{"secret": SECRET}],
@@ -111,7 +113,8 @@ def check_heir(c, queue_id, sent):
     heir = shard_of(queue_id) % HOMES
     wait_until(lambda: heard() == {("bounced_later", to, heir), ("unsubscribed", to, heir)}, 30, heard)
     assert len(c.api.get("/api/v1/log/search", id=queue_id)["events"]) == 2
-    wait_until(lambda: c.app.post(simple(to))[0] == 422, 30, "the address is suppressed")
+    barrier.flush()
+    wait_dropped(c.api, c.app.ok(simple(to))["messages"][0]["id"])
     with pytest.raises(ApiError) as e:
         c.api.get(f"/api/v1/messages/{queue_id}")
     assert e.value.status == 404

@@ -104,8 +104,7 @@ def test_a_disk_is_lost(c, index):
     wait_until(lambda: m.is_ready("ingress") and m.is_ready("deliverer"), 60, m.process("ingress").log.tail)
     c.send(m, f"empty-{index}@dest.example")
     assert c.is_signed(c.sink.one(f"empty-{index}@dest.example").content)
-    with contextlib.suppress(AssertionError):  # it may be refused at once
-        c.send(m, SUPPRESSED)
+    c.send(m, SUPPRESSED)
     replace(c, m)
     end(c)
 

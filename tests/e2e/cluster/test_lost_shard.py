@@ -15,6 +15,7 @@ from harness.cluster import Cluster
 from harness.joined import SUPPRESSED, joined
 from harness.queue_ids import shard_of
 from harness.receivers import once
+from harness.suppressed import wait_dropped
 from harness.wait import wait_until
 
 PAGE = "lost-shard.md"
@@ -199,6 +200,5 @@ def test_the_runbook_after_two_of_four_machines_are_lost():
                 with pytest.raises(ApiError, match="cannot tell who runs"):
                     m.admin().post("/api/v2/recovery", {"shard": 0})
             m.kill("scheduler")
-        with pytest.raises(AssertionError, match="suppression list"):
-            c.send(new, SUPPRESSED)
+        wait_dropped(c.api, c.send(new, SUPPRESSED))
         c.judge()

@@ -436,7 +436,7 @@ def test_changes(sites):
         for name, body in creations(turn + 5).items():
             walk.change(turn + 5, name, body)
         for rcpt, (name, body, ends, arrives) in unblockings(turn).items():
-            walk.change(turn, name, body, [rcpt.partition("@")[2]] if ends else [], arrives)
+            walk.change(turn, name, body, ["mx:mx." + rcpt.partition("@")[2]] if ends else [], arrives)
         for name, body in CLUSTER_ONLY.items():
             assert five.result(turn, name, body) == five.result(0, name, body), name
         for name, body in changes(turn).items():
