@@ -348,7 +348,7 @@ static int flush(struct node *n, const struct pr_http_request *req, const char *
     int rc = flush_shards(n, destination, true, &names, ret_messages);
     if (rc == 0 && !dry_run) {
         if (destination == NULL)
-            sched_backoffs_end_here(n, req);
+            sched_backoffs_end_everywhere(n, req);
         else
             sched_backoffs_end(n, req, &names);
         rc = flush_shards(n, destination, false, &names, &(uint64_t){0});

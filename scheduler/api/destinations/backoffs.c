@@ -131,12 +131,11 @@ void sched_backoffs_end(struct node *n, const struct pr_http_request *req, const
     await_in_force(&r, req);
 }
 
-void sched_backoffs_end_here(struct node *n, const struct pr_http_request *req)
+void sched_backoffs_end_everywhere(struct node *n, const struct pr_http_request *req)
 {
     struct requests r = {.node = n, .kind = ROW_PROBE};
-    for (uint32_t home = 0; home < n->replicas.homes; home++)
-        if (sched_api_holds(n, home))
-            request(&r, home, PR_SLICE_LIT(""));
+    for (uint32_t home = 0; n->replicas.end > 0 && home < n->replicas.homes; home++)
+        request(&r, home, PR_SLICE_LIT(""));
     collect(&r);
     probe_own_gates(n, NULL);
     await_in_force(&r, req);

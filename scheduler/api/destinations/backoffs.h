@@ -25,7 +25,7 @@ void sched_backoffs_end_at_deliverers(struct node *n, const struct pr_http_reque
                                       const struct name_set *destinations);
 /* Ends all of them, and makes the gates probe. */
 void sched_backoffs_end(struct node *n, const struct pr_http_request *req, const struct name_set *destinations);
-/* Ends those of sources and sites, at every destination whose gate is on this node. */
-void sched_backoffs_end_here(struct node *n, const struct pr_http_request *req);
+/* Ends those of sources, sites and recipient domains, at every destination. */
+void sched_backoffs_end_everywhere(struct node *n, const struct pr_http_request *req);
 
 #endif

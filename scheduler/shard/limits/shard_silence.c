@@ -296,7 +296,7 @@ static void lifted(struct shard *s, void *data, int error)
 static bool is_lifted_by(const struct silence *x, const struct pr_row *row)
 {
     if (row->name.len == 0)
-        return is_for_gate(x);
+        return is_for_gate(x) || x->about == MAIL_SILENCE_DOMAIN;
     return pr_slice_eq(x->destination, row->name) && (row->kind == ROW_PROBE || !is_for_gate(x));
 }
 

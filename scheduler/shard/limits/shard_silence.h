@@ -12,7 +12,7 @@ const struct silences *sched_shard_silences(const struct shard *s);
 void sched_shard_silences_forget(struct shard *s, struct admin_request *r);
 /* The hook of two rows that are never stored, and are named after a destination. ROW_LIFT ends its back-offs that
  * deliverers enforce. ROW_PROBE ends all its back-offs, and then makes the gate probe; without a name, it only ends
- * all back-offs of sources and sites. */
+ * all back-offs of sources, sites and recipient domains. */
 bool sched_shard_silences_write(struct shard *s, struct admin_request *r, const struct pr_row *row);
 /* An erasure gives a row this value. If it is a silence, the copy in memory gets its reply. */
 void sched_shard_silence_masked(struct shard *s, struct pr_slice key, struct pr_slice value);

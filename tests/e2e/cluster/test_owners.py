@@ -54,6 +54,14 @@ def test_many_domains_do_not_mean_all(c):
     assert backoffs(c.api) == c.unrelated
 
 
+def test_a_flush_of_everything_ends_the_backoff_of_one_domain(c):
+    """It ends the unrelated back-off too, so it follows the tests that need that."""
+    block(c, {"source@alone.example": "alone"})
+    c.api.post("/api/v2/flush", {})
+    assert "mx:mx.alone.example" not in backoffs(c.api)
+    c.sink.one("source@alone.example")
+
+
 def test_backups_are_those_of_the_leader(c):
     for name in c.nodes:
         assert c.admin(name).get("/api/v2/backups")["node"] == c.leaders()[0]
