@@ -63,8 +63,11 @@ void sched_shard_stops_follow(struct shard *s)
     sched_take_back_stopped(s);
 }
 
+/* The book can be a second old, and a node that has just caught up may have learned of a suspension since. */
 static void take_over(struct shard *s)
 {
+    if (s->o.read_books != NULL)
+        (void)s->o.read_books(s->o.data, 0, 0);
     s->stops->book = sched_stop_book_destinations(s->o.stops);
     read_own(s);
 }

@@ -100,7 +100,7 @@ def assert_suppressed(box):
 
 @pytest.fixture
 def c():
-    # With sites, a node that leads right after its restart can miss the suspension of a domain for a second.
+    # With sites, a restarted node that leads before its other replicas have caught up can miss a domain's suspension.
     cluster = Cluster("erasure", {**CONFIG, "provider_file": "none"})
     try:
         cluster.start()
