@@ -88,9 +88,9 @@ def test_null_sender_returned_by_an_operator(told, fresh):
 
 
 def test_notices_do_not_circle(box):
-    """Nobody takes anything: the message, its report, and the two notices end in four refusals."""
+    """Nobody takes anything: the message, its report, and the two notices end in four refusals. A suppression would end a circle too."""
     box.sink.rules["rcpt"] = "550 5.1.1 unknown"
-    box.start(config={"reports": {"notify": ["bounce", "2bounce"], "postmaster": "pm@dest.example"}})
+    box.start(config={"reports": {"notify": ["bounce", "2bounce"], "postmaster": "pm@dest.example"}, "suppression": {"enabled": False}})
     box.submit("a@dest.example", sender="b@src.example")
     box.submit("double-bounce@dest.example", sender="")  # as if another host returned a notice
     asked = lambda: sorted(c.split("<")[1].split("@")[0] for s in box.sink.sessions for c in s.commands if c.startswith("RCPT"))

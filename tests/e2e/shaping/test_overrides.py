@@ -116,7 +116,10 @@ def test_provider(shared, cli):
     assert s.max_open == 1
     why = shared.api.get("/api/v1/destinations/big.example")["why"]
     assert "for the provider big until it is unset: warming up" in why, why
+    of_provider = list(s.sessions)
     assert "connections 3 (before: 1, shared with the other mail of big)" in cli.ok("dest", "set", "big.example", "--connections", "3")
+    wait_until(lambda: all(session.closed for session in of_provider), 20, "the provider's connection, which counts apart, ends")
+    from_now_on(s, 3)
     wait_until(lambda: s.max_open == 3, 20, "its own goes before")
     more(s, 5)
     assert s.max_open == 3 and in_force(shared, "provider") == 1
