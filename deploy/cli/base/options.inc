@@ -79,7 +79,7 @@ OPTION(CLI_IF_EMPTY, "if-empty", 0, NULL, "succeed without doing anything if a q
 OPTION(CLI_DAMAGED, "allow-damage", 0, NULL, "continue even if part of the queue is unreadable")
 OPTION(CLI_RESCUE, "rescue", 0, NULL, "shards need no leader: take the newest replica of each that any node has")
 OPTION(CLI_CLAIM, "claim", 0, NULL,
-       "use backup.to although another cluster has backed up there; its backups then count as this one's")
+       "use backup.to although another cluster has backed up there; its last backup is kept")
 OPTION(CLI_BACKUP_NAME, "backup", 0, "NAME", "one of those in `backup list` (default: the newest)")
 OPTION(CLI_SOURCE_PLACE, "storage", 0, "PLACE",
        "read this directory or s3://BUCKET/PREFIX instead of backup.to, and change nothing there")
