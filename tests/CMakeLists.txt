@@ -11,7 +11,8 @@ endif()
 
 # Unit tests that take long; the plain tests/run.sh leaves them out.
 set(slow_units conf_test_limits raft_test_bulk raft_test_raft_crash raft_test_raft_group raft_test_raft_install raft_test_raft_repair
-    raftlog_test_disk scheduler_test_million)
+    raftlog_test_disk scheduler_test_million raft_test_raft_fixture conf_test_lost net_test_stream_handshakes domain_test_life
+    deliverer_test_lane_gate)
 # Unit tests of code with threads; they run under ThreadSanitizer too.
 set(threaded_units base_test_metrics http_test_http net_test_bus net_test_bus_curve net_test_bus_hub net_test_bus_name net_test_daemon
     net_test_logfd net_test_peers net_test_worker scheduler_test_bus_server scheduler_test_scrape)
@@ -107,6 +108,7 @@ if(POSTRIDER_SANITIZE MATCHES address)
     foreach(layer base sys mail mime dkim pack store raftlog replies scheduler_core scheduler_gate)
         target_compile_options(pr_${layer} PRIVATE -O1)
     endforeach()
+    set_source_files_properties(${CMAKE_SOURCE_DIR}/common/conf/schema/schema.c TARGET_DIRECTORY pr_conf PROPERTIES COMPILE_OPTIONS -O1)
 endif()
 add_library(fuzz_replay OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/replay_main.c)
 target_link_libraries(fuzz_replay PRIVATE pr_testlib)
@@ -182,8 +184,10 @@ foreach(source ${sims})
     elseif(name STREQUAL sim_cluster AND POSTRIDER_SANITIZE) # one run of each kind
         set(arguments --from 1001 --seeds 4)
     elseif(name STREQUAL sim_cluster)
-        math(EXPR seeds "(${POSTRIDER_SIM_SEEDS} * 2 + 4) / 5")
-        set(arguments --seeds ${seeds})
+        set(arguments --seeds 6)
+        math(EXPR seeds "(${POSTRIDER_SIM_SEEDS} * 3 + 9) / 10")
+        add_test(NAME sim_cluster_more COMMAND sim_cluster --from 7 --seeds ${seeds})
+        set_tests_properties(sim_cluster_more PROPERTIES LABELS "sim;long;slow" COST 100 TIMEOUT 300)
     endif()
     add_test(NAME ${name} COMMAND ${name} ${arguments})
     set_tests_properties(${name} PROPERTIES LABELS sim COST 50 TIMEOUT 300 ENVIRONMENT "${ubsan_env}")
@@ -191,7 +195,8 @@ endforeach()
 target_link_libraries(sim_receivers PRIVATE pr_deliverer_core pr_replies)
 add_test(NAME sim_receivers_small COMMAND sim_receivers --small 1 --first 540 --from 101 --seeds 8 --sources 1)
 add_test(NAME sim_receivers_connection_rate COMMAND sim_receivers --small 2 --first 540 --seeds 8 --sources 3 --least 3)
-set_tests_properties(sim_receivers_small sim_receivers_connection_rate PROPERTIES LABELS sim)
+add_test(NAME sim_receivers_recovery COMMAND sim_receivers --recovery 1 --seeds 40)
+set_tests_properties(sim_receivers_small sim_receivers_connection_rate sim_receivers_recovery PROPERTIES LABELS sim)
 pr_link_area(sim_rates ingress_cores)
 target_link_libraries(sim_keys PRIVATE pr_scheduler_shard pr_ingress_cluster)
 target_link_libraries(sim_placement PRIVATE pr_scheduler_member)
@@ -222,8 +227,11 @@ add_test(NAME sim_cluster_overload COMMAND sim_cluster --overload --seeds 18)
 set_tests_properties(sim_cluster_stories sim_cluster_crowd sim_cluster_strict sim_cluster_bystander sim_cluster_paces sim_cluster_overload
     PROPERTIES LABELS sim COST 100 TIMEOUT 600 ENVIRONMENT "${ubsan_env}")
 set_property(TEST ${long_sims} sim_cluster_crowd sim_cluster_strict sim_cluster_bystander APPEND PROPERTY LABELS long)
-set_property(TEST sim_cluster_crowd sim_cluster_strict sim_cluster_bystander APPEND PROPERTY LABELS slow)
-if(NOT POSTRIDER_SANITIZE) # many sources: a receiver that punishes, one that slows down, and a limit for all
+set_property(TEST sim_cluster_crowd sim_cluster_strict sim_cluster_bystander sim_receivers sim_scheduler sim_quotas sim_placement
+    APPEND PROPERTY LABELS slow)
+if(POSTRIDER_SANITIZE)
+    set_property(TEST sim_cluster_stories sim_cluster_overload APPEND PROPERTY LABELS slow)
+else() # many sources: a receiver that punishes, one that slows down, and a limit for all
     foreach(seed 125 22 58)
         add_test(NAME sim_receivers_large_${seed} COMMAND sim_receivers --from ${seed} --seeds 1 --least 100)
         set_tests_properties(sim_receivers_large_${seed} PROPERTIES LABELS "sim;long;slow" TIMEOUT 300)

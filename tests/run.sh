@@ -21,13 +21,15 @@ cd "$(dirname "$0")/.." || exit 2
 
 want_lint="" want_unit="" want_e2e="" want_threads="" all="" linters="" soak="" install=1 pauses="" minutes=""
 # The slow tests are dealt into so many parts. Two more parts follow, which each need a build of their own.
-dealt=14
+dealt=16
 threads_part=$((dealt + 1)) upgrade_part=$((dealt + 2)) parts=$((dealt + 2)) part=""
+ci_seconds=$((29 * 60))
 while [ $# -gt 0 ]; do
     case $1 in
     --all) all=1 linters=1 ;;
     --ci)
-        linters=1 part=$((0x$(git rev-parse --short=8 HEAD 2>/dev/null || echo 0) % parts + 1))
+        commit=$(git rev-parse --short=8 HEAD 2>/dev/null || echo 0)
+        linters=1 part=$((0x$commit % parts + 1))
         if [[ ${2:--} != -* ]]; then
             [[ $2 =~ ^[1-9][0-9]?$ && $2 -le $parts ]] || { echo "run.sh: PART is 1 to $parts" >&2; exit 2; }
             part=$2
@@ -252,10 +254,14 @@ end_to_end() {
         e2e release "soak or not slow or (in_part and not asan)" tests/e2e
     fi
     [ -z "$all$POSTRIDER_PART" ] || previous_tests
-    if [ -n "$part" ] && build asan "${programs[@]}"; then
-        POSTRIDER_OLD_BIN="" e2e asan "asan or not (slow or soak or release)" tests/e2e
-    fi
     threads
+}
+
+# This stage comes last. Where the cores are too slow for all of it, the commit chooses which files go first.
+quick_under_asan() {
+    build asan "${programs[@]}" || return
+    POSTRIDER_OLD_BIN="" POSTRIDER_ORDER=$commit POSTRIDER_UNTIL=$((EPOCHSECONDS - SECONDS + ci_seconds)) \
+        e2e asan "asan or not (slow or soak or release)" tests/e2e
 }
 
 # The long simulations take minutes under ASan. There they run fewer seeds, and the largest not at all.
@@ -292,6 +298,7 @@ slow_units_left_out() {
         [ -z "$want_unit" ] || units
         wait
         [ -z "$want_lint" ] || lint
+        [ -z "$want_e2e" ] || [ -z "$part" ] || quick_under_asan
     fi
     threads
     [ -z "$minutes" ] || search

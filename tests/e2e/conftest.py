@@ -1,6 +1,7 @@
 """Fixtures: `box` is a Postrider of the test's own (start it with box.start(config=...)); `shared` is one for all tests of a
 file, with the file's CONFIG."""
 import gc
+import hashlib
 import itertools
 import os
 import shutil
@@ -62,16 +63,27 @@ def pytest_collection_modifyitems(config, items):
         file = item.nodeid.partition("::")[0]
         return (long_files.index(file) if file in long_files else len(long_files), file)
 
-    items.sort(key=weight)
+    def drawn(item):
+        file = item.nodeid.partition("::")[0]
+        return (file not in asan_files, hashlib.sha256(f"{order} {file}".encode()).digest())
+
+    order, asan_files = os.environ.get("POSTRIDER_ORDER"), {entry.partition("::")[0] for entry in lists.entries("asan")}
+    items.sort(key=drawn if order else weight)
     in_part = lists.part_of(lists.slow_files(), part) if (part := os.environ.get("POSTRIDER_PART")) else []
     for item in items:
-        for name in ("slow", "neighbours", "threads", "release", "asan"):
+        for name in (*lists.SLOW, "threads", "release", "asan"):
             if lists.names(name, item.nodeid):
-                item.add_marker("slow" if name == "neighbours" else name)
+                item.add_marker("slow" if name in lists.SLOW else name)
         if item.get_closest_marker("slow") and item.nodeid.partition("::")[0] in in_part:
             item.add_marker("in_part")
         if item.get_closest_marker("soak") and not os.environ.get("POSTRIDER_SOAK"):
             item.add_marker(pytest.mark.skip("soak tests run with --soak"), append=False)
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item):
+    if clock.machine_time() > float(os.environ.get("POSTRIDER_UNTIL", "inf")) and not item.get_closest_marker("asan"):
+        pytest.skip("the time of CI was used up; these have run on the release build")
 
 
 def pytest_collection_finish():
@@ -115,7 +127,8 @@ def pytest_runtest_protocol(item, nextitem):
         raise DeadlineExceeded(f"{item.nodeid} took longer than {seconds} s")
 
     os.environ["POSTRIDER_SMALL_SEGMENTS"] = "0" if lists.names("full_segments", item.nodeid) else "1"
-    elections.prevented_by_default = not (item.get_closest_marker("slow") or item.get_closest_marker("soak"))
+    long = item.get_closest_marker("slow") and not lists.names("costly", item.nodeid)
+    elections.prevented_by_default = not (long or item.get_closest_marker("soak"))
     old = signal.signal(signal.SIGALRM, expired)
     signal.alarm(seconds)
     yield

@@ -3,6 +3,7 @@ import functools
 import os
 
 FOLDER = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+SLOW = ("slow", "neighbours", "costly")
 
 
 @functools.cache
@@ -20,7 +21,7 @@ def names(name, test):
 
 def slow_files():
     """Roughly the longest first."""
-    return list(dict.fromkeys(entry.partition("::")[0] for name in ("slow", "neighbours") for entry in entries(name)))
+    return list(dict.fromkeys(entry.partition("::")[0] for name in SLOW for entry in entries(name)))
 
 
 def part_of(files, part):

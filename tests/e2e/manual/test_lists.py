@@ -6,10 +6,10 @@ import sys
 import pytest
 
 from harness.box import ROOT
-from harness.lists import FOLDER, entries, part_of, slow_files
+from harness.lists import FOLDER, SLOW, entries, part_of, slow_files
 
 
-@pytest.mark.parametrize("name", ["slow", "neighbours", "threads", "release", "asan", "large", "full_segments"])
+@pytest.mark.parametrize("name", [*SLOW, "threads", "release", "asan", "large", "full_segments"])
 def test_each_line_names_a_test(name):
     for entry in entries(name):
         file, _, test = entry.partition("::")
@@ -19,7 +19,7 @@ def test_each_line_names_a_test(name):
 
 def test_each_slow_test_is_in_one_part():
     dealt = [file for k in range(1, 8) for file in part_of(slow_files(), f"{k}/7")]
-    for entry in [*entries("slow"), *entries("neighbours")]:
+    for entry in (entry for name in SLOW for entry in entries(name)):
         assert dealt.count(entry.partition("::")[0]) == 1, entry
 
 
