@@ -109,7 +109,8 @@ static void thread_main(void)
     yield();
 }
 
-static void switch_to_current(void)
+/* This function never returns, so AddressSanitizer would leave its frame poisoned. */
+__attribute__((no_sanitize_address)) static void switch_to_current(void)
 {
     static ucontext_t first;
     if (current->stack == NULL)
