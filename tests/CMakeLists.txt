@@ -229,8 +229,9 @@ set_tests_properties(sim_cluster_stories sim_cluster_crowd sim_cluster_strict si
 set_property(TEST ${long_sims} sim_cluster_crowd sim_cluster_strict sim_cluster_bystander APPEND PROPERTY LABELS long)
 set_property(TEST sim_cluster_crowd sim_cluster_strict sim_cluster_bystander sim_receivers sim_scheduler sim_quotas sim_placement
     APPEND PROPERTY LABELS slow)
-if(POSTRIDER_SANITIZE)
-    set_property(TEST sim_cluster_stories sim_cluster_overload APPEND PROPERTY LABELS slow)
+if(POSTRIDER_SANITIZE) # these take many times as long there
+    set_property(TEST sim_cluster_stories sim_cluster_overload sim_frames unit_scheduler_test_fanout unit_scheduler_test_leases
+        unit_queue_test_fsm_replay unit_raft_test_raft_codec APPEND PROPERTY LABELS slow)
 else() # many sources: a receiver that punishes, one that slows down, and a limit for all
     foreach(seed 125 22 58)
         add_test(NAME sim_receivers_large_${seed} COMMAND sim_receivers --from ${seed} --seeds 1 --least 100)

@@ -21,7 +21,7 @@ cd "$(dirname "$0")/.." || exit 2
 
 want_lint="" want_unit="" want_e2e="" want_threads="" all="" linters="" soak="" install=1 pauses="" minutes=""
 # The slow tests are dealt into so many parts. Two more parts follow, which each need a build of their own.
-dealt=16
+dealt=22
 threads_part=$((dealt + 1)) upgrade_part=$((dealt + 2)) parts=$((dealt + 2)) part=""
 ci_seconds=$((29 * 60))
 while [ $# -gt 0 ]; do
