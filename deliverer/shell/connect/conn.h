@@ -46,10 +46,10 @@ struct conn {
     char host[NAME_MAX_LEN];        /* for SNI; empty for none */
     struct dlv_target target;
     bool has_target;
-    struct dlv_visit visit; /* of a target that was silent lately */
-    bool others;            /* the domain has other hosts */
-    bool other_family;      /* and an address of the other family that is worth trying */
-    struct pr_buf named;    /* the domain that the last refusal names */
+    struct dlv_visit visit;          /* of a target that was silent lately */
+    bool others;                     /* the domain has other hosts */
+    bool other_family;               /* and an address of the other family that is worth trying */
+    struct pr_buf named;             /* the domain that the last refusal names */
     const struct pr_conf_route *hop; /* the next hop that is being tried or used; never NULL */
     struct other_host *other_host; /* set while the connection carries a mail from one host of the domain to another */
     struct dlv_tunnel *tunnel;     /* set during the dialogue with the proxy */
