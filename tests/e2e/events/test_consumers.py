@@ -98,7 +98,11 @@ def test_a_file_has_each_event(feed):
     assert status["position"] in Cli(feed.box).ok("consumers")
 
 
-def test_an_idle_consumer_commits_nothing(feed):
+def test_an_idle_consumer_commits_nothing(box):
+    """The statistics and the suppression list would commit their own positions."""
+    feed = Feed(box)
+    box.start(config={**CONFIG, "statistics": {"enabled": False}, "suppression": {"enabled": False}})
+
     def applied():
         return feed.box.api.metrics().sum("postrider_raft_applied_index")
 
