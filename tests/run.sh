@@ -145,7 +145,7 @@ e2e() {
     [ "$1" = release ] && [ -z "$all" ] || workers=$((jobs * 3))
     workers=${E2E_WORKERS:-$((workers > 8 ? 8 : workers))}
     stage "end to end, $1 build, $workers workers"
-    run_pytest "$1" "${@:3}" --collect-only >/dev/null # compiles the tests once, not in each worker
+    run_pytest "$1" "${@:3}" -m "$2" --collect-only >/dev/null # compiles the tests once, not in each worker
     # One file stays on one worker, which lets its tests share daemons.
     run_pytest "$1" "${@:3}" -m "$2" -n "$workers" --dist loadfile --junitxml "$out.xml" --durations=10
     tally "e2e $1" "$out.xml"
@@ -250,8 +250,10 @@ end_to_end() {
     elif [ -n "$all" ]; then
         e2e asan "not release" tests/e2e
         e2e_listed release release
-    else
+    elif [ -n "$part" ]; then
         e2e release "soak or not slow or (in_part and not asan)" tests/e2e
+    else
+        e2e release "not slow" tests/e2e
     fi
     [ -z "$all$POSTRIDER_PART" ] || previous_tests
     threads

@@ -55,6 +55,13 @@ def clock_of_the_test(request):
     clock.offsets.wall_ns, wait.advancing = before, False
 
 
+def pytest_ignore_collect(collection_path, config):
+    """Each worker imports every file. That is wasted on those whose tests are all left out."""
+    file = os.path.relpath(collection_path, lists.FOLDER)
+    only_quick = config.getoption("markexpr") == "not slow"
+    return True if only_quick and any(file in lists.entries(name) for name in lists.SLOW) else None
+
+
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config, items):
     long_files = [entry.partition("::")[0] for entry in lists.entries("slow")]
