@@ -66,6 +66,7 @@ export PYTHONDONTWRITEBYTECODE=1
 jobs=${JOBS:-$(nproc)}
 results=build/test-results
 programs=(postrider postrider-ingress postrider-scheduler postrider-deliverer postrider-node postrider-local)
+quick_linters=(layers banned core_symbols structure)
 passed=0 failed=0 skipped=0
 notes=()
 
@@ -174,18 +175,23 @@ previous_tests() {
     check "the previous release's tests" tests/released/previous_tests.py
 }
 
+# One that has passed beside other work is not repeated.
 linter() {
     if [ -e "$results/$1.passed" ]; then return; fi
-    "$python" tests/lint/new_code.py --build build/release --only "$1"
+    case $1 in
+    layers | banned) "$python" "tests/lint/$1.py" ;;
+    core_symbols) tests/lint/core_symbols.sh build/release ;;
+    structure) "$python" tests/lint/structure.py build/release ;;
+    *) "$python" tests/lint/new_code.py --build build/release --only "$1" ;;
+    esac && touch "$results/$1.passed"
 }
 
 lint() {
     local name
     stage lint
-    check lint/layers "$python" tests/lint/layers.py
-    check lint/banned "$python" tests/lint/banned.py
-    check lint/core_symbols tests/lint/core_symbols.sh build/release
-    check lint/structure "$python" tests/lint/structure.py build/release
+    for name in "${quick_linters[@]}"; do
+        check "lint/$name" linter "$name"
+    done
     [ -n "$linters" ] || return
     check lint/selftest tests/lint/selftest.sh
     for name in list clang-format clang-tidy ruff mypy shellcheck eslint prettier; do
@@ -197,11 +203,12 @@ lint() {
 # own stage.
 work_ahead() {
     renice -n 19 $BASHPID && chrt --idle -p 0 $BASHPID
+    [ -z "$want_lint" ] || for name in "${quick_linters[@]}"; do linter "$name"; done
     [ -z "$part" ] || compile asan "${programs[@]}"
     [ -z "$want_threads" ] || compile tsan "${programs[@]}" threaded_tests
     [ -z "$want_unit" ] || compile release ${all:+long_tests}
     [ -z "$want_unit" ] || [ -z "$all$part" ] || compile asan
-    [ -z "$want_lint" ] || [ -z "$linters" ] || { linter clang-tidy && touch "$results/clang-tidy.passed"; }
+    [ -z "$want_lint" ] || [ -z "$linters" ] || linter clang-tidy
 }
 
 # At most once.
