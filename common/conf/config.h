@@ -72,9 +72,11 @@ struct pr_conf_warmup {
     size_t n_own_calendars;
 };
 
-/* An address that mail leaves from. */
+/* An address that mail leaves from, or a relay that takes its place in a pool (delivery/pool_relay.h). */
 struct pr_conf_source {
     char *name;
+    struct pr_conf_route via; /* text NULL: it is not a relay */
+    unsigned daily_cap;       /* messages; 0: none */
     bool gateway;      /* the network gives connections these addresses; the machine has others */
     char *ipv4, *ipv6; /* NULL: this family is not used */
     char *ehlo;        /* NULL: delivery.ehlo */
@@ -108,7 +110,7 @@ struct pr_conf_pool {
     /* Made from `sources` during the load. */
     struct pr_pool_member {
         const struct pr_conf_source *source;
-        unsigned weight;
+        unsigned weight; /* 0: it takes only the overflow */
     } *members;
     size_t n_members;
 };

@@ -74,6 +74,7 @@ struct sched_issue {
     uint64_t holder, boot_id;
     pr_wall issued;
     struct pr_slice pool; /* whose credit and ticket it has used, wherever its flow has moved since; borrowed until the next event */
+    struct pr_slice destination; /* likewise */
     uint64_t line; /* the lane must run the jobs with this number one after the other; 0: none */
     bool alone; /* its tenant may have so many messages on their way: each has a connection of its own */
 };

@@ -8,6 +8,11 @@
      .help = "An address of the deliverer's machine, or of the proxy's."},
     {.path = "sources[].ipv6", .type = CONF_STRING, SOURCE(ipv6), .max = 45,
      .help = "An address of the deliverer's machine, or of the proxy's."},
+    {.path = "sources[].via", .type = CONF_ROUTE, SOURCE(via), .def_help = "none",
+     .help = "Makes the source a relay, like \"[smtp.example.com]:587\". It takes its share of the mail that would go to MX hosts, "
+             "and needs no address."},
+    {.path = "sources[].daily_cap", .type = CONF_UINT, SOURCE(daily_cap), .def = "0", .max = 1000000000,
+     .help = "Messages that the whole cluster may hand to this relay in a day (UTC); 0: no cap. The rest uses other sources, or waits."},
     {.path = "sources[].ehlo", .type = CONF_FQDN, SOURCE(ehlo), .def_help = "delivery.ehlo",
      .help = "EHLO name of this source. It must match the source's forward and reverse DNS."},
     {.path = "sources[].gateway", .type = CONF_BOOL, SOURCE(gateway), .def = "false",
