@@ -100,8 +100,9 @@ struct mail_envelope {
     bool long_lines; /* the content has lines of more than 998 octets */
     bool needs_words; /* see common/mail/mime/header_words.h; only for a content sent in parts, as long_lines */
     struct pr_slice tenant; /* "default": none was named */
-    struct pr_slice sharer; /* whose mail it is, if there is no tenant: a login, a token, or "@" and the sender's domain. Not stored
-                             * here: see pr_mail_flow_tenant */
+    struct pr_slice sharer; /* whose mail it is, if there is no tenant: a login, a token, or "@" and the sender's domain. Stored
+                             * only with a listener; see pr_mail_flow_tenant */
+    struct pr_slice listener; /* kept for routing it again; empty: unknown */
     struct pr_slice campaign; /* the mailing that it belongs to, as the sender calls it; empty: none */
     enum mail_class class_;
     struct pr_slice pool; /* egress pool, "default" today */

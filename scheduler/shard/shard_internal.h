@@ -55,6 +55,7 @@ struct shard {
     struct shard_blocked *blocked;
     struct shard_campaigns *campaigns;
     struct shard_pools *pools;
+    struct shard_pool_changes *pool_changes;
     struct shard_clock *clock;
     struct shard_admit *admit;
     struct shard_cluster *cluster;
