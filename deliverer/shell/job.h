@@ -44,6 +44,7 @@ struct job {
         own_fields; /* header fields for its one recipient (personal.h); they become the end of mail.prefix */
     bool sealed;    /* signed, or known to stay unsigned: mail.prefix is final */
     const struct dlv_domain *domain; /* the sending domain that signs it (domain_keys.h); NULL: none */
+    struct pr_slice proof;           /* the header field that proves its recipient (personal.h) */
     struct pr_slice link;            /* takes the place of the envelope's placeholder; empty: the body stays as it is */
     struct pr_slice signed_before, signed_as; /* kept_signatures.h: of an earlier attempt, of this one */
     struct mail_transcoder *coder; /* converts a content in chunks as mail.fit says; NULL: not begun, or not needed */

@@ -25,6 +25,7 @@ feedback:
     prefix: bounce
     via_relay: false                                 # true only if your relay takes these senders
     with_notify: false                               # a sender that asks for DSNs gets them itself
+    keep_aligned: true                               # no return path where it would break DMARC
   complaint_addresses: [fbl@bounces.example.com]
   max_age: 30d
   forward_to: postmaster@example.com

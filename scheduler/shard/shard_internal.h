@@ -90,6 +90,7 @@ struct shard {
     struct shard_suspend *suspend;
     struct shard_stats *stats;
     struct shard_suppress *suppress;
+    struct shard_untimely *untimely;
     struct shard_sweep *sweep;
     struct shard_take_back *take_back;
     struct shard_tenants *tenants;

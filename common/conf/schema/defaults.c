@@ -84,6 +84,8 @@ const struct pr_conf_default pr_conf_defaults[] = {
     {"queue.retry_transactional", PR_RELEASE_0_5, "1m", "deferred transactional mail is first retried after a minute"},
     {"ingress.hosted_fields", PR_RELEASE_0_5, "dialects",
      "Mailgun's and SendGrid's header fields reach the recipient, unless ingress.dialects lists the service"},
+    {"feedback.verp.keep_aligned", PR_RELEASE_0_6, "true",
+     "mail of a domain without a DKIM key keeps its envelope sender, so later bounces go there and cause no event"},
 };
 const size_t pr_conf_n_defaults = PR_ARRAY_LEN(pr_conf_defaults);
 
