@@ -31,6 +31,7 @@ struct pr_conf_customers {
     bool self_service;
     struct pr_conf_sending_domains domains;
     struct pr_conf_names own_tenants;
+    bool own_tenants_shared;
     struct pr_conf_webhooks webhooks;
     bool narrow_credentials, domain_claims, refuse_ambiguous_delete, protect_domains, hide_client;
     unsigned deletion_notices; /* 0: no limit */

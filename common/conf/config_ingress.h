@@ -253,7 +253,7 @@ struct pr_conf_ingress {
     } mark_fields[MAIL_FIELD_NR]; /* header fields that name marks or carry the sender's data */
     struct pr_conf_names dialects;
     bool all_hosted_fields;
-    bool strict_placeholders;
+    bool strict_placeholders, detect_list_mail;
     struct pr_cidr *trusted_networks;
     size_t n_trusted_networks;
     char **own_domains;

@@ -22,6 +22,14 @@ enum mail_notify { MAIL_NOTIFY_NEVER = 1, MAIL_NOTIFY_SUCCESS = 2, MAIL_NOTIFY_F
 
 enum mail_class { MAIL_CLASS_TRANSACTIONAL, MAIL_CLASS_NORMAL, MAIL_CLASS_BULK, MAIL_CLASS_NR };
 
+/* What the ingress has found out about mail that names no class (ingress/core/list_mail.h). */
+enum mail_audience {
+    MAIL_AUDIENCE_BY_CLASS,   /* it names one, or was not examined */
+    MAIL_AUDIENCE_LIST,       /* so its class has become bulk */
+    MAIL_AUDIENCE_INDIVIDUAL, /* opt-outs treat it like transactional mail */
+    MAIL_AUDIENCE_UNKNOWN,    /* it shows no sign of list mail, but its sender may not bypass opt-outs */
+};
+
 enum mail_rcpt_status {
     MAIL_RCPT_PENDING,
     MAIL_RCPT_DELIVERED,
@@ -105,6 +113,7 @@ struct mail_envelope {
     struct pr_slice listener; /* kept for routing it again; empty: unknown */
     struct pr_slice campaign; /* the mailing that it belongs to, as the sender calls it; empty: none */
     enum mail_class class_;
+    enum mail_audience audience; /* only INDIVIDUAL is stored */
     struct pr_slice pool; /* egress pool, "default" today */
     /* See routing_key.h; empty: none. */
     struct pr_slice transport;        /* takes the place of the default route */

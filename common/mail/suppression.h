@@ -5,6 +5,7 @@
 #define PR_MAIL_SUPPRESSION_H
 
 #include "common/mail/heard.h"
+#include "common/mail/own_tenants.h"
 
 enum { MAIL_SUPPRESS_NAME_MAX = 255 /* address, tenant, list */, MAIL_SUPPRESS_REASON_MAX = 200 };
 
@@ -59,6 +60,8 @@ struct mail_suppress_query {
     struct pr_slice domain; /* the stored sending domain; empty: none, or not known yet */
     uint64_t former_until_ms; /* not 0: a former tenant of the domain; only opt-outs up to then count */
     uint64_t reused_ms; /* not 0: another tenant has had the name since then, and its entries do not count */
+    bool individual;    /* MAIL_AUDIENCE_INDIVIDUAL */
+    struct own_tenants own;
 };
 
 /* All but the address. */

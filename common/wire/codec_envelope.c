@@ -83,6 +83,7 @@ void pr_wire_envelope_encode(const struct mail_envelope *e, struct pr_buf *out)
     p.verp = e->verp;
     p.unsubscribe = e->unsubscribe;
     p.protections = e->protections;
+    p.individual = e->audience == MAIL_AUDIENCE_INDIVIDUAL;
     p.placeholder = pb_from(e->placeholder);
     p.metadata = pb_from(e->data.metadata);
     p.tags = pb_from(e->data.tags);
@@ -141,6 +142,7 @@ int pr_wire_envelope_decode(struct pr_slice in, struct pr_arena *arena, struct m
         .verp = p->verp,
         .unsubscribe = p->unsubscribe,
         .protections = p->protections,
+        .audience = p->individual ? MAIL_AUDIENCE_INDIVIDUAL : MAIL_AUDIENCE_BY_CLASS,
         .placeholder = pb_slice(p->placeholder),
         .data = {pb_slice(p->metadata), pb_slice(p->tags)},
         .lifetime_s = p->lifetime_s,

@@ -72,6 +72,7 @@ struct wire_tombstone {
     uint64_t step;      /* enum removal_step */
     uint64_t step_ms;   /* when it began; no two steps have the same */
     uint64_t data_left; /* 1: nothing was removed; the times after created_ms are those of the holder before it */
+    uint64_t own;       /* 1: it shared the operator's suppression list, which keeps its entries */
 };
 
 struct wire_mark {

@@ -51,6 +51,8 @@ ingress:
   # hosted_fields: dialects
   # Refuse mail that would arrive with a placeholder instead of its unsubscribe link.
   # strict_placeholders: true
+  # Tell newsletters from password resets when a message names no class.
+  # detect_list_mail: true
 
 sendmail:
   enabled: true

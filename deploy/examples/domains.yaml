@@ -25,6 +25,7 @@ customers:
   domain_claims: true
   refuse_ambiguous_delete: true
   # own_tenants: [ghost]
+  # own_tenants_shared: true
   purge_deleted: at_once
   deletion_notices: 2
   protect_domains: true

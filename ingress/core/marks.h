@@ -24,6 +24,9 @@ enum mail_class ing_marks_top_class(const struct principal *listener, const stru
 struct ing_marked {
     struct mail_marks marks; /* the tenant is "default", and so is the pool, if nobody names one */
     enum mail_class class_;
+    bool class_named;            /* by the message, and with the right to do so */
+    bool may_bypass;             /* opt-outs need not stop it, unless it is list mail */
+    enum mail_audience audience; /* set by ing_list_mail_classify */
     struct pr_slice passed_over[MAIL_MARK_NR]; /* what the client named in vain; empty: nothing */
     const char *why[MAIL_MARK_NR];
 };

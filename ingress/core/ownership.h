@@ -29,6 +29,7 @@ struct ing_ownership_case {
     struct pr_slice credential; /* its ID; empty: none */
     struct pr_slice hash;       /* of the secret that the client has shown */
     struct pr_slice granted;    /* domains of the configuration that it may use too, with blanks between them */
+    struct pr_slice partners;   /* tenants whose sending domains it may use too; likewise */
     enum mail_class class_;
     bool in_file;  /* the configuration has this tenant */
     bool returned; /* it comes back from a content filter, and was signed for a sending domain before */

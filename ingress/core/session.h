@@ -111,6 +111,7 @@ struct ing_options {
     /* As ing_metadata_add_fields. NULL: such fields have no effect. */
     const char *(*add_fields)(const struct mail_listed_field *fields, struct mail_sender_data *data, struct mail_marks *said, struct pr_arena *arena);
     bool links;                                 /* unsubscribe links can be made */
+    bool detects_list_mail;
     const struct principal *party;              /* the listener; NULL: it says nothing of its mail */
     struct ing_pools pools;
     bool filtered;                 /* mail comes back from a filter, which may say by XFORWARD who submitted it */

@@ -15,7 +15,10 @@
     {.path = "customers.own_tenants", .type = CONF_STRING, .flags = CONF_F_LIST,
      FIELDS(customers.own_tenants.names, customers.own_tenants.n), .max = 64, .def_help = "none",
      .help = "Stored tenants that are your own applications. They may also send as the domains that dkim.keys names "
-             "exactly. Remove a name when you delete its tenant."},
+             "exactly. Remove a name once its deleted tenant has been removed."},
+    {.path = "customers.own_tenants_shared", .type = CONF_BOOL, FIELD(customers.own_tenants_shared), .def = "false",
+     .help = "own_tenants share one suppression list with mail that has no tenant, and may use each other's sending "
+             "domains. The reputation guard stops only their campaigns."},
     {.path = "customers.purge_deleted", .type = CONF_ENUM, FIELD(customers.purge_deleted),
      .def = "never", .choices = "never|on_reuse|at_once",
      .help = "When a deleted tenant's queued mail bounces and its data is removed. on_reuse: when its name is "

@@ -242,6 +242,10 @@
                 "Fields that are copied into the metadata under their names, like X-Listmonk-Campaign. They stay in the message."),
     {.path = "ingress.dialects", .type = CONF_CHOICE, .flags = CONF_F_LIST, FIELDS(ingress.dialects.names, ingress.dialects.n), .def = "",
      .choices = "mailgun|sendgrid", .help = "Hosted services whose sending APIs ingress.http also speaks, under /v3/."},
+    {.path = "ingress.detect_list_mail", .type = CONF_BOOL, FIELD(ingress.detect_list_mail), .def = "false",
+     .help = "Submitted mail that names no class becomes bulk if it has a list field or Postrider's unsubscribe link, "
+             "or is streamed; otherwise unsubscribes and complaints do not stop it. Bulk mail causes delay warnings "
+             "only if NOTIFY asks for them."},
     {.path = "ingress.strict_placeholders", .type = CONF_BOOL, FIELD(ingress.strict_placeholders), .def = "false",
      .help = "Refuse submitted mail whose unsubscribe placeholder cannot be replaced. With the dialect mailgun, "
              "also replace its placeholders in mail by SMTP."},

@@ -30,6 +30,7 @@ enum mail_header_seen {
     MAIL_HEADER_UNSUBSCRIBE = 4096, /* List-Unsubscribe */
     MAIL_HEADER_ONE_CLICK = 8192,   /* List-Unsubscribe-Post */
     MAIL_HEADER_TLS_OPTIONAL = 16384, /* TLS-Required: No (RFC 8689 3) */
+    MAIL_HEADER_LIST = 32768,         /* any other list field, or Precedence: bulk or list */
 };
 /* RFC 5322 3.6: those that may occur once. */
 enum {
