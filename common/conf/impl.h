@@ -25,6 +25,8 @@ struct conf_impl {
     struct pr_map tls;         /* destination pattern -> struct pr_conf_tls */
     struct pr_map credentials; /* next hop -> struct pr_conf_credentials */
     struct pr_map sources;     /* name -> struct pr_conf_source */
+    struct pr_conf_route *relays; /* copies of sources[].via */
+    size_t n_relays;
     struct pr_map pools;       /* name -> struct pr_conf_pool */
     struct pr_map members;     /* pool and source -> the pool, if it has the source */
     uint64_t **weights_up_to;  /* by the index of a pool and of its member: the sum of weights, with that member's */

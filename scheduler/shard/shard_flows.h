@@ -11,7 +11,7 @@ struct flow_entry {
     uint32_t flow_id;
     struct pr_slice domain, tenant, pool; /* borrowed from the fsm */
     char *destination, *source;           /* names used in the core; source is empty for none */
-    char *refusing; /* the destination that refuses its mail, which goes to a relay; NULL: none does */
+    char *refusing; /* the recipients' destination while the mail goes to a relay instead; otherwise NULL */
     enum mail_class class_;
     struct pr_list of_movable;
     uint64_t turn;            /* shard_blocked.c */
@@ -20,7 +20,7 @@ struct flow_entry {
     struct pr_list of_home;
     struct pr_list of_warmup; /* shard_warmup.c */
     uint64_t warmup_turn;
-    struct pr_slice tried; /* the day and new source of its mail's earlier attempt; empty: none */
+    struct pr_slice tried; /* the day, and new source or relay, of its mail's earlier attempt; empty: none */
     bool dropping;         /* a command to drop it is on its way: no job may be reserved for it */
 };
 
@@ -37,6 +37,8 @@ struct flow_entry *sched_shard_flow_find(struct shard *s, enum mail_class class_
 void sched_shard_sources_look(struct shard *s);
 /* A deliverer had the source when the flows were last arranged, and it was not suspended. */
 bool sched_shard_has_source(const struct shard *s, const struct pr_conf_source *source);
+/* The flow's mail has failed at this relay, and at none before, and another source of its pool can take it now. */
+bool sched_shard_flow_fails_over(struct shard *s, const struct flow_entry *f, const struct pr_conf_source *relay);
 /* limits/shard_pools.c: the sources that the message may leave from; see config.h. Allocated in s->turn. */
 struct pr_slice sched_shard_draw_sources(struct shard *s, const struct wire_enqueue_item *it);
 

@@ -1,5 +1,6 @@
 /* index.c - builds the maps of lookup.c, and completes entries from those that they inherit from. */
 #include "common/conf/delivery/local.h"
+#include "common/conf/delivery/pool_relay.h"
 #include "common/conf/delivery/route_options.h"
 #include "common/conf/delivery/schedules.h"
 #include "common/conf/impl.h"
@@ -114,6 +115,7 @@ void pr_conf_index(struct pr_config *c)
     index_delivery(c);
     pr_conf_route_options_index(c);
     pr_conf_pools_index(c);
+    pr_conf_pool_relays_index(c);
     pr_conf_warmup_index(c);
     pr_conf_providers_index(c);
     pr_conf_tenants_index(c);

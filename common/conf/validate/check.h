@@ -54,6 +54,7 @@ enum conf_phase { CONF_DECODED, CONF_INDEXED };
     ROW(pr_conf_admin_tls_check, CONF_INDEXED)                                                                         \
     ROW(pr_conf_oidc_check, CONF_DECODED)                                                                              \
     ROW(pr_conf_repeated_check, CONF_DECODED)                                                                          \
+    ROW(pr_conf_pool_relays_check, CONF_INDEXED)                                                                       \
     ROW(pr_conf_overruled_check, CONF_INDEXED)
 
 #define CONF_DECLARE(function, phase) void function(const struct conf_check *k);

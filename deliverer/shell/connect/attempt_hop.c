@@ -239,5 +239,5 @@ void dlv_conn_open(struct dlv_worker *w, struct dlv_dest *dest)
     dlv_attempt_route(c, first == NULL ? NULL : job_of(first), &key, &site);
     pr_mail_domain_normalize(pr_mail_key_domain(key), &a->recipient_domain);
     pr_buf_add(&a->site, site);
-    dlv_attempt_try_hop(c, dlv_hops_of(c->set->config, key, dlv_dest_name(dest), &a->fallback, &a->n_fallback));
+    dlv_attempt_try_hop(c, dlv_hops_of(c->set->config, key, dest, &a->fallback, &a->n_fallback));
 }

@@ -4,6 +4,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/conf/delivery/policy.h"
+#include "common/conf/delivery/pool_relay.h"
 #include "common/conf/delivery/route_options.h"
 #include "common/table/table.h"
 #include "deliverer/shell/connect/conn.h"
@@ -185,12 +186,21 @@ static void make_contexts(struct settings *s, struct pr_log *log)
     for (size_t i = 0; i < c->n_routes; i++)
         make_for_hops(s, &d, c->routes[i].when_blocked, c->routes[i].n_when_blocked, log);
     make_for_hops(s, &d, c->delivery.when_blocked, c->delivery.n_when_blocked, log);
+    for (size_t i = 0; i < c->n_sources; i++)
+        make_for_hops(s, &d, &c->sources[i].via, 1, log);
 }
 
-const struct pr_conf_route *dlv_hops_of(const struct pr_config *c, struct pr_slice domain, struct pr_slice destination,
+const struct pr_conf_route *dlv_hops_of(const struct pr_config *c, struct pr_slice domain, const struct dlv_dest *dest,
                                         const struct pr_conf_route **ret_others, size_t *ret_n)
 {
     size_t n;
+    struct pr_slice destination = dlv_dest_name(dest);
+    const struct pr_conf_source *member = pr_config_pool_relay(c, dlv_dest_pool(dest));
+    if (member != NULL) { /* its fallback is the rest of the pool */
+        *ret_others = NULL;
+        *ret_n = 0;
+        return &member->via;
+    }
     const struct pr_conf_route *route = pr_config_route(c, domain), *relays = pr_config_when_blocked(c, route, &n);
     if (n > 0 && pr_slice_eq_str(destination, relays[0].text) && !pr_slice_eq(destination, pr_config_destination(c, domain))) {
         *ret_others = relays + 1;

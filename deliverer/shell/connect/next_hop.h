@@ -17,8 +17,8 @@ struct security {
 };
 
 /* The next hop of a domain's mail, and those to try after it. The queue has chosen the destination: it may be that of
- * the relay for mail that is blocked. */
-const struct pr_conf_route *dlv_hops_of(const struct pr_config *c, struct pr_slice domain, struct pr_slice destination,
+ * the relay for mail that is blocked, or of a relay in the mail's pool. */
+const struct pr_conf_route *dlv_hops_of(const struct pr_config *c, struct pr_slice domain, const struct dlv_dest *dest,
                                         const struct pr_conf_route **ret_others, size_t *ret_n);
 /* Makes the TLS contexts and reads the logins. A context that cannot be made is an error; a login that cannot be read
  * is only logged. */

@@ -22,6 +22,8 @@ void dlv_source_check(struct dlv_worker *w, const char *name);
 bool dlv_source_is_here(const struct settings *set, const struct source *s);
 /* NULL: no such source. */
 const struct source *dlv_source_find(const struct settings *s, struct pr_slice name);
+/* The same, but also NULL for a relay without an address, to which the system chooses how to connect. */
+const struct source *dlv_source_to_bind(const struct settings *s, struct pr_slice name);
 /* IPv4 is given v4-mapped. Returns out. */
 const struct sockaddr *dlv_socket_address(const struct in6_addr *addr, uint16_t port, struct sockaddr_storage *out);
 

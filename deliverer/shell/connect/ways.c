@@ -150,7 +150,7 @@ static uint64_t way_of(const struct ways *w, struct pr_slice key, struct pr_slic
     const struct source *source = dlv_source_find(s, dlv_dest_pool(dest));
     const struct pr_conf_tls *own = pr_config_domain_policy(c, domain);
     size_t n;
-    const struct pr_conf_route *others, *route = dlv_hops_of(c, key, dlv_dest_name(dest), &others, &n);
+    const struct pr_conf_route *others, *route = dlv_hops_of(c, key, dest, &others, &n);
     uint64_t h = w->general;
     bool relayed = route->kind != PR_ROUTE_MX;
     bool logs_in = pr_route_login_table(c, route) != NULL;
