@@ -359,6 +359,7 @@ struct pr_config {
         char *credentials_table; /* next hop or host -> login:password; NULL: none */
         bool credentials_by_sender, credentials_any_spelling, tls_required_header;
         bool source_by_domain;
+        bool warmup_by_volume;
         enum { PR_CREDENTIALS_VERIFIED, PR_CREDENTIALS_REQUIRED, PR_CREDENTIALS_OPTIONAL } credentials_tls;
         struct pr_conf_names credentials_mechanisms;
         struct pr_conf_credentials *credentials;

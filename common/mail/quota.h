@@ -27,6 +27,7 @@ struct quota_ask_item {
     bool empty;                 /* it takes the budget for used up, and wants to hear when that changes */
     bool gone;                  /* it needs no more, and the rest is not stated */
     uint32_t ahead;             /* unused tickets that it would like to have, if there are plenty */
+    uint32_t accepted;          /* of a calendar: messages that hosts have accepted since its last item */
 };
 struct quota_ask {
     uint32_t keeper; /* the shard whose leader is asked */

@@ -134,6 +134,13 @@ static void ack_encode(struct wire_encoder *e, const struct wire_msg *m, Postrid
         p->items[i]->status = a->items[i].status;
         p->items[i]->msg_id = a->items[i].msg_id;
         p->items[i]->repeated = a->items[i].repeated;
+        const struct wire_backlog *b = &a->items[i].backlog;
+        p->items[i]->backlog = b->id;
+        p->items[i]->backlog_pool = b->pool;
+        p->items[i]->waiting_here = b->here;
+        p->items[i]->waiting_elsewhere = b->elsewhere;
+        p->items[i]->room = b->room;
+        p->items[i]->shared_room = b->shared_room;
     }
 }
 
@@ -147,6 +154,9 @@ static int ack_decode(struct wire_decoder *d, const Postrider__Frame *frame, str
         items[i].status = (enum wire_ack_status)p->items[i]->status;
         items[i].msg_id = p->items[i]->msg_id;
         items[i].repeated = p->items[i]->repeated;
+        const Postrider__EnqueueAckItem *x = p->items[i];
+        items[i].backlog = (struct wire_backlog){x->backlog,           x->backlog_pool, x->waiting_here,
+                                                 x->waiting_elsewhere, x->room,         x->shared_room};
         WIRE_TRY(pr_wire_get_token(p->items[i]->token, &items[i].token));
     }
     m->enqueue_ack = (struct wire_enqueue_ack){p->shard, p->acked_bytes, items, p->n_items};

@@ -211,11 +211,19 @@ enum wire_ack_status {
     WIRE_ACK_SLOW_DOWN, /* send it again in a moment */
     WIRE_ACK_NR,
 };
+/* The messages that wait for the same daily budgets as a new one. */
+struct wire_backlog {
+    uint64_t id, pool;        /* hashes; 0: no budget limits the message */
+    uint64_t here, elsewhere; /* in this shard; in the others, a moment ago */
+    uint64_t room;            /* what can leave before the message expires */
+    uint64_t shared_room;     /* what capped relays add to that, for all backlogs of the pool together */
+};
 struct wire_enqueue_ack_item {
     struct wire_token token;
     enum wire_ack_status status;
     uint64_t msg_id; /* OK */
     bool repeated;   /* OK: its token was known */
+    struct wire_backlog backlog;
 };
 struct wire_enqueue_ack {
     uint32_t shard;

@@ -39,7 +39,8 @@ static void put_ask(struct pr_arena *arena, const struct quota_ask *a, Postrider
                                                  .back = it->back,
                                                  .empty = it->empty,
                                                  .gone = it->gone,
-                                                 .ahead = it->ahead};
+                                                 .ahead = it->ahead,
+                                                 .accepted = it->accepted};
     }
 }
 
@@ -132,7 +133,8 @@ static int get_ask(struct pr_arena *arena, const Postrider__QuotaAsk *p, struct 
                                           x->budget_ms,   x->reserve,    x->calendar,    x->reserve_if_used};
         items[i] = (struct quota_ask_item){pb_slice(x->name), x->serial, limit,   (enum mail_class)x->mail_class,
                                            x->busy,           x->spare,  x->want, x->seen,
-                                           x->back,           x->empty,  x->gone, x->ahead};
+                                           x->back,           x->empty,  x->gone, x->ahead,
+                                           x->accepted};
     }
     m->type = WIRE_PEER_QUOTA_ASK;
     m->ask = (struct quota_ask){

@@ -56,6 +56,8 @@ pools:
 delivery:
   # A domain that gets little mail gets it from one source, over fewer connections.
   source_by_domain: true
+  # A warm-up grows with the mail that each provider accepts, not with the date.
+  warmup_by_volume: true
   # when_blocked: ["[smtp.provider.example]:587"]
   when_blocked_after: 10m
   when_blocked_classes: [transactional]

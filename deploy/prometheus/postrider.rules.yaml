@@ -494,6 +494,16 @@ groups:
           summary: "{{ $labels.instance }} cannot verify sending domains or publish their keys"
           description: "Verified domains go on sending, and new ones wait. `postrider status` gives the reason."
           runbook_url: docs/runbooks.md#sending-domains-are-not-verified
+      - alert: PostriderMailWillExpire
+        expr: >-
+          sum by (namespace, instance) (postrider_problems{kind="mail_will_expire"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "More mail waits than the daily budgets of its pool let out before it expires"
+          description: "`postrider status` names the pool and the number of messages."
+          runbook_url: docs/runbooks.md#a-mailing-will-expire
       - alert: PostriderPoolMissing
         expr: >-
           sum by (namespace, instance) (postrider_problems{kind="pool_missing"}) > 0

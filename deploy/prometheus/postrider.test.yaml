@@ -617,6 +617,18 @@ tests:
           - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderDomainsStalled", alertstate="firing"}'
             value: 1
 
+  - name: PostriderMailWillExpire
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",instance="a",kind="mail_will_expire"}'
+        values: 0x2 1x8
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderMailWillExpire", alertstate="firing"}
+        eval_time: 9m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderMailWillExpire", alertstate="firing"}'
+            value: 1
+
   - name: PostriderPoolMissing
     interval: 1m
     input_series:

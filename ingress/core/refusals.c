@@ -185,6 +185,7 @@ enum ing_refusal_id ing_refusal_of_spool(enum ing_spool_status status)
         return ING_R_LOOKUP;
     case ING_SPOOL_OK:
     case ING_SPOOL_KNOWN:
+    case ING_SPOOL_MAY_EXPIRE:
     case ING_SPOOL_STATUS_NR:
         break;
     }

@@ -115,7 +115,7 @@ static void answer_for_absent(struct bus_server *b, uint32_t shard, struct sched
     if (m->type == WIRE_ENQUEUE) {
         struct wire_enqueue_ack_item *acks = pr_arena_alloc(&item->arena, m->enqueue.n * sizeof *acks);
         for (size_t i = 0; i < m->enqueue.n; i++)
-            acks[i] = (struct wire_enqueue_ack_item){m->enqueue.items[i].token, WIRE_ACK_NOT_LEADER, 0, false};
+            acks[i] = (struct wire_enqueue_ack_item){m->enqueue.items[i].token, .status = WIRE_ACK_NOT_LEADER};
         answer = (struct wire_msg){.type = WIRE_ENQUEUE_ACK, .enqueue_ack = {shard, 0, acks, m->enqueue.n}};
     } else if (m->type == WIRE_PART) {
         answer.type = WIRE_PART_ACK;

@@ -43,6 +43,9 @@ struct quota_calendar {
     size_t n_days;
     uint64_t first_day;
     struct pr_slice trouble; /* why the day does not go well; empty: nothing is known */
+    bool cap;                /* days[0] holds on every day */
+    bool by_volume;          /* see warmup_volume.h */
+    uint64_t by_volume_day;  /* calendars followed the date until that day; 0: not known yet */
 };
 struct quota_keeper_actions {
     void (*grant)(void *data, const struct quota_grant *grant);

@@ -313,6 +313,8 @@ uint64_t sched_quotas_unanswered_ms(const struct sched *s, uint32_t keeper);
 /* No ticket of this warm-up budget can be had for now, so such mail should use other sources. The number changes with any answer. */
 bool sched_quota_spent(const struct sched *s, struct pr_slice name, enum mail_class class_);
 uint64_t sched_quotas_moves(const struct sched *s);
+/* A host has accepted a message under this warm-up budget. */
+void sched_quota_accepted(struct sched *s, struct pr_slice name, uint32_t keeper, enum mail_class class_);
 /* Other quotas apply. */
 void sched_quotas_configure(struct sched *s, struct pr_now now);
 /* The same for one tenant, at the cost of its queues and of the jobs that are on their way. */

@@ -12,6 +12,7 @@
 #include "common/base/buf.h"
 #include "common/base/clock.h"
 #include "common/base/err.h"
+#include "common/mail/envelope.h"
 
 enum { WARMUP_WHY_MAX = 300 };
 static const uint64_t warmup_day_ms = 24ULL * 3600 * 1000;
@@ -23,6 +24,11 @@ struct warmup_record {
     uint64_t repeated;  /* days before that one which did not go well: each was followed by one with the same budget */
     bool bad;           /* a host complained on that day, or the source was suspended */
     char why[WARMUP_WHY_MAX + 1];
+    /* For warmup_volume.h. */
+    bool by_volume;                   /* accepted mail has decided its step; `repeated` is what the date is ahead */
+    uint64_t active_day;              /* the last on which the budget was in use; 0: none */
+    uint64_t accepted[MAIL_CLASS_NR]; /* by hosts, on `day` */
+    uint64_t recent[MAIL_CLASS_NR];   /* the most on an earlier day, fading */
 };
 
 /* Another day has begun, or another calendar counts. False: neither. Another leader's clock may be behind by less than a day, which does not

@@ -51,6 +51,7 @@ struct shard {
     struct shard_acks *acks;
     struct shard_actions *actions;
     struct shard_admission *intake;
+    struct shard_backlog *backlog;
     struct shard_batch *batch;
     struct shard_blocked *blocked;
     struct shard_campaigns *campaigns;

@@ -14,6 +14,7 @@ struct pr_warmup {
     const unsigned *days;   /* messages on the first day, the second day ...; after the last one there is no limit */
     size_t n_days;
     uint64_t first_day;     /* since 1970-01-01 */
+    bool cap;               /* a relay's daily_cap: days[0] holds on every day, for all destinations together */
 };
 
 /* False: no source is new. */

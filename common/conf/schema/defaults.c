@@ -86,6 +86,8 @@ const struct pr_conf_default pr_conf_defaults[] = {
      "Mailgun's and SendGrid's header fields reach the recipient, unless ingress.dialects lists the service"},
     {"feedback.verp.keep_aligned", PR_RELEASE_0_6, "true",
      "mail of a domain without a DKIM key keeps its envelope sender, so later bounces go there and cause no event"},
+    {"delivery.warmup_by_volume", PR_RELEASE_0_6, "true",
+     "a running warm-up grows with accepted mail instead of the date, and bulk mail cannot use all of a budget"},
 };
 const size_t pr_conf_n_defaults = PR_ARRAY_LEN(pr_conf_defaults);
 

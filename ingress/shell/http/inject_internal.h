@@ -42,6 +42,7 @@ struct inject {
 struct inject_results {
     struct pr_buf list; /* JSON objects with commas between them */
     size_t accepted, refused;
+    size_t may_expire; /* of the accepted */
     bool stored;  /* the queue has stored some, or may have */
     bool stalled; /* the queue does not take mail now */
     /* The failure that decides the status: one that another try may mend, or else any. Status 0: none. */

@@ -49,6 +49,7 @@ struct injection {
 
     /* The result. */
     enum ing_spool_status status;
+    bool may_expire;
     enum injection_trouble trouble;
     size_t wrong; /* INJECTION_NO_USER: the index of that recipient */
     char why[480];

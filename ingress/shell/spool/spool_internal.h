@@ -136,6 +136,7 @@ struct spool {
     struct packing packing;
     struct spool_shares shares;
     struct spool_refused refused;
+    struct ing_backlogs *backlogs;
     uint32_t n_homes;          /* the divisor for names; 0: not known yet */
     struct wire_layout layout; /* the newest that a node has told */
     uint64_t resent; /* already added to the metrics */

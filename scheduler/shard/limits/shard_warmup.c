@@ -45,7 +45,7 @@ bool sched_shard_warmup_calendar(void *data, struct pr_slice name, struct quota_
     if (!pr_config_warmup_named(s->config, source, budget, &w))
         return false;
     bool suspended = sched_stop_book_names(s->o.stops, SUSPENSION_SOURCE, source);
-    *ret = (struct quota_calendar){w.days, w.n_days, w.first_day, pr_slice_str(suspended ? "the source is suspended" : "")};
+    *ret = (struct quota_calendar){w.days, w.n_days, w.first_day, .trouble = pr_slice_str(suspended ? "the source is suspended" : "")};
     return true;
 }
 

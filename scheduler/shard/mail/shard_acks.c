@@ -44,7 +44,7 @@ void sched_shard_acknowledge(struct shard *s, const struct shard_asker *to, enum
                              uint64_t msg_id)
 {
     struct ack_list *a = acks_of(s->acks, &to->peer);
-    *SHARD_APPEND(a->acks) = (struct wire_enqueue_ack_item){to->token, status, msg_id, to->repeats};
+    *SHARD_APPEND(a->acks) = (struct wire_enqueue_ack_item){to->token, status, msg_id, .repeated = to->repeats};
     a->bytes += to->size_bytes;
 }
 

@@ -68,6 +68,11 @@ ROW(KEEPER,     GATE, "keeper/*",              LE64(number),    ANY,   TIMELESS,
 ROW(BUDGET,     GATE, "budget/*",              LE64(budget),    HOMES, TIMED,    NO,  NO,  sched_shard_budget_write)
 /* by source and budget */
 ROW(WARMUP,     GATE, "warmup/*",              BYTES,           HOMES, TIMED,    NO,  YES, NULL)
+/* these two: budget_rows.h */
+ROW(WARMUP_COPY, GATE, "warmup-copy/*",        BYTES,           ZERO,  TIMELESS, NO,  NO,  NULL)
+ROW(BY_VOLUME,  GATE, "warmup-by-volume",      PROTO(mark),     ZERO,  TIMELESS, NO,  NO,  NULL)
+/* by shard: backlog.h */
+ROW(BACKLOG,    GATE, "backlog/*",             BYTES,           ZERO,  TIMELESS, NO,  NO,  NULL)
 /* by the shard that borrows */
 ROW(LENT,       GATE, "lent/*",                BYTES,           HOMES, TIMED,    NO,  NO,  NULL)
 ROW(TENANTS,    GATE, "stored-tenants",        BYTES,           ANY,   TIMED,    NO,  NO,  NULL) /* shard_tenants.c */

@@ -170,7 +170,7 @@ static inline void fake_on_enqueue(struct fake_node *f, struct pr_bus *bus, stru
         if (s == WIRE_ACK_OK || s == WIRE_ACK_UNKNOWN || f->hold)
             fake_store(f, q->shard, &it);
         pr_buf_fini(&plain);
-        items[i] = (struct wire_enqueue_ack_item){q->items[i].token, s, s == WIRE_ACK_OK ? ++f->next_id : 0, repeated};
+        items[i] = (struct wire_enqueue_ack_item){q->items[i].token, s, s == WIRE_ACK_OK ? ++f->next_id : 0, .repeated = repeated};
     }
     struct wire_msg m = {.type = WIRE_ENQUEUE_ACK, .enqueue_ack = {.shard = q->shard, .items = items, .n = q->n}};
     if (!f->hold)

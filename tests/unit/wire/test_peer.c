@@ -10,7 +10,7 @@
 
 static const struct quota_grant_item given = {.serial = 6, .total = 7, .use_ms = 9, .empty = true, .recall = true};
 static const struct quota_ask_item wanted = {
-    {"t/x", 3}, 1, {2, 3, 4, 5, 86400000, 6, true, true}, MAIL_CLASS_BULK, 7, 8, 9, 10, 11, true, true, 0};
+    {"t/x", 3}, 1, {2, 3, 4, 5, 86400000, 6, true, true}, MAIL_CLASS_BULK, 7, 8, 9, 10, 11, true, true, 0, 0};
 
 static bool writes(struct wire_peer_msg m, uint32_t level, struct pr_slice expected)
 {
