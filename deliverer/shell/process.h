@@ -39,6 +39,7 @@ struct dlv_node {
     bool has_charges;            /* atomic */
     uint64_t withdrawn_until_ms; /* atomic; so long its sources are not offered (own_faults.h) */
     struct dlv_outages *outages;
+    struct dlv_dead_sources *dead_sources;
     struct in_hand *in_hand; /* messages that the lanes work on, one slot for each; see in_hand.h */
     /* Called on a worker's thread, when it has ended or its old records are settled. */
     void (*on_worker_event)(struct dlv_node *node);

@@ -29,6 +29,7 @@ struct sched_config {
     size_t n_retry;
     uint64_t retry_transactional_ms; /* a step before those; 0: none */
     unsigned retry_jitter_percent;
+    bool probes;              /* mail that reached no host leaves as soon as one answers */
     uint64_t hold_time_ms;    /* how long leases of a silent lane are held */
     uint64_t flush_time_ms;   /* a flush pass that takes longer is dropped */
     size_t jobs_max;          /* rows in memory: ready, in flight, held */
@@ -131,6 +132,9 @@ struct sched_actions {
     size_t (*retry)(void *data, struct pr_slice destination, const uint64_t **ret_intervals_ms);
     /* True: no job may leave for it, whatever credit there is. Called once, and by sched_suspensions_changed. NULL: false. */
     bool (*suspended)(void *data, const struct sched_dest_ref *dest);
+    /* With sched_config.probes: the row's last attempt reached no host; a route names the flow's next hop. */
+    bool (*unreached)(void *data, const struct sched_row *row);
+    bool (*routed)(void *data, uint32_t flow);
 };
 
 /* ---- lifecycle ---- */
@@ -249,11 +253,13 @@ struct sched_result {
     bool untried;        /* the lane has kept it from the host, which counts as no attempt */
     bool site_failure;   /* scope SITE: the failure concerns the whole destination */
     bool unheard;        /* the host has answered nothing about the message */
+    bool unreached;      /* no host was there to hear of it */
     pr_wall expiry;      /* expiry of the message, {0}: unknown */
 };
 struct sched_decision {
     bool current;        /* the attempt is the current one; otherwise the state machine accepts only DELIVERED */
     bool expire;         /* the message has expired: bounce its pending recipients instead of deferring them */
+    bool uncounted;      /* it was a probe that reached no host, which counts as no attempt */
     uint64_t next_due_ms; /* for the new row, if a recipient stays pending; includes the jitter */
 };
 /* The source of the current attempt, wherever its flow has moved since; empty: none. Borrowed until the next event. */

@@ -52,6 +52,7 @@ struct gate_config {
     unsigned holder_slots; /* a path is spread over at most ceil(limit / holder_slots) lanes */
     uint32_t first_window; /* connections of a path about which nothing is known */
     uint64_t suspend_first_ms, suspend_last_ms; /* in between, half as long as the host has been away; each x U(0.75, 1.25) */
+    uint64_t outage_ms, urgent_outage_ms; /* the longest of those for a host that is down; while transactional mail waits */
     uint64_t forget_ms; /* when an unused path is forgotten */
     uint64_t learned_ms; /* the same for one with learned limits, */
     size_t learned_max;  /* of which so many are kept; beyond half of them, forget_ms applies */
