@@ -249,8 +249,7 @@ const struct pr_conf_source *pr_config_source_named(const struct pr_config *c, s
     return name.len == 0 ? NULL : pr_map_get_str(&conf_impl(c)->sources, name);
 }
 
-const struct pr_conf_source *pr_config_source(const struct pr_config *c, struct pr_slice drawn, struct pr_slice domain,
-                                              pr_source_has_fn has, void *data)
+const struct pr_conf_pool *pr_config_pool_of(const struct pr_config *c, struct pr_slice drawn, struct pr_slice domain)
 {
     struct pr_slice rest;
     if (conf_impl(c)->pools.count == 0)
@@ -263,6 +262,13 @@ const struct pr_conf_source *pr_config_source(const struct pr_config *c, struct 
         p = pool_named(c, pr_slice_cut(pr_slice_cut(drawn, ',', &rest), '/', &rest));
     if (p == NULL)
         p = pool_named(c, PR_SLICE_LIT("default")); /* mail from before pools were configured, or of a removed pool */
+    return p;
+}
+
+const struct pr_conf_source *pr_config_source(const struct pr_config *c, struct pr_slice drawn, struct pr_slice domain,
+                                              pr_source_has_fn has, void *data)
+{
+    const struct pr_conf_pool *p = pr_config_pool_of(c, drawn, domain);
     if (p == NULL)
         return NULL;
     const struct pr_conf_source *s = pr_config_source_named(c, find_drawn(drawn, p->name));

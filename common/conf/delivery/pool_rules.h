@@ -9,5 +9,7 @@
 /* True if the message names a pool, or pools[].senders or pools[].tenants have one for it. sender: an address. */
 bool pr_config_chooses_pool(const struct pr_config *c, struct pr_slice named, struct pr_slice sender,
                             struct pr_slice tenant);
+/* The pool of mail to this domain, given the text that was drawn for it; NULL: none. */
+const struct pr_conf_pool *pr_config_pool_of(const struct pr_config *c, struct pr_slice drawn, struct pr_slice domain);
 
 #endif
