@@ -31,6 +31,7 @@ struct ing_ownership_case {
     struct pr_slice granted;    /* domains of the configuration that it may use too, with blanks between them */
     struct pr_slice partners;   /* tenants whose sending domains it may use too; likewise */
     enum mail_class class_;
+    enum mail_audience audience;
     bool in_file;  /* the configuration has this tenant */
     bool returned; /* it comes back from a content filter, and was signed for a sending domain before */
 };
@@ -44,6 +45,7 @@ struct ing_ownership {
     /* By the credential as it is now, which may be narrower than when the session began. */
     struct cust_limits limits;
     enum mail_class class_;
+    enum mail_audience audience;
     /* private */
     struct ing_ownership_case of;
     struct pr_arena arena;

@@ -1,18 +1,21 @@
 #include "scheduler/shard/reports/shard_list.h"
 
 #include "common/conf/suppression.h"
+#include "common/net/problems.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_parts.h"
+#include "scheduler/state/bypasses.h"
 #include "scheduler/storage/queue/suppress_read.h"
 
-enum { LED_MS = 1000, MISSED_MS = 1000 };
+enum { LED_MS = 1000, MISSED_MS = 1000, BYPASS_PROBLEM_MS = 24 * 3600 * 1000 };
 
 struct shard_list {
     struct freshness freshness;
     /* Changed under the shard's lock. */
     struct list_facts facts;
     struct suppress_news news;
+    struct bypasses bypasses;
 };
 
 static enum freshness_state freshness_of(struct shard *s)
@@ -89,4 +92,25 @@ bool sched_shard_misses_list(const struct shard *s)
     return !sched_list_usable(&f) && pr_mono_since(pr_clock_now().mono, f.usable_at) >= MISSED_MS;
 }
 
-const struct shard_part sched_shard_list_part = {SHARD_STATE(list), .flush = publish};
+void sched_shard_list_bypassed(struct shard *s, struct pr_slice tenant, struct pr_slice address)
+{
+    struct replicas *r = s->o.replicas;
+    if (r == NULL)
+        return;
+    unsigned ticket = sched_replicas_enter(r);
+    struct shard *keeper = sched_replicas_has(r, 0) ? r->of[0] : s;
+    (void)pthread_mutex_lock(&keeper->lock);
+    bool many = sched_bypasses_add(&keeper->list->bypasses, tenant, address, pr_clock_now().mono);
+    (void)pthread_mutex_unlock(&keeper->lock);
+    sched_replicas_leave(r, ticket);
+    if (many)
+        pr_problem(s->o.log, PR_PROBLEM_OPT_OUTS_BYPASSED, tenant, BYPASS_PROBLEM_MS,
+                   "Within an hour, mail of the tenant %.*s went to at least %d people who have unsubscribed or "
+                   "complained. It names no class and does not look like list mail. If it is a newsletter, give it "
+                   "the header field X-Class: bulk; otherwise X-Class: transactional.",
+                   PR_SLICE_ARG(tenant), BYPASSES_MANY);
+}
+
+static void fini(struct shard *s) { sched_bypasses_fini(&s->list->bypasses); }
+
+const struct shard_part sched_shard_list_part = {SHARD_STATE(list), .fini = fini, .flush = publish};

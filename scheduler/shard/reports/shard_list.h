@@ -24,6 +24,8 @@ void sched_list_news(struct replicas *r, struct suppress_news *ret);
 
 /* On the shard's thread. True if mail would wait for the list here, so that another node should lead. */
 bool sched_shard_misses_list(const struct shard *s);
+/* Likewise. Mail without a class goes to somebody who has opted out; the node's shards count such people together. */
+void sched_shard_list_bypassed(struct shard *s, struct pr_slice tenant, struct pr_slice address);
 
 /* On the thread of shard 0. */
 enum freshness_state sched_shard_list_freshness(const struct shard *s);

@@ -14,3 +14,9 @@ bool pr_tombstone_read(struct stage *zero, enum pr_row_kind kind, struct pr_slic
     pr_arena_fini(&arena);
     return found;
 }
+
+bool pr_tombstone_was_own(struct stage *zero, struct pr_slice tenant)
+{
+    struct wire_tombstone t;
+    return pr_tombstone_read(zero, ROW_FORMER, tenant, &t) && t.own != 0;
+}

@@ -21,5 +21,7 @@ extern const char *const pr_removal_mail_names[REMOVAL_MAIL_NR], *const pr_remov
 
 /* kind: ROW_TOMBSTONE or ROW_FORMER. False: there is none, and *ret is zeroed. ret may be NULL. */
 bool pr_tombstone_read(struct stage *zero, enum pr_row_kind kind, struct pr_slice name, struct wire_tombstone *ret);
+/* Whether the last deleted tenant of this name shared the operator's suppression list. */
+bool pr_tombstone_was_own(struct stage *zero, struct pr_slice tenant);
 
 #endif
