@@ -394,6 +394,7 @@ struct pr_config {
     size_t n_replies;
     char *reply_file; /* NULL: the shipped rules */
     bool adaptive_replies;
+    bool count_refusals;
     char *provider_file; /* NULL, "shipped" or a path: its entries are in providers and limits */
 
     struct pr_conf_route *routes;

@@ -42,6 +42,8 @@ bool pr_mail_heed_is_valid(uint32_t about, uint32_t how, uint64_t rate_count, ui
 
 /* A deliverer begins the diagnostic like this, without a code, if it has kept the mail from the host. That counts as no attempt. */
 #define MAIL_NOT_TRIED "not tried: "
+/* In such a diagnostic, this follows the description of a pause. */
+#define MAIL_NEXT_PROBE "; next probe in "
 
 /* Mail that was already on its way is refused too, and each refusal would prolong the silence by a moment: that is no news. */
 bool pr_mail_silence_is_news(uint64_t until_before_ms, uint64_t until_ms, uint64_t for_ms);

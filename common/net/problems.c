@@ -12,6 +12,7 @@
 const char *const pr_problem_kinds[PR_PROBLEM_KIND_NR + 1] = {
     [PR_PROBLEM_MAIL_STUCK] = "mail_stuck",
     [PR_PROBLEM_NO_DELIVERY] = "no_delivery",
+    [PR_PROBLEM_MAIL_REFUSED] = "mail_refused",
     [PR_PROBLEM_DELIVERY_PAUSED] = "delivery_paused",
     [PR_PROBLEM_REPLICA_DAMAGED] = "replica_damaged",
     [PR_PROBLEM_MESSAGE_DAMAGED] = "message_damaged",
@@ -47,6 +48,7 @@ const char *const pr_problem_kinds[PR_PROBLEM_KIND_NR + 1] = {
 static const char *const runbooks[PR_PROBLEM_KIND_NR] = {
     [PR_PROBLEM_MAIL_STUCK] = "docs/runbooks.md#mail-is-stuck",
     [PR_PROBLEM_NO_DELIVERY] = "docs/runbooks.md#nothing-is-delivered",
+    [PR_PROBLEM_MAIL_REFUSED] = "docs/runbooks.md#a-destination-refuses-all-mail",
     [PR_PROBLEM_DELIVERY_PAUSED] = "docs/runbooks.md#delivery-is-paused",
     [PR_PROBLEM_REPLICA_DAMAGED] = "docs/runbooks.md#stored-mail-is-damaged",
     [PR_PROBLEM_MESSAGE_DAMAGED] = "docs/runbooks.md#stored-mail-is-damaged",

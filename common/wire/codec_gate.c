@@ -74,6 +74,7 @@ static void req_encode(struct wire_encoder *e, const struct wire_msg *m, Postrid
         p->items[i]->timed = w->pushback.timed;
         p->items[i]->delays = w->pushback.delays;
         p->items[i]->busy = w->pushback.busy;
+        p->items[i]->answered = w->pushback.answered;
         p->items[i]->groups = groups_encode(e, w->pushback.groups, &p->items[i]->n_groups);
     }
 }
@@ -104,7 +105,8 @@ static int req_decode(struct wire_decoder *d, const Postrider__Frame *frame, str
             .openings = w->openings,
             .accepted = {w->accepted > 0, w->accepted - (w->accepted > 0)},
             .pushback = {w->refused, w->throttled, w->deferred, w->exempt, w->message_ms,
-                         w->cuts, w->cut_after, w->timed, w->delays, w->busy, groups_decode(d, w->groups, w->n_groups)},
+                         w->cuts, w->cut_after, w->timed, w->delays, w->busy, groups_decode(d, w->groups, w->n_groups),
+                         w->answered},
         };
     }
     m->gate_req = (struct wire_gate_req){p->shard, p->gate_epoch, p->t_seq, p->full, items, p->n_items};

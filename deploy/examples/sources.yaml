@@ -99,3 +99,5 @@ replies:
 # reply_file: /etc/postrider/replies.yaml
 # With the built-in rules, replies about volume slow mail down instead of starting a back-off.
 # adaptive_replies: true
+# Mail stays queued while a destination rejects all of it with the same reply.
+# count_refusals: true

@@ -795,6 +795,20 @@ tests:
           - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderShortOfResources", alertstate="firing"}'
             value: 1
 
+  - name: PostriderMailRefused
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",kind="mail_refused"}'
+        values: 0x2 1x8
+      - series: 'postrider_problems{namespace="well",kind="mail_refused"}'
+        values: 0x6 1x4
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderMailRefused", alertstate="firing"}
+        eval_time: 8m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", severity="warning", alertname="PostriderMailRefused", alertstate="firing"}'
+            value: 1
+
   - name: PostriderProviderDeferring
     interval: 1m
     input_series:

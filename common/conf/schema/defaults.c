@@ -88,6 +88,8 @@ const struct pr_conf_default pr_conf_defaults[] = {
      "mail of a domain without a DKIM key keeps its envelope sender, so later bounces go there and cause no event"},
     {"delivery.warmup_by_volume", PR_RELEASE_0_6, "true",
      "a running warm-up grows with accepted mail instead of the date, and bulk mail cannot use all of a budget"},
+    {"count_refusals", PR_RELEASE_0_6, "true",
+     "mail stays queued instead of bouncing while a destination rejects all of it, unless recipients are the reason"},
 };
 const size_t pr_conf_n_defaults = PR_ARRAY_LEN(pr_conf_defaults);
 

@@ -42,6 +42,7 @@ struct mail_pushback {
     uint32_t delays;     /* and the sum of their pr_mail_delay */
     bool busy;           /* the deliverer may have added to that */
     struct gate_groups groups;
+    uint32_t answered; /* new messages that were deferred only because of their recipients, as by greylisting */
 };
 
 /* How many of a lane's connections the host has accepted at the same time. Older deliverers do not tell. */
