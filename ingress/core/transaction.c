@@ -8,6 +8,7 @@
  *      the message again (RFC 5321 4.2.5). */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "ingress/core/expiry_warning.h"
 #include "ingress/core/session_internal.h"
 
 enum { RCPTS_FIRST = 4, PAGE = 4096, RCPT_BYTES_MAX = 512 * 1024 };
@@ -261,12 +262,15 @@ static void note_marks(struct ing_session *s, struct pr_slice id)
     }
 }
 
-static void accepted(struct ing_session *s, struct pr_slice id, bool known)
+static void accepted(struct ing_session *s, struct pr_slice id, enum ing_spool_status status)
 {
     s->accepted++;
     s->errors = 0;
     s->harmless = 0;
-    pr_mail_reply_printf(&s->out, 250, "2.0.0", "Ok: queued as %.*s%s", PR_SLICE_ARG(id), known ? MAIL_IMPORT_KNOWN : "");
+    /* Clients take the queue id from the end of the reply, so a warning comes first. */
+    bool warns = status == ING_SPOOL_MAY_EXPIRE && ing_session_submits(s);
+    pr_mail_reply_printf(&s->out, 250, "2.0.0", "%sOk: queued as %.*s%s", warns ? "Warning: " ING_EXPIRY_WARNING "\n" : "",
+                         PR_SLICE_ARG(id), status == ING_SPOOL_KNOWN ? MAIL_IMPORT_KNOWN : "");
     ing_note_command(s, 250);
     if (s->ops->note != NULL) {
         const struct ing_tx *tx = s->tx;
@@ -297,10 +301,10 @@ void ing_tx_committed(struct ing_session *s, const struct ing_event *ev)
         ing_refuse_verdict(s, ING_AT_EOD, ev->verdict, nothing);
     else if (ev->reply != NULL && ev->reply->code >= 400)
         ing_refuse_reply(s, ING_AT_EOD, ING_WHY_POLICY, ev->reply, nothing);
-    else if (ev->status != ING_SPOOL_OK && ev->status != ING_SPOOL_KNOWN)
+    else if (ev->status != ING_SPOOL_OK && ev->status != ING_SPOOL_KNOWN && ev->status != ING_SPOOL_MAY_EXPIRE)
         ing_refuse(s, ING_AT_EOD, ing_refusal_of_spool(ev->status), nothing);
     else
-        accepted(s, ev->id, ev->status == ING_SPOOL_KNOWN);
+        accepted(s, ev->id, ev->status);
     ing_tx_drop(s);
     if (!s->closing)
         ing_move(s, ING_READY, "answered");

@@ -240,8 +240,8 @@ static bool has_plenty(const struct quota_keeper *k, const struct quota_account 
     return !k->draining && k->now.mono.ms >= a->short_until.ms &&
            (q->connections == 0 || 2 * (a->out + unknown(k, a)) < q->connections) &&
            (q->rate_count == 0 || 2 * a->level > q->rate_count * BURST_MS) &&
-           (part == UINT64_MAX ||
-            (2 * a->unused < part && a->budget.spent + a->budget.reserve + 2 * part < a->budget.amount));
+           (part == UINT64_MAX || (2 * a->unused < part &&
+                                   a->budget.spent + a->budget.reserve[MAIL_CLASS_BULK] + 2 * part < a->budget.amount));
 }
 
 void sched_loan_stock(struct quota_keeper *k, struct quota_loan *l, uint64_t ahead)

@@ -1,9 +1,10 @@
 /* quota_budget.c - quotas for an hour or a day. An upper bound of what was lent is stored before it is lent, and the
  * next keeper begins there. Only a small part is stored ahead, because it is lost with the keeper. */
 #include "scheduler/core/quota_keeper.h"
+#include "scheduler/core/warmup_volume.h"
 
 enum { AHEAD_PART = 64, LOOK_MS = 10000 /* the wall clock may be set, or the source suspended */ };
-enum { RESERVE_DAYS = 30 };
+enum { RESERVE_DAYS = 30, SAVE_MS = 500 };
 
 static bool is_limited(const struct quota_account *a)
 {
@@ -38,6 +39,21 @@ void sched_budget_spoil(struct quota_keeper *k, struct quota_account *a, struct 
     k->act->tell(k->data, a->name, b->warmup, b->amount);
 }
 
+void sched_budget_accepted(struct quota_keeper *k, struct quota_account *a, enum mail_class class_, uint32_t n)
+{
+    struct quota_budget *b = &a->budget;
+    if (n == 0 || b->warmup == NULL || !is_limited(a))
+        return;
+    b->warmup->accepted[class_] += n;
+    if (b->save_at.ms == 0)
+        b->save_at = pr_mono_add(k->now.mono, SAVE_MS);
+}
+
+static void reserve_for_transactional(struct quota_budget *b, uint64_t messages)
+{
+    b->reserve[MAIL_CLASS_NORMAL] = b->reserve[MAIL_CLASS_BULK] = messages;
+}
+
 /* Returns the present day. */
 static uint64_t read_calendar(struct quota_keeper *k, struct quota_account *a)
 {
@@ -48,8 +64,14 @@ static uint64_t read_calendar(struct quota_keeper *k, struct quota_account *a)
     b->amount = UINT64_MAX;
     if (!k->act->calendar(k->data, a->name, &c))
         return b->period;
-    bool turned = sched_warmup_turn(b->warmup, c.first_day, k->now.wall);
-    b->amount = sched_warmup_budget(b->warmup, c.days, c.n_days);
+    bool by_volume = b->warmup->by_volume;
+    bool turned = sched_warmup_advance(b->warmup, &c, k->now.wall);
+    b->unsaved = b->unsaved || (b->has_row && by_volume != b->warmup->by_volume);
+    b->amount = sched_warmup_amount(b->warmup, &c);
+    for (int i = 0; i < MAIL_CLASS_NR; i++)
+        b->reserve[i] = sched_warmup_reserve(b->warmup, &c, (enum mail_class)i, k->now.wall);
+    if (c.cap)
+        return b->warmup->day;
     if (turned)
         k->act->tell(k->data, a->name, b->warmup, b->amount);
     if (c.trouble.len > 0)
@@ -74,7 +96,7 @@ void sched_budget_use_reserve(struct quota_keeper *k, struct quota_account *a)
 {
     uint64_t until_ms = (k->now.wall.ms / warmup_day_ms + 1 + RESERVE_DAYS) * warmup_day_ms;
     struct quota_account *use = reserve_use(k, a, true);
-    a->budget.reserve = a->limit.reserve;
+    reserve_for_transactional(&a->budget, a->limit.reserve);
     if (use->limit.budget_ms == until_ms)
         return;
     use->limit.budget_ms = until_ms;
@@ -115,7 +137,7 @@ void sched_budget_settle(struct quota_keeper *k, struct quota_account *a)
         return;
     uint64_t period = k->now.wall.ms / a->limit.budget_ms;
     b->amount = a->limit.budget == 0 ? UINT64_MAX : a->limit.budget;
-    b->reserve = a->limit.reserve_if_used && reserve_use(k, a, false) == NULL ? 0 : a->limit.reserve;
+    reserve_for_transactional(b, a->limit.reserve_if_used && reserve_use(k, a, false) == NULL ? 0 : a->limit.reserve);
     if (a->limit.calendar)
         period = read_calendar(k, a);
     /* Clocks of leaders differ, which does not bring back the period before. One that was far ahead was wrong. */
@@ -130,7 +152,7 @@ void sched_budget_settle(struct quota_keeper *k, struct quota_account *a)
 
 bool sched_budget_empty(const struct quota_account *a, enum mail_class class_)
 {
-    uint64_t reserve = class_ == MAIL_CLASS_TRANSACTIONAL ? 0 : PR_MIN(a->budget.reserve, a->budget.amount);
+    uint64_t reserve = PR_MIN(a->budget.reserve[class_], a->budget.amount);
     return is_limited(a) && a->budget.spent >= a->budget.amount - reserve;
 }
 
@@ -168,9 +190,15 @@ uint32_t sched_budget_use_ms(const struct quota_keeper *k, const struct quota_ac
 
 bool sched_budget_keep(struct quota_keeper *k, struct quota_account *a)
 {
-    const struct quota_budget *b = &a->budget;
+    struct quota_budget *b = &a->budget;
     if (a->limit.budget_ms == 0)
         return false;
+    if (b->save_at.ms > k->now.mono.ms) {
+        sched_account_wake(k, a, b->save_at.ms - k->now.mono.ms);
+    } else if (b->save_at.ms != 0) {
+        b->save_at.ms = 0;
+        b->unsaved = true;
+    }
     if (b->unsaved && !b->storing)
         put_row(k, a, b->bound);
     if (b->warmup != NULL || b->storing || b->bound > 0 || !pr_list_empty(&a->loans)) {

@@ -148,6 +148,7 @@ static struct quota_loan *take_item(struct quota_keeper *k, struct quota_borrowe
     l->class_ = it->class_;
     if (it->class_ == MAIL_CLASS_TRANSACTIONAL && it->limit.reserve_if_used)
         sched_budget_use_reserve(k, a);
+    sched_budget_accepted(k, a, it->class_, it->accepted);
     uint64_t back = it->back - l->back;
     sched_loan_count(l, -1);
     l->busy = it->busy;

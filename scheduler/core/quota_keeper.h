@@ -13,14 +13,15 @@
 enum { QUOTA_AGAIN_MS = 1000 /* after the log has refused a row */ };
 
 struct quota_budget {
-    uint64_t amount;       /* in this period; UINT64_MAX: any number */
-    uint64_t reserve;      /* of that, for transactional mail */
-    uint64_t period;       /* its number */
-    uint64_t spent, bound; /* lent in it; what is stored */
-    bool turned;           /* the period began without a stored row */
+    uint64_t amount;                 /* in this period; UINT64_MAX: any number */
+    uint64_t reserve[MAIL_CLASS_NR]; /* of that, what each class leaves for the higher ones */
+    uint64_t period;                 /* its number */
+    uint64_t spent, bound;           /* lent in it; what is stored */
+    bool turned;                     /* the period began without a stored row */
     bool storing, has_row;
     bool made_up;                 /* for what a recovery has lost */
     bool unsaved;                 /* the calendar's state has changed */
+    pr_mono save_at;              /* for the count of accepted mail; 0: it is stored */
     struct warmup_record *warmup; /* NULL: no calendar */
 };
 
@@ -123,6 +124,7 @@ bool sched_budget_covered(struct quota_keeper *k, struct quota_account *a);
 uint32_t sched_budget_use_ms(const struct quota_keeper *k, const struct quota_account *a);
 /* False: the account may be forgotten, and its row is being deleted. */
 bool sched_budget_keep(struct quota_keeper *k, struct quota_account *a);
+void sched_budget_accepted(struct quota_keeper *k, struct quota_account *a, enum mail_class class_, uint32_t n);
 void sched_budget_spoil(struct quota_keeper *k, struct quota_account *a, struct pr_slice why);
 
 #endif

@@ -234,6 +234,20 @@ static void wallet_unref(struct sched *s, struct wallet *w)
     pr_free(w);
 }
 
+/* The job may have had no wallet, because a retry on the same day needs no ticket. */
+void sched_quota_accepted(struct sched *s, struct pr_slice name, uint32_t keeper, enum mail_class class_)
+{
+    struct wallet *w = pr_new(struct wallet);
+    struct pr_buf key = {0};
+    pr_buf_add(&key, name);
+    w->refs = 1;
+    wallet_add(s, w, &key, keeper, class_, &(struct sched_quota){.budget_ms = warmup_day_ms, .calendar = true});
+    w->purses[0]->accepted++;
+    sched_purse_touch_later(s, w->purses[0]);
+    wallet_unref(s, w);
+    pr_buf_fini(&key);
+}
+
 /* ---- queues ---- */
 
 /* Lanes are told of no more than the quota lets pass soon, so that they keep their connections for others. But the gate

@@ -12,6 +12,7 @@ struct purse {
     uint32_t keeper, refs; /* refs: wallets */
     uint32_t busy, spare, want;
     uint64_t seen, back;
+    uint32_t accepted; /* by hosts; the keeper has not been told yet */
     pr_mono spare_until;
     bool empty;       /* the keeper has no more, or for a calendar: does not answer */
     bool spent;       /* a calendar: its flows should use other sources */

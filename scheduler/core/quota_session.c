@@ -115,8 +115,11 @@ void sched_quota_grant(struct sched *s, struct pr_now now, const struct quota_gr
 
 /* ---- saying ---- */
 
-static struct quota_ask_item item_of(const struct sched *s, const struct quota_session *x, const struct purse *p)
+/* Accepted mail is told once. A lost frame can only delay a warm-up. */
+static struct quota_ask_item item_of(const struct sched *s, const struct quota_session *x, struct purse *p)
 {
+    uint32_t accepted = p->accepted;
+    p->accepted = 0;
     return (struct quota_ask_item){.name = p->name,
                                    .serial = p->serial,
                                    .limit = p->limit,
@@ -127,6 +130,7 @@ static struct quota_ask_item item_of(const struct sched *s, const struct quota_s
                                    .seen = p->seen,
                                    .back = p->back,
                                    .empty = p->empty,
+                                   .accepted = accepted,
                                    .ahead = x->deaf ? 0 : sched_purse_ahead(s, p)};
 }
 

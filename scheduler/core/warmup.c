@@ -6,6 +6,10 @@
 
 enum { VERSION = 1, OLD_GIFT = 16 /* older versions append so many octets for each shard; `lent` includes what they say */ };
 
+/* The state of warmup_volume.h follows this mark, which no shard's number resembles. Older versions take both for gifts,
+ * and skip them. */
+static const uint64_t volume_mark = UINT64_MAX - 1;
+
 bool sched_warmup_turn(struct warmup_record *r, uint64_t first_day, pr_wall now)
 {
     uint64_t today = now.ms / warmup_day_ms;
@@ -54,6 +58,27 @@ void sched_warmup_encode(const struct warmup_record *r, struct pr_buf *out)
     pr_buf_le64(out, r->repeated);
     pr_buf_char(out, r->bad);
     pr_buf_len16(out, pr_slice_str(r->why));
+    pr_buf_le64(out, volume_mark | r->by_volume);
+    pr_buf_le64(out, r->active_day);
+    for (int c = 0; c < MAIL_CLASS_NR; c++) {
+        pr_buf_le64(out, r->accepted[c]);
+        pr_buf_le64(out, r->recent[c]);
+    }
+}
+
+static int decode_volume(struct pr_slice in, struct warmup_record *r)
+{
+    uint64_t mark;
+    r->active_day = r->day;
+    if (pr_get_le64(&in, &mark) != 0 || mark < volume_mark)
+        return 0;
+    r->by_volume = mark != volume_mark;
+    PR_TRY(pr_get_le64(&in, &r->active_day));
+    for (int c = 0; c < MAIL_CLASS_NR; c++) {
+        PR_TRY(pr_get_le64(&in, &r->accepted[c]));
+        PR_TRY(pr_get_le64(&in, &r->recent[c]));
+    }
+    return 0;
 }
 
 int sched_warmup_decode(struct pr_slice in, struct warmup_record *ret)
@@ -73,7 +98,7 @@ int sched_warmup_decode(struct pr_slice in, struct warmup_record *ret)
     r.bad = bad != 0;
     if (why.len > 0)
         memcpy(r.why, why.ptr, why.len);
-    if (in.len % OLD_GIFT != 0)
+    if (in.len % OLD_GIFT != 0 || decode_volume(in, &r) != 0)
         return PR_EPARSE;
     *ret = r;
     return 0;

@@ -72,7 +72,7 @@ function sourceRow(s) {
   const kind = { ok: 'ok', suspended: 'in' }[s.state] || 'bad', word = { ok: 'usable' }[s.state] || s.state;
   const addresses = [s.ipv4, s.ipv6, s.proxy && `via ${s.proxy}`].filter(Boolean).join(', ');
   const budgets = s.warmup.filter(w => w.budget !== null);
-  const budget = w => `Day ${w.day} for ${w.for}: ${number(w.used)} of ${number(w.budget)} messages${w.paused ? `; no increase tomorrow: ${w.paused}` : ''}`;
+  const budget = w => `${w.cap ? 'Daily cap' : `Day ${w.day} for ${w.for}`}: ${number(w.used)} of ${number(w.budget)} messages${w.reserve ? `; the last ${number(w.reserve)} are not for bulk mail` : ''}${w.paused ? `; no increase tomorrow: ${w.paused}` : ''}`;
   return h('tr', {}, h('td', { class: 'full' }, h('b', {}, s.source), h('p', { class: 'why' }, [addresses, s.ehlo].filter(Boolean).join(', as ')), budgets.map(w => h('p', { class: 'why' }, budget(w)))),
     h('td', { 'data-head': 'Pools' }, s.pools.map(p => p.name).join(', ') || 'none'), h('td', { class: 'n', 'data-head': 'Deliverers' }, s.deliverers.length),
     h('td', { class: 'n', 'data-head': 'Connections' }, number(s.connections)), h('td', { class: 'n', 'data-head': 'Waiting' }, number(s.waiting)),

@@ -142,7 +142,7 @@ bool sched_shard_flow_arrange(struct shard *s, struct flow_entry *f)
     f->source = now.source;
     f->refusing = now.refusing;
     bool counted = sched_shard_warmup_counted(s, f, f->source);
-    if (f->tried.len > 0 && !counted) /* before it reaches a source that has not counted it */
+    if (!counted) /* before it reaches a source that has not counted it */
         sched_flow_counted(s->sched, sched_shard_now(s), f->flow_id, false);
     if (moved)
         sched_flow_moved(s->sched, sched_shard_now(s), f->flow_id, pr_slice_str(f->destination),

@@ -1,5 +1,7 @@
 #include "scheduler/shard/shard_parts.h"
 
+#include "scheduler/shard/limits/budget_rows.h"
+#include "scheduler/shard/limits/shard_backlog.h"
 #include "scheduler/shard/limits/shard_monthly.h"
 #include "scheduler/shard/limits/shard_quota.h"
 #include "scheduler/shard/limits/shard_schedules.h"
@@ -40,6 +42,7 @@ const struct shard_part *const sched_shard_parts[] = {
     &sched_shard_monthly_part,
     &sched_shard_tls_reports_part,
     &sched_shard_reports_part,
+    &sched_shard_budget_rows_part,
     &sched_shard_warmup_part,
     &sched_shard_flows_part,
     &sched_shard_room_part,
@@ -68,6 +71,7 @@ const struct shard_part *const sched_shard_parts[] = {
     &sched_shard_queued_part,
     &sched_shard_admission_part,
     &sched_shard_acks_part,
+    &sched_shard_backlog_part, /* recounts only after the acknowledgements have added new mail */
     &sched_shard_results_part,
     NULL,
 };

@@ -239,6 +239,11 @@ void pr_config_draw(const struct pr_config *c, const struct pr_pool_ask *ask, st
         pr_buf_printf(out, "," LOT_POOL "/%u", (unsigned)(pr_hash_u64(random) % LOTS));
 }
 
+const struct pr_conf_pool *pr_config_pool_named(const struct pr_config *c, struct pr_slice name)
+{
+    return pool_named(c, name);
+}
+
 bool pr_config_has_pool(const struct pr_config *c, struct pr_slice name)
 {
     return pool_named(c, name) != NULL;

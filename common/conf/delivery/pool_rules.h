@@ -11,5 +11,7 @@ bool pr_config_chooses_pool(const struct pr_config *c, struct pr_slice named, st
                             struct pr_slice tenant);
 /* The pool of mail to this domain, given the text that was drawn for it; NULL: none. */
 const struct pr_conf_pool *pr_config_pool_of(const struct pr_config *c, struct pr_slice drawn, struct pr_slice domain);
+/* NULL: there is none. */
+const struct pr_conf_pool *pr_config_pool_named(const struct pr_config *c, struct pr_slice name);
 
 #endif

@@ -41,7 +41,7 @@ bool pr_warmup_day(struct pr_slice date, uint64_t *ret_day)
 bool pr_config_warms(const struct pr_config *c)
 {
     for (size_t i = 0; i < c->n_sources; i++)
-        if (c->sources[i].warmup.start != NULL)
+        if (c->sources[i].warmup.start != NULL || c->sources[i].daily_cap > 0)
             return true;
     return false;
 }
@@ -114,6 +114,8 @@ void pr_conf_warmup_index(struct pr_config *c)
 {
     for (size_t i = 0; i < c->n_sources; i++) {
         struct pr_conf_warmup *w = &c->sources[i].warmup;
+        if (c->sources[i].name != NULL && c->sources[i].daily_cap > 0)
+            add_later(c, &c->sources[i]);
         if (c->sources[i].name == NULL || w->start == NULL || !pr_warmup_day(pr_slice_str(w->start), &w->first_day))
             continue;
         if (w->n_days == 0) {
@@ -151,19 +153,28 @@ static void fill(const struct pr_conf_warmup *w, struct pr_slice budget, struct 
                               .n_days = own != NULL ? own->n : w->n_in_force, .first_day = w->first_day};
 }
 
+static bool find_cap(const struct pr_config *c, struct pr_slice source, struct pr_warmup *ret)
+{
+    const struct pr_conf_source *s = pr_config_source_named(c, source);
+    if (s == NULL || s->daily_cap == 0)
+        return false;
+    *ret = (struct pr_warmup){.budget = PR_SLICE_LIT("all"), .days = &s->daily_cap, .n_days = 1, .cap = true};
+    return true;
+}
+
 bool pr_config_warmup_named(const struct pr_config *c, struct pr_slice source, struct pr_slice budget, struct pr_warmup *ret)
 {
     const struct pr_conf_warmup *w = warmup_of(c, source);
     if (w != NULL)
         fill(w, budget, ret);
-    return w != NULL;
+    return w != NULL || (find_cap(c, source, ret) && pr_slice_eq(ret->budget, budget));
 }
 
 bool pr_config_warmup(const struct pr_config *c, struct pr_slice source, struct pr_slice destination, struct pr_warmup *ret)
 {
     const struct pr_conf_warmup *w = warmup_of(c, source);
     if (w == NULL)
-        return false;
+        return find_cap(c, source, ret);
     const struct pr_conf_provider *p = pr_config_provider(c, destination);
     if (find_own(w, destination) != NULL)
         fill(w, destination, ret);

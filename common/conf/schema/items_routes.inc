@@ -38,7 +38,7 @@
     {.path = "sources[].warmup.calendar", .type = CONF_ENUM, SOURCE(warmup.calendar), .def = "standard", .choices = "standard|careful",
      .help = "standard: 50 messages on the first day, then 50 % more each day, for 20 days. careful: 25 % more each day, for 32 days. It "
              "applies to each of `providers`, and to all other destinations together. After a day on which a host blocked or "
-             "throttled the source, the next day has the same number."},
+             "throttled the source, the next day has the same number. With delivery.warmup_by_volume, so it has after a day with little mail."},
     {.path = "sources[].warmup.days", .type = CONF_UINT, .flags = CONF_F_LIST, LIST_IN(pr_conf_source, warmup.days, warmup.n_days), .min = 1,
      .max = 1000000000, .def_help = "those of calendar", .help = "A calendar of your own: messages on the first day, the second day, and so on. After the last one there is no limit."},
     {.path = "sources[].warmup.own", .type = CONF_STRING, .flags = CONF_F_LIST, LIST_IN(pr_conf_source, warmup.own, warmup.n_own), .max = 4000,

@@ -47,9 +47,23 @@ static const struct cli_column columns[] = {
     {0},
 };
 
+static void tomorrow_cell(const json_t *w, struct cli_table *t)
+{
+    unsigned long long needed = cli_api_num(w, "needed"), accepted = cli_api_num(w, "accepted");
+    if (json_is_null(json_object_get(w, "budget")))
+        cli_table_cell(t, "any");
+    else if (json_is_true(json_object_get(w, "cap")))
+        cli_table_cell(t, "the same: a daily cap");
+    else if (cli_api_str(w, "paused")[0] != '\0')
+        cli_table_cell(t, "the same, because of: %s", cli_api_str(w, "paused"));
+    else if (accepted < needed)
+        cli_table_cell(t, "more, if another %llu are accepted", needed - accepted);
+    else
+        cli_table_cell(t, "more");
+}
+
 static void budget_row(const json_t *s, const json_t *w, struct cli_table *t)
 {
-    const char *paused = cli_api_str(w, "paused");
     bool over = json_is_null(json_object_get(w, "budget"));
     cli_table_row(t);
     cli_table_cell(t, "%s", cli_api_str(s, "source"));
@@ -62,7 +76,7 @@ static void budget_row(const json_t *s, const json_t *w, struct cli_table *t)
         cli_table_cell(t, "%llu", (unsigned long long)cli_api_num(w, "budget"));
         cli_table_cell(t, "%llu", (unsigned long long)cli_api_num(w, "used"));
     }
-    cli_table_cell(t, paused[0] == '\0' ? "%s" : "the same, because of: %s", over ? "any" : paused[0] == '\0' ? "more" : paused);
+    tomorrow_cell(w, t);
 }
 
 /* What may leave from new sources today. */

@@ -61,7 +61,7 @@ static void on_committed(void *owner, enum ing_spool_status status, struct pr_sl
     struct callout *x = owner;
     (void)id;
     x->upload = NULL;
-    if (status == ING_SPOOL_OK)
+    if (status == ING_SPOOL_OK || status == ING_SPOOL_MAY_EXPIRE)
         return;
     for (struct pr_list *it = x->of->asks.next; it != &x->of->asks; it = it->next) {
         struct callout_ask *a = pr_list_entry(it, struct callout_ask, link);

@@ -1,5 +1,6 @@
 /* What has become of each message of a request, and the answer that says so. */
 #include "common/base/json.h"
+#include "ingress/core/expiry_warning.h"
 #include "ingress/shell/http/inject_internal.h"
 
 enum { EXPLAINED_BYTES = 16 << 20 }; /* beyond this size of the answer, refusals have only their code */
@@ -91,6 +92,7 @@ static void add_message(struct delivery *d, size_t i)
     const struct inject_message *m = &d->request.messages[i];
     bool ok = one->status == ING_SPOOL_OK, explained = all->list.len < EXPLAINED_BYTES;
     all->accepted += ok;
+    all->may_expire += ok && one->may_expire;
     all->stored |= ok || one->status == ING_SPOOL_UNKNOWN;
     pr_json(&all->list, J_OPEN_OBJECT(NULL), J_IF(m->line > 0, J_UINT("line", m->line)),
             J_IF(ok, J_STR("id", one->id)));
@@ -146,6 +148,15 @@ static void add_error(struct delivery *d, struct pr_buf *head, struct pr_http_re
                            J_SLICE("message", pr_buf_slice(&all->text))));
 }
 
+/* The header also reaches the clients of dialects, whose bodies are fixed. */
+static void add_warning(const struct inject_results *all, struct pr_buf *head, struct pr_http_response *out)
+{
+    static const struct pr_http_header_line headers[] = {{"Postrider-Warning", ING_EXPIRY_WARNING}, {NULL, NULL}};
+    out->headers = headers;
+    pr_json(head, J_OBJECT("warning", J_STR("code", "may_expire"), J_UINT("messages", all->may_expire),
+                           J_STR("message", ING_EXPIRY_WARNING)));
+}
+
 void ing_inject_results_answer(struct delivery *d, struct pr_http_response *out)
 {
     struct inject_results *all = &d->results;
@@ -154,6 +165,8 @@ void ing_inject_results_answer(struct delivery *d, struct pr_http_response *out)
     /* A permanent failure counts only if no message was stored. */
     if (all->next_line > 0 || is_temporary(all->status) || all->accepted == 0)
         add_error(d, &head, out);
+    if (all->may_expire > 0)
+        add_warning(all, &head, out);
     pr_json(&head, J_UINT("accepted", all->accepted), J_IF(d->request.lenient, J_UINT("refused", all->refused)),
             J_IF(all->next_line > 0, J_UINT("next_line", all->next_line)), J_OPEN_ARRAY("messages"));
     /* The list may be large, so it is not copied. */

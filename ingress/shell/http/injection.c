@@ -80,7 +80,8 @@ static void on_committed(void *owner, enum ing_spool_status status, struct pr_sl
 {
     struct injection *in = owner;
     memcpy(in->id, id.ptr, PR_MIN(id.len, (size_t)WIRE_QUEUE_ID_LEN));
-    end(in, status == ING_SPOOL_KNOWN ? ING_SPOOL_OK : status);
+    in->may_expire = status == ING_SPOOL_MAY_EXPIRE;
+    end(in, status == ING_SPOOL_KNOWN || in->may_expire ? ING_SPOOL_OK : status);
 }
 
 static void on_refused(void *owner, const struct ing_verdict *verdict)

@@ -416,7 +416,8 @@ static void on_committed(void *owner, enum ing_spool_status status, struct pr_sl
     struct connection *c = owner;
     struct in_hand *in_hand = c->worker->shared->in_hand;
     set_upload(c, NULL);
-    if (status == ING_SPOOL_OK || status == ING_SPOOL_KNOWN) /* the message did not make the process fail */
+    bool stored = status == ING_SPOOL_OK || status == ING_SPOOL_KNOWN || status == ING_SPOOL_MAY_EXPIRE;
+    if (stored) /* the message did not make the process fail */
         pr_in_hand_back(in_hand, c->worker->index, pr_in_hand_take(in_hand, c->worker->index, c->checks.context.found.work));
     ing_connection_step(c, (struct ing_event){.kind = ING_EV_COMMITTED, .status = status, .id = id});
 }

@@ -5,6 +5,7 @@
  * A large content leaves alone and is not copied: the bus and the upload share it, because it may be needed again. */
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
+#include "ingress/shell/spool/backlogs.h"
 #include "ingress/shell/spool/spool_internal.h"
 
 static struct upload *upload_of(struct ing_item *it)
@@ -140,7 +141,7 @@ static const enum ing_answer answers[WIRE_ACK_NR] = {
     [WIRE_ACK_SLOW_DOWN] = ING_ANSWER_SLOW_DOWN,
 };
 
-static void finish(struct upload *u, enum ing_fate verdict, uint64_t msg_id, bool known)
+static void finish(struct upload *u, enum ing_fate verdict, uint64_t msg_id, enum ing_spool_status if_stored)
 {
     static const enum ing_spool_status statuses[] = {
         [ING_FATE_STORED] = ING_SPOOL_OK,           [ING_FATE_UNAVAILABLE] = ING_SPOOL_UNAVAILABLE,
@@ -150,7 +151,7 @@ static void finish(struct upload *u, enum ing_fate verdict, uint64_t msg_id, boo
     };
     ing_shares_hear(u, statuses[verdict]);
     if (verdict != ING_FATE_WAIT)
-        ing_upload_finish(u, known && verdict == ING_FATE_STORED ? ING_SPOOL_KNOWN : statuses[verdict], msg_id);
+        ing_upload_finish(u, verdict == ING_FATE_STORED ? if_stored : statuses[verdict], msg_id);
 }
 
 /* If an answer was lost, the queue may know the message from this very upload. Its id begins with the time of storing. */
@@ -163,6 +164,14 @@ static bool was_imported_before(const struct upload *u, const struct wire_enqueu
     return !u->item.maybe_stored || (a->msg_id >> ID_TIME_SHIFT) + CLOCKS_DIFFER_MS < began_ms;
 }
 
+static enum ing_spool_status stored_as(const struct upload *u, uint32_t shard, const struct wire_enqueue_ack_item *a,
+                                       pr_mono now)
+{
+    if (was_imported_before(u, a))
+        return ING_SPOOL_KNOWN;
+    return ing_backlogs_hear(u->spool->backlogs, shard, &a->backlog, now) ? ING_SPOOL_MAY_EXPIRE : ING_SPOOL_OK;
+}
+
 void ing_batch_on_ack(struct spool *sp, const struct pr_link *from, const struct wire_enqueue_ack *ack)
 {
     pr_mono now = pr_clock_now().mono;
@@ -173,7 +182,7 @@ void ing_batch_on_ack(struct spool *sp, const struct pr_link *from, const struct
             u->packing.body.missed++;
         if (u != NULL)
             finish(u, ing_book_answer(&sp->book, &u->item, from->node, ack->shard, answers[a->status], now), a->msg_id,
-                   was_imported_before(u, a));
+                   stored_as(u, ack->shard, a, now));
     }
     sp->dirty = true;
 }
@@ -182,5 +191,5 @@ void ing_batch_give_up(struct spool *sp, pr_mono now)
 {
     enum ing_fate fate;
     for (struct ing_item *it; (it = ing_book_give_up(&sp->book, now, &fate)) != NULL;)
-        finish(upload_of(it), fate, 0, false);
+        finish(upload_of(it), fate, 0, ING_SPOOL_OK);
 }

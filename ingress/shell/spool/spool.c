@@ -8,6 +8,7 @@
 #include "common/sys/clock.h"
 #include "common/wire/key_owners.h"
 #include "common/wire/version.h"
+#include "ingress/shell/spool/backlogs.h"
 #include "ingress/shell/spool/spool_internal.h"
 
 _Static_assert((int)PR_LINKS_MAX <= (int)ING_NODES_MAX, "the book knows a node by the index of its link");
@@ -218,6 +219,7 @@ static void on_links_closed(void *data)
     ing_packing_fini(&sp->packing);
     ing_shares_fini(&sp->shares);
     pr_map_fini(&sp->uploads);
+    ing_backlogs_free(sp->backlogs);
     pr_free(sp->node_id);
     pr_free(sp);
     if (on_closed != NULL)
@@ -237,6 +239,7 @@ int ing_spool_new(uv_loop_t *loop, const struct spool_options *o, struct spool *
     sp->node_id = pr_strndup(o->node_id.ptr, o->node_id.len);
     sp->intake = ING_INTAKE_NO_LEADER;
     pr_map_init(&sp->uploads, pr_random_seed());
+    sp->backlogs = ing_backlogs_new();
     ing_book_init(&sp->book, pr_choices_seed("ingress", o->lane));
     sp->book.key_route = ing_spool_key_route;
     sp->packing.metrics = o->metrics;

@@ -311,7 +311,7 @@ void ing_upload_finish(struct upload *u, enum ing_spool_status status, uint64_t 
     void *owner = u->owner;
     const struct spool_owner *ops = u->ops;
     pr_wire_queue_id_format(u->item.shard == ING_NO_SHARD ? 0 : u->item.shard, msg_id, id);
-    if (status == ING_SPOOL_OK && !u->meta.tells)
+    if ((status == ING_SPOOL_OK || status == ING_SPOOL_MAY_EXPIRE) && !u->meta.tells)
         pr_metric_observe_for(sp->o.metrics, IM_COMMIT, 0, 0, 0, pr_clock_us() - u->committed_us, id, pr_clock_now().wall.ms);
     ing_upload_abort(u);
     ops->committed(owner, status, pr_slice(id, WIRE_QUEUE_ID_LEN));

@@ -2,13 +2,14 @@
 #include "common/conf/delivery/warmup.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
-#include "scheduler/core/warmup.h"
+#include "scheduler/core/warmup_volume.h"
+#include "scheduler/shard/limits/budget_rows.h"
 
 struct budget {
     struct pr_slice name;
     struct warmup_record record; /* as of today */
     uint64_t allowed;
-    struct pr_warmup plan;
+    struct quota_calendar plan;
 };
 
 /* False: another node keeps it, or it has no calendar any more. */
@@ -23,9 +24,9 @@ static bool look_up(struct node *n, const struct pr_config *c, const struct pr_c
     if (found && pr_row_read(sched_shard_stage(n->replicas.of[shard]), &row, &arena) == 0)
         found = sched_warmup_decode(row.bytes, &ret->record) == 0;
     if (found) {
-        (void)sched_warmup_turn(&ret->record, w.first_day, pr_clock_now().wall);
-        ret->allowed = sched_warmup_budget(&ret->record, w.days, w.n_days);
-        ret->plan = w;
+        ret->plan = sched_calendar_of(c, &w, sched_by_volume_day(&n->replicas));
+        (void)sched_warmup_advance(&ret->record, &ret->plan, pr_clock_now().wall);
+        ret->allowed = sched_warmup_amount(&ret->record, &ret->plan);
     }
     pr_arena_fini(&arena);
     return found;
@@ -42,7 +43,8 @@ static void each(struct node *n, const struct pr_config *c, const struct pr_conf
         if (pr_config_provider_named(c, name) == NULL && !pr_slice_eq_str(name, PR_WARMUP_OTHER) && look_up(n, c, s, name, &b))
             fn(data, &b);
     }
-    if (look_up(n, c, s, PR_SLICE_LIT(PR_WARMUP_OTHER), &b))
+    struct pr_warmup rest; /* "other", or a relay's cap */
+    if (pr_config_warmup(c, pr_slice_str(s->name), PR_SLICE_LIT(PR_WARMUP_OTHER), &rest) && look_up(n, c, s, rest.budget, &b))
         fn(data, &b);
 }
 
@@ -51,9 +53,17 @@ static void write_one(void *data, const struct budget *b)
     struct pr_buf *out = data;
     const struct warmup_record *r = &b->record;
     bool over = b->allowed == UINT64_MAX;
-    pr_json(out, J_OPEN_OBJECT(NULL), J_SLICE("for", b->name), J_UINT("day", sched_warmup_step(r)), J_OR_NULL(!over, J_UINT("budget", b->allowed)),
-            J_OR_NULL(!over, J_UINT("used", PR_MIN(r->lent, b->allowed))), J_OR_NULL(r->bad && !over, J_STR("paused", r->why)),
-            J_UINT("start", b->plan.first_day * 86400), J_OPEN_ARRAY("plan"));
+    pr_json(out, J_OPEN_OBJECT(NULL), J_SLICE("for", b->name), J_UINT("day", b->plan.cap ? 1 : sched_warmup_step(r)), J_OR_NULL(!over, J_UINT("budget", b->allowed)),
+            J_OR_NULL(!over, J_UINT("used", PR_MIN(r->lent, b->allowed))), J_OR_NULL(r->bad && !over, J_STR("paused", r->why)));
+    if (!over && (b->plan.by_volume || b->plan.cap))
+        pr_json(out, J_UINT("accepted", sched_warmup_accepted(r)),
+                J_UINT("reserve", sched_warmup_reserve(r, &b->plan, MAIL_CLASS_BULK, pr_clock_now().wall)),
+                J_IF(b->plan.by_volume, J_UINT("needed", sched_warmup_needed(b->allowed))));
+    if (b->plan.cap) {
+        pr_json(out, J_BOOL("cap", true), J_CLOSE_OBJECT);
+        return;
+    }
+    pr_json(out, J_UINT("start", b->plan.first_day * 86400), J_OPEN_ARRAY("plan"));
     for (size_t i = 0; i < b->plan.n_days; i++)
         pr_json(out, J_UINT(NULL, b->plan.days[i]));
     pr_json(out, J_CLOSE_ARRAY, J_CLOSE_OBJECT);

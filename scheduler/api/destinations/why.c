@@ -100,10 +100,17 @@ static void say_no_deliverer(const struct why *w, struct pr_buf *out)
 static void say_spent(const struct why *w, struct pr_buf *out)
 {
     const uint64_t day_ms = 24ULL * 3600 * 1000;
-    pr_buf_printf(out, "The source %s has reached today's warm-up limit (sources[].warmup.start, ", w->lost->spent->name);
-    if (!pr_config_where(w->config, "sources[].warmup.start", w->lost->spent, out))
+    const struct pr_conf_source *s = w->lost->spent;
+    uint64_t today = w->now_ms / day_ms;
+    bool begun = s->warmup.first_day <= today, capped = s->daily_cap > 0;
+    const char *setting = capped ? "sources[].daily_cap" : "sources[].warmup.start";
+    const char *state = capped ? "reached its daily cap" : begun ? "reached today's warm-up limit" : "not begun its warm-up";
+    pr_buf_printf(out, "The source %s has %s (%s, ", s->name, state, setting);
+    if (!pr_config_where(w->config, setting, s, out))
         pr_buf_str(out, "the default");
-    put_time("; `postrider sources`), so its mail waits until ", (w->now_ms / day_ms + 1) * day_ms, w->now_ms, out);
+    if (begun && (capped || w->config->delivery.warmup_by_volume))
+        pr_buf_str(out, "; the reserve for transactional mail shrinks at 23:00 UTC");
+    put_time("; `postrider sources`), so its mail waits until ", (begun ? today + 1 : s->warmup.first_day) * day_ms, w->now_ms, out);
 }
 
 static void say_lost(const struct why *w, struct pr_buf *out)

@@ -77,6 +77,12 @@ export async function campaignProgress(view) {
 const providerOf = budget => (budget.for === 'other' ? '' : budget.for);
 const seriesOf = (budget, sent) => sent.rows.find(r => r.key.provider === providerOf(budget))?.series;
 
+/* A budget that follows accepted mail has a plan only from today on. */
+function planned(budget, day, today) {
+  if (!budget.needed) return budget.plan[day];
+  return day < today ? null : budget.plan[budget.day - 1 + day - today - (budget.paused && day > today ? 1 : 0)];
+}
+
 function planChart(view, budget, sent) {
   const today = Math.floor((now() - budget.start) / DAY),
     provider = providerOf(budget),
@@ -99,24 +105,26 @@ function planChart(view, budget, sent) {
     series: [
       bar('delivered', 'ok'),
       bar('bounced', 'bad'),
-      { label: 'plan', colour: 'in', dash: 'dashed', values: times.map((_, i) => budget.plan[i] ?? null) },
+      { label: 'plan', colour: 'in', dash: 'dashed', values: times.map((_, i) => planned(budget, i, today) ?? null) },
     ],
   });
+}
+
+function budgetState(b) {
+  const behind = Math.floor((now() - b.start) / DAY) + 1 - b.day;
+  if (!b.day) return ['', 'not started'];
+  if (b.paused) return ['bad', 'paused'];
+  if (b.accepted < b.needed) return ['', `${number(b.needed - b.accepted)} more to grow`];
+  if (b.needed) return ['ok', 'grows tomorrow'];
+  return behind > 0 ? ['late', `${plural(behind, 'day')} behind`] : ['ok', 'on plan'];
 }
 
 function budgetRow(view, b, sent) {
   const series = seriesOf(b, sent),
     today = series ? series.delivered.at(-1) + series.bounced.at(-1) : 0,
     midnight = sent.times.at(-1);
-  const behind = Math.floor((now() - b.start) / DAY) + 1 - b.day,
-    provider = providerOf(b);
-  const [kind, word] = !b.day
-    ? ['', 'not started']
-    : b.paused
-      ? ['bad', 'paused']
-      : behind > 0
-        ? ['late', `${plural(behind, 'day')} behind`]
-        : ['ok', 'on plan'];
+  const provider = providerOf(b),
+    [kind, word] = budgetState(b);
   return h(
     'tr',
     {},

@@ -1,6 +1,7 @@
 #include "scheduler/shard/limits/quota_rows.h"
 
 #include "common/conf/delivery/warmup.h"
+#include "scheduler/shard/limits/budget_rows.h"
 #include "scheduler/shard/limits/shard_quota.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
@@ -29,6 +30,7 @@ bool sched_shard_quota_store(void *data, uint64_t id, const struct quota_spent *
         struct pr_buf value = {0};
         sched_warmup_encode(spent->warmup, &value);
         row = (struct pr_row){ROW_WARMUP, spent->name, .bytes = pr_arena_take(&s->turn, &value)};
+        (void)sched_shard_copy_budget(s, &row);
     }
     return sched_shard_put(s, &row, &ops, &(struct budget_wait){id, spent->period, spent->spent}) == 0;
 }
@@ -81,7 +83,9 @@ static bool on_warmup(void *data, const struct pr_row *row)
     if (sched_warmup_decode(row->bytes, &r) != 0) /* of a newer version: nothing more is sent on this day */
         r = (struct warmup_record){.day = today, .lent = UINT64_MAX / 2};
     if (r.day + KEPT_DAYS < today && !pr_config_warmup_named(x->s->config, source, budget, &w)) {
-        (void)!sched_shard_put(x->s, &(struct pr_row){ROW_WARMUP, name, .gone = true}, NULL, NULL);
+        const struct pr_row gone = {ROW_WARMUP, name, .gone = true};
+        (void)!sched_shard_put(x->s, &gone, NULL, NULL);
+        (void)sched_shard_copy_budget(x->s, &gone);
         return true;
     }
     sched_quota_keeper_spent(x->k, &(struct quota_spent){name, warmup_day_ms, r.day, r.lent, &r});

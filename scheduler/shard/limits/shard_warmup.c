@@ -13,6 +13,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/delivery/warmup.h"
 #include "common/wire/version.h"
+#include "scheduler/shard/limits/budget_rows.h"
 #include "scheduler/shard/limits/shard_quota.h"
 #include "scheduler/shard/limits/shard_silence.h"
 #include "scheduler/shard/shard_clock.h"
@@ -21,6 +22,7 @@
 #include "scheduler/state/stop_book.h"
 
 enum { FLOWS_PER_TURN = 256, FLOWS_PER_SECOND = 20000, REMIND_MS = 10000, TRIED_MARK = 0x1d };
+#define NOTICE_MARK ",~notice" /* among drawn sources it names no pool, so older versions ignore it */
 
 /* Exists while this node leads the shard and there are new sources. */
 struct shard_warmup {
@@ -29,6 +31,7 @@ struct shard_warmup {
     uint64_t moves, day; /* as the flows of this turn know them */
     bool lent;           /* likewise: all members lend budgets as quotas */
     pr_mono remind_at;
+    uint64_t by_volume_day; /* budget_rows.h; 0: not read yet */
 };
 
 /* Older members lend budgets in a way of their own, so until they are gone mail uses other sources. */
@@ -36,6 +39,17 @@ static bool is_lent(const struct shard *s) { return sched_shard_may_use(s, WIRE_
 static uint64_t today(struct shard *s) { return sched_shard_now(s).wall.ms / warmup_day_ms; }
 
 /* ---- the keeper ---- */
+
+static uint64_t by_volume_day(const struct shard *s)
+{
+    if (s->warmup == NULL || s->o.replicas == NULL)
+        return 0;
+    if (!s->config->delivery.warmup_by_volume)
+        s->warmup->by_volume_day = 0;
+    else if (s->warmup->by_volume_day == 0)
+        s->warmup->by_volume_day = sched_by_volume_day(s->o.replicas);
+    return s->warmup->by_volume_day;
+}
 
 bool sched_shard_warmup_calendar(void *data, struct pr_slice name, struct quota_calendar *ret)
 {
@@ -45,7 +59,8 @@ bool sched_shard_warmup_calendar(void *data, struct pr_slice name, struct quota_
     if (!pr_config_warmup_named(s->config, source, budget, &w))
         return false;
     bool suspended = sched_stop_book_names(s->o.stops, SUSPENSION_SOURCE, source);
-    *ret = (struct quota_calendar){w.days, w.n_days, w.first_day, .trouble = pr_slice_str(suspended ? "the source is suspended" : "")};
+    *ret = sched_calendar_of(s->config, &w, by_volume_day(s));
+    ret->trouble = pr_slice_str(suspended ? "the source is suspended" : "");
     return true;
 }
 
@@ -107,10 +122,51 @@ struct pr_slice sched_shard_warmup_pool(struct shard *s, uint32_t flow_id, struc
 
 void sched_shard_warmup_parse(struct flow_entry *f, struct pr_slice pool) { f->pool = pr_slice_cut(pool, TRIED_MARK, &f->tried); }
 
+struct pr_slice sched_shard_warmup_exempt(struct shard *s, struct pr_slice drawn)
+{
+    if (s->warmup == NULL || !s->config->delivery.warmup_by_volume || drawn.len + strlen(NOTICE_MARK) > CMD_NAME_MAX)
+        return drawn;
+    return pr_arena_format(&s->turn, "%.*s" NOTICE_MARK, PR_SLICE_ARG(drawn));
+}
+
+bool sched_shard_warmup_is_exempt(const struct shard *s, const struct flow_entry *f)
+{
+    return s->config->delivery.warmup_by_volume && pr_slice_iends(f->pool, PR_SLICE_LIT(NOTICE_MARK));
+}
+
+static bool is_accepted(const struct wire_result *r)
+{
+    for (size_t i = 0; i < r->n_rcpts; i++)
+        if (r->rcpts[i].outcome == MAIL_OUTCOME_DELIVERED)
+            return true;
+    return false;
+}
+
+void sched_shard_warmup_result(struct shard *s, uint32_t flow_id, const struct wire_result *r)
+{
+    const struct flow_entry *f = s->warmup == NULL || !is_lent(s) ? NULL : pr_map_get(&s->flow_ids, flow_id);
+    struct pr_warmup w;
+    struct pr_buf name = {0};
+    if (f == NULL || !is_accepted(r) || sched_shard_warmup_is_exempt(s, f))
+        return;
+    const struct sched_ref ref = {r->ref.msg_id, r->ref.group, r->ref.attempt_id};
+    struct pr_slice source = sched_attempt_source(s->sched, &ref); /* empty for a repeated result */
+    struct pr_slice destination = pr_slice_str(f->refusing != NULL ? f->refusing : f->destination);
+    if (!pr_config_warmup(s->config, source, destination, &w) || !(w.cap || s->config->delivery.warmup_by_volume))
+        return;
+    uint32_t keeper = name_of(s, source, w.budget, &name);
+    sched_quota_accepted(s->sched, pr_buf_slice(&name), keeper, f->class_);
+    pr_buf_fini(&name);
+}
+
 bool sched_shard_warmup_counted(struct shard *s, const struct flow_entry *f, const char *source)
 {
     struct pr_slice name;
     uint64_t day;
+    if (sched_shard_warmup_is_exempt(s, f)) {
+        const struct pr_conf_source *from = pr_config_source_named(s->config, pr_slice_str(source));
+        return from != NULL && from->warmup.first_day <= today(s);
+    }
     return f->tried.len > 0 && pr_parse_u64(pr_slice_cut(f->tried, '/', &name), UINT64_MAX, &day) == 0 && day == today(s) && pr_slice_eq_str(name, source);
 }
 
@@ -164,7 +220,7 @@ void sched_shard_warmup_heard(struct shard *s, const struct silence *x)
 {
     struct pr_warmup w;
     bool holds = !x->gone && x->stored && x->until_ms > sched_shard_now(s).wall.ms;
-    if (s->warmup != NULL && holds && x->about == MAIL_SILENCE_SOURCE && pr_config_warmup(s->config, x->name, x->destination, &w))
+    if (s->warmup != NULL && holds && x->about == MAIL_SILENCE_SOURCE && pr_config_warmup(s->config, x->name, x->destination, &w) && !w.cap)
         complain(s, x->name, w.budget, x->reply.len > 0 ? x->reply : x->rule);
 }
 
@@ -173,7 +229,7 @@ void sched_shard_warmup_slowed(struct shard *s, struct pr_slice path, const stru
     struct pr_warmup w;
     struct pr_slice destination, source = pr_slice_cut(path, '\0', &destination);
     bool slowed = (l->per_hour != 0 || l->paused_ms != 0) && l->rate_evidence_ms / warmup_day_ms == today(s);
-    if (s->warmup != NULL && slowed && s->config->adaptive_replies && pr_config_warmup(s->config, source, destination, &w))
+    if (s->warmup != NULL && slowed && s->config->adaptive_replies && pr_config_warmup(s->config, source, destination, &w) && !w.cap)
         complain(s, source, w.budget, l->rate_evidence);
 }
 
@@ -197,6 +253,7 @@ static void second(struct shard *s)
         return;
     w->remind_at = pr_mono_add(now.mono, REMIND_MS);
     remind(s);
+    (void)!pr_rows_each(s->stage, ROW_WARMUP, "", sched_shard_copy_budget, s);
 }
 
 /* ---- life ---- */

@@ -2,6 +2,7 @@
 
 #include "scheduler/shard/replicas.h"
 #include "scheduler/shard/shard_damage.h"
+#include "scheduler/shard/writes.h"
 
 static uint64_t applied_now(const struct replicas *r, uint64_t *ret_revision)
 {
@@ -33,6 +34,17 @@ bool sched_shard_zero_leave(struct shard *s, const struct shard_zero *z)
     bool intact = applied_now(s->o.replicas, &revision) >= z->applied;
     sched_replicas_leave(s->o.replicas, z->ticket);
     return intact;
+}
+
+void sched_shard_zero_update(struct shard *s, enum pr_row_kind kind, struct pr_slice name, struct pr_slice value)
+{
+    struct shard_zero z;
+    struct pr_row stored = {kind, .name = name};
+    if (s->o.writes == NULL || s->o.replicas == NULL || !sched_shard_zero_enter(s, &z))
+        return;
+    (void)!pr_row_read(z.stage, &stored, &s->turn);
+    if (sched_shard_zero_leave(s, &z) && !pr_slice_eq(stored.bytes, value))
+        (void)!sched_write_row(s->o.writes, 0, &(struct pr_row){kind, name, .gone = value.len == 0, .bytes = value}, 0);
 }
 
 bool sched_shard_zero_is_led(const struct shard *s)

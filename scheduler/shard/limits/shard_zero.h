@@ -3,6 +3,7 @@
 #define PR_SCHEDULER_SHARD_LIMITS_SHARD_ZERO_H
 
 #include "scheduler/shard/shard_internal.h"
+#include "scheduler/storage/queue/rows.h"
 
 struct shard_zero {
     struct stage *stage;
@@ -15,6 +16,8 @@ struct shard_zero {
 bool sched_shard_zero_enter(struct shard *s, struct shard_zero *ret);
 /* False: it has lost its state meanwhile, so what was read is void. */
 bool sched_shard_zero_leave(struct shard *s, const struct shard_zero *z);
+/* Sends shard 0 this row of BYTES, once, unless the replica has it already. An empty value deletes the row. */
+void sched_shard_zero_update(struct shard *s, enum pr_row_kind kind, struct pr_slice name, struct pr_slice value);
 /* As far as this node has heard; true without a cluster. */
 bool sched_shard_zero_is_led(const struct shard *s);
 

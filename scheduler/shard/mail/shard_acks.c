@@ -1,6 +1,7 @@
 #include "scheduler/shard/mail/shard_acks.h"
 
 #include "common/base/alloc.h"
+#include "scheduler/shard/limits/shard_backlog.h"
 #include "scheduler/shard/shard_parts.h"
 
 /* For one lane, sent together at the end of the turn. */
@@ -54,6 +55,8 @@ static void flush_acks(struct shard *s)
     for (size_t i = 0; i < e->lists.n; i++) {
         struct ack_list *a = &e->lists.items[i];
         e->bytes += a->bytes;
+        for (size_t k = 0; k < a->acks.n; k++)
+            sched_shard_backlog_add(s, &a->acks.items[k]);
         for (size_t at = 0; at < a->acks.n; at += WIRE_BATCH_MAX) {
             struct wire_msg m = {
                 .type = WIRE_ENQUEUE_ACK,

@@ -8,6 +8,7 @@
 #include "common/sys/in_hand.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/limits/shard_schedules.h"
+#include "scheduler/shard/limits/shard_backlog.h"
 #include "scheduler/shard/limits/shard_blocked.h"
 #include "scheduler/shard/limits/shard_room.h"
 #include "scheduler/shard/limits/shard_warmup.h"
@@ -336,6 +337,8 @@ static void on_result(struct shard *s, const struct peer *from, const struct wir
     struct pr_slice pool = {0};
     if (w.n_pending > 0 && !r.unheard)
         pool = sched_shard_warmup_pool(s, w.group.flow_id, sched_attempt_source(s->sched, &ref));
+    if (pr_mail_kind(w.envelope.kind)->counted)
+        sched_shard_warmup_result(s, w.group.flow_id, in);
     int rc = sched_result(s->sched, sched_shard_now(s), &r, &decision);
     if (rc == PR_ECLOSED)
         acknowledge(s, from, &ref); /* the job was lost with its lane and is ready again, so there is nothing to commit */
@@ -343,6 +346,8 @@ static void on_result(struct shard *s, const struct peer *from, const struct wir
         return;
     if (decision.expire)
         expire_pending(&w);
+    if (decision.current && w.n_pending == 0)
+        sched_shard_backlog_remove(s, &w.msg, &w.group);
     report_success(s, &w, MAIL_TAKEN_RELAYED, MAIL_DSN_RELAYED);
     report_success(s, &w, MAIL_TAKEN_DELIVERED, MAIL_DSN_DELIVERED);
     if (w.readable && w.envelope.timing.by_mode != MAIL_BY_NONE)

@@ -12,6 +12,7 @@
 #include "common/mail/address.h"
 #include "common/mail/returns.h"
 #include "common/mail/routing_key.h"
+#include "scheduler/shard/limits/shard_warmup.h"
 #include "scheduler/shard/mail/shard_unpack.h"
 #include "scheduler/shard/reports/shard_history.h"
 #include "scheduler/shard/shard_batch.h"
@@ -157,7 +158,7 @@ static struct cmd_enqueue *dsn_command(struct shard *s, const struct qread_msg *
                               .body = content,
                               .groups = encode_groups(s, &e, now.wall.ms),
                               .n_groups = (uint32_t)e.n_groups};
-    c->pool = source_of(s, msg, c);
+    c->pool = sched_shard_warmup_exempt(s, source_of(s, msg, c));
     pr_buf_fini(&sender);
     return c;
 }

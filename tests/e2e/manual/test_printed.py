@@ -1,7 +1,6 @@
 """Output that the manual prints, beside what the programs say in that situation; and the main.cf that it prints, at work in Postfix. Each test has
 a network of its own, with the addresses and ports of the pages."""
 import contextlib
-import datetime
 import os
 import re
 import subprocess
@@ -56,10 +55,10 @@ def test_what_you_see(box):
     assert masked(said, *varies)[:len(printed)] == printed
 
 
-def test_third_day_of_a_warm_up(box):
+def test_first_day_of_a_warm_up(box):
     printed = block("sources.md", "NEW SOURCE")
     refusal = printed.split("because of: ")[1].strip()
-    settings = block("sources.md", "warmup: {start").replace("2027-01-04", f"'{today() - datetime.timedelta(days=2)}'")
+    settings = block("sources.md", "warmup: {start").replace("2027-01-04", f"'{today()}'")
     box.dns.mx("bigmail.example", (10, "mx.dest.example"))
     box.start(config=merge(yaml.safe_load(settings), {"queue": {"retry": ["1h"]}}))
 
@@ -70,8 +69,8 @@ def test_third_day_of_a_warm_up(box):
             submit(box, missing, domain)
             box.sink.wait(n=before + missing)
 
-    send_from_out3(57, "bigmail.example")
-    send_from_out3(109, "dest.example")
+    send_from_out3(27, "bigmail.example")
+    send_from_out3(44, "dest.example")
     refused = threading.Event()
     box.sink.rules["mail"] = lambda session, _: (refused.set() or refusal) if session.peer[0] == "192.0.2.13" else None
     while not refused.is_set():

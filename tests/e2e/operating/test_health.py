@@ -26,7 +26,7 @@ def test_mail_that_waits_as_configured(box):
     warming = {
         "name": "new",
         "ipv4": "127.0.8.1",
-        "warmup": {"start": time.strftime("%F", time.gmtime(time.time())), "days": [2]},
+        "warmup": {"start": time.strftime("%F", time.gmtime(time.time())), "days": [3]},
     }
     box.start(
         config={

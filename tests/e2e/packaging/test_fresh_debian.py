@@ -208,9 +208,9 @@ def test_first_mailing_and_first_metrics(package):
         m.install(inline("first-metrics.md", "sudo apt install"))
         sender = Sender(m, stack)
         a_list_of_readers(sender)
-        wait_until(lambda: m.run("date -u +%H%M").stdout < "2355", 400, "a day with time for one warm-up budget", poll=5)
+        wait_until(lambda: m.run("date -u +%H%M").stdout < "2255", 4000, "time before a reserve is released", poll=5)
         sender.follow("first-mailing.md")
-        assert len(sender.sink.all()) == 100
+        assert len(sender.sink.all()) == 60
         m.run("sudo sed -i '/warmup:/,+1d' /etc/postrider/postrider.yaml")  # today's budget is used up
         sender.follow("first-metrics.md")
         m.run("jq -e .panels " + inline("first-metrics.md", "/usr/share/doc/postrider/deploy/grafana"))

@@ -20,6 +20,7 @@ def warming(request):
     start = str(today() - datetime.timedelta(days=1))
     b.start(config={
         "queue": {"shards": 4, "retry": ["1s"], "delay_warning": "0s"},
+        "delivery": {"warmup_by_volume": False},
         "replies": [{"name": "enough", "match": "enough from you", "about": "source", "then": "wait", "for": "1h", "sample": REFUSAL}],
         "providers": [{"name": "bigmail", "domains": ["bigmail.example"]}, {"name": "grey", "domains": ["grey.example"]}],
         "sources": [{"name": "new", "ipv4": NEW, "warmup": {"start": start, "days": [5, BUDGET, 1000]}},
@@ -101,10 +102,10 @@ def test_a_complaint_stops_the_growth(warming):
 
 @pytest.mark.deadline(240)
 def test_budget_holds_when_a_scheduler_dies():
-    most = 60
+    most, reserve = 60, 5
     c = Cluster("warmup", {
         "queue": {"shards": 3, "retry": ["1s"], "delay_warning": "0s", "hold_time": "10s"},
-        "sources": [{"name": "new", "ipv4": NEW, "warmup": {"start": str(today()), "days": [most, most]}}, {"name": "old", "ipv4": OLD}],
+        "sources": [{"name": "new", "ipv4": NEW, "warmup": {"start": str(today()), "days": [most + reserve] * 2}}, {"name": "old", "ipv4": OLD}],
         "pools": [{"name": "default", "sources": ["new", "old"]}]})
     try:
         c.start()

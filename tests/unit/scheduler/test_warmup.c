@@ -56,6 +56,7 @@ static void test_record(void **state)
     struct pr_buf b = {0};
     (void)state;
     sched_warmup_encode(&r, &b);
+    b.len -= 64;        /* 0.5.0 ends after the reason */
     pr_buf_le32(&b, 3); /* what older versions add: a shard, its last question, and the tickets that it got */
     pr_buf_le64(&b, 1ULL << 40);
     pr_buf_le32(&b, 9);

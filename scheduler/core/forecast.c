@@ -1,0 +1,67 @@
+#include "scheduler/core/forecast.h"
+
+#include "common/base/alloc.h"
+#include "scheduler/core/warmup_volume.h"
+
+enum { DAYS_MAX = 366 };
+
+/* Uses what the class may have of the record's day until that time, and returns it. */
+static uint64_t fill_day(struct forecast_budget *b, enum mail_class class_, pr_wall until)
+{
+    struct warmup_record *r = &b->record;
+    uint64_t amount = sched_warmup_amount(r, &b->calendar), used = r->lent;
+    for (unsigned higher = 0; higher < class_; higher++) {
+        uint64_t expected = PR_MAX(r->accepted[higher], r->recent[higher]);
+        used += expected - r->accepted[higher];
+        r->accepted[higher] = expected;
+    }
+    used += sched_warmup_reserve(r, &b->calendar, class_, until);
+    r->accepted[class_] = amount;
+    return amount - PR_MIN(amount, used);
+}
+
+static uint64_t room_of(const struct forecast *f, struct forecast_budget b, pr_wall until)
+{
+    uint64_t room = 0;
+    pr_wall at = f->from;
+    for (unsigned day = 0; day <= DAYS_MAX && at.ms <= until.ms; day++) {
+        (void)sched_warmup_advance(&b.record, &b.calendar, at);
+        if (sched_warmup_amount(&b.record, &b.calendar) == UINT64_MAX)
+            return UINT64_MAX;
+        room += fill_day(&b, f->class_, until);
+        at.ms = (b.record.day + 1) * warmup_day_ms;
+    }
+    return room;
+}
+
+uint64_t sched_forecast_room(const struct forecast *f, pr_wall until)
+{
+    uint64_t sum = 0;
+    until.ms = PR_MAX(until.ms, f->from.ms);
+    for (size_t i = 0; i < f->n; i++) {
+        uint64_t room = room_of(f, f->budgets[i], until);
+        if (room == UINT64_MAX)
+            return room;
+        sum += room;
+    }
+    return sum;
+}
+
+pr_wall sched_forecast_last_opening(pr_wall time)
+{
+    uint64_t midnight = time.ms - time.ms % warmup_day_ms, release = midnight + warmup_day_ms - WARMUP_RELEASE_MS;
+    return (pr_wall){time.ms < release ? midnight : release};
+}
+
+pr_wall sched_forecast_end(const struct forecast *f, uint64_t messages)
+{
+    uint64_t low = f->from.ms / WARMUP_RELEASE_MS, never = low + DAYS_MAX * warmup_day_ms / WARMUP_RELEASE_MS;
+    for (uint64_t high = never; low < high;) {
+        uint64_t middle = low + (high - low) / 2;
+        if (sched_forecast_room(f, (pr_wall){middle * WARMUP_RELEASE_MS}) >= messages)
+            high = middle;
+        else
+            low = middle + 1;
+    }
+    return (pr_wall){low == never ? 0 : PR_MAX(low * WARMUP_RELEASE_MS, f->from.ms)};
+}
