@@ -32,17 +32,28 @@ static struct mail_heard event_of(const struct pr_report *r, const struct verp_n
     return e;
 }
 
-/* For a recipient whom the log does not find. The link in the returned header is ours, and counts only if it is of this
- * recipient. */
-static void name_by_link(const struct verp_rules *rules, const struct pr_report *r, const struct verp_name *name,
-                         struct pr_buf *room, struct mail_heard *e)
+static struct pr_slice token_of_link(const struct pr_report *r)
 {
     struct pr_slice rest, link = pr_slice_cut(pr_report_original_field(r, "List-Unsubscribe"), '>', &rest);
     size_t slash = pr_slice_rfind(link, '/');
+    return slash == SIZE_MAX ? PR_SLICE_LIT("") : pr_slice_cut(pr_slice_from(link, slash + 1), '?', &rest);
+}
+
+static bool is_for(const struct unsubscribe_wish *w, const struct verp_name *name)
+{
+    return w->shard == name->shard && w->msg_id == name->msg_id && w->group == name->group;
+}
+
+/* Names a recipient whom the log may not find. A token counts only beside the signed name of the same delivery, which
+ * expires. Mail that 0.5.0 has sent has only the link. */
+static void name_by_token(const struct feedback_keys *keys, const struct pr_report *r, const struct verp_name *name,
+                          struct pr_buf *room, struct mail_heard *e)
+{
     struct unsubscribe_wish w;
-    if (slash == SIZE_MAX ||
-        !pr_unsubscribe_read(&rules->keys, pr_slice_cut(pr_slice_from(link, slash + 1), '?', &rest), room, &w) ||
-        w.shard != name->shard || w.msg_id != name->msg_id || w.group != name->group)
+    struct pr_slice field = pr_report_original_field(r, RECIPIENT_FIELD);
+    bool proved = (pr_recipient_field_read(keys, field, room, &w) && is_for(&w, name)) ||
+                  (pr_unsubscribe_read(keys, token_of_link(r), room, &w) && is_for(&w, name));
+    if (!proved)
         return;
     e->recipient = w.address;
     e->tenant = w.tenant;
@@ -66,6 +77,6 @@ bool pr_report_event(const struct pr_report *r, const struct verp_rules *rules, 
     if (r->kind == PR_REPORT_DELAY || r->kind == PR_REPORT_SUCCESS)
         return false;
     *ret = event_of(r, name);
-    name_by_link(rules, r, name, room, ret);
+    name_by_token(&rules->keys, r, name, room, ret);
     return true;
 }

@@ -6,14 +6,20 @@
 
 enum { VERSION = 1, TAG_LEN = 16, PLAIN_MIN = 23, PLAIN_MAX = UNSUBSCRIBE_TOKEN_MAX / 4 * 3 - TAG_LEN };
 
+enum { FOLD_AT = 76 };
+
+/* Each use has its own key, so that the field's token does not work as a link. */
+static const char for_link[] = "unsubscribe", for_field[] = "recipient";
+
 /* Encrypting writes the tag, decrypting checks it. */
-static bool run_cipher(struct pr_slice secret, bool encrypt, struct pr_slice in, uint8_t tag[TAG_LEN], uint8_t *out)
+static bool run_cipher(struct pr_slice secret, const char *use, bool encrypt, struct pr_slice in, uint8_t tag[TAG_LEN],
+                       uint8_t *out)
 {
     uint8_t key[FEEDBACK_MAC_LEN];
     int n = 0;
     EVP_CIPHER *cipher = EVP_CIPHER_fetch(NULL, "AES-128-SIV", NULL);
     EVP_CIPHER_CTX *ctx = EVP_CIPHER_CTX_new();
-    bool ok = cipher != NULL && ctx != NULL && pr_feedback_mac(secret, PR_SLICE_LIT("unsubscribe"), key) &&
+    bool ok = cipher != NULL && ctx != NULL && pr_feedback_mac(secret, pr_slice_str(use), key) &&
               EVP_CipherInit_ex2(ctx, cipher, key, NULL, encrypt, NULL) == 1 &&
               (encrypt || EVP_CIPHER_CTX_ctrl(ctx, EVP_CTRL_AEAD_SET_TAG, TAG_LEN, tag) == 1) &&
               EVP_CipherUpdate(ctx, out, &n, (const uint8_t *)in.ptr, (int)in.len) == 1 && EVP_CipherFinal_ex(ctx, out + n, &n) == 1 &&
@@ -55,7 +61,8 @@ static bool decode(struct pr_slice token, struct pr_buf *out)
 
 /* ---- tokens ---- */
 
-bool pr_unsubscribe_token(const struct feedback_keys *keys, const struct unsubscribe_wish *w, struct pr_buf *out)
+static bool make_token(const struct feedback_keys *keys, const char *use, const struct unsubscribe_wish *w,
+                       struct pr_buf *out)
 {
     uint8_t raw[TAG_LEN + PLAIN_MAX];
     struct pr_buf plain = {0};
@@ -71,11 +78,26 @@ bool pr_unsubscribe_token(const struct feedback_keys *keys, const struct unsubsc
     if (w->tags.len > 0 && plain.len + 2 + w->tags.len <= PLAIN_MAX)
         pr_buf_len16(&plain, w->tags);
     bool ok = keys->n > 0 && w->shard <= UINT8_MAX && plain.len <= PLAIN_MAX &&
-              run_cipher(keys->secrets[0], true, pr_buf_slice(&plain), raw, raw + TAG_LEN);
+              run_cipher(keys->secrets[0], use, true, pr_buf_slice(&plain), raw, raw + TAG_LEN);
     if (ok)
         encode(pr_slice(raw, TAG_LEN + plain.len), out);
     pr_buf_fini(&plain);
     return ok;
+}
+
+bool pr_unsubscribe_token(const struct feedback_keys *keys, const struct unsubscribe_wish *w, struct pr_buf *out)
+{
+    return make_token(keys, for_link, w, out);
+}
+
+void pr_recipient_field(const struct feedback_keys *keys, const struct unsubscribe_wish *w, struct pr_buf *out)
+{
+    struct pr_buf token = {0};
+    if (make_token(keys, for_field, w, &token))
+        pr_buf_str(out, RECIPIENT_FIELD ":");
+    for (size_t at = 0, n = FOLD_AT - strlen(RECIPIENT_FIELD); at < token.len; at += n, n = FOLD_AT)
+        pr_buf_printf(out, " %.*s\r\n", PR_SLICE_ARG(pr_slice_head(pr_slice_from(pr_buf_slice(&token), at), n)));
+    pr_buf_fini(&token);
 }
 
 bool pr_unsubscribe_link(const struct feedback_keys *keys, const struct unsubscribe_wish *w, struct pr_slice url, struct pr_buf *out)
@@ -106,7 +128,8 @@ static bool parse(struct pr_slice plain, struct unsubscribe_wish *ret)
     return ok && (plain.len == 0 || pr_get_len16(&plain, &ret->tags) == 0);
 }
 
-bool pr_unsubscribe_read(const struct feedback_keys *keys, struct pr_slice token, struct pr_buf *room, struct unsubscribe_wish *ret)
+static bool read_token(const struct feedback_keys *keys, const char *use, struct pr_slice token, struct pr_buf *room,
+                       struct unsubscribe_wish *ret)
 {
     struct pr_buf raw = {0};
     bool ok = false;
@@ -115,11 +138,28 @@ bool pr_unsubscribe_read(const struct feedback_keys *keys, struct pr_slice token
         struct pr_slice secret_text = pr_slice_from(pr_buf_slice(&raw), TAG_LEN);
         uint8_t *plain = (uint8_t *)pr_buf_reserve(room, secret_text.len);
         for (size_t i = 0; i < keys->n && !ok; i++)
-            ok = run_cipher(keys->secrets[i], false, secret_text, (uint8_t *)raw.ptr, plain);
+            ok = run_cipher(keys->secrets[i], use, false, secret_text, (uint8_t *)raw.ptr, plain);
         room->len = ok ? secret_text.len : 0;
     }
     pr_buf_fini(&raw);
     return ok && parse(pr_buf_slice(room), ret);
+}
+
+bool pr_unsubscribe_read(const struct feedback_keys *keys, struct pr_slice token, struct pr_buf *room,
+                         struct unsubscribe_wish *ret)
+{
+    return read_token(keys, for_link, token, room, ret);
+}
+
+bool pr_recipient_field_read(const struct feedback_keys *keys, struct pr_slice value, struct pr_buf *room,
+                             struct unsubscribe_wish *ret)
+{
+    char token[UNSUBSCRIBE_TOKEN_MAX + 1];
+    size_t n = 0;
+    for (size_t i = 0; i < value.len && n < sizeof token; i++)
+        if ((unsigned char)value.ptr[i] > ' ')
+            token[n++] = value.ptr[i];
+    return n > 0 && read_token(keys, for_field, pr_slice(token, n), room, ret);
 }
 
 /* Without escapes, both encodings have name and value as they are. The token proves the right; this only tells a click from a program that

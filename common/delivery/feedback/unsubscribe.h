@@ -3,6 +3,9 @@
  * A token holds all that an unsubscription needs, so it outlasts the message and the log. It is encrypted and authenticated
  * (AES-SIV, RFC 5297) and written in base64url. Links stay in mailboxes for years: the form has to stay.
  *
+ * RECIPIENT_FIELD has a token of the same form under another key. A bounce or complaint that returns it proves
+ * recipient and tenant without the log.
+ *
  * Owns: nothing. Thread: any. */
 #ifndef PR_FEEDBACK_UNSUBSCRIBE_H
 #define PR_FEEDBACK_UNSUBSCRIBE_H
@@ -12,6 +15,8 @@
 
 /* Together they fit one line of a header (RFC 5322 2.1.1). */
 enum { UNSUBSCRIBE_URL_MAX = 120, UNSUBSCRIBE_TOKEN_MAX = 856 };
+
+#define RECIPIENT_FIELD "X-Postrider-Recipient"
 
 struct unsubscribe_wish {
     uint32_t shard;
@@ -32,6 +37,11 @@ void pr_unsubscribe_fields(struct pr_slice link, struct pr_buf *out);
 /* *ret borrows from room. False: it is no token of ours. */
 PR_MUST_USE bool pr_unsubscribe_read(const struct feedback_keys *keys, struct pr_slice token, struct pr_buf *room,
                                      struct unsubscribe_wish *ret);
+/* Appends RECIPIENT_FIELD with its CRLF, or nothing if no token can be made. */
+void pr_recipient_field(const struct feedback_keys *keys, const struct unsubscribe_wish *w, struct pr_buf *out);
+/* Like pr_unsubscribe_read, for the value of that field, however it is folded. */
+PR_MUST_USE bool pr_recipient_field_read(const struct feedback_keys *keys, struct pr_slice value, struct pr_buf *room,
+                                         struct unsubscribe_wish *ret);
 /* Does the body of a POST say List-Unsubscribe=One-Click, URL-encoded or as multipart/form-data? */
 bool pr_unsubscribe_is_asked(struct pr_slice body);
 

@@ -24,10 +24,10 @@ void dlv_job_own_fields(const struct dlv_worker *w, struct job *job)
     bool all_lists = (e->protections & MAIL_PROTECT_ALL_LISTS) != 0;
     struct pr_slice list = all_lists ? PR_SLICE_LIT("") : e->list;
     struct pr_slice tags = all_lists || !in_body ? PR_SLICE_LIT("") : e->data.tags;
-    const struct unsubscribe_wish wish = {name.shard, name.msg_id, name.group, e->class_, e->tenant, list, e->campaign,
-                                          job->group.rcpts[0].address, tags};
+    struct unsubscribe_wish wish = {name.shard, name.msg_id, name.group, e->class_, e->tenant, list, e->campaign,
+                                    job->group.rcpts[0].address, tags};
     struct verp_rules rules;
-    struct pr_buf fields = {0}, link = {0};
+    struct pr_buf fields = {0}, link = {0}, proof = {0};
     pr_config_verp_rules(w->set->config, &rules);
     /* Mail goes without what cannot be made: the keys are gone, or the address is longer than RFC 5321 allows. */
     if ((e->unsubscribe || in_body) && f->unsubscribe.url != NULL)
@@ -44,6 +44,22 @@ void dlv_job_own_fields(const struct dlv_worker *w, struct job *job)
     if (f->n_complaint_addresses > 0)
         (void)!pr_verp_field(&rules, &name, sent_at(e), &fields);
     job->own_fields = pr_arena_take(&job->arena, &fields);
+    wish.list = e->list;
+    wish.tags = PR_SLICE_LIT("");
+    if (f->n_complaint_addresses > 0 || e->verp)
+        pr_recipient_field(&rules.keys, &wish, &proof);
+    job->proof = pr_arena_take(&job->arena, &proof);
+}
+
+void dlv_job_add_proof(const struct dlv_worker *w, struct job *job)
+{
+    bool gets_reports = w->set->config->feedback.n_complaint_addresses > 0 || job->mail.return_path.len > 0;
+    struct pr_buf fields = {0};
+    if (!gets_reports || job->proof.len == 0 || job->mail.prefix.len == 0)
+        return;
+    pr_buf_add(&fields, job->mail.prefix);
+    pr_buf_add(&fields, job->proof);
+    job->mail.prefix = pr_arena_take(&job->arena, &fields);
 }
 
 /* Other hosts send their DSNs to the envelope sender, and a provider's relay takes only senders that it knows. */

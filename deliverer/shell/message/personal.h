@@ -6,8 +6,12 @@
 #include "deliverer/shell/job.h"
 #include "deliverer/shell/worker_state.h"
 
-/* Sets job->own_fields. Call it before rewrite.generic changes the recipient: the link must name the address that the queue has. */
+/* Sets job->own_fields and job->proof. Call it before rewrite.generic changes the recipient: they must name the
+ * address that the queue has. */
 void dlv_job_own_fields(const struct dlv_worker *w, struct job *job);
+/* Appends job->proof to mail.prefix, unless the message leaves exactly as it is stored. Call it after signing, so that
+ * the recipients of a message can still share a signature. */
+void dlv_job_add_proof(const struct dlv_worker *w, struct job *job);
 /* The domain that a return path of the job would have; empty: that of its sender. */
 struct pr_slice dlv_job_path_domain(const struct dlv_worker *w, const struct job *job);
 /* Sets mail.return_path. Call it when the sender has its final domain. */

@@ -9,6 +9,7 @@
 #include "deliverer/shell/connect/conn.h"
 #include "deliverer/shell/link/silences.h"
 #include "deliverer/shell/message/feedback_id.h"
+#include "deliverer/shell/message/personal.h"
 #include "deliverer/shell/message/sign_once.h"
 #include "deliverer/shell/message/replaced_fields.h"
 #include "deliverer/shell/message/signing.h"
@@ -172,5 +173,10 @@ static bool seal_once(struct dlv_worker *w, struct job *job, struct pr_slice hea
 
 bool dlv_job_seal(struct dlv_worker *w, struct job *job, struct pr_slice head, bool whole, struct dlv_verdict *ret_verdict)
 {
-    return seal_once(w, job, head, whole, ret_verdict) && (job->mail.complete || !dlv_header_must_wait(w, job, head, ret_verdict));
+    bool was_sealed = job->sealed;
+    if (!seal_once(w, job, head, whole, ret_verdict))
+        return false;
+    if (!was_sealed)
+        dlv_job_add_proof(w, job);
+    return job->mail.complete || !dlv_header_must_wait(w, job, head, ret_verdict);
 }

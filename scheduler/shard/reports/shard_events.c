@@ -69,7 +69,8 @@ static bool on_origin_data(void *data, const struct event *e)
 static bool on_origin(void *data, const struct event *e)
 {
     struct filling *f = data;
-    if (f->h->recipient.len == 0 || !pr_mail_is_masked(e->recipient)) /* after an erasure, only our link names it */
+    /* An erased address comes back only with a complaint, which must stop further mail. */
+    if (f->h->recipient.len == 0 || !pr_mail_is_masked(e->recipient) || f->h->kind != MAIL_EVENT_COMPLAINED)
         f->h->recipient = pr_arena_dup(f->arena, e->recipient);
     f->h->orcpt = pr_arena_dup(f->arena, e->orcpt);
     f->h->tenant = pr_arena_dup(f->arena, e->envelope->tenant);
@@ -101,16 +102,19 @@ static void fill_from_log(struct shard *s, struct mail_heard *h, event_fn take_o
     (void)!pr_index_walk_read(&walk, s->stage, &q, DELIVERY_READ, on_delivery, &f);
 }
 
-/* What a stranger's report says about the recipient is not believed: the names that an ingress gives are from our own signed link. */
+/* What a stranger's report says about the recipient is not believed: the names that an ingress gives are from our own tokens. */
 static void look_up(struct shard *s, struct mail_heard *h)
 {
     struct pr_slice failed = h->orcpt.len > 0 ? h->orcpt : h->reason;
     h->orcpt = pr_slice(NULL, 0);
-    fill_from_log(s, h, on_origin);
+    if (h->former_shard == 0)
+        fill_from_log(s, h, on_origin);
     if (h->kind != MAIL_EVENT_BOUNCED_LATER || h->recipient.len == 0)
         return;
     h->reason = pr_slice(NULL, 0);
-    if (failed.len > 0 && !pr_mail_same_mailbox(failed, h->recipient))
+    if (pr_mail_is_masked(h->recipient))
+        h->diagnostic = pr_slice(NULL, 0);
+    else if (failed.len > 0 && !pr_mail_same_mailbox(failed, h->recipient))
         h->diagnostic = pr_mail_note_other(h->diagnostic, failed, &s->turn);
 }
 
@@ -178,7 +182,7 @@ static int propose_heard(struct shard *s, const struct cmd_token *token, struct 
     if (sched_shard_is_sealed(s) && !only_closes_balance(items))
         return PR_EAGAIN;
     while (items.len > 0 && pr_mail_heard_next(&items, &h) == 0) {
-        if (h.look_up)
+        if (h.look_up || (h.former_shard != 0 && h.kind == MAIL_EVENT_BOUNCED_LATER))
             look_up(s, &h);
         else if (h.kind == MAIL_EVENT_UNSUBSCRIBED && h.msg_id != 0 && h.former_shard == 0 && !h.quiet) /* the link has the other facts */
             fill_from_log(s, &h, on_origin_data);

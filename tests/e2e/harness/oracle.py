@@ -67,7 +67,8 @@ class Oracle:
             if id_ not in digests:
                 continue
             for t in copies:
-                sent = re.sub(rb"\A(DKIM-Signature:.*?\r\n(?![ \t]))?Received:.*?\r\n(?![ \t])", b"", t.content, count=1, flags=re.S)
+                added = rb"\A(DKIM-Signature:%b)?(X-Postrider-Recipient:%b)?Received:%b" % ((rb".*?\r\n(?![ \t])",) * 3)
+                sent = re.sub(added, b"", t.content, count=1, flags=re.S)
                 if hashlib.sha256(sent).hexdigest() != digests[id_]:
                     out.append(f"I4 damaged: {id_} {rcpt}")
         return out

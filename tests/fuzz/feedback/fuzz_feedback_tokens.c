@@ -26,6 +26,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     require(!pr_unsubscribe_read(&rules.keys, text, &room, &back));
     if (pr_unsubscribe_token(&rules.keys, &wish, &token))
         require(pr_unsubscribe_read(&rules.keys, pr_buf_slice(&token), &room, &back) && pr_slice_eq(back.address, text));
+    require(!pr_recipient_field_read(&rules.keys, text, &room, &back));
+    require(!pr_recipient_field_read(&rules.keys, pr_buf_slice(&token), &room, &back));
+    pr_buf_clear(&token);
+    pr_recipient_field(&rules.keys, &wish, &token);
+    if (token.len > 0) {
+        struct pr_slice value = pr_slice_from(pr_buf_slice(&token), sizeof RECIPIENT_FIELD);
+        require(pr_recipient_field_read(&rules.keys, value, &room, &back) && pr_slice_eq(back.address, text));
+    }
     (void)pr_unsubscribe_is_asked(text);
     pr_feedback_facts(text, &facts);
     require(pr_feedback_list_valid(facts.list) && facts.message_id.len <= FEEDBACK_MESSAGE_ID_MAX);

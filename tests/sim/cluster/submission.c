@@ -36,14 +36,19 @@ void submission_check_sender(const struct mail *m, struct pr_slice sender)
         broken("mail %" PRIu64 " has the wrong return path: %.*s", m->id, PR_SLICE_ARG(sender));
 }
 
-struct pr_slice submission_strip_signature(const struct mail *m, struct pr_slice content)
+static struct pr_slice strip_field(const struct mail *m, const char *name, struct pr_slice content)
 {
-    if (!mail_is_submitted(m))
-        return content;
-    if (!pr_slice_starts(content, PR_SLICE_LIT("DKIM-Signature:")))
-        broken("mail %" PRIu64 " is not signed", m->id);
+    if (!pr_slice_starts(content, pr_slice_str(name)))
+        broken("mail %" PRIu64 " lacks the field %s", m->id, name);
     do
         (void)pr_slice_cut(content, '\n', &content);
     while (content.len > 0 && (content.ptr[0] == ' ' || content.ptr[0] == '\t'));
     return content;
+}
+
+struct pr_slice submission_strip_signature(const struct mail *m, struct pr_slice content)
+{
+    if (!mail_is_submitted(m))
+        return content;
+    return strip_field(m, "X-Postrider-Recipient", strip_field(m, "DKIM-Signature", content));
 }
