@@ -24,6 +24,7 @@ enum {
     COMMIT_MS = 2000,
     POSITION_MS = 5000, /* how often a position is stored that has passed nothing of interest */
     SWEEP_AFTER_MS = 2000,
+    BAD_DOMAIN_MS = 24 * 3600 * 1000,
     ITEMS_BYTES = 128 * 1024,
     READ_BYTES = 1024 * 1024,
     LEARNED = 1U << MAIL_EVENT_BOUNCED | 1U << MAIL_EVENT_BOUNCED_LATER | 1U << MAIL_EVENT_COMPLAINED,
@@ -56,13 +57,6 @@ struct suppressor {
 
 /* ---- what follows from an event ---- */
 
-static bool is_dead_address(const struct suppressor *x, const struct event *e)
-{
-    bool null_sender = x->follower.config->suppression.null_sender;
-    return (e->kind == MAIL_EVENT_BOUNCED_LATER || pr_mail_suppression_applies(e->envelope, null_sender)) &&
-           pr_failure_is_dead_address(sched_event_failure(x->follower.rules, e));
-}
-
 static bool learn(const struct pr_conf_suppress_cause *how, enum mail_cause cause, struct mail_heard *h)
 {
     h->kind = MAIL_EVENT_SUPPRESSED;
@@ -70,6 +64,22 @@ static bool learn(const struct pr_conf_suppress_cause *how, enum mail_cause caus
     h->list = PR_SLICE_LIT("");
     h->until_ms = how->keep_ms == 0 ? 0 : h->time_ms + how->keep_ms;
     return h->tenant.len > 0 && how->stops != PR_STOPS_NOTHING;
+}
+
+/* A missing domain says nothing about its mailboxes, and may be back in an hour. Our own look-up is cheap to repeat.
+ * A host that reports it, mostly a relay, counts our bounces, and is spared them for a day. */
+static bool learn_bounce(const struct suppressor *x, const struct event *e, struct mail_heard *h)
+{
+    const struct pr_conf_suppression *c = &x->follower.config->suppression;
+    struct pr_conf_suppress_cause how = c->bounce;
+    if (e->kind == MAIL_EVENT_BOUNCED && !pr_mail_suppression_applies(e->envelope, c->null_sender))
+        return false;
+    enum pr_failure failure = sched_event_failure(x->follower.rules, e);
+    if (failure == PR_FAILURE_BAD_DOMAIN && e->kind == MAIL_EVENT_BOUNCED && (e->code == 0 || e->remote.len == 0))
+        return false;
+    if (failure == PR_FAILURE_BAD_DOMAIN && (how.keep_ms == 0 || how.keep_ms > BAD_DOMAIN_MS))
+        how.keep_ms = BAD_DOMAIN_MS;
+    return pr_failure_is_dead_address(failure) && learn(&how, MAIL_CAUSE_BOUNCE, h);
 }
 
 static unsigned kinds_in(void *data, uint32_t shard)
@@ -108,7 +118,7 @@ static enum log_verdict on_event(void *data, const struct shard_log *log, const 
     bool wanted = true;
     (void)log;
     if (bounce)
-        wanted = c->enabled && is_dead_address(x, e) && learn(&c->bounce, MAIL_CAUSE_BOUNCE, &h);
+        wanted = c->enabled && learn_bounce(x, e, &h);
     else if (e->kind == MAIL_EVENT_COMPLAINED)
         wanted = c->enabled && pr_event_is_complaint(e) && learn(&c->complaint, MAIL_CAUSE_COMPLAINT, &h);
     uint64_t start_ms = wanted ? sched_tenure_start_ms(x->shards, h.tenant) : 0;

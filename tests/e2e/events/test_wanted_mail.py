@@ -9,7 +9,7 @@ from pathlib import Path
 from urllib.parse import urlencode
 
 import pytest
-from harness import manual
+from harness import barrier, manual
 from harness.box import Box
 from harness.cli import Cli
 from harness.feedback import CLICK, web
@@ -91,6 +91,19 @@ def test_leaving_a_tag(site, fresh, way):
     for tag in ("Offers", "security"):
         assert site.mailgun(fresh, ("o:tag", "june"), ("o:tag", tag), ("subject", tag))[0] == 200
     assert subjects(site, fresh) == (["Hello"] if way in ("whole", "narrow") else ["Hello", "security"])
+
+
+def test_a_missing_domain_locks_nobody_out(site, monkeypatch):
+    site.box.dns.zone("parked.example MX 0 .")
+    site.box.dns.zone("bare.example TXT parked")
+    replies = {"reported": "550 5.1.2 Recipient address rejected: Domain not found", "dead": "550 5.1.1 No such user"}
+    monkeypatch.setitem(site.box.sink.rules, "rcpt", lambda _, to: replies.get(to.partition("@")[0]))
+    days = {f"ann@{name}.example": [] for name in ("lapsed", "parked", "bare")}
+    days |= {"reported@dest.example": [1], "dead@dest.example": [90]}
+    site.box.submit(list(days))
+    wait_until(lambda: all(events(site, to, "bounced") for to in days))
+    barrier.flush()
+    assert {to: [(e["until_ms"] - e["since_ms"]) / 86400000 for e in entries(site, to)] for to in days} == days
 
 
 def test_an_import_and_its_correction(site, fresh):
