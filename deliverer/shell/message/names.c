@@ -31,6 +31,15 @@ static void add_signers(struct pr_slice header, struct pr_arena *arena, struct d
     pr_dkim_header_fini(&h);
 }
 
+void dlv_content_names(struct pr_slice content, struct pr_arena *arena, struct dlv_names *ret)
+{
+    struct pr_buf author = {0};
+    dlv_author_of(content, &author);
+    *ret = (struct dlv_names){.author = pr_arena_take(arena, &author)};
+    if (ret->author.len > 0)
+        add_signers(pr_slice_head(content, pr_dkim_header_end(content)), arena, ret);
+}
+
 void dlv_job_names(const struct dlv_worker *w, const struct job *job, struct pr_arena *arena, struct dlv_names *ret)
 {
     const struct dlv_mail *m = &job->mail;

@@ -7,6 +7,9 @@
 #include "common/mail/suppression.h"
 #include "deliverer/shell/message/domain_keys.h"
 #include "common/mail/mime/filler.h"
+#include "deliverer/shell/message/names.h"
+#include "deliverer/shell/message/signing.h"
+#include "deliverer/shell/message/unpacking.h"
 
 static struct verp_name name_of(const struct job *job) { return (struct verp_name){job->core.shard, job->core.ref.msg_id, job->core.ref.group, 0}; }
 
@@ -74,22 +77,50 @@ static bool keeps_sender(const struct pr_config *c, const struct job *job)
     return !pr_config_verp_via(c, job->conn != NULL ? job->conn->hop : pr_config_route(c, job->key));
 }
 
-struct pr_slice dlv_job_path_domain(const struct dlv_worker *w, const struct job *job)
+/* A sending domain always signs its mail. The header of a large message is not here before MAIL FROM, so its author
+ * is taken to be its sender. */
+static bool dmarc_needs_sender(const struct dlv_worker *w, const struct job *job)
 {
-    if (keeps_sender(w->set->config, job))
-        return PR_SLICE_LIT("");
+    const struct pr_conf_feedback *f = &w->set->config->feedback;
+    const struct mail_envelope *e = &job->envelope;
+    struct pr_slice path = pr_slice_str(f->verp.domain);
+    if (!f->verp.keep_aligned || path.len == 0 || job->domain != NULL || e->sender.len == 0 ||
+        dlv_domains_are_nested(path, pr_slice_from(e->sender, pr_slice_rfind(e->sender, '@') + 1)))
+        return false;
+    struct pr_arena arena = {0};
+    struct dlv_names names = {0};
+    if (job->mail.complete)
+        dlv_content_names(dlv_unpacking_look(w, job), &arena, &names);
+    bool signed_before = names.aligned.len > 0 && e->placeholder.len == 0; /* a link in the body breaks signatures */
+    bool needed = !signed_before && dlv_signing_needs_sender(w->set->signing, e, names.author, path);
+    pr_arena_fini(&arena);
+    return needed;
+}
+
+static bool gets_path(const struct dlv_worker *w, const struct job *job)
+{
+    return !keeps_sender(w->set->config, job) && !dmarc_needs_sender(w, job);
+}
+
+static struct pr_slice path_domain(const struct dlv_worker *w, const struct job *job)
+{
     bool has_own = job->domain != NULL && job->domain->return_path.len > 0;
     return has_own ? job->domain->return_path : pr_slice_str(w->set->config->feedback.verp.domain);
+}
+
+struct pr_slice dlv_job_path_domain(const struct dlv_worker *w, const struct job *job)
+{
+    return gets_path(w, job) ? path_domain(w, job) : PR_SLICE_LIT("");
 }
 
 void dlv_job_return_path(const struct dlv_worker *w, struct job *job)
 {
     const struct mail_envelope *e = &job->envelope;
     job->mail.return_path = PR_SLICE_LIT(""); /* an earlier host of this attempt may have had one */
-    if (keeps_sender(w->set->config, job))
+    if (!gets_path(w, job))
         return;
     const struct verp_name name = name_of(job);
-    struct pr_slice domain = dlv_job_path_domain(w, job);
+    struct pr_slice domain = path_domain(w, job);
     struct verp_rules rules;
     struct pr_buf path = {0};
     if (domain.len == 0 && (job->domain != NULL || e->sender.len == 0)) /* the MX records of a customer's domain do not lead to us */

@@ -518,3 +518,34 @@ const char *dlv_arc_seal(const struct dlv_signing *s, const struct mail_envelope
     pr_buf_fini(&w.domain);
     return why;
 }
+
+bool dlv_domains_are_nested(struct pr_slice a, struct pr_slice b)
+{
+    struct pr_slice inner = a.len > b.len ? a : b, outer = a.len > b.len ? b : a;
+    return pr_slice_iends(inner, outer) && (a.len == b.len || inner.ptr[inner.len - outer.len - 1] == '.');
+}
+
+/* Only the DNS can say whether siblings, such as a.co.uk and b.co.uk, are aligned. In doubt, the sender is needed. */
+bool dlv_signing_needs_sender(const struct dlv_signing *s, const struct mail_envelope *e, struct pr_slice author,
+                              struct pr_slice path)
+{
+    struct work w = {.s = s, .e = e};
+    struct pr_buf sender = {0};
+    pr_mail_domain_normalize(pr_slice_from(e->sender, pr_slice_rfind(e->sender, '@') + 1), &sender);
+    if (author.len == 0)
+        author = pr_buf_slice(&sender);
+    bool needed = are_aligned(pr_buf_slice(&sender), author) && !dlv_domains_are_nested(path, author);
+    if (needed && dlv_signing_may_sign(s, NULL)) {
+        if (s->by != PR_DKIM_BY_SENDER)
+            look_up_own(&w, author);
+        if (w.keys == NULL && s->by != PR_DKIM_BY_FROM)
+            look_up_own(&w, pr_buf_slice(&sender));
+        if (w.keys == NULL && s->service != NULL)
+            look_up_own(&w, pr_slice_str(s->service));
+    }
+    for (const struct dkim_ring_key *k = w.keys; k != NULL; k = k->next)
+        needed = needed && (k->key == NULL || !dlv_domains_are_nested(signing_domain(&w, k), author));
+    pr_buf_fini(&sender);
+    pr_buf_fini(&w.domain);
+    return needed;
+}

@@ -61,4 +61,11 @@ struct dlv_signing_outcome dlv_sign(const struct dlv_signing *s, const struct dl
 const char *dlv_arc_seal(const struct dlv_signing *s, const struct mail_envelope *e, struct pr_slice content, bool complete, pr_wall now,
                          struct pr_metrics *metrics, struct pr_buf *out);
 
+/* Would mail that is aligned with its From domain, `author`, lose that with a return path in the domain `path`? It
+ * would unless that, or a signature by the configuration's keys, is aligned too. An empty author is the sender's. */
+bool dlv_signing_needs_sender(const struct dlv_signing *s, const struct mail_envelope *e, struct pr_slice author,
+                              struct pr_slice path);
+/* Is one domain the other, or below it? Both are in ASCII. */
+bool dlv_domains_are_nested(struct pr_slice a, struct pr_slice b);
+
 #endif

@@ -52,7 +52,7 @@ def b():
         },
         "feedback": {
             "keys": [{"secret": SECRET}],
-            "verp": {"classes": ["bulk"], "domain": "bounces.example"},
+            "verp": {"classes": ["bulk"], "domain": "bounces.example", "keep_aligned": False},
             "unsubscribe": {"url": URL, "address": f"127.0.0.1:{b.web}"},
         },
         "events": {

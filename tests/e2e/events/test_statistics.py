@@ -19,7 +19,10 @@ DAY = 86400
 CONFIG = {
     "statistics": {"enabled": True, "sample_data": True},
     "queue": {"retry": ["1h"], "delay_warning": "0s"},
-    "feedback": {"keys": [{"secret": SECRET}], "verp": {"classes": ["bulk"], "domain": "bounces.example"}},
+    "feedback": {
+        "keys": [{"secret": SECRET}],
+        "verp": {"classes": ["bulk"], "domain": "bounces.example", "keep_aligned": False},
+    },
     "providers": [{"name": "big", "domains": ["dest.example"]}],
 }
 

@@ -30,7 +30,7 @@ def c():
     try:
         c.start(config={"log": {"level": "info"}, "suppression": {"at_injection": "refuse"}, "limits": [{"destination": "dest.example", "connections": 8}],
                         "ingress": {"http": {"address": f"127.0.0.1:{port}", "tokens": c.dir + "/tokens"}},
-                        "feedback": {"keys": [{"secret": "what nobody can guess"}], "verp": {"classes": ["bulk"], "domain": "bounces.example"},
+                        "feedback": {"keys": [{"secret": "what nobody can guess"}], "verp": {"classes": ["bulk"], "domain": "bounces.example", "keep_aligned": False},
                                      "complaint_addresses": ["fbl@loops.example"],
                                      "unsubscribe": {"url": "https://u.ours.example", "address": f"127.0.0.1:{c.web}"}}})
         c.wait_spread()

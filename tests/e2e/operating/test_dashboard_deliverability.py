@@ -23,7 +23,10 @@ MARKUP = '<img src=x onerror="alert(1)">&a=#'
 CONFIG = {
     "admin": {"dashboard": WEB, "tokens": [{"name": "viewer", "role": "viewer", "token": TOKEN}]},
     "statistics": {"enabled": True, "sample_data": True},
-    "feedback": {"keys": [{"secret": SECRET}], "verp": {"classes": ["bulk"], "domain": "bounces.example"}},
+    "feedback": {
+        "keys": [{"secret": SECRET}],
+        "verp": {"classes": ["bulk"], "domain": "bounces.example", "keep_aligned": False},
+    },
 }
 pytestmark = [
     pytest.mark.skipif(chromium() is None, reason="no chromium: deploy/install-deps.sh test-all"),

@@ -36,7 +36,7 @@ def box(request):
             "events": {"enabled": True},
             "feedback": {
                 "keys": [{"secret": "a secret for this test only"}],
-                "verp": {"classes": ["bulk"], "domain": "bounces.service.example"},
+                "verp": {"classes": ["bulk"], "domain": "bounces.service.example", "keep_aligned": False},
             },
             "sources": [
                 {"name": "out1", "ipv4": OUT1, "ehlo": "out1.test.example"},

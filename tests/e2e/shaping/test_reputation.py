@@ -23,7 +23,7 @@ CONFIG = {
     },
     "feedback": {
         "keys": [{"secret": "what nobody can guess"}],
-        "verp": {"classes": ["bulk"], "domain": "bounces.example"},
+        "verp": {"classes": ["bulk"], "domain": "bounces.example", "keep_aligned": False},
         "complaint_addresses": ["fbl@loops.example"],
     },
     "providers": [{"name": "big", "domains": ["dest.example"]}],
