@@ -142,6 +142,24 @@ def imported(site, address, name, header, rows, *options):
     return done, [" ".join(cause for cause, _ in causes(site, f"{i}.{address}")) for i in range(len(rows))]
 
 
+@pytest.mark.parametrize(
+    ("name", "header", "row", "scope", "note"),
+    [
+        ("members", "Email Address,List,UNSUB_TIME", "Buyers,2026-03-04", ("shop", ""), '"list" is ignored'),
+        ("members", "Email,Tenant,Cause,CLEAN_TIME", "yes,Animals,2026-03-04", ("shop", ""), '"tenant" is ignored'),
+        ("unsubscribes.csv", "email,created,list", "1,buyers", ("shop", ""), '"list" is ignored'),
+        ("dump", "EmailAddress,Reason,Origin,List", "SpamComplaint,Recipient,x", ("shop", ""), '"list" is ignored'),
+        ("own", "email,list,status", "news,unsubscribed", ("shop", "news"), 'by the column "list": 1'),
+        ("own", "email,tenant,cause", "blog,complaint", ("blog", ""), 'by the column "tenant": 1'),
+        ("mailgun", "address,tags,created_at", "may,1", ("shop", "tag:may"), 'by the column "tags": 1'),
+    ],
+)
+def test_no_column_narrows_an_entry_in_silence(site, fresh, name, header, row, scope, note):
+    done, _ = imported(site, fresh, name, header, [row], "--tenant", "shop")
+    assert [(e["tenant"], e["list"] or "") for e in entries(site, f"0.{fresh}")] == [scope]
+    assert note in done.stderr
+
+
 @pytest.mark.parametrize("cause", ["unsubscribe", "complaint", "bounce"])
 def test_a_given_cause_beats_every_guess(site, fresh, cause):
     for i, (name, header, rows) in enumerate(GUESSES):

@@ -91,6 +91,21 @@ static int weight_of(struct pr_slice word)
     return cli_column_harmless(word, true) ? 2 : cli_column_cause(word) != MAIL_CAUSE_NR;
 }
 
+/* Services export the fields that their customers have defined. Without its tenant, an entry would count for all. */
+static void ignore_contact_fields(struct cli_address_list *l)
+{
+    const bool foreign[CLI_COLUMN_NR] = {
+        [CLI_COLUMN_TENANT] = l->tenant_given,
+        [CLI_COLUMN_LIST] = true,
+        [CLI_COLUMN_CAUSE] = pr_mail_cause_named(l->of[CLI_COLUMN_CAUSE]) == MAIL_CAUSE_NR,
+    };
+    for (unsigned k = 0; k < CLI_COLUMN_NR; k++)
+        if (foreign[k] && l->of[k].len > 0) {
+            l->of[k] = PR_SLICE_LIT("");
+            l->ignored[k] = true;
+        }
+}
+
 static void read_record(struct cli_address_list *l)
 {
     struct pr_slice *of = l->of, cells[CLI_HOLDS_NR] = {{NULL, 0}};
@@ -105,6 +120,8 @@ static void read_record(struct cli_address_list *l)
             cells[h] = value.len > 0 ? value : PR_SLICE_LIT("");
     }
     l->says = cli_export_judge(cells, l->file);
+    if (cli_export_is_known(cells, l->file))
+        ignore_contact_fields(l);
     l->fault = find_address(&l->record, l->holds, l->n_columns, &of[CLI_COLUMN_ADDRESS]);
     if (l->fault == NULL && (!is_name(of[CLI_COLUMN_TENANT]) || !is_name(of[CLI_COLUMN_LIST])))
         l->fault = "tenant and list are names in UTF-8 of at most 255 octets, or empty";

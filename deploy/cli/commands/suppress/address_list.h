@@ -16,6 +16,8 @@ struct cli_address_list {
     struct pr_slice of[CLI_COLUMN_NR]; /* its fields, until the next call; empty: none */
     struct cli_export_verdict says;    /* by a service's own columns and words */
     const char *file;                  /* the caller may set the name */
+    bool tenant_given;                 /* the caller may set it: an option names the tenant */
+    bool ignored[CLI_COLUMN_NR];       /* a service's export has had a value in a column of that name */
     const char *fault;                 /* why it cannot be used; NULL: it can */
     /* private */
     struct pr_slice rest, header;

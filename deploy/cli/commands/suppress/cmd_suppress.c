@@ -247,6 +247,7 @@ struct import {
     uint64_t active, explained, overruled; /* rows, by what the file says of them */
     size_t first_unexplained;              /* its line */
     bool first_is_unclear;
+    uint64_t for_list, for_tags, for_tenant; /* rows that the file limits to one of these */
 };
 
 /* MAIL_CAUSE_NR: the row is not imported. */
@@ -278,6 +279,11 @@ static enum mail_cause cause_of(struct import *i, const struct cli_address_list 
     return MAIL_CAUSE_NR;
 }
 
+static bool overrides(const struct cli *c, enum cli_option o, struct pr_slice cell)
+{
+    return cell.len > 0 && !pr_slice_eq(cell, pr_slice_str(c->values[o]));
+}
+
 /* A removal has the cause of its request, and includes the harmless rows and the active readers. */
 static int send_rows(struct import *i, struct changing *x, bool removes, size_t most)
 {
@@ -286,6 +292,7 @@ static int send_rows(struct import *i, struct changing *x, bool removes, size_t 
     int code = CLI_OK;
     cli_address_list_init(&l, i->text);
     l.file = i->c->args[0];
+    l.tenant_given = cli_has(i->c, CLI_TENANT);
     while (code == CLI_OK && most-- > 0 && cli_address_list_next(&l)) {
         if (l.fault != NULL) {
             if (x->bad++ < BAD_LINES_SHOWN && !i->quiet)
@@ -297,15 +304,21 @@ static int send_rows(struct import *i, struct changing *x, bool removes, size_t 
             i->causes[cause]++;
         else if (!removes || !(l.says.harmless || l.says.active))
             continue;
+        i->for_list += overrides(i->c, CLI_LIST, l.of[CLI_COLUMN_LIST]);
+        i->for_tenant += overrides(i->c, CLI_TENANT, l.of[CLI_COLUMN_TENANT]);
         pr_buf_clear(&tags);
         bool names_list = cli_has(i->c, CLI_LIST) || l.of[CLI_COLUMN_LIST].len > 0;
         if (l.says.tags.len > 0 && cause == MAIL_CAUSE_UNSUBSCRIBE && !names_list) {
             pr_buf_printf(&tags, MAIL_TAG_LIST "%.*s", PR_SLICE_ARG(l.says.tags));
             l.of[CLI_COLUMN_LIST] = pr_buf_slice(&tags);
+            i->for_tags++;
         }
         l.of[CLI_COLUMN_CAUSE] = pr_slice_str(removes ? "" : pr_mail_cause_names[cause]);
         code = add_record(x, l.of);
     }
+    for (unsigned k = 0; k < CLI_COLUMN_NR && !i->quiet; k++)
+        if (l.ignored[k])
+            cli_note("the column \"%s\" is ignored, because this is another service's export", cli_column_names[k]);
     cli_address_list_fini(&l);
     pr_buf_fini(&tags);
     return code == CLI_OK ? send_batch(x) : code;
@@ -383,6 +396,13 @@ static void advise(const struct import *i)
     }
 }
 
+static void tell_limited(uint64_t rows, const char *column)
+{
+    if (rows > 0)
+        cli_note("limited by the column \"%s\": %llu (to stop other mail too, remove that column and import again)",
+                 column, (unsigned long long)rows);
+}
+
 static void tell_counts(const struct import *i, const struct changing *x)
 {
     static const char *const stops[] = {"all", "normal and bulk", "bulk", "no"};
@@ -390,6 +410,9 @@ static void tell_counts(const struct import *i, const struct changing *x)
         if (i->causes[k] > 0)
             cli_note("%s: %llu (stops %s mail)", pr_mail_cause_names[k], (unsigned long long)i->causes[k],
                      stops[pr_conf_suppression_of(x->api.config, k).stops]);
+    tell_limited(i->for_tenant, "tenant");
+    tell_limited(i->for_list, "list");
+    tell_limited(i->for_tags, "tags");
     if (i->harmless > 0)
         cli_note("left out: %llu (soft bounces, blocks and the like)", (unsigned long long)i->harmless);
     if (x->bad > 0)

@@ -65,6 +65,15 @@ static bool seems_active(const struct pr_slice *of)
            cli_column_active(of[CLI_HOLDS_STATUS]) || cli_column_active(of[CLI_HOLDS_TYPE]);
 }
 
+bool cli_export_is_known(const struct pr_slice of[CLI_HOLDS_NR], const char *file)
+{
+    bool of_mailchimp = of[CLI_HOLDS_UNSUBSCRIBED].ptr != NULL || of[CLI_HOLDS_CLEANED].ptr != NULL;
+    bool of_postmark = (of[CLI_HOLDS_INACTIVE].ptr != NULL && of[CLI_HOLDS_TYPE].ptr != NULL) ||
+                       (of[CLI_HOLDS_ORIGIN].ptr != NULL && of[CLI_HOLDS_REASON].ptr != NULL);
+    bool named = of[CLI_HOLDS_CREATED].ptr != NULL && by_name(file).cause != MAIL_CAUSE_NR;
+    return of_mailchimp || (of[CLI_HOLDS_CAUSE].ptr == NULL && (of_postmark || named));
+}
+
 struct cli_export_verdict cli_export_judge(const struct pr_slice of[CLI_HOLDS_NR], const char *file)
 {
     struct cli_export_verdict v = {.cause = by_columns(of)};

@@ -16,5 +16,7 @@ struct cli_export_verdict {
 
 /* of: a value for each kind of column, with a NULL pointer if there is no such column. */
 struct cli_export_verdict cli_export_judge(const struct pr_slice of[CLI_HOLDS_NR], const char *file);
+/* Is the row clearly from such an export? Its other columns may then be contact fields with any name. */
+bool cli_export_is_known(const struct pr_slice of[CLI_HOLDS_NR], const char *file);
 
 #endif
