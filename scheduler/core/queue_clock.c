@@ -85,6 +85,22 @@ void sched_queue_clock_lead(struct queue_clock *c, pr_mono boot, pr_wall real, c
     *c = (struct queue_clock){.at = boot, .time = {time < last ? last : time}, .running = true};
 }
 
+uint64_t sched_queue_clock_lag_ms(pr_wall queue, pr_wall real)
+{
+    return real.ms < queue.ms || agree(queue, real) || real.ms - queue.ms > outage_max_ms ? 0 : real.ms - queue.ms;
+}
+
+bool sched_queue_clock_step_lasts(struct queue_clock_step *step, pr_mono boot, pr_wall queue, pr_wall real)
+{
+    if (sched_queue_clock_lag_ms(queue, real) == 0) {
+        *step = (struct queue_clock_step){0};
+        return false;
+    }
+    if (step->real.ms == 0 || !agree(real, pr_wall_add(step->real, pr_mono_since(boot, step->seen))))
+        *step = (struct queue_clock_step){boot, real};
+    return pr_mono_since(boot, step->seen) >= QUEUE_CLOCK_TRUST_MS;
+}
+
 bool sched_queue_outages_add(struct queue_outages *o, pr_wall last, pr_wall now)
 {
     if (last.ms == 0 || now.ms <= last.ms + outage_min_ms)

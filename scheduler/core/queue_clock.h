@@ -9,7 +9,9 @@
  *   - if the whole group stood still, only the wall clock shows for how long. The lowest plausible value is used. More than
  *     half a year is taken for a wrong clock and counts as nothing; if nothing waits for a time, any value is accepted;
  *   - a standstill of more than a day is an outage. The clock that measured it may be wrong, so it is remembered, and does not
- *     use up the lifetime of mail and events.
+ *     use up the lifetime of mail and events;
+ *   - a forward step of the wall clock that lasts for QUEUE_CLOCK_TRUST_MS is taken for a standstill, as of a virtual
+ *     machine that was paused.
  * Every QUEUE_CLOCK_BEAT_MS the leader records the time and its difference to the wall clock.
  *
  * Pure. `boot` is a monotonic clock that also counts while the machine sleeps. */
@@ -26,6 +28,7 @@ enum {
     QUEUE_CLOCK_BEAT_MS = 60 * 1000,
     QUEUE_OUTAGES = 8, /* so many are remembered */
     QUEUE_CLOCK_AGREE_MS = 60 * 1000, /* clocks that differ by less agree */
+    QUEUE_CLOCK_TRUST_MS = 60 * 60 * 1000,
     QUEUE_CLOCK_SHARE = 10, /* it approaches the wall clock by one part in so many */
 };
 
@@ -56,6 +59,15 @@ struct queue_clock_past {
     bool confirmed;    /* see struct queue_clock_vote */
 };
 void sched_queue_clock_lead(struct queue_clock *c, pr_mono boot, pr_wall real, const struct queue_clock_past *past);
+
+/* How far the wall clock is ahead of the queue's; 0 if they agree, or if no standstill can explain it. */
+uint64_t sched_queue_clock_lag_ms(pr_wall queue, pr_wall real);
+struct queue_clock_step {
+    pr_mono seen; /* when the wall clock was first seen ahead */
+    pr_wall real; /* what it showed then; 0: it is not ahead */
+};
+/* Call it regularly. True when the wall clock has been ahead for QUEUE_CLOCK_TRUST_MS, without being set again. */
+bool sched_queue_clock_step_lasts(struct queue_clock_step *step, pr_mono boot, pr_wall queue, pr_wall real);
 
 struct queue_outages {
     struct queue_outage {

@@ -9,17 +9,18 @@
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/storage/queue/suppress_read.h"
 
-enum { SPARED_MS = 15 * 60 * 1000, PROBLEM_MS = 5000, UNCONFIRMED_SHOWN_MS = 60 * 60 * 1000 };
+enum { SPARED_MS = 15 * 60 * 1000, PROBLEM_MS = 5000 };
 
 struct shard_clock {
     struct queue_clock queue;
+    struct queue_clock_step step;
     uint64_t heard_ms;    /* time of the latest entry, as read a second ago */
     pr_mono beat_next;    /* earliest time of the next one */
     pr_mono spared_until; /* until then expired mail is tried before it is returned */
     uint64_t spared_id;   /* up to this message; later ones have not seen the outage */
     uint64_t outvoted_ms; /* this node's wall clock minus that of the majority; modulo 2^64 */
     pr_mono was_set;      /* since when the wall clock differs from the queue's; 0: it does not */
-    _Atomic uint64_t outages[QUEUE_OUTAGES][2]; /* for all threads; they do not change while this node leads */
+    _Atomic uint64_t outages[QUEUE_OUTAGES][2]; /* for all threads */
 };
 
 static pr_wall agreed_wall(const struct shard *s) { return (pr_wall){pr_clock_now().wall.ms - s->clock->outvoted_ms}; }
@@ -29,6 +30,13 @@ struct pr_now sched_shard_now(struct shard *s)
     struct pr_now now = pr_clock_now();
     now.wall = sched_queue_clock_now(&s->clock->queue, pr_clock_boot(), (pr_wall){now.wall.ms - s->clock->outvoted_ms});
     return now;
+}
+
+pr_wall sched_shard_agreed_wall(const struct shard *s) { return agreed_wall(s); }
+
+uint64_t sched_shard_pending_step_ms(struct shard *s)
+{
+    return sched_queue_clock_lag_ms(sched_shard_now(s).wall, agreed_wall(s));
 }
 
 /* True if two clocks agree. */
@@ -120,18 +128,37 @@ static void beat(struct shard *s)
 
 void sched_shard_clock_start(struct shard *s) { publish(s); }
 
-void sched_shard_clock_lead(struct shard *s)
+/* Mail that expired during an outage is tried once more before it is returned. The outage was not its fault, and
+ * the wall clock that measured it may be wrong. */
+static void resume(struct shard *s, bool stood)
 {
-    /* Mail that expired during an outage is tried once more before it is returned. The outage was not its fault, and
-     * the wall clock that measured it may be wrong. */
-    bool stood = !s->clock->queue.running && pr_fsm_counters(s->fsm)->messages > 0;
-    s->clock->spared_until = stood ? pr_mono_add(pr_clock_now().mono, SPARED_MS) : (pr_mono){0};
+    bool spares = stood && pr_fsm_counters(s->fsm)->messages > 0;
+    s->clock->spared_until = spares ? pr_mono_add(pr_clock_now().mono, SPARED_MS) : (pr_mono){0};
     s->clock->spared_id = pr_fsm_last_id(s->fsm);
-    start_clock(s, &s->clock->queue);
     if (find_outages(s, s->clock->queue.time))
         store_outages(s);
     publish(s);
     beat(s);
+}
+
+void sched_shard_clock_lead(struct shard *s)
+{
+    bool stood = !s->clock->queue.running;
+    start_clock(s, &s->clock->queue);
+    resume(s, stood);
+}
+
+/* Followers watch too, so that a change of leader does not restart the wait. The next entry must have room for the
+ * outage. */
+static void follow_lasting_step(struct shard *s)
+{
+    pr_mono boot = pr_clock_boot();
+    pr_wall real = agreed_wall(s);
+    if (!sched_queue_clock_step_lasts(&s->clock->step, boot, sched_shard_now(s).wall, real) || !s->leading ||
+        sched_shard_batch_bytes(s) > CMD_ENTRY_SOFT_MAX / 2)
+        return;
+    sched_queue_clock_heard(&s->clock->queue, boot, real);
+    resume(s, true);
 }
 
 static void name_clock(struct shard *s, int64_t ahead_ms, const char *of, const char *advice)
@@ -156,8 +183,11 @@ static void tell_operator(struct shard *s, bool confirmed)
         return;
     if (s->clock->outvoted_ms != 0)
         name_clock(s, (int64_t)s->clock->outvoted_ms, "the other nodes", "The queue ignores it; correct it.");
-    else if (ahead != 0 && !confirmed && s->clock->queue.running && pr_mono_since(now, s->clock->was_set) < UNCONFIRMED_SHOWN_MS)
-        name_clock(s, ahead, "the queue's clock", "Check it; the queue follows it only slowly.");
+    else if (ahead != 0 && (!confirmed || (s->leading && sched_shard_pending_step_ms(s) > 0)) &&
+             s->clock->queue.running && pr_mono_since(now, s->clock->was_set) < QUEUE_CLOCK_TRUST_MS)
+        name_clock(s, ahead, "the queue's clock",
+                   sched_shard_pending_step_ms(s) > 0 ? "If it is wrong, correct it: the queue adopts it after an hour."
+                                                      : "Check it; the queue follows it only slowly.");
 }
 
 static void watch(struct shard *s)
@@ -171,6 +201,7 @@ static void watch(struct shard *s)
         sched_queue_clock_heard(&s->clock->queue, pr_clock_boot(), (pr_wall){last});
     s->clock->heard_ms = last;
     bool confirmed = vote(s);
+    follow_lasting_step(s);
     publish(s);
     if (s->leading && pr_clock_now().mono.ms >= s->clock->beat_next.ms)
         beat(s);

@@ -52,8 +52,9 @@ const struct shard_part *const sched_shard_parts[] = {
     &sched_shard_campaigns_part,
     &sched_shard_pools_part,
     &sched_shard_sites_part,
-    &sched_shard_suppress_part, /* these two take back what the jobs have left out */
+    &sched_shard_suppress_part, /* these three take back what the jobs have left out */
     &sched_shard_unread_part,
+    &sched_shard_untimely_part,
     &sched_shard_actions_part,
     &sched_shard_take_back_part,
     &sched_shard_quarantine_part, /* holds mail before a lane can get it */

@@ -59,4 +59,8 @@ void sched_shard_schedule(struct shard *s, const struct sched_times *t, uint64_t
     c->expiry_ms = plan.expiry_ms;
     uint64_t shortest = pr_config_shortest_lifetime(s->config);
     c->check_ms = shortest == 0 ? plan.check_ms : PR_MIN(plan.check_ms, plan.due_ms + shortest);
+    /* Scheduled mail will wait for the wall clock (shard_untimely.h), and must not expire meanwhile. */
+    uint64_t step_ms = t->release_ms != 0 ? sched_shard_pending_step_ms(s) : 0;
+    c->expiry_ms += step_ms;
+    c->check_ms += step_ms;
 }

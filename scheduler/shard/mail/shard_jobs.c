@@ -19,6 +19,7 @@
 #include "scheduler/shard/mail/shard_old_lanes.h"
 #include "scheduler/shard/mail/shard_unpack.h"
 #include "scheduler/shard/mail/shard_unread.h"
+#include "scheduler/shard/mail/shard_untimely.h"
 #include "scheduler/shard/reports/shard_history.h"
 #include "scheduler/shard/reports/shard_suppress.h"
 #include "scheduler/shard/reports/shard_take_back.h"
@@ -106,6 +107,8 @@ void sched_shard_send_job(void *data, const struct sched_issue *issue)
 {
     struct shard *s = data;
     uint64_t now = sched_shard_now(s).wall.ms;
+    if (sched_shard_untimely_withholds(s, issue))
+        return;
     if (sched_shard_campaign_withholds(s, issue) || sched_shard_suppress_withholds(s, issue))
         return;
     if (sched_shard_action_stops(s, issue->ref.msg_id)) /* it began while the ISSUE was committed */

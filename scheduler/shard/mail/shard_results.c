@@ -129,6 +129,9 @@ static bool propose(struct shard *s, const struct cmd *c, struct result_wait *w)
 void sched_shard_propose_withheld(struct shard *s, const struct sched_issue *issue, const struct cmd *result)
 {
     struct result_wait w = {.peer.lane_id = issue->lane, .ref = issue->ref, .end = SM_END_DELETED, .withheld = true};
+    w.failed = result->result.n_rcpts > 0 && pr_slice_eq_str(result->result.rcpts[0].enhanced, "4.4.7");
+    if (w.failed)
+        w.end = SM_END_EXPIRED;
     (void)propose(s, result, &w);
 }
 

@@ -1,6 +1,7 @@
 """One wall clock is wrong: nothing ends early, and the node is named. Days without power are not a wrong clock."""
 import contextlib
 import time
+from datetime import datetime
 
 import pytest
 
@@ -9,6 +10,7 @@ from harness.box import Box
 from harness.cli import Cli
 from harness.clock import Clock
 from harness.cluster import Cluster
+from harness.smtp import mail
 from harness.wait import stays, wait_until
 
 CONFIG = {"queue": {"shards": 1}, "events": {"enabled": True}, "log": {"level": "info"}}
@@ -93,6 +95,49 @@ def test_time_without_power(kind):
             wait_until(
                 lambda: [x for x in box.messages() if x["state"] == "scheduled" and x["attempts"] > m["attempts"]], 120
             )
+
+
+@pytest.mark.advances_clock
+@pytest.mark.parametrize(("kind", "hours"), [(Box, 8), (Cluster, 7 * 24)])
+def test_a_login_code_does_not_outlive_an_outage(kind, hours):
+    queue = {"shards": 1, "delay_warning": "0", "lifetimes": [{"class": "transactional", "lifetime": "10m"}]}
+    with contextlib.closing(kind("stale", {**CONFIG, "queue": queue})) as box:
+        box.sink.rules["rcpt"] = lambda _, to: "450 4.2.0 later"
+        box.start()
+        box.submit("code@dest.example", mail(extra="X-Class: transactional\r\n"))
+        box.submit("letter@dest.example")
+        wait_until(lambda: [m["state"] for m in box.messages()] == ["scheduled"] * 2)
+        del box.sink.rules["rcpt"]
+        switch_off(box, hours)
+        box.queue_empty(120)
+        assert sorted(t.rcpts[0] for t in box.sink.all()) == ["letter@dest.example", "sender@src.example"]
+        expired = box.api.get("/api/v1/log", event="expired")["events"]
+        assert [e["recipient"] for e in expired] == ["code@dest.example"]
+
+
+@pytest.mark.advances_clock
+@pytest.mark.parametrize("kind", [Box, Cluster])
+def test_a_lasting_forward_step(kind):
+    """A virtual machine is resumed after a week, which its monotonic clock has not counted."""
+    config = {**CONFIG, "queue": {"shards": 1, "delay_warning": "0"}, "timing": {"future_release": True}}
+    with contextlib.closing(kind("resumed", config)) as box:
+        box.start()
+        Cli(box).ok("dest", "suspend", "closed.example", "--for", "100d")
+        waits = box.submit("waits@closed.example")
+        box.submit("before@dest.example", params=" HOLDFOR=86400")
+        time_of_all.set(time.time() + 7 * time_of_all.DAY)
+        wait_until(lambda: wrong_clock(box.api))
+        after = box.submit("after@dest.example", params=" HOLDFOR=7200")
+        stays(lambda: not box.sink.all(), 3)
+        time_of_all.advance(3600, step=3600)
+        wait_until(lambda: box.sink.all("before@dest.example") and not wrong_clock(box.api), 120)
+        stays(lambda: not box.sink.all("after@dest.example"), 3)
+        (delivered,) = wait_until(lambda: box.api.get("/api/v1/log", event="delivered")["events"])
+        assert abs(datetime.fromisoformat(delivered["time"]).timestamp() - time.time()) < 600
+        assert {m["id"] for m in box.messages()} == {waits, after}
+        time_of_all.advance(3600, step=3600)
+        wait_until(lambda: box.sink.all("after@dest.example"), 120)
+        wait_until(lambda: [m["id"] for m in box.messages()] == [waits])
 
 
 def test_a_wrong_clock_changes_no_recorded_time(box):

@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "scheduler/core/queue_clock.h"
+#include "scheduler/core/untimely.h"
 
 enum { MINUTE = 60 * 1000, HOUR = 60 * MINUTE };
 #define DAY (24ull * HOUR)
@@ -162,6 +163,71 @@ static void test_one_wrong_clock_is_outvoted(void **state)
     }
 }
 
+/* The minute in which the queue would adopt the wall clock, which is set in the minutes 0, 40 and 50; 0: never. */
+static uint64_t adopted_in(uint64_t first_ms, uint64_t second_ms, uint64_t third_ms)
+{
+    struct queue_clock c = leader(0);
+    struct queue_clock_step step = {0};
+    for (uint64_t minute = 0; minute < 300; minute++) {
+        pr_mono boot = {minute * MINUTE};
+        pr_wall real = {REAL0 + boot.ms + (minute < 40 ? first_ms : minute < 50 ? second_ms : third_ms)};
+        if (sched_queue_clock_step_lasts(&step, boot, sched_queue_clock_now(&c, boot, real), real))
+            return minute;
+    }
+    return 0;
+}
+
+static void test_only_a_lasting_forward_step_is_adopted(void **state)
+{
+    (void)state;
+    assert_int_equal(adopted_in(7 * DAY, 7 * DAY, 7 * DAY), 60);
+    assert_int_equal(adopted_in(7 * DAY, 7 * DAY, 0), 0);
+    assert_int_equal(adopted_in(7 * DAY, 0, 7 * DAY), 110);
+    assert_int_equal(adopted_in(HOUR, HOUR, 7 * DAY), 110);
+    assert_int_equal(adopted_in(365 * DAY, 365 * DAY, 365 * DAY), 0);
+    assert_int_equal(adopted_in(0 - DAY, 0 - DAY, 0 - DAY), 0);
+}
+
+static void test_stale_mail(void **state)
+{
+    (void)state;
+    static const struct {
+        uint64_t lifetime, usual, due, arrival, now;
+        bool stale;
+    } cases[] = {
+        {10 * MINUTE, 5 * DAY, 0, 0, 7 * DAY, true},
+        {10 * MINUTE, 5 * DAY, 0, 0, 2 * HOUR, true},
+        {10 * MINUTE, 5 * DAY, 0, 0, HOUR, false},
+        {12 * HOUR, 5 * DAY, 0, 0, 20 * HOUR, false},
+        {2 * DAY, 5 * DAY, 0, 0, 7 * DAY, false},
+        {4 * HOUR, 4 * HOUR, 0, 0, 7 * DAY, false},
+        {10 * MINUTE, 5 * DAY, 7 * DAY, 0, 7 * DAY, false}, /* an operator has released it */
+        {10 * MINUTE, 5 * DAY, 0, 7 * DAY, 7 * DAY, false}, /* it came just before the queue's clock stepped */
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct mail_envelope e = {.sender = PR_SLICE_LIT("a@x.example"), .arrival = {REAL0 + cases[i].arrival}};
+        const struct untimely_facts f = {&e, REAL0, REAL0 + cases[i].lifetime, REAL0 + cases[i].due,
+                                         REAL0 + cases[i].now, cases[i].usual, {REAL0 + cases[i].now}};
+        assert_int_equal(sched_untimely_is_stale(&f), cases[i].stale);
+        e.sender.len = 0;
+        assert_false(sched_untimely_is_stale(&f));
+    }
+}
+
+static void test_mail_scheduled_while_the_wall_clock_was_ahead(void **state)
+{
+    (void)state;
+    const struct mail_envelope e = {.arrival = {REAL0 + 7 * DAY}, .timing.release = {REAL0 + 8 * DAY}};
+    struct untimely_facts f = {&e, .received_ms = REAL0, .real = {REAL0 + 7 * DAY + HOUR}};
+    f.now_ms = f.real.ms;
+    f.expiry_ms = f.now_ms + HOUR;
+    assert_int_equal(sched_untimely_early_ms(&f), 0);
+    f.expiry_ms = REAL0 + 30 * DAY;
+    assert_int_equal(sched_untimely_early_ms(&f), 23 * HOUR);
+    f.real.ms = REAL0 + DAY; /* it was set back */
+    assert_int_equal(sched_untimely_early_ms(&f), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -169,6 +235,9 @@ int main(void)
         cmocka_unit_test(test_an_hour_back),           cmocka_unit_test(test_a_new_leader_goes_on),
         cmocka_unit_test(test_after_all_stood_still),  cmocka_unit_test(test_outages_use_up_no_lifetime),
         cmocka_unit_test(test_one_wrong_clock_is_outvoted),
+        cmocka_unit_test(test_only_a_lasting_forward_step_is_adopted),
+        cmocka_unit_test(test_stale_mail),
+        cmocka_unit_test(test_mail_scheduled_while_the_wall_clock_was_ahead),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
