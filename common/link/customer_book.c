@@ -209,7 +209,7 @@ static bool learn(struct customer_book *b, struct cust_entry *e, const struct wi
         return true;
     if (!same && item->object == NULL && item->revision != 0)
         return false;
-    if (!same)
+    if (!same || (item->object != NULL && item->kind == CUST_TENANT)) /* its plan also depends on its credentials */
         entry_set(b, e, item->object);
     e->known = true;
     e->as_of = as_of;

@@ -2,9 +2,11 @@
 
 #include "common/customers/ask.h"
 #include "common/customers/copy.h"
+#include "common/customers/plan.h"
 #include "common/mail/heard.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/customers_node.h"
+#include "scheduler/shard/limits/plan_reserve.h"
 #include "scheduler/shard/reports/shard_list.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
@@ -125,7 +127,10 @@ static int look_up(struct shard *s, enum wire_role role, const struct wire_custo
     if (rc != 0)
         return rc == PR_ENOTFOUND ? 0 : rc;
     ret->revision = o->revision;
-    if (o->revision == asked->revision)
+    /* A plan's reserve depends on credentials, which change without the tenant's revision. */
+    if (role == WIRE_ROLE_INGRESS && o->kind == CUST_TENANT && plan_is_set(&o->as_tenant))
+        o->as_tenant = sched_plan_in_force(s->o.customers, s->config, o->name, o->as_tenant);
+    else if (o->revision == asked->revision)
         return 0;
     if (o->kind == CUST_DOMAIN)
         prepare_keys(s, role, o);

@@ -12,6 +12,7 @@
 #include "scheduler/api/usage/usage.h"
 #include "scheduler/events/event_csv.h"
 #include "scheduler/shard/customers_node.h"
+#include "scheduler/shard/limits/plan_reserve.h"
 #include "scheduler/shard/queued.h"
 
 enum { LIMIT_USUAL = 100, LIMIT_MAX = 1000, FINAL_AFTER_MS = 60000 /* clocks differ, and commits take time */ };
@@ -107,7 +108,8 @@ static void write_rate(const struct answer *a, const char *name, struct pr_slice
 
 static void write_limits(const struct answer *a, const struct usage_item *it, struct pr_buf *out)
 {
-    const struct cust_tenant plan = it->stored == NULL ? (struct cust_tenant){0} : it->stored->as_tenant;
+    const struct cust_tenant stored = it->stored == NULL ? (struct cust_tenant){0} : it->stored->as_tenant;
+    const struct cust_tenant plan = sched_plan_in_force(a->q.node->customers, a->q.config, it->row.tenant, stored);
     struct replicas *shards = &a->q.node->replicas;
     const struct wire_queued queued =
         a->q.own ? sched_queued_in_tenure(shards, it->row.tenant) : sched_queued_in_cluster(shards, it->row.tenant);

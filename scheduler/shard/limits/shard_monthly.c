@@ -4,6 +4,7 @@
 #include "common/base/shares/fair.h"
 #include "common/customers/plan.h"
 #include "scheduler/gate/monthly.h"
+#include "scheduler/shard/limits/plan_reserve.h"
 #include "scheduler/shard/limits/shard_notices.h"
 #include "scheduler/state/month.h"
 #include "scheduler/storage/queue/customer_read.h"
@@ -24,9 +25,9 @@ struct shard_monthly {
 static void notify(struct shard *s, const struct cust_object *tenant, uint64_t used)
 {
     const struct month *month = &s->monthly->month;
-    const struct cust_tenant *plan = &tenant->as_tenant;
-    unsigned reserve = plan_reserve(plan, MAIL_CLASS_NORMAL, s->config->ingress.transactional_reserve);
-    uint64_t quota = plan->monthly_quota, unreserved = pr_fair_unreserved(quota, reserve);
+    const struct cust_tenant plan = sched_plan_in_force(s->o.customers, s->config, tenant->name, tenant->as_tenant);
+    unsigned reserve = plan_reserve(&plan, MAIL_CLASS_NORMAL, s->config->ingress.transactional_reserve);
+    uint64_t quota = plan.monthly_quota, unreserved = pr_fair_unreserved(quota, reserve);
     const struct cust_id id = pr_tenant_id(tenant->name, tenant->created);
     const struct mail_heard event = {
         used < unreserved ? MAIL_EVENT_LIMIT_NEAR : MAIL_EVENT_LIMIT_REACHED, .until_ms = month->to_ms,

@@ -9,6 +9,7 @@
 #include "common/customers/plan.h"
 #include "common/net/problems.h"
 #include "scheduler/shard/customers_node.h"
+#include "scheduler/shard/limits/plan_reserve.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_parts.h"
@@ -19,6 +20,7 @@ enum { CACHED_MAX = 4096, NEWS_MAX = 8192, LOOK_MS = 100, MISSED_MS = 1000, STUC
 struct stored_tenant {
     bool exists, warned;
     struct cust_tenant limits;
+    unsigned reserve_percent; /* of its limits on queued mail */
 };
 
 struct shard_tenants {
@@ -51,6 +53,10 @@ static struct stored_tenant look_up(struct shard *s, struct pr_slice name)
         return *cached;
     int rc = sched_customers_limits(s->o.customers, name, &found.limits);
     found.exists = rc == 0;
+    if (found.limits.queue_messages != 0 || found.limits.queue_bytes != 0) {
+        const struct cust_tenant plan = sched_plan_in_force(s->o.customers, s->config, name, found.limits);
+        found.reserve_percent = plan_reserve(&plan, MAIL_CLASS_NORMAL, s->config->ingress.transactional_reserve);
+    }
     if (rc != 0 && rc != PR_ENOTFOUND) {
         t->failed = true;
     } else if (is_current) {
@@ -81,7 +87,7 @@ uint64_t sched_shard_tenant_lifetime(struct shard *s, struct pr_slice tenant, en
 struct wire_queued sched_shard_tenant_queue_limits(struct shard *s, struct pr_slice tenant, enum mail_class class_)
 {
     const struct stored_tenant stored = look_up(s, tenant);
-    unsigned reserve = plan_reserve(&stored.limits, class_, s->config->ingress.transactional_reserve);
+    unsigned reserve = class_ == MAIL_CLASS_TRANSACTIONAL ? 0 : stored.reserve_percent;
     return (struct wire_queued){.messages = pr_fair_unreserved(stored.limits.queue_messages, reserve),
                                 .bytes = pr_fair_unreserved(stored.limits.queue_bytes, reserve)};
 }
@@ -111,6 +117,8 @@ static void follow(struct shard *s, uint64_t revision)
         start_anew(s, revision);
     t->revision = revision;
     for (size_t i = 0; i < n; i++) {
+        if (news[i].kind == CUST_CREDENTIAL && pr_map_count(&t->cache) > 0) /* it may change some tenant's reserve */
+            forget_all(t);
         if (news[i].kind != CUST_TENANT)
             continue;
         pr_free(pr_map_del_str(&t->cache, news[i].name));
@@ -216,6 +224,8 @@ static void take_over(struct shard *s)
     hold(s, are_missed(s, &f));
 }
 
+static void configure(struct shard *s) { forget_all(s->tenants); }
+
 static void step_down(struct shard *s)
 {
     forget_all(s->tenants);
@@ -224,5 +234,5 @@ static void step_down(struct shard *s)
 
 const struct shard_part sched_shard_tenants_part = {
     SHARD_STATE(tenants),   .fini = step_down, .watch = watch,       .take_over = take_over,
-    .step_down = step_down, .turn = turn,      .deadline = deadline,
+    .step_down = step_down, .turn = turn,      .deadline = deadline, .configure = configure,
 };

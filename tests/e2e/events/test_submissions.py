@@ -46,6 +46,29 @@ def test_each_limit_keeps_room_for_transactional_mail(service, limit):
     assert not {e["event"] for e in t.call("GET", "log")["events"]} & {"refused", "limit_near", "limit_reached"}
 
 
+@pytest.mark.parametrize("limit", [{"monthly_quota": 10}, {"intake_rate": "10/d"}, {"queue_messages": 10}])
+def test_no_room_is_kept_without_a_transactional_credential(service, limit):
+    t = Account(service, "whole-" + next(iter(limit)).replace("_", "-"), **limit)
+
+    def revoke(label):
+        (found,) = (c for c in service.api.list("credentials", tenant=t.name) if c["label"] == label)
+        service.api.delete("credentials", found["id"])
+
+    def reserve():
+        return t.call("GET", "usage")["usage"][0].get("reserve_percent")
+
+    revoke("codes")
+    assert reserve() is None
+    service.api.add_credential(t.name, "again", **{"class": "transactional"})
+    assert t.send("batch", people("later", 9)) == "ok"
+    wait_until(lambda: t.billed() == 9, 30, t.billed)
+    assert (t.send("json", people("later", 1)), reserve()) == ("later", 10)
+    revoke("again")
+    wait_until(lambda: t.send("smtp", people("later", 1)) == "ok", poll=0.2)  # an ingress remembers a full queue
+    wait_until(lambda: t.billed() == 10, 30, t.billed)
+    assert t.send("json", people("later", 1)) == "later"
+
+
 def test_a_rate_of_the_ingress_keeps_room_too(box):
     rule = {"limit": "recipients", "by": "tenant", "rate": "10/day"}
     t = Account(customer_account.start(box, {"ingress": {"rates": [rule], "rates_by_credential": True}}), "shop")
