@@ -86,6 +86,13 @@ uint32_t sched_flow_at_lane(const struct sched *s, const struct sched_ref *ref, 
     return out ? j->flow->id : 0;
 }
 
+/* The job that takes the last ticket of a budget is what moves its flow to or from a relay, so it must still leave. */
+static bool is_rerouted(const struct job *j)
+{
+    const struct sched_dest_ref *issued = &j->dest->ref, *now = &j->flow->queue->dest->ref;
+    return !pr_slice_eq(issued->destination, now->destination) && (!j->ticket || pr_slice_eq(issued->pool, now->pool));
+}
+
 void sched_issue_done(struct sched *s, struct pr_now now, const struct sched_ref *ref, bool ok)
 {
     sched_step_begin(s, now);
@@ -100,7 +107,7 @@ void sched_issue_done(struct sched *s, struct pr_now now, const struct sched_ref
         struct lane *l = j->lane;
         if (l->connection != j->connection) {
             sched_job_release(s, j, false); /* it was never sent */
-        } else if (is_suspended(j) || !pr_slice_eq(j->dest->ref.destination, j->flow->queue->dest->ref.destination)) {
+        } else if (is_suspended(j) || is_rerouted(j)) {
             struct dest *d = j->dest;
             sched_credit_give_back(j);
             sched_job_release(s, j, false);

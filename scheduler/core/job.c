@@ -254,7 +254,8 @@ void sched_job_to_issue(const struct sched *s, const struct job *j, struct sched
 {
     *ret = (struct sched_issue){.ref = {j->key.msg_id, j->key.group, j->attempt_id}, .lane = j->connection,
                                 .holder = j->lane->holder, .boot_id = j->boot_id, .issued = s->now.wall,
-                                .pool = j->dest->ref.pool, .line = sched_quota_line(j),
+                                .pool = j->dest->ref.pool, .destination = j->dest->ref.destination,
+                                .line = sched_quota_line(j),
                                 .alone = sched_quota_alone(j->flow->queue)};
     sched_job_to_row(j, &ret->row);
 }

@@ -116,6 +116,7 @@ void sched_shard_send_job(void *data, const struct sched_issue *issue)
     struct sched_issue *job = SHARD_APPEND(s->jobs->list);
     *job = *issue;
     job->pool = issue->pool.len == 0 ? PR_SLICE_LIT("") : pr_arena_dup(&s->jobs->pools, issue->pool);
+    job->destination = issue->pool.len == 0 ? PR_SLICE_LIT("") : pr_arena_dup(&s->jobs->pools, issue->destination);
     sched_shard_note_sent(s, issue);
     pr_metric_inc1(s->o.metrics, SM_DISPATCHES, SM_DISPATCH_OK);
     pr_metric_observe(s->o.metrics, SM_LATENESS, 0, 0, 0,
@@ -196,6 +197,12 @@ static int build_job(struct shard *s, const struct sched_issue *issue, bool bare
         .packed_with = q.msg.packed_with,
         .signed_before = q.group.signed_as,
     };
+    /* The flow may have moved to or from a relay since the issue. The lane's credit is for where it was. */
+    if (issue->destination.len > 0 && f != NULL && !pr_slice_eq_str(issue->pool, f->source) &&
+        !pr_slice_eq(issue->destination, job->destination)) {
+        job->destination = issue->destination;
+        job->site = PR_SLICE_LIT("");
+    }
     s->jobs->turn_bodies += job->body.len;
     *ret_at = at;
     *ret_shared = q.shared;

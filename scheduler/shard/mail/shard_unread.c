@@ -16,7 +16,7 @@ enum { AGAIN_MS = 5000, SHOWN_MS = 5000, SUBJECT_LEN = 24 };
 enum unread_kind { UNREAD_RECORDS, UNREAD_CONTENT, UNREAD_FOR_NOW };
 struct unread {
     enum unread_kind kind;
-    struct sched_issue issue; /* without its pool */
+    struct sched_issue issue; /* without its pool and destination */
 };
 
 struct shard_unread {
