@@ -2,6 +2,8 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/conf/delivery/pool_relay.h"
+#include "common/delivery/replies/provider.h"
 #include "common/net/problems.h"
 #include "deliverer/nexthop/published.h"
 #include "deliverer/shell/report.h"
@@ -61,6 +63,17 @@ static unsigned provider_of(const struct dlv_worker *w, const struct dlv_dest *d
     return pr_provider_label(w->set->config, w->node->metrics, dlv_dest_name(dest));
 }
 
+static unsigned provider_of_job(const struct dlv_worker *w, const struct job *job)
+{
+    const struct pr_config *c = w->set->config;
+    struct pr_slice name = job->group.domain;
+    if (pr_config_pool_relay(c, dlv_dest_pool(job->core.dest)) == NULL)
+        return provider_of(w, job->core.dest);
+    if (pr_config_provider(c, name) == NULL)
+        name = pr_provider_of(w->set->replies, name, PR_SLICE_LIT(""));
+    return pr_provider_label(c, w->node->metrics, name);
+}
+
 static void count(struct dlv_worker *w, const struct dlv_result *r, unsigned provider, unsigned pool)
 {
     struct pr_slice e = r->enhanced;
@@ -90,7 +103,7 @@ void dlv_report_delivery(struct dlv_worker *w, const struct job *job)
     uint64_t delay_ms = wall > arrival ? wall - arrival : 0;
     const struct dlv_result *first = NULL;
     size_t n = 0, first_at = 0;
-    unsigned provider = provider_of(w, job->core.dest);
+    unsigned provider = provider_of_job(w, job);
     unsigned pool = pr_pool_label(w->set->config, w->node->metrics, dlv_dest_pool(job->core.dest));
     /* The postfix log format has a line for each recipient, because its readers count lines. */
     bool same = strcmp(w->node->config->log.format, "postfix") != 0, delivered = false;

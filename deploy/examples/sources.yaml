@@ -40,6 +40,8 @@ sources:
   #   ipv4: 192.0.2.17
   #   ehlo: out7.example.com
   #   warmup: {start: 2027-01-04, calendar: careful, own: ["partner.example=10 20 50"]}      # or days: [20, 40, 80]
+  # A relay. In a pool, "hosted:0" gives it only the mail that the other sources cannot take:
+  # - {name: hosted, via: "[smtp.provider.example]:587", daily_cap: 25000}
 
 pools:
   # For all mail that belongs to no other pool. out1 gets three of four messages.

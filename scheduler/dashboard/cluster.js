@@ -69,8 +69,9 @@ function peerTable({ peers }) {
 }
 
 function sourceRow(s) {
-  const kind = { ok: 'ok', suspended: 'in' }[s.state] || 'bad', word = { ok: 'usable' }[s.state] || s.state;
-  const addresses = [s.ipv4, s.ipv6, s.proxy && `via ${s.proxy}`].filter(Boolean).join(', ');
+  const state = s.state === 'ok' && s.failure ? 'failing' : s.state;
+  const kind = { ok: 'ok', suspended: 'in' }[state] || 'bad', word = { ok: 'usable' }[state] || state;
+  const addresses = [s.via && `relay ${s.via}`, s.ipv4, s.ipv6, s.proxy && `via ${s.proxy}`].filter(Boolean).join(', ');
   const budgets = s.warmup.filter(w => w.budget !== null);
   const budget = w => `${w.cap ? 'Daily cap' : `Day ${w.day} for ${w.for}`}: ${number(w.used)} of ${number(w.budget)} messages${w.reserve ? `; the last ${number(w.reserve)} are not for bulk mail` : ''}${w.paused ? `; no increase tomorrow: ${w.paused}` : ''}`;
   return h('tr', {}, h('td', { class: 'full' }, h('b', {}, s.source), h('p', { class: 'why' }, [addresses, s.ehlo].filter(Boolean).join(', as ')), budgets.map(w => h('p', { class: 'why' }, budget(w)))),

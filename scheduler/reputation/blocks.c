@@ -1,5 +1,6 @@
 #include "scheduler/reputation/blocks.h"
 
+#include "common/conf/delivery/pool_relay.h"
 #include "scheduler/reputation/core/health.h"
 
 struct block {
@@ -29,6 +30,16 @@ static void report(const struct block *b, struct findings *out)
     sched_findings_add(out, b->source.len > 0 ? b->source : PR_SLICE_LIT("default address"), &text);
 }
 
+static void report_relay(const struct silence *x, struct findings *out)
+{
+    struct pr_buf text = {0};
+    pr_buf_printf(&text,
+                  "The relay %.*s takes no mail, so its share uses the rest of the pool, or waits. `postrider doctor "
+                  "--source %.*s` tries it. Last failure: %.*s",
+                  PR_SLICE_ARG(x->destination), PR_SLICE_ARG(x->name), PR_SLICE_ARG(x->reply));
+    sched_findings_add(out, x->name, &text);
+}
+
 /* A row outlives its back-off by a minute, which bridges the time until the next attempt is refused. */
 void sched_blocks_report(const struct pr_config *c, const struct silences *backoffs, struct findings *out)
 {
@@ -36,6 +47,11 @@ void sched_blocks_report(const struct pr_config *c, const struct silences *backo
     struct block blocks[PR_PROBLEMS_OF_KIND_MAX];
     size_t n = 0, it = 0;
     for (const struct silence *x; where != PR_BLOCKED_IGNORED && (x = sched_silences_next(backoffs, &it)) != NULL;) {
+        if (x->about == MAIL_SILENCE_SOURCE && x->heed.how != MAIL_HEED_SLOW &&
+            pr_config_pool_relay(c, x->name) != NULL) {
+            report_relay(x, out);
+            continue;
+        }
         const struct health_backoff backoff = {x->about, x->heed.how, x->name, x->reply, x->until_ms - x->since_ms};
         bool at_provider = pr_config_provider(c, x->destination) != NULL;
         struct pr_slice source;

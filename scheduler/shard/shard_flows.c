@@ -1,6 +1,7 @@
 #include "scheduler/shard/shard_flows.h"
 
 #include "common/base/assert.h"
+#include "common/conf/delivery/pool_relay.h"
 #include "scheduler/shard/limits/shard_blocked.h"
 #include "scheduler/shard/limits/shard_room.h"
 #include "scheduler/shard/limits/shard_sites.h"
@@ -8,7 +9,9 @@
 #include "scheduler/shard/limits/shard_warmup.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_parts.h"
+#include "scheduler/state/silence_book.h"
 #include "scheduler/state/source_book.h"
+#include "scheduler/state/stop_book.h"
 
 struct shard_flows {
     uint8_t *has_source; /* by index in config->sources: usable when the flows were last arranged */
@@ -31,8 +34,21 @@ struct search {
     struct shard *s;
     const struct flow_entry *f;
     const char *destination;
-    bool depends; /* on what may leave from a new source */
+    const struct pr_conf_source *failed; /* the relay at which the mail has failed, or NULL */
+    bool depends;                        /* on what may leave from a new source */
 };
+
+static bool is_suspended(const struct shard *s, const char *destination)
+{
+    return sched_stop_book_has(s->o.stops, s->config, pr_slice_str(destination), PR_SLICE_LIT(""));
+}
+
+static bool is_open_relay(void *data, const struct pr_conf_source *source)
+{
+    const struct search *x = data;
+    return pr_source_is_relay(source) && sched_shard_has_source(x->s, source) &&
+           !is_suspended(x->s, source->via.text) && !sched_shard_warmup_spent(x->s, x->f, source, x->destination);
+}
 
 static bool can_be_used(void *data, const struct pr_conf_source *source)
 {
@@ -40,6 +56,10 @@ static bool can_be_used(void *data, const struct pr_conf_source *source)
     if (source->nobody)
         return false;
     x->depends = x->depends || source->warmup.later != NULL;
+    if (pr_source_is_relay(source)) /* what needs no budget, such as our own bounces, does not need a relay */
+        return source != x->failed && is_open_relay(x, source) &&
+               !sched_shard_warmup_counted(x->s, x->f, source->name) &&
+               !sched_silence_book_has(x->s->o.silences, pr_slice_str(source->via.text), pr_slice_str(source->name));
     return sched_shard_has_source(x->s, source) && !sched_shard_is_unwanted(x->s, x->f, x->destination, source->name) &&
            !sched_shard_warmup_spent(x->s, x->f, source, x->destination);
 }
@@ -50,18 +70,68 @@ static bool has_counted(void *data, const struct pr_conf_source *source)
     return can_be_used(data, source) && sched_shard_warmup_counted(x->s, x->f, source->name);
 }
 
-/* A host that greylists takes a message only from the address that has tried it before. */
-static const char *source_for(struct shard *s, struct flow_entry *f, const char *destination)
+static bool is_unblocked(void *data, const struct pr_conf_source *source)
 {
-    struct search x = {s, f, destination, false};
-    const struct pr_conf_source *source =
-        f->tried.len == 0 ? NULL : pr_config_source(s->config, f->pool, f->domain, has_counted, &x);
-    if (source == NULL || !has_counted(&x, source))
-        source = pr_config_source(s->config, f->pool, f->domain, can_be_used, &x);
+    const struct search *x = data;
+    return can_be_used(data, source) && !sched_shard_waits_out_block(x->s, x->f, x->destination, source->name);
+}
+
+/* NULL: no source of the pool fits. */
+static const struct pr_conf_source *find_source(struct search *x, pr_source_has_fn fits)
+{
+    const struct pr_conf_source *source = pr_config_source(x->s->config, x->f->pool, x->f->domain, fits, x);
+    return source != NULL && fits(x, source) ? source : NULL;
+}
+
+static bool is_present(void *data, const struct pr_conf_source *source)
+{
+    return sched_shard_has_source(((const struct search *)data)->s, source);
+}
+
+/* The mail of a blocked address does not spill over to a relay, and the overflow of the others does not wait behind
+ * that block. If nothing can be used, a failing relay may be back before the next day's budgets. */
+static const struct pr_conf_source *choose_source(struct search *x)
+{
+    const struct pr_conf_source *usual = pr_config_source(x->s->config, x->f->pool, x->f->domain, can_be_used, x);
+    const struct pr_conf_source *relay = pr_config_has_pool_relays(x->s->config) ? find_source(x, is_open_relay) : NULL;
+    if (relay == NULL)
+        return usual;
+    const struct pr_conf_source *drawn = find_source(x, is_present);
+    if (drawn != NULL && !pr_source_is_relay(drawn) &&
+        sched_shard_waits_out_block(x->s, x->f, x->destination, drawn->name))
+        return drawn;
+    const struct pr_conf_source *unblocked = find_source(x, is_unblocked);
+    return unblocked != NULL ? unblocked : relay;
+}
+
+static const struct pr_conf_source *failed_relay(const struct shard *s, const struct flow_entry *f)
+{
+    struct pr_slice source;
+    (void)pr_slice_cut(f->tried, '/', &source);
+    return pr_config_pool_relay(s->config, source);
+}
+
+/* A host that greylists takes a message only from the address that has tried it before. */
+static const struct pr_conf_source *source_for(struct shard *s, struct flow_entry *f, const char *destination)
+{
+    struct search x = {s, f, destination, failed_relay(s, f), false};
+    const struct pr_conf_source *source = f->tried.len == 0 ? NULL : find_source(&x, has_counted);
+    if (source == NULL)
+        source = choose_source(&x);
     sched_shard_warmup_list(s, f, x.depends || f->tried.len > 0);
-    if (source != NULL && sched_shard_warmup_spent(s, f, source, destination))
-        source = source->warmup.later;
-    return source == NULL ? "" : source->name;
+    return source != NULL && sched_shard_warmup_spent(s, f, source, destination) ? source->warmup.later : source;
+}
+
+bool sched_shard_flow_fails_over(struct shard *s, const struct flow_entry *f, const struct pr_conf_source *relay)
+{
+    struct search x = {s, f, f->refusing != NULL ? f->refusing : f->destination, relay, false};
+    return failed_relay(s, f) == NULL && find_source(&x, is_unblocked) != NULL;
+}
+
+/* Mail stays at its own destination, which holds it back, while that is suspended or its site is not known yet. */
+static bool may_leave_for_relay(const struct shard *s, const struct flow_entry *f, const char *destination)
+{
+    return (f->home == NULL || (f->home->known && !f->home->withheld)) && !is_suspended(s, destination);
 }
 
 /* Finds where the flow's mail goes and what it leaves from. The caller frees the names. */
@@ -69,8 +139,13 @@ static void find_way(struct shard *s, struct flow_entry *f, char **ret_destinati
                      char **ret_refusing)
 {
     char *own = sched_shard_destination(s, f);
-    const char *source = source_for(s, f, own), *relay = sched_shard_relay(s, f, own, source);
-    *ret_source = pr_strdup(source);
+    const struct pr_conf_source *source = source_for(s, f, own);
+    const char *name = source == NULL ? "" : source->name, *relay = NULL;
+    if (!pr_source_is_relay(source))
+        relay = sched_shard_relay(s, f, own, name);
+    else if (may_leave_for_relay(s, f, own))
+        relay = source->via.text;
+    *ret_source = pr_strdup(name);
     *ret_destination = relay == NULL ? own : pr_strdup(relay);
     *ret_refusing = relay == NULL ? NULL : own;
     sched_shard_flow_list(s, f);

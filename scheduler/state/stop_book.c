@@ -33,8 +33,8 @@ static uint64_t mark_of(const struct suspensions *l)
 {
     uint64_t mark = 0;
     for (size_t i = 0; i < l->n; i++)
-        if (l->items[i]->scope == SUSPENSION_DESTINATION)
-            mark ^= pr_hash(l->items[i]->name, (uint64_t)l->of + 1);
+        if (l->items[i]->scope == SUSPENSION_DESTINATION || l->items[i]->scope == SUSPENSION_PROVIDER)
+            mark ^= pr_hash(l->items[i]->name, pr_hash_u64(l->items[i]->scope) + l->of);
     return mark;
 }
 

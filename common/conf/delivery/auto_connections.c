@@ -1,6 +1,7 @@
 /* auto_connections.c - the ceilings that `connections: auto` gives a destination. */
 #include "common/base/alloc.h"
 #include "common/conf/delivery/site.h"
+#include "common/conf/impl.h"
 #include "common/mail/routing_key.h"
 #include "common/mail/site.h"
 
@@ -28,6 +29,7 @@ static bool is_next_hop(const struct pr_config *c, struct pr_slice name)
         return false;
     return pr_slice_find(name, ':') != SIZE_MAX || pr_slice_find(name, '[') != SIZE_MAX ||
            pr_slice_find(name, '.') == SIZE_MAX || is_among(c->routes, c->n_routes, name) ||
+           is_among(conf_impl(c)->relays, conf_impl(c)->n_relays, name) ||
            is_among(c->delivery.when_blocked, c->delivery.n_when_blocked, name);
 }
 
@@ -50,7 +52,7 @@ void pr_config_limit_resolve(const struct pr_config *c, struct pr_slice destinat
     }
     if (l->connections_per_source == 0)
         l->connections_per_source = p != NULL ? SOURCE_AT_PROVIDER : SOURCE_ELSEWHERE;
-    size_t all = l->connections_per_source * PR_MAX(c->n_sources, (size_t)1);
+    size_t all = l->connections_per_source * PR_MAX(c->n_sources - conf_impl(c)->n_relays, (size_t)1);
     size_t most = p != NULL && is_outlook(c, p) ? ALL_AT_OUTLOOK : ALL_MAX;
     l->connections = (unsigned)PR_MIN(all, most);
 }

@@ -65,6 +65,8 @@ int pr_config_next_hop(const struct pr_config *c, struct pr_slice text, struct p
     for (size_t i = 0; rc == PR_ENOTFOUND && i < c->n_routes; i++)
         rc = find_hop(c->routes[i].when_blocked, c->routes[i].n_when_blocked, pr_buf_slice(&key), ret);
     if (rc == PR_ENOTFOUND)
+        rc = find_hop(conf_impl(c)->relays, conf_impl(c)->n_relays, pr_buf_slice(&key), ret);
+    if (rc == PR_ENOTFOUND)
         rc = pr_conf_transport_hop(c, &r, ret);
     pr_buf_fini(&key);
     pr_conf_fault_fini(&f);
@@ -137,6 +139,7 @@ bool pr_config_has_next_hop(const struct pr_config *c, struct pr_slice text)
     struct pr_buf key = {0};
     pr_conf_hop_key(text, &key);
     bool found = c->routing.recipient_tables.n + c->routing.sender_tables.n > 0 || is_among(c->routes, c->n_routes, pr_buf_slice(&key)) ||
+                 is_among(conf_impl(c)->relays, conf_impl(c)->n_relays, pr_buf_slice(&key)) ||
                  is_among(c->delivery.fallback_relays, c->delivery.n_fallback_relays, pr_buf_slice(&key));
     for (size_t i = 0; i < c->n_routes && !found; i++)
         found = is_among(c->routes[i].fallback, c->routes[i].n_fallback, pr_buf_slice(&key));
@@ -192,6 +195,7 @@ void pr_conf_hops_index(struct pr_config *c)
         note(&all[2], c->limits[i].destination);
     for (size_t i = 0; i < PR_ARRAY_LEN(all); i++) {
         add(&all[i], c->routes, c->n_routes);
+        add(&all[i], impl->relays, impl->n_relays);
         add(&all[i], c->delivery.fallback_relays, c->delivery.n_fallback_relays);
         for (size_t k = 0; k < c->n_routes; k++)
             add(&all[i], c->routes[k].fallback, c->routes[k].n_fallback);

@@ -1,3 +1,4 @@
+#include "common/conf/delivery/pool_relay.h"
 #include "common/conf/delivery/pool_rules.h"
 #include "common/conf/impl.h"
 #include "common/conf/parse/value.h"
@@ -18,7 +19,7 @@ bool pr_conf_pool_member(struct pr_slice text, struct pr_slice *ret_name, unsign
     struct pr_slice digits;
     uint32_t weight = 1;
     *ret_name = pr_slice_cut(text, ':', &digits);
-    if (digits.ptr != NULL && (pr_parse_u32(digits, WEIGHT_MAX, &weight) != 0 || weight == 0))
+    if (digits.ptr != NULL && pr_parse_u32(digits, WEIGHT_MAX, &weight) != 0)
         return false;
     *ret_weight = weight;
     return ret_name->len > 0;
@@ -38,6 +39,7 @@ static void add_nobody(struct pr_config *c, struct pr_conf_pool *p)
 
 static void add_members(struct pr_config *c, struct pr_conf_pool *p)
 {
+    bool weighted = false;
     p->members = pr_arena_zalloc(&conf_impl(c)->arena, (p->n_sources + 1) * sizeof *p->members);
     for (size_t i = 0; i < p->n_sources; i++) {
         struct pr_slice name;
@@ -48,11 +50,12 @@ static void add_members(struct pr_config *c, struct pr_conf_pool *p)
         if (m.source == NULL)
             continue;
         p->members[p->n_members++] = m;
+        weighted = weighted || m.weight > 0;
         struct pr_conf_source *s = &c->sources[m.source - c->sources];
         if (s->pool == NULL)
             s->pool = p->name;
     }
-    if (p->n_members == 0 && p->name != NULL)
+    if (!weighted && p->name != NULL)
         add_nobody(c, p);
 }
 
@@ -137,7 +140,7 @@ static const struct pr_conf_source *probe(const struct pr_config *c, const struc
     for (size_t i = 0; i < CANDIDATES_MAX; i++) {
         random = i <= WEIGHTED_DRAWS ? pr_hash_u64(random) >> 1 : random + step;
         const struct pr_conf_source *s = i < WEIGHTED_DRAWS ? choose_any(c, p, random, 0) : p->members[random % p->n_members].source;
-        if (has(data, s))
+        if ((i < WEIGHTED_DRAWS || p->members[random % p->n_members].weight > 0) && has(data, s))
             return s;
     }
     return NULL;
@@ -158,6 +161,30 @@ static const struct pr_conf_source *choose(const struct pr_conf_pool *p, uint64_
         at -= p->members[i].weight;
     }
     return NULL;
+}
+
+/* The same, but if none with a weight is usable, the first usable one of weight 0. */
+static const struct pr_conf_source *choose_or_overflow(const struct pr_config *c, const struct pr_conf_pool *p,
+                                                       uint64_t random, uint32_t lot, pr_source_has_fn has, void *data)
+{
+    const struct pr_conf_source *s =
+        p->n_members > CANDIDATES_MAX ? probe(c, p, random + lot, has, data) : choose(p, random, lot, has, data);
+    for (size_t i = 0; s == NULL && i < p->n_members; i++)
+        if (p->members[i].weight == 0 && has(data, p->members[i].source))
+            s = p->members[i].source;
+    return s;
+}
+
+struct filter {
+    bool relays;
+    pr_source_has_fn has; /* NULL: all can be used */
+    void *data;
+};
+
+static bool passes(void *data, const struct pr_conf_source *s)
+{
+    const struct filter *f = data;
+    return (f->relays || !pr_source_is_relay(s)) && (f->has == NULL || f->has(f->data, s));
 }
 
 static const struct pr_conf_pool *pool_named(const struct pr_config *c, struct pr_slice name)
@@ -278,12 +305,16 @@ const struct pr_conf_source *pr_config_source(const struct pr_config *c, struct 
         return NULL;
     const struct pr_conf_source *s = pr_config_source_named(c, find_drawn(drawn, p->name));
     bool member = is_member(c, p, s);
-    if (member && has(data, s))
+    bool relays = pr_config_has_pool_relays(c) && pr_route_uses_pool_relays(pr_config_route(c, domain));
+    struct filter usable = {relays, has, data}, allowed = {.relays = relays};
+    if (member && passes(&usable, s))
         return s;
     uint32_t lot = 0;
     if (pr_parse_u32(find_drawn(drawn, LOT_POOL), LOTS - 1, &lot) != 0)
         lot = 0;
     uint64_t random = pr_hash(find_drawn(drawn, p->name), pr_hash(domain, 1)) >> 1;
-    const struct pr_conf_source *other = p->n_members > CANDIDATES_MAX ? probe(c, p, random + lot, has, data) : choose(p, random, lot, has, data);
-    return other != NULL ? other : member ? s : choose_any(c, p, random, lot);
+    const struct pr_conf_source *other = choose_or_overflow(c, p, random, lot, passes, &usable);
+    if (other == NULL)
+        other = member ? s : choose_any(c, p, random, lot);
+    return passes(&allowed, other) ? other : choose_or_overflow(c, p, random, lot, passes, &allowed);
 }

@@ -50,7 +50,8 @@
     {.path = "pools[].name", .type = CONF_STRING, .flags = CONF_F_KEY, POOL(name), .max = 40,
      .help = "Letters, digits, hyphens, dots and underscores."},
     {.path = "pools[].sources", .type = CONF_STRING, .flags = CONF_F_LIST | CONF_F_REQUIRED, LIST_IN(pr_conf_pool, sources, n_sources),
-     .max = 50, .help = "Names of sources. With ip-1:3 and ip-2, ip-1 gets three times the mail of ip-2."},
+     .max = 50, .help = "Names of sources. With ip-1:3 and ip-2, ip-1 gets three times the mail of ip-2. "
+                        "A source with weight 0 takes only the mail that the others cannot."},
     {.path = "pools[].senders", .type = CONF_DOMAIN, .flags = CONF_F_LIST, LIST_IN(pr_conf_pool, senders, n_senders),
      .def_help = "none",
      .help = "Domains of envelope senders whose mail uses the pool; .example.com for all subdomains."},

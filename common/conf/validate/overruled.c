@@ -94,6 +94,7 @@ static void check_policies(const struct conf_check *k)
     struct pr_map implicit;
     pr_map_init(&implicit, 0);
     check_implicit(k, c->routes, c->n_routes, &implicit);
+    check_implicit(k, conf_impl(c)->relays, conf_impl(c)->n_relays, &implicit);
     check_implicit(k, c->delivery.fallback_relays, c->delivery.n_fallback_relays, &implicit);
     check_implicit(k, c->delivery.when_blocked, c->delivery.n_when_blocked, &implicit);
     for (size_t i = 0; i < c->n_routes; i++) {

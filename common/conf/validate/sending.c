@@ -308,7 +308,7 @@ static void check_sources(const struct conf_check *k)
             error_at(k, place(k, "sources[].name", s), "like ip-1", "\"%s\" is not a valid source name", s->name);
         if (pr_config_lacks(k->c, s))
             continue;
-        if (s->name != NULL && s->ipv4 == NULL && s->ipv6 == NULL)
+        if (s->name != NULL && s->ipv4 == NULL && s->ipv6 == NULL && s->via.text == NULL && !refused(k, "sources[].via", s))
             error_at(k, place(k, "sources", s), "add ipv4 or ipv6", "the source %s has no address", s->name);
         check_source_address(k, "sources[].ipv4", s, s->ipv4, true);
         check_source_address(k, "sources[].ipv6", s, s->ipv6, false);
@@ -323,15 +323,18 @@ static void check_pool(const struct conf_check *k, const struct pr_conf_pool *p,
         error_at(k, place(k, "pools[].name", p), "like newsletters", "\"%s\" is not a valid pool name", p->name);
     if (p->name != NULL && p->n_sources == 0 && !refused(k, "pools[].sources", p))
         warn_at(k, place(k, "pools[].sources", p), "name one of `sources`", "the pool %s has no sources: its mail waits", p->name);
-    for (size_t i = 0; i < p->n_sources; i++) {
+    for (size_t i = 0, overflow = 0; i < p->n_sources; i++) {
         struct pr_slice name;
         unsigned weight;
         if (!pr_conf_pool_member(pr_slice_str(p->sources[i]), &name, &weight))
-            error_at(k, member_place(k, "pools[].sources", p, i), "NAME, or NAME:WEIGHT with a weight of 1 to 1000",
+            error_at(k, member_place(k, "pools[].sources", p, i), "NAME, or NAME:WEIGHT with a weight of 0 to 1000",
                      "\"%s\" is not a source with a valid weight", p->sources[i]);
         else if (pr_map_get_str(sources, name) == NULL)
             error_at(k, member_place(k, "pools[].sources", p, i), "name it in sources", "there is no source \"%.*s\"",
                      PR_SLICE_ARG(name));
+        else if (weight == 0 && ++overflow == p->n_sources)
+            error_at(k, member_place(k, "pools[].sources", p, i), "give one of them a weight of 1 to 1000",
+                     "all sources of this pool have weight 0, which is for the overflow of others");
     }
 }
 
@@ -386,6 +389,8 @@ void pr_conf_sending_check(const struct conf_check *k)
     pr_map_init(&h.hosts, 0);
     pr_map_init(&h.routes, 0);
     note_hops(&h, c->routes, c->n_routes);
+    for (size_t i = 0; i < c->n_sources; i++)
+        note_hops(&h, &c->sources[i].via, 1);
     note_hops(&h, c->delivery.fallback_relays, c->delivery.n_fallback_relays);
     note_hops(&h, c->delivery.when_blocked, c->delivery.n_when_blocked);
     for (size_t i = 0; i < c->n_routes; i++) {

@@ -1,6 +1,7 @@
 #include "common/delivery/replies/provider.h"
 
 #include "common/base/alloc.h"
+#include "common/conf/delivery/pool_relay.h"
 #include "common/conf/delivery/site.h"
 #include "common/mail/site.h"
 #include "common/sys/ip_text.h"
@@ -56,12 +57,26 @@ static const struct pr_conf_provider *find(const struct pr_config *c, struct pr_
     return p != NULL || domain.len == 0 ? p : pr_config_provider(c, domain);
 }
 
+/* A mailbox provider may run the relay too, which does not make it the recipient's. */
+static bool is_pool_relay(const struct pr_config *c, struct pr_slice remote)
+{
+    size_t n = 0;
+    const struct pr_conf_route *relays = c == NULL ? NULL : pr_config_pool_relays(c, &n);
+    struct pr_slice rest;
+    for (size_t i = 0; i < n; i++)
+        if (pr_slice_ieq(pr_slice_cut(remote, ' ', &rest), pr_slice_str(relays[i].next_hop.host)))
+            return true;
+    return false;
+}
+
 struct pr_slice pr_provider_of(const struct pr_replies *rules, struct pr_slice domain, struct pr_slice remote)
 {
     char lower[DOMAIN_MAX] = "";
     size_t len = PR_MIN(domain.len, sizeof lower);
     for (size_t i = 0; i < len; i++)
         lower[i] = pr_lower(domain.ptr[i]);
+    if (is_pool_relay(pr_replies_config(rules), remote))
+        remote = PR_SLICE_LIT("");
     const struct pr_conf_provider *p = find(pr_replies_config(rules), pr_slice(lower, len), remote);
     p = p != NULL ? p : find(pr_replies_shipped_providers(rules), pr_slice(lower, len), remote);
     return pr_slice_str(p == NULL ? "" : p->name);

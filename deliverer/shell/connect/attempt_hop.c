@@ -231,7 +231,7 @@ void dlv_conn_open(struct dlv_worker *w, struct dlv_dest *dest)
     dlv_lane_open(w->lane, &c->core, dest, pr_clock_now().mono);
     first = c->core.probe ? NULL : first;
     c->for_retry = first != NULL && job_of(first)->attempt > 1;
-    c->source = dlv_source_find(c->set, dlv_dest_pool(dest));
+    c->source = dlv_source_to_bind(c->set, dlv_dest_pool(dest));
     c->wish = first == NULL ? DLV_WISH_NOTHING : dlv_wish_of(c->set->config, &job_of(first)->envelope);
     if (first != NULL && c->set->config->delivery.credentials_by_sender)
         pr_buf_add(&c->sender, job_of(first)->envelope.sender);

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/conf/delivery/pool_relay.h"
 #include "common/conf/parse/lost.h"
 #include "common/net/problems.h"
 #include "common/sys/clock.h"
@@ -69,6 +70,12 @@ const struct source *dlv_source_find(const struct settings *s, struct pr_slice n
 {
     const struct pr_conf_source *conf = pr_config_source_named(s->config, name);
     return conf == NULL || conf->nobody ? NULL : &s->sources[conf - s->config->sources];
+}
+
+const struct source *dlv_source_to_bind(const struct settings *s, struct pr_slice name)
+{
+    const struct source *source = dlv_source_find(s, name);
+    return source != NULL && pr_source_is_relay(source->conf) && !pr_source_has_address(source->conf) ? NULL : source;
 }
 
 static bool has_source(void *data, struct pr_slice pool)

@@ -5,6 +5,7 @@
 #include "common/auth/login.h"
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/conf/delivery/pool_relay.h"
 #include "common/conf/delivery/route_options.h"
 #include "common/conf/feedback.h"
 #include "common/conf/load.h"
@@ -526,6 +527,12 @@ static enum mail_outcome try_hops(struct trial *t)
     const struct pr_conf_route *route =
         pr_config_route(t->o->config, t->o->rehearsal == NULL ? t->o->domain : t->o->rehearsal->key);
     const struct pr_conf_route *others = pr_config_fallback(t->o->config, route, &n);
+    const struct pr_conf_source *relay =
+        t->o->rehearsal == NULL ? NULL : pr_config_pool_relay(t->o->config, t->o->rehearsal->source);
+    if (relay != NULL) {
+        route = &relay->via;
+        n = 0;
+    }
     enum mail_outcome outcome = MAIL_OUTCOME_PERM;
     for (size_t i = 0; i <= n; i++) {
         t->hop = i == 0 ? route : &others[i - 1];
@@ -595,7 +602,7 @@ enum mail_outcome dlv_tls_trial(const struct dlv_trial_options *o)
                                                        o->ask_cluster != NULL ? o->ask_cluster : know_nothing,
                                                        keep_nothing, o->data},
                              o->config);
-        t->source = o->rehearsal == NULL ? NULL : dlv_source_find(t->set, o->rehearsal->source);
+        t->source = o->rehearsal == NULL ? NULL : dlv_source_to_bind(t->set, o->rehearsal->source);
         outcome = try_hops(t);
         dlv_https_stop(t->https);
         pr_tables_close(t->tables, NULL, NULL);

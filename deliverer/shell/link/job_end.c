@@ -1,10 +1,12 @@
 /* The end of a job: its record in the journal, its result, and its memory. */
 #include "common/base/alloc.h"
+#include "common/conf/delivery/pool_relay.h"
 #include "common/mail/mime/transcode.h"
 #include "deliverer/core/refusal.h"
 #include "deliverer/nexthop/events.h"
 #include "deliverer/shell/connect/charging.h"
 #include "deliverer/shell/connect/proxy.h"
+#include "deliverer/shell/connect/relay_failure.h"
 #include "deliverer/shell/link/jobs.h"
 #include "deliverer/shell/link/outages.h"
 #include "deliverer/shell/link/silences.h"
@@ -102,6 +104,9 @@ void dlv_job_report(struct dlv_worker *w, struct job *job, struct conn *conn)
     }
     uint64_t took = pr_mono_since(now, job->started.ms == 0 ? now : job->started);
     job->duration_ms = took > UINT32_MAX ? UINT32_MAX : (uint32_t)took;
+    bool by_relay = conn != NULL && pr_config_pool_relay(conn->set->config, dlv_dest_pool(job->core.dest)) != NULL;
+    if (by_relay)
+        dlv_relay_defer_rejections(w, job);
     if (conn != NULL && job->again_ms == 0 &&
         job->envelope.kind != MAIL_KIND_CALLOUT) /* not for faults of this machine */
         filter_statuses(w, job);
@@ -120,6 +125,8 @@ void dlv_job_report(struct dlv_worker *w, struct job *job, struct conn *conn)
         /* The scope tells the shard whether the next hop has failed. */
         job->mail.scope = PR_MIN(job->mail.scope, MAIL_SCOPE_MESSAGE);
     }
+    if (by_relay)
+        dlv_relay_back_off(job, site, error);
     dlv_wait(w, job);
     dlv_lane_done(w->lane, &job->core, site, error);
     job->conn = NULL;

@@ -1,12 +1,14 @@
 #include "deliverer/shell/link/outages.h"
 
 #include "common/base/alloc.h"
+#include "common/conf/delivery/pool_relay.h"
 #include "common/net/problems.h"
 #include "deliverer/core/outage.h"
 
 /* Apart, so that deliveries to our own mailboxes do not hide a blocked port 25. */
-enum { DEFAULT_ROUTE, MAILBOXES, SINGLE_DOMAINS };
-static const char *const routes[] = {"the default route", "the routes to mailboxes", "the routes of single domains"};
+enum { DEFAULT_ROUTE, MAILBOXES, SINGLE_DOMAINS, POOL_RELAYS };
+static const char *const routes[] = {"the default route", "the routes to mailboxes", "the routes of single domains",
+                                     "the relays in pools"};
 
 struct dlv_outages {
     pthread_mutex_t lock;
@@ -39,6 +41,10 @@ void dlv_outages_note(const struct dlv_worker *w, const struct job *job)
         m.to = pr_config_provider(w->set->config, destination) != NULL ? OUTAGE_PROVIDER : OUTAGE_ANY_DOMAIN;
     bool single = route->kind != PR_ROUTE_MX && !pr_slice_eq_str(pr_slice_str(route->domain), "*");
     size_t kind = !single ? DEFAULT_ROUTE : pr_route_kind(route)->final ? MAILBOXES : SINGLE_DOMAINS;
+    if (pr_config_pool_relay(w->set->config, dlv_dest_pool(job->core.dest)) != NULL) {
+        m.to = OUTAGE_OWN_HOP;
+        kind = POOL_RELAYS;
+    }
     pr_wall now = pr_clock_now().wall;
     (void)pthread_mutex_lock(&o->lock);
     for (const struct dlv_result *r = job->mail.results; r < job->mail.results + job->group.n_rcpts; r++)
@@ -54,7 +60,8 @@ void dlv_outages_tell(const struct dlv_worker *w)
         (void)pthread_mutex_lock(&o->lock);
         const struct dlv_outage now = o->of[i];
         /* Beside a default route that is in use, a partner's dead host is like any dead domain. */
-        bool matters = i != SINGLE_DOMAINS || !o->of[DEFAULT_ROUTE].delivered;
+        bool matters = i == POOL_RELAYS ? pr_config_has_pool_relays(w->set->config)
+                                        : i != SINGLE_DOMAINS || !o->of[DEFAULT_ROUTE].delivered;
         (void)pthread_mutex_unlock(&o->lock);
         if (matters && dlv_outage_lasts(&now, pr_clock_now().wall))
             pr_problem(w->node->log, PR_PROBLEM_NO_DELIVERY, pr_slice_str(routes[i]), 0,

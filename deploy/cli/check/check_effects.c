@@ -2,6 +2,7 @@
  * itself, so the daemons take it. */
 #include "common/base/alloc.h"
 #include "common/base/map.h"
+#include "common/conf/delivery/pool_relay.h"
 #include "common/conf/receiving/domain_class.h"
 #include "common/conf/tools/changed.h"
 #include "common/conf/member_admin.h"
@@ -240,7 +241,7 @@ static void check_families(const struct check *k)
     const struct pr_config *c = k->c;
     for (size_t i = 0; i < c->n_sources; i++) {
         const struct pr_conf_source *s = &c->sources[i];
-        if ((s->ipv4 == NULL || !c->delivery.ipv4) && (s->ipv6 == NULL || !c->delivery.ipv6))
+        if (pr_source_has_address(s) && (s->ipv4 == NULL || !c->delivery.ipv4) && (s->ipv6 == NULL || !c->delivery.ipv6))
             say(k, "sources[].name", s, PR_CONF_WARNING, "no mail leaves from the source %s: delivery.%s is false", s->name, s->ipv4 != NULL ? "ipv4" : "ipv6");
     }
     for (size_t i = 0; i < c->delivery.n_refused_networks; i++) {
@@ -373,6 +374,8 @@ void cli_check_effects(const struct pr_config *c, struct pr_conf_errors *e)
         check_loops(&k, "routes[].fallback", &c->routes[i], c->routes[i].fallback, c->routes[i].n_fallback);
         check_loops(&k, "routes[].when_blocked", &c->routes[i], c->routes[i].when_blocked, c->routes[i].n_when_blocked);
     }
+    for (size_t i = 0; i < c->n_sources; i++)
+        check_loops(&k, "sources[].via", &c->sources[i], &c->sources[i].via, 1);
     check_signed_fields(&k);
     check_credentials(&k);
     check_lifetimes(&k);

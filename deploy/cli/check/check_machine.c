@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/conf/delivery/pool_relay.h"
 #include "common/conf/tools/changed.h"
 #include "common/net/bus/keys.h"
 #include "common/sys/file.h"
@@ -131,7 +132,7 @@ static void check_addresses(const struct check *k)
     for (size_t i = 0; i < c->n_sources; i++) {
         const struct pr_conf_source *s = &c->sources[i];
         bool elsewhere = s->gateway || s->proxy.address.host != NULL || s->n_deliverers > 0 || c->cluster.n_nodes > 1;
-        if (!elsewhere && (s->ipv4 == NULL || !has_address(s->ipv4)) && (s->ipv6 == NULL || !has_address(s->ipv6)))
+        if (!elsewhere && pr_source_has_address(s) && (s->ipv4 == NULL || !has_address(s->ipv4)) && (s->ipv6 == NULL || !has_address(s->ipv6)))
             say(k, "sources[].name", s, PR_CONF_WARNING, "this machine does not have the address %s, so mail from there waits, or leaves from others of its pool",
                 s->ipv4 != NULL ? s->ipv4 : s->ipv6);
     }

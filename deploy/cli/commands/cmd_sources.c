@@ -10,6 +10,8 @@
 static void addresses(const json_t *s, struct pr_buf *out)
 {
     const char *v4 = cli_api_str(s, "ipv4"), *v6 = cli_api_str(s, "ipv6"), *proxy = cli_api_str(s, "proxy");
+    if (cli_api_str(s, "via")[0] != '\0')
+        pr_buf_printf(out, "relay %s%s", cli_api_str(s, "via"), v4[0] != '\0' || v6[0] != '\0' ? " from " : "");
     pr_buf_printf(out, "%s%s%s%s%s", v4, v4[0] != '\0' && v6[0] != '\0' ? " " : "", v6, proxy[0] == '\0' ? "" : " through ", proxy);
 }
 
@@ -34,6 +36,8 @@ static void deliverers_cell(const json_t *s, struct pr_buf *out)
 {
     bool suspended = strcmp(cli_api_str(s, "state"), "suspended") == 0;
     cli_join(suspended ? NULL : json_object_get(s, "deliverers"), " ", why_not(s), out);
+    if (cli_api_str(s, "failure")[0] != '\0')
+        pr_buf_printf(out, " (failing: %s)", cli_api_str(s, "failure"));
 }
 
 static const struct cli_column columns[] = {

@@ -1,8 +1,10 @@
 /* GET /api/v1/sources: the sources, the deliverers that can use each one, the mail that waits for it, and what may leave today if it is new. */
 #include "common/base/alloc.h"
 #include "common/base/json.h"
+#include "common/conf/delivery/pool_relay.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
+#include "scheduler/state/silence_book.h"
 
 struct membership {
     struct membership *next;
@@ -50,6 +52,15 @@ static void write_deliverer(void *data, struct pr_slice deliverer)
     pr_json(names->out, J_SLICE(NULL, deliverer));
 }
 
+static void write_relay(struct node *n, const struct pr_conf_source *s, struct pr_buf *b)
+{
+    struct pr_arena arena = {0};
+    struct silence x = {0};
+    bool fails = sched_silence_book_read(n->silences, pr_slice_str(s->via.text), pr_slice_str(s->name), &arena, &x);
+    pr_json(b, J_STR("via", s->via.text), J_OR_NULL(fails, J_SLICE("failure", x.reply)));
+    pr_arena_fini(&arena);
+}
+
 static void write_source(struct node *n, const struct pr_config *c, const struct pr_conf_source *s, const struct use *use,
                          bool suspended, struct pr_buf *b)
 {
@@ -57,6 +68,8 @@ static void write_source(struct node *n, const struct pr_config *c, const struct
     const char *ehlo = s->ehlo != NULL ? s->ehlo : c->delivery.ehlo != NULL ? c->delivery.ehlo : c->hostname;
     pr_json(b, J_OPEN_OBJECT(NULL), J_STR("source", s->name), J_STR_OR_NULL("ipv4", s->ipv4), J_STR_OR_NULL("ipv6", s->ipv6),
             J_STR_OR_NULL("ehlo", ehlo), J_STR_OR_NULL("proxy", s->proxy.text));
+    if (pr_source_is_relay(s))
+        write_relay(n, s, b);
     write_pools(b, use);
     pr_json(b, J_OPEN_ARRAY("deliverers"));
     sched_source_book_deliverers(n->sources, pr_slice_str(s->name), pr_clock_now().mono, write_deliverer, &names);

@@ -8,6 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
+#include "common/conf/delivery/pool_relay.h"
 #include "common/mail/routing_key.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_flows.h"
@@ -68,6 +69,12 @@ bool sched_shard_is_unwanted(const struct shard *s, const struct flow_entry *f, 
            ask(s, sched_silence_book_moves, f, destination, source);
 }
 
+bool sched_shard_waits_out_block(const struct shard *s, const struct flow_entry *f, const char *destination,
+                                 const char *source)
+{
+    return is_refused(s, f, destination, source) && !sched_shard_is_unwanted(s, f, destination, source);
+}
+
 bool sched_shard_rate_asked(const struct shard *s, struct pr_slice destination, struct pr_slice tenant, struct mail_heed *ret)
 {
     return sched_silence_mark_part(s->blocked->mark, SILENCE_MARK_RATES) != 0 && sched_silence_book_rate(s->o.silences, destination, tenant, ret);
@@ -82,7 +89,8 @@ struct search {
 static bool can_serve(void *data, const struct pr_conf_source *source)
 {
     const struct search *x = data;
-    return sched_shard_has_source(x->s, source) && !is_lasting(x->s, x->f, x->destination, source->name);
+    return !pr_source_is_relay(source) && sched_shard_has_source(x->s, source) &&
+           !is_lasting(x->s, x->f, x->destination, source->name);
 }
 
 static const char *relay_of(const struct shard *s, const struct flow_entry *f, const char *destination)
@@ -125,6 +133,8 @@ static bool has_other_source(const struct shard *s, const struct flow_entry *f)
 
 static bool has_other_way(const struct shard *s, const struct flow_entry *f)
 {
+    if (f != NULL && pr_config_pool_relay(s->config, pr_slice_str(f->source)) != NULL)
+        return f->class_ == MAIL_CLASS_TRANSACTIONAL; /* the flow has overflowed since the attempt began */
     if (f == NULL || f->refusing != NULL)
         return false;
     return has_other_source(s, f) || (relay_of(s, f, f->destination) != NULL && s->config->delivery.blocked_after_ms == 0);
@@ -141,10 +151,14 @@ static bool may_hasten(struct shard *s)
     return s->blocked->hastened++ < HASTENED_MAX;
 }
 
-uint64_t sched_shard_due(struct shard *s, uint32_t flow_id, const struct wire_result *r, uint64_t due_ms)
+uint64_t sched_shard_due(struct shard *s, uint32_t flow_id, const struct wire_result *r,
+                         const struct pr_conf_source *failed_relay, uint64_t due_ms)
 {
     uint64_t now_ms = sched_shard_now(s).wall.ms, again_ms = PR_MIN(r->again_ms, again_max_ms);
-    if (r->source_refused && has_other_way(s, pr_map_get(&s->flow_ids, flow_id)))
+    const struct flow_entry *f = pr_map_get(&s->flow_ids, flow_id);
+    /* A relay's back-off holds the message until the relay or another source can take it. */
+    if (failed_relay != NULL ? (r->source_refused && f->tried.len == 0) || sched_shard_flow_fails_over(s, f, failed_relay)
+                             : r->source_refused && has_other_way(s, f))
         return PR_MIN(due_ms, now_ms + AGAIN_MS);
     if (again_ms == 0 || now_ms + again_ms >= due_ms || !may_hasten(s))
         return due_ms;
@@ -155,7 +169,7 @@ void sched_shard_flow_list(struct shard *s, struct flow_entry *f)
 {
     pr_list_remove(&f->of_movable);
     f->turn = s->blocked->turn;
-    if (f->class_ == MAIL_CLASS_TRANSACTIONAL || may_be_relayed(s->config, f->class_))
+    if (f->class_ == MAIL_CLASS_TRANSACTIONAL || may_be_relayed(s->config, f->class_) || pr_config_has_pool_relays(s->config))
         pr_list_push_back(&s->blocked->movable, &f->of_movable);
 }
 

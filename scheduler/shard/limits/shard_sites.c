@@ -9,6 +9,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/delivery/local.h"
+#include "common/conf/delivery/pool_relay.h"
 #include "common/conf/delivery/site.h"
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
@@ -148,7 +149,7 @@ static void on_credit(struct shard *s, const struct peer *from, const struct wir
 
 void sched_shard_sites_rearrange(struct shard *s)
 {
-    if (pr_map_count(&s->sites->book.domains) == 0 && !pr_config_has_local(s->config))
+    if (pr_map_count(&s->sites->book.domains) == 0 && !pr_config_has_local(s->config) && !pr_config_has_pool_relays(s->config))
         return;
     size_t it = 0;
     for (struct site_domain *d; (d = pr_map_next(&s->sites->book.domains, &it, NULL)) != NULL;)

@@ -11,6 +11,7 @@
 #include <inttypes.h>
 
 #include "common/base/alloc.h"
+#include "common/conf/delivery/pool_relay.h"
 #include "common/conf/delivery/warmup.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/limits/budget_rows.h"
@@ -107,14 +108,16 @@ bool sched_shard_warmup_spent(struct shard *s, const struct flow_entry *f, const
     return spent;
 }
 
-struct pr_slice sched_shard_warmup_pool(struct shard *s, uint32_t flow_id, struct pr_slice source)
+struct pr_slice sched_shard_warmup_pool(struct shard *s, uint32_t flow_id, struct pr_slice source, bool heard)
 {
-    const struct flow_entry *f = s->warmup == NULL || !is_lent(s) ? NULL : pr_map_get(&s->flow_ids, flow_id);
+    bool relay = pr_config_pool_relay(s->config, source) != NULL;
+    const struct flow_entry *f = is_lent(s) && (relay || (heard && s->warmup != NULL)) ? pr_map_get(&s->flow_ids, flow_id) : NULL;
     struct pr_warmup w;
     struct pr_buf text = {0};
-    if (f == NULL || !pr_config_warmup(s->config, source, pr_slice_str(f->destination), &w))
+    if (f == NULL || !(relay || pr_config_warmup(s->config, source, pr_slice_str(f->destination), &w)))
         return PR_SLICE_LIT("");
-    pr_buf_printf(&text, "%.*s%c%" PRIu64 "/%.*s", PR_SLICE_ARG(f->pool), TRIED_MARK, today(s), PR_SLICE_ARG(source));
+    uint64_t counted_on = heard ? today(s) : 0;
+    pr_buf_printf(&text, "%.*s%c%" PRIu64 "/%.*s", PR_SLICE_ARG(f->pool), TRIED_MARK, counted_on, PR_SLICE_ARG(source));
     struct pr_slice pool = text.len > CMD_NAME_MAX ? PR_SLICE_LIT("") : pr_arena_dup(&s->turn, pr_buf_slice(&text));
     pr_buf_fini(&text);
     return pool;
@@ -124,7 +127,8 @@ void sched_shard_warmup_parse(struct flow_entry *f, struct pr_slice pool) { f->p
 
 struct pr_slice sched_shard_warmup_exempt(struct shard *s, struct pr_slice drawn)
 {
-    if (s->warmup == NULL || !s->config->delivery.warmup_by_volume || drawn.len + strlen(NOTICE_MARK) > CMD_NAME_MAX)
+    bool matters = s->warmup != NULL || pr_config_has_pool_relays(s->config);
+    if (!matters || !s->config->delivery.warmup_by_volume || drawn.len + strlen(NOTICE_MARK) > CMD_NAME_MAX)
         return drawn;
     return pr_arena_format(&s->turn, "%.*s" NOTICE_MARK, PR_SLICE_ARG(drawn));
 }

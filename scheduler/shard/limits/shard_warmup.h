@@ -17,9 +17,9 @@ void sched_shard_warmup_slowed(struct shard *s, struct pr_slice path, const stru
 /* No more of the flow's mail may leave from the source for this destination today. */
 bool sched_shard_warmup_spent(struct shard *s, const struct flow_entry *f, const struct pr_conf_source *source,
                               const char *destination);
-/* The pool of the flow in which mail waits that a host has deferred when it came from this source. Empty: the one that
- * it has. */
-struct pr_slice sched_shard_warmup_pool(struct shard *s, uint32_t flow_id, struct pr_slice source);
+/* The pool of the flow in which mail waits that a host has deferred when it came from this source, or that has failed
+ * at this relay. Empty: the one that it has. heard: the host has answered, so the attempt has used a ticket. */
+struct pr_slice sched_shard_warmup_pool(struct shard *s, uint32_t flow_id, struct pr_slice source, bool heard);
 /* Sets the flow's `pool` and `tried` from such a text. */
 void sched_shard_warmup_parse(struct flow_entry *f, struct pr_slice pool);
 /* The drawn sources of a notice that we have written, marked so that it needs no budget. In s->turn, or borrowed. */

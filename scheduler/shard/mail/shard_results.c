@@ -4,6 +4,7 @@
 #include "scheduler/shard/mail/shard_results.h"
 
 #include "common/base/alloc.h"
+#include "common/conf/delivery/pool_relay.h"
 #include "common/mail/dsn/dsn.h"
 #include "common/sys/in_hand.h"
 #include "common/wire/version.h"
@@ -146,6 +147,7 @@ struct work {
     struct cmd_rcpt_result *out;
     size_t n_open;   /* recipients it decides: those still pending in the store */
     size_t n_pending, n_aborted, n_failed, n_untried;
+    const struct pr_conf_source *failed_relay; /* of its pool; or NULL */
     bool null_sender; /* set when a recipient failed */
 };
 
@@ -306,7 +308,7 @@ static uint64_t next_due(struct shard *s, const struct work *w, uint64_t usual_m
 {
     struct sched_times t = sched_shard_times(s, w->msg.envelope, w->msg.received_ms);
     uint64_t now = sched_shard_now(s).wall.ms;
-    uint64_t due = sched_shard_due(s, w->group.flow_id, w->in, usual_ms);
+    uint64_t due = sched_shard_due(s, w->group.flow_id, w->in, w->failed_relay, usual_ms);
     if (w->n_open > w->n_aborted)
         due = sched_shard_room_for_retry(s, pr_mail_tenant_of(w->msg.tenant), due);
     due = sched_times_by_deadline(&t, now, due);
@@ -338,8 +340,11 @@ static void on_result(struct shard *s, const struct peer *from, const struct wir
                              .expiry = {sched_shard_spared_ms(s, w.msg.msg_id) > 0 || w.msg.held || aborted || w.n_pending == 0
                                             ? 0 : sched_shard_flow_expiry(s, &w.msg, w.group.flow_id)}};
     struct pr_slice pool = {0};
-    if (w.n_pending > 0 && !r.unheard)
-        pool = sched_shard_warmup_pool(s, w.group.flow_id, sched_attempt_source(s->sched, &ref));
+    if (w.n_pending > 0) {
+        struct pr_slice source = sched_attempt_source(s->sched, &ref);
+        pool = sched_shard_warmup_pool(s, w.group.flow_id, source, !r.unheard);
+        w.failed_relay = pool.len > 0 ? pr_config_pool_relay(s->config, source) : NULL;
+    }
     if (pr_mail_kind(w.envelope.kind)->counted)
         sched_shard_warmup_result(s, w.group.flow_id, in);
     int rc = sched_result(s->sched, sched_shard_now(s), &r, &decision);

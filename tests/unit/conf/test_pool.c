@@ -71,6 +71,40 @@ static void test_weights(void **state)
     pr_config_unref(c);
 }
 
+static bool is_in_mask(void *data, const struct pr_conf_source *s) { return (*(unsigned *)data >> (s->name[0] - 'a') & 1) != 0; }
+
+/* Every combination of weights and usable sources, for two addresses (a, b) and two relays (c, d). */
+static void test_overflow_and_relays(void **state)
+{
+    static const struct {
+        const char *domain;
+        unsigned allowed;
+    } routes[] = {{"x.example", 15}, {"smart.example", 3}, {"strict.example", 3}};
+    (void)state;
+    for (unsigned weighted = 1; weighted < 16; weighted++) {
+        struct pr_buf text = {0};
+        pr_buf_printf(&text,
+                      "hostname: mail.example.com\n"
+                      "sources: [{name: a, ipv4: 192.0.2.1}, {name: b, ipv4: 192.0.2.2},\n"
+                      "  {name: c, via: '[c.example]'}, {name: d, via: '[d.example]'}]\n"
+                      "pools: [{name: default, sources: ['a:%u', 'b:%u', 'c:%u', 'd:%u']}]\n"
+                      "routes: [{domain: smart.example, via: '[c.example]'},\n"
+                      "  {domain: strict.example, via: mx, tls: {mode: verified}}]\n",
+                      weighted & 1, weighted & 2, weighted & 4, weighted & 8);
+        struct pr_config *c = load(pr_buf_cstr(&text));
+        for (unsigned i = 0; i < 16 * 3 * 20; i++) {
+            unsigned usable = i % 16, allowed = routes[i % 3].allowed, open = usable & allowed;
+            unsigned right = (open & weighted) != 0 ? open & weighted : open != 0 ? open & -open : allowed;
+            pr_buf_clear(&text);
+            pr_config_draw(c, &(struct pr_pool_ask){.random = pr_hash_u64(i)}, &text);
+            struct pr_slice domain = pr_slice_str(routes[i % 3].domain);
+            assert_true(is_in_mask(&right, pr_config_source(c, pr_buf_slice(&text), domain, is_in_mask, &usable)));
+        }
+        pr_buf_fini(&text);
+        pr_config_unref(c);
+    }
+}
+
 /* The text is a name in the queue, and no name is longer than 255. */
 static void test_many_pools(void **state)
 {
@@ -250,7 +284,13 @@ static void test_errors(void **state)
         {"sources: [{name: \"a/b\", ipv4: 192.0.2.1}]\n", "not a valid source name"},
         {"sources: [{name: a, ipv4: \"::1\"}]\n", "not an IPv4 address"},
         {"pools: [{name: p, sources: [a]}]\n", "there is no source"},
-        {"sources: [{name: a, ipv4: 192.0.2.1}]\npools: [{name: p, sources: [\"a:0\"]}]\n", "not a source with a valid weight"},
+        {"sources: [{name: a, ipv4: 192.0.2.1}]\npools: [{name: p, sources: [\"a:1001\"]}]\n", "not a source with a valid weight"},
+        {"sources: [{name: a, ipv4: 192.0.2.1}]\npools: [{name: p, sources: [\"a:0\"]}]\n", "all sources of this pool have weight 0"},
+        {"sources: [{name: a, via: mx}]\n", "not a valid relay"},
+        {"sources: [{name: a, via: \"lmtp:[b.example]:24\"}]\n", "not a valid relay"},
+        {"sources: [{name: a, via: \"[b.example]\", warmup: {start: 2027-01-04}}]\n", "has no warm-up"},
+        {"sources: [{name: a, via: \"[b.example]\", gateway: true}]\n", "needs an address"},
+        {"sources: [{name: a, ipv4: 192.0.2.1, daily_cap: 5}]\n", "is not a relay"},
         {"routes: [{domain: x.example, via: mx, pool: p}]\n", "there is no pool"},
         {"providers: [{name: other, domains: [x.example]}]\n", "not a valid provider name"},
         {"providers: [{name: p}]\n", "domains"},
@@ -343,7 +383,8 @@ static void test_ten_thousand(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_rules), cmocka_unit_test(test_ten_thousand),   cmocka_unit_test(test_weights), cmocka_unit_test(test_many_pools), cmocka_unit_test(test_sources), cmocka_unit_test(test_spread), cmocka_unit_test(test_empty_pool),
+        cmocka_unit_test(test_rules), cmocka_unit_test(test_ten_thousand),   cmocka_unit_test(test_weights),
+        cmocka_unit_test(test_overflow_and_relays), cmocka_unit_test(test_many_pools), cmocka_unit_test(test_sources), cmocka_unit_test(test_spread), cmocka_unit_test(test_empty_pool),
         cmocka_unit_test(test_manners), cmocka_unit_test(test_relays_for_blocked_mail), cmocka_unit_test(test_errors),
         cmocka_unit_test(test_providers),
     };

@@ -5,6 +5,7 @@
 #include "common/delivery/sender/record_list.h"
 #include "common/sys/ip_text.h"
 #include "deploy/cli/base/dns.h"
+#include "deploy/cli/commands/doctor/pool_relays.h"
 #include "deploy/cli/commands/doctor/rehearsal.h"
 #include "deploy/cli/commands/doctor/stored_domain.h"
 
@@ -121,6 +122,7 @@ static void check_domain(struct exam *x, struct sender_facts *facts)
             take(x->d, pr_sender_check_names[f->check],
                  x->machine && strstr(f->text, plan.domain) == NULL ? plan.domain : "", f);
     }
+    cli_doctor_pool_relays(x->d, facts, x->seen.tenant, x->seen.path_domain != NULL ? x->seen.path_domain : plan.return_path);
     x->d->silent += report.silent;
     pr_sender_report_fini(&report);
 }

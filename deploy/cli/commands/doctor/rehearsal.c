@@ -1,5 +1,6 @@
 #include "deploy/cli/commands/doctor/rehearsal.h"
 
+#include "common/conf/delivery/pool_relay.h"
 #include "common/conf/feedback.h"
 #include "common/conf/parse/value.h"
 #include "common/delivery/sender/facts.h"
@@ -71,6 +72,10 @@ static const char *envelope_advice(const struct run *r, const struct dlv_trial_e
 static const char *advice_for(struct run *r, const struct dlv_trial_end *e, bool ipv6)
 {
     bool mx = e->hop->kind == PR_ROUTE_MX;
+    bool of_host = e->step == DLV_TRIAL_DNS || e->step == DLV_TRIAL_CONNECT || e->step == DLV_TRIAL_GREETING ||
+                   e->step == DLV_TRIAL_TLS;
+    if (of_host && pr_config_pool_relay(r->config, r->mail.source) != NULL)
+        return "check host and port in sources[].via, the name on the relay's certificate, and your firewall";
     switch (e->step) {
     case DLV_TRIAL_SOURCE:
         return "correct its address or its deliverers in sources; if the address belongs to a NAT, add gateway: true";
@@ -123,13 +128,17 @@ static bool is_private(const struct in6_addr *a)
     return pr_conf_is_private(&(struct pr_cidr){.net = *a, .prefix = 128});
 }
 
+static bool is_bound(const struct pr_conf_source *s) { return s != NULL && pr_source_has_address(s); }
+
 static void report(struct run *r, const struct pr_conf_source *s, bool ipv6, const struct dlv_trial_end *e,
                    bool avoidable)
 {
     char text[INET6_ADDRSTRLEN];
-    const char *from = s != NULL ? pr_arena_printf(&r->arena, "%s (source %s)", ipv6 ? s->ipv6 : s->ipv4, s->name)
+    const char *from = is_bound(s)           ? (ipv6 ? s->ipv6 : s->ipv4)
                        : is_known(&e->local) ? pr_ip_text(&e->local, text)
                                              : "this machine";
+    if (s != NULL)
+        from = pr_arena_printf(&r->arena, "%s (source %s)", from, s->name);
     struct pr_slice sender = has_return_path(r, e) ? r->mail.return_path : r->mail.sender;
     const char *what = e->step == DLV_TRIAL_CONNECT ? "cannot connect: "
                        : e->step == DLV_TRIAL_PROXY ? "the proxy fails: "
@@ -200,7 +209,7 @@ static void judge_family(struct run *r, const struct pr_conf_source *s, bool ipv
 {
     const struct dlv_trial_end *first = &r->first[ipv6], *last = &r->last[ipv6], *other = &r->last[!ipv6];
     bool unreached = first->step == DLV_TRIAL_CONNECT, spare = unreached && other->step > DLV_TRIAL_CONNECT;
-    if (first->hop == NULL || (s == NULL && unreached && !is_known(&first->local) && is_known(&other->local)))
+    if (first->hop == NULL || (!is_bound(s) && unreached && !is_known(&first->local) && is_known(&other->local)))
         return; /* the next hop or this machine lacks the family */
     if (first->step == DLV_TRIAL_SOURCE && r->config->cluster.on) {
         r->elsewhere++;
@@ -238,7 +247,7 @@ static void try_source(struct run *r, const struct pr_conf_source *s)
         r->mail.ipv6 = v6;
         bool same_fault =
             r->last[0].hop != NULL && (r->last[0].step <= DLV_TRIAL_PROXY || r->last[0].step == DLV_TRIAL_LOGIN);
-        if (!same_fault && (s == NULL || (v6 ? s->ipv6 : s->ipv4) != NULL))
+        if (!same_fault && (!is_bound(s) || (v6 ? s->ipv6 : s->ipv4) != NULL))
             (void)dlv_tls_trial(&o);
     }
     judge_family(r, s, false);
@@ -256,7 +265,10 @@ static void try_sources(struct run *r, const struct pr_conf_pool *pool, bool all
 {
     const struct pr_config *c = r->config;
     struct pr_slice recipient = r->mail.recipient;
-    if (pool == NULL)
+    bool relays = pr_route_uses_pool_relays(r->seen->route), any = false;
+    for (size_t k = 0; pool != NULL && k < pool->n_members; k++)
+        any = any || relays || !pr_source_is_relay(pool->members[k].source);
+    if (!any)
         try_source(r, NULL);
     else if (pool->n_members == 0 || pool->members[0].source->nobody)
         cli_doctor_find(r->d, "delivery", DOCTOR_BAD, "add one in pools", "the pool %s has no sources", pool->name);
@@ -264,6 +276,7 @@ static void try_sources(struct run *r, const struct pr_conf_pool *pool, bool all
         bool used = false;
         for (size_t k = 0; pool != NULL && k < pool->n_members; k++)
             used = used || pool->members[k].source == &c->sources[i];
+        used = used && (relays || !pr_source_is_relay(&c->sources[i]));
         r->mail.recipient = used ? recipient : PR_SLICE_LIT(""); /* the sender's SPF record need not cover the others */
         if (used || (all && c->sources[i].pool != NULL) || cli_has(r->d->cli, CLI_SOURCE))
             try_source(r, &c->sources[i]);

@@ -9,6 +9,7 @@
 #include "common/base/assert.h"
 #include "common/conf/delivery/local.h"
 #include "common/conf/delivery/policy.h"
+#include "common/conf/delivery/pool_relay.h"
 #include "common/conf/delivery/route_options.h"
 #include "common/conf/delivery/site.h"
 #include "common/conf/delivery/transport.h"
@@ -259,7 +260,20 @@ static const struct pr_conf_pool *find_pool(const struct way *w, struct pr_slice
     return pool;
 }
 
-static void say_sources(struct way *w, const struct pr_conf_pool *pool)
+static void say_relays(struct way *w, const struct pr_conf_pool *pool, struct pr_slice domain, struct dlv_route_options o)
+{
+    struct pr_buf by = {0};
+    for (size_t i = 0; i < pool->n_members; i++) {
+        const struct pr_conf_source *s = pool->members[i].source;
+        o.source_lacks_ipv4 = s->ipv4 == NULL && s->ipv6 != NULL;
+        o.source_lacks_ipv6 = s->ipv6 == NULL && s->ipv4 != NULL;
+        if (pr_source_is_relay(s))
+            (void)say_hop(w, "relay", place(w, "sources[].via", s, &by), &s->via, domain, &o);
+    }
+    pr_buf_fini(&by);
+}
+
+static void say_sources(struct way *w, const struct pr_conf_pool *pool, bool relays)
 {
     struct pr_buf list = {0}, by = {0};
     for (size_t i = 0; i < pool->n_members; i++) {
@@ -270,7 +284,15 @@ static void say_sources(struct way *w, const struct pr_conf_pool *pool)
         } else {
             pr_buf_printf(&list, s->proxy.text == NULL ? "%s%s" : "%s%s through %s", i == 0 ? "" : ", ", s->name, s->proxy.text);
         }
-        if (s->warmup.later != NULL)
+        if (pr_source_is_relay(s) && !relays) {
+            pr_buf_str(&list, " (a relay, which this route does not use)");
+            continue;
+        }
+        if (pool->members[i].weight == 0)
+            pr_buf_str(&list, " for the overflow");
+        if (pr_source_is_relay(s))
+            pr_buf_printf(&list, s->daily_cap == 0 ? " (a relay)" : " (a relay, up to %u messages a day)", s->daily_cap);
+        else if (s->warmup.later != NULL)
             pr_buf_printf(&list, " (new since %s: only some messages a day)", s->warmup.start);
     }
     fact(w, "source", place(w, "pools[].sources", pool, &by), "%s (pool %s)", pr_buf_cstr(&list), pool->name);
@@ -288,6 +310,8 @@ static void families(const struct pr_conf_pool *pool, struct dlv_route_options *
         o->source_lacks_ipv4 = o->source_lacks_ipv4 && pool->members[i].source->ipv4 == NULL;
         o->source_lacks_ipv6 = o->source_lacks_ipv6 && pool->members[i].source->ipv6 == NULL;
     }
+    if (o->source_lacks_ipv4 && o->source_lacks_ipv6) /* it has only relays */
+        o->source_lacks_ipv4 = o->source_lacks_ipv6 = false;
 }
 
 static void on_fact(void *data, const char *what, const char *value, const struct pr_buf *set_by) { fact(data, what, set_by, "%s", value); }
@@ -514,8 +538,11 @@ static void explain_key(struct way *w, struct pr_slice key)
     fact(w, "destination", site.len == 0 ? NULL : site_place(w, destination, &by), "%.*s", PR_SLICE_ARG(destination));
     int code = say_hops(w, key, &o);
     w->code = PR_MAX(w->code, code);
+    bool relays = pr_route_uses_pool_relays(pr_config_route(w->config, key));
     if (pool != NULL)
-        say_sources(w, pool);
+        say_sources(w, pool, relays);
+    if (pool != NULL && relays)
+        say_relays(w, pool, domain, o);
     say_marks(w);
     cli_explain_limits(w->config, domain, destination, on_fact, w);
     cli_explain_tenant(w->config, w->marks.of[MAIL_MARK_TENANT], destination, on_fact, w);
