@@ -13,12 +13,14 @@ void ing_ownership_begin(struct ing_ownership *o, const struct ing_ownership_cas
     bool has_credential = of->credential.len > 0;
     *o = (struct ing_ownership){.of = *of,
                                 .class_ = of->class_,
+                                .audience = of->audience,
                                 .confined = has_credential || (of->returned && !of->in_file),
                                 .asking = has_credential ? CUST_CREDENTIAL : CUST_TENANT};
     o->of.tenant = pr_arena_dup(&o->arena, of->tenant);
     o->of.credential = pr_arena_dup(&o->arena, of->credential);
     o->of.hash = pr_arena_dup(&o->arena, of->hash);
     o->of.granted = pr_arena_dup(&o->arena, of->granted);
+    o->of.partners = pr_arena_dup(&o->arena, of->partners);
 }
 
 void ing_ownership_fini(struct ing_ownership *o) { pr_arena_fini(&o->arena); }
@@ -143,13 +145,23 @@ static void begin_domains(struct ing_ownership *o)
 
 /* ---- answers; NULL: there is no such object ---- */
 
+static void confine(struct ing_ownership *o, const struct cust_credential *c)
+{
+    bool is_narrow =
+        c->limits.protections != 0 || pr_credential_confine(c, MAIL_CLASS_TRANSACTIONAL) != MAIL_CLASS_TRANSACTIONAL;
+    o->limits = c->limits;
+    if (o->audience != MAIL_AUDIENCE_LIST) /* or a credential without bulk would carry it past opt-outs */
+        o->class_ = pr_credential_confine(c, o->class_);
+    if (o->audience == MAIL_AUDIENCE_INDIVIDUAL && o->class_ != MAIL_CLASS_TRANSACTIONAL && is_narrow)
+        o->audience = MAIL_AUDIENCE_UNKNOWN;
+}
+
 static void take_credential(struct ing_ownership *o, const struct cust_object *credential)
 {
     o->asking = CUST_TENANT;
     if (credential != NULL && credential->as_credential.may_send && pr_slice_eq(credential->tenant, o->of.tenant) &&
         pr_slice_eq(pr_slice(credential->as_credential.hash, CUST_HASH_LEN), o->of.hash)) {
-        o->limits = credential->as_credential.limits;
-        o->class_ = pr_credential_confine(&credential->as_credential, o->class_);
+        confine(o, &credential->as_credential);
         return;
     }
     o->verdict = ING_OWNED_REVOKED;
@@ -170,7 +182,8 @@ static void take_tenant(struct ing_ownership *o, const struct cust_object *tenan
 
 static void take_domain(struct ing_ownership *o, const struct cust_object *domain)
 {
-    bool is_own = domain != NULL && pr_slice_eq(domain->tenant, o->of.tenant);
+    bool is_own =
+        domain != NULL && (pr_slice_eq(domain->tenant, o->of.tenant) || pr_has_word(o->of.partners, domain->tenant));
     bool is_proved = domain != NULL && domain->as_domain.state != CUST_DOMAIN_PENDING;
     if (is_own && is_proved) {
         if (o->at == 0 && o->claims[0].field == ING_FIELD_FROM)

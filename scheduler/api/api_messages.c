@@ -21,12 +21,11 @@ static const char *const status_names[MAIL_RCPT_STATUS_NR] = {"pending", "delive
 static const char *const notify_names[] = {"never", "success", "failure", "delay"};
 
 /* The cause for which the next attempt would drop the recipient; NULL: it would not. */
-static const char *why_suppressed(struct node *n, const struct api_row *row, const struct mail_rcpt *r)
+static const char *find_cause(struct node *n, const struct pr_config *c, const struct api_row *row,
+                              const struct mail_rcpt *r)
 {
-    struct pr_config *c = sched_node_config(n);
     const struct mail_suppress_rules rules = pr_conf_suppression_rules(c);
     bool applies = pr_conf_suppression_on(c) && pr_mail_suppression_applies(&row->envelope, c->suppression.null_sender);
-    pr_config_unref(c);
     if (!applies || r->status != MAIL_RCPT_PENDING)
         return NULL;
     const struct list_facts list = sched_list_facts(&n->replicas);
@@ -37,8 +36,17 @@ static const char *why_suppressed(struct node *n, const struct api_row *row, con
     struct mail_suppress_query q = pr_mail_suppress_query_of(&row->envelope);
     enum mail_cause cause;
     q.address = r->address;
+    q.own = pr_conf_own_tenants(c);
     int rc = pr_suppress_find(&in, &q, &rules, &cause);
     return rc == 0 ? pr_mail_cause_names[cause] : rc == PR_ENOTFOUND ? NULL : "unknown";
+}
+
+static const char *why_suppressed(struct node *n, const struct api_row *row, const struct mail_rcpt *r)
+{
+    struct pr_config *c = sched_node_config(n);
+    const char *cause = find_cause(n, c, row, r);
+    pr_config_unref(c);
+    return cause;
 }
 
 static void write_recipient(struct pr_buf *b, const struct mail_rcpt *r, struct pr_slice transport,

@@ -73,12 +73,10 @@ static enum mail_authority authority_over(const struct mail_suppression *e, enum
     return self_service && bounced && own == MAIL_AUTHORITY_TENANT ? MAIL_AUTHORITY_USUAL : own;
 }
 
-static bool has_self_service(struct node *n)
+/* A credential with the protection `suppressions` stays within its tenant, even if that shares its list. */
+static struct own_tenants shared_with(const struct pr_config *c, enum mail_authority authority)
 {
-    struct pr_config *c = sched_node_config(n);
-    bool has = c->customers.self_service;
-    pr_config_unref(c);
-    return has;
+    return authority == MAIL_AUTHORITY_TENANT ? (struct own_tenants){0} : pr_conf_own_tenants(c);
 }
 
 /* ---- listing ---- */
@@ -90,7 +88,8 @@ struct listing {
     enum mail_authority authority;
     uint32_t limit, n;
     bool self_service, explains;
-    uint64_t since_ms; /* as sched_tenant_since_ms */
+    struct own_tenants own;
+    struct tenure_cache tenures;
     int64_t ahead_ms;
     struct pr_buf *out;
 };
@@ -116,10 +115,11 @@ static void explain(const struct mail_suppression *e, bool removable, struct pr_
 static bool on_entry(void *data, const struct mail_suppression *e)
 {
     struct listing *l = data;
-    if (e->at_ms < l->since_ms ||
-        (l->contains.len > 0 && pr_slice_find_slice(e->address, l->contains) == SIZE_MAX) ||
-        (l->tenant.len > 0 && e->tenant.len + l->caller.len > 0 && !pr_slice_eq(e->tenant, l->tenant)) ||
+    if ((l->contains.len > 0 && pr_slice_find_slice(e->address, l->contains) == SIZE_MAX) ||
+        (l->tenant.len > 0 && e->tenant.len + l->caller.len > 0 && !pr_own_tenants_share(l->own, e->tenant, l->tenant)) ||
         (l->list.len > 0 && !pr_slice_ieq(e->list, l->list)) || (l->cause != MAIL_CAUSE_NR && e->cause != l->cause))
+        return true;
+    if (l->caller.len > 0 && e->at_ms < sched_tenure_cached_ms(&l->tenures, e->tenant))
         return true;
     bool removable = pr_mail_suppression_yields(e, authority_over(e, l->authority, l->self_service));
     struct pr_slice reason =
@@ -134,6 +134,22 @@ static bool on_entry(void *data, const struct mail_suppression *e)
         explain(e, removable, l->out);
     pr_json(l->out, J_CLOSE_OBJECT);
     return ++l->n < l->limit;
+}
+
+/* It borrows from the configuration. */
+static struct listing listing_for(struct node *n, const struct pr_config *c, const struct pr_http_request *req,
+                                  struct pr_buf *out)
+{
+    enum mail_authority authority = sched_tenant_authority(n, req);
+    return (struct listing){.tenant = sched_tenant_asked(req),
+                            .caller = sched_api_tenant(req),
+                            .cause = MAIL_CAUSE_NR,
+                            .authority = authority,
+                            .self_service = c->customers.self_service,
+                            .own = shared_with(c, authority),
+                            .tenures.replicas = &n->replicas,
+                            .limit = LIMIT,
+                            .out = out};
 }
 
 static bool read_cursor(struct node *n, const struct pr_http_request *req, struct pr_buf *out)
@@ -164,7 +180,7 @@ static int write_list(struct node *n, bool shared, struct pr_slice address, stru
     uint64_t total = 0;
     l->ahead_ms = sched_shard_ahead_ms(s);
     pr_json(l->out, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("suppressions"));
-    if (l->caller.len > 0 && address.len == 0)
+    if (l->caller.len > 0 && address.len == 0 && !pr_own_tenants_have(l->own, l->caller))
         PR_TRY(pr_suppress_scan_tenant(sched_shard_stage(s), l->caller, cursor, SCAN_ROWS, sched_shard_stored_now_ms(s), on_entry, l));
     else
         PR_TRY(pr_suppress_scan(sched_shard_stage(s), address, cursor, SCAN_ROWS, sched_shard_stored_now_ms(s), on_entry, l));
@@ -187,16 +203,11 @@ void sched_api_suppressions(void *data, const struct pr_http_request *req, struc
     const char *limit = pr_http_query(req, "limit"), *cause = pr_http_query(req, "cause"), *address = pr_http_query(req, "address");
     struct pr_buf cursor = {0}, contains = {0};
     plain_text(pr_slice_str(pr_http_query(req, "contains")), &contains);
-    struct listing l = {.contains = pr_buf_slice(&contains),
-                        .tenant = sched_tenant_asked(req),
-                        .caller = sched_api_tenant(req),
-                        .list = list_name(pr_slice_str(pr_http_query(req, "list"))),
-                        .cause = pr_mail_cause_named(pr_slice_str(cause)),
-                        .authority = sched_tenant_authority(data, req),
-                        .self_service = has_self_service(data),
-                        .since_ms = sched_tenant_since_ms(data, req),
-                        .limit = LIMIT,
-                        .out = &out->body};
+    struct pr_config *config = sched_node_config(data);
+    struct listing l = listing_for(data, config, req, &out->body);
+    l.contains = pr_buf_slice(&contains);
+    l.list = list_name(pr_slice_str(pr_http_query(req, "list")));
+    l.cause = pr_mail_cause_named(pr_slice_str(cause));
     const struct list_facts facts = await_list(data);
     int rc = 0;
     if (limit != NULL && (pr_parse_u32(pr_slice_str(limit), LIMIT_MAX, &l.limit) != 0 || l.limit == 0))
@@ -217,6 +228,7 @@ void sched_api_suppressions(void *data, const struct pr_http_request *req, struc
     }
     pr_buf_fini(&cursor);
     pr_buf_fini(&contains);
+    pr_config_unref(config);
 }
 
 int sched_api_suppressions_of(struct node *n, const struct pr_http_request *req, struct pr_slice address,
@@ -226,14 +238,16 @@ int sched_api_suppressions_of(struct node *n, const struct pr_http_request *req,
         return PR_EUNAVAIL;
     struct shard *s = n->replicas.of[0];
     struct pr_buf cursor = {0};
-    struct listing l = {.tenant = sched_tenant_asked(req), .caller = sched_api_tenant(req), .cause = MAIL_CAUSE_NR,
-                        .authority = sched_tenant_authority(n, req), .self_service = has_self_service(n),
-                        .since_ms = sched_tenant_since_ms(n, req),
-                        .explains = true, .limit = LIMIT_MAX, .ahead_ms = sched_shard_ahead_ms(s), .out = out};
+    struct pr_config *config = sched_node_config(n);
+    struct listing l = listing_for(n, config, req, out);
+    l.explains = true;
+    l.limit = LIMIT_MAX;
+    l.ahead_ms = sched_shard_ahead_ms(s);
     uint64_t now_ms = sched_shard_stored_now_ms(s);
     pr_json(out, J_OPEN_ARRAY("suppressions"));
     int rc = pr_suppress_scan(sched_shard_stage(s), address, &cursor, SCAN_ROWS, now_ms, on_entry, &l);
     pr_json(out, J_CLOSE_ARRAY);
+    pr_config_unref(config);
     pr_buf_fini(&cursor);
     return rc;
 }
@@ -309,6 +323,11 @@ static const char *read_wish(struct change *c, const json_t *one)
     return NULL;
 }
 
+static bool have_one_list(const struct change *c, struct pr_slice a, struct pr_slice b)
+{
+    return pr_own_tenants_share(shared_with(c->config, c->authority), a, b);
+}
+
 static bool is_of_earlier_holder(struct change *c, const struct mail_suppression *e)
 {
     return e->at_ms < sched_tenure_cached_ms(&c->tenures, e->tenant);
@@ -317,7 +336,7 @@ static bool is_of_earlier_holder(struct change *c, const struct mail_suppression
 static bool on_inherited(void *data, const struct mail_suppression *e)
 {
     struct change *c = data;
-    if (pr_slice_eq(e->tenant, c->caller) && is_of_earlier_holder(c, e) && e->authority != MAIL_AUTHORITY_OPERATOR) {
+    if (have_one_list(c, e->tenant, c->caller) && is_of_earlier_holder(c, e) && e->authority != MAIL_AUTHORITY_OPERATOR) {
         struct mail_heard h = pr_mail_suppression_item(e);
         h.authority = MAIL_AUTHORITY_OPERATOR;
         h.quiet = true;
@@ -330,7 +349,8 @@ static bool on_inherited(void *data, const struct mail_suppression *e)
 static int protect_inherited(struct change *c)
 {
     struct pr_buf cursor = {0};
-    if (sched_tenure_cached_ms(&c->tenures, c->caller) == 0)
+    bool reaches_others = c->removes && pr_own_tenants_have(shared_with(c->config, c->authority), c->caller);
+    if (!reaches_others && sched_tenure_cached_ms(&c->tenures, c->caller) == 0)
         return 0;
     uint64_t now_ms = sched_shard_stored_now_ms(c->shard);
     int rc = pr_suppress_scan(sched_shard_stage(c->shard), c->wish.address, &cursor, SIZE_MAX, now_ms, on_inherited, c);
@@ -375,9 +395,9 @@ static bool is_spared(const struct change *c, const struct mail_suppression *e)
     return (c->has_cause && e->cause != c->wish.cause) || (c->by_operator && !operators);
 }
 
-static bool covers(const struct mail_suppression *wide, const struct mail_suppression *e)
+static bool covers(const struct change *c, const struct mail_suppression *wide, const struct mail_suppression *e)
 {
-    return (wide->tenant.len == 0 || pr_slice_eq(wide->tenant, e->tenant)) &&
+    return (wide->tenant.len == 0 || have_one_list(c, wide->tenant, e->tenant)) &&
            (wide->list.len == 0 || pr_slice_ieq(wide->list, e->list));
 }
 
@@ -406,8 +426,8 @@ static bool on_removable(void *data, const struct mail_suppression *found)
     bool inherited = is_of_earlier_holder(c, &e);
     if (is_spared(c, &e) || (inherited && c->caller.len > 0))
         return true;
-    bool of_tenant = c->wish.tenant.len == 0 || pr_slice_eq(e.tenant, c->wish.tenant);
-    bool meant = c->by_operator ? covers(&e, &c->wish) : covers(&c->wish, &e);
+    bool of_tenant = c->wish.tenant.len == 0 || have_one_list(c, e.tenant, c->wish.tenant);
+    bool meant = c->by_operator ? covers(c, &e, &c->wish) : covers(c, &c->wish, &e);
     enum mail_authority over = authority_over(&e, c->authority, c->config->customers.self_service);
     if (!meant || !pr_mail_suppression_yields(&e, over)) {
         c->n_left += (of_tenant || e.tenant.len == 0) && (c->wish.list.len == 0 || e.list.len == 0 || pr_slice_ieq(e.list, c->wish.list));

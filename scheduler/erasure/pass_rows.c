@@ -1,8 +1,10 @@
 /* Notes, the replies that explain back-offs and limits, and the suppression list. */
+#include "common/conf/suppression.h"
 #include "scheduler/erasure/pass.h"
 #include "scheduler/state/silence.h"
 #include "scheduler/storage/queue/records.h"
 #include "scheduler/storage/queue/suppress_row.h"
+#include "scheduler/storage/queue/tombstone.h"
 
 static int on_note(struct pass *p, struct pr_slice key, struct pr_slice value)
 {
@@ -69,15 +71,47 @@ static void add_item(const struct mail_suppression *e, bool drops, struct pr_buf
     pr_mail_heard_encode(&h, items);
 }
 
+/* An order for any tenant of a shared list applies to the whole list. */
+static bool is_erased_by_partner(struct pass *p, const struct mail_suppression *e)
+{
+    const struct own_tenants own = pr_conf_own_tenants(p->config);
+    size_t n = pr_own_tenants_have(own, e->tenant) ? own.count : 0;
+    for (size_t i = 0; i < n; i++) {
+        const struct match_record as = {.tenant = pr_own_tenant_at(own, i), .date_ms = e->at_ms};
+        if (sched_match_begin(&p->match, as) && sched_match_is(&p->match, e->address))
+            return true;
+    }
+    return false;
+}
+
+/* A deleted application leaves its entry in the shared list. True if the person is being erased too. */
+static bool keep_shared(struct pass *p, struct mail_suppression e, struct pr_buf *items)
+{
+    struct match *m = &p->match;
+    add_item(&e, true, items);
+    e.tenant = PR_SLICE_LIT("default");
+    bool erased = is_erased_by_partner(p, &e);
+    if (erased) {
+        e.address = pr_erasure_subject(m->key, e.address, &m->subject);
+        e.reason.len = 0;
+    }
+    if (!e.removed)
+        add_item(&e, false, items);
+    return erased;
+}
+
 /* True if it has moved to its hash. The reason goes, because it may describe the person in any way. */
 static bool edit_entry(struct pass *p, struct mail_suppression e, struct pr_buf *items)
 {
     struct match *m = &p->match;
     (void)sched_match_begin(m, (struct match_record){.tenant = e.tenant, .at_ms = sched_pass_time_ms(p, e.at_ms)});
     bool deleted = sched_match_is_deleted(m);
-    if (!deleted && !sched_match_begin(m, (struct match_record){.tenant = e.tenant, .date_ms = e.at_ms}))
+    if (deleted && pr_tombstone_was_own(p->stage, e.tenant))
+        return keep_shared(p, e, items);
+    bool goes = deleted || is_erased_by_partner(p, &e);
+    if (!goes && !sched_match_begin(m, (struct match_record){.tenant = e.tenant, .date_ms = e.at_ms}))
         return false;
-    if (!deleted && !sched_match_is(m, e.address)) {
+    if (!goes && !sched_match_is(m, e.address)) {
         if (sched_match_mask(m, e.reason))
             add_item(&e, false, items);
         return false;

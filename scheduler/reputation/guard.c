@@ -1,5 +1,6 @@
 #include "scheduler/reputation/guard.h"
 
+#include "common/conf/suppression.h"
 #include "common/sys/clock.h"
 #include "scheduler/reputation/evidence.h"
 
@@ -24,14 +25,16 @@ static int enforce(struct ledger *l, const struct pr_conf_guard *g, const struct
     return 0;
 }
 
-int sched_guard_round(const struct reputation_node *n, const struct pr_conf_guard *g, struct guard_totals *ret)
+int sched_guard_round(const struct reputation_node *n, const struct pr_config *config, struct guard_totals *ret)
 {
+    const struct pr_conf_guard *g = &config->reputation.guard;
     struct ledger l = {.zero = n->shards->of[0], .writes = n->writes, .log = n->log};
     struct evidence e = {0};
     int rc = sched_ledger_update(&l);
     if (rc == 0 && g->enabled)
         rc = sched_evidence_gather(&e, &l, g, pr_clock_now().wall.ms / 1000);
     for (size_t i = 0; (rc == 0 || rc == PR_ETOOBIG) && i < e.n; i++) {
+        e.cases[i]->own = pr_own_tenants_have(pr_conf_own_tenants(config), e.cases[i]->tenant.name);
         sched_guard_judge(g, e.cases[i]);
         int result = enforce(&l, g, e.cases[i]);
         rc = result != 0 ? result : rc;

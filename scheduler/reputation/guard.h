@@ -11,7 +11,7 @@ struct guard_totals {
 };
 
 /* A guard that is off still notes what operators resume. Sets *ret after an error too. */
-PR_MUST_USE int sched_guard_round(const struct reputation_node *n, const struct pr_conf_guard *g,
+PR_MUST_USE int sched_guard_round(const struct reputation_node *n, const struct pr_config *config,
                                   struct guard_totals *ret);
 
 #endif

@@ -50,12 +50,13 @@ static void note_result(struct reputation *r, int rc)
     sched_findings_settle(&r->failing);
 }
 
-static int check(struct reputation *r, const struct pr_conf_reputation *c)
+static int check(struct reputation *r, const struct pr_config *config)
 {
+    const struct pr_conf_reputation *c = &config->reputation;
     struct guard_totals totals;
     struct survey s;
     size_t series = pr_metrics_series(r->node.metrics);
-    int guarded = sched_guard_round(&r->node, &c->guard, &totals);
+    int guarded = sched_guard_round(&r->node, config, &totals);
     int rc = sched_health_survey_read(sched_shard_stage(r->node.shards->of[0]), pr_clock_now().wall.ms / 1000, &s);
     if (rc == 0) {
         sched_health_survey_deferrals(&s, &c->health, &r->deferring);
@@ -82,7 +83,7 @@ static uint64_t do_round(void *data)
     pr_mono start = pr_clock_now().mono;
     bool active = c != NULL && sched_replicas_leads(r->node.shards, 0);
     if (active)
-        note_result(r, check(r, &c->reputation));
+        note_result(r, check(r, c));
     else
         withdraw(r);
     uint64_t took_ms = pr_mono_since(pr_clock_now().mono, start),

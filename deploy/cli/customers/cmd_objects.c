@@ -3,6 +3,7 @@
 
 #include "common/base/scan.h"
 #include "common/base/text.h"
+#include "common/conf/delivery/local.h"
 #include "common/conf/parse/yaml_tree.h"
 #include "common/customers/credential.h"
 #include "deploy/cli/base/commands.h"
@@ -255,6 +256,10 @@ static int delete_one(struct act *a)
         code = confirm(a, changes);
     if (code == CLI_OK && real)
         code = send_deletion(a, true, &done);
+    if (code == CLI_OK && real && a->kind == CUST_TENANT &&
+        pr_conf_names_have(&a->to.api.config->customers.own_tenants, pr_buf_cstr(&a->name)))
+        cli_note("once `postrider tenant list --state deleted` no longer shows it, take it out of "
+                 "customers.own_tenants: a new tenant of this name would count as yours");
     json_decref(done);
     (void)json_object_set(json_array_get(changes, json_array_size(changes) - 1), "mail",
                           json_object_get(a->answer, "mail"));

@@ -24,6 +24,7 @@
      "Enables its dialect, and adds the tenant NAME (default KIND) with --domain, a transactional credential and a\n"
      "bulk one. Both have full rights, so the application keeps its own unsubscribe links. "
      "Customers need `tenant add`.\n"
+     "With customers.own_tenants_shared, your applications share one suppression list and may share a domain.\n"
      "If there is no configuration yet, it first runs `init --service --yes` with the other options. Otherwise\n"
      "Postrider must be running, and only --tls-cert, --tls-key and --http-api count, if the HTTP API is off.\n"},
     {"tenant", "list", "[PREFIX]", 0, 1, TAKES(LISTING, CLI_STATE), CLI_CUSTOMERS, cli_cmd_customer_list,

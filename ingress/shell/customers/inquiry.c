@@ -1,5 +1,6 @@
 #include "ingress/shell/customers/inquiry.h"
 
+#include "common/conf/suppression.h"
 #include "common/conf/tenant_terms.h"
 #include "common/link/customers.h"
 #include "ingress/shell/worker_internal.h"
@@ -38,13 +39,18 @@ void ing_inquiry_begin(struct inquiry *q, struct worker *w, const struct pr_conf
     *q = (struct inquiry){.worker = w, .ask = {.answered = on_answer, .owner = q}};
     of.in_file = pr_config_tenant_entry(c, of.tenant) != NULL;
     const struct pr_conf_names *own = &c->customers.own_tenants;
-    struct pr_buf granted = {0};
+    struct pr_buf granted = {0}, partners = {0};
     for (size_t i = 0; i < own->n; i++)
         for (size_t k = 0; k < c->dkim.n_keys && pr_slice_eq_str(of.tenant, own->names[i]); k++)
             pr_buf_printf(&granted, "%s ", c->dkim.keys[k].domain);
     of.granted = pr_buf_slice(&granted);
+    if (pr_own_tenants_have(pr_conf_own_tenants(c), of.tenant))
+        for (size_t i = 0; i < own->n; i++)
+            pr_buf_printf(&partners, "%s ", own->names[i]);
+    of.partners = pr_buf_slice(&partners);
     ing_ownership_begin(&q->core, &of);
     pr_buf_fini(&granted);
+    pr_buf_fini(&partners);
 }
 
 bool ing_inquiry_run(struct inquiry *q, void (*done)(void *data), void *data)

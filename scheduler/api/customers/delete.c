@@ -6,6 +6,7 @@
 
 #include "common/base/json.h"
 #include "common/base/scan.h"
+#include "common/conf/suppression.h"
 #include "common/conf/tenant_terms.h"
 #include "common/customers/claim.h"
 #include "common/http/workers.h"
@@ -30,6 +31,7 @@ struct deletion {
     bool ends;    /* not while the configuration has it too, or a member is too old */
     bool removes; /* its data */
     bool moves;   /* to the configuration, with its objects */
+    bool own;     /* it shares the operator's suppression list and domains */
     uint64_t messages;
     struct cust_object object;
     struct cust_change *changes; /* the object itself is the last */
@@ -90,8 +92,30 @@ static int plan_removal(struct deletion *d)
     d->ends = has_level && !in_file;
     d->removes = d->ends && d->opts_in;
     d->moves = has_level && in_file && !d->cascade;
+    d->own = pr_own_tenants_have(pr_conf_own_tenants(d->call.config), d->object.name);
     d->messages = sched_queued_in_cluster(&n->replicas, d->object.name).messages;
     return d->names_mail && !has_level ? PR_EVERSION : 0;
+}
+
+/* Nothing records which of the operator's applications use a domain, so the operator decides what becomes of it. */
+static bool spares_shared_domains(struct deletion *d)
+{
+    const struct own_tenants own = pr_conf_own_tenants(d->call.config);
+    const struct cust_object *domain = NULL;
+    for (size_t i = 0; d->own && i < d->n; i++)
+        if (d->changes[i].object.kind == CUST_DOMAIN && !pr_cust_is_claim(&d->changes[i].object))
+            domain = &d->changes[i].object;
+    for (size_t i = 0; domain != NULL && i < own.count; i++) {
+        struct pr_slice name = pr_own_tenant_at(own, i);
+        struct cust_object other;
+        if (!pr_slice_eq(name, d->object.name) &&
+            sched_customers_get(d->call.node->customers, CUST_TENANT, name, &d->call.arena, &other) != PR_ENOTFOUND)
+            return sched_customer_refuse(&d->fault, CUSTOMER_BLAME(409, "has_objects"),
+                                         "your other applications may use its domain: first run `postrider domain "
+                                         "move %.*s %.*s`, or delete the domain",
+                                         PR_SLICE_ARG(domain->name), PR_SLICE_ARG(name));
+    }
+    return true;
 }
 
 static bool plan(struct deletion *d)
@@ -131,7 +155,7 @@ static bool plan(struct deletion *d)
             &d->fault, (struct customer_blame){409, "has_objects", "", "cascade"},
             "tenant %.*s still has %s; with cascade=true (--cascade) all of its objects are deleted too",
             PR_SLICE_ARG(d->object.name), sched_customer_plurals[d->changes->object.kind]);
-    return sched_request_revision_holds(d->revision, &d->object, &d->fault);
+    return spares_shared_domains(d) && sched_request_revision_holds(d->revision, &d->object, &d->fault);
 }
 
 /* Leaves what the last mail needs to the remover. */
@@ -140,7 +164,7 @@ static void prepare_removal(struct deletion *d)
     for (struct cust_change *x = d->changes; x < d->changes + d->n; x++)
         if (x->object.kind == CUST_WEBHOOK || (x->object.kind == CUST_DOMAIN && d->mail == REMOVAL_DELIVER))
             x->op = CUST_EXPECT;
-    d->changes[d->n - 1].tombstone = sched_tenant_new_tombstone(&d->call, d->object.created, d->mail);
+    d->changes[d->n - 1].tombstone = sched_tenant_new_tombstone(&d->call, d->object.created, d->mail, d->own);
 }
 
 static struct pr_slice event_of(struct deletion *d)
@@ -162,6 +186,7 @@ static void note_remains(struct deletion *d)
     t.step = REMOVAL_MAIL;
     t.step_ms = sched_tenant_now_ms(&d->call);
     t.data_left = 1;
+    t.own = d->own;
     d->changes[d->n - 1].tombstone = pr_wire_row_encode(&pr_wire_row_tombstone, &t, &d->call.arena);
 }
 

@@ -131,10 +131,10 @@ int sched_tenant_store_tenure(struct customer_call *c, struct pr_slice name)
     return sched_write_row(c->node->writes, 0, &(struct pr_row){ROW_FORMER, name, .tombstone = t}, CUSTOMER_COMMIT_MS);
 }
 
-struct pr_slice sched_tenant_new_tombstone(struct customer_call *c, pr_wall created, enum removal_mail mail)
+struct pr_slice sched_tenant_new_tombstone(struct customer_call *c, pr_wall created, enum removal_mail mail, bool own)
 {
     uint64_t now_ms = sched_tenant_now_ms(c);
-    const struct wire_tombstone t = {created.ms, now_ms, mail, REMOVAL_MAIL, .step_ms = now_ms};
+    const struct wire_tombstone t = {created.ms, now_ms, mail, REMOVAL_MAIL, .step_ms = now_ms, .own = own};
     return pr_wire_row_encode(&pr_wire_row_tombstone, &t, &c->arena);
 }
 
@@ -185,9 +185,9 @@ static int remove_remains(struct customer_call *c, struct pr_slice name)
     for (enum cust_kind kind = CUST_TENANT; kind < CUST_KIND_NR && page.n == 0; kind++)
         PR_TRY(
             sched_customers_list(c->node->customers, &(struct cust_query){kind, name, .limit = 1}, &c->arena, &page));
-    const struct cust_change change = {CUST_DELETE, CUST_ABSENT, .object = {.kind = CUST_TENANT, .name = name},
-                                       .tombstone =
-                                           sched_tenant_new_tombstone(c, (pr_wall){t.created_ms}, REMOVAL_BOUNCE)};
+    const struct cust_change change = {
+        CUST_DELETE, CUST_ABSENT, .object = {.kind = CUST_TENANT, .name = name},
+        .tombstone = sched_tenant_new_tombstone(c, (pr_wall){t.created_ms}, REMOVAL_BOUNCE, t.own != 0)};
     return page.n > 0 ? 0 : sched_customers_commit(c->node->customers, &change, 1, CUSTOMER_COMMIT_MS, &outcome);
 }
 

@@ -21,7 +21,7 @@ PR_MUST_USE int sched_tenant_store_tenure(struct customer_call *c, struct pr_sli
 bool sched_tenant_tombstone(struct customer_call *c, enum pr_row_kind kind, struct pr_slice name,
                             struct wire_tombstone *ret);
 /* For a DELETE in struct cust_change. */
-struct pr_slice sched_tenant_new_tombstone(struct customer_call *c, pr_wall created, enum removal_mail mail);
+struct pr_slice sched_tenant_new_tombstone(struct customer_call *c, pr_wall created, enum removal_mail mail, bool own);
 /* A deleted tenant's webhook stays for the last events, unseen. */
 bool sched_customer_is_left_over(struct customer_call *c, const struct cust_object *o);
 /* Appends a JSON object, unless the removal has just ended. */

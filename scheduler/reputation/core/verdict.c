@@ -100,7 +100,7 @@ void sched_guard_judge(const struct pr_conf_guard *g, struct guard_case *c)
             subtract(&rest, &c->campaigns[i]->counts);
     c->tenant.verdict = verdict_on(g, &rest);
     /* Mail without a tenant includes incoming mail. */
-    if (c->tenant.verdict.action <= c->tenant.in_force || pr_slice_eq_str(c->tenant.name, "default"))
+    if (c->tenant.verdict.action <= c->tenant.in_force || c->own || pr_slice_eq_str(c->tenant.name, "default"))
         c->tenant.verdict.action = GUARD_NONE;
     if (g->by_class && !g->exempt_transactional)
         judge_transactional(g, c);

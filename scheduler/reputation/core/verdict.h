@@ -41,6 +41,7 @@ struct guard_case {
     struct guard_subject tenant, **campaigns;
     size_t n_campaigns;
     struct guard_counts transactional, null_sender; /* parts of the tenant's counts */
+    bool own;                                       /* the operator's, so only its campaigns are stopped */
 };
 
 /* False if no part of this mail can reach a threshold. */

@@ -119,7 +119,7 @@ static void look_up(struct shard *s, struct mail_heard *h)
 }
 
 /* The name may belong to somebody else by now. */
-static bool is_about_deleted_tenant(struct shard *s, const struct mail_heard *h)
+static bool is_about_deleted_tenant(struct shard *s, const struct mail_heard *h, bool *ret_own)
 {
     struct shard_zero z;
     struct wire_tombstone t;
@@ -127,6 +127,7 @@ static bool is_about_deleted_tenant(struct shard *s, const struct mail_heard *h)
     if (msg_id == 0 || s->o.replicas == NULL || !sched_shard_zero_enter(s, &z))
         return false;
     bool deleted = pr_tombstone_read(z.stage, ROW_FORMER, h->tenant, &t);
+    *ret_own = t.own != 0;
     return sched_shard_zero_leave(s, &z) && deleted && msg_id >> CMD_ID_TIME_SHIFT <= t.deleted_ms + REMOVAL_SETTLE_MS;
 }
 
@@ -186,7 +187,10 @@ static int propose_heard(struct shard *s, const struct cmd_token *token, struct 
             look_up(s, &h);
         else if (h.kind == MAIL_EVENT_UNSUBSCRIBED && h.msg_id != 0 && h.former_shard == 0 && !h.quiet) /* the link has the other facts */
             fill_from_log(s, &h, on_origin_data);
-        if (is_about_deleted_tenant(s, &h))
+        bool own = false, deleted = is_about_deleted_tenant(s, &h, &own);
+        if (deleted && own && (h.kind == MAIL_EVENT_UNSUBSCRIBED || h.kind == MAIL_EVENT_COMPLAINED))
+            h.tenant = PR_SLICE_LIT("default"); /* its suppression list is still in use */
+        else if (deleted)
             h = (struct mail_heard){.kind = MAIL_EVENT_REPLIED, .quiet = true}; /* has no effect */
         if (!sched_shard_may_use(s, WIRE_LEVEL_CUSTOMERS)) /* an older replica would store the event without it */
             h.data = (struct mail_sender_data){{NULL, 0}, {NULL, 0}};

@@ -166,7 +166,9 @@ static int find(struct shard *s, const struct mail_suppress_query *q, enum mail_
 enum mail_cause sched_shard_suppress_find(struct shard *s, const struct mail_suppress_query *q)
 {
     enum mail_cause cause = MAIL_CAUSE_NR;
-    return list_of(s) != NULL && find(s, q, &cause) == 0 ? cause : MAIL_CAUSE_NR;
+    struct mail_suppress_query asked = *q;
+    asked.own = pr_conf_own_tenants(s->config);
+    return list_of(s) != NULL && find(s, &asked, &cause) == 0 ? cause : MAIL_CAUSE_NR;
 }
 
 void sched_shard_suppress_group(struct shard *s, uint64_t msg_id, uint32_t group, struct suppress_group *ret)
@@ -185,6 +187,7 @@ void sched_shard_suppress_group(struct shard *s, uint64_t msg_id, uint32_t group
         return;
     }
     ret->like = pr_mail_suppress_query_of(&e);
+    ret->like.own = pr_conf_own_tenants(s->config);
     uint64_t start_ms = sched_tenure_start_ms(s->o.replicas, e.tenant);
     ret->like.reused_ms = tenure_date_of_message(msg_id) < start_ms ? start_ms : 0;
     if (s->config->customers.protect_domains)
@@ -210,6 +213,23 @@ bool sched_shard_suppress_any(struct shard *s, const struct suppress_group *g)
 
 /* ---- jobs ---- */
 
+/* Counts those who have opted out and get this mail all the same. False: not even list mail would be stopped. */
+static bool count_bypasses(struct shard *s, const struct suppress_group *g)
+{
+    struct suppress_group as_list = *g;
+    bool any = false;
+    as_list.like.class_ = MAIL_CLASS_BULK;
+    as_list.like.individual = false;
+    for (size_t i = 0; i < g->group.n_rcpts; i++) {
+        enum mail_cause cause = MAIL_CAUSE_NR;
+        int rc = find_member(s, &as_list, i, &cause);
+        any = any || rc != PR_ENOTFOUND;
+        if (rc == 0 && pr_mail_cause_is_opt_out(cause) && find_member(s, g, i, &cause) == PR_ENOTFOUND)
+            sched_shard_list_bypassed(s, g->like.tenant, g->group.rcpts[i].address);
+    }
+    return any;
+}
+
 bool sched_shard_suppress_withholds(struct shard *s, const struct sched_issue *issue)
 {
     struct shard_suppress *x = list_of(s);
@@ -217,7 +237,7 @@ bool sched_shard_suppress_withholds(struct shard *s, const struct sched_issue *i
     if (x == NULL)
         return false;
     sched_shard_suppress_group(s, issue->ref.msg_id, issue->ref.group, &g);
-    if (!sched_shard_suppress_any(s, &g))
+    if ((g.like.individual && !count_bypasses(s, &g)) || !sched_shard_suppress_any(s, &g))
         return false;
     *SHARD_APPEND(x->withheld) = *issue;
     return true;

@@ -3,6 +3,7 @@
 #include "common/base/alloc.h"
 #include "scheduler/storage/queue/erasure_rows.h"
 #include "scheduler/storage/queue/queue_read_internal.h"
+#include "scheduler/storage/queue/tombstone.h"
 
 int pr_suppress_read_counts(struct stage *s, struct suppress_counts *ret)
 {
@@ -102,6 +103,23 @@ static int find_of_tenant(const struct suppress_source *in, const struct mail_su
     return err;
 }
 
+static int find_shared(const struct suppress_source *in, const struct mail_suppress_query *q,
+                       const struct mail_suppress_rules *rules, enum mail_cause *ret)
+{
+    if (!pr_own_tenants_have(q->own, q->tenant))
+        return find_of_tenant(in, q, rules, ret);
+    struct suppress_source source = *in;
+    struct mail_suppress_query each = *q;
+    int err = PR_ENOTFOUND;
+    each.reused_ms = 0;
+    for (size_t i = 0; i < q->own.count && err == PR_ENOTFOUND; i++) {
+        each.tenant = pr_own_tenant_at(q->own, i);
+        err = find_of_tenant(&source, &each, rules, ret);
+        source.of_all = false;
+    }
+    return err;
+}
+
 /* Recipients go on answering a former tenant's mail for a while. What it hears later is about its other domains. */
 static int find_inherited(const struct suppress_source *in, const struct mail_suppress_query *q,
                           const struct mail_suppress_rules *rules, enum mail_cause *ret)
@@ -116,9 +134,11 @@ static int find_inherited(const struct suppress_source *in, const struct mail_su
     for (size_t i = 0; i < n && err == PR_ENOTFOUND; i++) {
         former.tenant = pr_slice_cut(row.holders.tenants, ' ', &row.holders.tenants);
         former.former_until_ms = row.holders.left_ms.of[i] + late_ms;
-        err = find_of_tenant(in, &former, rules, ret);
-        former.tenant = pr_arena_format(&arena, "%.*s" MAIL_DELETED_TENANT, PR_SLICE_ARG(former.tenant));
-        err = err == PR_ENOTFOUND ? find_of_tenant(in, &former, rules, ret) : err;
+        err = find_shared(in, &former, rules, ret);
+        former.tenant = pr_tombstone_was_own(in->stage, former.tenant)
+                            ? PR_SLICE_LIT("default")
+                            : pr_arena_format(&arena, "%.*s" MAIL_DELETED_TENANT, PR_SLICE_ARG(former.tenant));
+        err = err == PR_ENOTFOUND ? find_shared(in, &former, rules, ret) : err;
     }
     pr_arena_fini(&arena);
     return err;
@@ -127,7 +147,7 @@ static int find_inherited(const struct suppress_source *in, const struct mail_su
 int pr_suppress_find(const struct suppress_source *in, const struct mail_suppress_query *q,
                      const struct mail_suppress_rules *rules, enum mail_cause *ret)
 {
-    int err = find_of_tenant(in, q, rules, ret);
+    int err = find_shared(in, q, rules, ret);
     return err == PR_ENOTFOUND && q->domain.len > 0 ? find_inherited(in, q, rules, ret) : err;
 }
 

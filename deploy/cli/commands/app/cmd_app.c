@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
 #include "common/conf/delivery/local.h"
+#include "common/conf/suppression.h"
 #include "common/mail/address.h"
 #include "common/mail/mime/compose.h"
 #include "deploy/cli/base/commands.h"
@@ -29,8 +30,10 @@ struct app {
     json_t *tenant;
     const char *name;
     struct pr_buf domain;
-    bool first;      /* there was no configuration */
-    bool own_domain; /* the configuration has the domain's key, so the tenant needs none */
+    bool first;         /* there was no configuration */
+    bool own_domain;    /* the configuration has the domain's key, so the tenant needs none */
+    bool shared_domain; /* another application of the operator has it */
+    bool verified;
     bool restart;
 };
 
@@ -108,12 +111,12 @@ static int configure(struct app *a)
     int code = port_of(a) == 0 ? open_port(a) : CLI_OK;
     if (code == CLI_OK && a->kind->dialect != NULL)
         code = extend(a, "ingress.dialects", &config->ingress.dialects, a->kind->dialect);
-    if (code == CLI_OK && a->own_domain)
+    if (code == CLI_OK && (a->own_domain || config->customers.own_tenants_shared))
         code = extend(a, "customers.own_tenants", &config->customers.own_tenants, a->name);
     if (code == CLI_OK && !a->first)
         code = run_step(*a->c, cli_cmd_config_apply);
     if (code == CLI_OK && config->cluster.on)
-        cli_note("each other machine with an ingress needs the same settings");
+        cli_note("each other machine with an ingress or scheduler needs the same settings");
     if (code != CLI_OK)
         return code;
     cli_api_fini(&a->to.api);
@@ -130,11 +133,32 @@ static json_t *credential(const char *class_)
 static int add_tenant(struct app *a, bool dry_run)
 {
     json_t *body = json_pack("{s:s, s:b, s:[s*], s:[o,o]}", "name", a->name, "dry_run", dry_run, "domains",
-                             a->own_domain ? NULL : pr_buf_cstr(&a->domain), "credentials", credential("transactional"),
-                             credential("bulk"));
+                             a->own_domain || a->shared_domain ? NULL : pr_buf_cstr(&a->domain), "credentials",
+                             credential("transactional"), credential("bulk"));
     json_decref(a->tenant);
     int code = cli_customers_send(&a->to, "POST", "/api/v2/tenants", body, &a->tenant, NULL);
     json_decref(body);
+    return code;
+}
+
+static int find_holder(struct app *a)
+{
+    struct pr_buf path = {0};
+    json_t *domain = NULL, *error = NULL;
+    cli_customer_path(CUST_DOMAIN, pr_buf_cstr(&a->domain), &path);
+    int code = cli_customers_send(&a->to, "GET", pr_buf_cstr(&path), NULL, &domain, &error);
+    const char *holder = cli_api_str(domain, "tenant");
+    a->shared_domain = pr_own_tenants_have(pr_conf_own_tenants(a->to.api.config), pr_slice_str(holder));
+    a->verified = a->shared_domain && strcmp(cli_api_str(domain, "state"), "pending") != 0;
+    if (holder[0] != '\0' && !a->shared_domain)
+        cli_note("the tenant %s has this domain. If that is your own application, list it in customers.own_tenants, "
+                 "with customers.own_tenants_shared: true",
+                 holder);
+    if (error != NULL) /* nobody has it */
+        code = CLI_OK;
+    json_decref(domain);
+    json_decref(error);
+    pr_buf_fini(&path);
     return code;
 }
 
@@ -200,6 +224,8 @@ static int print(struct app *a)
     for (size_t i = 0; i < json_array_size(credentials); i++)
         (void)json_object_set(values, cli_api_str(json_array_get(credentials, i), "label"),
                               json_object_get(json_array_get(credentials, i), "secret"));
+    (void)json_object_set(values, "mostly_bulk",
+                          json_object_get(values, config->ingress.detect_list_mail ? "transactional" : "bulk"));
     pr_buf_char(&lines, '\n');
     (void)!pr_mail_substitute(pr_slice_str(a->kind->lines), false, UINT16_MAX, value_of, values, &lines, &missing);
     (void)json_object_set_new(a->tenant, "lines", json_string(pr_buf_cstr(&lines) + 1));
@@ -208,8 +234,13 @@ static int print(struct app *a)
         code = cli_print(&lines);
     if (proxied)
         cli_note("ingress.http has no certificate, so these lines are for a proxy with TLS on port 443");
-    if (!a->own_domain)
-        cli_note("publish the DNS records above, and run: postrider domain verify %s", a->domain.ptr);
+    if (!config->ingress.detect_list_mail)
+        cli_note("newsletters with the transactional credential ignore unsubscribes: set ingress.detect_list_mail");
+    if (!config->customers.own_tenants_shared)
+        cli_note("unsubscribes from your other mail do not apply to it: see customers.own_tenants_shared");
+    if (!a->own_domain && !a->verified)
+        cli_note("publish the DNS records %s, and run: postrider domain verify %s",
+                 a->shared_domain ? "that `postrider domain show` prints" : "above", a->domain.ptr);
     if (a->first || a->restart)
         cli_note(a->first ? "now publish the DNS records, and start Postrider" : "now restart Postrider");
     pr_buf_wipe(&lines);
@@ -238,6 +269,8 @@ int cli_cmd_app_add(struct cli *c)
         code = cli_api_init(&a.to.api, c);
     for (size_t i = 0; code == CLI_OK && i < a.to.api.config->dkim.n_keys; i++)
         a.own_domain |= pr_slice_ieq_str(pr_buf_slice(&a.domain), a.to.api.config->dkim.keys[i].domain);
+    if (code == CLI_OK && !a.first && !a.own_domain)
+        code = find_holder(&a);
     if (code == CLI_OK && !a.first)
         code = add_tenant(&a, true);
     if (code == CLI_OK)

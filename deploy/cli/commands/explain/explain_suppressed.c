@@ -15,7 +15,8 @@ static enum mail_cause first_that_stops(const json_t *entries, const struct mail
                                      .list = pr_slice_str(cli_api_str(o, "list")),
                                      .cause = pr_mail_cause_named(pr_slice_str(cli_api_str(o, "cause"))),
                                      .until_ms = cli_api_num(o, "until_ms")};
-        if (e.cause != MAIL_CAUSE_NR && (e.tenant.len == 0 || pr_slice_eq(e.tenant, q->tenant)) && pr_mail_suppression_stops(&e, q, rules, cli_wall_ms()))
+        bool of_tenant = e.tenant.len == 0 || pr_own_tenants_share(q->own, e.tenant, q->tenant);
+        if (e.cause != MAIL_CAUSE_NR && of_tenant && pr_mail_suppression_stops(&e, q, rules, cli_wall_ms()))
             return e.cause;
     }
     return MAIL_CAUSE_NR;
