@@ -77,7 +77,8 @@ void pr_mail_suppression_encode(const struct mail_suppression *e, struct pr_buf 
 struct mail_suppress_query pr_mail_suppress_query_of(const struct mail_envelope *e)
 {
     return (struct mail_suppress_query){
-        .tenant = e->tenant, .list = e->list, .tags = e->data.tags, .class_ = e->class_};
+        .tenant = e->tenant, .list = e->list, .tags = e->data.tags, .class_ = e->class_,
+        .individual = e->audience == MAIL_AUDIENCE_INDIVIDUAL};
 }
 
 static bool names_a_tag(struct pr_slice list, struct pr_slice tags)
@@ -104,7 +105,8 @@ bool pr_mail_suppression_stops(const struct mail_suppression *e, const struct ma
         return false;
     if (q->tenant_open && e->tenant.len > 0 && e->cause != MAIL_CAUSE_BOUNCE)
         return false;
-    return q->class_ >= rules->stops[e->cause] &&
+    enum mail_class class_ = q->individual && pr_mail_cause_is_opt_out(e->cause) ? MAIL_CLASS_TRANSACTIONAL : q->class_;
+    return class_ >= rules->stops[e->cause] &&
            (e->list.len == 0 || pr_slice_ieq(e->list, pr_slice_head(q->list, MAIL_SUPPRESS_NAME_MAX)) ||
             names_a_tag(e->list, q->tags));
 }
@@ -141,8 +143,9 @@ bool pr_mail_suppression_address_valid(struct pr_slice mailbox)
 /* The prefix, a digit for the class, "?" or "=", then address, tenant and list, each on a line. */
 bool pr_mail_suppress_query_format(const struct mail_suppress_query *q, size_t max, struct pr_buf *out)
 {
+    enum mail_class class_ = q->individual ? MAIL_CLASS_TRANSACTIONAL : q->class_; /* the queue checks again */
     pr_buf_clear(out);
-    pr_buf_printf(out, QUERY_PREFIX "%u%c", (unsigned)q->class_, q->tenant_open ? '?' : '=');
+    pr_buf_printf(out, QUERY_PREFIX "%u%c", (unsigned)class_, q->tenant_open ? '?' : '=');
     pr_buf_add(out, q->address);
     pr_buf_char(out, '\n');
     pr_buf_add(out, q->tenant);

@@ -514,6 +514,16 @@ groups:
           summary: "More mail waits than the daily budgets of its pool let out before it expires"
           description: "`postrider status` names the pool and the number of messages."
           runbook_url: docs/runbooks.md#a-mailing-will-expire
+      - alert: PostriderOptOutsBypassed
+        expr: >-
+          sum by (namespace, instance) (postrider_problems{kind="opt_outs_bypassed"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Mail without a class goes to many people who have opted out"
+          description: "It may be a newsletter without list fields. `postrider status` names the tenant."
+          runbook_url: docs/runbooks.md#mail-goes-to-people-who-have-opted-out
       - alert: PostriderPoolMissing
         expr: >-
           sum by (namespace, instance) (postrider_problems{kind="pool_missing"}) > 0

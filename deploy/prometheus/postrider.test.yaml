@@ -629,6 +629,18 @@ tests:
           - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderMailWillExpire", alertstate="firing"}'
             value: 1
 
+  - name: PostriderOptOutsBypassed
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",instance="a",kind="opt_outs_bypassed"}'
+        values: 0x2 1x8
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderOptOutsBypassed", alertstate="firing"}
+        eval_time: 9m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderOptOutsBypassed", alertstate="firing"}'
+            value: 1
+
   - name: PostriderPoolMissing
     interval: 1m
     input_series:

@@ -44,6 +44,16 @@ const char *ing_mark_fault(enum mail_mark mark, struct pr_slice value, const str
     return NULL;
 }
 
+/* Leaving the class out must not give a tenant more than it could get by naming one. */
+static bool may_bypass(const struct ing_marked *m, struct pr_slice asked, enum mail_class top)
+{
+    if (m->class_ == MAIL_CLASS_TRANSACTIONAL)
+        return true;
+    if (m->class_ == MAIL_CLASS_BULK || (asked.len > 0 && pr_mail_class_named(asked) != MAIL_CLASS_TRANSACTIONAL))
+        return false;
+    return top == MAIL_CLASS_TRANSACTIONAL || is_none(m->marks.of[MAIL_MARK_TENANT]);
+}
+
 void ing_marks_decide(const struct mail_marks *said, const struct principal *listener, const struct principal *login,
                       const struct ing_pools *pools, struct ing_marked *ret)
 {
@@ -70,4 +80,8 @@ void ing_marks_decide(const struct mail_marks *said, const struct principal *lis
             ret->passed_over[i] = named;
     }
     ret->class_ = pr_mail_class_named(ret->marks.of[MAIL_MARK_CLASS]);
+    struct pr_slice asked = said == NULL ? pr_slice("", 0) : said->of[MAIL_MARK_CLASS];
+    enum mail_class top = ing_marks_top_class(listener, login);
+    ret->class_named = asked.len > 0 && top != MAIL_CLASS_NR && ret->why[MAIL_MARK_CLASS] == NULL;
+    ret->may_bypass = may_bypass(ret, asked, top);
 }

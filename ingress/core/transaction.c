@@ -9,6 +9,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "ingress/core/expiry_warning.h"
+#include "ingress/core/list_mail.h"
 #include "ingress/core/session_internal.h"
 
 enum { RCPTS_FIRST = 4, PAGE = 4096, RCPT_BYTES_MAX = 512 * 1024 };
@@ -194,6 +195,10 @@ void ing_tx_decide_marks(struct ing_session *s)
     if (tx->import != NULL)
         ing_import_marks(tx->import, &said);
     ing_marks_decide(&said, s->o->party, s->login.len > 0 ? &s->party : NULL, &s->o->pools, &tx->marked);
+    const struct ing_list_signs signs = {.header = tx->header.seen,
+                                         .wants_link = tx->marks != NULL && tx->marks->data.placeholder.len > 0};
+    if (s->o->detects_list_mail && ing_session_submits(s))
+        ing_list_mail_classify(&tx->marked, &signs);
 }
 
 /* From whom the message came first, if a filter has said so. */
@@ -224,6 +229,7 @@ void ing_tx_commit(struct ing_session *s)
         .sharer = s->login.len > 0 ? s->login : ing_session_submits(s) ? domain_of(tx->sender) : pr_slice("", 0),
         .campaign = is->of[MAIL_MARK_CAMPAIGN],
         .class_ = tx->marked.class_,
+        .audience = tx->marked.audience,
         .pool = is->of[MAIL_MARK_POOL],
         .client_name = s->name,
         .client_address = s->address,

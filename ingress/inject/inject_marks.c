@@ -2,6 +2,8 @@
  *
  * A member that cannot be used refuses the request, because its author reads the answer. A header field is passed over, as in SMTP. */
 #include "common/delivery/feedback/facts.h"
+#include "common/mail/mime/header.h"
+#include "ingress/core/list_mail.h"
 #include "ingress/inject/inject_members.h"
 #include "ingress/inject/marks.h"
 
@@ -64,6 +66,23 @@ void ing_inject_take_marks(struct inject_request *r)
     r->data_fields = t->data;
 }
 
+/* What all messages of the request show. */
+static struct ing_list_signs list_signs(const struct inject_request *r)
+{
+    struct pr_mail_header_scan scan;
+    pr_mail_header_scan_init(&scan);
+    for (size_t i = 0; i < r->compose.n_extras; i++) {
+        pr_mail_header_scan(&scan, r->compose.extras[i].name);
+        pr_mail_header_scan(&scan, PR_SLICE_LIT(":"));
+        pr_mail_header_scan(&scan, r->compose.extras[i].value);
+        pr_mail_header_scan(&scan, PR_SLICE_LIT("\r\n"));
+    }
+    return (struct ing_list_signs){.header = r->raw_seen | scan.seen,
+                                   .wants_link = r->has_link || r->placeholder.len > 0,
+                                   .names_list = r->list.len > 0,
+                                   .streamed = r->streamed};
+}
+
 bool ing_inject_decide_marks(struct inject_request *r, const struct principal *token, const struct pr_config *c, struct ing_marked *ret)
 {
     struct ing_pools pools = ing_marks_pools(c);
@@ -82,5 +101,8 @@ bool ing_inject_decide_marks(struct inject_request *r, const struct principal *t
     for (unsigned i = 0; i < MAIL_MARK_NR; i++)
         if (ret->why[i] != NULL && r->said.of[i].len > 0)
             return ing_inject_fail(r, 422, "%s \"%.*s\": %s", pr_mail_mark_names[i], PR_SLICE_ARG(r->said.of[i]), ret->why[i]);
+    const struct ing_list_signs signs = list_signs(r);
+    if (c->ingress.detect_list_mail)
+        ing_list_mail_classify(ret, &signs);
     return true;
 }

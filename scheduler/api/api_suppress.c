@@ -116,7 +116,8 @@ static bool on_entry(void *data, const struct mail_suppression *e)
 {
     struct listing *l = data;
     if ((l->contains.len > 0 && pr_slice_find_slice(e->address, l->contains) == SIZE_MAX) ||
-        (l->tenant.len > 0 && e->tenant.len + l->caller.len > 0 && !pr_own_tenants_share(l->own, e->tenant, l->tenant)) ||
+        (l->tenant.len > 0 && e->tenant.len + l->caller.len > 0 &&
+         !pr_own_tenants_share(l->own, e->tenant, l->tenant)) ||
         (l->list.len > 0 && !pr_slice_ieq(e->list, l->list)) || (l->cause != MAIL_CAUSE_NR && e->cause != l->cause))
         return true;
     if (l->caller.len > 0 && e->at_ms < sched_tenure_cached_ms(&l->tenures, e->tenant))
@@ -336,7 +337,8 @@ static bool is_of_earlier_holder(struct change *c, const struct mail_suppression
 static bool on_inherited(void *data, const struct mail_suppression *e)
 {
     struct change *c = data;
-    if (have_one_list(c, e->tenant, c->caller) && is_of_earlier_holder(c, e) && e->authority != MAIL_AUTHORITY_OPERATOR) {
+    if (have_one_list(c, e->tenant, c->caller) && is_of_earlier_holder(c, e) &&
+        e->authority != MAIL_AUTHORITY_OPERATOR) {
         struct mail_heard h = pr_mail_suppression_item(e);
         h.authority = MAIL_AUTHORITY_OPERATOR;
         h.quiet = true;

@@ -90,6 +90,10 @@ const struct pr_conf_default pr_conf_defaults[] = {
      "a running warm-up grows with accepted mail instead of the date, and bulk mail cannot use all of a budget"},
     {"count_refusals", PR_RELEASE_0_6, "true",
      "mail stays queued instead of bouncing while a destination rejects all of it, unless recipients are the reason"},
+    {"ingress.detect_list_mail", PR_RELEASE_0_6, "true",
+     "list mail without a class becomes bulk, and other such mail passes opt-outs; bulk causes no delay warnings"},
+    {"customers.own_tenants_shared", PR_RELEASE_0_6, "true",
+     "own_tenants share suppressions and sending domains, and the guard stops only their campaigns"},
 };
 const size_t pr_conf_n_defaults = PR_ARRAY_LEN(pr_conf_defaults);
 

@@ -8,7 +8,8 @@
 #include "common/mail/address.h"
 #include "common/mail/text.h"
 
-enum { LINE_START, LINE_CR /* CR as first octet of a line */, NAME, TLS_REQUIRED /* the value of that field */, REST, DONE };
+enum { LINE_START, LINE_CR /* CR as first octet of a line */, NAME,
+       TLS_REQUIRED, PRECEDENCE /* the values of those fields */, REST, DONE };
 
 void pr_mail_header_scan_init(struct pr_mail_header_scan *s) { *s = (struct pr_mail_header_scan){.state = LINE_START}; }
 
@@ -38,6 +39,13 @@ static const struct {
     KNOWN("DKIM-Signature", MAIL_HEADER_SIGNATURE),
     KNOWN("List-Unsubscribe", MAIL_HEADER_UNSUBSCRIBE),
     KNOWN("List-Unsubscribe-Post", MAIL_HEADER_ONE_CLICK),
+    KNOWN("List-Id", MAIL_HEADER_LIST),
+    KNOWN("List-Help", MAIL_HEADER_LIST),
+    KNOWN("List-Subscribe", MAIL_HEADER_LIST),
+    KNOWN("List-Post", MAIL_HEADER_LIST),
+    KNOWN("List-Owner", MAIL_HEADER_LIST),
+    KNOWN("List-Archive", MAIL_HEADER_LIST),
+    KNOWN("X-Listmonk-Campaign", MAIL_HEADER_LIST), /* listmonk can be told to omit List-Unsubscribe */
 };
 
 const char *pr_mail_header_name(unsigned seen)
@@ -109,11 +117,16 @@ static bool continues_name(struct pr_mail_header_scan *s, char c)
     return s->field_len < NAME_MAX_OCTETS && (blank || (!s->gap && c > ' ' && c <= '~'));
 }
 
+static bool has_read(const struct pr_mail_header_scan *s, const char *word)
+{
+    return pr_slice_eq_str(pr_slice_trim(pr_slice(s->name, s->name_len)), word);
+}
+
 static void take_name(struct pr_mail_header_scan *s, char c)
 {
     if (c == ':') {
         end_field_name(s);
-        s->state = pr_slice_eq_str(pr_slice_trim(pr_slice(s->name, s->name_len)), "tls-required") ? TLS_REQUIRED : REST;
+        s->state = has_read(s, "tls-required") ? TLS_REQUIRED : has_read(s, "precedence") ? PRECEDENCE : REST;
         s->name_len = 0;
     } else if (c == '\n') {
         s->state = LINE_START;
@@ -122,12 +135,13 @@ static void take_name(struct pr_mail_header_scan *s, char c)
     }
 }
 
-/* Only one value has a meaning. */
-static void take_tls_required(struct pr_mail_header_scan *s, char c)
+static void take_value(struct pr_mail_header_scan *s, char c)
 {
     if (c == '\n') {
-        if (pr_slice_eq_str(pr_slice_trim(pr_slice(s->name, s->name_len)), "no"))
+        if (s->state == TLS_REQUIRED && has_read(s, "no"))
             s->seen |= MAIL_HEADER_TLS_OPTIONAL;
+        if (s->state == PRECEDENCE && (has_read(s, "bulk") || has_read(s, "list")))
+            s->seen |= MAIL_HEADER_LIST;
         s->state = LINE_START;
     } else if (c != '\r' && s->name_len < sizeof s->name) {
         s->name[s->name_len++] = pr_lower(c);
@@ -140,8 +154,8 @@ static void take_octet(struct pr_mail_header_scan *s, char c)
         start_line(s, c);
     else if (s->state == LINE_CR)
         after_cr(s, c);
-    else if (s->state == TLS_REQUIRED)
-        take_tls_required(s, c);
+    else if (s->state == TLS_REQUIRED || s->state == PRECEDENCE)
+        take_value(s, c);
     if (s->state == NAME && s->strict && !continues_name(s, c)) {
         s->header_bytes -= s->field_len;
         s->junk = s->done = true;

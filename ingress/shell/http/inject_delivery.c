@@ -112,6 +112,7 @@ static struct mail_envelope make_envelope(const struct delivery *d, const struct
                                 .campaign = d->marked.marks.of[MAIL_MARK_CAMPAIGN],
                                 .list = r->list,
                                 .class_ = d->marked.class_,
+                                .audience = d->marked.audience,
                                 .pool = d->marked.marks.of[MAIL_MARK_POOL],
                                 .client_address = pr_slice_str(d->client),
                                 .helo = d->token->name,

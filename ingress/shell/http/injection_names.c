@@ -193,7 +193,8 @@ static bool leave_out_listed(struct injection *in, void (*done)(void *data))
             addresses[i] = n->list[i].address;
         struct feedback_facts facts;
         pr_feedback_facts(pr_buf_slice(&in->body), &facts);
-        const struct mail_suppress_query like = {.tenant = e->tenant, .list = e->list.len > 0 ? e->list : facts.list, .class_ = e->class_};
+        struct mail_suppress_query like = pr_mail_suppress_query_of(e);
+        like.list = e->list.len > 0 ? e->list : facts.list;
         n->listed = ing_suppressed_ask(in->worker, &like, addresses, count, done, in);
         pr_free(addresses);
     }

@@ -2,6 +2,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/conf/feedback.h"
+#include "common/conf/suppression.h"
 #include "common/delivery/feedback/facts.h"
 #include "common/mail/gather.h"
 #include "common/mail/mime/header_words.h"
@@ -99,6 +100,19 @@ static bool is_for_tags(struct pr_slice link)
            pr_slice_find_slice(link, PR_SLICE_LIT(MAIL_TAG_PLACEHOLDER)) != SIZE_MAX;
 }
 
+static bool passes_as_individual(const struct mail_envelope *e)
+{
+    return e->audience == MAIL_AUDIENCE_INDIVIDUAL && e->class_ == MAIL_CLASS_NORMAL;
+}
+
+/* A service puts links into normal mail because of its customers, and not for the operator's own password resets. */
+static bool gets_link_by_class(const struct pr_config *c, const struct mail_envelope *e)
+{
+    if (passes_as_individual(e) && c->customers.self_service && pr_own_tenants_have(pr_conf_own_tenants(c), e->tenant))
+        return false;
+    return pr_config_wants_unsubscribe(c, e->tenant, e->class_);
+}
+
 static void describe_events(struct upload *u, struct pr_slice last, struct mail_envelope *e, struct pr_arena *arena)
 {
     const struct pr_config *c = u->spool->config;
@@ -130,7 +144,10 @@ static void describe_events(struct upload *u, struct pr_slice last, struct mail_
         e->protections |= MAIL_PROTECT_LINK | (is_for_tags(facts.unsubscribe) ? MAIL_LINK_FOR_TAGS : 0);
     bool keeps_own = facts.unsubscribe_taken && (e->protections & MAIL_PROTECT_LINK) == 0;
     e->verp = !pr_mail_is_bounce(e) && pr_config_wants_verp(c, e->tenant, e->class_);
-    e->unsubscribe = !keeps_own && (in_body || pr_config_wants_unsubscribe(c, e->tenant, e->class_));
+    e->unsubscribe = !keeps_own && (in_body || gets_link_by_class(c, e));
+    /* Our link must stop the kind of mail that has it. */
+    if (passes_as_individual(e) && (e->unsubscribe || e->protections != 0))
+        e->audience = MAIL_AUDIENCE_UNKNOWN;
     if (e->verp || e->unsubscribe || in_body)
         separate(u, e, arena);
 }

@@ -5,6 +5,7 @@ STAGE(STAGE_KEPT, ing_stage_kept)       /* waits until the sender is verified */
 STAGE(STAGE_CHECKS, ing_stage_checks)   /* rules about content */
 STAGE(STAGE_MILTERS, ing_stage_milters) /* milters */
 STAGE(STAGE_LINKS, ing_stage_links)     /* Mailgun's unsubscribe placeholders */
+STAGE(STAGE_LIST, ing_stage_list_mail)  /* signs of list mail in the final content */
 STAGE(STAGE_OWNER, ing_stage_owner)     /* a stored tenant's own domains */
 STAGE(STAGE_HEARD, ing_stage_heard)     /* bounces and complaints to our own addresses */
 STAGE(STAGE_COPIES, ing_stage_copies)   /* further recipients */

@@ -107,6 +107,8 @@ static void follow_marks(struct upload_judge *j, struct pr_buf *header)
             e->class_ = pr_mail_class_named(value);
         else
             *(mark == MAIL_MARK_POOL ? &e->pool : &e->campaign) = value;
+        if (why == NULL && mark == MAIL_MARK_CLASS)
+            e->audience = MAIL_AUDIENCE_BY_CLASS;
     }
 }
 

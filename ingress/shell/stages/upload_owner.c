@@ -117,6 +117,7 @@ static bool set_limits(struct upload_owner *o)
     struct mail_envelope *e = &o->envelope;
     size_t n = 0;
     e->class_ = core->class_;
+    e->audience = core->audience;
     e->protections = core->limits.protections;
     if ((core->limits.denied_marks & CUST_MARK_CAMPAIGN) != 0)
         e->campaign = PR_SLICE_LIT("");
@@ -173,6 +174,7 @@ static void on_finish(struct stage *s, const struct mail_envelope *envelope, str
                                       .hash = pr_slice(o->hash, sizeof o->hash)};
     mail.tenant = envelope->tenant;
     mail.class_ = envelope->class_;
+    mail.audience = envelope->audience;
     mail.returned = pr_mail_signers_stored(envelope->signers).len > 0;
     /* A report of ours has the tenant of the message that it is about, and our own name in From. */
     if (mail.credential.len == 0 && !mail.returned &&

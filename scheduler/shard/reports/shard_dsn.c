@@ -169,6 +169,9 @@ bool sched_shard_report_wanted(const struct shard *s, const struct mail_envelope
 {
     if (!pr_mail_kind(e->kind)->reported)
         return false;
+    bool asked = r->notify != 0 || e->timing.by_mode == MAIL_BY_NOTIFY;
+    if (kind == MAIL_DSN_DELAY && !asked && e->class_ == MAIL_CLASS_BULK && s->config->ingress.detect_list_mail)
+        return false; /* a mailing would get one for each reader */
     if (e->sender.len > 0)
         return pr_mail_dsn_wanted(r, kind);
     return kind == MAIL_DSN_FAILURE && !is_double_bounce(r->address) && pr_config_notifies(s->config, PR_NOTICE_DOUBLE_BOUNCE);

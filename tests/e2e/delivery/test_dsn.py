@@ -134,7 +134,7 @@ def reload(shared):
 @pytest.fixture
 def patient(reload):
     """New mail does not end within a test. Its second attempt comes after the time of the delay warning, and then no other."""
-    reload({"queue": {"lifetime": "1h", "retry": ["4s", "1h"]}})
+    reload({"queue": {"lifetime": "1h", "retry": ["4s", "1h"]}, "ingress": {"detect_list_mail": False}})
 
 
 def test_a_thousand_are_delayed(shared, dead, patient):

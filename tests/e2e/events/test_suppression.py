@@ -92,7 +92,7 @@ def test_explain_says_what_happens(b, refusing, fresh, entry, stopped, refused):
     if refused:
         assert said["decided_by"] == "suppression" and f"{said['status']} {said['text']}" in str(reply)
     else:
-        b.submit(fresh)
+        b.submit(fresh, of("normal"))
         assert fate(b, fresh)[-1] == ("deleted" if stopped else "delivered")
 
 

@@ -18,6 +18,7 @@ from harness.smtp import mail
 from harness.wait import wait_until
 
 PAGE, CLASSES = "suppression.md", ["transactional", "normal", "bulk"]
+NEWS = ("h:X-Class", "normal")
 
 
 @pytest.fixture(scope="module")
@@ -89,7 +90,7 @@ def test_leaving_a_tag(site, fresh, way):
     url = got["List-Unsubscribe"].strip("<> ") if way == "header" else body_of(got)
     assert web(site.web, "POST", "/" + url.rsplit("/", 1)[1], CLICK)[0] == 200
     for tag in ("Offers", "security"):
-        assert site.mailgun(fresh, ("o:tag", "june"), ("o:tag", tag), ("subject", tag))[0] == 200
+        assert site.mailgun(fresh, ("o:tag", "june"), ("o:tag", tag), ("subject", tag), NEWS)[0] == 200
     assert subjects(site, fresh) == (["Hello"] if way in ("whole", "narrow") else ["Hello", "security"])
 
 
@@ -195,7 +196,7 @@ def test_a_bounce_with_an_unclear_reply_is_imported(site, fresh):
 
 def test_an_export_leaves_out_who_has_left(site, fresh):
     left, stays = "later.left." + fresh, "later.stays." + fresh
-    assert site.mailgun([left, stays])[0] == site.mailgun(left)[0] == 200
+    assert site.mailgun([left, stays], NEWS)[0] == site.mailgun(left, NEWS)[0] == 200
     wait_until(lambda: [m["state"] for m in site.box.messages()] == ["scheduled"] * 2)
     site.cli.ok("suppress", "add", left, "--tenant", "shop", "--cause", "unsubscribe")
     done = site.cli.json("queue", "export", "spool", "--yes")

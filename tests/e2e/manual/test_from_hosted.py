@@ -1,6 +1,8 @@
 """from-hosted.md as printed, with its ports, in a network of its own."""
 
+import base64
 import contextlib
+import http.client
 import json
 import os
 import re
@@ -9,16 +11,21 @@ import shutil
 import smtplib
 import subprocess
 from pathlib import Path
+from urllib.parse import urlencode, urlsplit
 
 import pytest
 import yaml
 from harness import manual, netns, tls
 from harness.box import Box
 from harness.cli import Cli
+from harness.customers import Customers
+from harness.feedback import CLICK, web
 from harness.hosted import parsed
+from harness.sendmail import Family
 from harness.smtp import insecure, mail
 
 PAGE, ANN = "from-hosted.md", "ann@example.org"
+KINDS = re.findall(r"`(\w+)`", " ".join(re.findall(r"(?m)^\| (.*?) \| [^|]*(?:API|SMTP)", manual.text_of(PAGE))))
 pytestmark = [pytest.mark.machine_time, pytest.mark.skipif(bool(netns.why_not()), reason=netns.why_not())]
 
 
@@ -80,11 +87,79 @@ def test_a_running_server_gets_more_applications(site):
     for words, code in (("sendgrid ghost --domain example.com", 4), ("sendgrid", 2), ("other --domain example.com", 2)):
         assert site.cli.run("app", "add", *words.split()).returncode == code
     assert Path(site.config_path).read_text() == before
-    for kind in set(
-        re.findall(r"`(\w+)`", " ".join(re.findall(r"(?m)^\| (.*?) \|.*format=mailgun", manual.text_of(PAGE))))
-    ):
-        made = site.cli.json("app", "add", kind, "--domain", "example.com")
-        assert made["credentials"][0]["secret"] in made["lines"] and made["lines"].endswith("\n")
+
+
+def send_as(kind, secret, to, subject, domain="example.com"):
+    """A newsletter or a password reset, with no class, as this kind of application sends it."""
+    sender, is_news = f"news@{domain}", subject != "Reset"
+    if kind in ("listmonk", "discourse"):
+        field = "X-Listmonk-Campaign: 1\r\n" if kind == "listmonk" else "Precedence: list\r\n"
+        with smtplib.SMTP("127.0.0.1", 587, "app.example.com", 60) as c:
+            c.starttls(context=insecure())
+            c.login(f"my-{kind}", secret)
+            c.sendmail(sender, to, mail(subject, sender=sender, extra=field * is_news))
+        return
+    text = "%unsubscribe_url%" if is_news else "Hi"
+    if kind == "sendgrid":
+        request = {"from": {"email": sender}, "subject": subject, "content": [{"type": "text/plain", "value": text}]}
+        request["personalizations"] = [{"to": [{"email": one}]} for one in to]
+        request["tracking_settings"] = {"subscription_tracking": {"enable": is_news, "substitution_tag": text}}
+        path, body, login, form = "/v3/mail/send", json.dumps(request), f"Bearer {secret}", "json"
+    else:
+        body = urlencode({"from": sender, "to": ",".join(to), "subject": subject, "text": text, "o:tag": "app"})
+        login = "Basic " + base64.b64encode(f"api:{secret}".encode()).decode()
+        path, form = f"/v3/{domain}/messages", "x-www-form-urlencoded"
+    with contextlib.closing(http.client.HTTPSConnection("127.0.0.1", 8443, timeout=60, context=insecure())) as c:
+        c.request("POST", path, body, {"Authorization": login, "Content-Type": f"application/{form}"})
+        answer = c.getresponse()
+        assert answer.status // 100 == 2, answer.read()
+
+
+def add(site, kind, name, domain="example.com"):
+    """The secrets in the lines to paste."""
+    return re.findall(r"pr_[\w-]+", site.cli.json("app", "add", kind, name, "--domain", domain)["lines"])
+
+
+def leave(site, reader):
+    link = parsed(site.sink.one(reader))["List-Unsubscribe"].strip("<> ")
+    assert web(443, "POST", urlsplit(link).path, CLICK, context=insecure())[0] == 200
+
+
+def subjects(site, reader):
+    site.queue_empty()
+    return sorted(parsed(t)["Subject"] for t in site.sink.all(reader))
+
+
+def sendmail(site, to, subject, fields=""):
+    sender = "news@example.com"
+    Family(site).ok("sendmail", "-f", sender, to, text=mail(subject, sender=sender, extra=fields))
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_who_left_gets_resets_and_no_newsletters(site, kind):
+    readers = left_earlier, leaves, stays = [f"{name}.{kind}@example.org" for name in ("eve", "ann", "bob")]
+    sendmail(site, left_earlier, "December", "Precedence: bulk\r\n")
+    leave(site, left_earlier)
+    secrets = add(site, kind, f"my-{kind}")  # only Ghost has a second one, for newsletters
+    send_as(kind, secrets[-1], readers, "January")
+    leave(site, leaves)
+    send_as(kind, secrets[-1], readers, "February")
+    send_as(kind, secrets[0], readers, "Reset")
+    sendmail(site, leaves, "Receipt")
+    assert subjects(site, left_earlier) == ["December", "Reset"]
+    assert subjects(site, leaves) == ["January", "Receipt", "Reset"]
+    assert subjects(site, stays) == ["February", "January", "Reset"]
+
+
+def test_two_applications_on_a_second_domain(site):
+    add(site, "django", "first", "second.example")
+    Customers(site).verified_domain("first", "second.example")
+    send_as("rails", add(site, "rails", "next", "second.example")[0], ["cem@example.org"], "Reset", "second.example")
+    assert "d=second.example" in parsed(site.sink.one("cem@example.org"))["DKIM-Signature"]
+    site.cli.ok("tenant", "add", "florist")
+    site.cli.ok("domain", "move", "second.example", "florist")
+    refused = site.cli.run("app", "add", "rails", "third", "--domain", "second.example")
+    assert refused.returncode == 4 and "the tenant florist has this domain" in refused.stderr
 
 
 def test_a_customer_stays_narrow(site):

@@ -183,7 +183,7 @@ def test_the_link_in_a_value(site, fresh, own):
         site,
         fresh,
         text="{{footer}}",
-        headers={"List-Unsubscribe": "{{footer}}"},
+        headers={"List-Unsubscribe": "{{footer}}", "X-Class": "normal"},  # in bulk mail, ours would replace its own
         substitute_headers=True,
         substitutions=values,
     )
@@ -193,7 +193,7 @@ def test_the_link_in_a_value(site, fresh, own):
 
 
 def test_the_link_in_the_header_alone(site, fresh):
-    header = {"List-Unsubscribe": "<{{unsubscribe_url}}>"}
+    header = {"List-Unsubscribe": "<{{unsubscribe_url}}>", "X-Class": "normal"}
     assert sent(site, fresh, headers=header)["List-Unsubscribe"].startswith("<https://u.ours.example/")
     own = sent(site, "own." + fresh, headers=header, substitutions={"unsubscribe_url": "https://shop.example/u"})
     assert own.get_all("List-Unsubscribe") == ["<https://shop.example/u>"]

@@ -431,7 +431,7 @@ def test_control_fields_are_honoured_and_removed(site, fresh):
         'X-SMTPAPI: {"category": ["a", "b"],\r\n'
         ' "unique_args": {"k": "1"}, "filters": {"footer": {"settings": {"enable": 0}}}}\r\n'
         'X-Mailgun-Tag: c\r\nx-mailgun-tag: d\r\nX-Mailgun-Variables: {"m": 2}\r\nX-Mailgun-Track: yes\r\n'
-        'X-Listmonk-Campaign: 77\r\n'
+        'X-Listmonk-Campaign: 77\r\nX-Class: normal\r\n'
     )
     site.box.submit(fresh, mail(extra=extra))
     assert [name for name in arrived(site, fresh) if name.lower().startswith("x-")] == ["X-Listmonk-Campaign"]

@@ -45,7 +45,7 @@ def b():
         "kinds": ["guard_suspended"],
         "webhook": {"url": b.hook.url, "secret": SECRET},
     }
-    yield start(b, {"events": {"consumers": [hook]}})
+    yield start(b, {"events": {"consumers": [hook]}, "customers": {"own_tenants": ["mine"]}})
     b.close()
     b.hook.close()
 
@@ -115,6 +115,15 @@ def waiting(b, name, *marks):
 
 def problems(b, kind):
     return {p["subject"]: p["text"] for p in b.api.get("/api/v1/status")["problems"] if p["kind"] == kind}
+
+
+def test_only_campaigns_of_an_own_application_are_stopped(b):
+    send(b, [f"dead-reader{i}" for i in range(20)], "mine", None, "bulk")
+    b.queue_empty()
+    mailing(b, 20, "mine", "old-list", "bulk")
+    assert tripped(b, "mine", "guard_suspended")["scope"] == "campaign"
+    passes(b, "mine", None, "bulk")
+    Cli(b).ok("campaign", "resume", "old-list", "--tenant", "mine")
 
 
 def test_a_blocked_source_without_statistics(box):
