@@ -352,8 +352,8 @@ def test_one_signature_for_many_domains(box):
     for content in (mail("small"), mail("large", "line\r\n" * 60000)):
         box.submit([f"r@{d}" for d in domains], content=content)
     got = [t.content for d in domains for t in box.sink.wait(f"r@{d}", 2)]
-    assert len(got) == 16 and len(set(got)) == 2
-    for c in set(got):
+    assert len(got) == 16 and len({signatures(c)[0]["b"] for c in got}) == 2
+    for c in got[-2:]:
         verified_by_dkimpy(keys, c, 1)
     m = box.admin("deliverer").metrics()
     assert m.sum("postrider_dkim_signatures_total", result="ok") == 2

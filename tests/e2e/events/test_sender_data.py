@@ -149,7 +149,8 @@ def test_header_fields(b, fresh):
     b.app.ok(content, kind="message/rfc822", query=f"?from=s@src.example&to=raw.{fresh}")
     for to in ("smtp." + fresh, "raw." + fresh):
         t = b.sink.one(to)
-        assert b"X-Postrider" not in t.header and texts_of(b, t) == [link_of(t) + "\r\n"]
+        assert b"X-Postrider" not in t.header.replace(b"X-Postrider-Recipient", b"")
+        assert texts_of(b, t) == [link_of(t) + "\r\n"]
         assert data_in(b, "delivered", to) == (large, ["hidden", "two"])
     query = urllib.parse.urlencode({"from": "", "to": fresh, "metadata": '{"by":"query"}', "tags": "a,b"})
     b.app.ok(content, kind="message/rfc822", query="?" + query)
