@@ -1,13 +1,13 @@
 #include "deploy/cli/commands/doctor/pool_relays.h"
 
 #include "common/conf/delivery/pool_relay.h"
-#include "common/mailauth/policy/spf.h"
 
 /* The addresses from which a relay sends are unknown, but hosted ones publish them for an include. Empty: none. */
 static struct pr_slice foreign_include(const struct policy_answer *txt, struct pr_slice ours)
 {
     for (size_t i = 0; i < txt->n; i++)
-        for (struct pr_slice rest = txt->texts[i]; rest.len > 0 && pr_spf_is_record(txt->texts[i]);) {
+        for (struct pr_slice rest = txt->texts[i];
+             rest.len > 0 && pr_slice_istarts(txt->texts[i], PR_SLICE_LIT("v=spf1 "));) {
             struct pr_slice name, kind = pr_slice_cut(pr_slice_cut(rest, ' ', &rest), ':', &name);
             if ((pr_slice_ieq_str(kind, "include") || pr_slice_ieq_str(kind, "+include")) && !pr_slice_ieq(name, ours))
                 return name;
