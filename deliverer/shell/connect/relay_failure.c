@@ -1,9 +1,10 @@
 #include "deliverer/shell/connect/relay_failure.h"
 
 #include "common/delivery/replies/treatment.h"
+#include "deliverer/shell/connect/attempt_internal.h"
 
 #define QUOTA_RULE "relay-quota"
-enum { DOWN_MS = 30 * 1000, QUOTA_MS = 10 * 60 * 1000 };
+enum { DOWN_MS = 30 * 1000, LOGIN_MS = 5 * 60 * 1000, QUOTA_MS = 10 * 60 * 1000 };
 
 static bool has_any(struct pr_slice text, const char *const *words)
 {
@@ -44,8 +45,10 @@ void dlv_relay_back_off(struct job *job, enum dlv_site site, struct pr_slice err
     bool quota = pr_slice_eq_str(m->rule, QUOTA_RULE);
     if (!quota && (site != DLV_SITE_FAILED || m->wait_ms > 0))
         return;
+    /* Repeating a wrong login may lock the account. */
+    bool login = job->conn != NULL && job->conn->attempt != NULL && job->conn->attempt->login_failed;
     m->rule = pr_slice_str(quota ? QUOTA_RULE : "relay-down");
-    m->wait_ms = quota ? QUOTA_MS : DOWN_MS;
+    m->wait_ms = quota ? QUOTA_MS : login ? LOGIN_MS : DOWN_MS;
     m->about = MAIL_SILENCE_SOURCE;
     m->heed = (struct mail_heed){.how = MAIL_HEED_WAIT};
     m->named = pr_arena_dup(&job->arena, dlv_dest_pool(job->core.dest));
