@@ -1,6 +1,7 @@
 /* Passes events of messages to the history (history.h). Makes no decisions. */
 #include "scheduler/shard/reports/shard_history.h"
 
+#include "common/conf/delivery/pool_relay.h"
 #include "common/mail/mime/header.h"
 #include "scheduler/shard/mail/shard_unpack.h"
 #include "scheduler/shard/shard_flows.h"
@@ -119,6 +120,15 @@ static bool same_answer(const struct cmd_rcpt_result *a, const struct cmd_rcpt_r
     return a->outcome == b->outcome && a->code == b->code && pr_slice_eq(a->diagnostic, b->diagnostic) && a->index + 1 == b->index;
 }
 
+/* The flow may have moved to or from a relay of its pool since the attempt began. The source may be unknown. */
+static struct pr_slice replier(const struct shard *s, const struct flow_entry *flow, const struct cmd_result *r)
+{
+    const struct pr_conf_source *relay = pr_config_pool_relay(s->config, r->source);
+    bool moved = r->source.len > 0 && flow->refusing != NULL &&
+                 pr_config_pool_relay(s->config, pr_slice_str(flow->source)) != NULL;
+    return pr_slice_str(relay != NULL ? relay->via.text : moved ? flow->refusing : flow->destination);
+}
+
 void sched_shard_note_result(struct shard *s, const struct cmd_result *r, uint32_t flow_id, bool expired)
 {
     const struct flow_entry *flow = pr_map_get(&s->flow_ids, flow_id);
@@ -139,7 +149,7 @@ void sched_shard_note_result(struct shard *s, const struct cmd_result *r, uint32
         e.text[2] = r->remote;
         sched_history_add(s->history, &e);
         if (flow != NULL)
-            sched_history_reply(s->history, pr_slice_str(flow->destination), e.outcome, a->code, a->diagnostic,
+            sched_history_reply(s->history, replier(s, flow, r), e.outcome, a->code, a->diagnostic,
                                 e.at_ms);
     }
 }

@@ -2,6 +2,7 @@
 
 import itertools
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -52,6 +53,12 @@ class Pool:
                 self.sent += 1
                 c.message("s@src.example", f"{kind}{self.sent}@{domain or self.domain}", content)
 
+    def login(self):
+        password = Path(self.box.dir, "relay.password")
+        password.touch(0o600)
+        password.write_text("secret\n")
+        return {"next_hop": self.via.upper(), "login": "app", "password_file": str(password)}
+
     def counts(self):
         return len(self.mx.all()), len(self.relay.all())
 
@@ -93,6 +100,7 @@ def test_overflow_up_to_the_cap(pool):
     assert f"relay {pool.via}" in pool.cli.ok("sources")
     said = pool.cli.ok("explain", "--to", f"x@{pool.domain}")
     assert f"{pool.hosted} for the overflow (a relay, up to 5 messages a day)" in said and pool.relay.host in said
+    assert re.search(rf" {BUDGET} +delivered", pool.cli.ok("dest", "show", pool.domain))
     pool.configure(cap=6)
     pool.remains(BUDGET, 6)
 
@@ -108,12 +116,8 @@ def test_login_tls_and_limits_are_the_relays_and_statistics_the_providers(pool):
     b = pool.box
     certificate, key = tls.make(b.dir, pool.relay_host)
     pool.relay.tls, pool.relay.extensions = tls.server_context(certificate, key), [*DEFAULT_EXTENSIONS, "AUTH PLAIN"]
-    password = Path(b.dir, "relay.password")
-    password.touch(0o600)
-    password.write_text("secret\n")
-    login = {"next_hop": pool.via.upper(), "login": "app", "password_file": str(password)}
     pool.configure(
-        delivery={"credentials": [login], "tls_ca_file": certificate},
+        delivery={"credentials": [pool.login()], "tls_ca_file": certificate},
         limits=[{"destination": pool.via, "messages_per_connection": 1}],
         providers=[
             {"name": "operator", "domains": [f"mx:{pool.relay_host}"]},
@@ -178,6 +182,19 @@ def test_blocked_bulk_mail_does_not_spill_over(pool):
     pool.expect(BUDGET - 1, 5)
 
 
+def test_overflow_does_not_wait_behind_a_blocked_address(pool):
+    pool.mx.rules["mail"] = lambda session, _: BLOCK if session.peer[0] == "127.0.9.2" else None
+    pool.configure()
+    pool.configure(
+        sources=[*pool.box.config["sources"], {"name": "blocked", "ipv4": "127.0.9.2"}],
+        pools=[{"name": "default", "sources": [f"{pool.own}:1000", "blocked", f"{pool.hosted}:0"]}],
+    )
+    pool.send(BUDGET + 1)
+    pool.expect(BUDGET, 1)
+    pool.send(4, "bulk")
+    pool.expect(BUDGET, 5)
+
+
 @pytest.mark.parametrize("noun", ["dest", "provider"])
 def test_a_suspension_holds_the_relays_share_too(pool, noun):
     name = pool.domain if noun == "dest" else pool.provider
@@ -206,6 +223,16 @@ def test_the_quota_at_the_relay_is_used_up(pool, stage, reply):
     pool.relay.rules.clear()
     pool.send(2, "bulk")
     pool.expect(12, 0)
+
+
+def test_a_refused_login_is_not_repeated_soon(pool):
+    pool.relay.extensions.append("AUTH PLAIN")
+    pool.relay.rules["auth"] = "535 5.7.8 bad credentials"
+    pool.configure(weight=1000, cold=False, delivery={"credentials": [{**pool.login(), "in_clear": True}]})
+    pool.send(3, "bulk")
+    pool.expect(3, 0)
+    pool.reports("bad credentials")
+    assert int(pool.box.log("scheduler").wait("silence", dest=pool.via)[0]["for_ms"]) > 60000
 
 
 def test_the_limit_of_one_recipient_does_not_stop_the_relay(pool):

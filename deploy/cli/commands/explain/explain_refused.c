@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "common/base/scan.h"
+#include "common/conf/delivery/pool_relay.h"
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/client/api.h"
 #include "deploy/cli/commands/explain/explain.h"
@@ -30,6 +31,9 @@ void cli_explain_refused(const struct pr_config *c, const json_t *destination, c
     size_t n = pool == NULL ? 1 : pool->n_members, refused = 0;
     for (size_t i = 0; i < n; i++)
         refused += silence_of(destination, pool == NULL ? "" : pool->members[i].source->name) != NULL;
+    bool relays = pr_route_uses_pool_relays(pr_config_route(c, domain));
+    for (size_t i = 0; pool != NULL && i < n; i++)
+        refused += !relays && pr_source_is_relay(pool->members[i].source);
     const char *then = refused == n && is_relayed(c, class_, domain)                ? "this mail goes to when_blocked if that lasts"
                        : refused < n && pr_slice_eq_str(class_, "transactional") ? "this mail leaves from another source"
                                                                                     : "mail from there waits";
