@@ -3,7 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/base/lru.h"
 
-enum { BACKLOGS_MAX = 128, FRESH_MS = 3000, OVERFLOW_MS = 60000 };
+enum { BACKLOGS_MAX = 128, FRESH_MS = 3000 };
 
 struct heard_backlog {
     uint64_t pool, overflow; /* beyond its own room */
@@ -58,6 +58,6 @@ bool ing_backlogs_hear(struct ing_backlogs *all, uint32_t shard, const struct wi
     waiting = PR_MAX(waiting, b->here + b->elsewhere);
     h->pool = b->pool;
     h->overflow = waiting - PR_MIN(waiting, b->room);
-    h->until = pr_mono_add(now, OVERFLOW_MS);
+    h->until = pr_mono_add(now, FRESH_MS);
     return h->overflow > 0 && overflow_of_pool(all, b->pool, now) > b->shared_room;
 }

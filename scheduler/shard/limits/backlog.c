@@ -163,18 +163,28 @@ struct backlog_sum {
     uint64_t messages, overflow; /* beyond its warm-up budgets */
 };
 
+static struct backlog_sum *add_sum(struct backlog_verdict *v, uint64_t id)
+{
+    struct backlog_sum *sum = pr_new(struct backlog_sum);
+    pr_free(pr_map_put(&v->sums, id, sum));
+    return sum;
+}
+
+uint64_t sched_backlog_other_overflow(const struct backlog_verdict *v, const struct wire_backlog *b)
+{
+    const struct backlog_sum *pool = pr_map_get(&v->sums, b->pool), *own = pr_map_get(&v->sums, b->id);
+    return pool == NULL ? 0 : pool->overflow - (own == NULL ? 0 : own->overflow);
+}
+
 /* The lines are those of one pool id, and the mail that expires first is taken to leave first. */
 static void judge_pool(struct shard *s, struct backlog_lines lines, bool lasting, struct backlog_verdict *verdict)
 {
-    struct pr_map sums;
     uint64_t overflow = 0, excess = 0, used_today = 0;
-    pr_map_init(&sums, 0);
     for (const struct backlog_line *l = lines.of; l < lines.of + lines.n; l++) {
         const struct backlog_room room = sched_backlog_room(s, l);
-        struct backlog_sum *sum = pr_map_get(&sums, sched_backlog_id(l));
+        struct backlog_sum *sum = pr_map_get(&verdict->sums, sched_backlog_id(l));
         if (sum == NULL) {
-            sum = pr_new(struct backlog_sum);
-            (void)pr_map_put(&sums, sched_backlog_id(l), sum);
+            sum = add_sum(verdict, sched_backlog_id(l));
             used_today += room.used_today;
         }
         sum->messages += l->messages;
@@ -185,9 +195,9 @@ static void judge_pool(struct shard *s, struct backlog_lines lines, bool lasting
             excess = PR_MAX(excess, overflow - room.shared);
         verdict->n_budgets += room.n_budgets;
     }
-    pr_map_fini_all(&sums);
+    add_sum(verdict, sched_backlog_pool_id(lines.of))->overflow = overflow;
     verdict->too_much = verdict->too_much || excess > 0;
-    if (excess > (lasting ? 0 : used_today))
+    if (s->o.id == 0 && excess > (lasting ? 0 : used_today))
         pr_problem(s->o.log, PR_PROBLEM_MAIL_WILL_EXPIRE, lines.of->pool, PROBLEM_MS + verdict->n_budgets,
                    "About %" PRIu64 " %s messages will expire before the daily budgets of the pool %.*s let them out "
                    "(`postrider sources`). Add an established source or a relay to the pool, raise its relay's "
@@ -195,10 +205,11 @@ static void judge_pool(struct shard *s, struct backlog_lines lines, bool lasting
                    excess, pr_mail_class_names[lines.of->class_], PR_SLICE_ARG(lines.of->pool));
 }
 
-struct backlog_verdict sched_backlog_report(struct shard *s, bool lasting)
+struct backlog_verdict sched_backlog_judge(struct shard *s, bool lasting)
 {
     struct backlog_verdict verdict = {0};
     struct backlog_lines all = sched_backlog_read(s, PR_SLICE_LIT(""));
+    pr_map_init(&verdict.sums, 0);
     if (all.n > 0)
         qsort(all.of, all.n, sizeof *all.of, by_pool_and_expiry);
     for (size_t first = 0, end = 0; first < all.n; first = end) {

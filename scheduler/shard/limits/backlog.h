@@ -40,11 +40,14 @@ struct backlog_lines {
 struct backlog_lines sched_backlog_read(struct shard *s, struct pr_slice except);
 
 struct backlog_verdict {
-    bool too_much;    /* reported or not */
-    size_t n_budgets; /* that were read */
+    bool too_much;      /* reported or not */
+    size_t n_budgets;   /* that were read */
+    struct pr_map sums; /* by id and by pool id; free it with pr_map_fini_all */
 };
-/* Reports the pools whose mail will expire. Counts lag behind the budgets while mail leaves, so an excess that today's
- * mail could explain is reported only if it is `lasting`. */
-struct backlog_verdict sched_backlog_report(struct shard *s, bool lasting);
+/* Compares the published counts with the budgets. Shard 0 reports the pools whose mail will expire. Counts lag while
+ * mail leaves, so an excess that today's mail could explain is reported only if it is `lasting`. */
+struct backlog_verdict sched_backlog_judge(struct shard *s, bool lasting);
+/* The messages that the other backlogs of the pool need its relays for. */
+uint64_t sched_backlog_other_overflow(const struct backlog_verdict *v, const struct wire_backlog *b);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/lru.h"
+#include "common/conf/delivery/pool_relay.h"
 #include "scheduler/core/forecast.h"
 #include "scheduler/shard/limits/backlog.h"
 #include "scheduler/shard/limits/shard_schedules.h"
@@ -50,7 +51,7 @@ struct shard_backlog {
     bool complete; /* a recount has ended */
     bool tick_wanted;
     pr_mono tick_at;
-    bool too_much; /* the last verdict */
+    struct backlog_verdict verdict; /* of the last tick */
     pr_mono too_much_since;
 };
 
@@ -113,6 +114,15 @@ static struct fsm_row row_of(const struct pr_qread_group *g)
 
 static int64_t overflow_of(const struct wire_backlog *b) { return (int64_t)(b->here + b->elsewhere - b->room); }
 
+/* The backlog then stands for its pool, so that the ingress does not deduct the others a second time. */
+static void deduct_others(const struct shard *s, struct wire_backlog *b)
+{
+    uint64_t others = sched_backlog_other_overflow(&s->backlog->verdict, b);
+    b->shared_room -= PR_MIN(b->shared_room, others);
+    if (others > 0)
+        b->pool = b->id;
+}
+
 void sched_shard_backlog_add(struct shard *s, struct wire_enqueue_ack_item *ack)
 {
     struct qread_msg msg;
@@ -137,6 +147,7 @@ void sched_shard_backlog_add(struct shard *s, struct wire_enqueue_ack_item *ack)
         if (ack->backlog.id == 0 || overflow_of(&b) > overflow_of(&ack->backlog))
             ack->backlog = b;
     }
+    deduct_others(s, &ack->backlog);
 }
 
 void sched_shard_backlog_remove(struct shard *s, const struct qread_msg *msg, const struct pr_qread_group *group)
@@ -258,15 +269,14 @@ static void tick(struct shard *s)
     if (!b->tick_wanted || pr_clock_now().mono.ms < b->tick_at.ms)
         return;
     pr_mono now = pr_clock_now().mono;
-    struct backlog_verdict verdict = {0};
     recount(s, now);
     exchange(s);
-    if (s->o.id == 0)
-        verdict = sched_backlog_report(s, b->too_much && pr_mono_since(now, b->too_much_since) >= LASTING_MS);
-    if (!b->too_much)
+    if (!b->verdict.too_much)
         b->too_much_since = now;
-    b->too_much = verdict.too_much;
-    b->tick_at = pr_mono_add(now, TICK_MS + verdict.n_budgets / BUDGETS_PER_MS);
+    pr_map_fini_all(&b->verdict.sums);
+    if (s->o.id == 0 || pr_config_has_pool_relays(s->config))
+        b->verdict = sched_backlog_judge(s, pr_mono_since(now, b->too_much_since) >= LASTING_MS);
+    b->tick_at = pr_mono_add(now, TICK_MS + b->verdict.n_budgets / BUDGETS_PER_MS);
     b->tick_wanted = b->recount.flows.n > 0;
 }
 
@@ -277,12 +287,14 @@ static void init(struct shard *s)
     *s->backlog = (struct shard_backlog){0};
     pr_lru_init(&s->backlog->counts, 0, NULL);
     pr_map_init(&s->backlog->totals, 0);
+    pr_map_init(&s->backlog->verdict.sums, 0);
 }
 
 static void forget(struct shard *s)
 {
     pr_lru_clear(&s->backlog->counts);
     pr_map_fini_all(&s->backlog->totals);
+    pr_map_fini_all(&s->backlog->verdict.sums);
     pr_free(s->backlog->recount.flows.items);
     init(s);
 }

@@ -153,6 +153,8 @@ def test_too_large_a_mailing(box):
     assert "mail may expire" in smtp_reply(box, b"X-Class: bulk")
     assert "mail may expire" in sendgrid_warning(api)
     assert "expire" not in smtp_reply(box, b"Subject: Your code")
+    scheduled = {**NEWS, "release_in": 3 * clock.DAY, "recipients": [f"s{i}@dest.example" for i in range(ROOM)]}
+    assert ["warning" in api.ok(scheduled) for _ in range(2)] == [False, True]
     Cli(box).ok("msg", "delete", "--campaign", "spring", "--yes")
     wait_until(lambda: not expiring(box), 60)
 
@@ -174,6 +176,7 @@ def test_relays_count_in_the_forecast(box):
     wait_budget(box, "relay", cap=True, budget=50, used=30, accepted=30)
     clock.advance(4)
     assert mailing(api, ROOM + 10) is None
+    clock.advance(4)
     assert mailing(api, ROOM + 40, domain="big.example")
     wait_until(lambda: "About 35 bulk messages" in expiring(box), 60, lambda: expiring(box))
     reload(box, {"sources": [source(), {**relay, "daily_cap": 1000}]})
