@@ -1,12 +1,12 @@
 #include "scheduler/shard/shard_parts.h"
 
 #include "scheduler/shard/limits/budget_rows.h"
-#include "scheduler/shard/limits/shard_backlog.h"
 #include "scheduler/shard/limits/shard_monthly.h"
 #include "scheduler/shard/limits/shard_quota.h"
 #include "scheduler/shard/limits/shard_schedules.h"
 #include "scheduler/shard/limits/shard_stops.h"
 #include "scheduler/shard/limits/shard_warmup.h"
+#include "scheduler/shard/mail/shard_backlog.h"
 #include "scheduler/shard/mail/shard_jobs.h"
 #include "scheduler/shard/mail/shard_repeat.h"
 #include "scheduler/shard/reports/shard_reports.h"

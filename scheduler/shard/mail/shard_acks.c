@@ -1,7 +1,7 @@
 #include "scheduler/shard/mail/shard_acks.h"
 
 #include "common/base/alloc.h"
-#include "scheduler/shard/limits/shard_backlog.h"
+#include "scheduler/shard/mail/shard_backlog.h"
 #include "scheduler/shard/shard_parts.h"
 
 /* For one lane, sent together at the end of the turn. */

@@ -1,8 +1,8 @@
 /* shard_backlog.h - a leader counts its mail that waits for daily budgets (backlog.h). Arrivals and results change the
  * counts at once. A recount in the background finds everything else: deletions, new routes, an earlier leader's mail.
  * Nothing is counted without such budgets, or without delivery.warmup_by_volume. */
-#ifndef PR_SCHEDULER_SHARD_LIMITS_SHARD_BACKLOG_H
-#define PR_SCHEDULER_SHARD_LIMITS_SHARD_BACKLOG_H
+#ifndef PR_SCHEDULER_SHARD_MAIL_SHARD_BACKLOG_H
+#define PR_SCHEDULER_SHARD_MAIL_SHARD_BACKLOG_H
 
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/storage/queue/queue_read.h"

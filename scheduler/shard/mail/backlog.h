@@ -3,8 +3,8 @@
  * Each leader counts its own mail (shard_backlog.h), and keeps the counts as lines of the row "backlog/N" in shard 0.
  *
  * Thread: the shard's. Results are in s->turn. */
-#ifndef PR_SCHEDULER_SHARD_LIMITS_BACKLOG_H
-#define PR_SCHEDULER_SHARD_LIMITS_BACKLOG_H
+#ifndef PR_SCHEDULER_SHARD_MAIL_BACKLOG_H
+#define PR_SCHEDULER_SHARD_MAIL_BACKLOG_H
 
 #include "scheduler/shard/shard_flows.h"
 

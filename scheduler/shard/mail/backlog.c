@@ -1,4 +1,4 @@
-#include "scheduler/shard/limits/backlog.h"
+#include "scheduler/shard/mail/backlog.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
