@@ -12,10 +12,6 @@ struct shard_damage {
     uint64_t told[3];       /* already added to the metrics */
 };
 
-bool sched_shard_is_damaged(const struct shard *s) { return atomic_load(&s->kv->health) != KV_SOUND; }
-
-bool sched_shard_is_lost(const struct shard *s) { return atomic_load(&s->kv->health) == KV_LOST; }
-
 static int open_state(struct shard *s, const char *dir, const struct kv_rocks_settings *settings, struct pr_buf *reterr)
 {
     PR_TRY(pr_kv_rocks_open(dir, settings, &s->kv, reterr));

@@ -1,5 +1,7 @@
 #include "scheduler/shard/shard_internal.h"
 
+#include "scheduler/shard/shard_damage.h"
+
 void sched_shard_fatal(struct shard *s, const char *text)
 {
     if (s->failed)
@@ -84,6 +86,10 @@ void *sched_shard_grow(void *items, size_t n, size_t *cap, size_t size)
     *cap = PR_MAX(*cap * 2, (size_t)64);
     return pr_realloc(items, *cap * size);
 }
+
+bool sched_shard_is_damaged(const struct shard *s) { return atomic_load(&s->kv->health) != KV_SOUND; }
+
+bool sched_shard_is_lost(const struct shard *s) { return atomic_load(&s->kv->health) == KV_LOST; }
 
 struct stage *sched_shard_stage(struct shard *s) { return s->stage; }
 
