@@ -13,6 +13,7 @@ from harness.ports import free_port
 from harness.sink import Slow
 from harness.wait import wait_until
 from harness.inject import Api, new_token
+from harness.smtp import mail
 
 SOAK = bool(os.environ.get("POSTRIDER_SOAK"))
 QUEUED, LEAVERS = (100000, 1000) if SOAK else (2000, 50)
@@ -29,6 +30,7 @@ def c():
     c.sink.extensions.remove("CHUNKING")  # with it the content would wait in the socket, and get a later time
     try:
         c.start(config={"log": {"level": "info"}, "suppression": {"at_injection": "refuse"}, "limits": [{"destination": "dest.example", "connections": 8}],
+                        "customers": {"own_tenants": ["wiki", "forum"]},
                         "ingress": {"http": {"address": f"127.0.0.1:{port}", "tokens": c.dir + "/tokens"}},
                         "feedback": {"keys": [{"secret": "what nobody can guess"}], "verp": {"classes": ["bulk"], "domain": "bounces.example", "keep_aligned": False},
                                      "complaint_addresses": ["fbl@loops.example"],
@@ -88,6 +90,16 @@ def test_later_bounces_and_complaints(c):
         return [(e["address"], e["cause"], e["list"]) for e in c.api.get(PATH, tenant="shop")["suppressions"] if e["tenant"]]
     wait_until(lambda: len(listed()) >= 2, 30, listed)
     assert listed() == [("angry@dest.example", "complaint", None), ("gone@dest.example", "bounce", None)]
+
+
+def test_every_leader_obeys_the_shared_list(c):
+    change = {"addresses": ["left@dest.example"], "cause": "unsubscribe"}
+    c.api.post(PATH, {"action": "add", "tenant": "forum", **change})
+    for fields in ["Precedence: bulk\r\n"] * 12 + [""] * 12:
+        c.submit("left@dest.example", mail(extra="X-Tenant: wiki\r\n" + fields))
+    c.queue_empty()
+    assert [b"Precedence" in t.header for t in c.sink.all("left@dest.example")] == [False] * 12
+    assert c.api.post(PATH, {"action": "remove", "tenant": "wiki", **change})["changed"] == 1
 
 
 def test_nothing_is_sent_a_second_after_its_unsubscribe(c):
