@@ -119,7 +119,9 @@ def problems(b, kind):
 
 def test_only_campaigns_of_an_own_application_are_stopped(b):
     send(b, [f"dead-reader{i}" for i in range(20)], "mine", None, "bulk")
-    b.queue_empty()
+    wait_until(lambda: b.api.get("/api/v2/stats", tenant="mine")["total"]["bounced"] == 20, 60, poll=0.2)
+    rounds(b)
+    assert suspensions(b, "mine") == []
     mailing(b, 20, "mine", "old-list", "bulk")
     assert tripped(b, "mine", "guard_suspended")["scope"] == "campaign"
     passes(b, "mine", None, "bulk")
