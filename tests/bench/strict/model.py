@@ -1,11 +1,12 @@
 """Model receivers: slow, with an unpublished limit for each client address."""
+import abc
 import asyncio
 import contextlib
 import socket
 import struct
 import time
 from collections import Counter, defaultdict
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 SOURCES = [f"127.0.5.{n}" for n in range(1, 4)]
 GREETING_S, MESSAGE_S = 0.1, 0.5
@@ -79,7 +80,7 @@ class Receivers:
 
     async def serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         allowance = self.allowances[writer.get_extra_info("sockname")[0], writer.get_extra_info("peername")[0]]
-        session = Session(self, allowance, reader, writer)
+        session = Session(reader, writer, self, allowance)
         with (
             contextlib.closing(writer),
             contextlib.suppress(ConnectionError, asyncio.IncompleteReadError, asyncio.CancelledError),
@@ -89,17 +90,50 @@ class Receivers:
 
 
 @dataclass(eq=False)
-class Session:
-    receivers: Receivers
-    allowance: Allowance
+class Dialogue(abc.ABC):
+    """The server's side of SMTP after the greeting, for messages with one recipient."""
+
     reader: asyncio.StreamReader
     writer: asyncio.StreamWriter
+    named: str = field(default="", init=False)  # by the last RCPT
+
+    @abc.abstractmethod
+    def answer(self, stage: str, reply: str) -> bool:
+        """Gives the reply, or refuses and returns False."""
+
+    @abc.abstractmethod
+    async def message(self, recipient: str) -> None:
+        """Answers DATA, reads the content, and answers that."""
 
     def say(self, reply: str) -> None:
         self.writer.write(f"{reply}\r\n".encode())
 
+    async def commands(self) -> None:
+        has_sender, recipient = False, ""
+        while not (line := (await self.reader.readuntil()).decode()).startswith("QUIT"):
+            match line[:4]:
+                case "EHLO":
+                    self.answer("ehlo", "250-model.example\r\n250-PIPELINING\r\n250 8BITMIME")
+                case "MAIL":
+                    has_sender, recipient = self.answer("mail", "250 OK"), ""
+                case "RCPT" if has_sender:
+                    self.named = line.partition("<")[2].partition(">")[0]
+                    recipient = self.named if self.answer("rcpt", "250 OK") else ""
+                case "DATA" if recipient:
+                    await self.message(recipient)
+                case "RSET" | "NOOP":
+                    self.say("250 OK")
+                case _:
+                    self.say("503 5.5.1 Bad sequence of commands")
+        self.say("221 Bye")
+
+
+@dataclass(eq=False)
+class Session(Dialogue):
+    receivers: Receivers
+    allowance: Allowance
+
     def answer(self, stage: str, reply: str) -> bool:
-        """Gives the reply, or refuses and returns False."""
         code, _, at = self.receivers.refusal.partition("-")
         if code == "rate":
             code, refused = "451", stage == "mail" and not self.allowance.within_rate()
@@ -126,24 +160,6 @@ class Session:
             )
         elif refusal == "silence":
             await self.reader.read()
-
-    async def commands(self) -> None:
-        has_sender, recipient = False, ""
-        while not (line := (await self.reader.readuntil()).decode()).startswith("QUIT"):
-            match line[:4]:
-                case "EHLO":
-                    self.answer("ehlo", "250-model.example\r\n250-PIPELINING\r\n250 8BITMIME")
-                case "MAIL":
-                    has_sender, recipient = self.answer("mail", "250 OK"), ""
-                case "RCPT" if has_sender:
-                    recipient = line.partition("<")[2].partition(">")[0] if self.answer("rcpt", "250 OK") else ""
-                case "DATA" if recipient:
-                    await self.message(recipient)
-                case "RSET" | "NOOP":
-                    self.say("250 OK")
-                case _:
-                    self.say("503 5.5.1 Bad sequence of commands")
-        self.say("221 Bye")
 
     async def message(self, recipient: str) -> None:
         self.say("354 Go ahead")
