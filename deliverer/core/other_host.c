@@ -13,11 +13,24 @@ static bool any_put_off(const struct dlv_mail *m)
     return false;
 }
 
+const struct dlv_result *dlv_first_answer_to_content(const struct dlv_mail *m)
+{
+    for (size_t i = 0; i < m->group->n_rcpts; i++)
+        if (put_off(&m->results[i]) && m->results[i].stage == MAIL_STAGE_BODY)
+            return &m->results[i];
+    return NULL;
+}
+
+bool dlv_first_answer_may_resend(enum refusal_cause cause, bool retried)
+{
+    return cause == REFUSAL_UNKNOWN || (cause == REFUSAL_MESSAGE && retried);
+}
+
 bool dlv_first_answer_keep(const struct dlv_mail *m, const struct dlv_habits *h, const struct dlv_target *target,
                            pr_mono now, struct dlv_first_answer *ret)
 {
     size_t size = m->group->n_rcpts * sizeof *m->results;
-    if (m->rule.len > 0 || m->stage < MAIL_STAGE_MAIL || m->stage > MAIL_STAGE_DATA || !any_put_off(m) ||
+    if (m->rule.len > 0 || m->stage < MAIL_STAGE_MAIL || !any_put_off(m) ||
         dlv_habits_agree(h, &target->addr, target->port, now))
         return false;
     for (size_t i = 0; i < m->group->n_rcpts; i++)

@@ -1,6 +1,6 @@
 /* other_host.h - when one host of a domain defers a message, the next one gets it in the same attempt (RFC 5321 5.1).
  *
- * This applies if no recipient was accepted and some were deferred before the content (4xx to MAIL, RCPT or DATA). The
+ * This applies if no recipient was accepted and some were deferred (4xx to MAIL, RCPT, DATA or the content). The
  * other host's answer counts; where it gives none, the first refusal stands. If it defers the message as well, as with
  * greylisting, what the first host defers is not offered to others for a while.
  *
@@ -8,6 +8,7 @@
 #ifndef PR_DELIVERER_CORE_OTHER_HOST_H
 #define PR_DELIVERER_CORE_OTHER_HOST_H
 
+#include "common/mail/smtp/pushback.h"
 #include "deliverer/core/habits.h"
 
 struct dlv_first_answer {
@@ -15,6 +16,11 @@ struct dlv_first_answer {
     struct dlv_result *results;
 };
 
+/* The deferral that came after the content, or NULL. */
+const struct dlv_result *dlv_first_answer_to_content(const struct dlv_mail *m);
+/* Whether such a deferral is worth sending the content again. A provider that asks for less must not get it twice, and
+ * greylisting ends by itself. */
+bool dlv_first_answer_may_resend(enum refusal_cause cause, bool retried);
 /* Call this when all recipients are decided. True: another host should be tried, and *ret is set. */
 bool dlv_first_answer_keep(const struct dlv_mail *m, const struct dlv_habits *h, const struct dlv_target *target,
                            pr_mono now, struct dlv_first_answer *ret);

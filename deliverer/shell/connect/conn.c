@@ -154,7 +154,8 @@ static void on_client_closed(struct conn *c)
         dlv_report_tls(c, DM_TLS_FAILED);
     if (dlv_client_was_ready(client)) {
         pr_metric_observe(w->node->metrics, DM_MAILS_PER_CONNECTION, 0, 0, 0, dlv_client_mails(client));
-        dlv_conn_over(c);
+        if (!dlv_other_host_go(c))
+            dlv_conn_over(c);
     } else if (reason == DLV_CLOSE_ABORTED) {
         dlv_conn_over(c);
     } else {
@@ -177,9 +178,9 @@ static void on_report(struct conn *c, struct job *job)
 static void on_requeue(struct conn *c, struct job *job, bool free)
 {
     const struct dlv_verdict *v = dlv_client_verdict(c->client);
-    if (c->other_host != NULL) {
-        dlv_other_host_return(c, job);
-    } else if (!job->core.urgent && dlv_ends_sessions(c->w, job, v) &&
+    if (dlv_other_host_return(c, job))
+        return;
+    if (!job->core.urgent && dlv_ends_sessions(c->w, job, v) &&
                dlv_cause_of(c, v->stage, v->code, v->text) == REFUSAL_UNKNOWN) {
         dlv_mail_decide_rest(&job->mail, v);
         dlv_job_report(c->w, job, c);

@@ -6,9 +6,11 @@
 #include "common/base/alloc.h"
 #include "common/mail/address.h"
 #include "deliverer/core/other_host.h"
+#include "deliverer/core/pushback.h"
 #include "deliverer/shell/connect/attempt.h"
 #include "deliverer/shell/connect/other_host.h"
 #include "deliverer/shell/connect/proxy.h"
+#include "deliverer/shell/connect/surplus.h"
 #include "deliverer/shell/link/jobs.h"
 
 enum { GOODBYE_MS = 1000 };
@@ -21,16 +23,40 @@ struct other_host {
     char host[NAME_MAX_LEN], remote[NAME_MAX_LEN + 64];
 };
 
+static bool has_left(const struct conn *c) { return c->other_host != NULL && c->other_host->left; }
+
+static bool may_go(const struct conn *c, const struct job *job)
+{
+    if (!c->others || c->core.aborted || c->w->stopping)
+        return false;
+    const struct dlv_result *r = dlv_first_answer_to_content(&job->mail);
+    if (r == NULL)
+        return dlv_client_idle(c->client);
+    return !c->lmtp && dlv_first_answer_may_resend(dlv_cause_of(c, r->stage, r->code, r->diagnostic), job->attempt > 1);
+}
+
+/* The job was pipelined behind the one that this connection takes to the other host, so it needs another connection. */
+static bool start_over(struct conn *c, struct job *job)
+{
+    if (job->core.spared >= DLV_SPARED_MAX)
+        return false;
+    dlv_mail_reopen(&job->mail);
+    dlv_job_requeue(c->w, job, c, true);
+    return true;
+}
+
 bool dlv_other_host_take(struct conn *c, struct job *job)
 {
     struct dlv_first_answer first;
-    if (c->other_host != NULL) {
+    if (has_left(c)) {
         dlv_first_answer_compare(&c->other_host->first, &job->mail, &c->w->habits, pr_clock_now().mono);
         return false;
     }
-    if (!c->others || c->core.aborted || c->w->stopping || !dlv_client_idle(c->client) ||
-        !dlv_first_answer_keep(&job->mail, &c->w->habits, &c->target, pr_clock_now().mono, &first))
+    if (!may_go(c, job) || !dlv_first_answer_keep(&job->mail, &c->w->habits, &c->target, pr_clock_now().mono, &first))
         return false;
+    if (c->other_host != NULL)
+        return start_over(c, job);
+    dlv_lane_no_dot(c->w->lane, &job->core);
     struct other_host *e = c->other_host = pr_new(struct other_host);
     e->job = job;
     e->hop = c->hop;
@@ -40,7 +66,12 @@ bool dlv_other_host_take(struct conn *c, struct job *job)
     return true;
 }
 
-void dlv_other_host_return(struct conn *c, struct job *job) { c->other_host->job = job; }
+bool dlv_other_host_return(struct conn *c, struct job *job)
+{
+    if (has_left(c))
+        c->other_host->job = job;
+    return has_left(c);
+}
 
 static void say_goodbye(struct conn *c)
 {
@@ -59,13 +90,15 @@ bool dlv_other_host_go(struct conn *c)
     struct other_host *e = c->other_host;
     if (e == NULL || e->left)
         return false;
+    if (c->client == NULL ? c->core.aborted || c->core.draining : !dlv_client_idle(c->client))
+        return false;
     struct job *job = e->job;
     e->left = true;
     if (job->mail.scope == MAIL_SCOPE_SITE)
         dlv_dead_mark(dlv_conn_dead(c), &e->first.target.addr, e->first.target.port, pr_mono_add(pr_clock_now().mono, DEAD_HOST_MS));
     dlv_first_answer_reopen(&job->mail);
-    dlv_lane_no_dot(c->w->lane, &job->core);
-    say_goodbye(c);
+    if (c->client != NULL)
+        say_goodbye(c);
     dlv_attempt_again(c, job->group.domain, e->hop);
     return true;
 }
@@ -73,7 +106,7 @@ bool dlv_other_host_go(struct conn *c)
 struct job *dlv_other_host_bring(struct conn *c)
 {
     struct other_host *e = c->other_host;
-    struct job *job = e == NULL || c->client == NULL || !dlv_client_can_take(c->client) ? NULL : e->job;
+    struct job *job = !has_left(c) || c->client == NULL || !dlv_client_can_take(c->client) ? NULL : e->job;
     if (job != NULL)
         e->job = NULL;
     return job;

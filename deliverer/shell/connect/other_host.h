@@ -6,9 +6,9 @@
 
 /* Call this when all recipients are decided. True: do not report the mail yet, another host will be tried. */
 bool dlv_other_host_take(struct conn *c, struct job *job);
-/* The other host left the mail undecided. */
-void dlv_other_host_return(struct conn *c, struct job *job);
-/* Call this after a step. True: the connection has left its host and looks for the other one. */
+/* The other host left the mail undecided. False: the connection is not with such a host. */
+bool dlv_other_host_return(struct conn *c, struct job *job);
+/* Call this after a step, or a closed session. True: the connection has left its host and looks for the other one. */
 bool dlv_other_host_go(struct conn *c);
 /* The mail to give to the other host now, or NULL. */
 struct job *dlv_other_host_bring(struct conn *c);
