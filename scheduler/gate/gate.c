@@ -23,6 +23,8 @@ void sched_gate_config_default(struct gate_config *c)
         .first_window = 2,
         .suspend_first_ms = 5 * 1000,
         .suspend_last_ms = 120 * 60 * 1000,
+        .outage_ms = 200 * 1000,
+        .urgent_outage_ms = 20 * 1000,
         .forget_ms = 24 * 60 * 60 * 1000,
         .learned_ms = 8 * 24 * 60 * 60 * 1000, /* a weekly mailing finds them */
         .learned_max = 8192,

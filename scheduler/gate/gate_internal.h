@@ -103,6 +103,7 @@ struct path {
     bool witnessed;           /* its refusals have been counted for the network */
     bool stopped;             /* suspended by the operator, whatever the state */
     bool asked;               /* the remote host asked for silence */
+    uint16_t urgent_saves_s;  /* transactional mail ends the suspension so much earlier */
     uint32_t per_hour;        /* the learned rate, as the lanes have it; 0: none */
     uint32_t logged_window;
     struct control control;

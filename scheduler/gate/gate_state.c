@@ -55,11 +55,34 @@ static void sched_path_move(struct gate *g, struct path *p, enum gate_state to, 
     sched_path_flag(g, p);
 }
 
+/* A host that refuses us on purpose is not helped by more probes, and a wrong password may lock the account. */
+static bool is_down(const struct path *p)
+{
+    struct pr_slice error = pr_slice(p->error, p->error_len);
+    if (pr_slice_starts(error, PR_SLICE_LIT("4")))
+        return !p->asked && !pr_slice_starts(pr_slice_from(error, PR_MIN(error.len, sizeof "421")), PR_SLICE_LIT("4.7."));
+    return !pr_slice_starts(error, PR_SLICE_LIT("5")) && !pr_slice_starts(error, PR_SLICE_LIT("the login was refused"));
+}
+
+static void hasten_probe(struct gate *g, struct path *p)
+{
+    for (const struct pr_list *it = p->entries.next; p->urgent_saves_s > 0 && it != &p->entries; it = it->next) {
+        if (!pr_list_entry(it, const struct entry, of_path)->urgent)
+            continue;
+        pr_timerq_set(&g->timers, &p->timer, PR_MAX(p->timer.due_ms - p->urgent_saves_s * UINT64_C(1000), g->now.mono.ms));
+        p->urgent_saves_s = 0;
+    }
+}
+
 static void sched_path_suspend(struct gate *g, struct path *p, const char *reason)
 {
     uint64_t away_ms = pr_mono_since(g->now.mono, p->streak_since);
     uint64_t ms = PR_MIN(PR_MAX(away_ms / 2, g->cfg.suspend_first_ms), g->cfg.suspend_last_ms);
-    sched_path_move(g, p, GATE_SUSPENDED, reason, pr_rng_jitter(&g->rng, ms, 25));
+    bool down = is_down(p);
+    ms = pr_rng_jitter(&g->rng, down ? PR_MIN(ms, g->cfg.outage_ms) : ms, 25);
+    p->urgent_saves_s = down && ms > g->cfg.urgent_outage_ms ? (uint16_t)((ms - g->cfg.urgent_outage_ms) / 1000) : 0;
+    sched_path_move(g, p, GATE_SUSPENDED, reason, ms);
+    hasten_probe(g, p);
 }
 
 static void remember_error(struct path *p, struct pr_slice error)
@@ -76,6 +99,7 @@ static void silence(struct gate *g, struct path *p, uint64_t for_ms, struct pr_s
     pr_mono until = pr_mono_add(g->now.mono, for_ms);
     remember_error(p, error);
     p->asked = true;
+    p->urgent_saves_s = 0;
     pr_throttle_back_off(&p->control.rate, for_ms, (int64_t)g->now.mono.ms);
     sched_learned_note(g, p, &(struct gate_want){.last_error = error, .pushback.throttled = 1});
     if (p->streak++ == 0)
@@ -187,8 +211,10 @@ void sched_path_feedback(struct gate *g, struct path *p, const struct gate_want 
         remember_error(p, w->last_error);
     count_pace(g, &p->pace, pace_span_ms(p), ok + failures);
     count_pace(g, &p->site->pace, pace_span_ms(p), ok);
-    if (p->state == GATE_SUSPENDED)
+    if (p->state == GATE_SUSPENDED) {
+        hasten_probe(g, p);
         return; /* late reports about a suspended path prove nothing */
+    }
     if (p->streak == 0)
         p->streak_since = g->now.mono;
     p->streak = ok > 0 ? 0 : bounded(p->streak + failures);

@@ -14,6 +14,8 @@ struct fixture {
     struct pr_now now;
     uint64_t t_seq, seq, suspended_ms;
     uint32_t slots;
+    const char *error;
+    bool urgent;
     uint64_t silent_until_ms; /* as stored under an earlier gate */
 };
 
@@ -62,7 +64,7 @@ static void fixture_init(struct fixture *f, uint64_t seed)
     struct gate_config c;
     sched_gate_config_default(&c);
     c.seed = seed;
-    *f = (struct fixture){.now = {{1000}, {1700000000000}}};
+    *f = (struct fixture){.now = {{1000}, {1700000000000}}, .error = "connection refused"};
     f->gate = sched_gate_new(&c, &actions, f, f->now, 1, NULL, 0, true);
 }
 
@@ -72,7 +74,7 @@ static struct gate_path_info report(struct fixture *f, uint32_t ok, uint32_t fai
     struct gate_path_info info;
     struct gate_want w = {.destination = PR_SLICE_LIT("a"), .pool = PR_SLICE_LIT("p"), .open = f->slots, .wants = 1000,
                           .acked_seq = f->seq, .ok = ok, .site_failures = failures,
-                          .last_error = failures > 0 ? PR_SLICE_LIT("connection refused") : PR_SLICE_LIT("")};
+                          .last_error = pr_slice_str(failures > 0 ? f->error : ""), .urgent = f->urgent};
     sched_gate_request(f->gate, f->now, 1, 1, 1, ++f->t_seq, true, &w, 1);
     sched_gate_check_invariants(f->gate);
     assert_int_equal(sched_gate_path_get(f->gate, f->now, PR_SLICE_LIT("a"), PR_SLICE_LIT("p"), &info), 0);
@@ -101,7 +103,7 @@ static void pass(struct fixture *f, uint64_t ms)
     }
 }
 
-/* Half as long as the host has been away, from 5 s to 2 hours, a quarter more or less; back to the start after a recovery. */
+/* Half as long as the host has been away, from 5 s to 200 s, a quarter more or less; back to the start after a recovery. */
 static void test_suspensions(void **state)
 {
     struct fixture f;
@@ -111,7 +113,7 @@ static void test_suspensions(void **state)
     (void)report(&f, 0, 0);
     assert_int_equal(report(&f, 0, 30).state, GATE_SUSPENDED);
     for (size_t i = 0; i < 25; i++) {
-        uint64_t base = PR_MIN(PR_MAX((f.now.mono.ms - began_ms) / 2, UINT64_C(5000)), UINT64_C(7200000));
+        uint64_t base = PR_MIN(PR_MAX((f.now.mono.ms - began_ms) / 2, UINT64_C(5000)), UINT64_C(200000));
         assert_in_range(f.suspended_ms, base * 3 / 4, base * 5 / 4);
         assert_int_equal(report(&f, 0, 0).state, GATE_SUSPENDED);
         assert_int_equal(f.slots, 0);
@@ -128,6 +130,36 @@ static void test_suspensions(void **state)
     assert_int_equal(report(&f, 0, 30).state, GATE_SUSPENDED);
     assert_in_range(f.suspended_ms, 3750, 6250);
     sched_gate_free(f.gate);
+}
+
+/* After hours, transactional mail gets a probe within a minute, unless the host refuses us or has asked for the wait. */
+static void test_urgent_probe(void **state)
+{
+    static const struct {
+        const char *error;
+        uint32_t asked_ms;
+        enum gate_state then;
+    } cases[] = {
+        {"connection refused", 0, GATE_PROBE},          {"421 4.3.2 shutting down", 0, GATE_PROBE},
+        {"connection refused", 100000, GATE_SUSPENDED}, {"421 4.7.0 slow down", 0, GATE_SUSPENDED},
+        {"554 5.7.1 go away", 0, GATE_SUSPENDED},       {"the login was refused: 535 5.7.8 no", 0, GATE_SUSPENDED},
+    };
+    (void)state;
+    for (size_t i = 0; i < 2 * PR_ARRAY_LEN(cases); i++) {
+        struct fixture f;
+        fixture_init(&f, i);
+        f.error = cases[i / 2].error;
+        f.urgent = i % 2 == 0;
+        (void)report(&f, 0, 30);
+        pass(&f, 9 * 3600 * 1000);
+        assert_int_equal(report(&f, 0, 1).state, GATE_SUSPENDED);
+        if (cases[i / 2].asked_ms > 0)
+            (void)ask_silence(&f, cases[i / 2].asked_ms, false);
+        f.urgent = true;
+        pass(&f, 59000);
+        assert_int_equal(report(&f, 0, 0).state, cases[i / 2].then);
+        sched_gate_free(f.gate);
+    }
 }
 
 /* The time is the one that the host named. Then one connection, and one more for each round of successes. */
@@ -260,6 +292,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_suspensions),
+        cmocka_unit_test(test_urgent_probe),
         cmocka_unit_test(test_silence),
         cmocka_unit_test(test_silence_of_all), cmocka_unit_test(test_dead),
         cmocka_unit_test(test_jitter),
