@@ -184,6 +184,7 @@ queue:
   # retry_jitter: 25%
   # An extra, early retry for transactional mail; 0: none.
   # retry_transactional: 1m
+  # probe_unreachable: true
   # When a deliverer stops responding, its messages are given to another one after this time.
   # hold_time: 15m
   # Free space on the volume of data_dir. Below low, new mail is refused (452); below floor, the scheduler stops.

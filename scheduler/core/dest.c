@@ -91,6 +91,7 @@ struct dest *sched_dest_open(struct sched *s, struct pr_slice destination, struc
     pr_list_init(&d->quiet);
     pr_list_init(&d->waiting);
     pr_list_init(&d->flows);
+    sched_probe_dest_init(d);
     s->dests[d->ref.id] = d;
     s->live_dests++;
     (void)pr_map_put_str(&s->dest_names, key, d);
@@ -104,6 +105,7 @@ static void sched_dest_destroy(struct sched *s, struct dest *d)
     pr_list_remove(&d->dirty);
     pr_list_remove(&d->quiet);
     pr_list_remove(&d->waiting);
+    sched_probe_dest_fini(s, d);
     s->dests[d->ref.id] = NULL;
     s->free_ids[s->n_dests - s->live_dests--] = d->ref.id;
     pr_free(d->key);

@@ -30,6 +30,7 @@ struct flow *sched_flow_new(struct sched *s, const struct sched_flow_spec *spec)
     pr_list_init(&f->ring);
     pr_list_init(&f->loaded);
     pr_list_init(&f->of_dest);
+    pr_list_init(&f->probe.link);
     pr_timer_init(&f->timer);
     pr_list_init(&f->count_link);
     if (!f->counted)
@@ -48,6 +49,7 @@ void sched_flow_free(struct sched *s, struct flow *f)
     if (s->uncounted.next == &f->count_link)
         s->count_from = (struct sched_key){0};
     pr_list_remove(&f->count_link);
+    pr_list_remove(&f->probe.link);
     s->n_uncounted -= !f->counted;
     s->n_cold -= f->cold;
     s->rows -= f->rows;
@@ -286,6 +288,7 @@ static bool read_flush(struct sched *s, struct flow *f, size_t limit)
                 return false;
             }
             j->forced = row->key.due_ms > s->now.wall.ms;
+            j->probe = f->flush->only_unreached;
             sched_job_move(s, j, SCHED_READY, NULL);
         }
         f->flush->cursor = key_after(row->key);

@@ -8,7 +8,7 @@ bool sched_flush_includes(const struct sched *s, const struct flow *f, const str
 {
     uint64_t delay = row->attempt == 0 && !row->untried ? 0 : sched_retry_delay(s, f, row->key.msg_id, row->key.group, row->attempt);
     uint64_t filed = row->key.due_ms > delay ? row->key.due_ms - delay : 0;
-    return filed < f->flush->start_ms;
+    return filed < f->flush->start_ms && (!f->flush->only_unreached || s->act->unreached(s->data, row));
 }
 
 void sched_flush_end(struct flow *f)
@@ -42,6 +42,16 @@ static void flush_flow(struct sched *s, struct flow *f)
 {
     if (f->head_due != UINT64_MAX || f->cold)
         flush_begin(s, f);
+}
+
+void sched_flush_unreached(struct sched *s, struct flow *f)
+{
+    if ((f->counted && f->rows <= f->jobs) || (f->flush != NULL && !f->flush->only_unreached))
+        return;
+    flush_begin(s, f);
+    f->flush->only_unreached = true;
+    f->flush->until = PR_MONO_NEVER; /* it outlasts a suspension */
+    sched_dispatch(s, f->queue->dest);
 }
 
 static void flush_dest(struct sched *s, struct dest *d)

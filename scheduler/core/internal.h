@@ -19,6 +19,7 @@
 #include "common/base/timerq.h"
 #include "scheduler/core/demand_internal.h"
 #include "scheduler/core/dues.h"
+#include "scheduler/core/probe.h"
 #include "scheduler/core/sched.h"
 
 enum {
@@ -62,6 +63,7 @@ struct job {
     uint8_t state;          /* enum sched_where */
     uint8_t losses;
     bool forced : 1;        /* started by a flush: its due time may be in the future */
+    bool probe : 1;         /* and by probe.c, not by an operator */
     bool ticket : 1;        /* it has used a ticket of each of them (quota_purse.c) */
     bool unsent : 1, unheard : 1, deferred : 1; /* how its attempt ended */
 };
@@ -70,6 +72,7 @@ struct flush {
     uint64_t start_ms; /* wall; rows filed later are not in the pass */
     pr_mono until;
     struct sched_key cursor;
+    bool only_unreached;
 };
 
 struct flow {
@@ -96,6 +99,7 @@ struct flow {
     struct pr_list count_link; /* in the list of flows to be counted */
     struct pr_list loaded; /* in sched.loaded, while ring_n > 0 */
     struct flush *flush;
+    struct flow_probe probe;
     uint32_t backlog;     /* its part of the destination's backlog */
     uint32_t drained;     /* jobs issued since drain_start */
     pr_mono drain_start;
@@ -194,6 +198,7 @@ struct dest {
     struct dest_demand *demand;
     uint32_t mailing;        /* see sched_demand_marks */
     struct dest_watch watch;
+    struct dest_probe probe;
     pr_mono quiet_since;     /* since when the backlog has been lower than reported */
     struct pr_list dirty, quiet, waiting; /* waiting: for capacity, or for its next turn */
     struct pr_list flows;
@@ -271,6 +276,7 @@ struct sched {
     struct pr_map lanes_by_id, lanes_by_holder, credits;
     struct pr_list lanes;
     struct demands demands;
+    struct probes probes;
 
     struct pr_timerq due;  /* wall: flows by head_due */
     struct pr_list loaded; /* flows with ready jobs, first the one that has sent nothing for longest */
@@ -418,6 +424,8 @@ void sched_count_step(struct sched *s);
 /* False if the row was filed after the start of the pass. */
 bool sched_flush_includes(const struct sched *s, const struct flow *f, const struct sched_row *row);
 void sched_flush_end(struct flow *f);
+/* Flushes the rows whose last attempt reached no host. */
+void sched_flush_unreached(struct sched *s, struct flow *f);
 
 /* result.c */
 /* f: NULL if the flow is not known. */

@@ -57,6 +57,10 @@ int sched_result(struct sched *s, struct pr_now now, const struct sched_result *
         j->unheard = result->unheard;
         *ret_decision = (struct sched_decision){.current = true};
         decide(s, j, result, j->attempt + 1, ret_decision);
+        ret_decision->uncounted = j->probe && result->unreached && j->key.due_ms > now.wall.ms;
+        if (ret_decision->uncounted)
+            ret_decision->next_due_ms = j->key.due_ms;
+        sched_probe_result(s, j, result);
         j->deferred = result->pending_left || result->aborted;
         if (!result->aborted)
             d->watch = (struct dest_watch){0};

@@ -141,6 +141,7 @@ void sched_start(struct sched *s, struct pr_now now, uint64_t term)
     s->term = term;
     s->attempt_seq = 0;
     pr_timerq_init(&s->due, now.wall.ms);
+    sched_probes_start(s);
     s->check_at = s->count_at = now.mono;
 }
 
@@ -196,6 +197,7 @@ void sched_flow_added(struct sched *s, struct pr_now now, const struct sched_flo
     struct flow *f = sched_flow_new(s, spec);
     struct dest *d = sched_dest_open(s, spec->destination, spec->pool);
     sched_flow_attach(s, f, sched_queue_get(s, d, spec->class_, sched_flow_turns(f), spec->weight, false));
+    sched_probe_flow_attached(s, f);
     sched_step_end(s);
 }
 
@@ -204,6 +206,7 @@ static void move(struct sched *s, struct flow *f, struct dest *d, bool counted)
     uint32_t weight = f->queue->weight;
     sched_flow_detach(s, f);
     sched_flow_attach(s, f, sched_queue_get(s, d, (enum mail_class)f->class_, sched_flow_turns(f), weight, counted));
+    sched_probe_flow_attached(s, f);
     sched_dispatch(s, d);
 }
 
@@ -336,6 +339,7 @@ void sched_tick(struct sched *s, struct pr_now now)
         sched_share_wake(s, SCHED_TICK_WAITING);
         sched_demand_quiet(s);
         sched_demand_tick(s);
+        sched_probes_tick(s);
         sched_count_step(s);
         check(s);
     }

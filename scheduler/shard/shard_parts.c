@@ -9,6 +9,7 @@
 #include "scheduler/shard/mail/shard_backlog.h"
 #include "scheduler/shard/mail/shard_jobs.h"
 #include "scheduler/shard/mail/shard_repeat.h"
+#include "scheduler/shard/mail/shard_unreached.h"
 #include "scheduler/shard/reports/shard_reports.h"
 #include "scheduler/shard/shard_demand.h"
 #include "scheduler/shard/shard_quarantine.h"
@@ -94,6 +95,8 @@ const struct sched_actions sched_shard_sched_actions = {
     .warmup = sched_shard_warmup_of,
     .retry = sched_shard_retry_of,
     .suspended = sched_shard_is_suspended,
+    .unreached = sched_shard_row_unreached,
+    .routed = sched_shard_flow_routed,
 };
 
 void sched_shard_parts_init(struct shard *s)

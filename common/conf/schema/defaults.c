@@ -94,6 +94,8 @@ const struct pr_conf_default pr_conf_defaults[] = {
      "list mail without a class becomes bulk, and other such mail passes opt-outs; bulk causes no delay warnings"},
     {"customers.own_tenants_shared", PR_RELEASE_0_6, "true",
      "own_tenants share suppressions and sending domains, and the guard stops only their campaigns"},
+    {"queue.probe_unreachable", PR_RELEASE_0_6, "true",
+     "a server that is down is probed every few minutes, and gets its deferred mail as soon as it is back"},
 };
 const size_t pr_conf_n_defaults = PR_ARRAY_LEN(pr_conf_defaults);
 

@@ -23,6 +23,7 @@
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/shard/mail/shard_repeat.h"
+#include "scheduler/shard/mail/shard_unreached.h"
 #include "scheduler/shard/shard_timing.h"
 
 /* For one lane, sent together at the end of the turn. */
@@ -330,12 +331,14 @@ static void on_result(struct shard *s, const struct peer *from, const struct wir
         return;
     }
     bool aborted = w.n_pending > 0 && w.n_open == w.n_aborted;
+    bool unreached = w.n_pending > 0 && sched_shard_result_unreached(s, in);
     struct sched_result r = {.ref = ref,
                              .lane = from->lane_id,
                              .pending_left = w.n_pending > 0,
                              .aborted = aborted,
                              .untried = w.n_untried > 0 && w.n_untried == w.n_open,
-                             .unheard = is_unheard(in),
+                             .unheard = unreached || is_unheard(in),
+                             .unreached = unreached,
                              .site_failure = in->scope == MAIL_SCOPE_SITE && w.n_pending > 0,
                              .expiry = {sched_shard_spared_ms(s, w.msg.msg_id) > 0 || w.msg.held || aborted || w.n_pending == 0
                                             ? 0 : sched_shard_flow_expiry(s, &w.msg, w.group.flow_id)}};
@@ -352,6 +355,9 @@ static void on_result(struct shard *s, const struct peer *from, const struct wir
         acknowledge(s, from, &ref); /* the job was lost with its lane and is ready again, so there is nothing to commit */
     if (rc != 0)
         return;
+    for (size_t i = 0; decision.uncounted && i < in->n_rcpts; i++)
+        if (w.out[i].outcome == MAIL_OUTCOME_TEMP)
+            w.out[i].outcome = MAIL_OUTCOME_ABORTED;
     if (decision.expire)
         expire_pending(&w);
     if (decision.current && w.n_pending == 0)
