@@ -48,7 +48,7 @@ struct dlv_dest *dlv_dest_get(struct dlv_lane *l, struct pr_slice name, struct p
     pr_list_push_back(&l->all, &d->all);
     l->n_dests++;
     dlv_gate_join(l, d);
-    d->barred = l->has_source != NULL && !l->has_source(l->has_source_data, pool);
+    d->barred = dlv_source_is_barred(l, pool);
     return d;
 }
 
@@ -60,7 +60,7 @@ void dlv_lane_sources(struct dlv_lane *l, dlv_has_source_fn has, void *data)
     pr_list_foreach(it, tmp, &l->all)
     {
         struct dlv_dest *d = pr_list_entry(it, struct dlv_dest, all);
-        bool barred = has != NULL && !has(data, dlv_dest_pool(d));
+        bool barred = dlv_source_is_barred(l, dlv_dest_pool(d));
         if (barred == d->barred)
             continue;
         d->barred = barred;
@@ -294,7 +294,7 @@ void dlv_lane_closed(struct dlv_lane *l, struct dlv_conn *conn, pr_mono now)
     l->open--;
     pr_list_remove(&conn->link);
     dlv_way_remove_conn(conn);
-    dlv_reach_closed(l, conn);
+    dlv_reach_closed(l, conn, now);
     dlv_pushback_closed(conn);
     conn->dest = NULL;
     dlv_dest_touch(l, d);
@@ -510,7 +510,7 @@ static bool plan_probe(const struct dlv_lane *l, struct dlv_dest *d, struct dlv_
 
 static bool plan_open(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_action *ret, pr_mono now)
 {
-    if (dlv_reach_holds_back(l, d))
+    if (dlv_reach_holds_back(l, d) || (l->reach.sources.probing && dlv_reach_wants_probe(l, d)))
         return plan_probe(l, d, ret, now);
     struct dlv_way *w = d->n_ready == 0 ? NULL : dlv_way_next_to_open(d, now);
     if (w == NULL)

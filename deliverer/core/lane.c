@@ -106,6 +106,7 @@ bool dlv_lane_next(struct dlv_lane *l, struct dlv_lane_action *ret, pr_mono now)
 {
     struct pr_list *node;
     do {
+        dlv_source_checks_plan(l, now);
         while ((node = pr_list_first(&l->dirty)) != NULL) {
             struct dlv_dest *d = pr_list_entry(node, struct dlv_dest, dirty);
             if (dlv_dest_plan(l, d, ret, now))
@@ -115,7 +116,7 @@ bool dlv_lane_next(struct dlv_lane *l, struct dlv_lane_action *ret, pr_mono now)
             dlv_gate_settle(l, d, now);
             pr_list_remove(&d->dirty);
         }
-    } while (dlv_places_give(l, now) || dlv_admission_next(l));
+    } while (dlv_places_give(l, now) || dlv_admission_next(l) || l->reach.sources.changed);
     if (dlv_places_free(l, ret, now) || dlv_making_free(l, ret, now))
         return true;
     dlv_dests_end_turn(l);

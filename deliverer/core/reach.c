@@ -24,6 +24,7 @@ void dlv_reach_fini(struct dlv_lane *l)
     pr_blame_fini(&l->reach.evidence);
     pr_buf_fini(&l->reach.destination);
     pr_buf_fini(&l->reach.error);
+    dlv_source_checks_fini(&l->reach.sources);
 }
 
 static bool is_failing(const struct dlv_lane *l, const struct dlv_dest *d)
@@ -86,7 +87,7 @@ static void witness(struct dlv_lane *l, struct dlv_dest *d, pr_mono now)
     static const struct blame_question question = {
         .apart = BLAME_BIT(BLAME_DOMAIN), .threshold = HOSTS_FOR_AILING, .burst_ms = UINT64_MAX};
     const struct blame_mail host = {.is[BLAME_DOMAIN] = d->reach.host};
-    if (l->reach.ailing || d->reach.witnessed || !is_known_to_work(l, d, now))
+    if (l->reach.ailing || d->reach.witnessed || !is_known_to_work(l, d, now) || dlv_source_is_blamed(d))
         return;
     d->reach.witnessed = true;
     l->reach.doubts_resolver |= d->reach.one_domain;
@@ -130,7 +131,7 @@ bool dlv_lane_is_useless(const struct dlv_lane *l, pr_mono now)
     unsigned looks = 0;
     for (const struct pr_list *it = r->failing.next; it != &r->failing && looks++ < LOOKS_MAX; it = it->next) {
         const struct dlv_dest *d = pr_list_entry(it, const struct dlv_dest, reach.link);
-        if (is_outdone(d) && (r->ailing || !d->reach.one_domain))
+        if (is_outdone(d) && (r->ailing || !d->reach.one_domain) && !dlv_source_is_blamed(d))
             return true;
     }
     return false;
@@ -138,11 +139,12 @@ bool dlv_lane_is_useless(const struct dlv_lane *l, pr_mono now)
 
 /* --- failures and their end --- */
 
-static void fail(struct dlv_lane *l, struct dlv_dest *d, pr_mono now)
+static void fail(struct dlv_lane *l, struct dlv_dest *d, struct pr_slice error, pr_mono now)
 {
     struct dest_reach *r = &d->reach;
     r->stalls_at = (pr_mono){0};
     r->witnessed = false;
+    dlv_lane_suspect_source(l, d, error, now);
     witness(l, d, now);
     dlv_dest_touch(l, d);
     if (is_alone(d) && !is_failing(l, d))
@@ -181,6 +183,9 @@ static void end_probe(struct dlv_lane *l)
         dlv_dest_touch(l, l->reach.probed);
     l->reach.probed = NULL;
     l->reach.probe = NULL;
+    l->reach.sources.probing = false;
+    l->reach.sources.current = NULL;
+    l->reach.sources.changed = true;
 }
 
 static void forgive(struct dlv_lane *l, struct dlv_dest *d)
@@ -223,10 +228,12 @@ void dlv_lane_tries(struct dlv_lane *l, struct dlv_conn *conn, const struct dlv_
 {
     struct dest_reach *r = &conn->dest->reach;
     /* Further connections must not put off the time of the first one. */
-    if (r->stalls_at.ms == 0 || conn->dest->opening == 1)
+    if (!t->by_proxy && (r->stalls_at.ms == 0 || conn->dest->opening == 1))
         r->stalls_at = pr_mono_add(now, conn->probe ? PROBE_STALL_MS : STALL_MS);
     r->host = t->host;
     r->one_domain = t->one_domain;
+    r->looks_up = t->looks_up;
+    r->by_mx = t->by_mx;
     if (!conn->probe) {
         pr_buf_clear(&r->route);
         pr_buf_add(&r->route, t->route);
@@ -249,6 +256,9 @@ void dlv_reach_ready(struct dlv_lane *l, struct dlv_conn *conn, pr_mono now)
     r->reached[name % REACH_REMEMBERED].at = r->succeeded = now;
     pr_blame_fini(&r->evidence);
     dlv_lane_answered(conn);
+    dlv_source_connected(l, d);
+    if (r->probe == conn && r->sources.probing) /* the next probe may need its slot */
+        conn->idle_ms = 0;
     forgive(l, d);
     if (r->ailing || is_named(r, d))
         recover(l);
@@ -256,6 +266,7 @@ void dlv_reach_ready(struct dlv_lane *l, struct dlv_conn *conn, pr_mono now)
 
 static void probe_failed(struct dlv_lane *l, struct dlv_dest *d, struct pr_slice error, pr_mono now)
 {
+    dlv_lane_suspect_source(l, d, error, now);
     end_probe(l);
     l->reach.next_probe = pr_mono_add(now, next_pause_ms(&l->reach.probes));
     bool proven = is_outdone(d) && (l->reach.ailing || !d->reach.one_domain);
@@ -276,10 +287,11 @@ enum dlv_fault dlv_lane_unreached(struct dlv_lane *l, struct dlv_conn *conn, boo
         complain(l, d, error);
     }
     if (conn->probe) {
-        probe_failed(l, d, error, now);
+        if (!l->reach.sources.probing)
+            probe_failed(l, d, error, now);
         return DLV_FAULT_UNKNOWN;
     }
-    fail(l, d, now);
+    fail(l, d, error, now);
     if (!is_alone(d)) {
         /* Refusals beside the lane's last connections showed no limit. The gate withdraws those that it has heard. */
         d->pushback.news.refused = 0;
@@ -309,20 +321,24 @@ void dlv_reach_opened(struct dlv_lane *l, struct dlv_conn *conn)
         l->reach.probe = conn;
 }
 
-void dlv_reach_closed(struct dlv_lane *l, const struct dlv_conn *conn)
+void dlv_reach_closed(struct dlv_lane *l, const struct dlv_conn *conn, pr_mono now)
 {
     if (conn->dest->opening == 0)
         conn->dest->reach.stalls_at = (pr_mono){0};
+    if (conn->use.heard && !conn->placed) /* it was refused */
+        dlv_source_answered(l, conn->dest);
     if (l->reach.probe != conn)
         return;
-    if (!conn->aborted) /* it got an answer: a host has refused it, or the domain has moved */
+    if (l->reach.sources.probing)
+        dlv_source_probe_failed(l, now);
+    else if (!conn->aborted) /* it got an answer: a host has refused it, or the domain has moved */
         recover(l);
     end_probe(l);
 }
 
 static bool is_worth_a_probe(const struct dlv_lane *l, const struct dlv_dest *d)
 {
-    return !is_alone(d) && !d->barred && d->opening == 0 &&
+    return !is_alone(d) && !d->barred && d->opening == 0 && !dlv_source_is_blamed(d) &&
            (is_outdone(d) || connected(d) > 0 || l->reach.ailing || is_named(&l->reach, d));
 }
 
@@ -332,7 +348,12 @@ void dlv_reach_tick(struct dlv_lane *l, pr_mono now)
     struct pr_list *it, *tmp;
     if (pr_list_empty(&r->failing) && (r->ailing || r->troubled))
         recover(l); /* nothing is left to probe: mail will show whether it is over */
-    if (r->probe != NULL || now.ms < r->next_probe.ms || l->drained)
+    r->sources.changed = true;
+    if (r->sources.probing && r->probe == NULL && now.ms >= r->sources.slot_by.ms) {
+        dlv_source_probe_failed(l, now);
+        end_probe(l);
+    }
+    if (r->sources.probing || r->probe != NULL || now.ms < r->next_probe.ms || l->drained)
         return;
     end_probe(l); /* it has got no slot */
     pr_list_foreach (it, tmp, &r->failing) {
@@ -381,7 +402,7 @@ pr_mono dlv_reach_deadline(const struct dlv_lane *l, const struct dlv_dest *d)
     return (pr_mono){r->resting ? PR_MIN(due, r->rests_until.ms) : due};
 }
 
-/* Ends a connection that holds a slot which another deliverer needs. */
+/* Ends a connection that holds a slot which another deliverer, or the probe of a source, needs. */
 static bool give_way(const struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_action *ret, pr_mono now)
 {
     bool hung = l->reach.ailing && pr_mono_since(now, d->reach.moved_at) >= HUNG_MS;
@@ -414,20 +435,25 @@ static void let_others_first(struct dlv_lane *l, struct dlv_dest *d, pr_mono now
 bool dlv_reach_plan(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_action *ret, pr_mono now)
 {
     struct dest_reach *r = &d->reach;
-    if (r->moved)
+    if (r->moved) {
         r->moved_at = l->reach.moved_at = now;
+        dlv_source_answered(l, d);
+    }
     r->moved = false;
     r->moving = r->moved_at.ms != 0 && pr_mono_since(now, r->moved_at) < MOVING_MS;
     if (r->stalls_at.ms != 0 && now.ms >= r->stalls_at.ms) {
         r->stalls_at = (pr_mono){0};
         if (l->reach.probed != d || l->reach.probe == NULL) {
-            fail(l, d, now);
+            fail(l, d, PR_SLICE_LIT("a new connection got no answer"), now);
         } else if (l->reach.probe->state == DLV_CONN_OPENING) {
             /* Not marked as aborted: it goes on with the next host. */
             *ret = (struct dlv_lane_action){.type = DLV_LANE_ABORT, .dest = d, .conn = l->reach.probe};
             return true;
         }
     }
+    bool needs_slot = dlv_reach_wants_probe(l, d) && dlv_source_is_blamed(d) && dest_staying(d) >= d->slots;
+    if (needs_slot && give_way(l, d, ret, now))
+        return true;
     if (!is_failing(l, d)) {
         r->hungry = r->resting = false;
         return false;

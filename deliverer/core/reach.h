@@ -8,6 +8,8 @@
  * A lane that fails at several hosts which are known to work, with no success in between, reaches nothing. It steps
  * back everywhere. Where no other deliverer can take over it goes on trying, with pauses, and blames no destination.
  *
+ * The fault may also be the source's. Probes from it and from another source of its pool tell (source_check.c).
+ *
  * Part of the lane (lane.h), and pure like it. */
 #ifndef PR_DELIVERER_CORE_REACH_H
 #define PR_DELIVERER_CORE_REACH_H
@@ -19,6 +21,9 @@ struct dlv_try {
     uint64_t host;         /* pr_blame_value of the name that it looks up, or of the address that it connects to */
     bool one_domain;       /* a failure may concern one domain only, of the many that the destination has */
     struct pr_slice route; /* the caller's note of how to make such a connection without a job */
+    bool looks_up;         /* it waits for name servers, whatever its source */
+    bool by_mx;            /* its hosts are open to every source, which a relay may not be */
+    bool by_proxy;         /* it may take its time, because other deliverers would use the same proxy */
 };
 /* The connection begins to wait for a name server or for the TCP handshake. After a while that counts as a failure. */
 void dlv_lane_tries(struct dlv_lane *l, struct dlv_conn *conn, const struct dlv_try *t, pr_mono now);
@@ -45,6 +50,20 @@ struct pr_slice dlv_dest_route(const struct dlv_dest *d);
 
 /* It fails where others succeed, and sends nothing else. Mail for sources that only it has should leave from others. */
 bool dlv_lane_is_useless(const struct dlv_lane *l, pr_mono now);
+
+/* None of these may call the lane. Slices are borrowed until return. */
+struct dlv_source_ops {
+    /* Draws another usable source of the source's pools; empty: there is none. */
+    struct pr_slice (*substitute)(void *data, struct pr_slice source);
+    /* The source reaches nobody. This is repeated with each probe that fails. */
+    void (*dead)(void *data, struct pr_slice source, struct pr_slice error);
+    void (*back)(void *data, struct pr_slice source);
+};
+void dlv_lane_check_sources(struct dlv_lane *l, const struct dlv_source_ops *ops, void *data);
+/* In place of dlv_lane_unreached, for a connection that a proxy could not make. */
+void dlv_lane_suspect_source(struct dlv_lane *l, const struct dlv_dest *d, struct pr_slice error, pr_mono now);
+/* A failure of this connection says nothing about its host. */
+bool dlv_conn_doubts_source(const struct dlv_conn *conn);
 
 /* For the operator. Slices are valid until the next call into the lane. */
 struct dlv_trouble {

@@ -3,6 +3,7 @@
  * journals are removed; when all have ended, the process ends. */
 #include "deliverer/core/charges.h"
 #include "deliverer/core/quiet.h"
+#include "deliverer/shell/link/dead_sources.h"
 #include "deliverer/shell/link/outages.h"
 #include "deliverer/shell/message/rules.h"
 #include "deliverer/shell/process.h"
@@ -164,6 +165,7 @@ static void clear(struct process *p)
     dlv_journal_dir_close(&p->node.journals);
     pr_in_hand_close(p->node.in_hand);
     pr_metrics_free(p->node.metrics);
+    dlv_dead_sources_free(p->node.dead_sources);
     pr_dialogues_free(p->node.dialogues);
     (void)pthread_mutex_destroy(&p->node.quiet_lock);
     pr_free(p->node.quiet);
@@ -262,6 +264,7 @@ static int on_start(struct pr_daemon *d, void *data)
     p->node.charges = dlv_charges_new();
     p->node.outages = dlv_outages_new();
     p->node.dialogues = pr_dialogues_new();
+    p->node.dead_sources = dlv_dead_sources_new();
     p->node.signing = dlv_signing_new(p->node.config, NULL, p->node.log);
     p->watch = pr_filewatch_new(pr_daemon_loop(d), FILES_POLL_MS, on_rules_changed, p);
     dlv_rules_watch(p->node.config, p->watch);

@@ -19,6 +19,7 @@
 #include "deliverer/shell/link/link.h"
 #include "deliverer/shell/link/notes.h"
 #include "deliverer/shell/message/domain_keys.h"
+#include "deliverer/shell/link/dead_sources.h"
 #include "deliverer/shell/link/own_faults.h"
 #include "deliverer/shell/connect/proxy.h"
 #include "deliverer/shell/link/silences.h"
@@ -304,6 +305,7 @@ static int on_start(struct pr_worker *thread, uv_loop_t *loop, void *data)
     pr_customers_configure(w->customers, w->node->config, own(w)->lanes);
     pr_timerq_init(&w->timers, now.ms);
     w->lane = dlv_lane_new(&w->set->lane, now);
+    dlv_lane_check_sources(w->lane, &dlv_dead_sources_ops, w);
     w->contents = dlv_contents_new();
     w->unpacking = dlv_unpacking_new(w);
     w->sites = dlv_sites_new();

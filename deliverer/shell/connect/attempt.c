@@ -242,7 +242,7 @@ static void pass_over_known(struct conn *c)
 
 static void mark_dead(struct conn *c, bool silent)
 {
-    if (c->has_target)
+    if (c->has_target && !dlv_conn_doubts_source(&c->core))
         (silent ? dlv_dead_mark_silent : dlv_dead_mark)(dlv_conn_dead(c), &c->target.addr, c->target.port,
                                                          pr_mono_add(pr_clock_now().mono, DEAD_HOST_MS));
 }

@@ -1,12 +1,13 @@
 /* Hosts that were silent lately are tried by one connection at a time, for all domains behind the same address; see core/dead.h. The others
  * keep their slot, but have no socket. Proxies are not asked to wait: what they find about a host reaches only those who use them. */
+#include "deliverer/core/reach.h"
 #include "deliverer/shell/connect/attempt.h"
 #include "deliverer/shell/connect/proxy.h"
 #include "deliverer/shell/connect/visits.h"
 
 bool dlv_visit_must_wait(struct conn *c)
 {
-    if (dlv_conn_proxy(c) != NULL)
+    if (dlv_conn_proxy(c) != NULL || dlv_conn_doubts_source(&c->core))
         return false;
     pr_timerq_cancel(&c->w->timers, &c->timer);
     return !dlv_visit_begin(&c->w->dead, &c->visit, &c->target.addr, c->target.port, pr_clock_now().mono);

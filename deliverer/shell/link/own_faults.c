@@ -7,6 +7,7 @@
 #include "common/net/problems.h"
 #include "deliverer/shell/connect/attempt_internal.h"
 #include "deliverer/shell/connect/sources.h"
+#include "deliverer/shell/link/dead_sources.h"
 #include "deliverer/shell/link/link.h"
 
 enum { PROBLEM_MS = 5 * 60 * 1000, WITHDRAWN_MS = 2000 };
@@ -24,22 +25,23 @@ void dlv_attempt_route(struct conn *c, const struct job *first, struct pr_slice 
     *ret_site = pr_slice_cut(pr_buf_slice(route), '\0', ret_key);
 }
 
+static bool has_proxy(const struct conn *c) { return c->source != NULL && c->source->proxy != NULL; }
+
 static void note_try(struct conn *c)
 {
     const struct attempt *a = c->attempt;
     struct pr_slice host = c->has_target ? pr_slice(&c->target.addr, sizeof c->target.addr) : pr_buf_slice(&a->domain);
     const struct dlv_try t = {.host = pr_blame_value(host),
                               .one_domain = !c->has_target && pr_mail_is_site(pr_buf_slice(&a->site)),
-                              .route = pr_buf_slice(&a->route)};
+                              .route = pr_buf_slice(&a->route),
+                              .looks_up = !c->has_target,
+                              .by_mx = c->hop->kind == PR_ROUTE_MX,
+                              .by_proxy = has_proxy(c)};
     dlv_lane_tries(c->w->lane, &c->core, &t, pr_clock_now().mono);
 }
 
-/* Not for a second host of a mail that the first one has answered, nor for a proxy, which has its own probes. */
-static bool is_judged(const struct conn *c)
-{
-    return c->other_host == NULL && c->core.state == DLV_CONN_OPENING &&
-           (c->source == NULL || c->source->proxy == NULL);
-}
+/* Not for a second host of a mail that the first one has answered. */
+static bool is_judged(const struct conn *c) { return c->other_host == NULL && c->core.state == DLV_CONN_OPENING; }
 
 void dlv_attempt_tries(struct conn *c)
 {
@@ -55,7 +57,10 @@ static bool is_unreached(const struct dlv_verdict *v)
 
 enum dlv_fault dlv_attempt_fault(struct conn *c, const struct dlv_verdict *v)
 {
-    if (!is_judged(c) || !is_unreached(v))
+    bool unreached = is_judged(c) && is_unreached(v);
+    if (unreached && has_proxy(c) && !c->proxy_failed && !c->core.probe) /* a proxy that is down has its own probes */
+        dlv_lane_suspect_source(c->w->lane, c->core.dest, v->text, pr_clock_now().mono);
+    if (!unreached || has_proxy(c))
         return c->core.probe ? DLV_FAULT_UNKNOWN : DLV_FAULT_SITE;
     if (!c->has_target)
         note_try(c); /* a local socket or an agent fails without having waited */
@@ -86,7 +91,10 @@ void dlv_sources_offer(struct dlv_worker *w, struct wire_hello *h, struct pr_are
         const char *name = set->sources[i].conf->name;
         if (!set->sources[i].has)
             continue;
-        if (!withdrawn)
+        bool dead = dlv_dead_sources_has(w->node->dead_sources, name);
+        if (dead)
+            h->sources_digest = pr_hash(pr_slice_str(name), h->sources_digest) | 1;
+        if (!withdrawn && !dead)
             h->sources[h->n_sources++] = pr_slice_str(name);
         else if (snprintf(marked, sizeof marked, "!%s", name) <= WIRE_SOURCE_NAME_MAX) /* else it is missed later */
             h->sources[h->n_sources++] = pr_arena_dup(arena, pr_slice_str(marked));

@@ -19,7 +19,7 @@ void dlv_probe_timeout(struct conn *c);
 void dlv_own_faults_look(struct dlv_worker *w, pr_mono now);
 /* At the end of each turn. */
 void dlv_own_faults_tell(struct dlv_worker *w, pr_mono now);
-/* Adds the usable sources to a HELLO, each marked as withdrawn while a lane of this process is useless. */
+/* Adds the usable sources to a HELLO, marked as withdrawn if they are dead or a lane of this process is useless. */
 void dlv_sources_offer(struct dlv_worker *w, struct wire_hello *h, struct pr_arena *arena);
 
 #endif

@@ -52,9 +52,9 @@ static void configure(struct world *w)
         "  - {name: shop, connections: 4, rate: 50/s}\n"
         "sources:\n"
         "  - {name: out1, ipv4: 192.0.2.1}\n"
-        "  - {name: out2, ipv4: 192.0.2.2, warmup: {start: 2023-11-14}}\n"
+        "  - {name: out2, ipv4: 192.0.2.2%s}\n"
         "pools: [{name: default, sources: [out1, out2]}]\n",
-        w->plan.shards, LIMIT);
+        w->plan.shards, LIMIT, w->bystander->trouble->of_source ? "" : ", warmup: {start: 2023-11-14}");
     for (unsigned i = 0; i < SINKS; i++)
         w->ledger->sinks[i].limit = LIMIT;
 }
@@ -195,7 +195,7 @@ static void judge(struct world *w)
     if ((w->named & t->problem) != t->problem && !unused)
         broken("%s: the operator is not told", t->name);
     for (unsigned i = 0; i < w->plan.lanes; i++)
-        if (lane_is_troubled(w, i) && i != b->who)
+        if (lane_is_troubled(w, i) && i != b->who && !t->of_source)
             broken("%s: %s is accused", t->name, w->procs[PROC_LANE + i].name);
 }
 
@@ -220,10 +220,10 @@ void bystander_run(struct world *w, const char *name)
 {
     plan(w);
     ledger_init(w);
-    configure(w);
-    machines_start(w);
     struct bystander *b = w->bystander;
     const struct trouble *t = b->trouble = choose(w, name);
+    configure(w);
+    machines_start(w);
     after(w, NULL, WARM_S * SECOND_US / 2, on_tick, NULL, 0);
     pass_us((WARM_S + CALM_S) * SECOND_US + between(w, 0, SECOND_US));
     if (w->named != 0)

@@ -24,6 +24,7 @@ struct trouble {
     /* Called after the measurement: sets `related` of the ordinary mail that the trouble may delay. */
     void (*excuse)(struct world *w);
     unsigned grace_s; /* the promise begins so long after the trouble */
+    bool of_source;   /* the other source has no warm-up limit, and every deliverer may name the problem */
     uint64_t problem; /* NAMED(kind): the operator must be told of it */
 };
 extern const struct trouble troubles[];
@@ -36,6 +37,8 @@ struct bystander {
     unsigned no_ingress; /* one bit for each that clients cannot reach */
     unsigned blocked;    /* the last byte of the source that one sink refuses; 0: none */
     unsigned refusals;   /* of that source */
+    unsigned closed;     /* the last byte of the source for which port 25 is closed; 0: none */
+    bool drops;          /* its packets get no answer */
     uint64_t began_us;
 };
 

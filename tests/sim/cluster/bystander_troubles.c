@@ -235,6 +235,41 @@ static void excuse_source(struct world *w)
         broken("source: it is refused %u times", b->refusals);
 }
 
+/* --- a source that reaches nobody --- */
+
+static void close_port(struct world *w, int arg)
+{
+    (void)arg;
+    w->bystander->closed = 1;
+    w->bystander->drops = between(w, 0, 1) == 1;
+}
+
+static unsigned deliverers_saying(struct world *w, const char *words)
+{
+    unsigned n = 0;
+    for (unsigned i = 0; i < w->plan.lanes; i++) {
+        struct pr_buf list = {0};
+        struct proc *p = &w->procs[PROC_LANE + i], *before = enter(p);
+        pr_problems_json(p->log, &list);
+        leave(before);
+        n += strstr(pr_buf_cstr(&list), words) != NULL;
+        pr_buf_fini(&list);
+    }
+    return n;
+}
+
+static void open_port(struct world *w, int back_s)
+{
+    if (deliverers_saying(w, "source out1") == 0 || deliverers_saying(w, "source out2") > 0 ||
+        deliverers_saying(w, "This deliverer") > 0)
+        broken("source-port: the operator is not told that it is the source");
+    w->bystander->closed = 0;
+    w->plan.fault_end_us = w->us;
+    pass_us((uint64_t)back_s * SECOND_US);
+    if (deliverers_saying(w, "source out1") > 0)
+        broken("source-port: the source is not taken back");
+}
+
 #define FAILING NAMED(PR_PROBLEM_DELIVERER_FAILING)
 #define LINK NAMED(PR_PROBLEM_LINK_DOWN)
 
@@ -262,5 +297,7 @@ const struct trouble troubles[] = {
     {.name = "clock-behind", .begin = set_clock, .arg = -8, .problem = NAMED(PR_PROBLEM_CLOCK_WRONG)},
     {.name = "domain-421", .bad_mail = bad_busy_domain, .reply = closes, .excuse = excuse_busy_domain},
     {.name = "sender-421", .bad_mail = bad_sender, .reply = closes, .end = expect_pause},
+    /* Each deliverer must find it out before the shards move the mail. */
+    {.name = "source-port", .begin = close_port, .end = open_port, .arg = 60, .grace_s = 20, .of_source = true},
 };
 const size_t n_troubles = PR_ARRAY_LEN(troubles);

@@ -127,10 +127,18 @@ static void read_content(struct world *w, struct pr_stream *s)
     s->phase = TAKEN;
 }
 
+static enum lane_ill illness(const struct world *w, const struct pr_stream *s)
+{
+    const struct bystander *b = w->bystander;
+    if (b != NULL && b->closed != 0 && b->closed == s->source)
+        return b->drops ? ILL_PORT_DROPS : ILL_PORT_REJECTS;
+    return s->proc->ill;
+}
+
 static bool breaks(struct world *w, const struct pr_stream *s)
 {
     const struct sink *sink = &w->ledger->sinks[s->sink];
-    if (s->phase == COMMANDS && (s->proc->ill == ILL_PORT_DROPS || s->proc->ill == ILL_PORT_REJECTS))
+    if (s->phase == COMMANDS && (illness(w, s) == ILL_PORT_DROPS || illness(w, s) == ILL_PORT_REJECTS))
         return true;
     return !sink->up || (w->faults && chance(w, s->phase == GREETING && sink->kind == SINK_FLAPPING ? 100000 : 5000));
 }
@@ -209,10 +217,10 @@ struct pr_stream *pr_stream_connect(uv_loop_t *loop, const struct sockaddr *to, 
     keep_reachable(s); /* its steps outlive it */
     pr_list_push_back(&streams, &s->link);
     loop_hold(s->loop, 1);
-    s->counted = s->proc->ill == ILL_NONE;
+    s->counted = illness(w, s) == ILL_NONE;
     if (s->counted)
         sink_opened(w, s->sink);
-    if (s->proc->ill != ILL_PORT_DROPS)
+    if (illness(w, s) != ILL_PORT_DROPS)
         step_after(s, 500);
     return s;
 }
