@@ -143,6 +143,7 @@ export async function showDestination(name) {
       ...paceFacts(d), ['State', stateTag(d)], d.suspended_until_ms && ['Ends', `${moment(d.suspended_until_ms)}, in ${span(d.suspended_until_ms - Date.now())}`]]),
     suspendForm(d),
     silencesOf(d),
+    (d.pauses || []).map(p => h('p', { class: 'why' }, `Paused: ${p.text}; next probe in ${span(p.next_probe_ms - Date.now())}`)),
     limitsOf(d),
     sourcesOf(d),
     h('h3', {}, 'Recent replies'),

@@ -7,6 +7,9 @@
 
 enum { REPLIES_DESTINATIONS_MAX = 2048 };
 
+/* A destination's pauses are kept like replies, under its name with this ending. Their time is that of the next probe. */
+#define REPLIES_OF_PAUSES "\npauses"
+
 struct replies_table;
 struct replies_table *sched_replies_new(void);
 void sched_replies_free(struct replies_table *t);

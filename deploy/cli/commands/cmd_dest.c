@@ -150,6 +150,13 @@ static void print_silences(const json_t *d, struct pr_buf *out)
         cli_field("silence", pr_buf_cstr(&text), out);
         pr_buf_fini(&text);
     }
+    json_array_foreach(json_object_get(d, "pauses"), i, s) {
+        struct pr_buf text = {0};
+        pr_buf_printf(&text, "%s; next probe ", cli_api_str(s, "text"));
+        cli_as_until(json_object_get(s, "next_probe_ms"), &text);
+        cli_field("pause", pr_buf_cstr(&text), out);
+        pr_buf_fini(&text);
+    }
 }
 
 static void on_fact(void *out, const char *what, const char *value) { cli_field(what, value, out); }

@@ -16,6 +16,7 @@
 #include "scheduler/api/limit_rows.h"
 #include "scheduler/api/destinations/largest.h"
 #include "scheduler/shard/customers_node.h"
+#include "scheduler/state/last_replies.h"
 #include "scheduler/state/stop_book.h"
 #include "scheduler/state/suspension.h"
 #include "scheduler/api/destinations/why.h"
@@ -468,6 +469,19 @@ static void write_silences(const struct view *v, struct pr_slice name, struct pr
     pr_buf_fini(&list);
 }
 
+static void write_pauses(const struct view *v, const char *name, struct pr_buf *b)
+{
+    struct replies pauses;
+    struct pr_arena arena = {0};
+    sched_dest_replies(v->n, pr_arena_format(&arena, "%s" REPLIES_OF_PAUSES, name), &pauses);
+    pr_json(b, J_OPEN_ARRAY("pauses"));
+    for (const struct reply_seen *p = pauses.seen; p < pauses.seen + pauses.n; p++)
+        if (p->at_ms > v->now_ms)
+            pr_json(b, J_OBJECT(NULL, J_SLICE("text", pr_slice(p->text, p->len)), J_UINT("next_probe_ms", p->at_ms)));
+    pr_json(b, J_CLOSE_ARRAY);
+    pr_arena_fini(&arena);
+}
+
 static void write_destination(const struct view *v, const struct destination *d, bool all, struct pr_buf *b)
 {
     struct replies *r = pr_new(struct replies);
@@ -493,6 +507,8 @@ static void write_destination(const struct view *v, const struct destination *d,
     sched_dest_replies_write(r, all, b);
     if (all)
         write_silences(v, pr_slice_str(d->name), b);
+    if (v->v2)
+        write_pauses(v, d->name, b);
     write_why(v, d, s, r, b);
     pr_json(b, J_CLOSE_OBJECT);
     pr_free(r);

@@ -31,6 +31,13 @@ static void add_destination(json_t *into, const json_t *part)
 {
     bool keeps_limits = pr_tree_number(part, "limit") > 0;
     struct pr_buf outcomes = {0};
+    if (json_object_get(into, "pauses") != NULL) {
+        static const struct merge pause = {.most = "next_probe_ms"};
+        json_t *pauses = json_object();
+        sched_merge_take(pauses, part, "pauses");
+        sched_merge_into(&(struct merge){.rows = "pauses", .key = "text", .row = &pause}, into, pauses);
+        json_decref(pauses);
+    }
     if (explains_better(part, into))
         sched_merge_take(into, part, "why");
     pr_tree_put(into, "idle", json_boolean(is_idle(into) && is_idle(part)));

@@ -5,6 +5,7 @@
 #include "common/mail/mime/header.h"
 #include "scheduler/shard/mail/shard_unpack.h"
 #include "scheduler/shard/shard_flows.h"
+#include "scheduler/state/last_replies.h"
 
 enum { SHARD_HISTORY_GROUPS = 1000, SHARD_HISTORY_REPLIES = 16 };
 
@@ -129,6 +130,15 @@ static struct pr_slice replier(const struct shard *s, const struct flow_entry *f
     return pr_slice_str(relay != NULL ? relay->via.text : moved ? flow->refusing : flow->destination);
 }
 
+static void note_pause(struct shard *s, const char *destination, struct pr_slice diagnostic, uint64_t until_ms)
+{
+    const struct pr_slice untried = PR_SLICE_LIT(MAIL_NOT_TRIED);
+    size_t end = pr_slice_find_slice(diagnostic, PR_SLICE_LIT(MAIL_NEXT_PROBE));
+    if (pr_slice_starts(diagnostic, untried) && end != SIZE_MAX)
+        sched_history_reply(s->history, pr_arena_format(&s->turn, "%s" REPLIES_OF_PAUSES, destination),
+                            MAIL_OUTCOME_TEMP, 0, pr_slice_from(pr_slice_head(diagnostic, end), untried.len), until_ms);
+}
+
 void sched_shard_note_result(struct shard *s, const struct cmd_result *r, uint32_t flow_id, bool expired)
 {
     const struct flow_entry *flow = pr_map_get(&s->flow_ids, flow_id);
@@ -148,6 +158,8 @@ void sched_shard_note_result(struct shard *s, const struct cmd_result *r, uint32
         e.text[1] = a->enhanced;
         e.text[2] = r->remote;
         sched_history_add(s->history, &e);
+        if (flow != NULL && a->outcome == MAIL_OUTCOME_ABORTED)
+            note_pause(s, flow->destination, a->diagnostic, r->next_due_ms);
         if (flow != NULL)
             sched_history_reply(s->history, replier(s, flow, r), e.outcome, a->code, a->diagnostic,
                                 e.at_ms);
