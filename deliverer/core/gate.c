@@ -97,6 +97,11 @@ static bool has_bad_news(const struct dlv_dest *d)
     return d->failures > 0 || d->silence_new || d->error_new || d->pushback.news.refused > 0;
 }
 
+static bool has_feedback(const struct dlv_dest *d)
+{
+    return d->ok > 0 || has_bad_news(d) || (d->pushback.news.answered > 0 && d->rate.count != 0);
+}
+
 void dlv_gate_settle(struct dlv_lane *l, struct dlv_dest *d, pr_mono now)
 {
     uint32_t wants = dlv_gate_wants(l, d);
@@ -106,7 +111,7 @@ void dlv_gate_settle(struct dlv_lane *l, struct dlv_dest *d, pr_mono now)
     bool none = wants == 0 && d->told_wants > 0;
     bool reach = dlv_reach_state(l, d, wants) != d->reach.told;
     bool shrunk = d->acked_seq != d->told_ack && d->told_open > d->slots;
-    bool feedback = d->told_seq == 0 && (d->ok > 0 || has_bad_news(d));
+    bool feedback = d->told_seq == 0 && has_feedback(d);
     /* The gate lends more when the host has accepted all connections, and they have had successes or hang. */
     bool cramped = wants > d->slots && d->slots > 0 && d->pushback.accepted == d->slots;
     bool proven = cramped && (d->pushback.told_accepted < d->slots || (feedback && d->growing && d->ok > d->slots / 2));
@@ -165,7 +170,7 @@ static void fill(const struct dlv_lane *l, struct dlv_dest *d, struct dlv_want *
         .accepted = {true, d->pushback.accepted},
     };
     bool again = d->told_seq != 0 && pr_mono_since(now, d->told_at) >= GATE_REPORT_MS;
-    if ((d->told_seq == 0 || again) && (d->ok > 0 || has_bad_news(d))) {
+    if ((d->told_seq == 0 || again) && has_feedback(d)) {
         d->told_seq = d->gate->t_seq;
         d->told_at = now;
         d->growing = d->growing && d->ok <= d->slots / 2;

@@ -286,6 +286,13 @@ static void count(struct mail_throttle *t, uint32_t ok, const struct mail_pushba
         slow_down(t, measured(t, 0), now);
 }
 
+/* A host that greylists accepts no probe. One such reply proves little, because a mailbox may be checked first. */
+static bool probes_are_answered(struct mail_throttle *t, const struct mail_pushback *p)
+{
+    t->in_a_row = p->throttled > 0 || p->deferred > 0 ? 0 : (uint16_t)(t->in_a_row + p->answered);
+    return t->in_a_row >= 2;
+}
+
 void pr_throttle_step(struct mail_throttle *t, uint32_t ok, const struct mail_pushback *p, bool waits, int64_t now)
 {
     t->reason = p->exempt > 0 ? "other mail is not deferred" : "time has passed";
@@ -304,7 +311,7 @@ void pr_throttle_step(struct mail_throttle *t, uint32_t ok, const struct mail_pu
     bool fresh = now - t->since >= 2 * (int64_t)p->message_ms; /* this mail began after the last change */
     if (fresh && t->state != THROTTLE_PAUSED)
         count(t, ok, p, now);
-    else if (fresh && ok > 0)
+    else if (fresh && (ok > 0 || probes_are_answered(t, p)))
         end_pause(t, now);
     stay_busy(t, ok, p, waits, now);
 }

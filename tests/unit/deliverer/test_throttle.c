@@ -199,6 +199,20 @@ static void test_a_back_off_resumes_below_its_cause(void **state)
     assert_in_range(offer(&r, 60, 0), 440, 460);
 }
 
+static void test_greylisted_probes_end_a_pause(void **state)
+{
+    struct run r = {.now = HOUR_MS};
+    const struct mail_pushback greylisted = {.answered = 1};
+    (void)state;
+    for (int i = 0; i < 3; i++) {
+        trickle(&r, 5, true);
+        pr_throttle_step(&r.t, 0, &greylisted, true, ++r.now);
+        assert_int_equal(r.t.state, THROTTLE_PAUSED);
+    }
+    pr_throttle_step(&r.t, 0, &greylisted, true, ++r.now);
+    assert_int_equal(rate(&r), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -211,6 +225,7 @@ int main(void)
         cmocka_unit_test(test_deferrals_at_random_cost_little),
         cmocka_unit_test(test_a_used_up_quota_is_only_probed),
         cmocka_unit_test(test_greylisting_without_words_is_no_limit),
+        cmocka_unit_test(test_greylisted_probes_end_a_pause),
         cmocka_unit_test(test_a_lesson_fades_alike_in_a_stored_copy),
         cmocka_unit_test(test_a_back_off_resumes_below_its_cause),
     };
