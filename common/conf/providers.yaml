@@ -19,7 +19,8 @@ limits:
   - {destination: orange, connections: auto, connections_per_source: 3}
 
 # The first rule that matches decides; those of the configuration come before these. Each is tried on its sample when it is loaded.
-# Samples keep the code and the words that the rule looks for; the rest is shortened. `domains: 1` marks replies that only the provider
+# Samples are whole replies, because later sentences can change which rule matches. `threshold` marks replies that good mail gets now
+# and then: so many messages in a row must get them. `domains: 1` marks replies that only the provider
 # itself gives, never one of its customers. `adaptive` marks replies about volume for which no waiting time is published.
 replies:
   # Google: "Gmail SMTP errors and codes", support.google.com/a/answer/3726730
@@ -27,27 +28,27 @@ replies:
     match: '^(450 4|550 5)\.2\.1 .*receiving e?mail (too quickly|at a rate)'
     about: recipient
     then: retry
-    sample: "550 5.2.1 The user you are trying to contact is receiving email at a rate that prevents additional messages - gsmtp"
+    sample: "550 5.2.1 The user you are trying to contact is receiving email at a rate that prevents additional messages from being delivered. For more information, go to https://support.google.com/mail/?p=ReceivingRatePerm - gsmtp"
     seen: "2026-02-15, Google"
   - name: gmail-domain-rate
     match: '^421 4\.7\.28 .*your (DKIM|SPF) domain( \[(?<domain>[\w.-]+\.[\w-]+))?'
     about: sender
     then: wait
     for: 10m
-    sample: "421 4.7.28 Gmail has detected an unusual rate of unsolicited email originating from your DKIM domain [example.com 35] - gsmtp"
+    sample: "421 4.7.28 Gmail has detected an unusual rate of unsolicited email originating from your DKIM domain [example.com 35]. To protect our users from spam, email sent from your domain has been temporarily rate limited. To review our bulk email senders guidelines, go to https://support.google.com/mail/?p=UnsolicitedRateLimitError - gsmtp"
     seen: "2026-02-15, Google"
   - name: gmail-content-rate
     match: '^421 4\.7\.28 .*URL domain'
     about: campaign
     then: wait
     for: 10m
-    sample: "421 4.7.28 Gmail has detected an unusual rate of unsolicited email containing one of your URL domains - gsmtp"
+    sample: "421 4.7.28 Gmail has detected an unusual rate of unsolicited email containing one of your URL domains. To protect our users from spam, email with the URL has been temporarily rate limited. To review our bulk email senders guidelines, go to https://support.google.com/mail/?p=UnsolicitedRateLimitError - gsmtp"
     seen: "2026-02-15, Google"
   - name: gmail-message-rate
     match: '^421 4\.7\.28 .*same Message-ID'
     about: message
     then: retry
-    sample: "421 4.7.28 Gmail has detected an unusual rate of email with the same Message-ID - gsmtp"
+    sample: "421 4.7.28 Gmail has detected this sender exceeded the quota for sending messages that have the same Message-ID:. To best protect our users, the message has been temporarily rejected. For more information, go to https://support.google.com/mail/answer/188131 - gsmtp"
     seen: "2026-02-15, Google"
   - name: gmail-rate
     match: '^421 4\.7\.28 '
@@ -55,7 +56,7 @@ replies:
     then: wait
     for: 10m
     domains: 1
-    sample: "421 4.7.28 Gmail has detected an unusual rate of email originating from your IP address [192.0.2.1 15] - gsmtp"
+    sample: "421 4.7.28 Gmail has detected an unusual rate of email originating from your IP address [192.0.2.1 15]. To protect our users from spam, email sent from your IP address has been temporarily rate limited. To review our bulk email senders guidelines, go to https://support.google.com/mail/?p=UnsolicitedRateLimitError - gsmtp"
     seen: "2026-02-15, Google"
   - name: gmail-ptr
     match: '^(451 4\.7\.23|550 5\.7\.25|421 4\.7\.0) .*PTR record'
@@ -63,29 +64,31 @@ replies:
     then: wait
     for: 1h
     domains: 1
-    sample: "451 4.7.23 The sending IP address for this message doesn't have a PTR record - gsmtp"
+    sample: "421 4.7.0 The IP address sending this message does not have a PTR record, or the corresponding forward DNS entry does not point to the sending IP. To protect our users from spam, email sent from your IP address has been temporarily rate limited. For more information, go to https://support.google.com/mail/answer/81126 - gsmtp"
     seen: "2026-02-15, Google"
   - name: gmail-authentication
     match: '^(4\d\d 4|421 5|550 5)\.7\.(24|26|27|30|32|40) '
     about: sender
     then: wait
     for: 1h
-    sample: "421 4.7.27 Your email has been rate limited because SPF authentication didn't pass for this message - gsmtp"
+    threshold: 3
+    sample: "421 4.7.26 This email has been rate limited because it is unauthenticated. Gmail requires all senders to authenticate with either SPF or DKIM. Authentication results: DKIM = did not pass SPF [example.com] with ip: [192.0.2.1] = did not pass. To resolve this issue, go to https://support.google.com/mail/answer/81126 - gsmtp"
     seen: "2026-02-15, Google"
   - name: gmail-source-reputation
-    match: '^(421 4\.7\.0|550 5\.7\.1) .*(low reputation of the sending IP|IP you.re using to send email is not authorized)'
+    match: '^(421 4\.7\.0|550 5\.7\.1) .*(low reputation of the sending IP|IP you\S+re using to send e?mail is not authorized)'
     about: source
     then: wait
     for: 1h
     domains: 1
-    sample: "550 5.7.1 This message is likely suspicious due to the very low reputation of the sending IP address - gsmtp"
+    sample: "550 5.7.1 [192.0.2.1] The IP you're using to send mail is not authorized to send email directly to our servers. Please use the SMTP relay at your service provider instead. For more information, go to https://support.google.com/mail/?p=NotAuthorizedError - gsmtp"
     seen: "2026-02-15, Google"
   - name: gmail-domain-reputation
     match: '^(421 4\.7\.0|550 5\.7\.1) .*low reputation of the sending domain'
     about: sender
     then: wait
     for: 1h
-    sample: "550 5.7.1 This message is likely suspicious due to the very low reputation of the sending domain - gsmtp"
+    threshold: 3
+    sample: "550 5.7.1 This message is likely suspicious due to the very low reputation of the sending domain. To best protect our users from spam, the message has been blocked. For more information, go to https://support.google.com/mail/answer/188131 - gsmtp"
     seen: "2026-02-15, Google"
 
   # Microsoft: "Troubleshooting", Outlook.com Postmaster; replies of Exchange Online
@@ -96,7 +99,7 @@ replies:
     for: 10m
     domains: 1
     adaptive: true
-    sample: "421 RP-001 (BAY004-MC1F59) Unfortunately, some messages from 192.0.2.1 weren't sent"
+    sample: "421 RP-001 (BAY004-MC1F59) Unfortunately, some messages from 192.0.2.1 weren't sent. Please try again. We have limits for how many messages can be sent per hour and per day. You can also refer to http://mail.live.com/mail/troubleshooting.aspx#errors."
     seen: "2025-12-03, Microsoft"
   - name: microsoft-throttled
     match: '^451 4\.7\.(500|65[0-9]) '
@@ -104,7 +107,7 @@ replies:
     then: wait
     for: 10m
     adaptive: true
-    sample: "451 4.7.650 The mail server [192.0.2.1] has been temporarily rate limited due to IP reputation"
+    sample: "451 4.7.650 The mail server [192.0.2.1] has been temporarily rate limited due to IP reputation. For e-mail delivery information, see https://postmaster.live.com (S775)"
     seen: "2025-12-03, in logs"
   - name: microsoft-customer-list
     match: '^550 5\.7\.513 '
@@ -119,20 +122,21 @@ replies:
     about: source
     then: wait
     for: 2h
-    sample: "550 5.7.1 Unfortunately, messages from [192.0.2.1] weren't sent; part of their network is on our block list (S3150)"
+    sample: "550 5.7.1 Unfortunately, messages from [192.0.2.1] weren't sent. Please contact your Internet service provider since part of their network is on our block list (S3150). You can also refer your provider to http://mail.live.com/mail/troubleshooting.aspx#errors."
     seen: "2025-12-03, Microsoft"
   - name: microsoft-recipient-rate
     match: '^554 5\.2\.12[12] '
     about: recipient
     then: retry
-    sample: "554 5.2.122 The recipient has exceeded the limit"
+    sample: "554 5.2.122 The recipient has exceeded their limit for the number of messages they can receive per hour."
     seen: "2025-02-10, smtp-field-manual"
   - name: microsoft-authentication
     match: '^550 5\.7\.(509|515) '
     about: sender
     then: wait
     for: 1h
-    sample: "550 5.7.515 Access denied, sending domain example.com does not meet the required authentication level"
+    threshold: 3
+    sample: "550 5.7.515 Access denied, sending domain EXAMPLE.COM doesn't meet the required authentication level. The sender's domain in the 5322.From address doesn't meet the authentication requirements defined for the sender. To learn how to fix this see: https://go.microsoft.com/fwlink/p/?linkid=2319303 Spf= Pass , Dkim= Fail , DMARC= Pass"
     seen: "2025-12-03, Microsoft"
 
   # Yahoo, AOL and the domains they host: "SMTP Error Codes", senders.yahooinc.com
@@ -142,7 +146,7 @@ replies:
     then: wait
     for: 2h
     domains: 1
-    sample: "421 4.7.0 [TSS04] Messages from 192.0.2.1 temporarily deferred due to unexpected volume or user complaints"
+    sample: "421 4.7.0 [TSS04] Messages from 192.0.2.1 temporarily deferred due to unexpected volume or user complaints - 4.16.55.1; see https://postmaster.yahooinc.com/error-codes"
     seen: "2026-02-15, Yahoo"
   - name: yahoo-blocked
     match: '^55[34] .*\[(BL|TSS?)\d\d\]'
@@ -150,7 +154,7 @@ replies:
     then: wait
     for: 4h
     domains: 1
-    sample: "553 5.7.1 [BL21] Connections will not be accepted from 192.0.2.1, because the ip is in Spamhaus's list"
+    sample: "553 5.7.1 [BL21] Connections will not be accepted from 192.0.2.1, because the ip is in Spamhaus's list; see https://postmaster.yahooinc.com/error-codes"
     seen: "2026-02-15, Yahoo"
   - name: yahoo-busy
     match: '^451 .*Resources temporarily (not available|unavailable)'
@@ -166,7 +170,7 @@ replies:
     match: '^421 4\.7\.1 Messages to \S+ deferred due to excessive volume'
     about: recipient
     then: retry
-    sample: "421 4.7.1 Messages to someone@icloud.com deferred due to excessive volume. Try again later"
+    sample: "421 4.7.1 Messages to someone@icloud.com deferred due to excessive volume. Try again later - https://support.apple.com/en-us/HT204137"
     seen: "2025, in logs"
   - name: apple-busy # Postfix says the same when a filter of its own defers one message
     host: .icloud.com
@@ -183,7 +187,7 @@ replies:
     then: wait
     for: 2h
     threshold: 2 # it may be about one message's content
-    sample: "550 5.7.1 [CS01] Message rejected due to local policy"
+    sample: "554 5.7.1 [CS01] Message rejected due to local policy. Please visit https://support.apple.com/en-us/HT204137"
     seen: "2025, in logs"
 
   # T-Online: each refusal of an address begins with it.
@@ -193,7 +197,7 @@ replies:
     then: wait
     for: 2h
     domains: 1
-    sample: "554 IP=192.0.2.1 - A problem (BL)"
+    sample: "554 IP=192.0.2.1 - A problem occurred. (Ask your postmaster for help or to contact tosa@rx.t-online.de to clarify.) (BL)"
     seen: "2025-12-10, sisimai/set-of-emails"
 
   # Anybody: common servers, and providers that say the same. Each rule leaves out what is about the recipient (a status 5.1.1, or
@@ -244,7 +248,7 @@ replies:
     about: source
     then: wait
     for: 2h
-    sample: "554 5.7.1 Service unavailable; Client host [192.0.2.1] blocked using zen.spamhaus.org"
+    sample: "554 5.7.1 Service unavailable; Client host [192.0.2.1] blocked using zen.spamhaus.org; https://www.spamhaus.org/query/ip/192.0.2.1"
     seen: "2026, in logs"
   - name: source-blocked
     match: '^5\d\d (?!5\.1\.1 (?!.*\d(\.\d+){3}))(?!.*(gr[ae]y.?list|\b(URLs?|links?)\b|unknown user|user unknown|relay)).*(client host (rejected|blocked)|host network not allowed|(poor|bad|low) (e?mail )?reputation|reputation of (your (IP )?address|\[?(\d+\.){3}\d)|reputation problem|dynamic IP|bad (sender )?IP|open proxy|remote ?host looks|you are sending spam|\bIP( address)? (has |is )?(sent|sends|sending) spam|from your network|not allowed to connect|your network is|(server|host) (at )?\S+ (is )?(blocked|listed as)|\bIPs?\b(?!=)([^.;]|\.\d){0,50}(block|black|bann|refus|reject|denied|forbid|not (currently )?a(llowed|uthori|ccept)|gesperrt|blo[cq]|zablok|geblok|kyohi|interdit|rechaz)|(block|bann|refus|reject|denied|forbidden|not (currently )?a(llowed|uthori|ccept))([^.;]|\.\d){0,40}\bIPs?\b(?!=)|\[?\b(\d+\.){3}\d+\]? (is |are |was |has been )?(block|bann|refus|reject|denied|not a(llowed|ccept)))'

@@ -100,7 +100,7 @@ void dlv_dest_free(struct dlv_lane *l, struct dlv_dest *d)
     dlv_gate_leave(d);
     pr_buf_fini(&d->key);
     pr_buf_fini(&d->last_error);
-    pr_free(d->pushback.extent.groups);
+    pr_free(d->pushback.rates.groups);
     pr_free(d);
     l->n_dests--;
 }

@@ -51,7 +51,7 @@ void dlv_pushback_granted(struct dlv_dest *d, const struct dlv_grant *g)
     struct dest_pushback *p = &d->pushback;
     p->others_work = g->others_work;
     if (g->slots > 0)
-        dlv_extent_granted(&p->extent, g->groups);
+        dlv_groups_granted(&p->rates, g->groups);
     p->accepted = PR_MIN(
         PR_MAX(p->accepted, g->slots > d->slots && p->resting == 0 ? d->idle + d->busy - d->draining : 0), g->slots);
     if (g->slots < d->slots)
@@ -159,7 +159,7 @@ static void note_decided(struct dlv_job *job, const struct dlv_reply *r, pr_mono
     p->worked_at = now;
     p->deferring = false;
     p->retry_passed = r->retried;
-    p->news.exempt += dlv_extent_passed(&p->extent, &r->traits, job->dest->rate.count != 0, now);
+    p->news.exempt += dlv_groups_passed(&p->rates, &r->mail, job->dest->rate.count != 0, now);
 }
 
 /* True: the message was only too early, and takes a later turn. */
@@ -172,7 +172,7 @@ static bool note_deferral(struct dlv_job *job, const struct dlv_reply *r, pr_mon
     bool counts = !repeated && !r->uncounted && r->cause != REFUSAL_MESSAGE && comparable;
     if (counts)
         dlv_dest_error(job->dest, r->text);
-    if (!counts || !dlv_extent_deferred(&p->extent, &r->traits, volume, now))
+    if (!counts || !dlv_groups_deferred(&p->rates, &r->mail, volume, now))
         return repeated && job->urgent && job->dest->rate.count != 0;
     job->refusals.counted = p->deferring = true;
     p->news.throttled += volume;
@@ -182,9 +182,9 @@ static bool note_deferral(struct dlv_job *job, const struct dlv_reply *r, pr_mon
     return (volume || job->urgent) && p->worked_at.ms != 0 && (job->dest->rate.count != 0 || (in_a_row && volume));
 }
 
-uint64_t dlv_lane_wait_ms(struct dlv_job *job, const struct dlv_traits *m, pr_mono now, const char **ret_group)
+uint64_t dlv_lane_wait_ms(struct dlv_job *job, const struct dlv_trait_names *m, pr_mono now, const char **ret_group)
 {
-    return job->urgent ? 0 : dlv_extent_wait_ms(&job->dest->pushback.extent, m, now, ret_group);
+    return job->urgent ? 0 : dlv_groups_wait_ms(&job->dest->pushback.rates, m, now, ret_group);
 }
 
 bool dlv_dest_is_stalled(const struct dlv_dest *d, pr_mono now)
@@ -203,9 +203,8 @@ static enum surplus surplus_of(struct dlv_job *job, const struct dlv_reply *r, p
 {
     struct dest_pushback *p = &job->dest->pushback;
     const struct dlv_conn_use *use = &job->conn->use;
-    bool usual = dlv_extent_is_usual(&p->extent, &r->traits);
-    bool of_mailbox = r->cause == REFUSAL_MESSAGE && r->sign == DLV_SIGN_DEFERRED && !r->before_rcpt;
-    if (of_mailbox || (r->cause == REFUSAL_VOLUME && !r->uncounted) || (use->carried > 0 && !usual))
+    bool usual = dlv_groups_is_usual(&p->rates, &r->mail, now);
+    if ((r->cause == REFUSAL_VOLUME && !r->uncounted) || (use->carried > 0 && !usual))
         return SURPLUS_NO;
     if (r->cause == REFUSAL_CONNECTIONS)
         return p->others_work || company_of(job->conn).ready ? SURPLUS_YES : SURPLUS_NO;
@@ -228,7 +227,9 @@ static bool note_refusal(struct dlv_job *job, const struct dlv_reply *r, pr_mono
     struct dlv_conn_use *use = &job->conn->use;
     if (use->refused)
         return true; /* it was behind the refused one */
-    enum surplus surplus = surplus_of(job, r, now);
+    bool of_mailbox = r->cause == REFUSAL_MESSAGE && r->sign == DLV_SIGN_DEFERRED && !r->before_rcpt;
+    p->news.answered += of_mailbox && !r->retried;
+    enum surplus surplus = of_mailbox ? SURPLUS_NO : surplus_of(job, r, now);
     if (surplus != SURPLUS_NO) {
         lose(job->conn);
         rest(job->conn, r->text, now);
@@ -265,7 +266,7 @@ struct mail_pushback dlv_pushback_report(struct dest_pushback *p)
 {
     struct mail_pushback news = p->news;
     news.message_ms = p->message_ms;
-    news.groups = dlv_extent_report(&p->extent);
+    news.groups = dlv_groups_report(&p->rates);
     p->news = (struct mail_pushback){0};
     return news;
 }

@@ -2,14 +2,14 @@
  *
  * A connection that is refused while others work costs no message an attempt. Within a transaction the mail may be the
  * cause instead, and one bad domain must not slow the others. So unless its words are clear, such a refusal is reported
- * only when the same message has passed over another connection. Other deferrals count towards a rate (extent.h).
+ * only when the same message has passed over another connection. Other deferrals count towards a rate (group_rates.h).
  *
  * Part of the lane (lane.h), and pure like it. */
 #ifndef PR_DELIVERER_CORE_PUSHBACK_H
 #define PR_DELIVERER_CORE_PUSHBACK_H
 
-#include "deliverer/core/extent.h"
 #include "deliverer/core/lane.h"
+#include "deliverer/core/results/group_rates.h"
 
 enum { DLV_SPARED_MAX = 4 }; /* sessions of a job that do not count */
 
@@ -28,15 +28,15 @@ struct dlv_reply {
     enum dlv_sign sign;
     enum refusal_cause cause;
     struct pr_slice text;
-    struct dlv_traits traits;
+    struct dlv_subject mail;
     bool retried;     /* the message has been deferred in an earlier attempt */
     bool before_rcpt; /* so the recipient is not the cause */
     bool uncounted;   /* no rate is learned from it */
 };
 /* A transaction of the job has ended. True: the job should go over another connection, which is no attempt. */
 bool dlv_lane_replied(struct dlv_lane *l, struct dlv_job *job, const struct dlv_reply *r, pr_mono now);
-/* As dlv_extent_wait_ms, for a job that has just arrived. */
-uint64_t dlv_lane_wait_ms(struct dlv_job *job, const struct dlv_traits *m, pr_mono now, const char **ret_group);
+/* As dlv_groups_wait_ms, for a job that has just arrived. */
+uint64_t dlv_lane_wait_ms(struct dlv_job *job, const struct dlv_trait_names *m, pr_mono now, const char **ret_group);
 /* The host has taken no mail for longer than a limit by the minute would explain. */
 bool dlv_dest_is_stalled(const struct dlv_dest *d, pr_mono now);
 /* It still defers the probes of the longest pause, so slowing down is not enough. */

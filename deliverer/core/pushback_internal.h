@@ -18,7 +18,7 @@ struct dest_pushback {
     bool hoped;                       /* a refusal was excused by a connection that was not ready yet */
     bool deferring;                   /* the last result was a deferral that counts for the source */
     bool retry_passed;                /* the last message that passed had been deferred before */
-    struct dlv_extent extent;
+    struct dlv_group_rates rates;
     uint64_t refused_way;
     pr_mono rests_until, paused_until, worked_at;
 };

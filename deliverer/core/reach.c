@@ -21,7 +21,7 @@ void dlv_reach_init(struct dlv_lane *l) { pr_list_init(&l->reach.failing); }
 
 void dlv_reach_fini(struct dlv_lane *l)
 {
-    pr_blame_fini(&l->reach.evidence);
+    dlv_record_fini(&l->reach.evidence);
     pr_buf_fini(&l->reach.destination);
     pr_buf_fini(&l->reach.error);
     dlv_source_checks_fini(&l->reach.sources);
@@ -81,17 +81,16 @@ static void ail(struct dlv_lane *l)
     l->reach.ailing = true;
 }
 
-/* The place in question is this lane, and the hosts are the independent mail. */
+/* Failures at different hosts have only this deliverer in common. */
 static void witness(struct dlv_lane *l, struct dlv_dest *d, pr_mono now)
 {
-    static const struct blame_question question = {
-        .apart = BLAME_BIT(BLAME_DOMAIN), .threshold = HOSTS_FOR_AILING, .burst_ms = UINT64_MAX};
-    const struct blame_mail host = {.is[BLAME_DOMAIN] = d->reach.host};
+    const struct dlv_traits host = {.of[TRAIT_HOST] = d->reach.host};
     if (l->reach.ailing || d->reach.witnessed || !is_known_to_work(l, d, now) || dlv_source_is_blamed(d))
         return;
     d->reach.witnessed = true;
     l->reach.doubts_resolver |= d->reach.one_domain;
-    if (pr_blame_failure(&l->reach.evidence, &host, &question, now) == BLAME_PLACE)
+    (void)dlv_record_add(&l->reach.evidence, ENTRY_FAILED, &host, 0, now);
+    if (l->reach.evidence.of[ENTRY_FAILED].n >= HOSTS_FOR_AILING)
         ail(l);
 }
 
@@ -214,7 +213,7 @@ static void recover(struct dlv_lane *l)
         dlv_dests_touch(l);
     r->news = r->news || r->troubled;
     r->ailing = r->troubled = false;
-    pr_blame_fini(&r->evidence);
+    dlv_record_fini(&r->evidence);
     r->probes = 0;
 }
 
@@ -254,7 +253,7 @@ void dlv_reach_ready(struct dlv_lane *l, struct dlv_conn *conn, pr_mono now)
     uint64_t name = name_of(d);
     r->reached[name % REACH_REMEMBERED].name = name;
     r->reached[name % REACH_REMEMBERED].at = r->succeeded = now;
-    pr_blame_fini(&r->evidence);
+    dlv_record_fini(&r->evidence);
     dlv_lane_answered(conn);
     dlv_source_connected(l, d);
     if (r->probe == conn && r->sources.probing) /* the next probe may need its slot */

@@ -18,7 +18,7 @@
 
 /* What a new connection is trying. Slices are borrowed until return. */
 struct dlv_try {
-    uint64_t host;         /* pr_blame_value of the name that it looks up, or of the address that it connects to */
+    uint64_t host;         /* dlv_trait_hash of the name that it looks up, or of the address that it connects to */
     bool one_domain;       /* a failure may concern one domain only, of the many that the destination has */
     struct pr_slice route; /* the caller's note of how to make such a connection without a job */
     bool looks_up;         /* it waits for name servers, whatever its source */

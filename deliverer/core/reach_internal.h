@@ -4,8 +4,8 @@
 
 #include "common/base/buf.h"
 #include "common/base/map.h"
-#include "common/mail/smtp/blame.h"
 #include "deliverer/core/reach.h"
+#include "deliverer/core/results/record.h"
 
 enum { REACH_REMEMBERED = 1024 };
 
@@ -46,7 +46,7 @@ struct source_checks {
 
 struct lane_reach {
     bool ailing;                 /* it reaches nothing */
-    struct blame evidence;       /* hosts that work, and have failed since the last success */
+    struct dlv_record evidence;  /* hosts that work, and have failed since the last success */
     pr_mono succeeded, moved_at; /* a connection; a job */
     struct {
         uint64_t name;

@@ -1,7 +1,7 @@
 /* The process. Start: journals (the lock proves that an earlier process is gone), workers, HTTP. A worker wakes the
  * main loop when its old results are acknowledged, and when it has ended. When all workers have settled, the old
  * journals are removed; when all have ended, the process ends. */
-#include "deliverer/core/charges.h"
+#include "deliverer/core/results/record.h"
 #include "deliverer/core/quiet.h"
 #include "deliverer/shell/link/dead_sources.h"
 #include "deliverer/shell/link/outages.h"
@@ -170,7 +170,7 @@ static void clear(struct process *p)
     (void)pthread_mutex_destroy(&p->node.quiet_lock);
     pr_free(p->node.quiet);
     dlv_outages_free(p->node.outages);
-    dlv_charges_free(p->node.charges);
+    pr_lru_clear(&p->node.records);
     dlv_signing_unref(p->node.signing);
     dlv_rules_unref(p->node.rules);
     pr_config_unref(p->node.config);
@@ -261,7 +261,7 @@ static int on_start(struct pr_daemon *d, void *data)
     p->node.metrics = dlv_dm_metrics_new();
     (void)pthread_mutex_init(&p->node.quiet_lock, NULL);
     p->node.quiet = pr_new(struct dlv_quiet);
-    p->node.charges = dlv_charges_new();
+    dlv_records_init(&p->node.records);
     p->node.outages = dlv_outages_new();
     p->node.dialogues = pr_dialogues_new();
     p->node.dead_sources = dlv_dead_sources_new();

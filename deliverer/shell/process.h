@@ -6,6 +6,7 @@
 
 #include <pthread.h>
 
+#include "common/base/lru.h"
 #include "common/base/metrics.h"
 #include "common/net/bus/bus.h"
 #include "common/daemon/daemon.h"
@@ -17,7 +18,6 @@ struct pr_checks_rules;
 struct dlv_rules;
 struct dialogues;
 
-struct dlv_charges;
 struct dlv_quiet;
 
 struct dlv_node {
@@ -35,8 +35,7 @@ struct dlv_node {
     pthread_mutex_t quiet_lock;
     struct dlv_quiet *quiet; /* mail that hosts do not want now; the lanes share it */
     uint64_t quiet_until_ms; /* the last of those about a sender or tenant ends; atomic, so that other mail needs no lock */
-    struct dlv_charges *charges; /* what has failed lately; under quiet_lock */
-    bool has_charges;            /* atomic */
+    struct pr_lru records;       /* of recent results (core/results/record.h); under quiet_lock */
     uint64_t withdrawn_until_ms; /* atomic; so long its sources are not offered (own_faults.h) */
     struct dlv_outages *outages;
     struct dlv_dead_sources *dead_sources;

@@ -327,8 +327,7 @@ int main(int argc, char **argv)
     }
     settled(r);
     dlv_client_free(r->client);
-    if (r->charges != NULL)
-        dlv_charges_free(r->charges);
+    dlv_record_fini(&r->record);
     pr_buf_fini(&r->said);
     pr_buf_fini(&text);
     pr_arena_fini(&r->arena);

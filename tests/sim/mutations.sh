@@ -220,11 +220,12 @@ change "a moved entry takes a newer one along" scheduler/storage/queue/suppress_
 change "one node restores everything" scheduler/member/restored.c 'load[i] < load[at] ? i : at' 'load[i] < load[at] ? 0 : at' unit_scheduler_test_restored
 change "a wrong clock is not outvoted" scheduler/core/queue_clock.c '{agree(own, median) ? own : median,' '{own,' unit_scheduler_test_queue_clock
 change "an unreadable body is taken for deleted" scheduler/shard/mail/shard_unread.c 'if (records == PR_ENOTFOUND)' 'if (records == PR_ENOTFOUND || records == 0)' sim_cluster --stories --story damaged-bodies
-change "each failure of a bad sender or domain is the site's" deliverer/core/charges.c '{0, BLAME_ALL, BLAME_ALL, DLV_CHARGES_INDEPENDENT,' '{0, 0, 0, 1,' \
-    unit_deliverer_test_charges
-change "one customer's block stops the site" deliverer/core/charges.c 'claim->wide && claim->domains > 1' 'false' sim_cluster --bystander --trouble customer-block
-change "a block by all customers does not stop the source" deliverer/core/charges.c 'by_domain ? claim->domains : 1' 'by_domain ? 99 : 1' sim_cluster --bystander --trouble source
-change "the cause of a back-off renews it" common/mail/smtp/blame.c 'q->threshold + known' 'q->threshold + (known && false)' unit_mail_test_blame
+change "each failure of a bad sender or domain is the site's" deliverer/core/results/judgement.c 'TRAITS_OF_MAIL, UNRELATED, TRAITS_OF_MAIL' '1, 1, 0' \
+    unit_deliverer_test_record
+change "one customer's block stops the site" deliverer/core/results/judgement.c 'wide && a->domains > 1' 'false' sim_cluster --bystander --trouble customer-block
+change "a block by all customers does not stop the source" deliverer/core/results/judgement.c 'by_domain ? a->domains : 1' 'by_domain ? 99 : 1' sim_cluster --bystander --trouble source
+change "the cause of a back-off renews it" deliverer/core/results/judgement.c 'q->needed + is_old' 'q->needed + (is_old && false)' unit_deliverer_test_record
+change "retries of stray refusals make a streak" deliverer/core/results/streak.c 'x->repeats_ms > 0' 'false' unit_deliverer_test_streak
 change "homes close while an old lane is connected" scheduler/member/shard_count.c '(sched_plan_has_old_lanes(p))' '(false)' unit_scheduler_test_shard_count
 change "a shard closes before another has opened" scheduler/member/shard_count.c 'r->revision >= p->c.places[shard].life_since' 'r->revision > 0' unit_scheduler_test_shard_count
 change "a shard is sealed while bounces need its log" scheduler/shard/cluster/shard_life.c '&& !may_have_origins(s)' '&& (may_have_origins(s) || true)' unit_scheduler_test_shard_life
@@ -241,8 +242,8 @@ change "refusals are reported after the lane has failed" deliverer/core/reach.c 
 change "probes stay rare when the resolver is back" deliverer/core/reach.c 'l->reach.lacks_resolver && !lacks' 'false' unit_deliverer_test_reach
 change "a probe waits for silent name servers" deliverer/shell/connect/conn.c 'dlv_probe_timeout(c);' '' \
     sim_cluster --bystander --trouble resolver-silent --seeds 20
-bystander domain-421 "bad mail ends one connection after another" deliverer/shell/connect/charging.c \
-    'return suspect;' 'return suspect && false;'
+bystander domain-421 "bad mail ends one connection after another" deliverer/shell/connect/surplus.c \
+    'return suspect &&' 'return suspect && false &&'
 bystander resolver-silent "mail waits for one deliverer's resolver" scheduler/core/site_book.c '->asked, SITE_LATE_MS)' '->asked, SITE_AGAIN_MS)'
 bystander deliverer-link "no node passes frames on" scheduler/bus/relay.c 'address == NULL || pr_map' 'address != NULL || pr_map'
 bystander ingress-link "an ingress takes no detour" common/link/link.c 'while (detour_step(l, now))' 'while (role->renews && detour_step(l, now))'

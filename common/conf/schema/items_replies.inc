@@ -27,7 +27,7 @@
      .help = "For slow: the highest rate of such mail to the destination, for the whole cluster. A lower rate in limits still applies."},
     {.path = "replies[].threshold", .type = CONF_UINT, REPLY(threshold), .def = "1", .min = 1, .max = 20,
      .help = "For wait, slow and other_source: how many different messages one deliverer must see refused, within the time in `for`, "
-             "before the back-off begins. Until then each message is only deferred."},
+             "before the back-off begins. Until then each message is only deferred. For built-in rules, they must be refused in a row."},
     {.path = "replies[].domains", .type = CONF_UINT, REPLY(domains), .def = "3", .min = 1, .max = 20,
      .help = "For source and site, where many domains share a destination: how many recipient domains must refuse in a row before the "
              "back-off applies to all of them. Until then it applies to each of those domains alone. A refusal before RCPT applies to all at once."},

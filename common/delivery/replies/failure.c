@@ -81,6 +81,7 @@ static const struct row rows[] = {
     SAYS(VIRUS, VIRUS),
     SAYS(CONTENT, MALFORMED),
     STATUS(RATE, 7, 28, 28),    /* Google */
+    BOTH(TLS, 7, 29, 29, TLS),
     STATUS(RATE, 2, 121, 122),  /* Microsoft, like the statuses that follow */
     STATUS(RATE, 7, 500, 500),
     STATUS(RATE, 7, 650, 659),

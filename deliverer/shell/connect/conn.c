@@ -11,7 +11,6 @@
 #include "deliverer/core/pushback.h"
 #include "deliverer/core/tls_choice.h"
 #include "deliverer/shell/connect/attempt.h"
-#include "deliverer/shell/connect/charging.h"
 #include "deliverer/shell/connect/hop_tls.h"
 #include "deliverer/shell/connect/other_host.h"
 #include "deliverer/shell/connect/proxy.h"
@@ -180,8 +179,7 @@ static void on_requeue(struct conn *c, struct job *job, bool free)
     const struct dlv_verdict *v = dlv_client_verdict(c->client);
     if (dlv_other_host_return(c, job))
         return;
-    if (!job->core.urgent && dlv_ends_sessions(c->w, job, v) &&
-               dlv_cause_of(c, v->stage, v->code, v->text) == REFUSAL_UNKNOWN) {
+    if (dlv_surplus_is_culprit(c, job, v)) {
         dlv_mail_decide_rest(&job->mail, v);
         dlv_job_report(c->w, job, c);
     } else {

@@ -1,10 +1,11 @@
 #include "deliverer/shell/connect/surplus.h"
 
-#include "common/base/scan.h"
 #include "common/delivery/replies/treatment.h"
-#include "deliverer/core/evidence.h"
 #include "deliverer/core/pushback.h"
+#include "deliverer/core/results/judgement.h"
+#include "deliverer/core/results/pause.h"
 #include "deliverer/shell/connect/family.h"
+#include "deliverer/shell/connect/recording.h"
 #include "deliverer/shell/link/jobs.h"
 
 enum refusal_cause dlv_cause_of(const struct conn *c, enum mail_stage stage, uint16_t code, struct pr_slice reply)
@@ -23,26 +24,22 @@ bool dlv_surplus_connection(struct conn *c, const struct dlv_verdict *v)
     return surplus;
 }
 
-static struct dlv_traits traits_of(const struct job *job)
-{
-    return (struct dlv_traits){
-        {job->group.rcpts[0].address, job->group.domain, pr_domain_of(job->envelope.sender), job->envelope.tenant}};
-}
-
 static bool tell(struct conn *c, struct job *job, struct dlv_reply r)
 {
-    r.traits = traits_of(job);
     r.retried = job->attempt > 1;
     r.uncounted = r.sign >= DLV_SIGN_DEFERRED && r.cause != REFUSAL_CONNECTIONS &&
                   (!dlv_conn_learns(c) || job->envelope.kind == MAIL_KIND_CALLOUT);
-    return dlv_lane_replied(c->w->lane, &job->core, &r, pr_clock_now().mono);
+    pr_mono now = dlv_subject_lock(c->w, job, 0, &r.mail);
+    bool again = dlv_lane_replied(c->w->lane, &job->core, &r, now);
+    dlv_subject_unlock(c->w);
+    return again;
 }
 
-bool dlv_surplus_must_wait(struct job *job, struct dlv_verdict *ret)
+bool dlv_surplus_must_wait(const struct dlv_worker *w, struct job *job, struct dlv_verdict *ret)
 {
-    const struct dlv_traits traits = traits_of(job);
+    const struct dlv_trait_names names = dlv_trait_names_of(w, job, 0);
     const char *group = "";
-    job->again_ms = dlv_lane_wait_ms(&job->core, &traits, pr_clock_now().mono, &group);
+    job->again_ms = dlv_lane_wait_ms(&job->core, &names, pr_clock_now().mono, &group);
     if (job->again_ms == 0)
         return false;
     *ret = dlv_verdict_own(MAIL_OUTCOME_TEMP, MAIL_SCOPE_MESSAGE, MAIL_STAGE_CONNECT, "4.7.0", "");
@@ -52,6 +49,17 @@ bool dlv_surplus_must_wait(struct job *job, struct dlv_verdict *ret)
 
 /* The replies of mailboxes and programs are about their users. */
 static bool is_judged(const struct conn *c) { return !c->lmtp && c->other_host == NULL && !c->core.aborted; }
+
+bool dlv_surplus_is_culprit(struct conn *c, const struct job *job, const struct dlv_verdict *v)
+{
+    struct dlv_subject s;
+    if (v->code != 421 || v->stage == MAIL_STAGE_BODY || job->attempt > 1 || job->core.urgent)
+        return false;
+    (void)dlv_subject_lock(c->w, job, 0, &s);
+    bool suspect = dlv_is_suspect(s.record, &s.traits);
+    dlv_subject_unlock(c->w);
+    return suspect && dlv_cause_of(c, v->stage, v->code, v->text) == REFUSAL_UNKNOWN;
+}
 
 bool dlv_surplus_session(struct conn *c, struct job *job)
 {
@@ -69,7 +77,7 @@ static bool goes_again(struct conn *c, struct job *job, const struct dlv_result 
     enum refusal_cause cause = dlv_cause_of(c, r->stage, r->code, r->diagnostic);
     if (cause >= REFUSAL_ADDRESS || m->hold || (m->wait_ms > 0 && cause != REFUSAL_CONNECTIONS))
         return false;
-    /* In a long pause such mail steps aside (charges.h), or other senders would wait behind it. */
+    /* In a long pause such mail steps aside (pause.h), or other senders would wait behind it. */
     if (cause == REFUSAL_VOLUME && dlv_conn_learns(c))
         m->scope = dlv_dest_is_stalled(c->core.dest, pr_clock_now().mono) ? MAIL_SCOPE_SITE : MAIL_SCOPE_MESSAGE;
     return tell(c, job,
@@ -79,7 +87,7 @@ static bool goes_again(struct conn *c, struct job *job, const struct dlv_result 
 
 static bool changes_family(struct conn *c, struct dlv_mail *m)
 {
-    size_t i = c->other_family ? dlv_evidence_deferred(m) : m->group->n_rcpts;
+    size_t i = c->other_family ? dlv_first_with(m, MAIL_OUTCOME_TEMP) : m->group->n_rcpts;
     const struct dlv_result *r = &m->results[i];
     if (i == m->group->n_rcpts || dlv_cause_of(c, r->stage, r->code, r->diagnostic) != REFUSAL_ADDRESS ||
         !dlv_family_refused(c, m->rule, m->wait_ms, r->diagnostic))

@@ -4,9 +4,10 @@
 #include "common/mail/mime/transcode.h"
 #include "deliverer/core/refusal.h"
 #include "deliverer/nexthop/events.h"
-#include "deliverer/shell/connect/charging.h"
 #include "deliverer/shell/connect/proxy.h"
 #include "deliverer/shell/connect/relay_failure.h"
+#include "deliverer/shell/connect/recording.h"
+#include "deliverer/shell/connect/streaks.h"
 #include "deliverer/shell/link/jobs.h"
 #include "deliverer/shell/link/outages.h"
 #include "deliverer/shell/link/silences.h"
@@ -108,8 +109,10 @@ void dlv_job_report(struct dlv_worker *w, struct job *job, struct conn *conn)
     if (by_relay)
         dlv_relay_defer_rejections(w, job);
     if (conn != NULL && job->again_ms == 0 &&
-        job->envelope.kind != MAIL_KIND_CALLOUT) /* not for faults of this machine */
+        job->envelope.kind != MAIL_KIND_CALLOUT) { /* not for faults of this machine */
+        job->again_ms = dlv_streaks_count(conn, job);
         filter_statuses(w, job);
+    }
     if (w->set->config->soft_bounce && job->envelope.kind != MAIL_KIND_CALLOUT)
         defer_failures(job);
     if (job->journal_slot != DLV_JOURNAL_NO_SLOT)
@@ -118,7 +121,7 @@ void dlv_job_report(struct dlv_worker *w, struct job *job, struct conn *conn)
     if (conn != NULL && pr_mail_kind(job->envelope.kind)->counted)
         dlv_outages_note(w, job);
     if (conn != NULL)
-        dlv_charge(w, job);
+        dlv_record_job(w, job);
     enum dlv_site site = dlv_result_site(&job->mail, &error);
     if (conn != NULL && conn->proxy_failed) {
         site = DLV_SITE_UNTOUCHED;

@@ -74,7 +74,7 @@ static void put_off(struct dlv_worker *w, struct job *job)
 {
     struct dlv_verdict v;
     bool late = job->envelope.timing.by_mode != MAIL_BY_NONE && !dlv_deadline_begin(&job->mail, pr_clock_now(), &v);
-    if (!late && !dlv_must_wait(w, job, &v) && !dlv_surplus_must_wait(job, &v))
+    if (!late && !dlv_must_wait(w, job, &v) && !dlv_surplus_must_wait(w, job, &v))
         return;
     dlv_lane_begin(w->lane, &job->core);
     dlv_mail_decide_rest(&job->mail, &v);

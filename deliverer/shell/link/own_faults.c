@@ -3,8 +3,8 @@
 #include <stdio.h>
 
 #include "common/mail/site.h"
-#include "common/mail/smtp/blame.h"
 #include "common/net/problems.h"
+#include "deliverer/core/results/record.h"
 #include "deliverer/shell/connect/attempt_internal.h"
 #include "deliverer/shell/connect/sources.h"
 #include "deliverer/shell/link/dead_sources.h"
@@ -31,7 +31,7 @@ static void note_try(struct conn *c)
 {
     const struct attempt *a = c->attempt;
     struct pr_slice host = c->has_target ? pr_slice(&c->target.addr, sizeof c->target.addr) : pr_buf_slice(&a->domain);
-    const struct dlv_try t = {.host = pr_blame_value(host),
+    const struct dlv_try t = {.host = dlv_trait_hash(host),
                               .one_domain = !c->has_target && pr_mail_is_site(pr_buf_slice(&a->site)),
                               .route = pr_buf_slice(&a->route),
                               .looks_up = !c->has_target,

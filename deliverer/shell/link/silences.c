@@ -5,7 +5,7 @@
  * 3. The shard tells all deliverers, and those that connect later. */
 #include "common/base/alloc.h"
 #include "common/mailauth/dkim/author.h"
-#include "deliverer/shell/connect/charging.h"
+#include "deliverer/shell/connect/recording.h"
 #include "deliverer/shell/link/link.h"
 #include "deliverer/shell/link/silences.h"
 #include "deliverer/shell/message/names.h"

@@ -91,8 +91,6 @@ def test_manners(trial):
     assert trial.json("sink", "behave", "bounce")["manner"] == "bounce"
     o = trial.json("bench", "--messages", "1000")  # the sink picks the same ones each time
     assert 0 < o["returned"] < 50 and o["delivered"] == 1000 - o["returned"] and (o["lost"], o["duplicated"]) == (0, 0), o
-    # A new manner ends the open connections with 421. Many at once pause the mail, and greylisted probes do not end a pause.
-    wait_until(lambda: not any(d["connections"] for d in trial.json("dest", "list")), 60, "idle connections close")
     trial.json("sink", "behave", "greylist")
     o = trial.json("bench", "--messages", "50", timeout=90)
     assert o["delivered"] == 50 and o["delivered_ms"] >= 3000

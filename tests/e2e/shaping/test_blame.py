@@ -1,5 +1,7 @@
 """One bad domain, sender, campaign or message at a shared destination holds back no other mail; a real block still
 stops all of it."""
+import itertools
+
 import pytest
 
 from harness.box import Box
@@ -133,6 +135,9 @@ def test_a_failing_domain_pauses_alone(box, domain):
     h.deferred(*[h.send(f"u{i}") for i in range(14)])
     wait_until(lambda: "keeps failing" in str(box.api.get(f"/api/v1/messages/{settled(h, 'more')}")), 30, "it pauses")
     h.delivers("other", 1)
+    names = (f"later{i}" for i in itertools.count())
+    listed = f"\npause       mail with the same recipient domain keeps failing at this destination (c0.{domain})"
+    wait_until(lambda: settled(h, next(names)) and listed in Cli(box).ok("dest", "show", f"c0.{domain}"), 30)
     assert not h.heard()
 
 
@@ -166,7 +171,7 @@ def test_forged_forwarded_mail_does_not_stop_its_authors_own(box, domain):
     def forward(name, author):
         with Smtp(("127.0.0.1", box.outside)) as c:
             return c.message(author, f"{name}@c0.{h.domain}", message(author))
-    h.deferred(forward("forged", "a@shop.example"))
+    h.deferred(*[forward(f"forged-{i}", "a@shop.example") for i in range(3)])
     h.hears(("forwarded", "shop.example"))
     assert h.deferred(forward("forged2", "a@shop.example")) == 0
     forward("friend", "a@friend.example")
@@ -207,7 +212,7 @@ def test_a_large_message_waits_for_its_author_too(box, domain):
     h = Hoster(
         box, domain, "rcpt", lambda _, arg: "first" in str(arg) and "550 5.7.26 Unauthenticated email from bank.example"
     )
-    h.deferred(h.send("first", author="a@bank.example"))
+    h.deferred(*[h.send(f"first{i}", author="a@bank.example") for i in range(3)])
     h.hears(("sender", "bank.example"))
     assert h.deferred(h.send("large", author="a@bank.example", body=("x" * 70 + "\r\n") * 5000)) == 0
     h.delivers("own")

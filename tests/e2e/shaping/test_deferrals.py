@@ -64,6 +64,18 @@ def test_a_used_up_quota_pauses_with_its_reason(shared, mx, domain):
     wait_until(lambda: f"{BUSY}; next probe in" in Cli(shared).ok("dest", "show", domain), 20, "it is shown")
 
 
+@pytest.mark.advances_clock
+def test_greylisted_probes_end_a_pause(box):
+    box.sink.rules["mail"] = BUSY
+    box.start(config=CONFIG)
+    submit_many(box, "dest.example", 40)
+    box.log("scheduler").wait("learned_limit", reason="all recipients are deferred")
+    box.sink.rules["rcpt"] = "450 4.2.0 Greylisted"
+    del box.sink.rules["mail"]
+    submit_many(box, "dest.example", 10, "later")
+    box.log("scheduler").wait("learned_limit", timeout=150, reason="mail is accepted again")
+
+
 def test_a_block_at_rcpt_is_in_the_providers_history(shared, mx):
     sink = mx(shared, rules={"rcpt": "550 5.7.1 Part of your network is on our block list (S3150)"})
     shared.dns.mx("hotmail.com", (10, "a.olc.protection.outlook.com", sink.host))

@@ -12,7 +12,7 @@
  *   BACKOFF ID none|ABOUT NAME           ends the attempt: weighs the evidence, and starts the back-off
  *   WAITS ID no|DURATION [REASON] | SITE ID ok|failed|untouched | AGAIN ID DURATION | OTHER ID yes|no
  *   PUBLISHED MODE [FACT...] => POLICY MODE RESULT [testing] [proven] [unsure] [left_out] [binds] */
-#include "deliverer/core/evidence.h"
+#include "deliverer/core/results/judgement.h"
 #include "deliverer/core/tls_choice.h"
 #include "script.h"
 
@@ -109,21 +109,13 @@ static void on_later(struct run *r, struct pr_slice rest) { r->now = pr_mono_add
 
 static void weigh(struct run *r, struct letter *m)
 {
-    struct dlv_evidence e = dlv_evidence_of(&m->mail);
-    if (e.kind == DLV_EVIDENCE_NONE)
-        return;
-    e.place = dlv_charges_place(DESTINATION, m->names.source);
-    e.source = m->names.source;
-    e.threshold = PR_MAX(r->threshold, 1u);
-    e.domains = PR_MAX(r->domains, 1u);
-    e.started = r->now;
-    e.traits = (struct blame_mail){{[BLAME_RECIPIENT] = pr_blame_value(m->rcpts[e.rcpt].address),
-                                    [BLAME_MESSAGE] = pr_hash_u64((uint64_t)(m - r->mails)) | 2,
-                                    [BLAME_DOMAIN] = pr_blame_value(m->group.domain),
-                                    [BLAME_SENDER] = pr_blame_value(m->envelope.sender)}};
-    if (r->charges == NULL)
-        r->charges = dlv_charges_new();
-    dlv_evidence_weigh(r->charges, &e, &m->mail, r->now);
+    const struct dlv_trait_names names = {{[TRAIT_RECIPIENT] = m->rcpts[0].address,
+                                           [TRAIT_DOMAIN] = m->group.domain,
+                                           [TRAIT_SENDER] = m->envelope.sender}};
+    struct dlv_attempt_facts a = {dlv_traits_hash(&names), m->names.source, r->now, PR_MAX(r->threshold, 1u),
+                                  PR_MAX(r->domains, 1u)};
+    a.traits.of[TRAIT_MESSAGE] = (uint64_t)(m - r->mails) + 1;
+    dlv_judge(&r->record, &a, &m->mail, r->now);
 }
 
 static void on_backoff(struct run *r, struct pr_slice rest)

@@ -5,7 +5,7 @@
 #include "common/base/alloc.h"
 #include "common/mail/client/client.h"
 #include "deliverer/core/backoff.h"
-#include "deliverer/core/charges.h"
+#include "deliverer/core/results/record.h"
 #include "deliverer/core/other_host.h"
 #include "deliverer/core/refusal.h"
 #include "deliverer/core/route.h"
@@ -51,7 +51,7 @@ struct run {
     struct dlv_rule rule;
     struct pr_slice class_;
     unsigned threshold, domains;
-    struct dlv_charges *charges;
+    struct dlv_record record;
     struct dlv_quiet quiet;
     struct dlv_habits habits;
     struct dlv_first_answer first;

@@ -46,7 +46,7 @@ struct bystander {
 void bystander_run(struct world *w, const char *name);
 
 /* For the sinks. They do nothing in other kinds of run. */
-enum { REPLY_BLOCK = 471 }; /* in place of a reply code */
+enum { REPLY_BLOCK = 471, REPLY_UNAUTHENTICATED = 472 }; /* in place of a reply code */
 #define BYSTANDER_BLOCK "450 4.7.1 your address is blocked"
 unsigned bystander_reply(struct world *w, const struct mail *m);
 bool bystander_blocks(struct world *w, unsigned sink, unsigned source);

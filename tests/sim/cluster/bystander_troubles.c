@@ -201,6 +201,41 @@ static void expect_pause(struct world *w, int arg)
         broken("mail that keeps failing does not pause: %u attempts for %u messages", w->bystander->refusals, bad);
 }
 
+/* Each second, one more copy of the newsletter; the rest is ordinary mail. */
+static void stray_copy(struct world *w, struct mail *m)
+{
+    m->related = w->us % SECOND_US < SECOND_US / 10;
+    if (!m->related)
+        return;
+    m->groups[0].rcpts[0].sink = BUSY_SINK;
+    m->tenant = "news";
+    (void)snprintf(m->sender_domain, sizeof m->sender_domain, "news.");
+}
+
+static unsigned doubts_sender(struct world *w, const struct mail *m)
+{
+    w->bystander->refusals++;
+    return REPLY_UNAUTHENTICATED;
+}
+
+static void expect_no_problem(struct world *w, int arg)
+{
+    if (w->bystander->refusals == 0 || w->named != 0)
+        broken("%u stray refusals, problems %" PRIx64, w->bystander->refusals, (uint64_t)w->named);
+}
+
+static unsigned rejects(struct world *w, const struct mail *m) { return 554; }
+
+/* Two messages bounce for each deliverer and each of the two sources. */
+static void expect_kept(struct world *w, int arg)
+{
+    unsigned bounced = 0;
+    for (size_t i = 0; i < w->ledger->n_mails; i++)
+        bounced += w->ledger->mails[i]->reports > 0;
+    if (bounced > 2 * 2 * w->plan.lanes)
+        broken("%u messages of a rejected sender have bounced", bounced);
+}
+
 static unsigned blocks(struct world *w, const struct mail *m)
 {
     (void)w, (void)m;
@@ -272,6 +307,7 @@ static void open_port(struct world *w, int back_s)
 
 #define FAILING NAMED(PR_PROBLEM_DELIVERER_FAILING)
 #define LINK NAMED(PR_PROBLEM_LINK_DOWN)
+#define REFUSED NAMED(PR_PROBLEM_MAIL_REFUSED)
 
 const struct trouble troubles[] = {
     {.name = "port-drops", .begin = sicken, .arg = ILL_PORT_DROPS, .problem = FAILING},
@@ -295,6 +331,8 @@ const struct trouble troubles[] = {
     {.name = "disk-file", .begin = damage_file, .problem = NAMED(PR_PROBLEM_REPLICA_DAMAGED)},
     {.name = "clock-ahead", .begin = set_clock, .arg = 8, .problem = NAMED(PR_PROBLEM_CLOCK_WRONG)},
     {.name = "clock-behind", .begin = set_clock, .arg = -8, .problem = NAMED(PR_PROBLEM_CLOCK_WRONG)},
+    {.name = "stray-refusals", .bad_mail = stray_copy, .reply = doubts_sender, .end = expect_no_problem},
+    {.name = "sender-rejected", .bad_mail = bad_sender, .reply = rejects, .end = expect_kept, .problem = REFUSED},
     {.name = "domain-421", .bad_mail = bad_busy_domain, .reply = closes, .excuse = excuse_busy_domain},
     {.name = "sender-421", .bad_mail = bad_sender, .reply = closes, .end = expect_pause},
     /* Each deliverer must find it out before the shards move the mail. */

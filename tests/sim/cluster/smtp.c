@@ -74,6 +74,10 @@ static const char *answer_rcpt(struct world *w, struct pr_stream *s, struct pr_s
     unsigned code = bystander_blocks(w, s->sink, s->source) ? REPLY_BLOCK : sink_answers(w, s->sink, address);
     if (code == 421)
         hang_up(w, s);
+    if (code == REPLY_UNAUTHENTICATED)
+        return "550 5.7.515 Access denied, the sending domain does not meet the required authentication level";
+    if (code == 554)
+        return "554 5.7.1 Sender address rejected: Access denied";
     if (code != 250)
         return code == 550   ? "550 5.1.1 no such user"
                : code == 421 ? "421 4.3.0 local error, closing the connection"

@@ -26,6 +26,7 @@ struct lane {
     struct dlv_lane *core;
     struct pr_timer timer;
     struct pr_list conns;
+    struct pr_lru records;
     uint64_t boot_id;
     uint64_t sent[SOURCES_MAX];
     uint64_t allowed; /* by the last credit */
@@ -234,11 +235,22 @@ static void conn_fail(struct sender *s, struct conn *c)
     conn_free(s, c);
 }
 
-static struct dlv_traits traits_of(const struct dlv_job *job)
+static struct dlv_trait_names names_of(const struct dlv_job *job)
 {
     const struct host_mail *m = &((const struct job *)job)->mail;
     const struct pr_slice tenant = pr_slice(&"abcd"[m->tenant], 1);
-    return (struct dlv_traits){{pr_slice(&m->recipient, sizeof m->recipient), SITE, tenant, tenant}};
+    return (struct dlv_trait_names){{[TRAIT_SENDER_DOMAIN] = tenant, [TRAIT_TENANT] = tenant}};
+}
+
+static struct dlv_subject subject_of(struct sender *s, const struct conn *c)
+{
+    struct dlv_subject m = {.names = names_of(c->job)};
+    m.traits = dlv_traits_hash(&m.names);
+    m.traits.of[TRAIT_RECIPIENT] = ((const struct job *)c->job)->mail.recipient;
+    m.traits.of[TRAIT_SOURCE] = c->source;
+    m.traits.of[TRAIT_DELIVERER] = c->lane->boot_id;
+    m.record = dlv_records_open(&c->lane->records, &m.traits, s->now.mono);
+    return m;
 }
 
 static struct dlv_reply classify(struct sender *s, const struct conn *c)
@@ -254,7 +266,7 @@ static struct dlv_reply classify(struct sender *s, const struct conn *c)
     return (struct dlv_reply){r.code == 250   ? DLV_SIGN_DELIVERED
                               : r.code == 421 ? DLV_SIGN_CLOSED
                                               : DLV_SIGN_DEFERRED,
-                              cause, r.reply, traits_of(c->job), .before_rcpt = r.stage < MAIL_STAGE_RCPT};
+                              cause, r.reply, subject_of(s, c), .before_rcpt = r.stage < MAIL_STAGE_RCPT};
 }
 
 static void conn_replied(struct sender *s, struct conn *c)
@@ -263,6 +275,8 @@ static void conn_replied(struct sender *s, struct conn *c)
     const struct dlv_reply r = classify(s, c);
     bool spared = dlv_lane_replied(l, c->job, &r, s->now.mono), delivered = r.sign == DLV_SIGN_DELIVERED;
     bool again = spared || r.sign == DLV_SIGN_CLOSED;
+    if (delivered)
+        (void)dlv_record_add(r.mail.record, ENTRY_DELIVERED, &r.mail.traits, 0, s->now.mono);
     if (!again || !dlv_lane_requeue(l, c->job, spared || c->carried > 0, s->now.mono))
         dlv_lane_done(l, c->job, delivered ? DLV_SITE_OK : c->accepted ? DLV_SITE_UNTOUCHED : DLV_SITE_FAILED, r.text);
     c->job = NULL;
@@ -338,12 +352,12 @@ static void send_jobs(struct sender *s, struct lane *l, const struct dlv_credit 
     for (uint64_t *sent = &l->sent[source_of(credit->pool)]; *sent < l->allowed && s->queued > 0; ++*sent) {
         s->queued--;
         struct dlv_job *job = job_new(s);
-        const struct dlv_traits traits = traits_of(job);
+        const struct dlv_trait_names names = names_of(job);
         const char *group;
         job->ref.msg_id = job->ref.attempt_id = ++s->ids;
         job->term = 1;
         pr_assert(dlv_lane_add(l->core, job, SITE, credit->pool, s->now.mono) == DLV_ADMIT_OK);
-        if (dlv_lane_wait_ms(job, &traits, s->now.mono, &group) > 0) {
+        if (dlv_lane_wait_ms(job, &names, s->now.mono, &group) > 0) {
             dlv_lane_begin(l->core, job);
             dlv_lane_done(l->core, job, DLV_SITE_UNTOUCHED, REPLY);
             if (!pr_timer_armed(&l->timer)) /* the queue has no end, so time must pass */
@@ -406,6 +420,7 @@ static void lane_start(struct sender *s, uint32_t number)
     *l = (struct lane){.core = dlv_lane_new(&o, s->now.mono), .boot_id = ++s->ids, .backlog = backlog_of(s)};
     pr_timer_init(&l->timer);
     pr_list_init(&l->conns);
+    dlv_records_init(&l->records);
     (void)dlv_lane_hears(l->core, 0, 0, 1, true, s->now.mono);
     dlv_lane_gate_epoch(l->core, 0, s->epoch, s->now.mono);
     for (uint32_t i = 0; i < s->host->sources; i++)
@@ -422,6 +437,7 @@ static void lane_stop(struct sender *s, struct lane *l)
     take_back_jobs(s, l);
     pr_timerq_cancel(&s->of_lanes, &l->timer);
     dlv_lane_free(l->core);
+    pr_lru_clear(&l->records);
 }
 
 void sender_kill_deliverer(struct sender *s, uint32_t number)

@@ -1,16 +1,29 @@
 /* Which refusals the lane takes for a limit of the host, and which for the fault of the mail. Also: who goes first. */
-#include "deliverer/core/extent.h"
 #include "deliverer/core/pushback.h"
+#include "deliverer/core/results/group_rates.h"
 #include "tests/unit/deliverer/lane_world.h"
 
 #define TEXT PR_SLICE_LIT("451 4.7.0 not now")
 enum { USUAL = 1, RARE = 2 };
 
+static struct dlv_record record;
+
 /* Names of different lengths. */
-static struct dlv_traits mail(size_t recipient, size_t domain, size_t tenant)
+static struct dlv_subject mail(size_t recipient, size_t domain, size_t tenant)
 {
     static const char text[] = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa";
-    return (struct dlv_traits){{{text, recipient}, {text, domain}, {text, 0}, {text, tenant}}};
+    const struct dlv_trait_names names = {{[TRAIT_RECIPIENT] = {text, recipient},
+                                           [TRAIT_DOMAIN] = {text, domain},
+                                           [TRAIT_SENDER_DOMAIN] = {text, 0},
+                                           [TRAIT_TENANT] = {text, tenant}}};
+    return (struct dlv_subject){&record, names, dlv_traits_hash(&names)};
+}
+
+static bool passed(struct dlv_group_rates *x, const struct dlv_subject *m, bool paced)
+{
+    bool exempt = dlv_groups_passed(x, m, paced, (pr_mono){1});
+    (void)dlv_record_add(&record, ENTRY_DELIVERED, &m->traits, 0, (pr_mono){1});
+    return exempt;
 }
 
 static struct dlv_job *started(struct world *w)
@@ -26,6 +39,8 @@ static bool answer(struct world *w, struct dlv_job *job, struct dlv_reply r)
 {
     struct dlv_conn *conn = job->conn;
     bool again = dlv_lane_replied(w->lane, job, &r, w->now);
+    if (r.sign == DLV_SIGN_DELIVERED)
+        (void)dlv_record_add(&record, ENTRY_DELIVERED, &r.mail.traits, 0, w->now);
     if (again)
         assert_true(dlv_lane_requeue(w->lane, job, true, w->now));
     else
@@ -37,13 +52,12 @@ static bool answer(struct world *w, struct dlv_job *job, struct dlv_reply r)
 
 static bool reply(struct world *w, struct dlv_job *job, enum dlv_sign sign, uint16_t domain)
 {
-    return answer(w, job, (struct dlv_reply){sign, REFUSAL_UNKNOWN, TEXT, .traits = mail(0, domain, 0)});
+    return answer(w, job, (struct dlv_reply){sign, REFUSAL_UNKNOWN, TEXT, .mail = mail(0, domain, 0)});
 }
 
 static bool crowded(struct world *w, struct dlv_job *job, uint16_t domain)
 {
-    return answer(w, job,
-                  (struct dlv_reply){DLV_SIGN_DEFERRED, REFUSAL_CONNECTIONS, TEXT, .traits = mail(0, domain, 0)});
+    return answer(w, job, (struct dlv_reply){DLV_SIGN_DEFERRED, REFUSAL_CONNECTIONS, TEXT, .mail = mail(0, domain, 0)});
 }
 
 static void begin_working(struct world *w, uint32_t slots)
@@ -110,18 +124,19 @@ static void test_greylisting_refuses_no_connection(void **state)
     begin_working(&w, 2);
     (void)started(&w);
     for (size_t i = 0; i < 20; i++) {
-        const struct dlv_reply greylisted = {DLV_SIGN_DEFERRED, REFUSAL_MESSAGE, TEXT, .traits = mail(i, USUAL, 0)};
+        const struct dlv_reply greylisted = {DLV_SIGN_DEFERRED, REFUSAL_MESSAGE, TEXT, .mail = mail(i, USUAL, 0)};
         assert_false(answer(&w, started(&w), greylisted));
         assert_int_equal(w.n_conns, 2);
     }
-    assert_int_equal(told(&w).refused, 0);
+    const struct mail_pushback news = told(&w);
+    assert_int_equal(news.refused, 0);
+    assert_int_equal(news.answered, 20);
     world_end(&w);
 }
 
-static bool too_fast(struct world *w, struct dlv_traits traits, bool retried)
+static bool too_fast(struct world *w, struct dlv_subject m, bool retried)
 {
-    return answer(w, started(w),
-                  (struct dlv_reply){DLV_SIGN_DEFERRED, REFUSAL_VOLUME, TEXT, traits, .retried = retried});
+    return answer(w, started(w), (struct dlv_reply){DLV_SIGN_DEFERRED, REFUSAL_VOLUME, TEXT, m, .retried = retried});
 }
 
 static void test_a_busy_mailbox_counts_once_and_its_retries_never(void **state)
@@ -140,25 +155,28 @@ static void test_a_busy_mailbox_counts_once_and_its_retries_never(void **state)
 static void test_a_throttled_group_is_slowed_alone(void **state)
 {
     (void)state;
-    static const char *const names[] = {"", "domain loud", "sender loud", "tenant loud"};
-    for (enum dlv_trait t = DLV_TRAIT_DOMAIN; t < DLV_TRAIT_NR; t++) {
-        struct dlv_extent x = {0};
-        struct dlv_traits loud, clean = mail(0, 0, 0);
+    static const char *const names[] = {"domain loud", "sender loud", "tenant loud"};
+    static const enum dlv_trait traits[] = {TRAIT_DOMAIN, TRAIT_SENDER_DOMAIN, TRAIT_TENANT};
+    for (size_t t = 0; t < DLV_GROUP_KINDS; t++) {
+        struct dlv_group_rates x = {0};
+        dlv_record_fini(&record);
+        struct dlv_subject loud, clean = mail(0, 0, 0);
         unsigned tried = 0;
         const char *found = "";
         for (size_t i = 0; i < 10; i++) {
             loud = mail(i, 0, 0);
-            loud.of[t] = PR_SLICE_LIT("loud");
-            (void)dlv_extent_passed(&x, &clean, false, (pr_mono){1});
-            assert_int_equal(dlv_extent_deferred(&x, &loud, true, (pr_mono){1}), i < 2);
+            loud.names.of[traits[t]] = PR_SLICE_LIT("loud");
+            loud.traits = dlv_traits_hash(&loud.names);
+            (void)passed(&x, &clean, false);
+            assert_int_equal(dlv_groups_deferred(&x, &loud, true, (pr_mono){1}), i < 2);
         }
-        const struct gate_groups told = dlv_extent_report(&x);
+        const struct gate_groups told = dlv_groups_report(&x);
         assert_true(told.n == 1 && told.items[0].throttled == 8);
         told.items[0].per_hour = 3600;
-        dlv_extent_granted(&x, told);
+        dlv_groups_granted(&x, told);
         for (pr_mono now = {1000}; now.ms < 61000; now.ms += 100) {
-            assert_int_equal(dlv_extent_wait_ms(&x, &clean, now, &found), 0);
-            tried += dlv_extent_wait_ms(&x, &loud, now, &found) == 0;
+            assert_int_equal(dlv_groups_wait_ms(&x, &clean.names, now, &found), 0);
+            tried += dlv_groups_wait_ms(&x, &loud.names, now, &found) == 0;
         }
         assert_string_equal(found, names[t]);
         assert_in_range(tried, 60, 63);
@@ -170,16 +188,17 @@ static void test_a_newcomer_is_exempt_unless_the_limit_is_shared(void **state)
 {
     (void)state;
     for (uint16_t tenants = 1; tenants <= 2; tenants++) {
-        struct dlv_extent x = {0};
-        const struct dlv_traits newcomer = mail(0, 0, 9);
+        struct dlv_group_rates x = {0};
+        dlv_record_fini(&record);
+        const struct dlv_subject newcomer = mail(0, 0, 9);
         bool exempt = false;
         for (uint16_t i = 0; i < 30; i++) {
-            const struct dlv_traits m = mail(i, 0, i % tenants);
-            assert_false(dlv_extent_passed(&x, &m, true, (pr_mono){1}));
-            assert_true(dlv_extent_deferred(&x, &m, true, (pr_mono){1}));
+            const struct dlv_subject m = mail(i, 0, i % tenants);
+            assert_false(passed(&x, &m, true));
+            assert_true(dlv_groups_deferred(&x, &m, true, (pr_mono){1}));
         }
         for (int i = 0; i < 6; i++)
-            exempt = dlv_extent_passed(&x, &newcomer, true, (pr_mono){1});
+            exempt = passed(&x, &newcomer, true);
         assert_int_equal(exempt, tenants == 1);
     }
 }
@@ -287,20 +306,29 @@ static void test_silence_beside_other_lanes_is_a_refusal_once(void **state)
     }
 }
 
+static int teardown(void **state)
+{
+    (void)state;
+    dlv_record_fini(&record);
+    return 0;
+}
+
+#define TEST(fn) cmocka_unit_test_teardown(fn, teardown)
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_refused_connection),
-        cmocka_unit_test(test_a_deferral_counts_if_the_message_passes_elsewhere),
-        cmocka_unit_test(test_greylisting_refuses_no_connection),
-        cmocka_unit_test(test_a_busy_mailbox_counts_once_and_its_retries_never),
-        cmocka_unit_test(test_a_throttled_group_is_slowed_alone),
-        cmocka_unit_test(test_a_newcomer_is_exempt_unless_the_limit_is_shared),
-        cmocka_unit_test(test_a_low_rate_opens_one_connection),
-        cmocka_unit_test(test_login_codes_overtake_but_not_for_ever),
-        cmocka_unit_test(test_silence_beside_other_lanes_is_a_refusal_once),
-        cmocka_unit_test(test_only_a_silent_host_is_given_up_early),
-        cmocka_unit_test(test_one_crowded_domain_closes_no_working_connection),
+        TEST(test_refused_connection),
+        TEST(test_a_deferral_counts_if_the_message_passes_elsewhere),
+        TEST(test_greylisting_refuses_no_connection),
+        TEST(test_a_busy_mailbox_counts_once_and_its_retries_never),
+        TEST(test_a_throttled_group_is_slowed_alone),
+        TEST(test_a_newcomer_is_exempt_unless_the_limit_is_shared),
+        TEST(test_a_low_rate_opens_one_connection),
+        TEST(test_login_codes_overtake_but_not_for_ever),
+        TEST(test_silence_beside_other_lanes_is_a_refusal_once),
+        TEST(test_only_a_silent_host_is_given_up_early),
+        TEST(test_one_crowded_domain_closes_no_working_connection),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,7 +1,7 @@
 /* Whose fault it is when a new connection gets no answer, as the lane sees it. */
-#include "common/mail/smtp/blame.h"
 #include "deliverer/core/pushback.h"
 #include "deliverer/core/reach.h"
+#include "deliverer/core/results/record.h"
 #include "lane_world.h"
 
 static const char *const names[] = {"a.example", "b.example", "c.example"};
@@ -15,7 +15,7 @@ static void run(struct world *w, uint64_t ms)
         while (dlv_lane_next(w->lane, &a, w->now)) {
             if (a.type == DLV_LANE_OPEN) {
                 struct dlv_conn *conn = w->conns[w->n_conns++] = pr_new(struct dlv_conn);
-                struct dlv_try t = {.host = pr_blame_value(dlv_dest_name(a.dest)), .route = PR_SLICE_LIT("route")};
+                struct dlv_try t = {.host = dlv_trait_hash(dlv_dest_name(a.dest)), .route = PR_SLICE_LIT("route")};
                 dlv_lane_open(w->lane, conn, a.dest, w->now);
                 dlv_lane_tries(w->lane, conn, &t, w->now);
             } else if (a.type == DLV_LANE_QUIT || (a.type == DLV_LANE_ABORT && a.conn->aborted)) {

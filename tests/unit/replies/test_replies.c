@@ -234,11 +234,68 @@ static void test_causes(void **state)
     pr_replies_free(r);
 }
 
+static struct pr_refusal refusal_of(enum mail_stage stage, const char *reply)
+{
+    struct pr_refusal r = {stage, .reply = pr_slice_str(reply), .recipient = PR_SLICE_LIT("ann@a.example")};
+    struct pr_slice text;
+    assert_true(pr_reply_parse(r.reply, &r.code, &text));
+    r.enhanced = text.ptr[0] == '5' ? pr_slice_head(text, 5) : pr_slice_str(pr_mail_classify(stage, r.code, text).enhanced);
+    return r;
+}
+
+static void test_each_sample_reaches_its_rule(void **state)
+{
+    struct faults f = {0};
+    struct pr_replies *r = rules_of("hostname: mail.example.org", &f);
+    const char *file;
+    (void)state;
+    for (size_t i = 0; i < pr_replies_count(r); i++) {
+        const struct pr_conf_reply *rule = pr_replies_at(r, i, &file);
+        assert_string_equal(rule_for(r, "mx.icloud.com", rule->sample), rule->name);
+    }
+    const struct pr_refusal cleartext =
+        refusal_of(MAIL_STAGE_BODY, "550 5.7.29 This message was blocked because it wasn't sent over a TLS connection. Gmail "
+                                    "requires all bulk email senders to use TLS/SSL for SMTP connections. - gsmtp");
+    assert_int_equal(pr_refusal_class(r, &cleartext), PR_FAILURE_TLS);
+    pr_replies_free(r);
+}
+
+static void test_which_refusals_are_counted(void **state)
+{
+    static const struct {
+        const char *reply;
+        enum mail_stage stage;
+        bool direct, by_smarthost;
+    } rows[] = {
+        {"550 5.1.1 User unknown", MAIL_STAGE_RCPT, false, false},
+        {"550 5.1.1 User unknown", MAIL_STAGE_BODY, false, false},
+        {"552 5.2.2 Mailbox full", MAIL_STAGE_RCPT, false, false},
+        {"552 5.3.4 Message too big", MAIL_STAGE_MAIL, false, false},
+        {"554 5.7.1 Virus found", MAIL_STAGE_BODY, false, false},
+        {"550 No", MAIL_STAGE_RCPT, false, true},
+        {"554 5.7.1 Relay access denied", MAIL_STAGE_RCPT, false, true},
+        {"554 5.7.1 <ann@a.example>: Recipient address rejected: Access denied", MAIL_STAGE_RCPT, false, true},
+        {"554 This account has been disabled", MAIL_STAGE_BODY, false, true},
+        {"521 No mail here", MAIL_STAGE_GREETING, false, true},
+        {"550 No", MAIL_STAGE_MAIL, true, true},
+        {"554 5.7.1 <app@b.example>: Sender address rejected: Access denied", MAIL_STAGE_RCPT, true, true},
+        {"554 Message rejected: Email address is not verified: app@b.example", MAIL_STAGE_BODY, true, true},
+    };
+    (void)state;
+    for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++) {
+        const struct pr_refusal r = refusal_of(rows[i].stage, rows[i].reply);
+        if ((pr_refusal_hash(&r, false) != 0) != rows[i].direct || (pr_refusal_hash(&r, true) != 0) != rows[i].by_smarthost)
+            fail_msg("%s", rows[i].reply);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_causes),
         cmocka_unit_test(test_shipped),
+        cmocka_unit_test(test_each_sample_reaches_its_rule),
+        cmocka_unit_test(test_which_refusals_are_counted),
         cmocka_unit_test(test_own_rules_come_first),
         cmocka_unit_test(test_other_file),
         cmocka_unit_test(test_long_reply),
