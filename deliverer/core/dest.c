@@ -168,6 +168,8 @@ struct dlv_job *dlv_dest_peek(const struct dlv_dest *d)
     return w == NULL || w->n_ready == 0 ? NULL : pr_list_entry(w->ready.next, struct dlv_job, link);
 }
 
+void dlv_dest_skip_open(struct dlv_dest *d) { d->turn = NULL; }
+
 static uint32_t *counter(struct dlv_dest *d, enum dlv_conn_state state)
 {
     switch (state) {

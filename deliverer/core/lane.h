@@ -244,6 +244,8 @@ unsigned dlv_dest_mails_max(const struct dlv_dest *d); /* per connection; 0: no 
 unsigned dlv_dest_rcpts_max(const struct dlv_dest *d); /* per transaction; 0: no limit */
 /* The next job, for choosing the route; NULL if there is none. */
 struct dlv_job *dlv_dest_peek(const struct dlv_dest *d);
+/* Answers DLV_LANE_OPEN without a connection, after that job has ended. */
+void dlv_dest_skip_open(struct dlv_dest *d);
 
 void dlv_lane_demand(struct dlv_lane *l, uint32_t shard, uint64_t term, struct pr_slice destination, struct pr_slice pool,
                      uint32_t backlog, uint32_t weight, pr_mono now);

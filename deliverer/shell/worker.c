@@ -64,7 +64,10 @@ static void perform(struct dlv_worker *w, const struct dlv_lane_action *a)
     struct conn *c = a->conn == NULL ? NULL : pr_container_of(a->conn, struct conn, core);
     switch (a->type) {
     case DLV_LANE_OPEN:
-        dlv_conn_open(w, a->dest);
+        if (dlv_route_check_returns(w, dlv_dest_peek(a->dest))) /* the job may have come before a reload */
+            dlv_dest_skip_open(a->dest);
+        else
+            dlv_conn_open(w, a->dest);
         break;
     case DLV_LANE_GIVE:
         dlv_conn_give(c, job_of(a->job));

@@ -11,6 +11,7 @@
 #include "deliverer/nexthop/events.h"
 #include "deliverer/nexthop/lookup.h"
 #include "deliverer/shell/link/resolver_watch.h"
+#include "deliverer/shell/link/route_check.h"
 #include "deliverer/shell/metrics.h"
 #include "deliverer/shell/settings.h"
 
@@ -42,6 +43,7 @@ struct dlv_worker {
     struct pr_list fetches;  /* body.c */
     struct pr_list agents;   /* agents.c: processes whose end is not known yet */
     struct pr_list silences; /* silences.c: what the queue does not know yet */
+    struct route_check route_check;
     struct dlv_notes *notes;
     struct pr_customers *customers; /* common/link/customers.h */
     struct dlv_sites *sites;

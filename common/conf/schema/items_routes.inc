@@ -167,6 +167,9 @@
      .max = 64, .def_help = "none",
      .help = "By envelope sender, instead of the default route (Postfix: sender_dependent_relayhost_maps). Keys: the address, @domain, "
              "domain, .domain above it, \"<>\"."},
+    {.path = "routing.follow_changes", .type = CONF_BOOL, FIELD(routing.follow_changes), .def = "false",
+     .help = "After a change of routes or pools: mail waits while its scheduler and deliverer disagree about its next hop, a new member of a "
+             "pool gets its share of the queued mail, and `msg requeue` chooses the transport again."},
     {.path = "routing.socket_directory", .type = CONF_PATH, FIELD(routing.socket_directory), .def = "/var/spool/postfix",
      .help = "Directory for relative paths in these tables, as in lmtp:unix:private/dovecot-lmtp (Postfix: queue_directory)."},
 

@@ -102,7 +102,7 @@ void dlv_jobs_received(struct pr_link *from, struct pr_bus_msg *msg, const struc
         if (admit == DLV_ADMIT_OK) {
             if (job->mail.complete && in->body.len == 0 && in->size_bytes > 0)
                 dlv_lane_lacks(&job->core);
-            if (!dlv_tls_report_take(w, job))
+            if (!dlv_tls_report_take(w, job) && !dlv_route_check_returns(w, &job->core))
                 put_off(w, job);
             if (job->core.phase == DLV_PHASE_READY)
                 dlv_domain_keys_expect(w, job);
