@@ -60,6 +60,9 @@ void pr_wire_envelope_encode(const struct mail_envelope *e, struct pr_buf *out)
     p.pool = pb_from(e->pool);
     p.transport = pb_from(e->transport);
     p.return_transport = pb_from(e->return_transport);
+    p.listener = pb_from(e->listener);
+    if (e->listener.len > 0 && !pr_slice_starts(e->sharer, PR_SLICE_LIT("@")))
+        p.login = pb_from(e->sharer);
     p.client_name = pb_from(e->client_name);
     p.client_address = pb_from(e->client_address);
     p.helo = pb_from(e->helo);
@@ -119,6 +122,8 @@ int pr_wire_envelope_decode(struct pr_slice in, struct pr_arena *arena, struct m
         .pool = pb_slice(p->pool),
         .transport = pb_slice(p->transport),
         .return_transport = pb_slice(p->return_transport),
+        .listener = pb_slice(p->listener),
+        .sharer = pb_slice(p->login),
         .client_name = pb_slice(p->client_name),
         .client_address = pb_slice(p->client_address),
         .helo = pb_slice(p->helo),

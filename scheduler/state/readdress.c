@@ -17,7 +17,7 @@ struct readdress {
     struct mail_rewrite_rules rules;
     struct pr_table_reader *tables; /* NULL: no address was looked up yet */
     struct pr_map answers[MAIL_REWRITE_WHAT_NR]; /* by address */
-    struct pr_map transports;                    /* likewise */
+    struct pr_map transports, sender_transports; /* likewise */
     struct pr_map hosted;                        /* by domain, as it is written */
     struct pr_arena arena;
     struct pr_buf problem;
@@ -40,6 +40,7 @@ void sched_readdress_free(struct readdress *r)
     for (size_t i = 0; i < PR_ARRAY_LEN(r->answers); i++)
         pr_map_fini(&r->answers[i]);
     pr_map_fini(&r->transports);
+    pr_map_fini(&r->sender_transports);
     pr_map_fini(&r->hosted);
     pr_table_reader_free(r->tables);
     pr_arena_fini(&r->arena);
@@ -78,6 +79,23 @@ static void ask(struct readdress *r, enum mail_rewrite_what what, struct pr_slic
 
 static struct pr_slice domain_of(struct pr_slice address) { return pr_slice_from(address, pr_slice_rfind(address, '@') + 1); }
 
+static void add_transport(struct readdress *r, bool of_sender, struct pr_slice address)
+{
+    struct pr_map *known = of_sender ? &r->sender_transports : &r->transports;
+    size_t n_tables = of_sender ? r->config->routing.sender_tables.n : r->config->routing.recipient_tables.n;
+    struct pr_buf found = {0};
+    if (pr_map_get_str(known, address) != NULL)
+        return;
+    if (n_tables == 0 || pr_table_transport(tables_of(r), r->config, of_sender ? PR_SEARCH_SENDER : PR_SEARCH_RECIPIENT, address, &found)) {
+        struct pr_slice *transport = pr_arena_alloc(&r->arena, sizeof *transport);
+        *transport = pr_arena_dup(&r->arena, pr_buf_slice(&found));
+        (void)pr_map_put_str(known, address, transport);
+    } else {
+        note_problem(r, address, pr_buf_slice(&found));
+    }
+    pr_buf_fini(&found);
+}
+
 void sched_readdress_add(struct readdress *r, enum mail_rewrite_what what, struct pr_slice address)
 {
     if (pr_map_get_str(&r->answers[what], address) != NULL)
@@ -91,6 +109,8 @@ void sched_readdress_add(struct readdress *r, enum mail_rewrite_what what, struc
         *a = (struct answer){same, 1};
     }
     (void)pr_map_put_str(&r->answers[what], address, a);
+    if (what == MAIL_REWRITE_SENDER && a->items != NULL && r->config->routing.follow_changes)
+        add_transport(r, true, a->items[0]);
     for (size_t i = 0; what == MAIL_REWRITE_RECIPIENT && a->items != NULL && i < a->n; i++) {
         sched_readdress_add_transport(r, a->items[i]);
         if (!pr_mail_domain_eq(domain_of(a->items[i]), domain_of(address)))
@@ -98,19 +118,11 @@ void sched_readdress_add(struct readdress *r, enum mail_rewrite_what what, struc
     }
 }
 
-void sched_readdress_add_transport(struct readdress *r, struct pr_slice address)
+void sched_readdress_add_transport(struct readdress *r, struct pr_slice address) { add_transport(r, false, address); }
+
+const struct pr_slice *sched_readdress_sender_transport(const struct readdress *r, struct pr_slice sender)
 {
-    struct pr_buf found = {0};
-    if (pr_map_get_str(&r->transports, address) != NULL)
-        return;
-    if (r->config->routing.recipient_tables.n == 0 || pr_table_transport(tables_of(r), r->config, PR_SEARCH_RECIPIENT, address, &found)) {
-        struct pr_slice *transport = pr_arena_alloc(&r->arena, sizeof *transport);
-        *transport = pr_arena_dup(&r->arena, pr_buf_slice(&found));
-        (void)pr_map_put_str(&r->transports, address, transport);
-    } else {
-        note_problem(r, address, pr_buf_slice(&found));
-    }
-    pr_buf_fini(&found);
+    return pr_map_get_str(&r->sender_transports, sender);
 }
 
 const struct pr_slice *sched_readdress_transport(const struct readdress *r, struct pr_slice address)

@@ -122,6 +122,8 @@ PR_MUST_USE bool ing_upload_judge(struct upload *u, struct milters *milters, con
 /* Call before the commit: the message goes to this content filter first, a domain of routes[] that begins with filter:. NULL: to none.
  * The last call counts. Borrowed until the upload has ended. */
 void ing_upload_filter(struct upload *u, const char *route);
+/* Call before the commit: the envelope keeps this name, which is borrowed, and the login. */
+void ing_upload_listener(struct upload *u, const char *name);
 /* Instead of the commit: the message is accepted and nobody gets it (status OK), or it fails. */
 void ing_upload_drop(struct upload *u, enum ing_spool_status status);
 /* The message has passed all stages; only the queue's answer is missing. */

@@ -112,6 +112,7 @@ struct upload {
     bool bound; /* only this shard can take it */
     uint64_t request; /* see ing_upload_bind */
     const char *filter; /* see ing_upload_filter */
+    const char *listener;
     struct upload_pipeline pipeline;
     struct upload_facts facts;
     struct upload_parts parts;

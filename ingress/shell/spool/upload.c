@@ -130,6 +130,8 @@ void ing_upload_abort(struct upload *u)
  * of ours that does not send it there again. */
 void ing_upload_filter(struct upload *u, const char *route) { u->filter = route; }
 
+void ing_upload_listener(struct upload *u, const char *name) { u->listener = name; }
+
 bool ing_upload_is_queued(const struct upload *u) { return u->state != UPLOAD_OPEN; }
 
 /* ---- content ---- */
@@ -229,6 +231,7 @@ void ing_upload_store_last(struct upload *u, const struct mail_envelope *envelop
     uint8_t hash[DKIM_HASH_LEN];
     if (u->filter != NULL)
         pr_mail_envelope_gather(&e, pr_slice_str(u->filter), &arena);
+    e.listener = pr_slice_str(u->listener);
     e.size_bytes = (uint64_t)((int64_t)e.size_bytes + u->pipeline.context.grown);
     if (u->parts.next_seq == 0)
         u->facts.top_packed =

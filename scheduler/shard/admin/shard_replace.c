@@ -124,15 +124,36 @@ static int requeue(const struct admin_request *r, const struct waiting *from, st
     return 0;
 }
 
-/* One with recipient_domains. The listener is not stored. */
-static struct pr_slice narrow_transport(const struct pr_config *c, const struct mail_envelope *e, struct pr_slice recipient)
+/* With a recipient, only transports with recipient_domains are asked; without one, only the others. */
+static struct pr_slice transport_for(const struct pr_config *c, const struct mail_envelope *e, struct pr_slice recipient)
 {
-    const struct pr_transport_ask ask = {.sender = e->sender, .login = e->sharer, .tenant = e->tenant, .pool = e->pool, .recipient = recipient};
+    const struct pr_transport_ask ask = {.sender = e->sender, .login = e->sharer, .tenant = e->tenant, .listener = e->listener,
+                                         .pool = e->pool, .recipient = recipient};
     const struct pr_conf_route *r = pr_config_transport_for(c, &ask);
     return pr_slice_str(r == NULL ? "" : r->domain);
 }
 
-/* The sender's transport stays as it was chosen when the message came. */
+/* Mail that was stored without its listener and login keeps a transport that they have chosen. */
+static bool keeps_transport(const struct pr_config *c, const struct mail_envelope *e)
+{
+    for (size_t i = 0; e->listener.len == 0 && e->transport.len > 0 && i < c->n_routes; i++)
+        if (pr_slice_eq_str(e->transport, c->routes[i].domain) && c->routes[i].logins.n + c->routes[i].listeners.n > 0)
+            return true;
+    return !c->routing.follow_changes;
+}
+
+/* As an ingress does. False: the tables have not answered. */
+static bool choose_transport(const struct pr_config *c, const struct admin_request *r, struct mail_envelope *e)
+{
+    if (r->action == ADMIN_REDIRECT || keeps_transport(c, e))
+        return true;
+    const struct pr_slice *from_table = sched_readdress_sender_transport(r->readdress, e->sender);
+    e->transport = transport_for(c, e, PR_SLICE_LIT(""));
+    if (e->transport.len == 0 && from_table != NULL)
+        e->transport = *from_table;
+    return e->transport.len > 0 || from_table != NULL;
+}
+
 static int route(const struct shard *s, const struct admin_request *r, const struct mail_envelope *e, struct waiting *to)
 {
     struct pr_buf domain = {0}, key = {0};
@@ -144,7 +165,7 @@ static int route(const struct shard *s, const struct admin_request *r, const str
         pr_buf_clear(&domain);
         pr_buf_clear(&key);
         pr_mail_domain_normalize(at == SIZE_MAX ? pr_slice_str(s->config->hostname) : pr_slice_from(x->address, at + 1), &domain);
-        const struct pr_slice narrow = narrow_transport(s->config, e, x->address);
+        const struct pr_slice narrow = transport_for(s->config, e, x->address);
         own = own != NULL && own->len == 0 ? &narrow : own;
         good = own != NULL && pr_config_routing_key(s->config, x->way.len > 0 && own->len == 0 ? x->way : pr_buf_slice(&domain), *own,
                                                     e->transport, &key);
@@ -215,7 +236,8 @@ int sched_shard_replace(struct shard *s, const struct admin_request *r, uint64_t
         return PR_ENOTFOUND;
     if (from.leased)
         return PR_EAGAIN;
-    if ((r->action == ADMIN_REDIRECT ? redirect(r, &from, &to) : requeue(r, &from, &to, e)) != 0 || route(s, r, e, &to) != 0)
+    if ((r->action == ADMIN_REDIRECT ? redirect(r, &from, &to) : requeue(r, &from, &to, e)) != 0 || !choose_transport(s->config, r, e) ||
+        route(s, r, e, &to) != 0)
         return PR_ECONFLICT;
     for (size_t i = 0; i < to.n; i++)
         e->smtputf8 = e->smtputf8 || !pr_is_ascii(to.rcpts[i].address);
