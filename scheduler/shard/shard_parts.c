@@ -52,6 +52,7 @@ const struct shard_part *const sched_shard_parts[] = {
     &sched_shard_jobs_part,
     &sched_shard_campaigns_part,
     &sched_shard_pools_part,
+    &sched_shard_pool_changes_part,
     &sched_shard_sites_part,
     &sched_shard_suppress_part, /* these three take back what the jobs have left out */
     &sched_shard_unread_part,

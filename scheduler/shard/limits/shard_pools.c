@@ -1,5 +1,6 @@
 /* Chooses the sources of a new message from its pool. */
 #include "common/mail/address.h"
+#include "scheduler/shard/limits/shard_pool_changes.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_flows.h"
 #include "scheduler/shard/shard_parts.h"
@@ -53,6 +54,7 @@ struct pr_slice sched_shard_draw_sources(struct shard *s, const struct wire_enqu
         ask.sender_domain = pr_arena_take(&s->turn, &domain);
     }
     pr_config_draw(s->config, &ask, &drawn);
+    sched_shard_note_members(s, &drawn);
     return pr_arena_take(&s->turn, &drawn);
 }
 

@@ -13,6 +13,7 @@
 #include "common/mail/routing_key.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/admin/shard_actions.h"
+#include "scheduler/shard/limits/shard_pool_changes.h"
 #include "scheduler/shard/limits/shard_sites.h"
 #include "scheduler/shard/mail/shard_admission.h"
 #include "scheduler/shard/mail/shard_campaigns.h"
@@ -107,9 +108,8 @@ void sched_shard_send_job(void *data, const struct sched_issue *issue)
 {
     struct shard *s = data;
     uint64_t now = sched_shard_now(s).wall.ms;
-    if (sched_shard_untimely_withholds(s, issue))
-        return;
-    if (sched_shard_campaign_withholds(s, issue) || sched_shard_suppress_withholds(s, issue))
+    if (sched_shard_untimely_withholds(s, issue) || sched_shard_campaign_withholds(s, issue) ||
+        sched_shard_suppress_withholds(s, issue) || sched_shard_pool_change_withholds(s, issue))
         return;
     if (sched_shard_action_stops(s, issue->ref.msg_id)) /* it began while the ISSUE was committed */
         sched_take_back_stopped(s);

@@ -1,0 +1,138 @@
+#include "scheduler/shard/limits/shard_pool_changes.h"
+
+#include "common/wire/version.h"
+#include "scheduler/shard/limits/shard_room.h"
+#include "scheduler/shard/limits/shard_warmup.h"
+#include "scheduler/shard/mail/shard_results.h"
+#include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_flows.h"
+#include "scheduler/shard/shard_parts.h"
+
+/* Earlier versions read the hash as the source of an unknown pool, and ignore it. */
+#define MEMBERS "="
+enum { HASHES = 100000, DRAWN_LEN_MAX = 160 };
+
+struct move {
+    struct sched_issue issue;
+    struct pr_slice drawn;
+};
+
+struct shard_pool_changes {
+    struct pr_map members; /* name of a pool -> hash of its members */
+    SHARD_ARRAY(struct move) moves;
+    struct pr_arena texts; /* of the moves */
+};
+
+/* Returns the hash of the present members of these pools. *ret_noted is left alone if the text has no hash. */
+static uint64_t members_of(const struct shard *s, struct pr_slice drawn, uint64_t *ret_noted)
+{
+    uint64_t hash = 0;
+    while (drawn.len > 0) {
+        struct pr_slice value, pool = pr_slice_cut(pr_slice_cut(drawn, ',', &drawn), '/', &value);
+        if (pr_slice_eq_str(pool, MEMBERS))
+            (void)!pr_parse_u64(value, HASHES, ret_noted);
+        hash += (uintptr_t)pr_map_get_str(&s->pool_changes->members, pool);
+    }
+    return hash % HASHES;
+}
+
+void sched_shard_note_members(const struct shard *s, struct pr_buf *drawn)
+{
+    if (!s->config->routing.follow_changes || drawn->len == 0 || drawn->len > DRAWN_LEN_MAX)
+        return;
+    uint64_t hash = members_of(s, pr_buf_slice(drawn), &(uint64_t){0});
+    pr_buf_str(drawn, "," MEMBERS "/");
+    pr_buf_u64(drawn, hash);
+}
+
+static bool is_outdated(const struct shard *s, struct pr_slice drawn)
+{
+    uint64_t noted = HASHES, present = members_of(s, drawn, &noted);
+    return noted != HASHES && noted != present;
+}
+
+/* Empty: the message cannot be read, which building its job will report. */
+static struct pr_slice draw_again(struct shard *s, const struct flow_entry *f, const struct sched_ref *ref)
+{
+    struct pr_qread_job q;
+    struct mail_envelope e;
+    if (pr_qread_job(s->stage, ref->msg_id, (uint16_t)ref->group, 0, &s->turn, NULL, &q) != 0 ||
+        pr_wire_envelope_decode(q.msg.envelope, &s->turn, &e) != 0)
+        return PR_SLICE_LIT("");
+    struct wire_enqueue_group group = {.domain = f->domain};
+    const struct wire_enqueue_item item = {.tenant = f->tenant,
+                                           .pool = e.pool,
+                                           .class_ = f->class_,
+                                           .envelope = q.msg.envelope,
+                                           .groups = &group,
+                                           .n_groups = 1};
+    return sched_shard_draw_sources(s, &item);
+}
+
+static bool any_source(void *data, const struct pr_conf_source *source)
+{
+    (void)data;
+    return !source->nobody;
+}
+
+bool sched_shard_pool_change_withholds(struct shard *s, const struct sched_issue *issue)
+{
+    if (s->config->n_pools == 0 || !s->config->routing.follow_changes || issue->row.attempt > 0)
+        return false;
+    const struct flow_entry *f = pr_map_get(&s->flow_ids, issue->row.flow);
+    if (f == NULL || !is_outdated(s, f->pool) || sched_shard_warmup_is_exempt(s, f) ||
+        !sched_shard_may_use(s, WIRE_LEVEL_ISOLATION))
+        return false;
+    struct pr_slice drawn = draw_again(s, f, &issue->ref);
+    const struct pr_conf_source *source = pr_config_source(s->config, drawn, f->domain, any_source, NULL);
+    if (drawn.len == 0 || source == NULL || pr_slice_eq_str(issue->pool, source->name) ||
+        !sched_shard_room_for_flow(s, f->tenant))
+        return false;
+    *SHARD_APPEND(s->pool_changes->moves) = (struct move){*issue, pr_arena_dup(&s->pool_changes->texts, drawn)};
+    return true;
+}
+
+/* A result without recipients counts as no attempt, and writes no event. */
+static void turn(struct shard *s)
+{
+    struct shard_pool_changes *x = s->pool_changes;
+    for (size_t i = 0; i < x->moves.n; i++) {
+        const struct move m = x->moves.items[i];
+        const struct sched_ref *ref = &m.issue.ref;
+        struct cmd c = {.type = CMD_RESULT,
+                        .result = {.ref = {ref->msg_id, (uint16_t)ref->group, ref->attempt_id}, .pool = m.drawn}};
+        if (sched_withdraw(s->sched, sched_shard_now(s), ref))
+            sched_shard_propose_withheld(s, &m.issue, &c);
+    }
+    x->moves.n = 0;
+    pr_arena_fini(&x->texts);
+}
+
+static void hash_members(struct shard *s)
+{
+    struct pr_map *members = &s->pool_changes->members;
+    pr_map_fini(members);
+    pr_map_init(members, 0);
+    for (size_t i = 0; i < s->config->n_pools; i++) {
+        const struct pr_conf_pool *p = &s->config->pools[i];
+        uint64_t hash = 0;
+        for (size_t k = 0; k < p->n_members; k++)
+            if (p->members[k].weight > 0)
+                hash += pr_hash(pr_slice_str(p->members[k].source->name), 0);
+        (void)pr_map_put_str(members, pr_slice_str(p->name), (void *)(uintptr_t)(hash % HASHES + 1));
+    }
+}
+
+static void forget(struct shard *s)
+{
+    struct shard_pool_changes *x = s->pool_changes;
+    pr_map_fini(&x->members);
+    pr_free(x->moves.items);
+    pr_arena_fini(&x->texts);
+    *x = (struct shard_pool_changes){0};
+}
+
+const struct shard_part sched_shard_pool_changes_part = {
+    SHARD_STATE(pool_changes), .fini = forget,      .take_over = hash_members,
+    .configure = hash_members, .step_down = forget, .turn = turn,
+};
