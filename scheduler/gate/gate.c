@@ -11,6 +11,7 @@
  * that no older grant is in use, or when every old lease must have expired. With records (gate_held.c) it lends the rest before
  * that: all but what they allow the lanes that are still missing. */
 #include "scheduler/gate/gate_internal.h"
+#include "scheduler/gate/gate_spacing.h"
 
 void sched_gate_config_default(struct gate_config *c)
 {
@@ -427,6 +428,8 @@ static void request_item(struct gate *g, struct glane *l, const struct gate_want
     if (g->learning && !e->acked && w->open > e->slots)
         learn(g, e, w->open);
     acknowledge(g, e, w);
+    if (w->ok > 0)
+        sched_spacing_sent(g, p);
     e->wants = w->wants < GATE_WANTS_MAX ? w->wants : GATE_WANTS_MAX;
     e->urgent = w->urgent;
     if (w->silence_ms > 0)

@@ -282,6 +282,8 @@ void sched_learned_describe(const struct path *p, struct pr_now now, struct gate
 void sched_learned_doubt(struct gate *g, struct path *p);
 void sched_learned_drop(struct gate *g, struct path *p);
 void sched_learned_read(struct gate *g, const struct learned_rows *rows);
+/* The key of the row of a group of mail on the path. It lasts until the rows are flushed. */
+struct pr_slice sched_learned_group_key(struct gate *g, const struct path *p, const char *group);
 void sched_learned_flush(struct gate *g);
 
 /* gate_stop.c */

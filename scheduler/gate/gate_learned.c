@@ -2,6 +2,7 @@
  * the shell stores for the next gate. No limit depends on a row: one that is lost costs a few refusals. */
 #include "common/base/array.h"
 #include "scheduler/gate/gate_internal.h"
+#include "scheduler/gate/gate_spacing.h"
 
 #define GROUP_MARK '\x1f' /* in the key of a group's row, between the source and the group */
 
@@ -31,6 +32,12 @@ static const struct mail_throttle *rate_of(const struct path *p, size_t lesson)
     return lesson == GATE_LESSON_RATE ? &p->control.rate : &p->learned->lessons[lesson].rate;
 }
 
+struct pr_slice sched_learned_group_key(struct gate *g, const struct path *p, const char *group)
+{
+    return pr_arena_format(&g->learned.rows.texts, "%.*s%c%s%c%.*s", PR_SLICE_ARG(p->pool), GROUP_MARK, group, '\0',
+                           PR_SLICE_ARG(p->destination));
+}
+
 /* The row of this rate. That of the source's rate has its other limits too. */
 static void write_row(struct gate *g, const struct path *p, size_t rate, bool gone)
 {
@@ -54,8 +61,7 @@ static void write_row(struct gate *g, const struct path *p, size_t rate, bool go
                                .written_ms = g->now.wall.ms};
     struct pr_slice key = path_key_of(p);
     if (rate != GATE_LESSON_RATE)
-        key = pr_arena_format(&g->learned.rows.texts, "%.*s%c%s%c%.*s", PR_SLICE_ARG(p->pool), GROUP_MARK,
-                              p->learned->lessons[rate].group, '\0', PR_SLICE_ARG(p->destination));
+        key = sched_learned_group_key(g, p, p->learned->lessons[rate].group);
     if (l[rate].level != 0)
         pr_throttle_save(rate_of(p, rate), to_wall(g->now), &row);
     sched_learned_rows_add(&g->learned.rows, (struct learned_row){key, gone, row});
@@ -255,6 +261,8 @@ static bool read_row(struct gate *g, struct pr_slice key, const struct mail_lear
     uint64_t age_ms = g->now.wall.ms - PR_MIN(f->written_ms, g->now.wall.ms);
     bool fits = destination.len > 0 && age_ms < g->cfg.learned_ms && g->learned.n < g->cfg.learned_max;
     struct path *p = fits ? sched_path_get(g, destination, pool) : NULL;
+    if (p != NULL && pr_slice_eq_str(group, SPACING_GROUP))
+        return sched_spacing_recall(g, p, age_ms);
     if (p == NULL || p->n_entries > 0 || !open_learned(g, p))
         return p != NULL;
     if (!pr_timer_armed(&p->timer))

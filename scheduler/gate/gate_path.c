@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "scheduler/gate/gate_internal.h"
+#include "scheduler/gate/gate_spacing.h"
 #include "scheduler/gate/path_key.h"
 
 struct path *sched_path_find(const struct gate *g, struct pr_slice destination, struct pr_slice pool)
@@ -106,6 +107,7 @@ void sched_path_destroy(struct gate *g, struct path *p)
     pr_timerq_cancel(&g->rests, &p->rested);
     pr_list_remove(&p->flag_link);
     sched_learned_drop(g, p);
+    sched_spacing_forget(g, p);
     sched_site_leave(g, p);
     g->by_id[p->id] = NULL;
     g->free_ids[g->n_ids - g->live_ids--] = p->id;
