@@ -182,12 +182,22 @@ static void check_transport(const struct conf_check *k, const struct pr_conf_rou
     }
 }
 
+static void check_provider_route(const struct conf_check *k, const struct pr_conf_route *r)
+{
+    if (r->domain != NULL && strchr(r->domain, '.') == NULL && pr_config_provider_named(k->c, pr_slice_str(r->domain)) != NULL)
+        warn_since(k, PR_RELEASE_0_6, place(k, "routes[].domain", r),
+                   "add a route for each of its domains; delivery.when_blocked takes all mail that a provider blocks",
+                   "this route has no effect on the provider %s: routes are for recipient domains", r->domain);
+}
+
 void pr_conf_overruled_check(const struct conf_check *k)
 {
     check_limits(k);
     check_tenants(k);
     check_policies(k);
     size_t asks = 0; /* combinations multiply, and a reload must not take long */
-    for (size_t i = 0; i < k->c->n_routes; i++)
+    for (size_t i = 0; i < k->c->n_routes; i++) {
         check_transport(k, &k->c->routes[i], &asks);
+        check_provider_route(k, &k->c->routes[i]);
+    }
 }
