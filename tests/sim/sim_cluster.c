@@ -9,12 +9,13 @@
 #include "cluster/operator.h"
 #include "cluster/overload.h"
 #include "cluster/paces.h"
+#include "cluster/reloads.h"
 #include "common/sys/file.h"
 #include "seeds.h"
 
 #define USAGE                                                                                                          \
     "usage: sim_cluster [--seeds N] [--from N] [--seed N] [--trace] [--verbose]\n"                                     \
-    "    [--crowd | --strict | --paces | --overload | --bystander [--trouble NAME] | --stories [--story NAME]]\n"
+    "    [--crowd | --strict | --paces | --overload | --reloads | --bystander [--trouble NAME] | --stories [--story NAME]]\n"
 
 enum { CROWD_RATE = 40, CROWD_KILLS = 18 };
 
@@ -244,6 +245,8 @@ static void run_strict(struct world *w, const char *name)
 
 static void run_paces(struct world *w, const char *name) { paces_run(w); }
 
+static void run_reloads(struct world *w, const char *name) { reloads_run(w); }
+
 static void run_overload(struct world *w, const char *name) { overload_run(w); }
 
 /* --- a process and a directory for each run --- */
@@ -339,7 +342,7 @@ int main(int argc, char **argv)
     const struct kind kinds[] = {
         {"", run_faults, 200},           {"--crowd", run_crowd, 3},        {"--strict", run_strict, 1},
         {"--paces", run_paces, 12},      {"--overload", run_overload, 18}, {"--bystander", bystander_run, n_troubles},
-        {"--stories", story_run, n_stories},
+        {"--stories", story_run, n_stories}, {"--reloads", run_reloads, 4},
     };
     struct options o = {.kind = kinds, .from = 1};
     for (int i = 1, used; i < argc; i += used) {

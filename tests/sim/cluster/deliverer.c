@@ -3,8 +3,10 @@
 #include <unistd.h>
 
 #include "common/wire/version.h"
+#include "deliverer/shell/connect/conn.h"
 #include "deliverer/shell/job.h"
 #include "deliverer/shell/process.h"
+#include "reloads.h"
 #include "system.h"
 
 /* From the end of the content until the shard has the result, only the machine knows of a delivery. */
@@ -25,6 +27,7 @@ WRAP(void, dlv_lane_dot, struct dlv_lane *l, struct dlv_job *core)
         if (job->mail.results[i].in_doubt)
             u->addresses[u->n++] = pr_arena_cstr(&the_world()->texts, job->group.rcpts[i].address);
     (void)pr_map_put(&unacknowledged[the_world()->running->id], key_of(core->shard, &core->ref), u);
+    reloads_check(the_world(), dlv_dest_name(core->dest), job->conn->host);
     REAL(dlv_lane_dot)(l, core);
 }
 

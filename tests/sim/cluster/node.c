@@ -39,7 +39,7 @@ void configure_queue(struct world *w)
                           s->name, s->limit, (unsigned)between(w, 1, 20));
 }
 
-static void write_config(struct world *w, struct proc *p)
+void machine_write_config(struct world *w, struct proc *p)
 {
     struct pr_buf c = {0};
 
@@ -70,7 +70,7 @@ static void start_machine(struct world *w, unsigned id, const char *program, con
     p->program = program;
     p->dir = format(ROOT "/%s", w->plan.one_directory ? "machine" : name);
     (void)mkdir(p->dir, 0700);
-    write_config(w, p);
+    machine_write_config(w, p);
     proc_start(w, p);
 }
 
@@ -108,7 +108,7 @@ void machine_clone(struct world *w, struct proc *copy, const struct proc *of, co
     memcpy(copy->name, of->name, sizeof copy->name);
     copy->program = of->program;
     copy->dir = dir;
-    write_config(w, copy);
+    machine_write_config(w, copy);
     (void)snprintf(copy->name, sizeof copy->name, "clone");
     proc_start(w, copy);
 }

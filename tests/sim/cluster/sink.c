@@ -7,6 +7,7 @@
  *   connections     never more than the destination's limit. */
 #include "bystander.h"
 #include "common/json/tree.h"
+#include "reloads.h"
 #include "scheduler/core/site_book.h"
 #include "submission.h"
 #include "system.h"
@@ -305,7 +306,7 @@ void sink_took(struct world *w, unsigned sink, struct pr_slice address, struct p
             broken("mail %" PRIu64 ": its sender gets report after report", m->id);
         return;
     }
-    if (c->sink != sink && !(w->plan.moves && may_move(sink) && may_move(c->sink)))
+    if (c->sink != sink && !(w->plan.moves && may_move(sink) && may_move(c->sink)) && !reloads_running())
         broken("%.*s was sent to %s", PR_SLICE_ARG(address), w->ledger->sinks[sink].name);
     if (pr_hash(submission_strip_signature(m, content), 7) != m->body_hash)
         broken("%.*s: the content is not what was sent", PR_SLICE_ARG(address));

@@ -310,6 +310,7 @@ unsigned strict_tenant(uint64_t mail);
 void configure_queue(struct world *w);
 /* Writes the configuration files for the plan, and starts the daemons that do not run. */
 void machines_start(struct world *w);
+void machine_write_config(struct world *w, struct proc *p);
 /* Makes `copy` a machine with the name and configuration of another, and with the files in `dir`. */
 void machine_clone(struct world *w, struct proc *copy, const struct proc *of, const char *dir);
 /* NULL: the node is down, or has no such replica. */
