@@ -16,7 +16,7 @@ import pytest
 
 from harness import tls
 from harness.accounts import DAEMONS, needs_accounts
-from harness.differential import Site
+from harness.differential import INSIDE, Probe, Site
 from harness.drawn import DOMAINS, HOST, USERS, Drawn
 from harness.smtp import Reply, mail
 from harness.wait import Deadline
@@ -140,9 +140,7 @@ def agree(drawn, probe, theirs, ours, bounced):
     return same and (" pipe\n" in drawn.master or not more)
 
 
-@pytest.mark.parametrize("seed", [*range(FIRST, LAST + 1), *FOUND])
-def test_a_drawn_configuration(seed):
-    drawn = Drawn(seed)
+def compare(drawn):
     with contextlib.closing(DrawnSite(drawn)) as site:
         for probe in drawn.probes:
             probe.expected = 0
@@ -161,3 +159,33 @@ def test_a_drawn_configuration(seed):
     if faults:
         files = [f"--- {name}\n{text.rstrip()}\n" for name, text in {**drawn.files(), **drawn.forwards}.items()]
         pytest.fail("".join(files) + "\n".join(faults), pytrace=False)
+
+
+@pytest.mark.parametrize("seed", [*range(FIRST, LAST + 1), *FOUND])
+def test_a_drawn_configuration(seed):
+    compare(Drawn(seed))
+
+
+@pytest.mark.parametrize(
+    "more",
+    [
+        {},
+        {"relay_transport": "relay:[@PLAIN@]"},
+        {"default_transport": "smtp:[@PLAIN@]", "relay_transport": "relay:[@PLAIN@]"},
+        {"transport_maps": "inline:{club.example=relay:,shop.example=:[@PLAIN@],branch.example=:}"},
+    ],
+    ids=lambda more: "-".join(more) or "plain",
+)
+def test_a_relay_host_of_the_sender_and_relay_domains(more):
+    drawn = Drawn(0)
+    drawn.master, drawn.tables, drawn.forwards = "", {}, {}
+    listed = drawn.table("", [("shop.example", "OK")], "domains")
+    drawn.main = {"mydestination": "", "alias_maps": "", "relay_domains": f"club.example branch.example {listed}"}
+    drawn.main.update(more)
+    drawn.table("sender_dependent_relayhost_maps", [("ann@src.example", "[@NEAR@]")])
+    drawn.probes = [
+        Probe(f"bob@{domain}.example", client=INSIDE, sender=f"{name}@src.example")
+        for domain in ("club", "shop", "branch", "dest")
+        for name in ("ann", "joe")
+    ]
+    compare(drawn)

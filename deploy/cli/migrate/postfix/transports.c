@@ -399,7 +399,12 @@ static void tables_of_transports(struct pf_view v)
     json_t *clients = named_transports(v, by_sender);
     json_decref(named_transports(v, "transport_maps"));
     sender_tables(v, by_sender, to_relayhost(v, by_sender, clients));
-    sender_tables(v, "sender_dependent_relayhost_maps", NULL);
+    const char *hop;
+    (void)cli_pf_cut(v, cli_pf_peek(v, "default_transport"), ':', &hop);
+    if (hop[0] == '\0')
+        sender_tables(v, "sender_dependent_relayhost_maps", NULL);
+    else
+        cli_pf_not_needed(v, "sender_dependent_relayhost_maps", "The next hop of default_transport overrules it.");
     if (json_array_size(clients) > 0 && cli_pf_peek(v, "sender_dependent_relayhost_maps")[0] != '\0')
         PF_STEP(v, "A sender who is in both sender_dependent_* tables gets only the transport: write the relay host "
                    "behind it, as NAME:[host].");
