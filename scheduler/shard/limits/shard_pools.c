@@ -1,6 +1,7 @@
 /* Chooses the sources of a new message from its pool. */
 #include "common/mail/address.h"
 #include "scheduler/shard/limits/shard_pool_changes.h"
+#include "scheduler/shard/limits/shard_warmup.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_flows.h"
 #include "scheduler/shard/shard_parts.h"
@@ -32,7 +33,7 @@ static void keep_together(struct shard *s, struct pr_pool_ask *ask)
 /* The envelope is decoded only if there are pools. */
 struct pr_slice sched_shard_draw_sources(struct shard *s, const struct wire_enqueue_item *it)
 {
-    struct mail_envelope e;
+    struct mail_envelope e = {0};
     struct pr_buf drawn = {0};
     struct pr_pool_ask ask = {.pool = it->pool,
                               .tenant = pr_mail_tenant_of(it->tenant),
@@ -55,7 +56,9 @@ struct pr_slice sched_shard_draw_sources(struct shard *s, const struct wire_enqu
     }
     pr_config_draw(s->config, &ask, &drawn);
     sched_shard_note_members(s, &drawn);
-    return pr_arena_take(&s->turn, &drawn);
+    struct pr_slice sources = pr_arena_take(&s->turn, &drawn);
+    /* A relay accepts any recipient, so it must not answer a callout. */
+    return e.kind == MAIL_KIND_CALLOUT ? sched_shard_warmup_exempt(s, sources) : sources;
 }
 
 const struct shard_part sched_shard_pools_part = {SHARD_STATE(pools)};
