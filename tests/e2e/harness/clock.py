@@ -97,6 +97,16 @@ def advance(seconds, step=STEP):
             time.sleep(min(left, STEP))
 
 
+def skipped():
+    return offsets.skipped_ns / 1e9
+
+
+def skip(seconds, threads):
+    """One step of any length, once the idle.Threads have settled. After a long one the daemons reconnect."""
+    offsets.skipped_ns += round(seconds * 1e9)
+    threads.signal(signal.SIGWINCH)
+
+
 class Clock:
     """A wall clock that is wrong, for the processes that are started with it."""
 

@@ -1,5 +1,6 @@
 """Finds the moments in which the clock may skip. It only saves time: to know that something is done, use the
 barrier."""
+import contextlib
 import ctypes
 import os
 import threading
@@ -42,9 +43,13 @@ def programs():
     ]
 
 
-def works(stat):
-    name, _, rest = read(stat).rpartition(b") ")
+def shows_work(stat):
+    name, _, rest = stat.rpartition(b") ")
     return rest[:1] in (b"R", b"D") or rest[:1] == b"S" and name.endswith(b"(paused")
+
+
+def works(path):
+    return shows_work(read(path))
 
 
 def settle():
@@ -73,3 +78,49 @@ def signal_threads(number):
     for pid in programs():
         for tid in threads_of(pid):
             libc.tgkill(pid, tid, number)
+
+
+class Threads:
+    """The same for a test that takes hundreds of steps: it names the processes, and their files stay open."""
+
+    def __init__(self):
+        self.files = {}  # by process and thread
+        self.active = set()  # those that were ever seen working; most threads never are
+
+    def follow(self, pids):
+        me = threading.get_native_id()
+        present = {(pid, tid) for pid in (os.getpid(), *pids) for tid in threads_of(pid) if tid != me}
+        for ended in self.files.keys() - present:
+            os.close(self.files.pop(ended))
+        for pid, tid in present - self.files.keys():
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                self.files[pid, tid] = os.open(f"/proc/{pid}/task/{tid}/stat", os.O_RDONLY)
+        self.active &= present
+
+    def works(self, thread):
+        try:
+            return shows_work(os.pread(self.files[thread], 64, 0))
+        except ProcessLookupError:
+            return False
+
+    def settle(self):
+        """As in settle() above, work gets at least one hop further in each round."""
+        for _ in range(HOPS):
+            working = list(filter(self.works, self.active)) or list(filter(self.works, self.files))
+            if not working:
+                return
+            self.active.update(working)
+            end = monotonic() + BUSY
+            for thread in working:
+                while self.works(thread) and monotonic() < end:
+                    time.sleep(0.008)
+
+    def signal(self, number):
+        me = os.getpid()
+        for pid, tid in self.files:
+            if pid != me:
+                libc.tgkill(pid, tid, number)
+
+    def close(self):
+        while self.files:
+            os.close(self.files.popitem()[1])

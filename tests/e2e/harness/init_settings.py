@@ -35,13 +35,18 @@ def run_init(postrider):
         return folder, {path.name: path.read_text() for path in pathlib.Path(folder).iterdir()}
 
 
-def install(postrider, folder):
-    """Copies the key and the secret into a new folder, and returns the settings that use them."""
+def install_all(postrider, folder):
+    """Copies the key and the secret into a new folder, and returns the whole configuration."""
     origin, files = run_init(postrider)
     pathlib.Path(folder).mkdir()
     for name in files.keys() - {"postrider.yaml"}:
         path = pathlib.Path(folder, name)
         path.touch(0o600)
         path.write_text(files[name])
-    written = yaml.safe_load(files["postrider.yaml"].replace(origin, folder))
+    return yaml.safe_load(files["postrider.yaml"].replace(origin, folder))
+
+
+def install(postrider, folder):
+    """Returns only the settings that use the key and the secret."""
+    written = install_all(postrider, folder)
     return {section: written[section] for section in ("dkim", "feedback")}

@@ -1,0 +1,178 @@
+"""Judges what people and receivers got. It asks Postrider nothing, and knows only what the manual promises."""
+
+import collections
+import dataclasses
+import math
+
+from ..clock import DAY
+from .plan import DAYS, LIFETIME_DAYS, Mail, provider_of
+from .troubles import HOUR
+
+PERSONAL_WITHIN = 20  # seconds
+DELAY_WARNING = 4 * HOUR
+RELAY = "relay"
+KINDS = {
+    "notice": "the sender got a delay notice for list mail, or a notice without a reason",
+    "expired": "a newsletter that fits the budget did not reach a reader",
+    "late-newsletter": "a newsletter waited overnight although a budget or the relay had room",
+    "late-code": "a login code, receipt or password reset was late",
+    "dropped": "a login code, receipt or password reset never arrived",
+    "duplicate": "a message arrived twice",
+    "stray": "a message arrived that nobody had sent to that person",
+    "after-unsubscribe": "a reader who had unsubscribed got a newsletter",
+    "after-complaint": "a reader who had complained got a newsletter",
+    "burst": "a provider got more from an address in a day than its earlier mail had earned",
+    "over-cap": "the relay got more than its daily cap",
+    "relay-needed": "the last issue of a daily newsletter still overflowed to the relay",
+}
+
+
+@dataclasses.dataclass
+class Arrival:
+    at: float
+    skipped: float  # all time that was skipped until then. Unlike `at`, it does not depend on the machine's speed
+    source: str  # the client's address, or RELAY
+    content: bytes
+
+
+@dataclasses.dataclass
+class Letter:
+    """One message to one person."""
+
+    mail: Mail
+    to: str
+    skipped: float
+    arrivals: list[Arrival] = dataclasses.field(default_factory=list)
+    notices: list[Arrival] = dataclasses.field(default_factory=list)
+
+    @property
+    def arrived_at(self):
+        return self.arrivals[0].at if self.arrivals else math.inf
+
+    def __str__(self):
+        return f"{self.mail} to {self.to}"
+
+
+class Oracle:
+    def __init__(self, plan):
+        self.plan = plan
+        self.letters = {}  # by subject and recipient
+        self.opt_outs = {}  # reader -> (time, "unsubscribe" or "complaint")
+        self.volumes = collections.defaultdict(collections.Counter)  # (source, provider) -> day -> messages
+        self.strays = []
+
+    # ---- what has happened
+
+    def submitted(self, mail, skipped):
+        self.letters.update({(mail.subject, to): Letter(mail, to, skipped) for to in mail.recipients})
+
+    def arrived(self, subject, to, arrival, is_notice):
+        """A notice comes with the subject and recipient that it is about."""
+        if not (letter := self.letters.get((subject, to))):
+            self.strays.append(f"{subject} to {to}")
+        elif is_notice:
+            letter.notices.append(arrival)
+        else:
+            letter.arrivals.append(arrival)
+            self.volumes[arrival.source, provider_of(to)][arrival.at // DAY] += 1
+
+    # ---- what is expected
+
+    def left_at(self, letter):
+        return self.opt_outs[letter.to][0] if letter.mail.list_sign and letter.to in self.opt_outs else math.inf
+
+    def awaited_until(self, letter):
+        return min(letter.arrived_at, self.left_at(letter), letter.mail.at + LIFETIME_DAYS * DAY)
+
+    def awaited(self, now):
+        return [x for x in self.letters.values() if not x.arrivals and now < self.awaited_until(x)]
+
+    def is_hindered(self, letter, now):
+        return any(t.lasts_at(now) and t.delays(provider_of(letter.to)) for t in self.plan.troubles)
+
+    def earned_budget(self, volumes, day, without=()):
+        """A budget takes the calendar's next step after each day on which at least half of it was accepted."""
+        budgets = iter(self.plan.calendar)
+        budget = next(budgets)
+        for earlier in range(day):
+            if 2 * volumes[earlier] >= budget and earlier not in without:
+                budget = next(budgets, math.inf)
+        return budget
+
+    def has_room(self, provider, day):
+        """Whether list mail could certainly still leave. A day with a trouble promises nothing, and earns nothing."""
+        troubled = [d for t in self.plan.troubles for d in range(t.begins // DAY, (t.ends + t.recovery) // DAY + 1)]
+        if day in troubled:
+            return False
+        if self.plan.relay and 2 * self.relayed(day) < (self.plan.relay.daily_cap or math.inf):
+            return True
+        own = [volumes for (source, to), volumes in self.volumes.items() if source != RELAY and to == provider]
+        return len(own) < self.plan.addresses or any(3 * v[day] < 2 * self.earned_budget(v, day, troubled) for v in own)
+
+    def relayed(self, day):
+        return sum(volumes[day] for (source, _), volumes in self.volumes.items() if source == RELAY)
+
+    # ---- the rules; each yields (kind, what happened)
+
+    def check_newsletter(self, letter):
+        expiry = letter.mail.at + LIFETIME_DAYS * DAY
+        if letter.arrivals and letter.arrived_at > self.left_at(letter):
+            at, how = self.opt_outs[letter.to]
+            yield f"after-{how}", f"{letter}, who left on day {at // DAY:.0f}"
+        if not letter.arrivals and self.left_at(letter) > expiry:
+            yield "expired", str(letter)
+        nights = range(letter.mail.at // DAY, int(self.awaited_until(letter) // DAY))
+        if days := [day for day in nights if self.has_room(provider_of(letter.to), day)]:
+            yield "late-newsletter", f"{letter} could have left on day {days[0]}"
+
+    def check_personal(self, letter):
+        if not letter.arrivals:
+            yield "dropped", str(letter)
+            return
+        took = letter.arrivals[0].skipped - letter.skipped
+        excused = self.is_hindered(letter, letter.mail.at) and self.is_hindered(letter, letter.arrived_at)
+        if took > PERSONAL_WITHIN and not excused:
+            yield "late-code", f"{letter} took {took:.0f} s"
+
+    def check_notices(self, letter):
+        delayed = sum(b"Action: delayed" in notice.content for notice in letter.notices)
+        may_warn = not letter.mail.list_sign and letter.arrived_at >= letter.mail.at + DELAY_WARNING
+        may_bounce = not letter.arrivals and self.left_at(letter) > letter.mail.at + LIFETIME_DAYS * DAY
+        if delayed > may_warn or len(letter.notices) - delayed > may_bounce:
+            yield "notice", f"about {letter}"
+
+    def check_letters(self):
+        for letter in self.letters.values():
+            yield from self.check_newsletter(letter) if letter.mail.list_sign else self.check_personal(letter)
+            yield from self.check_notices(letter)
+            if len(letter.arrivals) > 1:
+                yield "duplicate", str(letter)
+        for stray in self.strays:
+            yield "stray", stray
+
+    def check_addresses(self):
+        for (source, provider), volumes in self.volumes.items():
+            for day in range(DAYS):
+                if source != RELAY and volumes[day] > (budget := self.earned_budget(volumes, day)):
+                    yield "burst", f"{provider} got {volumes[day]} from {source} on day {day} (budget: {budget})"
+
+    def check_relay(self):
+        if not (relay := self.plan.relay):
+            return
+        for day in range(DAYS):
+            if 0 < relay.daily_cap < self.relayed(day):
+                yield "over-cap", f"{self.relayed(day)} on day {day}"
+        last = max(x.mail.at for x in self.letters.values() if x.mail.list_sign) // DAY
+        if self.plan.daily and relay.weight == 0 and self.relayed(last):
+            yield "relay-needed", f"{self.relayed(last)} on day {last}"
+
+    def violations(self):
+        """Kind -> all that happened of it"""
+        found = {kind: [] for kind in KINDS}
+        for kind, what in (*self.check_letters(), *self.check_addresses(), *self.check_relay()):
+            found[kind].append(what)
+        return {kind: cases for kind, cases in found.items() if cases}
+
+
+def describe(violations):
+    return "\n".join(f"  {kind}: {len(cases)}, such as {cases[0]}" for kind, cases in violations.items())

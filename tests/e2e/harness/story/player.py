@@ -1,0 +1,166 @@
+"""Plays a plan in a world, and tells the oracle what happens. The clock jumps from one event to the next."""
+
+import collections
+import contextlib
+import functools
+import math
+import random
+import re
+import time
+
+from .. import barrier, clock
+from ..clock import DAY
+from . import clients
+from .oracle import PERSONAL_WITHIN, RELAY, Arrival, Oracle
+from .plan import DAYS, EVENING, AppAdd, Complaint, Mail, Unsubscribe, provider_of
+from .troubles import HOUR
+from .world import TICK, World
+
+BUDGET_PATIENCE = 30  # seconds that list mail gets in the evening to use the rest of a budget
+
+
+class Player:
+    def __init__(self, plan, world, trace):
+        self.plan, self.world, self.trace = plan, world, trace
+        self.oracle, self.dice = Oracle(plan), random.Random(plan.seed)
+        self.collected = collections.Counter()
+
+    def note(self, what):
+        if self.trace:
+            now = self.world.now()
+            print(f"day {now // DAY:2.0f} {time.strftime('%T', time.gmtime(now))} {what}", flush=True)
+
+    # ---- arrivals
+
+    def collect(self):
+        """Passes new arrivals on to the oracle, and says whether there were any."""
+        new = collections.Counter()
+        for name, sink in {**self.world.receivers, "sender": self.world.sink}.items():
+            for t in sink.transactions[self.collected[name] :]:
+                self.collected[name] += 1
+                if t.accepted:
+                    source = RELAY if name == "relay" else t.session.peer[0]
+                    self.record(t, source)
+                    new[f"{name} from {source}"] += 1
+        if new:
+            self.note(f"  arrived: {dict(new)}")
+        return bool(new)
+
+    def record(self, transaction, source):
+        text, is_notice = transaction.content.decode(), not transaction.sender
+        arrival = Arrival(transaction.dot - self.world.first_midnight, clock.skipped(), source, transaction.content)
+        subject = re.findall(r"\nSubject: (.*)\r", text)[-1]
+        about = re.findall(r"\nFinal-Recipient: rfc822; *(\S+)", text) if is_notice else []
+        for to in about or transaction.rcpts:
+            self.oracle.arrived(subject, to, arrival, is_notice)
+
+    # ---- time
+
+    def patience(self):
+        """For how many seconds without an arrival it is worth waiting."""
+        now = self.world.now()
+        due = [x for x in self.oracle.awaited(now) if not self.oracle.is_hindered(x, now)]
+        if any(not x.mail.list_sign and clock.skipped() - x.skipped <= PERSONAL_WITHIN for x in due):
+            return PERSONAL_WITHIN + TICK
+        providers = {provider_of(x.to) for x in due if x.mail.list_sign}
+        if now % DAY >= EVENING and any(self.oracle.has_room(provider, int(now // DAY)) for provider in providers):
+            return BUDGET_PATIENCE
+        return 0
+
+    def let_mail_flow(self, at_least=0):
+        """Until nothing has arrived for so many seconds, and nothing more is expected."""
+        self.collect()
+        quiet = 0
+        while quiet < max(at_least, self.patience()):
+            self.world.tick()
+            quiet = 0 if self.collect() else quiet + TICK
+
+    def next_stop(self):
+        """Waiting mail gets a chance each evening, and every two hours during a trouble."""
+        now = self.world.now()
+        awaited = self.oracle.awaited(now)
+        evening = now + (EVENING - now) % DAY if awaited else math.inf
+        return min(evening, now + 2 * HOUR) if any(self.oracle.is_hindered(x, now) for x in awaited) else evening
+
+    def is_calm(self):
+        """A jump in the middle of a transaction would be a timeout."""
+        return not (self.world.is_delivering() or self.collect())
+
+    def pass_time(self, until):
+        while until - self.world.now() > TICK:
+            self.let_mail_flow(TICK)
+            self.world.tick_until(self.is_calm)
+            self.world.tick(max(0, min(until, self.next_stop()) - self.world.now()))
+            self.note("the clock has jumped")
+            self.world.tick()
+            self.world.tick_until(self.world.is_ready)
+
+    # ---- events
+
+    def perform(self, event):
+        self.note(event)
+        machine = self.dice.choice(self.world.having("ingress"))
+        match event:
+            case Mail():
+                self.submit(event, machine)
+            case AppAdd():
+                self.world.add_application(event.kind)
+            case Unsubscribe() | Complaint():
+                self.opt_out(event, machine)
+
+    def submit(self, mail, machine):
+        """A newsletter takes what it can get before the next message comes."""
+        self.note(f"  for {dict(collections.Counter(map(provider_of, mail.recipients)))}")
+        self.oracle.submitted(mail, clock.skipped())
+        clients.WAYS[mail.way](self.world, machine, mail)
+        self.world.settle()
+        self.collect()
+        self.let_mail_flow(TICK if mail.list_sign and self.oracle.awaited(self.world.now()) else 0)
+
+    def opt_out(self, event, machine):
+        """A reader whose copy is still waiting stays."""
+        if not (arrivals := self.oracle.letters[event.subject, event.reader].arrivals):
+            return
+        content = arrivals[0].content
+        self.world.tick_until(self.is_calm)
+        if isinstance(event, Unsubscribe):
+            clients.unsubscribe(machine, content)
+        else:
+            returned = content.replace(event.reader.encode(), b"redacted") if event.redacted else content
+            clients.complain(machine, returned)
+            barrier.flush()
+        self.world.settle()
+        self.oracle.opt_outs[event.reader] = self.world.now(), type(event).__name__.lower()
+
+    def disturb(self, step):
+        self.note(step.__qualname__)
+        self.let_mail_flow(TICK)
+        self.world.tick_until(self.is_calm)
+        step(self.world)
+
+    def play(self):
+        steps = [(event.at, functools.partial(self.perform, event)) for event in self.plan.events]
+        for t in self.plan.troubles:
+            steps.append((t.begins, functools.partial(self.disturb, t.begin)))
+            steps.append((t.ends, functools.partial(self.disturb, t.end)))
+        for at, step in sorted(steps, key=lambda timed: timed[0]):
+            self.pass_time(at)
+            step()
+        self.pass_time(DAYS * DAY)
+        self.let_mail_flow(TICK)
+        return self.oracle.violations()
+
+
+def play(plan, settings=None, trace=False):
+    """Returns the violations by kind, and the folder with the logs, which is kept if there are any."""
+    clock.set(clock.START // DAY * DAY + HOUR)
+    with contextlib.closing(World(plan, settings)) as world:
+        world.failed = True
+        try:
+            world.start()
+            violations = Player(plan, world, trace).play()
+        except Exception as error:
+            error.add_note(f"on day {world.now() // DAY:.0f}; the logs are in {world.dir}")
+            raise
+        world.failed = bool(violations)
+        return violations, world.dir
