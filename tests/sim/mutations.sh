@@ -1,7 +1,7 @@
 #!/bin/bash
 # mutations.sh [SEEDS]: do the tests notice when a rule is left out?
 #
-# In a copy of the tree one line of the program is changed, and a simulation or unit test is built and run: it must fail.
+# In a copy of the tree one line of the program is changed, and a simulation, story or unit test is built and run: it must fail.
 # In the environment, ONLY=PATTERN chooses the changes by their names, and JOBS bounds the compilers.
 # A line that is not found is an error, so that the list keeps up with the code. Exit code 0: all were noticed.
 set -eu
@@ -45,6 +45,13 @@ verdict() { # NAME COMMAND...: the command must fail, by what it found
     fi
 }
 
+replace() { # NAME FILE FROM TO
+    FROM=$3 TO=$4 perl -0pi -e 's/\Q$ENV{FROM}\E/$ENV{TO}/ or die "not found\n"' "$work/tree/$2" || {
+        echo "$1: the line is not in $2 any more"
+        exit 2
+    }
+}
+
 # [first=SEED] change NAME FILE FROM TO [TEST [ARGUMENT...]]: FROM is a fixed string. Without a TEST, sim_cluster searches
 # from the seed that noticed the change last time.
 change() {
@@ -52,12 +59,28 @@ change() {
     [[ $name =~ ${ONLY:-.} ]] || return 0
     [ $# -ge 5 ] || set -- "$@" sim_cluster --from "${first:-1}" --seeds "$seeds"
     cp "$file" "$work/saved"
-    FROM=$3 TO=$4 perl -0pi -e 's/\Q$ENV{FROM}\E/$ENV{TO}/ or die "not found\n"' "$file" || {
-        echo "$name: the line is not in $2 any more"
-        exit 2
-    }
+    replace "$@"
     build "$5"
     verdict "$name" "$programs/$5" "${@:6}"
+    cp "$work/saved" "$file"
+}
+
+# month NAME KIND FILE FROM TO [FROM TO]: the story of the first month must find a violation of that kind, in a seed
+# that test_first_month.py passes.
+month() {
+    local name="first month: $1" file=$work/tree/$3 found
+    [[ $name =~ ${ONLY:-.} ]] || return 0
+    cp "$file" "$work/saved"
+    replace "$name" "${@:3:3}"
+    [ $# = 5 ] || replace "$name" "$3" "${@:6}"
+    build postrider postrider-ingress postrider-scheduler postrider-deliverer
+    POSTRIDER_BIN=$programs/../bin POSTRIDER_TMP=$work "$root/tests/e2e/story.py" --seed 6 >"$work/run.log" 2>&1 || true
+    if found=$(grep "^  $2: " "$work/run.log"); then
+        echo "noticed: $name (${found:2:100})"
+    else
+        echo "NOT NOTICED: $name ($(head -1 "$work/run.log"))"
+        bad=1
+    fi
     cp "$work/saved" "$file"
 }
 
@@ -289,4 +312,19 @@ first=6 change "a reverted node is not fenced" scheduler/member/witness.c 'w->co
 change "a node votes before any witness has answered" scheduler/member/witness.c 'answered > 0 && ' '' unit_scheduler_test_witness
 change "each scheduler keeps the deliverer that came first" scheduler/bus/bus_clones.c 'boot_id < h->boot_id' 'boot_id != h->boot_id' \
     sim_cluster --stories --story cloned-deliverer --seeds 10
+delay_notices=(scheduler/shard/reports/shard_dsn.c 'MAIL_DSN_DELAY && !asked' 'MAIL_DSN_DELAY && asked')
+month "list mail causes delay notices" notice "${delay_notices[@]}"
+month "delay notices use up the budget" expired "${delay_notices[@]}" \
+    'sched_shard_warmup_exempt(s, source_of(s, msg, c))' 'source_of(s, msg, c)'
+month "a budget keeps no room for login codes" late-code scheduler/core/warmup_volume.c \
+    'amount * RESERVE_PERCENT_MAX' 'amount * 0'
+month "the warm-up follows the date" burst scheduler/core/warmup_volume.c \
+    'step += !before->bad && accepted >= sched_warmup_needed(amount);' 'step += r->day - before->day;'
+month "an application has its own suppression list" after-unsubscribe common/conf/suppression.c 'own->n + 1 : 0' '0 : 0'
+month "a transactional credential never sends list mail" after-unsubscribe ingress/core/list_mail.c \
+    'if (m->class_named)' 'if (m->class_named || m->class_ == MAIL_CLASS_TRANSACTIONAL)'
+month "an opt-out stops mail without a class" dropped common/mail/suppression.c \
+    'q->individual && pr_mail_cause_is_opt_out' 'false && pr_mail_cause_is_opt_out'
+month "a complaint needs the event log" after-complaint common/delivery/feedback/match.c \
+    '(pr_recipient_field_read(' '(false && pr_recipient_field_read('
 exit $bad
