@@ -2,7 +2,7 @@
 """search.py BUILD_DIR SECONDS LOG_DIR: runs every kind of simulation with fresh seeds until the time is over.
 
 Prints `ok COMMAND` or `failed LOGFILE COMMAND` for each run. The kinds are ctest's tests with the label `sim`, without
-their seeds. The kind that has had the least time runs next."""
+their seeds, and the story of the first month. The kind that has had the least time runs next."""
 import dataclasses
 import json
 import os
@@ -47,7 +47,8 @@ def list_kinds(build):
     kinds = {tuple(kind.words): kind for kind in map(kind_of, json.loads(listing)["tests"])}
     if not kinds:
         sys.exit(f"search.py: {build} has no simulations")
-    return list(kinds.values())
+    story = os.path.relpath(Path(__file__).parent / "../e2e/story.py")
+    return [*kinds.values(), Kind([story], "1", True)]
 
 
 def meets_untuned_bounds(kind, output):
@@ -75,6 +76,7 @@ def main():
     if len(sys.argv) != 4 or not sys.argv[2].isdecimal():
         sys.exit(__doc__)
     kinds, end, logs = list_kinds(sys.argv[1]), time.monotonic() + int(sys.argv[2]), Path(sys.argv[3])
+    os.environ["POSTRIDER_BIN"] = os.path.abspath(f"{sys.argv[1]}/bin")
     logs.mkdir(parents=True, exist_ok=True)
     random.shuffle(kinds)
     while (began := time.monotonic()) < end:
