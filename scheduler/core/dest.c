@@ -91,7 +91,6 @@ struct dest *sched_dest_open(struct sched *s, struct pr_slice destination, struc
     pr_list_init(&d->quiet);
     pr_list_init(&d->waiting);
     pr_list_init(&d->flows);
-    sched_probe_dest_init(d);
     s->dests[d->ref.id] = d;
     s->live_dests++;
     (void)pr_map_put_str(&s->dest_names, key, d);

@@ -30,7 +30,7 @@ struct flow *sched_flow_new(struct sched *s, const struct sched_flow_spec *spec)
     pr_list_init(&f->ring);
     pr_list_init(&f->loaded);
     pr_list_init(&f->of_dest);
-    pr_list_init(&f->probe.link);
+    pr_list_init(&f->of_probe);
     pr_timer_init(&f->timer);
     pr_list_init(&f->count_link);
     if (!f->counted)
@@ -49,7 +49,7 @@ void sched_flow_free(struct sched *s, struct flow *f)
     if (s->uncounted.next == &f->count_link)
         s->count_from = (struct sched_key){0};
     pr_list_remove(&f->count_link);
-    pr_list_remove(&f->probe.link);
+    pr_list_remove(&f->of_probe);
     s->n_uncounted -= !f->counted;
     s->n_cold -= f->cold;
     s->rows -= f->rows;

@@ -78,9 +78,10 @@ struct flush {
 struct flow {
     uint32_t id;
     uint8_t class_;
-    bool in_heap, cold;
-    bool counted;         /* `rows` is exact; until then it leaves out rows that the scan will count */
-    bool more;            /* the last scan stopped before the end of the due rows */
+    bool in_heap : 1, cold : 1;
+    bool counted : 1;     /* `rows` is exact; until then it leaves out rows that the scan will count */
+    bool more : 1;        /* the last scan stopped before the end of the due rows */
+    bool unreached : 1;   /* an attempt under this leader has reached no host */
     uint16_t window;
     uint16_t ring_n;
     uint32_t jobs;        /* number in memory, in any state */
@@ -99,7 +100,7 @@ struct flow {
     struct pr_list count_link; /* in the list of flows to be counted */
     struct pr_list loaded; /* in sched.loaded, while ring_n > 0 */
     struct flush *flush;
-    struct flow_probe probe;
+    struct pr_list of_probe; /* while it may have rows that reached no host */
     uint32_t backlog;     /* its part of the destination's backlog */
     uint32_t drained;     /* jobs issued since drain_start */
     pr_mono drain_start;
@@ -192,13 +193,13 @@ struct dest {
     uint32_t active;         /* proposed, issuing, in flight */
     uint32_t held;
     uint32_t n_flows;
+    uint32_t mailing;        /* see sched_demand_marks */
     uint64_t backlog;
     uint32_t weight;         /* total weight of the flows in heaps */
     uint32_t reported;       /* backlog that was last reported to the lanes */
     struct dest_demand *demand;
-    uint32_t mailing;        /* see sched_demand_marks */
     struct dest_watch watch;
-    struct dest_probe probe;
+    struct dest_probe *probe; /* NULL until it is needed */
     pr_mono quiet_since;     /* since when the backlog has been lower than reported */
     struct pr_list dirty, quiet, waiting; /* waiting: for capacity, or for its next turn */
     struct pr_list flows;

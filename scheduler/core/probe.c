@@ -13,29 +13,35 @@ enum {
     PROBE_COST = 128,
 };
 
+struct dest_probe {
+    struct pr_list urgent, other; /* flows with such mail */
+    struct pr_timer timer;
+    pr_mono flush_after;
+    enum probe_rank rank;
+    bool is_up;
+};
+
 void sched_probes_start(struct sched *s)
 {
     for (int i = 0; i < PROBE_RANKS; i++)
         pr_timerq_init(&s->probes.due[i], s->now.mono.ms);
 }
 
-void sched_probe_dest_init(struct dest *d)
-{
-    pr_list_init(&d->probe.urgent);
-    pr_list_init(&d->probe.other);
-    pr_timer_init(&d->probe.timer);
-}
-
 static void disarm(struct sched *s, struct dest_probe *p) { pr_timerq_cancel(&s->probes.due[p->rank], &p->timer); }
 
-void sched_probe_dest_fini(struct sched *s, struct dest *d) { disarm(s, &d->probe); }
+void sched_probe_dest_fini(struct sched *s, struct dest *d)
+{
+    if (d->probe != NULL)
+        disarm(s, d->probe);
+    pr_free(d->probe);
+}
 
 static bool has_urgent(const struct dest_probe *p) { return !pr_list_empty(&p->urgent); }
 
 static struct flow *first_flow(const struct dest_probe *p)
 {
     const struct pr_list *flows = has_urgent(p) ? &p->urgent : &p->other;
-    return pr_list_empty(flows) ? NULL : pr_list_entry(flows->next, struct flow, probe.link);
+    return pr_list_empty(flows) ? NULL : pr_list_entry(flows->next, struct flow, of_probe);
 }
 
 static uint64_t interval_ms(const struct sched *s, const struct dest_probe *p)
@@ -47,9 +53,15 @@ static uint64_t interval_ms(const struct sched *s, const struct dest_probe *p)
 
 static void list_last(struct flow *f)
 {
-    struct dest_probe *p = &f->queue->dest->probe;
-    pr_list_remove(&f->probe.link);
-    pr_list_push_back(f->class_ == MAIL_CLASS_TRANSACTIONAL ? &p->urgent : &p->other, &f->probe.link);
+    struct dest_probe *p = f->queue->dest->probe;
+    if (p == NULL) {
+        p = f->queue->dest->probe = pr_new(struct dest_probe);
+        pr_list_init(&p->urgent);
+        pr_list_init(&p->other);
+        pr_timer_init(&p->timer);
+    }
+    pr_list_remove(&f->of_probe);
+    pr_list_push_back(f->class_ == MAIL_CLASS_TRANSACTIONAL ? &p->urgent : &p->other, &f->of_probe);
 }
 
 static void arm(struct sched *s, struct dest_probe *p, uint64_t in_ms)
@@ -66,11 +78,11 @@ static void arm(struct sched *s, struct dest_probe *p, uint64_t in_ms)
 
 void sched_probe_flow_attached(struct sched *s, struct flow *f)
 {
-    struct dest_probe *p = &f->queue->dest->probe;
-    if (!pr_list_linked(&f->probe.link) && !(f->cold && s->cfg.probes))
+    if (!pr_list_linked(&f->of_probe) && !(f->cold && s->cfg.probes))
         return;
-    uint64_t in_ms = f->probe.certain ? SOON_MS : URGENT_INTERVAL_MS;
+    uint64_t in_ms = f->unreached ? SOON_MS : URGENT_INTERVAL_MS;
     list_last(f);
+    struct dest_probe *p = f->queue->dest->probe;
     if (!pr_timer_armed(&p->timer) || p->timer.due_ms > s->now.mono.ms + in_ms)
         arm(s, p, in_ms);
 }
@@ -78,11 +90,13 @@ void sched_probe_flow_attached(struct sched *s, struct flow *f)
 void sched_probe_result(struct sched *s, const struct job *j, const struct sched_result *r)
 {
     struct flow *f = j->flow;
-    struct dest_probe *p = &f->queue->dest->probe;
     if (r->unreached) {
-        f->probe.certain = true;
+        f->unreached = true;
         list_last(f);
     }
+    struct dest_probe *p = f->queue->dest->probe;
+    if (p == NULL)
+        return;
     if (j->dest != f->queue->dest) { /* the result says nothing about the flow's new destination */
         sched_probe_flow_attached(s, f);
     } else if (r->unreached) {
@@ -129,7 +143,7 @@ static void send_probe(struct sched *s, struct flow *f, const struct sched_row *
 static uint64_t step(struct sched *s, struct dest_probe *p, struct flow *f, int *budget)
 {
     bool flushes = p->is_up || sched_flow_is_stopped(f);
-    const struct sched_row *row = flushes && f->probe.certain ? NULL : find_unreached(s, f, budget);
+    const struct sched_row *row = flushes && f->unreached ? NULL : find_unreached(s, f, budget);
     if (row != NULL && !flushes) {
         list_last(f);
         if (f->jobs + f->backlog == 0) { /* otherwise the mail that is due probes */
@@ -139,8 +153,8 @@ static uint64_t step(struct sched *s, struct dest_probe *p, struct flow *f, int 
         return interval_ms(s, p);
     }
     /* The flush also finds such mail behind many other rows. What fails again lists the flow again. */
-    pr_list_remove(&f->probe.link);
-    if (f->probe.certain || row != NULL)
+    pr_list_remove(&f->of_probe);
+    if (f->unreached || row != NULL)
         sched_flush_unreached(s, f);
     if (p->is_up)
         p->flush_after = pr_mono_add(s->now.mono, FLUSH_GAP_MS);

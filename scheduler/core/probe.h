@@ -20,26 +20,12 @@ struct probes {
     pr_mono next_tick;
 };
 
-struct dest_probe {
-    struct pr_list urgent, other; /* flows with such mail */
-    struct pr_timer timer;
-    pr_mono flush_after;
-    enum probe_rank rank;
-    bool is_up;
-};
-
-struct flow_probe {
-    struct pr_list link;
-    bool certain; /* false: it is listed only because an earlier leader has filed its rows */
-};
-
 struct dest;
 struct flow;
 struct job;
 
 void sched_probes_start(struct sched *s);
 void sched_probes_tick(struct sched *s);
-void sched_probe_dest_init(struct dest *d);
 void sched_probe_dest_fini(struct sched *s, struct dest *d);
 /* The flow is new, or has another destination or source. */
 void sched_probe_flow_attached(struct sched *s, struct flow *f);

@@ -113,8 +113,10 @@ static void state_fini(struct sched *s)
     sched_tenant_stops_fini(s);
     pr_map_fini(&s->dest_names);
     for (size_t i = 0; i < s->n_dests; i++) {
-        if (s->dests[i] != NULL)
-            pr_free(s->dests[i]->key);
+        if (s->dests[i] == NULL)
+            continue;
+        sched_probe_dest_fini(s, s->dests[i]);
+        pr_free(s->dests[i]->key);
         pr_free(s->dests[i]);
     }
     pr_free(s->dests);
