@@ -127,12 +127,19 @@ static void add_lost(const struct view *v, struct destination *d, const struct a
     d->lost = s;
 }
 
+/* The mail has left a source that reaches nobody, and its failures there say nothing about the destination. */
+static bool is_abandoned(const struct view *v, const struct gate_path_info *g)
+{
+    return g->pool.len > 0 && g->wants <= 1 && (g->state == GATE_SUSPENDED || g->state == GATE_PROBE) &&
+           !sched_source_book_has(v->n->sources, g->pool, pr_clock_now().mono);
+}
+
 /* A destination has a path for each source. Connections are added up, and the worst state is shown. A source suspended
  * after failures does not change the destination's state, as long as other sources still send. */
 static void add_path(void *data, const struct gate_path_info *g)
 {
     struct view *v = data;
-    bool idle = sched_bus_path_is_idle(g);
+    bool idle = sched_bus_path_is_idle(g) || is_abandoned(v, g);
     if ((v->chosen == NULL ? idle : !sched_largest_has(v->chosen, g->destination)) || !is_asked_for(v, g->pool))
         return;
     struct destination *d = destination_of(&v->map, pr_arena_cstr(&v->arena, g->destination));

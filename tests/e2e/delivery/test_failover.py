@@ -4,6 +4,7 @@ from contextlib import closing
 
 import pytest
 
+from harness.cli import Cli
 from harness.egress import Talker
 from harness.sink import Close, Drop, Slow
 from harness.smtp import mail
@@ -89,14 +90,18 @@ def start_pool(box, **closed):
 
 
 def shut_out(session, _):
-    return Drop(reset=True) if session.peer[0] == CLOSED else None
+    return Drop(reset=True) if session.peer[0] == CLOSED else Slow(0.5)
 
 
 def test_a_dead_source_is_replaced_and_taken_back(box, mx):
     start_pool(box)
     (sink,) = hosts(box, mx, "a.example", {"connect": shut_out})
-    box.submit("first@a.example")
-    assert sink.one("first@a.example").session.peer[0] == GOOD
+    Cli(box).ok("dest", "suspend", "*", "--reason", "so that enough fails at once for a pause")
+    for _ in range(40):
+        box.submit("first@a.example")
+    Cli(box).ok("dest", "resume", "*")
+    assert {t.session.peer[0] for t in sink.wait("first@a.example", 40)} == {GOOD}
+    assert "not accepting" not in box.api.get("/api/v1/destinations/a.example")["why"]
     box.log("deliverer").wait("problem", kind="deliverer_failing", subject="source closed")
     sink.rules.clear()
     box.log("deliverer").wait("problem_ended", subject="source closed", timeout=60)
