@@ -11,7 +11,8 @@
 enum {
     CHECK_GAP_MS = 5000, /* most suspects have only met a dead domain */
     SLOT_WAIT_MS = 1500,
-    BARRED_MS = 4000, /* until the shards have moved the mail; what has no other source is then tried as usual */
+    BARRED_MS = 4000,    /* until the shards have moved the mail */
+    HANDOVER_MS = 30000, /* that may need other deliverers to find out too; then mail without another source is tried */
     RECHECK_FIRST_MS = 4000,
     RECHECK_DOUBLINGS = 3,
     DRAWS = 4,
@@ -21,7 +22,7 @@ struct suspect {
     enum { SUSPECT, CONFIRMING, DEAD } state;
     struct pr_buf source, error;
     struct probe_target failed_at;
-    pr_mono due, barred_until;
+    pr_mono due, barred_until, handover_until;
     unsigned failures; /* of its own probes */
 };
 
@@ -110,10 +111,12 @@ void dlv_lane_suspect_source(struct dlv_lane *l, const struct dlv_dest *d, struc
 {
     struct source_checks *c = &l->reach.sources;
     struct pr_slice source = dlv_dest_pool(d);
+    struct suspect *s = find(l, source);
+    if (s != NULL && s->barred_until.ms == 0 && now.ms < s->handover_until.ms)
+        bar(l, s, pr_mono_add(now, BARRED_MS));
     bool works = d->idle + d->busy > 0 || d->pushback.others_work;
     if (c->ops == NULL || source.len == 0 || d->reach.looks_up || works || dlv_source_is_blamed(d))
         return;
-    struct suspect *s = find(l, source);
     if (s == NULL) {
         s = pr_new(struct suspect);
         s->due = now;
@@ -179,6 +182,7 @@ void dlv_source_probe_failed(struct dlv_lane *l, pr_mono now)
         c->ops->dead(c->data, pr_buf_slice(&s->source), pr_buf_slice(&s->error));
     if (s->state == CONFIRMING) {
         s->state = DEAD;
+        s->handover_until = pr_mono_add(now, HANDOVER_MS);
         c->next_check = now;
         bar(l, s, pr_mono_add(now, BARRED_MS));
     }
