@@ -164,13 +164,21 @@ static uint32_t paused_for_ms(const struct mail_throttle *t, int64_t now)
     return t->state == THROTTLE_PAUSED ? (uint32_t)PR_MIN(now - t->since, (int64_t)HOUR_MS) : 0;
 }
 
+/* The level has passed its trial, and twice that has gained little. A low limit shows this after very few messages. */
+static bool doubling_has_failed(const struct mail_throttle *t, uint32_t rate)
+{
+    return t->state == THROTTLE_PACED && t->doublings > 0 && rate >= t->level - t->level / 8 &&
+           rate < t->level + t->level / 3;
+}
+
 /* The receiver has deferred near the last level again, or has ended a rise with too short a pause to distort `rate`. */
 static bool is_confirmed(const struct mail_throttle *t, uint32_t rate, uint32_t before, uint32_t paused_ms)
 {
     bool telling = longest(t).taken >= 2 * SAMPLE || paused_ms >= STEP_MAX_MS / 2 || t->confirmed_ms != 0;
     bool near = rate > t->level - t->level / 4 && rate < t->level + t->level / 3;
     bool ends_rise = before != 0 && rate > PR_MAX(t->level, before / 3) && 4 * (float)paused_ms < t->busy.ms;
-    return was_busy(t) && telling && (near || ends_rise);
+    bool tried = (uint64_t)t->trial_ms * t->level / HOUR_MS >= SAMPLE / 2; /* fewer messages may pass by chance */
+    return was_busy(t) && (telling ? near || ends_rise : tried && doubling_has_failed(t, rate));
 }
 
 /* A doubling that fails costs another pause, so it waits for that long, and twice as long after each further cut.
@@ -194,7 +202,8 @@ static void slow_down(struct mail_throttle *t, uint32_t rate, int64_t now)
     bool confirms = is_confirmed(t, rate, before, paused_ms);
     if (confirms) /* one long pause may be an outage, but two are a quota */
         step_max_ms = PR_MAX(PR_MAX(step_max_ms, t->step_ms), PR_MAX(paused_ms / 2, EVIDENCE * HOUR_MS / rate));
-    bool helped = longest(t).taken >= 2 * SAMPLE && rate >= t->level - t->level / MARGIN;
+    bool helped =
+        (longest(t).taken >= 2 * SAMPLE && rate >= t->level - t->level / MARGIN) || doubling_has_failed(t, rate);
     t->futile_cuts =
         before == 0 || helped || paused_ms > THROTTLE_PAUSE_MAX_MS / 2 ? 0 : (uint16_t)(t->futile_cuts + 1);
     t->confirmed_ms = confirms ? PR_MIN(t->confirmed_ms + cycle_ms, (uint32_t)HOUR_MS) : 0;

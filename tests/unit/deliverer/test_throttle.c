@@ -65,6 +65,32 @@ static unsigned offer_to_quota(struct run *r, int minutes)
     return deferred;
 }
 
+/* The host takes so many in the second that begins with a message. Returns the percentage that it has deferred. */
+static unsigned offer_to_low_limit(struct run *r, unsigned per_second, unsigned messages)
+{
+    unsigned deferred = 0, n = 0;
+    int64_t second_ends = 0;
+    for (unsigned i = 0; i < messages; i++) {
+        r->now += HOUR_MS / (rate(r) == 0 ? FULL_PER_HOUR : PR_MIN(rate(r), (uint32_t)FULL_PER_HOUR));
+        n = r->now < second_ends ? n + 1 : 1;
+        second_ends = n == 1 ? r->now + 1000 : second_ends;
+        deferred += n > per_second;
+        pr_throttle_step(&r->t, n <= per_second, &(struct mail_pushback){.throttled = n > per_second}, true, r->now);
+        assert_int_not_equal(r->t.state, THROTTLE_TOLERANT);
+    }
+    return 100 * deferred / messages;
+}
+
+static void test_a_low_limit_is_found_and_kept(void **state)
+{
+    (void)state;
+    for (unsigned per_second = 1; per_second <= 3; per_second++) {
+        struct run r = {0};
+        assert_in_range(offer_to_low_limit(&r, per_second, 300), 1, per_second == 1 ? 14 : 10);
+        assert_in_range(r.now * per_second, 1, 400 * 1000);
+    }
+}
+
 static void test_hiccups_in_a_trickle_teach_no_rate(void **state)
 {
     struct run r = {0};
@@ -220,6 +246,7 @@ int main(void)
         cmocka_unit_test(test_a_trickle_does_not_dilute_the_rate_of_a_mailing),
         cmocka_unit_test(test_quiet_minutes_are_no_part_of_a_pause),
         cmocka_unit_test(test_an_unconfirmed_rate_doubles),
+        cmocka_unit_test(test_a_low_limit_is_found_and_kept),
         cmocka_unit_test(test_a_confirmed_rate_holds_and_outlasts_an_outage),
         cmocka_unit_test(test_a_back_off_does_not_hold_a_mailing_to_a_trickle),
         cmocka_unit_test(test_deferrals_at_random_cost_little),
