@@ -27,8 +27,15 @@ bool dlv_gcra_take(struct dlv_gcra *g, pr_mono now)
     if (g->count != 0 && g->tat_us > t + g->tolerance_us)
         return false;
     g->tat_us = (g->tat_us > t ? g->tat_us : t) + g->interval_us;
+    g->previous_us = g->last_us;
     g->last_us = t;
     return true;
+}
+
+void dlv_gcra_refund(struct dlv_gcra *g)
+{
+    g->tat_us -= g->interval_us;
+    g->last_us = g->previous_us;
 }
 
 pr_mono dlv_gcra_next(const struct dlv_gcra *g)

@@ -187,6 +187,12 @@ uint64_t dlv_lane_wait_ms(struct dlv_job *job, const struct dlv_trait_names *m, 
     return job->urgent ? 0 : dlv_groups_wait_ms(&job->dest->pushback.rates, m, now, ret_group);
 }
 
+void dlv_lane_refund_turn(struct dlv_lane *l, struct dlv_conn *conn)
+{
+    dlv_gcra_refund(&conn->dest->rate);
+    dlv_dest_touch(l, conn->dest);
+}
+
 bool dlv_dest_is_stalled(const struct dlv_dest *d, pr_mono now)
 {
     return d->pushback.worked_at.ms == 0 || pr_mono_since(now, d->pushback.worked_at) / 2 > THROTTLE_PAUSE_MAX_MS;

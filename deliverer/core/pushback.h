@@ -13,6 +13,9 @@
 
 enum { DLV_SPARED_MAX = 4 }; /* sessions of a job that do not count */
 
+/* The job that this connection has just taken was not sent, so the next one gets its turn under the rate. */
+void dlv_lane_refund_turn(struct dlv_lane *l, struct dlv_conn *conn);
+
 /* From now on the usual time-outs apply. An early one during the TLS handshake would lead to cleartext. */
 static inline void dlv_lane_heard(struct dlv_conn *conn) { conn->use.heard = true; }
 /* A new connection has failed before it was ready. True: the host only wants no more of them, so fail no job. */

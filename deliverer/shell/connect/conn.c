@@ -310,13 +310,14 @@ static bool is_cancelled(const struct job *job, struct dlv_verdict *ret)
     return job->core.cancelled;
 }
 
-static void start_job(struct conn *c, struct job *job)
+/* False: nothing was sent. */
+static bool start_job(struct conn *c, struct job *job)
 {
     struct dlv_client_event ev = {.type = DLV_EV_MAIL, .mail = &job->mail};
     struct dlv_verdict v;
     pr_mono now = pr_clock_now().mono;
     if (!dlv_contents_open(c->w, job, now))
-        return;
+        return false;
     job->conn = c;
     c->used = true;
     if (job->started.ms == 0)
@@ -324,10 +325,11 @@ static void start_job(struct conn *c, struct job *job)
     if (is_cancelled(job, &v) || is_harmful(c, job, &v) || is_late(job, &v) || !prepare(c, job, &v) || dlv_must_wait(c->w, job, &v)) {
         dlv_mail_decide_rest(&job->mail, &v);
         dlv_job_report(c->w, job, NULL);
-        return;
+        return false;
     }
     job->mail.last = dlv_lane_is_last(c->w->lane, &job->core, job->started);
     step(c, &ev);
+    return true;
 }
 
 /* Sends QUIT: the connection has carried as many mails as it may. */
@@ -348,12 +350,13 @@ static void feed(struct conn *c)
         return;
     struct job *brought = dlv_other_host_bring(c);
     if (brought != NULL)
-        start_job(c, brought);
+        (void)start_job(c, brought);
     while (c->other_host == NULL && c->client != NULL && dlv_client_can_take(c->client)) {
         struct dlv_job *core = dlv_lane_take(w->lane, &c->core, pr_clock_now().mono);
         if (core == NULL)
             break;
-        start_job(c, job_of(core));
+        if (!start_job(c, job_of(core)))
+            dlv_lane_refund_turn(w->lane, &c->core);
     }
     if (c->client == NULL || !dlv_client_idle(c->client))
         return;

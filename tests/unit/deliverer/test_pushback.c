@@ -220,6 +220,25 @@ static void test_a_low_rate_opens_one_connection(void **state)
     world_end(&w);
 }
 
+static void test_mail_that_is_not_tried_uses_no_turn(void **state)
+{
+    struct world w;
+    (void)state;
+    world_open(&w, 1);
+    grant_limited(&w, 1, 60, UINT64_C(3600000));
+    struct dlv_job *paused = started(&w), *probe = job_send(&w, 0, 5), *third = job_send(&w, 0, 5);
+    struct dlv_conn *conn = paused->conn;
+    dlv_lane_done(w.lane, paused, DLV_SITE_UNTOUCHED, TEXT);
+    dlv_lane_refund_turn(w.lane, conn);
+    grant_limited(&w, 1, 30, UINT64_C(3600000));
+    dlv_lane_idle(w.lane, conn, w.now);
+    turn(&w);
+    assert_int_equal(probe->phase, DLV_PHASE_STARTED);
+    assert_false(reply(&w, probe, DLV_SIGN_DELIVERED, USUAL));
+    assert_int_equal(third->phase, DLV_PHASE_READY);
+    world_end(&w);
+}
+
 static void test_one_crowded_domain_closes_no_working_connection(void **state)
 {
     struct world w;
@@ -325,6 +344,7 @@ int main(void)
         TEST(test_a_throttled_group_is_slowed_alone),
         TEST(test_a_newcomer_is_exempt_unless_the_limit_is_shared),
         TEST(test_a_low_rate_opens_one_connection),
+        TEST(test_mail_that_is_not_tried_uses_no_turn),
         TEST(test_login_codes_overtake_but_not_for_ever),
         TEST(test_silence_beside_other_lanes_is_a_refusal_once),
         TEST(test_only_a_silent_host_is_given_up_early),
