@@ -222,7 +222,7 @@ threads() {
 
 search() {
     local i verdict log command
-    build release simulations || return
+    build release simulations "${programs[@]}" || return
     stage "fresh seeds for $minutes min"
     for ((i = 0; i < jobs; i++)); do
         { tests/sim/search.py build/release $((minutes * 60)) "$results" || echo "failed /dev/null the search"; } &
