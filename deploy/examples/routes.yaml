@@ -42,6 +42,7 @@ routes:
 routing:
   recipient_tables: [transport]
   sender_tables: [relays]
+  # follow_changes: true
 
 tables:
   - name: transport

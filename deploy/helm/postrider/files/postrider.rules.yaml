@@ -272,6 +272,16 @@ groups:
           summary: "{{ $value }} times another host wants no mail from one of our addresses"
           description: "`postrider backoff list` lists them with the refusals. Nothing is returned to senders because of it: transactional mail leaves from another source of its pool, and all other mail waits."
           runbook_url: docs/runbooks.md#a-source-ip-is-blocked
+      - alert: PostriderMailRefused
+        expr: >-
+          sum by (namespace) (postrider_problems{kind="mail_refused"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A destination refuses all mail, or all mail of one sender"
+          description: "`postrider status` names it and quotes its reply."
+          runbook_url: docs/runbooks.md#a-destination-refuses-all-mail
       - alert: PostriderProviderDeferring
         expr: >-
           sum by (namespace) (postrider_problems{kind="provider_deferring"}) > 0
