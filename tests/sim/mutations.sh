@@ -315,7 +315,7 @@ change "each scheduler keeps the deliverer that came first" scheduler/bus/bus_cl
 delay_notices=(scheduler/shard/reports/shard_dsn.c 'MAIL_DSN_DELAY && !asked' 'MAIL_DSN_DELAY && asked')
 month "list mail causes delay notices" notice "${delay_notices[@]}"
 month "delay notices use up the budget" expired "${delay_notices[@]}" \
-    'sched_shard_warmup_exempt(s, source_of(s, msg, c))' 'source_of(s, msg, c)'
+    'sched_shard_mark_notice(s, source_of(s, msg, c))' 'source_of(s, msg, c)'
 month "a budget keeps no room for login codes" late-code scheduler/core/warmup_volume.c \
     'amount * RESERVE_PERCENT_MAX' 'amount * 0'
 month "the warm-up follows the date" burst scheduler/core/warmup_volume.c \

@@ -1,6 +1,7 @@
 #include "scheduler/shard/limits/shard_pool_changes.h"
 
 #include "common/wire/version.h"
+#include "scheduler/shard/limits/shard_pools.h"
 #include "scheduler/shard/limits/shard_room.h"
 #include "scheduler/shard/limits/shard_warmup.h"
 #include "scheduler/shard/mail/shard_results.h"
@@ -8,48 +9,15 @@
 #include "scheduler/shard/shard_flows.h"
 #include "scheduler/shard/shard_parts.h"
 
-/* Earlier versions read the hash as the source of an unknown pool, and ignore it. */
-#define MEMBERS "="
-enum { HASHES = 100000, DRAWN_LEN_MAX = 160 };
-
 struct move {
     struct sched_issue issue;
     struct pr_slice drawn;
 };
 
 struct shard_pool_changes {
-    struct pr_map members; /* name of a pool -> hash of its members */
     SHARD_ARRAY(struct move) moves;
     struct pr_arena texts; /* of the moves */
 };
-
-/* Returns the hash of the present members of these pools. *ret_noted is left alone if the text has no hash. */
-static uint64_t members_of(const struct shard *s, struct pr_slice drawn, uint64_t *ret_noted)
-{
-    uint64_t hash = 0;
-    while (drawn.len > 0) {
-        struct pr_slice value, pool = pr_slice_cut(pr_slice_cut(drawn, ',', &drawn), '/', &value);
-        if (pr_slice_eq_str(pool, MEMBERS))
-            (void)!pr_parse_u64(value, HASHES, ret_noted);
-        hash += (uintptr_t)pr_map_get_str(&s->pool_changes->members, pool);
-    }
-    return hash % HASHES;
-}
-
-void sched_shard_note_members(const struct shard *s, struct pr_buf *drawn)
-{
-    if (!s->config->routing.follow_changes || drawn->len == 0 || drawn->len > DRAWN_LEN_MAX)
-        return;
-    uint64_t hash = members_of(s, pr_buf_slice(drawn), &(uint64_t){0});
-    pr_buf_str(drawn, "," MEMBERS "/");
-    pr_buf_u64(drawn, hash);
-}
-
-static bool is_outdated(const struct shard *s, struct pr_slice drawn)
-{
-    uint64_t noted = HASHES, present = members_of(s, drawn, &noted);
-    return noted != HASHES && noted != present;
-}
 
 /* Empty: the message cannot be read, which building its job will report. */
 static struct pr_slice draw_again(struct shard *s, const struct flow_entry *f, const struct sched_ref *ref)
@@ -80,7 +48,7 @@ bool sched_shard_pool_change_withholds(struct shard *s, const struct sched_issue
     if (s->config->n_pools == 0 || !s->config->routing.follow_changes || issue->row.attempt > 0)
         return false;
     const struct flow_entry *f = pr_map_get(&s->flow_ids, issue->row.flow);
-    if (f == NULL || !is_outdated(s, f->pool) || sched_shard_warmup_is_exempt(s, f) ||
+    if (f == NULL || !sched_shard_sources_outdated(s, f->pool) || sched_shard_warmup_is_exempt(s, f) ||
         !sched_shard_may_use(s, WIRE_LEVEL_ISOLATION))
         return false;
     struct pr_slice drawn = draw_again(s, f, &issue->ref);
@@ -108,31 +76,17 @@ static void turn(struct shard *s)
     pr_arena_fini(&x->texts);
 }
 
-static void hash_members(struct shard *s)
-{
-    struct pr_map *members = &s->pool_changes->members;
-    pr_map_fini(members);
-    pr_map_init(members, 0);
-    for (size_t i = 0; i < s->config->n_pools; i++) {
-        const struct pr_conf_pool *p = &s->config->pools[i];
-        uint64_t hash = 0;
-        for (size_t k = 0; k < p->n_members; k++)
-            if (p->members[k].weight > 0)
-                hash += pr_hash(pr_slice_str(p->members[k].source->name), 0);
-        (void)pr_map_put_str(members, pr_slice_str(p->name), (void *)(uintptr_t)(hash % HASHES + 1));
-    }
-}
-
 static void forget(struct shard *s)
 {
     struct shard_pool_changes *x = s->pool_changes;
-    pr_map_fini(&x->members);
     pr_free(x->moves.items);
     pr_arena_fini(&x->texts);
     *x = (struct shard_pool_changes){0};
 }
 
 const struct shard_part sched_shard_pool_changes_part = {
-    SHARD_STATE(pool_changes), .fini = forget,      .take_over = hash_members,
-    .configure = hash_members, .step_down = forget, .turn = turn,
+    SHARD_STATE(pool_changes),
+    .fini = forget,
+    .step_down = forget,
+    .turn = turn,
 };

@@ -7,8 +7,6 @@
 
 #include "scheduler/shard/shard_internal.h"
 
-/* Appends the hash to what pr_config_draw has written. */
-void sched_shard_note_members(const struct shard *s, struct pr_buf *drawn);
 /* True: the job is not sent, and its message moves to another source at the end of the turn. */
 bool sched_shard_pool_change_withholds(struct shard *s, const struct sched_issue *issue);
 

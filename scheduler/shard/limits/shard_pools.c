@@ -1,17 +1,78 @@
 /* Chooses the sources of a new message from its pool. */
+#include "scheduler/shard/limits/shard_pools.h"
+
+#include "common/conf/delivery/pool_relay.h"
 #include "common/mail/address.h"
-#include "scheduler/shard/limits/shard_pool_changes.h"
-#include "scheduler/shard/limits/shard_warmup.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_flows.h"
 #include "scheduler/shard/shard_parts.h"
 
-enum { PERIOD_MS = 10 * 60 * 1000, COUNTERS = 1 << 18, SAME_SOURCE = 8 };
+enum { PERIOD_MS = 10 * 60 * 1000, COUNTERS = 1 << 18, SAME_SOURCE = 8, HASHES = 100000, DRAWN_LEN_MAX = 160 };
+#define MEMBERS "=" /* stands where the name of a pool would, before the hash of the members */
 
 struct shard_pools {
     uint64_t period;
     uint8_t messages[COUNTERS]; /* by the hash of the domain */
+    struct pr_map members;      /* name of a pool -> hash of its members */
 };
+
+/* Returns the hash of the present members of these pools. *ret_noted is left alone if the text has no hash. */
+static uint64_t members_of(const struct shard *s, struct pr_slice drawn, uint64_t *ret_noted)
+{
+    uint64_t hash = 0;
+    while (drawn.len > 0) {
+        struct pr_slice value, pool = pr_slice_cut(pr_slice_cut(drawn, ',', &drawn), '/', &value);
+        if (pr_slice_eq_str(pool, MEMBERS))
+            (void)!pr_parse_u64(value, HASHES, ret_noted);
+        hash += (uintptr_t)pr_map_get_str(&s->pools->members, pool);
+    }
+    return hash % HASHES;
+}
+
+static void note_members(const struct shard *s, struct pr_buf *drawn)
+{
+    if (!s->config->routing.follow_changes || drawn->len == 0 || drawn->len > DRAWN_LEN_MAX)
+        return;
+    uint64_t hash = members_of(s, pr_buf_slice(drawn), &(uint64_t){0});
+    pr_buf_str(drawn, "," MEMBERS "/");
+    pr_buf_u64(drawn, hash);
+}
+
+bool sched_shard_sources_outdated(const struct shard *s, struct pr_slice drawn)
+{
+    uint64_t noted = HASHES, present = members_of(s, drawn, &noted);
+    return noted != HASHES && noted != present;
+}
+
+static void hash_members(struct shard *s)
+{
+    struct pr_map *members = &s->pools->members;
+    pr_map_fini(members);
+    pr_map_init(members, 0);
+    for (size_t i = 0; i < s->config->n_pools; i++) {
+        const struct pr_conf_pool *p = &s->config->pools[i];
+        uint64_t hash = 0;
+        for (size_t k = 0; k < p->n_members; k++)
+            if (p->members[k].weight > 0)
+                hash += pr_hash(pr_slice_str(p->members[k].source->name), 0);
+        (void)pr_map_put_str(members, pr_slice_str(p->name), (void *)(uintptr_t)(hash % HASHES + 1));
+    }
+}
+
+struct pr_slice sched_shard_pin_sources(struct pr_slice drawn)
+{
+    size_t last = pr_slice_rfind(drawn, ',');
+    bool noted = last != SIZE_MAX && pr_slice_starts(pr_slice_from(drawn, last + 1), PR_SLICE_LIT(MEMBERS "/"));
+    return noted ? pr_slice_head(drawn, last) : drawn;
+}
+
+struct pr_slice sched_shard_mark_notice(struct shard *s, struct pr_slice drawn)
+{
+    bool matters = s->warmup != NULL || pr_config_has_pool_relays(s->config);
+    if (!matters || !s->config->delivery.warmup_by_volume || drawn.len + strlen(SHARD_NOTICE_MARK) > CMD_NAME_MAX)
+        return drawn;
+    return pr_arena_format(&s->turn, "%.*s" SHARD_NOTICE_MARK, PR_SLICE_ARG(drawn));
+}
 
 /* Spread over a pool, each message for a small domain would need a flow and a connection of its own. All shards draw
  * the same source for the first ones, by weight, so the weights hold over many domains as they do for a large one. */
@@ -55,10 +116,13 @@ struct pr_slice sched_shard_draw_sources(struct shard *s, const struct wire_enqu
         ask.sender_domain = pr_arena_take(&s->turn, &domain);
     }
     pr_config_draw(s->config, &ask, &drawn);
-    sched_shard_note_members(s, &drawn);
+    note_members(s, &drawn);
     struct pr_slice sources = pr_arena_take(&s->turn, &drawn);
     /* A relay accepts any recipient, so it must not answer a callout. */
-    return e.kind == MAIL_KIND_CALLOUT ? sched_shard_warmup_exempt(s, sources) : sources;
+    return e.kind == MAIL_KIND_CALLOUT ? sched_shard_mark_notice(s, sources) : sources;
 }
 
-const struct shard_part sched_shard_pools_part = {SHARD_STATE(pools)};
+static void fini(struct shard *s) { pr_map_fini(&s->pools->members); }
+
+const struct shard_part sched_shard_pools_part = {SHARD_STATE(pools), .fini = fini, .take_over = hash_members,
+                                                  .configure = hash_members};

@@ -15,6 +15,7 @@
 #include "common/conf/delivery/warmup.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/limits/budget_rows.h"
+#include "scheduler/shard/limits/shard_pools.h"
 #include "scheduler/shard/limits/shard_quota.h"
 #include "scheduler/shard/limits/shard_silence.h"
 #include "scheduler/shard/shard_clock.h"
@@ -23,7 +24,6 @@
 #include "scheduler/state/stop_book.h"
 
 enum { FLOWS_PER_TURN = 256, FLOWS_PER_SECOND = 20000, REMIND_MS = 10000, TRIED_MARK = 0x1d };
-#define NOTICE_MARK ",~notice" /* among drawn sources it names no pool, so older versions ignore it */
 
 /* Exists while this node leads the shard and there are new sources. */
 struct shard_warmup {
@@ -125,17 +125,9 @@ struct pr_slice sched_shard_warmup_pool(struct shard *s, uint32_t flow_id, struc
 
 void sched_shard_warmup_parse(struct flow_entry *f, struct pr_slice pool) { f->pool = pr_slice_cut(pool, TRIED_MARK, &f->tried); }
 
-struct pr_slice sched_shard_warmup_exempt(struct shard *s, struct pr_slice drawn)
-{
-    bool matters = s->warmup != NULL || pr_config_has_pool_relays(s->config);
-    if (!matters || !s->config->delivery.warmup_by_volume || drawn.len + strlen(NOTICE_MARK) > CMD_NAME_MAX)
-        return drawn;
-    return pr_arena_format(&s->turn, "%.*s" NOTICE_MARK, PR_SLICE_ARG(drawn));
-}
-
 bool sched_shard_warmup_is_exempt(const struct shard *s, const struct flow_entry *f)
 {
-    return s->config->delivery.warmup_by_volume && pr_slice_iends(f->pool, PR_SLICE_LIT(NOTICE_MARK));
+    return s->config->delivery.warmup_by_volume && pr_slice_iends(f->pool, PR_SLICE_LIT(SHARD_NOTICE_MARK));
 }
 
 static bool is_accepted(const struct wire_result *r)

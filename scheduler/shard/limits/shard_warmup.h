@@ -22,8 +22,7 @@ bool sched_shard_warmup_spent(struct shard *s, const struct flow_entry *f, const
 struct pr_slice sched_shard_warmup_pool(struct shard *s, uint32_t flow_id, struct pr_slice source, bool heard);
 /* Sets the flow's `pool` and `tried` from such a text. */
 void sched_shard_warmup_parse(struct flow_entry *f, struct pr_slice pool);
-/* The drawn sources of a notice that we have written, marked so that it needs no budget. In s->turn, or borrowed. */
-struct pr_slice sched_shard_warmup_exempt(struct shard *s, struct pr_slice drawn);
+/* True: the flow holds notices (sched_shard_mark_notice). */
 bool sched_shard_warmup_is_exempt(const struct shard *s, const struct flow_entry *f);
 /* Counts what a host has accepted. Call it before sched_result. */
 void sched_shard_warmup_result(struct shard *s, uint32_t flow_id, const struct wire_result *r);

@@ -12,7 +12,7 @@
 #include "common/mail/address.h"
 #include "common/mail/returns.h"
 #include "common/mail/routing_key.h"
-#include "scheduler/shard/limits/shard_warmup.h"
+#include "scheduler/shard/limits/shard_pools.h"
 #include "scheduler/shard/mail/shard_unpack.h"
 #include "scheduler/shard/reports/shard_history.h"
 #include "scheduler/shard/shard_batch.h"
@@ -52,7 +52,7 @@ static struct pr_slice source_of(struct shard *s, const struct qread_msg *msg, c
     for (uint32_t g = 0; g < c->n_groups; g++)
         to[g] = (struct wire_enqueue_group){.domain = c->groups[g].domain, .encoded = c->groups[g].encoded, .n_rcpts = c->groups[g].n_rcpts};
     struct wire_enqueue_item it = {.tenant = msg->tenant, .envelope = c->envelope, .groups = to, .n_groups = c->n_groups};
-    struct pr_slice drawn = sched_shard_draw_sources(s, &it), routes;
+    struct pr_slice drawn = sched_shard_pin_sources(sched_shard_draw_sources(s, &it)), routes;
     struct pr_buf b = {0};
     (void)pr_slice_cut(drawn, ',', &routes);
     pr_buf_add(&b, pr_slice_head(msg->pool, pr_slice_find(msg->pool, ',')));
@@ -158,7 +158,7 @@ static struct cmd_enqueue *dsn_command(struct shard *s, const struct qread_msg *
                               .body = content,
                               .groups = encode_groups(s, &e, now.wall.ms),
                               .n_groups = (uint32_t)e.n_groups};
-    c->pool = sched_shard_warmup_exempt(s, source_of(s, msg, c));
+    c->pool = sched_shard_mark_notice(s, source_of(s, msg, c));
     pr_buf_fini(&sender);
     return c;
 }
