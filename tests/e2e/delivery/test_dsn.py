@@ -344,11 +344,8 @@ def test_success(shared, domain, mx, lmtp):
     """A sender who asked for it gets one success report for each recipient whose next host sends none."""
     host = mx(shared, lmtp=lmtp, extensions=PLAIN)
     if lmtp:
-        reloads = lambda: shared.admin("deliverer").metrics().sum("postrider_config_reloads_total", result="ok")
-        before = reloads()
         shared.write_config({"routes": [{"domain": domain, "via": f"lmtp:[{host.host}]:{shared.smtp_port}"}]})
-        shared.processes["deliverer"].signal(SIGHUP)
-        wait_until(lambda: reloads() == before + 1, 20, "the route")
+        Cli(shared).ok("config", "apply")
     else:
         shared.dns.mx(domain, (10, f"m.{domain}", host.host))
     back = f"back.{domain}@src.example"

@@ -216,7 +216,7 @@ static void test_session_and_gate(void **state)
 
     struct gate_group group = {"tenant shop", 1, 2, 3, 4};
     struct gate_want want = {PR_SLICE_LIT("d"), PR_SLICE_LIT("p"), 3, 20, 11, 5, 1, PR_SLICE_LIT("refused"), 90000, true, true, MAIL_REACH_PROBING, 2,
-                                  {true, 0}, {1, 2, 3, 4, 5, 6, 7, 8, 9, true, {&group, 1}}};
+                                  {true, 0}, {1, 2, 3, 4, 5, 6, 7, 8, 9, true, {&group, 1}, 10}};
     in = (struct wire_msg){.type = WIRE_GATE_REQ, .gate_req = {11, 1ULL << 40, 6, true, &want, 1}};
     assert_int_equal(round_trip(&w, &in, &out), 0);
     assert_int_equal(out.gate_req.shard, 11);
