@@ -11,6 +11,8 @@ enum {
     IGNORED_TIMES = 4,        /* the usual time until a connection is ready */
     EXCUSES_MAX = 4,          /* for a job that has no connection to wait for */
     CLEAN_RUN = 16,           /* after that, a deferral on a new connection is suspicious by itself */
+    EARLY_RETRIES = 4,
+    EARLY_RETRY_MS = 15000, /* the first one; each further one waits four times as long */
 };
 
 static uint32_t average(uint64_t mean, uint64_t ms) { return (uint32_t)(mean == 0 ? ms : (7 * mean + ms) / 8); }
@@ -196,6 +198,16 @@ void dlv_lane_refund_turn(struct dlv_lane *l, struct dlv_conn *conn)
 bool dlv_dest_is_stalled(const struct dlv_dest *d, pr_mono now)
 {
     return d->pushback.worked_at.ms == 0 || pr_mono_since(now, d->pushback.worked_at) / 2 > THROTTLE_PAUSE_MAX_MS;
+}
+
+/* Early retries use up the short intervals of the schedule, so they go on even if the host stalls. */
+uint64_t dlv_dest_early_retry_ms(const struct dlv_dest *d, uint32_t attempt, uint64_t age_ms, pr_mono now)
+{
+    if (attempt == 0 || attempt > EARLY_RETRIES)
+        return 0;
+    uint64_t ms = (uint64_t)EARLY_RETRY_MS << (2 * (attempt - 1));
+    bool was_early = attempt > 1 && age_ms >= ms / 4 && age_ms < ms;
+    return was_early || !dlv_dest_is_stalled(d, now) ? ms : 0;
 }
 
 bool dlv_dest_is_shut_out(const struct dlv_dest *d)

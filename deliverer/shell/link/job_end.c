@@ -8,6 +8,7 @@
 #include "deliverer/shell/connect/relay_failure.h"
 #include "deliverer/shell/connect/recording.h"
 #include "deliverer/shell/connect/streaks.h"
+#include "deliverer/shell/connect/surplus.h"
 #include "deliverer/shell/link/jobs.h"
 #include "deliverer/shell/link/outages.h"
 #include "deliverer/shell/link/silences.h"
@@ -111,6 +112,8 @@ void dlv_job_report(struct dlv_worker *w, struct job *job, struct conn *conn)
     if (conn != NULL && job->again_ms == 0 &&
         job->envelope.kind != MAIL_KIND_CALLOUT) { /* not for faults of this machine */
         job->again_ms = dlv_streaks_count(conn, job);
+        if (job->again_ms == 0)
+            job->again_ms = dlv_surplus_retry_ms(conn, job);
         filter_statuses(w, job);
     }
     if (w->set->config->soft_bounce && job->envelope.kind != MAIL_KIND_CALLOUT)
