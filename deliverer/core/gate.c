@@ -102,6 +102,8 @@ static bool has_feedback(const struct dlv_dest *d)
     return d->ok > 0 || has_bad_news(d) || (d->pushback.news.answered > 0 && d->rate.count != 0);
 }
 
+static bool urgent_waits(const struct dlv_dest *d) { return dlv_credit_urgent(d) || dlv_pushback_holds_urgent(d); }
+
 void dlv_gate_settle(struct dlv_lane *l, struct dlv_dest *d, pr_mono now)
 {
     uint32_t wants = dlv_gate_wants(l, d);
@@ -115,7 +117,7 @@ void dlv_gate_settle(struct dlv_lane *l, struct dlv_dest *d, pr_mono now)
     /* The gate lends more when the host has accepted all connections, and they have had successes or hang. */
     bool cramped = wants > d->slots && d->slots > 0 && d->pushback.accepted == d->slots;
     bool proven = cramped && (d->pushback.told_accepted < d->slots || (feedback && d->growing && d->ok > d->slots / 2));
-    bool urgent = dlv_credit_urgent(d);
+    bool urgent = urgent_waits(d);
     bool opens = d->openings.wanted > 0 && d->openings.told == 0;
     if ((urgent && !d->told_urgent && d->slots == 0) || opens || more || none || reach || shrunk || proven || (feedback && has_bad_news(d)))
         note(d, true);
@@ -154,7 +156,7 @@ static void fill(const struct dlv_lane *l, struct dlv_dest *d, struct dlv_want *
     d->told_open = dest_open(d);
     d->told_ack = d->acked_seq;
     d->reach.told = dlv_reach_state(l, d, d->told_wants);
-    d->told_urgent = dlv_credit_urgent(d);
+    d->told_urgent = urgent_waits(d);
     d->openings.told = d->openings.wanted;
     d->pushback.told_accepted = d->pushback.accepted;
     pr_list_remove(&d->news);

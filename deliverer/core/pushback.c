@@ -212,7 +212,7 @@ uint64_t dlv_dest_early_retry_ms(const struct dlv_dest *d, uint32_t attempt, uin
 
 bool dlv_dest_is_shut_out(const struct dlv_dest *d)
 {
-    return d->pushback.deferring && d->rate.interval_us / 1000 >= THROTTLE_PAUSE_MAX_MS;
+    return d->pushback.deferring && d->rate.interval_us / 1000 >= THROTTLE_URGENT_PAUSE_MAX_MS;
 }
 
 enum surplus { SURPLUS_NO, SURPLUS_PERHAPS, SURPLUS_YES };
@@ -287,6 +287,19 @@ struct mail_pushback dlv_pushback_report(struct dest_pushback *p)
     news.groups = dlv_groups_report(&p->rates);
     p->news = (struct mail_pushback){0};
     return news;
+}
+
+bool dlv_pushback_holds_urgent(const struct dlv_dest *d)
+{
+    if (!d->pushback.deferring || d->rate.count == 0)
+        return false;
+    for (const struct pr_list *way = d->ways.next; way != &d->ways; way = way->next) {
+        const struct pr_list *ready = &pr_list_entry(way, const struct dlv_way, of_dest)->ready, *it = ready->next;
+        for (int i = 0; i < 2 && it != ready; i++, it = it->next)
+            if (pr_list_entry(it, const struct dlv_job, link)->urgent)
+                return true;
+    }
+    return false;
 }
 
 /* The silent hosts of one way must not keep the window from growing for the others. */

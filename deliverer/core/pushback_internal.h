@@ -29,6 +29,8 @@ void dlv_pushback_closed(struct dlv_conn *conn);
 /* Call it before d->slots changes. */
 void dlv_pushback_granted(struct dlv_dest *d, const struct dlv_grant *g);
 struct mail_pushback dlv_pushback_report(struct dest_pushback *p);
+/* The host defers, and a transactional job is next in line or behind the probe. */
+bool dlv_pushback_holds_urgent(const struct dlv_dest *d);
 /* True: *ret is an action. */
 bool dlv_pushback_plan(struct dlv_dest *d, struct dlv_lane_action *ret, pr_mono now);
 pr_mono dlv_pushback_deadline(const struct dlv_dest *d, pr_mono now);

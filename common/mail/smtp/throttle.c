@@ -42,11 +42,22 @@ static void move(struct mail_throttle *t, enum throttle_state to, const char *re
     t->relapsed = t->since != 0 && now - t->since < MINUTE_MS;
     t->state = to;
     t->reason = reason;
+    t->urgent = false;
     t->since = now;
     t->excess = t->in_a_row = 0;
     t->passed = 0;
     if (to != THROTTLE_PAUSED)
         t->doublings = 0;
+}
+
+void pr_throttle_hurry(struct mail_throttle *t) { t->urgent = t->state == THROTTLE_PAUSED; }
+
+/* Most pauses end with a quota's minute, and a login code is of use for only a few more. */
+static uint32_t urgent_pause_max_ms(int64_t paused_ms)
+{
+    if (paused_ms >= PATIENCE_MS)
+        return THROTTLE_URGENT_PAUSE_MAX_MS;
+    return paused_ms < THROTTLE_PAUSE_MAX_MS ? 8 * 1000 : 16 * 1000;
 }
 
 /* It doubles after every second probe. */
@@ -55,7 +66,7 @@ static uint32_t pause_ms(const struct mail_throttle *t, int64_t now)
     uint32_t ms = 2 * 1000;
     while (ms < THROTTLE_PAUSE_MAX_MS && 4 * (int64_t)ms <= now - t->since)
         ms *= 2;
-    return ms;
+    return t->urgent ? PR_MIN(ms, urgent_pause_max_ms(now - t->since)) : ms;
 }
 
 static int64_t rises_by(const struct mail_throttle *t, int64_t now)

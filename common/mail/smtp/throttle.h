@@ -18,7 +18,7 @@ enum throttle_state {
     THROTTLE_TOLERANT, /* slowing down has not helped, so it takes many more deferrals */
     THROTTLE_STATE_NR
 };
-enum { THROTTLE_SAMPLES = 5, THROTTLE_PAUSE_MAX_MS = 64 * 1000 };
+enum { THROTTLE_SAMPLES = 5, THROTTLE_PAUSE_MAX_MS = 64 * 1000, THROTTLE_URGENT_PAUSE_MAX_MS = 48 * 1000 };
 
 struct mail_throttle {
     enum throttle_state state;
@@ -28,6 +28,7 @@ struct mail_throttle {
     uint32_t excess;                /* deferrals above the tolerated share */
     bool credible;     /* deferrals without a reason count: the host has taken such mail, so it does not greylist all */
     bool relapsed;     /* the pause came soon after the last change, as with steady mail a little above a quota */
+    bool urgent;       /* transactional mail has waited during this pause */
     uint8_t doublings; /* of the rate, since the last change of state */
     uint16_t in_a_row, futile_cuts;
     int64_t since, rises_at, sampled_at, deferred_at, calm_at /* the last time without enough excess */;
@@ -41,6 +42,8 @@ struct mail_throttle {
 
 /* waits: more mail is due than the open connections are carrying. */
 void pr_throttle_step(struct mail_throttle *t, uint32_t ok, const struct mail_pushback *p, bool waits, int64_t now);
+/* Transactional mail waits. If there is a pause, the rest of it has more probes. */
+void pr_throttle_hurry(struct mail_throttle *t);
 /* A rule stops the mail for so long. It resumes below the rate that it had. */
 void pr_throttle_back_off(struct mail_throttle *t, uint64_t for_ms, int64_t now);
 /* 0: unlimited. */
