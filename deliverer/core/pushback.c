@@ -13,6 +13,9 @@ enum {
     CLEAN_RUN = 16,           /* after that, a deferral on a new connection is suspicious by itself */
     EARLY_RETRIES = 4,
     EARLY_RETRY_MS = 15000, /* the first one; each further one waits four times as long */
+    NEW_HOST_MESSAGES = 64, /* by then the gate counts deferrals without a reason */
+    SLOWED_MAX = 5,
+    SLOWED_MS = 500,
 };
 
 static uint32_t average(uint64_t mean, uint64_t ms) { return (uint32_t)(mean == 0 ? ms : (7 * mean + ms) / 8); }
@@ -156,12 +159,25 @@ static void note_decided(struct dlv_job *job, const struct dlv_reply *r, pr_mono
     use->carried++;
     p->longest = PR_MAX(p->longest, use->carried + use->deferred);
     p->clean++;
+    if (p->decided < NEW_HOST_MESSAGES)
+        p->decided++;
+    p->slowed = 0;
     p->hoped = false;
     p->shut_out = 0;
     p->worked_at = now;
     p->deferring = false;
     p->retry_passed = r->retried;
     p->news.exempt += dlv_groups_passed(&p->rates, &r->mail, job->dest->rate.count != 0, now);
+}
+
+/* A deferral is much quicker than a delivery, so a whole mailing could be deferred before the gate can tell a limit
+ * from greylisting. A host that accepts nothing in between costs only a few of these delays. */
+static void slow_for_new_host(struct dest_pushback *p, pr_mono now)
+{
+    if (p->decided == NEW_HOST_MESSAGES || p->slowed == SLOWED_MAX || now.ms < p->paused_until.ms)
+        return;
+    p->slowed++;
+    p->paused_until = pr_mono_add(now, SLOWED_MS);
 }
 
 /* True: the message was only too early, and takes a later turn. */
@@ -181,7 +197,10 @@ static bool note_deferral(struct dlv_job *job, const struct dlv_reply *r, pr_mon
     p->news.deferred += !volume;
     if (in_a_row && volume) /* until the gate has answered */
         p->paused_until = pr_mono_add(now, GATE_FEEDBACK_MS);
-    return (volume || job->urgent) && p->worked_at.ms != 0 && (job->dest->rate.count != 0 || (in_a_row && volume));
+    else if (in_a_row && r->may_limit && job->dest->rate.count == 0)
+        slow_for_new_host(p, now);
+    bool too_early = volume || job->urgent || (r->may_limit && has_worked(p, now));
+    return too_early && p->worked_at.ms != 0 && (job->dest->rate.count != 0 || (in_a_row && volume));
 }
 
 uint64_t dlv_lane_wait_ms(struct dlv_job *job, const struct dlv_trait_names *m, pr_mono now, const char **ret_group)

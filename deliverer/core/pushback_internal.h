@@ -13,6 +13,7 @@ struct dest_pushback {
     uint32_t longest;                 /* most messages over one connection */
     uint32_t clean;                   /* messages in a row that working connections have not deferred */
     uint32_t shut_out;                /* unexplained refusals since the last success, while only other lanes worked */
+    uint8_t decided, slowed;          /* messages, while the host is new; delays since the last of them */
     bool others_work;                 /* in other lanes, as the gate says */
     bool is_quick;                    /* if it is slow now, that is probably our own load */
     bool hoped;                       /* a refusal was excused by a connection that was not ready yet */

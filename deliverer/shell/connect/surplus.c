@@ -28,6 +28,7 @@ bool dlv_surplus_connection(struct conn *c, const struct dlv_verdict *v)
 static bool tell(struct conn *c, struct job *job, struct dlv_reply r)
 {
     r.retried = job->attempt > 1;
+    r.may_limit = c->set->config->count_refusals;
     r.uncounted = r.sign >= DLV_SIGN_DEFERRED && r.cause != REFUSAL_CONNECTIONS &&
                   (!dlv_conn_learns(c) || job->envelope.kind == MAIL_KIND_CALLOUT);
     pr_mono now = dlv_subject_lock(c->w, job, 0, &r.mail);
