@@ -192,13 +192,22 @@ static bool is_confirmed(const struct mail_throttle *t, uint32_t rate, uint32_t 
     return was_busy(t) && (telling ? near || ends_rise : tried && doubling_has_failed(t, rate));
 }
 
+/* The receiver has said "too much", and takes mail again a minute after the mailing began. Few outages end so. */
+static bool fits_quota_by_minute(const struct mail_throttle *t, uint32_t paused_ms)
+{
+    return t->for_volume && t->busy.taken >= 2 * SAMPLE && paused_ms >= STEP_MAX_MS / 2 &&
+           t->busy.ms > MINUTE_MS - STEP_MIN_MS && t->busy.ms < MINUTE_MS + 2 * STEP_MIN_MS;
+}
+
 /* A doubling that fails costs another pause, so it waits for that long, and twice as long after each further cut.
  * Waiting helps only with quotas by the minute, which cannot explain a much longer pause. */
-static uint32_t next_trial_ms(const struct mail_throttle *t, bool was_paced, uint32_t paused_ms)
+static uint32_t next_trial_ms(const struct mail_throttle *t, uint32_t rate, bool was_paced, uint32_t paused_ms)
 {
     if (paused_ms > MINUTE_MS + STEP_MAX_MS)
         return STEP_MIN_MS;
     uint32_t ms = was_paced && paused_ms < 2 * STEP_MIN_MS ? 2 * t->trial_ms : STEP_MIN_MS;
+    if (doubling_has_failed(t, rate)) /* the next trial must be long enough to confirm the level */
+        ms = PR_MAX(ms, (uint32_t)SAMPLE * HOUR_MS / rate);
     return PR_MIN(PR_MAX(was_busy(t) ? ms : REPORT_MS / 4, paused_ms), (uint32_t)MINUTE_MS);
 }
 
@@ -218,8 +227,10 @@ static void slow_down(struct mail_throttle *t, uint32_t rate, int64_t now)
     t->futile_cuts =
         before == 0 || helped || paused_ms > THROTTLE_PAUSE_MAX_MS / 2 ? 0 : (uint16_t)(t->futile_cuts + 1);
     t->confirmed_ms = confirms ? PR_MIN(t->confirmed_ms + cycle_ms, (uint32_t)HOUR_MS) : 0;
+    if (!confirms && before == 0 && fits_quota_by_minute(t, paused_ms))
+        t->confirmed_ms = STEP_MIN_MS;
     t->step_ms = PR_MIN(PR_MAX(cycle_ms / 2, before != 0 ? t->step_ms : (uint32_t)STEP_MIN_MS), step_max_ms);
-    t->trial_ms = PR_MAX(next_trial_ms(t, before != 0, paused_ms), confirms ? t->step_ms : 0);
+    t->trial_ms = PR_MAX(next_trial_ms(t, rate, before != 0, paused_ms), confirms ? t->step_ms : 0);
     t->rises_at = now + STEP_MIN_MS + t->step_ms + t->confirmed_ms / 2;
     t->level = t->futile_cuts < FUTILE_CUTS ? PR_MAX(rate, (uint32_t)(HOUR_MS / THROTTLE_PAUSE_MAX_MS)) : 0;
     if (enough || paused_ms >= STEP_MIN_MS)
@@ -322,8 +333,10 @@ void pr_throttle_step(struct mail_throttle *t, uint32_t ok, const struct mail_pu
         (t->state != THROTTLE_TOLERANT || now - t->since >= TOLERANT_MS))
         move(t, THROTTLE_OPEN, t->reason, now);
     sample(t, ok, now);
-    if (p->throttled > 0 || p->deferred > 0)
+    if (p->throttled > 0 || p->deferred > 0) {
         t->deferred_at = now;
+        t->for_volume = p->deferred == 0;
+    }
     if (t->state == THROTTLE_PAUSED && p->deferred > 0 && now - t->since >= PATIENCE_MS) {
         *t = (struct mail_throttle){.state = t->state};
         move(t, THROTTLE_TOLERANT, "the host may be greylisting", now);

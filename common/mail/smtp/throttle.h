@@ -29,6 +29,7 @@ struct mail_throttle {
     bool credible;     /* deferrals without a reason count: the host has taken such mail, so it does not greylist all */
     bool relapsed;     /* the pause came soon after the last change, as with steady mail a little above a quota */
     bool urgent;       /* transactional mail has waited during this pause */
+    bool for_volume;   /* the last deferrals gave that reason */
     uint8_t doublings; /* of the rate, since the last change of state */
     uint16_t in_a_row, futile_cuts;
     int64_t since, rises_at, sampled_at, deferred_at, calm_at /* the last time without enough excess */;
