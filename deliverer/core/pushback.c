@@ -16,6 +16,7 @@ enum {
     NEW_HOST_MESSAGES = 64, /* by then the gate counts deferrals without a reason */
     SLOWED_MAX = 5,
     SLOWED_MS = 500,
+    LIMITS_MS = 10000,
 };
 
 static uint32_t average(uint64_t mean, uint64_t ms) { return (uint32_t)(mean == 0 ? ms : (7 * mean + ms) / 8); }
@@ -156,6 +157,8 @@ static void note_decided(struct dlv_job *job, const struct dlv_reply *r, pr_mono
     if (r->sign == DLV_SIGN_DELIVERED) /* a rejection comes sooner */
         note_time(job->dest, (uint32_t)pr_mono_since(now, use->began), now);
     p->news.refused += job->refusals.unexplained;
+    if (r->sign == DLV_SIGN_DELIVERED && job->refusals.counted && p->may_limit && has_worked(p, now))
+        p->limits_until = pr_mono_add(now, LIMITS_MS);
     use->carried++;
     p->longest = PR_MAX(p->longest, use->carried + use->deferred);
     p->clean++;
@@ -170,11 +173,16 @@ static void note_decided(struct dlv_job *job, const struct dlv_reply *r, pr_mono
     p->news.exempt += dlv_groups_passed(&p->rates, &r->mail, job->dest->rate.count != 0, now);
 }
 
+bool dlv_dest_means_volume(const struct dlv_dest *d, enum refusal_cause cause, pr_mono now)
+{
+    return cause == REFUSAL_VOLUME || (cause == REFUSAL_UNKNOWN && now.ms < d->pushback.limits_until.ms);
+}
+
 /* A deferral is much quicker than a delivery, so a whole mailing could be deferred before the gate can tell a limit
  * from greylisting. A host that accepts nothing in between costs only a few of these delays. */
 static void slow_for_new_host(struct dest_pushback *p, pr_mono now)
 {
-    if (p->decided == NEW_HOST_MESSAGES || p->slowed == SLOWED_MAX || now.ms < p->paused_until.ms)
+    if (p->slowed == SLOWED_MAX || now.ms < p->paused_until.ms)
         return;
     p->slowed++;
     p->paused_until = pr_mono_add(now, SLOWED_MS);
@@ -184,23 +192,27 @@ static void slow_for_new_host(struct dest_pushback *p, pr_mono now)
 static bool note_deferral(struct dlv_job *job, const struct dlv_reply *r, pr_mono now)
 {
     struct dest_pushback *p = &job->dest->pushback;
-    bool volume = r->cause == REFUSAL_VOLUME, repeated = job->refusals.counted, in_a_row = p->deferring;
+    bool volume = dlv_dest_means_volume(job->dest, r->cause, now), paced = job->dest->rate.count != 0;
+    bool repeated = job->refusals.counted, in_a_row = p->deferring;
     /* Busy mailboxes defer retries while new mail passes, and greylisting does the opposite. */
     bool comparable = r->retried == p->retry_passed || (volume && (r->before_rcpt || !r->retried));
     bool counts = !repeated && !r->uncounted && r->cause != REFUSAL_MESSAGE && comparable;
     if (counts)
         dlv_dest_error(job->dest, r->text);
     if (!counts || !dlv_groups_deferred(&p->rates, &r->mail, volume, now))
-        return repeated && job->urgent && job->dest->rate.count != 0;
+        return repeated && job->urgent && paced;
     job->refusals.counted = p->deferring = true;
+    p->may_limit = r->may_limit && r->cause == REFUSAL_UNKNOWN;
     p->news.throttled += volume;
     p->news.deferred += !volume;
-    if (in_a_row && volume) /* until the gate has answered */
-        p->paused_until = pr_mono_add(now, GATE_FEEDBACK_MS);
-    else if (in_a_row && r->may_limit && job->dest->rate.count == 0)
+    bool at_new_host = p->may_limit && in_a_row && !paced && p->decided < NEW_HOST_MESSAGES;
+    if (at_new_host)
         slow_for_new_host(p, now);
-    bool too_early = volume || job->urgent || (r->may_limit && has_worked(p, now));
-    return too_early && p->worked_at.ms != 0 && (job->dest->rate.count != 0 || (in_a_row && volume));
+    if (in_a_row && volume) /* until the gate has answered */
+        p->paused_until.ms = PR_MAX(p->paused_until.ms, now.ms + GATE_FEEDBACK_MS);
+    if (p->may_limit && (paced || at_new_host) && has_worked(p, now))
+        return true; /* the next turn tells a limit from greylisting */
+    return (volume || job->urgent) && p->worked_at.ms != 0 && (paced || (in_a_row && volume));
 }
 
 uint64_t dlv_lane_wait_ms(struct dlv_job *job, const struct dlv_trait_names *m, pr_mono now, const char **ret_group)

@@ -43,6 +43,8 @@ bool dlv_lane_replied(struct dlv_lane *l, struct dlv_job *job, const struct dlv_
 uint64_t dlv_lane_wait_ms(struct dlv_job *job, const struct dlv_trait_names *m, pr_mono now, const char **ret_group);
 /* The host has taken no mail for longer than a limit by the minute would explain. */
 bool dlv_dest_is_stalled(const struct dlv_dest *d, pr_mono now);
+/* The cause is volume, or is unknown at a host that has just shown a limit in that way. */
+bool dlv_dest_means_volume(const struct dlv_dest *d, enum refusal_cause cause, pr_mono now);
 /* The wait after an attempt that the host has deferred for volume. 0: the retry schedule applies. */
 uint64_t dlv_dest_early_retry_ms(const struct dlv_dest *d, uint32_t attempt, uint64_t age_ms, pr_mono now);
 /* It still defers the probes of the longest pause, so slowing down is not enough. */

@@ -125,14 +125,15 @@ bool dlv_surplus_job(struct conn *c, struct job *job)
     return true;
 }
 
-static bool is_deferred_for_volume(const struct conn *c, const struct dlv_mail *m)
+static bool is_deferred_for_volume(const struct conn *c, const struct job *job, pr_mono now)
 {
+    const struct dlv_mail *m = &job->mail;
     size_t first = dlv_first_with(m, MAIL_OUTCOME_TEMP), n = m->group->n_rcpts;
     for (const struct dlv_result *r = m->results + first; r < m->results + n; r++) {
         if (!r->decided || r->outcome == MAIL_OUTCOME_DELIVERED || r->outcome == MAIL_OUTCOME_PERM)
             continue;
         if (r->code / 100 != 4 || r->stage < MAIL_STAGE_MAIL ||
-            dlv_cause_of(c, r->stage, r->code, r->diagnostic) != REFUSAL_VOLUME)
+            !dlv_dest_means_volume(job->core.dest, dlv_cause_of(c, r->stage, r->code, r->diagnostic), now))
             return false;
     }
     return first < n;
@@ -141,10 +142,10 @@ static bool is_deferred_for_volume(const struct conn *c, const struct dlv_mail *
 uint64_t dlv_surplus_retry_ms(const struct conn *c, const struct job *job)
 {
     const struct dlv_mail *m = &job->mail;
-    if (!c->set->config->count_refusals || c->lmtp || m->wait_ms > 0 || !is_deferred_for_volume(c, m) ||
+    const struct pr_now now = pr_clock_now();
+    if (!c->set->config->count_refusals || m->wait_ms > 0 || !is_deferred_for_volume(c, job, now.mono) ||
         !dlv_conn_learns(c))
         return 0;
-    const struct pr_now now = pr_clock_now();
     uint64_t age_ms = now.wall.ms - PR_MIN(now.wall.ms, job->envelope.arrival.ms);
     uint64_t ms = dlv_dest_early_retry_ms(job->core.dest, job->attempt, age_ms, now.mono);
     return dlv_result_source_refused(m, ms) ? 0 : ms;
