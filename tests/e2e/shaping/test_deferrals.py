@@ -76,6 +76,15 @@ def test_greylisted_probes_end_a_pause(box):
     box.log("scheduler").wait("learned_limit", timeout=150, reason="mail is accepted again")
 
 
+@pytest.mark.advances_clock
+def test_mail_that_came_too_fast_is_retried_early(box):
+    replies = iter([None, BUSY])
+    box.sink.rules["mail"] = lambda *_: next(replies, None)
+    box.start(config={**CONFIG, "limits": [{"destination": "dest.example", "connections": 1}]})
+    submit_many(box, "dest.example", 3)
+    box.log("deliverer").wait("delivery", timeout=60, status="delivered", attempt="2")
+
+
 def test_a_block_at_rcpt_is_in_the_providers_history(shared, mx):
     sink = mx(shared, rules={"rcpt": "550 5.7.1 Part of your network is on our block list (S3150)"})
     shared.dns.mx("hotmail.com", (10, "a.olc.protection.outlook.com", sink.host))

@@ -152,6 +152,84 @@ static void test_a_busy_mailbox_counts_once_and_its_retries_never(void **state)
     world_end(&w);
 }
 
+static void test_early_retries_need_a_working_host_and_end(void **state)
+{
+    struct world w;
+    (void)state;
+    begin_working(&w, 1);
+    const struct dlv_dest *d = w.conns[0]->dest;
+    const pr_mono stalled = pr_mono_add(w.now, 200000);
+    assert_int_equal(dlv_dest_early_retry_ms(d, 1, 0, w.now), 15000);
+    assert_int_equal(dlv_dest_early_retry_ms(d, 3, 900000, w.now), 240000);
+    assert_int_equal(dlv_dest_early_retry_ms(d, 5, 1300000, w.now), 0);
+    assert_int_equal(dlv_dest_early_retry_ms(d, 1, 5000, stalled), 0);
+    assert_int_equal(dlv_dest_early_retry_ms(d, 2, 300000, stalled), 0);
+    assert_int_equal(dlv_dest_early_retry_ms(d, 2, 16000, stalled), 60000);
+    world_end(&w);
+}
+
+static bool without_reason(struct world *w, struct dlv_job *job, size_t recipient)
+{
+    return answer(
+        w, job,
+        (struct dlv_reply){DLV_SIGN_DEFERRED, REFUSAL_UNKNOWN, TEXT, mail(recipient, USUAL, 0), .may_limit = true});
+}
+
+static void test_a_second_turn_tells_a_limit_from_greylisting(void **state)
+{
+    (void)state;
+    for (unsigned limit = 0; limit < 2; limit++) {
+        struct world w;
+        dlv_record_fini(&record);
+        begin_working(&w, 1);
+        assert_false(without_reason(&w, started(&w), 1));
+        struct dlv_job *job = started(&w);
+        const struct dlv_dest *d = job->dest;
+        assert_true(without_reason(&w, job, 2));
+        assert_int_equal(job->phase, DLV_PHASE_READY);
+        pass(&w, 500);
+        assert_false(limit ? reply(&w, job, DLV_SIGN_DELIVERED, USUAL) : without_reason(&w, job, 2));
+        assert_int_equal(dlv_dest_means_volume(d, REFUSAL_UNKNOWN, w.now), limit);
+        assert_false(dlv_dest_means_volume(d, REFUSAL_MESSAGE, w.now));
+        assert_false(dlv_dest_means_volume(d, REFUSAL_UNKNOWN, pr_mono_add(w.now, 60000)));
+        world_end(&w);
+    }
+}
+
+static void test_a_host_that_greylists_all_costs_few_delays(void **state)
+{
+    struct world w;
+    unsigned delays = 0;
+    (void)state;
+    world_open(&w, 1);
+    for (size_t i = 1; i < 30; i++) {
+        struct dlv_job *job = job_send(&w, 0, 5);
+        turn(&w);
+        if (job->phase == DLV_PHASE_READY) {
+            delays++;
+            pass(&w, 500);
+        }
+        assert_false(without_reason(&w, job, i));
+    }
+    assert_int_equal(delays, 5);
+    world_end(&w);
+}
+
+static void test_the_gate_hears_of_a_login_code_in_a_pause(void **state)
+{
+    struct world w;
+    (void)state;
+    begin_working(&w, 1);
+    assert_false(too_fast(&w, mail(1, USUAL, 0), false));
+    grant_limited(&w, 1, 60, UINT64_C(3600000));
+    struct dlv_job *code = job_make(&w, 0, 5);
+    code->urgent = true;
+    assert_int_equal(job_arrives(&w, code), DLV_ADMIT_OK);
+    (void)told(&w);
+    assert_true(w.wants[0].urgent);
+    world_end(&w);
+}
+
 static void test_a_throttled_group_is_slowed_alone(void **state)
 {
     (void)state;
@@ -341,6 +419,10 @@ int main(void)
         TEST(test_a_deferral_counts_if_the_message_passes_elsewhere),
         TEST(test_greylisting_refuses_no_connection),
         TEST(test_a_busy_mailbox_counts_once_and_its_retries_never),
+        TEST(test_early_retries_need_a_working_host_and_end),
+        TEST(test_a_second_turn_tells_a_limit_from_greylisting),
+        TEST(test_a_host_that_greylists_all_costs_few_delays),
+        TEST(test_the_gate_hears_of_a_login_code_in_a_pause),
         TEST(test_a_throttled_group_is_slowed_alone),
         TEST(test_a_newcomer_is_exempt_unless_the_limit_is_shared),
         TEST(test_a_low_rate_opens_one_connection),

@@ -86,7 +86,7 @@ static void test_a_low_limit_is_found_and_kept(void **state)
     (void)state;
     for (unsigned per_second = 1; per_second <= 3; per_second++) {
         struct run r = {0};
-        assert_in_range(offer_to_low_limit(&r, per_second, 300), 1, per_second == 1 ? 14 : 10);
+        assert_in_range(offer_to_low_limit(&r, per_second, 300), 1, 10);
         assert_in_range(r.now * per_second, 1, 400 * 1000);
     }
 }
@@ -187,6 +187,39 @@ static void test_a_used_up_quota_is_only_probed(void **state)
     assert_in_range(offer(&r, 3600, 100), 50, 70);
 }
 
+static void test_transactional_mail_hurries_only_its_pause(void **state)
+{
+    struct run r = {0};
+    (void)state;
+    (void)offer(&r, 5, 0);
+    (void)offer(&r, 40, 100);
+    pr_throttle_hurry(&r.t);
+    assert_int_equal(HOUR_MS / rate(&r), 8000);
+    (void)offer(&r, 200, 100);
+    assert_int_equal(HOUR_MS / rate(&r), 16000);
+    (void)offer(&r, 600, 100);
+    assert_int_equal(HOUR_MS / rate(&r), THROTTLE_URGENT_PAUSE_MAX_MS);
+    (void)offer(&r, 100, 0);
+    (void)offer(&r, 300, 100);
+    assert_true(HOUR_MS / rate(&r) >= THROTTLE_PAUSE_MAX_MS);
+}
+
+static void test_a_quota_by_the_minute_is_not_doubled(void **state)
+{
+    (void)state;
+    for (int wordless = 0; wordless < 2; wordless++) {
+        struct run r = {.wordless = wordless};
+        (void)offer(&r, 10, 0);
+        (void)offer(&r, 5, 100);
+        pr_throttle_hurry(&r.t);
+        (void)offer(&r, 39, 100);
+        (void)offer(&r, 90, 0);
+        assert_int_equal(rate(&r) > 7000, wordless);
+        (void)offer(&r, 150, 0); /* it was an outage after all */
+        assert_int_equal(offer(&r, 10, 0), 100);
+    }
+}
+
 static void test_greylisting_without_words_is_no_limit(void **state)
 {
     struct run r = {.wordless = true};
@@ -251,6 +284,8 @@ int main(void)
         cmocka_unit_test(test_a_back_off_does_not_hold_a_mailing_to_a_trickle),
         cmocka_unit_test(test_deferrals_at_random_cost_little),
         cmocka_unit_test(test_a_used_up_quota_is_only_probed),
+        cmocka_unit_test(test_transactional_mail_hurries_only_its_pause),
+        cmocka_unit_test(test_a_quota_by_the_minute_is_not_doubled),
         cmocka_unit_test(test_greylisting_without_words_is_no_limit),
         cmocka_unit_test(test_greylisted_probes_end_a_pause),
         cmocka_unit_test(test_a_lesson_fades_alike_in_a_stored_copy),
