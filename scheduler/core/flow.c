@@ -26,7 +26,7 @@ struct flow *sched_flow_new(struct sched *s, const struct sched_flow_spec *spec)
     f->cold = spec->cold;
     f->counted = !spec->cold;
     f->head_due = spec->cold ? 0 : UINT64_MAX;
-    f->drain_start = s->now.mono;
+    f->drain_start = (uint32_t)s->now.mono.ms;
     pr_list_init(&f->ring);
     pr_list_init(&f->loaded);
     pr_list_init(&f->of_dest);
@@ -331,15 +331,16 @@ void sched_flow_fire(struct sched *s, struct flow *f)
 
 void sched_flow_drained(struct sched *s, struct flow *f)
 {
-    uint64_t span = pr_mono_since(s->now.mono, f->drain_start);
-    f->drained++;
+    uint32_t span = (uint32_t)s->now.mono.ms - f->drain_start;
+    if (f->drained < UINT16_MAX)
+        f->drained++;
     if (span < 1000)
         return;
     uint64_t window = 2ULL * f->drained * 1000 / span;
     f->window = (uint16_t)(window < s->cfg.window_min ? s->cfg.window_min
                            : window > s->cfg.window_max ? s->cfg.window_max : window);
     f->drained = 0;
-    f->drain_start = s->now.mono;
+    f->drain_start = (uint32_t)s->now.mono.ms;
 }
 
 void sched_job_forget(struct sched *s, struct job *j)

@@ -84,6 +84,7 @@ struct flow {
     bool unreached : 1;   /* an attempt under this leader has reached no host */
     uint16_t window;
     uint16_t ring_n;
+    uint16_t drained;     /* jobs issued since drain_start */
     uint32_t jobs;        /* number in memory, in any state */
     uint64_t rows;
     struct dues dues;     /* of rows: those that are not due yet */
@@ -102,8 +103,7 @@ struct flow {
     struct flush *flush;
     struct pr_list of_probe; /* while it may have rows that reached no host */
     uint32_t backlog;     /* its part of the destination's backlog */
-    uint32_t drained;     /* jobs issued since drain_start */
-    pr_mono drain_start;
+    uint32_t drain_start; /* the low bits of the monotonic time */
 };
 
 struct tenant {

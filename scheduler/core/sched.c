@@ -247,7 +247,7 @@ bool sched_flow_unused(const struct sched *s, struct pr_now now, uint32_t flow, 
     const struct flow *f = sched_flow_find(s, flow);
     /* drain_start is at most a second older than the last job. */
     return f != NULL && f->counted && !f->cold && f->rows == 0 && f->jobs == 0 && f->flush == NULL &&
-           pr_mono_since(now.mono, f->drain_start) >= for_ms;
+           (uint32_t)now.mono.ms - f->drain_start >= for_ms;
 }
 
 void sched_flow_gone(struct sched *s, struct pr_now now, uint32_t flow)
