@@ -165,8 +165,16 @@ def domain(w):
 
 
 def sender(w):
-    yield from hosts_say(w, lambda c, n: w.send(c, f"x{n}@{GOOD[n % 6]}", "shop", "bulk", sender="x@spam.example"),
+    """Its mail is kept, which is a problem until the hosts accept it again."""
+    def noise(client, n):
+        w.send(client, f"x{n}@{GOOD[n % 6]}", "shop", "bulk", sender="x@spam.example")
+    yield from hosts_say(w, noise, "mail_refused",
                          mail=lambda _, of: "550 5.7.1 sender domain is on our block list" if "@spam." in of else None)
+    for site in w.sites:
+        site.rules = {}
+    w.noise = noise
+    wait_until(lambda: w.traffic(6, 15) and all(p["kind"] != "mail_refused" for p in w.problems()), 120, w.problems)
+    w.noise = None
 
 
 def message(w):
