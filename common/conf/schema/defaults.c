@@ -89,7 +89,7 @@ const struct pr_conf_default pr_conf_defaults[] = {
     {"delivery.warmup_by_volume", PR_RELEASE_0_6, "true",
      "a running warm-up grows with accepted mail instead of the date, and bulk mail cannot use all of a budget"},
     {"count_refusals", PR_RELEASE_0_6, "true",
-     "mail stays queued instead of bouncing while a destination rejects all of it, unless recipients are the reason"},
+     "mail stays queued while a destination rejects all of it alike, and mail that came too fast is retried early"},
     {"ingress.detect_list_mail", PR_RELEASE_0_6, "true",
      "list mail without a class becomes bulk, and other such mail passes opt-outs; bulk causes no delay warnings"},
     {"customers.own_tenants_shared", PR_RELEASE_0_6, "true",
