@@ -126,7 +126,8 @@ def test_a_lasting_forward_step(kind):
         waits = box.submit("waits@closed.example")
         box.submit("before@dest.example", params=" HOLDFOR=86400")
         time_of_all.set(time.time() + 7 * time_of_all.DAY)
-        wait_until(lambda: wrong_clock(box.api))
+        # Until a node has heard the others' new time, it takes its own clock for the wrong one.
+        wait_until(lambda: (texts := wrong_clock(box.api)) and all("adopts it" in text for text in texts))
         after = box.submit("after@dest.example", params=" HOLDFOR=7200")
         stays(lambda: not box.sink.all(), 3)
         time_of_all.advance(3600, step=3600)
