@@ -44,8 +44,13 @@ void sched_budget_accepted(struct quota_keeper *k, struct quota_account *a, enum
     struct quota_budget *b = &a->budget;
     if (n == 0 || b->warmup == NULL || !is_limited(a))
         return;
+    /* A small budget is used up within SAVE_MS, and a new keeper would repeat its day. */
+    uint64_t part = b->amount / AHEAD_PART + 1;
+    bool fills_part = sched_warmup_accepted(b->warmup) % part + n >= part;
     b->warmup->accepted[class_] += n;
-    if (b->save_at.ms == 0)
+    if (fills_part)
+        b->unsaved = true;
+    else if (b->save_at.ms == 0)
         b->save_at = pr_mono_add(k->now.mono, SAVE_MS);
 }
 

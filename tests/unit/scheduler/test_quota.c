@@ -384,6 +384,17 @@ static void test_bounds(void **unused)
     assert_false(sched_bounds_cover(&b, 7, 1));
 }
 
+/* The shard may get another leader at any moment. */
+static void test_a_small_budget_stores_accepted_mail_at_once(void **unused)
+{
+    (void)unused;
+    struct rig *r = rig_new(by_calendar, NULL, 1);
+    assert_int_equal(use_up(r, MAIL_CLASS_BULK), 3);
+    (void)state(r, 0, MAIL_CLASS_BULK, (struct quota_ask_item){.accepted = 2});
+    assert_int_equal(r->record.accepted[MAIL_CLASS_BULK], 2);
+    rig_free(r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -397,6 +408,7 @@ int main(void)
         cmocka_unit_test(test_counts_that_a_recovery_has_lost_are_made_up),
         cmocka_unit_test(test_a_quota_recovers_from_a_clock_that_was_ahead),
         cmocka_unit_test(test_a_complaint_repeats_the_day),
+        cmocka_unit_test(test_a_small_budget_stores_accepted_mail_at_once),
         cmocka_unit_test(test_tickets_end_with_their_day),
         cmocka_unit_test(test_the_loan_of_a_silent_shard_ends),
         cmocka_unit_test(test_a_silent_shard_does_not_hold_up_a_rate),

@@ -80,6 +80,7 @@ class World(Joined):
             self.grow(self.plan.nodes)
             self.elections.prevent()
             self.settle()
+            self.tick_until(self.is_balanced)
         else:
             self.switch_on([self.new_machine()])
 
@@ -104,6 +105,7 @@ class World(Joined):
         for m in machines:
             m.start()
         self.elect()
+        self.tick_until(self.is_balanced)
 
     def elect(self):
         self.elections.allow()
@@ -114,6 +116,11 @@ class World(Joined):
 
     def has_leaders(self):
         return all(not m.admin().get("/api/v2/status").get("missing_shards") for m in self.having("scheduler"))
+
+    def is_balanced(self):
+        """This takes a minute, which the clock's jumps would spread over the mailings of several days."""
+        shards = self.machines[0].admin().get("/api/v1/cluster")["shards"] if self.plan.nodes > 1 else []
+        return all(0 != s["leader_id"] == s["preferred"] for s in shards)
 
     def is_ready(self):
         return all(m.is_ready(role) for role in ROLES for m in self.having(role))
