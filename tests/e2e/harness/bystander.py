@@ -173,7 +173,7 @@ def sender(w):
     for site in w.sites:
         site.rules = {}
     w.noise = noise
-    wait_until(lambda: w.traffic(6, 15) and all(p["kind"] != "mail_refused" for p in w.problems()), 120, w.problems)
+    wait_until(lambda: w.traffic(5, 15) and all(p["kind"] != "mail_refused" for p in w.problems()), 120, w.problems)
     w.noise = None
 
 

@@ -209,8 +209,10 @@ def test_ghost_sends_a_newsletter_and_reads_its_events(site, fresh):
         {"address": "gone." + fresh, "code": "x"}
     ]
     gone, begin, first, second = members[-1], time.time() * 1000, "65a1" * 6, "65a2" * 6
+    # As from `app add`. A protected credential's list mail would get Postrider's link instead of Ghost's.
+    secret = site.api.do("POST", "credentials", {"tenant": "shop", "label": "ghost", "protections": []})["secret"]
     for _ in range(2):  # as after a lost answer
-        assert run(site, [*NODE, "newsletter"], id=first, people=members)["id"]
+        assert run(site, [*NODE, "newsletter"], id=first, people=members, secret=secret)["id"]
     m = parsed(all_mail(site, fresh, 699)[members[7]["address"]])
     assert (m["To"], m["Sender"], body_of(m, "html")) == (
         members[7]["address"],
