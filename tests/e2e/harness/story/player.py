@@ -79,7 +79,8 @@ class Player:
         """Waiting mail gets a chance each evening, and every two hours during a trouble."""
         now = self.world.now()
         awaited = self.oracle.awaited(now)
-        evening = now + (EVENING - now) % DAY if awaited else math.inf
+        waits = awaited or self.world.has_mail()  # mail for a reader who has left is dropped when its turn comes
+        evening = now + (EVENING - now) % DAY if waits else math.inf
         return min(evening, now + 2 * HOUR) if any(self.oracle.is_hindered(x, now) for x in awaited) else evening
 
     def is_calm(self):

@@ -80,7 +80,7 @@ class World(Joined):
             self.grow(self.plan.nodes)
             self.elections.prevent()
             self.settle()
-            self.tick_until(self.is_balanced)
+            self.tick_until(self.is_balanced, clock.STEP)
         else:
             self.switch_on([self.new_machine()])
 
@@ -105,7 +105,7 @@ class World(Joined):
         for m in machines:
             m.start()
         self.elect()
-        self.tick_until(self.is_balanced)
+        self.tick_until(self.is_balanced, clock.STEP)
 
     def elect(self):
         self.elections.allow()
@@ -118,7 +118,7 @@ class World(Joined):
         return all(not m.admin().get("/api/v2/status").get("missing_shards") for m in self.having("scheduler"))
 
     def is_balanced(self):
-        """This takes a minute, which the clock's jumps would spread over the mailings of several days."""
+        """This takes seconds, which the clock's jumps would spread over the mailings of several days."""
         shards = self.machines[0].admin().get("/api/v1/cluster")["shards"] if self.plan.nodes > 1 else []
         return all(0 != s["leader_id"] == s["preferred"] for s in shards)
 
@@ -127,6 +127,9 @@ class World(Joined):
 
     def is_delivering(self):
         return any(m.admin().get("/api/v1/status")["queue"]["inflight"] for m in self.having("scheduler"))
+
+    def has_mail(self):
+        return any(m.admin().get("/api/v1/status")["queue"]["messages"] for m in self.having("scheduler"))
 
     def stop(self):
         self.threads.close()
