@@ -141,7 +141,7 @@ static void find_way(struct shard *s, struct flow_entry *f, char **ret_destinati
     char *own = sched_shard_destination(s, f);
     const struct pr_conf_source *source = source_for(s, f, own);
     const char *name = source == NULL ? "" : source->name, *relay = NULL;
-    if (!pr_source_is_relay(source))
+    if (source == NULL || !pr_source_is_relay(source))
         relay = sched_shard_relay(s, f, own, name);
     else if (may_leave_for_relay(s, f, own))
         relay = source->via.text;

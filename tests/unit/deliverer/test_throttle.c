@@ -78,7 +78,7 @@ static unsigned offer_to_low_limit(struct run *r, unsigned per_second, unsigned 
         pr_throttle_step(&r->t, n <= per_second, &(struct mail_pushback){.throttled = n > per_second}, true, r->now);
         assert_int_not_equal(r->t.state, THROTTLE_TOLERANT);
     }
-    return 100 * deferred / messages;
+    return messages == 0 ? 100 : 100 * deferred / messages;
 }
 
 static void test_a_low_limit_is_found_and_kept(void **state)

@@ -247,7 +247,7 @@ static void try_source(struct run *r, const struct pr_conf_source *s)
         r->mail.ipv6 = v6;
         bool same_fault =
             r->last[0].hop != NULL && (r->last[0].step <= DLV_TRIAL_PROXY || r->last[0].step == DLV_TRIAL_LOGIN);
-        if (!same_fault && (!is_bound(s) || (v6 ? s->ipv6 : s->ipv4) != NULL))
+        if (!same_fault && (s == NULL || !is_bound(s) || (v6 ? s->ipv6 : s->ipv4) != NULL))
             (void)dlv_tls_trial(&o);
     }
     judge_family(r, s, false);
