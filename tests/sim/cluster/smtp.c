@@ -2,7 +2,6 @@
  * ended, so its counts are exact. */
 #include "bystander.h"
 #include "common/net/stream.h"
-#include "reloads.h"
 #include "submission.h"
 #include "system.h"
 
@@ -66,8 +65,7 @@ static const struct mail *mail_in(struct world *w, struct pr_slice commands)
     const struct mail *m = mail_for(w, address_in(commands));
     if (m == NULL)
         broken("no known recipient follows MAIL FROM:<%.*s>", PR_SLICE_ARG(sender));
-    if (!reloads_running()) /* through a relay, mail keeps its sender */
-        submission_check_sender(m, sender);
+    submission_check_sender(m, sender);
     return m;
 }
 
