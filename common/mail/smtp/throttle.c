@@ -206,7 +206,8 @@ static uint32_t next_trial_ms(const struct mail_throttle *t, uint32_t rate, bool
     if (paused_ms > MINUTE_MS + STEP_MAX_MS)
         return STEP_MIN_MS;
     uint32_t ms = was_paced && paused_ms < 2 * STEP_MIN_MS ? 2 * t->trial_ms : STEP_MIN_MS;
-    if (doubling_has_failed(t, rate)) /* the next trial must be long enough to confirm the level */
+    /* The next trial must be long enough to confirm the level. Deferrals without a reason may be a passing failure. */
+    if (t->for_volume && doubling_has_failed(t, rate))
         ms = PR_MAX(ms, (uint32_t)SAMPLE * HOUR_MS / rate);
     return PR_MIN(PR_MAX(was_busy(t) ? ms : REPORT_MS / 4, paused_ms), (uint32_t)MINUTE_MS);
 }
