@@ -4,6 +4,8 @@
 
 #include "common/base/slice.h"
 
+enum { FULL_WAIT_EVERY_S = 3600 };
+
 /* Does not write where all is clear, so that fresh memory stays unused. */
 void dlv_dead_init(struct dlv_deadlist *d)
 {
@@ -68,6 +70,8 @@ void dlv_dead_mark_silent(struct dlv_deadlist *d, const struct in6_addr *addr, u
     struct dlv_dead *item = dead_get(d, addr, port);
     if (item == NULL)
         return;
+    if (!item->silent)
+        item->full_wait_s = (uint32_t)(until.ms / 1000) + FULL_WAIT_EVERY_S;
     item->until = until;
     item->silent = true;
     item->lately = pr_mono_add(until, DLV_SILENT_LATELY_MS);
@@ -94,6 +98,17 @@ bool dlv_dead_is_silent(const struct dlv_deadlist *d, const struct in6_addr *add
 {
     const struct dlv_dead *item = dead_find(d, addr, port);
     return item != NULL && item->until.ms > now.ms && item->silent;
+}
+
+bool dlv_dead_probe_briefly(struct dlv_deadlist *d, const struct in6_addr *addr, uint16_t port, pr_mono now)
+{
+    struct dlv_dead *item = dead_find(d, addr, port);
+    if (item == NULL || !item->silent)
+        return false;
+    if (now.ms / 1000 < item->full_wait_s)
+        return true;
+    item->full_wait_s = (uint32_t)(now.ms / 1000) + FULL_WAIT_EVERY_S;
+    return false;
 }
 
 bool dlv_visit_begin(struct dlv_deadlist *d, struct dlv_visit *v, const struct in6_addr *addr, uint16_t port, pr_mono now)

@@ -33,6 +33,7 @@ struct dlv_deadlist {
     struct dlv_dead {
         struct dlv_endpoint at; /* port 0: free */
         bool silent;
+        uint32_t full_wait_s;      /* if silent: when it next gets the whole time for its greeting */
         pr_mono until, lately;     /* dead; silent lately */
         struct dlv_visit *visitor; /* the one who tries it */
         struct pr_list waiting;    /* visits, valid if port is not 0 */
@@ -44,6 +45,9 @@ void dlv_dead_init(struct dlv_deadlist *d);
 void dlv_dead_mark(struct dlv_deadlist *d, const struct in6_addr *addr, uint16_t port, pr_mono until);
 void dlv_dead_mark_silent(struct dlv_deadlist *d, const struct in6_addr *addr, uint16_t port, pr_mono until);
 bool dlv_dead_is_silent(const struct dlv_deadlist *d, const struct in6_addr *addr, uint16_t port, pr_mono now);
+/* True: the host was silent, so this connection is a probe and waits only briefly for the greeting. Once an hour it is
+ * false, because the host may be only slow. */
+bool dlv_dead_probe_briefly(struct dlv_deadlist *d, const struct in6_addr *addr, uint16_t port, pr_mono now);
 void dlv_dead_clear(struct dlv_deadlist *d, const struct in6_addr *addr, uint16_t port);
 bool dlv_dead_has(const struct dlv_deadlist *d, const struct in6_addr *addr, uint16_t port, pr_mono now);
 

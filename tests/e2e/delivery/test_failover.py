@@ -6,7 +6,7 @@ import pytest
 
 from harness.cli import Cli
 from harness.egress import Talker
-from harness.sink import Close, Drop, Slow
+from harness.sink import Close, Drop, Hang, Slow
 from harness.smtp import mail
 from harness.wait import wait_until
 
@@ -81,6 +81,15 @@ def test_mail_leaves_when_the_smarthost_is_back(box, mx, outage):
         relay.up()
     wait_until(lambda: relay.all("code@b.example") and relay.all("order@a.example"), 120, "the mail", advance=True)
     assert [attempts(box, id_) for id_ in kept] == [1, 1]
+
+
+def test_a_host_that_never_greets_does_not_hold_its_probe(box, mx):
+    relay = mx(box, rules={"connect": [Hang(), Hang()]})
+    route = {"domain": "*", "via": f"[{relay.host}]:{relay.port}"}
+    box.start(config=CONFIG | {"routes": [route], "delivery": {"threads": 1, "timeouts": {"greeting": "3m"}}})
+    code = box.submit("code@a.example", CODE)
+    wait_until(lambda: attempts(box, code) == 1, 240, "the first time-out", advance=True)
+    wait_until(relay.all, 170, "the second probe", advance=True)
 
 
 def start_pool(box, **closed):

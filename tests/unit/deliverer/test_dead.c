@@ -118,9 +118,24 @@ static void test_places_in_use_stay(void **state)
     assert_int_equal(woken(d, true), VISITS - 1);
 }
 
+static void a_silent_host_gets_its_full_time_once_an_hour(void **state)
+{
+    static struct dlv_deadlist d;
+    const struct in6_addr a = IN6ADDR_LOOPBACK_INIT;
+    unsigned full = 0;
+    (void)state;
+    dlv_dead_init(&d);
+    for (uint64_t minute = 0; minute < 200; minute++) {
+        full += !dlv_dead_probe_briefly(&d, &a, PORT, (pr_mono){minute * 60000});
+        dlv_dead_mark_silent(&d, &a, PORT, (pr_mono){(minute + 1) * 60000});
+    }
+    assert_int_equal(full, 4);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_silent_host_gets_its_full_time_once_an_hour),
         cmocka_unit_test_setup_teardown(test_memory, setup, teardown),
         cmocka_unit_test_setup_teardown(test_one_tries, setup, teardown),
         cmocka_unit_test_setup_teardown(test_places_in_use_stay, setup, teardown),
