@@ -3,6 +3,7 @@
 #include "common/base/assert.h"
 #include "common/conf/delivery/pool_relay.h"
 #include "scheduler/shard/limits/shard_blocked.h"
+#include "scheduler/shard/limits/shard_pools.h"
 #include "scheduler/shard/limits/shard_room.h"
 #include "scheduler/shard/limits/shard_sites.h"
 #include "scheduler/shard/limits/shard_suspend.h"
@@ -111,6 +112,21 @@ static const struct pr_conf_source *failed_relay(const struct shard *s, const st
     return pr_config_pool_relay(s->config, source);
 }
 
+static bool is_own_address(void *data, const struct pr_conf_source *source)
+{
+    (void)data;
+    return !source->nobody && !pr_source_is_relay(source);
+}
+
+/* A relay accepts any recipient, so a callout rather waits for one of the pool's own addresses. */
+static const struct pr_conf_source *unless_callout(struct search *x, const struct pr_conf_source *relay)
+{
+    if (pr_slice_find_slice(x->f->pool, PR_SLICE_LIT(SHARD_CALLOUT_MARK)) == SIZE_MAX)
+        return relay;
+    const struct pr_conf_source *own = find_source(x, is_own_address);
+    return own != NULL ? own : relay;
+}
+
 /* A host that greylists takes a message only from the address that has tried it before. */
 static const struct pr_conf_source *source_for(struct shard *s, struct flow_entry *f, const char *destination)
 {
@@ -118,6 +134,8 @@ static const struct pr_conf_source *source_for(struct shard *s, struct flow_entr
     const struct pr_conf_source *source = f->tried.len == 0 ? NULL : find_source(&x, has_counted);
     if (source == NULL)
         source = choose_source(&x);
+    if (source != NULL && pr_source_is_relay(source))
+        source = unless_callout(&x, source);
     sched_shard_warmup_list(s, f, x.depends || f->tried.len > 0);
     return source != NULL && sched_shard_warmup_spent(s, f, source, destination) ? source->warmup.later : source;
 }

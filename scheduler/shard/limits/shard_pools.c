@@ -117,8 +117,9 @@ struct pr_slice sched_shard_draw_sources(struct shard *s, const struct wire_enqu
     }
     pr_config_draw(s->config, &ask, &drawn);
     note_members(s, &drawn);
+    if (e.kind == MAIL_KIND_CALLOUT && pr_config_has_pool_relays(s->config) && drawn.len <= DRAWN_LEN_MAX)
+        pr_buf_str(&drawn, SHARD_CALLOUT_MARK);
     struct pr_slice sources = pr_arena_take(&s->turn, &drawn);
-    /* A relay accepts any recipient, so it must not answer a callout. */
     return e.kind == MAIL_KIND_CALLOUT ? sched_shard_mark_notice(s, sources) : sources;
 }
 

@@ -6,6 +6,7 @@
 #include "scheduler/shard/shard_internal.h"
 
 #define SHARD_NOTICE_MARK ",~notice"
+#define SHARD_CALLOUT_MARK ",~callout"
 
 /* Marks the sources of a notice that we have written, so that it needs no budget. */
 struct pr_slice sched_shard_mark_notice(struct shard *s, struct pr_slice drawn);

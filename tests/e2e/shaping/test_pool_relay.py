@@ -160,6 +160,15 @@ def test_bounces_of_the_relay_suppress(pool):
     assert pool.counts() == (0, 1)
 
 
+def test_a_callout_waits_for_an_own_address(pool):
+    checks = {"callouts": {"wait": "1s"}, "restrictions": {"rcpt": [{"if": "unverified_recipient"}]}}
+    pool.configure(weight=1000, cold=False, ingress=checks)
+    pool.cli.ok("sources", "suspend", pool.own, "--reason", "so that only the relay is left")
+    with pool.box.smtp() as c:
+        c.cmd("MAIL FROM:<s@src.example>")
+        assert c.cmd(f"RCPT TO:<nobody@{pool.domain}>") == 450
+
+
 def test_the_relay_answers_no_callout(pool):
     pool.mx.rules["rcpt"] = "550 5.1.1 no such user"
     checks = {"callouts": {"wait": "20s"}, "restrictions": {"rcpt": [{"if": "unverified_recipient"}]}}
