@@ -43,6 +43,12 @@ static uint64_t left_ms(const struct series *s, const struct dlv_traits *t, pr_m
     return pr_mono_since((pr_mono){begin_ms + pause_ms}, now);
 }
 
+/* Each source of each deliverer finds a bad domain by itself, and each failure may cost the others a connection. */
+static bool is_enough(const struct series *s, enum dlv_trait trait)
+{
+    return s->n >= DLV_PAUSE_AFTER || (trait == TRAIT_DOMAIN && s->n >= DLV_DOMAIN_PAUSE_AFTER && s->of[0]->isolated);
+}
+
 static uint64_t give_way_ms(struct dlv_record *r, const struct dlv_traits *t, pr_mono now)
 {
     const size_t groups_size = (TRAIT_HOST - TRAIT_DOMAIN) * sizeof t->of[0];
@@ -65,7 +71,7 @@ struct dlv_pause dlv_pause_of(struct dlv_record *r, const struct dlv_traits *t, 
         DLV_ENTRIES_EACH (e, r->of[ENTRY_FAILED])
             if ((e->suspects & TRAIT_BIT(trait)) != 0 && e->traits.of[trait] == t->of[trait])
                 s.of[s.n++] = e;
-        if (s.n < DLV_PAUSE_AFTER)
+        if (!is_enough(&s, trait))
             continue;
         pause = (struct dlv_pause){left_ms(&s, t, now), trait};
         probed.of[probed.n++] = s.of[s.n - 1];

@@ -5,6 +5,7 @@
 #include "deliverer/core/results/record.h"
 
 enum { DLV_PAUSE_MIN_MS = 1000, DLV_PAUSE_MAX_MS = 60000, DLV_GIVE_WAY_MS = 2000 };
+enum { DLV_DOMAIN_PAUSE_AFTER = 4 }; /* failures for one domain, while mail for others succeeds */
 struct dlv_pause {
     uint64_t ms;          /* 0: the mail may be tried */
     enum dlv_trait trait; /* TRAIT_DESTINATION: such mail has caused a back-off, so other mail probes first */

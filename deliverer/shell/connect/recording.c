@@ -167,7 +167,7 @@ static bool may_pause(struct dlv_worker *w, const struct job *job)
     const struct dlv_traits path = dlv_traits_hash(&names);
     (void)pthread_mutex_lock(&w->node->quiet_lock);
     const struct dlv_record *r = dlv_records_open(&w->node->records, &path, pr_clock_now().mono);
-    bool may = r->of[ENTRY_FAILED].n >= DLV_PAUSE_AFTER || r->resumes.ms != 0 || r->gives_way.ms != 0;
+    bool may = r->of[ENTRY_FAILED].n >= DLV_DOMAIN_PAUSE_AFTER || r->resumes.ms != 0 || r->gives_way.ms != 0;
     dlv_subject_unlock(w);
     return may;
 }

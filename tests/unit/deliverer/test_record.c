@@ -133,6 +133,17 @@ static void test_only_mail_like_that_which_fails_pauses(void **state)
     assert_int_equal(pause_ms(p, mail(p, 1, 1)), 0);
 }
 
+static void test_a_domain_pauses_sooner_while_others_succeed(void **state)
+{
+    struct place *p = *state;
+    for (unsigned i = 0; i < DLV_DOMAIN_PAUSE_AFTER; i++)
+        (void)fails(p, mail(p, 1, 1));
+    assert_int_equal(pause_ms(p, mail(p, 1, 1)), 0);
+    succeeds(p, mail(p, 2, 2));
+    assert_int_equal(pause_ms(p, mail(p, 1, 1)), DLV_PAUSE_MIN_MS);
+    assert_int_equal(pause_ms(p, mail(p, 2, 2)), 0);
+}
+
 static void test_one_mailbox_pauses_alone(void **state)
 {
     struct place *p = *state;
@@ -195,6 +206,7 @@ int main(void)
         TEST(test_a_host_that_fails_at_random_is_charged),
         TEST(test_the_cause_of_a_back_off_cannot_renew_it),
         TEST(test_only_mail_like_that_which_fails_pauses),
+        TEST(test_a_domain_pauses_sooner_while_others_succeed),
         TEST(test_one_mailbox_pauses_alone),
         TEST(test_one_mailing_pauses_alone),
         TEST(test_other_mail_probes_after_a_back_off),
