@@ -119,7 +119,7 @@ struct pr_conf_pool {
 struct pr_conf_credentials {
     char *next_hop;      /* as written in routes */
     char *login;         /* NULL: the file holds login:password */
-    char *password_file;
+    char *password_file, *oauth2_file; /* one is NULL */
     char **mechanisms;   /* those that may be used */
     size_t n_mechanisms;
     bool in_clear;
