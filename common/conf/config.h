@@ -79,6 +79,7 @@ struct pr_conf_source {
     unsigned daily_cap;       /* messages; 0: none */
     bool gateway;      /* the network gives connections these addresses; the machine has others */
     char *ipv4, *ipv6; /* NULL: this family is not used */
+    char *bind_ipv4;   /* the private address that a NAT translates to ipv4; NULL: none */
     char *ehlo;        /* NULL: delivery.ehlo */
     char **deliverers; /* host names of the deliverers that may use it; none: any that has the address, or can reach the proxy */
     size_t n_deliverers;

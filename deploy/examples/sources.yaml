@@ -22,6 +22,8 @@ sources:
   - {name: out1, ipv4: 192.0.2.11, ehlo: out1.example.com}
   - {name: out2, ipv4: 192.0.2.12, ehlo: out2.example.com}
   - {name: news1, ipv4: 192.0.2.21, ehlo: news1.example.com}
+  # In a cloud, where the public address is translated to a private one:
+  # - {name: cloud1, ipv4: 192.0.2.30, bind_ipv4: 10.0.0.30}
   # The listed machines do not have this address; the network gives it to their connections (an egress gateway, NAT):
   # - {name: nat1, ipv4: 192.0.2.31, gateway: true, deliverers: [out-c.example.com]}
   # A source can have an IPv4 and an IPv6 address:

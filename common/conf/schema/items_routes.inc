@@ -15,6 +15,9 @@
      .help = "Messages that the whole cluster may hand to this relay in a day (UTC); 0: no cap. The rest uses other sources, or waits."},
     {.path = "sources[].ehlo", .type = CONF_FQDN, SOURCE(ehlo), .def_help = "delivery.ehlo",
      .help = "EHLO name of this source. It must match the source's forward and reverse DNS."},
+    {.path = "sources[].bind_ipv4", .type = CONF_STRING, SOURCE(bind_ipv4), .max = 15, .def_help = "ipv4",
+     .help = "Behind a one-to-one NAT, as in most clouds: the private address to connect from. ipv4 is then the public "
+             "address, which receivers see."},
     {.path = "sources[].gateway", .type = CONF_BOOL, SOURCE(gateway), .def = "false",
      .help = "The addresses belong to an egress gateway or NAT, not to the deliverer's machine. List the machines with such a gateway "
              "in deliverers."},

@@ -46,6 +46,9 @@ OPTION(CLI_RELAY, "relay", 0, "HOST[:PORT]", "send all mail through this relay (
 OPTION(CLI_RELAY_LOGIN, "relay-login", 0, "LOGIN", "login at the relay; the password is read from standard input")
 OPTION(CLI_SERVICE, "service", 0, NULL,
        "set up a service for customers: submission, the HTTP API, unsubscribe links and complaints")
+OPTION(CLI_MAILINGS, "mailings", 0, NULL,
+       "set up your own mailings: unsubscribe links, a local HTTP API, metrics and a token for the dashboard")
+OPTION(CLI_WARM_UP, "warm-up", 0, "ADDRESS", "public IPv4 address of this machine, to be warmed up from today")
 OPTION(CLI_TLS_CERT, "tls-cert", 0, "FILE", "PEM file with the certificate chain for the host name")
 OPTION(CLI_TLS_KEY, "tls-key", 0, "FILE", "PEM file with the private key of the certificate")
 OPTION(CLI_SUBMISSION, "submission", 0, "ADDRESS", "where customers submit mail by SMTP (default 0.0.0.0:587)")
