@@ -309,7 +309,7 @@ struct pr_config {
 
     struct {
         bool enabled; /* see pr_config_events_on */
-        bool refusals, subjects;
+        bool refusals, subjects, yield_to_mail;
         uint64_t keep_ms, size_bytes;
         struct pr_conf_consumer *consumers;
         size_t n_consumers;

@@ -18,6 +18,7 @@ const char *const pr_link_loss_names[PR_LINK_LOSS_NR] = {
     [PR_LINK_DISCONNECTED] = "disconnected",
     [PR_LINK_FORGOTTEN] = "forgotten",
     [PR_LINK_FRAMES_LOST] = "frames lost",
+    [PR_LINK_RENEWED] = "renewed",
     [PR_LINK_RESTARTED] = "node restarted",
     [PR_LINK_VERSION] = "version",
     [PR_LINK_DETOUR] = "going through another node",

@@ -51,6 +51,9 @@ struct pr_stream_ops {
     void (*on_tls)(struct pr_stream *s, const struct pr_tls_info *info, const char *error_text);
     /* All output has been passed to the kernel, after more than PR_STREAM_LOW_MARK was queued. May be NULL. */
     void (*on_drain)(struct pr_stream *s);
+    /* The peer's TCP has stopped answering. True keeps the stream until a new connection shows that the peer can be
+     * reached, because an outage may pass. False, or NULL in its place, ends it with PR_ETIMEOUT. */
+    bool (*on_silent)(struct pr_stream *s);
     void (*on_close)(struct pr_stream *s, int reason);
 };
 

@@ -83,6 +83,7 @@ struct dlv_job {
     enum dlv_return_reason reason;
     bool cancelled;    /* it must not get another connection */
     bool lacking;      /* its content is not here */
+    bool stranded;     /* its connection is */
     pr_mono ask_again; /* for the content, not before */
     unsigned sessions; /* number of connections it has been given to */
     unsigned spared;   /* those of them that did not count */
@@ -114,6 +115,7 @@ struct dlv_conn {
     bool draining;  /* closes when its present jobs are done */
     bool aborted;   /* DLV_LANE_ABORT was returned for it */
     bool dot;       /* waits for the reply to a final dot: never cut */
+    bool stranded;  /* see dlv_lane_strand */
     bool placed;    /* counts in connections_max; before that it is OPENING */
     bool probe;     /* it is made without a job (reach.h) */
     bool answered;  /* a host has accepted its TCP connection */
@@ -153,6 +155,8 @@ void dlv_lane_drain(struct dlv_lane *l);
 /* There is a new connection to a node, with a new HELLO: for the shards it leads, credit counts from zero and
  * inventories are due again. Other shards are not affected. */
 void dlv_lane_lost(struct dlv_lane *l, uint32_t node);
+/* Both ends keep a counter for each destination that a connection has served. True: it is time for a new connection. */
+bool dlv_lane_wants_renewal(const struct dlv_lane *l, uint32_t node);
 
 /* --- shards --- */
 /* A node (any number chosen by the caller) reports whether it leads a shard. Returns true when the leader speaks to
@@ -226,6 +230,9 @@ void dlv_lane_idle(struct dlv_lane *l, struct dlv_conn *conn, pr_mono now);
  * NULL if none is waiting. Call dlv_lane_closed afterwards. */
 struct dlv_job *dlv_lane_failed(struct dlv_lane *l, struct dlv_conn *conn, pr_mono now);
 void dlv_lane_closing(struct dlv_lane *l, struct dlv_conn *conn);
+/* The host's TCP has stopped answering after a final dot. The connection may wait on for the reply, but takes no
+ * further job, and no longer uses a slot, a place or credit. */
+void dlv_lane_strand(struct dlv_lane *l, struct dlv_conn *conn);
 /* The connection is closed; the caller frees it. */
 void dlv_lane_closed(struct dlv_lane *l, struct dlv_conn *conn, pr_mono now);
 

@@ -62,7 +62,7 @@ struct dlv_account {
     struct dlv_shard *shard;
     uint64_t term;
     uint64_t received, allowed /* allowed: as last sent */;
-    uint32_t in_hand;
+    uint32_t in_hand, stranded /* of those */;
     uint32_t backlog, weight;
     uint32_t share;
     bool force; /* send the credit in any case: the shard may have lost it */

@@ -155,6 +155,7 @@ events:
   # enabled: true
   # keep: 7d
   # size: 16GiB
+  # yield_to_mail: true
 
 # Delivery by provider, tenant and campaign for 13 months, for `postrider stats` and the dashboard.
 statistics:

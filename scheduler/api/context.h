@@ -101,7 +101,7 @@ struct node {
     uv_timer_t leave; /* runs while leadership is handed over before the stop */
     pr_mono leave_until;
     _Atomic unsigned admission;
-    pr_mono backups_looked;
+    pr_mono backups_looked, events_yielded;
     _Atomic uint64_t free_bytes;
     _Atomic uint64_t commit_us; /* 99th percentile of the commit time in the last seconds; 0: no entries */
     int64_t commits_seen[PR_METRIC_BUCKETS_MAX + 1];

@@ -96,6 +96,8 @@ const struct pr_conf_default pr_conf_defaults[] = {
      "own_tenants share suppressions and sending domains, and the guard stops only their campaigns"},
     {"queue.probe_unreachable", PR_RELEASE_0_6, "true",
      "a server that is down is probed every few minutes, and gets its deferred mail as soon as it is back"},
+    {"events.yield_to_mail", PR_RELEASE_0_6, "true",
+     "on a nearly full disk the oldest events are dropped, even unread ones, before mail is refused"},
     {"routing.follow_changes", PR_RELEASE_0_6, "true",
      "mail waits while scheduler and deliverer have different routes; a new source takes mail that is queued"},
 };

@@ -13,3 +13,5 @@
     {.path = "events.size", .type = CONF_SIZE, FIELD(events.size_bytes), .def = "16GiB", .min = MIB(1), .max = GIB(102400),
      .help = "Above this size, for all shards of a scheduler together and before compression, the oldest events are dropped, even if a consumer has "
              "not read them. A message to one recipient takes about 600 bytes."},
+    {.path = "events.yield_to_mail", .type = CONF_BOOL, FIELD(events.yield_to_mail), .def = "false",
+     .help = "Drop the oldest events when free space nears queue.free_space.low, so that mail is not refused."},

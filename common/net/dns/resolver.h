@@ -59,6 +59,7 @@ struct pr_resolver_options {
     bool checks_denials;  /* while servers that knew the root deny it, their other denials count as failures */
     void (*on_query)(void *data, const char *type, enum pr_dns_status status, uint64_t duration_us); /* metrics, or NULL */
     void *on_query_data;
+    struct pr_log *log; /* is told of servers that are down, or NULL */
 };
 
 struct pr_resolver;

@@ -208,6 +208,7 @@ struct raft_host {
     uint64_t compact_next_ms;
     uint64_t compact_live, compact_room; /* arguments of the compaction that starts next */
     bool compact_scarce;                 /* the volume is nearly full */
+    uint64_t events_freed;               /* the offset in the event log below which no space is left to free */
 
     /* Number of running appends and the time of the last progress, to notice a stuck disk. */
     uint32_t appends;

@@ -55,6 +55,7 @@ struct kv_batch;
 enum kv_property {
     KV_PROP_DISK_BYTES,       /* table and blob files */
     KV_PROP_BLOB_BYTES,       /* blob files alone */
+    KV_PROP_EVENT_BYTES,      /* the tables of KV_EVENT alone */
     KV_PROP_MEMORY_BYTES,     /* memtables */
     KV_PROP_WRITE_STOPPED,    /* 0 or 1 */
     KV_PROP_WRITE_DELAYED,    /* delayed write rate, 0 when not delayed */
@@ -116,6 +117,9 @@ struct kv_ops {
      * bodies, which costs little. If more than half of the rest would still be removed bodies, moves the remaining ones out of the
      * oldest files; this first writes up to room_bytes before it frees anything. May take minutes: do not call it on the event loop. */
     int (*compact_bodies)(struct kv *kv, uint64_t live_bytes, uint64_t room_bytes);
+    /* Frees the disk space of the events below that key, whose removal must be durable. It runs like compact_bodies.
+     * NULL: there are no files. */
+    int (*compact_events)(struct kv *kv, struct pr_slice below, uint64_t live_bytes, uint64_t room_bytes);
     /* Makes a compact_bodies that runs in another thread return soon, and later ones at once. Call it before closing. */
     void (*cancel_compaction)(struct kv *kv);
     /* Undoes cancel_compaction. This and the next are NULL if there are no files. */

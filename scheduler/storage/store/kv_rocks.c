@@ -345,6 +345,8 @@ static uint64_t property(struct kv_rocks *r, enum kv_property p)
         return sum(r, "rocksdb.total-sst-files-size") + sum(r, "rocksdb.total-blob-file-size");
     case KV_PROP_BLOB_BYTES:
         return sum(r, "rocksdb.total-blob-file-size");
+    case KV_PROP_EVENT_BYTES: /* the default family */
+        return whole(r, "rocksdb.total-sst-files-size");
     case KV_PROP_MEMORY_BYTES:
         return sum(r, "rocksdb.cur-size-all-mem-tables");
     case KV_PROP_WRITE_STOPPED:
