@@ -293,6 +293,8 @@ struct pr_config {
             char *certificate, *key, *ca_file, *server_name; /* NULL: not set */
         } tls;
         uint64_t history_bytes; /* for the whole node, divided among its shards */
+        char *notify_url;       /* NULL: nobody is notified of problems */
+        uint64_t notify_after_ms;
     } admin;
 
     struct pr_conf_ingress ingress;

@@ -47,6 +47,9 @@ bus:
 admin:
   # The page with destinations, messages and the reason why mail waits: http://127.0.0.1:8080/
   dashboard: 127.0.0.1:8080
+  # A Slack or Mattermost webhook that is told when a problem begins and when it ends.
+  # notify_url: https://chat.example.com/hooks/SECRET
+  # notify_after: 1m
   # scheduler: unix:/var/lib/postrider/run/scheduler.http
   # ingress: unix:/var/lib/postrider/run/ingress.http
   # deliverer: unix:/var/lib/postrider/run/deliverer.http

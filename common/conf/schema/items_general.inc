@@ -161,6 +161,11 @@
      .reload = PR_CONF_RESTART,
      .help = "Memory per scheduler for message history (`postrider msg trace`, also after delivery). New events replace the oldest "
              "ones. A delivered message needs about half a KiB. The default is lower if `memory` is small."},
+    {.path = "admin.notify_url", .type = CONF_SECRET, FIELD(admin.notify_url), .def_help = "none",
+     .help = "Gets one POST request when a problem begins and one when it ends, in the form of Slack's and Mattermost's incoming "
+             "webhooks. Set it on all schedulers."},
+    {.path = "admin.notify_after", .type = CONF_DURATION, FIELD(admin.notify_after_ms), .def = "1m", MS, .min = 1000, .max = 60 * MINUTE,
+     .help = "How long a problem must last before notify_url is told, and how long it must be gone before it counts as ended."},
     SECTION("admin.oidc", "Accepts the signed tokens (JWT) of an OpenID Connect provider on the admin API, beside admin.tokens."),
     {.path = "admin.oidc.issuer", .type = CONF_STRING, FIELD(admin.oidc.issuer), .min = 1, .max = 1000, .def_help = "none",
      .help = "The provider's URL, exactly as in the claim iss. Its keys are found by discovery."},

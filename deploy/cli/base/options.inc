@@ -10,6 +10,7 @@ OPTION(CLI_TIMEOUT_OPT, "timeout", 0, "TIME", "give up after this time, like 30s
 OPTION(CLI_NO_HEADERS, "no-headers", 0, NULL, "omit the header line of tables")
 OPTION(CLI_LIMIT, "limit", 0, "N", "maximum number of lines, 0 for all (default 50, with a count of the rest)")
 OPTION(CLI_STRICT, "strict", 0, NULL, "treat warnings as errors")
+OPTION(CLI_PLUGIN, "check", 0, NULL, "act as a monitoring plug-in: print a summary, and exit with 0, 1, 2 or 3")
 OPTION(CLI_OFFLINE, "offline", 0, NULL, "open no socket: do not try databases or this machine's addresses")
 OPTION(CLI_INTO, "into", 0, "DIR", "directory for the new files (default /etc/postrider)")
 OPTION(CLI_NON_DEFAULT, "non-default", 0, NULL, "only values that differ from the defaults")

@@ -84,6 +84,7 @@ ROW(BALANCE,    GATE, "balance/*",             BYTES,           HOMES, TIMED,   
 ROW(POSITION,   GATE, "position/*",            BYTES,           ANY,   TIMELESS, NO,  NO,  NULL)
 ROW(WEBHOOKS,   GATE, "webhooks/*",            BYTES,           ANY,   TIMED,    NO,  NO,  NULL) /* fanout_rows.c */
 ROW(WAITING,    GATE, "waiting/*",             PROTO(waiting),  ZERO,  TIMELESS, NO,  NO,  NULL) /* by shard */
+ROW(NOTIFIED,   GATE, "notified",              BYTES,           ZERO,  TIMELESS, NO,  NO,  NULL) /* notifier.h */
 /* by tenant or campaign */
 ROW(GUARD,      GATE, "guard/*",               LE64(guard),     ZERO,  TIMED,    YES, NO,  NULL)
 
