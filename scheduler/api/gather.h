@@ -32,6 +32,7 @@ struct forward_wish {
     struct pr_slice method, target, body; /* method empty: those of the request, without its `node` */
     bool last;                            /* the node must not pass it on */
     bool same_version;                    /* otherwise it is asked in version 1, which all releases know */
+    bool for_node;                        /* the caller will not see the answer, so its token is not passed on */
     uint64_t wait_ms;                     /* 0: as the request says, or the usual time */
     const char *parameter, *value;        /* replaces one of the query; or NULL */
 };
@@ -49,6 +50,7 @@ struct gather_wish {
     struct pr_slice target; /* of a GET, to which shards=BITS is added */
     bool any_replica;       /* if the leader does not answer, other replicas are asked */
     bool same_version;      /* as in forward_wish */
+    bool for_node;          /* likewise */
 };
 struct gathered {
     struct forward **parts; /* the answers with status 200; pending.answer.shards says what each covers */

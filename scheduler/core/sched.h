@@ -361,6 +361,7 @@ struct sched_dest_info {
     struct pr_slice stopped_tenant; /* the suspended tenant or campaign with the most rows; borrowed until the next event */
     size_t inflight, held;
     uint64_t next_due_ms;  /* earliest due time of the waiting rows, UINT64_MAX: none waits */
+    uint32_t next_flow;    /* the flow of that row */
     uint64_t credit;       /* jobs that the lanes would accept now */
     unsigned site_failures; /* in a row */
 };
@@ -374,6 +375,13 @@ struct sched_dest_size {
 size_t sched_dest_sizes(const struct sched *s, uint32_t *cursor, struct sched_dest_size *out, size_t cap);
 /* Also those of jobs; 0 for an unknown flow. */
 uint64_t sched_flow_rows(const struct sched *s, uint32_t flow);
+struct sched_flow_info {
+    uint64_t rows, later, last; /* all; of these, not due yet; of those, due within a minute of the last one */
+    uint64_t last_due_ms;       /* of the later ones, rounded down by some seconds */
+    bool counted;               /* false: the leader is new, and the numbers are still too small */
+    bool limited, limited_everywhere, unanswered; /* as in sched_dest_info */
+};
+struct sched_flow_info sched_flow_info(const struct sched *s, uint32_t flow);
 /* Works like sched_dest_list, but no event may come between the calls. A tenant is known while it has flows. */
 struct sched_tenant_info {
     struct pr_slice tenant; /* borrowed until the next event */

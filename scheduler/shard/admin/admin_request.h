@@ -11,6 +11,7 @@
 #include "scheduler/state/suspension.h"
 #include "scheduler/storage/queue/queue_read.h"
 
+struct flow_entry;
 struct shard;
 
 enum admin_action {
@@ -49,6 +50,7 @@ struct admin_destination {
     char *destination, *source; /* owned; source is empty for none. With BY_SOURCE and BY_TENANT destination holds the
                                  * name of the source or tenant */
     uint64_t rows, later, backlog, inflight, held, next_due_ms, credit;
+    uint32_t next_flow;
     uint64_t stopped;     /* see sched_dest_info */
     char *stopped_tenant; /* owned */
     uint64_t limited;     /* likewise */
@@ -76,7 +78,14 @@ struct admin_suspension {
     uint64_t index;              /* shard 0 has the same change at this index of its log; 0: it has not */
     char *limits;                /* in the form of suspension.h; owned */
 };
+/* Sees every flow, on the shard's thread. */
+struct admin_visitor {
+    void (*visit)(void *data, struct shard *s, const struct flow_entry *f);
+    void (*free)(void *data); /* called with the request's last reference */
+    void *data;
+};
 struct admin_listing {
+    struct admin_visitor visitor; /* if it is set, nothing is listed */
     enum admin_by sum_by;
     bool sizes_only;        /* fill `sizes` instead of `destinations` */
     enum admin_flows flows; /* with sizes_only: those of flows, under this name; and `by_age` */
