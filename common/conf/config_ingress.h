@@ -345,7 +345,7 @@ struct pr_conf_ingress {
         struct pr_cidr *proxy_networks;
         size_t n_proxy_networks;
         bool tags_in_header; /* as in 0.2.0 */
-        bool deduplicate_batches, whole_batches;
+        bool deduplicate_batches, whole_batches, remember_mailings;
     } http; /* messages over HTTP */
     struct pr_conf_listener *local; /* unix socket for the sendmail command; NULL: off */
     struct pr_conf_listener *forward; /* unix socket for mail that postrider-local forwards; NULL: no route needs it */

@@ -36,6 +36,8 @@ static void put_item(struct wire_encoder *e, const struct wire_enqueue_item *it,
     p->followers = it->followers;
     p->admitted = it->admitted;
     p->owners_since = it->owners_since;
+    p->key_life = it->key_life;
+    p->tokens = pb_from(it->tokens);
     p->packed_with = pb_from(it->packing.with);
     p->dictionary = pb_from(it->packing.dictionary);
 }
@@ -106,6 +108,9 @@ static int get_item(struct wire_decoder *d, const Postrider__EnqueueItem *p, str
     it->followers = p->followers;
     it->admitted = p->admitted;
     it->owners_since = p->owners_since;
+    WIRE_CHECK(p->key_life < WIRE_KEY_LIFE_NR && p->tokens.len % sizeof it->token == 0, PR_EPARSE);
+    it->key_life = (enum wire_key_life)p->key_life;
+    it->tokens = pb_slice(p->tokens);
     WIRE_CHECK(it->heard.len == 0 || pr_mail_heard_valid(it->heard), PR_EPARSE);
     return 0;
 }
@@ -134,6 +139,7 @@ static void ack_encode(struct wire_encoder *e, const struct wire_msg *m, Postrid
         p->items[i]->status = a->items[i].status;
         p->items[i]->msg_id = a->items[i].msg_id;
         p->items[i]->repeated = a->items[i].repeated;
+        p->items[i]->found = pb_from(a->items[i].found);
         const struct wire_backlog *b = &a->items[i].backlog;
         p->items[i]->backlog = b->id;
         p->items[i]->backlog_pool = b->pool;
@@ -154,6 +160,7 @@ static int ack_decode(struct wire_decoder *d, const Postrider__Frame *frame, str
         items[i].status = (enum wire_ack_status)p->items[i]->status;
         items[i].msg_id = p->items[i]->msg_id;
         items[i].repeated = p->items[i]->repeated;
+        items[i].found = pb_slice(p->items[i]->found);
         const Postrider__EnqueueAckItem *x = p->items[i];
         items[i].backlog = (struct wire_backlog){x->backlog,           x->backlog_pool, x->waiting_here,
                                                  x->waiting_elsewhere, x->room,         x->shared_room};

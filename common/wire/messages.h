@@ -22,6 +22,7 @@
 #include "common/mail/envelope.h"
 #include "common/mail/smtp/slots.h"
 #include "common/mail/silence.h"
+#include "common/wire/key_life.h"
 
 /* WIRE_DESCRIBED_MIN: the envelope says what a content above this size contains, because schedulers of earlier versions do not send it along
  * with its jobs. */
@@ -98,7 +99,7 @@ struct wire_shard_state {
 /* Which shard stores a message with an idempotency key; key_owners.h explains it. Zeroed: the homes. */
 struct wire_key_owners {
     uint64_t since;    /* the revision of the cluster's record that changed the sets last */
-    uint64_t until_ms; /* for the planner: they stay as they are until then */
+    uint64_t until_ms; /* for the planner: they stay as they are until then; later, when the last move ended */
     struct pr_bits now, before;
 };
 /* What lanes need of the cluster's record. Zeroed: there are only the homes. */
@@ -186,6 +187,8 @@ struct wire_enqueue_item {
     uint32_t followers;            /* it begins a batch, and is taken only if so many more like it fit too */
     bool admitted;                 /* with the first message of its batch */
     uint64_t owners_since;         /* by the key owners of this revision the shard may take it; 0: not stated */
+    enum wire_key_life key_life;   /* of the token, or of those in `tokens` */
+    struct pr_slice tokens;        /* with only_asks: the question is about these. From WIRE_LEVEL_OUTCOMES on */
 };
 struct wire_enqueue {
     uint32_t shard;
@@ -224,6 +227,7 @@ struct wire_enqueue_ack_item {
     uint64_t msg_id; /* OK */
     bool repeated;   /* OK: its token was known */
     struct wire_backlog backlog;
+    struct pr_slice found; /* for each of `tokens` that is known: its index (le32), message and request (le64) */
 };
 struct wire_enqueue_ack {
     uint32_t shard;

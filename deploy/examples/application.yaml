@@ -42,6 +42,8 @@ ingress:
     # key: /etc/postrider/tls/privkey.pem
     # File with one line per application: name, tenant, hash of its token, and the senders that it may use.
     tokens: /etc/postrider/tokens
+    # A mailing can be repeated with its Idempotency-Key for a day.
+    # remember_mailings: true
     max_connections: 256
     # Tags appear only in events, and are not sent to the recipient.
     tags_in_header: false

@@ -501,6 +501,9 @@
     {.path = "ingress.http.whole_batches", .type = CONF_BOOL, FIELD(ingress.http.whole_batches), .def = "false",
      .help = "A tenant's request for several messages is refused unless all of them fit into the queue. false: those "
              "that fit are sent, although the answer is an error."},
+    {.path = "ingress.http.remember_mailings", .type = CONF_BOOL, FIELD(ingress.http.remember_mailings), .def = "false",
+     .help = "The Idempotency-Key of a stream, or of a request for several messages, lasts 26 hours. false: ten "
+             "minutes, like that of a single message."},
     {.path = "ingress.http.deduplicate_batches", .type = CONF_BOOL, FIELD(ingress.http.deduplicate_batches),
      .def = "false",
      .help = "A Mailgun or SendGrid batch that equals one accepted in the last ten minutes is answered with success, "

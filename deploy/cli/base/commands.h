@@ -18,6 +18,7 @@ int cli_cmd_dest_list(struct cli *c);
 int cli_cmd_sources(struct cli *c);
 int cli_cmd_dest_show(struct cli *c);
 int cli_cmd_suspend(struct cli *c);
+int cli_cmd_campaign_send(struct cli *c);
 int cli_cmd_resume(struct cli *c);
 int cli_cmd_suspensions(struct cli *c);
 int cli_cmd_set_limits(struct cli *c);

@@ -25,6 +25,7 @@
 #include "common/base/slice.h"
 #include "common/mail/smtp/classify.h"
 #include "common/mail/envelope.h"
+#include "common/wire/key_life.h"
 
 enum {
     CMD_VERSION = 1,
@@ -100,6 +101,7 @@ struct cmd_enqueue {
     uint64_t request;       /* fingerprint of what the token stands for; 0: not known. From WIRE_LEVEL_REQUEST on */
     bool request_row;       /* with request: see fsm_requests.h. From WIRE_LEVEL_ISOLATION on */
     bool lasting;           /* the token is the key of imported mail: see fsm_requests.h. From WIRE_LEVEL_STATISTICS on */
+    enum wire_key_life key_life; /* see fsm_requests.h. From WIRE_LEVEL_OUTCOMES on */
     enum mail_kind kind;
     bool states_kind; /* from WIRE_LEVEL_TYPED_FRAMES on; without it, replicas go by common/wire/old_callout.h */
     uint64_t received_ms, expiry_ms;

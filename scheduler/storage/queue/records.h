@@ -21,6 +21,7 @@ struct rec_msg {
     struct pr_slice tenant, pool, envelope;
     struct pr_slice packed_with; /* as in qread_msg */
     uint64_t stored_bytes;       /* of its chunks; recorded only with packed_with */
+    struct pr_slice reader_token; /* its token, if that is a WIRE_KEY_READER; else empty */
 };
 
 struct rec_group {

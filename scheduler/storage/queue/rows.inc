@@ -94,6 +94,8 @@ ROW(DICTIONARY_USE,   DEDUP, "\377c*",  BYTES, ANY,  TIMED, NO,  NO,  NULL) /* d
 ROW(JOURNAL,          DEDUP, "\377j*",  BYTES, ANY,  TIMED, NO,  OWN, NULL) /* journal_rows.h */
 ROW(REQUEST,          DEDUP, "\377k*",  BYTES, ANY,  TIMED, NO,  NO,  NULL) /* apply/fsm_requests.h */
 ROW(IMPORT,           DEDUP, "\377m*",  BYTES, ANY,  TIMED, NO,  NO,  NULL)
+ROW(MAILING_KEY,      DEDUP, "\377ld*", BYTES, ANY,  TIMED, NO,  NO,  NULL)
+ROW(READER_KEY,       DEDUP, "\377lw*", BYTES, ANY,  TIMED, NO,  NO,  NULL)
 ROW(NOTE,             DEDUP, "\377n*",  BYTES, ANY,  TIMED, NO,  OWN, NULL) /* apply/fsm_notes.c */
 ROW(NOTE_END,         DEDUP, "\377u*",  BYTES, ANY,  TIMED, NO,  OWN, NULL) /* by until_ms and name */
 ROW(CUSTOMER,         DEDUP, "\377oo*", BYTES, ZERO, TIMED, OWN, NO,  NULL) /* customer_rows.h */

@@ -69,6 +69,8 @@ static void test_keys(void **state)
                                                       "\377j",
                                                       "\377k",
                                                       "\377m",
+                                                      "\377ld",
+                                                      "\377lw",
                                                       "\377n",
                                                       "\377u",
                                                       "\377oo",

@@ -1,0 +1,15 @@
+/* key_life.h - how long the queue remembers the token of a message that has a key. The numbers are stored. */
+#ifndef PR_WIRE_KEY_LIFE_H
+#define PR_WIRE_KEY_LIFE_H
+
+enum wire_key_life {
+    WIRE_KEY_BRIEF,   /* ten minutes */
+    WIRE_KEY_MAILING, /* it comes from the Idempotency-Key of a mailing */
+    WIRE_KEY_READER,  /* it stands for one address of a campaign, and is freed if the message is withdrawn */
+    WIRE_KEY_LIFE_NR,
+};
+
+/* A day and a week, with a margin for jobs that run at the same time each day or week. */
+enum { WIRE_KEY_MAILING_MS = 26 * 3600 * 1000, WIRE_KEY_READER_MS = 8 * 24 * 3600 * 1000 };
+
+#endif
