@@ -100,6 +100,7 @@ struct wire_fence {
     uint64_t scope; /* the cluster and the storage that it is about */
     uint64_t cause; /* enum standing */
     uint64_t claimed_ms;
+    uint64_t repairs; /* 1: with that claim, each shard first applies what only the storage has */
 };
 
 struct wire_writer {

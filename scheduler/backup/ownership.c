@@ -34,7 +34,7 @@ static int update_fence(const struct ownership *o, bool claim, struct pr_buf *wh
     if (!sched_follower_enter(o->follower))
         return PR_ECLOSED;
     if ((!known || claim) && o->leads && sched_replicas_has(o->n->node.shards, 0)) {
-        row.fence = (struct wire_fence){row.fence.scope, STANDING_GOOD, claim ? pr_clock_now().wall.ms : 0};
+        row.fence = (struct wire_fence){row.fence.scope, STANDING_GOOD, claim ? pr_clock_now().wall.ms : 0, 0};
         rc = sched_write_row(o->n->node.writes, 0, &row, COMMIT_MS);
     }
     sched_follower_leave(o->follower);

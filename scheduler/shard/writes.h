@@ -16,6 +16,10 @@
 
 struct write;
 
+/* From WIRE_LEVEL_OUTCOMES on, a write may also be the PART or ENQUEUE of mail from a backup. The leader chooses the
+ * ids: a body_id other than 0 stands for this node's latest upload, and msg_id is 0 or WRITE_ON_HOLD. */
+enum { WRITE_ON_HOLD = 1 };
+
 /* As in shard_options. While `cluster` returns NULL, only to_shard is called. */
 struct writes_options {
     uint64_t member;

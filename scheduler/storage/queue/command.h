@@ -278,7 +278,8 @@ enum cmd_journal_op {
     CMD_JOURNAL_OFF,
     CMD_JOURNAL_ON,     /* `bytes` may wait */
     CMD_JOURNAL_DROP,   /* the rows [from, to), of so many `bytes`, are stored outside the cluster */
-    CMD_JOURNAL_FINISH, /* in a restore: that recipient has had this final event. Its group must have no lease */
+    CMD_JOURNAL_FINISH, /* in a restore: that recipient has had this final event. Only a replay ends a lease */
+    CMD_JOURNAL_REPLAY, /* applies the commands of `entry` as pr_fsm_replay does. From WIRE_LEVEL_OUTCOMES on */
     CMD_JOURNAL_OP_NR,
 };
 struct cmd_journal {
@@ -287,6 +288,7 @@ struct cmd_journal {
     uint64_t msg_id;
     uint16_t group, index;
     uint8_t event;
+    struct pr_slice entry;
 };
 
 /* A new leader announces its term, and the difference between its wall clock and the time of its entries. */

@@ -348,7 +348,7 @@ static int get_journal(struct pr_slice *in, struct cmd_journal *c)
     PR_TRY(pr_get_le16(in, &c->index));
     PR_TRY(pr_get_u8(in, &c->event));
     c->op = (enum cmd_journal_op)op;
-    return op < CMD_JOURNAL_OP_NR && (op != CMD_JOURNAL_FINISH || pr_mail_event_is_final((enum mail_event)c->event)) ? 0 : PR_EPARSE;
+    return op < CMD_JOURNAL_REPLAY && (op != CMD_JOURNAL_FINISH || pr_mail_event_is_final((enum mail_event)c->event)) ? 0 : PR_EPARSE;
 }
 
 static int get_payload(struct pr_slice *in, struct pr_arena *arena, struct cmd *c)

@@ -107,7 +107,7 @@ static void all_types(struct cmd_batch *b)
         {.type = CMD_STATS, .stats = {CMD_STATS_EDIT, 23, 24, 25, 26, .bytes = PR_SLICE_LIT("cells")}},
         {.type = CMD_INDEX, .n_messages = 27},
         {.type = CMD_ERASE, .erase = PR_SLICE_LIT("edit")},
-        {.type = CMD_JOURNAL, .journal = {CMD_JOURNAL_FINISH, 1, 2, 3, 4, 5, 6, MAIL_EVENT_BOUNCED}},
+        {.type = CMD_JOURNAL, .journal = {CMD_JOURNAL_FINISH, 1, 2, 3, 4, 5, 6, .event = MAIL_EVENT_BOUNCED}},
     };
     assert_int_equal(PR_ARRAY_LEN(commands), count_types());
     for (size_t i = 0; i < PR_ARRAY_LEN(commands); i++) {
