@@ -59,7 +59,6 @@ struct pr_resolver_options {
     bool checks_denials;  /* while servers that knew the root deny it, their other denials count as failures */
     void (*on_query)(void *data, const char *type, enum pr_dns_status status, uint64_t duration_us); /* metrics, or NULL */
     void *on_query_data;
-    struct pr_log *log; /* is told of servers that are down, or NULL */
 };
 
 struct pr_resolver;
@@ -89,5 +88,7 @@ void pr_resolver_close(struct pr_resolver *r, void (*on_closed)(void *data), voi
 
 /* True if a new question would wait long for its turn, or could soon be refused. */
 bool pr_resolver_is_busy(const struct pr_resolver *r);
+/* True if the first name server has been silent for a while, and another one has just answered in its place. */
+bool pr_resolver_first_is_down(const struct pr_resolver *r);
 
 #endif
