@@ -344,6 +344,7 @@ struct pr_conf_ingress {
         unsigned max_connections, max_connections_per_client;
         struct pr_cidr *proxy_networks;
         size_t n_proxy_networks;
+        bool strict_substitutions;
         bool tags_in_header; /* as in 0.2.0 */
         bool deduplicate_batches, whole_batches, remember_mailings;
     } http; /* messages over HTTP */

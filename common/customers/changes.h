@@ -53,7 +53,7 @@ enum cust_verdict {
     CUST_GONE,        /* a revision was expected, and there is no such object */
     CUST_CHANGED,     /* it has another revision */
     CUST_NO_TENANT,   /* its tenant does not exist, or it is new and its tenant has a tombstone */
-    CUST_HAS_OBJECTS, /* the tenant still has domains, credentials or webhooks */
+    CUST_HAS_OBJECTS, /* the tenant still has objects */
     CUST_VERDICT_NR,
 };
 struct cust_outcome {

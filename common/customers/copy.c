@@ -43,6 +43,13 @@ static void take_webhook(struct copying *c, struct cust_webhook *w)
     take(c, &w->authorization.bytes);
 }
 
+static void take_template(struct copying *c, struct cust_template *t)
+{
+    take(c, &t->subject);
+    take(c, &t->text);
+    take(c, &t->html);
+}
+
 static size_t take_all(struct cust_object *o, void *memory)
 {
     struct copying c = {memory, sizeof *o};
@@ -52,6 +59,8 @@ static size_t take_all(struct cust_object *o, void *memory)
         take_domain(&c, &o->as_domain);
     else if (o->kind == CUST_CREDENTIAL)
         take(&c, &o->as_credential.label);
+    else if (o->kind == CUST_TEMPLATE)
+        take_template(&c, &o->as_template);
     for (size_t i = 0; o->kind == CUST_TENANT && i < MAIL_CLASS_NR; i++)
         take(&c, &o->as_tenant.pool[i]);
     take(&c, &o->name);

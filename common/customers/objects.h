@@ -1,4 +1,5 @@
-/* objects.h - what the cluster stores about customers: tenants, their sending domains, credentials and webhooks.
+/* objects.h - what the cluster stores about customers: tenants and their sending domains, credentials, webhooks and
+ * templates.
  *
  * An object is known by its kind and name. Names are unique in the cluster, so one look-up finds a domain or a
  * credential together with its tenant. Zero and empty members mean "as the configuration says".
@@ -10,10 +11,14 @@
 #include "common/customers/formats.h"
 #include "common/mail/envelope.h"
 
-enum cust_kind { CUST_TENANT, CUST_DOMAIN, CUST_CREDENTIAL, CUST_WEBHOOK, CUST_KIND_NR };
+enum cust_kind { CUST_TENANT, CUST_DOMAIN, CUST_CREDENTIAL, CUST_WEBHOOK, CUST_TEMPLATE, CUST_KIND_NR };
 enum { CUST_NAME_MAX = 255, CUST_KEYS_MAX = 4, CUST_HASH_LEN = 32, CUST_OBJECT_MAX = 32 << 10 };
+enum { CUST_TEMPLATE_MAX = 256 << 10 }; /* of its texts, in addition to CUST_OBJECT_MAX */
 
 extern const char *const pr_cust_kind_names[CUST_KIND_NR];
+
+/* Whether people name it TENANT/LABEL. */
+static inline bool cust_has_label(enum cust_kind kind) { return kind != CUST_TENANT && kind != CUST_DOMAIN; }
 
 struct cust_rate {
     uint64_t count, per_ms;
@@ -110,6 +115,11 @@ struct cust_webhook {
     uint64_t resend;                  /* events that were set aside up to this revision are sent again */
 };
 
+/* Its name is TENANT/LABEL, and its texts are Handlebars. From WIRE_LEVEL_OUTCOMES on. */
+struct cust_template {
+    struct pr_slice subject, text, html;
+};
+
 struct cust_object {
     enum cust_kind kind;
     struct pr_slice name;
@@ -122,6 +132,7 @@ struct cust_object {
         struct cust_domain as_domain;
         struct cust_credential as_credential;
         struct cust_webhook as_webhook;
+        struct cust_template as_template;
     };
 };
 

@@ -1,4 +1,4 @@
-/* customers.h - tenants, sending domains and credentials for one lane, of an ingress or a deliverer, over its links:
+/* customers.h - tenants and their objects for one lane, of an ingress or a deliverer, over its links:
  *
  *   struct cust_ask ask = {.answered = on_answer, .owner = me};  // embedded in what lives until the answer
  *   if (pr_customers_ask(worker->customers, CUST_DOMAIN, name, &ask) != CUST_WAIT)
@@ -11,7 +11,7 @@
  *
  * An ingress gets domains without private keys. A deliverer gets no credentials, and domains with the key that is
  * CUST_KEY_SIGNING in clear; if that has no bytes, the scheduler could not decrypt it and the mail must wait. Neither
- * gets webhooks.
+ * gets webhooks, and only an ingress gets templates.
  *
  * Owns: a cache of bounded size. Thread: that of the links. Reentrancy: `answered` may ask and cancel. */
 #ifndef PR_LINK_CUSTOMERS_H

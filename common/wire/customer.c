@@ -10,6 +10,8 @@ static bool is_name(struct pr_slice name)
     return name.len > 0 && name.len <= CUST_NAME_MAX && memchr(name.ptr, '\0', name.len) == NULL;
 }
 
+static size_t size_max(unsigned kind) { return CUST_OBJECT_MAX + (kind == CUST_TEMPLATE ? CUST_TEMPLATE_MAX : 0); }
+
 void pr_wire_customer_head_encode(const struct wire_customer_head *h, struct pr_buf *out)
 {
     pr_buf_le64(out, h->revision);
@@ -24,14 +26,14 @@ void pr_wire_customer_head_encode(const struct wire_customer_head *h, struct pr_
 int pr_wire_customer_head_decode(struct pr_slice in, struct wire_customer_head *ret)
 {
     uint8_t kind;
-    WIRE_CHECK(in.len <= CUST_OBJECT_MAX, PR_EPARSE);
+    size_t size = in.len;
     PR_TRY(pr_get_le64(&in, &ret->revision));
     PR_TRY(pr_get_le64(&in, &ret->created.ms));
     PR_TRY(pr_get_le64(&in, &ret->changed.ms));
     PR_TRY(pr_get_u8(&in, &kind));
     PR_TRY(pr_get_len16(&in, &ret->name));
     PR_TRY(pr_get_len16(&in, &ret->tenant));
-    WIRE_CHECK(kind < CUST_KIND_NR && is_name(ret->name) && is_name(ret->tenant), PR_EPARSE);
+    WIRE_CHECK(kind < CUST_KIND_NR && size <= size_max(kind) && is_name(ret->name) && is_name(ret->tenant), PR_EPARSE);
     ret->kind = (enum cust_kind)kind;
     ret->rest = in;
     return 0;
@@ -138,6 +140,15 @@ static Postrider__CustWebhook *put_webhook(struct pr_arena *arena, const struct 
     return p;
 }
 
+static Postrider__CustTemplate *put_template(struct pr_arena *arena, const struct cust_template *t)
+{
+    Postrider__CustTemplate *p = PB_NEW(arena, Postrider__CustTemplate, postrider__cust_template__init);
+    p->subject = pb_from(t->subject);
+    p->text = pb_from(t->text);
+    p->html = pb_from(t->html);
+    return p;
+}
+
 void pr_wire_customer_encode(const struct cust_object *o, struct pr_buf *out)
 {
     struct pr_arena arena = {0};
@@ -155,6 +166,8 @@ void pr_wire_customer_encode(const struct cust_object *o, struct pr_buf *out)
         p.domain = put_domain(&arena, &o->as_domain);
     else if (o->kind == CUST_CREDENTIAL)
         p.credential = put_credential(&arena, &o->as_credential);
+    else if (o->kind == CUST_TEMPLATE)
+        p.texts = put_template(&arena, &o->as_template);
     else
         p.webhook = put_webhook(&arena, &o->as_webhook);
     pr_wire_customer_head_encode(&head, out);
@@ -252,6 +265,13 @@ static int get_webhook(const Postrider__CustWebhook *p, struct pr_arena *arena, 
     return 0;
 }
 
+static int get_template(const Postrider__CustTemplate *p, struct cust_template *t)
+{
+    WIRE_CHECK(p != NULL, PR_EPARSE);
+    *t = (struct cust_template){pb_slice(p->subject), pb_slice(p->text), pb_slice(p->html)};
+    return 0;
+}
+
 int pr_wire_customer_decode(struct pr_slice in, struct pr_arena *arena, struct cust_object *ret)
 {
     struct wire_customer_head h;
@@ -273,6 +293,8 @@ int pr_wire_customer_decode(struct pr_slice in, struct pr_arena *arena, struct c
         return get_domain(p->domain, &ret->as_domain);
     if (h.kind == CUST_CREDENTIAL)
         return get_credential(p->credential, &ret->as_credential);
+    if (h.kind == CUST_TEMPLATE)
+        return get_template(p->texts, &ret->as_template);
     return get_webhook(p->webhook, arena, &ret->as_webhook);
 }
 
@@ -296,7 +318,7 @@ static int encode_for_store(const struct cust_object *o, struct pr_buf *out)
     struct cust_object again;
     WIRE_CHECK((o->kind == CUST_TENANT || is_name(o->tenant)) && !has_clear_secret(o), PR_EINVAL);
     pr_wire_customer_encode(o, out);
-    WIRE_CHECK(out->len <= CUST_OBJECT_MAX, PR_ETOOBIG);
+    WIRE_CHECK(out->len <= size_max(o->kind), PR_ETOOBIG);
     int rc = pr_wire_customer_decode(pr_buf_slice(out), &arena, &again);
     pr_arena_fini(&arena);
     return rc == 0 ? 0 : PR_EINVAL;

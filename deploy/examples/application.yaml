@@ -45,6 +45,7 @@ ingress:
     # A mailing can be repeated with its Idempotency-Key for a day.
     # remember_mailings: true
     max_connections: 256
+    # strict_substitutions: true
     # Tags appear only in events, and are not sent to the recipient.
     tags_in_header: false
     # deduplicate_batches: false

@@ -1,4 +1,4 @@
-/* customers.h - a scheduler's tenants, sending domains, credentials and webhooks (common/customers/objects.h).
+/* customers.h - a scheduler's tenants and their objects (common/customers/objects.h).
  *
  * They are rows of shard 0. Reads go to this node's replica and work while the shard has no leader; a commit goes to
  * the leader from any node. The handle is `customers` of struct node, of struct event_node and of a shard's options.

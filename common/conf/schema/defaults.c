@@ -88,6 +88,8 @@ const struct pr_conf_default pr_conf_defaults[] = {
      "mail of a domain without a DKIM key keeps its envelope sender, so later bounces go there and cause no event"},
     {"delivery.warmup_by_volume", PR_RELEASE_0_6, "true",
      "a running warm-up grows with accepted mail instead of the date, and bulk mail cannot use all of a budget"},
+    {"ingress.http.strict_substitutions", PR_RELEASE_0_6, "true",
+     "allow_missing does not remove Handlebars tags such as {{#if x}}: the request is refused"},
     {"count_refusals", PR_RELEASE_0_6, "true",
      "mail stays queued while a destination rejects all of it alike, and mail that came too fast is retried early"},
     {"ingress.detect_list_mail", PR_RELEASE_0_6, "true",

@@ -495,6 +495,10 @@
     {.path = "ingress.http.tokens", .type = CONF_PATH, FIELD(ingress.http.tokens),
      .help = "File of tokens for applications that may send, made by `postrider token new`. A changed file is reloaded. Tenants' "
              "credentials need no file."},
+    {.path = "ingress.http.strict_substitutions", .type = CONF_BOOL, FIELD(ingress.http.strict_substitutions),
+     .def = "false",
+     .help = "Refuse a request with allow_missing that has Handlebars, such as {{#if x}}, but does not say "
+             "\"syntax\": \"handlebars\". false: such tags are removed, and the reader gets both branches."},
     {.path = "ingress.http.tags_in_header", .type = CONF_BOOL, FIELD(ingress.http.tags_in_header), .def = "true",
      .help = "The tags of a request without metadata are also sent to the recipient, in the field X-Postrider-Tags, as 0.2.0 did. "
              "false: tags appear only in events."},

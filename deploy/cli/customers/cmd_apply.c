@@ -147,7 +147,7 @@ static int plan_deletions(struct apply *a)
 {
     json_t *tenants = json_array();
     int code = plan_leavers(a, CUST_TENANT, tenants);
-    for (enum cust_kind kind = CUST_DOMAIN; code == CLI_OK && kind < CUST_KIND_NR; kind++) {
+    for (enum cust_kind kind = CUST_DOMAIN; code == CLI_OK && kind < CUST_TEMPLATE; kind++) {
         code = plan_leavers(a, kind, a->deletions);
         for (size_t i = 0; code == CLI_OK && i < json_array_size(tenants); i++)
             code = plan_strangers(a, kind, cli_api_str(json_array_get(tenants, i), "name"), true);

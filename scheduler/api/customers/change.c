@@ -246,7 +246,7 @@ static void answer(struct change *x, struct pr_http_response *out)
     pr_json(&out->body, J_OPEN_OBJECT(NULL));
     write_item(x, 0, &out->body);
     for (size_t kind = CUST_DOMAIN, i = 1; kind < CUST_KIND_NR; kind++) {
-        if (q->kind != CUST_TENANT || !(q->has_list[kind] || q->method == REQUEST_POST))
+        if (q->kind != CUST_TENANT || !(q->has_list[kind] || (q->method == REQUEST_POST && kind != CUST_TEMPLATE)))
             continue;
         pr_json(&out->body, J_OPEN_ARRAY(sched_customer_plurals[kind]));
         for (; i < q->n && q->items[i].named.kind == kind; i++) {

@@ -7,7 +7,7 @@
 
 enum { WORD_MAX = 64, DOMAIN_TEXT_MAX = 1024 };
 
-const char *const sched_customer_plurals[CUST_KIND_NR] = {"tenants", "domains", "credentials", "webhooks"};
+const char *const sched_customer_plurals[CUST_KIND_NR] = {"tenants", "domains", "credentials", "webhooks", "templates"};
 
 const char *sched_customer_word_problem(struct pr_slice text)
 {

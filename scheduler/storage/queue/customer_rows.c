@@ -64,20 +64,23 @@ struct customer_key pr_customer_key_commit(uint64_t number)
     return k;
 }
 
+/* Without templates the row has the form that releases before 0.6.0 read. */
 void pr_customer_totals_encode(const struct customer_totals *t, struct pr_buf *out)
 {
     pr_buf_clear(out);
     pr_buf_le64(out, t->shown.revision);
     pr_buf_le64(out, t->commits);
     for (size_t i = 0; i < CUST_KIND_NR; i++)
-        pr_buf_le64(out, t->shown.count[i]);
+        if (i != CUST_TEMPLATE || t->shown.count[i] > 0)
+            pr_buf_le64(out, t->shown.count[i]);
 }
 
 int pr_customer_totals_decode(struct pr_slice in, struct customer_totals *ret)
 {
     bool ok = pr_get_le64(&in, &ret->shown.revision) == 0 && pr_get_le64(&in, &ret->commits) == 0;
+    ret->shown.count[CUST_TEMPLATE] = 0;
     for (size_t i = 0; ok && i < CUST_KIND_NR; i++)
-        ok = pr_get_le64(&in, &ret->shown.count[i]) == 0;
+        ok = (i == CUST_TEMPLATE && in.len == 0) || pr_get_le64(&in, &ret->shown.count[i]) == 0;
     return ok && in.len == 0 ? 0 : PR_ECORRUPT;
 }
 

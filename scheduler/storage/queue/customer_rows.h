@@ -1,4 +1,4 @@
-/* customer_rows.h - tenants, domains, credentials and webhooks as rows of shard 0.
+/* customer_rows.h - tenants and their objects as rows of shard 0.
  *
  *   meta   "customers"                       -> revision, number of commits, objects of each kind
  *   ROW_CUSTOMER         kind name           -> the object (common/wire/customer.h)
