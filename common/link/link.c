@@ -114,7 +114,7 @@ static void send_heartbeat(struct pr_link *l, bool idle)
     struct pr_slice known = roster != NULL ? roster->head : pr_slice_str(s->lane == 0 ? "none" : NULL);
     const struct wire_msg m = {
         .type = WIRE_HEARTBEAT,
-        .heartbeat = {l->sent, pr_buf_slice(&faults), pr_buf_slice(&problems), known, idle, l->answered}};
+        .heartbeat = {l->sent, pr_buf_slice(&faults), pr_buf_slice(&problems), known, idle, .answered = l->answered}};
     if (!pr_link_send(l, false, &m, NULL))
         pr_link_lose(l, PR_LINK_DISCONNECTED);
     pr_roster_unref(roster);

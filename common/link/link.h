@@ -58,6 +58,7 @@ struct pr_link {
         unsigned first_ups; /* of lane 0's link, when it began */
         pr_mono used, asked;
     } idle;
+    bool bulk_used; /* since the last heartbeat */
     unsigned ups;  /* how often it has come up */
     bool unlisted; /* no longer in the configuration or the roster: no sockets */
     bool broken;   /* the tick opens new sockets, because of `loss` */
@@ -122,6 +123,7 @@ struct pr_links {
     struct pr_link links[PR_LINKS_MAX];
     uint32_t n;
     unsigned open_sockets;
+    uint32_t unacked_ms;       /* for heartbeats; the role keeps it up to date */
     _Atomic unsigned n_wanted; /* nodes of the list and the roster; any thread */
     /* private */
     struct pr_arena arena;

@@ -155,6 +155,7 @@ static void hello_ok_encode(struct wire_encoder *e, const struct wire_msg *m, Po
     p->holds = h->holds;
     p->keeps_notes = h->keeps_notes;
     p->question = h->question;
+    p->ping = h->ping;
     p->roster = pb_from(h->roster);
 }
 
@@ -185,6 +186,7 @@ static int hello_ok_decode(struct wire_decoder *d, const Postrider__Frame *frame
         .holds = p->holds,
         .keeps_notes = p->keeps_notes,
         .question = p->question,
+        .ping = p->ping,
         .roster = pb_slice(p->roster),
     };
     return 0;
@@ -199,6 +201,8 @@ static void heartbeat_encode(struct wire_encoder *e, const struct wire_msg *m, P
     frame->heartbeat->roster = pb_from(m->heartbeat.roster);
     frame->heartbeat->idle = m->heartbeat.idle;
     frame->heartbeat->answered = m->heartbeat.answered;
+    frame->heartbeat->pong = m->heartbeat.pong;
+    frame->heartbeat->unacked_ms = m->heartbeat.unacked_ms;
 }
 
 static int heartbeat_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
@@ -208,7 +212,8 @@ static int heartbeat_decode(struct wire_decoder *d, const Postrider__Frame *fram
     WIRE_CHECK(frame->heartbeat->problems.len <= WIRE_FAULTS_MAX, PR_ETOOBIG);
     m->heartbeat = (struct wire_heartbeat){frame->heartbeat->frames, pb_slice(frame->heartbeat->sender_faults),
                                            pb_slice(frame->heartbeat->problems), pb_slice(frame->heartbeat->roster),
-                                           frame->heartbeat->idle != 0, frame->heartbeat->answered};
+                                           frame->heartbeat->idle != 0, frame->heartbeat->answered,
+                                           frame->heartbeat->pong != 0, frame->heartbeat->unacked_ms};
     return 0;
 }
 

@@ -3,7 +3,8 @@
  * A lane that hears nothing from a node opens one more socket, the scout, to a node that it does hear. That node passes
  * the frames on (scheduler/bus/relay.c). The scout sends heartbeats, which any node answers. If it gets an answer while
  * the direct socket stays quiet, the lane begins a new session on it. From then on a scout tries the direct link, and
- * the lane goes back as soon as that one gets an answer. Pure: the lane opens and closes the sockets.
+ * the lane goes back when that one gets an answer after the link's probation. Pure: the lane opens and closes the
+ * sockets.
  *
  * Owns: nothing. Thread: one at a time. Errors: none. */
 #ifndef PR_WIRE_DETOUR_H
@@ -11,9 +12,13 @@
 
 #include "common/base/buf.h"
 #include "common/base/clock.h"
+#include "common/base/slow/probation.h"
 
 /* Nodes of a cluster send HELLO_OK so often, from feature level WIRE_LEVEL_ISOLATION on. */
 enum { WIRE_CLUSTER_BEAT_MS = 290, WIRE_DETOUR_QUIET_MS = 2 * WIRE_CLUSTER_BEAT_MS + 120 };
+
+/* A link may pass small packets only. So some heartbeats, and their answers, have a payload above any usual MTU. */
+void pr_wire_detour_pad(struct pr_buf *payload);
 
 /* Nodes are numbered by the lane, below 32. All zero: direct, and no scout. */
 struct wire_detour {
@@ -24,6 +29,7 @@ struct wire_detour {
     bool noticed;       /* its silence needs no timer: it is known, or nobody could help */
     pr_mono heard, since, next_ping;
     pr_mono switch_at; /* 0: the scout has had no answer */
+    struct pr_probation direct;
 };
 
 /* Call this for each frame on the control socket of the session. */

@@ -136,6 +136,7 @@ struct wire_hello_ok {
     uint64_t question; /* when it changes, the lane stops using older `customers`, and answers with a heartbeat */
     struct pr_slice roster; /* common/conf/roster.h, in answer to a heartbeat that names an older one; else empty */
     bool unknown;    /* this node does not know the lane that it answers (any more): the lane must send HELLO */
+    bool ping;       /* a lane of WIRE_LEVEL_OUTCOMES answers at once, with a heartbeat */
 };
 
 struct wire_heartbeat {
@@ -145,6 +146,8 @@ struct wire_heartbeat {
     struct pr_slice roster;        /* the first line of the lane's roster; empty: it wants none */
     bool idle;                     /* no more heartbeats until the link is used (common/link/idle.h) */
     uint64_t answered;             /* the last `question` of HELLO_OK */
+    bool pong;                     /* it answers a `ping` */
+    uint32_t unacked_ms;           /* D: for so long no receiver's TCP has acknowledged the mail that it sends */
 };
 enum { WIRE_IDLE_AFTER_MS = 3000 };
 enum { WIRE_FAULTS_MAX = 512 * 1024 };

@@ -47,6 +47,9 @@ void pr_wire_node_report_encode(const struct wire_node_report *r, struct pr_buf 
     p.free_bytes = r->free_bytes;
     p.admission = r->admission;
     p.nearly_full = r->nearly_full;
+    p.disk_ms = r->delays.disk_ms;
+    p.stall_ms = r->delays.stall_ms;
+    p.slow = r->delays.slow;
     Postrider__Promise promise = put_promise(&r->promise);
     p.promise = r->promise.stamp == 0 ? NULL : &promise;
     p.n_led = r->n;
@@ -113,6 +116,8 @@ int pr_wire_node_report_decode(struct pr_slice in, struct pr_arena *arena, struc
     }
     for (size_t i = 0; i < r.n; i++)
         WIRE_TRY(get_shard(p->led[i], &r.led[i]));
+    enum wire_slow slow = p->slow < WIRE_SLOW_NR ? (enum wire_slow)p->slow : WIRE_SLOW_STALLS;
+    r.delays = (struct wire_node_delays){p->disk_ms, p->stall_ms, slow};
     const Postrider__Promise *t = p->promise;
     if (t != NULL)
         r.promise = (struct wire_promise){t->stamp, t->echo,  t->doubts,        t->taken,

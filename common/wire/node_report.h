@@ -50,6 +50,13 @@ struct wire_unled_report {
     bool damaged;                   /* its store cannot be used */
 };
 
+/* The delays of a scheduler, and why it is on probation (scheduler/node/slow_watch.h). Older versions send zeros. */
+enum wire_slow { WIRE_SLOW_NO, WIRE_SLOW_DISK, WIRE_SLOW_STALLS, WIRE_SLOW_NR };
+struct wire_node_delays {
+    uint32_t disk_ms, stall_ms;
+    enum wire_slow slow;
+};
+
 struct wire_node_report {
     uint64_t free_bytes;
     unsigned admission; /* as in wire_shard_state */
@@ -57,6 +64,7 @@ struct wire_node_report {
     struct wire_shard_report *led;
     size_t n;
     struct wire_promise promise;
+    struct wire_node_delays delays;
     /* For scheduler/member/recovery.h; older versions neither send nor read these. */
     struct wire_unled_report *unled;
     size_t n_unled;

@@ -49,7 +49,7 @@ struct worker_state {
     _Atomic bool has_domains; /* the cluster may have sending domains */
     _Atomic size_t pending, connections;
     _Atomic size_t shards, writable; /* shards known; those that take mail */
-    _Atomic uint64_t oldest_us;
+    _Atomic uint64_t oldest_us, quickest_us;
 };
 
 struct worker;

@@ -141,6 +141,8 @@ bool sched_gate_has_lent(const struct gate *g);
 
 /* A lane says HELLO. If its boot id has changed, the old process and its sockets are gone, so its slots are free at once. */
 void sched_gate_lane_up(struct gate *g, struct pr_now now, uint64_t holder, uint64_t boot_id);
+/* A slow lane gets slots only on paths that no sound lane wants. */
+void sched_gate_lane_slow(struct gate *g, struct pr_now now, uint64_t holder, bool slow);
 
 /* Handles GATE_REQ. The answer renews the paths in the request. Ignored if epoch or boot id are not current. */
 void sched_gate_request(struct gate *g, struct pr_now now, uint64_t holder, uint64_t boot_id, uint64_t epoch_seen, uint64_t t_seq,

@@ -137,6 +137,7 @@ struct gate_reach {
     bool last_resort; /* it fails, but no other deliverer wants the path */
     bool aside;  /* it gets no more slots than it has connections */
     bool probes; /* but one for a probe, before all others */
+    bool yields; /* its lane is slow, and a sound one wants the path */
     bool blamed; /* it has reported site failures, and no success since */
     pr_mono failed_at, outdone_until;
     pr_mono probe_after; /* until then it gets no slot for a probe while others want the path */
@@ -170,6 +171,7 @@ struct glane {
     uint64_t holder, boot_id;
     bool leased;    /* `expires` is valid */
     bool silent;    /* what it wants does not count until it speaks again; what it holds does */
+    bool slow;      /* see sched_gate_lane_slow */
     bool full_seen; /* its whole table was seen in this epoch */
     bool answer;
     uint64_t t_seq;

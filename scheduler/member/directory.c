@@ -80,7 +80,7 @@ void sched_directory_hear(struct directory *d, uint64_t member, const struct wir
     pr_free(n->unled);
     *n = (struct known_node){.member = member,
                              .heard = now,
-                             .facts = {0, r->free_bytes, r->admission, r->nearly_full},
+                             .facts = {0, r->free_bytes, r->admission, r->nearly_full, r->delays},
                              .unled = r->n_unled == 0 ? NULL : pr_memdup(r->unled, r->n_unled * sizeof *r->unled),
                              .n_unled = r->n_unled,
                              .recovered = r->recovered,

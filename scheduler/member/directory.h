@@ -31,6 +31,7 @@ struct directory_node {
     uint64_t free_bytes;
     unsigned admission;
     bool nearly_full;
+    struct wire_node_delays delays;
 };
 struct directory_node sched_directory_node(struct directory *d, uint64_t member, pr_mono now);
 

@@ -33,6 +33,7 @@ struct lane_facts {
     uint32_t level; /* its feature level */
     bool fetches;
     bool explains; /* it answers asks_why of a demand */
+    bool late, slow; /* of a deliverer (scheduler/bus/bus_slow.c); LANE_UP is repeated when they change */
     struct peer control;
     uint8_t node_len;
     struct in6_addr ip; /* that it connects from; zero: unknown */

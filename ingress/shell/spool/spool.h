@@ -76,6 +76,8 @@ size_t ing_spool_writable(const struct spool *sp, size_t *ret_shards);
 size_t ing_spool_pending(const struct spool *sp);
 /* Age of the oldest unanswered hand-over. */
 uint64_t ing_spool_oldest_us(const struct spool *sp);
+/* The same for the quickest of the shards that take mail, if there are any. */
+uint64_t ing_spool_quickest_us(const struct spool *sp);
 /* Can every node that is up take a message that begins on hold? An older one would send it. */
 bool ing_spool_can_hold(const struct spool *sp);
 /* The same for a message with a release or a deadline. */

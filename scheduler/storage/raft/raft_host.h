@@ -26,6 +26,7 @@
 struct uv_loop_s;
 struct raft_host;
 struct bulk_budget;
+struct disk_writes;
 
 enum {
     RAFT_MEMBERS_MAX = 128,            /* of a group, of any role */
@@ -95,6 +96,7 @@ struct raft_host_config {
     struct raft_link *link;     /* Raft frames: small and urgent, except entries */
     struct raft_link *bulk;     /* checkpoints; must not share a socket with Raft frames. NULL: they are neither served nor fetched */
     struct bulk_budget *budget; /* shared by the hosts of a process; NULL: this host has a default one of its own */
+    struct disk_writes *writes; /* gets the times of the log's running writes; may be NULL */
     /* Only for a new directory. n_voters 0: this node is the only member. Otherwise the ids of the first members, all
      * voters: the same list on each of them, including this node. */
     const uint64_t *voters;
@@ -159,6 +161,7 @@ struct raft_member {
     uint64_t next_index;  /* entries before this index were sent to it */
     uint64_t contact_ms;  /* time since the last message from it; UINT64_MAX: never */
     bool fetching;        /* it is fetching a checkpoint, or needs one because its store is damaged */
+    uint64_t stuck_ms;    /* for so long it has stored nothing, although it lacks committed entries */
 };
 struct raft_members {
     struct raft_member items[RAFT_MEMBERS_MAX];
