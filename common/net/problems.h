@@ -29,6 +29,7 @@ enum pr_problem_kind {
     PR_PROBLEM_FILES_LOW,
     PR_PROBLEM_PROCESSOR_LOW,
     PR_PROBLEM_CERTIFICATE_EXPIRED,
+    PR_PROBLEM_CERTIFICATE_EXPIRING,
     PR_PROBLEM_LOAD_FAILED,
     PR_PROBLEM_LISTEN_FAILED,
     PR_PROBLEM_SERVER_FAILING,
@@ -76,9 +77,6 @@ __attribute__((format(printf, 5, 6))) void pr_problem(struct pr_log *log, enum p
 void pr_problem_over_share(struct pr_log *log, struct pr_slice tenant, const char *resource);
 /* Does nothing if there is no such problem. */
 void pr_problem_end(struct pr_log *log, enum pr_problem_kind kind, struct pr_slice subject);
-/* For a reload: marks the problems of a kind, and afterwards ends those that nobody has reported again. */
-void pr_problems_mark(struct pr_log *log, enum pr_problem_kind kind);
-void pr_problems_sweep(struct pr_log *log, enum pr_problem_kind kind);
 
 /* Appends a JSON array of {"kind", "subject", "text", "age_ms"}, oldest first, of at most PR_PROBLEMS_JSON_MAX octets;
  * nothing if there are no problems. */

@@ -83,7 +83,7 @@ struct node {
     struct statistics *statistics;       /* scheduler/stats/statistics.h */
     struct backups *_Atomic backups;     /* scheduler/backup/backups.h */
     struct remover *remover;             /* scheduler/removal/remover.h */
-    struct notifier *notifier;           /* scheduler/notify/notifier.h */
+    struct notifier *notifier;           /* scheduler/node/notifier.h */
     struct key_maker *key_maker;         /* scheduler/domains/key_maker.h */
     struct verifier *verifier;           /* scheduler/domains/verifier.h */
     struct reputation *_Atomic reputation; /* scheduler/reputation/reputation.h; NULL until the shards run */
