@@ -21,7 +21,8 @@ struct rec_msg {
     struct pr_slice tenant, pool, envelope;
     struct pr_slice packed_with; /* as in qread_msg */
     uint64_t stored_bytes;       /* of its chunks; recorded only with packed_with */
-    struct pr_slice reader_token; /* its token, if that is a WIRE_KEY_READER; else empty */
+    struct pr_slice reader_key;  /* the key of its ROW_READER_KEY; empty: it has none */
+    uint16_t reader_group;       /* with that: the group whose first recipient is the reader; others may be copies */
 };
 
 struct rec_group {
