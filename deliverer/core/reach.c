@@ -122,6 +122,8 @@ bool dlv_lane_next_trouble(struct dlv_lane *l, struct dlv_trouble *ret)
     return true;
 }
 
+pr_mono dlv_lane_moved_at(const struct dlv_lane *l) { return l->reach.moved_at; }
+
 bool dlv_lane_is_useless(const struct dlv_lane *l, pr_mono now)
 {
     const struct lane_reach *r = &l->reach;

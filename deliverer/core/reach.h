@@ -51,6 +51,9 @@ struct pr_slice dlv_dest_route(const struct dlv_dest *d);
 /* It fails where others succeed, and sends nothing else. Mail for sources that only it has should leave from others. */
 bool dlv_lane_is_useless(const struct dlv_lane *l, pr_mono now);
 
+/* When a host last decided one of its jobs; 0: never. */
+pr_mono dlv_lane_moved_at(const struct dlv_lane *l);
+
 /* None of these may call the lane. Slices are borrowed until return. */
 struct dlv_source_ops {
     /* Draws another usable source of the source's pools; empty: there is none. */

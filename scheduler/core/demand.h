@@ -22,6 +22,9 @@ struct sched_demand_lanes sched_demand_lanes(const struct sched *s);
 
 /* The sources that the lane can send from: names, each followed by NUL. Call it as often as you like. */
 void sched_lane_sources(struct sched *s, struct pr_now now, uint32_t lane, struct pr_slice names);
+/* A late lane owes an answer, and gets no job. A slow one is on probation: it comes last in the order, and gets only
+ * jobs that no other lane has taken for a moment. */
+void sched_lane_delayed(struct sched *s, struct pr_now now, uint32_t lane, bool late, bool slow);
 /* The lane has heard of the backlog and can take none of it. Its next credit is not used until a lane of each deliverer
  * has declined, or none has for a second (five in all): the gate may make it the last resort before the others have
  * asked. */

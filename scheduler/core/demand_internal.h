@@ -55,6 +55,7 @@ void sched_demand_adjust(struct sched *s, struct dest *d);
 void sched_demand_served(struct sched *s, struct dest *d);
 /* The lane has declined, and another deliverer is still to answer. */
 bool sched_demand_others_first(const struct sched *s, const struct dest *d, const struct lane *l);
+bool sched_demand_avoids(const struct dest *d, const struct lane *l);
 void sched_demand_tick(struct sched *s);
 uint64_t sched_demand_deadline(const struct sched *s);
 

@@ -88,6 +88,7 @@ struct raft_peer {
     uint64_t asked_index, asked_ms;
     bool waits;
     uint64_t given_term, given_index; /* entries up to here were sent in this term, and it has rejected nothing since */
+    uint64_t matched, stuck_ms; /* at the last watch; see struct raft_member */
     enum kv_health health; /* of its store, as it told its leader last */
 };
 
@@ -288,6 +289,7 @@ void pr_raft_serve_stop(struct raft_host *h);
 /* raft_members.c */
 void pr_raft_members_init(struct raft_host *h);
 void pr_raft_members_turn(struct raft_host *h);
+void pr_raft_members_watch(struct raft_host *h, uint64_t passed_ms);
 /* For a leader that does not serve: transfers leadership, unless a change or transfer is under way. */
 void pr_raft_members_yield(struct raft_host *h, uint64_t node);
 /* Ends open changes with this status. */

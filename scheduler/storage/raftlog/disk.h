@@ -19,6 +19,7 @@
 struct uv_loop_s;
 struct raft_io;
 struct disk;
+struct disk_writes;
 
 struct disk_config {
     struct uv_loop_s *loop;
@@ -26,6 +27,7 @@ struct disk_config {
     uint64_t segment_bytes; /* DISK_SEGMENT_MIN to DISK_SEGMENT_MAX, whole blocks of 4096 */
     uint32_t retry_ms;      /* 10..60000: between attempts when the disk is full */
     bool write_ahead;       /* several writes may run at a time. Programs that do not know this refuse such a log */
+    struct disk_writes *writes; /* disk_writes.h; may be NULL */
     void *data;
     void (*on_error)(void *data, const char *text); /* once; the text names the file */
     /* Reports how long a write of the log took to reach the disk. Called from the log's own threads; may be NULL. */
