@@ -57,6 +57,8 @@ void pr_log_ring_trim(struct log_ring *r, uint64_t index);
 uint64_t pr_log_ring_term(const struct log_ring *r, uint64_t index);
 /* Number of entries at the end that have at most `bytes` bytes together (at least 1). */
 uint64_t pr_log_ring_worth(const struct log_ring *r, uint64_t bytes);
+/* How many entries fit into so much of the disk if each is written alone, as in a quiet queue. */
+uint64_t pr_log_lone_entries(uint64_t bytes);
 
 /* A proposal that is not answered yet. */
 struct proposal {

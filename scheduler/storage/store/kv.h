@@ -117,9 +117,6 @@ struct kv_ops {
      * bodies, which costs little. If more than half of the rest would still be removed bodies, moves the remaining ones out of the
      * oldest files; this first writes up to room_bytes before it frees anything. May take minutes: do not call it on the event loop. */
     int (*compact_bodies)(struct kv *kv, uint64_t live_bytes, uint64_t room_bytes);
-    /* Frees the disk space of the events below that key, whose removal must be durable. It runs like compact_bodies.
-     * NULL: there are no files. */
-    int (*compact_events)(struct kv *kv, struct pr_slice below, uint64_t live_bytes, uint64_t room_bytes);
     /* Makes a compact_bodies that runs in another thread return soon, and later ones at once. Call it before closing. */
     void (*cancel_compaction)(struct kv *kv);
     /* Undoes cancel_compaction. This and the next are NULL if there are no files. */
