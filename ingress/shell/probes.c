@@ -36,7 +36,7 @@ static const char *intake_reason(const struct node *n)
 static bool commits(const struct node *n)
 {
     for (unsigned i = 0; i < n->n_workers; i++)
-        if (atomic_load_explicit(&ing_worker_state(n->workers[i])->oldest_us, memory_order_relaxed) > COMMIT_MAX_US)
+        if (atomic_load_explicit(&ing_worker_state(n->workers[i])->quickest_us, memory_order_relaxed) > COMMIT_MAX_US)
             return false;
     return true;
 }

@@ -73,6 +73,7 @@ static void publish(struct worker *w)
     atomic_store_explicit(&w->state.shards, shards, memory_order_relaxed);
     atomic_store_explicit(&w->state.pending, ing_spool_pending(w->spool), memory_order_relaxed);
     atomic_store_explicit(&w->state.oldest_us, ing_spool_oldest_us(w->spool), memory_order_relaxed);
+    atomic_store_explicit(&w->state.quickest_us, ing_spool_quickest_us(w->spool), memory_order_relaxed);
     atomic_store_explicit(&w->state.connections, w->n_connections, memory_order_relaxed);
 }
 

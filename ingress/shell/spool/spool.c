@@ -167,6 +167,17 @@ uint64_t ing_spool_oldest_us(const struct spool *sp)
     return now - oldest;
 }
 
+uint64_t ing_spool_quickest_us(const struct spool *sp)
+{
+    uint64_t now = pr_clock_us(), least = ing_spool_oldest_us(sp);
+    for (size_t i = 0; i < sp->book.shards.n; i++) {
+        uint64_t age = now - oldest_of(&sp->book.lanes[i].queue, oldest_of(&sp->book.lanes[i].sent, now));
+        if (ing_shard_admits(&sp->book.shards.views[i]))
+            least = PR_MIN(least, age);
+    }
+    return least;
+}
+
 static void count_resent(struct spool *sp)
 {
     for (; sp->resent < sp->book.resent; sp->resent++)

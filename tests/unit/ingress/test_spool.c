@@ -684,6 +684,7 @@ static void successor_gets_what_was_unanswered(void **state)
     assert_true(before < 40);
     /* The mail for its shard waits for it; new mail does not. */
     WAIT(b, ing_spool_oldest_us(b->spool) > 600000);
+    assert_int_equal(ing_spool_quickest_us(b->spool), 0);
     for (size_t i = 40; i < 50; i++)
         submit(b, i);
     WAIT(b, answered(b) == before + 10);
