@@ -57,6 +57,8 @@ int sched_result(struct sched *s, struct pr_now now, const struct sched_result *
         j->unheard = result->unheard;
         *ret_decision = (struct sched_decision){.current = true};
         decide(s, j, result, j->attempt + 1, ret_decision);
+        if (l->connection != 0 && j->boot_id != l->boot_id) /* the deliverer crashed, and the host has not asked for a delay */
+            ret_decision->next_due_ms = pr_wall_add(now.wall, SCHED_ABORTED_MS).ms;
         ret_decision->uncounted = j->probe && result->unreached && j->key.due_ms > now.wall.ms;
         if (ret_decision->uncounted)
             ret_decision->next_due_ms = j->key.due_ms;
