@@ -193,7 +193,7 @@ void dlv_jobs_left_over(struct dlv_worker *w)
     for (size_t i = 0; i < d->n; i++) {
         struct job *job = job_empty();
         set_leftover(job, &d->records[i]);
-        if (dlv_lane_find(w->lane, job->core.shard, &job->core.ref) != NULL || job->core.shard >= 64) {
+        if (dlv_lane_find(w->lane, job->core.shard, &job->core.ref) != NULL || job->core.shard >= WIRE_SHARDS_MAX) {
             dlv_job_free(w, job);
             continue;
         }
