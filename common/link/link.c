@@ -45,6 +45,7 @@ static bool count_sent(struct pr_link *l, bool bulk, const struct wire_msg *m, b
         pr_metric_inc2(s->metrics, s->role->metrics.messages, 1, (unsigned)m->type);
     if (m->type != WIRE_HELLO && m->type != WIRE_HEARTBEAT)
         pr_link_idle_used(l, pr_clock_now().mono);
+    l->bulk_used = l->bulk_used || (bulk && m->type != WIRE_HELLO);
     if (sent && !bulk)
         l->sent = m->type == WIRE_HELLO ? 0 : l->sent + 1;
     return sent;
@@ -102,24 +103,37 @@ static void send_hello(struct pr_link *l, bool bulk, pr_mono now)
     pr_arena_fini(&arena);
 }
 
-static void send_heartbeat(struct pr_link *l, bool idle)
+static void send_heartbeat(struct pr_link *l, bool idle, bool pong)
 {
     const struct pr_links *s = l->set;
-    struct pr_buf faults = {0}, problems = {0};
+    struct pr_buf faults = {0}, problems = {0}, padding = {0};
+    if (l->bulk_used) /* a stuck bulk socket would go unnoticed, so the same fault must stop this one */
+        pr_wire_detour_pad(&padding);
+    l->bulk_used = false;
     if (s->lane == 0)
         pr_problems_json(s->log, &problems);
     if (s->role->heartbeat != NULL)
         s->role->heartbeat(s->data, l, &faults);
     struct pr_roster *roster = s->lane == 0 ? pr_bus_roster(s->ctx) : NULL;
     struct pr_slice known = roster != NULL ? roster->head : pr_slice_str(s->lane == 0 ? "none" : NULL);
-    const struct wire_msg m = {
-        .type = WIRE_HEARTBEAT,
-        .heartbeat = {l->sent, pr_buf_slice(&faults), pr_buf_slice(&problems), known, idle, .answered = l->answered}};
-    if (!pr_link_send(l, false, &m, NULL))
+    const struct wire_msg m = {.type = WIRE_HEARTBEAT,
+                               .heartbeat = {l->sent, pr_buf_slice(&faults), pr_buf_slice(&problems), known, idle,
+                                             l->answered, pong, s->unacked_ms}};
+    if (!pr_link_send(l, false, &m, &padding))
         pr_link_lose(l, PR_LINK_DISCONNECTED);
     pr_roster_unref(roster);
     pr_buf_fini(&faults);
     pr_buf_fini(&problems);
+    pr_buf_fini(&padding);
+}
+
+static void ping_scout(struct pr_link *l, bool padded)
+{
+    static const struct wire_msg ping = {.type = WIRE_HEARTBEAT};
+    struct pr_buf padding = {0};
+    if (padded)
+        pr_wire_detour_pad(&padding);
+    (void)!pr_bus_send(l->scout, PR_SLICE_LIT(""), encode(l->set, &ping, NULL), &padding);
 }
 
 /* ---- up and down ---- */
@@ -220,7 +234,9 @@ static void on_hello_ok(struct pr_link *l, const struct wire_hello_ok *h, pr_mon
     if (l->up && h->question != l->answered) {
         pr_customers_require(s->customers, h->customers.revision, now);
         l->answered = h->question;
-        send_heartbeat(l, l->idle.is);
+        send_heartbeat(l, l->idle.is, h->ping);
+    } else if (l->up && h->ping) {
+        send_heartbeat(l, l->idle.is, true);
     }
 }
 
@@ -242,7 +258,9 @@ static bool dispatch(struct pr_link *l, const struct pr_bus *bus, const struct w
     pr_mono now = pr_clock_now().mono;
     bool bulk = bus == l->bulk;
     if (bus == l->scout) {
-        if (m->type == WIRE_HELLO_OK)
+        if (m->type == WIRE_HELLO_OK && m->hello_ok.ping) /* small frames pass, and large ones must too */
+            ping_scout(l, true);
+        else if (m->type == WIRE_HELLO_OK)
             pr_wire_detour_scout_answered(&l->detour, m->hello_ok.boot_id, now);
         return false;
     }
@@ -384,7 +402,6 @@ static uint32_t helpers_of(const struct pr_link *l, pr_mono now)
 
 static bool detour_step(struct pr_link *l, pr_mono now)
 {
-    static const struct wire_msg ping = {.type = WIRE_HEARTBEAT};
     struct pr_bus *scout = l->scout;
     switch (pr_wire_detour_next(&l->detour, helpers_of(l, now), now)) {
     case WIRE_DETOUR_NOTHING:
@@ -394,7 +411,7 @@ static bool detour_step(struct pr_link *l, pr_mono now)
         break;
     case WIRE_DETOUR_PING:
         if (scout != NULL)
-            (void)!pr_bus_send(scout, PR_SLICE_LIT(""), encode(l->set, &ping, NULL), NULL);
+            ping_scout(l, false);
         break;
     case WIRE_DETOUR_CLOSE:
         close_socket(l, &l->scout);
@@ -417,7 +434,7 @@ static void beat(struct pr_link *l, pr_mono now)
     l->next_heartbeat = pr_mono_add(now, HEARTBEAT_MS);
     l->last_beat = now;
     if (l->up)
-        send_heartbeat(l, pr_link_idle_begins(l, now));
+        send_heartbeat(l, pr_link_idle_begins(l, now), false);
     if (pr_wire_detour_lasts(&l->detour, now))
         pr_problem(s->log, PR_PROBLEM_LINK_DOWN, pr_slice_str(l->name), PROBLEM_MS,
                    "This %s cannot reach the scheduler %s at %s. %s through %s.", s->role->name, l->name, l->address,

@@ -12,13 +12,16 @@ enum {
     RESTARTED_MS = 1500,   /* a node that has started is found within a second on the direct link too */
     NEXT_HELPER_MS = 3000, /* the helper's own link to the node may be the one that is down */
     GIVE_UP_MS = 2000,
-    STAY_MS = 1000,
+    PROBATION_MS = 1000,
+    PADDING_BYTES = 10000,
     LASTS_MS = 3000,
     PING_FIRST_MS = 20,
     PING_MS = 250,
     NODES = 32,
     ID_LEN = 1 + 16 + 16,
 };
+
+void pr_wire_detour_pad(struct pr_buf *payload) { pr_buf_printf(payload, "%*s", PADDING_BYTES, ""); }
 
 void pr_wire_detour_node(struct wire_detour *d, uint64_t boot_id, uint32_t feature_level)
 {
@@ -30,10 +33,12 @@ void pr_wire_detour_scout_answered(struct wire_detour *d, uint64_t boot_id, pr_m
 {
     if (d->switch_at.ms != 0)
         return;
-    if (d->taken)
-        d->switch_at.ms = PR_MAX(now.ms, d->since.ms + STAY_MS);
-    else
+    if (!d->taken)
         d->switch_at = pr_mono_add(now, boot_id == d->node_boot ? DIRECT_FIRST_MS : RESTARTED_MS);
+    else if (pr_probation_lasts(&d->direct, now))
+        d->since = now; /* the link is not reported as down while it answers */
+    else
+        d->switch_at = now;
 }
 
 static bool is_heard(const struct wire_detour *d, pr_mono now)
@@ -67,6 +72,8 @@ static enum wire_detour_step scout(struct wire_detour *d, pr_mono now)
     }
     if (d->switch_at.ms != 0 && now.ms >= d->switch_at.ms) {
         d->taken = !d->taken;
+        if (d->taken)
+            pr_probation_fail(&d->direct, PROBATION_MS, now);
         d->heard = now;
         return end_scout(d, WIRE_DETOUR_SWITCH);
     }

@@ -567,6 +567,30 @@ tests:
           - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderDelivererFailing", alertstate="firing"}'
             value: 1
 
+  - name: PostriderSchedulerSlow
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",instance="a",kind="scheduler_slow"}'
+        values: 0x2 1x8
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderSchedulerSlow", alertstate="firing"}
+        eval_time: 5m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", severity="warning", alertname="PostriderSchedulerSlow", alertstate="firing"}'
+            value: 1
+
+  - name: PostriderDelivererSlow
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",instance="a",kind="deliverer_slow"}'
+        values: 0x2 1x8
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderDelivererSlow", alertstate="firing"}
+        eval_time: 5m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", severity="warning", alertname="PostriderDelivererSlow", alertstate="firing"}'
+            value: 1
+
   - name: PostriderLinkDown
     interval: 1m
     input_series:

@@ -125,7 +125,7 @@ static int spare(const struct sched_shard_view *v, uint64_t lag)
             continue;
         voters++;
         bool current = m->match_index >= v->members.changed_at && m->match_index + lag >= v->raft.commit_index;
-        there += m->is_self || (m->contact_ms <= HEARD_MS && m->match_index > 0 && current);
+        there += m->is_self || (m->contact_ms <= HEARD_MS && m->stuck_ms <= HEARD_MS && m->match_index > 0 && current);
     }
     return (int)there - (int)(voters / 2 + 1);
 }

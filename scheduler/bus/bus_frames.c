@@ -103,10 +103,11 @@ static bool on_frame(struct bus_server *b, struct sched_shard_post *item)
         sched_bus_on_hello(b, &item->from, &item->msg.hello, pr_bus_msg_address(item->bus_msg));
         return false;
     }
+    bool padded = item->msg.type == WIRE_HEARTBEAT && pr_bus_msg_payload(item->bus_msg).len > 0;
     if (l == NULL) {
         if (item->msg.type != WIRE_HEARTBEAT || item->msg.heartbeat.frames != 0) /* not a scout (common/wire/detour.h) */
             pr_metric_inc1(b->o.metrics, SM_BUS_DROPPED, SM_DROP_UNKNOWN_PEER);
-        sched_bus_hello_ok(b, &item->from);
+        sched_bus_answer(b, &item->from, padded);
         return false;
     }
     if (!item->from.bulk && sched_bus_frames_lost(b, l, item)) {
@@ -118,6 +119,8 @@ static bool on_frame(struct bus_server *b, struct sched_shard_post *item)
     item->lane.role = l->facts.role;
     if (item->msg.type == WIRE_HEARTBEAT) {
         sched_bus_note_heartbeat(b, l, &item->msg.heartbeat);
+        if (padded)
+            sched_bus_answer(b, &item->from, true);
     } else if (item->msg.type == WIRE_GATE_REQ && l->facts.role == WIRE_ROLE_DELIVERER) {
         sched_bus_on_gate_request(b, l, item);
         return true;

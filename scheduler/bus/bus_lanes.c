@@ -4,6 +4,7 @@
 #include "common/base/alloc.h"
 #include "common/net/bus/bus_roster.h"
 #include "common/sys/ip_text.h"
+#include "common/wire/detour.h"
 #include "common/wire/version.h"
 #include "scheduler/bus/bus_server_internal.h"
 
@@ -26,11 +27,16 @@ static struct wire_msg hello_ok(struct bus_server *b, const struct peer *to)
     return m;
 }
 
-void sched_bus_hello_ok(struct bus_server *b, const struct peer *to)
+void sched_bus_hello_ok(struct bus_server *b, const struct peer *to) { sched_bus_answer(b, to, false); }
+
+void sched_bus_answer(struct bus_server *b, const struct peer *to, bool padded)
 {
     struct bus_post *post = sched_bus_post_new(BUS_POST_SEND);
     struct wire_msg m = hello_ok(b, to);
+    m.hello_ok.ping = m.hello_ok.unknown && !padded; /* a scout then asks again, with padding */
     sched_bus_post_add(post, to, &m);
+    if (padded)
+        pr_wire_detour_pad(&pr_list_entry(post->out.next, struct bus_out, link)->payload);
     sched_bus_send_all(b, post);
 }
 
@@ -52,6 +58,7 @@ void sched_bus_beat(struct bus_server *b)
         if (l->idle && !b->news_due)
             continue;
         struct wire_msg m = hello_ok(b, &l->facts.control);
+        m.hello_ok.ping = sched_bus_slow_pings(b, l);
         sched_bus_post_add(post, &l->facts.control, &m);
     }
     b->news_due = false;
@@ -220,6 +227,7 @@ void sched_bus_on_hello(struct bus_server *b, const struct peer *from, const str
         lane_up(b, from, h, ip);
     else {
         l->received = 0;
+        l->delay.pinged = (pr_mono){0};
         l->idle = false;
     }
     sched_bus_hello_ok(b, from);
@@ -254,6 +262,10 @@ static void send_roster(struct bus_server *b, const struct lane *l, struct pr_sl
 
 void sched_bus_note_heartbeat(struct bus_server *b, struct lane *l, const struct wire_heartbeat *beat)
 {
+    l->delay.unacked_ms = beat->unacked_ms;
+    l->delay.pongs = l->delay.pongs || beat->pong;
+    if (beat->pong)
+        l->delay.pinged = (pr_mono){0};
     if (beat->roster.len > 0)
         send_roster(b, l, beat->roster);
     pthread_mutex_lock(&b->lock);

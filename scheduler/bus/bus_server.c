@@ -40,7 +40,10 @@ bool sched_bus_send_one(struct bus_server *b, struct bus_out *o)
         l->used = pr_clock_now().mono;
         l->idle = false;
     }
-    if (socket != NULL && send_frame(socket, o) == 0)
+    bool sent = socket != NULL && send_frame(socket, o) == 0;
+    if (l != NULL)
+        l->delay.closed = !sent;
+    if (sent)
         return true;
     pr_metric_inc1(b->o.metrics, SM_BUS_DROPPED, SM_DROP_NO_ROUTE);
     if (l != NULL)
@@ -87,6 +90,7 @@ static void on_tick(uv_timer_t *timer)
     sched_bus_send_all(b, post);
     sched_bus_stand_ins_tick(b, now);
     sched_bus_drop_silent_lanes(b, now.mono);
+    sched_bus_slow_tick(b, now.mono);
     sched_relay_tick(b->relay, now.mono);
     if (now.mono.ms >= b->next_hello.ms) {
         b->next_hello = pr_mono_add(now.mono, sched_relay_has_peers(b->relay) ? WIRE_CLUSTER_BEAT_MS : HELLO_OK_EVERY_MS);
@@ -279,6 +283,7 @@ int sched_bus_server_start(const struct bus_server_options *o, struct bus_server
     pr_map_init(&b->by_routing, o->boot_id);
     pr_map_init(&b->by_bulk, o->boot_id);
     pr_map_init(&b->firsts, o->boot_id);
+    pr_map_init(&b->deliverers, o->boot_id);
     b->shards = sched_bus_shards_new(o->config);
     b->gates = sched_gate_set_new(o);
     b->stand_ins = sched_bus_stand_ins_new();
@@ -319,6 +324,7 @@ void sched_bus_server_join(struct bus_server *b)
     pr_map_fini(&b->by_routing);
     pr_map_fini(&b->by_bulk);
     pr_map_fini(&b->firsts);
+    pr_map_fini_all(&b->deliverers);
     sched_gate_set_free(b->gates);
     sched_bus_stand_ins_free(b->stand_ins);
     sched_rate_set_free(b->rates);

@@ -4,6 +4,7 @@
  *   bus_lanes.c   registry of lanes: HELLO, new, silent and lost lanes
  *   bus_clones.c  two processes with one name
  *   bus_confirm.c questions that all lanes answer
+ *   bus_slow.c    deliverers that are much slower than the others
  *   bus_shards.c  what lanes are told of shards, and shards of lanes
  *   bus_frames.c  incoming frames: checks and distribution
  *   bus_stand_in.c  gates in place of homes that have no leader */
@@ -29,6 +30,13 @@ struct lane_confirm {
     pr_mono due; /* of its next answer */
 };
 
+struct lane_delay {
+    pr_mono pinged;      /* 0: it owes no answer */
+    uint32_t unacked_ms; /* by its last heartbeat */
+    bool pongs;          /* it has answered a ping, which versions before 0.6.0 never do */
+    bool closed;         /* its socket has refused the last frame */
+};
+
 struct lane {
     struct lane_facts facts;
     pr_mono last_seen;
@@ -36,6 +44,7 @@ struct lane {
     bool idle;    /* lane 0 of its process speaks for it (common/link/idle.h) */
     uint64_t sent, received; /* control frames: sent to it since it is known; received from it since its last HELLO */
     struct lane_confirm confirm;
+    struct lane_delay delay;
     char bulk_routing[PR_BUS_PEER_MAX];
     uint8_t bulk_len;
     struct pr_buf sender_faults; /* as the ingress has listed them */
@@ -78,6 +87,7 @@ struct bus_server {
     struct pr_map by_routing; /* control routing id -> struct lane */
     struct pr_map by_bulk;
     struct pr_map firsts; /* process -> its lane 0 */
+    struct pr_map deliverers; /* bus_slow.c; by name */
 };
 
 static inline struct pr_slice bus_routing(const struct peer *p)
@@ -100,6 +110,11 @@ void sched_bus_ask_lanes(struct bus_server *b, uint64_t question);
 /* With the lock held. */
 void sched_bus_lane_answered(struct lane *l, uint64_t question);
 
+/* bus_slow.c */
+void sched_bus_slow_tick(struct bus_server *b, pr_mono now);
+/* True: the HELLO_OK that the lane gets now must ask for an answer. */
+bool sched_bus_slow_pings(const struct bus_server *b, struct lane *l);
+
 /* bus_shards.c */
 struct bus_shards *sched_bus_shards_new(const struct pr_config *config);
 void sched_bus_shards_configure(struct bus_shards *t, const struct pr_config *config);
@@ -117,6 +132,8 @@ void sched_bus_tell_shards(struct bus_server *b, const struct lane *l, enum shar
 /* bus_lanes.c */
 void sched_bus_on_hello(struct bus_server *b, const struct peer *from, const struct wire_hello *h, const char *ip);
 void sched_bus_hello_ok(struct bus_server *b, const struct peer *to);
+/* The same; see pr_wire_detour_pad. */
+void sched_bus_answer(struct bus_server *b, const struct peer *to, bool padded);
 /* Finds that out by sending HELLO_OK. */
 bool sched_bus_is_connected(struct bus_server *b, const struct lane *l);
 void sched_bus_hello_ok_to_all(struct bus_server *b);

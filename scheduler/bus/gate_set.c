@@ -236,6 +236,7 @@ static void server_request(struct gate_server *g, const struct lane_facts *lane,
         if (pr_wire_gate_shard(req->items[i].destination, g->set->n_shards) == g->shard)
             wants[n++] = req->items[i];
     g->out = out;
+    sched_gate_lane_slow(g->gate, now, holder_of(lane), lane->slow);
     sched_gate_request(g->gate, now, holder_of(lane), lane->boot_id, req->gate_epoch, req->t_seq, req->full, wants, n);
     g->out = NULL;
     pr_free(wants);

@@ -85,13 +85,16 @@ static void rank_lanes(struct demands *all, const struct dest *d, size_t width)
         struct lane *l = all->lanes[i];
         bool has = has_source(l, d, source);
         struct ranked_lane x = {sched_path_rank(path, l->holder) | (has ? HAS_SOURCE : 0), l};
+        if (l->late || l->slow)
+            x.rank &= HAS_SOURCE;
         if (best.lane != NULL)
             n = rank_insert(all->ranked, n, width, x.rank > best.rank ? best : x);
         if (best.lane == NULL || x.rank > best.rank)
             best = x;
         if (i + 1 < all->n_lanes && all->lanes[i + 1]->boot_id == l->boot_id)
             continue;
-        best.rank |= BEST_OF_DELIVERER;
+        if (!l->late && !l->slow)
+            best.rank |= BEST_OF_DELIVERER;
         n = rank_insert(all->ranked, n, width, best);
         best.lane = NULL;
     }
@@ -247,6 +250,29 @@ void sched_lane_sources(struct sched *s, struct pr_now now, uint32_t lane, struc
     sched_step_end(s);
 }
 
+void sched_lane_delayed(struct sched *s, struct pr_now now, uint32_t lane, bool late, bool slow)
+{
+    struct lane *l = pr_map_get(&s->lanes_by_id, lane);
+    if (l == NULL || (l->late == late && l->slow == slow))
+        return;
+    sched_step_begin(s, now);
+    l->late = late;
+    l->slow = slow;
+    for (struct pr_list *it = l->credits.next; !late && it != &l->credits; it = it->next)
+        sched_dispatch(s, pr_list_entry(it, struct credit, of_lane)->dest);
+    sched_step_end(s);
+}
+
+bool sched_demand_avoids(const struct dest *d, const struct lane *l)
+{
+    if (l->late || !l->slow || d->demand == NULL)
+        return l->late || l->slow;
+    for (uint32_t i = 0; i < d->demand->n_told; i++)
+        if (d->demand->told[i].declined)
+            return false;
+    return d->demand->at_least == 0;
+}
+
 static bool has_declined(const struct dest *d, const struct lane *l)
 {
     const struct told_lane *t = find_told(d, l->connection);
@@ -328,6 +354,7 @@ static void add_second_lane(struct sched *s)
     pr_list_push_back(&s->demands.waiting, &m->link);
     m->at_least = PR_MAX(m->at_least, 2U);
     sched_dest_touch(s, m->dest);
+    sched_dispatch(s, m->dest); /* slow lanes may have credit */
 }
 
 /* Returns how many lanes it has added. */

@@ -108,7 +108,8 @@ struct credit *sched_pick_credit(struct dest *d, uint32_t connection)
     struct pr_list *it, *tmp;
     pr_list_foreach(it, tmp, &d->credits) {
         struct credit *c = pr_list_entry(it, struct credit, of_dest);
-        if ((connection != 0 && c->lane->connection != connection) || c->lane->active >= c->lane->jobs_max)
+        if ((connection != 0 && c->lane->connection != connection) || c->lane->active >= c->lane->jobs_max ||
+            sched_demand_avoids(d, c->lane))
             continue;
         pr_list_remove(&c->of_dest);
         pr_list_push_back(&d->credits, &c->of_dest);

@@ -381,6 +381,19 @@ void sched_gate_lane_up(struct gate *g, struct pr_now now, uint64_t holder, uint
     step_end(g);
 }
 
+void sched_gate_lane_slow(struct gate *g, struct pr_now now, uint64_t holder, bool slow)
+{
+    struct pr_list *it, *tmp;
+    struct glane *l = pr_map_get(&g->lanes, holder);
+    if (l == NULL || l->slow == slow)
+        return;
+    step_begin(g, now);
+    l->slow = slow;
+    pr_list_foreach(it, tmp, &l->entries)
+        sched_path_flag(g, pr_list_entry(it, struct entry, of_lane)->path);
+    step_end(g);
+}
+
 static void acknowledge(struct gate *g, struct entry *e, const struct gate_want *w)
 {
     if (w->acked_seq == e->seq)

@@ -211,7 +211,7 @@ static void lower(struct gate *g, const struct path *p, size_t n, size_t holders
         uint64_t rate = holder ? rate_share(p, holders, i) : 0;
         uint32_t slots = e->slots;
         bool rated = p->limit.rate_count != 0 || p->per_hour != 0;
-        if (slots > e->target && (scarce || e->wants == 0 || e->reach.aside || (!holder && rated)))
+        if (slots > e->target && (scarce || e->wants == 0 || e->reach.aside || e->reach.yields || (!holder && rated)))
             slots = e->target;
         /* A rate of 0 would mean unlimited, which is more than any share. */
         if (slots == 0)

@@ -164,7 +164,7 @@ uint32_t sched_path_lent(const struct path *p)
     uint32_t n = 0;
     for (const struct pr_list *it = p->entries.next; it != &p->entries; it = it->next) {
         const struct entry *e = pr_list_entry(it, const struct entry, of_path);
-        n += e->lane->silent ? 0 : e->charged;
+        n += e->lane->silent || e->reach.yields ? 0 : e->charged;
     }
     return n;
 }

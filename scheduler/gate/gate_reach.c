@@ -148,19 +148,21 @@ static void judge(const struct gate *g, struct entry *e, const struct failures *
 void sched_reach_judge(const struct gate *g, struct path *p)
 {
     const struct failures none = {false, false, false};
-    bool any = false, rival_wants = false;
+    bool any = false, rival_wants = false, sound_wants = false;
     foreach_entry(e, p) any = any || fails(e);
     foreach_entry(e, p) rival_wants = rival_wants || (any && e->wants > 0 && !e->lane->silent && !failures_at(e).own);
     foreach_entry(e, p)
     {
         const struct failures f = any ? failures_at(e) : none;
         judge(g, e, &f, rival_wants);
+        sound_wants = sound_wants || (e->wants > 0 && !e->lane->silent && !e->lane->slow && !f.own);
     }
+    foreach_entry(e, p) e->reach.yields = e->lane->slow && sound_wants;
 }
 
 uint32_t sched_entry_wants(const struct entry *e)
 {
-    if (e->lane->silent)
+    if (e->lane->silent || e->reach.yields)
         return 0;
     return e->reach.aside && !e->reach.probes ? PR_MIN(e->wants, e->open) : e->wants;
 }

@@ -565,7 +565,7 @@ enum { LEAD_HEARD_MS = 2000, LEAD_LAG_MAX = 32 };
 
 static bool is_near(const struct raft_member *m)
 {
-    return m->is_self || (m->contact_ms <= LEAD_HEARD_MS && !m->fetching);
+    return m->is_self || (m->contact_ms <= LEAD_HEARD_MS && m->stuck_ms < LEAD_HEARD_MS && !m->fetching);
 }
 
 static bool could_lead(const struct raft_member *m, uint64_t last_index)

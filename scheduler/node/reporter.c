@@ -9,10 +9,11 @@
 #include "scheduler/node/lease_watch.h"
 #include "scheduler/node/recovery.h"
 #include "scheduler/node/replica_start.h"
+#include "scheduler/node/slow_watch.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/state/leases.h"
 
-enum { LOOK_MS = 200, TELL_MS = 900, REFUSED_MS = 5000 /* several attempts to connect */ };
+enum { LOOK_MS = SLOW_WATCH_MS, TELL_MS = 900, REFUSED_MS = 5000 /* several attempts to connect */ };
 
 struct reporter {
     struct node *n;
@@ -20,6 +21,7 @@ struct reporter {
     uv_timer_t timer;
     pr_mono told;
     unsigned looks;
+    struct slow_watch slow;
     uint64_t refusals;
     pr_mono refused_until, admitted;
     uint64_t digest; /* of what others should hear at once */
@@ -134,7 +136,9 @@ static void look(uv_timer_t *t)
     pr_config_unref(config);
     struct cluster_map *map = sched_join_known(n->join);
     take_stock(r, &map->c, now, &report);
+    report.delays = sched_slow_watch_look(&r->slow, n, &map->c, now);
     uint64_t digest = look_at_replicas(r, &report, now) + report.recovered * 2 + report.returning;
+    digest = digest * WIRE_SLOW_NR + report.delays.slow;
     sched_directory_hear(n->directory, n->identity.id, &report, now);
     /* After a cold start all are returning, and the first elections wait for their reports. */
     bool due = digest != r->digest || report.returning || pr_mono_since(now, r->told) >= TELL_MS;

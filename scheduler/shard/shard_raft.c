@@ -2,20 +2,31 @@
 #include "scheduler/shard/shard_raft.h"
 
 #include "common/base/plant.h"
+#include "common/net/problems.h"
 #include "scheduler/shard/limits/shard_quota.h"
 #include "scheduler/shard/limits/shard_walls.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_disk.h"
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/shard/shard_stats.h"
 #include "scheduler/shard/shard_takeover.h"
 #include "scheduler/shard/shard_writes.h"
+#include "scheduler/storage/raftlog/disk_writes.h"
+
+enum { HUNG_MS = 10000, PROBLEM_MS = 3000 };
 
 struct shard_raft {
     struct raft_link link, bulk;
     struct pr_buf log_dir, flush_dir;
+    struct disk_writes writes;
+    _Atomic bool muted;
 };
+
+uint64_t sched_shard_write_ms(const struct shard *s) { return pr_disk_writes_oldest_ms(&s->host->writes); }
+
+void sched_shard_mute(struct shard *s, bool muted) { s->host->muted = muted; }
 
 static void on_raft_fatal(void *data, const char *text) { sched_shard_fatal(data, text); }
 
@@ -34,7 +45,8 @@ static void on_installed(void *data, uint64_t applied)
 static void send_raft(void *data, uint64_t to, struct pr_slice frame)
 {
     struct shard *s = data;
-    s->o.to_peer(s->o.data, to, PR_PEER_RAFT, s->o.id, frame);
+    if (!s->host->muted)
+        s->o.to_peer(s->o.data, to, PR_PEER_RAFT, s->o.id, frame);
 }
 
 static void share_raft(void *data, uint64_t to, struct pr_shared *frame)
@@ -42,7 +54,7 @@ static void share_raft(void *data, uint64_t to, struct pr_shared *frame)
     struct shard *s = data;
     if (s->o.share_with_peer == NULL)
         send_raft(s, to, frame->bytes);
-    else
+    else if (!s->host->muted)
         s->o.share_with_peer(s->o.data, to, s->o.id, frame);
 }
 
@@ -78,6 +90,7 @@ int sched_shard_raft_start(struct shard *s, uv_loop_t *loop)
         .link = lone ? NULL : &s->host->link,
         .bulk = lone ? NULL : &s->host->bulk,
         .budget = s->o.budget,
+        .writes = &s->host->writes,
         .voters = s->o.voters,
         .n_voters = s->o.n_voters,
         .join = s->o.join,
@@ -155,8 +168,17 @@ void sched_shard_on_peer(struct shard *s, const struct pr_peer_frame *f)
         return;
     }
     sched_shard_walls_tell(s, f->from); /* before the answer, so a candidate has the clocks of its voters before it leads */
-    if (for_me)
+    if (for_me && !s->host->muted)
         pr_raft_host_receive(s->raft, replica, f->bytes);
+}
+
+/* A muted replica is named by the node's watch, which needs better peers for that. */
+static void watch(struct shard *s)
+{
+    if (!s->host->muted && sched_shard_write_ms(s) >= HUNG_MS)
+        pr_problem(s->o.log, PR_PROBLEM_SCHEDULER_SLOW, PR_SLICE_LIT("disk"), PROBLEM_MS,
+                   "A write to %s has not finished for over %d seconds, so this scheduler stores no mail. Check that disk.",
+                   s->config->data_dir, HUNG_MS / 1000);
 }
 
 static void init(struct shard *s)
@@ -172,4 +194,4 @@ static void fini(struct shard *s)
     pr_buf_fini(&s->host->flush_dir);
 }
 
-const struct shard_part sched_shard_raft_part = {SHARD_STATE(host), .init = init, .fini = fini};
+const struct shard_part sched_shard_raft_part = {SHARD_STATE(host), .init = init, .fini = fini, .watch = watch};

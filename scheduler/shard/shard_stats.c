@@ -8,7 +8,7 @@
 #include "scheduler/state/stop_book.h"
 #include "scheduler/storage/queue/dictionary_rows.h"
 
-enum { OLDEST_LOOKS = 4096, HEARD_MS = 2000, BEHIND_MAX = 1000 };
+enum { OLDEST_LOOKS = 4096, HEARD_MS = 2000, BEHIND_MAX = 1000, STUCK_MS = 5000 };
 
 struct shard_stats {
     uint64_t told_released, told_written, told_prepared, told_snapshots[4]; /* values already added to the metrics */
@@ -81,7 +81,8 @@ static void make_report(struct shard *s)
                                   .changing = v->members.changing};
     for (size_t i = 0; i < v->members.n && r.n < WIRE_REPLICAS_MAX; i++) {
         const struct raft_member *m = &v->members.items[i];
-        bool current = !m->fetching && m->match_index > 0 && m->match_index + BEHIND_MAX >= v->raft.commit_index;
+        bool current = !m->fetching && m->match_index > 0 && m->match_index + BEHIND_MAX >= v->raft.commit_index &&
+                       m->stuck_ms < STUCK_MS;
         if (v->id != 0 || m->role == RAFT_MEMBER_VOTER)
             r.replicas[r.n++] = (struct wire_replica_report){
                 m->node, m->role == RAFT_MEMBER_VOTER, m->is_self || m->contact_ms <= HEARD_MS, m->is_self || current};

@@ -6,6 +6,7 @@
 #include "common/wire/version.h"
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "scheduler/core/demand.h"
 #include "scheduler/shard/limits/shard_members.h"
 #include "scheduler/shard/reports/shard_reports.h"
 #include "scheduler/shard/shard_batch.h"
@@ -84,6 +85,7 @@ static void deliverer_up(struct shard *s, const struct lane_facts *l)
 {
     sched_lane_up(s->sched, sched_shard_now(s), l->lane_id, sched_shard_holder(pr_slice(l->node, l->node_len), l->lane),
                   l->boot_id, l->max_jobs);
+    sched_lane_delayed(s->sched, sched_shard_now(s), l->lane_id, l->late, l->slow);
     if (l->level >= WIRE_LEVEL_LINES)
         sched_lane_takes_lines(s->sched, l->lane_id);
     SHARD_EACH(lane_up, s, l);
@@ -129,8 +131,13 @@ void sched_shard_on_follower(void *data)
 
 void sched_shard_lane_up(struct shard *s, const struct lane_facts *lane)
 {
-    if (pr_map_get(&s->lanes, lane->lane_id) != NULL)
-        return; /* it came while this replica started, which is then told of all lanes */
+    struct lane_facts *known = pr_map_get(&s->lanes, lane->lane_id);
+    if (known != NULL) { /* it has changed, or it came while this replica started, which is then told of all lanes */
+        *known = *lane;
+        if (s->leading)
+            sched_lane_delayed(s->sched, sched_shard_now(s), lane->lane_id, lane->late, lane->slow);
+        return;
+    }
     (void)pr_map_put(&s->lanes, lane->lane_id, pr_memdup(lane, sizeof *lane));
     if (s->leading && lane->role == WIRE_ROLE_DELIVERER)
         deliverer_up(s, lane);

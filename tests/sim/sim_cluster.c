@@ -6,6 +6,7 @@
 
 #include "cluster/accidents.h"
 #include "cluster/bystander.h"
+#include "cluster/half_dead.h"
 #include "cluster/operator.h"
 #include "cluster/overload.h"
 #include "cluster/paces.h"
@@ -15,7 +16,7 @@
 
 #define USAGE                                                                                                          \
     "usage: sim_cluster [--seeds N] [--from N] [--seed N] [--trace] [--verbose]\n"                                     \
-    "    [--crowd | --strict | --paces | --overload | --reloads | --bystander [--trouble NAME] | --stories [--story NAME]]\n"
+    "    [--crowd | --strict | --paces | --overload | --reloads | --half-dead | --bystander [--trouble NAME] | --stories [--story NAME]]\n"
 
 enum { CROWD_RATE = 40, CROWD_KILLS = 18 };
 
@@ -245,6 +246,8 @@ static void run_strict(struct world *w, const char *name)
 
 static void run_paces(struct world *w, const char *name) { paces_run(w); }
 
+static void run_half_dead(struct world *w, const char *name) { half_dead_run(w); }
+
 static void run_reloads(struct world *w, const char *name) { reloads_run(w); }
 
 static void run_overload(struct world *w, const char *name) { overload_run(w); }
@@ -342,7 +345,7 @@ int main(int argc, char **argv)
     const struct kind kinds[] = {
         {"", run_faults, 200},           {"--crowd", run_crowd, 3},        {"--strict", run_strict, 1},
         {"--paces", run_paces, 12},      {"--overload", run_overload, 18}, {"--bystander", bystander_run, n_troubles},
-        {"--stories", story_run, n_stories}, {"--reloads", run_reloads, 4},
+        {"--stories", story_run, n_stories}, {"--reloads", run_reloads, 4}, {"--half-dead", run_half_dead, 13},
     };
     struct options o = {.kind = kinds, .from = 1};
     for (int i = 1, used; i < argc; i += used) {

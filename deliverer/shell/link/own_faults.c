@@ -4,13 +4,14 @@
 
 #include "common/mail/site.h"
 #include "common/net/problems.h"
+#include "common/net/stream_unacked.h"
 #include "deliverer/core/results/record.h"
 #include "deliverer/shell/connect/attempt_internal.h"
 #include "deliverer/shell/connect/sources.h"
 #include "deliverer/shell/link/dead_sources.h"
 #include "deliverer/shell/link/link.h"
 
-enum { PROBLEM_MS = 5 * 60 * 1000, WITHDRAWN_MS = 2000 };
+enum { PROBLEM_MS = 5 * 60 * 1000, WITHDRAWN_MS = 2000, UNACKED_LOOK_MS = 1000 };
 
 void dlv_attempt_route(struct conn *c, const struct job *first, struct pr_slice *ret_key, struct pr_slice *ret_site)
 {
@@ -108,8 +109,38 @@ static void withdraw_sources(struct dlv_worker *w, pr_mono now)
     __atomic_store_n(&w->node->withdrawn_until_ms, now.ms + WITHDRAWN_MS, __ATOMIC_RELAXED);
 }
 
+/* One host that goes down explains all stuck connections that have delivered mail to it, so they count as one. */
+static bool are_independent(const struct conn *a, const struct conn *b)
+{
+    return !a->proven || !b->proven || memcmp(&a->target.addr, &b->target.addr, sizeof a->target.addr) != 0;
+}
+
+/* For how long no mail has moved, while two connections wait for TCP's acknowledgements. */
+static uint64_t unacked_ms(const struct dlv_worker *w, pr_mono now)
+{
+    uint64_t still_ms = pr_mono_since(now, dlv_lane_moved_at(w->lane)), oldest_ms = 0;
+    const struct conn *first = NULL;
+    bool several = false;
+    for (const struct pr_list *it = w->conns.next; still_ms >= UNACKED_LOOK_MS && it != &w->conns; it = it->next) {
+        const struct conn *c = pr_list_entry(it, const struct conn, link);
+        uint64_t ms = c->phase == CONN_TALKING && c->stream != NULL ? pr_stream_unacked_ms(c->stream) : 0;
+        if (ms == 0)
+            continue;
+        oldest_ms = PR_MAX(oldest_ms, ms);
+        if (first == NULL)
+            first = c;
+        else
+            several = several || are_independent(first, c);
+    }
+    return several ? PR_MIN(oldest_ms, still_ms) : 0;
+}
+
 void dlv_own_faults_look(struct dlv_worker *w, pr_mono now)
 {
+    if (pr_mono_since(now, w->links->unacked_at) >= UNACKED_LOOK_MS) {
+        w->links->unacked_at = now;
+        w->links->nodes.unacked_ms = (uint32_t)unacked_ms(w, now);
+    }
     dlv_lane_lacks_resolver(w->lane, dlv_resolver_watch_is_silent(&w->resolver_watch, now));
 }
 

@@ -22,6 +22,7 @@ enum {
     EDIT_WAIT_MS = 3000,
     LOST_GAP_MS = 10000,
     SILENT_MS = 10000, /* longer than a restart takes */
+    STUCK_MS = 20000,
     PROBLEM_MS = 3000,
 };
 
@@ -175,16 +176,24 @@ static bool transfer(struct shard *s, uint64_t to)
     return rc != PR_EUNAVAIL;
 }
 
+static bool is_slow(const struct shard *s, uint64_t member)
+{
+    const struct directory_node node = sched_directory_node(s->o.directory, member, pr_clock_now().mono);
+    return node.delays.slow != WIRE_SLOW_NO && node.silent_ms < SILENT_MS;
+}
+
 /* Every change of leader that is not an election. must: this node stops, or leaves the group, so any voter is better. */
 static void hand_over(struct shard *s, const struct wire_cluster *goal, const struct raft_members *group, bool must)
 {
     struct wire_peer_clock states[RAFT_MEMBERS_MAX];
     struct pr_raft_host_stats stats;
-    bool unfit[RAFT_MEMBERS_MAX];
+    bool slow[RAFT_MEMBERS_MAX], unfit[RAFT_MEMBERS_MAX];
     pr_raft_host_stats(s->raft, &stats);
-    for (size_t i = 0; i < group->n; i++)
+    for (size_t i = 0; i < group->n; i++) {
+        slow[i] = is_slow(s, pr_wire_member_of(group->items[i].node));
         states[i] = sched_shard_walls_of(s, pr_wire_member_of(group->items[i].node));
-    bool yields = sched_fitness_judge(goal, group, states, must, unfit);
+    }
+    bool yields = sched_fitness_judge(goal, group, states, slow, must, unfit);
     if (!yields && pr_mono_since(pr_clock_now().mono, s->led_since) < LED_MIN_MS)
         return;
     for (size_t tries = 0; tries < group->n; tries++) {
@@ -282,9 +291,17 @@ static void name_silent_members(struct shard *s)
     for (size_t i = 0; i < group.n; i++) {
         const struct raft_member *m = &group.items[i];
         const struct wire_member *listed = sched_cluster_by_id(&s->map->c, pr_wire_member_of(m->node));
-        if (m->is_self || m->role == RAFT_MEMBER_SPARE || m->contact_ms < SILENT_MS || listed == NULL ||
-            listed->leaving || listed->drained)
+        if (m->is_self || m->role == RAFT_MEMBER_SPARE || listed == NULL || listed->leaving || listed->drained ||
+            is_slow(s, listed->id))
             continue;
+        if (m->contact_ms < SILENT_MS) {
+            if (m->stuck_ms >= STUCK_MS && m->role == RAFT_MEMBER_VOTER && !m->fetching)
+                pr_problem(s->o.log, PR_PROBLEM_LINK_DOWN, listed->name, PROBLEM_MS,
+                           "The scheduler %.*s answers, but stores nothing that this one sends, so new mail has one copy fewer. "
+                           "Check its disk, and whether the link passes large packets (MTU).",
+                           PR_SLICE_ARG(listed->name));
+            continue;
+        }
         if (s->map->c.n_places > 0 && sched_directory_node(s->o.directory, listed->id, pr_clock_now().mono).silent_ms < SILENT_MS)
             continue; /* its new replica has not started yet */
         pr_problem(s->o.log, PR_PROBLEM_LINK_DOWN, listed->name, PROBLEM_MS,

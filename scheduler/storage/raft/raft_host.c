@@ -144,6 +144,7 @@ static void on_watch(uv_timer_t *handle)
         pr_raft_host_notice(h, "no write to the log in %s has succeeded for %d seconds: the disk is full or failing",
                             h->dir, STALL_MS / 1000);
     h->stall_told = stalled;
+    pr_raft_members_watch(h, WATCH_MS);
     pr_raft_flush_watch(h);
     pr_raft_compact_maybe(h);
     pr_raft_purge_watch(h);
@@ -412,7 +413,7 @@ static void on_disk_write(void *data, uint64_t took_us)
         h->callbacks.on_log_write(h->callbacks.data, took_us);
 }
 
-static struct disk *backend_new(struct raft_host *h)
+static struct disk *backend_new(struct raft_host *h, struct disk_writes *writes)
 {
     const struct disk_config c = {
         .loop = h->loop,
@@ -420,6 +421,7 @@ static struct disk *backend_new(struct raft_host *h)
         .segment_bytes = h->settings.segment_bytes,
         .retry_ms = h->settings.disk_retry_ms,
         .write_ahead = h->link == NULL, /* no other member could be older */
+        .writes = writes,
         .data = h,
         .on_error = on_disk_error,
         .on_write = on_disk_write,
@@ -454,7 +456,7 @@ static struct raft_host *host_new(const struct raft_host_config *c)
     pr_list_init(&h->unsent);
     pr_raft_install_init(h);
     pr_raft_members_init(h);
-    h->backend = backend_new(h);
+    h->backend = backend_new(h, c->writes);
     return h;
 }
 

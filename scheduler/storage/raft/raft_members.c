@@ -15,7 +15,7 @@
 #include "common/base/assert.h"
 #include "scheduler/storage/raft/raft_internal.h"
 
-enum { CHANGE_MAX_MS = 120 * 1000, TRANSFER_ELECTIONS = 5, ANSWER_BEATS = 4 };
+enum { CHANGE_MAX_MS = 120 * 1000, TRANSFER_ELECTIONS = 5, ANSWER_BEATS = 4, AWAY_MS = 10000 };
 
 const char *const pr_raft_member_role_names[RAFT_MEMBER_ROLE_NR] = {
     [RAFT_MEMBER_SPARE] = "spare",
@@ -68,11 +68,25 @@ uint64_t pr_raft_members_match(const struct raft_host *h, uint64_t node)
     return raft_match_index(&h->raft, node, &match) == 0 ? match : 0;
 }
 
+void pr_raft_members_watch(struct raft_host *h, uint64_t passed_ms)
+{
+    for (struct raft_peer *p = h->peers; p < h->peers + RAFT_MEMBERS_MAX && p->node != 0; p++) {
+        bool led = h->led_term != 0 && server_of(h, p->node) != NULL;
+        uint64_t match = led ? pr_raft_members_match(h, p->node) : 0;
+        bool stuck = led && match == p->matched && match < raft_commit_index(&h->raft);
+        bool excused = pr_raft_net_silence_ms(h, p->node) >= AWAY_MS ||
+                       (h->serve != NULL && pr_bulk_serve_is_fetching(h->serve, p->node));
+        p->stuck_ms = stuck && !excused ? p->stuck_ms + passed_ms : 0;
+        p->matched = match;
+    }
+}
+
 static void describe_peer(struct raft_host *h, struct raft_member *m)
 {
     const struct raft_peer *p = pr_raft_net_peer(h, m->node);
     m->match_index = pr_raft_members_match(h, m->node);
     m->next_index = p == NULL ? 0 : PR_MAX(p->next_index, m->match_index + 1);
+    m->stuck_ms = p != NULL && p->matched == m->match_index ? p->stuck_ms : 0;
     m->contact_ms = pr_raft_net_silence_ms(h, m->node);
     m->fetching = (h->serve != NULL && pr_bulk_serve_is_fetching(h->serve, m->node)) || (p != NULL && p->health != KV_SOUND);
 }
@@ -369,7 +383,7 @@ static void drain(struct raft_host *h, uint64_t now)
 {
     struct raft_members_change *c = &h->change;
     uint64_t target = c->node != 0 ? c->node : furthest(h);
-    bool quiet = pr_list_empty(&h->proposals) && h->appends == 0;
+    bool quiet = pr_list_empty(&h->proposals); /* our own disk is not waited for: it may be the reason */
     if (now >= c->deadline_ms || target == 0 || !answers(h, target))
         finish(h, PR_ETIMEOUT);
     else if (quiet && pr_raft_members_match(h, target) == raft_last_index(&h->raft))

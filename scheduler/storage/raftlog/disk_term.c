@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "scheduler/storage/raftlog/disk_internal.h"
+#include "scheduler/storage/raftlog/disk_writes.h"
 
 /* Overwrites an existing file in place, which syncs one block and no directory. */
 static int store_one(const struct disk *d, const char *name, struct pr_slice content)
@@ -36,7 +37,9 @@ int pr_disk_term_store(struct disk *d, const struct disk_term *t)
     pr_disk_term_encode(&next, &text);
     int err = 0;
     for (size_t i = 0; i < 2 && err == 0; i++) {
+        unsigned slot = pr_disk_writes_begin(d->config.writes);
         err = store_one(d, names[i], pr_buf_slice(&text));
+        pr_disk_writes_end(d->config.writes, slot);
         if (err != 0)
             err = pr_disk_refuse(d, err, "store", names[i]);
     }

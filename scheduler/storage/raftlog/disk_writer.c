@@ -14,6 +14,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "scheduler/storage/raftlog/disk_internal.h"
+#include "scheduler/storage/raftlog/disk_writes.h"
 
 static struct disk_segment *current(struct disk *d)
 {
@@ -43,7 +44,9 @@ static bool put_on_disk(struct disk *d, const struct disk_segment *s, const char
     bool good = false, again = true, full = false;
     while (again) {
         uint64_t began = uv_hrtime();
+        unsigned slot = pr_disk_writes_begin(d->config.writes);
         int err = pr_disk_write_at(s->fd, p, n, at);
+        pr_disk_writes_end(d->config.writes, slot);
         if (err == 0 && d->config.on_write != NULL)
             d->config.on_write(d->config.data, (uv_hrtime() - began) / 1000);
         uv_mutex_lock(&d->lock);

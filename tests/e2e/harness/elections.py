@@ -13,12 +13,13 @@ prevented_by_default = False  # conftest.py sets it for the tests of the plain r
 
 
 @functools.cache
-def library():
+def library(source="elections"):
+    """Compiles a C file of this folder for LD_PRELOAD."""
     folder = tempfile.mkdtemp(prefix="pr-elections-", dir="/var/tmp")
     atexit.register(shutil.rmtree, folder, ignore_errors=True)
-    path = f"{folder}/elections.so"
+    path = f"{folder}/{source}.so"
     subprocess.run(
-        ["cc", "-shared", "-fPIC", "-D_GNU_SOURCE", __file__.removesuffix("py") + "c", "-o", path], check=True
+        ["cc", "-shared", "-fPIC", "-D_GNU_SOURCE", f"{os.path.dirname(__file__)}/{source}.c", "-o", path], check=True
     )
     for name in (folder, path):
         os.chmod(name, 0o755)

@@ -7,13 +7,14 @@
 #include "common/net/bus/bus_roster.h"
 #include "system.h"
 
-enum { GIVE_UP_US = 15 * SECOND_US, PUMP_AGAIN_US = 50 * 1000 };
+enum { GIVE_UP_US = 15 * SECOND_US, PUMP_AGAIN_US = 50 * 1000, MTU = 1400 };
 enum direction { TO_ROUTER, TO_DEALER };
 
 struct pipe {
     struct pr_list frames;
     bool pumping;
     uint64_t last_us;
+    uint64_t too_large_us; /* since when its first frame does not fit the link */
 };
 
 struct socket {
@@ -93,7 +94,7 @@ static void reset(struct world *w, struct socket *d)
     for (struct pipe *p = d->pipes; p < d->pipes + 2; p++)
         while (!pr_list_empty(&p->frames))
             pr_free(pr_list_pop_front(&p->frames));
-    d->blocked_us = 0;
+    d->blocked_us = d->pipes[TO_ROUTER].too_large_us = d->pipes[TO_DEALER].too_large_us = 0;
     d->router = NULL;
     w->n.resets++;
     if (!w->faults || chance(w, 700000))
@@ -181,14 +182,24 @@ static bool is_blocked(struct world *w, struct socket *d, const struct frame *f)
     return d->blocked_us != 0 && (w->cut[from->id][f->to->proc->id] || f->at_us > d->blocked_us);
 }
 
+static bool is_too_large(const struct world *w, const struct socket *d, struct pipe *p, const struct frame *f)
+{
+    const struct proc *from = f->to == d ? d->router->proc : d->proc;
+    if (!w->small_only[from->id][f->to->proc->id] || f->header.len + f->payload.len <= MTU)
+        p->too_large_us = 0;
+    else if (p->too_large_us == 0)
+        p->too_large_us = w->us;
+    return p->too_large_us != 0;
+}
+
 static void pump(struct world *w, void *dealer, uint64_t direction)
 {
     struct socket *d = dealer;
     struct pipe *p = &d->pipes[direction];
     while (!pr_list_empty(&p->frames)) {
         struct frame *f = pr_list_entry(p->frames.next, struct frame, link);
-        bool blocked = is_blocked(w, d, f);
-        if (blocked && w->us > d->blocked_us + d->give_up_us) {
+        bool blocked = is_blocked(w, d, f) || is_too_large(w, d, p, f);
+        if (blocked && w->us > PR_MAX(d->blocked_us, p->too_large_us) + d->give_up_us) {
             reset(w, d);
         } else if (blocked || f->at_us > w->us) {
             after(w, NULL, blocked ? PUMP_AGAIN_US : f->at_us - w->us, pump, d, direction);

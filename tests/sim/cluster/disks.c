@@ -19,16 +19,18 @@ static struct log_file {
 } log_files[FILES_MAX];
 static int last_log_file;
 
-static uint64_t write_us(struct world *w)
+static void await_write(struct world *w)
 {
     uint64_t slow = w->running->slow_disk_us;
-    return slow > 0 ? between(w, slow / 10, slow) : between(w, 150, 2500);
+    pass_us(slow > 0 ? between(w, slow / 10, slow) : between(w, 150, 2500));
+    while (w->us < w->running->disk_hangs_us)
+        pass_ms(100);
 }
 
 WRAP(int, fsync, int fd)
 {
     if (the_world()->running->id < PROC_LANE)
-        pass_us(write_us(the_world()));
+        await_write(the_world());
     return 0;
 }
 
@@ -88,7 +90,7 @@ WRAP(int, pr_disk_write_at, int fd, const char *bytes, size_t n, uint64_t at)
         size_t from = between(w, 0, n / SECTOR - 1), to = between(w, from + 1, n / SECTOR);
         PR_TRY(REAL(pr_disk_write_at)(fd, bytes + from * SECTOR, (to - from) * SECTOR, at + from * SECTOR));
     }
-    pass_us(write_us(w));
+    await_write(w);
     return REAL(pr_disk_write_at)(fd, bytes, n, at);
 }
 

@@ -120,6 +120,47 @@ static void pause_one(struct world *w)
     pause_proc(w, p, chance(w, 700000) ? between(w, 1000, 5000) * 1000 : between(w, 10, 20000) * 1000);
 }
 
+static void stall_again(struct world *w, void *proc, uint64_t until_us)
+{
+    struct proc *p = proc;
+    if (w->us >= until_us || p->stalls.until_us != until_us)
+        return;
+    pause_proc(w, p, p->stalls.for_us);
+    after(w, NULL, p->stalls.every_us, stall_again, p, until_us);
+}
+
+void stall_proc(struct world *w, struct proc *p, struct stalls stalls)
+{
+    p->stalls = stalls;
+    stall_again(w, p, stalls.until_us);
+}
+
+static void stall_one(struct world *w)
+{
+    struct proc *p = &w->procs[some_proc(w)];
+    struct stalls s = {.for_us = between(w, 50, 4000) * 1000};
+    s.every_us = s.for_us * between(w, 11, 30) / 10;
+    s.until_us = w->us + between(w, 5, 30) * SECOND_US;
+    stall_proc(w, p, s);
+}
+
+static void hang_disk(struct world *w)
+{
+    struct proc *p = &w->procs[some_node(w)];
+    p->disk_hangs_us = w->us + between(w, 1, 25) * SECOND_US;
+    trace("the disk of %s hangs", p->name);
+}
+
+static void pass_large_frames(struct world *w, void *small_only, uint64_t value) { *(bool *)small_only = false; }
+
+static void lose_large_frames(struct world *w)
+{
+    unsigned from = some_proc(w), to = some_proc(w);
+    trace("large frames from %s to %s are lost", w->procs[from].name, w->procs[to].name);
+    w->small_only[from][to] = true;
+    after(w, NULL, between(w, 1, 25) * SECOND_US, pass_large_frames, &w->small_only[from][to], 0);
+}
+
 static void slow_disk(struct world *w)
 {
     unsigned n = some_node(w) - PROC_NODE;
@@ -185,7 +226,7 @@ static void one_fault(struct world *w)
         void (*run)(struct world *w);
     } faults[] = {{30, crash_one}, {4, power},    {20, cut_pair},   {12, isolate}, {8, slow_disk},
                   {5, disk_full},  {5, set_clock}, {15, reset_some}, {8, lossy},   {10, flap},     {15, pause_one},
-                  {8, lose_two},
+                  {8, lose_two},   {6, stall_one}, {6, hang_disk},   {6, lose_large_frames},
                   {8, restart_one}};
     unsigned total = 0;
     for (size_t i = 0; i < PR_ARRAY_LEN(faults); i++)
@@ -220,9 +261,11 @@ void heal(struct world *w)
     trace("all is healed");
     w->faults = false;
     memset(w->cut, 0, sizeof w->cut);
+    memset(w->small_only, 0, sizeof w->small_only);
     w->loss_ppm = 0;
     for (struct proc *p = w->procs; p < w->procs + PROC_OPERATOR; p++) {
-        p->paused_us = p->slow_disk_us = 0;
+        p->paused_us = p->slow_disk_us = p->disk_hangs_us = p->stalls.until_us = 0;
+        p->loses_content = false;
         p->clock.wall_ms = 0;
         p->disk = DISK_FREE;
         p->ill = ILL_NONE;

@@ -223,6 +223,7 @@ static void open_spool(struct ingress *in)
                               .on_intake = on_intake,
                               .data = in};
     o.log->problems = pr_problems_new();
+    the_world()->running->log = o.log;
     pr_bus_ctx_configure(o.ctx, c, PR_ROLE_INGRESS, o.log);
     pr_links_prepare(o.ctx);
     if (ing_spool_new(&in->loop, &o, &in->spool) != 0)

@@ -1,7 +1,7 @@
 /* The deliverers' TCP streams, and the SMTP servers at their other ends. A server sees at once that a connection has
  * ended, so its counts are exact. */
 #include "bystander.h"
-#include "common/net/stream.h"
+#include "common/net/stream_unacked.h"
 #include "submission.h"
 #include "system.h"
 
@@ -16,6 +16,7 @@ struct pr_stream {
     unsigned sink, source; /* source: the last byte of its address */
     enum phase phase;
     bool counted, busy;
+    uint64_t unacked_us; /* since when its content is being lost */
     struct pr_buf in, out;
     const char *rcpts[MAIL_RCPTS_MAX];
     size_t n_rcpts;
@@ -167,6 +168,12 @@ static void step(void *data)
     s->busy = false;
     if (s->phase == CLOSED)
         return;
+    if (s->phase == CONTENT && s->proc->loses_content) {
+        s->unacked_us = s->unacked_us == 0 ? w->us : s->unacked_us;
+        step_after(s, SECOND_US);
+        return;
+    }
+    s->unacked_us = 0;
     if (s->phase == CONNECTING) {
         connected(w, s);
     } else if (breaks(w, s)) {
@@ -273,6 +280,11 @@ void smtp_forget(struct world *w, struct proc *p)
     pr_list_foreach (it, tmp, &streams)
         if (pr_list_entry(it, struct pr_stream, link)->proc == p)
             pr_stream_close(pr_list_entry(it, struct pr_stream, link), 0);
+}
+
+uint64_t pr_stream_unacked_ms(const struct pr_stream *s)
+{
+    return s->unacked_us == 0 ? 0 : (the_world()->us - s->unacked_us) / 1000;
 }
 
 void *pr_stream_data(const struct pr_stream *s) { return s->data; }

@@ -68,6 +68,11 @@ struct proc {
     int exit_code, output;
     enum disk_space disk;
     uint64_t slow_disk_us; /* longest time of one write; 0: as usual */
+    uint64_t disk_hangs_us; /* no write ends before this time */
+    struct stalls {
+        uint64_t for_us, every_us, until_us;
+    } stalls;
+    bool loses_content; /* its large packets do not reach the sinks */
     enum lane_ill ill;
     bool tried_while_ill; /* to open a connection */
     uint64_t begun; /* transactions */
@@ -136,6 +141,7 @@ struct world {
     struct bystander *bystander;
     uint64_t named; /* problems that the operator has been told of */
     bool cut[PROC_NR][PROC_NR]; /* nothing passes from, to */
+    bool small_only[PROC_NR][PROC_NR]; /* large frames do not */
     uint64_t loss_ppm;          /* of frames between schedulers */
     /* for the summary */
     struct {
@@ -340,6 +346,8 @@ size_t ingress_pending(struct world *w);
 void faults_begin(struct world *w);
 /* Pauses the process for that long. */
 void pause_proc(struct world *w, struct proc *p, uint64_t us);
+/* Pauses it again and again. */
+void stall_proc(struct world *w, struct proc *p, struct stalls stalls);
 void heal(struct world *w);
 /* Compares rows with counters, and leases with the leaders' cores. */
 void check_rows(struct world *w);

@@ -10,11 +10,12 @@
 struct trio {
     struct wire_member members[3];
     struct wire_peer_clock states[3];
+    bool slow[3], silent[3];
 };
 
 static struct trio healthy(void)
 {
-    struct trio t;
+    struct trio t = {0};
     for (unsigned i = 0; i < 3; i++) {
         t.members[i] = (struct wire_member){.id = i + 1, .voter = true};
         t.states[i] = (struct wire_peer_clock){.counts_lanes = true, .lanes = 4};
@@ -28,8 +29,9 @@ static uint64_t next_leader(struct trio *t, bool goes)
     struct raft_members g = {.n = 3};
     bool unfit[3];
     for (unsigned i = 0; i < 3; i++)
-        g.items[i] = (struct raft_member){.node = i + 1, .role = RAFT_MEMBER_VOTER, .is_self = i == 1};
-    (void)sched_fitness_judge(&c, &g, t->states, goes, unfit);
+        g.items[i] = (struct raft_member){
+            .node = i + 1, .role = RAFT_MEMBER_VOTER, .is_self = i == 1, .contact_ms = t->silent[i] ? UINT64_MAX : 0};
+    (void)sched_fitness_judge(&c, &g, t->states, t->slow, goes, unfit);
     return sched_cluster_successor(&c, 0, &g, unfit, 0);
 }
 
@@ -63,8 +65,26 @@ static void test_disks(void **state)
     assert_int_equal(next_leader(&t, false), 1);
 }
 
+static void test_slow(void **state)
+{
+    struct trio t = healthy();
+    (void)state;
+    t.slow[0] = true;
+    assert_int_equal(next_leader(&t, false), 0);
+    assert_int_equal(next_leader(&t, true), 3);
+    t.members[2].drained = true; /* a slow leader is better than none */
+    assert_int_equal(next_leader(&t, true), 1);
+    t = healthy();
+    t.members[0].drained = t.slow[1] = true;
+    assert_int_equal(next_leader(&t, false), 3);
+    t = healthy();
+    t.silent[0] = t.slow[1] = true;
+    assert_int_equal(next_leader(&t, false), 0);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_lanes), cmocka_unit_test(test_disks)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_lanes), cmocka_unit_test(test_disks),
+                                       cmocka_unit_test(test_slow)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

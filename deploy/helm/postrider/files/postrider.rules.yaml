@@ -454,6 +454,26 @@ groups:
           summary: "The deliverer {{ $labels.instance }} fails where others succeed"
           description: "The others do its work until its probes pass. Check its firewall, route and resolver."
           runbook_url: docs/runbooks.md#a-deliverer-fails-where-others-succeed
+      - alert: PostriderSchedulerSlow
+        expr: >-
+          sum by (namespace) (postrider_problems{kind="scheduler_slow"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A scheduler hangs, or is much slower than the others"
+          description: "`postrider status` names it and the cause."
+          runbook_url: docs/runbooks.md#a-scheduler-is-slow
+      - alert: PostriderDelivererSlow
+        expr: >-
+          sum by (namespace) (postrider_problems{kind="deliverer_slow"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A deliverer hangs, or is much slower than the others"
+          description: "`postrider status` names it and the cause."
+          runbook_url: docs/runbooks.md#a-deliverer-is-slow
       - alert: PostriderLinkDown
         expr: >-
           sum by (namespace, instance) (postrider_problems{kind="link_down"}) > 0
