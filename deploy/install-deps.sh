@@ -23,7 +23,7 @@ TEST_ALL="clang llvm libclang-rt-dev clang-format clang-tidy mypy shellcheck chr
  mariadb-server-core mariadb-client-core postgresql slapd ldap-utils redis-server sasl2-bin haproxy microsocks
  prometheus fail2ban monitoring-plugins-standard logwatch pflogsumm rsyslog prometheus-postfix-exporter
  unbound knot knot-dnsutils knot-dnssecutils libgnutls-dane0 libdb5.3 libidn12 libnsl2"
-BENCH="linux-perf util-linux"
+BENCH="linux-perf nftables util-linux"
 table=$(dirname "$0")/dependencies.txt
 
 say() { echo "install-deps: $*" >&2; }
