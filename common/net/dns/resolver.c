@@ -21,6 +21,7 @@ enum {
     FRESH_MAX = 128,
     FRESH_MS = 50,
     BUSY_WAITING = 8 * FRESH_MAX,
+    OLDEST_EVERY = 8,
     CACHE_DEFAULT = 65536,
     TTL_MAX_DEFAULT_MS = 86400000,
     TICK_MIN_MS = 10,
@@ -248,6 +249,7 @@ static void question_done(struct question *q, struct pr_dns_reply *reply)
 void pr_resolver_ask_again(struct question *q)
 {
     pr_list_push_back(&q->resolver->waiting, &q->link);
+    q->resolver->n_waiting++;
     send_waiting(q->resolver);
 }
 
@@ -266,17 +268,19 @@ void pr_resolver_ares_done(struct question *q, int status, struct pr_slice packe
     }
     struct pr_dns_reply reply;
     (void)pr_map_del(&q->resolver->ids, q->id);
-    if (status == ARES_EDESTRUCTION || q->trusting != q->resolver->trusted) { /* the servers, or our trust in them, have changed */
+    bool changed = status == ARES_EDESTRUCTION || q->trusting != q->resolver->trusted; /* the servers, or our trust in them */
+    if (changed || (status == ARES_ECONNREFUSED && q->sends < q->resolver->o.tries)) {
         send_question(q);
         return;
     }
     if ((status == ARES_EBADNAME || status == ARES_ETIMEOUT || (status == ARES_EBADRESP && packet.len == 0)) && pr_resolver_direct_ask(q))
         return;
     /* A refusal (NXDOMAIN, NODATA, SERVFAIL ...) may come with its packet, which says more than the status. */
-    if (packet.len > 0)
+    reply = reply_of_ares(status);
+    if (packet.len > 0) {
+        pr_dns_pace_answered(&q->resolver->rate, pr_clock_now().mono.ms, 0);
         parse_reply(q, packet, &reply);
-    else
-        reply = reply_of_ares(status);
+    }
     question_done(q, &reply);
     pr_dns_reply_fini(&reply);
 }
@@ -322,6 +326,9 @@ static void send_question(struct question *q)
 {
     struct pr_buf packet = {0};
     q->trusting = q->resolver->trusted;
+    if (q->resolver->first.suspect && pr_resolver_direct_ask(q))
+        return;
+    q->sends++;
     do /* c-ares 1.18 tells its questions apart by this alone */
         pr_random_bytes(&q->id, sizeof q->id);
     while (pr_map_get(&q->resolver->ids, q->id) != NULL);
@@ -346,8 +353,13 @@ static void send_waiting(struct pr_resolver *r)
     r->sending = true;
     while ((n = pr_list_first(&r->fresh)) != NULL && now_ms - pr_list_entry(n, struct question, link)->sent_ms >= FRESH_MS)
         leave_fresh(pr_list_entry(n, struct question, link));
-    while (r->n_fresh < FRESH_MAX && (n = pr_list_pop_front(&r->waiting)) != NULL) {
-        struct question *q = pr_list_entry(n, struct question, link);
+    while (r->n_fresh < FRESH_MAX && r->n_waiting > 0 && pr_dns_pace_take(&r->rate, now_ms, 0)) {
+        /* Most turns go to the newest, or a login code would wait behind a mailing at each of its steps. */
+        bool newest = r->rate.second.sent % OLDEST_EVERY != 0;
+        struct question *q = pr_list_entry(newest ? r->waiting.prev : r->waiting.next, struct question, link);
+        pr_list_remove(&q->link);
+        r->n_waiting--;
+        q->sends = 0;
         q->sent_ms = now_ms;
         pr_list_push_back(&r->fresh, &q->link);
         r->n_fresh++;
@@ -355,7 +367,7 @@ static void send_waiting(struct pr_resolver *r)
     }
     r->sending = false;
     if (!pr_list_empty(&r->waiting))
-        uv_timer_start(&r->pace, on_pace, FRESH_MS, 0);
+        uv_timer_start(&r->pace, on_pace, r->rate.per_s != 0 ? TICK_MIN_MS : FRESH_MS, 0);
 }
 
 static void on_tick(uv_timer_t *t)
@@ -395,6 +407,7 @@ static void ask(struct pr_resolver *r, struct part *p, struct pr_slice key, enum
     pr_list_push_back(&q->parts, &p->link);
     pr_list_init(&q->link);
     pr_list_push_back(&r->waiting, &q->link);
+    r->n_waiting++;
     (void)pr_map_put_str(&r->questions, key, q);
     if (!uv_is_active((uv_handle_t *)&r->tick)) {
         uint64_t ms = PR_MAX(PR_MIN((uint64_t)r->o.timeout_ms / 4, (uint64_t)TICK_MAX_MS), (uint64_t)TICK_MIN_MS);
@@ -527,7 +540,7 @@ void pr_resolver_trust(struct pr_resolver *r, bool trusted)
 
 bool pr_resolver_is_busy(const struct pr_resolver *r)
 {
-    return pr_map_count(&r->questions) >= PR_MIN(pr_map_count(&r->ids) + BUSY_WAITING, (size_t)QUESTIONS_MAX / 2);
+    return r->n_waiting >= BUSY_WAITING || pr_map_count(&r->questions) >= QUESTIONS_MAX / 2;
 }
 
 void pr_resolver_cancel(struct pr_resolver *r, uint64_t query_id)
@@ -544,6 +557,8 @@ int pr_resolver_new(uv_loop_t *loop, const struct pr_resolver_options *o, struct
     struct pr_resolver *r = pr_new(struct pr_resolver);
     r->loop = loop;
     r->o = *o;
+    r->o.timeout_ms = o->timeout_ms == 0 ? TIMEOUT_DEFAULT_MS : o->timeout_ms;
+    r->o.tries = o->tries == 0 ? TRIES_DEFAULT : PR_MIN(o->tries, 10U);
     if (r->o.cache_entries == 0)
         r->o.cache_entries = CACHE_DEFAULT;
     if (r->o.ttl_max_ms == 0)

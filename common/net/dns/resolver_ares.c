@@ -1,5 +1,8 @@
 /* resolver_ares.c - the calls that differ between versions of c-ares. 1.28 replaced them, and 1.18 (Debian 12) has
  * only the old ones. */
+#include <net/if.h>
+#include <stdio.h>
+
 #include "common/net/dns/resolver_internal.h"
 #include "common/sys/ip_text.h"
 
@@ -19,13 +22,19 @@ static union address server_address(const struct pr_resolver *r, int family, con
     return a;
 }
 
+static void note_timeout(const struct question *q, bool timed_out)
+{
+    if (timed_out && q->resolver->n_servers > 1)
+        q->resolver->first.suspect = true;
+}
+
 #if ARES_VERSION >= 0x011c00
 
 static void on_record(void *q, ares_status_t status, size_t timeouts, const ares_dns_record_t *record)
 {
     unsigned char *bytes = NULL;
     size_t n = 0;
-    (void)timeouts;
+    note_timeout(q, timeouts > 0);
     if (record != NULL && ares_dns_write(record, &bytes, &n) != ARES_SUCCESS)
         status = ARES_EBADRESP;
     pr_resolver_ares_done(q, (int)status, pr_slice(bytes, n));
@@ -55,8 +64,12 @@ size_t pr_resolver_ares_servers(const struct pr_resolver *r, union address ret[S
         if (colon == SIZE_MAX || pr_parse_u64(pr_slice_from(server, colon + 1), UINT16_MAX, &port) != 0)
             continue;
         bool six = server.ptr[0] == '[';
-        if (pr_ip_parse(six ? pr_slice(server.ptr + 1, colon - 2) : pr_slice(server.ptr, colon), &ip))
-            ret[n++] = server_address(r, six ? AF_INET6 : AF_INET, &ip.s6_addr[six ? 0 : 12], (uint16_t)port);
+        if (!pr_ip_parse(six ? pr_slice(server.ptr + 1, colon - 2) : pr_slice(server.ptr, colon), &ip))
+            continue;
+        ret[n++] = server_address(r, six ? AF_INET6 : AF_INET, &ip.s6_addr[six ? 0 : 12], (uint16_t)port);
+        char name[IF_NAMESIZE];
+        if (six && interface.len > 0 && snprintf(name, sizeof name, "%.*s", PR_SLICE_ARG(interface)) < IF_NAMESIZE)
+            ret[n - 1].six.sin6_scope_id = if_nametoindex(name);
     }
     ares_free_string(list);
     return n;
@@ -66,7 +79,7 @@ size_t pr_resolver_ares_servers(const struct pr_resolver *r, union address ret[S
 
 static void on_packet(void *q, int status, int timeouts, unsigned char *bytes, int n)
 {
-    (void)timeouts;
+    note_timeout(q, timeouts > 0);
     pr_resolver_ares_done(q, status, pr_slice(bytes, bytes != NULL ? (size_t)n : 0));
 }
 

@@ -6,7 +6,6 @@
 #include "common/sys/clock.h"
 
 enum {
-    RECEIVE_BYTES = 1024 * 1024,
     LOOK_MS = 200, /* how often the system's list of name servers is checked while there are questions */
 };
 
@@ -118,8 +117,8 @@ static int init_channel(struct pr_resolver *r, int flags)
     const struct pr_resolver_options *o = &r->o;
     struct ares_options a = {
         .flags = flags,
-        .timeout = (int)(o->timeout_ms == 0 ? TIMEOUT_DEFAULT_MS : o->timeout_ms),
-        .tries = (int)(o->tries == 0 ? TRIES_DEFAULT : o->tries),
+        .timeout = (int)o->timeout_ms,
+        .tries = 1, /* resolver_direct.c repeats them */
         .ednspsz = EDNS_BYTES,
         .socket_receive_buffer_size = RECEIVE_BYTES, /* the system may give less */
         .sock_state_cb = on_socket_state,
@@ -145,9 +144,12 @@ static int init_channel(struct pr_resolver *r, int flags)
 int pr_resolver_open_channel(struct pr_resolver *r)
 {
     pr_resolver_denials_reset(r);
-    union address servers[SERVERS_MAX];
     int rc = init_channel(r, ARES_FLAG_EDNS);
-    if (rc != ARES_SUCCESS || pr_resolver_ares_servers(r, servers) != 1)
+    if (rc != ARES_SUCCESS)
+        return rc;
+    r->first = (struct first_server){0};
+    r->n_servers = pr_resolver_ares_servers(r, r->servers);
+    if (r->n_servers != 1)
         return rc;
     ares_destroy(r->channel);
     return init_channel(r, ARES_FLAG_EDNS | ARES_FLAG_NOCHECKRESP);

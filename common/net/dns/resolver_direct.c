@@ -1,4 +1,6 @@
-/* resolver_direct.c - asks the name servers without c-ares, where its newer versions (1.34 in Debian 13) give up:
+/* resolver_direct.c - asks the name servers without c-ares. It repeats questions, because c-ares would ignore the pace
+ * (dns_pace.h). It takes new ones while the first server is silent, because c-ares 1.18 always begins there. And it
+ * takes those that newer versions (1.34 in Debian 13) give up:
  *
  * - They neither send nor return a name with other characters than a host's, such as the + and = that SPF macros
  * produce.
@@ -13,13 +15,15 @@
 #include "common/sys/clock.h"
 
 enum { HEADER_BYTES = 12, OPT_BYTES = 11, TICK_MS = 50 };
+enum { PACED_SENDS = 8, DOWN_TIMEOUTS = 5 };
 
 struct exchange {
     struct pr_list link;
     struct question *question;
     struct pr_buf packet;
     uint16_t id;
-    uint64_t next_ms, pause_ms, deadline_ms;
+    uint64_t sent_ms, previous_ms; /* the latest copy, and the one before it */
+    uint64_t pause_ms, deadline_ms;
     unsigned failed; /* a bit for each server that has answered with an error */
     struct stream *stream;
 };
@@ -38,6 +42,7 @@ struct resolver_direct {
     uv_udp_t sockets[2]; /* IPv4, IPv6 */
     uv_timer_t tick;
     unsigned handles;
+    uint64_t sent_ms;
     struct pr_list exchanges;
     struct pr_map ids;
     char datagram[4096];
@@ -54,13 +59,49 @@ static bool is_same(const union address *a, const union address *b)
 
 static void send_packet(struct resolver_direct *d, struct exchange *x, uint64_t now_ms)
 {
-    union address servers[SERVERS_MAX];
+    const union address *servers = d->resolver->servers;
     uv_buf_t bytes = uv_buf_init(x->packet.ptr, (unsigned)x->packet.len);
-    for (size_t i = 0, n = pr_resolver_ares_servers(d->resolver, servers); i < n; i++)
+    for (size_t i = 0, n = d->resolver->n_servers; i < n; i++)
         if ((x->failed >> i & 1) == 0)
             (void)uv_udp_try_send(&d->sockets[servers[i].any.sa_family == AF_INET6], &bytes, 1, &servers[i].any);
-    x->next_ms = now_ms + x->pause_ms;
-    x->pause_ms *= 2;
+    x->previous_ms = x->sent_ms;
+    x->sent_ms = d->sent_ms = now_ms;
+    x->question->sends++;
+    if (d->resolver->first.suspect && d->resolver->first.asked_ms == 0)
+        d->resolver->first.asked_ms = now_ms;
+}
+
+/* False: its time is up. While the servers drop questions it gets more tries, and may wait for each. */
+static bool repeat(struct resolver_direct *d, struct exchange *x, uint64_t now_ms)
+{
+    struct pr_resolver *r = d->resolver;
+    uint64_t timeout_ms = r->o.timeout_ms, waited_ms = now_ms - PR_MIN(now_ms, x->sent_ms);
+    bool paced = r->rate.per_s != 0 && x->question->sends < PACED_SENDS;
+    if (paced)
+        x->deadline_ms = PR_MAX(x->deadline_ms, now_ms + timeout_ms);
+    if (now_ms >= x->deadline_ms)
+        return false;
+    /* By going half a tick ahead, repetitions get half of the turns. */
+    if (waited_ms >= (paced ? PR_MIN(x->pause_ms, timeout_ms) : x->pause_ms) &&
+        pr_dns_pace_take(&r->rate, now_ms, TICK_MS / 2)) {
+        x->pause_ms = PR_MAX(2 * waited_ms, timeout_ms);
+        send_packet(d, x, now_ms);
+    }
+    return true;
+}
+
+static void note_answer(struct pr_resolver *r, const struct exchange *x, uint64_t now_ms)
+{
+    bool lost = x->sent_ms - x->previous_ms >= r->o.timeout_ms / 2 && now_ms - x->sent_ms <= r->o.timeout_ms / 4;
+    pr_dns_pace_answered(&r->rate, now_ms, lost ? x->previous_ms : 0);
+    r->first.replaced_ms = now_ms;
+}
+
+bool pr_resolver_first_is_down(const struct pr_resolver *r)
+{
+    uint64_t while_ms = (uint64_t)DOWN_TIMEOUTS * r->o.timeout_ms;
+    return r->first.asked_ms != 0 && r->first.replaced_ms >= r->first.asked_ms + while_ms &&
+           pr_clock_now().mono.ms < r->first.replaced_ms + while_ms;
 }
 
 static void on_stream_closed(uv_handle_t *h)
@@ -151,18 +192,23 @@ static void on_datagram(uv_udp_t *h, ssize_t len, const uv_buf_t *buf, const str
 {
     enum { NOERROR = 0, NXDOMAIN = 3, TRUNCATED = 0x02 };
     struct resolver_direct *d = h->data;
-    union address servers[SERVERS_MAX];
+    const union address *servers = d->resolver->servers;
     if (len < HEADER_BYTES || from == NULL || (flags & UV_UDP_PARTIAL) != 0)
         return;
     const unsigned char *header = (const unsigned char *)buf->base;
     struct pr_slice reply = pr_slice(buf->base, (size_t)len);
     struct exchange *x = pr_map_get(&d->ids, (uint64_t)header[0] << 8 | header[1]);
-    if (x == NULL || !answers(x, reply))
-        return;
-    size_t i = 0, n = pr_resolver_ares_servers(d->resolver, servers);
+    struct first_server *first = &d->resolver->first;
+    uint64_t now_ms = pr_clock_now().mono.ms;
+    size_t i = 0, n = d->resolver->n_servers;
     while (i < n && !is_same(&servers[i], (const union address *)(const void *)from))
         i++;
-    if (i == n)
+    if (i == 0)
+        *first = (struct first_server){0};
+    if (i == n || x == NULL || !answers(x, reply))
+        return;
+    /* The first server may know names that the others deny, so one lost packet must not cost it its rank. */
+    if (first->suspect && now_ms - first->asked_ms < d->resolver->o.timeout_ms)
         return;
     if ((header[2] & TRUNCATED) != 0) {
         if (x->stream == NULL)
@@ -171,8 +217,10 @@ static void on_datagram(uv_udp_t *h, ssize_t len, const uv_buf_t *buf, const str
     }
     unsigned rcode = header[3] & 15U;
     x->failed |= 1U << i;
-    if (rcode == NOERROR || rcode == NXDOMAIN || x->failed == (1U << n) - 1)
-        finish(d, x, reply);
+    if (rcode != NOERROR && rcode != NXDOMAIN && (x->failed | first->suspect) != (1U << n) - 1)
+        return;
+    note_answer(d->resolver, x, now_ms);
+    finish(d, x, reply);
 }
 
 static void on_tick(uv_timer_t *t)
@@ -182,12 +230,11 @@ static void on_tick(uv_timer_t *t)
     struct pr_list *it, *tmp;
     pr_list_foreach (it, tmp, &d->exchanges) {
         struct exchange *x = pr_list_entry(it, struct exchange, link);
-        if (now_ms >= x->deadline_ms)
+        if (!repeat(d, x, now_ms))
             finish(d, x, pr_slice(NULL, 0));
-        else if (now_ms >= x->next_ms)
-            send_packet(d, x, now_ms);
     }
-    if (pr_list_empty(&d->exchanges))
+    bool awaits_first = d->resolver->first.suspect && now_ms - d->sent_ms < d->resolver->o.timeout_ms;
+    if (pr_list_empty(&d->exchanges) && !awaits_first)
         pr_resolver_direct_close(d->resolver);
 }
 
@@ -203,6 +250,7 @@ static struct resolver_direct *direct_new(struct pr_resolver *r)
         d->sockets[i].data = d;
         if (uv_udp_bind(&d->sockets[i], &anywhere[i].any, 0) == 0) /* otherwise its questions time out */
             (void)uv_udp_recv_start(&d->sockets[i], on_alloc, on_datagram);
+        (void)uv_recv_buffer_size((uv_handle_t *)&d->sockets[i], &(int){RECEIVE_BYTES});
     }
     (void)uv_timer_init(r->loop, &d->tick);
     d->tick.data = d;
@@ -215,14 +263,14 @@ static struct resolver_direct *direct_new(struct pr_resolver *r)
 bool pr_resolver_direct_ask(struct question *q)
 {
     struct pr_resolver *r = q->resolver;
-    uint64_t now_ms = pr_clock_now().mono.ms, pause_ms = r->o.timeout_ms == 0 ? TIMEOUT_DEFAULT_MS : r->o.timeout_ms;
-    unsigned tries = r->o.tries == 0 ? TRIES_DEFAULT : PR_MIN(r->o.tries, 10U);
-    uint64_t deadline_ms = q->sent_ms + (pause_ms << tries) - pause_ms;
-    if (now_ms + pause_ms / 2 >= deadline_ms)
+    uint64_t now_ms = pr_clock_now().mono.ms, pause_ms = r->o.timeout_ms;
+    uint64_t deadline_ms = q->sent_ms + (pause_ms << r->o.tries) - pause_ms;
+    if (q->sends >= r->o.tries && now_ms + pause_ms / 2 >= deadline_ms)
         return false;
+    deadline_ms = PR_MAX(deadline_ms, now_ms + pause_ms);
     struct resolver_direct *d = r->direct = r->direct != NULL ? r->direct : direct_new(r);
     struct exchange *x = pr_new(struct exchange);
-    *x = (struct exchange){.question = q, .pause_ms = pause_ms, .deadline_ms = deadline_ms};
+    *x = (struct exchange){.question = q, .sent_ms = q->sent_ms, .deadline_ms = deadline_ms};
     do
         pr_random_bytes(&x->id, sizeof x->id);
     while (pr_map_get(&d->ids, x->id) != NULL);
@@ -230,6 +278,9 @@ bool pr_resolver_direct_ask(struct question *q)
     pr_list_init(&x->link);
     pr_list_push_back(&d->exchanges, &x->link);
     pr_resolver_write_packet(q, x->id, &x->packet);
+    if (q->sends > 0)
+        return repeat(d, x, now_ms);
+    x->pause_ms = pause_ms;
     send_packet(d, x, now_ms);
     return true;
 }

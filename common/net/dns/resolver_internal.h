@@ -9,9 +9,10 @@
 #include "common/base/list.h"
 #include "common/base/map.h"
 #include "common/net/dns/dns_cache.h"
+#include "common/net/dns/dns_pace.h"
 #include "common/net/dns/resolver.h"
 
-enum { PARTS_MAX = 2, EDNS_BYTES = 1232, TIMEOUT_DEFAULT_MS = 2000, TRIES_DEFAULT = 3, SERVERS_MAX = 8 };
+enum { PARTS_MAX = 2, EDNS_BYTES = 1232, TIMEOUT_DEFAULT_MS = 2000, TRIES_DEFAULT = 3, SERVERS_MAX = 8, RECEIVE_BYTES = 1024 * 1024 };
 
 union address {
     struct sockaddr any;
@@ -42,6 +43,7 @@ struct question {
     enum pr_dns_type type;
     uint64_t started_us;
     uint64_t sent_ms;
+    unsigned sends; /* since it has left `waiting` */
     bool trusting; /* it asked for the AD bit */
     uint16_t id;   /* of its packet */
     struct pr_list parts;
@@ -76,7 +78,13 @@ struct pr_resolver {
         bool asking, failing;
         uint64_t learn_ms; /* when to ask again while the root is unknown */
     } denials;
-    size_t n_fresh;
+    struct dns_pace rate;
+    struct first_server {
+        bool suspect; /* it has left a question unanswered, and has not been heard since */
+        uint64_t asked_ms, replaced_ms; /* since then: our first question, and the latest answer of another server */
+    } first;
+    union address servers[SERVERS_MAX]; /* as configured: newer versions of c-ares reorder their list */
+    size_t n_servers, n_fresh, n_waiting;
     bool sending;
     bool trusted;
     uint64_t next_id;
@@ -121,7 +129,7 @@ void pr_resolver_ask_again(struct question *q);
 struct dns_record *pr_resolver_own_record(struct pr_resolver *r, enum pr_dns_status status, const char *error);
 
 /* resolver_direct.c */
-/* Takes a question that c-ares has given up. False: its time is up. */
+/* Takes a question that c-ares has given up, or would send to a dead server. False: its time is up. */
 bool pr_resolver_direct_ask(struct question *q);
 /* Ends its questions without a reply. */
 void pr_resolver_direct_close(struct pr_resolver *r);

@@ -6,7 +6,7 @@
 #include "common/net/problems.h"
 #include "common/sys/clock.h"
 
-enum { SUSPECT_AFTER = 3, PROBLEM_MS = 5000, ANSWER_MS = 500 };
+enum { SUSPECT_AFTER = 3, PROBLEM_MS = 5000, ANSWER_MS = 500, FIRST_DOWN_MS = 60000 };
 
 void dlv_resolver_watch_note(struct dlv_resolver_watch *w, enum pr_dns_status status)
 {
@@ -58,6 +58,10 @@ void dlv_resolver_watch_second(struct dlv_resolver_watch *w, struct pr_resolver 
     else if (w->named)
         pr_problem_end(log, PR_PROBLEM_DELIVERER_FAILING, subject);
     w->named = w->dead || silent;
+    if (pr_resolver_first_is_down(resolver))
+        pr_problem(log, PR_PROBLEM_NAME_SERVER_DOWN, subject, FIRST_DOWN_MS,
+                   "The first name server of delivery.dns.servers or /etc/resolv.conf does not answer. The others do, "
+                   "so mail is not delayed.");
     if (w->failures == SUSPECT_AFTER || silent)
         probe(w, resolver);
 }

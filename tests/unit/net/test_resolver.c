@@ -545,6 +545,25 @@ static void test_thousands_at_once(void **state)
     end(&f);
 }
 
+static void test_new_question_overtakes_a_backlog(void **state)
+{
+    struct fixture f;
+    unsigned answers[PR_DNS_STATUS_NR] = {0}, at = 0;
+    (void)state;
+    start(&f, usual);
+    stopped = pr_clock_now();
+    for (unsigned i = 0; i < 2 * ASKED_MAX; i++) {
+        char name[32];
+        (void)snprintf(name, sizeof name, "d%u.example", i);
+        (void)pr_resolver_mx(f.r, pr_slice_str(name), count_answer, answers);
+    }
+    assert_int_equal(ask_mx(&f, "urgent.example").a.status, PR_DNS_OK);
+    stopped.mono.ms = 0;
+    while (strcmp(f.names[at], "urgent.example") != 0)
+        assert_true(++at < ASKED_MAX);
+    end(&f);
+}
+
 static void test_cancel(void **state)
 {
     (void)state;
@@ -821,6 +840,7 @@ int main(void)
         cmocka_unit_test(test_expiry),
         cmocka_unit_test(test_cache_is_bounded),
         cmocka_unit_test(test_thousands_at_once),
+        cmocka_unit_test(test_new_question_overtakes_a_backlog),
         cmocka_unit_test(test_cancel),
         cmocka_unit_test(test_close_in_callback_with_questions_in_flight),
         cmocka_unit_test(test_bad_server),
