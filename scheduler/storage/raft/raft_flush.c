@@ -134,7 +134,8 @@ static bool packed_mail_piles_up(struct raft_host *h)
 
 void pr_raft_flush_maybe(struct raft_host *h)
 {
-    bool due = packed_mail_piles_up(h) || h->flush_wanted || h->checkpoint_wanted || h->applied_bytes >= h->settings.flush_bytes;
+    bool due = packed_mail_piles_up(h) || h->flush_wanted || h->checkpoint_wanted || h->applied_bytes >= h->settings.flush_bytes ||
+               raft_last_applied(&h->raft) >= h->snapshot_index + pr_log_lone_entries(h->settings.flush_bytes);
     if (!due || h->flushing || h->snapshot_running || h->stopping || h->dead || pr_raft_install_busy(h) ||
         pr_fsm_spill_held(h->fsm) || pr_raft_repair_is_lost(h))
         return;

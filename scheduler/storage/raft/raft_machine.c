@@ -71,6 +71,7 @@ static unsigned trailing_at(const struct raft_host *h, uint64_t index)
     uint64_t from = PR_MIN(h->durable + 1, h->store_needs);
     uint64_t behind = index >= from ? index - from + 1 : 0; /* the state of an adopted checkpoint may be ahead */
     uint64_t usual = PR_MIN(pr_log_ring_worth(&h->log, h->settings.trailing_bytes), pr_raft_purge_trailing(h, index));
+    usual = PR_MIN(usual, pr_log_lone_entries(h->settings.trailing_bytes));
     uint64_t n = PR_MAX(behind, usual);
     uint64_t needs = h->serve == NULL ? UINT64_MAX : pr_bulk_serve_needs(h->serve);
     if (needs < index)

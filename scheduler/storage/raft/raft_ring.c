@@ -2,6 +2,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "scheduler/storage/raft/raft_internal.h"
+#include "scheduler/storage/raftlog/disk_format.h"
 
 void pr_log_ring_fini(struct log_ring *r)
 {
@@ -69,3 +70,5 @@ uint64_t pr_log_ring_worth(const struct log_ring *r, uint64_t bytes)
     }
     return n == 0 ? 1 : n;
 }
+
+uint64_t pr_log_lone_entries(uint64_t bytes) { return PR_MAX(bytes / DISK_BLOCK, (uint64_t)DISK_WRITE_BLOCKS); }

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "scheduler/storage/raft/raft_internal.h"
 #include "tests/unit/raft/host_fixture.h"
 
 struct client {
@@ -581,6 +582,24 @@ static void test_bodies_return_from_the_log(void **state)
     client_fini(&c);
 }
 
+static bool log_is_short(void *data)
+{
+    const struct log_ring *log = &((struct shard *)data)->host->log;
+    return log->next - log->first < 3 * MB / 4096;
+}
+
+static void test_tiny_entries_count_as_blocks(void **state)
+{
+    struct shard *s = *state;
+    struct client c;
+    start(s);
+    client_init(&c, s, 32);
+    enqueue_many(&c, 1000);
+    assert_true(shard_run_until(s, log_is_short, s));
+    shard_stop(s);
+    client_fini(&c);
+}
+
 static void test_waiting_packed_mail_shortens_the_log(void **state)
 {
     enum { N = 100, LEN = 3000 };
@@ -780,6 +799,7 @@ int main(void)
         CASE(test_flush_on_demand),
         CASE(test_fifty_megabytes),
         CASE(test_bodies_return_from_the_log),
+        CASE(test_tiny_entries_count_as_blocks),
         CASE(test_waiting_packed_mail_shortens_the_log),
         CASE(test_bodies_leave_the_disk),
         CASE(test_nothing_is_written_while_a_flush_begins),
