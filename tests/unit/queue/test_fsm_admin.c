@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "scheduler/storage/queue/apply/fsm_internal.h"
 #include "tests/unit/queue/fsm_fixture.h"
 
 static void test_hold_and_unhold(void **state)
@@ -215,6 +216,19 @@ static void test_flows(void **state)
     assert_null(pr_fsm_flow_next(w->fsm, &it));
 }
 
+static void test_flow_ids_wrap_around_those_in_use(void **state)
+{
+    struct world *w = *state;
+    put_mail(w, 1, 1);
+    assert_int_equal(effect(w, FSM_FLOW_ADDED, 0)->flow.flow_id, 1);
+    w->fsm->counters.flow_next = UINT32_MAX - 1;
+    put_mail(w, 3, 1);
+    assert_int_equal(effect(w, FSM_FLOW_ADDED, 0)->flow.flow_id, UINT32_MAX - 1);
+    assert_int_equal(effect(w, FSM_FLOW_ADDED, 1)->flow.flow_id, 2);
+    world_reopen(w);
+    assert_true(pr_slice_eq_str(pr_fsm_flow(w->fsm, 1)->domain, "d0.example"));
+}
+
 static const struct kv_ops *the_store;
 
 static struct kv_iter *no_schedule(struct kv *kv, enum kv_cf cf, struct pr_slice lower, struct pr_slice upper)
@@ -257,6 +271,7 @@ int main(void)
         CASE(test_delete_under_lease),
         CASE(test_gate_and_epoch),
         CASE(test_flows),
+        CASE(test_flow_ids_wrap_around_those_in_use),
         CASE(test_flow_of_one_mail),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -84,7 +84,9 @@ uint32_t pr_fsm_flow_id(struct fsm *f, enum mail_class class_, struct pr_slice t
     if (w != NULL)
         return w->pub.flow_id;
     struct pr_fsm_flow fresh = {.class_ = class_, .tenant = tenant, .pool = pool, .domain = domain};
-    fresh.flow_id = f->counters.flow_next++;
+    do /* the counter wraps, and scans need a number below and above each id */
+        fresh.flow_id = f->counters.flow_next++;
+    while (fresh.flow_id == 0 || fresh.flow_id == UINT32_MAX || pr_map_get(&f->flows, fresh.flow_id) != NULL);
     w = add_flow(f, &fresh, false);
     struct key k = pr_key_flow(fresh.flow_id);
     pr_rec_flow_encode(&fresh, &f->record);
