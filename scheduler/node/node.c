@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "common/base/alloc.h"
@@ -213,9 +214,24 @@ static char *make_directory(struct node *n)
     return NULL;
 }
 
+/* RocksDB aborts if the disk is full while it opens, and meanwhile other shards fill new log files. With more room than
+ * that the node starts even below the floor, because a start deletes spare files. */
+static int check_room(const struct node *n)
+{
+    enum { SHARD_START_BYTES = 32 * 1024 * 1024 };
+    struct statvfs fs;
+    uint64_t free_bytes = statvfs(n->dir, &fs) == 0 ? (uint64_t)fs.f_bavail * fs.f_frsize : UINT64_MAX;
+    if (free_bytes >= PR_MIN(n->config->queue.free_space_floor, (uint64_t)n->config->queue.shards * SHARD_START_BYTES))
+        return 0;
+    pr_error(n->log, "disk_floor", PR_U("free_bytes", free_bytes),
+             PR_S("hint", "the volume of data_dir is full; free space and start again"));
+    return PR_ENOSPC;
+}
+
 static int start_parts(struct node *n)
 {
     PR_TRY(take_lock(n, n->dir));
+    PR_TRY(check_room(n));
     n->metrics = sched_sm_metrics_new();
     pr_daemon_label_metrics(n->config, n->metrics, SM_SERIES_DROPPED, SM_FOLDED_PROVIDER);
     n->sources = sched_source_book_new(pr_clock_now().mono);
