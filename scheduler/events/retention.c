@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/suppression.h"
+#include "common/net/problems.h"
 #include "scheduler/shard/limits/shard_room.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/events/position.h"
@@ -12,7 +13,7 @@
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/storage/queue/stats_rows.h"
 
-enum { STEPS = 32 };
+enum { STEPS = 32, PROBLEM_MS = 15 * 60 * 1000 };
 
 struct slowest {
     uint64_t next;
@@ -82,16 +83,24 @@ static uint64_t most_bytes(const struct event_node *n, const struct pr_config *c
     return c->events.size_bytes / replicas;
 }
 
+static void report_unread(const struct event_node *n, struct slowest s, uint32_t shard, const struct event_head *head, uint64_t first,
+                          const char *why)
+{
+    if (s.next >= first)
+        return;
+    pr_warn(n->log, "events_dropped_unread", PR_U("shard", shard), PR_S("reader", s.name),
+            PR_U("events", pr_events_between(head, PR_MAX(s.next, head->first), first)), PR_S("hint", why));
+    pr_problem(n->log, PR_PROBLEM_EVENTS_DROPPED, pr_slice_str(s.name), PROBLEM_MS,
+               "Events were dropped before %s had read them, because %s.", s.name, why);
+}
+
 static int by_size(const struct event_node *n, const struct pr_config *c, uint32_t shard, const struct event_head *head, struct event_mark *ret)
 {
     uint64_t most = most_bytes(n, c, shard);
     if (head->written - PR_MAX(head->dropped, ret->offset) <= most)
         return 0;
     PR_TRY(pr_events_mark(sched_shard_stage(n->shards->of[shard]), EVENT_BY_OFFSET, head->written - most + most / STEPS, ret));
-    struct slowest s = slowest_reader(n, c, shard);
-    if (s.next < ret->number)
-        pr_warn(n->log, "events_dropped_unread", PR_U("shard", shard), PR_S("reader", s.name),
-                PR_U("events", pr_events_between(head, PR_MAX(s.next, head->first), ret->number)), PR_S("hint", "the log has reached events.size"));
+    report_unread(n, slowest_reader(n, c, shard), shard, head, ret->number, "the log has reached events.size");
     return 0;
 }
 
@@ -149,4 +158,25 @@ void sched_events_retain(struct event_node node, const struct pr_config *c)
     if (node.shards->homes > 0)
         retain(&node, c);
     sched_replicas_leave(node.shards, ticket);
+}
+
+/* What the statistics and the suppression list have not read stays, because bills and complaints depend on it. */
+void sched_events_yield(struct event_node node, const struct pr_config *c, uint32_t shard, uint64_t bytes)
+{
+    struct stage *stage = sched_shard_stage(node.shards->of[shard]);
+    struct event_head head;
+    struct event_mark first;
+    if (node.shards->homes == 0 || pr_events_head(stage, &head) != 0 || head.written - head.dropped < 2 * EVENTS_LEAST_BYTES ||
+        pr_events_mark(stage, EVENT_BY_OFFSET, PR_MIN(head.dropped + bytes, head.written - EVENTS_LEAST_BYTES), &first) != 0)
+        return;
+    uint64_t needed = slowest_of_ours(node.shards, c, shard).next;
+    if ((needed < first.number && pr_events_mark(stage, EVENT_BY_NUMBER, needed, &first) != 0) || first.number <= head.first)
+        return;
+    const char *why = "the disk is nearly full";
+    pr_warn(node.log, "events_dropped_early", PR_U("shard", shard), PR_U("events", pr_events_between(&head, head.first, first.number)),
+            PR_S("hint", why));
+    report_unread(&node, slowest_reader(&node, c, shard), shard, &head, first.number, why);
+    report_unread(&node, (struct slowest){sched_webhooks_needed(&node, shard), "webhooks"}, shard, &head, first.number, why);
+    const struct cmd drop = {.type = CMD_EVENTS, .events = {CMD_EVENTS_DROP, first.number, first.offset}};
+    (void)!sched_events_write(node.shards->of[shard], &drop, 0);
 }

@@ -5,6 +5,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/shares.h"
 #include "common/sys/clock.h"
+#include "scheduler/events/retention.h"
 #include "scheduler/member/placement.h"
 #include "scheduler/shard/mail/shard_admission.h"
 #include "scheduler/storage/store/kv.h"
@@ -72,16 +73,33 @@ static uint64_t least_free(struct node *n, const struct cluster_map *map, uint32
     for (size_t i = 0; map != NULL && i < (place != NULL ? place->n : map->c.n); i++) {
         uint64_t member = place != NULL ? pr_wire_member_of(place->replicas[i].id) : map->c.members[i].id;
         struct directory_node node = sched_directory_node(n->directory, member, pr_clock_now().mono);
-        if (node.silent_ms <= DIRECTORY_FRESH_MS && node.admission != REFUSE_FULL)
+        if (node.silent_ms <= DIRECTORY_FRESH_MS && node.admission != REFUSE_FULL && node.free_bytes > 0)
             least = PR_MIN(least, node.free_bytes);
     }
     return least - PR_MIN(least, n->config->queue.free_space_low);
 }
 
+/* Events go later than the bodies of finished mail, which are compacted from a quarter above `low` on. The pause lets
+ * every replica free the space before more is dropped. */
+static void yield_events(struct node *n, const struct cluster_map *map, uint64_t replicas)
+{
+    enum { PAUSE_MS = 60000, URGENT_PAUSE_MS = 5000 };
+    pr_mono now = pr_clock_now().mono;
+    uint64_t wanted = n->config->queue.free_space_low / 4, since_ms = pr_mono_since(now, n->events_yielded);
+    REPLICAS_EACH (i, &n->replicas) {
+        uint64_t spare = level_by_replicas(n, map, i) == REFUSE_FULL ? 0 : least_free(n, map, i);
+        if (spare >= wanted / 2 || since_ms < (spare < wanted / 4 ? URGENT_PAUSE_MS : PAUSE_MS) ||
+            !sched_shard_leads(n->replicas.of[i]))
+            continue;
+        sched_events_yield(sched_node_events(n), n->config, i, (wanted - spare) / replicas);
+        n->events_yielded = now;
+    }
+}
+
 void sched_node_watch_disk(struct node *n)
 {
     struct statvfs fs;
-    uint64_t used = 0, blobs = 0, log = 0, debt = 0, count = 0;
+    uint64_t used = 0, blobs = 0, log = 0, debt = 0, count = 0, history = 0;
     bool stalled = false;
     if (statvfs(n->config->data_dir, &fs) == 0)
         n->free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
@@ -89,6 +107,8 @@ void sched_node_watch_disk(struct node *n)
         struct kv *kv = pr_stage_kv(sched_shard_stage(n->replicas.of[i]));
         used += kv->ops->property(kv, KV_PROP_DISK_BYTES);
         blobs += kv->ops->property(kv, KV_PROP_BLOB_BYTES);
+        uint64_t events = n->config->events.yield_to_mail ? kv->ops->property(kv, KV_PROP_EVENT_BYTES) : 0;
+        history += events - PR_MIN(events, (uint64_t)EVENTS_LEAST_BYTES);
         debt += kv->ops->property(kv, KV_PROP_COMPACTION_DEBT);
         stalled = stalled || kv->ops->property(kv, KV_PROP_WRITE_STOPPED) != 0;
         count_errors(n, i, kv->ops->property(kv, KV_PROP_BACKGROUND_ERRORS));
@@ -113,6 +133,9 @@ void sched_node_watch_disk(struct node *n)
         sched_shard_set_admission(n->replicas.of[i], level == ADMIT ? level_by_replicas(n, map, i) : level);
     count = PR_MAX(count, UINT64_C(1)); /* the first replica may have come meanwhile */
     REPLICAS_EACH (i, &n->replicas)
-        sched_shard_set_space(n->replicas.of[i], least_free(n, map, i) / count, (used + log) / count);
+        sched_shard_set_space(n->replicas.of[i], (least_free(n, map, i) + history) / count,
+                              (used - PR_MIN(used, history) + log) / count);
+    if (history > 0 && n->free_bytes + used + log >= n->config->queue.free_space_low) /* otherwise it would not help */
+        yield_events(n, map, count);
     sched_cluster_map_unref(map);
 }

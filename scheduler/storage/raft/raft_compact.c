@@ -9,7 +9,7 @@
 #include "scheduler/storage/raft/raft_internal.h"
 #include "scheduler/storage/store/stage.h"
 
-enum { LOOK_MS = 5 * 1000, PAUSE_MS = 10 * 60 * 1000, SCARCE_DEAD = 16 * 1024 * 1024 };
+enum { LOOK_MS = 5 * 1000, PAUSE_MS = 10 * 60 * 1000, SCARCE_DEAD = 16 * 1024 * 1024, DEAD_EVENTS = 4 * 1024 * 1024 };
 
 static void compact(void *data)
 {
@@ -38,10 +38,28 @@ static bool due(struct raft_host *h)
     const struct pr_fsm_counters *c = pr_fsm_counters(h->fsm);
     uint64_t live = fsm_stored_bytes(c) + c->upload_bytes + c->packing.dictionary_bytes;
     uint64_t used = kv->ops->property(kv, KV_PROP_DISK_BYTES), free_ = free_bytes(h);
+    uint64_t events = kv->ops->property(kv, KV_PROP_EVENT_BYTES);
+    used -= PR_MIN(used, events);
     h->compact_live = live;
     h->compact_room = pr_raft_compact_room(h) / 2;
     h->compact_scarce = free_ < h->settings.low_bytes;
     return used > 2 * live + h->settings.dead_bytes || (h->compact_scarce && used > live + live / 8 + SCARCE_DEAD);
+}
+
+static void compact_events(void *data)
+{
+    struct raft_host *h = data;
+    struct kv *kv = pr_stage_kv(pr_fsm_stage(h->fsm));
+    (void)kv->ops->rewrite(kv, KV_EVENT);
+    atomic_store(&h->compacted, true);
+}
+
+/* A spill deletes the files of dropped events, except for RocksDB's newest ones. */
+static bool events_due(const struct raft_host *h)
+{
+    struct kv *kv = pr_stage_kv(pr_fsm_stage(h->fsm));
+    uint64_t live = pr_fsm_events(h->fsm)->written - pr_fsm_events(h->fsm)->dropped;
+    return kv->ops->property(kv, KV_PROP_EVENT_BYTES) > 2 * live + DEAD_EVENTS && live < pr_raft_compact_room(h) / 2;
 }
 
 /* RocksDB flushes before it compacts, and spills must wait for that (fsm.h). It does not report the end of the flush,
@@ -92,10 +110,16 @@ void pr_raft_compact_maybe(struct raft_host *h)
         h->compacting = false;
         h->compact_next_ms = now + (h->compact_scarce ? LOOK_MS : PAUSE_MS);
     }
+    if (pr_fsm_events(h->fsm)->dropped >= h->events_freed + DEAD_EVENTS) { /* without mail nothing would spill */
+        h->events_freed = pr_fsm_events(h->fsm)->dropped;
+        pr_raft_host_flush(h);
+    }
     if (now < h->compact_next_ms || !may_begin(h))
         return;
     h->compact_next_ms = now + LOOK_MS;
-    if (due(h))
+    if (events_due(h) && pr_raft_repair_health(h) == KV_SOUND)
+        begin(h, compact_events);
+    else if (due(h))
         begin(h, compact);
 }
 
