@@ -52,6 +52,16 @@ void dlv_account_free(struct dlv_account *a)
     pr_free(a);
 }
 
+bool dlv_lane_wants_renewal(const struct dlv_lane *l, uint32_t node)
+{
+    enum { PAST_MAX_IDLE = 1 << 14, PAST_MAX_BUSY = 1 << 18 };
+    size_t past = 0;
+    for (uint32_t shard = 0; shard < l->shards_end; shard++)
+        if (dlv_lane_leader(l, shard) == node)
+            past += pr_map_count(&l->shards[shard]->past);
+    return past >= (l->n_jobs == 0 ? PAST_MAX_IDLE : PAST_MAX_BUSY);
+}
+
 void dlv_credit_begin(struct dlv_lane *l, struct dlv_shard *s)
 {
     struct pr_list *it, *tmp, *at, *next;

@@ -98,6 +98,9 @@ static void run_timers(struct dlv_worker *w, pr_mono now)
     if (now.ms >= w->set->next_sources.ms)
         dlv_sources_check_some(w, now);
     dlv_resolver_watch_second(&w->resolver_watch, w->resolver, w->node->log);
+    for (uint32_t node = 0; node < w->links->nodes.n; node++)
+        if (dlv_lane_wants_renewal(w->lane, node))
+            pr_link_lose(&w->links->nodes.links[node], PR_LINK_RENEWED);
     dlv_fetch_tick(w, now);
     dlv_unpacking_tick(w, now);
     dlv_sts_tick(w->sts);

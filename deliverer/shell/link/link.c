@@ -25,7 +25,7 @@ static void on_up(void *data, struct pr_link *l, const struct wire_hello_ok *h, 
 static void on_down(void *data, struct pr_link *l, enum pr_link_loss why, bool was_up)
 {
     struct dlv_worker *w = data;
-    if (why == PR_LINK_UNLISTED)
+    if (why == PR_LINK_UNLISTED || why == PR_LINK_RENEWED)
         pr_info(w->node->log, EV_LANE_LOST, PR_U("lane", w->index), PR_S("node", l->name), PR_S("reason", pr_link_loss_names[why]));
     else if (why != PR_LINK_RESTARTED && why != PR_LINK_VERSION)
         pr_warn(w->node->log, EV_LANE_LOST, PR_U("lane", w->index), PR_S("node", l->name));
