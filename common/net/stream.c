@@ -25,6 +25,9 @@ static struct pr_stream *new_stream(uv_loop_t *loop, const struct pr_stream_ops 
     s->data = data;
     s->loop = pr_stream_loop_ref(loop);
     pr_list_init(&s->dirty);
+    pr_list_init(&s->watch.link);
+    if (!pipe)
+        pr_list_push_back(&s->loop->watched, &s->watch.link);
     return s;
 }
 
@@ -32,6 +35,7 @@ static void free_stream(struct pr_stream *s)
 {
     struct stream_loop *l = s->loop;
     pr_list_remove(&s->dirty);
+    pr_stream_watch_end(s);
     pr_stream_tls_free(s);
     pr_buf_fini(&s->clear);
     pr_buf_fini(&s->wire);
@@ -279,6 +283,7 @@ struct pr_stream *pr_stream_connect(uv_loop_t *loop, const struct sockaddr *to, 
 {
     struct pr_stream *s = new_stream(loop, ops, data, false);
     s->req.connect.data = s;
+    s->watch.outgoing = true;
     int rc = from_or_null == NULL ? 0 : bind_source(s, from_or_null);
     if (rc == 0)
         rc = uv_tcp_connect(&s->req.connect, &s->uv.tcp, to, on_connected);

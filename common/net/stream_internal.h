@@ -16,6 +16,8 @@ enum { STREAM_READ_MAX = 64 * 1024, STREAM_DISCARD_MAX = 1024 * 1024 };
 struct stream_loop {
     uv_idle_t idle;       /* sends at the end of the turn what was written outside callbacks, and goes on with handshakes */
     struct pr_list dirty; /* struct pr_stream.dirty */
+    uv_timer_t watch;
+    struct pr_list watched; /* struct stream_watch.link */
     struct pr_list begun, new_ones; /* struct stream_tls.line: handshakes that wait for their next step, or their first */
     size_t waiting;       /* in both */
     unsigned steps;       /* of handshakes, in this turn */
@@ -57,6 +59,16 @@ struct stream_tls {
     bool ended; /* close_notify arrived while paused */
 };
 
+struct stream_watch {
+    struct pr_list link;
+    bool outgoing, probing;
+    unsigned unanswered; /* the kernel's probes and retransmissions */
+    unsigned stalled_ms; /* for about so long it has retransmitted the same data */
+    unsigned last_probe; /* the stream ends at this count; 0: no trial has succeeded */
+    uint64_t path;       /* a hash of its addresses, while it is silent */
+    struct pr_stream *trial;
+};
+
 struct pr_stream {
     union {
         uv_handle_t handle;
@@ -74,6 +86,7 @@ struct pr_stream {
     const struct pr_stream_ops *ops;
     void *data;
     struct stream_tls *tls; /* NULL: plain */
+    struct stream_watch watch;
 
     struct pr_buf clear;   /* written under TLS, not yet encrypted */
     struct pr_buf wire;    /* ready to be sent, not yet passed to libuv */
@@ -106,6 +119,10 @@ bool pr_stream_handshake_step(struct pr_stream *s);
 bool pr_stream_handshake_waits(const struct pr_stream *s);
 void pr_stream_handshake_leave(struct pr_stream *s);
 void pr_stream_handshakes_turn(struct stream_loop *l);
+
+/* stream_watch.c */
+void pr_stream_watch_all(uv_timer_t *t);
+void pr_stream_watch_end(struct pr_stream *s);
 
 /* stream.c */
 void pr_stream_fail(struct pr_stream *s, int reason, int uv_error);

@@ -1,4 +1,5 @@
 #include "common/net/stream_internal.h"
+#include "common/sys/tcp.h"
 
 static void on_idle(uv_idle_t *h)
 {
@@ -25,16 +26,21 @@ struct stream_loop *pr_stream_loop_ref(uv_loop_t *loop)
         pr_list_init(&l->begun);
         pr_list_init(&l->new_ones);
         uv_idle_init(loop, &l->idle);
-        l->idle.data = l;
+        pr_list_init(&l->watched);
+        uv_timer_init(loop, &l->watch);
+        uv_timer_start(&l->watch, pr_stream_watch_all, 1000 * PR_TCP_PROBE_S, 1000 * PR_TCP_PROBE_S);
+        l->idle.data = l->watch.data = l;
         loop->data = l;
     }
     l->refs++;
     return l;
 }
 
-static void on_idle_closed(uv_handle_t *h)
+static void on_handle_closed(uv_handle_t *h)
 {
     struct stream_loop *l = h->data;
+    if (--l->refs > 0)
+        return;
     pr_free(l->in);
     pr_free(l->clear);
     pr_buf_fini(&l->spare);
@@ -46,7 +52,9 @@ void pr_stream_loop_unref(struct stream_loop *l)
     if (--l->refs > 0)
         return;
     l->idle.loop->data = NULL;
-    uv_close((uv_handle_t *)&l->idle, on_idle_closed);
+    l->refs = 2; /* now those of its handles */
+    uv_close((uv_handle_t *)&l->idle, on_handle_closed);
+    uv_close((uv_handle_t *)&l->watch, on_handle_closed);
 }
 
 void pr_stream_loop_wake(struct stream_loop *l)

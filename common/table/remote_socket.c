@@ -3,6 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "common/net/client/socket.h"
+#include "common/sys/tcp.h"
 #include "common/table/remote.h"
 
 bool pr_remote_dial(const struct remote_link *l, const struct remote_server *to, uint16_t port, int *ret_fd,
@@ -11,8 +12,10 @@ bool pr_remote_dial(const struct remote_link *l, const struct remote_server *to,
     const struct pr_socket_address address = {
         .path = to->path, .host = to->host, .port = to->port != 0 ? to->port : port};
     const char *why;
-    if (pr_socket_connect(address, l->deadline_ms, ret_fd, &why) == 0)
+    if (pr_socket_connect(address, l->deadline_ms, ret_fd, &why) == 0) {
+        pr_tcp_watch(*ret_fd, PR_TCP_DEAD_MS);
         return true;
+    }
     pr_buf_str(reterr_why, why);
     return false;
 }

@@ -51,6 +51,8 @@ static struct poster *poster_new(const struct agent_options *o, struct pr_buf *r
     }
     (void)p->lib.curl_easy_setopt(p->curl, CURLOPT_POST, 1L);
     (void)p->lib.curl_easy_setopt(p->curl, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
+    /* The URL may have the message already, so keep-alive must not end the request during a short outage. */
+    (void)p->lib.curl_easy_setopt(p->curl, CURLOPT_SOCKOPTFUNCTION, (curl_sockopt_callback)NULL);
     (void)p->lib.curl_easy_setopt(p->curl, CURLOPT_READFUNCTION, on_read);
     (void)p->lib.curl_easy_setopt(p->curl, CURLOPT_READDATA, p);
     (void)p->lib.curl_easy_setopt(p->curl, CURLOPT_SEEKFUNCTION, on_seek);

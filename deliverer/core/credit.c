@@ -235,7 +235,7 @@ static bool worth_telling(const struct dlv_account *a, uint64_t allowed)
 
 static void tell(struct dlv_lane *l, struct dlv_account *a)
 {
-    uint64_t allowed = a->received + (a->share > a->in_hand ? a->share - a->in_hand : 0);
+    uint64_t allowed = a->received + a->share - PR_MIN(a->share, a->in_hand - a->stranded);
     /* Otherwise the next message would be committed as a job, only to be given back. */
     bool revoked = a->dest->slots == 0 && allowed < a->allowed && l->admission.jobs_per_connection > 1;
     a->next_allowed = revoked ? allowed : PR_MAX(allowed, a->allowed);

@@ -111,7 +111,7 @@ bool dlv_dest_unused(const struct dlv_dest *d, pr_mono now)
         return false; /* a new gate asks the lanes for it */
     if (d->reach.failing || d->reach.told != MAIL_REACH_FINE)
         return false;
-    if (dest_open(d) > 0 || d->n_ready > 0 || d->n_running > 0 || d->told_wants > 0 || d->ok > 0 || d->failures > 0)
+    if (!pr_list_empty(&d->conns) || d->n_ready > 0 || d->n_running > 0 || d->told_wants > 0 || d->ok > 0 || d->failures > 0)
         return false;
     const struct pr_list *it;
     for (it = d->accounts.next; it != &d->accounts; it = it->next) {
@@ -285,14 +285,36 @@ void dlv_lane_closing(struct dlv_lane *l, struct dlv_conn *conn)
     dlv_dest_touch(l, conn->dest);
 }
 
+static void release_slot(struct dlv_lane *l, struct dlv_conn *conn)
+{
+    if (conn->stranded)
+        return;
+    dlv_lane_closing(l, conn);
+    conn->dest->closing--;
+    l->closing -= conn->placed;
+    pr_fair_queue_leave(&l->places, &conn->place);
+}
+
+void dlv_lane_strand(struct dlv_lane *l, struct dlv_conn *conn)
+{
+    for (uint32_t shard = 0; !conn->stranded && shard < l->shards_end; shard++) {
+        for (struct dlv_job *job = NULL; (job = dlv_lane_shard_next(l, shard, job)) != NULL;) {
+            if (job->conn != conn)
+                continue;
+            job->stranded = true;
+            job->account->stranded++;
+            conn->dot = conn->dot || job->phase == DLV_PHASE_DOT;
+        }
+    }
+    release_slot(l, conn);
+    conn->stranded = true;
+}
+
 void dlv_lane_closed(struct dlv_lane *l, struct dlv_conn *conn, pr_mono now)
 {
     struct dlv_dest *d = conn->dest;
     pr_assert(conn->jobs == 0);
-    dlv_conn_move(d, conn, DLV_CONN_CLOSING, now);
-    d->closing--;
-    l->closing -= conn->placed;
-    pr_fair_queue_leave(&l->places, &conn->place);
+    release_slot(l, conn);
     l->open--;
     pr_list_remove(&conn->link);
     dlv_way_remove_conn(conn);

@@ -15,6 +15,8 @@ static void leave_running(struct dlv_lane *l, struct dlv_job *job)
 {
     job->dest->n_running--;
     l->n_running--;
+    job->account->stranded -= job->stranded;
+    job->stranded = false;
     if (job->conn != NULL)
         job->conn->jobs--;
     job->conn = NULL;
@@ -57,7 +59,7 @@ enum dlv_admit dlv_lane_add(struct dlv_lane *l, struct dlv_job *job, struct pr_s
     if (job->urgent)
         l->urgent_until = pr_mono_add(now, URGENT_LATELY_MS);
     l->shared = job->shared;
-    job->lacking = job->cancelled = false;
+    job->lacking = job->cancelled = job->stranded = false;
     job->dest = d;
     job->account = a;
     job->conn = NULL;

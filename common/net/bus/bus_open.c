@@ -7,6 +7,7 @@
 #include "common/base/assert.h"
 #include "common/net/bus/bus_internal.h"
 #include "common/sys/clock.h"
+#include "common/sys/tcp.h"
 #include "common/sys/unix_path.h"
 
 enum {
@@ -52,6 +53,10 @@ static int set_common(void *socket, const struct bus_options *o, bool router)
         /* If a pod or machine has come back with another address, nothing answers at the old one, and the kernel would
          * try it for two minutes. */
         {ZMQ_CONNECT_TIMEOUT, CONNECT_MS},
+        {ZMQ_TCP_KEEPALIVE, 1},
+        {ZMQ_TCP_KEEPALIVE_IDLE, PR_TCP_IDLE_S},
+        {ZMQ_TCP_KEEPALIVE_INTVL, PR_TCP_PROBE_S},
+        {ZMQ_TCP_MAXRT, o->unacknowledged_ms != 0 ? o->unacknowledged_ms : PR_TCP_DEAD_MS},
     };
     /* Heartbeats only detect half-open TCP connections, because ZeroMQ's thread answers even if the process hangs. The
      * ROUTER sends none and uses the TTL in those that it receives. Otherwise libzmq 4.3.4 would abort: it keeps the
@@ -60,7 +65,6 @@ static int set_common(void *socket, const struct bus_options *o, bool router)
         {ZMQ_HEARTBEAT_IVL, HEARTBEAT_MS},
         {ZMQ_HEARTBEAT_TIMEOUT, HEARTBEAT_TIMEOUT_MS},
         {ZMQ_HEARTBEAT_TTL, HEARTBEAT_TTL_MS},
-        {ZMQ_TCP_MAXRT, o->unacknowledged_ms},
     };
     int64_t max = (int64_t)(o->frame_max != 0 ? o->frame_max : PR_BUS_MSG_MAX) + HEADER_ROOM;
     int rc = set_options(socket, common, PR_ARRAY_LEN(common));

@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/net/client/library.h"
+#include "common/sys/tcp.h"
 
 #define SYMBOL(f) {#f, offsetof(struct pr_libcurl, f)},
 static const struct library_symbol symbols[] = {PR_LIBCURL_FUNCTIONS(SYMBOL)};
@@ -35,6 +36,13 @@ static void trust(const struct pr_libcurl *lib, CURL *e, const char *ca_file, bo
         (void)lib->curl_easy_setopt(e, CURLOPT_CAPATH, (char *)NULL);
 }
 
+static int on_socket(void *data, curl_socket_t fd, curlsocktype purpose)
+{
+    (void)data, (void)purpose;
+    pr_tcp_watch(fd, 0);
+    return CURL_SOCKOPT_OK;
+}
+
 CURL *pr_curl_new(const struct pr_libcurl *lib, const struct pr_curl_options *o)
 {
     const char *proxy = o->no_proxy ? NULL : getenv("POSTRIDER_HTTP_PROXY");
@@ -42,6 +50,7 @@ CURL *pr_curl_new(const struct pr_libcurl *lib, const struct pr_curl_options *o)
     if (e == NULL)
         return NULL;
     (void)lib->curl_easy_setopt(e, CURLOPT_NOSIGNAL, 1L);
+    (void)lib->curl_easy_setopt(e, CURLOPT_SOCKOPTFUNCTION, on_socket);
     (void)lib->curl_easy_setopt(e, CURLOPT_PROTOCOLS_STR, o->https_only ? "https" : "http,https");
     (void)lib->curl_easy_setopt(e, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
     (void)lib->curl_easy_setopt(e, CURLOPT_URL, o->url);

@@ -12,6 +12,7 @@
 #include "common/base/map.h"
 #include "common/net/client/library.h"
 #include "common/net/client/socket.h"
+#include "common/sys/tcp.h"
 #include "common/table/remote.h"
 #include "common/table/template.h"
 
@@ -222,6 +223,9 @@ static int reach(const struct remote_link *l, struct connection *c)
     rc = rc != 0 ? rc : set_options(l, c);
     if (rc == 0 && lib->ldap_connect(c->ld) != 0)
         rc = LDAP_SERVER_DOWN;
+    int fd;
+    if (rc == 0 && lib->ldap_get_option(c->ld, LDAP_OPT_DESC, &fd) == 0)
+        pr_tcp_watch(fd, PR_TCP_DEAD_MS);
     if (rc == 0 && l->set->tls != PR_TABLE_TLS_AUTO && pr_slice_starts(pr_buf_slice(&url), PR_SLICE_LIT("ldap://")))
         rc = lib->ldap_start_tls_s(c->ld, NULL, NULL);
     pr_buf_fini(&url);

@@ -10,6 +10,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/net/client/library.h"
+#include "common/sys/tcp.h"
 #include "common/table/remote.h"
 #include "common/table/sql.h"
 
@@ -20,7 +21,7 @@ enum { PORT = 3306, COLUMNS_MAX = 16, CELL_BYTES = 1024 };
     X(mysql_errno) X(mysql_stmt_init) X(mysql_stmt_prepare) X(mysql_stmt_param_count) X(mysql_stmt_bind_param)                   \
     X(mysql_stmt_execute) X(mysql_stmt_field_count) X(mysql_stmt_bind_result) X(mysql_stmt_fetch) X(mysql_stmt_fetch_column)     \
     X(mysql_stmt_next_result) X(mysql_stmt_free_result) X(mysql_stmt_close) X(mysql_stmt_error) X(mysql_stmt_errno)              \
-    X(mysql_ssl_set) X(mysql_client_register_plugin) X(mysql_ping)
+    X(mysql_ssl_set) X(mysql_client_register_plugin) X(mysql_ping) X(mysql_get_socket)
 LIBRARY_FUNCTIONS(FUNCTIONS);
 
 struct prepared {
@@ -133,6 +134,7 @@ static bool connect_mysql(struct remote_link *l, struct pr_buf *reterr_why)
         pr_free(c);
         return false;
     }
+    pr_tcp_watch(lib->mysql_get_socket(c->db), PR_TCP_DEAD_MS);
     l->handle = c;
     return true;
 }

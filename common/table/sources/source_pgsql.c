@@ -9,6 +9,7 @@
 #include "common/base/assert.h"
 #include "common/net/client/library.h"
 #include "common/net/client/socket.h"
+#include "common/sys/tcp.h"
 #include "common/table/remote.h"
 #include "common/table/sql.h"
 
@@ -125,6 +126,7 @@ static bool connect_pgsql(struct remote_link *l, struct pr_buf *reterr_why)
             step = lib->PQconnectPoll(c);
     }
     if (!late && step == PGRES_POLLING_OK && lib->PQsetnonblocking(c, 1) == 0) {
+        pr_tcp_watch(lib->PQsocket(c), PR_TCP_DEAD_MS);
         l->handle = c;
         return true;
     }

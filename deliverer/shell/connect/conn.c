@@ -170,7 +170,7 @@ static void on_report(struct conn *c, struct job *job)
     c->proven = c->proven || !dlv_client_closed(c->client);
     if (c->downgraded && dlv_tls_fallback_defer(&job->mail, job->attempt == 1 && job->envelope.kind != MAIL_KIND_CALLOUT))
         dlv_lane_limit(&c->core, 1); /* further mail gets a new connection, which tries TLS */
-    if (!dlv_surplus_job(c, job) && !dlv_other_host_take(c, job))
+    if (c->core.stranded || (!dlv_surplus_job(c, job) && !dlv_other_host_take(c, job)))
         dlv_job_report(c->w, job, c);
 }
 
@@ -183,7 +183,7 @@ static void on_requeue(struct conn *c, struct job *job, bool free)
         dlv_mail_decide_rest(&job->mail, v);
         dlv_job_report(c->w, job, c);
     } else {
-        requeue(c, job, dlv_surplus_session(c, job) || free);
+        requeue(c, job, c->core.stranded || dlv_surplus_session(c, job) || free);
     }
 }
 
@@ -521,6 +521,17 @@ static void on_drain(struct pr_stream *s)
         dlv_fetch_feed(c);
 }
 
+static bool on_silent(struct pr_stream *s)
+{
+    struct conn *c = of_stream(s);
+    if (c == NULL || !dlv_client_was_ready(c->client))
+        return false;
+    dlv_lane_strand(c->w->lane, &c->core);
+    dlv_conn_quit(c);
+    dlv_worker_touch(c->w);
+    return c->core.dot;
+}
+
 static void on_close(struct pr_stream *s, int reason)
 {
     struct conn *c = pr_stream_data(s);
@@ -543,5 +554,6 @@ const struct pr_stream_ops dlv_conn_stream_ops = {
     .on_eof = on_eof,
     .on_tls = on_tls,
     .on_drain = on_drain,
+    .on_silent = on_silent,
     .on_close = on_close,
 };

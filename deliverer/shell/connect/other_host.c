@@ -88,7 +88,7 @@ static void say_goodbye(struct conn *c)
 bool dlv_other_host_go(struct conn *c)
 {
     struct other_host *e = c->other_host;
-    if (e == NULL || e->left)
+    if (e == NULL || e->left || c->core.stranded)
         return false;
     if (c->client == NULL ? c->core.aborted || c->core.draining : !dlv_client_idle(c->client))
         return false;

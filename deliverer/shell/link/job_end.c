@@ -123,10 +123,10 @@ void dlv_job_report(struct dlv_worker *w, struct job *job, struct conn *conn)
     dlv_report_delivery(w, job);
     if (conn != NULL && pr_mail_kind(job->envelope.kind)->counted)
         dlv_outages_note(w, job);
-    if (conn != NULL)
+    if (conn != NULL && !conn->core.stranded)
         dlv_record_job(w, job);
     enum dlv_site site = dlv_result_site(&job->mail, &error);
-    if (conn != NULL && conn->proxy_failed) {
+    if (conn != NULL && (conn->proxy_failed || conn->core.stranded)) {
         site = DLV_SITE_UNTOUCHED;
         /* The scope tells the shard whether the next hop has failed. */
         job->mail.scope = PR_MIN(job->mail.scope, MAIL_SCOPE_MESSAGE);

@@ -326,7 +326,15 @@ static void on_tls(struct pr_stream *s, const struct pr_tls_info *info, const ch
     (void)s, (void)info, (void)error_text; /* never begun */
 }
 
+/* The filter may have passed the message on already. */
+static bool on_silent(struct pr_stream *s)
+{
+    (void)s;
+    return true;
+}
+
 static const struct pr_stream_ops stream_ops = {
+    .on_silent = on_silent,
     .on_connect = on_connect, .on_data = on_data, .on_eof = on_eof, .on_tls = on_tls, .on_drain = on_drain, .on_close = on_close};
 
 static void on_tick(uv_timer_t *t)

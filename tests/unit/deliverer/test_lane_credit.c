@@ -56,6 +56,64 @@ static void test_more_shards_than_slots_take_turns(void **state)
     world_end(&w);
 }
 
+static uint64_t latest_credit(struct world *w, uint64_t allowed)
+{
+    for (struct dlv_credit c; dlv_lane_next_credit(w->lane, &c);)
+        allowed = c.jobs_allowed;
+    return allowed;
+}
+
+static void test_stranded_connections_use_neither_slots_nor_credit(void **state)
+{
+    struct world w;
+    uint64_t allowed = 0;
+    (void)state;
+    world_open(&w, 1);
+    for (unsigned sent = 0; sent < 20; sent++) {
+        allowed = latest_credit(&w, allowed);
+        assert_in_range(allowed, sent + 1, sent + 3);
+        struct dlv_job *job = job_send(&w, 0, 5);
+        turn(&w);
+        assert_int_equal(w.opened, 1);
+        dlv_lane_dot(w.lane, job);
+        dlv_lane_strand(w.lane, job->conn);
+        dlv_lane_strand(w.lane, job->conn);
+        turn(&w);
+    }
+    for (struct dlv_job *job = NULL; (job = dlv_lane_shard_next(w.lane, 0, job)) != NULL;)
+        job_finish(&w, job);
+    conn_gone(&w, w.conns[0]);
+    (void)job_send(&w, 0, 5);
+    struct dlv_job *second = job_send(&w, 0, 5);
+    turn(&w);
+    assert_int_equal(w.opened, 1);
+    assert_int_equal(second->phase, DLV_PHASE_READY);
+    assert_in_range(latest_credit(&w, allowed), 22, 23);
+    world_end(&w);
+}
+
+static void test_counters_of_past_destinations_are_bounded(void **state)
+{
+    struct world w;
+    (void)state;
+    world_begin(&w);
+    assert_true(dlv_lane_shard(w.lane, 0, 5, true, w.now));
+    dlv_lane_full(w.lane, true); /* a refused job counts too */
+    for (unsigned n = 1; !dlv_lane_wants_renewal(w.lane, 0); n++) {
+        assert_true(n < 20000);
+        struct dlv_job *job = job_make(&w, 0, 5);
+        assert_int_equal(dlv_lane_add(w.lane, job, pr_slice(&n, sizeof n), POOL, w.now), DLV_ADMIT_REFUSED);
+        pr_free(job);
+        if (n % 1000 == 0)
+            pass(&w, 7000);
+    }
+    assert_false(dlv_lane_wants_renewal(w.lane, 1));
+    dlv_lane_lost(w.lane, 0);
+    assert_true(dlv_lane_shard(w.lane, 0, 5, true, w.now));
+    assert_false(dlv_lane_wants_renewal(w.lane, 0));
+    world_end(&w);
+}
+
 static void test_weights(void **state)
 {
     const uint32_t weights[] = {1, 3};
@@ -200,6 +258,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_more_shards_than_slots_take_turns),
         cmocka_unit_test(test_weights),
+        cmocka_unit_test(test_stranded_connections_use_neither_slots_nor_credit),
+        cmocka_unit_test(test_counters_of_past_destinations_are_bounded),
         cmocka_unit_test(test_a_lane_that_stays_full_leaves_the_mail_to_others),
         cmocka_unit_test(test_a_lane_that_stops_declines_each_demand),
         cmocka_unit_test(test_credit_is_said_again_on_demand),
