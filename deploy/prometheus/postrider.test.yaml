@@ -629,6 +629,30 @@ tests:
           - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderStatisticsBehind", alertstate="firing"}'
             value: 1
 
+  - name: PostriderEventsDropped
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",instance="a",kind="events_dropped"}'
+        values: 0x2 1x8
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderEventsDropped", alertstate="firing"}
+        eval_time: 9m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderEventsDropped", alertstate="firing"}'
+            value: 1
+
+  - name: PostriderNameServerDown
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",instance="a",kind="name_server_down"}'
+        values: 0x2 1x8
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderNameServerDown", alertstate="firing"}
+        eval_time: 9m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderNameServerDown", alertstate="firing"}'
+            value: 1
+
   - name: PostriderDomainsStalled
     interval: 1m
     input_series:

@@ -514,6 +514,26 @@ groups:
           summary: "{{ $labels.instance }} is behind with the delivery statistics"
           description: "Mail is not affected, but figures and reputation alerts are late. `postrider status` gives the reason."
           runbook_url: docs/runbooks.md#statistics-are-behind
+      - alert: PostriderEventsDropped
+        expr: >-
+          sum by (namespace, instance) (postrider_problems{kind="events_dropped"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has dropped events that were not read yet"
+          description: "The event log or the disk is full. `postrider status` names the reader."
+          runbook_url: docs/runbooks.md#events-are-dropped-early
+      - alert: PostriderNameServerDown
+        expr: >-
+          sum by (namespace, instance) (postrider_problems{kind="name_server_down"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The first name server of {{ $labels.instance }} does not answer"
+          description: "Mail is not delayed while another one answers."
+          runbook_url: docs/runbooks.md#a-name-server-is-down
       - alert: PostriderDomainsStalled
         expr: >-
           sum by (namespace, instance) (postrider_problems{kind="domains_stalled"}) > 0
