@@ -18,7 +18,7 @@
 enum {
     WIRE_VERSION = 1,        /* the version that we send */
     WIRE_VERSION_OLDEST = 1, /* the oldest version that we accept */
-    WIRE_FEATURE_LEVEL = 17,
+    WIRE_FEATURE_LEVEL = 18,
 };
 
 /* Features that need a level. */
@@ -44,6 +44,7 @@ enum {
     WIRE_LEVEL_IDLE = 16,       /* bus: idle links send no heartbeats */
     WIRE_LEVEL_LINES = 16,      /* deliverer: jobs that must run one after the other */
     WIRE_LEVEL_REFUSALS = 17,   /* queue: events about refused mail and about limits */
+    WIRE_LEVEL_OUTCOMES = 18,   /* queue: keys of mailings, stored templates, repairs from a backup */
 };
 
 bool pr_wire_version_supported(uint32_t version);
