@@ -20,6 +20,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/daemon/daemon_internal.h"
+#include "common/net/start_note.h"
 #include "common/sys/clock.h"
 #include "common/daemon/logfd.h"
 #include "common/daemon/notify.h"
@@ -125,6 +126,13 @@ static int make_directory(const char *path)
     return rc;
 }
 
+void pr_daemon_note_start(const struct pr_daemon *d, const struct pr_config *c, const char *cause)
+{
+    unsigned reader = d->ops->reader;
+    const char *role = reader == PR_CONF_BY_INGRESS ? "ingress" : reader == PR_CONF_BY_DELIVERER ? "deliverer" : "scheduler";
+    pr_start_note_write(c->runtime_dir, role, cause);
+}
+
 static void on_asked(uv_async_t *a)
 {
     struct pr_daemon *d = a->data;
@@ -210,6 +218,7 @@ static void run_loop(struct pr_daemon *d, struct flush_socket *flush)
         pr_seat_leave(d->seat);
     }
     uv_close((uv_handle_t *)&d->rest, NULL);
+    uv_close((uv_handle_t *)&d->recheck, NULL);
     pr_resources_close(&d->resources);
     uv_timer_start(&d->close_wait, on_close_wait, CLOSE_WAIT_MS, 0);
     uv_unref((uv_handle_t *)&d->close_wait);
@@ -248,7 +257,8 @@ static int run(struct pr_daemon *d)
     uv_timer_init(&d->loop, &d->close_wait);
     d->close_wait.data = d;
     uv_timer_init(&d->loop, &d->rest);
-    d->rest.data = d;
+    uv_timer_init(&d->loop, &d->recheck);
+    d->rest.data = d->recheck.data = d;
     pr_info(d->log, "starting", PR_S("version", POSTRIDER_VERSION), PR_I("pid", getpid()),
             PR_S("config", d->options.config == NULL ? "" : d->options.config));
     pr_daemon_tell_lost(d, d->config);
@@ -257,9 +267,15 @@ static int run(struct pr_daemon *d)
     d->config->budget = d->resources.budget;
     struct flush_socket *flush = pr_daemon_flush_connect(d);
     if (d->ops->start(d, d->data) != 0) {
+        struct pr_buf cause = {0};
+        pr_logfd_last_error(d->log, &cause);
+        pr_daemon_note_start(d, d->config, pr_buf_cstr(&cause));
+        pr_buf_fini(&cause);
         d->stopped = true;
         d->exit_code = EXIT_FAILURE;
     } else {
+        pr_daemon_note_start(d, d->config, NULL);
+        pr_daemon_check_settings(d);
         pr_info(d->log, "started");
         if (d->seat == NULL)
             pr_notify_ready();

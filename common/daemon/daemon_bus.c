@@ -7,6 +7,7 @@
 #include "common/join/own_keys.h"
 #include "common/join/seeker.h"
 #include "common/net/bus/bus_internal.h"
+#include "common/net/failures.h"
 
 static void on_refused(void *data, const struct pr_bus_refusal *r)
 {
@@ -19,10 +20,13 @@ static void on_refused(void *data, const struct pr_bus_refusal *r)
 static int load(struct pr_daemon *d, const struct pr_config *c, enum pr_role role, struct pr_security **ret)
 {
     struct pr_buf why = {0};
+    struct pr_loading loading;
+    struct pr_log *log = pr_loading_begin(&loading, pr_daemon_log(d), "bus keys");
     int rc = pr_join_security_load(c, role, ret, &why);
     if (rc != 0 || why.len > 0) /* without an error, `why` lists ignored lines of the allow-list */
-        pr_error(pr_daemon_log(d), "keys_unusable", PR_S("role", pr_role_names[role]), PR_SL("error", pr_buf_slice(&why)),
+        pr_error(log, "keys_unusable", PR_S("role", pr_role_names[role]), PR_SL("error", pr_buf_slice(&why)),
                  PR_S("hint", "see postrider keys --help"));
+    pr_loading_end(&loading);
     pr_buf_fini(&why);
     return rc;
 }

@@ -5,12 +5,14 @@
 #include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/conf/running.h"
+#include "common/conf/tools/unusable.h"
 #include "common/daemon/daemon_internal.h"
 #include "common/daemon/logfd.h"
 #include "common/daemon/notify.h"
 #include "common/net/bus/keys.h"
+#include "common/net/failures.h"
 
-enum { FILES_POLL_MS = 60000, FILES_REST_MS = 1000, APPLY_MS = 5000 };
+enum { FILES_POLL_MS = 60000, FILES_REST_MS = 1000, APPLY_MS = 5000, RECHECK_MS = 10000 };
 
 static void print_messages(const struct pr_conf_errors *e)
 {
@@ -107,6 +109,28 @@ static int load(struct pr_daemon *d, struct pr_config **ret, struct pr_conf_erro
     return rc;
 }
 
+static void first_error(const struct pr_conf_errors *e, struct pr_buf *out)
+{
+    for (size_t i = 0; e != NULL && i < e->n && out->len == 0; i++) {
+        const struct pr_conf_message *m = &e->items[i];
+        if (m->severity == PR_CONF_ERROR)
+            pr_buf_printf(out, "%s:%u: %s", m->file == NULL ? "" : m->file, m->line, m->message);
+    }
+}
+
+/* If the command cannot read the configuration either, it prints the error itself. */
+static void note_refusal(const struct pr_daemon *d, const struct pr_conf_errors *e)
+{
+    struct pr_config *c = NULL;
+    struct pr_buf cause = {0};
+    if (pr_config_load_by(PR_CONF_BY_COMMAND | PR_CONF_AT_START, d->options.config, &c, NULL) != 0)
+        return;
+    first_error(e, &cause);
+    pr_daemon_note_start(d, c, pr_buf_cstr(&cause));
+    pr_buf_fini(&cause);
+    pr_config_unref(c);
+}
+
 int pr_daemon_load_first(struct pr_daemon *d)
 {
     struct pr_conf_errors *errors = NULL;
@@ -115,6 +139,8 @@ int pr_daemon_load_first(struct pr_daemon *d)
     if (rc == 0) {
         d->config = config;
         d->first = pr_config_ref(config);
+    } else if (!d->options.check) {
+        note_refusal(d, errors);
     }
     print_messages(errors);
     pr_conf_errors_free(errors);
@@ -198,6 +224,34 @@ void pr_daemon_tell_lost(const struct pr_daemon *d, const struct pr_config *c)
                                       : "make it readable for this daemon, then reload: postrider config apply"));
 }
 
+static void on_recheck(uv_timer_t *t) { pr_daemon_check_settings(t->data); }
+
+static void on_unusable(void *data, const char *setting, const char *subject, const char *reason)
+{
+    struct pr_daemon *d = data;
+    pr_failure(d->log, (struct pr_failure){PR_PROBLEM_LOAD_FAILED, pr_slice_str(subject), "settings", .yields = true},
+               "Not loaded: %s, %s: %s. Correct that, and run `postrider config apply`.", setting, subject, reason);
+    uv_timer_start(&d->recheck, on_recheck, RECHECK_MS, 0);
+}
+
+/* Some files are read only when mail or a request needs them, which would be too late. */
+void pr_daemon_check_settings(struct pr_daemon *d)
+{
+    pr_failures_mark(d->log, "settings");
+    pr_config_find_unusable(d->config, &(struct pr_unusable_search){d->ops->reader, on_unusable, d});
+    pr_failures_sweep(d->log, "settings");
+}
+
+/* cause: empty if the last error in the log says it. */
+static void tell_refusal(const struct pr_daemon *d, struct pr_buf *cause)
+{
+    if (cause->len == 0)
+        pr_logfd_last_error(d->log, cause);
+    pr_problem(d->log, PR_PROBLEM_RELOAD_FAILED, PR_SLICE_LIT("configuration"), 0,
+               "The changed configuration is not in force: %s. Correct that, and run `postrider config apply`.",
+               pr_buf_cstr(cause));
+}
+
 /* A reload may not lose a value that is in use: a file may be missing only for a moment. */
 static bool keeps_values(const struct pr_daemon *d, const struct pr_config *now)
 {
@@ -236,6 +290,10 @@ static void confirm_reload(struct pr_daemon *d, struct pr_buf *outcome)
         pr_warn(d->log, "config_unconfirmed", PR_SL("by", pr_buf_slice(&wait.missing)));
     pr_json(outcome, J_SLICE_IF("unconfirmed", pr_buf_slice(&wait.missing)));
     pr_wait_fini(&wait);
+    pr_daemon_check_settings(d);
+    pr_failures_sweep(d->log, NULL);
+    pr_problem_end(d->log, PR_PROBLEM_RELOAD_FAILED, PR_SLICE_LIT("configuration"));
+    pr_daemon_note_start(d, d->config, NULL);
     d->reloads++;
     pr_info(d->log, "config_reloaded");
 }
@@ -244,13 +302,14 @@ void pr_daemon_reload_now(struct pr_daemon *d)
 {
     struct pr_config *now = NULL;
     struct pr_conf_errors *errors = NULL;
-    struct pr_buf outcome = {0};
+    struct pr_buf outcome = {0}, cause = {0};
     pr_reload_begin(&d->reload);
     if (d->seat == NULL)
         pr_notify_reloading();
     pr_json(&outcome, J_OPEN_OBJECT(NULL), J_STR("file", d->options.config));
     int rc = load(d, &now, &errors);
     tell_messages(d, errors, &outcome);
+    first_error(errors, &cause);
     pr_conf_errors_free(errors);
     if (rc != 0)
         pr_error(d->log, "config_reload_failed", PR_S("error", pr_strerror(rc)));
@@ -261,10 +320,12 @@ void pr_daemon_reload_now(struct pr_daemon *d)
         rc = until_restart(d, &now);
     }
     if (rc != 0) {
+        tell_refusal(d, &cause);
         __atomic_add_fetch(&d->reload_failures, 1, __ATOMIC_RELAXED);
         pr_config_unref(now);
     } else {
         pr_logfd_configure(d->log, pr_daemon_level_of(now), pr_daemon_format_of(now));
+        pr_failures_mark(d->log, NULL);
         rc = d->ops->reload(d, now, d->data);
         /* Keep the configuration that is in use, because the next reload is compared with it. */
         pr_config_unref(rc == 0 ? d->config : now);
@@ -273,6 +334,7 @@ void pr_daemon_reload_now(struct pr_daemon *d)
             pr_daemon_tell_lost(d, now);
             confirm_reload(d, &outcome);
         } else {
+            tell_refusal(d, &cause);
             pr_error(d->log, "config_reload_failed",
                      PR_S("error", "a file that it names cannot be used: the previous configuration stays in use"));
         }
@@ -281,6 +343,7 @@ void pr_daemon_reload_now(struct pr_daemon *d)
         pr_notify_ready();
     pr_json(&outcome, J_BOOL("ok", rc == 0), J_CLOSE_OBJECT, J_END_LINE);
     pr_reload_end(&d->reload, &outcome);
+    pr_buf_fini(&cause);
 }
 
 int pr_daemon_reload(struct pr_daemon *d, uint64_t timeout_ms, struct pr_buf *out)

@@ -25,6 +25,7 @@ struct pr_daemon {
     uv_signal_t sighup, sigurg, sigterm, sigint;
     uv_timer_t close_wait;
     uv_timer_t rest;            /* runs until a changed file has stopped changing; then it is read */
+    uv_timer_t recheck;         /* runs while a setting is unusable */
     struct pr_filewatch *watch; /* NULL: reload_on_change is off */
     uint64_t watched;           /* hash of the watched files' names */
     bool running, stopping, stopped, gave_up;
@@ -40,6 +41,9 @@ enum pr_log_level pr_daemon_level_of(const struct pr_config *c);
 enum pr_log_format pr_daemon_format_of(const struct pr_config *c);
 void pr_daemon_tell_lost(const struct pr_daemon *d, const struct pr_config *c);
 void pr_daemon_reload_now(struct pr_daemon *d);
+void pr_daemon_check_settings(struct pr_daemon *d);
+/* See common/net/start_note.h. */
+void pr_daemon_note_start(const struct pr_daemon *d, const struct pr_config *c, const char *cause);
 
 /* daemon_flush.c. Returns a number that grows with each log line and commit. */
 uint64_t pr_daemon_flush(struct pr_daemon *d, struct pr_wait *wait);

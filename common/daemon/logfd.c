@@ -21,6 +21,7 @@
 #include "common/base/clock.h"
 #include "common/base/json.h"
 #include "common/base/log_postfix.h"
+#include "common/net/failures.h"
 #include "common/sys/clock.h"
 #include "common/sys/thread.h"
 
@@ -56,6 +57,7 @@ struct logfd {
     bool stalled; /* a caller has waited in vain: no other waits until the descriptor accepts data again */
     uint64_t by_level[PR_LOG_LEVEL_NR];
     uint64_t dropped, dropped_reported;
+    struct pr_buf last_error;
 };
 
 static void add_digits(struct pr_buf *b, int value, size_t width)
@@ -156,8 +158,11 @@ static void on_emit(struct pr_log *log, enum pr_log_level level, const char *eve
         return;
     }
     add_line(l, level, event, fields);
-    if (level == PR_LOG_ERROR)
+    if (level == PR_LOG_ERROR) {
         l->urgent = true;
+        pr_buf_clear(&l->last_error);
+        pr_failure_describe(event, fields, &l->last_error);
+    }
     if (l->waiting || l->urgent || l->pending.len >= BATCH_BYTES)
         pthread_cond_signal(&l->wake);
     if (level == PR_LOG_ERROR)
@@ -299,6 +304,14 @@ uint64_t pr_logfd_flush(struct pr_log *log)
     return taken;
 }
 
+void pr_logfd_last_error(struct pr_log *log, struct pr_buf *out)
+{
+    struct logfd *l = (struct logfd *)(void *)log;
+    pthread_mutex_lock(&l->lock);
+    pr_buf_add(out, pr_buf_slice(&l->last_error));
+    pthread_mutex_unlock(&l->lock);
+}
+
 void pr_logfd_end(struct pr_log *log)
 {
     struct logfd *l = (struct logfd *)(void *)log;
@@ -319,6 +332,7 @@ void pr_logfd_free(struct pr_log *log)
     pthread_cond_destroy(&l->wake);
     pthread_mutex_destroy(&l->lock);
     pr_buf_fini(&l->pending);
+    pr_buf_fini(&l->last_error);
     pr_free(l->program);
     pr_free(l);
 }

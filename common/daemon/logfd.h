@@ -23,6 +23,8 @@ struct pr_log *pr_logfd_new(const struct pr_logfd_options *o);
 void pr_logfd_configure(struct pr_log *log, enum pr_log_level level, enum pr_log_format format);
 /* Writes the lines that wait for others, unless the output is stalled. Returns the bytes logged so far. */
 uint64_t pr_logfd_flush(struct pr_log *log);
+/* Appends the last line of level error, in words. */
+void pr_logfd_last_error(struct pr_log *log, struct pr_buf *out);
 /* Writes what is left, just before _exit. Other threads may still log; their lines are lost. */
 void pr_logfd_end(struct pr_log *log);
 /* Writes what is left, then frees. NULL is a no-op. */

@@ -7,6 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/json.h"
+#include "common/net/failures.h"
 #include "common/sys/clock.h"
 
 const char *const pr_problem_kinds[PR_PROBLEM_KIND_NR + 1] = {
@@ -116,6 +117,8 @@ const char *pr_problem_runbook(const char *kind)
 struct entry {
     enum pr_problem_kind kind;
     uint64_t since_ms, until_ms; /* monotonic */
+    const char *scope;
+    bool marked;
     size_t subject_len;
     char subject[PR_PROBLEM_SUBJECT_MAX], text[PR_PROBLEM_TEXT_MAX + 1];
 };
@@ -178,17 +181,18 @@ static bool has_room(const struct pr_problems *list, enum pr_problem_kind kind)
 {
     size_t n = 0;
     for (size_t i = 0; i < list->n; i++)
-        n += list->entries[i]->kind == kind;
-    return n < PR_PROBLEMS_OF_KIND_MAX;
+        n += list->entries[i]->kind == kind && !list->entries[i]->marked;
+    return n < PR_PROBLEMS_OF_KIND_MAX && list->n < PR_ARRAY_LEN(list->entries);
 }
 
-void pr_problem(struct pr_log *log, enum pr_problem_kind kind, struct pr_slice subject, uint64_t for_ms,
-                const char *format, ...)
+__attribute__((format(printf, 3, 0))) static void report(struct pr_log *log, struct pr_failure f, const char *format,
+                                                         va_list ap)
 {
     if (log == NULL || log->problems == NULL)
         return;
     struct pr_problems *list = log->problems;
-    subject.len = PR_MIN(subject.len, (size_t)PR_PROBLEM_SUBJECT_MAX);
+    const enum pr_problem_kind kind = f.kind;
+    const struct pr_slice subject = pr_slice_head(f.subject, PR_PROBLEM_SUBJECT_MAX);
     uint64_t now_ms = lock_list(log);
     size_t i = find(list, kind, subject);
     bool begins = i == list->n && has_room(list, kind);
@@ -198,19 +202,56 @@ void pr_problem(struct pr_log *log, enum pr_problem_kind kind, struct pr_slice s
         if (subject.len > 0)
             memcpy(e->subject, subject.ptr, subject.len);
     }
-    if (i < list->n) {
+    if (i < list->n && (!f.yields || begins || list->entries[i]->marked)) {
         struct entry *e = list->entries[i];
-        va_list ap;
-        va_start(ap, format);
         (void)vsnprintf(e->text, sizeof e->text, format, ap);
-        va_end(ap);
-        e->until_ms = for_ms == 0 ? UINT64_MAX : now_ms + for_ms;
+        e->until_ms = f.for_ms == 0 ? UINT64_MAX : now_ms + f.for_ms;
+        e->scope = f.scope;
+        e->marked = false;
         if (begins)
             pr_warn(log, "problem", PR_S("kind", pr_problem_kinds[kind]), PR_SL("subject", subject),
                     PR_S("text", e->text));
     }
     pthread_mutex_unlock(&list->lock);
 }
+
+void pr_problem(struct pr_log *log, enum pr_problem_kind kind, struct pr_slice subject, uint64_t for_ms,
+                const char *format, ...)
+{
+    va_list ap;
+    va_start(ap, format);
+    report(log, (struct pr_failure){kind, subject, .for_ms = for_ms}, format, ap);
+    va_end(ap);
+}
+
+void pr_failure(struct pr_log *log, struct pr_failure f, const char *format, ...)
+{
+    va_list ap;
+    va_start(ap, format);
+    report(log, f, format, ap);
+    va_end(ap);
+}
+
+static void mark_or_sweep(struct pr_log *log, const char *scope, bool mark)
+{
+    if (log == NULL || log->problems == NULL)
+        return;
+    uint64_t now_ms = lock_list(log);
+    for (size_t i = log->problems->n; i-- > 0;) {
+        struct entry *e = log->problems->entries[i];
+        if (e->scope == NULL || (scope != NULL && strcmp(scope, e->scope) != 0))
+            continue;
+        if (mark)
+            e->marked = true;
+        else if (e->marked)
+            end_entry(log, i, now_ms);
+    }
+    pthread_mutex_unlock(&log->problems->lock);
+}
+
+void pr_failures_mark(struct pr_log *log, const char *scope) { mark_or_sweep(log, scope, true); }
+
+void pr_failures_sweep(struct pr_log *log, const char *scope) { mark_or_sweep(log, scope, false); }
 
 void pr_problem_over_share(struct pr_log *log, struct pr_slice tenant, const char *resource)
 {

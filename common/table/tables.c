@@ -18,12 +18,15 @@
 #include "common/base/map.h"
 #include "common/base/scan.h"
 #include "common/base/timerq.h"
+#include "common/conf/delivery/route_options.h"
+#include "common/net/failures.h"
 #include "common/sys/clock.h"
 #include "common/net/filewatch.h"
 #include "common/table/cache.h"
 #include "common/table/combined.h"
 #include "common/table/inbox.h"
 #include "common/table/remote.h"
+#include "common/table/table_problems.h"
 
 enum { SMALL_FILE = 1 << 20, BATCH = 16, WAITING_MAX = 10000, POLL_MS = 60 * 1000, REPORT_EVERY_MS = 10 * 1000 };
 
@@ -100,6 +103,8 @@ struct pr_tables {
     void *report_data;
     pr_table_line_fn line;
     void *line_data;
+    struct pr_log *log; /* for problems; may be NULL */
+    bool in_deliverer;
     struct remote_inbox *inbox; /* NULL: no table is on another server */
     bool closing;
     unsigned handles;
@@ -156,6 +161,28 @@ static void report(const struct table *x, bool failed, struct pr_buf *text)
 {
     if (x->owner->report != NULL && !x->owner->closing)
         x->owner->report(x->owner->report_data, failed, x->conf->name, pr_buf_cstr(text));
+}
+
+/* notes: of the last attempt to read it. */
+static void report_problem(const struct table *x, bool failed, const struct pr_table_notes *notes)
+{
+    const struct pr_config *c = x->owner->config;
+    const struct pr_slice name = pr_slice_str(x->conf->name), first = pr_slice_cut(pr_buf_slice(&notes->text), '\n', &(struct pr_slice){0});
+    bool of_deliverer = pr_config_is_login_table(c, x->conf) || pr_slice_eq(name, pr_slice_str(c->delivery.tls_table)) ||
+                        pr_name_listed(name, c->rewrite.maps[MAIL_MAP_GENERIC].tables, c->rewrite.maps[MAIL_MAP_GENERIC].n);
+    if (of_deliverer == x->owner->in_deliverer && (failed || notes->wrong > 0))
+        pr_failure(x->owner->log, (struct pr_failure){PR_PROBLEM_LOAD_FAILED, name, .scope = "table"}, "Not loaded: %stable %.*s: %.*s",
+                   failed ? "" : "lines of the ", PR_SLICE_ARG(name), PR_SLICE_ARG(first));
+    else
+        pr_problem_end(x->owner->log, PR_PROBLEM_LOAD_FAILED, name);
+}
+
+static void report_answer(const struct table *x, enum pr_table_status status, struct pr_slice value)
+{
+    if (status == PR_TABLE_FAILED)
+        pr_server_failed(x->owner->log, "table", x->conf->name, value);
+    else
+        pr_server_works(x->owner->log, "table", x->conf->name);
 }
 
 /* Reports each wrong line. */
@@ -267,6 +294,8 @@ static void on_asked(uv_work_t *w, int status)
     uint64_t now = pr_clock_now().mono.ms;
     while ((it = pr_list_first(&x->batch)) != NULL) {
         struct lookup *l = pr_list_entry(it, struct lookup, link);
+        if (!pr_conf_table_has_patterns(x->conf)) /* a client's text can make a pattern fail */
+            report_answer(x, l->status, l->value);
         if (l->status == PR_TABLE_FAILED)
             complain(x, l->value);
         else
@@ -292,6 +321,7 @@ static void on_remote(void *data, uint64_t id, enum pr_table_status status, stru
         return; /* its time was up, or it was cancelled */
     struct table *x = l->table;
     void *fn_data = l->data;
+    report_answer(x, status, value);
     if (status == PR_TABLE_FAILED)
         complain(x, value);
     else if (!x->ops->logins)
@@ -356,6 +386,7 @@ static void take_opened(struct table *x)
 {
     struct pr_buf text = {0};
     bool first = !x->loaded;
+    report_problem(x, x->opened_rc != 0, &x->opened_notes);
     x->loaded = true;
     if (x->opened_rc == 0) {
         if (x->source != NULL)
@@ -486,6 +517,8 @@ static void on_timer(uv_timer_t *timer)
         struct table *x = l->table;
         void *data = l->data;
         pr_table_fn fn = lookup_abandon(l);
+        if (x->ops->remote != NULL)
+            report_answer(x, PR_TABLE_FAILED, PR_SLICE_LIT("no answer in time"));
         complain(x, PR_SLICE_LIT("no answer in time"));
         fn(data, PR_TABLE_FAILED, PR_SLICE_LIT("no answer in time"));
     }
@@ -537,6 +570,15 @@ void pr_tables_on_report(struct pr_tables *t, pr_table_report_fn fn, void *data)
             report(&t->tables[i], true, &t->tables[i].notes.text);
         else if (t->tables[i].loaded)
             report_lines(&t->tables[i]);
+}
+
+void pr_tables_report_problems(struct pr_tables *t, struct pr_log *log, bool in_deliverer)
+{
+    t->log = log;
+    t->in_deliverer = in_deliverer;
+    for (size_t i = 0; i < t->n; i++)
+        if (t->tables[i].loaded)
+            report_problem(&t->tables[i], t->tables[i].source == NULL, &t->tables[i].notes);
 }
 
 void pr_tables_on_line(struct pr_tables *t, pr_table_line_fn fn, void *data)
@@ -665,6 +707,7 @@ void pr_tables_close(struct pr_tables *t, void (*on_closed)(void *data), void *d
     size_t it = 0;
     pr_assert(!t->closing);
     t->closing = true;
+    t->log = NULL;
     t->on_closed = on_closed;
     t->closed_data = data;
     pr_combiner_fini(&t->combiner);

@@ -1,6 +1,7 @@
 /* The process. Start: journals (the lock proves that an earlier process is gone), workers, HTTP. A worker wakes the
  * main loop when its old results are acknowledged, and when it has ended. When all workers have settled, the old
  * journals are removed; when all have ended, the process ends. */
+#include "common/net/failures.h"
 #include "deliverer/core/results/record.h"
 #include "deliverer/core/quiet.h"
 #include "deliverer/shell/link/dead_sources.h"
@@ -124,9 +125,11 @@ static int start_http(struct process *p)
         .unix_path = at->unix_path, .host = at->host, .port = at->port, .socket = c->admin.deliverer_socket};
     char *text = NULL;
     int rc = pr_http_start(&o, routes, PR_ARRAY_LEN(routes), p, &p->http, &text);
-    if (rc != 0)
+    if (rc != 0) {
         pr_error(p->node.log, EV_FAILED, PR_S("error", "the HTTP server cannot be started"),
                  PR_S("reason", text == NULL ? pr_strerror(rc) : text));
+        pr_admin_port_failed(p->node.log, "admin.deliverer", text == NULL ? pr_strerror(rc) : text);
+    }
     pr_free(text);
     if (rc == 0 || at->host == NULL)
         return rc;
@@ -223,12 +226,22 @@ static void note_config(struct process *p, const struct pr_config *c)
     pr_daemon_label_metrics(c, p->node.metrics, DM_SERIES_DROPPED, 0);
 }
 
+static struct dlv_signing *read_keys(const struct process *p, const struct pr_config *c)
+{
+    struct pr_loading loading;
+    struct dlv_signing *signing = dlv_signing_new(c, p->node.signing, pr_loading_begin(&loading, p->node.log, "keys"));
+    pr_loading_end(&loading);
+    return signing;
+}
+
 /* ---- rules about content ---- */
 
 static void read_rules(struct process *p, const struct pr_config *c)
 {
     struct dlv_rules *before = p->node.rules;
-    p->node.rules = dlv_rules_read(c, before, p->node.log);
+    struct pr_loading loading;
+    p->node.rules = dlv_rules_read(c, before, pr_loading_begin(&loading, p->node.log, "rules"));
+    pr_loading_end(&loading);
     dlv_rules_unref(before);
 }
 
@@ -247,7 +260,7 @@ static void on_rules_changed(void *data)
     if (p->stopping)
         return;
     read_rules(p, config);
-    struct dlv_signing *signing = dlv_signing_new(config, p->node.signing, p->node.log);
+    struct dlv_signing *signing = read_keys(p, config);
     use(p, config, signing);
     dlv_signing_unref(signing);
 }
@@ -265,7 +278,7 @@ static int on_start(struct pr_daemon *d, void *data)
     p->node.outages = dlv_outages_new();
     p->node.dialogues = pr_dialogues_new();
     p->node.dead_sources = dlv_dead_sources_new();
-    p->node.signing = dlv_signing_new(p->node.config, NULL, p->node.log);
+    p->node.signing = read_keys(p, p->node.config);
     p->watch = pr_filewatch_new(pr_daemon_loop(d), FILES_POLL_MS, on_rules_changed, p);
     dlv_rules_watch(p->node.config, p->watch);
     read_rules(p, p->node.config);
@@ -319,7 +332,7 @@ static int on_start(struct pr_daemon *d, void *data)
 static int on_reload(struct pr_daemon *d, struct pr_config *config, void *data)
 {
     struct process *p = data;
-    struct dlv_signing *signing = dlv_signing_new(config, p->node.signing, p->node.log);
+    struct dlv_signing *signing = read_keys(p, config);
     if (dlv_signing_is_bad(signing)) {
         dlv_signing_unref(signing);
         __atomic_add_fetch(&p->refused_reloads, 1, __ATOMIC_RELAXED);

@@ -11,6 +11,7 @@
 #include "common/base/assert.h"
 #include "common/filter/content/checks.h"
 #include "common/link/customers_lane.h"
+#include "common/net/failures.h"
 #include "common/sys/choices.h"
 #include "deliverer/shell/connect/agents.h"
 #include "deliverer/shell/connect/attempt.h"
@@ -339,13 +340,25 @@ static void reload_free(struct reload *r)
     pr_free(r);
 }
 
+/* All lanes read the same files, so the first one reports what fails. */
+static int load_settings(struct dlv_worker *w, const struct reload *r, struct settings **ret)
+{
+    struct pr_loading loading;
+    const bool reports = w->index == 0;
+    struct pr_log *log = reports ? pr_loading_begin(&loading, w->node->log, "lane") : w->node->log;
+    int rc = dlv_settings_new(r->config, r->signing, r->rules, own(w)->lanes, log, ret);
+    if (reports)
+        pr_loading_end(&loading);
+    return rc;
+}
+
 static void on_post(struct pr_worker *thread, void *item, void *data)
 {
     struct dlv_worker *w = data;
     struct reload *r = item;
     struct settings *set;
     (void)thread;
-    if (dlv_settings_new(r->config, r->signing, r->rules, own(w)->lanes, w->node->log, &set) == 0) {
+    if (load_settings(w, r, &set) == 0) {
         if (!w->closing)
             dlv_proxies_stop(w);
         dlv_proxies_inherit(set, w->set);
@@ -395,7 +408,7 @@ int dlv_worker_start(struct dlv_node *node, unsigned index, unsigned lanes, stru
     pr_list_init(&w->silences);
     pr_rng_init(&w->rng, pr_choices_seed("deliverer", index));
     dlv_dead_init(&w->dead);
-    int rc = dlv_settings_new(node->config, node->signing, node->rules, lanes, node->log, &w->set);
+    int rc = load_settings(w, &(struct reload){node->config, node->signing, node->rules}, &w->set);
     if (rc == 0)
         rc = dlv_journal_file_open(&node->journals, node->boot_id, index, w->set->lane.jobs_max, &w->journal);
     if (rc == 0)

@@ -1,6 +1,7 @@
 #include "ingress/shell/lookups.h"
 
 #include "common/base/alloc.h"
+#include "common/table/table_problems.h"
 #include "ingress/shell/milter/milters.h"
 #include "ingress/shell/worker_internal.h"
 
@@ -104,6 +105,7 @@ struct lookups *ing_lookups_new(struct worker *w, struct policy *p)
     l->virtuals = pr_virtual_ref(p->virtuals);
     l->content_filter = pr_config_content_filter(config);
     l->tables = pr_tables_new(w->loop, config);
+    pr_tables_report_problems(l->tables, w->shared->log, false);
     pr_tables_on_line(l->tables, on_line, l);
     pr_tables_on_report(l->tables, on_report, l);
     count_wrong(l);

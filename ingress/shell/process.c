@@ -9,7 +9,9 @@
 
 #include "common/base/array.h"
 #include "common/conf/shares.h"
+#include "common/http/certificate.h"
 #include "common/link/link.h"
+#include "common/net/failures.h"
 #include "common/sys/in_hand.h"
 #include "common/daemon/daemon_bus.h"
 #include "common/daemon/daemon_metrics.h"
@@ -141,8 +143,10 @@ static int start_http(struct node *n)
         .unix_path = at->unix_path, .host = at->host, .port = at->port, .socket = c->admin.ingress_socket, .threads = 2};
     char *text = NULL;
     int rc = pr_http_start(&o, ing_node_routes, ing_node_n_routes, n, &n->http, &text);
-    if (rc != 0)
+    if (rc != 0) {
         pr_error(n->shared.log, "http_failed", PR_S("error", text == NULL ? pr_strerror(rc) : text));
+        pr_admin_port_failed(n->shared.log, "admin.ingress", text == NULL ? pr_strerror(rc) : text);
+    }
     pr_free(text);
     if (rc == 0 || at->host == NULL)
         return rc;
@@ -234,6 +238,14 @@ static void show_certificates(struct node *n)
             ends[count++] = (struct pr_metric_named){.names = {pr_slice_str(cert.name)}, .value = pr_tls_not_after(l->tls, j)};
         }
     }
+    const struct http_door *doors[] = {ing_inject_door(n->inject), ing_unsubscribe_door(n->unsubscribe)};
+    for (size_t i = 0; i < PR_ARRAY_LEN(doors); i++) {
+        if (doors[i] == NULL || doors[i]->certificate == NULL)
+            continue;
+        PR_ARRAY_GROW(ends, count, cap, 16);
+        ends[count++] = (struct pr_metric_named){.names = {pr_slice_str(doors[i]->name)},
+                                                 .value = pr_http_certificate_not_after(doors[i]->certificate)};
+    }
     ing_im_show_certificates(n->shared.table, ends, count);
     pr_free(ends);
 }
@@ -254,13 +266,21 @@ static void start_unsubscribe(struct node *n)
         pr_error(n->shared.log, "unsubscribe_off", PR_S("hint", "fix the error on the previous line, then reload: postrider config apply"));
 }
 
+static int load_policy(struct node *n, struct pr_config *config, struct policy **ret)
+{
+    struct pr_loading loading;
+    int rc = ing_policy_new(config, n->policy, n->shared.table, pr_loading_begin(&loading, n->shared.log, "policy"), ret);
+    pr_loading_end(&loading);
+    return rc;
+}
+
 /* False: the old configuration stays in use. */
 static bool use_config(struct node *n, struct pr_config *config)
 {
     struct policy *p;
     (void)ing_http_door_renew(ing_inject_door(n->inject));
     (void)ing_http_door_renew(ing_unsubscribe_door(n->unsubscribe));
-    if (ing_policy_new(config, n->policy, n->shared.table, n->shared.log, &p) != 0) {
+    if (load_policy(n, config, &p) != 0) {
         atomic_fetch_add(&n->policy_failures, 1);
         return false;
     }
@@ -268,7 +288,6 @@ static bool use_config(struct node *n, struct pr_config *config)
     n->policy = p;
     ing_senders_set_config(n->shared.senders, config);
     config_loaded(n);
-    show_certificates(n);
     for (unsigned i = 0; i < n->n_workers; i++)
         ing_worker_set_policy(n->workers[i], p);
     ing_inject_set_policy(n->inject, p);
@@ -277,6 +296,7 @@ static bool use_config(struct node *n, struct pr_config *config)
     ing_unsubscribe_set_config(n->unsubscribe, config);
     if (n->unsubscribe_failed)
         start_unsubscribe(n);
+    show_certificates(n);
     return true;
 }
 
@@ -310,10 +330,9 @@ static int start(struct pr_daemon *d, void *data)
     n->wake.data = n->timer.data = n;
     n->watch = pr_filewatch_new(pr_daemon_loop(d), FILES_POLL_MS, on_files_changed, n);
     watch_files(n, config);
-    int rc = ing_policy_new(config, NULL, n->shared.table, n->shared.log, &n->policy);
+    int rc = load_policy(n, config, &n->policy);
     if (rc == 0) {
         config_loaded(n);
-        show_certificates(n);
         rc = ing_senders_new(n->shared.log, config, &n->shared.senders);
     }
     if (rc == 0)
@@ -321,6 +340,7 @@ static int start(struct pr_daemon *d, void *data)
     if (rc == 0) {
         start_inject(n);
         start_unsubscribe(n);
+        show_certificates(n);
         rc = start_http(n); /* last, so that /readyz cannot say 200 before the others listen */
     }
     if (rc != 0) {

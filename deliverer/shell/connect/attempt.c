@@ -28,6 +28,7 @@
 #include "deliverer/shell/connect/visits.h"
 #include "deliverer/shell/link/hearing.h"
 #include "deliverer/shell/link/jobs.h"
+#include "deliverer/shell/link/outages.h"
 #include "deliverer/shell/link/own_faults.h"
 #include "deliverer/shell/connect/ways.h"
 #include "deliverer/shell/report.h"
@@ -115,6 +116,8 @@ void dlv_attempt_give_up(struct conn *c)
         return;
     }
     bool own = dlv_hop_tls_leave(c, &v) || fails_by_options(c, &v);
+    if (((v.code == 0 && v.scope != MAIL_SCOPE_MESSAGE) || a->login_failed) && !c->core.aborted && !c->proxy_failed)
+        dlv_outages_hop_failed(c, v.text);
     if (fallback_helps(c) && !c->core.aborted) {
         dlv_report_failed(c, &v);
         a->n_fallback--;

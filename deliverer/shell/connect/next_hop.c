@@ -7,6 +7,7 @@
 #include "common/conf/delivery/pool_relay.h"
 #include "common/conf/delivery/route_options.h"
 #include "common/table/table.h"
+#include "common/table/table_problems.h"
 #include "deliverer/shell/connect/conn.h"
 #include "deliverer/shell/connect/ways.h"
 #include "common/net/tls_expiry.h"
@@ -325,6 +326,7 @@ void dlv_tables_open(struct dlv_worker *w)
         needed = needed || c->routes[i].own.credentials_table != NULL;
     if (needed) {
         w->tables = pr_tables_new(w->loop, c);
+        pr_tables_report_problems(w->tables, w->node->log, true);
         pr_tables_on_report(w->tables, on_table_report, w);
         w->handles++;
     }

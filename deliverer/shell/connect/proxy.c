@@ -6,6 +6,7 @@
  * reports about a destination concern that destination, as seen from the proxy. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/net/failures.h"
 #include "deliverer/core/tunnel.h"
 #include "deliverer/shell/connect/proxy.h"
 #include "deliverer/shell/worker_state.h"
@@ -87,6 +88,7 @@ void dlv_proxy_down(struct proxy *p, struct dlv_worker *w, const char *reason)
         return;
     p->down = true;
     p->at++;
+    pr_server_failed(w->node->log, "proxy", dlv_proxy_name(p), pr_slice_str(reason));
     pr_warn(w->node->log, EV_PROXY_FAILED, PR_S("source", p->source->conf->name), PR_S("proxy", dlv_proxy_name(p)), PR_S("reason", reason),
             PR_S("hint", "it is tested every few seconds; its mail waits or uses other sources"));
     if (!w->closing)
@@ -104,6 +106,7 @@ static void trial_ended(struct proxy *p, const char *error)
         return;
     }
     p->down = false;
+    pr_server_works(p->w->node->log, "proxy", dlv_proxy_name(p));
     pr_info(p->w->node->log, EV_PROXY_BACK, PR_S("source", p->source->conf->name), PR_S("proxy", dlv_proxy_name(p)));
     dlv_source_check(p->w, p->source->conf->name);
 }

@@ -121,6 +121,7 @@ void dlv_job_report(struct dlv_worker *w, struct job *job, struct conn *conn)
     if (job->journal_slot != DLV_JOURNAL_NO_SLOT)
         journal(w, job);
     dlv_report_delivery(w, job);
+    dlv_outages_note_cause(w, job, conn);
     if (conn != NULL && pr_mail_kind(job->envelope.kind)->counted)
         dlv_outages_note(w, job);
     if (conn != NULL && !conn->core.stranded)

@@ -2,8 +2,9 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/delivery/pool_relay.h"
-#include "common/net/problems.h"
+#include "common/net/failures.h"
 #include "deliverer/core/outage.h"
+#include "deliverer/shell/connect/conn.h"
 
 /* Apart, so that deliveries to our own mailboxes do not hide a blocked port 25. */
 enum { DEFAULT_ROUTE, MAILBOXES, SINGLE_DOMAINS, POOL_RELAYS };
@@ -13,6 +14,9 @@ static const char *const routes[] = {"the default route", "the routes to mailbox
 struct dlv_outages {
     pthread_mutex_t lock;
     struct dlv_outage of[PR_ARRAY_LEN(routes)];
+    _Atomic bool lasts; /* one of them is a problem, which stands for its next hops too */
+    _Atomic uint64_t
+        waiting; /* the last mail that we have deferred ourselves: a hash of its sender and recipient domain */
 };
 
 struct dlv_outages *dlv_outages_new(void)
@@ -28,6 +32,52 @@ void dlv_outages_free(struct dlv_outages *o)
 {
     (void)pthread_mutex_destroy(&o->lock);
     pr_free(o);
+}
+
+void dlv_outages_hop_failed(const struct conn *c, struct pr_slice error)
+{
+    if (c->hop->kind != PR_ROUTE_MX && c->hop->text != NULL && !c->w->node->outages->lasts)
+        pr_server_failed(c->w->node->log, "next hop", c->hop->text, error);
+}
+
+/* An agent always answers, and says in its status that the system behind it fails (RFC 3463 3.4, 3.5). */
+static void note_hop(const struct conn *c, const struct dlv_result *r)
+{
+    if (c->hop == NULL || c->hop->kind == PR_ROUTE_MX || c->hop->text == NULL || r->code == 0 ||
+        r->stage < MAIL_STAGE_MAIL)
+        return;
+    bool agent = c->hop->target != NULL && !pr_route_kind(c->hop)->refuses;
+    if (agent && (pr_slice_starts(r->enhanced, PR_SLICE_LIT("4.3.")) || pr_slice_eq_str(r->enhanced, "4.4.1")))
+        dlv_outages_hop_failed(c, r->diagnostic);
+    else
+        pr_server_works(c->w->node->log, "next hop", c->hop->text);
+}
+
+/* RFC 3463: our system is wrongly configured, or cannot sign. A next hop without an address has its own problem. */
+static bool is_own_deferral(const struct dlv_result *r)
+{
+    return r->outcome == MAIL_OUTCOME_TEMP && r->code == 0 &&
+           ((r->stage != MAIL_STAGE_DNS && pr_slice_eq_str(r->enhanced, "4.3.5")) ||
+            (r->stage == MAIL_STAGE_MAIL && pr_slice_eq_str(r->enhanced, "4.7.5")));
+}
+
+void dlv_outages_note_cause(const struct dlv_worker *w, const struct job *job, const struct conn *conn)
+{
+    const struct pr_failure f = {PR_PROBLEM_MAIL_STUCK, PR_SLICE_LIT("configuration"), "deferrals",
+                                 .for_ms = PR_FAILURE_KEPT_MS};
+    const struct dlv_result *r = &job->mail.results[0];
+    uint64_t mail = pr_hash(job->envelope.sender, pr_hash(job->key, 0));
+    if (conn != NULL)
+        note_hop(conn, r);
+    if (is_own_deferral(r) && job->again_ms == 0) {
+        w->node->outages->waiting = mail;
+        pr_failure(w->node->log, f,
+                   "Mail for %.*s waits for a cause on our side: %.*s. Correct that, and run `postrider queue flush`.",
+                   PR_SLICE_ARG(dlv_dest_name(job->core.dest)), PR_SLICE_ARG(r->diagnostic));
+    } else if (r->code != 0 && w->node->outages->waiting == mail) {
+        w->node->outages->waiting = 0;
+        pr_problem_end(w->node->log, f.kind, f.subject);
+    }
 }
 
 void dlv_outages_note(const struct dlv_worker *w, const struct job *job)
@@ -56,18 +106,28 @@ void dlv_outages_note(const struct dlv_worker *w, const struct job *job)
 void dlv_outages_tell(const struct dlv_worker *w)
 {
     struct dlv_outages *o = w->node->outages;
-    for (size_t i = 0; i < PR_ARRAY_LEN(routes) && w->index == 0; i++) {
+    bool any = false;
+    if (w->index != 0)
+        return;
+    for (size_t i = 0; i < PR_ARRAY_LEN(routes); i++) {
         (void)pthread_mutex_lock(&o->lock);
         const struct dlv_outage now = o->of[i];
         /* Beside a default route that is in use, a partner's dead host is like any dead domain. */
         bool matters = i == POOL_RELAYS ? pr_config_has_pool_relays(w->set->config)
                                         : i != SINGLE_DOMAINS || !o->of[DEFAULT_ROUTE].delivered;
         (void)pthread_mutex_unlock(&o->lock);
-        if (matters && dlv_outage_lasts(&now, pr_clock_now().wall))
+        bool lasts = matters && dlv_outage_lasts(&now, pr_clock_now().wall);
+        any = any || lasts;
+        if (lasts)
             pr_problem(w->node->log, PR_PROBLEM_NO_DELIVERY, pr_slice_str(routes[i]), 0,
                        "No mail leaves by %s. `postrider doctor --to ADDRESS` looks for the cause. Last failure: %s",
                        routes[i], now.reply);
         else
             pr_problem_end(w->node->log, PR_PROBLEM_NO_DELIVERY, pr_slice_str(routes[i]));
+    }
+    o->lasts = any;
+    if (any) {
+        pr_failures_mark(w->node->log, "next hop");
+        pr_failures_sweep(w->node->log, "next hop");
     }
 }

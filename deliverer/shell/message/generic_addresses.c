@@ -9,6 +9,7 @@
 #include "common/mail/mime/signers.h"
 #include "common/table/table.h"
 #include "common/table/ask.h"
+#include "common/table/table_problems.h"
 #include "deliverer/shell/message/generic_addresses.h"
 
 /* ---- the tables: opened by the first mail that needs them, kept until the next configuration ---- */
@@ -59,6 +60,7 @@ static struct pr_tables *generic_tables(struct dlv_worker *w)
     w->generic = pr_new(struct dlv_generic);
     w->generic->config = pr_config_ref(w->set->config);
     w->generic->tables = pr_tables_new(w->loop, w->generic->config);
+    pr_tables_report_problems(w->generic->tables, w->node->log, true);
     w->handles++;
     pr_tables_on_line(w->generic->tables, on_line, w);
     pr_tables_on_report(w->generic->tables, on_report, w);

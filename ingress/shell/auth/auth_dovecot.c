@@ -9,6 +9,7 @@
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
 #include "common/mail/text.h"
+#include "common/net/failures.h"
 #include "common/net/host_lookup.h"
 #include "common/sys/clock.h"
 #include "common/net/stream.h"
@@ -83,6 +84,8 @@ static void go_down(struct dovecot *d, const char *why)
     d->why = why;
     if (d->auth != NULL && !d->told_down)
         pr_warn(d->auth->log, "auth_server_down", PR_S("reason", why));
+    if (d->auth != NULL)
+        pr_server_failed(d->auth->log, "server in", "ingress.auth.dovecot", pr_slice_str(why));
     d->told_down = true;
     fail_all(d);
     forget_ids(d);
@@ -190,6 +193,7 @@ static void came_up(struct dovecot *d)
     d->state = UP;
     d->retry_ms = RETRY_MIN_MS;
     d->told_down = false;
+    pr_server_works(d->auth->log, "server in", "ingress.auth.dovecot");
     d->n_held = 0;
     ing_dovecot_set_policy(d, d->auth->policy);
     pr_info(d->auth->log, "auth_server_up", PR_SL("mechanisms", pr_buf_slice(&d->mechanisms)));

@@ -2,6 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/http/certificate.h"
+#include "common/net/failures.h"
 
 void ing_http_door_init(struct http_door *d, const char *name, const char *certificate, const char *key, struct pr_log *log)
 {
@@ -14,9 +15,12 @@ bool ing_http_door_renew(struct http_door *d)
 {
     if (d == NULL || d->certificate == NULL)
         return true;
+    struct pr_loading loading;
+    struct pr_log *log = pr_loading_begin(&loading, d->log, d->name);
     const char *file = NULL, *wrong = pr_http_certificate_load(d->certificate, &file);
     if (wrong != NULL)
-        pr_error(d->log, "certificate_failed", PR_S("listener", d->name), PR_S("file", file), PR_S("error", wrong));
+        pr_error(log, "certificate_failed", PR_S("listener", d->name), PR_S("file", file), PR_S("error", wrong));
+    pr_loading_end(&loading);
     return wrong == NULL;
 }
 
@@ -33,11 +37,16 @@ int ing_http_door_open(struct http_door *d, const struct pr_hostport *at, struct
     o.host = at->host;
     o.port = at->port;
     int rc = pr_http_start(&o, routes, n, data, &d->http, &text);
-    if (rc != 0)
-        pr_error(d->log, "http_failed", PR_S("error", text == NULL ? pr_strerror(rc) : text));
-    else
+    const struct pr_failure closed = {PR_PROBLEM_LISTEN_FAILED, pr_slice_str(d->name), .scope = "listeners"};
+    if (rc != 0) {
+        const char *error = text == NULL ? pr_strerror(rc) : text;
+        pr_error(d->log, "http_failed", PR_S("error", error));
+        pr_failure(d->log, closed, "The %s listener is closed: %s. Free or change the address, and run `postrider config apply`.", d->name, error);
+    } else {
         pr_info(d->log, "listening", PR_S("listener", d->name), PR_S("address", o.unix_path != NULL ? o.unix_path : o.host),
                 PR_U("port", pr_http_port(d->http)));
+        pr_problem_end(d->log, closed.kind, closed.subject);
+    }
     pr_free(text);
     return rc;
 }

@@ -8,6 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/net/failures.h"
 #include "common/net/host_lookup.h"
 #include "common/sys/clock.h"
 #include "ingress/core/delegation.h"
@@ -75,6 +76,7 @@ static void went_down(struct milter_pool *p, const char *why, uint64_t pause_ms)
 {
     p->retry_at = pr_mono_add(pr_clock_now().mono, pause_ms);
     p->shy = pause_ms > 0;
+    pr_server_failed(p->worker->shared->log, p->delegates ? "policy service" : "milter", p->conf->name, pr_slice_str(why));
     if (p->down)
         return;
     p->down = true;
@@ -89,6 +91,7 @@ static void went_down(struct milter_pool *p, const char *why, uint64_t pause_ms)
 static void came_up(struct milter_pool *p)
 {
     p->trial = NULL;
+    pr_server_works(p->worker->shared->log, p->delegates ? "policy service" : "milter", p->conf->name);
     if (!p->down)
         return;
     p->down = p->shy = false;

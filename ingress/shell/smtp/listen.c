@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/parse/lost.h"
+#include "common/net/failures.h"
 #include "common/sys/clock.h"
 #include "common/net/descriptors.h"
 #include "ingress/shell/sendmail_folder.h"
@@ -57,9 +58,21 @@ static void close_door(struct door *d)
     pr_listener_close(d->listener, on_door_closed, d);
 }
 
+static void report_closed(const struct worker *w, const char *name, const char *error)
+{
+    pr_failure(w->shared->log, (struct pr_failure){PR_PROBLEM_LISTEN_FAILED, pr_slice_str(name), .scope = "listeners"},
+               "The listener %s is closed: %s. Free or change the address.", name, error);
+}
+
 /* Without its socket only the sendmail command does not work; the server runs on. */
 static void without_local(struct worker *w, struct door *d, const char *error)
 {
+    struct pr_buf where = {0};
+    if (pr_config_where(w->policy->config, "sendmail.spool", NULL, &where)) { /* only the package makes the default one */
+        pr_buf_printf(&where, ": %s: %s", w->policy->config->sendmail.spool, error);
+        report_closed(w, d->name, pr_buf_cstr(&where));
+    }
+    pr_buf_fini(&where);
     pr_info(w->shared->log, "sendmail_off", PR_S("spool", w->policy->config->sendmail.spool), PR_S("error", error));
     pr_free(d->name);
     pr_free(d->address);
@@ -71,6 +84,7 @@ static void note_closed(struct worker *w, const struct pr_conf_listener *l, cons
 {
     if (w->try_at.ms == 0)
         pr_error(w->shared->log, "listen_failed", PR_S("listener", l->name), PR_S("error", error));
+    report_closed(w, l->name, error);
     w->n_closed++;
 }
 
@@ -107,6 +121,7 @@ static void open_door(struct worker *w, const struct pr_conf_listener *l, char *
     pr_listener_on_full(d->listener, on_full);
     pr_list_push_back(&w->listeners, &d->link);
     w->n_doors++;
+    pr_problem_end(w->shared->log, PR_PROBLEM_LISTEN_FAILED, pr_slice_str(l->name));
     if (w->index == 0)
         pr_info(w->shared->log, "listening", PR_S("listener", l->name), PR_S("address", d->address),
                 PR_U("port", pr_listener_port(d->listener)));

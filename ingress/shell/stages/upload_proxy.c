@@ -14,6 +14,7 @@
 #include "common/base/assert.h"
 #include "common/conf/receiving/marks.h"
 #include "common/link/customers.h"
+#include "common/net/failures.h"
 #include "common/sys/clock.h"
 #include "common/mail/mime/signers.h"
 #include "common/net/stream.h"
@@ -131,6 +132,7 @@ static void fall_back(struct upload_proxy *p, const char *why)
     enum pr_filter_default action = p->lookups->config->ingress.proxy_filter.default_action;
     pr_warn(p->pieces.stage.context->log, "proxy_filter_failed", PR_SL("upload", ing_upload_token(p->upload)),
             PR_S("filter", p->filter + sizeof PR_FILTER_PREFIX - 1), PR_S("action", names[action]), PR_S("error", why));
+    pr_server_failed(p->pieces.stage.context->log, "proxy filter", p->filter + sizeof PR_FILTER_PREFIX - 1, pr_slice_str(why));
     if (action == PR_FILTER_TEMPFAIL) {
         ing_upload_refuse_with(p->upload, "proxy_filter", 451, PR_SLICE_LIT("4.3.0"), PR_SLICE_LIT("Our content filter does not answer, try again later"));
         return;
@@ -154,6 +156,8 @@ static void conclude(struct upload_proxy *p, const char *why)
         return;
     for (; p->next < p->n; p->next++)
         p->left[p->n_left++] = p->rcpts[p->next];
+    if (p->accepted > 0 || p->code != 0)
+        pr_server_works(p->pieces.stage.context->log, "proxy filter", p->filter + sizeof PR_FILTER_PREFIX - 1);
     if (p->accepted == 0 && p->code == 0) {
         fall_back(p, why);
     } else if (p->accepted == 0) {

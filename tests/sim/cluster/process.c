@@ -47,6 +47,7 @@ void pr_logfd_free(struct pr_log *log)
 
 void pr_logfd_configure(struct pr_log *log, enum pr_log_level level, enum pr_log_format format) {}
 void pr_logfd_end(struct pr_log *log) {}
+void pr_logfd_last_error(struct pr_log *log, struct pr_buf *out) {}
 
 void pr_logfd_counts(struct pr_log *log, uint64_t ret_by_level[PR_LOG_LEVEL_NR], uint64_t *ret_dropped)
 {
