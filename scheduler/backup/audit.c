@@ -57,6 +57,7 @@ static int follow(struct backup_audit *a, const struct audit_subject *s, const s
         }
         PR_TRY(sched_stored_replay(j, p, reterr));
         ret->restorable_ms = PR_MIN(ret->restorable_ms, p->until_ms);
+        ret->latest_ms = PR_MAX(ret->latest_ms, p->until_ms);
         for (size_t k = 0; k < p->gaps->n; k++) {
             if (p->gaps->of[k].to_ms == began_ms) /* it ended before the backup */
                 continue;

@@ -20,6 +20,7 @@ struct audit_result {
     uint64_t restorable_ms; /* 0: the backup is incomplete */
     bool gap;               /* only a new backup lets that time advance */
     size_t objects;
+    uint64_t latest_ms; /* the end of the shard's journal that goes furthest */
 };
 /* *a is NULL at first. */
 PR_MUST_USE int sched_backup_audit(struct backup_audit **a, const struct audit_subject *s, struct audit_result *ret,

@@ -89,6 +89,17 @@ static struct pr_bits present_shards(struct backups *x)
     return shards;
 }
 
+static const char *audit_fault(const struct backups *x)
+{
+    enum { APART_MS = 40000 }; /* each leader writes every 15 s, even if nothing happens */
+    if (x->audited.gap)
+        return "the newest one or its journal is incomplete, until the next";
+    if (x->in_cluster && x->audited.latest_ms > x->audited.restorable_ms + APART_MS)
+        return "the journals of some shards do not arrive in this scheduler's backup.to. It must be the same storage "
+               "for all schedulers: a bucket or a shared file system, and not a directory on each machine";
+    return "";
+}
+
 /* A backup that is damaged, or of the cluster that this one was restored from, does not count. */
 static int read_newest(struct backups *x, bool audits, struct pr_buf *why)
 {
@@ -105,10 +116,7 @@ static int read_newest(struct backups *x, bool audits, struct pr_buf *why)
     if (own && audits) { /* backups go on if the journal cannot be read */
         rc = sched_backup_audit(&x->audit, &subject, &result, why);
         x->audited = rc == 0 ? result : (struct audit_result){0};
-        set_fault(x, FAULT_OF_AUDIT,
-                  rc != 0      ? pr_buf_cstr(why)
-                  : result.gap ? "the newest one or its journal is incomplete, until the next"
-                               : "");
+        set_fault(x, FAULT_OF_AUDIT, rc != 0 ? pr_buf_cstr(why) : audit_fault(x));
     }
     set_newest(x, own ? b.taken_s : 0, own ? b.bytes : 0);
     pr_buf_clear(why);
