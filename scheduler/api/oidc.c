@@ -10,6 +10,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/member_admin.h"
 #include "common/net/client/fetch.h"
+#include "common/net/failures.h"
 #include "common/sys/clock.h"
 #include "common/sys/file.h"
 
@@ -120,7 +121,9 @@ static void load(struct oidc *o, const struct pr_conf_oidc *c)
     o->failing = keys == NULL;
     if (keys == NULL) {
         pr_warn(o->log, "oidc_keys_failed", PR_S("issuer", c->issuer), PR_S("error", pr_buf_cstr(&why)));
+        pr_server_failed(o->log, "identity provider", c->issuer, pr_buf_slice(&why));
     } else {
+        pr_server_works(o->log, "identity provider", c->issuer);
         pthread_mutex_lock(&o->lock);
         pr_jwks_free(o->keys);
         o->keys = keys;

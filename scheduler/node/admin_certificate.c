@@ -3,6 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/member_admin.h"
 #include "common/http/certificate.h"
+#include "common/net/failures.h"
 #include "common/net/filewatch.h"
 #include "common/net/tls_expiry.h"
 
@@ -20,11 +21,14 @@ void sched_admin_certificate_load(struct admin_certificate *a)
 {
     if (a == NULL || a->watch == NULL)
         return;
+    struct pr_loading loading;
+    struct pr_log *log = pr_loading_begin(&loading, a->log, "admin.tls");
     const char *file = NULL, *why = pr_http_certificate_load(a->certificate, &file);
     if (why == NULL)
         pr_info(a->log, "admin_certificate_loaded", PR_S("file", a->files[CHAIN]));
     else
-        pr_error(a->log, "certificate_failed", PR_S("listener", "admin"), PR_S("file", file), PR_S("error", why));
+        pr_error(log, "certificate_failed", PR_S("listener", "admin"), PR_S("file", file), PR_S("error", why));
+    pr_loading_end(&loading);
 }
 
 static void on_files_changed(void *data) { sched_admin_certificate_load(data); }

@@ -8,6 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/joined.h"
 #include "common/net/bus/bus_roster.h"
+#include "common/net/problems.h"
 #include "common/sys/clock.h"
 #include "scheduler/member/access.h"
 #include "scheduler/node/joining.h"
@@ -157,6 +158,7 @@ static bool is_wanted(struct node *n)
 
 static void set_listening(struct join_server *s, bool wanted)
 {
+    enum { PROBLEM_MS = 5000 };
     if (!wanted && s->fd >= 0) {
         (void)close(s->fd);
         s->fd = -1;
@@ -166,6 +168,9 @@ static void set_listening(struct join_server *s, bool wanted)
             pr_error(s->node->log, "join_port_failed", PR_U("port", s->at.port), PR_S("error", strerrordesc_np(errno)),
                      PR_S("hint", "no machine can join through this scheduler"));
         s->told_failure = s->fd < 0;
+        if (s->fd < 0)
+            pr_problem(s->node->log, PR_PROBLEM_LISTEN_FAILED, PR_SLICE_LIT("join port"), PROBLEM_MS,
+                       "No machine can join through this scheduler, because it cannot listen on port %u.", s->at.port);
     }
 }
 

@@ -3,6 +3,7 @@
  * acknowledges nothing more. Stop: leadership is handed over, then the shards stop (the bus still sends their last
  * answers), then the bus, then the connections. */
 #include "common/conf/upgrade.h"
+#include "common/net/failures.h"
 #include "common/wire/version.h"
 #include "scheduler/api/context.h"
 
@@ -31,6 +32,8 @@
 #include "scheduler/events/indexer.h"
 #include "scheduler/events/retention.h"
 #include "scheduler/node/flush.h"
+#include "scheduler/node/health_watch.h"
+#include "scheduler/node/notifier.h"
 #include "scheduler/removal/remover.h"
 #include "scheduler/stats/statistics.h"
 #include "scheduler/events/webhooks/webhooks.h"
@@ -116,6 +119,8 @@ int sched_node_serve_http(struct node *n, const struct pr_hostport *at, struct p
     int rc = pr_http_start(&o, sched_node_routes, sched_node_n_routes, n, ret, &text);
     if (rc != 0)
         pr_error(n->log, "http_failed", PR_S("error", text == NULL ? pr_strerror(rc) : text));
+    if (rc != 0 && ret == &n->dashboard)
+        pr_admin_port_failed(n->log, "admin.dashboard", text == NULL ? pr_strerror(rc) : text);
     pr_free(text);
     return rc;
 }
@@ -139,7 +144,7 @@ static int start_http(struct node *n)
     const struct pr_hostport *more = &n->config->admin.dashboard;
     n->admin_certificate = sched_admin_certificate_new(n);
     int rc = sched_node_serve_http(n, &n->config->admin.scheduler, &n->http);
-    /* The node can work without the dashboard's own address, so a failure is only logged. */
+    /* The node can work without the dashboard's own address. */
     if (rc == 0 && (more->host != NULL || more->unix_path != NULL) && sched_node_serve_http(n, more, &n->dashboard) != 0)
         pr_warn(n->log, "no_dashboard", PR_S("hint", "choose another admin.dashboard and restart the scheduler"));
     return rc;
@@ -160,6 +165,7 @@ static void tend_jobs(struct node *n)
     sched_indexer_tend(&n->indexer, sched_node_events(n));
     sched_events_retain(sched_node_events(n), n->config);
     sched_webhooks_tend(n->webhooks, n->config);
+    sched_notifier_tend(n);
 }
 
 static void on_second(uv_timer_t *t)
@@ -168,6 +174,7 @@ static void on_second(uv_timer_t *t)
     unsigned ticket = sched_replicas_enter(&n->replicas);
     sched_node_books_update(n);
     count_sources(n);
+    sched_health_watch(n);
     sched_node_watch_disk(n);
     sched_node_expire_backups(n);
     sched_node_sample_flow(n);
@@ -292,6 +299,7 @@ static void on_news(uv_async_t *a)
 static void release(struct node *n)
 {
     struct bus_server *bus = atomic_load(&n->bus);
+    sched_notifier_stop(n->notifier);
     sched_writes_close(n->writes);
     sched_customers_close(n->customers);
     sched_key_maker_close(n->key_maker);

@@ -1,6 +1,7 @@
 #include "scheduler/node/pod.h"
 
 #include "common/base/alloc.h"
+#include "common/net/problems.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/standing.h"
 #include "scheduler/events/follower.h"
@@ -47,6 +48,9 @@ static void ask_kubernetes(struct pod *p, uint64_t gap_ms)
     if (!is_due(&p->next_ask, gap_ms))
         return;
     p->answer = sched_stateful_set_pods(&p->curl, p->n->first_config, &p->pods, &why);
+    if (p->answer != 0)
+        pr_problem(p->n->log, PR_PROBLEM_SERVER_FAILING, PR_SLICE_LIT("cluster.stateful_set"), 3ULL * ASK_MS,
+                   "Kubernetes does not tell the size of the StatefulSet: %s", pr_buf_cstr(&why));
     if (p->answer != 0 && is_due(&p->next_complaint, TELL_MS))
         pr_warn(p->n->log, "stateful_set_unread", PR_S("error", pr_buf_cstr(&why)),
                 PR_S("hint", "without it this scheduler cannot leave the cluster when the StatefulSet shrinks"));

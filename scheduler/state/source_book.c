@@ -212,6 +212,15 @@ bool sched_source_book_has(struct source_book *b, struct pr_slice source, pr_mon
     return found;
 }
 
+void sched_source_book_collect(struct source_book *b, struct pr_slice source, pr_mono now, struct pr_map *processes)
+{
+    pthread_mutex_lock(&b->lock);
+    for (const struct pair *p = first_pair(b, source); p != NULL && pr_map_count(processes) < 2; p = p->next)
+        if (is_fresh(p, now))
+            (void)pr_map_put_str(processes, pr_slice(p->node, p->len), b);
+    pthread_mutex_unlock(&b->lock);
+}
+
 /* What follows the slash distinguishes deliverers with the same name. */
 static struct pr_slice host_of(const struct pair *p)
 {

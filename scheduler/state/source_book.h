@@ -24,5 +24,8 @@ void sched_source_book_of_lane(struct source_book *b, uint64_t boot_id, uint32_t
 /* Calls fn with the name of each deliverer that can use the source. */
 void sched_source_book_deliverers(struct source_book *b, struct pr_slice source, pr_mono now,
                                   void (*fn)(void *data, struct pr_slice deliverer), void *data);
+/* Adds the ids of these processes to the keys of the map, until it has two. */
+struct pr_map;
+void sched_source_book_collect(struct source_book *b, struct pr_slice source, pr_mono now, struct pr_map *processes);
 
 #endif

@@ -176,7 +176,7 @@ static void cover_known(const struct secrets *s, const bool first[256], char *te
 
 static bool is_secret_key(struct pr_slice key)
 {
-    static const char *const words[] = {"passw", "pasw", "passphrase", "pwd", "secret", "token"};
+    static const char *const words[] = {"passw", "pasw", "passphrase", "pwd", "secret", "token", "notify_url"};
     char lower[32];
     if (key.len >= sizeof lower || pr_slice_iends(key, PR_SLICE_LIT("_file")) || pr_slice_ieq(key, PR_SLICE_LIT("tokens")))
         return false;

@@ -53,6 +53,7 @@ enum conf_phase { CONF_DECODED, CONF_INDEXED };
     ROW(pr_conf_tenants_check, CONF_DECODED)                                                                           \
     ROW(pr_conf_admin_tls_check, CONF_INDEXED)                                                                         \
     ROW(pr_conf_oidc_check, CONF_DECODED)                                                                              \
+    ROW(pr_conf_notify_check, CONF_DECODED)                                                                            \
     ROW(pr_conf_repeated_check, CONF_DECODED)                                                                          \
     ROW(pr_conf_pool_relays_check, CONF_INDEXED)                                                                       \
     ROW(pr_conf_overruled_check, CONF_INDEXED)

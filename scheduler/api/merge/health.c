@@ -1,6 +1,8 @@
 /* The status of the cluster, and the one verdict that the command and the dashboard show. */
 #include <string.h>
 
+#include "common/base/scan.h"
+#include "scheduler/api/merge/health.h"
 #include "scheduler/api/merge/merge.h"
 
 enum { DISK_FULL = 4 /* of admission */, NAMED_MAX = 5 };
@@ -43,37 +45,59 @@ static json_t *named(const char *before, const json_t *list, const char *member)
     return result;
 }
 
-/* An unsaved master key is a warning: it must not change the health of a cluster that has only been upgraded. */
-static bool has_trouble(const json_t *problems)
+/* Nothing fails yet, so these leave the health good. */
+static bool is_warning(const json_t *problem)
 {
-    size_t i;
-    json_t *p;
-    json_array_foreach (problems, i, p)
-        if (strcmp(pr_tree_text(p, "kind"), "master_key_unsaved") != 0)
-            return true;
-    return false;
+    static const char *const kinds[] = {"master_key_unsaved", "certificate_expiring", "single_sender"};
+    return PR_IS_ONE_OF(pr_slice_str(pr_tree_text(problem, "kind")), kinds);
+}
+
+static void add_problem(json_t *list, const char *kind, const char *subject, json_t *text)
+{
+    (void)json_array_append_new(list, json_pack("{s:s, s:s, s:o}", "kind", kind, "subject", subject, "text", text));
+}
+
+/* The worst comes first. */
+json_t *sched_health_problems(const json_t *status)
+{
+    json_t *all = json_array(), *silent = json_object_get(status, "missing_nodes"), *node;
+    size_t i, leaderless = json_array_size(json_object_get(status, "missing_shards"));
+    json_int_t short_of_copies = pr_tree_number(status, "short_of_copies"),
+               quarantined = pr_tree_number(status, "quarantined");
+    if (pr_tree_number(status, "admission") >= DISK_FULL)
+        add_problem(all, "disk_full", "queue", json_string("disk nearly full"));
+    if (leaderless > 0)
+        add_problem(all, "no_leader", "queue", counted((json_int_t)leaderless, "shard", "without a leader"));
+    bool unready_explained = json_array_size(all) > 0;
+    if (!has_peer(status, "deliverer"))
+        add_problem(all, "daemon_missing", "deliverer", json_string("no deliverer"));
+    if (!has_peer(status, "ingress"))
+        add_problem(all, "daemon_missing", "ingress", json_string("no ingress"));
+    json_array_foreach (silent, i, node)
+        add_problem(all, "node_down", json_string_value(node), named("no answer from ", silent, NULL));
+    (void)json_array_extend(all, json_object_get(status, "problems"));
+    if (short_of_copies > 0 && json_array_size(silent) == 0)
+        add_problem(all, "few_copies", "queue", counted(short_of_copies, "shard", "with too few copies"));
+    if (quarantined > 0)
+        add_problem(all, "quarantine", "queue", counted(quarantined, "message", "in quarantine"));
+    if (!pr_tree_flag(status, "ready") && !unready_explained)
+        add_problem(all, "not_ready", "scheduler", json_string("a scheduler is not ready"));
+    return all;
 }
 
 /* The worst thing that is wrong; NULL: nothing. */
 static json_t *trouble_of(const json_t *whole)
 {
-    const json_t *silent = json_object_get(whole, "missing_nodes"), *problems = json_object_get(whole, "problems");
-    size_t leaderless = json_array_size(json_object_get(whole, "missing_shards"));
-    if (pr_tree_number(whole, "admission") >= DISK_FULL)
-        return json_string("disk nearly full");
-    if (leaderless > 0)
-        return counted((json_int_t)leaderless, "shard", "without a leader");
-    if (!has_peer(whole, "deliverer") || !has_peer(whole, "ingress"))
-        return json_string(has_peer(whole, "deliverer") ? "no ingress" : "no deliverer");
-    if (json_array_size(silent) > 0)
-        return named("no answer from ", silent, NULL);
-    if (has_trouble(problems))
-        return named("", problems, "kind");
-    if (pr_tree_number(whole, "short_of_copies") > 0)
-        return counted(pr_tree_number(whole, "short_of_copies"), "shard", "with too few copies");
-    if (pr_tree_number(whole, "quarantined") > 0)
-        return counted(pr_tree_number(whole, "quarantined"), "message", "in quarantine");
-    return pr_tree_flag(whole, "ready") ? NULL : json_string("a scheduler is not ready");
+    json_t *all = sched_health_problems(whole), *trouble = NULL, *p;
+    size_t i;
+    json_array_foreach (all, i, p) {
+        if (trouble != NULL || is_warning(p))
+            continue;
+        trouble = json_object_get(p, "role") == NULL ? json_incref(json_object_get(p, "text"))
+                                                     : named("", json_object_get(whole, "problems"), "kind");
+    }
+    json_decref(all);
+    return trouble;
 }
 
 /* Each ingress and deliverer is connected to all schedulers, and reports its problems to all. */
@@ -118,11 +142,14 @@ static void correct_lost_shards(json_t *whole)
 static void finish_status(json_t *whole)
 {
     size_t i;
-    json_t *node;
+    json_t *node, *problem;
     (void)json_object_update_new(whole, json_pack("{s:{}, s:[], s:[]}", "queue", "problems", "peers"));
     json_array_foreach (json_object_get(whole, "nodes"), i, node)
         add_node(whole, node);
     correct_lost_shards(whole);
+    json_array_foreach (json_object_get(whole, "problems"), i, problem)
+        if (is_warning(problem))
+            pr_tree_put(problem, "warning", json_true());
     json_t *trouble = trouble_of(whole);
     pr_tree_put(whole, "health",
                 json_pack("{s:s, s:o?}", "state", trouble == NULL ? "good" : "degraded", "reason", trouble));
