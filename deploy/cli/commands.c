@@ -100,8 +100,9 @@ const struct cli_command cli_commands[] = {
      "name prints only the results.\n"
      "Exit code 0: done, 3: unknown user in a virtual domain, 4: a loop, or a table value is not an address, 5: a table is\n"
      "unavailable.\n"},
-    {"status", NULL, "", 0, 0, TAKES(TABLE), CLI_MONITOR, cli_cmd_status, "show the health of the daemons and the size of the queue",
-     "Exit code 5: something is not ready.\n"},
+    {"status", NULL, "", 0, 0, TAKES(TABLE, CLI_PLUGIN), CLI_MONITOR, cli_cmd_status, "show the health of the daemons and the size of the queue",
+     "Exit code 5: something is not ready. With --check, 0: healthy; 1: there are only warnings; 2: health is degraded, or no\n"
+     "scheduler answers; 3: it cannot ask, for lack of a configuration or of rights.\n"},
     {"top", NULL, "", 0, 0, TAKES(CLI_ONCE, CLI_TOP), CLI_MONITOR, cli_cmd_top,
      "show live rates, queue size and the busiest destinations",
      "Refreshes every two seconds until Ctrl-C. With --once it prints once and exits.\n"},

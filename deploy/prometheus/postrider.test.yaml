@@ -803,6 +803,18 @@ tests:
           - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderJournalBehind", alertstate="firing"}'
             value: 1
 
+  - name: PostriderSettingUnusable
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",instance="a",kind="load_failed"}'
+        values: 0x2 1x8
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderSettingUnusable", alertstate="firing"}
+        eval_time: 9m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderSettingUnusable", alertstate="firing"}'
+            value: 1
+
   - name: PostriderMasterKeyUnsaved
     interval: 1m
     input_series:

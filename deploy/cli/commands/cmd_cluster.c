@@ -7,6 +7,7 @@
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/daemons.h"
 #include "deploy/cli/client/cluster_view.h"
+#include "deploy/cli/commands/status_problems.h"
 
 enum { POLL_MS = 200, WAIT_MS = 120000, MOVE_WAIT_MS = 24 * 3600 * 1000 };
 
@@ -183,6 +184,8 @@ int cli_cmd_wait(struct cli *c)
         code = wait_connected(a.config, "ingress", &(struct pr_hostport){.unix_path = a.config->admin.ingress_socket}, until);
     if (code == CLI_OK && goals[i].goal == goal_ready)
         code = wait_connected(a.config, "deliverer", &(struct pr_hostport){.unix_path = a.config->admin.deliverer_socket}, until);
+    if ((code == CLI_OK || code == CLI_TIMEOUT) && goals[i].goal == goal_ready)
+        cli_note_failures(&a);
     cli_api_fini(&a);
     return code;
 }

@@ -1,13 +1,16 @@
 /* cmd_status.c - status: the daemons and the queue on one screen. */
+#include <stdio.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/net/start_note.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/table.h"
 #include "deploy/cli/client/api.h"
 #include "deploy/cli/client/request.h"
 #include "deploy/cli/client/merged_list.h"
+#include "deploy/cli/commands/status_problems.h"
 
 static const char *why_not_ready(const json_t *o)
 {
@@ -209,10 +212,76 @@ static void fetch_field(const struct api *a, const char *path, const char *field
     json_decref(answer);
 }
 
+/* Appends a line for each daemon of this machine that cannot start, unless a scheduler has reported it. */
+static void start_failures(const struct pr_config *config, const json_t *status, struct pr_buf *out)
+{
+    static const char *const roles[] = {"scheduler", "ingress", "deliverer"};
+    struct pr_buf note = {0};
+    for (size_t i = 0; config != NULL && i < PR_ARRAY_LEN(roles); i++) {
+        if (!pr_start_note_read(config->runtime_dir, roles[i], &note) ||
+            cli_api_find(json_object_get(status, "problems"), "text", pr_buf_cstr(&note)) != NULL)
+            continue;
+        pr_buf_str(out, "PROBLEM: ");
+        cli_clean(pr_buf_slice(&note), out);
+        pr_buf_char(out, '\n');
+    }
+    pr_buf_fini(&note);
+}
+
+static void note_start_failures(const struct pr_config *config, const json_t *status)
+{
+    struct pr_buf lines = {0};
+    start_failures(config, status, &lines);
+    (void)fputs(pr_buf_cstr(&lines), stderr);
+    pr_buf_fini(&lines);
+}
+
+void cli_note_failures(const struct api *a)
+{
+    unsigned http_status;
+    json_t *o = cli_api_peek(&a->config->admin.scheduler, a->config, "GET", "/api/v1/status", (struct pr_slice){0}, &http_status), *p;
+    size_t i;
+    json_array_foreach(json_object_get(o, "problems"), i, p)
+        if (pr_slice_iends(pr_slice_str(cli_api_str(p, "kind")), PR_SLICE_LIT("_failed")))
+            cli_note("PROBLEM: %s", cli_api_str(p, "text"));
+    note_start_failures(a->config, o);
+    json_decref(o);
+}
+
+/* As the Monitoring Plugins' guidelines ask: the first line is the summary, and a bar would begin performance data. */
+static int check(struct cli *c)
+{
+    enum { OK, WARNING, CRITICAL, UNKNOWN };
+    static const char *const words[] = {"OK", "WARNING", "CRITICAL", "UNKNOWN"};
+    struct api a = {0};
+    struct pr_buf out = {0}, failures = {0};
+    json_t *o = NULL;
+    int code = cli_api_init(&a, c), state = CRITICAL;
+    if (code == CLI_OK)
+        code = cli_api_one(&a, "GET", "/api/v2/status", NULL, &o);
+    start_failures(a.config, o, &failures);
+    if (code != CLI_OK && code != CLI_UNAVAILABLE && code != CLI_TIMEOUT)
+        state = UNKNOWN;
+    else if (failures.len == 0 && strcmp(cli_api_str(json_object_get(o, "health"), "state"), "good") == 0)
+        state = json_array_size(json_object_get(o, "problems")) > 0 ? WARNING : OK;
+    pr_buf_printf(&out, "POSTRIDER %s - %s", words[state], pr_buf_cstr(&failures));
+    if (o == NULL)
+        pr_buf_str(&out, state == UNKNOWN ? "cannot ask for the status: run postrider status\n" : "no scheduler answers\n");
+    print_health(o, &out);
+    for (char *bar; (bar = memchr(out.ptr, '|', out.len)) != NULL;)
+        *bar = '/';
+    pr_buf_fini(&failures);
+    json_decref(o);
+    cli_api_fini(&a);
+    return cli_print(&out) == CLI_OK ? state : UNKNOWN;
+}
+
 /* Scripts find the members of a single node at the top. */
 static int fetch_status(struct api *a, const struct cli *c, json_t **ret)
 {
-    PR_TRY(cli_api_one(a, "GET", "/api/v2/status", NULL, ret));
+    int code = cli_api_one(a, "GET", "/api/v2/status", NULL, ret);
+    note_start_failures(a->config, *ret);
+    PR_TRY(code);
     if (a->missing == 0 && cli_api_bool(*ret, "ready")) { /* a silent node would be waited for twice */
         if (c->output == CLI_TABLE)
             fetch_field(a, "/api/v2/suspensions", "suspensions", *ret);
@@ -231,5 +300,5 @@ int cli_cmd_status(struct cli *c)
                                .name = "node",
                                .print = print_status,
                                .verdict = cmd_status_verdict};
-    return cli_view(c, &v);
+    return cli_has(c, CLI_PLUGIN) ? check(c) : cli_view(c, &v);
 }

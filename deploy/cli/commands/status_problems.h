@@ -1,0 +1,10 @@
+/* status_problems.h - the part of cmd_status.c that `wait ready` uses. */
+#ifndef PR_DEPLOY_CLI_COMMANDS_STATUS_PROBLEMS_H
+#define PR_DEPLOY_CLI_COMMANDS_STATUS_PROBLEMS_H
+
+#include "deploy/cli/client/api.h"
+
+/* Says on standard error which daemons, files and listeners have failed. */
+void cli_note_failures(const struct api *a);
+
+#endif
