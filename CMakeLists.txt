@@ -31,6 +31,7 @@ pr_layer(sys common/sys base)
 pr_layer(json common/json base dep_jansson)
 pr_layer(mail common/mail base dep_idn2)
 pr_layer(mime common/mail/mime base mail)
+pr_layer(handlebars common/handlebars base mail dep_jansson)
 pr_layer(feedback common/delivery/feedback base mail mime dep_openssl)
 pr_layer(dkim common/mailauth/dkim base sys mail dep_openssl)
 pr_layer(auth common/auth base sys mail mime dep_openssl dep_crypt dep_jansson)
@@ -77,7 +78,7 @@ pr_layer(deliverer_shell deliverer/shell base customers sys mail mime feedback d
          pack notes link replies deliverer_agent deliverer_client deliverer_core deliverer_nexthop)
 pr_layer(ingress_core ingress/core base customers mail mime rewrite smtp)
 pr_layer(ingress_dialects ingress/dialects base json mail mime customers formats dep_jansson dep_zlib)
-pr_layer(ingress_inject ingress/inject base json mail mime feedback auth conf smtp ingress_core ingress_dialects dep_jansson)
+pr_layer(ingress_inject ingress/inject base json handlebars mail mime feedback auth conf smtp ingress_core ingress_dialects dep_jansson)
 pr_layer(ingress_protocol ingress/protocol base mail mime smtp)
 pr_layer(ingress_cluster ingress/cluster base mail notes)
 pr_layer(ingress_shell ingress/shell base customers sys mail mime feedback dkim auth rewrite conf mailauth dns net table access checks http bus smtp daemon wire
@@ -108,7 +109,7 @@ pr_layer(scheduler_bus scheduler/bus base sys conf net bus daemon wire scheduler
 pr_layer(scheduler_merge scheduler/api/merge base json dep_jansson)
 pr_layer(scheduler_operations scheduler/api/operations base json client http wire scheduler_merge dep_jansson)
 pr_layer(scheduler_api scheduler/api base backup formats scheduler_backup json scheduler_merge scheduler_operations event_index scheduler_reputation scheduler_domains domain master customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_gate scheduler_core scheduler_state scheduler_member
-         pack scheduler_shard scheduler_events scheduler_erasure scheduler_stats_core scheduler_stats scheduler_bus auth dep_curl dep_jansson)
+         pack scheduler_shard scheduler_events scheduler_erasure scheduler_stats_core scheduler_stats scheduler_bus auth handlebars dep_curl dep_jansson)
 pr_layer(scheduler_node scheduler/node base backup scheduler_backup scheduler_removal scheduler_reputation master queue http scheduler_domains customers sys bus join conf client net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
          scheduler_erasure scheduler_journal scheduler_stats scheduler_bus scheduler_api scheduler_merge json dep_curl dep_jansson)
 

@@ -49,23 +49,30 @@ static void add_part(struct maker *m, size_t end, bool fixed)
 }
 
 /* There is no name from begin to end. Nothing is cut after a CR, which may be half of a line end. */
-static void add_between(struct maker *m, size_t begin, size_t end)
+static struct pr_slice fixed_between(struct pr_slice whole, size_t begin, size_t end)
 {
-    const char *text = m->text.ptr;
+    const char *text = whole.ptr;
     if (begin > 0) {
         size_t far = PR_MIN(begin + NEAR, end);
         begin++;
         while (begin < end && text[begin - 1] != '\n' && (begin < far || text[begin - 1] == '\r'))
             begin++;
     }
-    if (end < m->text.len) {
+    if (end < whole.len) {
         size_t far = end - PR_MIN(end, (size_t)NEAR);
         while (end > begin && text[end - 1] != '\n' && (end > far || text[end - 1] == '\r'))
             end--;
     }
-    if (end >= begin + FIXED_MIN || (begin == 0 && end == m->text.len)) {
-        add_part(m, begin, false);
-        add_part(m, end, true);
+    bool worth_it = end >= begin + FIXED_MIN || (begin == 0 && end == whole.len);
+    return worth_it ? pr_slice_from(pr_slice_head(whole, end), begin) : pr_slice(NULL, 0);
+}
+
+static void add_between(struct maker *m, size_t begin, size_t end)
+{
+    struct pr_slice fixed = fixed_between(m->text, begin, end);
+    if (fixed.len > 0) {
+        add_part(m, (size_t)(fixed.ptr - m->text.ptr), false);
+        add_part(m, m->at + fixed.len, true);
     }
 }
 
@@ -105,4 +112,27 @@ int pr_mail_template_fill(const struct mail_template *t, size_t max, mail_value_
     }
     pr_buf_fini(&filled);
     return rc;
+}
+
+struct mail_piece pr_mail_piece_make(struct pr_slice text, struct pr_arena *arena)
+{
+    struct pr_slice fixed = text.len < FIXED_MIN ? pr_slice(NULL, 0) : fixed_between(text, 1, text.len - 1);
+    struct pr_buf encoded = {0};
+    if (fixed.len == 0)
+        return (struct mail_piece){.head = text};
+    size_t begin = (size_t)(fixed.ptr - text.ptr);
+    encode(fixed, false, &encoded);
+    return (struct mail_piece){pr_slice_head(text, begin), pr_arena_take(arena, &encoded),
+                               pr_slice_from(text, begin + fixed.len)};
+}
+
+void pr_mail_piece_add(const struct mail_piece *p, struct pr_buf *pending, struct pr_buf *out)
+{
+    pr_buf_add(pending, p->head);
+    if (p->encoded.len == 0)
+        return;
+    encode(pr_buf_slice(pending), false, out);
+    pr_buf_add(out, p->encoded);
+    pr_buf_clear(pending);
+    pr_buf_add(pending, p->tail);
 }

@@ -22,4 +22,12 @@ struct mail_template pr_mail_template_make(struct pr_slice text, bool html, bool
 PR_MUST_USE int pr_mail_template_fill(const struct mail_template *t, size_t max, mail_value_fn find, void *data,
                                       struct pr_buf *out, struct pr_slice *ret_name);
 
+/* A fixed text that may come anywhere in a message. Only its middle is encoded ahead, if it is long enough. */
+struct mail_piece {
+    struct pr_slice head, encoded, tail;
+};
+struct mail_piece pr_mail_piece_make(struct pr_slice text, struct pr_arena *arena);
+/* `pending` is the plain text that follows `out`. The caller adds values to it, and encodes what is left at the end. */
+void pr_mail_piece_add(const struct mail_piece *p, struct pr_buf *pending, struct pr_buf *out);
+
 #endif

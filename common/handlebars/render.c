@@ -1,0 +1,277 @@
+/* Walks a template with its values. The first error stays in the state, and ends every loop. */
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "common/base/alloc.h"
+#include "common/base/scan.h"
+#include "common/handlebars/tree.h"
+
+enum { BYTES_PER_STEP = 256, FORMAT_MAX = 200 };
+
+struct rendering {
+    const struct hb_template *template;
+    const struct hb_input *in;
+    struct pr_buf *out;
+    struct hb_error *error;
+    struct pr_arena arena;
+    size_t steps, bytes;
+    int rc;
+};
+
+struct scope {
+    struct hb_value of[HB_THIS + 1];
+    const struct scope *outer;
+};
+
+static void fail(struct rendering *r, int rc, const struct hb_node *n, const char *problem)
+{
+    if (r->rc != 0)
+        return;
+    r->error->name = rc == PR_ETOOBIG ? PR_SLICE_LIT("") : n->text;
+    pr_handlebars_error(r->template->source, n->text.ptr, r->error, "%.*s%s", HB_QUOTED(r->error->name), problem);
+    r->rc = rc;
+}
+
+/* Counts a step that reads and writes so many bytes. False: the rendering has failed. */
+static bool step(struct rendering *r, const struct hb_node *n, size_t read, size_t written)
+{
+    r->steps += 1 + read / BYTES_PER_STEP;
+    r->bytes += written;
+    if (r->steps > HB_STEPS_MAX)
+        fail(r, PR_ETOOBIG, n, "the template takes too many steps; use shorter lists or fewer nested loops");
+    if (r->bytes > r->in->max_bytes)
+        fail(r, PR_ETOOBIG, n, "the result is too large");
+    return r->rc == 0;
+}
+
+/* ---- values ---- */
+
+static struct hb_value number(size_t n) { return (struct hb_value){HB_NUMBER, .number = (double)n}; }
+static struct hb_value string(struct pr_slice text) { return (struct hb_value){HB_STRING, .text = text}; }
+static struct hb_value boolean(bool b)
+{
+    return (struct hb_value){HB_BOOLEAN, b, pr_slice_str(b ? "true" : "false"), NULL};
+}
+
+static struct hb_value value_of(json_t *j)
+{
+    if (json_is_string(j))
+        return string(pr_slice(json_string_value(j), json_string_length(j)));
+    if (json_is_boolean(j))
+        return boolean(json_is_true(j));
+    if (json_is_number(j))
+        return (struct hb_value){HB_NUMBER, json_number_value(j), .json = j};
+    return (struct hb_value){json_is_array(j) ? HB_LIST : json_is_object(j) ? HB_OBJECT : HB_MISSING, .json = j};
+}
+
+/* JavaScript counts a string in units of UTF-16. */
+static size_t length_of(struct hb_value v)
+{
+    size_t n = json_array_size(v.json);
+    for (size_t i = 0; v.type == HB_STRING && i < v.text.len; i++)
+        n += (unsigned char)v.text.ptr[i] >= 0xf0 ? 2 : (v.text.ptr[i] & 0xc0) != 0x80;
+    return n;
+}
+
+static bool is_true(struct hb_value v)
+{
+    return v.type == HB_STRING ? v.text.len > 0 : v.type == HB_OBJECT || v.number != 0 || json_array_size(v.json) > 0;
+}
+
+/* A number gets the fewest digits that keep its value: 19.99, not 19.989999999999998. */
+static struct pr_slice text_of(struct rendering *r, struct hb_value v)
+{
+    char text[40];
+    if (v.type != HB_NUMBER)
+        return v.text;
+    if (json_is_integer(v.json))
+        return pr_arena_format(&r->arena, "%lld", (long long)json_integer_value(v.json));
+    bool plain = v.number == 0 || (fabs(v.number) >= 1e-6 && fabs(v.number) < 1e21);
+    int digits = 0;
+    do
+        (void)snprintf(text, sizeof text, plain ? "%.*f" : "%.*e", digits++, v.number + 0.0);
+    while (strtod(text, NULL) != v.number);
+    r->steps += (size_t)digits;
+    return pr_arena_dup(&r->arena, pr_slice_str(text));
+}
+
+static struct hb_value member_of(const struct rendering *r, struct hb_value v, struct pr_slice name)
+{
+    uint32_t index;
+    if ((v.type == HB_LIST || v.type == HB_STRING) && pr_slice_eq_str(name, "length"))
+        return number(length_of(v));
+    if (v.type == HB_LIST && pr_parse_u32(name, UINT32_MAX, &index) == 0)
+        return value_of(json_array_get(v.json, index));
+    struct hb_value found = value_of(json_object_getn(v.json, name.ptr, name.len));
+    for (size_t i = 0; v.type == HB_OBJECT && v.json == NULL && found.type == HB_MISSING && i < HB_LAYERS; i++)
+        found = value_of(json_object_getn(r->in->values[i], name.ptr, name.len));
+    return found;
+}
+
+static struct hb_value follow(struct rendering *r, const struct hb_node *path, const struct scope *s)
+{
+    for (size_t i = 0; s != NULL && i < path->number; i++)
+        s = s->outer;
+    struct hb_value v = s == NULL ? value_of(NULL) : s->of[path->origin];
+    for (const struct hb_node *n = path->args; n != NULL && step(r, path, n->text.len + v.text.len, 0); n = n->next)
+        v = member_of(r, v, n->text);
+    if (v.type != HB_MISSING || r->in->on_missing == NULL || path->args == NULL || path->args->next != NULL)
+        return v;
+    struct pr_slice supplied = r->in->on_missing(r->in->data, path->args->text);
+    return supplied.ptr == NULL ? v : string(supplied);
+}
+
+/* ---- helpers ---- */
+
+static struct hb_value evaluate(struct rendering *r, const struct hb_node *n, const struct scope *s);
+
+static struct hb_value call_helper(struct rendering *r, const struct hb_node *n, const struct scope *s)
+{
+    const struct pr_slice prefix = PR_SLICE_LIT("default=");
+    struct hb_value v = evaluate(r, n->args, s);
+    struct pr_slice second = text_of(r, evaluate(r, n->args->next, s));
+    struct pr_buf date = {0};
+    bool empty = v.type == HB_MISSING || (v.type == HB_STRING && v.text.len == 0);
+    if (n->kind == HB_LENGTH)
+        return number(length_of(v));
+    if (n->kind == HB_INSERT)
+        return empty ? string(pr_slice_from(second, pr_slice_starts(second, prefix) ? prefix.len : 0)) : v;
+    if (empty)
+        return v;
+    r->steps += second.len;
+    if (second.len == 0 || second.len > FORMAT_MAX ||
+        !pr_handlebars_date(v, second, text_of(r, evaluate(r, n->args->next->next, s)), &date))
+        fail(r, PR_EINVAL, n,
+             " takes a time like 2027-01-04T09:00:00Z, a format, and optionally an offset like \"-0800\"");
+    return string(pr_arena_take(&r->arena, &date));
+}
+
+static struct hb_value evaluate(struct rendering *r, const struct hb_node *n, const struct scope *s)
+{
+    if (n == NULL || r->rc != 0)
+        return value_of(NULL);
+    struct hb_value v = n->kind == HB_LITERAL ? n->literal
+                        : n->kind == HB_PATH  ? follow(r, n, s)
+                                              : call_helper(r, n, s);
+    (void)step(r, n, v.text.len, 0);
+    return v;
+}
+
+static double number_of(struct hb_value v) { return v.type == HB_NUMBER ? v.number : pr_handlebars_number(v.text); }
+
+/* A spreadsheet has only strings, so 5 equals "5", and "10" is greater than 9. */
+static bool holds(struct rendering *r, const struct hb_node *n, const struct scope *s)
+{
+    struct hb_value a = evaluate(r, n->args, s);
+    if (n->kind == HB_IF || n->kind == HB_UNLESS)
+        return is_true(a) == (n->kind == HB_IF);
+    if (n->kind == HB_AND || n->kind == HB_OR) {
+        for (const struct hb_node *arg = n->args->next; arg != NULL && is_true(a) == (n->kind == HB_AND);
+             arg = arg->next)
+            a = evaluate(r, arg, s);
+        return is_true(a);
+    }
+    struct hb_value b = evaluate(r, n->args->next, s);
+    if (n->kind == HB_GREATER || n->kind == HB_LESS)
+        return n->kind == HB_GREATER ? number_of(a) > number_of(b) : number_of(a) < number_of(b);
+    return (a.type < HB_LIST && b.type < HB_LIST && pr_slice_eq(text_of(r, a), text_of(r, b))) ==
+           (n->kind == HB_EQUALS);
+}
+
+/* ---- output ---- */
+
+static void write_text(struct rendering *r, const struct hb_node *n, struct pr_slice text)
+{
+    static const char *const escapes[256] = {['&'] = "&amp;",   ['<'] = "&lt;",   ['>'] = "&gt;",  ['"'] = "&quot;",
+                                             ['\''] = "&#x27;", ['`'] = "&#x60;", ['='] = "&#x3D;"};
+    size_t start = r->out->len, copied = 0;
+    if (r->in->on_value != NULL)
+        text = r->in->on_value(r->in->data, text);
+    for (size_t i = 0; r->in->html && !n->raw && i < text.len && r->out->len - start <= r->in->max_bytes; i++) {
+        const char *escape = escapes[(unsigned char)text.ptr[i]];
+        if (escape == NULL)
+            continue;
+        pr_buf_append(r->out, text.ptr + copied, i - copied);
+        pr_buf_str(r->out, escape);
+        copied = i + 1;
+    }
+    pr_buf_add(r->out, pr_slice_from(text, copied));
+    (void)step(r, n, 0, r->out->len - start);
+}
+
+static void write_value(struct rendering *r, const struct hb_node *n, struct hb_value v)
+{
+    if (v.type == HB_MISSING && !r->in->allow_missing)
+        fail(r, PR_ENOTFOUND, n->kind == HB_PATH ? n : n->args, " has no value");
+    for (size_t i = 0; r->rc == 0 && i < (v.type == HB_LIST ? json_array_size(v.json) : 1); i++) {
+        struct hb_value one = v.type == HB_LIST ? value_of(json_array_get(v.json, i)) : v;
+        if (one.type >= HB_LIST)
+            fail(r, PR_EINVAL, n, " is an object or a nested list; name one of its fields, or use #each");
+        if (i > 0)
+            write_text(r, n, PR_SLICE_LIT(","));
+        write_text(r, n, text_of(r, one));
+    }
+}
+
+static void render_nodes(struct rendering *r, const struct hb_node *n, const struct scope *s);
+
+static void render_each(struct rendering *r, const struct hb_node *n, const struct scope *s)
+{
+    struct hb_value v = evaluate(r, n->args, s);
+    bool is_root = v.type == HB_OBJECT && v.json == NULL;
+    json_t *all = is_root ? json_object() : json_incref(v.json);
+    for (size_t i = HB_LAYERS; is_root && i-- > 0;)
+        (void)json_object_update(all, (json_t *)(uintptr_t)r->in->values[i]);
+    size_t count = json_array_size(all) + json_object_size(all);
+    void *it = json_object_iter(all);
+    for (size_t i = 0; i < count && r->rc == 0; i++, it = json_object_iter_next(all, it)) {
+        struct hb_value key = it != NULL ? string(pr_slice_str(json_object_iter_key(it))) : number(i);
+        struct hb_value item = value_of(it != NULL ? json_object_iter_value(it) : json_array_get(all, i));
+        const struct scope inner = {{s->of[HB_AT_ROOT], number(i), key, boolean(i == 0), boolean(i + 1 == count), item},
+                                    s};
+        if (step(r, n, key.text.len, 0))
+            render_nodes(r, n->then, &inner);
+    }
+    if (count == 0)
+        render_nodes(r, n->otherwise, s);
+    json_decref(all);
+}
+
+static void render_with(struct rendering *r, const struct hb_node *n, const struct scope *s)
+{
+    struct scope inner = *s;
+    struct hb_value v = inner.of[HB_THIS] = evaluate(r, n->args, s);
+    bool enters = is_true(v) || v.type == HB_NUMBER;
+    if (v.type < HB_LIST || v.type != s->of[HB_THIS].type || v.json != s->of[HB_THIS].json)
+        inner.outer = s;
+    render_nodes(r, enters ? n->then : n->otherwise, enters ? &inner : s);
+}
+
+static void render_nodes(struct rendering *r, const struct hb_node *n, const struct scope *s)
+{
+    for (; n != NULL && step(r, n, 0, n->kind == HB_TEXT ? n->text.len : 0); n = n->next) {
+        if (n->kind == HB_TEXT && r->in->on_text != NULL)
+            r->in->on_text(r->in->data, n->number, n->text);
+        else if (n->kind == HB_TEXT)
+            pr_buf_add(r->out, n->text);
+        else if (n->kind == HB_EACH)
+            render_each(r, n, s);
+        else if (n->kind == HB_WITH)
+            render_with(r, n, s);
+        else if (n->kind < HB_LENGTH)
+            render_nodes(r, holds(r, n, s) ? n->then : n->otherwise, s);
+        else
+            write_value(r, n, evaluate(r, n, s));
+    }
+}
+
+int pr_handlebars_render(const struct hb_template *t, const struct hb_input *in, struct pr_buf *out,
+                         struct hb_error *reterr)
+{
+    const struct scope root = {.of = {[HB_AT_ROOT].type = HB_OBJECT, [HB_THIS].type = HB_OBJECT}};
+    struct rendering r = {.template = t, .in = in, .out = out, .error = reterr};
+    render_nodes(&r, t->first, &root);
+    pr_arena_fini(&r.arena);
+    return r.rc;
+}
