@@ -14,7 +14,7 @@
 {CLI_DOMAIN, "tenant", "also create these sending domains, separated by commas"},
 {CLI_OLDER_THAN, "dkim", "rotate only if the key is at least this old, like 180d"},
 {CLI_TENANT, "domain", "tenant that owns or claims the domain"},
-{CLI_TENANT, "credential,webhook,erasure", "only those of this tenant"},
+{CLI_TENANT, "credential,webhook,template,erasure", "only those of this tenant"},
 {CLI_TENANT, "suppress", "tenant that the entries apply to (default: all)"},
 {CLI_ALL, "help", "list all commands"},
 {CLI_FOR, "suppress", "how long the entries last, or ever (the default depends on the cause)"},

@@ -75,6 +75,7 @@ TABLES = [
         ("Body of a request to the admin API", ("common/http/server.c", "BODY_MAX*"), "413", ""),
     ]),
     ("Tenants and their objects", [
+        ("Templates of a tenant", ("scheduler/api/customers/request.h", "TENANT_TEMPLATES_MAX"), "409 `too_many`", ""),
         ("Sending domains; credentials of a tenant", [("scheduler/api/customers/request.h", "TENANT_DOMAINS_MAX"),
                                                       ("scheduler/api/customers/request.h", "TENANT_CREDENTIALS_MAX")], "409 `too_many`", ""),
         ("Domains, credentials or webhooks in one request", ("scheduler/api/customers/request.h", "REQUEST_LIST_MAX"), "400",

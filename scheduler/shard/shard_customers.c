@@ -102,7 +102,8 @@ static void watch(struct shard *s)
 
 static bool may_know(enum wire_role role, uint32_t kind)
 {
-    return kind == CUST_TENANT || kind == CUST_DOMAIN || (kind == CUST_CREDENTIAL && role == WIRE_ROLE_INGRESS);
+    return kind == CUST_TENANT || kind == CUST_DOMAIN ||
+           ((kind == CUST_CREDENTIAL || kind == CUST_TEMPLATE) && role == WIRE_ROLE_INGRESS);
 }
 
 static void prepare_keys(struct shard *s, enum wire_role role, struct cust_object *o)

@@ -16,7 +16,7 @@ enum { ENTRIES_AT_ONCE = 5 };
 
 #define EXAMPLE "begin the file with the lines \"set: NAME\" and \"tenants:\""
 
-static const char *const lists[] = {"domains", "credentials", "webhooks"};
+static const char *const lists[] = {"domains", "credentials", "webhooks", "templates"};
 
 static const struct conf_node *member(const struct conf_node *map, struct pr_slice key)
 {
@@ -66,7 +66,7 @@ static json_t *to_json(struct apply_file *f, const struct conf_node *n)
 }
 
 /* Returns whether a list goes on after this part. */
-static bool add_request(struct apply_file *f, const struct conf_node *node, json_t *whole, size_t first)
+static bool add_request(struct apply_file *f, const struct conf_node *node, json_t *whole, size_t first, size_t count)
 {
     json_t *body = json_copy(whole);
     bool more = false;
@@ -75,10 +75,10 @@ static bool add_request(struct apply_file *f, const struct conf_node *node, json
         if (!json_is_array(all))
             continue;
         json_t *part = json_array();
-        for (size_t i = first; i < json_array_size(all) && i < first + ENTRIES_AT_ONCE; i++)
+        for (size_t i = first; i < json_array_size(all) && i < first + count; i++)
             (void)json_array_append(part, json_array_get(all, i));
         (void)json_object_set_new(body, lists[k], part);
-        more = more || json_array_size(all) > first + ENTRIES_AT_ONCE;
+        more = more || json_array_size(all) > first + count;
     }
     (void)json_object_set_new(body, "applied_by", json_string(f->set));
     PR_ARRAY_GROW(f->requests, f->n, f->cap, 64);
@@ -90,11 +90,12 @@ static bool add_request(struct apply_file *f, const struct conf_node *node, json
 static void read_tenant(struct apply_file *f, const struct conf_node *node)
 {
     json_t *whole = to_json(f, node);
+    size_t count = json_object_get(whole, "templates") != NULL ? 1 : ENTRIES_AT_ONCE; /* two may not fit in a commit */
     if (json_string_length(json_object_get(whole, "name")) == 0)
         conf_error(&f->report, node->mark, "write \"- name: NAME\"", "a tenant needs a name");
     else
-        for (size_t first = 0; add_request(f, node, whole, first);)
-            first += ENTRIES_AT_ONCE;
+        for (size_t first = 0; add_request(f, node, whole, first, count);)
+            first += count;
     json_decref(whole);
 }
 
@@ -123,7 +124,8 @@ static void read_root(struct apply_file *f, const struct conf_node *root)
     }
     for (const struct conf_node *n = root->first; n != NULL; n = n->next)
         if (n != tenants && !pr_slice_eq_str(n->key, "set"))
-            conf_error(&f->report, n->key_mark, "domains, credentials and webhooks belong below their tenant",
+            conf_error(&f->report, n->key_mark,
+                       "domains, credentials, webhooks and templates belong below their tenant",
                        "unknown key \"%.*s\"; expected set and tenants", PR_SLICE_ARG(n->key));
     read_set(f, root);
     /* A file that was cut short must not empty the set. */

@@ -9,7 +9,7 @@ void cli_customer_path(enum cust_kind kind, const char *name, struct pr_buf *out
 {
     struct pr_slice label = {NULL, 0};
     struct pr_slice first = pr_slice_str(name);
-    if (kind == CUST_CREDENTIAL || kind == CUST_WEBHOOK)
+    if (cust_has_label(kind))
         first = pr_slice_cut(first, '/', &label);
     pr_buf_printf(out, "/api/v1/%ss/", pr_cust_kind_names[kind]);
     pr_percent_encode(first, out);

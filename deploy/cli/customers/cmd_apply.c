@@ -143,11 +143,23 @@ static int plan_strangers(struct apply *a, enum cust_kind kind, const char *tena
     return code;
 }
 
+/* Schedulers before 0.6.0 have no templates. */
+static enum cust_kind count_kinds(struct apply *a)
+{
+    json_t *page = NULL, *error = NULL;
+    (void)cli_customers_send(&a->to, "GET", "/api/v1/templates?limit=1", NULL, &page, &error);
+    enum cust_kind n = error != NULL ? CUST_TEMPLATE : CUST_KIND_NR;
+    json_decref(page);
+    json_decref(error);
+    return n;
+}
+
 static int plan_deletions(struct apply *a)
 {
     json_t *tenants = json_array();
     int code = plan_leavers(a, CUST_TENANT, tenants);
-    for (enum cust_kind kind = CUST_DOMAIN; code == CLI_OK && kind < CUST_TEMPLATE; kind++) {
+    enum cust_kind end = code == CLI_OK ? count_kinds(a) : CUST_DOMAIN;
+    for (enum cust_kind kind = CUST_DOMAIN; code == CLI_OK && kind < end; kind++) {
         code = plan_leavers(a, kind, a->deletions);
         for (size_t i = 0; code == CLI_OK && i < json_array_size(tenants); i++)
             code = plan_strangers(a, kind, cli_api_str(json_array_get(tenants, i), "name"), true);

@@ -1,4 +1,4 @@
-/* cmd_objects.c - tenant, domain, credential and webhook with list, show, add, set, move, verify, rotate and delete. */
+/* cmd_objects.c - tenants and their objects: list, show, add, set, move, verify, rotate and delete. */
 #include <string.h>
 
 #include "common/base/scan.h"
@@ -97,22 +97,22 @@ static int send_body(struct act *a, const char *method)
     return cli_customer_print(a->c, a->kind, a->answer);
 }
 
-static int add_secret(struct act *a, const char *field, const char *path)
+static int add_file(struct act *a, const char *field, const char *path)
 {
     struct pr_buf text = {0};
     struct pr_text_fault fault;
-    int err = cli_read_file(path, CONF_VALUE_FILE_MAX, &text, NULL);
+    int err = cli_read_file(path, a->kind == CUST_TEMPLATE ? 4 * CUST_TEMPLATE_MAX : CONF_VALUE_FILE_MAX, &text, NULL);
     int code = CLI_OK;
     if (err != 0)
         code = cli_fail(CLI_FAILED, "cannot read %s: %s", path, strerrordesc_np(err));
     else if (pr_text_open_buf(&text, &fault) != 0 || pr_text_check_utf8(pr_buf_slice(&text), &fault) != 0)
-        code =
-            cli_fail(CLI_USAGE, "%s is not a text file%s", path, a->kind == CUST_DOMAIN ? ": a key must be PEM" : "");
-    struct pr_slice secret = pr_text_trim(pr_buf_slice(&text));
-    if (code == CLI_OK && secret.len == 0)
+        code = cli_fail(CLI_USAGE, "%s is not a text file%s", path,
+                        a->kind == CUST_DOMAIN ? ": a key must be PEM" : ": save it as UTF-8");
+    struct pr_slice content = a->kind == CUST_TEMPLATE ? pr_buf_slice(&text) : pr_text_trim(pr_buf_slice(&text));
+    if (code == CLI_OK && content.len == 0)
         code = cli_fail(CLI_USAGE, "%s is empty", path);
     if (code == CLI_OK)
-        (void)json_object_set_new(a->body, field, json_stringn(secret.ptr, secret.len));
+        (void)json_object_set_new(a->body, field, json_stringn(content.ptr, content.len));
     pr_buf_wipe(&text);
     return code;
 }
@@ -121,6 +121,7 @@ static int add_secret(struct act *a, const char *field, const char *path)
 static int add_settings(struct act *a)
 {
     static const char *const from_files[] = {"basic_auth", "token"};
+    static const char *const bodies[] = {"text", "html"};
     int code = CLI_OK;
     for (unsigned i = 1; code == CLI_OK && i < a->c->n_args; i++)
         code = cli_customer_setting(a->c->args[i], a->body);
@@ -130,10 +131,17 @@ static int add_settings(struct act *a)
             code = cli_fail(CLI_USAGE, "other users can read a command line: write %s=@FILE, or @- for standard input",
                             from_files[i]);
         else if (given != NULL)
-            code = add_secret(a, from_files[i], given + 1);
+            code = add_file(a, from_files[i], given + 1);
+    }
+    for (size_t i = 0; code == CLI_OK && a->kind == CUST_TEMPLATE && i < PR_ARRAY_LEN(bodies); i++) {
+        const char *given = cli_api_str(a->body, bodies[i]);
+        if (given[0] == '@')
+            code = add_file(a, bodies[i], given + 1);
+        else if (given[0] != '\0') /* or a forgotten @ would mail the name of the file */
+            code = cli_fail(CLI_USAGE, "write %s=@FILE, or @- for standard input", bodies[i]);
     }
     const char *field = a->kind == CUST_DOMAIN ? "private_key" : "secret";
-    return code == CLI_OK && cli_has(a->c, CLI_FILE) ? add_secret(a, field, a->c->values[CLI_FILE]) : code;
+    return code == CLI_OK && cli_has(a->c, CLI_FILE) ? add_file(a, field, a->c->values[CLI_FILE]) : code;
 }
 
 /* Takes the value, which is NULL if the option is not UTF-8. */
@@ -150,12 +158,14 @@ static int add(struct act *a)
     const char *const *values = a->c->values;
     struct pr_slice label = {NULL, 0};
     struct pr_slice name = pr_buf_slice(&a->name);
-    bool by_label = a->kind == CUST_CREDENTIAL || a->kind == CUST_WEBHOOK;
+    bool by_label = cust_has_label(a->kind);
     if (by_label)
         name = pr_slice_cut(name, '/', &label);
     (void)json_object_set_new(a->body, by_label ? "tenant" : "name", json_stringn(name.ptr, name.len));
     if (label.ptr != NULL)
         (void)json_object_set_new(a->body, "label", json_stringn(label.ptr, label.len));
+    else if (a->kind == CUST_TEMPLATE)
+        return cli_fail(CLI_USAGE, "name it TENANT/LABEL, or default/LABEL for mail without a tenant");
     if (a->kind == CUST_DOMAIN && !cli_has(a->c, CLI_TENANT))
         return cli_fail(CLI_USAGE, "--tenant is required");
     if (!set_by_option(a, CLI_TENANT, "tenant", json_string(values[CLI_TENANT])) ||
@@ -219,7 +229,8 @@ static int confirm(const struct act *a, const json_t *changes)
         return CLI_OK;
     const json_t *mail = json_object_get(a->answer, "mail");
     if (others > 0)
-        pr_buf_printf(&question, "delete the tenant with its domains, credentials and webhooks (%zu)", others);
+        pr_buf_printf(&question, "delete the tenant with its domains, credentials, webhooks and templates (%zu)",
+                      others);
     else
         pr_buf_str(&question, "delete the domain with its keys");
     if (cli_api_num(mail, "messages") > 0)

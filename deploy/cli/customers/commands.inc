@@ -1,4 +1,4 @@
-/* commands.inc - the rows of commands.c for tenants, sending domains, credentials and webhooks. */
+/* commands.inc - the rows of commands.c for tenants, sending domains, credentials, webhooks and templates. */
 #define OF_TENANT LISTING, CLI_TENANT
 #define TENANT_FIELDS \
     "The fields are connections=5, rate=100/min, quota=50000/d, quota_reserve=10%, " \
@@ -15,6 +15,8 @@
     "batch_events=100, and basic_auth=@FILE (with USER:PASSWORD) or token=@FILE. An empty value " \
     "resets a field. --file\n" \
     "supplies your own secret; - is standard input.\n"
+#define TEMPLATE_FIELDS \
+    "The fields are subject=TEXT, html=@FILE and text=@FILE, each in Handlebars. An empty value resets a field.\n"
     {"app", "add", "KIND [NAME]", 1, 2,
      TAKES(CLI_DOMAIN, CLI_HOSTNAME, CLI_TLS_CERT, CLI_TLS_KEY, CLI_HTTP_API, CLI_SUBMISSION, CLI_UNSUBSCRIBE,
            CLI_LISTEN, CLI_DATA_DIR, CLI_USER),
@@ -48,7 +50,7 @@
      "name can be used again.\n"
      "Without --mail the mail bounces if customers.purge_deleted is at_once; otherwise mail and data stay.\n"
      "--dry-run counts the mail. A tenant that is also in the configuration keeps its mail and data.\n"
-     "Exit code 4: it still has domains, credentials or webhooks, and --cascade is not given.\n"},
+     "Exit code 4: it still has domains, credentials, webhooks or templates, and --cascade is not given.\n"},
     {"domain", "list", "[PREFIX]", 0, 1, TAKES(OF_TENANT), CLI_CUSTOMERS, cli_cmd_customer_list,
      "list sending domains and their states", NULL},
     {"domain", "show", "SENDING-DOMAIN", 1, 1, TAKES(CLI_WATCH, CLI_TENANT), CLI_CUSTOMERS, cli_cmd_customer_show,
@@ -109,11 +111,22 @@
      "Requests are signed with both secrets until `postrider webhook set WEBHOOK previous_secret=`.\n"},
     {"webhook", "delete", "WEBHOOK", 1, 1, TAKES(WISHES), CLI_CUSTOMERS, cli_cmd_customer_delete, "delete a webhook",
      NULL},
+    {"template", "list", "[PREFIX]", 0, 1, TAKES(OF_TENANT), CLI_CUSTOMERS, cli_cmd_customer_list,
+     "list stored templates", "-o json and -o yaml include their texts.\n"},
+    {"template", "show", "TEMPLATE", 1, 1, NULL, CLI_CUSTOMERS, cli_cmd_customer_show, "show a stored template",
+     "TEMPLATE is TENANT/LABEL. -o json and -o yaml include its texts.\n"},
+    {"template", "add", "TENANT/LABEL FIELD=VALUE...", 2, ANY_ARGS, TAKES(WISHES), CLI_CUSTOMERS, cli_cmd_customer_add,
+     "store a template for the HTTP API",
+     "Requests name it by its label. Mail without a tenant uses those of the tenant `default`.\n" TEMPLATE_FIELDS},
+    {"template", "set", "TEMPLATE FIELD=VALUE...", 2, ANY_ARGS, TAKES(WISHES), CLI_CUSTOMERS, cli_cmd_customer_set,
+     "change a stored template", "Queued mail stays as it is.\n" TEMPLATE_FIELDS},
+    {"template", "delete", "TEMPLATE", 1, 1, TAKES(WISHES), CLI_CUSTOMERS, cli_cmd_customer_delete,
+     "delete a stored template", NULL},
     {"apply", NULL, "", 0, 0, TAKES(WISHES, CLI_FILE, CLI_YES, CLI_PRUNE, CLI_TAKE_OVER), CLI_CUSTOMERS,
      cli_cmd_apply, "make tenants and their objects match a file (-f FILE)",
      "The file is YAML or JSON with `set` (a unique name) and `tenants`, each with its fields, "
-     "domains, credentials and\n"
-     "webhooks; - is standard input. The whole file is checked before anything changes. Objects "
+     "domains, credentials, webhooks\n"
+     "and templates; - is standard input. The whole file is checked before anything changes. Objects "
      "that this set created and the\n"
      "file no longer names are deleted, after confirmation or with --yes. --dry-run shows the difference.\n"
      "Exit code 2: errors in the file, 4: it conflicts with the cluster, 7: it stopped midway, so run it again.\n"},

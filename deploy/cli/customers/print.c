@@ -42,6 +42,15 @@ static void add_value(json_t *value, struct pr_buf *out)
         pr_buf_char(out, '-');
 }
 
+/* A template's bodies are shown by their size. */
+static void add_field(const char *name, json_t *value, struct pr_buf *out)
+{
+    if (json_is_string(value) && (strcmp(name, "text") == 0 || strcmp(name, "html") == 0))
+        pr_buf_printf(out, "%zu bytes", json_string_length(value));
+    else
+        add_value(value, out);
+}
+
 /* ---- lists ---- */
 
 static void add_id(const json_t *o, struct cli_table *t)
@@ -54,13 +63,14 @@ static void add_row(enum cust_kind kind, const json_t *o, struct cli_table *t)
     static const char *const fields[CUST_KIND_NR][COLUMNS] = {{"connections", "rate", "quota", "pools"},
                                                               {"tenant", "state", "return_path"},
                                                               {"id", "may_send", "may_manage", "class"},
-                                                              {"url", "kinds", "paused"}};
+                                                              {"url", "kinds", "paused"},
+                                                              {"subject", "text", "html"}};
     struct pr_buf text = {0};
     cli_customer_title(kind, o, &text);
     cli_table_cell(t, "%s", pr_buf_cstr(&text));
     for (size_t i = 0; i < COLUMNS && fields[kind][i] != NULL; i++) {
         pr_buf_clear(&text);
-        add_value(json_object_get(o, fields[kind][i]), &text);
+        add_field(fields[kind][i], json_object_get(o, fields[kind][i]), &text);
         cli_table_cell(t, "%s", pr_buf_cstr(&text));
     }
     pr_buf_fini(&text);
@@ -94,7 +104,8 @@ int cli_customers_print(const struct cli *c, enum cust_kind kind, const json_t *
         {"NAME", ">CONNECTIONS", "RATE", "QUOTA", "POOLS", "ORIGIN", "STATE", "ID"},
         {"NAME", "TENANT", "STATE", "RETURN-PATH", "ORIGIN"},
         {"NAME", "ID", "MAY-SEND", "MAY-MANAGE", "CLASS", "ORIGIN"},
-        {"NAME", "URL", "KINDS", "PAUSED", "ORIGIN"}};
+        {"NAME", "URL", "KINDS", "PAUSED", "ORIGIN"},
+        {"NAME", "SUBJECT", ">TEXT", ">HTML", "ORIGIN"}};
     struct pr_buf out = {0};
     struct cli_table t;
     static const char *const of_deleted[] = {"NAME", "ID", "STEP", "MAIL", ">QUEUED", NULL};
@@ -177,7 +188,7 @@ static void add_object(enum cust_kind kind, const json_t *o, struct pr_buf *out)
         "quota_reserve", "intake_rate", "monthly_quota", "queue_messages", "queue_size",  "lifetimes",    "pools",
         "state",         "return_path", "may_send",      "may_manage",     "class",       "classes",      "may_set",
         "protections",   "url",         "kinds",         "paused",         "format",      "batch_events", "public_key",
-        "applied_by",    "defined_in",  "shadowed_by",   "claim"};
+        "subject",       "text",        "html",          "applied_by",     "defined_in",  "shadowed_by",  "claim"};
     const json_t *keys = json_object_get(o, "keys");
     pr_buf_printf(out, "%s%s ", out->len > 0 ? "\n" : "", pr_cust_kind_names[kind]);
     cli_customer_title(kind, o, out);
@@ -187,7 +198,7 @@ static void add_object(enum cust_kind kind, const json_t *o, struct pr_buf *out)
         if (value == NULL || json_is_null(value))
             continue;
         pr_buf_printf(out, "  %-15s", shown[i]);
-        add_value(value, out);
+        add_field(shown[i], value, out);
         pr_buf_str(out, strcmp(shown[i], "secret") == 0 ? "  (shown only now)\n" : "\n");
     }
     for (size_t i = 0; i < json_array_size(keys); i++)
@@ -257,9 +268,9 @@ void cli_change_text(const json_t *change, bool done, struct pr_buf *out)
     pr_buf_char(out, '\n');
     for (void *it = json_object_iter(fields); it != NULL; it = json_object_iter_next(fields, it)) {
         pr_buf_printf(out, "  %s: ", json_object_iter_key(it));
-        add_value(json_object_get(json_object_iter_value(it), "old"), out);
+        add_field(json_object_iter_key(it), json_object_get(json_object_iter_value(it), "old"), out);
         pr_buf_str(out, " -> ");
-        add_value(json_object_get(json_object_iter_value(it), "new"), out);
+        add_field(json_object_iter_key(it), json_object_get(json_object_iter_value(it), "new"), out);
         pr_buf_char(out, '\n');
     }
     const json_t *mail = json_object_get(change, "mail");

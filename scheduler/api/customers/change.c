@@ -8,6 +8,7 @@
 #include "common/customers/plan.h"
 #include "common/http/workers.h"
 #include "common/sys/clock.h"
+#include "common/wire/version.h"
 #include "scheduler/api/customers/life.h"
 #include "scheduler/api/customers/ownership.h"
 #include "scheduler/api/customers/reply.h"
@@ -58,7 +59,9 @@ static int look_up(struct change *x, struct request_item *item)
 
 static int count_held(struct change *x, enum cust_kind kind, size_t *ret)
 {
-    struct cust_query query = {.kind = kind, .tenant = sched_request_tenant(&x->q), .limit = COUNT_PAGE};
+    struct cust_query query = {.kind = kind,
+                               .tenant = sched_request_tenant(&x->q),
+                               .limit = kind == CUST_TEMPLATE ? TEMPLATES_PER_PAGE : COUNT_PAGE};
     struct cust_page page = {.more = true};
     int rc = 0;
     while (rc == 0 && page.more) {
@@ -90,7 +93,8 @@ static int look_up_all(struct change *x)
     if (rc != 0 && rc != PR_ENOTFOUND)
         return rc;
     q->tenant_stored = rc == 0;
-    q->tenant_in_file = sched_in_file_find(&x->call.file, CUST_TENANT, name, &tenant) != NULL;
+    q->tenant_in_file =
+        sched_in_file_find(&x->call.file, CUST_TENANT, name, &tenant) != NULL || pr_slice_eq_str(name, RESERVED_TENANT);
     for (unsigned kind = CUST_DOMAIN; kind < CUST_KIND_NR; kind++)
         if (grows[kind])
             PR_TRY(count_held(x, (enum cust_kind)kind, &q->held[kind]));
@@ -175,6 +179,8 @@ static int prepare(struct change *x, size_t i, struct cust_change *ret)
         (w->format != CUST_FORMAT_POSTRIDER || w->authorization.bytes.len > 0 || w->batch_events != 0) &&
         !sched_customers_facts(x->call.node->customers).has_service)
         return PR_EVERSION;
+    if (item->after.kind == CUST_TEMPLATE && !sched_node_may_use(x->call.node, WIRE_LEVEL_OUTCOMES))
+        return PR_EVERSION;
     if (item->needs_secret)
         PR_TRY(make_secret(&item->after, &x->q.arena, &x->secrets[i]));
     if (item->action != REQUEST_KEEP)
@@ -192,7 +198,7 @@ static int commit(struct change *x)
     x->secrets = pr_arena_alloc(&x->q.arena, x->q.n * sizeof *x->secrets);
     for (size_t i = 0; i < x->q.n; i++)
         PR_TRY(prepare(x, i, &changes[i]));
-    if (x->q.tenant_in_file)
+    if (x->q.tenant_in_file && !pr_slice_eq_str(sched_request_tenant(&x->q), RESERVED_TENANT))
         PR_TRY(sched_tenant_store_tenure(&x->call, sched_request_tenant(&x->q)));
     PR_TRY(sched_ownership_commit(x->call.node, &x->q, changes, &outcome));
     if (outcome.verdict != CUST_DONE)

@@ -8,8 +8,10 @@
 #include "common/conf/consumers.h"
 #include "common/conf/parse/value.h"
 #include "common/customers/rights.h"
+#include "common/handlebars/handlebars.h"
 #include "common/mail/heard.h"
 #include "common/mail/protections.h"
+#include "common/mail/text.h"
 #include "scheduler/events/webhook_request.h"
 #include "scheduler/events/webhooks/guard.h"
 
@@ -17,6 +19,7 @@ enum {
     QUOTED_MAX = 64,
     HOUR_MS = 3600000,
     CONNECTIONS_MAX = 10000,
+    SUBJECT_MAX = 10000,
     SECRET_MIN = 16,
     SECRET_MAX = 1024,
     BATCH_EVENTS_MAX = 1000
@@ -535,6 +538,49 @@ static bool read_previous_secret(const struct given *g, struct cust_object *o)
     return read_any_secret(g, &o->as_webhook.previous_secret);
 }
 
+/* ---- templates ---- */
+
+static bool read_handlebars(const struct given *g, struct pr_slice *ret)
+{
+    struct pr_arena arena = {0};
+    struct hb_template unused;
+    struct hb_error error;
+    if (!sched_field_text(g->r, g->value, g->field, ret))
+        return false;
+    if (pr_slice_find(*ret, '\0') != SIZE_MAX)
+        return BAD(g, "it contains a NUL: save the text as UTF-8");
+    if (pr_slice_find_slice(*ret, PR_SLICE_LIT("<%body%>")) != SIZE_MAX)
+        return BAD(g, "SendGrid's legacy templates are not supported: replace <%%body%%> with a value like {{{body}}}");
+    int rc = pr_handlebars_parse(*ret, &arena, &unused, &error);
+    pr_arena_fini(&arena);
+    return rc == 0 || BAD(g, "%s", error.text);
+}
+
+static bool read_subject(const struct given *g, struct cust_object *o)
+{
+    struct pr_slice *subject = &o->as_template.subject;
+    return read_handlebars(g, subject) && ((subject->len <= SUBJECT_MAX && pr_mail_text_valid(*subject)) ||
+                                           BAD(g, "it must be one line of at most %d bytes", SUBJECT_MAX));
+}
+
+static bool read_text(const struct given *g, struct cust_object *o) { return read_handlebars(g, &o->as_template.text); }
+static bool read_html(const struct given *g, struct cust_object *o) { return read_handlebars(g, &o->as_template.html); }
+
+static void write_subject(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    pr_json(out, J_OR_NULL(o->as_template.subject.len > 0, J_SLICE(key, o->as_template.subject)));
+}
+
+static void write_text(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    pr_json(out, J_OR_NULL(o->as_template.text.len > 0, J_SLICE(key, o->as_template.text)));
+}
+
+static void write_html(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    pr_json(out, J_OR_NULL(o->as_template.html.len > 0, J_SLICE(key, o->as_template.html)));
+}
+
 /* ---- all ---- */
 
 static const struct field {
@@ -567,6 +613,9 @@ static const struct field {
     {CUST_WEBHOOK, "resend", read_resend, NULL},
     {CUST_WEBHOOK, "secret", read_secret, NULL},
     {CUST_WEBHOOK, "previous_secret", read_previous_secret, NULL},
+    {CUST_TEMPLATE, "subject", read_subject, write_subject},
+    {CUST_TEMPLATE, "text", read_text, write_text},
+    {CUST_TEMPLATE, "html", read_html, write_html},
 };
 
 void sched_fields_names(enum cust_kind kind, bool whole, struct pr_buf *out)

@@ -140,7 +140,7 @@ size_t sched_in_file_end(struct in_file *f, enum cust_kind kind)
         return c->ingress.auth.n_logins + count_tokens(f);
     if (kind == CUST_TENANT)
         return c->n_tenants;
-    return kind == CUST_DOMAIN ? c->dkim.n_keys : c->events.n_consumers;
+    return kind == CUST_DOMAIN ? c->dkim.n_keys : kind == CUST_WEBHOOK ? c->events.n_consumers : 0;
 }
 
 static bool fits(struct pr_slice wanted, struct pr_slice tenant)
@@ -190,7 +190,7 @@ const char *sched_in_file_find(struct in_file *f, enum cust_kind kind, struct pr
         const struct pr_conf_dkim_key *key = first_key(f, name);
         return key == NULL ? NULL : of_key(f, key, ret);
     }
-    for (size_t i = 0; i < c->events.n_consumers; i++)
+    for (size_t i = 0; kind == CUST_WEBHOOK && i < c->events.n_consumers; i++)
         if (pr_slice_eq(name, pr_slice_str(c->events.consumers[i].name)))
             return of_consumer(f, &c->events.consumers[i], ret);
     return NULL;

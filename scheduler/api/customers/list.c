@@ -33,7 +33,7 @@ static bool read_query(const struct pr_http_request *req, struct listing *l, str
     uint32_t n = LIMIT_USUAL;
     if (limit != NULL && (pr_parse_u32(pr_slice_str(limit), LIMIT_MAX, &n) != 0 || n == 0))
         return sched_customer_refuse(f, CUSTOMER_BAD("", "limit"), "it must be a number from 1 to %d", LIMIT_MAX);
-    l->query.limit = n;
+    l->query.limit = l->query.kind == CUST_TEMPLATE ? PR_MIN(n, (uint32_t)TEMPLATES_PER_PAGE) : n;
     if (pr_slice_starts(cursor, PR_SLICE_LIT("s")) && cursor.len <= 1 + CUST_NAME_MAX) {
         l->query.after = pr_slice_from(cursor, 1);
         l->in_file = UINT64_MAX;

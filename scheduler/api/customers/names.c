@@ -41,7 +41,7 @@ static const char *joined(struct pr_slice tenant, struct pr_slice label, struct 
 void sched_customer_name_by_label(struct customer_name *n, struct pr_arena *arena)
 {
     char id[CUST_ID_LEN];
-    if (n->kind == CUST_WEBHOOK) {
+    if (n->kind != CUST_CREDENTIAL) {
         n->name = pr_slice_str(joined(n->tenant, n->label, arena));
         return;
     }
@@ -70,7 +70,7 @@ const char *sched_customer_name_parse(enum cust_kind kind, struct pr_slice text,
 
 struct pr_slice sched_customer_label(const struct cust_object *o)
 {
-    if (o->kind == CUST_WEBHOOK)
+    if (o->kind == CUST_WEBHOOK || o->kind == CUST_TEMPLATE)
         return pr_slice_from(o->name, pr_slice_find(o->name, '/') + 1);
     return o->kind == CUST_CREDENTIAL ? o->as_credential.label : PR_SLICE_LIT("");
 }

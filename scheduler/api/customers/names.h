@@ -8,6 +8,11 @@
 #include "common/customers/objects.h"
 
 #define CUSTOMER_LABEL_DEFAULT "default"
+/* The tenant of all mail that names none. It can have only templates: a credential would open that mail to a customer.
+ */
+#define RESERVED_TENANT "default"
+
+enum { TEMPLATES_PER_PAGE = 25 }; /* they are large */
 
 /* As in paths and in the answers of lists. */
 extern const char *const sched_customer_plurals[CUST_KIND_NR];
@@ -23,7 +28,7 @@ struct customer_name {
 const char *sched_customer_word_problem(struct pr_slice text);
 /* Converts to lower case and A-labels. */
 const char *sched_customer_domain_name(struct pr_slice text, struct pr_arena *arena, struct pr_slice *ret);
-/* Sets the name of a credential or webhook from its tenant and label. */
+/* Sets the name of a credential, webhook or template from its tenant and label. */
 void sched_customer_name_by_label(struct customer_name *n, struct pr_arena *arena);
 /* From the end of a path: a tenant, a domain, a credential's ID, or TENANT/LABEL. */
 const char *sched_customer_name_parse(enum cust_kind kind, struct pr_slice text, struct pr_arena *arena,

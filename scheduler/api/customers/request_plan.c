@@ -10,8 +10,8 @@
 #define CONFLICT(q, item, code, field, ...)                                                                            \
     sched_customer_refuse(&(q)->fault, (struct customer_blame){409, (code), (item)->at, (field)}, __VA_ARGS__)
 
-const size_t sched_customer_most[CUST_KIND_NR] = {1, TENANT_DOMAINS_MAX, TENANT_CREDENTIALS_MAX,
-                                                  WEBHOOKS_OF_TENANT_MAX};
+const size_t sched_customer_most[CUST_KIND_NR] = {1, TENANT_DOMAINS_MAX, TENANT_CREDENTIALS_MAX, WEBHOOKS_OF_TENANT_MAX,
+                                                  TENANT_TEMPLATES_MAX};
 
 bool sched_request_revision_holds(uint64_t revision, const struct cust_object *stored, struct customer_fault *fault)
 {
@@ -73,7 +73,9 @@ static bool refuse_existing(struct customer_request *q, const struct request_ite
     return CONFLICT(q, item, "exists", name_field(item),
                     "%s %s already exists. If an earlier attempt got no response, repeat it as PUT /api/v1/%s/%s%s",
                     pr_cust_kind_names[kind], title, sched_customer_plurals[kind], title,
-                    kind == CUST_DOMAIN ? "" : ", with \"new_secret\": true for each secret that you lack");
+                    kind == CUST_DOMAIN || kind == CUST_TEMPLATE
+                        ? ""
+                        : ", with \"new_secret\": true for each secret that you lack");
 }
 
 static bool may_change(struct customer_request *q, const struct request_item *item)
@@ -133,6 +135,16 @@ static bool plan_domain(struct customer_request *q, struct request_item *item)
         return CONFLICT(q, item, "fixed", "return_path", "it is %.*s; to change it, delete the domain and add it again",
                         PR_SLICE_ARG(path));
     return true;
+}
+
+static bool plan_template(struct customer_request *q, const struct request_item *item)
+{
+    const struct cust_template *t = &item->after.as_template;
+    if (t->subject.len + t->text.len + t->html.len > CUST_TEMPLATE_MAX)
+        return sched_customer_refuse(&q->fault, CUSTOMER_BAD(item->at, t->html.len > t->text.len ? "html" : "text"),
+                                     "a template may have %d KiB in all", CUST_TEMPLATE_MAX >> 10);
+    return pr_slice_strip(t->text).len + pr_slice_strip(t->html).len > 0 ||
+           sched_customer_refuse(&q->fault, CUSTOMER_BAD(item->at, "html"), "a template needs html, text or both");
 }
 
 static bool fill(struct customer_request *q, struct request_item *item)
@@ -198,6 +210,8 @@ static bool plan_item(struct customer_request *q, struct request_item *item)
     if (!(item->stored && !item->moves ? may_change(q, item) : may_create(q, item)))
         return false;
     if (item->named.kind == CUST_DOMAIN && !plan_domain(q, item))
+        return false;
+    if (item->named.kind == CUST_TEMPLATE && !plan_template(q, item))
         return false;
     if (item->named.kind == CUST_WEBHOOK && !item->stored && !pr_config_events_on(q->config))
         return CONFLICT(q, item, "no_event_log", NULL,

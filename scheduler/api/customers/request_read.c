@@ -7,9 +7,6 @@
 
 #define BAD(q, item, field, ...) sched_customer_refuse(&(q)->fault, CUSTOMER_BAD((item)->at, (field)), __VA_ARGS__)
 
-/* The tenant of all mail that names none. Its credential would open that mail to a customer. */
-#define RESERVED_TENANT "default"
-
 /* A PUT ignores these, so that it takes what a GET has returned. */
 #define SHOWN                                                                                                          \
     "created_ms changed_ms read_only defined_in shadowed_by id unicode_name state suspensions records keys "           \
@@ -53,8 +50,9 @@ static void known_members(const struct customer_request *q, const struct request
     sched_fields_names(kind, q->method != REQUEST_PATCH, out);
     if (kind == CUST_CREDENTIAL || kind == CUST_WEBHOOK)
         pr_buf_str(out, "new_secret ");
-    else if (q->method != REQUEST_PATCH)
-        pr_buf_str(out, kind == CUST_TENANT ? "domains credentials webhooks " : "return_path selector private_key ");
+    else if (kind != CUST_TEMPLATE && q->method != REQUEST_PATCH)
+        pr_buf_str(out, kind == CUST_TENANT ? "domains credentials webhooks templates "
+                                            : "return_path selector private_key ");
     if (top && q->method != REQUEST_POST)
         pr_buf_str(out, q->method == REQUEST_PUT ? "revision take_over " : "revision ");
     if (top && q->caller.len == 0 && (kind == CUST_DOMAIN || (kind == CUST_TENANT && q->method != REQUEST_PATCH)))
@@ -68,7 +66,7 @@ static bool is_shown(const struct customer_request *q, const struct request_item
 {
     return q->method == REQUEST_PUT && item == q->items &&
            (pr_has_word(PR_SLICE_LIT(SHOWN), pr_slice_str(key)) ||
-            (q->kind == CUST_WEBHOOK && strcmp(key, "name") == 0));
+            ((q->kind == CUST_WEBHOOK || q->kind == CUST_TEMPLATE) && strcmp(key, "name") == 0));
 }
 
 static bool check_members(struct customer_request *q, const struct request_item *item, json_t *object)
@@ -274,10 +272,11 @@ bool sched_request_read(struct customer_request *q, struct pr_slice body)
         return false;
     if (q->caller.len > 0 && !pr_slice_eq(top->named.tenant, q->caller))
         return sched_customer_refuse(&q->fault, CUSTOMER_BLAME(404, "not_found"), "there is no such tenant");
-    if (pr_slice_eq_str(top->named.tenant, RESERVED_TENANT))
+    if (q->kind != CUST_TEMPLATE && pr_slice_eq_str(top->named.tenant, RESERVED_TENANT))
         return BAD(q, top, q->kind == CUST_TENANT ? "name" : "tenant",
                    RESERVED_TENANT " is the tenant of all mail that names none: choose another name");
-    return read_list(q, CUST_DOMAIN) && read_list(q, CUST_CREDENTIAL) && read_list(q, CUST_WEBHOOK);
+    return read_list(q, CUST_DOMAIN) && read_list(q, CUST_CREDENTIAL) && read_list(q, CUST_WEBHOOK) &&
+           read_list(q, CUST_TEMPLATE);
 }
 
 void sched_request_fini(struct customer_request *q)

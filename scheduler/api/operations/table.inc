@@ -51,6 +51,7 @@
 #define CLAIMANT TEXT("tenant", "This tenant's domain or claim; by default the holder's")
 #define CREDENTIAL PATH("credential", "ID, or TENANT/LABEL")
 #define WEBHOOK TENANT, PATH("label", "Label of the webhook")
+#define TEMPLATE TENANT, PATH("label", "Label of the template")
 #endif
 
 /* ---- the queue ---- */
@@ -223,7 +224,7 @@ OP("listTenants", "GET", "tenants", sched_api_customers_list, VIEWER, ANY,
           TEXT("state", "`deleted` lists those whose data is still being removed",
                .words = "active suspended deleted")))
 OP("createTenant", "POST", "tenants", sched_api_customers_change, ADMIN, ANY,
-   "Create a tenant with its domains, credentials and webhooks, atomically",
+   "Create a tenant with its domains, credentials, webhooks and templates, atomically",
    .takes = "TenantCreation", .gives = "200=Plan 201=Tenant")
 OP("getTenant", "GET", "tenants/*", sched_api_customers_get, VIEWER, ANY, "Show a tenant", .tenants = true,
    .gives = "Tenant", PARAMS(TENANT))
@@ -235,7 +236,7 @@ OP("updateTenant", "PATCH", "tenants/*", sched_api_customers_change, OPERATOR, A
    .takes = "TenantUpdate", .gives = "Tenant|Plan", PARAMS(TENANT, IF_MATCH))
 OP("deleteTenant", "DELETE", "tenants/*", sched_api_customers_delete, ADMIN, ANY,
    "Delete a tenant, and remove its data in the background", .gives = "200=Plan 204=",
-   PARAMS(TENANT, BOOLEAN("cascade", "Also delete its domains, credentials and webhooks; otherwise these cause a 409"),
+   PARAMS(TENANT, BOOLEAN("cascade", "Also delete its domains, credentials, webhooks and templates; otherwise 409"),
           TEXT("mail",
                "What happens to its queued mail; by default `bounce`. Without it, version 1 answers 204, and removes "
                "data only with `customers.purge_deleted: at_once`", .words = "delete bounce deliver"), DELETION))
@@ -294,6 +295,19 @@ OP("updateWebhook", "PATCH", "webhooks/**", sched_api_customers_change, OPERATOR
    .tenants = true, .takes = "WebhookUpdate", .gives = "Webhook|Plan", PARAMS(WEBHOOK, IF_MATCH))
 OP("deleteWebhook", "DELETE", "webhooks/**", sched_api_customers_delete, OPERATOR, ANY, "Delete a webhook",
    .tenants = true, .gives = "200=Plan 204=", PARAMS(WEBHOOK, DELETION))
+OP("listTemplates", "GET", "templates", sched_api_customers_list, VIEWER, ANY, "List templates, at most 25 on a page",
+   .tenants = true, .gives = "Templates", OF_CUSTOMERS)
+OP("createTemplate", "POST", "templates", sched_api_customers_change, OPERATOR, ANY, "Store a Handlebars template",
+   .self_service = true, .takes = "TemplateCreation", .gives = "200=Plan 201=Template")
+OP("getTemplate", "GET", "templates/**", sched_api_customers_get, VIEWER, ANY, "Show a template", .tenants = true,
+   .gives = "Template", PARAMS(TEMPLATE))
+OP("replaceTemplate", "PUT", "templates/**", sched_api_customers_change, OPERATOR, ANY, "Create or replace a template",
+   .self_service = true, .takes = "TemplateReplacement", .gives = "200=Template|Plan 201=Template",
+   PARAMS(TEMPLATE, IF_MATCH))
+OP("updateTemplate", "PATCH", "templates/**", sched_api_customers_change, OPERATOR, ANY, "Change fields of a template",
+   .self_service = true, .takes = "TemplateUpdate", .gives = "Template|Plan", PARAMS(TEMPLATE, IF_MATCH))
+OP("deleteTemplate", "DELETE", "templates/**", sched_api_customers_delete, OPERATOR, ANY, "Delete a template",
+   .self_service = true, .gives = "200=Plan 204=", PARAMS(TEMPLATE, DELETION))
 
 /* ---- the cluster ---- */
 OP("getCluster", "GET", "cluster", sched_api_cluster, VIEWER, NODES,

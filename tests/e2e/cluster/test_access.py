@@ -53,6 +53,7 @@ class Tenant:
         customers = Customers(c)
         made = customers.add_tenant(name, webhooks=[{"url": f"{c.hooks}/{word}", "paused": True}])
         self.secret, self.hook_secret = made["credentials"][0]["secret"], made["webhooks"][0]["secret"]
+        customers.do("PUT", f"templates/{name}/default", {"text": word})
         domain = customers.verified_domain(name, f"{name}.example")
         self.public_key = next(r["value"] for r in domain["records"] if r["purpose"] == "dkim")[-100:-60]
         self.waiting, self.delivered = self.send("down.example"), self.send("dest.example")
@@ -162,6 +163,8 @@ def requests_about(t):
         "GET tenants/{}": [f"tenants/{t.name}"],
         "GET domains": ["domains", f"domains?tenant={t.name}"],
         "GET domains/{}": [f"domains/{t.name}.example"],
+        "GET templates": ["templates", f"templates?tenant={t.name}", f"templates?prefix={t.name}"],
+        "GET templates/{}/{}": [f"templates/{t.name}/default"],
         "GET webhooks": ["webhooks", f"webhooks?tenant={t.name}", f"webhooks?prefix={t.name}"],
         "GET webhooks/{}/{}": [f"webhooks/{t.name}/default"],
         "GET webhooks/{}/{}/status": [f"webhooks/{t.name}/default/status"],

@@ -83,6 +83,7 @@ STATE = {
     "domains": ".*Domain.*",
     "credentials": ".*Credential",
     "webhooks": ".*Webhook",
+    "templates": ".*Template",
 }
 CLUSTER_ONLY = {
     "getCluster": None,
@@ -111,6 +112,9 @@ def creations(i):
         "createWebhook": {"tenant": tenant, **HOOK},
         "replaceWebhook": HOOK,
         "updateWebhook": {"kinds": ["bounced"]},
+        "createTemplate": {"tenant": tenant, "text": "Hi"},
+        "replaceTemplate": {"text": "Hi {{name}}"},
+        "updateTemplate": {"subject": "News"},
         "changeSuppressions": {"action": "add", "addresses": [f"{tenant}@gone.example"]},
         "createErasure": {"address": "nobody@gone.example", "tenant": tenant, "dry_run": True},
         "changeSuspension": {"action": "suspend", "destination": f"d{i}.example", "for_s": 3600},
@@ -134,7 +138,7 @@ def changes(i):
         "changeMasterKeys": {"action": "remove", "id": "0123456789abcdef"},
         "rotateDomainKey": {},
         "startBackup": {},
-        **dict.fromkeys(("deleteWebhook", "deleteCredential", "deleteDomain", "deleteTenant")),
+        **dict.fromkeys(("deleteWebhook", "deleteTemplate", "deleteCredential", "deleteDomain", "deleteTenant")),
     }
 
 

@@ -131,6 +131,7 @@ static const struct change {
     {"updateTenant", "{'rate':'100/s'}", NULL},
     {"replaceDomain", "{'tenant':'blog'}", NULL},
     {"replaceWebhook", "{'url':'https://shop.example/events'}", NULL},
+    {"replaceTemplate", "{'text':'Hi {{name}}'}", NULL},
     {"recoverShard", "{'shard':0,'dry_run':true}", NULL},
     {"changeJoinTokens", "{'op':'revoke_key','name':'nobody'}", NULL},
     {"changeMasterKeys", "{'action':'rotate'}", NULL},
