@@ -20,7 +20,7 @@ TEST_ALL="clang llvm libclang-rt-dev clang-format clang-tidy mypy shellcheck chr
  postfix postfix-cdb postfix-lmdb postfix-ldap postfix-mysql postfix-pcre libsasl2-modules dovecot-core dovecot-lmtpd msmtp procmail maildrop
  rspamd amavisd-new opendkim opendmarc clamav-daemon clamav-milter spamass-milter spamd spamc postgrey postfix-policyd-spf-python
  python3-django-anymail php-cli php-symfony-mailer php-symfony-mailgun-mailer php-symfony-sendgrid-mailer php-symfony-http-client
- mariadb-server-core mariadb-client-core postgresql slapd ldap-utils redis-server sasl2-bin haproxy microsocks nftables
+ handlebars mariadb-server-core mariadb-client-core postgresql slapd ldap-utils redis-server sasl2-bin haproxy microsocks nftables
  prometheus fail2ban monitoring-plugins-standard logwatch pflogsumm rsyslog prometheus-postfix-exporter
  unbound knot knot-dnsutils knot-dnssecutils libgnutls-dane0 libdb5.3 libidn12 libnsl2"
 BENCH="linux-perf nftables util-linux"

@@ -16,6 +16,7 @@ void ing_translation_init(struct ing_translation *t) { *t = (struct ing_translat
 void ing_translation_fini(struct ing_translation *t)
 {
     json_decref(t->request);
+    json_decref(t->keys);
     pr_buf_fini(&t->message);
     pr_buf_fini(&t->error);
 }
@@ -58,6 +59,11 @@ json_t *ing_dialect_object(json_t *o, const char *key)
     if (json_object_get(o, key) == NULL)
         pr_tree_put(o, key, json_object());
     return json_object_get(o, key);
+}
+
+json_t *ing_dialect_data(json_t *o)
+{
+    return ing_dialect_object(ing_dialect_object(o, "substitutions"), ING_TEMPLATE_DATA);
 }
 
 json_t *ing_dialect_list(json_t *o, const char *key)

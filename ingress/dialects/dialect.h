@@ -30,6 +30,8 @@ struct ing_translation {
     bool test;               /* nothing is to be sent */
     bool batch;              /* it has several messages */
     struct pr_slice mailing; /* a client's name for a mailing in which nobody is meant to get two messages; or empty */
+    json_t *keys;            /* of literals.h, kept for a stored template */
+    bool prefers_stored_subject;
     struct pr_buf error;
 };
 void ing_translation_init(struct ing_translation *t);
@@ -67,6 +69,9 @@ static inline struct pr_slice ing_dialect_text(const json_t *s)
 /* These two make the member if it is missing. */
 json_t *ing_dialect_object(json_t *o, const char *key);
 json_t *ing_dialect_list(json_t *o, const char *key);
+/* The values for a stored template are kept apart from those of literal keys, in one member of `substitutions`. */
+#define ING_TEMPLATE_DATA "data"
+json_t *ing_dialect_data(json_t *o);
 /* Sets a member of an object, or appends to a list. False: one of the two is not text. */
 bool ing_dialect_put(struct ing_translation *t, json_t *to, struct pr_slice key, struct pr_slice value);
 /* The same for a value that may be written as in a header. It is unfolded; in free text, encoded words are decoded. */

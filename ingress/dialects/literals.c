@@ -101,7 +101,7 @@ static size_t match(struct ing_literals *l, struct pr_slice text)
     return 0;
 }
 
-bool ing_literals_rewrite(struct ing_literals *l, struct pr_slice text, struct pr_buf *out)
+static bool rewrite(struct ing_literals *l, struct pr_slice text, bool handlebars, struct pr_buf *out)
 {
     size_t copied = 0;
     l->room += text.len;
@@ -109,7 +109,8 @@ bool ing_literals_rewrite(struct ing_literals *l, struct pr_slice text, struct p
     for (size_t at = 0; at < text.len;) {
         size_t n = match(l, pr_slice_from(text, at));
         struct pr_slice next = pr_slice_from(text, at + 1);
-        bool brace = n == 0 && text.ptr[at] == '{' && (pr_slice_starts(next, PR_SLICE_LIT("{")) || match(l, next) > 0);
+        bool brace = n == 0 && text.ptr[at] == '{' &&
+                     ((!handlebars && pr_slice_starts(next, PR_SLICE_LIT("{"))) || match(l, next) > 0);
         if (l->effort == 0 || l->room == 0)
             return ing_dialect_fail(
                 l->t, "the keys of the substitutions occur too often in the text: use keys like %%name%%");
@@ -119,7 +120,10 @@ bool ing_literals_rewrite(struct ing_literals *l, struct pr_slice text, struct p
         }
         struct pr_slice name = brace ? PR_SLICE_LIT(BRACE) : name_of(l, pr_slice(text.ptr + at, n));
         pr_buf_append(out, text.ptr + copied, at - copied);
-        pr_buf_printf(out, "{{{%.*s}}}%s", PR_SLICE_ARG(name), query_of(pr_slice(text.ptr + at, n), name));
+        if (handlebars && !pr_slice_eq_str(name, "unsubscribe_url"))
+            pr_buf_printf(out, "{{{[%c%.*s]}}}", ING_LITERAL_SIGN, PR_SLICE_ARG(name));
+        else
+            pr_buf_printf(out, "{{{%.*s}}}%s", PR_SLICE_ARG(name), query_of(pr_slice(text.ptr + at, n), name));
         l->room -= PR_MIN(l->room, name.len + strlen("{{{}}}"));
         copied = at += brace ? 1 : n;
     }
@@ -127,10 +131,30 @@ bool ing_literals_rewrite(struct ing_literals *l, struct pr_slice text, struct p
     return true;
 }
 
-static bool rewrite_string(struct ing_literals *l, json_t *string)
+bool ing_literals_rewrite(struct ing_literals *l, struct pr_slice text, struct pr_buf *out)
+{
+    return rewrite(l, text, false, out);
+}
+
+bool ing_literals_rewrite_stored(struct ing_translation *t, struct pr_slice *text, struct pr_arena *arena)
+{
+    struct ing_literals l = {.t = t, .names = t->keys, .effort = EFFORT_FREE, .room = GROWTH_FREE};
+    struct pr_buf out = {0};
+    const char *key;
+    json_t *name;
+    json_object_foreach (t->keys, key, name)
+        l.begins[(unsigned char)key[0]] = l.has_length[strlen(key)] = true;
+    bool ok = rewrite(&l, *text, true, &out);
+    *text = pr_arena_take(arena, &out);
+    return ok;
+}
+
+/* With a stored template, the request's own subject and content are Handlebars too. */
+static bool rewrite_string(struct ing_literals *l, json_t *string, bool is_content)
 {
     struct pr_buf text = {0};
-    bool ok = ing_literals_rewrite(l, ing_dialect_text(string), &text);
+    bool ok =
+        rewrite(l, ing_dialect_text(string), is_content && json_object_get(l->t->request, "template") != NULL, &text);
     if (ok && text.len > 0)
         (void)json_string_setn_nocheck(string, text.ptr, text.len);
     pr_buf_fini(&text);
@@ -139,7 +163,7 @@ static bool rewrite_string(struct ing_literals *l, json_t *string)
 
 static bool rewrite_mailbox(struct ing_literals *l, json_t *mailbox)
 {
-    return rewrite_string(l, json_is_object(mailbox) ? json_object_get(mailbox, "name") : mailbox);
+    return rewrite_string(l, json_is_object(mailbox) ? json_object_get(mailbox, "name") : mailbox, false);
 }
 
 static bool rewrite_header(struct ing_literals *l, json_t *o)
@@ -147,15 +171,19 @@ static bool rewrite_header(struct ing_literals *l, json_t *o)
     const char *name;
     json_t *value;
     json_object_foreach (json_object_get(o, "headers"), name, value)
-        if (!rewrite_string(l, value))
+        if (!rewrite_string(l, value, false))
             return false;
-    return rewrite_string(l, json_object_get(o, "subject"));
+    json_object_foreach (json_object_get(json_object_get(o, "substitutions"), ING_TEMPLATE_DATA), name, value)
+        if (!rewrite_links(l, value))
+            return false;
+    return rewrite_string(l, json_object_get(o, "subject"), true);
 }
 
 bool ing_literals_finish(struct ing_literals *l)
 {
     json_t *request = l->t->request, *one;
     size_t i;
+    l->t->keys = json_incref(l->names);
     json_array_foreach (json_object_get(request, "recipients"), i, one)
         if (!rewrite_header(l, one))
             return false;
@@ -163,7 +191,8 @@ bool ing_literals_finish(struct ing_literals *l)
         if (!rewrite_mailbox(l, one))
             return false;
     return rewrite_header(l, request) && rewrite_mailbox(l, json_object_get(request, "from")) &&
-           rewrite_string(l, json_object_get(request, "text")) && rewrite_string(l, json_object_get(request, "html"));
+           rewrite_string(l, json_object_get(request, "text"), true) &&
+           rewrite_string(l, json_object_get(request, "html"), true);
 }
 
 static struct pr_slice value_of(void *data, struct pr_slice name)

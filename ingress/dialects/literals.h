@@ -8,9 +8,11 @@
 
 #include <limits.h>
 
+#include "common/base/arena.h"
 #include "ingress/dialects/dialect.h"
 
 enum { ING_LITERAL_MAX = 200, ING_LITERALS_MAX = 10000 };
+enum { ING_LITERAL_SIGN = '%' }; /* begins their names in Handlebars */
 
 struct ing_literals {
     struct ing_translation *t;
@@ -33,6 +35,8 @@ bool ing_literals_link(struct ing_literals *l, struct pr_slice key);
 bool ing_literals_rewrite(struct ing_literals *l, struct pr_slice text, struct pr_buf *out);
 /* Rewrites subject, content, header fields and the names of the authors, in the request and its entries. */
 bool ing_literals_finish(struct ing_literals *l);
+/* Rewrites a text of the stored template, after the translation. */
+bool ing_literals_rewrite_stored(struct ing_translation *t, struct pr_slice *text, struct pr_arena *arena);
 /* Appends what the template becomes for an entry. False, without an error: it is longer than max. */
 bool ing_literals_fill(const struct ing_literals *l, const json_t *entry, struct pr_slice template, size_t max,
                        struct pr_buf *out);

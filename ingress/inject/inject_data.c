@@ -144,7 +144,8 @@ static bool replace_link(struct pr_slice *text, struct pr_slice link, struct pr_
 static bool find_link(struct inject_request *r, struct pr_slice *text)
 {
     const char *raw = r->templates ? "{" INJECT_LINK "}" : INJECT_LINK;
-    return replace_link(text, PR_SLICE_LIT(INJECT_LINK), pr_slice_str(raw), &r->arena);
+    return replace_link(text, PR_SLICE_LIT(INJECT_LINK), pr_slice_str(raw), &r->arena) ||
+           (r->handlebars != NULL && pr_slice_find_slice(*text, PR_SLICE_LIT("@root." INJECT_LINK_NAME)) != SIZE_MAX);
 }
 
 bool ing_inject_allow_dead_link(struct inject_request *r)
@@ -169,12 +170,18 @@ bool ing_inject_find_link(struct inject_request *r)
 
 struct pr_slice ing_inject_link_value(void *values, struct pr_slice name)
 {
-    const struct pr_slice link_name = PR_SLICE_LIT(INJECT_LINK_NAME);
     struct inject_values *v = values;
     const struct inject_request *r = v->request;
     struct pr_slice value = ing_inject_value(values, name);
     if (value.len == 0 && r->limits.strict_placeholders && pr_slice_iends(name, PR_SLICE_LIT("{{" INJECT_LINK_NAME)))
         return pr_slice(NULL, 0); /* stray braces come before the link, and allow_missing would drop both */
+    return ing_inject_link_in_value(v, value);
+}
+
+struct pr_slice ing_inject_link_in_value(struct inject_values *v, struct pr_slice value)
+{
+    const struct pr_slice link_name = PR_SLICE_LIT(INJECT_LINK_NAME);
+    const struct inject_request *r = v->request;
     if (pr_slice_find_slice(value, link_name) == SIZE_MAX || ++v->n_links > MAIL_FILLINGS_MAX)
         return value;
     struct pr_slice link = ing_inject_value(&(struct inject_values){.own = v->own, .common = v->common}, link_name);
@@ -226,7 +233,7 @@ bool ing_inject_data(struct inject_request *r, size_t i, struct pr_buf *room, st
     struct inject_values values = {.own = m->values, .common = r->values};
     bool in_header = fields_have_link(r->compose.extras, r->compose.n_extras) ||
                      (m->own != NULL && fields_have_link(m->own->extras, m->own->n_extras));
-    bool ours = (r->has_link || (in_header && r->placeholder.len == 0)) &&
+    bool ours = ((r->has_link && r->handlebars == NULL) || (in_header && r->placeholder.len == 0)) &&
                 ing_inject_value(&values, PR_SLICE_LIT(INJECT_LINK_NAME)).ptr == NULL;
     ours |= m->has_link && r->limits.links && r->placeholder.len == 0;
     e->placeholder = ours ? PR_SLICE_LIT(INJECT_LINK) : r->placeholder;

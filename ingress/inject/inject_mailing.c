@@ -69,13 +69,15 @@ static size_t encode_attachments(struct inject_request *r)
 
 bool ing_inject_prepare(struct inject_request *r)
 {
-    if (!check_constants(r))
+    if (!check_constants(r) || (r->handlebars != NULL && !ing_inject_parse_handlebars(r)))
         return false;
     if (r->n_messages == 1)
         return true;
     r->common = pr_arena_zalloc(&r->arena, sizeof *r->common);
-    r->common->text = pr_mail_template_make(r->compose.text, false, r->templates, &r->arena);
-    r->common->html = pr_mail_template_make(r->compose.html, true, r->templates, &r->arena);
+    if (r->handlebars == NULL) {
+        r->common->text = pr_mail_template_make(r->compose.text, false, r->templates, &r->arena);
+        r->common->html = pr_mail_template_make(r->compose.html, true, r->templates, &r->arena);
+    }
     size_t bytes = encode_attachments(r) + r->common->text.encoded_bytes + r->common->html.encoded_bytes;
     return !r->lenient || bytes <= r->limits.message_size_max ||
            ing_inject_fail(r, 413, "the message is larger than %llu octets",

@@ -34,6 +34,7 @@ struct inject_values {
     struct inject_message *message;
     struct pr_arena *arena;
     unsigned n_links;
+    bool wrote_delimiter; /* a value in the last line of Handlebars had one */
 };
 struct pr_slice ing_inject_value(void *values, struct pr_slice name);
 /* Turns the result of pr_mail_substitute into status and error. */
@@ -43,6 +44,18 @@ bool ing_inject_varies(const struct inject_request *r, struct pr_slice text);
 /* Replaces the names in the header of c. The results are in the arena. */
 bool ing_inject_fill_header(struct inject_request *r, struct inject_values *v, struct pr_mail_compose *c, struct pr_arena *arena);
 
+/* Could it end an address or a link in a structured field? */
+bool ing_inject_has_delimiter(struct pr_slice value);
+
+/* inject_handlebars.c. The first sets r->handlebars, if the request asks for it. */
+bool ing_inject_read_syntax(struct inject_request *r);
+bool ing_inject_parse_handlebars(struct inject_request *r);
+void ing_inject_free_handlebars(struct inject_request *r);
+/* In a mailing the result is quoted-printable, and `out` may be NULL to only check the values. */
+bool ing_inject_render_body(struct inject_request *r, struct inject_values *v, bool html, struct pr_buf *out);
+bool ing_inject_render_line(struct inject_request *r, struct inject_values *v, const char *where, struct pr_slice text,
+                            size_t max, struct pr_buf *out);
+
 /* inject_data.c. The first reads the members of the request or of a recipient; the second sets what the request lacks so far. */
 bool ing_inject_read_data(struct inject_request *r, const json_t *o, struct mail_sender_data *ret);
 bool ing_inject_read_data_fields(struct inject_request *r, const struct mail_data_fields *f);
@@ -51,6 +64,7 @@ bool ing_inject_read_data_fields(struct inject_request *r, const struct mail_dat
 bool ing_inject_find_link(struct inject_request *r);
 /* As ing_inject_value, where the link may go. A value is not a template, but it may bring a footer with the link. */
 struct pr_slice ing_inject_link_value(void *values, struct pr_slice name);
+struct pr_slice ing_inject_link_in_value(struct inject_values *v, struct pr_slice value);
 /* The message has the link's name, and no link can take its place. False: that refuses it. */
 bool ing_inject_allow_dead_link(struct inject_request *r);
 /* Gives the name of the link its usual spelling in a List-Unsubscribe field. False: the field is another, or lacks the name. */

@@ -13,8 +13,12 @@ static bool fill(struct inject_request *r, struct inject_values *v, bool html, s
     size_t max = r->limits.message_size_max;
     if (text->ptr == NULL || (!r->templates && r->common == NULL))
         return true;
-    int rc = r->common != NULL ? pr_mail_template_fill(html ? &r->common->html : &r->common->text, max, ing_inject_link_value, v, into, &name)
+    int rc = 0;
+    if (r->handlebars == NULL)
+        rc = r->common != NULL ? pr_mail_template_fill(html ? &r->common->html : &r->common->text, max, ing_inject_link_value, v, into, &name)
                                : pr_mail_substitute(*text, html, max, ing_inject_link_value, v, into, &name);
+    else if (!ing_inject_render_body(r, v, html, into))
+        return false;
     if (into != NULL)
         *text = pr_slice(into->len == 0 ? "" : into->ptr, into->len);
     return ing_inject_filled(r, html ? "html" : "text", rc, name);
@@ -46,13 +50,15 @@ static bool compose(struct inject_request *r, size_t i, const struct inject_stam
 {
     struct pr_mail_compose c = r->compose;
     struct pr_arena header = {NULL, 0, 0};
-    struct inject_values v = {r->messages[i].values, r->values, false, r->allow_missing, r, &r->messages[i], &header, 0};
+    struct inject_values v = {r->messages[i].values, r->values, false, r->allow_missing, r, &r->messages[i], &header, 0, false};
     struct inject_values in_body = v;
     in_body.link = r->has_link;
     struct pr_buf text = {NULL, 0, 0}, html = {NULL, 0, 0};
     bool kept = stamp != NULL || r->common == NULL;
     if (r->messages[i].own != NULL)
         ing_inject_apply_own(r->messages[i].own, &c, &header);
+    if (r->fixed_subject)
+        c.subject = r->compose.subject;
     bool ok = ing_inject_fill_header(r, &v, &c, &header) && fill(r, &in_body, false, &c.text, kept ? &text : NULL) &&
               fill(r, &in_body, true, &c.html, kept ? &html : NULL);
     ok = ok && (r->limits.links || !r->messages[i].has_link || ing_inject_allow_dead_link(r));

@@ -223,7 +223,7 @@ static bool add_value(struct inject_request *r, const json_t *v, struct pr_buf *
     return true;
 }
 
-/* Reads substitutions; their values become texts. If there are any, all texts of the request are templates. */
+/* Reads substitutions; plain ones become texts. If there are any, all texts of the request are templates. */
 static bool read_values(struct inject_request *r, const json_t *o, const json_t **ret)
 {
     const json_t *v = ing_inject_member(o, "substitutions");
@@ -231,6 +231,8 @@ static bool read_values(struct inject_request *r, const json_t *o, const json_t 
         return ing_inject_fail(r, 422, "substitutions must be an object of names and values");
     r->templates |= v != NULL;
     *ret = v;
+    if (r->handlebars != NULL)
+        return true;
     for (void *it = json_object_iter((json_t *)(uintptr_t)v); it != NULL; it = json_object_iter_next((json_t *)(uintptr_t)v, it)) {
         const json_t *value = json_object_iter_value(it);
         struct pr_buf text = {NULL, 0, 0};
@@ -242,7 +244,8 @@ static bool read_values(struct inject_request *r, const json_t *o, const json_t 
         pr_buf_fini(&text);
         if (!ok) {
             r->wrong_value = pr_slice_str(json_object_iter_key(it));
-            return ing_inject_fail(r, 422, "substitutions: \"%.80s\" is neither a string nor a number, true, false or a list of those",
+            return ing_inject_fail(r, 422, "substitutions: \"%.80s\" is neither a string nor a number, true, false or a list of those; "
+                                   "objects need \"syntax\": \"handlebars\"",
                                    r->wrong_value.ptr);
         }
     }
@@ -348,7 +351,7 @@ static bool known_members(struct inject_request *r)
 {
     static const char *const known[] = {"from", "reply_to", "to", "cc", "bcc", "recipients", "envelope_from", "subject", "text",
                                         "html", "headers", "metadata", "tags", "attachments", "tenant", "class", "campaign", "pool", "list", "substitutions", "notify", "ret", "envid",
-                                        INJECT_TIMING_NAMES, "skip_invalid", "substitute_headers", "allow_missing"};
+                                        INJECT_TIMING_NAMES, "skip_invalid", "substitute_headers", "allow_missing", "syntax", "template"};
     return ing_inject_known(r, "", r->root, known, PR_ARRAY_LEN(known));
 }
 
@@ -391,17 +394,27 @@ static bool get_timing(struct inject_request *r, const json_t *o)
     return ing_inject_read_timing(r, values);
 }
 
+static bool read_template(struct inject_request *r)
+{
+    struct pr_slice label = {NULL, 0};
+    if (!ing_inject_get_line(r, r->root, "template", &label))
+        return false;
+    if (label.ptr != NULL && r->limits.load_template == NULL)
+        return ing_inject_fail(r, 422, "there are no stored templates");
+    return label.ptr == NULL || r->limits.load_template(r, label);
+}
+
 bool ing_inject_read_root(struct inject_request *r)
 {
     if (!json_is_object(r->root))
         return ing_inject_fail(r, 400, "the body is not a JSON object");
     struct pr_mail_compose *c = &r->compose;
     c->subject = pr_slice("", 0);
-    if (!known_members(r) || !ing_inject_read_options(r) || !get_timing(r, r->root) || !read_envelope(r, r->root) ||
+    if (!known_members(r) || !ing_inject_read_options(r) || !ing_inject_read_syntax(r) || !get_timing(r, r->root) || !read_envelope(r, r->root) ||
         !ing_inject_get_line(r, r->root, "subject", &c->subject) ||
         !get_text(r, r->root, "text", &c->text) || !get_text(r, r->root, "html", &c->html) || !read_extras(r, r->root) ||
         !read_attachments(r, r->root) || !ing_inject_read_marks(r) || !get_reports(r, r->root) ||
-        !read_values(r, r->root, &r->values))
+        !read_values(r, r->root, &r->values) || !read_template(r))
         return false;
     /* Programs send an empty text for a part that they do not have, and mail programs would show it. */
     if (c->text.ptr != NULL && pr_slice_strip(c->html).len == 0)
@@ -421,7 +434,7 @@ bool ing_inject_read_json(struct inject_request *r, const struct inject_limits *
 
 bool ing_inject_read_tree(struct inject_request *r, const struct inject_limits *limits, json_t *root)
 {
-    *r = (struct inject_request){.limits = *limits, .root = root, .compose.keeps_words = true};
+    *r = (struct inject_request){.limits = *limits, .root = root, .translated = true, .compose.keeps_words = true};
     return ing_inject_read_root(r);
 }
 
@@ -486,6 +499,7 @@ void ing_inject_identity(const struct inject_request *r, size_t i, struct pr_buf
 
 void ing_inject_request_fini(struct inject_request *r)
 {
+    ing_inject_free_handlebars(r);
     json_decref(r->root);
     pr_buf_fini(&r->raw);
     pr_buf_fini(&r->error);

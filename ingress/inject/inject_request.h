@@ -17,6 +17,7 @@
 #include "ingress/core/marks.h"
 
 struct pr_config;
+struct inject_request;
 
 /* What is wrong with one recipient of a lenient request. */
 struct inject_fault {
@@ -57,7 +58,9 @@ struct inject_limits {
     pr_wall now;
     bool links;          /* unsubscribe links can be made */
     bool tags_in_header; /* as ingress.http.tags_in_header */
-    bool strict_placeholders; /* as the setting of that name */
+    bool strict_placeholders, strict_substitutions; /* as the settings of these names */
+    /* Sets the subject, text and html that the request lacks, or fails it. NULL: there are no stored templates. */
+    bool (*load_template)(struct inject_request *r, struct pr_slice label);
 };
 
 /* What the messages of a mailing have in common, encoded once. */
@@ -87,6 +90,9 @@ struct inject_request {
     struct pr_mail_compose compose;
     const json_t *values;    /* substitutions of all messages, or NULL */
     bool templates;          /* there are substitutions: {{name}} stands for a value in every message */
+    struct inject_handlebars *handlebars; /* NULL: the substitutions are plain */
+    bool translated;         /* from a dialect */
+    bool fixed_subject;      /* no entry of `recipients` replaces it */
     bool in_fields;          /* also in header fields other than the subject */
     bool allow_missing;      /* a name without a value stands for nothing */
     bool lenient;            /* a bad recipient does not refuse the request */

@@ -1,11 +1,19 @@
 /* Substitutions, and what they may bring into the header: a value is text, and cannot add a field, an address or a
  * link. */
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/mail/address.h"
 #include "common/mail/mime/mime.h"
 #include "ingress/inject/inject_members.h"
 
 enum { FIELD_MAX = 64 << 10 };
+
+static bool is_handlebars(struct pr_slice name)
+{
+    struct pr_slice rest, word = pr_slice_cut(name, ' ', &rest);
+    return (name.len > 0 && strchr("#/^>~@", name.ptr[0]) != NULL) || pr_slice_eq_str(word, "else") ||
+           (rest.len > 0 && pr_has_word(PR_SLICE_LIT("insert formatDate"), word));
+}
 
 struct pr_slice ing_inject_value(void *values, struct pr_slice name)
 {
@@ -15,7 +23,8 @@ struct pr_slice ing_inject_value(void *values, struct pr_slice name)
         found = json_object_getn(v->common, name.ptr, name.len);
     if (!json_is_string(found) && v->link && pr_slice_eq_str(name, INJECT_LINK_NAME))
         return PR_SLICE_LIT(INJECT_LINK);
-    if (!json_is_string(found) && v->allow_missing && !pr_slice_eq_str(name, INJECT_LINK_NAME))
+    if (!json_is_string(found) && v->allow_missing && !pr_slice_eq_str(name, INJECT_LINK_NAME) &&
+        !(v->request->limits.strict_substitutions && is_handlebars(name)))
         return PR_SLICE_LIT("");
     return !json_is_string(found) ? pr_slice(NULL, 0) : inject_text_of(found);
 }
@@ -29,8 +38,9 @@ bool ing_inject_filled(struct inject_request *r, const char *where, int rc, stru
                                "feedback.unsubscribe.url, and goes into text, html and List-Unsubscribe only",
                                where);
     if (rc == PR_ENOTFOUND)
-        return ing_inject_fail(r, 422, "%s: there is no substitution for {{%.*s}}", where,
-                               (int)PR_MIN(name.len, (size_t)80), name.ptr);
+        return ing_inject_fail(r, 422, "%s: there is no substitution for {{%.*s}}%s", where,
+                               (int)PR_MIN(name.len, (size_t)80), name.ptr,
+                               is_handlebars(name) ? "; for a template, add \"syntax\": \"handlebars\"" : "");
     return rc == 0 || ing_inject_fail(r, 413, "%s is too large", where);
 }
 
@@ -47,12 +57,21 @@ struct filler {
     struct pr_buf text;
 };
 
-static bool has_delimiter(struct pr_slice value)
+bool ing_inject_has_delimiter(struct pr_slice value)
 {
     for (const char *c = "<>\","; *c != '\0'; c++)
         if (pr_slice_find(value, *c) != SIZE_MAX)
             return true;
     return false;
+}
+
+static bool value_fits(struct filler *f, const char *where, struct pr_slice value, bool splits_field)
+{
+    if (!pr_mail_text_valid(value))
+        return ing_inject_fail(f->r, 422, "%s: a substitution contains a line break or another control character",
+                               where);
+    return !splits_field ||
+           ing_inject_fail(f->r, 422, "%s: a partial substitution must not contain < > \" or a comma", where);
 }
 
 /* Leaves the last name in wrong_value, for a failure that only the whole text shows. */
@@ -62,18 +81,28 @@ static bool values_fit(struct filler *f, const char *where, struct pr_slice text
     for (struct mail_placeholder p; pr_mail_placeholder(text, &p); text = pr_slice_from(text, p.end)) {
         struct pr_slice value = ing_inject_value(f->values, p.name);
         f->r->wrong_value = p.name;
-        if (!pr_mail_text_valid(value))
-            return ing_inject_fail(f->r, 422, "%s: a substitution contains a line break or another control character",
-                                   where);
-        if (structured && p.end - p.begin < whole && has_delimiter(value))
-            return ing_inject_fail(f->r, 422, "%s: a partial substitution must not contain < > \" or a comma", where);
+        if (!value_fits(f, where, value, structured && p.end - p.begin < whole && ing_inject_has_delimiter(value)))
+            return false;
     }
     return true;
+}
+
+static bool render_line(struct filler *f, const char *where, bool structured, struct pr_slice *text)
+{
+    struct mail_placeholder p;
+    bool partial = structured && pr_mail_placeholder(*text, &p) && p.end - p.begin < pr_slice_trim(*text).len;
+    pr_buf_clear(&f->text);
+    if (!ing_inject_render_line(f->r, f->values, where, *text, FIELD_MAX, &f->text))
+        return false;
+    *text = pr_arena_dup(f->arena, pr_buf_slice(&f->text));
+    return value_fits(f, where, *text, partial && f->values->wrote_delimiter);
 }
 
 static bool fill_line(struct filler *f, const char *where, size_t max, bool structured, struct pr_slice *text)
 {
     struct pr_slice name = {"", 0};
+    if (f->r->handlebars != NULL && (!f->r->translated || strcmp(where, "subject") == 0))
+        return render_line(f, where, structured, text);
     pr_buf_clear(&f->text);
     bool may_link = pr_slice_ieq_str(pr_slice_str(where), "List-Unsubscribe");
     int rc = pr_mail_substitute(*text, false, max, may_link ? ing_inject_link_value : ing_inject_value, f->values,

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """dialects.py [--rounds N]: batches of 1,000 personalised messages by our own API, Mailgun's and SendGrid's, by turns.
 
+`template` is our API with a stored template, which adds a condition and a loop.
 Prints the median rate from the request to the last delivery, and how large the content is in the queue.
 POSTRIDER_BIN names the programs."""
 
@@ -25,10 +26,10 @@ BATCH, BATCHES = 1000, 3
 WORDS = ["".join(random.Random(i).choices("abcdefghijklmnopqrstuvwxyz", k=3 + i % 7)) for i in range(2000)]
 
 
-def request(api, number):
+def request(site, api, number):
     """Path, body and its type. The HTML has 30 KB and three values."""
     draw = random.Random(number)
-    key = {"native": "{{%s}}", "mailgun": "%%recipient.%s%%", "sendgrid": "-%s-"}[api]
+    key = {"native": "{{%s}}", "template": "{{%s}}", "mailgun": "%%recipient.%s%%", "sendgrid": "-%s-"}[api]
     lines = [f'<p style="width:100%">{" ".join(draw.choices(WORDS, k=12))}</p>\n' for _ in range(270)]
     html = (f"Dear {key % 'name'},\n{''.join(lines[:100])}{key % 'code'}\n"
             f"{''.join(lines[100:])}https://shop.example/u/{key % 'link'}\n")
@@ -47,9 +48,17 @@ def request(api, number):
         body = {"from": {"email": SENDER}, "subject": "News", "content": [{"type": "text/html", "value": html}]}
         return "/v3/mail/send", json.dumps({**body, "personalizations": entries}), "application/json"
     entries = [{"to": to, "substitutions": values} for to, values in people.items()]
+    content = {"subject": "News", "html": html}
+    if api == "template":
+        offer = "{{#if member}}" + lines[0].upper() + "{{else}}" + lines[1].upper() + "{{/if}}"
+        content["html"] = html.replace("{{code}}", "{{code}}" + offer + "{{#each items}}<li>{{title}}</li>{{/each}}")
+        site.api.do("PUT", f"templates/shop/news{number}", content)
+        content = {"template": f"news{number}"}
+        for values in people.values():
+            values.update(member=draw.random() < 0.5, items=[{"title": word} for word in draw.choices(WORDS, k=3)])
     return (
         "/api/v1/messages",
-        json.dumps({"from": SENDER, "subject": "News", "html": html, "recipients": entries}),
+        json.dumps({"from": SENDER, **content, "recipients": entries}),
         "application/json",
     )
 
@@ -62,11 +71,11 @@ def sizes(box):
 
 
 def measure(site, traffic, api, number):
-    requests = [request(api, number * BATCHES + i) for i in range(BATCHES)]
+    requests = [request(site, api, number * BATCHES + i) for i in range(BATCHES)]
     before, began = sizes(site.box), time.monotonic()
     with traffic.awaiting(BATCHES * BATCH):
         for path, body, kind in requests:
-            login = {"Authorization": "Bearer " + site.secret} if api == "native" else {}
+            login = {"Authorization": "Bearer " + site.secret} if path.startswith("/api/") else {}
             status, answer, _ = site.request("POST", path, body, Content_Type=kind, **login)
             assert status in (200, 202), answer
     rate, after = BATCHES * BATCH / (time.monotonic() - began), sizes(site.box)
@@ -76,7 +85,7 @@ def measure(site, traffic, api, number):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=7)
-    rounds, results = parser.parse_args().rounds, {"native": [], "mailgun": [], "sendgrid": []}
+    rounds, results = parser.parse_args().rounds, {"native": [], "template": [], "mailgun": [], "sendgrid": []}
     with (
         tempfile.TemporaryDirectory() as folder,
         Traffic(folder) as traffic,

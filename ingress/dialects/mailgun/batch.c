@@ -18,6 +18,7 @@ struct batch {
     struct ing_literals literals;
     json_t *variables; /* by the address in lower case; `true` once it has its entry */
     struct pr_buf key, value;
+    bool has_template;
 };
 
 static const char *lowered(struct pr_slice text, struct pr_buf *room)
@@ -60,6 +61,8 @@ static bool set_values(struct batch *b, json_t *entry, struct pr_slice address, 
         if (!ing_literals_set(&b->literals, entry, pr_slice_str(known[i].key), known[i].value))
             return false;
     json_t *values = json_object_get(b->variables, lowered(address, &b->key));
+    if (b->has_template)
+        (void)json_object_update(ing_dialect_data(entry), values);
     json_object_foreach (values, key, value) {
         pr_buf_clear(&b->key);
         pr_buf_clear(&b->value);
@@ -105,42 +108,52 @@ static bool add_entries(struct batch *b, struct pr_slice list)
     return ok && (rc == PR_ENOTFOUND || ing_dialect_fail(b->t, "to: a quote or bracket is not closed"));
 }
 
-/* Metadata has no substitutions, so each entry gets the v: fields that have variables. */
-static bool fill_metadata(struct batch *b, const char *key, struct pr_slice template, size_t *room)
+/* Metadata and a template's data have no substitutions, so each entry gets the fields that have variables. */
+static bool fill_field(struct batch *b, bool is_data, const char *key, struct pr_slice template, size_t *room)
 {
     const json_t *entries = json_object_get(b->t->request, "recipients");
     size_t longest = 0, i;
     json_t *entry;
     json_array_foreach (entries, i, entry) {
+        json_t *into = is_data ? ing_dialect_data(entry) : ing_dialect_object(entry, "metadata");
+        if (is_data && json_object_get(into, key) != NULL) /* from recipient-variables, where it has kept its type */
+            continue;
         pr_buf_clear(&b->value);
         if (!ing_literals_fill(&b->literals, entry, template, *room, &b->value) || b->value.len + strlen(key) >= *room)
             return ing_dialect_fail(b->t, "the v: fields of a recipient have more than %d octets", MAIL_METADATA_MAX);
         longest = PR_MAX(longest, b->value.len + strlen(key));
-        if (!ing_dialect_put(b->t, ing_dialect_object(entry, "metadata"), pr_slice_str(key), pr_buf_slice(&b->value)))
+        if (!ing_dialect_put(b->t, into, pr_slice_str(key), pr_buf_slice(&b->value)))
             return false;
     }
     *room -= longest;
     return true;
 }
 
-static bool spread_metadata(struct batch *b)
+static bool spread_fields(struct batch *b, bool is_data)
 {
     enum { VARYING_MAX = 100 };
-    json_t *metadata = json_object_get(b->t->request, "metadata"), *value;
+    json_t *fields = is_data ? ing_dialect_data(b->t->request) : json_object_get(b->t->request, "metadata"), *value;
     size_t room = MAIL_METADATA_MAX, n = 0;
     const char *key;
     void *next;
-    json_object_foreach_safe(metadata, next, key, value)
+    json_object_foreach_safe(fields, next, key, value)
     {
-        struct pr_slice text = ing_dialect_text(value);
+        pr_buf_clear(&b->value);
+        ing_dialect_add_value(value, &b->value);
+        struct pr_slice text = pr_buf_slice(&b->value);
         if (pr_slice_find_slice(text, PR_SLICE_LIT("%recipient")) == SIZE_MAX)
             continue;
+        if (!json_is_string(value))
+            return ing_dialect_fail(
+                b->t, "%%recipient...%% is not replaced inside lists and objects: put %.80s into recipient-variables",
+                key);
         if (++n > VARYING_MAX || text.len > MAIL_METADATA_MAX)
             return ing_dialect_fail(b->t, "more than %d v: fields have variables, or one is too long", VARYING_MAX);
         pr_buf_clear(&b->key);
-        if (!ing_literals_rewrite(&b->literals, text, &b->key) || !fill_metadata(b, key, pr_buf_slice(&b->key), &room))
+        if (!ing_literals_rewrite(&b->literals, text, &b->key) ||
+            !fill_field(b, is_data, key, pr_buf_slice(&b->key), &room))
             return false;
-        (void)json_object_del(metadata, key);
+        (void)json_object_del(fields, key);
     }
     return true;
 }
@@ -162,12 +175,15 @@ static bool split(struct batch *b, struct pr_slice variables)
     (void)json_object_del(request, "to");
     (void)json_object_del(request, "cc");
     (void)json_object_del(request, "bcc");
-    return spread_metadata(b);
+    return spread_fields(b, false) && (!b->has_template || spread_fields(b, true));
 }
 
 bool ing_mailgun_personalize(struct ing_translation *t, const struct pr_slice *variables, size_t most)
 {
-    struct batch b = {.t = t, .most = most, .variables = json_object()};
+    struct batch b = {.t = t,
+                      .most = most,
+                      .variables = json_object(),
+                      .has_template = json_object_get(t->request, "template") != NULL};
     bool ok = true;
     ing_literals_init(&b.literals, t);
     for (size_t i = 0; ok && i < ING_MAILGUN_LINK_NR; i++)

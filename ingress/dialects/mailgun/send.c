@@ -116,12 +116,12 @@ static bool finish_complete(struct ing_translation *t, const struct ing_call *ca
 {
     static const char *const parts[] = {"text", "html", "attachments", "headers", "reply_to", "envelope_from"};
     const struct ing_field *message = find(call, "message");
-    bool has_parts = find(call, "recipient-variables") != NULL;
+    bool has_parts = find(call, "recipient-variables") != NULL || find(call, "template") != NULL;
     for (size_t i = 0; i < PR_ARRAY_LEN(parts); i++)
         has_parts |= json_object_get(t->request, parts[i]) != NULL;
     if (message == NULL || has_parts)
         return ing_dialect_fail(t, "messages.mime takes the file \"message\" as it is, without text, html, "
-                                   "attachments, h: or recipient-variables");
+                                   "template, attachments, h: or recipient-variables");
     (void)json_object_del(t->request, "from"); /* the message says both */
     (void)json_object_del(t->request, "subject");
     pr_tree_put(t->request, "envelope", json_string("header"));
@@ -157,6 +157,12 @@ static bool translate(struct ing_translation *t, const struct ing_call *call)
         return ing_dialect_fail(t, "a complete message goes to messages.mime");
     if (json_object_get(t->request, "attachments") != NULL && json_object_get(t->request, "text") == NULL)
         pr_tree_put(t->request, "text", json_string(""));
+    const struct ing_field *template = find(call, "template"), *values = find(call, "t:variables");
+    if (template == NULL && values != NULL && is_on(values->value))
+        return ing_dialect_fail(t, "t:variables needs a template");
+    if (template != NULL && is_on(template->value) &&
+        !ing_mailgun_use_template(t, template->value, values == NULL ? PR_SLICE_LIT("") : values->value))
+        return false;
     const struct ing_field *variables = find(call, "recipient-variables");
     if (variables != NULL)
         t->mailing = mailing_of(call);

@@ -150,6 +150,10 @@ static bool add_entry(struct ing_literals *l, const json_t *given)
     add_mailboxes(entry, "bcc", json_object_get(given, "bcc"));
     if (json_object_get(entry, "to") == NULL || (is_on(values) && !json_is_object(values)))
         return ing_dialect_fail(l->t, "each personalization needs to, and its substitutions must be an object");
+    json_t *data = json_object_get(given, "dynamic_template_data");
+    if (is_on(data) &&
+        (json_object_get(l->t->request, "template") == NULL || json_object_update(ing_dialect_data(entry), data) != 0))
+        return ing_dialect_fail(l->t, "dynamic_template_data must be an object, and needs a template_id");
     json_object_foreach (values, key, value) {
         struct pr_buf text = {0};
         ing_dialect_add_value(value, &text);
@@ -172,6 +176,25 @@ static bool add_link(struct ing_literals *l, const json_t *given)
     return !is_on(tracking) || ing_literals_link(l, tag);
 }
 
+/* An unsubscribe group is a list, and each of SendGrid's links leads to our page for it. */
+static bool add_group(struct ing_literals *l, const json_t *group)
+{
+    static const char *const keys[] = {"<%asm_group_unsubscribe_raw_url%>", "<%asm_global_unsubscribe_raw_url%>",
+                                       "<%asm_preferences_raw_url%>"};
+    json_t *request = l->t->request;
+    if (!is_on(group))
+        return true;
+    bool ok = pr_tree_number(group, "group_id") > 0 || ing_dialect_fail(l->t, "asm.group_id must be a positive number");
+    pr_tree_put(request, "list", json_sprintf("asm-%lld", (long long)pr_tree_number(group, "group_id")));
+    for (size_t i = 0; ok && i < PR_ARRAY_LEN(keys); i++)
+        ok = ing_literals_link(l, pr_slice_str(keys[i]));
+    if (json_object_get(request, "template") != NULL) {
+        pr_tree_put(ing_dialect_data(request), "unsubscribe", json_string(keys[0]));
+        pr_tree_put(ing_dialect_data(request), "unsubscribe_preferences", json_string(keys[0]));
+    }
+    return ok;
+}
+
 static bool personalize(struct ing_translation *t, const json_t *given)
 {
     const json_t *all = json_object_get(given, "personalizations");
@@ -179,7 +202,7 @@ static bool personalize(struct ing_translation *t, const json_t *given)
     struct ing_literals l;
     bool has_authors = false;
     ing_literals_init(&l, t);
-    bool ok = json_array_size(all) > 0 ? add_link(&l, given)
+    bool ok = json_array_size(all) > 0 ? add_link(&l, given) && add_group(&l, json_object_get(given, "asm"))
                                        : ing_dialect_fail(t, "personalizations must be a list with at least one entry");
     for (size_t i = 0; ok && i < json_array_size(all); i++) {
         ok = add_entry(&l, json_array_get(all, i));
@@ -255,7 +278,13 @@ static bool put_message(struct ing_translation *t, const json_t *given)
     copy(request, "campaign", given, "batch_id");
     pr_tree_put(request, "notify", json_string("never"));
     t->test = is_on(json_object_get(json_object_get(given, "mail_settings"), "sandbox_mode"));
-    return put_common(t, request, given) && put_content(t, json_object_get(given, "content")) &&
+    bool has_template = is_on(json_object_get(given, "template_id"));
+    if (has_template) {
+        copy(request, "template", given, "template_id");
+        pr_tree_put(request, "allow_missing", json_true());
+        t->prefers_stored_subject = true;
+    }
+    return put_common(t, request, given) && (has_template || put_content(t, json_object_get(given, "content"))) &&
            put_attachments(t, json_object_get(given, "attachments"));
 }
 

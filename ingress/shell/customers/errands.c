@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 
+#include "common/customers/copy.h"
 #include "common/link/customers.h"
 #include "common/link/notes.h"
 #include "ingress/shell/customers/inquiry.h"
@@ -89,6 +90,41 @@ void ing_errand_holder(struct worker *w, struct pr_slice secret, struct holder *
     *ret = (struct holder){.access = well_formed ? HOLDER_UNKNOWN : HOLDER_STRANGER};
     if (well_formed)
         run(w, &h.errand);
+}
+
+/* ---- a template ---- */
+
+struct template_errand {
+    struct errand errand;
+    struct pr_slice name;
+    struct cust_ask ask;
+    struct pr_arena *arena;
+    struct cust_template *texts;
+};
+
+static void on_template(struct cust_ask *ask)
+{
+    struct template_errand *t = ask->owner;
+    if (ask->state == CUST_FOUND)
+        *t->texts = pr_cust_copy_to(ask->object, pr_arena_alloc(t->arena, pr_cust_size(ask->object)))->as_template;
+    finish(&t->errand);
+}
+
+static void ask_template(struct errand *e)
+{
+    struct template_errand *t = pr_container_of(e, struct template_errand, errand);
+    t->ask = (struct cust_ask){.answered = on_template, .owner = t};
+    if (pr_customers_ask(e->worker->customers, CUST_TEMPLATE, t->name, &t->ask) != CUST_WAIT)
+        on_template(&t->ask);
+}
+
+enum cust_answer ing_errand_template(struct worker *w, struct pr_slice name, struct pr_arena *arena,
+                                     struct cust_template *ret)
+{
+    struct template_errand t = {
+        .errand.begin = ask_template, .name = name, .ask.state = CUST_UNKNOWN, .arena = arena, .texts = ret};
+    run(w, &t.errand);
+    return t.ask.state;
 }
 
 /* ---- a domain ---- */

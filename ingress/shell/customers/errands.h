@@ -9,6 +9,9 @@
 #include "ingress/shell/worker.h"
 
 void ing_errand_holder(struct worker *w, struct pr_slice secret, struct holder *ret);
+/* The texts are copied into the arena. */
+enum cust_answer ing_errand_template(struct worker *w, struct pr_slice name, struct pr_arena *arena,
+                                     struct cust_template *ret);
 /* Is mail of this tenant with that domain in From signed for a sending domain, or else not accepted? */
 bool ing_errand_is_stored(struct worker *w, struct pr_slice tenant, struct pr_slice author);
 /* The text of a denial is copied to `room`. */

@@ -182,7 +182,7 @@ void ing_dialect_send(struct delivery *d, const struct pr_http_request *req, str
                       struct pr_http_response *out)
 {
     struct sending s = {.d = d, .dialect = ing_dialect(ing_dialect_asked(req))};
-    struct inject_manner manner = {.until = until};
+    struct inject_manner manner = {.until = until, .translation = &s.t};
     s.batch = (struct open_batch){.http = req, .arrived = {until.ms - INJECT_WAIT_MS}};
     ing_translation_init(&s.t);
     ing_inject_pace(d->use);

@@ -260,7 +260,7 @@ struct ing_denial ing_inject_admit(struct delivery *d, size_t n, size_t n_rcpts)
     if (n == 0 || (!may_have_plan && c->ingress.rates_of == 0))
         return (struct ing_denial){0};
     const struct rates_bulk rates = {
-        d->latest, d->request.sender, d->token->name, d->token->marks.of[MAIL_MARK_TENANT], n, n_rcpts, d->octets * n};
+        d->latest, d->request.sender, d->token->name, d->token->marks.of[MAIL_MARK_TENANT], n, n_rcpts, (d->octets + d->template_bytes) * n};
     struct intake in = {.worker = d->worker,
                         .config = c,
                         .tenant = may_have_plan ? tenant : PR_SLICE_LIT(""),
@@ -331,7 +331,7 @@ struct inject_limits ing_inject_limits(const struct delivery *d)
                                   &d->policy->mark_fields, {c->queue.timing.release_max_ms, c->queue.timing.deliver_by_min_ms},
                                   pr_clock_now().wall, pr_config_makes_links(c),
                                   c->ingress.http.tags_in_header && d->manner == NULL && d->token != NULL && d->token->source == PRINCIPAL_TOKEN,
-                                  c->ingress.strict_placeholders};
+                                  c->ingress.strict_placeholders, c->ingress.http.strict_substitutions, ing_inject_load_template};
 }
 
 static bool read_body(struct delivery *d, struct pr_slice type, struct pr_slice body, const struct params *p)
@@ -388,8 +388,10 @@ void ing_inject_say_error(struct inject_request *r, struct pr_http_response *out
     const char *code = r->status == 400   ? "bad_request"
                        : r->status == 413 ? "too_large"
                        : r->status == 415 ? "unsupported_type"
+                       : r->status == 503 ? "unavailable"
                                           : "invalid";
     pr_http_error(out, r->status, code, "%s", pr_buf_cstr(&r->error));
+    out->retry_after_s = r->status == 503 ? 5 : 0;
 }
 
 static void say_key_used(struct pr_http_response *out)

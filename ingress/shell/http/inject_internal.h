@@ -59,6 +59,7 @@ struct inject_manner {
     bool test;            /* it is only checked */
     bool by_address;      /* under its key each address gets one message, for as long as the queue remembers imported mail */
     uint64_t fingerprint; /* of the request, before it got its id */
+    struct ing_translation *translation;
 };
 
 /* A request under way: what its messages share, and their progress. */
@@ -86,6 +87,7 @@ struct delivery {
     const struct inject_manner *manner; /* NULL: it is native */
     struct ing_marked marked;
     size_t octets; /* octets of the request's body */
+    size_t template_bytes; /* which a stored template adds to each message */
     struct worker *worker; /* NULL: the delivery is not open */
     struct inject_results results;
     struct injection *list; /* one per message */
@@ -97,6 +99,9 @@ struct delivery {
     pthread_cond_t changed;
     size_t under_way, bytes;
 };
+
+/* inject_template.c: for the request of a delivery. */
+bool ing_inject_load_template(struct inject_request *r, struct pr_slice label);
 
 /* inject_faults.c: what ingress.sender_faults does with message i, which has its content. */
 enum pr_fault_then ing_inject_faults(struct delivery *d, size_t i);

@@ -155,6 +155,7 @@ SHARED = {
     "from-postfix.md": a_postfix,
     "from-powermta.md": lambda s: s.write("/etc/pmta/config", block("from-powermta.md", "<virtual-mta mta1>")),
     "inject.md": nothing,
+    "templates.md": nothing,
     "local.md": nothing,
     "mailauth.md": a_saved_message,
     "metadata.md": nothing,

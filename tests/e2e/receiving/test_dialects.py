@@ -110,7 +110,7 @@ def test_a_complete_message(site, fresh):
 @pytest.mark.parametrize(
     ("field", "status", "words"),
     [
-        (("template", "welcome"), 400, "no stored templates"),
+        (("template", "welcome"), 400, "no template shop/welcome"),
         (("o:require-tls", "True"), 400, "o:require-tls is not supported"),
         (("o:surprise", "1"), 400, "not known"),
         (("o:deliverytime", "Mon, 4 Jan 2027 09:00:00 CET"), 400, "o:deliverytime"),
@@ -351,8 +351,8 @@ def test_personalizations(site, fresh):
 @pytest.mark.parametrize(
     ("more", "status", "words"),
     [
-        ({"template_id": "d-1"}, 400, "no stored templates"),
-        ({"asm": {"group_id": 1}}, 400, "unsubscribe groups"),
+        ({"template_id": "d-1"}, 400, "no template shop/d-1"),
+        ({"asm": {"group_id": "x"}}, 400, "group_id"),
         ({"mail_settings": {"bypass_list_management": {"enable": True}}}, 400, "bypass_list_management"),
         ({"tracking_settings": {"subscription_tracking": {"enable": True}}}, 400, "substitution_tag"),
         ({"content": [{"type": "text/calendar", "value": "x"}]}, 400, "attachments"),

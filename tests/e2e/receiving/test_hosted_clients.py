@@ -239,3 +239,13 @@ def test_ghost_sends_a_newsletter_and_reads_its_events(site, fresh):
     trusted = site.api.add_credential("shop", "trusted", protections=[])["secret"]
     assert run(site, [*NODE, "unsuppress"], address=gone["address"], secret=trusted)
     assert not site.api.do("GET", "suppressions", address=gone["address"])["suppressions"]
+
+
+@pytest.mark.parametrize(("client", "label"), [("mailgun", "receipt"), ("sendgrid", "d-" + "0123abcd" * 4)])
+def test_a_stored_template(site, fresh, client, label):
+    html = "{{#each items}}<li>{{title}}{{#if isGift}} (gift){{/if}}{{/each}}"
+    site.api.do("PUT", f"templates/shop/{label}", {"subject": "Für {{user.name}}", "html": html})
+    values = {"user": {"name": "Zoë"}, "items": [{"title": "<A>", "isGift": True}, {"title": "B", "isGift": False}]}
+    run(site, [*NODE, client + "Template"], to=fresh, template=label, values=values)
+    message = parsed(site.box.sink.one(fresh))
+    assert (message["Subject"], body_of(message, "html")) == ("Für Zoë", "<li>&lt;A&gt; (gift)<li>B")

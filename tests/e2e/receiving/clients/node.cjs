@@ -38,6 +38,20 @@ const actions = {
     return answer.headers['x-message-id'];
   },
 
+  mailgunTemplate() {
+    const Mailgun = require('mailgun.js').default;
+    const client = new Mailgun(require('form-data')).client({ username: 'api', key: order.secret, url: order.url });
+    const message = { from: 'news@shop.example', to: order.to, template: order.template };
+    return client.messages.create('shop.example', { ...message, 't:variables': JSON.stringify(order.values) });
+  },
+
+  sendgridTemplate() {
+    const mail = require('@sendgrid/mail');
+    mail.setApiKey(order.secret);
+    mail.client.setDefaultRequest('baseUrl', order.url);
+    return mail.send({ from: 'news@shop.example', to: order.to, templateId: order.template, dynamicTemplateData: order.values });
+  },
+
   verify() {
     const verifier = new (require('@sendgrid/eventwebhook').EventWebhook)();
     const key = verifier.convertPublicKeyToECDSA(order.key);
