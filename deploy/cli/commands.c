@@ -160,6 +160,7 @@ const struct cli_command cli_commands[] = {
      "Exit code 3: nothing was found.\n"},
     {"msg", "get", "ID", 1, 1, TAKES(CLI_WATCH), CLI_QUEUE, cli_cmd_msg_get,
      "show a message's envelope, recipients and delivery attempts", NULL},
+    {"msg", "why", "ID", 1, 1, TAKES(CLI_WATCH), CLI_QUEUE, cli_cmd_why, "say why a message waits, until when, and what to do", NULL},
     {"msg", "cat", "ID", 1, 1, NULL, CLI_QUEUE, cli_cmd_msg_cat, "print a message's content (postcat -q)", NULL},
     {"msg", "trace", "ID", 1, 1, TAKES(CLI_WATCH), CLI_QUEUE, cli_cmd_msg_trace, "show a message's history, even after delivery",
      "The history comes from memory (admin.history) and from the event log, on every node that has led the message's shard.\n"
@@ -193,6 +194,8 @@ const struct cli_command cli_commands[] = {
      "list destinations with their queued mail, connections and delays", NULL},
     {"dest", "show", "DESTINATION", 1, 1, TAKES(CLI_WATCH, CLI_LIMIT), CLI_SHAPING, cli_cmd_dest_show,
      "show one destination, its learned limits and latest replies", "A destination is a domain, or a next hop as written in routes; see `dest list`.\n"},
+    {"dest", "why", "DESTINATION", 1, 1, TAKES(CLI_WATCH), CLI_SHAPING, cli_cmd_why,
+     "say why its mail waits, until when, and what to do", NULL},
     {"dest", "suspend", "DESTINATION", 1, 1, TAKES(SUSPEND), CLI_SHAPING, cli_cmd_suspend,
      "pause delivery to a destination (Postfix: defer_transports)",
      "Applies to the whole cluster and survives leader changes. Deliveries in progress are completed. Other mail stays\n"
@@ -222,6 +225,9 @@ const struct cli_command cli_commands[] = {
      "without it, campaigns of that name are paused for all tenants. Otherwise works like `dest suspend`.\n"},
     {"campaign", "resume", "CAMPAIGN", 1, 1, TAKES(WISHES, CLI_TENANT, CLI_ORIGIN), CLI_SHAPING, cli_cmd_resume, "resume delivery of a campaign",
      "Give --tenant if the campaign was suspended with it.\n"},
+    {"campaign", "why", "CAMPAIGN", 1, 1, TAKES(CLI_WATCH, CLI_TENANT), CLI_SHAPING, cli_cmd_why,
+     "say why a campaign waits, until when, and what to do",
+     "The time allows for warm-ups, rates, quotas, suspensions and the other mail in the queue.\n"},
     {"sources", NULL, "", 0, 0, TAKES(SORTED), CLI_SHAPING, cli_cmd_sources,
      "list source IPs and the deliverers that have them (smtp_bind_address)",
      "Exit code 5: a source has no deliverer, because none of the machines allowed to use it has its addresses.\n"},

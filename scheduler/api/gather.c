@@ -82,6 +82,7 @@ static struct forward *ask_for(const struct gathering *g, const struct wire_memb
                                       .method = PR_SLICE_LIT("GET"),
                                       .target = pr_buf_slice(&target),
                                       .last = true,
+                                      .for_node = g->wish->for_node,
                                       .same_version = g->wish->same_version};
     sched_forward_start(f, g->node, g->req, &wish);
     pr_buf_fini(&target);

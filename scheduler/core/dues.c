@@ -107,6 +107,11 @@ uint64_t sched_dues_later(const struct dues *d, pr_wall now)
     return sum;
 }
 
+uint64_t sched_dues_last_ms(const struct dues *d)
+{
+    return d->n == 0 ? 0 : (uint64_t)slots_of(d)[d->n - 1].at * DUES_SLOT_MS;
+}
+
 void sched_dues_fini(struct dues *d)
 {
     if (d->cap > 0)

@@ -27,6 +27,8 @@ void sched_dues_change(struct dues *d, pr_wall now, uint64_t due_ms, int by);
 /* All of `from` comes (1) or goes (-1). */
 void sched_dues_merge(struct dues *d, pr_wall now, const struct dues *from, int by);
 uint64_t sched_dues_later(const struct dues *d, pr_wall now);
+/* The start of the last slot; 0: there is none. */
+uint64_t sched_dues_last_ms(const struct dues *d);
 void sched_dues_fini(struct dues *d);
 
 #endif

@@ -113,8 +113,10 @@ static void describe(const struct sched *s, const struct dest *d, struct sched_d
         ret->later += sched_dues_later(&f->dues, s->now.wall);
         if (f->in_heap && f->heap_due < due)
             due = f->heap_due;
-        if (due < ret->next_due_ms)
+        if (due < ret->next_due_ms) {
             ret->next_due_ms = due;
+            ret->next_flow = f->id;
+        }
     }
 }
 
@@ -142,6 +144,21 @@ uint64_t sched_flow_rows(const struct sched *s, uint32_t flow)
 {
     const struct flow *f = sched_flow_find(s, flow);
     return f == NULL ? 0 : f->rows;
+}
+
+struct sched_flow_info sched_flow_info(const struct sched *s, uint32_t flow)
+{
+    enum { MINUTE_MS = 60 * 1000 };
+    const struct flow *f = sched_flow_find(s, flow);
+    struct sched_flow_info info = {.rows = f->rows, .last_due_ms = sched_dues_last_ms(&f->dues), .counted = f->counted};
+    struct quota_wait wait = {0};
+    info.later = PR_MIN(sched_dues_later(&f->dues, s->now.wall), f->rows);
+    if (info.later > 0)
+        info.last = PR_MIN(sched_dues_later(&f->dues, (pr_wall){info.last_due_ms - MINUTE_MS}), info.later);
+    info.limited = sched_quota_waits(s, f->queue, &wait);
+    info.limited_everywhere = wait.everywhere;
+    info.unanswered = wait.unanswered;
+    return info;
 }
 
 size_t sched_tenant_list(const struct sched *s, size_t *cursor, struct sched_tenant_info *out, size_t cap)

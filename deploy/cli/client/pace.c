@@ -73,8 +73,7 @@ void cli_pace_facts(const json_t *d, size_t sources, void (*say)(void *data, con
     size_t i, n = 0;
     json_t *s;
     if (cli_api_num(d, "done_in_ms") > 0) {
-        pr_buf_printf(&text, "%" PRIu64 " messages/h; at this rate the due mail is done in %s",
-                      cli_api_num(d, "per_hour"), cli_duration(cli_api_num(d, "done_in_ms")).text);
+        pr_buf_printf(&text, "%" PRIu64 " messages/h", cli_api_num(d, "per_hour"));
         say(data, "throughput", pr_buf_cstr(&text));
     }
     if (bound_text(d)[0] != '\0')

@@ -9,6 +9,7 @@
 #include "deploy/cli/client/request.h"
 #include "deploy/cli/client/merged_list.h"
 #include "deploy/cli/client/pace.h"
+#include "deploy/cli/client/wait.h"
 #include "deploy/cli/commands/override.h"
 
 static void state_text(const json_t *d, struct pr_buf *out)
@@ -165,7 +166,10 @@ static void print_destination(const struct cli *c, const json_t *d, struct pr_bu
 {
     struct pr_buf text = {0};
     cli_field("destination", cli_api_str(d, "destination"), out);
-    cli_field("why", cli_api_str(d, "why"), out);
+    if (cli_api_num(json_object_get(d, "wait"), "messages") > 0)
+        cli_wait_print(json_object_get(d, "wait"), out);
+    else
+        cli_field("why", cli_api_str(d, "why"), out);
     state_text(d, &text);
     cli_field("state", pr_buf_cstr(&text), out);
     pr_buf_printf(out, "%-12s%llu ready, %llu scheduled, %llu in flight", "waiting", (unsigned long long)cli_api_num(d, "ready"),
@@ -183,13 +187,20 @@ static void print_destination(const struct cli *c, const json_t *d, struct pr_bu
     pr_buf_fini(&text);
 }
 
-int cli_cmd_dest_show(struct cli *c)
+static int fetch_destination(struct api *a, const struct cli *c, json_t **ret)
 {
     struct pr_buf path = {0};
     pr_buf_str(&path, "/api/v2/destinations/");
     pr_percent_encode(pr_slice_str(c->args[0]), &path);
-    const struct cli_view v = {.path = pr_buf_cstr(&path), .name = "destination", .print = print_destination};
-    int code = c->args[0][0] == '\0' ? cli_fail(CLI_USAGE, "the name of the destination is empty") : cli_view(c, &v);
+    int code = cli_api_one(a, "GET", pr_buf_cstr(&path), NULL, ret);
+    if (code == CLI_OK && c->output == CLI_TABLE)
+        pr_tree_put(*ret, "wait", cli_wait_about(a, "destination", cli_api_str(*ret, "destination")));
     pr_buf_fini(&path);
     return code;
+}
+
+int cli_cmd_dest_show(struct cli *c)
+{
+    const struct cli_view v = {.fetch = fetch_destination, .name = "destination", .print = print_destination};
+    return c->args[0][0] == '\0' ? cli_fail(CLI_USAGE, "the name of the destination is empty") : cli_view(c, &v);
 }

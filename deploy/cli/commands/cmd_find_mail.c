@@ -3,8 +3,9 @@
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/client/log_search.h"
 #include "deploy/cli/client/merged_list.h"
+#include "deploy/cli/client/wait.h"
 
-enum { PAGE = 1000 };
+enum { PAGE = 1000, EXPLAINED = 5 };
 
 static int path_of(const struct cli *c, struct pr_buf *out)
 {
@@ -20,6 +21,19 @@ static int path_of(const struct cli *c, struct pr_buf *out)
     if (since_s > 0)
         pr_buf_printf(out, "&since_s=%llu", (unsigned long long)since_s);
     return cli_log_filter(c, out);
+}
+
+static void explain_newest(const struct api *a, json_t *rows)
+{
+    size_t i, n = 0;
+    json_t *row;
+    json_array_foreach (rows, i, row) {
+        if (strcmp(cli_api_str(row, "outcome"), "queued") != 0 || n++ >= EXPLAINED)
+            continue;
+        json_t *wait = cli_wait_about(a, "id", cli_api_str(row, "id"));
+        (void)json_object_set(row, "detail", json_object_get(wait, "why"));
+        json_decref(wait);
+    }
 }
 
 /* The last page, with the rows of all pages. */
@@ -41,6 +55,8 @@ static int fetch_mail(struct api *a, const struct cli *c, json_t **ret)
     if (cli_api_str(page, "next")[0] != '\0' || json_array_size(rows) > most)
         cli_note("there may be older mail (--limit)");
     pr_tree_cut(rows, most);
+    if (c->output == CLI_TABLE)
+        explain_newest(a, rows);
     (void)json_object_set_new(page, "mail", rows);
     pr_buf_fini(&path);
     *ret = page;

@@ -10,6 +10,7 @@
 #include "deploy/cli/client/request.h"
 #include "deploy/cli/client/message_filter.h"
 #include "deploy/cli/client/output.h"
+#include "deploy/cli/client/wait.h"
 
 /* Opens the API too. */
 static int message_path(const struct cli *c, const char *tail, struct api *a, struct pr_buf *out)
@@ -90,6 +91,7 @@ static void print_message(const struct cli *c, const json_t *m, struct pr_buf *o
     pr_buf_printf(&sender, "<%s>", cli_api_str(m, "sender"));
     cli_field("id", cli_api_str(m, "id"), out);
     cli_field("state", cli_api_str(m, "state"), out);
+    cli_wait_print(json_object_get(m, "wait"), out);
     cli_field("quarantine", cli_api_str(m, "quarantine"), out);
     for (size_t k = 0; k < json_array_size(json_object_get(m, "suspended_by")); k++)
         cli_field("suspension", json_string_value(json_array_get(json_object_get(m, "suspended_by"), k)), out);
@@ -129,6 +131,8 @@ int cli_cmd_msg_get(struct cli *c)
         code = cli_api_one(&a, "GET", pr_buf_cstr(&path), NULL, &m);
     if (code == CLI_NOTHING)
         cli_note("it is not in the queue; what became of it: postrider msg trace %s", c->args[0]);
+    if (code == CLI_OK && c->output == CLI_TABLE)
+        pr_tree_put(m, "wait", cli_wait_about(&a, "id", c->args[0]));
     if (code == CLI_OK)
         code = cli_show(c, m, cli_api_str(m, "id"), print_message);
     json_decref(m);

@@ -12,6 +12,7 @@
 #include "deploy/cli/client/api.h"
 #include "deploy/cli/client/merged_list.h"
 #include "deploy/cli/client/request.h"
+#include "deploy/cli/client/wait.h"
 #include "deploy/cli/commands/explain/explain.h"
 #include "deploy/cli/commands/override.h"
 
@@ -239,6 +240,18 @@ static void warn_of_unknown_tenant(const struct api *a, const char *name)
     pr_buf_fini(&path);
 }
 
+/* A campaign may be suspended before its mail is submitted. */
+static void warn_of_unknown_campaign(const struct cli *c, const struct api *a)
+{
+    struct pr_buf query = {0};
+    cli_http_parameter("campaign", c->args[0], &query);
+    cli_http_parameter("tenant", c->values[CLI_TENANT], &query);
+    json_t *wait = cli_wait_get(a, pr_buf_cstr(&query) + 1);
+    if (wait != NULL && cli_api_num(wait, "messages") == 0)
+        cli_note("warning: found no waiting mail of a campaign \"%s\": check the spelling", c->args[0]);
+    json_decref(wait);
+    pr_buf_fini(&query);
+}
 
 static int change(struct cli *c, const struct act *act)
 {
@@ -265,6 +278,8 @@ static int change(struct cli *c, const struct act *act)
         say_transports(c, a.config, act);
     if (code == CLI_OK && act == &suspend && json_object_get(body, "tenant") != NULL)
         warn_of_unknown_tenant(&a, cli_api_str(body, "tenant"));
+    if (code == CLI_OK && act == &suspend && json_object_get(body, "campaign") != NULL)
+        warn_of_unknown_campaign(c, &a);
     if (code == CLI_OK && act == &resume && strcmp(c->args[0], "*") == 0 && !cli_has(c, CLI_DRY_RUN))
         cli_say_suspensions(&a, false); /* followers may still list that of all mail */
     json_decref(o);

@@ -2,7 +2,7 @@
 #include "common/mail/address.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/net.h"
-#include "deploy/cli/client/api.h"
+#include "deploy/cli/client/wait.h"
 #include "deploy/cli/trial/trial.h"
 
 enum { DEFAULT_TIMEOUT_MS = 30000 };
@@ -32,7 +32,7 @@ static bool subject_ok(const char *s)
     return true;
 }
 
-static int result_json(const struct trial *t, int code)
+static int result_json(const struct trial *t, json_t *wait, int code)
 {
     struct pr_buf out = {0};
     json_t *o = json_object();
@@ -40,6 +40,7 @@ static int result_json(const struct trial *t, int code)
     (void)json_object_set_new(o, "left_queue", json_boolean(t->gone));
     (void)json_object_set_new(o, "deferred", json_boolean(t->deferred));
     (void)json_object_set(o, "steps", t->steps);
+    (void)json_object_set(o, "wait", wait);
     cli_api_dump(o, false, &out);
     json_decref(o);
     int printed = cli_print(&out);
@@ -62,7 +63,8 @@ static bool find_sink(const struct pr_config *config, struct pr_buf *path, struc
 
 static int send_test(struct cli *c, const struct api *a, const struct pr_hostport *smtp, cli_diagnose_fn diagnose)
 {
-    struct pr_buf from = {0}, sink_path = {0};
+    struct pr_buf from = {0}, sink_path = {0}, why = {0};
+    json_t *wait = NULL;
     struct pr_hostport sink;
     if (cli_has(c, CLI_FROM))
         pr_buf_str(&from, c->values[CLI_FROM]);
@@ -85,9 +87,15 @@ static int send_test(struct cli *c, const struct api *a, const struct pr_hostpor
     int code = cli_trial_send(&t, false);
     if (code == CLI_OK && !cli_has(c, CLI_NO_WAIT)) {
         code = cli_trial_follow(&t);
+        if (code != CLI_OK && !t.gone && !t.unreachable && t.id.len > 0)
+            wait = cli_wait_about(a, "id", pr_buf_cstr(&t.id));
+        if (wait != NULL && !t.quiet) {
+            cli_wait_print(wait, &why);
+            (void)cli_print(&why);
+        }
         if (code == CLI_TIMEOUT)
             code = cli_fail(CLI_TIMEOUT, "still in the queue: see postrider msg get %s", pr_buf_cstr(&t.id));
-        if (code != CLI_OK && t.sink == NULL && !t.unreachable)
+        if (code != CLI_OK && t.sink == NULL && !t.unreachable && strcmp(cli_api_str(wait, "side"), "operator") != 0)
             diagnose(c, a->config, t.sender);
     }
     if (c->output == CLI_NAME) {
@@ -95,8 +103,9 @@ static int send_test(struct cli *c, const struct api *a, const struct pr_hostpor
             pr_buf_char(&t.id, '\n');
         (void)cli_print(&t.id);
     } else if (c->output != CLI_TABLE) {
-        code = result_json(&t, code);
+        code = result_json(&t, wait, code);
     }
+    json_decref(wait);
     cli_trial_fini(&t);
     pr_buf_fini(&from);
     pr_buf_fini(&sink_path);

@@ -20,6 +20,7 @@
 #include "scheduler/state/stop_book.h"
 #include "scheduler/state/suspension.h"
 #include "scheduler/api/destinations/why.h"
+#include "scheduler/api/wait/wait.h"
 
 #define MX_UNKNOWN "Its MX hosts are unknown, so back-offs and limits of their provider or site are not shown."
 
@@ -27,6 +28,7 @@ struct destination {
     const struct silence *asked; /* as in struct why */
     char *name;
     uint64_t rows, later, ready, inflight, held, next_due_ms; /* ready: reported to the lanes; for long queues only a part */
+    uint32_t next_shard, next_flow; /* of the mail that is due at next_due_ms */
     uint64_t stopped; /* part of rows: those whose tenant or source is suspended, due or not */
     const struct suspension *stop; /* the suspension that most of them wait for */
     uint64_t most;
@@ -57,6 +59,7 @@ struct view {
     struct suspensions suspensions, limits;
     uint64_t now_ms;
     bool no_deliverer, v2;
+    bool for_wait; /* see sched_api_wait_destinations */
     bool on_hold; /* operators hold messages, which no destination counts */
     const struct largest *chosen; /* only their mail is read; NULL: that of all */
     const char *only; /* sources, with commas between them: what waits for others is left out; NULL: all */
@@ -236,7 +239,11 @@ static int collect(struct view *v)
             d->ready += stopped ? 0 : a->backlog;
             d->inflight += a->inflight;
             d->held += a->held;
-            d->next_due_ms = stopped ? d->next_due_ms : PR_MIN(d->next_due_ms, a->next_due_ms);
+            if (!stopped && a->next_due_ms < d->next_due_ms) {
+                d->next_due_ms = a->next_due_ms;
+                d->next_shard = s;
+                d->next_flow = a->next_flow;
+            }
             add_stopped(v, d, a);
             add_limited(v, d, a);
             if (!stopped)
@@ -389,6 +396,33 @@ static bool is_mx_unknown(const struct view *v, const struct destination *d)
            !sched_stop_book_has_destination(v->n->stops, name);
 }
 
+/* The messages per hour that the receiver allows all mail; 0: it has set no rate. */
+static uint64_t allowed_per_hour(const struct why *w)
+{
+    const struct silence *x = w->asked;
+    if (w->path != NULL && w->path->bound == GATE_BOUND_LEARNED_RATE)
+        return (uint64_t)w->path->learned[GATE_LESSON_RATE].level * w->n_alike;
+    if (x == NULL || x->about > MAIL_SILENCE_SITE)
+        return 0;
+    return x->heed.rate_count * (x->about == MAIL_SILENCE_SITE ? 1 : w->n_paths) * 3600 * 1000 / x->heed.rate_per_ms;
+}
+
+static void write_if_due(struct why w, struct pr_buf *b)
+{
+    struct pr_buf text = {0};
+    bool saturated = !w.rated && w.path != NULL && w.path->bound >= GATE_BOUND_CONNECTIONS;
+    w.ready = w.apart_ready > 0 ? 0 : 1; /* the mail of a paused source ends last */
+    w.scheduled = w.inflight = w.more = w.held = w.limited = 0;
+    w.stop = NULL;
+    w.lost = NULL;
+    enum wait_reason reason = sched_why_write(&w, &text);
+    if (reason == WAIT_DELIVERING && allowed_per_hour(&w) > 0)
+        reason = WAIT_THROTTLED;
+    pr_json(b, J_OBJECT("if_due", J_UINT("reason", reason), J_SLICE("why", pr_buf_slice(&text)),
+                        J_UINT("per_hour", allowed_per_hour(&w)), J_BOOL("saturated", saturated)));
+    pr_buf_fini(&text);
+}
+
 static void write_why(const struct view *v, const struct destination *d, const struct suspension *s,
                       const struct replies *r, struct pr_buf *b)
 {
@@ -442,12 +476,21 @@ static void write_why(const struct view *v, const struct destination *d, const s
     struct cust_tenant stored;
     if (d->limited > 0 && d->limited_tenant != NULL && sched_customers_limits(v->n->customers, pr_slice_str(d->limited_tenant), &stored) == 0)
         w.stored = &stored;
-    bool idle = !sched_why_write(&w, &text);
+    if (w.ready == 0 && w.next_due_ms != 0 && sched_api_holds(v->n, d->next_shard)) {
+        json_t *next = sched_wait_sample(v->n->replicas.of[d->next_shard], d->next_flow, d->next_due_ms);
+        w.later = wait_reason_of(next);
+        json_decref(next);
+    }
+    enum wait_reason reason = sched_why_write(&w, &text);
+    if (v->for_wait) {
+        pr_json(b, J_UINT("reason", reason));
+        write_if_due(w, b);
+    }
     if (is_mx_unknown(v, d)) {
         pr_buf_str(&text, " " MX_UNKNOWN);
         pr_json(b, J_BOOL("mx_unknown", true));
     }
-    pr_json(b, J_SLICE("why", pr_buf_slice(&text)), J_BOOL("idle", idle));
+    pr_json(b, J_SLICE("why", pr_buf_slice(&text)), J_BOOL("idle", reason == WAIT_NONE));
     if (w.path != NULL)
         pr_json(b, J_STR("bound", sched_bound_names[w.path->bound]), J_UINT("per_hour", d->per_hour));
     pr_buf_fini(&text);
@@ -587,6 +630,30 @@ void sched_api_destinations(void *data, const struct pr_http_request *req, struc
     sched_largest_fini(&chosen);
     if (rc != 0)
         sched_api_error_reply(out, rc);
+}
+
+json_t *sched_api_wait_destinations(struct node *n, struct pr_slice names)
+{
+    struct view v;
+    struct largest chosen = {.hashes = NULL};
+    struct pr_buf text = {0};
+    size_t it = 0;
+    for (struct pr_slice rest = names; rest.len > 0;)
+        sched_largest_add(&chosen, pr_slice_cut(rest, '\n', &rest));
+    int rc = view_open(&v, n, NULL, &chosen);
+    v.for_wait = true;
+    for (struct pr_slice rest = names; rest.len > 0;)
+        (void)destination_of(&v.map, pr_arena_cstr(&v.arena, pr_slice_cut(rest, '\n', &rest)));
+    pr_json(&text, J_OPEN_ARRAY(NULL));
+    for (const struct destination *d; (d = pr_map_next(&v.map, &it, NULL)) != NULL;)
+        if (d->name[0] != '\0' && sched_largest_has(&chosen, pr_slice_str(d->name)))
+            write_destination(&v, d, false, &text);
+    pr_json(&text, J_CLOSE_ARRAY);
+    json_t *part = rc == 0 ? pr_tree_parse(pr_buf_slice(&text)) : NULL;
+    pr_buf_fini(&text);
+    view_close(&v);
+    sched_largest_fini(&chosen);
+    return part;
 }
 
 /* Mail that has these sources only would wait, though none does yet. */

@@ -1,7 +1,7 @@
 #include "common/base/json.h"
 #include "common/conf/delivery/warmup.h"
 #include "common/sys/clock.h"
-#include "scheduler/api/api.h"
+#include "scheduler/api/wait/wait.h"
 #include "scheduler/core/warmup_volume.h"
 #include "scheduler/shard/limits/budget_rows.h"
 
@@ -12,24 +12,39 @@ struct budget {
     struct quota_calendar plan;
 };
 
+/* Without a replica of the keeper's shard, it reads the copy in shard 0. */
+bool sched_api_read_budget(struct node *n, const struct pr_config *c, const char *source, const struct pr_warmup *w,
+                           struct forecast_budget *ret)
+{
+    struct pr_arena arena = {0};
+    struct pr_row row = {ROW_WARMUP, .name = pr_arena_format(&arena, "%s/%.*s", source, PR_SLICE_ARG(w->budget))};
+    uint32_t shard = pr_wire_gate_shard(row.name, n->replicas.homes);
+    if (!sched_api_can_read(n, shard) && c->delivery.warmup_by_volume) {
+        row.kind = ROW_WARMUP_COPY;
+        shard = 0;
+    }
+    bool found = sched_replicas_has(&n->replicas, shard);
+    *ret = (struct forecast_budget){.calendar = sched_calendar_of(c, w, sched_by_volume_day(&n->replicas))};
+    if (found && pr_row_read(sched_shard_stage(n->replicas.of[shard]), &row, &arena) == 0)
+        found = sched_warmup_decode(row.bytes, &ret->record) == 0;
+    (void)sched_warmup_advance(&ret->record, &ret->calendar, pr_clock_now().wall);
+    pr_arena_fini(&arena);
+    return found;
+}
+
 /* False: another node keeps it, or it has no calendar any more. */
 static bool look_up(struct node *n, const struct pr_config *c, const struct pr_conf_source *s, struct pr_slice name, struct budget *ret)
 {
     struct pr_warmup w;
+    struct forecast_budget b;
     struct pr_arena arena = {0};
-    struct pr_row row = {ROW_WARMUP, .name = pr_arena_format(&arena, "%s/%.*s", s->name, PR_SLICE_ARG(name))};
-    uint32_t shard = pr_wire_gate_shard(row.name, n->replicas.homes);
-    bool found = pr_config_warmup_named(c, pr_slice_str(s->name), name, &w) && sched_api_holds(n, shard);
-    *ret = (struct budget){.name = name};
-    if (found && pr_row_read(sched_shard_stage(n->replicas.of[shard]), &row, &arena) == 0)
-        found = sched_warmup_decode(row.bytes, &ret->record) == 0;
-    if (found) {
-        ret->plan = sched_calendar_of(c, &w, sched_by_volume_day(&n->replicas));
-        (void)sched_warmup_advance(&ret->record, &ret->plan, pr_clock_now().wall);
-        ret->allowed = sched_warmup_amount(&ret->record, &ret->plan);
-    }
+    uint32_t shard = pr_wire_gate_shard(pr_arena_format(&arena, "%s/%.*s", s->name, PR_SLICE_ARG(name)), n->replicas.homes);
     pr_arena_fini(&arena);
-    return found;
+    if (!pr_config_warmup_named(c, pr_slice_str(s->name), name, &w) || !sched_api_holds(n, shard) ||
+        !sched_api_read_budget(n, c, s->name, &w, &b))
+        return false;
+    *ret = (struct budget){name, b.record, sched_warmup_amount(&b.record, &b.calendar), b.calendar};
+    return true;
 }
 
 static void each(struct node *n, const struct pr_config *c, const struct pr_conf_source *s, void (*fn)(void *data, const struct budget *b), void *data)

@@ -115,10 +115,6 @@ static void say_spent(const struct why *w, struct pr_buf *out)
 
 static void say_lost(const struct why *w, struct pr_buf *out)
 {
-    if (w->lost->spent != NULL) {
-        say_spent(w, out);
-        return;
-    }
     if (w->lost->nobody) {
         pr_buf_printf(out, "The pool %s has no sources (", w->lost->pool);
         put_item(w, "pools", out);
@@ -273,6 +269,10 @@ static void say_moving(const struct why *w, struct pr_buf *out)
 
 static void say_waiting(const struct why *w, struct pr_buf *out)
 {
+    if (w->later == WAIT_SCHEDULED) {
+        put_time("The sender has scheduled the mail for ", w->next_due_ms, w->now_ms, out);
+        return;
+    }
     pr_buf_str(out, "Deferred mail will be retried");
     if (w->next_due_ms != 0 && w->next_due_ms != UINT64_MAX)
         put_time(", starting at ", w->next_due_ms, w->now_ms, out);
@@ -388,6 +388,7 @@ static bool is_limited(const struct why *w) { return is_empty(w) && w->limited >
 static bool is_apart(const struct why *w) { return is_empty(w) && w->stop != NULL; }
 static bool is_alone(const struct why *w) { return w->no_deliverer; }
 static bool is_lost(const struct why *w) { return w->lost != NULL; }
+static bool is_spent(const struct why *w) { return is_lost(w) && w->lost->spent != NULL; }
 static bool is_dead(const struct why *w) { return strcmp(w->state, "suspended") == 0; }
 static bool is_probed(const struct why *w) { return strcmp(w->state, "probe") == 0; }
 static bool is_due(const struct why *w) { return w->ready + w->more > 0; }
@@ -415,22 +416,41 @@ static bool is_learning(const struct why *w) { return is_bound(w, GATE_BOUND_LEA
 static bool is_moving(const struct why *w) { return w->ready + w->inflight + (w->scheduled == 0 ? w->more : 0) > 0; }
 static bool always(const struct why *w) { return w != NULL; }
 
-bool sched_why_write(const struct why *w, struct pr_buf *out)
+/* Some rules have several sentences. */
+static enum wait_reason refine(const struct why *w, enum wait_reason reason)
+{
+    if (reason == WAIT_TENANT_LIMIT && w->limited_unanswered)
+        return WAIT_NO_KEEPER;
+    if (reason == WAIT_TENANT_LIMIT && pr_slice_str(w->limited_tenant).len == 0)
+        return WAIT_LIMIT;
+    if (reason == WAIT_NONE && w->held > 0)
+        return WAIT_NO_DELIVERER;
+    return reason == WAIT_DEFERRED && w->later != WAIT_NONE ? w->later : reason;
+}
+
+enum wait_reason sched_why_write(const struct why *w, struct pr_buf *out)
 {
     static const struct {
         bool (*applies)(const struct why *w);
         void (*say)(const struct why *w, struct pr_buf *out);
+        enum wait_reason reason;
     } rules[] = {
-        {is_stopped, say_stopped}, {is_apart, say_stop},  {is_limited, say_limited}, {is_empty, say_empty}, {is_alone, say_no_deliverer},
-        {is_lost, say_lost},       {is_dead, say_dead},   {is_probed, say_probe}, {is_learned, say_learned}, {is_network, say_network},
-        {is_slowed, say_slowed},   {is_source_full, say_source_full},
-        {is_full, say_full},       {is_rated, say_rate},  {is_learning, say_learning}, {is_moving, say_moving}, {always, say_waiting},
+        {is_stopped, say_stopped, WAIT_SUSPENDED},       {is_apart, say_stop, WAIT_SUSPENDED},
+        {is_limited, say_limited, WAIT_TENANT_LIMIT},    {is_empty, say_empty, WAIT_NONE},
+        {is_alone, say_no_deliverer, WAIT_NO_DELIVERER}, {is_spent, say_spent, WAIT_WARMUP},
+        {is_lost, say_lost, WAIT_NO_SOURCE},             {is_dead, say_dead, WAIT_BACKOFF},
+        {is_probed, say_probe, WAIT_BACKOFF},            {is_learned, say_learned, WAIT_THROTTLED},
+        {is_network, say_network, WAIT_THROTTLED},       {is_slowed, say_slowed, WAIT_THROTTLED},
+        {is_source_full, say_source_full, WAIT_LIMIT},   {is_full, say_full, WAIT_LIMIT},
+        {is_rated, say_rate, WAIT_LIMIT},                {is_learning, say_learning, WAIT_DELIVERING},
+        {is_moving, say_moving, WAIT_DELIVERING},        {always, say_waiting, WAIT_DEFERRED},
     };
     size_t i = 0;
     while (!rules[i].applies(w))
         i++;
     /* All that waits is what stands apart. */
     bool others = rules[i].say != say_empty || w->held > 0 || w->apart == NULL || w->apart_ready == 0;
+    enum wait_reason reason = others ? refine(w, rules[i].reason) : WAIT_BACKOFF;
     if (others)
         rules[i].say(w, out);
     end_sentence(out);
@@ -444,9 +464,9 @@ bool sched_why_write(const struct why *w, struct pr_buf *out)
     if (w->asked != NULL && !is_stopped(w))
         say_asked(w, out);
     if (w->stop == NULL || is_stopped(w) || is_apart(w))
-        return rules[i].say != say_empty || w->held > 0 || !others;
+        return reason;
     pr_buf_printf(out, " %" PRIu64 " more wait:", w->stopped);
     put_suspension(w, w->stop, " the", out);
     end_sentence(out);
-    return true;
+    return reason;
 }

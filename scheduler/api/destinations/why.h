@@ -4,6 +4,7 @@
 #define PR_SCHEDULER_API_WHY_H
 
 #include "common/conf/tenant_terms.h"
+#include "scheduler/api/destinations/reason.h"
 #include "scheduler/gate/gate.h"
 #include "scheduler/state/silence.h"
 #include "scheduler/state/suspension.h"
@@ -17,6 +18,7 @@ struct why {
     bool on_hold;                        /* operators hold messages of the queue, for whatever destination */
     uint64_t more;                             /* estimate of jobs in other nodes' shards that lanes could run */
     uint64_t next_due_ms;                      /* next attempt of the scheduled ones; 0: unknown */
+    enum wait_reason later;                    /* why that one is not due; WAIT_NONE: it was deferred */
     const char *state;                         /* state of the gate: one of the names of enum gate_state */
     uint64_t state_until_ms;                   /* end of the suspension after failures; 0: unknown */
     uint32_t connections, limit, window;       /* open; configured; allowed now: for all sources together */
@@ -44,7 +46,7 @@ struct why {
     const char *source; /* the source that the state belongs to, if there is only one; or NULL */
     const struct pr_conf_source *lost; /* a source that no deliverer can use, although all ready mail needs it; or NULL */
 };
-/* False: it says that nothing waits. */
-bool sched_why_write(const struct why *w, struct pr_buf *out);
+/* Returns the reason of its first sentence. */
+enum wait_reason sched_why_write(const struct why *w, struct pr_buf *out);
 
 #endif

@@ -39,7 +39,7 @@ static void add_destination(json_t *into, const json_t *part)
         json_decref(pauses);
     }
     if (explains_better(part, into))
-        sched_merge_take(into, part, "why");
+        sched_merge_take(into, part, "why reason");
     pr_tree_put(into, "idle", json_boolean(is_idle(into) && is_idle(part)));
     if (pr_tree_number(part, "next_due_ms") != 0 && pr_tree_by_members(part, into, "next_due_ms") < 0)
         sched_merge_take(into, part, "next_due_ms");
@@ -47,7 +47,8 @@ static void add_destination(json_t *into, const json_t *part)
         sched_merge_take(into, part, "last_error");
     if (keeps_limits)
         sched_merge_take(into, part,
-                         "destination connections limit state suspended_until_ms suspension overrides bound per_hour");
+                         "destination connections limit state suspended_until_ms suspension overrides bound per_hour "
+                         "if_due");
     pr_buf_printf(&outcomes, "%s%s", pr_tree_text(into, "outcomes"), pr_tree_text(part, "outcomes"));
     pr_tree_put(into, "outcomes",
                 json_string(pr_buf_cstr(&outcomes) + outcomes.len - PR_MIN(outcomes.len, (size_t)OUTCOMES)));

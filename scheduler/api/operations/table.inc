@@ -84,6 +84,16 @@ OP("actOnMessages", "POST", "actions", sched_api_actions, OPERATOR, SHARDS,
    .tenants = true, .lax = true, .steps = true, .merge = &sched_merge_actions, .takes = "Action", .gives = "Outcome")
 OP("flushQueue", "POST", "flush", sched_api_flush, OPERATOR, SHARDS, "Retry deferred mail now",
    .lax = true, .merge = &sched_merge_counts, .takes = "Flush", .gives = "Flushed")
+OP("getWait", "GET", "wait", sched_api_wait, VIEWER, ANY,
+   "Why a message, campaign or destination waits, until when, and the cure",
+   .tenants = true, .gives = "Wait",
+   PARAMS(TEXT("id", "Queue ID"), TEXT("campaign", "Campaign name"), TEXT("tenant", "Tenant name"),
+          TEXT("destination", "Destination or recipient domain"),
+          TEXT("domains", "Estimate a mailing before it is submitted: up to 50 `DOMAIN:MESSAGES`, separated by commas, "
+                          "and `:MESSAGES` for all other domains"),
+          TEXT("sender", "That mailing's sender address"), TEXT("pool", "The pool that it names"),
+          TEXT("class", "Its class; by default bulk", .words = "transactional normal bulk"),
+          NUMBER("start", 0, UINT32_MAX, "Its release, in Unix time"), INTERNAL("shards"), INTERNAL("names")))
 OP("getShape", "GET", "shape", sched_api_shape, VIEWER, SHARDS, "Count messages by destination and age",
    .merge = &sched_merge_shape, .walk = sched_walk_largest, .gives = "Shape",
    PARAMS(ROWS("top", 10000, 20),

@@ -7,6 +7,7 @@
 #include "scheduler/api/erasures/api_erasures.h"
 #include "scheduler/api/page.h"
 #include "scheduler/api/stats/request.h"
+#include "scheduler/api/wait/wait.h"
 
 /* clang-format off */
 #define OP(id, method, path, handler, ...) {method, API_V1 path, handler}, {method, API_V2 path, handler},

@@ -39,6 +39,8 @@ void sched_admin_request_unref(struct admin_request *r)
         pr_free(r->listing.destinations[i].stopped_tenant);
         pr_free(r->listing.destinations[i].limited_tenant);
     }
+    if (r->listing.visitor.free != NULL)
+        r->listing.visitor.free(r->listing.visitor.data);
     pr_free(r->listing.destinations);
     pr_free(r->listing.sizes);
     pr_free(r->listing.only);

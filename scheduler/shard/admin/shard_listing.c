@@ -69,6 +69,7 @@ static void list_path(struct admin_request *r, const struct sched_dest_info *d)
         return;
     }
     add_up(x, d);
+    x->next_flow = d->next_flow;
     x->stopped_tenant = pr_strndup(d->stopped_tenant.ptr, d->stopped_tenant.len);
     x->limited_tenant = pr_strndup(d->limited_tenant.ptr, d->limited_tenant.len);
     x->limited_everywhere = d->limited_everywhere;
@@ -138,6 +139,14 @@ static void list_flows(struct shard *s, struct admin_request *r)
         count_ages(s, r);
 }
 
+static void visit_flows(struct shard *s, struct admin_listing *l)
+{
+    size_t it = l->cursor, n = 0;
+    for (const struct flow_entry *f; n < PAGE && (f = pr_map_next(&s->flow_ids, &it, NULL)) != NULL; n++)
+        l->visitor.visit(l->visitor.data, s, f);
+    l->cursor = n == PAGE ? (uint32_t)it : 0;
+}
+
 static bool is_wanted(const struct admin_request *r, struct pr_slice destination)
 {
     uint64_t hash = sched_admin_hash(destination);
@@ -183,7 +192,9 @@ static bool list_slice(struct shard *s, struct admin_request *r)
 {
     int pages = r->listing.flows != ADMIN_NO_FLOWS ? PAGES_OF_FLOWS_PER_TURN : PAGES_PER_TURN;
     for (int k = 0; k < pages; k++) {
-        if (r->listing.flows != ADMIN_NO_FLOWS)
+        if (r->listing.visitor.visit != NULL)
+            visit_flows(s, &r->listing);
+        else if (r->listing.flows != ADMIN_NO_FLOWS)
             list_flows(s, r);
         else if (r->listing.sizes_only || r->listing.only != NULL)
             list_some(s, r);

@@ -144,6 +144,7 @@ def requests_about(t):
         "GET history": [f"history?node=*&sender=shop@{t.name}.example", f"history?node=*&tenant={t.name}"],
         "GET events": ["events?node=*&after=0"],
         "GET events/stream": [],  # it has a test of its own
+        "GET wait": [],  # likewise
         "GET log": ["log", f"log?tenant={t.name}", f"log?tenant=&tenant={t.name}", "log?shards=3"],
         "GET log/search": [f"log/search?id={t.delivered}", "log/search?domain=dest.example&shards=3"],
         "GET mail": [f"mail?recipient={t.word}@dest.example", f"mail?recipient={address}&tenant={t.name}"],
@@ -197,6 +198,16 @@ def belongings(c, t):
         customers.do("GET", "suppressions", tenant=t.name)["suppressions"],
         customers.do("GET", "log", tenant=t.name, event="deleted,bounced")["events"],
     )
+
+
+def test_a_tenant_learns_only_why_its_own_mail_waits(c):
+    for node in c.nodes:
+        status, said = c.acme.call("GET", f"/api/v2/wait?id={c.acme.waiting}", None, node)
+        assert status == 200 and json.loads(said)["reason"] != "unknown" and "down.example" not in said, said
+        assert json.loads(c.other.call("GET", "/api/v2/wait", None, node)[1])["messages"] == 1
+        assert c.other.call("GET", f"/api/v2/wait?id={c.acme.waiting}", None, node)[0] == 404
+        for query in ("shards=3", "destination=down.example", "domains=down.example:1"):
+            assert c.other.call("GET", f"/api/v1/wait?{query}", None, node)[0] == 403
 
 
 @pytest.mark.deadline(400)  # thousands of requests, each of which --pauses may stall

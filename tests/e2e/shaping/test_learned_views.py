@@ -64,7 +64,7 @@ def look_at_pages(address):
         page.size(1280, 900)
         page.go(f"http://{address}/#/deliverability?provider=big")
         for part in ("#learned", "#drawer[open]"):
-            for text in ("out2: 2 connections", REFUSAL, "the due mail is done in"):
+            for text in ("out2: 2 connections", REFUSAL, "messages/h"):
                 page.wait(f"document.querySelector('{part}')?.innerText.includes({json.dumps(text)})")
             if os.environ.get("POSTRIDER_SHOTS"):
                 page.js(f"document.querySelector('{part}').scrollIntoView()")
@@ -93,8 +93,8 @@ def test_learned_views(cluster):
     jsonschema.validate(d, {"$ref": "#/components/schemas/Destination", "components": components})
 
     for words, parts in (
-        (("dest", "show", DOMAIN, "--limit", "1"), ("2 connections (", "1 of 2 sources shown", "is done in")),
-        (("explain", "--to", f"u@{DOMAIN}"), ("out1: 3 connections (", "learned connection limit", "is done in")),
+        (("dest", "show", DOMAIN, "--limit", "1"), ("2 connections (", "1 of 2 sources shown", "\nexpected ")),
+        (("explain", "--to", f"u@{DOMAIN}"), ("out1: 3 connections (", "learned connection limit", "messages/h")),
     ):
         wait_until(lambda words=words, parts=parts: all(p in cli.ok(*words) for p in parts), 30, str(parts))
     paths = "/metrics/detailed?by=path"

@@ -1,0 +1,203 @@
+"""One answer to why mail waits, until when, and what cures it."""
+
+import datetime
+import re
+import shlex
+import time
+
+import pytest
+
+from harness import clock
+from harness.cli import Cli
+from harness.cluster import Cluster
+from harness.inject import Api, new_token
+from harness.ports import free_port
+from harness.smtp import mail
+from harness.wait import wait_until
+
+HOUR = 3600
+CONFIG = {"queue": {"retry": ["1h"]}}
+NEWS = {"from": "news@src.example", "class": "bulk", "subject": "News", "text": "Hello"}
+
+
+def ask(box, reason, **question):
+    def answer():
+        return box.api.get("/api/v2/wait", **question)
+
+    return wait_until(lambda: (a := answer())["reason"] == reason and a, 30, answer, poll=0.1)
+
+
+def seconds_left(answer):
+    assert answer["expected_ms"], answer
+    return answer["expected_ms"] / 1000 - time.time()
+
+
+def follow_cure(box, answer):
+    Cli(box).ok(*shlex.split(re.search("`postrider (.*)`", answer["cure"])[1]))
+
+
+def submit(box, to, campaign):
+    return box.submit(to, mail(extra=f"X-Campaign: {campaign}\r\nX-Tenant: shop\r\n"))
+
+
+@pytest.fixture
+def receiver(shared, mx, domain):
+    sink = mx(shared)
+    shared.dns.mx(domain, (10, f"m.{domain}", sink.host))
+    return sink
+
+
+@pytest.mark.parametrize(
+    "what", ["campaign {}", "campaign {} --tenant shop", "tenant shop", "dest {}", "dest *"]
+)
+def test_every_view_names_a_suspension_and_its_cure(shared, receiver, domain, what):
+    cli, (noun, *name) = Cli(shared), what.format(domain).split()
+    cli.ok(noun, "suspend", *name, "--for", "ever")
+    queue_id = submit(shared, f"ann@{domain}", domain)
+    answer = ask(shared, "suspended", id=queue_id)
+    assert answer["expected_ms"] is None
+    assert answer == cli.json("campaign", "why", domain) == cli.json("dest", "why", domain)
+    lines = cli.ok("msg", "why", queue_id)
+    assert "expected    unknown\n" in lines
+    assert lines in cli.ok("msg", "get", queue_id) and lines in cli.ok("dest", "show", domain)
+    assert "warning" not in cli.run(noun, "suspend", *name, "--for", "5h").stderr
+    assert seconds_left(ask(shared, "suspended", campaign=domain)) == pytest.approx(5 * HOUR, rel=0.05)
+    follow_cure(shared, answer)
+    receiver.one(f"ann@{domain}")
+    ask(shared, "none", campaign=domain)
+    assert cli.run("msg", "why", queue_id).returncode == 3
+
+
+def test_deferred_and_held(shared, receiver, domain):
+    cli, receiver.rules["rcpt"] = Cli(shared), "452 4.2.2 mailbox full"
+    queue_id = submit(shared, f"ann@{domain}", "full")
+    deferred = ask(shared, "deferred", id=queue_id)
+    assert "mailbox full" in deferred["why"] and deferred["expected_ms"] is None
+    follow_cure(shared, deferred)
+    wait_until(lambda: [m["attempts"] for m in shared.messages(state="scheduled", domain=domain)] == [2])
+    cli.ok("msg", "hold", queue_id)
+    del receiver.rules["rcpt"]
+    follow_cure(shared, ask(shared, "held", id=queue_id))
+    receiver.one(f"ann@{domain}")
+
+
+def test_a_misspelt_campaign(shared):
+    done = Cli(shared).run("campaign", "suspend", "sprnig")
+    assert done.returncode == 0 and "check the spelling" in done.stderr
+
+
+def test_bad_questions(shared):
+    for query in ("id=x", "domains=a", "domains=a:-1", "domains=" + ":1," * 52, "class=x", "start=x"):
+        assert shared.api.status_of(f"/api/v1/wait?{query}") == 400, query
+    for query in ("domains=:0", "domains=:4294967295&start=4294967295&pool=x&tenant=%ff", "destination=%ff%0a"):
+        assert shared.api.status_of(f"/api/v1/wait?{query}") == 200, query
+
+
+def start(box, **config):
+    box.http = Api(free_port(), new_token(box, "news", "shop"))
+    http = {"address": f"127.0.0.1:{box.http.port}", "tokens": f"{box.dir}/tokens"}
+    box.start(config={"ingress": {"http": http}, **config})
+
+
+def mailing(box, campaign, n, domain="dest.example", **more):
+    readers = [f"{campaign}{i}@{domain.format(i)}" for i in range(n)]
+    return [m["id"] for m in box.http.ok({**NEWS, "campaign": campaign, "recipients": readers, **more})["messages"]]
+
+
+def warming(in_days=0):
+    warmup = {"start": str(clock.today() + datetime.timedelta(days=in_days))}
+    sources = [{"name": "new", "ipv4": "127.0.9.1", "warmup": warmup}]
+    return {"sources": sources, "pools": [{"name": "default", "sources": ["new"]}]}
+
+
+def day_of(answer):
+    assert answer["expected_ms"], answer
+    return answer["expected_ms"] // 1000 // clock.DAY - time.time() // clock.DAY
+
+
+@pytest.mark.parametrize(
+    "reason, config",
+    [
+        ("limit", {"limits": [{"destination": "dest.example", "rate": "6/s"}]}),
+        ("limit", {"limits": [{"destination": "dest.example", "total_rate": "6/s"}]}),
+        ("tenant_limit", {"tenants": [{"name": "shop", "rate": "6/s"}]}),
+    ],
+)
+def test_two_campaigns_share_a_rate(box, reason, config):
+    start(box, queue={"shards": 1}, **config)
+    assert seconds_left(ask(box, reason, domains="dest.example:60000", tenant="shop")) == pytest.approx(10000, rel=0.1)
+    Cli(box).ok("tenant", "suspend", "shop")
+    mailing(box, "large", 150)
+    mailing(box, "small", 40)
+    [suspension] = box.api.get("/api/v2/suspensions")["suspensions"]
+    answer = ask(box, "suspended", campaign="small")
+    follow_cure(box, answer)
+
+    def places():
+        return [i for i, t in enumerate(box.sink.all(), 1) if "small" in t.rcpts[0]]
+
+    wait_until(lambda: len(places()) == 40, 90, poll=0.5)
+    assert (answer["expected_ms"] - suspension["until_ms"]) / 1000 == pytest.approx(places()[-1] / 6, rel=0.25)
+
+
+def test_a_quota(box):
+    start(box, tenants=[{"name": "shop", "quota": "20/d"}])
+    mailing(box, "first", 15)
+    box.queue_empty()
+    assert day_of(ask(box, "tenant_limit", domains="dest.example:50", tenant="shop")) == 3
+    mailing(box, "second", 50)
+    box.sink.wait(n=18)
+    assert day_of(ask(box, "tenant_limit", campaign="second")) == 3
+
+def test_scheduled_mail_is_not_deferred(box):
+    start(box)
+    queue_id = mailing(box, "spring", 3, release_in=2 * HOUR)[0]
+    for question in ({"id": queue_id}, {"campaign": "spring"}, {"destination": "dest.example"}):
+        assert seconds_left(ask(box, "scheduled", **question)) == pytest.approx(2 * HOUR, rel=0.05)
+    assert "has scheduled" in Cli(box).ok("dest", "list")
+
+def test_a_later_warm_up_with_many_small_destinations(box):
+    start(box, **warming(in_days=1), limits=[{"destination": "*", "connections": 1}], queue={"shards": 1})
+    mailing(box, "spring", 340, "d{}.example")
+    answer = ask(box, "warmup", campaign="spring")
+    assert (answer["messages"], day_of(answer)) == (340, 4)  # 50, 75, 110 and 170 a day
+    assert "will expire first" in ask(box, "warmup", domains=":5000")["why"]
+    said = Cli(box).run("send", "test", "--to", "ann@dest.example", "--timeout", "3s").stdout
+    assert "warm-up" in said and "\ncure " in said
+
+def test_faults_of_our_own_have_no_time(box):
+    start(box, dkim={"keys": [{"domain": "src.example", "selector": "s", "key_file": f"{box.dir}/missing.pem"}]})
+    mailing(box, "unsigned", 1)
+    answer = ask(box, "local_failure", campaign="unsigned")
+    assert (answer["side"], answer["expected_ms"]) == ("local", None) and "DKIM" in answer["why"]
+    box.processes["deliverer"].stop()
+    assert ask(box, "no_deliverer", id=mailing(box, "alone", 1)[0])["expected_ms"] is None
+
+def test_the_cure_ends_a_block(box):
+    start(box)
+    box.sink.rules["mail"] = "554 5.7.1 Client host [127.0.0.1] blocked using zen.spamhaus.org"
+    mailing(box, "spring", 10)
+    ask(box, "backoff", campaign="spring")
+    box.restart("scheduler")
+    answer = ask(box, "backoff", campaign="spring")
+    assert "spamhaus" in answer["why"] and answer["expected_ms"] is None
+    del box.sink.rules["mail"]
+    follow_cure(box, answer)
+    box.sink.wait(n=10)
+
+def test_every_node_counts_the_whole_cluster():
+    c = Cluster("wait")
+    try:
+        start(c, **warming(), queue={"shards": 3})
+        c.wait_spread(advance=True)
+        last = mailing(c, "spring", 340)[-1]
+        wait_until(lambda: ask(c, "warmup", campaign="spring")["messages"] == 310, 60)
+        for node in c.nodes:
+            for question in ({"campaign": "spring"}, {"destination": "dest.example"}, {"id": last}):
+                assert day_of(c.admin(node).get("/api/v2/wait", **question)) == 3, question
+        c.kill("queue-2")
+        c.kill("queue-3")
+        answer = c.admin("queue-1").get("/api/v2/wait", campaign="spring")
+        assert answer["expected_ms"] is None and "do not answer" in answer["why"]
+    finally:
+        c.close()
