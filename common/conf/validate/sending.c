@@ -312,6 +312,10 @@ static void check_sources(const struct conf_check *k)
             error_at(k, place(k, "sources", s), "add ipv4 or ipv6", "the source %s has no address", s->name);
         check_source_address(k, "sources[].ipv4", s, s->ipv4, true);
         check_source_address(k, "sources[].ipv6", s, s->ipv6, false);
+        check_source_address(k, "sources[].bind_ipv4", s, s->bind_ipv4, true);
+        if (s->bind_ipv4 != NULL && (s->ipv4 == NULL || s->gateway || s->proxy.address.host != NULL))
+            error_at(k, place(k, "sources[].bind_ipv4", s), NULL,
+                     "bind_ipv4 needs the public address in ipv4, and neither gateway nor proxy");
         if (s->name != NULL)
             check_proxy(k, s);
     }

@@ -59,7 +59,7 @@ void dlv_sources_make(struct settings *s)
             continue;
         }
         if (x->conf->ipv4 != NULL)
-            (void)!dlv_addr_parse(pr_slice_str(x->conf->ipv4), &x->v4);
+            (void)!dlv_addr_parse(pr_slice_str(x->conf->bind_ipv4 != NULL ? x->conf->bind_ipv4 : x->conf->ipv4), &x->v4);
         if (x->conf->ipv6 != NULL)
             (void)!dlv_addr_parse(pr_slice_str(x->conf->ipv6), &x->v6);
         x->proxy = dlv_proxy_new(s, x);

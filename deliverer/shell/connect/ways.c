@@ -124,7 +124,7 @@ static void add_hop(uint64_t *h, const struct ways *w, const struct pr_conf_rout
 
 static void add_source(uint64_t *h, const struct pr_conf_source *s)
 {
-    const char *const texts[] = {s->ipv4, s->ipv6, s->ehlo, s->proxy.text, s->proxy.login, s->proxy.password};
+    const char *const texts[] = {s->ipv4, s->bind_ipv4, s->ipv6, s->ehlo, s->proxy.text, s->proxy.login, s->proxy.password};
     for (size_t i = 0; i < PR_ARRAY_LEN(texts); i++)
         add_text(h, texts[i]);
     add_u64(h, s->gateway);

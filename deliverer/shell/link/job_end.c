@@ -60,6 +60,8 @@ const char *dlv_conn_left_from(struct conn *c)
         return c->local;
     if (c->left_from[0] != '\0' || c->stream == NULL || !pr_stream_local(c->stream, &addr, &port))
         return c->left_from;
+    if (c->source != NULL && c->source->conf->bind_ipv4 != NULL && dlv_addr_is_v4(&c->target.addr))
+        return c->source->conf->ipv4;
     /* Behind a gateway the socket has another address than the source. */
     pr_addr_plain(c->source == NULL                 ? &addr
                   : dlv_addr_is_v4(&c->target.addr) ? &c->source->v4

@@ -11,6 +11,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/delivery/pool_relay.h"
 #include "common/conf/tools/changed.h"
+#include "common/conf/upgrade.h"
 #include "common/net/bus/keys.h"
 #include "common/sys/file.h"
 #include "deploy/cli/check/check_files.h"
@@ -129,12 +130,19 @@ static void check_addresses(const struct check *k)
         if (l->address.host != NULL && !has_address(l->address.host))
             say(k, "ingress.listeners[].address", l, PR_CONF_WARNING, "this machine does not have the address %s, so nobody can connect there", l->address.host);
     }
-    for (size_t i = 0; i < c->n_sources; i++) {
+    for (size_t i = 0, translated = 0; i < c->n_sources; i++) {
         const struct pr_conf_source *s = &c->sources[i];
-        bool elsewhere = s->gateway || s->proxy.address.host != NULL || s->n_deliverers > 0 || c->cluster.n_nodes > 1;
-        if (!elsewhere && pr_source_has_address(s) && (s->ipv4 == NULL || !has_address(s->ipv4)) && (s->ipv6 == NULL || !has_address(s->ipv6)))
+        bool elsewhere = s->gateway || s->proxy.address.host != NULL || s->n_deliverers > 0 || c->cluster.n_nodes > 1 ||
+                         c->cluster.joined != 0;
+        const char *ipv4 = s->bind_ipv4 != NULL ? s->bind_ipv4 : s->ipv4;
+        if (s->gateway && ipv4 != NULL && s->n_deliverers == 0 && ++translated == 2) {
+            say(k, "sources[].gateway", s, PR_CONF_WARNING,
+                "sources with gateway: true all leave from the same address: give each bind_ipv4 instead, or its deliverers");
+            pr_conf_warned_since(c, PR_RELEASE_0_6, 1, k->errors);
+        }
+        if (!elsewhere && pr_source_has_address(s) && (ipv4 == NULL || !has_address(ipv4)) && (s->ipv6 == NULL || !has_address(s->ipv6)))
             say(k, "sources[].name", s, PR_CONF_WARNING, "this machine does not have the address %s, so mail from there waits, or leaves from others of its pool",
-                s->ipv4 != NULL ? s->ipv4 : s->ipv6);
+                ipv4 != NULL ? ipv4 : s->ipv6);
     }
 }
 
