@@ -1,6 +1,6 @@
 # The image of all roles: podman build --build-arg COMMIT="$(git rev-parse --short HEAD)" -f deploy/container/Dockerfile -t postrider:$(deploy/version.sh) .
 # 1. Build on Debian, with the same script and preset as on a developer's machine.
-ARG DEBIAN=12
+ARG DEBIAN=13
 FROM docker.io/library/debian:${DEBIAN}-slim AS build
 WORKDIR /src
 COPY deploy/install-deps.sh deploy/dependencies.txt deploy/

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/conf/upgrade.h"
 #include "common/net/client/libcurl.h"
 #include "common/net/client/librdkafka.h"
 #include "deploy/cli/check/check_files.h"
@@ -39,12 +40,29 @@ static void check_folder(const struct pr_config *c, const char *folder, struct p
     pr_free(path);
 }
 
-static enum pr_conf_severity check_kafka(const struct pr_conf_consumer *k, struct pr_buf *why)
+/* Earlier versions repeat the client's nonce in their last SCRAM message. */
+static bool has_faulty_scram(const struct pr_librdkafka *lib, const rd_kafka_conf_t *conf)
+{
+    enum { VERSION_2_6_1 = 0x020601ff };
+    char mechanism[32] = "";
+    size_t size = sizeof mechanism;
+    (void)lib->rd_kafka_conf_get(conf, "sasl.mechanisms", mechanism, &size);
+    return lib->rd_kafka_version() < VERSION_2_6_1 && strncmp(mechanism, "SCRAM", strlen("SCRAM")) == 0;
+}
+
+static enum pr_conf_severity check_kafka(const struct pr_config *c, const struct pr_conf_consumer *k,
+                                         struct pr_conf_errors *e, struct pr_buf *why)
 {
     struct pr_librdkafka lib;
     if (pr_librdkafka_load(&lib, why) != 0)
         return PR_CONF_WARNING;
     rd_kafka_conf_t *conf = pr_librdkafka_properties(&lib, k, why);
+    if (conf != NULL && has_faulty_scram(&lib, conf)) {
+        cli_finding_at(c, "events.consumers[].name", k, PR_CONF_WARNING, e,
+                       "consumer %s: Kafka 4 refuses SCRAM logins of this machine's librdkafka as invalid credentials. "
+                       "Install version 2.6.1 or later, which Debian 13 has, or use another mechanism", k->name);
+        pr_conf_warned_since(c, PR_RELEASE_0_6, 1, e);
+    }
     if (conf != NULL)
         lib.rd_kafka_conf_destroy(conf);
     return PR_CONF_ERROR;
@@ -62,7 +80,7 @@ void cli_check_consumers(const struct pr_config *c, struct pr_conf_errors *e)
         else if (k->type == PR_CONSUMER_WEBHOOK)
             (void)pr_libcurl_load(&curl, &why);
         else if (k->type == PR_CONSUMER_KAFKA)
-            severity = check_kafka(k, &why);
+            severity = check_kafka(c, k, e, &why);
         if (why.len > 0) {
             pr_buf_printf(&text, "consumer %s gets no events: ", k->name);
             pr_config_hide_secrets(c, pr_buf_slice(&why), &text);

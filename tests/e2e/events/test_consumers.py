@@ -1,5 +1,6 @@
 """Consumers of events on one node (docs/events/consumers.md). All tests share the daemons, and each has its own consumers, by a reload."""
 import csv
+import ctypes
 import io
 import itertools
 import json
@@ -398,6 +399,8 @@ def test_kafka_with_tls_and_sasl(feed):
     configure(secret="a mistyped password")
     id_ = feed.send()
     feed.failing("wrong password")
+    is_old = ctypes.CDLL("librdkafka.so.1").rd_kafka_version() < 0x020601FF
+    assert ("Kafka 4 refuses SCRAM" in Cli(feed.box).run("config", "check").stdout) == is_old
     configure(ca=stranger[0])
     feed.failing("certificate verify failed")
     configure(own=())

@@ -36,13 +36,13 @@ def lacks():
 
 
 def debian():
-    """What stands in for the image debian:12-slim, which is made in the same way."""
-    if not os.path.exists(f"{KEPT}/debian"):
+    """What stands in for the image debian:13-slim, which is made in the same way."""
+    if not os.path.exists(f"{KEPT}/trixie"):
         shutil.rmtree(f"{KEPT}/unfinished", ignore_errors=True)
-        subprocess.run(["debootstrap", "--variant=minbase", "bookworm", f"{KEPT}/unfinished", "http://deb.debian.org/debian"], check=True,
+        subprocess.run(["debootstrap", "--variant=minbase", "trixie", f"{KEPT}/unfinished", "http://deb.debian.org/debian"], check=True,
                        capture_output=True)
-        os.rename(f"{KEPT}/unfinished", f"{KEPT}/debian")
-    return f"{KEPT}/debian"
+        os.rename(f"{KEPT}/unfinished", f"{KEPT}/trixie")
+    return f"{KEPT}/trixie"
 
 
 def our_cgroups():

@@ -1,7 +1,7 @@
 """kubernetes.md from top to bottom, as it is printed, on a real Kubernetes of one node (harness/kubernetes.py says what it lacks). The tests are
 the steps of one story. Each queues mail that nobody takes yet; the last one wants all of it, once.
 
-The image is built by the page's line, on a Debian from debootstrap under the name of debian:12-slim. That compiles Postrider. The result is kept in
+The image is built by the page's line, on a Debian from debootstrap under the name of debian:13-slim. That compiles Postrider. The result is kept in
 build/kubernetes/image.tar; POSTRIDER_IMAGE names such a file to use instead, or a folder of programs to make one of. Earlier
 releases are built from the history.
 
@@ -199,7 +199,7 @@ def image(node):
     elif os.environ.get("POSTRIDER_IMAGE"):
         node.run(f"podman load -i {os.path.abspath(os.environ['POSTRIDER_IMAGE'])}")
     else:
-        node.run(f"tar -c -C {debian()} --exclude './var/lib/apt/lists/*' . | podman import - docker.io/library/debian:12-slim")
+        node.run(f"tar -c -C {debian()} --exclude './var/lib/apt/lists/*' . | podman import - docker.io/library/debian:13-slim")
         node.run(printed("podman push")[0], cwd=ROOT, online=True)
         node.run(f"rm -f {KEPT}/image.tar && podman save -o {KEPT}/image.tar {IMAGE}")
 
