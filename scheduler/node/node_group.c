@@ -7,6 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/shares.h"
+#include "common/net/bus/bus_roster.h"
 #include "common/sys/clock.h"
 #include "scheduler/events/webhooks/webhooks.h"
 #include "scheduler/member/level.h"
@@ -249,6 +250,7 @@ int sched_node_group_grow(struct node *n, const struct pr_conf_node *self, struc
 
 int sched_node_group_start(struct node *n)
 {
+    enum { RECORD_WAIT_MS = 30000 }; /* the cluster's record has the keys of the machines that have joined */
     if (clustered(n) && n->config->cluster.self == SIZE_MAX)
         return node_group_refuse(n, "this machine is not in cluster.nodes", n->config->cluster.joined != 0 ? "it has joined without the role scheduler" : "this machine is not in cluster.nodes");
     struct bulk_limits limits;
@@ -259,6 +261,7 @@ int sched_node_group_start(struct node *n)
     n->stand_ins = sched_quota_stand_ins_new();
     int rc = know_myself(n);
     n->placed_before = n->identity.id != 0;
+    pr_bus_ctx_await_keys(n->bus_ctx, n->placed_before || n->config->cluster.joined != 0 ? RECORD_WAIT_MS : 0);
     if (rc == 0 && n->placed_before)
         rc = sched_keeper_new(n, &n->keeper);
     if (rc == 0 && clustered(n))

@@ -100,8 +100,9 @@ static void on_hang_up(struct pr_bus *b)
     b->hung_up = true;
 }
 
-static void on_event(struct pr_bus *b, uint16_t event)
+static void on_event(struct pr_bus *b, uint16_t event, uint32_t value)
 {
+    enum { ZAP_TRY_AGAIN = 500 };
     switch (event) {
     case ZMQ_EVENT_HANDSHAKE_SUCCEEDED:
         b->state = BUS_UP;
@@ -115,7 +116,9 @@ static void on_event(struct pr_bus *b, uint16_t event)
         on_handshake_failed(b);
         break;
     case ZMQ_EVENT_HANDSHAKE_FAILED_AUTH:
-        if (b->secured && !b->router) { /* on a ROUTER, ZAP has counted it already */
+        if (!b->router && value == ZAP_TRY_AGAIN) {
+            b->state = BUS_REFUSED;
+        } else if (b->secured && !b->router) { /* on a ROUTER, ZAP has counted it already */
             b->ctx->denied++;
             on_handshake_failed(b);
         }
@@ -150,9 +153,11 @@ void pr_bus_guard_drain(struct pr_bus *b)
             return;
         (void)zmq_recv(b->monitor, endpoint, sizeof endpoint, ZMQ_DONTWAIT);
         uint16_t event;
+        uint32_t value;
         memcpy(&event, first.bytes, sizeof event);
+        memcpy(&value, first.bytes + sizeof event, sizeof value);
         if (n == (int)sizeof first.bytes)
-            on_event(b, event);
+            on_event(b, event, value);
     }
 }
 

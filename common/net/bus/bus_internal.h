@@ -47,6 +47,7 @@ struct bus_learned {
     struct pr_roster *roster; /* changed under both locks */
     struct pr_map keys;       /* under the context's lock: public key -> struct pr_allowed */
     atomic_uint changes;
+    atomic_uint_fast64_t keys_due_ms; /* until then, `keys` is not known yet */
     void (*stop)(void *data);
     void *stop_data;
 };

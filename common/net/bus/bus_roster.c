@@ -3,6 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/joined.h"
 #include "common/net/bus/bus_internal.h"
+#include "common/sys/clock.h"
 
 static void clear_keys(struct pr_map *keys)
 {
@@ -180,6 +181,11 @@ unsigned pr_bus_roster_changes(struct pr_bus_ctx *c) { return atomic_load(&c->le
 
 const char *pr_bus_local_scheduler(const struct pr_bus_ctx *c) { return c->learned.local_scheduler; }
 
+void pr_bus_ctx_await_keys(struct pr_bus_ctx *c, uint64_t wait_ms)
+{
+    c->learned.keys_due_ms = pr_clock_now().mono.ms + wait_ms;
+}
+
 void pr_bus_ctx_admit(struct pr_bus_ctx *c, const struct pr_allowed *list, size_t n)
 {
     struct pr_map *keys = &c->learned.keys;
@@ -187,6 +193,7 @@ void pr_bus_ctx_admit(struct pr_bus_ctx *c, const struct pr_allowed *list, size_
     clear_keys(keys);
     for (size_t i = 0; i < n; i++)
         pr_free(pr_map_put_str(keys, pr_slice_str(list[i].key), pr_memdup(&list[i], sizeof list[i])));
+    c->learned.keys_due_ms = 0;
     pthread_mutex_unlock(&c->lock);
     (void)atomic_fetch_add(&c->generation, 1);
 }

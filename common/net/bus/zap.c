@@ -8,6 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/net/bus/bus_internal.h"
+#include "common/sys/clock.h"
 
 enum { FRAMES = 7, FRAME_MAX = 255, KEY_BYTES = 32, LOOK_MS = 200 };
 
@@ -95,7 +96,10 @@ static const char *address_of(const struct request *r)
 static bool answer(struct zap *z, const struct request *r)
 {
     struct pr_allowed who = {0};
+    bool starting = pr_clock_now().mono.ms < z->ctx->learned.keys_due_ms;
     enum pr_bus_refused why = decide(z, r, &who);
+    if (why == PR_BUS_REFUSED_UNKNOWN_KEY && starting) /* ZeroMQ would not pass a 300 on to the client */
+        return reply(z->socket, r, "500", "try again", "");
     if (why == PR_BUS_ADMITTED) {
         char user[PR_KEY_TEXT + PR_KEY_NODE_MAX + 16];
         (void)snprintf(user, sizeof user, "%s %s %s", who.key, pr_role_names[who.role], who.node);
