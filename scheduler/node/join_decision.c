@@ -110,6 +110,19 @@ static bool name_is_taken(struct node *n, const struct wire_cluster *c, const st
            sched_directory_node(n->directory, m->id, pr_clock_now().mono).silent_ms < DIRECTORY_FRESH_MS;
 }
 
+/* True if this token has admitted exactly these keys already: the machine has missed the answer. */
+static bool is_repeat(const struct join_visit *v, const struct wire_cluster *c, const struct pr_join_request *r)
+{
+    unsigned roles = 0;
+    for (size_t i = 0; i < c->n_keys; i++) {
+        const struct wire_admitted *k = &c->keys[i];
+        if (k->token == pr_join_id(v->hash.bytes) && pr_slice_eq_str(k->node, r->node) &&
+            k->role <= PR_ROLE_DELIVERER && pr_slice_eq(k->key, pr_slice_str(r->keys[k->role])))
+            roles |= PR_ROLE_BIT(k->role);
+    }
+    return roles != 0 && roles == pr_join_request_roles(r);
+}
+
 static struct pr_join_answer write_down(struct join_visit *v, const struct wire_cluster *c,
                                         const struct pr_join_request *r, const char *roster)
 {
@@ -117,6 +130,10 @@ static struct pr_join_answer write_down(struct join_visit *v, const struct wire_
     const char *why = NULL;
     if (name_is_taken(v->node, c, r))
         return refused(v, r, "a running scheduler has this name: choose another");
+    if (is_repeat(v, c, r)) {
+        audit(v, r, "repeated", 200);
+        return admitted(v, r, roster);
+    }
     memcpy(e.token.hash, v->hash.bytes, sizeof e.token.hash);
     for (unsigned role = 0; role <= PR_ROLE_DELIVERER; role++)
         if (r->keys[role] != NULL)
@@ -161,8 +178,11 @@ static const char *refusal(const struct join_visit *v, const struct cluster_map 
         return sched_access_token_refusal(NULL, 0, 0); /* it knows only the hash */
     if (v->secret_name != NULL)
         return roles == PR_ROLE_BIT(v->secret_role) ? NULL : "this secret is for another role";
-    return sched_access_token_refusal(map == NULL ? NULL : sched_access_token(&map->c, shown.bytes), roles,
-                                      pr_clock_now().wall.ms);
+    const struct wire_join_token *t = map == NULL ? NULL : sched_access_token(&map->c, shown.bytes);
+    uint64_t now_ms = pr_clock_now().wall.ms;
+    if (t != NULL && now_ms < t->expires_ms && is_repeat(v, &map->c, r))
+        return NULL;
+    return sched_access_token_refusal(t, roles, now_ms);
 }
 
 struct pr_join_answer sched_join_decide(struct join_visit *v, const struct pr_join_request *r)

@@ -140,3 +140,19 @@ int cli_inspect(const struct cli *c, const struct cli_inspection *what)
     pr_buf_wipe(&text);
     return code;
 }
+
+static int tell_unusable(const struct pr_conf_errors *e, const char *user, void *data)
+{
+    (void)data;
+    if (user != NULL && e->n_errors > 0) {
+        cli_print_errors(e);
+        cli_note("correct this before the start. The daemons run as %s: a copied key needs `chown %s FILE`, and "
+                 "certbot needs `--deploy-hook postrider-certbot-hook`", user, user);
+    }
+    return CLI_OK;
+}
+
+void cli_warn_of_unusable_files(const struct cli *c, const char *file)
+{
+    (void)cli_inspect(c, &(struct cli_inspection){.file = file, .in_use = true, .offline = true, .tell = tell_unusable});
+}

@@ -25,5 +25,7 @@ struct cli_inspection {
     struct pr_conf_default **ret_defaults; /* likewise, pr_conf_later_defaults */
 };
 int cli_inspect(const struct cli *c, const struct cli_inspection *what);
+/* Prints the errors that the daemons' user would meet, if that is another user than we are. */
+void cli_warn_of_unusable_files(const struct cli *c, const char *file);
 
 #endif

@@ -176,7 +176,9 @@ int cli_cmd_wait(struct cli *c)
     a.timeout_ms = PR_MIN(a.timeout_ms, (uint64_t)5000);
     if (code == CLI_OK && t.name != NULL)
         code = check_node(&a, t.name);
-    if (code == CLI_OK && is_single(&a))
+    /* Machines that have joined become members only some time after they start. */
+    bool grows = code == CLI_OK && goals[i].goal == goal_plus_one && a.config->cluster.joined != 0;
+    if (code == CLI_OK && !grows && is_single(&a))
         code = wait_alone(&a, c->args[0], wait_ms);
     else if (code == CLI_OK && (code = wait_for(&a, goals[i].goal, &t, wait_ms)) == CLI_TIMEOUT)
         code = say_late(&a, c->args[0]);

@@ -1,6 +1,7 @@
 /* cmd_join.c - join: makes this machine's keys, has the cluster admit them, and writes what the daemons need to start
  * (common/conf/joined.h). It never prints the token. */
 #include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -24,6 +25,7 @@ struct joiner {
     struct pr_joined joined;
     struct pr_join_request request;
     struct pr_key_pair keys[PR_ROLE_DELIVERER + 1];
+    const char *pending_dir; /* has the keys until the join has ended */
 };
 
 static bool has_role(const struct joiner *j, unsigned role) { return (j->joined.roles & PR_ROLE_BIT(role)) != 0; }
@@ -114,14 +116,37 @@ static int prepare_disk(struct joiner *j)
     if (code == CLI_OK && copy != NULL) /* the daemons fill it, or say that they cannot */
         (void)cli_node_make_dir(copy, &user);
     cli_node_user_fini(&user);
-    for (unsigned role = 0; code == CLI_OK && role <= PR_ROLE_DELIVERER; role++) {
-        if (!has_role(j, role))
-            continue;
-        if (pr_key_pair_make((enum pr_role)role, pr_slice_str(j->joined.name), &j->keys[role]) != 0)
-            code = cli_fail(CLI_FAILED, "cannot make a key: this ZeroMQ has no CURVE");
-        j->request.keys[role] = j->keys[role].public_key;
-    }
     return code;
+}
+
+/* The keys are stored before they are sent, so that an interrupted join can be repeated with its token. */
+static int make_keys(struct joiner *j)
+{
+    const struct pr_join_hash hash = pr_join_hash(pr_slice_str(j->request.secret));
+    struct pr_buf why = {0};
+    int code = CLI_OK;
+    j->pending_dir = pr_arena_printf(&j->arena, "%s/joining-%s-%016" PRIx64, j->config->cluster.dir, j->joined.name,
+                                     pr_join_id(hash.bytes));
+    for (enum pr_role role = 0; code == CLI_OK && role <= PR_ROLE_DELIVERER; role++) {
+        j->request.keys[role] = has_role(j, role) ? j->keys[role].public_key : NULL;
+        if (!has_role(j, role) || pr_key_pair_read(j->pending_dir, role, &j->keys[role], &why) == 0)
+            continue;
+        pr_buf_clear(&why);
+        (void)unlink(path_in(j, j->pending_dir, pr_role_names[role], ".key"));
+        if (pr_key_pair_make(role, pr_slice_str(j->joined.name), &j->keys[role]) != 0)
+            code = cli_fail(CLI_FAILED, "cannot make a key: this ZeroMQ has no CURVE");
+        else if (pr_key_pair_write(j->pending_dir, &j->keys[role], &why) != 0)
+            code = cli_fail(CLI_FAILED, "%s", pr_buf_cstr(&why));
+    }
+    pr_buf_fini(&why);
+    return code;
+}
+
+static void remove_pending_keys(struct joiner *j)
+{
+    for (unsigned role = 0; role <= PR_ROLE_DELIVERER; role++)
+        (void)unlink(path_in(j, j->pending_dir, pr_role_names[role], ".key"));
+    (void)rmdir(j->pending_dir);
 }
 
 static int ask(struct joiner *j, struct pr_join_answer *ret)
@@ -173,7 +198,7 @@ static int write_files(struct joiner *j, const struct pr_join_answer *a)
     if (has_role(j, PR_ROLE_SCHEDULER) && j->joined.address == NULL)
         j->joined.address = pr_joined_address(&j->arena, pr_slice_str(a->own_host));
     if (has_role(j, PR_ROLE_SCHEDULER) && j->joined.address == NULL)
-        return cli_fail(CLI_FAILED, "cannot tell this machine's address: join again with --address and a new token");
+        return cli_fail(CLI_FAILED, "cannot tell this machine's address: join again with --address");
     int code = write_keys(j), err = 0;
     for (size_t i = 0; code == CLI_OK && err == 0 && i < sizeof files / sizeof *files; i++)
         err = pr_joined_save_file(dir, files[i].name, pr_slice_str(files[i].text));
@@ -204,6 +229,7 @@ int cli_cmd_join(struct cli *c)
 {
     struct joiner j = {.c = c};
     struct pr_join_answer answer = {0};
+    struct pr_buf path = {0};
     int code = read_token(&j);
     if (code == CLI_OK)
         code = cli_load_config(c, false, &j.config);
@@ -212,11 +238,18 @@ int cli_cmd_join(struct cli *c)
     if (code == CLI_OK)
         code = prepare_disk(&j);
     if (code == CLI_OK)
+        code = make_keys(&j);
+    if (code == CLI_OK)
         code = ask(&j, &answer);
     if (code == CLI_OK)
         code = write_files(&j, &answer);
     if (code == CLI_OK)
         code = say_joined(&j);
+    if (j.pending_dir != NULL && (code == CLI_OK || code == CLI_AUTH))
+        remove_pending_keys(&j);
+    if (code == CLI_OK)
+        cli_warn_of_unusable_files(c, cli_config_path(c, false, &path));
+    pr_buf_fini(&path);
     pr_wipe(j.keys, sizeof j.keys);
     pr_config_unref(j.config);
     pr_arena_fini(&j.arena);

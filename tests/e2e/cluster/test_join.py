@@ -93,6 +93,19 @@ def test_only_a_valid_token_lets_a_machine_in(first):
     edge.stop("ingress")
 
 
+def test_an_interrupted_join_is_repeated(first):
+    late, secret = Machine(first, "late"), token(first, "--role", "ingress")
+    os.makedirs(f"{late.data}/cluster/roster")  # so the answer cannot be stored
+    assert late.join(first.seed, secret).returncode == 1
+    os.rmdir(f"{late.data}/cluster/roster")
+    other = Machine(first, "other")
+    assert "used already" in other.cli.run("join", first.seed, "--token", secret, "--node", "late").stderr
+    assert late.join(first.seed, secret).returncode == 0
+    late.start("ingress")
+    wait_until(lambda: late.is_ready("ingress"), 60, late.process("ingress").log.tail)
+    late.stop("ingress")
+
+
 @pytest.mark.deadline(240)
 def test_one_machine_grows_to_three_without_a_restart(first):
     two, three = Machine(first, "two"), Machine(first, "three")
@@ -100,6 +113,7 @@ def test_one_machine_grows_to_three_without_a_restart(first):
     assert "running scheduler" in two.cli.run("join", first.seed, "--token", both, "--node", "mx.test.example").stderr
     printed = lines("scaling.md", "--token TOKEN")[0].replace("10.0.0.1:7101", first.seed).replace("TOKEN", both)
     two.cli.ok(*printed.split()[1:], "--node", "two", "--address", two.address)
+    assert first.cli.run("wait", "quorum-plus-one", "--timeout", "1s").returncode == 124
     two.start("scheduler")
     wait_until(lambda: votes_everywhere(first.api, 2), 90, two.process("scheduler").log.tail)
     assert three.join(two.address, both).returncode == 0  # through a node that does not lead
@@ -117,6 +131,9 @@ def test_one_machine_grows_to_three_without_a_restart(first):
     first.sink.wait("after@dest.example")
     first.processes["scheduler"].start()
     send_through(three, first, "third@dest.example")
+    two.cli.ok("wait", "quorum-plus-one")
+    assert first.api.metrics().sum("postrider_bus_refused_total") == 0
+    assert three.admin("ingress").metrics().sum("postrider_bus_refused_total") == 0
 
     two.stop("scheduler")
     moved = f"tcp://127.0.0.1:{five_ports()}"
