@@ -1,6 +1,7 @@
 #include "common/delivery/sender/facts.h"
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/conf/parse/value.h"
 #include "common/mailauth/dkim/key.h"
 #include "common/mail/address.h"
@@ -139,6 +140,10 @@ static void find_keys(const struct gathering *g, struct sender_facts *ret)
 {
     const struct pr_config *c = g->c;
     const char *domain = pr_arena_cstr(g->arena, g->mail->domain);
+    struct pr_slice service = pr_slice_str(c->dkim.also_sign_as);
+    ret->service_keys = service.len > 0 && most_specific(c, domain) == 0 &&
+                        (pr_domain_within(g->mail->domain, service) || pr_domain_within(service, g->mail->domain));
+    domain = ret->service_keys ? service.ptr : domain;
     size_t most = most_specific(c, domain), n = 0;
     for (size_t i = 0; i < c->dkim.n_keys; i++)
         n += most > 0 && specific(&c->dkim.keys[i], domain) == most;

@@ -38,11 +38,20 @@ void pr_sender_silent(struct sender_run *r, enum sender_check check, struct pr_s
                    PR_SLICE_ARG(about), r->why == NULL ? "" : ": ", r->why == NULL ? "" : r->why);
 }
 
+bool pr_sender_is_from_hosts_file(const struct policy_answer *a)
+{
+    static const uint8_t own_name[] = {127, 0, 1, 1};
+    return a->n > 0 && memcmp(a->addrs->s6_addr + 12, own_name, sizeof own_name) == 0;
+}
+
 const struct policy_answer *pr_sender_ask(void *run, enum policy_type type, struct pr_slice name)
 {
     static const struct policy_answer none = {.status = POLICY_FAILED};
+    static const struct policy_answer hidden = {.status = POLICY_FAILED, .why = "the resolver repeats /etc/hosts"};
     struct sender_run *r = run;
     const struct policy_answer *a = r->f->ask(r->f->data, type, name);
+    if (a != NULL && type == POLICY_A && pr_sender_is_from_hosts_file(a))
+        a = &hidden;
     r->out->pending = r->out->pending || a == NULL;
     r->own_txt += type == POLICY_TXT && pr_slice_ieq(name, r->f->domain);
     if (a != NULL && a->status == POLICY_FAILED)
@@ -176,7 +185,7 @@ static void check_sources(struct sender_run *r)
     for (size_t i = 0; i < f->n_sources; i++) {
         known += !f->sources[i].private;
         if (f->sources[i].private)
-            pr_sender_find(r, SENDER_SOURCE, SENDER_WARNING, "set the public address, with gateway: true", NULL,
+            pr_sender_find(r, SENDER_SOURCE, SENDER_WARNING, "move it to bind_ipv4, and set ipv4 to the public address", NULL,
                            "%s of source %s is a private address: receivers see another one, which is not checked",
                            f->sources[i].address, f->sources[i].name);
     }

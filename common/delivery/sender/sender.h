@@ -59,6 +59,7 @@ struct sender_facts {
     size_t n_sources;
     const struct sender_key *keys;
     size_t n_keys;
+    bool service_keys; /* the domain has none, so these are the keys of dkim.also_sign_as */
     struct pr_slice spf_terms; /* only for a stored sending domain: what its owner is asked to put into the SPF record */
     const char *first_spf;     /* proposed if there is no record, and `hostname` has all sources; or NULL */
     policy_ask_fn ask;
@@ -76,6 +77,9 @@ void pr_sender_check(const struct sender_facts *f, struct sender_report *ret);
 /* Only SENDER_SPF with SENDER_COVERED, SENDER_DMARC, SENDER_NAME, or SENDER_REPLIES: an MX record names `hostname`. */
 void pr_sender_check_record(const struct sender_facts *f, enum sender_check check, struct sender_report *ret);
 void pr_sender_report_fini(struct sender_report *r);
+
+/* Debian gives a machine's own name the address 127.0.1.1, and some local resolvers repeat that. a: A records. */
+bool pr_sender_is_from_hosts_file(const struct policy_answer *a);
 
 /* What is wrong with the TXT records that were found at the key's name (static); NULL: they fit the key. */
 const char *pr_sender_key_fault(const struct sender_key *key, const struct policy_answer *txt);

@@ -15,6 +15,7 @@
 #include "deploy/cli/check/inspect.h"
 #include "deploy/cli/client/api.h"
 #include "deploy/cli/client/output.h"
+#include "deploy/cli/commands/config_changes.h"
 #include "deploy/cli/customers/conflicts.h"
 
 enum { FILE_MAX = 4 << 20 };
@@ -117,15 +118,12 @@ static void print_changes(const struct cli *c, const json_t *list, struct pr_buf
 /* ---- diff ---- */
 
 /* Replaces the secrets by marks, as the scheduler does in its own output, so that the two can be compared. */
-static int without_secrets(struct pr_config **c, const char *name)
+static int without_secrets(const struct pr_config *c, const char *name, struct pr_config **ret)
 {
     struct pr_buf yaml = {0};
-    struct pr_config *plain = NULL;
     name = name == NULL ? "(defaults)" : name;
-    pr_config_show(*c, PR_CONF_SHOW_MARKS, &yaml);
-    int code = parse(name, &(struct pr_conf_draft){name, pr_buf_slice(&yaml)}, false, &plain);
-    pr_config_unref(*c);
-    *c = plain;
+    pr_config_show(c, PR_CONF_SHOW_MARKS, &yaml);
+    int code = parse(name, &(struct pr_conf_draft){name, pr_buf_slice(&yaml)}, false, ret);
     pr_buf_fini(&yaml);
     return code;
 }
@@ -172,13 +170,35 @@ static int load_next(const struct cli *c, const char *file, struct pr_config **r
     return rc;
 }
 
+int cli_config_changes(struct api *a, const struct pr_config *next, const char *file, json_t **ret)
+{
+    struct pr_config *now = NULL, *marked = NULL;
+    json_t *running = NULL;
+    int code = cli_api_call(a, "GET", "/api/v1/config", NULL, &running);
+    const struct pr_conf_draft draft = {PR_CONF_RUNNING, pr_slice_str(cli_api_str(running, "yaml"))};
+    if (code == CLI_OK)
+        code = parse(PR_CONF_RUNNING, &draft, false, &now);
+    if (code == CLI_OK)
+        code = without_secrets(next, file, &marked);
+    if (code == CLI_OK) {
+        struct pr_conf_diff *d = pr_config_diff(now, marked);
+        *ret = changes_json(d);
+        pr_conf_diff_free(d);
+        add_waiting(*ret, running);
+    }
+    json_decref(running);
+    pr_config_unref(now);
+    pr_config_unref(marked);
+    return code;
+}
+
 int cli_cmd_config_diff(struct cli *c)
 {
     struct api a = {0};
     struct pr_buf scratch = {0}, out = {0};
-    struct pr_config *now = NULL, *next = NULL;
+    struct pr_config *next = NULL;
     struct pr_conf_errors *errors = NULL;
-    json_t *running = NULL, *changes = NULL;
+    json_t *changes = NULL;
     const char *file = c->n_args > 0 ? c->args[0] : cli_config_path(c, true, &scratch);
     int code = CLI_OK;
     if (load_next(c, file, &next, &errors) == PR_OK)
@@ -191,18 +211,9 @@ int cli_cmd_config_diff(struct cli *c)
     if (code == CLI_OK)
         code = cli_api_init(&a, c);
     if (code == CLI_OK)
-        code = cli_api_call(&a, "GET", "/api/v1/config", NULL, &running);
-    if (code == CLI_OK)
-        code = parse(PR_CONF_RUNNING, &(struct pr_conf_draft){PR_CONF_RUNNING, pr_slice_str(cli_api_str(running, "yaml"))}, false, &now);
+        code = cli_config_changes(&a, next, file, &changes);
     if (code == CLI_OK) {
         cli_warn_of_tenant_conflicts(&a, next);
-        code = without_secrets(&next, file);
-    }
-    if (code == CLI_OK) {
-        struct pr_conf_diff *d = pr_config_diff(now, next);
-        changes = changes_json(d);
-        pr_conf_diff_free(d);
-        add_waiting(changes, running);
         print_changes(c, changes, &out);
         code = cli_print(&out);
         if (code == CLI_OK && json_array_size(changes) > 0)
@@ -210,10 +221,8 @@ int cli_cmd_config_diff(struct cli *c)
         else if (c->output == CLI_TABLE)
             cli_note("no difference");
     }
-    json_decref(running);
     json_decref(changes);
     pr_conf_errors_free(errors);
-    pr_config_unref(now);
     pr_config_unref(next);
     cli_api_fini(&a);
     pr_buf_fini(&scratch);

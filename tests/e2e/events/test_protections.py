@@ -57,7 +57,7 @@ def start(box):
     ports = [f"--{name}=127.0.0.1:{port}" for name, port in {**box.ports, "listen": box.listen_port}.items()]
     path = f"{box.dir}/first.yaml"
     publish(box.dns, box.cli.json(*words, *ports, path, config=False)["records"])
-    box.dns.zone("mail.example.net A 192.0.2.1")
+    box.dns.zone("mail.example.net A 127.0.0.1")
     config = yaml.safe_load(Path(path).read_text())
     config["admin"]["dashboard"] = f"127.0.0.1:{free_port()}"
     config["ingress"]["listeners"].append(

@@ -23,6 +23,7 @@ from .sink import DEFAULT_EXTENSIONS
 OURS, OURS6, SECOND, PRIVATE = "203.0.113.7", "2001:db8:9::50", "203.0.113.8", "10.0.0.5"
 THEIRS, THEIRS6, RELAY = "198.51.100.25", "2001:db8:25::25", "198.51.100.87"
 LOGIN, PASSWORD = "app@example.com", "correct horse"
+PORT_25 = {"name": "smtp", "address": f"{OURS}:25"}
 
 
 def reverse(address):
@@ -60,6 +61,7 @@ class FirstDay(Box):
         self.ca, key = tls.make(self.dir, "relay.example")
         self.initial = {name: written[name] for name in written.keys() - {"admin", "ingress"}}
         self.initial["delivery"] = {"smtp_port": 25, "tls_ca_file": self.ca, "timeouts": {"connect": "1s"}}
+        self.initial["ingress"] = {"listeners": [*self.base()["ingress"].get("listeners", []), PORT_25]}
         self.receivers = {
             host: self.new_sink(host=host, port=25, rules={"eod": self.judge}) for host in (THEIRS, THEIRS6)
         }
@@ -147,9 +149,11 @@ class FirstDay(Box):
             return "530 5.7.0 Authentication required"
         return None if f"<{LOGIN}>" in argument else "553 5.7.1 Sender address not owned by this user"
 
-    def doctor(self, *options):
+    def doctor(self, *options, applied=True):
         """The exit code, and the findings that are not good. Those about the machine of the test are left out."""
         self.write_config()
+        if applied:
+            self.cli.run("config", "apply")
         r = self.cli.run("doctor", "-o", "json", *options)
         return r.returncode, [
             f

@@ -2,6 +2,7 @@
 
 import contextlib
 import re
+import shlex
 from dataclasses import dataclass
 
 import pytest
@@ -9,7 +10,9 @@ import yaml
 from harness import manual, netns
 from harness.box import merge
 from harness.egress import Talker
-from harness.first_day import LOGIN, OURS, OURS6, PASSWORD, PRIVATE, SECOND, THEIRS, THEIRS6, FirstDay, reverse
+from harness.first_day import LOGIN, OURS, OURS6, PASSWORD, PRIVATE, RELAY, SECOND, THEIRS, THEIRS6, FirstDay, reverse
+from harness.smtp import mail
+from harness.wait import wait_until
 
 pytestmark = pytest.mark.machine_time
 KEY, DMARC, PATH = "s1._domainkey.example.com", "_dmarc.example.com", "bounces.example.com"
@@ -62,6 +65,11 @@ def relay(via="[relay.example]:587", password=PASSWORD, paths=False, trusted=Tru
     return change
 
 
+def with_own_envelope(mistake):
+    """Some mail has no return path, so receivers check the SPF record of the domain itself."""
+    return lambda w: (mistake(w), settings(feedback={"verp": {"classes": ["normal", "bulk"]}})(w))
+
+
 def cut_key(w):
     records(KEY, "TXT", w.values(KEY, "TXT")[0][:255])(w)
 
@@ -91,6 +99,7 @@ class Mistake:
     options: tuple = ()
 
 
+OFFICE_SPF = records("example.com", "TXT", "v=spf1 include:office.example -all")
 NO_IPV6 = ("delivery.ipv6: false", settings(delivery={"ipv6": False}))
 MISTAKES = {
     "port 25 is blocked": Mistake(
@@ -110,13 +119,13 @@ MISTAKES = {
         records("mail.example.com", "A", "192.0.2.80"), "does not resolve back"
     ),
     "the system takes another address": Mistake(lambda w: w.leave_from(SECOND), f"does not cover {SECOND}"),
-    "NAT": Mistake(lambda w: w.leave_from(PRIVATE), "behind NAT", "gateway: true", name_the_nat, code=0),
+    "NAT": Mistake(lambda w: w.leave_from(PRIVATE), "behind NAT", f"bind_ipv4: {PRIVATE}", name_the_nat, code=0),
     "a mistyped source": Mistake(
         source(ipv4="203.0.113.70"), "lacks the address", "correct its address", source(ipv4=OURS)
     ),
-    "no SPF": Mistake(without("example.com", "TXT"), "no SPF record", kept=f"include:{PATH}"),
+    "no SPF": Mistake(with_own_envelope(without("example.com", "TXT")), "no SPF record", kept=f"include:{PATH}"),
     "SPF of the mailbox provider": Mistake(
-        records("example.com", "TXT", "v=spf1 include:office.example -all"),
+        with_own_envelope(OFFICE_SPF),
         "does not cover",
         kept="include:office.example -all",
     ),
@@ -223,7 +232,7 @@ def test_an_older_configuration_connects_only_on_request(w):
     settings(written_for="0.4.0")(w)
     w.receivers[THEIRS].down()
     assert w.doctor()[0] == 0 and w.doctor("--to", "ann@gmail.com")[0] == 1
-    without("example.com", "TXT")(w)
+    with_own_envelope(without("example.com", "TXT"))(w)
     assert f'example.com. IN TXT "v=spf1 include:{PATH} ~all"' in [
         f["publish"] for f in w.doctor("--domain", "example.com")[1]
     ]
@@ -238,3 +247,71 @@ def test_a_failed_test_message_gets_the_diagnosis(w):
         and "fails ['dmarc']" in sent.stdout
         and f'{DMARC}. IN TXT "v=DMARC1; p=none"' in sent.stderr
     )
+
+
+def test_what_is_unusual_but_works_is_no_fault(w):
+    OFFICE_SPF(w)
+    w.publish(f"{PATH}. IN MX 10 in.example.com.\nin.example.com. IN A {OURS}")
+    w.publish("news.example.com. IN MX 10 in.example.com.")
+    assert w.doctor() == (0, [])
+    assert w.doctor("--domain", "news.example.com") == (0, [])
+    records("mail.example.com", "A", "127.0.1.1")(w)
+    code, found = w.doctor()
+    assert code == 0 and all("/etc/hosts" in f["text"] and not f["publish"] for f in found), found
+
+
+def test_each_source_behind_nat_binds_its_own_address(w):
+    source(ipv4=OURS, bind_ipv4=PRIVATE)(w)
+    assert w.doctor() == (0, []) and send(w).returncode == 0
+    assert w.receivers[THEIRS].sessions[-1].peer[0] == PRIVATE
+    settings(sources=[{"name": name, "ipv4": at, "gateway": True} for name, at in (("out", OURS), ("b", SECOND))])(w)
+    w.write_config()
+    assert "leave from the same address" in w.cli.ok("config", "check")
+
+
+def test_an_edit_that_is_not_in_force(w):
+    w.doctor()
+    settings(queue={"lifetime": "3d"})(w)
+    (found,) = w.doctor(applied=False)[1]
+    assert "queue.lifetime" in found["text"] and "config apply" in found["advice"]
+    settings(admin={"dashboard": "127.0.0.1:8080"})(w)
+    (found,) = w.doctor()[1]
+    assert "admin.dashboard" in found["text"] and "restart" in found["advice"]
+
+
+def test_a_pause_whose_cause_is_cured(w):
+    settings(delivery={"ipv6": False})(w)
+    without(KEY, "TXT")(w)
+    w.doctor()
+    for _ in range(5):
+        w.submit("cured@gmail.com", mail(sender=LOGIN), sender=LOGIN)
+    wait_until(lambda: w.api.get("/api/v2/silences")["silences"])
+    w.publish("\n".join(f["publish"] or "" for f in w.doctor()[1]))
+    (found,) = w.doctor()[1]
+    assert found["check"] == "back-off"
+    w.cli.ok(*shlex.split(found["advice"].partition(": postrider ")[2]))
+    w.receivers[THEIRS].wait("cured@gmail.com")
+
+
+def test_the_advertised_addresses_are_visited(w, monkeypatch):
+    def visit(url="https://relay.example:8026/u"):
+        settings(feedback={"unsubscribe": {"url": url}})(w)
+        return " ".join(f"{f['verdict']} {f['text']}" for f in w.doctor("--domain", "example.com")[1])
+
+    files = {"certificate": w.ca, "key": w.ca.replace(".crt", ".key")}
+    settings(feedback={"unsubscribe": {"address": "0.0.0.0:8026", **files}})(w)
+    settings(admin={"dashboard": f"{RELAY}:8080", "tls": files})(w)
+    assert re.match("warning .*connect", visit())
+    w.stop()
+    w.start()
+    assert re.match("bad .*certificate", visit())
+    monkeypatch.setenv("SSL_CERT_FILE", w.ca)
+    assert visit() == ""
+    assert re.match("bad .*certificate", visit("https://alias.example:8026"))
+    assert re.match("bad .*another page", visit("https://relay.example:8080"))
+    assert re.match("bad .*no address", visit("https://nowhere.example"))
+    records(PATH, "MX", "10 mail.example.com.", "20 relay.example.")(w)
+    assert visit() == f"warning relay.example at {RELAY} does not answer on port 25"
+    w.stop()
+    w.reset()
+    w.start()

@@ -84,23 +84,6 @@ void cli_doctor_print(const struct cli *c, const json_t *list, struct pr_buf *ou
 
 /* ---- the command ---- */
 
-static void check_config(struct doctor *d)
-{
-    struct pr_buf path = {0};
-    struct pr_conf_errors *errors = NULL;
-    const char *file = cli_config_path(d->cli, true, &path), *name = file == NULL ? "(defaults)" : file;
-    int rc = pr_config_load(file, &d->api.config, &errors);
-    for (size_t i = 0; i < errors->n; i++) {
-        const struct pr_conf_message *m = &errors->items[i];
-        cli_doctor_find(d, "config", m->severity == PR_CONF_ERROR ? DOCTOR_BAD : DOCTOR_WARNING, m->hint, "%s:%u: %s",
-                        name, m->line, m->message);
-    }
-    if (rc == PR_OK && errors->n == 0)
-        cli_doctor_find(d, "config", DOCTOR_GOOD, NULL, "%s has no errors", name);
-    pr_conf_errors_free(errors);
-    pr_buf_fini(&path);
-}
-
 static struct doctor doctor_of(const struct cli *c)
 {
     enum { TIMEOUT_MS = 10000 };
@@ -153,20 +136,26 @@ static bool in_deliverer_pod(const struct cli *c)
 static int examine(struct doctor *d)
 {
     const struct cli *c = d->cli;
-    bool only_mail = cli_has(c, CLI_DOMAIN) || in_deliverer_pod(c);
+    bool pod = in_deliverer_pod(c), only_mail = cli_has(c, CLI_DOMAIN) || pod;
+    json_t *backoffs = NULL;
     if (only_mail)
         PR_TRY(cli_load_config(c, false, &d->api.config));
     else
-        check_config(d);
+        PR_TRY(cli_doctor_check_config(d));
     if (d->api.config == NULL)
         return CLI_OK;
     if (cli_has(c, CLI_SOURCE) && pr_config_source_named(d->api.config, pr_slice_str(c->values[CLI_SOURCE])) == NULL)
         return cli_fail(CLI_USAGE, "the configuration has no source %s", c->values[CLI_SOURCE]);
     PR_TRY(cli_dkim_servers(c, &d->servers));
+    d->api.quiet = true;
+    d->running = pod || cli_api_one(&d->api, "GET", "/api/v2/silences", NULL, &backoffs) == CLI_OK;
+    d->api.quiet = false;
     if (only_mail)
         cli_doctor_mail(d, !cli_has(c, CLI_DOMAIN));
     else
         cli_doctor_check(d);
+    cli_doctor_backoffs(d, backoffs);
+    json_decref(backoffs);
     return CLI_OK;
 }
 

@@ -18,20 +18,30 @@ struct doctor {
     unsigned bad;
     size_t silent;      /* checks that the name servers left unanswered */
     const char *domain; /* whose mail is checked; NULL: the one that the configuration signs for */
+    bool running;       /* the daemons are there to answer visits */
 };
 
 /* advice may be NULL. */
 void cli_doctor_find(struct doctor *d, const char *check, enum doctor_verdict v, const char *advice, const char *fmt,
                      ...) PR_PRINTF(5, 6);
-/* Runs all checks that need the configuration. */
+/* Loads api.config, and checks it with the rights of the daemons. CLI_OK, or an exit code after printing why. */
+int cli_doctor_check_config(struct doctor *d);
+/* Keys, certificates and tables; a part of that check. */
+void cli_doctor_check_files(struct doctor *d);
+void cli_doctor_check_changes(struct doctor *d);
+/* Runs the other checks of this machine. */
 void cli_doctor_check(struct doctor *d);
+/* return_path: the domain of the return paths, or NULL. */
+void cli_doctor_visit(struct doctor *d, const char *return_path);
+/* Lists the pauses in an answer of /api/v2/silences. Call it last: its advice depends on the other findings. */
+void cli_doctor_backoffs(struct doctor *d, const json_t *answer);
 /* Prints the findings as table or JSON. */
 void cli_doctor_print(const struct cli *c, const json_t *list, struct pr_buf *out);
 /* Writes the report into a new directory, and as one archive beside it. CLI_OK, or an exit code after printing why. */
 int cli_doctor_report(struct doctor *d, const char *dir);
 void cli_doctor_problems(struct doctor *d, const json_t *status);
 /* Rehearses a delivery, and checks what receivers look up (doctor_domain.c). machine: for all sources, not only the
- * domain's. */
-void cli_doctor_mail(struct doctor *d, bool machine);
+ * domain's. Returns the domain if it was checked and has no fault, or else NULL. */
+const char *cli_doctor_mail(struct doctor *d, bool machine);
 
 #endif

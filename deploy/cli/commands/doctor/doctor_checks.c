@@ -9,6 +9,7 @@
 #include <time.h>
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/conf/parse/lost.h"
 #include "common/net/bus/keys.h"
 #include "common/net/tls.h"
@@ -20,7 +21,7 @@
 #include "deploy/cli/commands/doctor/doctor.h"
 #include "deploy/cli/commands/doctor/stored_domain.h"
 
-enum { WAIT_MS = 3000, FILES_WANTED = 16384, STATUS_MAX = 65536, PEM_MAX = 1 << 20, RENEW_DAYS = 14 };
+enum { WAIT_MS = 3000, FILES_WANTED = 16384, STATUS_MAX = 65536, PEM_MAX = 1 << 20, RENEW_DAYS = 14, SHOWN = 20 };
 
 void cli_doctor_problems(struct doctor *d, const json_t *status)
 {
@@ -242,7 +243,7 @@ static void check_certificate(struct doctor *d, const struct pr_conf_certificate
     bool read = pr_file_read(c->certificate, PEM_MAX, &certificate) == 0 && pr_file_read(c->key, PEM_MAX, &key) == 0;
     if (!read)
         cli_doctor_find(d, "certificate", DOCTOR_WARNING,
-                        is_pod(d) ? "only the pods that use it have it: run this there" : "run this as root, or as the daemons' user",
+                        is_pod(d) ? "only the pods that use it have it: run this there" : "let the daemons' user read both; see install.md for certbot",
                         "%s or its key cannot be read", c->certificate);
     else if (pr_tls_server_new(pr_buf_cstr(&certificate), pr_buf_cstr(&key), &tls, &error) != 0)
         cli_doctor_find(d, "certificate", DOCTOR_BAD, "use a PEM file whose first certificate matches the key", "%s: %s",
@@ -274,9 +275,8 @@ static void check_certificates(struct doctor *d, const struct pr_config *c)
 }
 
 /* Faults of ours that messages had in the last day: receivers may refuse them, or show them as spam. */
-static void check_senders(struct doctor *d)
+static void check_senders(struct doctor *d, const char *sound_domain)
 {
-    enum { SHOWN = 20 };
     const struct pr_hostport here = {.unix_path = d->api.config->admin.ingress_socket};
     json_t *o = NULL, *f;
     size_t i;
@@ -296,6 +296,11 @@ static void check_senders(struct doctor *d)
             cli_doctor_find(d, "sender", DOCTOR_WARNING, "grep sender_fault in the log", "%zu more faults", json_array_size(list) - i);
             break;
         }
+        if (!header && sound_domain != NULL && strcmp(cli_api_str(f, "domain"), sound_domain) == 0) {
+            cli_doctor_find(d, "sender", DOCTOR_GOOD, NULL, "%s: corrected since earlier mail had this fault: %s",
+                            sound_domain, cli_api_str(f, "text"));
+            continue;
+        }
         if (header)
             pr_buf_str(&advice, "correct the program that writes these messages");
         else
@@ -307,6 +312,28 @@ static void check_senders(struct doctor *d)
     if (code == CLI_OK && json_array_size(list) == 0)
         cli_doctor_find(d, "sender", DOCTOR_GOOD, NULL, "no faults in the last day's mail");
     json_decref(o);
+}
+
+void cli_doctor_backoffs(struct doctor *d, const json_t *answer)
+{
+    struct pr_arena arena = {0};
+    size_t i, n = 0;
+    json_t *s;
+    json_array_foreach(json_object_get(answer, "silences"), i, s) {
+        const char *to = cli_api_str(s, "destination"), *about = cli_api_str(s, "about"), *name = cli_api_str(s, "name");
+        bool pauses = pr_has_iword(PR_SLICE_LIT("wait other_source"), pr_slice_str(cli_api_str(s, "then")));
+        if (!pauses || strcmp(about, "recipient") == 0 || n++ >= SHOWN)
+            continue;
+        const char *advice = pr_arena_printf(
+            &arena, "%s, end the pause: postrider queue flush '%s'",
+            d->bad > 0 ? "once the faults above are corrected" : "no check fails now, so if you have corrected the cause",
+            to);
+        cli_doctor_find(d, "back-off", DOCTOR_WARNING, advice, "mail to %s is paused for the %s%s%s, after: %s", to, about,
+                        name[0] == '\0' ? "" : " ", name, cli_api_str(s, "reply"));
+    }
+    if (n > SHOWN)
+        cli_doctor_find(d, "back-off", DOCTOR_WARNING, "see postrider backoff list", "%zu more pauses", n - SHOWN);
+    pr_arena_fini(&arena);
 }
 
 struct table_findings {
@@ -340,13 +367,18 @@ void cli_doctor_check(struct doctor *d)
     check_schedulers(d);
     for (size_t i = 0; i < c->ingress.n_listeners && !is_pod(d); i++)
         check_listener(d, &c->ingress.listeners[i]);
-    check_senders(d);
+    cli_doctor_check_changes(d);
     check_disk(d);
     check_clock(d);
-    cli_doctor_mail(d, true);
+    check_senders(d, cli_doctor_mail(d, true));
     check_descriptors(d);
-    check_keys(d);
     cli_doctor_spf_include(d);
+}
+
+void cli_doctor_check_files(struct doctor *d)
+{
+    const struct pr_config *c = d->api.config;
+    check_keys(d);
     for (size_t i = 0; i < c->n_tables; i++)
         check_table(d, &c->tables[i]);
     check_certificates(d, c);

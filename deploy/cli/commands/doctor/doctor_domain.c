@@ -1,15 +1,18 @@
 /* doctor_domain.c - asks the DNS what receivers ask it about the mail that leaves, compares that with the configuration
  * (common/delivery/sender), and says what to publish. */
+#include "common/base/text.h"
+#include "common/conf/feedback.h"
 #include "common/conf/parse/value.h"
 #include "common/delivery/sender/facts.h"
 #include "common/delivery/sender/record_list.h"
 #include "common/sys/ip_text.h"
 #include "deploy/cli/base/dns.h"
+#include "deploy/cli/base/file.h"
 #include "deploy/cli/commands/doctor/pool_relays.h"
 #include "deploy/cli/commands/doctor/rehearsal.h"
 #include "deploy/cli/commands/doctor/stored_domain.h"
 
-enum { TIMEOUT_MS = 30000, SOURCE_MS = 1000, API_MS = 3000 };
+enum { TIMEOUT_MS = 30000, SOURCE_MS = 1000, API_MS = 3000, RESOLV_CONF_MAX = 65536 };
 
 struct exam {
     struct doctor *d;
@@ -72,6 +75,8 @@ static void check_own_name(struct exam *x)
     const char *ehlo = x->config->delivery.ehlo == NULL ? x->config->hostname : x->config->delivery.ehlo;
     const struct policy_answer *a = cli_dns_ask(&x->dns, POLICY_A, pr_slice_str(ehlo));
     char text[INET6_ADDRSTRLEN];
+    if (pr_sender_is_from_hosts_file(a))
+        return;
     if (a->n == 0 && a->status != POLICY_FAILED)
         a = cli_dns_ask(&x->dns, POLICY_AAAA, pr_slice_str(ehlo));
     if (a->n > 0)
@@ -90,12 +95,36 @@ static void check_own_name(struct exam *x)
         x->seen.chosen[x->seen.n++] = a->addrs[0];
 }
 
+/* An MX record may have another name for our address. */
+static const char *own_exchanger(struct exam *x, const struct sender_facts *f)
+{
+    const char *ours = pr_sender_mx(x->config);
+    const struct policy_answer *mx = cli_dns_ask(&x->dns, POLICY_MX, f->domain),
+                               *own = cli_dns_ask(&x->dns, POLICY_A, pr_slice_str(ours));
+    for (size_t i = 0; i < mx->n; i++) {
+        const struct policy_answer *a = cli_dns_ask(&x->dns, POLICY_A, mx->texts[i]);
+        for (size_t k = 0; a->n > 0 && k < own->n + f->n_sources; k++)
+            if (memcmp(a->addrs, k < own->n ? &own->addrs[k] : &f->sources[k - own->n].addr, sizeof *a->addrs) == 0)
+                return pr_arena_cstr(&x->arena, mx->texts[i]);
+    }
+    return ours;
+}
+
+/* Receivers check SPF for the envelope sender, so they ignore the record of a domain whose mail has return paths. */
+static bool needs_spf(const struct pr_config *c, const struct sender_facts *f, const struct sender_plan *plan)
+{
+    bool needs = plan->return_path == NULL || f->spf_terms.len > 0 || f->n_keys == 0;
+    for (enum mail_class k = 0; k < MAIL_CLASS_NR; k++)
+        needs = needs || !pr_config_wants_verp(c, PR_SLICE_LIT(""), k);
+    return needs;
+}
+
 static void check_return_path(struct exam *x, struct sender_facts facts, const struct sender_record *list)
 {
     facts.domain = pr_slice_str(list[SENDER_PATH_MX].name);
     facts.first_spf = list[SENDER_PATH_SPF].name == NULL ? NULL : list[SENDER_PATH_SPF].value;
     check_one(x->d, "return path", &facts, SENDER_SPF);
-    facts.hostname = pr_sender_mx(x->config);
+    facts.hostname = own_exchanger(x, &facts);
     check_one(x->d, "return path", &facts, SENDER_REPLIES);
 }
 
@@ -118,7 +147,11 @@ static void check_domain(struct exam *x, struct sender_facts *facts)
                     : f->check == SENDER_SOURCE
                         ? x->seen.nat || (x->rehearsed && plan.relayed)
                         : f->check == SENDER_SPF && broken != NULL && strstr(f->text, broken) != NULL;
-        if (!told)
+        bool uncovered = f->check == SENDER_SPF ? f->absent : f->check == SENDER_COVERED && f->verdict == SENDER_BAD;
+        if (uncovered && !needs_spf(x->config, facts, &plan))
+            cli_doctor_find(x->d, "spf", DOCTOR_GOOD, NULL, "receivers check the record of %s instead of %s",
+                            plan.return_path, plan.domain);
+        else if (!told)
             take(x->d, pr_sender_check_names[f->check],
                  x->machine && strstr(f->text, plan.domain) == NULL ? plan.domain : "", f);
     }
@@ -142,6 +175,20 @@ static void open_dns(struct exam *x)
                  timeout_ms != 0 ? timeout_ms : TIMEOUT_MS + SOURCE_MS * (uint64_t)x->config->n_sources);
 }
 
+/* systemd-resolved answers for this machine's name from /etc/hosts. The servers behind it say what receivers see. */
+static void bypass_hosts_file(struct exam *x)
+{
+    struct pr_buf text = {0}, *servers = &x->d->servers;
+    if (servers->len > 0 ||
+        !pr_sender_is_from_hosts_file(cli_dns_ask(&x->dns, POLICY_A, pr_slice_str(x->config->hostname))))
+        return;
+    (void)cli_read_file("/run/systemd/resolve/resolv.conf", RESOLV_CONF_MAX, &text, NULL);
+    for (struct pr_slice rest = pr_buf_slice(&text), line; servers->len == 0 && pr_text_line(&rest, &line);)
+        if (pr_slice_eq_str(pr_slice_cut(line, ' ', &line), "nameserver"))
+            pr_buf_add(servers, line);
+    pr_buf_fini(&text);
+}
+
 static void gather(struct exam *x, const char *domain, bool direct, struct sender_facts *ret)
 {
     struct api *api = &x->d->api;
@@ -156,19 +203,24 @@ static void gather(struct exam *x, const char *domain, bool direct, struct sende
     api->timeout_ms = timeout_ms;
 }
 
-void cli_doctor_mail(struct doctor *d, bool machine)
+const char *cli_doctor_mail(struct doctor *d, bool machine)
 {
     struct exam x = {.d = d, .config = d->api.config, .machine = machine};
     const char *to = cli_doctor_recipient(d),
                *domain = d->domain != NULL || to == NULL ? d->domain : own_domain(x.config);
     struct sender_facts facts, all;
     open_dns(&x);
+    bypass_hosts_file(&x);
     if (domain != NULL)
         gather(&x, domain, to != NULL, &facts);
     x.rehearsed = to != NULL && cli_doctor_rehearse(d, to, domain, machine, &x.seen);
-    cli_dns_fini(&x.dns); /* the rehearsal may have used up its time */
-    open_dns(&x);
     bool direct = x.rehearsed ? x.seen.route->kind == PR_ROUTE_MX : pr_sender_relay(x.config) == NULL;
+    const char *path = pr_sender_own_plan(x.config, "", !direct).return_path;
+    if (to != NULL && d->running)
+        cli_doctor_visit(d, path != NULL && x.seen.path_domain != NULL ? x.seen.path_domain : path);
+    cli_dns_fini(&x.dns); /* the connections may have used up its time */
+    open_dns(&x);
+    size_t doubts = d->bad + d->silent;
     if (direct ? machine || x.seen.nat : machine && !x.rehearsed)
         check_own_name(&x);
     pr_sender_sources(x.config, &(struct sender_mail){.all_pools = true, .direct = direct}, &x.arena, &all);
@@ -182,4 +234,5 @@ void cli_doctor_mail(struct doctor *d, bool machine)
                         "dkim.keys names no domain, so SPF, DKIM and DMARC are not checked");
     cli_dns_fini(&x.dns);
     pr_arena_fini(&x.arena);
+    return d->bad + d->silent == doubts ? domain : NULL;
 }

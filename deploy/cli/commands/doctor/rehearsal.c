@@ -78,7 +78,7 @@ static const char *advice_for(struct run *r, const struct dlv_trial_end *e, bool
         return "check host and port in sources[].via, the name on the relay's certificate, and your firewall";
     switch (e->step) {
     case DLV_TRIAL_SOURCE:
-        return "correct its address or its deliverers in sources; if the address belongs to a NAT, add gateway: true";
+        return "correct its address or its deliverers in sources; behind NAT, add the private address as bind_ipv4";
     case DLV_TRIAL_DNS:
         return mx ? "check the recipient's domain, and delivery.dns.servers or /etc/resolv.conf"
                   : "correct the host name in routes[].via, or check delivery.dns.servers";
@@ -164,11 +164,14 @@ static void note_address(struct run *r, const struct dlv_trial_end *e)
     if (!is_private(&e->local)) {
         r->seen->chosen[r->seen->n++] = e->local;
     } else if (!is_private(&e->remote)) {
+        bool ipv4 = IN6_IS_ADDR_V4MAPPED(&e->local);
         r->seen->nat = true;
         cli_doctor_find(
             r->d, "source", DOCTOR_WARNING,
-            "name the public address: sources: [{name: nat, ipv4: ADDRESS, gateway: true}] and pools: [{name: default, "
-            "sources: [nat]}]",
+            pr_arena_printf(&r->arena,
+                            "name the public address: sources: [{name: nat, ipv4: ADDRESS, %s%s}] and pools: [{name: "
+                            "default, sources: [nat]}]",
+                            ipv4 ? "bind_ipv4: " : "gateway: true", ipv4 ? pr_ip_text(&e->local, text) : ""),
             "%s is behind NAT, so the address that receivers see is unknown; the checks assume that of the host name",
             pr_ip_text(&e->local, text));
     }

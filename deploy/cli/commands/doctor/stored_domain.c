@@ -28,7 +28,7 @@ static void take_key(const json_t *domain, struct pr_arena *arena, struct sender
     const json_t *signing = cli_api_find(json_object_get(domain, "keys"), "state", "signing");
     const json_t *record = cli_api_find(json_object_get(domain, "records"), "purpose", "dkim");
     struct pr_slice name = text_of(domain, "name", arena);
-    if (facts->n_keys > 0 && pr_domain_within(pr_slice_str(facts->keys->domain), name))
+    if (facts->n_keys > 0 && !facts->service_keys && pr_domain_within(pr_slice_str(facts->keys->domain), name))
         return;
     struct sender_key *key = pr_arena_zalloc(arena, sizeof *key);
     key->selector = text_of(signing, "selector", arena).ptr;
@@ -73,11 +73,11 @@ static void take_domain(struct doctor *d, const json_t *domain, struct pr_arena 
 void cli_doctor_stored_domain(struct doctor *d, struct pr_arena *arena, struct sender_facts *facts,
                               struct rehearsal *mail)
 {
-    bool found = false;
+    bool found = false, has_key = facts->n_keys > 0 && !facts->service_keys;
     for (struct pr_slice name = facts->domain; !found && pr_domain_labels(name) >= 2;
          (void)pr_slice_cut(name, '.', &name)) {
         json_t *domain = stored(d, "domains", name, arena);
-        found = domain != NULL && (!is_pending(domain) || (name.len == facts->domain.len && facts->n_keys == 0));
+        found = domain != NULL && (!is_pending(domain) || (name.len == facts->domain.len && !has_key));
         if (found) {
             take_domain(d, domain, arena, facts);
             mail->tenant = text_of(domain, "tenant", arena).ptr;
