@@ -25,4 +25,4 @@ install(SCRIPT links.cmake COMPONENT programs)
 install(CODE "set(postrider \"$<TARGET_FILE:postrider>\")\nset(man \"${CMAKE_INSTALL_MANDIR}\")\nset(share \"${CMAKE_INSTALL_DATAROOTDIR}\")"
         COMPONENT programs)
 install(SCRIPT documents.cmake COMPONENT programs)
-install(PROGRAMS kubectl-postrider DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT programs)
+install(PROGRAMS kubectl-postrider postrider-certbot-hook DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT programs)

@@ -42,12 +42,13 @@ const char *const cli_group_titles[CLI_UNLISTED] = {
 const struct cli_command cli_commands[] = {
     {"init", NULL, "[FILE]", 0, 1,
      TAKES(CLI_HOSTNAME, CLI_DOMAIN, CLI_TRUST, CLI_LISTEN, CLI_RELAY, CLI_RELAY_LOGIN, CLI_SELECTOR, CLI_DATA_DIR,
-     CLI_SERVICE, CLI_TLS_CERT, CLI_TLS_KEY, CLI_SUBMISSION, CLI_HTTP_API, CLI_UNSUBSCRIBE,
+     CLI_MAILINGS, CLI_WARM_UP, CLI_SERVICE, CLI_TLS_CERT, CLI_TLS_KEY, CLI_SUBMISSION, CLI_HTTP_API, CLI_UNSUBSCRIBE,
      CLI_USER, CLI_YES), CLI_SETUP, cli_cmd_init, "write a configuration that is safe for a first campaign, and print its DNS records",
      "On a terminal it asks for the host name, the sending domain, the trusted networks and the SMTP address, and\n"
      "whether mail leaves directly or through a relay. It asks nothing if options give the first four; --yes takes\n"
      "the defaults. It writes FILE (default /etc/postrider/postrider.yaml), and beside it a DKIM key, a secret for\n"
      "return paths and the relay's password. Provider limits, signing, suppression and events are on.\n"
+     "--mailings needs a TLS certificate, by default tls/tls.crt and tls/tls.key beside FILE, and writes admin.token.\n"
      "--service needs a TLS certificate. It also enables the reputation guard and self-service, and writes admin.token.\n"
      "Exit code 2: an answer is missing or wrong, 4: FILE exists. No file is ever overwritten.\n"},
     {"run", NULL, "", 0, 0, TAKES(CLI_USER), CLI_SETUP, cli_cmd_run, "run the scheduler, ingress and deliverer on this machine",
@@ -110,6 +111,8 @@ const struct cli_command cli_commands[] = {
      "diagnose this machine or a sending domain; create a support bundle",
      "Checks this machine and prints advice on the configuration, schedulers, ports, disk, clock, DNS, reverse DNS of source\n"
      "IPs, limits and keys. Exit code 1: it found a problem.\n"
+     "It includes the problems of the running daemons, `config check`, `config diff`, and back-offs with the command that\n"
+     "ends them. With the rehearsal, it opens an unsubscribe link and offers a bounce at their public addresses.\n"
      "It rehearses a delivery to --to, or to delivery.rehearse_to, through the real route: from each source and address\n"
      "family, or only from --source. It stops after RCPT, so no message is sent. The sender is --from, or else an address in\n"
      "the domain that dkim.keys signs for; that domain is checked as with --domain. Run it where a deliverer runs.\n"
@@ -419,7 +422,7 @@ const struct cli_command cli_commands[] = {
      "Makes this machine's keys and stores them in <data_dir>/cluster, with what the daemons need to find the cluster. Then\n"
      "start Postrider: it runs the roles that have joined, and a scheduler becomes a member automatically. With the name of a\n"
      "member that is down, it replaces that member. The defaults are the token's roles, the machine's name, and the IP address\n"
-     "from which it reaches ADDRESS.\n"
+     "from which it reaches ADDRESS. If the command is interrupted, repeat it with the same token.\n"
      "Exit code 4: this machine has a queue, 5: the cluster does not respond, 6: the token or the name is refused.\n"},
     {"member", "add", "NODE", 1, 1, TAKES(MEMBERS, CLI_LEARNER), CLI_CLUSTER, cli_cmd_member_add,
      "add a node; it becomes a voter once it has caught up",

@@ -98,7 +98,9 @@ static struct pr_tokens *check_tokens(const struct pr_config *c, struct pr_conf_
         return NULL;
     int rc = pr_tokens_load(file, &tokens, &error);
     add_lines(e, file, rc != PR_OK ? error : pr_tokens_notes(tokens));
-    if (rc == PR_OK && pr_tokens_count(tokens) == 0)
+    /* init prepares a local API for applications that come later. */
+    bool local = pr_slice_eq_str(pr_slice_str(c->ingress.http.address.host), "127.0.0.1");
+    if (rc == PR_OK && pr_tokens_count(tokens) == 0 && !local)
         cli_finding_at(c, "ingress.http.tokens", NULL, PR_CONF_WARNING, e, "nobody can send by HTTP: postrider token new NAME adds an application");
     for (size_t i = 0; rc == PR_OK && i < pr_tokens_count(tokens); i++)
         check_token_pool(c, pr_tokens_at(tokens, i), e);

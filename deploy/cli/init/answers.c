@@ -1,5 +1,6 @@
 #include "deploy/cli/init/answers.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,7 +12,7 @@
 #include "common/conf/parse/value.h"
 #include "common/mail/address.h"
 
-enum { ANSWER_MAX = 4096 };
+enum { ANSWER_MAX = 4096, SMTP_PORT = 25 };
 
 /* Appends the canonical form to `out`, or what is wrong to f->message. */
 typedef bool (*read_fn)(struct pr_slice text, struct pr_buf *out, struct conf_fault *f);
@@ -71,6 +72,7 @@ static bool read_file(struct pr_slice text, struct pr_buf *out, struct conf_faul
         return true;
     pr_buf_printf(&f->message, "cannot read \"%.*s\": %s", PR_SLICE_ARG(text),
                   strerrordesc_np(text.len > 0 ? errno : ENOENT));
+    pr_buf_str(&f->hint, "certbot certonly --deploy-hook postrider-certbot-hook puts one into /etc/postrider/tls");
     return false;
 }
 
@@ -191,34 +193,64 @@ static bool ask_for_relay(const struct cli *c, struct pr_arena *arena, struct in
     return ret->relay_login != NULL;
 }
 
-static bool ask_for_service(const struct cli *c, struct pr_arena *arena, struct init_answers *ret)
+static bool ask_for_listeners(const struct cli *c, const char *dir, struct pr_arena *arena, struct init_answers *ret)
 {
     const struct {
         struct question q;
-        const char *usual, **place;
+        const char *for_service, *for_mailings, **place;
     } all[] = {
         {{CLI_TLS_CERT, "Which file has the TLS certificate for this server's name?", read_file},
          NULL,
+         pr_arena_printf(arena, "%s/tls/tls.crt", dir),
          &ret->certificate},
-        {{CLI_TLS_KEY, "Which file has the certificate's private key?", read_file}, NULL, &ret->key},
-        {{CLI_SUBMISSION, NULL, read_port}, "0.0.0.0:587", &ret->submission},
-        {{CLI_HTTP_API, NULL, read_port}, "0.0.0.0:8443", &ret->api},
-        {{CLI_UNSUBSCRIBE, NULL, read_port}, "0.0.0.0:443", &ret->unsubscribe},
+        {{CLI_TLS_KEY, "Which file has the certificate's private key?", read_file},
+         NULL,
+         pr_arena_printf(arena, "%s/tls/tls.key", dir),
+         &ret->key},
+        {{CLI_SUBMISSION, NULL, read_port}, "0.0.0.0:587", NULL, &ret->submission},
+        {{CLI_HTTP_API, NULL, read_port}, "0.0.0.0:8443", NULL, &ret->api},
+        {{CLI_UNSUBSCRIBE, NULL, read_port}, "0.0.0.0:443", "0.0.0.0:443", &ret->unsubscribe},
     };
+    bool service = cli_has(c, CLI_SERVICE);
     for (size_t i = 0; i < PR_ARRAY_LEN(all); i++) {
-        if (cli_has(c, CLI_SERVICE)) {
-            *all[i].place = answer(c, &all[i].q, all[i].usual, arena);
+        if (service || (cli_has(c, CLI_MAILINGS) && all[i].for_mailings != NULL)) {
+            *all[i].place = answer(c, &all[i].q, service ? all[i].for_service : all[i].for_mailings, arena);
             if (*all[i].place == NULL)
                 return false;
         } else if (cli_has(c, all[i].q.option)) {
-            cli_note("--%s needs --service", cli_options[all[i].q.option].name);
+            cli_note("--%s needs --service%s", cli_options[all[i].q.option].name,
+                     all[i].for_mailings != NULL ? " or --mailings" : "");
             return false;
         }
     }
     return true;
 }
 
-int cli_init_ask(const struct cli *c, struct pr_arena *arena, struct init_answers *ret)
+/* The route to the public address shows whether this machine has it, or is behind NAT. No packet is sent. */
+static int find_source(const char *given, struct pr_arena *arena, struct init_answers *ret)
+{
+    struct sockaddr_in wanted = {.sin_family = AF_INET, .sin_port = htons(SMTP_PORT)}, own = {0};
+    struct pr_cidr local = {.prefix = 128};
+    socklen_t len = sizeof own;
+    if (ret->relay[0] != '\0' || inet_pton(AF_INET, given, &wanted.sin_addr) != 1)
+        return cli_fail(CLI_USAGE, "--warm-up needs this machine's public IPv4 address, and no --relay");
+    int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (fd < 0)
+        return cli_fail(CLI_FAILED, "--warm-up: %s", strerrordesc_np(errno));
+    const struct sockaddr_in any_port = {.sin_family = AF_INET, .sin_addr = wanted.sin_addr};
+    bool has = bind(fd, (const struct sockaddr *)&any_port, len) == 0;
+    if (!has && connect(fd, (struct sockaddr *)&wanted, len) == 0 &&
+        getsockname(fd, (struct sockaddr *)&own, &len) == 0)
+        ret->bind = inet_ntop(AF_INET, &own.sin_addr, pr_arena_alloc(arena, INET_ADDRSTRLEN), INET_ADDRSTRLEN);
+    (void)close(fd);
+    ret->source = given;
+    if (has ||
+        (ret->bind != NULL && pr_conf_parse_address(pr_slice_str(ret->bind), &local.net) && pr_conf_is_private(&local)))
+        return CLI_OK;
+    return cli_fail(CLI_USAGE, "--warm-up: this machine does not have %s, and is not behind NAT", given);
+}
+
+int cli_init_ask(const struct cli *c, const char *dir, struct pr_arena *arena, struct init_answers *ret)
 {
     static const struct question hostname = {CLI_HOSTNAME, "What is this server's name in the DNS?", read_name},
                                  domain = {CLI_DOMAIN, "Which domain do you send from?", read_name},
@@ -235,5 +267,7 @@ int cli_init_ask(const struct cli *c, struct pr_arena *arena, struct init_answer
                 (ret->domain = answer(c, &domain, parent_of(ret->hostname), arena)) != NULL &&
                 (ret->networks = answer(c, &networks, "127.0.0.1/32, ::1/128", arena)) != NULL &&
                 (ret->listen = answer(c, &listen, "0.0.0.0:25", arena)) != NULL;
-    return good && ask_for_service(c, arena, ret) && ask_for_relay(c, arena, ret) ? CLI_OK : CLI_USAGE;
+    if (!good || !ask_for_listeners(c, dir, arena, ret) || !ask_for_relay(c, arena, ret))
+        return CLI_USAGE;
+    return cli_has(c, CLI_WARM_UP) ? find_source(c->values[CLI_WARM_UP], arena, ret) : CLI_OK;
 }

@@ -10,12 +10,13 @@ struct init_answers {
     const char *hostname, *domain, *listen, *selector;
     const char *networks;            /* separated by ", " */
     const char *relay, *relay_login; /* as in routes[].via; empty: none */
-    /* NULL without --service. */
+    const char *source, *bind;       /* NULL without --warm-up; bind also without NAT */
+    /* NULL unless --service or --mailings needs them. */
     const char *certificate, *key; /* absolute */
     const char *submission, *api, *unsubscribe;
 };
 
-/* The texts live in the arena. CLI_OK, or an exit code after printing why. */
-int cli_init_ask(const struct cli *c, struct pr_arena *arena, struct init_answers *ret);
+/* dir: of the new file. The texts live in the arena. CLI_OK, or an exit code after printing why. */
+int cli_init_ask(const struct cli *c, const char *dir, struct pr_arena *arena, struct init_answers *ret);
 
 #endif

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "common/base/alloc.h"
@@ -11,6 +12,7 @@
 #include "common/delivery/sender/record_list.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/check/check_files.h"
+#include "deploy/cli/check/inspect.h"
 #include "deploy/cli/init/answers.h"
 #include "deploy/cli/init/safe_start.h"
 #include "deploy/cli/init/service.h"
@@ -73,7 +75,7 @@ static void own_settings(const struct init *i, struct pr_buf *out)
     }
     pr_buf_str(out, "\ningress:\n  listeners:\n    - name: smtp\n      address: ");
     pr_buf_json(out, pr_slice_str(a->listen));
-    if (i->start.service != NULL)
+    if (i->start.bulk != NULL)
         cli_service_listeners(a, out);
     pr_buf_str(
         out, "\n  # Clients that may send to any domain. Never list a proxy or a NAT gateway.\n  trusted_networks: [");
@@ -82,9 +84,30 @@ static void own_settings(const struct init *i, struct pr_buf *out)
         pr_buf_str(out, rest.len > 0 ? ", " : "");
     }
     pr_buf_char(out, ']');
-    if (i->start.service != NULL)
+    if (i->start.service)
         cli_service_http(a, out);
     pr_buf_char(out, '\n');
+}
+
+/* Continues the section ingress. It names a file that the first check does not find yet. */
+static void local_api_settings(const struct init *i, struct pr_buf *out)
+{
+    pr_buf_str(out, "  http: # for applications on this machine: postrider token new NAME\n    address: "
+                    "127.0.0.1:8025\n    tokens: ");
+    cli_safe_start_quote(&i->start, "", SAFE_START_HTTP_TOKENS, out);
+    pr_buf_char(out, '\n');
+}
+
+static void source_settings(const struct init_answers *a, struct pr_buf *out)
+{
+    char today[sizeof "2027-01-04"] = "";
+    time_t now = (time_t)(cli_wall_ms() / 1000);
+    struct tm date;
+    (void)strftime(today, sizeof today, "%F", gmtime_r(&now, &date));
+    pr_buf_printf(out,
+                  "\nsources:\n  - {name: out1, ipv4: %s%s%s, warmup: {start: \"%s\"}}\n"
+                  "pools:\n  - {name: default, sources: [out1]}\n",
+                  a->source, a->bind != NULL ? ", bind_ipv4: " : "", a->bind != NULL ? a->bind : "", today);
 }
 
 /* A host name that is not below the domain may be a mail domain itself, with other people's mailboxes. */
@@ -119,7 +142,9 @@ static void relay_settings(const struct init *i, struct pr_buf *out)
 static void admin_settings(const struct init *i, struct pr_buf *out)
 {
     pr_buf_str(out, "\nadmin:\n  dashboard: 127.0.0.1:8080\n");
-    if (i->start.service == NULL)
+    if (cli_has(i->c, CLI_MAILINGS))
+        pr_buf_str(out, "  deliverer: 127.0.0.1:7106 # metrics\n  ingress: 127.0.0.1:7107\n");
+    if (i->start.bulk == NULL)
         return;
     pr_buf_str(out, "  tokens:\n    - name: operator\n      role: admin\n      token: ");
     cli_safe_start_quote(&i->start, "file:", SAFE_START_TOKEN, out);
@@ -132,7 +157,7 @@ static int check(const struct init *i, struct pr_slice text)
     struct pr_config *config = NULL;
     struct pr_conf_errors *e = NULL;
     bool good = pr_config_parse(text, i->file, &config, &e) == 0 && (e == NULL || e->n_warnings == 0);
-    if (good && e != NULL && i->start.service != NULL) {
+    if (good && e != NULL && i->start.bulk != NULL) {
         cli_check_certificates(config, e);
         good = e->n_errors == 0;
     }
@@ -152,11 +177,15 @@ static int write_files(const struct init *i)
         code = make_folder(i);
     if (code == CLI_OK)
         code = cli_safe_start_secrets(&i->start, &i->user);
+    if (i->start.bulk != NULL && !i->start.service)
+        local_api_settings(i, &text);
+    if (i->answers.source != NULL)
+        source_settings(&i->answers, &text);
     relay_settings(i, &text);
     system_mail_settings(&i->answers, &text);
     admin_settings(i, &text);
     cli_safe_start_settings(&i->start, &text);
-    if (i->start.service != NULL)
+    if (i->start.service)
         cli_service_customers(&text);
     if (code == CLI_OK)
         code = check(i, pr_buf_slice(&text));
@@ -218,15 +247,15 @@ static int print_records(struct init *i)
     if (json)
         pr_json(&out, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
     int code = cli_print(&out);
+    const char *next = "Start Postrider, then check all of it: postrider doctor";
+    if (!cli_has(i->c, CLI_MAILINGS))
+        next = pr_arena_printf(&i->arena, "%s --domain %s", next, a->domain);
     if (!json && plan.relayed)
-        cli_note("Also publish the SPF record that the operator of the relay names.\n"
-                 "Start Postrider, then check all of it: postrider doctor --domain %s",
-                 a->domain);
+        cli_note("Also publish the SPF record that the operator of the relay names.\n%s", next);
     else if (!json)
-        cli_note("%s also needs an address record, and that address a PTR record with this name.\n"
-                 "Start Postrider, then check all of it: postrider doctor --domain %s",
-                 a->hostname, a->domain);
-    if (!json && i->start.service != NULL && i->c->command->run == cli_cmd_init)
+        cli_note("%s also needs an address record, and that address a PTR record with this name.\n%s", a->hostname,
+                 next);
+    if (!json && i->start.service && i->c->command->run == cli_cmd_init)
         cli_service_explain(a);
     return code;
 }
@@ -236,8 +265,9 @@ int cli_cmd_init(struct cli *c)
     struct init i = {.c = c, .start = {.algorithm = DKIM_RSA_SHA256}};
     int code = find_places(&i);
     if (code == CLI_OK)
-        code = cli_init_ask(c, &i.arena, &i.answers);
-    i.start.service = cli_has(c, CLI_SERVICE) ? &i.answers : NULL;
+        code = cli_init_ask(c, i.start.dir, &i.arena, &i.answers);
+    i.start.service = cli_has(c, CLI_SERVICE);
+    i.start.bulk = i.start.service || cli_has(c, CLI_MAILINGS) ? &i.answers : NULL;
     i.start.relayed = pr_slice_str(i.answers.relay).len > 0;
     i.start.logs_in = pr_slice_str(i.answers.relay_login).len > 0;
     i.start.domain = i.answers.domain;
@@ -246,6 +276,8 @@ int cli_cmd_init(struct cli *c)
         code = write_files(&i);
     if (code == CLI_OK)
         code = print_records(&i);
+    if (code == CLI_OK && i.start.bulk != NULL)
+        cli_warn_of_unusable_files(c, i.file);
     cli_node_user_fini(&i.user);
     pr_arena_fini(&i.arena);
     return code;

@@ -14,7 +14,8 @@ void cli_safe_start_path(const struct safe_start *s, enum safe_start_file file, 
 {
     static const char *const names[] = {[SAFE_START_PASSWORD] = "relay.password",
                                         [SAFE_START_SECRET] = "feedback.secret",
-                                        [SAFE_START_TOKEN] = "admin.token"};
+                                        [SAFE_START_TOKEN] = "admin.token",
+                                        [SAFE_START_HTTP_TOKENS] = "tokens"};
     if (file == SAFE_START_KEY)
         pr_buf_printf(out, "%s/%s.%s.pem", s->dir, s->selector, s->domain);
     else
@@ -26,6 +27,8 @@ static int make_content(const struct safe_start *s, enum safe_start_file file, s
     char bytes[SECRET_BYTES];
     if (file == SAFE_START_PASSWORD)
         return cli_read_password(false, out);
+    if (file == SAFE_START_HTTP_TOKENS)
+        return CLI_OK;
     if (file == SAFE_START_KEY)
         return pr_dkim_key_generate(s->algorithm, RSA_BITS, out) == 0 ? CLI_OK
                                                                       : cli_fail(CLI_FAILED, "no key could be made");
@@ -40,7 +43,9 @@ static bool is_needed(const struct safe_start *s, enum safe_start_file file)
 {
     if (file == SAFE_START_PASSWORD)
         return s->logs_in;
-    return file == SAFE_START_KEY || s->service != NULL || (file == SAFE_START_SECRET && !s->relayed);
+    if (file == SAFE_START_HTTP_TOKENS)
+        return s->bulk != NULL && !s->service;
+    return file == SAFE_START_KEY || s->bulk != NULL || (file == SAFE_START_SECRET && !s->relayed);
 }
 
 int cli_safe_start_secrets(const struct safe_start *s, const struct cli_node_user *user)
@@ -84,8 +89,8 @@ void cli_safe_start_settings(const struct safe_start *s, struct pr_buf *out)
     cli_safe_start_quote(s, "", SAFE_START_KEY, out);
     if (s->sandbox)
         pr_buf_str(out, "\n  via_relay: all # the sink stands for the recipients' servers");
-    if (s->service != NULL)
-        cli_service_dkim(s->service, out);
+    if (s->service)
+        cli_service_dkim(s->bulk, out);
     pr_buf_char(out, '\n');
     if (!is_needed(s, SAFE_START_SECRET))
         return;
@@ -104,7 +109,7 @@ void cli_safe_start_settings(const struct safe_start *s, struct pr_buf *out)
                   "    - secret: ",
                   s->domain);
     cli_safe_start_quote(s, "file:", SAFE_START_SECRET, out);
-    if (s->service != NULL)
-        cli_service_feedback(s->service, out);
+    if (s->bulk != NULL)
+        cli_service_feedback(s->bulk, out);
     pr_buf_char(out, '\n');
 }

@@ -14,15 +14,17 @@ struct safe_start {
     const char *dir; /* of the secrets; absolute */
     enum dkim_algorithm algorithm;
     bool sandbox;
-    bool relayed, logs_in;              /* all mail leaves through a relay; with a password */
-    const struct init_answers *service; /* NULL: it has no customers */
+    bool relayed, logs_in;           /* all mail leaves through a relay; with a password */
+    bool service;                    /* it has customers */
+    const struct init_answers *bulk; /* of a service, or for the operator's own mailings; otherwise NULL */
 };
 
 enum safe_start_file {
     SAFE_START_PASSWORD, /* first, so that nothing is written if it is missing */
     SAFE_START_KEY,
     SAFE_START_SECRET,
-    SAFE_START_TOKEN, /* of a service */
+    SAFE_START_TOKEN, /* of the admin API */
+    SAFE_START_HTTP_TOKENS,
     SAFE_START_FILE_NR
 };
 void cli_safe_start_path(const struct safe_start *s, enum safe_start_file file, struct pr_buf *out);

@@ -27,8 +27,10 @@ static const char *port_of(const char *address)
 
 void cli_service_listeners(const struct init_answers *a, struct pr_buf *out)
 {
-    pr_buf_str(out, "\n    - name: submission # customers log in with their credentials\n      kind: submission");
-    add_setting(6, "address", a->submission, out);
+    if (a->submission != NULL) {
+        pr_buf_str(out, "\n    - name: submission # customers log in with their credentials\n      kind: submission");
+        add_setting(6, "address", a->submission, out);
+    }
     pr_buf_str(out, "\n  certificates:\n    - name: main");
     add_certificate(6, a, out);
 }
@@ -56,9 +58,9 @@ void cli_service_feedback(const struct init_answers *a, struct pr_buf *out)
     pr_buf_printf(out,
                   "\n  complaint_addresses: [" COMPLAINTS "] # register it with the providers' feedback loops\n"
                   "  unsubscribe:\n"
-                  "    classes: [normal, bulk]\n"
+                  "    classes: [%sbulk]\n"
                   "    url: https://%s%s",
-                  a->domain, a->hostname, port_of(a->unsubscribe));
+                  a->domain, a->submission != NULL ? "normal, " : "", a->hostname, port_of(a->unsubscribe));
     add_setting(4, "address", a->unsubscribe, out);
     add_certificate(4, a, out);
 }

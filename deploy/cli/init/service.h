@@ -1,5 +1,5 @@
-/* service.h - what `init --service` adds to the configuration. Each function continues the section of its name, and
- * leaves the last line open. Thread: main. */
+/* service.h - what `init --service` and `--mailings` add to the configuration. Each function continues the section of
+ * its name, and leaves the last line open. Thread: main. */
 #ifndef PR_DEPLOY_CLI_INIT_SERVICE_H
 #define PR_DEPLOY_CLI_INIT_SERVICE_H
 

@@ -98,14 +98,20 @@ class Server(FirstDay):
         path.write_text(self.here(text))
         path.chmod(0o600)
 
+    def certify(self, name):
+        path = Path(self.dir, name)
+        path.parent.mkdir(exist_ok=True)
+        for made in tls.make(self.dir, "mail.example.com"):
+            shutil.move(made, path.with_suffix(Path(made).suffix))
+        self.env["SSL_CERT_FILE"] = str(path)
+
     def configure(self, text):
         """Adds settings, and makes the keys and secrets that they name."""
         for name in re.findall(r"/etc/postrider/([\w./-]+(?:\.pem|\.crt|secret|password|webhook))", text):
             if not Path(self.dir, name).exists():
                 self.write(name, Path(self.dir, "s1.example.com.pem").read_text() if name.endswith(".pem") else SECRET)
             if name.endswith(".crt"):
-                for made in tls.make(self.dir, "mail.example.com"):
-                    shutil.move(made, Path(self.dir, name).with_suffix(Path(made).suffix))
+                self.certify(name)
         text = re.sub(r"(?<=start: )[\d-]{10}", f"'{clock.today()}'", self.here(text))
         self.overrides = added(self.overrides, yaml.safe_load(text))
         self.write_config()
@@ -128,6 +134,7 @@ class Server(FirstDay):
         if line.startswith("postrider init"):
             for name in ("postrider.yaml", "feedback.secret"):
                 Path(self.dir, name).unlink()
+            self.certify("tls/tls.crt")
         line = re.sub(r"journalctl -u postrider-(\w+) -o cat", r"cat \1.log", line)
         line = line.replace("journalctl -u postrider -o cat", f"cat {{{','.join(ROLES)}}}.log")
         barrier.flush()

@@ -1,17 +1,19 @@
 """`postrider init` writes a configuration that is safe for a first campaign, and `config check` warns of one that is
 not."""
 
+import contextlib
 import json
 import os
 import pty
 import re
+import shutil
 import smtplib
 import subprocess
 
 import dkim
 import pytest
 import yaml
-from harness import tls
+from harness import netns, tls
 from harness.box import ROOT, Box, merge, program
 from harness.cli import Cli
 from harness.config_files import check_all, folder, write  # noqa: F401
@@ -137,6 +139,8 @@ def test_return_paths_and_signatures_fit_the_route(box):
         ("--service", "--yes", "--tls-cert is needed"),
         ("--service", "--tls-cert=missing.crt", "cannot read"),
         ("--submission", "127.0.0.1:587", "needs --service"),
+        ("--mailings", "--yes", "certbot"),
+        ("--warm-up", "mail.example.com", "IPv4"),
         ("--trust", "office", "--trust"),
         ("--trust", "0.0.0.0/0", "open relay"),
     ],
@@ -150,6 +154,30 @@ def test_a_service_needs_a_certificate_that_works(folder):  # noqa: F811
     certificate, key = tls.make(folder)
     made = init(f"{folder}/etc/postrider.yaml", *ANSWERS, "--service", "--tls-cert", key, "--tls-key", certificate)
     assert made.returncode == 2 and not os.path.exists(f"{folder}/etc"), made.stderr
+
+
+def test_mailings_behind_nat_with_a_key_that_only_root_can_read(folder):  # noqa: F811
+    if why := netns.why_not():
+        pytest.skip(why)
+    path, (certificate, key) = f"{folder}/etc/postrider.yaml", tls.make(folder)
+    options = [*ANSWERS, "--mailings", "--tls-cert", certificate, "--tls-key", key, "--warm-up", "203.0.113.7"]
+    options += ["--data-dir", f"{folder}/data", "--user", "nobody"]
+    os.chmod(folder, 0o755)
+    shutil.chown(f"{folder}/data", "nobody")
+
+    def doctor():
+        argv = [program("postrider"), "doctor", "-c", path, "--dns", "127.0.0.1:1", "-o", "json"]
+        found = json.loads(subprocess.run(argv, capture_output=True, check=False).stdout)
+        return [(f["verdict"], key in f["text"]) for f in found if f["check"] == "config"]
+
+    with contextlib.closing(netns.Network(["router"])):
+        assert "not behind NAT" in init(path, *options).stderr
+        netns.ip("route", "add", "203.0.113.7", "via", "10.77.1.2")
+        assert "chown nobody" in init(path, *options).stderr
+        assert yaml.safe_load(read(path))["sources"][0]["bind_ipv4"] == "10.77.1.1"
+        assert ("bad", True) in doctor()
+        shutil.chown(key, "nobody")
+        assert doctor() == [("good", False)]
 
 
 def test_the_check_warns_of_unsafe_sending(folder):  # noqa: F811
