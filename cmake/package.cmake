@@ -19,7 +19,8 @@ set(CPACK_DEBIAN_PACKAGE_DEPENDS "libraft0 (>= 0.22.1), libcurl4 | libcurl4t64, 
 set(CPACK_DEBIAN_PACKAGE_SUGGESTS "libmariadb3, libpq5, libldap-2.5-0 | libldap2, libhiredis0.14 | libhiredis1.1.0, librdkafka1")
 # It brings sendmail, mailq and the like.
 set(CPACK_DEBIAN_PACKAGE_PROVIDES mail-transport-agent)
-set(CPACK_DEBIAN_PACKAGE_CONFLICTS mail-transport-agent)
+# Postfix's plug-ins cannot be removed after Postfix, whose files their scripts use. apt removes conflicts in this order.
+set(CPACK_DEBIAN_PACKAGE_CONFLICTS "postfix-cdb, postfix-ldap, postfix-lmdb, postfix-mongodb, postfix-mysql, postfix-pcre, postfix-pgsql, postfix-sqlite, mail-transport-agent")
 set(CPACK_DEBIAN_PACKAGE_REPLACES mail-transport-agent)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${CMAKE_SOURCE_DIR}/deploy/debian/postinst ${CMAKE_SOURCE_DIR}/deploy/debian/prerm
     ${CMAKE_SOURCE_DIR}/deploy/debian/postrm)
