@@ -66,13 +66,13 @@ cluster:
 
 # Over the network the admin API accepts only requests with a token. Make one, copy it to all machines, and uncomment the
 # lines below:
-#   mkdir -p /etc/postrider/tokens; openssl rand -hex 24 > /etc/postrider/tokens/admin
+#   openssl rand -hex 24 > /etc/postrider/admin.token
 # The postrider command sends the first token with role admin.
 admin:
   # tokens:
-  #   - {name: operators, role: admin, token: "file:/etc/postrider/tokens/admin"}
+  #   - {name: operators, role: admin, token: "file:/etc/postrider/admin.token"}
   #   # viewer can read, operator can also change messages and destinations. Only tokens with content can read message content.
-  #   - {name: on-call, role: operator, token: "file:/etc/postrider/tokens/on-call", content: true}
+  #   - {name: on-call, role: operator, token: "file:/etc/postrider/on-call.token", content: true}
   # Without TLS the tokens cross the network in clear. One certificate for all nodes needs only the first two settings.
   # tls:
   #   certificate: /etc/postrider/tls/admin.crt

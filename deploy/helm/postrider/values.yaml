@@ -191,7 +191,7 @@ monitoring:
   prometheusRule: true
   dashboard: true             # a ConfigMap for Grafana's sidecar
   runbooks: docs/runbooks.md   # address of your copy of that page: alerts link to their section of it
-  labels: {}
+  labels: {}                  # what your Prometheus selects them by; for kube-prometheus-stack {release: ITS-RELEASE}
 
 # `helm test` checks the health of the cluster. If this is enabled, it also delivers a message to a sink of its own (Kubernetes 1.29). Mail to
 # that domain is then accepted from everybody, so switch it off again.

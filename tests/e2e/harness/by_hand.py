@@ -12,7 +12,7 @@ from .sink import Sink
 from .wait import wait_until
 
 FOUNDERS = ("queue-1", "queue-2", "queue-3")
-TOKEN = "/etc/postrider/tokens/admin"
+TOKEN = "/etc/postrider/admin.token"
 
 
 class Reader:
@@ -48,7 +48,7 @@ class Reader:
         with open(f"{ROOT}/deploy/examples/cluster.yaml", encoding="utf-8") as f:
             text = f.read()
         if self.machines["queue-1"].as_root(f"test -e {TOKEN}", check=False).returncode != 0:
-            self.machines["queue-1"].as_root(re.search(r"^# +(mkdir .*)", text, re.M)[1])
+            self.machines["queue-1"].as_root(re.search(r"^# +(openssl rand .*)", text, re.M)[1])
         text = re.sub(r"# (tokens:|  - \{name: operators)", r"\1", text)
         last = re.search(r"    - name: queue-3\n(      .*\n)+", text)[0]
         text = text.replace(last, "".join(last.replace("queue-3", n).replace("10.0.0.3", f"10.0.0.{n[-1]}") for n in self.nodes[2:]))
@@ -61,7 +61,6 @@ class Reader:
             with open(m.root + "/etc/postrider/postrider.yaml", "w", encoding="utf-8") as f:
                 f.write(text)
             if name != "queue-1":
-                m.as_root("mkdir -p /etc/postrider/tokens")
                 shutil.copy(self.machines["queue-1"].root + TOKEN, m.root + TOKEN)
 
     @contextlib.contextmanager

@@ -28,7 +28,7 @@ LEFT_OUT = {  # words of a block, and why
     "proxy_v2": "needs the proxies",
     "type: mysql": "needs the database",
     "route: mailboxes.internal": "needs the database",
-    "203.0.113.7, ehlo": "its warm-up has to begin today, as in test_examples.py",
+    "203.0.113.9": "needs two more machines",
     "users: /etc/postrider/users": "excludes the tables of users on its page; test_examples.py runs it",
     "rollback_to:": "only during an upgrade",
 }
@@ -68,7 +68,7 @@ def make_file(path, etc):
         r"\.pem$": (etc / "2026-11.example.com.pem").read_text(),
         r"/(tls|admin|us)\.key$": (etc / f"{RELAY}.key").read_text(),
         r"credentials$": "[default]\naws_access_key_id = a\naws_secret_access_key = b\n",
-        r"secret$|password$|keys?$|token$|tokens/|webhook$": path.name.encode().hex().ljust(64, "0"),
+        r"secret$|password$|keys?$|token$|webhook$": path.name.encode().hex().ljust(64, "0"),
     }
     path.write_text(next((text for kind, text in kinds.items() if re.search(kind, str(path))), "# empty\n"))
     path.chmod(0o600)

@@ -13,7 +13,7 @@ import pytest
 from harness import tls
 from harness.box import ROOT
 from harness.by_hand import FOUNDERS, Reader
-from harness.first_paths import Sender
+from harness.first_paths import PUBLIC, Sender
 from harness.machine import HOME, KEPT, RELEASE, Machine, lacks
 from harness.manual import block, lines, text_of
 from harness.scenes import a_list_of_readers
@@ -70,23 +70,28 @@ def package(request):
     return shutil.copy(made, KEPT)
 
 
-def answer_init(m, line):
-    m.run(f"printf 'mail.example.com\\n\\n\\n0.0.0.0:2525\\n\\n' | script -qec '{line}' /dev/null")
+def answer_init(m):
+    m.run("printf 'mail.example.com\\n\\n\\n0.0.0.0:2525\\n\\n' | script -qec 'sudo postrider init' /dev/null")
 
 
 def add_sources(m):
     m.fetch(lines("install.md", "backports.list")[0] if RELEASE == "bookworm" else "sudo apt update")
 
 
-def install(m, package):
-    """As install.md says. The editor is the real one: it gets the keys for "write" and "leave" on a terminal."""
+def install_package(m, package):
     os.makedirs(f"{m.root}{HOME}/build/release")
     shutil.copy(package, f"{m.root}{HOME}/build/release")
     add_sources(m)
-    apt, init, check, start, status = lines("install.md", "systemctl enable")
+    m.install(*lines("install.md", "install ./build"))
+
+
+def install(m, package):
+    """As install.md says. The editor is the real one: it gets the keys for "write" and "leave" on a terminal."""
+    install_package(m, package)
+    _, start, status = lines("install.md", "systemctl enable")
+    check = "sudo postrider config check"
     edit, = lines("install.md", "sudo nano")
-    m.install(apt)
-    answer_init(m, init)
+    answer_init(m)
     assert "no errors, no warnings" in m.run(check).stdout
     ingress, routes = block("install.md", "own_domains").split("routes:")
     configure(m, "\ningress:\n", f"\nroutes:{routes}{ingress}")
@@ -126,7 +131,7 @@ def server(package):
     m = Machine("mail")
     try:
         m.fetch("sudo apt update")
-        m.install("sudo apt install postfix pflogsumm")
+        m.install("sudo apt install postfix postfix-ldap postfix-pcre pflogsumm")
         install(m, package)
         yield m
     finally:
@@ -197,23 +202,53 @@ def test_roles_as_services_and_removal(server):
     assert "users:" not in server.run(inline("install.md", "sudo ss")).stdout and os.listdir(server.root + "/var/lib/postrider/queue")
 
 
-def test_first_mailing_and_first_metrics(package):
+def test_the_guides_in_their_order(package):
     with contextlib.ExitStack() as stack:
-        m = stack.enter_context(contextlib.closing(Machine("mail")))
-        os.makedirs(f"{m.root}{HOME}/build/release")
-        shutil.copy(package, f"{m.root}{HOME}/build/release")
-        add_sources(m)
-        m.install(lines("install.md", "systemctl enable")[0])
-        m.install("sudo apt install curl jq")
-        m.install(inline("first-metrics.md", "sudo apt install"))
-        sender = Sender(m, stack)
+        machines = {name: stack.enter_context(contextlib.closing(Machine(name))) for name in (*PUBLIC, "laptop")}
+        m, laptop = machines["mail1"], machines["laptop"]
+        for name in PUBLIC:
+            install_package(machines[name], package)
+            machines[name].install("sudo apt install --no-install-recommends openssh-server")
+        apt, certbot = lines("install.md", "certonly")
+        m.install(apt)
+        m.install(inline("first-metrics.md", "sudo apt install") + " curl")
+        add_sources(laptop)
+        laptop.install("sudo apt install --no-install-recommends openssh-client curl pebble")
+        sender = Sender(machines, stack)
+        wait_until(lambda: m.run("date -u +%H%M").stdout < "2245", 5000, "time before a reserve is released", poll=5)
+
+        typed = [certbot, *lines("install.md", "systemctl enable"), inline("install.md", "sudo postrider doctor")]
+        for line in typed:
+            sender.type(line)
+        assert sender.findings(m) == []
+        before = sender.certificates()
+        m.run(inline("install.md", "sudo certbot renew"))
+        wait_until(lambda: not sender.certificates() & before, 120, "both ports have the new certificate", poll=1)
+
         a_list_of_readers(sender)
-        wait_until(lambda: m.run("date -u +%H%M").stdout < "2255", 4000, "time before a reserve is released", poll=5)
-        sender.follow("first-mailing.md")
-        assert len(sender.sink.all()) == 60
-        m.run("sudo sed -i '/warmup:/,+1d' /etc/postrider/postrider.yaml")  # today's budget is used up
+        sender.follow("first-mailing.md", done=typed)
+        link = re.search(rb"https://mail.example.com/[\w-]+", sender.sink.all()[-1].header)[0].decode()
+
+        tunnel, token = lines("observing.md", "ssh -fN")
+        laptop.run(tunnel + " >/dev/null 2>&1")
+        sender.act_on_dashboard(laptop.run(token).stdout)
+        sender.configure(block("observing.md", "name: on-call"))
+        for line in lines("observing.md", "openssl rand"):
+            m.run(line)
+        sender.act_on_dashboard(m.read("/etc/postrider/on-call.token"))
         sender.follow("first-metrics.md")
-        m.run("jq -e .panels " + inline("first-metrics.md", "/usr/share/doc/postrider/deploy/grafana"))
+        m.run("test -s " + inline("first-metrics.md", "/usr/share/doc/postrider/deploy/grafana"))
+
+        def after(line):
+            if "postrider doctor" in line:
+                wait_until(lambda: not sender.findings(machines["mail2"]), 90, lambda: sender.findings(machines["mail2"]), poll=5)
+            if "send test" in line:  # the first machine is down
+                assert "You are unsubscribed" in laptop.run(f"curl -sS -d List-Unsubscribe=One-Click {link}").stdout
+
+        sender.publish_machines("mail2", "mail3")
+        sender.follow("three-machines.md", at=laptop, after=after)
+        for name in PUBLIC:
+            assert not machines[name].run("sudo journalctl -u postrider | grep bus_refused", check=False).stdout, name
 
 
 @pytest.mark.skipif(RELEASE != "bookworm", reason="edge.md has the settings of Dovecot 2.3")
@@ -271,10 +306,7 @@ def three(package):
     with contextlib.ExitStack() as stack:
         machines = {name: stack.enter_context(contextlib.closing(Machine(name))) for name in FOUNDERS}
         for m in machines.values():
-            os.makedirs(f"{m.root}{HOME}/build/release")
-            shutil.copy(package, f"{m.root}{HOME}/build/release")
-            add_sources(m)
-            m.install(lines("install.md", "systemctl enable")[0])
+            install_package(m, package)
             m.install("sudo apt install --no-install-recommends openssh-server")
             m.write("/etc/resolv.conf", "nameserver 127.0.0.1\n")
         reader = stack.enter_context(contextlib.closing(Reader(machines)))
@@ -356,8 +388,8 @@ def test_without_a_package(builder):
     builder.run(inline("install.md", "sudo cmake --install"), cwd=CLONE)
     builder.run(inline("install.md", "sudo systemd-sysusers"))
     assert builder.run("sudo dpkg --verify postfix | grep -v ' c /etc' || true").stdout == ""
-    _, init, *rest = lines("install.md", "systemctl enable")
-    answer_init(builder, init)
+    _, *rest = lines("install.md", "systemctl enable")
+    answer_init(builder)
     for line in rest:
         builder.run(line)
 
