@@ -18,7 +18,7 @@ static const struct {
     {"TEMPLATE", "postrider template list --limit 1000 -o name --timeout 2s 2>/dev/null"},
     {"WEBHOOK", "postrider webhook list --limit 1000 -o name --timeout 2s 2>/dev/null"},
     {"STATE", "echo ready scheduled inflight held"},
-    {"FORM", "echo table wide json jsonl yaml name"},
+    {"FORM", "echo table wide json jsonl yaml csv name"},
     {"ROLE", "echo scheduler ingress deliverer admin"},
     {"MODE", "echo good throttle greylist bounce full slow strict busy broken-tls gmail outlook yahoo apple blocked"},
     {"PROCESS", "echo ingress deliverer sink node-1 node-2 node-3"},

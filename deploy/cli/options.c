@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/base/suggest.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/duration.h"
@@ -135,6 +136,12 @@ static int check_options(struct cli *c)
     return -1;
 }
 
+static bool prints_list(const struct cli *c)
+{
+    bool has_table = cli_takes(c->command, CLI_NO_HEADERS) && !cli_takes(c->command, CLI_DRY_RUN);
+    return (has_table || pr_has_word(PR_SLICE_LIT("list replay"), pr_slice_str(c->command->verb))) && !cli_has(c, CLI_FOLLOW);
+}
+
 static int read_output(struct cli *c)
 {
     static const struct {
@@ -143,23 +150,25 @@ static int read_output(struct cli *c)
         enum cli_variant variant;
     } forms[] = {{"table", CLI_TABLE, CLI_PLAIN}, {"wide", CLI_TABLE, CLI_WIDE}, {"json", CLI_JSON, CLI_PLAIN},
                  {"jsonl", CLI_JSONL, CLI_PLAIN}, {"yaml", CLI_JSON, CLI_YAML},  {"name", CLI_NAME, CLI_PLAIN},
-                 {"mailq", CLI_TABLE, CLI_MAILQ}, {"csv", CLI_TABLE, CLI_CSV}};
+                 {"mailq", CLI_TABLE, CLI_MAILQ}, {"csv", CLI_JSONL, CLI_CSV}};
     const char *o = c->values[CLI_OUTPUT];
     size_t i = 0;
     while (o != NULL && i < PR_ARRAY_LEN(forms) && strcmp(o, forms[i].name) != 0)
         i++;
     if (i == PR_ARRAY_LEN(forms))
-        return cli_fail(CLI_USAGE, "--output must be table, wide, json, jsonl, yaml%s, not \"%s\"",
-                        c->command->run == cli_cmd_queue_list ? ", name or mailq" : " or name", o);
+        return cli_fail(CLI_USAGE, "--output must be table, wide, json, jsonl, yaml%s%s, not \"%s\"",
+                        prints_list(c) ? ", csv" : "", c->command->run == cli_cmd_queue_list ? ", name or mailq" : " or name", o);
     if (forms[i].variant == CLI_MAILQ && c->command->run != cli_cmd_queue_list)
         return cli_fail(CLI_USAGE, "-o mailq is for queue list");
-    if (forms[i].variant == CLI_CSV && c->command->run != cli_cmd_stats && c->command->run != cli_cmd_usage)
-        return cli_fail(CLI_USAGE, "-o csv is for stats and tenant usage");
+    if (forms[i].variant == CLI_CSV && !prints_list(c))
+        return cli_fail(CLI_USAGE, "-o csv is for commands that print a list and end");
     /* These count and have no names. They have always printed their JSON for it, and scripts rely on the exit code. */
     if (forms[i].output == CLI_NAME && (c->command->run == cli_cmd_bench || c->command->run == cli_cmd_queue_flush))
         i = 2;
     c->output = forms[i].output;
     c->variant = forms[i].variant;
+    if (c->variant == CLI_CSV && (c->command->run == cli_cmd_stats || c->command->run == cli_cmd_usage))
+        c->output = CLI_TABLE; /* the API writes their columns */
     return -1;
 }
 
@@ -171,7 +180,7 @@ static int read_common(struct cli *c)
         return code;
     if (cli_has(c, CLI_TIMEOUT_OPT) && !cli_parse_duration(c->values[CLI_TIMEOUT_OPT], &c->timeout_ms))
         return cli_fail(CLI_USAGE, "--timeout must be a time like 500ms, 30s, 5m, not \"%s\"", c->values[CLI_TIMEOUT_OPT]);
-    c->limit = 50;
+    c->limit = c->variant == CLI_CSV && c->output == CLI_JSONL ? 0 : 50;
     if (cli_has(c, CLI_LIMIT) && pr_parse_u64(pr_slice_str(c->values[CLI_LIMIT]), UINT64_MAX, &c->limit) != PR_OK)
         return cli_fail(CLI_USAGE, "--limit must be a number, not \"%s\"", c->values[CLI_LIMIT]);
     return -1;

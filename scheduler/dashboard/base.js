@@ -1,5 +1,6 @@
 /* What every part of the page needs: elements, words, the admin API, tables, the drawer. */
 import { start } from './app.js';
+import { csvButton, shownRows } from './csv.js';
 
 export const $ = id => document.getElementById(id);
 const SVG = 'http://www.w3.org/2000/svg';
@@ -100,8 +101,12 @@ function askToken() {
   open('Sign in', h('p', {}, 'Enter a token from admin.tokens or your identity provider, or a tenant\'s credential. It is kept until you close this tab.'), form);
 }
 
-export function table(kind, heads, rows) {
-  return h('table', { class: kind }, h('thead', {}, h('tr', {}, heads.map(([text, c]) => h('th', { class: c || null, scope: 'col' }, text)))), h('tbody', {}, rows));
+/* whole: gives all objects of the list for its CSV, if the table shows only some; false: the list has a button elsewhere. */
+export function table(kind, heads, rows, whole) {
+  const made = h('table', { class: kind }, h('thead', {}, h('tr', {}, heads.map(([text, c]) => h('th', { class: c || null, scope: 'col' }, text)))), h('tbody', {}, rows));
+  const name = heads[0][0].toLowerCase().replace(/\W+/g, '-');
+  if (whole !== false) made.append(h('caption', {}, csvButton(name, whole ?? (() => shownRows(made)))));
+  return made;
 }
 
 /* Replacing a table must not take the focus away from whoever walks through it by keyboard. */

@@ -1,5 +1,6 @@
 /* Who takes part, where mail leaves from, the configuration; the inbox of the trial sink. */
 import { $, attempt, bytes, call, h, moment, number, open, plural, replaceTable, some, span, state, table } from './base.js';
+import { allPages, csvButton } from './csv.js';
 
 /* Of more shards than these, the table has only those that are not at rest. */
 const SHARDS_SHOWN = 24;
@@ -57,7 +58,7 @@ function shardPanel(cluster) {
   const amiss = kinds.map(([is, words]) => [cluster.shards.filter(is).length, words]).filter(([n]) => n > 0).map(([n, words]) => `${n} ${words}`);
   const shown = cluster.shards.filter(s => cluster.shards.length <= SHARDS_SHOWN || kinds.some(([is]) => is(s)));
   return panel('Shards', `${plural(cluster.shards.length, 'shard')}: ${amiss.join(', ') || 'each has a leader, and none is moving'}.`,
-    shown.length ? table('cards', [['Shard'], ['Leader'], ['Messages', 'n'], ['Copies', 'n'], ['Replicas']], shown.map(shardRow)) : null,
+    shown.length ? table('cards', [['Shard'], ['Leader'], ['Messages', 'n'], ['Copies', 'n'], ['Replicas']], shown.map(shardRow), () => cluster.shards) : csvButton('shards', () => cluster.shards),
     shown.length < cluster.shards.length ? h('p', { class: 'why' }, 'To list all shards: ', h('code', {}, 'postrider cluster status -o wide')) : null);
 }
 
@@ -116,9 +117,9 @@ function configPanel(config) {
 
 function auditTable(acts) {
   if (!acts.length) return h('p', { class: 'empty' }, 'No changes since startup.');
-  return table('cards', [['When'], ['Who'], ['Action'], ['Reason']], acts.map(a => h('tr', {},
+  return table('cards', [['When'], ['Who'], ['Action'], ['Reason']], acts.slice(0, 50).map(a => h('tr', {},
     h('td', { class: 'short', 'data-head': 'When' }, moment(a.at_ms)), h('td', { 'data-head': 'Who' }, a.who),
-    h('td', { class: 'full' }, `${a.act} ${a.target}`, a.status >= 400 ? h('span', { class: 'tag bad' }, `refused, ${a.status}`) : ''), h('td', { class: 'full' }, a.reason))));
+    h('td', { class: 'full' }, `${a.act} ${a.target}`, a.status >= 400 ? h('span', { class: 'tag bad' }, `refused, ${a.status}`) : ''), h('td', { class: 'full' }, a.reason))), () => acts);
 }
 
 export async function cluster() {
@@ -127,7 +128,7 @@ export async function cluster() {
     panel('Schedulers', advice(known), table('cards', [['Node'], ['State'], ['Leads'], ['Replicas', 'n'], ['Free disk', 'n'], ['Version']], nodeRows(status, known))),
     shardPanel(known),
     panel('Ingress and deliverers', '', peerTable(status)), sourcePanel(sources), configPanel(config)));
-  $('audit').replaceChildren(auditTable(audit.audit.slice(0, 50)));
+  $('audit').replaceChildren(auditTable(audit.audit));
 }
 
 export async function inbox() {
@@ -136,5 +137,5 @@ export async function inbox() {
   $('mails').replaceChildren(list.length === 0 ? h('div', { class: 'empty' }, h('p', {}, 'No mail yet. In another terminal:'), h('code', {}, 'postrider send test --to you@example.com'))
     : table('cards', [['Subject'], ['From, to'], ['Size', 'n'], ['Received', 'n']], list.map(m => h('tr', {},
       h('td', { class: 'full' }, h('button', { class: 'link', type: 'button', onclick: async () => open(m.subject || '(no subject)', h('pre', { tabindex: 0 }, await call(`/api/v2/inbox/${m.n}`))) }, m.subject || '(no subject)')),
-      h('td', { class: 'full' }, `${m.sender || '<>'} → ${m.recipients.join(', ')}`), h('td', { class: 'n', 'data-head': 'Size' }, bytes(m.size)), h('td', { class: 'n short', 'data-head': 'Received' }, moment(m.received_ms))))));
+      h('td', { class: 'full' }, `${m.sender || '<>'} → ${m.recipients.join(', ')}`), h('td', { class: 'n', 'data-head': 'Size' }, bytes(m.size)), h('td', { class: 'n short', 'data-head': 'Received' }, moment(m.received_ms)))), allPages('/api/v2/inbox?limit=0', 'messages')));
 }

@@ -147,7 +147,7 @@ export async function showDestination(name) {
     limitsOf(d),
     sourcesOf(d),
     h('h3', {}, 'Recent replies'),
-    replies.length ? table('', [['Reply'], ['Count', 'n'], ['Last seen']], replies.map(r => h('tr', {}, h('td', {}, h('span', { class: `tag ${kind[r.outcome] || ''}` }, { temp: 'deferred', perm: 'refused' }[r.outcome] || r.outcome), ' ', reply(r)), h('td', { class: 'n' }, number(r.count)), h('td', { class: 'short' }, ago(r.at_ms)))))
+    replies.length ? table('', [['Reply'], ['Count', 'n'], ['Last seen']], replies.map(r => h('tr', {}, h('td', {}, h('span', { class: `tag ${kind[r.outcome] || ''}` }, { temp: 'deferred', perm: 'refused' }[r.outcome] || r.outcome), ' ', reply(r)), h('td', { class: 'n' }, number(r.count)), h('td', { class: 'short' }, ago(r.at_ms)))), () => d.replies)
       : h('p', { class: 'empty' }, 'No attempt since the scheduler started.'),
     h('p', {}, h('a', { href: `#/messages?destination=${encodeURIComponent(name)}`, onclick: () => $('drawer').close() }, 'Show queued messages')));
 }

@@ -1,5 +1,6 @@
 /* All mail to one address in one list, and the suppressions that stop more. */
 import { call, h, moment, state, table } from './base.js';
+import { allPages } from './csv.js';
 import { query, tag } from './objects.js';
 import { askRemoval } from './suppressions.js';
 
@@ -42,7 +43,8 @@ export async function findMail(params, before) {
   const period = { from: second(first, '00:00'), to: second(last, '23:59:59.999') };
   const path = `/api/v2/mail?${query({ ...asked, ...period, cursor: before?.next, limit: PAGE })}`;
   const page = await call(path).catch(e => ({ mail: [], failed: e.message }));
-  return filtered || before || page.refusals ? { ...page, mail: [...(before?.mail || []), ...page.mail] } : null;
+  const whole = allPages(`/api/v2/mail?${query({ ...asked, ...period, limit: 1000 })}`, 'mail');
+  return filtered || before || page.refusals ? { ...page, whole, mail: [...(before?.mail || []), ...page.mail] } : null;
 }
 
 export function mailList(page, idCell) {
@@ -53,7 +55,7 @@ export function mailList(page, idCell) {
     { id: 'mail' },
     page.suppressions.map(suppression),
     rows.length
-      ? table('cards', [['Time'], ['Tenant'], ['Subject'], ['Outcome'], ['Message']], rows)
+      ? table('cards', [['Time'], ['Tenant'], ['Subject'], ['Outcome'], ['Message']], rows, page.whole)
       : h('p', { class: 'empty' }, 'No mail matches.'),
     !page.refusals &&
       h('p', { class: 'why' }, `Refused mail is not recorded${state.customer ? '' : ' (events.refusals)'}.`),

@@ -1,5 +1,6 @@
 /* Messages: found, shown with all that has happened to them, acted on; events as they come. */
 import { $, ago, attempt, bytes, call, clock, facts, h, moment, open, plural, replaceTable, span, state, table } from './base.js';
+import { allPages, csvButton } from './csv.js';
 import { bulkForm } from './bulk.js';
 import { findMail, mailList } from './mail.js';
 const whom = e => e.recipient_count > 1 ? `${e.recipients[0] || 'a recipient'} and ${e.recipient_count - 1} more` : e.recipients && e.recipients[0] || plural(e.recipient_count || 0, 'recipient');
@@ -123,6 +124,7 @@ function fold(events) {
     m.recipient_count++;
     if (rank >= m.rank) Object.assign(m, { rank, recipients: [e.recipient], state: FATES[rank] || 'queued', reply: `${e.reply || e.reason || (e.code ? `${e.code} ${e.enhanced || ''}` : '')}${remote(e)}` });
   }
+  for (const m of rows.values()) delete m.rank;
   return [...rows.values()];
 }
 
@@ -136,17 +138,20 @@ async function gone(params, before = { events: [], log: { next: '' }, most: 0 })
     readLog(query, before.log.next, events, () => fold(events).length >= most).catch(e => ({ failed: e.message }))]);
   const rows = new Map([...history.messages, ...fold(events)].map(m => [m.id, m]));
   /* The listing of the queue cannot look for a Message-ID, so waiting mail is shown here then. */
-  const list = [...rows.values()].filter(m => m.state && (m.state !== 'queued' || params.get('message_id'))).sort((a, b) => b.at_ms - a.at_ms);
-  return { list: log.on ? list : list.slice(0, 50), log, events, most };
+  const isShown = m => m.state && (m.state !== 'queued' || params.get('message_id'));
+  const list = [...rows.values()].filter(isShown).sort((a, b) => b.at_ms - a.at_ms);
+  const whole = log.on ? async () => fold(await allPages(`/api/v2/log/search?${query}&limit=1000`, 'events')()).filter(isShown)
+    : async () => (await allPages(`/api/v2/history?${query}&limit=1000&all=1`, 'messages')()).filter(isShown);
+  return { list: log.on ? list : list.slice(0, 50), log, whole, events, most };
 }
 
 export const idCell = id => h('td', { class: 'full' }, h('button', { class: 'link id', type: 'button', 'data-dest': id, onclick: () => showMessage(id) }, id));
 
-function goneTable(list) {
+function goneTable({ list, whole }) {
   return [h('h3', {}, list.some(m => m.state === 'queued') ? 'Found' : 'No longer in the queue'), table('cards', [['Message'], ['From, to'], ['Result'], ['Received', 'n']], list.map(m => h('tr', {},
     idCell(m.id), h('td', { class: 'full' }, `${m.sender || '<>'} → ${m.recipients[0] || ''}${m.recipient_count > 1 ? ` and ${m.recipient_count - 1} more` : ''}`, h('p', { class: 'why' }, m.reply)),
     h('td', { 'data-head': 'Result' }, h('span', { class: `tag ${{ delivered: 'ok', deleted: '', queued: 'late' }[m.state] ?? 'bad'}` }, m.state.replace('_', ' '))),
-    h('td', { class: 'n short', 'data-head': 'Received' }, moment(m.at_ms)))))];
+    h('td', { class: 'n short', 'data-head': 'Received' }, moment(m.at_ms)))), whole)];
 }
 
 async function search(params, before) {
@@ -158,20 +163,21 @@ async function search(params, before) {
   const searched = log.failed ? h('p', { class: 'why' }, `The event log could not be searched: ${log.failed}`)
     : log.on ? coverage(log, () => search(params, found).catch(e => box.append(h('p', { class: 'why' }, e.message)))) : null;
   const list = page.messages.sort((a, b) => a.arrival_ms - b.arrival_ms);
+  query.set('limit', 1000);
   if (list.length === 0) {
     const why = page.next ? 'No match in the first part of the queue. To search all of it: postrider queue list'
       : ![...params].some(([, v]) => v) ? 'The queue is empty.'
       : left.length || searched && (log.next || log.failed || log.behind) ? (params.get('message_id') ? '' : 'No message in the queue matches.')
         : log.on ? 'No message matches, in the queue or in the event log.' : 'No message matches, in the queue or among those that left it recently. admin.history sets how much history is kept.';
-    replaceTable(box, h('div', {}, why ? h('p', { class: 'empty' }, why) : null, left.length ? goneTable(left) : null, searched));
+    replaceTable(box, h('div', {}, why ? h('p', { class: 'empty' }, why) : null, left.length ? goneTable(found) : null, searched));
     return;
   }
   replaceTable(box, h('div', {}, table('cards three', [['Message'], ['From, to'], ['State'], ['Attempts', 'n'], ['Age', 'n']], list.map(m => h('tr', {},
     idCell(m.id),
     h('td', { class: 'full' }, `${m.sender || '<>'} → ${m.recipients[0] ? m.recipients[0].address : ''}${m.recipients.length > 1 ? ` and ${m.recipients.length - 1} more` : ''}`, h('p', { class: 'why' }, m.recipients[0] ? m.recipients[0].diagnostic : '')),
     h('td', { 'data-head': 'State' }, h('span', { class: `tag ${{ held: 'in', scheduled: 'late', inflight: 'ok' }[m.state] || ''}` }, m.state)),
-    h('td', { class: 'n', 'data-head': 'Attempts' }, m.attempts), h('td', { class: 'n short', 'data-head': 'Age' }, span(Date.now() - m.arrival_ms))))),
-  page.next ? h('p', { class: 'why' }, 'There are more messages. Narrow the search to see others.') : '', bulkForm(params), left.length ? goneTable(left) : null, searched));
+    h('td', { class: 'n', 'data-head': 'Attempts' }, m.attempts), h('td', { class: 'n short', 'data-head': 'Age' }, span(Date.now() - m.arrival_ms)))), allPages(`/api/v2/messages?${query}`, 'messages')),
+  page.next ? h('p', { class: 'why' }, 'There are more messages. Narrow the search to see others.') : '', bulkForm(params), left.length ? goneTable(found) : null, searched));
 }
 
 async function searchMail(params, before) {
@@ -204,6 +210,7 @@ export async function events() {
   state.position = page.next;
   state.events = [...state.events, ...page.events].slice(-200);
   $('event-note').textContent = state.events.length ? 'newest first' : 'Waiting for events.';
+  if (!$('event-note').nextElementSibling) $('event-note').after(csvButton('events', () => state.events));
   $('feed').replaceChildren(...state.events.slice().reverse().map(e => {
     const [kind, word, text] = tell(e);
     return h('li', {}, h('time', {}, clock(e.at_ms)), h('span', {}, h('span', { class: `tag ${kind}` }, word)), h('p', {}, h('button', { class: 'link id', type: 'button', onclick: () => showMessage(e.id) }, e.id), ` ${text}`));

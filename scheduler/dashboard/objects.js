@@ -1,4 +1,4 @@
-/* A tenant's sending domains, credentials and webhooks in the drawer. */
+/* A tenant's sending domains, credentials, webhooks and templates in the drawer. */
 import { tick } from './app.js';
 import { $, ago, call, facts, h, moment, number, open, span, state } from './base.js';
 import { buttons, check, choice, copyable, field, form, group } from './forms.js';
@@ -369,3 +369,23 @@ export const addWebhook = tenant =>
       buttons(['Add', 'main']),
     ),
   );
+
+/* ---- templates ---- */
+
+const source = (title, text) => text && [h('h3', {}, title), h('pre', { tabindex: 0 }, text)];
+
+export const showTemplate = drawer('templates', t =>
+  show(
+    `Template ${t.name}`,
+    originNote(t),
+    facts([['Subject', t.subject]]),
+    source('Text', t.text),
+    source('HTML', t.html),
+    deletion(
+      'templates',
+      t,
+      'Delete the template',
+      'Requests that name it will be refused. Queued mail is still sent.',
+    ),
+  ),
+);

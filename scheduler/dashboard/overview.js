@@ -1,6 +1,7 @@
 /* The first page: figures, what goes in and out, destinations. */
 import { tick } from './app.js';
 import { $, amount, bytes, call, clock, h, mini, moment, number, plural, rate, replaceTable, span, state, table } from './base.js';
+import { allPages } from './csv.js';
 import { colour } from './deliverability/charts.js';
 import { drawStops, showDestination } from './destination.js';
 
@@ -125,7 +126,8 @@ function drawDestinations({ destinations: list, more }) {
     replaceTable($('destinations'), h('div', { class: 'empty' }, h('p', {}, 'The queue is empty. Send a test message:'), h('code', {}, 'postrider send test --to you@example.com')));
     return;
   }
-  replaceTable($('destinations'), table('dest cards', [['Destination and reason for delay', 'c-name'], ['Waiting', 'n c-wait'], ['Age', 'c-age'], ['Connections', 'c-conn'], ['Recent results', 'c-last'], ['State', 'c-state']], list.map(destinationRow)));
+  replaceTable($('destinations'), table('dest cards', [['Destination and reason for delay', 'c-name'], ['Waiting', 'n c-wait'], ['Age', 'c-age'], ['Connections', 'c-conn'], ['Recent results', 'c-last'], ['State', 'c-state']], list.map(destinationRow),
+    allPages('/api/v2/destinations?top=10000&cursor=', 'destinations')));
 }
 
 async function refreshShape() {
@@ -142,7 +144,7 @@ async function refreshFaults() {
   const rows = faults.slice(0, 20).map(f => h('tr', {},
     h('td', { class: 'full' }, f.domain, h('p', { class: 'why' }, f.text), f.publish ? h('code', {}, f.publish) : null),
     h('td', { class: 'n', 'data-head': 'Messages' }, number(f.messages)), h('td', { 'data-head': 'Last seen' }, moment(f.last))));
-  replaceTable($('faults'), rows.length ? table('cards', [['Sender and problem'], ['Messages', 'n'], ['Last seen']], rows) : '');
+  replaceTable($('faults'), rows.length ? table('cards', [['Sender and problem'], ['Messages', 'n'], ['Last seen']], rows, () => faults) : '');
   $('faulty').hidden = rows.length === 0;
 }
 

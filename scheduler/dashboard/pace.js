@@ -51,11 +51,12 @@ function sourceRow(s) {
   );
 }
 
-export const sourceTable = sources =>
+export const sourceTable = (sources, all = sources) =>
   table(
     'cards',
     [['Source and learned limits'], ['Connections', 'n'], ['Messages/h', 'n'], ['Bottleneck', 'n']],
     sources.map(sourceRow),
+    () => all,
   );
 
 export function sourcesOf({ sources = [] }) {
@@ -63,8 +64,9 @@ export function sourcesOf({ sources = [] }) {
   return (
     sources.length > 0 && [
       h('h3', {}, 'Sources'),
-      sourceTable(sources.slice(0, FIRST_SOURCES)),
-      rest.length > 0 && h('details', {}, h('summary', {}, plural(rest.length, 'more source')), sourceTable(rest)),
+      sourceTable(sources.slice(0, FIRST_SOURCES), sources),
+      rest.length > 0 &&
+        h('details', {}, h('summary', {}, plural(rest.length, 'more source')), sourceTable(rest, sources)),
     ]
   );
 }

@@ -1,5 +1,6 @@
 /* The addresses that a tenant's mail is not sent to. */
 import { $, call, h, moment, replaceTable, table } from './base.js';
+import { allPages } from './csv.js';
 import { buttons, field, form } from './forms.js';
 import { change, query, show, tag } from './objects.js';
 
@@ -73,9 +74,9 @@ export async function suppressions(params) {
   const hash = location.hash;
   asked = Object.fromEntries(params);
   const { tenant, q, cursor } = asked;
-  const page = await call(
-    `/api/v2/suppressions?${query({ tenant, [/.@.+\../.test(q) ? 'address' : 'contains']: q, cursor, limit: PAGE })}`,
-  );
+  const path = more =>
+    `/api/v2/suppressions?${query({ tenant, [/.@.+\../.test(q) ? 'address' : 'contains']: q, ...more })}`;
+  const page = await call(path({ cursor, limit: PAGE }));
   if (hash !== location.hash) return;
   if (document.activeElement !== $('suppression-q')) $('suppression-q').value = q || '';
   const link = (text, to) => h('a', { href: place({ cursor: to }), 'data-dest': text }, text);
@@ -93,7 +94,12 @@ export async function suppressions(params) {
       tenant && h('div', { class: 'head' }, h('h2', {}, `Suppressions of ${tenant}`)),
       !page.enabled && h('p', { class: 'why origin' }, 'Suppression is off: this list stops no mail.'),
       page.suppressions.length
-        ? table('cards', [['Address'], ['Cause'], ['Since'], ['Action']], page.suppressions.map(row))
+        ? table(
+            'cards',
+            [['Address'], ['Cause'], ['Since'], ['Action']],
+            page.suppressions.map(row),
+            allPages(path({ limit: 1000 }), 'suppressions'),
+          )
         : h('p', { class: 'empty' }, none),
       (page.next || cursor) &&
         h('p', { class: 'pager' }, cursor && link('First page', null), page.next && link('Next page', page.next)),

@@ -1,5 +1,6 @@
 /* Tenants: the list, one tenant with all that it has, a new one. */
 import { $, call, facts, h, moment, number, plural, replaceTable, span, state, table } from './base.js';
+import { allPages } from './csv.js';
 import { buttons, choice, field, form, group } from './forms.js';
 import {
   addCredential,
@@ -20,6 +21,7 @@ import {
   show,
   showCredential,
   showDomain,
+  showTemplate,
   showWebhook,
   statusOf,
   tag,
@@ -31,6 +33,7 @@ const PAGE = 50;
 const UNSET = 'default'; /* not "no limit": the entry "*" of the configuration may set one */
 const place = values => `#/${state.customer ? 'account' : 'tenants'}?${query(values)}`;
 const list = (kinds, values) => call(`/api/v2/${kinds}?${query({ limit: PAGE, ...values })}`);
+const whole = (kinds, values) => allPages(`/api/v2/${kinds}?${query({ limit: 1000, ...values })}`, kinds);
 const cell = (head, text) => h('td', { 'data-head': head }, text);
 const action = (text, key, onclick, props) =>
   h('button', { type: 'button', class: 'end', 'data-dest': key, onclick, ...props }, text);
@@ -234,7 +237,7 @@ async function tenantList(params) {
       'div',
       { class: 'panel' },
       rows.length
-        ? table('cards three', [['Tenant'], ['Rate'], ['Quota'], ['Connections']], rows)
+        ? table('cards three', [['Tenant'], ['Rate'], ['Quota'], ['Connections']], rows, whole('tenants', { prefix }))
         : h(
             'p',
             { class: 'empty' },
@@ -250,7 +253,12 @@ async function tenantList(params) {
       h(
         'div',
         { class: 'panel' },
-        table('cards', [['Being removed'], ['Deleted'], ['Still queued']], deleted.tenants.map(removalRow)),
+        table(
+          'cards',
+          [['Being removed'], ['Deleted'], ['Still queued']],
+          deleted.tenants.map(removalRow),
+          whole('tenants', { state: 'deleted' }),
+        ),
       ),
     domains.length > 0 &&
       h(
@@ -260,6 +268,7 @@ async function tenantList(params) {
           'cards',
           [[found.next ? 'Sending domain (the first ten)' : 'Sending domain'], ['Tenant'], ['State']],
           domains,
+          whole('domains', { prefix: prefix.toLowerCase() }),
         ),
       ),
   ];
@@ -363,10 +372,19 @@ const PARTS = [
     word: 'webhook',
     none: 'None. A webhook gets the events of this tenant.',
   },
+  {
+    kinds: 'templates',
+    title: 'Templates',
+    heads: ['Label', 'Changed', 'Subject'],
+    row: t => [cell('Changed', moment(t.changed_ms)), cell('Subject', t.subject || '–')],
+    open: showTemplate,
+    word: 'template',
+  },
 ];
 
 async function partPanel({ kinds, title, heads, row, open, add, word, none }, tenant, params) {
   const page = await list(kinds, { tenant, cursor: params.get(kinds) });
+  if (!add && !page[kinds].length) return null;
   const rows = await Promise.all(
     page[kinds].map(async o =>
       h(
@@ -389,13 +407,14 @@ async function partPanel({ kinds, title, heads, row, open, add, word, none }, te
       'div',
       { class: 'head' },
       h('h2', {}, title),
-      action('Add…', `add ${word}`, () => add(tenant), { 'aria-label': `Add a ${word}` }),
+      add && action('Add…', `add ${word}`, () => add(tenant), { 'aria-label': `Add a ${word}` }),
     ),
     rows.length
       ? table(
           'cards parts',
           heads.map(head => [head]),
           rows,
+          whole(kinds, { tenant }),
         )
       : h('p', { class: 'empty' }, none),
     pager(params, kinds, page.next),

@@ -7,7 +7,5 @@
 extern const char sched_event_csv_header[];
 /* Appends one line with its CR LF. It has no other line end, and no cell that a spreadsheet takes for a formula. */
 void sched_event_csv(const struct pr_replies *rules, uint32_t shard, const struct event *e, struct pr_buf *out);
-/* Appends one such cell and its comma. */
-void sched_csv_cell(struct pr_buf *out, struct pr_slice text);
 
 #endif

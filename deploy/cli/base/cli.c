@@ -11,6 +11,7 @@
 
 #include "common/conf/parse/lost.h"
 #include "common/sys/clock.h"
+#include "deploy/cli/base/csv_output.h"
 #include "deploy/cli/base/yaml.h"
 
 static const char system_config[] = "/etc/postrider/postrider.yaml";
@@ -23,6 +24,8 @@ const struct cli_option_info cli_options[CLI_OPTION_NR] = {
 
 int cli_run(struct cli *c)
 {
+    if (c->variant == CLI_CSV && c->output == CLI_JSONL)
+        return cli_run_csv(c);
     return c->variant == CLI_YAML ? cli_run_yaml(c) : c->command->run(c);
 }
 

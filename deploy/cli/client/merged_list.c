@@ -10,7 +10,7 @@
 uint32_t cli_top(const struct cli *c, uint32_t usual)
 {
     enum { MAX = 100000 };
-    uint32_t top = usual;
+    uint32_t top = c->variant == CLI_CSV ? UINT32_MAX : usual;
     if (!cli_has(c, CLI_TOP) || (pr_parse_u32(pr_slice_str(c->values[CLI_TOP]), MAX, &top) == 0 && top > 0))
         return top;
     (void)cli_fail(CLI_USAGE, "--top must be a number from 1 to %d, not \"%s\"", MAX, c->values[CLI_TOP]);

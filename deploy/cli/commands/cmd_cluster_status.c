@@ -216,7 +216,9 @@ static void print_view(const struct cli *c, const struct cluster_view *v, struct
         print_members(v, !cli_has(c, CLI_NO_HEADERS), out);
         print_shards(c, v, !cli_has(c, CLI_NO_HEADERS), out);
     } else {
-        cli_dump_rows(c, c->output == CLI_NAME ? json_object_get(v->newest, "members") : v->answers, "name", out);
+        cli_dump_rows(
+            c, c->output == CLI_NAME || c->variant == CLI_CSV ? json_object_get(v->newest, "members") : v->answers,
+            "name", out);
     }
 }
 
@@ -226,7 +228,7 @@ int cli_cmd_cluster_status(struct cli *c)
     struct cluster_view v = {0};
     struct pr_buf out = {0};
     int code = cli_api_init(&a, c);
-    if (code == CLI_OK && (c->output == CLI_TABLE || c->output == CLI_NAME))
+    if (code == CLI_OK && (c->output == CLI_TABLE || c->output == CLI_NAME || c->variant == CLI_CSV))
         code = cli_cluster_view_summary(&a, cli_has(c, CLI_HASH), &v);
     else if (code == CLI_OK) /* the released JSON is the list of all nodes' own views */
         code = cli_cluster_view_get(&a, cli_has(c, CLI_HASH), false, &v);

@@ -215,7 +215,8 @@ static int query_of(const struct cli *c, struct pr_buf *out)
 static int cmd_find_fetch(struct api *a, const struct cli *c, json_t **ret)
 {
     struct pr_buf query = {0}, path = {0};
-    struct logged l = {.rows = json_object(), .places = json_object(), .most = c->limit == 0 ? LOGGED_MAX : (size_t)c->limit};
+    size_t all = c->variant == CLI_CSV ? SIZE_MAX : LOGGED_MAX;
+    struct logged l = {.rows = json_object(), .places = json_object(), .most = c->limit == 0 ? all : (size_t)c->limit};
     uint64_t ago_ms = 0, now_ms = cli_wall_ms();
     int code = query_of(c, &query);
     if (code == CLI_OK && cli_has(c, CLI_SINCE) && (!cli_parse_duration(c->values[CLI_SINCE], &ago_ms) || ago_ms < 1000))

@@ -12,7 +12,7 @@
 #include "deploy/cli/client/message_filter.h"
 #include "deploy/cli/commands/override.h"
 
-enum { PAGE = 500, SHAPE_TOP = 20 };
+enum { PAGE = 500, SHAPE_TOP = 20, SHAPE_TOP_MAX = 10000 };
 
 /* "in 4m10s", "now", "" */
 static void due_cell(const json_t *m, struct pr_buf *out)
@@ -209,7 +209,7 @@ int cli_cmd_queue_shape(struct cli *c)
     uint32_t top = cli_top(c, SHAPE_TOP);
     if (top == 0)
         return CLI_USAGE;
-    pr_buf_printf(&path, "/api/v2/shape?top=%u", top);
+    pr_buf_printf(&path, "/api/v2/shape?top=%u", cli_has(c, CLI_TOP) ? top : PR_MIN(top, (uint32_t)SHAPE_TOP_MAX));
     const struct cli_view v = {.path = pr_buf_cstr(&path),
                                .rows = "destinations",
                                .name = "destination",

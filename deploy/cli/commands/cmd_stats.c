@@ -102,8 +102,8 @@ static int show(const struct cli *c, struct pr_buf *path, const char *list, cli_
     int code = cli_api_init(&a, c);
     if (code != CLI_OK)
         return code;
-    code = c->variant == CLI_CSV ? cli_api_fetch(&a, pr_buf_cstr(path), &out)
-                                 : cli_api_one(&a, "GET", pr_buf_cstr(path), NULL, &answer);
+    code = c->variant == CLI_CSV && c->output == CLI_TABLE ? cli_api_fetch(&a, pr_buf_cstr(path), &out)
+                                                           : cli_api_one(&a, "GET", pr_buf_cstr(path), NULL, &answer);
     if (code == CLI_OK && answer != NULL)
         print_answer(c, answer, json_object_get(answer, list), print_table, &out);
     if (code == CLI_OK)

@@ -1,9 +1,10 @@
 /* GET /api/v1/stats */
 #include "common/base/alloc.h"
+#include "common/base/csv.h"
 #include "common/base/json.h"
 #include "common/base/scan.h"
 #include "scheduler/api/stats/request.h"
-#include "scheduler/events/event_csv.h"
+#include "scheduler/events/event_json.h"
 
 enum { LIMIT_DEFAULT = 50, LIMIT_MAX = 20000, TOP_MAX = 100, STEP_AUTO = STATS_DAY + 1, STEP_ALL };
 
@@ -168,7 +169,7 @@ static void write_line(const struct asked *a, const struct stats_row *row, uint6
     sched_event_time(time_s * 1000, b);
     pr_buf_char(b, ',');
     for (size_t i = 0; i < a->n_groups; i++)
-        sched_csv_cell(b, row->names.of[a->groups[i]]);
+        pr_csv_cell(b, row->names.of[a->groups[i]]);
     for (size_t i = 0; i < STATS_EVENT_COUNTS; i++)
         pr_buf_printf(b, "%llu,", (unsigned long long)p.counts[i]);
     for (size_t i = 0; i < STATS_PERCENTILES; i++) {

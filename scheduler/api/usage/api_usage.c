@@ -1,5 +1,6 @@
 #include <stdio.h>
 
+#include "common/base/csv.h"
 #include "common/base/json.h"
 #include "common/base/scan.h"
 #include "common/customers/plan.h"
@@ -10,7 +11,6 @@
 #include "scheduler/api/limit_rows.h"
 #include "scheduler/api/tenant_access.h"
 #include "scheduler/api/usage/usage.h"
-#include "scheduler/events/event_csv.h"
 #include "scheduler/shard/customers_node.h"
 #include "scheduler/shard/limits/plan_reserve.h"
 #include "scheduler/shard/queued.h"
@@ -176,7 +176,7 @@ static void write_line(const struct answer *a, const struct usage_item *it, stru
     const struct cust_id id = pr_tenant_id(it->row.tenant, it->row.created);
     const char *status = a->final ? "final" : "provisional";
     pr_buf_printf(out, "%s,", a->month);
-    sched_csv_cell(out, it->row.tenant);
+    pr_csv_cell(out, it->row.tenant);
     pr_buf_printf(out, "%s,%s,%llu,%llu,%llu,%llu,%s\r\n", it->row.created.ms == 0 ? "" : id.text,
                   usage_is_deleted(it) ? "true" : "false", (unsigned long long)t->accepted,
                   (unsigned long long)t->bytes, (unsigned long long)t->delivered, (unsigned long long)t->bounced,

@@ -1,5 +1,6 @@
 /* The messages behind a figure, from the event log. */
 import { call, h, state, table } from '../base.js';
+import { allPages } from '../csv.js';
 import { idCell } from '../messages.js';
 import { cell, note, panel, words } from './panels.js';
 import { query, when } from './view.js';
@@ -47,7 +48,12 @@ export async function messagesBehind(view, covered) {
     to: reports ? null : to,
     limit: PAGE,
   };
-  const list = table('cards', [['Message'], ['From, to'], ['Event'], ['Time', 'n']], []),
+  const list = table(
+      'cards',
+      [['Message'], ['From, to'], ['Event'], ['Time', 'n']],
+      [],
+      allPages(`/api/v2/log/search?${query({ ...filter, limit: 1000 })}`, 'events'),
+    ),
     rows = list.tBodies[0],
     said = h('p', { class: 'empty', role: 'status' });
   const further = h(

@@ -1,5 +1,6 @@
 /* What every deliverability page shows: totals, curves, refusals and back-offs. */
 import { amount, call, h, mini, number, span, table } from '../base.js';
+import { allPages, csvButton } from '../csv.js';
 import { chart, compact } from './charts.js';
 import {
   count,
@@ -26,26 +27,8 @@ const COUNTED_WITHIN_S = 20;
 const large = n => (n < 1e8 ? number(n) : compact(n));
 const delay = ms => (ms === null ? '–' : amount(ms).join('\u00a0'));
 
-/* Not a plain link, because the request may need the token. */
-export function csvButton(view, name, more) {
-  const onclick = async ({ target }) => {
-    try {
-      const href = URL.createObjectURL(
-        new Blob([await call(view.path('stats', { ...more, format: 'csv' }))], { type: 'text/csv' }),
-      );
-      h('a', { href, download: `postrider-${name}.csv` }).click();
-      setTimeout(() => URL.revokeObjectURL(href), 60000);
-      target.textContent = 'CSV';
-    } catch (e) {
-      target.textContent = `CSV: ${e.message}`;
-    }
-  };
-  return h(
-    'button',
-    { type: 'button', class: 'small csv', 'data-dest': `csv ${name}`, title: 'Download these figures', onclick },
-    'CSV',
-  );
-}
+export const figuresButton = (view, name, more) =>
+  csvButton(name, () => call(view.path('stats', { ...more, format: 'csv' })));
 
 export function totals(view, f) {
   const tile = (name, events, figure, below, kind) =>
@@ -167,7 +150,7 @@ export function curves(view, answer, bands) {
   return panel(
     'curves',
     'Over time',
-    csvButton(view, `by-${view.step}`, { step: view.step }),
+    figuresButton(view, `by-${view.step}`, { step: view.step }),
     h(
       'div',
       { class: 'plots' },
@@ -232,6 +215,7 @@ export async function refusals(view) {
           'cards',
           [['Reply, without addresses and IDs'], ...['Deferred', 'Bounced', 'First', 'Last'].map(head => [head, 'n'])],
           rows,
+          allPages(view.path('stats/refusals', { limit: 200 }), 'refusals'),
         )
       : h('p', { class: 'empty' }, 'No mail was refused in this period.'),
   );
@@ -301,6 +285,7 @@ export function backoffList(view, backoffs) {
             ]),
           );
         }),
+        () => backoffs,
       ),
     )
   );

@@ -2,7 +2,7 @@
  * failures, and the page ranks them by how far they are above the normal rate. */
 import { h, number, table } from '../base.js';
 import { compact } from './charts.js';
-import { cell, csvButton, note, panel } from './panels.js';
+import { cell, figuresButton, note, panel } from './panels.js';
 import {
   attempts,
   count,
@@ -125,7 +125,7 @@ export async function heatMap(view) {
           choices.map(d => [d, plural(d)]),
           by,
         ),
-      csvButton(view, `${by}-by-provider`, asked),
+      figuresButton(view, `${by}-by-provider`, asked),
     ],
     h(
       'div',
@@ -193,7 +193,7 @@ export async function breakdown(view, by, leading) {
   return panel(
     `by-${by}`,
     plural(by),
-    [leading && rateSwitch(view), csvButton(view, `by-${by}`, { group, sort: sortBy(rate), limit: CSV_ROWS })],
+    [leading && rateSwitch(view), figuresButton(view, `by-${by}`, { group, sort: sortBy(rate), limit: CSV_ROWS })],
     table(
       'cards four',
       [[`Worst first, by ${rate.title.toLowerCase()}`], ['Delivered', 'n'], ...rates.map(r => [r.title, 'n'])],
@@ -211,6 +211,7 @@ export async function breakdown(view, by, leading) {
             view.link(more && { all: by }, 'all others', { class: more && 'name' }),
           ),
       ],
+      false,
     ),
   );
 }

@@ -31,7 +31,7 @@ def c():
         webhook = {"url": "https://hooks.shop.example/", "paused": True}
         customers.add_tenant("shop", webhooks=[webhook], lifetimes={"normal": "7h"}, quota="4/d", quota_reserve="0%")
         customers.verified_domain("shop", "shop.example")
-        customers.do("PUT", "templates/shop/welcome", {"html": "<p>Hello {{name}}, and welcome to our shop.</p>" * 5000})
+        customers.do("PUT", "templates/shop/welcome", {"html": "<p>Hello {{name}}, welcome to our shop.</p>" * 5000})
         yield c
     finally:
         c.close()
