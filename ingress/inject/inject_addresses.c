@@ -52,6 +52,7 @@ bool ing_inject_read_list(struct inject_request *r, const char *where, struct pr
 {
     struct pr_buf address = {NULL, 0, 0}, name = {NULL, 0, 0}, decoded = {NULL, 0, 0};
     int rc = 0;
+    text = pr_text_trim(text);
     bool ok = pr_mail_text_valid(text) || ing_inject_fail(r, 422, "%s must be one line without control characters", where);
     while (ok && (rc = pr_mail_addrlist_next(&text, &address, &name)) == 0) {
         pr_buf_clear(&decoded);
@@ -80,14 +81,24 @@ bool ing_inject_read_sender(struct inject_request *r, const char *where, struct 
     return from.n == 1 || ing_inject_fail(r, 422, "%s must be one address", where);
 }
 
+/* The last column of a list from Windows often keeps its CR. */
+static bool get_trimmed(struct inject_request *r, const json_t *o, const char *key, struct pr_slice *ret)
+{
+    const json_t *v = json_object_get(o, key);
+    if (json_is_string(v))
+        *ret = pr_text_trim(inject_text_of(v));
+    return (json_is_string(v) && ret->len <= INJECT_LINE_TEXT_MAX && pr_mail_text_valid(*ret)) ||
+           ing_inject_get_line(r, o, key, ret);
+}
+
 /* An entry of `recipients` may also have "substitutions" and data of its own, which are read elsewhere. */
 static bool read_object(struct inject_request *r, const char *where, const json_t *v, struct inject_names *to)
 {
     static const char *const known[] = {"address", "name", "substitutions", "metadata", "tags"};
     struct pr_slice name = {"", 0}, address = {"", 0};
     bool entry = strcmp(where, "recipients") == 0;
-    return ing_inject_known(r, where, v, known, entry ? 5 : 2) && ing_inject_get_line(r, v, "name", &name) &&
-           ing_inject_get_line(r, v, "address", &address) && push_name(r, where, name, address, to);
+    return ing_inject_known(r, where, v, known, entry ? 5 : 2) && get_trimmed(r, v, "name", &name) &&
+           get_trimmed(r, v, "address", &address) && push_name(r, where, name, address, to);
 }
 
 bool ing_inject_read_names(struct inject_request *r, const char *where, const json_t *v, struct inject_names *to)

@@ -3,6 +3,8 @@
  * in `Ann <ann@a.example> Bob <bob@b.example>`, where the comma is missing, both get the mail. */
 #include "common/mail/mime/addrlist.h"
 
+#include "common/base/text.h"
+
 struct element {
     struct pr_buf *address, *name;
     struct pr_buf comment;
@@ -117,6 +119,15 @@ static void drop_route(struct pr_buf *address)
         pr_buf_consume(address, colon + 1);
 }
 
+/* Addresses that are copied from web pages often bring a no-break space along. */
+static void drop_invisible(struct pr_buf *address)
+{
+    struct pr_slice kept = pr_text_trim(pr_buf_slice(address));
+    if (kept.len > 0)
+        memmove(address->ptr, kept.ptr, kept.len);
+    address->len = kept.len;
+}
+
 /* Does another element begin here although the comma is missing? */
 static bool is_next(const struct element *e, char c)
 {
@@ -181,6 +192,7 @@ int pr_mail_addrlist_next(struct pr_slice *in, struct pr_buf *ret_address, struc
         if (!ok)
             return PR_EPARSE;
         *in = pr_slice_from(*in, end);
+        drop_invisible(ret_address);
         drop_route(ret_address);
         drop_quotes(ret_address);
         if (ret_address->len > 0 || e.had_angle)

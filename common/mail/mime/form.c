@@ -27,7 +27,7 @@ static struct pr_slice parameter(const struct mail_form *form, struct pr_slice v
 static bool is_latin1(const struct mail_form *form, struct pr_slice type, bool otherwise)
 {
     struct pr_slice charset = parameter(form, type, "charset");
-    return charset.len == 0 ? otherwise : pr_slice_ieq_str(charset, "iso-8859-1");
+    return charset.len == 0 ? otherwise : pr_mail_is_latin1(charset);
 }
 
 /* ---- URL-encoded ---- */

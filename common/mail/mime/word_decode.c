@@ -3,6 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/base/base64.h"
 #include "common/base/hex.h"
+#include "common/base/text.h"
 #include "common/mail/mime/lex.h"
 #include "common/mail/text.h"
 
@@ -17,16 +18,24 @@ void pr_mail_unescape(struct pr_slice s, char prefix, char space, struct pr_buf 
 
 void pr_mail_latin1_decode(struct pr_slice s, struct pr_buf *out)
 {
+    static const uint16_t windows[32] = {0x20ac, 0x81,   0x201a, 0x192,  0x201e, 0x2026, 0x2020, 0x2021,
+                                         0x2c6,  0x2030, 0x160,  0x2039, 0x152,  0x8d,   0x17d,  0x8f,
+                                         0x90,   0x2018, 0x2019, 0x201c, 0x201d, 0x2022, 0x2013, 0x2014,
+                                         0x2dc,  0x2122, 0x161,  0x203a, 0x153,  0x9d,   0x17e,  0x178};
     for (size_t i = 0; i < s.len; i++) {
         unsigned char c = (unsigned char)s.ptr[i];
-        if (c >= 0x80)
-            pr_buf_char(out, (char)(0xc0 | c >> 6));
-        pr_buf_char(out, (char)(c < 0x80 ? c : 0x80 | (c & 0x3f)));
+        pr_text_char(out, c >= 0x80 && c < 0xa0 ? windows[c - 0x80] : c);
     }
 }
 
+bool pr_mail_is_latin1(struct pr_slice charset)
+{
+    return pr_slice_ieq_str(charset, "iso-8859-1") || pr_slice_ieq_str(charset, "windows-1252") ||
+           pr_slice_ieq_str(charset, "cp1252") || pr_slice_ieq_str(charset, "latin1");
+}
+
 /* =?charset*language?encoding?text?= at the beginning of s. Returns its length; 0: there is none that can be decoded. */
-static size_t take_word(struct pr_slice s, struct pr_buf *out)
+static size_t take_word(struct pr_slice s, pr_mail_charset_fn *convert, struct pr_buf *out)
 {
     enum { PARTS = 3 };
     struct pr_slice part[PARTS], rest = pr_slice_from(s, PR_MIN(s.len, (size_t)2));
@@ -41,20 +50,23 @@ static size_t take_word(struct pr_slice s, struct pr_buf *out)
     if (rest.len == 0 || rest.ptr[0] != '=' || part[1].len != 1)
         return 0;
     struct pr_slice language, charset = pr_slice_cut(part[0], '*', &language);
-    bool latin1 = pr_slice_ieq_str(charset, "iso-8859-1"), base64 = pr_lower(part[1].ptr[0]) == 'b';
-    bool ok = (latin1 || pr_slice_ieq_str(charset, "utf-8") || pr_slice_ieq_str(charset, "us-ascii")) &&
-              (base64 ? pr_mail_base64_decode(part[2], &text) == 0 : pr_lower(part[1].ptr[0]) == 'q');
+    bool base64 = pr_lower(part[1].ptr[0]) == 'b';
+    bool ok = base64 ? pr_mail_base64_decode(part[2], &text) == 0 : pr_lower(part[1].ptr[0]) == 'q';
     if (ok && !base64)
         pr_mail_unescape(part[2], '=', '_', &text);
-    if (ok && latin1)
+    if (ok && pr_mail_is_latin1(charset))
         pr_mail_latin1_decode(pr_buf_slice(&text), out);
-    else if (ok)
+    else if (ok && (pr_slice_ieq_str(charset, "utf-8") || pr_slice_ieq_str(charset, "us-ascii")))
         pr_buf_add(out, pr_buf_slice(&text));
+    else
+        ok = ok && convert != NULL && convert(charset, pr_buf_slice(&text), out);
     pr_buf_fini(&text);
     return ok ? (size_t)(rest.ptr + 1 - s.ptr) : 0;
 }
 
-void pr_mail_words_decode(struct pr_slice value, struct pr_buf *out)
+void pr_mail_words_decode(struct pr_slice value, struct pr_buf *out) { pr_mail_words_convert(value, NULL, out); }
+
+void pr_mail_words_convert(struct pr_slice value, pr_mail_charset_fn *convert, struct pr_buf *out)
 {
     struct pr_buf text = {0};
     bool after_word = false;
@@ -62,7 +74,7 @@ void pr_mail_words_decode(struct pr_slice value, struct pr_buf *out)
         size_t blanks = 0;
         while (i + blanks < value.len && pr_is_space(value.ptr[i + blanks]))
             blanks++;
-        size_t before = text.len, n = take_word(pr_slice_from(value, i + blanks), &text);
+        size_t before = text.len, n = take_word(pr_slice_from(value, i + blanks), convert, &text);
         if (n > 0 && blanks > 0 && !after_word) { /* blanks between two encoded words are not part of the text */
             pr_buf_char(&text, ' ');
             memmove(text.ptr + before + 1, text.ptr + before, text.len - before - 1);
@@ -112,7 +124,7 @@ void pr_mail_parameter_decode(struct pr_slice value, const char *name, struct pr
         add_value(pr_slice_trim(text), &piece);
         text = pr_buf_slice(&piece);
         if (section.len == 0 || pr_slice_eq_str(section, "0*")) { /* charset'language'text */
-            latin1 = pr_slice_ieq_str(pr_slice_cut(text, '\'', &text), "iso-8859-1");
+            latin1 = pr_mail_is_latin1(pr_slice_cut(text, '\'', &text));
             (void)pr_slice_cut(text, '\'', &text);
         }
         pr_mail_unescape(text, '%', ' ', &extended);

@@ -6,6 +6,7 @@
 #include "common/mail/smtp/command.h"
 
 #include "common/base/scan.h"
+#include "common/base/text.h"
 #include "common/mail/text.h"
 
 const char *const pr_mail_verb_names[MAIL_VERB_NR] = {
@@ -343,6 +344,9 @@ static bool read_path(struct parse *p, struct pr_slice args, const char *keyword
     unsigned flags = MAIL_ADDRESS_ALLOW_UTF8 | (sender ? MAIL_ADDRESS_ALLOW_NULL : 0) | (forgive ? MAIL_ADDRESS_BLANKS : 0);
     int rc = args.ptr[at] == '<' ? pr_mail_address_parse(pr_slice_from(args, at), flags, path, ret_rest)
                                  : read_bare(pr_slice_from(args, at), flags, path, ret_rest);
+    /* With a pasted no-break space, an address would get past the suppression list and all tables. */
+    if (rc == 0 && path->utf8 && pr_text_trim(path->text).len < path->text.len)
+        rc = pr_mail_address_parse(pr_text_trim(path->text), MAIL_ADDRESS_BARE | MAIL_ADDRESS_ALLOW_UTF8, path, &args);
     return rc == 0 ? true : refuse_path(p, rc, sender);
 }
 

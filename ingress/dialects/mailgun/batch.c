@@ -1,6 +1,7 @@
 #include "ingress/dialects/mailgun/batch.h"
 
 #include "common/base/alloc.h"
+#include "common/base/text.h"
 #include "common/json/tree.h"
 #include "common/mail/mime/addrlist.h"
 #include "common/mail/mime/word_decode.h"
@@ -24,6 +25,7 @@ struct batch {
 static const char *lowered(struct pr_slice text, struct pr_buf *room)
 {
     pr_buf_clear(room);
+    text = pr_text_trim(text);
     for (size_t i = 0; i < text.len; i++)
         pr_buf_char(room, pr_lower(text.ptr[i]));
     return pr_buf_cstr(room);
