@@ -32,6 +32,14 @@ void ing_inject_lines_clear(struct inject_lines *l)
     r->n_messages = r->n_rcpts = l->batch_bytes = 0;
 }
 
+void ing_inject_lines_skip_head(struct inject_lines *l)
+{
+    l->head_bytes = 1;
+    l->head = l->request->arena;
+    pr_arena_init(&l->request->arena);
+    ing_inject_lines_clear(l);
+}
+
 static size_t line_max(const struct inject_lines *l) { return l->head_bytes == 0 ? l->head_max : INJECT_LINE_MAX; }
 
 /* NULL: the request has the error. */

@@ -35,5 +35,7 @@ void ing_inject_lines_fini(struct inject_lines *l);
 /* Removes what it has read from the piece. At the end of the stream, pass a line end: the last line may lack it. */
 enum inject_step ing_inject_lines_read(struct inject_lines *l, struct pr_slice *piece);
 void ing_inject_lines_clear(struct inject_lines *l);
+/* After INJECT_FAILED: the further lines can be read after all, to learn who gets no mail. */
+void ing_inject_lines_skip_head(struct inject_lines *l);
 
 #endif

@@ -26,6 +26,7 @@ struct node {
     struct pr_http *http;
     bool inject_failed; /* messages by HTTP are configured, but not taken */
     struct inject *inject; /* NULL: no messages over HTTP */
+    struct inject *local_inject; /* NULL: its socket could not be made */
     bool unsubscribe_failed;
     struct unsubscribe *unsubscribe; /* NULL: no links are answered */
     struct pr_filewatch *watch; /* certificates, keys, users */

@@ -48,6 +48,7 @@ static void release(struct node *n)
 {
     pr_http_stop(n->http);
     ing_inject_stop(n->inject);
+    ing_inject_stop(n->local_inject);
     ing_unsubscribe_stop(n->unsubscribe);
     if (n->shared.senders != NULL)
         ing_senders_stop(n->shared.senders);
@@ -93,6 +94,7 @@ static void begin_drain(struct node *n)
         return;
     n->draining = true;
     ing_inject_drain(n->inject);
+    ing_inject_drain(n->local_inject);
     for (unsigned i = 0; i < n->n_workers; i++)
         ing_worker_drain(n->workers[i], until);
 }
@@ -253,7 +255,7 @@ static void show_certificates(struct node *n)
 /* Without a usable certificate or address only messages by HTTP are not taken. Each reload tries again. */
 static void start_inject(struct node *n)
 {
-    n->inject_failed = ing_inject_start(&n->shared, n->policy, n->workers, n->n_workers, &n->inject) != 0;
+    n->inject_failed = ing_inject_start(&n->shared, n->policy, n->workers, n->n_workers, false, &n->inject) != 0;
     if (n->inject_failed)
         pr_error(n->shared.log, "http_off", PR_S("hint", "fix the error on the previous line, then reload: postrider config apply"));
 }
@@ -291,6 +293,7 @@ static bool use_config(struct node *n, struct pr_config *config)
     for (unsigned i = 0; i < n->n_workers; i++)
         ing_worker_set_policy(n->workers[i], p);
     ing_inject_set_policy(n->inject, p);
+    ing_inject_set_policy(n->local_inject, p);
     if (n->inject_failed)
         start_inject(n);
     ing_unsubscribe_set_config(n->unsubscribe, config);
@@ -339,6 +342,7 @@ static int start(struct pr_daemon *d, void *data)
         rc = start_workers(n);
     if (rc == 0) {
         start_inject(n);
+        (void)!ing_inject_start(&n->shared, n->policy, n->workers, n->n_workers, true, &n->local_inject);
         start_unsubscribe(n);
         show_certificates(n);
         rc = start_http(n); /* last, so that /readyz cannot say 200 before the others listen */

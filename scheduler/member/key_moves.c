@@ -32,10 +32,12 @@ static void finish_move(struct plan *p)
     const struct wire_key_owners *k = &p->c.key_owners;
     uint64_t sooner_ms =
         p->retire_after_ms == 0 ? 0 : KEYS_MOVE_MS - PR_MIN(p->retire_after_ms, (uint64_t)KEYS_MOVE_MS);
-    if (k->until_ms == 0 && all_have_applied(p))
+    if (k->until_ms == 0 && all_have_applied(p)) {
         stay_until(p, KEYS_MOVE_MS);
-    else if (k->until_ms != 0 && p->now.ms + sooner_ms >= k->until_ms)
+    } else if (k->until_ms != 0 && p->now.ms + sooner_ms >= k->until_ms) {
         set_owners(p, k->now, k->now);
+        stay_until(p, 0); /* tells ingresses how long former owners may have the tokens of mailings */
+    }
 }
 
 /* Without the lost ones; the empty set if those are the homes. False: there are none, or one has no leader and could

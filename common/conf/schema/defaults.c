@@ -98,6 +98,8 @@ const struct pr_conf_default pr_conf_defaults[] = {
      "own_tenants share suppressions and sending domains, and the guard stops only their campaigns"},
     {"queue.probe_unreachable", PR_RELEASE_0_6, "true",
      "a server that is down is probed every few minutes, and gets its deferred mail as soon as it is back"},
+    {"ingress.http.remember_mailings", PR_RELEASE_0_6, "true",
+     "the Idempotency-Key of a stream or batch cannot be used for other mail for 26 hours"},
     {"events.yield_to_mail", PR_RELEASE_0_6, "true",
      "on a nearly full disk the oldest events are dropped, even unread ones, before mail is refused"},
     {"routing.follow_changes", PR_RELEASE_0_6, "true",

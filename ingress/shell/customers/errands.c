@@ -5,6 +5,7 @@
 #include "common/customers/copy.h"
 #include "common/link/customers.h"
 #include "common/link/notes.h"
+#include "ingress/shell/checks/suppressed.h"
 #include "ingress/shell/customers/inquiry.h"
 #include "ingress/shell/spool/refused.h"
 #include "ingress/shell/worker_internal.h"
@@ -217,6 +218,63 @@ void ing_errand_refused(struct worker *w, struct pr_slice events)
 {
     struct refused_errand r = {.errand.begin = record_refused, .events = events};
     run(w, &r.errand);
+}
+
+/* ---- what the queue knows of a batch ---- */
+
+struct tokens_errand {
+    struct errand errand;
+    struct token_lookup *lookup;
+};
+
+static void on_tokens(void *errand) { finish(errand); }
+
+static void ask_tokens(struct errand *e)
+{
+    if (!ing_token_lookup_begin(e->worker->spool, pr_container_of(e, struct tokens_errand, errand)->lookup))
+        finish(e);
+}
+
+void ing_errand_tokens(struct worker *w, struct token_lookup *l)
+{
+    struct tokens_errand t = {.errand.begin = ask_tokens, .lookup = l};
+    l->done = on_tokens;
+    l->data = &t.errand;
+    run(w, &t.errand);
+    l->data = NULL;
+}
+
+struct suppressed_errand {
+    struct errand errand;
+    const struct mail_suppress_query *like;
+    const struct pr_slice *addresses;
+    size_t n;
+    bool *listed;
+    struct suppressed *questions;
+};
+
+static void on_suppressed(void *data)
+{
+    struct suppressed_errand *s = data;
+    for (size_t i = 0; i < s->n; i++)
+        s->listed[i] = ing_suppressed_facts(s->questions, i).suppressed;
+    ing_suppressed_free(s->questions);
+    finish(&s->errand);
+}
+
+static void ask_suppressed(struct errand *e)
+{
+    struct suppressed_errand *s = pr_container_of(e, struct suppressed_errand, errand);
+    s->questions = ing_suppressed_ask(e->worker, s->like, s->addresses, s->n, on_suppressed, s);
+    if (!ing_suppressed_waits(s->questions))
+        on_suppressed(s);
+}
+
+void ing_errand_suppressed(struct worker *w, const struct mail_suppress_query *like, const struct pr_slice *addresses,
+                           size_t n, bool *ret_listed)
+{
+    struct suppressed_errand s = {{.begin = ask_suppressed}, like, addresses, n, ret_listed, NULL};
+    run(w, &s.errand);
 }
 
 /* ---- a note ---- */

@@ -6,6 +6,7 @@
 
 #include "ingress/shell/customers/holder.h"
 #include "ingress/shell/customers/intake.h"
+#include "ingress/shell/spool/token_lookup.h"
 #include "ingress/shell/worker.h"
 
 void ing_errand_holder(struct worker *w, struct pr_slice secret, struct holder *ret);
@@ -16,6 +17,10 @@ enum cust_answer ing_errand_template(struct worker *w, struct pr_slice name, str
 bool ing_errand_is_stored(struct worker *w, struct pr_slice tenant, struct pr_slice author);
 /* The text of a denial is copied to `room`. */
 void ing_errand_intake(struct intake *in, struct pr_buf *room);
+void ing_errand_tokens(struct worker *w, struct token_lookup *l);
+/* As ing_suppressed_ask. */
+void ing_errand_suppressed(struct worker *w, const struct mail_suppress_query *like, const struct pr_slice *addresses,
+                           size_t n, bool *ret_listed);
 /* As ing_refused_record. */
 void ing_errand_refused(struct worker *w, struct pr_slice events);
 /* The cluster's notes (common/link/notes.h). The first appends nothing if there is none, or nobody answers. */

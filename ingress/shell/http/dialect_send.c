@@ -4,13 +4,13 @@
 #include "common/json/tree.h"
 #include "common/sys/clock.h"
 #include "ingress/dialects/dialect.h"
-#include "ingress/dialects/gzip.h"
 #include "ingress/dialects/mailgun/form.h"
 #include "ingress/inject/marks.h"
 #include "ingress/shell/http/failed_batches.h"
 #include "ingress/shell/http/inject_internal.h"
 
 enum { ID_BYTES = 11 }; /* SendGrid's ids have 22 characters */
+enum { REFUSED_VALUES_MAX = 100000 };
 
 struct sending {
     struct delivery *d;
@@ -18,8 +18,7 @@ struct sending {
     struct ing_translation t;
     struct pr_arena arena;
     struct ing_form form;
-    struct pr_buf unzipped, key, answer;
-    size_t held; /* of the memory budget */
+    struct pr_buf key, answer;
     char id[2 * ID_BYTES + 1];
     struct open_batch batch; /* its key is zero if the request needs none */
 };
@@ -62,43 +61,26 @@ void ing_dialect_shape_error(const struct pr_http_request *req, struct pr_http_r
 
 /* ---- reading ---- */
 
-/* For the body's content, and for its translation. */
-static bool take_memory(struct sending *s, size_t bytes, struct pr_http_response *out)
-{
-    struct delivery *d = s->d;
-    if (bytes > inject_body_max(d->policy->config)) {
-        pr_http_error(out, 413, "too_large", "the body may have at most %zu bytes, and must be one gzip file",
-                      inject_body_max(d->policy->config));
-        return false;
-    }
-    if (!ing_inject_take_room(d->in, d->use, bytes, out))
-        return false;
-    if (!budget_take(budget_of(d->in), bytes, false)) {
-        pr_http_error(out, 503, "memory", "%s", ing_inject_outcomes[ING_SPOOL_MEMORY].text);
-        out->retry_after_s = 2;
-        return false;
-    }
-    d->octets = d->kept = s->held = bytes;
-    return true;
-}
-
 static bool translate(struct sending *s, const struct pr_http_request *req, struct pr_slice body,
                       struct pr_http_response *out)
 {
     struct pr_slice encoding = pr_slice_str(pr_http_header(req, "Content-Encoding"));
     bool zipped = pr_slice_ieq_str(encoding, "gzip");
     const char *fault = NULL;
-    if (!take_memory(s, zipped ? ing_gzip_size(body) : body.len, out))
+    if (!ing_inject_take_body(s->d, &body, zipped, out))
         return false;
-    if (zipped ? !ing_gzip_open(body, &s->unzipped) : encoding.len > 0 && !pr_slice_ieq_str(encoding, "identity"))
+    if (!zipped && encoding.len > 0 && !pr_slice_ieq_str(encoding, "identity"))
         fault = "the body must be plain, or one gzip file";
-    body = zipped ? pr_buf_slice(&s->unzipped) : body;
     if (fault == NULL && s->dialect->takes_form)
         fault = ing_form_read(&s->form, pr_http_target(req), pr_slice_str(pr_http_header(req, "Content-Type")), body);
     const struct ing_call call = {body, s->form.fields, s->form.n, s->d->policy->config->ingress.recipients_max,
                                   pr_slice_iends(pr_http_path(req), PR_SLICE_LIT(".mime"))};
     if (fault == NULL && !s->dialect->translate(&s->t, &call))
         fault = pr_buf_cstr(&s->t.error);
+    for (size_t i = 0; i < s->form.n; i++)
+        ing_inject_note_field(s->d, s->form.fields[i].name, s->form.fields[i].value);
+    if (fault != NULL && !s->dialect->takes_form && pr_tree_count_values(body) <= REFUSED_VALUES_MAX)
+        s->d->addressed = pr_tree_parse(body);
     if (fault != NULL)
         pr_http_error(out, 400, "invalid", "%s", fault);
     return fault == NULL;
@@ -137,6 +119,7 @@ static void choose_key(struct sending *s, struct inject_manner *m)
     struct pr_buf text = {0};
     pr_random_bytes(id, sizeof id);
     m->by_address = s->t.mailing.len > 0;
+    m->has_own_key = d->key.len > 0 && !m->by_address;
     if (d->key.len > 0 || s->t.batch || m->by_address) {
         ing_dialect_add_value(m->by_address ? NULL : s->t.request, &text);
         pr_buf_add(&text, s->t.mailing);
@@ -152,7 +135,10 @@ static void choose_key(struct sending *s, struct inject_manner *m)
         d->key = d->key.len > 0 && !m->by_address ? d->key : pr_buf_slice(&s->key);
         uint64_t first_ms = pr_clock_now().wall.ms - ing_inject_key_age(d);
         bool unique = m->by_address || s->batch.key.request != 0;
-        (void)derive(s, d->key, UINT64_MAX - 1 - (unique ? 0 : first_ms / INJECT_KEY_MS), id, sizeof id);
+        bool lasts = m->has_own_key && d->policy->config->ingress.http.remember_mailings &&
+                     json_array_size(json_object_get(s->t.request, "recipients")) > 1;
+        uint64_t period = lasts ? first_ms / WIRE_KEY_MAILING_MS : first_ms / INJECT_KEY_MS;
+        (void)derive(s, d->key, UINT64_MAX - 1 - (unique ? 0 : period), id, sizeof id);
     }
     pr_hex_write(id, sizeof id, s->id);
     pr_buf_fini(&text);
@@ -204,10 +190,8 @@ void ing_dialect_send(struct delivery *d, const struct pr_http_request *req, str
     ing_inject_request_fini(&d->request);
     d->manner = NULL;
     ing_translation_fini(&s.t);
-    budget_give(budget_of(d->in), s.held);
     pr_arena_fini(&s.arena);
     ing_form_fini(&s.form);
-    pr_buf_fini(&s.unzipped);
     pr_buf_fini(&s.key);
     pr_buf_fini(&s.answer);
 }

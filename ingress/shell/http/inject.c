@@ -2,6 +2,7 @@
  * token under way, memory, the queue). inject_delivery.c handles the request. */
 #include "common/base/alloc.h"
 #include "common/base/embedded.h"
+#include "common/base/scan.h"
 #include "common/sys/clock.h"
 #include "common/net/stream.h"
 #include "ingress/shell/http/bearer.h"
@@ -43,8 +44,16 @@ static struct policy *take_policy(struct inject *in)
     return p;
 }
 
-static const struct principal *find_token(const struct policy *p, const struct pr_http_request *req)
+static const struct principal *find_token(const struct inject *in, const struct policy *p,
+                                          const struct pr_http_request *req)
 {
+    static const struct principal administrator = {.source = PRINCIPAL_TOKEN,
+                                                   .name = PR_SLICE_LIT("localhost"),
+                                                   .marks.of[MAIL_MARK_TENANT] = PR_SLICE_LIT("default"),
+                                                   .rules = true,
+                                                   .may = (1U << MAIL_MARK_NR) - 1};
+    if (in->local)
+        return &administrator;
     struct pr_slice secret = ing_bearer_secret(req);
     return p->tokens == NULL || secret.len == 0 ? NULL : pr_tokens_find(p->tokens, secret);
 }
@@ -141,6 +150,15 @@ static bool queue_open(struct inject *in, pr_mono until, struct pr_http_response
     return false;
 }
 
+/* Other words are ignored, because some libraries put the charset there. */
+static bool has_foreign_encoding(const struct pr_http_request *req)
+{
+    static const char *const names[] = {"deflate", "br", "zstd", "compress"};
+    struct pr_slice encoding = pr_slice_str(pr_http_header(req, "Content-Encoding"));
+    return ing_dialect_asked(req) == ING_DIALECT_NR &&
+           pr_name_index(encoding, names, PR_ARRAY_LEN(names)) < PR_ARRAY_LEN(names);
+}
+
 /* Finds the token and counts the request. False: the refusal is in *out. Call end_request in both cases.
  * b: NULL if it shows no credential. Of *d only `use` is set. */
 static bool begin_request(struct inject *in, const struct pr_http_request *req, const struct bearer *b, struct delivery *d,
@@ -150,7 +168,7 @@ static bool begin_request(struct inject *in, const struct pr_http_request *req, 
     *d = (struct delivery){.in = in, .policy = take_policy(in), .use = d->use};
     d->latest = ing_policy_ref(d->policy);
     pr_http_client(req, d->client);
-    const struct principal *token = find_token(d->policy, req);
+    const struct principal *token = find_token(in, d->policy, req);
     if (token == NULL && access == HOLDER_SENDS)
         token = &b->holder.principal;
     if (token == NULL && access == HOLDER_BARRED) {
@@ -163,6 +181,8 @@ static bool begin_request(struct inject *in, const struct pr_http_request *req, 
     } else if (token == NULL) {
         pr_http_error(out, 401, "unauthorized", "send a token: Authorization: Bearer ...");
         pr_info(in->shared->log, "inject_refused", PR_S("client", d->client), PR_S("reason", "token"));
+    } else if (has_foreign_encoding(req)) {
+        pr_http_error(out, 415, "unsupported_type", "Content-Encoding: send the body plain, or compressed with gzip");
     } else if (!enter(in, token->name, in->per_token)) {
         pr_http_error(out, 429, "too_many_requests", "%u requests of this token are under way", in->per_token);
         out->retry_after_s = 1;
@@ -211,7 +231,7 @@ static bool keeps_rights(const struct reading *x)
 {
     if (x->d.token->source == PRINCIPAL_CREDENTIAL)
         return ing_bearer_holds(x->bearer);
-    const struct principal *now = find_token(x->d.latest, x->req);
+    const struct principal *now = find_token(x->d.in, x->d.latest, x->req);
     return now != NULL && same_rights(now, x->d.token);
 }
 
@@ -266,7 +286,7 @@ static struct reading *new_reading(struct inject *in, const struct pr_http_reque
 {
     struct reading *x = pr_new(struct reading);
     struct policy *p = take_policy(in);
-    const struct principal *token = find_token(p, req);
+    const struct principal *token = find_token(in, p, req);
     x->bearer = ing_bearer_new(in, req);
     x->d = (struct delivery){.in = in, .use = &x->use};
     x->body_max = inject_body_max(p->config);
@@ -369,7 +389,7 @@ static void call_with_credential(struct inject *in, const struct policy *p, cons
     struct bearer *b = ing_bearer_new(in, req);
     struct pr_buf name = {0};
     pr_buf_printf(&name, "%s calls", b == NULL ? "" : b->holder.id);
-    if (b == NULL && find_token(p, req) != NULL) {
+    if (b == NULL && find_token(in, p, req) != NULL) {
         pr_http_error(out, 403, "forbidden", "events and suppressions need a tenant's credential, not a token");
     } else if (b == NULL || b->holder.access == HOLDER_STRANGER) {
         pr_http_error(out, 401, "unauthorized", "send a credential");
@@ -429,9 +449,25 @@ static void give_bytes(void *data, size_t bytes)
     budget_give(budget_of(data), bytes);
 }
 
+static int open_socket(struct inject *in, const struct pr_config *c, struct pr_http_options o)
+{
+    struct pr_buf path = {0};
+    char *text = NULL;
+    pr_buf_printf(&path, "%s/inject.http", c->runtime_dir);
+    o.unix_path = pr_buf_cstr(&path);
+    o.log = in->shared->log;
+    o.name = "inject";
+    int rc = pr_http_start(&o, routes, PR_ARRAY_LEN(routes), in, &in->door.http, &text);
+    if (rc != 0)
+        pr_warn(o.log, "inject_socket_failed", PR_S("error", text == NULL ? pr_strerror(rc) : text),
+                PR_S("hint", "`postrider campaign send` needs --url on this machine"));
+    pr_free(text);
+    pr_buf_fini(&path);
+    return rc;
+}
+
 static int start_server(struct inject *in, const struct pr_config *c)
 {
-    ing_http_door_init(&in->door, "http", c->ingress.http.certificate, c->ingress.http.key, in->shared->log);
     const struct pr_http_options o = {.thread_per_connection = true,
                                       .connections_max = c->ingress.http.max_connections,
                                       .body_max = inject_body_max(c),
@@ -443,19 +479,23 @@ static int start_server(struct inject *in, const struct pr_config *c)
                                       .leave = on_leave,
                                       .take_memory = take_bytes,
                                       .give_memory = give_bytes};
+    if (in->local)
+        return open_socket(in, c, o);
+    ing_http_door_init(&in->door, "http", c->ingress.http.certificate, c->ingress.http.key, in->shared->log);
     in->tls = in->door.certificate != NULL;
     return ing_http_door_open(&in->door, &c->ingress.http.address, o, routes, PR_ARRAY_LEN(routes), in);
 }
 
 int ing_inject_start(const struct shared *shared, struct policy *policy, struct worker *const *workers, unsigned n_workers,
-                 struct inject **ret)
+                 bool local, struct inject **ret)
 {
     const struct pr_config *c = policy->config;
     *ret = NULL;
-    if (c->ingress.http.address.host == NULL && c->ingress.http.address.unix_path == NULL)
+    if (!local && c->ingress.http.address.host == NULL && c->ingress.http.address.unix_path == NULL)
         return 0;
     struct inject *in = pr_new(struct inject);
     in->shared = shared;
+    in->local = local;
     in->workers = workers;
     in->n_workers = n_workers;
     in->policy = ing_policy_ref(policy);

@@ -8,9 +8,10 @@
 #include "ingress/shell/worker.h"
 
 struct inject;
-/* *ret is NULL without ingress.http.address. workers: all must be running; borrowed. Logs any errors. */
+/* local: it listens in runtime_dir, for those who may use the admin socket too. Otherwise *ret is NULL without
+ * ingress.http.address. workers: all must be running; borrowed. Logs any errors. */
 PR_MUST_USE int ing_inject_start(const struct shared *shared, struct policy *policy, struct worker *const *workers,
-                             unsigned n_workers, struct inject **ret);
+                             unsigned n_workers, bool local, struct inject **ret);
 void ing_inject_set_policy(struct inject *in, struct policy *policy);
 struct http_door *ing_inject_door(struct inject *in); /* NULL for NULL */
 /* Refuses new requests; those under way finish. */

@@ -14,6 +14,7 @@
 #include "common/conf/feedback.h"
 #include "common/mail/mime/header.h"
 #include "common/sys/clock.h"
+#include "ingress/dialects/gzip.h"
 #include "ingress/shell/customers/errands.h"
 #include "ingress/shell/http/inject_internal.h"
 #include "ingress/inject/marks.h"
@@ -43,32 +44,14 @@ static void wait_for(struct delivery *d, size_t messages, size_t bytes)
     pthread_mutex_unlock(&d->lock);
 }
 
-/* In a stream the place of a recipient does not count, so that a client can send only the rest, or the list in another order. */
-static bool derive_token(const struct delivery *d, size_t i, unsigned char ret[PR_TOKEN_HASH_LEN])
-{
-    struct pr_buf text = {NULL, 0, 0};
-    bool by_address = d->manner != NULL && d->manner->by_address;
-    if (!d->request.streamed && !by_address)
-        return pr_token_derive(d->token, d->key, i, ret);
-    pr_buf_printf(&text, "%.*s\n", PR_SLICE_ARG(d->key));
-    if (by_address)
-        pr_buf_add(&text, d->request.messages[i].rcpts[0].address);
-    else
-        ing_inject_identity(&d->request, i, &text);
-    bool ok = pr_token_derive(d->token, pr_buf_slice(&text), 0, ret);
-    pr_buf_fini(&text);
-    return ok;
-}
-
 /* Makes the message's token and id, for the queue (idempotent requests), its Received field and its Message-ID. */
 static void make_name(const struct delivery *d, size_t i, struct wire_token *ret, char ret_text[ID_LEN + 1])
 {
-    unsigned char hash[PR_TOKEN_HASH_LEN];
-    pr_random_bytes(ret->bytes, sizeof ret->bytes);
-    struct wire_token name = *ret;
-    if (d->key.len > 0 && derive_token(d, i, hash))
-        memcpy(ret->bytes, hash, sizeof ret->bytes);
-    if (d->manner == NULL) /* a dialect's batch has the same key when it is sent again on another day */
+    struct wire_token name;
+    pr_random_bytes(name.bytes, sizeof name.bytes);
+    *ret = d->tokens != NULL && d->tokens[i].wanted ? d->tokens[i].token : name;
+    /* A dialect's batch and a campaign have the same tokens when they are sent again on another day. */
+    if (d->manner == NULL && d->key_life != WIRE_KEY_READER)
         name = *ret;
     pr_hex_write(name.bytes, sizeof name.bytes, ret_text);
     ret_text[2 * sizeof ret->bytes] = '\0';
@@ -188,6 +171,7 @@ static bool send_one(struct delivery *d, size_t i, struct worker *w)
                               .dialect = d->manner != NULL,
                               .holder = d->token->source == PRINCIPAL_CREDENTIAL ? d->token : NULL,
                               .request = d->fingerprint,
+                              .key_life = d->key_life,
                               .lasting = d->manner != NULL && d->manner->by_address,
                               .keeps_suppressed = d->manner != NULL,
                               .followers = (uint32_t)followers,
@@ -196,10 +180,12 @@ static bool send_one(struct delivery *d, size_t i, struct worker *w)
                               .done = on_done,
                               .data = d,
                               .status = ING_SPOOL_MEMORY};
+    d->n_given++;
+    if (ing_inject_answer_repeat(d, i))
+        return true;
     bool bad = d->request.messages[i].fault.status != 0;
     if (!bad)
         make_name(d, i, &one->token, id);
-    d->n_given++;
     if (bad || !make_content(d, i, pr_slice(id, ID_LEN), &one->body)) {
         pr_buf_fini(&one->body);
         one->status = ING_SPOOL_INVALID;
@@ -294,7 +280,7 @@ static void note(const struct delivery *d, uint64_t since_ms)
     for (size_t i = 0; i < d->n_given; i++) {
         const struct injection *one = &d->list[i];
         const struct inject_message *m = &d->request.messages[i];
-        if (one->status != ING_SPOOL_OK)
+        if (one->status != ING_SPOOL_OK || ing_inject_is_repeat(d, i))
             continue;
         pr_metric_inc2(sh->metrics, IM_ACCEPTED, ing_im_listener(sh->table, "http"), IM_AUTH_API);
         pr_metric_observe(sh->metrics, IM_MESSAGE_SIZE, 0, 0, 0, d->sizes[i]);
@@ -362,6 +348,8 @@ static bool read_request(struct delivery *d, const struct pr_http_request *req, 
     struct pr_slice rest, type = pr_slice_str(pr_http_header(req, "Content-Type"));
     pr_http_params(req, on_param, &p);
     bool ok = read_body(d, pr_slice_trim(pr_slice_cut(type, ';', &rest)), body, &p);
+    for (size_t i = 0; !ok && i < p.n; i++)
+        ing_inject_note_field(d, pr_slice_str(p.list[i].name), pr_slice_str(p.list[i].value));
     pr_free(p.list);
     return ok;
 }
@@ -532,7 +520,6 @@ void ing_inject_deliver(struct delivery *d, struct pr_http_response *out)
         ing_inject_pace(d->use);
         if (ing_inject_check(r, i)) {
             n++;
-            n_rcpts += r->messages[i].n_rcpts;
         } else if (!r->lenient) {
             ing_inject_say_error(r, out);
             return;
@@ -542,6 +529,18 @@ void ing_inject_deliver(struct delivery *d, struct pr_http_response *out)
         return;
     d->whole = d->policy->config->ingress.http.whole_batches && n > 1 &&
                !pr_slice_eq_str(d->marked.marks.of[MAIL_MARK_TENANT], "default");
+    const struct inject_outcome *trouble = ing_inject_find_repeats(d);
+    if (trouble != NULL) {
+        pr_http_error(out, trouble->status, trouble->code, "%s", trouble->text);
+        out->retry_after_s = 5;
+        return;
+    }
+    for (size_t i = 0; i < r->n_messages; i++) {
+        if (ing_inject_is_repeat(d, i))
+            n--;
+        else if (r->messages[i].fault.status == 0)
+            n_rcpts += r->messages[i].n_rcpts;
+    }
     struct ing_denial refusal = ing_inject_admit(d, n, n_rcpts);
     if (refusal.status != 0) {
         pr_http_error(out, refusal.status, refusal.code, "%s", refusal.reply.text);
@@ -570,12 +569,27 @@ uint64_t ing_inject_key_age(const struct delivery *d)
     return age_ms;
 }
 
+/* The letter may change, so all such requests have the same fingerprint. */
+static bool use_campaign_as_key(struct delivery *d, struct pr_http_response *out)
+{
+    d->key = d->marked.marks.of[MAIL_MARK_CAMPAIGN];
+    d->fingerprint = 1;
+    if (d->key.len == 0)
+        pr_http_error(out, 422, "invalid", "once=true needs a campaign in the first line");
+    return d->key.len > 0;
+}
+
 /* False: another request used this key, and the queue would take these messages for that one's. */
 static bool begin_key(struct delivery *d, struct pr_http_response *out)
 {
+    if (d->key_life == WIRE_KEY_READER)
+        return use_campaign_as_key(d, out);
     d->key_id = key_id_of(d);
     if (d->key_id == 0)
         return true;
+    if (d->policy->config->ingress.http.remember_mailings && (d->request.streamed || d->request.n_messages > 1) &&
+        (d->manner == NULL || d->manner->has_own_key))
+        d->key_life = WIRE_KEY_MAILING;
     d->fingerprint = d->manner != NULL ? d->manner->fingerprint : ing_inject_request_hash(&d->request);
     pthread_mutex_lock(&d->in->lock);
     bool ok = ing_inject_keys_begin(&d->in->keys, d->key_id, d->fingerprint, pr_clock_now().mono.ms);
@@ -621,11 +635,18 @@ bool ing_inject_open(struct delivery *d, struct pr_http_response *out)
 void ing_inject_close(struct delivery *d)
 {
     if (d->worker != NULL) {
-        end_key(d, d->results.stored);
+        end_key(d, d->results.stored && !d->dry_run);
         pthread_cond_destroy(&d->changed);
         pthread_mutex_destroy(&d->lock);
     }
     d->worker = NULL;
+    pr_free(d->tokens);
+    d->tokens = NULL;
+    json_decref(d->addressed);
+    d->addressed = NULL;
+    budget_give(budget_of(d->in), d->body_held);
+    d->body_held = 0;
+    pr_buf_fini(&d->unzipped);
     pr_buf_fini(&d->fault);
     pr_buf_fini(&d->denial);
     pr_buf_fini(&d->signers);
@@ -639,9 +660,10 @@ void ing_inject_handle(struct delivery *d, const struct pr_http_request *req, st
         return;
     d->octets = d->kept = body.len;
     ing_inject_pace(d->use);
-    if (!read_request(d, req, body))
+    bool plain = !ing_gzip_begins(body) || ing_inject_take_body(d, &body, true, out);
+    if (plain && !read_request(d, req, body))
         ing_inject_say_error(&d->request, out);
-    else if (ing_inject_open(d, out))
+    else if (plain && ing_inject_open(d, out))
         ing_inject_deliver(d, out);
     ing_inject_record_refused(d, out);
     ing_inject_close(d);

@@ -16,6 +16,7 @@
 #include "ingress/inject/inject_request.h"
 #include "ingress/shell/http/injection.h"
 #include "ingress/shell/shares/shares.h"
+#include "ingress/shell/spool/token_lookup.h"
 
 enum { INJECT_RATE_RETRY_S = 30, INJECT_WAIT_MS = 20000 /* for the queue; Anymail waits 30 s */ };
 
@@ -25,6 +26,7 @@ struct inject {
     unsigned n_workers;
     struct http_door door;
     bool tls;
+    bool local; /* it serves the operator's socket, and asks for no token */
     unsigned per_token; /* limit of requests under way for one token */
     _Atomic bool draining;
     _Atomic unsigned turn;
@@ -58,6 +60,7 @@ struct inject_manner {
     pr_mono until;        /* so long it waits for a queue that takes no mail */
     bool test;            /* it is only checked */
     bool by_address;      /* under its key each address gets one message, for as long as the queue remembers imported mail */
+    bool has_own_key;     /* its client has given an Idempotency-Key */
     uint64_t fingerprint; /* of the request, before it got its id */
     struct ing_translation *translation;
 };
@@ -78,8 +81,14 @@ struct delivery {
     bool whole, admitted;  /* see ingress.http.whole_batches; the queue has taken its first message */
     uint64_t beside;       /* messages of the tenant's other batches, which the queue may not have counted yet */
     struct pr_buf denial;  /* the text of the last one */
+    json_t *addressed;     /* its to, cc and bcc as far as they are known, in case it cannot be parsed */
+    struct pr_buf unzipped;
+    size_t body_held;      /* of the memory budget, by ing_inject_take_body */
     struct pr_buf refused; /* events that have yet to be recorded */
     struct pr_slice key; /* Idempotency-Key, or empty */
+    enum wire_key_life key_life; /* WIRE_KEY_READER: the key is the campaign */
+    struct token_entry *tokens;  /* with a key: one per message */
+    bool dry_run;
     uint64_t key_id;     /* the key as inject_keys knows it */
     uint64_t fingerprint; /* of the request, if there is a key */
     char client[PR_HTTP_CLIENT_LEN];
@@ -131,12 +140,23 @@ bool ing_inject_send(struct delivery *d, struct pr_http_response *out);
 /* Frees what the delivery has, open or not, but for its request. */
 void ing_inject_close(struct delivery *d);
 
+/* inject_repeats.c. Call the first before the request's present messages are admitted. It returns NULL, or why they
+ * cannot be sent. */
+const struct inject_outcome *ing_inject_find_repeats(struct delivery *d);
+bool ing_inject_is_repeat(const struct delivery *d, size_t i);
+/* False: message i is new. Otherwise it has its result. */
+bool ing_inject_answer_repeat(struct delivery *d, size_t i);
+/* In place of ing_inject_send, for a batch of a stream. */
+void ing_inject_dry_run(struct delivery *d);
+
 /* inject_shares.c: the tenant's shares. Where there is `out`, it gets the refusal. */
 enum { INJECT_SMALL_BYTES = 64 << 10 };
 /* For a request that may take long. */
 bool ing_inject_take_turn(const struct inject *in, struct share_use *use, struct pr_http_response *out);
 /* For a body of that size, and the message that is made of it. */
 bool ing_inject_take_room(const struct inject *in, struct share_use *use, uint64_t bytes, struct pr_http_response *out);
+/* Takes memory for a copy of the body's content until ing_inject_close, and decompresses it if it is zipped. */
+bool ing_inject_take_body(struct delivery *d, struct pr_slice *body, bool zipped, struct pr_http_response *out);
 /* Call this often in long work. Waits while the tenant has used its processor time. */
 void ing_inject_pace(struct share_use *use);
 /* Processor time of this thread so far. */
@@ -171,6 +191,8 @@ void ing_inject_results_answer(struct delivery *d, struct pr_http_response *out)
 
 /* inject_refused.c: events about refused mail. The first notes the messages from `first` to before `end`. */
 void ing_inject_note_refused(struct delivery *d, size_t first, size_t end, const char *code, struct pr_slice text);
+/* Adds a parameter or a form's field to d->addressed, if it names recipients. */
+void ing_inject_note_field(struct delivery *d, struct pr_slice name, struct pr_slice value);
 /* Records what is noted. If `out` is not NULL and refuses the request as a whole, that too. */
 void ing_inject_record_refused(struct delivery *d, const struct pr_http_response *out);
 

@@ -95,7 +95,8 @@ static void add_message(struct delivery *d, size_t i)
     all->may_expire += ok && one->may_expire;
     all->stored |= ok || one->status == ING_SPOOL_UNKNOWN;
     pr_json(&all->list, J_OPEN_OBJECT(NULL), J_IF(m->line > 0, J_UINT("line", m->line)),
-            J_IF(ok, J_STR("id", one->id)));
+            J_IF(ok && one->id[0] != '\0', J_STR("id", one->id)),
+            J_IF(d->key_life == WIRE_KEY_READER && ing_inject_is_repeat(d, i), J_BOOL("repeated", true)));
     if (!ok)
         add_failure(d, i);
     if (one->suppressed.len > 0 && (m->line == 0 || explained))
@@ -137,7 +138,7 @@ static void add_error(struct delivery *d, struct pr_buf *head, struct pr_http_re
         out->retry_after_s = all->retry_after_s;
     if (all->next_line > 0)
         pr_buf_printf(&all->text, "; the lines from %zu on were not sent", all->next_line);
-    /* A whole stream would use up the rates again, and may have taken longer than the queue remembers its messages. */
+    /* A whole stream may have taken longer than the queue remembers its messages. */
     if (d->request.streamed && all->accepted > 0)
         pr_buf_str(&all->text, "; do not repeat the lines that have an id");
     else if (partial && d->manner != NULL)

@@ -4,6 +4,7 @@
 
 #include "common/sys/clock.h"
 #include "common/sys/thread.h"
+#include "ingress/dialects/gzip.h"
 #include "ingress/shell/http/inject_internal.h"
 
 enum {
@@ -41,6 +42,30 @@ bool ing_inject_take_room(const struct inject *in, struct share_use *use, uint64
 {
     return (bytes <= INJECT_SMALL_BYTES || ing_inject_take_turn(in, use, out)) &&
            (ing_share_memory(use, 2 * bytes) || refuse(use, SHARE_MEMORY, out));
+}
+
+bool ing_inject_take_body(struct delivery *d, struct pr_slice *body, bool zipped, struct pr_http_response *out)
+{
+    size_t bytes = zipped ? ing_gzip_size(*body) : body->len;
+    if (bytes > inject_body_max(d->policy->config)) {
+        pr_http_error(out, 413, "too_large", "the body may have at most %zu bytes, and must be one gzip file",
+                      inject_body_max(d->policy->config));
+        return false;
+    }
+    if (!ing_inject_take_room(d->in, d->use, bytes, out))
+        return false;
+    if (!budget_take(budget_of(d->in), bytes, false)) {
+        pr_http_error(out, 503, "memory", "%s", ing_inject_outcomes[ING_SPOOL_MEMORY].text);
+        out->retry_after_s = 2;
+        return false;
+    }
+    d->octets = d->kept = d->body_held = bytes;
+    if (zipped && !ing_gzip_open(*body, &d->unzipped)) {
+        pr_http_error(out, 400, "bad_request", "the body must be plain, or one gzip file");
+        return false;
+    }
+    *body = zipped ? pr_buf_slice(&d->unzipped) : *body;
+    return true;
 }
 
 /* Since the last call. Waiting for a processor counts too, so on a busy machine these threads give way to the few

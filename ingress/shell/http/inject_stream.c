@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
+#include "ingress/dialects/gzip.h"
 #include "ingress/inject/inject_lines.h"
 #include "ingress/shell/http/inject_internal.h"
 
@@ -18,6 +19,9 @@ struct inject_stream {
     size_t held; /* of the budget */
     size_t skipped;
     uint64_t sent_ms; /* when the last batch had ended */
+    bool begun;
+    struct z_stream_s *gzip; /* NULL: the body is plain */
+    int gzip_state;          /* the last result of ing_gzip_read */
 };
 
 bool ing_inject_is_stream(const struct pr_http_request *req)
@@ -31,18 +35,30 @@ bool ing_inject_is_stream(const struct pr_http_request *req)
     return false;
 }
 
+static void on_parameter(void *data, const char *name, const char *value)
+{
+    struct inject_stream *s = data;
+    bool on = pr_slice_eq_str(pr_slice_str(value), "true");
+    if (on && strcmp(name, "once") == 0)
+        s->d->key_life = WIRE_KEY_READER;
+    else if (on && strcmp(name, "dry_run") == 0)
+        s->d->dry_run = true;
+    else if (s->out->status == 0)
+        pr_http_error(s->out, 422, "invalid",
+                      "but for once=true and dry_run=true, only message/rfc822 has parameters in the query: write "
+                      "them into the first line");
+}
+
 struct inject_stream *ing_inject_stream_new(struct delivery *d, const struct pr_http_request *req,
                                             struct pr_http_response *out)
 {
     struct inject_stream *s = pr_new(struct inject_stream);
     struct inject_limits limits = ing_inject_limits(d);
-    struct pr_slice query;
     *s = (struct inject_stream){.d = d, .out = out, .sent_ms = pr_clock_now().mono.ms};
     ing_inject_lines_init(&s->lines, &d->request, &limits, inject_body_max(d->policy->config));
-    (void)pr_slice_cut(pr_http_target(req), '?', &query);
-    if (out->status == 0 && ing_inject_read_key(d, req, out) && query.len > 0)
-        pr_http_error(out, 422, "invalid",
-                      "only message/rfc822 has parameters in the query: write them into the first line");
+    if (out->status == 0)
+        (void)ing_inject_read_key(d, req, out);
+    pr_http_params(req, on_parameter, s);
     return s;
 }
 
@@ -51,6 +67,7 @@ void ing_inject_stream_free(struct inject_stream *s)
     budget_give(budget_of(s->d->in), s->held);
     ing_inject_close(s->d);
     ing_inject_lines_fini(&s->lines);
+    ing_gzip_free(s->gzip);
     pr_free(s);
 }
 
@@ -114,7 +131,7 @@ static size_t count_allowed(struct delivery *d, struct ing_denial *ret_rate)
     d->no_plan = false;
     for (size_t i = 0; i < n; i++) {
         ing_inject_pace(d->use);
-        if (ing_inject_check(&d->request, i))
+        if (!ing_inject_is_repeat(d, i) && ing_inject_check(&d->request, i) && !d->dry_run)
             *ret_rate = ing_inject_admit(d, 1, 1);
         if (ret_rate->status != 0)
             return i;
@@ -122,15 +139,24 @@ static size_t count_allowed(struct delivery *d, struct ing_denial *ret_rate)
     return n;
 }
 
+static void clear_batch(struct inject_stream *s)
+{
+    ing_inject_lines_clear(&s->lines);
+    pr_free(s->d->tokens);
+    s->d->tokens = NULL;
+}
+
 static void record_batch(struct inject_stream *s)
 {
     struct delivery *d = s->d;
     if (d->request.n_messages == 0)
         return;
+    if (d->results.status == 429 && s->out->status == 0) /* those who have their copy are not refused */
+        (void)ing_inject_find_repeats(d);
     if (s->out->status == 0)
         ing_inject_note_refused(d, 0, d->request.n_messages, d->results.code, pr_buf_slice(&d->results.text));
     ing_inject_record_refused(d, s->out);
-    ing_inject_lines_clear(&s->lines);
+    clear_batch(s);
 }
 
 /* Those who follow a refusal get no mail either, and a search must be able to say so. */
@@ -148,15 +174,18 @@ static void send_batch(struct inject_stream *s)
     struct inject_request *r = &d->request;
     struct ing_denial rate = {0};
     enum ing_spool_status room = wait_for_room(s);
-    if (room != ING_SPOOL_OK) {
-        stop(s, first_unsent(s), room);
+    const struct inject_outcome *no = room != ING_SPOOL_OK ? &ing_inject_outcomes[room] : ing_inject_find_repeats(d);
+    if (no != NULL) {
+        ing_inject_results_stop(&d->results, first_unsent(s), no->status, no->code, no->text);
         record_batch(s);
         return;
     }
     size_t all = r->n_messages;
     d->octets = s->lines.head_bytes + s->lines.batch_bytes / all;
     r->n_messages = count_allowed(d, &rate);
-    if (r->n_messages > 0)
+    if (r->n_messages > 0 && d->dry_run)
+        ing_inject_dry_run(d);
+    else if (r->n_messages > 0)
         (void)ing_inject_send(d, s->out);
     d->results.retry_after_s = rate.retry_after_s;
     if (rate.status != 0)
@@ -169,7 +198,7 @@ static void send_batch(struct inject_stream *s)
     if (r->n_messages < all)
         ing_inject_note_refused(d, r->n_messages, all, d->results.code, pr_buf_slice(&d->results.text));
     ing_inject_record_refused(d, NULL);
-    ing_inject_lines_clear(&s->lines);
+    clear_batch(s);
     s->sent_ms = pr_clock_now().mono.ms;
 }
 
@@ -187,6 +216,8 @@ static void read_piece(struct inject_stream *s, struct pr_slice piece)
             break;
         case INJECT_FAILED:
             ing_inject_say_error(&s->d->request, s->out);
+            ing_inject_lines_skip_head(&s->lines);
+            s->d->parsed = true;
             break;
         }
     }
@@ -194,7 +225,7 @@ static void read_piece(struct inject_stream *s, struct pr_slice piece)
         record_skipped(s, piece);
 }
 
-bool ing_inject_stream_take(struct inject_stream *s, struct pr_slice piece)
+static bool take_plain(struct inject_stream *s, struct pr_slice piece)
 {
     const struct inject_request *r = &s->d->request;
     if (is_stopped(s)) {
@@ -212,9 +243,26 @@ bool ing_inject_stream_take(struct inject_stream *s, struct pr_slice piece)
     return true;
 }
 
+bool ing_inject_stream_take(struct inject_stream *s, struct pr_slice piece)
+{
+    if (!s->begun && s->d->token != NULL && ing_gzip_begins(piece))
+        s->gzip = ing_gzip_new();
+    s->begun = true;
+    if (s->gzip == NULL)
+        return take_plain(s, piece);
+    do {
+        s->gzip_state = ing_gzip_read(s->gzip, &piece, &s->d->unzipped);
+        if (!take_plain(s, pr_buf_slice(&s->d->unzipped)))
+            return false;
+    } while (s->d->unzipped.len > 0);
+    return true;
+}
+
 void ing_inject_stream_end(struct inject_stream *s)
 {
     const struct inject_results *results = &s->d->results;
+    if (s->gzip_state != 0 && !is_stopped(s))
+        ing_inject_results_stop(&s->d->results, first_unsent(s), 400, "bad_request", "the gzip data is damaged");
     read_piece(s, PR_SLICE_LIT("\n"));
     if (!is_stopped(s) && s->d->request.n_messages > 0)
         send_batch(s);

@@ -181,7 +181,7 @@ void ing_injection_named(struct injection *in)
     if (in->lasting && ing_spool_imports(w->spool)) {
         in->envelope.imported = (struct mail_imported){.at = in->envelope.arrival, .key = pr_slice(in->token.bytes, sizeof in->token.bytes)};
         ing_upload_place(in->upload, in->envelope.imported.key);
-    } else if (in->has_token && !ing_upload_bind(in->upload, &in->token, in->request)) {
+    } else if (in->has_token && !ing_upload_bind(in->upload, &in->token, in->request, in->key_life)) {
         in->trouble = INJECTION_IN_PROGRESS;
         ing_upload_abort(in->upload);
         end(in, ING_SPOOL_UNAVAILABLE);

@@ -37,6 +37,7 @@ struct injection {
     bool has_token;     /* see upload_bind */
     struct wire_token token;
     uint64_t request;
+    enum wire_key_life key_life;
     bool lasting;          /* the queue keeps the token like the key of imported mail */
     bool keeps_suppressed; /* the queue drops them later, with an event */
     uint32_t followers;    /* these two: see wire_enqueue_item */

@@ -7,6 +7,7 @@
 #include "common/sys/clock.h"
 #include "ingress/shell/spool/backlogs.h"
 #include "ingress/shell/spool/spool_internal.h"
+#include "ingress/shell/spool/token_lookup.h"
 
 static struct upload *upload_of(struct ing_item *it)
 {
@@ -29,17 +30,23 @@ void ing_batch_add(struct upload *u)
 static void fill_item(struct upload *u, struct pr_arena *arena, struct wire_enqueue_item *it, pr_mono now)
 {
     const char *meta = u->meta.bytes.ptr;
+    if (u->meta.looks_up) {
+        ing_token_lookup_fill(u, it);
+        return;
+    }
     if (u->meta.tells) {
         *it = (struct wire_enqueue_item){.token = u->token, .class_ = MAIL_CLASS_TRANSACTIONAL, .heard = pr_buf_slice(&u->meta.bytes)};
         return;
     }
     if (u->item.asking) {
-        *it = (struct wire_enqueue_item){.token = u->token, .request = u->request, .only_asks = true};
+        *it = (struct wire_enqueue_item){
+            .token = u->token, .request = u->request, .key_life = u->key_life, .only_asks = true};
         return;
     }
     *it = (struct wire_enqueue_item){
         .token = u->token,
         .request = u->request,
+        .key_life = u->key_life,
         .owners_since = ing_book_vouches(&u->spool->book, &u->item) ? u->spool->layout.key_owners.since : 0,
         .tenant = pr_slice(meta + u->meta.tenant_at, u->meta.tenant_len),
         .pool = pr_slice(meta + u->meta.pool_at, u->meta.pool_len),
@@ -180,6 +187,8 @@ void ing_batch_on_ack(struct spool *sp, const struct pr_link *from, const struct
         struct upload *u = ing_spool_find(sp, &a->token);
         if (u != NULL && a->status == WIRE_ACK_NO_DICTIONARY)
             u->packing.body.missed++;
+        if (u != NULL && u->meta.looks_up)
+            ing_token_lookup_hear(u, a->found);
         if (u != NULL)
             finish(u, ing_book_answer(&sp->book, &u->item, from->node, ack->shard, answers[a->status], now), a->msg_id,
                    stored_as(u, ack->shard, a, now));

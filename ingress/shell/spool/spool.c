@@ -10,6 +10,7 @@
 #include "common/wire/version.h"
 #include "ingress/shell/spool/backlogs.h"
 #include "ingress/shell/spool/spool_internal.h"
+#include "ingress/shell/spool/token_lookup.h"
 
 _Static_assert((int)PR_LINKS_MAX <= (int)ING_NODES_MAX, "the book knows a node by the index of its link");
 _Static_assert((int)WIRE_SHARDS_MAX == (int)ING_SHARDS_MAX && (int)WIRE_HOMES_MAX == (int)ING_HOMES_MAX, "and all shards");
@@ -145,6 +146,7 @@ bool ing_spool_keeps_data(const struct spool *sp) { return all_have_level(sp, WI
 
 bool ing_spool_imports(const struct spool *sp) { return all_have_level(sp, WIRE_LEVEL_STATISTICS); }
 bool ing_spool_logs_refusals(const struct spool *sp) { return all_have_level(sp, WIRE_LEVEL_REFUSALS); }
+bool ing_spool_looks_up_tokens(const struct spool *sp) { return all_have_level(sp, WIRE_LEVEL_OUTCOMES); }
 
 size_t ing_spool_pending(const struct spool *sp)
 {
@@ -192,6 +194,7 @@ void ing_spool_tick(struct spool *sp)
     ing_book_tick(&sp->book, now);
     ing_batch_give_up(sp, now);
     ing_refused_tick(&sp->refused, now);
+    ing_token_lookups_tick(sp, now);
     ing_packing_tick(&sp->packing, now);
     update_intake(sp);
     count_resent(sp);
@@ -257,6 +260,7 @@ int ing_spool_new(uv_loop_t *loop, const struct spool_options *o, struct spool *
     ing_shares_init(&sp->shares);
     ing_refused_init(&sp->refused);
     pr_list_init(&sp->with_parts);
+    pr_list_init(&sp->token_questions);
     pr_list_init(&sp->later);
     sp->links = (struct pr_links){.role = &ing_spool_role, .ctx = o->ctx, .loop = loop, .log = o->log, .metrics = o->metrics,
                                   .node_id = pr_slice_str(sp->node_id), .http = o->http, .boot_id = o->boot_id, .lane = o->lane, .data = sp};

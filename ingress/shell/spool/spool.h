@@ -106,9 +106,9 @@ struct upload *ing_upload_open(struct spool *sp, void *owner, uint64_t size_hint
 /* Call before the first byte: uses these callbacks instead of those in the spool's options. */
 void ing_upload_own(struct upload *u, const struct spool_owner *ops);
 /* Call before the first byte: uses the caller's token, so that the caller can send the message again. The same token
- * leads to the same shard, so the queue recognises it (for FSM_DEDUP_MS) and answers with the first id, or with
+ * leads to the same shard, so the queue recognises it (during its life) and answers with the first id, or with
  * ING_SPOOL_TAKEN if the first one had another fingerprint `request`. False: an upload with this token is under way here. */
-bool ing_upload_bind(struct upload *u, const struct wire_token *token, uint64_t request);
+bool ing_upload_bind(struct upload *u, const struct wire_token *token, uint64_t request, enum wire_key_life life);
 /* Call before the first byte: the message goes to the shard that keeps the note with this key. */
 void ing_upload_place(struct upload *u, struct pr_slice key);
 /* Text for the Received field; lives as long as the upload. */

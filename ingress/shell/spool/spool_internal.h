@@ -98,6 +98,7 @@ struct upload_meta {
     enum mail_kind kind;
     bool imported; /* with a key, so its client is told of a repeat */
     bool tells; /* there is no message: the bytes are heard events */
+    bool looks_up; /* with tells: they are tokens instead (token_lookup.h) */
     bool hold;
 };
 
@@ -111,6 +112,7 @@ struct upload {
     struct ing_item item; /* with parts, the first part sets its shard before it is in the book */
     bool bound; /* only this shard can take it */
     uint64_t request; /* see ing_upload_bind */
+    enum wire_key_life key_life; /* likewise */
     const char *filter; /* see ing_upload_filter */
     const char *listener;
     struct upload_pipeline pipeline;
@@ -144,6 +146,7 @@ struct spool {
     struct pr_note_counts notes_told; /* likewise */
     struct pr_map uploads; /* pending table: first half of the token -> struct upload */
     struct pr_list with_parts;
+    struct pr_list token_questions; /* token_lookup.c */
     struct pr_list later; /* struct upload_pipeline.later_link: their owners must still be told something */
     bool dirty; /* there may be something to send */
     struct wire_token fresh[SPOOL_TOKENS]; /* random tokens not yet used, so that one system call makes many */
@@ -154,6 +157,7 @@ struct spool {
 
 /* spool.c */
 bool ing_spool_logs_refusals(const struct spool *sp);
+bool ing_spool_looks_up_tokens(const struct spool *sp);
 struct upload *ing_spool_find(struct spool *sp, const struct wire_token *token);
 /* The link to the leader of a shard, or NULL. */
 struct pr_link *ing_spool_leader(struct spool *sp, uint32_t shard);

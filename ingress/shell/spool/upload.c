@@ -59,7 +59,7 @@ void ing_upload_own(struct upload *u, const struct spool_owner *ops)
     u->ops = ops;
 }
 
-bool ing_upload_bind(struct upload *u, const struct wire_token *token, uint64_t request)
+bool ing_upload_bind(struct upload *u, const struct wire_token *token, uint64_t request, enum wire_key_life life)
 {
     struct spool *sp = u->spool;
     pr_assert(u->state == UPLOAD_OPEN && u->parts.next_seq == 0);
@@ -68,6 +68,7 @@ bool ing_upload_bind(struct upload *u, const struct wire_token *token, uint64_t 
     (void)pr_map_del(&sp->uploads, key_of(&u->token));
     u->token = *token;
     u->request = request;
+    u->key_life = life;
     write_token(u);
     (void)pr_map_put(&sp->uploads, key_of(&u->token), u);
     u->item.keyed = sp->n_homes > 0;

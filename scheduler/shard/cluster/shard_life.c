@@ -1,4 +1,4 @@
-/* A closed shard may be sealed when it has been empty for cluster.retire_after, which outlasts its tokens, and its log
+/* A closed shard may be sealed when it has been empty for cluster.retire_after, remembers no mailing, and its log
  * no longer has the events in which later bounces are looked up. From then on its heir takes what is heard; otherwise
  * unsubscribes, which come for months, would keep its log from ever becoming empty. Nothing is added to a sealed shard,
  * so once its log is empty and its heir has its balances, it may retire. */
@@ -11,6 +11,7 @@
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/shard/writes.h"
 #include "scheduler/storage/queue/balance_pages.h"
+#include "scheduler/storage/queue/tokens.h"
 
 enum { WRITE_MS = 10000 };
 
@@ -75,6 +76,15 @@ static bool may_have_origins(struct shard *s)
     return found != 0 || q.more;
 }
 
+static bool remembers_mailings(struct shard *s)
+{
+    uint64_t now_ms = sched_shard_now(s).wall.ms;
+    pr_stage_lock(s->stage);
+    bool remembers = pr_fsm_remembers_mailings(s->fsm, now_ms);
+    pr_stage_unlock(s->stage);
+    return remembers;
+}
+
 /* True if the heir has all balances. Otherwise a page is on its way, or is tried again the next time. */
 static bool hand_over_balances(struct shard *s)
 {
@@ -128,7 +138,8 @@ static void second(struct shard *s)
     if (place->sealed)
         l->may_retire = l->may_retire || (is_log_empty(s) && hand_over_balances(s));
     else
-        l->may_seal = pr_mono_since(now, l->empty_since) >= s->config->cluster.retire_after_ms && !may_have_origins(s);
+        l->may_seal = pr_mono_since(now, l->empty_since) >= s->config->cluster.retire_after_ms &&
+                      !may_have_origins(s) && !remembers_mailings(s);
 }
 
 const struct shard_part sched_shard_life_part = {SHARD_STATE(life), .fini = forget, .step_down = forget,

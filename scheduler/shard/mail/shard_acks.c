@@ -49,6 +49,12 @@ void sched_shard_acknowledge(struct shard *s, const struct shard_asker *to, enum
     a->bytes += to->size_bytes;
 }
 
+void sched_shard_acknowledge_now(struct shard *s, const struct peer *to, struct wire_enqueue_ack_item *ack)
+{
+    const struct wire_msg m = {.type = WIRE_ENQUEUE_ACK, .enqueue_ack = {s->o.id, s->acks->bytes, ack, 1}};
+    sched_bus_post_add(sched_shard_out(s), to, &m);
+}
+
 static void flush_acks(struct shard *s)
 {
     struct shard_acks *e = s->acks;

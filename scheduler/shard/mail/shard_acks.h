@@ -14,6 +14,8 @@ struct shard_asker {
 /* The answer leaves at the end of the turn. */
 void sched_shard_acknowledge(struct shard *s, const struct shard_asker *to, enum wire_ack_status status,
                              uint64_t msg_id);
+/* For an answer that borrows memory. */
+void sched_shard_acknowledge_now(struct shard *s, const struct peer *to, struct wire_enqueue_ack_item *ack);
 /* The answer for a command that failed with this error. */
 enum wire_ack_status sched_shard_ack_of_error(int error);
 

@@ -8,6 +8,8 @@
 #include "scheduler/member/key_moves.h"
 #include "scheduler/shard/cluster/shard_life.h"
 #include "scheduler/shard/shard_batch.h"
+#include "scheduler/shard/shard_clock.h"
+#include "scheduler/storage/queue/tokens.h"
 
 _Static_assert((int)KEYS_MOVE_MS > (int)FSM_DEDUP_MS, "a former owner is asked for as long as it remembers tokens");
 
@@ -80,37 +82,64 @@ enum wire_ack_status sched_shard_why_not(const struct shard *s, const struct pee
 struct look_up {
     struct shard_asker asker;
     uint64_t request;
+    enum wire_key_life life;
     enum wire_ack_status if_unknown;
 };
 
-enum wire_ack_status sched_shard_answer_for_token(struct shard *s, const struct wire_token *token, uint64_t request,
+enum wire_ack_status sched_shard_answer_for_token(struct shard *s, const struct wire_enqueue_item *it,
                                                   enum wire_ack_status if_unknown, uint64_t *ret_msg_id)
 {
-    struct cmd_token key;
-    uint64_t first = 0;
-    memcpy(key.bytes, token->bytes, sizeof key.bytes);
+    struct fsm_token first = {.life = it->key_life};
+    uint64_t now_ms = sched_shard_now(s).wall.ms;
+    memcpy(first.token.bytes, it->token.bytes, sizeof first.token.bytes);
     pr_stage_lock(s->stage);
-    int rc = pr_fsm_token(s->fsm, &key, ret_msg_id, &first);
+    int rc = pr_fsm_find_token(s->fsm, &first, now_ms);
     pr_stage_unlock(s->stage);
     if (rc != 0)
         return rc == PR_ENOTFOUND ? if_unknown : WIRE_ACK_BUSY;
-    return first != 0 && request != 0 && first != request ? WIRE_ACK_TAKEN : WIRE_ACK_OK;
+    *ret_msg_id = first.msg_id;
+    return first.request != 0 && it->request != 0 && first.request != it->request ? WIRE_ACK_TAKEN : WIRE_ACK_OK;
+}
+
+void sched_shard_answer_for_tokens(struct shard *s, const struct peer *from, const struct wire_enqueue_item *it)
+{
+    struct wire_enqueue_ack_item ack = {.token = it->token, .status = WIRE_ACK_OK};
+    struct fsm_token t = {.life = it->key_life};
+    struct pr_buf found = {0};
+    uint64_t now_ms = sched_shard_now(s).wall.ms;
+    pr_stage_lock(s->stage);
+    for (uint32_t i = 0; i < it->tokens.len / sizeof t.token.bytes; i++) {
+        memcpy(t.token.bytes, it->tokens.ptr + i * sizeof t.token.bytes, sizeof t.token.bytes);
+        int rc = pr_fsm_find_token(s->fsm, &t, now_ms);
+        if (rc == 0) {
+            pr_buf_le32(&found, i);
+            pr_buf_le64(&found, t.msg_id);
+            pr_buf_le64(&found, t.request);
+        } else if (rc != PR_ENOTFOUND) {
+            ack.status = WIRE_ACK_BUSY;
+        }
+    }
+    pr_stage_unlock(s->stage);
+    ack.found = pr_buf_slice(&found);
+    sched_shard_acknowledge_now(s, from, &ack);
+    pr_buf_fini(&found);
 }
 
 static void look_up(struct shard *s, void *data, int error)
 {
     const struct look_up *l = data;
+    const struct wire_enqueue_item it = {.token = l->asker.token, .request = l->request, .key_life = l->life};
     uint64_t msg_id = 0;
     enum wire_ack_status status = sched_shard_ack_of_error(error);
     if (error == 0)
-        status = sched_shard_answer_for_token(s, &l->asker.token, l->request, l->if_unknown, &msg_id);
+        status = sched_shard_answer_for_token(s, &it, l->if_unknown, &msg_id);
     sched_shard_acknowledge(s, &l->asker, status, msg_id);
 }
 
 void sched_shard_turn_away(struct shard *s, const struct shard_asker *asker, const struct wire_enqueue_item *it)
 {
     static const struct waiter_ops ops = {.size = sizeof(struct look_up), .ended = look_up};
-    struct look_up l = {*asker, it->request, sched_shard_why_not(s, &asker->peer, it)};
+    struct look_up l = {*asker, it->request, it->key_life, sched_shard_why_not(s, &asker->peer, it)};
     if (sched_shard_put(s, &(struct pr_row){ROW_NOTHING, .gone = true}, &ops, &l) != 0)
         look_up(s, &l, PR_ETOOBIG);
 }

@@ -13,8 +13,10 @@ bool sched_shard_owns_key(const struct shard *s, const struct wire_token *token)
 enum wire_ack_status sched_shard_why_not(const struct shard *s, const struct peer *from,
                                          const struct wire_enqueue_item *it);
 /* By what has been applied so far. *ret_msg_id is set if the token is known. */
-enum wire_ack_status sched_shard_answer_for_token(struct shard *s, const struct wire_token *token, uint64_t request,
+enum wire_ack_status sched_shard_answer_for_token(struct shard *s, const struct wire_enqueue_item *it,
                                                   enum wire_ack_status if_unknown, uint64_t *ret_msg_id);
+/* Likewise for an item that asks about several. */
+void sched_shard_answer_for_tokens(struct shard *s, const struct peer *from, const struct wire_enqueue_item *it);
 /* Looks the token up, and answers. */
 void sched_shard_turn_away(struct shard *s, const struct shard_asker *asker, const struct wire_enqueue_item *it);
 

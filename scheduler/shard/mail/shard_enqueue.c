@@ -213,6 +213,7 @@ static void enqueue_item(struct shard *s, const struct shard_asker *asker, const
                                 .n_groups = (uint32_t)it->n_groups,
                                 .request = sched_shard_may_use(s, WIRE_LEVEL_REQUEST) ? it->request : 0}};
     c.enqueue.request_row = c.enqueue.request != 0 && sched_shard_may_use(s, WIRE_LEVEL_ISOLATION);
+    c.enqueue.key_life = it->key_life;
     memcpy(c.enqueue.token.bytes, it->token.bytes, sizeof c.enqueue.token.bytes);
     sched_shard_schedule(s, &times, received_ms, lifetime_of(s, it), &c.enqueue, groups);
     if (imported.at.ms != 0)
@@ -247,7 +248,7 @@ static void admit_item(struct shard *s, const struct shard_asker *asker, const s
     sched_shard_notice_queue(s, it->tenant);
     enum wire_ack_status status = sched_shard_judge_item(s, &asker->peer, it);
     if (status != WIRE_ACK_OK || it->body_id != 0)
-        status = sched_shard_answer_for_token(s, &it->token, it->request, status, &first_id);
+        status = sched_shard_answer_for_token(s, it, status, &first_id);
     if (status == WIRE_ACK_OK && first_id == 0)
         enqueue_item(s, asker, it, large);
     else
@@ -265,7 +266,14 @@ void sched_shard_on_enqueue(struct shard *s, const struct peer *from, const stru
         }
         it->tenant = sched_shard_flow_tenant(s, it->tenant, it->campaign, it->n_groups);
         enum wire_ack_status no = refusal(s, it);
-        if (s->leading && !sched_shard_takes(s, from, it) && !has_import_key(s, it))
+        bool keeps_keys = sched_shard_may_use(s, WIRE_LEVEL_OUTCOMES);
+        if (it->key_life == WIRE_KEY_MAILING && !keeps_keys)
+            it->key_life = WIRE_KEY_BRIEF;
+        if (s->leading && it->key_life == WIRE_KEY_READER && !keeps_keys)
+            sched_shard_acknowledge(s, &asker, WIRE_ACK_INVALID, 0);
+        else if (s->leading && it->tokens.len > 0)
+            sched_shard_answer_for_tokens(s, from, it);
+        else if (s->leading && !sched_shard_takes(s, from, it) && !has_import_key(s, it))
             sched_shard_turn_away(s, &asker, it);
         else if (no != WIRE_ACK_OK)
             sched_shard_acknowledge(s, &asker, no, 0);
@@ -314,7 +322,8 @@ void sched_shard_on_part(struct shard *s, const struct peer *from, const struct 
         no = WIRE_ACK_ELSEWHERE;
     uint64_t first_id = 0;
     if (no == WIRE_ACK_OK)
-        no = sched_shard_answer_for_token(s, &m->token, 0, sched_shard_judge_part(s, m), &first_id);
+        no = sched_shard_answer_for_token(s, &(struct wire_enqueue_item){.token = m->token},
+                                          sched_shard_judge_part(s, m), &first_id);
     if (first_id != 0 && w.body_id == 0)
         w.body_id = first_id; /* no upload has this id */
     if (no == WIRE_ACK_OK && first_id == 0)

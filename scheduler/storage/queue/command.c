@@ -39,7 +39,7 @@ const char *const pr_cmd_type_names[CMD_TYPE_NR] = {
 };
 
 enum { HEADER_LEN = 24, NOW_AT = 8, ACKED_AT = 16, PAD = 8, HAS_REQUEST = 0x80, REQUEST_ROW = 0x40, HAS_KIND = 0x20 };
-enum { IS_PACKED = 0x10, IS_LASTING = 0x08, PART_IS_PACKED = 1 << 30 /* in seq */ };
+enum { IS_PACKED = 0x10, IS_LASTING = 0x08, HAS_KEY_LIFE = 0x04, PART_IS_PACKED = 1 << 30 /* in seq */ };
 
 static bool id_ok(struct pr_slice id)
 {
@@ -84,9 +84,12 @@ static int put_enqueue(struct pr_buf *b, const struct cmd_enqueue *e)
     pr_buf_le64(b, e->check_ms);
     unsigned has_kind = e->states_kind && e->kind != pr_wire_kind_by_size(e->size_bytes) ? HAS_KIND : 0;
     pr_buf_u8(b, (unsigned)e->class_ | has_kind | is_packed | (e->lasting ? IS_LASTING : 0) |
+                     (e->key_life != WIRE_KEY_BRIEF ? HAS_KEY_LIFE : 0) |
                      (e->request == 0 ? 0 : e->request_row ? HAS_REQUEST | REQUEST_ROW : HAS_REQUEST));
     if (has_kind != 0)
         pr_buf_u8(b, e->kind);
+    if (e->key_life != WIRE_KEY_BRIEF)
+        pr_buf_u8(b, e->key_life);
     if (e->request != 0)
         pr_buf_le64(b, e->request);
     pr_buf_add(b, e->packed_with);

@@ -63,17 +63,20 @@ static int get_groups(struct pr_slice *in, struct pr_arena *arena, struct cmd_en
 }
 
 /* The class, and with bit 0x80 the fingerprint of the request; bit 0x40 is request_row; with bit 0x20 the kind comes first;
- * with bit 0x10 the id of a dictionary comes last; bit 0x08 is `lasting`. */
+ * with bit 0x10 the id of a dictionary comes last; bit 0x08 is `lasting`; with bit 0x04 key_life follows the kind. */
 static int get_class(struct pr_slice *in, struct cmd_enqueue *e)
 {
-    uint8_t class_, kind = 0;
+    uint8_t class_, kind = 0, life = 0;
     PR_TRY(pr_get_u8(in, &class_));
     e->states_kind = (class_ & 0x20) != 0;
     if (e->states_kind)
         PR_TRY(pr_get_u8(in, &kind));
-    if ((class_ & 0x07) >= MAIL_CLASS_NR || kind >= MAIL_KIND_NR)
+    if ((class_ & 0x04) != 0 && (pr_get_u8(in, &life) != 0 || life == WIRE_KEY_BRIEF))
         return PR_EPARSE;
-    e->class_ = (enum mail_class)(class_ & 0x07);
+    if ((class_ & 0x03) >= MAIL_CLASS_NR || kind >= MAIL_KIND_NR || life >= WIRE_KEY_LIFE_NR)
+        return PR_EPARSE;
+    e->class_ = (enum mail_class)(class_ & 0x03);
+    e->key_life = (enum wire_key_life)life;
     e->kind = (enum mail_kind)kind;
     e->request_row = (class_ & 0x40) != 0;
     e->lasting = (class_ & 0x08) != 0;

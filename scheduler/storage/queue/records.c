@@ -51,6 +51,7 @@ static int end(struct pr_slice in)
 
 enum { MSG_HELD = 1, MSG_WARNED = 2, MSG_KIND = 4 /* it ends with its kind; only after a command that states it */ };
 enum { MSG_PACKED = 8 }; /* its dictionaries and stored size come last */
+enum { MSG_READER = 16 };
 enum { MSG_PURGES = 128 };
 
 void pr_rec_msg_encode(const struct rec_msg *m, struct pr_buf *out)
@@ -58,7 +59,8 @@ void pr_rec_msg_encode(const struct rec_msg *m, struct pr_buf *out)
     bool has_kind = m->kind != pr_wire_kind_by_size(m->size_bytes);
     begin(out);
     pr_buf_u8(out, (m->held ? MSG_HELD : 0U) | (m->delay_warned ? MSG_WARNED : 0U) | (has_kind ? MSG_KIND : 0U) |
-                       (m->packed_with.len > 0 ? MSG_PACKED : 0U) | (m->purges ? MSG_PURGES : 0U));
+                       (m->packed_with.len > 0 ? MSG_PACKED : 0U) | (m->purges ? MSG_PURGES : 0U) |
+                       (m->reader_key.len > 0 ? MSG_READER : 0U));
     pr_buf_u8(out, (unsigned)m->class_);
     pr_buf_le64(out, m->received_ms);
     pr_buf_le64(out, m->expiry_ms);
@@ -76,6 +78,10 @@ void pr_rec_msg_encode(const struct rec_msg *m, struct pr_buf *out)
     pr_buf_len32(out, m->envelope);
     if (has_kind)
         pr_buf_u8(out, m->kind);
+    if (m->reader_key.len > 0) {
+        pr_buf_len16(out, m->reader_key);
+        pr_buf_le16(out, m->reader_group);
+    }
     if (m->packed_with.len == 0)
         return;
     pr_buf_len16(out, m->packed_with);
@@ -87,7 +93,7 @@ int pr_rec_msg_decode(struct pr_slice in, struct rec_msg *m)
     uint8_t flags;
     READ(get_version(&in));
     READ(pr_get_u8(&in, &flags));
-    if ((flags & ~(MSG_HELD | MSG_WARNED | MSG_KIND | MSG_PACKED | MSG_PURGES)) != 0)
+    if ((flags & ~(MSG_HELD | MSG_WARNED | MSG_KIND | MSG_PACKED | MSG_READER | MSG_PURGES)) != 0)
         return PR_ECORRUPT;
     m->purges = (flags & MSG_PURGES) != 0;
     m->held = (flags & MSG_HELD) != 0;
@@ -111,6 +117,12 @@ int pr_rec_msg_decode(struct pr_slice in, struct rec_msg *m)
     if ((flags & MSG_KIND) != 0)
         READ(pr_get_u8(&in, &kind));
     m->kind = (enum mail_kind)kind;
+    m->reader_key = PR_SLICE_LIT("");
+    m->reader_group = 0;
+    if ((flags & MSG_READER) != 0) {
+        READ(pr_get_len16(&in, &m->reader_key));
+        READ(pr_get_le16(&in, &m->reader_group));
+    }
     m->packed_with = PR_SLICE_LIT("");
     m->stored_bytes = m->size_bytes;
     if ((flags & MSG_PACKED) != 0) {

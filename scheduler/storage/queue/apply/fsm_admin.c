@@ -1,5 +1,6 @@
 /* fsm_admin.c - commands of operators and of the scheduler itself: HOLD, UNHOLD, DELETE, RETRY, GATE_PUT and GATE_DEL, EPOCH. */
 #include "scheduler/storage/queue/apply/fsm_journal.h"
+#include "scheduler/storage/queue/apply/fsm_requests.h"
 
 static void answer(struct fsm *f, enum cmd_type type, uint64_t id, enum fsm_status status, uint32_t count)
 {
@@ -163,6 +164,8 @@ static void delete_group(struct fsm *f, struct fsm_msg *m, struct fsm_group *g, 
         f->counters.shown.groups_waiting--;
         pr_fsm_count_waiting(f, m, -g->stored_pending);
         pr_fsm_event_of_pending(f, m, g, MAIL_EVENT_DELETED, "deleted by an operator");
+        if (lease == NULL && (g->rec.rcpts == NULL || g->rec.rcpts[0].status == MAIL_RCPT_PENDING))
+            pr_fsm_withdrawn(f, m, g->index, 0); /* a running attempt may still deliver it */
     }
     if (lease != NULL) {
         struct fsm_effect *x = pr_fsm_emit(f, FSM_CANCEL, FSM_GONE);

@@ -151,7 +151,7 @@ static void remember_token(struct fsm *f, const struct cmd_enqueue *e)
     pr_buf_append(&f->dedup_row, e->token.bytes, sizeof e->token.bytes);
     pr_buf_le64(&f->dedup_row, e->request);
     if (e->request_row)
-        pr_fsm_request_store(f, e);
+        (void)pr_fsm_request_store(f, e);
 }
 
 bool pr_fsm_take_token(struct fsm *f, const struct cmd_token *token)
@@ -179,12 +179,10 @@ static struct fsm_effect *emit_stored(struct fsm *f, const struct cmd_enqueue *e
 
 int pr_fsm_do_enqueue(struct fsm *f, const struct cmd_enqueue *e, bool nested, enum fsm_status *ret_status)
 {
-    bool token = !e->lasting && has_token(&e->token);
+    bool token = !e->lasting && e->key_life != WIRE_KEY_READER && has_token(&e->token);
     const struct dedup_entry *first = token ? pr_dedup_find(&f->dedup, &e->token) : NULL;
     struct dedup_entry stored;
-    int err = token && first == NULL && e->request_row ? pr_fsm_request_find(f, &e->token, &stored) : PR_ENOTFOUND;
-    if (e->lasting)
-        err = pr_fsm_import_find(f, &e->token, &stored);
+    int err = first == NULL ? pr_fsm_request_find(f, e, &stored) : PR_ENOTFOUND;
     if (err == 0)
         first = &stored;
     else if (err != PR_ENOTFOUND)
@@ -205,6 +203,8 @@ int pr_fsm_do_enqueue(struct fsm *f, const struct cmd_enqueue *e, bool nested, e
     pr_plant("apply", e->envelope);
     f->counters.last_id = e->msg_id;
     struct fsm_msg m = new_message(e, &upload);
+    if (e->key_life == WIRE_KEY_READER)
+        m.rec.reader_key = pr_arena_dup(&f->arena, pr_fsm_request_store(f, e));
     pr_fsm_add_groups(f, e, &m, 0);
     store_message(f, e, &m);
     pr_fsm_tenant_add(f, &m);
@@ -213,7 +213,7 @@ int pr_fsm_do_enqueue(struct fsm *f, const struct cmd_enqueue *e, bool nested, e
     if (token)
         remember_token(f, e);
     else if (e->lasting)
-        pr_fsm_request_store(f, e);
+        (void)pr_fsm_request_store(f, e);
     f->counters.shown.messages++;
     pr_ages_add(&f->ages, e->received_ms);
     f->counters.shown.bytes += e->size_bytes;

@@ -58,6 +58,8 @@ static void end_pending(struct fsm *f, struct fsm_msg *m, struct fsm_group *g)
     }
     pr_fsm_event_of_pending(f, m, g, MAIL_EVENT_DELETED, "redirected or requeued by an operator");
     pr_fsm_need_statuses(f, g);
+    if (g->index == m->rec.reader_group && g->rec.rcpts[0].status == MAIL_RCPT_PENDING)
+        m->rec.reader_group = m->rec.n_groups;
     for (uint32_t i = 0; i < g->rec.n_rcpts; i++)
         if (g->rec.rcpts[i].status == MAIL_RCPT_PENDING) {
             g->rec.rcpts[i].status = MAIL_RCPT_FAILED;

@@ -2,7 +2,7 @@
  *
  * Two passes over the items, so that the command is done completely or not at all: 1. every item must be in the state
  * that its kind requires; 2. the DSN is queued, then the items are marked. Items of one group must be adjacent. */
-#include "scheduler/storage/queue/apply/fsm_internal.h"
+#include "scheduler/storage/queue/apply/fsm_requests.h"
 
 struct span {
     const struct cmd_report_item *items;
@@ -82,6 +82,7 @@ static uint32_t mark(struct fsm *f, const struct cmd_report *r, struct span s, c
         if (x->status == MAIL_RCPT_PENDING && ends) {
             x->status = r->kind == CMD_REPORT_EXPIRE ? MAIL_RCPT_EXPIRED : MAIL_RCPT_FAILED;
             n_ended++;
+            pr_fsm_withdrawn(f, m, g->index, s.items[i].index);
             pr_fsm_event(f, m, g, r->kind == CMD_REPORT_EXPIRE ? &(struct fsm_event){MAIL_EVENT_EXPIRED, s.items[i].index, NULL, x}
                                                                : &(struct fsm_event){MAIL_EVENT_BOUNCED, s.items[i].index, NULL, &returned});
         }

@@ -1,12 +1,15 @@
 #include "scheduler/storage/queue/apply/fsm_requests.h"
 
 #include "scheduler/storage/queue/rows.h"
+#include "scheduler/storage/queue/tokens.h"
 
 struct rows {
     enum pr_row_kind kind;
     uint64_t period_ms;
 };
-static const struct rows requests = {ROW_REQUEST, FSM_DEDUP_MS};
+static const struct rows keyed[WIRE_KEY_LIFE_NR] = {[WIRE_KEY_BRIEF] = {ROW_REQUEST, FSM_DEDUP_MS},
+                                                    [WIRE_KEY_MAILING] = {ROW_MAILING_KEY, WIRE_KEY_MAILING_MS},
+                                                    [WIRE_KEY_READER] = {ROW_READER_KEY, WIRE_KEY_READER_MS}};
 static const struct rows imports = {ROW_IMPORT, 90ULL * 24 * 60 * 60 * 1000};
 
 static uint64_t period_now(const struct fsm *f, const struct rows *r) { return f->counters.dedup_ms / r->period_ms; }
@@ -22,14 +25,21 @@ static struct pr_slice key_of(struct fsm *f, const struct rows *r, uint64_t peri
     return pr_buf_slice(&f->name);
 }
 
-void pr_fsm_request_store(struct fsm *f, const struct cmd_enqueue *e)
+struct pr_slice pr_fsm_request_store(struct fsm *f, const struct cmd_enqueue *e)
 {
-    const struct rows *r = e->lasting ? &imports : &requests;
+    const struct rows *r = e->lasting ? &imports : &keyed[e->key_life];
     pr_buf_clear(&f->record);
     pr_buf_le64(&f->record, f->counters.dedup_ms);
     pr_buf_le64(&f->record, e->msg_id);
     pr_buf_le64(&f->record, e->request);
     pr_stage_put(f->stage, pr_row_family(r->kind), key_of(f, r, period_now(f, r), &e->token), pr_buf_slice(&f->record));
+    return pr_buf_slice(&f->name);
+}
+
+void pr_fsm_withdrawn(struct fsm *f, const struct fsm_msg *m, uint16_t group, uint32_t index)
+{
+    if (m->rec.reader_key.len > 0 && group == m->rec.reader_group && index == 0)
+        pr_stage_put(f->stage, pr_row_family(ROW_READER_KEY), m->rec.reader_key, PR_SLICE_LIT(""));
 }
 
 static int find(struct fsm *f, const struct rows *r, const struct cmd_token *token, struct dedup_entry *ret)
@@ -40,6 +50,8 @@ static int find(struct fsm *f, const struct rows *r, const struct cmd_token *tok
         err = pr_stage_peek(f->stage, pr_row_family(r->kind), key_of(f, r, period_now(f, r) - 1, token), &row);
     if (err != 0)
         return err;
+    if (row.len == 0)
+        return PR_ENOTFOUND;
     *ret = (struct dedup_entry){.token = *token};
     if (pr_get_le64(&row, &ret->ms) != 0 || pr_get_le64(&row, &ret->msg_id) != 0 ||
         pr_get_le64(&row, &ret->request) != 0)
@@ -47,30 +59,43 @@ static int find(struct fsm *f, const struct rows *r, const struct cmd_token *tok
     return ret->ms + r->period_ms < f->counters.dedup_ms ? PR_ENOTFOUND : 0;
 }
 
-int pr_fsm_request_find(struct fsm *f, const struct cmd_token *token, struct dedup_entry *ret)
+int pr_fsm_request_find(struct fsm *f, const struct cmd_enqueue *e, struct dedup_entry *ret)
 {
+    if (e->lasting)
+        return find(f, &imports, &e->token, ret);
     /* A token that was pushed out is older than all that remain, so the window is full as long as that token counts. */
-    if (f->dedup.end - f->dedup.first < FSM_DEDUP_MAX)
+    if (!e->request_row || (e->key_life == WIRE_KEY_BRIEF && f->dedup.end - f->dedup.first < FSM_DEDUP_MAX))
         return PR_ENOTFOUND;
-    return find(f, &requests, token, ret);
+    return find(f, &keyed[e->key_life], &e->token, ret);
 }
 
-int pr_fsm_import_find(struct fsm *f, const struct cmd_token *token, struct dedup_entry *ret)
+int pr_fsm_find_token(struct fsm *f, struct fsm_token *t, uint64_t now_ms)
 {
-    return find(f, &imports, token, ret);
-}
-
-int pr_fsm_token(struct fsm *f, const struct cmd_token *token, uint64_t *ret_msg_id, uint64_t *ret_request)
-{
+    const struct cmd_enqueue like = {.token = t->token, .request_row = true, .key_life = t->life};
     struct dedup_entry stored;
-    const struct dedup_entry *first = pr_dedup_find(&f->dedup, token);
+    const struct dedup_entry *first = pr_dedup_find(&f->dedup, &t->token);
     if (first == NULL) {
-        PR_TRY(pr_fsm_request_find(f, token, &stored));
+        PR_TRY(pr_fsm_request_find(f, &like, &stored));
         first = &stored;
     }
-    *ret_msg_id = first->msg_id;
-    *ret_request = first->request;
+    if (first->ms + keyed[t->life].period_ms < now_ms)
+        return PR_ENOTFOUND;
+    t->msg_id = first->msg_id;
+    t->request = first->request;
     return 0;
+}
+
+bool pr_fsm_remembers_mailings(struct fsm *f, uint64_t now_ms)
+{
+    bool any = false;
+    for (const struct rows *r = &keyed[WIRE_KEY_MAILING]; r < keyed + WIRE_KEY_LIFE_NR && !any; r++) {
+        struct pr_slice end = pr_row_key(r->kind, PR_SLICE_LIT("\xff"), &f->record);
+        struct stage_iter *it =
+            pr_stage_iter_new(f->stage, pr_row_family(r->kind), key_of(f, r, now_ms / r->period_ms - 1, NULL), end);
+        any = pr_stage_iter_valid(it) || pr_stage_iter_error(it) != 0;
+        pr_stage_iter_free(it);
+    }
+    return any;
 }
 
 static int expire(struct fsm *f, const struct rows *r, uint64_t before_ms)
@@ -89,6 +114,7 @@ static int expire(struct fsm *f, const struct rows *r, uint64_t before_ms)
 
 int pr_fsm_requests_expire(struct fsm *f, uint64_t before_ms)
 {
-    PR_TRY(expire(f, &requests, before_ms));
+    for (unsigned life = 0; life < WIRE_KEY_LIFE_NR; life++)
+        PR_TRY(expire(f, &keyed[life], before_ms));
     return expire(f, &imports, before_ms);
 }

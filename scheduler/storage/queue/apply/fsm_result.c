@@ -3,7 +3,7 @@
  * DELIVERED counts from any attempt, because the mail has arrived whichever attempt sent it. Every other outcome counts
  * only from the attempt that holds the lease: a newer attempt makes older outcomes obsolete. A recipient that failed
  * but was not reported yet can still become delivered; a reported one stays failed. Its final event has been written then, and stays the only one. */
-#include "scheduler/storage/queue/apply/fsm_internal.h"
+#include "scheduler/storage/queue/apply/fsm_requests.h"
 
 struct outcome {
     struct fsm_msg m;
@@ -100,6 +100,8 @@ static void take_rcpt(struct fsm *f, struct outcome *o, const struct cmd_result 
         return;
     set_text(to, x, r->remote);
     enum mail_event kind = event_of(o, x, to);
+    if (kind == MAIL_EVENT_DELETED || kind == MAIL_EVENT_EXPIRED)
+        pr_fsm_withdrawn(f, &o->m, o->g.index, x->index);
     if (kind == MAIL_EVENT_DELETED) {
         to->code = 0;
         o->n_dropped++;

@@ -1,0 +1,20 @@
+/* tokens.h - reads what the state machine remembers of tokens (apply/fsm_requests.h).
+ *
+ * Thread: the shard's, with the stage locked. */
+#ifndef PR_QUEUE_TOKENS_H
+#define PR_QUEUE_TOKENS_H
+
+#include "scheduler/storage/queue/fsm.h"
+
+struct fsm_token {
+    struct cmd_token token;
+    enum wire_key_life life;
+    uint64_t msg_id, request; /* of the message that was stored under it */
+};
+
+/* now_ms: the queue's time, which in an idle shard is later than that of the last entry. PR_ENOTFOUND. */
+PR_MUST_USE int pr_fsm_find_token(struct fsm *f, struct fsm_token *t, uint64_t now_ms);
+/* True if a token of a mailing or of a reader may still count at that time. */
+bool pr_fsm_remembers_mailings(struct fsm *f, uint64_t now_ms);
+
+#endif
