@@ -2,6 +2,10 @@
  * does not fit. Commas separate the commands, and a noun stands for all its verbs. The first matching row counts. */
 {CLI_LIMIT, "trace,events tail", "stop after this many lines"},
 {CLI_LIMIT, "events list", "maximum number of events, 0 for all (default 50; with --follow, all)"},
+{CLI_LIMIT, "campaign send", "number of invalid rows to show, 0 for all (default 50)"},
+{CLI_DRY_RUN, "campaign send", "check the list and the letter, and send nothing"},
+{CLI_LIST, "campaign send", "mailing list that the unsubscribe link leaves (default: all list mail)"},
+{CLI_CLASS, "campaign send", "transactional, normal or bulk (default)"},
 {CLI_UNTIL, "restore", "undo what was done after this time, like 2027-01-04T09:00:00Z, or 20m for so long ago"},
 {CLI_DRY_RUN, "restore", "only say what would come back; the daemons may be running"},
 {CLI_TAKE_OVER, "restore", "take backup.to even from a cluster that still writes there"},

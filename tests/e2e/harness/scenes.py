@@ -18,7 +18,8 @@ def nothing(_):
 
 
 def a_list_of_readers(s):
-    s.write("readers.txt", "".join(f"r{n}@{'gmail.com' if n % 3 else 'example.net'}\n" for n in range(300)))
+    rows = (f"r{n}@{'gmail.com' if n % 3 else 'example.net'},Reader {n}\r\n" for n in range(300))
+    s.write("readers.csv", "Email,First Name\r\n" + "".join(rows))
 
 
 def a_saved_message(s):
@@ -142,6 +143,7 @@ SHARED = {
     "consumers.md": nothing,  # these two come first, because they count events and secrets
     "secrets.md": nothing,
     "acting.md": nothing,
+    "campaigns.md": nothing,
     "cluster.md": nothing,
     "compression.md": a_waiting_mailing,
     "config-files.md": nothing,

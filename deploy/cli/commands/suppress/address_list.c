@@ -30,6 +30,9 @@ static struct pr_slice past_remarks(struct pr_slice text)
 
 static struct pr_slice bare(struct pr_slice field)
 {
+    const struct pr_slice no_break = PR_SLICE_LIT("\xa0"); /* in Windows-1252 */
+    field = pr_slice_from(field, pr_slice_starts(field, no_break));
+    field.len -= pr_slice_iends(field, no_break) && !pr_utf8_valid(field);
     size_t open = pr_slice_rfind(field, '<');
     if (open != SIZE_MAX && field.ptr[field.len - 1] == '>') {
         struct pr_slice name = pr_text_trim(pr_slice_head(field, open)), inner = pr_text_trim(pr_slice(field.ptr + open + 1, field.len - open - 2));
@@ -66,7 +69,7 @@ static const char *find_address(const struct cli_csv *r, const enum cli_holds *h
         *ret = s;
     }
     if (twice)
-        return "there are several addresses: name the column of the one to suppress \"recipient\" in a header row, or give each its own line";
+        return "there are several addresses: name the column of the right one \"recipient\" in a header row, or give each its own line";
     if (is_address(*ret))
         return NULL;
     return crowded ? "one field has several addresses: give each its own line" : "there is no address like ann@example.com";
@@ -106,9 +109,28 @@ static void ignore_contact_fields(struct cli_address_list *l)
         }
 }
 
+static void read_reader(struct cli_address_list *l)
+{
+    l->fault = find_address(&l->record, l->holds, l->n_columns, &l->of[CLI_COLUMN_ADDRESS]);
+    for (size_t i = 0; i < l->record.n && l->n_columns > 0; i++) {
+        struct pr_slice value = l->record.fields[i];
+        if (value.len == 0)
+            continue;
+        if (i >= l->n_columns)
+            l->fault = "it has more fields than the header row: put quotes around a value that contains the separator";
+        else if (l->holds[i] == CLI_HOLDS_UNSUBSCRIBED || l->holds[i] == CLI_HOLDS_CLEANED ||
+                 (l->holds[i] == CLI_HOLDS_STATUS && cli_column_cause(value) != MAIL_CAUSE_NR))
+            l->says.cause = MAIL_CAUSE_UNSUBSCRIBE;
+    }
+}
+
 static void read_record(struct cli_address_list *l)
 {
     struct pr_slice *of = l->of, cells[CLI_HOLDS_NR] = {{NULL, 0}};
+    if (l->of_readers) {
+        read_reader(l);
+        return;
+    }
     for (size_t i = 0; i < PR_MIN(l->record.n, l->n_columns); i++) {
         struct pr_slice value = l->record.fields[i];
         enum cli_holds h = l->holds[i];
@@ -296,8 +318,12 @@ static void read_header(struct cli_address_list *l, struct pr_slice line, char s
     l->header = pr_text_trim(line);
     l->n_columns = l->record.n;
     l->separator[0] = l->record.n > 1 ? separator : '\0';
-    for (size_t i = 0; i < l->record.n; i++)
+    json_decref(l->names);
+    l->names = json_array();
+    for (size_t i = 0; i < l->record.n; i++) {
         l->holds[i] = cli_column_holds(l->record.fields[i]);
+        (void)json_array_append_new(l->names, json_stringn_nocheck(l->record.fields[i].ptr, l->record.fields[i].len));
+    }
 }
 
 /* Below a header row whose first column is not the address, "#" may begin a number. */
@@ -365,6 +391,7 @@ void cli_address_list_fini(struct cli_address_list *l)
 {
     cli_csv_fini(&l->record);
     json_decref(l->entries);
+    json_decref(l->names);
     pr_buf_fini(&l->reason);
     pr_buf_fini(&l->message);
     pr_buf_fini(&l->tags);

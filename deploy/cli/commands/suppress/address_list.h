@@ -8,7 +8,7 @@
 #include "deploy/cli/commands/suppress/csv.h"
 #include "deploy/cli/commands/suppress/exports.h"
 
-enum cli_column { CLI_COLUMN_ADDRESS, CLI_COLUMN_TENANT, CLI_COLUMN_LIST, CLI_COLUMN_CAUSE, CLI_COLUMN_REASON, CLI_COLUMN_NR };
+enum { CLI_COLUMN_ADDRESS, CLI_COLUMN_TENANT, CLI_COLUMN_LIST, CLI_COLUMN_CAUSE, CLI_COLUMN_REASON, CLI_COLUMN_NR };
 extern const char *const cli_column_names[CLI_COLUMN_NR];
 
 struct cli_address_list {
@@ -17,9 +17,11 @@ struct cli_address_list {
     struct cli_export_verdict says;    /* by a service's own columns and words */
     const char *file;                  /* the caller may set the name */
     bool tenant_given;                 /* the caller may set it: an option names the tenant */
+    bool of_readers;                   /* likewise: it lists who gets mail, and `says` only who has left */
+    struct json_t *names;              /* of the columns, as the header row has them; NULL: there is none */
     bool ignored[CLI_COLUMN_NR];       /* a service's export has had a value in a column of that name */
     const char *fault;                 /* why it cannot be used; NULL: it can */
-    /* private */
+    /* for readers.c of campaigns; private to others */
     struct pr_slice rest, header;
     size_t lines; /* before rest */
     enum { CLI_LIST_CSV, CLI_LIST_ONE_LINE, CLI_LIST_JSON } form;

@@ -1,0 +1,149 @@
+"""A mailing is repeated after kills, after days, and after the cluster has grown. POSTRIDER_SEED chooses the kills."""
+
+import contextlib
+import itertools
+import os
+import random
+import signal
+import time
+from collections import Counter
+
+import pytest
+
+from harness import clock
+from harness.box import SEED, Box
+from harness.campaigns import Campaign
+from harness.cluster import Cluster
+from harness.inject import Api, new_token
+from harness.ports import free_port
+from harness.queue_ids import shard_of
+from harness.wait import wait_until
+
+pytestmark = pytest.mark.deadline(400)
+HEAD = {"from": "news@src.example", "text": "Hello"}
+
+
+def with_api(box, **settings):
+    port = free_port()
+    api = Api(port, new_token(box, "shop"))
+    http = {"address": f"127.0.0.1:{port}", "tokens": os.path.join(box.dir, "tokens"), **settings}
+    box.start(config={"ingress": {"http": http}})
+    return api
+
+
+def ids_of(api, people, key):
+    def answered():
+        status, answer, _ = api.stream([HEAD, *people], Idempotency_Key=key)
+        return status == 200 and [m["id"] for m in answer["messages"]]
+
+    return wait_until(answered, 60, f"the stream {key} is stored", poll=0.5)
+
+
+def pass_hours(box, hours):
+    box.queue_empty()
+    box.stop()
+    clock.set(time.time() + hours * 3600)
+    box.start()
+
+
+@pytest.mark.parametrize("kind", [Box, Cluster])
+def test_each_reader_is_queued_once_whatever_is_killed(kind):
+    draw = random.Random(SEED)
+    with contextlib.closing(kind("kills", {"log": {"level": "info"}})) as box:
+        box.start()
+        campaign = Campaign(box, "kills")
+        daemons = [name for name in box.processes if name != "deliverer"]
+        rounds = [["command"], ["command", *daemons], *([name] for name in daemons)]
+        for number, victims in enumerate(draw.sample(rounds, len(rounds)), 1):
+            people = campaign.people(600 * number)
+            campaign.save(draw.sample(people, len(people)))
+            campaign.letter.write_text(f"<p>Version {number}</p>")
+            log = box.log("ingress").path
+            enough = os.path.getsize(log) + draw.randrange(100000)  # it logs each batch that it has stored
+            runs = [campaign.start("--at", "1d") for _ in range(draw.choice([1, 2]))]
+            try:
+                wait_until(lambda: os.path.getsize(log) >= enough or runs[0].poll() is not None, 90, poll=0.002)
+                time.sleep(draw.random() * 0.03)
+                for name in victims:
+                    for process in runs if name == "command" else [box.processes[name]]:
+                        process.kill()
+                for name in set(victims) - {"command"}:
+                    box.processes[name].start()
+                assert {run.wait(180) for run in runs} <= {0, 5, -signal.SIGKILL}
+            finally:
+                for run in runs:
+                    run.kill()
+            box.wait_ready(["ingress"])
+        campaign.send("--at", "1d", timeout=180)
+        if kind is Cluster:
+            box.wait_spread(advance=True)
+            box.wait_equal()
+        queued = campaign.cli.lines("queue", "list", "--limit", "0")
+        assert Counter(to["address"] for m in queued for to in m["recipients"]) == Counter(people)
+
+
+def test_a_key_lasts_a_day_and_a_campaign_a_week(box):
+    api, campaign = with_api(box), Campaign(box, "weekly")
+    people = campaign.people(4)
+    campaign.save(people)
+    campaign.send()
+    first = ids_of(api, people[:2], "k")
+    pass_hours(box, 25)
+    assert ids_of(api, people, "k")[:2] == first
+    assert api.stream([{**HEAD, "text": "Other"}, *people], Idempotency_Key="k")[0] == 422
+    pass_hours(box, 6 * 24)
+    assert not set(ids_of(api, people, "k")) & set(first)
+    assert campaign.send() == {"already": 4}
+    pass_hours(box, 24)
+    assert campaign.send() == {"good": 4, "queued": 4}
+
+
+def test_without_the_setting_a_key_lasts_minutes(box):
+    api = with_api(box, remember_mailings=False)
+    first = ids_of(api, ["a@dest.example"], "k")
+    pass_hours(box, 1)
+    assert ids_of(api, ["a@dest.example"], "k") != first
+
+
+def test_while_a_rollback_is_possible_only_the_api_works(box):
+    box.overrides = {"rollback_to": "0.5.0"}
+    api, campaign = with_api(box), Campaign(box, "early")
+    campaign.save(campaign.people(1))
+    assert "remove rollback_to" in campaign.run().stderr
+    assert ids_of(api, ["a@dest.example"], "k") == ids_of(api, ["a@dest.example"], "k")
+
+
+@pytest.mark.advances_clock
+def test_an_expired_copy_is_sent_again_although_its_archive_copy_has_left(box):
+    campaign = Campaign(box, "late")
+    late, gone = campaign.people(2)
+    replies = {late: "450 4.2.1 Try again", gone: "550 5.2.2 Mailbox full"}
+    box.sink.rules["rcpt"] = lambda _, to: replies.get(to)
+    box.start(config={"queue": {"lifetime": "3s", "retry": ["1s"]}, "rewrite": {"always_bcc": "archive@src.example"}})
+    campaign.save([late, gone])
+    campaign.send()
+    assert not campaign.copies()
+    replies.clear()
+    campaign.send()
+    assert campaign.copies() == {late: 1}
+
+
+def test_readers_are_remembered_after_their_keys_have_moved():
+    with contextlib.closing(Cluster("growth", {"queue": {"shards": 3}, "cluster": {"retire_after": "1s"}})) as c:
+        api, campaign = with_api(c), Campaign(c, "grown")
+        people = campaign.people(24)
+        campaign.save(people)
+        campaign.send()
+        first = ids_of(api, people, "first")
+        assert 0 in map(shard_of, first)
+        name = c.new_node()  # with more members than copies, shard 0 takes no more mail
+        c.write_config()
+        c.run(name)
+        for role in ("ingress", "deliverer"):
+            c.processes[role].signal(signal.SIGHUP)
+        wait_until(lambda: c.edit("add", name, vote=True), 30, f"{name} added")
+        keys = map(str, itertools.count())
+        wait_until(lambda: 0 not in map(shard_of, ids_of(api, people, next(keys))), 90, "keys leave shard 0", poll=1)
+        clock.advance(10)  # retire_after shortens the move
+        assert ids_of(api, people, "first") == first
+        assert campaign.send() == {"already": 24}
