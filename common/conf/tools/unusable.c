@@ -55,6 +55,19 @@ static void walk(const struct pr_unusable_search *s, const struct conf_item *par
     }
 }
 
+/* The load itself reads these files, and goes on without a wrong one. */
+static void find_ignored(const struct pr_config *c, const struct pr_unusable_search *s)
+{
+    static const char reason[] = "it is ignored, and `postrider config check` says why";
+    const struct pr_conf_template *templates = c->queue.reports.templates;
+    for (size_t i = 0; i < c->queue.reports.n_templates; i++)
+        if (templates[i].texts == NULL && conf_is_path(templates[i].file))
+            s->found(s->data, "reports.templates[].file", templates[i].file, reason);
+    if (c->provider_file != NULL && conf_impl(c)->provider_file == NULL && strcmp(c->provider_file, "none") != 0 &&
+        strcmp(c->provider_file, CONF_SHIPPED) != 0)
+        s->found(s->data, "provider_file", c->provider_file, reason);
+}
+
 void pr_config_find_unusable(const struct pr_config *c, const struct pr_unusable_search *s)
 {
     for (const struct pr_conf_lost *l = pr_config_lost(c); l != NULL; l = l->next) {
@@ -64,7 +77,6 @@ void pr_config_find_unusable(const struct pr_config *c, const struct pr_unusable
         pr_free(subject);
     }
     walk(s, NULL, (const char *)c);
-    for (size_t i = 0; s->reader == PR_CONF_BY_SCHEDULER && i < c->queue.reports.n_templates; i++)
-        if (c->queue.reports.templates[i].texts == NULL && conf_is_path(c->queue.reports.templates[i].file))
-            s->found(s->data, "reports.templates[].file", c->queue.reports.templates[i].file, "no template was loaded");
+    if (s->reader == PR_CONF_BY_SCHEDULER)
+        find_ignored(c, s);
 }
