@@ -6,6 +6,7 @@
  *
  * Drain: listening sockets close, and sessions get SHUTDOWN and end by themselves; the rest is closed at the deadline.
  * Stop: all connections are closed, then the spool, then the handles; the loop ends when none is left. */
+#include "common/table/table_problems.h"
 #include "ingress/shell/checks/callouts.h"
 #include "ingress/shell/worker.h"
 
@@ -145,6 +146,7 @@ static void set_policy(struct worker *w, void *data)
     if (w->auth != NULL && !w->closing)
         ing_auth_set_policy(w->auth, p);
     if (w->lookups != NULL && w->lookups->config != p->config) {
+        pr_tables_report_problems(w->lookups->tables, NULL, false); /* older sessions keep them */
         ing_lookups_unref(w->lookups);
         w->lookups = ing_lookups_new(w, p);
     } else if (w->lookups != NULL) {

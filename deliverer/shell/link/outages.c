@@ -36,7 +36,8 @@ void dlv_outages_free(struct dlv_outages *o)
 
 void dlv_outages_hop_failed(const struct conn *c, struct pr_slice error)
 {
-    if (c->hop->kind != PR_ROUTE_MX && c->hop->text != NULL && !c->w->node->outages->lasts)
+    bool current = c->set == c->w->set; /* a reload may have removed the hop, and then nothing would end its problem */
+    if (current && c->hop->kind != PR_ROUTE_MX && c->hop->text != NULL && !c->w->node->outages->lasts)
         pr_server_failed(c->w->node->log, "next hop", c->hop->text, error);
 }
 

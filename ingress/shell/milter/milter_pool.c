@@ -76,7 +76,8 @@ static void went_down(struct milter_pool *p, const char *why, uint64_t pause_ms)
 {
     p->retry_at = pr_mono_add(pr_clock_now().mono, pause_ms);
     p->shy = pause_ms > 0;
-    pr_server_failed(p->worker->shared->log, p->delegates ? "policy service" : "milter", p->conf->name, pr_slice_str(why));
+    if (p->config == p->worker->policy->config) /* a reload may have removed it */
+        pr_server_failed(p->worker->shared->log, p->delegates ? "policy service" : "milter", p->conf->name, pr_slice_str(why));
     if (p->down)
         return;
     p->down = true;

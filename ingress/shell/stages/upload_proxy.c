@@ -132,7 +132,8 @@ static void fall_back(struct upload_proxy *p, const char *why)
     enum pr_filter_default action = p->lookups->config->ingress.proxy_filter.default_action;
     pr_warn(p->pieces.stage.context->log, "proxy_filter_failed", PR_SL("upload", ing_upload_token(p->upload)),
             PR_S("filter", p->filter + sizeof PR_FILTER_PREFIX - 1), PR_S("action", names[action]), PR_S("error", why));
-    pr_server_failed(p->pieces.stage.context->log, "proxy filter", p->filter + sizeof PR_FILTER_PREFIX - 1, pr_slice_str(why));
+    if (p->lookups == p->lookups->worker->lookups) /* a reload may have removed the filter */
+        pr_server_failed(p->pieces.stage.context->log, "proxy filter", p->filter + sizeof PR_FILTER_PREFIX - 1, pr_slice_str(why));
     if (action == PR_FILTER_TEMPFAIL) {
         ing_upload_refuse_with(p->upload, "proxy_filter", 451, PR_SLICE_LIT("4.3.0"), PR_SLICE_LIT("Our content filter does not answer, try again later"));
         return;
