@@ -27,7 +27,8 @@ FILES = {
         feedback.unsubscribe.key delivery.tls_key delivery.tls_policies[].key routes[].tls.key""",
     "directory": "ingress.listeners[].tls.client_ca_dir delivery.tls_ca_dir",
     "comment": "ingress.auth.users ingress.http.tokens tables[].file",
-    "patterns": "delivery.status_filter routes[].status_filter " + " ".join(f"{c}.checks.{p}" for c in CHECKS for p in PARTS),
+    "patterns": "delivery.status_filter routes[].status_filter "
+    + " ".join(f"{c}.checks.{p}" for c in CHECKS for p in PARTS),
     "secret": """admin.tokens[].token events.consumers[].webhook.secret events.consumers[].webhook.previous_secret
         events.consumers[].webhook.token feedback.keys[].secret forwarding.srs.secret forwarding.srs.old_secret""",
     "password": "delivery.credentials[].password_file backup.key_file customers.master_key_file",
@@ -39,8 +40,13 @@ FILES = {
 }
 CONTENT_OF = {setting: content for content, settings in FILES.items() for setting in settings.split()}
 PORTS = [
-    "ingress.listeners[].address", "ingress.http.address", "feedback.unsubscribe.address",
-    "admin.scheduler", "admin.ingress", "admin.deliverer", "admin.dashboard",
+    "ingress.listeners[].address",
+    "ingress.http.address",
+    "feedback.unsubscribe.address",
+    "admin.scheduler",
+    "admin.ingress",
+    "admin.deliverer",
+    "admin.dashboard",
 ]
 
 
@@ -60,7 +66,10 @@ def mistakes(port, path):
     consumer = {"name": "sink", "type": "kafka", "timeout": "1s"}
     kafka = {"events.consumers": [consumer | {"kafka": {"brokers": [server], "topic": "t"}}]}
     s3 = {"backup.to": "s3://bucket/x", "backup.s3.endpoint": f"http://{server}"}
-    policy = {"ingress.policy_services[].name": "grey", "ingress.restrictions.connect": [{"if": "policy_service", "service": "grey"}]}
+    policy = {
+        "ingress.policy_services[].name": "grey",
+        "ingress.restrictions.connect": [{"if": "policy_service", "service": "grey"}],
+    }
     return {
         "data_dir": (path, {}, path),
         "runtime_dir": (path, {}, path),
@@ -70,14 +79,21 @@ def mistakes(port, path):
         "cluster.join_secrets[].secret": (secret, {}, path),
         "admin.oidc.issuer": (url, {"admin.oidc.keys_file": None}, url),
         "sendmail.spool": (path, {}, path),
-        "ingress.auth.dovecot": (server, {"ingress.auth.users": None}, "ingress.auth.dovecot fails"),
+        "ingress.auth.dovecot": (
+            server,
+            {"ingress.auth.users": None, "ingress.listeners[].auth": "optional"},
+            "ingress.auth.dovecot fails",
+        ),
         "ingress.milters[].address": (f"inet:{server}", {"ingress.milters[].name": "spam"}, "milter spam fails"),
         "ingress.policy_services[].address": (f"inet:{server}", policy, "policy service grey fails"),
         "events.consumers[].webhook.url": (url, {}, "consumer app"),
         "events.consumers[].webhook.basic_auth": (secret, {"events.consumers[].webhook.token": None}, path),
         "events.consumers[].file.directory": (path, {"events.consumers": [{"name": "log", "type": "file"}]}, path),
         "events.consumers[].kafka.brokers": ([server], kafka, "consumer sink"),
-        **{f"events.consumers[].kafka.{key}": (secret, kafka, path) for key in ("password", "key_password", "client_secret")},
+        **{
+            f"events.consumers[].kafka.{key}": (secret, kafka, path)
+            for key in ("password", "key_password", "client_secret")
+        },
         "backup.to": (path, {}, path),
         "backup.s3.endpoint": (f"http://{server}", s3, "Backups fail"),
         "backup.s3.credentials_file": (path, s3, path),
@@ -94,7 +110,7 @@ def mistakes(port, path):
         "sources[].proxy.address": (server, proxy, server),
         "sources[].proxy.password": (secret, proxy | {"sources[].proxy.login": "me"}, path),
         "tables[].servers": ([f"{url}/%s"], table, "table remote"),
-        "tables[].password": (secret, table | {"tables[].user": "me"}, "table remote"),
+        "tables[].password": (secret, table | {"tables[].user": "me"}, path),
         "tables[].tls_ca": (path, table, "table remote"),
     }
 
@@ -176,7 +192,9 @@ def write_files(box, url):
         else:
             path.touch(0o600)
             path.write_text(texts[content])
-        settings[setting] = {"patterns": [str(path)], "secret": f"file:{path}", "url": f"file:{path}"}.get(content, str(path))
+        settings[setting] = {"patterns": [str(path)], "secret": f"file:{path}", "url": f"file:{path}"}.get(
+            content, str(path)
+        )
     return settings
 
 

@@ -7,7 +7,7 @@ import socket
 
 import pytest
 from harness import breakable, clock
-from harness.box import ROLES, Box, save_yaml
+from harness.box import MX, ROLES, Box, save_yaml
 from harness.breakable import CONTENT_OF, NODE_PORTS, NOT_BROKEN, PORTS, changed, mistakes
 from harness.cli import Cli
 from harness.cluster import Cluster
@@ -37,6 +37,7 @@ class Site:
     def __init__(self, box, url):
         self.box, self.descriptions = box, breakable.breakable_settings()
         self.full = breakable.full_configuration(box, url)
+        box.dns.mx("third.example", (10, "mx.third.example", MX))
         box.start(config=self.full)
 
     def reload(self, roles):
@@ -52,14 +53,17 @@ class Site:
     def use(self):
         with contextlib.suppress(AssertionError, OSError):
             self.box.api.request("GET", "/api/v2/status", headers={"Authorization": "Bearer eyJ9.e30.e30"})
-            self.box.submit()
+            self.box.submit(["a@dest.example", "b@src.example", "c@third.example"])
 
-    def names(self, words):
+    def names(self, words, by_mail):
         def named():
             result = Cli(self.box).run("status")
-            assert words in result.stdout + result.stderr and "health: good" not in result.stdout, result
+            said = result.stdout + result.stderr
+            assert words in said and "health: good" not in said, said
             return True
 
+        if by_mail:
+            self.use()
         clock.advance(1, step=1)  # a heartbeat
         wait_until(named, 45, poll=1, advance=True)
 
@@ -72,15 +76,15 @@ class Site:
         role = user_of(setting)
         roles = ROLES if changes else [role]
         needs_restart = "next start" in self.descriptions[setting]
-        steps = [] if changes and needs_restart else [lambda: self.reload(roles)]
+        by_mail = changes and setting in MISTAKES
         try:
             if changes:
                 save_yaml(self.box.config_path, changed(self.full, changes))
-            for step in [*steps, lambda: self.restart(role)]:
-                step()
-                if changes and setting in MISTAKES:
-                    self.use()
-                self.names(words)
+            self.reload(roles)
+            if not (changes and needs_restart):
+                self.names(words, by_mail)
+            self.restart(role)
+            self.names(words, by_mail)
         finally:
             cure()
             if changes:
@@ -88,7 +92,7 @@ class Site:
             if needs_restart or not self.box.processes[role].running():
                 self.restart(role)
             self.reload(roles)
-        if changes and setting in MISTAKES:
+        if by_mail:
             Cli(self.box).run("queue", "flush")
             self.use()
         wait_until(self.is_healthy, 45, advance=True)
@@ -109,7 +113,9 @@ def test_a_missing_file(site, setting):
     site.check(setting, str(path), cure=lambda: away.rename(path))
 
 
-@pytest.mark.parametrize("setting", [s for s, content in CONTENT_OF.items() if content in ("key", "dkim", "template", "replies")])
+@pytest.mark.parametrize(
+    "setting", [s for s, content in CONTENT_OF.items() if content in ("key", "dkim", "template", "replies")]
+)
 def test_a_file_with_other_content(site, setting):
     path = breakable.file_of(site.box, setting)
     content = path.read_text()

@@ -119,7 +119,9 @@ def test_servers_that_come_back(box, chat):
     box.start(
         config={
             "ingress": {"milters": [{"name": "m", "address": f"inet:127.0.0.1:{port}", "default_action": "accept"}]},
-            "events": {"consumers": [{"name": "app", "type": "webhook", "webhook": {"url": chat.url, "secret": SECRET}}]},
+            "events": {
+                "consumers": [{"name": "app", "type": "webhook", "webhook": {"url": chat.url, "secret": SECRET}}]
+            },
             "routes": [{"domain": "partner.example", "via": f"[{relay.host}]:{relay.port}"}],
         }
     )
@@ -150,4 +152,6 @@ def test_backups_in_a_directory_on_each_machine():
             node.directory = f"{c.dir}/{name}"
             os.makedirs(f"{node.directory}/storage")
         c.start(config={"backup": backup})
-        wait_until(lambda: "the same storage" in str(c.api.get("/api/v2/status")["problems"]), 150, poll=2, advance=True)
+        wait_until(
+            lambda: "the same storage" in str(c.api.get("/api/v2/status")["problems"]), 150, poll=2, advance=True
+        )

@@ -172,7 +172,7 @@ static bool is_sample(const char *path)
     static const char *const samples[] = {"ingress.listeners[smtp].tls.", "ingress.banner", "delivery.ehlo",
                                           "delivery.tls_ca_file", "delivery.dns.servers", "admin.inbox", "dkim.keys[", "routes[", "limits[",
                                           "dkim.rotation.program", "dkim.rotation.preamble", "sendmail.mailq_users",
-                                          "statistics.time_zone"};
+                                          "statistics.time_zone", "admin.notify_url"};
     for (size_t i = 0; i < sizeof samples / sizeof *samples; i++)
         if (pr_slice_starts(pr_slice_str(path), pr_slice_str(samples[i])))
             return true;

@@ -45,16 +45,33 @@ static void replay(const char *steps, const char *expected)
     json_decref(n.times);
 }
 
-static void short_problems_are_not_told(void **state) { replay("aa...aa...", ".........."); }
+static void short_problems_are_not_told(void **state)
+{
+    (void)state;
+    replay("aa...aa...", "..........");
+}
 
-static void flapping_is_told_once(void **state) { replay("a.a..a.a..a...aaa...", ".....b.......e..b..e"); }
+static void flapping_is_told_once(void **state)
+{
+    (void)state;
+    replay("a.a..a.a..a...aaa...", ".....b.......e..b..e");
+}
 
-static void other_reporters_are_the_same_problem(void **state) { replay("aaabbbb...", "..b......e"); }
+static void other_reporters_are_the_same_problem(void **state)
+{
+    (void)state;
+    replay("aaabbbb...", "..b......e");
+}
 
-static void a_silent_machine_ends_nothing(void **state) { replay("aaaddddaaa...", "..b.........e"); }
+static void a_silent_machine_ends_nothing(void **state)
+{
+    (void)state;
+    replay("aaaddddaaa...", "..b.........e");
+}
 
 static void foreign_text_stays_text(void **state)
 {
+    (void)state;
     struct notices n = {json_object(), json_object()};
     json_t *problems = json_pack("[{s:s, s:s, s:s}]", "kind", "k", "subject", "<!channel>", "text", "``` @all & <x|y>");
     json_t *body = sched_notices_next(&n, &(struct notice_look){.problems = problems}, "mx");
