@@ -402,7 +402,7 @@ static uint64_t allowed_per_hour(const struct why *w)
     const struct silence *x = w->asked;
     if (w->path != NULL && w->path->bound == GATE_BOUND_LEARNED_RATE)
         return (uint64_t)w->path->learned[GATE_LESSON_RATE].level * w->n_alike;
-    if (x == NULL || x->about > MAIL_SILENCE_SITE)
+    if (x == NULL || x->about > MAIL_SILENCE_SITE || x->heed.how != MAIL_HEED_SLOW)
         return 0;
     return x->heed.rate_count * (x->about == MAIL_SILENCE_SITE ? 1 : w->n_paths) * 3600 * 1000 / x->heed.rate_per_ms;
 }
@@ -411,6 +411,7 @@ static void write_if_due(struct why w, struct pr_buf *b)
 {
     struct pr_buf text = {0};
     bool saturated = !w.rated && w.path != NULL && w.path->bound >= GATE_BOUND_CONNECTIONS;
+    bool backoff = w.asked != NULL && w.asked->about != MAIL_SILENCE_RECIPIENT && w.asked->about != MAIL_SILENCE_ALERT;
     w.ready = w.apart_ready > 0 ? 0 : 1; /* the mail of a paused source ends last */
     w.scheduled = w.inflight = w.more = w.held = w.limited = 0;
     w.stop = NULL;
@@ -419,7 +420,8 @@ static void write_if_due(struct why w, struct pr_buf *b)
     if (reason == WAIT_DELIVERING && allowed_per_hour(&w) > 0)
         reason = WAIT_THROTTLED;
     pr_json(b, J_OBJECT("if_due", J_UINT("reason", reason), J_SLICE("why", pr_buf_slice(&text)),
-                        J_UINT("per_hour", allowed_per_hour(&w)), J_BOOL("saturated", saturated)));
+                        J_UINT("per_hour", allowed_per_hour(&w)), J_BOOL("saturated", saturated),
+                        J_BOOL("backoff", backoff)));
     pr_buf_fini(&text);
 }
 

@@ -5,6 +5,7 @@
 #include "common/base/scan.h"
 #include "common/conf/delivery/pool_rules.h"
 #include "common/conf/tenant_terms.h"
+#include "common/http/workers.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/destinations/resolve.h"
 #include "scheduler/api/gather.h"
@@ -15,6 +16,7 @@
 #include "scheduler/shard/shard_flows.h"
 
 enum { DOMAINS_MAX = 51, LOOKUPS_MS = 5000, NAMES_BYTES = 3000, TOLERANCE_MS = 60 * 1000, NEGLIGIBLE_PART = 10 };
+enum { FLOW_US = 5, BATCH_US = 50 }; /* roughly what the shards' threads spend on each */
 
 struct question {
     struct wait_facts facts;
@@ -165,6 +167,11 @@ static void select_batches(struct question *q, json_t *all)
     uint64_t since_ms = sched_tenant_since_ms(q->facts.node, q->req);
     json_t *asked_flows = json_object(), *b;
     const char *key;
+    struct pr_slice typed = query(q, "destination"); /* a relay without brackets looks like a recipient domain */
+    json_object_foreach (all, key, b)
+        if (typed.len > 0 && pr_slice_eq(typed, wait_text(b, "destination")) &&
+            pr_config_has_next_hop(q->facts.config, typed))
+            q->destination = typed;
     json_object_foreach (all, key, b) {
         struct pr_slice campaign = pr_mail_campaign_of(wait_text(b, "tenant"));
         bool fits = q->domains.len == 0 && (q->id.len == 0 || json_object_get(b, "ahead") != NULL) &&
@@ -179,6 +186,7 @@ static void select_batches(struct question *q, json_t *all)
         if (pr_tree_flag(b, "asked"))
             pr_tree_put(asked_flows, flow, json_true());
         q->incomplete = q->incomplete || pr_tree_flag(b, "uncounted");
+        pr_http_charge(q->req, wait_number(b, "flows") * FLOW_US + wait_number(b, "shards") * BATCH_US);
         (void)json_array_append(q->facts.batches, b);
     }
     json_object_foreach (all, key, b)
@@ -319,7 +327,7 @@ static void answer(struct question *q, struct pr_http_response *out)
                       "a mailing has up to 50 domains, like domains=gmail.com:1200,:300&class=bulk&start=1800000000");
         return;
     }
-    if (q->destination.len > 0 && !pr_config_has_next_hop(q->facts.config, q->destination))
+    if (q->destination.len > 0)
         q->destination = resolve(q, q->destination);
     read_facts(q);
     const struct answer a = conclude(q);

@@ -155,6 +155,7 @@ static void count(json_t *census, struct shard *s, const struct flow_entry *f, c
         (void)json_object_update_new(batch, sched_wait_sample(s, f->flow_id, later ? info->last_due_ms : 0));
     increase(batch, "rows", later ? info->later : info->rows - info->later);
     (void)json_object_set(batch, "most_in_shard", json_object_get(batch, "rows"));
+    increase(batch, "flows", 1);
     increase(batch, "earlier", later ? info->later - info->last : 0);
 }
 
@@ -198,7 +199,7 @@ void sched_wait_add_batches(json_t *batches, json_t *more)
         }
         if (wait_number(batch, "due_ms") > wait_number(known, "due_ms"))
             sched_merge_take(known, batch, "reason due_ms reply expiry_ms");
-        sched_merge_into(&(struct merge){.sum = "rows earlier shards", .most = "most_in_shard"}, known, batch);
+        sched_merge_into(&(struct merge){.sum = "rows flows earlier shards", .most = "most_in_shard"}, known, batch);
     }
     json_decref(more);
 }

@@ -341,16 +341,18 @@ static void apply_throughput(struct estimation *e, bool one_destination, bool sa
     uint64_t measured = wait_number(e->destination, "per_hour"), allowed = wait_number(if_due, "per_hour");
     uint64_t assumed = (uint64_t)ASSUMED_PER_HOUR * (one_destination ? 1 : ASSUMED_AT_ONCE);
     struct limit l = {DESTINATION, .rate = {allowed > 0 ? allowed : measured, HOUR_MS}};
-    bool unproven =
-        e->result->reason == WAIT_DELIVERING && measured == 0 && wait_number(e->destination, "inflight") > 0;
-    saturated = saturated || unproven || pr_tree_flag(if_due, "saturated");
+    bool unhindered = e->result->reason == WAIT_DELIVERING;
+    bool unproven = unhindered && measured == 0 && wait_number(e->destination, "inflight") > 0;
+    /* A back-off for some of the destination's mail may concern this batch. */
+    bool backoff = pr_tree_flag(if_due, "backoff") && (unhindered || pr_tree_flag(e->batch->json, "limited"));
+    saturated = saturated || unproven || backoff || pr_tree_flag(if_due, "saturated");
     if (allowed == 0 && !saturated && (measured < assumed || wait_number(e->destination, "ready") == 0)) {
         (void)apply(e, (struct limit){DESTINATION, {assumed, HOUR_MS}, .at_least = true});
         return;
     }
     l.at_least = pr_slice_eq_str(wait_text(e->destination, "bound"), "learning") && measured < assumed;
     bool unmeasured = allowed == 0 && measured < MEASURED_PER_HOUR;
-    if (apply(e, l) || (unmeasured && e->result->reason == WAIT_DELIVERING))
+    if (apply(e, l) || (unmeasured && unhindered))
         give(e, wait_reason_of(if_due), pr_tree_text(if_due, "why"));
     if (unmeasured)
         e->result->latest_ms = UINT64_MAX;

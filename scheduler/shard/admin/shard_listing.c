@@ -141,10 +141,11 @@ static void list_flows(struct shard *s, struct admin_request *r)
 
 static void visit_flows(struct shard *s, struct admin_listing *l)
 {
+    enum { VISITS = PAGE / 8 }; /* a visit takes some microseconds */
     size_t it = l->cursor, n = 0;
-    for (const struct flow_entry *f; n < PAGE && (f = pr_map_next(&s->flow_ids, &it, NULL)) != NULL; n++)
+    for (const struct flow_entry *f; n < VISITS && (f = pr_map_next(&s->flow_ids, &it, NULL)) != NULL; n++)
         l->visitor.visit(l->visitor.data, s, f);
-    l->cursor = n == PAGE ? (uint32_t)it : 0;
+    l->cursor = n == VISITS ? (uint32_t)it : 0;
 }
 
 static bool is_wanted(const struct admin_request *r, struct pr_slice destination)

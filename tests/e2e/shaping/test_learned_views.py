@@ -2,6 +2,7 @@
 import json
 import math
 import os
+import time
 
 import jsonschema
 import pytest
@@ -89,6 +90,13 @@ def test_learned_views(cluster):
     assert (d["bound"], d["limit"]) == ("learned_connections", 100)
     assert d["why"].startswith("The learned limit of") and all(REFUSAL in s["evidence"]["text"] for s in d["sources"])
     assert d["done_in_ms"] == math.ceil((d["ready"] + d["inflight"]) * 3600 / d["per_hour"]) * 1000
+
+    def follows_the_throughput():
+        wait, left_ms = cli.json("dest", "why", DOMAIN), cli.json("dest", "show", DOMAIN).get("done_in_ms", 0)
+        expected = pytest.approx(time.time() * 1000 + left_ms, abs=left_ms / 4)
+        return (wait["reason"], wait["expected_ms"]) == ("throttled", expected)
+
+    wait_until(follows_the_throughput, 30, lambda: cli.ok("dest", "show", DOMAIN))
     components = c.api.get("/api/v1/openapi.json")["components"]
     jsonschema.validate(d, {"$ref": "#/components/schemas/Destination", "components": components})
 
