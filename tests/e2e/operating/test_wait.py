@@ -164,6 +164,7 @@ def test_a_later_warm_up_with_many_small_destinations(box):
     assert "will expire first" in ask(box, "warmup", domains=":5000")["why"]
     said = Cli(box).run("send", "test", "--to", "ann@dest.example", "--timeout", "3s").stdout
     assert "warm-up" in said and "\ncure " in said
+    assert "until its warm-up starts" in Cli(box).run("doctor").stdout
 
 def test_faults_of_our_own_have_no_time(box):
     start(box, dkim={"keys": [{"domain": "src.example", "selector": "s", "key_file": f"{box.dir}/missing.pem"}]})

@@ -361,6 +361,18 @@ static void check_table(struct doctor *d, const struct pr_conf_table *t)
         cli_doctor_find(d, "tables", DOCTOR_GOOD, NULL, "table %s: its servers answer", t->name);
 }
 
+static void check_warmup(struct doctor *d, const struct pr_conf_pool *pool)
+{
+    enum { DAY_MS = 24 * 3600 * 1000 };
+    uint64_t first_day = UINT64_MAX;
+    for (size_t i = 0; i < pool->n_members; i++)
+        first_day = PR_MIN(first_day, pool->members[i].source->warmup.first_day);
+    if (pool->n_members > 0 && first_day > cli_wall_ms() / DAY_MS)
+        cli_doctor_find(d, "warm-up", DOCTOR_WARNING, "to send now, set sources[].warmup.start to today's date in UTC",
+                        "no mail leaves the pool %s until its warm-up starts on %.10s", pool->name,
+                        cli_time(first_day * DAY_MS).text);
+}
+
 void cli_doctor_check(struct doctor *d)
 {
     const struct pr_config *c = d->api.config;
@@ -371,6 +383,8 @@ void cli_doctor_check(struct doctor *d)
     check_disk(d);
     check_clock(d);
     check_senders(d, cli_doctor_mail(d, true));
+    for (size_t i = 0; i < c->n_pools; i++)
+        check_warmup(d, &c->pools[i]);
     check_descriptors(d);
     cli_doctor_spf_include(d);
 }
