@@ -38,7 +38,7 @@ async function inSteps(body, said) {
 }
 
 /* null: the search has no filter that actions know. */
-export function bulkForm(params) {
+export function bulkForm(params, onlyDelete = false) {
   const conditions = [...params].filter(([, value]) => value);
   if (running || !conditions.length || conditions.some(([name]) => !FILTERS.includes(name))) return running;
   const which = conditions.map(condition => condition.join(' ')).join(', ');
@@ -65,7 +65,7 @@ export function bulkForm(params) {
       `Reason to change all messages with ${which}`,
       h('input', { name: 'reason', required: true, maxlength: 200 }),
     ),
-    !state.tenantOnly && [button('hold', 'Hold all'), button('release', 'Release all')],
+    !state.tenantOnly && !onlyDelete && [button('hold', 'Hold all'), button('release', 'Release all')],
     button('delete', 'Delete all', 'danger'),
     said,
   );

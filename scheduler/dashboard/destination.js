@@ -3,6 +3,7 @@ import { tick } from './app.js';
 import { $, ago, call, attempt, facts, h, moment, number, open, plural, replaceTable, span, table } from './base.js';
 import { stateTag } from './overview.js';
 import { paceFacts, sourcesOf } from './pace.js';
+import { askWait, waitView } from './wait.js';
 
 const stopName = s => s[s.scope];
 const ofTenant = s => s.scope === 'campaign' && s.tenant ? ` of ${s.tenant}` : '';
@@ -102,19 +103,24 @@ function silencesOf(d) {
   return [h('h3', {}, 'Active back-offs'), form];
 }
 
-function showStop(s) {
+export function showStop(s) {
   if (s.limits) { open(stopText(s), limitFacts(s), limitForm(s, null, () => $('drawer').close())); return; }
   const { form, said } = stopForm(s, null, () => $('drawer').close());
   form.append(said);
   open(stopText(s), facts([['Slowed to', s.rate], ['Except', s.except], ['Ends', stopEnds(s)], ['Since', moment(s.since_ms)], ['By', s.by], ['Reason', s.reason]]), form);
 }
 
+export function suspensionForm(named, ...fields) {
+  const { form, said } = stopForm(null, named, () => $('drawer').close(), ...fields);
+  form.append(said);
+  return form;
+}
+
 export function askStop() {
   const scopes = [['tenant', 'Tenant'], ['source', 'Source'], ['provider', 'Provider'], ['destination', 'Destination']];
-  const { form, said } = stopForm(null, f => ({ [f.get('scope')]: f.get('name').trim() }), () => $('drawer').close(),
+  const form = suspensionForm(f => ({ [f.get('scope')]: f.get('name').trim() }),
     h('label', {}, 'Scope', h('select', { name: 'scope' }, scopes.map(([v, t]) => h('option', { value: v }, t)))),
     h('label', { class: 'wide' }, 'Name', h('input', { name: 'name', required: true, maxlength: 255, autocomplete: 'off', spellcheck: 'false' })));
-  form.append(said);
   open('Suspend', h('p', {}, 'Mail is accepted and queued, but not sent until the suspension ends. If you suspend a source, the other sources in its pool send its mail.'), form);
 }
 
@@ -137,8 +143,9 @@ export async function showDestination(name) {
   } catch (e) { open(name, h('p', {}, e.message)); return; }
   const replies = (d.replies || []).slice(0, 10);
   const kind = { delivered: 'ok', temp: 'late', perm: 'bad' };
-  open(name, h('p', { class: 'fact' }, d.why),
-    facts([['Waiting', `${number(d.ready)} due now, ${number(d.scheduled)} later${d.suspended ? `, ${number(d.suspended)} suspended` : ''}`], ['In delivery', number(d.inflight + d.held)],
+  const wait = await askWait({ destination: d.destination });
+  open(name, wait.messages ? waitView(wait) : h('p', { class: 'fact' }, d.why),
+    facts([['Waiting', `${number(d.ready)} ready, ${number(d.scheduled)} later${d.suspended ? `, ${number(d.suspended)} suspended` : ''}`], ['In delivery', number(d.inflight + d.held)],
       ['Connections', d.limit || d.allowed ? `${d.connections} of ${d.limit || d.allowed}` : 'none yet'], ['Next attempt', d.next_due_ms && d.next_due_ms > Date.now() ? `in ${span(d.next_due_ms - Date.now())}` : ''],
       ...paceFacts(d), ['State', stateTag(d)], d.suspended_until_ms && ['Ends', `${moment(d.suspended_until_ms)}, in ${span(d.suspended_until_ms - Date.now())}`]]),
     suspendForm(d),

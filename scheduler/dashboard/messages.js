@@ -3,6 +3,7 @@ import { $, ago, attempt, bytes, call, clock, facts, h, moment, open, plural, re
 import { allPages, csvButton } from './csv.js';
 import { bulkForm } from './bulk.js';
 import { findMail, mailList } from './mail.js';
+import { askWait, waitView } from './wait.js';
 const whom = e => e.recipient_count > 1 ? `${e.recipients[0] || 'a recipient'} and ${e.recipient_count - 1} more` : e.recipients && e.recipients[0] || plural(e.recipient_count || 0, 'recipient');
 const remote = e => e.remote ? ` (${e.remote})` : '';
 
@@ -97,9 +98,8 @@ export async function showMessage(id, logged = [], cursor = '') {
   if (trace.leads && !events.some(e => e.event === 'gone'))
     m = await call(`/api/v2/messages/${encodeURIComponent(id)}`).catch(() => null);
   const whole = events.some(e => e.event === 'received'), first = events[0];
-  const words = { ready: 'due now', scheduled: `waiting for the next attempt${m && m.due_ms ? `, in ${span(m.due_ms - Date.now())}` : ''}`, inflight: 'in delivery', held: 'held by an operator' };
-  open(id, h('p', { class: 'fact' }, m ? `In the queue: ${words[m.state]}.` : events.length ? outcome(events) : log.next ? 'Not in the queue.' : 'There is no record of this message.'),
-    m && facts([['From', m.sender || '<> (a bounce)'], ['To', m.recipients.map(r => r.address).slice(0, 20).join(', ')], ['Size', bytes(m.size)], ['Received', `${moment(m.arrival_ms)}, ${ago(m.arrival_ms)}`], ['Expires', `in ${span(m.expiry_ms - Date.now())}`], ['Metadata', JSON.stringify(m.metadata)], ['Tags', m.tags?.join(', ')], ['In quarantine', m.quarantine], ['On hold', m.hold], ['Suspended by', m.suspended_by?.map(who => `the ${who}`).join(' and ')]]),
+  open(id, m ? waitView(await askWait({ id }), 'Expected') : h('p', { class: 'fact' }, events.length ? outcome(events) : log.next ? 'Not in the queue.' : 'There is no record of this message.'),
+    m && facts([['From', m.sender || '<> (a bounce)'], ['To', m.recipients.map(r => r.address).slice(0, 20).join(', ')], ['Size', bytes(m.size)], ['Received', `${moment(m.arrival_ms)}, ${ago(m.arrival_ms)}`], ['Expires', `in ${span(m.expiry_ms - Date.now())}`], ['Metadata', JSON.stringify(m.metadata)], ['Tags', m.tags?.join(', ')], ['In quarantine', m.quarantine], ['On hold', m.hold]]),
     m && messageForm(id, m),
     events.length ? h('h3', {}, 'History') : null,
     events.length ? h('ol', { class: 'line' }, events.map(e => {
@@ -191,12 +191,17 @@ async function searchMail(params, before) {
 
 
 let shown = null;
+document.getElementById('more-filters').addEventListener('click', () => $('filter').classList.remove('brief'));
 
 export function messages(params) {
   const fields = $('filter').elements, asked = params.toString();
   /* Asked again by itself, the page leaves alone what somebody types meanwhile. */
   if (asked !== shown) {
-    for (const name of [...FOUND_BY, 'destination', 'state', 'outcome', 'first', 'last']) fields[name].value = params.get(name) || '';
+    for (const name of [...FOUND_BY, 'destination', 'state', 'outcome', 'first', 'last']) {
+      fields[name].value = params.get(name) || '';
+      fields[name].parentElement.classList.toggle('unused', name !== 'recipient' && !params.get(name));
+    }
+    $('filter').classList.add('brief');
     $('found').replaceChildren(h('p', { class: 'empty asking' }, 'Loading…'));
   }
   fields.destination.parentElement.hidden = !fields.destination.value;

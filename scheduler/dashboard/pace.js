@@ -1,5 +1,5 @@
 /* How fast a destination's mail leaves, and the limits that have been learned for its sources. */
-import { ago, h, number, plural, span, table } from './base.js';
+import { ago, h, number, plural, table } from './base.js';
 
 const BOUNDS = {
   none: '',
@@ -22,13 +22,7 @@ const boundOf = o => BOUNDS[o.bound] ?? o.bound;
 export const FIRST_SOURCES = 8;
 
 export function paceFacts(d) {
-  return [
-    d.done_in_ms && [
-      'Throughput',
-      `${plural(d.per_hour, 'message')}/h; at this rate the due mail is done in ${span(d.done_in_ms)}`,
-    ],
-    ['Bottleneck', boundOf(d)],
-  ];
+  return [d.done_in_ms && ['Throughput', `${plural(d.per_hour, 'message')}/h`], ['Bottleneck', boundOf(d)]];
 }
 
 function sourceRow(s) {

@@ -1,42 +1,26 @@
 /* How far things have come: a campaign, and the warm-up of a source. Neither depends on the period that the page
  * shows. */
-import { call, h, mini, number, plural, rate, span, state, table } from '../base.js';
+import { call, h, mini, number, plural, state, table } from '../base.js';
+import { askWait, waitView } from '../wait.js';
+import { campaignActions } from './campaign.js';
 import { chart, compact } from './charts.js';
 import { cell, note, panel } from './panels.js';
-import { periods } from './rates.js';
-import { DAY, nameOf, now, query, RANGES, when } from './view.js';
+import { DAY, nameOf, now, query, RANGES } from './view.js';
 
-const PACE_S = 1800,
-  DAYS_AHEAD = 2,
+const DAYS_AHEAD = 2,
   KEPT_S = RANGES['13m'][1];
 const since = since_s => ({ since_s, from: null, to: null });
 const finished = f => f.delivered + f.bounced + f.expired + f.deleted + f.suppressed;
 
-function forecast(waiting, recent) {
-  if (!waiting) return ['No recipient is waiting.'];
-  const began = periods(recent).find(p => finished(p) || p.accepted),
-    done = finished(recent.total);
-  if (!done)
-    return [`The end cannot be estimated: no recipient has left the queue in the last ${span(PACE_S * 1000)}.`];
-  const perSecond = done / Math.max(10, Math.min(now(), recent.to) - began.time),
-    left = waiting / perSecond;
-  return [
-    'Expected end: ',
-    h('b', {}, `${when(now() + left)} UTC`),
-    `, in ${span(left * 1000)} at ${rate(60 * perSecond)} recipients a minute.`,
-  ];
-}
-
 /* Not for one provider: it may be unknown when the mail is accepted. */
 export async function campaignProgress(view) {
   if (!view.scope.campaign || view.has('provider')) return null;
-  const [{ total: f }, recent] = await Promise.all([
-    view.ask('stats', since(KEPT_S)),
-    view.ask('stats', { ...since(PACE_S), step: 'minute' }),
-  ]);
-  if (!f.accepted) return null;
-  const whole = Math.max(f.accepted, finished(f)),
+  const which = { campaign: view.scope.campaign, tenant: view.scope.tenant };
+  const [{ total: f }, wait] = await Promise.all([view.ask('stats', since(KEPT_S)), askWait(which)]);
+  if (!f.accepted && !wait.messages) return null;
+  const whole = Math.max(f.accepted, finished(f)) || wait.messages,
     waiting = whole - finished(f),
+    unfinished = waiting > 0 || wait.messages > 0,
     done = `${Math.floor((100 * finished(f)) / whole)}% of ${plural(whole, 'recipient')} done.`;
   const failed = f.bounced + f.expired,
     unsent = f.deleted + f.suppressed,
@@ -47,7 +31,7 @@ export async function campaignProgress(view) {
     'progress',
     'Progress',
     null,
-    h('p', {}, h('b', {}, done), ' ', forecast(waiting, recent)),
+    h('p', {}, h('b', {}, done), !unfinished && ' No recipient is waiting.'),
     mini(
       [
         ['d', f.delivered],
@@ -70,6 +54,8 @@ export async function campaignProgress(view) {
         state.tenantOnly && !state.customer ? queued : h('a', { href: `#/messages?${query(view.scope)}` }, queued),
       ),
     ),
+    unfinished && waitView(wait),
+    h('div', { class: 'actions' }, await campaignActions(which, unfinished)),
   );
 }
 
