@@ -284,6 +284,20 @@ bool pr_exchange_respond(struct pr_exchange *d, enum pr_sasl_mechanism m, struct
     return false;
 }
 
+bool pr_exchange_xoauth2(struct pr_exchange *d, struct pr_slice challenge, struct pr_buf *out)
+{
+    enum { FRAME = 24, INITIAL_MAX = 372 }; /* RFC 4954 4: what does not fit into a command waits for a challenge */
+    const struct pr_slice name = pr_buf_slice(&d->login->name), token = pr_buf_slice(&d->login->password);
+    const size_t len = name.len + token.len + FRAME;
+    if (challenge.ptr == NULL && len > INITIAL_MAX)
+        return true;
+    if (d->step++ > 0) /* the challenge describes an error, and an empty line gets the final reply */
+        return d->step == 2;
+    pr_buf_reserve(out, len);
+    pr_buf_printf(out, "user=%.*s\001auth=Bearer %.*s\001\001", PR_SLICE_ARG(name), PR_SLICE_ARG(token));
+    return true;
+}
+
 bool pr_exchange_accept(const struct pr_exchange *d, enum pr_sasl_mechanism m)
 {
     return m != PR_SASL_SCRAM_SHA_256 || d->proven;

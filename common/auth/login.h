@@ -31,6 +31,8 @@ void pr_exchange_free(struct pr_exchange *d);
  * violates the mechanism, or has not proven that it knows the password. */
 PR_MUST_USE bool pr_exchange_respond(struct pr_exchange *d, enum pr_sasl_mechanism m, struct pr_slice challenge,
                                      struct pr_buf *out);
+/* The same for XOAUTH2, where the password is an access token. */
+PR_MUST_USE bool pr_exchange_xoauth2(struct pr_exchange *d, struct pr_slice challenge, struct pr_buf *out);
 /* The server reports success. True if it has also proven its identity, where the mechanism requires that. */
 bool pr_exchange_accept(const struct pr_exchange *d, enum pr_sasl_mechanism m);
 

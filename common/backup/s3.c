@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "common/backup/medium.h"
+#include "common/backup/s3_identity.h"
 #include "common/backup/s3_text.h"
 #include "common/base/array.h"
 #include "common/base/base64.h"
@@ -26,9 +27,11 @@ struct s3 {
     struct pr_arena arena;
     struct bucket {
         const char *url, *list_url, *prefix /* empty, or with its slash */, *region, *credentials_file;
+        struct pr_expiring *identity; /* instead of the file */
         bool deletes_versions;
     } bucket;
-    bool versioned; /* an answer has shown it */
+    bool is_duplicate; /* it borrows the bucket */
+    bool versioned;    /* an answer has shown it */
 
     /* Of the last request. */
     struct pr_buf answer;
@@ -62,17 +65,13 @@ static size_t on_header(char *bytes, size_t size, size_t n, void *data)
     return size * n;
 }
 
-static int on_progress(void *data, curl_off_t to_get, curl_off_t got, curl_off_t to_send, curl_off_t sent)
-{
-    (void)to_get, (void)got, (void)to_send, (void)sent;
-    return is_stopped(data);
-}
-
 static void close_bucket(void *self)
 {
     struct s3 *s = self;
     if (s->easy != NULL)
         s->lib.curl_easy_cleanup(s->easy);
+    if (!s->is_duplicate)
+        pr_expiring_free(s->bucket.identity);
     pr_arena_fini(&s->arena);
     pr_buf_fini(&s->answer);
     pr_free(s);
@@ -87,7 +86,7 @@ static struct pr_slice without_slashes(struct pr_slice s)
 
 static int make_handle(struct s3 *s, struct pr_buf *why)
 {
-    s->easy = pr_curl_new(&s->lib, &(struct pr_curl_options){.on_answer = on_answer, .data = s});
+    s->easy = pr_curl_new(&s->lib, &(struct pr_curl_options){.stop = s->stop, .on_answer = on_answer, .data = s});
     const char *signing = pr_arena_printf(&s->arena, "aws:amz:%s:s3", s->bucket.region);
     if (s->easy == NULL || s->lib.curl_easy_setopt(s->easy, CURLOPT_AWS_SIGV4, signing) != CURLE_OK) {
         pr_buf_str(why, "this libcurl cannot sign requests for S3");
@@ -96,9 +95,6 @@ static int make_handle(struct s3 *s, struct pr_buf *why)
     (void)s->lib.curl_easy_setopt(s->easy, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
     (void)s->lib.curl_easy_setopt(s->easy, CURLOPT_LOW_SPEED_TIME, (long)STALL_S);
     (void)s->lib.curl_easy_setopt(s->easy, CURLOPT_LOW_SPEED_LIMIT, (long)STALL_BYTES_PER_S);
-    (void)s->lib.curl_easy_setopt(s->easy, CURLOPT_XFERINFOFUNCTION, on_progress);
-    (void)s->lib.curl_easy_setopt(s->easy, CURLOPT_XFERINFODATA, s);
-    (void)s->lib.curl_easy_setopt(s->easy, CURLOPT_NOPROGRESS, 0L);
     (void)s->lib.curl_easy_setopt(s->easy, CURLOPT_ERRORBUFFER, s->error);
     (void)s->lib.curl_easy_setopt(s->easy, CURLOPT_HEADERFUNCTION, on_header);
     (void)s->lib.curl_easy_setopt(s->easy, CURLOPT_HEADERDATA, s);
@@ -108,8 +104,8 @@ static int make_handle(struct s3 *s, struct pr_buf *why)
 static int open_bucket(const struct pr_conf_backup *c, const _Atomic bool *stop, void **ret, struct pr_buf *why)
 {
     struct pr_slice bucket, prefix;
-    if (!pr_conf_split_bucket(c->to, &bucket, &prefix) || c->s3.credentials_file == NULL) {
-        pr_buf_printf(why, "%s must be /DIRECTORY, or s3://BUCKET/PREFIX with backup.s3.credentials_file", c->to);
+    if (!pr_conf_split_bucket(c->to, &bucket, &prefix)) {
+        pr_buf_printf(why, "%s must be /DIRECTORY or s3://BUCKET/PREFIX", c->to);
         return PR_EIO;
     }
     struct s3 *s = *ret = pr_new(struct s3);
@@ -122,14 +118,17 @@ static int open_bucket(const struct pr_conf_backup *c, const _Atomic bool *stop,
                                                          PR_SLICE_ARG(host), PR_SLICE_ARG(bucket))
                                        : pr_arena_printf(&s->arena, "%.*s//%.*s.%.*s", PR_SLICE_ARG(scheme),
                                                          PR_SLICE_ARG(bucket), PR_SLICE_ARG(host));
+    char *region = pr_arena_cstr(&s->arena, pr_slice_str(c->s3.region));
     s->stop = stop;
     s->bucket =
         (struct bucket){.url = url,
                         .list_url = c->s3.path_style ? url : pr_arena_printf(&s->arena, "%s/", url),
                         .prefix = pr_arena_printf(&s->arena, "%.*s%s", PR_SLICE_ARG(prefix), prefix.len > 0 ? "/" : ""),
-                        .region = pr_arena_cstr(&s->arena, pr_slice_str(c->s3.region)),
+                        .region = region,
                         .credentials_file = pr_arena_cstr(&s->arena, pr_slice_str(c->s3.credentials_file)),
                         .deletes_versions = c->s3.delete_versions};
+    if (c->s3.credentials_file == NULL)
+        s->bucket.identity = pr_expiring_new(pr_s3_identity_renew, region);
     PR_TRY(pr_libcurl_load(&s->lib, why));
     return make_handle(s, why);
 }
@@ -138,7 +137,7 @@ static int duplicate(const void *self, void **ret, struct pr_buf *why)
 {
     const struct s3 *first = self;
     struct s3 *s = *ret = pr_new(struct s3);
-    *s = (struct s3){.lib = first->lib, .stop = first->stop, .bucket = first->bucket};
+    *s = (struct s3){.lib = first->lib, .stop = first->stop, .bucket = first->bucket, .is_duplicate = true};
     return make_handle(s, why);
 }
 
@@ -160,8 +159,13 @@ static void add_header(struct s3 *s, struct curl_slist **headers, const char *na
 }
 
 /* The file is read each time, because temporary credentials are replaced in it. */
-static int read_credentials(const char *path, struct pr_buf *text, struct s3_credentials *ret, struct pr_buf *why)
+static int read_credentials(const struct s3 *s, struct pr_buf *text, struct s3_credentials *ret, struct pr_buf *why)
 {
+    if (s->bucket.identity != NULL) {
+        PR_TRY(pr_expiring_wait(s->bucket.identity, s->stop, text, why));
+        return pr_s3_credentials_parse(pr_buf_slice(text), ret) ? 0 : PR_EIO;
+    }
+    const char *path = s->bucket.credentials_file;
     struct pr_text_fault fault;
     int err = pr_file_read_text(path, CREDENTIALS_MAX, text, &fault);
     if (err == 0 && pr_s3_credentials_parse(pr_buf_slice(text), ret))
@@ -221,7 +225,11 @@ static int judge(struct s3 *s, CURLcode result, long status, const struct s3_cre
     else if (status / 100 == 3)
         pr_buf_str(why, " (check backup.s3.region, backup.s3.endpoint and backup.s3.path_style)");
     else if (status == 403)
-        pr_buf_str(why, " (check backup.s3.credentials_file, backup.s3.region and this machine's clock)");
+        pr_buf_printf(why, " (check %s, backup.s3.region and this machine's clock)",
+                      s->bucket.identity != NULL ? "the role's permissions" : "backup.s3.credentials_file");
+    if (s->bucket.identity != NULL &&
+        pr_has_word(PR_SLICE_LIT("ExpiredToken InvalidToken InvalidAccessKeyId"), pr_s3_first(xml, "Code")))
+        pr_expiring_renew_now(s->bucket.identity);
     return PR_EIO;
 }
 
@@ -267,7 +275,7 @@ static int request(struct s3 *s, const char *method, const char *url, struct pr_
     struct curl_slist *headers = NULL;
     struct s3_credentials c = {0};
     struct pr_buf secrets = {0};
-    int rc = read_credentials(s->bucket.credentials_file, &secrets, &c, why);
+    int rc = read_credentials(s, &secrets, &c, why);
     set_body(s, body, &headers);
     if (c.token.len > 0)
         add_header(s, &headers, "x-amz-security-token", c.token);

@@ -91,8 +91,7 @@ void pr_s3_error_text(struct pr_slice xml, const struct s3_credentials *c, struc
         pr_buf_append(out, message.ptr[i] >= ' ' && message.ptr[i] <= '~' ? &message.ptr[i] : " ", 1);
 }
 
-/* 2026-12-17T03:17:00.000Z */
-static uint64_t time_of(struct pr_slice text)
+uint64_t pr_s3_time(struct pr_slice text)
 {
     char stamp[BACKUP_STAMP_LEN];
     size_t n = 0;
@@ -113,7 +112,7 @@ bool pr_s3_version_next(struct pr_slice *xml, struct s3_version *ret)
         struct pr_slice entry = pr_slice_head(from, from.len - xml->len);
         *ret = (struct s3_version){.key = pr_s3_first(entry, "Key"),
                                    .id = pr_s3_first(entry, "VersionId"),
-                                   .written_s = time_of(pr_s3_first(entry, "LastModified")),
+                                   .written_s = pr_s3_time(pr_s3_first(entry, "LastModified")),
                                    .latest = !pr_slice_eq_str(pr_s3_first(entry, "IsLatest"), "false"),
                                    .marker = marker};
         return true;

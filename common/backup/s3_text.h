@@ -22,6 +22,9 @@ static inline struct pr_slice pr_s3_first(struct pr_slice xml, const char *name)
 PR_MUST_USE int pr_s3_page_parse(struct pr_slice xml, const char *prefix, const char *folder, struct storage_names *out,
                                  struct pr_slice *ret_next);
 
+/* The Unix time of a text like 2026-12-17T03:17:00.000Z, or 0. */
+uint64_t pr_s3_time(struct pr_slice text);
+
 /* Appends the code and message of an error. The message is left out if it quotes a secret. */
 void pr_s3_error_text(struct pr_slice xml, const struct s3_credentials *c, struct pr_buf *out);
 

@@ -9,21 +9,6 @@
 #define KEY LIST "[]."
 #define ENCODED PR_SLICE_LIT("whsec_")
 
-bool pr_conf_parse_url(const char *text, struct conf_url *ret)
-{
-    struct pr_slice rest;
-    *ret = (struct conf_url){.scheme = pr_slice_cut(pr_slice_str(text), ':', &rest)};
-    if ((!pr_slice_ieq_str(ret->scheme, "http") && !pr_slice_ieq_str(ret->scheme, "https")) || !pr_slice_starts(rest, PR_SLICE_LIT("//")) ||
-        strpbrk(text, " \t\r\n\\") != NULL)
-        return false;
-    struct pr_slice authority = pr_slice(rest.ptr + 2, strcspn(rest.ptr + 2, "/?#"));
-    ret->server = pr_slice_from(authority, pr_slice_rfind(authority, '@') + 1);
-    bool literal = pr_slice_starts(ret->server, PR_SLICE_LIT("["));
-    ret->host = pr_slice_cut(pr_slice_from(ret->server, literal), literal ? ']' : ':', &rest);
-    uint32_t port;
-    return ret->host.len > 0 && (rest.len == 0 || pr_parse_u32(pr_slice_from(rest, literal), UINT16_MAX, &port) == 0);
-}
-
 void pr_conf_consumer_directory(const struct pr_config *c, const struct pr_conf_consumer *k, struct pr_buf *out)
 {
     if (k->file.directory != NULL)

@@ -9,6 +9,7 @@
 #include "common/conf/config.h"
 #include "common/conf/parse/decode.h"
 #include "common/conf/parse/lost.h"
+#include "common/conf/url.h"
 
 struct conf_impl {
     atomic_uint refs;
@@ -61,12 +62,6 @@ bool pr_conf_split_tcp(struct pr_slice endpoint, struct pr_slice *ret_host, uint
 char *pr_conf_address_beside(struct pr_arena *arena, const char *address, unsigned step, const char *suffix);
 /* forwarding.c */
 bool pr_conf_domain_listed(struct pr_slice domain, char *const *patterns, size_t n);
-/* consumers.c */
-struct conf_url {
-    struct pr_slice scheme, server; /* host:port */
-    struct pr_slice host;
-};
-bool pr_conf_parse_url(const char *text, struct conf_url *ret);
 /* If the configuration has no virtual_domains, takes the domains that have their own line in virtual_aliases. Reads
  * those files. */
 void pr_conf_tables_derive(struct pr_config *c, struct pr_conf_report *report);

@@ -26,6 +26,7 @@
 #include "common/net/problems.h"
 #include "common/sys/in_hand.h"
 #include "deliverer/nexthop/events.h"
+#include "deliverer/shell/connect/access_tokens.h"
 #include "deliverer/shell/metrics.h"
 #include "deliverer/shell/message/signing.h"
 #include "deliverer/shell/worker.h"
@@ -165,6 +166,7 @@ static void clear(struct process *p)
         dlv_worker_join(p->workers[i]);
     p->n = 0;
     pr_bus_ctx_free(p->node.bus);
+    dlv_tokens_free(p->node.tokens);
     dlv_journal_dir_close(&p->node.journals);
     pr_in_hand_close(p->node.in_hand);
     pr_metrics_free(p->node.metrics);
@@ -291,6 +293,7 @@ static int on_start(struct pr_daemon *d, void *data)
         pr_filewatch_stop(p->watch);
         return 1;
     }
+    p->node.tokens = dlv_tokens_new(p->node.journals.path);
     struct pr_buf note = {0};
     pr_buf_printf(&note, "%s/in-hand", p->node.journals.path);
     p->node.in_hand = pr_in_hand_open(pr_buf_cstr(&note));
@@ -340,6 +343,7 @@ static int on_reload(struct pr_daemon *d, struct pr_config *config, void *data)
     }
     pr_daemon_bus_reload(d, p->node.bus, config, PR_ROLE_DELIVERER); /* first, because it holds the keys of new nodes */
     note_config(p, config);
+    dlv_tokens_renew(p->node.tokens, config->delivery.credentials, config->delivery.n_credentials);
     dlv_rules_watch(config, p->watch);
     read_rules(p, config);
     use(p, config, signing);

@@ -37,6 +37,7 @@ struct dlv_node {
     uint64_t quiet_until_ms; /* the last of those about a sender or tenant ends; atomic, so that other mail needs no lock */
     struct pr_lru records;       /* of recent results (core/results/record.h); under quiet_lock */
     uint64_t withdrawn_until_ms; /* atomic; so long its sources are not offered (own_faults.h) */
+    struct dlv_tokens *tokens;
     struct dlv_outages *outages;
     struct dlv_dead_sources *dead_sources;
     struct in_hand *in_hand; /* messages that the lanes work on, one slot for each; see in_hand.h */

@@ -13,6 +13,7 @@
 #include "common/link/customers_lane.h"
 #include "common/net/failures.h"
 #include "common/sys/choices.h"
+#include "deliverer/shell/connect/access_tokens.h"
 #include "deliverer/shell/connect/agents.h"
 #include "deliverer/shell/connect/attempt.h"
 #include "deliverer/shell/connect/hop_tls.h"
@@ -105,6 +106,8 @@ static void run_timers(struct dlv_worker *w, pr_mono now)
     dlv_fetch_tick(w, now);
     dlv_unpacking_tick(w, now);
     dlv_sts_tick(w->sts);
+    if (w->index == 0)
+        dlv_tokens_tick(w->node->tokens, w->set->config, w->node->log);
     dlv_tls_counts_tick(w, now);
     dlv_agents_collect(w, false);
     dlv_report_gauges(w);

@@ -47,6 +47,8 @@ delivery:
     - next_hop: "[smtp.provider.example]:587"
       login: app@example.com
       password_file: /etc/postrider/relay.password
+      # Instead of a password, for Microsoft 365 or Google: docs/send/oauth2.md.
+      # oauth2_file: /etc/postrider/relay.json
     - next_hop: "smtps:[smtp2.provider.example]:465"
       login: app@example.com
       password_file: /etc/postrider/relay.password

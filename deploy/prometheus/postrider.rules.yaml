@@ -554,6 +554,16 @@ groups:
           summary: "More mail waits than the daily budgets of its pool let out before it expires"
           description: "`postrider status` names the pool and the number of messages."
           runbook_url: docs/runbooks.md#a-mailing-will-expire
+      - alert: PostriderRenewalFailing
+        expr: >-
+          sum by (namespace, instance) (postrider_problems{kind="renewal_failing"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The access token for a relay cannot be renewed"
+          description: "Its mail waits once the old token has expired. `postrider status` has the issuer's answer."
+          runbook_url: docs/runbooks.md#a-token-cannot-be-renewed
       - alert: PostriderOptOutsBypassed
         expr: >-
           sum by (namespace, instance) (postrider_problems{kind="opt_outs_bypassed"}) > 0

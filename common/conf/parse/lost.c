@@ -82,6 +82,7 @@ static const struct conf_lost_rule rules[] = {
 
     {"delivery.status_filter", 0, CONF_LOST_FILE, "failures keep their status"},
     {"delivery.credentials[].password_file", 0, CONF_LOST_FILE, "mail for this next hop waits"},
+    {"delivery.credentials[].oauth2_file", 0, CONF_LOST_FILE, "mail for this next hop waits"},
     {"delivery.tls_ca_file", 0, CONF_LOST_FILE, "no certificate can be checked with it"},
     {"delivery.tls_ca_dir", 0, CONF_LOST_FILE, "no certificate can be checked with it"},
     {"delivery.tls_certificate", 0, CONF_LOST_FILE, "mail that may use TLS waits"},

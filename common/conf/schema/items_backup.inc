@@ -23,6 +23,7 @@
     {.path = "backup.s3.region", .type = CONF_STRING, FIELD(backup.s3.region), .def = "us-east-1", .max = 63,
      .help = "Region of the bucket."},
     {.path = "backup.s3.credentials_file", .type = CONF_PATH, FIELD(backup.s3.credentials_file),
+     .def_help = "from the environment, as in Amazon's SDKs",
      .help = "File with the lines `aws_access_key_id = ID` and `aws_secret_access_key = SECRET`, and optionally "
              "aws_session_token. It is read for each request."},
     {.path = "backup.s3.path_style", .type = CONF_BOOL, FIELD(backup.s3.path_style), .def = "true",

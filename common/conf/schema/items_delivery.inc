@@ -78,13 +78,16 @@
      .help = "As written in routes or fallback_relays: \"[smtp.example.com]:587\"."},
     {.path = "delivery.credentials[].login", .type = CONF_STRING, CREDENTIALS(login), .max = 255,
      .def_help = "in the file, before the password", .help = "Name to log in with."},
-    {.path = "delivery.credentials[].password_file", .type = CONF_PATH, .flags = CONF_F_REQUIRED, CREDENTIALS(password_file),
+    {.path = "delivery.credentials[].password_file", .type = CONF_PATH, CREDENTIALS(password_file),
      .help = "File whose first line is the password, or login:password if login is not set. It must be readable by the deliverer, but "
              "not world-readable (mode 0600 or 0640). A reload rereads it."},
+    {.path = "delivery.credentials[].oauth2_file", .type = CONF_PATH, CREDENTIALS(oauth2_file),
+     .help = "Instead of password_file, to log in by XOAUTH2: a JSON file with token_uri, client_id, client_secret or "
+             "refresh_token or both, and optionally scope. It must not be world-readable. Each renewal rereads it."},
     {.path = "delivery.credentials[].mechanisms", .type = CONF_CHOICE, .flags = CONF_F_LIST,
      LIST_IN(pr_conf_credentials, mechanisms, n_mechanisms), .def = "SCRAM-SHA-256, PLAIN, LOGIN",
      .choices = "SCRAM-SHA-256|PLAIN|LOGIN",
-     .help = "Allowed mechanisms; the deliverer uses the best one that the host offers (Postfix: smtp_sasl_mechanism_filter)."},
+     .help = "Allowed mechanisms for a password; the deliverer uses the best one that the host offers (Postfix: smtp_sasl_mechanism_filter)."},
     {.path = "delivery.credentials[].in_clear", .type = CONF_BOOL, CREDENTIALS(in_clear), .def = "false",
      .help = "Log in even without TLS, and with any certificate. This exposes the password to eavesdroppers."},
     {.path = "delivery.status_filter", .type = CONF_PATH, .flags = CONF_F_LIST | CONF_F_PATTERNS,

@@ -30,8 +30,6 @@ void pr_conf_backup_check(const struct conf_check *k)
     if (b->to[0] != '/' && !pr_conf_split_bucket(b->to, &bucket, &prefix))
         error_at(k, at, "write /DIRECTORY, or s3://BUCKET/PREFIX with letters, digits and - _ . /",
                  "this is neither a directory nor a bucket");
-    else if (b->to[0] != '/' && !is_written(k, "backup.s3.credentials_file", NULL))
-        error_at(k, at, "set backup.s3.credentials_file", "a bucket needs credentials");
     if (!is_written(k, "backup.key_file", NULL))
         error_at(k, at, "write the output of `openssl rand -hex 32` to a file, and name it in backup.key_file",
                  "backups need a recovery key");

@@ -5,7 +5,6 @@
 void pr_conf_oidc_check(const struct conf_check *k)
 {
     const struct pr_conf_oidc *c = &k->c->admin.oidc;
-    struct conf_url u;
     if ((c->issuer == NULL && c->audience == NULL && c->n_groups == 0) || pr_config_oidc_is_lost(k->c))
         return;
     if (c->issuer == NULL || c->audience == NULL) {
@@ -13,8 +12,7 @@ void pr_conf_oidc_check(const struct conf_check *k)
                  "admin.oidc needs both issuer and audience");
         return;
     }
-    if (c->keys_file == NULL && (!pr_conf_parse_url(c->issuer, &u) ||
-                                 (pr_slice_ieq_str(u.scheme, "http") && !pr_conf_host_is_loopback(u.host))))
+    if (c->keys_file == NULL && !pr_conf_url_is_secure(c->issuer))
         error_at(k, place(k, "admin.oidc.issuer", NULL), "like https://login.example.com, or set keys_file",
                  "the provider's keys are fetched from here, so this must be an https URL");
     if (c->n_groups == 0)

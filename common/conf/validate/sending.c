@@ -2,6 +2,7 @@
 #include <unistd.h>
 
 #include "common/auth/login.h"
+#include "common/conf/delivery/oauth2_file.h"
 #include "common/conf/parse/value.h"
 #include "common/conf/delivery/transport.h"
 #include "common/conf/validate/check.h"
@@ -219,6 +220,26 @@ static void check_password_file(const struct conf_check *k, const struct pr_conf
     pr_login_unref(login);
 }
 
+static void check_oauth2_file(const struct conf_check *k, const struct pr_conf_credentials *r)
+{
+    const struct conf_mark at = place(k, "delivery.credentials[].oauth2_file", r);
+    struct pr_buf why = {0};
+    if (r->password_file != NULL)
+        error_at(k, at, "remove one of them", "there is both an oauth2_file and a password_file");
+    if (r->login == NULL)
+        error_at(k, at, "add login, with the address of the mailbox", "XOAUTH2 needs a login");
+    if (!conf_is_path(r->oauth2_file))
+        return;
+    pr_conf_report_file(k->report, NULL, pr_slice_str(r->oauth2_file));
+    json_decref(pr_oauth2_file_read(r->oauth2_file, &why));
+    bool missing = access(r->oauth2_file, R_OK) != 0;
+    if (why.len > 0)
+        pr_conf_report(k->report, missing ? pr_conf_missing_file(k->c, r->oauth2_file) : PR_CONF_FAULT, at,
+                       "a file of mode 0600, as in docs/send/oauth2.md", missing ? "%s cannot be read: %s" : "%s: %s",
+                       r->oauth2_file, pr_buf_cstr(&why));
+    pr_buf_fini(&why);
+}
+
 /* The TLS policy that names the next hop, in any spelling, or the domain; NULL: none. */
 static const struct pr_conf_tls *policy_of(const struct pr_map *policies, const char *next_hop)
 {
@@ -244,7 +265,9 @@ static void check_credentials(const struct conf_check *k, const struct hops *h)
     pr_buf_fini(&key);
     for (size_t i = 0; i < k->c->delivery.n_credentials; i++) {
         const struct pr_conf_credentials *r = &k->c->delivery.credentials[i];
-        if (r->next_hop == NULL || r->password_file == NULL)
+        if (!is_written(k, "delivery.credentials[].password_file", r) && !is_written(k, "delivery.credentials[].oauth2_file", r))
+            error_at(k, place(k, "delivery.credentials[].next_hop", r), "add it, or oauth2_file", "password_file is missing");
+        if (r->next_hop == NULL || (r->password_file == NULL && r->oauth2_file == NULL))
             continue; /* reported already */
         const struct pr_conf_tls *policy = policy_of(&policies, r->next_hop);
         /* A domain means its mail exchangers, unless a route sends its mail elsewhere. */
@@ -254,7 +277,7 @@ static void check_credentials(const struct conf_check *k, const struct hops *h)
         else
             check_host_alone(k, h, "delivery.credentials[].next_hop", r, r->next_hop);
         check_twice(k, &seen, "delivery.credentials[].next_hop", r, r->next_hop);
-        check_password_file(k, r);
+        (r->oauth2_file != NULL ? check_oauth2_file : check_password_file)(k, r);
         if (r->in_clear)
             warn_at(k, place(k, "delivery.credentials[].in_clear", r), "use TLS instead", "the password may cross the network in clear");
         else if (policy != NULL && policy->mode == PR_TLS_NONE)

@@ -22,7 +22,7 @@ enum dlv_tls_mode {
 };
 
 /* Mechanisms of AUTH, best first. */
-enum dlv_mechanism { DLV_SCRAM_SHA_256, DLV_PLAIN, DLV_LOGIN, DLV_MECHANISM_NR };
+enum dlv_mechanism { DLV_SCRAM_SHA_256, DLV_PLAIN, DLV_LOGIN, DLV_XOAUTH2, DLV_MECHANISM_NR };
 extern const char *const dlv_mechanism_names[DLV_MECHANISM_NR];
 
 /* The login for this host. The client decides when to authenticate and frames the lines; the callbacks supply the text,

@@ -13,7 +13,7 @@
 
 enum { STEPS_MAX = 4 };
 
-const char *const dlv_mechanism_names[DLV_MECHANISM_NR] = {"SCRAM-SHA-256", "PLAIN", "LOGIN"};
+const char *const dlv_mechanism_names[DLV_MECHANISM_NR] = {"SCRAM-SHA-256", "PLAIN", "LOGIN", "XOAUTH2"};
 
 static void no_login(struct dlv_client *c, const char *text, struct pr_slice reply)
 {

@@ -43,6 +43,12 @@ static int on_socket(void *data, curl_socket_t fd, curlsocktype purpose)
     return CURL_SOCKOPT_OK;
 }
 
+static int on_progress(void *stop, curl_off_t to_get, curl_off_t got, curl_off_t to_send, curl_off_t sent)
+{
+    (void)to_get, (void)got, (void)to_send, (void)sent;
+    return *(const _Atomic bool *)stop;
+}
+
 CURL *pr_curl_new(const struct pr_libcurl *lib, const struct pr_curl_options *o)
 {
     const char *proxy = o->no_proxy ? NULL : getenv("POSTRIDER_HTTP_PROXY");
@@ -61,5 +67,10 @@ CURL *pr_curl_new(const struct pr_libcurl *lib, const struct pr_curl_options *o)
     /* http_proxy and the like are often set for a whole machine, and that proxy would get tokens and mail. */
     (void)lib->curl_easy_setopt(e, CURLOPT_PROXY, proxy == NULL ? "" : proxy);
     trust(lib, e, o->ca_file, o->bundle_only);
+    if (o->stop != NULL) {
+        (void)lib->curl_easy_setopt(e, CURLOPT_XFERINFOFUNCTION, on_progress);
+        (void)lib->curl_easy_setopt(e, CURLOPT_XFERINFODATA, o->stop);
+        (void)lib->curl_easy_setopt(e, CURLOPT_NOPROGRESS, 0L);
+    }
     return e;
 }

@@ -31,6 +31,7 @@ struct pr_curl_options {
     const char *method, *body; /* of pr_curl_fetch; NULL: GET, none */
     bool https_only, no_proxy;
     bool bundle_only; /* for many connections to public servers: the system's file of authorities without its directory */
+    const _Atomic bool *stop; /* ends a request within a second; may be NULL */
     curl_write_callback on_answer;
     void *data;
 };

@@ -18,6 +18,7 @@
 #include "common/mail/site.h"
 #include "common/table/table.h"
 #include "deliverer/core/tunnel.h"
+#include "deliverer/shell/connect/access_tokens.h"
 #include "deliverer/shell/connect/agents.h"
 #include "deliverer/shell/connect/attempt_internal.h"
 #include "deliverer/shell/connect/family.h"
@@ -457,6 +458,19 @@ static bool changes_family(struct conn *c, const struct dlv_verdict *v)
     return changes;
 }
 
+/* An access token may have been revoked before its time. */
+static bool tries_new_token(struct conn *c, struct dlv_verdict v)
+{
+    const struct pr_conf_credentials *entry = c->security.credentials;
+    if (entry == NULL || entry->oauth2_file == NULL || c->attempt->token_renewed || c->core.aborted)
+        return false;
+    c->attempt->token_renewed = true;
+    dlv_tokens_renew(c->w->node->tokens, entry, 1);
+    (void)dlv_hop_tls_leave(c, &v);
+    dlv_attempt_try_hop(c, c->hop);
+    return true;
+}
+
 void dlv_attempt_session_failed(struct conn *c, enum dlv_close_reason reason, const struct dlv_verdict *v)
 {
     struct attempt *a = c->attempt;
@@ -475,11 +489,14 @@ void dlv_attempt_session_failed(struct conn *c, enum dlv_close_reason reason, co
                          : reason == DLV_CLOSE_TIMEOUT ? DM_CONNECT_TIMEOUT
                                                        : DM_CONNECT_BANNER);
     if (reason == DLV_CLOSE_AUTH) {
+        if (tries_new_token(c, *v))
+            return;
+        const struct pr_login *login = c->login != NULL ? c->login : c->security.login;
         a->login_failed = true;
         /* Only an operator can fix the login; the host's other addresses would refuse it too. */
         pr_error(c->w->node->log, EV_LOGIN_FAILED, PR_SL("dest", dlv_dest_name(c->core.dest)),
                  PR_S("remote", c->remote),
-                 PR_SL("login", c->security.login == NULL ? PR_SLICE_LIT("") : pr_login_name(c->security.login)),
+                 PR_SL("login", login == NULL ? PR_SLICE_LIT("") : pr_login_name(login)),
                  PR_SL("reason", v->text));
         a->next = a->lookup.route.n_targets;
         dlv_attempt_keep_verdict(a, v);
@@ -521,7 +538,7 @@ void dlv_conn_talk(struct conn *c)
     if (c->attempt->probes || (c->has_target && c->set->config->queue.probe_unreachable &&
                                dlv_dead_probe_briefly(dlv_conn_dead(c), &c->target.addr, c->target.port, pr_clock_now().mono)))
         o.greeting_ms = PR_MIN(o.greeting_ms, (uint64_t)PROBE_GREETING_MS);
-    o.auth = dlv_hop_login(&c->security, &c->exchange, &c->auth);
+    o.auth = dlv_hop_login(&c->security, c->login, &c->exchange, &c->auth);
     o.mails_max = dlv_dest_mails_max(c->core.dest);
     if (c->for_retry && o.auth == NULL && tls_mode(c) == DLV_TLS_OPPORTUNISTIC &&
         dlv_habits_take_broken_tls(&c->w->habits, &c->target.addr, c->target.port)) {

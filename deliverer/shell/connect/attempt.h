@@ -15,6 +15,8 @@ void dlv_attempt_session_failed(struct conn *c, enum dlv_close_reason reason, co
 void dlv_attempt_free(struct conn *c);
 /* The domain that the certificate must name although its mail exchangers are used; NULL: the host's name is enough. */
 const char *dlv_attempt_host(const struct conn *c);
+/* Goes on once the next hop's access token is there. */
+void dlv_attempt_get_token(struct conn *c);
 /* The table of logins was replaced: repeats the look-ups under way. */
 void dlv_attempts_ask_again(struct dlv_worker *w);
 void dlv_conn_on_connect(struct pr_stream *s, int status);

@@ -3,6 +3,7 @@
 #include "common/conf/delivery/route_options.h"
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
+#include "deliverer/shell/connect/access_tokens.h"
 #include "deliverer/shell/connect/attempt_internal.h"
 #include "deliverer/shell/connect/family.h"
 #include "deliverer/shell/connect/hop_tls.h"
@@ -157,8 +158,8 @@ static void on_security(struct conn *c, const char *failure)
         dlv_attempt_give_up(c);
         return;
     }
-    if (c->security.credentials != NULL && c->security.login == NULL) {
-        login_unknown(c);
+    if (c->security.credentials != NULL && c->security.login == NULL && c->login == NULL) {
+        (c->security.credentials->oauth2_file != NULL ? dlv_attempt_get_token : login_unknown)(c);
         return;
     }
     if (hop->kind == PR_ROUTE_MX) {
@@ -183,6 +184,27 @@ static void on_security(struct conn *c, const char *failure)
         a->lookup.native = c->w->loop;
     dlv_attempt_tries(c);
     dlv_lookup_start(&a->lookup, pr_buf_slice(&a->domain), mx, hop->kind == PR_ROUTE_MX ? 0 : hop->next_hop.port);
+}
+
+void dlv_attempt_get_token(struct conn *c)
+{
+    enum { POLL_MS = 20 };
+    struct pr_buf text = {0};
+    pr_buf_printf(&text, "no access token for %s: ", c->hop->text);
+    int rc = dlv_tokens_login(c->w->node->tokens, c->security.credentials, &c->login, &text);
+    pr_timerq_cancel(&c->w->timers, &c->timer);
+    c->phase = rc == PR_EAGAIN ? CONN_AWAITING_TOKEN : CONN_RESOLVING;
+    if (rc == PR_EAGAIN) {
+        dlv_conn_arm(c, pr_mono_add(pr_clock_now().mono, POLL_MS));
+    } else if (rc == 0) {
+        on_security(c, NULL);
+    } else { /* with this status the scheduler probes, and sends the mail as soon as there is a token */
+        struct dlv_verdict v = dlv_verdict_own(MAIL_OUTCOME_TEMP, MAIL_SCOPE_SITE, MAIL_STAGE_CONNECT, "4.4.0", "");
+        v.text = pr_buf_slice(&text);
+        dlv_attempt_keep_verdict(c->attempt, &v);
+        dlv_attempt_give_up(c);
+    }
+    pr_buf_fini(&text);
 }
 
 static void enter_hop(struct conn *c)

@@ -22,7 +22,7 @@ struct attempt {
     bool by_fallback;
     bool lacks_means; /* a socket could not be made for lack of files or memory */
     bool probes; /* the target said nothing the last time */
-    bool login_failed;
+    bool login_failed, token_renewed;
     bool failed; /* at least one target failed: verdict is set */
     struct dlv_verdict verdict;
     struct pr_buf text; /* of the verdict */

@@ -450,6 +450,8 @@ void dlv_conn_timer(struct conn *c, pr_mono now)
     struct dlv_client_event ev = {.type = DLV_EV_TIME};
     if (c->phase == CONN_CONNECTING)
         dlv_attempt_timeout(c);
+    else if (c->phase == CONN_AWAITING_TOKEN)
+        dlv_attempt_get_token(c);
     else if (c->client != NULL && now.ms < deadline(c).ms)
         dlv_conn_arm(c, deadline(c));
     else

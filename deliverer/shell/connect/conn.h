@@ -13,7 +13,7 @@
 
 enum { DEAD_HOST_MS = 60000, OUTPUT_MAX = 512 * 1024, NAME_MAX_LEN = 256 };
 
-enum conn_phase { CONN_RESOLVING, CONN_CONNECTING, CONN_TALKING, CONN_OVER };
+enum conn_phase { CONN_RESOLVING, CONN_AWAITING_TOKEN, CONN_CONNECTING, CONN_TALKING, CONN_OVER };
 
 struct conn {
     struct dlv_conn core;     /* first */
@@ -38,7 +38,7 @@ struct conn {
     struct security security;
     struct hop_tls *hop_tls;      /* during the attempt; NULL: the settings alone decide */
     enum pr_tlsrpt_policy tls_by; /* what was published for its host */
-    struct pr_login *login;       /* login from the table; owned */
+    struct pr_login *login;       /* login from the table, or with an access token; owned */
     struct pr_buf sender;         /* of all its mail, if the login depends on that */
     struct dlv_auth auth;
     struct pr_exchange *exchange;   /* the AUTH exchange under way */

@@ -222,7 +222,8 @@ int dlv_hop_security_make(struct settings *s, struct pr_log *log)
                                                  .in_clear = c->delivery.credentials_tls == PR_CREDENTIALS_OPTIONAL};
     make_contexts(s, log);
     for (size_t i = 0; i < c->delivery.n_credentials; i++)
-        read_login(s, &c->delivery.credentials[i], log);
+        if (c->delivery.credentials[i].password_file != NULL)
+            read_login(s, &c->delivery.credentials[i], log);
     return 0;
 }
 
@@ -341,25 +342,32 @@ static const enum pr_sasl_mechanism mechanisms[DLV_MECHANISM_NR] = {
 
 static bool on_respond(void *data, enum dlv_mechanism m, struct pr_slice challenge, struct pr_buf *out)
 {
+    if (m == DLV_XOAUTH2)
+        return pr_exchange_xoauth2(data, challenge, out);
     return pr_exchange_respond(data, mechanisms[m], challenge, out);
 }
 
 static bool on_accept(void *data, enum dlv_mechanism m)
 {
-    return pr_exchange_accept(data, mechanisms[m]);
+    return m == DLV_XOAUTH2 || pr_exchange_accept(data, mechanisms[m]);
 }
 
-const struct dlv_auth *dlv_hop_login(const struct security *s, struct pr_exchange **exchange, struct dlv_auth *ret)
+const struct dlv_auth *dlv_hop_login(const struct security *s, struct pr_login *token, struct pr_exchange **exchange,
+                                     struct dlv_auth *ret)
 {
     const struct pr_conf_credentials *conf = s->credentials;
     pr_exchange_free(*exchange);
     *exchange = NULL;
     if (conf == NULL)
         return NULL;
-    *exchange = pr_exchange_new(s->login);
+    *exchange = pr_exchange_new(conf->oauth2_file != NULL ? token : s->login);
     *ret = (struct dlv_auth){.in_clear = conf->in_clear, .data = *exchange, .respond = on_respond, .accept = on_accept};
+    if (conf->oauth2_file != NULL) {
+        ret->mechanisms = 1u << DLV_XOAUTH2;
+        return ret;
+    }
     if (conf->n_mechanisms == 0)
-        ret->mechanisms = (1u << DLV_MECHANISM_NR) - 1;
+        ret->mechanisms = (1u << DLV_XOAUTH2) - 1;
     for (size_t i = 0; i < conf->n_mechanisms; i++)
         for (unsigned m = 0; m < DLV_MECHANISM_NR; m++)
             if (strcmp(conf->mechanisms[i], dlv_mechanism_names[m]) == 0)

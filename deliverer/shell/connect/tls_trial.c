@@ -11,6 +11,7 @@
 #include "common/conf/load.h"
 #include "deliverer/nexthop/published.h"
 #include "deliverer/nexthop/tls_table.h"
+#include "deliverer/shell/connect/access_tokens.h"
 #include "deliverer/shell/connect/hop_tls.h"
 #include "deliverer/shell/connect/next_hop.h"
 #include "deliverer/shell/connect/proxy.h"
@@ -80,7 +81,9 @@ static void await(struct trial *t)
 static void report_end(struct trial *t, enum dlv_trial_step step, struct pr_slice text)
 {
     t->end.hop = t->hop;
-    if (t->base.credentials != NULL)
+    if (t->base.credentials != NULL && t->base.credentials->oauth2_file != NULL)
+        t->end.login = t->base.credentials->oauth2_file;
+    else if (t->base.credentials != NULL)
         t->end.login = t->login != NULL ? "the table of logins" : t->base.credentials->password_file;
     t->end.step = step;
     t->end.text = pr_arena_cstr(&t->set->arena, text);
@@ -263,7 +266,7 @@ static bool try_session(struct trial *t, const struct dlv_target *target, enum d
     struct dlv_auth auth;
     if (r != NULL) {
         o.name = pr_slice_str(dlv_hop_ehlo(t->set->config, t->hop, t->source == NULL ? NULL : t->source->conf));
-        o.auth = dlv_hop_login(&t->security, &exchange, &auth);
+        o.auth = dlv_hop_login(&t->security, t->login, &exchange, &auth);
     }
     if (r != NULL && r->recipient.len > 0) {
         t->rcpt.address = r->recipient;
@@ -456,6 +459,15 @@ static bool settle(struct trial *t)
     return ok;
 }
 
+static void get_token(struct trial *t)
+{
+    struct pr_buf why = {0};
+    t->login = dlv_token_login_once(t->o->config, t->base.credentials, &why);
+    if (t->login == NULL)
+        report_end(t, DLV_TRIAL_LOGIN, pr_buf_slice(&why));
+    pr_buf_fini(&why);
+}
+
 static bool rehearse_hosts(struct trial *t)
 {
     const struct dlv_route *r = &t->lookup.route;
@@ -463,6 +475,8 @@ static bool rehearse_hosts(struct trial *t)
     bool used = false;
     if (r->failed)
         report_end(t, DLV_TRIAL_DNS, r->verdict.text);
+    else if (t->base.credentials != NULL && t->base.credentials->oauth2_file != NULL)
+        get_token(t);
     else if (t->base.credentials != NULL && t->base.login == NULL)
         report_end(t, DLV_TRIAL_LOGIN, PR_SLICE_LIT("the login cannot be read from its file"));
     for (size_t i = 0; i < r->n_targets && tried < DLV_SESSIONS_MAX && t->end.step < DLV_TRIAL_LOGIN; i++) {

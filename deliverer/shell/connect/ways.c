@@ -56,6 +56,8 @@ static void add_login(uint64_t *h, const struct settings *s, const struct pr_con
     add_u64(h, c->in_clear);
     add_texts(h, c->mechanisms, c->n_mechanisms);
     add_u64(h, l == NULL ? 0 : pr_login_mark(l));
+    if (c->oauth2_file != NULL)
+        add_texts(h, (char *[]){c->login, c->oauth2_file}, 2);
 }
 
 static void add_options(uint64_t *h, const struct pr_conf_route_options *o)

@@ -157,7 +157,11 @@ upgradeCheck: true
 # Encrypted backups that the schedulers make. One of them and the release's Secret are enough to restore: docs/start/kubernetes.md
 backup:
   to: ""                      # s3://BUCKET/PREFIX, or a directory such as /backups
-  s3: {credentialsSecret: "", endpoint: "", region: ""} # the Secret has the file `credentials`; by default the endpoint is Amazon's
+  s3:
+    credentialsSecret: "" # has the file `credentials`
+    serviceAccount: {create: false, annotations: {}} # instead of the Secret: an account for the schedulers alone, with an IAM role
+    endpoint: "" # by default Amazon's
+    region: ""
   sharedClaim: ""             # for a directory: a ReadWriteMany claim, which every scheduler mounts there
   every: ""                   # default: that of the setting backup.every
   keep: 7

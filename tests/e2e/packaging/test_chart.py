@@ -208,6 +208,15 @@ def test_values_of_the_manual(tmp_path):
 
 
 @needs_helm
+def test_only_the_schedulers_get_the_role_for_backups():
+    with open(f"{CHART}/../examples/backup-role.yaml", encoding="utf-8") as f:
+        docs = render(yaml.safe_load(f))
+    (account,) = [d["metadata"]["name"] for d in docs if "role-arn" in str(d)]
+    assert [name.rsplit("-", 1)[1] for name, _, spec, _ in pods(docs) if spec.get("serviceAccountName") == account] == ["scheduler"]
+    assert yaml.safe_load(configuration(docs))["backup"]["s3"] == {"region": "eu-central-1"}
+
+
+@needs_helm
 def test_backup_values_of_the_manual(tmp_path):
     values = yaml.safe_load(block("kubernetes.md", "s3://mail-backups"))
     values["backup"].update(restore=True, every="1h")

@@ -86,6 +86,7 @@ automountServiceAccountToken: false
 enableServiceLinks: false
 {{- if ne (index . 1) "upgrade" }}
 serviceAccountName: {{ include "postrider.fullname" $root }}{{ if eq (index . 1) "keys" }}-keys{{ end }}
+{{- if and (eq (index . 1) "scheduler") (($root.Values.backup.s3).serviceAccount).create }}-scheduler{{ end }}
 {{- end }}
 {{- with $root.Values.imagePullSecrets }}
 imagePullSecrets:

@@ -6,9 +6,11 @@ keep: {{ $v.keep }}
 {{- with $v.every }}
 every: {{ . }}
 {{- end }}
-{{- if hasPrefix "s3://" $v.to }}
+{{- if and (hasPrefix "s3://" $v.to) (or ($v.s3).credentialsSecret ($v.s3).endpoint ($v.s3).region) }}
 s3:
+  {{- if $v.s3.credentialsSecret }}
   credentials_file: /etc/postrider/s3/credentials
+  {{- end }}
   {{- range $name, $value := pick $v.s3 "endpoint" "region" }}
   {{- if $value }}{{ printf "%s: %q" $name $value | nindent 2 }}{{ end }}
   {{- end }}
@@ -36,7 +38,7 @@ spec:
 {{- end }}
 {{- $v := .Values.backup }}
 {{- $to := $v.to | default "" }}
-{{- if and (hasPrefix "s3://" $to) (not ($v.s3).credentialsSecret) }}{{ fail "backup.s3.credentialsSecret: which Secret has the file `credentials` for the bucket?" }}{{ end }}
+{{- if and (hasPrefix "s3://" $to) (not ($v.s3).credentialsSecret) (not (($v.s3).serviceAccount).create) }}{{ fail "backup.s3.credentialsSecret: which Secret has the file `credentials` for the bucket? For an IAM role, set backup.s3.serviceAccount.create" }}{{ end }}
 {{- if ne (hasPrefix "/" $to) (not (empty $v.sharedClaim)) }}{{ fail "backup.sharedClaim and a directory in backup.to go together: every scheduler mounts that claim there" }}{{ end }}
 {{- if $v.enabled }}
 {{- $name := printf "%s-backup" (include "postrider.fullname" .) }}

@@ -6,6 +6,15 @@ metadata:
   name: {{ $full }}
   {{- include "postrider.metadata" (list . "" (.Values.serviceAccount | default dict)) | nindent 2 }}
 automountServiceAccountToken: false
+{{- if ((.Values.backup.s3).serviceAccount).create }}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ $full }}-scheduler
+  {{- include "postrider.metadata" (list . "scheduler" .Values.backup.s3.serviceAccount) | nindent 2 }}
+automountServiceAccountToken: false
+{{- end }}
 ---
 apiVersion: v1
 kind: ConfigMap

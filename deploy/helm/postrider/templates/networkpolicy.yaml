@@ -123,6 +123,9 @@ spec:
         {{- if and $sts.enabled (not (has $port (toStrings .Values.networkPolicy.delivererPorts))) }}
         - {port: {{ $port }}}
         {{- end }}
+        {{- if contains "oauth2_file" (toJson .Values.config) }}
+        - {port: 443}
+        {{- end }}
     - to:
         - podSelector:
             matchLabels: {{- include "postrider.selector" (list . "scheduler") | nindent 14 }}

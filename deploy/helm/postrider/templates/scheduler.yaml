@@ -170,6 +170,9 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}}
 subjects:
   - {kind: ServiceAccount, name: {{ $full }}, namespace: {{ .Release.Namespace }}}
+  {{- if ((.Values.backup.s3).serviceAccount).create }}
+  - {kind: ServiceAccount, name: {{ $full }}-scheduler, namespace: {{ .Release.Namespace }}}
+  {{- end }}
 {{- if ($v.autoscaling).enabled }}
 ---
 apiVersion: autoscaling/v2
