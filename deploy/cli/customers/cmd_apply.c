@@ -17,6 +17,7 @@ struct apply {
     struct apply_file file;
     json_t *named;     /* "KIND NAME" of what the file has, or is already to be deleted */
     json_t *deletions; /* as changes, tenants last */
+    json_t *leaving;   /* by deleted tenant: the changes that its deletion carries out */
     json_t *done;
 };
 
@@ -167,6 +168,8 @@ static int plan_deletions(struct apply *a)
             if (a->file.requests[i].first == 0)
                 code = plan_strangers(a, kind, a->file.requests[i].tenant, false);
     }
+    for (size_t i = 0; i < json_array_size(tenants); i++)
+        (void)json_object_set_new(a->leaving, cli_api_str(json_array_get(tenants, i), "name"), json_array());
     (void)json_array_extend(a->deletions, tenants);
     json_decref(tenants);
     return code;
@@ -229,16 +232,21 @@ static int send_deletion(struct apply *a, const json_t *change, json_t **reterr)
 {
     size_t kind = pr_name_index(pr_slice_str(cli_api_str(change, "kind")), pr_cust_kind_names, CUST_KIND_NR);
     json_t *answer = NULL;
-    int code = cli_customers_delete(&a->to, (enum cust_kind)kind, cli_api_str(change, "name"), "dry_run=false", &answer,
-                                    reterr);
+    int code = cli_customers_delete(&a->to, (enum cust_kind)kind, cli_api_str(change, "name"),
+                                    kind == CUST_TENANT ? "cascade=true" : "dry_run=false", &answer, reterr);
     json_decref(answer);
     return code;
 }
 
+/* Credentials go together with their tenant. One that is deleted by itself is revoked, and no undo brings it back. */
 static int delete_one(struct apply *a, json_t *change)
 {
-    json_t *error = NULL;
-    json_t *one = json_pack("[O]", change);
+    const char *kind = cli_api_str(change, "kind"), *name = cli_api_str(change, "name");
+    json_t *error = NULL, *with_tenant = json_object_getn(a->leaving, name, strcspn(name, "/"));
+    if (strcmp(kind, "credential") == 0 && json_array_append(with_tenant, change) == 0)
+        return CLI_OK;
+    json_t *one = strcmp(kind, "tenant") == 0 ? json_incref(with_tenant) : json_array();
+    (void)json_array_append(one, change);
     a->to.claimant = json_string_value(json_object_get(change, "tenant"));
     int code = cli_has(a->c, CLI_DRY_RUN) ? CLI_OK : send_deletion(a, change, &error);
     if (strcmp(cli_api_str(error, "code"), "unknown_parameter") == 0) { /* 0.3.0 takes no tenant */
@@ -295,6 +303,7 @@ int cli_cmd_apply(struct cli *c)
                       .to.reason = c->values[CLI_REASON],
                       .named = json_object(),
                       .deletions = json_array(),
+                      .leaving = json_object(),
                       .done = json_array()};
     int code = cli_apply_file_open(&a.file, c->values[CLI_FILE]) ? cli_api_init(&a.to.api, c) : CLI_USAGE;
     if (code == CLI_OK)
@@ -303,6 +312,7 @@ int cli_cmd_apply(struct cli *c)
     cli_api_fini(&a.to.api);
     json_decref(a.named);
     json_decref(a.deletions);
+    json_decref(a.leaving);
     json_decref(a.done);
     return code;
 }
