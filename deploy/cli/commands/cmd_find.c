@@ -205,6 +205,27 @@ static void join(json_t *answer, const struct logged *l, const struct cli_search
         (void)json_object_set_new(answer, "log", json_pack("{s:I,s:b,s:b}", "since_ms", (json_int_t)s->since_ms, "whole", s->whole, "more", l->more));
 }
 
+/* A restore or a repair ends mail without an event. What a scheduler remembers is newer than that. */
+static void check_queued(struct api *a, const struct logged *l, const json_t *remembered)
+{
+    json_t *unsure = json_copy(l->rows), *m;
+    const char *id;
+    size_t i;
+    json_array_foreach(remembered, i, m)
+        (void)json_object_del(unsure, cli_api_str(m, "id"));
+    a->quiet = a->may_lack = true;
+    json_object_foreach(unsure, id, m) {
+        json_t *found = NULL;
+        char path[64];
+        (void)snprintf(path, sizeof path, "/api/v2/messages/%.20s", id);
+        if (strcmp(cli_api_str(m, "state"), "queued") == 0 && cli_api_one(a, "GET", path, NULL, &found) == CLI_NOTHING)
+            (void)json_object_set_new(m, "state", json_string("unknown"));
+        json_decref(found);
+    }
+    a->quiet = a->may_lack = false;
+    json_decref(unsure);
+}
+
 static int query_of(const struct cli *c, struct pr_buf *out)
 {
     PR_TRY(cli_log_filter(c, out));
@@ -231,6 +252,7 @@ static int cmd_find_fetch(struct api *a, const struct cli *c, json_t **ret)
             pr_buf_printf(&query, "&since_s=%llu", (unsigned long long)PR_MIN(ago_ms / 1000, (uint64_t)UINT32_MAX));
         pr_buf_printf(&query, "&limit=%zu", PR_MIN(3 * PR_MIN(l.most, (size_t)AT_MOST) + SHOWN_RCPTS, (size_t)AT_MOST));
         struct cli_search s = cli_search_log(a, pr_buf_cstr(&query) + 1, on_logged, &l);
+        check_queued(a, &l, json_object_get(*ret, "messages"));
         join(*ret, &l, &s, ago_ms == 0 ? 0 : now_ms - PR_MIN(now_ms, ago_ms));
         cli_search_end(&s, a);
     }

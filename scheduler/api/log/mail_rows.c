@@ -5,6 +5,7 @@
 #include "common/mail/suppression.h"
 #include "scheduler/events/event_traits.h"
 #include "scheduler/storage/event_index/walk.h"
+#include "scheduler/storage/queue/queue_read.h"
 
 enum { READ_MAX = 200000 /* events for one row */ };
 
@@ -91,14 +92,32 @@ static bool on_event(void *data, const struct event *e)
     return !f->requeued;
 }
 
+/* A restore or a repair ends recipients without an event. */
+static bool has_left_queue(struct shard *s, const struct event *e)
+{
+    struct pr_arena arena = {0};
+    struct pr_qread_group g;
+    const int rc = pr_qread_group(sched_shard_stage(s), e->msg_id, (uint16_t)e->group, &arena, &g);
+    const bool ended =
+        rc == 0 && g.rcpts != NULL && e->index < g.n_rcpts && g.rcpts[e->index].status != MAIL_RCPT_PENDING;
+    pr_arena_fini(&arena);
+    return ended || rc == PR_ENOTFOUND;
+}
+
 static void follow(struct shard *s, struct fate *f)
 {
+    const bool left = has_left_queue(s, f->first); /* first, so that the log has the event if there is one */
     struct event_query q = {.from = f->first->number + 1, .msg_id = f->first->msg_id};
     struct index_walk walk = {.index = sched_shard_event_index(s),
                               .query.keys = {{pr_index_key_of_number(INDEX_QUEUE_ID, q.msg_id)}, 1}};
     if ((pr_index_walk_read(&walk, sched_shard_stage(s), &q, READ_MAX, on_event, f) != 0 || q.more) &&
         f->outcome <= HELD)
         f->outcome = UNKNOWN;
+    if (left && f->outcome <= HELD) {
+        f->outcome = UNKNOWN;
+        pr_buf_clear(&f->detail);
+        pr_buf_str(&f->detail, "finished, but the event log lacks how, as after a restore");
+    }
 }
 
 bool sched_mail_row(const struct mail_search *q, struct shard *s, uint32_t shard, const struct event *e,
