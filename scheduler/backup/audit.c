@@ -31,15 +31,12 @@ static bool has_all(const struct storage_names *now, const struct storage_names 
     return found == before->n;
 }
 
-static void seek(struct replay *p, const struct stored_journal *j, const struct wire_backup *record)
+/* A journal that began in an empty shard is complete only if the backup lacks that shard. The head of another node's
+ * shard may reach the storage after the backup has begun, but not that of shard 0. */
+static bool began_too_late(const struct audit_subject *s, const struct stored_journal *j, uint32_t shard)
 {
-    struct segment_name n, end = {.since_ms = pr_erasure_number(record->since_ms, p->shard),
-                                  .end = pr_erasure_number(record->next, p->shard)};
-    for (size_t i = 0; i < j->names.n; i++)
-        if (sched_stored_is_of(j, i, p->shard, &n) && n.since_ms == end.since_ms && n.end <= end.end)
-            end.term = n.term;
-    if (end.since_ms != 0)
-        sched_replay_seek(p, &end);
+    return pr_bits_has(&s->manifest->saved, shard) &&
+           (shard == 0 || j->heads[shard].segment.since_ms / 1000 > s->manifest->taken_s);
 }
 
 static int follow(struct backup_audit *a, const struct audit_subject *s, const struct stored_journal *j,
@@ -53,8 +50,9 @@ static int follow(struct backup_audit *a, const struct audit_subject *s, const s
         if (p->gaps == NULL) {
             *p = (struct replay){.shard = i, .began_ms = began_ms, .gaps = &a->gaps[i], .only_gaps = true};
             PR_TRY(sched_replay_begin(p));
-            seek(p, j, record);
+            sched_stored_seek(j, p, pr_erasure_number(record->since_ms, i), pr_erasure_number(record->next, i));
         }
+        p->unborn = p->unborn && !began_too_late(s, j, i);
         PR_TRY(sched_stored_replay(j, p, reterr));
         ret->restorable_ms = PR_MIN(ret->restorable_ms, p->until_ms);
         ret->latest_ms = PR_MAX(ret->latest_ms, p->until_ms);

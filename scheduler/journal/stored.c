@@ -56,6 +56,16 @@ bool sched_stored_is_of(const struct stored_journal *j, size_t i, uint32_t shard
            ret->shard == shard && !ret->idle;
 }
 
+void sched_stored_seek(const struct stored_journal *j, struct replay *p, uint64_t since_ms, uint64_t next)
+{
+    struct segment_name n, end = {.since_ms = since_ms, .end = next};
+    for (size_t i = 0; i < j->names.n; i++)
+        if (sched_stored_is_of(j, i, p->shard, &n) && n.since_ms == since_ms && n.end <= next)
+            end.term = n.term;
+    if (since_ms != 0)
+        sched_replay_seek(p, &end);
+}
+
 static int apply(struct replay *p, struct storage_object *o, struct pr_buf *reterr)
 {
     struct segment s = {0};

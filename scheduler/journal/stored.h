@@ -28,6 +28,8 @@ PR_MUST_USE int sched_stored_heads(struct stored_journal *j, struct pr_buf *rete
 PR_MUST_USE int sched_stored_read(struct stored_journal *j, struct pr_buf *reterr);
 /* Is names[i] a segment with rows of that shard? */
 bool sched_stored_is_of(const struct stored_journal *j, size_t i, uint32_t shard, struct segment_name *ret);
+/* sched_replay_seek to the row `next` of the journal that began at since_ms, unless that is 0. */
+void sched_stored_seek(const struct stored_journal *j, struct replay *p, uint64_t since_ms, uint64_t next);
 /* Gives it the segments that it wants, and then the head, if that could be read. */
 PR_MUST_USE int sched_stored_replay(const struct stored_journal *j, struct replay *p, struct pr_buf *reterr);
 
