@@ -102,7 +102,7 @@ pr_layer(scheduler_reputation scheduler/reputation base sys mail conf net queue 
          scheduler_events scheduler_reputation_core)
 pr_layer(scheduler_removal scheduler/removal base customers sys mail mime conf net wire queue scheduler_core scheduler_state scheduler_member scheduler_shard
          scheduler_events scheduler_erasure scheduler_stats)
-pr_layer(scheduler_backup scheduler/backup base backup master sys conf net wire queue scheduler_state scheduler_member
+pr_layer(scheduler_backup scheduler/backup base backup customers master sys conf net wire store queue scheduler_state scheduler_member
          scheduler_shard scheduler_events scheduler_journal)
 pr_layer(scheduler_domains scheduler/domains base customers domain sys mail conf dns net sender scheduler_state scheduler_shard scheduler_events dep_uv)
 pr_layer(scheduler_bus scheduler/bus base sys conf net bus daemon wire scheduler_gate scheduler_state scheduler_shard)

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/backup/hidden.h"
 #include "common/backup/lineage.h"
 #include "common/backup/retired.h"
 #include "common/base/alloc.h"
@@ -92,7 +93,10 @@ int pr_catalog_pick(struct pr_storage *s, const char *wanted, char ret_name[BACK
         return PR_ENOTFOUND;
     }
     (void)snprintf(ret_name, BACKUP_STAMP_LEN + 1, "%s", wanted == NULL ? "" : wanted);
-    return pr_catalog_read(s, ret_name, ret, reterr);
+    const int rc = pr_catalog_read(s, ret_name, ret, reterr);
+    if (rc == PR_ENOTFOUND)
+        pr_buf_str(reterr, pr_hidden_advice(s, ""));
+    return rc;
 }
 
 int pr_catalog_check_newest(struct pr_storage *s, const char *name, struct pr_buf *reterr)
@@ -102,7 +106,8 @@ int pr_catalog_check_newest(struct pr_storage *s, const char *name, struct pr_bu
     const bool gone = pr_storage_get(s, NEWEST, &newest, &ignored) == 0 && strcmp(pr_buf_cstr(&newest), name) > 0 &&
                       pr_catalog_read(s, newest.ptr, &b, &ignored) == PR_ENOTFOUND;
     if (gone)
-        pr_buf_printf(reterr, "the newest backup, %s, has vanished from %s", newest.ptr, pr_storage_place(s));
+        pr_buf_printf(reterr, "the newest backup, %s, has vanished from %s%s", newest.ptr, pr_storage_place(s),
+                      pr_hidden_advice(s, name));
     pr_backup_fini(&b);
     pr_buf_fini(&newest);
     pr_buf_fini(&ignored);

@@ -23,7 +23,9 @@
 #define BACKUP_PROGRESS "progress "
 #define BACKUP_MANIFESTS "backups/"
 #define BACKUP_DATA "data/"
-#define BACKUP_LOST_FILE "lost-mail.jsonl" /* in the queue directory that a restore makes */
+#define BACKUP_LOST_FILE "lost-mail.jsonl"  /* in the queue directory that a restore makes */
+#define BACKUP_UNDO_FILE "not-undone.jsonl" /* beside it: the same for the last `backup undo` */
+#define BACKUP_SCRATCH "%s/backup.tmp"      /* in data_dir */
 
 enum { BACKUP_PIECE_BYTES = 4 << 20 };
 

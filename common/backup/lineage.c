@@ -64,6 +64,15 @@ void pr_lineage_add(struct lineage *l, uint64_t cluster_id, uint64_t source)
     l->owners[l->n++] = entry;
 }
 
+void pr_lineage_keep_successors(struct lineage *l, uint64_t cluster_id)
+{
+    const uint64_t origin = pr_lineage_origin(l, cluster_id);
+    const size_t first = pr_lineage_has(l, cluster_id) ? index_of(l, cluster_id) + 1 : 0;
+    for (size_t i = l->n; i-- > 0;)
+        if (i < first || l->owners[i].origin != origin)
+            remove_at(l, i);
+}
+
 bool pr_lineage_is_replaced(const struct lineage *l, uint64_t cluster_id)
 {
     const uint64_t origin = pr_lineage_origin(l, cluster_id);

@@ -26,6 +26,8 @@ bool pr_lineage_has(const struct lineage *l, uint64_t cluster_id);
 uint64_t pr_lineage_origin(const struct lineage *l, uint64_t cluster_id);
 /* Makes the cluster the latest owner. source: the cluster whose queue it has, or 0. A known one keeps its origin. */
 void pr_lineage_add(struct lineage *l, uint64_t cluster_id, uint64_t source);
+/* Keeps only the later owners that have copies of its queue. */
+void pr_lineage_keep_successors(struct lineage *l, uint64_t cluster_id);
 /* For a cluster that has lost the storage: has another copy of its queue owned it since? */
 bool pr_lineage_is_replaced(const struct lineage *l, uint64_t cluster_id);
 

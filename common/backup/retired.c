@@ -30,24 +30,6 @@ int pr_retired_add(struct pr_storage *s, const char *run, const struct storage_n
 
 /* ---- purging ---- */
 
-/* The versions of one name. */
-struct object {
-    struct storage_version *versions;
-    size_t n;
-    bool exists;
-};
-
-static struct object object_at(struct storage_versions *all, size_t at)
-{
-    const char *name = all->of[at].name;
-    while (at > 0 && strcmp(all->of[at - 1].name, name) == 0)
-        at--;
-    struct object o = {.versions = &all->of[at]};
-    for (; at + o.n < all->n && strcmp(o.versions[o.n].name, name) == 0; o.n++)
-        o.exists |= o.versions[o.n].latest && !o.versions[o.n].marker;
-    return o;
-}
-
 static int compare_name(const void *name, const void *version)
 {
     return strcmp(name, ((const struct storage_version *)version)->name);
@@ -64,7 +46,7 @@ static int purge_object(struct pr_storage *s, struct storage_versions *all, cons
     const struct storage_version *found = bsearch(name, all->of, all->n, sizeof *all->of, compare_name);
     if (found == NULL)
         return 0;
-    const struct object o = object_at(all, (size_t)(found - all->of));
+    const struct storage_history o = pr_storage_history(all, (size_t)(found - all->of));
     for (size_t i = 0; i < o.n && !o.exists; i++)
         PR_TRY(pr_storage_delete_version(s, &o.versions[i], reterr));
     return 0;
@@ -102,7 +84,7 @@ int pr_retired_purge(struct pr_storage *s, struct storage_versions *all, struct 
     return rc;
 }
 
-static int purge_overwritten(struct pr_storage *s, struct object o, uint64_t until_s, struct pr_buf *reterr)
+static int purge_overwritten(struct pr_storage *s, struct storage_history o, uint64_t until_s, struct pr_buf *reterr)
 {
     const struct storage_version *last = &o.versions[o.n - 1];
     const uint64_t deleted_s = last->marker ? last->written_s : 0;
@@ -117,7 +99,7 @@ int pr_retired_purge_overwritten(struct pr_storage *s, struct storage_versions *
 {
     int rc = 0;
     for (size_t at = 0; at < all->n;) {
-        const struct object o = object_at(all, at);
+        const struct storage_history o = pr_storage_history(all, at);
         struct pr_buf why = {0};
         /* One object's locked versions say nothing about the next object's older ones. */
         const int purged = o.exists && is_in(o.versions, folder) ? purge_overwritten(s, o, until_s, &why) : 0;

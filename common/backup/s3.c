@@ -28,7 +28,6 @@ struct s3 {
     struct bucket {
         const char *url, *list_url, *prefix /* empty, or with its slash */, *region, *credentials_file;
         struct pr_expiring *identity; /* instead of the file */
-        bool deletes_versions;
     } bucket;
     bool is_duplicate; /* it borrows the bucket */
     bool versioned;    /* an answer has shown it */
@@ -125,8 +124,7 @@ static int open_bucket(const struct pr_conf_backup *c, const _Atomic bool *stop,
                         .list_url = c->s3.path_style ? url : pr_arena_printf(&s->arena, "%s/", url),
                         .prefix = pr_arena_printf(&s->arena, "%.*s%s", PR_SLICE_ARG(prefix), prefix.len > 0 ? "/" : ""),
                         .region = region,
-                        .credentials_file = pr_arena_cstr(&s->arena, pr_slice_str(c->s3.credentials_file)),
-                        .deletes_versions = c->s3.delete_versions};
+                        .credentials_file = pr_arena_cstr(&s->arena, pr_slice_str(c->s3.credentials_file))};
     if (c->s3.credentials_file == NULL)
         s->bucket.identity = pr_expiring_new(pr_s3_identity_renew, region);
     PR_TRY(pr_libcurl_load(&s->lib, why));
@@ -364,10 +362,6 @@ static bool has_versions(const void *self) { return ((const struct s3 *)self)->v
 static int list_versions(void *self, const char *folder, struct storage_versions *out, struct pr_buf *why)
 {
     struct s3 *s = self;
-    if (!s->bucket.deletes_versions) {
-        pr_buf_str(why, "backup.s3.delete_versions is off");
-        return PR_EIO;
-    }
     const struct pr_slice under = pr_arena_format(&out->arena, "%s%s", s->bucket.prefix, folder);
     struct pr_slice page = {0};
     struct s3_version v;
@@ -381,7 +375,9 @@ static int list_versions(void *self, const char *folder, struct storage_versions
         PR_TRY(request(s, "GET", pr_arena_take_cstr(&out->arena, &url), (struct pr_slice){0}, why));
         page = pr_buf_slice(&s->answer);
         for (struct pr_slice rest = page; pr_s3_version_next(&rest, &v);) {
-            if (v.id.len == 0 || !pr_slice_starts(v.key, under) || !pr_storage_is_name(pr_slice_from(v.key, under.len)))
+            const bool wanted =
+                under.ptr[under.len - 1] == '/' ? pr_slice_starts(v.key, under) : pr_slice_eq(v.key, under);
+            if (v.id.len == 0 || !wanted || !pr_storage_is_name(pr_slice_from(v.key, strlen(s->bucket.prefix))))
                 continue;
             PR_ARRAY_GROW(out->of, out->n, out->cap, 64);
             out->of[out->n++] = (struct storage_version){

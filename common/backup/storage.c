@@ -276,10 +276,25 @@ static int in_order_of_deletion(const void *a, const void *b)
 int pr_storage_list_versions(struct pr_storage *s, const char *folder, struct storage_versions *out,
                              struct pr_buf *reterr)
 {
+    if (s->medium->list_versions == NULL) {
+        pr_buf_printf(reterr, "%s is a directory, which keeps no versions", s->place);
+        return PR_EINVAL;
+    }
     int rc = s->medium->list_versions(s->self, folder, out, &s->why);
     if (out->n > 1)
         qsort(out->of, out->n, sizeof *out->of, in_order_of_deletion);
     return conclude(s, rc, "list the versions of", folder, reterr);
+}
+
+struct storage_history pr_storage_history(struct storage_versions *all, size_t at)
+{
+    const char *name = all->of[at].name;
+    while (at > 0 && strcmp(all->of[at - 1].name, name) == 0)
+        at--;
+    struct storage_history o = {.versions = &all->of[at]};
+    for (; at + o.n < all->n && strcmp(o.versions[o.n].name, name) == 0; o.n++)
+        o.exists |= o.versions[o.n].latest && !o.versions[o.n].marker;
+    return o;
 }
 
 int pr_storage_delete_version(struct pr_storage *s, struct storage_version *v, struct pr_buf *reterr)

@@ -74,10 +74,17 @@ struct storage_versions {
     size_t n, cap;
     struct pr_arena arena;
 };
-/* Adds those in the folder. It fails unless backup.s3.delete_versions is on. */
+/* Adds those in the folder, or of that name. PR_EINVAL: it is a directory. */
 PR_MUST_USE int pr_storage_list_versions(struct pr_storage *s, const char *folder, struct storage_versions *out,
                                          struct pr_buf *reterr);
-/* This cannot be undone, so only retired.c calls it. */
+/* The versions of one name. */
+struct storage_history {
+    struct storage_version *versions;
+    size_t n;
+    bool exists;
+};
+struct storage_history pr_storage_history(struct storage_versions *all, size_t at);
+/* This cannot be undone, so only retired.c calls it for anything but a delete marker. */
 PR_MUST_USE int pr_storage_delete_version(struct pr_storage *s, struct storage_version *v, struct pr_buf *reterr);
 void pr_storage_versions_fini(struct storage_versions *l);
 

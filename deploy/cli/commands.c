@@ -501,8 +501,20 @@ const struct cli_command cli_commands[] = {
      "try to restore a backup, by default the newest, with its journal and keys",
      "It changes nothing. It needs room for one shard in $TMPDIR, and no running cluster. Exit code 1: a restore would\n"
      "fail, lack a master key, or have a gap in its journal.\n"},
-    {"backup", "lost", "", 0, 0, NULL, CLI_BACKUP, cli_cmd_backup_lost, "list the mail that the last restore has lost",
-     "Prints a line of JSON for each recipient. Run it on the scheduler that was restored.\n"},
+    {"backup", "undo", "", 0, 0, TAKES(WISHES, CLI_SINCE, CLI_TENANT, CLI_CAMPAIGN), CLI_BACKUP, cli_cmd_backup_undo,
+     "bring back mail, customers and suppressions that were deleted",
+     "It adds to the running queue what was deleted or bounced after --since, and changes nothing else. Repeating it sends\n"
+     "nothing twice. After --dry-run, `backup lost` lists the mail that cannot come back.\n"},
+    {"backup", "repair", "", 0, 0, TAKES(CLI_REASON), CLI_BACKUP, cli_cmd_backup_repair,
+     "apply the journal to a queue that was reverted to a snapshot",
+     "The running queue keeps its mail, except what the journal shows as finished. A new backup follows. Delivery stays\n"
+     "paused until `dest resume '*'`.\n"},
+    {"backup", "undelete", "", 0, 0, TAKES(CLI_SOURCE_PLACE), CLI_BACKUP, cli_cmd_backup_undelete,
+     "bring back deleted backups in a bucket with versioning",
+     "It removes delete markers, except those of Postrider's own retention. It needs s3:ListBucketVersions and\n"
+     "s3:DeleteObjectVersion, and no running cluster.\n"},
+    {"backup", "lost", "", 0, 0, NULL, CLI_BACKUP, cli_cmd_backup_lost, "list the mail that the last restore, repair or undo lacks",
+     "Prints a line of JSON for each recipient. Run it on the scheduler that did the work; after a repair, on each one.\n"},
     {"snapshot", "save", "DIR", 1, 1, TAKES(CLI_NODE, CLI_RESCUE, CLI_ROTATE, CLI_DAMAGED), CLI_BACKUP, cli_cmd_snapshot_save,
      "back up the running queue into a new directory",
      "Saves a consistent state of each shard, including all mail accepted before the command started. In a cluster each\n"
@@ -520,6 +532,7 @@ const struct cli_command cli_commands[] = {
      "If the old cluster had spread its shards, no node needs room for all: run the command with --together on every node,\n"
      "with the same backup, cluster.nodes and NAME. Never reuse a NAME, even for one node that lost its disk.\n"
      "With --until, later deliveries, suppressions, erasures and revoked credentials still count.\n"
+     "A restore lacks waiting mail that is newer than the backup: if the queue can be read, use `backup undo` or `backup repair`.\n"
      "If DIR holds several backups (`snapshot save --rotate`), the newest is used. It may also be the `queue` directory of a\n"
      "stopped scheduler, which is only read. When run as root, the files are owned by --user, by default postrider (or nobody).\n"},
     {"secrets", "status", "", 0, 0, TAKES(CLI_NO_HEADERS), CLI_BACKUP, cli_cmd_secrets_status,

@@ -7,6 +7,7 @@
 {CLI_LIST, "campaign send", "mailing list that the unsubscribe link leaves (default: all list mail)"},
 {CLI_CLASS, "campaign send", "transactional, normal or bulk (default)"},
 {CLI_UNTIL, "restore", "undo what was done after this time, like 2027-01-04T09:00:00Z, or 20m for so long ago"},
+{CLI_SINCE, "backup", "just before the accident, like 2027-01-04T09:00:00Z, or 20m for so long ago"},
 {CLI_DRY_RUN, "restore", "only say what would come back; the daemons may be running"},
 {CLI_TAKE_OVER, "restore", "take backup.to even from a cluster that still writes there"},
 {CLI_CLAIM, "backup", "take backup.to over from another cluster, or a copy of this one, that no longer uses it"},

@@ -8,7 +8,7 @@
 #include "common/backup/catalog.h"
 #include "common/sys/clock.h"
 #include "scheduler/backup/audit.h"
-#include "scheduler/backup/ownership.h"
+#include "scheduler/backup/recovery.h"
 #include "scheduler/backup/retention.h"
 #include "scheduler/backup/saved_keys.h"
 #include "scheduler/backup/schedule.h"
@@ -72,7 +72,8 @@ static void set_newest(struct backups *x, uint64_t taken_s, uint64_t bytes)
 
 static struct ownership ownership_of(struct backups *x)
 {
-    return (struct ownership){&x->follower, &x->n, x->storage, x->leads, x->newest[0] != '\0', x->newest_of};
+    return (struct ownership){
+        &x->follower, &x->n, x->storage, x->leads, x->newest[0] != '\0', .newest_of = x->newest_of};
 }
 
 static struct pr_bits present_shards(struct backups *x)
@@ -130,8 +131,9 @@ static void close_storage(struct backups *x)
     x->storage = NULL;
 }
 
-/* keys: not NULL before a backup, and gets the master keys. */
-static int refresh_storage(struct backups *x, bool claim, struct pr_buf *keys, struct pr_buf *why)
+/* request: may be NULL. keys: not NULL before a backup, and gets the master keys. */
+static int refresh_storage(struct backups *x, const struct backup_options *request, struct pr_buf *keys,
+                           struct pr_buf *why)
 {
     close_storage(x);
     pr_config_unref(x->opened_with);
@@ -139,9 +141,10 @@ static int refresh_storage(struct backups *x, bool claim, struct pr_buf *keys, s
     int rc = pr_storage_open(&x->opened_with->backup, &x->follower.stopping, &x->storage, why);
     if (rc == 0)
         rc = read_newest(x, keys == NULL, why);
-    const struct ownership ownership = ownership_of(x);
+    struct ownership ownership = ownership_of(x);
+    ownership.repairs = request != NULL && request->repair;
     if (rc == 0)
-        rc = sched_ownership_take(&ownership, claim, why);
+        rc = sched_ownership_take(&ownership, ownership.repairs || (request != NULL && request->claim), why);
     if (rc == 0)
         rc = x->follower.stopping ? PR_ECLOSED
                                   : sched_saved_keys_store(&x->keys, x->n.node.keyring, x->storage, keys, why);
@@ -168,7 +171,8 @@ static int prune(struct backups *x, struct pr_buf *why)
     if (r.spared[0] != '\0' && !x->follower.stopping)
         pr_warn(x->n.node.log, "backup_of_other_cluster_kept", PR_S("name", r.spared));
     /* Object Lock refuses this for as long as it was set up to, so the backup has not failed. */
-    if (sched_retention_purge(&r, &refusal) != 0 && !x->follower.stopping)
+    if (sched_retention_purge(&r, x->follower.config->backup.s3.delete_versions, &refusal) != 0 &&
+        !x->follower.stopping)
         pr_warn(x->n.node.log, "backup_versions_kept", PR_S("error", pr_buf_cstr(&refusal)));
     pr_buf_fini(&refusal);
     return 0;
@@ -207,7 +211,7 @@ static void end_run(struct backups *x, const char *error)
 static void finish(struct backups *x, int rc, struct pr_buf *why)
 {
     struct pr_buf later = {0};
-    int tidied = refresh_storage(x, false, NULL, &later);
+    int tidied = refresh_storage(x, NULL, NULL, &later);
     if (tidied == 0 && rc != 0)
         tidied = pr_catalog_discard(x->storage, x->run.name, &later);
     else if (tidied == 0 && x->leads)
@@ -257,6 +261,30 @@ static int write_record(struct backups *x, struct pr_slice keys, struct pr_buf *
     return rc;
 }
 
+static bool is_recovery(const struct backup_options *o) { return o->repair || o->undo.since_ms != 0; }
+
+/* False: the request is answered, and no backup follows. After an undo, one could push out what a repeat needs. */
+static bool recover(struct backups *x, uint64_t request, const struct backup_options *options)
+{
+    struct pr_buf why = {0}, report = {0};
+    await_journal(x);
+    int rc = refresh_storage(x, options, NULL, &why);
+    const struct ownership o = ownership_of(x);
+    if (rc == 0)
+        rc = options->repair ? sched_backup_repair(&o, present_shards(x), &why)
+                             : sched_backup_undo(&o, present_shards(x), &options->undo, &report, &why);
+    if (rc != 0 && why.len == 0)
+        pr_buf_printf(&why, "%s: run the command again", pr_strerror(rc));
+    x->run = (struct backup_result){.request = request};
+    (void)snprintf(x->run.error, sizeof x->run.error, "%s", rc == 0 ? "" : pr_buf_cstr(&why));
+    (void)snprintf(x->run.report, sizeof x->run.report, "%s", pr_buf_cstr(&report));
+    pr_buf_fini(&why);
+    pr_buf_fini(&report);
+    const bool goes_on = rc == 0 && options->repair;
+    publish(x, !goes_on);
+    return goes_on;
+}
+
 static void begin(struct backups *x, uint64_t request, struct backup_options options)
 {
     const struct pr_config *c = x->follower.config;
@@ -266,7 +294,7 @@ static void begin(struct backups *x, uint64_t request, struct backup_options opt
     (void)pr_buf_reserve(&keys, MASTER_TEXT_MAX);
     if (options.claim) /* a fence that is due must be there to be lifted */
         await_journal(x);
-    int rc = refresh_storage(x, options.claim, &keys, &why);
+    int rc = refresh_storage(x, &options, &keys, &why);
     if (rc == 0)
         rc = write_record(x, pr_buf_slice(&keys), &why);
     pr_buf_wipe(&keys);
@@ -368,7 +396,7 @@ static uint64_t work(void *data, uint64_t pause_ms)
     if (on_duty != x->on_duty)
         change_duty(x, on_duty);
     if (on_duty && must_refresh(x))
-        (void)refresh_storage(x, false, NULL, &ignored);
+        (void)refresh_storage(x, NULL, NULL, &ignored);
     pr_buf_fini(&ignored);
     if (x->follower.stopping)
         return 0;
@@ -377,6 +405,8 @@ static uint64_t work(void *data, uint64_t pause_ms)
         return 0;
     }
     uint64_t request = take_request(x, &options);
+    if (is_recovery(&options) && !recover(x, request, &options))
+        return 0;
     if (request != 0 || take_due(x))
         begin(x, request, options);
     return x->upload.pid != 0 ? 0 : pause_ms;
@@ -396,8 +426,12 @@ static void end_thread(void *data)
 uint64_t sched_backups_request(struct backups *x, struct backup_options options)
 {
     pthread_mutex_lock(&x->lock);
-    uint64_t request = ++x->state.requests;
-    x->options = (struct backup_options){x->options.rescue || options.rescue, x->options.claim || options.claim};
+    const bool conflicts = x->state.requests > x->taken && (is_recovery(&options) || is_recovery(&x->options));
+    const uint64_t request = conflicts ? 0 : ++x->state.requests;
+    options.rescue |= x->options.rescue;
+    options.claim |= x->options.claim;
+    if (!conflicts)
+        x->options = options;
     pthread_mutex_unlock(&x->lock);
     sched_follower_wake(&x->follower);
     return request;

@@ -24,11 +24,20 @@ void sched_backups_tend(struct backups *_Atomic *x, const struct backup_node *n,
 /* Does not wait for storage that hangs. NULL is a no-op. */
 void sched_backups_stop(struct backups *x);
 
-struct backup_options {
-    bool rescue; /* on this node, even if no shard has a leader */
-    bool claim;  /* the storage becomes this cluster's */
+enum { UNDO_NAME_MAX = 255, UNDO_REPORT_MAX = 4096 };
+struct undo_options {
+    uint64_t since_ms; /* 0: it is not an undo */
+    bool dry_run;
+    char tenant[UNDO_NAME_MAX + 1], campaign[UNDO_NAME_MAX + 1]; /* empty: all */
 };
-/* Any thread. A backup begins after the one that may be running. Returns the number of the request. */
+struct backup_options {
+    bool rescue;              /* on this node, even if no shard has a leader */
+    bool claim;               /* the storage becomes this cluster's */
+    bool repair;              /* a claim by which a reverted queue applies the stored journal */
+    struct undo_options undo; /* instead of a backup */
+};
+/* Any thread. A backup begins after the one that may be running. Returns the number of the request, or 0
+ * if another one waits with which it cannot be combined. */
 uint64_t sched_backups_request(struct backups *x, struct backup_options options);
 
 struct backup_state {
@@ -41,6 +50,7 @@ struct backup_state {
         uint64_t request, bytes; /* it answers all requests up to this one */
         char name[BACKUP_STAMP_LEN + 1];
         char error[PR_PROBLEM_TEXT_MAX]; /* empty: it is complete */
+        char report[UNDO_REPORT_MAX];    /* of an undo */
     } last_requested;
 };
 /* Any thread. */

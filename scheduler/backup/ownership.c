@@ -34,7 +34,7 @@ static int update_fence(const struct ownership *o, bool claim, struct pr_buf *wh
     if (!sched_follower_enter(o->follower))
         return PR_ECLOSED;
     if ((!known || claim) && o->leads && sched_replicas_has(o->n->node.shards, 0)) {
-        row.fence = (struct wire_fence){row.fence.scope, STANDING_GOOD, claim ? pr_clock_now().wall.ms : 0, 0};
+        row.fence = (struct wire_fence){row.fence.scope, STANDING_GOOD, claim ? pr_clock_now().wall.ms : 0, o->repairs};
         rc = sched_write_row(o->n->node.writes, 0, &row, COMMIT_MS);
     }
     sched_follower_leave(o->follower);
@@ -85,6 +85,10 @@ static int claim_storage(const struct ownership *o, bool fenced, struct pr_buf *
     pr_buf_clear(why);
     /* A clone that has not been noticed yet has nothing to claim, and must not overrule the original. */
     const bool overrules = fenced || owner != o->n->cluster_id;
+    if (o->repairs && owner != o->n->cluster_id) {
+        pr_buf_str(why, "the storage belongs to another cluster, so this one was not reverted: see postrider status");
+        return PR_ECONFLICT;
+    }
     if (overrules && o->follower->config->backup.fencing)
         PR_TRY(check_unused(o, owner, why));
     PR_TRY(pr_catalog_set_owner(o->storage, o->n->cluster_id, find_source(o, owner), why));
@@ -136,4 +140,10 @@ int sched_ownership_renew(const struct ownership *o, struct pr_buf *reterr)
     if (!pr_lineage_has(&lineage, o->n->cluster_id))
         pr_lineage_add(&lineage, o->n->cluster_id, o->n->cluster_id);
     return pr_lineage_write(o->storage, &lineage, reterr);
+}
+
+uint64_t sched_ownership_repaired_ms(const struct ownership *o)
+{
+    struct pr_row row;
+    return read_fence(o, o->n->cluster_id, &row) && row.fence.repairs ? row.fence.claimed_ms : 0;
 }

@@ -175,10 +175,14 @@ static int purge(const struct retention *r, struct storage_versions *all, struct
     return rc != 0 ? rc : heads;
 }
 
-int sched_retention_purge(const struct retention *r, struct pr_buf *reterr)
+int sched_retention_purge(const struct retention *r, bool allowed, struct pr_buf *reterr)
 {
     struct storage_versions all = {0};
-    int rc = pr_storage_has_versions(r->storage) ? purge(r, &all, reterr) : 0;
+    if (!pr_storage_has_versions(r->storage))
+        return 0;
+    if (!allowed)
+        pr_buf_str(reterr, "backup.s3.delete_versions is off");
+    int rc = allowed ? purge(r, &all, reterr) : PR_EDENIED;
     pr_storage_versions_fini(&all);
     return rc;
 }

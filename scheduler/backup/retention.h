@@ -21,6 +21,6 @@ struct retention {
 };
 PR_MUST_USE int sched_retention_apply(struct retention *r, struct pr_buf *reterr);
 /* Afterwards: deletes what a bucket with versioning has kept of that, and of earlier runs. */
-PR_MUST_USE int sched_retention_purge(const struct retention *r, struct pr_buf *reterr);
+PR_MUST_USE int sched_retention_purge(const struct retention *r, bool allowed, struct pr_buf *reterr);
 
 #endif

@@ -15,14 +15,13 @@
 #include "common/sys/file.h"
 #include "common/sys/spawn.h"
 
-#define SCRATCH "%s/backup.tmp"
 #define PROGRAM "postrider"
 
 enum { READ_BYTES = 4096, SAID_MAX = 350, SILENT_MS = 3600 * 1000 /* checking a large shard gives no news */ };
 
 void sched_upload_clean(const char *data_dir)
 {
-    char *scratch = pr_strdup_printf(SCRATCH, data_dir);
+    char *scratch = pr_strdup_printf(BACKUP_SCRATCH, data_dir);
     (void)pr_file_remove_tree(scratch);
     pr_free(scratch);
 }
@@ -44,7 +43,7 @@ int sched_upload_start(struct backup_upload *u, const struct upload_options *w, 
 {
     struct pr_buf path = {0};
     *u = (struct backup_upload){
-        .scratch = pr_strdup_printf(SCRATCH, w->config->data_dir), .log = w->log, .heard = pr_clock_now().mono};
+        .scratch = pr_strdup_printf(BACKUP_SCRATCH, w->config->data_dir), .log = w->log, .heard = pr_clock_now().mono};
     sched_upload_clean(w->config->data_dir);
     int err = pr_program_dir(&path) ? 0 : errno;
     pr_buf_str(&path, "/" PROGRAM);

@@ -4,9 +4,12 @@
 #include "common/base/endian.h"
 #include "common/base/json.h"
 #include "common/mail/sender_data.h"
+#include "common/sys/file.h"
 #include "common/wire/messages.h"
 #include "common/wire/texts.h"
 #include "scheduler/events/event_json.h"
+
+enum { WRITE_BYTES = 1 << 20 };
 
 struct lost_group {
     struct pr_list link;
@@ -75,14 +78,15 @@ void sched_lost_finished(struct lost_mail *l, const struct journal_record *r)
         forget(l, g);
 }
 
-struct pr_slice sched_lost_group(const struct lost_mail *l, const struct journal_record *r)
+struct journal_record sched_lost_group(const struct lost_mail *l, const struct journal_record *r)
 {
     const struct lost_group *g = pr_map_get_str(&l->by_place, key_of(r->msg_id, r->group, &(struct place){0}));
-    return g == NULL ? PR_SLICE_LIT("") : g->encoded;
+    return g == NULL ? (struct journal_record){0}
+                     : (struct journal_record){.envelope = g->envelope, .bytes = g->encoded};
 }
 
-static void write_line(uint32_t shard, uint64_t msg_id, const struct mail_envelope *v, struct pr_slice recipient,
-                       struct pr_buf *out)
+void sched_lost_line(uint32_t shard, uint64_t msg_id, const struct mail_envelope *v, struct pr_slice recipient,
+                     struct pr_buf *out)
 {
     char id[WIRE_QUEUE_ID_LEN + 1];
     pr_wire_queue_id_format(shard, msg_id, id);
@@ -97,9 +101,23 @@ static void write_line(uint32_t shard, uint64_t msg_id, const struct mail_envelo
     pr_json(out, J_CLOSE_OBJECT, J_END_LINE);
 }
 
-static bool is_erased(struct match *erased, const struct mail_rcpt *to)
+bool sched_lost_is_erased(struct match *erased, const struct mail_rcpt *to)
 {
     return sched_match_is(erased, to->address) || sched_match_mentions(erased, to->orcpt);
+}
+
+bool sched_lost_envelope(struct match *erased, uint64_t msg_id, struct pr_slice envelope, struct pr_arena *arena,
+                         struct mail_envelope *ret)
+{
+    (void)sched_match_begin(
+        erased, (struct match_record){.tenant = sched_envelope_tenant(envelope), .at_ms = msg_id >> CMD_ID_TIME_SHIFT});
+    if (sched_match_is_deleted(erased) ||
+        (pr_wire_envelope_decode(envelope, arena, ret) == 0 && sched_match_is(erased, ret->sender)))
+        return false;
+    pr_wire_envelope_texts(envelope, sched_match_mask_field, erased);
+    if (pr_wire_envelope_decode(envelope, arena, ret) != 0)
+        *ret = (struct mail_envelope){0};
+    return true;
 }
 
 /* What cannot be decoded is listed without names. */
@@ -110,21 +128,15 @@ static uint64_t write_group(struct lost_group *g, uint32_t shard, struct match *
     struct mail_envelope envelope;
     struct mail_group names;
     uint64_t n = 0;
-    (void)sched_match_begin(erased, (struct match_record){.tenant = sched_envelope_tenant(g->envelope),
-                                                          .at_ms = g->msg_id >> CMD_ID_TIME_SHIFT});
-    if (sched_match_is_deleted(erased) ||
-        (pr_wire_envelope_decode(g->envelope, arena, &envelope) == 0 && sched_match_is(erased, envelope.sender)))
+    if (!sched_lost_envelope(erased, g->msg_id, g->envelope, arena, &envelope))
         return 0;
-    pr_wire_envelope_texts(g->envelope, sched_match_mask_field, erased);
-    if (pr_wire_envelope_decode(g->envelope, arena, &envelope) != 0)
-        envelope = (struct mail_envelope){0};
     if (pr_wire_group_decode(g->encoded, arena, &names) != 0)
         names = (struct mail_group){0};
     for (size_t i = 0; i < g->n; i++) {
         const struct mail_rcpt *to = i < names.n_rcpts ? &names.rcpts[i] : &unknown;
-        if (g->ended[i] != 0 || is_erased(erased, to))
+        if (g->ended[i] != 0 || sched_lost_is_erased(erased, to))
             continue;
-        write_line(shard, g->msg_id, &envelope, to->address, out);
+        sched_lost_line(shard, g->msg_id, &envelope, to->address, out);
         n++;
     }
     return n;
@@ -140,4 +152,33 @@ bool sched_lost_next(struct lost_mail *l, uint32_t shard, struct match *erased, 
     pr_arena_fini(&arena);
     forget(l, g);
     return true;
+}
+
+int sched_lost_write(struct lost_mail *l, uint32_t shard, struct match *erased, int fd, uint64_t *count)
+{
+    struct pr_buf lines = {0};
+    int err = 0;
+    for (bool more = true; more && err == 0;) {
+        more = sched_lost_next(l, shard, erased, &lines, count);
+        if (more && lines.len < WRITE_BYTES)
+            continue;
+        err = pr_file_write(fd, pr_buf_slice(&lines));
+        pr_buf_clear(&lines);
+    }
+    pr_buf_fini(&lines);
+    return err;
+}
+
+static bool add_order(void *erased, const struct pr_row *row)
+{
+    if (!row->malformed && (row->erasure.flags & ERASURE_DRY_RUN) == 0)
+        (void)sched_match_add(erased, row, 0);
+    return true;
+}
+
+int sched_lost_read_erasures(struct stage *zero, struct match *out)
+{
+    struct pr_row key = {.kind = ROW_HASH_KEY};
+    out->key = pr_row_read(zero, &key, &out->arena) == 0 ? key.bytes : PR_SLICE_LIT("");
+    return pr_rows_each(zero, ROW_ERASURE, "", add_order, out);
 }

@@ -80,10 +80,10 @@ static int apply_recipients(struct replay *r, const struct journal_record *x, ui
     int rc = r->fsm == NULL ? PR_ENOTFOUND : find_group(r, x);
     if (rc != PR_ENOTFOUND)
         return rc == 0 && x->type == JOURNAL_FINISHED ? finish(r, x, time_ms) : rc;
-    if (x->type == JOURNAL_ACCEPTED)
-        sched_lost_accepted(&r->lost, x);
-    else
+    if (x->type == JOURNAL_FINISHED)
         sched_lost_finished(&r->lost, x);
+    else if (r->fsm != NULL || x->msg_id > r->last_id)
+        sched_lost_accepted(&r->lost, x);
     return 0;
 }
 
@@ -99,7 +99,7 @@ static int finish_requeued(struct replay *r, struct journal_record x, uint64_t t
     struct pr_arena arena = {0};
     struct pr_qread_group g;
     struct mail_group to;
-    const struct pr_slice address = address_in(sched_lost_group(&r->requeued, &x), x.index, &arena);
+    const struct pr_slice address = address_in(sched_lost_group(&r->requeued, &x).bytes, x.index, &arena);
     int rc = 0;
     while (x.group-- > 0) {
         if (pr_qread_group(pr_fsm_stage(r->fsm), x.msg_id, x.group, &arena, &g) != 0 ||
@@ -116,7 +116,7 @@ static int undo(struct replay *r, const struct journal_record *x, uint64_t time_
 {
     if (x->type == JOURNAL_COMMAND) {
         if (r->fsm != NULL)
-            PR_TRY(sched_undo_filter(pr_fsm_stage(r->fsm), x->bytes, &r->undeleted, &r->batch));
+            PR_TRY(sched_undo_filter(pr_fsm_stage(r->fsm), x->bytes, r->keeps_additions, &r->undeleted, &r->batch));
         r->changes += r->batch.count;
         r->undone += r->batch.count == 0;
         return apply_batch(r, time_ms);
@@ -126,8 +126,8 @@ static int undo(struct replay *r, const struct journal_record *x, uint64_t time_
     else if (x->type == JOURNAL_ACCEPTED && r->fsm != NULL && x->msg_id <= r->last_id)
         sched_lost_accepted(&r->requeued, x);
     else
-        return sched_lost_group(&r->requeued, x).len > 0 ? finish_requeued(r, *x, time_ms)
-                                                         : apply_recipients(r, x, time_ms);
+        return sched_lost_group(&r->requeued, x).bytes.len > 0 ? finish_requeued(r, *x, time_ms)
+                                                               : apply_recipients(r, x, time_ms);
     return 0;
 }
 
@@ -140,6 +140,8 @@ static int apply_row(struct replay *r, struct journal_row row)
         PR_TRY(pr_journal_record_next(&row.records, &x));
         if (x.type == JOURNAL_ACCEPTED)
             envelope = x.envelope = x.envelope.len > 0 ? x.envelope : envelope;
+        if (r->observe != NULL)
+            PR_TRY(r->observe(r, &x, row.time_ms));
         if (x.type == JOURNAL_LOSS) {
             r->loss = x.loss;
             go_on(r, row.time_ms);
@@ -176,13 +178,13 @@ bool sched_replay_wants(const struct replay *r, const struct segment_name *name)
 static void start_anew(struct replay *r, const struct segment *s)
 {
     bool from_birth = r->unborn && s->fresh;
-    if (!from_birth) {
+    if (!from_birth && !r->restored) {
         open_gap(r, GAP_OFF);
         close_gap(r, s->since_ms);
     }
     r->until_ms = PR_MAX(r->until_ms, s->since_ms);
     r->on = true;
-    r->unborn = false;
+    r->unborn = r->restored = false;
     r->loss = JOURNAL_LOSES_NOTHING;
     r->since_ms = s->since_ms;
     r->term = 0;
@@ -217,7 +219,8 @@ int sched_replay_segment(struct replay *r, const struct segment *s)
             continue;
         r->term = row.term;
         r->next = number + 1;
-        PR_TRY(apply_row(r, row));
+        if (r->skips == NULL || !r->skips(r, number, &row))
+            PR_TRY(apply_row(r, row));
     }
     if (number == r->next && s->until_ms > r->until_ms)
         go_on(r, s->until_ms);
@@ -274,6 +277,13 @@ void sched_replay_seek(struct replay *r, const struct segment_name *end)
     r->since_ms = end->since_ms;
     r->term = end->term;
     r->next = end->end;
+}
+
+void sched_replay_successor(struct replay *r)
+{
+    r->restored = true;
+    sched_lost_fini(&r->requeued); /* it uses their group numbers again */
+    sched_lost_init(&r->requeued);
 }
 
 void sched_replay_end(struct replay *r)

@@ -28,6 +28,10 @@ struct replay {
     struct journal_gaps *gaps; /* grows */
     uint64_t undo_ms;          /* not 0: of what came later, only deliveries and what undo.h keeps are applied */
     bool only_gaps;            /* without fsm: it does not list the lost mail either */
+    bool keeps_additions;      /* with undo_ms: as in undo.h */
+    /* These may be NULL. The first leaves rows out. The second sees each record before it is applied. */
+    bool (*skips)(struct replay *r, uint64_t number, const struct journal_row *row);
+    int (*observe)(struct replay *r, const struct journal_record *x, uint64_t time_ms);
 
     /* Results. */
     uint64_t until_ms; /* what happened later is not known */
@@ -39,7 +43,8 @@ struct replay {
 
     /* For replay.c. */
     bool on, in_gap;
-    bool unborn; /* the shard is not in the backup, and no segment has come yet */
+    bool restored; /* the next journal is that of a cluster that was restored from this one */
+    bool unborn;   /* the shard is not in the backup, and no segment has come yet */
     enum journal_loss loss;
     uint64_t since_ms, term, next;
     uint64_t last_id; /* of the backup */
@@ -52,6 +57,8 @@ struct replay {
 PR_MUST_USE int sched_replay_begin(struct replay *r);
 /* After begin, without fsm: the backup has the rows before that one. */
 void sched_replay_seek(struct replay *r, const struct segment_name *end);
+/* The segments that follow are those of a cluster that was restored from this one. */
+void sched_replay_successor(struct replay *r);
 /* False: it has nothing new, so it need not be read. */
 bool sched_replay_wants(const struct replay *r, const struct segment_name *name);
 PR_MUST_USE int sched_replay_segment(struct replay *r, const struct segment *s);

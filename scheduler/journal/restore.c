@@ -2,8 +2,9 @@
 
 #include <inttypes.h>
 
+#include "common/backup/hidden.h"
+#include "common/backup/lineage.h"
 #include "common/base/alloc.h"
-#include "common/sys/file.h"
 #include "common/wire/cluster.h"
 #include "scheduler/events/event_json.h"
 #include "scheduler/journal/stored.h"
@@ -11,11 +12,12 @@
 #include "scheduler/storage/queue/erasure_rows.h"
 #include "scheduler/storage/store/kv_rocks.h"
 
-enum { WRITE_BYTES = 1 << 20, SHOWN_GAPS = 20, EARLY_MS = 60000 };
+enum { SHOWN_GAPS = 20, EARLY_MS = 60000 };
 
 struct journal_restore {
     struct journal_source source;
     struct stored_journal stored;
+    struct lineage successors; /* with undo_ms: the clusters that have continued the queue, oldest first */
     struct match erased;
     struct journal_gaps gaps;
     uint64_t until_ms[WIRE_SHARDS_MAX]; /* 0: the shard is not reported */
@@ -34,10 +36,13 @@ int sched_journal_restore_open(const struct journal_source *source, struct journ
     r->stored.cluster_id = source->cluster_id;
     r->stored.n_shards = source->n_shards;
     int rc = sched_stored_read(&r->stored, reterr);
+    if (rc == 0 && source->undo_ms != 0)
+        rc = pr_lineage_read(source->storage, &r->successors, reterr);
+    pr_lineage_keep_successors(&r->successors, source->cluster_id);
     for (size_t i = 0; rc == 0 && i < r->stored.names.n; i++) {
         if (!sched_segment_name_parse(r->stored.names.names[i], &n) || n.written_ms < source->began_ms)
             continue;
-        if (n.cluster_id == source->cluster_id) {
+        if (n.cluster_id == source->cluster_id || pr_lineage_has(&r->successors, n.cluster_id)) {
             r->n_shards = PR_MAX(r->n_shards, (uint32_t)n.shard + 1);
         } else if (n.written_ms > r->other_ms) {
             r->other_id = n.cluster_id;
@@ -62,6 +67,18 @@ void sched_journal_restore_free(struct journal_restore *r)
 
 /* ---- one shard ---- */
 
+/* An earlier restore may have brought the same mail back, and delivered it. */
+static int replay_successors(const struct journal_restore *r, struct replay *p, struct pr_buf *reterr)
+{
+    for (size_t i = 0; i < r->successors.n; i++) {
+        struct stored_journal j = {r->source.storage, r->successors.owners[i].cluster_id, .names = r->stored.names};
+        PR_TRY(sched_stored_head(j.storage, j.cluster_id, p->shard, &j.heads[p->shard], reterr));
+        sched_replay_successor(p);
+        PR_TRY(sched_stored_replay(&j, p, reterr));
+    }
+    return 0;
+}
+
 static int replay_all(struct journal_restore *r, struct replay *p, struct pr_buf *reterr)
 {
     const int head = r->stored.heads[p->shard].rc;
@@ -76,41 +93,24 @@ static int replay_all(struct journal_restore *r, struct replay *p, struct pr_buf
     else if (head != 0 && pr_erasure_number(r->source.journalled, p->shard) != 0)
         sched_replay_missing(p);
     sched_replay_end(p);
+    if (rc == 0)
+        rc = replay_successors(r, p, reterr);
     if (rc == 0 && p->fsm != NULL && (rc = pr_fsm_spill(p->fsm)) != 0)
         pr_buf_str(reterr, pr_fsm_error(p->fsm));
     return rc;
 }
 
-static bool add_order(void *erased, const struct pr_row *row)
-{
-    if (!row->malformed && (row->erasure.flags & ERASURE_DRY_RUN) == 0)
-        (void)sched_match_add(erased, row, 0);
-    return true;
-}
-
-/* The journal has no progress of erasures, so all that were ordered since the backup are open. */
 int sched_journal_read_erasures(struct journal_restore *r, struct stage *zero, struct pr_buf *reterr)
 {
-    struct pr_row key = {.kind = ROW_HASH_KEY};
-    int rc = pr_rows_each(zero, ROW_ERASURE, "", add_order, &r->erased);
+    int rc = sched_lost_read_erasures(zero, &r->erased);
     if (rc != 0)
         pr_buf_printf(reterr, "the erasures cannot be read: %s", pr_strerror(rc));
-    r->erased.key = pr_row_read(zero, &key, &r->erased.arena) == 0 ? key.bytes : PR_SLICE_LIT("");
     return rc;
 }
 
 static int list_lost(struct journal_restore *r, struct replay *p, struct pr_buf *reterr)
 {
-    struct pr_buf lines = {0};
-    int err = 0;
-    for (bool more = true; more && err == 0;) {
-        more = sched_lost_next(&p->lost, p->shard, &r->erased, &lines, &r->lost);
-        if (more && lines.len < WRITE_BYTES)
-            continue;
-        err = pr_file_write(r->source.lost_fd, pr_buf_slice(&lines));
-        pr_buf_clear(&lines);
-    }
-    pr_buf_fini(&lines);
+    const int err = sched_lost_write(&p->lost, p->shard, &r->erased, r->source.lost_fd, &r->lost);
     if (err != 0)
         pr_buf_printf(reterr, "the list of lost mail cannot be written: %s", strerror(err));
     return err == 0 ? 0 : PR_EIO;
@@ -236,6 +236,8 @@ bool sched_journal_restore_report(const struct journal_restore *r, struct pr_buf
         say_gap(&r->gaps.of[i], out);
     if (r->gaps.n > SHOWN_GAPS)
         pr_buf_printf(out, "journal: and %zu more gaps\n", r->gaps.n - SHOWN_GAPS);
+    if (r->gaps.n > 0 && pr_storage_has_versions(r->source.storage))
+        pr_buf_str(out, "journal: a part is missing. " HIDDEN_ADVICE "\n");
     if (r->other_ms != 0) {
         pr_buf_printf(out, "journal: another cluster, %016" PRIx64 ", wrote a journal here until ", r->other_id);
         sched_event_time(r->other_ms, out);

@@ -8,8 +8,9 @@
 #include "common/base/map.h"
 #include "scheduler/storage/queue/rows.h"
 
-/* Adds that part of a recorded entry to `out`. `tenants` collects those whose deletion is undone. */
-PR_MUST_USE int sched_undo_filter(struct stage *state, struct pr_slice entry, struct pr_map *tenants,
-                                  struct cmd_batch *out);
+/* Adds that part of a recorded entry to `out`. `tenants` collects those whose deletion is undone.
+ * With keeps_additions, all new and changed customers are kept too. */
+PR_MUST_USE int sched_undo_filter(struct stage *state, struct pr_slice entry, bool keeps_additions,
+                                  struct pr_map *tenants, struct cmd_batch *out);
 
 #endif

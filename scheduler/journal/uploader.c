@@ -11,7 +11,7 @@
 #include "common/net/problems.h"
 #include "common/sys/clock.h"
 #include "scheduler/events/follower.h"
-#include "scheduler/journal/stored.h"
+#include "scheduler/journal/repair.h"
 #include "scheduler/journal/timeline.h"
 #include "scheduler/member/level.h"
 #include "scheduler/shard/writes.h"
@@ -166,6 +166,9 @@ static bool compare(struct uploader *u, struct round *r, uint32_t shard, const s
         r->fence.fence.cause = standing;
         return standing == STANDING_GOOD;
     }
+    const struct reverted_shard reverted = {&u->follower, &u->node, u->storage, u->cluster_id, shard, t.journal};
+    if (standing != STANDING_GOOD && r->fence.fence.repairs && sched_journal_repair(&reverted, &r->error) != 0)
+        return false;
     w->epoch = epoch;
     return (standing == STANDING_GOOD || restart_journal(u, shard, &t, standing)) &&
            commit(u, shard, pr_row_command(&(struct pr_row){ROW_EPOCH, .mark = {epoch}}, &r->arena));
@@ -399,9 +402,9 @@ static bool report_fence(struct uploader *u, const struct pr_conf_backup *c)
         pr_problem(
             u->node.log, PR_PROBLEM_NODE_FENCED, SUBJECT, PROBLEM_MS,
             "The backups' storage %s. Delivery and backups were paused, so that no mail is sent twice. If another copy "
-            "of this queue runs, stop this one. If none does, restore, or go on with this queue: "
-            "run `postrider backup now --claim` and `postrider dest resume '*'`.",
-            sched_standing_text(row.fence.cause));
+            "of this queue runs, retire this one, which may have new mail. If none does, run `postrider backup %s` and "
+            "`postrider dest resume '*'`.",
+            sched_standing_text(row.fence.cause), row.fence.cause == STANDING_REPLACED ? "now --claim" : "repair");
     return true;
 }
 

@@ -32,7 +32,7 @@
 #include "scheduler/api/context.h"
 #include "scheduler/node/joining.h"
 #include "scheduler/node/restore_machine.h"
-#include "scheduler/node/restore_secrets.h"
+#include "scheduler/backup/restore_secrets.h"
 #include "scheduler/node/restore_source.h"
 
 enum { EXIT_FAILED = 1, EXIT_USAGE = 2, EXIT_REFUSED = 4, RESERVE_BYTES = 64 << 20 };
@@ -304,7 +304,8 @@ static int check_room(const char *dir, uint64_t bytes)
 static int check_empty(const char *queue)
 {
     bool empty = pr_file_dir_empty(queue, false) != ENOTEMPTY;
-    return empty ? 0 : restore_fail(EXIT_REFUSED, queue, "there is a queue already: move it away, or choose another data_dir");
+    return empty ? 0 : restore_fail(EXIT_REFUSED, queue, "there is a queue already: move it away, or choose another data_dir. "
+                                                         "To keep its mail, start it and use `postrider backup repair` or `backup undo`");
 }
 
 /* Shard 0 is there already, because it has the record. */

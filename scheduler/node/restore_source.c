@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/backup/hidden.h"
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
 #include "common/sys/file.h"
@@ -188,13 +189,24 @@ int sched_restore_source_replica(const struct restore_source *s, uint32_t shard,
 
 /* ---- a storage ---- */
 
+static int find_backup(struct restore_source *s, char ret[BACKUP_STAMP_LEN + 1], struct pr_buf *reterr)
+{
+    const int rc = pr_catalog_find(s->storage, s->until_ms == 0 ? UINT64_MAX : s->until_ms / 1000, ret, reterr);
+    if (rc == PR_ENOTFOUND)
+        pr_buf_str(reterr, pr_hidden_advice(s->storage, ""));
+    const char *advice = rc == 0 && s->until_ms == 0 ? pr_hidden_advice(s->storage, ret) : "";
+    if (advice[0] != '\0')
+        (void)fprintf(stderr, "postrider: warning: %s is not the last backup that was made%s\n", ret, advice);
+    return rc;
+}
+
 static int survey_storage(struct restore_source *s, const struct pr_config *c, struct pr_buf *reterr)
 {
     const struct backup *b = &s->manifest;
     char found[BACKUP_STAMP_LEN + 1];
     PR_TRY(pr_storage_open_at(&c->backup, s->place, &s->storage, reterr));
     if (s->wanted == NULL)
-        PR_TRY(pr_catalog_find(s->storage, s->until_ms == 0 ? UINT64_MAX : s->until_ms / 1000, found, reterr));
+        PR_TRY(find_backup(s, found, reterr));
     PR_TRY(pr_catalog_pick(s->storage, s->wanted == NULL ? found : s->wanted, s->name, &s->manifest, reterr));
     int rc = sched_stored_backup(s->storage, s->name, &s->arena, &s->record, reterr);
     s->lacks_record = pr_storage_lacks(rc);
@@ -219,6 +231,8 @@ static int download(struct restore_source *s, uint32_t shard, const char *to, st
     int rc = pr_catalog_fetch(s->storage, s->name, &s->manifest, shard, to, reterr);
     if (rc == PR_ECORRUPT || rc == PR_ENOTFOUND)
         pr_buf_str(reterr, ". Choose an older one of `postrider backup list` with --backup");
+    if (rc == PR_ENOTFOUND && pr_storage_has_versions(s->storage))
+        pr_buf_str(reterr, ". " HIDDEN_ADVICE);
     if (rc == 0 && s->damaged == NULL && pr_kv_rocks_verify(to, NULL, &why) != 0) {
         pr_buf_printf(reterr, "shard %u is damaged: %s. Choose an older backup with --backup, or --allow-damage", shard,
                       pr_buf_cstr(&why));

@@ -7,6 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "scheduler/shard/admin/shard_erase.h"
+#include "scheduler/shard/admin/shard_restore.h"
 #include "scheduler/shard/customers_node.h"
 #include "scheduler/shard/limits/quota_rows.h"
 #include "scheduler/shard/limits/shard_copies.h"
@@ -28,6 +29,7 @@ struct taken {
 
 struct sender {
     uint64_t boot_id, oldest;
+    uint64_t body_id; /* of its latest upload; UINT64_MAX: it has none in this term */
     SHARD_ARRAY(struct taken) taken;
 };
 
@@ -68,6 +70,7 @@ static struct sender *sender_of(struct shard *s, const struct wire_peer_write *m
     struct sender *x = pr_map_get(&s->writes->senders, m->origin);
     if (x == NULL) {
         x = pr_new(struct sender);
+        x->body_id = UINT64_MAX;
         (void)pr_map_put(&s->writes->senders, m->origin, x);
     }
     bool restarted = x->boot_id != m->boot_id;
@@ -120,7 +123,7 @@ static void write_copy(struct shard *s, const struct cmd_gate *change, bool gone
     sched_admin_request_unref(r);
 }
 
-static struct admin_request *propose(struct shard *s, struct pr_slice entry)
+static struct admin_request *propose(struct shard *s, struct sender *x, struct pr_slice entry)
 {
     struct admin_request *r = sched_admin_request_new(ADMIN_WRITE);
     struct cmd *c = pr_arena_zalloc(&r->edit_arena, sizeof *c);
@@ -135,6 +138,8 @@ static struct admin_request *propose(struct shard *s, struct pr_slice entry)
         sched_shard_customers_write(s, r);
     else if (valid && (c->type == CMD_ERASE || c->type == CMD_DICTIONARY))
         sched_shard_erase_write(s, r);
+    else if (valid && (c->type == CMD_PART || c->type == CMD_ENQUEUE))
+        sched_shard_restore_mail(s, r, &x->body_id);
     else if (!valid || !write_row(s, r, false))
         sched_shard_admin_finish(r, PR_EPARSE);
     return r;
@@ -154,7 +159,7 @@ static void take(struct shard *s, uint64_t from, const struct wire_peer_write *m
             answer(s, from, &t->answer);
         return;
     }
-    struct admin_request *r = propose(s, m->entry);
+    struct admin_request *r = propose(s, x, m->entry);
     *SHARD_APPEND(x->taken) = (struct taken){*a, from, r};
     s->writes->open++;
 }

@@ -275,6 +275,8 @@ static void put_journal(struct pr_buf *b, const struct cmd_journal *c)
     pr_buf_le16(b, c->group);
     pr_buf_le16(b, c->index);
     pr_buf_u8(b, c->event);
+    if (c->op == CMD_JOURNAL_REPLAY)
+        pr_buf_len32(b, c->entry);
 }
 
 static int put_payload(struct pr_buf *b, const struct cmd *c)

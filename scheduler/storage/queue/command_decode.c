@@ -339,7 +339,25 @@ static int get_customers(struct pr_slice *in, struct cmd_customers *c)
     return pr_wire_changes_valid(c->changes) && (c->heard.len == 0 || pr_mail_heard_valid(c->heard)) ? 0 : PR_EPARSE;
 }
 
-static int get_journal(struct pr_slice *in, struct cmd_journal *c)
+/* Its commands must be valid, and none may be another replay. */
+static int get_nested_entry(struct pr_slice *in, struct pr_arena *arena, struct pr_slice *ret)
+{
+    struct cmd_reader reader;
+    PR_TRY(pr_get_len32(in, ret));
+    PR_TRY(pr_cmd_reader_init(&reader, *ret));
+    for (bool more = true; more;) {
+        struct cmd_reader ahead = reader;
+        struct pr_slice payload;
+        struct cmd c;
+        if (ahead.left > 0 && pr_cmd_reader_skip(&ahead, &c.type, &payload) == 0 && c.type == CMD_JOURNAL && payload.len > 0 &&
+            payload.ptr[0] == CMD_JOURNAL_REPLAY)
+            return PR_EPARSE;
+        PR_TRY(pr_cmd_reader_next(&reader, arena, &c, &more));
+    }
+    return 0;
+}
+
+static int get_journal(struct pr_slice *in, struct pr_arena *arena, struct cmd_journal *c)
 {
     uint8_t op;
     PR_TRY(pr_get_u8(in, &op));
@@ -351,7 +369,9 @@ static int get_journal(struct pr_slice *in, struct cmd_journal *c)
     PR_TRY(pr_get_le16(in, &c->index));
     PR_TRY(pr_get_u8(in, &c->event));
     c->op = (enum cmd_journal_op)op;
-    return op < CMD_JOURNAL_REPLAY && (op != CMD_JOURNAL_FINISH || pr_mail_event_is_final((enum mail_event)c->event)) ? 0 : PR_EPARSE;
+    if (op == CMD_JOURNAL_REPLAY)
+        PR_TRY(get_nested_entry(in, arena, &c->entry));
+    return op < CMD_JOURNAL_OP_NR && (op != CMD_JOURNAL_FINISH || pr_mail_event_is_final((enum mail_event)c->event)) ? 0 : PR_EPARSE;
 }
 
 static int get_payload(struct pr_slice *in, struct pr_arena *arena, struct cmd *c)
@@ -406,7 +426,7 @@ static int get_payload(struct pr_slice *in, struct pr_arena *arena, struct cmd *
     case CMD_STATS:
         return get_stats(in, &c->stats);
     case CMD_JOURNAL:
-        return get_journal(in, &c->journal);
+        return get_journal(in, arena, &c->journal);
     case CMD_NONE:
     case CMD_TYPE_NR:
         break;

@@ -219,6 +219,23 @@ int pr_fsm_adopt(struct fsm *f, const char *path, struct pr_buf *reterr)
 
 /* ----------------------------------------------------------------------------------------------------------- apply */
 
+static int apply_command(struct fsm *f, const struct cmd *c);
+
+static int replay_nested(struct fsm *f, struct pr_slice entry)
+{
+    struct cmd_reader reader;
+    int err = pr_cmd_reader_init(&reader, entry);
+    f->replaying = true;
+    for (bool more = true; err == 0 && more;) {
+        struct cmd c;
+        err = pr_cmd_reader_next(&reader, &f->arena, &c, &more);
+        if (err == 0 && more)
+            err = apply_command(f, &c);
+    }
+    f->replaying = false;
+    return err;
+}
+
 static int apply_command(struct fsm *f, const struct cmd *c)
 {
     enum fsm_status status;
@@ -274,7 +291,8 @@ static int apply_command(struct fsm *f, const struct cmd *c)
     case CMD_STATS:
         return pr_fsm_apply_stats(f, &c->stats);
     case CMD_JOURNAL:
-        return pr_fsm_apply_journal(f, &c->journal);
+        PR_TRY(pr_fsm_apply_journal(f, &c->journal));
+        return c->journal.op == CMD_JOURNAL_REPLAY ? replay_nested(f, c->journal.entry) : 0;
     case CMD_NONE:
     case CMD_TYPE_NR:
         break;

@@ -15,6 +15,7 @@ from harness.cli import Cli
 from harness.contents import noise
 from harness.customers import Customers
 from harness.reload import reload
+from harness.manual import lines
 from harness.smtp import mail
 from harness.wait import wait_until
 
@@ -212,3 +213,41 @@ def test_s3(box, weed):
         assert kept in {m["id"] for m in box.messages()}
         cli.ok("secrets", "status")
         box.stop()
+
+
+@pytest.mark.parametrize("locked", [False, True], ids=["versioning", "object_lock"])
+def test_a_restore_finds_what_the_bucket_has_kept(box, locked):
+    cli = Cli(box)
+    with contextlib.closing(Seaweed(box.dir)) as weed:
+        weed.wait_ready("-H", f"x-amz-bucket-object-lock-enabled: {str(locked).lower()}")
+        query, xml = "?versioning=", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
+        if locked:
+            query = "?object-lock="
+            xml = (
+                "<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule><DefaultRetention>"
+                "<Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention></Rule></ObjectLockConfiguration>"
+            )
+        assert weed.curl(query, "-X", "PUT", "-H", "Content-Type: application/xml", "-d", xml).returncode == 0
+        box.start(config={"queue": {"shards": 1}, "backup": {**weed.settings(box.dir), "keep": 2}})
+        cli.ok("dest", "suspend", "dest.example")
+        waiting = box.submit()
+        kept = [cli.json("backup", "now")["name"] for _ in range(3)][1:]
+        cli.ok("suppress", "add", "gone@dest.example")
+        box.stop()
+        shutil.rmtree(f"{box.dir}/data")
+        if locked:
+            manifest = f"one/two/backups/{kept[-1]}"
+            version = weed.curl(f"/{manifest}", "-o", os.devnull, "-w", "%header{x-amz-version-id}").stdout
+            assert version and weed.curl(f"/{manifest}?versionId={version}", "-X", "DELETE").returncode != 0
+
+        for deleted in ("journal/", f"data/{kept[-1]}/shard", f"backups/{kept[-1]}", ""):
+            assert "undelete" not in cli.run("restore", "--dry-run").stderr
+            for name in weed.names(f"one/two/{deleted}") * 2:
+                assert weed.curl(f"/{name}", "-X", "DELETE").returncode == 0
+            assert "backup undelete" in cli.run("restore", "--dry-run").stderr, deleted
+            for line in lines("backup.md", "backup undelete"):
+                cli.ok(*line.split()[1:])
+        assert names(cli) == kept
+        cli.ok("restore", "--new-cluster")
+        box.start(["scheduler"])
+        assert [m["id"] for m in box.messages()] == [waiting] and "gone@" in cli.ok("suppress", "list")

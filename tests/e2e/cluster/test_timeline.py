@@ -368,6 +368,37 @@ def test_until_undoes_an_accident(box):
     s.restore("--until", moment)
     assert [customers.call("GET", f"credentials/{id_}")[0] for id_ in (revoked, kept)] == [404, 200]
     assert redirected in s.cli.ok("msg", "show", s.waiting[redirected])
+    assert s.cli.lines("msg", "find", sent)[0]["outcome"] == "unknown"
+    for to, state in ((sent, "unknown"), (others[0], "queued")):
+        assert s.cli.lines("msg", "find", "--recipient", to)[0]["state"] == state
+
+
+def test_a_second_restore_until_sends_nothing_again(box):
+    s = Site(box)
+    s.send()
+    s.back_up()
+    skip(3)
+    moment = datetime.datetime.fromtimestamp(time.time(), datetime.UTC).isoformat()
+    skip(1)
+    s.cli.delete("--all")
+    box.stop()
+    s.restore("--until", moment)
+    s.waiting = {}
+    skip_until(lambda: s.cli.run("queue", "flush") and not box.messages(), "the mail is delivered")
+    box.stop()
+    s.restore("--until", moment)
+    assert len(box.sink.all()) == 2
+
+
+def test_a_journal_that_begins_after_the_backup_starts_another(box):
+    cli, backup = Cli(box), {**in_directory(box.dir), "fencing": True}
+    box.start(["scheduler"], {**CONFIG, "backup": backup, "rollback_to": "0.3.0"})
+    cli.ok("backup", "now")
+    box.stop()
+    del box.overrides["rollback_to"]
+    box.start(["scheduler"])
+    skip_until(lambda: len(os.listdir(f"{backup['to']}/backups")) == 2, "a second backup")
+    cli.ok("backup", "verify")
 
 
 def test_a_bucket_like_amazon(box):

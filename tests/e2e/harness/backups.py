@@ -87,9 +87,9 @@ class Seaweed:
                 preexec_fn=die_with_parent,
             )
 
-    def wait_ready(self):
+    def wait_ready(self, *bucket_options):
         def takes_objects():
-            self.curl("", "-X", "PUT")
+            self.curl("", "-X", "PUT", *bucket_options)
             return self.curl("/probe", "-X", "PUT", "-d", "x").returncode == 0
 
         wait_until(takes_objects, 120, lambda: (self.dir / "log").read_text(errors="replace")[-2000:], poll=0.3)

@@ -105,7 +105,6 @@ def a_deleted_queue(s):
     clock.advance(3)
     s.env["BEFORE"] = time.strftime("%FT%TZ", time.gmtime(time.time() - 1))
     s.cli.delete("--all")
-    s.stop()
 
 
 def tenants(*arguments):

@@ -379,9 +379,34 @@ static void test_mutations(void **state)
     pr_buf_fini(&b.buf);
 }
 
+static void test_a_replay_has_a_valid_entry_without_another_replay(void **state)
+{
+    struct cmd_batch batches[3] = {0};
+    struct pr_arena arena = {0};
+    (void)state;
+    for (size_t cut = 0; cut < 2; cut++) {
+        struct cmd c = {.type = CMD_HOLD, .admin = {.msg_id = 7}};
+        for (size_t depth = 0; depth < 3; depth++) {
+            struct cmd_reader reader;
+            bool more;
+            assert_int_equal(pr_cmd_batch_add(&batches[depth], &c), 0);
+            const struct pr_slice entry = pr_cmd_batch_finish(&batches[depth], (pr_wall){1});
+            assert_int_equal(pr_cmd_reader_init(&reader, entry), 0);
+            assert_int_equal(pr_cmd_reader_next(&reader, &arena, &c, &more), depth + cut < 2 ? 0 : PR_EPARSE);
+            c = (struct cmd){CMD_JOURNAL, .journal = {CMD_JOURNAL_REPLAY, .entry = pr_slice_head(entry, entry.len - 8 * cut)}};
+        }
+        for (size_t depth = 0; depth < 3; depth++) {
+            pr_buf_fini(&batches[depth].buf);
+            batches[depth].count = 0;
+        }
+    }
+    pr_arena_fini(&arena);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_replay_has_a_valid_entry_without_another_replay),
         cmocka_unit_test(test_round_trip),
         cmocka_unit_test(test_each_cut_is_refused),
         cmocka_unit_test(test_foreign_entries),

@@ -20,6 +20,8 @@ int cli_backup_verify_content(const char *dir, const struct backup *b);
 int cli_backup_print(const char *name, const char *what, const struct backup *b);
 /* Only the scheduler can open a queue's database. This fills in arguments[0]; the last one is NULL. */
 int cli_backup_run_scheduler(char **arguments);
+/* Reads a time or an age. 0: it is not in the past. */
+uint64_t cli_backup_past_ms(const char *text);
 /* Restores a backup in a temporary directory, which it removes. name NULL: as the options say. */
 int cli_restore_rehearse(const struct cli *c, const char *name);
 

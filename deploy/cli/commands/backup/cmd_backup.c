@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "common/backup/catalog.h"
+#include "common/backup/hidden.h"
 #include "common/backup/upload_settings.h"
 #include "common/base/alloc.h"
 #include "common/sys/file.h"
@@ -50,9 +51,11 @@ static void show_progress(const json_t *state, uint64_t *shown_ms)
 
 static void print_result(const struct cli *c, const json_t *result, struct pr_buf *out)
 {
-    (void)c;
-    pr_buf_printf(out, "the backup %s is complete: %s\n", cli_api_str(result, "name"),
-                  cli_size(cli_api_num(result, "bytes")).text);
+    if (cli_has(c, CLI_SINCE))
+        pr_buf_str(out, cli_api_str(result, "report"));
+    else
+        pr_buf_printf(out, "the backup %s is complete: %s\n", cli_api_str(result, "name"),
+                      cli_size(cli_api_num(result, "bytes")).text);
 }
 
 /* -1: it is not finished. */
@@ -64,7 +67,8 @@ static int outcome(const struct cli *c, const json_t *state, uint64_t request)
     if (cli_api_num(result, "request") < request)
         return -1;
     if (cli_api_str(result, "error")[0] != '\0')
-        return cli_fail(CLI_FAILED, "the backup has failed: %s", cli_api_str(result, "error"));
+        return cli_fail(CLI_FAILED, "the %s has failed: %s", cli_has(c, CLI_SINCE) ? "undo" : "backup",
+                        cli_api_str(result, "error"));
     return cli_show(c, result, "name", print_result);
 }
 
@@ -100,6 +104,33 @@ int cli_cmd_backup_now(struct cli *c)
 {
     json_t *body = json_pack("{s:b, s:b}", "rescue", cli_has(c, CLI_RESCUE), "claim", cli_has(c, CLI_CLAIM));
     return cli_post(c, BACKUPS_PATH, body, await_backup);
+}
+
+int cli_cmd_backup_repair(struct cli *c)
+{
+    PR_TRY(cli_post(c, BACKUPS_PATH, json_pack("{s:b}", "repair", true), await_backup));
+    cli_note("the queue is repaired. See `postrider status` and `postrider backup lost`; then run: postrider dest "
+             "resume '*'");
+    return CLI_OK;
+}
+
+static int await_undo(const struct cli *c, struct api *a, const json_t *answer)
+{
+    PR_TRY(await_backup(c, a, answer));
+    cli_note("`postrider backup lost` on %s lists the mail that cannot come back", cli_api_str(answer, "node"));
+    return CLI_OK;
+}
+
+int cli_cmd_backup_undo(struct cli *c)
+{
+    const uint64_t since_ms = cli_has(c, CLI_SINCE) ? cli_backup_past_ms(c->values[CLI_SINCE]) : 0;
+    if (since_ms == 0)
+        return cli_fail(CLI_USAGE, "--since takes a past time like 2027-01-04T09:00:00Z, or an age like 20m");
+    json_t *body =
+        json_pack("{s:{s:I, s:b, s:s*, s:s*}}", "undo", "since_ms", (json_int_t)since_ms, "dry_run",
+                  cli_has(c, CLI_DRY_RUN), "tenant", c->values[CLI_TENANT], "campaign", c->values[CLI_CAMPAIGN]);
+    c->values[CLI_DRY_RUN] = NULL; /* a backup has no dry run, so the body must not get one */
+    return cli_post(c, BACKUPS_PATH, body, await_undo);
 }
 
 /* ---- list ---- */
@@ -138,7 +169,7 @@ int cli_cmd_backup_list(struct cli *c)
     else if (json_array_size(rows) > 0)
         cli_columns_print(c, columns, rows, &out);
     else if (code == CLI_OK)
-        cli_note("there is no backup in %s", pr_storage_place(storage));
+        cli_note("there is no backup in %s%s", pr_storage_place(storage), pr_hidden_advice(storage, ""));
     code = cli_print(&out) == CLI_OK ? code : CLI_FAILED;
     json_decref(rows);
     pr_storage_names_fini(&l);
@@ -167,14 +198,37 @@ int cli_cmd_backup_verify(struct cli *c)
     return code;
 }
 
+/* ---- undelete ---- */
+
+int cli_cmd_backup_undelete(struct cli *c)
+{
+    struct pr_storage *storage = NULL;
+    struct pr_buf why = {0};
+    size_t n = 0;
+    PR_TRY(load_storage(c, &storage));
+    const int code = cli_backup_code(pr_hidden_undelete(storage, &n, &why), &why);
+    if (code == CLI_OK)
+        cli_note("%zu objects are back in %s: see postrider backup list", n, pr_storage_place(storage));
+    pr_storage_close(storage);
+    return code;
+}
+
 /* ---- lost ---- */
+
+static uint64_t written_ns(const char *path)
+{
+    struct stat st;
+    return stat(path, &st) == 0 ? (uint64_t)st.st_mtim.tv_sec * 1000000000 + (uint64_t)st.st_mtim.tv_nsec : 0;
+}
 
 int cli_cmd_backup_lost(struct cli *c)
 {
     struct pr_config *config = NULL;
     char piece[BUFSIZ];
     PR_TRY(cli_load_config(c, false, &config));
-    char *path = pr_strdup_printf("%s/queue/" BACKUP_LOST_FILE, config->data_dir);
+    char *of_restore = pr_strdup_printf("%s/queue/" BACKUP_LOST_FILE, config->data_dir);
+    char *of_undo = pr_strdup_printf("%s/queue/" BACKUP_UNDO_FILE, config->data_dir);
+    const char *path = written_ns(of_undo) > written_ns(of_restore) ? of_undo : of_restore;
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW), err = fd < 0 ? errno : 0;
     for (ssize_t n; err == 0 && (n = read(fd, piece, sizeof piece)) != 0;)
         err = n < 0 ? errno : pr_file_write(STDOUT_FILENO, pr_slice(piece, (size_t)n));
@@ -184,7 +238,8 @@ int cli_cmd_backup_lost(struct cli *c)
                               "%s: %s. The list is on the scheduler that was restored", path, strerrordesc_np(err));
     if (fd >= 0)
         (void)close(fd);
-    pr_free(path);
+    pr_free(of_restore);
+    pr_free(of_undo);
     pr_config_unref(config);
     return code;
 }

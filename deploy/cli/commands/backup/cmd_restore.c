@@ -66,8 +66,7 @@ static void prepare_copy(const struct pr_config *config, const struct cli_node_u
     pr_arena_fini(&arena);
 }
 
-/* 0: it is not a time in the past. */
-static uint64_t until_ms(const char *text)
+uint64_t cli_backup_past_ms(const char *text)
 {
     const uint64_t now_ms = cli_wall_ms();
     uint64_t ago_ms;
@@ -81,9 +80,10 @@ static int run_restore(const struct cli *c, const char *dir, const char *name, c
 {
     struct pr_arena arena = {0};
     struct pr_buf path = {0};
-    const char *until = cli_has(c, CLI_UNTIL)
-                            ? pr_arena_printf(&arena, "%llu", (unsigned long long)until_ms(c->values[CLI_UNTIL]))
-                            : NULL;
+    const char *until =
+        cli_has(c, CLI_UNTIL)
+            ? pr_arena_printf(&arena, "%llu", (unsigned long long)cli_backup_past_ms(c->values[CLI_UNTIL]))
+            : NULL;
     const char *const given[][2] = {{"config", cli_config_path(c, scratch != NULL, &path)},
                                     {"dir", dir},
                                     {"together", c->values[CLI_TOGETHER]},
@@ -220,7 +220,7 @@ static bool joins_instead(const struct cli *c, const struct pr_config *config)
 
 static int check_usage(const struct cli *c)
 {
-    if (cli_has(c, CLI_UNTIL) && until_ms(c->values[CLI_UNTIL]) == 0)
+    if (cli_has(c, CLI_UNTIL) && cli_backup_past_ms(c->values[CLI_UNTIL]) == 0)
         return cli_fail(CLI_USAGE, "--until takes a past time like 2027-01-04T09:00:00Z, or an age like 20m");
     if (!cli_has(c, CLI_NEW_CLUSTER) && !cli_has(c, CLI_DRY_RUN))
         return cli_fail(CLI_USAGE,

@@ -159,22 +159,13 @@ static void delete_group(struct fsm *f, struct fsm_msg *m, struct fsm_group *g, 
     (void)due_ms;
     if (g->had_pending) {
         *counted = true;
-        if (!g->rec.parked)
-            pr_fsm_drop_sched(f, g);
         f->counters.shown.groups_waiting--;
         pr_fsm_count_waiting(f, m, -g->stored_pending);
         pr_fsm_event_of_pending(f, m, g, MAIL_EVENT_DELETED, "deleted by an operator");
         if (lease == NULL && (g->rec.rcpts == NULL || g->rec.rcpts[0].status == MAIL_RCPT_PENDING))
             pr_fsm_withdrawn(f, m, g->index, 0); /* a running attempt may still deliver it */
     }
-    if (lease != NULL) {
-        struct fsm_effect *x = pr_fsm_emit(f, FSM_CANCEL, FSM_GONE);
-        x->attempt.ref = (struct cmd_attempt_ref){m->id, g->index, lease->attempt_id};
-        x->attempt.row = pr_fsm_row_of(m, g);
-        pr_fsm_drop_lease(f, m->id, g->index);
-    } else if (g->had_pending && !g->rec.parked) {
-        pr_fsm_emit(f, FSM_ROW_GONE, FSM_GONE)->row = pr_fsm_row_of(m, g);
-    }
+    pr_fsm_unschedule(f, m, g, lease);
     struct key k = pr_key_rcpt(m->id, g->index);
     pr_stage_remove(f->stage, KV_RCPT, key_slice(&k));
 }

@@ -151,6 +151,8 @@ void pr_fsm_drop_lease(struct fsm *f, uint64_t msg_id, uint16_t group);
 /* The group's schedule row under its present flow, due time and seq. */
 void pr_fsm_put_sched(struct fsm *f, const struct fsm_msg *m, const struct fsm_group *g);
 void pr_fsm_drop_sched(struct fsm *f, const struct fsm_group *g);
+/* Removes that row and the lease, which may be NULL, and tells the leader. */
+void pr_fsm_unschedule(struct fsm *f, const struct fsm_msg *m, const struct fsm_group *g, const struct rec_lease *lease);
 struct fsm_row pr_fsm_row_of(const struct fsm_msg *m, const struct fsm_group *g);
 
 /* Makes sure that the group has a status for each recipient. */

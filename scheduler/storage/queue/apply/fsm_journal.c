@@ -48,6 +48,8 @@ static void note_loss(struct fsm *f)
 
 static void record(struct fsm *f, struct journal_record r)
 {
+    if (f->replaying)
+        return;
     note_loss(f);
     if (f->journal.head.loss < (r.type == JOURNAL_COMMAND ? JOURNAL_LOSES_ALL : JOURNAL_LOSES_MAIL))
         append(f, r);
@@ -161,7 +163,8 @@ static int finish(struct fsm *f, const struct cmd_journal *c)
     PR_TRY(pr_fsm_load_msg(f, c->msg_id, &m));
     PR_TRY(pr_fsm_load_group(f, c->msg_id, c->group, &g));
     int err = pr_fsm_load_lease(f, c->msg_id, c->group, &lease);
-    if (err != PR_ENOTFOUND)
+    const bool leased = err == 0;
+    if (leased ? !f->replaying : err != PR_ENOTFOUND)
         return err;
     pr_fsm_need_statuses(f, &g);
     if (c->index >= g.rec.n_rcpts || g.rec.rcpts[c->index].status != MAIL_RCPT_PENDING)
@@ -169,8 +172,8 @@ static int finish(struct fsm *f, const struct cmd_journal *c)
     g.rec.rcpts[c->index] = (struct qread_rcpt){
         .status = c->event == MAIL_EVENT_DELIVERED ? MAIL_RCPT_DELIVERED : MAIL_RCPT_FAILED, .reported = true};
     pr_fsm_event(f, &m, &g, &(struct fsm_event){.kind = (enum mail_event)c->event, .index = c->index});
-    if (g.rec.n_pending == 1 && !g.rec.parked)
-        pr_fsm_drop_sched(f, &g);
+    if (g.rec.n_pending == 1)
+        pr_fsm_unschedule(f, &m, &g, leased ? &lease : NULL);
     pr_fsm_store_group(f, &m, &g);
     pr_fsm_store_msg(f, &m);
     return 0;

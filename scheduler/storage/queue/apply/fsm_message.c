@@ -97,6 +97,20 @@ struct fsm_row pr_fsm_row_of(const struct fsm_msg *m, const struct fsm_group *g)
     };
 }
 
+void pr_fsm_unschedule(struct fsm *f, const struct fsm_msg *m, const struct fsm_group *g, const struct rec_lease *lease)
+{
+    if (g->had_pending && !g->rec.parked)
+        pr_fsm_drop_sched(f, g);
+    if (lease != NULL) {
+        struct fsm_effect *x = pr_fsm_emit(f, FSM_CANCEL, FSM_GONE);
+        x->attempt.ref = (struct cmd_attempt_ref){m->id, g->index, lease->attempt_id};
+        x->attempt.row = pr_fsm_row_of(m, g);
+        pr_fsm_drop_lease(f, m->id, g->index);
+    } else if (g->had_pending && !g->rec.parked) {
+        pr_fsm_emit(f, FSM_ROW_GONE, FSM_GONE)->row = pr_fsm_row_of(m, g);
+    }
+}
+
 void pr_fsm_need_statuses(struct fsm *f, struct fsm_group *g)
 {
     if (g->rec.rcpts == NULL)

@@ -1,4 +1,4 @@
-#include "scheduler/node/restore_secrets.h"
+#include "scheduler/backup/restore_secrets.h"
 
 #include <inttypes.h>
 

@@ -1,8 +1,8 @@
 /* restore_secrets.h - the master keys of a restore: brings them from the storage, and names those that are missing.
  *
  * Owns: nothing. Thread: that of the restore. Errors: any, with a sentence. */
-#ifndef PR_SCHEDULER_NODE_RESTORE_SECRETS_H
-#define PR_SCHEDULER_NODE_RESTORE_SECRETS_H
+#ifndef PR_SCHEDULER_BACKUP_RESTORE_SECRETS_H
+#define PR_SCHEDULER_BACKUP_RESTORE_SECRETS_H
 
 #include "common/backup/storage.h"
 #include "common/conf/config.h"
