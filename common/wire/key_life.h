@@ -11,5 +11,6 @@ enum wire_key_life {
 
 /* A day and a week, with a margin for jobs that run at the same time each day or week. */
 enum { WIRE_KEY_MAILING_MS = 26 * 3600 * 1000, WIRE_KEY_READER_MS = 8 * 24 * 3600 * 1000 };
+enum { WIRE_KEY_READER_REQUEST = 1 }; /* the letter may change, so all requests for a reader have this fingerprint */
 
 #endif

@@ -569,11 +569,10 @@ uint64_t ing_inject_key_age(const struct delivery *d)
     return age_ms;
 }
 
-/* The letter may change, so all such requests have the same fingerprint. */
 static bool use_campaign_as_key(struct delivery *d, struct pr_http_response *out)
 {
     d->key = d->marked.marks.of[MAIL_MARK_CAMPAIGN];
-    d->fingerprint = 1;
+    d->fingerprint = WIRE_KEY_READER_REQUEST;
     if (d->key.len == 0)
         pr_http_error(out, 422, "invalid", "once=true needs a campaign in the first line");
     return d->key.len > 0;

@@ -11,7 +11,7 @@
 struct ended_message {
     uint64_t id, ended_ms;
     struct cmd_token token;
-    bool wanted;
+    bool wanted, deleted;
     struct qread_msg stored;
     struct mail_envelope envelope;
     struct pr_slice *chunks; /* NULL: it cannot come back */
@@ -56,6 +56,7 @@ static void open_message(struct mail_pass *p, struct ended_message *m, const str
 {
     const char *campaign = p->u->options->campaign;
     m->id = x->msg_id;
+    m->deleted = x->event == MAIL_EVENT_DELETED;
     pr_store_le(m->token.bytes, x->msg_id, 8);
     pr_store_le(m->token.bytes + 8, (uint64_t)p->replay.shard << 32 | (uint64_t)x->group << 16 | x->index, 8);
     if (p->replay.fsm == NULL || pr_qread_message(pr_fsm_stage(p->replay.fsm), m->id, &m->arena, &m->stored) != 0)
@@ -114,6 +115,19 @@ static int write_message(struct undo *u, struct cmd_enqueue e, const struct pr_s
     return sched_undo_flush(u); /* before the next upload begins */
 }
 
+/* The deletion has freed a reader for the next `campaign send`. Whichever comes first, that or the undo, gives the
+ * reader the one copy. The token must outlast the message, or it would not recognise a repeated undo. */
+static void use_readers_token(const struct qread_msg *s, struct cmd_enqueue *e)
+{
+    if (s->reader_key.len < sizeof e->token.bytes || s->expiry_ms - s->received_ms > WIRE_KEY_READER_MS)
+        return;
+    memcpy(e->token.bytes, s->reader_key.ptr + s->reader_key.len - sizeof e->token.bytes, sizeof e->token.bytes);
+    e->lasting = false;
+    e->key_life = WIRE_KEY_READER;
+    e->request = WIRE_KEY_READER_REQUEST;
+    e->request_row = true;
+}
+
 static int enqueue(struct undo *u, struct ended_message *m)
 {
     const struct qread_msg *s = &m->stored;
@@ -138,6 +152,8 @@ static int enqueue(struct undo *u, struct ended_message *m)
         e.groups[e.n_groups++] = (struct cmd_group){g->routing_key, pr_arena_take(&m->arena, &encoded),
                                                     .n_rcpts = (uint32_t)g->ended.n_rcpts};
     }
+    if (m->deleted)
+        use_readers_token(s, &e);
     return e.n_groups == 0 ? 0 : write_message(u, e, m->chunks, s->n_chunks);
 }
 

@@ -40,6 +40,7 @@ static int to_msg(uint64_t msg_id, struct pr_slice row, struct qread_msg *ret)
         .body_id = m.body_id,
         .n_chunks = m.n_chunks,
         .packed_with = m.packed_with,
+        .reader_key = m.reader_key,
         .stored_bytes = m.stored_bytes,
         .n_groups = m.n_groups,
         .groups_left = m.groups_left,

@@ -29,6 +29,7 @@ struct qread_msg {
     uint64_t body_id;
     uint32_t n_chunks;
     struct pr_slice packed_with; /* for each chunk up to the last packed one: the id of its dictionary, or zeros */
+    struct pr_slice reader_key;  /* of a campaign's reader, whose token it ends with; or empty */
     uint64_t stored_bytes;       /* of its chunks */
     uint32_t n_groups, groups_left; /* at enqueue; those with pending recipients */
     uint32_t groups_unreported;     /* those with failures that await a report */

@@ -10,6 +10,7 @@ from email.header import Header
 
 import pytest
 
+from harness.backups import in_directory
 from harness.box import Box
 from harness.campaigns import Campaign
 from harness.cli import Cli
@@ -87,6 +88,24 @@ def test_a_mistake_reaches_nobody(campaign, letter, options, said):
     r = campaign.run(*options)
     assert r.returncode != 0 and said in r.stderr
     assert not campaign.copies()
+
+
+def test_an_undo_and_a_repeat_send_one_copy_together(box):
+    box.start(config={"backup": in_directory(box.dir)})
+    campaign = Campaign(box, "undone")
+    people = campaign.people(4)
+    campaign.save(people)
+    campaign.cli.ok("campaign", "suspend", campaign.name, "--reason", "so that the backup has it")
+    campaign.send()
+    campaign.cli.ok("backup", "now")
+    campaign.cli.ok("msg", "delete", "--campaign", campaign.name, "--yes")
+    campaign.save(people[:1])
+    assert campaign.send() == {"good": 1, "queued": 1}
+    assert "brought back: 3 messages" in campaign.cli.run("backup", "undo", "--since", "10m").stdout
+    campaign.save(people)
+    assert campaign.send() == {"already": 4}
+    campaign.cli.ok("campaign", "resume", campaign.name)
+    assert campaign.copies() == Counter(people)
 
 
 @pytest.mark.parametrize("actions", [["delete"], ["bounce"], ["requeue", "delete"]], ids="-".join)
