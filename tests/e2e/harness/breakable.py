@@ -97,6 +97,11 @@ def mistakes(port, path):
         "backup.to": (path, {}, path),
         "backup.s3.endpoint": (f"http://{server}", s3, "Backups fail"),
         "backup.s3.credentials_file": (path, s3, path),
+        "delivery.credentials[].oauth2_file": (
+            path,
+            {"delivery.credentials[].password_file": None, "delivery.credentials[].login": "me"},
+            path,
+        ),
         "delivery.dns.servers": ([server], {}, "name server"),
         "delivery.fallback_relays": ([hop], route, hop),
         "routes[].via": (hop, route, hop),
