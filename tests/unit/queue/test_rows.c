@@ -62,6 +62,7 @@ static void test_keys(void **state)
                                                       "position/c",
                                                       "webhooks/position",
                                                       "waiting/1",
+                                                      "notified",
                                                       "guard/t",
                                                       "\377am",
                                                       "\377at",
