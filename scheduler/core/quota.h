@@ -44,6 +44,7 @@ struct quota_calendar {
     uint64_t first_day;
     struct pr_slice trouble; /* why the day does not go well; empty: nothing is known */
     bool cap;                /* days[0] holds on every day */
+    bool unknown;            /* this node's configuration lacks the source, so nothing may be lent yet */
     bool by_volume;          /* see warmup_volume.h */
     uint64_t by_volume_day;  /* calendars followed the date until that day; 0: not known yet */
 };
@@ -54,7 +55,7 @@ struct quota_keeper_actions {
     bool (*store)(void *data, uint64_t id, const struct quota_spent *spent);
     /* Stores upper bounds of what a shard may have, then calls sched_quota_keeper_bounds_stored. False: it cannot now. */
     bool (*store_bounds)(void *data, uint32_t shard, struct pr_slice bounds);
-    /* False: the source is not new. */
+    /* False: the source is not new, or ret->unknown is set. */
     bool (*calendar)(void *data, struct pr_slice name, struct quota_calendar *ret);
     /* For the log: another day has begun, or this one did not go well (r->bad). */
     void (*tell)(void *data, struct pr_slice name, const struct warmup_record *r, uint64_t budget);

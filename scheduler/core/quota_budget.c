@@ -66,9 +66,10 @@ static uint64_t read_calendar(struct quota_keeper *k, struct quota_account *a)
     struct quota_calendar c = {0};
     if (b->warmup == NULL)
         b->warmup = pr_new(struct warmup_record);
-    b->amount = UINT64_MAX;
-    if (!k->act->calendar(k->data, a->name, &c))
+    if (!k->act->calendar(k->data, a->name, &c)) {
+        b->amount = c.unknown ? 0 : UINT64_MAX;
         return b->period;
+    }
     bool by_volume = b->warmup->by_volume;
     bool turned = sched_warmup_advance(b->warmup, &c, k->now.wall);
     b->unsaved = b->unsaved || (b->has_row && by_volume != b->warmup->by_volume);

@@ -57,6 +57,7 @@ bool sched_shard_warmup_calendar(void *data, struct pr_slice name, struct quota_
     const struct shard *s = data;
     struct pr_warmup w;
     struct pr_slice budget, source = pr_slice_cut(name, '/', &budget);
+    ret->unknown = pr_config_source_named(s->config, source) == NULL;
     if (!pr_config_warmup_named(s->config, source, budget, &w))
         return false;
     bool suspended = sched_stop_book_names(s->o.stops, SUSPENSION_SOURCE, source);

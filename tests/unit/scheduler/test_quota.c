@@ -55,11 +55,14 @@ static bool on_store_bounds(void *data, uint32_t shard, struct pr_slice bounds)
     return r->storing_bounds[shard] = true;
 }
 
+static bool source_is_unknown;
+
 static bool on_calendar(void *data, struct pr_slice name, struct quota_calendar *ret)
 {
     (void)data, (void)name;
     *ret = (struct quota_calendar){.days = days, .n_days = PR_ARRAY_LEN(days), .first_day = DAY};
-    return true;
+    ret->unknown = source_is_unknown;
+    return !source_is_unknown;
 }
 
 static void on_tell(void *data, struct pr_slice name, const struct warmup_record *r, uint64_t budget)
@@ -296,6 +299,21 @@ static void test_a_complaint_repeats_the_day(void **unused)
     rig_free(r);
 }
 
+static void test_a_keeper_that_reloads_last_lends_nothing_before(void **unused)
+{
+    struct rig *r = rig_new(by_calendar, NULL, 1);
+    (void)unused;
+    source_is_unknown = true;
+    assert_int_equal(state(r, 0, MAIL_CLASS_BULK, (struct quota_ask_item){.want = 1}), 0);
+    assert_int_equal(state(r, 0, MAIL_CLASS_BULK, (struct quota_ask_item){0}), 0);
+    source_is_unknown = false;
+    sched_quota_keeper_look(r->keeper, r->now);
+    pass(r, 1000);
+    assert_false(r->got[0][MAIL_CLASS_BULK].empty);
+    assert_int_equal(use_up(r, MAIL_CLASS_BULK), days[0]);
+    rig_free(r);
+}
+
 static void test_tickets_end_with_their_day(void **unused)
 {
     struct rig *r = rig_new(by_calendar, NULL, 1);
@@ -409,6 +427,7 @@ int main(void)
         cmocka_unit_test(test_a_quota_recovers_from_a_clock_that_was_ahead),
         cmocka_unit_test(test_a_complaint_repeats_the_day),
         cmocka_unit_test(test_a_small_budget_stores_accepted_mail_at_once),
+        cmocka_unit_test(test_a_keeper_that_reloads_last_lends_nothing_before),
         cmocka_unit_test(test_tickets_end_with_their_day),
         cmocka_unit_test(test_the_loan_of_a_silent_shard_ends),
         cmocka_unit_test(test_a_silent_shard_does_not_hold_up_a_rate),
