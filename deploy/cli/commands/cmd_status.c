@@ -212,6 +212,15 @@ static void fetch_field(const struct api *a, const char *path, const char *field
     json_decref(answer);
 }
 
+/* A node that hangs is itself the news, so it is not waited for long. */
+static int ask_status(struct api *a, const struct cli *c, json_t **ret)
+{
+    enum { NODE_WAIT_MS = 5000 };
+    if (c->timeout_ms == 0 && a->config->cluster.n_nodes > 1)
+        a->timeout_ms = NODE_WAIT_MS;
+    return cli_api_one(a, "GET", "/api/v2/status", NULL, ret);
+}
+
 /* Appends a line for each daemon of this machine that cannot start, unless a scheduler has reported it. */
 static void start_failures(const struct pr_config *config, const json_t *status, struct pr_buf *out)
 {
@@ -258,7 +267,7 @@ static int check(struct cli *c)
     json_t *o = NULL;
     int code = cli_api_init(&a, c), state = CRITICAL;
     if (code == CLI_OK)
-        code = cli_api_one(&a, "GET", "/api/v2/status", NULL, &o);
+        code = ask_status(&a, c, &o);
     start_failures(a.config, o, &failures);
     if (code != CLI_OK && code != CLI_UNAVAILABLE && code != CLI_TIMEOUT)
         state = UNKNOWN;
@@ -279,7 +288,7 @@ static int check(struct cli *c)
 /* Scripts find the members of a single node at the top. */
 static int fetch_status(struct api *a, const struct cli *c, json_t **ret)
 {
-    int code = cli_api_one(a, "GET", "/api/v2/status", NULL, ret);
+    int code = ask_status(a, c, ret);
     note_start_failures(a->config, *ret);
     PR_TRY(code);
     if (a->missing == 0 && cli_api_bool(*ret, "ready")) { /* a silent node would be waited for twice */
