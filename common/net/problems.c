@@ -125,7 +125,7 @@ struct entry {
 
 struct pr_problems {
     pthread_mutex_t lock;
-    size_t n;
+    _Atomic size_t n; /* so that busy threads need no lock while all is well */
     struct entry *entries[PR_PROBLEM_KIND_NR * PR_PROBLEMS_OF_KIND_MAX];
 };
 
@@ -264,7 +264,7 @@ void pr_problem_over_share(struct pr_log *log, struct pr_slice tenant, const cha
 
 void pr_problem_end(struct pr_log *log, enum pr_problem_kind kind, struct pr_slice subject)
 {
-    if (log == NULL || log->problems == NULL)
+    if (log == NULL || log->problems == NULL || log->problems->n == 0)
         return;
     subject.len = PR_MIN(subject.len, (size_t)PR_PROBLEM_SUBJECT_MAX);
     uint64_t now_ms = lock_list(log);

@@ -87,6 +87,7 @@ struct table {
     struct table_cache cache;
     struct pr_filewatch *watch;
     uint64_t reported_ms; /* last report of a failed look-up; 0: none */
+    uint64_t failed_keys, last_failed_key; /* since the last answer; a hash */
 };
 
 struct pr_tables {
@@ -177,12 +178,22 @@ static void report_problem(const struct table *x, bool failed, const struct pr_t
         pr_problem_end(x->owner->log, PR_PROBLEM_LOAD_FAILED, name);
 }
 
-static void report_answer(const struct table *x, enum pr_table_status status, struct pr_slice value)
+/* A client's odd key may fail by itself. So the problem is brief, until another key fails with no answer in between. */
+static void report_answer(const struct lookup *l, enum pr_table_status status, struct pr_slice value)
 {
-    if (status == PR_TABLE_FAILED)
-        pr_server_failed(x->owner->log, "table", x->conf->name, value);
-    else
-        pr_server_works(x->owner->log, "table", x->conf->name);
+    enum { BRIEF_MS = 20000 };
+    struct table *x = l->table;
+    struct pr_failure f = {PR_PROBLEM_SERVER_FAILING, pr_slice_str(x->conf->name), .scope = "table"};
+    if (status != PR_TABLE_FAILED) {
+        x->failed_keys = 0;
+        pr_problem_end(x->owner->log, f.kind, f.subject);
+        return;
+    }
+    uint64_t key = pr_hash(l->key, 0);
+    x->failed_keys += x->failed_keys == 0 || key != x->last_failed_key;
+    x->last_failed_key = key;
+    f.for_ms = x->failed_keys > 1 ? PR_FAILURE_KEPT_MS : (uint64_t)BRIEF_MS;
+    pr_failure(x->owner->log, f, "The table %s fails: %.*s", x->conf->name, PR_SLICE_ARG(value));
 }
 
 /* Reports each wrong line. */
@@ -295,7 +306,7 @@ static void on_asked(uv_work_t *w, int status)
     while ((it = pr_list_first(&x->batch)) != NULL) {
         struct lookup *l = pr_list_entry(it, struct lookup, link);
         if (!pr_conf_table_has_patterns(x->conf)) /* a client's text can make a pattern fail */
-            report_answer(x, l->status, l->value);
+            report_answer(l, l->status, l->value);
         if (l->status == PR_TABLE_FAILED)
             complain(x, l->value);
         else
@@ -321,7 +332,7 @@ static void on_remote(void *data, uint64_t id, enum pr_table_status status, stru
         return; /* its time was up, or it was cancelled */
     struct table *x = l->table;
     void *fn_data = l->data;
-    report_answer(x, status, value);
+    report_answer(l, status, value);
     if (status == PR_TABLE_FAILED)
         complain(x, value);
     else if (!x->ops->logins)
@@ -516,9 +527,9 @@ static void on_timer(uv_timer_t *timer)
         struct lookup *l = pr_container_of(due, struct lookup, timer);
         struct table *x = l->table;
         void *data = l->data;
-        pr_table_fn fn = lookup_abandon(l);
         if (x->ops->remote != NULL)
-            report_answer(x, PR_TABLE_FAILED, PR_SLICE_LIT("no answer in time"));
+            report_answer(l, PR_TABLE_FAILED, PR_SLICE_LIT("no answer in time"));
+        pr_table_fn fn = lookup_abandon(l);
         complain(x, PR_SLICE_LIT("no answer in time"));
         fn(data, PR_TABLE_FAILED, PR_SLICE_LIT("no answer in time"));
     }

@@ -48,7 +48,9 @@ static void note_hop(const struct conn *c, const struct dlv_result *r)
         r->stage < MAIL_STAGE_MAIL)
         return;
     bool agent = c->hop->target != NULL && !pr_route_kind(c->hop)->refuses;
-    if (agent && (pr_slice_starts(r->enhanced, PR_SLICE_LIT("4.3.")) || pr_slice_eq_str(r->enhanced, "4.4.1")))
+    bool too_large = pr_slice_eq_str(r->enhanced, "4.3.4");
+    if (agent && !too_large &&
+        (pr_slice_starts(r->enhanced, PR_SLICE_LIT("4.3.")) || pr_slice_eq_str(r->enhanced, "4.4.1")))
         dlv_outages_hop_failed(c, r->diagnostic);
     else
         pr_server_works(c->w->node->log, "next hop", c->hop->text);
