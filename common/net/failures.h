@@ -37,6 +37,8 @@ void pr_admin_port_failed(struct pr_log *log, const char *setting, const char *e
 /* noun: like "milter"; it is also the scope. */
 void pr_server_failed(struct pr_log *log, const char *noun, const char *name, struct pr_slice error);
 void pr_server_works(struct pr_log *log, const char *noun, const char *name);
+/* These servers are not listed while the problem no_delivery says the same. */
+#define PR_NEXT_HOP "next hop"
 
 /* Appends a log line in words: "users failed, file /etc/users: Permission denied". */
 void pr_failure_describe(const char *event, const struct pr_log_field *fields, struct pr_buf *out);

@@ -274,6 +274,15 @@ void pr_problem_end(struct pr_log *log, enum pr_problem_kind kind, struct pr_sli
     pthread_mutex_unlock(&log->problems->lock);
 }
 
+static bool is_listed(const struct pr_problems *list, const struct entry *e)
+{
+    bool of_hop = e->scope != NULL && strcmp(e->scope, PR_NEXT_HOP) == 0;
+    for (size_t i = 0; of_hop && i < list->n; i++)
+        if (list->entries[i]->kind == PR_PROBLEM_NO_DELIVERY)
+            return false;
+    return true;
+}
+
 void pr_problems_json(struct pr_log *log, struct pr_buf *out)
 {
     enum { ESCAPED = 6, ENTRY_MAX = ESCAPED * (PR_PROBLEM_SUBJECT_MAX + PR_PROBLEM_TEXT_MAX) + 128 };
@@ -283,7 +292,9 @@ void pr_problems_json(struct pr_log *log, struct pr_buf *out)
     size_t start = out->len;
     for (size_t i = 0; i < log->problems->n && out->len - start + ENTRY_MAX <= PR_PROBLEMS_JSON_MAX; i++) {
         const struct entry *e = log->problems->entries[i];
-        pr_json(out, J_IF(i == 0, J_OPEN_ARRAY(NULL)),
+        if (!is_listed(log->problems, e))
+            continue;
+        pr_json(out, J_IF(out->len == start, J_OPEN_ARRAY(NULL)),
                 J_OBJECT(NULL, J_STR("kind", pr_problem_kinds[e->kind]), J_UINT("age_ms", now_ms - e->since_ms),
                          J_SLICE("subject", subject_of(e)), J_STR("text", e->text)));
     }
@@ -305,7 +316,8 @@ void pr_problems_metrics(struct pr_log *log, enum pr_metrics_format format, stru
     struct pr_metrics *m = pr_metrics_new(&def, 1);
     (void)lock_list(log);
     for (size_t i = 0; i < log->problems->n; i++)
-        pr_metric_inc1(m, 0, log->problems->entries[i]->kind);
+        if (is_listed(log->problems, log->problems->entries[i]))
+            pr_metric_inc1(m, 0, log->problems->entries[i]->kind);
     pthread_mutex_unlock(&log->problems->lock);
     pr_metrics_render(m, format, out);
     pr_metrics_free(m);

@@ -14,7 +14,6 @@ static const char *const routes[] = {"the default route", "the routes to mailbox
 struct dlv_outages {
     pthread_mutex_t lock;
     struct dlv_outage of[PR_ARRAY_LEN(routes)];
-    _Atomic bool lasts; /* one of them is a problem, which stands for its next hops too */
     _Atomic uint64_t
         waiting; /* the last mail that we have deferred ourselves: a hash of its sender and recipient domain */
 };
@@ -37,8 +36,8 @@ void dlv_outages_free(struct dlv_outages *o)
 void dlv_outages_hop_failed(const struct conn *c, struct pr_slice error)
 {
     bool current = c->set == c->w->set; /* a reload may have removed the hop, and then nothing would end its problem */
-    if (current && c->hop->kind != PR_ROUTE_MX && c->hop->text != NULL && !c->w->node->outages->lasts)
-        pr_server_failed(c->w->node->log, "next hop", c->hop->text, error);
+    if (current && c->hop->kind != PR_ROUTE_MX && c->hop->text != NULL)
+        pr_server_failed(c->w->node->log, PR_NEXT_HOP, c->hop->text, error);
 }
 
 /* An agent always answers, and says in its status that the system behind it fails (RFC 3463 3.4, 3.5). */
@@ -53,7 +52,7 @@ static void note_hop(const struct conn *c, const struct dlv_result *r)
         (pr_slice_starts(r->enhanced, PR_SLICE_LIT("4.3.")) || pr_slice_eq_str(r->enhanced, "4.4.1")))
         dlv_outages_hop_failed(c, r->diagnostic);
     else
-        pr_server_works(c->w->node->log, "next hop", c->hop->text);
+        pr_server_works(c->w->node->log, PR_NEXT_HOP, c->hop->text);
 }
 
 /* RFC 3463: our system is wrongly configured, or cannot sign. A next hop without an address has its own problem. */
@@ -109,28 +108,18 @@ void dlv_outages_note(const struct dlv_worker *w, const struct job *job)
 void dlv_outages_tell(const struct dlv_worker *w)
 {
     struct dlv_outages *o = w->node->outages;
-    bool any = false;
-    if (w->index != 0)
-        return;
-    for (size_t i = 0; i < PR_ARRAY_LEN(routes); i++) {
+    for (size_t i = 0; i < PR_ARRAY_LEN(routes) && w->index == 0; i++) {
         (void)pthread_mutex_lock(&o->lock);
         const struct dlv_outage now = o->of[i];
         /* Beside a default route that is in use, a partner's dead host is like any dead domain. */
         bool matters = i == POOL_RELAYS ? pr_config_has_pool_relays(w->set->config)
                                         : i != SINGLE_DOMAINS || !o->of[DEFAULT_ROUTE].delivered;
         (void)pthread_mutex_unlock(&o->lock);
-        bool lasts = matters && dlv_outage_lasts(&now, pr_clock_now().wall);
-        any = any || lasts;
-        if (lasts)
+        if (matters && dlv_outage_lasts(&now, pr_clock_now().wall))
             pr_problem(w->node->log, PR_PROBLEM_NO_DELIVERY, pr_slice_str(routes[i]), 0,
                        "No mail leaves by %s. `postrider doctor --to ADDRESS` looks for the cause. Last failure: %s",
                        routes[i], now.reply);
         else
             pr_problem_end(w->node->log, PR_PROBLEM_NO_DELIVERY, pr_slice_str(routes[i]));
-    }
-    o->lasts = any;
-    if (any) {
-        pr_failures_mark(w->node->log, "next hop");
-        pr_failures_sweep(w->node->log, "next hop");
     }
 }

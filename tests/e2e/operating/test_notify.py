@@ -125,7 +125,9 @@ def test_servers_that_come_back(box, chat):
             "routes": [{"domain": "partner.example", "via": f"[{relay.host}]:{relay.port}"}],
         }
     )
-    box.submit(["a@dest.example", "b@partner.example"])
+    box.submit("b@partner.example")
+    wait_problems(box, "no_delivery", *["server_failing"] * 2)
+    box.submit()
     wait_problems(box, *["server_failing"] * 3)
     chat.rule = lambda post: 200
     relay.up()
