@@ -213,6 +213,7 @@ def full_configuration(box, url):
     rest = {
         "log.level": "info",
         "queue.shards": 1,
+        "local.socket": f"{box.dir}/local",
         "admin.tokens": [{"name": "ops", "role": "admin"}],
         "admin.oidc": {"issuer": "https://localhost/staff", "audience": "a", "groups": [{"name": "ops"}]},
         "ingress.certificates[].name": "general",

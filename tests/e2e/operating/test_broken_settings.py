@@ -86,6 +86,8 @@ class Site:
             self.restart(role)
             self.names(words, by_mail)
         finally:
+            if setting == "local.socket":  # queued mail keeps that transport
+                Cli(self.box).delete("--all")
             cure()
             if changes:
                 save_yaml(self.box.config_path, self.full)
