@@ -6,6 +6,7 @@
 #include "common/wire/messages.h"
 #include "scheduler/journal/undo.h"
 #include "scheduler/storage/queue/queue_read.h"
+#include "scheduler/storage/queue/tokens.h"
 
 enum { LEASES = 256 /* in one entry */ };
 
@@ -77,6 +78,8 @@ static int finish(struct replay *r, const struct journal_record *x, uint64_t tim
 
 static int apply_recipients(struct replay *r, const struct journal_record *x, uint64_t time_ms)
 {
+    if (r->fsm != NULL && x->type == JOURNAL_FINISHED && x->bytes.len > 0)
+        pr_fsm_restore_reader(r->fsm, x->bytes, x->msg_id, time_ms);
     int rc = r->fsm == NULL ? PR_ENOTFOUND : find_group(r, x);
     if (rc != PR_ENOTFOUND)
         return rc == 0 && x->type == JOURNAL_FINISHED ? finish(r, x, time_ms) : rc;

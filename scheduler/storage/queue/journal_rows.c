@@ -55,9 +55,12 @@ struct pr_slice pr_journal_key(uint64_t number, struct pr_buf *out)
     return pr_buf_slice(out);
 }
 
+enum { FINISHED_READER = 0x80 | JOURNAL_FINISHED }; /* `bytes` follow: the key of its ROW_READER_KEY */
+
 void pr_journal_record_encode(const struct journal_record *r, struct pr_buf *out)
 {
-    pr_buf_u8(out, r->type);
+    bool of_reader = r->type == JOURNAL_FINISHED && r->bytes.len > 0;
+    pr_buf_u8(out, of_reader ? FINISHED_READER : (unsigned)r->type);
     if (r->type == JOURNAL_ACCEPTED || r->type == JOURNAL_FINISHED) {
         pr_buf_le64(out, r->msg_id);
         pr_buf_le16(out, r->group);
@@ -69,6 +72,8 @@ void pr_journal_record_encode(const struct journal_record *r, struct pr_buf *out
         pr_buf_len32(out, r->bytes);
     else
         pr_buf_u8(out, r->type == JOURNAL_FINISHED ? (unsigned)r->event : (unsigned)r->loss);
+    if (of_reader)
+        pr_buf_len16(out, r->bytes);
 }
 
 static bool get_recipients(struct pr_slice *in, struct journal_record *r)
@@ -80,13 +85,15 @@ int pr_journal_record_next(struct pr_slice *in, struct journal_record *ret)
 {
     uint8_t type = 0, value = 0;
     bool ok = pr_get_u8(in, &type) == 0;
-    *ret = (struct journal_record){.type = (enum journal_type)type};
+    *ret = (struct journal_record){.type = type == FINISHED_READER ? JOURNAL_FINISHED : (enum journal_type)type};
     switch (type) {
     case JOURNAL_ACCEPTED:
         ok = get_recipients(in, ret) && pr_get_len32(in, &ret->envelope) == 0 && pr_get_len32(in, &ret->bytes) == 0;
         break;
     case JOURNAL_FINISHED:
+    case FINISHED_READER:
         ok = get_recipients(in, ret) && pr_get_u8(in, &value) == 0 && pr_mail_event_is_final((enum mail_event)value);
+        ok = ok && (type != FINISHED_READER || (pr_get_len16(in, &ret->bytes) == 0 && ret->bytes.len > 0));
         ret->event = (enum mail_event)value;
         break;
     case JOURNAL_COMMAND:

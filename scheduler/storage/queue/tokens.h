@@ -1,4 +1,4 @@
-/* tokens.h - reads what the state machine remembers of tokens (apply/fsm_requests.h).
+/* tokens.h - what the state machine remembers of tokens (apply/fsm_requests.h).
  *
  * Thread: the shard's, with the stage locked. */
 #ifndef PR_QUEUE_TOKENS_H
@@ -16,5 +16,7 @@ struct fsm_token {
 PR_MUST_USE int pr_fsm_find_token(struct fsm *f, struct fsm_token *t, uint64_t now_ms);
 /* True if a token of a mailing or of a reader may still count at that time. */
 bool pr_fsm_remembers_mailings(struct fsm *f, uint64_t now_ms);
+/* For a state that is being restored: the journal says that the reader with this row has had the message. */
+void pr_fsm_restore_reader(struct fsm *f, struct pr_slice key, uint64_t msg_id, uint64_t time_ms);
 
 #endif

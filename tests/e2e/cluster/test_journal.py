@@ -12,6 +12,7 @@ import pytest
 
 from harness import clock
 from harness.box import Box
+from harness.campaigns import Campaign
 from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.customers import Customers
@@ -54,6 +55,31 @@ def send(c, name, count=6):
 def wait_queue(c, *mail):
     wanted = {id_ for part in mail for id_ in part.values()}
     wait_until(lambda: {m["id"] for m in c.messages()} == wanted, 60, c.messages)
+
+
+def test_after_a_restore_a_campaign_goes_to_those_who_have_no_copy(box):
+    to = f"{box.dir}/storage"
+    os.mkdir(to)
+    box.start(config={**CONFIG, "backup": {"to": to, "key_file": secret(box, "key", KEY)}})
+    campaign = Campaign(box, "spring")
+    deleted, delivered, lost = people = campaign.people(3)
+    campaign.save([deleted])
+    campaign.send("--at", "1d")
+    campaign.cli.ok("backup", "now")
+    campaign.cli.delete("--all")
+    campaign.save([delivered])
+    campaign.send()
+    box.queue_empty()
+    campaign.save([lost])
+    campaign.send("--at", "1d")
+    wait_stored(to)
+    box.stop()
+    shutil.rmtree(box.config["data_dir"])
+    campaign.cli.ok("restore", "--new-cluster", *USER)
+    box.start()
+    campaign.save(people)
+    assert campaign.send("--at", "1d") == {"good": 2, "already": 1, "queued": 2}
+    assert {m["recipients"][0]["address"] for m in box.messages()} == {deleted, lost}
 
 
 @pytest.fixture

@@ -1,6 +1,7 @@
 #include "scheduler/storage/queue/apply/fsm_journal.h"
 
 #include "common/mail/suppression.h"
+#include "scheduler/storage/queue/apply/fsm_requests.h"
 #include "scheduler/storage/queue/erasure_rows.h"
 
 enum { ROW_BYTES = 64 * 1024 /* a row takes no further record */ };
@@ -59,11 +60,14 @@ void pr_fsm_journal_event(struct fsm *f, const struct fsm_msg *m, const struct f
 {
     if (!f->journal.head.on || !pr_mail_kind(m->rec.kind)->has_events)
         return;
+    bool sent_to_reader = g->index == m->rec.reader_group && e->index == 0 && e->of != NULL &&
+                          (e->kind == MAIL_EVENT_DELIVERED || e->kind == MAIL_EVENT_BOUNCED);
     if (e->kind == MAIL_EVENT_ACCEPTED && e->index == 0)
         record(f, (struct journal_record){JOURNAL_ACCEPTED, m->id, g->index, g->rec.n_rcpts,
                                           .envelope = m->rec.envelope, .bytes = g->rec.encoded});
     else if (pr_mail_event_is_final(e->kind))
-        record(f, (struct journal_record){JOURNAL_FINISHED, m->id, g->index, (uint16_t)e->index, .event = e->kind});
+        record(f, (struct journal_record){JOURNAL_FINISHED, m->id, g->index, (uint16_t)e->index, .event = e->kind,
+                                          .bytes = sent_to_reader ? m->rec.reader_key : PR_SLICE_LIT("")});
 }
 
 /* The items that change more than the event log. */
@@ -169,6 +173,8 @@ static int finish(struct fsm *f, const struct cmd_journal *c)
     pr_fsm_need_statuses(f, &g);
     if (c->index >= g.rec.n_rcpts || g.rec.rcpts[c->index].status != MAIL_RCPT_PENDING)
         return 0;
+    if (c->event == MAIL_EVENT_DELETED || c->event == MAIL_EVENT_EXPIRED)
+        pr_fsm_withdrawn(f, &m, c->group, c->index);
     g.rec.rcpts[c->index] = (struct qread_rcpt){
         .status = c->event == MAIL_EVENT_DELIVERED ? MAIL_RCPT_DELIVERED : MAIL_RCPT_FAILED, .reported = true};
     pr_fsm_event(f, &m, &g, &(struct fsm_event){.kind = (enum mail_event)c->event, .index = c->index});

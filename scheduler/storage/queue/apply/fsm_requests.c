@@ -25,15 +25,27 @@ static struct pr_slice key_of(struct fsm *f, const struct rows *r, uint64_t peri
     return pr_buf_slice(&f->name);
 }
 
+static void put(struct fsm *f, const struct rows *r, struct pr_slice key, struct dedup_entry value)
+{
+    pr_buf_clear(&f->record);
+    pr_buf_le64(&f->record, value.ms);
+    pr_buf_le64(&f->record, value.msg_id);
+    pr_buf_le64(&f->record, value.request);
+    pr_stage_put(f->stage, pr_row_family(r->kind), key, pr_buf_slice(&f->record));
+}
+
 struct pr_slice pr_fsm_request_store(struct fsm *f, const struct cmd_enqueue *e)
 {
     const struct rows *r = e->lasting ? &imports : &keyed[e->key_life];
-    pr_buf_clear(&f->record);
-    pr_buf_le64(&f->record, f->counters.dedup_ms);
-    pr_buf_le64(&f->record, e->msg_id);
-    pr_buf_le64(&f->record, e->request);
-    pr_stage_put(f->stage, pr_row_family(r->kind), key_of(f, r, period_now(f, r), &e->token), pr_buf_slice(&f->record));
-    return pr_buf_slice(&f->name);
+    struct pr_slice key = key_of(f, r, period_now(f, r), &e->token);
+    put(f, r, key, (struct dedup_entry){.ms = f->counters.dedup_ms, .msg_id = e->msg_id, .request = e->request});
+    return key;
+}
+
+void pr_fsm_restore_reader(struct fsm *f, struct pr_slice key, uint64_t msg_id, uint64_t time_ms)
+{
+    if (pr_slice_starts(key, pr_row_prefix(ROW_READER_KEY)))
+        put(f, &keyed[WIRE_KEY_READER], key, (struct dedup_entry){.ms = time_ms, .msg_id = msg_id});
 }
 
 void pr_fsm_withdrawn(struct fsm *f, const struct fsm_msg *m, uint16_t group, uint32_t index)
