@@ -21,6 +21,7 @@ from harness.box import Box  # noqa: E402
 from harness.campaigns import Campaign  # noqa: E402
 
 STREAM = 250000
+HEADERS = {"Content-Type": "application/x-ndjson", "Idempotency-Key": "spring"}
 LETTER = "<p>Dear {{name}},</p>\n" + "".join(f"<p>{random.Random(i).randbytes(32).hex()}</p>\n" for i in range(60))
 LETTER += '<a href="https://shop.example/offer/{{code}}">Your offer</a>\n'
 
@@ -54,7 +55,7 @@ def by_api(box, rows):
         body = "\n".join(map(json.dumps, [{**head, "campaign": "spring"}, *lines])).encode()
         with contextlib.closing(api.connection()) as c:
             began = time.monotonic()
-            c.request("POST", "/api/v1/messages", body, {"Content-Type": "application/x-ndjson", "Idempotency-Key": "k"})
+            c.request("POST", "/api/v1/messages", body, HEADERS)
             answer = c.getresponse().read()
             seconds += time.monotonic() - began
         assert json.loads(answer)["accepted"] == len(lines), answer[:300]

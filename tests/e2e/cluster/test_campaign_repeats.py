@@ -2,6 +2,7 @@
 
 import contextlib
 import itertools
+import json
 import os
 import random
 import signal
@@ -37,6 +38,11 @@ def ids_of(api, people, key):
         return status == 200 and [m["id"] for m in answer["messages"]]
 
     return wait_until(answered, 60, f"the stream {key} is stored", poll=0.5)
+
+
+def whole_queue(cli):
+    r = cli.run("queue", "list", "--limit", "0", "-o", "jsonl")
+    return r.returncode == 0 and [json.loads(line) for line in r.stdout.splitlines()]
 
 
 def pass_hours(box, hours):
@@ -76,9 +82,8 @@ def test_each_reader_is_queued_once_whatever_is_killed(kind):
             box.wait_ready(["ingress"])
         campaign.send("--at", "1d", timeout=180)
         if kind is Cluster:
-            box.wait_spread(advance=True)
             box.wait_equal()
-        queued = campaign.cli.lines("queue", "list", "--limit", "0")
+        queued = wait_until(lambda: whole_queue(campaign.cli), 90, "a listing of all shards", poll=2)
         assert Counter(to["address"] for m in queued for to in m["recipients"]) == Counter(people)
 
 

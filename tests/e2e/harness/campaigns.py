@@ -22,7 +22,8 @@ class Campaign:
         self.list.write_text("".join(f"{line}\n" for line in ["email", *addresses]))
 
     def words(self, *more):
-        return ["campaign", "send", self.name, self.list, self.letter, "--from", self.sender, "--subject", "News", *more]
+        options = ["--from", self.sender, "--subject", "News", *more]
+        return ["campaign", "send", self.name, self.list, self.letter, *options]
 
     def run(self, *more, **how):
         return self.cli.run(*self.words(*more), **how)

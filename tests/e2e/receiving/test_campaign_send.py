@@ -180,11 +180,12 @@ def test_a_repeat_needs_no_room_in_the_plan(site, campaign, way):
     secret = site.api.add_tenant(way, [{"name": f"{way}.example"}], monthly_quota=10)["credentials"][0]["secret"]
     site.api.verified_domain(way, f"{way}.example")
     people, api, head = campaign.people(7), Api(site.port, secret), {"from": f"a@{way}.example", "text": "a"}
+    fields = [*head.items(), ("recipient-variables", "{}")]
     post = {
         "single": lambda **key: api.post({**head, "to": people}, **key),
         "batch": lambda **key: api.post({**head, "recipients": people}, **key),
         "stream": lambda **key: api.stream([head, *people], **key),
-        "mailgun": lambda **key: site.mailgun(people, *head.items(), ("recipient-variables", "{}"), secret=secret, **key),
+        "mailgun": lambda **key: site.mailgun(people, *fields, secret=secret, **key),
     }[way]
     first = post(Idempotency_Key="k")[:2]
     assert first[0] == 200 and post(Idempotency_Key="k")[:2] == first
