@@ -196,8 +196,6 @@ uint64_t pr_fsm_applied_term(const struct fsm *f);
 PR_MUST_USE int pr_fsm_durable(struct fsm *f, uint64_t *ret_index);
 /* Latest time in any entry so far, milliseconds since 1970; 0 if there was no entry. */
 uint64_t pr_fsm_time(const struct fsm *f);
-/* The message that was stored under this token, and the fingerprint of its request or 0. PR_ENOTFOUND. */
-PR_MUST_USE int pr_fsm_token(struct fsm *f, const struct cmd_token *token, uint64_t *ret_msg_id, uint64_t *ret_request);
 /* The last EPOCH; all zero if there was none. */
 PR_MUST_USE int pr_fsm_epoch(struct fsm *f, struct cmd_epoch *ret);
 /* Highest message or body id ever used. */
