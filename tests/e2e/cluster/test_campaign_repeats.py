@@ -66,10 +66,10 @@ def test_each_reader_is_queued_once_whatever_is_killed(kind):
             campaign.letter.write_text(f"<p>Version {number}</p>")
             log = box.log("ingress").path
             enough = os.path.getsize(log) + draw.randrange(100000)  # it logs each batch that it has stored
+            late = draw.uniform(0.002, 0.05)
             runs = [campaign.start("--at", "1d") for _ in range(draw.choice([1, 2]))]
             try:
-                wait_until(lambda: os.path.getsize(log) >= enough or runs[0].poll() is not None, 90, poll=0.002)
-                time.sleep(draw.random() * 0.03)
+                wait_until(lambda: os.path.getsize(log) >= enough or runs[0].poll() is not None, 90, poll=late)
                 for name in victims:
                     for process in runs if name == "command" else [box.processes[name]]:
                         process.kill()
