@@ -182,7 +182,7 @@ static bool begin_request(struct inject *in, const struct pr_http_request *req, 
         pr_http_error(out, 401, "unauthorized", "send a token: Authorization: Bearer ...");
         pr_info(in->shared->log, "inject_refused", PR_S("client", d->client), PR_S("reason", "token"));
     } else if (has_foreign_encoding(req)) {
-        pr_http_error(out, 415, "unsupported_type", "Content-Encoding: send the body plain, or compressed with gzip");
+        pr_http_error(out, 400, "bad_request", "Content-Encoding: send the body plain, or compressed with gzip");
     } else if (!enter(in, token->name, in->per_token)) {
         pr_http_error(out, 429, "too_many_requests", "%u requests of this token are under way", in->per_token);
         out->retry_after_s = 1;

@@ -219,7 +219,7 @@ def test_compressed_requests(site, campaign):
     status, answer, _ = api.stream([lines[:-12]], Content_Encoding="gzip", Idempotency_Key="z")
     assert status == 400 and "gzip" in answer["error"]["message"]
     assert api.stream([lines], Content_Encoding="gzip", Idempotency_Key="z")[1]["accepted"] == 2
-    assert api.post(b"x", Content_Encoding="br")[0] == api.stream([b"x"], Content_Encoding="zstd")[0] == 415
+    assert api.post(b"x", Content_Encoding="br")[0] == api.stream([b"x"], Content_Encoding="zstd")[0] == 400
     assert campaign.copies() == Counter(people)
 
 
