@@ -62,7 +62,7 @@ def main():
     args = parser.parse_args()
     capacity, spans = args.rate * len(SITES), []
     with world({"limits": [{"destination": "mx:*", "rate": f"{args.rate}/s"}]}) as w:
-        accepted = set(w.send_mailing(capacity * (len(STEPS) * args.seconds + 45)))
+        accepted = set(w.send_mailing(capacity * (len(STEPS) * args.seconds + 60)))
         with w.login_codes(4):
             for step in STEPS:
                 began = time.time()

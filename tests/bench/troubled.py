@@ -56,7 +56,8 @@ class World(Cluster):
 
     def send_code(self, to, began):
         self.codes[to] = began, math.inf
-        self.http.ok(simple(to, text=os.urandom(2000).hex(" ", 30), **{"class": "transactional"}), Idempotency_Key=to)
+        code = simple(to, text=os.urandom(2000).hex(" ", 30), **{"class": "transactional"})
+        wait_until(lambda: self.http.post(code, Idempotency_Key=to)[0] == 200, 60, poll=0.25)
         self.codes[to] = began, time.time() - began
 
     def send_mailing(self, count):
