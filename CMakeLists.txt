@@ -87,7 +87,7 @@ pr_layer(scheduler_gate scheduler/gate base smtp)
 pr_layer(scheduler_core scheduler/core base mail scheduler_gate)
 pr_layer(scheduler_state scheduler/state base customers master net dep_openssl sys mail rewrite conf table bus smtp daemon wire store queue scheduler_core)
 pr_layer(scheduler_member scheduler/member base sys conf net bus join daemon wire raft)
-pr_layer(scheduler_shard scheduler/shard base event_index customers sys mail mime dsn conf net bus daemon tls_policy wire store queue raft scheduler_gate scheduler_core
+pr_layer(scheduler_shard scheduler/shard base event_index customers sys mail mime dsn conf net bus daemon tls_policy wire store queue raftlog raft scheduler_gate scheduler_core
          pack scheduler_state scheduler_member dep_zlib)
 pr_layer(scheduler_events scheduler/events base event_index customers sys mail mime conf dns client net wire queue replies formats scheduler_state scheduler_shard
          dep_uv dep_zlib dep_openssl dep_curl dep_rdkafka)
