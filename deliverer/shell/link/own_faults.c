@@ -123,7 +123,8 @@ static uint64_t unacked_ms(const struct dlv_worker *w, pr_mono now)
     bool several = false;
     for (const struct pr_list *it = w->conns.next; still_ms >= UNACKED_LOOK_MS && it != &w->conns; it = it->next) {
         const struct conn *c = pr_list_entry(it, const struct conn, link);
-        uint64_t ms = c->phase == CONN_TALKING && c->stream != NULL ? pr_stream_unacked_ms(c->stream) : 0;
+        bool in_use = c->phase == CONN_TALKING && c->stream != NULL && !c->core.stranded;
+        uint64_t ms = in_use ? pr_stream_unacked_ms(c->stream) : 0;
         if (ms == 0)
             continue;
         oldest_ms = PR_MAX(oldest_ms, ms);
