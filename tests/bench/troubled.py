@@ -63,8 +63,9 @@ class World(Cluster):
     def send_mailing(self, count):
         everybody = list(itertools.islice(self.recipients, count))
         head = {"from": "news@src.example", "subject": "News", "text": "Hello\n" * 500, "class": "bulk"}
-        status, answer, _ = self.http.stream([head, *({"to": to} for to in everybody)])
-        assert status == 200, answer
+        for at in range(0, count, 1000):
+            status, answer, _ = self.http.stream([head, *({"to": to} for to in everybody[at : at + 1000])])
+            assert status == 200, answer
         return everybody
 
     @contextlib.contextmanager
