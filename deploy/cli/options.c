@@ -139,7 +139,9 @@ static int check_options(struct cli *c)
 static bool prints_list(const struct cli *c)
 {
     bool has_table = cli_takes(c->command, CLI_NO_HEADERS) && !cli_takes(c->command, CLI_DRY_RUN);
-    return (has_table || pr_has_word(PR_SLICE_LIT("list replay"), pr_slice_str(c->command->verb))) && !cli_has(c, CLI_FOLLOW);
+    bool lists = pr_slice_starts(pr_slice_str(c->command->summary), PR_SLICE_LIT("list ")) ||
+                 pr_has_word(PR_SLICE_LIT("list replay dns"), pr_slice_str(c->command->verb));
+    return (has_table || lists) && !cli_has(c, CLI_FOLLOW);
 }
 
 static int read_output(struct cli *c)

@@ -67,7 +67,8 @@ def lists_of(cli):
     ):
         text = cli.run("help", *name.split()).stdout
         needs_argument = re.search(rf"postrider {name} [A-Z]", text.partition("\n")[0])
-        if (summary.startswith("list ") or "--no-headers" in text) and "--dry-run" not in text and not needs_argument:
+        lists = name.endswith(" list") or summary.startswith("list ") or "--no-headers" in text
+        if lists and "--dry-run" not in text and not needs_argument:
             yield name
 
 
