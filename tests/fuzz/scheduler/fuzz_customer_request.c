@@ -42,7 +42,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                   &config, NULL) == 0);
     struct customer_request q = {.config = config,
                                  .method = (enum request_method)(data[0] % 3),
-                                 .kind = (enum cust_kind)(data[1] % CUST_KIND_NR),
+                                 .kind = (enum cust_kind)((data[1] & 0xf) % CUST_KIND_NR),
                                  .path_name = pr_slice_cut(pr_slice(data + 2, size - 2), '\n', &body),
                                  .tenant_stored = true};
     if (sched_request_read(&q, body) && sched_request_plan(&q)) {
