@@ -1,6 +1,6 @@
 #include "scheduler/events/event_csv.h"
 
-#include "common/base/csv.h"
+#include "common/base/csv/csv.h"
 #include "common/mail/address.h"
 #include "common/wire/messages.h"
 #include "scheduler/events/event_traits.h"

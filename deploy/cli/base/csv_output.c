@@ -6,7 +6,7 @@
 
 #include "common/base/arena.h"
 #include "common/base/array.h"
-#include "common/base/csv.h"
+#include "common/base/csv/csv.h"
 #include "deploy/cli/base/child.h"
 #include "deploy/cli/base/duration.h"
 

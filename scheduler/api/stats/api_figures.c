@@ -1,6 +1,6 @@
 /* GET /api/v1/stats */
 #include "common/base/alloc.h"
-#include "common/base/csv.h"
+#include "common/base/csv/csv.h"
 #include "common/base/json.h"
 #include "common/base/scan.h"
 #include "scheduler/api/stats/request.h"

@@ -1,6 +1,6 @@
 #include <stdio.h>
 
-#include "common/base/csv.h"
+#include "common/base/csv/csv.h"
 #include "common/base/json.h"
 #include "common/base/scan.h"
 #include "common/customers/plan.h"

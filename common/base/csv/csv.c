@@ -1,4 +1,4 @@
-#include "common/base/csv.h"
+#include "common/base/csv/csv.h"
 
 static bool begins_formula(char c) { return c == '=' || c == '+' || c == '-' || c == '@'; }
 
