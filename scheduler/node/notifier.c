@@ -17,6 +17,7 @@
 #define SETTING "admin.notify_url"
 
 enum { GAP_MS = 1000 /* Slack's rate limit */, LOOK_MS = 5000, TIMEOUT_MS = 10000, FILE_MAX = 4096 };
+enum { STALL_MS = 6 * TIMEOUT_MS };
 
 struct notifier {
     struct follower follower;
@@ -151,6 +152,10 @@ static uint64_t turn(void *data, uint64_t pause_ms)
     const struct notice_look look = {NULL, status, PR_MIN(pr_mono_since(now, x->looked), (uint64_t)TIMEOUT_MS),
                                      c->admin.notify_after_ms};
     struct pr_buf told = {0};
+    if (pr_mono_since(now, x->looked) > STALL_MS) { /* peers look lost after each stall, which must not add up */
+        (void)json_object_clear(x->cluster.times);
+        (void)json_object_clear(x->majority.times);
+    }
     x->looked = now;
     pause_ms = PR_MIN(look.after_ms / 2, (uint64_t)LOOK_MS);
     if (x->leads && (tell(x, &x->cluster, sched_health_problems(status), look) || x->unsaved)) {
