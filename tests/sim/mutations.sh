@@ -318,6 +318,8 @@ month "delay notices use up the budget" expired "${delay_notices[@]}" \
     'sched_shard_mark_notice(s, source_of(s, msg, c))' 'source_of(s, msg, c)'
 month "a budget keeps no room for login codes" late-code scheduler/core/warmup_volume.c \
     'amount * RESERVE_PERCENT_MAX' 'amount * 0'
+month "the expected time ignores a warm-up" wrong-time scheduler/api/wait/estimate.c \
+    'b->pool != NULL && pr_tree_flag' 'false && pr_tree_flag'
 month "the warm-up follows the date" burst scheduler/core/warmup_volume.c \
     'step += !before->bad && accepted >= sched_warmup_needed(amount);' 'step += r->day - before->day;'
 month "an application has its own suppression list" after-unsubscribe common/conf/suppression.c 'own->n + 1 : 0' '0 : 0'

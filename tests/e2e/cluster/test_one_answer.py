@@ -54,6 +54,7 @@ READS = {
     "listMessages": "campaign=c1",
     "listDestinations": "top=3",
     "getShape": "top=3",
+    "getWait": "campaign=c1",
     "getStats": "group=campaign",
 }
 # What stands for the answer, if all of it cannot be compared.

@@ -1,4 +1,4 @@
-"""Judges what people and receivers got. It asks Postrider nothing, and knows only what the manual promises."""
+"""Judges what people and receivers got. It knows only what the manual promises, and what the sender was told."""
 
 import collections
 import dataclasses
@@ -10,6 +10,7 @@ from .troubles import HOUR
 
 PERSONAL_WITHIN = 20  # seconds
 DELAY_WARNING = 4 * HOUR
+STOP_LAG = 400  # seconds between the opening of a budget and the end of the clock's stop there
 RELAY = "relay"
 KINDS = {
     "notice": "the sender got a delay notice for list mail, or a notice without a reason",
@@ -24,6 +25,9 @@ KINDS = {
     "burst": "a provider got more from an address in a day than its earlier mail had earned",
     "over-cap": "the relay got more than its daily cap",
     "relay-needed": "the last issue of a daily newsletter still overflowed to the relay",
+    "wrong-time": "an expected time was off by more than a quarter",
+    "false-alarm": "the operator was notified although no machine had failed",
+    "no-time": "nearly all expected times of mailings were unknown, although nothing was wrong",
 }
 
 
@@ -53,13 +57,24 @@ class Letter:
         return f"{self.mail} to {self.to}"
 
 
+@dataclasses.dataclass
+class Estimate:
+    at: float
+    question: dict
+    letters: list[Letter]
+    latest: float | None
+    expected: bool  # the latest time is also the expected one
+    uncovered: int  # letters whose time was said to be unknown
+
+
 class Oracle:
     def __init__(self, plan):
         self.plan = plan
         self.letters = {}  # by subject and recipient
         self.opt_outs = {}  # reader -> (time, "unsubscribe" or "complaint")
         self.volumes = collections.defaultdict(collections.Counter)  # (source, provider) -> day -> messages
-        self.strays = []
+        self.strays, self.estimates = [], []
+        self.notifications = []  # (time, body)
 
     # ---- what has happened
 
@@ -166,11 +181,39 @@ class Oracle:
         if self.plan.daily and relay.weight == 0 and self.relayed(last):
             yield "relay-needed", f"{self.relayed(last)} on day {last}"
 
+    def is_troubled(self, since, until):
+        return any(t.begins <= until and since <= t.ends + t.recovery for t in self.plan.troubles)
+
+    def check_estimates(self):
+        """No estimate can foresee a trouble or another newsletter."""
+        unforeseen = {x.mail.at for x in self.letters.values() if x.mail.list_sign}
+        unforeseen |= {t.begins for t in self.plan.troubles}
+        for e in self.estimates:
+            ends = sorted((x.arrived_at for x in e.letters if x.arrivals), reverse=True)[: e.uncovered + 1]
+            if not e.latest or not ends or any(e.at < at < ends[0] for at in unforeseen):
+                continue
+            wrong = all(abs(e.latest - end) > (end - e.at) / 4 + STOP_LAG for end in ends)
+            if wrong and (e.expected or e.latest < ends[-1]):
+                said, took = (e.latest - e.at) / HOUR, (ends[0] - e.at) / HOUR
+                yield "wrong-time", f"{e.question} on day {e.at / DAY:.2f}: in {said:.1f} h, but it took {took:.1f} h"
+        calm = [e for e in self.estimates if not e.question.keys() & {"id", "destination"}]
+        calm = [e for e in calm if not self.is_troubled(e.at, e.at)]
+        if (unknown := sum(not e.expected for e in calm)) > 0.8 * len(calm):
+            yield "no-time", f"{unknown} of {len(calm)}"
+
+    def check_notifications(self):
+        for at, body in self.notifications:
+            justified = any(t.notifies and t.begins <= at <= t.ends + STOP_LAG for t in self.plan.troubles)
+            if body["state"] == "begun" and not justified:
+                yield "false-alarm", f"{body['problem']} on day {at / DAY:.2f}"
+
     def violations(self):
         """Kind -> all that happened of it"""
         found = {kind: [] for kind in KINDS}
-        for kind, what in (*self.check_letters(), *self.check_addresses(), *self.check_relay()):
-            found[kind].append(what)
+        of_mail = self.check_letters, self.check_addresses, self.check_relay
+        for check in (*of_mail, self.check_estimates, self.check_notifications):
+            for kind, what in check():
+                found[kind].append(what)
         return {kind: cases for kind, cases in found.items() if cases}
 
 

@@ -8,6 +8,7 @@ from .troubles import HOUR, TROUBLES, Trouble
 
 DAYS, LIFETIME_DAYS = 35, 5
 EVENING = 23 * HOUR + 300  # list mail may now use most of the room that was kept for other mail
+NEW_DAY = 60  # the budgets have been renewed
 PERSONAL_A_DAY = 2  # for each provider; the smallest budget keeps room for so many
 DOMAINS = {"google": ["gmail.com"], "yahoo": ["yahoo.com"], "other": ["one.example", "two.example"]}
 STANDARD_CALENDAR = [50, 75, 110, 170, 250, 380, 570, 850, 1300, 1900]  # no list here gets further

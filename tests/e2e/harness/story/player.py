@@ -9,13 +9,16 @@ import re
 import time
 
 from .. import barrier, clock
+from ..admin import ApiError
 from ..clock import DAY
 from . import clients
-from .oracle import PERSONAL_WITHIN, RELAY, Arrival, Oracle
-from .plan import DAYS, EVENING, AppAdd, Complaint, Mail, Unsubscribe, provider_of
+from .oracle import PERSONAL_WITHIN, RELAY, Arrival, Estimate, Oracle
+from .plan import DAYS, EVENING, NEW_DAY, AppAdd, Complaint, Mail, Unsubscribe, provider_of
 from .troubles import HOUR
 from .world import TICK, World
 
+NEW_DAY_PATIENCE = 6  # an unused ticket of a budget returns after four seconds
+NOTIFY_PATIENCE = 75  # longer than admin.notify_after
 BUDGET_PATIENCE = 30  # seconds that list mail gets in the evening to use the rest of a budget
 
 
@@ -54,6 +57,43 @@ class Player:
         for to in about or transaction.rcpts:
             self.oracle.arrived(subject, to, arrival, is_notice)
 
+    # ---- expected times
+
+    def ask(self, letters, **question):
+        machines = self.world.having("scheduler")
+        now, admin = self.world.now(), machines[len(self.oracle.estimates) % len(machines)].admin()
+        answer = admin.get("/api/v2/wait", **question)
+        latest = answer["latest_ms"] and answer["latest_ms"] / 1000 - self.world.first_midnight
+        expected = answer["expected_ms"] is not None
+        when = f"{'in' if expected else 'within'} {(latest - now) / HOUR:.1f} h" if latest else "unknown"
+        self.note(f"  {question}: {answer['messages']}, {answer['reason']}, {when}")
+        self.oracle.estimates.append(Estimate(now, question, letters, latest, expected, answer["unknown_messages"]))
+
+    def ask_before(self, mail):
+        """Nothing has shown yet that a provider is in trouble."""
+        letters = [self.oracle.letters[mail.subject, to] for to in mail.recipients if to not in self.oracle.opt_outs]
+        domains = collections.Counter(x.to.partition("@")[2] for x in letters)
+        if not any(self.oracle.is_hindered(x, mail.at) for x in letters):
+            self.ask(letters, domains=",".join(f"{name}:{n}" for name, n in domains.items()))
+
+    def ask_about_queue(self):
+        """About all mail, and about the oldest and the newest message with their campaigns and destinations."""
+        awaited, machines = self.oracle.awaited(self.world.now()), self.world.having("scheduler")
+        if not awaited or not machines:
+            return
+        self.ask(awaited)
+        queued = machines[0].admin().get("/api/v2/messages", limit=1000)["messages"]
+        queued.sort(key=lambda m: m["arrival_ms"])
+        for m in queued[:1] + queued[1:][-1:]:
+            to = m["recipients"][0]["address"]
+            domain = to.partition("@")[2]
+            self.ask([x for x in awaited if x.to.endswith(domain)], destination=domain)
+            if letters := [x for x in awaited if x.mail.subject == m["campaign"]]:
+                self.ask(letters, campaign=m["campaign"])
+            if len(letters := [x for x in awaited if x.to == to]) == 1:
+                with contextlib.suppress(ApiError):  # it has just left
+                    self.ask(letters, id=m["id"])
+
     # ---- time
 
     def patience(self):
@@ -65,7 +105,7 @@ class Player:
         providers = {provider_of(x.to) for x in due if x.mail.list_sign}
         if now % DAY >= EVENING and any(self.oracle.has_room(provider, int(now // DAY)) for provider in providers):
             return BUDGET_PATIENCE
-        return 0
+        return NEW_DAY_PATIENCE if providers and now % DAY < HOUR else 0
 
     def let_mail_flow(self, at_least=0):
         """Until nothing has arrived for so many seconds, and nothing more is expected."""
@@ -76,12 +116,12 @@ class Player:
             quiet = 0 if self.collect() else quiet + TICK
 
     def next_stop(self):
-        """Waiting mail gets a chance each evening, and every two hours during a trouble."""
+        """Waiting mail gets a chance each evening and midnight, and every two hours during a trouble."""
         now = self.world.now()
         awaited = self.oracle.awaited(now)
         waits = awaited or self.world.has_mail()  # mail for a reader who has left is dropped when its turn comes
-        evening = now + (EVENING - now) % DAY if waits else math.inf
-        return min(evening, now + 2 * HOUR) if any(self.oracle.is_hindered(x, now) for x in awaited) else evening
+        opening = now + min((EVENING - now) % DAY, (NEW_DAY - now) % DAY) if waits else math.inf
+        return min(opening, now + 2 * HOUR) if any(self.oracle.is_hindered(x, now) for x in awaited) else opening
 
     def is_calm(self):
         """A jump in the middle of a transaction would be a timeout."""
@@ -91,6 +131,7 @@ class Player:
         while until - self.world.now() > TICK:
             self.let_mail_flow(TICK)
             self.world.tick_until(self.is_calm)
+            self.ask_about_queue()
             self.world.tick(max(0, min(until, self.next_stop()) - self.world.now()))
             self.note("the clock has jumped")
             self.world.tick()
@@ -113,10 +154,17 @@ class Player:
         """A newsletter takes what it can get before the next message comes."""
         self.note(f"  for {dict(collections.Counter(map(provider_of, mail.recipients)))}")
         self.oracle.submitted(mail, clock.skipped())
+        if mail.list_sign:
+            self.ask_before(mail)
         clients.WAYS[mail.way](self.world, machine, mail)
         self.world.settle()
         self.collect()
         self.let_mail_flow(TICK if mail.list_sign and self.oracle.awaited(self.world.now()) else 0)
+        if mail.subject == "issue-0":  # the warm-up holds most of it, which must notify nobody
+            step = TICK if self.plan.nodes == 1 else clock.STEP  # after a whole second, replicas look silent
+            for _ in range(round(NOTIFY_PATIENCE / step)):
+                self.world.tick(step)
+            self.collect()
 
     def opt_out(self, event, machine):
         """A reader whose copy is still waiting stays."""
@@ -149,6 +197,7 @@ class Player:
             step()
         self.pass_time(DAYS * DAY)
         self.let_mail_flow(TICK)
+        self.oracle.notifications = self.world.notifications
         return self.oracle.violations()
 
 

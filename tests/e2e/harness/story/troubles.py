@@ -9,6 +9,7 @@ class Trouble:
     """By default it begins shortly before the day's mail is submitted, and excuses no delay."""
 
     name = ""
+    notifies = False  # the operator may be told of it
     recovery = 0  # seconds after its end by which the mail that it delays must have arrived
 
     def __init__(self, plan, dice, mail_at):
@@ -80,6 +81,7 @@ class AllCrash(Trouble):
 
 class MachineCrash(Trouble):
     name = "machine-crash"
+    notifies = True
 
     def __init__(self, plan, dice, mail_at):
         super().__init__(plan, dice, mail_at)

@@ -1,5 +1,6 @@
 """The sender's machines, set up as docs/start/first-mailing.md says, and the servers around them, all on loopback."""
 
+import json
 import pathlib
 import re
 import time
@@ -12,6 +13,7 @@ from ..elections import Elections
 from ..inject import new_token
 from ..joined import Joined
 from ..ports import free_port
+from ..receivers import Webhook
 from ..wait import Deadline
 from .plan import DOMAINS, STANDARD_CALENDAR
 
@@ -35,7 +37,12 @@ class World(Joined):
                 self.dns.mx(domain, (10, EXCHANGERS.get(domain, f"mx.{domain}"), HOSTS[provider]))
         self.written = init_settings.install_all(program("postrider"), f"{self.dir}/etc")
         self.token, self.app_secrets = new_token(self, "news"), []
+        self.chat, self.notifications = Webhook(self.on_notification), []
         self.overrides = merge(self.additions(), settings)
+
+    def on_notification(self, post):
+        self.notifications.append((self.now(), json.loads(post.body)))
+        return 200
 
     # ---- the set-up
 
@@ -54,6 +61,7 @@ class World(Joined):
             sources.append({"name": "old", "via": f"[{HOSTS['relay']}]:{self.smtp_port}", "daily_cap": relay.daily_cap})
             members.append(f"old:{relay.weight}")
         return {
+            "admin": {"notify_url": self.chat.url},
             "sources": sources,
             "pools": [{"name": "default", "sources": members}],
             "ingress": {"http": {"tokens": f"{self.dir}/tokens"}},
@@ -133,6 +141,7 @@ class World(Joined):
 
     def stop(self):
         self.threads.close()
+        self.chat.close()
         for m in self.machines:
             m.kill()
 
