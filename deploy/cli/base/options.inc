@@ -5,7 +5,7 @@ OPTION(CLI_HELP, "help", 'h', NULL, "print help for the command")
 OPTION(CLI_CONFIG, "config", 'c', "FILE",
        "configuration file or directory; default: $POSTRIDER_CONFIG, or else /etc/postrider/postrider.yaml")
 OPTION(CLI_OUTPUT, "output", 'o', "FORM",
-       "table, wide (more columns), json, jsonl (one object per line), yaml or name (only ids)")
+       "table, wide (more columns), json, jsonl (one object per line), yaml, csv or name (only ids)")
 OPTION(CLI_TIMEOUT_OPT, "timeout", 0, "TIME", "give up after this time, like 30s")
 OPTION(CLI_NO_HEADERS, "no-headers", 0, NULL, "omit the header line of tables")
 OPTION(CLI_LIMIT, "limit", 0, "N", "maximum number of lines, 0 for all (default 50, with a count of the rest)")
@@ -73,7 +73,7 @@ OPTION(CLI_DNS, "dns", 0, "SERVERS", "name servers: address or address:port, sep
 OPTION(CLI_FILE, "file", 'f', "FILE", "file to read")
 OPTION(CLI_CREDENTIAL, "credential", 0, "LABEL", "also create a credential with this label, like default")
 OPTION(CLI_WEBHOOK, "webhook", 0, "URL", "also create a webhook that sends the tenant's events to this URL")
-OPTION(CLI_CASCADE, "cascade", 0, NULL, "also delete the tenant's domains, credentials and webhooks")
+OPTION(CLI_CASCADE, "cascade", 0, NULL, "also delete the tenant's domains, credentials, webhooks and templates")
 OPTION(CLI_MAIL, "mail", 0, "ACTION", "what to do with the tenant's queued mail: bounce, delete or deliver")
 OPTION(CLI_ORIGIN, "origin", 0, "ORIGIN", "whose suspension to end: operator or guard")
 OPTION(CLI_PRUNE, "prune", 0, NULL,
