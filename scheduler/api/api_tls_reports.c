@@ -9,7 +9,7 @@
 #include "scheduler/api/api.h"
 #include "scheduler/shard/reports/shard_tls_reports.h"
 
-enum { LIMIT = 100, LIMIT_MAX = 10000 };
+enum { LIMIT = 100, LIMIT_MAX = 100000 };
 
 static void add_tally(const struct pr_config *c, const struct pr_tlsrpt_tally *t, pr_wall day, struct pr_buf *out)
 {

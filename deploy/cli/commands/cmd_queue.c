@@ -12,7 +12,7 @@
 #include "deploy/cli/client/message_filter.h"
 #include "deploy/cli/commands/override.h"
 
-enum { PAGE = 500, SHAPE_TOP = 20, SHAPE_TOP_MAX = 10000 };
+enum { PAGE = 500, SHAPE_TOP = 20, SHAPE_TOP_MAX = 100000 };
 
 /* "in 4m10s", "now", "" */
 static void due_cell(const json_t *m, struct pr_buf *out)

@@ -7,7 +7,7 @@
 #include "deploy/cli/client/output.h"
 #include "deploy/cli/client/request.h"
 
-enum { SPARK_WIDTH = 32, SPARK_ROWS_MAX = 200, GROUPS_MAX = 3, ROWS_MAX = 20000, REFUSALS_MAX = 200 };
+enum { SPARK_WIDTH = 32, SPARK_ROWS_MAX = 200, GROUPS_MAX = 3, ROWS_MAX = 20000 };
 
 static const struct column {
     const char *header, *field;
@@ -253,7 +253,7 @@ static void print_refusals(const struct cli *c, const json_t *answer, struct pr_
 int cli_cmd_stats_refusals(struct cli *c)
 {
     struct pr_buf path = {0};
-    int code = make_path(c, "/api/v1/stats/refusals", REFUSALS_MAX, &path);
+    int code = make_path(c, "/api/v1/stats/refusals", ROWS_MAX, &path);
     if (code == CLI_OK)
         code = show(c, &path, "refusals", print_refusals);
     pr_buf_fini(&path);

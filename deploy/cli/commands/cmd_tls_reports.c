@@ -7,7 +7,7 @@
 #include "deploy/cli/client/merged_list.h"
 
 enum { TOP = 100 };
-static const uint32_t ASKED_MAX = 10000; /* from each shard */
+static const uint32_t ASKED_MAX = 100000; /* from each shard */
 
 static void prepare(const struct cli *c, json_t *list)
 {

@@ -215,7 +215,7 @@ void sched_api_shape(void *data, const struct pr_http_request *req, struct pr_ht
     struct largest_mail largest = {.n = 0};
     const char *by = pr_http_query(req, "by"), *top_text = pr_http_query(req, "top");
     uint64_t top = 20;
-    if ((top_text != NULL && pr_parse_u64(pr_slice_str(top_text), 10000, &top) != 0) ||
+    if ((top_text != NULL && pr_parse_u64(pr_slice_str(top_text), 100000, &top) != 0) ||
         (by != NULL && strcmp(by, "domain") != 0 && strcmp(by, "destination") != 0)) {
         pr_http_error(out, 400, "bad_query", "top must be a number, and by must be domain or destination");
         return;

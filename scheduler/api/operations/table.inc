@@ -96,7 +96,7 @@ OP("getWait", "GET", "wait", sched_api_wait, VIEWER, ANY,
           NUMBER("start", 0, UINT32_MAX, "Its release, in Unix time"), INTERNAL("shards"), INTERNAL("names")))
 OP("getShape", "GET", "shape", sched_api_shape, VIEWER, SHARDS, "Count messages by destination and age",
    .merge = &sched_merge_shape, .walk = sched_walk_largest, .gives = "Shape",
-   PARAMS(ROWS("top", 10000, 20),
+   PARAMS(ROWS("top", 100000, 20),
           TEXT("by", "Recipient domain (default), or destination after routing", .words = "domain destination")))
 
 /* ---- destinations and limits ---- */
@@ -145,7 +145,7 @@ OP("listTlsReports", "GET", "tls-reports", sched_api_tls_reports, VIEWER, SHARDS
    "Sessions counted for TLS reports, by day and domain",
    .merge = &sched_merge_tls_reports, .gives = "TlsReports",
    PARAMS(TEXT("domain", "Recipient domain"),
-          NUMBER("limit", 1, 10000, "Maximum number of results from each shard", .usual = 100)))
+          NUMBER("limit", 1, 100000, "Maximum number of results from each shard", .usual = 100)))
 OP("sendTlsReports", "POST", "tls-reports", sched_api_tls_reports_send, OPERATOR, SHARDS,
    "Send pending TLS reports now",
    .lax = true, .merge = &sched_merge_counts, .takes = "TlsReportRequest", .gives = "TlsReportsSent")
@@ -196,7 +196,7 @@ OP("getStats", "GET", "stats", sched_api_stats, VIEWER, ANY, "Delivery statistic
           TEXT("format", "The default is `json`", .words = "json csv")))
 OP("listRefusals", "GET", "stats/refusals", sched_api_stats_refusals, VIEWER, ANY,
    "The most frequent refusals, without addresses and IDs",
-   .tenants = true, .early = true, .gives = "Refusals", PARAMS(OF_STATS, ROWS("limit", 200, 20)))
+   .tenants = true, .early = true, .gives = "Refusals", PARAMS(OF_STATS, ROWS("limit", 20000, 20)))
 OP("listPastBackoffs", "GET", "stats/backoffs", sched_api_stats_backoffs, VIEWER, ANY,
    "Past back-offs at providers; an empty name means all",
    .tenants = true, .early = true, .gives = "PastBackoffs",

@@ -114,7 +114,7 @@ void sched_walk_notes(struct survey *s)
 /* One of the largest overall need not be among the largest on each node. */
 static size_t top_of_nodes(const struct survey *s)
 {
-    return PR_MIN(s->limit + (s->n > 1 ? SPARE_ROWS : 1), (size_t)TOP_MAX);
+    return PR_MIN(s->limit + (s->n > 1 ? SPARE_ROWS : 1), s->limit > TOP_MAX ? s->limit : (size_t)TOP_MAX);
 }
 
 void sched_walk_largest(struct survey *s) { ask_with(s, "top", pr_arena_printf(&s->arena, "%zu", top_of_nodes(s))); }

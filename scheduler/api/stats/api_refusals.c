@@ -1,47 +1,67 @@
 /* GET /api/v1/stats/refusals */
 #include "common/base/json.h"
+#include "common/base/map.h"
 #include "scheduler/api/stats/request.h"
 
-enum { LIMIT_DEFAULT = 20, LIMIT_MAX = 200 };
+enum { LIMIT_DEFAULT = 20, LIMIT_MAX = 20000, SEEKS_MAX = 20 /* for more rows, all texts are read once */ };
 
-static void on_text(void *data, const struct stats_names *names, struct pr_slice figures)
+static void on_text(void *texts, const struct stats_names *names, struct pr_slice figures)
 {
+    struct pr_buf *text = pr_map_get_str(texts, names->of[STATS_REFUSAL]);
     (void)figures;
-    pr_buf_clear(data);
-    pr_buf_add(data, names->of[STATS_TEXT]);
+    if (text == NULL)
+        return;
+    pr_buf_clear(text);
+    pr_buf_add(text, names->of[STATS_TEXT]);
 }
 
-static int write_refusal(struct stats_snapshot *texts, const struct stats_row *row, struct pr_buf *b)
+/* Fills the buffers in `texts`, by refusal. `only` names one of them, or is NULL for all. */
+static int read_texts(struct stats_snapshot *snapshot, const struct stats_row *only, struct pr_map *texts)
 {
-    const struct stats_coverage c = sched_stats_snapshot_covers(texts);
-    const uint64_t *n = row->total.of;
+    const struct stats_coverage c = sched_stats_snapshot_covers(snapshot);
     struct stats_filter filter = {0};
-    struct pr_buf found = {0};
-    stats_filter_by(&filter, STATS_REFUSAL, row->names.of[STATS_REFUSAL]);
-    const struct stats_scan scan = {sched_stats_cube_for(STATS_OF_REFUSALS, filter.dimensions, 1U << STATS_TEXT),
-                                    &filter, .on_cell = on_text, .data = &found};
-    int rc = sched_stats_snapshot_scan(texts, &scan, c.from_s, c.to_s);
-    struct pr_slice text,
-        failure = pr_slice_cut(found.len > 0 ? pr_buf_slice(&found) : PR_SLICE_LIT("other " STATS_OTHER), ' ', &text);
+    if (only != NULL)
+        stats_filter_by(&filter, STATS_REFUSAL, only->names.of[STATS_REFUSAL]);
+    const struct stats_scan scan = {sched_stats_cube_for(STATS_OF_REFUSALS, 1U << STATS_REFUSAL, 1U << STATS_TEXT),
+                                    &filter, .on_cell = on_text, .data = texts};
+    return sched_stats_snapshot_scan(snapshot, &scan, c.from_s, c.to_s);
+}
+
+static void write_refusal(const struct pr_map *texts, const struct stats_row *row, struct pr_buf *b)
+{
+    const uint64_t *n = row->total.of;
+    const struct pr_slice found = pr_buf_slice(pr_map_get_str(texts, row->names.of[STATS_REFUSAL]));
+    struct pr_slice text, failure = pr_slice_cut(found.len > 0 ? found : PR_SLICE_LIT("other " STATS_OTHER), ' ', &text);
     pr_json(b, J_OBJECT(NULL, J_SLICE("text", text), J_SLICE("provider", row->names.of[STATS_PROVIDER]),
                         J_SLICE("failure", failure), J_UINT("deferred", n[STATS_DEFERRED]),
                         J_UINT("bounced", n[STATS_BOUNCED]), J_UINT("first", n[STATS_FIRST]),
                         J_UINT("last", n[STATS_LAST])));
-    pr_buf_fini(&found);
-    return rc;
 }
 
 static int write_all(struct stage *zero, const struct stats_selection *of, const struct stats_result *r,
                      struct pr_buf *b)
 {
-    struct stats_snapshot *texts;
-    int rc = sched_stats_snapshot_open(zero, of, STATS_MINUTE, &texts);
+    struct stats_snapshot *snapshot;
+    struct pr_buf *buffers = pr_calloc(r->n_rows + 1, sizeof *buffers);
+    struct pr_map texts = {0};
+    size_t n = 0;
+    for (; n < r->n_rows && !r->rows[n]->other; n++)
+        (void)pr_map_put_str(&texts, r->rows[n]->names.of[STATS_REFUSAL], &buffers[n]);
+    int rc = sched_stats_snapshot_open(zero, of, STATS_MINUTE, &snapshot);
+    if (rc == 0 && n > SEEKS_MAX)
+        rc = read_texts(snapshot, NULL, &texts);
     sched_stats_answer_begin(&r->covers, b);
     pr_json(b, J_UINT("groups", r->n_groups), J_OPEN_ARRAY("refusals"));
-    for (size_t i = 0; rc == 0 && i < r->n_rows && !r->rows[i]->other; i++)
-        rc = write_refusal(texts, r->rows[i], b);
+    for (size_t i = 0; rc == 0 && i < n; i++) {
+        rc = n > SEEKS_MAX ? 0 : read_texts(snapshot, r->rows[i], &texts);
+        write_refusal(&texts, r->rows[i], b);
+    }
     pr_json(b, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
-    return sched_stats_snapshot_close(texts, rc);
+    for (size_t i = 0; i < n; i++)
+        pr_buf_fini(&buffers[i]);
+    pr_free(buffers);
+    pr_map_fini(&texts);
+    return sched_stats_snapshot_close(snapshot, rc);
 }
 
 void sched_api_stats_refusals(void *data, const struct pr_http_request *req, struct pr_http_response *out)

@@ -215,7 +215,7 @@ export async function refusals(view) {
           'cards',
           [['Reply, without addresses and IDs'], ...['Deferred', 'Bounced', 'First', 'Last'].map(head => [head, 'n'])],
           rows,
-          allPages(view.path('stats/refusals', { limit: 200 }), 'refusals'),
+          allPages(view.path('stats/refusals', { limit: 20000 }), 'refusals'),
         )
       : h('p', { class: 'empty' }, 'No mail was refused in this period.'),
   );
