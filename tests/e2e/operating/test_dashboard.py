@@ -27,6 +27,7 @@ def busy(shared):
     for domain, rules in (("bigmail.example", {"eod": Slow(1)}), ("campus.example", {"rcpt": EVIL}), ("partner.example", {})):
         sink = shared.new_sink(host=shared.host(), rules=rules)
         shared.dns.mx(domain, (10, f"mx.{domain}", sink.host))
+    shared.new_sink(host="127.0.0.1", port=int(CLOSED.split(":")[1]), rules={"rcpt": "450 4.2.1 closed today"})
     shared.api.post("/api/v1/suspensions", {"action": "suspend", "destination": "partner.example", "for_s": 7200, "reason": "moves house"})
     shared.submit("u@bigmail.example", content=b"Subject: <b>x\r\nSubject: again\r\n\r\nx\r\n")
     ids = {}

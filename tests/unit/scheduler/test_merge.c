@@ -97,18 +97,18 @@ static void test_status(void **state)
 {
 #define PEERS "'peers':[{'role':'ingress'},{'role':'deliverer'}]"
     const struct merge *m = &sched_merge_status;
-    const char *sick = "{" PEERS ",'problems':[{'kind':'dns_failing','node':'d'}]}";
+    const char *sick = "{" PEERS ",'problems':[{'kind':'dns_failing','role':'deliverer','node':'d'}]}";
     (void)state;
     expect(m, "{'ready':true,'queue':{'messages':1,'due_ms':7}," PEERS "}",
            "{'ready':true,'queue':{'messages':5,'due_ms':9}}",
            "{'ready':true,'queue':{'messages':6,'due_ms':9},'health':{'state':'good','reason':null}}");
     expect(m, "{'ready':true,'admission':0}", "{'ready':false,'admission':4}",
            "{'ready':false,'health':{'state':'degraded','reason':'disk nearly full'}}");
-    expect(m, "{" PEERS "}", "{'problems':[{'kind':'shard_down','subject':'shard 1'}]}",
+    expect(m, "{" PEERS "}", "{'problems':[{'kind':'shard_down','role':'scheduler','subject':'shard 1'}]}",
            "{'health':{'state':'degraded','reason':'link down'}}");
     expect(m, sick, sick,
            "{" PEERS
-           ",'problems':[{'kind':'dns_failing','node':'d'}],'health':{'state':'degraded','reason':'dns failing'}}");
+           ",'problems':[{'kind':'dns_failing','role':'deliverer','node':'d'}],'health':{'state':'degraded','reason':'dns failing'}}");
 }
 
 int main(void)
