@@ -12,6 +12,7 @@
 #include "common/base/scan.h"
 #include "common/conf/parse/lost.h"
 #include "common/net/bus/keys.h"
+#include "common/net/start_note.h"
 #include "common/net/tls.h"
 #include "common/sys/file.h"
 #include "deploy/cli/base/duration.h"
@@ -28,7 +29,7 @@ void cli_doctor_problems(struct doctor *d, const json_t *status)
     json_t *list = json_object_get(status, "problems"), *p;
     size_t i;
     json_array_foreach(list, i, p)
-        cli_doctor_find(d, cli_api_str(p, "kind"), strcmp(cli_api_str(p, "kind"), "master_key_unsaved") == 0 ? DOCTOR_WARNING : DOCTOR_BAD,
+        cli_doctor_find(d, cli_api_str(p, "kind"), cli_api_bool(p, "warning") ? DOCTOR_WARNING : DOCTOR_BAD,
                         cli_api_str(p, "runbook"), "%s %s: %s", cli_api_str(p, "role"), cli_api_str(p, "node"), cli_api_str(p, "text"));
 }
 
@@ -52,6 +53,16 @@ static void check_ingress_pods(struct doctor *d, const json_t *status)
                         "no ingress pod is connected, so no mail is accepted");
 }
 
+/* A scheduler that runs has these among its problems. */
+static void check_starts(struct doctor *d)
+{
+    struct pr_buf note = {0};
+    for (unsigned role = 0; role <= PR_ROLE_DELIVERER; role++)
+        if (pr_start_note_read(d->api.config->runtime_dir, pr_role_names[role], &note))
+            cli_doctor_find(d, "start_failed", DOCTOR_BAD, "correct that, and start it again", "%s", pr_buf_cstr(&note));
+    pr_buf_fini(&note);
+}
+
 static void check_schedulers(struct doctor *d)
 {
     json_t *o = NULL, *node;
@@ -61,6 +72,7 @@ static void check_schedulers(struct doctor *d)
         cli_doctor_find(d, "scheduler", DOCTOR_BAD,
                         "start it (systemctl start postrider), and look at its log if it exits",
                         "no scheduler answers");
+        check_starts(d);
         return;
     }
     const json_t *nodes = json_object_get(o, "nodes");
