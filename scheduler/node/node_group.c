@@ -250,7 +250,7 @@ int sched_node_group_grow(struct node *n, const struct pr_conf_node *self, struc
 
 int sched_node_group_start(struct node *n)
 {
-    enum { RECORD_WAIT_MS = 30000 }; /* the cluster's record has the keys of the machines that have joined */
+    enum { RECORD_WAIT_MS = 15000 }; /* it knows the keys that have joined only when it has replayed shard 0 */
     if (clustered(n) && n->config->cluster.self == SIZE_MAX)
         return node_group_refuse(n, "this machine is not in cluster.nodes", n->config->cluster.joined != 0 ? "it has joined without the role scheduler" : "this machine is not in cluster.nodes");
     struct bulk_limits limits;

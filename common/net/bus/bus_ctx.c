@@ -181,8 +181,10 @@ enum pr_bus_refused pr_ctx_admit(struct pr_bus_ctx *c, const char *key, unsigned
 
 void pr_ctx_refuse(struct pr_bus_ctx *c, enum pr_bus_refused why, const char *where, const struct pr_allowed *a)
 {
-    (void)atomic_fetch_add_explicit(&c->refused[why], 1, memory_order_relaxed);
     uint64_t now = pr_clock_now().mono.ms;
+    if (why == PR_BUS_REFUSED_UNKNOWN_KEY && now < c->learned.keys_due_ms)
+        return;
+    (void)atomic_fetch_add_explicit(&c->refused[why], 1, memory_order_relaxed);
     pthread_mutex_lock(&c->lock);
     bool quiet = c->on_refused == NULL || (c->last_report_ms != 0 && now - c->last_report_ms < REPORT_EVERY_MS);
     struct pr_bus_refusal r = {.why = why, .where = where, .unreported = c->unreported};

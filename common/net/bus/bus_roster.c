@@ -193,7 +193,6 @@ void pr_bus_ctx_admit(struct pr_bus_ctx *c, const struct pr_allowed *list, size_
     clear_keys(keys);
     for (size_t i = 0; i < n; i++)
         pr_free(pr_map_put_str(keys, pr_slice_str(list[i].key), pr_memdup(&list[i], sizeof list[i])));
-    c->learned.keys_due_ms = 0;
     pthread_mutex_unlock(&c->lock);
     (void)atomic_fetch_add(&c->generation, 1);
 }

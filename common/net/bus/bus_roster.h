@@ -26,7 +26,7 @@ unsigned pr_bus_roster_changes(struct pr_bus_ctx *c);
 /* For a daemon that began on a single machine: the name of that machine's scheduler in rosters. Otherwise NULL. */
 const char *pr_bus_local_scheduler(const struct pr_bus_ctx *c);
 
-/* For a scheduler that starts: until the next call below, but at most so long, unknown keys are told to try again. */
+/* For a scheduler that starts: for so long, unknown keys are told to try again, and are not reported. */
 void pr_bus_ctx_await_keys(struct pr_bus_ctx *c, uint64_t wait_ms);
 /* Replaces the keys that have joined; copied. */
 void pr_bus_ctx_admit(struct pr_bus_ctx *c, const struct pr_allowed *list, size_t n);

@@ -132,7 +132,7 @@ def test_one_machine_grows_to_three_without_a_restart(first):
     first.processes["scheduler"].start()
     send_through(three, first, "third@dest.example")
     two.cli.ok("wait", "quorum-plus-one")
-    assert first.api.metrics().sum("postrider_bus_refused_total") == 0
+    assert first.api.metrics().sum("postrider_bus_refused_total") == 0, first.log("scheduler").text()
     assert three.admin("ingress").metrics().sum("postrider_bus_refused_total") == 0
 
     two.stop("scheduler")
