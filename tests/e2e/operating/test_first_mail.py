@@ -283,14 +283,16 @@ def test_a_pause_whose_cause_is_cured(w):
     settings(delivery={"ipv6": False})(w)
     without(KEY, "TXT")(w)
     w.doctor()
-    for _ in range(5):
-        w.submit("cured@gmail.com", mail(sender=LOGIN), sender=LOGIN)
+    for i in range(5):
+        w.submit(f"cured{i}@gmail.com", mail(sender=LOGIN), sender=LOGIN)
     wait_until(lambda: w.api.get("/api/v2/silences")["silences"])
     w.publish("\n".join(f["publish"] or "" for f in w.doctor()[1]))
-    (found,) = w.doctor()[1]
-    assert found["check"] == "back-off"
+    *others, found = w.doctor()[1]
+    assert found["check"] == "back-off" and found["advice"].startswith("if you have corrected")
+    assert all("queue flush" in f["advice"] and "doctor" not in f["text"] for f in others), others
     w.cli.ok(*shlex.split(found["advice"].partition(": postrider ")[2]))
-    w.receivers[THEIRS].wait("cured@gmail.com")
+    w.receivers[THEIRS].wait("cured0@gmail.com")
+    wait_until(lambda: w.doctor() == (0, []), 60, w.doctor, poll=1)
 
 
 def test_the_advertised_addresses_are_visited(w, monkeypatch):

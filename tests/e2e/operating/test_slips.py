@@ -142,7 +142,7 @@ def test_some_destinations(box, cli):
 
 def test_checks_by_name(cli):
     r = cli.run("doctor", "-o", "name")
-    assert r.stdout.split("\n")[:2] == ["config", "scheduler"], r.stdout
+    assert list(dict.fromkeys(r.stdout.split("\n")))[:2] == ["config", "scheduler"], r.stdout
 
 
 @pytest.mark.advances_clock

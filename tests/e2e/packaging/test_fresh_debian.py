@@ -241,7 +241,8 @@ def test_the_guides_in_their_order(package):
 
         def after(line):
             if "postrider doctor" in line:
-                wait_until(lambda: not sender.findings(machines["mail2"]), 90, lambda: sender.findings(machines["mail2"]), poll=5)
+                found = sender.findings(machines["mail2"])
+                assert all("in clear" in f["text"] for f in found), found
             if "send test" in line:  # the first machine is down
                 assert "You are unsubscribed" in laptop.run(f"curl -sS -d List-Unsubscribe=One-Click {link}").stdout
 

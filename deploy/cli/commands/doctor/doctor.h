@@ -19,6 +19,7 @@ struct doctor {
     size_t silent;      /* checks that the name servers left unanswered */
     const char *domain; /* whose mail is checked; NULL: the one that the configuration signs for */
     bool running;       /* the daemons are there to answer visits */
+    bool mail_fails;    /* the rehearsal or the DNS has shown a fault */
 };
 
 /* advice may be NULL. */
@@ -33,7 +34,7 @@ void cli_doctor_check_changes(struct doctor *d);
 void cli_doctor_check(struct doctor *d);
 /* return_path: the domain of the return paths, or NULL. */
 void cli_doctor_visit(struct doctor *d, const char *return_path);
-/* Lists the pauses in an answer of /api/v2/silences. Call it last: its advice depends on the other findings. */
+/* Says how to end the pauses in an answer of /api/v2/silences, and those among the findings. Call it last. */
 void cli_doctor_backoffs(struct doctor *d, const json_t *answer);
 /* Prints the findings as table or JSON. */
 void cli_doctor_print(const struct cli *c, const json_t *list, struct pr_buf *out);

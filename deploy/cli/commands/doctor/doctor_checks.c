@@ -28,9 +28,14 @@ void cli_doctor_problems(struct doctor *d, const json_t *status)
 {
     json_t *list = json_object_get(status, "problems"), *p;
     size_t i;
-    json_array_foreach(list, i, p)
+    json_array_foreach(list, i, p) {
+        /* A sentence that recommends this command is left out. */
+        const char *text = cli_api_str(p, "text"), *hint = strstr(text, "`postrider doctor");
+        const char *rest = hint == NULL ? NULL : strstr(hint, ". ");
         cli_doctor_find(d, cli_api_str(p, "kind"), cli_api_bool(p, "warning") ? DOCTOR_WARNING : DOCTOR_BAD,
-                        cli_api_str(p, "runbook"), "%s %s: %s", cli_api_str(p, "role"), cli_api_str(p, "node"), cli_api_str(p, "text"));
+                        cli_api_str(p, "runbook"), "%s %s: %.*s%s", cli_api_str(p, "role"), cli_api_str(p, "node"),
+                        rest == NULL ? 0 : (int)(hint - text), text, rest == NULL ? text : rest + 2);
+    }
 }
 
 static void check_copies(struct doctor *d, const json_t *status)
@@ -331,15 +336,18 @@ void cli_doctor_backoffs(struct doctor *d, const json_t *answer)
     struct pr_arena arena = {0};
     size_t i, n = 0;
     json_t *s;
+    const char *when = d->mail_fails ? "once the other faults are corrected" : "if you have corrected the cause";
+    json_array_foreach(d->findings, i, s)
+        if (pr_has_iword(PR_SLICE_LIT("no_delivery mail_refused"), pr_slice_str(cli_api_str(s, "check"))))
+            pr_tree_put(s, "advice",
+                        json_sprintf("%s, end any back-off below, and retry with postrider queue flush; see %s", when,
+                                     cli_api_str(s, "advice")));
     json_array_foreach(json_object_get(answer, "silences"), i, s) {
         const char *to = cli_api_str(s, "destination"), *about = cli_api_str(s, "about"), *name = cli_api_str(s, "name");
         bool pauses = pr_has_iword(PR_SLICE_LIT("wait other_source"), pr_slice_str(cli_api_str(s, "then")));
         if (!pauses || strcmp(about, "recipient") == 0 || n++ >= SHOWN)
             continue;
-        const char *advice = pr_arena_printf(
-            &arena, "%s, end the pause: postrider queue flush '%s'",
-            d->bad > 0 ? "once the faults above are corrected" : "no check fails now, so if you have corrected the cause",
-            to);
+        const char *advice = pr_arena_printf(&arena, "%s, end the pause: postrider queue flush '%s'", when, to);
         cli_doctor_find(d, "back-off", DOCTOR_WARNING, advice, "mail to %s is paused for the %s%s%s, after: %s", to, about,
                         name[0] == '\0' ? "" : " ", name, cli_api_str(s, "reply"));
     }

@@ -209,6 +209,7 @@ const char *cli_doctor_mail(struct doctor *d, bool machine)
     const char *to = cli_doctor_recipient(d),
                *domain = d->domain != NULL || to == NULL ? d->domain : own_domain(x.config);
     struct sender_facts facts, all;
+    unsigned bad = d->bad;
     open_dns(&x);
     bypass_hosts_file(&x);
     if (domain != NULL)
@@ -234,5 +235,6 @@ const char *cli_doctor_mail(struct doctor *d, bool machine)
                         "dkim.keys names no domain, so SPF, DKIM and DMARC are not checked");
     cli_dns_fini(&x.dns);
     pr_arena_fini(&x.arena);
+    d->mail_fails = d->bad > bad;
     return d->bad + d->silent == doubts ? domain : NULL;
 }
