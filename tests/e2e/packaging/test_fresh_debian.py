@@ -248,6 +248,7 @@ def test_the_guides_in_their_order(package):
 
         sender.publish_machines("mail2", "mail3")
         sender.follow("three-machines.md", at=laptop, after=after)
+        assert sum(b"@gmail.com" in got.header for got in sender.sink.all()) <= 30 * len(PUBLIC)
         for name in PUBLIC:
             assert not machines[name].run("sudo journalctl -u postrider | grep bus_refused", check=False).stdout, name
 
