@@ -19,11 +19,12 @@ from .box import Box
 from .cli import Cli
 from .netns import ip
 from .sink import DEFAULT_EXTENSIONS
+from .wait import wait_until
 
 OURS, OURS6, SECOND, PRIVATE = "203.0.113.7", "2001:db8:9::50", "203.0.113.8", "10.0.0.5"
 THEIRS, THEIRS6, RELAY = "198.51.100.25", "2001:db8:25::25", "198.51.100.87"
 LOGIN, PASSWORD = "app@example.com", "correct horse"
-PORT_25 = {"name": "smtp", "address": f"{OURS}:25"}
+PORT_25 = [{"name": "smtp", "address": f"{OURS}:25"}, {"name": "second", "address": f"{SECOND}:25"}]
 
 
 def reverse(address):
@@ -61,7 +62,7 @@ class FirstDay(Box):
         self.ca, key = tls.make(self.dir, "relay.example")
         self.initial = {name: written[name] for name in written.keys() - {"admin", "ingress"}}
         self.initial["delivery"] = {"smtp_port": 25, "tls_ca_file": self.ca, "timeouts": {"connect": "1s"}}
-        self.initial["ingress"] = {"listeners": [*self.base()["ingress"].get("listeners", []), PORT_25]}
+        self.initial["ingress"] = {"listeners": [*self.base()["ingress"].get("listeners", []), *PORT_25]}
         self.receivers = {
             host: self.new_sink(host=host, port=25, rules={"eod": self.judge}) for host in (THEIRS, THEIRS6)
         }
@@ -154,6 +155,16 @@ class FirstDay(Box):
         self.write_config()
         if applied:
             self.cli.run("config", "apply")
+
+        def settled():
+            """The problem of a source ends some seconds after its rehearsal succeeds."""
+            code, found = self.examine(options)
+            checks = {f["check"] for f in found}
+            return ("listen_failed" not in checks or "delivery" in checks) and (code, found)
+
+        return wait_until(settled, 60, lambda: self.examine(options), poll=0.5)
+
+    def examine(self, options):
         r = self.cli.run("doctor", "-o", "json", *options)
         return r.returncode, [
             f

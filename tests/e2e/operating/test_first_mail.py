@@ -224,8 +224,8 @@ def test_a_source_behind_a_proxy(w):
         Talker([b"\x05\xff"], [b"\x05\x00", b"\x05\x00\x00\x01" + bytes(6)], then=(THEIRS, 25))
     ) as proxy:
         source(ipv4=OURS, proxy={"address": f"127.0.0.1:{proxy.address[1]}"})(w)
-        assert "the proxy fails" in w.doctor()[1][0]["text"]
-        assert w.doctor() == (0, [])
+        assert "the proxy fails" in w.doctor("--domain", "example.com", applied=False)[1][0]["text"]
+        assert w.doctor("--domain", "example.com", applied=False) == (0, [])
 
 
 def test_an_older_configuration_connects_only_on_request(w):
