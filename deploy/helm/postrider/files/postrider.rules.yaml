@@ -666,6 +666,16 @@ groups:
           summary: "Recent changes have not reached the backup storage"
           description: "A restore would not know of them. Mail is not affected."
           runbook_url: docs/runbooks.md#the-backup-journal-is-behind
+      - alert: PostriderSettingUnusable
+        expr: >-
+          sum by (namespace, instance) (postrider_problems{kind=~"load_failed|listen_failed|server_failing|start_failed"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A file, port or server of the configuration cannot be used"
+          description: "postrider status names it, with the cause."
+          runbook_url: docs/runbooks.md#a-file-port-or-server-cannot-be-used
       - alert: PostriderMasterKeyUnsaved
         expr: >-
           sum by (namespace, instance) (postrider_problems{kind="master_key_unsaved"}) > 0
