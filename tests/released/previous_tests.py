@@ -9,6 +9,7 @@ Runs the quick end-to-end tests of the previous release, unchanged, against toda
 
 tests/released/VERSION/differences.txt lists the tests that may fail, each with its reason. They are reported as XFAIL,
 or as XPASS if they pass: remove those from the list. Any other failure gives exit code 1.
+A reason that begins with "not run:" keeps the test from starting.
 Exit code 3: the programs are missing, or this clone lacks the release's commit."""
 
 import glob
@@ -42,7 +43,7 @@ def pytest_collection_modifyitems(items):
     reasons = differences()
     for item in items:
         if reason := reasons.get(item.nodeid) or reasons.get(item.nodeid.partition("[")[0]):
-            item.add_marker(pytest.mark.xfail(reason=reason))
+            item.add_marker(pytest.mark.xfail(reason=reason, run=not reason.startswith("not run:")))
 
 
 def check_out(commit, tree):
