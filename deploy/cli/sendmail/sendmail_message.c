@@ -198,6 +198,16 @@ static void add_mailbox(struct pr_slice name, struct pr_slice address, bool firs
     *column = address.len + 3;
 }
 
+/* Whether the parser has dropped an invisible character, such as a no-break space, from an end of the address. */
+static bool was_padded(struct pr_slice written, struct pr_slice address)
+{
+    const char *at = memmem(written.ptr, written.len, address.ptr, address.len);
+    if (at == NULL)
+        return false;
+    const char *end = at + address.len;
+    return (at > written.ptr && (uint8_t)at[-1] > 127) || (end < written.ptr + written.len && (uint8_t)*end > 127);
+}
+
 /* Adds the domain to addresses without one ("From: root (Cron Daemon)"), because other hosts could not use them. False:
  * nothing to change. */
 static bool qualified(const struct draft *d, const struct field *f, struct pr_buf *out)
@@ -211,13 +221,13 @@ static bool qualified(const struct draft *d, const struct field *f, struct pr_bu
         return false;
     pr_buf_printf(&made, "%.*s: ", PR_SLICE_ARG(f->name));
     size_t column = made.len;
-    while ((rc = pr_mail_addrlist_next(&list, &address, &name)) == PR_OK) {
+    for (struct pr_slice left = list; (rc = pr_mail_addrlist_next(&list, &address, &name)) == PR_OK; left = list) {
         struct pr_slice whole = qualify(&d->m->arena, d->origin->domain, pr_buf_slice(&address));
         struct mail_address a;
         struct pr_slice rest;
         if (pr_mail_address_parse(whole, ADDRESS_PARSE, &a, &rest) != PR_OK)
             break;
-        bare |= whole.len != address.len;
+        bare |= whole.len != address.len || was_padded(pr_slice_head(left, left.len - list.len), whole);
         add_mailbox(pr_buf_slice(&name), whole, first, &column, &made);
         first = false;
     }
