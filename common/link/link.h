@@ -59,9 +59,9 @@ struct pr_link {
         pr_mono used, asked;
     } idle;
     bool bulk_used; /* since the last heartbeat */
-    unsigned ups;  /* how often it has come up */
-    bool unlisted; /* no longer in the configuration or the roster: no sockets */
-    bool broken;   /* the tick opens new sockets, because of `loss` */
+    unsigned ups;   /* how often it has come up */
+    bool unlisted;  /* no longer in the configuration or the roster: no sockets */
+    bool broken;    /* the tick opens new sockets, because of `loss` */
     enum pr_link_loss loss;
     uint64_t boot_id;        /* of the node; 0: not known yet */
     uint64_t sources_told;   /* the digest of the last list of sources in a HELLO */

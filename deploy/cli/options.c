@@ -158,7 +158,7 @@ static int read_output(struct cli *c)
     while (o != NULL && i < PR_ARRAY_LEN(forms) && strcmp(o, forms[i].name) != 0)
         i++;
     if (i == PR_ARRAY_LEN(forms))
-        return cli_fail(CLI_USAGE, "--output must be table, wide, json, jsonl, yaml%s%s, not \"%s\"",
+        return cli_fail(CLI_USAGE, "--output must be table, wide, json, jsonl%s, yaml%s, not \"%s\"",
                         prints_list(c) ? ", csv" : "", c->command->run == cli_cmd_queue_list ? ", name or mailq" : " or name", o);
     if (forms[i].variant == CLI_MAILQ && c->command->run != cli_cmd_queue_list)
         return cli_fail(CLI_USAGE, "-o mailq is for queue list");

@@ -8,7 +8,7 @@
 
 struct dlv_links {
     struct pr_links nodes;
-    pr_mono unacked_at; /* when nodes.unacked_ms was measured */
+    pr_mono unacked_at;     /* when nodes.unacked_ms was measured */
     struct pr_bits owed;    /* shards whose leader is due an inventory */
     struct pr_bits further; /* those beyond the homes that have had a leader, until they retire */
     uint32_t n_homes;       /* 0: not known yet */

@@ -31,7 +31,8 @@ static void write_refusal(const struct pr_map *texts, const struct stats_row *ro
 {
     const uint64_t *n = row->total.of;
     const struct pr_slice found = pr_buf_slice(pr_map_get_str(texts, row->names.of[STATS_REFUSAL]));
-    struct pr_slice text, failure = pr_slice_cut(found.len > 0 ? found : PR_SLICE_LIT("other " STATS_OTHER), ' ', &text);
+    struct pr_slice text,
+        failure = pr_slice_cut(found.len > 0 ? found : PR_SLICE_LIT("other " STATS_OTHER), ' ', &text);
     pr_json(b, J_OBJECT(NULL, J_SLICE("text", text), J_SLICE("provider", row->names.of[STATS_PROVIDER]),
                         J_SLICE("failure", failure), J_UINT("deferred", n[STATS_DEFERRED]),
                         J_UINT("bounced", n[STATS_BOUNCED]), J_UINT("first", n[STATS_FIRST]),

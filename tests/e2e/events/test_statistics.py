@@ -240,11 +240,12 @@ def test_turned_on_later_they_count_the_log_and_outlast_it():
 
 def test_a_long_list_of_refusals_has_all_texts(box):
     words = [f"why{a}{b}" for a in "ghijk" for b in "ghijk"]
-    box.sink.rules["rcpt"] = lambda _, address: f"550 5.1.1 no such user, {address.strip('<>')[:5]}"
-    box.submit([f"{word}@dest.example" for word in words], sender="")
+    unused = iter(words)
+    box.sink.rules["rcpt"] = lambda *_: f"550 5.1.1 no such user, {next(unused)}"
+    box.submit([f"reader{i}@dest.example" for i in range(len(words))], sender="")
 
     def listed():
         rows = Cli(box).ok("stats", "refusals", "-o", "csv")
-        assert [word for word in words if word not in rows] == []
+        assert [word for word in words if word not in rows] == [], rows
 
     holds(listed, 30)
