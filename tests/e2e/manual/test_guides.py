@@ -31,6 +31,7 @@ LEFT_OUT = {  # words of a block, and why
     "203.0.113.9": "needs two more machines",
     "users: /etc/postrider/users": "excludes the tables of users on its page; test_examples.py runs it",
     "rollback_to:": "only during an upgrade",
+    "oauth2_file": "needs the provider; test_oauth2.py logs in to Dovecot",
 }
 THE_READERS_OWN = {
     "filters.md": {"tables": [{"name": "copies", "entries": ["a@example.com b@example.com"]}]},
@@ -112,4 +113,5 @@ def test_a_guide_adds_to_the_first_configuration(first, page):
         assert got.sender.endswith("app@example.com" if relayed else "@bounces.example.com")
         if "tokens" not in config["admin"]:
             box.queue_empty()
-            alerts_settle_on(set(), box.dir, [box.admin(role) for role in ROLES])
+            absent = {"SettingUnusable"} if "opendkim.sock" in text else set()  # the guide lets mail pass without it
+            alerts_settle_on(absent, box.dir, [box.admin(role) for role in ROLES])

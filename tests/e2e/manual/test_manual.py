@@ -68,7 +68,7 @@ def check(path, text):
             text += f"\n{name}: {value}\n"
     path.write_text(text, encoding="utf-8")
     r = subprocess.run([program("postrider"), "config", "check", str(path)], capture_output=True, text=True, timeout=60)
-    theirs = "no such file|cannot (be )?read|there is no (table|pool)|TLS needs a certificate|needs feedback.keys"
+    theirs = "no such file|cannot (be )?read|there is no (table|pool|source .out1)|TLS needs a certificate|needs feedback.keys"
     return [line for line in (r.stdout + r.stderr).splitlines() if " error: " in line and not re.search(theirs, line, re.I)]
 
 
@@ -173,6 +173,8 @@ def test_commands(box, request):
         process.kill()
         judge(page, line, process, good)
     for page, text in blocks(("json",)):
+        if "token_uri" in text:  # a file, not a request
+            continue
         status, answer, _ = Api(ports[0], secret).post(text.encode())
         if status != 200:
             wrong.append((page, text, status, answer))

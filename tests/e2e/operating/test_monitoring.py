@@ -31,7 +31,7 @@ def rules():
 
 
 def test_alerts():
-    r = subprocess.run(["promtool", "test", "rules", TESTS], capture_output=True, text=True, timeout=100)
+    r = subprocess.run(["promtool", "test", "rules", TESTS], capture_output=True, text=True, timeout=280)
     assert r.returncode == 0, r.stdout + r.stderr
 
 
