@@ -51,7 +51,7 @@
     {.path = "queue.snapshot", .type = CONF_SIZE, FIELD(queue.snapshot_bytes), .def = "32MiB", .min = MIB(1),
      .max = GIB(1), .reload = PR_CONF_RESTART,
      .help = "A shard's log is truncated each time this many bytes have been applied, or queued compressed mail has grown by a quarter "
-             "of it; up to twice this much log is held in memory. After a crash the log is replayed from the last truncation. The "
+             "of it, or else every few hours; up to twice this much log is held in memory. After a crash the log is replayed from the last truncation. The "
              "default is lower if `memory` is small."},
     {.path = "queue.trailing", .type = CONF_SIZE, FIELD(queue.trailing_bytes), .def = "8MiB", .min = MIB(1),
      .max = GIB(1), .reload = PR_CONF_RESTART,

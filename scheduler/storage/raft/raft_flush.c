@@ -22,11 +22,17 @@
 #include "scheduler/storage/raft/raft_internal.h"
 #include "scheduler/storage/store/stage.h"
 
-enum { LEFT_MS = 60 * 1000 };
+enum { LEFT_MS = 60 * 1000, QUIET_MS = 3600 * 1000, QUIET_ENTRIES = 128 };
 
 void pr_raft_flush_watch(struct raft_host *h)
 {
-    if (h->store_needs != UINT64_MAX && uv_now(h->loop) - h->flushed_ms > LEFT_MS)
+    const bool left = h->store_needs != UINT64_MAX;
+    if (h->flushed_ms == 0 && !left)
+        h->flushed_ms = uv_now(h->loop);
+    const uint64_t age_ms = uv_now(h->loop) - h->flushed_ms;
+    /* With little mail, the log and its copy in memory would grow for months before they reach flush_bytes. */
+    const bool quiet = age_ms > QUIET_MS && raft_last_applied(&h->raft) >= h->snapshot_index + QUIET_ENTRIES;
+    if (quiet || (left && age_ms > LEFT_MS))
         pr_raft_host_flush(h);
 }
 

@@ -600,6 +600,25 @@ static void test_tiny_entries_count_as_blocks(void **state)
     client_fini(&c);
 }
 
+static bool was_flushed_once(void *data)
+{
+    return ((struct shard *)data)->host->stats.flushes > 0;
+}
+
+static void test_a_quiet_log_is_flushed_after_an_hour(void **state)
+{
+    struct shard *s = *state;
+    struct client c;
+    start(s);
+    client_init(&c, s, 32);
+    enqueue_many(&c, 150);
+    assert_false(was_flushed_once(s));
+    s->host->flushed_ms = uv_now(s->host->loop) - 3601 * 1000;
+    assert_true(shard_run_until(s, was_flushed_once, s));
+    shard_stop(s);
+    client_fini(&c);
+}
+
 static void test_waiting_packed_mail_shortens_the_log(void **state)
 {
     enum { N = 100, LEN = 3000 };
@@ -800,6 +819,7 @@ int main(void)
         CASE(test_fifty_megabytes),
         CASE(test_bodies_return_from_the_log),
         CASE(test_tiny_entries_count_as_blocks),
+        CASE(test_a_quiet_log_is_flushed_after_an_hour),
         CASE(test_waiting_packed_mail_shortens_the_log),
         CASE(test_bodies_leave_the_disk),
         CASE(test_nothing_is_written_while_a_flush_begins),
