@@ -68,6 +68,7 @@ def make_file(path, etc):
         r"(\.crt|-ca\.pem)$": (etc / f"{RELAY}.crt").read_text(),
         r"\.pem$": (etc / "2026-11.example.com.pem").read_text(),
         r"/(tls|admin|us)\.key$": (etc / f"{RELAY}.key").read_text(),
+        r"/bounce.*\.cf$": "failure_template = <<EOF\nSubject: Returned\n\nSorry.\nEOF\n",
         r"credentials$": "[default]\naws_access_key_id = a\naws_secret_access_key = b\n",
         r"secret$|password$|keys?$|token$|webhook$": path.name.encode().hex().ljust(64, "0"),
     }

@@ -148,12 +148,15 @@ def test_a_cluster_that_depends_on_one_machine():
 
 
 def test_backups_in_a_directory_on_each_machine():
-    with contextlib.closing(Cluster("scattered")) as c:
+    token = {"name": "backup", "role": "admin", "content": True, "token": "b" * 30}
+    with contextlib.closing(Cluster("scattered", {"admin": {"tokens": [token]}})) as c:
         backup = in_directory(c.dir) | {"to": "/proc/self/cwd/storage"}
         for name, node in c.nodes.items():
             node.directory = f"{c.dir}/{name}"
             os.makedirs(f"{node.directory}/storage")
         c.start(config={"backup": backup})
-        wait_until(
-            lambda: "the same storage" in str(c.api.get("/api/v2/status")["problems"]), 150, poll=2, advance=True
-        )
+
+        def problems():
+            return str(Cli(c).json("status")["problems"])
+
+        wait_until(lambda: "the same storage" in problems(), 150, problems, poll=2, advance=True)
