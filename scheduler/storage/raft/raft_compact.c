@@ -10,6 +10,7 @@
 #include "scheduler/storage/store/stage.h"
 
 enum { LOOK_MS = 5 * 1000, PAUSE_MS = 10 * 60 * 1000, SCARCE_DEAD = 16 * 1024 * 1024, DEAD_EVENTS = 4 * 1024 * 1024 };
+enum { QUIET_FLUSHES = 12 };
 
 static void compact(void *data)
 {
@@ -43,6 +44,11 @@ static bool due(struct raft_host *h)
     h->compact_live = live;
     h->compact_room = pr_raft_compact_room(h) / 2;
     h->compact_scarce = free_ < h->settings.low_bytes;
+    /* Each of those flushes can leave tiny files that overlap no others, which RocksDB never merges. */
+    if (h->quiet_flushes >= QUIET_FLUSHES && live < SCARCE_DEAD) {
+        h->quiet_flushes = 0;
+        return true;
+    }
     return used > 2 * live + h->settings.dead_bytes || (h->compact_scarce && used > live + live / 8 + SCARCE_DEAD);
 }
 

@@ -32,6 +32,7 @@ void pr_raft_flush_watch(struct raft_host *h)
     const uint64_t age_ms = uv_now(h->loop) - h->flushed_ms;
     /* With little mail, the log and its copy in memory would grow for months before they reach flush_bytes. */
     const bool quiet = age_ms > QUIET_MS && raft_last_applied(&h->raft) >= h->snapshot_index + QUIET_ENTRIES;
+    h->quiet_flushes += quiet && !h->flush_wanted;
     if (quiet || (left && age_ms > LEFT_MS))
         pr_raft_host_flush(h);
 }

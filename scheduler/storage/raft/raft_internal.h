@@ -199,6 +199,7 @@ struct raft_host {
     uint64_t generation, store_needs, flush_needs;
     uint64_t least_packed;  /* the fewest octets of packed mail that were queued since then */
     uint64_t flushed_ms; /* when the last flush began */
+    unsigned quiet_flushes; /* by age alone, since the bodies were last compacted for them */
     bool whole; /* the flushed store has all bodies itself, and nothing was left to the log since */
     bool checkpoint_wanted; /* the next flush keeps its checkpoint for a member */
     char *checkpoint_path;  /* where the present flush keeps it, or NULL */
