@@ -8,8 +8,8 @@
 #include "common/base/slow/delay.h"
 #include "scheduler/api/context.h"
 
-/* A multiple of the 100 ms in which a container's processor time is rationed would not see it throttled. */
-enum { SLOW_WATCH_MS = 215 };
+/* A container's processor time is rationed per 100 ms. Near a multiple of that, each look would find it running. */
+enum { SLOW_WATCH_MS = 225 };
 
 struct slow_watch {
     pr_mono looked;
