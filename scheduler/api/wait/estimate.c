@@ -163,7 +163,7 @@ static struct range work_at(const struct estimation *e, enum sharing by, uint64_
         shards = PR_MAX(shards, x->shards);
     }
     struct range r = {own, own};
-    if (json_object_get(json, "ahead") != NULL) {
+    if (json_object_get(json, "ahead") != NULL && in_flow > 0) {
         uint64_t elsewhere = own - PR_MIN(own, in_flow), before = elsewhere * place / in_flow;
         uint64_t doubt = TURN_MESSAGES + before / TURN_PART + elsewhere / in_flow;
         r.low = place + before - PR_MIN(before, doubt);
