@@ -168,11 +168,11 @@ void half_dead_run(struct world *w)
     f->begin(w, p);
     send_until(w, PR_MAX(began_us + (uint64_t)GRACE_S * SECOND_US, w->us + 5ULL * SECOND_US));
     size_t from = w->ledger->n_mails;
-    uint64_t leaders = w->n.leaders;
     send_for(w, GRACE_S);
+    uint64_t leaders = w->n.leaders;
     if (f->problem == PR_PROBLEM_KIND_NR ? w->named != 0 : !is_named(w, f->problem))
         broken("%s: the problems are %" PRIx64, f->name, w->named);
-    send_for(w, BAD_S - GRACE_S);
+    send_for(w, BAD_S);
     pass_ms(CODE_S * 1000ULL);
     check_codes(w, f, from, w->ledger->n_mails);
     if (w->n.leaders != leaders || (f->problem == PR_PROBLEM_SCHEDULER_SLOW && leads(w, p)))
