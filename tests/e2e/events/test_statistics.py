@@ -238,7 +238,10 @@ def test_turned_on_later_they_count_the_log_and_outlast_it():
         box.close()
 
 
-def test_a_long_list_of_refusals_has_all_texts(box):
+def test_a_long_list_of_refusals_has_all_texts(request):
+    box = Box("statistics_refusals")
+    request.addfinalizer(box.close)
+    box.start()
     words = [f"why{a}{b}" for a in "ghijk" for b in "ghijk"]
     unused = iter(words)
     box.sink.rules["rcpt"] = lambda *_: f"550 5.1.1 no such user, {next(unused)}"
