@@ -107,8 +107,8 @@ static void test_status(void **state)
     expect(m, "{" PEERS "}", "{'problems':[{'kind':'shard_down','role':'scheduler','subject':'shard 1'}]}",
            "{'health':{'state':'degraded','reason':'link down'}}");
     expect(m, sick, sick,
-           "{" PEERS ",'problems':[{'kind':'dns_failing','role':'deliverer','node':'d'}],'health':{'state':'degraded','"
-                     "reason':'dns failing'}}");
+           "{" PEERS ",'problems':[{'kind':'dns_failing','role':'deliverer','node':'d'}],"
+           "'health':{'state':'degraded','reason':'dns failing'}}");
 }
 
 int main(void)
