@@ -245,6 +245,22 @@ else() # many sources: a receiver that punishes, one that slows down, and a limi
 endif()
 add_custom_target(long_tests DEPENDS ${long_sims})
 
+# CI runs these on every commit. The plain run has no room for them, and builds only the programs that it runs.
+set_property(TEST sim_cluster_overload sim_frames sim_shares sim_rates unit_raft_test_raft_host unit_ingress_test_spool
+    unit_queue_test_fsm_replay unit_scheduler_test_shard_copies unit_scheduler_test_fanout unit_net_test_daemon
+    unit_raft_test_raft_codec unit_pack_test_catalogue unit_raft_test_raft_seed unit_scheduler_test_leases
+    APPEND PROPERTY LABELS not_plain)
+add_custom_target(plain_tests DEPENDS sim_receivers)
+get_property(every_test DIRECTORY PROPERTY TESTS)
+list(TRANSFORM scenario_cores REPLACE "(.*)=.*" "scenario_\\1" OUTPUT_VARIABLE runners)
+add_dependencies(plain_tests ${runners})
+foreach(name ${every_test})
+    get_test_property(${name} LABELS labels)
+    if(TARGET ${name} AND NOT labels MATCHES "slow|not_plain")
+        add_dependencies(plain_tests ${name})
+    endif()
+endforeach()
+
 # The loaders of tests/bench.
 pr_program(queue_bench tests/bench/queue_bench.c raft store)
 pr_program(event_fill tests/bench/event_fill.c queue store sys)

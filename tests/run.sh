@@ -1,5 +1,6 @@
 #!/bin/bash
-# run.sh [--ci [PART] | --all | --soak] [--lint] [--unit] [--e2e] [--threads] [--pauses] [--search N] [--no-install]
+# run.sh [--ci [PART] | --all | --soak] [--lint] [--unit] [--e2e] [--threads] [--pauses] [--search N] [--fuzz N]
+#        [--no-install]
 # Installs the packages, builds what the quick start has not built, and runs the tests. A compiler's warning fails.
 #   (no option)   the quick tests on the release build, without third-party servers: at most 8 minutes on two cores
 #   --ci [PART]   adds the linters, the quick tests under ASan and UBSan, and one part of the slow tests: at most 30
@@ -14,12 +15,14 @@
 #   --e2e         real processes on loopback
 #   --threads     the threaded paths under ThreadSanitizer (part of --all)
 #   --search N    runs every kind of simulation with fresh seeds for N minutes; all other runs use fixed seeds
+#   --fuzz N      runs the fuzz targets under libFuzzer, ASan and UBSan for N minutes (tests/fuzz/README.md)
 # Ends with the line 'N passed, N failed, N skipped'; exit 0 when nothing failed.
 # JOBS (default: processors) and E2E_WORKERS (at most 8) bound the parallelism.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 2
 
 want_lint="" want_unit="" want_e2e="" want_threads="" all="" linters="" soak="" install=1 pauses="" minutes=""
+searcher=""
 # The slow tests are dealt into so many parts. Two more parts follow, which each need a build of their own.
 dealt=22
 threads_part=$((dealt + 1)) upgrade_part=$((dealt + 2)) parts=$((dealt + 2)) part=""
@@ -43,12 +46,13 @@ while [ $# -gt 0 ]; do
     --soak) soak=1 all=1 linters=1 ;;
     --no-install) install="" ;;
     --pauses) pauses=1 ;;
-    --search)
-        [[ ${2:-} =~ ^[1-9][0-9]*$ ]] || { echo "run.sh: --search needs a number of minutes" >&2; exit 2; }
-        minutes=$2
+    --search | --fuzz)
+        [[ ${2:-} =~ ^[1-9][0-9]*$ ]] || { echo "run.sh: $1 needs a number of minutes" >&2; exit 2; }
+        [ -z "$searcher" ] || { echo "run.sh: give either --search or --fuzz, once" >&2; exit 2; }
+        searcher=${1#--} minutes=$2
         shift
         ;;
-    -h | --help) sed -n '2,18s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    -h | --help) sed -n '2,20s/^# \{0,1\}//p' "$0"; exit 0 ;;
     *) echo "run.sh: unknown option $1 (--help)" >&2; exit 2 ;;
     esac
     shift
@@ -206,7 +210,7 @@ work_ahead() {
     [ -z "$want_lint" ] || for name in "${quick_linters[@]}"; do linter "$name"; done
     [ -z "$part" ] || compile asan "${programs[@]}"
     [ -z "$want_threads" ] || compile tsan "${programs[@]}" threaded_tests
-    [ -z "$want_unit" ] || compile release ${all:+long_tests}
+    [ -z "$want_unit" ] || compile release "$(release_tests)"
     [ -z "$want_unit" ] || [ -z "$all$part" ] || compile asan
     [ -z "$want_lint" ] || [ -z "$linters" ] || linter clang-tidy
 }
@@ -221,13 +225,26 @@ threads() {
 }
 
 search() {
-    local i verdict log command
+    local i
     build release simulations "${programs[@]}" || return
     stage "fresh seeds for $minutes min"
     for ((i = 0; i < jobs; i++)); do
         { tests/sim/search.py build/release $((minutes * 60)) "$results" || echo "failed /dev/null the search"; } &
-    done >>"$results/seeds.txt"
+    done >>"$results/searched.txt"
     wait
+    tally_searched
+}
+
+fuzz() {
+    build fuzz fuzz_targets || return
+    stage "fuzzing for $minutes min"
+    { JOBS=$jobs "$python" tests/fuzz/search.py build/fuzz $((minutes * 60)) "$results" ||
+        echo "failed /dev/null the fuzzing"; } >>"$results/searched.txt"
+    tally_searched
+}
+
+tally_searched() {
+    local verdict log command
     while read -r verdict log command; do
         if [ "$verdict" = ok ]; then
             passed=$((passed + 1))
@@ -235,7 +252,7 @@ search() {
             fail "$command"
             tail -3 "$log" | cut -c1-240 >>"$results/why.txt"
         fi
-    done <"$results/seeds.txt"
+    done <"$results/searched.txt"
 }
 
 # What Debian does not supply.
@@ -260,7 +277,7 @@ end_to_end() {
     elif [ -n "$part" ]; then
         e2e release "soak or not slow or (in_part and not asan)" tests/e2e
     else
-        e2e release "not slow" tests/e2e
+        e2e release "not (slow or not_plain)" tests/e2e
     fi
     [ -z "$all$POSTRIDER_PART" ] || previous_tests
     threads
@@ -278,10 +295,16 @@ units() {
     if [ -n "$all" ]; then
         build release long_tests && unit release -L long
         build asan && unit asan -E 'sim_cluster_(crowd|strict|bystander)'
-    else
+    elif [ -n "$part" ]; then
         build release && unit release -E "^($(slow_units_left_out | paste -sd'|'))\$"
-        [ -z "$part" ] || { build asan && unit asan -LE slow; }
+        build asan && unit asan -LE slow
+    else
+        build release plain_tests && unit release -LE 'slow|not_plain'
     fi
+}
+
+release_tests() {
+    if [ -n "$all" ]; then echo long_tests; elif [ -n "$part" ]; then echo all; else echo plain_tests; fi
 }
 
 slow_units_left_out() {
@@ -293,7 +316,7 @@ slow_units_left_out() {
 {
     if [ -n "$install" ]; then
         stage install
-        if [ -n "$linters$want_threads" ]; then packages=test-all; else packages="test"; fi
+        if [ -n "$linters$want_threads" ] || [ "$searcher" = fuzz ]; then packages=test-all; else packages="test"; fi
         deploy/install-deps.sh $packages || { echo "0 passed, 1 failed, 0 skipped"; exit 1; }
         fetch_tools &
     fi
@@ -310,7 +333,8 @@ slow_units_left_out() {
         [ -z "$want_e2e" ] || [ -z "$part" ] || quick_under_asan
     fi
     threads
-    [ -z "$minutes" ] || search
+    [ "$searcher" != search ] || search
+    [ "$searcher" != fuzz ] || fuzz
 
     stage "summary"
     [ ${#notes[@]} = 0 ] || printf '%s\n' "${notes[@]}" | sort -r
