@@ -1,5 +1,6 @@
 #include "common/base/buckets.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -200,30 +201,39 @@ uint64_t pr_buckets_level(const struct pr_buckets *b, pr_mono now, struct pr_sli
 
 /* ---- the fullest ---- */
 
-static size_t insert(struct pr_bucket_view *out, size_t n, size_t max, const struct pr_bucket_view *v)
+static int by_share(const void *a, const void *b)
 {
-    size_t at = n;
-    while (at > 0 && out[at - 1].share < v->share)
-        at--;
-    if (at == max)
-        return n;
-    n = PR_MIN(n + 1, max);
-    memmove(&out[at + 1], &out[at], (n - at - 1) * sizeof *out);
-    out[at] = *v;
-    return n;
+    const struct pr_bucket_view *x = a, *y = b;
+    return x->share != y->share ? (x->share < y->share) - (x->share > y->share) : pr_slice_cmp(x->name, y->name);
+}
+
+static size_t keep_fullest(struct pr_bucket_view *v, size_t n, size_t max)
+{
+    qsort(v, n, sizeof *v, by_share);
+    return PR_MIN(n, max);
 }
 
 size_t pr_buckets_top(const struct pr_buckets *b, pr_mono now, struct pr_slice prefix, size_t look,
                       struct pr_bucket_view *out, size_t max)
 {
-    size_t n = 0;
-    for (const struct bucket *u = NULL; look > 0 && (u = pr_lru_older(&b->by_name, u)) != NULL; look--) {
+    size_t n = 0, room = PR_MIN(2 * max, pr_buckets_count(b)) + 1;
+    struct pr_bucket_view *found = pr_calloc(room, sizeof *found);
+    double least = -1; /* of those that are kept */
+    for (const struct bucket *u = NULL; max > 0 && look > 0 && (u = pr_lru_older(&b->by_name, u)) != NULL; look--) {
         struct pr_slice name = pr_lru_key(u);
         double level = level_at(u, now);
         if ((level <= 0 && u->refused == 0) || !pr_slice_starts(name, prefix))
             continue;
         struct pr_bucket_view v = {name, u->limit, round_up(level), u->taken, u->refused, level / (double)u->limit.burst};
-        n = insert(out, n, max, &v);
+        if (v.share > least)
+            found[n++] = v;
+        if (n == room) {
+            n = keep_fullest(found, n, max);
+            least = found[n - 1].share;
+        }
     }
+    n = keep_fullest(found, n, max);
+    memcpy(out, found, n * sizeof *out);
+    pr_free(found);
     return n;
 }

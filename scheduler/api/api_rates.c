@@ -7,7 +7,7 @@
 #include "common/json/tree.h"
 #include "scheduler/api/api.h"
 
-enum { TOP = 20, TOP_MAX = 1000 };
+enum { TOP = 20, TOP_MAX = 100000, SIMILAR_MAX = 1000, NAMES_MAX = 1 << 20 /* of all shards together */ };
 
 static int by_share(const void *a, const void *b)
 {
@@ -40,7 +40,7 @@ void sched_api_rates(void *data, const struct pr_http_request *req, struct pr_ht
     struct pr_buf prefix = {NULL, 0, 0};
     if (limit != NULL)
         pr_buf_printf(&prefix, "%s %s%s", limit, by == NULL ? "" : by, by == NULL ? "" : " ");
-    size_t max = (size_t)top * PR_MAX(n->replicas.homes, 1U);
+    size_t max = PR_MIN((size_t)top * PR_MAX(n->replicas.homes, 1U), (size_t)NAMES_MAX);
     struct bus_rate_view *v = pr_calloc(max, sizeof *v);
     size_t count = sched_bus_server_rates(n->bus, pr_buf_slice(&prefix), top, v, max);
     if (count > 0)
@@ -56,9 +56,9 @@ void sched_api_rates(void *data, const struct pr_http_request *req, struct pr_ht
 /* Looks for the exact name, because one name may begin with another one: user1, user10. */
 static bool is_counted(struct node *n, const char *name)
 {
-    size_t max = (size_t)TOP_MAX * PR_MAX(n->replicas.homes, 1U);
+    size_t max = (size_t)SIMILAR_MAX * PR_MAX(n->replicas.homes, 1U);
     struct bus_rate_view *v = pr_calloc(max, sizeof *v);
-    size_t count = sched_bus_server_rates(n->bus, pr_slice_str(name), TOP_MAX, v, max);
+    size_t count = sched_bus_server_rates(n->bus, pr_slice_str(name), SIMILAR_MAX, v, max);
     bool found = false;
     for (size_t i = 0; i < count && !found; i++)
         found = strcmp(v[i].name, name) == 0;

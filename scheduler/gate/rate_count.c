@@ -40,7 +40,7 @@ void sched_tally_count(struct tally *t, pr_mono now, const struct tally_item *it
 
 size_t sched_tally_top(const struct tally *t, pr_mono now, struct pr_slice prefix, struct pr_bucket_view *out, size_t max)
 {
-    return pr_buckets_top(t->buckets, now, prefix, LOOK, out, max);
+    return pr_buckets_top(t->buckets, now, prefix, PR_MAX((size_t)LOOK, max), out, max);
 }
 
 bool sched_tally_reset(struct tally *t, pr_mono now, struct pr_slice name)

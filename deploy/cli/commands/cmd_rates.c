@@ -10,7 +10,7 @@
 #include "deploy/cli/client/merged_list.h"
 
 enum { TOP = 20 };
-static const uint32_t ASKED_MAX = 1000;
+static const uint32_t ASKED_MAX = 100000;
 
 static void amount(const json_t *o, const char *key, struct pr_buf *out)
 {

@@ -132,7 +132,7 @@ OP("clearBackoffs", "POST", "silences", sched_api_silence_forget, OPERATOR, SHAR
    .lax = true, .merge = &sched_merge_counts, .walk = sched_walk_change, .takes = "SilenceChange", .gives = "Changed")
 OP("listRates", "GET", "rates", sched_api_rates, VIEWER, SHARDS, "List the clients closest to an ingress rate limit",
    .merge = &sched_merge_rates, .gives = "Rates",
-   PARAMS(ROWS("top", 1000, 20), TEXT("limit", "Name of a limit"),
+   PARAMS(ROWS("top", 100000, 20), TEXT("limit", "Name of a limit"),
           TEXT("by", "What it is counted by; requires `limit`")))
 OP("resetRate", "POST", "rates", sched_api_rates_reset, OPERATOR, SHARDS, "Reset the counter of a rate limit",
    .lax = true, .merge = &sched_merge_counts, .takes = "RateReset", .gives = "RateWasReset")

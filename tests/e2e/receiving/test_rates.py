@@ -67,6 +67,24 @@ def test_list_and_reset(pair):
         assert cli.run("rates", "reset", "messages", "client", "192.0.2.1").returncode == 3
 
 
+def test_the_whole_list_as_csv(pair):
+    senders = {f"many{i}@src.example" for i in range(1100)}
+    for i, sender in enumerate(senders):
+        if i % 50 == 0:
+            c = pair.client("127.9.0.1")
+        assert begin(c, sender) == 250
+    with pair.client("127.9.0.1") as c:
+        assert begin(c, "many7@src.example") == 250
+
+    def listed():
+        rows = [line.split(",") for line in Cli(pair).ok("rates", "messages", "sender", "-o", "csv").splitlines()]
+        names = [row[2] for row in rows if row[2].startswith("many")]
+        return set(names) == senders and names[0] == "many7@src.example"
+
+    wait_until(listed)
+    assert "many7@" in Cli(pair).ok("rates", "messages", "sender", "--top", "5")
+
+
 def test_recipients(pair):
     with pair.client("127.5.0.1") as c:
         c.expect(f"MAIL FROM:<{FREE}>", 250)
