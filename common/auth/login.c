@@ -10,6 +10,7 @@
 #include "common/base/alloc.h"
 #include "common/base/base64.h"
 #include "common/base/scan.h"
+#include "common/sys/broker.h"
 
 enum { NONCE_BYTES = 18, TEXT_MAX = 1024 };
 
@@ -106,7 +107,7 @@ int pr_login_load(const char *path, struct pr_slice name, struct pr_login **ret,
     char text[2 * TEXT_MAX + 3];
     struct stat st;
     struct pr_slice rest;
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+    int fd = pr_open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK, 0);
     if (fd < 0)
         return login_fail(PR_EIO, errno == ENOENT ? "no such file" : "the file cannot be read", reterr_text);
     bool open_to_all = fstat(fd, &st) != 0 || !S_ISREG(st.st_mode) || (st.st_mode & S_IRWXO) != 0;

@@ -235,7 +235,7 @@ struct pr_config {
     char *hostname; /* name of this server in banner, EHLO, Received, DSN; default: the machine's name */
     char *data_dir;
     char *runtime_dir; /* sockets; default <data_dir>/run */
-    bool one_process;
+    bool one_process, separate_users;
     bool auto_connections;
     uint64_t memory_bytes;        /* 0: what the system allows */
     struct pr_conf_budget budget; /* set by the daemon after the load */

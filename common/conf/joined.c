@@ -10,6 +10,7 @@
 #include "common/base/scan.h"
 #include "common/conf/impl.h"
 #include "common/conf/parse/value.h"
+#include "common/sys/broker.h"
 #include "common/sys/file.h"
 
 enum { ALL_ROLES = 7, HOST_MAX = 200 };
@@ -17,6 +18,8 @@ enum { ALL_ROLES = 7, HOST_MAX = 200 };
 int pr_joined_save_file(const char *dir, const char *name, struct pr_slice text)
 {
     struct stat st;
+    if (pr_brokered())
+        return pr_file_replace(dir, name, 0600, text);
     if (mkdir(dir, 0700) != 0 && errno != EEXIST)
         return errno;
     int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -55,7 +58,7 @@ static int read_in(const char *dir, const char *name, struct pr_arena *arena, ch
     struct stat st;
     const char *path = pr_arena_printf(arena, "%s/%s", dir, name);
     /* Ordinary users cannot look into the directory, and run commands all the same. */
-    int err = stat(path, &st) != 0 ? ENOENT : pr_file_read(path, PR_ROSTER_TEXT_MAX, &text);
+    int err = pr_stat(path, &st) != 0 ? ENOENT : pr_file_read(path, PR_ROSTER_TEXT_MAX, &text);
     *ret = err == 0 ? pr_arena_cstr(arena, pr_buf_slice(&text)) : NULL;
     pr_buf_wipe(&text);
     return err;
@@ -115,7 +118,7 @@ static int copy_file(const char *from, const char *to, const char *name, struct 
     return err;
 }
 
-/* Does nothing unless `from` is that of a machine that has joined. */
+/* Does nothing unless `from` is that of a machine that has joined. A daemon with a broker leaves it to that. */
 static int copy_files(const char *from, const char *to, struct pr_arena *arena)
 {
     /* `joined` is last, because with it the others count. */
@@ -123,7 +126,7 @@ static int copy_files(const char *from, const char *to, struct pr_arena *arena)
                                         "admin-token",   "roster",      "joined"};
     struct pr_joined j;
     int err = 0;
-    if (from == NULL || to == NULL || pr_joined_load(from, arena, &j) != 0)
+    if (from == NULL || to == NULL || pr_brokered() || pr_joined_load(from, arena, &j) != 0)
         return 0;
     for (size_t i = 0; i < PR_ARRAY_LEN(names) && err == 0; i++)
         err = copy_file(from, to, names[i], arena);

@@ -15,7 +15,7 @@
 
 /* PR_CONF_FAULT: a daemon can work without the part, so this is a warning when it loads. A check of the file should
  * report it as an error (pr_conf_errors_raise). Messages never have this severity. PR_CONF_NOTE: see upgrade.h. */
-enum pr_conf_severity { PR_CONF_ERROR, PR_CONF_WARNING, PR_CONF_FAULT, PR_CONF_NOTE };
+enum pr_conf_severity { PR_CONF_ERROR, PR_CONF_WARNING, PR_CONF_FAULT, PR_CONF_NOTE, PR_CONF_UNSAID /* no message has it */ };
 
 struct pr_conf_message {
     enum pr_conf_severity severity;

@@ -1,6 +1,6 @@
 /* daemon.c - the life of a daemon:
  *   1. the command line; with `--check` the daemon ends after reading the configuration;
- *   2. the process: umask, SIGPIPE, descriptors, size of libuv's thread pool;
+ *   2. the process: umask, SIGPIPE, descriptors, size of libuv's thread pool, the user (daemon_user.c);
  *   3. the configuration, whose errors are all printed to stderr; then the log; then the runtime directory;
  *   4. ops->start; READY=1; the loop runs. SIGHUP or a changed file (reload_on_change) reloads; SIGTERM and SIGINT stop;
  *   5. pr_daemon_stopped ends the loop; handles that the program left open get CLOSE_WAIT_MS to close.
@@ -21,6 +21,7 @@
 #include "common/base/assert.h"
 #include "common/daemon/daemon_internal.h"
 #include "common/net/start_note.h"
+#include "common/sys/broker.h"
 #include "common/sys/clock.h"
 #include "common/daemon/logfd.h"
 #include "common/daemon/notify.h"
@@ -105,8 +106,7 @@ static void prepare_process(void)
     (void)setenv("UV_THREADPOOL_SIZE", "8", 0);
 }
 
-/* mkdir -p, mode 0750. */
-static int make_directory(const char *path)
+int pr_daemon_make_directory(const char *path)
 {
     char *p = pr_strdup(path);
     int rc = 0;
@@ -126,11 +126,15 @@ static int make_directory(const char *path)
     return rc;
 }
 
-void pr_daemon_note_start(const struct pr_daemon *d, const struct pr_config *c, const char *cause)
+const char *pr_daemon_role(const struct pr_daemon *d)
 {
     unsigned reader = d->ops->reader;
-    const char *role = reader == PR_CONF_BY_INGRESS ? "ingress" : reader == PR_CONF_BY_DELIVERER ? "deliverer" : "scheduler";
-    pr_start_note_write(c->runtime_dir, role, cause);
+    return reader == PR_CONF_BY_INGRESS ? "ingress" : reader == PR_CONF_BY_DELIVERER ? "deliverer" : "scheduler";
+}
+
+void pr_daemon_note_start(const struct pr_daemon *d, const struct pr_config *c, const char *cause)
+{
+    pr_start_note_write(c->runtime_dir, pr_daemon_role(d), cause);
 }
 
 static void on_asked(uv_async_t *a)
@@ -154,7 +158,7 @@ static void on_sigurg(uv_signal_t *s, int signum)
     pr_wait_fini(&none);
 }
 
-static void begin_stop(struct pr_daemon *d)
+void pr_daemon_begin_stop(struct pr_daemon *d)
 {
     d->stopping = true;
     pr_reload_close(&d->reload);
@@ -171,7 +175,7 @@ static void on_stop_signal(uv_signal_t *s, int signum)
     }
     pr_info(d->log, "stopping", PR_I("signal", signum));
     pr_notify_stopping();
-    begin_stop(d);
+    pr_daemon_begin_stop(d);
 }
 
 static void on_told_to_stop(void *daemon)
@@ -180,10 +184,10 @@ static void on_told_to_stop(void *daemon)
     if (d->stopping || d->stopped)
         return;
     pr_info(d->log, "stopping", PR_I("signal", SIGTERM)); /* that is how the host was told */
-    begin_stop(d);
+    pr_daemon_begin_stop(d);
 }
 
-static void start_signal(struct pr_daemon *d, uv_signal_t *s, uv_signal_cb cb, int signum)
+void pr_daemon_start_signal(struct pr_daemon *d, uv_signal_t *s, uv_signal_cb cb, int signum)
 {
     int rc = uv_signal_init(&d->loop, s);
     pr_assert(rc == 0);
@@ -211,6 +215,8 @@ static void run_loop(struct pr_daemon *d, struct flush_socket *flush)
     d->watch = NULL;
     uv_close((uv_handle_t *)&d->sighup, NULL);
     uv_close((uv_handle_t *)&d->sigurg, NULL);
+    if (pr_brokered())
+        uv_close((uv_handle_t *)&d->user.sigchld, NULL);
     if (d->seat == NULL) {
         uv_close((uv_handle_t *)&d->sigterm, NULL);
         uv_close((uv_handle_t *)&d->sigint, NULL);
@@ -240,17 +246,18 @@ static void close_unused_loop(struct pr_daemon *d)
 
 static int run(struct pr_daemon *d)
 {
-    if (make_directory(d->config->runtime_dir) != 0) {
+    if (!pr_brokered() && pr_daemon_make_directory(d->config->runtime_dir) != 0) {
         pr_error(d->log, "runtime_dir_failed", PR_S("path", d->config->runtime_dir), PR_S("error", strerror(errno)));
         close_unused_loop(d);
         return EXIT_FAILURE;
     }
-    start_signal(d, &d->sighup, on_sighup, SIGHUP);
-    start_signal(d, &d->sigurg, on_sigurg, SIGURG); /* harmless to a process that does not handle it yet */
+    pr_daemon_start_signal(d, &d->sighup, on_sighup, SIGHUP);
+    pr_daemon_start_signal(d, &d->sigurg, on_sigurg, SIGURG); /* harmless to a process that does not handle it yet */
+    pr_daemon_watch_broker(d);
     pr_reload_start(&d->reload, &d->loop, on_asked, d);
     if (d->seat == NULL) {
-        start_signal(d, &d->sigterm, on_stop_signal, SIGTERM);
-        start_signal(d, &d->sigint, on_stop_signal, SIGINT);
+        pr_daemon_start_signal(d, &d->sigterm, on_stop_signal, SIGTERM);
+        pr_daemon_start_signal(d, &d->sigint, on_stop_signal, SIGINT);
     } else {
         pr_seat_take(d->seat, &d->loop, on_told_to_stop, d);
     }
@@ -298,9 +305,13 @@ int pr_daemon_main(int argc, char **argv, const char *program, const struct pr_d
         return EXIT_FAILURE;
     }
     prepare_process();
+    if (!pr_daemon_choose_user(&d))
+        return EXIT_FAILURE;
     int rc = uv_loop_init(&d.loop);
     pr_assert(rc == 0);
     rc = pr_daemon_load_first(&d);
+    if (rc == 0 && !pr_daemon_protect(&d))
+        rc = PR_EDENIED;
     if (rc != 0 || d.options.check) {
         if (rc == 0)
             (void)printf("configuration OK\n");
@@ -355,7 +366,7 @@ struct pr_log *pr_daemon_log(struct pr_daemon *d)
 void pr_daemon_stopped(struct pr_daemon *d, int exit_code)
 {
     d->stopped = true;
-    d->exit_code = exit_code;
+    d->exit_code = d->user.broker_ended ? EXIT_FAILURE : exit_code;
     if (d->running)
         uv_stop(&d->loop);
 }

@@ -31,6 +31,8 @@ struct pr_daemon_ops {
     void (*await_threads)(void *data, struct pr_wait *wait);
     /* SIGURG: commits what waits for a batch. Returns the number of commits so far. May be NULL. */
     uint64_t (*flush)(void *data, struct pr_wait *wait);
+    /* Runs in the broker (broker_process.h) after each load: makes files that must belong to its user. May be NULL. */
+    void (*prepare_files)(const struct pr_config *config);
 };
 
 /* Runs until stopped; returns the exit code. Parses -c/--config FILE, --check, --version, --help. Refuses to run as root

@@ -7,6 +7,7 @@
 #include "common/join/own_keys.h"
 #include "common/join/seeker.h"
 #include "common/net/bus/bus_internal.h"
+#include "common/net/bus/bus_roles.h"
 #include "common/net/failures.h"
 
 static void on_refused(void *data, const struct pr_bus_refusal *r)
@@ -45,6 +46,8 @@ struct pr_bus_ctx *pr_daemon_bus_new(struct pr_daemon *d, const struct pr_config
         return NULL;
     struct pr_bus_hub *hub = s == NULL ? pr_daemon_hub(d) : NULL;
     struct pr_bus_ctx *bus = hub != NULL ? pr_bus_ctx_new_in(hub) : pr_bus_ctx_new(io_threads(c));
+    if (role == PR_ROLE_SCHEDULER && c->separate_users && pr_daemon_hub(d) == NULL)
+        pr_bus_ctx_separate(bus);
     pr_bus_ctx_watch(bus, on_refused, pr_daemon_log(d));
     if (s != NULL && pr_bus_ctx_secure(bus, s) != 0) {
         pr_error(pr_daemon_log(d), "keys_unusable", PR_S("role", pr_role_names[role]), PR_S("error", "no thread for ZAP"));

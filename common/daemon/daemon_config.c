@@ -11,6 +11,7 @@
 #include "common/daemon/notify.h"
 #include "common/net/bus/keys.h"
 #include "common/net/failures.h"
+#include "common/sys/broker.h"
 
 enum { FILES_POLL_MS = 60000, FILES_REST_MS = 1000, APPLY_MS = 5000, RECHECK_MS = 10000 };
 
@@ -99,6 +100,8 @@ static int load(struct pr_daemon *d, struct pr_config **ret, struct pr_conf_erro
         reader |= PR_CONF_AT_START;
     if (d->options.check)
         reader |= PR_CONF_WITH_KEYS;
+    if (d->config != NULL && pr_brokered()) /* if it finds an error, so will we */
+        (void)pr_broker_ask(PR_BROKER_LOAD, "", 0);
     int rc = pr_config_load_by(reader, d->options.config, ret, reterr_errors);
     if (watch_files(d, rc == 0 ? watch_as(d, *ret) : d->config, *reterr_errors)) {
         if (rc == 0)
@@ -216,7 +219,7 @@ void pr_daemon_tell_lost(const struct pr_daemon *d, const struct pr_config *c)
             pr_error(d->log, "value_invalid", PR_S("setting", l->setting), PR_U("line", l->line), PR_S("file", l->from),
                      PR_S("error", l->reason), PR_S("effect", l->effect),
                      PR_S("hint", "correct the file, then restart this daemon"));
-        else
+        else if (!l->withheld)
             pr_error(d->log, "value_unreadable", PR_S("setting", l->setting), PR_U("line", l->line),
                      PR_S("file", l->from), PR_S("error", l->reason), PR_S("effect", l->effect),
                      PR_S("hint", l->by_variable
@@ -368,7 +371,7 @@ static void on_files_rest(uv_timer_t *t)
         return;
     /* An editor that writes a file in place empties it first, so ignore an empty file here. If it stays empty, SIGHUP
      * and the next start refuse it. */
-    if (d->options.config != NULL && stat(d->options.config, &st) == 0 && S_ISREG(st.st_mode) && st.st_size == 0) {
+    if (d->options.config != NULL && pr_stat(d->options.config, &st) == 0 && S_ISREG(st.st_mode) && st.st_size == 0) {
         pr_info(d->log, "config_file_empty");
         return;
     }

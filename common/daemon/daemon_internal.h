@@ -13,6 +13,13 @@ struct options {
     bool check, allow_root;
 };
 
+/* daemon_user.c */
+struct daemon_user {
+    bool could_change, broker_ended;
+    pid_t broker;
+    uv_signal_t sigchld; /* only with a broker */
+};
+
 struct pr_daemon {
     const struct pr_daemon_ops *ops;
     void *data;
@@ -34,7 +41,18 @@ struct pr_daemon {
     _Atomic uint64_t reloads;
     struct pr_reload reload;
     struct pr_resources resources;
+    struct daemon_user user;
 };
+
+const char *pr_daemon_role(const struct pr_daemon *d);
+/* mkdir -p, mode 0750. */
+int pr_daemon_make_directory(const char *path);
+/* daemon_user.c: before and after the first load of the configuration. False: they have printed why. */
+bool pr_daemon_choose_user(struct pr_daemon *d);
+bool pr_daemon_protect(const struct pr_daemon *d);
+void pr_daemon_watch_broker(struct pr_daemon *d);
+void pr_daemon_start_signal(struct pr_daemon *d, uv_signal_t *s, uv_signal_cb cb, int signum);
+void pr_daemon_begin_stop(struct pr_daemon *d);
 
 int pr_daemon_load_first(struct pr_daemon *d);
 enum pr_log_level pr_daemon_level_of(const struct pr_config *c);

@@ -13,6 +13,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
@@ -23,6 +24,8 @@
 #include "common/http/workers.h"
 #include "common/net/problems.h"
 #include "common/sys/ip_text.h"
+#include "common/sys/rights.h"
+#include "common/sys/tcp.h"
 #include "common/sys/thread.h"
 
 enum { PROGRESS_BYTES = 4096 }; /* a body that only trickles counts as idle */
@@ -228,6 +231,16 @@ enum pr_http_peer pr_http_peer(const struct pr_http_request *r, struct pr_buf *o
     address_text((const struct sockaddr *)&a, text);
     pr_buf_str(out, text);
     return is_loopback((const struct sockaddr *)&a) ? PR_HTTP_PEER_LOOPBACK : PR_HTTP_PEER_REMOTE;
+}
+
+bool pr_http_peer_is_role(const struct pr_http_request *r)
+{
+    const union MHD_ConnectionInfo *fd = MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_CONNECTION_FD);
+    struct pr_role_user own;
+    uid_t uid;
+    return fd != NULL && pr_tcp_peer_user(fd->connect_fd, &uid) && uid != geteuid() &&
+           ((pr_role_user_find(geteuid(), "ingress", &own) && uid == own.uid) ||
+            (pr_role_user_find(geteuid(), "deliverer", &own) && uid == own.uid));
 }
 
 bool pr_http_has_hung_up(const struct pr_http_request *r)

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "common/sys/any_host.h"
+#include "common/sys/broker.h"
 #include "common/sys/unix_path.h"
 
 enum { BACKLOG = 4096 };
@@ -26,6 +27,10 @@ static int listen_fail(int fd, const char **reterr_why)
 int pr_http_listen_unix(const char *path, int *ret_fd, const char **reterr_why)
 {
     struct sockaddr_un a = {.sun_family = AF_UNIX};
+    if (pr_brokered()) {
+        *ret_fd = pr_broker_ask(PR_BROKER_BIND, path, 0);
+        return *ret_fd >= 0 && listen(*ret_fd, BACKLOG) == 0 ? 0 : listen_fail(*ret_fd, reterr_why);
+    }
     if (pr_unix_path_prepare(path, reterr_why) != 0)
         return PR_EIO;
     memcpy(a.sun_path, path, strlen(path));

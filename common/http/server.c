@@ -10,6 +10,7 @@
 #include "common/http/listen.h"
 #include "common/http/streams.h"
 #include "common/http/workers.h"
+#include "common/sys/broker.h"
 
 enum {
     BODY_MAX = 1024 * 1024,
@@ -196,7 +197,7 @@ static void stop_server(struct pr_http *h)
     pr_http_streams_free(h->streams);
     pr_http_errors_free(h->errors);
     if (h->unix_path != NULL)
-        (void)unlink(h->unix_path);
+        (void)pr_unlink(h->unix_path);
     pr_free(h->unix_path);
     pr_free(h);
 }

@@ -18,10 +18,13 @@
 #include "common/base/buf.h"
 #include "common/base/map.h"
 #include "common/base/slice.h"
+#include "common/sys/broker.h"
 #include "common/sys/file.h"
 #include "common/sys/stamp.h"
 
 enum { SETTLE_MS = 100, DIGEST_BYTES = 32, DIGEST_FILE_MAX = 16 << 20, LINKS_MAX = 40 };
+
+enum { BROKERED_POLL_MS = 1000, BROKERED_FILE_MS = 20 };
 
 struct file {
     char *path;
@@ -46,6 +49,7 @@ struct pr_filewatch {
     void *data;
     struct file *files;
     size_t n_files;
+    uint64_t poll_ms;
     struct folder *folders;
     struct pr_map folder_by_path;
     unsigned handles;
@@ -75,7 +79,7 @@ static void stat_file(const char *path, unsigned char out[DIGEST_BYTES])
 {
     struct stat st;
     memset(out, 0, DIGEST_BYTES);
-    if (stat(path, &st) != 0)
+    if (pr_stat(path, &st) != 0)
         return;
     uint64_t facts[4] = {
         (uint64_t)st.st_dev * 0x9E3779B97F4A7C15u ^ (uint64_t)st.st_ino, (uint64_t)st.st_size + 1,
@@ -102,7 +106,7 @@ static void digest_folder(int fd, unsigned char out[DIGEST_BYTES])
 static void digest_file(const char *path, unsigned char out[DIGEST_BYTES])
 {
     struct stat st;
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    int fd = pr_open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK, 0);
     bool ok = fd >= 0 && fstat(fd, &st) == 0;
     if (ok && S_ISDIR(st.st_mode)) {
         digest_folder(fd, out);
@@ -299,6 +303,7 @@ struct pr_filewatch *pr_filewatch_new(uv_loop_t *loop, uint64_t poll_ms, void (*
 {
     struct pr_filewatch *w = pr_new(struct pr_filewatch);
     w->loop = loop;
+    w->poll_ms = poll_ms;
     w->on_change = on_change;
     w->data = data;
     pr_map_init(&w->folder_by_path, 0);
@@ -335,6 +340,10 @@ void pr_filewatch_set(struct pr_filewatch *w, const char *const *paths, size_t n
     for (size_t i = 0; i < n; i++)
         (void)see_file(w, &files[i]);
     pr_map_fini(&before);
+    /* The user of a role may not watch the directories, so it polls more often. */
+    uint64_t poll_ms = PR_MIN(w->poll_ms, PR_MAX((uint64_t)BROKERED_POLL_MS, n * BROKERED_FILE_MS));
+    if (pr_brokered())
+        (void)uv_timer_start(&w->poll, on_poll, poll_ms, poll_ms);
 }
 
 void pr_filewatch_stop(struct pr_filewatch *w)

@@ -13,6 +13,7 @@
 #include "common/base/buf.h"
 #include "common/net/descriptors.h"
 #include "common/sys/any_host.h"
+#include "common/sys/broker.h"
 #include "common/sys/unix_path.h"
 
 enum { BACKLOG = 1024 };
@@ -125,14 +126,22 @@ static int listen_tcp(uv_loop_t *loop, struct pr_listener *l, const struct pr_ho
     return rc;
 }
 
+static int bind_unix(uv_pipe_t *pipe, const char *path)
+{
+    if (pr_brokered()) {
+        int fd = pr_broker_ask(PR_BROKER_BIND, path, 0);
+        return fd < 0 ? uv_translate_sys_error(errno) : uv_pipe_open(pipe, fd);
+    }
+    int rc = uv_pipe_bind(pipe, path);
+    return rc == 0 && chmod(path, 0660) != 0 ? UV_EPERM : rc;
+}
+
 static int listen_unix(uv_loop_t *loop, struct pr_listener *l, const struct pr_hostport *at, const char **ret_why)
 {
     uv_pipe_init(loop, &l->uv.pipe, 0);
-    if (pr_unix_path_prepare(at->unix_path, ret_why) != 0)
+    if (!pr_brokered() && pr_unix_path_prepare(at->unix_path, ret_why) != 0)
         return -1;
-    int rc = uv_pipe_bind(&l->uv.pipe, at->unix_path);
-    if (rc == 0 && chmod(at->unix_path, 0660) != 0)
-        rc = UV_EPERM;
+    int rc = bind_unix(&l->uv.pipe, at->unix_path);
     if (rc == 0)
         rc = uv_listen(&l->uv.stream, BACKLOG, on_connection);
     if (rc != 0)

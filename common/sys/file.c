@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/sys/broker.h"
 
 enum { PIECE = 4096 };
 
@@ -40,7 +41,7 @@ int pr_file_read_fd(int fd, size_t max, struct pr_buf *out)
 
 int pr_file_read(const char *path, size_t max, struct pr_buf *out)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+    int fd = pr_open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK, 0);
     if (fd < 0)
         return errno;
     int rc = pr_file_read_fd(fd, max, out);
@@ -86,11 +87,14 @@ int pr_file_replace(const char *dir, const char *name, unsigned mode, struct pr_
     struct pr_buf from = {0}, to = {0};
     pr_buf_printf(&from, "%s/%s.new", dir, name);
     pr_buf_printf(&to, "%s/%s", dir, name);
-    int fd = open(pr_buf_cstr(&from), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode);
+    int fd = pr_brokered() ? pr_broker_ask(PR_BROKER_BEGIN, pr_buf_cstr(&to), (int)mode)
+                           : open(pr_buf_cstr(&from), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode);
     int err = fd >= 0 && pr_file_write(fd, bytes) == 0 && fsync(fd) == 0 ? 0 : errno;
     if (fd >= 0 && close(fd) != 0 && err == 0)
         err = errno;
-    if (err == 0)
+    if (err == 0 && pr_brokered())
+        err = pr_broker_ask(PR_BROKER_COMMIT, pr_buf_cstr(&to), 0) == 0 ? 0 : errno;
+    else if (err == 0)
         err = rename(pr_buf_cstr(&from), pr_buf_cstr(&to)) == 0 ? pr_file_sync_dir(dir) : errno;
     pr_buf_fini(&from);
     pr_buf_fini(&to);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/sys/broker.h"
 
 struct kept {
     struct in_hand_work work;
@@ -64,7 +65,7 @@ static struct kept *place(struct in_hand *h, const struct in_hand_work *w)
 
 static void *map(const char *path)
 {
-    int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    int fd = pr_open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     void *p = MAP_FAILED;
     /* Allocates the blocks: writing to a sparse mapping on a full disk would kill the process. */
     if (fd >= 0 && posix_fallocate(fd, 0, sizeof(struct page)) == 0)

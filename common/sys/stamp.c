@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include "common/base/map.h"
+#include "common/sys/broker.h"
 #include "common/sys/clock.h"
 
 enum { YOUNG_MS = 2000 }; /* some file systems keep whole seconds */
@@ -10,7 +11,7 @@ enum { YOUNG_MS = 2000 }; /* some file systems keep whole seconds */
 uint64_t pr_file_stamp(const char *path)
 {
     struct stat st;
-    if (stat(path, &st) != 0 || (uint64_t)st.st_ctim.tv_sec * 1000 + YOUNG_MS > pr_clock_now().wall.ms)
+    if (pr_stat(path, &st) != 0 || (uint64_t)st.st_ctim.tv_sec * 1000 + YOUNG_MS > pr_clock_now().wall.ms)
         return 0;
     const uint64_t facts[] = {st.st_dev,
                               st.st_ino,

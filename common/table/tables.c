@@ -20,6 +20,7 @@
 #include "common/base/timerq.h"
 #include "common/conf/delivery/route_options.h"
 #include "common/net/failures.h"
+#include "common/sys/broker.h"
 #include "common/sys/clock.h"
 #include "common/net/filewatch.h"
 #include "common/table/cache.h"
@@ -160,7 +161,7 @@ static void maybe_closed(struct pr_tables *t)
 
 static void report(const struct table *x, bool failed, struct pr_buf *text)
 {
-    if (x->owner->report != NULL && !x->owner->closing)
+    if (x->owner->report != NULL && !x->owner->closing && !(failed && pr_table_is_withheld(x->owner->config, x->conf)))
         x->owner->report(x->owner->report_data, failed, x->conf->name, pr_buf_cstr(text));
 }
 
@@ -453,7 +454,7 @@ static void on_loaded(uv_work_t *w, int status)
 static bool is_small(const struct table *x)
 {
     struct stat st;
-    return x->ops->on_loop && stat(x->conf->file, &st) == 0 && st.st_size <= SMALL_FILE;
+    return x->ops->on_loop && pr_stat(x->conf->file, &st) == 0 && st.st_size <= SMALL_FILE;
 }
 
 static void start_load(struct table *x)

@@ -9,6 +9,7 @@
 #include "common/net/client/socket.h"
 #include "common/sys/clock.h"
 #include "common/sys/file.h"
+#include "common/sys/pass_fd.h"
 #include "deliverer/agent/order.h"
 
 enum { REPLY_MS = 10 * 60 * 1000 }; /* more than any local.timeout */
@@ -28,16 +29,8 @@ static bool connect_to_root(int fd, const char *path)
 
 static bool send_order(int fd, struct pr_buf *order, int content)
 {
-    _Alignas(struct cmsghdr) char room[CMSG_SPACE(sizeof content)] = {0};
-    struct iovec first = {order->ptr, 1};
-    struct msghdr m = {
-        .msg_iov = &first, .msg_iovlen = 1, .msg_control = room, .msg_controllen = content < 0 ? 0 : sizeof room};
-    struct cmsghdr *c = CMSG_FIRSTHDR(&m);
-    if (c != NULL) {
-        *c = (struct cmsghdr){.cmsg_len = CMSG_LEN(sizeof content), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
-        memcpy(CMSG_DATA(c), &content, sizeof content);
-    }
-    return sendmsg(fd, &m, 0) == 1 && pr_file_write(fd, pr_slice_from(pr_buf_slice(order), 1)) == 0 &&
+    struct pr_slice bytes = pr_buf_slice(order);
+    return pr_fd_send(fd, pr_slice_head(bytes, 1), content) == 1 && pr_file_write(fd, pr_slice_from(bytes, 1)) == 0 &&
            shutdown(fd, SHUT_WR) == 0;
 }
 

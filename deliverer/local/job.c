@@ -9,6 +9,7 @@
 #include "common/net/client/socket.h"
 #include "common/sys/clock.h"
 #include "common/sys/file.h"
+#include "common/sys/pass_fd.h"
 
 enum { ORDER_MS = 30 * 1000 };
 
@@ -116,27 +117,21 @@ static void set_macros(struct local_job *j)
 
 static bool receive(int fd, struct pr_buf *bytes, struct agent_order *ret)
 {
-    _Alignas(struct cmsghdr) char room[CMSG_SPACE(sizeof(int))];
-    struct iovec first = {pr_buf_reserve(bytes, 1), 1};
-    struct msghdr m = {.msg_iov = &first, .msg_iovlen = 1, .msg_control = room, .msg_controllen = sizeof room};
     uint64_t deadline = pr_clock_now().mono.ms + ORDER_MS;
     const char *why;
     struct stat st;
+    int content;
     /* Without its content an order would be taken for a question, and the answer for a delivery. */
-    if (!pr_socket_wait(fd, POLLIN, deadline) || recvmsg(fd, &m, MSG_CMSG_CLOEXEC) != 1 ||
-        (m.msg_flags & MSG_CTRUNC) != 0)
+    if (!pr_socket_wait(fd, POLLIN, deadline) || pr_fd_receive(fd, pr_buf_reserve(bytes, 1), 1, &content) != 1)
         return false;
     bytes->len = 1;
     while (bytes->len <= AGENT_ORDER_MAX && pr_socket_receive(fd, bytes, deadline, &why) == 0)
         continue;
     if (dlv_order_decode(pr_buf_slice(bytes), ret) != 0)
         return false;
-    const struct cmsghdr *c = CMSG_FIRSTHDR(&m);
-    if (c == NULL)
+    if (content < 0)
         return true;
-    if (c->cmsg_type != SCM_RIGHTS || c->cmsg_len != CMSG_LEN(sizeof(int)))
-        return false;
-    memcpy(&ret->d.content, CMSG_DATA(c), sizeof(int));
+    ret->d.content = content;
     if (fcntl(ret->d.content, F_GET_SEALS) < 0 || fstat(ret->d.content, &st) != 0) /* only a file in memory */
         return false;
     ret->d.size = (uint64_t)st.st_size;

@@ -19,6 +19,7 @@
 #include "common/daemon/notify.h"
 #include "common/sys/clock.h"
 #include "common/sys/file.h"
+#include "common/sys/rights.h"
 #include "common/sys/stamp.h"
 #include "common/sys/unix_path.h"
 #include "deliverer/local/job.h"
@@ -33,6 +34,7 @@ struct server {
     struct pr_arena arena;
     struct sockaddr_un address;
     int listener, signals;
+    uid_t deliverer; /* with separate_users that role's user, else the daemons' */
     unsigned jobs;
 };
 
@@ -117,9 +119,14 @@ static bool open_socket(struct server *s)
     s->address.sun_family = AF_UNIX;
     (void)snprintf(s->address.sun_path, sizeof s->address.sun_path, "%s", path);
     s->listener = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    /* Root's group may connect, so that the next start can tell whether the socket is still in use. */
+    struct pr_role_user own;
+    bool separate = s->host.config->separate_users && pr_role_user_find(s->host.daemons.uid, "deliverer", &own);
+    s->deliverer = separate ? own.uid : s->host.daemons.uid;
+    /* Root's group may connect, so that the next start can tell whether the socket is still in use. A third user
+     * needs the bits for all; take_order refuses the others. */
     if (s->listener < 0 || bind(s->listener, (struct sockaddr *)&s->address, sizeof s->address) != 0 ||
-        chmod(path, 0660) != 0 || lchown(path, s->host.daemons.uid, 0) != 0 || listen(s->listener, SOMAXCONN) != 0)
+        chmod(path, separate ? 0666 : 0660) != 0 || lchown(path, s->host.daemons.uid, 0) != 0 ||
+        listen(s->listener, SOMAXCONN) != 0)
         return fail(s, path, strerror(errno));
     return true;
 }
@@ -150,7 +157,8 @@ static void take_order(struct server *s)
     int fd = accept4(s->listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (fd < 0)
         return;
-    if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0 || peer.uid != s->host.daemons.uid) {
+    if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0 ||
+        (peer.uid != s->host.daemons.uid && peer.uid != s->deliverer)) {
         pr_warn(s->host.log, "local_order_refused", PR_U("uid", peer.uid),
                 PR_S("error", "this is not local.deliverer_user"));
     } else {

@@ -13,6 +13,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/buf.h"
+#include "common/sys/broker.h"
 #include "common/sys/clock.h"
 #include "deliverer/nexthop/events.h"
 
@@ -20,7 +21,7 @@ enum { FILE_MAX = 64 * 1024 * 1024 };
 
 static int make_dir(const char *path)
 {
-    return mkdir(path, 0700) == 0 || errno == EEXIST ? 0 : PR_EIO;
+    return pr_brokered() || mkdir(path, 0700) == 0 || errno == EEXIST ? 0 : PR_EIO;
 }
 
 static int failed(struct pr_log *log, const char *path, const char *what)
@@ -33,7 +34,7 @@ static int take_lock(struct dlv_journal_dir *d, struct pr_log *log)
 {
     char *path = pr_strdup_printf("%s/lock", d->path);
     int rc = 0;
-    d->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    d->lock_fd = pr_open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (d->lock_fd < 0) {
         rc = failed(log, path, "cannot be opened");
     } else if (flock(d->lock_fd, LOCK_EX | LOCK_NB) != 0) {
@@ -51,12 +52,12 @@ static int make_id(const char *path, char *ret_id)
     uint64_t id;
     pr_random_bytes(&id, sizeof id);
     (void)snprintf(ret_id, DLV_JOURNAL_ID + 1, "%016" PRIx64, id);
-    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    int fd = pr_open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0)
         return PR_EIO;
     bool ok = write(fd, ret_id, DLV_JOURNAL_ID) == DLV_JOURNAL_ID && fsync(fd) == 0;
     if (close(fd) != 0 || !ok) {
-        (void)unlink(path);
+        (void)pr_unlink(path);
         return PR_EIO;
     }
     return 0;
@@ -66,13 +67,13 @@ static int read_id(struct dlv_journal_dir *d, struct pr_log *log)
 {
     char *path = pr_strdup_printf("%s/id", d->path);
     uint64_t id;
-    int fd = open(path, O_RDONLY | O_CLOEXEC), rc = 0;
+    int fd = pr_open(path, O_RDONLY | O_CLOEXEC, 0), rc = 0;
     ssize_t n = fd < 0 ? -1 : read(fd, d->id, DLV_JOURNAL_ID);
     if (fd >= 0)
         (void)close(fd);
     if (n <= 0 && (fd >= 0 || errno == ENOENT)) {
         /* This is the first start, or an earlier one ended before it wrote the id. */
-        (void)unlink(path);
+        (void)pr_unlink(path);
         rc = make_id(path, d->id);
     } else if (n != DLV_JOURNAL_ID || pr_parse_hex64(pr_slice(d->id, DLV_JOURNAL_ID), &id) != 0) {
         errno = EINVAL;
@@ -99,7 +100,7 @@ static void read_record(struct dlv_journal_dir *d, const uint8_t *at, size_t *da
 static void read_file(struct dlv_journal_dir *d, const char *name, struct pr_log *log)
 {
     char *path = pr_strdup_printf("%s/%s", d->path, name);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int fd = pr_open(path, O_RDONLY | O_CLOEXEC, 0);
     struct stat st;
     size_t damaged = 0;
     if (fd < 0 || fstat(fd, &st) != 0 || st.st_size > FILE_MAX) {
@@ -119,7 +120,7 @@ static void read_file(struct dlv_journal_dir *d, const char *name, struct pr_log
 
 static int read_all(struct dlv_journal_dir *d, struct pr_log *log)
 {
-    DIR *dir = opendir(d->path);
+    DIR *dir = pr_opendir(d->path);
     if (dir == NULL)
         return failed(log, d->path, "cannot be read");
     for (struct dirent *e; (e = readdir(dir)) != NULL;)
@@ -149,7 +150,7 @@ int dlv_journal_dir_open(const char *data_dir, struct pr_log *log, struct dlv_jo
 void dlv_journal_dir_forget(struct dlv_journal_dir *d)
 {
     for (size_t i = 0; i < d->n_files; i++) {
-        (void)unlink(d->files[i]);
+        (void)pr_unlink(d->files[i]);
         pr_free(d->files[i]);
     }
     pr_free(d->files);
@@ -174,7 +175,7 @@ void dlv_journal_dir_close(struct dlv_journal_dir *d)
 static int map_file(struct dlv_journal_file *f)
 {
     size_t size = (size_t)f->slots * DLV_JOURNAL_RECORD;
-    int fd = open(f->path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    int fd = pr_open(f->path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0)
         return PR_EIO;
     /* Allocate the space now: a later store into the mapped file must never fail because the disk is full. */
@@ -182,7 +183,7 @@ static int map_file(struct dlv_journal_file *f)
     void *map = rc == 0 ? mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0) : MAP_FAILED;
     (void)close(fd);
     if (map == MAP_FAILED) {
-        (void)unlink(f->path);
+        (void)pr_unlink(f->path);
         return rc == 0 ? PR_EIO : rc;
     }
     f->map = map;
@@ -236,7 +237,7 @@ void dlv_journal_file_close(struct dlv_journal_file *f)
         return;
     (void)munmap(f->map, (size_t)f->slots * DLV_JOURNAL_RECORD);
     if (f->n_free == f->slots)
-        (void)unlink(f->path);
+        (void)pr_unlink(f->path);
     pr_free(f->free_slots);
     pr_free(f->path);
     *f = (struct dlv_journal_file){.map = NULL};

@@ -4,6 +4,8 @@
 
 #include "common/base/alloc.h"
 #include "common/net/tls_thread.h"
+#include "common/sys/rights.h"
+#include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/screen.h"
 #include "deploy/cli/names.h"
 #include "deploy/cli/sendmail/sendmail.h"
@@ -64,5 +66,8 @@ int main(int argc, char **argv)
     int code = cli_parse(&c, argc, argv);
     if (code >= 0)
         return code;
+    /* The services give their rights to `config check` too. */
+    if (c.command->run != cli_cmd_run && !pr_rights_end_supervising())
+        return CLI_FAILED;
     return cli_has(&c, CLI_WATCH) ? cli_watch(&c) : cli_run(&c);
 }

@@ -29,6 +29,8 @@ data_dir: /var/lib/postrider
 
 # All three roles in one process: up to a third less processor time, but if one fails, all start again.
 # one_process: false
+# Ingress and deliverer run as users of their own, and can read neither the queue nor each other's keys.
+# separate_users: true
 
 log:
   # error, warn, info, debug

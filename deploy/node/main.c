@@ -14,6 +14,7 @@
 #include "common/daemon/notify.h"
 #include "common/daemon/seat.h"
 #include "common/sys/heap.h"
+#include "common/sys/rights.h"
 #include "deliverer/agent/agent.h"
 #include "deliverer/shell/process.h"
 #include "ingress/shell/process.h"
@@ -126,6 +127,8 @@ int main(int argc, char **argv)
                      "The options are those of postrider-scheduler.\n");
         return EXIT_SUCCESS;
     }
+    if (!pr_rights_end_supervising())
+        return EXIT_FAILURE;
     pr_heap_watch();
     return run(&h);
 }

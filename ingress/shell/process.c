@@ -400,7 +400,8 @@ static void await_threads(void *data, struct pr_wait *wait)
 int ing_ingress_run(int argc, char **argv, struct pr_seat *seat)
 {
     static const struct pr_daemon_ops ops = {.reader = PR_CONF_BY_INGRESS, .start = start, .reload = reload,
-                                             .stop = stop, .unused = unused, .await_threads = await_threads};
+                                             .stop = stop, .unused = unused, .await_threads = await_threads,
+                                             .prepare_files = ing_local_write_settings};
     struct node node = {.http = NULL};
     return pr_daemon_main(argc, argv, "postrider-ingress", &ops, &node, seat);
 }

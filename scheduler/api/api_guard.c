@@ -178,7 +178,8 @@ void sched_api_caller(struct node *n, const struct pr_http_request *req, struct 
         const char *by = pr_http_header(req, "X-Postrider-By");
         if (by != NULL)
             pr_buf_printf(&ret->who, " for %s", by);
-    } else if (ret->peer == PR_HTTP_PEER_LOOPBACK && !pr_config_admin_has_tokens(c) && !is_forwarded(req)) {
+    } else if (ret->peer == PR_HTTP_PEER_LOOPBACK && !pr_config_admin_has_tokens(c) && !is_forwarded(req) &&
+               !(c->separate_users && pr_http_peer_is_role(req))) {
         ret->role = roles[c->admin.loopback];
         ret->ambient = true;
     }

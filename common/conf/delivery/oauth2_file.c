@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include "common/conf/url.h"
+#include "common/sys/broker.h"
 #include "common/sys/file.h"
 
 enum { OAUTH2_FILE_MAX = 64 << 10 };
@@ -43,7 +44,7 @@ json_t *pr_oauth2_file_read(const char *path, struct pr_buf *reterr)
     int err = pr_file_read_text(path, OAUTH2_FILE_MAX, &text, &fault);
     if (err != 0)
         pr_buf_str(reterr, strerrordesc_np(err));
-    else if (stat(path, &st) != 0 || (st.st_mode & S_IRWXO) != 0)
+    else if (pr_stat(path, &st) != 0 || (st.st_mode & S_IRWXO) != 0)
         pr_buf_str(reterr, "others may read the file: chmod 0640 or 0600");
     else
         client = parse_client(&text, reterr);

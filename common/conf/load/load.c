@@ -16,8 +16,10 @@
 #include "common/conf/delivery/local.h"
 #include "common/conf/load.h"
 #include "common/conf/load/parts.h"
+#include "common/conf/load/role_files.h"
 #include "common/conf/schema/schema.h"
 #include "common/conf/validate/check.h"
+#include "common/sys/broker.h"
 
 /* Returns the unix socket of the role: its address, or a path beside it. */
 static char *derive_hostport(struct pr_config *c, struct pr_hostport *hp, const char *role)
@@ -127,6 +129,7 @@ struct purpose {
     unsigned readers;
     const struct pr_conf_running *running; /* or NULL */
     const struct pr_conf_draft *draft;     /* or NULL */
+    const struct pr_role_files *files;     /* or NULL */
 };
 
 /* PR_EIO: an included file cannot be read. */
@@ -163,6 +166,8 @@ static int load_text(const struct purpose *p, struct pr_conf_report *report, str
     pr_conf_transports_index(c);
     if (readable)
         pr_conf_validate(&check, CONF_INDEXED);
+    if (p->files != NULL)
+        pr_conf_report_role_files(report, p->files);
     c->text_hash = parts.hash;
     pr_conf_hide_in_messages(c, parts.names_logins, report->errors);
     pr_arena_fini(&nodes);
@@ -212,7 +217,7 @@ int pr_config_parse(struct pr_slice text, const char *name, struct pr_config **r
 
 int pr_conf_read_file(const char *path, struct pr_buf *out)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int fd = pr_open(path, O_RDONLY | O_CLOEXEC, 0);
     if (fd < 0)
         return errno;
     int err = 0;
@@ -282,6 +287,11 @@ int pr_conf_load_running(unsigned readers, const char *path, const struct pr_con
                          struct pr_conf_errors **reterr_errors)
 {
     return load(&(struct purpose){.readers = readers, .running = running}, path, ret, reterr_errors);
+}
+
+int pr_config_load_files(const char *path, const struct pr_role_files *files, struct pr_config **ret)
+{
+    return load(&(struct purpose){.readers = files->reader | PR_CONF_AT_START, .files = files}, path, ret, NULL);
 }
 
 int pr_config_load_draft(const char *path, const struct pr_conf_draft *draft, struct pr_config **ret, struct pr_conf_errors **reterr_errors)

@@ -8,6 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
 #include "common/conf/impl.h"
+#include "common/sys/broker.h"
 #include "common/sys/file.h"
 
 struct reading {
@@ -154,7 +155,8 @@ static void add_file(struct reading *r, struct conf_mark at, const char *name)
     if (is_full(r))
         return;
     pr_conf_report_file(r->p->report, NULL, pr_slice_str(name));
-    if (stat(name, &st) != 0)
+    pr_conf_report_source(r->p->report, name, NULL, NULL);
+    if (pr_stat(name, &st) != 0)
         give_up(r, at, name, errno);
     else if (!S_ISDIR(st.st_mode) && is_new(r, &st))
         read_part(r, at, name);
@@ -172,9 +174,25 @@ static bool name_counts(struct pr_slice name)
            (pr_slice_iends(name, PR_SLICE_LIT(".yaml")) || pr_slice_iends(name, PR_SLICE_LIT(".yml")));
 }
 
-static int counts(const struct dirent *e) { return name_counts(pr_slice_str(e->d_name)); }
+static int by_name(const void *a, const void *b) { return strcmp(*(char *const *)a, *(char *const *)b); }
 
-static int by_name(const struct dirent **a, const struct dirent **b) { return strcmp((*a)->d_name, (*b)->d_name); }
+/* The sorted names that count. Returns their number, or -1 with errno. */
+static int list_directory(const char *path, char ***ret)
+{
+    DIR *dir = pr_opendir(path);
+    size_t n = 0;
+    if (dir == NULL)
+        return -1;
+    for (const struct dirent *e; (e = readdir(dir)) != NULL;)
+        if (name_counts(pr_slice_str(e->d_name))) {
+            *ret = pr_realloc(*ret, (n + 1) * sizeof **ret);
+            (*ret)[n++] = pr_strdup(e->d_name);
+        }
+    (void)closedir(dir);
+    if (n > 0)
+        qsort(*ret, n, sizeof **ret, by_name);
+    return (int)n;
+}
 
 /* The name of a draft that would be a new file of the directory, or NULL. */
 static const char *new_draft(const struct conf_parts *p, const char *dir)
@@ -189,15 +207,18 @@ static const char *new_draft(const struct conf_parts *p, const char *dir)
 
 static void add_directory(struct reading *r, struct conf_mark at, const char *dir)
 {
-    struct dirent **entries = NULL;
+    char **entries = NULL;
     const char *slash = dir[strlen(dir) - 1] == '/' ? "" : "/";
-    pr_conf_report_file(r->p->report, NULL, pr_slice_str(pr_arena_printf(r->p->nodes, "%s%s.", dir, slash)));
-    int n = scandir(dir, &entries, counts, by_name);
+    const char *watched = pr_arena_printf(r->p->nodes, "%s%s.", dir, slash);
+    pr_conf_report_file(r->p->report, NULL, pr_slice_str(watched));
+    pr_conf_report_source(r->p->report, watched, NULL, NULL);
+    pr_conf_report_source(r->p->report, dir, NULL, NULL);
+    int n = list_directory(dir, &entries);
     if (n < 0)
         give_up(r, at, dir, errno);
     const char *draft = new_draft(r->p, dir);
     for (int i = 0; i < n; i++) {
-        const char *name = pr_arena_printf(r->p->nodes, "%s%s%s", dir, slash, entries[i]->d_name);
+        const char *name = pr_arena_printf(r->p->nodes, "%s%s%s", dir, slash, entries[i]);
         if (draft != NULL && strcmp(draft, name) < 0) {
             read_part(r, at, draft);
             draft = NULL;
@@ -213,7 +234,7 @@ static void add_directory(struct reading *r, struct conf_mark at, const char *di
 static bool is_directory(const char *path)
 {
     struct stat st;
-    return path != NULL && stat(path, &st) == 0 && S_ISDIR(st.st_mode);
+    return path != NULL && pr_stat(path, &st) == 0 && S_ISDIR(st.st_mode);
 }
 
 /* The decoder reports names that are not text. */
@@ -253,7 +274,7 @@ void pr_conf_parts_read(struct conf_parts *p)
         }
     } else {
         p->root = parse(p, NULL, p->report->text);
-        if (include_of(p->root) != NULL && file != NULL && stat(file, &st) == 0)
+        if (include_of(p->root) != NULL && file != NULL && pr_stat(file, &st) == 0)
             (void)is_new(&r, &st);
     }
     add_included(&r);

@@ -169,6 +169,7 @@ void pr_conf_provider_file_add(struct pr_config *c, struct conf_node *root, cons
     if (setting != NULL && !pr_slice_eq_str(name, CONF_SHIPPED)) {
         path = pr_conf_path_in(dir, name, &conf_impl(c)->arena);
         pr_conf_report_file(report, dir, name);
+        pr_conf_report_source(report, path, NULL, NULL);
         setting->text = pr_slice_str(path);
         file = read_own(c, path, arena, &error);
     }

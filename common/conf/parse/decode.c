@@ -4,6 +4,7 @@
 #include "common/base/suggest.h"
 #include "common/conf/parse/value.h"
 #include "common/conf/schema/defaults.h"
+#include "common/sys/broker.h"
 
 #define SECRET_FILE PR_SLICE_LIT("file:")
 
@@ -137,7 +138,9 @@ static bool lose(struct conf_decoder *d, const struct conf_item *item, const voi
         conf_error(d->report, n->mark, hint, "%s", reason);
         return false;
     }
-    conf_fault_at(d->report, n->mark, hint, "%s, so %s", reason, pr_conf_lost_effect(rule));
+    bool withheld = item->type == CONF_SECRET && (named || n->files != NULL) && pr_withheld(from);
+    if (!withheld)
+        conf_fault_at(d->report, n->mark, hint, "%s, so %s", reason, pr_conf_lost_effect(rule));
     struct pr_conf_lost l = {
         .written = item->type == CONF_SECRET ? NULL : written,
         .from = from,
@@ -146,6 +149,7 @@ static bool lose(struct conf_decoder *d, const struct conf_item *item, const voi
         .by_variable = n->by_variable,
         .line = n->mark.line,
         .mistaken = mistaken,
+        .withheld = withheld,
         .part = rule->as == CONF_LOST_PART,
         .element = element,
     };
@@ -170,6 +174,8 @@ static bool refuse(struct conf_decoder *d, const struct conf_item *item, const v
 static bool decode_scalar(struct conf_decoder *d, const struct conf_item *item, const void *element, const struct conf_node *n,
                           void *field)
 {
+    for (const struct conf_source *file = n->files; file != NULL; file = file->next)
+        pr_conf_report_source(d->report, file->path, item, element);
     if (n->lost != NULL)
         return lose(d, item, element, n, n->lost, n->hint, field);
     if (n->failed && n->contested == NULL)
@@ -190,8 +196,11 @@ static bool decode_scalar(struct conf_decoder *d, const struct conf_item *item, 
         return replaced;
     }
     struct conf_input in = {n->text, n->plain, n->substituted, dir_of(d, n)};
-    if (item->type == CONF_SECRET && pr_slice_starts(n->text, SECRET_FILE))
-        pr_conf_report_file(d->report, dir_of(d, n), pr_slice_from(n->text, SECRET_FILE.len));
+    if (item->type == CONF_SECRET && pr_slice_starts(n->text, SECRET_FILE)) {
+        const char *file = pr_conf_path_in(dir_of(d, n), pr_slice_from(n->text, SECRET_FILE.len), d->arena);
+        pr_conf_report_file(d->report, NULL, pr_slice_str(file));
+        pr_conf_report_source(d->report, file, item, element);
+    }
     int rc = pr_conf_value_parse(item, &in, d->arena, field, &f);
     bool stored = rc == PR_OK || refuse(d, item, element, n, &f, field);
     pr_conf_fault_fini(&f);

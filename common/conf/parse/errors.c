@@ -155,6 +155,8 @@ void pr_conf_report(struct pr_conf_report *r, enum pr_conf_severity severity, st
 {
     struct pr_buf b = {0};
     va_list ap;
+    if (severity == PR_CONF_UNSAID)
+        return;
     if (severity == PR_CONF_WARNING && mark.file != NULL && strcmp(mark.file, CONF_SHIPPED) == 0)
         return; /* nobody could correct it */
     va_start(ap, fmt);

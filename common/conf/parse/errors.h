@@ -28,17 +28,28 @@ struct conf_mark {
 #define CONF_SHIPPED "shipped" /* as a file */
 #define CONF_NO_MARK ((struct conf_mark){.line = 0})
 
+/* A file that settings or a value were read from (role_files.h). */
+struct conf_source {
+    const char *path;
+    const struct conf_item *secret; /* the setting, if it is a secret */
+    const void *element;
+    const struct conf_source *next;
+};
+
 struct pr_conf_report {
     struct pr_conf_errors *errors;
     const char *file;
     struct pr_slice text; /* the whole file */
     unsigned readers;     /* PR_CONF_BY_*, see lost.h */
     struct pr_config *config;
+    const struct conf_source *sources; /* in the configuration's arena */
     bool checking;        /* the values are stored already */
     const struct conf_item *found[64]; /* see pr_conf_report_item */
 };
 
 void pr_conf_report_init(struct pr_conf_report *r, const char *file, struct pr_slice text);
+/* item: the setting that has its value from the file, or NULL. */
+void pr_conf_report_source(struct pr_conf_report *r, const char *path, const struct conf_item *item, const void *element);
 const char *pr_conf_mark_file(const struct pr_conf_report *r, struct conf_mark mark);
 /* Appends "line 12", or "FILE:12" if the message is about a place in another file. */
 void pr_conf_mark_text(const struct pr_conf_report *r, struct conf_mark mark, struct conf_mark message, struct pr_buf *out);

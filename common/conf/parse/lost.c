@@ -276,7 +276,7 @@ const struct pr_conf_lost *pr_config_lost_since(const struct pr_config *now, con
         const struct pr_conf_lost *b = pr_config_lost(before);
         while (b != NULL && !is_same(l, b))
             b = b->next;
-        if (b == NULL)
+        if (b == NULL && !l->withheld)
             return l;
     }
     return NULL;

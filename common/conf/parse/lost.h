@@ -29,6 +29,7 @@ struct pr_conf_lost {
     bool by_variable; /* `from` is a variable */
     unsigned line;
     bool mistaken; /* it is there, but wrong */
+    bool withheld; /* it is another role's secret (separate_users), so nothing is wrong */
     bool part;     /* nobody uses the entry or member of a list that has it */
     const void *item, *element; /* element: the entry of a list of maps that has the setting; or NULL */
     const struct pr_conf_lost *next;

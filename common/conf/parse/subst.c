@@ -112,6 +112,9 @@ static bool subst_file(struct subst *s, struct conf_node *n, struct pr_slice pat
 {
     size_t start = out->len;
     n->from = pr_conf_path_in(s->dir, path, s->arena);
+    struct conf_source *file = pr_arena_zalloc(s->arena, sizeof *file);
+    *file = (struct conf_source){.path = n->from, .next = n->files};
+    n->files = file;
     pr_conf_report_file(s->report, s->dir, path);
     int rc = pr_conf_read_value_file(s->dir, path, out);
     if (rc == PR_OK && !pr_utf8_valid(pr_slice(out->ptr + start, out->len - start)))

@@ -29,6 +29,7 @@ struct conf_node {
     const char *hint;     /* to `lost` */
     const char *from;     /* the file or variable that the value comes from; NULL: the configuration */
     bool by_variable;     /* `from` is a variable */
+    const struct conf_source *files; /* all that the value names with ${file:...} */
     const char *written;  /* the text before the substitution */
     struct pr_slice key;  /* in a map */
     struct conf_mark key_mark;

@@ -104,6 +104,8 @@ const struct pr_conf_default pr_conf_defaults[] = {
      "on a nearly full disk the oldest events are dropped, even unread ones, before mail is refused"},
     {"routing.follow_changes", PR_RELEASE_0_6, "true",
      "mail waits while scheduler and deliverer have different routes; a new source takes mail that is queued"},
+    {"separate_users", PR_RELEASE_0_6, "true",
+     "ingress and deliverer run as users of their own, who need access to sockets, mailboxes and database files"},
 };
 const size_t pr_conf_n_defaults = PR_ARRAY_LEN(pr_conf_defaults);
 

@@ -20,7 +20,11 @@
     {.path = "one_process", .type = CONF_BOOL, FIELD(one_process), .def = "false", .reload = PR_CONF_RESTART,
      .help = "`postrider run` runs all three roles in one process. Mail is then not copied between them, which saves up to a third of "
              "the CPU time. If one role fails, all three restart. With cluster.keys their traffic is still encrypted, so little "
-             "is saved."},
+             "is saved. It gives up `separate_users`: a flaw in one role then reaches the queue and all keys."},
+    {.path = "separate_users", .type = CONF_BOOL, FIELD(separate_users), .def = "false", .reload = PR_CONF_RESTART,
+     .help = "Ingress and deliverer change to the users postrider-ingress and postrider-deliverer, and can read only the files that "
+             "their own settings name. The package has these users, and its services the right to change to them. No daemon "
+             "writes a core dump."},
     {.path = "memory", .type = CONF_SIZE, .flags = CONF_F_RARE, FIELD(memory_bytes), .def = "0", .max = GIB(65536),
      .reload = PR_CONF_RESTART,
      .help = "Memory budget of a daemon, or under `postrider run` of all three together. Buffers, caches and the log in memory "

@@ -10,6 +10,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/validate/check.h"
 #include "common/conf/parse/value.h"
+#include "common/sys/broker.h"
 
 enum { SUN_PATH_MAX = 107 };
 
@@ -62,6 +63,8 @@ static bool several_machines(const struct pr_config *c)
 enum pr_conf_severity pr_conf_missing_file(const struct pr_config *c, const char *path)
 {
     struct stat st;
+    if (pr_withheld(path))
+        return PR_CONF_UNSAID;
     bool locked = access(path, R_OK) != 0 && errno == EACCES;
     bool strangers = geteuid() != 0 && stat(c->data_dir, &st) == 0 && st.st_uid != geteuid();
     return several_machines(c) || (locked && strangers) ? PR_CONF_WARNING : PR_CONF_FAULT;

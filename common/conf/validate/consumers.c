@@ -7,6 +7,7 @@
 #include "common/conf/parse/value.h"
 #include "common/conf/tools/changed.h"
 #include "common/conf/validate/check.h"
+#include "common/sys/broker.h"
 
 #define LIST "events.consumers"
 #define KEY LIST "[]."
@@ -61,7 +62,8 @@ static void check_webhook(const struct conf_check *k, const struct pr_conf_consu
              !pr_slice_starts(pr_slice_str(to->webhook.basic_auth), PR_SLICE_LIT("(redacted")))
         error_at(k, setting_place(k, to, KEY "webhook.basic_auth"), "USER:PASSWORD",
                  "there is no colon behind the user");
-    if (conf_is_path(to->webhook.ca_file) && access(to->webhook.ca_file, R_OK) != 0)
+    if (conf_is_path(to->webhook.ca_file) && access(to->webhook.ca_file, R_OK) != 0 &&
+        !pr_withheld(to->webhook.ca_file))
         warn_at(k, setting_place(k, to, KEY "webhook.ca_file"), NULL, "%s cannot be read, so consumer %s waits",
                 to->webhook.ca_file, to->name);
     if (to->webhook.url == NULL ||

@@ -9,6 +9,7 @@
 #include "common/conf/delivery/policy.h"
 #include "common/mail/address.h"
 #include "common/mail/site.h"
+#include "common/sys/broker.h"
 
 /* Built here, because the indexes do not exist yet. */
 struct hops {
@@ -211,7 +212,7 @@ static void check_password_file(const struct conf_check *k, const struct pr_conf
         return;
     pr_conf_report_file(k->report, NULL, pr_slice_str(r->password_file));
     if (pr_login_load(r->password_file, pr_slice_str(r->login), &login, &why) != 0) {
-        bool missing = access(r->password_file, R_OK) != 0;
+        bool missing = !pr_readable(r->password_file);
         pr_conf_report(k->report, missing ? pr_conf_missing_file(k->c, r->password_file) : PR_CONF_FAULT,
                        place(k, "delivery.credentials[].password_file", r),
                        "a file of mode 0600 whose first line is the password, or login:password",
@@ -232,7 +233,7 @@ static void check_oauth2_file(const struct conf_check *k, const struct pr_conf_c
         return;
     pr_conf_report_file(k->report, NULL, pr_slice_str(r->oauth2_file));
     json_decref(pr_oauth2_file_read(r->oauth2_file, &why));
-    bool missing = access(r->oauth2_file, R_OK) != 0;
+    bool missing = !pr_readable(r->oauth2_file);
     if (why.len > 0)
         pr_conf_report(k->report, missing ? pr_conf_missing_file(k->c, r->oauth2_file) : PR_CONF_FAULT, at,
                        "a file of mode 0600, as in docs/send/oauth2.md", missing ? "%s cannot be read: %s" : "%s: %s",

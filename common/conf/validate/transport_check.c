@@ -5,6 +5,7 @@
 #include "common/conf/delivery/transport.h"
 #include "common/conf/parse/value.h"
 #include "common/mail/address.h"
+#include "common/sys/broker.h"
 
 static void check_tables(const struct conf_check *k, const char *path, const struct pr_conf_names *list)
 {
@@ -136,7 +137,8 @@ static void check_target(const struct conf_check *k, const struct pr_conf_route 
 {
     struct conf_mark at = place(k, "routes[].via", r);
     struct conf_fault f = {0};
-    if (pr_route_kind(r)->check != NULL && pr_route_kind(r)->check(r, &f) != PR_OK)
+    bool other_user = pr_brokered() && (k->report->readers & PR_CONF_BY_DELIVERER) == 0;
+    if (pr_route_kind(r)->check != NULL && !other_user && pr_route_kind(r)->check(r, &f) != PR_OK)
         conf_warning(k->report, at, f.hint.len > 0 ? pr_buf_cstr(&f.hint) : NULL, "%s", pr_buf_cstr(&f.message));
     if (pr_route_kind(r)->agent && !pr_route_kind(r)->as_user && pr_conf_is_filter(pr_slice_str(r->domain)))
         conf_error(k->report, at, "like \"[127.0.0.1]:10024\"", "a content filter speaks SMTP or LMTP");

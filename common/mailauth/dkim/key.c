@@ -14,6 +14,7 @@
 #include "common/base/alloc.h"
 #include "common/base/base64.h"
 #include "common/mailauth/dkim/key_der.h"
+#include "common/sys/broker.h"
 #include "common/sys/file.h"
 
 enum { FILE_MAX = 64 * 1024, SIGNATURE_MAX = 1024, ED25519_KEY_LEN = 32, IDLE_MAX = 4 };
@@ -157,7 +158,7 @@ int pr_dkim_key_load(const char *path, struct dkim_key **ret, const char **reter
 {
     struct pr_buf pem = {0};
     struct pr_text_fault fault;
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+    int fd = pr_open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK, 0);
     if (fd < 0)
         return key_fail(errno == ENOENT ? PR_ENOTFOUND : PR_EIO,
                         errno == ENOENT ? "no such file" : "the file cannot be read", reterr_text);

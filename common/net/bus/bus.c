@@ -148,7 +148,7 @@ static bool receive_one(struct pr_bus *b)
         pr_bus_msg_free(m);
         return true;
     case RECEIVED_GOOD:
-        if (!pr_bus_guard_admits(b, m)) {
+        if (!pr_bus_roles_admit(b, m) || !pr_bus_guard_admits(b, m)) {
             b->counts.dropped++;
             pr_bus_msg_free(m);
             return true;

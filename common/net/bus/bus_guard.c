@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/base/alloc.h"
 #include "common/net/bus/bus_internal.h"
@@ -205,7 +206,7 @@ static bool refresh_keys(struct pr_bus *b)
 
 void pr_bus_connect_anew(struct pr_bus *b)
 {
-    const char *at = b->named ? b->endpoint : b->address;
+    const char *at = b->named || b->endpoint != NULL ? b->endpoint : b->address;
     if (at == NULL)
         return;
     (void)zmq_disconnect(b->socket, at);
@@ -295,8 +296,8 @@ bool pr_bus_msg_is_from(const struct pr_bus_msg *m, enum pr_role role, struct pr
 {
     enum pr_role bound;
     struct pr_slice key, node;
-    if (!split_user(m, &key, &bound, &node))
-        return true; /* only messages of sockets that are not secured have no identity: a secured ROUTER drops them */
+    if (!split_user(m, &key, &bound, &node)) /* the socket is not secured: a secured ROUTER drops such messages */
+        return pr_bus_msg_may_be(m, role);
     return bound == role && pr_slice_starts(node_id, node) && (node_id.len == node.len || node_id.ptr[node.len] == '/');
 }
 
@@ -404,6 +405,8 @@ void pr_bus_guard_free(struct pr_bus *b)
         clear_senders(b);
         pr_map_fini(&b->senders);
     }
+    if (b->role_directory > 0)
+        (void)close(b->role_directory);
     pr_free(b->server_key);
     pr_key_pair_clear(&b->own);
 }

@@ -77,6 +77,7 @@ struct pr_bus_ctx {
     uint64_t unreported;
     void (*on_lost)(void *data, struct pr_bus *bus);
     void *attached, (*free_attached)(void *data);
+    uid_t role_users[PR_ROLE_DELIVERER + 1]; /* bus_roles.c; 0: the role has none */
 };
 
 /* Is the key listed for one of these roles? Any thread. */
@@ -97,7 +98,13 @@ void pr_zap_join(struct zap *z);
 struct pr_bus_msg {
     zmq_msg_t peer, frames[2];
     struct pr_allowed *on_behalf; /* the lane whose message a scheduler has passed on; or NULL */
+    unsigned only_roles;          /* PR_ROLE_BIT of the user that has sent it; 0: that user has no role */
 };
+
+static inline bool pr_bus_msg_may_be(const struct pr_bus_msg *m, enum pr_role role)
+{
+    return m->only_roles == 0 || (m->only_roles & PR_ROLE_BIT(role)) != 0;
+}
 
 enum bus_state { BUS_CONNECTING, BUS_REFUSED, BUS_UP };
 
@@ -142,6 +149,7 @@ struct pr_bus {
     char *endpoint; /* what the name stands for at present; NULL: not known yet */
     uint64_t moved_ms;
     uv_getaddrinfo_t lookup;
+    int role_directory; /* bus_roles.c: `endpoint` leads through this descriptor; 0: none */
     /* The rest is for bus_guard.c. */
     bool also_plain; /* it was bound without keys first: pr_bus_bind_secured */
     unsigned roles, generation;
@@ -184,5 +192,10 @@ void pr_bus_connect_anew(struct pr_bus *b);
 bool pr_bus_guard_admits(struct pr_bus *b, struct pr_bus_msg *m);
 void pr_bus_guard_close(struct pr_bus *b, uv_close_cb on_closed);
 void pr_bus_guard_free(struct pr_bus *b);
+
+/* bus_roles.c. False: errno says why. */
+bool pr_bus_roles_bind(struct pr_bus *b);
+void pr_bus_roles_connect(struct pr_bus *b);
+bool pr_bus_roles_admit(struct pr_bus *b, struct pr_bus_msg *m);
 
 #endif

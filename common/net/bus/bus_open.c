@@ -119,7 +119,8 @@ static int do_bind(struct pr_bus *b, const char **reterr_why)
     const struct option o[] = {{ZMQ_ROUTER_MANDATORY, 1}, {ZMQ_ROUTER_HANDOVER, 1}};
     struct pr_buf at = {0};
     bind_address(b->address, &at);
-    bool good = set_options(b->socket, o, PR_ARRAY_LEN(o)) == 0 && bind_inside(b) && zmq_bind(b->socket, pr_buf_cstr(&at)) == 0;
+    bool good = set_options(b->socket, o, PR_ARRAY_LEN(o)) == 0 && bind_inside(b) && pr_bus_roles_bind(b) &&
+                zmq_bind(b->socket, pr_buf_cstr(&at)) == 0;
     pr_buf_fini(&at);
     if (!good)
         *reterr_why = zmq_strerror(errno);
@@ -145,7 +146,8 @@ static int do_connect(struct pr_bus *b, const struct bus_options *o, const char 
     /* IMMEDIATE: does not queue messages for a peer that is not connected. */
     const struct option immediate[] = {{ZMQ_IMMEDIATE, 1}};
     struct pr_buf way = {0};
-    pr_bus_hub_way(b->ctx->hub, b->address, &way);
+    pr_bus_roles_connect(b);
+    pr_bus_hub_way(b->ctx->hub, b->endpoint != NULL ? b->endpoint : b->address, &way);
     bool good = set_options(b->socket, immediate, PR_ARRAY_LEN(immediate)) == 0 && choose_thread(b) &&
                 zmq_setsockopt(b->socket, ZMQ_ROUTING_ID, o->identity.ptr, o->identity.len) == 0 &&
                 (b->named || zmq_connect(b->socket, pr_buf_cstr(&way)) == 0);
@@ -185,6 +187,7 @@ static void discard(struct pr_bus *b)
     pr_bus_guard_free(b);
     if (b->socket != NULL)
         (void)zmq_close(b->socket);
+    pr_free(b->endpoint);
     pr_free(b->address);
     pr_free(b);
 }

@@ -8,6 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/net/bus/keys.h"
+#include "common/sys/broker.h"
 #include "common/sys/file.h"
 
 enum { FILE_MAX = 256 * 1024 };
@@ -44,13 +45,13 @@ static int read_file(const char *path, mode_t forbidden, const char *why, struct
 {
     struct stat st;
     /* O_NONBLOCK, so that a fifo with this name does not block the process. */
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    int fd = pr_open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK, 0);
     if (fd < 0)
         return fail_errno(reterr, path);
     int rc = fstat(fd, &st) == 0 ? 0 : fail_errno(reterr, path);
     if (rc == 0 && !S_ISREG(st.st_mode))
         rc = keys_file_fail(PR_EINVAL, reterr, path, "not a regular file");
-    if (rc == 0 && st.st_uid != 0 && st.st_uid != geteuid() && geteuid() != 0)
+    if (rc == 0 && st.st_uid != 0 && st.st_uid != pr_files_owner() && geteuid() != 0)
         rc = keys_file_fail(PR_EDENIED, reterr, path, "it belongs to another user");
     if (rc == 0 && (st.st_mode & forbidden) != 0)
         rc = keys_file_fail(PR_EDENIED, reterr, path, why);

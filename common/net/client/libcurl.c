@@ -1,9 +1,12 @@
 #include "common/net/client/libcurl.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "common/base/alloc.h"
 #include "common/net/client/library.h"
+#include "common/sys/broker.h"
+#include "common/sys/file.h"
 #include "common/sys/tcp.h"
 
 #define SYMBOL(f) {#f, offsetof(struct pr_libcurl, f)},
@@ -21,6 +24,16 @@ int pr_libcurl_load(struct pr_libcurl *ret, struct pr_buf *reterr_why)
     return pr_library_load(&library, ret, reterr_why);
 }
 
+/* libcurl cannot ask the broker for the file. */
+static void trust_content(const struct pr_libcurl *lib, CURL *e, const char *ca_file)
+{
+    enum { CA_FILE_MAX = 16 << 20 };
+    struct pr_buf pem = {0};
+    if (pr_brokered() && access(ca_file, R_OK) != 0 && pr_file_read(ca_file, CA_FILE_MAX, &pem) == 0)
+        (void)lib->curl_easy_setopt(e, CURLOPT_CAINFO_BLOB, &(struct curl_blob){pem.ptr, pem.len, CURL_BLOB_COPY});
+    pr_buf_fini(&pem);
+}
+
 /* libcurl has a directory of authorities beside the file, which would count as well. Also, it keeps the authorities of a file only if
  * it has no directory: reading the system's for each request takes 60 ms and a megabyte. */
 static void trust(const struct pr_libcurl *lib, CURL *e, const char *ca_file, bool bundle_only)
@@ -30,8 +43,10 @@ static void trust(const struct pr_libcurl *lib, CURL *e, const char *ca_file, bo
     (void)lib->curl_easy_setopt(e, CURLOPT_CA_CACHE_TIMEOUT, 60L); /* a changed file would otherwise count after a day */
     (void)lib->curl_easy_getinfo(e, CURLINFO_CAINFO, &of_system);
 #endif
-    if (ca_file != NULL)
+    if (ca_file != NULL) {
         (void)lib->curl_easy_setopt(e, CURLOPT_CAINFO, ca_file);
+        trust_content(lib, e, ca_file);
+    }
     if (ca_file != NULL || (bundle_only && of_system != NULL))
         (void)lib->curl_easy_setopt(e, CURLOPT_CAPATH, (char *)NULL);
 }

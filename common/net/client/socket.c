@@ -11,6 +11,7 @@
 
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
+#include "common/sys/rights.h"
 #include "common/sys/unix_path.h"
 
 enum {
@@ -69,11 +70,13 @@ static bool is_trusted(const char *path, int fd)
 {
     struct ucred who;
     socklen_t size = sizeof who;
+    struct pr_role_user ingress;
     uid_t owner;
     if (!pr_unix_path_is_open(path, &owner))
         return true;
     return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &who, &size) == 0 &&
-           (who.uid == 0 || who.uid == owner || who.uid == geteuid());
+           (who.uid == 0 || who.uid == owner || who.uid == geteuid() ||
+            (pr_role_user_find(owner, "ingress", &ingress) && who.uid == ingress.uid));
 }
 
 static int connect_unix(struct pr_socket_address to, uint64_t deadline_ms, int *ret_fd, const char **reterr_text)

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/sys/broker.h"
 #include "common/table/source.h"
 
 enum { CDB_HEAD = 2048 };
@@ -19,7 +20,7 @@ struct cdb_source {
 static int open_cdb(const struct pr_conf_table *conf, void **ret, struct pr_table_notes *notes)
 {
     struct stat st;
-    int fd = open(conf->file, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    int fd = pr_open(conf->file, O_RDONLY | O_CLOEXEC | O_NONBLOCK, 0);
     const char *why = NULL;
     if (fd < 0 || fstat(fd, &st) != 0)
         why = strerrordesc_np(errno);

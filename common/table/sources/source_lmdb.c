@@ -7,10 +7,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <lmdb.h>
+#include <sys/mman.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/sys/broker.h"
 #include "common/sys/clock.h"
 #include "common/table/source.h"
 
@@ -76,13 +79,33 @@ static int open_env(struct lmdb_source *s, const char *file, off_t size)
     return rc;
 }
 
+/* LMDB opens the file by its name, which the user of a role may not. So it gets a copy in memory. */
+static int open_copy(struct lmdb_source *s, const char *file)
+{
+    enum { PIECE = 1 << 30 };
+    int from = pr_open(file, O_RDONLY | O_CLOEXEC, 0), copy = from < 0 ? -1 : memfd_create("table", MFD_CLOEXEC);
+    int rc = copy < 0 ? errno : lock(from, pr_clock_now().mono.ms + 5000) ? 0 : EAGAIN;
+    off_t size = 0;
+    for (ssize_t n = 1; rc == 0 && n > 0;)
+        rc = (n = sendfile(copy, from, &size, PIECE)) < 0 ? errno : 0;
+    char *name = pr_strdup_printf("/proc/self/fd/%d", copy);
+    if (rc == 0)
+        rc = open_env(s, name, size);
+    pr_free(name);
+    if (from >= 0)
+        (void)close(from);
+    if (copy >= 0)
+        (void)close(copy);
+    return rc;
+}
+
 static int open_lmdb(const struct pr_conf_table *conf, void **ret, struct pr_table_notes *notes)
 {
     struct lmdb_source *s = pr_new(struct lmdb_source);
     struct stat st;
-    int rc = stat(conf->file, &st) != 0 ? errno : S_ISREG(st.st_mode) ? mdb_env_create(&s->env) : EINVAL;
+    int rc = pr_stat(conf->file, &st) != 0 ? errno : S_ISREG(st.st_mode) ? mdb_env_create(&s->env) : EINVAL;
     if (rc == 0)
-        rc = open_env(s, conf->file, st.st_size);
+        rc = pr_brokered() && access(conf->file, R_OK) != 0 ? open_copy(s, conf->file) : open_env(s, conf->file, st.st_size);
     if (rc == 0) {
         *ret = s;
         return 0;

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/sys/broker.h"
 #include "common/sys/clock.h"
 #include "common/table/remote.h"
 #include "common/table/sql.h"
@@ -138,6 +139,8 @@ static int open_sqlite(const struct pr_conf_table *conf, void **ret, struct pr_t
     pr_buf_printf(&notes->text, "%s: %s", conf->file, why);
     if ((rc == SQLITE_CANTOPEN || rc == SQLITE_READONLY) && has_wal(conf->file))
         pr_buf_str(&notes->text, ". It is in WAL mode: the files beside it, -wal and -shm, must be readable as well");
+    else if (rc == SQLITE_CANTOPEN && pr_brokered() && access(conf->file, R_OK) != 0)
+        pr_buf_str(&notes->text, ". With separate_users, the user of this daemon's role must be able to open it");
     close_sqlite(s);
     return PR_EIO;
 }

@@ -16,6 +16,7 @@
 #include "common/mail/address.h"
 #include "common/mail/mime/signers.h"
 #include "common/mailauth/seal.h"
+#include "common/sys/broker.h"
 #include "common/sys/clock.h"
 #include "deliverer/nexthop/events.h"
 #include "deliverer/shell/message/domain_keys.h"
@@ -154,7 +155,7 @@ bool dlv_signing_is_bad(const struct dlv_signing *s)
 {
     for (size_t i = 0; s != NULL && i < pr_dkim_ring_count(s->ring); i++) {
         const struct dkim_ring_key *k = pr_dkim_ring_at(s->ring, i);
-        if (k->key == NULL && access(k->key_file, R_OK) == 0)
+        if (k->key == NULL && pr_readable(k->key_file))
             return true;
     }
     return false;

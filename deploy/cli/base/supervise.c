@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
-#include <linux/capability.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -11,7 +10,6 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -20,6 +18,7 @@
 #include "common/base/clock.h"
 #include "common/base/json.h"
 #include "common/base/log.h"
+#include "common/sys/rights.h"
 #include "deploy/cli/base/cli.h"
 
 enum { CHILDREN_MAX = 16, ARGS_MAX = 16, SETENV_MAX = 4, BACKOFF_FIRST_MS = 200, BACKOFF_MAX_MS = 30000, STABLE_MS = 10000, KILL_WAIT_MS = 5000 };
@@ -146,23 +145,19 @@ void cli_supervisor_setenv(struct supervisor *s, const char *assignment)
 
 /* Changing the user drops all privileges of root. The ingress keeps the one to listen on ports below 1024, as with its systemd
  * unit. If the supervisor does not have it either, the ingress logs the port that it cannot open. */
-static void keep_low_ports(void)
+static bool take_rights(const struct supervisor_options *o, const char *name)
 {
-    struct __user_cap_header_struct head = {_LINUX_CAPABILITY_VERSION_3, 0};
-    struct __user_cap_data_struct rights[_LINUX_CAPABILITY_U32S_3] = {{0}};
-    rights[0].permitted = rights[0].effective = rights[0].inheritable = 1U << CAP_NET_BIND_SERVICE;
-    if (syscall(SYS_capset, &head, rights) == 0)
-        (void)prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_RAISE, CAP_NET_BIND_SERVICE, 0, 0);
-}
-
-static bool become_user(const struct supervisor_options *o, bool low_ports)
-{
-    if (low_ports)
+    bool ingress = strcmp(name, "ingress") == 0;
+    bool changes_user = o->separate_users && (ingress || strcmp(name, "deliverer") == 0);
+    uint64_t rights = (ingress ? PR_RIGHT_LOW_PORTS : 0U) | (changes_user ? PR_RIGHT_CHANGE_USER : 0U);
+    if (o->uid == 0)
+        return changes_user || pr_rights_end_supervising();
+    if (rights != 0)
         (void)prctl(PR_SET_KEEPCAPS, 1, 0, 0, 0);
     if (initgroups(o->user, o->gid) != 0 || setgid(o->gid) != 0 || setuid(o->uid) != 0)
         return false;
-    if (low_ports)
-        keep_low_ports();
+    if (rights != 0)
+        (void)pr_rights_keep(rights);
     return true;
 }
 
@@ -182,8 +177,8 @@ static void exec_child(const struct supervisor *s, struct child *c, pid_t parent
         (void)dup2(null, STDIN_FILENO);
         (void)dup2(s->o.log_fd >= 0 ? STDERR_FILENO : null, STDOUT_FILENO);
     }
-    if (s->o.uid != 0 && !become_user(&s->o, strcmp(c->name, "ingress") == 0)) {
-        (void)fprintf(stderr, "postrider: cannot become user %s: %s\n", s->o.user, strerrordesc_np(errno));
+    if (!take_rights(&s->o, c->name)) {
+        (void)fprintf(stderr, "postrider: cannot become user %s: %s\n", s->o.uid != 0 ? s->o.user : "", strerrordesc_np(errno));
         _exit(126);
     }
     for (size_t i = 0; i < SETENV_MAX && c->setenv[i] != NULL; i++)

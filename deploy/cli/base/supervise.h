@@ -20,6 +20,7 @@ struct supervisor_options {
     uid_t uid;
     gid_t gid;
     const char *user; /* to set the supplementary groups; NULL when uid is 0 */
+    bool separate_users; /* ingress and deliverer keep the right to change to their own users */
     int log_fd;       /* standard error of the children; -1: that of the supervisor */
     bool quiet;       /* the supervisor writes no log lines */
     bool json;        /* format of its log lines */

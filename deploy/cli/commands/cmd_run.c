@@ -4,14 +4,18 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/sys/rights.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/daemons.h"
 
 static int supervise(const struct pr_config *config, const char *file, const struct cli_node_user *user)
 {
     struct supervisor_options o = {.uid = user->uid, .gid = user->gid, .user = user->name, .log_fd = -1,
-                                   .json = strcmp(config->log.format, "json") == 0};
+                                   .json = strcmp(config->log.format, "json") == 0,
+                                   .separate_users = config->separate_users && !config->one_process};
     struct supervisor *s = NULL;
+    if (!o.separate_users && !pr_rights_end_supervising())
+        return cli_fail(CLI_FAILED, "cannot give up the right to change the user");
     if (cli_supervisor_new(&o, &s) != PR_OK)
         return cli_fail(CLI_FAILED, "cannot take over signals");
     int code = cli_node_add_maildrop(s, config, file);

@@ -51,10 +51,17 @@ class Accounts:
         (self.dir / name).write_bytes(text.encode())
         return self.give(self.dir / name, owner, mode)
 
-    def command(self, argv, user=None):
+    def add_to_group(self, user, group):
+        path = self.mounts["/etc/group"]
+        line = f"{group}:x:{self.uid[group]}:"
+        path.write_text(path.read_text().replace(line, line + user))
+
+    def command(self, argv, user=None, capabilities=None):
         """The command line that runs argv where these users exist."""
         script = "".join(f"mount --bind {shlex.quote(str(what))} {where} && " for where, what in self.mounts.items())
         change = ["setpriv", "--reuid", user, "--regid", user, "--init-groups", "--pdeathsig", "KILL"] if user else []
+        if capabilities:
+            change += ["--inh-caps", capabilities, "--ambient-caps", capabilities, "--bounding-set", capabilities]
         return ["unshare", "-m", "sh", "-c", script + 'exec "$@"', "sh", *change, *map(str, argv)]
 
 
@@ -62,8 +69,8 @@ def maildir(path):
     return [pathlib.Path(p).read_text() for p in sorted(glob.glob(f"{path}/new/*"))]
 
 
-def unit_capabilities():
-    unit = pathlib.Path(ROOT, "deploy/systemd/postrider-local.service.in").read_text()
+def unit_capabilities(service="postrider-local"):
+    unit = pathlib.Path(ROOT, f"deploy/systemd/{service}.service.in").read_text()
     names = unit.split("CapabilityBoundingSet=")[1].splitlines()[0].split()
     return ",".join(["-all", *("+" + name[4:].lower() for name in names)])
 

@@ -30,6 +30,7 @@ int cli_doctor_check_config(struct doctor *d);
 /* Keys, certificates and tables; a part of that check. */
 void cli_doctor_check_files(struct doctor *d);
 void cli_doctor_check_changes(struct doctor *d);
+void cli_doctor_check_users(struct doctor *d);
 /* Runs the other checks of this machine. */
 void cli_doctor_check(struct doctor *d);
 /* return_path: the domain of the return paths, or NULL. */

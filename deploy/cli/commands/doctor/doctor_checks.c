@@ -406,6 +406,7 @@ void cli_doctor_check(struct doctor *d)
     for (size_t i = 0; i < c->n_pools; i++)
         check_warmup(d, &c->pools[i]);
     check_descriptors(d);
+    cli_doctor_check_users(d);
     cli_doctor_spf_include(d);
 }
 

@@ -1,0 +1,149 @@
+#include "common/daemon/broker_process.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "common/base/alloc.h"
+#include "common/conf/joined.h"
+#include "common/daemon/daemon_internal.h"
+#include "common/daemon/grants.h"
+#include "common/net/bus/bus_roles.h"
+#include "common/sys/broker.h"
+#include "common/sys/file.h"
+#include "common/sys/pass_fd.h"
+#include "common/sys/unix_path.h"
+
+struct broker {
+    const struct pr_daemon_ops *ops;
+    const char *config_path;
+    struct pr_grants grants;
+    struct pr_arena arena; /* of one request */
+};
+
+/* The functions below return a descriptor or 0, or else -1 with errno. */
+
+static int refuse(int error)
+{
+    errno = error;
+    return -1;
+}
+
+static int load(struct broker *b)
+{
+    struct pr_config *c = NULL;
+    if (pr_grants_load(&b->grants, b->config_path, &c) != 0)
+        return refuse(EINVAL);
+    bool wanted = c->separate_users;
+    if (wanted && pr_daemon_make_directory(c->data_dir) == 0 && pr_daemon_make_directory(c->runtime_dir) == 0) {
+        (void)!pr_joined_recover(c);
+        (void)!pr_joined_mirror(c);
+        if (b->ops->prepare_files != NULL)
+            b->ops->prepare_files(c);
+    }
+    pr_config_unref(c);
+    return wanted ? 0 : refuse(ENOTSUP);
+}
+
+static const char *directory_of(struct broker *b, const char *path)
+{
+    char *dir = pr_file_dir_of(path);
+    const char *kept = pr_arena_cstr(&b->arena, pr_slice_str(dir));
+    pr_free(dir);
+    return kept;
+}
+
+static const char *own_copy(struct broker *b, const char *path)
+{
+    return pr_arena_printf(&b->arena, "%s.%s", path, pr_role_names[b->grants.role]);
+}
+
+static const char *newer_copy(struct broker *b, const char *path)
+{
+    const char *copy = own_copy(b, path);
+    struct stat own, shared;
+    if (stat(copy, &own) != 0)
+        return path;
+    return stat(path, &shared) != 0 || own.st_mtime >= shared.st_mtime ? copy : path;
+}
+
+static int open_to_write(struct broker *b, const char *path, int flags, mode_t mode)
+{
+    (void)mkdir(directory_of(b, path), 0700);
+    return open(path, (flags & (O_ACCMODE | O_CREAT | O_EXCL | O_TRUNC)) | O_NOFOLLOW, mode & 0640);
+}
+
+static int open_granted(struct broker *b, enum pr_grant grant, const char *path, int flags)
+{
+    if ((flags & (O_ACCMODE | O_CREAT | O_TRUNC)) != O_RDONLY)
+        return grant == PR_GRANT_WRITE ? open_to_write(b, path, flags, 0600) : refuse(EACCES);
+    if (grant == PR_GRANT_BUS)
+        return pr_bus_open_role_directory(path);
+    return open(grant == PR_GRANT_COPY ? newer_copy(b, path) : path, (flags & O_PATH) | O_NONBLOCK | O_NOCTTY);
+}
+
+static int bind_socket(const char *path, mode_t mode)
+{
+    struct sockaddr_un a = {.sun_family = AF_UNIX};
+    const char *why;
+    int rc = pr_unix_path_prepare(path, &why);
+    if (rc != 0)
+        return refuse(rc == PR_EEXIST ? EADDRINUSE : rc == PR_EINVAL ? ENAMETOOLONG : errno);
+    memcpy(a.sun_path, path, strlen(path));
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0);
+    mode_t usual = umask(~mode & 0777);
+    int error = fd >= 0 && bind(fd, (const struct sockaddr *)&a, sizeof a) == 0 ? 0 : errno;
+    (void)umask(usual);
+    if (error != 0 && fd >= 0)
+        (void)close(fd);
+    return error == 0 ? fd : refuse(error);
+}
+
+static int replace(struct broker *b, const struct pr_broker_request *r, const char *path)
+{
+    const char *next = pr_arena_printf(&b->arena, "%s.new", path);
+    if (r->op == PR_BROKER_BEGIN)
+        return open_to_write(b, next, O_WRONLY | O_CREAT | O_TRUNC, (mode_t)r->flags);
+    return rename(next, path) == 0 && pr_file_sync_dir(directory_of(b, path)) == 0 ? 0 : -1;
+}
+
+static int carry_out(struct broker *b, const struct pr_broker_request *r)
+{
+    const char *path = r->path;
+    enum pr_grant grant = pr_grants_find(&b->grants, path);
+    bool is_socket = grant == PR_GRANT_SOCKET || grant == PR_GRANT_PUBLIC_SOCKET;
+    if (r->op == PR_BROKER_LOAD)
+        return load(b);
+    if (r->op == PR_BROKER_KNOWS && grant != PR_GRANT_NONE)
+        return 0;
+    if (r->op == PR_BROKER_OPEN && grant != PR_GRANT_NONE && !is_socket)
+        return open_granted(b, grant, path, r->flags);
+    if (r->op == PR_BROKER_BIND && is_socket)
+        return bind_socket(path, grant == PR_GRANT_SOCKET ? 0660 : 0666);
+    if ((r->op == PR_BROKER_BEGIN || r->op == PR_BROKER_COMMIT) && (grant == PR_GRANT_WRITE || grant == PR_GRANT_COPY))
+        return replace(b, r, grant == PR_GRANT_COPY ? own_copy(b, path) : path);
+    if (r->op == PR_BROKER_UNLINK && (grant == PR_GRANT_WRITE || is_socket))
+        return unlink(path);
+    return refuse(EACCES);
+}
+
+void pr_broker_serve(int socket, const struct pr_daemon_ops *ops, const char *config_path)
+{
+    struct broker b = {.ops = ops, .config_path = config_path};
+    struct pr_broker_request r;
+    pr_grants_init(&b.grants, ops->reader);
+    while (recv(socket, &r, sizeof r, 0) == sizeof r) {
+        r.path[sizeof r.path - 1] = '\0';
+        int fd = carry_out(&b, &r), error = fd < 0 ? errno : 0;
+        fd = r.op == PR_BROKER_OPEN || r.op == PR_BROKER_BIND || r.op == PR_BROKER_BEGIN ? fd : -1;
+        (void)pr_fd_send(socket, pr_slice(&error, sizeof error), fd);
+        if (fd >= 0)
+            (void)close(fd);
+        pr_arena_fini(&b.arena);
+        b.arena = (struct pr_arena){0};
+    }
+    pr_grants_fini(&b.grants);
+}
