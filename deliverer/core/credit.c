@@ -204,6 +204,14 @@ static void sort_by_served(struct dlv_account **list, size_t n)
     }
 }
 
+/* Credit is never taken back, so other mail uses up what transactional mail has left. That mail then stays in hand
+ * while the other shards' transactional mail overtakes it. So a shard always gets one place for its own. */
+static uint32_t urgent_share(const struct dlv_account *a)
+{
+    uint32_t one_more = a->urgent_in_hand == 0 ? a->in_hand - a->stranded + 1 : 0;
+    return PR_MIN(PR_MAX(a->share + URGENT_JOBS, one_more), a->share + URGENT_JOBS_MAX);
+}
+
 static void share_out(struct dlv_account **list, size_t n, uint32_t total)
 {
     uint64_t weights = 0;
@@ -219,7 +227,7 @@ static void share_out(struct dlv_account **list, size_t n, uint32_t total)
         list[i]->share++;
     for (size_t i = 0; i < n && total > 0; i++)
         if (list[i]->urgent && list[i]->backlog > 0)
-            list[i]->share += URGENT_JOBS;
+            list[i]->share = urgent_share(list[i]);
 }
 
 /* Send a new credit only if it is large enough, or if the shard may soon run out. */

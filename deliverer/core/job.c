@@ -27,6 +27,7 @@ static void leave_account(struct dlv_lane *l, struct dlv_job *job)
 {
     dlv_line_remove(l, job);
     job->account->in_hand--;
+    job->account->urgent_in_hand -= job->urgent;
     dlv_dest_touch(l, job->dest);
     job->account = NULL;
     job->dest = NULL;
@@ -71,6 +72,7 @@ enum dlv_admit dlv_lane_add(struct dlv_lane *l, struct dlv_job *job, struct pr_s
     pr_list_push_back(&s->jobs, &job->of_shard);
     dlv_index_put(l, job);
     a->in_hand++;
+    a->urgent_in_hand += job->urgent;
     l->jobless_ticks = 0;
     l->n_ready++;
     l->n_jobs++;

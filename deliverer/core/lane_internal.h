@@ -19,6 +19,7 @@ enum {
     DLV_GATES_MAX = 64,
     DLV_TICK_MS = 1000,
     URGENT_JOBS = 2,       /* beyond its share, for a shard where transactional mail waits */
+    URGENT_JOBS_MAX = 8,   /* if other mail has taken those places */
     FAILURES_IN_A_ROW = 3, /* failures in a row after which nothing is opened until the gate knows of them */
     GATE_GAP_MS = 3,      /* shortest time between two requests */
     GATE_PERIOD_MS = 1000,
@@ -62,7 +63,7 @@ struct dlv_account {
     struct dlv_shard *shard;
     uint64_t term;
     uint64_t received, allowed /* allowed: as last sent */;
-    uint32_t in_hand, stranded /* of those */;
+    uint32_t in_hand, stranded, urgent_in_hand /* both of those */;
     uint32_t backlog, weight;
     uint32_t share;
     bool force; /* send the credit in any case: the shard may have lost it */

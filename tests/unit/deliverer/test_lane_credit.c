@@ -253,11 +253,53 @@ static void test_a_lane_that_stops_declines_each_demand(void **state)
     world_end(&w);
 }
 
+static uint64_t credit_when_urgent(struct world *w, uint64_t allowed)
+{
+    dlv_lane_demand(w->lane, 0, 5, DEST, POOL, 100, 1, w->now);
+    dlv_lane_demand_marks(w->lane, 0, DEST, POOL, true, false, w->now);
+    turn(w);
+    return latest_credit(w, allowed);
+}
+
+static void test_other_mail_cannot_take_the_last_place_of_transactional_mail(void **state)
+{
+    struct world w;
+    (void)state;
+    world_open(&w, 1);
+    (void)job_send(&w, 0, 5);
+    uint64_t sent = 1, allowed = credit_when_urgent(&w, 0);
+    for (; sent < allowed; sent++)
+        (void)job_send(&w, 0, 5);
+    allowed = credit_when_urgent(&w, allowed);
+    assert_int_equal(allowed, sent + 1);
+
+    struct dlv_job *code = job_make(&w, 0, 5);
+    code->urgent = true;
+    assert_int_equal(job_arrives(&w, code), DLV_ADMIT_OK);
+    assert_int_equal(credit_when_urgent(&w, allowed), allowed);
+    world_end(&w);
+}
+
+/* As when the transactional mail waits for a quota. */
+static void test_that_place_is_not_renewed_for_ever(void **state)
+{
+    struct world w;
+    uint64_t sent = 0;
+    (void)state;
+    world_open(&w, 1);
+    for (uint64_t allowed = 0; sent < 100 && sent < (allowed = credit_when_urgent(&w, allowed)); sent++)
+        (void)job_send(&w, 0, 5);
+    assert_in_range(sent, 6, 12);
+    world_end(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_more_shards_than_slots_take_turns),
         cmocka_unit_test(test_weights),
+        cmocka_unit_test(test_other_mail_cannot_take_the_last_place_of_transactional_mail),
+        cmocka_unit_test(test_that_place_is_not_renewed_for_ever),
         cmocka_unit_test(test_stranded_connections_use_neither_slots_nor_credit),
         cmocka_unit_test(test_counters_of_past_destinations_are_bounded),
         cmocka_unit_test(test_a_lane_that_stays_full_leaves_the_mail_to_others),
