@@ -3,11 +3,13 @@
 
 #include "common/conf/delivery/pool_relay.h"
 #include "common/mail/address.h"
+#include "scheduler/shard/limits/shard_sites.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_flows.h"
 #include "scheduler/shard/shard_parts.h"
 
-enum { PERIOD_MS = 10 * 60 * 1000, COUNTERS = 1 << 18, SAME_SOURCE = 8, HASHES = 100000, DRAWN_LEN_MAX = 160 };
+enum { PERIOD_MS = 10 * 60 * 1000, COUNTERS = 1 << 18, SAME_SOURCE = 8, FEW_FLOWS = 2 };
+enum { HASHES = 100000, DRAWN_LEN_MAX = 160 };
 #define MEMBERS "=" /* stands where the name of a pool would, before the hash of the members */
 
 struct shard_pools {
@@ -74,9 +76,16 @@ struct pr_slice sched_shard_mark_notice(struct shard *s, struct pr_slice drawn)
     return pr_arena_format(&s->turn, "%.*s" SHARD_NOTICE_MARK, PR_SLICE_ARG(drawn));
 }
 
+/* The counters are empty after a restart and in each new period. Login codes for a domain that a mailing keeps busy would then
+ * all wait for one source. */
+static bool meets_backlog(struct shard *s, const struct wire_enqueue_item *it)
+{
+    return it->class_ == MAIL_CLASS_TRANSACTIONAL && sched_shard_site_flows(s, it->groups[0].domain) > FEW_FLOWS;
+}
+
 /* Spread over a pool, each message for a small domain would need a flow and a connection of its own. All shards draw
  * the same source for the first ones, by weight, so the weights hold over many domains as they do for a large one. */
-static void keep_together(struct shard *s, struct pr_pool_ask *ask)
+static void keep_together(struct shard *s, const struct wire_enqueue_item *it, struct pr_pool_ask *ask)
 {
     struct shard_pools *p = s->pools;
     uint64_t period = sched_shard_now(s).wall.ms / PERIOD_MS, hash = pr_hash(ask->domains[0], period);
@@ -84,7 +93,7 @@ static void keep_together(struct shard *s, struct pr_pool_ask *ask)
         memset(p->messages, 0, sizeof p->messages);
     p->period = period;
     uint8_t *n = &p->messages[hash % COUNTERS];
-    if (*n < SAME_SOURCE)
+    if (*n < SAME_SOURCE && !meets_backlog(s, it))
         ask->random = hash / COUNTERS;
     ask->undivided = *n < UINT8_MAX;
     if (ask->undivided)
@@ -107,7 +116,7 @@ struct pr_slice sched_shard_draw_sources(struct shard *s, const struct wire_enqu
         domains[g] = it->groups[g].domain;
     ask.domains = domains;
     if (s->config->delivery.source_by_domain && it->n_groups == 1)
-        keep_together(s, &ask);
+        keep_together(s, it, &ask);
     if (pr_wire_envelope_decode(it->envelope, &s->turn, &e) == 0) {
         size_t at = pr_slice_rfind(e.sender, '@');
         struct pr_buf domain = {0};

@@ -158,6 +158,12 @@ void sched_shard_sites_rearrange(struct shard *s)
     sched_shard_flows_configure(s);
 }
 
+uint32_t sched_shard_site_flows(struct shard *s, struct pr_slice domain)
+{
+    const struct site_domain *d = sched_sites_find(&s->sites->book, domain);
+    return d == NULL ? 0 : d->users;
+}
+
 const struct site_domain *sched_shard_site_domain(struct shard *s, struct pr_slice domain)
 {
     const struct site_domain *d = sched_sites_find(&s->sites->book, domain);

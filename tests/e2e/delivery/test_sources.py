@@ -83,6 +83,22 @@ def test_mail_is_spread_by_weight(pooled):
     assert out1 + out2 == 60 and out1 > out2 > 0, n
 
 
+def test_login_codes_behind_a_mailing_are_spread_after_a_restart(box):
+    addresses = {f"out{i}": f"127.0.8.{i}" for i in range(1, 5)}
+    box.start(roles=("scheduler", "ingress"), config={"queue": {"shards": 1}, "sources": sources(**addresses),
+                                                      "pools": [{"name": "default", "sources": list(addresses)}]})
+    with box.smtp() as c:
+        for i in range(40):
+            c.message("s@src.example", f"reader{i}@dest.example", b"X-Class: bulk\r\n\r\nx\r\n")
+    box.restart("scheduler")
+    with box.smtp() as c:
+        for _ in range(8):
+            c.message("s@src.example", "code@dest.example", b"X-Class: transactional\r\n\r\nx\r\n")
+    box.processes["deliverer"].start()
+    wait_until(lambda: len(box.sink.all("code@dest.example")) == 8)
+    assert len({t.session.peer[0] for t in box.sink.all("code@dest.example")}) > 1
+
+
 def test_a_small_domain_gets_one_source_and_the_weights_hold(box):
     box.start(config={"queue": {"shards": 2}, "delivery": {"source_by_domain": True}, "sources": sources(**ADDRESSES),
                       "pools": [{"name": "default", "sources": ["out1:3", "out2"]}],
