@@ -59,7 +59,7 @@ def set_up(m, folder):
         shutil.copy(made, f"{m.root}/etc/letsencrypt/live/mail/{name}")
     m.run("sudo RENEWED_LINEAGE=/etc/letsencrypt/live/mail postrider-certbot-hook")
     m.run(f"sudo postrider init --mailings {NAMES} {RELAY}", stdin="a password\n")
-    m.run(lines("backup.md", "recovery.key")[0])
+    m.run(lines("backup.md", "openssl rand")[0])
     m.run(f"sudo install -d -o postrider {DATA}/backups")
     configure(m, "\nadmin:\n", f"\nbackup: {{to: {DATA}/backups, key_file: {ETC}/recovery.key}}\nadmin:\n")
 
