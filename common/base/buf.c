@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/base/controls/controls.h"
 #include "common/base/hex.h"
 
 void pr_buf_init(struct pr_buf *b)
@@ -250,6 +251,8 @@ void pr_buf_json(struct pr_buf *b, struct pr_slice s)
         } else if (pr_is_ctl(c)) {
             pr_buf_str(b, "\\u00");
             pr_hex_encode(pr_slice(&c, 1), b);
+        } else if (!is_plain_json(c)) {
+            pr_controls_replace(pr_slice_head(s, n), PR_CONTROLS_JSON, b);
         } else {
             pr_buf_append(b, s.ptr, n);
         }

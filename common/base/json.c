@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/controls/controls.h"
 
 #define EACH_BYTE(c) (UINT64_C(0x0101010101010101) * (c))
 
@@ -132,7 +133,7 @@ void pr_json_write(struct pr_buf *b, bool spaced, const struct pr_json_item *ite
                 put_text(b, x->text);
             break;
         case PR_JSON_RAW:
-            pr_buf_add(b, x->text);
+            pr_controls_replace(x->text, PR_CONTROLS_JSON, b);
             break;
         case PR_JSON_KEY:
             pr_buf_json(b, x->text);

@@ -1,6 +1,7 @@
 /* metrics_text.c - writes the table in two formats. OpenMetrics differs in three ways: the name of a family has no
  * _total, bounds are written as floating-point numbers, and there are exemplars. */
 #include "common/base/alloc.h"
+#include "common/base/controls/controls.h"
 #include "common/base/metrics_internal.h"
 
 struct writer {
@@ -22,7 +23,8 @@ static void write_labels(const struct writer *w, size_t index, const char *le)
     }
     for (int i = 0; i < PR_METRIC_LABELS_MAX && x->def->labels[i].name != NULL; i++) {
         pr_buf_printf(w->out, "%s%s=", open ? "," : "{", x->def->labels[i].name);
-        pr_buf_json(w->out, pr_slice_str(x->names[i] == NULL ? x->def->labels[i].values[at[i]] : atomic_load(&x->names[i]->items[at[i]])));
+        const char *value = x->names[i] == NULL ? x->def->labels[i].values[at[i]] : atomic_load(&x->names[i]->items[at[i]]);
+        pr_controls_label(pr_slice_str(value), w->out);
         open = true;
     }
     if (le != NULL) {

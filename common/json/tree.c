@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/controls/controls.h"
 
 const char *pr_tree_text(const json_t *o, const char *key)
 {
@@ -73,7 +74,7 @@ json_t *pr_tree_parse(struct pr_slice text)
 
 static int on_piece(const char *piece, size_t n, void *out)
 {
-    pr_buf_append(out, piece, n);
+    pr_controls_replace(pr_slice(piece, n), PR_CONTROLS_JSON, out); /* jansson writes whole characters */
     return 0;
 }
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "common/base/array.h"
+#include "common/base/controls/controls.h"
 #include "common/base/json.h"
 #include "common/conf/member_admin.h"
 #include "common/http/exposition.h"
@@ -104,7 +105,7 @@ static int by_rows(const void *a, const void *b)
 static void write_one(const struct by *by, const struct admin_destination *d, const char *state, uint64_t value, struct pr_buf *b)
 {
     pr_buf_printf(b, "postrider_%s_messages{%s=", by->name, by->name);
-    pr_buf_json(b, pr_slice_str(d->destination));
+    pr_controls_label(pr_slice_str(d->destination), b);
     if (state != NULL)
         pr_buf_printf(b, ",state=\"%s\"", state);
     pr_buf_printf(b, "} %" PRIu64 "\n", value);

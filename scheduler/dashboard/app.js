@@ -1,7 +1,7 @@
 /* Postrider's dashboard: plain JavaScript on the public admin API, no build step, nothing from elsewhere. All text that came
  * by mail or from other servers goes into the page as text nodes, never as markup. Here: which page is shown, and when it is asked for
  * again. */
-import { $, call, clock, plural, Refused, Silent, some, state } from './base.js';
+import { $, call, clock, plain, plural, Refused, Silent, some, state } from './base.js';
 import { cluster, inbox } from './cluster.js';
 import { askStop } from './destination.js';
 import { events, messages, showMessage } from './messages.js';
@@ -82,7 +82,7 @@ export async function tick() {
     state.missingShards.length && `for shard${state.missingShards.length > 1 ? 's' : ''} ${some(state.missingShards)}`].filter(Boolean);
   if (!trouble && absent.length) trouble = `No answer ${absent.join(' or ')}: figures and lists may be incomplete.`;
   $('trouble').hidden = !trouble;
-  $('trouble').textContent = trouble;
+  $('trouble').textContent = plain(trouble);
   const [, every] = pages[route().page];
   if (every || trouble) timer = setTimeout(tick, every || 3000);
 }

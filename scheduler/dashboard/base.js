@@ -6,15 +6,19 @@ export const $ = id => document.getElementById(id);
 const SVG = 'http://www.w3.org/2000/svg';
 export const state = { nodes: [null], span: '', flow: null, shape: new Map(), self: '', clustered: false, tenantOnly: false, customer: '', learnt: 0, heard: 0, ages: 0, judged: 0, missing: [], missingShards: [], events: [], position: '' };
 
+/* Text from others must not reorder or break what is shown around it. */
+export const plain = c => typeof c === 'string' ? c.replace(/[\x80-\x9f\u2028\u2029\p{Bidi_Control}]/gu, '\ufffd') : c;
+
 export function h(name, props, ...children) {
   const svg = /^(svg|rect)$/.test(name);
   const e = svg ? document.createElementNS(SVG, name) : document.createElement(name);
   for (const [k, v] of Object.entries(props || {})) {
     if (k.startsWith('on')) e.addEventListener(k.slice(2), v);
     else if (v === true) e.setAttribute(k, '');
-    else if (v !== false && v !== null && v !== undefined) e.setAttribute(k, v);
+    else if (v !== false && v !== null && v !== undefined) e.setAttribute(k, k === 'title' ? plain(v) : v);
   }
-  e.append(...children.flat().filter(c => c !== null && c !== undefined && c !== false));
+  const given = children.flat().filter(c => c !== null && c !== undefined && c !== false);
+  e.append(...(name === 'textarea' ? given : given.map(plain))); /* a form sends its text back */
   return e;
 }
 
@@ -132,8 +136,8 @@ export function mini(parts, total, label) {
 }
 
 export function open(title, ...content) {
-  $('drawer-title').textContent = title;
-  $('drawer-body').replaceChildren(...content.flat().filter(Boolean));
+  $('drawer-title').textContent = plain(title);
+  $('drawer-body').replaceChildren(...content.flat().filter(Boolean).map(plain));
   if (!$('drawer').open) $('drawer').showModal();
 }
 
@@ -141,6 +145,6 @@ export const facts = pairs => h('dl', { class: 'facts' }, pairs.filter(p => p &&
 
 export async function attempt(form, said, work) {
   for (const b of form.querySelectorAll('button')) b.disabled = true;
-  try { said.textContent = await work(); } catch (e) { said.textContent = e.message; }
+  try { said.textContent = plain(await work()); } catch (e) { said.textContent = plain(e.message); }
   for (const b of form.querySelectorAll('button')) b.disabled = false;
 }

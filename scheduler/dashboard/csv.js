@@ -5,7 +5,7 @@ const EARLIEST_TIME_MS = 1e12; /* a smaller number of milliseconds is a duration
 
 /* An apostrophe keeps a spreadsheet from running a formula. Some of them also split at semicolons. */
 function cell(text) {
-  const safe = text.replace(/[\p{Cc}\u2028\u2029]/gu, ' ').replace(/(^|;)([ "]*)(?=[=+\-@])/g, "$1$2'");
+  const safe = text.replace(/[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu, ' ').replace(/(^|;)([ "]*)(?=[=+\-@])/g, "$1$2'");
   return `"${safe.replaceAll('"', '""')}"`;
 }
 

@@ -1,5 +1,7 @@
 #include "common/base/csv/csv.h"
 
+#include "common/base/controls/controls.h"
+
 static bool begins_formula(char c) { return c == '=' || c == '+' || c == '-' || c == '@'; }
 
 /* Some spreadsheets split at semicolons, and some readers end a line at U+0085, U+2028 or U+2029. */
@@ -10,7 +12,7 @@ static void put_quoted(struct pr_slice s, struct pr_buf *out)
     for (size_t n; s.len > 0; s = pr_slice_from(s, n == 0 ? 1 : n)) {
         uint32_t code = 0;
         n = pr_utf8_first(s, &code);
-        bool blank = n > 0 && (code <= ' ' || (code >= 0x7f && code <= 0x9f) || code == 0x2028 || code == 0x2029);
+        bool blank = n > 0 && (code == ' ' || pr_is_control(code));
         if (at_start && begins_formula(s.ptr[0]))
             pr_buf_char(out, '\'');
         if (code == '"')

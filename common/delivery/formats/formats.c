@@ -1,6 +1,7 @@
 #include "common/delivery/formats/formats.h"
 
 #include "common/base/alloc.h"
+#include "common/base/controls/controls.h"
 #include "common/base/scan.h"
 #include "common/delivery/replies/failure.h"
 #include "common/json/tree.h"
@@ -199,7 +200,7 @@ bool pr_format_line(enum cust_format format, struct pr_slice event, struct pr_bu
     json_t *ours = pr_tree_parse(event), *theirs = pr_format_event(format, ours);
     char *line = theirs == NULL ? NULL : json_dumps(theirs, JSON_COMPACT | JSON_REAL_PRECISION(DIGITS));
     bool has = line != NULL;
-    pr_buf_add(out, pr_slice_str(line));
+    pr_controls_replace(pr_slice_str(line), PR_CONTROLS_JSON, out);
     pr_free(line);
     json_decref(theirs);
     json_decref(ours);

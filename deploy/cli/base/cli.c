@@ -9,6 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "common/base/controls/controls.h"
 #include "common/conf/parse/lost.h"
 #include "common/sys/clock.h"
 #include "deploy/cli/base/csv_output.h"
@@ -29,21 +30,36 @@ int cli_run(struct cli *c)
     return c->variant == CLI_YAML ? cli_run_yaml(c) : c->command->run(c);
 }
 
+/* A pipe gets the exact octets: they may be a message, or names for the next command. */
+static bool write_shown(struct pr_slice text, FILE *to)
+{
+    struct pr_buf shown = {0};
+    if (isatty(fileno(to))) {
+        pr_controls_replace(text, PR_CONTROLS_PAGE, &shown);
+        text = pr_buf_slice(&shown);
+    }
+    bool ok = text.len == 0 || fwrite(text.ptr, 1, text.len, to) == text.len;
+    pr_buf_wipe(&shown);
+    return ok && fflush(to) == 0;
+}
+
 int cli_fail(int code, const char *fmt, ...)
 {
     struct pr_buf b = {0};
     va_list ap;
+    pr_buf_str(&b, "postrider: ");
     va_start(ap, fmt);
     pr_buf_vprintf(&b, fmt, ap);
     va_end(ap);
-    (void)fprintf(stderr, "postrider: %s\n", pr_buf_cstr(&b));
+    pr_buf_char(&b, '\n');
+    (void)write_shown(pr_buf_slice(&b), stderr);
     pr_buf_fini(&b);
     return code;
 }
 
 int cli_print(struct pr_buf *b)
 {
-    bool ok = fwrite(b->ptr == NULL ? "" : b->ptr, 1, b->len, stdout) == b->len && fflush(stdout) == 0;
+    bool ok = write_shown(pr_buf_slice(b), stdout);
     pr_buf_wipe(b);
     return ok ? CLI_OK : CLI_FAILED;
 }

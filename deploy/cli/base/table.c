@@ -2,6 +2,7 @@
 
 #include "common/base/array.h"
 #include "common/base/assert.h"
+#include "common/base/controls/controls.h"
 #include "common/base/json.h"
 #include "deploy/cli/base/cli.h"
 #include "deploy/cli/base/screen.h"
@@ -22,16 +23,7 @@ void cli_table_fini(struct cli_table *t)
     *t = (struct cli_table){0};
 }
 
-void cli_clean(struct pr_slice s, struct pr_buf *out)
-{
-    for (size_t i = 0; i < s.len; i++) {
-        unsigned char c = (unsigned char)s.ptr[i];
-        /* C1 control characters are C2 80 to C2 9F in UTF-8; terminals may act on them. */
-        bool c1 = c == 0xc2 && i + 1 < s.len && (unsigned char)s.ptr[i + 1] < 0xa0;
-        pr_buf_char(out, pr_is_ctl(s.ptr[i]) || c1 ? '?' : s.ptr[i]);
-        i += c1;
-    }
-}
+void cli_clean(struct pr_slice s, struct pr_buf *out) { pr_controls_replace(s, PR_CONTROLS_VALUE, out); }
 
 static void add(struct cli_table *t, char *cell)
 {

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
+#include "common/base/controls/controls.h"
 #include "common/conf/member_admin.h"
 
 enum { DEFAULT_TIMEOUT_MS = 30000, PEEK_MS = 5000 };
@@ -194,7 +195,7 @@ bool cli_api_bool(const json_t *o, const char *key) { return json_is_true(json_o
 void cli_api_dump(const json_t *value, bool one_line, struct pr_buf *out)
 {
     char *text = json_dumps(value, one_line ? JSON_COMPACT : JSON_INDENT(2));
-    pr_buf_str(out, text == NULL ? "null" : text);
+    pr_controls_replace(pr_slice_str(text == NULL ? "null" : text), PR_CONTROLS_JSON, out);
     pr_buf_char(out, '\n');
     pr_free(text);
 }

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "common/base/alloc.h"
+#include "common/base/controls/controls.h"
 #include "scheduler/api/destinations/dest_paths.h"
 
 enum { BOUND, WINDOW, RATE, CONNECTIONS, NETWORK, PER_CONNECTION, PER_HOUR, GAUGES };
@@ -38,9 +39,9 @@ static void consider(void *data, const struct gate_path_info *p)
                       .bound = p->bound,
                       .values = {1, p->window, p->per_hour, l[0].level, l[1].level, l[2].level, l[3].level}};
     pr_buf_str(&r->labels, "destination=");
-    pr_buf_json(&r->labels, p->destination);
+    pr_controls_label(p->destination, &r->labels);
     pr_buf_str(&r->labels, ",source=");
-    pr_buf_json(&r->labels, p->pool);
+    pr_controls_label(p->pool, &r->labels);
     for (r = b->rows; r < b->rows + b->n; r++)
         b->least = r->weight < b->least->weight ? r : b->least;
 }
