@@ -203,8 +203,8 @@
      .def = "3", .min = 1, .max = 100, .help = "After this many failures the connection is closed (421 4.7.0)."},
     {.path = "ingress.auth.failures_per_network", .type = CONF_RATE, FIELD(ingress.auth.failures_per_network),
      .def = "30/h",
-     .help = "Limit for a /24 (IPv4) or /64 (IPv6). Above it AUTH gets 454 4.7.0 until the count drops. A repeated wrong password "
-             "counts once."},
+     .help = "Limit for a /24 (IPv4) or /64 (IPv6). Above it AUTH gets 454 4.7.0 until the count drops, except with the secret "
+             "of a tenant's credential. A repeated wrong password counts once."},
     {.path = "ingress.auth.failure_delay", .type = CONF_DURATION, FIELD(ingress.auth.failure_delay_ms), .def = "1s", MS,
      .max = MINUTE, .help = "Delay of the reply to a failure; doubles with each failure in a connection."},
     {.path = "ingress.auth.timeout", .type = CONF_DURATION, FIELD(ingress.auth.timeout_ms), .def = "30s", MS, .min = 100,

@@ -140,11 +140,13 @@ struct auth_request *ing_auth_start(struct auth *a, const struct auth_client *c,
     r->since = pr_clock_now().mono;
     pr_list_init(&r->link);
     remember(r, initial);
+    if (!c->exhausted && !c->policy->users_unknown && ing_auth_credential_start(r, c, initial))
+        return r;
     if (c->limited)
         ing_auth_ready(r, ING_AUTH_LIMITED);
     else if (c->policy->users_unknown)
         ing_auth_ready(r, ING_AUTH_UNAVAILABLE);
-    else if (!ing_auth_credential_start(r, c, initial))
+    else
         r->backend->start(r, c, initial);
     return r;
 }

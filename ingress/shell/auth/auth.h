@@ -45,6 +45,7 @@ struct auth_client {
     struct pr_customers *customers;
     struct pr_slice mechanism;
     bool secured, limited;   /* TLS is on; the client's network is locked out */
+    bool exhausted;          /* limited, and this connection has used up its tries of a generated secret */
     struct pr_slice binding; /* tls-exporter, or empty */
     struct pr_slice local_address, client_address;
     uint16_t local_port, client_port;

@@ -1,6 +1,9 @@
 /* Checks logins against the cluster's credentials. They share PLAIN and LOGIN with the users of any other backend, so
  * this one listens to the exchange, and takes it over if the password has the form of a credential's secret. The other
- * backend never sees that password. A login that the file of users has stays with the file. */
+ * backend never sees that password. A login that the file of users has stays with the file.
+ *
+ * Nobody can guess a secret, so it is checked even if the client's network is locked out. This backend then leads the
+ * whole exchange, and gives one answer to everything but a good secret, which reveals no login. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/link/customers.h"
@@ -11,6 +14,7 @@ struct auth_credential {
     struct pr_customers *customers;
     struct pr_sasl *sasl;
     struct pr_users *users; /* NULL: there is no file */
+    bool limited;           /* the client's network is locked out */
     bool over;              /* nothing is left to listen to */
     struct cust_ask ask;
     struct holder holder;
@@ -25,7 +29,8 @@ static void on_answer(struct cust_ask *ask)
     bool named = pr_slice_ieq_str(login, c->holder.id) || pr_slice_ieq_str(login, c->holder.tenant) ||
                  pr_slice_eq_str(login, "apikey"); /* fixed in programs that were written for SendGrid */
     if (c->holder.access != HOLDER_SENDS || !named) {
-        ing_auth_ready(r, c->holder.access == HOLDER_UNKNOWN ? ING_AUTH_UNAVAILABLE : ING_AUTH_FAILED);
+        enum ing_auth_status refusal = c->holder.access == HOLDER_UNKNOWN ? ING_AUTH_UNAVAILABLE : ING_AUTH_FAILED;
+        ing_auth_ready(r, c->limited ? ING_AUTH_LIMITED : refusal);
         return;
     }
     pr_buf_clear(&r->login);
@@ -62,31 +67,39 @@ static bool take_over(struct auth_request *r, enum pr_sasl_result result, bool b
     return true;
 }
 
+static bool step(struct auth_request *r, struct pr_slice said, bool begun)
+{
+    struct auth_credential *c = r->credential;
+    struct pr_buf unsent = {0}, *challenge = c->limited ? &r->challenge : &unsent;
+    enum pr_sasl_result result = (begun ? pr_sasl_respond : pr_sasl_start)(c->sasl, said, challenge);
+    pr_buf_fini(&unsent);
+    if (take_over(r, result, begun))
+        return true;
+    if (c->limited) {
+        r->backend = &backend;
+        ing_auth_ready(r, result == PR_SASL_CHALLENGE ? ING_AUTH_CHALLENGE : ING_AUTH_LIMITED);
+    }
+    return c->limited;
+}
+
 bool ing_auth_credential_start(struct auth_request *r, const struct auth_client *client, struct pr_slice initial)
 {
     if (!r->repeatable || pr_customers_has_none(client->customers, CUST_CREDENTIAL))
         return false;
     const struct pr_sasl_options o = {.mechanism = pr_sasl_mechanism(client->mechanism),
                                       .users = ing_auth_nobody(r->auth)};
-    struct pr_buf challenge = {0};
     struct auth_credential *c = pr_new(struct auth_credential);
     r->credential = c;
     c->customers = client->customers;
     c->sasl = pr_sasl_new(&o);
     c->users = client->policy->users == NULL ? NULL : pr_users_ref(client->policy->users);
-    enum pr_sasl_result result = pr_sasl_start(c->sasl, initial, &challenge);
-    pr_buf_fini(&challenge);
-    return take_over(r, result, false);
+    c->limited = client->limited;
+    return step(r, initial, false);
 }
 
 bool ing_auth_credential_respond(struct auth_request *r, struct pr_slice response)
 {
-    struct pr_buf challenge = {0};
-    if (r->credential == NULL || r->credential->over)
-        return false;
-    enum pr_sasl_result result = pr_sasl_respond(r->credential->sasl, response, &challenge);
-    pr_buf_fini(&challenge);
-    return take_over(r, result, true);
+    return r->credential != NULL && !r->credential->over && step(r, response, true);
 }
 
 void ing_auth_credential_free(struct auth_credential *c)

@@ -1,9 +1,9 @@
 /* auth_failures.h - counts failed AUTHs per client network (/24 of IPv4, /64 of IPv6), over all loop threads.
  *
  * Each failure adds one to the network's bucket; the bucket drains at the configured rate and is full at the configured
- * count. While it is full, every attempt from that network is refused without being checked. Such refusals add nothing,
- * so the lock ends in time however often somebody tries. The same wrong password again does not count either: a device
- * with an old password must not lock out its whole office.
+ * count. While it is full, only generated secrets from that network are checked (auth_credential.c). Refusals then add
+ * nothing, so the lock ends in time however often somebody tries. The same wrong password again does not count either:
+ * a device with an old password must not lock out its whole office.
  *
  * Owns: a limited number of buckets; the least recently used are dropped first. Thread: any (a lock held for one
  * look-up). */

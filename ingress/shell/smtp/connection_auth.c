@@ -60,6 +60,7 @@ void ing_connection_auth_start(void *data, struct pr_slice mechanism, struct pr_
         .local_port = c->client.local_port,
         .client_port = c->client.port,
     };
+    client.exhausted = client.limited && c->auth_limited >= c->policy->config->ingress.auth.failures_per_connection;
     c->auth_login[0] = '\0';
     c->auth = ing_auth_start(c->worker->auth, &client, initial, c);
 }
@@ -95,6 +96,7 @@ void ing_connection_auth_answer(void *owner, const struct auth_answer *a)
         memcpy(c->auth_login, cut.ptr, cut.len);
         c->auth_login[cut.len] = '\0';
     }
+    c->auth_limited += a->status == ING_AUTH_LIMITED && a->said != 0;
     if (a->status == ING_AUTH_FAILED && c->client.has_addr)
         ing_guard_failed(c->worker->shared->guard, &c->client.addr, &c->policy->config->ingress.auth.failures_per_network, a->said,
                      pr_clock_now().mono);

@@ -27,6 +27,7 @@ struct connection {
     struct pr_buf signers; /* of the message under way */
     struct auth_request *auth; /* of an exchange under way */
     char auth_login[64]; /* login of the last failed attempt, for the log; shortened */
+    unsigned auth_limited; /* passwords that were refused because the network is locked out */
     uint32_t held_up_ms; /* see ing_drain_tick */
     struct share_use use; /* from AUTH on */
     size_t reserved;
