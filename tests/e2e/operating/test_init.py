@@ -150,6 +150,20 @@ def test_a_wrong_answer_writes_nothing(folder, option, value, said):  # noqa: F8
     assert made.returncode == 2 and said in made.stderr and os.listdir(folder) == ["data"], made.stderr
 
 
+def test_the_charts_service_has_the_same_settings(folder):  # noqa: F811
+    path, (certificate, key) = f"{folder}/etc/postrider.yaml", tls.make(folder)
+    options = ["--service", "--tls-cert", certificate, "--tls-key", key, "--data-dir", f"{folder}/data"]
+    made = init(path, *ANSWERS, *options)
+    assert made.returncode == 0, made.stderr
+    chart = read(f"{ROOT}/deploy/helm/examples/service.yaml").replace("/etc/postrider/sending", f"{folder}/etc")
+    # Names, addresses and certificates come from the chart, and pods have no cron.
+    local = dict.fromkeys(("hostname", "data_dir", "admin", "tables", "rewrite"))
+    web = dict.fromkeys(("url", "address", "certificate", "key", "proxy_networks"))
+    local["ingress"] = {**dict.fromkeys(("listeners", "certificates", "trusted_networks")), "http": web}
+    local["feedback"] = {"unsubscribe": web}
+    assert merge(yaml.safe_load(chart)["config"], local) == merge(yaml.safe_load(read(path)), local)
+
+
 def test_a_service_needs_a_certificate_that_works(folder):  # noqa: F811
     certificate, key = tls.make(folder)
     made = init(f"{folder}/etc/postrider.yaml", *ANSWERS, "--service", "--tls-cert", key, "--tls-key", certificate)
