@@ -1,6 +1,6 @@
 /* The deliverability page. The overview, and the page of a provider, tenant, campaign or source, differ only in their
  * filters. */
-import { $, h, open, plural, Refused, replaceTable, state } from '../base.js';
+import { $, h, open, plain, plural, Refused, replaceTable, state } from '../base.js';
 import { drawCharts } from './charts.js';
 import { messagesBehind } from './events.js';
 import { learnedLimits } from './limits.js';
@@ -222,7 +222,7 @@ export async function deliverability(params) {
   if (moved) box.querySelector('h1').focus();
   else box.querySelector('.sideways')?.scrollTo(sideways, 0);
   scrollTo(0, moved ? 0 : top);
-  document.title = `${titleOf(view)} – Deliverability – Postrider`;
+  document.title = `${plain(titleOf(view))} – Deliverability – Postrider`;
   shown = { hash, view, at: Date.now() };
 }
 
