@@ -32,6 +32,7 @@ enum conf_phase { CONF_DECODED, CONF_INDEXED };
     ROW(pr_conf_consumers_check, CONF_DECODED)                                                                         \
     ROW(pr_conf_access_check, CONF_DECODED)                                                                            \
     ROW(pr_conf_listeners_check, CONF_DECODED)                                                                         \
+    ROW(pr_conf_published_check, CONF_DECODED)                                                                         \
     ROW(pr_conf_marks_check, CONF_DECODED)                                                                             \
     ROW(pr_conf_screen_check, CONF_DECODED)                                                                            \
     ROW(pr_conf_ingress_check, CONF_DECODED)                                                                           \

@@ -159,19 +159,6 @@ static void check_http(const struct conf_check *k)
 
 static const char trusted_hint[] = "list the hosts that send through us, like 192.0.2.10 or 10.1.2.0/24";
 
-/* On Kubernetes: the address of our pod or of its node (the chart passes both), if it is in the network. */
-static const char *shared_address(const struct pr_cidr *c)
-{
-    static const char *const names[] = {"POSTRIDER_POD_IP", "POSTRIDER_NODE_IP"};
-    for (size_t i = 0; i < PR_ARRAY_LEN(names); i++) {
-        const char *text = getenv(names[i]);
-        struct in6_addr a;
-        if (text != NULL && pr_conf_parse_address(pr_slice_str(text), &a) && pr_cidr_contains(c, &a))
-            return text;
-    }
-    return NULL;
-}
-
 /* Warns about networks that are too large: an open relay on the Internet is found and abused within hours. */
 static void check_trusted(const struct conf_check *k, const char *item, const void *element, const struct pr_cidr *list, size_t n)
 {
@@ -189,11 +176,6 @@ static void check_trusted(const struct conf_check *k, const char *item, const vo
         else if (prefix < (v4 ? 24U : 48U) && !pr_conf_is_private(c))
             warn_at(k, at, trusted_hint, "%s contains other people's addresses, which may then send to any domain",
                     pr_buf_cstr(&text));
-        else if (shared_address(c) != NULL)
-            warn_at(k, at, "trust logins instead, or see to it that clients keep their own addresses (ingress.exposure of the chart)",
-                    "%s contains pods or nodes, like %s: a client whose own address is replaced on the way looks like one of them, and "
-                    "may send to any domain",
-                    pr_buf_cstr(&text), shared_address(c));
         pr_buf_fini(&text);
     }
 }

@@ -139,7 +139,8 @@ static bool takes_mail(const struct check *k, const struct pr_conf_listener *l)
 {
     const struct pr_config *c = k->c;
     bool trusts = l->trusted_networks != NULL ? l->n_trusted_networks > 0 : c->ingress.n_trusted_networks > 0;
-    return trusts || l->filtered || pr_conf_listener_auth(l) != PR_LISTENER_AUTH_OFF || pr_conf_rules_check_relay(c, l) ||
+    bool bounces = c->feedback.n_keys > 0 && c->feedback.verp.domain != NULL;
+    return trusts || bounces || l->filtered || pr_conf_listener_auth(l) != PR_LISTENER_AUTH_OFF || pr_conf_rules_check_relay(c, l) ||
            pr_conf_has_domain_tables(c) || c->ingress.n_own_domains + c->ingress.n_relay_domains + c->rewrite.n_virtual_domains > 0;
 }
 

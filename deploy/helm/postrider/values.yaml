@@ -100,14 +100,17 @@ scheduler:
 ingress:
   replicas: 2
   # Which client address Postrider sees, and so whom it can trust or limit:
-  #   cluster  any node takes connections, and all clients may seem to have a node's address. Then trust no network.
+  #   cluster  any node takes connections, and all clients may seem to have a node's address. Then the published port must trust nobody.
   #   local    only nodes with an ingress take connections; the client's own address is seen
   #   proxy    a load balancer in front speaks the PROXY protocol; list it in proxyNetworks. Nodes are chosen as with local
   exposure: local
   proxyNetworks: []
   # spec: added to the Service's, such as {loadBalancerSourceRanges: [...]}, or {ipFamilyPolicy: PreferDualStack} for mail over IPv6 too.
   service: {type: LoadBalancer, annotations: {}, labels: {}, loadBalancerClass: "", spec: {}}
-  trustedNetworks: []         # clients that may send to any domain; default: none
+  trustedNetworks: []         # clients that may send to any domain, such as the network of your pods; default: none
+  # true: applications in the cluster send to the Service RELEASE-postrider-private, and trustedNetworks count only there.
+  # false: they count on the published port. Default: true from config.written_for 0.6.0 on.
+  privatePort: null
   ownDomains: []
   relayDomains: []
   submission: false           # opens 587 and 465 for the credentials of stored tenants; needs tls
@@ -173,8 +176,11 @@ backup:
   storage: {size: 20Gi, className: ""}
   resources: {requests: {cpu: 100m, memory: 64Mi}, limits: {memory: 256Mi}}
 
-# Secrets with keys or passwords, for every pod: {dkim: my-keys} mounts the Secret my-keys at /etc/postrider/dkim.
+# Secrets with keys or passwords: {dkim: my-keys} mounts the Secret my-keys at /etc/postrider/dkim.
 secretMounts: {}
+# true: ingresses and deliverers do not get the files that only other roles' settings name, so an ingress has no DKIM key or relay password.
+# false: every pod gets all of secretMounts. Default: true from config.written_for 0.6.0 on.
+separateSecrets: null
 # Other volumes for every pod. A later values file replaces these lists.
 extraVolumes: []
 extraVolumeMounts: []
@@ -183,7 +189,9 @@ networkPolicy:
   enabled: true
   # Who may reach the admin API, besides Postrider itself. It can read and delete mail.
   admin: []
-  # Who may reach listeners on other ports than 2525, 2587 and 2465. By default: the pods of this namespace.
+  # Who may reach ingress.privatePort. By default: the pods of all namespaces.
+  private: [{namespaceSelector: {}}]
+  # Who may reach your own listeners on other ports than 2525, 2587 and 2465. By default: the pods of this namespace.
   listeners: [{podSelector: {}}]
   # Who may read metrics. They are on the port of the admin API.
   monitoring: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}}]

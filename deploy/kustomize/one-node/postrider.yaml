@@ -84,6 +84,15 @@ spec:
         - {port: 2587}
         - {port: 2465}
     - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: postrider
+              app.kubernetes.io/instance: "postrider"
+              app.kubernetes.io/component: test
+        - namespaceSelector: {}
+      ports:
+        - {port: 2625}
+    - from:
         - namespaceSelector:
             matchLabels:
               kubernetes.io/metadata.name: monitoring
@@ -245,6 +254,9 @@ data:
       listeners:
       - address: '[::]:2525'
         name: smtp
+        trusted_networks: []
+      - address: '[::]:2625'
+        name: private
       own_domains: []
       relay_domains: []
       shutdown_delay: 15s
@@ -328,6 +340,24 @@ spec:
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
   type: LoadBalancer
+---
+# Port for applications in the cluster, and the only one that trusts addresses. The load balancer does not publish it.
+apiVersion: v1
+kind: Service
+metadata:
+  name: postrider-private
+  labels:
+    app.kubernetes.io/component: ingress
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/version: 0.6.0
+spec:
+  selector:
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/instance: "postrider"
+    app.kubernetes.io/component: ingress
+  ports:
+    - {name: smtp, port: 25, targetPort: 2625}
 ---
 # Gives each scheduler a DNS name, even before it is ready: schedulers must connect to each other to become ready.
 apiVersion: v1

@@ -3,6 +3,7 @@ import base64
 import glob
 import os
 import re
+import shutil
 import subprocess
 
 import yaml
@@ -28,6 +29,16 @@ def render(values=None, *args, program=HELM):
     r = helm("template", "mail", CHART, "--namespace", "post", *args, values=values, program=program)
     assert r.returncode == 0, r.stderr
     return [d for d in yaml.load_all(r.stdout, yaml.CSafeLoader) if d]
+
+
+def notes(values, folder):
+    """`helm template` leaves the notes out, so a copy of the chart makes them an object."""
+    chart = shutil.copytree(CHART, folder / "chart", dirs_exist_ok=True)
+    text = (chart / "templates/NOTES.txt").read_text()
+    (chart / "templates/notes.yaml").write_text('{{ define "notes" }}' + text + '{{ end }}notes: {{ include "notes" . | quote }}')
+    r = helm("template", chart, "-s", "templates/notes.yaml", values=values)
+    assert r.returncode == 0, r.stderr
+    return yaml.safe_load(r.stdout)["notes"]
 
 
 def pods(docs):
@@ -57,9 +68,10 @@ class Release:
         hosts = [f"127.0.1.{i + 1}" for i in range(len(self.SCHEDULERS))]
         self.hosts = dict(zip(self.SCHEDULERS, hosts))
         self.bus, self.sink = self._five_ports(hosts), free_port()
-        self.ports = {7104: self.bus + 3, 7105: free_port(), 7106: free_port(), 2525: free_port()}
+        self.ports = {7104: self.bus + 3, 7105: free_port(), 7106: free_port(), 2525: free_port(), 2625: free_port()}
         self.set = StatefulSet(self.dir, "post", f"{self.FULL}-scheduler")
         self.maps, self.pods, self.versions = {}, {}, 0
+        self.mounted = {}  # the files of each Secret of secretMounts
         self.secrets = serve_secrets(self.set)
         if listed:
             made = subprocess.run([f"{ROOT}/deploy/helm/make-keys.sh", "mail"], capture_output=True, timeout=60, check=True)
@@ -162,6 +174,13 @@ class Release:
                 with open(path, "wb") as f:
                     f.write(secret[item["key"]])
                 os.chmod(path, 0o440)
+        for volume in (v for v in spec["volumes"] if v["name"].startswith("secret-")):
+            source, folder = volume["secret"], os.path.join(root, volume["name"].removeprefix("secret-"))
+            files = self.mounted[source["secretName"]]
+            os.makedirs(folder, exist_ok=True)
+            for item in source.get("items", [{"key": name, "path": name} for name in files]):
+                with open(os.open(os.path.join(folder, item["path"]), os.O_WRONLY | os.O_CREAT, 0o640), "wb") as f:
+                    f.write(files[item["key"]])
         return root
 
     def _localise(self, pod, text):
@@ -173,6 +192,7 @@ class Release:
         text = text.replace(f"- tcp://{service}:7101", "\n  ".join(f"- tcp://{host}:7101" for host in self.hosts.values()))
         text = text.replace("stateful_set: https://kubernetes.default.svc", f"service_account: {self.set.account}\n  stateful_set: https://{self.set.host}")
         assert "kubernetes.default" not in text
+        text = text.replace(f"{self.FULL}-private:25", "127.0.0.1:2625")
         text = replaced(text, (("/backup", f"{self.dir}/volume"), (f"{self.FULL}-ingress:25", f"127.0.0.1:{self.ports[2525]}"), ("/etc/postrider/", f"{root}/"), ("/var/lib/postrider", f"{root}/data"), ("/run/postrider", f"{root}/run"),
                                (f"[{self.FULL}-test.post.svc.cluster.local]:2500", f"[127.0.0.1]:{self.sink}"), ("[::]", self.hosts.get(pod, "127.0.0.1")),
                                (":7101", f":{self.bus}"), *((f":{a}", f":{b}") for a, b in self.ports.items())))

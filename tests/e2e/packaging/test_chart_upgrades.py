@@ -1,14 +1,13 @@
 """Values written for an earlier chart keep working, with Helm and with tools that only render the chart."""
 
 import json
-import shutil
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
 from harness.box import VERSION
-from harness.chart import CHART, HELMS, helm, render
+from harness.chart import HELMS, notes, render
 
 pytestmark = pytest.mark.skipif(not HELMS, reason="no helm: tests/chart/tools.sh build/tools")
 SECRETS, SETS = "/api/v1/namespaces/post/secrets", "/apis/apps/v1/namespaces/post/statefulsets"
@@ -119,17 +118,10 @@ def test_a_new_release_has_own_nodes_and_leaves_replicas_to_the_autoscaler(in_cl
 
 
 def test_the_notes_advise_the_current_defaults(tmp_path):
-    """`helm template` leaves the notes out, so they are made an object."""
-    chart = shutil.copytree(CHART, tmp_path / "chart")
-    notes = (chart / "templates/NOTES.txt").read_text()
-    (chart / "templates/notes.yaml").write_text(
-        '{{ define "notes" }}' + notes + '{{ end }}notes: {{ include "notes" . | quote }}'
-    )
     for release in ("0.4.0", "0.5.0", VERSION):
-        r = helm("template", chart, "-s", "templates/notes.yaml", values={"config": {"written_for": release}})
-        assert r.returncode == 0, r.stderr
-        assert (f"written_for: {VERSION}" in r.stdout) == (release != VERSION)
-        assert ("statistics are off" in r.stdout) == (release == "0.4.0")
+        said = notes({"config": {"written_for": release}}, tmp_path)
+        assert (f"written_for: {VERSION}" in said) == (release != VERSION)
+        assert ("statistics are off" in said) == (release == "0.4.0")
 
 
 @pytest.mark.parametrize(

@@ -61,6 +61,16 @@ stateful_set: https://kubernetes.default.svc/apis/apps/v1/namespaces/{{ .Release
 {{- $_ := set $config "ingress" $in }}
 {{- $config = mergeOverwrite $config (deepCopy (.Values.config | default dict)) }}
 {{- if $routes }}{{ $_ := set $config "routes" $routes }}{{ end }}
+{{- /* After the merge, because `config` may have replaced the listeners. */}}
+{{- with include "postrider.privatePort" . }}
+{{- $private := list (dict "name" "private" "address" (printf "[::]:%s" .)) }}
+{{- range $listener := $config.ingress.listeners }}
+{{- $port := regexFind "[0-9]+$" (toString $listener.address) }}
+{{- if eq $port (include "postrider.privatePort" $) }}{{ $private = list }}{{ end }}
+{{- if and (has $port (list "2525" "2587" "2465")) (not (hasKey $listener "trusted_networks")) }}{{ $_ := set $listener "trusted_networks" list }}{{ end }}
+{{- end }}
+{{- $_ := set $config.ingress "listeners" (concat ($config.ingress.listeners | default list) $private) }}
+{{- end }}
 {{- /* Schedulers, and `postrider` in their pods, use this token for each other's admin API. */}}
 {{- $token := dict "name" "cluster" "role" "admin" "content" true "token" "file:/etc/postrider/keys/admin.token" }}
 {{- $_ := set $config.admin "tokens" (prepend ($config.admin.tokens | default list) $token) }}
@@ -156,6 +166,39 @@ configMap: {name: {{ $map }}{{ $optional }}}
 {{ if semverCompare ">=0.5.0" (include "postrider.writtenFor" .) }}true{{ end }}
 {{- end }}
 
+{{/* Not empty if a value is true, or is not set and the settings ask for the defaults of 0.6.0 or later: (list $ value). */}}
+{{- define "postrider.chosen" -}}
+{{- $value := index . 1 }}
+{{- if kindIs "bool" $value | ternary $value (semverCompare ">=0.6.0" (include "postrider.writtenFor" (index . 0))) }}true{{ end }}
+{{- end }}
+
+{{/* The port for applications in the cluster, if there is one. */}}
+{{- define "postrider.privatePort" -}}
+{{ if include "postrider.chosen" (list . .Values.ingress.privatePort) }}2625{{ end }}
+{{- end }}
+
+{{/* Not empty if clients from outside arrive with the address of a node. */}}
+{{- define "postrider.hidesClients" -}}
+{{ if and (eq .Values.ingress.exposure "cluster") (ne .Values.ingress.service.type "ClusterIP") }}true{{ end }}
+{{- end }}
+
+{{/* The networks that may relay through the published ports. */}}
+{{- define "postrider.trustedInPublic" -}}
+{{- $in := (include "postrider.config" . | fromYaml).ingress }}
+{{- $everywhere := $in.trusted_networks | default list }}
+{{- range .Values.configFiles }}
+{{- $everywhere = concat $everywhere (((include "postrider.configFile" . | fromYaml).ingress).trusted_networks | default list) }}
+{{- end }}
+{{- $networks := list }}
+{{- range $in.listeners }}
+{{- if regexMatch ":(2525|2587|2465)$" (toString .address) }}
+{{- $inherited := hasPrefix "submission" (toString .kind) | ternary list $everywhere }}
+{{- $networks = concat $networks (dig "trusted_networks" $inherited . | default list) }}
+{{- end }}
+{{- end }}
+{{- uniq $networks | join ", " }}
+{{- end }}
+
 {{/* What to say if the settings name files in /etc/postrider that no pod has. `config check` only warns of them,
      because each role has other files. */}}
 {{- define "postrider.unmounted" -}}
@@ -187,5 +230,5 @@ No pod has {{ uniq . | join ", " }}. Mount its Secret with secretMounts; a later
 {{- end }}
 {{- end }}
 {{- end }}
-{{- without $ports "" "2525" "2587" "2465" | uniq | toJson }}
+{{- without $ports "" "2525" "2587" "2465" (include "postrider.privatePort" .) | uniq | toJson }}
 {{- end }}

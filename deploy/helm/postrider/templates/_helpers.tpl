@@ -147,6 +147,9 @@ env:
     valueFrom: {fieldRef: {fieldPath: status.podIP}}
   - name: POSTRIDER_NODE_IP
     valueFrom: {fieldRef: {fieldPath: status.hostIP}}
+  {{- if include "postrider.hidesClients" $root }}
+  - {name: POSTRIDER_EXPOSURE, value: cluster}
+  {{- end }}
   {{- if eq (index . 1) "scheduler" }}
   - name: POSTRIDER_KEYS
     valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -210,9 +213,9 @@ env:
 {{- if and $ingress $root.Values.ingress.usersSecret }}
 - {name: users, mountPath: /etc/postrider/users, readOnly: true}
 {{- end }}
-{{- range $folder, $secret := $root.Values.secretMounts }}{{ if $secret }}
+{{- range $folder, $_ := include "postrider.secretSources" . | fromJson }}
 - {name: secret-{{ $folder }}, mountPath: /etc/postrider/{{ $folder }}, readOnly: true}
-{{- end }}{{ end }}
+{{- end }}
 {{- with $root.Values.extraVolumeMounts }}
 {{ toYaml . }}
 {{- end }}
@@ -307,10 +310,10 @@ readinessProbe: {httpGet: {path: "/readyz?exclude=not-stopping", port: admin}, p
   secret: {secretName: {{ . }}, defaultMode: 0440}
 {{- end }}
 {{- end }}
-{{- range $folder, $secret := $root.Values.secretMounts }}{{ if $secret }}
+{{- range $folder, $source := include "postrider.secretSources" . | fromJson }}
 - name: secret-{{ $folder }}
-  secret: {secretName: {{ quote $secret }}, defaultMode: 0440}
-{{- end }}{{ end }}
+  secret: {{ toJson $source }}
+{{- end }}
 {{- with $root.Values.extraVolumes }}
 {{ toYaml . }}
 {{- end }}

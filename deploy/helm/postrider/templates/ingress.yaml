@@ -89,6 +89,19 @@ metadata:
   name: {{ $name }}
   {{- include "postrider.metadata" (list . "ingress" (pick $v.service "annotations" "labels")) | nindent 2 }}
 spec: {{- mergeOverwrite (include "postrider.ingressService" . | fromYaml) (deepCopy ($v.service.spec | default dict)) | toYaml | nindent 2 }}
+{{- with include "postrider.privatePort" . }}
+---
+# Port for applications in the cluster, and the only one that trusts addresses. The load balancer does not publish it.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $full }}-private
+  {{- include "postrider.metadata" (list $ "ingress") | nindent 2 }}
+spec:
+  selector: {{- include "postrider.selector" (list $ "ingress") | nindent 4 }}
+  ports:
+    - {name: smtp, port: 25, targetPort: {{ . }}}
+{{- end }}
 {{- with include "postrider.furtherPorts" . | fromJsonArray }}
 ---
 # Further listeners, such as one for mail that returns from a filter. The load balancer does not publish them.

@@ -77,6 +77,16 @@ spec:
         {{- with include "postrider.injectPort" . }}
         - {port: {{ . }}}
         {{- end }}
+    {{- with include "postrider.privatePort" . }}
+    - from:
+        - podSelector:
+            matchLabels: {{- include "postrider.selector" (list $ "test") | nindent 14 }}
+        {{- with dig "private" (list (dict "namespaceSelector" dict)) $.Values.networkPolicy }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+      ports:
+        - {port: {{ . }}}
+    {{- end }}
     {{- $further := include "postrider.furtherPorts" . | fromJsonArray }}
     {{- if and $further .Values.networkPolicy.listeners }}
     - from: {{- toYaml .Values.networkPolicy.listeners | nindent 8 }}

@@ -32,7 +32,9 @@ spec:
   containers:
     - name: test
       {{- if .Values.test.enabled }}
-      command: [postrider, send, test, --listen, "{{ $full }}-ingress:25", --to, "test@{{ .Values.test.domain }}", --timeout, 2m]
+      {{- /* The published port may expect a PROXY header from pods. */}}
+      {{- $isProxied := and (eq .Values.ingress.exposure "proxy") (include "postrider.privatePort" .) }}
+      command: [postrider, send, test, --listen, "{{ $full }}-{{ if $isProxied }}private{{ else }}ingress{{ end }}:25", --to, "test@{{ .Values.test.domain }}", --timeout, 2m]
       {{- else }}
       command: [postrider, status]
       {{- end }}
