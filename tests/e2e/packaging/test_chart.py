@@ -168,7 +168,7 @@ def test_examples(path, tmp_path):
 def test_examples_in_pairs(tmp_path):
     """The chart itself refuses a file that no pod has. The ways of egress are alternatives."""
     with_settings = [path for path in EXAMPLES if set(yaml.safe_load(read(path)).get("config", {})) > {"written_for"}]
-    assert len(with_settings) == len(EXAMPLES) - 3  # the others only size the release
+    assert len(with_settings) == len(EXAMPLES) - 4  # the others size the release, or have only values of the chart
     for first, second in itertools.combinations(with_settings, 2):
         if "/egress-" not in first or "/egress-" not in second:
             docs = render({}, "-f", first, "-f", second)
