@@ -1,4 +1,3 @@
-#include "common/sys/broker.h"
 #include "common/table/source.h"
 
 #include "common/conf/parse/lost.h"
@@ -12,14 +11,6 @@ enum pr_table_status pr_table_failed(struct pr_buf *scratch, struct pr_slice *re
     va_end(ap);
     *ret_value = pr_buf_slice(scratch);
     return PR_TABLE_FAILED;
-}
-
-bool pr_table_is_withheld(const struct pr_config *config, const struct pr_conf_table *conf)
-{
-    for (const struct pr_conf_lost *l = pr_config_lost(config); l != NULL; l = l->next)
-        if (l->element == conf && l->withheld)
-            return true;
-    return conf->file != NULL && pr_withheld(conf->file);
 }
 
 bool pr_table_is_lost(const struct pr_config *config, const struct pr_conf_table *conf, struct pr_table_notes *notes)

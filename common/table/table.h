@@ -48,8 +48,6 @@ PR_MUST_USE int pr_table_check(const struct pr_conf_table *conf, struct pr_table
 PR_MUST_USE int pr_table_check_offline(const struct pr_conf_table *conf, struct pr_table_notes *notes);
 /* True: one of the table's settings is wrong or cannot be read, so that every look-up fails. Notes say which. */
 bool pr_table_is_lost(const struct pr_config *config, const struct pr_conf_table *conf, struct pr_table_notes *notes);
-/* True if its file or password is the other role's (separate_users). */
-bool pr_table_is_withheld(const struct pr_config *config, const struct pr_conf_table *conf);
 /* Calls the function for each entry of a table of lines whose keys are names (inline, text); does nothing for others.
  * Any thread. */
 typedef void (*pr_table_entry_fn)(void *data, unsigned line, struct pr_slice key, struct pr_slice value);

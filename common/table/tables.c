@@ -19,6 +19,7 @@
 #include "common/base/scan.h"
 #include "common/base/timerq.h"
 #include "common/conf/delivery/route_options.h"
+#include "common/conf/load/role_files.h"
 #include "common/net/failures.h"
 #include "common/sys/broker.h"
 #include "common/sys/clock.h"
@@ -161,7 +162,8 @@ static void maybe_closed(struct pr_tables *t)
 
 static void report(const struct table *x, bool failed, struct pr_buf *text)
 {
-    if (x->owner->report != NULL && !x->owner->closing && !(failed && pr_table_is_withheld(x->owner->config, x->conf)))
+    bool withheld = failed && pr_config_withholds_table(x->owner->config, x->owner->in_deliverer, x->conf);
+    if (x->owner->report != NULL && !x->owner->closing && !withheld)
         x->owner->report(x->owner->report_data, failed, x->conf->name, pr_buf_cstr(text));
 }
 

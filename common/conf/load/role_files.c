@@ -117,3 +117,20 @@ void pr_conf_report_role_files(const struct pr_conf_report *report, const struct
             report_file(&p, s->secret, s->element, s->path);
     }
 }
+
+void pr_conf_mark_withheld(struct pr_config *c, unsigned readers)
+{
+    unsigned reader = readers & PR_CONF_BY_ALL;
+    if (!c->separate_users || (reader != PR_CONF_BY_INGRESS && reader != PR_CONF_BY_DELIVERER))
+        return;
+    for (struct pr_conf_lost *l = (struct pr_conf_lost *)conf_impl(c)->lost; l != NULL;
+         l = (struct pr_conf_lost *)l->next) {
+        const struct conf_item *item = l->item;
+        l->withheld |= item->type == CONF_SECRET && !l->mistaken && !needs(c, reader, item, l->element);
+    }
+}
+
+bool pr_config_withholds_table(const struct pr_config *c, bool from_deliverer, const struct pr_conf_table *t)
+{
+    return c->separate_users && !needs_table(c, from_deliverer ? PR_CONF_BY_DELIVERER : PR_CONF_BY_INGRESS, t);
+}

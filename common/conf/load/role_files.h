@@ -22,7 +22,11 @@ struct pr_role_files {
 };
 /* Loads as that daemon does at its start. The files are reported even if the configuration has errors. */
 PR_MUST_USE int pr_config_load_files(const char *path, const struct pr_role_files *files, struct pr_config **ret);
-/* For the load. */
+/* True if the table has the other daemon's passwords, so that this one need not be able to read it. */
+bool pr_config_withholds_table(const struct pr_config *c, bool from_deliverer, const struct pr_conf_table *t);
+
+/* For the load. A pod has no broker, and simply lacks the secrets of other roles. */
+void pr_conf_mark_withheld(struct pr_config *c, unsigned readers);
 void pr_conf_report_role_files(const struct pr_conf_report *report, const struct pr_role_files *files);
 
 #endif
