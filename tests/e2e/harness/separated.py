@@ -1,5 +1,6 @@
 """A Postrider with the users of the package, the capabilities of its units, and a closed directory for its files."""
 
+import contextlib
 import os
 import pathlib
 import shutil
@@ -52,8 +53,9 @@ class SeparatedBox(Box):
     def give_files(self):
         """Everything becomes the daemons' own, as the manual says of keys."""
         for path in pathlib.Path(self.dir).rglob("*"):
-            if path.lstat().st_uid == 0 and path.suffix != ".log":
-                self.accounts.give(path, DAEMONS, 0o750 if path.is_dir() else 0o600)
+            with contextlib.suppress(FileNotFoundError):  # a running scheduler renames and deletes files
+                if path.lstat().st_uid == 0 and path.suffix != ".log":
+                    self.accounts.give(path, DAEMONS, 0o750 if path.is_dir() else 0o600)
 
     def write_config(self, extra=None):
         config = super().write_config(extra)

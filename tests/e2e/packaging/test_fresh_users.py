@@ -77,7 +77,9 @@ def test_a_new_installation(package, tmp_path):  # noqa: F811
     with contextlib.closing(Machine("mail")) as m:
         install_package(m, package)
         set_up(m, tmp_path)
-        m.run("sudo systemctl enable --now postrider")
+        m.run("sudo systemctl enable --now postrider && sudo postrider wait ready")
+        m.run("sudo postrider tenant add shop --domain shop.example")  # its DKIM key needs the master key
+        eventually(m, f"sudo ls {DATA}", "master-keys")
         holds_the_table(m)
         m.run("sudo systemctl reload postrider && echo hello | /usr/sbin/sendmail bob@example.net")
         eventually(m, "sudo mailq", "bob@example.net")
