@@ -21,15 +21,15 @@ void ing_translation_fini(struct ing_translation *t)
     pr_buf_fini(&t->error);
 }
 
-const struct ing_dialect *ing_dialect(enum ing_dialect_name name)
-{
-    return name == ING_MAILGUN ? &ing_mailgun : &ing_sendgrid;
-}
+#define ADDRESS(id, name, ...) &ing_##name,
+const struct ing_dialect *const ing_dialects[ING_DIALECT_NR] = {ING_DIALECTS(ADDRESS)};
 
 bool ing_dialect_read_field(struct ing_translation *t, struct pr_slice name, struct pr_slice value)
 {
-    return ing_dialect(ing_option_find(ING_MAILGUN, name) != NULL ? ING_MAILGUN : ING_SENDGRID)
-        ->read_field(t, name, value);
+    enum ing_dialect_name owner = 0;
+    while (owner + 1 < ING_DIALECT_NR && ing_option_find(owner, name) == NULL)
+        owner++;
+    return ing_dialects[owner]->read_field(t, name, value);
 }
 
 bool ing_dialect_fail(struct ing_translation *t, const char *fmt, ...)

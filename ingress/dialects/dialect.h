@@ -48,8 +48,9 @@ struct ing_dialect {
     /* Of a header field in options.inc. */
     bool (*read_field)(struct ing_translation *t, struct pr_slice name, struct pr_slice value);
 };
-extern const struct ing_dialect ing_mailgun, ing_sendgrid;
-const struct ing_dialect *ing_dialect(enum ing_dialect_name name);
+#define ING_DIALECT_DECLARE(id, name, ...) extern const struct ing_dialect ing_##name;
+ING_DIALECTS(ING_DIALECT_DECLARE)
+extern const struct ing_dialect *const ing_dialects[ING_DIALECT_NR];
 
 /* Adds the metadata, tags or pool that such a field names to the request. */
 bool ing_dialect_read_field(struct ing_translation *t, struct pr_slice name, struct pr_slice value);

@@ -2,7 +2,8 @@
 
 #include "common/base/alloc.h"
 
-const char *const ing_dialect_names[ING_DIALECT_NR] = {[ING_MAILGUN] = "mailgun", [ING_SENDGRID] = "sendgrid"};
+#define NAME(id, name, ...) #name,
+const char *const ing_dialect_names[ING_DIALECT_NR] = {ING_DIALECTS(NAME)};
 
 static const struct ing_option options[] = {
 #define OPTION(dialect, name, treatment, note) {ING_##dialect, ING_OPTION_##treatment, name, note},

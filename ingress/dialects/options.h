@@ -4,7 +4,12 @@
 
 #include "common/mail/mime/marks.h"
 
-enum ing_dialect_name { ING_MAILGUN, ING_SENDGRID, ING_DIALECT_NR };
+/* X(id, name in ingress.dialects, prefix of its paths, paths that take mail). The last prefix that fits wins. */
+#define ING_DIALECTS(X)                                                                                                \
+    X(ING_MAILGUN, mailgun, "/v3/", ING_SEND_PATH("/v3/*/messages") ING_SEND_PATH("/v3/*/messages.mime"))              \
+    X(ING_SENDGRID, sendgrid, "/v3/mail/", ING_SEND_PATH("/v3/mail/send"))
+#define ING_DIALECT_ID(id, ...) id,
+enum ing_dialect_name { ING_DIALECTS(ING_DIALECT_ID) ING_DIALECT_NR };
 extern const char *const ing_dialect_names[ING_DIALECT_NR];
 
 enum ing_treatment {

@@ -26,11 +26,12 @@ struct sending {
 enum ing_dialect_name ing_dialect_asked(const struct pr_http_request *req)
 {
     struct pr_slice target = pr_http_target(req), scheme = pr_slice_str(pr_http_header(req, "Authorization"));
-    if (!pr_slice_starts(target, PR_SLICE_LIT("/v3/")))
-        return ING_DIALECT_NR;
-    if (pr_slice_starts(target, PR_SLICE_LIT("/v3/mail/")))
-        return ING_SENDGRID;
-    /* Mailgun's paths go on with a domain. */
+    enum ing_dialect_name asked = ING_DIALECT_NR;
+#define MATCH(id, name, prefix, paths) asked = pr_slice_starts(target, PR_SLICE_LIT(prefix)) ? (id) : asked;
+    ING_DIALECTS(MATCH)
+    if (asked != ING_MAILGUN)
+        return asked;
+    /* SendGrid's other calls share Mailgun's prefix, but Mailgun's paths go on with a domain. */
     struct pr_slice rest, segment = pr_slice_cut(pr_slice_from(target, strlen("/v3/")), '/', &rest);
     bool has_domain = pr_slice_find(segment, '.') != SIZE_MAX || pr_slice_starts(rest, PR_SLICE_LIT("messages"));
     return !has_domain && pr_slice_istarts(scheme, PR_SLICE_LIT("Bearer")) ? ING_SENDGRID : ING_MAILGUN;
@@ -53,8 +54,8 @@ void ing_dialect_shape_error(const struct pr_http_request *req, struct pr_http_r
         text = pr_slice_head(text, pr_slice_find_slice(text, PR_SLICE_LIT(INJECT_STREAM_HINT)));
         out->status = out->status == 422 ? 400 : out->status;
         pr_buf_clear(&out->body);
-        ing_dialect(dialect)->write_error(out->status == 401 ? PR_SLICE_LIT("the API key is missing or wrong") : text,
-                                          &out->body);
+        ing_dialects[dialect]->write_error(out->status == 401 ? PR_SLICE_LIT("the API key is missing or wrong") : text,
+                                           &out->body);
     }
     json_decref(body);
 }
@@ -167,7 +168,7 @@ static void answer(struct sending *s, struct pr_http_response *out)
 void ing_dialect_send(struct delivery *d, const struct pr_http_request *req, struct pr_slice body, pr_mono until,
                       struct pr_http_response *out)
 {
-    struct sending s = {.d = d, .dialect = ing_dialect(ing_dialect_asked(req))};
+    struct sending s = {.d = d, .dialect = ing_dialects[ing_dialect_asked(req)]};
     struct inject_manner manner = {.until = until, .translation = &s.t};
     s.batch = (struct open_batch){.http = req, .arrived = {until.ms - INJECT_WAIT_MS}};
     ing_translation_init(&s.t);

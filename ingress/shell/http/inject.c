@@ -424,12 +424,12 @@ static void on_openapi(void *data, const struct pr_http_request *req, struct pr_
     pr_buf_append(&out->body, ing_inject_openapi_json.bytes, ing_inject_openapi_json.len);
 }
 
+#define ING_SEND_PATH(path) {"POST", path, on_dialect},
+#define SEND_PATHS(id, name, prefix, paths) paths
 static const struct pr_http_route routes[] = {
     {"POST", messages_path, on_messages},
     {"GET", "/api/v1/openapi.json", on_openapi},
-    {"POST", "/v3/mail/send", on_dialect},
-    {"POST", "/v3/*/messages", on_dialect},
-    {"POST", "/v3/*/messages.mime", on_dialect},
+    ING_DIALECTS(SEND_PATHS)
     {"GET", "/v3/*/events", on_call},
     {"GET", "/v3/*/events/*", on_call},
     {"DELETE", "/v3/*/bounces/*", on_call},
