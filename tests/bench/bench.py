@@ -7,10 +7,11 @@ import sys
 import time
 import traceback
 
-from benchlib import BENCH, FS, HERE, SINK, SINK_PEM, SINK_PORT, SLOW_SINK, extras, mailing, page, plan, report, works
-from benchlib.peers import PEERS
+from benchlib import BENCH, FS, HERE, SINK, SINK_PEM, SINK_PORT, SLOW_SINK, extras, mailing, page, peers, plan, report, works, zonemta
 from benchlib.system import Cgroup, Measure, cpu_probe, disk_probe, lock, sh
 from benchlib.tools import Sink, wait_for_greeting
+
+PEERS = {**peers.PEERS, **zonemta.PEERS}
 
 
 class Context:
@@ -39,6 +40,7 @@ class Context:
 
     def run(self):
         r = self.result
+        r["peer_version"] = self.peer.version()
         self.cgroup.kill()
         self.peer.wipe()
         if works.wants_sink(self.work):

@@ -1,6 +1,6 @@
 #!/bin/bash
 # run.sh [--works page|all|a,b,c] [--before DIR] [--peers postfix-tuned,postrider] [--reps 3] [--fs loop|root|tmpfs]
-# Measures Postrider beside tuned Postfix, run by run in turn, and writes RESULTS.md and APPENDIX.md. Needs root:
+# Measures Postrider beside tuned Postfix and ZoneMTA, run by run in turn, and writes RESULTS.md and APPENDIX.md. Needs root:
 # everything happens in a network namespace with only lo (nothing can leave, DNS fails at once) and a mount namespace with the
 # queues on a file system of their own. All it writes is under $BENCH (default /var/tmp/postrider-bench).
 set -euo pipefail
@@ -20,6 +20,7 @@ done
 [ "$(id -u)" = 0 ] || { echo "run.sh: needs root (namespaces, a loop device, control groups)" >&2; exit 1; }
 
 "$root/deploy/install-deps.sh" bench
+"$here/zonemta.sh" "$root/build/tools" || echo "run.sh: the runs of ZoneMTA will fail; --peers can leave them out" >&2
 mkdir -p "$BENCH"/{bin,run,out,mnt,rootspool}
 if [ "${BENCH_BUILD:-1}" = 1 ]; then
     (cd "$root" && cmake --preset release >/dev/null && cmake --build build/release -j "$(nproc)" \

@@ -11,10 +11,14 @@ def median(runs, get):
     return statistics.median(get(r) for r in runs)
 
 
+def processors_used(runs, *keys, part=lambda r: r):
+    return median(runs, lambda r: sum(part(r)[k] for k in keys) / part(r)["wall"] / r["processors"])
+
+
 def bound_by(runs, part=lambda r: r):
     """part: the measurements of a run that count."""
     def share(*keys):
-        return median(runs, lambda r: sum(part(r)[k] for k in keys) / part(r)["wall"] / r["processors"])
+        return processors_used(runs, *keys, part=part)
 
     def disk_used(r):
         """Against what the disk did just before with synced writes."""

@@ -24,6 +24,7 @@ NEEDS = {"u": ["submission"], "u1": ["submission"], "x": ["signing"], "sig": ["s
          **{work: ["domains", "tls", "signing", "mailing"] for work in ("mailing", "waiting")}}
 DIR = f"{RUN}/extras"
 MAILING_PEM = f"{DIR}/mailing.pem"
+INIT_FILE = f"{DIR}/init/postrider.yaml"
 DOMAIN, SELECTOR = "src.example", "bench"
 USER, PASSWORD = "shop", "correct-horse-battery"
 LOGIN = f"{USER}:{PASSWORD}"
@@ -47,11 +48,24 @@ def prepare(postrider):
         out.write(":".join(f.read().strip().split(":")[:2]) + "\n")  # the same hash
     with open(f"{DIR}/dkim.json", "w", encoding="ascii") as out:
         out.write(run(postrider, "dkim", "new", f"{DIR}/dkim.pem", "--domain", DOMAIN, "--selector", SELECTOR, "--type", "rsa", "-o", "json"))
+    run(postrider, "init", "--yes", "--hostname", "relay.bench.example", "--domain", DOMAIN, "--listen", "127.0.0.1:2500", INIT_FILE)
     with open(f"{DIR}/tlds", "w", encoding="ascii") as out:
         out.write("example\n")  # rspamd compiles the real list for half a minute
     owner = os.stat(f"{DIR}/dkim.pem")  # the command has given it to the user that the daemons run as
     for name in ("tls.key", "users"):
         os.chown(f"{DIR}/{name}", owner.st_uid, owner.st_gid)
+
+
+def start_from_init(config):
+    """Replaces all settings by those of `postrider init`, but for the places, the name server and the common DKIM key."""
+    kept = {key: config[key] for key in ("written_for", "data_dir", "runtime_dir", "cluster", "delivery") if key in config}
+    keys = config["dkim"]["keys"]
+    config.clear()
+    with open(INIT_FILE, encoding="utf-8") as f:
+        config.update(yaml.safe_load(f), **kept)
+    config["dkim"]["keys"] = keys
+    if "cluster" in config:
+        del config["admin"]["dashboard"]  # three nodes cannot share its port
 
 
 def configure(config, need):
@@ -73,13 +87,9 @@ def configure(config, need):
     elif need == "tls":
         del config["delivery"]["tls"]
     elif need == "mailing":
-        del config["provider_file"]
-        config["events"] = {"enabled": True}
-        config["limits"].append({**config["limits"][0], "destination": "mx:*"})
-    elif need == "one_voter":
-        del config["cluster"]["nodes"][1:]
+        start_from_init(config)
     elif need == "no_compression":
-        config["queue"]["compression"] = False
+        config.setdefault("queue", {})["compression"] = False
     elif need == "second":
         config["data_dir"] += "-before"
         config["ingress"]["listeners"][0]["address"] = "127.0.0.1:2501"

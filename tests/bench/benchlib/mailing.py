@@ -16,7 +16,6 @@ MAILINGS = {
     "waiting": (50000, "disk space for newsletters whose destinations are down"),
 }
 SESSIONS = 50
-WARM_UP = 20  # one in so many is sent before: few, so that most small hosts are new to the MTA
 FIRST_PART = 0.4  # of the waiting messages: the disk is measured after these, and after all
 KEY_EXCHANGE = "X25519"
 
@@ -60,7 +59,7 @@ def deliver(c, first, n):
 
 
 def flowing(c):
-    r, sample, warm = c.result, f"{RUN}/sample", c.n // WARM_UP
+    r, sample, warm = c.result, f"{RUN}/sample", int(c.n * c.peer.mailing_warm_up)
     with contextlib.suppress(FileNotFoundError):
         os.unlink(sample)
     c.sink = Sink("0.0.0.0:25", tls=extras.MAILING_PEM, sample=sample)

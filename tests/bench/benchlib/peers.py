@@ -18,6 +18,8 @@ class Peer:
     submission = ("127.0.0.1", 2587)
     scale = 5.0  # of the number of messages: a slow peer needs fewer for runs of like length
     warm_up_runs = 0  # whole runs before the measured one, where a part of one is not enough
+    mailing_scale = 1.0  # as `scale`, for the mailing
+    mailing_warm_up = 0.05  # the share that is sent before: small, so that most small hosts are new to the MTA
 
     def __init__(self, cgroup, options, needs=()):
         """needs: of extras.NEEDS, what the work asks for besides."""
@@ -44,6 +46,10 @@ class Peer:
         return self.queued_files()
 
     def peer_bytes(self):
+        return None
+
+    def version(self):
+        """Of programs that report.conditions does not name."""
         return None
 
 
@@ -190,8 +196,7 @@ class PostriderThree(Postrider):
     def wait_ready(self):
         """Seconds until all members have the same log."""
         start = time.time()
-        condition = "quorum-plus-one" if len(self.NODES) > 1 else "ready"
-        self.cgroup.run(self.command("wait", condition, "--timeout", "60s") + f" >>{RUN}/postrider-three.log 2>&1")
+        self.cgroup.run(self.command("wait", "quorum-plus-one", "--timeout", "60s") + f" >>{RUN}/postrider-three.log 2>&1")
         return time.time() - start
 
     def peer_bytes(self):
@@ -231,13 +236,6 @@ class PostriderThreeBefore(PostriderThree):
     before = True
 
 
-class PostriderOneVoter(PostriderThree):
-    """As three, with a process for each role, but with one scheduler: the difference is what replication costs."""
-    name = "postrider-one-voter"
-    changes = ("one_voter",)
-    NODES = ("n1",)
-
-
 class NoMta(Peer):
     """Clients straight to the sink: what the tools can do."""
     name = "none"
@@ -255,5 +253,4 @@ class BareRelay(Peer):
         self.cgroup.start(f"{BIN}/bench_relay {self.directory}/log")
 
 
-PEERS = {c.name: c for c in (PostfixDefault, PostfixTuned, Postrider, PostriderEvents, PostriderOneVoter, PostriderThree,
-                             PostriderThreeBefore, NoMta, BareRelay)}
+PEERS = {c.name: c for c in (PostfixDefault, PostfixTuned, Postrider, PostriderEvents, PostriderThree, PostriderThreeBefore, NoMta, BareRelay)}

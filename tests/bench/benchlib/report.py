@@ -15,8 +15,8 @@ from .mailing import MAILINGS
 from .system import read
 from .works import ALL, DEFERRED, PACED, SATURATION
 
-ORDER = ["none", "bare", "postfix-default", "postfix-tuned", "postrider", "postrider-events", "postrider-one-voter", "postrider-three",
-         "postrider-three-before"]
+ORDER = ["none", "bare", "postfix-default", "postfix-tuned", "postrider", "postrider-events", "postrider-three", "postrider-three-before",
+         "zonemta", "zonemta-three"]
 FILE_SYSTEMS = {"loop": "ext4 on a loop device", "root": "the root file system", "tmpfs": "tmpfs"}
 HEAD = """# Benchmark appendix
 
@@ -25,8 +25,9 @@ Figures are the median of the runs, with minimum and maximum. Client, MTA and si
 within minutes, so compare only within a section.
 
 `none` is the client straight to the sink. `bare` only writes each message to the disk, answers 250 and passes it on: it shows what the machine allows
-any MTA. `postrider` runs in one process; `postrider-events` also writes its event log to a file. `postrider-three` is three schedulers, an ingress and a
-deliverer; `postrider-one-voter` is the same with one scheduler; `postrider-three-before` has no compression.
+any MTA. `postrider` runs in one process, but in `mailing` and `waiting` in the three of `postrider init`; `postrider-events` also writes its event log to a
+file. `postrider-three` is three schedulers, an ingress and a deliverer; `postrider-three-before` has no compression. `zonemta` has one MongoDB server,
+and `zonemta-three` a replica set of three.
 """
 ON_PAGE = "[results](RESULTS.md)"
 
@@ -191,7 +192,8 @@ def conditions(options):
 def conditions_of(runs):
     each = lambda text: " and ".join(sorted({text(r) for r in runs}))
     postfix = each(lambda r: f", Postfix {r['postfix']}") if any(r["peer"].startswith("postfix") for r in runs) else ""
-    return f"{each(lambda r: r['version'])}{postfix}; {each(lambda r: r['machine'])}; queues on {each(lambda r: FILE_SYSTEMS[r['fs']])}."
+    others = "".join(sorted({f", {r['peer_version']}" for r in runs if r.get("peer_version")}))
+    return f"{each(lambda r: r['version'])}{postfix}{others}; {each(lambda r: r['machine'])}; queues on {each(lambda r: FILE_SYSTEMS[r['fs']])}."
 
 
 def mailing_table(lines, rows):
@@ -216,10 +218,14 @@ def section(work, groups, results, shown):
     return lines + (["Runs that went wrong: " + "; ".join(odd) + ".", ""] if odd else [])
 
 
-def write(path, results, shown):
-    groups = group(results)
+def read_sections(path):
+    """The heading, up to a colon -> the whole section."""
     parts = re.split(r"^(?=## )", read(path), flags=re.M)[1:] if os.path.exists(path) else []
-    sections = {re.match(r"## ([^:\n]*)", part)[1]: part.rstrip() + "\n" for part in parts}
+    return {re.match(r"## ([^:\n]*)", part)[1]: part.rstrip() + "\n" for part in parts}
+
+
+def write(path, results, shown):
+    groups, sections = group(results), read_sections(path)
     for work in {work for work, _ in groups}:
         sections[work] = "\n".join(section(work, groups, results, shown))
     if by_size := bounds.sizes(groups):

@@ -45,7 +45,7 @@ def count_of(work, peer, options):
     if work in MAILINGS:
         # Postfix has a file for each waiting message, so a few show what each further one takes.
         few = 25 if work == "waiting" and peer.name.startswith("postfix") else 1
-        return max(200, int(MAILINGS[work][0] * options.scale / few))
+        return max(200, int(MAILINGS[work][0] * options.scale * peer.mailing_scale / few))
     if work in AGAINST:
         return max(50, int(AGAINST[work][1] * options.scale))
     if work in MANY:
@@ -213,7 +213,7 @@ def run(c):
 
 def valid(work, peer):
     """`none` has no queue; only Postrider is asked for a million, and what becomes of it when a node dies or returns."""
-    if peer in ("postrider-one-voter", "postrider-three-before") or (work, peer) == ("mailing", "postrider-three"):
+    if peer in ("postrider-three-before", "zonemta", "zonemta-three") or (work, peer) == ("mailing", "postrider-three"):
         return work == "mailing"
     if peer == "postrider-events":
         return work in ("a", "c")
