@@ -44,6 +44,9 @@ ingress:
     tokens: /etc/postrider/tokens
     # A mailing can be repeated with its Idempotency-Key for a day.
     # remember_mailings: true
+    # Reverse proxies are exempt from the limit for one client; 0: half of max_connections.
+    # max_connections_per_client: 0
+    # proxy_networks: [127.0.0.0/8, "::1/128"]
     max_connections: 256
     # strict_substitutions: true
     # Tags appear only in events, and are not sent to the recipient.
@@ -60,5 +63,8 @@ ingress:
 sendmail:
   enabled: true
   spool: /var/spool/postrider
+  # reject_unlisted_recipient: true
+  # What local users can set in the header.
+  # may_set: [campaign]
   # On machines without an ingress: the address of an ingress that trusts them.
   # address: relay.example.com:2525

@@ -26,6 +26,7 @@ cluster:
       # peer_address: tcp://10.0.0.1:7103
       # Admin API and dashboard of the node. The postrider command and the other schedulers connect here, with the tokens below.
       admin: 10.0.0.1:7104
+      # zone: rack-1
       # Public key of the node, as `postrider keys show` prints it on that machine.
       key: "LhhZ/E*k8@y>4JM9m$ZLx&l+ef#mkPWv){a+wq32"
     - name: queue-2
@@ -88,6 +89,7 @@ admin:
   #     - {name: mail-admins, role: admin}
   #   # The provider's public keys, if the schedulers cannot fetch them.
   #   keys_file: /etc/postrider/oidc-keys.json
+  #   ca_file: /etc/postrider/oidc-ca.pem
 
 # Encrypted backups, and between them a journal. Keep a copy of the recovery key outside the cluster.
 # backup:

@@ -56,6 +56,7 @@ local:
     uids: []
     gids: []
     minimum_uid: 100
+    # mailbox_size: 50MiB
   pipes:
     - name: tickets
       user: www-data
@@ -65,3 +66,4 @@ local:
       null_sender: MAILER-DAEMON
       eol: lf
       size: 10MiB
+      # timeout: 5m

@@ -10,6 +10,7 @@ ingress:
     - name: smtp
       address: 127.0.0.1:2525
   own_domains: [example.com]
+  # milter_daemon_name: mx.example.com
   milters:
     - name: rspamd
       address: inet:127.0.0.1:11332

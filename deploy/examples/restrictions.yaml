@@ -105,11 +105,16 @@ ingress:
     # exempt_networks: [192.0.2.0/28] # forwarders
     # exempt_domains: [partner.example]
     # trusted_sealers: [lists.example]
+    # name: mx.example.com # in Authentication-Results
+    # timeout: 15s
 
   # Programs that decide by themselves, like postgrey. A rule `- {if: policy_service, service: postgrey}` asks this one.
   # policy_services:
   #   - name: postgrey
   #     address: inet:127.0.0.1:10023
+  #     connect_timeout: 10s
+  #     timeout: 1m40s
+  #     connections: 100
 
   # Asking the next hop whether an address exists: for rules with unverified_sender or unverified_recipient, and for recipients in
   # our own domains without a list of users, if routes names their mailbox server.
@@ -131,6 +136,7 @@ ingress:
     warn_only: [helo]
     # Before the greeting. Put only rules here that refuse a client whatever it sends.
     connect:
+      # - {if: class, class: strict}
       - if: client_table
         table: clients
     helo:

@@ -31,6 +31,12 @@ routes:
     # logins: [erp@example.com]
     # tenants: [accounting]
     # listeners: [smtp]
+    # pools: [default]
+    # How this route connects:
+    # auth: true
+    # credentials_table: logins
+    # tls: {ciphers: "HIGH:!SHA1", certificate: /etc/postrider/tls/client.pem, key: /etc/postrider/tls/client.key}
+    # when_blocked: ["[smtp.provider.example]:587"]
 
   # Only the table below leads here.
   - domain: "transport:archive"
@@ -52,3 +58,4 @@ tables:
   - name: relays
     entries:
       - "@shop.example.com    [smtp.provider.example]:587"
+  # - {name: both, type: first, tables: [transport, relays]}

@@ -29,6 +29,8 @@ data_dir: /var/lib/postrider
 
 # All three roles in one process: up to a third less processor time, but if one fails, all start again.
 # one_process: false
+# Memory budget of all three together; 0: the limit of the cgroup or of the machine.
+# memory: 0
 
 log:
   # error, warn, info, debug

@@ -41,7 +41,8 @@ sources:
   # - name: out7
   #   ipv4: 192.0.2.17
   #   ehlo: out7.example.com
-  #   warmup: {start: 2027-01-04, calendar: careful, own: ["partner.example=10 20 50"]}      # or days: [20, 40, 80]
+  #   warmup: {start: 2027-01-04, calendar: careful, own: ["partner.example=10 20 50"]}
+  # - {name: out8, ipv4: 192.0.2.18, ehlo: out8.example.com, warmup: {start: 2027-01-04, days: [20, 40, 80]}}
   # A relay. In a pool, "hosted:0" gives it only the mail that the other sources cannot take:
   # - {name: hosted, via: "[smtp.provider.example]:587", daily_cap: 25000}
 
@@ -96,6 +97,8 @@ replies:
     then: wait # or retry, bounce
     adaptive: false # true for a reply about volume: the rate is then learned
     threshold: 1 # refused messages before the back-off begins
+    # domains: 3 # that must refuse, where many share the destination
+    # rate: 100/h # with `then: slow`
     for: 1h
     sample: "550 5.3.2 Mail is closed until 06:00"
     seen: "2026-11, in our log"

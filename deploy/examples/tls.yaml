@@ -22,16 +22,20 @@ delivery:
     trusted: true
   mta_sts:
     enabled: true
+    # port: 443
+    # timeout: 1m
   tls_policies:
     # Never without TLS, also while the domain publishes no policy.
     - destination: bank.example
       mode: required
       mta_sts: true
+      # ciphers: "HIGH:!SHA1"
   tls_table: tls
   tls_reports:
     from: tls-reports@example.com
     organization: Example Ltd.
     contact: postmaster@example.com
+    # delay: 4h
 
 tables:
   - name: tls

@@ -5,6 +5,7 @@
 #include <setjmp.h>
 #include <cmocka.h>
 
+#include <glob.h>
 #include <stdio.h>
 
 #include "common/conf/load.h"
@@ -220,41 +221,87 @@ static void test_schema_file_is_current(void **state)
 }
 
 /* Every key of the schema stands in one of the examples. */
+enum { DEPTH_MAX = 16 };
+
+/* The keys that enclose a place in an example. Inside braces, the column counts on from that of the line's key. */
+struct nesting {
+    struct pr_slice keys[DEPTH_MAX];
+    size_t columns[DEPTH_MAX], depth;
+};
+
+static void enter_key(struct nesting *n, size_t column, struct pr_slice key, struct pr_buf *paths)
+{
+    while (n->depth > 0 && n->columns[n->depth - 1] >= column)
+        n->depth--;
+    assert_true(n->depth < DEPTH_MAX);
+    n->keys[n->depth] = key;
+    n->columns[n->depth++] = column;
+    for (size_t i = 0; i < n->depth; i++)
+        pr_buf_printf(paths, "%.*s%c", PR_SLICE_ARG(n->keys[i]), i + 1 < n->depth ? '.' : '\n');
+}
+
+/* Appends a line with the whole path of each key. The text is not parsed, because comments show alternatives. */
+static void add_paths(struct pr_slice text, struct pr_buf *paths)
+{
+    struct nesting n = {0};
+    while (text.len > 0) {
+        struct pr_slice line = pr_slice_cut(text, '\n', &text);
+        size_t at = 0, column = 0, braces = 0;
+        for (; at < line.len && strchr(" #-", line.ptr[at]) != NULL; at++)
+            column += line.ptr[at] != '#' && (at == 0 || line.ptr[at - 1] != '#');
+        column -= column > 0 && at < line.len && line.ptr[at] == '{'; /* an entry of a list, written in braces */
+        for (size_t first = at, word = at; at < line.len; at++) {
+            char c = line.ptr[at];
+            if (c == ':' && at > word && (word == first || braces > 0) && (at + 1 == line.len || line.ptr[at + 1] == ' '))
+                enter_key(&n, column + braces, pr_slice(line.ptr + word, at - word), paths);
+            braces += (size_t)(c == '{') - (size_t)(c == '}' && braces > 0);
+            word = (c >= 'a' && c <= 'z') || pr_is_digit(c) || c == '_' ? word : at + 1;
+        }
+    }
+}
+
+static bool is_shown(const struct conf_item *item, struct pr_slice paths)
+{
+    struct pr_buf line = {0};
+    pr_buf_char(&line, '\n');
+    for (const char *c = item->path; *c != '\0'; c++)
+        if (*c != '[' && *c != ']')
+            pr_buf_char(&line, *c);
+    pr_buf_char(&line, '\n');
+    bool shown = pr_slice_find_slice(paths, pr_buf_slice(&line)) != SIZE_MAX;
+    pr_buf_fini(&line);
+    return shown;
+}
+
+/* Settings with the same key and help, such as those of a rule in each restriction list, need one example. */
+static bool has_example(const struct conf_item *item, struct pr_slice paths)
+{
+    for (const struct conf_item *o = pr_conf_schema.items; o < pr_conf_schema.items + pr_conf_schema.n; o++)
+        if (strcmp(o->help, item->help) == 0 && strcmp(pr_conf_item_key(o), pr_conf_item_key(item)) == 0 && is_shown(o, paths))
+            return true;
+    return false;
+}
+
 static void test_example_is_complete(void **state)
 {
     (void)state;
-    struct pr_buf text = {0};
-    read_file(EXAMPLES "single.yaml", &text);
-    read_file(EXAMPLES "cluster.yaml", &text);
-    read_file(EXAMPLES "submission.yaml", &text);
-    read_file(EXAMPLES "aliases.yaml", &text);
-    read_file(EXAMPLES "smarthost.yaml", &text);
-    read_file(EXAMPLES "sources.yaml", &text);
-    read_file(EXAMPLES "rates.yaml", &text);
-    read_file(EXAMPLES "application.yaml", &text);
-    read_file(EXAMPLES "restrictions.yaml", &text);
-    read_file(EXAMPLES "tenants.yaml", &text);
-    read_file(EXAMPLES "providers.yaml", &text);
-    read_file(EXAMPLES "milters.yaml", &text);
-    read_file(EXAMPLES "feedback.yaml", &text);
-    read_file(EXAMPLES "filters.yaml", &text);
-    read_file(EXAMPLES "databases.yaml", &text);
-    read_file(EXAMPLES "consumers.yaml", &text);
-    read_file(EXAMPLES "local.yaml", &text);
-    read_file(EXAMPLES "routes.yaml", &text);
-    read_file(EXAMPLES "transports.yaml", &text);
-    read_file(EXAMPLES "reports.yaml", &text);
-    read_file(EXAMPLES "tls.yaml", &text);
-    read_file(EXAMPLES "suppression.yaml", &text);
-    read_file(EXAMPLES "domains.yaml", &text);
-    for (size_t i = 0; i < pr_conf_schema.n; i++) {
-        struct pr_buf key = {0};
-        pr_buf_printf(&key, "%s:", pr_conf_item_key(&pr_conf_schema.items[i]));
-        if (pr_slice_find_slice(pr_buf_slice(&text), pr_buf_slice(&key)) == SIZE_MAX)
-            fail_msg("%s is not in the example", pr_conf_schema.items[i].path);
-        pr_buf_fini(&key);
+    struct pr_buf paths = {0}, missing = {0};
+    glob_t files;
+    assert_int_equal(glob(EXAMPLES "*.yaml", 0, NULL, &files), 0);
+    pr_buf_char(&paths, '\n');
+    for (size_t i = 0; i < files.gl_pathc; i++) {
+        struct pr_buf text = {0};
+        read_file(files.gl_pathv[i], &text);
+        add_paths(pr_buf_slice(&text), &paths);
+        pr_buf_fini(&text);
     }
-    pr_buf_fini(&text);
+    globfree(&files);
+    for (size_t i = 0; i < pr_conf_schema.n; i++)
+        if (!has_example(&pr_conf_schema.items[i], pr_buf_slice(&paths)))
+            pr_buf_printf(&missing, " %s", pr_conf_schema.items[i].path);
+    if (missing.len > 0)
+        fail_msg("no file of deploy/examples shows%s", pr_buf_cstr(&missing));
+    pr_buf_fini(&paths);
 }
 
 int main(void)
