@@ -76,7 +76,7 @@ def summary(r):
     latency = r["sink"][0]["lat_ms"] if r.get("sink") and r["sink"][0]["nlat"] else ""
     return (f"{r['peer']:22} {r['work']:7} {r['took']:4.0f} s n={r['n']} " + show("accept_rate") + show("e2e_rate") + show("drain_rate") + show("settle_s")
             + show("signature_us", 0) + show("peer_bytes", 0) + show("further_kb", 2)
-            + show("cpu_per_1k", 3) + show("rss_mb", 0) + show("rss_scheduler_mb", 0) + show("list_s", 2) + show("shape_s", 2) + show("dest_list_s", 2) + show("restart_to_dispatch_s", 2)
+            + show("cpu_per_1k", 3) + show("rss_mb", 0) + show("rss_scheduler_mb", 0) + show("rss_restarted_mb", 0) + show("list_s", 2) + show("shape_s", 2) + show("dest_list_s", 2) + show("restart_to_dispatch_s", 2)
             + (f"KB/msg={r['disk']['bytes'] / r['n'] / 1024:.1f} fsync/msg={report.per_message(r, 'fsync', 'fdatasync'):.3f} " if "disk" in r else "")
             + f"complete={r.get('complete')} {latency or ''} " + show("foreign_user") + (r.get("error") or ""))
 

@@ -62,12 +62,11 @@ def goal_row(what, postfix, value, text, goal, met):
 
 
 def mailing_costs(groups):
-    one, three, waiting = groups["mailing", "postrider"], groups["mailing", THREE], groups["waiting", "postrider"]
+    one, three = groups["mailing", "postrider"], groups["mailing", THREE]
     signatures = statistics.median(r["cpu_per_1k"] * 1000 / r["signature_us"] for r in one)
     postfix = median(groups["mailing", POSTFIX], "cpu_per_1k") * 1000 / median(one, "signature_us")
     traffic = median(groups["mailing", "postrider-three-before"], "peer_bytes") / median(three, "peer_bytes")
     voters = statistics.median(a["cpu_s"] / b["cpu_s"] for a, b in neighbours(three, one))
-    (first, _), (last, _) = waiting[0]["sizes"]
     return [
         goal_row(
             "Processor time per newsletter, in RSA-2048 signatures of `openssl speed`",
@@ -76,14 +75,6 @@ def mailing_costs(groups):
             "{:.2f}",
             "at most 2.0",
             lambda x: x <= 2,
-        ),
-        goal_row(
-            f"Disk space for each further waiting newsletter, from {first:,} to {last:,}",
-            f"{median(groups['waiting', POSTFIX], 'further_kb'):.0f} KB",
-            median(waiting, "further_kb"),
-            "{:.1f} KB",
-            "at most 6 KB",
-            lambda x: x <= 6,
         ),
         goal_row(
             "Traffic between schedulers per newsletter, against no compression",
@@ -120,13 +111,23 @@ def mailing_section(directory, groups, conditions):
     lines = [f"![{CHART}](results.svg)", ""]
     used = ["processor ms per message", "peak memory, MB (PSS)", "processors busy"]
     table(lines, ["MTA", "copies", "messages/s", *used, "messages to warm up", "messages measured", "runs"], rows)
+    shown = [r for peer, _, _ in MAILING_ROWS for r in groups["mailing", peer]]
+    others = max(r["foreign_user"] / r["wall"] / r["processors"] for r in shown)
+    conditions += f"\nOther work took up to {others * 100:.0f} % of the processors; the appendix has it for each peer."
     lines += [MAILING, conditions, "", "### What a mailing costs", ""]
     table(lines, ["", "Postrider", "Postfix", "goal"], mailing_costs(groups))
-    return [
-        *lines,
-        f'"No compression" is {groups["mailing", "postrider-three-before"][0]["before"]}. '
-        "Postfix's disk space, a file for each message, is measured with a shorter queue.",
-    ]
+    return [*lines, f'"No compression" is {groups["mailing", "postrider-three-before"][0]["before"]}.']
+
+
+def waiting_section(_, groups, conditions):
+    lines, ours = [], groups["waiting", "postrider"]
+    (first, _), (last, _) = ours[0]["sizes"]
+    what = f"Disk space for each further waiting newsletter, from {first:,} to {last:,}"
+    postfix = f"{median(groups['waiting', POSTFIX], 'further_kb'):.0f} KB"
+    row = goal_row(what, postfix, median(ours, "further_kb"), "{:.1f} KB", "at most 6 KB", lambda x: x <= 6)
+    table(lines, ["", "Postrider", "Postfix", "goal"], [row])
+    how = "All destinations are down. Postfix, with a file for each message, is measured with a shorter queue."
+    return [*lines, how, "", conditions]
 
 
 def plain_section(_, groups, conditions):
@@ -151,7 +152,11 @@ def plain_section(_, groups, conditions):
     return [*lines, f"These are medians of {len(rates)} pairs of short, alternating runs."]
 
 
-SECTIONS = {"page-mailing": ("The mailing", mailing_section), "page-plain": ("Plain mail", plain_section)}
+SECTIONS = {
+    "page-mailing": ("The mailing", mailing_section),
+    "page-waiting": ("A waiting mailing", waiting_section),
+    "page-plain": ("Plain mail", plain_section),
+}
 
 
 def write(directory, groups):

@@ -3,7 +3,7 @@ from .works import ALL, selected, valid
 
 #: work -> seconds of a repetition at its usual peers on two slow processors, start and end of each MTA included
 SECONDS = {
-    "mailing": 480, "waiting": 70, "small": 35, "random": 35,
+    "mailing": 560, "waiting": 70, "small": 35, "random": 35,
     "a": 115, "a1": 75, "b40": 47, "b": 50, "b150": 42, "b1m": 40, "b25m": 44, "c": 82, "d": 55, "s": 25, "u": 45, "u1": 46, "x": 43, "y": 70,
     "r": 60, "sig": 36, "e": 56, "e200k": 150, "f": 90, "g50": 75, "g200": 48, "g500": 45, "n100": 35, "n10k": 40, "n100k": 215, "n10ky": 160,
     "n100s": 20, "n10ks": 80, "n100ks": 40, "n100b": 15, "n10kb": 55, "n100bs": 20, "k": 60, "t": 140, "m": 190, "m10": 600,
@@ -13,8 +13,8 @@ BOTH = ["postfix-tuned", "postrider"]
 #: The parts of RESULTS.md: name -> minutes, and work -> its runs. Those that are compared follow each other.
 PAGE = {
     "page-mailing": (12, {
-        "mailing": ["postrider", THREE, "postfix-tuned", "zonemta", "postrider", THREE, "zonemta-three", "postrider-three-before", THREE, "postrider"],
-        "waiting": BOTH}),
+        "mailing": ["postrider", THREE, "postfix-tuned", "zonemta", "postrider", THREE, "zonemta-three", "postrider-three-before", THREE, "postrider"]}),
+    "page-waiting": (2, {"waiting": BOTH}),
     "page-plain": (6, {
         "small": ["postrider"], "random": ["postrider"],
         "a": ["postrider", "postfix-tuned", THREE], "b": BOTH, "b1m": BOTH, "d": BOTH, "n10k": BOTH, "e": BOTH}),

@@ -121,10 +121,10 @@ def work_table(lines, work, rows, shown):
         again = [k["again_s"] for k in all_kills(v for _, v in rows) if k["again_s"] is not None]
         lines += [f"Median until all its shards took mail again: {statistics.median(again):.2f} s.", ""] if again else []
     elif work in BACKLOGS:
-        table(lines, ["peer", "messages", "accepted/s", "scheduler RSS MB", "after restart MB", "`queue list` s", "`queue shape` s", "`dest list` s",
+        table(lines, ["peer", "messages", "accepted/s", "`queue list` s", "`queue shape` s", "`dest list` s",
                       "restart to first dispatch s"],
-              [[p, v[0]["n"], spread([r["accept_rate"] for r in v]), spread([r["rss_scheduler_mb"] for r in v]),
-                spread([r["rss_restarted_mb"] for r in v]), *(spread([r[k] for r in v], 2) for k in ("list_s", "shape_s", "dest_list_s")),
+              [[p, v[0]["n"], spread([r["accept_rate"] for r in v]),
+                *(spread([r[k] for r in v], 2) for k in ("list_s", "shape_s", "dest_list_s")),
                 spread([r.get("restart_to_dispatch_s") for r in v], 2)] for p, v in rows])
         counted = [r["counted_s"] for _, v in rows for r in v if "counted_s" in r]
         lines += [f"From the start until the leader had counted all: {spread(counted)} s.", ""] if counted else []

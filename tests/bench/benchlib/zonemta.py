@@ -15,7 +15,7 @@ INSTALLED = os.path.normpath(f"{HERE}/../../build/tools/zonemta")
 NODE, MONGOD = f"{INSTALLED}/env/bin/node", f"{INSTALLED}/env/bin/mongod"
 PACKAGE = f"{INSTALLED}/node_modules/@zone-eu/zone-mta"
 MONGO_PORT, REDIS_PORT = 27017, 6379
-#: Receiving processes, sending processes, and the connections of each sending one. README.md has what else was tried.
+#: Receiving processes, sending processes, and the connections of each sending one.
 PROCESSES = os.environ.get("BENCH_ZONEMTA", "1,1,16")
 FORM_REPLICA_SET = """
 const members = process.argv[1].split(',').map((host, i) => ({_id: i, host, priority: i === 0 ? 1 : 0}));

@@ -48,7 +48,7 @@ def test_links():
 
 
 SOURCE = re.compile(r".*[\w*]\.(c|h|inc|proto|py|sh|cmake|scn|js|md)")
-NOT_IN_THE_TREE = {"Chart.js", "libjs-chart.js", "mailgun.js", "sysexits.h", "tests/bench/results.jsonl"}  # a header of libc; written by the benchmark
+NOT_IN_THE_TREE = {"Chart.js", "Node.js", "libjs-chart.js", "mailgun.js", "sysexits.h", "tests/bench/results.jsonl"}  # a header of libc; written by the benchmark
 
 
 def alternatives(name):
