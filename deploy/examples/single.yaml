@@ -31,6 +31,8 @@ data_dir: /var/lib/postrider
 # one_process: false
 # Ingress and deliverer run as users of their own, and can read neither the queue nor each other's keys.
 # separate_users: true
+# Memory budget of all three together; 0: the limit of the cgroup or of the machine.
+# memory: 0
 
 log:
   # error, warn, info, debug
