@@ -6,13 +6,8 @@
 #ifndef SIM_CLUSTER_SYSTEM_H
 #define SIM_CLUSTER_SYSTEM_H
 
+#include "tests/support/wrap.h"
 #include "world.h"
-
-#define WRAP(type, name, ...)                                                                                          \
-    type real_##name(__VA_ARGS__) __asm__("__real_" #name);                                                            \
-    type wrap_##name(__VA_ARGS__) __asm__("__wrap_" #name);                                                            \
-    type wrap_##name(__VA_ARGS__)
-#define REAL(name) real_##name
 
 /* --- threads.c: a thread runs until it waits, and the seed says when it continues --- */
 
