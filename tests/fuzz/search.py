@@ -139,6 +139,7 @@ class Search:
         options = [
             f"-max_total_time={max(1, int(self.end - time.monotonic()))}",
             f"-max_len={INPUT_BYTES}",
+            "-len_control=10",  # turns are too short for the default, which lets inputs grow slowly
             f"-timeout={HANG_S}",
             "-report_slow_units=100000",
             "-print_funcs=0",

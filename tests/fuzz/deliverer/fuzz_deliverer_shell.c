@@ -32,9 +32,11 @@
 
 enum {
     QUIET_TURNS = 2,
+    STEP_MS = 100,
     PATIENCE_MS = 1200,
-    RESULTS_WITHIN_MS = 4 * 3600 * 1000,
-    STOP_WITHIN_MS = 3000,
+    RESULTS_WITHIN_MS = 24 * 3600 * 1000,
+    STOP_STEP_MS = 400,
+    STOP_WITHIN_MS = 10000,
     SCRIPT_MAX = 4096,
     JOURNAL_SLOTS = 16
 };
@@ -180,19 +182,27 @@ static void end_memory(void)
 
 /* ---- one input ---- */
 
+static pr_mono servers_acted;
+
 static void settle(bool with_scheduler)
 {
     for (unsigned quiet = 0; quiet < QUIET_TURNS; quiet++) {
-        (void)uv_run(&thread.loop, UV_RUN_NOWAIT);
-        if (dns_step() || (with_scheduler && scheduler_step()) || servers_step())
+        if (dns_step() || (with_scheduler && scheduler_step())) {
             quiet = 0;
+        } else if (servers_step()) {
+            quiet = 0;
+            servers_acted = virtual_now.mono;
+        }
+        (void)uv_run(&thread.loop, UV_RUN_NOWAIT);
     }
 }
 
-/* A lane that wakes up late takes the blame for its connections' failures. */
-static void sleep_as_asked(const struct dlv_worker *w)
+/* Steps grow while the servers are silent. The lane must not count that as its own delay, or it takes the blame. */
+static void pass_time(const struct dlv_worker *w)
 {
-    clock_advance(PR_MAX(pr_mono_since(dlv_lane_lag(w->lane)->due, virtual_now.mono), (uint64_t)1));
+    struct dlv_lag *lag = dlv_lane_lag(w->lane);
+    clock_advance(PR_MAX(pr_mono_since(virtual_now.mono, servers_acted), (uint64_t)STEP_MS));
+    dlv_lag_sleep(lag, virtual_now.mono, virtual_now.mono);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -209,15 +219,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     servers_begin(data[0], pr_slice(data + 1, size - 1));
     int rc = dlv_worker_start(&node, 0, 1, &w);
     pr_assert(rc == 0);
-    const pr_mono began = virtual_now.mono;
-    for (pr_mono busy = began; pr_mono_since(virtual_now.mono, busy) < PATIENCE_MS; sleep_as_asked(w)) {
+    const pr_mono began = servers_acted = virtual_now.mono;
+    for (pr_mono busy = began; pr_mono_since(virtual_now.mono, busy) < PATIENCE_MS; pass_time(w)) {
         pr_assert(pr_mono_since(virtual_now.mono, began) < RESULTS_WITHIN_MS);
         settle(true);
         busy = scheduler_awaits_result() ? virtual_now.mono : busy;
     }
     pr_assert(size > 1 || scheduler_has_delivered_all());
     dlv_worker_stop(w);
-    for (const pr_mono stopped = virtual_now.mono; !dlv_worker_ended(w); sleep_as_asked(w)) {
+    for (const pr_mono stopped = virtual_now.mono; !dlv_worker_ended(w); clock_advance(STOP_STEP_MS)) {
         pr_assert(pr_mono_since(virtual_now.mono, stopped) <= STOP_WITHIN_MS);
         settle(false);
     }

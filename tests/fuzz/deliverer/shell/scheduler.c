@@ -102,8 +102,8 @@ static void tell(const struct wire_msg *m)
 
 static bool is_due(const struct mail *m)
 {
-    return m->attempt_id == 0 && m->attempts < (planned(PLAN_NO_RETRY) ? 1 : ATTEMPTS_MAX) &&
-           count_rcpts(m, MAIL_RCPT_PENDING) > 0 && sched.issued < JOBS_MAX;
+    return m->attempt_id == 0 && m->attempts < ATTEMPTS_MAX && count_rcpts(m, MAIL_RCPT_PENDING) > 0 &&
+           sched.issued < JOBS_MAX;
 }
 
 static void issue(struct mail *m)

@@ -13,6 +13,7 @@ struct pr_stream {
     void *data;
     enum phase phase;
     bool tls, is_signed;
+    struct pr_slice own_script, *script;
     struct pr_buf in;
     bool named[MAILS_MAX][RCPTS_MAX]; /* in this transaction */
 };
@@ -36,12 +37,12 @@ bool servers_got(unsigned mail, unsigned rcpt) { return servers.got[mail][rcpt];
 
 void servers_end(void) { pr_assert(pr_list_empty(&servers.streams)); }
 
-static bool takes_turn(const char *turn)
+static bool takes_turn(struct pr_stream *s, const char *turn)
 {
     struct pr_slice rest;
-    if (!pr_slice_eq_str(pr_slice_cut(servers.script, '|', &rest), turn))
+    if (!pr_slice_eq_str(pr_slice_cut(*s->script, '|', &rest), turn))
         return false;
-    servers.script = rest;
+    *s->script = rest;
     return true;
 }
 
@@ -49,19 +50,19 @@ static bool takes_turn(const char *turn)
 static void reply(struct pr_stream *s, const char *usual)
 {
     struct pr_buf out = {0};
-    if (takes_turn("!silent"))
+    if (takes_turn(s, "!silent"))
         return;
-    if (takes_turn("!reset")) {
+    if (takes_turn(s, "!reset")) {
         s->phase = CLOSED;
         return;
     }
-    if (takes_turn("!lost")) {
+    if (takes_turn(s, "!lost")) {
         if (!s->ops->on_silent(s))
             s->phase = CLOSED;
         return;
     }
-    if (!takes_turn("!close")) {
-        struct pr_slice turn = pr_slice_cut(servers.script, '|', &servers.script);
+    if (!takes_turn(s, "!close")) {
+        struct pr_slice turn = pr_slice_cut(*s->script, '|', s->script);
         bool unfinished = turn.len > 1 && turn.ptr[turn.len - 1] == '\\';
         pr_buf_add(&out, turn.len == 0 ? pr_slice_str(usual) : pr_slice_head(turn, turn.len - unfinished));
         pr_buf_str(&out, unfinished ? "" : "\r\n");
@@ -130,7 +131,7 @@ static bool read_input(struct pr_stream *s)
 static void shake_hands(struct pr_stream *s)
 {
     static const struct pr_tls_info info = {.version = "TLSv1.3", .cipher = "TLS_AES_128_GCM_SHA256", .bits = 128};
-    s->tls = !takes_turn("!refuse");
+    s->tls = !takes_turn(s, "!refuse");
     s->phase = s->tls ? COMMANDS : CLOSED;
     s->ops->on_tls(s, s->tls ? &info : NULL, s->tls ? NULL : "handshake failure");
 }
@@ -139,7 +140,7 @@ static bool step(struct pr_stream *s)
 {
     switch (s->phase) {
     case CONNECTING:
-        s->phase = takes_turn("!refuse") ? CLOSED : takes_turn("!drop") ? HUNG_UP : GREETING;
+        s->phase = takes_turn(s, "!refuse") ? CLOSED : takes_turn(s, "!drop") ? HUNG_UP : GREETING;
         if (s->phase != HUNG_UP)
             s->ops->on_connect(s, s->phase == CLOSED ? PR_EUNAVAIL : 0);
         return true;
@@ -180,7 +181,8 @@ struct pr_stream *pr_stream_connect(uv_loop_t *loop, const struct sockaddr *to, 
     struct pr_stream *s = pr_new(struct pr_stream);
     servers.connections++;
     pr_assert(servers.connections <= CONNECTIONS_MAX); /* no server may make us reconnect without end */
-    *s = (struct pr_stream){.ops = ops, .data = data};
+    *s = (struct pr_stream){.ops = ops, .data = data, .own_script = servers.script};
+    s->script = (servers.plan & PLAN_ONE_SCRIPT) != 0 ? &servers.script : &s->own_script;
     pr_list_push_back(&servers.streams, &s->link);
     return s;
 }

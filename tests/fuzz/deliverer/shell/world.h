@@ -12,7 +12,7 @@
 
 enum { MAILS_MAX = 4, RCPTS_MAX = 3 };
 
-/* The kind of mail, from the first byte of the input. */
+/* The kind of mail and of servers, from the first byte of the input. */
 enum plan {
     PLAN_SEVERAL = 1,   /* MAILS_MAX messages instead of one */
     PLAN_RELAYED = 2,   /* each has RCPTS_MAX recipients, and so neither a signature nor a return path */
@@ -21,7 +21,7 @@ enum plan {
     PLAN_PARALLEL = 16, /* the gate allows two connections */
     PLAN_GMAIL = 32,    /* so that a provider's rules apply */
     PLAN_BULK = 64,
-    PLAN_NO_RETRY = 128,
+    PLAN_ONE_SCRIPT = 128, /* connections share the turns; otherwise each gets all of them */
 };
 
 /* scheduler.c: one shard and its gate. Recipient r of mail m is "u<m><r>@...". */
