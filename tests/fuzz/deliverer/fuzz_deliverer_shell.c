@@ -33,7 +33,7 @@
 enum {
     QUIET_TURNS = 2,
     STEP_MS = 100,
-    PATIENCE_MS = 1200,
+    IDLE_STEPS = 5,
     RESULTS_WITHIN_MS = 24 * 3600 * 1000,
     STOP_STEP_MS = 400,
     STOP_WITHIN_MS = 10000,
@@ -220,10 +220,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     int rc = dlv_worker_start(&node, 0, 1, &w);
     pr_assert(rc == 0);
     const pr_mono began = servers_acted = virtual_now.mono;
-    for (pr_mono busy = began; pr_mono_since(virtual_now.mono, busy) < PATIENCE_MS; pass_time(w)) {
+    for (unsigned idle = 0; idle < IDLE_STEPS; pass_time(w)) {
         pr_assert(pr_mono_since(virtual_now.mono, began) < RESULTS_WITHIN_MS);
         settle(true);
-        busy = scheduler_awaits_result() ? virtual_now.mono : busy;
+        idle = scheduler_awaits_result() ? 0 : idle + 1;
     }
     pr_assert(size > 1 || scheduler_has_delivered_all());
     dlv_worker_stop(w);
