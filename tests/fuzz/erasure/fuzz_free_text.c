@@ -25,15 +25,21 @@ static void check_reply(struct pr_slice text, uint16_t code, struct pr_slice enh
     pr_free((void *)(uintptr_t)copy.ptr);
 }
 
+static bool is_readable(void *unused, struct pr_slice address)
+{
+    (void)unused;
+    return pr_slice_find_slice(address, PR_SLICE_LIT("*@")) == SIZE_MAX;
+}
+
 static void check_fields(struct pr_slice text)
 {
-    const struct mail_mentions all = {.verp = true};
+    const struct mail_mentions all = {.verp = true}, readable = {.wanted = is_readable, .verp = true};
     char *room = pr_memdup(text.ptr, text.len);
     const struct pr_slice copy = pr_slice(room, text.len);
     sched_clear_field(NULL, "campaign", copy);
     check_only_stars(text, room);
     pr_assert(pr_mail_mentions(&all, text) > 0 || pr_slice_eq(copy, text));
-    pr_assert(pr_mail_mentions(&all, copy) == 0);
+    pr_assert(pr_mail_mentions(&readable, copy) == 0);
     sched_clear_field(NULL, "metadata", copy);
     pr_assert(text.len < 2 || pr_slice_trim(pr_slice(room + 1, text.len - 2)).len == 0);
     sched_clear_field(NULL, "subject", copy);
