@@ -76,8 +76,8 @@ struct pr_slice sched_shard_mark_notice(struct shard *s, struct pr_slice drawn)
     return pr_arena_format(&s->turn, "%.*s" SHARD_NOTICE_MARK, PR_SLICE_ARG(drawn));
 }
 
-/* The counters are empty after a restart and in each new period. Login codes for a domain that a mailing keeps busy would then
- * all wait for one source. */
+/* The counters are empty after a restart and in each new period. Login codes for a domain that a mailing keeps busy
+ * would then all wait for one source. */
 static bool meets_backlog(struct shard *s, const struct wire_enqueue_item *it)
 {
     return it->class_ == MAIL_CLASS_TRANSACTIONAL && sched_shard_site_flows(s, it->groups[0].domain) > FEW_FLOWS;
