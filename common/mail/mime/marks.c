@@ -58,9 +58,11 @@ static struct pr_slice skip_blank(struct pr_slice s)
 
 static void read_signatures(struct mail_marks_taker *t, struct pr_slice piece)
 {
+    if (t->inside)
+        (void)pr_slice_cut(piece, '\n', &piece);
     for (size_t n; (n = pr_mail_field_len(piece)) > 0; piece = pr_slice_from(piece, n)) {
         struct pr_slice tags, names, name = pr_slice_cut(pr_slice_head(piece, n), ':', &tags);
-        if (!pr_slice_ieq_str(pr_slice_trim(name), "DKIM-Signature"))
+        if (pr_is_space(piece.ptr[0]) || !pr_slice_ieq_str(pr_slice_trim(name), "DKIM-Signature"))
             continue;
         while (tags.len > 0) {
             struct pr_slice tag = skip_blank(pr_slice_cut(pr_slice_cut(tags, ';', &tags), '=', &names));
@@ -123,7 +125,7 @@ static void begin_line(struct mail_marks_taker *t, struct pr_slice line)
     end_field(t);
     t->ended = line.ptr[0] == '\n' || pr_slice_eq_str(line, "\r\n");
     size_t colon = pr_mail_mark_field_may(t->fields, line.ptr[0]) ? pr_slice_find(line, ':') : SIZE_MAX;
-    if (colon == SIZE_MAX)
+    if (colon > MAIL_MARK_FIELD_LEN) /* with the blanks before the colon, as the scan of the header counts */
         return;
     size_t field = pr_mail_mark_field(t->fields, pr_slice_trim(pr_slice_head(line, colon)));
     t->open = field == SIZE_MAX || pr_mail_field_is_foreign(t->fields->list[field].mark, pr_slice_from(line, colon + 1)) ? 0 : field + 1;
