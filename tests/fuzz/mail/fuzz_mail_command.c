@@ -64,7 +64,10 @@ static void check_to(struct pr_slice args, unsigned ext, bool smtputf8)
     require((t.notify & MAIL_NOTIFY_NEVER) == 0 || t.notify == MAIL_NOTIFY_NEVER);
     require((t.notify == 0 && t.orcpt_xtext.len == 0) || (ext & MAIL_EXT_DSN) != 0);
     require(t.orcpt_xtext.len <= 500 && (smtputf8 || pr_is_ascii(t.orcpt_xtext)));
-    check_xtext(t.orcpt_xtext);
+    struct pr_buf orcpt = {0}; /* of the type utf-8 it need not be xtext */
+    require(t.orcpt_xtext.len == 0 || pr_mail_orcpt_decode(t.orcpt_xtext, &orcpt) == 0);
+    require(pr_mail_text_valid(pr_buf_slice(&orcpt)));
+    pr_buf_fini(&orcpt);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
