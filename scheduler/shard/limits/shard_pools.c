@@ -80,7 +80,10 @@ struct pr_slice sched_shard_mark_notice(struct shard *s, struct pr_slice drawn)
  * would then all wait for one source. */
 static bool meets_backlog(struct shard *s, const struct wire_enqueue_item *it)
 {
-    return it->class_ == MAIL_CLASS_TRANSACTIONAL && sched_shard_site_flows(s, it->groups[0].domain) > FEW_FLOWS;
+    if (it->class_ != MAIL_CLASS_TRANSACTIONAL)
+        return false;
+    const struct site_domain *d = sched_sites_find(&s->sites->book, it->groups[0].domain);
+    return d != NULL && d->users > FEW_FLOWS;
 }
 
 /* Spread over a pool, each message for a small domain would need a flow and a connection of its own. All shards draw

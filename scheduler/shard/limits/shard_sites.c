@@ -20,12 +20,6 @@
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/state/stop_book.h"
 
-struct shard_sites {
-    struct site_book book;
-    struct site_requests requests;
-    size_t turn; /* of the deliverer that gets the next question */
-};
-
 /* Earlier versions stored domains as the sender wrote them. Normalise them, so that they do not become separate
  * destinations. */
 static struct pr_slice normal(struct pr_slice domain, struct pr_buf *scratch)
@@ -156,12 +150,6 @@ void sched_shard_sites_rearrange(struct shard *s)
         if (sched_stop_book_has_destination(s->o.stops, d->name))
             arrange(s, d); /* its demand may have been withheld, and its flows do not move */
     sched_shard_flows_configure(s);
-}
-
-uint32_t sched_shard_site_flows(struct shard *s, struct pr_slice domain)
-{
-    const struct site_domain *d = sched_sites_find(&s->sites->book, domain);
-    return d == NULL ? 0 : d->users;
 }
 
 const struct site_domain *sched_shard_site_domain(struct shard *s, struct pr_slice domain)

@@ -3,7 +3,14 @@
 #define PR_SCHEDULER_SHARD_SHARD_SITES_H
 
 #include "scheduler/core/site_book.h"
+#include "scheduler/shard/limits/site_requests.h"
 #include "scheduler/shard/shard_flows.h"
+
+struct shard_sites {
+    struct site_book book;
+    struct site_requests requests;
+    size_t turn; /* of the deliverer that gets the next question */
+};
 
 /* The destination of the flow's mail as far as its site is known; the caller frees it. */
 char *sched_shard_destination(struct shard *s, struct flow_entry *f);
@@ -14,8 +21,6 @@ void sched_shard_site_leave(struct shard *s, struct flow_entry *f);
 struct pr_slice sched_shard_site_of(const struct flow_entry *f);
 /* True if the destination is a domain whose site is still being looked up. */
 bool sched_shard_site_awaited(struct shard *s, struct pr_slice destination);
-/* The number of flows of a domain whose mail goes by sites. */
-uint32_t sched_shard_site_flows(struct shard *s, struct pr_slice domain);
 /* Operators have suspended or resumed domains, or changed their limits. */
 void sched_shard_sites_rearrange(struct shard *s);
 /* For acts on a domain: NULL unless its mail belongs to a site. */
