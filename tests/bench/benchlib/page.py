@@ -44,7 +44,7 @@ with dkimpy. Of several runs, the table has the median.
 
 Postrider has the file that `postrider init` writes: default limits, events, statistics, the suppression list and a
 return path for each recipient. With one copy it is three processes. With three copies it is three schedulers, an ingress
-and a deliverer, connected by Unix sockets. [The peers are tuned](README.md#the-peers), and their figures include
+and a deliverer, connected by Unix sockets. The peers are tuned (`tests/bench/README.md`), and their figures include
 opendkim, rsyslog, MongoDB and Redis. No system encrypts the traffic between its copies.
 """  # noqa: E501
 PLAIN = """These rows have no TLS, DKIM or filters, and unless stated one node with `one_process: true`, one recipient and one
