@@ -11,6 +11,7 @@ from harness.smtp import mail
 from harness.wait import wait_until
 
 TOKEN = "0123456789abcdef0123"
+TOKENS = [{"name": "ops", "role": "admin", "token": "file:token"}]
 
 
 def reload(box, event):
@@ -21,11 +22,19 @@ def reload(box, event):
         box.log(r).wait(event, before[r] + 1)
 
 
+def test_separate_roles_miss_only_their_own_secrets(box):
+    box.start(config={"separate_users": True, "admin": {"tokens": TOKENS}})
+    box.log("scheduler").wait("value_unreadable", setting="admin.tokens[].token")
+    for r in ("ingress", "deliverer"):
+        box.log(r).wait("started")
+        assert not box.log(r).events("value_unreadable")
+
+
 def test_admin_token(box):
     """Without its token nobody has access by it; with the file there again a reload is enough, and one without it changes nothing."""
     path = os.path.join(box.dir, "token")
     page = f"127.0.0.1:{free_port()}"
-    box.start(config={"admin": {"dashboard": page, "loopback": "admin", "tokens": [{"name": "ops", "role": "admin", "token": "file:token"}]}})
+    box.start(config={"separate_users": False, "admin": {"dashboard": page, "loopback": "admin", "tokens": TOKENS}})
     for r in ROLES:
         said, = box.log(r).wait("value_unreadable")
         assert (said["setting"], said["file"]) == ("admin.tokens[].token", path)
