@@ -7,7 +7,7 @@ import shutil
 import tempfile
 
 from .accounts import DAEMONS, Accounts, unit_capabilities
-from .box import BIN, ROLES, ROOT, Box, Process
+from .box import BIN, ROLES, Box, Process
 from .reach import Role
 
 USERS = {role: f"{DAEMONS}-{role}" for role in ("ingress", "deliverer")}
@@ -22,8 +22,8 @@ class SeparatedBox(Box):
         for user in USERS.values():
             a.add_to_group(DAEMONS, user)
         a.mounts[a.folder("bin")] = BIN  # the checkout may be closed to other users
-        leaks = a.write("lsan.supp", pathlib.Path(ROOT, "tests/e2e/lsan.supp").read_text())
-        self.env = ["env", f"LSAN_OPTIONS=suppressions={leaks}:print_suppressions=0:log_path=stderr"]
+        # The search for leaks traces its own process, which these daemons forbid. They cannot write reports to files.
+        self.env = ["env", "ASAN_OPTIONS=detect_leaks=0:exitcode=99", "LSAN_OPTIONS=", "UBSAN_OPTIONS=print_stacktrace=1"]
         self.spool = a.folder("spool", DAEMONS, 0o3733)
         os.chown(self.dir, 0, a.uid[DAEMONS])
         os.chmod(self.dir, 0o750)
