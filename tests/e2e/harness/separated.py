@@ -23,7 +23,7 @@ class SeparatedBox(Box):
             a.add_to_group(DAEMONS, user)
         a.mounts[a.folder("bin")] = BIN  # the checkout may be closed to other users
         # The search for leaks traces its own process, which these daemons forbid. They cannot write reports to files.
-        self.env = ["env", "ASAN_OPTIONS=detect_leaks=0:exitcode=99", "LSAN_OPTIONS=", "UBSAN_OPTIONS=print_stacktrace=1"]
+        self.env = "env ASAN_OPTIONS=detect_leaks=0:exitcode=99 LSAN_OPTIONS= UBSAN_OPTIONS=print_stacktrace=1".split()
         self.spool = a.folder("spool", DAEMONS, 0o3733)
         os.chown(self.dir, 0, a.uid[DAEMONS])
         os.chmod(self.dir, 0o750)
