@@ -31,7 +31,7 @@ static void be_broker(const struct pr_daemon *d, int socket)
     (void)prctl(PR_SET_NAME, "postrider-files");
     if (prctl(PR_SET_DUMPABLE, 0) == 0 && pr_rights_end_supervising())
         pr_broker_serve(socket, d->ops, d->options.config);
-    _exit(EXIT_SUCCESS);
+    _exit(EXIT_FAILURE);
 }
 
 static pid_t start_broker(const struct pr_daemon *d)

@@ -7,17 +7,16 @@
 
 void pr_grants_init(struct pr_grants *g, unsigned reader)
 {
-    g->reader = reader;
+    *g = (struct pr_grants){.reader = reader};
     g->role = reader == PR_CONF_BY_INGRESS ? PR_ROLE_INGRESS : PR_ROLE_DELIVERER;
     pr_map_init(&g->by_path, 0);
+    pthread_mutex_init(&g->lock, NULL);
 }
-
-void pr_grants_fini(struct pr_grants *g) { pr_map_fini_all(&g->by_path); }
 
 static void grant(struct pr_grants *g, enum pr_grant what, const char *path)
 {
     if (path != NULL)
-        pr_free(pr_map_put_str(&g->by_path, pr_slice_str(path), pr_memdup(&what, sizeof what)));
+        pr_buf_printf(&g->collected, "%c%s%c", '0' + (int)what, path, '\0');
 }
 
 static void grant_in(struct pr_grants *g, enum pr_grant what, const char *dir, const char *name, const char *suffix)
@@ -73,7 +72,7 @@ static void on_file(void *data, const char *path, bool needed)
     grant(data, needed ? PR_GRANT_READ : PR_GRANT_NONE, path);
 }
 
-int pr_grants_load(struct pr_grants *g, const char *config_path, struct pr_config **ret)
+static int collect(struct pr_grants *g, const char *config_path, struct pr_config **ret)
 {
     grant(g, PR_GRANT_READ, config_path);
     PR_TRY(pr_config_load_files(config_path, &(struct pr_role_files){g->reader, on_file, g}, ret));
@@ -87,7 +86,22 @@ int pr_grants_load(struct pr_grants *g, const char *config_path, struct pr_confi
     return 0;
 }
 
-enum pr_grant pr_grants_find(const struct pr_grants *g, const char *path)
+/* The files are read outside of the lock, because one may hang. */
+int pr_grants_load(struct pr_grants *g, const char *config_path, struct pr_config **ret)
+{
+    int rc = collect(g, config_path, ret);
+    pthread_mutex_lock(&g->lock);
+    for (struct pr_slice rest = pr_buf_slice(&g->collected); rest.len > 0;) {
+        const struct pr_slice entry = pr_slice_cut(rest, '\0', &rest);
+        const enum pr_grant what = (enum pr_grant)(entry.ptr[0] - '0');
+        pr_free(pr_map_put_str(&g->by_path, pr_slice_from(entry, 1), pr_memdup(&what, sizeof what)));
+    }
+    pthread_mutex_unlock(&g->lock);
+    pr_buf_clear(&g->collected);
+    return rc;
+}
+
+static enum pr_grant find(const struct pr_grants *g, const char *path)
 {
     const struct pr_slice whole = pr_slice_str(path);
     const size_t name_at = pr_slice_rfind(whole, '/') + 1;
@@ -96,4 +110,12 @@ enum pr_grant pr_grants_find(const struct pr_grants *g, const char *path)
         return path[name_at] == '\0' && *found == PR_GRANT_WRITE ? PR_GRANT_NONE : *found;
     found = path[name_at] == '.' ? NULL : pr_map_get_str(&g->by_path, pr_slice_head(whole, name_at));
     return found != NULL && *found == PR_GRANT_WRITE ? PR_GRANT_WRITE : PR_GRANT_NONE;
+}
+
+enum pr_grant pr_grants_find(struct pr_grants *g, const char *path)
+{
+    pthread_mutex_lock(&g->lock);
+    enum pr_grant found = find(g, path);
+    pthread_mutex_unlock(&g->lock);
+    return found;
 }

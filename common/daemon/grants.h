@@ -1,8 +1,11 @@
 /* grants.h - what the broker does with which path for its role. A path counts only as the configuration spells it.
- * Owns: copies of the paths. Thread: one. */
+ * Owns: copies of the paths. Thread: any, with one load at a time. */
 #ifndef PR_DAEMON_GRANTS_H
 #define PR_DAEMON_GRANTS_H
 
+#include <pthread.h>
+
+#include "common/base/buf.h"
 #include "common/base/map.h"
 #include "common/conf/config.h"
 #include "common/net/bus/keys.h"
@@ -20,15 +23,16 @@ enum pr_grant {
 struct pr_grants {
     unsigned reader;
     enum pr_role role;
+    struct pr_buf collected; /* during a load: for each grant its digit, its path and a NUL */
+    pthread_mutex_t lock;
     struct pr_map by_path; /* -> enum pr_grant; "DIRECTORY/" stands for the files in it */
 };
 
 /* reader: PR_CONF_BY_INGRESS or PR_CONF_BY_DELIVERER. */
 void pr_grants_init(struct pr_grants *g, unsigned reader);
-void pr_grants_fini(struct pr_grants *g);
 /* Adds what the configuration needs now. Earlier grants stay, because the daemon may refuse the new configuration;
  * they end only when the file has become another role's. Returns what the load returns. */
 PR_MUST_USE int pr_grants_load(struct pr_grants *g, const char *config_path, struct pr_config **ret);
-enum pr_grant pr_grants_find(const struct pr_grants *g, const char *path);
+enum pr_grant pr_grants_find(struct pr_grants *g, const char *path);
 
 #endif

@@ -237,10 +237,12 @@ bool pr_http_peer_is_role(const struct pr_http_request *r)
 {
     const union MHD_ConnectionInfo *fd = MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_CONNECTION_FD);
     struct pr_role_user own;
-    uid_t uid;
-    return fd != NULL && pr_tcp_peer_user(fd->connect_fd, &uid) && uid != geteuid() &&
-           ((pr_role_user_find(geteuid(), "ingress", &own) && uid == own.uid) ||
-            (pr_role_user_find(geteuid(), "deliverer", &own) && uid == own.uid));
+    uid_t uid = 0;
+    bool known = fd != NULL && pr_tcp_peer_user(fd->connect_fd, &uid);
+    if (known && (uid == 0 || uid == geteuid()))
+        return false;
+    return (pr_role_user_find(geteuid(), "ingress", &own) && (!known || uid == own.uid)) ||
+           (pr_role_user_find(geteuid(), "deliverer", &own) && (!known || uid == own.uid));
 }
 
 bool pr_http_has_hung_up(const struct pr_http_request *r)

@@ -45,7 +45,7 @@ void pr_http_client(const struct pr_http_request *r, char ret[PR_HTTP_CLIENT_LEN
  * address. */
 enum pr_http_peer { PR_HTTP_PEER_UNIX, PR_HTTP_PEER_LOOPBACK, PR_HTTP_PEER_REMOTE };
 enum pr_http_peer pr_http_peer(const struct pr_http_request *r, struct pr_buf *out);
-/* True if a client on loopback runs as the user of an ingress or deliverer (separate_users). */
+/* True if a client on loopback runs as the user of an ingress or deliverer (separate_users), or may do so. */
 bool pr_http_peer_is_role(const struct pr_http_request *r);
 
 /* A response without a fixed end. `next` is called several times a second; it appends what is new and returns false at

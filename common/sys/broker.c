@@ -26,18 +26,27 @@ bool pr_brokered(void) { return broker.fd >= 0; }
 
 uid_t pr_files_owner(void) { return pr_brokered() ? broker.owner : geteuid(); }
 
+/* Returns an errno or 0. */
+static int receive(int socket, int *ret_fd)
+{
+    int error;
+    ssize_t n = pr_fd_receive(socket, &error, sizeof error, ret_fd);
+    return n > 0 ? error : n < 0 ? errno : EPIPE;
+}
+
 int pr_broker_ask(enum pr_broker_op op, const char *path, int flags)
 {
     struct pr_broker_request request = {.op = op, .flags = flags};
-    int error = EACCES, fd = -1;
+    int error = EACCES, result_socket = -1, fd = -1;
     if (pr_brokered() && snprintf(request.path, sizeof request.path, "%s", path) < (int)sizeof request.path) {
         pthread_mutex_lock(&broker.asking);
-        ssize_t n = pr_fd_send(broker.fd, pr_slice(&request, sizeof request), -1);
-        if (n > 0)
-            n = pr_fd_receive(broker.fd, &error, sizeof error, &fd);
-        if (n <= 0)
-            error = n < 0 ? errno : EPIPE;
+        bool sent = pr_fd_send(broker.fd, pr_slice(&request, sizeof request), -1) > 0;
+        error = sent ? receive(broker.fd, &result_socket) : errno;
         pthread_mutex_unlock(&broker.asking);
+    }
+    if (result_socket >= 0) {
+        error = receive(result_socket, &fd);
+        (void)close(result_socket);
     }
     errno = error;
     return error != 0 ? -1 : fd >= 0 ? fd : 0;

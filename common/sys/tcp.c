@@ -58,7 +58,7 @@ bool pr_tcp_peer_user(int fd, uid_t *ret)
         return false;
     bool known = send(kernel, &question, sizeof question, 0) == sizeof question &&
                  recv(kernel, &answer, sizeof answer, MSG_DONTWAIT) == sizeof answer &&
-                 answer.head.nlmsg_type == SOCK_DIAG_BY_FAMILY;
+                 answer.head.nlmsg_type == SOCK_DIAG_BY_FAMILY && answer.socket.idiag_inode != 0;
     (void)close(kernel);
     if (known)
         *ret = answer.socket.idiag_uid;

@@ -126,10 +126,16 @@ class Role:
         return code == 0
 
 
+def begin_asking(broker, operation, path, flags=0):
+    """Returns the socket for the result."""
+    broker.send(struct.pack("ii4096s", operation, flags, os.fsencode(path)))
+    return socket.socket(fileno=socket.recv_fds(broker, 4, 1)[1][0])
+
+
 def ask(broker, operation, path, flags=0):
     """Returns the descriptor, if there is one."""
-    broker.send(struct.pack("ii4096s", operation, flags, os.fsencode(path)))
-    answer, descriptors, _, _ = socket.recv_fds(broker, 4, 1)
+    with begin_asking(broker, operation, path, flags) as result:
+        answer, descriptors, _, _ = socket.recv_fds(result, 4, 1)
     if error := struct.unpack("i", answer)[0]:
         raise OSError(error, os.strerror(error), path)
     return descriptors[0] if descriptors else True

@@ -3,7 +3,9 @@
 import contextlib
 import os
 import pathlib
+import re
 import signal
+import socket
 import subprocess
 
 import pytest
@@ -124,6 +126,20 @@ def any_operation(broker, path):
     return False
 
 
+def test_a_file_that_hangs_holds_up_no_other(full):
+    """Opening a pipe for writing waits for a reader."""
+    pipe = pathlib.Path(full.config["runtime_dir"], "deliverer.failed")
+    os.mkfifo(pipe)
+    pipe.chmod(0o666)
+    deliverer = full.roles()["deliverer"]
+    try:
+        assert deliverer.can(reach.begin_asking, reach.OPEN, pipe, os.O_WRONLY)
+        assert deliverer.can(reach.ask, reach.OPEN, breakable.file_of(full, "dkim.keys[].key_file"))
+    finally:
+        os.close(os.open(pipe, os.O_RDONLY))
+        pipe.unlink()
+
+
 def test_the_roles_outlast_their_scheduler(full):
     full.restart("scheduler", kill=True)
     full.submit("later@dest.example")
@@ -144,6 +160,28 @@ def test_a_role_cannot_describe_itself_as_another(full):
     before = spoofed()
     ingress.can(claims_a_key)
     wait_until(lambda: spoofed() == before + 2)
+
+
+def test_a_role_cannot_hide_by_hanging_up(box):
+    """The kernel no longer says whose a closed socket was."""
+    port = free_port()
+    box.start(config={"admin": {"dashboard": f"127.0.0.1:{port}", "loopback": "admin"}})
+
+    def asks(_):
+        with socket.create_connection(("127.0.0.1", port), 20) as s:
+            head = "POST /api/v1/flush HTTP/1.0\r\nHost: localhost\r\nContent-Type: application/json\r\n"
+            s.send(f"{head}Content-Length: 2\r\n\r\n{{}}".encode())
+        closed = re.compile(rf" 0100007F:{port:04X} 05 ")  # FIN_WAIT2
+        return wait_until(lambda: closed.search(pathlib.Path("/proc/net/tcp").read_text()))
+
+    scheduler = box.processes["scheduler"].pid
+    os.kill(scheduler, signal.SIGSTOP)
+    try:
+        assert box.roles()["ingress"].can(asks)
+    finally:
+        os.kill(scheduler, signal.SIGCONT)
+    (refusal,) = box.log("scheduler").wait("admin_refused")
+    assert (refusal["path"], refusal["why"]) == ("/api/v1/flush", "not allowed")
 
 
 def test_new_files_and_secrets_at_a_reload(box):
