@@ -166,7 +166,7 @@ static int load_text(const struct purpose *p, struct pr_conf_report *report, str
     pr_conf_transports_index(c);
     if (readable)
         pr_conf_validate(&check, CONF_INDEXED);
-    pr_conf_mark_withheld(c, report->readers);
+    pr_conf_mark_withheld(c, report);
     if (p->files != NULL)
         pr_conf_report_role_files(report, p->files);
     c->text_hash = parts.hash;

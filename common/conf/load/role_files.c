@@ -118,15 +118,18 @@ void pr_conf_report_role_files(const struct pr_conf_report *report, const struct
     }
 }
 
-void pr_conf_mark_withheld(struct pr_config *c, unsigned readers)
+void pr_conf_mark_withheld(struct pr_config *c, struct pr_conf_report *report)
 {
-    unsigned reader = readers & PR_CONF_BY_ALL;
+    unsigned reader = report->readers & PR_CONF_BY_ALL;
     if (!c->separate_users || (reader != PR_CONF_BY_INGRESS && reader != PR_CONF_BY_DELIVERER))
         return;
     for (struct pr_conf_lost *l = (struct pr_conf_lost *)conf_impl(c)->lost; l != NULL;
          l = (struct pr_conf_lost *)l->next) {
         const struct conf_item *item = l->item;
-        l->withheld |= item->type == CONF_SECRET && !l->mistaken && !needs(c, reader, item, l->element);
+        if (l->withheld || item->type != CONF_SECRET || l->mistaken || needs(c, reader, item, l->element))
+            continue;
+        l->withheld = true;
+        pr_conf_withdraw_fault(report, l->line, l->reason);
     }
 }
 

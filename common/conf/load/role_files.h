@@ -26,7 +26,7 @@ PR_MUST_USE int pr_config_load_files(const char *path, const struct pr_role_file
 bool pr_config_withholds_table(const struct pr_config *c, bool from_deliverer, const struct pr_conf_table *t);
 
 /* For the load. A pod has no broker, and simply lacks the secrets of other roles. */
-void pr_conf_mark_withheld(struct pr_config *c, unsigned readers);
+void pr_conf_mark_withheld(struct pr_config *c, struct pr_conf_report *report);
 void pr_conf_report_role_files(const struct pr_conf_report *report, const struct pr_role_files *files);
 
 #endif

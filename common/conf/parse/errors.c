@@ -59,17 +59,34 @@ struct pr_conf_errors *pr_conf_report_finish(struct pr_conf_report *r)
     return e;
 }
 
+static void message_fini(struct pr_conf_message *m)
+{
+    pr_free(m->file);
+    pr_free(m->message);
+    pr_free(m->hint);
+    pr_free(m->source_line);
+}
+
+void pr_conf_withdraw_fault(struct pr_conf_report *r, unsigned line, const char *reason)
+{
+    struct pr_conf_errors *e = r->errors;
+    for (struct pr_conf_message *m = e->items; m < e->items + e->n; m++) {
+        if (!m->fault || m->line != line || !pr_slice_starts(pr_slice_str(m->message), pr_slice_str(reason)))
+            continue;
+        message_fini(m);
+        memmove(m, m + 1, (size_t)(e->items + --e->n - m) * sizeof *m);
+        e->n_faults--;
+        e->n_warnings--;
+        return;
+    }
+}
+
 void pr_conf_errors_free(struct pr_conf_errors *e)
 {
     if (e == NULL)
         return;
-    for (size_t i = 0; i < e->n; i++) {
-        struct pr_conf_message *m = &e->items[i];
-        pr_free(m->file);
-        pr_free(m->message);
-        pr_free(m->hint);
-        pr_free(m->source_line);
-    }
+    for (size_t i = 0; i < e->n; i++)
+        message_fini(&e->items[i]);
     for (size_t i = 0; i < e->n_files; i++)
         pr_free(e->files[i]);
     pr_free(e->files);

@@ -60,6 +60,8 @@ struct pr_conf_errors *pr_conf_report_finish(struct pr_conf_report *r);
 /* hint may be NULL. */
 void pr_conf_report(struct pr_conf_report *r, enum pr_conf_severity severity, struct conf_mark mark, const char *hint,
                     const char *fmt, ...) PR_PRINTF(5, 6);
+/* Removes the fault at this line whose message begins with the reason. */
+void pr_conf_withdraw_fault(struct pr_conf_report *r, unsigned line, const char *reason);
 /* Notes that the load depends on this file, even if it cannot be read. dir: where relative names begin; NULL: the
  * working folder. */
 void pr_conf_report_file(struct pr_conf_report *r, const char *dir, struct pr_slice path);

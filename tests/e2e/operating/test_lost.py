@@ -27,7 +27,7 @@ def test_separate_roles_miss_only_their_own_secrets(box):
     box.log("scheduler").wait("value_unreadable", setting="admin.tokens[].token")
     for r in ("ingress", "deliverer"):
         box.log(r).wait("started")
-        assert not box.log(r).events("value_unreadable")
+        assert not box.log(r).events("value_unreadable") and "nobody has access" not in box.log(r).text()
 
 
 def test_admin_token(box):
