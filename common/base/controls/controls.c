@@ -28,8 +28,16 @@ void pr_controls_replace(struct pr_slice s, enum pr_controls_form form, struct p
 
 void pr_controls_label(struct pr_slice s, struct pr_buf *out)
 {
-    struct pr_buf clean = {0};
-    pr_controls_replace(s, PR_CONTROLS_VALUE, &clean);
-    pr_buf_json(out, pr_buf_slice(&clean));
-    pr_buf_fini(&clean);
+    pr_buf_char(out, '"');
+    for (size_t n; s.len > 0; s = pr_slice_from(s, n + (n == 0))) {
+        uint32_t code = 0;
+        n = pr_utf8_first(s, &code);
+        if (code == '"' || code == '\\')
+            pr_buf_char(out, '\\');
+        if (code < ' ' || code == 0x7f)
+            pr_buf_char(out, '?');
+        else
+            pr_buf_append(out, s.ptr, n);
+    }
+    pr_buf_char(out, '"');
 }

@@ -36,8 +36,8 @@ static void test_stored_json_and_labels(void **state)
     struct pr_buf b = {0};
     (void)state;
     pr_json(&b, J_RAW(NULL, PR_SLICE_LIT("[\"" OVERRIDE "\"]")));
-    pr_controls_label(PR_SLICE_LIT("\"" OVERRIDE), &b);
-    assert_string_equal(pr_buf_cstr(&b), "[\"\\u202e\"]\"\\\"?\"");
+    pr_controls_label(PR_SLICE_LIT("\"" OVERRIDE "\n\xff"), &b);
+    assert_string_equal(pr_buf_cstr(&b), "[\"\\u202e\"]\"\\\"" OVERRIDE "??\"");
     pr_buf_fini(&b);
 }
 
