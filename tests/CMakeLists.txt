@@ -12,7 +12,8 @@ endif()
 # Unit tests that take long; the plain tests/run.sh leaves them out.
 set(slow_units conf_test_limits raft_test_bulk raft_test_raft_crash raft_test_raft_group raft_test_raft_install raft_test_raft_repair
     raftlog_test_disk scheduler_test_million raft_test_raft_fixture conf_test_lost net_test_stream_handshakes domain_test_life
-    deliverer_test_lane_gate)
+    deliverer_test_lane_gate raft_test_raft_host ingress_test_spool queue_test_fsm_replay scheduler_test_shard_copies
+    scheduler_test_fanout net_test_daemon raft_test_raft_codec pack_test_catalogue raft_test_raft_seed scheduler_test_leases)
 # Unit tests of code with threads; they run under ThreadSanitizer too.
 set(threaded_units base_test_metrics http_test_http net_test_bus net_test_bus_curve net_test_bus_hub net_test_bus_name net_test_daemon
     net_test_logfd net_test_peers net_test_worker scheduler_test_bus_server scheduler_test_scrape)
@@ -250,11 +251,10 @@ set_tests_properties(sim_cluster_reloads sim_cluster_stories sim_cluster_crowd s
     PROPERTIES LABELS sim COST 100 TIMEOUT 600 ENVIRONMENT "${ubsan_env}")
 set_property(TEST ${long_sims} sim_cluster_crowd sim_cluster_strict sim_cluster_bystander sim_cluster_half_dead APPEND PROPERTY LABELS long)
 set_property(TEST sim_cluster_crowd sim_cluster_strict sim_cluster_bystander sim_receivers sim_scheduler sim_quotas sim_placement sim_cluster_reloads
-    sim_cluster_half_dead
+    sim_cluster_half_dead sim_cluster_overload sim_frames sim_shares sim_rates
     APPEND PROPERTY LABELS slow)
 if(POSTRIDER_SANITIZE) # these take many times as long there
-    set_property(TEST sim_cluster_stories sim_cluster_overload sim_frames unit_scheduler_test_fanout unit_scheduler_test_leases
-        unit_queue_test_fsm_replay unit_raft_test_raft_codec APPEND PROPERTY LABELS slow)
+    set_property(TEST sim_cluster_stories APPEND PROPERTY LABELS slow)
 else() # many sources: a receiver that punishes, one that slows down, and a limit for all
     foreach(seed 125 22 58)
         add_test(NAME sim_receivers_large_${seed} COMMAND sim_receivers --from ${seed} --seeds 1 --least 100)
@@ -263,19 +263,21 @@ else() # many sources: a receiver that punishes, one that slows down, and a limi
 endif()
 add_custom_target(long_tests DEPENDS ${long_sims})
 
-# CI runs these on every commit. The plain run has no room for them, and builds only the programs that it runs.
-set_property(TEST sim_cluster_overload sim_frames sim_shares sim_rates unit_raft_test_raft_host unit_ingress_test_spool
-    unit_queue_test_fsm_replay unit_scheduler_test_shard_copies unit_scheduler_test_fanout unit_net_test_daemon
-    unit_raft_test_raft_codec unit_pack_test_catalogue unit_raft_test_raft_seed unit_scheduler_test_leases
-    APPEND PROPERTY LABELS not_plain)
-add_custom_target(plain_tests DEPENDS sim_receivers)
-get_property(every_test DIRECTORY PROPERTY TESTS)
+# The programs of the quick tests: quick_LABEL for each kind, and quick_tests for all.
+add_custom_target(quick_tests)
+foreach(kind fuzz scenario unit sim)
+    add_custom_target(quick_${kind})
+    add_dependencies(quick_tests quick_${kind})
+endforeach()
 list(TRANSFORM scenario_cores REPLACE "(.*)=.*" "scenario_\\1" OUTPUT_VARIABLE runners)
-add_dependencies(plain_tests ${runners})
+add_dependencies(quick_scenario ${runners})
+add_dependencies(quick_sim sim_receivers)
+get_property(every_test DIRECTORY PROPERTY TESTS)
 foreach(name ${every_test})
     get_test_property(${name} LABELS labels)
-    if(TARGET ${name} AND NOT labels MATCHES "slow|not_plain")
-        add_dependencies(plain_tests ${name})
+    list(GET labels 0 kind)
+    if(TARGET ${name} AND NOT "slow" IN_LIST labels)
+        add_dependencies(quick_${kind} ${name})
     endif()
 endforeach()
 

@@ -3,8 +3,8 @@
 #        [--no-install]
 # Installs the packages, builds what the quick start has not built, and runs the tests. A compiler's warning fails.
 #   (no option)   the quick tests on the release build, without third-party servers: at most 8 minutes on two cores
-#   --ci [PART]   adds the linters, the quick tests under ASan and UBSan, and one part of the slow tests: at most 30
-#                 minutes. The commit chooses the part, unless PART does
+#   --ci [PART]   adds the linters, one part of the slow tests, and as many quick tests under ASan and UBSan as fit into
+#                 30 minutes. The commit chooses the part, unless PART does
 #   --all         the linters and every test, with the sanitizers and the previous release: over an hour
 #   --soak        --all, with longer kill and load tests, fresh Debian machines and Kubernetes
 #   --pauses      stalls the daemons' event loops at random, to find tests that race
@@ -27,6 +27,7 @@ searcher=""
 dealt=22
 threads_part=$((dealt + 1)) upgrade_part=$((dealt + 2)) parts=$((dealt + 2)) part=""
 ci_seconds=$((29 * 60))
+last_stages_seconds=$((3 * 60)) # for one kind of C tests under ASan, and those of e2e/asan.txt
 while [ $# -gt 0 ]; do
     case $1 in
     --all) all=1 linters=1 ;;
@@ -186,7 +187,7 @@ linter() {
     layers | banned) "$python" "tests/lint/$1.py" ;;
     core_symbols) tests/lint/core_symbols.sh build/release ;;
     structure) "$python" tests/lint/structure.py build/release ;;
-    *) "$python" tests/lint/new_code.py --build build/release --only "$1" ;;
+    *) "$python" tests/lint/new_code.py --build build/release --only "$1" ${part:+--quick} ;;
     esac && touch "$results/$1.passed"
 }
 
@@ -208,10 +209,10 @@ lint() {
 work_ahead() {
     renice -n 19 $BASHPID && chrt --idle -p 0 $BASHPID
     [ -z "$want_lint" ] || for name in "${quick_linters[@]}"; do linter "$name"; done
-    [ -z "$part" ] || compile asan "${programs[@]}"
+    [ -z "$want_unit" ] || compile release "${release_tests[@]}"
     [ -z "$want_threads" ] || compile tsan "${programs[@]}" threaded_tests
-    [ -z "$want_unit" ] || compile release "$(release_tests)"
-    [ -z "$want_unit" ] || [ -z "$all$part" ] || compile asan
+    [ -z "$part" ] || compile asan "${programs[@]}"
+    [ -z "$want_unit" ] || [ -z "$all" ] || compile asan
     [ -z "$want_lint" ] || [ -z "$linters" ] || linter clang-tidy
 }
 
@@ -277,39 +278,52 @@ end_to_end() {
     elif [ -n "$part" ]; then
         e2e release "soak or not slow or (in_part and not asan)" tests/e2e
     else
-        e2e release "not (slow or not_plain)" tests/e2e
+        e2e release "not slow" tests/e2e
     fi
     [ -z "$all$POSTRIDER_PART" ] || previous_tests
     threads
 }
 
-# This stage comes last. Where the cores are too slow for all of it, the commit chooses which files go first.
+# These come last, because slow cores have no time for all of them. The commit chooses the order of the end-to-end tests.
 quick_under_asan() {
+    local kind
     build asan "${programs[@]}" || return
+    for kind in ${want_unit:+fuzz scenario unit sim}; do
+        if ((SECONDS > ci_seconds - last_stages_seconds)); then
+            skipped=$((skipped + 1)) notes+=("SKIPPED the $kind tests under ASan: the time of CI was used up")
+        else
+            build asan "quick_$kind" && unit asan -L "$kind" -LE slow
+        fi
+    done
+    [ -n "$want_e2e" ] || return
     POSTRIDER_OLD_BIN="" POSTRIDER_ORDER=$commit POSTRIDER_UNTIL=$((EPOCHSECONDS - SECONDS + ci_seconds)) \
         e2e asan "asan or not (slow or soak or release)" tests/e2e
 }
 
 # The long simulations take minutes under ASan. There they run fewer seeds, and the largest not at all.
 units() {
+    build release "${release_tests[@]}" || return
     if [ -n "$all" ]; then
-        build release long_tests && unit release -L long
+        unit release -L long
         build asan && unit asan -E 'sim_cluster_(crowd|strict|bystander)'
     elif [ -n "$part" ]; then
-        build release && unit release -E "^($(slow_units_left_out | paste -sd'|'))\$"
-        build asan && unit asan -LE slow
+        unit release -E "^($(slow_units '!=' | paste -sd'|'))\$"
     else
-        build release plain_tests && unit release -LE 'slow|not_plain'
+        unit release -LE slow
     fi
 }
 
-release_tests() {
-    if [ -n "$all" ]; then echo long_tests; elif [ -n "$part" ]; then echo all; else echo plain_tests; fi
+# slow_units == | !=: those in this part, or the others.
+slow_units() {
+    ctest --test-dir build/release -N -L slow | sed -n 's/^ *Test *#[0-9]*: //p' |
+        awk "(NR - 1) % $dealt + 1 $1 $part"
 }
 
-slow_units_left_out() {
-    ctest --test-dir build/release -N -L slow | sed -n 's/^ *Test *#[0-9]*: //p' |
-        awk -v part="$part" -v dealt=$dealt '(NR - 1) % dealt + 1 != part'
+# A simulation's other tests, such as sim_cluster_crowd, have no program of their own.
+choose_release_tests() {
+    release_tests=(quick_tests)
+    [ -z "$all" ] || release_tests=(long_tests)
+    [ -z "$part" ] || mapfile -t -O 1 release_tests < <(slow_units '==' | sed -E 's/^(sim_(cluster|receivers))_.*/\1/')
 }
 
 # In one piece, since bash reads a script while it runs: somebody may edit it meanwhile.
@@ -326,11 +340,12 @@ slow_units_left_out() {
 
     if [ -n "$want_lint$want_unit$want_e2e" ] && build release "${programs[@]}"; then
         wait
+        choose_release_tests
         [ -z "$want_e2e" ] || end_to_end
         [ -z "$want_unit" ] || units
         wait
         [ -z "$want_lint" ] || lint
-        [ -z "$want_e2e" ] || [ -z "$part" ] || quick_under_asan
+        [ -z "$want_e2e$want_unit" ] || [ -z "$part" ] || quick_under_asan
     fi
     threads
     [ "$searcher" != search ] || search

@@ -58,8 +58,8 @@ def clock_of_the_test(request):
 def pytest_ignore_collect(collection_path, config):
     """Each worker imports every file. That is wasted on those whose tests are all left out."""
     file = os.path.relpath(collection_path, lists.FOLDER)
-    plain = config.getoption("markexpr") == "not (slow or not_plain)"
-    return True if plain and any(file in lists.entries(name) for name in (*lists.SLOW, "not_plain")) else None
+    plain = config.getoption("markexpr") == "not slow"
+    return True if plain and any(file in lists.entries(name) for name in lists.SLOW) else None
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -78,7 +78,7 @@ def pytest_collection_modifyitems(config, items):
     items.sort(key=drawn if order else weight)
     in_part = lists.part_of(lists.slow_files(), part) if (part := os.environ.get("POSTRIDER_PART")) else []
     for item in items:
-        for name in (*lists.SLOW, "not_plain", "threads", "release", "asan"):
+        for name in (*lists.SLOW, "threads", "release", "asan"):
             if lists.names(name, item.nodeid):
                 item.add_marker("slow" if name in lists.SLOW else name)
         if item.get_closest_marker("slow") and item.nodeid.partition("::")[0] in in_part:

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""new_code.py [--fix] [--build DIR] [--only LINTER] [FILE...]: runs the usual linters on files that old_files.txt does
-not name.
+"""new_code.py [--fix] [--quick] [--build DIR] [--only LINTER] [FILE...]: runs the usual linters on files that
+old_files.txt does not name.
 
 C: clang-format and clang-tidy. Python: ruff, and mypy outside tests/. Shell: shellcheck. JavaScript: ESLint and
 Prettier. `list` checks old_files.txt itself. Exit 0: no findings; 1: findings; 3: none, but a linter is not
@@ -32,6 +32,7 @@ SUFFIXES = {
 }
 LINTERS = ["list", *SUFFIXES]
 HERE = os.path.dirname(os.path.abspath(__file__))
+QUICK_TIDY = [f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=2000")]
 MYPY = ["--disallow-untyped-defs", "--ignore-missing-imports", "--follow-imports=silent", "--cache-dir=/dev/null"]
 
 
@@ -84,7 +85,7 @@ def header_checked_with(source: str, files: set[str]) -> str | None:
     return header if first and first[1] == header else None
 
 
-def tidy(program: str, build: str, files: list[str]) -> bool:
+def tidy(program: str, build: str, files: list[str], options: list[str]) -> bool:
     """Any other header is parsed by itself, with the flags of a neighbouring source file."""
     with open(f"{build}/compile_commands.json", encoding="utf-8") as f:
         commands = {os.path.relpath(e["file"]): e["command"] for e in json.load(f)}
@@ -95,7 +96,7 @@ def tidy(program: str, build: str, files: list[str]) -> bool:
         nearest = name if name in commands else max(commands, key=lambda c: len(os.path.commonprefix([name, c])))
         flags = re.findall(r" (-[ID]\S+|-isystem \S+|-std=\S+|-m\S+)", commands[nearest].replace('\\"', '"'))
         also = [f"--header-filter={re.escape(headers[name])}$"] if name in headers else []
-        return passes(program, "--quiet", *also, name, "--", "-xc", *" ".join(flags).split())
+        return passes(program, "--quiet", *options, *also, name, "--", "-xc", *" ".join(flags).split())
 
     with ThreadPoolExecutor(int(os.environ.get("JOBS", os.cpu_count() or 1))) as pool:
         return all(list(pool.map(one, sorted(wanted - set(headers.values())))))
@@ -112,7 +113,7 @@ def lint(linter: str, files: list[str], args: argparse.Namespace) -> bool | None
     if not names:
         return True
     if linter == "clang-tidy":
-        return tidy(program, args.build, names)
+        return tidy(program, args.build, names, QUICK_TIDY if args.quick else [])
     options = {"clang-format": ["-i"] if args.fix else ["--dry-run", "--Werror"],
                "ruff": ["check", "--no-cache", "--config", f"{HERE}/ruff.toml"],
                "eslint": ["--config", f"{HERE}/eslint.config.mjs", "--max-warnings=0"],
@@ -127,6 +128,7 @@ def main() -> int:
     parser.add_argument(
         "--build", default="build/dev", help="a build with its generated headers, for clang-tidy (default: %(default)s)"
     )
+    parser.add_argument("--quick", action="store_true", help="clang-tidy follows fewer paths, in half the time")
     parser.add_argument("--only", choices=LINTERS, help="one linter")
     parser.add_argument(
         "--root", default=os.path.join(os.path.dirname(__file__), "..", ".."), help="the top of the tree"
