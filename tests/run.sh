@@ -26,8 +26,8 @@ searcher=""
 # The slow tests are dealt into so many parts. Two more parts follow, which each need a build of their own.
 dealt=22
 threads_part=$((dealt + 1)) upgrade_part=$((dealt + 2)) parts=$((dealt + 2)) part=""
-ci_seconds=$((29 * 60))
-last_stages_seconds=$((3 * 60)) # for one kind of C tests under ASan, and those of e2e/asan.txt
+# Under ASan, CI starts no stage of C tests, and no end-to-end test, after these times. The gap is for e2e/asan.txt.
+ci_units_until=$((23 * 60)) ci_e2e_until=$((28 * 60 + 30))
 while [ $# -gt 0 ]; do
     case $1 in
     --all) all=1 linters=1 ;;
@@ -289,14 +289,15 @@ quick_under_asan() {
     local kind
     build asan "${programs[@]}" || return
     for kind in ${want_unit:+fuzz scenario unit sim}; do
-        if ((SECONDS > ci_seconds - last_stages_seconds)); then
+        ((SECONDS > ci_units_until)) || build asan "quick_$kind" || return
+        if ((SECONDS > ci_units_until)); then
             skipped=$((skipped + 1)) notes+=("SKIPPED the $kind tests under ASan: the time of CI was used up")
         else
-            build asan "quick_$kind" && unit asan -L "$kind" -LE slow
+            unit asan -L "$kind" -LE slow
         fi
     done
     [ -n "$want_e2e" ] || return
-    POSTRIDER_OLD_BIN="" POSTRIDER_ORDER=$commit POSTRIDER_UNTIL=$((EPOCHSECONDS - SECONDS + ci_seconds)) \
+    POSTRIDER_OLD_BIN="" POSTRIDER_ORDER=$commit POSTRIDER_UNTIL=$((EPOCHSECONDS - SECONDS + ci_e2e_until)) \
         e2e asan "asan or not (slow or soak or release)" tests/e2e
 }
 

@@ -99,14 +99,15 @@ def pytest_collection_finish():
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_make_scheduler(config, log):
-    """The files of large.txt share one worker, so that only one large cluster runs at a time."""
+    """The files of large.txt share one worker, so that only one large cluster runs at a time. The tests of asan.txt
+    mostly wait, and CI cannot skip them, so they run side by side."""
     from xdist.scheduler import LoadFileScheduling
     large = lists.entries("large")
 
     class Scheduling(LoadFileScheduling):
         def _split_scope(self, nodeid):
             file = super()._split_scope(nodeid)
-            return "large" if file in large else file
+            return "large" if file in large else nodeid if lists.names("asan", nodeid) else file
     return Scheduling(config, log)
 
 
