@@ -62,6 +62,17 @@ static bool rival_is_connected(const struct entry *e)
     return false;
 }
 
+/* While a failing deliverer's last connections still work, its failures look like a limit of the destination. That is
+ * disproved when it reports its failure soon after, or when the others exceed the limit at the first try. */
+static bool was_no_limit(const struct path *p, bool failure_begins, pr_mono now)
+{
+    const struct control_window *w = &p->control.window;
+    if (p->state != GATE_THROTTLED || w->dip.tries != 1)
+        return false;
+    return (failure_begins && pr_mono_since(now, w->dip.at) < REPORT_AGE_MS) ||
+           (p->site->has_failing && w->size > w->dip.level && p->accepted >= w->size);
+}
+
 void sched_reach_report(struct gate *g, struct entry *e, const struct gate_want *w)
 {
     struct gate_reach *r = &e->reach;
@@ -84,9 +95,7 @@ void sched_reach_report(struct gate *g, struct entry *e, const struct gate_want 
         r->blamed = false;
         (void)sched_path_flush(g, p);
     }
-    /* While its last connections still worked, its failures looked like a limit of the destination. */
-    const struct control_mark *dip = &p->control.window.dip;
-    if (begins && p->state == GATE_THROTTLED && dip->tries == 1 && pr_mono_since(g->now.mono, dip->at) < REPORT_AGE_MS)
+    if (was_no_limit(p, begins, g->now.mono))
         (void)sched_path_flush(g, p);
     if (begins || (succeeds && p->site->has_failing))
         tell_others(g, e, succeeds);

@@ -220,6 +220,36 @@ static void test_a_suspension_ends_when_the_fault_turns_out_to_be_ours(void **st
     sched_gate_free(b.gate);
 }
 
+static void delivers_on(struct bench *b, enum holder h, uint32_t connections)
+{
+    const struct gate_want w = {.wants = 100, .open = connections, .ok = 20, .accepted = {true, connections}};
+    report(b, h, w);
+}
+
+/* A's port is closed, and it has no slot to find that out until the window is probed. */
+static void test_a_limit_ends_when_others_exceed_it_beside_a_failing_deliverer(void **state)
+{
+    struct bench b;
+    (void)state;
+    begin(&b, B);
+    wants(&b, A, 100, MAIL_REACH_FINE);
+    b.now.mono.ms += 4000;
+    delivers_on(&b, A, 4);
+    report(&b, A, (struct gate_want){.wants = 100, .open = 2, .accepted = {true, 2}, .pushback.refused = 1});
+    wants(&b, A, 0, MAIL_REACH_FINE);
+    wants(&b, B, 100, MAIL_REACH_FINE);
+    assert_int_equal(b.given[B].slots, 2);
+    b.now.mono.ms += 3000;
+    delivers_on(&b, B, 2);
+    wants(&b, A, 0, MAIL_REACH_FAILING);
+    delivers_on(&b, B, 2);
+    assert_int_equal(b.given[B].slots, 3);
+    delivers_on(&b, B, 3);
+    delivers_on(&b, B, 3);
+    assert_int_equal(b.given[B].slots, 4);
+    sched_gate_free(b.gate);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -232,6 +262,7 @@ int main(void)
         cmocka_unit_test(test_a_success_from_another_source_counts),
         cmocka_unit_test(test_a_connected_rival_goes_first_before_it_has_delivered),
         cmocka_unit_test(test_a_suspension_ends_when_the_fault_turns_out_to_be_ours),
+        cmocka_unit_test(test_a_limit_ends_when_others_exceed_it_beside_a_failing_deliverer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
