@@ -119,9 +119,9 @@ static bool is_excused(struct dlv_conn *conn, const struct company *c, pr_mono n
         return false;
     if (c->other_ways || p->others_work || has_worked(p, now))
         return true;
-    bool hopes = c->opening && !p->hoped;
-    p->hoped = true;
-    return hopes;
+    bool excuses = c->opening && !p->refusal_excused;
+    p->refusal_excused = true;
+    return excuses;
 }
 
 bool dlv_lane_refused(struct dlv_lane *l, struct dlv_conn *conn, struct pr_slice error, pr_mono now)
@@ -165,7 +165,7 @@ static void note_decided(struct dlv_job *job, const struct dlv_reply *r, pr_mono
     if (p->decided < NEW_HOST_MESSAGES)
         p->decided++;
     p->slowed = 0;
-    p->hoped = false;
+    p->refusal_excused = false;
     p->shut_out = 0;
     p->worked_at = now;
     p->deferring = false;

@@ -16,7 +16,7 @@ struct dest_pushback {
     uint8_t decided, slowed;          /* messages, while the host is new; delays since the last of them */
     bool others_work;                 /* in other lanes, as the gate says */
     bool is_quick;                    /* if it is slow now, that is probably our own load */
-    bool hoped;                       /* a refusal was excused by a connection that was not ready yet */
+    bool refusal_excused;             /* because another connection was not ready yet */
     bool deferring;                   /* the last result was a deferral that counts for the source */
     bool retry_passed;                /* the last message that passed had been deferred before */
     bool may_limit;                   /* the last deferral that counted gave no reason (dlv_reply.may_limit) */

@@ -2,14 +2,14 @@
 
 #include "common/base/alloc.h"
 
-static void count_cuts(struct control_mark *cut, const struct mail_pushback *p, pr_mono now)
+static void count_cuts(struct learned_limit *cut, const struct mail_pushback *p, pr_mono now)
 {
     if (now.ms >= cut->until.ms)
-        *cut = (struct control_mark){0};
+        *cut = (struct learned_limit){0};
     if (p->cuts == 0 || (p->cut_after == cut->level && cut->tries == CONTROL_CUTS))
         return;
     uint32_t alike = p->cut_after == cut->level ? cut->tries + 1 : 1;
-    *cut = (struct control_mark){
+    *cut = (struct learned_limit){
         .level = p->cut_after, .tries = alike, .at = now, .until = pr_mono_add(now, CONTROL_CUT_KEPT_MS)};
 }
 

@@ -21,14 +21,14 @@ struct control_report {
 };
 
 /* A number that the receiver would not let us pass, and when to try that again. */
-struct control_mark {
+struct learned_limit {
     uint32_t level;    /* 0: none */
     uint32_t tries;    /* that have failed */
     uint64_t known_ms; /* from the first of them to the last */
     pr_mono at, until;
 };
 /* How long the level has held. The time for which a probe is overdue does not count: no mail was there to make it. */
-uint64_t sched_mark_held_ms(const struct control_mark *m, pr_mono now);
+uint64_t sched_limit_held_ms(const struct learned_limit *m, pr_mono now);
 
 /* ---- connections (control_window.c) ---- */
 
@@ -48,9 +48,9 @@ struct control_window {
     uint32_t refused_at;  /* the size after the last refusal */
     uint32_t punished_at; /* a block has followed one connection more than this */
     pr_mono changed, began;
-    struct control_mark turn; /* where a refusal has last ended a rise */
-    struct control_mark limit;
-    struct control_mark dip; /* below what was proven; it becomes the limit if it lasts */
+    struct learned_limit turn; /* where a refusal has last ended a rise */
+    struct learned_limit limit;
+    struct learned_limit dip; /* below what was proven; it becomes the limit if it lasts */
 };
 void sched_window_init(struct control_window *w, uint32_t size, pr_mono now);
 /* The only writer of `state` and `size`. */
@@ -63,7 +63,7 @@ void sched_window_slowed(struct control_window *w, bool at_limit, pr_mono now);
 void sched_window_step(struct control_window *w, const struct control_report *r, bool may_rise, pr_mono now);
 /* The receiver takes nothing. The window starts again with one connection. */
 void sched_window_away(struct control_window *w, bool worked, pr_mono now);
-static inline const struct control_mark *sched_window_mark(const struct control_window *w)
+static inline const struct learned_limit *sched_window_mark(const struct control_window *w)
 {
     return w->dip.level != 0 ? &w->dip : &w->limit;
 }
@@ -94,7 +94,7 @@ struct control {
     struct control_window window;
     struct control_delay delay;
     struct mail_throttle rate;
-    struct control_mark cut; /* messages over one connection */
+    struct learned_limit cut; /* messages over one connection */
 };
 void sched_control_step(struct control *c, const struct control_report *r, pr_mono now);
 

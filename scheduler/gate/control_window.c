@@ -26,18 +26,18 @@ static const struct pr_sm_state states[WINDOW_STATE_NR] = {
     [WINDOW_TESTING] = {"testing", TO(HOLDING) | TO(TESTING), 0},
 };
 
-uint64_t sched_mark_held_ms(const struct control_mark *m, pr_mono now)
+uint64_t sched_limit_held_ms(const struct learned_limit *m, pr_mono now)
 {
     return m->known_ms + PR_MIN(pr_mono_since(now, m->at), pr_mono_since(m->until, m->at) + AFTER_PROBE_MS);
 }
 
-static void mark(struct control_mark *m, uint32_t level, bool probed, pr_mono now)
+static void learn_limit(struct learned_limit *m, uint32_t level, bool probed, pr_mono now)
 {
     bool is_new = m->level == 0;
     m->level = level;
     if (!probed && !is_new)
         return;
-    m->known_ms = is_new ? m->known_ms : sched_mark_held_ms(m, now);
+    m->known_ms = is_new ? m->known_ms : sched_limit_held_ms(m, now);
     m->until = pr_mono_add(now, PR_MIN(PR_MAX(m->known_ms / 3 * 2, (uint64_t)ROUND_MS), (uint64_t)HOLD_MAX_MS));
     m->at = now;
     m->tries++;
@@ -73,7 +73,7 @@ static void collapse(struct control_window *w, pr_mono now)
     bool again = w->turn.level == w->punished_at || w->turn.level + 1 == w->punished_at;
     if (again || (w->turn.level == w->limit.level && w->limit.tries > 1)) {
         w->proven = w->turn.level;
-        mark(&w->limit, w->proven, true, now);
+        learn_limit(&w->limit, w->proven, true, now);
         w->limit.until = pr_mono_add(now, again ? PUNISHED_MS : PUNISHED_MS / 3);
     }
     w->punished_at = w->turn.level;
@@ -87,17 +87,17 @@ void sched_window_refused(struct control_window *w, uint32_t level, pr_mono now)
     if (level >= w->size)
         return;
     if (has_just_risen(w, now) && level > w->dip.level && (level > 1 || w->proven <= 1))
-        w->turn = (struct control_mark){level, .until = pr_mono_add(now, REACTION_MS)};
+        w->turn = (struct learned_limit){level, .until = pr_mono_add(now, REACTION_MS)};
     if (w->size > w->proven)
-        mark(&w->limit, PR_MAX(level, w->proven), probed, now);
+        learn_limit(&w->limit, PR_MAX(level, w->proven), probed, now);
     if (level < w->proven)
-        mark(&w->dip, level, probed, now);
+        learn_limit(&w->dip, level, probed, now);
     if (level + 2 < w->turn.level || 2 * level < w->turn.level || w->dip.tries > 2)
         collapse(w, now);
     if (w->dip.known_ms >= HOLD_MAX_MS) {
         w->limit = w->dip;
         w->proven = level;
-        w->dip = (struct control_mark){0};
+        w->dip = (struct learned_limit){0};
     }
     w->refused_at = level;
     sched_window_move(w, WINDOW_HOLDING, level, "a connection was refused", now);
@@ -107,7 +107,7 @@ void sched_window_slowed(struct control_window *w, bool at_limit, pr_mono now)
 {
     w->proven = w->size;
     if (at_limit)
-        mark(&w->limit, w->size, true, now);
+        learn_limit(&w->limit, w->size, true, now);
     sched_window_move(w, WINDOW_HOLDING, w->size, "replies got slower with one more connection", now);
 }
 
@@ -116,25 +116,25 @@ void sched_window_away(struct control_window *w, bool worked, pr_mono now)
     if (worked && has_just_risen(w, now) && w->size > PR_MAX(w->proven, 2U))
         sched_window_refused(w, w->size - 1, now);
     collapse(w, now);
-    w->dip = (struct control_mark){0};
+    w->dip = (struct learned_limit){0};
     sched_window_move(w, WINDOW_HOLDING, 1, "the host takes no mail", now);
 }
 
 static void prove(struct control_window *w, uint32_t worked, pr_mono now)
 {
     bool probes = w->limit.level != 0 && worked > w->limit.level;
-    uint64_t held_ms = sched_mark_held_ms(&w->limit, now);
+    uint64_t held_ms = sched_limit_held_ms(&w->limit, now);
     if (w->ok < 2 * w->size || pr_mono_since(now, w->changed) < (probes ? PROBE_MS : ROUND_MS))
         return;
     w->proven = PR_MAX(w->proven, worked);
     if (worked > w->dip.level)
-        w->dip = (struct control_mark){0};
+        w->dip = (struct learned_limit){0};
     if (probes) /* the next limit is hardly an accident, and a host may count our probes against a connection rate */
-        w->limit = (struct control_mark){.known_ms = PR_MIN(held_ms, (uint64_t)REACTION_MS / 2)};
+        w->limit = (struct learned_limit){.known_ms = PR_MIN(held_ms, (uint64_t)REACTION_MS / 2)};
 }
 
 /* A probe is one connection more, until that is proven. */
-static uint32_t allowed_by(const struct control_mark *m, uint32_t size, pr_mono now)
+static uint32_t allowed_by(const struct learned_limit *m, uint32_t size, pr_mono now)
 {
     return m->level == 0 ? UINT32_MAX : m->level + (size == m->level && now.ms >= m->until.ms);
 }
@@ -151,7 +151,7 @@ void sched_window_step(struct control_window *w, const struct control_report *r,
 {
     w->ok += r->ok;
     if (!r->has_backlog && pr_mono_since(now, w->dip.until) >= IDLE_DIP_MS)
-        w->dip = (struct control_mark){0};
+        w->dip = (struct learned_limit){0};
     if (!may_rise)
         return;
     prove(w, PR_MIN(w->size, r->accepted), now);

@@ -43,10 +43,10 @@ static void write_row(struct gate *g, const struct path *p, size_t rate, bool go
 {
     const struct control *c = &p->control;
     const struct path_lesson *l = p->learned->lessons;
-    const struct control_mark *m = c->window.limit.level == 0 ? &c->window.dip : &c->window.limit;
+    const struct learned_limit *m = c->window.limit.level == 0 ? &c->window.dip : &c->window.limit;
     struct mail_learned row = {.connections = m->level,
                                .tries = m->tries,
-                               .known_ms = sched_mark_held_ms(m, g->now.mono),
+                               .known_ms = sched_limit_held_ms(m, g->now.mono),
                                .hold_ms = pr_mono_since(m->until, g->now.mono),
                                .by_delay = c->delay.is_limit ? (uint64_t)c->delay.usual : 0,
                                .per_connection = sched_control_per_connection(c),
@@ -90,7 +90,7 @@ static bool open_learned(struct gate *g, struct path *p)
     return p->learned != NULL;
 }
 
-static struct gate_learned lesson_of(const struct control_mark *m, const char *evidence, struct pr_now now)
+static struct gate_learned lesson_of(const struct learned_limit *m, const char *evidence, struct pr_now now)
 {
     return (struct gate_learned){m->level, pr_slice_str(evidence), now.wall.ms - pr_mono_since(now.mono, m->at),
                                  now.wall.ms + pr_mono_since(m->until, now.mono), NULL};
@@ -218,7 +218,7 @@ void sched_learned_note(struct gate *g, struct path *p, const struct gate_want *
 void sched_learned_doubt(struct gate *g, struct path *p)
 {
     p->control.rate = (struct mail_throttle){0};
-    p->control.cut = (struct control_mark){0};
+    p->control.cut = (struct learned_limit){0};
     p->control.window.limit.until = (pr_mono){0};
     for (size_t i = 0; p->learned != NULL && i < GATE_LESSONS; i++)
         p->learned->lessons[i].rate = (struct mail_throttle){0};
@@ -238,8 +238,8 @@ static void restore(struct path *p, const struct mail_learned *f, uint64_t age_m
     struct control_window *w = &c->window;
     if ((uint32_t)f->connections != 0) {
         uint64_t held_ms = PR_MIN(f->hold_ms, age_ms);
-        w->limit = (struct control_mark){(uint32_t)f->connections, (uint32_t)f->tries, f->known_ms + held_ms, now,
-                                         pr_mono_add(now, f->hold_ms - held_ms)};
+        w->limit = (struct learned_limit){(uint32_t)f->connections, (uint32_t)f->tries, f->known_ms + held_ms, now,
+                                          pr_mono_add(now, f->hold_ms - held_ms)};
         w->proven = w->refused_at = w->limit.level;
         w->punished_at = (uint32_t)f->punished;
         uint32_t size = f->dip != 0 && f->dip < w->proven ? (uint32_t)f->dip : w->proven;
@@ -249,8 +249,8 @@ static void restore(struct path *p, const struct mail_learned *f, uint64_t age_m
         keep_evidence(&p->learned->lessons[GATE_LESSON_CONNECTIONS], f->evidence, f->evidence_ms);
     }
     if (f->cut_age_ms + age_ms < CONTROL_CUT_KEPT_MS)
-        c->cut = (struct control_mark){(uint32_t)f->per_connection, CONTROL_CUTS, .at = now,
-                                       .until = pr_mono_add(now, CONTROL_CUT_KEPT_MS - f->cut_age_ms - age_ms)};
+        c->cut = (struct learned_limit){(uint32_t)f->per_connection, CONTROL_CUTS, .at = now,
+                                        .until = pr_mono_add(now, CONTROL_CUT_KEPT_MS - f->cut_age_ms - age_ms)};
     if (f->network != 0 && (sched_network_limit(p->site) == 0 || f->network < sched_network_limit(p->site)))
         sched_network_set(p->site, (uint32_t)f->network, now);
 }

@@ -77,11 +77,11 @@ static bool completes_evidence(struct site_network *n, struct path *p)
 
 /* A receiver may block each source that probes, so a failed probe delays the others with that limit, one after another.
  */
-static void share_probe(struct site *s, const struct control_mark *failed)
+static void share_probe(struct site *s, const struct learned_limit *failed)
 {
     uint64_t turn = 0;
     for (struct pr_list *it = s->paths.next; it != &s->paths; it = it->next) {
-        struct control_mark *m = &pr_list_entry(it, struct path, of_site)->control.window.limit;
+        struct learned_limit *m = &pr_list_entry(it, struct path, of_site)->control.window.limit;
         if (m == failed || m->level != failed->level)
             continue;
         turn += turn < TURNS;

@@ -249,7 +249,7 @@ bool sched_path_flush(struct gate *g, struct path *p)
 {
     if (p->state != GATE_SUSPENDED && p->state != GATE_THROTTLED)
         return false;
-    p->control.window.dip = (struct control_mark){0};
+    p->control.window.dip = (struct learned_limit){0};
     if (p->state == GATE_SUSPENDED)
         p->control.rate = (struct mail_throttle){0};
     sched_learned_note(g, p, NULL);
