@@ -163,6 +163,15 @@ static struct pr_slice without_dot(struct pr_slice domain)
     return domain;
 }
 
+/* IDNA maps wide forms and other spaces to ASCII, such as U+FF1E to '>'. They would end the address in a command. */
+static bool gains_punctuation(struct pr_slice domain, const char *ascii)
+{
+    for (const char *p = ascii; *p != '\0'; p++)
+        if (!pr_is_alnum(*p) && strchr("-._", *p) == NULL && pr_slice_find(domain, *p) == SIZE_MAX)
+            return true;
+    return false;
+}
+
 int pr_mail_domain_ascii(struct pr_slice domain, struct pr_buf *out)
 {
     struct pr_buf name = {0};
@@ -176,9 +185,11 @@ int pr_mail_domain_ascii(struct pr_slice domain, struct pr_buf *out)
     pr_buf_fini(&name);
     if (rc != IDN2_OK)
         return PR_EPARSE;
-    pr_buf_str(out, ascii);
+    bool valid = !gains_punctuation(domain, ascii);
+    if (valid)
+        pr_buf_str(out, ascii);
     idn2_free(ascii);
-    return 0;
+    return valid ? 0 : PR_EPARSE;
 }
 
 bool pr_mail_domain_has_alabel(struct pr_slice domain)

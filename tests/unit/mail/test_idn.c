@@ -21,6 +21,8 @@ static void test_names(void **state)
         {"stra\xc3\x9f" "e.example", "xn--strae-oqa.example"},
         {"\xe4\xbe\x8b\xe5\xad\x90.example", "xn--fsqu00a.example"},
         {"\xc3.example", NULL},
+        {"a\xe2\x80\x80" "b.example", NULL}, /* would become a space */
+        {"a\xef\xbc\x9e" "b.example", NULL}, /* and this one '>' */
         {"a\xe2\x80\x8b" "-\xe2\x86\x92.example", NULL},
     };
     (void)state;
