@@ -108,8 +108,12 @@ int pr_dkim_address_domain(struct pr_slice value, struct pr_buf *out)
     size_t angle = pr_slice_rfind(value, '<');
     if (first_domain(value, out) == 0)
         return 0;
-    bool named = angle != SIZE_MAX && pr_slice_find(pr_slice_head(value, angle), '@') == SIZE_MAX;
-    return named ? first_domain(pr_slice_from(value, angle), out) : PR_EPARSE;
+    if (angle == SIZE_MAX)
+        return PR_EPARSE;
+    struct pr_slice after;
+    (void)pr_slice_cut(pr_slice_from(value, angle), '>', &after);
+    bool only_address = pr_slice_find(pr_slice_head(value, angle), '@') == SIZE_MAX && pr_slice_find(after, '@') == SIZE_MAX;
+    return only_address ? first_domain(pr_slice_from(value, angle), out) : PR_EPARSE;
 }
 
 int pr_dkim_author_domain(const struct dkim_header *h, struct pr_buf *out)
