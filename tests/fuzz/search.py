@@ -239,8 +239,13 @@ def coverage(target):
             return f"{target.name}: an input of its corpus fails"
         subprocess.run(["llvm-profdata", "merge", "-sparse", "-o", profile, raw], check=True)
         export = ["llvm-cov", "export", "-summary-only", f"-instr-profile={profile}", target.program]
-        report = json.loads(subprocess.check_output([*export, *target.sources]))
-    files = {Path(file["filename"]).resolve(): file["summary"]["lines"] for file in report["data"][0]["files"]}
+        report = json.loads(subprocess.check_output(export))
+    files = {  # an object from a compiler cache may name the folder of another clone
+        source: file["summary"]["lines"]
+        for source in target.sources
+        for file in report["data"][0]["files"]
+        if file["filename"].endswith(f"/{source.relative_to(ROOT)}")
+    }
     if unlinked := [source.name for source in target.sources if source not in files]:
         return f"{target.name}: does not link {', '.join(unlinked)}"
     covered, lines = (sum(files[source][key] for source in target.sources) for key in ("covered", "count"))

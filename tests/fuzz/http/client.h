@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -30,6 +31,21 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 
 static struct sockaddr_un server_address = {.sun_family = AF_UNIX};
 
+static nlink_t idle_threads;
+
+static nlink_t count_threads(void)
+{
+    struct stat st;
+    return stat("/proc/self/task", &st) == 0 ? st.st_nlink : 0;
+}
+
+/* A connection's thread that ends after OpenSSL's own clean-up would leak its state. */
+static void await_connections(void)
+{
+    for (int ms = 0; ms < 10000 && count_threads() > idle_threads; ms++)
+        (void)usleep(1000);
+}
+
 /* The socket is reached through a descriptor afterwards, so that no folder is left when the fuzzer is killed. */
 static void start_server(void (*listen_at)(const char *path))
 {
@@ -40,6 +56,8 @@ static void start_server(void (*listen_at)(const char *path))
     pr_assert(fd >= 0);
     (void)snprintf(server_address.sun_path, sizeof server_address.sun_path, "/proc/self/fd/%d", fd);
     (void)pr_file_remove_tree(dir);
+    idle_threads = count_threads();
+    (void)atexit(await_connections);
 }
 
 /* Appends all that the server says until it closes the connection. */
