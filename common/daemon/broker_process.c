@@ -116,9 +116,10 @@ static int bind_socket(const char *path, mode_t mode)
         return refuse(rc == PR_EEXIST ? EADDRINUSE : rc == PR_EINVAL ? ENAMETOOLONG : errno);
     memcpy(a.sun_path, path, strlen(path));
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0);
-    /* The file starts with the socket's mode. umask would affect the other threads. */
+    /* The file starts with the socket's mode. umask would affect the other threads. In a folder that the role
+     * can write, the path may be a link by now. */
     bool bound = fd >= 0 && fchmod(fd, 0600) == 0 && bind(fd, (const struct sockaddr *)&a, sizeof a) == 0;
-    int error = bound && chmod(path, mode) == 0 ? 0 : errno;
+    int error = bound && fchmodat(AT_FDCWD, path, mode, AT_SYMLINK_NOFOLLOW) == 0 ? 0 : errno;
     if (error != 0 && fd >= 0)
         (void)close(fd);
     return error == 0 ? fd : refuse(error);

@@ -33,8 +33,8 @@ enum pr_broker_op {
     PR_BROKER_UNLINK,
 };
 /* One message on a SOCK_SEQPACKET socket. It is answered at once by an errno, or by 0 and a socket for the result, so
- * that a file that hangs stops only the thread that wants it. The result is an errno or 0, and may carry a descriptor.
- */
+ * that a file that hangs stops only the thread that wants it. The result is an errno or 0, perhaps with a
+ * descriptor. */
 struct pr_broker_request {
     enum pr_broker_op op;
     int flags;

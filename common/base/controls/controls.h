@@ -15,8 +15,7 @@ enum pr_controls_form {
 };
 void pr_controls_replace(struct pr_slice s, enum pr_controls_form form, struct pr_buf *out);
 /* Appends a quoted value of a Prometheus label. That format has no \uXXXX, so ASCII controls and malformed octets
- * become
- * '?'. All else stays, because queries name the value. */
+ * become '?'. All else stays, because queries name the value. */
 void pr_controls_label(struct pr_slice s, struct pr_buf *out);
 
 #endif
