@@ -1,5 +1,6 @@
 /* postrider-deliverer: takes jobs from the queue and speaks SMTP and LMTP to the world. */
-#include "common/sys/heap.h"
+#include <stddef.h>
+
 #include "deliverer/agent/agent.h"
 #include "deliverer/shell/process.h"
 
@@ -7,6 +8,5 @@ int main(int argc, char **argv)
 {
     if (dlv_agent_is_meant(argc, argv))
         return dlv_agent_run(argv);
-    pr_heap_watch();
     return dlv_node_run(argc, argv, NULL);
 }

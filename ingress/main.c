@@ -1,9 +1,9 @@
 /* postrider-ingress: takes mail by SMTP and answers 250 when the queue has it. */
-#include "common/sys/heap.h"
+#include <stddef.h>
+
 #include "ingress/shell/process.h"
 
 int main(int argc, char **argv)
 {
-    pr_heap_watch();
     return ing_ingress_run(argc, argv, NULL);
 }

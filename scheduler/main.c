@@ -2,7 +2,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/sys/heap.h"
 #include "scheduler/api/routes/routes.h"
 #include "scheduler/node/restore.h"
 
@@ -17,7 +16,6 @@ static int print_openapi(void)
 
 int main(int argc, char **argv)
 {
-    pr_heap_watch();
     if (argc == 2 && strcmp(argv[1], "openapi") == 0)
         return print_openapi();
     if (argc == 3 && strcmp(argv[1], "verify") == 0)

@@ -23,6 +23,7 @@
 #include "common/net/start_note.h"
 #include "common/sys/broker.h"
 #include "common/sys/clock.h"
+#include "common/sys/heap.h"
 #include "common/daemon/logfd.h"
 #include "common/daemon/notify.h"
 #include "common/net/problems.h"
@@ -324,6 +325,8 @@ int pr_daemon_main(int argc, char **argv, const char *program, const struct pr_d
         (void)setenv("TZ", d.config->statistics.time_zone, 1);
         tzset();
     }
+    if (seat == NULL)
+        pr_heap_watch();
     d.log = pr_logfd_new(&(struct pr_logfd_options){
         .fd = STDERR_FILENO, .program = program, .level = pr_daemon_level_of(d.config), .format = pr_daemon_format_of(d.config)});
     d.log->problems = pr_problems_new();

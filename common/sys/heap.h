@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Starts the thread, which lives as long as the process. Call it first of all in main. */
+/* Starts the thread, which lives as long as the process. Call it after the last change of rights (rights.h). */
 void pr_heap_watch(void);
 
 /* Resident memory without mapped files, which the kernel can take back. 0: not known. */

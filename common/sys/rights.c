@@ -1,9 +1,11 @@
 #include "common/sys/rights.h"
 
+#include <errno.h>
 #include <grp.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <sys/prctl.h>
+#include <sys/single_threaded.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -22,6 +24,10 @@ bool pr_rights_keep(uint64_t rights)
 {
     struct __user_cap_header_struct head = {_LINUX_CAPABILITY_VERSION_3, 0};
     struct __user_cap_data_struct sets[_LINUX_CAPABILITY_U32S_3];
+    if (!__libc_single_threaded) {
+        errno = EBUSY;
+        return false;
+    }
     rights &= permitted();
     for (unsigned i = 0; i < _LINUX_CAPABILITY_U32S_3; i++)
         sets[i].permitted = sets[i].effective = sets[i].inheritable = (uint32_t)(rights >> i * WORD_BITS);

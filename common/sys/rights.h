@@ -15,7 +15,8 @@ enum {
 };
 
 bool pr_rights_held(uint64_t rights);
-/* Gives up all others for ever, and lets the programs that this process starts inherit these. */
+/* Gives up all others for ever, and lets the programs that this process starts inherit these. It fails with EBUSY once
+ * a thread has been started, because that thread would keep them all. */
 bool pr_rights_keep(uint64_t rights);
 /* Gives up PR_RIGHTS_OF_SUPERVISOR, unless the user is root. */
 bool pr_rights_end_supervising(void);

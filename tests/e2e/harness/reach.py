@@ -38,6 +38,15 @@ def status(pid):
     return {key: value.split() for key, value in (line.split(":", 1) for line in lines)}
 
 
+def rights(pid):
+    """The capabilities that any thread has: each has its own, and can run the code of the others."""
+    found = 0
+    for thread in os.listdir(f"/proc/{pid}/task"):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            found |= int(status(f"{pid}/task/{thread}")["CapPrm"][0], 16)
+    return found
+
+
 def children(pid):
     return [int(c) for f in glob.glob(f"/proc/{pid}/task/*/children") for c in pathlib.Path(f).read_text().split()]
 

@@ -89,7 +89,7 @@ def test_rights_are_given_up(full):
         assert user_of(full, role.pid) == USERS.get(name, DAEMONS)
         assert len(reach.status(role.pid)["Groups"]) == (1 if name in USERS else 3)
         for pid in filter(None, (role.pid, role.broker)):
-            assert int(reach.status(pid)["CapPrm"][0], 16) == (low_ports if name == "ingress" else 0)
+            assert reach.rights(pid) == (low_ports if name == "ingress" else 0)
         assert "core file size        0                    0" in pathlib.Path(f"/proc/{role.pid}/limits").read_text()
 
 
@@ -265,7 +265,7 @@ def test_under_the_supervisor(box):
 
     first = wait_until(roles, 60, run.log.tail)
     assert {name: user_of(box, r.pid) for name, r in first.items()} == {"scheduler": DAEMONS, **USERS}
-    assert int(reach.status(first["scheduler"].pid)["CapPrm"][0], 16) & 0xE0 == 0
+    assert reach.rights(first["scheduler"].pid) & 0xE0 == 0
     assert [name for name, r in first.items() if r.can(reach.lists_the_queue, port)] == ["scheduler"]
     said = command(box, "doctor").stdout
     assert all(f"the {role} runs as {user}" in said for role, user in USERS.items()), said
@@ -292,7 +292,7 @@ def test_without_it_nothing_changes(box, config):
     box.submit("a@dest.example")
     box.sink.one("a@dest.example")
     for pid in (run.pid, *reach.children(run.pid)):
-        assert user_of(box, pid) == DAEMONS and int(reach.status(pid)["CapPrm"][0], 16) == 1 << 10
+        assert user_of(box, pid) == DAEMONS and reach.rights(pid) == 1 << 10
         assert not reach.children(pid) or pid == run.pid
     assert not os.path.exists(f"{box.config['runtime_dir']}/roles") and run.stop() == 0
 

@@ -68,6 +68,7 @@ def holds_the_table(m):
     m.run("sudo postrider wait ready")
     said = m.run("sudo postrider doctor", check=False).stdout
     assert "the ingress runs as postrider-ingress" in said and "deliverer runs as postrider-deliverer" in said, said
+    assert all(reach.rights(role.pid) in (0, 1 << 10) for role in roles_of(m).values())  # the attempts have none
     assert reach.observed(roles_of(m), FILES, f"{DATA}/run") == reach.documented()
     assert send(m, 25, "ann@example.net") == "250\n"
     assert "denied" not in m.run("sudo journalctl -u 'postrider*'").stdout
@@ -120,7 +121,7 @@ def test_an_upgrade_from_0_5_0(old_package, package):  # noqa: F811
         m.run("sudo postrider wait ready")
         assert users(m) == ["postrider"] and send(m, 25, "upgraded@example.net") == "250\n"
         supervisor = int(reach.status(roles_of(m)["ingress"].pid)["PPid"][0])
-        assert all(int(reach.status(p)["CapPrm"][0], 16) == 1 << 10 for p in (supervisor, *descendants(supervisor)))
+        assert all(reach.rights(p) == 1 << 10 for p in (supervisor, *descendants(supervisor)))
 
         for line in lines("upgrading.md", "separate_users true"):
             m.run(line)
