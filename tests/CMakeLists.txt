@@ -263,21 +263,15 @@ else() # many sources: a receiver that punishes, one that slows down, and a limi
 endif()
 add_custom_target(long_tests DEPENDS ${long_sims})
 
-# The programs of the quick tests: quick_LABEL for each kind, and quick_tests for all.
+# The programs of the quick tests.
 add_custom_target(quick_tests)
-foreach(kind fuzz scenario unit sim)
-    add_custom_target(quick_${kind})
-    add_dependencies(quick_tests quick_${kind})
-endforeach()
 list(TRANSFORM scenario_cores REPLACE "(.*)=.*" "scenario_\\1" OUTPUT_VARIABLE runners)
-add_dependencies(quick_scenario ${runners})
-add_dependencies(quick_sim sim_receivers)
+add_dependencies(quick_tests ${runners} sim_receivers)
 get_property(every_test DIRECTORY PROPERTY TESTS)
 foreach(name ${every_test})
     get_test_property(${name} LABELS labels)
-    list(GET labels 0 kind)
     if(TARGET ${name} AND NOT "slow" IN_LIST labels)
-        add_dependencies(quick_${kind} ${name})
+        add_dependencies(quick_tests ${name})
     endif()
 endforeach()
 

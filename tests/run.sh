@@ -3,8 +3,8 @@
 #        [--no-install]
 # Installs the packages, builds what the quick start has not built, and runs the tests. A compiler's warning fails.
 #   (no option)   the quick tests on the release build, without third-party servers: at most 8 minutes on two cores
-#   --ci [PART]   adds the linters, one part of the slow tests, and as many quick tests under ASan and UBSan as fit into
-#                 30 minutes. The commit chooses the part, unless PART does
+#   --ci [PART]   adds the linters, one part of the slow tests, and under ASan and UBSan the quick C tests and as many
+#                 end-to-end tests as fit into 30 minutes. The commit chooses the part, unless PART does
 #   --all         the linters and every test, with the sanitizers and the previous release: over an hour
 #   --soak        --all, with longer kill and load tests, fresh Debian machines and Kubernetes
 #   --pauses      stalls the daemons' event loops at random, to find tests that race
@@ -22,12 +22,11 @@ set -uo pipefail
 cd "$(dirname "$0")/.." || exit 2
 
 want_lint="" want_unit="" want_e2e="" want_threads="" all="" linters="" soak="" install=1 pauses="" minutes=""
-searcher=""
+searcher="" asan_built=""
 # The slow tests are dealt into so many parts. Two more parts follow, which each need a build of their own.
-dealt=22
+dealt=30
 threads_part=$((dealt + 1)) upgrade_part=$((dealt + 2)) parts=$((dealt + 2)) part=""
-# Under ASan, CI starts no stage of C tests, and no end-to-end test, after these times. The gap is for e2e/asan.txt.
-ci_units_until=$((23 * 60)) ci_e2e_until=$((28 * 60 + 30))
+ci_until=$((28 * 60 + 30)) # no further end-to-end test starts under ASan after this time
 while [ $# -gt 0 ]; do
     case $1 in
     --all) all=1 linters=1 ;;
@@ -72,6 +71,7 @@ jobs=${JOBS:-$(nproc)}
 results=build/test-results
 programs=(postrider postrider-ingress postrider-scheduler postrider-deliverer postrider-node postrider-local)
 quick_linters=(layers banned core_symbols structure)
+slow_linters=(list clang-format ruff mypy shellcheck eslint prettier clang-tidy)
 passed=0 failed=0 skipped=0
 notes=()
 
@@ -199,7 +199,7 @@ lint() {
     done
     [ -n "$linters" ] || return
     check lint/selftest tests/lint/selftest.sh
-    for name in list clang-format clang-tidy ruff mypy shellcheck eslint prettier; do
+    for name in "${slow_linters[@]}"; do
         check "lint/$name" linter "$name"
     done
 }
@@ -211,9 +211,9 @@ work_ahead() {
     [ -z "$want_lint" ] || for name in "${quick_linters[@]}"; do linter "$name"; done
     [ -z "$want_unit" ] || compile release "${release_tests[@]}"
     [ -z "$want_threads" ] || compile tsan "${programs[@]}" threaded_tests
-    [ -z "$part" ] || compile asan "${programs[@]}"
+    [ -z "$part" ] || compile asan "${programs[@]}" ${want_unit:+quick_tests}
     [ -z "$want_unit" ] || [ -z "$all" ] || compile asan
-    [ -z "$want_lint" ] || [ -z "$linters" ] || linter clang-tidy
+    [ -z "$want_lint" ] || [ -z "$linters" ] || for name in "${slow_linters[@]}"; do linter "$name"; done
 }
 
 # At most once.
@@ -284,21 +284,21 @@ end_to_end() {
     threads
 }
 
-# These come last, because slow cores have no time for all of them. The commit chooses the order of the end-to-end tests.
-quick_under_asan() {
-    local kind
-    build asan "${programs[@]}" || return
-    for kind in ${want_unit:+fuzz scenario unit sim}; do
-        ((SECONDS > ci_units_until)) || build asan "quick_$kind" || return
-        if ((SECONDS > ci_units_until)); then
-            skipped=$((skipped + 1)) notes+=("SKIPPED the $kind tests under ASan: the time of CI was used up")
-        else
-            unit asan -L "$kind" -LE slow
-        fi
-    done
-    [ -n "$want_e2e" ] || return
-    POSTRIDER_OLD_BIN="" POSTRIDER_ORDER=$commit POSTRIDER_UNTIL=$((EPOCHSECONDS - SECONDS + ci_e2e_until)) \
-        e2e asan "asan or not (slow or soak or release)" tests/e2e
+always_under_asan() {
+    build asan "${programs[@]}" ${want_unit:+quick_tests} || return
+    [ -z "$want_unit" ] || unit asan -LE slow
+    [ -z "$want_e2e" ] || e2e_listed asan asan
+    asan_built=1
+}
+
+# These come last, because slow cores have no time for all of them. The commit chooses their order.
+quick_e2e_under_asan() {
+    if ((SECONDS + 60 > ci_until)); then
+        skipped=$((skipped + 1)) notes+=("SKIPPED the quick end-to-end tests under ASan: the time of CI was used up")
+        return
+    fi
+    POSTRIDER_OLD_BIN="" POSTRIDER_ORDER=$commit POSTRIDER_UNTIL=$((EPOCHSECONDS - SECONDS + ci_until)) \
+        e2e asan "not (slow or soak or release)" tests/e2e
 }
 
 # The long simulations take minutes under ASan. There they run fewer seeds, and the largest not at all.
@@ -344,9 +344,10 @@ choose_release_tests() {
         choose_release_tests
         [ -z "$want_e2e" ] || end_to_end
         [ -z "$want_unit" ] || units
+        [ -z "$want_e2e$want_unit" ] || [ -z "$part" ] || always_under_asan
         wait
         [ -z "$want_lint" ] || lint
-        [ -z "$want_e2e$want_unit" ] || [ -z "$part" ] || quick_under_asan
+        [ -z "$want_e2e" ] || [ -z "$asan_built" ] || quick_e2e_under_asan
     fi
     threads
     [ "$searcher" != search ] || search

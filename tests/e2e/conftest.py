@@ -72,9 +72,9 @@ def pytest_collection_modifyitems(config, items):
 
     def drawn(item):
         file = item.nodeid.partition("::")[0]
-        return (file not in asan_files, hashlib.sha256(f"{order} {file}".encode()).digest())
+        return hashlib.sha256(f"{order} {file}".encode()).digest()
 
-    order, asan_files = os.environ.get("POSTRIDER_ORDER"), {entry.partition("::")[0] for entry in lists.entries("asan")}
+    order = os.environ.get("POSTRIDER_ORDER")
     items.sort(key=drawn if order else weight)
     in_part = lists.part_of(lists.slow_files(), part) if (part := os.environ.get("POSTRIDER_PART")) else []
     for item in items:
@@ -89,7 +89,7 @@ def pytest_collection_modifyitems(config, items):
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item):
-    if clock.machine_time() > float(os.environ.get("POSTRIDER_UNTIL", "inf")) and not item.get_closest_marker("asan"):
+    if clock.machine_time() > float(os.environ.get("POSTRIDER_UNTIL", "inf")):
         pytest.skip("the time of CI was used up; these have run on the release build")
 
 
