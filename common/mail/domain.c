@@ -172,6 +172,12 @@ static bool gains_punctuation(struct pr_slice domain, const char *ascii)
     return false;
 }
 
+/* IDNA also maps wide digits to ASCII, which can spell an IP address, and drops invisible characters, which can empty a label. */
+static bool stays_valid(struct pr_slice domain, const char *ascii)
+{
+    return !pr_mail_domain_valid(domain, true) || pr_mail_domain_valid(pr_slice_str(ascii), false);
+}
+
 int pr_mail_domain_ascii(struct pr_slice domain, struct pr_buf *out)
 {
     struct pr_buf name = {0};
@@ -185,7 +191,7 @@ int pr_mail_domain_ascii(struct pr_slice domain, struct pr_buf *out)
     pr_buf_fini(&name);
     if (rc != IDN2_OK)
         return PR_EPARSE;
-    bool valid = !gains_punctuation(domain, ascii);
+    bool valid = !gains_punctuation(domain, ascii) && stays_valid(domain, ascii);
     if (valid)
         pr_buf_str(out, ascii);
     idn2_free(ascii);

@@ -23,6 +23,10 @@ static void test_names(void **state)
         {"\xc3.example", NULL},
         {"a\xe2\x80\x80" "b.example", NULL}, /* would become a space */
         {"a\xef\xbc\x9e" "b.example", NULL}, /* and this one '>' */
+        {"\xef\xbc\x91" "27.0.0.1", NULL}, /* a wide 1: an IP address */
+        {"\xef\xbc\x91" "27.example", "127.example"},
+        {"a.\xc2\xad", NULL}, /* a soft hyphen: an empty label */
+        {"\xc2\xad", NULL},
         {"a\xe2\x80\x8b" "-\xe2\x86\x92.example", NULL},
     };
     (void)state;
