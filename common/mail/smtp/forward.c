@@ -20,15 +20,13 @@ static int take_value(unsigned which, struct pr_slice xtext, struct pr_arena *ar
 {
     struct pr_buf b = {NULL, 0, 0};
     *ret = pr_slice("", 0);
-    if (pr_slice_ieq_str(xtext, unknown) || pr_slice_ieq_str(xtext, for_now))
-        return 0;
-    int rc = xtext.len == 0 || xtext.len > 3 * MAIL_FORWARD_VALUE_MAX ? PR_EPARSE : pr_mail_xtext_decode(xtext, &b);
-    if (rc == 0 && b.len > MAIL_FORWARD_VALUE_MAX)
-        rc = PR_EPARSE;
+    int rc = xtext.len == 0 || xtext.len > 3 * (MAIL_FORWARD_VALUE_MAX + sizeof v6) ? PR_EPARSE : pr_mail_xtext_decode(xtext, &b);
     struct pr_slice value = pr_buf_slice(&b);
     if (rc == 0 && is_address(which) && pr_slice_istarts(value, PR_SLICE_LIT(v6)))
         value = pr_slice_from(value, sizeof v6 - 1);
-    if (rc == 0)
+    if (rc == 0 && value.len > MAIL_FORWARD_VALUE_MAX)
+        rc = PR_EPARSE;
+    if (rc == 0 && !pr_slice_ieq_str(value, unknown) && !pr_slice_ieq_str(value, for_now))
         *ret = pr_arena_dup(arena, value);
     pr_buf_fini(&b);
     return rc;
