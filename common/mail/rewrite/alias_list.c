@@ -36,6 +36,9 @@ static struct pr_slice skip_between(struct pr_slice s)
 /* Position of the < in `Name <address>` before the next comma; SIZE_MAX: none. */
 static size_t find_angle(struct pr_slice s)
 {
+    enum { NAME_BYTES_MAX = 998 }; /* or else a list without commas would be read to its end for each member */
+    if (pr_slice_find(pr_slice_head(s, NAME_BYTES_MAX), '<') == SIZE_MAX)
+        return SIZE_MAX;
     for (size_t i = 0; i < s.len && s.ptr[i] != ',' && s.ptr[i] != ';'; i = skip_one(s, i))
         if (s.ptr[i] == '<')
             return i;

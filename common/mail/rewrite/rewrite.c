@@ -5,12 +5,13 @@
  *   results. When the cursor reaches the end of the list, the addresses not gone are the result.
  *
  * A loop is found when a result equals one of the addresses it came from. An address that is in the list for another
- * reason is not added twice. Both checks are linear in the list, which expansion_max limits. */
+ * reason is not added twice. */
 #include "common/mail/rewrite/rewrite.h"
 
 #include "common/base/arena.h"
 #include "common/base/array.h"
 #include "common/base/assert.h"
+#include "common/base/map.h"
 #include "common/base/text.h"
 #include "common/mail/address.h"
 #include "common/mail/rewrite/alias_list.h"
@@ -71,6 +72,7 @@ struct mail_rewrite {
     struct pr_arena arena;
     struct node *nodes;
     size_t n, cap, n_gone;
+    struct pr_map listed; /* the mailboxes of all nodes but the first, whose address may still change */
     size_t cursor; /* the present node */
     unsigned form, table;
     struct pr_buf key;
@@ -233,12 +235,16 @@ static bool comes_from(const struct mail_rewrite *w, size_t node, struct pr_slic
     return false;
 }
 
-static bool is_listed(const struct mail_rewrite *w, struct pr_slice address)
+/* False: the list has this mailbox already. */
+static bool note_mailbox(struct mail_rewrite *w, struct pr_slice address)
 {
-    for (size_t i = 0; i < w->n; i++)
-        if (same(w->nodes[i].address, address))
-            return true;
-    return false;
+    struct pr_buf key = {0};
+    pr_mail_mailbox_normalize(address, &key);
+    for (size_t i = 0; i < key.len; i++)
+        key.ptr[i] = pr_lower(key.ptr[i]);
+    bool is_new = !same(w->nodes[0].address, address) && pr_map_put_str(&w->listed, pr_buf_slice(&key), w) == NULL;
+    pr_buf_fini(&key);
+    return is_new;
 }
 
 /* Adds a result of an alias. *stays: the address itself is among the results. */
@@ -250,7 +256,7 @@ static void add_alias(struct mail_rewrite *w, struct pr_slice address, bool last
     else if (comes_from(w, from->parent, address))
         end(w, MAIL_REWRITE_LOOP, "%.*s leads to %.*s, and that back to it", PR_SLICE_ARG(address),
             PR_SLICE_ARG(from->address));
-    else if (is_listed(w, address))
+    else if (!note_mailbox(w, address))
         return;
     else if (from->depth >= w->rules->depth_max)
         end(w, MAIL_REWRITE_LOOP, "aliases of aliases, more than %u deep, at %.*s", w->rules->depth_max,
@@ -580,6 +586,7 @@ struct mail_rewrite *pr_mail_rewrite_new(const struct mail_rewrite_rules *rules,
     w->what = w->before_bcc ? MAIL_REWRITE_RECIPIENT : what;
     w->state = MAIL_REWRITE_ASK;
     w->utf8 = utf8;
+    pr_map_init(&w->listed, 0);
     pr_buf_add(&full, address);
     if (pr_slice_rfind(address, '@') == SIZE_MAX) {
         pr_buf_char(&full, '@');
@@ -595,6 +602,7 @@ void pr_mail_rewrite_free(struct mail_rewrite *w)
     if (w == NULL)
         return;
     pr_arena_fini(&w->arena);
+    pr_map_fini(&w->listed);
     pr_free(w->nodes);
     pr_free(w->steps);
     pr_buf_fini(&w->key);

@@ -263,9 +263,36 @@ static void test_domain_and_warning(void **state)
     }
 }
 
+static void test_the_longest_list_with_each_member_twice(void **state)
+{
+    enum { MEMBERS = 10000 };
+    char *table = (char *)(uintptr_t) "lists";
+    struct mail_rewrite_rules rules = {.origin = "own.test", .expansion_max = MEMBERS, .depth_max = 4};
+    struct mail_rewrite_question q;
+    struct pr_buf list = {0};
+    size_t n;
+    (void)state;
+    rules.maps[MAIL_MAP_VIRTUAL_ALIASES].tables = &table;
+    rules.maps[MAIL_MAP_VIRTUAL_ALIASES].n = 1;
+    for (unsigned i = 0; i < MEMBERS; i++)
+        pr_buf_printf(&list, "m%u@other.test M%u@Other.test ", i, i / 2);
+    struct mail_rewrite *w = pr_mail_rewrite_new(&rules, MAIL_REWRITE_RECIPIENT, PR_SLICE_LIT("all@own.test"), false);
+    while (pr_mail_rewrite_next(w, &q) == MAIL_REWRITE_ASK)
+        if (pr_slice_eq_str(q.key, "all@own.test"))
+            pr_mail_rewrite_found(w, pr_buf_slice(&list));
+        else
+            pr_mail_rewrite_not_found(w);
+    const struct pr_slice *results = pr_mail_rewrite_results(w, &n);
+    assert_int_equal(n, MEMBERS);
+    assert_true(pr_slice_eq_str(results[MEMBERS - 1], "m9999@other.test"));
+    pr_mail_rewrite_free(w);
+    pr_buf_fini(&list);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_cases), cmocka_unit_test(test_steps),
-                                       cmocka_unit_test(test_domain_and_warning)};
+                                       cmocka_unit_test(test_domain_and_warning),
+                                       cmocka_unit_test(test_the_longest_list_with_each_member_twice)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
