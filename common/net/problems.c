@@ -207,7 +207,8 @@ __attribute__((format(printf, 3, 0))) static void report(struct pr_log *log, str
         (void)vsnprintf(e->text, sizeof e->text, format, ap);
         e->until_ms = f.for_ms == 0 ? UINT64_MAX : now_ms + f.for_ms;
         e->scope = f.scope;
-        e->marked = false;
+        /* A thread that still has the old settings may report a server during a reload. Its next use tells again. */
+        e->marked = e->marked && f.for_ms != 0;
         if (begins)
             pr_warn(log, "problem", PR_S("kind", pr_problem_kinds[kind]), PR_SL("subject", subject),
                     PR_S("text", e->text));

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "common/net/failures.h"
 #include "common/net/problems.h"
 #include "common/sys/clock.h"
 
@@ -86,12 +87,29 @@ static void one_kind_leaves_room_for_the_others(void **state)
     assert_non_null(strstr(pr_buf_cstr(&h->text), "{kind=\"files_low\"} 0\n"));
 }
 
+static void a_reload_ends_the_failure_of_a_removed_server(void **state)
+{
+    struct heard *h = *state;
+    const struct pr_failure file = {PR_PROBLEM_LOAD_FAILED, PR_SLICE_LIT("/etc/users"), .scope = "users"};
+    pr_server_failed(&h->log, "milter", "removed", PR_SLICE_LIT("refused"));
+    pr_failure(&h->log, file, "missing");
+    pr_failures_mark(&h->log, NULL);
+    pr_server_failed(&h->log, "milter", "removed", PR_SLICE_LIT("refused"));
+    pr_server_failed(&h->log, "milter", "added", PR_SLICE_LIT("refused"));
+    pr_failure(&h->log, file, "missing");
+    pr_failures_sweep(&h->log, NULL);
+    assert_null(strstr(listed(h), "milter removed"));
+    assert_non_null(strstr(listed(h), "milter added"));
+    assert_non_null(strstr(listed(h), "/etc/users"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(beginning_and_end_are_logged_once, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_problem_runs_out, set_up, tear_down),
         cmocka_unit_test_setup_teardown(one_kind_leaves_room_for_the_others, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_reload_ends_the_failure_of_a_removed_server, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
