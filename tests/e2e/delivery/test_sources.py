@@ -75,6 +75,8 @@ def test_mail_waits_for_a_source_that_nobody_has(pooled):
 def test_mail_is_spread_by_weight(pooled):
     b = pooled
     with b.smtp() as c:
+        for i in range(40):  # the first eight of each of the four shards share one source
+            c.message("s@src.example", f"first{i}@dest.example", b"Subject: x\r\n\r\nx\r\n")
         for i in range(60):
             c.message("s@src.example", f"w{i}@dest.example", b"Subject: x\r\n\r\nx\r\n")
     wait_until(lambda: len([t for t in b.sink.all() if t.rcpts[0][0] == "w"]) == 60, 60, "60 messages")
