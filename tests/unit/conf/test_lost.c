@@ -109,6 +109,7 @@ static const struct {
     {"routes[].tls.certificate", "routes[].tls.key", "/nonexistent/k"},
     {"routes[].tls.key", "routes[].tls.certificate", "/nonexistent/c"},
     {"tables[].file", "tables[].type", "text"},
+    {"delivery.credentials[].oauth2_file", "delivery.credentials[].login", "ann@a.example"},
     {"delivery.tls_policies[].key", "delivery.tls_policies[].certificate", "/nonexistent/c"},
 };
 
@@ -134,6 +135,7 @@ static void write_group(const struct conf_item *parent, const struct conf_item *
         bool leads = contains(item, lost);
         bool required = parent != NULL && conf_item_is_required(item);
         required |= strcmp(item->path, "ingress.policy_services[].address") == 0 && strcmp(pr_conf_item_key(lost), "command") != 0;
+        required |= strcmp(item->path, "delivery.credentials[].password_file") == 0 && strcmp(pr_conf_item_key(lost), "oauth2_file") != 0;
         const char *given = partner(lost, item);
         if (!pr_conf_item_is_child(item, parent) || (item != lost && !leads && !required && given == NULL))
             continue;
