@@ -84,25 +84,32 @@ bool dlv_proxy_is_down(const struct proxy *p)
 
 void dlv_proxy_down(struct proxy *p, struct dlv_worker *w, const char *reason)
 {
+    /* Each time, because a reload ends the problem, and so does its age. */
+    pr_server_failed(w->node->log, "proxy", dlv_proxy_name(p), pr_slice_str(reason));
     if (p->down)
         return;
     p->down = true;
     p->at++;
-    pr_server_failed(w->node->log, "proxy", dlv_proxy_name(p), pr_slice_str(reason));
     pr_warn(w->node->log, EV_PROXY_FAILED, PR_S("source", p->source->conf->name), PR_S("proxy", dlv_proxy_name(p)), PR_S("reason", reason),
             PR_S("hint", "it is tested every few seconds; its mail waits or uses other sources"));
     if (!w->closing)
         dlv_source_check(w, p->source->conf->name);
 }
 
-static void trial_ended(struct proxy *p, const char *error)
+static void trial_close(struct proxy *p)
 {
     struct pr_stream *s = p->trial;
     p->trial = NULL;
     if (s != NULL)
         pr_stream_close(s, 0);
+}
+
+static void trial_ended(struct proxy *p, const char *error)
+{
+    trial_close(p);
     if (error != NULL) {
         p->at++;
+        dlv_proxy_down(p, p->w, error);
         return;
     }
     p->down = false;
@@ -144,7 +151,7 @@ static void on_trial_connect(struct pr_stream *s, int status)
     if (s != p->trial)
         return;
     if (status != 0) {
-        trial_ended(p, "no connection");
+        trial_ended(p, pr_stream_error_text(s)[0] == '\0' ? pr_strerror(status) : pr_stream_error_text(s));
         return;
     }
     o.trial = true;
@@ -228,8 +235,7 @@ void dlv_proxies_stop(struct dlv_worker *w)
         if (p == NULL)
             continue;
         pr_resolver_cancel(w->resolver, p->query);
-        if (p->trial != NULL)
-            trial_ended(p, "stopped");
+        trial_close(p);
     }
 }
 

@@ -11,6 +11,7 @@ from harness.box import SIGHUP, Box
 from harness.cli import Cli
 from harness.egress import Talker, dante, haproxy, microsocks
 from harness.ports import free_port
+from harness.reload import reload
 from harness.wait import wait_until
 
 PASSWORD = "not-to-be-seen-anywhere"
@@ -149,6 +150,21 @@ def test_down_and_back(box):
     with closing(microsocks("127.0.7.8", port=port)):
         assert box.sink.one("waits@dest.example", timeout=60).session.peer[0] == "127.0.7.8"
     assert box.log("deliverer").wait("proxy_back", source="far")
+
+
+def test_a_proxy_that_is_down_stays_a_problem_after_a_reload(box):
+    def is_a_problem():
+        return box.admin("deliverer").metrics().sum("postrider_problems", kind="server_failing") == 1
+    address = f"127.0.0.1:{free_port()}"
+    config = {"sources": [source("far", {"address": address})], "pools": [{"name": "default", "sources": ["far"]}],
+              "delivery": {"threads": 1}}
+    box.start(config=config)
+    box.submit("waits@dest.example")
+    wait_until(is_a_problem, 30, "the problem")
+    reload(box, config)
+    wait_until(is_a_problem, 60, "the problem after the reload", advance=True)
+    assert {line["text"] for line in box.log("deliverer").events("problem", kind="server_failing")} == {
+        f"The proxy socks5 {address} fails: connection refused"}
 
 
 def test_one_message_finds_out(box):
