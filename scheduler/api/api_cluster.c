@@ -9,6 +9,7 @@
 #include "common/wire/version.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/in_force.h"
+#include "scheduler/api/record_edit.h"
 #include "scheduler/api/standing.h"
 #include "scheduler/member/placement.h"
 
@@ -248,7 +249,7 @@ static int read_edit(struct node *n, json_t *body, struct admin_request *r, stru
 
 static void run_edit(struct node *n, struct admin_request *r, struct pr_http_response *out)
 {
-    int rc = sched_replicas_has(&n->replicas, 0) ? sched_admin_request_run(n->replicas.of[0], r, API_TIMEOUT_MS) : PR_ENOTLEADER;
+    int rc = sched_api_edit_record(n, r, API_TIMEOUT_MS);
     if (rc == 0) {
         if (!r->dry_run)
             pr_info(n->log, "cluster_edit", PR_S("op", sched_cluster_edit_names[r->cluster.edit.op]),

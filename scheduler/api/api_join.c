@@ -13,8 +13,9 @@
 #include "scheduler/api/api.h"
 #include "scheduler/api/gather.h"
 #include "scheduler/api/in_force.h"
+#include "scheduler/api/record_edit.h"
 
-enum { EDIT_MS = 8000, AGAIN_MS = 50, FOR_S = 3600, FOR_MAX_S = 7 * 24 * 3600, USES_MAX = 1000 };
+enum { EDIT_MS = 8000, FOR_S = 3600, FOR_MAX_S = 7 * 24 * 3600, USES_MAX = 1000 };
 
 const struct wire_join_token *sched_api_join_token(const struct wire_cluster *c, uint64_t id)
 {
@@ -41,20 +42,11 @@ static struct admin_request *request_for(const struct access_edit *e)
 
 int sched_api_access_edit(struct node *n, const struct access_edit *e, const char **ret_refusal)
 {
-    pr_mono until = pr_mono_add(pr_clock_now().mono, EDIT_MS);
-    *ret_refusal = NULL;
-    for (;;) {
-        if (!sched_replicas_has(&n->replicas, 0))
-            return PR_ENOTLEADER;
-        struct admin_request *r = request_for(e);
-        int rc = sched_admin_request_run(n->replicas.of[0], r, EDIT_MS);
-        if (rc != 0 && rc != PR_ETIMEOUT)
-            *ret_refusal = r->cluster.refusal;
-        sched_admin_request_unref(r);
-        if (rc != PR_EAGAIN || n->stopping || pr_clock_now().mono.ms >= until.ms)
-            return rc;
-        uv_sleep(AGAIN_MS); /* another edit is under way */
-    }
+    struct admin_request *r = request_for(e);
+    int rc = sched_api_edit_record(n, r, EDIT_MS);
+    *ret_refusal = rc != 0 && rc != PR_ETIMEOUT ? r->cluster.refusal : NULL;
+    sched_admin_request_unref(r);
+    return rc;
 }
 
 static void write_token(const struct wire_join_token *t, struct pr_buf *b)

@@ -7,6 +7,7 @@
 #include "common/json/tree.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/record_edit.h"
 #include "scheduler/member/recovery.h"
 
 struct recovering {
@@ -102,11 +103,9 @@ static int order_for_zero(const struct recovering *x, const char **ret_refusal)
 
 static int order_for_other(const struct recovering *x, const char **ret_refusal)
 {
-    if (!sched_replicas_has(&x->n->replicas, 0))
-        return PR_ENOTLEADER;
     struct admin_request *r = sched_admin_request_new(ADMIN_CLUSTER);
     r->cluster.edit.recovery = x->order;
-    int rc = sched_admin_request_run(x->n->replicas.of[0], r, API_TIMEOUT_MS);
+    int rc = sched_api_edit_record(x->n, r, API_TIMEOUT_MS);
     *ret_refusal = rc == PR_ETIMEOUT ? NULL : r->cluster.refusal;
     sched_admin_request_unref(r);
     return rc;

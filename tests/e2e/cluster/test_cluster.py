@@ -2,6 +2,7 @@
 import os
 import shutil
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -125,6 +126,17 @@ def test_the_first_leader_takes_a_change_at_once(request):
         assert c.admin("queue-1").post("/api/v1/cluster", {"op": "rebalance"})["revision"] > 1
     finally:
         c.close()
+
+
+def test_changes_at_the_same_time_wait_for_each_other(cluster):
+    """The check of a drain takes a moment, like that of the replacement which the cluster tries by itself."""
+    cluster.start()
+    cluster.wait_spread()
+    leader = cluster.leaders()[0]
+    drain = {"op": "drain", "name": next(name for name in cluster.nodes if name != leader), "dry_run": True}
+    with ThreadPoolExecutor() as pool:
+        asked = [pool.submit(cluster.admin(leader).post, "/api/v1/cluster", drain) for _ in range(3)]
+    assert all(answer.result()["revision"] > 0 for answer in asked)
 
 
 def test_a_member_that_died_a_moment_ago_is_replaced(cluster):
