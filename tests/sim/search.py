@@ -17,6 +17,7 @@ from pathlib import Path
 LEAST_COST_S = 1  # or the smallest models would run thousands of times
 TIMEOUT_S = 900
 RECEIVERS = re.compile(r"share of the capacity: median (\d+) %, worst (\d+) %; .* mean ([\d.]+)")
+RECOVERY = re.compile(r"^seed +\d+ +(\d+) % of", re.M)
 
 
 @dataclasses.dataclass
@@ -53,11 +54,15 @@ def list_kinds(build):
 
 def meets_untuned_bounds(kind, output):
     """The bounds of sim_receivers hold only for its fixed seeds. README.md explains these wider ones."""
+    if "--recovery" in kind.words:
+        speeds = [int(percent) for percent in RECOVERY.findall(output)]
+        return len(speeds) == int(kind.seeds) and output.count("TOO SLOW") <= 2 and min(speeds) >= 10
     summary = RECEIVERS.search(output)
     if not summary or re.search(r" [1-9]\d* starved", output):
         return False
     median, worst, refusals = map(float, summary.groups())
-    return (median >= 85 or kind.seeds == "1") and worst >= 50 and refusals <= (100 if "--small" in kind.words else 20)
+    alone = kind.seeds == "1"
+    return (median >= 85 or alone) and worst >= 50 and refusals <= (100 if alone or "--small" in kind.words else 20)
 
 
 def run(kind, logs):

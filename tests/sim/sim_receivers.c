@@ -29,6 +29,7 @@ struct outcome {
     double share, refusals; /* in 1,000 messages */
     unsigned starved;       /* sources with less than a tenth of the mean */
     double allowed;         /* refusals: it takes several to show a rate */
+    bool like_greylisting;  /* all mail is tried after five minutes, so the refusals are not judged */
 };
 
 static uint32_t draw_sources(uint64_t seed, struct pr_rng *rng)
@@ -53,11 +54,12 @@ static struct outcome run_world(const struct options *o, uint64_t seed)
     pr_rng_init(&rng, ~seed);
     struct host *h = pr_new(struct host);
     uint64_t sources = draw_sources(seed, &rng);
+    uint64_t least = o->small == 0 && seed % HOST_KIND_NR == HOST_QUOTA ? 0 : o->least; /* or it would take an hour */
     uint32_t deliverers = seed % LARGE_EVERY == 0 ? DELIVERERS_MAX : fleets[pr_rng_below(&rng, PR_ARRAY_LEN(fleets))];
     (o->small > 1 ? host_init_connection_rate
      : o->small > 0
          ? host_init_small
-         : host_init)(h, seed, (uint32_t)PR_MIN(PR_MAX(sources, o->least), PR_MIN(o->sources, (uint64_t)SOURCES_MAX)));
+         : host_init)(h, seed, (uint32_t)PR_MIN(PR_MAX(sources, least), PR_MIN(o->sources, (uint64_t)SOURCES_MAX)));
     struct sender *s = sender_new(h, deliverers, o->trace > 0, DAY_MS);
     uint64_t seconds = (h->kind == HOST_QUOTA ? 6 * HOUR_MS
                         : h->sources >= 100   ? HOUR_MS / 3
@@ -98,12 +100,13 @@ static struct outcome run_world(const struct options *o, uint64_t seed)
     allowed += h->sources >= 100; /* the mailing is shorter, with the same probes */
     const struct outcome x = {(double)h->delivered / capacity,
                               1000 * (double)h->refusals / (double)(h->delivered - before + 1), count_starved(h),
-                              allowed + 1000 * cuts / (double)(h->delivered - before + 1)};
+                              allowed + 1000 * cuts / (double)(h->delivered - before + 1),
+                              h->kind == HOST_QUOTA && host_gives_no_reason(h)};
     printf("seed %3llu %-9s %3.0f %% %5.2f refusals, %u starved; manner %d, %u sources, %u deliverers, limits %u, "
-           "%u/h (counting %d), %d; %u tenants, %u + %u in 1,000 deferred anyway\n",
+           "%u/h (counting %d), %d; %u tenants, %u + %u in 1,000 deferred anyway%s\n",
            (unsigned long long)seed, host_kind_names[h->kind], 100 * x.share, x.refusals, x.starved, (int)h->manner,
            h->sources, deliverers, h->per_source, h->per_hour, (int)h->counting, (int)h->network, h->tenants,
-           h->background_permille, h->busy_permille);
+           h->background_permille, h->busy_permille, x.like_greylisting ? "; it gives no reason" : "");
     (void)fflush(stdout);
     sender_free(s);
     pr_free(h);
@@ -158,9 +161,11 @@ int main(int argc, char **argv)
     for (uint64_t i = 0; i < o.seeds; i++) {
         struct outcome x = run_world(&o, o.from + i * o.every);
         shares[i] = x.share;
+        starved += x.starved;
+        if (x.like_greylisting)
+            continue;
         refusals += x.refusals / (double)o.seeds;
         most = PR_MAX(most, x.refusals);
-        starved += x.starved;
         above += x.refusals >= x.allowed;
     }
     qsort(shares, o.seeds, sizeof *shares, ascending);

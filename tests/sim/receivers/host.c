@@ -155,17 +155,23 @@ static bool take_token(struct host *h, uint32_t source, uint64_t now_ms)
     return taken;
 }
 
+static const struct host_reply volume[] = {
+    {"450 4.7.1 Error: too much mail from 192.0.2.1", MAIL_STAGE_MAIL, 0},
+    {"450 4.7.1 Error: too many recipients from 192.0.2.1", MAIL_STAGE_RCPT, 0},
+    {"451 Sending rate exceeds the limit", MAIL_STAGE_RCPT, 0},
+    {"451 4.2.0 Throttled - see RL000001", MAIL_STAGE_MAIL, 0},
+    {"451 4.7.500 Server busy. Please try again later from [192.0.2.1]", MAIL_STAGE_RCPT, 0},
+    {"451 Temporary local problem - please try later", MAIL_STAGE_RCPT, 0},
+};
+
+bool host_gives_no_reason(const struct host *h)
+{
+    return h->wording % PR_ARRAY_LEN(volume) == PR_ARRAY_LEN(volume) - 1;
+}
+
 static struct host_reply refusal_of(struct host *h, uint32_t source, const struct host_mail *m, bool accepted,
                                     uint32_t carried, uint64_t now_ms)
 {
-    static const struct host_reply volume[] = {
-        {"450 4.7.1 Error: too much mail from 192.0.2.1", MAIL_STAGE_MAIL, 0},
-        {"450 4.7.1 Error: too many recipients from 192.0.2.1", MAIL_STAGE_RCPT, 0},
-        {"451 Sending rate exceeds the limit", MAIL_STAGE_RCPT, 0},
-        {"451 4.2.0 Throttled - see RL000001", MAIL_STAGE_MAIL, 0},
-        {"451 4.7.500 Server busy. Please try again later from [192.0.2.1]", MAIL_STAGE_RCPT, 0},
-        {"451 Temporary local problem - please try later", MAIL_STAGE_RCPT, 0},
-    };
     if (!accepted)
         return (struct host_reply){h->manner == CLOSES_AT_MAIL    ? "421 Not now"
                                    : h->manner == DEFERS_IN_WORDS ? "451 4.7.0 Too many concurrent connections"

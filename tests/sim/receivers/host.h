@@ -76,6 +76,8 @@ void host_change(struct host *h);
 void host_tick(struct host *h);
 /* Messages in a millisecond, for a sender that knows all limits. */
 double host_capacity(const struct host *h);
+/* Its reply to too much mail could be greylisting as well. */
+bool host_gives_no_reason(const struct host *h);
 uint64_t host_setup_ms(const struct host *h);
 /* True: the connection is accepted, and counts until host_close. */
 bool host_connect(struct host *h, uint32_t source, uint64_t now_ms);
