@@ -45,30 +45,21 @@ class Disk:
 
     def mount(self):
         """Mounts the disk. After a cut, the file system replays its journal here."""
-        wait_until(self._mount, 30, f"{self.path} is mounted anew")
-
-    def _mount(self):
-        # A device of its own each time. Another mount namespace (somebody's container, or benchmark) may still hold the file
-        # system that was cut; over the same device it would be that again.
+        wait_until(lambda: not run("losetup", "--associated", self.image), 30, f"nobody has {self.image} mounted")
         device = run("losetup", "--find", "--show", self.image)
         try:
             run("mount", device, self.path)
         finally:
             run("losetup", "--detach", device)  # by itself, once nobody has it mounted
         self.mounted = True
-        probe = os.path.join(self.path, ".mounted")
-        try:
-            os.close(os.open(probe, os.O_WRONLY | os.O_CREAT, 0o600))
-            os.unlink(probe)
-        except OSError:
-            self.unmount()
-            raise
-        return True
 
     def unmount(self):
+        """Also in the mount namespaces of other tests, which have copied the mount: they would write their old blocks into the image when they end."""
         if self.mounted:
             run("umount", self.path)
             self.mounted = False
+            os.rmdir(self.path)
+            os.mkdir(self.path)
 
     def cut(self):
         """Returns once nothing more can be written."""
