@@ -98,7 +98,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     exchange(pr_buf_slice(&request), &said);
     pr_assert(unsubscribed <= tokens && (unsubscribed == 0 || has(&request, "POST")));
     pr_assert(unsubscribed > 0 || !has(&said, "You are unsubscribed"));
-    pr_assert(!has(&said, pr_buf_cstr(&token)) && !has(&said, ADDRESS));
+    pr_assert(!has(&said, ADDRESS));
+    /* libmicrohttpd 1.0 ends the connection by redirecting a target with a space to its encoded form (RFC 9112). */
+    const struct pr_slice all = pr_buf_slice(&said);
+    size_t pages = pr_slice_find_slice(all, PR_SLICE_LIT(" 301 Moved Permanently\r\n"));
+    pr_assert(pr_slice_find_slice(pr_slice_head(all, pages), pr_buf_slice(&token)) == SIZE_MAX);
     pr_buf_fini(&request);
     pr_buf_fini(&said);
     return 0;
