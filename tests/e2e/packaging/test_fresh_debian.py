@@ -42,13 +42,17 @@ def eventually(m, line, words, **kw):
     return wait_until(said, 120, lambda: f"{line} says {words}, not:\n{last}\n" + m.run("sudo journalctl -n 30 -u 'postrider*'", check=False).stdout, poll=0.5)
 
 
+def clone(m):
+    os.mkdir(m.root + CLONE)
+    subprocess.run(f"git ls-files -z | tar -c --null -T - | tar -x -C {m.root}{CLONE}", shell=True, cwd=ROOT, check=True)
+    m.run(f"sudo chown -R reader: {CLONE} && cd {CLONE} && git init -q && git add -A && git -c user.name=r -c user.email=r@example.com commit -qm r")
+
+
 @pytest.fixture(scope="module")
 def builder():
     m = Machine("builder", binds=[f"{CACHE}:/ccache"] if CACHE else [])
     try:
-        os.mkdir(m.root + CLONE)
-        subprocess.run(f"git ls-files -z | tar -c --null -T - | tar -x -C {m.root}{CLONE}", shell=True, cwd=ROOT, check=True)
-        m.run(f"sudo chown -R reader: {CLONE} && cd {CLONE} && git init -q && git add -A && git -c user.name=r -c user.email=r@example.com commit -qm r")
+        clone(m)
         packages, build = lines("install.md", "--target package")
         m.fetch(packages, cwd=CLONE)
         env = {}
@@ -382,6 +386,17 @@ def test_quick_start(builder):
         said = typed(f"{bench} & {chaos} && wait $!")
         assert "20,000 delivered, 0 lost, 0 duplicated" in said and " whole " in said, said
         typed(behave)
+
+
+def test_the_two_commands():
+    """They install their packages themselves, so they have the network."""
+    start, tests = lines("../README.md", "tests/run.sh")
+    with contextlib.closing(Machine("new")) as m:
+        clone(m)
+        assert " delivered  250 2.0.0" in m.fetch(start + " --once", cwd=CLONE).stdout
+        said = m.fetch(tests, cwd=CLONE, check=False).stdout
+        assert re.search(r"\n[1-9]\d* passed, 0 failed, \d+ skipped\n$", said), said[-8000:]
+        print(said[said.rindex("=== summary"):])
 
 
 def test_without_a_package(builder):
