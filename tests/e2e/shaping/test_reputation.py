@@ -222,7 +222,7 @@ def test_a_tenant_is_suspended_and_resumed(b):
     if SOAK:
         minute = time.time() // 60
         clock.advance((minute + 1) * 60 - time.time())
-        mailing(b, 6, "shop")
+        send(b, [f"{'dead' if i < 6 else 'shop'}-new{i}" for i in range(20)], "shop")  # the first five are suppressed
         assert "6 of 20" in tripped(b, "shop", "guard_suspended", "guard_lifted", "guard_suspended")["reason"]
 
 
