@@ -322,6 +322,8 @@ struct job *sched_job_find(const struct sched *s, uint64_t msg_id, uint32_t grou
 struct job *sched_job_new(struct sched *s, struct flow *f, const struct sched_row *row, bool must);
 /* The only function that changes a state; it updates lists and counters. lane: for states that have one, else NULL. */
 void sched_job_move(struct sched *s, struct job *j, enum sched_where to, struct lane *lane);
+/* A job that is in flight or held now counts at its flow's destination. */
+void sched_job_follow_flow(struct sched *s, struct job *j);
 /* Removes the job from memory. Its row must be gone, or the caller must have moved the flow's cursor back. */
 void sched_job_free(struct sched *s, struct job *j);
 /* The job's row is gone: returns its credit, and cancels its attempt. */
@@ -471,6 +473,8 @@ void sched_quota_job_begins(struct sched *s, struct job *j);
 void sched_quota_job_ends(struct sched *s, struct job *j);
 /* The lane has been silent for so long that its held jobs are no longer on their way. */
 void sched_quota_lane_lost(struct sched *s, struct lane *l);
+/* A lease of the takeover whose site is unknown. */
+void sched_found_add(struct sched *s, const struct job *j);
 /* Counts the queue's backlog at its destination, as far as it can go. */
 void sched_queue_tell(struct sched *s, struct queue *q);
 /* flow.c: to the end of the ring of its class. */

@@ -214,6 +214,19 @@ void sched_job_move(struct sched *s, struct job *j, enum sched_where to, struct 
         s->count[SCHED_ON_DISK]--;
 }
 
+void sched_job_follow_flow(struct sched *s, struct job *j)
+{
+    struct dest *before = j->dest;
+    if (before == j->flow->queue->dest)
+        return;
+    leave(s, j);
+    if (j->wallet != NULL)
+        sched_quota_job_ends(s, j);
+    j->dest = NULL;
+    enter(s, j, (enum sched_where)j->state, j->lane);
+    sched_dest_release(s, before);
+}
+
 void sched_job_free(struct sched *s, struct job *j)
 {
     struct job_table *t = &s->jobs;

@@ -256,6 +256,8 @@ void sched_lease_found(struct sched *s, struct pr_now now, const struct sched_le
         sched_job_move(s, j, SCHED_HELD, l);
         j->attempt_id = lease->attempt_id;
         j->boot_id = lease->boot_id;
+        if (lease->site_unknown && !lease->restored)
+            sched_found_add(s, j);
         sched_flow_update(s, f);
     }
     sched_step_end(s);

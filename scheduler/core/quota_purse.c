@@ -549,6 +549,7 @@ void sched_quotas_init(struct sched *s)
     struct quotas *q = s->quotas = pr_calloc(1, sizeof *q + s->cfg.n_shards * sizeof q->sessions[0]);
     pr_map_init(&q->purses, s->cfg.seed);
     pr_map_init(&q->by_serial, 0);
+    pr_map_init(&q->found, 0);
     pr_list_init(&q->spares);
     pr_list_init(&q->unused);
     pr_list_init(&q->kept);
@@ -575,6 +576,7 @@ void sched_quotas_fini(struct sched *s)
     drop_wallets(s, &s->refused);
     pr_map_fini_all(&s->quotas->purses);
     pr_map_fini(&s->quotas->by_serial);
+    sched_found_fini(s);
     for (uint32_t i = 0; i < s->cfg.n_shards; i++)
         pr_free(s->quotas->sessions[i].gone);
     pr_free(s->quotas);

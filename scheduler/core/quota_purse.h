@@ -50,6 +50,8 @@ struct quotas {
     uint64_t moves;                           /* changes of `spent` */
     struct pr_list spares, unused, calendars; /* purses: with unused tickets; without a wallet; with a calendar */
     struct pr_list kept;                      /* without a wallet, but likely to get one soon; the oldest first */
+    struct pr_map found;                      /* quota_found.c: by flow, the leases whose site is unknown */
+    pr_mono found_until;                      /* the listing waits for their sites until then */
     struct quota_session sessions[];          /* by shard */
 };
 
@@ -82,6 +84,10 @@ uint64_t sched_line_id(const struct line *l); /* NULL: 0 */
 int sched_line_count(struct sched *s, struct line *l, const struct purse *p, int by);
 /* They take no more jobs. */
 void sched_lines_close(struct purse *p);
+
+/* quota_found.c */
+bool sched_found_awaits_sites(const struct sched *s);
+void sched_found_fini(struct sched *s);
 
 /* quota_session.c: for how long the keeper has left a frame unanswered. */
 uint64_t sched_purse_unanswered_ms(const struct sched *s, const struct purse *p);

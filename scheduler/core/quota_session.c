@@ -266,13 +266,10 @@ static void drop_unused(struct sched *s)
     }
 }
 
-void sched_quotas_ask(struct sched *s, struct pr_now now)
+static void ask_keepers(struct sched *s)
 {
     struct quotas *q = s->quotas;
     struct pr_list *it, *tmp;
-    if (!s->dispatching || !q->active)
-        return;
-    sched_step_begin(s, now);
     return_spares(s);
     pr_list_foreach (it, tmp, &q->calendars)
         look_at_calendar(s, pr_list_entry(it, struct purse, of_calendars));
@@ -290,6 +287,15 @@ void sched_quotas_ask(struct sched *s, struct pr_now now)
         beat(s, k);
     }
     q->active = pr_map_count(&q->purses) > 0;
+}
+
+void sched_quotas_ask(struct sched *s, struct pr_now now)
+{
+    if (!s->dispatching || !s->quotas->active)
+        return;
+    sched_step_begin(s, now);
+    if (!sched_found_awaits_sites(s))
+        ask_keepers(s);
     sched_step_end(s);
 }
 
@@ -299,6 +305,8 @@ pr_mono sched_quotas_deadline(const struct sched *s)
     pr_mono at = PR_MONO_NEVER;
     if (!s->dispatching || !q->active)
         return at;
+    if (sched_found_awaits_sites(s))
+        return q->found_until;
     if (!pr_list_empty(&q->spares))
         at = pr_list_entry(q->spares.next, const struct purse, spares)->spare_until;
     for (uint32_t k = 0; k < s->cfg.n_shards; k++) {

@@ -228,11 +228,14 @@ struct sched_lease {
     struct sched_row row; /* of the leased group */
     uint64_t attempt_id;
     uint64_t holder, boot_id;
-    bool restored; /* from a backup: the attempt ended long ago, so nobody is waited for */
+    bool restored;     /* from a backup: the attempt ended long ago, so nobody is waited for */
+    bool site_unknown; /* its flow may yet move to a site; sched_flow_site_known follows */
 };
 /* Only during a takeover: a lease of the store. It is held until its holder's inventory. */
 void sched_lease_found(struct sched *s, struct pr_now now, const struct sched_lease *lease);
 void sched_leases_done(struct sched *s, struct pr_now now);
+/* The flow has its real destination now, where its leases count from now on. */
+void sched_flow_site_known(struct sched *s, struct pr_now now, uint32_t flow);
 
 struct sched_inventory_item {
     struct sched_ref ref;

@@ -8,6 +8,7 @@
 #include "common/base/assert.h"
 #include "scheduler/core/demand.h"
 #include "scheduler/shard/limits/shard_members.h"
+#include "scheduler/shard/limits/shard_sites.h"
 #include "scheduler/shard/reports/shard_reports.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
@@ -34,6 +35,8 @@ static bool on_lease(void *data, const struct pr_qread_lease *l)
         sched_shard_read_failed(s);
     if (rc != 0)
         return true;
+    const struct flow_entry *f = pr_map_get(&s->flow_ids, g.flow_id);
+    sched_shard_site_use(s, f);
     struct sched_lease lease = {
         .row = {.flow = g.flow_id,
                 .key = {.due_ms = g.due_ms, .msg_id = l->msg_id, .group = l->group},
@@ -43,6 +46,7 @@ static bool on_lease(void *data, const struct pr_qread_lease *l)
         .holder = sched_shard_holder(l->node_id, l->lane),
         .boot_id = l->boot_id,
         .restored = is_from_backup(s, l->attempt_id),
+        .site_unknown = f != NULL && f->home != NULL && !f->home->known,
     };
     sched_lease_found(s->sched, sched_shard_now(s), &lease);
     return true;

@@ -114,6 +114,8 @@ static void arrange(struct shard *s, struct site_domain *d)
         struct flow_entry *f = pr_list_entry(it, struct flow_entry, of_home);
         if (!sched_shard_flow_arrange(s, f))
             sched_demand_repeat(s->sched, sched_shard_now(s), pr_slice_str(f->destination), pr_slice_str(f->source));
+        if (d->known)
+            sched_flow_site_known(s->sched, sched_shard_now(s), f->flow_id);
     }
 }
 

@@ -193,16 +193,22 @@ def test_leaders_come_and_go(mx):
     try:
         box.start()
         box.wait_leaders()
-        sink = mx(box, rules={"eod": lambda session, _: Slow(0.3)})
+        go = threading.Event()
+        go.set()
+        sink = mx(box, rules={"eod": lambda _, t: Slow(0.3, Hold(go)) if t.rcpts[0].startswith("acme") else None})
         box.dns.mx("c.example", (10, "m.c.example", sink.host))
         send(box, "acme", 200, "c.example", port)
         wait_until(lambda: len(of(sink, "acme")) > 20, 60, "it begins")
-        for name in list(box.nodes)[:2]:
+        for i, name in enumerate(box.nodes, 1):
             n = len(of(sink, "acme"))
             wait_until(lambda: len(of(sink, "acme")) > n + 20, 60, "it goes on")
+            go.clear()  # the new leaders find these transactions open
             box.kill(name)
             box.wait_leaders()
             box.run(name)
+            send(box, "other", 8, "c.example", port)
+            wait_until(lambda: len(of(sink, "other")) >= 8 * i, 60, "other tenants pass")
+            go.set()
         wait_until(lambda: len({t.rcpts[0] for t in of(sink, "acme")}) == 200, 120, lambda: len(of(sink, "acme")))
         limited = of(sink, "acme")  # from the first message of a new cluster on
         assert at_once(limited) <= 2, crowd(limited, 3)

@@ -17,6 +17,7 @@ struct borrower {
     struct sched_actions actions;
     uint64_t session, grants;
     struct quota_ask_item told; /* last */
+    uint32_t busy_at_site;      /* as last told */
 };
 
 static bool on_quota(void *data, struct pr_slice tenant, struct pr_slice destination, struct sched_quota *ret)
@@ -35,6 +36,9 @@ static void on_ask(void *data, const struct quota_ask *ask)
     }
     if (ask->n > 0)
         b->told = ask->items[0];
+    for (size_t i = 0; i < ask->n; i++)
+        if (pr_slice_iends(ask->items[i].name, PR_SLICE_LIT("mx:site")))
+            b->busy_at_site = ask->items[i].busy;
 }
 
 static void grant(struct borrower *b, uint64_t total, uint64_t age_ms)
@@ -185,6 +189,53 @@ static void test_restraints_in_any_order(void **state)
     assert_int_equal(sh->n_issues, 5 + STEPS / EACH);
 }
 
+/* The next leader finds two leases for a.example, whose site it does not know yet. */
+static void take_over(struct borrower *b)
+{
+    struct shell *sh = &b->shell;
+    sched_stop(sh->sched);
+    sched_start(sh->sched, sh->now, 9);
+    shell_flow(sh, 1, MAIL_CLASS_NORMAL, "shop", "a.example");
+    for (uint64_t i = 1; i <= 2; i++) {
+        const struct sched_lease lease = {
+            .row = {.flow = 1, .key = {.msg_id = i}}, .attempt_id = i, .holder = 1, .site_unknown = true};
+        sched_lease_found(sh->sched, sh->now, &lease);
+    }
+    sched_leases_done(sh->sched, sh->now);
+    sched_quota_keeper_known(sh->sched, sh->now, 0, 1);
+    b->session = 0;
+}
+
+static void learn_site(struct borrower *b)
+{
+    struct shell *sh = &b->shell;
+    sched_flow_moved(sh->sched, sh->now, 1, PR_SLICE_LIT("mx:site"), PR_SLICE_LIT("p"));
+    sched_flow_site_known(sh->sched, sh->now, 1);
+    pass(b, 0);
+}
+
+static void test_the_first_listing_has_the_leases_at_their_site(void **state)
+{
+    struct borrower *b = *state;
+    take_over(b);
+    pass(b, 500);
+    assert_int_equal(b->session, 0);
+    learn_site(b);
+    assert_int_not_equal(b->session, 0);
+    assert_int_equal(b->busy_at_site, 2);
+}
+
+static void test_a_late_site_holds_up_no_other_quota(void **state)
+{
+    struct borrower *b = *state;
+    take_over(b);
+    assert_int_equal(sched_quotas_deadline(b->shell.sched).ms, b->shell.now.mono.ms + 1000);
+    pass(b, 1000);
+    assert_int_not_equal(b->session, 0);
+    learn_site(b);
+    assert_int_equal(b->busy_at_site, 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -193,6 +244,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_mail_that_waits_for_a_limit_is_not_stuck, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_slowed_campaign_waits_alone, setup, teardown),
         cmocka_unit_test_setup_teardown(test_restraints_in_any_order, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_the_first_listing_has_the_leases_at_their_site, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_late_site_holds_up_no_other_quota, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
