@@ -64,7 +64,7 @@ void sched_api_readyz(void *data, const struct pr_http_request *req, struct pr_h
     (void)snprintf(disk, sizeof disk, "%llu bytes free", (unsigned long long)n->free_bytes);
     const struct pr_http_check checks[] = {
         {"not-stopping", n->stopping ? "stopping" : NULL, NULL},
-        {"has-shards", g.all > 0 ? NULL : n->placed || n->placed_before ? "starting" : "no_place", NULL},
+        {"has-shards", g.all > 0 && n->jobs_run ? NULL : n->placed || n->placed_before ? "starting" : "no_place", NULL},
         {"shards-lead", g.with_leader == g.all ? NULL : "no_leader", leaders},
         {"raft-caught-up", g.caught_up == g.all ? NULL : "behind", behind},
         {"disk", n->admission < ADMISSION_FULL ? NULL : "disk", disk},

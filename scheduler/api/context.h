@@ -62,6 +62,7 @@ struct node {
     _Atomic bool placed;
     bool placed_before; /* it had its place already when it started; if not, the identity belongs to join until on_placed */
     bool serving;
+    _Atomic bool jobs_run; /* it serves, and has started its background jobs, which the API needs */
     struct pr_http *http, *dashboard; /* the same API at two addresses */
     struct admin_certificate *admin_certificate;
     struct audit *audit;

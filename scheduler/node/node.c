@@ -166,6 +166,14 @@ static void tend_jobs(struct node *n)
     sched_events_retain(sched_node_events(n), n->config);
     sched_webhooks_tend(n->webhooks, n->config);
     sched_notifier_tend(n);
+    n->jobs_run = n->serving;
+}
+
+static void tend_jobs_now(struct node *n)
+{
+    unsigned ticket = sched_replicas_enter(&n->replicas);
+    tend_jobs(n);
+    sched_replicas_leave(&n->replicas, ticket);
 }
 
 static void on_second(uv_timer_t *t)
@@ -292,6 +300,8 @@ static void on_news(uv_async_t *a)
         n->serving = true;
         if (sched_node_group_serve(n) != 0)
             sched_node_fatal(n, "the shards could not be started");
+        else
+            tend_jobs_now(n);
     }
 }
 
@@ -405,9 +415,7 @@ static int reload(struct pr_daemon *d, struct pr_config *config, void *data)
     REPLICAS_EACH (i, &n->replicas)
         sched_node_configure_shard(n, i, config);
     sched_consumers_configure(n->consumers, config);
-    unsigned ticket = sched_replicas_enter(&n->replicas);
-    tend_jobs(n);
-    sched_replicas_leave(&n->replicas, ticket);
+    tend_jobs_now(n);
     sched_suppressor_configure(n->suppressor, config);
     sched_node_group_config(n);
     sched_admin_certificate_load(n->admin_certificate);

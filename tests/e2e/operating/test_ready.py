@@ -1,12 +1,15 @@
 """Ready means connected: whoever has waited for it can send mail, whichever thread takes it."""
 
 import contextlib
+import os
 import socket
 
 import pytest
 
+from harness.backups import in_directory
 from harness.cli import Cli
 from harness.cluster import Cluster
+from harness.elections import library
 from harness.wait import wait_until
 
 THREADS = 4
@@ -38,6 +41,15 @@ def test_wait_names_the_daemon_that_is_not_connected(box, role):
     wait_until(lambda: box.admin(role).status_of("/livez") == 200)
     r = Cli(box).run("wait", "ready", "--timeout", "1s")
     assert r.returncode == TIMEOUT and f"the {role} of this machine" in r.stderr, r
+
+
+def test_a_scheduler_that_is_ready_takes_a_backup(box):
+    scheduler = box.processes["scheduler"]
+    env = scheduler.environment()
+    preload = f"{env.get('LD_PRELOAD', os.environ.get('LD_PRELOAD', ''))} {library('slow_statvfs')}"
+    scheduler.environment = lambda: env | {"LD_PRELOAD": preload.strip()}  # it looks at the disk before its jobs start
+    box.start(["scheduler"], {"backup": in_directory(box.dir)})
+    assert box.api.post("/api/v2/backups", {"rescue": True})["request"] == 1
 
 
 def test_a_cluster_that_loses_a_node_stays_ready(request):
