@@ -371,7 +371,7 @@ static void shard_start(struct shard *s)
     }
     for (size_t i = 0; i < s->n_mails; i++) {
         const struct mail *m = &s->mails[i];
-        struct sched_lease lease = {m->row, m->issue.ref.attempt_id, s->holder, 1, false};
+        struct sched_lease lease = {.row = m->row, .attempt_id = m->issue.ref.attempt_id, .holder = s->holder, .boot_id = 1};
         if (!m->leased)
             continue;
         sched_lease_found(s->sched, now, &lease);
