@@ -514,6 +514,8 @@ static int write_before(struct node *n, const struct pr_http_request *req, const
         pr_buf_fini(&key);
     }
     write_limits(pr_buf_slice(&text), b);
+    if (own && pr_slice_eq_str(pr_buf_slice(&text), w->limits))
+        pr_json(b, J_BOOL("repeated", true));
     if (!pr_slice_eq_str(pr_buf_slice(&shared), w->name) && !pr_slice_eq_str(pr_buf_slice(&shared), "mx:*"))
         pr_json(b, J_SLICE("shared_with", pr_buf_slice(&shared)));
     pr_buf_fini(&shared);

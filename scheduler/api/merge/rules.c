@@ -38,6 +38,16 @@ static void prefer_known_limits(json_t *into, const json_t *part)
     pr_tree_put(into, "guessed", json_boolean(!knows && pr_tree_flag(into, "guessed")));
 }
 
+/* All nodes are asked at once, so one may find as the previous limits what another has just set. */
+static void prefer_previous_limits(json_t *into, const json_t *part)
+{
+    bool late = pr_tree_flag(into, "repeated"), part_late = pr_tree_flag(part, "repeated");
+    if (late && !part_late)
+        sched_merge_take(into, part, "limits shared_with guessed");
+    pr_tree_put(into, "repeated", json_boolean(late && part_late));
+    prefer_known_limits(into, part);
+}
+
 /* In a dry run every node counts all shards. */
 static void finish_change(json_t *whole)
 {
@@ -46,10 +56,14 @@ static void finish_change(json_t *whole)
     pr_tree_put(whole, "changed", json_integer(PR_MIN(pr_tree_number(whole, "changed"), of)));
     if (!pr_tree_flag(whole, "guessed"))
         (void)json_object_del(whole, "guessed");
+    (void)json_object_del(whole, "repeated");
 }
 
-const struct merge sched_merge_change = {
-    .sum = "shards changed", .most = "of", .any = "everywhere", .more = prefer_known_limits, .finish = finish_change};
+const struct merge sched_merge_change = {.sum = "shards changed",
+                                         .most = "of",
+                                         .any = "everywhere",
+                                         .more = prefer_previous_limits,
+                                         .finish = finish_change};
 
 /* The samples of all nodes end now, but begin when each was started. */
 static void add_flow(json_t *into, const json_t *part)

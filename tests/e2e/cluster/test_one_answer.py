@@ -405,6 +405,17 @@ def test_version_1_still_adds_up(sites):
         assert ("one.example" in str(admin.get("/api/v2/suspensions"))) == (action == "suspend")
 
 
+def test_a_node_that_is_asked_later_does_not_know_the_previous_limits(sites):
+    first, later = sites[1].admins[:2]
+    wish = {"action": "set", "destination": "later.example", "limits": {"connections": 2}}
+    assert "repeated" not in first.post("/api/v1/overrides", wish)
+    wait_until(lambda: "later.example" in str(later.get("/api/v1/overrides")))
+    assert later.post("/api/v1/overrides", wish)["repeated"]
+    again = later.post("/api/v2/overrides", wish)
+    assert again["limits"] == {"connections": 2} and "repeated" not in again
+    later.post("/api/v2/overrides", {"action": "unset", "destination": "later.example"})
+
+
 class Walk:
     """Makes each change at both sites, and reads its effects through another node."""
 

@@ -47,6 +47,11 @@ static void test_changes(void **state)
     expect(&sched_merge_change, "{'shards':1,'of':1,'changed':1,'guessed':true,'limits':1}",
            "{'shards':1,'of':1,'changed':1,'shared_with':'g','limits':2}",
            "{'shards':1,'of':1,'changed':1,'guessed':null,'shared_with':'g','limits':2}");
+    expect(&sched_merge_change, "{'repeated':true,'limits':2}", "{'limits':20}", "{'repeated':null,'limits':20}");
+    expect(&sched_merge_change, "{'repeated':true,'limits':2}", "{'guessed':true,'limits':20}",
+           "{'repeated':null,'guessed':true,'limits':20}");
+    expect(&sched_merge_change, "{'repeated':true,'limits':2}", "{'repeated':true,'limits':2}",
+           "{'repeated':null,'limits':2}");
 }
 
 static void test_shape(void **state)
