@@ -6,13 +6,13 @@
 #include "scheduler/shard/limits/shard_pools.h"
 #include "scheduler/shard/limits/shard_room.h"
 #include "scheduler/shard/limits/shard_sites.h"
+#include "scheduler/shard/limits/shard_stops.h"
 #include "scheduler/shard/limits/shard_suspend.h"
 #include "scheduler/shard/limits/shard_warmup.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/state/silence_book.h"
 #include "scheduler/state/source_book.h"
-#include "scheduler/state/stop_book.h"
 
 struct shard_flows {
     uint8_t *has_source; /* by index in config->sources: usable when the flows were last arranged */
@@ -39,9 +39,11 @@ struct search {
     bool depends;                        /* on what may leave from a new source */
 };
 
-static bool is_suspended(const struct shard *s, const char *destination)
+/* As the core sees it, which would otherwise release mail before it has moved. */
+static bool is_suspended(struct shard *s, const char *destination)
 {
-    return sched_stop_book_has(s->o.stops, s->config, pr_slice_str(destination), PR_SLICE_LIT(""));
+    const struct sched_dest_ref dest = {.destination = pr_slice_str(destination), .pool = PR_SLICE_LIT("")};
+    return sched_shard_is_suspended(s, &dest);
 }
 
 static bool is_open_relay(void *data, const struct pr_conf_source *source)
@@ -147,7 +149,7 @@ bool sched_shard_flow_fails_over(struct shard *s, const struct flow_entry *f, co
 }
 
 /* Mail stays at its own destination, which holds it back, while that is suspended or its site is not known yet. */
-static bool may_leave_for_relay(const struct shard *s, const struct flow_entry *f, const char *destination)
+static bool may_leave_for_relay(struct shard *s, const struct flow_entry *f, const char *destination)
 {
     return (f->home == NULL || (f->home->known && !f->home->withheld)) && !is_suspended(s, destination);
 }

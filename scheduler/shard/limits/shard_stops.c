@@ -2,11 +2,10 @@
  * without a leader would keep everybody's mail suspended. */
 #include "scheduler/shard/limits/shard_stops.h"
 
+#include "common/conf/delivery/pool_relay.h"
 #include "common/conf/delivery/site.h"
-#include "scheduler/shard/limits/shard_sites.h"
 #include "scheduler/shard/limits/shard_zero.h"
 #include "scheduler/shard/replicas.h"
-#include "scheduler/shard/reports/shard_take_back.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_parts.h"
@@ -49,18 +48,16 @@ static void read_own(struct shard *s)
         s->stops->valid_until = pr_mono_add(now.mono, HELD_POLL_MS);
 }
 
-void sched_shard_stops_follow(struct shard *s)
+bool sched_shard_stops_refresh(struct shard *s, bool *ret_moves)
 {
     struct shard_stops *x = s->stops;
     uint64_t book = sched_stop_book_destinations(s->o.stops);
     if (book == x->book && pr_clock_now().mono.ms < x->valid_until.ms)
-        return;
+        return false;
     read_own(s);
-    if (book != x->book)
-        sched_shard_sites_rearrange(s);
+    *ret_moves = book != x->book || (!x->held && pr_config_has_pool_relays(s->config));
     x->book = book;
-    sched_suspensions_changed(s->sched, sched_shard_now(s));
-    sched_take_back_stopped(s);
+    return true;
 }
 
 /* The book can be a second old, and a node that has just caught up may have learned of a suspension since. */
@@ -83,8 +80,6 @@ static void second(struct shard *s)
 static pr_mono deadline(const struct shard *s) { return s->stops->valid_until; }
 
 const struct shard_part sched_shard_stops_part = {
-    SHARD_STATE(stops),     .fini = fini,
-    .take_over = take_over, .configure = sched_shard_stops_changed,
-    .second = second,       .turn = sched_shard_stops_follow,
-    .deadline = deadline,
+    SHARD_STATE(stops), .fini = fini,         .take_over = take_over, .configure = sched_shard_stops_changed,
+    .second = second,   .deadline = deadline,
 };

@@ -9,7 +9,8 @@
 bool sched_shard_is_suspended(void *data, const struct sched_dest_ref *dest);
 /* A row of this shard has changed. */
 void sched_shard_stops_changed(struct shard *s);
-/* Applies what has changed in the shard's rows and in the node's book. Each turn does so too. */
-void sched_shard_stops_follow(struct shard *s);
+/* Reads what has changed in the shard's rows and in the node's book. False: nothing has. *ret_moves: flows may have to
+ * take another way, before the core is told. */
+bool sched_shard_stops_refresh(struct shard *s, bool *ret_moves);
 
 #endif

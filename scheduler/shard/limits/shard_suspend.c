@@ -12,6 +12,7 @@
 #include "scheduler/shard/limits/shard_announce.h"
 #include "scheduler/shard/limits/shard_copies.h"
 #include "scheduler/shard/limits/shard_publish.h"
+#include "scheduler/shard/limits/shard_sites.h"
 #include "scheduler/shard/limits/shard_stops.h"
 #include "scheduler/shard/reports/shard_take_back.h"
 #include "scheduler/shard/shard_batch.h"
@@ -92,6 +93,17 @@ static void stop_tenants(struct shard *s)
 {
     struct gather g = {.shard = s, .now_ms = sched_shard_now(s).wall.ms};
     read_all(s, SUSPENSION_OF_MAIL, tell_core, &g);
+}
+
+void sched_shard_suspend_follow(struct shard *s)
+{
+    bool moves = false;
+    if (!sched_shard_stops_refresh(s, &moves))
+        return;
+    if (moves)
+        sched_shard_sites_rearrange(s);
+    sched_suspensions_changed(s->sched, sched_shard_now(s));
+    sched_take_back_stopped(s);
 }
 
 /* ---- changes ---- */
@@ -249,4 +261,4 @@ bool sched_shard_suspend_write(struct shard *s, struct admin_request *r, const s
     return true;
 }
 
-const struct shard_part sched_shard_suspend_part = {SHARD_STATE(suspend), .take_over = stop_tenants};
+const struct shard_part sched_shard_suspend_part = {SHARD_STATE(suspend), .take_over = stop_tenants, .turn = sched_shard_suspend_follow};

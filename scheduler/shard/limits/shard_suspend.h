@@ -8,6 +8,8 @@
 
 /* Passes them to the gate of a new leader. */
 void sched_shard_suspend_lead(struct shard *s, struct bus_post *lead);
+/* Tells flows and core which destinations are suspended now. Each turn does so too. */
+void sched_shard_suspend_follow(struct shard *s);
 /* ADMIN_SUSPEND, ADMIN_RESUME: proposes the row, or answers the request. */
 void sched_shard_suspend_edit(struct shard *s, struct admin_request *r);
 /* The same without checks. */

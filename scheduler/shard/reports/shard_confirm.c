@@ -7,7 +7,7 @@
 #include "scheduler/shard/limits/shard_blocked.h"
 #include "scheduler/shard/limits/shard_copies.h"
 #include "scheduler/shard/limits/shard_publish.h"
-#include "scheduler/shard/limits/shard_stops.h"
+#include "scheduler/shard/limits/shard_suspend.h"
 #include "scheduler/shard/reports/confirmations.h"
 #include "scheduler/shard/reports/shard_suppress.h"
 #include "scheduler/shard/reports/shard_take_back.h"
@@ -104,7 +104,7 @@ static bool put_in_force(struct shard *s, const struct wire_in_force *q)
         return !sched_shard_is_publishing(s, (enum published_kind)q->kind);
     if (!sched_shard_copies_reach(s, q->zero_index) || !s->o.read_books(s->o.data, (uint32_t)q->home, q->home_index))
         return false;
-    sched_shard_stops_follow(s);
+    sched_shard_suspend_follow(s);
     sched_shard_blocked_follow(s);
     return !sched_take_back_awaits(s, TAKE_BACK_STOPPED);
 }

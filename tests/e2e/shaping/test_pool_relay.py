@@ -229,6 +229,19 @@ def test_a_suspension_holds_the_relays_share_too(pool, noun):
     pool.expect(2, 4)
 
 
+@pytest.mark.parametrize("what", ["dest", "provider", "all"])
+def test_the_relay_keeps_its_share_when_a_suspension_expires(pool, what):
+    noun, name = {"dest": ("dest", pool.domain), "provider": ("provider", pool.provider), "all": ("dest", "*")}[what]
+    pool.configure(weight=1000, cold=False)
+    pool.send(2)
+    pool.expect(0, 2)
+    for sent in (4, 6, 8):
+        pool.cli.ok(noun, "suspend", name, "--for", "2s")
+        pool.send(2)
+        pool.expect(0, sent)
+    assert not pool.box.log("deliverer").events("delivery", source=pool.hosted, status="deferred")
+
+
 @pytest.mark.parametrize(
     ("stage", "reply"), [("mail", QUOTA), ("eod", QUOTA), ("rcpt", "550 5.4.5 Daily user sending limit exceeded")]
 )
