@@ -85,7 +85,7 @@ static void replace_after(struct world *w)
     command(w, 0, "wait quorum-plus-one");
     destroy(w, p);
     proc_start(w, p);
-    send_for(w, REPLACE_AFTER_MS + 4000);
+    send_for(w, REPLACE_AFTER_MS + 6000); /* the leader looks once a second, and then hears the members for 3 s */
     if (member_id(p) == 0)
         broken("%s is not replaced", p->name);
 }
