@@ -110,6 +110,7 @@ static int setup(void **state)
     w->node.metrics = sched_sm_metrics_new();
     sched_replicas_add(&w->node.replicas, 0, &w->shard);
     w->node.replicas.homes = w->node.replicas.end = w->node.shards_expected = 1;
+    w->node.jobs_run = true;
     (void)pthread_mutex_init(&w->node.lock, NULL);
     (void)snprintf(w->path, sizeof w->path, "/tmp/test_million.%d", (int)getpid());
     char *error = NULL;
