@@ -355,6 +355,7 @@ def test_import(b, domain):
         json.dump({"Entries": [{"EmailAddress": f"json@{domain}", "Reason": "COMPLAINT"}]}, f, indent=1)
     assert b.cli.ok("suppress", "import", path) == "1 entry added\n" and entries(b, f"json@{domain}")[0]["cause"] == "complaint"
     assert b.cli.run("suppress", "import", path + ".missing").returncode == 1
+    events(b, None)  # the next test has no time to read an event for each entry
 
 
 # ---- settings; these come last, because they change them
