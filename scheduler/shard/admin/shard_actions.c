@@ -274,7 +274,7 @@ static bool end_wait(struct shard *s, struct admin_wait w)
     enum whereabouts at = whereabouts_of(s, &w);
     uint64_t waited_ms = pr_mono_since(pr_clock_now().mono, w.since);
     if ((at == MAY_COME_BACK && waited_ms < CONFIRM_MS) || (at == BEGUN && waited_ms < r->selection.patience_ms) ||
-        (at == OUT_OF_REACH && waited_ms < TAKE_BACK_WAIT_MS && sched_take_back_awaits(s, TAKE_BACK_STOPPED)))
+        (at == OUT_OF_REACH && waited_ms < CONFIRM_MS && sched_take_back_awaits(s, TAKE_BACK_STOPPED)))
         return false;
     r->awaited--;
     if (r->action == ADMIN_DELETE && at == IN_QUEUE)

@@ -243,6 +243,16 @@ static void stalled_deliverer(struct world *w)
     (void)api_insist(w, "POST suspensions", "{'action':'resume','destination':'*'}");
 }
 
+/* A shorter stall ends within the time that a hold waits. */
+static void late_deliverer(struct world *w)
+{
+    send_burst(w, 20);
+    pause_proc(w, &w->procs[PROC_LANE], 3ULL * SECOND_US);
+    (void)api_confirmed(w, "POST cluster", format("{'op':'drain','name':'%s'}", w->procs[await_leader(w)].name));
+    (void)api_confirmed(w, "POST actions", "{'action':'hold','all':true}");
+    (void)api_insist(w, "POST actions", "{'action':'release','all':true}");
+}
+
 /* The new leader must leave room for the connections of a deliverer that it has never heard. */
 static void silent_deliverer(struct world *w)
 {
@@ -416,6 +426,7 @@ static const struct story {
     {"damaged-bodies", damaged_bodies, 1, 1, NULL},
     {"isolated-node", isolated_node, 3, 1, NULL},
     {"slow-follower", slow_follower, 3, 3, NULL},
+    {"late-deliverer", late_deliverer, 3, 1, NULL},
 };
 const size_t n_stories = PR_ARRAY_LEN(stories);
 
