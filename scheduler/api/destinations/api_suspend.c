@@ -457,7 +457,8 @@ static int edit(struct node *n, const struct pr_http_request *req, const struct 
     uint32_t home = everywhere || ret->shards == 0 ? 0 : pr_wire_gate_shard(pr_slice_str(w->name), n->replicas.homes);
     ret->awaited = ret->shards > 0 || ret->index != 0;
     const struct committed_change change = {CHANGE_LIMITS, ret->index, home, .published = PUBLISHED_STOPS};
-    ret->in_force = ret->awaited && sched_api_await_in_force(n, req, change);
+    bool lacks_original = everywhere && !w->ends_nothing && ret->index == 0; /* then no shard copies it */
+    ret->in_force = ret->awaited && sched_api_await_in_force(n, req, change) && !lacks_original;
     return 0;
 }
 

@@ -238,10 +238,22 @@ void sched_walk_events(struct survey *s)
 
 /* ---- a change that may concern one shard only ---- */
 
+/* No node covers a shard whose leader has changed meanwhile, but that shard may have confirmed the change. */
+static void cover_if_confirmed(struct survey *s)
+{
+    if (!pr_tree_flag(s->whole, "everywhere"))
+        return;
+    if (pr_tree_number(s->whole, "changed") > 0) /* or clients would conclude that there was nothing to change */
+        pr_tree_put(s->whole, "shards", json_integer(pr_tree_number(s->whole, "of")));
+    for (uint32_t i = 0; i < s->end; i++)
+        pr_bits_add(&s->covered, i);
+}
+
 void sched_walk_change(struct survey *s)
 {
     s->urgent = true;
     sched_survey_ask(s, NULL);
+    cover_if_confirmed(s);
     if (s->whole == NULL || pr_tree_number(s->whole, "shards") > 0)
         return;
     json_decref(s->whole);

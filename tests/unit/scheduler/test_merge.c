@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "scheduler/api/merge/merge.h"
+#include "scheduler/api/operations/survey.h"
 
 /* With ' for ". */
 static json_t *parse(const char *text)
@@ -52,6 +53,47 @@ static void test_changes(void **state)
            "{'repeated':null,'guessed':true,'limits':20}");
     expect(&sched_merge_change, "{'repeated':true,'limits':2}", "{'repeated':true,'limits':2}",
            "{'repeated':null,'limits':2}");
+}
+
+static const char *part_of_change;
+
+/* The node has handed over all of its three shards meanwhile. */
+static void answer_without_shards(struct survey *s)
+{
+    struct http_answer a = {.status = 200, .n_shards = 3};
+    json_t *part = parse(part_of_change);
+    pr_tree_write(part, &a.body);
+    sched_survey_take(s, s->nodes, &a, true);
+    pr_buf_fini(&a.body);
+    json_decref(part);
+}
+
+static void expect_change(const char *part, json_int_t shards, size_t missing)
+{
+    const struct pr_slice target = PR_SLICE_LIT(API_V2 "suspensions");
+    struct pr_http_response out = {.status = 200};
+    struct survey s;
+    part_of_change = part;
+    sched_survey_init(&s, sched_operation_find(PR_SLICE_LIT("POST"), target), target, 1);
+    s.ask = answer_without_shards;
+    sched_survey_add(&s, PR_SLICE_LIT("queue-1"), 1, true);
+    sched_survey_run(&s, &out);
+    json_t *answer = pr_tree_parse(pr_buf_slice(&out.body));
+    assert_int_equal(out.status, 200);
+    assert_int_equal(pr_tree_number(answer, "shards"), shards);
+    assert_int_equal(json_array_size(json_object_get(answer, "missing_shards")), missing);
+    json_decref(answer);
+    pr_buf_fini(&out.body);
+    sched_survey_fini(&s);
+}
+
+static void test_change_while_leaders_move(void **state)
+{
+    (void)state;
+    expect_change("{'shards':1,'of':1,'changed':1,'everywhere':true}", 1, 0);
+    expect_change("{'shards':1,'of':3,'changed':1,'everywhere':true}", 3, 0);
+    expect_change("{'shards':1,'of':3,'changed':0,'everywhere':true}", 1, 0);
+    expect_change("{'shards':1,'of':3,'changed':1,'everywhere':false}", 1, 3);
 }
 
 static void test_shape(void **state)
@@ -118,8 +160,9 @@ static void test_status(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_changes), cmocka_unit_test(test_shape),
-                                       cmocka_unit_test(test_destination), cmocka_unit_test(test_lists),
-                                       cmocka_unit_test(test_status)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_changes),     cmocka_unit_test(test_shape),
+        cmocka_unit_test(test_destination), cmocka_unit_test(test_lists),
+        cmocka_unit_test(test_status),      cmocka_unit_test(test_change_while_leaders_move)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
