@@ -159,12 +159,24 @@ static void count(json_t *census, struct shard *s, const struct flow_entry *f, c
     increase(batch, "earlier", later ? info->later - info->last : 0);
 }
 
+/* Empty: the pool's mail is not divided among its sources. */
+static const char *drawn_source(const struct shard *s, const struct flow_entry *f)
+{
+    const struct pr_conf_pool *pool = pr_config_pool_of(s->config, f->pool, f->domain);
+    const struct pr_conf_source *source = pr_config_source(s->config, f->pool, f->domain, NULL, NULL);
+    size_t weighted = 0;
+    for (size_t i = 0; pool != NULL && i < pool->n_members; i++)
+        weighted += pool->members[i].weight > 0;
+    return weighted > 1 && source != NULL ? source->name : "";
+}
+
 static void visit(void *census, struct shard *s, const struct flow_entry *f)
 {
     const struct sched_flow_info info = sched_flow_info(s->sched, f->flow_id);
     json_t *message = json_object_get(json_object_get(census, "batches"), pr_arena_printf(&s->turn, "%u", f->flow_id));
     if (message != NULL) {
         describe_flow(message, key_of(s, f, &info, false, receiver_of(f)), f);
+        pr_tree_put(message, "drawn", json_string(drawn_source(s, f)));
         increase(message, "in_flow", wait_reason_of(message) == WAIT_NONE ? info.rows - info.later : info.rows);
     }
     if (info.rows > info.later || !info.counted)

@@ -152,16 +152,28 @@ static uint64_t served_meanwhile(const struct estimation *e, enum sharing by, ui
     return sum;
 }
 
+static uint64_t own_rows(const struct estimation *e, enum sharing by, uint64_t from_ms)
+{
+    uint64_t own = 0;
+    for (const struct batch *x = e->batches; x < e->batches + e->n; x++)
+        own += x->own ? rows_at(e, x, by, from_ms) : 0;
+    return own;
+}
+
+static uint64_t shards_in_use(const struct estimation *e)
+{
+    uint64_t shards = 1;
+    for (const struct batch *x = e->batches; x < e->batches + e->n; x++)
+        shards = PR_MAX(shards, x->shards);
+    return shards;
+}
+
 /* A message is taken to be as far back in its campaign as it is in its flow, which is only in one shard. */
 static struct range work_at(const struct estimation *e, enum sharing by, uint64_t from_ms)
 {
     const json_t *json = e->batch->json;
-    uint64_t own = 0, place = wait_number(json, "ahead") + 1, in_flow = PR_MAX(wait_number(json, "in_flow"), place);
-    uint64_t shards = 1;
-    for (const struct batch *x = e->batches; x < e->batches + e->n; x++) {
-        own += x->own ? rows_at(e, x, by, from_ms) : 0;
-        shards = PR_MAX(shards, x->shards);
-    }
+    uint64_t place = wait_number(json, "ahead") + 1, in_flow = PR_MAX(wait_number(json, "in_flow"), place);
+    uint64_t own = own_rows(e, by, from_ms), shards = shards_in_use(e);
     struct range r = {own, own};
     if (json_object_get(json, "ahead") != NULL && in_flow > 0) {
         uint64_t elsewhere = own - PR_MIN(own, in_flow), before = elsewhere * place / in_flow;
@@ -187,6 +199,7 @@ struct limit {
     struct range used;       /* of the present period */
     struct forecast budgets; /* instead of a rate */
     uint64_t rivals;         /* the mail of other budgets, which may take a relay's cap */
+    struct forecast drawn;   /* the budget of the source that a single message has drawn, if any */
 };
 
 /* Mail in flight has been counted already, and the mail that the budgets expect on each day may not come. */
@@ -202,12 +215,27 @@ static uint64_t end_of_budgets(const struct estimation *e, struct limit l, uint6
     return end.ms == 0 ? UINT64_MAX : end.ms;
 }
 
+/* The mail that has drawn a source gets that source's budget first. So a message may leave at the pace of that budget
+ * instead of the pool's, though not after all the rest. */
+static uint64_t end_of_drawn(const struct estimation *e, struct limit l, uint64_t from_ms, uint64_t n, bool latest)
+{
+    uint64_t own = PR_MAX(own_rows(e, l.by, from_ms), UINT64_C(1));
+    uint64_t alike = PR_MIN(own, wait_number(e->batch->json, "in_flow") * shards_in_use(e));
+    const struct limit alone = {l.by, .budgets = l.drawn, .rivals = l.drawn.budgets->calendar.cap ? l.rivals : 0};
+    uint64_t pooled_ms = end_of_budgets(e, l, from_ms, n, latest);
+    uint64_t alone_ms = end_of_budgets(e, alone, from_ms, PR_MAX(n * alike / own, UINT64_C(1)), latest);
+    if (!latest)
+        return PR_MIN(pooled_ms, alone_ms);
+    uint64_t all_ms = end_of_budgets(e, l, from_ms, own + served_meanwhile(e, l.by, from_ms, own), true);
+    return PR_MAX(pooled_ms, PR_MIN(alone_ms, all_ms));
+}
+
 static uint64_t end_at(const struct estimation *e, struct limit l, uint64_t from_ms, bool latest)
 {
     struct range work = work_at(e, l.by, from_ms);
     uint64_t n = PR_MAX(latest ? work.high : work.low, UINT64_C(1));
     if (l.budgets.n > 0)
-        return end_of_budgets(e, l, from_ms, n, latest);
+        return (l.drawn.n > 0 ? end_of_drawn : end_of_budgets)(e, l, from_ms, n, latest);
     if (l.is_quota) {
         uint64_t period = from_ms / l.rate.per_ms, used = latest ? l.used.high : l.used.low;
         n += period == e->facts->now_ms / l.rate.per_ms ? PR_MIN(used, l.rate.count) : 0;
@@ -266,6 +294,8 @@ static void apply_budgets(struct estimation *e)
             return;
         if (!sched_api_read_budget(f->node, f->config, source.ptr, &w, &budgets[l.budgets.n++]))
             e->result->latest_ms = UINT64_MAX;
+        if (pr_slice_eq(source, wait_text(b->json, "drawn")))
+            l.drawn = (struct forecast){&budgets[l.budgets.n - 1], 1, .class_ = b->class_};
         if (w.cap)
             l.rivals = work_at(e, POOL, f->now_ms).high - work_at(e, BUDGET, f->now_ms).high;
     }

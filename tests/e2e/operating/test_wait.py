@@ -166,6 +166,30 @@ def test_a_later_warm_up_with_many_small_destinations(box):
     assert "warm-up" in said and "\ncure " in said
     assert "until its warm-up starts" in Cli(box).run("doctor").stdout
 
+
+def pool_of(in_days=0, **calendars):
+    start = str(clock.today() + datetime.timedelta(days=in_days))
+    sources = [{"name": name, "ipv4": f"127.0.9.{i}", "warmup": {"start": start, "days": days}}
+               for i, (name, days) in enumerate(calendars.items(), 1)]
+    return {"sources": sources, "pools": [{"name": "default", "sources": list(calendars)}]}
+
+
+def test_a_message_waits_for_the_source_that_it_has_drawn(box):
+    """The mail of the wide source leaves on the first day, and most of the narrow one's on the second."""
+    start(box, **pool_of(in_days=1, wide=[130] * 3, narrow=[2] * 3), queue={"shards": 1})
+    ids = mailing(box, "spring", 200)
+    answers = {f"spring{i}@dest.example": ask(box, "warmup", id=ids[i]) for i in range(0, 200, 3)}
+    for total in (111, 200):
+        box.stop()
+        clock.set(time.time() + clock.DAY)
+        box.start()
+        box.sink.wait(n=total)
+    for t in box.sink.all():
+        if answer := answers.get(t.rcpts[0]):
+            day, latest = t.dot // clock.DAY, answer["latest_ms"] // 1000 // clock.DAY
+            assert day == latest if answer["expected_ms"] else day <= latest, (t.rcpts, answer)
+
+
 def test_faults_of_our_own_have_no_time(box):
     start(box, dkim={"keys": [{"domain": "src.example", "selector": "s", "key_file": f"{box.dir}/missing.pem"}]})
     mailing(box, "unsigned", 1)
