@@ -156,6 +156,7 @@ static void count(json_t *census, struct shard *s, const struct flow_entry *f, c
     increase(batch, "rows", later ? info->later : info->rows - info->later);
     (void)json_object_set(batch, "most_in_shard", json_object_get(batch, "rows"));
     increase(batch, "flows", 1);
+    increase(batch, "issued", later ? 0 : info->issued);
     increase(batch, "earlier", later ? info->later - info->last : 0);
 }
 
@@ -211,7 +212,8 @@ void sched_wait_add_batches(json_t *batches, json_t *more)
         }
         if (wait_number(batch, "due_ms") > wait_number(known, "due_ms"))
             sched_merge_take(known, batch, "reason due_ms reply expiry_ms");
-        sched_merge_into(&(struct merge){.sum = "rows flows earlier shards", .most = "most_in_shard"}, known, batch);
+        sched_merge_into(&(struct merge){.sum = "rows flows earlier issued shards", .most = "most_in_shard"}, known,
+                         batch);
     }
     json_decref(more);
 }

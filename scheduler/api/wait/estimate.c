@@ -202,6 +202,15 @@ struct limit {
     struct forecast drawn;   /* the budget of the source that a single message has drawn, if any */
 };
 
+/* The destination was read after the batches and before the budgets, so it shows attempts that have begun since. */
+static uint64_t in_flight(const struct estimation *e)
+{
+    uint64_t issued = 0;
+    for (const struct batch *x = e->batches; x < e->batches + e->n; x++)
+        issued += x->ids[BUDGET] == e->batch->ids[BUDGET] ? wait_number(x->json, "issued") : 0;
+    return PR_MAX(issued, wait_number(e->destination, "inflight"));
+}
+
 /* Mail in flight has been counted already, and the mail that the budgets expect on each day may not come. */
 static uint64_t end_of_budgets(const struct estimation *e, struct limit l, uint64_t from_ms, uint64_t n, bool latest)
 {
@@ -209,7 +218,7 @@ static uint64_t end_of_budgets(const struct estimation *e, struct limit l, uint6
     l.budgets.from.ms = from_ms;
     pr_wall end = sched_forecast_end(&l.budgets, latest ? n + doubt + l.rivals : n);
     if (!latest && end.ms != 0) {
-        doubt += wait_number(e->destination, "inflight") + (end.ms - from_ms) / warmup_day_ms * UNFORESEEN_MESSAGES;
+        doubt += in_flight(e) + (end.ms - from_ms) / warmup_day_ms * UNFORESEEN_MESSAGES;
         end = sched_forecast_end(&l.budgets, n - PR_MIN(n - 1, doubt));
     }
     return end.ms == 0 ? UINT64_MAX : end.ms;

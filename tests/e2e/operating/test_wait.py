@@ -12,6 +12,7 @@ from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.inject import Api, new_token
 from harness.ports import free_port
+from harness.sink import Hang
 from harness.smtp import mail
 from harness.wait import wait_until
 
@@ -188,6 +189,21 @@ def test_a_message_waits_for_the_source_that_it_has_drawn(box):
         if answer := answers.get(t.rcpts[0]):
             day, latest = t.dot // clock.DAY, answer["latest_ms"] // 1000 // clock.DAY
             assert day == latest if answer["expected_ms"] else day <= latest, (t.rcpts, answer)
+
+
+def test_mail_in_flight_is_not_charged_to_a_budget_twice(box, mx):
+    """All 99 messages fit into the 100 that the budget lets out by midnight."""
+    start(box, **warming(), queue={"shards": 1})
+    silent = [mx(box) for _ in range(10)]
+    for i, sink in enumerate(silent):
+        sink.rules["rcpt"] = Hang()
+        box.dns.mx(f"d{i}.example", (10, f"mx.d{i}.example", sink.host))
+    mailing(box, "first", len(silent), "d{}.example")
+    wait_until(lambda: box.api.get("/api/v1/status")["queue"]["inflight"] == len(silent))
+    mailing(box, "second", 89)
+    wait_until(lambda: ask(box, "warmup", campaign="second")["messages"] == 69)
+    answer = ask(box, "warmup", campaign="second")
+    assert answer["latest_ms"] and (answer["expected_ms"] is None or seconds_left(answer) < 15 * HOUR)
 
 
 def test_faults_of_our_own_have_no_time(box):
