@@ -199,6 +199,7 @@ struct limit {
     struct range used;       /* of the present period */
     struct forecast budgets; /* instead of a rate */
     uint64_t rivals;         /* the mail of other budgets, which may take a relay's cap */
+    struct forecast own;     /* the budgets without those caps */
     struct forecast drawn;   /* the budget of the source that a single message has drawn, if any */
 };
 
@@ -220,6 +221,11 @@ static uint64_t end_of_budgets(const struct estimation *e, struct limit l, uint6
     if (!latest && end.ms != 0) {
         doubt += in_flight(e) + (end.ms - from_ms) / warmup_day_ms * UNFORESEEN_MESSAGES;
         end = sched_forecast_end(&l.budgets, n - PR_MIN(n - 1, doubt));
+    }
+    if (latest && l.rivals > 0) { /* however many they are, they can take no more than the caps */
+        l.own.from.ms = from_ms;
+        pr_wall unaided = sched_forecast_end(&l.own, n + doubt);
+        end = unaided.ms != 0 && (end.ms == 0 || unaided.ms < end.ms) ? unaided : end;
     }
     return end.ms == 0 ? UINT64_MAX : end.ms;
 }
@@ -292,7 +298,8 @@ static void apply_budgets(struct estimation *e)
     struct wait_facts *f = e->facts;
     const struct batch *b = e->batch;
     struct forecast_budget *budgets = pr_arena_alloc(&f->arena, (b->pool->n_members + 1) * sizeof *budgets);
-    struct limit l = {BUDGET, .budgets = {budgets, .class_ = b->class_}};
+    struct forecast_budget *own = pr_arena_alloc(&f->arena, (b->pool->n_members + 1) * sizeof *own);
+    struct limit l = {BUDGET, .budgets = {budgets, .class_ = b->class_}, .own = {own, .class_ = b->class_}};
     for (size_t i = 0; i < b->pool->n_members; i++) {
         struct pr_slice source = pr_slice_str(b->pool->members[i].source->name);
         struct pr_warmup w;
@@ -307,6 +314,8 @@ static void apply_budgets(struct estimation *e)
             l.drawn = (struct forecast){&budgets[l.budgets.n - 1], 1, .class_ = b->class_};
         if (w.cap)
             l.rivals = work_at(e, POOL, f->now_ms).high - work_at(e, BUDGET, f->now_ms).high;
+        else
+            own[l.own.n++] = budgets[l.budgets.n - 1];
     }
     if (apply(e, l))
         give(e, WAIT_WARMUP, NULL);

@@ -206,6 +206,15 @@ def test_mail_in_flight_is_not_charged_to_a_budget_twice(box, mx):
     assert answer["latest_ms"] and (answer["expected_ms"] is None or seconds_left(answer) < 15 * HOUR)
 
 
+def test_mail_that_fits_its_own_budget_does_not_wait_for_a_relay(box):
+    config = warming()
+    config["sources"].append({"name": "old", "via": "[127.0.9.2]:25", "daily_cap": 10})
+    config["pools"][0]["sources"].append("old:0")
+    box.dns.mx("gmail.com", (10, "gmail-smtp-in.l.google.com", box.sink.host))
+    start(box, **config)
+    assert seconds_left(ask(box, "delivering", domains="dest.example:25,gmail.com:25")) < 60
+
+
 def test_faults_of_our_own_have_no_time(box):
     start(box, dkim={"keys": [{"domain": "src.example", "selector": "s", "key_file": f"{box.dir}/missing.pem"}]})
     mailing(box, "unsigned", 1)
