@@ -11,6 +11,8 @@ from .troubles import HOUR
 PERSONAL_WITHIN = 20  # seconds
 DELAY_WARNING = 4 * HOUR
 STOP_LAG = 400  # seconds between the opening of a budget and the end of the clock's stop there
+HELD_BACK = 100  # recipients at one provider, from which it is a problem (docs/send/reputation.md)
+SILENCE = 10  # seconds without a delivery, after which an unreachable provider is one (docs/operate/monitoring.md)
 RELAY = "relay"
 KINDS = {
     "notice": "the sender got a delay notice for list mail, or a notice without a reason",
@@ -26,7 +28,7 @@ KINDS = {
     "over-cap": "the relay got more than its daily cap",
     "relay-needed": "the last issue of a daily newsletter still overflowed to the relay",
     "wrong-time": "an expected time was off by more than a quarter",
-    "false-alarm": "the operator was notified although no machine had failed",
+    "false-alarm": "the operator was notified of something that the manual does not call a problem",
     "no-time": "nearly all expected times of mailings were unknown, although nothing was wrong",
 }
 
@@ -201,10 +203,23 @@ class Oracle:
         if (unknown := sum(not e.expected for e in calm)) > 0.8 * len(calm):
             yield "no-time", f"{unknown} of {len(calm)}"
 
+    def is_provider_problem(self, problem, at):
+        """A large provider's trouble is told if it holds back much mail, or if no mail leaves at all."""
+        began = at - problem.get("age_ms", 0) / 1000
+        troubles = [t for t in self.plan.troubles if t.lasts_at(at)]
+        if problem["kind"] == "provider_deferring":
+            waiting = [x for x in self.letters.values() if x.mail.at <= at and began < self.awaited_until(x)]
+            held = sum(provider_of(x.to) == problem["subject"] for x in waiting)
+            return held >= HELD_BACK and any(t.delays(problem["subject"]) for t in troubles)
+        if problem["kind"] == "no_delivery":
+            silent = not any(began - SILENCE + 1 < x.arrived_at < began - 1 for x in self.letters.values())
+            return silent and any(t.unreachable and t.delays("google") for t in troubles)
+        return False
+
     def check_notifications(self):
         for at, body in self.notifications:
             justified = any(t.notifies and t.begins <= at <= t.ends + STOP_LAG for t in self.plan.troubles)
-            if body["state"] == "begun" and not justified:
+            if body["state"] == "begun" and not justified and not self.is_provider_problem(body["problem"], at):
                 yield "false-alarm", f"{body['problem']} on day {at / DAY:.2f}"
 
     def violations(self):

@@ -9,7 +9,8 @@ class Trouble:
     """By default it begins shortly before the day's mail is submitted, and excuses no delay."""
 
     name = ""
-    notifies = False  # the operator may be told of it
+    notifies = False  # the operator may be told of anything meanwhile
+    unreachable = False  # the providers that it delays accept no connection
     recovery = 0  # seconds after its end by which the mail that it delays must have arrived
 
     def __init__(self, plan, dice, mail_at):
@@ -37,6 +38,7 @@ class Trouble:
 
 class ProviderDown(Trouble):
     name = "provider-down"
+    unreachable = True
     recovery = 7 * HOUR  # the longest interval of queue.retry with its jitter, and the clock's next stop
 
     def __init__(self, plan, dice, mail_at):
@@ -55,6 +57,7 @@ class ProviderDown(Trouble):
 
 class ProviderDefers(ProviderDown):
     name = "provider-defers"
+    unreachable = False
 
     def begin(self, world):
         world.receivers[self.provider].rules["rcpt"] = "451 4.3.0 Temporary system problem"
