@@ -136,6 +136,14 @@ static struct pr_shared *large_frame(struct raft_host *h, const struct raft_mess
     return last->bytes;
 }
 
+/* libraft 0.22.1 answers a pre-vote with the term of the request, even when it refuses because its own is higher. The
+ * candidate would never learn that term, and if only its log can win, nobody would be elected. */
+static void tell_higher_term(const struct raft_host *h, struct raft_request_vote_result *r)
+{
+    if (r->pre_vote && !r->vote_granted)
+        r->term = PR_MAX(r->term, h->raft.current_term);
+}
+
 /* To members by id, because the address pointer may be invalid. */
 static void send_frame(struct raft_host *h, const struct raft_message *m)
 {
@@ -155,6 +163,8 @@ static void send_frame(struct raft_host *h, const struct raft_message *m)
     pr_buf_clear(&h->frame);
     if (m->type == RAFT_APPEND_ENTRIES_RESULT)
         told.append_entries_result.features |= (unsigned short)(pr_raft_repair_health(h) << HEALTH_SHIFT);
+    else if (m->type == RAFT_REQUEST_VOTE_RESULT)
+        tell_higher_term(h, &told.request_vote_result);
     pr_raft_codec_encode(&told, &h->frame);
     h->link->send(h->link->data, m->server_id, pr_buf_slice(&h->frame));
 }

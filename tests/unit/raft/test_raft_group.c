@@ -259,6 +259,36 @@ static void test_silence_frees_the_vote(void **state)
     group_fini(&g);
 }
 
+/* Of the two members that run, one has the longer log, and the other a much higher term. */
+static void test_election_across_terms(void **state)
+{
+    struct group g;
+    struct pr_buf frame = {0};
+    (void)state;
+    group_init(&g, 3, 8);
+    group_start(&g);
+    assert_true(group_run_until(&g, has_leader, NULL));
+    struct node *behind = a_follower(&g);
+    group_isolate(&g, behind->place, true);
+    group_load(&g, 10);
+    struct node *ahead = &g.nodes[(behind->place + 1) % 3], *gone = &g.nodes[(behind->place + 2) % 3];
+    const struct raft_request_vote ask = {
+        .version = 2, .term = ahead->host->raft.current_term + 5, .candidate_id = gone->id, .disrupt_leader = true};
+    node_stop(gone);
+    node_stop(ahead);
+    pr_raft_codec_encode(&(struct raft_message){.type = RAFT_REQUEST_VOTE, .request_vote = ask}, &frame);
+    pr_raft_host_receive(behind->host, gone->id, pr_buf_slice(&frame));
+    pr_buf_fini(&frame);
+    assert_int_equal(behind->host->raft.current_term, ask.term);
+    assert_int_equal(node_start(ahead), 0);
+    group_isolate(&g, behind->place, false);
+    assert_true(group_run_until(&g, has_leader, NULL));
+    assert_int_equal(node_start(gone), 0);
+    group_load(&g, 10);
+    group_check(&g);
+    group_fini(&g);
+}
+
 static bool has_spoken(struct group *g, void *data)
 {
     const struct asking *a = data;
@@ -454,6 +484,7 @@ int main(void)
         cmocka_unit_test(test_knows_what_it_lacks),
         cmocka_unit_test(test_isolated_leader),
         cmocka_unit_test(test_silence_frees_the_vote),
+        cmocka_unit_test(test_election_across_terms),
         cmocka_unit_test(test_pause_begins_no_election),
         cmocka_unit_test(test_unsafe_changes_are_refused),
         cmocka_unit_test(test_transfer_under_load),
