@@ -53,7 +53,7 @@ static enum whereabouts whereabouts_of_group(struct shard *s, uint64_t msg_id, u
     /* A job that came back and was withheld is held too, and its lease ends with a later entry of the log. */
     const struct sched_ref leased = {msg_id, group, l.attempt_id};
     if (at == SCHED_HELD && sched_flow_at_lane(s->sched, &leased, &(bool){false}) != 0)
-        return OUT_OF_REACH;
+        return sched_take_back_has_begun(s, l.attempt_id) ? BEGUN : OUT_OF_REACH;
     return at == SCHED_INFLIGHT && sched_take_back_has_begun(s, l.attempt_id) ? BEGUN : MAY_COME_BACK;
 }
 

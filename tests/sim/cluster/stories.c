@@ -2,6 +2,7 @@
 #include "common/sys/file.h"
 #include "operator.h"
 #include "scheduler/api/context.h"
+#include "scheduler/shard/mail/shard_results.h"
 #include "scheduler/shard/shard_internal.h"
 #include "scheduler/storage/raft/raft_internal.h"
 #include "system.h"
@@ -253,6 +254,39 @@ static void late_deliverer(struct world *w)
     (void)api_insist(w, "POST actions", "{'action':'release','all':true}");
 }
 
+static bool inventory_is_late;
+
+WRAP(void, sched_shard_on_inventory, struct shard *s, const struct peer *from, const struct wire_inventory *m)
+{
+    if (!inventory_is_late)
+        REAL(sched_shard_on_inventory)(s, from, m);
+}
+
+static void stall_again(struct world *w, void *ptr, uint64_t lane)
+{
+    pause_proc(w, &w->procs[PROC_LANE + lane], SECOND_US);
+}
+
+/* The deliverer answers that it has begun a job before the new leader has its inventory. */
+static void late_inventory(struct world *w)
+{
+    pass_ms(5000);
+    w->plan.sinks = 1;
+    const uint64_t begun = w->ledger->sinks[0].begun;
+    ingress_send(w, 0, mail_new(w));
+    for (unsigned ms = 0; w->ledger->sinks[0].begun == begun; ms++, pass_ms(1))
+        if (ms == 10000)
+            broken("the message is not begun");
+    pause_proc(w, &w->procs[PROC_LANE], 2ULL * SECOND_US);
+    after(w, NULL, 2ULL * SECOND_US + 1000, stall_again, NULL, 0);
+    inventory_is_late = true;
+    (void)api_confirmed(w, "POST cluster", format("{'op':'drain','name':'%s'}", w->procs[await_leader(w)].name));
+    (void)api_confirmed(w, "POST actions", "{'action':'hold','all':true}");
+    inventory_is_late = false;
+    proc_restart(&w->procs[PROC_LANE]);
+    (void)api_insist(w, "POST actions", "{'action':'release','all':true}");
+}
+
 /* The new leader must leave room for the connections of a deliverer that it has never heard. */
 static void silent_deliverer(struct world *w)
 {
@@ -427,6 +461,7 @@ static const struct story {
     {"isolated-node", isolated_node, 3, 1, NULL},
     {"slow-follower", slow_follower, 3, 3, NULL},
     {"late-deliverer", late_deliverer, 3, 1, NULL},
+    {"late-inventory", late_inventory, 3, 1, NULL},
 };
 const size_t n_stories = PR_ARRAY_LEN(stories);
 
