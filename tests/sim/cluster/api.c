@@ -3,7 +3,7 @@
 #include "operator.h"
 #include "system.h"
 
-enum { TIMEOUT_MS = 60000, INSIST_S = 300 };
+enum { TIMEOUT_MS = 60000, INSIST_S = 300, HANDOVER_MS = 200 };
 
 static const char *with_quotes(const char *words)
 {
@@ -52,7 +52,13 @@ struct answer api_ask_any(struct world *w, const char *request, const char *body
 
 json_t *api_confirmed(struct world *w, const char *request, const char *body)
 {
+    const uint64_t leaders = w->n.leaders;
     struct answer a = api_ask_any(w, request, body);
+    if (!a.confirmed) {
+        pass_ms(HANDOVER_MS);
+        if (w->n.leaders != leaders)
+            a = api_ask_any(w, request, body);
+    }
     if (!a.confirmed)
         broken("%s is not confirmed: %u %s", request, a.status, a.body);
     return a.json;

@@ -18,7 +18,7 @@ struct answer {
 /* request: "POST flush", of version 2. body: JSON with ' for ", or NULL. */
 struct answer api_ask(struct world *w, unsigned node, const char *request, const char *body);
 struct answer api_ask_any(struct world *w, const char *request, const char *body);
-/* In a sound cluster, where it must be confirmed. */
+/* In a sound cluster, where it must be confirmed. It is repeated once if a shard has changed its leader meanwhile. */
 json_t *api_confirmed(struct world *w, const char *request, const char *body);
 /* After faults: repeats the request until it is confirmed. */
 struct answer api_insist(struct world *w, const char *request, const char *body);
