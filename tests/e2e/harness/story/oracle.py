@@ -211,15 +211,16 @@ class Oracle:
             yield "no-time", "all answers had only a latest time"
 
     def is_provider_problem(self, problem, at):
-        """A large provider's trouble is told if it holds back much mail, or if no mail leaves at all."""
+        """A large provider's trouble is told if it holds back much mail, or if our addresses deliver nothing."""
         began = at - problem.get("age_ms", 0) / 1000
         troubles = [t for t in self.plan.troubles if t.lasts_at(at)]
         if problem["kind"] == "provider_deferring":
             waiting = [x for x in self.letters.values() if x.mail.at <= at and began < self.awaited_until(x)]
             held = sum(provider_of(x.to) == problem["subject"] for x in waiting)
             return held >= HELD_BACK and any(t.delays(problem["subject"]) for t in troubles)
-        if problem["kind"] == "no_delivery":
-            silent = not any(began - SILENCE + 1 < x.arrived_at < began - 1 for x in self.letters.values())
+        if (problem["kind"], problem["subject"]) == ("no_delivery", "the default route"):
+            direct = [a for x in self.letters.values() for a in x.arrivals if a.source != RELAY]
+            silent = not any(began - SILENCE + 1 < a.at < began - 1 for a in direct)
             return silent and any(t.unreachable and t.delays("google") for t in troubles)
         return False
 
