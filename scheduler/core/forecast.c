@@ -3,20 +3,22 @@
 #include "common/base/alloc.h"
 #include "scheduler/core/warmup_volume.h"
 
-enum { DAYS_MAX = 366 };
+enum { DAYS_MAX = 366, FEW_MESSAGES = 2 };
 
 /* Uses what the class may have of the record's day until that time, and returns it. */
-static uint64_t fill_day(struct forecast_budget *b, enum mail_class class_, pr_wall until)
+static uint64_t fill_day(const struct forecast *f, struct forecast_budget *b, pr_wall until)
 {
     struct warmup_record *r = &b->record;
     uint64_t amount = sched_warmup_amount(r, &b->calendar), used = r->lent;
-    for (unsigned higher = 0; higher < class_; higher++) {
-        uint64_t expected = PR_MAX(r->accepted[higher], r->recent[higher]);
+    bool released = until.ms + WARMUP_RELEASE_MS >= (r->day + 1) * warmup_day_ms;
+    uint64_t absent = !f->at_best ? 0 : released ? FEW_MESSAGES : UINT64_MAX;
+    for (unsigned higher = 0; higher < f->class_; higher++) {
+        uint64_t expected = PR_MAX(r->accepted[higher], r->recent[higher] - PR_MIN(r->recent[higher], absent));
         used += expected - r->accepted[higher];
         r->accepted[higher] = expected;
     }
-    used += sched_warmup_reserve(r, &b->calendar, class_, until);
-    r->accepted[class_] = amount;
+    used += sched_warmup_reserve(r, &b->calendar, f->class_, until);
+    r->accepted[f->class_] = amount;
     return amount - PR_MIN(amount, used);
 }
 
@@ -28,7 +30,7 @@ static uint64_t room_of(const struct forecast *f, struct forecast_budget b, pr_w
         (void)sched_warmup_advance(&b.record, &b.calendar, at);
         if (sched_warmup_amount(&b.record, &b.calendar) == UINT64_MAX)
             return UINT64_MAX;
-        room += fill_day(&b, f->class_, until);
+        room += fill_day(f, &b, until);
         at.ms = (b.record.day + 1) * warmup_day_ms;
     }
     return room;

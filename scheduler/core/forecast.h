@@ -17,6 +17,7 @@ struct forecast {
     size_t n;
     enum mail_class class_;
     pr_wall from; /* now, or the release of scheduled mail */
+    bool at_best; /* the higher classes send a few messages fewer each day, and only after a budget has opened */
 };
 
 /* The messages that can leave until then. UINT64_MAX: any number. */

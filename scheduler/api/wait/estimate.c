@@ -217,11 +217,9 @@ static uint64_t end_of_budgets(const struct estimation *e, struct limit l, uint6
 {
     uint64_t doubt = UNFORESEEN_MESSAGES + n / UNFORESEEN_PART;
     l.budgets.from.ms = from_ms;
-    pr_wall end = sched_forecast_end(&l.budgets, latest ? n + doubt + l.rivals : n);
-    if (!latest && end.ms != 0) {
-        doubt += in_flight(e) + (end.ms - from_ms) / warmup_day_ms * UNFORESEEN_MESSAGES;
-        end = sched_forecast_end(&l.budgets, n - PR_MIN(n - 1, doubt));
-    }
+    l.budgets.at_best = !latest;
+    uint64_t messages = latest ? n + doubt + l.rivals : n - PR_MIN(n - 1, doubt + in_flight(e));
+    pr_wall end = sched_forecast_end(&l.budgets, messages);
     if (latest && l.rivals > 0) { /* however many they are, they can take no more than the caps */
         l.own.from.ms = from_ms;
         pr_wall unaided = sched_forecast_end(&l.own, n + doubt);

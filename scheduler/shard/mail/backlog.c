@@ -88,7 +88,8 @@ struct backlog_room sched_backlog_room(struct shard *s, const struct backlog_lin
     struct backlog_room room = {.own = f.n == 0 ? UINT64_MAX : 0, .n_budgets = f.n};
     for (size_t i = 0; i < f.n; i++) {
         const struct forecast_budget *b = &f.budgets[i];
-        uint64_t messages = sched_forecast_room(&(struct forecast){b, 1, f.class_, f.from}, (pr_wall){l->expiry_ms});
+        const struct forecast one = {b, 1, f.class_, .from = f.from};
+        uint64_t messages = sched_forecast_room(&one, (pr_wall){l->expiry_ms});
         uint64_t *sum = b->calendar.cap ? &room.shared : &room.own;
         *sum += PR_MIN(messages, UINT64_MAX - *sum);
         if (b->record.day == f.from.ms / warmup_day_ms)

@@ -170,7 +170,7 @@ static void test_forecast_comes_true(void **state)
 static void test_forecast_figures(void **state)
 {
     struct forecast_budget b = {.calendar = calendar};
-    const struct forecast f = {&b, 1, MAIL_CLASS_BULK, at(0, 9)};
+    const struct forecast f = {&b, 1, MAIL_CLASS_BULK, .from = at(0, 9)};
     (void)state;
     assert_int_equal(sched_forecast_room(&f, at(5, 9)), 45 + 70 + 105 + 165 + 243 + 342);
     assert_int_equal(sched_forecast_room(&f, at(7, 0)), UINT64_MAX);
@@ -178,6 +178,27 @@ static void test_forecast_figures(void **state)
     assert_int_equal(sched_forecast_room(&f, at(1, 9)), 15 + 30);
     b.calendar.cap = true;
     assert_int_equal(sched_forecast_end(&f, 1000000).ms, 0);
+}
+
+/* Each budget remembers two login codes a day, but none come. */
+static void test_forecast_at_best_is_not_beaten(void **state)
+{
+    (void)state;
+    for (uint64_t i = 0; i < SEEDS; i++) {
+        uint64_t seed = i, left = 1 + draw(&seed, 2000);
+        struct forecast_budget pool[3];
+        for (size_t k = 0; k < PR_ARRAY_LEN(pool); k++)
+            pool[k] = (struct forecast_budget){calendar, {FIRST, FIRST, .by_volume = true, .recent = {2}}};
+        struct forecast f = {pool, 1 + draw(&seed, 3), MAIL_CLASS_BULK, at(0, draw(&seed, 48)), .at_best = true};
+        pr_wall end = sched_forecast_end(&f, left), now = f.from;
+        for (; left > 0; now.ms += HOUR_MS)
+            for (size_t k = 0; k < f.n; k++) {
+                uint64_t n = send_what_fits(&pool[k], now);
+                left -= PR_MIN(left, n);
+            }
+        if (now.ms - HOUR_MS != end.ms)
+            fail_msg("seed %u", (unsigned)i);
+    }
 }
 
 int main(void)
@@ -189,6 +210,7 @@ int main(void)
         cmocka_unit_test(test_reserves),
         cmocka_unit_test(test_forecast_comes_true),
         cmocka_unit_test(test_forecast_figures),
+        cmocka_unit_test(test_forecast_at_best_is_not_beaten),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
