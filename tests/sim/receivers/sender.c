@@ -266,7 +266,11 @@ static struct dlv_reply classify(struct sender *s, const struct conn *c)
     return (struct dlv_reply){r.code == 250   ? DLV_SIGN_DELIVERED
                               : r.code == 421 ? DLV_SIGN_CLOSED
                                               : DLV_SIGN_DEFERRED,
-                              cause, r.reply, subject_of(s, c), .before_rcpt = r.stage < MAIL_STAGE_RCPT};
+                              cause,
+                              r.reply,
+                              subject_of(s, c),
+                              .before_rcpt = r.stage < MAIL_STAGE_RCPT,
+                              .may_limit = true};
 }
 
 static void conn_replied(struct sender *s, struct conn *c)
