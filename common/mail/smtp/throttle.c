@@ -17,6 +17,7 @@ enum {
     EVIDENCE = 4,   /* so many messages are no accident */
     SAMPLE = 16,    /* messages that show a rate */
     MEMORY_S = 16,  /* of the shortest sample */
+    DOUBTED_CUTS = 6,
     FUTILE_CUTS = 8,
     STEP_MIN_MS = 5 * 1000,
     STEP_MAX_MS = THROTTLE_PAUSE_MAX_MS / 2, /* of an unconfirmed rate */
@@ -170,6 +171,14 @@ static uint32_t measured(const struct mail_throttle *t, float unused_ms)
     return (uint32_t)PR_MIN(best, (float)INT32_MAX);
 }
 
+/* A passing failure in occasional mail can give similar measurements twice. A limit that is hardly above what the
+ * receiver has just been taking is the less likely cause. */
+static void begin_doubt(struct mail_throttle *t)
+{
+    t->doubted_cuts = was_busy(t) || longest(t).taken < SAMPLE ? 0 : DOUBTED_CUTS;
+    t->doubted_per_minute = (uint16_t)PR_MIN(3 * rate_of(longest(t), 0) / 60, (float)UINT16_MAX);
+}
+
 static uint32_t paused_for_ms(const struct mail_throttle *t, int64_t now)
 {
     return t->state == THROTTLE_PAUSED ? (uint32_t)PR_MIN(now - t->since, (int64_t)HOUR_MS) : 0;
@@ -220,18 +229,24 @@ static void slow_down(struct mail_throttle *t, uint32_t rate, int64_t now)
     if (before != 0) /* some hosts count refused mail too, so a small sample may be far too low */
         rate = PR_MIN(enough ? rate : PR_MAX(rate, before / 3), before);
     rate -= rate / MARGIN;
-    bool confirms = is_confirmed(t, rate, before, paused_ms);
+    bool doubted = t->doubted_cuts > 0 && rate / 60 < t->doubted_per_minute;
+    bool confirms = !doubted && is_confirmed(t, rate, before, paused_ms);
+    t->doubted_cuts -= t->doubted_cuts > 0;
     if (confirms) /* one long pause may be an outage, but two are a quota */
         step_max_ms = PR_MAX(PR_MAX(step_max_ms, t->step_ms), PR_MAX(paused_ms / 2, EVIDENCE * HOUR_MS / rate));
     bool helped =
         (longest(t).taken >= 2 * SAMPLE && rate >= t->level - t->level / MARGIN) || doubling_has_failed(t, rate);
-    t->futile_cuts =
-        before == 0 || helped || paused_ms > THROTTLE_PAUSE_MAX_MS / 2 ? 0 : (uint16_t)(t->futile_cuts + 1);
+    if (before == 0 || helped || paused_ms > THROTTLE_PAUSE_MAX_MS / 2)
+        t->futile_cuts = 0;
+    else if (rate < t->level - t->level / MARGIN) /* a low limit has small samples, but its level does not sink */
+        t->futile_cuts++;
     t->confirmed_ms = confirms ? PR_MIN(t->confirmed_ms + cycle_ms, (uint32_t)HOUR_MS) : 0;
     if (!confirms && before == 0 && fits_quota_by_minute(t, paused_ms))
         t->confirmed_ms = STEP_MIN_MS;
     t->step_ms = PR_MIN(PR_MAX(cycle_ms / 2, before != 0 ? t->step_ms : (uint32_t)STEP_MIN_MS), step_max_ms);
     t->trial_ms = PR_MAX(next_trial_ms(t, rate, before != 0, paused_ms), confirms ? t->step_ms : 0);
+    if (doubted)
+        t->trial_ms = PR_MIN(t->trial_ms, (uint32_t)STEP_MIN_MS);
     t->rises_at = now + STEP_MIN_MS + t->step_ms + t->confirmed_ms / 2;
     t->level = t->futile_cuts < FUTILE_CUTS ? PR_MAX(rate, (uint32_t)(HOUR_MS / THROTTLE_PAUSE_MAX_MS)) : 0;
     if (enough || paused_ms >= STEP_MIN_MS)
@@ -310,9 +325,13 @@ static void count(struct mail_throttle *t, uint32_t ok, const struct mail_pushba
     t->excess += n * (tolerant ? 1 : TOLERATED);
     t->excess -= PR_MIN(t->excess, ok);
     t->in_a_row = ok > 0 ? 0 : (uint16_t)(t->in_a_row + n);
-    if (t->excess < enough)
+    if (t->excess < enough) {
         speed_up(t, ok, p, now);
-    else if (t->in_a_row >= EVIDENCE - 1)
+        return;
+    }
+    if (t->state == THROTTLE_OPEN && (t->since == 0 || now - t->since >= MINUTE_MS))
+        begin_doubt(t);
+    if (t->in_a_row >= EVIDENCE - 1)
         move(t, THROTTLE_PAUSED, "all recipients are deferred", now);
     else if (ok > 0 && now - t->calm_at >= 2 * (int64_t)p->message_ms)
         slow_down(t, measured(t, 0), now);

@@ -31,6 +31,11 @@ struct mail_throttle {
     bool urgent;       /* transactional mail has waited during this pause */
     bool for_volume;   /* the last deferrals gave that reason */
     uint8_t doublings; /* of the rate, since the last change of state */
+
+    /* For so many further cuts, a level below this one is not confirmed, and has short trials. */
+    uint8_t doubted_cuts;
+    uint16_t doubted_per_minute;
+
     uint16_t in_a_row, futile_cuts;
     int64_t since, rises_at, sampled_at, deferred_at, calm_at /* the last time without enough excess */;
     struct throttle_sample {

@@ -20,6 +20,11 @@ struct run {
 
 static uint32_t rate(const struct run *r) { return pr_throttle_per_hour(&r->t, r->now); }
 
+static uint32_t gap_ms(const struct run *r)
+{
+    return HOUR_MS / (rate(r) == 0 ? FULL_PER_HOUR : PR_MIN(rate(r), (uint32_t)FULL_PER_HOUR));
+}
+
 /* Offers up to ten messages a second to a host that defers at random. Returns how many it has offered. */
 static unsigned offer(struct run *r, int64_t seconds, unsigned deferred_percent)
 {
@@ -29,7 +34,7 @@ static unsigned offer(struct run *r, int64_t seconds, unsigned deferred_percent)
     for (int64_t end = r->now + seconds * 1000; r->now < end; n++) {
         bool deferred = pr_rng_below(&rng, 100) < deferred_percent;
         const struct mail_pushback p = {.throttled = deferred && !r->wordless, .deferred = deferred && r->wordless};
-        r->now += HOUR_MS / (rate(r) == 0 ? FULL_PER_HOUR : PR_MIN(rate(r), (uint32_t)FULL_PER_HOUR));
+        r->now += gap_ms(r);
         pr_throttle_step(&r->t, !deferred, &p, true, r->now);
     }
     return n;
@@ -56,7 +61,7 @@ static unsigned offer_to_quota(struct run *r, int minutes)
 {
     unsigned deferred = 0;
     for (int64_t last = r->now / 60000 + minutes, minute = 0, n = 0; r->now / 60000 < last;) {
-        r->now += HOUR_MS / (rate(r) == 0 ? FULL_PER_HOUR : PR_MIN(rate(r), (uint32_t)FULL_PER_HOUR));
+        r->now += gap_ms(r);
         n = r->now / 60000 == minute ? n + 1 : 1;
         minute = r->now / 60000;
         deferred += n > 100;
@@ -71,7 +76,7 @@ static unsigned offer_to_low_limit(struct run *r, unsigned per_second, unsigned 
     unsigned deferred = 0, n = 0;
     int64_t second_ends = 0;
     for (unsigned i = 0; i < messages; i++) {
-        r->now += HOUR_MS / (rate(r) == 0 ? FULL_PER_HOUR : PR_MIN(rate(r), (uint32_t)FULL_PER_HOUR));
+        r->now += gap_ms(r);
         n = r->now < second_ends ? n + 1 : 1;
         second_ends = n == 1 ? r->now + 1000 : second_ends;
         deferred += n > per_second;
@@ -88,6 +93,44 @@ static void test_a_low_limit_is_found_and_kept(void **state)
         struct run r = {0};
         assert_in_range(offer_to_low_limit(&r, per_second, 300), 1, 10);
         assert_in_range(r.now * per_second, 1, 400 * 1000);
+    }
+}
+
+static void test_a_limit_of_ten_a_minute_is_not_taken_for_chance(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 20; seed++) {
+        struct run r = {0};
+        struct pr_rng rng;
+        double tokens = 10;
+        pr_rng_init(&rng, seed);
+        while (r.now < INT64_C(2) * HOUR_MS) {
+            uint64_t ms = pr_rng_jitter(&rng, gap_ms(&r), 10);
+            r.now += (int64_t)ms;
+            tokens = PR_MIN(tokens + (double)ms / 6000, 10.0);
+            bool taken = tokens >= 1;
+            tokens -= taken;
+            pr_throttle_step(&r.t, taken, &(struct mail_pushback){.throttled = !taken}, true, r.now);
+            assert_int_not_equal(r.t.state, THROTTLE_TOLERANT);
+        }
+    }
+}
+
+static void test_a_partial_failure_in_a_trickle_does_not_slow_a_mailing(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 300; seed++) {
+        struct run r = {0};
+        struct pr_rng rng;
+        pr_rng_init(&rng, seed);
+        uint64_t percent = 20 + pr_rng_below(&rng, 51);
+        trickle(&r, 120, false);
+        for (int64_t ends = r.now + 50000; r.now < ends + 30000;) {
+            bool deferred = r.now < ends && pr_rng_below(&rng, 100)<percent, waits = gap_ms(&r)> 1000;
+            r.now += waits ? gap_ms(&r) : 1000;
+            pr_throttle_step(&r.t, !deferred, &(struct mail_pushback){.throttled = deferred}, waits, r.now);
+        }
+        assert_in_range(offer(&r, 60, 0), 300, 600);
     }
 }
 
@@ -276,6 +319,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_hiccups_in_a_trickle_teach_no_rate),
+        cmocka_unit_test(test_a_partial_failure_in_a_trickle_does_not_slow_a_mailing),
+        cmocka_unit_test(test_a_limit_of_ten_a_minute_is_not_taken_for_chance),
         cmocka_unit_test(test_a_trickle_does_not_dilute_the_rate_of_a_mailing),
         cmocka_unit_test(test_quiet_minutes_are_no_part_of_a_pause),
         cmocka_unit_test(test_an_unconfirmed_rate_doubles),
