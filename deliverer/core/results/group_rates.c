@@ -90,6 +90,10 @@ bool dlv_groups_deferred(struct dlv_group_rates *x, const struct dlv_subject *m,
             continue;
         if (explains(&s, kinds[kind])) {
             g = g != NULL ? g : group_of(x, &m->names, kind, true);
+            /* The gate does not know a new group. It must hear that such mail has passed, or it suspects greylisting.
+             */
+            if (!volume && g == &x->groups->all[GATE_GROUPS_MAX])
+                g->news.ok = dlv_entries_sharing(s.passed, &m->traits, kinds[kind]) > 0;
             break;
         }
         if (3 * dlv_entries_sharing(s.deferred, &m->traits, kinds[kind]) <= 2 * s.deferred.n)

@@ -262,6 +262,26 @@ static void test_a_throttled_group_is_slowed_alone(void **state)
     }
 }
 
+static void test_the_gate_hears_that_a_new_group_has_passed_before(void **state)
+{
+    (void)state;
+    for (unsigned has_passed = 0; has_passed < 2; has_passed++) {
+        struct dlv_group_rates x = {0};
+        dlv_record_fini(&record);
+        const struct dlv_subject first = mail(30, 0, has_passed), clean = mail(0, 0, 0);
+        (void)passed(&x, &first, false);
+        for (size_t i = 0; i < 10; i++) {
+            const struct dlv_subject loud = mail(i, 0, 1);
+            (void)passed(&x, &clean, false);
+            (void)dlv_groups_deferred(&x, &loud, false, (pr_mono){1});
+        }
+        const struct gate_groups told = dlv_groups_report(&x);
+        assert_true(told.n == 1 && told.items[0].deferred > 0);
+        assert_int_equal(told.items[0].ok, has_passed);
+        pr_free(x.groups);
+    }
+}
+
 static void test_a_newcomer_is_exempt_unless_the_limit_is_shared(void **state)
 {
     (void)state;
@@ -424,6 +444,7 @@ int main(void)
         TEST(test_a_host_that_greylists_all_costs_few_delays),
         TEST(test_the_gate_hears_of_a_login_code_in_a_pause),
         TEST(test_a_throttled_group_is_slowed_alone),
+        TEST(test_the_gate_hears_that_a_new_group_has_passed_before),
         TEST(test_a_newcomer_is_exempt_unless_the_limit_is_shared),
         TEST(test_a_low_rate_opens_one_connection),
         TEST(test_mail_that_is_not_tried_uses_no_turn),
