@@ -54,6 +54,8 @@ bool sched_delay_step(struct control_delay *d, struct control_window *w, const s
     const struct mail_pushback *p = &r->pushback;
     struct delay_sample *s = &d->sample;
     bool exact = d->is_limit || w->state == WINDOW_TESTING; /* only messages that began under this window count */
+    if (w->state == WINDOW_TESTING && r->lent > w->size && p->timed > 0) /* it begins when the slow ones have ended */
+        sched_window_move(w, WINDOW_TESTING, w->size, w->reason, now);
     if (s->size == 0 || (exact && (s->size != w->size || r->lent > w->size)))
         *s = (struct delay_sample){.size = w->size, .skip = exact ? w->size + 2 : 0};
     int32_t n = s->skip > 0 ? 0 : (int32_t)PR_MIN(p->timed, (uint32_t)CONTROL_DELAY_SAMPLE);

@@ -92,7 +92,7 @@ void sched_window_refused(struct control_window *w, uint32_t level, pr_mono now)
         learn_limit(&w->limit, PR_MAX(level, w->proven), probed, now);
     if (level < w->proven)
         learn_limit(&w->dip, level, probed, now);
-    if (level + 2 < w->turn.level || 2 * level < w->turn.level || w->dip.tries > 2)
+    if (level + 2 < w->turn.level || 2 * level < w->turn.level || (level < w->turn.level && w->dip.tries > 2))
         collapse(w, now);
     if (w->dip.known_ms >= HOLD_MAX_MS) {
         w->limit = w->dip;

@@ -217,6 +217,37 @@ static void test_a_lower_limit_with_punishment_is_learned(void **state)
     assert_int_equal(f->slots, 4);
 }
 
+static void test_a_lower_limit_that_is_found_again_is_no_punishment(void **state)
+{
+    struct fixture *f = *state;
+    (void)send_to(f, "a", 7, 3600); /* the last probe is long ago */
+    for (int i = 0; i < 3; i++) {
+        assert_true(i == 0 ||
+                    sched_path_flush(f->gate, sched_path_find(f->gate, PR_SLICE_LIT("a"), PR_SLICE_LIT("p"))));
+        (void)send_to(f, "a", 2, 300);
+    }
+    assert_int_equal(send_to(f, "a", 100, 3600).window, f->ceiling);
+}
+
+/* The messages that began over 50 connections take up to ten minutes. */
+static void test_fewer_connections_are_judged_when_the_slow_ones_have_ended(void **state)
+{
+    struct control c = {.delay = {(int32_t)pr_mail_delay(1000), CONTROL_DELAY_SAMPLE, .quick_at = 1}};
+    struct control_report r = {.ok = 1, .ceiling = 50, .has_backlog = true, .worked = true};
+    pr_mono now = {DAY_MS};
+    (void)state;
+    sched_window_init(&c.window, 50, now);
+    for (r.lent = 50; r.lent > 1; r.lent--, now.ms += 12000) {
+        r.accepted = r.lent;
+        r.pushback = (struct mail_pushback){.timed = 1, .delays = pr_mail_delay(300000)};
+        sched_control_step(&c, &r, now);
+        assert_true(r.lent > 45 || c.window.size == 1);
+    }
+    r.pushback = (struct mail_pushback){0};
+    sched_control_step(&c, &r, pr_mono_add(now, 240000));
+    assert_int_equal(c.window.size, 50);
+}
+
 static void test_a_young_limit_is_probed_within_its_age(void **state)
 {
     assert_true(send_to(*state, "a", 100, 120).window > 8);
@@ -307,6 +338,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_the_next_gate_knows_it, begin, end),
         cmocka_unit_test_setup_teardown(test_a_dip_does_not_replace_the_stored_limit, begin, end),
         cmocka_unit_test_setup_teardown(test_a_lower_limit_with_punishment_is_learned, begin, end),
+        cmocka_unit_test_setup_teardown(test_a_lower_limit_that_is_found_again_is_no_punishment, begin, end),
+        cmocka_unit_test(test_fewer_connections_are_judged_when_the_slow_ones_have_ended),
         cmocka_unit_test_setup_teardown(test_old_and_damaged_rows_are_deleted, begin, end),
         cmocka_unit_test_setup_teardown(test_memory_is_bounded_and_ages, begin, end),
         cmocka_unit_test_setup_teardown(test_the_operator_ends_the_wait, begin, end),
