@@ -17,6 +17,7 @@ struct pr_stream {
     enum phase phase;
     bool counted, busy;
     uint64_t unacked_us; /* since when its content is being lost */
+    uint64_t mail_us;    /* when the client wrote its last MAIL */
     struct pr_buf in, out;
     const char *rcpts[MAIL_RCPTS_MAX];
     size_t n_rcpts;
@@ -104,7 +105,7 @@ static const char *answer(struct world *w, struct pr_stream *s, struct pr_slice 
     }
     end_transaction(w, s);
     const char *refusal =
-        pr_slice_eq_str(verb, "MAIL") ? strict_refusal(w, s->sink, mail_in(w, pr_buf_slice(&s->in))) : NULL;
+        pr_slice_eq_str(verb, "MAIL") ? strict_refusal(w, s->sink, mail_in(w, pr_buf_slice(&s->in)), s->mail_us) : NULL;
     if (refusal != NULL)
         hang_up(w, s);
     return refusal != NULL ? refusal : pr_slice_eq_str(verb, "QUIT") ? "221 2.0.0 bye" : "250 2.0.0 ok";
@@ -242,6 +243,7 @@ void pr_stream_write(struct pr_stream *s, struct pr_slice bytes)
     const char *mail = memmem(bytes.ptr, bytes.len, "MAIL FROM:", 10);
     if (mail != NULL) {
         s->proc->begun++;
+        s->mail_us = w->us;
         sink_begun(w, s->sink, mail_in(w, pr_slice_from(bytes, (size_t)(mail - bytes.ptr))));
     }
     pr_buf_add(&s->in, bytes);

@@ -71,20 +71,21 @@ static void note_taken(struct world *w, unsigned host, unsigned tenant)
     }
 }
 
-static void note_refused(struct world *w, struct strict_slot *s, bool early)
+static void note_refused(struct world *w, struct strict_slot *s, bool early, uint64_t sent_us)
 {
     struct strict_counts *n = &w->strict->counts;
     if (s->refused_us == 0 || w->us - s->refused_us >= (QUIET_MS - MARGIN_MS) * 1000ULL) {
         *s = (struct strict_slot){.refused_us = w->us};
         n->refusals++;
     }
-    trace("refused %" PRIu64 " ms after the first refusal", (w->us - s->refused_us) / 1000);
-    s->early += early;
+    trace("refused %" PRIu64 " ms after the first refusal, and %" PRIu64 " ms after it was sent",
+          (w->us - s->refused_us) / 1000, (w->us - sent_us) / 1000);
+    s->early += early && sent_us >= s->refused_us;
     n->early = PR_MAX(n->early, s->early);
 }
 
 /* What the host answers to a message; NULL: it takes it. */
-static const struct mail_reply *ask(struct world *w, unsigned host, unsigned tenant)
+static const struct mail_reply *ask(struct world *w, unsigned host, unsigned tenant, uint64_t sent_us)
 {
     const struct provider *p = providers[host];
     struct strict_host *h = &w->strict->hosts[host];
@@ -101,14 +102,14 @@ static const struct mail_reply *ask(struct world *w, unsigned host, unsigned ten
     while (v != &p->quotas[of].refusal)
         of++;
     w->strict->counts.first_refused_all |= host == 0 && of == PROVIDER_OF_ADDRESS;
-    note_refused(w, slot_of(h, (enum provider_of)of, tenant), atomic_load(&h->seen.early) > before);
+    note_refused(w, slot_of(h, (enum provider_of)of, tenant), atomic_load(&h->seen.early) > before, sent_us);
     return v->reply;
 }
 
-const char *strict_refusal(struct world *w, unsigned sink, const struct mail *m)
+const char *strict_refusal(struct world *w, unsigned sink, const struct mail *m, uint64_t sent_us)
 {
     if (w->strict == NULL || sink >= STRICT_HOSTS)
         return NULL;
-    const struct mail_reply *r = ask(w, sink, strict_tenant(m->id));
+    const struct mail_reply *r = ask(w, sink, strict_tenant(m->id), sent_us);
     return r == NULL ? NULL : format("%u %s %.*s", r->code, r->enhanced, (int)strcspn(r->text, "\n"), r->text);
 }

@@ -305,7 +305,7 @@ struct strict_counts {
 };
 void strict_new(struct world *w);
 /* The reply to MAIL; NULL: 250. */
-const char *strict_refusal(struct world *w, unsigned sink, const struct mail *m);
+const char *strict_refusal(struct world *w, unsigned sink, const struct mail *m, uint64_t sent_us);
 const struct strict_counts *strict_counts(const struct world *w);
 /* The first tenant sends most. */
 unsigned strict_tenant(uint64_t mail);
