@@ -107,7 +107,7 @@ class Player:
         providers = {provider_of(x.to) for x in due if x.mail.list_sign}
         if now % DAY >= EVENING and any(self.oracle.has_room(provider, int(now // DAY)) for provider in providers):
             return BUDGET_PATIENCE
-        return NEW_DAY_PATIENCE if providers and now % DAY < HOUR else 0
+        return NEW_DAY_PATIENCE if providers and not HOUR <= now % DAY < EVENING else 0
 
     def let_mail_flow(self, at_least=0):
         """Until nothing has arrived for so many seconds, and nothing more is expected."""
