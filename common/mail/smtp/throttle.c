@@ -231,7 +231,8 @@ static void slow_down(struct mail_throttle *t, uint32_t rate, int64_t now)
     rate -= rate / MARGIN;
     bool doubted = t->doubted_cuts > 0 && rate / 60 < t->doubted_per_minute;
     bool confirms = !doubted && is_confirmed(t, rate, before, paused_ms);
-    t->doubted_cuts -= t->doubted_cuts > 0;
+    if (t->doubted_cuts > 0)
+        t->doubted_cuts--;
     if (confirms) /* one long pause may be an outage, but two are a quota */
         step_max_ms = PR_MAX(PR_MAX(step_max_ms, t->step_ms), PR_MAX(paused_ms / 2, EVIDENCE * HOUR_MS / rate));
     bool helped =
