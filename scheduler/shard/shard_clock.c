@@ -15,6 +15,7 @@ struct shard_clock {
     struct queue_clock queue;
     struct queue_clock_step step;
     uint64_t heard_ms;    /* time of the latest entry, as read a second ago */
+    pr_mono read_at;      /* when that was, by the boot clock */
     pr_mono beat_next;    /* earliest time of the next one */
     pr_mono spared_until; /* until then expired mail is tried before it is returned */
     uint64_t spared_id;   /* up to this message; later ones have not seen the outage */
@@ -194,12 +195,16 @@ static void watch(struct shard *s)
 {
     uint64_t last = pr_fsm_time(s->fsm), term;
     struct cmd_epoch epoch;
-    /* Entries of earlier leaders may be from before an outage, so they do not set the clock. */
+    pr_mono boot = pr_clock_boot();
+    /* Entries of earlier leaders may be from before an outage, so they do not set the clock. Nor does one that may have
+     * arrived before this node was stalled. */
+    bool stalled = s->clock->queue.running && pr_mono_since(boot, s->clock->read_at) >= QUEUE_CLOCK_AGREE_MS;
     uint64_t leader = s->raft == NULL ? 0 : pr_raft_host_leader(s->raft, &term);
-    if (last != s->clock->heard_ms && leader != 0 && leader != s->o.raft_id && pr_fsm_epoch(s->fsm, &epoch) == 0 &&
-        epoch.term == term)
-        sched_queue_clock_heard(&s->clock->queue, pr_clock_boot(), (pr_wall){last});
+    if (last != s->clock->heard_ms && !stalled && leader != 0 && leader != s->o.raft_id &&
+        pr_fsm_epoch(s->fsm, &epoch) == 0 && epoch.term == term)
+        sched_queue_clock_heard(&s->clock->queue, boot, (pr_wall){last});
     s->clock->heard_ms = last;
+    s->clock->read_at = boot;
     bool confirmed = vote(s);
     follow_lasting_step(s);
     publish(s);

@@ -141,6 +141,21 @@ def test_a_lasting_forward_step(kind):
         wait_until(lambda: [m["id"] for m in box.messages()] == [waits])
 
 
+@pytest.mark.advances_clock
+def test_a_stall_sets_no_clock_back():
+    """A follower wakes up with an entry that it got just before."""
+    with contextlib.closing(Cluster("stall", CONFIG)) as c:
+        c.start()
+        for i in range(3):
+            c.wait_leaders()
+            c.submit(f"{i}@dest.example")
+            c.sink.one(f"{i}@dest.example")
+            time_of_all.advance(600, step=600)
+            time_of_all.advance(5)
+        for name in c.running():
+            assert "clock_wrong" not in c.processes[name].log.tail(1000)
+
+
 def test_a_wrong_clock_changes_no_recorded_time(box):
     clock = Clock(box.dir)
     box.start([], config={**CONFIG, "suppression": {"enabled": True}})
