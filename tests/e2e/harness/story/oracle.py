@@ -39,6 +39,7 @@ class Arrival:
     skipped: float  # all time that was skipped until then. Unlike `at`, it does not depend on the machine's speed
     source: str  # the client's address, or RELAY
     content: bytes
+    node: str  # as it has named itself in EHLO
 
 
 @dataclasses.dataclass
@@ -211,7 +212,9 @@ class Oracle:
             yield "no-time", "all answers had only a latest time"
 
     def is_provider_problem(self, problem, at):
-        """A large provider's trouble is told if it holds back much mail, or if our addresses deliver nothing."""
+        """A large provider's trouble is told if it holds back much mail, or if a deliverer delivers nothing.
+
+        One that has never delivered tells of any domain's."""
         began = at - problem.get("age_ms", 0) / 1000
         troubles = [t for t in self.plan.troubles if t.lasts_at(at)]
         if problem["kind"] == "provider_deferring":
@@ -220,8 +223,9 @@ class Oracle:
             return held >= HELD_BACK and any(t.delays(problem["subject"]) for t in troubles)
         if (problem["kind"], problem["subject"]) == ("no_delivery", "the default route"):
             direct = [a for x in self.letters.values() for a in x.arrivals if a.source != RELAY]
-            silent = not any(began - SILENCE + 1 < a.at < began - 1 for a in direct)
-            return silent and any(t.unreachable and t.delays("google") for t in troubles)
+            own = [a.at for a in direct if a.node == problem["node"] and a.at < began - 1]
+            silent = not any(began - SILENCE + 1 < at for at in own)
+            return silent and any(t.unreachable and (t.delays("google") or not own) for t in troubles)
         return False
 
     def check_notifications(self):

@@ -51,7 +51,8 @@ class Player:
 
     def record(self, transaction, source):
         text, is_notice = transaction.content.decode(), not transaction.sender
-        arrival = Arrival(transaction.dot - self.world.first_midnight, clock.skipped(), source, transaction.content)
+        at = transaction.dot - self.world.first_midnight
+        arrival = Arrival(at, clock.skipped(), source, transaction.content, transaction.session.helo)
         subject = re.findall(r"\nSubject: (.*)\r", text)[-1]
         about = re.findall(r"\nFinal-Recipient: rfc822; *(\S+)", text) if is_notice else []
         for to in about or transaction.rcpts:
