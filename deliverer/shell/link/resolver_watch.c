@@ -11,7 +11,7 @@ enum { SUSPECT_AFTER = 3, PROBLEM_MS = 5000, ANSWER_MS = 500, FIRST_DOWN_MS = 60
 void dlv_resolver_watch_note(struct dlv_resolver_watch *w, enum pr_dns_status status)
 {
     if (status != PR_DNS_TEMP)
-        *w = (struct dlv_resolver_watch){.named = w->named, .asking = w->asking};
+        *w = (struct dlv_resolver_watch){.named = w->named, .asking = w->asking, .has_answered = true};
     else if (w->failures < SUSPECT_AFTER)
         w->failures++;
 }
@@ -62,6 +62,8 @@ void dlv_resolver_watch_second(struct dlv_resolver_watch *w, struct pr_resolver 
         pr_problem(log, PR_PROBLEM_NAME_SERVER_DOWN, subject, FIRST_DOWN_MS,
                    "The first name server of delivery.dns.servers or /etc/resolv.conf does not answer. The others do, "
                    "so mail is not delayed.");
-    if (w->failures == SUSPECT_AFTER || silent)
+    if (w->failures > 0 && !w->has_answered) /* this deliverer may get no mail whose look-up would stall */
+        dlv_resolver_watch_doubt(w, resolver, pr_clock_now().mono);
+    else if (w->failures == SUSPECT_AFTER || silent)
         probe(w, resolver);
 }

@@ -11,7 +11,7 @@
 
 struct dlv_resolver_watch {
     bool dead, named;
-    bool asking;
+    bool asking, has_answered;
     unsigned failures;         /* in a row */
     pr_mono silent_at;         /* 0: there is no doubt */
     pr_mono next_dnssec_probe; /* hop_tls.c: whether it validates */
