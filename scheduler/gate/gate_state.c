@@ -185,6 +185,8 @@ static void control(struct gate *g, struct path *p, const struct gate_want *w)
     }
     uint32_t per_connection = sched_control_per_connection(c);
     sched_control_step(c, &r, g->now.mono);
+    if (p->limit.expects_quota)
+        pr_throttle_expect_quota(&c->rate);
     if (w->urgent)
         pr_throttle_hurry(&c->rate);
     bool shut_out = p->accepted == 0 || (p->accepted == 1 && p->streak > 1) || !sched_path_works(p, g->now.mono);

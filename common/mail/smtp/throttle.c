@@ -12,11 +12,12 @@
 enum {
     MINUTE_MS = 60 * 1000,
     HOUR_MS = 60 * MINUTE_MS,
-    TOLERATED = 20, /* deliveries that make up for one deferral */
-    MARGIN = 20,    /* it stays below the measured rate by this share */
-    EVIDENCE = 4,   /* so many messages are no accident */
-    SAMPLE = 16,    /* messages that show a rate */
-    MEMORY_S = 16,  /* of the shortest sample */
+    TOLERATED = 20,  /* deliveries that make up for one deferral */
+    MARGIN = 20,     /* it stays below the measured rate by this share */
+    EVIDENCE = 4,    /* so many messages are no accident */
+    LEAST_QUOTA = 6, /* messages in a minute */
+    SAMPLE = 16,     /* messages that show a rate */
+    MEMORY_S = 16,   /* of the shortest sample */
     DOUBTED_CUTS = 6,
     FUTILE_CUTS = 8,
     STEP_MIN_MS = 5 * 1000,
@@ -61,15 +62,6 @@ static uint32_t urgent_pause_max_ms(int64_t paused_ms)
     return paused_ms < THROTTLE_PAUSE_MAX_MS ? 8 * 1000 : 16 * 1000;
 }
 
-/* It doubles after every second probe. */
-static uint32_t pause_ms(const struct mail_throttle *t, int64_t now)
-{
-    uint32_t ms = 2 * 1000;
-    while (ms < THROTTLE_PAUSE_MAX_MS && 4 * (int64_t)ms <= now - t->since)
-        ms *= 2;
-    return t->urgent ? PR_MIN(ms, urgent_pause_max_ms(now - t->since)) : ms;
-}
-
 static int64_t rises_by(const struct mail_throttle *t, int64_t now)
 {
     return t->level == 0 ? RISES : now < t->rises_at ? 0 : (now - t->rises_at) / t->step_ms + 1;
@@ -90,6 +82,23 @@ static uint32_t paced(const struct mail_throttle *t, int64_t now)
     for (int i = 0; i < rises; i++)
         rate += rate >> PR_MAX(5 - i, 2);
     return (uint32_t)PR_MIN(rate, (uint64_t)INT32_MAX);
+}
+
+/* Probes must be well below a low rate that the host has just refused, because it may count them. After futile cuts
+ * the deferrals are probably chance, and any probe may pass. */
+static uint32_t least_pause_ms(const struct mail_throttle *t)
+{
+    uint32_t refused = t->doubted_cuts > 0 || t->futile_cuts >= 2 ? 0 : paced(t, t->since);
+    return refused == 0 ? 0 : PR_MIN((uint32_t)EVIDENCE * HOUR_MS / refused, 8000U);
+}
+
+/* It doubles after every second probe. */
+static uint32_t pause_ms(const struct mail_throttle *t, int64_t now)
+{
+    uint32_t ms = 2 * 1000, least_ms = least_pause_ms(t);
+    while (ms < THROTTLE_PAUSE_MAX_MS && (4 * (int64_t)ms <= now - t->since || ms < least_ms))
+        ms *= 2;
+    return t->urgent ? PR_MIN(ms, urgent_pause_max_ms(now - t->since)) : ms;
 }
 
 uint32_t pr_throttle_per_hour(const struct mail_throttle *t, int64_t now)
@@ -144,6 +153,8 @@ static void sample(struct mail_throttle *t, uint32_t ok, int64_t now)
 }
 
 static struct throttle_sample longest(const struct mail_throttle *t) { return t->samples[THROTTLE_SAMPLES - 1]; }
+
+void pr_throttle_expect_quota(struct mail_throttle *t) { t->credible = t->credible || longest(t).taken >= LEAST_QUOTA; }
 
 static void forget_samples(struct mail_throttle *t)
 {

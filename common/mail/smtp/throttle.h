@@ -50,6 +50,8 @@ struct mail_throttle {
 void pr_throttle_step(struct mail_throttle *t, uint32_t ok, const struct mail_pushback *p, bool waits, int64_t now);
 /* Transactional mail waits. If there is a pause, the rest of it has more probes. */
 void pr_throttle_hurry(struct mail_throttle *t);
+/* Call this after a step. Deferrals without a reason then count after a few messages, as a low quota needs. */
+void pr_throttle_expect_quota(struct mail_throttle *t);
 /* A rule stops the mail for so long. It resumes below the rate that it had. */
 void pr_throttle_back_off(struct mail_throttle *t, uint64_t for_ms, int64_t now);
 /* 0: unlimited. */

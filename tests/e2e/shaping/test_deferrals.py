@@ -64,6 +64,14 @@ def test_a_used_up_quota_pauses_with_its_reason(shared, mx, domain):
     wait_until(lambda: f"{BUSY}; next probe in" in Cli(shared).ok("dest", "show", domain), 20, "it is shown")
 
 
+def test_a_low_quota_pauses_although_it_gives_no_reason(box):
+    count = itertools.count()
+    box.sink.rules["rcpt"] = lambda *_: "451 Please try later" if next(count) >= 10 else None
+    box.start(config={**CONFIG, "limits": [{"destination": "dest.example", "connections": 1}]})
+    submit_many(box, "dest.example", 60)
+    assert box.log("scheduler").wait("learned_limit", limit="per_hour", reason="all recipients are deferred")
+
+
 @pytest.mark.advances_clock
 def test_greylisted_probes_end_a_pause(box):
     box.sink.rules["mail"] = BUSY

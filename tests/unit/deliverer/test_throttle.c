@@ -230,6 +230,17 @@ static void test_a_used_up_quota_is_only_probed(void **state)
     assert_in_range(offer(&r, 3600, 100), 50, 70);
 }
 
+static void test_a_pause_is_slower_than_the_rate_that_was_refused(void **state)
+{
+    struct run r = {0};
+    const struct mail_learned row = {.per_hour = 600, .span_ms = 30000, .confirmed_ms = 60000};
+    (void)state;
+    pr_throttle_load(&r.t, 0, &row);
+    while (r.t.state == THROTTLE_PACED)
+        (void)offer(&r, 1, 100);
+    assert_in_range(rate(&r), 1, 599);
+}
+
 static void test_transactional_mail_hurries_only_its_pause(void **state)
 {
     struct run r = {0};
@@ -329,6 +340,7 @@ int main(void)
         cmocka_unit_test(test_a_back_off_does_not_hold_a_mailing_to_a_trickle),
         cmocka_unit_test(test_deferrals_at_random_cost_little),
         cmocka_unit_test(test_a_used_up_quota_is_only_probed),
+        cmocka_unit_test(test_a_pause_is_slower_than_the_rate_that_was_refused),
         cmocka_unit_test(test_transactional_mail_hurries_only_its_pause),
         cmocka_unit_test(test_a_quota_by_the_minute_is_not_doubled),
         cmocka_unit_test(test_greylisting_without_words_is_no_limit),
