@@ -41,6 +41,8 @@ static enum dlv_trait charge_by_rule(struct dlv_record *r, const struct dlv_atte
 {
     bool wide = dlv_backoff_is_wide(m->about), by_domain = wide && a->domains > 1;
     unsigned any = by_domain ? TRAITS_OF_MAIL & ~TRAIT_BIT(TRAIT_CONTENT) : TRAITS_OF_MAIL;
+    if (m->stage < MAIL_STAGE_RCPT) /* the host does not know the recipient's domain yet */
+        any &= ~TRAIT_BIT(TRAIT_DOMAIN);
     const struct question q = {.kind = ENTRY_REFUSED,
                                .reply = pr_hash(m->rule, dlv_trait_hash(m->named)),
                                .apart = by_domain ? TRAIT_BIT(TRAIT_DOMAIN) : TRAITS_OF_ONE_MESSAGE,
