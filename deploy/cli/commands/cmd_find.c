@@ -11,6 +11,12 @@
 
 enum { AT_MOST = 1000, LOGGED_MAX = 100000, SHOWN_RCPTS = 20, CLOCKS_APART_MS = 1000 };
 
+static void forget_deferral(json_t *m)
+{
+    (void)json_object_del(m, "reply");
+    (void)json_object_del(m, "failure");
+}
+
 /* Sets the state of a message whose shard has had another leader since. Only the nodes that led the shard know how it ended. */
 static void complete(struct api *a, json_t *m)
 {
@@ -23,6 +29,8 @@ static void complete(struct api *a, json_t *m)
         json_array_foreach(json_object_get(o, "events"), i, e) how =
             strcmp(cli_api_str(e, "event"), "gone") == 0 ? cli_api_str(e, "how") : how;
         (void)json_object_set_new(m, "state", json_string(how));
+        if (strcmp(how, "queued") != 0)
+            forget_deferral(m);
     }
     json_decref(o);
     pr_buf_fini(&path);
@@ -187,6 +195,18 @@ static void add_logged(const struct logged *l, json_t *rows)
     json_decref(back);
 }
 
+/* A follower's log may be behind what a leader remembers. Without a state, complete() asks for it. */
+static void add_remembered(json_t *row, json_t *remembered)
+{
+    const char *state = cli_api_str(remembered, "state");
+    if (strcmp(cli_api_str(row, "state"), "queued") == 0 && strcmp(state, "queued") != 0) {
+        (void)json_object_del(row, "state");
+        if (state[0] != '\0')
+            forget_deferral(row);
+    }
+    (void)json_object_update_missing(row, remembered);
+}
+
 /* The log's rows take the place of the remembered ones, which add what only they know. */
 static void join(json_t *answer, const struct logged *l, const struct cli_search *s, uint64_t since_ms)
 {
@@ -194,7 +214,7 @@ static void join(json_t *answer, const struct logged *l, const struct cli_search
     size_t i;
     json_array_foreach(json_object_get(answer, "messages"), i, m)
         if (json_object_get(l->rows, cli_api_str(m, "id")) != NULL)
-            (void)json_object_update_missing(json_object_get(l->rows, cli_api_str(m, "id")), m);
+            add_remembered(json_object_get(l->rows, cli_api_str(m, "id")), m);
         else if (!l->more && cli_api_num(m, "at_ms") >= since_ms)
             (void)json_array_append(rows, m);
     add_logged(l, rows);

@@ -1,6 +1,8 @@
 """Mail is found again in the event log, when no process remembers it: with the command, by HTTP and on the page."""
+import http.server
 import json
 import os
+import threading
 
 import jsonschema
 import pytest
@@ -65,6 +67,34 @@ def test_found_after_a_restart(box):
     for options in (("--recipient", "ann@dest.example"), ("--campaign", "spring", "--tenant", "other")):
         none = cli.run("msg", "find", *options)
         assert none.returncode == 3 and "none is in the event log since" in none.stderr
+
+
+def test_a_log_that_is_behind_does_not_hide_the_end(request):
+    """A follower answers with its own log. Here a proxy repeats what the log was before the delivery."""
+    b = Box("behind", CONFIG)
+    request.addfinalizer(b.close)
+    b.sink.rules["rcpt"] = "452 4.2.2 mailbox full"
+    b.start()
+    queue_id = b.submit("late@dest.example")
+    wait_until(lambda: "deferred" in words(Cli(b), queue_id), 60)
+    api = b.api
+    before = api.get(SEARCH, domain="dest.example")
+    del b.sink.rules["rcpt"]
+    wait_until(lambda: Cli(b).run("msg", "retry", queue_id) and not b.messages(), 60)
+
+    class Follower(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.send_response(200)
+            self.send_header("Content-Type", "application/json")
+            self.end_headers()
+            self.wfile.write(json.dumps(before if self.path.startswith(SEARCH) else api.get(self.path)).encode())
+
+    server = http.server.ThreadingHTTPServer(("127.0.0.1", free_port()), Follower)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    request.addfinalizer(server.shutdown)
+    b.write_config({"admin": {"scheduler": f"127.0.0.1:{server.server_port}"}})
+    (found,) = Cli(b).json("msg", "find", "--domain", "dest.example")["messages"]
+    assert found["state"] == "delivered" and found["reply"].startswith("250") and "failure" not in found
 
 
 def test_trace(box):
