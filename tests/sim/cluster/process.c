@@ -103,6 +103,9 @@ static void on_exit_of(struct world *w, void *proc, uint64_t code)
         proc_start(w, p);
 }
 
+/* A simulated process must leave no handler in the real one. */
+WRAP(int, on_exit, void (*handler)(int status, void *data), void *data) { return 0; }
+
 WRAP(void, _exit, int code)
 {
     after(the_world(), the_world()->running, 0, on_exit_of, the_world()->running, (uint64_t)code);
