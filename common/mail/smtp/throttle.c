@@ -186,7 +186,7 @@ static uint32_t measured(const struct mail_throttle *t, float unused_ms)
  * receiver has just been taking is the less likely cause. */
 static void begin_doubt(struct mail_throttle *t)
 {
-    t->doubted_cuts = was_busy(t) || longest(t).taken < SAMPLE ? 0 : DOUBTED_CUTS;
+    t->doubted_cuts = was_busy(t) || longest(t).taken < 1 ? 0 : DOUBTED_CUTS;
     t->doubted_per_minute = (uint16_t)PR_MIN(3 * rate_of(longest(t), 0) / 60, (float)UINT16_MAX);
 }
 
