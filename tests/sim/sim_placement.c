@@ -551,7 +551,8 @@ static void nine_regroup(uint64_t seed)
 static void large_history(uint64_t seed)
 {
     struct world *w = found(seed, 100, 12);
-    run(w, 10);
+    for (size_t i = 0; i < w->record->c.n; i++) /* each node opens the replicas that it was founded with */
+        follow_record(w, w->record->c.members[i].id);
     unsigned moves = w->moves;
     check_rest(w, "founded", true);
     check(w, w->moves == moves, "a new cluster moves %u replicas", w->moves - moves);
