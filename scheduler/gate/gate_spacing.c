@@ -1,7 +1,7 @@
 #include "scheduler/gate/gate_spacing.h"
 
-/* A restart takes about as long as a shorter interval. */
-enum { STORED_FROM_MS = 10000 };
+/* A rate with a shorter interval has a burst that covers one message more. */
+enum { STORED_FROM_MS = 1001 };
 
 static uint64_t interval_ms(const struct path *p)
 {
