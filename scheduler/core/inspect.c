@@ -156,6 +156,7 @@ struct sched_flow_info sched_flow_info(const struct sched *s, uint32_t flow)
     if (info.later > 0)
         info.last = PR_MIN(sched_dues_later(&f->dues, (pr_wall){info.last_due_ms - MINUTE_MS}), info.later);
     info.issued = f->jobs - f->ring_n;
+    info.flushing = f->flush != NULL;
     info.limited = sched_quota_waits(s, f->queue, &wait);
     info.limited_everywhere = wait.everywhere;
     info.unanswered = wait.unanswered;

@@ -382,6 +382,7 @@ struct sched_flow_info {
     uint64_t rows, later, last; /* all; of these, not due yet; of those, due within a minute of the last one */
     uint64_t issued;            /* of the due ones: an attempt has begun, and its result is not stored yet */
     uint64_t last_due_ms;       /* of the later ones, rounded down by some seconds */
+    bool flushing;              /* rows are being taken out of their order */
     bool counted;               /* false: the leader is new, and the numbers are still too small */
     bool limited, limited_everywhere, unanswered; /* as in sched_dest_info */
 };

@@ -177,6 +177,7 @@ static void visit(void *census, struct shard *s, const struct flow_entry *f)
     json_t *message = json_object_get(json_object_get(census, "batches"), pr_arena_printf(&s->turn, "%u", f->flow_id));
     if (message != NULL) {
         describe_flow(message, key_of(s, f, &info, false, receiver_of(f)), f);
+        pr_tree_put(message, "flushing", json_boolean(info.flushing));
         pr_tree_put(message, "drawn", json_string(drawn_source(s, f)));
         increase(message, "in_flow", wait_reason_of(message) == WAIT_NONE ? info.rows - info.later : info.rows);
     }

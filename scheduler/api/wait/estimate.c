@@ -175,7 +175,9 @@ static struct range work_at(const struct estimation *e, enum sharing by, uint64_
     uint64_t place = wait_number(json, "ahead") + 1, in_flow = PR_MAX(wait_number(json, "in_flow"), place);
     uint64_t own = own_rows(e, by, from_ms), shards = shards_in_use(e);
     struct range r = {own, own};
-    if (json_object_get(json, "ahead") != NULL && in_flow > 0) {
+    if (pr_tree_flag(json, "flushing")) {
+        r.low = 1;
+    } else if (json_object_get(json, "ahead") != NULL && in_flow > 0) {
         uint64_t elsewhere = own - PR_MIN(own, in_flow), before = elsewhere * place / in_flow;
         uint64_t doubt = TURN_MESSAGES + before / TURN_PART + elsewhere / in_flow;
         r.low = place + before - PR_MIN(before, doubt);

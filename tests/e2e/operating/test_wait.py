@@ -191,6 +191,15 @@ def test_a_message_waits_for_the_source_that_it_has_drawn(box):
             assert day == latest if answer["expected_ms"] else day <= latest, (t.rcpts, answer)
 
 
+def test_a_flush_leaves_a_message_only_its_latest_time(box):
+    start(box, **pool_of(in_days=1, only=[50] * 9), queue={"shards": 1})
+    last = mailing(box, "spring", 70)[-1]
+    before = ask(box, "warmup", id=last)
+    Cli(box).ok("queue", "flush")
+    after = ask(box, "warmup", id=last)
+    assert before["expected_ms"] and after["expected_ms"] is None and after["latest_ms"] >= before["latest_ms"] - 1000
+
+
 def test_mail_in_flight_is_not_charged_to_a_budget_twice(box, mx):
     """All 99 messages fit into the 100 that the budget lets out by midnight."""
     start(box, **warming(), queue={"shards": 1})
