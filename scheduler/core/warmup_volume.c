@@ -97,6 +97,18 @@ bool sched_warmup_advance(struct warmup_record *r, const struct quota_calendar *
 
 static uint64_t divide_up(uint64_t n, uint64_t by) { return (n + by - 1) / by; }
 
+static uint64_t least_reserve(uint64_t amount, enum mail_class class_)
+{
+    uint64_t share = divide_up(amount * least_reserves[class_].percent, 100);
+    uint64_t small_share = divide_up(amount * least_reserves[class_].small_percent, 100);
+    return PR_MAX(share, PR_MIN(small_share, least_reserves[class_].small_messages));
+}
+
+static uint64_t still_expected(const struct warmup_record *r, unsigned class_)
+{
+    return 2 * r->recent[class_] - PR_MIN(2 * r->recent[class_], r->accepted[class_]);
+}
+
 uint64_t sched_warmup_reserve(const struct warmup_record *r, const struct quota_calendar *c, enum mail_class class_,
                               pr_wall now)
 {
@@ -104,11 +116,12 @@ uint64_t sched_warmup_reserve(const struct warmup_record *r, const struct quota_
     if ((!c->by_volume && !c->cap) || amount == UINT64_MAX)
         return 0;
     for (unsigned higher = 0; higher < class_; higher++)
-        expected += 2 * r->recent[higher] - PR_MIN(2 * r->recent[higher], r->accepted[higher]);
-    uint64_t share = divide_up(amount * least_reserves[class_].percent, 100);
-    uint64_t small_share = divide_up(amount * least_reserves[class_].small_percent, 100);
-    uint64_t least = PR_MAX(share, PR_MIN(small_share, least_reserves[class_].small_messages));
-    uint64_t reserve = PR_MIN(PR_MAX(least, expected), amount * RESERVE_PERCENT_MAX / 100);
+        expected += still_expected(r, higher);
+    /* Normal mail cannot use what is kept for transactional mail, so it needs some room beside that. */
+    if (class_ == MAIL_CLASS_BULK)
+        expected =
+            PR_MAX(expected, still_expected(r, MAIL_CLASS_TRANSACTIONAL) + least_reserve(amount, MAIL_CLASS_NORMAL));
+    uint64_t reserve = PR_MIN(PR_MAX(least_reserve(amount, class_), expected), amount * RESERVE_PERCENT_MAX / 100);
     bool released = now.ms + WARMUP_RELEASE_MS >= (r->day + 1) * warmup_day_ms;
     return released ? divide_up(reserve, KEPT_PART) : reserve;
 }

@@ -134,6 +134,17 @@ static void test_reserves(void **state)
     }
 }
 
+static void test_transactional_mail_leaves_normal_mail_its_room(void **state)
+{
+    const unsigned amount = 1000;
+    const struct quota_calendar cap = {&amount, 1, .cap = true};
+    struct warmup_record r = {.day = FIRST, .accepted[MAIL_CLASS_TRANSACTIONAL] = 150};
+    (void)state;
+    assert_int_equal(amount_on(&r, &cap, 1), amount);
+    assert_int_equal(sched_warmup_reserve(&r, &cap, MAIL_CLASS_NORMAL, at(1, 9)), 300);
+    assert_int_equal(sched_warmup_reserve(&r, &cap, MAIL_CLASS_BULK, at(1, 9)), 350);
+}
+
 static uint64_t send_what_fits(struct forecast_budget *b, pr_wall now)
 {
     struct warmup_record *r = &b->record;
@@ -208,6 +219,7 @@ int main(void)
         cmocka_unit_test(test_records_of_0_5),
         cmocka_unit_test(test_any_history),
         cmocka_unit_test(test_reserves),
+        cmocka_unit_test(test_transactional_mail_leaves_normal_mail_its_room),
         cmocka_unit_test(test_forecast_comes_true),
         cmocka_unit_test(test_forecast_figures),
         cmocka_unit_test(test_forecast_at_best_is_not_beaten),
