@@ -126,7 +126,8 @@ static void test_a_partial_failure_in_a_trickle_does_not_slow_a_mailing(void **s
         uint64_t percent = 20 + pr_rng_below(&rng, 51);
         trickle(&r, 120, false);
         for (int64_t ends = r.now + 50000; r.now < ends + 30000;) {
-            bool deferred = r.now < ends && pr_rng_below(&rng, 100)<percent, waits = gap_ms(&r)> 1000;
+            bool deferred = r.now < ends && pr_rng_below(&rng, 100) < percent;
+            bool waits = gap_ms(&r) > 1000;
             r.now += waits ? gap_ms(&r) : 1000;
             pr_throttle_step(&r.t, !deferred, &(struct mail_pushback){.throttled = deferred}, waits, r.now);
         }

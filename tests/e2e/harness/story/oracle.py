@@ -69,11 +69,6 @@ class Estimate:
     expected: bool  # the latest time is also the expected one
     uncovered: int  # letters whose time was said to be unknown
 
-    def is_useful(self):
-        """A few messages can decide whether a daily budget suffices. Then nobody knows the end to less than a day."""
-        end = max((x.arrived_at for x in self.letters if x.arrivals), default=self.at)
-        return self.expected or bool(self.latest and end > self.at + STOP_LAG and self.latest < end + DAY + STOP_LAG)
-
 
 class Oracle:
     def __init__(self, plan):
@@ -206,10 +201,8 @@ class Oracle:
                 yield "wrong-time", f"{e.question} on day {e.at / DAY:.2f}: in {said:.1f} h, but it took {took:.1f} h"
         calm = [e for e in self.estimates if not e.question.keys() & {"id", "destination"}]
         calm = [e for e in calm if not self.is_troubled(e.at, e.at)]
-        if (unknown := sum(not e.is_useful() for e in calm)) > 0.8 * len(calm):
+        if (unknown := sum(not e.expected for e in calm)) > 0.8 * len(calm):
             yield "no-time", f"{unknown} of {len(calm)}"
-        elif not any(e.expected for e in self.estimates):
-            yield "no-time", "all answers had only a latest time"
 
     def is_provider_problem(self, problem, at):
         """A large provider's trouble is told if it holds back much mail, or if a deliverer delivers nothing.

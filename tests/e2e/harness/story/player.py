@@ -68,9 +68,7 @@ class Player:
         expected = answer["expected_ms"] is not None
         when = f"{'in' if expected else 'within'} {(latest - now) / HOUR:.1f} h" if latest else "unknown"
         self.note(f"  {question}: {answer['messages']}, {answer['reason']}, {when}")
-        if not self.collect():  # mail that left meanwhile may have been counted in the queue and in its budget
-            estimate = Estimate(now, question, letters, latest, expected, answer["unknown_messages"])
-            self.oracle.estimates.append(estimate)
+        self.oracle.estimates.append(Estimate(now, question, letters, latest, expected, answer["unknown_messages"]))
 
     def ask_before(self, mail):
         """Nothing has shown yet that a provider is in trouble."""
