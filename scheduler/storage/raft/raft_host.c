@@ -379,6 +379,7 @@ static int start_raft(struct raft_host *h, const struct raft_host_config *c, boo
     h->calls--;
     h->start_error = NULL;
     if (rv == 0 && !h->dead) {
+        pr_raft_members_restore(h);
         /* The real interval is already set in libraft's timer. This one only controls how soon it probes a silent
          * member; see is_repetition in raft_net.c. */
         raft_set_heartbeat_timeout(&h->raft, PROBE_MS);

@@ -291,6 +291,9 @@ void pr_raft_serve_stop(struct raft_host *h);
 
 /* raft_members.c */
 void pr_raft_members_init(struct raft_host *h);
+/* libraft's committed members are older than the last applied entry. */
+bool pr_raft_members_are_outdated(const struct raft_host *h);
+void pr_raft_members_restore(struct raft_host *h); /* after raft_start */
 void pr_raft_members_turn(struct raft_host *h);
 void pr_raft_members_watch(struct raft_host *h, uint64_t passed_ms);
 /* For a leader that does not serve: transfers leadership, unless a change or transfer is under way. */

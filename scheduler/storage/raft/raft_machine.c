@@ -83,7 +83,7 @@ static unsigned trailing_at(const struct raft_host *h, uint64_t index)
 static int on_snapshot(struct raft_fsm *machine, struct raft_buffer *bufs[], unsigned *n_bufs)
 {
     struct raft_host *h = of(machine);
-    if (!h->snapshot_wanted || h->dead || pr_raft_install_busy(h) || pr_raft_repair_needs_log(h))
+    if (!h->snapshot_wanted || h->dead || pr_raft_install_busy(h) || pr_raft_repair_needs_log(h) || pr_raft_members_are_outdated(h))
         return RAFT_BUSY;
     h->snapshot_wanted = false;
     raft_set_snapshot_threshold(&h->raft, NEVER_SNAPSHOT);

@@ -38,6 +38,29 @@ void pr_raft_members_init(struct raft_host *h)
 
 /* -------------------------------------------------------------------------------------------------------- reading */
 
+/* libraft 0.22.1 learns that a change is committed one event after it has applied the entry. */
+bool pr_raft_members_are_outdated(const struct raft_host *h)
+{
+    return h->raft.configuration_uncommitted_index != 0 && h->raft.configuration_uncommitted_index <= h->raft.last_applied;
+}
+
+/* A snapshot that was taken meanwhile has earlier members. At the start libraft finds the change among the entries that the log has kept,
+ * but never applies it again, and as leader it would refuse all further changes. */
+void pr_raft_members_restore(struct raft_host *h)
+{
+    struct raft *r = &h->raft;
+    if (!pr_raft_members_are_outdated(h))
+        return;
+    raft_configuration_close(&r->configuration_committed);
+    raft_configuration_init(&r->configuration_committed);
+    for (const struct raft_server *s = r->configuration.servers; s < r->configuration.servers + r->configuration.n; s++) {
+        int rv = raft_configuration_add(&r->configuration_committed, s->id, s->address, s->role);
+        pr_assert(rv == 0);
+    }
+    r->configuration_committed_index = r->configuration_uncommitted_index;
+    r->configuration_uncommitted_index = 0;
+}
+
 static enum raft_member_role role_of(int role)
 {
     return role == RAFT_VOTER ? RAFT_MEMBER_VOTER : role == RAFT_STANDBY ? RAFT_MEMBER_LEARNER : RAFT_MEMBER_SPARE;

@@ -208,6 +208,21 @@ void pr_raft_net_give(struct raft_host *h, struct raft_message *m)
     h->calls--;
 }
 
+/* libraft 0.22.1 remembers only the newest change, so it would never commit the one before, and a snapshot or a rollback would have earlier
+ * members. A leader proposes a change only when the last one is committed, so an empty message says that first. */
+static void commit_last_change(struct raft_host *h, const struct raft_message *m)
+{
+    const struct raft_append_entries *a = &m->append_entries;
+    uint64_t last = h->raft.configuration_uncommitted_index;
+    if (a->n_entries == 0 || a->entries[0].type != RAFT_CHANGE || last == 0 || last > a->prev_log_index)
+        return;
+    struct raft_message empty = *m;
+    empty.append_entries.entries = NULL;
+    empty.append_entries.n_entries = 0;
+    empty.append_entries.leader_commit = last;
+    pr_raft_net_give(h, &empty);
+}
+
 /* Passes on the entries [from, to) as a separate message with its own memory. */
 static void give_part(struct raft_host *h, const struct raft_message *m, unsigned from, unsigned to)
 {
@@ -234,6 +249,7 @@ static void give_part(struct raft_host *h, const struct raft_message *m, unsigne
         p->prev_log_index += from;
         p->prev_log_term = a->entries[from - 1].term;
     }
+    commit_last_change(h, &part);
     pr_raft_net_give(h, &part);
 }
 
@@ -258,6 +274,7 @@ static void give_entries(struct raft_host *h, struct raft_message *m)
     if (a->n_entries > 0 && pr_raft_flush_is_behind(h))
         refuse_entries(m);
     if (a->n_entries == 0 || next_change(a, 1) == a->n_entries) {
+        commit_last_change(h, m);
         pr_raft_net_give(h, m);
         return;
     }
