@@ -3,7 +3,7 @@
 #include "common/base/alloc.h"
 #include "scheduler/core/warmup_volume.h"
 
-enum { DAYS_MAX = 366, FEW_MESSAGES = 2 };
+enum { DAYS_MAX = 366, FEW_MESSAGES = 2, UNFORESEEN_PART = 50 };
 
 /* Uses what the class may have of the record's day until that time, and returns it. */
 static uint64_t fill_day(const struct forecast *f, struct forecast_budget *b, pr_wall until)
@@ -11,7 +11,8 @@ static uint64_t fill_day(const struct forecast *f, struct forecast_budget *b, pr
     struct warmup_record *r = &b->record;
     uint64_t amount = sched_warmup_amount(r, &b->calendar), used = r->lent;
     bool released = until.ms + WARMUP_RELEASE_MS >= (r->day + 1) * warmup_day_ms;
-    uint64_t absent = !f->at_best ? 0 : released ? FEW_MESSAGES : UINT64_MAX;
+    bool opens = !released && r->day * warmup_day_ms > f->from.ms; /* the waiting mail is first at midnight */
+    uint64_t absent = f->at_best && !released ? UINT64_MAX : f->at_best || opens ? FEW_MESSAGES : 0;
     for (unsigned higher = 0; higher < f->class_; higher++) {
         uint64_t expected = PR_MAX(r->accepted[higher], r->recent[higher] - PR_MIN(r->recent[higher], absent));
         used += expected - r->accepted[higher];
@@ -66,4 +67,30 @@ pr_wall sched_forecast_end(const struct forecast *f, uint64_t messages)
             low = middle + 1;
     }
     return (pr_wall){low == never ? 0 : PR_MAX(low * WARMUP_RELEASE_MS, f->from.ms)};
+}
+
+pr_wall sched_forecast_earliest(struct forecast f, uint64_t messages)
+{
+    f.at_best = true;
+    return sched_forecast_end(&f, messages - PR_MIN(messages - 1, FEW_MESSAGES + messages / UNFORESEEN_PART));
+}
+
+static bool expects_other_mail(const struct forecast *f)
+{
+    for (const struct forecast_budget *b = f->budgets; b < f->budgets + f->n; b++)
+        for (unsigned higher = 0; higher < f->class_; higher++)
+            if (b->record.accepted[higher] + b->record.recent[higher] > 0)
+                return true;
+    return false;
+}
+
+pr_wall sched_forecast_latest(struct forecast f, uint64_t messages, bool begins_now)
+{
+    uint64_t today = f.from.ms / warmup_day_ms, midnight = (today + 1) * warmup_day_ms;
+    messages += messages / UNFORESEEN_PART;
+    pr_wall end = sched_forecast_end(&f, messages);
+    if (end.ms == 0 || (begins_now && end.ms == midnight && f.from.ms + WARMUP_RELEASE_MS >= midnight))
+        return end;
+    uint64_t days = expects_other_mail(&f) ? 1 : (end.ms - sched_forecast_last_opening(f.from).ms) / warmup_day_ms;
+    return sched_forecast_end(&f, messages + FEW_MESSAGES * PR_MAX(days, UINT64_C(1)));
 }

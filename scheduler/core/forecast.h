@@ -24,6 +24,11 @@ struct forecast {
 uint64_t sched_forecast_room(const struct forecast *f, pr_wall until);
 /* When the last of so many messages can leave. 0: not within a year. */
 pr_wall sched_forecast_end(const struct forecast *f, uint64_t messages);
+/* The same if other mail takes a little less than expected. */
+pr_wall sched_forecast_earliest(struct forecast f, uint64_t messages);
+/* The same if it takes a little more: once, or on each day if the budgets have seen none yet. In the day's last hour
+ * there is no time for that before midnight. */
+pr_wall sched_forecast_latest(struct forecast f, uint64_t messages, bool begins_now);
 /* The latest time, up to this one, at which budgets let more mail out. */
 pr_wall sched_forecast_last_opening(pr_wall time);
 

@@ -206,6 +206,7 @@ static void read_facts(struct question *q)
         sched_api_suspensions_read(f->node, SUSPENSION_OF_LIMITS, &f->overrides) != 0)
         q->incomplete = true;
     select_batches(q, gather(q, PR_SLICE_LIT(""), sched_wait_add_batches));
+    sched_wait_read_budgets(f);
     pr_buf_add(&names, q->destination);
     json_array_foreach (f->batches, i, b)
         if (pr_tree_flag(b, "asked") && n++ < WAIT_EXAMINED && names.len < NAMES_BYTES)

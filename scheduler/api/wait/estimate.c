@@ -15,14 +15,17 @@ enum {
     MEASURED_PER_HOUR = 900,  /* a lower throughput rests on too few messages */
     TURN_MESSAGES = 8,        /* flows that take turns may be so far apart, */
     TURN_PART = 20,           /* plus this part */
-    UNFORESEEN_MESSAGES = 2,  /* that other mail may take from a daily budget, */
-    UNFORESEEN_PART = 50,     /* plus this part */
 };
 
 /* The mail that shares a limit has the same ... */
 enum sharing { DESTINATION, LIMITS_ENTRY, TENANT, TENANT_AND_DESTINATION, SUSPENSION, BUDGET, POOL, SHARING_NR };
 
-struct batch {
+struct member_budget {
+    struct forecast_budget budget;
+    bool exists, found;
+};
+
+struct wait_batch {
     const json_t *json;
     struct pr_slice destination, tenant; /* the tenant as flows have it */
     const struct pr_conf_pool *pool;
@@ -31,14 +34,15 @@ struct batch {
     uint64_t rows, shards, earlier, start_ms; /* earlier: those of its rows that are due well before the start */
     uint64_t ids[SHARING_NR];
     bool own;
+    struct member_budget *budgets; /* one for each member of its pool; NULL: they are not examined */
 };
 
 struct estimation {
     struct wait_facts *facts;
-    struct batch *batches;
+    struct wait_batch *batches;
     size_t n;
-    const struct batch *batch; /* the one being examined */
-    const json_t *destination; /* of that one, or NULL */
+    const struct wait_batch *batch; /* the one being examined */
+    const json_t *destination;      /* of that one, or NULL */
     struct wait_estimate *result;
     bool explained; /* something holds it back now, so limits further on do not replace the reason */
 };
@@ -49,7 +53,8 @@ struct range {
 
 /* ---- batches ---- */
 
-static void note_suspension(struct wait_facts *f, struct batch *b, enum suspension_scope scope, struct pr_slice name)
+static void note_suspension(struct wait_facts *f, struct wait_batch *b, enum suspension_scope scope,
+                            struct pr_slice name)
 {
     const struct pr_slice names[] = {name, sched_suspension_guard_name(name, &f->arena)};
     for (size_t i = 0; i < PR_ARRAY_LEN(names); i++) {
@@ -65,7 +70,7 @@ static void note_suspension(struct wait_facts *f, struct batch *b, enum suspensi
     }
 }
 
-static void find_suspensions(struct wait_facts *f, struct batch *b)
+static void find_suspensions(struct wait_facts *f, struct wait_batch *b)
 {
     const struct pr_conf_provider *provider = pr_config_provider(f->config, b->destination);
     const struct pr_slice owners[] = {pr_mail_tenant_of(b->tenant), PR_SLICE_LIT("")};
@@ -82,24 +87,24 @@ static void find_suspensions(struct wait_facts *f, struct batch *b)
     }
 }
 
-static bool budget_of(const struct wait_facts *f, const struct batch *b, size_t member, struct pr_warmup *ret)
+static bool budget_of(const struct wait_facts *f, const struct wait_batch *b, size_t member, struct pr_warmup *ret)
 {
     struct pr_slice source = pr_slice_str(b->pool->members[member].source->name);
     return pr_config_warmup(f->config, source, wait_text(b->json, "receiver"), ret);
 }
 
-static struct batch read_batch(struct wait_facts *f, const json_t *json)
+static struct wait_batch read_batch(struct wait_facts *f, const json_t *json)
 {
-    struct batch b = {.json = json,
-                      .destination = wait_text(json, "destination"),
-                      .tenant = wait_text(json, "tenant"),
-                      .pool = pr_config_pool_named(f->config, wait_text(json, "pool")),
-                      .class_ = (enum mail_class)(wait_number(json, "class") % MAIL_CLASS_NR),
-                      .rows = wait_number(json, "rows"),
-                      .shards = wait_number(json, "shards"),
-                      .earlier = wait_number(json, "earlier"),
-                      .start_ms = PR_MAX(f->now_ms, wait_number(json, "due_ms")),
-                      .own = pr_tree_flag(json, "own")};
+    struct wait_batch b = {.json = json,
+                           .destination = wait_text(json, "destination"),
+                           .tenant = wait_text(json, "tenant"),
+                           .pool = pr_config_pool_named(f->config, wait_text(json, "pool")),
+                           .class_ = (enum mail_class)(wait_number(json, "class") % MAIL_CLASS_NR),
+                           .rows = wait_number(json, "rows"),
+                           .shards = wait_number(json, "shards"),
+                           .earlier = wait_number(json, "earlier"),
+                           .start_ms = PR_MAX(f->now_ms, wait_number(json, "due_ms")),
+                           .own = pr_tree_flag(json, "own")};
     struct pr_warmup w;
     find_suspensions(f, &b);
     b.ids[DESTINATION] = pr_hash(b.destination, 0);
@@ -114,10 +119,24 @@ static struct batch read_batch(struct wait_facts *f, const json_t *json)
     return b;
 }
 
+static void read_budgets(struct wait_facts *f, struct wait_batch *b)
+{
+    struct pr_warmup w;
+    if (b->pool == NULL || !pr_tree_flag(b->json, "needs_budget"))
+        return;
+    b->budgets = pr_arena_zalloc(&f->arena, (b->pool->n_members + 1) * sizeof *b->budgets);
+    for (size_t i = 0; i < b->pool->n_members; i++) {
+        struct member_budget *m = &b->budgets[i];
+        m->exists = budget_of(f, b, i, &w);
+        m->found =
+            m->exists && sched_api_read_budget(f->node, f->config, b->pool->members[i].source->name, &w, &m->budget);
+    }
+}
+
 /* ---- the mail that a limit must pass ---- */
 
 /* Those of x that meet the same limit, and become due between from_ms and the start of the examined batch. */
-static uint64_t rows_at(const struct estimation *e, const struct batch *x, enum sharing by, uint64_t from_ms)
+static uint64_t rows_at(const struct estimation *e, const struct wait_batch *x, enum sharing by, uint64_t from_ms)
 {
     if (x->ids[by] != e->batch->ids[by] || x->start_ms < from_ms - MINUTE_MS ||
         x->start_ms - MINUTE_MS > e->batch->start_ms)
@@ -134,7 +153,7 @@ static uint64_t served_meanwhile(const struct estimation *e, enum sharing by, ui
     uint64_t sum = 0;
     sched_config_default(&core);
     pr_map_init(&served, 0);
-    for (const struct batch *b = e->batch, *x = e->batches; x < e->batches + e->n; x++) {
+    for (const struct wait_batch *b = e->batch, *x = e->batches; x < e->batches + e->n; x++) {
         uint64_t rows = x->own ? 0 : rows_at(e, x, by, from_ms);
         if (rows == 0)
             continue;
@@ -155,7 +174,7 @@ static uint64_t served_meanwhile(const struct estimation *e, enum sharing by, ui
 static uint64_t own_rows(const struct estimation *e, enum sharing by, uint64_t from_ms)
 {
     uint64_t own = 0;
-    for (const struct batch *x = e->batches; x < e->batches + e->n; x++)
+    for (const struct wait_batch *x = e->batches; x < e->batches + e->n; x++)
         own += x->own ? rows_at(e, x, by, from_ms) : 0;
     return own;
 }
@@ -163,12 +182,21 @@ static uint64_t own_rows(const struct estimation *e, enum sharing by, uint64_t f
 static uint64_t shards_in_use(const struct estimation *e)
 {
     uint64_t shards = 1;
-    for (const struct batch *x = e->batches; x < e->batches + e->n; x++)
+    for (const struct wait_batch *x = e->batches; x < e->batches + e->n; x++)
         shards = PR_MAX(shards, x->shards);
     return shards;
 }
 
-/* A message is taken to be as far back in its campaign as it is in its flow, which is only in one shard. */
+static uint64_t own_flows(const struct estimation *e, enum sharing by, uint64_t from_ms)
+{
+    uint64_t flows = 0;
+    for (const struct wait_batch *x = e->batches; x < e->batches + e->n; x++)
+        flows += x->own && rows_at(e, x, by, from_ms) > 0 ? wait_number(x->json, "flows") : 0;
+    return PR_MAX(flows, UINT64_C(1));
+}
+
+/* A flow is only in one shard. Of the campaign's other flows, the same share or the same number may go before a
+ * message as of its own. */
 static struct range work_at(const struct estimation *e, enum sharing by, uint64_t from_ms)
 {
     const json_t *json = e->batch->json;
@@ -180,7 +208,9 @@ static struct range work_at(const struct estimation *e, enum sharing by, uint64_
     } else if (json_object_get(json, "ahead") != NULL && in_flow > 0) {
         uint64_t elsewhere = own - PR_MIN(own, in_flow), before = elsewhere * place / in_flow;
         uint64_t doubt = TURN_MESSAGES + before / TURN_PART + elsewhere / in_flow;
-        r.low = place + before - PR_MIN(before, doubt);
+        uint64_t in_turn = PR_MIN(elsewhere, place * (own_flows(e, by, from_ms) - 1)), least = PR_MIN(before, in_turn);
+        r.low = place + least - PR_MIN(least, doubt);
+        before = PR_MAX(before, in_turn);
         r.high = pr_tree_flag(json, "more_ahead") ? in_flow + elsewhere : place + PR_MIN(elsewhere, before + doubt);
     }
     r.low += served_meanwhile(e, by, from_ms, r.low - PR_MIN(r.low, TURN_MESSAGES + r.low / TURN_PART));
@@ -201,30 +231,41 @@ struct limit {
     struct range used;       /* of the present period */
     struct forecast budgets; /* instead of a rate */
     uint64_t rivals;         /* the mail of other budgets, which may take a relay's cap */
+    uint64_t counted_twice;  /* messages that the budgets may have been charged for */
     struct forecast own;     /* the budgets without those caps */
     struct forecast drawn;   /* the budget of the source that a single message has drawn, if any */
 };
 
-/* The destination was read after the batches and before the budgets, so it shows attempts that have begun since. */
-static uint64_t in_flight(const struct estimation *e)
+/* The destinations were read after the batches and the budgets. So what no longer waits there may be in both. */
+static uint64_t counted_twice(const struct estimation *e)
 {
-    uint64_t issued = 0;
-    for (const struct batch *x = e->batches; x < e->batches + e->n; x++)
+    uint64_t issued = 0, left = 0;
+    const char *name;
+    const json_t *d;
+    for (const struct wait_batch *x = e->batches; x < e->batches + e->n; x++)
         issued += x->ids[BUDGET] == e->batch->ids[BUDGET] ? wait_number(x->json, "issued") : 0;
-    return PR_MAX(issued, wait_number(e->destination, "inflight"));
+    json_object_foreach (e->facts->destinations, name, d) {
+        uint64_t id = pr_hash(pr_slice_str(name), 0), counted = 0;
+        uint64_t waiting = wait_number(d, "ready") + wait_number(d, "scheduled") + wait_number(d, "suspended");
+        bool shares = false;
+        for (const struct wait_batch *x = e->batches; x < e->batches + e->n; x++) {
+            counted += x->ids[DESTINATION] == id && wait_number(x->json, "flows") > 0 ? x->rows : 0; /* not planned */
+            shares = shares || (x->ids[DESTINATION] == id && x->ids[BUDGET] == e->batch->ids[BUDGET]);
+        }
+        if (shares && strcmp(name, WAIT_SMALL_DESTINATIONS) != 0)
+            left += PR_MAX(counted - PR_MIN(counted, waiting), wait_number(d, "inflight"));
+    }
+    return PR_MAX(issued, left);
 }
 
-/* Mail in flight has been counted already, and the mail that the budgets expect on each day may not come. */
 static uint64_t end_of_budgets(const struct estimation *e, struct limit l, uint64_t from_ms, uint64_t n, bool latest)
 {
-    uint64_t doubt = UNFORESEEN_MESSAGES + n / UNFORESEEN_PART;
-    l.budgets.from.ms = from_ms;
-    l.budgets.at_best = !latest;
-    uint64_t messages = latest ? n + doubt + l.rivals : n - PR_MIN(n - 1, doubt + in_flight(e));
-    pr_wall end = sched_forecast_end(&l.budgets, messages);
+    bool now = from_ms == e->facts->now_ms;
+    l.budgets.from.ms = l.own.from.ms = from_ms;
+    pr_wall end = latest ? sched_forecast_latest(l.budgets, n + l.rivals, now)
+                         : sched_forecast_earliest(l.budgets, n - PR_MIN(n - 1, l.counted_twice));
     if (latest && l.rivals > 0) { /* however many they are, they can take no more than the caps */
-        l.own.from.ms = from_ms;
-        pr_wall unaided = sched_forecast_end(&l.own, n + doubt);
+        pr_wall unaided = sched_forecast_latest(l.own, n, now);
         end = unaided.ms != 0 && (end.ms == 0 || unaided.ms < end.ms) ? unaided : end;
     }
     return end.ms == 0 ? UINT64_MAX : end.ms;
@@ -236,7 +277,8 @@ static uint64_t end_of_drawn(const struct estimation *e, struct limit l, uint64_
 {
     uint64_t own = PR_MAX(own_rows(e, l.by, from_ms), UINT64_C(1));
     uint64_t alike = PR_MIN(own, wait_number(e->batch->json, "in_flow") * shards_in_use(e));
-    const struct limit alone = {l.by, .budgets = l.drawn, .rivals = l.drawn.budgets->calendar.cap ? l.rivals : 0};
+    const struct limit alone = {l.by, .budgets = l.drawn, .rivals = l.drawn.budgets->calendar.cap ? l.rivals : 0,
+                                .counted_twice = l.counted_twice};
     uint64_t pooled_ms = end_of_budgets(e, l, from_ms, n, latest);
     uint64_t alone_ms = end_of_budgets(e, alone, from_ms, PR_MAX(n * alike / own, UINT64_C(1)), latest);
     if (!latest)
@@ -296,34 +338,36 @@ static void explain(struct estimation *e, struct why w)
 static void apply_budgets(struct estimation *e)
 {
     struct wait_facts *f = e->facts;
-    const struct batch *b = e->batch;
+    const struct wait_batch *b = e->batch;
     struct forecast_budget *budgets = pr_arena_alloc(&f->arena, (b->pool->n_members + 1) * sizeof *budgets);
     struct forecast_budget *own = pr_arena_alloc(&f->arena, (b->pool->n_members + 1) * sizeof *own);
     struct limit l = {BUDGET, .budgets = {budgets, .class_ = b->class_}, .own = {own, .class_ = b->class_}};
     for (size_t i = 0; i < b->pool->n_members; i++) {
         struct pr_slice source = pr_slice_str(b->pool->members[i].source->name);
-        struct pr_warmup w;
+        const struct member_budget *m = &b->budgets[i];
         if (!sched_source_book_has(f->node->sources, source, pr_clock_now().mono) ||
             sched_suspensions_find(&f->suspensions, SUSPENSION_SOURCE, source) != NULL)
             continue;
-        if (!budget_of(f, b, i, &w))
+        if (!m->exists)
             return;
-        if (!sched_api_read_budget(f->node, f->config, source.ptr, &w, &budgets[l.budgets.n++]))
+        budgets[l.budgets.n++] = m->budget;
+        if (!m->found)
             e->result->latest_ms = UINT64_MAX;
         if (pr_slice_eq(source, wait_text(b->json, "drawn")))
             l.drawn = (struct forecast){&budgets[l.budgets.n - 1], 1, .class_ = b->class_};
-        if (w.cap)
+        if (m->budget.calendar.cap)
             l.rivals = work_at(e, POOL, f->now_ms).high - work_at(e, BUDGET, f->now_ms).high;
         else
             own[l.own.n++] = budgets[l.budgets.n - 1];
     }
+    l.counted_twice = counted_twice(e);
     if (apply(e, l))
         give(e, WAIT_WARMUP, NULL);
 }
 
 static void apply_rates(struct estimation *e)
 {
-    const struct batch *b = e->batch;
+    const struct wait_batch *b = e->batch;
     const struct suspension *override =
         sched_suspensions_limit_by(&e->facts->overrides, e->facts->config, b->destination, "rate");
     struct pr_conf_limit l;
@@ -356,7 +400,7 @@ static struct range quota_used(struct wait_facts *f, const char *tenant, struct 
 static bool apply_tenant(struct estimation *e, bool one_destination)
 {
     struct wait_facts *f = e->facts;
-    const struct batch *b = e->batch;
+    const struct wait_batch *b = e->batch;
     struct pr_slice name = pr_mail_tenant_of(b->tenant);
     struct cust_tenant stored;
     struct pr_tenant_terms terms;
@@ -408,9 +452,9 @@ static void apply_throughput(struct estimation *e, bool one_destination, bool sa
 
 static void apply_limits(struct estimation *e)
 {
-    const struct batch *b = e->batch;
+    const struct wait_batch *b = e->batch;
     bool one_destination = !pr_slice_eq_str(b->destination, WAIT_SMALL_DESTINATIONS);
-    if (b->pool != NULL && pr_tree_flag(b->json, "needs_budget"))
+    if (b->budgets != NULL)
         apply_budgets(e);
     if (e->explained && e->result->earliest_ms == e->facts->now_ms) /* the stored budget has room, yet it is refused */
         e->result->latest_ms = UINT64_MAX;
@@ -463,7 +507,7 @@ static bool find_obstacle(struct estimation *e)
 
 static void examine(struct estimation *e, bool with_limits)
 {
-    const struct batch *b = e->batch;
+    const struct wait_batch *b = e->batch;
     e->destination = json_object_get(e->facts->destinations, b->destination.ptr);
     e->result->earliest_ms = e->result->latest_ms = b->start_ms;
     give(e, WAIT_DELIVERING, NULL);
@@ -475,13 +519,22 @@ static void examine(struct estimation *e, bool with_limits)
         apply_limits(e);
 }
 
+void sched_wait_read_budgets(struct wait_facts *f)
+{
+    size_t n = json_array_size(f->batches);
+    struct wait_batch *batches = pr_arena_alloc(&f->arena, (n + 1) * sizeof *batches);
+    for (size_t i = 0, examined = 0; i < n; i++) {
+        batches[i] = read_batch(f, json_array_get(f->batches, i));
+        if (pr_tree_flag(batches[i].json, "asked") && examined++ < WAIT_EXAMINED)
+            read_budgets(f, &batches[i]);
+    }
+    f->read = batches;
+}
+
 struct wait_estimate *sched_wait_estimate(struct wait_facts *f)
 {
-    struct estimation e = {f, .n = json_array_size(f->batches)};
+    struct estimation e = {f, f->read, .n = json_array_size(f->batches)};
     struct wait_estimate *all = pr_arena_zalloc(&f->arena, (e.n + 1) * sizeof *all);
-    e.batches = pr_arena_alloc(&f->arena, (e.n + 1) * sizeof *e.batches);
-    for (size_t i = 0; i < e.n; i++)
-        e.batches[i] = read_batch(f, json_array_get(f->batches, i));
     for (size_t i = 0, examined = 0; i < e.n; i++) {
         e.batch = &e.batches[i];
         e.result = &all[i];

@@ -46,9 +46,12 @@ struct wait_facts {
     uint64_t now_ms;
     struct suspensions suspensions, overrides;
     json_t *batches; /* all, largest first. Those in question have "asked", and their mail is in those with "own" */
-    json_t *destinations; /* see sched_api_wait_destinations */
+    struct wait_batch *read; /* the same, with their budgets */
+    json_t *destinations;    /* see sched_api_wait_destinations */
 };
-/* estimate.c: returns one estimate for each batch, in the arena. It is all zero for those that are not asked for. */
+/* estimate.c: call it after the batches have been counted, and before the destinations are read. */
+void sched_wait_read_budgets(struct wait_facts *f);
+/* Returns one estimate for each batch, in the arena. It is all zero for those that are not asked for. */
 struct wait_estimate *sched_wait_estimate(struct wait_facts *f);
 
 /* destinations/api_dest.c: this node's part of these destinations (one on each line), as a JSON array; NULL: a shard

@@ -212,6 +212,29 @@ static void test_forecast_at_best_is_not_beaten(void **state)
     }
 }
 
+/* The second day lets out 55 messages at midnight. */
+static void test_the_latest_end_allows_for_other_mail_that_can_still_come(void **state)
+{
+    struct forecast_budget b = {calendar, {FIRST, FIRST, .lent = 50, .by_volume = true, .accepted = {2, 0, 48}}};
+    struct forecast f = {&b, 1, MAIL_CLASS_BULK, .from = at(0, 9)};
+    (void)state;
+    assert_int_equal(sched_forecast_latest(f, 55, true).ms, at(1, 23).ms);
+    f.from = at(0, 23);
+    assert_int_equal(sched_forecast_latest(f, 54, true).ms, at(1, 0).ms);
+    assert_int_equal(sched_forecast_latest(f, 54, false).ms, at(1, 23).ms);
+    assert_int_equal(sched_forecast_earliest(f, 54).ms, at(1, 0).ms);
+}
+
+static void test_a_new_budget_may_get_other_mail_on_each_day(void **state)
+{
+    struct forecast_budget b = {.calendar = calendar};
+    const struct forecast f = {&b, 1, MAIL_CLASS_BULK, .from = at(0, 9)};
+    (void)state;
+    uint64_t room = sched_forecast_room(&f, at(2, 0)), few = room / 50;
+    assert_int_equal(sched_forecast_latest(f, room - few - 4, true).ms, at(2, 0).ms);
+    assert_int_equal(sched_forecast_latest(f, room - few - 2, true).ms, at(2, 23).ms);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -222,6 +245,8 @@ int main(void)
         cmocka_unit_test(test_transactional_mail_leaves_normal_mail_its_room),
         cmocka_unit_test(test_forecast_comes_true),
         cmocka_unit_test(test_forecast_figures),
+        cmocka_unit_test(test_the_latest_end_allows_for_other_mail_that_can_still_come),
+        cmocka_unit_test(test_a_new_budget_may_get_other_mail_on_each_day),
         cmocka_unit_test(test_forecast_at_best_is_not_beaten),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
