@@ -61,6 +61,8 @@ void sched_window_refused(struct control_window *w, uint32_t level, pr_mono now)
 void sched_window_slowed(struct control_window *w, bool at_limit, pr_mono now);
 /* For a report without refusals. may_rise: nothing else speaks against more connections. */
 void sched_window_step(struct control_window *w, const struct control_report *r, bool may_rise, pr_mono now);
+/* Other sources have the connections, so the receiver has not seen the last rise yet. */
+void sched_window_withheld(struct control_window *w, pr_mono now);
 /* The receiver takes nothing. The window starts again with one connection. */
 void sched_window_away(struct control_window *w, bool worked, pr_mono now);
 static inline const struct learned_limit *sched_window_mark(const struct control_window *w)

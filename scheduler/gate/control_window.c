@@ -65,6 +65,12 @@ static bool has_just_risen(const struct control_window *w, pr_mono now)
     return w->state == WINDOW_RAISED && pr_mono_since(now, w->changed) < AFTER_PROBE_MS;
 }
 
+void sched_window_withheld(struct control_window *w, pr_mono now)
+{
+    if (w->state == WINDOW_RAISED && w->size > w->proven)
+        w->changed = now;
+}
+
 /* Several connections are lost. After one probe that may be a coincidence, but after several it is a punishment. */
 static void collapse(struct control_window *w, pr_mono now)
 {
@@ -113,7 +119,7 @@ void sched_window_slowed(struct control_window *w, bool at_limit, pr_mono now)
 
 void sched_window_away(struct control_window *w, bool worked, pr_mono now)
 {
-    if (worked && has_just_risen(w, now) && w->size > PR_MAX(w->proven, 2U))
+    if (worked && has_just_risen(w, now) && w->size > PR_MAX(w->proven, w->punished_at != 0 ? 1U : 2U))
         sched_window_refused(w, w->size - 1, now);
     collapse(w, now);
     w->dip = (struct learned_limit){0};

@@ -39,6 +39,10 @@ struct site_network {
     struct control_window *window; /* NULL: there is no sign of one */
     uint32_t witnesses;
     pr_mono worked_at;
+    struct first_probe { /* of a source's limit of connections */
+        uint32_t path, level; /* level 0: it has passed */
+        pr_mono until;
+    } first;
 };
 
 /* Paths whose controllers have found a limit (gate_learned.c). */
@@ -273,6 +277,8 @@ void sched_network_count(struct path *p, pr_mono now);
 void sched_network_before_probe(struct path *p, pr_mono now);
 void sched_network_after_probe(struct path *p, bool passed, pr_mono now);
 void sched_network_set(struct site *s, uint32_t connections, pr_mono now);
+/* Call it before the path's controller gets a report. */
+void sched_network_await_probe(struct path *p, pr_mono now);
 /* Call it after the path's controller has had the report. */
 void sched_network_report(struct path *p, uint32_t ok, bool refused, pr_mono now);
 

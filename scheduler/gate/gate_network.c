@@ -5,7 +5,7 @@
  * A source that gets no connection at all may be blocked instead. To find out, the others make room for one probe. */
 #include "scheduler/gate/gate_internal.h"
 
-enum { WITNESSES = 3 /* sources */, TURN_MS = 10 * 1000, TURNS = 12 };
+enum { WITNESSES = 3 /* sources */, TURN_MS = 10 * 1000, TURNS = 12, FIRST_PROBE_MS = 60 * 1000 };
 
 uint32_t sched_site_allows(const struct site *s)
 {
@@ -89,6 +89,27 @@ static void share_probe(struct site *s, const struct learned_limit *failed)
     }
 }
 
+/* After a pause in the mail all probes are due at once, so the others wait until the first has passed. */
+void sched_network_await_probe(struct path *p, pr_mono now)
+{
+    const struct first_probe *first = &p->site->network.first;
+    struct learned_limit *m = &p->control.window.limit;
+    if (now.ms < first->until.ms && first->level != 0 && first->path != p->id && m->level >= first->level)
+        m->until.ms = PR_MAX(m->until.ms, now.ms + 1);
+}
+
+static void note_probe(struct first_probe *first, const struct path *p, pr_mono now)
+{
+    const struct control_window *w = &p->control.window;
+    bool begins =
+        w->state == WINDOW_RAISED && w->changed.ms == now.ms && w->limit.level != 0 && w->size > w->limit.level;
+    if (begins && (now.ms >= first->until.ms || w->limit.level < first->level))
+        *first = (struct first_probe){p->id, w->limit.level, pr_mono_add(now, FIRST_PROBE_MS)};
+    else if (first->path == p->id && first->level != 0 && w->proven > first->level && w->dip.level == 0 &&
+             pr_mono_since(first->until, now) <= FIRST_PROBE_MS / 2) /* a refusal without clear words shows late */
+        *first = (struct first_probe){.until = pr_mono_add(now, FIRST_PROBE_MS)};
+}
+
 void sched_network_report(struct path *p, uint32_t ok, bool refused, pr_mono now)
 {
     struct site *s = p->site;
@@ -97,6 +118,7 @@ void sched_network_report(struct path *p, uint32_t ok, bool refused, pr_mono now
     sched_network_count(p, now);
     if (refused && p->control.window.limit.level != 0)
         share_probe(s, &p->control.window.limit);
+    note_probe(&n->first, p, now);
     bool at_own_limit = p->working > 0 && p->control.window.dip.level == 0;
     if (ok > 0) {
         n->worked_at = now;

@@ -235,6 +235,9 @@ void sched_site_share(struct gate *g, struct path *of)
     end_turns(s, g->now.mono);
     uint32_t n = give_turns(s, (uint32_t)PR_MIN(s->rate == 0 ? UINT64_MAX : s->rate, (uint64_t)sched_site_allows(s)), g->now.mono);
     share_connections(s, n);
+    pr_list_foreach(it, tmp, &s->paths)
+        if (path_of(it)->part < path_of(it)->turn.wants)
+            sched_window_withheld(&path_of(it)->control.window, g->now.mono);
     if (s->rate != 0)
         share_rate(s, n);
     set_idle(s, idle_ms_of(s));

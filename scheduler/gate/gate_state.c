@@ -184,6 +184,7 @@ static void control(struct gate *g, struct path *p, const struct gate_want *w)
         return;
     }
     uint32_t per_connection = sched_control_per_connection(c);
+    sched_network_await_probe(p, g->now.mono);
     sched_control_step(c, &r, g->now.mono);
     if (p->limit.expects_quota)
         pr_throttle_expect_quota(&c->rate);

@@ -248,6 +248,50 @@ static void test_fewer_connections_are_judged_when_the_slow_ones_have_ended(void
     assert_int_equal(c.window.size, 50);
 }
 
+/* Returns how many of the site's two sources have tried more than `level` connections. */
+static unsigned send_from_two(struct fixture *f, uint32_t host_limit, uint32_t level, unsigned seconds)
+{
+    static const char *const pools[] = {"x", "y"};
+    bool tried[] = {false, false};
+    for (unsigned s = 0; s < seconds; s++, pass(f, 1000))
+        for (size_t i = 0; i < PR_ARRAY_LEN(pools); i++) {
+            const struct path *p = sched_path_find(f->gate, PR_SLICE_LIT("b"), pr_slice_str(pools[i]));
+            uint32_t size = p == NULL ? 0 : p->control.window.size, n = PR_MIN(size, host_limit);
+            const struct gate_want w = {PR_SLICE_LIT("b"),     pr_slice_str(pools[i]),      .open = n,
+                                        .wants = 1000,         .acked_seq = f->seq,         .ok = 2 * n,
+                                        .accepted = {true, n}, .pushback.refused = size - n};
+            tried[i] = tried[i] || size > level;
+            sched_gate_request(f->gate, f->now, 1, 1, f->epoch, ++f->t_seq, false, &w, 1);
+        }
+    return (unsigned)tried[0] + tried[1];
+}
+
+/* The host has not refused the first probe yet. */
+static void test_sources_do_not_probe_together(void **state)
+{
+    struct fixture *f = *state;
+    sched_learned_rows_fini(&f->row);
+    new_gate(f);
+    (void)send_from_two(f, 3, 3, 600);
+    pass(f, DAY_MS / 24);
+    assert_int_equal(send_from_two(f, 100, 3, 20), 1);
+    assert_int_equal(send_from_two(f, 100, 3, 20), 2);
+}
+
+static void test_a_rise_is_blamed_from_when_it_can_be_used(void **state)
+{
+    struct control_window w;
+    (void)state;
+    sched_window_init(&w, 2, (pr_mono){DAY_MS});
+    w.proven = 1;
+    w.punished_at = 2;
+    const pr_mono later = {DAY_MS + 600 * 1000};
+    sched_window_withheld(&w, later);
+    sched_window_away(&w, true, pr_mono_add(later, 20 * 1000));
+    assert_int_equal(w.limit.level, 1);
+    assert_true(w.limit.until.ms > later.ms + DAY_MS);
+}
+
 static void test_a_young_limit_is_probed_within_its_age(void **state)
 {
     assert_true(send_to(*state, "a", 100, 120).window > 8);
@@ -329,6 +373,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_idle_time_does_not_age_a_limit, begin, end),
         cmocka_unit_test_setup_teardown(test_a_young_limit_is_probed_within_its_age, begin, end),
         cmocka_unit_test_setup_teardown(test_a_limit_that_has_moved_is_not_probed_like_a_new_one, begin, end),
+        cmocka_unit_test_setup_teardown(test_sources_do_not_probe_together, begin, end),
+        cmocka_unit_test(test_a_rise_is_blamed_from_when_it_can_be_used),
         cmocka_unit_test_setup_teardown(test_learning_can_be_switched_off, begin, end),
         cmocka_unit_test_setup_teardown(test_it_probes_rarely_and_by_one, begin, end),
         cmocka_unit_test_setup_teardown(test_a_stray_refusal_costs_seconds, begin, end),
