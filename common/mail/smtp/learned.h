@@ -13,6 +13,7 @@ struct mail_learned {
     uint64_t known_ms, cut_age_ms;
     uint64_t rises_ms, confirmed_ms, paused_ms, taken, taken_ms, rate_evidence_ms; /* see throttle.h */
     struct pr_slice rate_evidence;
+    uint64_t failed_rises;
 };
 
 #endif

@@ -2,7 +2,10 @@
  * it has taken, over the time until it takes mail again, is its rate.
  *
  * That holds only while mail waits: otherwise we would measure our own traffic. And an outage looks like a used-up
- * quota. So a rate doubles until the receiver defers again, and only a second measurement confirms it. */
+ * quota. So a rate doubles until the receiver defers again, and only a second measurement confirms it.
+ *
+ * A probe costs about ten deferrals at any rate, and a few messages measure little. So once rises of a low rate have
+ * failed twice, it is a low limit: its steps count messages, it changes by small amounts, and it outlasts idle time. */
 #include "common/mail/smtp/throttle.h"
 
 #include "common/base/alloc.h"
@@ -29,6 +32,20 @@ enum {
     TOLERANT_MS = HOUR_MS / 4,
 };
 
+/* Of a low limit. */
+enum {
+    LOW_PER_HOUR = 4000,
+    LOW_BURST = 300,
+    LOW_AFTER_S = 180,
+    LOW_FAILED_RISES = 2,
+    LOW_STEP_MESSAGES = 30,
+    LOW_STEP_MAX_MS = 2 * THROTTLE_PAUSE_MAX_MS,
+    LOW_OUTGROWN = 8,
+    LOW_EXEMPT_PER_STEP = 3,        /* its few deferrals often seem to spare some mail */
+    LOW_PAUSE_MS = PATIENCE_MS / 2, /* a longer one is an outage, or a quota by the hour */
+    LOW_IDLE_MS = HOUR_MS / 4,
+};
+
 #define TO(s) PR_SM_TO(THROTTLE_##s)
 static const struct pr_sm_state states[THROTTLE_STATE_NR] = {
     [THROTTLE_OPEN] = {"open", TO(PACED) | TO(PAUSED), PR_SM_INITIAL},
@@ -50,6 +67,8 @@ static void move(struct mail_throttle *t, enum throttle_state to, const char *re
     t->passed = 0;
     if (to != THROTTLE_PAUSED)
         t->doublings = 0;
+    if (to == THROTTLE_OPEN || to == THROTTLE_TOLERANT)
+        t->failed_rises = 0;
 }
 
 void pr_throttle_hurry(struct mail_throttle *t) { t->urgent = t->state == THROTTLE_PAUSED; }
@@ -62,9 +81,27 @@ static uint32_t urgent_pause_max_ms(int64_t paused_ms)
     return paused_ms < THROTTLE_PAUSE_MAX_MS ? 8 * 1000 : 16 * 1000;
 }
 
-static int64_t rises_by(const struct mail_throttle *t, int64_t now)
+static bool is_low_limit(const struct mail_throttle *t)
+{
+    return t->failed_rises >= LOW_FAILED_RISES && t->level != 0 && t->level < LOW_PER_HOUR;
+}
+
+static int64_t rises_by_clock(const struct mail_throttle *t, int64_t now)
 {
     return t->level == 0 ? RISES : now < t->rises_at ? 0 : (now - t->rises_at) / t->step_ms + 1;
+}
+
+/* A low limit waits for the next mailing, at the last rate that had lasted for a step. */
+static bool is_kept(const struct mail_throttle *t, int64_t now)
+{
+    return is_low_limit(t) && now - t->sampled_at > LOW_IDLE_MS && rises_by_clock(t, t->sampled_at) <= LOW_OUTGROWN;
+}
+
+static int64_t rises_by(const struct mail_throttle *t, int64_t now)
+{
+    if (!is_kept(t, now))
+        return rises_by_clock(t, now);
+    return t->state == THROTTLE_PAUSED ? 0 : PR_MAX(rises_by_clock(t, t->sampled_at) - 1, (int64_t)0);
 }
 
 static uint32_t doubled_level(const struct mail_throttle *t)
@@ -88,6 +125,8 @@ static uint32_t paced(const struct mail_throttle *t, int64_t now)
  * the deferrals are probably chance, and any probe may pass. */
 static uint32_t least_pause_ms(const struct mail_throttle *t)
 {
+    if (is_low_limit(t))
+        return PR_MIN((uint32_t)EVIDENCE * HOUR_MS / t->level, (uint32_t)STEP_MAX_MS);
     uint32_t refused = t->doubted_cuts > 0 || t->futile_cuts >= 2 ? 0 : paced(t, t->since);
     return refused == 0 ? 0 : PR_MIN((uint32_t)EVIDENCE * HOUR_MS / refused, 8000U);
 }
@@ -103,6 +142,8 @@ static uint32_t pause_ms(const struct mail_throttle *t, int64_t now)
 
 uint32_t pr_throttle_per_hour(const struct mail_throttle *t, int64_t now)
 {
+    if (is_kept(t, now))
+        return paced(t, now);
     if (t->state == THROTTLE_PAUSED)
         return now - t->deferred_at < PATIENCE_MS ? HOUR_MS / pause_ms(t, now) : 0;
     return t->state == THROTTLE_PACED ? paced(t, now) : 0;
@@ -154,7 +195,11 @@ static void sample(struct mail_throttle *t, uint32_t ok, int64_t now)
 
 static struct throttle_sample longest(const struct mail_throttle *t) { return t->samples[THROTTLE_SAMPLES - 1]; }
 
-void pr_throttle_expect_quota(struct mail_throttle *t) { t->credible = t->credible || longest(t).taken >= LEAST_QUOTA; }
+void pr_throttle_expect_quota(struct mail_throttle *t)
+{
+    t->expects_quota = true;
+    t->credible = t->credible || longest(t).taken >= LEAST_QUOTA;
+}
 
 static void forget_samples(struct mail_throttle *t)
 {
@@ -232,6 +277,45 @@ static uint32_t next_trial_ms(const struct mail_throttle *t, uint32_t rate, bool
     return PR_MIN(PR_MAX(was_busy(t) ? ms : REPORT_MS / 4, paused_ms), (uint32_t)MINUTE_MS);
 }
 
+/* Rises also fail while a host defers at random. So they count only after some minutes, or after an hour if the host
+ * has taken more than a low limit's burst. After a level that has lasted for those minutes, one is enough. */
+static void count_failed_rises(struct mail_throttle *t, uint32_t rate, uint32_t before, bool telling)
+{
+    uint32_t uncounted_s = t->uncounted_s - PR_MIN((uint32_t)t->uncounted_s, (uint32_t)(t->busy.ms / 1000));
+    if (before == 0 || rate >= LOW_PER_HOUR)
+        uncounted_s = PR_MAX(uncounted_s, longest(t).taken > LOW_BURST ? HOUR_MS / 1000U : LOW_AFTER_S);
+    t->uncounted_s = is_low_limit(t) ? 0 : (uint16_t)uncounted_s;
+    if (!is_low_limit(t) && (!telling || !t->expects_quota || uncounted_s > 0))
+        t->failed_rises = 0;
+    else if (before > t->level)
+        t->failed_rises =
+            (uint8_t)PR_MIN(t->failed_rises + 1 + (t->busy.ms >= LOW_AFTER_S * 1000), LOW_FAILED_RISES + 1);
+    else if (t->failed_rises > 0 && t->busy.taken < SAMPLE)
+        t->failed_rises--;
+}
+
+/* The mean since the last cut is too low if the host counts refused mail, or if the rate began far below its limit. */
+static uint32_t next_low_level(const struct mail_throttle *t, uint32_t before)
+{
+    if (before == 0 || !was_busy(t))
+        return t->level;
+    uint32_t mean = (uint32_t)PR_MIN(rate_of(t->busy, 0), (float)before);
+    uint32_t level = PR_MAX(mean - mean / MARGIN, PR_MIN(before, 2 * t->level) / 3 * 2);
+    return PR_MIN(level, before - before / 10);
+}
+
+static uint32_t low_step_ms(uint32_t rate)
+{
+    return PR_MAX(PR_MIN((uint32_t)LOW_STEP_MESSAGES * HOUR_MS / rate, (uint32_t)LOW_STEP_MAX_MS),
+                  (uint32_t)STEP_MAX_MS);
+}
+
+/* The time for which the receiver has kept to about this level. */
+static uint32_t confirmed_at(const struct mail_throttle *t, uint32_t level)
+{
+    return level > t->level + t->level / 8 || level < t->level - t->level / 4 ? 0 : t->confirmed_ms;
+}
+
 static void slow_down(struct mail_throttle *t, uint32_t rate, int64_t now)
 {
     bool paused = t->state == THROTTLE_PAUSED, enough = longest(t).taken >= SAMPLE;
@@ -244,6 +328,14 @@ static void slow_down(struct mail_throttle *t, uint32_t rate, int64_t now)
     bool confirms = !doubted && is_confirmed(t, rate, before, paused_ms);
     if (t->doubted_cuts > 0)
         t->doubted_cuts--;
+    bool was_low = is_low_limit(t);
+    count_failed_rises(t, rate, before, was_busy(t) && !doubted && paused_ms <= LOW_PAUSE_MS);
+    bool low = is_low_limit(t);
+    if (low) {
+        rate = was_low ? next_low_level(t, before) : PR_MAX(rate, t->level);
+        t->confirmed_ms = confirmed_at(t, rate);
+    }
+    confirms = confirms || low;
     if (confirms) /* one long pause may be an outage, but two are a quota */
         step_max_ms = PR_MAX(PR_MAX(step_max_ms, t->step_ms), PR_MAX(paused_ms / 2, EVIDENCE * HOUR_MS / rate));
     bool helped =
@@ -256,6 +348,7 @@ static void slow_down(struct mail_throttle *t, uint32_t rate, int64_t now)
     if (!confirms && before == 0 && fits_quota_by_minute(t, paused_ms))
         t->confirmed_ms = STEP_MIN_MS;
     t->step_ms = PR_MIN(PR_MAX(cycle_ms / 2, before != 0 ? t->step_ms : (uint32_t)STEP_MIN_MS), step_max_ms);
+    t->step_ms = low ? low_step_ms(rate) : t->step_ms;
     t->trial_ms = PR_MAX(next_trial_ms(t, rate, before != 0, paused_ms), confirms ? t->step_ms : 0);
     if (doubted)
         t->trial_ms = PR_MIN(t->trial_ms, (uint32_t)STEP_MIN_MS);
@@ -298,9 +391,12 @@ static void end_pause(struct mail_throttle *t, int64_t now)
 {
     uint32_t rate = measured(t, (float)pause_ms(t, now) / 2), paused_ms = paused_for_ms(t, now);
     bool was_paced = paced(t, t->since) != 0;
-    if (was_paced && (paused_ms >= STEP_MIN_MS || t->busy.ms >= STEP_MAX_MS) && contradicts_level(t, rate))
+    if (paused_ms > LOW_PAUSE_MS)
+        t->failed_rises = 0;
+    bool low = was_paced && is_low_limit(t);
+    if (was_paced && !low && (paused_ms >= STEP_MIN_MS || t->busy.ms >= STEP_MAX_MS) && contradicts_level(t, rate))
         resume(t, now);
-    else if ((was_paced || longest(t).taken >= EVIDENCE) && (was_busy(t) || t->relapsed))
+    else if ((was_paced || longest(t).taken >= EVIDENCE) && (was_busy(t) || t->relapsed || low))
         slow_down(t, rate, now);
     else
         reopen(t, now);
@@ -310,7 +406,8 @@ static void end_pause(struct mail_throttle *t, int64_t now)
  * trials get shorter. */
 static void speed_up(struct mail_throttle *t, uint32_t ok, const struct mail_pushback *p, int64_t now)
 {
-    if (t->state != THROTTLE_PACED || (t->confirmed_ms != 0 && rises_by(t, now) < OUTGROWN))
+    int outgrown = is_low_limit(t) ? LOW_OUTGROWN : OUTGROWN;
+    if (t->state != THROTTLE_PACED || (t->confirmed_ms != 0 && rises_by(t, now) < outgrown))
         return;
     uint64_t trial_ms = PR_MAX((uint64_t)t->trial_ms >> t->doublings, REPORT_MS + 2 * (uint64_t)p->message_ms);
     t->passed += ok;
@@ -321,6 +418,8 @@ static void speed_up(struct mail_throttle *t, uint32_t ok, const struct mail_pus
     t->samples[0] = (struct throttle_sample){(float)t->passed, (float)passed_ms}; /* before it, we were the limit */
     if (doubled_level(t) < INT32_MAX)
         t->doublings++;
+    if (is_low_limit(t))
+        t->failed_rises = 0;
     t->passed = 0;
     t->reason = "nothing is deferred";
 }
@@ -356,11 +455,29 @@ static bool probes_are_answered(struct mail_throttle *t, const struct mail_pushb
     return t->in_a_row >= 2;
 }
 
+static void continue_low_limit(struct mail_throttle *t, int64_t now)
+{
+    uint32_t level = paced(t, now);
+    t->confirmed_ms = PR_MAX(confirmed_at(t, level), (uint32_t)STEP_MIN_MS);
+    t->level = level;
+    t->rises_at = now + 2 * (int64_t)t->step_ms + t->confirmed_ms / 2;
+    t->sampled_at = 0;
+    move(t, THROTTLE_PACED, "mail has come again", now);
+}
+
+static void rise_sooner(struct mail_throttle *t, uint32_t exempt, int64_t now)
+{
+    int64_t ms = (int64_t)PR_MIN(exempt, (uint32_t)RISES) * t->step_ms;
+    t->rises_at = is_low_limit(t) ? t->rises_at - ms / LOW_EXEMPT_PER_STEP : PR_MIN(t->rises_at, now) - ms;
+}
+
 void pr_throttle_step(struct mail_throttle *t, uint32_t ok, const struct mail_pushback *p, bool waits, int64_t now)
 {
+    if (is_kept(t, now))
+        continue_low_limit(t, now);
     t->reason = p->exempt > 0 ? "other mail is not deferred" : "time has passed";
     if (p->exempt > 0 && t->state == THROTTLE_PACED)
-        t->rises_at = PR_MIN(t->rises_at, now) - (int64_t)PR_MIN(p->exempt, (uint32_t)RISES) * t->step_ms;
+        rise_sooner(t, p->exempt, now);
     if (t->state != THROTTLE_OPEN && pr_throttle_per_hour(t, now) == 0 &&
         (t->state != THROTTLE_TOLERANT || now - t->since >= TOLERANT_MS))
         move(t, THROTTLE_OPEN, t->reason, now);
@@ -405,7 +522,8 @@ void pr_throttle_back_off(struct mail_throttle *t, uint64_t for_ms, int64_t now)
 void pr_throttle_save(const struct mail_throttle *t, int64_t to_wall, struct mail_learned *row)
 {
     const struct throttle_sample best = rate_of(t->busy, 0) > rate_of(longest(t), 0) ? t->busy : longest(t);
-    row->per_hour = t->state != THROTTLE_PAUSED ? doubled_level(t) : was_busy(t) ? t->level : 0;
+    row->per_hour = t->state != THROTTLE_PAUSED ? doubled_level(t) : was_busy(t) || is_low_limit(t) ? t->level : 0;
+    row->failed_rises = t->failed_rises;
     row->span_ms = t->step_ms;
     row->confirmed_ms = t->doublings == 0 ? t->confirmed_ms : 0;
     row->rises_ms = (uint64_t)(t->rises_at + to_wall);
@@ -421,7 +539,9 @@ void pr_throttle_load(struct mail_throttle *t, int64_t to_wall, const struct mai
     *t = (struct mail_throttle){.level = (uint32_t)PR_MIN(row->per_hour, (uint64_t)INT32_MAX),
                                 .step_ms = PR_MAX((uint32_t)row->span_ms, 1U),
                                 .confirmed_ms = (uint32_t)row->confirmed_ms,
+                                .failed_rises = (uint8_t)PR_MIN(row->failed_rises, (uint64_t)UINT8_MAX),
                                 .rises_at = row->rises_ms == 0 ? written + HOUR_MS : (int64_t)row->rises_ms - to_wall};
+    t->uncounted_s = t->failed_rises == 0 ? LOW_AFTER_S : 0;
     t->trial_ms = first_trial_ms(t);
     if (row->paused_ms != 0) {
         t->busy = t->samples[THROTTLE_SAMPLES - 1] = (struct throttle_sample){(float)row->taken, (float)row->taken_ms};
@@ -429,6 +549,7 @@ void pr_throttle_load(struct mail_throttle *t, int64_t to_wall, const struct mai
         move(t, THROTTLE_PAUSED, "stored", (int64_t)row->paused_ms - to_wall);
         t->busy_until = written + 2 * (int64_t)pause_ms(t, written) + STEP_MAX_MS; /* an election takes time too */
     } else if (t->level != 0) {
+        t->sampled_at = is_low_limit(t) ? written : 0;
         move(t, THROTTLE_PACED, "time has passed", written);
     }
 }

@@ -26,16 +26,19 @@ struct mail_throttle {
     uint32_t step_ms, confirmed_ms; /* the latter: how long the receiver has kept to this level; 0: unconfirmed */
     uint32_t trial_ms, passed;      /* it doubles when the messages that have passed would fill this time */
     uint32_t excess;                /* deferrals above the tolerated share */
-    bool credible;     /* deferrals without a reason count: the host has taken such mail, so it does not greylist all */
-    bool relapsed;     /* the pause came soon after the last change, as with steady mail a little above a quota */
-    bool urgent;       /* transactional mail has waited during this pause */
-    bool for_volume;   /* the last deferrals gave that reason */
-    uint8_t doublings; /* of the rate, since the last change of state */
+    bool credible : 1; /* deferrals without a reason count: the host has taken such mail, so it does not greylist all */
+    bool relapsed : 1; /* the pause came soon after the last change, as with steady mail a little above a quota */
+    bool urgent : 1;   /* transactional mail has waited during this pause */
+    bool for_volume : 1;    /* the last deferrals gave that reason */
+    bool expects_quota : 1; /* see pr_throttle_expect_quota */
+    uint8_t doublings;      /* of the rate, since the last change of state */
+    uint8_t failed_rises;   /* of a low rate, less the cuts that came soon and without a rise */
 
     /* For so many further cuts, a level below this one is not confirmed, and has short trials. */
     uint8_t doubted_cuts;
     uint16_t doubted_per_minute;
 
+    uint16_t uncounted_s; /* of waiting mail, until failed rises count */
     uint16_t in_a_row, futile_cuts;
     int64_t since, rises_at, sampled_at, deferred_at, calm_at /* the last time without enough excess */;
     struct throttle_sample {
@@ -50,7 +53,8 @@ struct mail_throttle {
 void pr_throttle_step(struct mail_throttle *t, uint32_t ok, const struct mail_pushback *p, bool waits, int64_t now);
 /* Transactional mail waits. If there is a pause, the rest of it has more probes. */
 void pr_throttle_hurry(struct mail_throttle *t);
-/* Call this after a step. Deferrals without a reason then count after a few messages, as a low quota needs. */
+/* Call this after a step. As a low quota needs, deferrals without a reason then count after a few messages, and a low
+ * limit is probed seldom. */
 void pr_throttle_expect_quota(struct mail_throttle *t);
 /* A rule stops the mail for so long. It resumes below the rate that it had. */
 void pr_throttle_back_off(struct mail_throttle *t, uint64_t for_ms, int64_t now);

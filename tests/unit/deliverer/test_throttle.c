@@ -116,6 +116,77 @@ static void test_a_limit_of_ten_a_minute_is_not_taken_for_chance(void **state)
     }
 }
 
+struct counted {
+    unsigned taken, deferred;
+};
+
+/* The host keeps a moving average over a minute, as Exim does. strict: deferred messages count too. */
+static struct counted offer_to_average(struct run *r, unsigned per_hour, bool strict, int minutes)
+{
+    struct counted n = {0};
+    double used = 0;
+    for (int64_t end = r->now + minutes * INT64_C(60000); r->now < end;) {
+        double passed = gap_ms(r) / 60000.0;
+        r->now += gap_ms(r);
+        used /= 1 + passed + passed * passed / 2;
+        bool taken = used + 1 <= per_hour / 60.0;
+        used += taken || strict;
+        n.taken += taken;
+        n.deferred += !taken;
+        pr_throttle_step(&r->t, taken, &(struct mail_pushback){.throttled = !taken}, true, r->now);
+        pr_throttle_expect_quota(&r->t);
+    }
+    return n;
+}
+
+static void sleep_for_a_day(struct run *r)
+{
+    struct mail_learned row = {.written_ms = (uint64_t)r->now};
+    pr_throttle_save(&r->t, 0, &row);
+    pr_throttle_load(&r->t, 0, &row);
+    r->now += INT64_C(24) * HOUR_MS;
+}
+
+static void test_a_low_limit_is_probed_seldom_and_outlasts_the_night(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 30; i++) {
+        struct run r = {0};
+        unsigned per_hour = 600 + i / 2 * 200;
+        (void)offer_to_average(&r, per_hour, i % 2, 30);
+        sleep_for_a_day(&r);
+        assert_in_range(rate(&r), per_hour / 2, per_hour * 5 / 4);
+        const struct counted n = offer_to_average(&r, per_hour, i % 2, 60);
+        assert_in_range(n.taken, per_hour * 2 / 3, per_hour);
+        assert_in_range(n.deferred, 0, n.taken / 20);
+    }
+}
+
+static void test_a_low_limit_that_was_lifted_is_forgotten(void **state)
+{
+    struct run r = {0};
+    (void)state;
+    (void)offer_to_average(&r, 900, false, 120);
+    sleep_for_a_day(&r);
+    (void)offer(&r, 3600, 0);
+    assert_int_equal(r.t.state, THROTTLE_OPEN);
+    (void)offer(&r, 10, 100);
+    (void)offer(&r, 60, 0);
+    assert_int_equal(gap_ms(&r), HOUR_MS / FULL_PER_HOUR);
+}
+
+static void test_a_long_partial_failure_is_no_low_limit(void **state)
+{
+    (void)state;
+    for (unsigned percent = 20; percent <= 70; percent += 2) {
+        struct run r = {0};
+        pr_throttle_expect_quota(&r.t);
+        (void)offer(&r, 120, 0);
+        (void)offer(&r, 1800, percent);
+        assert_int_equal(r.t.failed_rises, 0);
+    }
+}
+
 static void test_a_partial_failure_in_a_trickle_does_not_slow_a_mailing(void **state)
 {
     (void)state;
@@ -337,6 +408,9 @@ int main(void)
         cmocka_unit_test(test_quiet_minutes_are_no_part_of_a_pause),
         cmocka_unit_test(test_an_unconfirmed_rate_doubles),
         cmocka_unit_test(test_a_low_limit_is_found_and_kept),
+        cmocka_unit_test(test_a_low_limit_is_probed_seldom_and_outlasts_the_night),
+        cmocka_unit_test(test_a_low_limit_that_was_lifted_is_forgotten),
+        cmocka_unit_test(test_a_long_partial_failure_is_no_low_limit),
         cmocka_unit_test(test_a_confirmed_rate_holds_and_outlasts_an_outage),
         cmocka_unit_test(test_a_back_off_does_not_hold_a_mailing_to_a_trickle),
         cmocka_unit_test(test_deferrals_at_random_cost_little),

@@ -145,7 +145,8 @@ static void test_values(void **state)
                                          .network = 11,
                                          .punished = 12,
                                          .dip = 13,
-                                         .evidence = S("x")};
+                                         .evidence = S("x"),
+                                         .failed_rises = 2};
     stored_as(w, (struct pr_row){ROW_TENANTS, .bytes = S("1")}, S("1"));
     stored_as(w,
               (struct pr_row){ROW_ERASURE, S("t/1"),
@@ -164,7 +165,7 @@ static void test_values(void **state)
               S("\12\2\1\2\22\2\3\4"));
     stored_as(w, (struct pr_row){ROW_WAITING, S("1"), .waiting = {.counted_s = 1, .page = S("x")}}, S("\10\1\22\1x"));
     stored_as(w, (struct pr_row){ROW_LEARNED, S("p\0d"), .learned = learned},
-              S("\10\1\20\2\30\3\40\4\50\5\60\6\70\7\100\10\110\11\120\12\130\13\140\14\150\15\162\1x"));
+              S("\10\1\20\2\30\3\40\4\50\5\60\6\70\7\100\10\110\11\120\12\130\13\140\14\150\15\162\1x\300\1\2"));
 }
 
 static void put_raw(struct world *w, const char *key, struct pr_slice value)
