@@ -97,6 +97,11 @@ class Player:
 
     # ---- time
 
+    def is_promised(self, due, now):
+        """Mail that is expected at once may wait some seconds for links that a jump has broken."""
+        at_once = (e for e in self.oracle.estimates if e.expected and now - 60 < e.at and e.latest < e.at + 60)
+        return any(x in due for e in at_once for x in e.letters)
+
     def patience(self):
         """For how many seconds without an arrival it is worth waiting."""
         now = self.world.now()
@@ -105,6 +110,8 @@ class Player:
             return PERSONAL_WITHIN + TICK
         providers = {provider_of(x.to) for x in due if x.mail.list_sign}
         if now % DAY >= EVENING and any(self.oracle.has_room(provider, int(now // DAY)) for provider in providers):
+            return BUDGET_PATIENCE
+        if self.is_promised(due, now):
             return BUDGET_PATIENCE
         return NEW_DAY_PATIENCE if providers and not HOUR <= now % DAY < EVENING else 0
 
