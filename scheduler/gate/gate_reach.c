@@ -73,6 +73,23 @@ static bool was_no_limit(const struct path *p, bool failure_begins, pr_mono now)
            (p->site->has_failing && w->size > w->dip.level && p->accepted >= w->size);
 }
 
+/* A slow deliverer may ask only after the others have blamed the destination for what is their own fault. */
+static bool doubt_blame(const struct entry *e, const struct gate_want *w)
+{
+    const struct path *p = e->path;
+    bool untried = w->wants > 0 && w->reach == MAIL_REACH_FINE && e->reach.failed_at.ms == 0;
+    if (!untried || !e->lane->slow || p->state != GATE_SUSPENDED || p->asked)
+        return false;
+    bool any = false;
+    foreach_entry(x, p)
+    {
+        bool doubted = fails(x) && x->reach.blamed && !same_deliverer(x, e);
+        x->reach.blamed = x->reach.blamed && !doubted; /* once for each failure */
+        any = any || doubted;
+    }
+    return any;
+}
+
 void sched_reach_report(struct gate *g, struct entry *e, const struct gate_want *w)
 {
     struct gate_reach *r = &e->reach;
@@ -95,7 +112,7 @@ void sched_reach_report(struct gate *g, struct entry *e, const struct gate_want 
         r->blamed = false;
         (void)sched_path_flush(g, p);
     }
-    if (was_no_limit(p, begins, g->now.mono))
+    if (was_no_limit(p, begins, g->now.mono) || doubt_blame(e, w))
         (void)sched_path_flush(g, p);
     if (begins || (succeeds && p->site->has_failing))
         tell_others(g, e, succeeds);

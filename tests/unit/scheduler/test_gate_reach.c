@@ -111,6 +111,23 @@ static void test_a_failing_deliverer_gets_no_spare_slots(void **state)
     sched_gate_free(b.gate);
 }
 
+static void test_a_slow_deliverer_that_asks_late_probes_at_once(void **state)
+{
+    struct bench b;
+    (void)state;
+    begin(&b, B);
+    sched_gate_lane_slow(b.gate, b.now, B, true);
+    wants(&b, A, 100, MAIL_REACH_FINE);
+    report(&b, A, (struct gate_want){.wants = 100, .site_failures = 10, .reach = MAIL_REACH_FAILING});
+    assert_int_equal(b.given[A].slots, 0);
+    wants(&b, B, 100, MAIL_REACH_FINE);
+    assert_int_equal(b.given[B].slots, 1);
+    report(&b, B, (struct gate_want){.wants = 100, .site_failures = 1});
+    wants(&b, B, 100, MAIL_REACH_FINE);
+    assert_int_equal(b.given[A].slots + b.given[B].slots, 0);
+    sched_gate_free(b.gate);
+}
+
 static void test_a_lone_deliverer_keeps_its_slots(void **state)
 {
     struct bench b;
@@ -255,6 +272,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_next_deliverer_tries_until_none_is_left),
         cmocka_unit_test(test_a_failing_deliverer_gets_no_spare_slots),
+        cmocka_unit_test(test_a_slow_deliverer_that_asks_late_probes_at_once),
         cmocka_unit_test(test_a_lone_deliverer_keeps_its_slots),
         cmocka_unit_test(test_a_probe_gets_a_slot_of_a_busy_destination),
         cmocka_unit_test(test_a_probe_from_any_source_gets_its_slot_at_the_first_request),
