@@ -216,6 +216,8 @@ target_link_libraries(sim_receivers PRIVATE pr_deliverer_core pr_replies)
 add_test(NAME sim_receivers_small COMMAND sim_receivers --small 1 --first 540 --from 101 --seeds 8 --sources 1)
 add_test(NAME sim_receivers_connection_rate COMMAND sim_receivers --small 2 --first 540 --seeds 8 --sources 3 --least 3)
 add_test(NAME sim_receivers_recovery COMMAND sim_receivers --recovery 1 --seeds 40)
+# The host has a limit for all sources, and never greets the last source's connections.
+add_test(NAME sim_receivers_ignored COMMAND sim_receivers --sources 3 --from 7615994 --seeds 1)
 set_tests_properties(sim_receivers_small sim_receivers_connection_rate sim_receivers_recovery PROPERTIES LABELS sim)
 pr_link_area(sim_rates ingress_cores)
 target_link_libraries(sim_keys PRIVATE pr_scheduler_shard pr_ingress_cluster)

@@ -265,7 +265,8 @@ static void grant_lane(struct gate *g, struct glane *l)
             .messages_per_connection = limit->messages_per_connection,
             .recipients_per_message = limit->recipients_per_message,
             .standing = e->reach.standing,
-            .others_work = e->path->accepted > e->accepted && sched_path_works(e->path, g->now.mono),
+            .others_work = (e->path->accepted > e->accepted && sched_path_works(e->path, g->now.mono)) ||
+                           sched_ignored_tries_again(e->path),
             .rate_count = e->rate, .rate_per_ms = e->rate == 0 ? 0 : limit->rate_per_ms,
             .idle_ms = e->path->site->idle_ms, .withheld = e->slots == 0 && e->wants > 0 && sched_path_withheld(g, e->path),
             .openings = sched_openings_take(e),

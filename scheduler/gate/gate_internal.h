@@ -45,6 +45,13 @@ struct site_network {
     } first;
 };
 
+/* The source whose connections get no greeting (gate_ignored.c). */
+struct site_ignored {
+    struct path *path; /* NULL: there is none */
+    enum { IGNORED_WAITS, IGNORED_HAS_ROOM, IGNORED_TRIES_AGAIN } step;
+    pr_mono until;
+};
+
 /* Paths whose controllers have found a limit (gate_learned.c). */
 struct path_learned {
     struct path_lesson {
@@ -74,6 +81,7 @@ struct site {
     uint32_t working;          /* this and the next two are sums over its paths */
     uint64_t charged, windows;
     struct site_network network;
+    struct site_ignored ignored;
     struct pace pace; /* paths come and go */
     bool tight;           /* its paths took from each other when it was last distributed */
     bool all_flagged;
@@ -281,6 +289,11 @@ void sched_network_set(struct site *s, uint32_t connections, pr_mono now);
 void sched_network_await_probe(struct path *p, pr_mono now);
 /* Call it after the path's controller has had the report. */
 void sched_network_report(struct path *p, uint32_t ok, bool refused, pr_mono now);
+
+/* gate_ignored.c */
+void sched_ignored_report(struct path *p, pr_mono now);
+/* Its lanes should give up the connections that have no greeting. */
+bool sched_ignored_tries_again(const struct path *p);
 
 /* gate_learned.c */
 /* Call it after each step of the path's controller. w: the report, or NULL. */

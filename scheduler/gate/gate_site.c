@@ -31,6 +31,8 @@ void sched_site_leave(struct gate *g, struct path *p)
     struct site *s = p->site;
     pr_list_remove(&p->of_site);
     s->windows -= p->in_windows;
+    if (s->ignored.path == p)
+        s->ignored.path = NULL;
     if (--s->n_paths > 0)
         return;
     (void)pr_map_del_str(&g->sites, s->destination);

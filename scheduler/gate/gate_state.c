@@ -192,6 +192,7 @@ static void control(struct gate *g, struct path *p, const struct gate_want *w)
         pr_throttle_hurry(&c->rate);
     bool shut_out = p->accepted == 0 || (p->accepted == 1 && p->streak > 1) || !sched_path_works(p, g->now.mono);
     sched_network_report(p, r.ok, w->pushback.refused > 0 || (w->site_failures > 0 && shut_out), g->now.mono);
+    sched_ignored_report(p, g->now.mono);
     if (sched_control_per_connection(c) != per_connection)
         sched_path_relimit(g, p);
     sched_learned_note(g, p, w);
