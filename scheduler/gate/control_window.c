@@ -100,6 +100,10 @@ void sched_window_refused(struct control_window *w, uint32_t level, pr_mono now)
         learn_limit(&w->dip, level, probed, now);
     if (level + 2 < w->turn.level || 2 * level < w->turn.level || (level < w->turn.level && w->dip.tries > 2))
         collapse(w, now);
+    if (w->dip.known_ms >= 2 * REACTION_MS) { /* a block would have ended all connections by now */
+        w->limit.until.ms = PR_MIN(w->limit.until.ms, now.ms + HOLD_MAX_MS);
+        w->punished_at = 0;
+    }
     if (w->dip.known_ms >= HOLD_MAX_MS) {
         w->limit = w->dip;
         w->proven = level;

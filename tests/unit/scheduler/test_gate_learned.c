@@ -229,6 +229,14 @@ static void test_a_lower_limit_that_is_found_again_is_no_punishment(void **state
     assert_int_equal(send_to(f, "a", 100, 3600).window, f->ceiling);
 }
 
+/* It looks like a block after the last probe, but the mail goes on. */
+static void test_a_lasting_dip_after_a_probe_is_no_punishment(void **state)
+{
+    struct fixture *f = *state;
+    (void)send_to(f, "a", 6, 900);
+    assert_int_equal(send_to(f, "a", 100, 3600).window, f->ceiling);
+}
+
 /* The messages that began over 50 connections take up to ten minutes. */
 static void test_fewer_connections_are_judged_when_the_slow_ones_have_ended(void **state)
 {
@@ -375,6 +383,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_limit_that_has_moved_is_not_probed_like_a_new_one, begin, end),
         cmocka_unit_test_setup_teardown(test_sources_do_not_probe_together, begin, end),
         cmocka_unit_test(test_a_rise_is_blamed_from_when_it_can_be_used),
+        cmocka_unit_test_setup_teardown(test_a_lasting_dip_after_a_probe_is_no_punishment, begin, end),
         cmocka_unit_test_setup_teardown(test_learning_can_be_switched_off, begin, end),
         cmocka_unit_test_setup_teardown(test_it_probes_rarely_and_by_one, begin, end),
         cmocka_unit_test_setup_teardown(test_a_stray_refusal_costs_seconds, begin, end),
