@@ -440,8 +440,11 @@ static void count(struct mail_throttle *t, uint32_t ok, const struct mail_pushba
         speed_up(t, ok, p, now);
         return;
     }
-    if (t->state == THROTTLE_OPEN && (t->since == 0 || now - t->since >= MINUTE_MS))
+    if (t->state == THROTTLE_OPEN && (t->since == 0 || now - t->since >= MINUTE_MS)) {
         begin_doubt(t);
+        t->hastened = false;
+    }
+    t->misled = t->hastened && t->in_a_row >= EVIDENCE - 1;
     if (t->in_a_row >= EVIDENCE - 1)
         move(t, THROTTLE_PAUSED, "all recipients are deferred", now);
     else if (ok > 0 && now - t->calm_at >= 2 * (int64_t)p->message_ms)
@@ -467,6 +470,7 @@ static void continue_low_limit(struct mail_throttle *t, int64_t now)
 
 static void rise_sooner(struct mail_throttle *t, uint32_t exempt, int64_t now)
 {
+    t->hastened = true;
     int64_t ms = (int64_t)PR_MIN(exempt, (uint32_t)RISES) * t->step_ms;
     t->rises_at = is_low_limit(t) ? t->rises_at - ms / LOW_EXEMPT_PER_STEP : PR_MIN(t->rises_at, now) - ms;
 }
@@ -476,7 +480,7 @@ void pr_throttle_step(struct mail_throttle *t, uint32_t ok, const struct mail_pu
     if (is_kept(t, now))
         continue_low_limit(t, now);
     t->reason = p->exempt > 0 ? "other mail is not deferred" : "time has passed";
-    if (p->exempt > 0 && t->state == THROTTLE_PACED)
+    if (p->exempt > 0 && t->state == THROTTLE_PACED && !t->misled)
         rise_sooner(t, p->exempt, now);
     if (t->state != THROTTLE_OPEN && pr_throttle_per_hour(t, now) == 0 &&
         (t->state != THROTTLE_TOLERANT || now - t->since >= TOLERANT_MS))

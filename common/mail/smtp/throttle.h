@@ -31,6 +31,8 @@ struct mail_throttle {
     bool urgent : 1;   /* transactional mail has waited during this pause */
     bool for_volume : 1;    /* the last deferrals gave that reason */
     bool expects_quota : 1; /* see pr_throttle_expect_quota */
+    bool hastened : 1;      /* exempt mail has raised the rate, */
+    bool misled : 1;        /* and then all mail was deferred */
     uint8_t doublings;      /* of the rate, since the last change of state */
     uint8_t failed_rises;   /* of a low rate, less the cuts that came soon and without a rise */
 

@@ -162,6 +162,20 @@ static void test_a_low_limit_is_probed_seldom_and_outlasts_the_night(void **stat
     }
 }
 
+static void test_mail_that_only_seemed_exempt_does_not_lift_the_rate_twice(void **state)
+{
+    struct run r = {0};
+    (void)state;
+    (void)offer_to_quota(&r, 5);
+    for (int round = 0; round < 2; round++) {
+        while (r.t.state != THROTTLE_PACED)
+            (void)offer(&r, 1, 0);
+        pr_throttle_step(&r.t, 12, &(struct mail_pushback){.exempt = 12}, true, r.now);
+        assert_int_equal(rate(&r) == 0, round == 0);
+        (void)offer(&r, 20, 100);
+    }
+}
+
 static void test_a_low_limit_that_was_lifted_is_forgotten(void **state)
 {
     struct run r = {0};
@@ -409,6 +423,7 @@ int main(void)
         cmocka_unit_test(test_an_unconfirmed_rate_doubles),
         cmocka_unit_test(test_a_low_limit_is_found_and_kept),
         cmocka_unit_test(test_a_low_limit_is_probed_seldom_and_outlasts_the_night),
+        cmocka_unit_test(test_mail_that_only_seemed_exempt_does_not_lift_the_rate_twice),
         cmocka_unit_test(test_a_low_limit_that_was_lifted_is_forgotten),
         cmocka_unit_test(test_a_long_partial_failure_is_no_low_limit),
         cmocka_unit_test(test_a_confirmed_rate_holds_and_outlasts_an_outage),
