@@ -63,6 +63,8 @@ void sched_window_slowed(struct control_window *w, bool at_limit, pr_mono now);
 void sched_window_step(struct control_window *w, const struct control_report *r, bool may_rise, pr_mono now);
 /* Other sources have the connections, so the receiver has not seen the last rise yet. */
 void sched_window_withheld(struct control_window *w, pr_mono now);
+/* All mail has been deferred for a while. With a single connection, a block at MAIL looks like that. */
+void sched_window_paused(struct control_window *w, pr_mono now);
 /* The receiver takes nothing. The window starts again with one connection. */
 void sched_window_away(struct control_window *w, bool worked, pr_mono now);
 static inline const struct learned_limit *sched_window_mark(const struct control_window *w)
@@ -82,6 +84,8 @@ struct control_delay {
         int32_t n, sum, excess;
     } sample;
 };
+/* The window is taken over from another gate. If replies are very slow, it may have been in a tarpit. */
+void sched_delay_inherit(struct control_delay *d);
 /* False: the window must not rise now. */
 bool sched_delay_step(struct control_delay *d, struct control_window *w, const struct control_report *r, pr_mono now);
 

@@ -10,6 +10,7 @@ enum {
     DOUBLE = MAIL_DELAY_DOUBLE,
     SLOWER = DOUBLE * 45 / 100, /* by a third */
     ENOUGH = 4 * DOUBLE,
+    ASSUMED_MS = 15 * 1000,
     DOUBT_MAX_MS = 240 * 1000,
 };
 
@@ -17,7 +18,7 @@ static void give_up(struct control_delay *d, struct control_window *w, uint32_t 
 {
     if (w->state == WINDOW_TESTING)
         sched_window_move(w, WINDOW_HOLDING, PR_MIN(d->slow_at, ceiling), "fewer connections are no quicker", now);
-    *d = (struct control_delay){0};
+    *d = (struct control_delay){.slow_at = d->slow_at};
 }
 
 static void on_slow(struct control_delay *d, struct control_window *w, const struct control_report *r, pr_mono now)
@@ -46,7 +47,15 @@ static void on_quick(struct control_delay *d, struct control_window *w, pr_mono 
         d->weight += d->sample.n;
         d->usual += (mean - d->usual) * d->sample.n / d->weight;
     }
+    if (d->slow_at == 0) /* until a test has shown that the host is always so slow */
+        d->usual = PR_MIN(d->usual, (int32_t)pr_mail_delay(ASSUMED_MS));
     d->quick_at = d->sample.size;
+}
+
+void sched_delay_inherit(struct control_delay *d)
+{
+    if (d->weight == 0)
+        *d = (struct control_delay){(int32_t)pr_mail_delay(ASSUMED_MS), .weight = 1};
 }
 
 bool sched_delay_step(struct control_delay *d, struct control_window *w, const struct control_report *r, pr_mono now)

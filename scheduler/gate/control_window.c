@@ -9,12 +9,14 @@
 
 enum {
     ROUND_MS = 3000,
-    PROBE_MS = 8000,          /* a lane needs some time to be sure of a refusal without clear words */
-    HUNG_MS = 1000,           /* mail does not wait longer behind transactions that do not end */
+    PROBE_MS = 8000, /* a lane needs some time to be sure of a refusal without clear words */
+    HUNG_MS = 1000,  /* mail does not wait longer behind transactions that do not end */
+    HUNG_FEW = 8,
     REACTION_MS = 240 * 1000, /* a block of new connections shows only when the open ones have ended */
     AFTER_PROBE_MS = 60 * 1000,
     IDLE_DIP_MS = 60 * 1000, /* without waiting mail, no probe can end a dip */
     HOLD_MAX_MS = 30 * 60 * 1000,
+    SUSPECTED_MS = 2 * 3600 * 1000,
     PUNISHED_MS = 7 * 24 * 3600 * 1000,
     STEP_SHARE = 8, /* of the distance from the last refusal */
 };
@@ -86,6 +88,16 @@ static void collapse(struct control_window *w, pr_mono now)
     w->turn.level = 0;
 }
 
+/* A few connections are lost after a probe. If that was a punishment, it has cost little. */
+static void suspect_block(struct control_window *w, pr_mono now)
+{
+    if (now.ms >= w->turn.until.ms || w->turn.level != w->limit.level || w->limit.tries <= 1)
+        return;
+    pr_mono until = {PR_MAX(w->limit.until.ms, now.ms + SUSPECTED_MS)};
+    learn_limit(&w->limit, w->limit.level, true, now);
+    w->limit.until = until;
+}
+
 void sched_window_refused(struct control_window *w, uint32_t level, pr_mono now)
 {
     bool probed = w->state == WINDOW_RAISED;
@@ -98,10 +110,13 @@ void sched_window_refused(struct control_window *w, uint32_t level, pr_mono now)
         learn_limit(&w->limit, PR_MAX(level, w->proven), probed, now);
     if (level < w->proven)
         learn_limit(&w->dip, level, probed, now);
-    if (level + 2 < w->turn.level || 2 * level < w->turn.level || (level < w->turn.level && w->dip.tries > 2))
+    if (2 * level < w->turn.level)
         collapse(w, now);
-    if (w->dip.known_ms >= 2 * REACTION_MS) { /* a block would have ended all connections by now */
-        w->limit.until.ms = PR_MIN(w->limit.until.ms, now.ms + HOLD_MAX_MS);
+    else if (level + 2 < w->turn.level || (level < w->turn.level && w->dip.tries > 2))
+        suspect_block(w, now);
+    /* A block would have ended all connections by now. */
+    if (w->dip.known_ms >= 2 * REACTION_MS && pr_mono_since(w->limit.until, now) > HOLD_MAX_MS) {
+        learn_limit(&w->limit, w->proven, true, now);
         w->punished_at = 0;
     }
     if (w->dip.known_ms >= HOLD_MAX_MS) {
@@ -130,6 +145,12 @@ void sched_window_away(struct control_window *w, bool worked, pr_mono now)
     sched_window_move(w, WINDOW_HOLDING, 1, "the host takes no mail", now);
 }
 
+void sched_window_paused(struct control_window *w, pr_mono now)
+{
+    if (w->turn.level == 1)
+        collapse(w, now);
+}
+
 static void prove(struct control_window *w, uint32_t worked, pr_mono now)
 {
     bool probes = w->limit.level != 0 && worked > w->limit.level;
@@ -153,7 +174,9 @@ static bool has_earned_more(const struct control_window *w, const struct control
 {
     if (r->careful)
         return w->ok >= w->size;
-    return w->ok > w->size / 2 || pr_mono_since(now, w->changed) >= HUNG_MS ||
+    /* A host that was quick may have a tarpit, which each connection makes slower and only a reply shows. */
+    uint64_t hung_ms = r->worked && w->ok == 0 && w->size >= HUNG_FEW ? (uint64_t)w->size * HUNG_MS : HUNG_MS;
+    return w->ok > w->size / 2 || pr_mono_since(now, w->changed) >= hung_ms ||
            (!r->worked && pr_mono_since(now, w->began) >= ROUND_MS);
 }
 

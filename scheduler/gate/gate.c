@@ -424,8 +424,10 @@ static void learn(struct gate *g, struct entry *e, uint32_t open)
     sched_entry_set(g, e, open < p->limit.connections ? open : p->limit.connections, p->limit.rate_count != 0);
     struct control_window *w = &p->control.window;
     uint32_t size = (uint32_t)PR_MIN(p->charged, (uint64_t)p->limit.connections);
-    if (p->state == GATE_NORMAL && w->limit.level == 0 && size > w->size)
-        sched_window_move(w, w->state, size, "so many were open under the last leader", g->now.mono);
+    if (p->state != GATE_NORMAL || w->limit.level != 0 || size <= w->size)
+        return;
+    sched_window_move(w, w->state, size, "so many were open under the last leader", g->now.mono);
+    sched_delay_inherit(&p->control.delay);
 }
 
 static void request_item(struct gate *g, struct glane *l, const struct gate_want *w)

@@ -5,7 +5,13 @@
  * A source that gets no connection at all may be blocked instead. To find out, the others make room for one probe. */
 #include "scheduler/gate/gate_internal.h"
 
-enum { WITNESSES = 3 /* sources */, TURN_MS = 10 * 1000, TURNS = 12, FIRST_PROBE_MS = 60 * 1000 };
+enum {
+    WITNESSES = 3 /* sources */,
+    TURN_MS = 10 * 1000,
+    TURNS = 12,
+    FIRST_PROBE_MS = 60 * 1000,
+    SHARED_MS = 12 * 3600 * 1000
+};
 
 uint32_t sched_site_allows(const struct site *s)
 {
@@ -77,15 +83,15 @@ static bool completes_evidence(struct site_network *n, struct path *p)
 
 /* A receiver may block each source that probes, so a failed probe delays the others with that limit, one after another.
  */
-static void share_probe(struct site *s, const struct learned_limit *failed)
+static void share_probe(struct site *s, const struct learned_limit *failed, pr_mono now)
 {
-    uint64_t turn = 0;
+    uint64_t turn = 0, until_ms = PR_MIN(failed->until.ms, now.ms + SHARED_MS);
     for (struct pr_list *it = s->paths.next; it != &s->paths; it = it->next) {
         struct learned_limit *m = &pr_list_entry(it, struct path, of_site)->control.window.limit;
         if (m == failed || m->level != failed->level)
             continue;
         turn += turn < TURNS;
-        m->until.ms = PR_MAX(m->until.ms, failed->until.ms + turn * TURN_MS);
+        m->until.ms = PR_MAX(m->until.ms, until_ms + turn * TURN_MS);
     }
 }
 
@@ -117,7 +123,7 @@ void sched_network_report(struct path *p, uint32_t ok, bool refused, pr_mono now
     struct control_window *w = n->window;
     sched_network_count(p, now);
     if (refused && p->control.window.limit.level != 0)
-        share_probe(s, &p->control.window.limit);
+        share_probe(s, &p->control.window.limit, now);
     note_probe(&n->first, p, now);
     bool at_own_limit = p->working > 0 && p->control.window.dip.level == 0;
     if (ok > 0) {

@@ -237,6 +237,82 @@ static void test_a_lasting_dip_after_a_probe_is_no_punishment(void **state)
     assert_int_equal(send_to(f, "a", 100, 3600).window, f->ceiling);
 }
 
+static void test_a_dip_by_one_after_a_probe_delays_the_next_for_hours_only(void **state)
+{
+    struct fixture *f = *state;
+    (void)send_to(f, "a", 6, 60);
+    assert_int_equal(send_to(f, "a", 100, 3600).window, 7);
+    assert_int_equal(send_to(f, "a", 100, 7200).window, f->ceiling);
+}
+
+/* One reply has come, and then none for a minute. */
+static void test_hung_transactions_open_few_connections(void **state)
+{
+    struct control c = {0};
+    struct control_report r = {.ceiling = 50, .has_backlog = true, .worked = true};
+    (void)state;
+    sched_window_init(&c.window, 2, (pr_mono){DAY_MS});
+    for (uint64_t s = 0; s < 60; s++) {
+        r.lent = r.accepted = c.window.size;
+        sched_control_step(&c, &r, (pr_mono){DAY_MS + s * 1000});
+    }
+    assert_in_range(c.window.size, 9, 15);
+}
+
+static void test_an_inherited_window_with_very_slow_replies_is_tested(void **state)
+{
+    struct control c = {0};
+    const struct control_report r = {.ok = 1,
+                                     .pushback = {.timed = 1, .delays = pr_mail_delay(200000)},
+                                     .ceiling = 50,
+                                     .lent = 16,
+                                     .accepted = 16,
+                                     .has_backlog = true,
+                                     .worked = true};
+    (void)state;
+    sched_window_init(&c.window, 16, (pr_mono){DAY_MS});
+    sched_delay_inherit(&c.delay);
+    for (uint64_t i = 0; i < 10; i++)
+        sched_control_step(&c, &r, (pr_mono){DAY_MS + i * 1000});
+    assert_int_equal(c.window.state, WINDOW_TESTING);
+}
+
+/* The host allows one connection, and after a second one it defers all mail at MAIL. */
+static void test_a_pause_after_a_probe_is_a_punishment(void **state)
+{
+    struct control c = {0};
+    struct control_report r = {.ceiling = 50, .lent = 1, .accepted = 1, .has_backlog = true, .waits = true};
+    pr_mono now = {DAY_MS};
+    (void)state;
+    sched_window_init(&c.window, 2, now);
+    c.window.proven = c.window.punished_at = 1;
+    sched_window_refused(&c.window, 1, now);
+    r.pushback.throttled = 1;
+    for (int s = 0; s < 60; s++, now.ms += 1000)
+        sched_control_step(&c, &r, now);
+    assert_true(c.window.limit.until.ms > now.ms + DAY_MS);
+}
+
+static void test_a_rate_that_one_connection_fills_gets_no_second(void **state)
+{
+    struct control c = {0};
+    const struct control_report r = {.ok = 1,
+                                     .pushback.message_ms = 500,
+                                     .ceiling = 50,
+                                     .lent = 1,
+                                     .accepted = 1,
+                                     .has_backlog = true,
+                                     .worked = true};
+    (void)state;
+    sched_window_init(&c.window, 1, (pr_mono){DAY_MS});
+    pr_throttle_load(
+        &c.rate, 0,
+        &(struct mail_learned){.per_hour = 1800, .span_ms = 60000, .confirmed_ms = 60000, .rises_ms = 2 * DAY_MS});
+    for (uint64_t i = 0; i < 30; i++)
+        sched_control_step(&c, &r, (pr_mono){DAY_MS + i * 2000});
+    assert_int_equal(c.window.size, 1);
+}
+
 /* The messages that began over 50 connections take up to ten minutes. */
 static void test_fewer_connections_are_judged_when_the_slow_ones_have_ended(void **state)
 {
@@ -384,6 +460,11 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_sources_do_not_probe_together, begin, end),
         cmocka_unit_test(test_a_rise_is_blamed_from_when_it_can_be_used),
         cmocka_unit_test_setup_teardown(test_a_lasting_dip_after_a_probe_is_no_punishment, begin, end),
+        cmocka_unit_test_setup_teardown(test_a_dip_by_one_after_a_probe_delays_the_next_for_hours_only, begin, end),
+        cmocka_unit_test(test_hung_transactions_open_few_connections),
+        cmocka_unit_test(test_an_inherited_window_with_very_slow_replies_is_tested),
+        cmocka_unit_test(test_a_pause_after_a_probe_is_a_punishment),
+        cmocka_unit_test(test_a_rate_that_one_connection_fills_gets_no_second),
         cmocka_unit_test_setup_teardown(test_learning_can_be_switched_off, begin, end),
         cmocka_unit_test_setup_teardown(test_it_probes_rarely_and_by_one, begin, end),
         cmocka_unit_test_setup_teardown(test_a_stray_refusal_costs_seconds, begin, end),
