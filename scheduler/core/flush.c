@@ -8,6 +8,9 @@ bool sched_flush_includes(const struct sched *s, const struct flow *f, const str
 {
     uint64_t delay = row->attempt == 0 && !row->untried ? 0 : sched_retry_delay(s, f, row->key.msg_id, row->key.group, row->attempt);
     uint64_t filed = row->key.due_ms > delay ? row->key.due_ms - delay : 0;
+    /* It may have been aborted since the start, and is due in a moment anyway. */
+    if (row->key.due_ms > PR_MAX(f->flush->start_ms + SCHED_ABORTED_MS, s->now.wall.ms) && row->key.due_ms <= s->now.wall.ms + SCHED_ABORTED_MS)
+        return false;
     return filed < f->flush->start_ms && (!f->flush->only_unreached || s->act->unreached(s->data, row));
 }
 

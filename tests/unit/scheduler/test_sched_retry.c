@@ -59,6 +59,9 @@ static void test_filing_time(void **state)
         row.key.due_ms = 5000000 + delay;
         assert_false(sched_flush_includes(sh->sched, f, &row));
     }
+    sh->sched->now.wall.ms = f->flush->start_ms + 100; /* an attempt was aborted meanwhile */
+    const struct sched_row aborted = {.key = {.due_ms = f->flush->start_ms + 50 + SCHED_ABORTED_MS}, .attempt = 1};
+    assert_false(sched_flush_includes(sh->sched, f, &aborted));
     shell_free(sh);
 }
 
