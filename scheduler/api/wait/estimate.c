@@ -15,6 +15,7 @@ enum {
     MEASURED_PER_HOUR = 900,  /* a lower throughput rests on too few messages */
     TURN_MESSAGES = 8,        /* flows that take turns may be so far apart, */
     TURN_PART = 20,           /* plus this part */
+    DEFERRED_PART = 10,
 };
 
 /* The mail that shares a limit has the same ... */
@@ -195,6 +196,18 @@ static uint64_t own_flows(const struct estimation *e, enum sharing by, uint64_t 
     return PR_MAX(flows, UINT64_C(1));
 }
 
+/* The mail before a message may be deferred too, and then leaves it its place. */
+static bool much_is_deferred(const struct estimation *e, uint64_t own)
+{
+    uint64_t deferred = 0;
+    for (const struct wait_batch *x = e->batches; x < e->batches + e->n; x++) {
+        enum wait_reason reason = wait_reason_of(x->json);
+        if (x->ids[DESTINATION] == e->batch->ids[DESTINATION] && (reason == WAIT_DEFERRED || reason == WAIT_BACKOFF))
+            deferred += x->rows;
+    }
+    return json_object_get(e->batch->json, "ahead") != NULL && deferred > 0 && deferred * DEFERRED_PART >= own;
+}
+
 /* A flow is only in one shard. Of the campaign's other flows, the same share or the same number may go before a
  * message as of its own. */
 static struct range work_at(const struct estimation *e, enum sharing by, uint64_t from_ms)
@@ -203,7 +216,7 @@ static struct range work_at(const struct estimation *e, enum sharing by, uint64_
     uint64_t place = wait_number(json, "ahead") + 1, in_flow = PR_MAX(wait_number(json, "in_flow"), place);
     uint64_t own = own_rows(e, by, from_ms), shards = shards_in_use(e);
     struct range r = {own, own};
-    if (pr_tree_flag(json, "flushing")) {
+    if (pr_tree_flag(json, "flushing") || much_is_deferred(e, own)) {
         r.low = 1;
     } else if (json_object_get(json, "ahead") != NULL && in_flow > 0) {
         uint64_t elsewhere = own - PR_MIN(own, in_flow), before = elsewhere * place / in_flow;

@@ -200,6 +200,17 @@ def test_a_flush_leaves_a_message_only_its_latest_time(box):
     assert before["expected_ms"] and after["expected_ms"] is None and after["latest_ms"] >= before["latest_ms"] - 1000
 
 
+def test_many_deferrals_leave_a_message_only_its_latest_time(box):
+    start(box, **pool_of(only=[300] * 9), queue={"shards": 1, "retry": ["1h"]})
+    box.sink.rules["rcpt"] = lambda _, to: "450 4.2.2 mailbox full" if to.startswith("full") else None
+    mailing(box, "full", 60)
+    wait_until(lambda: box.api.get("/api/v1/status")["queue"]["scheduled"] == 60)
+    last = mailing(box, "spring", 700)[-1]
+    wait_until(lambda: ask(box, "warmup", campaign="spring")["messages"] <= 490)
+    answer = ask(box, "warmup", id=last)
+    assert answer["latest_ms"] and answer["expected_ms"] is None
+
+
 def test_mail_in_flight_is_not_charged_to_a_budget_twice(box, mx):
     """All 99 messages fit into the 100 that the budget lets out by midnight."""
     start(box, **warming(), queue={"shards": 1})
