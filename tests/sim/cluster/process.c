@@ -29,6 +29,8 @@ static void emit(struct pr_log *log, enum pr_log_level level, const char *event,
             w->named |= NAMED(k);
     if (level == PR_LOG_ERROR && !lacks_room(w->running)) /* further errors only follow from that */
         w->running->last_error = format("%s%.*s", event, PR_SLICE_ARG(fields));
+    if (strcmp(event, "shard_failed") == 0) /* the disk may have room again before the process has ended */
+        w->running->failed_for_room = lacks_room(w->running);
     trace("%s%.*s", event, PR_SLICE_ARG(fields));
 }
 
@@ -84,7 +86,7 @@ void proc_kill(struct world *w, struct proc *p)
     http_forget(p);
     smtp_forget(w, p);
     files_forget(p);
-    p->up = p->stopping = false;
+    p->up = p->stopping = p->failed_for_room = false;
     p->paused_us = 0;
     p->daemon = p->log = NULL;
     p->main_loop = NULL;
@@ -95,7 +97,7 @@ static void on_exit_of(struct world *w, void *proc, uint64_t code)
 {
     struct proc *p = proc;
     bool restarts = p->stopping;
-    if (p->id < PROC_COMMAND && !p->may_fail && !lacks_room(p) && (code != 0 || !p->stopping))
+    if (p->id < PROC_COMMAND && !p->may_fail && !lacks_room(p) && !p->failed_for_room && (code != 0 || !p->stopping))
         broken("%s exits with %" PRIu64 ": %s", p->name, code, p->last_error);
     p->exit_code = (int)code;
     proc_kill(w, p);

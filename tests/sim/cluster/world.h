@@ -64,6 +64,7 @@ struct proc {
     struct sim_loop *main_loop;
     struct pr_log *log;
     void *daemon;            /* struct node, or struct dlv_node */
+    bool failed_for_room;
     bool stopping, may_fail; /* it is started again when it has stopped; it may exit by itself */
     int exit_code, output;
     enum disk_space disk;
