@@ -11,11 +11,14 @@
 
 enum { SPARED_MS = 15 * 60 * 1000, PROBLEM_MS = 5000 };
 
+enum { AFTER_STALL_MS = 10 * 1000 };
+
 struct shard_clock {
     struct queue_clock queue;
     struct queue_clock_step step;
     uint64_t heard_ms;    /* time of the latest entry, as read a second ago */
     pr_mono read_at;      /* when that was, by the boot clock */
+    pr_mono deaf_until;   /* by the same clock */
     pr_mono beat_next;    /* earliest time of the next one */
     pr_mono spared_until; /* until then expired mail is tried before it is returned */
     uint64_t spared_id;   /* up to this message; later ones have not seen the outage */
@@ -127,7 +130,11 @@ static void beat(struct shard *s)
         s->clock->beat_next = pr_mono_add(pr_clock_now().mono, QUEUE_CLOCK_BEAT_MS);
 }
 
-void sched_shard_clock_start(struct shard *s) { publish(s); }
+void sched_shard_clock_start(struct shard *s)
+{
+    s->clock->read_at = pr_clock_boot();
+    publish(s);
+}
 
 /* Mail that expired during an outage is tried once more before it is returned. The outage was not its fault, and
  * the wall clock that measured it may be wrong. */
@@ -197,8 +204,10 @@ static void watch(struct shard *s)
     struct cmd_epoch epoch;
     pr_mono boot = pr_clock_boot();
     /* Entries of earlier leaders may be from before an outage, so they do not set the clock. Nor does one that may have
-     * arrived before this node was stalled. */
-    bool stalled = s->clock->queue.running && pr_mono_since(boot, s->clock->read_at) >= QUEUE_CLOCK_AGREE_MS;
+     * been written before this node was stalled: it is applied only when the leader is heard again. */
+    if (pr_mono_since(boot, s->clock->read_at) >= QUEUE_CLOCK_AGREE_MS)
+        s->clock->deaf_until = pr_mono_add(boot, AFTER_STALL_MS);
+    bool stalled = boot.ms < s->clock->deaf_until.ms;
     uint64_t leader = s->raft == NULL ? 0 : pr_raft_host_leader(s->raft, &term);
     if (last != s->clock->heard_ms && !stalled && leader != 0 && leader != s->o.raft_id &&
         pr_fsm_epoch(s->fsm, &epoch) == 0 && epoch.term == term)
