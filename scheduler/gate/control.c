@@ -2,7 +2,7 @@
 
 #include "common/base/alloc.h"
 
-enum { BLOCK_MS = 20 * 1000 };
+enum { BLOCK_MS = 20 * 1000, REPORT_MS = 2 * 1000, HOUR_MS = 3600 * 1000 };
 
 static void count_cuts(struct learned_limit *cut, const struct mail_pushback *p, pr_mono now)
 {
@@ -15,13 +15,21 @@ static void count_cuts(struct learned_limit *cut, const struct mail_pushback *p,
         .level = p->cut_after, .tries = alike, .at = now, .until = pr_mono_add(now, CONTROL_CUT_KEPT_MS)};
 }
 
+/* The rate has allowed two messages since the last reply. */
+static bool transactions_hang(const struct control *c, const struct control_report *r, uint64_t per_hour, pr_mono now)
+{
+    uint64_t since_reply_ms = PR_MIN(r->since_ok_ms, (uint64_t)((int64_t)now.ms - c->rate.deferred_at));
+    return since_reply_ms > 2 * (HOUR_MS / per_hour + r->pushback.message_ms + REPORT_MS);
+}
+
 /* More connections would be idle, and a host that refuses them only at MAIL would seem to accept them. */
 static bool rate_leaves_window_idle(const struct control *c, const struct control_report *r, pr_mono now)
 {
     uint64_t per_hour = pr_throttle_per_hour(&c->rate, (int64_t)now.ms);
     if (r->ok > 0 && r->pushback.message_ms == 0) /* older deliverers do not tell */
         return false;
-    return per_hour != 0 && per_hour * r->pushback.message_ms * 5 / 4 < c->window.size * UINT64_C(3600000);
+    return per_hour != 0 && !transactions_hang(c, r, per_hour, now) &&
+           per_hour * r->pushback.message_ms * 5 / 4 < (uint64_t)c->window.size * HOUR_MS;
 }
 
 void sched_control_step(struct control *c, const struct control_report *r, pr_mono now)
@@ -29,13 +37,13 @@ void sched_control_step(struct control *c, const struct control_report *r, pr_mo
     uint32_t had = PR_MIN(c->window.size, PR_MAX(r->lent, r->accepted + r->pushback.refused));
     count_cuts(&c->cut, &r->pushback, now);
     pr_throttle_step(&c->rate, r->ok, &r->pushback, r->waits, (int64_t)now.ms);
-    if (c->rate.state == THROTTLE_PAUSED && (int64_t)now.ms - c->rate.since >= BLOCK_MS)
+    if (r->sparing && c->rate.state == THROTTLE_PAUSED && (int64_t)now.ms - c->rate.since >= BLOCK_MS)
         sched_window_paused(&c->window, now);
     if (r->pushback.refused > 0) {
         sched_window_refused(&c->window, had - PR_MIN(had, r->pushback.refused), now);
         return;
     }
     bool may_rise = sched_delay_step(&c->delay, &c->window, r, now) && r->pushback.throttled == 0 &&
-                    !rate_leaves_window_idle(c, r, now);
+                    !(r->sparing && rate_leaves_window_idle(c, r, now));
     sched_window_step(&c->window, r, may_rise, now);
 }

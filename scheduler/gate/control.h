@@ -18,6 +18,8 @@ struct control_report {
     bool waits;       /* sched_path_mail_waits */
     bool worked;      /* the host has taken mail */
     bool careful;     /* after a back-off or slow replies: one connection more for a message over each */
+    bool sparing;     /* count_refusals: connections that may be idle, or may meet a tarpit, are added more slowly */
+    uint64_t since_ok_ms;
 };
 
 /* A number that the receiver would not let us pass, and when to try that again. */

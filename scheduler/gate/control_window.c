@@ -175,7 +175,8 @@ static bool has_earned_more(const struct control_window *w, const struct control
     if (r->careful)
         return w->ok >= w->size;
     /* A host that was quick may have a tarpit, which each connection makes slower and only a reply shows. */
-    uint64_t hung_ms = r->worked && w->ok == 0 && w->size >= HUNG_FEW ? (uint64_t)w->size * HUNG_MS : HUNG_MS;
+    bool may_be_tarpit = r->sparing && r->worked && w->ok == 0 && w->size >= HUNG_FEW;
+    uint64_t hung_ms = may_be_tarpit ? (uint64_t)w->size * HUNG_MS : HUNG_MS;
     return w->ok > w->size / 2 || pr_mono_since(now, w->changed) >= hung_ms ||
            (!r->worked && pr_mono_since(now, w->began) >= ROUND_MS);
 }

@@ -427,7 +427,8 @@ static void learn(struct gate *g, struct entry *e, uint32_t open)
     if (p->state != GATE_NORMAL || w->limit.level != 0 || size <= w->size)
         return;
     sched_window_move(w, w->state, size, "so many were open under the last leader", g->now.mono);
-    sched_delay_inherit(&p->control.delay);
+    if (p->limit.count_refusals)
+        sched_delay_inherit(&p->control.delay);
 }
 
 static void request_item(struct gate *g, struct glane *l, const struct gate_want *w)

@@ -271,6 +271,8 @@ void sched_path_recall(struct gate *g, struct path *p);
 void sched_path_feedback(struct gate *g, struct path *p, const struct gate_want *w);
 bool sched_path_works(const struct path *p, pr_mono now);
 void sched_path_timer(struct gate *g, struct path *p);
+/* Ends a suspension, and keeps what was learned. */
+void sched_path_probe_now(struct gate *g, struct path *p);
 /* True if the path was suspended or throttled. */
 bool sched_path_flush(struct gate *g, struct path *p);
 

@@ -100,7 +100,8 @@ void sched_network_await_probe(struct path *p, pr_mono now)
 {
     const struct first_probe *first = &p->site->network.first;
     struct learned_limit *m = &p->control.window.limit;
-    if (now.ms < first->until.ms && first->level != 0 && first->path != p->id && m->level >= first->level)
+    bool flushed = m->until.ms == 0;
+    if (!flushed && now.ms < first->until.ms && first->level != 0 && first->path != p->id && m->level >= first->level)
         m->until.ms = PR_MAX(m->until.ms, now.ms + 1);
 }
 
@@ -135,8 +136,12 @@ void sched_network_report(struct path *p, uint32_t ok, bool refused, pr_mono now
         if (works(s, now) && (probed || (!at_own_limit && completes_evidence(n, p))))
             sched_network_set(s, probed ? w->size - 1 : s->working, now);
     } else if (w != NULL) {
-        const struct control_report r = {
-            .ok = ok, .ceiling = UINT32_MAX, .accepted = s->working, .has_backlog = true, .worked = true};
+        const struct control_report r = {.ok = ok,
+                                         .ceiling = UINT32_MAX,
+                                         .accepted = s->working,
+                                         .has_backlog = true,
+                                         .worked = true,
+                                         .sparing = p->limit.count_refusals};
         sched_window_step(w, &r, true, now);
         if (sched_network_limit(s) == 0 && w->size > PR_MIN(s->windows, (uint64_t)s->connections))
             sched_network_drop(n);

@@ -112,8 +112,10 @@ void sched_reach_report(struct gate *g, struct entry *e, const struct gate_want 
         r->blamed = false;
         (void)sched_path_flush(g, p);
     }
-    if (was_no_limit(p, begins, g->now.mono) || doubt_blame(e, w))
+    if (was_no_limit(p, begins, g->now.mono))
         (void)sched_path_flush(g, p);
+    if (doubt_blame(e, w))
+        sched_path_probe_now(g, p);
     if (begins || (succeeds && p->site->has_failing))
         tell_others(g, e, succeeds);
     /* The rival cannot prove itself while this lane's jobs hold all that their tenant may have on the way. */

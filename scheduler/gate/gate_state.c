@@ -163,12 +163,13 @@ bool sched_path_works(const struct path *p, pr_mono now)
 /* Limited, so that no report can overflow the sums. */
 static uint32_t bounded(uint32_t n) { return PR_MIN(n, (uint32_t)GATE_WANTS_MAX); }
 
-static struct control_report report_of(const struct path *p, const struct gate_want *w)
+static struct control_report report_of(const struct path *p, const struct gate_want *w, pr_mono now)
 {
     struct control_report r = {.ok = bounded(w->ok), .pushback = w->pushback, .ceiling = p->limit.connections,
                                .lent = sched_path_lent(p), .accepted = p->accepted, .waits = sched_path_mail_waits(p),
                                .worked = p->worked_at.ms != 0, .careful = p->asked || p->control.delay.is_limit,
-                               .has_backlog = sched_path_wants(p) > p->control.window.size};
+                               .has_backlog = sched_path_wants(p) > p->control.window.size,
+                               .sparing = p->limit.count_refusals, .since_ok_ms = pr_mono_since(now, p->worked_at)};
     r.pushback.refused = p->accepted == 0 ? 0 : bounded(r.pushback.refused);
     if (!w->accepted.known && w->ok > 0) /* an older deliverer reports a refusal as a failure */
         r.pushback.refused = w->site_failures > 0;
@@ -178,16 +179,16 @@ static struct control_report report_of(const struct path *p, const struct gate_w
 static void control(struct gate *g, struct path *p, const struct gate_want *w)
 {
     struct control *c = &p->control;
-    struct control_report r = report_of(p, w);
+    struct control_report r = report_of(p, w, g->now.mono);
     if (p->limit.fixed) {
         sched_window_step(&c->window, &r, true, g->now.mono);
         return;
     }
     uint32_t per_connection = sched_control_per_connection(c);
-    sched_network_await_probe(p, g->now.mono);
+    if (r.sparing)
+        sched_network_await_probe(p, g->now.mono);
     sched_control_step(c, &r, g->now.mono);
-    if (p->limit.expects_quota)
-        pr_throttle_expect_quota(&c->rate);
+    pr_throttle_expect_quota(&c->rate, p->limit.count_refusals);
     if (w->urgent)
         pr_throttle_hurry(&c->rate);
     bool shut_out = p->accepted == 0 || (p->accepted == 1 && p->streak > 1) || !sched_path_works(p, g->now.mono);
@@ -247,6 +248,11 @@ void sched_path_timer(struct gate *g, struct path *p)
         sched_path_move(g, p, GATE_PROBE, "suspension over", 0);
     else if (p->n_entries == 0)
         sched_path_destroy(g, p);
+}
+
+void sched_path_probe_now(struct gate *g, struct path *p)
+{
+    sched_path_move(g, p, GATE_PROBE, "another deliverer has not tried yet", 0);
 }
 
 bool sched_path_flush(struct gate *g, struct path *p)

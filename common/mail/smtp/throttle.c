@@ -195,10 +195,11 @@ static void sample(struct mail_throttle *t, uint32_t ok, int64_t now)
 
 static struct throttle_sample longest(const struct mail_throttle *t) { return t->samples[THROTTLE_SAMPLES - 1]; }
 
-void pr_throttle_expect_quota(struct mail_throttle *t)
+void pr_throttle_expect_quota(struct mail_throttle *t, bool expects)
 {
-    t->expects_quota = true;
-    t->credible = t->credible || longest(t).taken >= LEAST_QUOTA;
+    t->expects_quota = expects;
+    t->credible = t->credible || (expects && longest(t).taken >= LEAST_QUOTA);
+    t->failed_rises = expects ? t->failed_rises : 0;
 }
 
 static void forget_samples(struct mail_throttle *t)

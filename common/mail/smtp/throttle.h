@@ -57,7 +57,7 @@ void pr_throttle_step(struct mail_throttle *t, uint32_t ok, const struct mail_pu
 void pr_throttle_hurry(struct mail_throttle *t);
 /* Call this after a step. As a low quota needs, deferrals without a reason then count after a few messages, and a low
  * limit is probed seldom. */
-void pr_throttle_expect_quota(struct mail_throttle *t);
+void pr_throttle_expect_quota(struct mail_throttle *t, bool expects);
 /* A rule stops the mail for so long. It resumes below the rate that it had. */
 void pr_throttle_back_off(struct mail_throttle *t, uint64_t for_ms, int64_t now);
 /* 0: unlimited. */

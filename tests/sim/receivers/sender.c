@@ -86,7 +86,7 @@ static void on_limit(void *data, struct pr_slice destination, struct pr_slice po
     *ret = (struct gate_limit){.connections = CEILING,
                                .all_connections = CEILING * s->host->sources,
                                .messages_per_connection = OUR_PER_CONNECTION,
-                               .expects_quota = true};
+                               .count_refusals = true};
 }
 
 static void on_grant(void *data, uint64_t holder, uint64_t t_seq, const struct gate_slot *items, size_t n)

@@ -134,7 +134,7 @@ static struct counted offer_to_average(struct run *r, unsigned per_hour, bool st
         n.taken += taken;
         n.deferred += !taken;
         pr_throttle_step(&r->t, taken, &(struct mail_pushback){.throttled = !taken}, true, r->now);
-        pr_throttle_expect_quota(&r->t);
+        pr_throttle_expect_quota(&r->t, true);
     }
     return n;
 }
@@ -189,12 +189,22 @@ static void test_a_low_limit_that_was_lifted_is_forgotten(void **state)
     assert_int_equal(gap_ms(&r), HOUR_MS / FULL_PER_HOUR);
 }
 
+static void test_a_low_limit_ends_with_its_setting(void **state)
+{
+    struct run r = {0};
+    (void)state;
+    (void)offer_to_average(&r, 900, false, 120);
+    pr_throttle_expect_quota(&r.t, false);
+    sleep_for_a_day(&r);
+    assert_int_equal(rate(&r), 0);
+}
+
 static void test_a_long_partial_failure_is_no_low_limit(void **state)
 {
     (void)state;
     for (unsigned percent = 20; percent <= 70; percent += 2) {
         struct run r = {0};
-        pr_throttle_expect_quota(&r.t);
+        pr_throttle_expect_quota(&r.t, true);
         (void)offer(&r, 120, 0);
         (void)offer(&r, 1800, percent);
         assert_int_equal(r.t.failed_rises, 0);
@@ -425,6 +435,7 @@ int main(void)
         cmocka_unit_test(test_a_low_limit_is_probed_seldom_and_outlasts_the_night),
         cmocka_unit_test(test_mail_that_only_seemed_exempt_does_not_lift_the_rate_twice),
         cmocka_unit_test(test_a_low_limit_that_was_lifted_is_forgotten),
+        cmocka_unit_test(test_a_low_limit_ends_with_its_setting),
         cmocka_unit_test(test_a_long_partial_failure_is_no_low_limit),
         cmocka_unit_test(test_a_confirmed_rate_holds_and_outlasts_an_outage),
         cmocka_unit_test(test_a_back_off_does_not_hold_a_mailing_to_a_trickle),

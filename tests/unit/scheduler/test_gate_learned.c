@@ -16,7 +16,7 @@ struct fixture {
     struct pr_now now;
     uint64_t epoch, t_seq, seq;
     uint32_t ceiling, slots, most, refusals, deleted, logged, message_ms;
-    bool fixed;
+    bool fixed, count_refusals;
     uint32_t tarpit_from; /* connections; 0: none */
     const char *pool;
     struct learned_rows row; /* the last one */
@@ -24,10 +24,10 @@ struct fixture {
 
 static void on_limit(void *data, struct pr_slice destination, struct pr_slice pool, struct gate_limit *ret)
 {
+    const struct fixture *f = data;
     (void)destination;
     (void)pool;
-    *ret =
-        (struct gate_limit){.connections = ((struct fixture *)data)->ceiling, .fixed = ((struct fixture *)data)->fixed};
+    *ret = (struct gate_limit){.connections = f->ceiling, .fixed = f->fixed, .count_refusals = f->count_refusals};
 }
 
 static void on_grant(void *data, uint64_t holder, uint64_t t_seq, const struct gate_slot *items, size_t n)
@@ -246,17 +246,23 @@ static void test_a_dip_by_one_after_a_probe_delays_the_next_for_hours_only(void 
 }
 
 /* One reply has come, and then none for a minute. */
-static void test_hung_transactions_open_few_connections(void **state)
+static uint32_t window_after_hanging(bool sparing)
 {
     struct control c = {0};
-    struct control_report r = {.ceiling = 50, .has_backlog = true, .worked = true};
-    (void)state;
+    struct control_report r = {.ceiling = 50, .has_backlog = true, .worked = true, .sparing = sparing};
     sched_window_init(&c.window, 2, (pr_mono){DAY_MS});
     for (uint64_t s = 0; s < 60; s++) {
         r.lent = r.accepted = c.window.size;
         sched_control_step(&c, &r, (pr_mono){DAY_MS + s * 1000});
     }
-    assert_in_range(c.window.size, 9, 15);
+    return c.window.size;
+}
+
+static void test_hung_transactions_open_few_connections(void **state)
+{
+    (void)state;
+    assert_in_range(window_after_hanging(true), 9, 15);
+    assert_int_equal(window_after_hanging(false), 50);
 }
 
 static void test_an_inherited_window_with_very_slow_replies_is_tested(void **state)
@@ -281,7 +287,8 @@ static void test_an_inherited_window_with_very_slow_replies_is_tested(void **sta
 static void test_a_pause_after_a_probe_is_a_punishment(void **state)
 {
     struct control c = {0};
-    struct control_report r = {.ceiling = 50, .lent = 1, .accepted = 1, .has_backlog = true, .waits = true};
+    struct control_report r = {
+        .ceiling = 50, .lent = 1, .accepted = 1, .has_backlog = true, .waits = true, .sparing = true};
     pr_mono now = {DAY_MS};
     (void)state;
     sched_window_init(&c.window, 2, now);
@@ -293,24 +300,40 @@ static void test_a_pause_after_a_probe_is_a_punishment(void **state)
     assert_true(c.window.limit.until.ms > now.ms + DAY_MS);
 }
 
-static void test_a_rate_that_one_connection_fills_gets_no_second(void **state)
+/* A message is due every two seconds, and takes half a second unless it hangs. */
+static uint32_t window_under_a_rate(bool sparing, bool hangs)
 {
     struct control c = {0};
-    const struct control_report r = {.ok = 1,
-                                     .pushback.message_ms = 500,
-                                     .ceiling = 50,
-                                     .lent = 1,
-                                     .accepted = 1,
-                                     .has_backlog = true,
-                                     .worked = true};
-    (void)state;
+    struct control_report r = {.ok = !hangs,
+                               .pushback.message_ms = 500,
+                               .ceiling = 50,
+                               .lent = 1,
+                               .accepted = 1,
+                               .has_backlog = true,
+                               .worked = true,
+                               .sparing = sparing};
     sched_window_init(&c.window, 1, (pr_mono){DAY_MS});
     pr_throttle_load(
         &c.rate, 0,
         &(struct mail_learned){.per_hour = 1800, .span_ms = 60000, .confirmed_ms = 60000, .rises_ms = 2 * DAY_MS});
-    for (uint64_t i = 0; i < 30; i++)
-        sched_control_step(&c, &r, (pr_mono){DAY_MS + i * 2000});
-    assert_int_equal(c.window.size, 1);
+    for (uint64_t ms = 0; ms < (hangs ? 12000 : 60000); ms += 2000) {
+        r.since_ok_ms = hangs ? ms : 0;
+        sched_control_step(&c, &r, (pr_mono){DAY_MS + ms});
+    }
+    return c.window.size;
+}
+
+static void test_a_rate_that_one_connection_fills_gets_no_second(void **state)
+{
+    (void)state;
+    assert_int_equal(window_under_a_rate(true, false), 1);
+    assert_int_equal(window_under_a_rate(false, false), 2);
+}
+
+static void test_a_rate_does_not_keep_mail_behind_a_hung_transaction(void **state)
+{
+    (void)state;
+    assert_int_equal(window_under_a_rate(true, true), 2);
 }
 
 /* The messages that began over 50 connections take up to ten minutes. */
@@ -350,15 +373,31 @@ static unsigned send_from_two(struct fixture *f, uint32_t host_limit, uint32_t l
     return (unsigned)tried[0] + tried[1];
 }
 
-/* The host has not refused the first probe yet. */
-static void test_sources_do_not_probe_together(void **state)
+static void let_two_probes_become_due(struct fixture *f, bool count_refusals)
 {
-    struct fixture *f = *state;
+    f->count_refusals = count_refusals;
     sched_learned_rows_fini(&f->row);
     new_gate(f);
     (void)send_from_two(f, 3, 3, 600);
     pass(f, DAY_MS / 24);
+}
+
+/* The host has not refused the first probe yet. */
+static void test_sources_do_not_probe_together(void **state)
+{
+    struct fixture *f = *state;
+    let_two_probes_become_due(f, true);
     assert_int_equal(send_from_two(f, 100, 3, 20), 1);
+    assert_int_equal(send_from_two(f, 100, 3, 20), 2);
+}
+
+static void test_without_the_setting_or_after_a_flush_they_do(void **state)
+{
+    struct fixture *f = *state;
+    let_two_probes_become_due(f, false);
+    assert_int_equal(send_from_two(f, 100, 3, 20), 2);
+    let_two_probes_become_due(f, true);
+    sched_gate_relearn(f->gate, f->now, PR_SLICE_LIT("b"));
     assert_int_equal(send_from_two(f, 100, 3, 20), 2);
 }
 
@@ -458,6 +497,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_young_limit_is_probed_within_its_age, begin, end),
         cmocka_unit_test_setup_teardown(test_a_limit_that_has_moved_is_not_probed_like_a_new_one, begin, end),
         cmocka_unit_test_setup_teardown(test_sources_do_not_probe_together, begin, end),
+        cmocka_unit_test_setup_teardown(test_without_the_setting_or_after_a_flush_they_do, begin, end),
+        cmocka_unit_test(test_a_rate_does_not_keep_mail_behind_a_hung_transaction),
         cmocka_unit_test(test_a_rise_is_blamed_from_when_it_can_be_used),
         cmocka_unit_test_setup_teardown(test_a_lasting_dip_after_a_probe_is_no_punishment, begin, end),
         cmocka_unit_test_setup_teardown(test_a_dip_by_one_after_a_probe_delays_the_next_for_hours_only, begin, end),
