@@ -113,13 +113,15 @@ void dlv_gate_settle(struct dlv_lane *l, struct dlv_dest *d, pr_mono now)
     bool none = wants == 0 && d->told_wants > 0;
     bool reach = dlv_reach_state(l, d, wants) != d->reach.told;
     bool shrunk = d->acked_seq != d->told_ack && d->told_open > d->slots;
+    /* A new gate lends nothing more, and only one message of a rate, until all lanes have acknowledged their grants. */
+    bool awaited = d->acked_seq != d->told_ack && now.ms < d->gate->new_until.ms;
     bool feedback = d->told_seq == 0 && has_feedback(d);
     /* The gate lends more when the host has accepted all connections, and they have had successes or hang. */
     bool cramped = wants > d->slots && d->slots > 0 && d->pushback.accepted == d->slots;
     bool proven = cramped && (d->pushback.told_accepted < d->slots || (feedback && d->growing && d->ok > d->slots / 2));
     bool urgent = urgent_waits(d);
     bool opens = d->openings.wanted > 0 && d->openings.told == 0;
-    if ((urgent && !d->told_urgent && d->slots == 0) || opens || more || none || reach || shrunk || proven || (feedback && has_bad_news(d)))
+    if ((urgent && !d->told_urgent && d->slots == 0) || opens || more || none || reach || shrunk || awaited || proven || (feedback && has_bad_news(d)))
         note(d, true);
     else if (urgent != d->told_urgent || wants != d->told_wants || dest_open(d) != d->told_open || d->acked_seq != d->told_ack || feedback ||
              cramped || d->pushback.accepted != d->pushback.told_accepted || d->openings.wanted > 0 || d->openings.told > 0)
@@ -269,6 +271,8 @@ void dlv_lane_gate_epoch(struct dlv_lane *l, uint32_t shard, uint64_t epoch, pr_
     g->heard = true;
     if (epoch == g->epoch)
         return;
+    if (g->epoch != 0)
+        g->new_until = pr_mono_add(now, GATE_NEW_MS);
     g->epoch = epoch;
     g->full = true;
     g->period = now;

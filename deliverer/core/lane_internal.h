@@ -21,6 +21,7 @@ enum {
     URGENT_JOBS = 2,       /* beyond its share, for a shard where transactional mail waits */
     URGENT_JOBS_MAX = 8,   /* if other mail has taken those places */
     FAILURES_IN_A_ROW = 3, /* failures in a row after which nothing is opened until the gate knows of them */
+    GATE_NEW_MS = 1000,   /* so long a gate counts as new */
     GATE_GAP_MS = 3,      /* shortest time between two requests */
     GATE_PERIOD_MS = 1000,
     GATE_PAUSE_MS = 200, /* a request after such a pause counts as the periodic one */
@@ -88,6 +89,7 @@ struct dlv_gate {
     pr_mono waiting;   /* when the oldest unanswered request was sent */
     pr_mono period;    /* latest time of the next request */
     pr_mono lease;     /* the slots are valid until then */
+    pr_mono new_until; /* it has replaced another gate */
     struct {
         uint64_t t_seq;
         pr_mono at;

@@ -149,6 +149,20 @@ static void test_new_epoch(void **state)
     world_end(&w);
 }
 
+static void test_a_new_gate_hears_at_once_that_its_first_rate_is_kept(void **state)
+{
+    struct world w;
+    (void)state;
+    world_open(&w, 1);
+    (void)job_send(&w, 0, 5);
+    turn(&w);
+    dlv_lane_gate_epoch(w.lane, 0, ++w.epoch, w.now);
+    ask_gate(&w);
+    grant_limited(&w, 1, 1, 1000);
+    assert_true(dlv_lane_gate_due(w.lane, 0, (pr_mono){w.now.ms + 3}));
+    world_end(&w);
+}
+
 static uint32_t by_first(struct pr_slice destination, uint32_t n)
 {
     return (uint32_t)(destination.ptr[0] - 'a') % n;
@@ -588,6 +602,7 @@ int main(void)
         cmocka_unit_test(test_end_of_the_lease),
         cmocka_unit_test(test_shrink_is_acknowledged_when_it_is_true),
         cmocka_unit_test(test_old_grants_are_ignored),
+        cmocka_unit_test(test_a_new_gate_hears_at_once_that_its_first_rate_is_kept),
         cmocka_unit_test(test_new_epoch), cmocka_unit_test(test_gates_of_shards),
         cmocka_unit_test(test_unanswered_requests_become_full),
         cmocka_unit_test(test_feedback_counts_once),
