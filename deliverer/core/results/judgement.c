@@ -11,13 +11,14 @@ struct question {
     unsigned apart, needed; /* the destination is charged for so many failures that share none of these traits */
     unsigned culprits;      /* one of these traits is charged if it fails again after other mail has succeeded */
     uint64_t burst_ms;      /* mail that has been failing for longer is no witness, so it cannot renew a back-off */
+    bool doubts_pairs;      /* two culprits in a row that had each failed only once are chance */
 };
 
 static enum dlv_trait charge(struct dlv_record *r, const struct dlv_traits *t, const struct question *q, pr_mono now)
 {
     struct dlv_witnesses witnesses = {q->apart, 1, {t}};
-    unsigned convicted = 0;
-    bool is_old = false;
+    unsigned convicted = 0, earlier = 0;
+    bool is_old = false, follows_chance = false;
     for (unsigned i = r->of[q->kind].n; i-- > 0;) {
         const struct dlv_entry *e = &r->of[q->kind].items[i];
         uint64_t age_ms = pr_mono_since(now, e->first);
@@ -26,11 +27,16 @@ static enum dlv_trait charge(struct dlv_record *r, const struct dlv_traits *t, c
         /* Mail of the very same kind may have succeeded since, because an overloaded host fails at random. */
         if (!e->isolated || ((e->suspects & TRAITS_OF_GROUPS) == 0 && age_ms < BURST_MS))
             dlv_witnesses_add(&witnesses, e);
-        convicted |= e->isolated ? dlv_entry_suspects(e, t) & q->culprits : 0;
+        unsigned shared = dlv_entry_suspects(e, t) & q->culprits;
+        convicted |= e->isolated ? shared : 0;
+        earlier += shared != 0 ? e->attempts : 0;
+        follows_chance |= e->perhaps_chance && shared == 0;
         is_old |= (dlv_entry_suspects(e, t) & q->apart) != 0 && age_ms > q->burst_ms;
     }
-    dlv_record_add(r, q->kind, t, q->reply, now)->isolated |= convicted != 0;
-    if (convicted == 0 && witnesses.n >= q->needed + is_old)
+    struct dlv_entry *added = dlv_record_add(r, q->kind, t, q->reply, now);
+    added->isolated |= convicted != 0;
+    added->perhaps_chance = q->doubts_pairs && convicted != 0 && earlier == 1;
+    if (convicted == 0 ? witnesses.n >= q->needed + is_old : added->perhaps_chance && follows_chance)
         return TRAIT_DESTINATION;
     return (enum dlv_trait)__builtin_ctz(convicted != 0 ? convicted : q->apart);
 }
@@ -48,7 +54,8 @@ static enum dlv_trait charge_by_rule(struct dlv_record *r, const struct dlv_atte
                                .apart = by_domain ? TRAIT_BIT(TRAIT_DOMAIN) : TRAITS_OF_ONE_MESSAGE,
                                .needed = by_domain ? a->domains : 1,
                                .culprits = wide ? any : TRAITS_OF_ONE_MESSAGE,
-                               .burst_ms = PR_MIN(m->wait_ms / 2, (uint64_t)BURST_MS)};
+                               .burst_ms = PR_MIN(m->wait_ms / 2, (uint64_t)BURST_MS),
+                               .doubts_pairs = !wide || m->stage < MAIL_STAGE_RCPT};
     enum dlv_trait charged = charge(r, &a->traits, &q, now);
     const struct dlv_entries recent = dlv_record_recent(r, ENTRY_REFUSED, m->wait_ms, now);
     struct dlv_witnesses messages = {.apart = TRAIT_BIT(TRAIT_MESSAGE)};
@@ -68,7 +75,11 @@ static bool backs_off(const struct dlv_mail *m) { return m->wait_ms > 0 && m->ab
 
 static void judge_failure(struct dlv_record *r, const struct dlv_attempt_facts *a, struct dlv_mail *m, pr_mono now)
 {
-    static const struct question without_rule = {ENTRY_FAILED, 0, TRAITS_OF_MAIL, UNRELATED, TRAITS_OF_MAIL, BURST_MS};
+    static const struct question without_rule = {.kind = ENTRY_FAILED,
+                                                 .apart = TRAITS_OF_MAIL,
+                                                 .needed = UNRELATED,
+                                                 .culprits = TRAITS_OF_MAIL,
+                                                 .burst_ms = BURST_MS};
     enum dlv_trait charged = TRAIT_DESTINATION;
     if (backs_off(m) && !dlv_backoff_is_wide(m->about) && m->named.len == 0)
         charged = TRAIT_MESSAGE; /* a back-off needs a name, which a newsletter without a campaign lacks */
@@ -99,6 +110,8 @@ static void judge_delivery(struct dlv_record *r, const struct dlv_attempt_facts 
         return;
     (void)dlv_record_add(r, ENTRY_DELIVERED, &a->traits, 0, now);
     dlv_record_clear(r, ENTRY_REFUSED, &a->traits);
+    DLV_ENTRIES_EACH (e, r->of[ENTRY_REFUSED])
+        e->perhaps_chance &= a->started.ms < e->last.ms;
     r->resumes = r->gives_way = (pr_mono){0};
 }
 

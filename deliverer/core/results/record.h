@@ -54,8 +54,9 @@ struct dlv_entry {
     uint64_t reply; /* the same for refusals that are alike */
     pr_mono first, last, probed;
     unsigned attempts;
-    unsigned suspects; /* its traits that no success has cleared */
-    bool isolated;     /* other mail has succeeded since */
+    unsigned suspects;   /* its traits that no success has cleared */
+    bool isolated;       /* other mail has succeeded since */
+    bool perhaps_chance; /* it was charged for one earlier failure, and no later attempt has succeeded */
 };
 enum { DLV_ENTRIES_MAX = 32, DLV_PAUSE_AFTER = 8 /* failures with a common trait */ };
 struct dlv_entries {
