@@ -207,12 +207,12 @@ static void run_crowd(struct world *w, const char *name)
         run_rush(w, w->seed % 3 == 0 ? CROWD_RATE : 0);
 }
 
-/* Of the mail that no host refuses, how much is there, in thousandths: the first one refuses only that of one tenant,
- * unless the mail of all happens to exceed its quota for our address. */
-static uint64_t others_delivered(const struct world *w)
+/* Of the first mails that no host refuses, how many are there, in thousandths: the first host refuses only those of one
+ * tenant, unless the mail of all happens to exceed its quota for our address. */
+static uint64_t others_delivered(const struct world *w, size_t first)
 {
     uint64_t n = 0, there = 0;
-    for (size_t i = 0; i < w->ledger->n_mails; i++) {
+    for (size_t i = 0; i < first; i++) {
         const struct mail *m = w->ledger->mails[i];
         unsigned sink = m->groups[0].rcpts[0].sink;
         if (m->fate != FATE_ACCEPTED || (sink < STRICT_HOSTS && (sink > 0 || strict_tenant(m->id) == 0 || strict_counts(w)->first_refused_all)))
@@ -231,16 +231,18 @@ static void run_strict(struct world *w, const char *name)
     const struct strict_counts *n = strict_counts(w);
     uint64_t least = 1000;
     for (unsigned i = 0; w->us < w->plan.fault_end_us; i++) {
-        pass_us(between(w, 15, 25) * SECOND_US);
-        least = PR_MIN(least, others_delivered(w));
+        pass_us(between(w, 14, 24) * SECOND_US);
+        size_t sent = w->ledger->n_mails;
+        pass_us(SECOND_US);
+        least = PR_MIN(least, others_delivered(w, sent));
         proc_kill(w, &w->procs[PROC_NODE + i % w->plan.nodes]);
         pass_us(between(w, 1, 5) * SECOND_US);
         proc_start(w, &w->procs[PROC_NODE + i % w->plan.nodes]);
     }
     fprintf(w->out, "%zu mails, %" PRIu64 " leaders: %u silences, %u early attempts in one at most; nine tenths of the quota are used again %" PRIu64
-           " ms after the refusal at the latest; %" PRIu64 ".%" PRIu64 " %% of others' mail is there at any time\n",
+           " ms after the refusal at the latest; %" PRIu64 ".%" PRIu64 " %% of others' mail is there after a second\n",
            w->ledger->n_mails, w->n.leaders, n->refusals, n->early, n->back_us / 1000, least / 10, least % 10);
-    if (n->early > 1 || n->back != (1U << STRICT_HOSTS) - 1 || n->back_us > 96ULL * SECOND_US || least < 950)
+    if (n->early > 1 || n->back != (1U << STRICT_HOSTS) - 1 || n->back_us > 96ULL * SECOND_US || least < 980)
         broken("silences are not kept, or others suffer");
 }
 
