@@ -47,7 +47,7 @@ static void take_step(struct site *s, pr_mono now)
         x->path = NULL;
     } else if (is_ignored(p, now) && s->working > 1 && s->network.window == NULL && another_is_at_its_limit(s, now)) {
         *x = (struct site_ignored){p, IGNORED_HAS_ROOM, pr_mono_add(now, ROOM_MS)};
-        sched_network_set(s, s->working, now);
+        sched_network_make_room(s, now);
     } else {
         x->path = NULL;
     }

@@ -9,7 +9,9 @@ enum {
     WITNESSES = 3 /* sources */,
     TURN_MS = 10 * 1000,
     TURNS = 12,
+    SECOND_TRIAL = 8, /* after so many failed probes, because the first may have met an accident */
     FIRST_PROBE_MS = 60 * 1000,
+    ROOM_MS = 70 * 1000,
     SHARED_MS = 12 * 3600 * 1000
 };
 
@@ -55,13 +57,23 @@ static bool works(const struct site *s, pr_mono now)
     return s->working > 0 && s->network.worked_at.ms != 0 && pr_mono_since(now, s->network.worked_at) < GATE_WORKS_MS;
 }
 
+/* If the sources must take turns, the window stays until the one on trial has had its own. */
+void sched_network_make_room(struct site *s, pr_mono now)
+{
+    sched_network_set(s, s->working, now);
+    struct learned_limit *m = &s->network.window->limit;
+    if (s->working < s->n_paths)
+        m->until.ms = PR_MAX(m->until.ms, now.ms + ROOM_MS);
+}
+
 void sched_network_before_probe(struct path *p, pr_mono now)
 {
     struct site *s = p->site;
     /* The probe may hang, so it never takes the last connection. */
-    p->in_trial = p->lone_failures == 1 && s->working > 1 && sched_site_allows(s) > s->working && works(s, now);
+    bool due = p->lone_failures == 1 || p->lone_failures == SECOND_TRIAL;
+    p->in_trial = due && s->working > 1 && sched_site_allows(s) > s->working && works(s, now);
     if (p->in_trial)
-        sched_network_set(s, s->working, now);
+        sched_network_make_room(s, now);
 }
 
 void sched_network_after_probe(struct path *p, bool passed, pr_mono now)

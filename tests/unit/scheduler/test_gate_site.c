@@ -166,6 +166,29 @@ static void test_a_late_source_is_told_from_a_blocked_one(void **state)
     }
 }
 
+/* The host takes two connections from all sources, and one from each. */
+static void test_a_late_source_gets_a_turn_if_none_can_spare_a_connection(void **state)
+{
+    struct fixture *f = fixture_new(1, 100, 0);
+    uint32_t *open = f->open[0], sent = 0;
+    (void)state;
+    for (unsigned second = 0; second < 600; second++) {
+        for (size_t s = 0; s < SOURCES; s++) {
+            const struct lease has = f->given[0][s];
+            open[s] = PR_MIN(has.slots, 2 - open[(s + 1) % SOURCES] - open[(s + 2) % SOURCES]);
+            const struct gate_want w = {.destination = PR_SLICE_LIT("a"), .pool = pr_slice_str(names[s]), .open = open[s], .wants = 1000,
+                                        .acked_seq = has.seq, .ok = open[s], .accepted = {true, open[s]},
+                                        .site_failures = has.slots - open[s]};
+            sched_gate_request(f->gate, f->now, 1, 1, 3, ++f->t_seq, false, &w, 1);
+        }
+        sent += open[2];
+        f->now.mono.ms += 1000;
+        sched_gate_tick(f->gate, f->now);
+    }
+    assert_in_range(sent, 100, 600);
+    fixture_free(f);
+}
+
 static void test_shares(void **state)
 {
     static const struct {
@@ -298,6 +321,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_shares),
+        cmocka_unit_test(test_a_late_source_gets_a_turn_if_none_can_spare_a_connection),
         cmocka_unit_test(test_a_late_source_is_told_from_a_blocked_one),
         cmocka_unit_test(test_only_news_makes_it_visit_a_hundred_sources),
         cmocka_unit_test(test_turns),
