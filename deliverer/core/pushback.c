@@ -41,6 +41,13 @@ void dlv_pushback_closed(struct dlv_conn *conn)
     conn->use.extra = false;
 }
 
+static void count_as_accepted(struct dlv_conn *conn)
+{
+    struct dest_pushback *p = &conn->dest->pushback;
+    dlv_pushback_closed(conn);
+    p->accepted = PR_MIN(PR_MAX(p->accepted, dest_open(conn->dest) - p->extra), conn->dest->slots);
+}
+
 void dlv_pushback_ready(struct dlv_conn *conn, pr_mono now)
 {
     struct dest_pushback *p = &conn->dest->pushback;
@@ -48,8 +55,7 @@ void dlv_pushback_ready(struct dlv_conn *conn, pr_mono now)
         return;
     conn->use.heard = true;
     p->setup_ms = average(p->setup_ms, pr_mono_since(now, conn->since));
-    dlv_pushback_closed(conn);
-    p->accepted = PR_MIN(PR_MAX(p->accepted, dest_open(conn->dest) - p->extra), conn->dest->slots);
+    count_as_accepted(conn);
 }
 
 void dlv_pushback_granted(struct dlv_dest *d, const struct dlv_grant *g)
@@ -69,6 +75,14 @@ static void lose(struct dlv_conn *conn)
     struct dest_pushback *p = &conn->dest->pushback;
     if (!conn->use.extra && p->accepted > 0)
         p->accepted--;
+}
+
+/* Some hosts greet a connection that they do not want, and refuse it at MAIL. It counts again when it carries mail. */
+static void doubt(struct dlv_conn *conn)
+{
+    lose(conn);
+    conn->dest->pushback.extra += !conn->use.extra;
+    conn->use.extra = true;
 }
 
 /* The slot stays unused until the gate has had the time to take it back. */
@@ -159,6 +173,8 @@ static void note_decided(struct dlv_job *job, const struct dlv_reply *r, pr_mono
     p->news.refused += job->refusals.unexplained;
     if (r->sign == DLV_SIGN_DELIVERED && job->refusals.counted && p->may_limit && has_worked(p, now))
         p->limits_until = pr_mono_add(now, LIMITS_MS);
+    if (use->extra)
+        count_as_accepted(job->conn);
     use->carried++;
     p->longest = PR_MAX(p->longest, use->carried + use->deferred);
     p->clean++;
@@ -292,6 +308,8 @@ static bool note_refusal(struct dlv_job *job, const struct dlv_reply *r, pr_mono
         p->news.cut_after = use->carried + use->deferred;
     } else if (use->carried > 0) {
         p->clean = 0;
+    } else if (r->may_limit && r->before_rcpt && r->cause != REFUSAL_VOLUME) {
+        doubt(job->conn);
     }
     use->deferred++;
     return !cut && note_deferral(job, r, now);

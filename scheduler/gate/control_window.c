@@ -104,7 +104,7 @@ void sched_window_refused(struct control_window *w, uint32_t level, pr_mono now)
     level = PR_MAX(level, 1U);
     if (level >= w->size)
         return;
-    if (has_just_risen(w, now) && level > w->dip.level && (level > 1 || w->proven <= 1))
+    if (has_just_risen(w, now) && level > w->dip.level && (level > 1 || w->proven <= 1 || w->punished_at != 0))
         w->turn = (struct learned_limit){level, .until = pr_mono_add(now, REACTION_MS)};
     if (w->size > w->proven)
         learn_limit(&w->limit, PR_MAX(level, w->proven), probed, now);
@@ -147,7 +147,7 @@ void sched_window_away(struct control_window *w, bool worked, pr_mono now)
 
 void sched_window_paused(struct control_window *w, pr_mono now)
 {
-    if (w->turn.level == 1)
+    if (w->turn.level == 1 || w->dip.level == 1)
         collapse(w, now);
 }
 

@@ -44,6 +44,16 @@ static bool explains(const struct sample *s, enum dlv_trait t)
     return 6 * passed >= s->passed.n && (3 * deferred + 2) * s->passed.n < passed * s->deferred.n;
 }
 
+/* Other mail has passed between the last deferrals. Otherwise it may just have ended before them. */
+static bool spares_now(const struct sample *s, enum dlv_trait t)
+{
+    pr_mono first = s->deferred.items[s->deferred.n - SUSPECT_FROM].last;
+    DLV_ENTRIES_EACH (e, s->passed)
+        if (e->last.ms >= first.ms && !is_suspect(s, &e->traits, t))
+            return true;
+    return false;
+}
+
 static struct dlv_group *put_group(struct dlv_group_rates *x, size_t i, const char *name)
 {
     if (x->groups == NULL)
@@ -88,7 +98,7 @@ bool dlv_groups_deferred(struct dlv_group_rates *x, const struct dlv_subject *m,
     for (size_t kind = 0; kind < DLV_GROUP_KINDS; kind++) {
         if (!is_suspect(&s, &m->traits, kinds[kind]))
             continue;
-        if (explains(&s, kinds[kind])) {
+        if (explains(&s, kinds[kind]) && (now.ms >= x->shared_until[kind].ms || spares_now(&s, kinds[kind]))) {
             g = g != NULL ? g : group_of(x, &m->names, kind, true);
             /* The gate does not know a new group. It must hear that such mail has passed, or it suspects greylisting.
              */

@@ -117,6 +117,23 @@ static void test_a_deferral_counts_if_the_message_passes_elsewhere(void **state)
     }
 }
 
+static void test_a_connection_that_is_deferred_at_mail_is_not_accepted_yet(void **state)
+{
+    struct world w;
+    const struct dlv_reply deferred = {DLV_SIGN_DEFERRED, REFUSAL_UNKNOWN,     TEXT,
+                                       mail(0, USUAL, 0), .before_rcpt = true, .may_limit = true};
+    (void)state;
+    world_open(&w, 2);
+    (void)started(&w);
+    (void)answer(&w, started(&w), deferred);
+    (void)told(&w);
+    assert_int_equal(w.wants[0].accepted.n, 1);
+    assert_false(reply(&w, started(&w), DLV_SIGN_DELIVERED, USUAL));
+    (void)told(&w);
+    assert_int_equal(w.wants[0].accepted.n, 2);
+    world_end(&w);
+}
+
 static void test_greylisting_refuses_no_connection(void **state)
 {
     struct world w;
@@ -301,6 +318,32 @@ static void test_a_newcomer_is_exempt_unless_the_limit_is_shared(void **state)
     }
 }
 
+/* Two tenants have met the host's limit alike. Then the mail of one ends, and the limit is met again. */
+static void test_mail_that_has_ended_is_not_taken_for_spared(void **state)
+{
+    (void)state;
+    for (unsigned goes_on = 0; goes_on < 2; goes_on++) {
+        struct dlv_group_rates x = {0};
+        bool counts_for_all = true;
+        dlv_record_fini(&record);
+        for (uint16_t i = 0; i < 6; i++) {
+            const struct dlv_subject m = mail(i, 0, 1 + i % 2);
+            assert_true(dlv_groups_deferred(&x, &m, true, (pr_mono){1}));
+        }
+        const struct dlv_subject other = mail(0, 0, 3);
+        for (int i = 0; i < 24; i++)
+            (void)passed(&x, &other, true);
+        for (uint16_t i = 6; i < 12; i++) {
+            const struct dlv_subject m = mail(i, 0, 1);
+            if (goes_on)
+                (void)dlv_record_add(&record, ENTRY_DELIVERED, &other.traits, 0, (pr_mono){i});
+            counts_for_all = dlv_groups_deferred(&x, &m, true, (pr_mono){i});
+        }
+        assert_int_equal(counts_for_all, !goes_on);
+        pr_free(x.groups);
+    }
+}
+
 static void test_a_low_rate_opens_one_connection(void **state)
 {
     struct world w;
@@ -438,6 +481,7 @@ int main(void)
         TEST(test_refused_connection),
         TEST(test_a_deferral_counts_if_the_message_passes_elsewhere),
         TEST(test_greylisting_refuses_no_connection),
+        TEST(test_a_connection_that_is_deferred_at_mail_is_not_accepted_yet),
         TEST(test_a_busy_mailbox_counts_once_and_its_retries_never),
         TEST(test_early_retries_need_a_working_host_and_end),
         TEST(test_a_second_turn_tells_a_limit_from_greylisting),
@@ -446,6 +490,7 @@ int main(void)
         TEST(test_a_throttled_group_is_slowed_alone),
         TEST(test_the_gate_hears_that_a_new_group_has_passed_before),
         TEST(test_a_newcomer_is_exempt_unless_the_limit_is_shared),
+        TEST(test_mail_that_has_ended_is_not_taken_for_spared),
         TEST(test_a_low_rate_opens_one_connection),
         TEST(test_mail_that_is_not_tried_uses_no_turn),
         TEST(test_login_codes_overtake_but_not_for_ever),

@@ -300,6 +300,26 @@ static void test_a_pause_after_a_probe_is_a_punishment(void **state)
     assert_true(c.window.limit.until.ms > now.ms + DAY_MS);
 }
 
+/* Two connections seemed to work, because the host refuses the second only at MAIL. */
+static void test_a_punishment_below_what_seemed_proven_is_learned(void **state)
+{
+    struct control_window w;
+    pr_mono now = {DAY_MS};
+    (void)state;
+    sched_window_init(&w, 3, now);
+    w.proven = 2;
+    sched_window_refused(&w, 2, now);
+    sched_window_refused(&w, 1, now);
+    sched_window_paused(&w, now);
+    sched_window_away(&w, true, now);
+    now.ms += 300 * 1000;
+    sched_window_move(&w, WINDOW_RAISED, 2, "test", now);
+    sched_window_refused(&w, 1, now);
+    sched_window_paused(&w, now);
+    assert_int_equal(w.limit.level, 1);
+    assert_true(w.limit.until.ms > now.ms + DAY_MS);
+}
+
 /* A message is due every two seconds, and takes half a second unless it hangs. */
 static uint32_t window_under_a_rate(bool sparing, bool hangs)
 {
@@ -499,6 +519,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_sources_do_not_probe_together, begin, end),
         cmocka_unit_test_setup_teardown(test_without_the_setting_or_after_a_flush_they_do, begin, end),
         cmocka_unit_test(test_a_rate_does_not_keep_mail_behind_a_hung_transaction),
+        cmocka_unit_test(test_a_punishment_below_what_seemed_proven_is_learned),
         cmocka_unit_test(test_a_rise_is_blamed_from_when_it_can_be_used),
         cmocka_unit_test_setup_teardown(test_a_lasting_dip_after_a_probe_is_no_punishment, begin, end),
         cmocka_unit_test_setup_teardown(test_a_dip_by_one_after_a_probe_delays_the_next_for_hours_only, begin, end),
