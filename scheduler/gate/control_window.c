@@ -12,6 +12,7 @@ enum {
     PROBE_MS = 8000, /* a lane needs some time to be sure of a refusal without clear words */
     HUNG_MS = 1000,  /* mail does not wait longer behind transactions that do not end */
     HUNG_FEW = 8,
+    SEEMINGLY_PROVEN = 4,
     REACTION_MS = 240 * 1000, /* a block of new connections shows only when the open ones have ended */
     AFTER_PROBE_MS = 60 * 1000,
     IDLE_DIP_MS = 60 * 1000, /* without waiting mail, no probe can end a dip */
@@ -98,13 +99,19 @@ static void suspect_block(struct control_window *w, pr_mono now)
     w->limit.until = until;
 }
 
+/* If the host refuses only at MAIL, a few connections can seem to have worked before it punished them. */
+static bool may_allow_only_one(const struct control_window *w)
+{
+    return w->proven <= 1 || (w->punished_at != 0 && w->proven <= SEEMINGLY_PROVEN);
+}
+
 void sched_window_refused(struct control_window *w, uint32_t level, pr_mono now)
 {
     bool probed = w->state == WINDOW_RAISED;
     level = PR_MAX(level, 1U);
     if (level >= w->size)
         return;
-    if (has_just_risen(w, now) && level > w->dip.level && (level > 1 || w->proven <= 1 || w->punished_at != 0))
+    if (has_just_risen(w, now) && level > w->dip.level && (level > 1 || may_allow_only_one(w)))
         w->turn = (struct learned_limit){level, .until = pr_mono_add(now, REACTION_MS)};
     if (w->size > w->proven)
         learn_limit(&w->limit, PR_MAX(level, w->proven), probed, now);

@@ -81,6 +81,8 @@ void sched_network_after_probe(struct path *p, bool passed, pr_mono now)
     p->lone_failures = passed ? 0 : p->lone_failures + works(p->site, now);
     if (p->in_trial && !passed)
         sched_network_drop(&p->site->network);
+    else if (p->in_trial && p->site->network.window != NULL)
+        p->site->network.window->limit.until = now;
 }
 
 /* A source that is blocked counts only once. */
