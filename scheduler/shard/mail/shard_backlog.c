@@ -262,6 +262,12 @@ static void exchange(struct shard *s)
     pr_buf_fini(&row);
 }
 
+static bool can_read_budgets(struct shard *s)
+{
+    struct shard_zero z;
+    return sched_shard_zero_enter(s, &z) && sched_shard_zero_leave(s, &z);
+}
+
 static void tick(struct shard *s)
 {
     struct shard_backlog *b = s->backlog;
@@ -269,6 +275,10 @@ static void tick(struct shard *s)
     if (!b->tick_wanted || pr_clock_now().mono.ms < b->tick_at.ms)
         return;
     pr_mono now = pr_clock_now().mono;
+    if (!can_read_budgets(s)) { /* a recount would find no limited mail, and publish that */
+        b->tick_at = pr_mono_add(now, TICK_MS);
+        return;
+    }
     recount(s, now);
     exchange(s);
     if (!b->verdict.too_much)
