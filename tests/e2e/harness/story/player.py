@@ -18,6 +18,7 @@ from .troubles import HOUR
 from .world import TICK, World
 
 NEW_DAY_PATIENCE = 6  # an unused ticket of a budget returns after four seconds
+TROUBLE_PATIENCE = 8  # after a jump, links take three seconds to return, and only attempts can show a trouble
 NOTIFY_PATIENCE = 75  # longer than admin.notify_after
 BUDGET_PATIENCE = 30  # seconds that list mail gets in the evening to use the rest of a budget
 
@@ -105,7 +106,8 @@ class Player:
     def patience(self):
         """For how many seconds without an arrival it is worth waiting."""
         now = self.world.now()
-        due = [x for x in self.oracle.awaited(now) if not self.oracle.is_hindered(x, now)]
+        awaited = self.oracle.awaited(now)
+        due = [x for x in awaited if not self.oracle.is_hindered(x, now)]
         if any(not x.mail.list_sign and clock.skipped() - x.skipped <= PERSONAL_WITHIN for x in due):
             return PERSONAL_WITHIN + TICK
         providers = {provider_of(x.to) for x in due if x.mail.list_sign}
@@ -113,6 +115,8 @@ class Player:
             return BUDGET_PATIENCE
         if self.is_promised(due, now):
             return BUDGET_PATIENCE
+        if len(due) < len(awaited):
+            return TROUBLE_PATIENCE
         return NEW_DAY_PATIENCE if providers and not HOUR <= now % DAY < EVENING else 0
 
     def let_mail_flow(self, at_least=0):
