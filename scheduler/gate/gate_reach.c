@@ -9,8 +9,9 @@
 enum {
     OUTDONE_MS = 10 * 60 * 1000, /* how long a success of another deliverer counts as evidence */
     REPORT_AGE_MS = 1500,        /* a success that is reported so soon after a failure may have come before it */
-    PROBE_FROM = 4,              /* a smaller limit has no slot to spare for a probe while mail waits */
-    PROBE_GAP_MS = 100 * 1000,   /* divided by the limit: probes that fail take about 2 % of the connections' time */
+    DOUBTED_DIP_MS = 500,
+    PROBE_FROM = 4,            /* a smaller limit has no slot to spare for a probe while mail waits */
+    PROBE_GAP_MS = 100 * 1000, /* divided by the limit: probes that fail take about 2 % of the connections' time */
 };
 
 #define foreach_entry(e, p)                                                                                            \
@@ -73,6 +74,24 @@ static bool was_no_limit(const struct path *p, bool failure_begins, pr_mono now)
            (p->site->has_failing && w->size > w->dip.level && p->accepted >= w->size);
 }
 
+static bool knows_others(const struct gate *g, const struct glane *l)
+{
+    for (const struct pr_list *it = g->all_lanes.next; it != &g->all_lanes; it = it->next)
+        if (pr_list_entry(it, const struct glane, link)->boot_id != l->boot_id)
+            return true;
+    return false;
+}
+
+/* A connection that got no reply may have failed at its deliverer, which cannot find that out once it has lost its
+ * slots to the dip. So the dip is soon probed. */
+static void doubt_dip(const struct gate *g, const struct entry *e, const struct gate_want *w)
+{
+    struct learned_limit *dip = &e->path->control.window.dip;
+    bool replied = w->last_error.len == 0 || pr_is_digit(w->last_error.ptr[0]);
+    if (w->pushback.refused > 0 && dip->tries == 1 && !replied && knows_others(g, e->lane))
+        dip->until.ms = PR_MIN(dip->until.ms, g->now.mono.ms + DOUBTED_DIP_MS);
+}
+
 /* A slow deliverer may ask only after the others have blamed the destination for what is their own fault. */
 static bool doubt_blame(const struct entry *e, const struct gate_want *w)
 {
@@ -114,6 +133,7 @@ void sched_reach_report(struct gate *g, struct entry *e, const struct gate_want 
     }
     if (was_no_limit(p, begins, g->now.mono))
         (void)sched_path_flush(g, p);
+    doubt_dip(g, e, w);
     if (doubt_blame(e, w))
         sched_path_probe_now(g, p);
     if (begins || (succeeds && p->site->has_failing))
@@ -121,14 +141,6 @@ void sched_reach_report(struct gate *g, struct entry *e, const struct gate_want 
     /* The rival cannot prove itself while this lane's jobs hold all that their tenant may have on the way. */
     if (worsens && rival_is_connected(e))
         r->outdone_until.ms = PR_MAX(r->outdone_until.ms, g->now.mono.ms + REPORT_AGE_MS);
-}
-
-static bool knows_others(const struct gate *g, const struct glane *l)
-{
-    for (const struct pr_list *it = g->all_lanes.next; it != &g->all_lanes; it = it->next)
-        if (pr_list_entry(it, const struct glane, link)->boot_id != l->boot_id)
-            return true;
-    return false;
 }
 
 /* What the lanes with a failure on the path say, as seen from one entry. */

@@ -128,6 +128,30 @@ static void test_a_slow_deliverer_that_asks_late_probes_at_once(void **state)
     sched_gate_free(b.gate);
 }
 
+static void test_a_refusal_without_a_reply_is_soon_tried_again(void **state)
+{
+    (void)state;
+    for (unsigned replied = 0; replied < 2; replied++) {
+        struct bench b;
+        begin(&b, B);
+        wants(&b, A, 100, MAIL_REACH_FINE);
+        struct gate_want w = {.open = 4, .wants = 100, .ok = 100, .accepted = {true, 4}};
+        b.now.mono.ms += 4000;
+        report(&b, A, w);
+        w.open = w.accepted.n = 3;
+        struct gate_want refusal = w;
+        refusal.destination = pr_slice_str(b.destination);
+        refusal.pushback.refused = 1;
+        refusal.last_error = pr_slice_str(replied ? "421 too many connections" : "connection refused");
+        sched_gate_request(b.gate, b.now, A, A, 3, ++b.t_seq, false, &refusal, 1);
+        assert_int_equal(b.given[A].slots, 3);
+        b.now.mono.ms += 1000;
+        report(&b, A, w);
+        assert_int_equal(b.given[A].slots, replied ? 3 : 4);
+        sched_gate_free(b.gate);
+    }
+}
+
 static void test_a_lone_deliverer_keeps_its_slots(void **state)
 {
     struct bench b;
@@ -272,6 +296,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_next_deliverer_tries_until_none_is_left),
         cmocka_unit_test(test_a_failing_deliverer_gets_no_spare_slots),
+        cmocka_unit_test(test_a_refusal_without_a_reply_is_soon_tried_again),
         cmocka_unit_test(test_a_slow_deliverer_that_asks_late_probes_at_once),
         cmocka_unit_test(test_a_lone_deliverer_keeps_its_slots),
         cmocka_unit_test(test_a_probe_gets_a_slot_of_a_busy_destination),
