@@ -423,6 +423,7 @@ struct partners {
     struct set sets[WIRE_SHARDS_MAX]; /* the open shards that two failures stop */
     size_t n;
     int shared[WIRE_MEMBERS_MAX][WIRE_MEMBERS_MAX];
+    struct set *joins[WIRE_MEMBERS_MAX][WIRE_MEMBERS_MAX]; /* [a][b]: it equals another if b replaces a */
 };
 
 /* Counts the member in or out beside the others of the set. Returns the change in the sum of the cubes of `shared`,
@@ -480,6 +481,61 @@ static bool swap_with_best(struct survey *v, struct partners *x, struct set *s)
     return true;
 }
 
+/* The only member of s that t lacks, or NOBODY. */
+static size_t odd_one(const struct set *s, const struct set *t)
+{
+    size_t odd = NOBODY, n = 0;
+    for (const size_t *at = s->at; at < s->at + s->n; at++) {
+        bool shared = false;
+        for (size_t i = 0; i < t->n; i++)
+            shared = shared || t->at[i] == *at;
+        odd = shared ? odd : *at;
+        n += !shared;
+    }
+    return n == 1 ? odd : NOBODY;
+}
+
+static void find_joins(const struct survey *v, struct partners *x)
+{
+    for (struct set *s = x->sets; s < x->sets + x->n; s++)
+        for (const struct set *t = x->sets; t < x->sets + x->n; t++) {
+            size_t a = odd_one(s, t), b = a == NOBODY ? NOBODY : odd_one(t, s);
+            if (b != NOBODY && may_replace(v, s, a, b))
+                x->joins[a][b] = s;
+        }
+}
+
+/* ring has three members, and then the first again. Each replaces the one before it. */
+static bool rotate(struct survey *v, struct partners *x, const size_t ring[static 4])
+{
+    struct set *s[3];
+    int gain = 0;
+    for (size_t i = 0; i < 3; i++)
+        s[i] = x->joins[ring[i]][ring[i + 1]];
+    if (s[1] == NULL || s[2] == NULL || s[0] == s[1] || s[1] == s[2] || s[2] == s[0])
+        return false;
+    for (int sign = 1; sign >= -1; sign -= 2)
+        for (size_t i = 0; i < 3; i++) {
+            int change = pair_up(x, s[i], ring[i], ring[i], -sign) + pair_up(x, s[i], ring[i + 1], ring[i], sign);
+            gain += sign == 1 ? change : 0;
+        }
+    for (size_t i = 0; gain > 0 && i < 3; i++)
+        move(v, s[i], ring[i], ring[i + 1]);
+    return gain > 0;
+}
+
+/* Three members that are each in two groups are stuck there unless all move at once. */
+static void rotate_any(struct survey *v, struct partners *x)
+{
+    size_t n = v->p->c.n;
+    find_joins(v, x);
+    for (size_t a = 0; a < n; a++)
+        for (size_t b = a + 1; b < n; b++)
+            for (size_t c = a + 1; x->joins[a][b] != NULL && c < n; c++)
+                if (rotate(v, x, (const size_t[]){a, b, c, a}))
+                    return;
+}
+
 /* Two shards exchange a member, so the shares stay equal. It copies mail only to make failures rarer, so it waits until
  * the cluster has long had its size, all members answer, and nothing else moves. */
 static void regroup(struct survey *v)
@@ -504,6 +560,7 @@ static void regroup(struct survey *v)
     for (size_t i = 0; i < PR_MIN(x->n, (size_t)SWAP_TRIES); i++)
         if (swap_with_best(v, x, &x->sets[(p->now.ms / 1000 * SWAP_TRIES + i) % x->n]))
             return;
+    rotate_any(v, x);
 }
 
 static void each_at_rest(struct survey *v, void (*edit)(struct survey *v, struct set *s))

@@ -578,6 +578,7 @@ int main(int argc, char **argv)
         small_history(seed);
         nine_regroup(seed);
     }
+    nine_regroup(1673805114); /* no exchange between two shards helps there */
     large_history(from + seeds - 1);
     return 0;
 }
