@@ -173,6 +173,8 @@ static void note_decided(struct dlv_job *job, const struct dlv_reply *r, pr_mono
     p->news.refused += job->refusals.unexplained;
     if (r->sign == DLV_SIGN_DELIVERED && job->refusals.counted && p->may_limit && has_worked(p, now))
         p->limits_until = pr_mono_add(now, LIMITS_MS);
+    if (r->mail.traits.of[TRAIT_SENDER_DOMAIN] == p->closing_sender)
+        p->closing_sender = 0;
     if (use->extra)
         count_as_accepted(job->conn);
     use->carried++;
@@ -269,13 +271,16 @@ static enum surplus surplus_of(struct dlv_job *job, const struct dlv_reply *r, p
     struct dest_pushback *p = &job->dest->pushback;
     const struct dlv_conn_use *use = &job->conn->use;
     bool usual = dlv_groups_is_usual(&p->rates, &r->mail, now);
+    uint64_t sender = r->mail.traits.of[TRAIT_SENDER_DOMAIN];
+    if (use->carried > 0 && !usual && r->sign == DLV_SIGN_CLOSED)
+        p->closing_sender = sender;
     if ((r->cause == REFUSAL_VOLUME && !r->uncounted) || (use->carried > 0 && !usual))
         return SURPLUS_NO;
     if (r->cause == REFUSAL_CONNECTIONS)
         return p->others_work || company_of(job->conn).ready ? SURPLUS_YES : SURPLUS_NO;
     bool odd =
         r->sign == DLV_SIGN_CLOSED || p->clean >= CLEAN_RUN || (use->deferred > 0 && (p->clean > 0 || p->others_work));
-    if (use->carried > 0 || !odd)
+    if (use->carried > 0 || !odd || (sender != 0 && sender == p->closing_sender))
         return SURPLUS_NO;
     bool works_here = company_of(job->conn).working;
     unsigned tries = job->sessions + job->spared;

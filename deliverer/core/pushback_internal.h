@@ -24,6 +24,7 @@ struct dest_pushback {
     struct dlv_group_rates rates;
     uint64_t refused_way;
     pr_mono rests_until, paused_until, worked_at;
+    uint64_t closing_sender; /* its mail has ended a working connection, and none has passed since; 0: nobody */
 };
 
 void dlv_pushback_opened(struct dlv_conn *conn);
