@@ -105,13 +105,21 @@ static bool may_allow_only_one(const struct control_window *w)
     return w->proven <= 1 || (w->punished_at != 0 && w->proven <= SEEMINGLY_PROVEN);
 }
 
+/* A higher level has just been refused, and nothing was regained since. So this refusal may be a consequence. */
+static bool may_be_in_punishment(const struct control_window *w, uint32_t level, pr_mono now)
+{
+    uint32_t higher = w->turn.level != 0 ? w->turn.level : w->punished_at;
+    return now.ms < w->turn.until.ms && level < higher && level <= w->refused_at;
+}
+
 void sched_window_refused(struct control_window *w, uint32_t level, pr_mono now)
 {
     bool probed = w->state == WINDOW_RAISED;
     level = PR_MAX(level, 1U);
     if (level >= w->size)
         return;
-    if (has_just_risen(w, now) && level > w->dip.level && (level > 1 || may_allow_only_one(w)))
+    if (has_just_risen(w, now) && level > w->dip.level && !may_be_in_punishment(w, level, now) &&
+        (level > 1 || may_allow_only_one(w)))
         w->turn = (struct learned_limit){level, .until = pr_mono_add(now, REACTION_MS)};
     if (w->size > w->proven)
         learn_limit(&w->limit, PR_MAX(level, w->proven), probed, now);

@@ -320,6 +320,24 @@ static void test_a_punishment_below_what_seemed_proven_is_learned(void **state)
     assert_true(w.limit.until.ms > now.ms + DAY_MS);
 }
 
+/* The seventh connection is punished, and the open ones end one by one before any size has been proven. */
+static void test_probes_during_a_punishment_are_not_its_cause(void **state)
+{
+    struct control_window w;
+    const pr_mono now = {DAY_MS};
+    (void)state;
+    sched_window_init(&w, 7, now);
+    sched_window_refused(&w, 6, now);
+    sched_window_refused(&w, 3, now);
+    for (int probes = 0; probes < 3; probes++) {
+        sched_window_move(&w, WINDOW_RAISED, 4, "test", now);
+        sched_window_refused(&w, 3, now);
+    }
+    sched_window_away(&w, true, now);
+    assert_int_equal(w.punished_at, 6);
+    assert_true(w.limit.until.ms < now.ms + DAY_MS / 24);
+}
+
 /* A message is due every two seconds, and takes half a second unless it hangs. */
 static uint32_t window_under_a_rate(bool sparing, bool hangs)
 {
@@ -520,6 +538,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_without_the_setting_or_after_a_flush_they_do, begin, end),
         cmocka_unit_test(test_a_rate_does_not_keep_mail_behind_a_hung_transaction),
         cmocka_unit_test(test_a_punishment_below_what_seemed_proven_is_learned),
+        cmocka_unit_test(test_probes_during_a_punishment_are_not_its_cause),
         cmocka_unit_test(test_a_rise_is_blamed_from_when_it_can_be_used),
         cmocka_unit_test_setup_teardown(test_a_lasting_dip_after_a_probe_is_no_punishment, begin, end),
         cmocka_unit_test_setup_teardown(test_a_dip_by_one_after_a_probe_delays_the_next_for_hours_only, begin, end),
