@@ -162,6 +162,7 @@ def test_check_mailq_as_its_own_user(box):
             lambda: "queue is empty" in run_as("games", check).stdout, 60, lambda: run_as("games", check), poll=0.5
         )
         wait_until(lambda: Cli(box).run("status").returncode == 0, 60, poll=0.5)
+        wait_until(lambda: box.admin("ingress").status_of("/readyz") == 200, 60)
         for _ in range(3):
             box.submit("private@dest.example")
         wait_until(lambda: "WARNING: postfix mailq is 3" in run_as("games", check).stdout, 30, poll=0.5)
