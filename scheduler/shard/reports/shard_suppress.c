@@ -1,7 +1,7 @@
 /* The check before each attempt. A job with a listed recipient is not sent: the leader commits its result itself, in which those recipients
- * are dropped. The others of the group are due again at once, and no attempt is counted.
+ * are dropped. The others of the group keep their place in the queue, and no attempt is counted.
  *
- * The list is in the node's replica of shard 0. While that cannot be trusted, the jobs that it might stop are put back for a moment. Entries in
+ * The list is in the node's replica of shard 0. While that cannot be trusted, the jobs that it might stop wait. Entries in
  * the shard's own store count too, until they have moved to shard 0 (scheduler/events/list_mover.c). */
 #include "scheduler/shard/reports/shard_suppress.h"
 
@@ -21,7 +21,7 @@
 #include "scheduler/shard/tenure.h"
 #include "scheduler/storage/queue/suppress_read.h"
 
-enum { AGAIN_MIN_MS = 200, AGAIN_MAX_MS = 5000, PROBLEM_MS = 3000 };
+enum { LOOK_MS = 50, AGAIN_MS = 5000, PROBLEM_MS = 3000 };
 
 struct shard_suppress {
     struct mail_suppress_rules rules;
@@ -243,13 +243,6 @@ bool sched_shard_suppress_withholds(struct shard *s, const struct sched_issue *i
     return true;
 }
 
-/* The longer the list is missed, the less often each job is tried. */
-static uint64_t again_ms(const struct shard_suppress *x)
-{
-    uint64_t blind_ms = x->blind ? pr_mono_since(pr_clock_now().mono, x->saw) : AGAIN_MAX_MS;
-    return PR_MIN(PR_MAX(blind_ms, (uint64_t)AGAIN_MIN_MS), (uint64_t)AGAIN_MAX_MS);
-}
-
 /* An entry may have been removed during the turn: then the result names nobody, and all are due again. */
 static void drop_listed(struct shard *s, const struct sched_issue *issue)
 {
@@ -259,12 +252,13 @@ static void drop_listed(struct shard *s, const struct sched_issue *issue)
         return;
     sched_shard_suppress_group(s, ref->msg_id, ref->group, &g);
     struct cmd c = {.type = CMD_RESULT, .result = {.ref = {ref->msg_id, (uint16_t)ref->group, ref->attempt_id}}};
+    c.result.next_due_ms = PR_MIN(issue->row.key.due_ms, sched_shard_now(s).wall.ms);
     c.result.rcpts = pr_arena_alloc(&s->turn, g.group.n_rcpts * sizeof *c.result.rcpts);
     for (uint32_t i = 0; i < g.group.n_rcpts; i++) {
         enum mail_cause cause = MAIL_CAUSE_NR;
         int rc = find_member(s, &g, i, &cause);
         if (rc == PR_EAGAIN)
-            c.result.next_due_ms = sched_shard_now(s).wall.ms + again_ms(s->suppress);
+            c.result.next_due_ms = sched_shard_now(s).wall.ms + AGAIN_MS;
         if (rc != 0)
             continue;
         c.result.rcpts[c.result.n_rcpts++] = (struct cmd_rcpt_result){.index = i,
@@ -288,17 +282,33 @@ static void note_honoured(struct shard *s, struct shard_suppress *x)
         x->honoured = s->o.id == 0 ? pr_fsm_applied(s->fsm) : x->borrows ? x->node.applied : 0;
 }
 
+/* A job that is put back for later goes behind all waiting mail, which can cost days under a budget. Mostly the list is
+ * back in a moment. */
+static bool expects_list(const struct shard_suppress *x)
+{
+    return x->blind && pr_mono_since(pr_clock_now().mono, x->saw) <= FRESHNESS_MS;
+}
+
+static pr_mono deadline(const struct shard *s)
+{
+    bool waits = s->suppress != NULL && s->suppress->withheld.n > 0;
+    return waits ? pr_mono_add(pr_clock_now().mono, LOOK_MS) : PR_MONO_NEVER;
+}
+
 static void turn(struct shard *s)
 {
     (void)list_of(s);
     struct shard_suppress *x = s->suppress;
     if (x == NULL)
         return;
+    struct mail_suppress_rules rules = pr_conf_suppression_rules(s->config);
+    bool ends = !pr_conf_suppression_on(s->config) || memcmp(&rules, &x->rules, sizeof rules) != 0;
+    if (!ends && expects_list(x))
+        return;
     for (size_t i = 0; i < x->withheld.n; i++)
         drop_listed(s, &x->withheld.items[i]);
     x->withheld.n = 0;
-    struct mail_suppress_rules rules = pr_conf_suppression_rules(s->config);
-    if (!pr_conf_suppression_on(s->config) || memcmp(&rules, &x->rules, sizeof rules) != 0)
+    if (ends)
         end(s); /* the next turn begins like a new leader */
     else
         note_honoured(s, x);
@@ -308,7 +318,7 @@ static void tell_operator(struct shard *s)
 {
     const struct shard_suppress *x = s->suppress;
     const struct pr_slice subject = PR_SLICE_LIT("suppression list");
-    if (x != NULL && x->blind && pr_mono_since(pr_clock_now().mono, x->saw) > FRESHNESS_MS)
+    if (x != NULL && x->blind && !expects_list(x))
         pr_problem(s->o.log, PR_PROBLEM_LIST_OUTDATED, subject, PROBLEM_MS,
                    "This node's replica of shard 0, which has the suppression list, is damaged or behind. Mail that the list might stop waits.");
     else if (x != NULL && x->borrows && x->node.state == FRESHNESS_UNLED)
@@ -316,4 +326,5 @@ static void tell_operator(struct shard *s)
                    "This node cannot reach a leader of shard 0, which has the suppression list. Mail is checked against the last known list.");
 }
 
-const struct shard_part sched_shard_suppress_part = {.fini = end, .step_down = end, .second = tell_operator, .turn = turn};
+const struct shard_part sched_shard_suppress_part = {
+    .fini = end, .step_down = end, .second = tell_operator, .turn = turn, .deadline = deadline};

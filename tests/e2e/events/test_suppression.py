@@ -31,7 +31,7 @@ def b():
     b.sink.rules["rcpt"] = lambda _, to: REFUSALS.get(to.split(".")[0])
     try:
         yield b.start(config={"suppression": {"enabled": True}, "queue": {"retry": ["1h"]},
-                              "limits": [{"destination": f"narrow{i}.example", "connections": 1} for i in range(2)],
+                              "limits": [{"destination": f"narrow{i}.example", "connections": 1} for i in range(3)],
                               "ingress": {"http": {"address": f"127.0.0.1:{port}", "tokens": b.dir + "/tokens"}}})
     finally:
         b.close()
@@ -197,6 +197,20 @@ def test_a_job_that_a_deliverer_has_is_taken_back(b, mx, i, stage):
     assert fate(b, f"no@{domain}", 8).count("deleted") == 8
     assert fate(b, f"first@{domain}") == fate(b, f"last@{domain}") == ["accepted", "delivered"]
     assert sorted(t.rcpts[0] for t in sink.all()) == [f"first@{domain}", f"last@{domain}"]
+
+
+def test_the_other_recipients_keep_their_place_in_the_queue(b, mx):
+    domain, go = "narrow2.example", threading.Event()
+    sink = mx(b, rules={"connect": [Hold(go)]})
+    b.dns.mx(domain, (10, "mx." + domain, sink.host))
+    with b.smtp() as c:
+        for i in range(200):
+            to = [f"no@{domain}", f"yes@{domain}"] if i == 50 else f"r{i}@{domain}"
+            c.message("s@src.example", to, mail("a"))
+    add(b, f"no@{domain}")
+    go.set()
+    wait_until(lambda: len(sink.all()) == 200, 60, "all mail has arrived")
+    assert [t.rcpts for t in sink.all()].index([f"yes@{domain}"]) < 150
 
 
 def test_a_change_is_confirmed_although_a_deliverer_ignores_the_recall(b, mx):
