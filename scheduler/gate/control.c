@@ -2,7 +2,7 @@
 
 #include "common/base/alloc.h"
 
-enum { BLOCK_MS = 20 * 1000, REPORT_MS = 2 * 1000, HOUR_MS = 3600 * 1000 };
+enum { BLOCK_MS = 20 * 1000, HOUR_MS = 3600 * 1000 };
 
 static void count_cuts(struct learned_limit *cut, const struct mail_pushback *p, pr_mono now)
 {
@@ -19,7 +19,7 @@ static void count_cuts(struct learned_limit *cut, const struct mail_pushback *p,
 static bool transactions_hang(const struct control *c, const struct control_report *r, uint64_t per_hour, pr_mono now)
 {
     uint64_t since_reply_ms = PR_MIN(r->since_ok_ms, (uint64_t)((int64_t)now.ms - c->rate.deferred_at));
-    return since_reply_ms > 2 * (HOUR_MS / per_hour + r->pushback.message_ms + REPORT_MS);
+    return since_reply_ms > 2 * (HOUR_MS / per_hour + r->pushback.message_ms + THROTTLE_REPORT_MS);
 }
 
 /* More connections would be idle, and a host that refuses them only at MAIL would seem to accept them. */
@@ -35,15 +35,16 @@ static bool rate_leaves_window_idle(const struct control *c, const struct contro
 void sched_control_step(struct control *c, const struct control_report *r, pr_mono now)
 {
     uint32_t had = PR_MIN(c->window.size, PR_MAX(r->lent, r->accepted + r->pushback.refused));
+    c->window.count_refusals = r->count_refusals;
     count_cuts(&c->cut, &r->pushback, now);
     pr_throttle_step(&c->rate, r->ok, &r->pushback, r->waits, (int64_t)now.ms);
-    if (r->sparing && c->rate.state == THROTTLE_PAUSED && (int64_t)now.ms - c->rate.since >= BLOCK_MS)
+    if (r->count_refusals && c->rate.state == THROTTLE_PAUSED && (int64_t)now.ms - c->rate.since >= BLOCK_MS)
         sched_window_paused(&c->window, now);
     if (r->pushback.refused > 0) {
         sched_window_refused(&c->window, had - PR_MIN(had, r->pushback.refused), now);
         return;
     }
     bool may_rise = sched_delay_step(&c->delay, &c->window, r, now) && r->pushback.throttled == 0 &&
-                    !(r->sparing && rate_leaves_window_idle(c, r, now));
+                    !(r->count_refusals && rate_leaves_window_idle(c, r, now));
     sched_window_step(&c->window, r, may_rise, now);
 }

@@ -99,10 +99,12 @@ static void suspect_block(struct control_window *w, pr_mono now)
     w->limit.until = until;
 }
 
+static bool expects_punishment(const struct control_window *w) { return w->count_refusals && w->punished_at != 0; }
+
 /* If the host refuses only at MAIL, a few connections can seem to have worked before it punished them. */
 static bool may_allow_only_one(const struct control_window *w)
 {
-    return w->proven <= 1 || (w->punished_at != 0 && w->proven <= SEEMINGLY_PROVEN);
+    return w->proven <= 1 || (expects_punishment(w) && w->proven <= SEEMINGLY_PROVEN);
 }
 
 /* A higher level has just been refused, and nothing was regained since. So this refusal may be a consequence. */
@@ -153,7 +155,7 @@ void sched_window_slowed(struct control_window *w, bool at_limit, pr_mono now)
 
 void sched_window_away(struct control_window *w, bool worked, pr_mono now)
 {
-    if (worked && has_just_risen(w, now) && w->size > PR_MAX(w->proven, w->punished_at != 0 ? 1U : 2U))
+    if (worked && has_just_risen(w, now) && w->size > PR_MAX(w->proven, expects_punishment(w) ? 1U : 2U))
         sched_window_refused(w, w->size - 1, now);
     collapse(w, now);
     w->dip = (struct learned_limit){0};
@@ -190,7 +192,7 @@ static bool has_earned_more(const struct control_window *w, const struct control
     if (r->careful)
         return w->ok >= w->size;
     /* A host that was quick may have a tarpit, which each connection makes slower and only a reply shows. */
-    bool may_be_tarpit = r->sparing && r->worked && w->ok == 0 && w->size >= HUNG_FEW;
+    bool may_be_tarpit = r->count_refusals && r->worked && w->ok == 0 && w->size >= HUNG_FEW;
     uint64_t hung_ms = may_be_tarpit ? (uint64_t)w->size * HUNG_MS : HUNG_MS;
     return w->ok > w->size / 2 || pr_mono_since(now, w->changed) >= hung_ms ||
            (!r->worked && pr_mono_since(now, w->began) >= ROUND_MS);

@@ -37,17 +37,18 @@ static void take_step(struct site *s, pr_mono now)
 {
     struct site_ignored *x = &s->ignored;
     struct path *p = x->path;
+    bool can_spare = s->working > 1 || p->limit.count_refusals;
     if (x->step == IGNORED_HAS_ROOM) {
         *x = (struct site_ignored){p, IGNORED_TRIES_AGAIN, pr_mono_add(now, TRY_MS)};
         for (struct pr_list *it = p->entries.next; it != &p->entries; it = it->next)
             sched_entry_push(pr_list_entry(it, struct entry, of_path));
     } else if (x->step == IGNORED_TRIES_AGAIN) {
-        sched_network_drop(&s->network);
+        sched_network_end_trial(s, false, now);
         p->lone_failures++;
         x->path = NULL;
-    } else if (is_ignored(p, now) && s->working > 1 && s->network.window == NULL && another_is_at_its_limit(s, now)) {
+    } else if (is_ignored(p, now) && can_spare && s->network.window == NULL && another_is_at_its_limit(s, now)) {
         *x = (struct site_ignored){p, IGNORED_HAS_ROOM, pr_mono_add(now, ROOM_MS)};
-        sched_network_make_room(s, now);
+        sched_network_make_room(p, now);
     } else {
         x->path = NULL;
     }
@@ -57,8 +58,11 @@ static void take_step(struct site *s, pr_mono now)
 void sched_ignored_report(struct path *p, pr_mono now)
 {
     struct site_ignored *x = &p->site->ignored;
-    if (x->path != NULL && x->path->accepted > 0)
+    if (x->path != NULL && x->path->accepted > 0) {
+        if (x->step != IGNORED_WAITS)
+            sched_network_end_trial(p->site, true, now);
         x->path = NULL;
+    }
     if (now.ms < x->until.ms)
         return;
     if (x->path != NULL) {

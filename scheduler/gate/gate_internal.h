@@ -284,7 +284,8 @@ uint32_t sched_site_allows(const struct site *s);
 uint32_t sched_network_limit(const struct site *s); /* 0: none */
 void sched_network_drop(struct site_network *n);
 void sched_network_count(struct path *p, pr_mono now);
-void sched_network_make_room(struct site *s, pr_mono now);
+void sched_network_make_room(struct path *p, pr_mono now);
+void sched_network_end_trial(struct site *s, bool passed, pr_mono now);
 void sched_network_before_probe(struct path *p, pr_mono now);
 void sched_network_after_probe(struct path *p, bool passed, pr_mono now);
 void sched_network_set(struct site *s, uint32_t connections, pr_mono now);

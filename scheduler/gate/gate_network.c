@@ -57,32 +57,52 @@ static bool works(const struct site *s, pr_mono now)
     return s->working > 0 && s->network.worked_at.ms != 0 && pr_mono_since(now, s->network.worked_at) < GATE_WORKS_MS;
 }
 
-/* If the sources must take turns, the window stays until the one on trial has had its own. */
-void sched_network_make_room(struct site *s, pr_mono now)
+static bool must_take_turns(const struct path *p)
 {
-    sched_network_set(s, s->working, now);
-    struct learned_limit *m = &s->network.window->limit;
-    if (s->working < s->n_paths)
+    uint32_t others = 0;
+    for (const struct pr_list *it = p->site->paths.next; it != &p->site->paths; it = it->next)
+        others += it != &p->of_site && pr_list_entry(it, const struct path, of_site)->turn.wants > 0;
+    return others >= p->site->working;
+}
+
+/* If the sources must take turns, the window stays until the one on trial has had its own. */
+void sched_network_make_room(struct path *p, pr_mono now)
+{
+    sched_network_set(p->site, p->site->working, now);
+    struct learned_limit *m = &p->site->network.window->limit;
+    if (p->limit.count_refusals && must_take_turns(p))
         m->until.ms = PR_MAX(m->until.ms, now.ms + ROOM_MS);
+}
+
+void sched_network_end_trial(struct site *s, bool passed, pr_mono now)
+{
+    if (!passed)
+        sched_network_drop(&s->network);
+    else if (s->network.window != NULL)
+        s->network.window->limit.until = now;
+}
+
+/* A probe that may hang never takes the last connection. */
+static bool has_room_to_make(const struct path *p)
+{
+    bool gets_replies = p->error_len > 0 && pr_is_digit(p->error[0]);
+    return p->site->working > 1 || (p->limit.count_refusals && gets_replies);
 }
 
 void sched_network_before_probe(struct path *p, pr_mono now)
 {
     struct site *s = p->site;
-    /* The probe may hang, so it never takes the last connection. */
-    bool due = p->lone_failures == 1 || p->lone_failures == SECOND_TRIAL;
-    p->in_trial = due && s->working > 1 && sched_site_allows(s) > s->working && works(s, now);
+    bool due = p->lone_failures == 1 || (p->limit.count_refusals && p->lone_failures == SECOND_TRIAL);
+    p->in_trial = due && has_room_to_make(p) && sched_site_allows(s) > s->working && works(s, now);
     if (p->in_trial)
-        sched_network_make_room(s, now);
+        sched_network_make_room(p, now);
 }
 
 void sched_network_after_probe(struct path *p, bool passed, pr_mono now)
 {
     p->lone_failures = passed ? 0 : p->lone_failures + works(p->site, now);
-    if (p->in_trial && !passed)
-        sched_network_drop(&p->site->network);
-    else if (p->in_trial && p->site->network.window != NULL)
-        p->site->network.window->limit.until = now;
+    if (p->in_trial)
+        sched_network_end_trial(p->site, passed, now);
 }
 
 /* A source that is blocked counts only once. */
@@ -155,7 +175,7 @@ void sched_network_report(struct path *p, uint32_t ok, bool refused, pr_mono now
                                          .accepted = s->working,
                                          .has_backlog = true,
                                          .worked = true,
-                                         .sparing = p->limit.count_refusals};
+                                         .count_refusals = p->limit.count_refusals};
         sched_window_step(w, &r, true, now);
         if (sched_network_limit(s) == 0 && w->size > PR_MIN(s->windows, (uint64_t)s->connections))
             sched_network_drop(n);

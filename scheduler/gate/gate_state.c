@@ -169,7 +169,7 @@ static struct control_report report_of(const struct path *p, const struct gate_w
                                .lent = sched_path_lent(p), .accepted = p->accepted, .waits = sched_path_mail_waits(p),
                                .worked = p->worked_at.ms != 0, .careful = p->asked || p->control.delay.is_limit,
                                .has_backlog = sched_path_wants(p) > p->control.window.size,
-                               .sparing = p->limit.count_refusals, .since_ok_ms = pr_mono_since(now, p->worked_at)};
+                               .count_refusals = p->limit.count_refusals, .since_ok_ms = pr_mono_since(now, p->worked_at)};
     r.pushback.refused = p->accepted == 0 ? 0 : bounded(r.pushback.refused);
     if (!w->accepted.known && w->ok > 0) /* an older deliverer reports a refusal as a failure */
         r.pushback.refused = w->site_failures > 0;
@@ -185,7 +185,7 @@ static void control(struct gate *g, struct path *p, const struct gate_want *w)
         return;
     }
     uint32_t per_connection = sched_control_per_connection(c);
-    if (r.sparing)
+    if (r.count_refusals)
         sched_network_await_probe(p, g->now.mono);
     sched_control_step(c, &r, g->now.mono);
     pr_throttle_expect_quota(&c->rate, p->limit.count_refusals);

@@ -25,7 +25,6 @@ enum {
     FUTILE_CUTS = 8,
     STEP_MIN_MS = 5 * 1000,
     STEP_MAX_MS = THROTTLE_PAUSE_MAX_MS / 2, /* of an unconfirmed rate */
-    REPORT_MS = 2 * 1000,                    /* lanes report their results within this time */
     OUTGROWN = 4,             /* after so many rises, a rate is too far from its level to count as confirmed */
     RISES = 12,               /* then the limit is gone */
     PATIENCE_MS = 300 * 1000, /* mail is held back no longer without clear, fresh evidence */
@@ -161,7 +160,7 @@ static void stay_busy(struct mail_throttle *t, uint32_t ok, const struct mail_pu
 {
     uint32_t rate = pr_throttle_per_hour(t, now);
     int64_t replies = (int64_t)ok + p->throttled + p->deferred, gap_ms = rate == 0 ? 0 : HOUR_MS / rate;
-    int64_t next_reply = now + 2 * (REPORT_MS + gap_ms + p->message_ms);
+    int64_t next_reply = now + 2 * (THROTTLE_REPORT_MS + gap_ms + p->message_ms);
     bool begins = now >= t->busy_until && (waits || rate != 0);
     bool paused = t->state == THROTTLE_PAUSED;
     if (paused && waits) /* not every probe is reported */
@@ -275,7 +274,7 @@ static uint32_t next_trial_ms(const struct mail_throttle *t, uint32_t rate, bool
     /* The next trial must be long enough to confirm the level. Deferrals without a reason may be a passing failure. */
     if (t->for_volume && doubling_has_failed(t, rate))
         ms = PR_MAX(ms, (uint32_t)SAMPLE * HOUR_MS / rate);
-    return PR_MIN(PR_MAX(was_busy(t) ? ms : REPORT_MS / 4, paused_ms), (uint32_t)MINUTE_MS);
+    return PR_MIN(PR_MAX(was_busy(t) ? ms : THROTTLE_REPORT_MS / 4, paused_ms), (uint32_t)MINUTE_MS);
 }
 
 /* Rises also fail while a host defers at random. So they count only after some minutes, or after an hour if the host
@@ -410,7 +409,7 @@ static void speed_up(struct mail_throttle *t, uint32_t ok, const struct mail_pus
     int outgrown = is_low_limit(t) ? LOW_OUTGROWN : OUTGROWN;
     if (t->state != THROTTLE_PACED || (t->confirmed_ms != 0 && rises_by(t, now) < outgrown))
         return;
-    uint64_t trial_ms = PR_MAX((uint64_t)t->trial_ms >> t->doublings, REPORT_MS + 2 * (uint64_t)p->message_ms);
+    uint64_t trial_ms = PR_MAX((uint64_t)t->trial_ms >> t->doublings, THROTTLE_REPORT_MS + 2 * (uint64_t)p->message_ms);
     t->passed += ok;
     t->passed -= (uint32_t)PR_MIN((uint64_t)t->passed, ((uint64_t)p->throttled + p->deferred) * TOLERATED);
     uint64_t passed_ms = (uint64_t)t->passed * HOUR_MS / PR_MAX(paced(t, now), 1U);

@@ -19,6 +19,7 @@ enum throttle_state {
     THROTTLE_STATE_NR
 };
 enum { THROTTLE_SAMPLES = 5, THROTTLE_PAUSE_MAX_MS = 64 * 1000, THROTTLE_URGENT_PAUSE_MAX_MS = 48 * 1000 };
+enum { THROTTLE_REPORT_MS = 2 * 1000 }; /* lanes report their results within this time */
 
 struct mail_throttle {
     enum throttle_state state;

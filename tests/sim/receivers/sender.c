@@ -229,10 +229,11 @@ static void conn_quit(struct sender *s, struct conn *c)
 static void conn_fail(struct sender *s, struct conn *c)
 {
     struct dlv_lane *l = c->lane->core;
+    struct pr_slice error = s->host->manner == BY_SILENCE ? PR_SLICE_LIT("no greeting") : REPLY;
     struct dlv_job *job =
-        dlv_lane_refused(l, &c->core, REPLY, s->now.mono) ? NULL : dlv_lane_failed(l, &c->core, s->now.mono);
+        dlv_lane_refused(l, &c->core, error, s->now.mono) ? NULL : dlv_lane_failed(l, &c->core, s->now.mono);
     if (job != NULL)
-        dlv_lane_done(l, job, DLV_SITE_FAILED, REPLY);
+        dlv_lane_done(l, job, DLV_SITE_FAILED, error);
     conn_free(s, c);
 }
 

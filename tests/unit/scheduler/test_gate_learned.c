@@ -246,10 +246,10 @@ static void test_a_dip_by_one_after_a_probe_delays_the_next_for_hours_only(void 
 }
 
 /* One reply has come, and then none for a minute. */
-static uint32_t window_after_hanging(bool sparing)
+static uint32_t window_after_hanging(bool count_refusals)
 {
     struct control c = {0};
-    struct control_report r = {.ceiling = 50, .has_backlog = true, .worked = true, .sparing = sparing};
+    struct control_report r = {.ceiling = 50, .has_backlog = true, .worked = true, .count_refusals = count_refusals};
     sched_window_init(&c.window, 2, (pr_mono){DAY_MS});
     for (uint64_t s = 0; s < 60; s++) {
         r.lent = r.accepted = c.window.size;
@@ -288,7 +288,7 @@ static void test_a_pause_after_a_probe_is_a_punishment(void **state)
 {
     struct control c = {0};
     struct control_report r = {
-        .ceiling = 50, .lent = 1, .accepted = 1, .has_backlog = true, .waits = true, .sparing = true};
+        .ceiling = 50, .lent = 1, .accepted = 1, .has_backlog = true, .waits = true, .count_refusals = true};
     pr_mono now = {DAY_MS};
     (void)state;
     sched_window_init(&c.window, 2, now);
@@ -301,12 +301,12 @@ static void test_a_pause_after_a_probe_is_a_punishment(void **state)
 }
 
 /* Two connections seemed to work, because the host refuses the second only at MAIL. */
-static void test_a_punishment_below_what_seemed_proven_is_learned(void **state)
+static bool is_held_at_one_for_days(bool count_refusals)
 {
     struct control_window w;
     pr_mono now = {DAY_MS};
-    (void)state;
     sched_window_init(&w, 3, now);
+    w.count_refusals = count_refusals;
     w.proven = 2;
     sched_window_refused(&w, 2, now);
     sched_window_refused(&w, 1, now);
@@ -316,8 +316,14 @@ static void test_a_punishment_below_what_seemed_proven_is_learned(void **state)
     sched_window_move(&w, WINDOW_RAISED, 2, "test", now);
     sched_window_refused(&w, 1, now);
     sched_window_paused(&w, now);
-    assert_int_equal(w.limit.level, 1);
-    assert_true(w.limit.until.ms > now.ms + DAY_MS);
+    return w.limit.level == 1 && w.limit.until.ms > now.ms + DAY_MS;
+}
+
+static void test_a_punishment_below_what_seemed_proven_is_learned(void **state)
+{
+    (void)state;
+    assert_true(is_held_at_one_for_days(true));
+    assert_false(is_held_at_one_for_days(false));
 }
 
 /* The seventh connection is punished, and the open ones end one by one before any size has been proven. */
@@ -339,7 +345,7 @@ static void test_probes_during_a_punishment_are_not_its_cause(void **state)
 }
 
 /* A message is due every two seconds, and takes half a second unless it hangs. */
-static uint32_t window_under_a_rate(bool sparing, bool hangs)
+static uint32_t window_under_a_rate(bool count_refusals, bool hangs)
 {
     struct control c = {0};
     struct control_report r = {.ok = !hangs,
@@ -349,7 +355,7 @@ static uint32_t window_under_a_rate(bool sparing, bool hangs)
                                .accepted = 1,
                                .has_backlog = true,
                                .worked = true,
-                               .sparing = sparing};
+                               .count_refusals = count_refusals};
     sched_window_init(&c.window, 1, (pr_mono){DAY_MS});
     pr_throttle_load(
         &c.rate, 0,
@@ -446,6 +452,7 @@ static void test_a_rise_is_blamed_from_when_it_can_be_used(void **state)
     sched_window_init(&w, 2, (pr_mono){DAY_MS});
     w.proven = 1;
     w.punished_at = 2;
+    w.count_refusals = true;
     const pr_mono later = {DAY_MS + 600 * 1000};
     sched_window_withheld(&w, later);
     sched_window_away(&w, true, pr_mono_add(later, 20 * 1000));

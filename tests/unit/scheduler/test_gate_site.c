@@ -166,27 +166,55 @@ static void test_a_late_source_is_told_from_a_blocked_one(void **state)
     }
 }
 
-/* The host takes two connections from all sources, and one from each. */
-static void test_a_late_source_gets_a_turn_if_none_can_spare_a_connection(void **state)
+struct narrow_host {
+    uint32_t connections;   /* from all sources; it takes one from each */
+    unsigned blocks_last_s; /* for so long it refuses the last source in any case */
+    bool count_refusals;
+    uint32_t sent[SOURCES]; /* in half an hour */
+};
+
+static struct narrow_host send_to(struct narrow_host h)
 {
     struct fixture *f = fixture_new(1, 100, 0);
-    uint32_t *open = f->open[0], sent = 0;
-    (void)state;
-    for (unsigned second = 0; second < 600; second++) {
+    uint32_t *open = f->open[0];
+    f->limit.count_refusals = h.count_refusals;
+    for (unsigned second = 0; second < 1800; second++) {
         for (size_t s = 0; s < SOURCES; s++) {
             const struct lease has = f->given[0][s];
-            open[s] = PR_MIN(has.slots, 2 - open[(s + 1) % SOURCES] - open[(s + 2) % SOURCES]);
+            bool blocked = s == SOURCES - 1 && second < h.blocks_last_s;
+            open[s] = blocked ? 0 : PR_MIN(has.slots, h.connections - open[(s + 1) % SOURCES] - open[(s + 2) % SOURCES]);
             const struct gate_want w = {.destination = PR_SLICE_LIT("a"), .pool = pr_slice_str(names[s]), .open = open[s], .wants = 1000,
                                         .acked_seq = has.seq, .ok = open[s], .accepted = {true, open[s]},
-                                        .site_failures = has.slots - open[s]};
+                                        .site_failures = has.slots - open[s], .last_error = PR_SLICE_LIT("421 busy")};
             sched_gate_request(f->gate, f->now, 1, 1, 3, ++f->t_seq, false, &w, 1);
+            h.sent[s] += open[s];
         }
-        sent += open[2];
         f->now.mono.ms += 1000;
         sched_gate_tick(f->gate, f->now);
     }
-    assert_in_range(sent, 100, 600);
     fixture_free(f);
+    return h;
+}
+
+static void test_a_late_source_gets_a_turn_if_none_can_spare_a_connection(void **state)
+{
+    (void)state;
+    assert_in_range(send_to((struct narrow_host){2, .count_refusals = true}).sent[2], 600, 1800);
+    assert_in_range(send_to((struct narrow_host){1, .count_refusals = true}).sent[2], 300, 1800);
+    assert_int_equal(send_to((struct narrow_host){1, .count_refusals = false}).sent[0], 1799);
+}
+
+static void test_a_source_is_tried_again_after_an_accident(void **state)
+{
+    (void)state;
+    assert_in_range(send_to((struct narrow_host){2, .blocks_last_s = 200, .count_refusals = true}).sent[2], 300, 1800);
+}
+
+static void test_a_blocked_source_costs_the_others_little(void **state)
+{
+    const struct narrow_host h = send_to((struct narrow_host){2, .blocks_last_s = 1800, .count_refusals = true});
+    (void)state;
+    assert_in_range(h.sent[0] + h.sent[1], 3580, 3600);
 }
 
 static void test_shares(void **state)
@@ -322,6 +350,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_shares),
         cmocka_unit_test(test_a_late_source_gets_a_turn_if_none_can_spare_a_connection),
+        cmocka_unit_test(test_a_source_is_tried_again_after_an_accident),
+        cmocka_unit_test(test_a_blocked_source_costs_the_others_little),
         cmocka_unit_test(test_a_late_source_is_told_from_a_blocked_one),
         cmocka_unit_test(test_only_news_makes_it_visit_a_hundred_sources),
         cmocka_unit_test(test_turns),
