@@ -167,12 +167,22 @@ static void lane_silence(struct gate *g, struct glane *l, bool silent)
     }
 }
 
+/* Without the evidence that the host takes this mail, deferrals after a deliverer's restart would look like greylisting. */
+static void await_successor(struct gate *g, struct path *p)
+{
+    if (p->n_entries == 1 && p->state == GATE_NORMAL && p->learned == NULL && p->limit.count_refusals && p->control.rate.credible)
+        pr_timerq_set(&g->timers, &p->timer, g->now.mono.ms + THROTTLE_PAUSE_MAX_MS);
+}
+
 /* The lane holds nothing any more. */
 static void lane_clear(struct gate *g, struct glane *l)
 {
     struct pr_list *n;
-    while ((n = pr_list_first(&l->entries)) != NULL)
-        entry_free(g, pr_list_entry(n, struct entry, of_lane));
+    while ((n = pr_list_first(&l->entries)) != NULL) {
+        struct entry *e = pr_list_entry(n, struct entry, of_lane);
+        await_successor(g, e->path);
+        entry_free(g, e);
+    }
     l->leased = l->full_seen = l->answer = l->silent = false;
 }
 
@@ -299,7 +309,7 @@ static void settle(struct gate *g, struct path *p)
     if (p->state == GATE_THROTTLED) /* nothing waits that could show its end */
         (void)sched_path_flush(g, p);
     bool lasts = p->state == GATE_NORMAL && g->learned.n <= g->cfg.learned_max / 2;
-    if (p->state == GATE_NORMAL && p->learned == NULL)
+    if (p->state == GATE_NORMAL && p->learned == NULL && !pr_timer_armed(&p->timer))
         sched_path_destroy(g, p);
     else if (p->state != GATE_SUSPENDED && !pr_timer_armed(&p->timer))
         pr_timerq_set(&g->timers, &p->timer, g->now.mono.ms + (lasts ? g->cfg.learned_ms : g->cfg.forget_ms));

@@ -344,6 +344,35 @@ static void test_probes_during_a_punishment_are_not_its_cause(void **state)
     assert_true(w.limit.until.ms < now.ms + DAY_MS / 24);
 }
 
+static void test_the_evidence_of_a_host_outlasts_the_restart_of_its_deliverer(void **state)
+{
+    struct fixture *f = *state;
+    struct gate_path_info info;
+    f->count_refusals = true;
+    (void)send_to(f, "b", 100, 5);
+    sched_gate_lane_up(f->gate, f->now, 1, 2);
+    pass(f, 10 * 1000);
+    assert_int_equal(sched_gate_path_get(f->gate, f->now, PR_SLICE_LIT("b"), pr_slice_str(f->pool), &info), 0);
+    pass(f, 60 * 1000);
+    assert_int_not_equal(sched_gate_path_get(f->gate, f->now, PR_SLICE_LIT("b"), pr_slice_str(f->pool), &info), 0);
+}
+
+static void test_a_new_gate_believes_deferrals_of_a_host_that_took_mail_before(void **state)
+{
+    (void)state;
+    for (uint32_t took = 0; took < 2; took++) {
+        struct control c = {0};
+        const struct control_report r = {.pushback = {.deferred = 5, .message_ms = took * 300},
+                                         .ceiling = 50,
+                                         .waits = true,
+                                         .count_refusals = true};
+        sched_window_init(&c.window, 2, (pr_mono){DAY_MS});
+        for (uint64_t ms = 0; ms < 3000; ms += 1000)
+            sched_control_step(&c, &r, (pr_mono){DAY_MS + ms});
+        assert_int_equal(c.rate.state, took ? THROTTLE_PAUSED : THROTTLE_OPEN);
+    }
+}
+
 /* A message is due every two seconds, and takes half a second unless it hangs. */
 static uint32_t window_under_a_rate(bool count_refusals, bool hangs)
 {
@@ -545,6 +574,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_without_the_setting_or_after_a_flush_they_do, begin, end),
         cmocka_unit_test(test_a_rate_does_not_keep_mail_behind_a_hung_transaction),
         cmocka_unit_test(test_a_punishment_below_what_seemed_proven_is_learned),
+        cmocka_unit_test(test_a_new_gate_believes_deferrals_of_a_host_that_took_mail_before),
+        cmocka_unit_test_setup_teardown(test_the_evidence_of_a_host_outlasts_the_restart_of_its_deliverer, begin, end),
         cmocka_unit_test(test_probes_during_a_punishment_are_not_its_cause),
         cmocka_unit_test(test_a_rise_is_blamed_from_when_it_can_be_used),
         cmocka_unit_test_setup_teardown(test_a_lasting_dip_after_a_probe_is_no_punishment, begin, end),
