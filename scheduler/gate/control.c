@@ -38,8 +38,7 @@ void sched_control_step(struct control *c, const struct control_report *r, pr_mo
     c->window.count_refusals = r->count_refusals;
     count_cuts(&c->cut, &r->pushback, now);
     pr_throttle_step(&c->rate, r->ok, &r->pushback, r->waits, (int64_t)now.ms);
-    if (r->count_refusals && !r->worked && r->pushback.message_ms != 0) /* mail has passed under an earlier gate */
-        c->rate.credible = true;
+    c->rate.credible = c->rate.credible || (r->count_refusals && r->inherited);
     if (r->count_refusals && c->rate.state == THROTTLE_PAUSED && (int64_t)now.ms - c->rate.since >= BLOCK_MS)
         sched_window_paused(&c->window, now);
     if (r->pushback.refused > 0) {

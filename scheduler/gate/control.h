@@ -19,6 +19,7 @@ struct control_report {
     bool worked;         /* the host has taken mail */
     bool careful;        /* after a back-off or slow replies: one connection more for a message over each */
     bool count_refusals; /* the setting: connections that may be idle, or may meet a tarpit, are added more slowly */
+    bool inherited;      /* the lane has delivered mail there under the previous gate */
     uint64_t since_ok_ms;
 };
 

@@ -37,7 +37,7 @@ static void take_step(struct site *s, pr_mono now)
 {
     struct site_ignored *x = &s->ignored;
     struct path *p = x->path;
-    bool can_spare = s->working > 1 || p->limit.count_refusals;
+    bool can_spare = s->working > (p->limit.count_refusals ? 0 : 1);
     if (x->step == IGNORED_HAS_ROOM) {
         *x = (struct site_ignored){p, IGNORED_TRIES_AGAIN, pr_mono_add(now, TRY_MS)};
         for (struct pr_list *it = p->entries.next; it != &p->entries; it = it->next)

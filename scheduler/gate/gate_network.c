@@ -61,7 +61,7 @@ static bool must_take_turns(const struct path *p)
 {
     uint32_t others = 0;
     for (const struct pr_list *it = p->site->paths.next; it != &p->site->paths; it = it->next)
-        others += it != &p->of_site && pr_list_entry(it, const struct path, of_site)->turn.wants > 0;
+        others += it != &p->of_site && sched_path_wants(pr_list_entry(it, const struct path, of_site)) > 0;
     return others >= p->site->working;
 }
 

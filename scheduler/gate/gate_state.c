@@ -185,6 +185,7 @@ static void control(struct gate *g, struct path *p, const struct gate_want *w)
         return;
     }
     uint32_t per_connection = sched_control_per_connection(c);
+    r.inherited = !r.worked && w->pushback.message_ms != 0 && g->now.mono.ms < g->learn_until.ms;
     if (r.count_refusals)
         sched_network_await_probe(p, g->now.mono);
     sched_control_step(c, &r, g->now.mono);

@@ -357,20 +357,29 @@ static void test_the_evidence_of_a_host_outlasts_the_restart_of_its_deliverer(vo
     assert_int_not_equal(sched_gate_path_get(f->gate, f->now, PR_SLICE_LIT("b"), pr_slice_str(f->pool), &info), 0);
 }
 
+/* message_ms: what the lane knows from earlier deliveries. */
+static bool is_slowed_by_deferrals(struct fixture *f, const char *name, uint32_t message_ms)
+{
+    const struct gate_want w = {.destination = pr_slice_str(name),
+                                .pool = pr_slice_str(f->pool),
+                                .wants = 1000,
+                                .pushback = {.deferred = 5, .message_ms = message_ms}};
+    for (int i = 0; i < 3; i++) {
+        sched_gate_request(f->gate, f->now, 1, 1, f->epoch, ++f->t_seq, true, &w, 1);
+        pass(f, 1000);
+    }
+    return sched_path_find(f->gate, w.destination, w.pool)->control.rate.state == THROTTLE_PAUSED;
+}
+
 static void test_a_new_gate_believes_deferrals_of_a_host_that_took_mail_before(void **state)
 {
-    (void)state;
-    for (uint32_t took = 0; took < 2; took++) {
-        struct control c = {0};
-        const struct control_report r = {.pushback = {.deferred = 5, .message_ms = took * 300},
-                                         .ceiling = 50,
-                                         .waits = true,
-                                         .count_refusals = true};
-        sched_window_init(&c.window, 2, (pr_mono){DAY_MS});
-        for (uint64_t ms = 0; ms < 3000; ms += 1000)
-            sched_control_step(&c, &r, (pr_mono){DAY_MS + ms});
-        assert_int_equal(c.rate.state, took ? THROTTLE_PAUSED : THROTTLE_OPEN);
-    }
+    struct fixture *f = *state;
+    f->count_refusals = true;
+    assert_false(is_slowed_by_deferrals(f, "b", 300));
+    new_gate(f);
+    assert_false(is_slowed_by_deferrals(f, "c", 0));
+    new_gate(f);
+    assert_true(is_slowed_by_deferrals(f, "d", 300));
 }
 
 /* A message is due every two seconds, and takes half a second unless it hangs. */
@@ -574,7 +583,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_without_the_setting_or_after_a_flush_they_do, begin, end),
         cmocka_unit_test(test_a_rate_does_not_keep_mail_behind_a_hung_transaction),
         cmocka_unit_test(test_a_punishment_below_what_seemed_proven_is_learned),
-        cmocka_unit_test(test_a_new_gate_believes_deferrals_of_a_host_that_took_mail_before),
+        cmocka_unit_test_setup_teardown(test_a_new_gate_believes_deferrals_of_a_host_that_took_mail_before, begin, end),
         cmocka_unit_test_setup_teardown(test_the_evidence_of_a_host_outlasts_the_restart_of_its_deliverer, begin, end),
         cmocka_unit_test(test_probes_during_a_punishment_are_not_its_cause),
         cmocka_unit_test(test_a_rise_is_blamed_from_when_it_can_be_used),

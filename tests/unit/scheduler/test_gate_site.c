@@ -199,7 +199,7 @@ static struct narrow_host send_to(struct narrow_host h)
 static void test_a_late_source_gets_a_turn_if_none_can_spare_a_connection(void **state)
 {
     (void)state;
-    assert_in_range(send_to((struct narrow_host){2, .count_refusals = true}).sent[2], 600, 1800);
+    assert_in_range(send_to((struct narrow_host){2, .count_refusals = true}).sent[2], 1100, 1800);
     assert_in_range(send_to((struct narrow_host){1, .count_refusals = true}).sent[2], 300, 1800);
     assert_int_equal(send_to((struct narrow_host){1, .count_refusals = false}).sent[0], 1799);
 }
