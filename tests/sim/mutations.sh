@@ -198,7 +198,7 @@ change "silent hosts keep the places that others need" deliverer/core/lane.c ' |
 change "each request repeats all small changes" deliverer/core/gate.c 'soon ? &d->gate->news : &d->gate->later' '&d->gate->news' unit_deliverer_test_lane_gate
 change "requests put the period off" deliverer/core/gate.c '    g->sent = now;' '    g->sent = now, g->period = pr_mono_add(now, GATE_PERIOD_MS);' unit_deliverer_test_lane_gate
 change "an urgent change waits behind a small one" deliverer/core/gate.c 'soon || !pr_list_linked(&d->news)' '!pr_list_linked(&d->news)' unit_deliverer_test_lane_gate
-change "slots grow only ten times a second" deliverer/core/gate.c 'shrunk || proven ||' 'shrunk || (proven && none) ||' unit_deliverer_test_lane_gate
+change "slots grow only ten times a second" deliverer/core/gate.c '|| proven ||' '|| (proven && none) ||' unit_deliverer_test_lane_gate
 change "successes are told at once at the limit too" deliverer/core/gate.c '        d->growing = d->growing && d->ok <= d->slots / 2;' '' unit_deliverer_test_lane_gate
 change "a quick host gets any number of jobs ahead" deliverer/core/credit.c 'slots * QUICK_JOBS' 'UINT64_MAX' unit_deliverer_test_lane_credit
 change "a small flow is counted like a full page" scheduler/core/internal.h 'SCHED_SEEK_ROWS = 32' 'SCHED_SEEK_ROWS = 512' unit_scheduler_test_sched_flow
@@ -217,7 +217,7 @@ change "a job is sent without its content" deliverer/core/job.c 'dlv_way_lacking
 change "a content that does not come is not asked for again" deliverer/core/dest.c 'job->ask_again = pr_mono_add(now, FETCH_AGAIN_MS);' 'job->ask_again.ms = UINT64_MAX;' unit_deliverer_test_ways
 change "a connection loses its place while the content comes" deliverer/core/dest.c 'conn->since) < FETCH_AGAIN_MS;' 'conn->since) == UINT64_MAX;' unit_deliverer_test_ways
 change "the log grows while its flush is behind" scheduler/storage/raft/raft_flush.c 'h->applied_bytes >= h->settings.unflushed_bytes &&' 'false &&' unit_raft_test_raft_group
-change "other mail pushes a request's token out" scheduler/storage/queue/apply/fsm_enqueue.c 'first == NULL && e->request_row ?' 'false ?' unit_queue_test_requests
+change "other mail pushes a request's token out" scheduler/storage/queue/apply/fsm_requests.c 'if (!e->request_row ||' 'if (true ||' unit_queue_test_requests
 change "white space stays before the end of a line" common/mailauth/dkim/canon.c "equals(octets_at(p + 2), '\\n')" "equals(octets_at(p + 2), 0)" unit_dkim_test_canon
 change "the loans of a silent shard never end" scheduler/core/quota_keeper.c 'b->silent ? QUOTA_LOAN_MS :' 'b->silent ? 9 * QUOTA_LOAN_MS :' sim_quotas
 change "a new keeper waits for a dead shard for ever" scheduler/core/quota_keeper.c 'return pr_mono_add(k->since, QUOTA_LOAN_MS);' 'return pr_mono_add(k->since, UINT32_MAX);' sim_quotas
@@ -243,7 +243,7 @@ change "a moved entry takes a newer one along" scheduler/storage/queue/suppress_
 change "one node restores everything" scheduler/member/restored.c 'load[i] < load[at] ? i : at' 'load[i] < load[at] ? 0 : at' unit_scheduler_test_restored
 change "a wrong clock is not outvoted" scheduler/core/queue_clock.c '{agree(own, median) ? own : median,' '{own,' unit_scheduler_test_queue_clock
 change "an unreadable body is taken for deleted" scheduler/shard/mail/shard_unread.c 'if (records == PR_ENOTFOUND)' 'if (records == PR_ENOTFOUND || records == 0)' sim_cluster --stories --story damaged-bodies
-change "each failure of a bad sender or domain is the site's" deliverer/core/results/judgement.c 'TRAITS_OF_MAIL, UNRELATED, TRAITS_OF_MAIL' '1, 1, 0' \
+change "each failure of a bad sender or domain is the site's" deliverer/core/results/judgement.c '.needed = UNRELATED' '.needed = 1' \
     unit_deliverer_test_record
 change "one customer's block stops the site" deliverer/core/results/judgement.c 'wide && a->domains > 1' 'false' sim_cluster --bystander --trouble customer-block
 change "a block by all customers does not stop the source" deliverer/core/results/judgement.c 'by_domain ? a->domains : 1' 'by_domain ? 99 : 1' sim_cluster --bystander --trouble source
@@ -251,7 +251,7 @@ change "the cause of a back-off renews it" deliverer/core/results/judgement.c 'q
 change "retries of stray refusals make a streak" deliverer/core/results/streak.c 'x->repeats_ms > 0' 'false' unit_deliverer_test_streak
 change "homes close while an old lane is connected" scheduler/member/shard_count.c '(sched_plan_has_old_lanes(p))' '(false)' unit_scheduler_test_shard_count
 change "a shard closes before another has opened" scheduler/member/shard_count.c 'r->revision >= p->c.places[shard].life_since' 'r->revision > 0' unit_scheduler_test_shard_count
-change "a shard is sealed while bounces need its log" scheduler/shard/cluster/shard_life.c '&& !may_have_origins(s)' '&& (may_have_origins(s) || true)' unit_scheduler_test_shard_life
+change "a shard is sealed while bounces need its log" scheduler/shard/cluster/shard_life.c '!may_have_origins(s) &&' '(may_have_origins(s) || true) &&' unit_scheduler_test_shard_life
 
 # bystander TROUBLE NAME FILE FROM TO: unrelated mail must suffer from that trouble, or the operator not be told of it
 bystander() { change "$2" "$3" "$4" "$5" sim_cluster --bystander --trouble "$1" --from "${first:-1}" --seeds 3; }
@@ -319,7 +319,7 @@ month "delay notices use up the budget" expired "${delay_notices[@]}" \
 month "a budget keeps no room for login codes" late-code scheduler/core/warmup_volume.c \
     'amount * RESERVE_PERCENT_MAX' 'amount * 0'
 month "the expected time ignores a warm-up" wrong-time scheduler/api/wait/estimate.c \
-    'b->pool != NULL && pr_tree_flag' 'false && pr_tree_flag'
+    'b->pool == NULL || !pr_tree_flag' 'true || !pr_tree_flag'
 month "the warm-up follows the date" burst scheduler/core/warmup_volume.c \
     'step += !before->bad && accepted >= sched_warmup_needed(amount);' 'step += r->day - before->day;'
 month "an application has its own suppression list" after-unsubscribe common/conf/suppression.c 'own->n + 1 : 0' '0 : 0'
