@@ -127,8 +127,8 @@ def any_operation(broker, path):
 
 
 def test_a_file_that_hangs_holds_up_no_other(full):
-    """Opening a pipe for writing waits for a reader."""
-    pipe = pathlib.Path(full.config["runtime_dir"], "deliverer.failed")
+    """Opening a pipe for writing waits for a reader. No daemon reads a file of this name."""
+    pipe = pathlib.Path(full.config["data_dir"], "deliverer", "pipe")
     os.mkfifo(pipe)
     pipe.chmod(0o666)
     deliverer = full.roles()["deliverer"]
