@@ -201,7 +201,7 @@ def test_act_on_all_that_were_found(overview, shared):
     for _ in range(2):
         shared.submit("all@partner.example")
     overview.js("location.hash = '#/messages?recipient=all@partner.example'")
-    overview.wait("document.querySelector('#bulk')")
+    overview.wait("document.querySelector('#bulk')?.innerText.includes('all@partner.example')")  # not the last search's form
     overview.js("window.confirm = () => true; document.querySelector('#bulk input').value = 'typo'")
     overview.js("document.querySelector('#bulk [value=delete]').click()")
     overview.wait("document.querySelector('#bulk .said').textContent === '2 messages deleted.'")
@@ -267,7 +267,7 @@ def test_delivered_mail_is_found(overview, shared, busy):
     """By its recipient, with what became of it."""
     wait_until(lambda: shared.api.get("/api/v1/history?recipient=u0@bigmail.example")["messages"][0]["state"] == "delivered", 60, "delivered")
     overview.js("location.hash = '#/messages?recipient=u0%40bigmail.example'")
-    overview.wait("document.querySelector('#found tbody tr')")
+    overview.wait("document.querySelector('#filter').elements.recipient.value === 'u0@bigmail.example' && document.querySelector('#found tbody tr')")
     text = overview.text("#found")
     assert busy["bigmail.example"][0] in text and "delivered" in text and "Delete all" not in text
     overview.js("location.hash += '&domain=bigmail.example'")  # this searches the queue first
