@@ -121,6 +121,24 @@ def pytest_runtest_makereport(item, call):
             report.sections.append(("postrider", b.report()))
 
 
+class EarlyFailures:
+    """pytest names failures only at its end, which can be twenty minutes away."""
+
+    def __init__(self, terminal):
+        self.terminal = terminal
+
+    def pytest_runtest_logreport(self, report):
+        if report.failed:
+            why = getattr(report.longrepr, "reprcrash", report.longrepr)
+            self.terminal.write_line(f"\n{report.nodeid}: {str(why)[:500]}")
+
+
+def pytest_sessionstart(session):
+    plugins = session.config.pluginmanager
+    if plugins.has_plugin("dsession"):
+        plugins.register(EarlyFailures(plugins.get_plugin("terminalreporter")))
+
+
 class DeadlineExceeded(BaseException):
     """Not an Exception, so that no test's retry loop can catch it."""
 
