@@ -140,7 +140,10 @@ static void describe(const struct wire_msg *m, struct pr_buf *out)
     }
     for (size_t i = 0; m->type == WIRE_GATE_GRANT && i < m->gate_grant.n; i++) {
         const struct gate_slot *g = &m->gate_grant.items[i];
-        pr_buf_printf(out, " %.*s/%.*s: %u;", PR_SLICE_ARG(g->destination), PR_SLICE_ARG(g->pool), g->slots);
+        pr_buf_printf(out, " %.*s/%.*s: %u", PR_SLICE_ARG(g->destination), PR_SLICE_ARG(g->pool), g->slots);
+        if (g->rate_count != 0)
+            pr_buf_printf(out, ", %" PRIu64 " in %" PRIu64 " ms", g->rate_count, g->rate_per_ms);
+        pr_buf_char(out, ';');
     }
 }
 
