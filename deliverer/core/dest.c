@@ -603,6 +603,7 @@ bool dlv_dest_plan(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_actio
         crowd_leave(l, d);
     dlv_shares_review(l, d);
     look_for_slow(l, d, now);
+    d->rate_bound = d->n_ready > 0 && dlv_gcra_next(&d->rate).ms > now.ms + SLOW_MS;
     if (d->n_ready > 0 && dlv_gcra_next(&d->rate).ms > now.ms)
         pr_timerq_set(&l->timers, &d->timer, dlv_gcra_next(&d->rate).ms);
     pr_mono due = {PR_MIN(dlv_reach_deadline(l, d).ms, dlv_openings_next(&d->openings, now).ms)};

@@ -75,7 +75,11 @@ uint32_t dlv_gate_wants(const struct dlv_lane *l, const struct dlv_dest *d)
     uint64_t need = (uint64_t)d->n_ready + d->n_running + (lane_clogged(l) ? 0 : dlv_credit_backlog(d));
     if (d->held_up)
         need *= 2; /* the gate lends one connection for two jobs */
-    need = dlv_reach_wants(l, d, dlv_admission_wants(l, d, need));
+    need = dlv_admission_wants(l, d, need);
+    /* For a single job the gate lends only one message of the rate, and may not know that the lane has used it. */
+    if (need == 1 && d->rate_bound)
+        need = 2;
+    need = dlv_reach_wants(l, d, need);
     /* An idle connection keeps its slot until it is closed. */
     need = PR_MAX(need, (uint64_t)dest_staying(d));
     return (uint32_t)PR_MIN(need, (uint64_t)l->o.connections_max);

@@ -128,6 +128,7 @@ struct dlv_dest {
     pr_mono pace_since;
     pr_mono last_take; /* of a job, by any connection */
     bool held_up;      /* jobs wait behind slow transactions */
+    bool rate_bound;   /* a job has long to wait for the rate */
     /* gate */
     struct dlv_gate *gate;
     bool barred;    /* mail cannot leave from its source now */

@@ -425,6 +425,28 @@ static void test_job_behind_a_slow_one_wants_its_own_connection(void **state)
     world_end(&w);
 }
 
+static void test_single_job_asks_for_more_of_a_rate_that_is_used_up(void **state)
+{
+    struct world w;
+    (void)state;
+    world_open(&w, 1);
+    dlv_lane_demand(w.lane, 0, 5, DEST, POOL, 0, 1, w.now);
+    grant_limited(&w, 1, 1, 3600 * 1000);
+    finish_with(&w, DLV_SITE_OK);
+    ask_gate(&w);
+    assert_int_equal(w.wants[0].wants, 1);
+    struct dlv_job *job = job_send(&w, 0, 5);
+    turn(&w);
+    assert_true(dlv_lane_gate_due(w.lane, 0, pr_mono_add(w.now, GATE_GAP_MS)));
+    ask_gate(&w);
+    assert_int_equal(w.wants[0].wants, 2);
+    grant_limited(&w, 1, 3600, 3600 * 1000);
+    pass(&w, 1000);
+    assert_int_equal(job->phase, DLV_PHASE_STARTED);
+    assert_int_equal(wants_now(&w), 1);
+    world_end(&w);
+}
+
 static void test_idle_connection_gives_way_to_other_sources(void **state)
 {
     struct world w;
@@ -613,6 +635,7 @@ int main(void)
         cmocka_unit_test(test_failures_in_a_row),
         cmocka_unit_test(test_no_slots_no_jobs),
         cmocka_unit_test(test_job_behind_a_slow_one_wants_its_own_connection),
+        cmocka_unit_test(test_single_job_asks_for_more_of_a_rate_that_is_used_up),
         cmocka_unit_test(test_idle_connection_gives_way_to_other_sources),
         cmocka_unit_test(test_rate),
         cmocka_unit_test(test_source_comes_and_goes),
