@@ -6,7 +6,6 @@
 
 #include "common/base/alloc.h"
 #include "common/base/json.h"
-#include "common/conf/upgrade.h"
 #include "common/daemon/daemon_bus.h"
 #include "scheduler/storage/queue/queue_read.h"
 #include "common/sys/clock.h"
@@ -14,7 +13,6 @@
 #include "common/wire/version.h"
 #include "scheduler/api/standing.h"
 #include "scheduler/member/level.h"
-#include "scheduler/member/upgrade_mark.h"
 #include "scheduler/state/metrics.h"
 
 enum { SILENT_MS = 10000 };
@@ -327,8 +325,6 @@ void sched_api_status(void *data, const struct pr_http_request *req, struct pr_h
     sched_api_write_problems(n, b);
     struct pr_config *c = sched_node_config(n);
     bool inbox = c->admin.inbox.host != NULL || c->admin.inbox.unix_path != NULL;
-    if (!pr_conf_names_release(c) && sched_upgrade_mark_exists(n->dir))
-        pr_json(b, J_STR("missing_written_for", "0.4.0"));
     pr_config_unref(c);
     if (n->first_config->rollback_to != NULL)
         pr_json(b, J_OBJECT("rollback", J_STR("to", n->first_config->rollback_to),
