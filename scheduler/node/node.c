@@ -2,7 +2,6 @@
  * it), HTTP, and the shards, either at once or when the node gets its place. If a shard fails, the process stops and
  * acknowledges nothing more. Stop: leadership is handed over, then the shards stop (the bus still sends their last
  * answers), then the bus, then the connections. */
-#include "common/conf/upgrade.h"
 #include "common/net/failures.h"
 #include "common/wire/version.h"
 #include "scheduler/api/context.h"
@@ -363,14 +362,6 @@ static void release(struct node *n)
         (void)close(n->lock_fd);
 }
 
-static void log_upgrade_notes(const struct node *n)
-{
-    struct pr_conf_errors *notes = pr_conf_upgrade_notes(n->config);
-    for (size_t i = 0; i < notes->n; i++)
-        pr_warn(n->log, "config_upgrade_note", PR_S("message", notes->items[i].message), PR_S("hint", notes->items[i].hint));
-    pr_conf_errors_free(notes);
-}
-
 static int start(struct pr_daemon *d, void *data)
 {
     struct node *n = data;
@@ -381,7 +372,6 @@ static int start(struct pr_daemon *d, void *data)
     n->boot_id = pr_random_seed() | 1;
     n->started_ms = pr_clock_now().wall.ms;
     n->node_id = pr_strdup(n->config->cluster.on && n->config->cluster.node != NULL ? n->config->cluster.node : n->config->hostname);
-    log_upgrade_notes(n);
     sched_growth_init(n);
     (void)uv_async_init(pr_daemon_loop(d), &n->fatal, on_fatal_async);
     (void)uv_async_init(pr_daemon_loop(d), &n->news, on_news);

@@ -11,7 +11,6 @@
 #include "common/sys/clock.h"
 #include "scheduler/events/webhooks/webhooks.h"
 #include "scheduler/member/level.h"
-#include "scheduler/member/upgrade_mark.h"
 #include "scheduler/node/data_level.h"
 #include "scheduler/node/joining.h"
 #include "scheduler/node/replica_keeper.h"
@@ -112,7 +111,6 @@ static int know_myself(struct node *n)
     if (rc != 0 && rc != PR_ENOTFOUND)
         pr_error(n->log, "identity_unreadable", PR_S("error", pr_buf_cstr(&error)));
     pr_buf_fini(&error);
-    sched_upgrade_mark_note(n->dir, me->level);
     if (rc == 0)
         return me->id == 0 ? 0 : check_place(n);
     if (rc != PR_ENOTFOUND)
