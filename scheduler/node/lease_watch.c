@@ -142,7 +142,7 @@ static void tell_operator(struct node *n, uint32_t home, const struct leases_vie
                    ? "Their mail waits in all shards, for about two minutes: then no connection that it has "
                      "lent can be open, and another scheduler takes over."
                    : "Their mail waits in all shards until it is back or recovered, because it may only be cut "
-                     "off. To take over takes more than half of at least six schedulers, and cluster.limit_failover.");
+                     "off. To take over takes more than half of at least six schedulers.");
 }
 
 bool sched_lease_watch_look(struct node *n, pr_mono now, bool second)

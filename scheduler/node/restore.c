@@ -34,6 +34,7 @@
 #include "scheduler/node/restore_machine.h"
 #include "scheduler/backup/restore_secrets.h"
 #include "scheduler/node/restore_source.h"
+#include "scheduler/shard/limits/budget_rows.h"
 
 enum { EXIT_FAILED = 1, EXIT_USAGE = 2, EXIT_REFUSED = 4, RESERVE_BYTES = 64 << 20 };
 
@@ -125,6 +126,8 @@ static int limit_positions(void *data, struct stage *state, struct cmd_batch *ba
     sched_restore_missing_keys(r->config, state, &r->missing_keys); /* only shard 0 has secrets */
     if (r->journal != NULL)
         PR_TRY(sched_journal_pause(state, r->shard, pr_clock_now().wall.ms, batch));
+    if (r->shard == 0)
+        PR_TRY(sched_by_volume_day_restore(state, pr_clock_now().wall, batch));
     if (r->record.feature_level >= WIRE_LEVEL_RECOVERY)
         PR_TRY(pr_events_jump(state, pr_clock_now().wall.ms, batch));
     return sched_positions_limit(state, &r->end, batch);
@@ -374,7 +377,7 @@ static int build_queue(struct restoring *r)
     PR_TRY(make_dir(r->temp));
     PR_TRY(adopt_shard(r, 0));
     PR_TRY(plan(r));
-    if (takes_storage(r) && c->backup.fencing && r->take_over == NULL) {
+    if (takes_storage(r) && r->take_over == NULL) {
         int rc = sched_restore_source_check_unused(&r->from, r->record.cluster_id, &r->why);
         if (checked(r, rc) != 0)
             return rc == PR_ECONFLICT ? EXIT_REFUSED : EXIT_FAILED;

@@ -17,7 +17,7 @@ struct replicas {
     _Atomic uint32_t homes; /* the divisor for names; 0 until the node serves */
     _Atomic uint32_t end;   /* the numbers of all shards of the cluster are below this; it may grow at any time */
     _Atomic uint32_t generation[WIRE_SHARDS_MAX]; /* of each one's Raft id; set before it starts */
-    _Atomic bool cleared; /* with backup.fencing, no mail leaves until this is set (scheduler/journal/uploader.h) */
+    _Atomic bool cleared; /* with backup.to, no mail leaves until this is set (scheduler/journal/uploader.h) */
 
     /* For replicas.c. */
     _Atomic bool present[WIRE_SHARDS_MAX];

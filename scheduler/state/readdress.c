@@ -109,7 +109,7 @@ void sched_readdress_add(struct readdress *r, enum mail_rewrite_what what, struc
         *a = (struct answer){same, 1};
     }
     (void)pr_map_put_str(&r->answers[what], address, a);
-    if (what == MAIL_REWRITE_SENDER && a->items != NULL && r->config->routing.follow_changes)
+    if (what == MAIL_REWRITE_SENDER && a->items != NULL)
         add_transport(r, true, a->items[0]);
     for (size_t i = 0; what == MAIL_REWRITE_RECIPIENT && a->items != NULL && i < a->n; i++) {
         sched_readdress_add_transport(r, a->items[i]);

@@ -139,7 +139,7 @@ static bool keeps_transport(const struct pr_config *c, const struct mail_envelop
     for (size_t i = 0; e->listener.len == 0 && e->transport.len > 0 && i < c->n_routes; i++)
         if (pr_slice_eq_str(e->transport, c->routes[i].domain) && c->routes[i].logins.n + c->routes[i].listeners.n > 0)
             return true;
-    return !c->routing.follow_changes;
+    return false;
 }
 
 /* As an ingress does. False: the tables have not answered. */

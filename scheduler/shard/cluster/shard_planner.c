@@ -150,11 +150,10 @@ static void note_lost(struct shard *s, struct plan *p)
     }
 }
 
-/* Opt-in, because a scheduler then delivers only while it reaches half of the members. */
-static void allow_stand_ins(const struct shard *s, struct plan *p)
+/* From then on a scheduler delivers only while it reaches half of the members. */
+static void allow_stand_ins(struct plan *p)
 {
-    if (p->c.stand_ins || !s->config->cluster.limit_failover || p->c.feature_level < WIRE_LEVEL_RECOVERY ||
-        p->c.n < LEASES_MEMBERS_MIN)
+    if (p->c.stand_ins || p->c.feature_level < WIRE_LEVEL_RECOVERY || p->c.n < LEASES_MEMBERS_MIN)
         return;
     p->c.stand_ins = p->changed = true;
 }
@@ -168,7 +167,7 @@ const struct wire_cluster *sched_shard_planner_next(struct shard *s)
     if (s->planner->outage.ms != 0 && pr_mono_since(pr_clock_now().mono, s->planner->outage) < p->heal_after_ms)
         p->heal_after_ms = 0;
     sched_planner_step(p, s->config->queue.copies);
-    allow_stand_ins(s, p);
+    allow_stand_ins(p);
     p->changed |= sched_recovery_end_minority(s->o.directory, &p->c, pr_clock_now().mono, p->arena);
     log_old_lanes(s, p);
     if (!p->changed && sched_placement_is_balanced(p))

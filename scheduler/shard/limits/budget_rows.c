@@ -15,11 +15,12 @@ uint64_t sched_by_volume_day(struct replicas *r)
 
 struct quota_calendar sched_calendar_of(const struct pr_config *c, const struct pr_warmup *w, uint64_t by_volume_day)
 {
+    (void)c;
     return (struct quota_calendar){.days = w->days,
                                    .n_days = w->n_days,
                                    .first_day = w->first_day,
                                    .cap = w->cap,
-                                   .by_volume = c->delivery.warmup_by_volume && !w->cap,
+                                   .by_volume = !w->cap,
                                    .by_volume_day = by_volume_day};
 }
 
@@ -28,7 +29,7 @@ bool sched_shard_copy_budget(void *data, const struct pr_row *row)
     struct shard *s = data;
     struct warmup_record r;
     struct pr_buf value = {0};
-    if (s->config->delivery.warmup_by_volume && sched_warmup_decode(row->bytes, &r) == 0) {
+    if (sched_warmup_decode(row->bytes, &r) == 0) {
         r.why[0] = '\0'; /* a reply may quote a recipient */
         sched_warmup_encode(&r, &value);
     }
@@ -37,16 +38,26 @@ bool sched_shard_copy_budget(void *data, const struct pr_row *row)
     return true;
 }
 
-/* A cluster that has never had a deliverer has warmed nothing up, whatever the dates in its configuration say. */
-static void note_setting(struct shard *s)
+/* A restore forgets the deliverers, so the queue would look new to note_day. */
+int sched_by_volume_day_restore(struct stage *state, pr_wall now, struct cmd_batch *batch)
 {
-    bool on = s->config->delivery.warmup_by_volume;
-    if (s->o.id != 0 || on == (pr_row_number(s->stage, ROW_BY_VOLUME) != 0))
+    if (pr_row_number(state, ROW_BY_VOLUME) != 0)
+        return 0;
+    struct pr_arena arena = {0};
+    const struct cmd c = pr_row_command(&(struct pr_row){ROW_BY_VOLUME, .mark = {now.ms / warmup_day_ms}}, &arena);
+    int rc = pr_cmd_batch_add(batch, &c);
+    pr_arena_fini(&arena);
+    return rc;
+}
+
+/* A cluster that has never had a deliverer has warmed nothing up, whatever the dates in its configuration say. */
+static void note_day(struct shard *s)
+{
+    if (s->o.id != 0 || pr_row_number(s->stage, ROW_BY_VOLUME) != 0)
         return;
     bool is_new = pr_row_read(s->stage, &(struct pr_row){.kind = ROW_MEMBERS}, &s->turn) == PR_ENOTFOUND;
     uint64_t day = is_new ? 1 : sched_shard_now(s).wall.ms / warmup_day_ms;
-    (void)!sched_shard_put(s, &(struct pr_row){ROW_BY_VOLUME, .gone = !on, .mark = {day}}, NULL, NULL);
+    (void)!sched_shard_put(s, &(struct pr_row){ROW_BY_VOLUME, .mark = {day}}, NULL, NULL);
 }
 
-const struct shard_part sched_shard_budget_rows_part = {
-    .taken_over = note_setting, .configure = note_setting, .second = note_setting};
+const struct shard_part sched_shard_budget_rows_part = {.taken_over = note_day, .second = note_day};

@@ -107,7 +107,7 @@ static void second(struct shard *s)
          (e = pr_lru_oldest(all)) != NULL && pr_mono_since(pr_clock_now().mono, e->asked) / 2 > MONTHLY_SETTLE_MS;)
         pr_lru_remove(all, e);
     /* The totals lag, so the mail that crosses a threshold may have been the tenant's last. */
-    for (struct entry *e = NULL; s->config->events.refusals && (e = pr_lru_newer(all, e)) != NULL;)
+    for (struct entry *e = NULL; (e = pr_lru_newer(all, e)) != NULL;)
         if (pr_mono_since(pr_clock_now().mono, e->read) >= REVIEW_MS)
             (void)refresh(s, e, pr_clock_now().mono);
 }

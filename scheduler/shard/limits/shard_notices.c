@@ -13,7 +13,7 @@ enum { HOUR_MS = 3600000 };
 void sched_shard_notice(struct shard *s, const struct mail_heard *event, uint64_t occasion, uint64_t quiet_ms)
 {
     struct pr_buf item = {0};
-    if (!s->config->events.refusals || !sched_shard_may_use(s, WIRE_LEVEL_REFUSALS))
+    if (!sched_shard_may_use(s, WIRE_LEVEL_REFUSALS))
         return;
     pr_mail_heard_encode(event, &item);
     struct cmd c = {.type = CMD_HEARD, .heard.items = pr_arena_take(&s->turn, &item)};
@@ -33,7 +33,7 @@ void sched_shard_notice_hourly(struct shard *s, enum mail_event kind, struct pr_
 
 void sched_shard_notice_queue(struct shard *s, struct pr_slice tenant)
 {
-    if (!s->config->events.refusals || tenant.len == 0)
+    if (tenant.len == 0)
         return;
     struct wire_queued most = sched_shard_tenant_queue_limits(s, tenant, MAIL_CLASS_NORMAL);
     if (most.messages == 0 && most.bytes == 0)

@@ -45,10 +45,10 @@ static bool any_source(void *data, const struct pr_conf_source *source)
 
 bool sched_shard_pool_change_withholds(struct shard *s, const struct sched_issue *issue)
 {
-    if (s->config->n_pools == 0 || !s->config->routing.follow_changes || issue->row.attempt > 0)
+    if (s->config->n_pools == 0 || issue->row.attempt > 0)
         return false;
     const struct flow_entry *f = pr_map_get(&s->flow_ids, issue->row.flow);
-    if (f == NULL || !sched_shard_sources_outdated(s, f->pool) || sched_shard_warmup_is_exempt(s, f) ||
+    if (f == NULL || !sched_shard_sources_outdated(s, f->pool) || sched_shard_warmup_is_exempt(f) ||
         !sched_shard_may_use(s, WIRE_LEVEL_ISOLATION))
         return false;
     struct pr_slice drawn = draw_again(s, f, &issue->ref);

@@ -33,7 +33,7 @@ static uint64_t members_of(const struct shard *s, struct pr_slice drawn, uint64_
 
 static void note_members(const struct shard *s, struct pr_buf *drawn)
 {
-    if (!s->config->routing.follow_changes || drawn->len == 0 || drawn->len > DRAWN_LEN_MAX)
+    if (drawn->len == 0 || drawn->len > DRAWN_LEN_MAX)
         return;
     uint64_t hash = members_of(s, pr_buf_slice(drawn), &(uint64_t){0});
     pr_buf_str(drawn, "," MEMBERS "/");
@@ -71,7 +71,7 @@ struct pr_slice sched_shard_pin_sources(struct pr_slice drawn)
 struct pr_slice sched_shard_mark_notice(struct shard *s, struct pr_slice drawn)
 {
     bool matters = s->warmup != NULL || pr_config_has_pool_relays(s->config);
-    if (!matters || !s->config->delivery.warmup_by_volume || drawn.len + strlen(SHARD_NOTICE_MARK) > CMD_NAME_MAX)
+    if (!matters || drawn.len + strlen(SHARD_NOTICE_MARK) > CMD_NAME_MAX)
         return drawn;
     return pr_arena_format(&s->turn, "%.*s" SHARD_NOTICE_MARK, PR_SLICE_ARG(drawn));
 }
@@ -118,7 +118,7 @@ struct pr_slice sched_shard_draw_sources(struct shard *s, const struct wire_enqu
     for (size_t g = 0; g < it->n_groups; g++)
         domains[g] = it->groups[g].domain;
     ask.domains = domains;
-    if (s->config->delivery.source_by_domain && it->n_groups == 1)
+    if (it->n_groups == 1)
         keep_together(s, it, &ask);
     if (pr_wire_envelope_decode(it->envelope, &s->turn, &e) == 0) {
         size_t at = pr_slice_rfind(e.sender, '@');

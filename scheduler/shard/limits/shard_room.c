@@ -85,8 +85,8 @@ static const char event_log[] = "the event log";
 /* Only stored tenants read their own events. */
 bool sched_shard_events_fit(struct shard *s, struct pr_slice tenant)
 {
-    return !s->config->fair_shares.event_log || s->room->stored_tenants <= 1 || !pr_fsm_events(s->fsm)->on ||
-           pr_slice_eq_str(tenant, "default") || pr_event_writers_admit(pr_fsm_event_writers(s->fsm), tenant);
+    return s->room->stored_tenants <= 1 || !pr_fsm_events(s->fsm)->on || pr_slice_eq_str(tenant, "default") ||
+           pr_event_writers_admit(pr_fsm_event_writers(s->fsm), tenant);
 }
 
 uint64_t sched_shard_room_for_retry(struct shard *s, struct pr_slice tenant, uint64_t due_ms)
@@ -101,7 +101,7 @@ uint64_t sched_shard_room_for_retry(struct shard *s, struct pr_slice tenant, uin
 const char *sched_shard_room_lacks(struct shard *s, const struct wire_enqueue_item *it)
 {
     struct pr_slice tenant = pr_mail_tenant_of(it->tenant);
-    if (s->config->fair_shares.mail && !flows_fit(s, tenant, it->n_groups) && !flows_fit(s, tenant, new_flows(s, it)))
+    if (!flows_fit(s, tenant, it->n_groups) && !flows_fit(s, tenant, new_flows(s, it)))
         return "flows in memory";
     return sched_shard_events_fit(s, tenant) ? NULL : event_log;
 }

@@ -42,8 +42,7 @@ static void read_own(struct shard *s)
     if (sched_suspensions_read(&s->stops->own, s->stage, now.wall.ms) != 0)
         sched_shard_read_failed(s);
     s->stops->valid_until.ms = sched_suspensions_next(&s->stops->own);
-    s->stops->held =
-        s->config->backup.fencing && s->config->backup.to != NULL && s->o.replicas != NULL && !s->o.replicas->cleared;
+    s->stops->held = s->config->backup.to != NULL && s->o.replicas != NULL && !s->o.replicas->cleared;
     if (s->stops->held)
         s->stops->valid_until = pr_mono_add(now.mono, HELD_POLL_MS);
 }

@@ -45,9 +45,7 @@ static uint64_t by_volume_day(const struct shard *s)
 {
     if (s->warmup == NULL || s->o.replicas == NULL)
         return 0;
-    if (!s->config->delivery.warmup_by_volume)
-        s->warmup->by_volume_day = 0;
-    else if (s->warmup->by_volume_day == 0)
+    if (s->warmup->by_volume_day == 0)
         s->warmup->by_volume_day = sched_by_volume_day(s->o.replicas);
     return s->warmup->by_volume_day;
 }
@@ -126,9 +124,9 @@ struct pr_slice sched_shard_warmup_pool(struct shard *s, uint32_t flow_id, struc
 
 void sched_shard_warmup_parse(struct flow_entry *f, struct pr_slice pool) { f->pool = pr_slice_cut(pool, TRIED_MARK, &f->tried); }
 
-bool sched_shard_warmup_is_exempt(const struct shard *s, const struct flow_entry *f)
+bool sched_shard_warmup_is_exempt(const struct flow_entry *f)
 {
-    return s->config->delivery.warmup_by_volume && pr_slice_iends(f->pool, PR_SLICE_LIT(SHARD_NOTICE_MARK));
+    return pr_slice_iends(f->pool, PR_SLICE_LIT(SHARD_NOTICE_MARK));
 }
 
 static bool is_accepted(const struct wire_result *r)
@@ -144,12 +142,12 @@ void sched_shard_warmup_result(struct shard *s, uint32_t flow_id, const struct w
     const struct flow_entry *f = s->warmup == NULL || !is_lent(s) ? NULL : pr_map_get(&s->flow_ids, flow_id);
     struct pr_warmup w;
     struct pr_buf name = {0};
-    if (f == NULL || !is_accepted(r) || sched_shard_warmup_is_exempt(s, f))
+    if (f == NULL || !is_accepted(r) || sched_shard_warmup_is_exempt(f))
         return;
     const struct sched_ref ref = {r->ref.msg_id, r->ref.group, r->ref.attempt_id};
     struct pr_slice source = sched_attempt_source(s->sched, &ref); /* empty for a repeated result */
     struct pr_slice destination = pr_slice_str(f->refusing != NULL ? f->refusing : f->destination);
-    if (!pr_config_warmup(s->config, source, destination, &w) || !(w.cap || s->config->delivery.warmup_by_volume))
+    if (!pr_config_warmup(s->config, source, destination, &w))
         return;
     uint32_t keeper = name_of(s, source, w.budget, &name);
     sched_quota_accepted(s->sched, pr_buf_slice(&name), keeper, f->class_);
@@ -160,7 +158,7 @@ bool sched_shard_warmup_counted(struct shard *s, const struct flow_entry *f, con
 {
     struct pr_slice name;
     uint64_t day;
-    if (sched_shard_warmup_is_exempt(s, f)) {
+    if (sched_shard_warmup_is_exempt(f)) {
         const struct pr_conf_source *from = pr_config_source_named(s->config, pr_slice_str(source));
         return from != NULL && from->warmup.first_day <= today(s);
     }
@@ -226,7 +224,7 @@ void sched_shard_warmup_slowed(struct shard *s, struct pr_slice path, const stru
     struct pr_warmup w;
     struct pr_slice destination, source = pr_slice_cut(path, '\0', &destination);
     bool slowed = (l->per_hour != 0 || l->paused_ms != 0) && l->rate_evidence_ms / warmup_day_ms == today(s);
-    if (s->warmup != NULL && slowed && s->config->adaptive_replies && pr_config_warmup(s->config, source, destination, &w) && !w.cap)
+    if (s->warmup != NULL && slowed && pr_config_warmup(s->config, source, destination, &w) && !w.cap)
         complain(s, source, w.budget, l->rate_evidence);
 }
 

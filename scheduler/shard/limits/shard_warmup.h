@@ -23,7 +23,7 @@ struct pr_slice sched_shard_warmup_pool(struct shard *s, uint32_t flow_id, struc
 /* Sets the flow's `pool` and `tried` from such a text. */
 void sched_shard_warmup_parse(struct flow_entry *f, struct pr_slice pool);
 /* True: the flow holds notices (sched_shard_mark_notice). */
-bool sched_shard_warmup_is_exempt(const struct shard *s, const struct flow_entry *f);
+bool sched_shard_warmup_is_exempt(const struct flow_entry *f);
 /* Counts what a host has accepted. Call it before sched_result. */
 void sched_shard_warmup_result(struct shard *s, uint32_t flow_id, const struct wire_result *r);
 /* Today's budget of this source has counted the flow's mail, or need not. */

@@ -18,7 +18,7 @@ bool sched_backlog_of_flow(struct shard *s, const struct flow_entry *f, struct b
 {
     const struct pr_conf_pool *pool = pr_config_pool_of(s->config, f->pool, f->domain);
     struct pr_slice destination = pr_slice_str(f->refusing != NULL ? f->refusing : f->destination);
-    if (pool == NULL || sched_shard_warmup_is_exempt(s, f))
+    if (pool == NULL || sched_shard_warmup_is_exempt(f))
         return false;
     *ret = (struct backlog_line){.pool = pr_slice_str(pool->name), .class_ = (uint8_t)f->class_};
     for (const struct pr_pool_member *m = pool->members; m < pool->members + pool->n_members; m++) {

@@ -156,7 +156,7 @@ static enum wire_ack_status judge(struct shard *s, struct pr_slice tenant, uint6
     if (lacking != NULL && (reserve == 0 || a->urgent++ >= URGENT_PER_SECOND))
         return refuse(s, tenant, lacking, WIRE_ACK_OVER_SHARE);
     bool is_stored = it != NULL && !begins;
-    if (is_stored || !s->config->fair_shares.mail)
+    if (is_stored)
         return WIRE_ACK_OK;
     if (!of->admitted && lacks_space(s, tenant, a, bytes + bytes * of->followers, reserve))
         return refuse(s, tenant, "queue space", WIRE_ACK_OVER_SHARE);

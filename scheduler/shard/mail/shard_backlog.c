@@ -57,8 +57,7 @@ struct shard_backlog {
 
 static bool is_active(const struct shard *s)
 {
-    return s->leading && !s->failed && s->warmup != NULL && s->config->delivery.warmup_by_volume &&
-           s->o.replicas != NULL;
+    return s->leading && !s->failed && s->warmup != NULL && s->o.replicas != NULL;
 }
 
 static struct wire_backlog *total_of(struct shard_backlog *b, uint64_t id)

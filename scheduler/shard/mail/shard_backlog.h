@@ -1,6 +1,6 @@
 /* shard_backlog.h - a leader counts its mail that waits for daily budgets (backlog.h). Arrivals and results change the
  * counts at once. A recount in the background finds everything else: deletions, new routes, an earlier leader's mail.
- * Nothing is counted without such budgets, or without delivery.warmup_by_volume. */
+ * Nothing is counted without such budgets. */
 #ifndef PR_SCHEDULER_SHARD_MAIL_SHARD_BACKLOG_H
 #define PR_SCHEDULER_SHARD_MAIL_SHARD_BACKLOG_H
 

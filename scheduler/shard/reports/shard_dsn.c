@@ -170,7 +170,7 @@ bool sched_shard_report_wanted(const struct shard *s, const struct mail_envelope
     if (!pr_mail_kind(e->kind)->reported)
         return false;
     bool asked = r->notify != 0 || e->timing.by_mode == MAIL_BY_NOTIFY;
-    if (kind == MAIL_DSN_DELAY && !asked && e->class_ == MAIL_CLASS_BULK && s->config->ingress.detect_list_mail)
+    if (kind == MAIL_DSN_DELAY && !asked && e->class_ == MAIL_CLASS_BULK)
         return false; /* a mailing would get one for each reader */
     if (e->sender.len > 0)
         return pr_mail_dsn_wanted(r, kind);

@@ -181,7 +181,7 @@ void sched_shard_suppress_group(struct shard *s, uint64_t msg_id, uint32_t group
         sched_shard_cannot_lead(s, "the record of a message cannot be read");
     if (rc != 0 ||
         pr_wire_envelope_decode(q.msg.envelope, &s->turn, &e) != 0 ||
-        !pr_mail_suppression_applies(&e, s->config->suppression.null_sender) ||
+        !pr_mail_suppression_applies(&e, true) ||
         pr_qread_group_decode(&q.group, &s->turn, &ret->group) != 0) {
         ret->group.n_rcpts = 0;
         return;
@@ -190,8 +190,7 @@ void sched_shard_suppress_group(struct shard *s, uint64_t msg_id, uint32_t group
     ret->like.own = pr_conf_own_tenants(s->config);
     uint64_t start_ms = sched_tenure_start_ms(s->o.replicas, e.tenant);
     ret->like.reused_ms = tenure_date_of_message(msg_id) < start_ms ? start_ms : 0;
-    if (s->config->customers.protect_domains)
-        ret->like.domain = pr_mail_signers_stored(e.signers);
+    ret->like.domain = pr_mail_signers_stored(e.signers);
 }
 
 /* PR_ENOTFOUND also for a recipient that is not pending. */

@@ -102,7 +102,7 @@ def test_login_codes_behind_a_mailing_are_spread_after_a_restart(box):
 
 
 def test_a_small_domain_gets_one_source_and_the_weights_hold(box):
-    box.start(config={"queue": {"shards": 2}, "delivery": {"source_by_domain": True}, "sources": sources(**ADDRESSES),
+    box.start(config={"queue": {"shards": 2}, "sources": sources(**ADDRESSES),
                       "pools": [{"name": "default", "sources": ["out1:3", "out2"]}],
                       "routes": [{"domain": "*", "via": f"[{box.sink.host}]:{box.sink.port}"}]})
     with box.smtp() as c:

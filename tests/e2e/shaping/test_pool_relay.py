@@ -78,7 +78,7 @@ class Pool:
 def daemons(request):
     b = Box(request.module.__name__)
     # With more shards, mail may overflow while another shard holds a spare ticket.
-    b.start(config={"queue": {"shards": 1, "retry": ["1h"]}, "delivery": {"ipv6": False, "source_by_domain": False}})
+    b.start(config={"queue": {"shards": 1, "retry": ["1h"]}, "delivery": {"ipv6": False}})
     yield b
     b.close()
 

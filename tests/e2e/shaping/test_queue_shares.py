@@ -45,7 +45,6 @@ def test_the_tenant_that_fills_the_disk_is_refused_alone(box, disk):
     trial, bank = (Api(port, new_token(box, name, name)) for name in ("trial", "bank"))
     box.start(config={
         "data_dir": disk.path,
-        "fair_shares": {"mail": True},
         "queue": {"shards": 1, "free_space": {"low": "60MiB", "floor": "10MiB"}},
         "ingress": {"http": http_config(box, port),
                     "listeners": [{"name": "main", "address": f"127.0.0.1:{box.listen_port}"},

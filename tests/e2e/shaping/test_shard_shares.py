@@ -23,7 +23,7 @@ def start(box, config):
 
 @pytest.fixture
 def small():
-    b = Box("test_shard_shares", {"queue": {"shards": 1}, "fair_shares": {"mail": True, "event_log": True}})
+    b = Box("test_shard_shares", {"queue": {"shards": 1}})
     yield b
     b.close()
 
@@ -70,22 +70,6 @@ def test_a_flood_leaves_the_events_of_others(small):
     is_named(small, "loud has used its share of the event log")
     small.as_tenant["quiet"].ok(simple("second@d0.example"))
     assert Customers(small).do("GET", "log", tenant="quiet")["events"][0]["recipient"] == "first@d0.example"
-
-
-def test_without_shares_a_full_event_log_refuses_no_mail(box):
-    start(box, {"queue": {"shards": 1}, "events": {"size": "1MiB"}, "fair_shares": {"event_log": False}})
-    for name in ("one", "two"):
-        Customers(box).add_tenant(name)
-    box.as_tenant["quiet"].ok(simple("first@d0.example"))
-    assert Customers(box).do("GET", "log", tenant="quiet")["events"]
-    statuses = set()
-
-    def has_rolled_over():
-        statuses.add(schedule(box, "loud", range(500))[0])
-        return statuses != {200} or not Customers(box).do("GET", "log", tenant="quiet")["events"]
-
-    wait_until(has_rolled_over, 60, poll=0.1)
-    assert statuses == {200}
 
 
 @pytest.mark.advances_clock

@@ -20,7 +20,6 @@ def warming(request):
     start = str(today() - datetime.timedelta(days=1))
     b.start(config={
         "queue": {"shards": 4, "retry": ["1s"], "delay_warning": "0s"},
-        "delivery": {"warmup_by_volume": False},
         "replies": [{"name": "enough", "match": "enough from you", "about": "source", "then": "wait", "for": "1h", "sample": REFUSAL}],
         "providers": [{"name": "bigmail", "domains": ["bigmail.example"]}, {"name": "grey", "domains": ["grey.example"]}],
         "sources": [{"name": "new", "ipv4": NEW, "warmup": {"start": start, "days": [5, BUDGET, 1000]}},

@@ -29,7 +29,6 @@ static int scene_new(void **state)
     x->world = world_new(false);
     x->lane.level = WIRE_LEVEL_SERVICE;
     s->config = &x->config;
-    x->config.fair_shares.mail = true;
     s->shares = (struct pr_shard_shares){.gathered_bytes = 4 << 20, .window_bytes = MIB};
     s->kv = x->world->kv;
     s->fsm = x->world->fsm;
@@ -89,9 +88,6 @@ static void test_space(void **state)
     assert_in_range(flood(x, "trial", false), 37, 43);
     assert_int_equal(upload(x, "bank", PART, false), WIRE_ACK_OK);
     assert_int_equal(sched_shard_judge_item(&x->shard, &from, &it), WIRE_ACK_OVER_SHARE);
-    x->config.fair_shares.mail = false;
-    assert_int_equal(sched_shard_judge_item(&x->shard, &from, &it), WIRE_ACK_OK);
-    x->config.fair_shares.mail = true;
     x->lane.level--;
     assert_int_equal(sched_shard_judge_item(&x->shard, &from, &it), WIRE_ACK_FULL);
     it.exempt = true;
